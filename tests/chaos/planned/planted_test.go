@@ -101,7 +101,8 @@ var mutants = map[string]mutant{
 		"token", "a cast is lost"},
 	"an Erlang move that ends a callback": {
 		[]overlay.Edit{editErlang("entity_balancer", "    misplaced.", "    move."),
-			editErlang("entity_slot", "set_timer(Shutdown, {slow_stop,", "set_timer(Shutdown, {kill,")},
+			editErlang("entity_slot", "    report(slow_stop, After, S);",
+				"    _ = [exit(Pid, kill) || {_, Pid, _, _} <- children(S)],\n    report(overdue, After, S);")},
 		"scale", "two instances overlap|a call has failed: burst"},
 }
 

@@ -20,8 +20,8 @@
 %% most once. Two instances of an entity can overlap briefly, for example when a suspended machine
 %% resumes, so a reply without a save can be stale. Pass token/0 to other resources.
 %%
-%% A host that is partitioned from the store stops its instances within 500 ms, and unsaved state is
-%% lost. docs/entities.md has the lifecycle and the limits.
+%% A host that is partitioned from the store stops its instances and their supervision trees within
+%% 500 ms, and unsaved state is lost. docs/entities.md has the lifecycle and the limits.
 %%
 %% == Stopping ==
 %%

@@ -25,8 +25,8 @@
 %% The key under which a parent keeps the context of its child.
 -define(OFFER, {?MODULE, offer}).
 
-%% @doc Starts an instance without waiting for it. The slot gets `{started, Instance, Child}' after
-%% init/1, where Child is a row of supervisor:which_children/1.
+%% @doc Starts an instance without waiting for it. The slot gets `{started, Instance, Row, Tree}'
+%% after init/1, with a row of supervisor:which_children/1 and the descendants of the instance.
 -spec start_link(module(), context()) -> pid().
 start_link(Module, Context) ->
     proc_lib:spawn_link(?MODULE, init, [Module, Context]).
@@ -59,7 +59,8 @@ init(Module, #{id := Id} = Context) ->
 
 -spec serve(module(), term(), term(), context()) -> no_return().
 serve(Module, State, Action, #{slot := Slot, id := Id}) ->
-    Slot ! {started, self(), {Id, self(), worker, [Module]}},
+    Tree = paxos_kv_tree:members([self()]) -- [self()],
+    Slot ! {started, self(), {Id, self(), worker, [Module]}, Tree},
     gen_server:enter_loop(Module, [], State, self(), Action).
 
 %% @doc Makes a context available to the processes that the caller starts with proc_lib.

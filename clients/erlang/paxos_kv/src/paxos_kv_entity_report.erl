@@ -59,7 +59,7 @@ log(Subject, save_failed, Reason) ->
     ?LOG_ERROR("paxos_kv: killing ~ts on this node, because it cannot save its state: ~ts",
                [name(Subject), describe({store, Reason})]);
 log(Subject, overdue, Ms) ->
-    ?LOG_WARNING("paxos_kv: killing ~ts, because it has not stopped within ~b ms",
+    ?LOG_WARNING("paxos_kv: killing ~ts, because its process tree has not stopped within ~b ms",
                  [name(Subject), Ms]);
 log(Subject, slow_stop, Ms) ->
     ?LOG_WARNING("paxos_kv: ~ts has not stopped within ~b ms, and its requests wait for it; "

@@ -24,9 +24,8 @@
          handle_info/2,
          terminate/2]).
 
-%% How long an instance has to exit after the lock may be lost, in milliseconds. A partitioned node
-%% detects the loss 0.7 s before another node may take over: see docs/guarantees.md.
--define(LOSS_TIMEOUT, 500).
+%% The delay before a failed job is repeated, in milliseconds.
+-define(RETRY_DELAY, 500).
 %% How long an instance must serve until earlier failures are forgotten, in milliseconds.
 -define(STABLE_AFTER, 5000).
 %% How long a claim waits at the gate, in milliseconds. It bounds the slots of an overloaded host.
@@ -47,6 +46,12 @@
     %% the requests: the instance of a singleton is the parent of the user's process.
     instance :: pid() | undefined,
     server :: {Id :: term(), pid(), worker | supervisor, Modules :: term()} | undefined,
+    %% The descendants of the instance at the end of its start.
+    tree = [] :: [pid()],
+    %% The process that stops the tree. The exit of the instance reaches the lifecycle only after
+    %% it, so that neither a release nor a successor precedes the end of the tree.
+    reaper :: pid() | undefined,
+    exited :: {exited, Reason :: term()} | undefined,
     %% The instance is stopping, and gets the signal when it has finished its requests.
     finishing = false :: boolean(),
     %% A drain has no more time for those.
@@ -174,8 +179,8 @@ handle_info({timeout, Ref, {request, Sequence}}, #state{requests = Requests} = S
     {noreply, advance(paxos_kv_entity_requests:expire(Ref, Sequence, Requests), S)};
 handle_info({timeout, Timer, Purpose}, #state{timer = Timer} = S) ->
     {noreply, on_timeout(Purpose, S#state{timer = undefined})};
-handle_info({started, Instance, Server}, #state{instance = Instance} = S) ->
-    {noreply, on_started(Server, S)};
+handle_info({started, Instance, Server, Tree}, #state{instance = Instance} = S) ->
+    {noreply, on_started(Server, note_tree(Tree, S))};
 handle_info({built, Instance, Child}, #state{instance = Instance} = S) ->
     {noreply, S#state{child = Child}};
 %% A singleton's record is not kept, because its child sends this: the next child claims it again.
@@ -184,11 +189,15 @@ handle_info({saved, Instance, Record}, #state{instance = Instance} = S) ->
 handle_info({save_failed, Reason}, S) ->
     {noreply, report(save_failed, Reason, S)};
 handle_info({'EXIT', Instance, Reason}, #state{instance = Instance} = S) ->
-    {noreply, on_exit(Reason, S)};
+    {noreply, finish_exit(on_exit(Reason, reap_after(Reason, S)))};
+handle_info({'DOWN', _, process, Reaper, _}, #state{reaper = Reaper} = S) ->
+    {noreply, finish_exit(on_reaped(S))};
+handle_info({overdue, After}, S) ->
+    {noreply, report(overdue, After, S)};
 handle_info({'EXIT', Job, {done, Result}}, #state{job = {Job, _}} = S) ->
     {noreply, on_result(Result, S#state{job = undefined})};
 handle_info({'EXIT', Job, _}, #state{job = {Job, Action}} = S) ->
-    {noreply, set_timer(paxos_kv_jitter:apply_to(?LOSS_TIMEOUT), {repeat, Action},
+    {noreply, set_timer(paxos_kv_jitter:apply_to(?RETRY_DELAY), {repeat, Action},
                         S#state{job = undefined})};
 handle_info({Lock, Message}, #state{lock = Lock} = S) when is_pid(Lock) ->
     {noreply, on_lock(Message, S)};
@@ -197,39 +206,36 @@ handle_info({'EXIT', Lock, Reason}, #state{lock = Lock} = S) ->
 handle_info(_, S) ->
     {noreply, S}.
 
-%% A singleton keeps its lock until its child has stopped. An entity has an instance here only if
+%% A singleton keeps its lock until its tree has stopped. An entity has an instance here only if
 %% its host has crashed, and then the host key is gone.
 -spec terminate(term(), #state{}) -> ok.
-terminate(_, #state{instance = undefined, lock = Lock}) ->
+terminate(_, #state{instance = undefined, reaper = undefined, lock = Lock}) ->
     paxos_kv_entity_lock:stop(Lock);
-terminate(Reason, #state{instance = Instance, lock = Lock} = S) ->
-    true = exit(Instance, shutdown),
+terminate(Reason, #state{lock = Lock} = S) ->
     case Lock of
         undefined ->
-            await_exit(?LOSS_TIMEOUT, S);
+            await_tree(abort(reap({exit, shutdown}, S)));
         _ ->
             Announcer = paxos_kv_entity_drainer:announce_singleton(),
-            await_exit(shutdown_time(S), S),
+            await_tree(signal_stop(S)),
             paxos_kv_job:stop(Announcer)
     end,
     _ = [paxos_kv_entity_report:stopped(S#state.subject, Reason) || _ <- children(S)],
     paxos_kv_entity_lock:stop(Lock).
 
 %% The child spec bounds the shutdown of a singleton, unless its lock is lost.
-shutdown_time(#state{loss = undefined}) ->
-    infinity;
-shutdown_time(_) ->
-    ?LOSS_TIMEOUT.
-
-await_exit(Timeout, #state{instance = Instance, lock = Lock} = S) ->
+await_tree(#state{instance = Instance, reaper = Reaper, lock = Lock} = S) ->
     receive
-        {'EXIT', Instance, _} ->
+        {'DOWN', _, process, Reaper, _} ->
             ok;
+        {started, Instance, _, Tree} ->
+            await_tree(note_tree(Tree, S));
+        {overdue, After} ->
+            await_tree(report(overdue, After, S));
         {Lock, {lost, _}} ->
-            await_exit(?LOSS_TIMEOUT, S)
-    after Timeout ->
-        kill(S),
-        await_exit(infinity, S)
+            await_tree(abort(S));
+        {'EXIT', Lock, _} ->
+            await_tree(abort(S))
     end.
 
 %% Inputs
@@ -238,10 +244,18 @@ on_request(From, Op, Payload, Timeout, #state{life = Life} = S) ->
     Now = erlang:monotonic_time(millisecond),
     {[], Requested} = paxos_kv_entity_lifecycle:next(request, Life),
     Requests = paxos_kv_entity_requests:add({From, Op, Payload, Now + Timeout},
-                                            paxos_kv_entity_lifecycle:requests(Life),
+                                            policy(S),
                                             server_pid(S),
                                             S#state.requests),
     advance(Requests, S#state{life = Requested, requested_at = Now}).
+
+policy(#state{life = Life, server = Server}) ->
+    case paxos_kv_entity_lifecycle:requests(Life) of
+        deliver when Server =:= undefined ->
+            wait; % for the rest of the tree
+        Policy ->
+            Policy
+    end.
 
 server_pid(#state{server = {_, Pid, _, _}}) ->
     Pid;
@@ -274,17 +288,29 @@ on_started(Server, #state{life = Life} = S) ->
     end.
 
 on_exit(Reason, #state{server = undefined} = S) ->
-    on_event({exited, Reason}, forget_instance(S));
+    forget_instance(S#state{exited = {exited, Reason}});
 on_exit(Reason, #state{subject = Subject, started_at = StartedAt} = S) ->
     paxos_kv_entity_report:stopped(Subject, stop_reason(Reason, S)),
     publish(undefined, S),
-    Ended = forget_instance(S),
+    Ended = forget_instance(S#state{exited = {exited, Reason}}),
     case erlang:monotonic_time(millisecond) - StartedAt >= ?STABLE_AFTER of
         true ->
-            on_event({exited, Reason}, on_event(stable, Ended));
+            on_event(stable, Ended);
         false ->
-            on_event({exited, Reason}, Ended)
+            Ended
     end.
+
+%% The exit signal of the instance can arrive after that of its reaper.
+on_reaped(#state{instance = undefined} = S) ->
+    S#state{reaper = undefined};
+on_reaped(#state{instance = Instance} = S) ->
+    true = exit(Instance, kill), % in case the reaper has failed
+    S#state{reaper = undefined, tree = []}.
+
+finish_exit(#state{exited = {exited, _} = Event, reaper = undefined} = S) ->
+    on_event(Event, cancel_timer(S#state{exited = undefined, tree = [], finishing = false}));
+finish_exit(S) ->
+    S.
 
 stop_reason(_, #state{loss = Loss}) when Loss =/= undefined ->
     Loss;
@@ -318,9 +344,6 @@ on_timeout(idle, #state{subject = {#{idle := Idle}, _}, requested_at = Requested
     end;
 on_timeout({slow_stop, After}, S) ->
     report(slow_stop, After, S);
-on_timeout({kill, After}, S) ->
-    kill(S),
-    report(overdue, After, S);
 on_timeout({repeat, Action}, S) ->
     perform(Action, S);
 on_timeout(backoff, S) ->
@@ -335,9 +358,8 @@ on_event(Event, #state{life = Life, requests = Requests} = S) ->
 %% Actions
 
 perform_all(Actions, S) ->
-    #state{life = Life, requests = Requests} = Next = lists:foldl(fun perform/2, S, Actions),
-    Policy = paxos_kv_entity_lifecycle:requests(Life),
-    advance(paxos_kv_entity_requests:settle(Policy, server_pid(Next), Requests), Next).
+    #state{requests = Requests} = Next = lists:foldl(fun perform/2, S, Actions),
+    advance(paxos_kv_entity_requests:settle(policy(Next), server_pid(Next), Requests), Next).
 
 %% Continues after a change of the requests: with a move, a stop, or the next request.
 advance(Requests, #state{server = undefined} = S) ->
@@ -348,8 +370,7 @@ advance(Requests, #state{life = Life, finishing = Finishing, hurried = Hurried} 
         true when IsQuiet ->
             on_event(quiet, S#state{requests = Requests});
         _ when Finishing, IsQuiet orelse Hurried ->
-            signal_stop(S),
-            S#state{requests = Requests, finishing = false};
+            signal_stop(S#state{requests = Requests, finishing = false});
         _ ->
             S#state{requests = paxos_kv_entity_requests:advance(server_pid(S), Requests)}
     end.
@@ -382,10 +403,9 @@ perform(stop, #state{subject = {#{shutdown := Shutdown}, _}, requests = Requests
     Returned = paxos_kv_entity_requests:return_calls(Requests),
     set_timer(Shutdown, {slow_stop, Shutdown}, S#state{finishing = true, requests = Returned});
 perform(abort, #state{requests = Requests} = S) ->
-    signal_stop(S),
+    Aborted = cancel_timer(abort(signal_stop(S))),
     Failed = paxos_kv_entity_requests:fail_calls(Requests),
-    set_timer(?LOSS_TIMEOUT, {kill, ?LOSS_TIMEOUT},
-              drop_casts(S#state{finishing = false, requests = Failed}));
+    drop_casts(Aborted#state{finishing = false, requests = Failed});
 perform({back_off, Ms}, S) ->
     set_timer(paxos_kv_jitter:apply_to(Ms), backoff, S);
 perform({report, What, Reason}, S) ->
@@ -417,18 +437,32 @@ drop_casts(#state{subject = Subject, requests = Requests} = S) ->
 
 %% For an entity, the request runs terminate/2 whether or not the instance traps exits. The child of
 %% a singleton is stopped as by a supervisor.
-signal_stop(#state{subject = {singleton, _}, instance = Instance}) ->
-    true = exit(Instance, shutdown),
-    ok;
-signal_stop(#state{instance = Instance}) ->
-    _ = spawn(gen_server, stop, [Instance, shutdown, infinity]),
-    ok.
+signal_stop(#state{subject = {singleton, _}} = S) ->
+    reap({exit, {shutdown, ?MODULE}}, S);
+signal_stop(S) ->
+    reap(terminate, S).
 
-kill(#state{subject = {singleton, _}, instance = Instance}) ->
-    paxos_kv_singleton_child:kill(Instance);
-kill(#state{instance = Instance}) ->
-    true = exit(Instance, kill),
-    ok.
+%% The search for orphans reads all processes, which is too slow for each regular exit of an entity.
+reap_after(Reason, #state{tree = []} = S)
+  when Reason =:= normal; Reason =:= shutdown; Reason =:= {shutdown, ignore} ->
+    S;
+reap_after(_, S) ->
+    reap(none, S).
+
+reap(Signal, #state{reaper = undefined, instance = Instance, tree = Tree} = S) ->
+    %% Another process may have spawned the child of a singleton.
+    Roots = [Instance | [Pid || Signal =/= none, {_, Pid, _, _} <- children(S)]],
+    S#state{reaper = paxos_kv_reaper:start_monitor(Roots, Tree, Signal)};
+reap(_, S) ->
+    S.
+
+abort(#state{reaper = Reaper} = S) ->
+    ok = paxos_kv_reaper:abort(Reaper),
+    S.
+
+note_tree(Tree, #state{reaper = Reaper} = S) ->
+    _ = is_pid(Reaper) andalso paxos_kv_reaper:add(Reaper, Tree),
+    S#state{tree = Tree}.
 
 publish(Instance, #state{subject = {#{table := Table}, Id}}) ->
     paxos_kv_entity_table:set_instance(Table, Id, Instance);

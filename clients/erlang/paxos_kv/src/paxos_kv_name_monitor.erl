@@ -17,9 +17,6 @@
          handle_cast/2,
          handle_info/2]).
 
-%% How long a process that traps exits has to terminate, in milliseconds. A partitioned node detects
-%% the loss 0.7 s before another process can register the name: see docs/guarantees.md.
--define(SHUTDOWN_TIMEOUT, 500).
 %% The delay between a loss and the next claim, in milliseconds.
 -define(RETRY_DELAY, 100).
 
@@ -179,7 +176,7 @@ signal(Reason, #state{name = Name, pid = Pid, on_loss = OnLoss}) ->
         notify ->
             Pid ! {paxos_kv_names, Name, {lost, Reason}};
         stop ->
-            paxos_kv_registration:shut_down(Pid, {name_lost, Name, Reason}, ?SHUTDOWN_TIMEOUT),
+            paxos_kv_reaper:shut_down(Pid, {name_lost, Name, Reason}),
             ?LOG_WARNING("paxos_kv: terminating ~p, because it may have lost its name ~0tp: ~p",
                          [Pid, Name, Reason])
     end,

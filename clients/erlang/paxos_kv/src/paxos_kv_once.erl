@@ -23,6 +23,7 @@ once(Key, Fun, #{wire := Wire} = Call) ->
 on_lock({ok, Lock}, Key, Fun, Call) ->
     Context = paxos_kv_lock:context(),
     Pid = spawn(fun() -> compute(Lock, Key, Fun, Call, Context) end),
+    ok = paxos_kv_reaper:guard(Pid, Lock),
     paxos_kv_reload:call(Pid, {?MODULE, compute}, {?MODULE, on_exit, [Lock, Key, Fun, Call]});
 on_lock({error, {found, Value}}, _, _, _) ->
     {ok, Value};

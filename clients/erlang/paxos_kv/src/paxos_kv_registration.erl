@@ -14,8 +14,7 @@
 -export([register/3,
          start/3,
          unregister/3,
-         confirm/1,
-         shut_down/3]).
+         confirm/1]).
 
 -export([start_link/2,
          init/1,
@@ -333,11 +332,4 @@ terminate_on_conflict(Other, #state{name = Name, pid = Pid}) ->
         end,
     ?LOG_WARNING("paxos_kv: terminating ~p: its name ~0tp was erased, and ~ts", [Pid, Name, Cause]),
     paxos_kv_telemetry:event([name, conflict], #{}, #{name => Name, pid => Pid, other => Other}),
-    shut_down(Pid, {name_conflict, Name, Other}, ?SHUTDOWN_TIMEOUT).
-
-%% @doc Sends a process an exit signal, and kills it if it still runs after Timeout.
--spec shut_down(pid(), term(), pos_integer()) -> ok.
-shut_down(Pid, Reason, Timeout) ->
-    true = exit(Pid, Reason),
-    {ok, _} = timer:kill_after(Timeout, Pid),
-    ok.
+    paxos_kv_reaper:shut_down(Pid, {name_conflict, Name, Other}, ?SHUTDOWN_TIMEOUT).

@@ -8,8 +8,7 @@
 -behaviour(gen_server).
 
 -export([new/1,
-         start_link/3,
-         kill/1]).
+         start_link/3]).
 
 -export([init/1,
          handle_call/3,
@@ -29,19 +28,10 @@ new(Child) ->
     {Child, none}.
 
 %% @doc Starts the instance without waiting for it. The slot gets `{built, Instance, Child}' with
-%% the argument for the next start, and then `{started, Instance, Row}'.
+%% the argument for the next start, and then `{started, Instance, Row, Tree}'.
 -spec start_link(child(), paxos_kv:rev(), paxos_kv_entity_instance:context()) -> pid().
 start_link(Child, Rev, Context) ->
     proc_lib:spawn_link(?MODULE, init, [{Child, Rev, Context}]).
-
-%% @doc Kills the instance and also its child, which may trap exits or still be starting.
--spec kill(pid()) -> ok.
-kill(Instance) ->
-    Linked = [Pid || {links, Links} <- [process_info(Instance, links)],
-                     Pid <- Links,
-                     is_pid(Pid),
-                     Pid =/= self()],
-    lists:foreach(fun(Pid) -> exit(Pid, kill) end, Linked ++ [Instance]).
 
 -spec init({child(), paxos_kv:rev(), paxos_kv_entity_instance:context()}) -> no_return().
 init({{Given, _} = Child, Rev, #{slot := Slot} = Context}) ->
@@ -49,12 +39,22 @@ init({{Given, _} = Child, Rev, #{slot := Slot} = Context}) ->
     ok = paxos_kv_entity_instance:offer(Context),
     #{id := Id, start := {Module, Function, Arguments}} = Spec = spec(Child, Rev),
     Slot ! {built, self(), {Given, {Rev, Spec}}},
-    Pid = started(apply(Module, Function, Arguments)),
+    Pid = started(start(Module, Function, Arguments)),
     true = link(Pid),
-    Slot ! {started, self(), {Id, Pid, maps:get(type, Spec), maps:get(modules, Spec)}},
+    Tree = paxos_kv_tree:members([self(), Pid]) -- [self()],
+    Slot ! {started, self(), {Id, Pid, maps:get(type, Spec), maps:get(modules, Spec)}, Tree},
     gen_server:enter_loop(?MODULE, [], {Pid, Spec}, self(), hibernate).
 
-started({ok, Pid}) when is_pid(Pid), node(Pid) =:= node() ->
+%% A supervisor also accepts a thrown result.
+start(Module, Function, Arguments) ->
+    try
+        apply(Module, Function, Arguments)
+    catch
+        throw:Result ->
+            Result
+    end.
+
+started({ok, Pid}) when is_pid(Pid) ->
     Pid;
 started({ok, Pid, _Info}) ->
     started({ok, Pid});
@@ -138,13 +138,19 @@ handle_cast(_, S) ->
 -spec handle_info(term(), state()) -> {noreply, state()} | {stop, term(), state()}.
 handle_info({'EXIT', Pid, Reason}, {Pid, #{restart := Restart}}) ->
     {stop, {shutdown, {Restart, Reason}}, exited};
+%% From the reaper. Other processes that the start function has linked may exit with shutdown.
+handle_info({'EXIT', _, {shutdown, paxos_kv_entity_slot}}, S) ->
+    {stop, shutdown, S};
 handle_info(_, S) ->
     {noreply, S}.
 
 -spec terminate(term(), state()) -> ok.
 terminate(_, exited) ->
     ok;
-terminate(_, {Pid, #{shutdown := Shutdown}}) ->
+terminate(Reason, {Pid, #{shutdown := Shutdown}}) ->
+    %% With any other reason the slot was killed, which has freed the key.
+    _ = Reason =:= shutdown orelse
+            paxos_kv_reaper:abort(paxos_kv_reaper:start_monitor([Pid], [], none)),
     HasStopped = Shutdown =/= brutal_kill andalso paxos_kv_sup:stop(Pid, shutdown, Shutdown) =:= ok,
-    _ = HasStopped orelse paxos_kv_sup:stop(Pid, kill, infinity),
+    _ = HasStopped orelse paxos_kv_tree:kill([Pid]),
     ok.

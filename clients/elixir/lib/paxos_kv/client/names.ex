@@ -47,7 +47,7 @@ defmodule PaxosKV.Client.Names do
     * `:notify` (default) - the caller receives `{:paxos_kv_names, name, {:lost, reason}}`. If it
       gets the name back, it receives `{:paxos_kv_names, name, {:reclaimed, rev}}`.
     * `:stop` - the caller receives the exit signal `{:name_lost, name, reason}`. If it traps exits,
-      it is killed 500 ms later.
+      it is killed 500 ms later, as is the rest of its supervision tree.
 
   The reasons are those of `PaxosKV.Client.lost/3`, whose options `:timeout` and `:silence` also
   apply. A second call replaces the first. The caller's own `unregister_name/1` is not reported. The

@@ -31,9 +31,9 @@ defmodule PaxosKV.Client.Singleton do
   ## Guarantees
 
   The store assigns the process to one node at a time. A node that is partitioned from the store
-  stops the process, with a shutdown timeout of 500 ms, before another node may start it. Without
-  a quorum no node can confirm that it is the only one, so the process stops until there is a
-  quorum again, and a warning is logged.
+  stops the process, and after 500 ms kills what remains of its supervision tree, before another
+  node may start it. Without a quorum no node can confirm that it is the only one, so the process
+  stops until there is a quorum again, and a warning is logged.
 
   Two instances can still overlap briefly: when a connection closes and another node detects that
   first, or when a suspended machine resumes. If they must never write to the same resource, pass
