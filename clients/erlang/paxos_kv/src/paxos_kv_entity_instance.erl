@@ -7,6 +7,7 @@
 
 -export([start_link/2,
          init/2,
+         run_start/2,
          offer/1,
          load/0,
          save/1,
@@ -37,13 +38,7 @@ start_link(Module, Context) ->
 init(Module, #{id := Id} = Context) ->
     _ = put(?MODULE, Context),
     _ = put('$initial_call', {Module, init, 1}),
-    Result =
-        try
-            Module:init(Id)
-        catch
-            throw:Thrown ->
-                Thrown
-        end,
+    Result = run_start(fun() -> Module:init(Id) end, Context),
     case Result of
         {ok, State} ->
             serve(Module, State, infinity, Context);
@@ -62,6 +57,20 @@ serve(Module, State, Action, #{slot := Slot, id := Id}) ->
     Tree = paxos_kv_tree:members([self()]) -- [self()],
     Slot ! {started, self(), {Id, self(), worker, [Module]}, Tree},
     gen_server:enter_loop(Module, [], State, self(), Action).
+
+%% @doc Runs the user's code of a start. As in OTP, a thrown term is its result. After an exit, the
+%% slot gets `{raised, Instance, Stack}' for its log.
+-spec run_start(fun(() -> term()), context()) -> term().
+run_start(Start, #{slot := Slot}) ->
+    try
+        Start()
+    catch
+        throw:Result ->
+            Result;
+        exit:Reason:Stack ->
+            Slot ! {raised, self(), Stack},
+            erlang:raise(exit, Reason, Stack)
+    end.
 
 %% @doc Makes a context available to the processes that the caller starts with proc_lib.
 -spec offer(context()) -> ok.

@@ -50,7 +50,7 @@
     %% stop lets the instance finish its requests, and abort does not.
     stop | abort |
     {release, idle | wanted} | {back_off, Ms :: pos_integer()} |
-    {report, failed | crashed | ignored | moved, Reason :: term()} |
+    {report, failed | crashed | stopped | ignored | moved, Reason :: term()} |
     %% Wanted: another host has to start the entity.
     {retire, Wanted :: boolean()} | escalate.
 
@@ -170,10 +170,10 @@ in_phase(Phase, {exited, normal}, L) when Phase =:= serving; Phase =:= stopping 
     after_instance(exited, L);
 in_phase(serving, {exited, Reason}, L) ->
     report(crashed, Reason, after_instance(crashed, L));
-in_phase(stopping, {exited, _}, #life{cause = Cause} = L) ->
-    after_instance(Cause, L);
-in_phase(lost, {exited, _}, L) ->
-    after_loss(L);
+in_phase(stopping, {exited, Reason}, #life{cause = Cause} = L) ->
+    report(stopped, Reason, after_instance(Cause, L));
+in_phase(lost, {exited, Reason}, L) ->
+    report(stopped, Reason, after_loss(L));
 in_phase(releasing, released, #life{cause = {lost, Reason}} = L) ->
     {[{back_off, paxos_kv_entity_lock:retry_delay(Reason)}], L#life{phase = backoff}};
 in_phase(releasing, released, #life{mode = Mode, cause = Cause} = L)

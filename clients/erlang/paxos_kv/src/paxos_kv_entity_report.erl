@@ -7,12 +7,18 @@
          stopped/2,
          event/3,
          log/3,
+         log/4,
          lock_lost/4,
          describe/1]).
 
--export_type([subject/0]).
+-export_type([subject/0,
+              origin/0]).
 
 -type subject() :: {paxos_kv_entity_sup:kind(), Id :: binary()} | {singleton, Name :: term()}.
+
+%% The process of a failure, by which OTP's own report is found, and the stack of a call of exit/1,
+%% which the exit reason lacks.
+-type origin() :: {pid(), Stack :: [tuple()]} | none.
 
 %% The length at which the description of a reason is cut, in characters.
 -define(MAX_TEXT, 1000).
@@ -49,12 +55,52 @@ failure_event({singleton, Name}, Event, Reason) ->
 failure_event({#{name := Kind}, Id}, Event, Reason) ->
     paxos_kv_telemetry:event([entity, Event], #{}, #{kind => Kind, id => Id, reason => Reason}).
 
--spec log(subject(), What :: atom(), Reason :: term()) -> ok.
-log(Subject, failed, Reason) ->
+%% @doc Like log/3, and also logs the failures of the user's code, with their stacks.
+-spec log(subject(), What :: atom(), Reason :: term(), origin()) -> ok.
+log(Subject, failed, Reason, Origin) ->
     ?LOG_ERROR("paxos_kv: backing off, because ~ts failed to start on this node: ~ts",
-               [name(Subject), describe(Reason)]);
-log(Subject, crashed, Reason) ->
-    ?LOG_ERROR("paxos_kv: ~ts has exited on this node: ~ts", [name(Subject), describe(Reason)]);
+               [name(Subject), explain(Reason, Origin)]);
+log(Subject, crashed, Reason, Origin) ->
+    ?LOG_ERROR("paxos_kv: ~ts has exited on this node: ~ts",
+               [name(Subject), explain(Reason, Origin)]);
+log(Subject, stopped, Reason, Origin) ->
+    _ = is_failure(Reason) andalso
+            ?LOG_ERROR("paxos_kv: ~ts has failed while it was stopping: ~ts",
+                       [name(Subject), explain(Reason, Origin)]),
+    ok;
+log(Subject, What, Reason, _) ->
+    log(Subject, What, Reason).
+
+is_failure({shutdown, {Tag, Reason}})
+  when Tag =:= init; Tag =:= permanent; Tag =:= transient; Tag =:= temporary ->
+    is_failure(Reason);
+is_failure({shutdown, _}) ->
+    false;
+is_failure(Reason) ->
+    not lists:member(Reason, [normal, shutdown, killed, noproc]).
+
+%% The stack is formatted apart, because the text of a large reason is cut.
+explain(Reason, none) ->
+    describe(Reason);
+explain(Reason, {Pid, ExitStack}) ->
+    {Summary, Stack} =
+        case unwrap(Reason) of
+            {Exception, [{_, _, _, _} = Top | _] = Frames} when length(Frames) > 0 ->
+                {{Exception, [Top]}, Frames};
+            _ ->
+                {Reason, ExitStack}
+        end,
+    [describe(Summary), io_lib:format("~n  in process ~p", [Pid])
+     | [["\n  at ", format_frame(Frame)] || Frame <- Stack]].
+
+format_frame({Module, Function, Arguments, Location}) when length(Arguments) >= 0 ->
+    format_frame({Module, Function, length(Arguments), Location});
+format_frame({Module, Function, Arity, [{file, File}, {line, Line} | _]}) ->
+    io_lib:format("~tw:~tw/~w (~0tp, line ~w)", [Module, Function, Arity, File, Line]);
+format_frame(Frame) ->
+    format_term(Frame).
+
+-spec log(subject(), What :: atom(), Reason :: term()) -> ok.
 log(Subject, save_failed, Reason) ->
     ?LOG_ERROR("paxos_kv: killing ~ts on this node, because it cannot save its state: ~ts",
                [name(Subject), describe({store, Reason})]);

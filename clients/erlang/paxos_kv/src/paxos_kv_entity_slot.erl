@@ -67,6 +67,7 @@
     rev :: paxos_kv:rev() | undefined,
     %% Why the lock was lost.
     loss :: term(),
+    origin = none :: paxos_kv_entity_report:origin(),
     %% The last failure of an instance and of the lock. Their repeats are not logged.
     logged :: term(),
     logged_loss :: term()
@@ -181,6 +182,8 @@ handle_info({timeout, Timer, Purpose}, #state{timer = Timer} = S) ->
     {noreply, on_timeout(Purpose, S#state{timer = undefined})};
 handle_info({started, Instance, Server, Tree}, #state{instance = Instance} = S) ->
     {noreply, on_started(Server, note_tree(Tree, S))};
+handle_info({raised, Instance, Stack}, #state{instance = Instance} = S) ->
+    {noreply, S#state{origin = {Instance, Stack}}};
 handle_info({built, Instance, Child}, #state{instance = Instance} = S) ->
     {noreply, S#state{child = Child}};
 %% A singleton's record is not kept, because its child sends this: the next child claims it again.
@@ -189,7 +192,7 @@ handle_info({saved, Instance, Record}, #state{instance = Instance} = S) ->
 handle_info({save_failed, Reason}, S) ->
     {noreply, report(save_failed, Reason, S)};
 handle_info({'EXIT', Instance, Reason}, #state{instance = Instance} = S) ->
-    {noreply, finish_exit(on_exit(Reason, reap_after(Reason, S)))};
+    {noreply, finish_exit(on_exit(Reason, reap_after(Reason, note_origin(S))))};
 handle_info({'DOWN', _, process, Reaper, _}, #state{reaper = Reaper} = S) ->
     {noreply, finish_exit(on_reaped(S))};
 handle_info({overdue, After}, S) ->
@@ -287,6 +290,13 @@ on_started(Server, #state{life = Life} = S) ->
             S
     end.
 
+note_origin(#state{server = {_, Pid, _, _}} = S) ->
+    S#state{origin = {Pid, []}};
+note_origin(#state{origin = none, instance = Instance} = S) ->
+    S#state{origin = {Instance, []}};
+note_origin(S) ->
+    S.
+
 on_exit(Reason, #state{server = undefined} = S) ->
     forget_instance(S#state{exited = {exited, Reason}});
 on_exit(Reason, #state{subject = Subject, started_at = StartedAt} = S) ->
@@ -308,7 +318,8 @@ on_reaped(#state{instance = Instance} = S) ->
     S#state{reaper = undefined, tree = []}.
 
 finish_exit(#state{exited = {exited, _} = Event, reaper = undefined} = S) ->
-    on_event(Event, cancel_timer(S#state{exited = undefined, tree = [], finishing = false}));
+    Ended = cancel_timer(S#state{exited = undefined, tree = [], finishing = false}),
+    (on_event(Event, Ended))#state{origin = none};
 finish_exit(S) ->
     S.
 
@@ -469,9 +480,9 @@ publish(Instance, #state{subject = {#{table := Table}, Id}}) ->
 publish(_, _) ->
     ok.
 
-report(What, Reason, #state{subject = Subject, logged = Logged} = S) ->
+report(What, Reason, #state{subject = Subject, logged = Logged, origin = Origin} = S) ->
     paxos_kv_entity_report:event(Subject, What, Reason),
-    _ = Logged =:= {What, Reason} orelse paxos_kv_entity_report:log(Subject, What, Reason),
+    _ = Logged =:= {What, Reason} orelse paxos_kv_entity_report:log(Subject, What, Reason, Origin),
     S#state{logged = {What, Reason}}.
 
 set_timer(infinity, _, S) ->

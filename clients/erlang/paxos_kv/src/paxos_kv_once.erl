@@ -1,11 +1,16 @@
 %% @private Runs a function once in the cluster: see paxos_kv:once/3.
 -module(paxos_kv_once).
 
+-include_lib("kernel/include/logger.hrl").
+
 %% A caller and its function survive code reloads, so each step after a wait is exported.
 -export([once/3,
          on_lock/4,
          store/5,
          on_exit/5]).
+
+%% The depth at which a logged exit reason is cut. It leaves room for a stack.
+-define(LOG_DEPTH, 50).
 
 %% @doc Returns the value of Key. If there is none, it stores the result of Fun. The store grants
 %% the lock only while Key has no value.
@@ -82,5 +87,13 @@ on_exit({error, {Exit, Pid}}, Lock, Key, Fun, #{timeout := Timeout} = Call) ->
         _ when WasPutting ->
             paxos_kv_retry:indeterminate(once(Key, Fun, Again));
         _ ->
+            log_exit(Exit, Key),
             once(Key, Fun, Again)
     end.
+
+%% The caller gets the exceptions of the function, but not an exit signal, as from a linked task.
+log_exit(Exit, _) when Exit =:= lost; Exit =:= noproc; element(1, Exit) =:= lost ->
+    ok;
+log_exit(Exit, Key) ->
+    ?LOG_ERROR("paxos_kv: repeating once ~0tp, because the process of its function has exited: ~tP",
+               [Key, Exit, ?LOG_DEPTH]).

@@ -21,7 +21,7 @@
 %% What the user has passed, and the spec that was built from it last.
 -opaque child() :: {paxos_kv_singleton:child(), {paxos_kv:rev(), map()} | none}.
 
--type state() :: {Child :: pid(), Spec :: map()} | exited.
+-type state() :: {Child :: pid(), Spec :: map(), Name :: term()} | exited.
 
 -spec new(paxos_kv_singleton:child()) -> child().
 new(Child) ->
@@ -34,25 +34,17 @@ start_link(Child, Rev, Context) ->
     proc_lib:spawn_link(?MODULE, init, [{Child, Rev, Context}]).
 
 -spec init({child(), paxos_kv:rev(), paxos_kv_entity_instance:context()}) -> no_return().
-init({{Given, _} = Child, Rev, #{slot := Slot} = Context}) ->
+init({{Given, _} = Child, Rev, #{slot := Slot, tenure := #{kind := {_, Name}}} = Context}) ->
     process_flag(trap_exit, true),
     ok = paxos_kv_entity_instance:offer(Context),
-    #{id := Id, start := {Module, Function, Arguments}} = Spec = spec(Child, Rev),
+    #{id := Id, start := {Module, Function, Arguments}} = Spec = spec(Child, Rev, Context),
     Slot ! {built, self(), {Given, {Rev, Spec}}},
-    Pid = started(start(Module, Function, Arguments)),
+    Start = fun() -> apply(Module, Function, Arguments) end,
+    Pid = started(paxos_kv_entity_instance:run_start(Start, Context)),
     true = link(Pid),
     Tree = paxos_kv_tree:members([self(), Pid]) -- [self()],
     Slot ! {started, self(), {Id, Pid, maps:get(type, Spec), maps:get(modules, Spec)}, Tree},
-    gen_server:enter_loop(?MODULE, [], {Pid, Spec}, self(), hibernate).
-
-%% A supervisor also accepts a thrown result.
-start(Module, Function, Arguments) ->
-    try
-        apply(Module, Function, Arguments)
-    catch
-        throw:Result ->
-            Result
-    end.
+    gen_server:enter_loop(?MODULE, [], {Pid, Spec, Name}, self(), hibernate).
 
 started({ok, Pid}) when is_pid(Pid) ->
     Pid;
@@ -65,10 +57,10 @@ started({error, Reason}) ->
 started(Other) ->
     exit({shutdown, {init, {bad_return_value, Other}}}).
 
-spec({_, {Rev, Spec}}, Rev) ->
+spec({_, {Rev, Spec}}, Rev, _) ->
     Spec;
-spec({Given, Last}, Rev) ->
-    try build(Given, Rev) of
+spec({Given, Last}, Rev, Context) ->
+    try paxos_kv_entity_instance:run_start(fun() -> build(Given, Rev) end, Context) of
         Spec ->
             with_defaults(supervisor:check_childspecs([Spec]), Spec)
     catch
@@ -136,7 +128,7 @@ handle_cast(_, S) ->
     {noreply, S}.
 
 -spec handle_info(term(), state()) -> {noreply, state()} | {stop, term(), state()}.
-handle_info({'EXIT', Pid, Reason}, {Pid, #{restart := Restart}}) ->
+handle_info({'EXIT', Pid, Reason}, {Pid, #{restart := Restart}, _}) ->
     {stop, {shutdown, {Restart, Reason}}, exited};
 %% From the reaper. Other processes that the start function has linked may exit with shutdown.
 handle_info({'EXIT', _, {shutdown, paxos_kv_entity_slot}}, S) ->
@@ -147,10 +139,22 @@ handle_info(_, S) ->
 -spec terminate(term(), state()) -> ok.
 terminate(_, exited) ->
     ok;
-terminate(Reason, {Pid, #{shutdown := Shutdown}}) ->
+terminate(Reason, {Pid, #{shutdown := Shutdown}, Name}) ->
     %% With any other reason the slot was killed, which has freed the key.
     _ = Reason =:= shutdown orelse
             paxos_kv_reaper:abort(paxos_kv_reaper:start_monitor([Pid], [], none)),
-    HasStopped = Shutdown =/= brutal_kill andalso paxos_kv_sup:stop(Pid, shutdown, Shutdown) =:= ok,
-    _ = HasStopped orelse paxos_kv_tree:kill([Pid]),
-    ok.
+    stop(Pid, Shutdown, {singleton, Name}).
+
+stop(Pid, brutal_kill, _) ->
+    _ = paxos_kv_tree:kill([Pid]),
+    ok;
+stop(Pid, Timeout, Subject) ->
+    Ref = erlang:monitor(process, Pid),
+    true = exit(Pid, shutdown),
+    receive
+        {'DOWN', Ref, process, _, Reason} ->
+            paxos_kv_entity_report:log(Subject, stopped, Reason, {Pid, []})
+    after Timeout ->
+        stop(Pid, brutal_kill, Subject),
+        paxos_kv_entity_report:log(Subject, overdue, Timeout)
+    end.
