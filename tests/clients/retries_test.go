@@ -71,6 +71,33 @@ func TestAbandonedPutLeavesReleasedKeyFree(t *testing.T) {
 	beam.Evals(t, e, [][2]string{{"Succeeds(fun() -> paxos_kv:put(job, next, [{pid, self()}, {at, Asked}]) end)", "{ok,next}"}})
 }
 
+// The first attempts for a lock and a name, and of an unlock, stay in the mailbox of a paused node.
+// When the node resumes, they must neither take the freed keys nor free a later acquisition.
+func TestAbandonedLockRequestsHaveNoEffect(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	e, asked := retryingClient(t)
+	e.Eval(`Lock = fun(Key) -> Succeeds(fun() -> paxos_kv:lock(Key, [rev, {silence, 4000}]) end) end,
+		{ok, First, Old} = Lock(again), Me = self(), ok`)
+	asked.Pause()
+	e.Eval(`Locker = fun() -> {ok, Held, _} = Lock(job), paxos_kv:unlock(Held) end,
+		Namer = fun() ->
+			ok = Succeeds(fun() -> paxos_kv_names:register(job, Me, 2000) end),
+			Succeeds(fun() -> paxos_kv_names:unregister_name(job) end)
+		end,
+		Callers = [spawn(fun() -> Me ! {self(), F()}, timer:sleep(infinity) end)
+			|| F <- [Locker, Namer, fun() -> paxos_kv:unlock(First) end]],
+		[receive {Pid, _} -> ok end || Pid <- Callers],
+		{ok, _, New} = Succeeds(fun() -> paxos_kv:lock(again, [rev, {silence, 60000}]) end), ok`)
+	asked.Continue()
+	// These puts follow the abandoned attempts through the same connection.
+	beam.Evals(t, e, [][2]string{
+		{"Put = fun(Key) -> Succeeds(fun() -> paxos_kv:put(Key, next, [rev, {at, Asked}]) end) end, ok", "ok"},
+		{"{element(3, Put(again)) =:= New, New > Old}", "{true,true}"},
+	})
+	beam.AwaitEval(t, e, "[element(2, Put(Key)) || Key <- [job, {paxos_kv_names, job}]]", "[next,next]")
+}
+
 // A put above the frame limit would close the connection, and with it end the client's locks.
 func TestOversizedErlangPutKeepsConnections(t *testing.T) {
 	beam.Need(t, beam.Erlang)

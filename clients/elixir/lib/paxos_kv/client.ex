@@ -41,8 +41,8 @@ defmodule PaxosKV.Client do
     * `:no_quorum` - too few members are connected; nothing was stored
     * `:not_found` - the key has no value, or is not tied to a process or node
     * `:invalid_value` - the process, node or key of a tie does not exist any more
-    * `:indeterminate` - the put may or may not have taken effect; retry with the same value. For a
-      transaction, see `commit/2`.
+    * `:indeterminate` - the change may have taken effect, or may still. Only some calls may be
+      repeated: see `docs/guarantees.md#after-an-indeterminate-change`.
     * `:timeout` - the call timed out; nothing was stored
     * `:too_large` - the key, the value or its ties exceed a limit of the store
     * `:unknown_bucket` - the store has no such bucket
@@ -319,7 +319,7 @@ defmodule PaxosKV.Client do
   The error is `:refused` if a written key is permanent, or a node is too old for transactions;
   `why: true` adds the cause. After any error but `:indeterminate` no value has changed, although
   the written keys may have new revs. The client never repeats an attempt whose outcome is unknown.
-  Do not repeat the call after `:indeterminate`, unless its conditions prevent a second commit.
+  Before you repeat the call, see `docs/guarantees.md#after-an-indeterminate-change`.
   """
   @spec commit([step], options) :: :paxos_kv.committed()
   def commit(steps, options \\ []), do: :paxos_kv.commit(steps_to_erlang(steps), options)

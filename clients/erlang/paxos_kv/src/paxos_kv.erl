@@ -9,6 +9,9 @@
 %% Requests return `{ok, Value}' or `{error, Reason}' within their timeout (default 5 seconds). They
 %% do not exit when a node is down or there is no quorum, except with the option
 %% `{no_quorum, fail}'.
+%%
+%% After `{error, indeterminate}' a change may have taken effect, or may still. Only some calls may
+%% then be repeated: see docs/guarantees.md#after-an-indeterminate-change.
 -module(paxos_kv).
 
 -compile({no_auto_import, [get/1, put/2, node/1, nodes/0, nodes/1]}).
@@ -316,7 +319,8 @@ delete_prefix(Prefix) ->
     delete_prefix(Prefix, []).
 
 %% @doc Erases the mutable keys that begin with Prefix, one by one. It keeps those that are
-%% permanent or tied. After indeterminate, some keys may be erased; repeat the call.
+%% permanent or tied. After indeterminate, some keys may be erased. Before you repeat the call, see
+%% docs/guarantees.md#after-an-indeterminate-change.
 -spec delete_prefix(key(), options()) -> deletion().
 delete_prefix(Prefix, Options) ->
     request(delete_prefix, {delete_prefix, Prefix, []}, Options).
@@ -342,8 +346,8 @@ commit(Steps) ->
 %%
 %% The error is refused if a written key is permanent, or a node is too old for transactions; the
 %% option why adds the cause. After any error but indeterminate no value has changed, although the
-%% written keys may have new revs. An attempt whose outcome is unknown is never repeated. Do not
-%% repeat the call after indeterminate either, unless its conditions prevent a second commit.
+%% written keys may have new revs. An attempt whose outcome is unknown is never repeated. Before you
+%% repeat the call, see docs/guarantees.md#after-an-indeterminate-change.
 -spec commit([step()], options()) -> committed().
 commit(Steps, Options) ->
     request(commit, {commit, Steps, []}, Options).

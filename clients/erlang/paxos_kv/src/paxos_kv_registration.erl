@@ -94,8 +94,13 @@ register_remotely(Name, Pid, Deadline) ->
         %% A paused node runs the request when it resumes.
         error:{erpc, Reason} when Reason =:= timeout; Reason =:= noconnection ->
             {error, indeterminate};
-        error:_ ->
-            {error, not_started} % the node of Pid lacks this application
+        %% The node of Pid is no BEAM, or lacks this application.
+        error:{erpc, _} ->
+            {error, not_started};
+        error:{exception, undef, _} ->
+            {error, not_started};
+        _:_ ->
+            {error, indeterminate}
     end.
 
 register_locally(Name, Pid, Deadline) ->

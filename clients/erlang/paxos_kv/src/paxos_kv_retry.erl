@@ -190,7 +190,21 @@ send_fenced(Node, #run{earlier = Earlier} = R) ->
 send(Node, Fence, #run{kind = Kind, request = Request, call = #{wire := Wire} = Call} = R) ->
     {Send, Timeout} = {maps:get(send, Call, fun paxos_kv_call:request/3), attempt_timeout(R)},
     Options = Fence ++ [{timeout, server_timeout(Kind, Timeout)} | Wire],
-    on_outcome(Send({server(Kind), Node}, with_options(Request, Options), Timeout), Node, R).
+    Outcome = Send({server(Kind), Node}, with_options(Request, Options), Timeout),
+    on_outcome(confirm_unsent(Outcome, Node, R), Node, R).
+
+%% A server that starts between the monitor and the request receives the request, although the
+%% monitor reports noproc. So a change is unsent only if the server is still missing.
+confirm_unsent(unsent, Node, #run{kind = Kind} = R)
+  when Kind =:= put; Kind =:= renew; Kind =:= unrepeatable; ?IS_CHANGE(Kind); ?HAS_NO_REV(Kind) ->
+    case paxos_kv_call:request({server(Kind), Node}, {ballot_clock, []}, attempt_timeout(R)) of
+        unsent ->
+            unsent;
+        _ ->
+            unknown
+    end;
+confirm_unsent(Outcome, _, _) ->
+    Outcome.
 
 server(read) ->
     'PaxosKV.Learner';
@@ -210,15 +224,6 @@ on_outcome({reply, Reply}, Node, R) ->
     on_reply(Reply, Node, R);
 on_outcome({pending, Attempt}, Node, #run{call = Call} = R) ->
     {pending, Attempt, {Node, R#run{call = maps:remove(send, Call)}}};
-%% A server that starts between the monitor and the request receives the request, although the
-%% monitor reports noproc. So a change without a rev is unsent only if the server is still missing.
-on_outcome(unsent, Node, #run{kind = Kind} = R) when ?HAS_NO_REV(Kind) ->
-    case paxos_kv_call:request({server(Kind), Node}, {ballot_clock, []}, attempt_timeout(R)) of
-        unsent ->
-            on_outcome({unsent, no_node}, Node, R);
-        _ ->
-            on_outcome(unknown, Node, R)
-    end;
 on_outcome(unsent, Node, R) ->
     retry(no_node, avoid(Node, R));
 on_outcome({unsent, Reason}, Node, R) ->

@@ -55,6 +55,13 @@ t_calls_find_a_node(_) ->
     ?assertEqual(pong, paxos_kv:ping()),
     ?assert(paxos_kv:has_quorum()).
 
+%% The node of a process fails in the middle of its registration, so it may have the name.
+t_failed_remote_registration_is_indeterminate([{_, Node} | _]) ->
+    Pid = spawn(Node, timer, sleep, [infinity]),
+    Kill = fun() -> receive {'$gen_call', {Caller, _}, _} -> exit(Caller, kill), timer:sleep(infinity) end end,
+    true = erpc:call(Node, erlang, register, [paxos_kv_registrations, spawn(Node, Kill)]),
+    ?assertEqual({error, indeterminate}, paxos_kv_names:register(name, Pid, 30000)).
+
 %% The client moves before its node exits, which would leave a request without a reply.
 t_client_leaves_a_stopping_node(Peers) ->
     {Used, Other} = used(Peers),

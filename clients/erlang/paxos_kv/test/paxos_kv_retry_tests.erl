@@ -138,17 +138,30 @@ resize_without_a_reply_is_not_repeated_test() ->
     ?assertEqual({error, indeterminate}, (?RESIZE)()),
     receive {second, Second} -> paxos_kv_fake:stop(Second) end.
 
-%% The monitor reports noproc, and a new server has the commit.
-commit_is_not_repeated_after_server_start_test() ->
+%% The monitor reports noproc, and a new server has the change. A repeat would find its effect.
+change_is_not_repeated_after_server_start_test_() ->
+    [?_assertEqual({error, indeterminate}, during_server_start(Change))
+     || Change <- [?COMMIT([]), ?SWAP([]), ?PUT(v, [mutable])]].
+
+during_server_start(Change) ->
     Test = self(),
     true = register('PaxosKV.Proposer', spawn(fun() ->
-        receive {'$gen_call', _, {commit, _, _}} -> true = unregister('PaxosKV.Proposer') end,
-        Test ! {second, paxos_kv_fake:start('PaxosKV.Proposer', [{reply, ok}])},
+        await_change(),
+        true = unregister('PaxosKV.Proposer'),
+        Test ! {second, paxos_kv_fake:start('PaxosKV.Proposer', [{reply, {error, {changed, v, next}}}])},
         exit(noproc)
     end)),
-    Result = (?COMMIT([]))(),
+    Result = Change(),
     receive {second, Second} -> paxos_kv_fake:stop(Second) end,
-    ?assertEqual({error, indeterminate}, Result).
+    Result.
+
+await_change() ->
+    receive
+        {'$gen_call', From, {ballot_clock, _}} ->
+            gen_server:reply(From, {error, {bad_request, <<"expected">>}}),
+            await_change();
+        {'$gen_call', _, _} -> ok
+    end.
 
 oversized_request_is_not_sent_test() ->
     Servers = [paxos_kv_fake:start(Name, [{reply, {ok, v}}]) || Name <- ['PaxosKV.Proposer', 'PaxosKV.Learner']],
