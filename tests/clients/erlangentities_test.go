@@ -224,6 +224,10 @@ func checkLargeTerms(t *testing.T, e *beam.Node) {
 		{`gen_server:call(large, {call, <<"a">>, Huge()}, infinity)`, "{error,too_large}"},
 		{`Call(large, <<"a">>, Huge())`, "{error,too_large}"},
 		{`Call(large, <<"a">>, {run, Huge})`, "{error,indeterminate}"},
+		{`gen_server:call(large, {deliver, call, <<"a">>, Huge(), 60000}, infinity)`, "{error,too_large}"},
+		// The request is routed by the host on which it also waits for the start.
+		{`Padded = fun(Bytes) -> {run, fun() -> byte_size(Bytes) bsr 20 end} end,
+			gen_server:call(large, {call, <<"b">>, Padded(<<0:(33 bsl 20)/unit:8>>), 60000}, infinity)`, "{ok,33}"},
 	})
 }
 

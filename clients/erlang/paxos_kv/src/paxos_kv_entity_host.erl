@@ -38,6 +38,8 @@
     %% The jobs that route the requests of callers without this client.
     routing = #{} ::
         #{pid() => {gen_server:from() | none, paxos_kv_entity_route:op(), Bytes :: integer()}},
+    %% Their own budget: a routed request may also wait on this host, and must not count twice.
+    budget :: paxos_kv_entity_requests:budget(),
     %% In monotonic milliseconds.
     requested_at :: integer() | undefined,
     logged :: term()
@@ -82,7 +84,7 @@ activity(Host) ->
 -spec init(paxos_kv_entity_sup:kind()) -> {ok, #state{}}.
 init(Kind) ->
     process_flag(trap_exit, true),
-    {ok, lock(#state{kind = Kind})}.
+    {ok, lock(#state{kind = Kind, budget = paxos_kv_entity_requests:budget()})}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) ->
     {reply, term(), #state{}} | {noreply, #state{}}.
@@ -205,16 +207,18 @@ unlock_if_lost(S) ->
 %% Requests
 
 deliver(Id, Deliver, From, #state{kind = #{table := Table}, hold = {held, Rev}} = S) ->
-    case {paxos_kv_entity_table:slot(Table, Id), paxos_kv_entity_route:check_size(Id, 0)} of
+    {deliver, _, _, Payload, _} = Deliver,
+    Size = paxos_kv_entity_route:check_size(Id, byte_size(Payload)),
+    case {paxos_kv_entity_table:slot(Table, Id), Size} of
         {none, ok} when S#state.status =:= serving ->
             Slot = start_slot(binary:copy(Id), Rev, S#state.kind),
             ok = paxos_kv_entity_slot:forward(Slot, From, Deliver),
             S#state{slots = S#state.slots + 1};
         {none, ok} ->
             reply(From, {error, unavailable}, S);
-        {none, Error} ->
+        {_, {error, _} = Error} ->
             reply(From, Error, S);
-        {Slot, _} ->
+        {Slot, ok} ->
             ok = paxos_kv_entity_slot:forward(Slot, From, Deliver),
             S
     end;
@@ -236,7 +240,7 @@ start_slot(Id, {Token, _, _}, #{name := Name, table := Table} = Kind) ->
 
 route(From, _, _, _, _, #state{status = closed} = S) ->
     reply(From, {error, unavailable}, S);
-route(From, Op, Id, Payload, Timeout, #state{kind = #{name := Name, budget := Budget}} = S) ->
+route(From, Op, Id, Payload, Timeout, #state{kind = #{name := Name}, budget = Budget} = S) ->
     Bytes = erlang:external_size(Payload),
     case admit(Id, Bytes, Budget) of
         ok ->
@@ -258,7 +262,7 @@ admit(Id, Bytes, Budget) ->
             Error
     end.
 
-on_routed(Job, Reason, #state{kind = #{budget := Budget}} = S) ->
+on_routed(Job, Reason, #state{budget = Budget} = S) ->
     {{From, Op, Bytes}, Routing} = maps:take(Job, S#state.routing),
     ok = paxos_kv_entity_requests:refund(Bytes, Budget),
     Reply =

@@ -4,6 +4,9 @@
 %% The instance gets one call or one batch of casts at a time. If it exits, the requests that it has
 %% not begun return to the inbox.
 %%
+%% A request counts against the budget of the host until it is sent to the instance. The further
+%% casts of a batch count until the batch is handled.
+%%
 %% The slot passes `{timeout, Ref, {request, Sequence}}' to expire/3, `{Ref, Reply}' to complete/3,
 %% and `{handled, Ref}' to handled/2. The timer of a call also is its tag.
 -module(paxos_kv_entity_requests).
@@ -41,7 +44,8 @@
      Deadline :: integer()}.
 
 -type sequence() :: pos_integer().
--type accepted() :: {cast, Message :: term()} | {call, Timer :: reference(), request()}.
+-type accepted() ::
+    {cast, Message :: term(), Bytes :: non_neg_integer()} | {call, Timer :: reference(), request()}.
 
 -record(requests, {
     budget :: budget() | none,
@@ -89,6 +93,21 @@ reserve(Bytes, Budget) ->
             busy
     end.
 
+%% Counts an accepted request even beyond the limit: it is the next one, or it is returning.
+charge(_, none) ->
+    ok;
+charge(Bytes, Budget) ->
+    ok = atomics:add(Budget, 1, 1),
+    atomics:add(Budget, 2, Bytes).
+
+refund_all(Entries, #requests{budget = Budget}) ->
+    lists:foreach(fun({_, Accepted}) -> refund(bytes(Accepted), Budget) end, Entries).
+
+bytes({cast, _, Bytes}) ->
+    Bytes;
+bytes({call, _, {_, _, Payload, _}}) ->
+    byte_size(Payload).
+
 -spec refund(non_neg_integer(), budget() | none) -> ok.
 refund(_, none) ->
     ok;
@@ -125,8 +144,24 @@ add(Request, Policy, _, #requests{waiting = Waiting, inbox = Inbox, calls = Call
         wait ->
             wait(Sequence, Request, R);
         deliver ->
-            accept(Sequence, Request, R)
+            admit(Sequence, Request, Queued =:= 0 andalso is_ready(R), R)
     end.
+
+%% A request for an idle instance does not wait, so the backlogs of others do not affect it.
+admit(Sequence, {_, _, Payload, _} = Request, true, R) ->
+    charge(byte_size(Payload), R#requests.budget),
+    accept(Sequence, Request, R);
+admit(Sequence, {_, _, Payload, _} = Request, false, R) ->
+    case reserve(byte_size(Payload), R#requests.budget) of
+        ok ->
+            accept(Sequence, Request, R);
+        busy ->
+            answer(Request, {error, busy}, R)
+    end.
+
+%% The message handled can be behind thousands of casts in the mailbox of the slot.
+is_ready(#requests{current = Current, sent = Sent, progress = Progress}) ->
+    Current =:= undefined orelse paxos_kv_entity_delivery:handled(Progress) =:= Sent.
 
 wait(Sequence, {_, _, Payload, _} = Request, #requests{waiting = Waiting} = R) ->
     case reserve(byte_size(Payload), R#requests.budget) of
@@ -139,11 +174,12 @@ wait(Sequence, {_, _, Payload, _} = Request, #requests{waiting = Waiting} = R) -
 
 accept(Sequence, {_, call, _, _} = Request, R) ->
     push(Sequence, {call, start_timer(Sequence, Request), Request}, R);
-accept(Sequence, {_, cast, _, _} = Request, R) ->
+accept(Sequence, {_, cast, Payload, _} = Request, R) ->
     case decode(Request) of
         {ok, Message} ->
-            answer(Request, {ok, ok}, push(Sequence, {cast, Message}, R));
+            answer(Request, {ok, ok}, push(Sequence, {cast, Message, byte_size(Payload)}, R));
         Error ->
+            refund(byte_size(Payload), R#requests.budget),
             answer(Request, Error, R)
     end.
 
@@ -151,7 +187,7 @@ push(Sequence, Accepted, #requests{inbox = Inbox, casts = Casts} = R) ->
     R#requests{inbox = gb_trees:insert(Sequence, Accepted, Inbox),
                casts = Casts + count_cast(Accepted)}.
 
-count_cast({cast, _}) ->
+count_cast({cast, _, _}) ->
     1;
 count_cast({call, _, _}) ->
     0.
@@ -178,34 +214,41 @@ advance(Server, #requests{current = undefined, inbox = Inbox} = R) ->
     case gb_trees:is_empty(Inbox) orelse gb_trees:take_smallest(Inbox) of
         true ->
             R;
-        {_, {cast, _}, _} ->
+        {_, {cast, _, _}, _} ->
             send_casts(Server, R);
         {Sequence, Call, Rest} ->
+            refund(bytes(Call), R#requests.budget),
             advance(Server, send_call(Sequence, Call, Server, R#requests{inbox = Rest}))
     end;
-%% The message handled can be behind thousands of casts in the mailbox of the slot.
-advance(Server, #requests{sent = Sent, progress = Progress} = R) ->
-    case paxos_kv_entity_delivery:handled(Progress) of
-        Sent ->
-            advance(Server, R#requests{current = undefined});
-        _ ->
+advance(Server, R) ->
+    case is_ready(R) of
+        true ->
+            advance(Server, end_current(R));
+        false ->
             R
     end.
+
+end_current(#requests{current = {_, [_ | Further]}} = R) ->
+    refund_all(Further, R),
+    R#requests{current = undefined};
+end_current(R) ->
+    R.
 
 %% The slot can accept a cast from each sender before it learns that one is handled, so single casts
 %% would overflow the inbox of the fastest instance. Batches at most double, which keeps the copying
 %% linear if each instance exits early.
 send_casts(Server, #requests{inbox = Inbox, casts = Casts, sent = Sent} = R) ->
     {Batch, Rest} = take_casts(Sent + 1, Inbox, []),
+    refund_all([hd(Batch)], R),
     Tag = make_ref(),
-    Messages = [Message || {_, {cast, Message}} <- Batch],
+    Messages = [Message || {_, {cast, Message, _}} <- Batch],
     ok = paxos_kv_entity_delivery:casts(Server, Messages, Tag, R#requests.progress),
     R#requests{inbox = Rest, casts = Casts - length(Batch), current = {Tag, Batch},
                sent = Sent + length(Batch)}.
 
 take_casts(Max, Inbox, Taken) ->
     case Max =:= 0 orelse gb_trees:is_empty(Inbox) orelse gb_trees:take_smallest(Inbox) of
-        {Sequence, {cast, _} = Cast, Rest} ->
+        {Sequence, {cast, _, _} = Cast, Rest} ->
             take_casts(Max - 1, Rest, [{Sequence, Cast} | Taken]);
         _ ->
             {lists:reverse(Taken), Inbox}
@@ -277,7 +320,7 @@ end_call(Tag, Reply, #requests{calls = Calls} = R) ->
 %% @doc Notes that the instance can take the next requests.
 -spec handled(reference(), requests()) -> requests().
 handled(Tag, #requests{current = {Tag, _}} = R) ->
-    R#requests{current = undefined};
+    end_current(R);
 handled(_, R) ->
     R.
 
@@ -288,7 +331,8 @@ expire(Timer, Sequence, #requests{waiting = Waiting, inbox = Inbox} = R) ->
         {{value, {Timer, _} = Waiter}, _} ->
             answer(end_wait(Waiter, R), {error, unavailable},
                    R#requests{waiting = gb_trees:delete(Sequence, Waiting)});
-        {_, {value, {call, Timer, Request}}} ->
+        {_, {value, {call, Timer, Request} = Call}} ->
+            refund(bytes(Call), R#requests.budget),
             answer(Request, {error, unavailable},
                    R#requests{inbox = gb_trees:delete(Sequence, Inbox)});
         _ ->
@@ -300,6 +344,7 @@ expire(Timer, Sequence, #requests{waiting = Waiting, inbox = Inbox} = R) ->
 return_calls(#requests{inbox = Inbox} = R) ->
     {Casts, Calls} = lists:partition(fun({_, Accepted}) -> count_cast(Accepted) =:= 1 end,
                                      gb_trees:to_list(Inbox)),
+    refund_all(Calls, R),
     Return = fun({Sequence, {call, Timer, Request}}, Acc) ->
                  cancel_timer(Timer),
                  wait(Sequence, Request, Acc)
@@ -315,10 +360,9 @@ fail_calls(#requests{calls = Calls} = R) ->
 %% @doc Keeps the requests that an instance has not begun before its exit, and ends its other calls.
 -spec after_exit(requests()) -> requests().
 after_exit(#requests{current = Current, progress = Progress} = R) ->
-    Ended = R#requests{current = undefined,
-                       sent = 0,
-                       progress = paxos_kv_entity_delivery:new(),
-                       progressed = paxos_kv_entity_delivery:begun(Progress) > 0},
+    Ended = (end_current(R))#requests{sent = 0,
+                                      progress = paxos_kv_entity_delivery:new(),
+                                      progressed = paxos_kv_entity_delivery:begun(Progress) > 0},
     fail_calls(take_back(Current, not_begun(R), Ended)).
 
 take_back(undefined, _, R) ->
@@ -326,10 +370,12 @@ take_back(undefined, _, R) ->
 take_back({_, Sent}, Count, R) ->
     lists:foldl(fun take_back/2, R, lists:sublist(lists:reverse(Sent), Count)).
 
-take_back({Sequence, {cast, _} = Cast}, R) ->
+take_back({Sequence, {cast, _, Bytes} = Cast}, R) ->
+    charge(Bytes, R#requests.budget),
     push(Sequence, Cast, R);
 take_back({Sequence, {call, Tag, _} = Call}, #requests{calls = Calls} = R)
   when is_map_key(Tag, Calls) ->
+    charge(bytes(Call), R#requests.budget),
     push(Sequence, Call, R#requests{calls = maps:remove(Tag, Calls)});
 take_back(_, R) ->
     R.
@@ -337,7 +383,9 @@ take_back(_, R) ->
 %% @doc Discards the acknowledged casts that were not sent to an instance, and returns their number.
 -spec drop_casts(requests()) -> {non_neg_integer(), requests()}.
 drop_casts(#requests{casts = Casts} = R) ->
-    {Casts, (return_calls(R))#requests{inbox = gb_trees:empty(), casts = 0}}.
+    #requests{inbox = Inbox} = Returned = return_calls(R),
+    refund_all(gb_trees:to_list(Inbox), R),
+    {Casts, Returned#requests{inbox = gb_trees:empty(), casts = 0}}.
 
 -spec backlog(requests()) -> paxos_kv_entity_lifecycle:backlog().
 backlog(#requests{casts = 0}) ->

@@ -85,6 +85,39 @@ limit_counts_the_casts_of_a_batch_test_() ->
         ?assertMatch({{error, busy}, _}, add(0, Full))
     end).
 
+host_limits_the_bytes_of_all_inboxes_test() ->
+    New = paxos_kv_entity_requests:new(paxos_kv_entity_requests:budget()),
+    Large = <<0:(1 bsl 20)/unit:8>>,
+    Full = accept(lists:duplicate(63, Large), New),
+    ?assertMatch({{error, busy}, _}, add(Large, Full)),
+    %% The first request for another entity does not wait.
+    ?assertMatch({{error, busy}, _}, add(0, accept([Large], New))).
+
+host_limits_the_requests_of_all_inboxes_test_() ->
+    {timeout, 60, fun() ->
+        New = paxos_kv_entity_requests:new(paxos_kv_entity_requests:budget()),
+        [Half | _] = [accept(lists:seq(1, 2048), New) || _ <- lists:seq(1, 32)],
+        ?assertMatch({{error, busy}, _}, add(0, Half))
+    end}.
+
+every_request_returns_its_budget_test_() ->
+    with_instance(fun(Server, _) ->
+        Budget = paxos_kv_entity_requests:budget(),
+        Monitor = monitor(process, Server),
+        Sent = send([1, exit, 2, 3], Server, paxos_kv_entity_requests:new(Budget)),
+        receive {'DOWN', Monitor, _, _, normal} -> ok end,
+        Queued = add_call(60000, add_call(0, accept([4], Sent))),
+        Expired = receive {timeout, Timer, {request, N}} -> paxos_kv_entity_requests:expire(Timer, N, Queued) end,
+        {3, Dropped} = paxos_kv_entity_requests:drop_casts(paxos_kv_entity_requests:after_exit(Expired)),
+        Resent = paxos_kv_entity_requests:advance(Server, paxos_kv_entity_requests:settle(deliver, Server, Dropped)),
+        _ = paxos_kv_entity_requests:settle({reply, {error, ignore}}, undefined, paxos_kv_entity_requests:after_exit(Resent)),
+        ?assertEqual([ok, busy], [paxos_kv_entity_requests:reserve(Bytes, Budget) || Bytes <- [64 bsl 20, 1]])
+    end).
+
+add_call(Timeout, R) ->
+    Request = {{self(), make_ref()}, call, term_to_binary(call), paxos_kv_retry:deadline(Timeout)},
+    paxos_kv_entity_requests:add(Request, deliver, undefined, R).
+
 with_instance(Test) ->
     {spawn, {timeout, 60, fun() ->
         {ok, Server} = gen_server:start(?MODULE, self(), []),
