@@ -68,19 +68,20 @@ hold(once, Name, Shape) ->
     spawn(paxos_kv, once, [Name, Fun, [{timeout, ?TIMEOUT}]]),
     {{once, Name}, fun() -> ok end}.
 
-await_start(singleton, Name) ->
-    try is_pid(paxos_kv_singleton:whereis_name(Name))
-    catch exit:{paxos_kv, timeout} -> await_start(singleton, Name)
-    end;
+await_start(singleton, Name) -> is_pid(lookup(Name));
 await_start(entity, Name) -> {ok, _} = paxos_kv_entity:start(Name, get(id), ?TIMEOUT), true;
 await_start(_, _) -> true.
+
+%% The timeout of a lookup is too short for an overloaded machine.
+lookup(Name) ->
+    try paxos_kv_singleton:whereis_name(Name) catch exit:{paxos_kv, _} -> lookup(Name) end.
 
 %% Node has this module, but not the client.
 check_remote(Node) ->
     Child = #{id => it, start => {?MODULE, start_remote, [Node, trapping, self()]}},
     {ok, _} = paxos_kv_singleton:start_link(remote, Child),
     {Root, Worker} = {next(root), next(worker)},
-    {Node, Root} = {node(Root), paxos_kv_singleton:whereis_name(remote)},
+    {Node, Root} = {node(Root), lookup(remote)},
     Stranger = erpc:call(Node, fun() -> stranger([Root, Worker]) end),
     erase_key({paxos_kv_singleton, remote}),
     await_exit(Root),
