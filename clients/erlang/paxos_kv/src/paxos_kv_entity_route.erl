@@ -100,14 +100,25 @@ place(Members, Id) ->
 
 attempt(To, R) ->
     case send(To, R) of
-        {moved, Owner} ->
+        {moved, Owner} when is_pid(Owner) ->
             retry(Owner, R);
         {error, unavailable} ->
             retry(none, R);
         {ok, Encoded} ->
-            {ok, binary_to_term(Encoded)};
-        {error, _} = Error ->
-            Error
+            decode(Encoded);
+        {error, Reason} when Reason =:= busy; Reason =:= ignore; Reason =:= too_large;
+                             Reason =:= bad_request; element(1, Reason) =:= start_failed ->
+            {error, Reason};
+        _ ->
+            {error, indeterminate}
+    end.
+
+decode(Encoded) ->
+    try
+        {ok, binary_to_term(Encoded)}
+    catch
+        error:badarg ->
+            {error, indeterminate}
     end.
 
 retry(Owner, #request{attempts = Attempts, deadline = Deadline} = R) ->
