@@ -22,8 +22,6 @@
 %% How long the child of a singleton stops before that is announced, in milliseconds. Stopping
 %% members wait 2 s for an announcement: see "Stopping a node" in docs/operations.md.
 -define(SLOW_SINGLETON, 500).
-%% How long abandoned instances are awaited, in milliseconds. Their slots kill them earlier.
--define(ABANDON_TIMEOUT, 1000).
 %% A drained host refuses requests until none has arrived for QUIET_TIME, for at most MAX_LINGER, in
 %% milliseconds. The caller of a host that exits cannot know that its request was not delivered.
 -define(QUIET_TIME, 250).
@@ -106,7 +104,8 @@ abandon(#{name := Name, shutdown := Shutdown}, Host) ->
     ?LOG_WARNING("paxos_kv: abandoning ~b entities of ~0tp, such as ~0tp, because they have not "
                  "moved within ~b ms; their unsaved state is lost; raise the option shutdown",
                  [length(Ids), Name, lists:sublist(Ids, ?MAX_LOGGED), Shutdown]),
-    await(fun is_empty/1, Host, paxos_kv_retry:deadline(?ABANDON_TIMEOUT)).
+    %% The unlock must follow the kill of the trees, even if an overload delays that.
+    await(fun is_empty/1, Host, infinity).
 
 is_empty(#{slots := Slots}) ->
     Slots =:= 0.

@@ -279,8 +279,10 @@ on_lock({held, {Token, _, _} = Rev}, #state{subject = {singleton, Name}} = S) ->
     on_event(claimed, S#state{tenure = Tenure, rev = Rev, loss = undefined,
                               logged_loss = undefined});
 on_lock({lost, Reason}, #state{subject = Subject, instance = Instance, logged_loss = Before} = S) ->
+    %% The stop comes first, because a log handler can block.
+    Lost = on_event({lost, Reason}, S#state{loss = Reason}),
     Logged = paxos_kv_entity_report:lock_lost(Subject, is_pid(Instance), Reason, Before),
-    on_event({lost, Reason}, S#state{loss = Reason, logged_loss = Logged}).
+    Lost#state{logged_loss = Logged}.
 
 on_started(Server, #state{life = Life} = S) ->
     case paxos_kv_entity_lifecycle:phase(Life) of
