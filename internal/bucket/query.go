@@ -29,6 +29,8 @@ type Query struct {
 	Follows *paxos.Ballot
 	// presumeAbsent makes modify begin with a put instead of a read, if this node knows no entry of the key.
 	presumeAbsent bool
+	// replacesTies is as in paxos.Request.
+	replacesTies bool
 	// Text marks a request of the text interface, whose Set does not replace another term with a binary.
 	Text bool
 	// Stale allows a get to return the entry that this node learned last.

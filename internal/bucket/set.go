@@ -15,7 +15,7 @@ import (
 )
 
 // Set stores q.Value under q.Key without a rev, and reports whether it has replaced an entry. A new key has the ties of q,
-// or else is mutable. A replacement treats the ties as Swap does.
+// or else is mutable. In a replacement the ties of q, if it has any, replace all of the entry.
 //
 // If c does not hold, the results are those of WriteIf. Unless c names revs, Set returns ErrLocked for an entry with a tie
 // that q does not name, because the caller does not know of that holder. Other errors are those of Swap.
@@ -40,6 +40,7 @@ type PendingSet struct {
 // BeginSet is the first half of Set, like BeginSwap.
 func BeginSet(b *Bucket, q Query, c Condition) *PendingSet {
 	p := &PendingSet{bucket: b, query: q, condition: c}
+	p.query.replacesTies = len(q.Ties) > 0
 	p.query.presumeAbsent = c.Holds(paxos.Rev{})
 	_, p.reservation, p.err = b.reserveWrite(context.Background(), &p.query)
 	return p

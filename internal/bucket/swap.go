@@ -59,7 +59,7 @@ func BeginDelete(b *Bucket, q Query, rev paxos.Rev) *PendingSwap {
 
 func (p *PendingSwap) begin(ctx context.Context, b *Bucket, q *Query, kind paxos.Kind, rev paxos.Rev) {
 	p.bucket, p.policy, p.checkTies = b, q.Policy, len(q.Ties) > 0 && !q.TiesChecked
-	p.request = paxos.Request{Kind: kind, Rev: rev, Ties: q.Ties, Window: q.Window, Earlier: q.Earlier}
+	p.request = paxos.Request{Kind: kind, Rev: rev, Ties: q.Ties, ReplacesTies: q.replacesTies, Window: q.Window, Earlier: q.Earlier}
 	b.store.Stats.Puts.Add(1)
 	var size int
 	size, p.err = encodeWrite(b, q, &p.request)
@@ -153,7 +153,8 @@ func (b *Bucket) swapEmptiable(ctx context.Context, r paxos.Request, p driver.Wi
 	if err != nil || expected && isPermanent(found.Entry) || !expected && r.Earlier.IsZero() {
 		return found, err // but only the decision table can deny that an earlier attempt took effect
 	}
-	if tie, tied := generationOf(found.Entry); tied && slices.ContainsFunc(r.Ties, func(g paxos.Tie) bool { return g.Kind != paxos.TieTime }) {
+	replacesAll := r.ReplacesTies || slices.ContainsFunc(r.Ties, func(g paxos.Tie) bool { return g.Kind != paxos.TieTime })
+	if tie, tied := generationOf(found.Entry); tied && replacesAll {
 		r.Ties = append(slices.Clip(r.Ties), tie)
 	}
 	if found, err = b.run(ctx, r, p); err != nil || found.Mine || found.Kind != paxos.Found {

@@ -39,6 +39,8 @@ type Request struct {
 	// a deadline keeps the others.
 	Value Value
 	Ties  []Tie
+	// ReplacesTies makes a Swap with only a deadline drop the other ties.
+	ReplacesTies bool
 	// Relayable reports that no lost connection can end any of the ties, not even through a tied key.
 	Relayable bool
 	// Reclaim makes a Put of a name succeed only if the key's last holder had the same Value. Otherwise it is a Get.

@@ -16,7 +16,7 @@ func decideSwap(r *paxos.Request, b paxos.Ballot, cur *paxos.Entry) decision {
 		e.Tombstone = true
 		return decision{propose: e, result: paxos.Result{Kind: paxos.NotFound, Entry: e, Mine: true}}
 	}
-	e.Value, e.Ties = r.Value, swappedTies(cur.Ties, r.Ties)
+	e.Value, e.Ties = r.Value, swappedTies(cur.Ties, r.Ties, r.ReplacesTies)
 	if continuesTenure(cur.Ties, e.Ties) {
 		e.Lineage.Since = cur.Since()
 	}
@@ -24,12 +24,12 @@ func decideSwap(r *paxos.Request, b paxos.Ballot, cur *paxos.Entry) decision {
 }
 
 // swappedTies returns the ties of an entry after a swap that names some: none keep all, a deadline alone replaces the
-// deadline, and any other tie replaces all.
-func swappedTies(old, named []paxos.Tie) []paxos.Tie {
+// deadline unless replacesAll is set, and any other tie replaces all.
+func swappedTies(old, named []paxos.Tie, replacesAll bool) []paxos.Tie {
 	switch {
 	case len(named) == 0:
 		return old
-	case slices.ContainsFunc(named, func(g paxos.Tie) bool { return !isDeadline(g) }):
+	case replacesAll, slices.ContainsFunc(named, func(g paxos.Tie) bool { return !isDeadline(g) }):
 		return named
 	}
 	return append(slices.DeleteFunc(slices.Clone(old), isDeadline), named...)
