@@ -88,7 +88,7 @@ func TestChecksPassWithoutSelectedMutant(t *testing.T) {
 }
 
 func faults() []fault {
-	return slices.Concat(rounds, attempts, swaps, tokens, epochs, relays, stalled, garbage, leaves, growths, provisional, prefixes, freshReads, names, entities, transactions)
+	return slices.Concat(rounds, attempts, swaps, tokens, epochs, relays, stalled, garbage, leaves, growths, provisional, prefixes, freshReads, names, conditionals, entities, transactions)
 }
 
 // all returns every mutant.

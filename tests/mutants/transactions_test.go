@@ -18,7 +18,7 @@ var transactions = []fault{
 		one("internal/txn/sweep.go", "inParallel(lockedKeys, ", "inParallel(lockedKeys[:0], "),
 		ofTxn("TestRecordOutlivesItsIntents"), "Error Trace"},
 	{"a get that returns the old value of an intent",
-		one("internal/txn/wait.go", "r.Kind == paxos.Get && (hasAwaitedWrite || passesReadLock) {", "r.Kind == paxos.Get {"),
+		one("internal/txn/wait.go", "r.Kind == paxos.Get && (hasAwaitedWrite || passesReadLock) {", "r.Kind == paxos.Get && (hasAwaitedWrite || passesReadLock || true) {"),
 		ofTxn("TestRandomSchedules"), "Error Trace"},
 	{"locked keys that are not validated",
 		one("internal/txn/commit.go", "k.intent != nil && revOf(cur) != k.intent.entry.Rev:", "k.intent != nil && false:"),

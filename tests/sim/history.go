@@ -80,7 +80,7 @@ func (w *world) checkHistories() {
 		w.checkTransactions()
 	}
 	for _, k := range w.keys {
-		if k == nameKey { // its values repeat, and its puts are not recorded: see checkReclaims
+		if k == nameKey || k == conditionalKey { // their puts are not recorded; the witness checks them
 			continue
 		}
 		acts, values := w.history(k)

@@ -64,6 +64,8 @@ const (
 	// Transactions runs package txn beside plain requests, watches and listings of the same keys,
 	// under the faults of one of the first profiles.
 	Transactions Profile = "transactions"
+	// Conditional has conditional puts of one key, under the faults of one of the first profiles.
+	Conditional Profile = "conditional"
 	// Mixed draws one of the other profiles, most often Main. One schedule in five has watchers.
 	Mixed Profile = "mixed"
 )
@@ -73,7 +75,7 @@ func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 
 // Profiles lists all profiles.
 var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens,
-	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Transactions, Mixed}
+	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Transactions, Conditional, Mixed}
 
 // maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
@@ -114,6 +116,8 @@ type Options struct {
 	Released float64
 	// NameHolders is the number of clients that register one name, and then reclaim it.
 	NameHolders int
+	// ConditionalPuts is the number of puts with a condition.
+	ConditionalPuts int
 	// Raises is how often a client raises all fencing tokens.
 	Raises int
 	// Lockers is the number of clients that acquire a lock, Calls times each. Fair marks a schedule without faults, in
@@ -170,6 +174,11 @@ func Draw(p Profile, seed uint64) Options {
 	if p == Names {
 		o := Draw([...]Profile{Main, Main, Rounds, Seats, Disk, Recovery}[seed%6], seed)
 		o.NameHolders, o.Keys, o.Clients = 2+r.IntN(3), 1, 1
+		return o
+	}
+	if p == Conditional {
+		o := Draw([...]Profile{Main, Rounds, Seats, Disk, Merges}[seed%5], seed)
+		o.ConditionalPuts, o.Keys, o.Clients = 40, 1, 1
 		return o
 	}
 	if p == Wide {

@@ -93,6 +93,7 @@ func (w *world) run() {
 	w.startTxnClients()
 	w.startLockers()
 	w.startNameHolders()
+	w.startConditionalPuts()
 	w.startWatchers()
 	w.startListers()
 	w.scheduleRaises()

@@ -85,22 +85,22 @@ func (w *world) lastFound(key paxos.Key, skip int) *call {
 
 // keepPermit requests a permit on a key, and returns or withdraws it after ms milliseconds.
 func (l *incarnation) keepPermit(key paxos.Key, ms int64) {
-	op := l.startUnawaited(paxos.TakePermit, key)
+	op := l.startUnawaited(paxos.Request{Kind: paxos.TakePermit, Key: key})
 	l.after(ms, func() {
 		if l.releases[op] {
 			delete(l.releases, op)
 			l.do(func(out *paxos.Output) { l.n.Cancel(l.clockNow(), op, out) })
 		}
-		l.startUnawaited(paxos.EndPermit, key)
+		l.startUnawaited(paxos.Request{Kind: paxos.EndPermit, Key: key})
 	})
 }
 
 // startUnawaited starts an operation for whose result no client waits.
-func (l *incarnation) startUnawaited(kind paxos.Kind, key paxos.Key) paxos.OpID {
+func (l *incarnation) startUnawaited(r paxos.Request) paxos.OpID {
 	l.nextOp++
 	op := l.nextOp
 	l.releases[op] = true
-	l.do(func(out *paxos.Output) { l.n.Start(l.clockNow(), op, paxos.Request{Kind: kind, Key: key}, out) })
+	l.do(func(out *paxos.Output) { l.n.Start(l.clockNow(), op, r, out) })
 	return op
 }
 

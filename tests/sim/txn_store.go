@@ -132,7 +132,7 @@ func (s *txnStore) AwaitTurn(ctx context.Context, key paxos.Key) (end func(), er
 	}
 	return func() {
 		_, _ = inWorld(ctx, s.goroutines, key, func(reply func(struct{}, error)) {
-			s.on.run(func() { s.on.startUnawaited(paxos.EndPermit, key) })
+			s.on.run(func() { s.on.startUnawaited(paxos.Request{Kind: paxos.EndPermit, Key: key}) })
 			reply(struct{}{}, nil)
 		})
 		<-s.turns[key]

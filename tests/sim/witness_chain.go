@@ -48,6 +48,9 @@ func (x *witness) choose(k chainOf, b paxos.Ballot, epoch paxos.Epoch) {
 			x.w.stats.Erasures++
 		case k.key == nameKey:
 			x.checkReclaims(c)
+		case k.key == conditionalKey:
+			x.checkEffect(e)
+			x.checkConditionalPuts(c)
 		case x.w.isTxnKey(k.key): // an abort repeats a value: see checkCommitted
 		default:
 			x.checkEffect(e)

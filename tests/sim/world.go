@@ -70,6 +70,8 @@ type world struct {
 	violation       *Violation
 	trace           io.Writer
 	stats           Stats
+	// follows has the state that each conditional put names, by its value.
+	follows map[paxos.Value]paxos.Ballot
 }
 
 func newWorld(o Options, trace io.Writer) *world {
