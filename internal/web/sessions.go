@@ -90,7 +90,7 @@ func serveOpenSession(w http.ResponseWriter, r *http.Request, p *params) error {
 }
 
 func serveRenewSession(w http.ResponseWriter, r *http.Request, p *params) error {
-	return p.inSession(p.bucketWithSomeWrites(), r.PathValue("id"), 0, func(ctx context.Context, s *coord.Session) error {
+	return p.inSession(p.bucketWithSomeWrites(), r.PathValue("id"), func(ctx context.Context, s *coord.Session) error {
 		err := s.Renew(ctx)
 		if err == nil {
 			p.sessions.expireIn(s.ID, s.TTL)
@@ -101,7 +101,7 @@ func serveRenewSession(w http.ResponseWriter, r *http.Request, p *params) error 
 }
 
 func serveCloseSession(w http.ResponseWriter, r *http.Request, p *params) error {
-	return p.inSession(p.bucketWithSomeWrites(), r.PathValue("id"), 0, func(ctx context.Context, s *coord.Session) error {
+	return p.inSession(p.bucketWithSomeWrites(), r.PathValue("id"), func(ctx context.Context, s *coord.Session) error {
 		err := s.Close(ctx)
 		if err == nil {
 			p.sessions.expireIn(s.ID, 0)
@@ -111,13 +111,13 @@ func serveCloseSession(w http.ResponseWriter, r *http.Request, p *params) error 
 	})
 }
 
-// inSession calls serve with a session of the client, unless the request has an error. wait extends the timeout.
-func (p *params) inSession(b *bucket.Bucket, id string, wait time.Duration, serve func(context.Context, *coord.Session) error) error {
+// inSession calls serve with a session of the client, unless the request has an error.
+func (p *params) inSession(b *bucket.Bucket, id string, serve func(context.Context, *coord.Session) error) error {
 	p.rejectConditions()
 	if p.err != nil {
 		return p.err
 	}
-	ctx, cancel := context.WithTimeout(p.request.Context(), wait+p.timeout())
+	ctx, cancel := context.WithTimeout(p.request.Context(), p.timeout())
 	defer cancel()
 	s, err := p.findSession(ctx, b, id)
 	if err != nil {

@@ -117,6 +117,22 @@ func TestLockIsIdempotentAndBelongsToItsSession(t *testing.T) {
 	require.Equal(t, "never_free", a.expect(409, "POST"+mine+"&wait=30s", "").fields["reason"])
 }
 
+func TestUnlockReleasesOnlyTheTokenThatItNames(t *testing.T) {
+	a, _ := newSingleAPI(t, driver.Limits{})
+	lock := " /v1/locks/leader?session=" + a.openSession("1h")
+	acquire := func() (unlock string) {
+		return fmt.Sprintf("DELETE%s&token=%.0f", lock, a.expect(200, "POST"+lock, "me").fields["token"])
+	}
+	first := acquire()
+	a.expect(204, first, "")
+	second := acquire()
+	a.expect(410, first, "")
+	a.expect(400, "DELETE"+lock+"&token=0", "")
+	a.expect(400, "DELETE"+lock+"&token=secret", "")
+	a.requireValue("leader", "me")
+	a.expect(204, second, "")
+}
+
 func TestWaiterLeavesWithItsClientOrItsSession(t *testing.T) {
 	a, b := newSingleAPI(t, driver.Limits{})
 	const lock = "POST /v1/locks/k?wait=50s&session="

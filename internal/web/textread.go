@@ -29,7 +29,7 @@ func (s *service) serveText(m router) {
 	m.Handle("POST /v1/sessions/{id}/renew", s.writer("", s.route(serveRenewSession, "bucket", "timeout")))
 	m.Handle("DELETE /v1/sessions/{id}", s.writer("", s.route(serveCloseSession, "bucket", "timeout")))
 	m.Handle("POST /v1/locks/{key...}", s.writer("", s.route(serveLock, "bucket", "session", "wait", "timeout")))
-	m.Handle("DELETE /v1/locks/{key...}", s.writer("", s.route(serveUnlock, "bucket", "session", "timeout")))
+	m.Handle("DELETE /v1/locks/{key...}", s.writer("", s.route(serveUnlock, "bucket", "session", "token", "timeout")))
 }
 
 func serveTextGet(w http.ResponseWriter, r *http.Request, p *params) error {
