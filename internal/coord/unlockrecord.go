@@ -100,7 +100,7 @@ func (c *unlockCheck) compareTimes(ctx context.Context, record bucket.Answer) er
 	unlocked := expiry.Add(-unlockRetention)
 	isBetween := func(from, to time.Time) bool { return unlocked.After(from) && unlocked.Before(to) }
 	if wasSlow && isBetween(c.arrived.Add(clockSlack), time.Now().Add(clockSlack)) ||
-		wasPaused && isBetween(c.pause.From, c.pause.To) {
+		wasPaused && isBetween(c.pause.From, c.pause.To.Add(clockSlack)) {
 		return errUnlockedSince
 	}
 	return nil
