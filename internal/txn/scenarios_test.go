@@ -358,3 +358,20 @@ func TestRecordIsNotTakenForAnIntent(t *testing.T) {
 		require.Zero(t, owner.stats.Aborts.Load())
 	})
 }
+
+func TestCreateThatAlwaysExpiresFails(t *testing.T) {
+	inLab(t, initial, func(l *lab) {
+		n, ties := l.newNode(), []paxos.Tie{{Kind: paxos.TieTime, Deadline: time.Now().UnixMilli()}}
+		c := start(func() error {
+			return n.commit(n.ctx, set("a", "new"), Step{Kind: Create, Key: "c", Value: "brief", Ties: ties})
+		})
+		l.deliverUntil(func() bool {
+			if strings.HasSuffix(string(valueOf(l.entries["c"])), "brief") {
+				l.release("c")
+			}
+			return c.isDone()
+		}, n.owns)
+		require.ErrorIs(t, c.err, status.ErrInvalidValue)
+		require.Equal(t, initial, n.read(allKeys...))
+	})
+}

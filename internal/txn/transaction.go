@@ -3,12 +3,14 @@ package txn
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // A Plan returns the steps of a transaction for the entries that it has read; nil stands for no entry.
@@ -39,6 +41,8 @@ type transaction struct {
 	patience patience
 	// failures counts the attempts that have ended in a conflict or an abort.
 	failures int
+	// expiries counts those in which the deadline of a created key has passed.
+	expiries int
 	// planTime is how long the last call of plan took.
 	planTime time.Duration
 	// rank orders the transactions that take read locks. It is empty until this one does.
@@ -122,7 +126,36 @@ func (t *transaction) attemptInTurn(ctx context.Context) error {
 			_ = a.finish(ctx, errAborted, record{})
 		}
 	}()
-	return a.run(ctx)
+	err := a.run(ctx)
+	if err == errAborted {
+		return a.checkExpiry(ctx)
+	}
+	return err
+}
+
+// maxExpiries is how many attempts may outlast the TTL of a key that they create.
+const maxExpiries = 3
+
+// checkExpiry returns the error of an aborted attempt. An intent is erased at the deadline of its
+// key, so a transaction whose TTL is shorter than its round trips would be repeated forever.
+func (a *attempt) checkExpiry(ctx context.Context) error {
+	deadline := int64(paxos.Forever)
+	for _, k := range a.keys {
+		if k.hasConflict {
+			deadline = min(deadline, paxos.Deadline(k.ties))
+		}
+	}
+	if deadline == paxos.Forever {
+		return errAborted
+	}
+	now, err := a.bucket.Now(ctx)
+	if err == nil && now.UnixMilli() >= deadline {
+		a.expiries++
+	}
+	if a.expiries < maxExpiries {
+		return errAborted
+	}
+	return fmt.Errorf("%w: a key that the transaction creates expires before the commit; give it a longer TTL", status.ErrInvalidValue)
 }
 
 // run reads the keys, runs the plan, and tries once to commit its steps.
