@@ -95,11 +95,12 @@ func Transact(ctx context.Context, b *Bucket, keys []any, plan func([]*paxos.Ent
 		if err != nil {
 			return nil, err
 		}
-		encoded, bytes, err := k.encodeSteps(steps)
+		encoded, plannedBytes, err := k.encodeSteps(steps)
 		if err != nil {
 			return nil, err
 		}
-		_, r, err := b.store.Reserve(ctx, bytes)
+		// Together the two reservations stay within the size that an idle node admits.
+		_, r, err := b.store.Reserve(ctx, min(plannedBytes, b.store.Limits().Value-bytes))
 		if err == nil {
 			planned = &r
 		}

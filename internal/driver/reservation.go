@@ -39,13 +39,16 @@ func (r Reservation) Cover(ctx context.Context) context.Context {
 func (r Reservation) End() { r.driver.inFlight.Refund(r.bytes + callBytes) }
 
 // AdmitStep is Admit, except that an overloaded node accepts an operation that the Reservation of ctx covers.
+// A larger one needs room only for the excess, so that a request is never refused for its own bytes.
 func (d *Driver) AdmitStep(ctx context.Context, latency *status.Histogram, bytes int) (Admission, error) {
 	n := bytes + callBytes
 	if d.charge(n) {
 		return Admission{d, n, latency, status.Monotonic()}, nil
 	}
-	if r, _ := ctx.Value(reservationKey{}).(Reservation); r.driver == d && bytes <= r.bytes+stepSlack {
-		return Admission{d, 0, latency, status.Monotonic()}, nil
+	r, _ := ctx.Value(reservationKey{}).(Reservation)
+	excess := max(bytes-r.bytes-stepSlack, 0)
+	if r.driver == d && (excess == 0 || d.charge(excess)) {
+		return Admission{d, excess, latency, status.Monotonic()}, nil
 	}
 	return Admission{}, d.Busy()
 }
