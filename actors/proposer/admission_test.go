@@ -120,3 +120,12 @@ func TestWaitingRequestsAreAdmitted(t *testing.T) {
 		})
 	}
 }
+
+func TestLockThatCanNeverBeAdmittedIsTooLarge(t *testing.T) {
+	cluster := startLimited(t, 1)
+	value, err := term.Encode(make([]byte, 1<<20))
+	require.NoError(t, err)
+	c := newLockClient(t, cluster.Node(0), cluster.Node(0))
+	reply := c.send("lock", "k", etf.List{option("value", term.Raw(value))})
+	require.Equal(t, "{error,too_large}", term.Format(expect.Receive(t, "the reply", reply)))
+}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/coord"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -31,6 +32,10 @@ func (st *state) claim(c call, t request.Target, claim coord.Claim, acquire clai
 		return nil, err
 	}
 	value, _ := claim.Value.(term.Raw) // only a long value is still encoded
+	limit := c.bucket.Store().Limits().Value
+	if len(value) > limit { // busy would invite a retry
+		return nil, driver.TooLarge("value", len(value), limit)
+	}
 	refund, err := c.admitWaiter(len(key) + len(value))
 	if err != nil {
 		return nil, err
