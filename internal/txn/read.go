@@ -9,7 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// attempt is one try of a transaction. This file has its first stage, which changes no value, and commit.go the others.
+// attempt is one try of a transaction. This file has its first stage, which changes no value, and
+// commit.go the others.
 type attempt struct {
 	*transaction
 	// isPessimistic is set if the attempt takes read locks.
