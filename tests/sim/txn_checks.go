@@ -77,7 +77,7 @@ func (w *world) erasuresOf(key int, chosen *chain) (erasures []linear.Txn) {
 }
 
 // visibleValue returns the value that a client may receive with the rev of e, or "". If e is an
-// intent, that is the last value before it: a get that finds an intent in place of a read lock
+// intent, that is the last value before it: a get that finds an intent instead of a read lock
 // returns the old value with the rev of the lock.
 func (x *witness) visibleValue(key paxos.Key, e *paxos.Entry) paxos.Value {
 	for e.IsIntent() && e.Lineage != nil {

@@ -170,7 +170,7 @@ func TestLostHistoryConfirmsGapBeforeFirstEntry(t *testing.T) {
 	b.takes(all, "missed k0", "chosen k12")
 }
 
-// A get that finds an intent in place of a read lock returns the old value with the lock's rev.
+// A get that finds an intent instead of a read lock returns the old value with the lock's rev.
 func TestRevsIncreaseAfterGetReturnsRevOfReadLock(t *testing.T) {
 	b := newBench(t)
 	s := b.watch("k")
