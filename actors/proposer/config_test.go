@@ -3,8 +3,8 @@ package proposer_test
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
@@ -71,10 +71,32 @@ func TestConfigRequestReturnsNextVersion(t *testing.T) {
 	require.Contains(t, term.Format(next(etf.Tuple{0, none})), "expected {config, ")
 }
 
+// countingContext is canceled by a number of calls of Err. Unlike a timeout, that allows the same
+// progress on a machine of any speed.
+type countingContext struct {
+	context.Context
+	cancel context.CancelFunc
+	left   atomic.Int64
+}
+
+func cancelAfterChecks(parent context.Context, checks int64) (context.Context, context.CancelFunc) {
+	c := new(countingContext)
+	c.Context, c.cancel = context.WithCancel(parent)
+	c.left.Store(checks)
+	return c, c.cancel
+}
+
+func (c *countingContext) Err() error {
+	if c.left.Add(-1) < 0 {
+		c.cancel()
+	}
+	return c.Context.Err()
+}
+
 // A search that is interrupted again and again finishes through its cursors.
 func TestConfigSearchResumesAtCursor(t *testing.T) {
 	n, kv := apptest.Store(t), paxoskv.Default()
-	const highest = 5000
+	const highest = 400
 	storetest.PutVersions(t, kv, "k", 1, highest)
 	b := bucket.OfNode(n).Bucket(bucket.DefaultBucket)
 	var cursor []byte
@@ -82,7 +104,7 @@ func TestConfigSearchResumesAtCursor(t *testing.T) {
 		require.NoError(t, all.Err())
 		search, err := coord.ResumeConfigSearch(b, cursor)
 		require.NoError(t, err)
-		ctx, cancel := context.WithTimeout(all, 2*time.Millisecond) // too short for all gaps
+		ctx, cancel := cancelAfterChecks(all, highest/4) // the put of each gap checks it
 		v, gaps, err := search.Run(ctx, b, "k")
 		cancel()
 		if cursor, done = search.Cursor(b), err == nil; done {
