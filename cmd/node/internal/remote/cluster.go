@@ -98,11 +98,9 @@ func (e *UnreachableError) Error() string {
 	return "no node responds:" + lines.String()
 }
 
-var errUnexpected = errors.New("unexpected reply")
-
 // Unexpected returns the error for a reply that this version does not know.
 func Unexpected(reply etf.Term) error {
-	return fmt.Errorf("%w %s: use the same version of this program as the node", errUnexpected, status.OneLine(term.Format(reply)))
+	return fmt.Errorf("%w %s: use the same version of this program as the node", request.ErrUnexpectedReply, status.OneLine(term.Format(reply)))
 }
 
 // attemptOptions returns the options that only the attempt on one node has. ctx expires with that attempt. An error

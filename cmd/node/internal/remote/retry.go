@@ -64,18 +64,13 @@ func isUnknown(err error) bool {
 	return errors.Is(err, ErrNoReply) || request.ReasonOf(err) == "indeterminate"
 }
 
-// changeReasons are the reasons with which a change is known to fail.
-var changeReasons = []etf.Atom{"bad_request", "busy", "canceled", "changed", "closed", "erased",
-	"indeterminate", "invalid_value", "locked", "never_free", "no_quorum", "not_found", "refused",
-	"timeout", "too_large", "unknown_bucket"}
-
 // changeError returns the error of a change. A reply that this program does not know, as from a
 // later version, is indeterminate: it does not show that nothing was changed.
 func changeError(err error) error {
-	if f, ok := errors.AsType[*request.Failure](err); ok && !slices.Contains(changeReasons, f.Reason) {
+	if f, ok := errors.AsType[*request.Failure](err); ok && errors.Is(f.StoreError(), request.ErrUnexpectedReply) {
 		err = Unexpected(f.Term())
 	}
-	if errors.Is(err, errUnexpected) {
+	if errors.Is(err, request.ErrUnexpectedReply) {
 		return &request.Failure{Reason: "indeterminate", Text: "the outcome is unknown: " + err.Error()}
 	}
 	return err
