@@ -127,8 +127,6 @@ func (p *params) inSession(b *bucket.Bucket, id string, serve func(context.Conte
 }
 
 func (p *params) findSession(ctx context.Context, b *bucket.Bucket, id string) (*coord.Session, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.timeout())
-	defer cancel()
 	s, err := coord.FindSession(ctx, b, id, p.owner())
 	return s, p.rejectForeignSession(err)
 }
