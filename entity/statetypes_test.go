@@ -10,6 +10,8 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 )
 
@@ -60,4 +62,32 @@ func TestStateMayBeLoadedAsAnotherType(t *testing.T) {
 	var got concrete
 	require.NoError(t, f.Call(apptest.Context(t), f.Node(0), "a", get, &got))
 	require.Equal(t, concrete{"a"}, got)
+}
+
+// A claim replaces the owner in the record, and the new one may be longer.
+func TestEntityWithLargestStateStartsOnAnyHost(t *testing.T) {
+	const limit = 4096
+	var o paxoskvtest.Options
+	o.Store.Limits.Value = limit
+	f := startWith(t, 1, entity.Kind{Actor: new(keeper[[]byte])}, o)
+	ctx, kv := apptest.Context(t), f.Store(0)
+	former := entitykey.Owner{Pid: etf.Pid{Node: "a@b", ID: 1, Creation: 1}, Token: 1}
+	state := make([]byte, limit)
+	for {
+		_, err := kv.Put(ctx, f.key("a"), etf.Tuple{former.Term(), state}, paxoskv.Mutable())
+		if err == nil {
+			break
+		}
+		require.ErrorIs(t, err, paxoskv.ErrTooLarge)
+		state = state[1:]
+	}
+	require.Less(t, len(state), limit)
+
+	f.host(0, f.Kind)
+	f.awaitHosts(0, 1)
+	var got []byte
+	require.NoError(t, f.Call(ctx, f.Node(0), "a", get, &got))
+	require.Equal(t, state, got)
+	_, err := kv.Put(ctx, "no record", etf.Tuple{former.Term(), state})
+	require.ErrorIs(t, err, paxoskv.ErrTooLarge)
 }

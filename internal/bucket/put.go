@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/tracing"
@@ -142,7 +143,7 @@ func encodeWrite(b *Bucket, q *Query, r *paxos.Request) (size int, err error) {
 	if q.Err != nil {
 		return 0, fmt.Errorf("tie: %w", q.Err)
 	}
-	size, err = checkLimits(b, r.Value, q.Ties)
+	size, err = checkLimits(b, q, r.Value)
 	return len(r.Key) + size, err
 }
 
@@ -169,10 +170,10 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 const maxPooledBytes = 64 << 10
 
 // checkLimits returns the size of a put in bytes, without its key, or ErrTooLarge if it exceeds a limit.
-func checkLimits(b *Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
-	l := b.Store().Limits()
+func checkLimits(b *Bucket, q *Query, value paxos.Value) (int, error) {
+	l, ties := b.Store().Limits(), q.Ties
 	switch n := len(ties); {
-	case len(value) > l.Value:
+	case len(value) > l.Value && len(value)-ownerBytes(q.Key, value) > l.Value:
 		return 0, driver.TooLarge("value", len(value), l.Value)
 	case n > l.Ties:
 		return 0, fmt.Errorf("%w: the put has %d ties, and at most %d are allowed", status.ErrTooLarge, n, l.Ties)
@@ -191,6 +192,14 @@ func checkLimits(b *Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 		}
 	}
 	return len(value) + keys + len(ties)*driver.TieBytes, nil
+}
+
+// ownerBytes returns the size of the owner if key is the record of an entity, and otherwise 0.
+func ownerBytes(key any, value paxos.Value) int {
+	if encoded, err := term.Key(key); err != nil || !entitykey.IsRecordKey(encoded) {
+		return 0
+	}
+	return entitykey.OwnerBytes(term.Raw(value))
 }
 
 // Release erases the entry of q.Key as Bucket.Release does. It reads the entry first, and returns ErrRefused if the

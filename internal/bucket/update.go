@@ -50,7 +50,7 @@ func (b *Bucket) reserveWrite(ctx context.Context, q *Query) (context.Context, d
 	if err != nil {
 		return ctx, driver.Reservation{}, fmt.Errorf("value: %w", err)
 	}
-	size, err := checkLimits(b, value, q.Ties)
+	size, err := checkLimits(b, q, value)
 	if err != nil {
 		return ctx, driver.Reservation{}, err
 	}

@@ -1,5 +1,5 @@
-// Package entitykey defines the keys and values with which entities are stored, as docs/entities.md lists them. The hosts,
-// the status report and the command use it.
+// Package entitykey defines the keys and values with which entities are stored, as docs/entities.md
+// lists them. The hosts, the status report, the command and the limit on values use it.
 package entitykey
 
 import (
@@ -71,6 +71,11 @@ func (o Owner) Term() etf.Term { return etf.Tuple{o.Pid, o.Token} }
 // RecordKey returns the key of the record of an entity.
 func RecordKey(kind etf.Term, id string) etf.Term { return etf.Tuple{recordTag, kind, []byte(id)} }
 
+var hasRecordTag, _ = term.Prefix(etf.Tuple{recordTag}) // the prefix is valid
+
+// IsRecordKey reports whether a key in the encoding of term.Key has the tag of the records.
+func IsRecordKey(key []byte) bool { return hasRecordTag(string(key)) }
+
 // RecordsOf returns the prefix of the keys of a kind's records.
 func RecordsOf(kind etf.Term) etf.Term { return etf.Tuple{recordTag, kind} }
 
@@ -136,6 +141,20 @@ func RecordValue(owner etf.Term, state term.Raw) etf.Term {
 		return etf.Tuple{owner}
 	}
 	return etf.Tuple{owner, state}
+}
+
+// maxOwnerBytes exceeds the size of every owner: a node name has at most 1,020 bytes.
+const maxOwnerBytes = 1100
+
+// OwnerBytes returns the size of the owner in the encoded value of a record. The limit on values
+// leaves it out, so that every host can claim every saved state.
+func OwnerBytes(value term.Raw) int {
+	parts := open(value, 2)
+	if len(parts) == 0 {
+		return 0
+	}
+	const versionBytes = 1 // open adds the version to each element
+	return min(len(parts[0].(term.Raw))-versionBytes, maxOwnerBytes)
 }
 
 // open returns the encoded elements of a tuple that has at most limit of them, and otherwise nil.

@@ -125,3 +125,14 @@ func TestBackupIsASCII(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, `{"caf\u00e9 \ud83d\ude00"}`+"\n", out.String())
 }
+
+func TestOwnerOfEntityDoesNotCountAgainstLimit(t *testing.T) {
+	a := readLines(t,
+		`{"key":"{paxos_kv_entity,kind,<<1>>}","value":"{wanted,1}"}`,
+		`{"key":"{other,kind,<<1>>}","value":"{wanted,1}"}`)
+	record, other := a.Parts[0].Records[0], a.Parts[0].Records[1]
+	withoutOwner := len("\x83h\x02a\x01")
+	require.NoError(t, record.Check("b", driver.Limits{Value: withoutOwner}))
+	require.Error(t, record.Check("b", driver.Limits{Value: withoutOwner - 1}))
+	require.Error(t, other.Check("b", driver.Limits{Value: withoutOwner}))
+}

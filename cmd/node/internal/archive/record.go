@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
@@ -40,6 +41,9 @@ type Record struct {
 	ties       []keyTie
 	// valueDigest is set if the backup has no value.
 	valueDigest string
+	// isEntity marks the record of an entity, whose ownerBytes the limit on values leaves out.
+	isEntity   bool
+	ownerBytes int
 }
 
 type digest = [sha256.Size]byte
@@ -111,7 +115,7 @@ func (r *Record) Check(bucket string, limits driver.Limits) error {
 		is, max       int
 	}{
 		{"the key has %d bytes", "key", r.key.length, limits.Key},
-		{"the value has %d bytes", "value", r.value.length, limits.Value},
+		{"the value has %d bytes", "value", r.value.length - r.ownerBytes, limits.Value},
 		{"it has %d ties", "ties", ties, limits.Ties},
 		{"the keys that it is tied to have %d bytes", "key", tiedBytes, limits.Key},
 	} {
@@ -181,6 +185,7 @@ func (a *Archive) parse(r *Record, l *Line) error {
 		config, _ := term.Key(name) // it is part of a valid key
 		r.Version, r.config = number, sha256.Sum256(config)
 	}
+	r.isEntity = entitykey.IsRecordKey(canonical)
 	r.id = sha256.Sum256(canonical)
 	r.key, err = a.spool.add(canonical)
 	return err
@@ -194,6 +199,9 @@ func (a *Archive) parseValue(r *Record, text string) error {
 	encoded, err := term.Encode(value)
 	if err != nil {
 		return fmt.Errorf("value: %w", err)
+	}
+	if r.isEntity {
+		r.ownerBytes = entitykey.OwnerBytes(encoded)
 	}
 	r.value, err = a.spool.add(encoded)
 	return err
