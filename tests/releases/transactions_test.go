@@ -4,6 +4,7 @@ package releases
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -65,5 +66,46 @@ func TestTransactionsAndOlderNodes(t *testing.T) {
 		_, log, _ := cluster.Command{Program: r.Program, Cookie: c.Cookie()}.Run(t, "1", "--data-dir", c.Disk(1),
 			"--routes", strings.Join(cluster.Addresses(c, 1, 2, 3), ","))
 		require.Contains(t, log, "unknown format: 6")
+	})
+}
+
+// Release 0.4 has no read locks. Its nodes must resolve one to the old value, and their write must
+// make the transaction read again.
+func TestReleasedNodesResolveReadLocks(t *testing.T) {
+	release.EachOf(t, []release.Version{release.V04}, func(t *testing.T, r release.Release) {
+		c := cluster.New(t, cluster.Setup{})
+		nodes := []*cluster.Shell{c.StartProgram(r.Program, 1), c.StartProgram(r.Program, 2), c.StartProgram(r.Program, 3)}
+		for _, s := range nodes {
+			s.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
+		}
+		ctx, kv := t.Context(), cluster.JoinAsSpare(t, c).Text()
+		expect.Eventually(t, "connections to all members", func() (bool, any) { return len(kv.Cluster().Members) == 3, kv.Cluster() })
+		setOnReleasedNode := func(value int) {
+			_, errs, status := cluster.Command{Program: r.Program, Cookie: c.Cookie()}.Run(t,
+				"kv", "set", "source", strconv.Itoa(value), "--timeout", "60s", "--at", c.At(1))
+			require.Zero(t, status, errs)
+		}
+		setOnReleasedNode(0)
+		unchanged, err := kv.Set(ctx, "unchanged", "old")
+		require.NoError(t, err)
+
+		const firstWithReadLocks = 3
+		attempt := 0
+		require.NoError(t, kv.Transact(ctx, []any{"source", "unchanged", "absent"}, func(tx *paxoskv.Txn, read []paxoskv.Entry) error {
+			attempt++
+			if attempt == firstWithReadLocks {
+				require.Equal(t, `{ok,<<"old">>}`, awaitValue(t, nodes[1], "unchanged"))
+				nodes[2].Expect(`get <<"absent">>`, "{error,not_found}")
+			}
+			if attempt <= firstWithReadLocks {
+				setOnReleasedNode(attempt)
+			}
+			tx.Set("copy", read[0].Value)
+			return nil
+		}))
+		require.Equal(t, `{ok,<<"3">>}`, awaitValue(t, nodes[1], "copy"))
+		e, err := kv.Get(ctx, "unchanged")
+		require.NoError(t, err)
+		require.NotEqual(t, unchanged.Rev, e.Rev, "the transaction has taken no read lock")
 	})
 }
