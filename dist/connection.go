@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/ext"
 	"github.com/paxoskv/paxoskv/dist/internal/linkset"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/node"
@@ -185,8 +186,8 @@ func (c *connection) readRecovering() (reason error) {
 // those from ergo, leaving ergo nothing to do. ergo would drop notifications for full mailboxes, and would
 // crash if a process were linked to two processes on the peer.
 //
-// tearDown returns with nodeDownMu and ergoMu held, and Terminate releases them. In between, ergo reports
-// the node as down; two concurrent reports would write to the same map.
+// tearDown returns with nodeDownMu and ergoext.GlobalMu held, and Terminate releases them. In
+// between, ergo reports the node as down; two concurrent reports would write to the same map.
 func (c *connection) tearDown() {
 	c.sig.mu.Lock()
 	c.sig.closed = true
@@ -205,5 +206,5 @@ func (c *connection) tearDown() {
 		c.deliverDown(m, "noconnection")
 	}
 	c.wire.nodeDownMu.Lock()
-	ergoMu.RLock()
+	ergoext.GlobalMu.RLock()
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/ergo-services/ergo/lib"
 	"github.com/ergo-services/ergo/node"
+
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 // handoffHost is the address of ergo's internal listener.
@@ -167,34 +169,30 @@ func (protocol) Serve(c node.ConnectionInterface, router node.CoreRouter) {
 // Terminate implements node.ProtoInterface. ergo has reported the node down by now, so it releases the
 // locks that tearDown took.
 func (p protocol) Terminate(c node.ConnectionInterface) {
-	ergoMu.RUnlock()
+	ergoext.GlobalMu.RUnlock()
 	p.w.nodeDownMu.Unlock()
 	c.(*connection).markGone()
 }
 
-// ergoMu guards a global variable that all ergo nodes in a process share. ergo writes it when a node
-// starts, and reads it when a connection opens or closes.
-var ergoMu sync.RWMutex
-
 func (w *Wire) startErgo(ctx context.Context, name string, options node.Options) (node.Node, error) {
-	ergoMu.Lock()
-	defer ergoMu.Unlock()
+	ergoext.GlobalMu.Lock()
+	defer ergoext.GlobalMu.Unlock()
 	w.holdsErgoMu = true
 	return node.StartWithContext(ctx, name, w.opts.Cookie, options)
 }
 
-// setupLock holds ergoMu for reading while ergo registers a connection: from Init until Serve, or until it
-// is clear that ergo will not serve the connection.
+// setupLock holds ergoext.GlobalMu for reading while ergo registers a connection: from Init until
+// Serve, or until it is clear that ergo will not serve the connection.
 type setupLock struct{ open atomic.Bool }
 
 func (e *setupLock) begin() {
-	ergoMu.RLock()
+	ergoext.GlobalMu.RLock()
 	e.open.Store(true)
 }
 
 func (e *setupLock) end() {
 	if e.open.CompareAndSwap(true, false) {
-		ergoMu.RUnlock()
+		ergoext.GlobalMu.RUnlock()
 	}
 }
 

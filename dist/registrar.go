@@ -26,8 +26,8 @@ type registrar struct{ w *Wire }
 // accepting. An error aborts the startup.
 func (r registrar) Register(ctx context.Context, name string, o node.RegisterOptions) error {
 	if r.w.holdsErgoMu { // registration can be slow, and must not block other nodes in this process
-		ergoMu.Unlock()
-		defer ergoMu.Lock()
+		ergoext.GlobalMu.Unlock()
+		defer ergoext.GlobalMu.Lock()
 	}
 	r.w.registerErr = r.w.register(ctx, name, o)
 	return r.w.registerErr

@@ -60,7 +60,7 @@ type Wire struct {
 	outbound       policy // for dialing, unless a route has settings
 
 	registerErr error // preserved because ergo keeps only the text
-	holdsErgoMu bool  // set if Start is starting ergo, with ergoMu held
+	holdsErgoMu bool  // set if Start is starting ergo, with ergoext.GlobalMu held
 
 	handoff      handoff
 	table        peerTable

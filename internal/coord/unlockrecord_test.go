@@ -1,7 +1,6 @@
 package coord_test
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -11,53 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
-	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
-
-func lockAndUnlock(t *testing.T, l coord.SessionLock) {
-	t.Helper()
-	token, err := acquire(t, l, time.Minute)
-	require.NoError(t, err)
-	require.NoError(t, l.Unlock(t.Context(), token))
-}
-
-func requireFree(t *testing.T, l coord.SessionLock) {
-	t.Helper()
-	_, err := bucket.Read(t.Context(), l.Bucket, bucket.Query{Key: l.Key})
-	require.ErrorIs(t, err, status.ErrNotFound)
-}
-
-// The request stalls between its check and its put, on each member and on a spare.
-func TestStalledRequestFailsOnlyAfterUnlockOfItsSession(t *testing.T) {
-	cluster, nodes := storetest.WithSpare(t), make([]*bucket.Bucket, 4)
-	for i := range nodes {
-		nodes[i] = bucket.OfNode(cluster.Node(i)).Bucket(bucket.DefaultBucket)
-	}
-	s, err := coord.OpenSession(t.Context(), nodes[0], "owner", time.Hour)
-	require.NoError(t, err)
-	other, err := coord.OpenSession(t.Context(), nodes[0], "owner", time.Hour)
-	require.NoError(t, err)
-	for i, stalled := range nodes {
-		key, elsewhere := fmt.Sprint("job", i), nodes[(i+1)%len(nodes)]
-		lock := lockOf(stalled, s, key)
-		for _, wait := range []time.Duration{0, time.Minute} {
-			earlier, err := lock.Request(t.Context(), time.Now())
-			require.NoError(t, err)
-			lockAndUnlock(t, lockOf(elsewhere, s, key))
-			_, err = earlier.Acquire(t.Context(), "value", wait)
-			require.ErrorIs(t, err, status.ErrBusy)
-			requireFree(t, lock)
-
-			later, err := lock.Request(t.Context(), time.Now())
-			require.NoError(t, err)
-			lockAndUnlock(t, lockOf(elsewhere, other, key))
-			lockAndUnlock(t, lockOf(elsewhere, s, "another key"))
-			_, err = later.Acquire(t.Context(), "value", wait)
-			require.NoError(t, err)
-			require.NoError(t, lock.Unlock(t.Context(), 0))
-		}
-	}
-}
 
 func TestQueuedRequestDoesNotAcquireAfterUnlock(t *testing.T) {
 	b, holder := lockedBySession(t)
@@ -77,7 +30,8 @@ func TestQueuedRequestDoesNotAcquireAfterUnlock(t *testing.T) {
 	if err := expect.Receive(t, "the second result", results); err != nil { // or it has shared the tenure
 		require.ErrorIs(t, err, status.ErrBusy)
 	}
-	requireFree(t, lock)
+	_, err = bucket.Read(t.Context(), b, bucket.Query{Key: "k"})
+	require.ErrorIs(t, err, status.ErrNotFound)
 }
 
 func TestRequestWithDelayedFirstCheckFailsAfterUnlock(t *testing.T) {

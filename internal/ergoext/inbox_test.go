@@ -1,4 +1,4 @@
-package ergoext
+package ergoext_test
 
 import (
 	"testing"
@@ -8,6 +8,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 // sleeper is an actor that only records its wakeups.
@@ -26,7 +28,7 @@ func (s sleeper) Send(any, etf.Term) error {
 func TestMessagesThatMayWaitShareOneWake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		actor := sleeper{wakes: make(chan time.Time, 10)}
-		inbox, began := NewInbox[int](actor), time.Now()
+		inbox, began := ergoext.NewInbox[int](actor), time.Now()
 		inbox.PostWithin(time.Second, 1)
 		inbox.PostWithin(time.Second, 2)
 		require.Equal(t, time.Second, (<-actor.wakes).Sub(began))

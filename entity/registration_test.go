@@ -1,4 +1,4 @@
-package dist_test
+package entity_test
 
 import (
 	"context"
@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
@@ -34,8 +34,8 @@ func TestNewConnectionMakesNoEntityCallIndeterminate(t *testing.T) {
 
 	var healing sync.WaitGroup
 	defer healing.Wait()
-	resume := dist.DelayRegistrations()
-	defer resume()
+	ergoext.GlobalMu.Lock() // ergo registers no connection meanwhile
+	defer ergoext.GlobalMu.Unlock()
 	healing.Go(c.Heal)
 	expect.Eventually(t, "the handshake is complete", func() bool {
 		_, serial := bucket.OfNode(caller).Peers().Transport().Link(c.Node(1).Name())
