@@ -50,6 +50,7 @@ SHARING = ./paxoskvtest ./tests/nodes ./dist ./cmd/node ./internal/driver ./inte
 # docs/testing.md. The flag is in GOFLAGS so that the programs that tests build share the compiled packages.
 ERGO_RACES = -gcflags=github.com/ergo-services/ergo/node=-race=false
 race race-build: export GOFLAGS := $(GOFLAGS) $(ERGO_RACES)
+race race-build: export CGO_ENABLED := 1
 race: ## the quick tests under the race detector
 	PAXOSKV_QUICK=1 $(GO) test -count=1 -race -vet=off -ldflags=-w -p 4 -timeout 20m $(SHARING)
 	$(GO) test -count=1 -race -vet=off -ldflags=-w -timeout 20m ./tests/entities -run 'TestScenarios/^Go$$'
@@ -89,7 +90,7 @@ vuln: ## known vulnerabilities; needs the vulnerability database
 	$(GO) run $(GOVULNCHECK) ./...
 
 mutants: ## all mutants of the core, of which CI runs a sample
-	MUTANTS_SAMPLE= $(GO) test -count=1 -vet=off -timeout 60m ./tests/mutants
+	PAXOSKV_SAMPLE= $(GO) test -count=1 -vet=off -timeout 60m ./tests/mutants
 
 sim: ## the simulator, over SEEDS seeds
 	$(GO) test -count=1 -timeout 0 -v ./tests/sim -run 'TestSeeds$$' -sim.seeds=$(SEEDS) $(SIMFLAGS)

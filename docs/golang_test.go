@@ -7,9 +7,6 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io"
-	"os"
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -17,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
+	"github.com/paxoskv/paxoskv/tests/support/repo"
 )
 
 // around is what the Go on the pages may take for granted. What it declares and does not
@@ -72,7 +70,7 @@ var declares = regexp.MustCompile(`(?m)^(func|type) `)
 
 // The Go on the pages compiles.
 func TestGoExamplesCompile(t *testing.T) {
-	imports := exports(t, ".", "./app", "./discover", "./dist", "./entity", "./paxoskvtest", "./sup", "os/signal")
+	imports := repo.Exports(t, ".", "./app", "./discover", "./dist", "./entity", "./paxoskvtest", "./sup", "os/signal")
 	all := blocks(t, "go")
 	for _, task := range tasks(t) {
 		all = append(all, block{"docs/recipes.md", strings.Join(markdown.Code(task["Go"]), "\n")})
@@ -97,18 +95,4 @@ func TestGoExamplesCompile(t *testing.T) {
 		}}
 		_, _ = config.Check("page", files, []*ast.File{f}, nil) // Error has been told
 	}
-}
-
-// exports finds what the compiler wrote of packages that others import.
-func exports(t *testing.T, patterns ...string) func(path string) (io.ReadCloser, error) {
-	cmd := exec.Command("go", append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, patterns...)...)
-	cmd.Dir = root
-	out, err := cmd.Output()
-	require.NoError(t, err)
-	files := make(map[string]string)
-	for line := range strings.Lines(string(out)) {
-		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
-		files[path] = file
-	}
-	return func(path string) (io.ReadCloser, error) { return os.Open(files[path]) }
 }

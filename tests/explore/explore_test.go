@@ -24,7 +24,7 @@ func TestSearch(t *testing.T) {
 		}
 		t.Run(r.Name, func(t *testing.T) {
 			if r.MinStates > maxQuickStates {
-				parts.Long(t)
+				skipUnlessSelected(t)
 			}
 			requireSafe(t, r.What, search(newModel(r)), r.MinStates)
 		})
@@ -34,9 +34,20 @@ func TestSearch(t *testing.T) {
 			continue
 		}
 		t.Run(r.Name, func(t *testing.T) {
-			parts.Long(t)
+			skipUnlessSelected(t)
 			requireSafe(t, r.What, search(newWideModel(r)), r.MinStates)
 		})
+	}
+}
+
+// searchShares is the number of consecutive samples that cover the long searches.
+const searchShares = 4
+
+// skipUnlessSelected skips a long search among the quick tests, and outside the sample.
+func skipUnlessSelected(t *testing.T) {
+	parts.Long(t)
+	if !parts.CurrentSample(t).Has(t.Name(), searchShares) {
+		t.Skipf("skipped: not in this %s; run it with make check", parts.SampleEnv)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/overlay"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/repo"
 )
 
 // root is the folder of the module, and core has those of the core in it.
@@ -121,7 +122,7 @@ func (c check) run(t *testing.T, edits []edit) (passed bool, out string) {
 		cmd.Args = append(cmd.Args, "-sim.profile="+c.profile, fmt.Sprint("-sim.seeds=", cmp.Or(c.maxSeeds, 400_000)))
 	}
 	cmd.Dir = filepath.Join(root, pkg)
-	cmd.Env = append(cmd.Env, "GOMAXPROCS=1", "GOGC=800")
+	cmd.Env = append(cmd.Env, "GOMAXPROCS=1", "GOGC=800", parts.SampleEnv+"=")
 	b, err := cmd.CombinedOutput()
 	if err != nil {
 		require.ErrorAs(t, err, new(*exec.ExitError))
@@ -134,7 +135,7 @@ func (c check) run(t *testing.T, edits []edit) (passed bool, out string) {
 // long tests would find it much later.
 func TestEditsFitTheSource(t *testing.T) {
 	files := token.NewFileSet()
-	others := &remembered{importer.ForCompiler(files, "source", nil), map[string]*types.Package{}}
+	others := importer.ForCompiler(files, "gc", repo.Exports(t, "./entity", "./tests/sim"))
 	for _, f := range all() {
 		t.Run(f.name, func(t *testing.T) {
 			edits, err := located(f.edits)
@@ -148,20 +149,6 @@ func TestEditsFitTheSource(t *testing.T) {
 			}
 		})
 	}
-}
-
-// remembered asks for each package once.
-type remembered struct {
-	types.Importer
-	known map[string]*types.Package
-}
-
-func (r *remembered) Import(path string) (p *types.Package, err error) {
-	if p = r.known[path]; p == nil {
-		p, err = r.Importer.Import(path)
-		r.known[path] = p
-	}
-	return p, err
 }
 
 // compiles checks the types of a package, with some files edited.

@@ -1,14 +1,14 @@
 package mutants
 
 import (
-	"hash/crc32"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // sampleParts is the number of consecutive samples that cover all mutants.
@@ -17,19 +17,17 @@ const sampleParts = 10
 // A sample is the mutants that one run of CI checks: those with a quick check, those in changed files, and a part of the
 // rest.
 type sample struct {
-	number  int
+	number  parts.Sample
 	changed []string
 }
 
-// selected returns the mutants to run. These are all, unless MUTANTS_SAMPLE has the number of a sample. MUTANTS_CHANGED
-// then lists the changed files.
+// selected returns the mutants to run. These are all, unless there is a parts.Sample.
+// MUTANTS_CHANGED then lists the changed files.
 func selected(t *testing.T, faults []fault) []fault {
-	text := os.Getenv("MUTANTS_SAMPLE")
-	if text == "" {
+	number := parts.CurrentSample(t)
+	if number == 0 {
 		return faults
 	}
-	number, err := strconv.Atoi(text)
-	require.NoError(t, err, "MUTANTS_SAMPLE")
 	chosen := sample{number, strings.Fields(os.Getenv("MUTANTS_CHANGED"))}.of(t, faults)
 	t.Logf("sample %d has %d of %d mutants; make mutants runs all", number, len(chosen), len(faults))
 	return chosen
@@ -40,7 +38,7 @@ func (s sample) of(t *testing.T, faults []fault) (chosen []fault) {
 		edits, err := located(f.edits)
 		require.NoError(t, err)
 		changed := slices.ContainsFunc(edits, func(e edit) bool { return slices.Contains(s.changed, e.File) })
-		due := int(crc32.ChecksumIEEE([]byte(f.name))%sampleParts) == s.number%sampleParts
+		due := s.number.Has(f.name, sampleParts)
 		if !f.check.isSearch() || changed || due {
 			chosen = append(chosen, f)
 		}
@@ -53,7 +51,7 @@ func (c check) isSearch() bool { return c.pkg == "sim" || c.pkg == "explore" || 
 
 func TestConsecutiveSamplesCoverAllMutants(t *testing.T) {
 	covered := make(map[string]bool)
-	for number := range sampleParts {
+	for number := range parts.Sample(sampleParts) {
 		chosen := sample{number: 7 + number}.of(t, garbage)
 		require.Less(t, len(chosen), len(garbage))
 		for _, f := range chosen {
@@ -66,7 +64,7 @@ func TestConsecutiveSamplesCoverAllMutants(t *testing.T) {
 func TestSampleHasMutantsOfChangedFiles(t *testing.T) {
 	search := []fault{lateCollect}
 	require.True(t, lateCollect.check.isSearch())
-	for number := range sampleParts {
-		require.Len(t, sample{number, []string{"internal/paxos/acceptor/acceptor.go"}}.of(t, search), 1)
+	for number := range parts.Sample(sampleParts) {
+		require.Len(t, sample{1 + number, []string{"internal/paxos/acceptor/acceptor.go"}}.of(t, search), 1)
 	}
 }

@@ -91,6 +91,9 @@ func TestSeeds(t *testing.T) {
 	runSeeds(t, Profile(*profileFlag), *fromFlag, *seedsFlag, time.Now().Add(*forFlag))
 }
 
+// rangeShares is the number of consecutive samples that cover the seeds of TestRange.
+const rangeShares = 4
+
 // TestRange runs a fixed range of seeds for each profile. The mutants of package mutants must fail within it, and
 // the unchanged core must pass.
 func TestRange(t *testing.T) {
@@ -98,7 +101,10 @@ func TestRange(t *testing.T) {
 	for p, seeds := range map[Profile]uint64{Main: 1000, Rounds: 6000, Churn: 1500, Fast: 3000, Seats: 2500, Merges: 4000,
 		Names: 600, Conditional: 150, Disk: 2000, Recovery: 1500, Pairs: 1500, Watches: 600, Owners: 600, Holders: 600, Rollbacks: 600, Tokens: 1000,
 		Swaps: 1000, Renewals: 300, Locks: 300, Deploys: 300, Wide: 400, Downgrades: 200} {
-		t.Run(string(p), func(t *testing.T) { runSeeds(t, p, 1, seeds, time.Time{}) })
+		t.Run(string(p), func(t *testing.T) {
+			first, count := parts.CurrentSample(t).Seeds(seeds, rangeShares)
+			runSeeds(t, p, first, count, time.Time{})
+		})
 	}
 }
 

@@ -17,5 +17,5 @@
 //   - markdown: reads the tables and code blocks of the manual
 //   - reachable: a command that lists the internal types in the public API, for .ci/api
 //   - ports, certs, zone: reserved ports, TLS certificates, a DNS server
-//   - parts: skips slow tests (parts.Long) and tests that need more than Go (parts.Need)
+//   - parts: selects slow tests, tests that need more than Go, and samples of the long searches
 package support

@@ -1,0 +1,26 @@
+package repo
+
+import (
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Exports compiles packages and their dependencies, and returns the lookup of their export data
+// for go/importer.
+func Exports(t *testing.T, patterns ...string) func(path string) (io.ReadCloser, error) {
+	cmd := exec.Command("go", append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, patterns...)...)
+	cmd.Dir = root()
+	out, err := cmd.Output()
+	require.NoError(t, err)
+	files := make(map[string]string)
+	for line := range strings.Lines(string(out)) {
+		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
+		files[path] = file
+	}
+	return func(path string) (io.ReadCloser, error) { return os.Open(files[path]) }
+}
