@@ -66,7 +66,7 @@ dialyzer: ## dialyzer on the Erlang and Elixir clients; installs what is missing
 	./.ci/dialyzer
 
 nested: ## the tests of the adapters and of bench/peers, which are modules of their own
-	set -e; for module in */*/go.mod; do (cd $${module%/go.mod}; $(GO) test -count=1 ./...); done
+	./.ci/nested $(GO) test -count=1 ./...
 
 adapters: ## whether the adapters build with the version of the store that "go get" fetches
 	./.ci/adapters check

@@ -31,6 +31,9 @@ func TestGoTutorialElectsLeader(t *testing.T) {
 		}
 		steps += m[2]
 	}
+	// The module must be complete on its own. The workspace then lets the build reuse the compiled
+	// store: see .ci/nested.
+	steps += `go list -deps >/dev/null; go work init . "$ROOT"` + "\n"
 	hello := filepath.Join(t.TempDir(), "hello")
 	compile := exec.Command("bash", "-ec", steps+"go build -ldflags=-w -o "+hello)
 	compile.Dir, compile.Env = t.TempDir(), append(os.Environ(), "ROOT="+top)
