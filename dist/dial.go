@@ -31,8 +31,8 @@ func (w *Wire) Connect(name string) error {
 	return w.request(name, func(s *peerState) { s.wanted, s.dialBlocked = true, false })
 }
 
-// Allow enables on-demand dialing of a node. A send that finds no connection still fails, but starts an
-// attempt in the background.
+// Allow enables on-demand dialing of a node. A send that finds no connection starts an attempt in
+// the background. The send does not wait for the attempt, so it normally fails.
 func (w *Wire) Allow(name string) error {
 	return w.request(name, func(s *peerState) { s.allowed, s.dialBlocked = true, false })
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -36,11 +37,16 @@ func TestSendDoesNotDialUnrequestedNode(t *testing.T) {
 	require.False(t, hasPeer(a, b.name))
 }
 
+// The peer is suspended during the send, so the handshake cannot finish before the send returns.
 func TestAllowDialsOnDemand(t *testing.T) {
-	a, b := two(t, childConfig{}, childConfig{})
+	a, b := two(t, childConfig{Shake: patience}, childConfig{})
 	a.do(nil, "allow", b.name)
-	require.False(t, hasPeer(a, b.name), "not before somebody sends")
-	require.Equal(t, 1, get[int](a, "burst", b.name, "agent", 1, 10), "this one does not wait")
+	require.False(t, hasPeer(a, b.name), "Allow alone does not dial")
+
+	require.NoError(t, b.Signal(syscall.SIGSTOP))
+	require.Equal(t, 1, get[int](a, "burst", b.name, "agent", 1, 10), "failed sends")
+	require.NoError(t, b.Signal(syscall.SIGCONT))
+
 	a.do(nil, "wait", b.name)
 	a.requireCall(b.name, "x")
 }
