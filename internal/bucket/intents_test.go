@@ -121,19 +121,20 @@ func TestNoReaderSeesUncommittedValue(t *testing.T) {
 			require.Equal(t, "old", e.Value)
 		},
 	}
-	for name, read := range readers {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := paxoskvtest.StartWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3}})
-			_, err := c.Store(0).Set(t.Context(), "a", "old")
-			require.NoError(t, err)
-			for _, node := range []int{0, 3} { // the owner's node has learned the intents, and the spare nothing
+	// The owner's node has learned the intents, and the spare nothing. Each case has its own
+	// cluster, because a stale get may return a value that an earlier case has committed.
+	for role, node := range map[string]int{"owner": 0, "spare": 3} {
+		for name, read := range readers {
+			t.Run(name+" on "+role, func(t *testing.T) {
+				t.Parallel()
+				c := paxoskvtest.StartWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3}})
+				_, err := c.Store(0).Set(t.Context(), "a", "old")
+				require.NoError(t, err)
 				resume := holdCommit(t, defaultBucketOf(c, 0), beforeDecision, setSteps("new", "a", "b"))
 				read(t, c.Store(node))
 				require.NoError(t, resume())
-				require.NoError(t, c.Store(node).Txn().Set("a", "old").Delete("b").Commit(t.Context()))
-			}
-		})
+			})
+		}
 	}
 }
 

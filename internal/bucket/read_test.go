@@ -7,6 +7,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // An allocation costs about a tenth of such a read.
@@ -16,7 +17,10 @@ func TestReadOfPermanentKeyDoesNotAllocate(t *testing.T) {
 	created, err := put(bs[0], q)
 	require.NoError(t, err)
 	var read bucket.Answer
-	require.Zero(t, testing.AllocsPerRun(10_000, func() { read, err = bucket.Read(t.Context(), bs[0], q) }))
+	// AllocsPerRun counts the allocations of all goroutines, so the node must be idle.
+	expect.Eventually(t, "reads without an allocation", func() bool {
+		return testing.AllocsPerRun(10_000, func() { read, err = bucket.Read(t.Context(), bs[0], q) }) == 0
+	})
 	require.NoError(t, err)
 	require.Equal(t, bucket.Answer{Entry: created.Entry}, read)
 }
