@@ -34,7 +34,10 @@ type Options struct {
 // maxNodes bounds the number of nodes in one probe, so that a faulty report cannot make it endless.
 const maxNodes = 1000
 
-// prober is the state of one Look call.
+// maxNameAttempts bounds the number of client names that Look tries, because all may be taken.
+const maxNameAttempts = 32
+
+// prober is the state of one probe.
 type prober struct {
 	o Options
 	*client.Client
@@ -46,8 +49,20 @@ type prober struct {
 	addresses map[string]string
 }
 
-// Look probes every node that it can find from o.Nodes and returns the results.
+// Look probes every node that it can find from o.Nodes and returns the results. If a node is
+// connected to another client with the probe's random name, Look starts again with a new name.
 func Look(ctx context.Context, o Options) (doctor.Facts, error) {
+	nameTaken := func(n doctor.Node) bool { return n.Reach == doctor.Taken }
+	for attempt := 1; ; attempt++ {
+		facts, err := lookOnce(ctx, o)
+		if err != nil || attempt == maxNameAttempts || !slices.ContainsFunc(facts.Nodes, nameTaken) {
+			return facts, err
+		}
+	}
+}
+
+// lookOnce probes the nodes from one client.
+func lookOnce(ctx context.Context, o Options) (doctor.Facts, error) {
 	p := &prober{o: o, nodes: make(map[string]*doctor.Node), mappers: make(map[string]*epmdQuery), addresses: make(map[string]string)}
 	maps.Copy(p.addresses, o.Addresses)
 	var err error
