@@ -133,6 +133,7 @@ func TestNoReaderSeesUncommittedValue(t *testing.T) {
 				resume := holdCommit(t, defaultBucketOf(c, 0), beforeDecision, setSteps("new", "a", "b"))
 				read(t, c.Store(node))
 				require.NoError(t, resume())
+				require.NoError(t, c.Store(node).Txn().Set("a", "old").Delete("b").Commit(t.Context()))
 			})
 		}
 	}
