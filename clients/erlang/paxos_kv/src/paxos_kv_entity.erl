@@ -58,11 +58,15 @@
 %% At most 1,024 bytes.
 -type id() :: binary().
 
--type options() :: [{idle | remember | shutdown, term()}] | #{
+-type options() :: [{idle | remember | alarms | version | shutdown, term()}] | #{
     %% Stops an instance that has had no request for this many milliseconds (default infinity).
     idle => timeout(),
     %% Restarts an entity without a request, until it exits with the reason normal or is idle.
     remember => boolean(),
+    %% The entities handle the call {paxos_kv, alarm}: see save/2 (default false).
+    alarms => boolean(),
+    %% A host does not start an entity whose state was saved with a higher version (default 0).
+    version => non_neg_integer(),
     %% The milliseconds for a stopping host to move all its entities (default 10,000).
     shutdown => pos_integer()
 }.
@@ -88,6 +92,8 @@
 -define(SHUTDOWN, 10000).
 %% The longest time that a timer accepts on every platform, in milliseconds.
 -define(MAX_TIME, 16#ffffffff).
+%% The highest version that a Go host can read.
+-define(MAX_VERSION, 16#ffffffffffffffff).
 
 %% @doc Returns the child spec of this node's host of the kind Name. The host is registered locally
 %% as Name. If Module is `undefined', it runs no entities and only routes requests. Give all hosts
@@ -107,7 +113,8 @@ start_link(Name, Module, Options) when is_atom(Name), is_atom(Module) ->
 with_defaults(Options) when is_map(Options) ->
     with_defaults(maps:to_list(Options));
 with_defaults(Options) ->
-    Defaults = #{idle => infinity, remember => false, shutdown => ?SHUTDOWN},
+    Defaults = #{idle => infinity, remember => false, alarms => false, version => 0,
+                 shutdown => ?SHUTDOWN},
     maps:merge(Defaults, maps:from_list(lists:map(fun check_option/1, Options))).
 
 check_option({idle, infinity} = Option) ->
@@ -115,7 +122,10 @@ check_option({idle, infinity} = Option) ->
 check_option({Name, Ms} = Option)
   when Name =:= idle orelse Name =:= shutdown, is_integer(Ms), Ms > 0, Ms =< ?MAX_TIME ->
     Option;
-check_option({remember, Remember} = Option) when is_boolean(Remember) ->
+check_option({Name, Flag} = Option)
+  when Name =:= remember orelse Name =:= alarms, is_boolean(Flag) ->
+    Option;
+check_option({version, N} = Option) when is_integer(N), N >= 0, N =< ?MAX_VERSION ->
     Option;
 check_option(Option) ->
     error({bad_option, Option}).
