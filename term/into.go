@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // DecodeInto decodes an encoded term into the variable that v points to. It is the inverse of Encode,
@@ -39,6 +41,10 @@ import (
 //
 // If the term does not fit, DecodeInto returns ErrMisfit, and v may be partly filled.
 func DecodeInto(b []byte, v any) error {
+	var c converter
+	if wrapped, ok := v.(termfmt.Elixir); ok {
+		c.elixir, v = true, wrapped.Value
+	}
 	to := reflect.ValueOf(v)
 	if to.Kind() != reflect.Pointer || to.IsNil() {
 		return fmt.Errorf("%w: DecodeInto takes a pointer, got %T", ErrMisfit, v)
@@ -47,14 +53,23 @@ func DecodeInto(b []byte, v any) error {
 	if err != nil {
 		return err
 	}
-	return into(to.Elem(), t)
+	return c.into(to.Elem(), t)
+}
+
+// converter assigns decoded terms to Go variables.
+type converter struct {
+	elixir bool // Follow the rules of termfmt.Elixir.
 }
 
 // into assigns the decoded term t to v, converting it as DecodeInto describes.
-func into(v reflect.Value, t any) error { return intoAs(v, v.Type(), t) }
+func (c converter) into(v reflect.Value, t any) error { return c.intoAs(v, v.Type(), t) }
 
 // intoAs is into for a v that may be the target of a pointer: see unmarshalerOf.
-func intoAs(v reflect.Value, encodedAs reflect.Type, t any) error {
+func (c converter) intoAs(v reflect.Value, encodedAs reflect.Type, t any) error {
+	if c.meansZero(t, v.Type()) {
+		v.SetZero()
+		return nil
+	}
 	b, isBinary := t.([]byte)
 	if isBinary {
 		if unmarshal := unmarshalerOf(v, encodedAs); unmarshal != nil {
@@ -62,10 +77,12 @@ func intoAs(v reflect.Value, encodedAs reflect.Type, t any) error {
 		}
 	}
 	if intoSpecial(v, t) {
+		c.keepTerm(v)
 		return nil
 	}
 	if from := reflect.ValueOf(t); from.Type().AssignableTo(v.Type()) {
 		v.Set(from)
+		c.keepTerm(v)
 		return nil
 	}
 	ok := false
@@ -76,7 +93,7 @@ func intoAs(v reflect.Value, encodedAs reflect.Type, t any) error {
 			return nil
 		}
 		v.Set(reflect.New(v.Type().Elem()))
-		return intoAs(v.Elem(), v.Type(), t)
+		return c.intoAs(v.Elem(), v.Type(), t)
 	case reflect.Interface:
 		if isNil(t) {
 			v.SetZero()
@@ -85,17 +102,17 @@ func intoAs(v reflect.Value, encodedAs reflect.Type, t any) error {
 		return fmt.Errorf("%w: a term has no Go type; use a concrete type instead of the interface", misfit(v, t))
 	case reflect.Struct:
 		if m, isMap := t.(Map); isMap {
-			return intoStruct(v, m)
+			return c.intoStruct(v, m)
 		}
 		if isBinary {
 			return fmt.Errorf("%w: the type needs a method UnmarshalText or UnmarshalETF", misfit(v, t))
 		}
 	case reflect.Map:
 		if m, isMap := t.(Map); isMap {
-			return intoMap(v, m)
+			return c.intoMap(v, m)
 		}
 	case reflect.Slice, reflect.Array:
-		return intoList(v, t)
+		return c.intoList(v, t)
 	case reflect.String:
 		var s string
 		s, ok = text(t)
@@ -196,7 +213,7 @@ func listOf(s string) etf.List {
 	return list
 }
 
-func intoList(v reflect.Value, t any) error {
+func (c converter) intoList(v reflect.Value, t any) error {
 	var elements []etf.Term
 	switch l := t.(type) {
 	case etf.List:
@@ -214,18 +231,18 @@ func intoList(v reflect.Value, t any) error {
 		return misfit(v, t)
 	}
 	for i, e := range elements {
-		if err := into(v.Index(i), e); err != nil {
+		if err := c.into(v.Index(i), e); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func intoMap(v reflect.Value, m Map) error {
+func (c converter) intoMap(v reflect.Value, m Map) error {
 	v.Set(reflect.MakeMapWithSize(v.Type(), len(m)))
 	for _, pair := range m {
 		key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
-		if err := into(key, pair.Key); err != nil {
+		if err := c.into(key, pair.Key); err != nil {
 			return err
 		}
 		makeComparable(key)
@@ -235,7 +252,7 @@ func intoMap(v reflect.Value, m Map) error {
 		if v.MapIndex(key).IsValid() {
 			return fmt.Errorf("%w: another key of the map has the same Go value", misfit(key, pair.Key))
 		}
-		if err := into(value, pair.Value); err != nil {
+		if err := c.into(value, pair.Value); err != nil {
 			return err
 		}
 		v.SetMapIndex(key, value)
@@ -278,7 +295,7 @@ func comparableOf(t any) reflect.Value {
 	return pointer
 }
 
-func intoStruct(v reflect.Value, m Map) error {
+func (c converter) intoStruct(v reflect.Value, m Map) error {
 	given := make(map[string]any, len(m))
 	for _, pair := range m {
 		switch name := pair.Key.(type) {
@@ -294,7 +311,7 @@ func intoStruct(v reflect.Value, m Map) error {
 		if !found || !f.IsExported() {
 			continue
 		}
-		if err := into(v.Field(i), value); err != nil {
+		if err := c.into(v.Field(i), value); err != nil {
 			return fmt.Errorf("field %s: %w", f.Name, err)
 		}
 	}

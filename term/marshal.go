@@ -33,7 +33,7 @@ func omittedField[M any](v reflect.Value, b []byte, marshal func(M) ([]byte, err
 	// Reflection does not distinguish a promoted method from one that the struct declares, whose
 	// inverse may compute the other fields.
 	decoded := reflect.New(v.Type()).Elem()
-	if into(decoded, bytes.Clone(b)) != nil {
+	if (converter{}).into(decoded, bytes.Clone(b)) != nil {
 		return ""
 	}
 	for i := range fields.NumField() {

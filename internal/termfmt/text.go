@@ -10,3 +10,11 @@ type Text struct{ Value any }
 func IsNamedBytes(v reflect.Value) bool {
 	return v.Kind() == reflect.Slice && v.Type().Elem() == reflect.TypeFor[byte]() && v.Type().Name() != ""
 }
+
+// Elixir makes package term follow the conventions of Elixir for Value. Encode treats it as a Text
+// in which nil and nil pointers are the atom nil.
+//
+// For DecodeInto, Value is the pointer. The atom nil is then the zero value of every type that
+// cannot store an atom as such. An any keeps its term under these conventions: it gets a string for
+// a binary, and an etf.List for a list of bytes.
+type Elixir struct{ Value any }
