@@ -142,6 +142,10 @@ func (st *state) admit(c call, r request.ToProposer) (job, error) {
 	case request.BallotClock:
 		c.caller.Reply(r.Reply(b.Store()))
 		return nil, nil
+	case request.QuorumTime:
+		return c.reserve(r.Target, noKey, func(ctx context.Context) etf.Term {
+			return r.Reply(b.Store().Clocks.Bounds(ctx))
+		})
 	case request.Config:
 		return admitConfig(c, r)
 	case request.Lock:

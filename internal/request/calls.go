@@ -135,6 +135,7 @@ func DeletePrefixCall(prefix any) Call  { return change("delete_prefix", prefix)
 func EmptyCall() Call                   { return change("empty") }
 func GenerationCall() Call              { return query(bucket.Proposer, "generation") }
 func BallotClockCall() Call             { return query(bucket.Proposer, "ballot_clock") }
+func QuorumTimeCall() Call              { return query(bucket.Proposer, "quorum_time") }
 func BucketsCall() Call                 { return query(bucket.Acceptor, "buckets") }
 func DeclareEmptiableCall() Call        { return query(bucket.Acceptor, "declare_emptiable") }
 func RaiseTokensCall(token uint64) Call { return query(bucket.Acceptor, "raise_tokens", token) }

@@ -52,6 +52,7 @@ func TestCallsParseAsTheirRequests(t *testing.T) {
 		{UnlockCall("k", AnyRev), Unlock{}}, {RegisterCall("n", calledPID), Register{}}, {UnregisterCall("n"), Unregister{}},
 		{KeysCall().With(OptPage(nil), OptLimit(1), OptPrefix("p"), OptEntries), Keys{}},
 		{EmptyCall().With(OptGeneration(calledRev)), Empty{}}, {GenerationCall(), Generation{}}, {BallotClockCall(), BallotClock{}},
+		{QuorumTimeCall(), QuorumTime{}},
 		{BucketsCall(), Buckets{}}, {DeclareEmptiableCall(), DeclareEmptiable{}}, {RaiseTokensCall(1), RaiseTokens{}},
 		{WatchCall(calledPID), Watch{}}, {UnwatchCall(calledPID, "k"), Unwatch{}}, {LostCall(calledPID, "k", rev), Lost{}},
 		{ReportCall(), Report{}}, {QuorumCall(), Quorum{}}, {NodesAndSizeCall(), NodesAndClusterSize{}},

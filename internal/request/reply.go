@@ -2,6 +2,7 @@ package request
 
 import (
 	"errors"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -70,6 +71,14 @@ func (Generation) Reply(current paxos.Rev, err error) etf.Term {
 		return ReadError(err)
 	}
 	return OK(revOrNone(current))
+}
+
+// Reply returns {ok, LowerUs, UpperUs}. An unknown lower bound is 0.
+func (QuorumTime) Reply(reached, latest time.Time, err error) etf.Term {
+	if err != nil {
+		return ReadError(err)
+	}
+	return etf.Tuple{etf.Atom("ok"), max(reached.UnixMicro(), 0), latest.UnixMicro()}
 }
 
 // Reply returns {ok, Counter, SystemTimeUs}.

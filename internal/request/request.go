@@ -86,6 +86,8 @@ func Parse(message any, rawReply bool) (Request, error) {
 		return Empty{o.Target, o.Generation}, nil
 	case "generation":
 		return Generation{o.Target}, nil
+	case "quorum_time":
+		return QuorumTime{o.Target}, nil
 	case "ballot_clock":
 		return BallotClock{o.Target}, nil
 	case "keys":
@@ -110,7 +112,7 @@ func Parse(message any, rawReply bool) (Request, error) {
 var arities = map[etf.Atom]int{
 	"put": 4, "release": 4, "time_left": 4,
 	"get": 3, "pid": 3, "node": 3, "info": 3, "raise_tokens": 3, "promise_tokens": 3,
-	"keys": 2, "empty": 2, "buckets": 2, "generation": 2, "ballot_clock": 2, "declare_emptiable": 2,
+	"keys": 2, "empty": 2, "buckets": 2, "generation": 2, "ballot_clock": 2, "quorum_time": 2, "declare_emptiable": 2,
 }
 
 var fields = map[etf.Atom]Field{"get": ValueField, "pid": PIDField, "node": NodeField}

@@ -129,6 +129,9 @@ type Generation struct{ Target }
 // BallotClock is {ballot_clock, Opts}.
 type BallotClock struct{ Target }
 
+// QuorumTime is {quorum_time, Opts}.
+type QuorumTime struct{ Target }
+
 // Keys is {keys, Opts}.
 type Keys struct {
 	Target
@@ -176,6 +179,7 @@ func (Release) toProposer()     {}
 func (Empty) toProposer()       {}
 func (Generation) toProposer()  {}
 func (BallotClock) toProposer() {}
+func (QuorumTime) toProposer()  {}
 
 func (Get) toLearner()      {}
 func (TimeLeft) toLearner() {}
