@@ -173,7 +173,7 @@ const maxPooledBytes = 64 << 10
 func checkLimits(b *Bucket, q *Query, value paxos.Value) (int, error) {
 	l, ties := b.Store().Limits(), q.Ties
 	switch n := len(ties); {
-	case len(value) > l.Value && len(value)-ownerBytes(q.Key, value) > l.Value:
+	case len(value) > l.Value && len(value)-overheadBytes(q.Key, value) > l.Value:
 		return 0, driver.TooLarge("value", len(value), l.Value)
 	case n > l.Ties:
 		return 0, fmt.Errorf("%w: the put has %d ties, and at most %d are allowed", status.ErrTooLarge, n, l.Ties)
@@ -194,12 +194,12 @@ func checkLimits(b *Bucket, q *Query, value paxos.Value) (int, error) {
 	return len(value) + keys + len(ties)*driver.TieBytes, nil
 }
 
-// ownerBytes returns the size of the owner if key is the record of an entity, and otherwise 0.
-func ownerBytes(key any, value paxos.Value) int {
+// overheadBytes is entitykey.OverheadBytes if key is the record of an entity, and otherwise 0.
+func overheadBytes(key any, value paxos.Value) int {
 	if encoded, err := term.Key(key); err != nil || !entitykey.IsRecordKey(encoded) {
 		return 0
 	}
-	return entitykey.OwnerBytes(term.Raw(value))
+	return entitykey.OverheadBytes(term.Raw(value))
 }
 
 // Release erases the entry of q.Key as Bucket.Release does. It reads the entry first, and returns ErrRefused if the

@@ -58,8 +58,12 @@ func countHosts(ctx context.Context, s *bucket.Store) (keys int, draining bool, 
 			if err != nil {
 				return 0, false, err
 			}
+			key := bucket.TermOf(e.Key)
+			if _, isInfo := entitykey.ParseInfoKey(key); isInfo || entitykey.IsIndexKey(key) {
+				continue
+			}
 			keys++
-			_, isHost := entitykey.ParseHostKey(bucket.TermOf(e.Key))
+			_, isHost := entitykey.ParseHostKey(key)
 			draining = draining || isHost && entitykey.HostState(term.Raw(e.Entry.Value)) == entitykey.Draining
 		}
 	}

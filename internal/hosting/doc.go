@@ -5,7 +5,7 @@
 //	Host      one kind on one node: its key, the drain, and the routing of requests
 //	registry  the Hosts of a node, which route until the last one has drained
 //	router    the process in the host key, which exchanges requests with other hosts
-//	tenure    the time for which a Host holds its key, with its moves and scans
+//	tenure    the time for which a Host holds its key, with its moves and its use of the index
 //	slot      one entity in a tenure, which carries out the actions of a lifecycle.Machine
 //	Instance  one run of an entity, with its process and its record in the store
 //

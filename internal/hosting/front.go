@@ -104,7 +104,8 @@ func (*front) HandleDirect(p *gen.ServerProcess, _ etf.Ref, message any) (any, g
 	return p.State.(*Host).instances(), gen.DirectStatusOK
 }
 
-// parsePlain parses {call, Id, Request}, {call, Id, Request, TimeoutMs}, {cast, Id, Message} and {start, Id}.
+// parsePlain parses {call, Id, Request}, {call, Id, Request, TimeoutMs}, {cast, Id, Message},
+// {start, Id} and {delete, Id}.
 func parsePlain(message any) (r Request, deadline time.Time, ok bool) {
 	parts := elements(message, 4)
 	if len(parts) < 2 {
@@ -113,8 +114,10 @@ func parsePlain(message any) (r Request, deadline time.Time, ok bool) {
 	r, ok = parseTarget(parts[0], parts[1])
 	deadline = time.Now().Add(DefaultTimeout)
 	switch {
-	case !ok, r.Op == Start:
-		return r, deadline, ok && len(parts) == 2
+	case !ok, r.Op == Stop, r.Op == Fire:
+		return r, deadline, false
+	case !r.Op.HasPayload():
+		return r, deadline, len(parts) == 2
 	case r.Op == Call && len(parts) == 4:
 		deadline, ok = parseDeadline(parts[3])
 	case len(parts) != 3:
@@ -130,7 +133,7 @@ func (h *Host) plainReply(op Op, o outcome, caller etf.Pid) etf.Term {
 	switch {
 	case o.verdict != succeeded:
 		return o.term()
-	case op == Cast:
+	case op == Cast, op == Delete:
 		return etf.Atom(succeeded)
 	case caller.Node != h.self.Node && h.store.Peers().Transport().IsErgo(string(caller.Node)):
 		return etf.Tuple{etf.Atom(succeeded), peers.ForErgo(o.value)}

@@ -36,7 +36,7 @@ func TestUndecodableReplyIsIndeterminate(t *testing.T) {
 }
 
 func TestOversizedRequestIsNeverBusy(t *testing.T) {
-	h := &Host{routing: load{requests: 65536}}
+	h := &Host{stats: new(status.KindStats), routing: load{requests: 65536}}
 	payload := make([]byte, 64<<20+1)
 	for _, c := range []struct {
 		request Request

@@ -38,9 +38,9 @@ var errorOf = map[verdict]error{
 	unavailable:   ErrUnavailable,
 	ignored:       ErrIgnore,
 	indeterminate: fmt.Errorf("%w: no reply; the entity may have handled the request", status.ErrIndeterminate),
-	busy:          fmt.Errorf("%w: too many requests wait for the entity or its host; retry later", status.ErrBusy),
+	busy:          fmt.Errorf("%w: too many requests wait for the entity or its host, so this one would not finish in time; retry later", status.ErrBusy),
 	tooLarge:      fmt.Errorf("%w: an id is limited to %d bytes, and a request to %d", status.ErrTooLarge, entitykey.MaxIDBytes, maxPayloadBytes),
-	badRequest:    errors.New("the entity's host cannot decode the request"),
+	badRequest:    errors.New("the entity's host cannot decode the request, or its release lacks the operation"),
 }
 
 // outcome is the reply of a host.

@@ -86,7 +86,7 @@ func newKeys() *memoryKeys { return &memoryKeys{entries: make(map[string]paxos.E
 // tenure puts the key of a new host, which knows no other hosts.
 func (m *memoryKeys) tenure(t *testing.T, singleton bool) *records {
 	rs := &records{ctx: t.Context(), store: m, kind: etf.Atom("kind"), singleton: singleton, inFlight: make(chan struct{}, 1),
-		isLive: func(owner) bool { return false }}
+		isLive: func(owner) bool { return false }, inBackground: func(f func()) { f() }}
 	rs.hostKey = (&Host{spec: spec{kind: rs.kind, singleton: singleton}}).keyOf
 	rs.owner.Pid = etf.Pid{Node: "n@h", ID: m.counter + 1, Creation: 1}
 	rs.owner.Token = m.set(rs.hostKey(rs.owner.Pid), entitykey.Serving).Rev.Counter
@@ -106,22 +106,22 @@ func TestClaimFencesPreviousOwner(t *testing.T) {
 	m := newKeys()
 	first, second := m.tenure(t, false), m.tenure(t, false)
 	stale := claimed(t, first)
-	require.NoError(t, stale.save(encoded(1)))
+	require.NoError(t, stale.save(encoded(1), keepAlarm))
 	require.Equal(t, ownedError{first.owner}, second.open("id").claim(nil))
 
 	m.erase(first)
 	successor := claimed(t, second)
-	require.Equal(t, encoded(1), successor.state)
-	require.ErrorIs(t, stale.save(encoded(2)), status.ErrChanged)
+	require.Equal(t, encoded(1), successor.saved.State)
+	require.ErrorIs(t, stale.save(encoded(2), keepAlarm), status.ErrChanged)
 	stale.release(entitykey.Idle)
-	require.NoError(t, successor.save(encoded(3)), "the stale instance has changed nothing")
+	require.NoError(t, successor.save(encoded(3), keepAlarm), "the stale instance has changed nothing")
 }
 
 func TestClaimOfReleasedRecordIsOneSwap(t *testing.T) {
 	m := newKeys()
 	rs := m.tenure(t, false)
-	m.set(rs.key("id"), entitykey.RecordValue(entitykey.Wanted, encoded(5)))
-	require.Equal(t, encoded(5), claimed(t, rs).state)
+	m.set(rs.key("id"), etf.Tuple{entitykey.Wanted, encoded(5)})
+	require.Equal(t, encoded(5), claimed(t, rs).saved.State)
 	require.Zero(t, m.puts)
 	require.Equal(t, 1, m.swaps)
 }
@@ -130,14 +130,14 @@ func TestOutdatedReplicaDoesNotMisleadClaim(t *testing.T) {
 	m := newKeys()
 	first, second := m.tenure(t, false), m.tenure(t, false)
 	key := first.key("id")
-	owned := m.set(key, entitykey.RecordValue(first.owner.Term(), encoded(1))).Entry
-	released := m.set(key, entitykey.RecordValue(entitykey.Idle, encoded(2))).Entry
+	owned := m.set(key, etf.Tuple{first.owner.Term(), encoded(1)}).Entry
+	released := m.set(key, etf.Tuple{entitykey.Idle, encoded(2)}).Entry
 	for _, m.outdated = range []*paxos.Entry{&owned, &released} {
-		m.set(key, entitykey.RecordValue(entitykey.Idle, encoded(3)))
-		require.Equal(t, encoded(3), claimed(t, second).state)
+		m.set(key, etf.Tuple{entitykey.Idle, encoded(3)})
+		require.Equal(t, encoded(3), claimed(t, second).saved.State)
 		require.Equal(t, ownedError{second.owner}, first.open("id").claim(nil))
 		m.set(key, nil)
-		require.Nil(t, claimed(t, second).state)
+		require.Nil(t, claimed(t, second).saved.State)
 	}
 }
 
@@ -150,9 +150,9 @@ func TestIndeterminateSaveTakesEffectOnce(t *testing.T) {
 			m := newKeys()
 			r := claimed(t, m.tenure(t, false))
 			m.lose = lose
-			require.NoError(t, r.save(encoded(1)))
+			require.NoError(t, r.save(encoded(1), keepAlarm))
 			require.Equal(t, 1, m.swaps)
-			require.NoError(t, r.save(encoded(2)), "it has learned the new rev")
+			require.NoError(t, r.save(encoded(2), keepAlarm), "it has learned the new rev")
 		})
 	}
 }
@@ -164,44 +164,44 @@ func TestIndeterminateSaveIsNotConfirmedByAnotherWrite(t *testing.T) {
 		r := claimed(t, first)
 		m.lose = func(func()) {
 			m.erase(first)
-			require.NoError(t, claimed(t, second).save(encoded(1)))
+			require.NoError(t, claimed(t, second).save(encoded(1), keepAlarm))
 		}
-		require.ErrorIs(t, r.save(encoded(1)), status.ErrIndeterminate)
+		require.ErrorIs(t, r.save(encoded(1), keepAlarm), status.ErrIndeterminate)
 	})
 	t.Run("same owner", func(t *testing.T) {
 		m := newKeys()
 		r := claimed(t, m.tenure(t, false))
-		m.lose = func(func()) { m.set(r.key(r.id), entitykey.RecordValue(r.owner.Term(), encoded(9))) }
-		require.ErrorIs(t, r.save(encoded(1)), status.ErrIndeterminate)
+		m.lose = func(func()) { m.set(r.key(r.id), etf.Tuple{r.owner.Term(), encoded(9)}) }
+		require.ErrorIs(t, r.save(encoded(1), keepAlarm), status.ErrIndeterminate)
 	})
 }
 
 func TestIndeterminateClaimAndReleaseKeepState(t *testing.T) {
 	m := newKeys()
 	rs := m.tenure(t, false)
-	m.set(rs.key("id"), entitykey.RecordValue(entitykey.Idle, encoded(5)))
+	m.set(rs.key("id"), etf.Tuple{entitykey.Idle, encoded(5)})
 	m.lose = func(apply func()) { apply() }
 	r := claimed(t, rs)
 	m.lose = func(apply func()) { apply() }
 	r.release(entitykey.Wanted)
-	require.Equal(t, encoded(5), claimed(t, m.tenure(t, false)).state)
+	require.Equal(t, encoded(5), claimed(t, m.tenure(t, false)).saved.State)
 }
 
 func TestReleaseKeepsRestoredState(t *testing.T) {
 	m := newKeys()
 	r := claimed(t, m.tenure(t, false))
-	m.set(r.key(r.id), entitykey.RecordValue(r.owner.Term(), encoded(9)))
+	m.set(r.key(r.id), etf.Tuple{r.owner.Term(), encoded(9)})
 	r.release(entitykey.Idle)
-	require.Equal(t, encoded(9), claimed(t, m.tenure(t, false)).state)
+	require.Equal(t, encoded(9), claimed(t, m.tenure(t, false)).saved.State)
 }
 
 func TestStaleSingletonCannotClaimLate(t *testing.T) {
 	m := newKeys()
 	stale := m.tenure(t, true).open("")
 	successor := m.tenure(t, true).open("")
-	require.NoError(t, successor.save(encoded(1)))
+	require.NoError(t, successor.save(encoded(1), keepAlarm))
 	successor.release(entitykey.Idle)
-	require.ErrorIs(t, stale.save(encoded(2)), status.ErrErased)
+	require.ErrorIs(t, stale.save(encoded(2), keepAlarm), status.ErrErased)
 
 	state, err := m.tenure(t, true).open("").load()
 	require.NoError(t, err)
@@ -232,7 +232,7 @@ func TestUnknownErrorOfSaveIsIndeterminate(t *testing.T) {
 	for cause, want := range map[error]bool{errors.New("new cause"): true, status.ErrTooLarge: false, status.ErrChanged: false} {
 		r := claimed(t, newKeys().tenure(t, false))
 		r.store = failingSwaps{r.store, cause}
-		err := r.save(encoded(1))
+		err := r.save(encoded(1), keepAlarm)
 		require.ErrorIs(t, err, cause)
 		require.Equal(t, want, errors.Is(err, status.ErrIndeterminate), cause)
 	}

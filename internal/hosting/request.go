@@ -32,15 +32,25 @@ const (
 	Call  Op = "call"
 	Cast  Op = "cast"
 	Start Op = "start"
+	// Stop stops the instance as if it were idle, and Delete also deletes the record.
+	Stop   Op = "stop"
+	Delete Op = "delete"
+	// Fire handles the alarm before its time.
+	Fire Op = "fire"
+	// dueAlarm is queued by the instance itself.
+	dueAlarm Op = "alarm"
 )
+
+// HasPayload reports whether the operation carries a message for the actor.
+func (op Op) HasPayload() bool { return op == Call || op == Cast }
 
 // Request is a request for an entity.
 type Request struct {
 	Op Op
 	ID string
-	// Payload is empty for Start.
+	// Payload is empty unless Op.HasPayload.
 	Payload term.Raw
-	// scanned is the entity's record, if a scan has just read it.
+	// scanned is the entity's record, if a pass over the index has just read it.
 	scanned *paxos.Entry
 }
 
@@ -54,7 +64,7 @@ func (r *Request) size() int { return len(r.ID) + len(r.Payload) }
 func parseTarget(op, id any) (r Request, ok bool) {
 	binary, ok := as[[]byte](id)
 	r = Request{Op: Op(atom(op)), ID: string(binary)}
-	return r, ok && (r.Op == Call || r.Op == Cast || r.Op == Start)
+	return r, ok && (r.Op.HasPayload() || r.Op.isDismissal() || r.Op == Start || r.Op == Fire)
 }
 
 // parseDeadline converts the timeout in a message, in milliseconds.
@@ -69,6 +79,10 @@ type attempt struct {
 	deadline time.Time
 	// respond is called once, without the host's mutex. It does not block.
 	respond func(outcome)
+	// hasWaited is set if the instance had other requests when it took this one.
+	hasWaited bool
+	// reached, for dueAlarm, is a time that the quorum has reached, in Unix milliseconds.
+	reached int64
 
 	answered bool
 	outcome  outcome
@@ -113,14 +127,20 @@ func (q *queue) push(a *attempt) {
 	q.load.add(&a.Request)
 }
 
+// first returns the oldest attempt, or nil.
+func (q *queue) first() *attempt {
+	if e := q.attempts.Front(); e != nil {
+		return e.Value.(*attempt)
+	}
+	return nil
+}
+
 // pop removes and returns the oldest attempt, or nil.
 func (q *queue) pop() *attempt {
-	first := q.attempts.Front()
-	if first == nil {
-		return nil
+	a := q.first()
+	if a != nil {
+		q.remove(a)
 	}
-	a := first.Value.(*attempt)
-	q.remove(a)
 	return a
 }
 

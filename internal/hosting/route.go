@@ -82,6 +82,7 @@ func (h *Host) routeAsync(ctx context.Context, r Request, deadline time.Time, do
 	h.mu.Lock()
 	defer h.unlock()
 	if !h.routing.admits(&r) {
+		h.stats.Refusals.Add(1)
 		go done(outcome{verdict: busy})
 		return
 	}
@@ -117,7 +118,7 @@ func (h *Host) route(ctx context.Context, r Request, deadline time.Time) outcome
 	for attempts := 1; ctx.Err() == nil && h.alive.Err() == nil; attempts++ {
 		to := o.owner
 		if o.verdict != moved {
-			to = h.members.Load().place(r.ID)
+			to = h.members.Load().place(r.ID, anyVersion)
 		}
 		if to == (etf.Pid{}) && h.store.Gate.Err() != nil {
 			break // as when all nodes stop; waiting for a host would only delay the stop

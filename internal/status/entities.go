@@ -12,6 +12,13 @@ type KindStats struct {
 	Running atomic.Int64
 	// Moves counts the instances that were stopped for a move or a drain.
 	Starts, Moves, FailedStarts, FailedSaves atomic.Uint64
+	// Alarms counts the attempts to handle an alarm. LateAlarms counts the first attempts that
+	// began over 1 s after its time, and FailedAlarms the failures after which it is repeated.
+	Alarms, LateAlarms, FailedAlarms atomic.Uint64
+	// Refusals counts the requests that got busy.
+	Refusals atomic.Uint64
+	// UnmergedSaves counts the saves that could not keep the fields that the code does not know.
+	UnmergedSaves atomic.Uint64
 }
 
 // EntityStats has the KindStats of a node. All singletons count as one kind.

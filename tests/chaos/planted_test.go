@@ -94,7 +94,7 @@ var planted = map[string]struct {
 		[]string{"-entities", "-faults=slow"}, repeatedIncrement + "|" + refusedIncrement},
 	"an entity's save that is not fenced": {
 		[]overlay.Edit{{File: "internal/hosting/record.go", Old: "	if uncertain && errors.Is(err, status.ErrChanged) {\n", New: `	for errors.Is(err, status.ErrChanged) {
-		a, uncertain, err = r.swap(a.Rev, entitykey.RecordValue(r.owner.Term(), state))
+		a, uncertain, err = r.swap(a.Rev, next.Value(r.owner.Term()))
 	}
 	if uncertain && errors.Is(err, status.ErrChanged) {
 `}},

@@ -10,7 +10,7 @@ func ofEntities(test string) check { return check{pkg: entityPackage, test: "^" 
 var entities = []fault{
 	{"an unfenced save",
 		one("internal/hosting/record.go", "	if uncertain && errors.Is(err, status.ErrChanged) {\n", `	for errors.Is(err, status.ErrChanged) {
-		a, uncertain, err = r.swap(a.Rev, entitykey.RecordValue(r.owner.Term(), state))
+		a, uncertain, err = r.swap(a.Rev, next.Value(r.owner.Term()))
 	}
 	if uncertain && errors.Is(err, status.ErrChanged) {
 `),
@@ -22,6 +22,6 @@ var entities = []fault{
 		one("internal/cleanstop/cleanstop.go", "	s.Drain()\n", ""),
 		ofEntities("TestCloseWaitsForSaveInTerminate"), "the increment was lost"},
 	{"a claim from a live host",
-		one("internal/hosting/record.go", "gone || previous == (owner{})", "gone || true || previous == (owner{})"),
+		one("internal/hosting/records.go", "gone || previous == (owner{})", "gone || true || previous == (owner{})"),
 		ofEntities("TestClaimWaitsForLiveOwner"), "the entity was claimed from a live host"},
 }

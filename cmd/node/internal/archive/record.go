@@ -41,9 +41,9 @@ type Record struct {
 	ties       []keyTie
 	// valueDigest is set if the backup has no value.
 	valueDigest string
-	// isEntity marks the record of an entity, whose ownerBytes the limit on values leaves out.
-	isEntity   bool
-	ownerBytes int
+	// isEntity marks the record of an entity, whose overheadBytes the limit on values leaves out.
+	isEntity      bool
+	overheadBytes int
 }
 
 type digest = [sha256.Size]byte
@@ -115,7 +115,7 @@ func (r *Record) Check(bucket string, limits driver.Limits) error {
 		is, max       int
 	}{
 		{"the key has %d bytes", "key", r.key.length, limits.Key},
-		{"the value has %d bytes", "value", r.value.length - r.ownerBytes, limits.Value},
+		{"the value has %d bytes", "value", r.value.length - r.overheadBytes, limits.Value},
 		{"it has %d ties", "ties", ties, limits.Ties},
 		{"the keys that it is tied to have %d bytes", "key", tiedBytes, limits.Key},
 	} {
@@ -201,7 +201,7 @@ func (a *Archive) parseValue(r *Record, text string) error {
 		return fmt.Errorf("value: %w", err)
 	}
 	if r.isEntity {
-		r.ownerBytes = entitykey.OwnerBytes(encoded)
+		r.overheadBytes = entitykey.OverheadBytes(encoded)
 	}
 	r.value, err = a.spool.add(encoded)
 	return err

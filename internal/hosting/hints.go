@@ -1,0 +1,80 @@
+package hosting
+
+import (
+	"errors"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// A hint makes a host examine a record, which alone decides whether the entity starts. A surplus
+// hint costs a read, and a missing one loses an alarm. So a hint is deleted only by a rev that was
+// known before the record proved it obsolete. docs/entities.md has the safety argument.
+
+// putHint creates a hint, unless it exists.
+func (rs *records) putHint(hint entitykey.Hint) (bucket.Answer, error) {
+	return rs.put(hint.Key(rs.kind), entitykey.HintValue)
+}
+
+// renewHint creates a hint or gives it a new rev, so that each delete that was decided earlier
+// fails.
+func (rs *records) renewHint(hint entitykey.Hint) (paxos.Rev, error) {
+	return rs.overwrite(hint.Key(rs.kind), entitykey.HintValue)
+}
+
+// deleteHint deletes one rev of a hint. After a failure the hint stays until it is due.
+func (rs *records) deleteHint(hint entitykey.Hint, rev paxos.Rev) {
+	_, _ = rs.store.swap(rs.ctx, hint.Key(rs.kind), rev, nil)
+}
+
+// discardHint deletes, in the background, a hint that a swap of the record has made obsolete. rev
+// is one that the hint had before that swap, or zero.
+func (rs *records) discardHint(hint entitykey.Hint, rev paxos.Rev) {
+	rs.inBackground(func() {
+		if !rev.IsZero() {
+			rs.deleteHint(hint, rev)
+		} else if a, err := rs.get(hint.Key(rs.kind)); err == nil {
+			_, _ = rs.checkHint(hint, a.Rev) // see deleteHint
+		}
+	})
+}
+
+// readRecord is an entry of a record, with its parsed value.
+type readRecord struct {
+	entry paxos.Entry
+	entitykey.Record
+}
+
+// checkHint reads the record of a hint whose rev the caller has read. It returns the record if the
+// entity has to start, and deletes the hint if that is obsolete.
+func (rs *records) checkHint(hint entitykey.Hint, rev paxos.Rev) (*readRecord, error) {
+	a, err := rs.get(rs.key(hint.ID))
+	if errors.Is(err, status.ErrNotFound) {
+		rs.deleteHint(hint, rev)
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	value, err := entitykey.ParseRecord(term.Raw(a.Value))
+	if err != nil {
+		return nil, nil // a later release may need the hint
+	}
+	r := &readRecord{a.Entry, value}
+	if !r.mayNeed(hint) {
+		rs.deleteHint(hint, rev)
+		return nil, nil
+	}
+	return r, nil
+}
+
+// mayNeed reports whether the record needs a hint, or may after a save that is in flight.
+func (r *readRecord) mayNeed(hint entitykey.Hint) bool {
+	if !hint.IsAlarm() {
+		return !r.Idle
+	}
+	isSavePossible := r.entry.Rev.Counter <= hint.Token
+	return isSavePossible || r.Alarm.Hint(hint.ID) == hint
+}

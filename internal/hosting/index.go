@@ -1,0 +1,172 @@
+package hosting
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"math/rand/v2"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/hosting/lifecycle"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// This file starts the entities whose hints are due: remembered ones in passes, and those with
+// alarms in polls.
+
+const (
+	// minPassInterval is the shortest time between periodic passes.
+	minPassInterval = 10 * time.Second
+	// passIntervalFactor is that time in durations of the last pass, which bounds the share of
+	// passes in the host's time.
+	passIntervalFactor = 100
+	// passRetryDelay is the delay before a failed pass is repeated.
+	passRetryDelay = time.Second
+
+	// alarmPollInterval is the time between polls.
+	alarmPollInterval = time.Second
+	// alarmLookahead is how early a poll starts an entity, whose instance awaits the exact time.
+	alarmLookahead = 1500 * time.Millisecond
+	// fullPollFactor is the time between full polls in durations of the last one, up to
+	// maxFullPollInterval. They are slow while a member is down, because deleted hints then stay in
+	// the indexes of the others.
+	fullPollFactor      = 20
+	maxFullPollInterval = time.Minute
+
+	// firstAlarmTime separates the hints of alarms from those of remembered entities.
+	firstAlarmTime = 1
+)
+
+// repeatPass calls pass at once, after each signal, and periodically, until ctx is canceled.
+func repeatPass(ctx context.Context, changed signal, pass func(periodic bool) error) {
+	changed.send() // the previous tenure may have taken the signal
+	for delay := minPassInterval; ; {
+		periodic := false
+		select {
+		case <-changed:
+		case <-time.After(delay + rand.N(delay/10)):
+			periodic = true
+		case <-ctx.Done():
+			return
+		}
+		began := time.Now()
+		delay = passRetryDelay
+		if pass(periodic) == nil {
+			delay = max(minPassInterval, passIntervalFactor*time.Since(began))
+		}
+	}
+}
+
+// restartRemembered starts the absent remembered entities until ctx is canceled. Another live owner
+// usually moves an entity itself, so only a periodic pass includes those.
+func (t *tenure) restartRemembered(ctx context.Context) {
+	repeatPass(ctx, t.host.freed, func(periodic bool) error {
+		return t.visitHints(ctx, 0, firstAlarmTime, periodic)
+	})
+}
+
+// pollAlarms starts the entities whose alarms are almost due, until ctx is canceled. A full poll
+// begins at the first alarm, and any other at the time of the previous poll.
+func (t *tenure) pollAlarms(ctx context.Context) {
+	h := t.host
+	var previous, nextFull time.Time
+	var placement *members
+	for ctx.Err() == nil {
+		began, now, current := time.Now(), h.now(), h.members.Load()
+		from := previous.UnixMilli()
+		isFull := current != placement || began.After(nextFull) || now.Before(previous)
+		if isFull {
+			from = firstAlarmTime
+		}
+		err := t.visitHints(ctx, from, now.Add(alarmLookahead).UnixMilli(), true)
+		took := time.Since(began)
+		if err != nil {
+			nextFull = began
+		} else if isFull {
+			nextFull = began.Add(min(fullPollFactor*took, maxFullPollInterval))
+		}
+		previous, placement = now, current
+		sleep.For(ctx, max(alarmPollInterval-took, alarmPollInterval/4))
+	}
+}
+
+// visitHints starts the entities of the hints from one time to before another, or deletes the
+// hints. It reads only those that are this host's task. withOwned includes the entities of other
+// live owners.
+func (t *tenure) visitHints(ctx context.Context, from, to int64, withOwned bool) error {
+	h := t.host
+	all, prefixErr := bucket.WithPrefix(entitykey.HintsOf(h.kind))
+	after, afterErr := t.bucket.Key(entitykey.BeforeHints(h.kind, from))
+	before, beforeErr := t.bucket.Key(entitykey.BeforeHints(h.kind, to))
+	if err := errors.Join(prefixErr, afterErr, beforeErr); err != nil {
+		return err
+	}
+	unattended := all.Where(func(key string) bool {
+		hint, ok := entitykey.ParseHint(term.Raw(key))
+		return ok && h.members.Load().place(hint.ID, anyVersion) == h.self && !t.attend(hint)
+	})
+	return forEach(bucket.Between(ctx, t.bucket, unattended, after, before), func(e watch.Event) error {
+		hint, _ := entitykey.ParseHint(bucket.TermOf(e.Key))
+		r, err := t.records.checkHint(hint, e.Entry.Rev)
+		if r == nil || !withOwned && r.Owner != t.owner && h.isKnownLive(r.Owner) {
+			return err
+		}
+		return t.startDue(ctx, hint.ID, r)
+	})
+}
+
+// attend passes a due hint to the entity's slot, and reports whether there is one that covers it.
+func (t *tenure) attend(hint entitykey.Hint) bool {
+	t.host.mu.Lock()
+	defer t.host.unlock()
+	s := t.slots[hint.ID]
+	if s == nil || s.instance == nil || !hint.IsAlarm() {
+		return s != nil
+	}
+	s.instance.arm() // the estimate of the time may have changed since its timer was started
+	return s.record.meta().Alarm.Hint(hint.ID) == hint
+}
+
+// startDue starts the entity of a record that has just been read. If a restore has replaced the
+// record of a running instance, it stops that instead, and the next poll starts a successor.
+func (t *tenure) startDue(ctx context.Context, id string, r *readRecord) error {
+	h := t.host
+	in := t.instanceOf(id)
+	switch {
+	case in != nil && in.record.precedes(r.entry.Rev):
+		in.slot.report(lifecycle.Evicted)
+	case in != nil, !h.members.Load().canRun(r.Version):
+	case !h.restart(ctx, id, &r.entry):
+		return ErrUnavailable
+	}
+	return nil
+}
+
+// instanceOf returns the instance of an entity, or nil. It takes the mutex.
+func (t *tenure) instanceOf(id string) *Instance {
+	t.host.mu.Lock()
+	defer t.host.unlock()
+	if s := t.slots[id]; s != nil {
+		return s.instance
+	}
+	return nil
+}
+
+// forEach calls visit for a bounded number of entries at a time, also after an error of visit.
+func forEach(entries iter.Seq2[watch.Event, error], visit func(watch.Event) error) error {
+	var visits errgroup.Group
+	visits.SetLimit(maxConcurrent)
+	for e, err := range entries {
+		if err != nil {
+			return errors.Join(err, visits.Wait())
+		}
+		visits.Go(func() error { return visit(e) })
+	}
+	return visits.Wait()
+}
