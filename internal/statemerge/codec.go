@@ -1,0 +1,187 @@
+package statemerge
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// Mode selects the terms of strings and nil.
+type Mode int
+
+const (
+	// Plain has the conventions of package term.
+	Plain Mode = iota
+	// Elixir has those of termfmt.Elixir.
+	Elixir
+)
+
+// Encode is term.Encode in this mode.
+func (m Mode) Encode(v any) (term.Raw, error) { return term.Encode(m.Wrap(v)) }
+
+// Decode is term.DecodeInto in this mode.
+func (m Mode) Decode(raw term.Raw, v any) error { return term.DecodeInto(raw, m.Wrap(v)) }
+
+// Wrap returns a value that package term treats as v in this mode.
+func (m Mode) Wrap(v any) any {
+	if m == Elixir {
+		return termfmt.Elixir{Value: v}
+	}
+	return v
+}
+
+// Codec loads and saves the state of one instance, which must be the only writer of that state. It
+// is not safe for concurrent use.
+type Codec struct {
+	Mode
+	// attempted has the types of the variables of all loads, and loaded those of the successful
+	// loads, without pointers.
+	attempted, loaded []reflect.Type
+	// origin describes the stored term.
+	origin origin
+}
+
+// origin is the way in which a term was produced.
+type origin int
+
+const (
+	// inherited: an earlier instance has saved it.
+	inherited origin = iota
+	// merged: this instance has saved it, with parts of the inherited term.
+	merged
+	// own: it is the encoding of a state of this instance, so no later save has anything to keep.
+	own
+)
+
+// Load decodes stored into the variable that v points to, unless stored is nil.
+func (c *Codec) Load(stored term.Raw, v any) (err error) {
+	if stored != nil {
+		err = c.Decode(stored, v)
+	}
+	if t := reflect.TypeOf(v); t != nil && t.Kind() == reflect.Pointer {
+		c.attempted = include(c.attempted, t.Elem())
+		if err == nil {
+			c.loaded = include(c.loaded, withoutPointers(t))
+		}
+	}
+	return err
+}
+
+func include(set []reflect.Type, t reflect.Type) []reflect.Type {
+	if slices.Contains(set, t) {
+		return set
+	}
+	return append(set, t)
+}
+
+// Change is the input of a save.
+type Change struct {
+	// Stored is the term to replace, or nil.
+	Stored term.Raw
+	// State is the new state, and Encoded its result from Codec.Encode.
+	State   any
+	Encoded term.Raw
+	// DropUnknown drops the fields that the state's type lacks, except for __struct__.
+	DropUnknown bool
+}
+
+// Save calls write with the term to store, and again with a smaller one after status.ErrTooLarge.
+// If the save has succeeded without something that it should have kept, loss describes the cause.
+func (c *Codec) Save(change Change, write func(term.Raw) error) (loss string, err error) {
+	if err := c.checkLoadable(change); err != nil {
+		return "", err
+	}
+	result, loss := c.merge(change)
+	err = write(result)
+	for isTooLarge(err) && !bytes.Equal(result, change.Encoded) {
+		result, loss = change.Encoded, "the merged state exceeds the limit of a value"
+		if !change.DropUnknown {
+			change.DropUnknown = true
+			result, _ = c.merge(change)
+		}
+		err = write(result)
+	}
+	if err != nil {
+		return "", err
+	}
+	c.origin = merged
+	if bytes.Equal(result, change.Encoded) {
+		c.origin = own
+	}
+	return loss, nil
+}
+
+func isTooLarge(err error) bool {
+	return errors.Is(err, status.ErrTooLarge) && !errors.Is(err, status.ErrIndeterminate)
+}
+
+// checkLoadable returns ErrBadTerm if the state has the type of a load, and does not decode into
+// that type. It ignores the other types, which may be those of older versions of the state.
+func (c *Codec) checkLoadable(change Change) error {
+	for _, t := range c.attempted {
+		if !hasType(change.State, t) {
+			continue
+		}
+		if err := c.Decode(change.Encoded, reflect.New(t).Interface()); err != nil {
+			return fmt.Errorf("%w: %T: the next instance could not load it: %w", term.ErrBadTerm, change.State, err)
+		}
+	}
+	return nil
+}
+
+// hasType reports whether v is assignable to t, or differs from t by one pointer.
+func hasType(v any, t reflect.Type) bool {
+	actual := reflect.TypeOf(v)
+	return actual != nil && (actual.AssignableTo(t) || actual == reflect.PointerTo(t) || reflect.PointerTo(actual) == t)
+}
+
+// merge returns the term to store. It cannot fail, because it can always return change.Encoded.
+func (c *Codec) merge(change Change) (result term.Raw, loss string) {
+	if c.origin == own || change.Stored == nil || change.State == nil || len(c.loaded) == 0 {
+		return change.Encoded, ""
+	}
+	m := &merger{mode: c.Mode, dropUnknown: change.DropUnknown}
+	result, err := c.mergeWith(m, change)
+	if err != nil {
+		return change.Encoded, err.Error()
+	}
+	return result, m.loss
+}
+
+func (c *Codec) mergeWith(m *merger, change Change) (term.Raw, error) {
+	next := reflect.ValueOf(change.State)
+	if !slices.Contains(c.loaded, withoutPointers(next.Type())) {
+		return change.Encoded, c.checkReplaceable(m, change)
+	}
+	old := reflect.New(next.Type()).Elem()
+	if err := c.Decode(change.Stored, old.Addr().Interface()); err != nil {
+		return nil, err
+	}
+	if c.origin == inherited && m.encoding(old) == string(change.Stored) {
+		return change.Encoded, nil
+	}
+	stored, err := term.Decode(change.Stored)
+	if err != nil {
+		return nil, err
+	}
+	root := newPosition(next.Type(), c.loaded)
+	m.survey(root, stored)
+	return term.Encode(m.value(root, previous{stored, old}, next))
+}
+
+// checkReplaceable returns an error if the stored term has a field that neither the loaded types
+// nor the new state have.
+func (c *Codec) checkReplaceable(m *merger, change Change) error {
+	stored, err := term.Decode(change.Stored)
+	known := append(slices.Clone(c.loaded), reflect.TypeOf(change.State))
+	if err == nil && m.survey(newPosition(c.loaded[0], known), stored) {
+		err = fmt.Errorf("the state was loaded as a %v, and is saved as a %T", c.loaded[0], change.State)
+	}
+	return err
+}
