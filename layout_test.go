@@ -30,7 +30,7 @@ var layers = []string{
 	".",
 	"actors", "actors/cluster", "actors/proposer", "actors/acceptor", "actors/learner", "actors/monitor",
 	"internal/boot", "internal/cleanstop",
-	"internal/hosting", "internal/hosting/lifecycle", "internal/statemerge",
+	"internal/hosting", "internal/hosting/lifecycle", "internal/statemerge", "internal/handlerenv",
 	"internal/web", "internal/web/page", "internal/access",
 	"internal/doctor",
 	"internal/request",
@@ -213,7 +213,7 @@ func TestNoInternalTypesInTheAPI(t *testing.T) {
 		}
 	}
 	named := regexp.MustCompile(`\b(` + strings.Join(internal, "|") + `)\.[A-Z]`)
-	for _, dir := range []string{".", "./app", "./sup", "./entity"} {
+	for _, dir := range []string{".", "./app", "./sup", "./entity", "./entity/entitytest"} {
 		api, err := exec.Command("go", "doc", "-all", dir).Output()
 		require.NoError(t, err)
 		for line := range strings.Lines(string(api)) {

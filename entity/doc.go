@@ -4,16 +4,64 @@
 // fails, and takes its saved state along. Each run of it is an instance, and a stale instance can never overwrite the
 // state of its successor.
 //
-// The actor is an ordinary gen.Server. It calls [Load] in Init, and [Save] before it acknowledges a change. Add
-// [Kind.Host] to a supervisor on every node, after the store, and stop the node with paxoskv.Store.Close, which hands
-// its entities over. docs/entities.md has the lifecycle, the guarantees and the limits.
+// # Typed entities
+//
+// A [Type] has a state and atomic handlers, which [Handle] turns into functions for callers:
+//
+//	var Accounts = &entity.Type[Account]{Kind: entity.Kind{Name: "accounts", Idle: time.Minute}}
+//	var Book = entity.Handle(Accounts, "book", (*Account).book)
+//
+//	func (a *Account) book(c *entity.Context, amount int) (int, error)
+//
+//	balance, err := Book(ctx, node, "alice", 10)
+//
+// Add [Type.Host] to a supervisor on every node, after the store, and stop the node with
+// paxoskv.Store.Close, which hands its entities over. Package entitytest runs handlers without a
+// cluster. docs/entities.md has the lifecycle, the guarantees and the limits.
+//
+// # Plain actors
+//
+// The Actor of a [Kind] is an ordinary gen.Server, for an entity that needs other messages, child
+// processes or unsaved state. It calls [Load] in Init, and [Save] before it acknowledges a change.
 //
 // # Terms
 //
-// Requests, replies and state are converted by package term, also on the same node. So an actor receives a struct as a
-// term.Map, and an integer as an int or int64. [Decode] converts a request back.
+// Requests, replies and state are converted by package term, also on the same node. So an actor
+// receives a struct as a term.Map, and an integer as an int or int64. [Decode] converts a request
+// back. A nil map or slice is saved as an empty one.
+//
+// A Type follows Elixir: a string is a binary, a nil pointer or interface is the atom nil, and nil
+// decodes as the zero value. A request is {Name, Argument}, or Name for {Name, nil}. The reply is
+// {ok, Result}, {error, Atom} for an [Error], or {error, {failed, Text}}.
+//
+// A Type loads the state that a plain actor has saved, but a string that was saved in an any loads
+// as an etf.List. A plain actor does not load nil as a nil pointer, so raise Kind.Version when a
+// Type with pointers or interfaces in its state replaces one.
+//
+// # Unknown fields
+//
+// A save keeps the stored fields that the state's structs lack, at any depth, and the terms of
+// unchanged values. So two versions of a program, or Go and Elixir, can share a state. The first
+// save with a higher Kind.Version drops those fields, except for Elixir's __struct__.
+//
+// Unknown fields stay with their struct field or map key, whatever struct is assigned to it. An
+// element of a slice keeps them if:
+//
+//   - it has a field named ID, whose value is unique and unchanged; or
+//   - it is unchanged, and cannot be confused with an equal element; or
+//   - it has kept its place, and its leading fields are unique and unchanged. These are the fields
+//     up to the first string, or else the first field. A sole element must keep all its strings.
+//
+// Otherwise, or if the result would exceed the limit of a value, the save succeeds without them,
+// which the host logs and counts. Without an ID, an element that takes over all values of another one
+// counts as that one. So give the elements of a slice an ID, or use a map.
+//
+// A struct that Go adds has no __struct__, unless it has an etf.Atom with that tag.
 //
 // # Errors
+//
+// After an [Error], a typed entity is unchanged, but the requests that its handler has sent may have
+// taken effect. The other errors are those of the delivery.
 //
 // After paxoskv.ErrIndeterminate, one instance may have handled the request, and after term.ErrMisfit one has. After any
 // other error none has, so it is safe to repeat the request: [ErrUnavailable], [ErrStartFailed], [ErrIgnore],

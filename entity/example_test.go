@@ -6,7 +6,6 @@ import (
 	"log"
 	"time"
 
-	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 
@@ -16,22 +15,24 @@ import (
 	"github.com/paxoskv/paxoskv/entity"
 )
 
-type account struct{ gen.Server }
+type account struct{ Balance int }
 
-var accounts = entity.Kind{Name: "accounts", Actor: &account{}, Idle: time.Minute}
+var (
+	accounts = &entity.Type[account]{Kind: entity.Kind{Name: "accounts", Idle: time.Minute}}
+	book     = entity.Handle(accounts, "book", (*account).book)
+)
 
-func (*account) Init(p *gen.ServerProcess, _ ...etf.Term) error {
-	p.State = new(int)
-	return entity.Load(p, p.State)
+const errOverdrawn = entity.Error("overdrawn")
+
+func (a *account) book(_ *entity.Context, amount int) (int, error) {
+	a.Balance += amount
+	if a.Balance < 0 {
+		return 0, errOverdrawn // undoes the change
+	}
+	return a.Balance, nil // saves it before the reply
 }
 
-func (*account) HandleCall(p *gen.ServerProcess, _ gen.ServerFrom, _ etf.Term) (etf.Term, gen.ServerStatus) {
-	visits := p.State.(*int)
-	*visits++
-	return *visits, entity.Save(p, *visits)
-}
-
-// This example counts the visits of each account, on a cluster of one node.
+// This example keeps the balance of an account, on a cluster of one node.
 func Example() {
 	ctx := context.Background()
 	options := node.Options{Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 1})}}
@@ -52,13 +53,11 @@ func Example() {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	for _, id := range []string{"alice", "bob", "alice"} {
-		var visits int
-		err = accounts.Call(ctx, n, id, etf.Atom("visit"), &visits)
-		fmt.Println(id, visits, err)
+	for _, amount := range []int{10, -30, -3} {
+		fmt.Println(book(ctx, n, "alice", amount))
 	}
 	// Output:
-	// alice 1 <nil>
-	// bob 1 <nil>
-	// alice 2 <nil>
+	// 10 <nil>
+	// 0 overdrawn
+	// 7 <nil>
 }

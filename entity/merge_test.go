@@ -1,0 +1,72 @@
+package entity_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/entity/entitytest"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/hosting"
+	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
+)
+
+// plantState stops the entity a, and replaces its state.
+func (f *fixture) plantState(state string) {
+	ctx := apptest.Context(f.t)
+	require.NoError(f.t, entitytest.Stop(ctx, f.Node(0), f.Kind, "a"))
+	_, err := f.Store(0).Set(ctx, f.key("a"), etf.Tuple{entitykey.Idle, rawTerm(f.t, state)})
+	require.NoError(f.t, err)
+}
+
+func (f *fixture) checkState(want string) {
+	f.t.Helper()
+	require.Equal(f.t, term.Format(rawTerm(f.t, want)), term.Format(f.storedRecord("a").State))
+}
+
+// erasingKeeper is a keeper that erases its state for a cast.
+type erasingKeeper struct{ keeper[wallet] }
+
+func (*erasingKeeper) HandleCast(p *gen.ServerProcess, _ etf.Term) gen.ServerStatus {
+	return entity.Erase(p)
+}
+
+func TestSaveKeepsUnknownFieldsUntilErase(t *testing.T) {
+	f := start(t, 1, entity.Kind{Actor: new(erasingKeeper)})
+	f.plantState(`#{'Balance'=>5,refund=>1}`)
+	for range 2 {
+		require.NoError(t, f.send(0, "a", wallet{}))
+		f.checkState(`#{'Balance'=>0,'Err'=>[],refund=>1}`)
+	}
+	require.NoError(t, f.Cast(apptest.Context(t), f.Node(0), "a", nil))
+	require.NoError(t, f.send(0, "a", wallet{}))
+	f.checkState(`#{'Balance'=>0,'Err'=>[]}`)
+}
+
+func TestHandlerKeepsUnknownFieldsUntilVersionRises(t *testing.T) {
+	for version, kept := range []string{",refund=>1", ""} {
+		n := startNotes(t, uint64(version))
+		n.plantState(`#{'__struct__'=>m,text=>"plain",next=>[],extra=>[],refund=>1}`)
+		require.Equal(t, "plain", n.text())
+		require.NoError(t, n.do(writeNote("typed", time.Time{})))
+		n.checkState(`#{'__struct__'=>m,text=><<"typed">>,next=>[],extra=>[]` + kept + `}`)
+	}
+}
+
+func TestUnmergedSaveSucceedsAndIsReported(t *testing.T) {
+	n, half := startNotes(t, 0), strings.Repeat("x", noteLimit/2)
+	for range 2 {
+		n.plantState(`#{unknown=>"` + half + `"}`)
+		require.NoError(t, n.do(writeNote(half, time.Now().Add(time.Hour))))
+		n.checkState(`#{text=><<"` + half + `">>,next=>nil,extra=>nil}`)
+	}
+	require.EqualValues(t, 2, n.stats(0).Entities.Of(n.Name).UnmergedSaves.Load())
+	n.log.await(t, "exceeds the limit")
+	require.Equal(t, 1, strings.Count(n.log.String(), hosting.UnmergedMessage))
+}

@@ -1,0 +1,110 @@
+package entity
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/hosting"
+	"github.com/paxoskv/paxoskv/internal/statemerge"
+	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// This file has the requests and replies of typed entities.
+
+// Error is an error of a handler that its caller can test for, on any node. Erlang and Elixir get
+// {error, Atom}, so declare each one as a constant: they never free an atom. The text of an error
+// that wraps it is not sent.
+type Error etf.Atom
+
+func (e Error) Error() string { return string(e) }
+
+// The errors that every [Type] can return. Test for them with errors.Is. Like any [Error], they mean
+// that the entity's state and alarm are unchanged.
+const (
+	// ErrFailed: the handler has panicked, has returned an error that is no [Error], or has left a
+	// state or an alarm that cannot be saved. The error has only the text of the cause, so that it
+	// never matches paxoskv.ErrIndeterminate or paxoskv.ErrBusy from a request of the handler. A
+	// refused alarm may also match [ErrOldHosts].
+	ErrFailed Error = "failed"
+	// ErrUnknownRequest: the entity's host has no handler with that name, as during a deploy.
+	ErrUnknownRequest Error = "unknown_request"
+	// ErrBadRequest: the argument does not fit the handler's type. The host logs the cause.
+	ErrBadRequest Error = "bad_request"
+
+	// errOldHosts is the reason for ErrOldHosts.
+	errOldHosts Error = "old_hosts"
+)
+
+// The first elements of replies.
+const okTag, errorTag = etf.Atom("ok"), etf.Atom("error")
+
+// requestError is one of those errors as a Method returns it. It describes that request alone, so a
+// handler that returns it has failed.
+type requestError struct{ error }
+
+func (e requestError) Unwrap() error { return e.error }
+
+// splitTagged parses {Name, Argument}, or Name for {Name, nil}. Any other term has the name "".
+func splitTagged(t any) (name etf.Atom, argument any) {
+	argument = etf.Atom("nil")
+	if pair, isTuple := t.(etf.Tuple); isTuple && len(pair) == 2 {
+		t, argument = pair[0], pair[1]
+	}
+	name, _ = t.(etf.Atom)
+	return name, argument
+}
+
+// replyOf returns the reply for the result of a handler.
+func replyOf(result term.Raw, err error) etf.Tuple {
+	if err == nil {
+		return etf.Tuple{okTag, result}
+	}
+	reason, isError := errors.AsType[Error](err)
+	nested, isNested := errors.AsType[requestError](err)
+	switch {
+	case isNested && errors.Is(nested, reason):
+	case isError && reason != ErrFailed && termfmt.AtomFault(string(reason)) == "":
+		return etf.Tuple{errorTag, etf.Atom(reason)}
+	case errors.Is(err, ErrOldHosts):
+		return etf.Tuple{errorTag, etf.Atom(errOldHosts)}
+	}
+	// Unlike err.Error, fmt does not panic for a nil pointer.
+	return etf.Tuple{errorTag, etf.Tuple{etf.Atom(ErrFailed), fmt.Append(nil, err)}}
+}
+
+// parseReply decodes the result into the variable that v points to, or returns the error. For an
+// entity that Erlang or Elixir hosts, it also accepts ok for {ok, nil}, and any reason.
+func parseReply(reply term.Raw, v any) error {
+	var decoded any
+	if err := hosting.DecodeReply(reply, &decoded); err != nil {
+		return err
+	}
+	switch tag, value := splitTagged(decoded); tag {
+	case okTag:
+		return Decode(value, statemerge.Elixir.Wrap(v))
+	case errorTag:
+		return parseReason(value)
+	}
+	return fmt.Errorf("%w: the reply %.100s is neither {ok, Result} nor {error, Reason}", term.ErrMisfit, term.Format(decoded))
+}
+
+func parseReason(reason any) error {
+	name, isAtom := reason.(etf.Atom)
+	switch e := Error(name); {
+	case e == errOldHosts:
+		return requestError{fmt.Errorf("%w: %w", ErrFailed, ErrOldHosts)}
+	case e == ErrUnknownRequest, e == ErrBadRequest:
+		return requestError{e}
+	case isAtom:
+		return e
+	}
+	tag, detail := splitTagged(reason)
+	text, isText := term.UTF8Text(detail)
+	if Error(tag) != ErrFailed || !isText {
+		text = term.Format(reason)
+	}
+	return requestError{fmt.Errorf("%w: %s", ErrFailed, text)}
+}
