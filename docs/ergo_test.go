@@ -1,7 +1,10 @@
 package docs_test
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -37,4 +40,12 @@ func TestSupervisionTreeMatchesRunningNode(t *testing.T) {
 		}
 	}
 	require.Equal(t, running, drawn)
+}
+
+func TestErgoGuideShowsTheTestThatEntitytestRuns(t *testing.T) {
+	source, err := os.ReadFile(filepath.Join(root, "entity", "entitytest", "guide_test.go"))
+	require.NoError(t, err)
+	_, example, found := strings.Cut(string(source), "docs/ergo.md.\n\n")
+	require.True(t, found)
+	require.Contains(t, pages(t)["docs/ergo.md"], example)
 }

@@ -44,6 +44,7 @@ import (
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/entity/entitytest"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/term"
@@ -70,7 +71,7 @@ var declares = regexp.MustCompile(`(?m)^(func|type) `)
 
 // The Go on the pages compiles.
 func TestGoExamplesCompile(t *testing.T) {
-	imports := repo.Exports(t, ".", "./app", "./discover", "./dist", "./entity", "./paxoskvtest", "./sup", "os/signal")
+	imports := repo.Exports(t, ".", "./app", "./discover", "./dist", "./entity", "./entity/entitytest", "./paxoskvtest", "./sup", "os/signal")
 	all := blocks(t, "go")
 	for _, task := range tasks(t) {
 		all = append(all, block{"docs/recipes.md", strings.Join(markdown.Code(task["Go"]), "\n")})

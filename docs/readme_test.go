@@ -14,7 +14,7 @@ func TestReadmeExamplesStartWithEntity(t *testing.T) {
 	require.NoError(t, err)
 	for _, m := range fence.FindAllStringSubmatch(pages(t)["README.md"], -1) {
 		if m[1] == "go" || m[1] == "elixir" {
-			require.Contains(t, m[2], "entity.Kind{")
+			require.Contains(t, m[2], "entity.Type[")
 			require.Contains(t, string(program), m[2])
 			return
 		}
