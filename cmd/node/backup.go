@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -28,7 +29,8 @@ several writes wait meanwhile. Restore it with "./node restore":
   ./node backup > keys.json
   ./node restore < keys.json
 
-If the node stops, the backup continues on another. A backup that fails removes its output from a file.`
+If the node stops, the backup continues on another. A backup that fails removes its output from a file.
+It omits the index of entities, which their hosts rebuild after a restore.`
 
 func backupCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("json")
@@ -63,6 +65,8 @@ type backupWriter struct {
 	*remoteCommand
 	out  *bufio.Writer
 	keys int
+	// omittedDerived is set once a key of an index of entities was left out.
+	omittedDerived bool
 	// prefix selects the keys. targets describes the others that they are tied to.
 	prefix  keyPrefix
 	targets []archive.Line
@@ -88,9 +92,18 @@ func (a *remoteCommand) backup(ctx context.Context, only *string, prefix keyPref
 		output.discard()
 	}
 	if err == nil && b.keys == 0 && prefix.term != nil {
-		fmt.Fprintf(os.Stderr, "node: the backup is empty, because no key begins with %s: %s\n", term.FormatStrict(prefix.term), prefixAdvice)
+		fmt.Fprintln(os.Stderr, "node: the backup is empty, because", b.explainEmpty())
 	}
 	return err
+}
+
+// explainEmpty returns the cause of a backup of a prefix that has no keys.
+func (b *backupWriter) explainEmpty() string {
+	prefix := term.FormatStrict(b.prefix.term)
+	if b.omittedDerived {
+		return fmt.Sprintf("the keys that begin with %s belong to the index of entities, which hosts rebuild: save {paxos_kv_entity} instead", prefix)
+	}
+	return fmt.Sprintf("no key begins with %s: %s", prefix, prefixAdvice)
 }
 
 // saveBuckets writes the last line, with the count, only if the backup is complete.
@@ -183,6 +196,10 @@ type configVersions map[string][]int64
 
 func (b *backupWriter) savePage(page []request.Entry, versions configVersions, targets *tieTargets) error {
 	for _, e := range page {
+		if b.isDerived(e.Key) {
+			b.omittedDerived = true
+			continue
+		}
 		targets.add(e)
 		if config, number := archive.Version(e.Key); number > 0 && !slices.ContainsFunc(e.Ties, request.Option.IsTie) {
 			encoded, _ := term.Key(config) // it is part of a valid key
@@ -193,6 +210,12 @@ func (b *backupWriter) savePage(page []request.Entry, versions configVersions, t
 		}
 	}
 	return b.out.Flush()
+}
+
+// isDerived reports whether a key of the current bucket belongs to an index of entities.
+func (b *backupWriter) isDerived(key any) bool {
+	canonical, _ := term.Key(key) // it is a stored key
+	return b.Bucket == bucket.DefaultBucket && entitykey.IsDerived(canonical)
 }
 
 // useBucket directs subsequent requests to a bucket and to the nodes that serve it.

@@ -39,7 +39,7 @@ func hasOption(message etf.Term, name etf.Atom) bool {
 // stalled. serve gets the requests for keys.
 func commandWithFakeMember(t *testing.T, isStalled bool, serve func(etf.Tuple) etf.Term) *remoteCommand {
 	const name = "fake0@127.0.0.1"
-	report := status.Report{Node: name, Size: 1, Seats: []status.Seat{{Node: name}}, DiskStalled: isStalled}
+	report := status.Report{Node: name, Size: 1, Seats: []status.Seat{{Node: name}}, Buckets: []string{bucket.DefaultBucket}, DiskStalled: isStalled}
 	a := commandWithFakes(t, func(message etf.Term) etf.Term {
 		r, _ := message.(etf.Tuple)
 		switch {

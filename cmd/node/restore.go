@@ -27,6 +27,8 @@ cluster need not be the original one. An existing key keeps its value; if that v
 the exit status is 6. Sessions are skipped, like keys that were tied to a process, a node, or an entry that is not
 restored. All later fencing tokens are higher than those in the backup. The command is safe to repeat.
 
+The hosts of entities then rebuild their index, so that restored alarms fire and remembered entities start.
+
 With --overwrite, a mutable key gets the value in the backup, by compare-and-swap. That undoes a bad change.
 Permanent keys, locks, leases and keys that are not in the backup stay as they are. A bucket that no node runs is started.
 
@@ -141,7 +143,7 @@ func (a *remoteCommand) restore(ctx context.Context, file *archive.Archive, over
 	total := 0
 	for _, p := range file.Parts {
 		total += len(p.Records)
-		if err := r.restorePart(ctx, p, buckets[p.Bucket]); err != nil {
+		if err := r.restoreAndReindex(ctx, p, buckets[p.Bucket]); err != nil {
 			return withPrefix(fmt.Sprintf("the restore stopped after %d keys; repeat the command to continue", r.restored), err)
 		}
 	}
@@ -149,6 +151,9 @@ func (a *remoteCommand) restore(ctx context.Context, file *archive.Archive, over
 		r.restored, r.taken, total-r.restored-r.taken)
 	if overwrite {
 		fmt.Printf("overwritten: %d of the restored keys\n", r.overwritten)
+	}
+	if r.derived > 0 {
+		fmt.Printf("left out since the hosts of entities rebuild them: %d\n", r.derived)
 	}
 	if len(r.unreadable) > 0 {
 		return fmt.Errorf("the keys of the buckets %q are stored, but cannot be read until a node runs them: "+
@@ -185,6 +190,9 @@ func (r *restorer) prepare(ctx context.Context) (map[string]remote.Bucket, error
 	for _, p := range r.file.Parts {
 		if p.Kind == "" {
 			p.Bucket = remote.ResolveBucket(p.Bucket, buckets)
+		}
+		if p.Bucket == bucket.DefaultBucket {
+			r.derived += p.OmitDerived()
 		}
 		switch b := buckets[p.Bucket]; {
 		case len(b.Nodes) > 0 || len(p.Records) == 0 && p.Kind != archive.Emptiable:

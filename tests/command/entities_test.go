@@ -70,6 +70,15 @@ func (*tally) HandleCall(p *gen.ServerProcess, _ gen.ServerFrom, request etf.Ter
 	return *count, gen.ServerStatusOK
 }
 
+// addedByAlarm is what an alarm adds to a counter.
+const addedByAlarm = 100
+
+func (*tally) HandleAlarm(p *gen.ServerProcess) error {
+	count := p.State.(*int)
+	*count += addedByAlarm
+	return entity.SaveWithAlarm(p, *count, time.Time{})
+}
+
 func (a *tally) Terminate(p *gen.ServerProcess, _ string) { a.instances.Delete(p.Self()) }
 
 // goHost is a spare in the test's process.
@@ -161,6 +170,26 @@ func (h erlangHost) read(kind, id string) (int, uint64) {
 	return h.number(h.call(kind, id, "count")), uint64(h.number(h.call(kind, id, "{run, fun paxos_kv_entity:token/0}")))
 }
 
+type hostStarter func(*testing.T, *cluster.Cluster, []*cluster.Node) tallyHost
+
+// eachHost runs a parallel subtest for each runtime.
+func eachHost(t *testing.T, test func(*testing.T, hostStarter)) {
+	parts.Long(t)
+	t.Parallel()
+	for name, startHost := range map[string]hostStarter{
+		"Go":     func(t *testing.T, c *cluster.Cluster, _ []*cluster.Node) tallyHost { return startGoHost(t, c) },
+		"Erlang": func(t *testing.T, c *cluster.Cluster, n []*cluster.Node) tallyHost { return startErlangHost(t, c, n) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			if name == "Erlang" {
+				beam.Need(t, beam.Erlang)
+			}
+			t.Parallel()
+			test(t, startHost)
+		})
+	}
+}
+
 // entityState returns the state that the command prints.
 func entityState(t *testing.T, c *cluster.Cluster, kind, id string) string {
 	out, errs, _ := cluster.Command{Cookie: c.Cookie()}.Run(t, "entity", kind, id, "-o", "json", "--at", c.At(1), "--timeout", "30s")
@@ -171,66 +200,55 @@ func entityState(t *testing.T, c *cluster.Cluster, kind, id string) string {
 
 // The hosts of the new cluster are running when the backup is restored. The old cluster's tokens were a day ahead of the clock.
 func TestEntitiesStartAgainAfterRestore(t *testing.T) {
-	parts.Long(t)
-	t.Parallel()
-	for name, startHost := range map[string]func(*testing.T, *cluster.Cluster, []*cluster.Node) tallyHost{
-		"Go":     func(t *testing.T, c *cluster.Cluster, _ []*cluster.Node) tallyHost { return startGoHost(t, c) },
-		"Erlang": func(t *testing.T, c *cluster.Cluster, n []*cluster.Node) tallyHost { return startErlangHost(t, c, n) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			if name == "Erlang" {
-				beam.Need(t, beam.Erlang)
+	eachHost(t, func(t *testing.T, startHost hostStarter) {
+		old, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
+		ahead := uint64(time.Now().Add(24 * time.Hour).UnixMicro())
+		cluster.OnFirst(t, old, 0, cluster.BackupOf(fmt.Sprintf(`{"key":"k","value":"1","rev":"%d.n@h#1"}`, ahead)), "restore")
+		h := startHost(t, old, nodes)
+		entities := []struct {
+			kind, id string
+			token    uint64
+		}{{kind: remembered, id: "alice"}, {kind: remembered, id: "bob"}, {kind: remembered, id: "stopped"}, {kind: onDemand, id: "carol"}}
+		for i := range entities {
+			e := &entities[i]
+			for range i + 1 {
+				h.add(e.kind, e.id)
 			}
-			t.Parallel()
-			old, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
-			ahead := uint64(time.Now().Add(24 * time.Hour).UnixMicro())
-			cluster.OnFirst(t, old, 0, cluster.BackupOf(fmt.Sprintf(`{"key":"k","value":"1","rev":"%d.n@h#1"}`, ahead)), "restore")
-			h := startHost(t, old, nodes)
-			entities := []struct {
-				kind, id string
-				token    uint64
-			}{{kind: remembered, id: "alice"}, {kind: remembered, id: "bob"}, {kind: remembered, id: "stopped"}, {kind: onDemand, id: "carol"}}
-			for i := range entities {
-				e := &entities[i]
-				for range i + 1 {
-					h.add(e.kind, e.id)
-				}
-				_, e.token = h.read(e.kind, e.id)
-				require.Greater(t, e.token, ahead)
-			}
-			h.stop(remembered, "stopped")
-			expect.Eventually(t, "the entity is idle", func() bool { return entityState(t, old, remembered, "stopped") == "idle" })
-			backup, errs, status := cluster.OnCluster(t, old, "", "backup")
-			require.Zero(t, status, errs)
-			if g, ok := h.(*goHost); ok {
-				require.NoError(t, g.kv.Close())
-			}
+			_, e.token = h.read(e.kind, e.id)
+			require.Greater(t, e.token, ahead)
+		}
+		h.stop(remembered, "stopped")
+		expect.Eventually(t, "the entity is idle", func() bool { return entityState(t, old, remembered, "stopped") == "idle" })
+		backup, errs, status := cluster.OnCluster(t, old, "", "backup")
+		require.Zero(t, status, errs)
+		if g, ok := h.(*goHost); ok {
+			require.NoError(t, g.kv.Close())
+		}
 
-			c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
-			h = startHost(t, c, nodes)
-			require.Contains(t, cluster.OnFirst(t, c, 0, backup, "restore"), "restored: 5, holding something else: 0,")
-			require.True(t, expect.Within(2*time.Minute, func() bool { return h.running(remembered) >= 2 }), "remembered entities start")
-			require.Equal(t, "running", entityState(t, c, remembered, "alice"))
-			require.Equal(t, "idle", entityState(t, c, remembered, "stopped"))
-			require.Equal(t, "orphaned", entityState(t, c, onDemand, "carol"))
-			require.Zero(t, h.running(onDemand))
-			for i, e := range entities {
-				count, token := h.read(e.kind, e.id)
-				require.Equal(t, i+1, count, e.id)
-				require.Greater(t, token, e.token, e.id)
-			}
+		c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
+		h = startHost(t, c, nodes)
+		require.Contains(t, cluster.OnFirst(t, c, 0, backup, "restore"), "restored: 5, holding something else: 0,")
+		require.True(t, expect.Within(2*time.Minute, func() bool { return h.running(remembered) >= 2 }), "remembered entities start")
+		require.Equal(t, "running", entityState(t, c, remembered, "alice"))
+		require.Equal(t, "idle", entityState(t, c, remembered, "stopped"))
+		require.Equal(t, "orphaned", entityState(t, c, onDemand, "carol"))
+		require.Zero(t, h.running(onDemand))
+		for i, e := range entities {
+			count, token := h.read(e.kind, e.id)
+			require.Equal(t, i+1, count, e.id)
+			require.Greater(t, token, e.token, e.id)
+		}
 
-			// A running instance keeps its memory after an overwrite, but can no longer change the record.
-			h.add(remembered, "alice")
-			_, before := h.read(remembered, "alice")
-			cluster.OnFirst(t, c, 0, backup, "restore", "--overwrite")
-			h.stop(remembered, "alice")
-			expect.Eventually(t, "the successor has the restored state", func() bool {
-				count, token := h.read(remembered, "alice")
-				return count == 1 && token > before
-			})
+		// A running instance keeps its memory after an overwrite, but can no longer change the record.
+		h.add(remembered, "alice")
+		_, before := h.read(remembered, "alice")
+		cluster.OnFirst(t, c, 0, backup, "restore", "--overwrite")
+		h.stop(remembered, "alice")
+		expect.Eventually(t, "the successor has the restored state", func() bool {
+			count, token := h.read(remembered, "alice")
+			return count == 1 && token > before
 		})
-	}
+	})
 }
 
 func TestEntityCommand(t *testing.T) {

@@ -27,7 +27,7 @@ type Record struct {
 	// Orphan is set if the key is a session, or was tied to a process, a node, or an entry that is
 	// not in the backup.
 	Orphan bool
-	// Outside is set if the key is outside the prefix of the backup or of the restore.
+	// Outside is set if the key is outside the prefix of the backup or of the restore, or omitted.
 	Outside bool
 	// Version is the number of a permanent version of a paxoskv.Config, or 0. Previous is the next lower
 	// version in the backup.
@@ -44,6 +44,8 @@ type Record struct {
 	// isEntity marks the record of an entity, whose overheadBytes the limit on values leaves out.
 	isEntity      bool
 	overheadBytes int
+	// isDerived marks a key of an index of entities.
+	isDerived bool
 }
 
 type digest = [sha256.Size]byte
@@ -185,7 +187,7 @@ func (a *Archive) parse(r *Record, l *Line) error {
 		config, _ := term.Key(name) // it is part of a valid key
 		r.Version, r.config = number, sha256.Sum256(config)
 	}
-	r.isEntity = entitykey.IsRecordKey(canonical)
+	r.isEntity, r.isDerived = entitykey.IsRecordKey(canonical), entitykey.IsDerived(canonical)
 	r.id = sha256.Sum256(canonical)
 	r.key, err = a.spool.add(canonical)
 	return err

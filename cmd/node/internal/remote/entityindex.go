@@ -1,0 +1,48 @@
+package remote
+
+import (
+	"context"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/request"
+)
+
+// MarkIndexStale makes a host rebuild the index of a kind from the records. A state that is already
+// stale gets a new rev, because a repair in progress may have missed the latest records. c.Timeout
+// applies to each attempt.
+//
+// It does not use Set, which nodes up to release 0.3 lack.
+func (c *Cluster) MarkIndexStale(ctx context.Context, kind etf.Atom) error {
+	for {
+		_, err := RetryUnchanged(ctx, func() (request.Entry, error) { return c.tryMarkStale(ctx, entitykey.IndexKey(kind)) })
+		if !isConflict(err) {
+			return err
+		}
+	}
+}
+
+func (c *Cluster) tryMarkStale(ctx context.Context, key etf.Term) (request.Entry, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	current, err := c.Get(ctx, request.GetCall(key), request.OptRev)
+	if request.ReasonOf(err) == "not_found" {
+		// If a host wins this put, its repair begins after the read, which suffices.
+		return c.Put(ctx, key, entitykey.Stale, request.OptUntil(paxos.Forever))
+	} else if err != nil {
+		return current, err
+	}
+	swapped, err := c.Swap(ctx, key, request.RevTerm(current.Rev), entitykey.Stale)
+	if request.ReasonOf(err) == "refused" && SameTerm(current.Value, entitykey.Stale) {
+		return current, nil // the cluster has no swaps yet, so no host can finish a repair either
+	}
+	return swapped, err
+}
+
+// isConflict reports whether a change has failed because its rev is outdated.
+func isConflict(err error) bool {
+	reason := request.ReasonOf(err)
+	return reason == "changed" || reason == "not_found"
+}

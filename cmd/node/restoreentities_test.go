@@ -1,0 +1,38 @@
+package main
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+)
+
+func TestInterruptedRestoreMarksIndexAsStale(t *testing.T) {
+	t.Parallel()
+	file, err := archive.Read(strings.NewReader(`{"key":"{paxos_kv_entity,a,<<1>>}","value":"{idle,1}","bucket":"PaxosKV"} {"keys":1}`))
+	require.NoError(t, err)
+	defer file.Close()
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var marked atomic.Bool
+	a := commandWithFakeMember(t, false, func(r etf.Tuple) etf.Term {
+		switch {
+		case !remote.SameTerm(r[1], entitykey.IndexKey(etf.Atom("a"))):
+			interrupt()
+			return errorTerm("indeterminate")
+		case r[0] == etf.Atom("get"):
+			return errorTerm("not_found")
+		}
+		marked.Store(ctx.Err() != nil && remote.SameTerm(r[2], entitykey.Stale))
+		return etf.Tuple{etf.Atom("ok"), entitykey.Stale}
+	})
+	require.ErrorContains(t, a.restore(ctx, file, false), "the restore stopped after 0 keys")
+	require.True(t, marked.Load())
+}
