@@ -17,6 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -105,7 +106,6 @@ func TestSaveFailsAfterRecordHasChanged(t *testing.T) {
 }
 
 func TestRestoredEntityStartsWithoutRequest(t *testing.T) {
-	parts.Long(t)
 	t.Parallel()
 	actor := new(counter)
 	f := start(t, 1, entity.Kind{Actor: actor, Remember: true})
@@ -115,7 +115,9 @@ func TestRestoredEntityStartsWithoutRequest(t *testing.T) {
 		_, err := f.Store(0).Put(t.Context(), f.key(id), etf.Tuple{owner, 7}, paxoskv.Mutable())
 		require.NoError(t, err)
 	}
-	require.True(t, expect.Within(time.Minute, func() bool { return actor.started() == 2 }))
+	_, err := f.Store(0).Set(t.Context(), entitykey.IndexKey(etf.Atom(f.Name)), entitykey.Stale)
+	require.NoError(t, err)
+	expect.Eventually(t, "alice starts", func() bool { return actor.started() == 2 })
 	require.Equal(t, 7, f.call(0, "alice", get))
 	require.Equal(t, 2, actor.started())
 }

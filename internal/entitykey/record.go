@@ -18,6 +18,9 @@ type Record struct {
 	Content
 }
 
+// IsWanted reports whether the owner is Wanted.
+func (r Record) IsWanted() bool { return !r.Idle && r.Owner == Owner{} }
+
 // Content is the part of a record that claims and releases keep.
 type Content struct {
 	// State is nil if there is none. Meta is then zero.

@@ -7,6 +7,7 @@ import "sync/atomic"
 type Stats struct {
 	Puts, Gets                       atomic.Uint64 // requests
 	PutsKnown, GetsKnown             atomic.Uint64 // those answered from memory, without a message
+	ListedKeys                       atomic.Uint64 // keys that listings have read
 	Nacks                            atomic.Uint64 // refusals received, because a higher ballot was promised
 	NoQuorum, Indeterminate, Timeout atomic.Uint64 // requests that ended this way
 	Busy                             atomic.Uint64 // requests refused because too many were running

@@ -6,6 +6,9 @@ const entityPackage = "../entity"
 // ofEntities is a test of package entity by its name.
 func ofEntities(test string) check { return check{pkg: entityPackage, test: "^" + test + "$"} }
 
+// hintSchedules interleaves the operations on a record and its hints.
+var hintSchedules = check{pkg: "../internal/hosting", test: "^TestHintsSurviveEverySchedule$"}
+
 // entities are mutants of the rules under "Safety" in docs/entities.md, and of the drain.
 var entities = []fault{
 	{"an unfenced save",
@@ -24,4 +27,16 @@ var entities = []fault{
 	{"a claim from a live host",
 		one("internal/hosting/records.go", "gone || previous == (owner{})", "gone || true || previous == (owner{})"),
 		ofEntities("TestClaimWaitsForLiveOwner"), "the entity was claimed from a live host"},
+	{"a hint that is deleted while its save is in flight",
+		one("internal/hosting/hints.go", "r.entry.Rev.Counter <= hint.Token", "false"),
+		hintSchedules, "an alarm has no hint"},
+	{"a hint that a later save puts again",
+		one("internal/hosting/record.go", "next.Alarm.Token = r.rev.Counter", "next.Alarm.Token = 1 << 62"),
+		hintSchedules, "an alarm has no hint"},
+	{"a remembered hint that keeps its rev",
+		one("internal/hosting/hints.go", "return rs.overwrite(hint.Key(rs.kind), entitykey.HintValue)", "a, err := rs.putHint(hint)\n	return a.Rev, err"),
+		hintSchedules, "a remembered entity has no hint"},
+	{"an alarm that fires without a read of its record",
+		one("internal/hosting/record.go", "err == nil && a.Rev != r.rev", "false && a.Rev != r.rev"),
+		ofEntities("TestStaleInstanceDoesNotFireCanceledAlarm"), "a canceled alarm has fired"},
 }

@@ -75,7 +75,7 @@ func TestChecksPassWithoutSelectedMutant(t *testing.T) {
 	parts.Long(t)
 	checks := map[check]bool{search("swap-retry"): true, seeds("renewals"): true}
 	for _, f := range all() {
-		if f.check.pkg == "" || f.check.pkg == "script" || f.check.pkg == entityPackage || f.check.pkg == txnPackage { // these are quick
+		if f.check.pkg == "" || f.check.pkg == "script" || f.check.pkg == entityPackage || f.check == hintSchedules || f.check.pkg == txnPackage { // these are quick
 			checks[f.check] = true
 		}
 	}

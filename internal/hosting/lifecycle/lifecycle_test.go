@@ -65,6 +65,14 @@ func TestTable(t *testing.T) {
 			{Released, Wait, BackingOff, ReplyStartFailed}, {Waited, Claim, Claiming, Queue}}},
 		"move during the backoff": {remembered, []step{claim, {StartFailed, ReleaseWanted, Releasing, ReplyStartFailed},
 			{Released, Wait, BackingOff, ReplyStartFailed}, {Evicted, Remove, Absent, ReplyUnavailable}}},
+		"crash in a request": {Machine{InRequest: true}, []step{claim, start, serve, {Crashed, ReleaseIdle, Releasing, Queue}, leave}},
+		"request after a crash in a request": {Machine{InRequest: true}, []step{claim, start, serve,
+			{Crashed, ReleaseIdle, Releasing, Queue}, {Requested, None, Releasing, Queue}, {Released, Claim, Claiming, Queue}}},
+		"delete": {remembered, []step{claim, start, serve,
+			{Dismissed, Stop, Stopping, Queue}, {Crashed, Dismiss, Releasing, Queue}, leave}},
+		"delete without init": {remembered, []step{{Dismissed, Claim, Claiming, Queue}, {Claimed, Dismiss, Releasing, Queue}, leave}},
+		"delete after a failed init": {remembered, []step{claim, start, {StartFailed, ReleaseWanted, Releasing, ReplyStartFailed},
+			{Released, Wait, BackingOff, ReplyStartFailed}, {Dismissed, Claim, Claiming, Queue}, {Claimed, Dismiss, Releasing, Queue}, leave}},
 		"failed singleton": {Machine{Once: true}, []step{claim, start,
 			{StartFailed, ReleaseIdle, Releasing, ReplyStartFailed}, {Released, Remove, Absent, ReplyStartFailed}}},
 		"loss during the claim": {remembered, []step{claim,
@@ -109,7 +117,7 @@ type world struct {
 
 // events returns the events that the host can report.
 func (w world) events() []Event {
-	events := []Event{Requested, Evicted, Misplaced, Quiet, KeyLost}
+	events := []Event{Requested, Evicted, Misplaced, Quiet, KeyLost, Dismissed}
 	switch {
 	case w.pending == Claim:
 		return append(events, Claimed, OwnedElsewhere, StartFailed)
@@ -139,8 +147,15 @@ func (w world) after(t *testing.T, e Event) world {
 		w.started, w.pending = false, None
 	}
 	hasCasts := w.Backlog != NoBacklog
+	if e == Dismissed && w.state == BackingOff {
+		w.pending = None // the next action stops the timer
+	}
 	mustLeave := (w.evicted || e == Evicted) && !hasCasts
 	switch a := w.Step(e, 0); a {
+	case Dismiss:
+		require.True(t, w.pending == None && w.owns && !w.lost, "a dismissal without the record: %+v", w)
+		require.NotEqual(t, Shrinking, w.Backlog, "a dismissal before the casts: %+v", w)
+		w.pending, w.Backlog = a, NoBacklog
 	case Claim, Start, ReleaseIdle, ReleaseWanted, Wait:
 		require.Equal(t, None, w.pending, "two actions at a time: %+v", w)
 		require.False(t, w.lost, "an action without the host key: %+v", w)
@@ -156,6 +171,7 @@ func (w world) after(t *testing.T, e Event) world {
 		require.NotEqual(t, Queue, w.Answer(), "requests remain: %+v", w)
 		w.finished = true
 	}
+	require.False(t, w.dismissed && (w.state == Serving || w.state == BackingOff), "a dismissal waits: %+v", w)
 	require.True(t, w.finished || w.pending != None, "stuck: %+v", w)
 	require.False(t, w.Answer() == Deliver && (!w.started || w.lost), "a delivery without an instance: %+v", w)
 	return w
@@ -163,8 +179,8 @@ func (w world) after(t *testing.T, e Event) world {
 
 func TestInvariantsHoldInEveryOrderOfEvents(t *testing.T) {
 	var queue []world
-	for _, m := range []Machine{{}, {Remember: true}, {Once: true}} {
-		queue = append(queue, world{Machine: m}.after(t, Requested), world{Machine: m}.after(t, Misrouted))
+	for _, m := range []Machine{{}, {Remember: true}, {Once: true}, {InRequest: true}, {Remember: true, InRequest: true}} {
+		queue = append(queue, world{Machine: m}.after(t, Requested), world{Machine: m}.after(t, Misrouted), world{Machine: m}.after(t, Dismissed))
 	}
 	seen, states := make(map[world]bool), make(map[State]bool)
 	for ; len(queue) > 0; queue = queue[1:] {
