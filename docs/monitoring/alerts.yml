@@ -177,6 +177,39 @@ groups:
           summary: "entities of the kind {{ $labels.kind }} keep failing to start or to save on {{ $labels.instance }}"
           description: "The node's log has the id and the cause. Look for an Init that fails, or a state above the limit for values."
 
+      - alert: PaxosKVAlarmsFail
+        expr: rate(paxoskv_entity_alarm_failures_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "alarms of the kind {{ $labels.kind }} keep failing on {{ $labels.instance }}"
+          description: "The node's log has the id and the cause. ./node entity KIND --list prints the failures of each alarm."
+
+      - alert: PaxosKVAlarmsLate
+        expr: rate(paxoskv_entity_late_alarms_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "alarms of the kind {{ $labels.kind }} keep firing more than 1 s late on {{ $labels.instance }}"
+          description: "Look for slow handlers, many alarms with the same time, and hosts that keep restarting."
+
+      - alert: PaxosKVEntitiesOverloaded
+        expr: rate(paxoskv_entity_refusals_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "entities of the kind {{ $labels.kind }} keep refusing requests on {{ $labels.instance }}"
+          description: "An entity handles one request at a time. Shorten its handlers, or spread the requests over more ids."
+
+      # One such save can lose data, so it suffices for this alert.
+      - alert: PaxosKVEntityFieldsDropped
+        expr: increase(paxoskv_entity_unmerged_saves_total[15m]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "a save of the kind {{ $labels.kind }} may have dropped fields on {{ $labels.instance }}"
+          description: "The node runs code that lacks fields of the stored state. Its log has the id. Finish the deploy, and check the state with ./node entity KIND ID --show."
+
       - alert: PaxosKVSlowPuts
         expr: histogram_quantile(0.99, rate(paxoskv_put_duration_seconds_bucket[5m])) > 0.5
         for: 10m

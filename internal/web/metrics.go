@@ -227,16 +227,3 @@ func (o output) stats(s *status.Stats) {
 	o.histogram("disk_sync_duration_seconds", "Latency of disk transactions.", &s.SyncTime)
 	o.entities(&s.Entities)
 }
-
-func (o output) entities(s *status.EntityStats) {
-	running, starts, moves, failedStarts, failedSaves := make(values), make(counts), make(counts), make(counts), make(counts)
-	for kind, k := range s.All() {
-		running[kind] = float64(k.Running.Load())
-		starts[kind], moves[kind], failedStarts[kind], failedSaves[kind] = &k.Starts, &k.Moves, &k.FailedStarts, &k.FailedSaves
-	}
-	o.gauges("entities", "Instances of entities that run on this node. Singletons have the kind paxos_kv_singleton.", "kind", running)
-	o.counters("entity_starts_total", "Instances that this node has started.", "kind", starts)
-	o.counters("entity_moves_total", "Instances that this node has stopped for a move or a drain.", "kind", moves)
-	o.counters("entity_start_failures_total", "Starts whose init failed, or whose record the store refused.", "kind", failedStarts)
-	o.counters("entity_save_failures_total", "Saves that failed. Each kills its instance.", "kind", failedSaves)
-}
