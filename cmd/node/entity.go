@@ -24,41 +24,92 @@ Prints the node on which the entity ID of the kind KIND runs, and the pid of its
 starts nothing. The states are:
 
   running    a live host owns the entity
-  idle       it has stopped, and starts on the next request
+  idle       it has stopped, and starts on the next request or for its alarm
   wanted     it is moving or has failed, and a host will start it
-  orphaned   its host is gone; it starts on the next request, or without one if it is remembered
+  orphaned   its host is gone; it starts like an idle one, or at once if it is remembered
   absent     it has no instance and no state
 
-Without ID it lists the hosts of KIND, which are serving or draining, and without KIND those of all kinds.
+Without ID it lists the hosts of KIND, which are serving or draining, and without KIND those of all kinds. The other uses are:
+
+  ./node entity KIND ID --show     print the saved state, its version and the alarm, without starting the entity
+  ./node entity KIND ID --delete   stop the entity, and delete its state and its alarm
+  ./node entity KIND --list        list the entities that have a saved state, with their versions and alarms
+  ./node entity KIND --reindex     make a host rebuild the index of alarms and remembered entities
 
 KIND and ID are plain text. For other characters, write KIND as a quoted Erlang atom, and ID as an Erlang string or binary:
 
   ./node entity accounts alice
   ./node entity accounts '<<1,2,3>>'`
 
+// entityAction is a use of the command that a flag selects.
+type entityAction struct {
+	flag, arguments, usage string
+	run                    func(a *remoteCommand, ctx context.Context, kind etf.Atom, id string) error
+}
+
+// entityActions are flags and not subcommands, because a kind may have any name.
+var entityActions = []entityAction{
+	{"show", "KIND ID", "print the saved state, version and alarm of the entity", (*remoteCommand).showEntity},
+	{"delete", "KIND ID", "stop the entity, and delete its state and alarm", (*remoteCommand).deleteEntity},
+	{"list", "KIND", "list the entities of the kind that have a saved state", (*remoteCommand).listEntities},
+	{"reindex", "KIND", "rebuild the kind's index of alarms and remembered entities", (*remoteCommand).reindexKind},
+}
+
 func entityCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("table", "kind", "id", "state", "node", "host")
 	a.Bucket = bucket.DefaultBucket
-	c := clusterCommand(a, "entity [KIND] [ID]", "print where an entity runs, or the hosts of a kind", entityHelp, nil)
+	c := clusterCommand(a, "entity [KIND] [ID]", "locate, show, list or delete entities, or list their hosts", entityHelp, nil)
 	c.SuggestFor = []string{"entities", "hosts"}
+	for _, action := range entityActions {
+		c.Flags().Bool(action.flag, false, action.usage)
+	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if len(args) == 0 {
-			return a.withClient(c.Context(), func() error { return a.printHosts(c.Context(), entitykey.AllHosts()) })
-		}
-		kind, err := parseKind(args[0])
+		action, err := selectEntityAction(c, len(args))
 		if err != nil {
 			return err
 		}
-		if len(args) == 1 {
-			return a.withClient(c.Context(), func() error { return a.printHosts(c.Context(), entitykey.HostsOf(kind)) })
-		}
-		id, err := parseEntityID(args[1])
+		kind, id, err := parseEntityArgs(args)
 		if err != nil {
 			return err
+		}
+		switch ctx := c.Context(); {
+		case action != nil:
+			return a.withClient(ctx, func() error { return action.run(a, ctx, kind, id) })
+		case len(args) == 0:
+			return a.withClient(ctx, func() error { return a.printHosts(ctx, entitykey.AllHosts()) })
+		case len(args) == 1:
+			return a.withClient(ctx, func() error { return a.printHosts(ctx, entitykey.HostsOf(kind)) })
 		}
 		return a.run(func(ctx context.Context, _ []string) error { return a.printEntity(ctx, kind, id) })(c, args)
 	}
 	return c
+}
+
+// selectEntityAction returns the action that the flags select, or nil.
+func selectEntityAction(c *cobra.Command, arguments int) (selected *entityAction, _ error) {
+	for _, action := range entityActions {
+		switch isSet, _ := c.Flags().GetBool(action.flag); {
+		case !isSet:
+		case selected != nil:
+			return nil, fmt.Errorf("%w: give only one of --%s and --%s", config.ErrUsage, selected.flag, action.flag)
+		case arguments != len(strings.Fields(action.arguments)):
+			return nil, fmt.Errorf("%w: wrong number of arguments; expected: entity %s --%s", config.ErrUsage, action.arguments, action.flag)
+		default:
+			selected = &action
+		}
+	}
+	return selected, nil
+}
+
+// parseEntityArgs parses the arguments that are present.
+func parseEntityArgs(args []string) (kind etf.Atom, id string, err error) {
+	if len(args) > 0 {
+		kind, err = parseKind(args[0])
+	}
+	if err == nil && len(args) > 1 {
+		id, err = parseEntityID(args[1])
+	}
+	return kind, id, err
 }
 
 // parseKind parses plain text, or a quoted atom.
@@ -97,20 +148,21 @@ func parseEntityID(arg string) (string, error) {
 
 // notRunning has the cause for each state of an entity that does not run.
 var notRunning = map[remote.EntityState]string{
-	remote.EntityIdle:     "it has stopped, and starts on the next request",
+	remote.EntityIdle:     "it has stopped, and starts on the next request or for its alarm; --show prints what it has saved",
 	remote.EntityWanted:   "it is moving or has failed; if that persists, check the logs of its hosts",
 	remote.EntityOrphaned: "its host is gone; \"./node entity\" lists the hosts that can start it",
 	remote.EntityAbsent:   "it has no instance and no state; \"./node entity\" lists the kinds that have hosts",
 }
 
 func (a *remoteCommand) printEntity(ctx context.Context, kind etf.Atom, id string) error {
-	state, host, err := a.LocateEntity(ctx, kind, id)
+	e, err := a.ReadEntity(ctx, kind, id)
 	if err != nil {
 		return err
 	}
+	state, host := e.State, e.Record.Owner.Pid
 	cells := []any{termCell{kind}, termCell{[]byte(id)}, state, nil, nil}
 	if state != remote.EntityRunning {
-		err = outcome{status: statusNotFound, reason: "not_found", text: "the entity is not running: " + notRunning[state]}
+		err = entityNotFound("the entity is not running: " + notRunning[state])
 		if a.print.format == "term" { // that format has only the node
 			return err
 		}
@@ -127,7 +179,7 @@ func (a *remoteCommand) printHosts(ctx context.Context, prefix etf.Term) error {
 		return err
 	}
 	if len(hosts) == 0 {
-		return outcome{status: statusNotFound, reason: "not_found", text: "no host is running: check the name of the kind, and that a node with its actor is connected"}
+		return entityNotFound("no host is running: check the name of the kind, and that a node with its actor is connected")
 	}
 	slices.SortFunc(hosts, func(x, y remote.EntityHost) int {
 		return cmp.Or(cmp.Compare(x.Kind, y.Kind), cmp.Compare(x.Pid.Node, y.Pid.Node))

@@ -19,7 +19,8 @@ var neutralFlags = []string{"at", "timeout", "patience", "no-quorum", "try", "wa
 //
 // A command often runs in the environment of a node, where PAXOSKV_BUCKET lists the buckets to start. Each variable
 // that changes which data a command uses is therefore reported to notices. The commands backup and restore ignore such
-// variables, because a partial backup is noticed too late.
+// variables, because a partial backup is noticed too late. So does entity, where a variable could
+// turn a read into a deletion.
 func flagsFromEnv(c *cobra.Command, notices io.Writer) error {
 	if !c.HasParent() || c.Name() == "local" {
 		return config.FromEnv(c.Flags())
@@ -30,7 +31,7 @@ func flagsFromEnv(c *cobra.Command, notices io.Writer) error {
 		value := os.Getenv(config.EnvOf(f.Name))
 		switch {
 		case value == "" || f.Changed || slices.Contains(neutralFlags, f.Name) || c.Root().PersistentFlags().Lookup(f.Name) != nil:
-		case c.Name() == "backup" || c.Name() == "restore":
+		case c.Name() == "backup" || c.Name() == "restore" || c.Name() == "entity":
 			if !f.Hidden {
 				fmt.Fprintf(notices, "node: %s ignores %s in the environment; use --%s if it should apply\n", c.Name(), config.EnvOf(f.Name), f.Name)
 			}

@@ -38,4 +38,8 @@ func TestEnvironmentNeverChangesCommandsSilently(t *testing.T) {
 	require.Equal(t, statusOK, status, errs)
 	require.Contains(t, saved, `"ready"`, "a key of the default bucket")
 	require.Contains(t, errs, "backup ignores PAXOSKV_BUCKET")
+
+	_, errs, _ = r.with("PAXOSKV_DELETE=yes").run(t, "entity accounts alice")
+	require.Contains(t, errs, "entity ignores PAXOSKV_DELETE")
+	require.Contains(t, errs, "the entity is not running")
 }

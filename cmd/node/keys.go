@@ -54,22 +54,30 @@ func keysCommand(s *session) *cobra.Command {
 	return c
 }
 
-// printKeys prints the keys with a prefix: sorted if there are at most maxSortedKeys, otherwise as they arrive.
+// printKeys prints the keys with a prefix.
 func (a *remoteCommand) printKeys(ctx context.Context, prefix keyPrefix) error {
+	printRow := func(e request.Entry) error {
+		return a.print.row(e.Key, termCell{e.Key}, termCell{e.Value}, revCell(e.Rev), tiesOf(e), sinceCell(e))
+	}
+	if a.print.format == "term" {
+		return a.printListing(ctx, prefix, false, printRow)
+	}
+	return a.printListing(ctx, prefix, true, printRow, request.OptSince)
+}
+
+// printListing calls printRow for the keys with a prefix: sorted if there are at most
+// maxSortedKeys, otherwise as they arrive.
+func (a *remoteCommand) printListing(ctx context.Context, prefix keyPrefix, withValues bool,
+	printRow func(request.Entry) error, extensions ...request.Option) error {
 	var buffered []request.Entry
 	streaming := false
 	show := func(entries []request.Entry) error {
 		for _, e := range entries {
-			if err := a.print.row(e.Key, termCell{e.Key}, termCell{e.Value}, revCell(e.Rev), tiesOf(e), sinceCell(e)); err != nil {
+			if err := printRow(e); err != nil {
 				return err
 			}
 		}
 		return a.print.flush()
-	}
-	var extensions []request.Option
-	withValues := a.print.format != "term"
-	if withValues {
-		extensions = []request.Option{request.OptSince}
 	}
 	err := a.listPrefix(ctx, prefix, withValues, func(page []request.Entry) error {
 		if page = append(buffered, page...); !streaming && len(page) <= maxSortedKeys {

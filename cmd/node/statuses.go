@@ -18,10 +18,11 @@ const (
 
 // statusesHelp continues outcomesHelp for the commands that have further exit statuses.
 var statusesHelp = map[string]string{
-	"get":    "\n  3  not found: the key has no value" + noQuorumHelp,
-	"pid":    noTieHelp,
-	"node":   noTieHelp,
-	"entity": "\n  3  not found: the entity is not running, or there is no host" + noQuorumHelp,
+	"get":  "\n  3  not found: the key has no value" + noQuorumHelp,
+	"pid":  noTieHelp,
+	"node": noTieHelp,
+	"entity": "\n  3  not found: the entity is not running, or there is no host; with --show, --delete or --reindex, nothing is stored" +
+		noQuorumHelp + "\n  5  indeterminate: --delete or --reindex may have taken effect, or may still",
 	"put": unchangedHelp + `
   5  indeterminate: the value may have been chosen, or may still be
   6  taken: the key has another value, which is printed

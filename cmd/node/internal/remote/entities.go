@@ -2,12 +2,15 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -23,32 +26,69 @@ const (
 	EntityAbsent   EntityState = "absent" // It has no record.
 )
 
-// LocateEntity returns the state of an entity, and its host if it is running.
-func (c *Cluster) LocateEntity(ctx context.Context, kind etf.Atom, id string) (_ EntityState, host etf.Pid, _ error) {
+// Entity is what the store has about an entity.
+type Entity struct {
+	Kind  etf.Atom
+	ID    string
+	State EntityState
+	// Record and rev are zero if the entity is absent.
+	Record entitykey.Record
+	rev    paxos.Rev
+}
+
+// ReadEntity reads the record of an entity and the key of its owner, within c.Timeout.
+func (c *Cluster) ReadEntity(ctx context.Context, kind etf.Atom, id string) (Entity, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
 	key := entitykey.RecordKey(kind, id)
-	e, err := c.Get(ctx, request.GetCall(key))
+	stored, err := c.Get(ctx, request.GetCall(key), request.OptRev)
 	if request.ReasonOf(err) == "not_found" {
-		return EntityAbsent, host, nil
+		return Entity{Kind: kind, ID: id, State: EntityAbsent}, nil
 	} else if err != nil {
-		return "", host, err
+		return Entity{}, err
 	}
-	record, err := entitykey.ParseRecord(encoded(e.Value))
+	record, err := entitykey.ParseRecord(encoded(stored.Value))
+	if err != nil {
+		return Entity{}, fmt.Errorf("%s: %w", status.OneLine(term.FormatStrict(key)), err)
+	}
+	state, err := c.stateOf(ctx, kind, record)
+	return Entity{Kind: kind, ID: id, State: state, Record: record, rev: stored.Rev}, err
+}
+
+func (c *Cluster) stateOf(ctx context.Context, kind etf.Atom, record entitykey.Record) (EntityState, error) {
 	switch {
-	case err != nil:
-		return "", host, fmt.Errorf("%s: %w", term.FormatStrict(key), err)
 	case record.Idle:
-		return EntityIdle, host, nil
+		return EntityIdle, nil
 	case record.Owner == entitykey.Owner{}:
-		return EntityWanted, host, nil
+		return EntityWanted, nil
 	}
 	lock, err := c.Get(ctx, request.GetCall(entitykey.HostKey(kind, record.Owner.Pid)), request.OptSince)
 	switch {
 	case err == nil && lock.Since.Counter == record.Owner.Token:
-		return EntityRunning, record.Owner.Pid, nil
+		return EntityRunning, nil
 	case err == nil || request.ReasonOf(err) == "not_found":
-		return EntityOrphaned, host, nil
+		return EntityOrphaned, nil
 	}
-	return "", host, err
+	return "", err
+}
+
+// errFound stops the listing of HasEntities.
+var errFound = errors.New("a record was found")
+
+// HasEntities reports whether a kind has a record. c.Timeout applies to each page of the listing.
+func (c *Cluster) HasEntities(ctx context.Context, kind etf.Atom) (bool, error) {
+	err := c.List(ctx, false, func(page []request.Entry) error {
+		for _, e := range page { // an older node lists all keys
+			if found, _, ok := entitykey.ParseRecordKey(encoded(e.Key)); ok && found == kind {
+				return errFound
+			}
+		}
+		return nil
+	}, request.OptPrefix(entitykey.RecordsOf(kind)))
+	if errors.Is(err, errFound) {
+		return true, nil
+	}
+	return false, err
 }
 
 // EntityHost is a host key with its value.
