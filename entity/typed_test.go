@@ -145,6 +145,7 @@ func TestFailedHandlerChangesNothing(t *testing.T) {
 	require.NoError(t, n.send(0, "a", etf.Atom("bad_reply")))
 	require.Equal(t, "saved", n.text())
 	require.Equal(t, errSoldOut, n.do(func(*note, *entity.Context) error { return fmt.Errorf("lamp: %w", errSoldOut) }))
+	require.ErrorIs(t, n.do(func(*note, *entity.Context) error { return entity.ErrOldHosts }), entity.ErrOldHosts)
 	require.Equal(t, before, n.storedEntry("a").Rev)
 	require.Equal(t, pid, n.pid(0, "a"))
 	n.log.await(t, "typed_test.go") // the stack of the panic
@@ -282,4 +283,19 @@ func TestMisusedTypePanics(t *testing.T) {
 	require.PanicsWithValue(t, `entity: cannot add the handler "b" to k: Host has been called; add all handlers first`, func() { handle("b") })
 	kind.Actor = new(counter)
 	require.Panics(t, func() { kind.Host() })
+}
+
+func TestCastsBehindAStoppingHandlerAreHandled(t *testing.T) {
+	n, g := startNotes(t, 0), newGate(t)
+	n.script.Store(func(s *note, c *entity.Context) error {
+		g.pass()
+		s.Text += "x"
+		c.Stop()
+		return nil
+	})
+	for range 20 {
+		require.NoError(t, n.run.Cast(n.ctx, n.Node(0), "a", nil))
+	}
+	g.open()
+	require.Len(t, n.text(), 20)
 }
