@@ -43,7 +43,7 @@ announce_singleton() ->
 -spec announce_singleton(Keeper :: pid()) -> paxos_kv:answer(term()).
 announce_singleton(Keeper) ->
     ok = timer:sleep(?SLOW_SINGLETON),
-    Key = paxos_kv_entity_record:host_key(paxos_kv_singleton, Keeper),
+    Key = paxos_kv_entity_store:host_key(paxos_kv_singleton, Keeper),
     paxos_kv:put(Key, draining, [{pid, Keeper}]).
 
 -spec init(paxos_kv_entity_sup:kind()) -> {ok, state()}.
@@ -67,9 +67,9 @@ terminate(_, {Kind, Host}) ->
 
 drain(#{name := Name, table := Table, shutdown := Shutdown} = Kind, Host) ->
     Deadline = paxos_kv_retry:deadline(Shutdown),
-    announce(paxos_kv_entity_host:drain(Host), paxos_kv_entity_record:host_key(Name, Host),
+    announce(paxos_kv_entity_host:drain(Host), paxos_kv_entity_store:host_key(Name, Host),
              min(Deadline, paxos_kv_retry:deadline(?ANNOUNCE_TIMEOUT))),
-    ok = paxos_kv_entity_balancer:drain(paxos_kv_entity_table:balancer(Table)),
+    ok = paxos_kv_entity_balancer:drain(Table),
     _ = await(fun is_empty/1, Host, Deadline - Shutdown div 4) orelse
         hurry(Host, Deadline) orelse
         abandon(Kind, Host),

@@ -7,6 +7,8 @@
 
 -behaviour(gen_server).
 
+-include_lib("kernel/include/logger.hrl").
+
 -export([start_link/1,
          retire/3,
          slots/1]).
@@ -25,13 +27,17 @@
 %% The timeout of a request that has none, in milliseconds.
 -define(DEFAULT_TIMEOUT, 4500).
 
--define(IS_OP(Op), (Op =:= call orelse Op =:= cast orelse Op =:= start)).
+-define(IS_OP(Op),
+        (Op =:= call orelse Op =:= cast orelse Op =:= start orelse
+         Op =:= delete orelse Op =:= stop orelse Op =:= fire)).
 -define(IS_TIMEOUT(Ms), (is_integer(Ms) andalso Ms >= 0)).
 
 -record(state, {
     kind :: paxos_kv_entity_sup:kind(),
     status = serving :: serving | draining | closed,
+    %% The job that prepares the lock, and then the process that holds it.
     lock :: pid() | undefined,
+    has_locked = false :: boolean(),
     %% After a loss, the lock stays until the last slot has retired.
     hold = none :: none | {held, paxos_kv:rev()} | {lost, Reason :: term()},
     slots = 0 :: non_neg_integer(),
@@ -84,7 +90,7 @@ activity(Host) ->
 -spec init(paxos_kv_entity_sup:kind()) -> {ok, #state{}}.
 init(Kind) ->
     process_flag(trap_exit, true),
-    {ok, lock(#state{kind = Kind, budget = paxos_kv_entity_requests:budget()})}.
+    {ok, prepare_lock(#state{kind = Kind, budget = paxos_kv_entity_requests:budget()})}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) ->
     {reply, term(), #state{}} | {noreply, #state{}}.
@@ -95,8 +101,8 @@ handle_call({call, Id, Request, Timeout}, From, S) when is_binary(Id), ?IS_TIMEO
     {noreply, route(From, call, Id, Request, Timeout, note_request(S))};
 handle_call({Op, Id, Payload}, From, S) when Op =:= call orelse Op =:= cast, is_binary(Id) ->
     {noreply, route(From, Op, Id, Payload, ?DEFAULT_TIMEOUT, note_request(S))};
-handle_call({start, Id}, From, S) when is_binary(Id) ->
-    {noreply, route(From, start, Id, [], ?DEFAULT_TIMEOUT, note_request(S))};
+handle_call({Op, Id}, From, S) when Op =:= start orelse Op =:= delete, is_binary(Id) ->
+    {noreply, route(From, Op, Id, [], ?DEFAULT_TIMEOUT, note_request(S))};
 handle_call({drainer, Step}, {Pid, _}, S) when node(Pid) =:= node() ->
     on_drainer(Step, S);
 handle_call(table, _, #state{kind = #{table := Table}} = S) ->
@@ -144,20 +150,22 @@ handle_cast({retire, Slot, Id, Wanted}, #state{kind = #{table := Table}, slots =
     ok = paxos_kv_entity_table:remove_slot(Table, Id),
     true = unlink(Slot),
     ok = paxos_kv_entity_slot:dismiss(Slot),
-    _ = Wanted andalso paxos_kv_entity_balancer:restart(paxos_kv_entity_table:balancer(Table), Id),
+    _ = Wanted andalso paxos_kv_entity_balancer:restart(S#state.kind, Id),
     {noreply, unlock_if_lost(S#state{slots = Slots - 1})};
 handle_cast(_, S) ->
     {noreply, S}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, term(), #state{}}.
 handle_info({Lock, {held, Rev}}, #state{lock = Lock} = S) ->
-    {noreply, S#state{hold = {held, Rev}, logged = undefined}};
+    {noreply, S#state{hold = {held, Rev}, has_locked = true, logged = undefined}};
 handle_info({Lock, {lost, Reason}}, #state{lock = Lock} = S) ->
     {noreply, on_loss(Reason, S)};
+handle_info({'EXIT', Job, {done, Result}}, #state{lock = Job} = S) ->
+    {noreply, on_prepared(Result, S#state{lock = undefined})};
 handle_info({'EXIT', Lock, Reason}, #state{lock = Lock} = S) ->
     {noreply, on_loss(Reason, S)};
 handle_info(lock, #state{lock = undefined} = S) ->
-    {noreply, lock(S)};
+    {noreply, prepare_lock(S)};
 handle_info({'EXIT', Job, Reason}, #state{routing = Routing} = S) when is_map_key(Job, Routing) ->
     {noreply, on_routed(Job, Reason, S)};
 %% Only a slot knows whether its record is released, so the host key has to free the record.
@@ -177,12 +185,26 @@ terminate(_, #state{lock = Lock}) ->
 
 %% The host key
 
-lock(#state{kind = #{name := Name, module := Module}, status = serving} = S)
+prepare_lock(#state{kind = #{module := Module} = Kind, status = serving} = S)
   when Module =/= undefined ->
-    Key = paxos_kv_entity_record:host_key(Name, self()),
-    S#state{lock = paxos_kv_entity_lock:start_link(Key, serving)};
-lock(S) ->
+    Arguments = [Kind, self(), not S#state.has_locked],
+    S#state{lock = paxos_kv_job:start_link(paxos_kv_entity_join, prepare, Arguments)};
+prepare_lock(S) ->
     S.
+
+on_prepared(_, #state{status = Status} = S) when Status =/= serving ->
+    S;
+on_prepared(ok, #state{kind = #{name := Name}} = S) ->
+    Key = paxos_kv_entity_store:host_key(Name, self()),
+    S#state{lock = paxos_kv_entity_lock:start_link(Key, serving)};
+on_prepared({error, old_hosts}, #state{kind = #{name := Name, version := Version}} = S)
+  when S#state.logged =/= old_hosts ->
+    ?LOG_WARNING("paxos_kv: this node runs no entities of ~0tp yet, because a host of release 0.4 "
+                 "cannot read the records of version ~b; upgrade or stop those hosts",
+                 [Name, Version]),
+    on_loss(old_hosts, S#state{logged = old_hosts});
+on_prepared({error, Reason}, S) ->
+    on_loss(Reason, S).
 
 on_loss(_, #state{hold = {lost, _}} = S) ->
     S;
@@ -225,15 +247,15 @@ deliver(Id, Deliver, From, #state{kind = #{table := Table}, hold = {held, Rev}} 
 deliver(_, _, From, S) ->
     reply(From, {error, unavailable}, S).
 
-start_slot(Id, {Token, _, _}, #{name := Name, table := Table} = Kind) ->
+start_slot(Id, {Token, _, _}, #{name := Name, table := Table, version := Version} = Kind) ->
     Placement =
-        case paxos_kv_entity_table:place(Table, Id) =:= self() of
+        case paxos_kv_entity_table:place(Table, Id, Version) =:= self() of
             true ->
                 here;
             false ->
                 elsewhere
         end,
-    Tenure = #{kind => Name, owner => {self(), Token}, table => Table},
+    Tenure = (maps:with([table, version, remember], Kind))#{kind => Name, owner => {self(), Token}},
     Slot = paxos_kv_entity_slot:start_link(Kind, Tenure, Id, Placement),
     ok = paxos_kv_entity_table:add_slot(Table, Id, Slot),
     Slot.
@@ -267,7 +289,7 @@ on_routed(Job, Reason, #state{budget = Budget} = S) ->
     ok = paxos_kv_entity_requests:refund(Bytes, Budget),
     Reply =
         case Reason of
-            {done, {ok, _}} when Op =:= cast ->
+            {done, {ok, _}} when Op =:= cast; Op =:= delete ->
                 ok;
             {done, Result} ->
                 Result;

@@ -1,19 +1,37 @@
-%% @private This node's copy of the host keys of one kind, built from the events of a watch. Only
-%% placement depends on it, never safety.
+%% @private This node's copy of the host keys, the info keys and the index state of one kind, built
+%% from the events of a watch. The safety of a record never depends on it.
 -module(paxos_kv_entity_members).
 
 -export([watch/1,
+         read/1,
          read/2,
+         is_any_old/2,
          new/1,
-         update/2,
-         serving/1,
-         owners/1]).
+         update/2]).
 
--export_type([members/0]).
+-export([serving/1,
+         owners/1,
+         versions/1,
+         indexing/1,
+         without_info/1,
+         lacks_info_key/2,
+         index/1]).
+
+-export_type([members/0,
+              versions/0]).
+
+-type versions() :: [{paxos_kv_entity_record:owner(), non_neg_integer() | unknown}].
+-type index() :: {stale | partial | complete, paxos_kv:rev() | none}.
+
+%% In milliseconds.
+-define(READ_TIMEOUT, 5000).
 
 -record(members, {
     kind :: atom(),
     keys = #{} :: #{pid() => {Token :: pos_integer(), Value :: term()}},
+    %% The events of two keys have no order, so an erased info stays as long as its host key.
+    infos = #{} :: #{pid() => {live | erased, Info :: term()}},
+    index = {stale, none} :: index(),
     %% The watch has sent all current keys.
     complete = false :: boolean()
 }).
@@ -31,7 +49,11 @@ watch(Kind) ->
             Result
     end.
 
-%% @doc Reads the host keys once, for a node that no longer watches them.
+-spec read(atom()) -> {ok, members()} | {error, paxos_kv:reason()}.
+read(Kind) ->
+    read(Kind, ?READ_TIMEOUT).
+
+%% @doc Reads the keys once, without a watch.
 -spec read(atom(), timeout()) -> {ok, members()} | {error, paxos_kv:reason()}.
 read(Kind, Timeout) ->
     Add = fun({Key, Value, Rev, Ties}, M) ->
@@ -39,6 +61,39 @@ read(Kind, Timeout) ->
           end,
     paxos_kv:fold_keys(Add, new(Kind),
                        [entries, {prefix, {paxos_kv_entity_host, Kind}}, {timeout, Timeout}]).
+
+%% @doc Returns whether one of these hosts is of release 0.4, by linearizable reads. The info key of
+%% a later host precedes its host key and outlives it.
+-spec is_any_old(atom(), [pid()]) -> boolean() | {error, paxos_kv:reason()}.
+is_any_old(_, []) ->
+    false;
+is_any_old(Kind, [Host | Hosts]) ->
+    case is_old(Kind, Host) of
+        false ->
+            is_any_old(Kind, Hosts);
+        Result ->
+            Result
+    end.
+
+is_old(Kind, Host) ->
+    case exists(paxos_kv_entity_store:info_key(Kind, Host)) of
+        true ->
+            false;
+        false ->
+            exists(paxos_kv_entity_store:host_key(Kind, Host));
+        Error ->
+            Error
+    end.
+
+exists(Key) ->
+    case paxos_kv:get(Key) of
+        {ok, _} ->
+            true;
+        {error, not_found} ->
+            false;
+        Error ->
+            Error
+    end.
 
 -spec new(atom()) -> members().
 new(Kind) ->
@@ -52,6 +107,12 @@ update({chosen, {paxos_kv_entity_host, Kind, Pid}, Rev, Value, Ties},
   when is_pid(Pid) ->
     {Token, _, _} = proplists:get_value(since, Ties, Rev),
     changed(M#members{keys = Keys#{Pid => {Token, Value}}});
+update({chosen, {paxos_kv_entity_host, Kind, Pid, info}, _, Info, _},
+       #members{kind = Kind, infos = Infos} = M)
+  when is_pid(Pid) ->
+    changed(M#members{infos = Infos#{Pid => {live, Info}}});
+update({chosen, {paxos_kv_entity_host, Kind, index}, Rev, Value, _}, #members{kind = Kind} = M) ->
+    changed(M#members{index = {index_state(Value), Rev}});
 update({erased, Key, _}, M) ->
     remove(Key, M);
 update({missed, Key}, M) ->
@@ -61,10 +122,29 @@ update(current, #members{complete = false} = M) ->
 update(_, M) ->
     {unchanged, M}.
 
+index_state(Value) when Value =:= partial; Value =:= complete ->
+    Value;
+index_state(_) ->
+    stale.
+
+remove({paxos_kv_entity_host, Kind, index}, #members{kind = Kind} = M) ->
+    changed(M#members{index = {stale, none}});
 remove({paxos_kv_entity_host, Kind, Pid}, #members{kind = Kind, keys = Keys} = M) ->
-    changed(M#members{keys = maps:remove(Pid, Keys)});
+    changed(prune_info(Pid, M#members{keys = maps:remove(Pid, Keys)}));
+remove({paxos_kv_entity_host, Kind, Pid, info}, #members{kind = Kind, infos = Infos} = M)
+  when is_map_key(Pid, Infos) ->
+    #{Pid := {_, Info}} = Infos,
+    changed(prune_info(Pid, M#members{infos = Infos#{Pid := {erased, Info}}}));
 remove(_, M) ->
     {unchanged, M}.
+
+prune_info(Pid, #members{keys = Keys, infos = Infos} = M) ->
+    case Infos of
+        #{Pid := {erased, _}} when not is_map_key(Pid, Keys) ->
+            M#members{infos = maps:remove(Pid, Infos)};
+        _ ->
+            M
+    end.
 
 changed(#members{complete = true} = M) ->
     {changed, M};
@@ -80,3 +160,39 @@ serving(#members{keys = Keys}) ->
 -spec owners(members()) -> [paxos_kv_entity_record:owner()].
 owners(#members{keys = Keys}) ->
     [{Pid, Token} || {Pid, {Token, _}} <- maps:to_list(Keys)].
+
+%% @doc Returns the serving hosts with their versions. That of a host without info is unknown.
+-spec versions(members()) -> versions().
+versions(#members{infos = Infos} = M) ->
+    [{Owner, version(maps:get(Pid, Infos, none))} || {Pid, _} = Owner <- serving(M)].
+
+version({_, #{version := Version}}) when is_integer(Version), Version >= 0 ->
+    Version;
+version({_, _}) ->
+    0;
+version(none) ->
+    unknown.
+
+%% @doc Returns the serving hosts that use the index.
+-spec indexing(members()) -> [paxos_kv_entity_record:owner()].
+indexing(#members{infos = Infos} = M) ->
+    [Owner || {Pid, _} = Owner <- serving(M), #{Pid := {_, #{index := true}}} <- [Infos]].
+
+%% @doc Returns all hosts that may be of release 0.4: see is_any_old/2.
+-spec without_info(members()) -> [paxos_kv_entity_record:owner()].
+without_info(#members{infos = Infos} = M) ->
+    [Owner || {Pid, _} = Owner <- owners(M), not is_map_key(Pid, Infos)].
+
+%% @doc Returns whether a host has its host key, and currently no info key.
+-spec lacks_info_key(pid(), members()) -> boolean().
+lacks_info_key(Host, #members{keys = Keys, infos = Infos}) ->
+    case Infos of
+        #{Host := {live, _}} ->
+            false;
+        _ ->
+            is_map_key(Host, Keys)
+    end.
+
+-spec index(members()) -> index().
+index(#members{index = Index}) ->
+    Index.

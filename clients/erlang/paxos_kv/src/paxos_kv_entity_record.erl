@@ -1,96 +1,137 @@
-%% @private The record of an entity in the store: `{Owner}' or `{Owner, State}'. Every change is a
-%% swap, so the claim of a new instance fences the previous one: see "Safety" in docs/entities.md.
+%% @private The record of an entity in the store, with its state, alarm and version. Every change is
+%% a swap, so the claim of a new instance fences the previous one: see "Safety" in docs/entities.md.
+%% The changes also maintain the entity's hints, by the rules of paxos_kv_entity_hint.
 %%
-%% Each function repeats its requests until their outcome is certain. Its process is killed when the
+%% Each change repeats its requests until their outcome is certain. Its process is killed when the
 %% host key is lost, which bounds the wait without a quorum.
 -module(paxos_kv_entity_record).
 
--export([host_key/2,
-         owner/1,
-         claim/2,
+-export([claim/2,
          inspect/2,
          save/2,
+         save/3,
          release/2,
+         delete/1]).
+
+-export([end_alarm/1,
+         move_alarm/1,
+         fail_alarm/1,
+         fail_alarm/2]).
+
+-export([confirm/1,
          state/1,
-         token/1]).
+         alarm/1,
+         token/1,
+         fold_ids/3]).
 
 -export_type([owner/0,
               tenure/0,
               claim/0,
-              state/0]).
+              state/0,
+              alarm/0,
+              prefetched/0]).
 
 %% The pid in a host key, and the fencing token of that lock.
 -type owner() :: {pid(), pos_integer()}.
-%% One host's hold on its key. The kind of a singleton is its key, and it has no table.
+%% One host's hold on its key. The kind of a singleton is its key, and it has no optional field.
 -type tenure() :: #{
     kind := atom() | {paxos_kv_singleton, term()},
     owner := owner(),
-    table => paxos_kv_entity_table:table()
+    table => paxos_kv_entity_table:table(),
+    version => non_neg_integer(),
+    remember => boolean()
 }.
 -type state() :: {ok, term()} | none.
+%% wake precedes at if the alarm was postponed, and follows it after a failure.
+-type alarm() :: #{
+    at := pos_integer(),
+    wake := pos_integer(),
+    token := non_neg_integer(),
+    failures := non_neg_integer()
+}.
+-type hint_revs() :: #{paxos_kv_entity_hint:hint() => paxos_kv:rev()}.
+%% What the check of a hint has read. It saves requests of the claim, and may be out of date.
+-type prefetched() :: {Value :: term(), paxos_kv:rev(), hint_revs()}.
+-type result() :: {ok, claim()} | {error, term()}.
 
 -record(record, {
-    key :: paxos_kv:key(),
-    owner :: owner(),
+    tenure :: tenure(),
+    id :: binary(),
     rev :: paxos_kv:rev(),
-    state :: state()
+    state :: state(),
+    meta :: paxos_kv_entity_value:meta(),
+    hint_revs = #{} :: hint_revs()
 }).
 
 -opaque claim() :: #record{}.
 
-%% The delay before a request is repeated, in milliseconds. The request has had retries of its own.
--define(RETRY_DELAY, 50).
+%% A postponed alarm keeps a hint that is further ahead than this, in milliseconds.
+-define(KEEP_HINT_AHEAD, 2000).
+%% The bounds of the delay after a failed alarm, in milliseconds.
+-define(MIN_ALARM_BACKOFF, 1000).
+-define(MAX_ALARM_BACKOFF, 60000).
 
--define(IS_TRANSIENT(Reason),
-        (Reason =:= indeterminate orelse Reason =:= timeout orelse Reason =:= busy orelse
-         Reason =:= no_quorum orelse Reason =:= no_node orelse Reason =:= closed)).
+%% Claims
 
--spec host_key(atom(), pid()) -> paxos_kv:key().
-host_key(Kind, Host) ->
-    {paxos_kv_entity_host, Kind, Host}.
-
-%% @doc Returns the owner in the value of a record, or invalid if the value is no record.
--spec owner(term()) -> owner() | idle | wanted | invalid.
-owner({Owner, _State}) ->
-    owner({Owner});
-owner({{Pid, Token} = Owner}) when is_pid(Pid), is_integer(Token) ->
-    Owner;
-owner({Owner}) when Owner =:= idle; Owner =:= wanted ->
-    Owner;
-owner(_) ->
-    invalid.
-
-%% @doc Makes the tenure the owner of an entity, unless another owner still has its lock.
--spec claim(tenure(), binary()) -> {ok, claim()} | {owned, pid()} | {error, term()}.
-claim(#{kind := Kind, owner := Owner} = Tenure, Id) ->
-    Key = {paxos_kv_entity, Kind, Id},
-    Result =
-        case paxos_kv:put(Key, {Owner}, [mutable, created]) of
-            {ok, Value, Rev, true} when is_atom(Kind) ->
-                {ok, record(Key, Owner, Rev, Value)};
-            {ok, Value, Rev, _} ->
-                take_over(may_replace(owner(Value), Tenure), record(Key, Owner, Rev, Value));
-            Error ->
-                Error
-        end,
-    case Result of
+%% @doc Makes the tenure the owner of an entity. owned names the host to use instead: another owner
+%% that still has its lock, or a host with the record's version.
+-spec claim(tenure(), binary()) -> result() | {owned, pid()}.
+claim(Tenure, Id) ->
+    case paxos_kv_entity_store:retry(fun() -> acquire(Tenure, Id, prefetched(Tenure, Id)) end) of
+        {ok, Record} when map_get(remember, Tenure) ->
+            renew_hint(remembered, publish(Record));
+        {ok, Record} ->
+            {ok, publish(Record)};
         {error, Reason} when Reason =:= not_found; element(1, Reason) =:= changed ->
             claim(Tenure, Id);
-        {error, Reason} when ?IS_TRANSIENT(Reason) ->
-            pause(),
-            claim(Tenure, Id);
+        Refusal ->
+            Refusal
+    end.
+
+prefetched(#{table := Table}, Id) ->
+    paxos_kv_entity_table:take_prefetched(Table, Id);
+prefetched(_, _) ->
+    none.
+
+acquire(#{kind := Kind, owner := Owner} = Tenure, Id, none) ->
+    case paxos_kv:put(paxos_kv_entity_store:record_key(Kind, Id), {Owner}, [mutable, created]) of
+        {ok, _, Rev, true} when is_atom(Kind) ->
+            {ok, #record{tenure = Tenure, id = Id, rev = Rev, state = none, meta = #{}}};
+        {ok, Value, Rev, _} ->
+            take_over(decode(Tenure, Id, Value, Rev));
+        Error ->
+            Error
+    end;
+acquire(Tenure, Id, {Value, Rev, HintRevs}) ->
+    case take_over(decode(Tenure, Id, Value, Rev)) of
+        {ok, Record} ->
+            {ok, Record#record{hint_revs = HintRevs}};
         _ ->
-            Result
+            acquire(Tenure, Id, none)
     end.
 
 %% The swap is needed even if the owner stays: it fences a save that is still in flight.
-take_over(ok, #record{owner = Owner, state = State} = Record) ->
-    swap(Owner, State, Record);
-take_over(Refusal, _) ->
-    Refusal.
+take_over({ok, Previous, #record{tenure = #{owner := Owner} = Tenure, meta = Meta} = Record}) ->
+    Required = paxos_kv_entity_value:version(Meta),
+    case {may_replace(Previous, Tenure), Required =< version(Tenure)} of
+        {ok, true} ->
+            swap(Owner, Record);
+        {ok, false} ->
+            redirect(Required, Record);
+        {Refusal, _} ->
+            Refusal
+    end;
+take_over(Error) ->
+    Error.
 
-may_replace(invalid, _) ->
-    {error, not_a_record};
+redirect(Required, #record{tenure = Tenure, id = Id}) ->
+    case [paxos_kv_entity_table:place(Table, Id, Required) || #{table := Table} <- [Tenure]] of
+        [Host] when is_pid(Host) ->
+            {owned, Host};
+        _ ->
+            {error, {version, Required, version(Tenure)}}
+    end.
+
 %% A singleton claims at its first load or save, when a successor may have come and gone.
 may_replace(_, #{kind := {paxos_kv_singleton, _} = Key, owner := {_, Token}}) ->
     case is_held(Key, Token) of
@@ -105,7 +146,7 @@ may_replace(Previous, #{owner := Owner}) when is_atom(Previous); Previous =:= Ow
     ok;
 may_replace({Host, Token} = Previous, #{kind := Kind, table := Table}) ->
     IsKnown = paxos_kv_entity_table:is_gone(Table, Previous),
-    case not IsKnown andalso is_held(host_key(Kind, Host), Token) of
+    case not IsKnown andalso is_held(paxos_kv_entity_store:host_key(Kind, Host), Token) of
         true ->
             {owned, Host};
         false when IsKnown ->
@@ -129,82 +170,333 @@ is_held(Key, Token) ->
 
 %% @doc Returns the record of an entity if it names the tenure, as it may after a restore.
 -spec inspect(tenure(), binary()) -> {ok, claim()} | unclaimed.
-inspect(#{kind := Kind, owner := Owner}, Id) ->
-    Key = {paxos_kv_entity, Kind, Id},
-    case paxos_kv:get(Key, [rev]) of
-        {ok, Value, Rev} when element(1, Value) =:= Owner, tuple_size(Value) =< 2 ->
-            {ok, record(Key, Owner, Rev, Value)};
-        _ ->
+inspect(Tenure, Id) ->
+    case read_own(Tenure, Id) of
+        {ok, Record} ->
+            {ok, Record};
+        {error, _} ->
             unclaimed
     end.
 
-%% @doc Replaces the state. An indeterminate swap is repeated with the same rev, so it takes effect
-%% at most once. If the record then has this owner and state, it has.
--spec save(state(), claim()) -> {ok, claim()} | {error, term()}.
-save(State, Record) ->
-    save(State, Record, false).
+read_own(#{kind := Kind, owner := Owner} = Tenure, Id) ->
+    case paxos_kv:get(paxos_kv_entity_store:record_key(Kind, Id), [rev]) of
+        {ok, Value, Rev} ->
+            case decode(Tenure, Id, Value, Rev) of
+                {ok, Owner, Record} ->
+                    {ok, Record};
+                _ ->
+                    {error, changed}
+            end;
+        Error ->
+            Error
+    end.
 
-save(State, #record{owner = Owner} = Record, IsUncertain) ->
-    Value = value(Owner, State),
-    case swap(Owner, State, Record) of
-        {error, {changed, Value, Rev}} when IsUncertain ->
-            {ok, Record#record{rev = Rev, state = State}};
-        {error, {changed, _, _}} ->
-            {error, changed};
-        {error, Reason} when ?IS_TRANSIENT(Reason) ->
-            pause(),
-            save(State, Record, IsUncertain orelse Reason =:= indeterminate);
+%% Saves and alarms
+
+%% @equiv save(State, keep, Record)
+-spec save(state(), claim()) -> result().
+save(State, Record) ->
+    save(State, keep, Record).
+
+%% @doc Replaces the state, and keeps, cancels or sets the alarm. A record without state has no
+%% alarm. After the error old_hosts, nothing has changed and the claim is still valid.
+%% `{fresh, At}' never keeps the hint, so the alarm differs from one whose callback is running.
+-spec save(state(), keep | cancel | integer() | {fresh, integer()}, claim()) -> result().
+save(none, _, Record) ->
+    change(none, #{}, Record);
+save(State, keep, #record{meta = Meta} = Record) ->
+    change(State, maps:merge(Meta, stamp(Record)), Record);
+save(State, cancel, Record) ->
+    change(State, stamp(Record), Record);
+save(State, {fresh, At}, Record) ->
+    set_alarm(State, with_new_hint(max(At, 1), max(At, 1), Record), Record);
+save(State, At, Record) when is_integer(At) ->
+    set_alarm(State, schedule(max(At, 1), Record), Record).
+
+set_alarm(State, Alarm, Record) ->
+    case paxos_kv_entity_store:retry(fun() -> excludes_old_host(Record) end) of
+        false ->
+            change(State, (stamp(Record))#{alarm => Alarm}, Record);
+        true ->
+            {error, old_hosts};
+        Error ->
+            Error
+    end.
+
+stamp(#record{tenure = #{version := Version}}) when Version > 0 ->
+    #{version => Version};
+stamp(_) ->
+    #{}.
+
+%% Returns whether an alarm would make the record unreadable for a serving host of release 0.4.
+excludes_old_host(#record{tenure = #{kind := Kind, table := Table}, meta = Meta})
+  when map_size(Meta) =:= 0 ->
+    paxos_kv_entity_members:is_any_old(Kind, paxos_kv_entity_table:without_info(Table));
+excludes_old_host(_) ->
+    false.
+
+schedule(At, #record{meta = #{alarm := {_, Wake, Token}}} = Record) when At >= Wake ->
+    case Wake > paxos_kv_clock:now() + ?KEEP_HINT_AHEAD of
+        true ->
+            {At, Wake, Token};
+        false ->
+            with_new_hint(At, At, Record)
+    end;
+schedule(At, Record) ->
+    with_new_hint(At, At, Record).
+
+with_new_hint(At, Wake, Record) ->
+    {At, Wake, token(Record)}.
+
+%% @doc Removes the alarm after its callback has succeeded.
+-spec end_alarm(claim()) -> result().
+end_alarm(#record{meta = Meta} = Record) ->
+    change_meta(maps:without([alarm, failures], Meta), Record).
+
+%% @doc Moves the hint of a postponed alarm to the time of that alarm.
+-spec move_alarm(claim()) -> result().
+move_alarm(Record) ->
+    change_meta(with_moved_hint(Record), Record).
+
+with_moved_hint(#record{meta = #{alarm := {At, Wake, _}} = Meta} = Record) when Wake < At ->
+    Meta#{alarm := with_new_hint(At, At, Record)};
+with_moved_hint(#record{meta = Meta}) ->
+    Meta.
+
+%% @doc Counts a failed attempt of the alarm, and delays the next one.
+-spec fail_alarm(claim()) -> result().
+fail_alarm(#record{meta = #{alarm := {At, _, _}} = Meta} = Record) ->
+    Failures = maps:get(failures, Meta, 0),
+    Delay = min(?MIN_ALARM_BACKOFF bsl min(Failures, 16), ?MAX_ALARM_BACKOFF),
+    Alarm = with_new_hint(At, max(At, paxos_kv_clock:now() + Delay), Record),
+    change_meta(Meta#{alarm := Alarm, failures => Failures + 1}, Record);
+fail_alarm(Record) ->
+    {ok, Record}.
+
+%% @doc Like fail_alarm/1 after the exit of the instance, if the record still has this alarm.
+-spec fail_alarm(alarm(), claim()) -> result().
+fail_alarm(Alarm, Record) ->
+    Fail = fun(Current) ->
+               case alarm(Current) of
+                   Alarm ->
+                       fail_alarm(Current);
+                   _ ->
+                       {ok, Current}
+               end
+           end,
+    while_owned(Fail, Record).
+
+change_meta(Meta, #record{meta = Meta} = Record) ->
+    {ok, Record};
+change_meta(Meta, #record{state = State} = Record) ->
+    change(State, Meta, Record).
+
+change(State, Meta, #record{tenure = #{owner := Owner}} = Record) ->
+    case write(Owner, Meta, Record#record{state = State}) of
+        {ok, Written} when Meta =/= Record#record.meta ->
+            {ok, publish(Written)};
         Result ->
             Result
     end.
 
+%% Releases
+
 %% @doc Gives up the record, unless it has another owner already.
 -spec release(idle | wanted, claim()) -> ok.
-release(To, #record{key = Key, owner = Owner, rev = Rev, state = State} = Record) ->
-    Result =
-        case {To, State} of
-            {idle, none} ->
-                paxos_kv:delete(Key, Rev);
-            _ ->
-                swap(To, State, Record)
-        end,
-    case Result of
-        %% The instance was killed during a save, or an operator has changed the state.
-        {error, {changed, Value, Current}} when element(1, Value) =:= Owner ->
-            release(To, record(Key, Owner, Current, Value));
-        {error, Reason} when ?IS_TRANSIENT(Reason) ->
-            pause(),
-            release(To, Record);
-        _ ->
-            ok
+release(To, Record) ->
+    _ = while_owned(fun(Current) -> release_to(To, Current) end, Record),
+    publish(released, Record).
+
+release_to(wanted, #record{meta = Meta} = Record) ->
+    write(wanted, Meta, Record);
+release_to(idle, #record{state = none} = Record) ->
+    erase_record(Record);
+%% The hint of a postponed alarm would start the entity too early.
+release_to(idle, Record) ->
+    case write(idle, with_moved_hint(Record), Record) of
+        {ok, Released} ->
+            forget(Released);
+        Error ->
+            Error
+    end.
+
+%% @doc Deletes the record and then its hints. The error is changed if it has another owner.
+-spec delete(claim()) -> ok | {error, term()}.
+delete(Record) ->
+    ok = publish(released, Record),
+    case while_owned(fun erase_record/1, Record) of
+        {error, not_found} ->
+            ok;
+        Result ->
+            Result
+    end.
+
+erase_record(#record{rev = Rev, meta = Meta} = Record) ->
+    case paxos_kv_entity_store:retry(fun() -> paxos_kv:delete(key(Record), Rev) end) of
+        Result when Result =:= ok; Result =:= {error, not_found} ->
+            forget(discard_hint(paxos_kv_entity_hint:of_alarm(Meta), Record));
+        {error, {changed, _, _}} ->
+            {error, changed};
+        Error ->
+            Error
+    end.
+
+forget(#record{tenure = #{kind := Kind, remember := true}, id = Id} = Record) ->
+    paxos_kv_entity_hint:discard(Kind, Id, remembered, hint_rev(remembered, Record));
+forget(_) ->
+    ok.
+
+%% Repeats Change with the current record if the instance was killed during a save, or an operator
+%% has changed the state.
+while_owned(Change, #record{tenure = Tenure, id = Id, hint_revs = HintRevs} = Record) ->
+    case Change(Record) of
+        {error, changed} ->
+            case paxos_kv_entity_store:retry(fun() -> read_own(Tenure, Id) end) of
+                {ok, Current} ->
+                    while_owned(Change, Current#record{hint_revs = HintRevs});
+                Error ->
+                    Error
+            end;
+        Result ->
+            Result
+    end.
+
+%% Reads
+
+%% @doc Returns the claim if a linearizable read shows that the record has not changed.
+-spec confirm(claim()) -> result().
+confirm(#record{rev = Rev} = Record) ->
+    case paxos_kv_entity_store:retry(fun() -> paxos_kv:get(key(Record), [rev]) end) of
+        {ok, _, Rev} ->
+            {ok, Record};
+        {ok, _, _} ->
+            {error, changed};
+        Error ->
+            Error
     end.
 
 -spec state(claim()) -> state().
 state(#record{state = State}) ->
     State.
 
+-spec alarm(claim()) -> alarm() | none.
+alarm(#record{meta = #{alarm := {At, Wake, Token}} = Meta}) ->
+    #{at => At, wake => Wake, token => Token, failures => maps:get(failures, Meta, 0)};
+alarm(#record{}) ->
+    none.
+
 %% @doc Returns the fencing token of the last change.
 -spec token(claim()) -> pos_integer().
 token(#record{rev = {Counter, _, _}}) ->
     Counter.
 
-swap(To, State, #record{key = Key, rev = Rev} = Record) ->
-    case paxos_kv:swap(Key, Rev, value(To, State)) of
+%% @doc Folds over the ids of the entities that have state, in no particular order.
+-spec fold_ids(atom(), fun((binary(), Acc) -> Acc), Acc) -> {ok, Acc} | {error, paxos_kv:reason()}.
+fold_ids(Kind, Fun, Initial) ->
+    Visit = fun(Id, Value, Acc) ->
+                case paxos_kv_entity_value:decode(Value) of
+                    {ok, _, none, _} ->
+                        Acc;
+                    {error, not_a_record} ->
+                        Acc;
+                    _ ->
+                        Fun(Id, Acc)
+                end
+            end,
+    paxos_kv_entity_store:fold_records(Kind, Visit, Initial).
+
+%% Writes
+
+%% Puts the new hint, swaps the record, and then discards the old hint.
+write(Owner, Meta, #record{meta = Before} = Record) ->
+    case {paxos_kv_entity_hint:of_alarm(Before), paxos_kv_entity_hint:of_alarm(Meta)} of
+        {Same, Same} ->
+            swap_once(Owner, Record#record{meta = Meta}, false);
+        {Old, New} ->
+            ok = publish([Old, New], Record),
+            swap_and_discard(Owner, Old, renew_hint(New, Record#record{meta = Meta}))
+    end.
+
+swap_and_discard(Owner, Hint, {ok, Record}) ->
+    case swap_once(Owner, Record, false) of
+        {ok, Swapped} ->
+            {ok, discard_hint(Hint, Swapped)};
+        Error ->
+            Error
+    end;
+swap_and_discard(_, _, Error) ->
+    Error.
+
+%% An indeterminate swap is repeated with the same rev, so it takes effect at most once. If the
+%% record then has this value, it has.
+swap_once(Owner, Record, IsUncertain) ->
+    Value = encode(Owner, Record),
+    Result = swap(Owner, Record),
+    case {Result, paxos_kv_entity_store:is_transient(Result)} of
+        {{error, {changed, Value, Rev}}, _} when IsUncertain ->
+            {ok, Record#record{rev = Rev}};
+        {{error, {changed, _, _}}, _} ->
+            {error, changed};
+        {{error, Reason}, true} ->
+            paxos_kv_entity_store:pause(),
+            swap_once(Owner, Record, IsUncertain orelse Reason =:= indeterminate);
+        _ ->
+            Result
+    end.
+
+swap(Owner, #record{rev = Rev} = Record) ->
+    case paxos_kv:swap(key(Record), Rev, encode(Owner, Record)) of
         {ok, _, Next} ->
-            {ok, Record#record{rev = Next, state = State}};
+            {ok, Record#record{rev = Next}};
         Error ->
             Error
     end.
 
-record(Key, Owner, Rev, {_, State}) ->
-    #record{key = Key, owner = Owner, rev = Rev, state = {ok, State}};
-record(Key, Owner, Rev, _) ->
-    #record{key = Key, owner = Owner, rev = Rev, state = none}.
+renew_hint(none, Record) ->
+    {ok, Record};
+renew_hint(Hint, #record{tenure = #{kind := Kind}, id = Id, hint_revs = HintRevs} = Record) ->
+    Renew = fun() -> paxos_kv_entity_hint:renew(Kind, Id, Hint, hint_rev(Hint, Record)) end,
+    case paxos_kv_entity_store:retry(Renew) of
+        {ok, Rev} ->
+            {ok, Record#record{hint_revs = HintRevs#{Hint => Rev}}};
+        Error ->
+            Error
+    end.
 
-value(Owner, {ok, State}) ->
-    {Owner, State};
-value(Owner, none) ->
-    {Owner}.
+%% The indexer does it, so that a save does not wait, and the instance's tree gets no process.
+discard_hint(none, Record) ->
+    Record;
+discard_hint(Hint, #record{tenure = Tenure, id = Id, hint_revs = HintRevs} = Record) ->
+    _ = [paxos_kv_entity_indexer:discard(Table, Id, Hint, hint_rev(Hint, Record))
+         || #{table := Table} <- [Tenure]],
+    Record#record{hint_revs = maps:remove(Hint, HintRevs)}.
 
-pause() ->
-    timer:sleep(paxos_kv_jitter:apply_to(?RETRY_DELAY)).
+hint_rev(Hint, #record{hint_revs = HintRevs}) ->
+    maps:get(Hint, HintRevs, unknown).
+
+%% The balancer places the entity by its version, and the poll skips the hint that its slot awaits.
+publish(#record{meta = Meta} = Record) ->
+    ok = publish([paxos_kv_entity_hint:of_alarm(Meta)], Record),
+    Record.
+
+publish(Hints, #record{tenure = #{table := Table}, id = Id, meta = Meta}) ->
+    paxos_kv_entity_table:set_record(Table, Id, paxos_kv_entity_value:version(Meta), Hints);
+publish(_, _) ->
+    ok.
+
+decode(Tenure, Id, Value, Rev) ->
+    case paxos_kv_entity_value:decode(Value) of
+        {ok, Owner, State, Meta} ->
+            {ok, Owner, #record{tenure = Tenure, id = Id, rev = Rev, state = State, meta = Meta}};
+        Error ->
+            Error
+    end.
+
+encode(Owner, #record{state = State, meta = Meta}) ->
+    paxos_kv_entity_value:encode(Owner, State, Meta).
+
+key(#record{tenure = #{kind := Kind}, id = Id}) ->
+    paxos_kv_entity_store:record_key(Kind, Id).
+
+version(Tenure) ->
+    maps:get(version, Tenure, 0).

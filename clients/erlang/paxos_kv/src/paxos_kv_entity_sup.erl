@@ -1,8 +1,8 @@
 %% @private Supervises the processes of one kind of entities on this node.
 %%
 %% The host holds the host key and has a slot for each of its entities. The balancer follows the
-%% other hosts, and moves and restarts entities. The drainer stops first, and moves all entities
-%% while the other two still run.
+%% other hosts, and moves and restarts entities. The indexer finds the entities that have to start.
+%% The drainer stops first, and moves all entities while the others still run.
 -module(paxos_kv_entity_sup).
 
 -behaviour(supervisor).
@@ -17,6 +17,8 @@
     module := module() | undefined,
     idle := timeout(),
     remember := boolean(),
+    alarms := boolean(),
+    version := non_neg_integer(),
     shutdown := pos_integer(),
     table := paxos_kv_entity_table:table(),
     %% Shared by the requests that wait on this host.
@@ -43,6 +45,9 @@ init(#{name := Name} = Options) ->
     {ok,
      {#{strategy => one_for_all, intensity => 0},
       [#{id => host, start => {paxos_kv_entity_host, start_link, [Kind]}, type => supervisor},
+       #{id => indexer,
+         start => {paxos_kv_entity_indexer, start_link, [Kind]},
+         shutdown => brutal_kill},
        #{id => balancer,
          start => {paxos_kv_entity_balancer, start_link, [Kind]},
          shutdown => brutal_kill},

@@ -1,7 +1,7 @@
 %% @private The table of one kind on this node, which callers read without a process in between.
 %%
-%% It has the serving hosts, the slot of each local entity, the balancer, the owners whose locks are
-%% known to be gone, and the number of casts that the drain has lost.
+%% It has the serving hosts, the slot of each local entity, the kind's servers, the owners whose
+%% locks are known to be gone, prefetched records, and the number of casts that the drain has lost.
 -module(paxos_kv_entity_table).
 
 -compile({no_auto_import, [nodes/1]}).
@@ -11,17 +11,24 @@
          nodes/1]).
 
 -export([set_hosts/2,
+         without_info/1,
          place/2,
+         place/3,
          place_among/2]).
 
 -export([add_slot/3,
          set_instance/3,
+         set_record/4,
          remove_slot/2,
          slot/2,
-         slots/1]).
+         slots/1,
+         version/3,
+         hint_status/3]).
 
--export([set_balancer/2,
-         balancer/1,
+-export([set_server/3,
+         server/2,
+         set_prefetched/3,
+         take_prefetched/2,
          set_gone/2,
          is_gone/2,
          add_lost_casts/2,
@@ -68,32 +75,45 @@ locate_in(Table, Id) ->
 nodes(Name) ->
     try ets:lookup_element(persistent_term:get({?MODULE, Name}), hosts, 2) of
         Hosts ->
-            lists:usort([node(Pid) || {_, _, Pid} <- Hosts])
+            lists:usort([node(Pid) || {_, _, Pid, _} <- Hosts])
     catch
         error:badarg ->
             []
     end.
 
--spec set_hosts(table(), Serving :: [paxos_kv_entity_record:owner()]) -> ok.
+-spec set_hosts(table(), Serving :: paxos_kv_entity_members:versions()) -> ok.
 set_hosts(Table, Serving) ->
     true = ets:insert(Table, {hosts, with_names(Serving)}),
     ok.
 
 with_names(Serving) ->
-    [{atom_to_binary(node(Pid)), Token, Pid} || {Pid, Token} <- Serving].
+    [{atom_to_binary(node(Pid)), Token, Pid, Version} || {{Pid, Token}, Version} <- Serving].
+
+%% @doc Returns the serving hosts that may be of release 0.4.
+-spec without_info(table()) -> [pid()].
+without_info(Table) ->
+    [Pid || {_, _, Pid, unknown} <- ets:lookup_element(Table, hosts, 2)].
 
 %% @doc Returns the host that an entity belongs on, by the rendezvous hashing of docs/entities.md.
 -spec place(table(), binary()) -> pid() | none.
 place(Table, Id) ->
     highest(ets:lookup_element(Table, hosts, 2), Id).
 
+%% @doc Like place/2, among the hosts that have at least this version.
+-spec place(table(), binary(), non_neg_integer()) -> pid() | none.
+place(Table, Id, 0) ->
+    place(Table, Id);
+place(Table, Id, Required) ->
+    Hosts = ets:lookup_element(Table, hosts, 2),
+    highest([Host || {_, _, _, V} = Host <- Hosts, V =/= unknown, V >= Required], Id).
+
 %% @doc Like place/2, for hosts that are not in a table.
 -spec place_among(Serving :: [paxos_kv_entity_record:owner()], binary()) -> pid() | none.
 place_among(Serving, Id) ->
-    highest(with_names(Serving), Id).
+    highest(with_names([{Owner, unknown} || Owner <- Serving]), Id).
 
 highest(Hosts, Id) ->
-    case [{erlang:md5([Node, 0, Id]), Token, Pid} || {Node, Token, Pid} <- Hosts] of
+    case [{erlang:md5([Node, 0, Id]), Token, Pid} || {Node, Token, Pid, _} <- Hosts] of
         [] ->
             none;
         Scores ->
@@ -102,12 +122,19 @@ highest(Hosts, Id) ->
 
 -spec add_slot(table(), binary(), pid()) -> ok.
 add_slot(Table, Id, Slot) ->
-    true = ets:insert(Table, {Id, Slot, undefined}),
+    true = ets:insert(Table, {Id, Slot, undefined, unclaimed}),
     ok.
 
 -spec set_instance(table(), binary(), pid() | undefined) -> ok.
 set_instance(Table, Id, Instance) ->
     _ = ets:update_element(Table, Id, {3, Instance}),
+    ok.
+
+%% @doc Notes the version of a slot's record, and the hints that it may name: two during a save.
+-spec set_record(table(), binary(), non_neg_integer(),
+                 [paxos_kv_entity_hint:hint() | none] | released) -> ok.
+set_record(Table, Id, Version, Hints) ->
+    _ = ets:update_element(Table, Id, {4, {Version, Hints}}),
     ok.
 
 -spec remove_slot(table(), binary()) -> ok.
@@ -118,7 +145,7 @@ remove_slot(Table, Id) ->
 -spec slot(table(), binary()) -> pid() | none.
 slot(Table, Id) ->
     case ets:lookup(Table, Id) of
-        [{_, Slot, _}] ->
+        [{_, Slot, _, _}] ->
             Slot;
         [] ->
             none
@@ -126,16 +153,61 @@ slot(Table, Id) ->
 
 -spec slots(table()) -> [{Id :: binary(), Slot :: pid(), Instance :: pid() | undefined}].
 slots(Table) ->
-    ets:match_object(Table, {'_', '_', '_'}).
+    ets:select(Table, [{{'$1', '$2', '$3', '_'}, [], [{{'$1', '$2', '$3'}}]}]).
 
--spec set_balancer(table(), pid()) -> ok.
-set_balancer(Table, Balancer) ->
-    true = ets:insert(Table, {balancer, Balancer}),
+%% @doc Returns the version of a slot's record, or Default before its claim.
+-spec version(table(), binary(), Default :: non_neg_integer()) -> non_neg_integer().
+version(Table, Id, Default) ->
+    case ets:lookup(Table, Id) of
+        [{_, _, _, {Version, _}}] ->
+            Version;
+        _ ->
+            Default
+    end.
+
+%% @doc Returns whether a local slot handles a hint. unknown_to: the slot has claimed a record that
+%% did not name it.
+-spec hint_status(table(), binary(), paxos_kv_entity_hint:hint()) ->
+    handled | no_slot | unclaimed | {unknown_to, Slot :: pid()}.
+hint_status(Table, Id, Hint) ->
+    case ets:lookup(Table, Id) of
+        [] ->
+            no_slot;
+        _ when Hint =:= remembered ->
+            handled;
+        [{_, Slot, _, {_, Hints}}] when is_list(Hints) ->
+            case lists:member(Hint, Hints) of
+                true ->
+                    handled;
+                false ->
+                    {unknown_to, Slot}
+            end;
+        _ ->
+            unclaimed
+    end.
+
+-spec set_server(table(), balancer | indexer, pid()) -> ok.
+set_server(Table, Role, Pid) ->
+    true = ets:insert(Table, {Role, Pid}),
     ok.
 
--spec balancer(table()) -> pid().
-balancer(Table) ->
-    ets:lookup_element(Table, balancer, 2).
+-spec server(table(), balancer | indexer) -> pid().
+server(Table, Role) ->
+    ets:lookup_element(Table, Role, 2).
+
+-spec set_prefetched(table(), binary(), paxos_kv_entity_record:prefetched()) -> ok.
+set_prefetched(Table, Id, Prefetched) ->
+    true = ets:insert(Table, {{prefetched, Id}, Prefetched}),
+    ok.
+
+-spec take_prefetched(table(), binary()) -> paxos_kv_entity_record:prefetched() | none.
+take_prefetched(Table, Id) ->
+    case ets:take(Table, {prefetched, Id}) of
+        [{_, Prefetched}] ->
+            Prefetched;
+        [] ->
+            none
+    end.
 
 -spec set_gone(table(), paxos_kv_entity_record:owner()) -> ok.
 set_gone(Table, Owner) ->

@@ -68,6 +68,7 @@ init(top) ->
      {#{strategy => one_for_one, intensity => 5, period => 10},
       [#{id => finder, start => {paxos_kv_finder, start_link, []}},
        #{id => gate, start => {paxos_kv_gate, start_link, []}},
+       #{id => clock, start => {paxos_kv_clock, start_link, []}},
        #{id => registrations,
          type => supervisor,
          modules => [?MODULE],

@@ -68,6 +68,7 @@ handle_call({script, Script}, _, _) -> {reply, ok, {[], Script}};
 handle_call(history, _, {Values, _} = S) -> {reply, tl(lists:reverse(Values)), S};
 handle_call({from, _, {ballot_clock, _}}, _, S) -> {reply, {ok, 0, os:system_time(microsecond)}, S};
 handle_call({from, _, {put, _, Value, _}}, _, {_, Script}) -> {reply, {ok, Value, rev([Value]), true}, {[Value], Script}};
+handle_call({from, _, {get, _, _}}, _, {Values, _} = S) -> {reply, {ok, hd(Values), rev(Values)}, S};
 handle_call({from, _, {swap, _, Rev, Value, _}}, _, {Values, Script} = S) ->
     case {Rev =:= rev(Values), Script} of
         {false, _} -> {reply, {error, {changed, hd(Values), rev(Values)}}, S};

@@ -1,0 +1,247 @@
+%% @private Schedules a host's work on the index of its kind. Three activities run independently,
+%% each as one job at a time: the poll for alarms, the pass over the remembered entities, and the
+%% repair. See docs/entities.md for when each runs.
+-module(paxos_kv_entity_indexer).
+
+-behaviour(gen_server).
+
+-export([start_link/1,
+         set_members/2,
+         discard/4]).
+
+-export([init/1,
+         handle_call/3,
+         handle_cast/2,
+         handle_info/2]).
+
+%% In milliseconds.
+-define(POLL_INTERVAL, 1000).
+%% The interval of the polls that begin at the first hint: its ratio to the duration of such a poll,
+%% and its maximum in milliseconds.
+-define(FULL_POLL_RATIO, 20).
+-define(MAX_FULL_POLL_INTERVAL, 60000).
+%% The minimum interval of a pass or repair in milliseconds, and its minimum ratio to the duration.
+-define(SCAN_INTERVAL, 10000).
+-define(SCAN_RATIO, 100).
+%% The hints that count as one millisecond of such a duration. Other jobs read their records.
+-define(HINTS_PER_MS, 10).
+%% The delay after a failed job, in milliseconds.
+-define(RETRY_DELAY, 500).
+
+-type activity() :: poll | pass | repair.
+%% A partial poll begins at the time of the previous one. A partial pass skips the entities of other
+%% live hosts, which a full one cannot: the owner in a restored record may not run the entity.
+-type scope() :: full | partial.
+
+-record(state, {
+    kind :: paxos_kv_entity_sup:kind(),
+    host :: pid(),
+    members :: paxos_kv_entity_members:members(),
+    jobs = #{} :: #{pid() => {activity(), scope(), BeganAt :: integer()}},
+    %% The timer of each activity's next run, or what has been requested during the current one.
+    next = #{} :: #{activity() => reference() | {running, scope() | none}},
+    %% The quorum's time at the last poll, and the monotonic time until which polls are partial.
+    polled_at = 1 :: pos_integer(),
+    partial_until :: integer(),
+    %% The starts for alarms, and the writes that must not delay them.
+    wakeups :: paxos_kv_entity_pool:pool(),
+    writes :: paxos_kv_entity_pool:pool()
+}).
+
+-spec start_link(paxos_kv_entity_sup:kind()) -> {ok, pid()} | {error, term()} | ignore.
+start_link(Kind) ->
+    gen_server:start_link(?MODULE, Kind, []).
+
+%% @doc Reports a complete copy of the host keys. The table must have its hosts already.
+-spec set_members(paxos_kv_entity_table:table(), paxos_kv_entity_members:members()) -> ok.
+set_members(Table, Members) ->
+    gen_server:cast(paxos_kv_entity_table:server(Table, indexer), {members, Members}).
+
+%% @doc Runs paxos_kv_entity_hint:discard/4 in the background.
+-spec discard(paxos_kv_entity_table:table(), binary(), paxos_kv_entity_hint:hint(),
+              paxos_kv:rev() | unknown) -> ok.
+discard(Table, Id, Hint, Rev) ->
+    gen_server:cast(paxos_kv_entity_table:server(Table, indexer), {discard, Id, Hint, Rev}).
+
+-spec init(paxos_kv_entity_sup:kind()) -> {ok, #state{}}.
+init(#{name := Name, table := Table} = Kind) ->
+    process_flag(trap_exit, true),
+    ok = paxos_kv_entity_table:set_server(Table, indexer, self()),
+    {ok, #state{kind = Kind,
+                host = whereis(Name),
+                members = paxos_kv_entity_members:new(Name),
+                partial_until = erlang:monotonic_time(millisecond),
+                wakeups = paxos_kv_entity_pool:new(),
+                writes = paxos_kv_entity_pool:new()}}.
+
+-spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}}.
+handle_call(_, _, S) ->
+    {reply, {error, bad_request}, S}.
+
+-spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
+handle_cast({members, Members}, #state{kind = #{module := Module}, members = Before} = S)
+  when Module =/= undefined ->
+    Noted = note_old_hosts(Before, restore_info(S#state{members = Members})),
+    {noreply, request(poll, full, plan_pass(Before, plan_repair(Before, Noted)))};
+handle_cast({discard, Id, Hint, Rev}, #state{kind = #{name := Name}} = S) ->
+    {noreply, write({paxos_kv_entity_hint, discard, [Name, Id, Hint, Rev]}, S)};
+handle_cast(_, S) ->
+    {noreply, S}.
+
+-spec handle_info(term(), #state{}) -> {noreply, #state{}}.
+handle_info({timeout, Timer, {Activity, Scope}}, #state{next = Next} = S)
+  when map_get(Activity, Next) =:= Timer ->
+    {noreply, request(Activity, Scope, S)};
+handle_info({'EXIT', Job, Reason}, #state{jobs = Jobs} = S) when is_map_key(Job, Jobs) ->
+    {{Activity, Scope, BeganAt}, Others} = maps:take(Job, Jobs),
+    {{running, Requested}, Next} = maps:take(Activity, S#state.next),
+    Duration = erlang:monotonic_time(millisecond) - BeganAt,
+    Ended = on_result({Activity, Scope}, Reason, Duration, S#state{jobs = Others, next = Next}),
+    {noreply, request(Activity, Requested, Ended)};
+handle_info({'EXIT', Job, Reason}, #state{wakeups = Wakeups, writes = Writes} = S) ->
+    {noreply, S#state{wakeups = paxos_kv_entity_pool:on_exit(Job, Reason, Wakeups),
+                      writes = paxos_kv_entity_pool:on_exit(Job, Reason, Writes)}};
+handle_info(_, S) ->
+    {noreply, S}.
+
+%% Changes of the host keys
+
+%% A lost connection can erase the info key between its put and the lock.
+restore_info(#state{kind = Kind, host = Host, members = Members} = S) ->
+    case paxos_kv_entity_members:lacks_info_key(Host, Members) of
+        true ->
+            write({paxos_kv_entity_join, put_info, [Kind, Host]}, S);
+        false ->
+            S
+    end.
+
+%% A host of release 0.4 remembers entities without hints. One that has left cannot be confirmed.
+note_old_hosts(Before, #state{kind = #{name := Name, remember := true}, members = Members} = S) ->
+    Known = paxos_kv_entity_members:without_info(Before),
+    Joined = paxos_kv_entity_members:without_info(Members) -- Known,
+    Left = Known -- paxos_kv_entity_members:owners(Members),
+    Tasks = [{paxos_kv_entity_repair, mark_stale_if_old, [Name, Pid]} || {Pid, _} <- Joined] ++
+        [{paxos_kv_entity_repair, mark_stale, [Name]} || Left =/= []],
+    lists:foldl(fun write/2, S, Tasks);
+note_old_hosts(_, S) ->
+    S.
+
+write(Task, #state{writes = Writes} = S) ->
+    S#state{writes = paxos_kv_entity_pool:add(Task, Task, Writes)}.
+
+plan_repair(Before, #state{members = Members} = S) ->
+    Previous = paxos_kv_entity_members:index(Before),
+    case {paxos_kv_entity_members:index(Members), repairer(Members) =:= repairer(Before)} of
+        {Previous, true} ->
+            S;
+        %% The scan that has set it is not repeated at once.
+        {{partial, _}, true} when is_map_key(repair, S#state.next) ->
+            S;
+        _ ->
+            request(repair, full, S)
+    end.
+
+repairer(Members) ->
+    paxos_kv_entity_table:place_among(paxos_kv_entity_members:indexing(Members), <<>>).
+
+%% Records lose their owner when a host key disappears. A host that joins may get some of those, or
+%% be the first with their version.
+plan_pass(Before, #state{host = Host, members = Members} = S) ->
+    {State, _} = Index = paxos_kv_entity_members:index(Members),
+    Previous = paxos_kv_entity_members:owners(Before),
+    Owners = paxos_kv_entity_members:owners(Members),
+    IsRepaired = State =/= stale andalso Index =/= paxos_kv_entity_members:index(Before),
+    MayHaveOrphans = Previous -- Owners =/= [] orelse
+        lists:keymember(Host, 1, Owners -- Previous) orelse
+        max_version(Members) > max_version(Before),
+    if
+        IsRepaired, Previous =/= [] ->
+            request(pass, full, S);
+        MayHaveOrphans ->
+            request(pass, partial, S);
+        true ->
+            S
+    end.
+
+max_version(Members) ->
+    lists:max([0 | [V || {_, V} <- paxos_kv_entity_members:versions(Members), V =/= unknown]]).
+
+%% Activities
+
+%% Runs an activity now, or after its current job.
+request(_, none, S) ->
+    S;
+request(Activity, Scope, #state{next = Next, jobs = Jobs} = S) ->
+    case {Next, is_enabled(Activity, S)} of
+        {#{Activity := {running, full}}, _} ->
+            S;
+        {#{Activity := {running, _}}, _} ->
+            S#state{next = Next#{Activity := {running, Scope}}};
+        {_, true} ->
+            Run = {Activity, Scope, erlang:monotonic_time(millisecond)},
+            S#state{next = Next#{Activity => {running, none}},
+                    jobs = Jobs#{start_job(Activity, Scope, S) => Run}};
+        {_, false} ->
+            S#state{next = maps:remove(Activity, Next)}
+    end.
+
+is_enabled(poll, #state{kind = #{alarms := Alarms}} = S) ->
+    Alarms andalso is_serving(S);
+is_enabled(pass, #state{kind = #{remember := Remember}} = S) ->
+    Remember andalso is_serving(S);
+is_enabled(repair, #state{host = Host, members = Members}) ->
+    {State, _} = paxos_kv_entity_members:index(Members),
+    State =/= complete andalso repairer(Members) =:= Host.
+
+is_serving(#state{host = Host, members = Members}) ->
+    lists:keymember(Host, 1, paxos_kv_entity_members:serving(Members)).
+
+start_job(poll, full, #state{kind = Kind, host = Host}) ->
+    paxos_kv_job:start_link(paxos_kv_entity_wakeup, poll, [Kind, Host, 1]);
+start_job(poll, partial, #state{kind = Kind, host = Host, polled_at = PolledAt}) ->
+    paxos_kv_job:start_link(paxos_kv_entity_wakeup, poll, [Kind, Host, PolledAt]);
+start_job(pass, _, #state{kind = Kind, host = Host}) ->
+    paxos_kv_job:start_link(paxos_kv_entity_wakeup, pass, [Kind, Host]);
+start_job(repair, _, #state{kind = #{name := Name, remember := Remember}}) ->
+    paxos_kv_job:start_link(paxos_kv_entity_repair, run, [Name, Remember]).
+
+on_result({poll, full}, {done, {ok, Hints, _}} = Result, Duration, S) ->
+    Interval = min(?FULL_POLL_RATIO * cost(Duration, Hints), ?MAX_FULL_POLL_INTERVAL),
+    Until = paxos_kv_retry:deadline(Interval),
+    on_result({poll, partial}, Result, Duration, S#state{partial_until = Until});
+on_result({poll, partial}, {done, {ok, Hints, Now}}, Duration, S) ->
+    Wakeups = paxos_kv_entity_pool:add_all(tasks(Hints, [], S), S#state.wakeups),
+    Delay = max(?POLL_INTERVAL - Duration, 0),
+    Scope =
+        case paxos_kv_retry:left(S#state.partial_until) > Delay of
+            true ->
+                partial;
+            false ->
+                full
+        end,
+    schedule(poll, Scope, Delay, S#state{wakeups = Wakeups, polled_at = Now});
+on_result({pass, Scope}, {done, {ok, Hints}}, Duration, #state{kind = #{table := Table}} = S) ->
+    ok = paxos_kv_entity_balancer:restart_by(Table, tasks(Hints, skipped(Scope, S), S)),
+    schedule(pass, full, scan_interval(cost(Duration, Hints)), S);
+on_result({repair, _}, {done, ok}, Duration, S) ->
+    schedule(repair, full, scan_interval(Duration), S);
+on_result({Activity, _}, _, _, S) ->
+    schedule(Activity, full, paxos_kv_jitter:apply_to(?RETRY_DELAY), S).
+
+tasks(Hints, Skipped, #state{kind = #{name := Name, table := Table}}) ->
+    [{{Id, Hint}, {paxos_kv_entity_wakeup, follow, [Name, Table, Entry, Skipped]}}
+     || {Id, Hint, _} = Entry <- Hints].
+
+skipped(full, _) ->
+    [];
+skipped(partial, #state{host = Host, members = Members}) ->
+    lists:keydelete(Host, 1, paxos_kv_entity_members:owners(Members)).
+
+cost(Duration, Hints) ->
+    Duration + length(Hints) div ?HINTS_PER_MS.
+
+scan_interval(Duration) ->
+    max(?SCAN_INTERVAL, ?SCAN_RATIO * Duration).
+
+schedule(Activity, Scope, Ms, #state{next = Next} = S) ->
+    S#state{next = Next#{Activity => erlang:start_timer(Ms, self(), {Activity, Scope})}}.

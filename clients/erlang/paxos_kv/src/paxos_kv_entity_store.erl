@@ -1,0 +1,91 @@
+%% @private The keys of a kind, and the requests that its records, hints and hosts have in common.
+-module(paxos_kv_entity_store).
+
+-export([record_key/2,
+         host_key/2,
+         info_key/2,
+         index_key/1]).
+
+-export([fold_records/3,
+         overwrite/3,
+         is_transient/1,
+         retry/1,
+         pause/0]).
+
+%% The delay before a request is repeated, in milliseconds. The request has had retries of its own.
+-define(RETRY_DELAY, 50).
+
+-spec record_key(atom() | {paxos_kv_singleton, term()}, binary()) -> paxos_kv:key().
+record_key(Kind, Id) ->
+    {paxos_kv_entity, Kind, Id}.
+
+-spec host_key(atom(), pid()) -> paxos_kv:key().
+host_key(Kind, Host) ->
+    {paxos_kv_entity_host, Kind, Host}.
+
+-spec info_key(atom(), pid()) -> paxos_kv:key().
+info_key(Kind, Host) ->
+    {paxos_kv_entity_host, Kind, Host, info}.
+
+-spec index_key(atom()) -> paxos_kv:key().
+index_key(Kind) ->
+    {paxos_kv_entity_host, Kind, index}.
+
+%% @doc Folds over the ids and values of all records, one page at a time.
+-spec fold_records(atom(), fun((binary(), term(), Acc) -> Acc), Acc) ->
+    {ok, Acc} | {error, paxos_kv:reason()}.
+fold_records(Kind, Fun, Initial) ->
+    Visit = fun
+                ({{_, _, Id}, Value, _, _}, Acc) when is_binary(Id) ->
+                    Fun(Id, Value, Acc);
+                (_, Acc) ->
+                    Acc
+            end,
+    paxos_kv:fold_keys(Visit, Initial, [entries, {prefix, {paxos_kv_entity, Kind}}]).
+
+%% @doc Gives a mutable key this value and a new rev. Unlike a set, it works with release 0.3.
+-spec overwrite(paxos_kv:key(), term(), LastKnown :: paxos_kv:rev() | unknown) ->
+    {ok, paxos_kv:rev()} | {error, term()}.
+overwrite(Key, Value, unknown) ->
+    case paxos_kv:put(Key, Value, [mutable, created]) of
+        {ok, _, Rev, true} ->
+            {ok, Rev};
+        {ok, _, Rev, false} ->
+            overwrite(Key, Value, Rev);
+        Error ->
+            Error
+    end;
+overwrite(Key, Value, Rev) ->
+    case paxos_kv:swap(Key, Rev, Value) of
+        {ok, _, Next} ->
+            {ok, Next};
+        {error, {changed, _, Current}} ->
+            overwrite(Key, Value, Current);
+        {error, not_found} ->
+            overwrite(Key, Value, unknown);
+        Error ->
+            Error
+    end.
+
+%% @doc Returns whether a result is an error that a repeated request may not have.
+-spec is_transient(term()) -> boolean().
+is_transient({error, Reason}) ->
+    lists:member(Reason, [indeterminate, timeout, busy, no_quorum, no_node, closed]);
+is_transient(_) ->
+    false.
+
+%% @doc Repeats Request until its result is not a transient error.
+-spec retry(fun(() -> Result)) -> Result.
+retry(Request) ->
+    Result = Request(),
+    case is_transient(Result) of
+        true ->
+            pause(),
+            retry(Request);
+        false ->
+            Result
+    end.
+
+-spec pause() -> ok.
+pause() ->
+    timer:sleep(paxos_kv_jitter:apply_to(?RETRY_DELAY)).

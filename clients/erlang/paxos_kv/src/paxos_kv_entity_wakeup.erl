@@ -1,0 +1,102 @@
+%% @private The jobs that find the hints of this host, and start their entities.
+-module(paxos_kv_entity_wakeup).
+
+-export([poll/3,
+         pass/2,
+         follow/4,
+         start/2]).
+
+%% How far a poll reads ahead, in milliseconds. It exceeds the interval of the polls, so an entity
+%% runs before its alarm is due.
+-define(LOOKAHEAD, 1500).
+%% The timeout of one request to start an entity, in milliseconds.
+-define(START_TIMEOUT, 5000).
+
+%% @doc Returns the hints of alarms since From that this host has to follow, and the quorum's time.
+-spec poll(paxos_kv_entity_sup:kind(), pid(), From :: pos_integer()) ->
+    {ok, [paxos_kv_entity_hint:entry()], Now :: integer()} | {error, term()}.
+poll(Kind, Host, From) ->
+    poll(Kind, Host, From, paxos_kv_clock:await_estimate()).
+
+poll(_, _, _, unknown) ->
+    {error, unknown_time};
+poll(#{name := Name, table := Table}, Host, From, Now) ->
+    case paxos_kv_entity_hint:due(Name, min(From, Now), Now + ?LOOKAHEAD, filter(Table, Host)) of
+        {ok, Hints} ->
+            {ok, Hints, Now};
+        Error ->
+            Error
+    end.
+
+%% @doc Returns the hints of remembered entities that this host has to follow.
+-spec pass(paxos_kv_entity_sup:kind(), pid()) ->
+    {ok, [paxos_kv_entity_hint:entry()]} | {error, term()}.
+pass(#{name := Name, table := Table}, Host) ->
+    paxos_kv_entity_hint:remembered(Name, filter(Table, Host)).
+
+filter(Table, Host) ->
+    fun(Id, Hint) ->
+        case paxos_kv_entity_table:hint_status(Table, Id, Hint) of
+            no_slot ->
+                paxos_kv_entity_table:place(Table, Id) =:= Host;
+            Status ->
+                Status =/= handled
+        end
+    end.
+
+%% @doc Deletes a hint if it is obsolete, and otherwise starts its entity, unless the owner of that
+%% is in Skipped.
+-spec follow(atom(), paxos_kv_entity_table:table(), paxos_kv_entity_hint:entry(),
+             Skipped :: [paxos_kv_entity_record:owner()]) -> ok | retry.
+follow(Name, Table, {Id, Hint, HintRev}, Skipped) ->
+    Status = paxos_kv_entity_table:hint_status(Table, Id, Hint),
+    Checked = Status =:= handled orelse paxos_kv_entity_hint:check(Name, Id, Hint, HintRev),
+    case {Checked, Status, paxos_kv_entity_store:is_transient(Checked)} of
+        {{ok, Value, _}, {unknown_to, Slot}, _} ->
+            stop_if_restored(Slot, Hint, paxos_kv_entity_value:decode(Value));
+        {{ok, Value, Rev}, no_slot, _} ->
+            case needs_start(Table, Id, paxos_kv_entity_value:decode(Value), Skipped) of
+                true ->
+                    start_prefetched(Name, Table, Id, {Value, Rev, #{Hint => HintRev}});
+                false ->
+                    ok
+            end;
+        {_, _, true} ->
+            retry;
+        _ ->
+            ok
+    end.
+
+%% A slot knows each of its own hints from before the put until after the swap that drops it. So a
+%% record that names another has been replaced, and the next poll starts an instance that loads it.
+stop_if_restored(Slot, Hint, {ok, _, _, Meta}) ->
+    case paxos_kv_entity_hint:of_alarm(Meta) of
+        Hint ->
+            paxos_kv_entity_slot:move(Slot, move);
+        _ ->
+            ok
+    end;
+stop_if_restored(_, _, {error, _}) ->
+    ok.
+
+needs_start(Table, Id, {ok, Owner, _, Meta}, Skipped) ->
+    not lists:member(Owner, Skipped) andalso
+        paxos_kv_entity_table:place(Table, Id, paxos_kv_entity_value:version(Meta)) =/= none;
+needs_start(_, _, {error, _}, _) ->
+    false.
+
+start_prefetched(Name, Table, Id, Prefetched) ->
+    ok = paxos_kv_entity_table:set_prefetched(Table, Id, Prefetched),
+    Result = start(Name, Id),
+    _ = paxos_kv_entity_table:take_prefetched(Table, Id),
+    Result.
+
+%% @doc Starts an entity. The host that has replied start_failed repeats the start itself.
+-spec start(atom(), binary()) -> ok | retry.
+start(Name, Id) ->
+    case paxos_kv_entity:start(Name, Id, ?START_TIMEOUT) of
+        {error, Reason} when Reason =:= unavailable; Reason =:= indeterminate; Reason =:= busy ->
+            retry;
+        _ ->
+            ok
+    end.
