@@ -11,8 +11,28 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// censusMaxAge is the age at which the next report starts a new census.
-const censusMaxAge = 10 * time.Second
+const (
+	// censusMaxAge is the age at which the next report starts a new census.
+	censusMaxAge = 10 * time.Second
+	// idleCensusMaxAge replaces it while the acceptor appears unchanged. The status page, probes and
+	// scrapes request reports all the time, and must not keep an idle node scanning its keys.
+	idleCensusMaxAge = 30 * time.Minute
+)
+
+// acceptorMark changes with almost every write. It misses only one that has a lower ballot than an
+// earlier write, and leaves all counts equal.
+type acceptorMark struct {
+	counter                   uint64
+	records, tombstones, ties int
+}
+
+func markOf(s *bucket.Store) (m acceptorMark) {
+	s.View(func(v machine.View) {
+		m.counter = v.Counter()
+		m.records, m.tombstones, m.ties = v.Held()
+	})
+	return m
+}
 
 // census counts the keys in a node's acceptor. That scans every key, so it runs in the background, and only while
 // reports are requested.
@@ -21,6 +41,8 @@ type census struct {
 	running    bool
 	finishedAt time.Time
 	result     censusResult
+	// mark is that of the start of the last census.
+	mark acceptorMark
 	// syncs is the histogram of disk writes as of the last census that saw a write.
 	syncs status.HistogramCounts
 }
@@ -49,13 +71,19 @@ func censusOf(s *bucket.Store) *census {
 
 // latest returns the result of the last census, and starts a new one if that is too old.
 func (c *census) latest(s *bucket.Store) censusResult {
+	mark := markOf(s)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.running && time.Since(c.finishedAt) >= censusMaxAge {
-		c.running = true
+	if !c.running && c.isOutdated(mark) {
+		c.running, c.mark = true, mark
 		go c.run(s)
 	}
 	return c.result
+}
+
+func (c *census) isOutdated(current acceptorMark) bool {
+	age := time.Since(c.finishedAt)
+	return age >= idleCensusMaxAge || age >= censusMaxAge && current != c.mark
 }
 
 // run scans the keys, and stores the result.

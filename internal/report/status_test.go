@@ -119,6 +119,18 @@ func TestCensusCountsKeysByBucketAndTiedNode(t *testing.T) {
 	require.False(t, kept, "the census must not keep a closed store in memory")
 }
 
+func TestCensusIsRepeatedOnlyAfterAWrite(t *testing.T) {
+	h := buckettest.Alone(t, driver.Options{})
+	c := census{finishedAt: time.Now().Add(-censusMaxAge)}
+	for value := range 2 { // a new key, and then a new value
+		_, _, err := bucket.Set(t.Context(), h.Bucket, bucket.Query{Key: "a", Value: value}, bucket.Condition{})
+		require.NoError(t, err)
+		require.True(t, c.isOutdated(markOf(h.Store)))
+		c.mark = markOf(h.Store)
+		require.False(t, c.isOutdated(markOf(h.Store)))
+	}
+}
+
 func TestReportHasClockOffsetsOfConnectedMembersOnly(t *testing.T) {
 	r := status.Report{Peers: []status.Peer{{Node: "read", Connected: true}, {Node: "unread", Connected: true}, {Node: "down"}}}
 	addClocks(&r, machine.Clocks{"read": {Ahead: 5, Doubt: 1}, "down": {Ahead: 7, Doubt: 1}})
