@@ -73,7 +73,8 @@ func ParseRecord(value term.Raw) (r Record, err error) {
 		r.State = parts[1].(term.Raw)
 	}
 	if len(parts) == 3 {
-		if r.Meta, err = parseMeta(parts[2].(term.Raw)); err != nil {
+		r.Meta, err = parseMeta(parts[2].(term.Raw))
+		if err != nil {
 			return Record{}, err
 		}
 	}
