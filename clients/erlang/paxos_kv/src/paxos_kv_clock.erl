@@ -164,7 +164,7 @@ on_result({done, {ok, LowerUs, UpperUs}}, S) ->
     delay(?REQUEST_DELAY, S#state{logged = false});
 on_result({done, {error, {bad_request, _}}}, #state{logged = false} = S) ->
     ?LOG_WARNING("paxos_kv: the alarms of entities wait, because a store node of release 0.4 or "
-                 "earlier cannot report the time of the quorum; upgrade the store"),
+                 "earlier cannot report the time of the quorum; upgrade the store", []),
     delay(?RETRY_DELAY, S#state{logged = true});
 on_result(_, S) ->
     delay(?RETRY_DELAY, S).

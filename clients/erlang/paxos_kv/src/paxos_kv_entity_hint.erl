@@ -4,7 +4,8 @@
 %% <ol>
 %% <li>The hint of an alarm is put before the save that names it. It has the token of the rev that
 %% this save replaces, so no later save creates the same hint.</li>
-%% <li>The hint of a remembered entity gets a new rev after each claim.</li>
+%% <li>The hint of a remembered entity gets a new rev after each claim. A wanted record is
+%% exempt, because it has not been idle since such a claim.</li>
 %% <li>A hint is deleted by a rev that was known before the read or swap of the record that proves
 %% it obsolete.</li>
 %% </ol>

@@ -1,9 +1,11 @@
 %% @private Schedules a host's work on the index of its kind. Three activities run independently,
 %% each as one job at a time: the poll for alarms, the pass over the remembered entities, and the
-%% repair. See docs/entities.md for when each runs.
+%% repair. See "The index" in docs/entities.md for when each runs.
 -module(paxos_kv_entity_indexer).
 
 -behaviour(gen_server).
+
+-include_lib("kernel/include/logger.hrl").
 
 -export([start_link/1,
          set_members/2,
@@ -224,6 +226,12 @@ on_result({pass, Scope}, {done, {ok, Hints}}, Duration, #state{kind = #{table :=
     ok = paxos_kv_entity_balancer:restart_by(Table, tasks(Hints, skipped(Scope, S), S)),
     schedule(pass, full, scan_interval(cost(Duration, Hints)), S);
 on_result({repair, _}, {done, ok}, Duration, S) ->
+    schedule(repair, full, scan_interval(Duration), S);
+on_result({repair, _}, {done, {error, refused}}, Duration, #state{kind = #{name := Name}} = S) ->
+    ?LOG_WARNING("paxos_kv: cannot repair the index of ~0tp, because the store refuses a change: "
+                 "a key of the index is permanent, or a member is older than release 0.3; "
+                 "upgrade the members",
+                 [Name]),
     schedule(repair, full, scan_interval(Duration), S);
 on_result({Activity, _}, _, _, S) ->
     schedule(Activity, full, paxos_kv_jitter:apply_to(?RETRY_DELAY), S).

@@ -78,9 +78,9 @@
 -spec claim(tenure(), binary()) -> result() | {owned, pid()}.
 claim(Tenure, Id) ->
     case paxos_kv_entity_store:retry(fun() -> acquire(Tenure, Id, prefetched(Tenure, Id)) end) of
-        {ok, Record} when map_get(remember, Tenure) ->
+        {ok, Previous, Record} when map_get(remember, Tenure), Previous =/= wanted ->
             renew_hint(remembered, publish(Record));
-        {ok, Record} ->
+        {ok, _, Record} ->
             {ok, publish(Record)};
         {error, Reason} when Reason =:= not_found; element(1, Reason) =:= changed ->
             claim(Tenure, Id);
@@ -93,10 +93,11 @@ prefetched(#{table := Table}, Id) ->
 prefetched(_, _) ->
     none.
 
+%% Returns the previous owner and the claim.
 acquire(#{kind := Kind, owner := Owner} = Tenure, Id, none) ->
     case paxos_kv:put(paxos_kv_entity_store:record_key(Kind, Id), {Owner}, [mutable, created]) of
         {ok, _, Rev, true} when is_atom(Kind) ->
-            {ok, #record{tenure = Tenure, id = Id, rev = Rev, state = none, meta = #{}}};
+            {ok, idle, #record{tenure = Tenure, id = Id, rev = Rev, state = none, meta = #{}}};
         {ok, Value, Rev, _} ->
             take_over(decode(Tenure, Id, Value, Rev));
         Error ->
@@ -104,8 +105,8 @@ acquire(#{kind := Kind, owner := Owner} = Tenure, Id, none) ->
     end;
 acquire(Tenure, Id, {Value, Rev, HintRevs}) ->
     case take_over(decode(Tenure, Id, Value, Rev)) of
-        {ok, Record} ->
-            {ok, Record#record{hint_revs = HintRevs}};
+        {ok, Previous, Record} ->
+            {ok, Previous, Record#record{hint_revs = HintRevs}};
         _ ->
             acquire(Tenure, Id, none)
     end.
@@ -115,7 +116,12 @@ take_over({ok, Previous, #record{tenure = #{owner := Owner} = Tenure, meta = Met
     Required = paxos_kv_entity_value:version(Meta),
     case {may_replace(Previous, Tenure), Required =< version(Tenure)} of
         {ok, true} ->
-            swap(Owner, Record);
+            case swap(Owner, Record) of
+                {ok, Claimed} ->
+                    {ok, Previous, Claimed};
+                Error ->
+                    Error
+            end;
         {ok, false} ->
             redirect(Required, Record);
         {Refusal, _} ->
