@@ -60,7 +60,7 @@ func TestErlangEntityLifecycle(t *testing.T) {
 		e := startTally(t, o, "host", network, nodes...)
 		for _, check := range []func(*testing.T, *beam.Node){
 			checkPrefixWatch, checkRequests, checkPlainRequests, checkCrash, checkFailedStart, checkChangedRecord,
-			checkWaitingRequests, checkStop, checkAbandonedDrain, checkLostHostKey, checkLargeTerms,
+			checkWaitingRequests, checkStop, checkAbandonedDrain, checkLostHostKey, checkAlarms, checkLargeTerms,
 		} {
 			check(t, e)
 		}
@@ -158,7 +158,7 @@ func checkChangedRecord(t *testing.T, e *beam.Node) {
 
 // Requests wait for a slow start up to a limit. One whose time has run out is not delivered.
 func checkWaitingRequests(t *testing.T, e *beam.Node) {
-	hostOn(t, "slow", "#{}", e)
+	hostOn(t, "slow", "#{shutdown => 3600000}", e) // so that no cast waits for its acknowledgment
 	beam.Evals(t, e, [][2]string{
 		// The watch may report the host key before the host has its reply, and deliver is not retried.
 		{`Call(slow, <<"other">>, count)`, "{ok,0}"},
@@ -173,6 +173,7 @@ func checkWaitingRequests(t *testing.T, e *beam.Node) {
 		{`Stuck = Async(fun() -> Call(slow, <<"slow">>, {run, Block}) end), Starting = Blocked(),
 			Casts = [paxos_kv_entity:cast(slow, <<"slow">>, add_in_memory, 60000) || _ <- lists:seq(1, 4097)],
 			Starting ! go, {Await(Stuck), [C || C <- Casts, C =/= ok]}`, "{{ok,unblocked},[{error,busy}]}"},
+		{"[R || #{reason := R} <- tally:seen({[entity, refused], #{kind => slow}})]", "[limit,limit]"},
 	})
 }
 

@@ -1,5 +1,6 @@
 %% An entity that counts, and the means to host and observe it. The persistent term {tally, Id} may
-%% hold a function that replaces the result of init/1.
+%% hold a function that replaces the result of init/1. An alarm is handled like the request that the
+%% instance has under the key alarm of its process dictionary.
 -module(tally).
 -behaviour(gen_server).
 -export([host/2, host/3, unhost/1, ids/1, each/3, local/1, observe/0, seen/1, log/2, load/3, results/1]).
@@ -49,7 +50,7 @@ observe() ->
     ets:give_away(ets:new(?MODULE, [named_table, public, duplicate_bag]), Owner, []),
     Record = fun([_ | Event], Measurements, Metadata, _) -> ets:insert(?MODULE, {Event, maps:merge(Measurements, Metadata)}) end,
     [telemetry:attach(?MODULE, [paxos_kv, Type, Event], Record, [])
-     || Type <- [entity, singleton], Event <- [start, stop, move, start_failed, save_failed]],
+     || Type <- [entity, singleton], Event <- [start, stop, move, start_failed, save_failed, alarm, alarm_late, alarm_failed, refused]],
     ok = logger:remove_handler(default),
     ok = logger:set_primary_config(level, notice),
     logger:add_handler(?MODULE, ?MODULE, #{}).
@@ -72,12 +73,14 @@ handle_call(add, _, {_, Count}) ->
     ok = paxos_kv_entity:save(Count + 1),
     {reply, Count + 1, {saved, Count + 1}};
 handle_call(add_in_memory, _, {_, Count}) -> {reply, Count + 1, {unsaved, Count + 1}};
+handle_call({paxos_kv, alarm}, From, State) -> handle_call(get(alarm), From, State);
 handle_call(count, _, {_, Count} = State) -> {reply, Count, State};
 handle_call({run, Fun}, _, State) -> {reply, Fun(), State};
 handle_call({later, Fun}, From, State) ->
     spawn(fun() -> gen_server:reply(From, Fun()) end),
     {noreply, State};
-handle_call({stop, Reason}, _, State) -> {stop, Reason, stopping, State}.
+handle_call({stop, Reason}, _, State) -> {stop, Reason, stopping, State};
+handle_call({stop, Reason, Fun}, _, State) -> {stop, Reason, Fun(), State}.
 
 handle_cast(add_in_memory, {_, Count}) -> {noreply, {unsaved, Count + 1}}.
 

@@ -1,6 +1,6 @@
-%% @doc Runs one gen_server per id in the cluster, with state that survives its node.
+%% @doc Runs one process per id in the cluster, with state that survives its node.
 %%
-%% An entity is a plain gen_server module, whose `init/1' receives the id:
+%% An entity is a plain gen_server or gen_statem module, whose `init/1' receives the id:
 %% ```
 %% init(_Id) ->
 %%     {ok, paxos_kv_entity:load(0)}.
@@ -13,6 +13,24 @@
 %% supervisor on every node. Then `paxos_kv_entity:call(accounts, <<"alice">>, visit)' works on any
 %% of them. An entity starts on its first request. The entities spread evenly over the hosts, and
 %% move when a host joins, stops or fails. Go programs can host and call the same kind.
+%%
+%% == Alarms ==
+%%
+%% With the option `alarms', each entity has one durable alarm, which save/2 sets. It arrives as a
+%% call, at least once and never early, and starts the entity if necessary:
+%% ```
+%% handle_call({paxos_kv, alarm}, _From, _Visits) ->
+%%     ok = paxos_kv_entity:save(0),
+%%     {reply, ok, 0}.
+%% '''
+%% The reply `ok' ends the alarm, unless the callback has set another. After any other reply or a
+%% crash, the alarm repeats with a backoff.
+%%
+%% == Other processes ==
+%%
+%% Instead of a module, pass a start function such as `{room, start_link, []}', which gets the id as
+%% its last argument. It may start any OTP child, and that child is stopped as by a supervisor.
+%% `{via, paxos_kv_entity, {Name, Id}}' is the name of an entity's process: see whereis_name/1.
 %%
 %% == Guarantees ==
 %%
@@ -33,7 +51,7 @@
 %% The pid in the `From' of `handle_call/3' is that of a local process, not of the caller.
 -module(paxos_kv_entity).
 
--compile({no_auto_import, [erase/0]}).
+-compile({no_auto_import, [erase/0, now/0]}).
 
 -export([child_spec/3,
          start_link/3]).
@@ -44,19 +62,44 @@
          cast/4,
          start/2,
          start/3,
+         delete/2,
+         delete/3,
+         list/1,
+         fold/3,
          hosts/1]).
+
+-export([whereis_name/1,
+         send/2,
+         register_name/2,
+         unregister_name/1]).
 
 -export([load/1,
          save/1,
+         save/2,
          erase/0,
+         alarm/0,
+         now/0,
          token/0]).
 
 -export_type([id/0,
+              child/0,
+              time/0,
               options/0,
               reason/0]).
 
 %% At most 1,024 bytes.
 -type id() :: binary().
+
+%% A start function or a child spec, to whose arguments the id is appended, or a function that
+%% returns the child spec for an id. The `id' and `restart' of a spec have no effect. An anonymous
+%% function becomes invalid when its module is reloaded twice, so prefer `fun room:child_spec/1'.
+-type child() ::
+    {module(), atom(), [term()]} |
+    #{start := {module(), atom(), [term()]}, atom() => term()} |
+    fun((id()) -> supervisor:child_spec()).
+
+%% Unix time in milliseconds.
+-type time() :: integer().
 
 -type options() :: [{idle | remember | alarms | version | shutdown, term()}] | #{
     %% Stops an instance that has had no request for this many milliseconds (default infinity).
@@ -77,12 +120,14 @@
     indeterminate |
     %% No host accepted the request in time.
     unavailable |
-    %% Too many requests are waiting.
+    %% The entity could not handle the request in time, or too many requests are waiting.
     busy |
     %% The last start failed, or init/1 returned ignore.
     {start_failed, binary()} | ignore |
     %% The id or the request is too large.
     too_large |
+    %% The entity's host does not support the request: release 0.4 has no delete.
+    bad_request |
     %% This node has started no host of the kind, or it has stopped and no node has one.
     not_started.
 
@@ -94,21 +139,45 @@
 -define(MAX_TIME, 16#ffffffff).
 %% The highest version that a Go host can read.
 -define(MAX_VERSION, 16#ffffffffffffffff).
+%% The latest time of an alarm: the end of the year 9999.
+-define(MAX_ALARM, 253402300799999).
 
 %% @doc Returns the child spec of this node's host of the kind Name. The host is registered locally
 %% as Name. If Module is `undefined', it runs no entities and only routes requests. Give all hosts
-%% of a kind the same options. An invalid option raises `{bad_option, Option}'.
--spec child_spec(Name :: atom(), module() | undefined, options()) -> supervisor:child_spec().
-child_spec(Name, Module, Options) when is_atom(Name), is_atom(Module) ->
+%% of a kind the same options. An invalid option raises `{bad_option, Option}', and an invalid child
+%% raises `{bad_child, Reason}'.
+-spec child_spec(Name :: atom(), module() | child() | undefined, options()) ->
+    supervisor:child_spec().
+child_spec(Name, Module, Options) when is_atom(Name) ->
+    _ = check_child(Module),
     #{id => {?MODULE, Name},
       start => {?MODULE, start_link, [Name, Module, with_defaults(Options)]},
       type => supervisor,
       modules => [paxos_kv_entity_sup]}.
 
 %% @doc Starts the host that child_spec/3 describes. It does not wait for the store.
--spec start_link(Name :: atom(), module() | undefined, options()) -> supervisor:startlink_ret().
-start_link(Name, Module, Options) when is_atom(Name), is_atom(Module) ->
-    paxos_kv_entity_sup:start_link((with_defaults(Options))#{name => Name, module => Module}).
+-spec start_link(Name :: atom(), module() | child() | undefined, options()) ->
+    supervisor:startlink_ret().
+start_link(Name, Module, Options) when is_atom(Name) ->
+    Kind = (with_defaults(Options))#{name => Name, module => Module, row => check_child(Module)},
+    paxos_kv_entity_sup:start_link(Kind).
+
+%% Returns the type and the modules of the instances, for supervisor:which_children/1.
+check_child(Module) when is_atom(Module) ->
+    {worker, [Module]};
+check_child(Fun) when is_function(Fun, 1) ->
+    {module, Module} = erlang:fun_info(Fun, module),
+    {worker, [Module]};
+check_child(#{} = Spec) ->
+    case supervisor:check_childspecs([Spec#{id => entity}]) of
+        ok ->
+            #{start := {Module, _, _}} = Spec,
+            {maps:get(type, Spec, worker), maps:get(modules, Spec, [Module])};
+        {error, Reason} ->
+            error({bad_child, Reason})
+    end;
+check_child(Start) ->
+    check_child(#{start => Start}).
 
 with_defaults(Options) when is_map(Options) ->
     with_defaults(maps:to_list(Options));
@@ -149,15 +218,11 @@ cast(Name, Id, Message) ->
 
 %% @doc Like call/4, but sends a gen_server cast. It returns when the entity's host has queued the
 %% message. The instance or its successor handles the casts of one process once and in order, unless
-%% that host fails or its drain runs out of time.
+%% that host fails or its drain runs out of time. It waits while the entity's backlog would take more
+%% than half of the option `shutdown'.
 -spec cast(atom(), id(), term(), timeout()) -> ok | {error, reason()}.
 cast(Name, Id, Message, Timeout) when is_binary(Id) ->
-    case paxos_kv_entity_route:request(Name, cast, Id, Message, Timeout) of
-        {ok, _} ->
-            ok;
-        Error ->
-            Error
-    end.
+    paxos_kv_entity_route:command(Name, cast, Id, Message, Timeout).
 
 %% @equiv start(Name, Id, 5000)
 -spec start(atom(), id()) -> {ok, pid()} | {error, reason()}.
@@ -169,10 +234,83 @@ start(Name, Id) ->
 start(Name, Id, Timeout) when is_binary(Id) ->
     paxos_kv_entity_route:request(Name, start, Id, [], Timeout).
 
+%% @equiv delete(Name, Id, 5000)
+-spec delete(atom(), id()) -> ok | {error, reason()}.
+delete(Name, Id) ->
+    delete(Name, Id, ?TIMEOUT).
+
+%% @doc Stops an entity after its acknowledged casts, and deletes its state and its alarm. A later
+%% request starts it without state. It also succeeds for an unknown id, and if `init/1' fails. After
+%% `indeterminate' the delete may still take effect. An entity deletes itself with erase/0.
+-spec delete(atom(), id(), timeout()) -> ok | {error, reason()}.
+delete(Name, Id, Timeout) when is_binary(Id) ->
+    paxos_kv_entity_route:command(Name, delete, Id, [], Timeout).
+
+%% @doc Returns the sorted ids of the entities that have state, whether or not they are running. It
+%% reads all records of the kind, needs no host, and is not a snapshot.
+-spec list(atom()) -> {ok, [id()]} | {error, paxos_kv:reason()}.
+list(Name) ->
+    case fold(Name, fun(Id, Ids) -> [Id | Ids] end, []) of
+        {ok, Ids} ->
+            {ok, lists:sort(Ids)};
+        Error ->
+            Error
+    end.
+
+%% @doc Like list/1, but folds over the ids in no particular order, one page at a time.
+-spec fold(atom(), fun((id(), Acc) -> Acc), Acc) -> {ok, Acc} | {error, paxos_kv:reason()}.
+fold(Name, Fun, Acc) when is_atom(Name) ->
+    paxos_kv_entity_record:fold_ids(Name, Fun, Acc).
+
 %% @doc Returns the nodes that accept entities of the kind, as far as this node knows.
 -spec hosts(atom()) -> [node()].
 hosts(Name) ->
     paxos_kv_entity_table:nodes(Name).
+
+%% @doc Starts an entity unless it is running, and returns its process. It returns `undefined' if
+%% the start returns `ignore', and exits with `{paxos_kv, Reason}' after any other error of start/2.
+%%
+%% Messages to that process bypass the entity's queue. They are not refused in an overload, and are
+%% lost if the instance crashes or moves before it handles them. Prefer call/4 where it applies.
+-spec whereis_name({Name :: atom(), id()}) -> pid() | undefined.
+whereis_name({Name, Id}) ->
+    %% During the start, a request by the entity or its start function would wait for itself.
+    case paxos_kv_entity_instance:role(Name, Id) of
+        instance ->
+            self();
+        parent ->
+            undefined;
+        other ->
+            started_pid(start(Name, Id))
+    end.
+
+started_pid({ok, Pid}) ->
+    Pid;
+started_pid({error, ignore}) ->
+    undefined;
+started_pid({error, Reason}) ->
+    exit({paxos_kv, Reason}).
+
+%% @doc Sends a message to the process that whereis_name/1 returns, and returns its pid.
+-spec send({Name :: atom(), id()}, term()) -> pid().
+send(Entity, Message) ->
+    paxos_kv_names:deliver(whereis_name(Entity), Entity, Message).
+
+%% @doc Lets an entity's start function pass the entity's own via name, which it has in any case.
+%% It returns `no' in any other process.
+-spec register_name({Name :: atom(), id()}, pid()) -> yes | no.
+register_name({Name, Id}, Pid) ->
+    case Pid =:= self() andalso paxos_kv_entity_instance:is_instance(Name, Id) of
+        true ->
+            yes;
+        false ->
+            no
+    end.
+
+%% @doc Has no effect: an entity keeps its name. OTP calls it after a failed start.
+-spec unregister_name({Name :: atom(), id()}) -> ok.
+unregister_name({_, _}) ->
+    ok.
 
 %% @doc Returns the state that the calling entity saved last, or Default if there is none. It needs
 %% no request to the store.
@@ -190,15 +328,49 @@ load(Default) ->
 
 %% @doc Replaces the state of the calling entity, with one swap. It also works in `init/1' and
 %% `terminate/2'. If the save fails, the instance is killed before it can reply, because its memory
-%% may differ from the store. The host logs the cause.
+%% may differ from the store. The host logs the cause. The entity keeps its alarm.
 -spec save(State :: term()) -> ok.
 save(State) ->
-    paxos_kv_entity_instance:save({ok, State}).
+    ok = paxos_kv_entity_instance:save({ok, State}, keep).
 
-%% @doc Like save/1, but removes the state. The entity's key is erased when the instance stops.
+%% @doc Like save/1, and sets or cancels the entity's alarm in the same swap. Compute the time from
+%% now/0. A time in the past fires at once, and one after the year 9999 raises `{bad_option, _}'.
+%%
+%% Setting an alarm raises `alarms_not_enabled' in a singleton, or without the option `alarms'. While
+%% the kind has a host of release 0.4, a new alarm returns `{error, old_hosts}' and saves nothing.
+-spec save(State :: term(), #{alarm => time() | cancel} | [{alarm, time() | cancel}]) ->
+    ok | {error, old_hosts}.
+save(State, Options) when is_map(Options) ->
+    save(State, maps:to_list(Options));
+save(State, Options) ->
+    paxos_kv_entity_instance:save({ok, State}, lists:foldl(fun read_alarm/2, keep, Options)).
+
+read_alarm({alarm, At}, _) when At =:= cancel; is_integer(At), At =< ?MAX_ALARM ->
+    At;
+read_alarm(Option, _) ->
+    error({bad_option, Option}).
+
+%% @doc Like save/1, but removes the state and the alarm. The entity's key is erased when the
+%% instance stops.
 -spec erase() -> ok.
 erase() ->
-    paxos_kv_entity_instance:save(none).
+    ok = paxos_kv_entity_instance:save(none, cancel).
+
+%% @doc Returns the time of the calling entity's alarm, which remains set during its callback.
+-spec alarm() -> time() | none.
+alarm() ->
+    case paxos_kv_entity_instance:alarm() of
+        #{at := At} ->
+            At;
+        none ->
+            none
+    end.
+
+%% @doc Returns an estimate of the quorum's time, by which alarms fire. It works in any process.
+%% Until the store has reported its time, the result is that of the local clock.
+-spec now() -> time().
+now() ->
+    paxos_kv_entity_instance:now().
 
 %% @doc Returns the fencing token of the calling instance, which is higher than that of every
 %% earlier instance of the entity. It is the counter of a rev, as in Go.

@@ -116,11 +116,12 @@ handle_call(count_children, _, S) ->
 handle_call(_, From, S) ->
     {noreply, reply(From, {error, bad_request}, S)}.
 
-children(#state{kind = #{table := Table, module := Module}}) ->
-    [{Id, Instance, worker, [Module]}
+children(#state{kind = #{table := Table, row := {Type, Modules}}}) ->
+    [{Id, Instance, Type, Modules}
      || {Id, _, Instance} <- paxos_kv_entity_table:slots(Table), is_pid(Instance)].
 
-on_drainer(drain, #state{hold = {held, _} = Hold} = S) ->
+on_drainer(drain, #state{kind = #{budget := Budget}, hold = {held, _} = Hold} = S) ->
+    ok = paxos_kv_entity_requests:drain(Budget),
     {reply, Hold, S#state{status = draining}};
 on_drainer(drain, S) ->
     {reply, none, S#state{status = draining}};

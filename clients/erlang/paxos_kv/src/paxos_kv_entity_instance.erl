@@ -1,22 +1,36 @@
-%% @private The code that runs in an instance: the start of the user's gen_server, and the access
-%% to its record.
+%% @private The code that runs in an instance: the start of the user's gen_server or gen_statem, and
+%% the access to its record.
 %%
-%% The context of an instance is in its process dictionary. The child of a singleton is started by
-%% the user's code, so it copies the context of its parent, and claims its record on first use.
+%% The context of an instance is in its process dictionary. A child is started by the user's code,
+%% so it copies the context of its parent. That of a singleton claims its record on first use. In a
+%% test without a cluster, the context is `{simulated, Entity}'.
 -module(paxos_kv_entity_instance).
+
+-compile({no_auto_import, [now/0]}).
 
 -export([start_link/2,
          init/2,
          run_start/2,
          offer/1,
-         load/0,
-         save/1,
-         token/0]).
+         simulate/2,
+         is_instance/2,
+         role/2]).
+
+-export([load/0,
+         save/2,
+         alarm/0,
+         now/0,
+         token/0,
+         with_record/1,
+         fail_save/1]).
 
 -export_type([context/0]).
 
 -type context() :: #{
     slot := pid(),
+    %% The process that is linked to the slot.
+    instance => pid(),
+    alarms := boolean(),
     tenure := paxos_kv_entity_record:tenure(),
     id := binary(),
     token := pos_integer(),
@@ -25,6 +39,9 @@
 
 %% The key under which a parent keeps the context of its child.
 -define(OFFER, {?MODULE, offer}).
+%% The behaviours whose modules need a start function.
+-define(OTHER_BEHAVIOURS,
+        [supervisor, supervisor_bridge, gen_event, 'Elixir.Supervisor', 'Elixir.DynamicSupervisor']).
 
 %% @doc Starts an instance without waiting for it. The slot gets `{started, Instance, Row, Tree}'
 %% after init/1, with a row of supervisor:which_children/1 and the descendants of the instance.
@@ -32,31 +49,64 @@
 start_link(Module, Context) ->
     proc_lib:spawn_link(?MODULE, init, [Module, Context]).
 
-%% The process becomes a gen_server of Module itself, so sys and code upgrades work as usual, and no
+%% The process becomes a server of Module itself, so sys and code upgrades work as usual, and no
 %% code of this module stays on its stack.
 -spec init(module(), context()) -> no_return().
 init(Module, #{id := Id} = Context) ->
-    _ = put(?MODULE, Context),
+    _ = put(?MODULE, Context#{instance => self()}),
     _ = put('$initial_call', {Module, init, 1}),
-    Result = run_start(fun() -> Module:init(Id) end, Context),
-    case Result of
-        {ok, State} ->
-            serve(Module, State, infinity, Context);
-        {ok, State, Action} ->
-            serve(Module, State, Action, Context);
-        ignore ->
+    Behaviour = behaviour(Module),
+    case {Behaviour, run_start(fun() -> Module:init(Id) end, Context)} of
+        {gen_server, {ok, State}} ->
+            serve(Behaviour, Module, [State, self(), infinity], Context);
+        {gen_server, {ok, State, Action}} ->
+            serve(Behaviour, Module, [State, self(), Action], Context);
+        {gen_statem, {ok, State, Data}} ->
+            serve(Behaviour, Module, [State, Data, self(), []], Context);
+        {gen_statem, {ok, State, Data, Actions}} ->
+            serve(Behaviour, Module, [State, Data, self(), Actions], Context);
+        {_, ignore} ->
             exit({shutdown, ignore});
-        {Failure, Reason} when Failure =:= stop; Failure =:= error ->
+        {_, {Failure, Reason}} when Failure =:= stop; Failure =:= error ->
             exit({shutdown, {init, Reason}});
-        _ ->
+        {_, Result} ->
             exit({bad_return_value, Result})
     end.
 
--spec serve(module(), term(), term(), context()) -> no_return().
-serve(Module, State, Action, #{slot := Slot, id := Id}) ->
+%% The exports decide first, because a gen_server may declare no behaviour, or several.
+behaviour(Module) ->
+    IsLoaded = code:ensure_loaded(Module) =:= {module, Module},
+    IsServer = erlang:function_exported(Module, handle_call, 3) orelse
+        erlang:function_exported(Module, handle_cast, 2),
+    case erlang:function_exported(Module, callback_mode, 0) of
+        false when IsServer; not IsLoaded ->
+            gen_server;
+        true when not IsServer ->
+            gen_statem;
+        _ ->
+            declared_behaviour(Module)
+    end.
+
+declared_behaviour(Module) ->
+    Declared = [Name || {Key, Names} <- Module:module_info(attributes),
+                        Key =:= behaviour orelse Key =:= behavior,
+                        Name <- Names],
+    Servers = [Name || Name <- [gen_server, gen_statem], lists:member(Name, Declared)],
+    Others = [Name || Name <- ?OTHER_BEHAVIOURS, lists:member(Name, Declared)],
+    case {Servers, Others, erlang:function_exported(Module, init, 1)} of
+        {[Behaviour | _], _, true} ->
+            Behaviour;
+        {[], [], true} ->
+            gen_server;
+        _ ->
+            exit({shutdown, {init, {not_a_server, Module}}})
+    end.
+
+-spec serve(gen_server | gen_statem, module(), [term()], context()) -> no_return().
+serve(Behaviour, Module, Arguments, #{slot := Slot, id := Id}) ->
     Tree = paxos_kv_tree:members([self()]) -- [self()],
     Slot ! {started, self(), {Id, self(), worker, [Module]}, Tree},
-    gen_server:enter_loop(Module, [], State, self(), Action).
+    apply(Behaviour, enter_loop, [Module, [] | Arguments]).
 
 %% @doc Runs the user's code of a start. As in OTP, a thrown term is its result. After an exit, the
 %% slot gets `{raised, Instance, Stack}' for its log.
@@ -75,24 +125,140 @@ run_start(Start, #{slot := Slot}) ->
 %% @doc Makes a context available to the processes that the caller starts with proc_lib.
 -spec offer(context()) -> ok.
 offer(Context) ->
-    _ = put(?OFFER, Context),
+    _ = put(?OFFER, Context#{instance => self()}),
     ok.
+
+%% @doc Calls Fun with a context that needs no store.
+-spec simulate(paxos_kv_entity_testing:entity(), fun(() -> Result)) ->
+    {Result, paxos_kv_entity_testing:entity()}.
+simulate(Entity, Fun) ->
+    Previous = put(?MODULE, {simulated, Entity}),
+    try
+        Result = Fun(),
+        {simulated, Saved} = get(?MODULE),
+        {Result, Saved}
+    after
+        put(?MODULE, Previous)
+    end.
+
+%% @doc Whether the caller is the user's process of this entity.
+-spec is_instance(atom(), binary()) -> boolean().
+is_instance(Kind, Id) ->
+    is_context_of(Kind, Id, find_context()).
+
+%% @doc Returns whether the caller is this entity, or starts its child. Unlike is_instance/2, it
+%% reads no other process, so it misses a child that has not used its context yet.
+-spec role(atom(), binary()) -> instance | parent | other.
+role(Kind, Id) ->
+    case {is_context_of(Kind, Id, get(?MODULE)), is_context_of(Kind, Id, get(?OFFER))} of
+        {true, _} ->
+            instance;
+        {_, true} ->
+            parent;
+        _ ->
+            other
+    end.
+
+is_context_of(Kind, Id, #{tenure := #{kind := Kind}, id := Id}) ->
+    true;
+is_context_of(_, _, _) ->
+    false.
 
 -spec load() -> paxos_kv_entity_record:state().
 load() ->
-    paxos_kv_entity_record:state(record(context())).
+    case context() of
+        {simulated, #{state := State}} ->
+            {ok, State};
+        {simulated, _} ->
+            none;
+        Context ->
+            paxos_kv_entity_record:state(record(Context))
+    end.
 
--spec save(paxos_kv_entity_record:state()) -> ok.
-save(State) ->
-    Context = context(),
-    _ = keep(paxos_kv_entity_record:save(State, record(Context)), Context),
-    ok.
+-spec save(paxos_kv_entity_record:state(), keep | cancel | paxos_kv_entity:time()) ->
+    ok | {error, old_hosts}.
+save(State, Alarm) ->
+    save(State, Alarm, context()).
+
+save(State, Alarm, {simulated, Entity}) ->
+    _ = put(?MODULE, {simulated, save_simulated(State, Alarm, Entity)}),
+    ok;
+save(_, At, #{alarms := false}) when is_integer(At) ->
+    error(alarms_not_enabled);
+save(State, Alarm, Context) ->
+    case paxos_kv_entity_record:save(State, distinguish(Alarm), record(Context)) of
+        {error, old_hosts} = Refusal ->
+            Refusal;
+        Result ->
+            _ = keep(Result, Context),
+            _ = Alarm =:= keep orelse paxos_kv_entity_firing:withdraw(),
+            ok
+    end.
+
+%% An alarm that a callback sets must differ from the one that has fired, which is ended afterwards.
+distinguish(Alarm) ->
+    case is_integer(Alarm) andalso paxos_kv_entity_firing:is_firing() of
+        true ->
+            {fresh, Alarm};
+        false ->
+            Alarm
+    end.
+
+save_simulated(none, _, Entity) ->
+    maps:without([state, alarm], Entity);
+save_simulated({ok, State}, keep, Entity) ->
+    Entity#{state => State};
+save_simulated({ok, State}, cancel, Entity) ->
+    maps:remove(alarm, Entity#{state => State});
+save_simulated({ok, State}, At, Entity) ->
+    Entity#{state => State, alarm => At}.
+
+-spec alarm() -> paxos_kv_entity_record:alarm() | #{at := paxos_kv_entity:time()} | none.
+alarm() ->
+    case context() of
+        {simulated, #{alarm := At}} ->
+            #{at => At};
+        {simulated, _} ->
+            none;
+        Context ->
+            paxos_kv_entity_record:alarm(record(Context))
+    end.
+
+-spec now() -> paxos_kv_entity:time().
+now() ->
+    case get(?MODULE) of
+        {simulated, Entity} ->
+            maps:get(now, Entity, os:system_time(millisecond));
+        _ ->
+            paxos_kv_clock:now()
+    end.
 
 -spec token() -> pos_integer().
 token() ->
-    maps:get(token, context()).
+    case context() of
+        {simulated, Entity} ->
+            maps:get(token, Entity, 1);
+        #{token := Token} ->
+            Token
+    end.
+
+%% @doc Applies a function of paxos_kv_entity_record to the record. It fails like a save.
+-spec with_record(fun((Claim) -> {ok, Claim} | {error, term()})) -> ok
+    when Claim :: paxos_kv_entity_record:claim().
+with_record(Change) ->
+    Context = context(),
+    _ = keep(Change(record(Context)), Context),
+    ok.
 
 context() ->
+    case find_context() of
+        undefined ->
+            error(not_an_entity);
+        Context ->
+            Context
+    end.
+
+find_context() ->
     case get(?MODULE) of
         undefined ->
             inherit(get('$ancestors'));
@@ -105,25 +271,31 @@ inherit([Parent | _]) when is_pid(Parent), node(Parent) =:= node() ->
                          {?OFFER, Context} <- Dictionary],
     case Offers of
         [Context] ->
+            _ = put(?MODULE, Context),
             Context;
         [] ->
-            error(not_an_entity)
+            undefined
     end;
 inherit(_) ->
-    error(not_an_entity).
+    undefined.
 
 record(#{record := unclaimed, tenure := Tenure, id := Id} = Context) ->
     keep(paxos_kv_entity_record:claim(Tenure, Id), Context);
 record(#{record := Record}) ->
     Record.
 
-%% The slot gets a copy of the record, so that its release is one swap. A failure is a kill, because
-%% the user's code could catch an exception and reply.
-keep({ok, Record}, #{slot := Slot} = Context) ->
+%% The slot gets a copy of the record, so that its release is one swap.
+keep({ok, Record}, #{slot := Slot, instance := Instance} = Context) ->
     _ = put(?MODULE, Context#{record := Record}),
-    Slot ! {saved, self(), Record},
+    Slot ! {saved, Instance, Record},
     Record;
-keep({error, Reason}, #{slot := Slot}) ->
+keep({error, Reason}, _) ->
+    fail_save(Reason).
+
+%% @doc Kills the calling instance, because the user's code could catch an exception and reply.
+-spec fail_save(Reason :: term()) -> no_return().
+fail_save(Reason) ->
+    #{slot := Slot} = context(),
     Slot ! {save_failed, Reason},
     true = exit(self(), kill),
     exit(killed).

@@ -9,6 +9,7 @@
          next/2,
          phase/1,
          awaits_quiet/1,
+         takes_orders/1,
          requests/1]).
 
 -export_type([life/0,
@@ -26,7 +27,7 @@
 
 %% Why the last instance has ended, or why there was none.
 -type cause() ::
-    none | idle | moved | exited | crashed | ignored | {failed, Reason :: term()} |
+    none | idle | ordered | moved | exited | crashed | ignored | {failed, Reason :: term()} |
     {owned, pid()} | {lost, Reason :: term()}.
 
 %% The acknowledged casts that earlier instances have left. They cannot move, because newer requests
@@ -34,11 +35,18 @@
 %% instance has begun a request, so restarts without a delay cannot loop.
 -type backlog() :: none | shrinking | stalled.
 
+%% The requests that end an entity's run. Each slot replies to all of its orders together.
+-type order() :: stop | delete.
+
 -type event() ::
     %% The results of a claim. unclaimed: it was not attempted.
     claimed | unclaimed | {owned, pid()} | {refused, Reason :: term()} |
     %% From the instance. stable: it has run long enough to forget earlier failures.
     started | stable | {exited, Reason :: term()} |
+    %% These precede exited. progressed: the instance has begun a request or was in an alarm, so a
+    %% restart without a delay cannot loop. awaited: requests wait for its successor.
+    progressed | awaited | alarm_near |
+    {order, order()} |
     %% move: the entity has to leave now, as in a drain. misplaced: it belongs on a host that has
     %% joined, and leaves once its instance is quiet, with no callback, cast or call in progress.
     move | misplaced | quiet |
@@ -49,8 +57,9 @@
     claim | inspect | start | serve |
     %% stop lets the instance finish its requests, and abort does not.
     stop | abort |
-    {release, idle | wanted} | {back_off, Ms :: pos_integer()} |
-    {report, failed | crashed | stopped | ignored | moved, Reason :: term()} |
+    {release, idle | wanted} | delete | {back_off, Ms :: pos_integer()} |
+    {answer_orders, {ok, ok} | {moved, pid()} | {error, term()}} |
+    {report, failed | crashed | stopped | ignored | moved | delete_failed, Reason :: term()} |
     %% Wanted: another host has to start the entity.
     {retire, Wanted :: boolean()} | escalate.
 
@@ -66,10 +75,14 @@
     %% A move waits for the event quiet.
     misplaced = false :: boolean(),
     backlog = none :: backlog(),
-    %% The last release was to the owner wanted.
+    %% After the last release, the entity has to start without a request.
     wanted = false :: boolean(),
     %% A request has arrived since the last instance ended.
     requested = false :: boolean(),
+    %% The events of these names have occurred for the last instance.
+    progressed = false :: boolean(),
+    alarm_near = false :: boolean(),
+    order = none :: order() | none,
     %% The instance replaces one that has exited under the same lock.
     restarted = false :: boolean(),
     delay :: pos_integer()
@@ -98,6 +111,11 @@ phase(#life{phase = Phase}) ->
 -spec awaits_quiet(life()) -> boolean().
 awaits_quiet(#life{phase = Phase, misplaced = Misplaced}) ->
     Misplaced andalso Phase =:= serving.
+
+%% @doc Whether the event order is valid. Otherwise its caller retries, and reaches the next slot.
+-spec takes_orders(life()) -> boolean().
+takes_orders(#life{phase = Phase}) ->
+    ?HAS_INSTANCE(Phase) orelse Phase =:= claiming orelse Phase =:= backoff.
 
 -spec requests(life()) -> policy().
 requests(#life{phase = serving}) ->
@@ -128,6 +146,16 @@ next({lost, Reason}, #life{phase = Phase} = L) when Phase =/= lost ->
     after_loss(L#life{cause = {lost, Reason}});
 next({backlog, Backlog}, L) ->
     {[], L#life{backlog = Backlog}};
+next(progressed, L) ->
+    {[], L#life{progressed = true}};
+next(awaited, L) ->
+    {[], L#life{requested = true}};
+next(alarm_near, L) ->
+    {[], L#life{alarm_near = true}};
+next({order, _}, #life{order = delete} = L) ->
+    {[], L};
+next({order, Order}, L) ->
+    begin_order(L#life{order = Order});
 next(misplaced, #life{phase = serving} = L) ->
     {[], L#life{misplaced = true}};
 next(quiet, #life{phase = serving, misplaced = true} = L) ->
@@ -141,6 +169,8 @@ next(request, #life{phase = Phase} = L) when Phase =:= releasing; Phase =:= back
 next(Event, #life{phase = Phase} = L) ->
     in_phase(Phase, Event, L).
 
+in_phase(claiming, claimed, #life{order = Order, backlog = none} = L) when Order =/= none ->
+    release(ordered, L);
 in_phase(claiming, claimed, #life{leaving = true, backlog = none} = L) ->
     release(moved, L);
 in_phase(claiming, claimed, L) ->
@@ -152,7 +182,10 @@ in_phase(claiming, unclaimed, L) ->
 in_phase(claiming, {owned, _} = Cause, L) ->
     retire(L#life{cause = Cause, wanted = false});
 in_phase(claiming, {refused, Reason}, L) ->
-    report(failed, Reason, back_off(L#life{cause = {failed, Reason}}));
+    Failed = back_off(L#life{cause = {failed, Reason}}),
+    report(failed, Reason, answer_orders({error, {start_failed, Reason}}, Failed));
+in_phase(starting, started, #life{order = Order} = L) when Order =/= none ->
+    {[serve, stop], L#life{phase = stopping, cause = ordered}};
 in_phase(starting, started, #life{leaving = true} = L) ->
     {Actions, Stopping} = leave(L#life{phase = serving}),
     {[serve | Actions], Stopping};
@@ -176,6 +209,18 @@ in_phase(lost, {exited, Reason}, L) ->
     report(stopped, Reason, after_loss(L));
 in_phase(releasing, released, #life{cause = {lost, Reason}} = L) ->
     {[{back_off, paxos_kv_entity_lock:retry_delay(Reason)}], L#life{phase = backoff}};
+in_phase(releasing, released, #life{cause = ordered} = L) ->
+    {Actions, Absent} = retire(L#life{order = none}),
+    {Actions ++ [{answer_orders, {ok, ok}}], Absent};
+in_phase(releasing, {refused, Reason}, L) ->
+    report(delete_failed, Reason, retire(L));
+in_phase(releasing, released, #life{cause = crashed, progressed = true} = L) ->
+    case L of
+        #life{requested = true, leaving = false} ->
+            claim(L);
+        _ ->
+            retire(L)
+    end;
 in_phase(releasing, released, #life{mode = Mode, cause = Cause} = L)
   when Mode =:= singleton; Cause =:= crashed; element(1, Cause) =:= failed ->
     back_off(L);
@@ -184,9 +229,25 @@ in_phase(releasing, released, L) ->
 in_phase(backoff, backoff_over, #life{mode = on_demand, requested = false, backlog = none} = L) ->
     retire(L#life{cause = none});
 in_phase(backoff, backoff_over, L) ->
-    {[claim], L#life{phase = claiming, cause = none, requested = false}};
+    claim(L);
 in_phase(_, _, L) ->
     {[], L}.
+
+claim(L) ->
+    {[claim], L#life{phase = claiming, cause = none, requested = false, progressed = false,
+                     alarm_near = false}}.
+
+begin_order(#life{phase = serving} = L) ->
+    {[stop], L#life{phase = stopping, cause = ordered}};
+begin_order(#life{phase = backoff} = L) ->
+    claim(L);
+begin_order(L) ->
+    {[], L}.
+
+answer_orders(_, {_, #life{order = none}} = Next) ->
+    Next;
+answer_orders(Reply, {Actions, L}) ->
+    {Actions ++ [{answer_orders, Reply}], L#life{order = none}}.
 
 %% A claim, a start or a release in progress is completed first.
 leave(#life{phase = serving} = L) ->
@@ -198,10 +259,17 @@ leave(L) ->
 
 after_instance(Cause, #life{misplaced = true, leaving = false} = L) ->
     after_instance(Cause, L#life{leaving = true});
+after_instance(crashed, #life{progressed = true, leaving = false} = L)
+  when L#life.requested; L#life.mode =:= remembered ->
+    claim(L);
 after_instance(Cause, #life{backlog = none} = L) ->
     release(Cause, L);
-after_instance(_, #life{backlog = shrinking} = L) ->
-    {[claim], L#life{phase = claiming, cause = none}};
+after_instance(_, #life{backlog = Backlog, progressed = Progressed} = L)
+  when Backlog =:= shrinking; Progressed ->
+    claim(L);
+%% Casts that no instance begins must not prevent a delete.
+after_instance(_, #life{order = delete} = L) ->
+    release(ordered, L);
 after_instance(Cause, #life{backlog = stalled, mode = Mode} = L) ->
     back_off(L#life{cause = Cause, wanted = Mode =:= remembered}).
 
@@ -228,9 +296,16 @@ after_loss(#life{mode = singleton, cause = Cause} = L) ->
 after_loss(L) ->
     retire(L#life{wanted = false}).
 
+release(_, #life{order = delete} = L) ->
+    {[delete], L#life{phase = releasing, cause = ordered, wanted = false}};
+release(_, #life{order = stop} = L) ->
+    {[{release, idle}], L#life{phase = releasing, cause = ordered, wanted = false}};
 release(Cause, #life{mode = remembered} = L)
   when Cause =:= moved; Cause =:= crashed; element(1, Cause) =:= failed ->
     {[{release, wanted}], L#life{phase = releasing, cause = Cause, wanted = true}};
+%% The polls of the new host may have passed the alarm already.
+release(moved, #life{alarm_near = true} = L) ->
+    {[{release, idle}], L#life{phase = releasing, cause = moved, wanted = true}};
 release(Cause, L) ->
     {[{release, idle}], L#life{phase = releasing, cause = Cause, wanted = false}}.
 
@@ -240,7 +315,14 @@ back_off(#life{delay = Delay} = L) ->
     {[{back_off, Delay}], L#life{phase = backoff, delay = min(2 * Delay, ?MAX_BACKOFF)}}.
 
 retire(#life{wanted = Wanted} = L) ->
-    {[{retire, Wanted}], L#life{phase = absent}}.
+    answer_orders(unfinished_order(L), {[{retire, Wanted}], L#life{phase = absent}}).
+
+unfinished_order(#life{phase = releasing}) ->
+    {error, indeterminate};
+unfinished_order(#life{cause = {owned, Host}}) ->
+    {moved, Host};
+unfinished_order(_) ->
+    {error, unavailable}.
 
 report(What, Reason, {Actions, L}) ->
     {[{report, What, Reason} | Actions], L}.

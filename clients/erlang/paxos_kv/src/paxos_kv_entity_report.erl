@@ -45,8 +45,14 @@ event({#{name := Kind}, Id}, moved, _) ->
     paxos_kv_telemetry:event([entity, move], #{}, #{kind => Kind, id => Id});
 event(Subject, failed, Reason) ->
     failure_event(Subject, start_failed, unwrap(Reason));
-event(Subject, save_failed, Reason) ->
-    failure_event(Subject, save_failed, Reason);
+event(Subject, What, Reason) when What =:= save_failed; What =:= refused ->
+    failure_event(Subject, What, Reason);
+event(Subject, alarm_failed, {alarm, Reason}) ->
+    failure_event(Subject, alarm_failed, Reason);
+event(Subject, alarm_failed, Reason) ->
+    failure_event(Subject, alarm_failed, unwrap(Reason));
+event({#{name := Kind}, Id}, What, Measurements) when What =:= alarm; What =:= alarm_late ->
+    paxos_kv_telemetry:event([entity, What], Measurements, #{kind => Kind, id => Id});
 event(_, _, _) ->
     ok.
 
@@ -104,6 +110,15 @@ format_frame(Frame) ->
 log(Subject, save_failed, Reason) ->
     ?LOG_ERROR("paxos_kv: killing ~ts on this node, because it cannot save its state: ~ts",
                [name(Subject), describe({store, Reason})]);
+log(Subject, alarm_failed, Reason) ->
+    ?LOG_ERROR("paxos_kv: the alarm of ~ts has failed, and is repeated after a backoff: ~ts",
+               [name(Subject), describe(Reason)]);
+log(Subject, delete_failed, Reason) ->
+    ?LOG_ERROR("paxos_kv: cannot delete ~ts: ~ts", [name(Subject), describe(Reason)]);
+log(Subject, not_a_server, _) ->
+    ?LOG_WARNING("paxos_kv: a request to ~ts has timed out, because its process is blocked or is "
+                 "neither a gen_server nor a gen_statem; use the via name for other processes",
+                 [name(Subject)]);
 log(Subject, overdue, Ms) ->
     ?LOG_WARNING("paxos_kv: killing ~ts, because its process tree has not stopped within ~b ms",
                  [name(Subject), Ms]);
@@ -113,7 +128,7 @@ log(Subject, slow_stop, Ms) ->
                  [name(Subject), Ms]);
 log(Subject, lost_casts, Casts) ->
     ?LOG_WARNING("paxos_kv: ~b acknowledged casts to ~ts are lost, "
-                 "because the host has lost its key or init/1 has declined the id",
+                 "because the host has lost its key, or no instance has started for them",
                  [Casts, name(Subject)]);
 log({singleton, _} = Subject, ignored, _) ->
     ?LOG_NOTICE("paxos_kv: ~ts returned ignore on this node; other nodes may start it",
@@ -157,13 +172,32 @@ describe({store, changed}) ->
     <<"a later instance or another client has changed its record">>;
 describe({store, not_a_record}) ->
     <<"its key has a value that is not the record of an entity; correct or delete the key">>;
+describe({store, later_release}) ->
+    <<"its record was written by a later release; upgrade this host">>;
+describe({store, {version, OfRecord, OfHost}}) ->
+    text("its state has version ~b, but this host has version ~b; "
+         "start a host with version ~b or higher",
+         [OfRecord, OfHost, OfRecord]);
 describe({store, Reason}) ->
     <<"the store returned ", (describe(Reason))/binary>>;
 describe({shutdown, {init, stale_fun}}) ->
     <<"the module that defines its child function has been recompiled; "
       "restart the application, or pass an external function such as fun my_app:child/1">>;
+describe({shutdown, {init, {not_a_server, Module}}}) ->
+    text("the module ~0tp is neither a gen_server nor a gen_statem; pass its start function "
+         "instead, such as {~0tp, start_link, []}, or the option :start in Elixir",
+         [Module, Module]);
+describe({shutdown, {init, remote_child}}) ->
+    <<"its start function returned a process of another node; start the process locally">>;
+describe({alarm, {reply, Reply}}) ->
+    text("the reply to {paxos_kv, alarm} was ~ts instead of ok", [format_term(Reply)]);
+describe({alarm, no_reply}) ->
+    <<"the call {paxos_kv, alarm} has had no reply; reply ok to end the alarm">>;
 describe(Reason) ->
-    <<<<Char/utf8>> || Char <- lists:flatten(format(unwrap(Reason)))>>.
+    text("~ts", [format(unwrap(Reason))]).
+
+text(Format, Arguments) ->
+    <<<<Char/utf8>> || Char <- lists:flatten(io_lib:format(Format, Arguments))>>.
 
 %% Elixir logs no crash report by default, so this text may be all that its user sees of an error.
 format({Exception, [{_Module, _Function, _Arity, _Location} | _] = Stack} = Reason) ->

@@ -4,6 +4,9 @@
 %% The instance gets one call or one batch of casts at a time. If it exits, the requests that it has
 %% not begun return to the inbox.
 %%
+%% A cast also waits while the inbox has more work than a drain could finish, and later requests
+%% wait behind it. A request that cannot finish in time is refused: see paxos_kv_entity_admission.
+%%
 %% A request counts against the budget of the host until it is sent to the instance. The further
 %% casts of a batch count until the batch is handled.
 %%
@@ -12,14 +15,19 @@
 -module(paxos_kv_entity_requests).
 
 -export([budget/0,
+         drain/1,
          reserve/2,
          refund/2,
-         reply/2]).
+         reply/2,
+         format_reply/2]).
 
 -export([new/1,
          add/4,
          settle/3,
-         advance/2,
+         promote/1,
+         position/0,
+         advance/3,
+         take_turn/2,
          complete/3,
          handled/2,
          expire/3]).
@@ -29,26 +37,41 @@
          after_exit/1,
          drop_casts/1,
          backlog/1,
+         has_progressed/1,
+         has_waiting/1,
          is_quiet/1]).
 
 -export_type([budget/0,
+              position/0,
               request/0,
               requests/0]).
 
-%% The number and the bytes of the requests that wait on one host.
+%% The number and the bytes of the requests that wait on one host, and whether it drains.
 -opaque budget() :: atomics:atomics_ref().
 
 %% lookup is a start with the reply that paxos_kv_singleton:child/1 expects.
 -type request() ::
-    {gen_server:from(), paxos_kv_entity_route:op() | lookup, Payload :: binary(),
+    {gen_server:from(), call | cast | start | fire | lookup, Payload :: binary(),
      Deadline :: integer()}.
 
 -type sequence() :: pos_integer().
+%% A position in the order of arrival. infinity follows all requests.
+-type position() :: sequence() | infinity.
+%% locate: a child runs, but may not be able to handle requests. Only its pid is returned.
+-type policy() :: paxos_kv_entity_lifecycle:policy() | locate.
+%% The request fire is queued like a call.
 -type accepted() ::
     {cast, Message :: term(), Bytes :: non_neg_integer()} | {call, Timer :: reference(), request()}.
 
 -record(requests, {
-    budget :: budget() | none,
+    subject :: paxos_kv_entity_report:subject(),
+    budget = none :: budget() | none,
+    samples :: paxos_kv_entity_admission:samples(),
+    %% The most work that may precede an acknowledged cast, in milliseconds.
+    allowance = 0 :: non_neg_integer(),
+    %% The last request that had none ahead of it. It is begun whatever the estimate is, which
+    %% could otherwise never recover.
+    immediate :: sequence() | undefined,
     waiting = gb_trees:empty() :: gb_trees:tree(sequence(), {Timer :: reference(), request()}),
     inbox = gb_trees:empty() :: gb_trees:tree(sequence(), accepted()),
     %% The number of casts in the inbox.
@@ -73,10 +96,17 @@
 -define(MAX_BYTES_PER_HOST, 64 * 1024 * 1024).
 %% The maximum size of an encoded reply, in bytes. A Go node closes the connection on twice that.
 -define(MAX_REPLY, 64 * 1024 * 1024).
+%% The index of a budget's flag for the drain.
+-define(DRAINING, 3).
 
 -spec budget() -> budget().
 budget() ->
-    atomics:new(2, []).
+    atomics:new(3, []).
+
+%% @doc Notes that the host drains. Its slots then acknowledge a cast only if no request is queued.
+-spec drain(budget()) -> ok.
+drain(Budget) ->
+    atomics:put(Budget, ?DRAINING, 1).
 
 %% @doc Counts a waiting request against the budget, until refund/2.
 -spec reserve(Bytes :: non_neg_integer(), budget() | none) -> ok | busy.
@@ -124,40 +154,103 @@ reply(From, Reply) ->
     _ = spawn(gen_server, reply, [From, Reply]),
     ok.
 
--spec new(budget() | none) -> requests().
-new(Budget) ->
-    #requests{budget = Budget, progress = paxos_kv_entity_delivery:new()}.
+-spec new(paxos_kv_entity_report:subject()) -> requests().
+new(Subject) ->
+    Samples = paxos_kv_entity_admission:new(),
+    Progress = paxos_kv_entity_delivery:new(Samples),
+    R = #requests{subject = Subject, samples = Samples, progress = Progress},
+    case Subject of
+        {#{budget := Budget, shutdown := Shutdown}, _} ->
+            R#requests{budget = Budget, allowance = Shutdown div 2};
+        {singleton, _} ->
+            R
+    end.
+
+%% @doc Returns a position after all requests so far.
+-spec position() -> sequence().
+position() ->
+    erlang:unique_integer([monotonic, positive]).
 
 %% @doc Accepts a request for Server, queues it or replies to it, as the policy demands.
--spec add(request(), paxos_kv_entity_lifecycle:policy(), Server :: pid() | undefined, requests()) ->
-    requests().
+-spec add(request(), policy(), Server :: pid() | undefined, requests()) -> requests().
 add(Request, {reply, Reply}, _, R) ->
     answer(Request, Reply, R);
-add({_, Op, _, _} = Request, deliver, Server, R) when Op =:= start; Op =:= lookup ->
+add({_, Op, _, _} = Request, Policy, Server, R)
+  when Policy =/= wait, Op =:= start orelse Op =:= lookup ->
     answer(Request, {ok, Server}, R);
-add(Request, Policy, _, #requests{waiting = Waiting, inbox = Inbox, calls = Calls} = R) ->
-    Queued = gb_trees:size(Waiting) + gb_trees:size(Inbox) + not_begun(R),
-    Sequence = erlang:unique_integer([monotonic, positive]),
-    case Policy of
+add(Request, Policy, _, #requests{waiting = Waiting, calls = Calls} = R) ->
+    Queued = gb_trees:size(Waiting) + count_accepted(R),
+    case is_in_time(Request, Queued, R) of
         _ when Queued >= ?MAX_PER_ENTITY; map_size(Calls) >= ?MAX_PER_ENTITY ->
-            answer(Request, {error, busy}, R);
-        wait ->
-            wait(Sequence, Request, R);
-        deliver ->
-            admit(Sequence, Request, Queued =:= 0 andalso is_ready(R), R)
+            refuse(Request, limit, R);
+        false ->
+            refuse(Request, deadline, R);
+        true ->
+            enqueue(Request, Policy, Queued =:= 0 andalso is_ready(R), R)
     end.
 
+count_accepted(#requests{inbox = Inbox} = R) ->
+    gb_trees:size(Inbox) + not_begun(R).
+
+is_in_time({_, call, _, Deadline}, Queued, #requests{samples = Samples}) ->
+    paxos_kv_entity_admission:admits(Queued, Deadline, 0, Samples);
+is_in_time({_, cast, _, Deadline}, Queued, #requests{samples = Samples, allowance = Allowance}) ->
+    paxos_kv_entity_admission:admits(Queued, Deadline, Allowance, Samples);
+is_in_time(_, _, _) ->
+    true.
+
 %% A request for an idle instance does not wait, so the backlogs of others do not affect it.
-admit(Sequence, {_, _, Payload, _} = Request, true, R) ->
+enqueue({_, _, Payload, _} = Request, deliver, true, R) ->
     charge(byte_size(Payload), R#requests.budget),
-    accept(Sequence, Request, R);
-admit(Sequence, {_, _, Payload, _} = Request, false, R) ->
+    Sequence = position(),
+    accept(Sequence, Request, R#requests{immediate = Sequence});
+enqueue(Request, _, true, R) ->
+    Sequence = position(),
+    wait(Sequence, Request, R#requests{immediate = Sequence});
+enqueue(Request, Policy, false, R) ->
+    case Policy =:= deliver andalso not has_waiting(R) andalso may_accept(Request, R) of
+        true ->
+            reserve_and_accept(Request, R);
+        false ->
+            wait(position(), Request, R)
+    end.
+
+reserve_and_accept({_, _, Payload, _} = Request, R) ->
     case reserve(byte_size(Payload), R#requests.budget) of
         ok ->
-            accept(Sequence, Request, R);
+            accept(position(), Request, R);
         busy ->
-            answer(Request, {error, busy}, R)
+            refuse(Request, limit, R)
     end.
+
+may_accept({_, cast, _, _}, #requests{budget = Budget, allowance = Allowance} = R) ->
+    Ahead = count_accepted(R),
+    Ahead =:= 0 orelse
+        atomics:get(Budget, ?DRAINING) =:= 0 andalso
+        paxos_kv_entity_admission:fits(Ahead, Allowance, R#requests.samples);
+may_accept(_, _) ->
+    true.
+
+%% @doc Moves the first waiting request to the inbox of a serving instance, unless it is a cast that
+%% has to wait longer.
+-spec promote(requests()) -> {ok, requests()} | none.
+promote(#requests{waiting = Waiting} = R) ->
+    promote(take_before(infinity, Waiting), R).
+
+promote(none, _) ->
+    none;
+promote({Sequence, {Timer, Request}, Rest}, R) ->
+    case may_accept(Request, R) of
+        true ->
+            cancel_timer(Timer),
+            {ok, accept(Sequence, Request, R#requests{waiting = Rest})};
+        false ->
+            none
+    end.
+
+refuse(Request, Reason, #requests{subject = Subject} = R) ->
+    paxos_kv_entity_report:event(Subject, refused, Reason),
+    answer(Request, {error, busy}, R).
 
 %% The message handled can be behind thousands of casts in the mailbox of the slot.
 is_ready(#requests{current = Current, sent = Sent, progress = Progress}) ->
@@ -169,10 +262,10 @@ wait(Sequence, {_, _, Payload, _} = Request, #requests{waiting = Waiting} = R) -
             Timer = start_timer(Sequence, Request),
             R#requests{waiting = gb_trees:insert(Sequence, {Timer, Request}, Waiting)};
         busy ->
-            answer(Request, {error, busy}, R)
+            refuse(Request, limit, R)
     end.
 
-accept(Sequence, {_, call, _, _} = Request, R) ->
+accept(Sequence, {_, Op, _, _} = Request, R) when Op =:= call; Op =:= fire ->
     push(Sequence, {call, start_timer(Sequence, Request), Request}, R);
 accept(Sequence, {_, cast, Payload, _} = Request, R) ->
     case decode(Request) of
@@ -208,24 +301,50 @@ decode_payload(Payload) ->
             {error, bad_request}
     end.
 
-%% @doc Sends the next requests of the inbox to Server, unless it is handling earlier ones.
--spec advance(Server :: pid(), requests()) -> requests().
-advance(Server, #requests{current = undefined, inbox = Inbox} = R) ->
-    case gb_trees:is_empty(Inbox) orelse gb_trees:take_smallest(Inbox) of
-        true ->
-            R;
+%% @doc Sends the next requests of the inbox to Server, unless it is handling earlier ones. It stops
+%% at the position of a due alarm and at a request fire: see take_turn/2.
+-spec advance(Server :: pid(), Alarm :: position(), requests()) -> requests().
+advance(Server, Alarm, #requests{current = undefined, inbox = Inbox} = R) ->
+    case take_before(Alarm, Inbox) of
         {_, {cast, _, _}, _} ->
-            send_casts(Server, R);
-        {Sequence, Call, Rest} ->
+            send_casts(Server, Alarm, R);
+        {Sequence, {call, _, {_, call, _, _}} = Call, Rest} ->
             refund(bytes(Call), R#requests.budget),
-            advance(Server, send_call(Sequence, Call, Server, R#requests{inbox = Rest}))
+            advance(Server, Alarm, send_call(Sequence, Call, Server, R#requests{inbox = Rest}));
+        _ ->
+            R
     end;
-advance(Server, R) ->
+advance(Server, Alarm, R) ->
     case is_ready(R) of
         true ->
-            advance(Server, end_current(R));
+            advance(Server, Alarm, end_current(R));
         false ->
             R
+    end.
+
+%% @doc Returns what advance/3 has stopped at, once the instance has handled all earlier requests.
+-spec take_turn(Alarm :: position(), requests()) ->
+    none | alarm | {fire, gen_server:from(), requests()}.
+take_turn(Alarm, #requests{current = undefined, inbox = Inbox} = R) ->
+    case take_before(Alarm, Inbox) of
+        {_, {call, Timer, {From, fire, _, _}} = Fire, Rest} ->
+            cancel_timer(Timer),
+            refund(bytes(Fire), R#requests.budget),
+            {fire, From, R#requests{inbox = Rest}};
+        none when Alarm =/= infinity ->
+            alarm;
+        _ ->
+            none
+    end;
+take_turn(_, _) ->
+    none.
+
+take_before(Position, Queue) ->
+    case gb_trees:is_empty(Queue) orelse gb_trees:take_smallest(Queue) of
+        {Sequence, _, _} = First when Sequence < Position ->
+            First;
+        _ ->
+            none
     end.
 
 end_current(#requests{current = {_, [_ | Further]}} = R) ->
@@ -237,8 +356,8 @@ end_current(R) ->
 %% The slot can accept a cast from each sender before it learns that one is handled, so single casts
 %% would overflow the inbox of the fastest instance. Batches at most double, which keeps the copying
 %% linear if each instance exits early.
-send_casts(Server, #requests{inbox = Inbox, casts = Casts, sent = Sent} = R) ->
-    {Batch, Rest} = take_casts(Sent + 1, Inbox, []),
+send_casts(Server, Alarm, #requests{inbox = Inbox, casts = Casts, sent = Sent} = R) ->
+    {Batch, Rest} = take_casts(Sent + 1, Alarm, Inbox, []),
     refund_all([hd(Batch)], R),
     Tag = make_ref(),
     Messages = [Message || {_, {cast, Message, _}} <- Batch],
@@ -246,16 +365,21 @@ send_casts(Server, #requests{inbox = Inbox, casts = Casts, sent = Sent} = R) ->
     R#requests{inbox = Rest, casts = Casts - length(Batch), current = {Tag, Batch},
                sent = Sent + length(Batch)}.
 
-take_casts(Max, Inbox, Taken) ->
-    case Max =:= 0 orelse gb_trees:is_empty(Inbox) orelse gb_trees:take_smallest(Inbox) of
+take_casts(Max, Alarm, Inbox, Taken) ->
+    case Max =:= 0 orelse take_before(Alarm, Inbox) of
         {Sequence, {cast, _, _} = Cast, Rest} ->
-            take_casts(Max - 1, Rest, [{Sequence, Cast} | Taken]);
+            take_casts(Max - 1, Alarm, Rest, [{Sequence, Cast} | Taken]);
         _ ->
             {lists:reverse(Taken), Inbox}
     end.
 
-send_call(Sequence, {call, Tag, {From, _, _, _} = Request} = Call, Server, R) ->
+send_call(Sequence, {call, Tag, {From, _, _, Deadline} = Request} = Call, Server, R) ->
+    IsInTime = Sequence =:= R#requests.immediate orelse
+        paxos_kv_entity_admission:fits(1, paxos_kv_retry:left(Deadline), R#requests.samples),
     case decode(Request) of
+        {ok, _} when not IsInTime ->
+            cancel_timer(Tag),
+            refuse(Request, deadline, R);
         {ok, Message} ->
             ok = paxos_kv_entity_delivery:call(Server, Message, Tag, R#requests.progress),
             R#requests{current = {Tag, [{Sequence, Call}]},
@@ -273,6 +397,8 @@ answer({From, Op, _, _}, Reply, R) ->
     ok = reply(From, format_reply(Op, Reply)),
     R.
 
+%% @doc Returns a result in the form that the caller of an operation expects.
+-spec format_reply(paxos_kv_entity_route:op() | lookup, {ok | moved | error, term()}) -> term().
 format_reply(lookup, {ok, Server}) ->
     Server;
 format_reply(lookup, _) ->
@@ -290,12 +416,29 @@ encode(_) ->
     {error, indeterminate}.
 
 %% @doc Applies a new policy to the waiting requests, in the order of their arrival.
--spec settle(paxos_kv_entity_lifecycle:policy(), pid() | undefined, requests()) -> requests().
+-spec settle(policy(), pid() | undefined, requests()) -> requests().
 settle(wait, _, R) ->
     R;
-settle(Policy, Server, #requests{waiting = Waiting} = R) ->
-    Settle = fun(Waiter, Acc) -> add(end_wait(Waiter, Acc), Policy, Server, Acc) end,
-    lists:foldl(Settle, R#requests{waiting = gb_trees:empty()}, gb_trees:values(Waiting)).
+settle({reply, Reply}, _, R) ->
+    answer_waiting(fun(_) -> true end, Reply, R);
+settle(locate, Server, R) ->
+    answer_waiting(fun(Op) -> Op =:= start orelse Op =:= lookup end, {ok, Server}, R);
+settle(deliver, Server, R) ->
+    promote_all(settle(locate, Server, R)).
+
+promote_all(R) ->
+    case promote(R) of
+        {ok, Promoted} ->
+            promote_all(Promoted);
+        none ->
+            R
+    end.
+
+answer_waiting(IsAnswered, Reply, #requests{waiting = Waiting} = R) ->
+    {Answered, Rest} = lists:partition(fun({_, {_, {_, Op, _, _}}}) -> IsAnswered(Op) end,
+                                       gb_trees:to_list(Waiting)),
+    Answer = fun({_, Waiter}, Acc) -> answer(end_wait(Waiter, Acc), Reply, Acc) end,
+    lists:foldl(Answer, R#requests{waiting = gb_trees:from_orddict(Rest)}, Answered).
 
 end_wait({Timer, {_, _, Payload, _} = Request}, #requests{budget = Budget}) ->
     cancel_timer(Timer),
@@ -361,7 +504,7 @@ fail_calls(#requests{calls = Calls} = R) ->
 -spec after_exit(requests()) -> requests().
 after_exit(#requests{current = Current, progress = Progress} = R) ->
     Ended = (end_current(R))#requests{sent = 0,
-                                      progress = paxos_kv_entity_delivery:new(),
+                                      progress = paxos_kv_entity_delivery:new(R#requests.samples),
                                       progressed = paxos_kv_entity_delivery:begun(Progress) > 0},
     fail_calls(take_back(Current, not_begun(R), Ended)).
 
@@ -394,6 +537,15 @@ backlog(#requests{progressed = true}) ->
     shrinking;
 backlog(#requests{progressed = false}) ->
     stalled.
+
+%% @doc Whether the instance that exited last had begun a request.
+-spec has_progressed(requests()) -> boolean().
+has_progressed(#requests{progressed = Progressed}) ->
+    Progressed.
+
+-spec has_waiting(requests()) -> boolean().
+has_waiting(#requests{waiting = Waiting}) ->
+    not gb_trees:is_empty(Waiting).
 
 %% @doc Whether the instance could stop at once. The calls of the inbox would go to its successor.
 -spec is_quiet(requests()) -> boolean().

@@ -3,11 +3,12 @@
 -module(paxos_kv_entity_route).
 
 -export([request/5,
+         command/5,
          check_size/2]).
 
 -export_type([op/0]).
 
--type op() :: call | cast | start.
+-type op() :: call | cast | start | delete | stop | fire.
 
 -record(request, {
     name :: atom(),
@@ -48,6 +49,17 @@ request(Name, Op, Id, Message, Timeout) ->
             Error
     end.
 
+%% @doc Like request/5, for an operation whose reply has no value.
+-spec command(atom(), cast | delete | stop, binary(), term(), timeout()) ->
+    ok | {error, paxos_kv_entity:reason()}.
+command(Name, Op, Id, Message, Timeout) ->
+    case request(Name, Op, Id, Message, Timeout) of
+        {ok, _} ->
+            ok;
+        Error ->
+            Error
+    end.
+
 %% No attempt begins within the margin, where its refusal could be late and become indeterminate.
 split_timeout(infinity) ->
     {infinity, 0};
@@ -56,10 +68,10 @@ split_timeout(Timeout) ->
     {paxos_kv_retry:deadline(Timeout - Margin), Margin}.
 
 %% Requests and replies travel as binaries, because ergo's codec alters some terms.
-encode(start, _) ->
-    <<>>;
-encode(_, Message) ->
-    term_to_binary(Message).
+encode(Op, Message) when Op =:= call; Op =:= cast ->
+    term_to_binary(Message);
+encode(_, _) ->
+    <<>>.
 
 -spec check_size(Id :: binary(), PayloadBytes :: non_neg_integer()) -> ok | {error, too_large}.
 check_size(Id, PayloadBytes) when byte_size(Id) =< ?MAX_ID, PayloadBytes =< ?MAX_PAYLOAD ->

@@ -14,7 +14,9 @@
 
 -type kind() :: #{
     name := atom(),
-    module := module() | undefined,
+    module := module() | paxos_kv_entity:child() | undefined,
+    %% The type and the modules of an instance, for supervisor:which_children/1.
+    row := {worker | supervisor, [module()] | dynamic},
     idle := timeout(),
     remember := boolean(),
     alarms := boolean(),

@@ -1,14 +1,15 @@
-%% @private The instance of a singleton: it builds the child spec, starts the child and is its
-%% parent. The start may be slow, so the slot cannot do that itself.
+%% @private The instance of a singleton, or of an entity that has a child spec: it builds the spec,
+%% starts the child and is its parent. The start may be slow, so the slot cannot do that itself.
 %%
 %% It exits with `{shutdown, {Restart, Reason}}' when the child does, and leaves the decision about
 %% a restart to paxos_kv_entity_lifecycle.
--module(paxos_kv_singleton_child).
+-module(paxos_kv_entity_child).
 
 -behaviour(gen_server).
 
 -export([new/1,
-         start_link/3]).
+         start_link/4,
+         entity_spec/2]).
 
 -export([init/1,
          handle_call/3,
@@ -19,32 +20,54 @@
 -export_type([child/0]).
 
 %% What the user has passed, and the spec that was built from it last.
--opaque child() :: {paxos_kv_singleton:child(), {paxos_kv:rev(), map()} | none}.
+-opaque child() :: {given(), {argument(), map()} | none}.
 
--type state() :: {Child :: pid(), Spec :: map(), Name :: term()} | exited.
+-type given() :: paxos_kv_singleton:child().
+%% What a spec is built from: the rev of a singleton's lock, or the id of an entity.
+-type argument() :: paxos_kv:rev() | paxos_kv_entity:id().
+-type state() :: {Child :: pid(), Spec :: map(), paxos_kv_entity_report:subject()} | exited.
 
--spec new(paxos_kv_singleton:child()) -> child().
+-spec new(given()) -> child().
 new(Child) ->
     {Child, none}.
 
+%% @doc Returns the child spec of one entity.
+-spec entity_spec(paxos_kv_entity:child(), paxos_kv_entity:id()) -> supervisor:child_spec().
+entity_spec(Fun, Id) when is_function(Fun, 1) ->
+    Fun(Id);
+entity_spec({_, _, _} = Start, Id) ->
+    entity_spec(#{start => Start}, Id);
+entity_spec(#{start := {Module, Function, Arguments}} = Spec, Id) ->
+    Spec#{id => Id, start := {Module, Function, Arguments ++ [Id]}}.
+
 %% @doc Starts the instance without waiting for it. The slot gets `{built, Instance, Child}' with
 %% the argument for the next start, and then `{started, Instance, Row, Tree}'.
--spec start_link(child(), paxos_kv:rev(), paxos_kv_entity_instance:context()) -> pid().
-start_link(Child, Rev, Context) ->
-    proc_lib:spawn_link(?MODULE, init, [{Child, Rev, Context}]).
+-spec start_link(paxos_kv_entity_report:subject(), child(), argument(),
+                 paxos_kv_entity_instance:context()) -> pid().
+start_link(Subject, Child, Argument, Context) ->
+    proc_lib:spawn_link(?MODULE, init, [{Subject, Child, Argument, Context}]).
 
--spec init({child(), paxos_kv:rev(), paxos_kv_entity_instance:context()}) -> no_return().
-init({{Given, _} = Child, Rev, #{slot := Slot, tenure := #{kind := {_, Name}}} = Context}) ->
+-spec init({paxos_kv_entity_report:subject(), child(), argument(),
+            paxos_kv_entity_instance:context()}) -> no_return().
+init({Subject, {Given, _} = Child, Argument, #{slot := Slot} = Context}) ->
     process_flag(trap_exit, true),
     ok = paxos_kv_entity_instance:offer(Context),
-    #{id := Id, start := {Module, Function, Arguments}} = Spec = spec(Child, Rev, Context),
-    Slot ! {built, self(), {Given, {Rev, Spec}}},
+    #{id := Id, start := {Module, Function, Arguments}} = Spec = spec(Child, Argument, Context),
+    Slot ! {built, self(), {Given, {Argument, Spec}}},
     Start = fun() -> apply(Module, Function, Arguments) end,
     Pid = started(paxos_kv_entity_instance:run_start(Start, Context)),
     true = link(Pid),
-    Tree = paxos_kv_tree:members([self(), Pid]) -- [self()],
+    Tree = tree(Subject, Pid),
     Slot ! {started, self(), {Id, Pid, maps:get(type, Spec), maps:get(modules, Spec)}, Tree},
-    gen_server:enter_loop(?MODULE, [], {Pid, Spec, Name}, self(), hibernate).
+    gen_server:enter_loop(?MODULE, [], {Pid, Spec, Subject}, self(), hibernate).
+
+%% An entity without descendants has an empty tree, which saves the search for orphans at its exit.
+tree({singleton, _}, Pid) ->
+    paxos_kv_tree:members([self(), Pid]) -- [self()];
+tree(_, Pid) when node(Pid) =:= node() ->
+    paxos_kv_tree:members([self(), Pid]) -- [self(), Pid];
+tree(_, _) ->
+    exit({shutdown, {init, remote_child}}).
 
 started({ok, Pid}) when is_pid(Pid) ->
     Pid;
@@ -57,21 +80,21 @@ started({error, Reason}) ->
 started(Other) ->
     exit({shutdown, {init, {bad_return_value, Other}}}).
 
-spec({_, {Rev, Spec}}, Rev, _) ->
+spec({_, {Argument, Spec}}, Argument, _) ->
     Spec;
-spec({Given, Last}, Rev, Context) ->
-    try paxos_kv_entity_instance:run_start(fun() -> build(Given, Rev) end, Context) of
+spec({Given, Last}, Argument, Context) ->
+    try paxos_kv_entity_instance:run_start(fun() -> build(Given, Argument) end, Context) of
         Spec ->
             with_defaults(supervisor:check_childspecs([Spec]), Spec)
     catch
         error:{badfun, Fun} when is_function(Fun) ->
-            reuse(Last, Rev)
+            reuse(Last, Argument)
     end.
 
-build(Fun, Rev) when is_function(Fun, 1) ->
-    Fun(Rev);
-build({Module, Function, Arguments}, Rev) ->
-    apply(Module, Function, Arguments ++ [Rev]);
+build(Fun, Argument) when is_function(Fun, 1) ->
+    Fun(Argument);
+build({Module, Function, Arguments}, Argument) ->
+    apply(Module, Function, Arguments ++ [Argument]);
 build(Spec, _) ->
     Spec.
 
@@ -139,11 +162,11 @@ handle_info(_, S) ->
 -spec terminate(term(), state()) -> ok.
 terminate(_, exited) ->
     ok;
-terminate(Reason, {Pid, #{shutdown := Shutdown}, Name}) ->
+terminate(Reason, {Pid, #{shutdown := Shutdown}, Subject}) ->
     %% With any other reason the slot was killed, which has freed the key.
     _ = Reason =:= shutdown orelse
             paxos_kv_reaper:abort(paxos_kv_reaper:start_monitor([Pid], [], none)),
-    stop(Pid, Shutdown, {singleton, Name}).
+    stop(Pid, Shutdown, Subject).
 
 stop(Pid, brutal_kill, _) ->
     _ = paxos_kv_tree:kill([Pid]),

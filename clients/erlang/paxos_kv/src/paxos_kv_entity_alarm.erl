@@ -1,0 +1,293 @@
+%% @private The alarm of one slot: it waits for the alarm's time and then for its turn among the
+%% requests, and follows the attempt until the record has the outcome.
+%%
+%% While an instance runs, only that instance writes the record: see paxos_kv_entity_firing. If it
+%% exits during an attempt, the slot's next claim or release writes the outcome first.
+%%
+%% The slot passes each message `{{alarm, _}, _}' to handle/2.
+-module(paxos_kv_entity_alarm).
+
+-export([new/1,
+         update/2,
+         serve/2,
+         close/1,
+         advance/3,
+         handle/2]).
+
+-export([after_exit/2,
+         after_failed_start/2,
+         unwritten/1,
+         write/2,
+         written/1,
+         abandon/1]).
+
+-export([is_due/1,
+         is_near/1,
+         is_quiet/1]).
+
+-export_type([alarm/0,
+              tag/0,
+              unwritten/0]).
+
+%% Identifies the messages of one attempt or timer.
+-type tag() :: {alarm, reference()}.
+%% The outcome that an exited instance has not written.
+-type unwritten() :: none | succeeded | {failed, paxos_kv_entity_record:alarm()}.
+
+-record(attempt, {
+    tag :: tag(),
+    %% offered: the instance checks its record. deferred: the callback has returned without a reply.
+    %% writing: the instance writes the outcome.
+    phase = offered :: offered | running | deferred | writing | exited,
+    %% The alarm whose callback has begun.
+    fired = none :: paxos_kv_entity_record:alarm() | none,
+    %% The caller of the request fire, and its reply.
+    from :: gen_server:from() | none,
+    result = no_alarm :: ok | no_alarm | {failed, binary()} | indeterminate
+}).
+
+-record(alarm, {
+    subject :: paxos_kv_entity_report:subject(),
+    %% The alarm in the record. It is always none on a host without the option alarms.
+    pending = none :: paxos_kv_entity_record:alarm() | none,
+    server :: pid() | undefined,
+    %% An attempt may begin, because the instance is serving.
+    open = false :: boolean(),
+    timer :: {reference(), tag()} | undefined,
+    %% The position of a due alarm in the queue.
+    position = infinity :: paxos_kv_entity_requests:position(),
+    attempt :: #attempt{} | undefined
+}).
+
+-opaque alarm() :: #alarm{}.
+
+%% An alarm within this time keeps its instance, in milliseconds. A poll would start it again.
+-define(NEAR, 2000).
+%% A first attempt is late after this time, in milliseconds.
+-define(LATE, 1000).
+%% How long the reply may follow the return of the callback, in milliseconds.
+-define(REPLY_TIMEOUT, 60000).
+
+-spec new(paxos_kv_entity_report:subject()) -> alarm().
+new(Subject) ->
+    #alarm{subject = Subject}.
+
+%% @doc Notes the record after a claim or a save.
+-spec update(paxos_kv_entity_record:claim(), alarm()) -> alarm().
+update(Record, #alarm{subject = {#{alarms := true}, _}, pending = Pending} = A) ->
+    case paxos_kv_entity_record:alarm(Record) of
+        Pending ->
+            A;
+        Changed ->
+            schedule(A#alarm{pending = Changed})
+    end;
+update(_, A) ->
+    A.
+
+%% @doc Allows attempts in the process Server.
+-spec serve(Server :: pid(), alarm()) -> alarm().
+serve(Server, A) ->
+    schedule(A#alarm{server = Server, open = true}).
+
+%% @doc Prevents further attempts, because the instance is stopping.
+-spec close(alarm()) -> alarm().
+close(A) ->
+    schedule(A#alarm{open = false}).
+
+%% An alarm that stays due keeps its position, so that frequent changes cannot starve it.
+schedule(#alarm{attempt = #attempt{}} = A) ->
+    A;
+schedule(#alarm{open = true, pending = #{wake := Wake}, position = Position} = A) ->
+    case paxos_kv_clock:time_until(Wake) of
+        0 ->
+            cancel_timer(A#alarm{position = min(Position, paxos_kv_entity_requests:position())});
+        Ms ->
+            set_timer(Ms, A#alarm{position = infinity})
+    end;
+schedule(A) ->
+    cancel_timer(A#alarm{position = infinity}).
+
+%% @doc Sends Server whatever is next: requests, the due alarm, or the alarm for a request fire.
+-spec advance(Server :: pid(), paxos_kv_entity_requests:requests(), alarm()) ->
+    {paxos_kv_entity_requests:requests(), alarm()}.
+advance(Server, Requests, #alarm{attempt = undefined, position = Position} = A) ->
+    Advanced = paxos_kv_entity_requests:advance(Server, Position, Requests),
+    case paxos_kv_entity_requests:take_turn(Position, Advanced) of
+        none ->
+            {Advanced, A};
+        alarm ->
+            {Advanced, offer(A#alarm.pending, none, A)};
+        {fire, From, Rest} ->
+            advance(Server, Rest, fire(From, A))
+    end;
+advance(Server, Requests, #alarm{attempt = #attempt{phase = deferred}} = A) ->
+    {paxos_kv_entity_requests:advance(Server, infinity, Requests), A};
+advance(_, Requests, A) ->
+    {Requests, A}.
+
+fire(From, #alarm{subject = {#{alarms := true}, _}} = A) ->
+    offer(any, From, A);
+fire(From, A) ->
+    reply(From, {failed, <<"the entity's host does not fire alarms; set its option alarms">>}),
+    A.
+
+offer(Expected, From, #alarm{server = Server} = A) ->
+    Tag = {alarm, make_ref()},
+    ok = paxos_kv_entity_firing:offer(Server, Tag, Expected),
+    cancel_timer(A#alarm{position = infinity, attempt = #attempt{tag = Tag, from = From}}).
+
+%% @doc Handles a timer, a notification of paxos_kv_entity_firing, or the reply of the callback.
+-spec handle({tag(), term()}, alarm()) -> alarm().
+handle({Tag, timeout}, #alarm{timer = {_, Tag}, attempt = undefined} = A) ->
+    schedule(A);
+handle({Tag, timeout}, #alarm{timer = {_, Tag}} = A) ->
+    conclude(failure({alarm, no_reply}, A), A);
+handle({Tag, {paxos_kv_entity_firing, Step}}, #alarm{attempt = #attempt{tag = Tag} = T} = A) ->
+    on_step(Step, T, A);
+handle({Tag, Reply}, #alarm{attempt = #attempt{tag = Tag, phase = Phase}} = A)
+  when Phase =:= running; Phase =:= deferred ->
+    case Reply of
+        ok ->
+            conclude(ok, A);
+        _ ->
+            conclude(failure({alarm, {reply, Reply}}, A), A)
+    end;
+handle(_, A) ->
+    A.
+
+on_step({began, Fired}, #attempt{phase = offered} = T, #alarm{subject = Subject} = A) ->
+    report_attempt(Subject, Fired),
+    A#alarm{attempt = T#attempt{phase = running, fired = Fired}};
+on_step(returned, #attempt{phase = running} = T, A) ->
+    set_timer(?REPLY_TIMEOUT, A#alarm{attempt = T#attempt{phase = deferred}});
+on_step(done, #attempt{result = Result}, A) ->
+    end_attempt(Result, A);
+on_step(_, _, A) ->
+    A.
+
+report_attempt(Subject, #{at := At, failures := Failures}) ->
+    Delay =
+        case paxos_kv_clock:estimate() of
+            unknown ->
+                0;
+            Now ->
+                max(0, Now - At)
+        end,
+    Measurements = #{delay => Delay, failures => Failures},
+    paxos_kv_entity_report:event(Subject, alarm, Measurements),
+    _ = Failures =:= 0 andalso Delay > ?LATE andalso
+            paxos_kv_entity_report:event(Subject, alarm_late, Measurements),
+    ok.
+
+failure(Reason, #alarm{subject = Subject}) ->
+    paxos_kv_entity_report:event(Subject, alarm_failed, Reason),
+    paxos_kv_entity_report:log(Subject, alarm_failed, Reason),
+    {failed, paxos_kv_entity_report:describe(Reason)}.
+
+conclude(Result, #alarm{server = Server, attempt = T} = A) ->
+    ok = paxos_kv_entity_firing:conclude(Server, Result =:= ok),
+    cancel_timer(A#alarm{attempt = T#attempt{phase = writing, result = Result}}).
+
+end_attempt(Result, #alarm{attempt = #attempt{from = From}} = A) ->
+    reply(From, Result),
+    schedule(A#alarm{attempt = undefined}).
+
+reply(none, _) ->
+    ok;
+reply(From, Reason) when Reason =:= indeterminate; Reason =:= unavailable ->
+    paxos_kv_entity_requests:reply(From, {error, Reason});
+reply(From, Result) ->
+    paxos_kv_entity_requests:reply(From, {ok, term_to_binary(Result)}).
+
+%% @doc Notes the exit of an instance that has served. An attempt without a reply has failed.
+-spec after_exit(Reason :: term(), alarm()) -> alarm().
+after_exit(Reason, #alarm{attempt = T} = A) ->
+    Closed = cancel_timer(close(A#alarm{server = undefined})),
+    case T of
+        undefined ->
+            Closed;
+        #attempt{phase = offered} ->
+            end_attempt(unavailable, Closed);
+        #attempt{phase = writing} ->
+            Closed#alarm{attempt = T#attempt{phase = exited}};
+        #attempt{} ->
+            _ = failure(Reason, A),
+            Closed#alarm{attempt = T#attempt{phase = exited, result = indeterminate}}
+    end.
+
+%% @doc Counts a failed start as an attempt if the alarm is near, so that the starts back off.
+-spec after_failed_start(Reason :: term(), alarm()) -> alarm().
+after_failed_start(Reason, #alarm{pending = Pending} = A) ->
+    case is_near(A) of
+        true ->
+            A#alarm{attempt = #attempt{tag = {alarm, make_ref()}, phase = exited, fired = Pending,
+                                       from = none, result = failure(Reason, A)}};
+        false ->
+            A
+    end.
+
+%% @doc Returns the argument of write/2.
+-spec unwritten(alarm()) -> unwritten().
+unwritten(#alarm{attempt = #attempt{phase = exited, result = ok, fired = Fired}, pending = Fired}) ->
+    succeeded;
+unwritten(#alarm{attempt = #attempt{phase = exited, result = Result, fired = Fired}})
+  when Result =/= ok ->
+    {failed, Fired};
+unwritten(_) ->
+    none.
+
+%% @doc Writes the outcome of an attempt, in a job. If that fails, the alarm fires again.
+-spec write(unwritten(), Record) -> Record
+    when Record :: paxos_kv_entity_record:claim() | unclaimed.
+write(none, Record) ->
+    Record;
+write(succeeded, Record) ->
+    latest(paxos_kv_entity_record:end_alarm(Record), Record);
+write({failed, Fired}, Record) ->
+    latest(paxos_kv_entity_record:fail_alarm(Fired, Record), Record).
+
+latest({ok, Record}, _) ->
+    Record;
+latest({error, _}, Record) ->
+    Record.
+
+%% @doc Ends the attempt of an exited instance, after write/2.
+-spec written(alarm()) -> alarm().
+written(#alarm{attempt = #attempt{result = Result}} = A) ->
+    end_attempt(Result, A);
+written(A) ->
+    A.
+
+%% @doc Ends an attempt without its outcome, because the host key may be lost.
+-spec abandon(alarm()) -> alarm().
+abandon(#alarm{attempt = #attempt{}} = A) ->
+    end_attempt(indeterminate, close(A));
+abandon(A) ->
+    close(A).
+
+%% @doc Whether the alarm waits for its turn.
+-spec is_due(alarm()) -> boolean().
+is_due(#alarm{position = Position}) ->
+    Position =/= infinity.
+
+-spec is_near(alarm()) -> boolean().
+is_near(#alarm{pending = none}) ->
+    false;
+is_near(#alarm{pending = #{wake := Wake}}) ->
+    Now = paxos_kv_clock:estimate(),
+    is_integer(Now) andalso Wake - Now < ?NEAR.
+
+%% @doc Whether no attempt is in progress.
+-spec is_quiet(alarm()) -> boolean().
+is_quiet(#alarm{attempt = Attempt}) ->
+    Attempt =:= undefined.
+
+set_timer(Ms, A) ->
+    Tag = {alarm, make_ref()},
+    (cancel_timer(A))#alarm{timer = {erlang:send_after(Ms, self(), {Tag, timeout}), Tag}}.
+
+cancel_timer(#alarm{timer = {Timer, _}} = A) ->
+    ok = erlang:cancel_timer(Timer, [{async, true}, {info, false}]),
+    A#alarm{timer = undefined};
+cancel_timer(A) ->
+    A.

@@ -1,0 +1,138 @@
+%% @private The steps of an alarm that run in the instance, between the user's callbacks.
+%%
+%% The slot's copy of the record can be outdated, because an instance may save in any callback. So
+%% the instance checks the alarm against its own record, and sends the call to itself. A save that
+%% changes the alarm removes that call from the mailbox, so a canceled alarm never fires.
+%%
+%% The slot gets `{Tag, {paxos_kv_entity_firing, Step}}', where Step is `{began, Alarm}', returned
+%% or done, and `{Tag, Reply}' from the callback.
+-module(paxos_kv_entity_firing).
+
+-export([offer/3,
+         conclude/2,
+         is_firing/0,
+         withdraw/0]).
+
+-export([run/1,
+         on_event/3]).
+
+%% The attempt in progress, in the process dictionary.
+-record(firing, {
+    from :: from(),
+    alarm :: paxos_kv_entity_record:alarm()
+}).
+
+-type from() :: {Slot :: pid(), paxos_kv_entity_alarm:tag()}.
+-type trace() :: {sent | began, from()}.
+
+%% How long an instance waits for the second message of a step, in milliseconds. It is missing only
+%% if the slot was killed.
+-define(STEP_TIMEOUT, 60000).
+
+%% @doc Makes Server fire its alarm if that is Expected. If the alarm was postponed, Server only
+%% moves its hint. With any, it fires whichever alarm it has.
+-spec offer(pid(), paxos_kv_entity_alarm:tag(), paxos_kv_entity_record:alarm() | any) -> ok.
+offer(Server, Tag, Expected) ->
+    send_step(Server, {offer, {self(), Tag}, Expected}).
+
+%% @doc Makes Server end the alarm that it has fired, or back off.
+-spec conclude(pid(), HasSucceeded :: boolean()) -> ok.
+conclude(Server, HasSucceeded) ->
+    send_step(Server, {conclude, HasSucceeded}).
+
+%% This is the message of sys:replace_state/2. Its reply would copy the state, so it is addressed to
+%% a reference, which drops it. The step is sent apart, because a purge invalidates a closure.
+send_step(Server, Step) ->
+    Server ! {system, {make_ref(), ignored}, {replace_state, fun ?MODULE:run/1}},
+    Server ! {?MODULE, Step},
+    ok.
+
+%% @doc Runs a step in the instance. sys would catch an exception, and the slot would wait forever.
+-spec run(State) -> State.
+run(State) ->
+    try
+        step(receive_step())
+    catch
+        _:Reason:Stack ->
+            paxos_kv_entity_instance:fail_save({Reason, Stack})
+    end,
+    State.
+
+receive_step() ->
+    receive
+        {?MODULE, Step} ->
+            Step
+    after ?STEP_TIMEOUT ->
+        error(timeout)
+    end.
+
+step({offer, From, Expected}) ->
+    case paxos_kv_entity_instance:alarm() of
+        #{at := At, wake := Wake} = Expected when At > Wake ->
+            ok = paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:move_alarm/1),
+            notify(From, done);
+        #{} = Alarm when Expected =:= Alarm; Expected =:= any ->
+            %% A stale instance must not fire an alarm that its successor has canceled.
+            ok = paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:confirm/1),
+            call_self(From, Alarm);
+        _ ->
+            notify(From, done)
+    end;
+step({conclude, HasSucceeded}) ->
+    #firing{from = From, alarm = Fired} = erase(?MODULE),
+    case paxos_kv_entity_instance:alarm() of
+        Fired when not HasSucceeded ->
+            ok = paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:fail_alarm/1);
+        Fired ->
+            ok = paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:end_alarm/1);
+        _ ->
+            ok
+    end,
+    notify(From, done).
+
+call_self(From, Alarm) ->
+    _ = put(?MODULE, #firing{from = From, alarm = Alarm}),
+    ok = paxos_kv_entity_delivery:install(self(), From, fun ?MODULE:on_event/3, {sent, From}),
+    self() ! {'$gen_call', From, {paxos_kv, alarm}},
+    ok.
+
+%% @doc Whether the calling instance has an attempt in progress.
+-spec is_firing() -> boolean().
+is_firing() ->
+    get(?MODULE) =/= undefined.
+
+%% @doc Drops an attempt that has not begun, because the instance has set or canceled its alarm.
+-spec withdraw() -> ok.
+withdraw() ->
+    withdraw(get(?MODULE)).
+
+withdraw(undefined) ->
+    ok;
+withdraw(#firing{from = From}) ->
+    receive
+        {'$gen_call', From, _} ->
+            _ = erase(?MODULE),
+            notify(From, done)
+    after 0 ->
+        ok
+    end.
+
+%% @doc The debug function that follows the call, as in paxos_kv_entity_delivery.
+-spec on_event(trace(), Event :: term(), Name :: term()) -> trace() | done.
+on_event({sent, {_, Tag} = From} = Trace, Event, _) ->
+    case {get(?MODULE), paxos_kv_entity_delivery:is_receipt(Event, {call, Tag})} of
+        {#firing{from = From, alarm = Alarm}, true} ->
+            notify(From, {began, Alarm}),
+            {began, From};
+        {#firing{from = From}, false} ->
+            Trace;
+        _ ->
+            done
+    end;
+on_event({began, From}, _, _) ->
+    notify(From, returned),
+    done.
+
+notify({Slot, Tag}, Step) ->
+    Slot ! {Tag, {?MODULE, Step}},
+    ok.

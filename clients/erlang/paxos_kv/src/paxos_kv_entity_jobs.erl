@@ -1,0 +1,42 @@
+%% @private The requests of a slot to the store. Each runs as a paxos_kv_job, while the entity has
+%% no instance.
+-module(paxos_kv_entity_jobs).
+
+-export([run/5]).
+
+%% How long a claim waits at the gate, in milliseconds. It bounds the slots of an overloaded host.
+-define(GATE_TIMEOUT, 5000).
+
+%% @doc Writes the outcome of the last instance's alarm, and performs an action of the lifecycle.
+-spec run(claim | inspect | {release, idle | wanted} | delete, paxos_kv_entity_record:tenure(),
+          Id :: binary(), paxos_kv_entity_record:claim() | unclaimed,
+          paxos_kv_entity_alarm:unwritten()) ->
+    {ok, paxos_kv_entity_record:claim()} | {owned, pid()} | unclaimed | released | {error, term()}.
+run(Action, Tenure, Id, Record, Unwritten) ->
+    Run = fun() -> perform(Action, Tenure, Id, paxos_kv_entity_alarm:write(Unwritten, Record)) end,
+    case paxos_kv_gate:run(Run, gate_timeout(Action, Unwritten)) of
+        {ok, Result} ->
+            Result;
+        timeout ->
+            unclaimed
+    end.
+
+gate_timeout(Action, none) when Action =:= claim; Action =:= inspect ->
+    ?GATE_TIMEOUT;
+gate_timeout(_, _) ->
+    infinity.
+
+perform(claim, Tenure, Id, _) ->
+    paxos_kv_entity_record:claim(Tenure, Id);
+perform(inspect, Tenure, Id, _) ->
+    paxos_kv_entity_record:inspect(Tenure, Id);
+perform({release, To}, _, _, Record) ->
+    ok = paxos_kv_entity_record:release(To, Record),
+    released;
+perform(delete, _, _, Record) ->
+    case paxos_kv_entity_record:delete(Record) of
+        ok ->
+            released;
+        Error ->
+            Error
+    end.
