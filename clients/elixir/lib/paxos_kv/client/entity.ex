@@ -1,6 +1,6 @@
 defmodule PaxosKV.Client.Entity do
   @moduledoc """
-  Runs one `GenServer` per id in the cluster, with state that survives its node.
+  Runs one process per id in the cluster, with state that survives its node.
 
   An entity is a plain `GenServer` module, whose `init/1` receives the id:
 
@@ -27,6 +27,28 @@ defmodule PaxosKV.Client.Entity do
   An entity starts on its first request. The entities spread evenly over the hosts, and move when a
   host joins, stops or fails. Go programs can host and call the same kind.
 
+  ## Alarms
+
+  With `alarms: true`, each entity has one durable alarm, which `save/2` sets. It arrives as a call,
+  at least once and never early, and starts the entity if necessary:
+
+      def handle_call({:paxos_kv, :alarm}, _from, _visits) do
+        :ok = Entity.save(0)
+        {:reply, :ok, 0}
+      end
+
+  The reply `:ok` ends the alarm, unless the callback has set another. After any other reply or a
+  crash, the alarm repeats with a backoff. See `PaxosKV.Client.Entity.Testing` for tests.
+
+  ## Other processes
+
+  The option `:start` runs any OTP child, such as an `Agent` or a `Supervisor`, and stops it as a
+  supervisor would. Each entity has a `:via` name: see `whereis_name/1`.
+
+      {PaxosKV.Client.Entity, name: :scores, start: {Score, :start_link, []}}
+
+      Agent.get({:via, PaxosKV.Client.Entity, {:scores, "alice"}}, & &1)
+
   ## Guarantees
 
   A stale instance can never overwrite the state of its successor, and a request is delivered at
@@ -46,17 +68,23 @@ defmodule PaxosKV.Client.Entity do
   The pid in the `from` of `handle_call/3` is that of a local process, not of the caller.
   """
 
+  import Kernel, except: [send: 2]
+
   @typedoc "At most 1,024 bytes."
   @type id :: binary
+
+  @typedoc "Unix time in milliseconds."
+  @type time :: integer
 
   @typedoc """
   Only after `:indeterminate` may an instance have received the request.
 
     * `:indeterminate` - the instance or its host exited, a save failed, or the time ran out
     * `:unavailable` - no host accepted the request in time
-    * `:busy` - too many requests are waiting
+    * `:busy` - the entity could not handle the request in time, or too many requests are waiting
     * `{:start_failed, text}`, `:ignore` - the last start failed, or `init/1` returned `:ignore`
     * `:too_large` - the id or the request is too large
+    * `:bad_request` - the entity's host does not support the request: release 0.4 has no delete
     * `:not_started` - this node has started no host of the kind, or it has stopped and no node
       has one
   """
@@ -65,29 +93,45 @@ defmodule PaxosKV.Client.Entity do
   @type option ::
           {:name, atom}
           | {:module, module | nil}
+          | {:start, module | :paxos_kv_entity.child()}
           | {:idle, timeout}
           | {:remember, boolean}
+          | {:alarms, boolean}
+          | {:version, non_neg_integer}
           | {:shutdown, pos_integer}
 
   @doc """
   Returns the child spec of this node's host of a kind. Give all its hosts the same options.
 
     * `:name` - the kind, and the local name of the host (required)
-    * `:module` - the `GenServer` module; without it, the host only routes requests
+    * `:module` - the `GenServer` or `:gen_statem` module
+    * `:start` - instead of `:module`: a `{module, function, arguments}` or a child spec, to whose
+      arguments the id is appended, or a module whose `child_spec/1` receives the id. With neither
+      option, the host only routes requests.
     * `:idle` - stops an instance that has had no request for this many milliseconds
       (default `:infinity`)
     * `:remember` - restarts an entity without a request, until it exits with the reason `:normal`
       or is idle (default `false`)
+    * `:alarms` - the entities handle the call `{:paxos_kv, :alarm}` (default `false`)
+    * `:version` - a host does not start an entity whose state was saved with a higher version
+      (default 0)
     * `:shutdown` - the milliseconds for a stopping host to move all its entities
       (default 10,000)
   """
   @spec child_spec([option]) :: Supervisor.child_spec()
   def child_spec(options) do
-    options = Keyword.validate!(options, [:name, :module, :idle, :remember, :shutdown])
+    keys = [:name, :module, :start, :idle, :remember, :alarms, :version, :shutdown]
+    options = Keyword.validate!(options, keys)
     {name, options} = Keyword.pop!(options, :name)
     {module, options} = Keyword.pop(options, :module)
-    :paxos_kv_entity.child_spec(name, module || :undefined, options)
+    {start, options} = Keyword.pop(options, :start)
+    :paxos_kv_entity.child_spec(name, child(module, start), options)
   end
+
+  defp child(module, nil), do: module || :undefined
+  defp child(nil, start) when is_atom(start), do: Function.capture(start, :child_spec, 1)
+  defp child(nil, start), do: start
+  defp child(_, _), do: raise(ArgumentError, "pass either :module or :start, not both")
 
   @doc """
   Sends a `GenServer` call to an entity, and starts the entity if necessary. The call waits while
@@ -100,7 +144,8 @@ defmodule PaxosKV.Client.Entity do
   @doc """
   Like `call/4`, but sends a cast. It returns when the entity's host has queued the message. The
   instance or its successor handles the casts of one process once and in order, unless that host
-  fails or its drain runs out of time.
+  fails or its drain runs out of time. It waits while the entity's backlog would take more than half
+  of the option `:shutdown`.
   """
   @spec cast(atom, id, term, timeout) :: :ok | {:error, reason}
   defdelegate cast(name, id, message, timeout \\ 5000), to: :paxos_kv_entity
@@ -108,6 +153,48 @@ defmodule PaxosKV.Client.Entity do
   @doc "Starts an entity unless it is running, and returns its current instance."
   @spec start(atom, id, timeout) :: {:ok, pid} | {:error, reason}
   defdelegate start(name, id, timeout \\ 5000), to: :paxos_kv_entity
+
+  @doc """
+  Stops an entity after its acknowledged casts, and deletes its state and its alarm. A later request
+  starts it without state. It also succeeds for an unknown id, and if `init/1` fails. After
+  `:indeterminate` the delete may still take effect. An entity deletes itself with `erase/0`.
+  """
+  @spec delete(atom, id, timeout) :: :ok | {:error, reason}
+  defdelegate delete(name, id, timeout \\ 5000), to: :paxos_kv_entity
+
+  @doc """
+  Returns the sorted ids of the entities that have state, whether or not they are running. It reads
+  all records of the kind, needs no host, and is not a snapshot.
+  """
+  @spec list(atom) :: {:ok, [id]} | {:error, :paxos_kv.reason()}
+  defdelegate list(name), to: :paxos_kv_entity
+
+  @doc "Like `list/1`, but reduces the ids in no particular order, one page at a time."
+  @spec reduce(atom, acc, (id, acc -> acc)) :: {:ok, acc} | {:error, :paxos_kv.reason()}
+        when acc: term
+  def reduce(name, acc, fun), do: :paxos_kv_entity.fold(name, fun, acc)
+
+  @doc """
+  Starts an entity unless it is running, and returns its process. It returns `:undefined` if the
+  start returns `:ignore`, and exits with `{:paxos_kv, reason}` after any other error of `start/3`.
+
+  Messages to that process bypass the entity's queue. They are not refused in an overload, and are
+  lost if the instance crashes or moves before it handles them. Prefer `call/4` where it applies.
+  """
+  @spec whereis_name({atom, id}) :: pid | :undefined
+  defdelegate whereis_name(entity), to: :paxos_kv_entity
+
+  @doc "Sends a message to the process that `whereis_name/1` returns, and returns its pid."
+  @spec send({atom, id}, term) :: pid
+  defdelegate send(entity, message), to: :paxos_kv_entity
+
+  @doc false
+  @spec register_name({atom, id}, pid) :: :yes | :no
+  defdelegate register_name(entity, pid), to: :paxos_kv_entity
+
+  @doc false
+  @spec unregister_name({atom, id}) :: :ok
+  defdelegate unregister_name(entity), to: :paxos_kv_entity
 
   @doc "Returns the nodes that accept entities of the kind, as far as this node knows."
   @spec hosts(atom) :: [node]
@@ -125,12 +212,47 @@ defmodule PaxosKV.Client.Entity do
   @doc """
   Replaces the state of the calling entity, with one swap. It also works in `init/1` and
   `terminate/2`. If the save fails, the instance is killed before it can reply, because its memory
-  may differ from the store. The host logs the cause.
+  may differ from the store. The host logs the cause. The entity keeps its alarm.
   """
   @spec save(term) :: :ok
   defdelegate save(state), to: :paxos_kv_entity
 
-  @doc "Like `save/1`, but removes the state. The entity's key is erased when the instance stops."
+  @doc """
+  Like `save/1`, and sets or cancels the entity's alarm in the same swap. Compute the time from
+  `now/0`. A time in the past fires at once, and one after the year 9999 raises.
+
+      :ok = Entity.save(state, alarm: Entity.now() + :timer.hours(1))
+
+  Setting an alarm raises the Erlang error `:alarms_not_enabled` in a singleton, or without the
+  option `:alarms`. While the kind has a host of release 0.4, a new alarm returns
+  `{:error, :old_hosts}` and saves nothing.
+  """
+  @spec save(term, alarm: time | DateTime.t() | :cancel) :: :ok | {:error, :old_hosts}
+  def save(state, options), do: :paxos_kv_entity.save(state, Enum.map(options, &to_unix/1))
+
+  # Rounds up, because an alarm is never early.
+  defp to_unix({:alarm, %DateTime{} = at}),
+    do: {:alarm, div(DateTime.to_unix(at, :microsecond) + 999, 1000)}
+
+  defp to_unix(option), do: option
+
+  @doc "Returns the time of the calling entity's alarm, which remains set during its callback."
+  @spec alarm() :: time | nil
+  def alarm do
+    with :none <- :paxos_kv_entity.alarm(), do: nil
+  end
+
+  @doc """
+  Returns an estimate of the quorum's time, by which alarms fire. It works in any process. Until the
+  store has reported its time, the result is that of the local clock.
+  """
+  @spec now() :: time
+  defdelegate now(), to: :paxos_kv_entity
+
+  @doc """
+  Like `save/1`, but removes the state and the alarm. The entity's key is erased when the instance
+  stops.
+  """
   @spec erase() :: :ok
   defdelegate erase(), to: :paxos_kv_entity
 

@@ -1,0 +1,52 @@
+defmodule PaxosKV.Client.Entity.Testing do
+  @moduledoc """
+  Functions for the tests of entities.
+
+  `run/2` tests callbacks without a cluster. With a cluster, such as that of
+  `PaxosKV.Client.Store`, `stop/3` and `fire_alarm/3` replace the wait for an idle stop and for an
+  alarm.
+  """
+
+  alias PaxosKV.Client.Entity
+
+  @typedoc """
+  A simulated entity. All keys are optional.
+
+    * `:state`, `:alarm` - what the entity has saved
+    * `:now` - the result of `PaxosKV.Client.Entity.now/0` (default: the local clock)
+    * `:token` - the result of `PaxosKV.Client.Entity.token/0` (default 1)
+  """
+  @type entity :: :paxos_kv_entity_testing.entity()
+
+  @doc """
+  Calls `fun` in the calling process, where the functions `load`, `save`, `erase`, `alarm`, `now`
+  and `token` of `PaxosKV.Client.Entity` use `entity` instead of the store. It returns the result
+  of `fun`, and the entity after its saves.
+
+      iex> alias PaxosKV.Client.Entity
+      iex> Entity.Testing.run([state: 7, now: 1000], fn ->
+      ...>   Entity.save(Entity.load(0) + 1, alarm: Entity.now() + 500)
+      ...> end)
+      {:ok, %{state: 8, alarm: 1500, now: 1000}}
+
+  Call your callbacks in `fun`. To test an alarm, pass `{:paxos_kv, :alarm}` to `handle_call/3`.
+  """
+  @spec run(entity | keyword, (() -> result)) :: {result, entity} when result: term
+  def run(entity \\ [], fun), do: :paxos_kv_entity_testing.run(Map.new(entity), fun)
+
+  @doc """
+  Stops an entity as if it were idle, and returns when its host has released it. The state and the
+  alarm remain, so the next request shows what the entity has saved.
+  """
+  @spec stop(atom, Entity.id(), timeout) :: :ok | {:error, Entity.reason()}
+  defdelegate stop(name, id, timeout \\ 5000), to: :paxos_kv_entity_testing
+
+  @doc """
+  Fires the pending alarm of an entity now, after the requests that are queued, and returns when
+  the outcome is saved. It starts the entity if necessary, and does not change any clock. The error
+  is `{:failed, text}` after a reply other than `:ok`, and `:indeterminate` after a crash.
+  """
+  @spec fire_alarm(atom, Entity.id(), timeout) ::
+          :ok | {:error, :no_alarm | {:failed, binary} | Entity.reason()}
+  defdelegate fire_alarm(name, id, timeout \\ 5000), to: :paxos_kv_entity_testing
+end
