@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -39,6 +40,9 @@ const (
 	fullPollFactor      = 20
 	maxFullPollInterval = time.Minute
 
+	// maxAlarmStarts limits the entities that polls are starting.
+	maxAlarmStarts = 8 * maxConcurrent
+
 	// firstAlarmTime separates the hints of alarms from those of remembered entities.
 	firstAlarmTime = 1
 )
@@ -67,7 +71,12 @@ func repeatPass(ctx context.Context, changed signal, pass func(periodic bool) er
 // usually moves an entity itself, so only a periodic pass includes those.
 func (t *tenure) restartRemembered(ctx context.Context) {
 	repeatPass(ctx, t.host.freed, func(periodic bool) error {
-		return t.visitHints(ctx, 0, firstAlarmTime, periodic)
+		return t.visitHints(ctx, 0, firstAlarmTime, func(id string, r *readRecord) error {
+			if !periodic && r.Owner != t.owner && t.host.isKnownLive(r.Owner) {
+				return nil
+			}
+			return t.startDue(ctx, id, r)
+		})
 	})
 }
 
@@ -75,19 +84,31 @@ func (t *tenure) restartRemembered(ctx context.Context) {
 // begins at the first alarm, and any other at the time of the previous poll.
 func (t *tenure) pollAlarms(ctx context.Context) {
 	h := t.host
+	// A slow Init must not delay the next poll.
+	var hasFailed atomic.Bool
+	inBackground := boundedGo(maxAlarmStarts)
+	start := func(id string, r *readRecord) error {
+		inBackground(func() {
+			if t.startDue(ctx, id, r) != nil {
+				hasFailed.Store(true)
+			}
+		})
+		return nil
+	}
+
 	var previous, nextFull time.Time
 	var placement *members
 	for ctx.Err() == nil {
 		began, now, current := time.Now(), h.now(), h.members.Load()
 		from := previous.UnixMilli()
-		isFull := current != placement || began.After(nextFull) || now.Before(previous)
+		isFull := hasFailed.Swap(false) || current != placement || began.After(nextFull) || now.Before(previous)
 		if isFull {
 			from = firstAlarmTime
 		}
-		err := t.visitHints(ctx, from, now.Add(alarmLookahead).UnixMilli(), true)
+		err := t.visitHints(ctx, from, now.Add(alarmLookahead).UnixMilli(), start)
 		took := time.Since(began)
 		if err != nil {
-			nextFull = began
+			hasFailed.Store(true)
 		} else if isFull {
 			nextFull = began.Add(min(fullPollFactor*took, maxFullPollInterval))
 		}
@@ -97,9 +118,8 @@ func (t *tenure) pollAlarms(ctx context.Context) {
 }
 
 // visitHints starts the entities of the hints from one time to before another, or deletes the
-// hints. It reads only those that are this host's task. withOwned includes the entities of other
-// live owners.
-func (t *tenure) visitHints(ctx context.Context, from, to int64, withOwned bool) error {
+// hints. It reads only those that are this host's task.
+func (t *tenure) visitHints(ctx context.Context, from, to int64, start func(id string, r *readRecord) error) error {
 	h := t.host
 	all, prefixErr := bucket.WithPrefix(entitykey.HintsOf(h.kind))
 	after, afterErr := t.bucket.Key(entitykey.BeforeHints(h.kind, from))
@@ -107,30 +127,33 @@ func (t *tenure) visitHints(ctx context.Context, from, to int64, withOwned bool)
 	if err := errors.Join(prefixErr, afterErr, beforeErr); err != nil {
 		return err
 	}
-	unattended := all.Where(func(key string) bool {
+	own := all.Where(func(key string) bool {
 		hint, ok := entitykey.ParseHint(term.Raw(key))
-		return ok && h.members.Load().place(hint.ID, anyVersion) == h.self && !t.attend(hint)
+		return ok && t.mustCheck(hint)
 	})
-	return forEach(bucket.Between(ctx, t.bucket, unattended, after, before), func(e watch.Event) error {
+	return forEach(bucket.Between(ctx, t.bucket, own, after, before), func(e watch.Event) error {
 		hint, _ := entitykey.ParseHint(bucket.TermOf(e.Key))
 		r, err := t.records.checkHint(hint, e.Entry.Rev)
-		if r == nil || !withOwned && r.Owner != t.owner && h.isKnownLive(r.Owner) {
+		if r == nil {
 			return err
 		}
-		return t.startDue(ctx, hint.ID, r)
+		return start(hint.ID, r)
 	})
 }
 
-// attend passes a due hint to the entity's slot, and reports whether there is one that covers it.
-func (t *tenure) attend(hint entitykey.Hint) bool {
-	t.host.mu.Lock()
-	defer t.host.unlock()
+// mustCheck reports whether a due hint is that of an absent entity that belongs on this host, or
+// is unknown to its instance on this host.
+func (t *tenure) mustCheck(hint entitykey.Hint) bool {
+	h := t.host
+	isHome := h.members.Load().place(hint.ID, anyVersion) == h.self
+	h.mu.Lock()
+	defer h.unlock()
 	s := t.slots[hint.ID]
 	if s == nil || s.instance == nil || !hint.IsAlarm() {
-		return s != nil
+		return s == nil && isHome
 	}
 	s.instance.arm() // the estimate of the time may have changed since its timer was started
-	return s.record.meta().Alarm.Hint(hint.ID) == hint
+	return s.record.meta().Alarm.Hint(hint.ID) != hint
 }
 
 // startDue starts the entity of a record that has just been read. If a restore has replaced the

@@ -183,6 +183,8 @@ func (h *Host) publish(now members) {
 		}
 		if m.isOld() {
 			h.suspectOldHosts()
+		} else if !before.canRun(m.info.Version) { // remembered entities may have waited for it
+			h.freed.send()
 		}
 	}
 }
