@@ -65,8 +65,8 @@ func TestTable(t *testing.T) {
 			{Released, Wait, BackingOff, ReplyStartFailed}, {Waited, Claim, Claiming, Queue}}},
 		"move during the backoff": {remembered, []step{claim, {StartFailed, ReleaseWanted, Releasing, ReplyStartFailed},
 			{Released, Wait, BackingOff, ReplyStartFailed}, {Evicted, Remove, Absent, ReplyUnavailable}}},
-		"crash in a request": {Machine{InRequest: true}, []step{claim, start, serve, {Crashed, ReleaseIdle, Releasing, Queue}, leave}},
-		"request after a crash in a request": {Machine{InRequest: true}, []step{claim, start, serve,
+		"crash in a request": {Machine{Progressed: true}, []step{claim, start, serve, {Crashed, ReleaseIdle, Releasing, Queue}, leave}},
+		"request after a crash in a request": {Machine{Progressed: true}, []step{claim, start, serve,
 			{Crashed, ReleaseIdle, Releasing, Queue}, {Requested, None, Releasing, Queue}, {Released, Claim, Claiming, Queue}}},
 		"delete": {remembered, []step{claim, start, serve,
 			{Dismissed, Stop, Stopping, Queue}, {Crashed, Dismiss, Releasing, Queue}, leave}},
@@ -179,7 +179,7 @@ func (w world) after(t *testing.T, e Event) world {
 
 func TestInvariantsHoldInEveryOrderOfEvents(t *testing.T) {
 	var queue []world
-	for _, m := range []Machine{{}, {Remember: true}, {Once: true}, {InRequest: true}, {Remember: true, InRequest: true}} {
+	for _, m := range []Machine{{}, {Remember: true}, {Once: true}, {Progressed: true}, {Remember: true, Progressed: true}} {
 		queue = append(queue, world{Machine: m}.after(t, Requested), world{Machine: m}.after(t, Misrouted), world{Machine: m}.after(t, Dismissed))
 	}
 	seen, states := make(map[world]bool), make(map[State]bool)
