@@ -17,6 +17,12 @@ import "time"
 //	ignore         passes the point ignored, and never replies
 //	{held, R}      passes the point held, and then handles R
 //	{later, R}     returns R from another process, which first passes the point later
+//	{sleep, Ms}    returns ok after that time
+//	{each, Rs}     handles a list of requests in one callback, and returns the last result
+//	{alarm, At}    saves the count with an alarm, in Unix ms or cancel; returns ok or old_hosts
+//	alarm, now     return the time of the alarm or none, and that of the quorum
+//
+// Its alarm passes the point inAlarm, and is then handled like add.
 //
 // It returns any other request unchanged. The message huge stands for a binary of 65 MiB.
 type driver interface {
@@ -32,6 +38,8 @@ type driver interface {
 	// hosts returns the number of known hosts, and running that of the instances on this node.
 	hosts(kind string) int
 	running(kind string) int
+	// list returns the ids that have state, in any order.
+	list(kind string) []string
 
 	// send starts a request. The function waits for its result, and also returns how often it was made.
 	send(r request) func() (result string, count int)
@@ -39,6 +47,8 @@ type driver interface {
 	// set operates the switch of an entity on this node. passes returns how often its instances have reached a point.
 	set(p point, id string, on bool)
 	passes(p point, id string) int
+	// firings returns the true times, in Unix ms, at which its alarm callbacks have begun.
+	firings(id string) []int64
 
 	// partition separates the node from the store, and kill ends it as a crash would.
 	partition() (heal func())
@@ -47,15 +57,16 @@ type driver interface {
 
 // options are those of a host.
 type options struct {
-	idle, shutdown time.Duration
-	remember       bool
+	idle, shutdown   time.Duration
+	remember, alarms bool
+	version          uint64
 	// routeOnly omits the actor.
 	routeOnly bool
 	// impatient gives an Erlang host the default lease instead of that of patientSilence.
 	impatient bool
 }
 
-// point is a switch. The actor counts when it reaches one of the first six, and waits there while
+// point is a switch. The actor counts when it reaches one of the first seven, and waits there while
 // the switch is on.
 type point string
 
@@ -66,6 +77,12 @@ const (
 	held        point = "held"
 	later       point = "later"
 	ignored     point = "ignored"
+	inAlarm     point = "alarm"
+	// alarmFails and alarmCrashes select the result of the alarm. With alarmRepeats it sets the same
+	// time again, until the count is 3.
+	alarmFails   point = "alarm_fails"
+	alarmCrashes point = "alarm_crashes"
+	alarmRepeats point = "alarm_repeats"
 	// initFails and initIgnores select the result of init.
 	initFails   point = "fail"
 	initIgnores point = "ignore"
@@ -77,9 +94,13 @@ const (
 type operation string
 
 const (
-	opCall  operation = "call"
-	opCast  operation = "cast"
-	opStart operation = "start"
+	opCall   operation = "call"
+	opCast   operation = "cast"
+	opStart  operation = "start"
+	opDelete operation = "delete"
+	// opStop and opFire are the operations for users' tests. A failed alarm is {error,failed}.
+	opStop operation = "stop"
+	opFire operation = "fire"
 	// opPlainCall and opPlainCast send a gen_server request to the host on the node that id names.
 	opPlainCall operation = "plain_call"
 	opPlainCast operation = "plain_cast"

@@ -1,11 +1,13 @@
 package entities
 
 import (
+	"encoding/json"
 	"fmt"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,6 +27,15 @@ type erlangDriver struct {
 	t *testing.T
 	// cluster is the store, which partition needs.
 	cluster *paxoskvtest.Cluster
+	// mu serializes the expressions of concurrent scenarios.
+	mu sync.Mutex
+}
+
+// Eval is that of the node, and safe for concurrent use.
+func (e *erlangDriver) Eval(format string, args ...any) string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.Node.Eval(format, args...)
 }
 
 // startErlang starts a node with the client in a source directory, and connects it to a store node. flags are passed to erl.
@@ -92,9 +103,13 @@ func (e *erlangDriver) host(kind string, o options) {
 	if o.impatient {
 		silence = "5000"
 	}
+	var recent string // the options that release 0.4 refuses
+	if o.alarms || o.version > 0 {
+		recent = fmt.Sprintf(", alarms => %t, version => %d", o.alarms, o.version)
+	}
 	e.Eval("application:set_env(paxos_kv, silence, %s)", silence)
-	e.Eval("counter:supervise(%s, paxos_kv_entity:child_spec(%[1]s, %s, #{idle => %s, remember => %t, shutdown => %d}))",
-		kind, module, idle, o.remember, o.shutdown.Milliseconds())
+	e.Eval("counter:supervise(%s, paxos_kv_entity:child_spec(%[1]s, %s, #{idle => %s, remember => %t, shutdown => %d%s}))",
+		kind, module, idle, o.remember, o.shutdown.Milliseconds(), recent)
 }
 
 func (e *erlangDriver) standBy(name string) {
@@ -118,11 +133,22 @@ func (e *erlangDriver) hosts(kind string) int {
 
 func (e *erlangDriver) running(kind string) int { return e.number("counter:running(%s)", kind) }
 
+func (e *erlangDriver) list(kind string) (ids []string) {
+	text := e.Eval("lists:map(fun binary_to_list/1, element(2, paxos_kv_entity:list(%s)))", kind)
+	require.NoError(e.t, json.Unmarshal([]byte(text), &ids), text)
+	return ids
+}
+
 func (e *erlangDriver) send(r request) func() (string, int) {
 	number := e.number("counter:send({%s, %s, %s, %s, %d}, %d)",
 		r.op, r.kind, term.Format([]byte(r.id)), r.message, r.timeout.Milliseconds(), r.limit)
 	return func() (string, int) {
-		count, result, _ := strings.Cut(e.Eval("counter:await(%d)", number), ",")
+		reply := "pending"
+		for began := time.Now(); reply == "pending"; {
+			require.Less(e.t, time.Since(began), expect.Timeout, "no result of %.40s to %.40s", r.message, r.id)
+			reply = e.Eval("counter:await(%d)", number)
+		}
+		count, result, _ := strings.Cut(reply, ",")
 		n, err := strconv.Atoi(strings.TrimPrefix(count, "{"))
 		require.NoError(e.t, err)
 		return strings.TrimSuffix(result, "}"), n
@@ -135,6 +161,11 @@ func (e *erlangDriver) set(p point, id string, on bool) {
 
 func (e *erlangDriver) passes(p point, id string) int {
 	return e.number("counter:count({%s, <<%q>>})", p, id)
+}
+
+func (e *erlangDriver) firings(id string) (times []int64) {
+	require.NoError(e.t, json.Unmarshal([]byte(e.Eval("counter:firings(<<%q>>)", id)), &times))
+	return times
 }
 
 // partition closes the connections to the members, and refuses new ones.

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -17,6 +17,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/entity/entitytest"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/term"
@@ -32,23 +33,29 @@ type goDriver struct {
 	t    *testing.T
 	node node.Node
 	// cluster and index identify a node of package paxoskvtest, which partition and kill need.
-	cluster     *paxoskvtest.Cluster
-	index       int
-	log         *spawn.Logs
-	actor       *counter
-	supervisors map[string]gen.Process
+	cluster *paxoskvtest.Cluster
+	index   int
+	log     *spawn.Logs
+	actor   *counter
+	// supervisors has a gen.Process for each name.
+	supervisors sync.Map
 }
 
 func newGoDriver(t *testing.T, n node.Node) *goDriver {
-	actor := &counter{over: t.Context(), on: make(map[place]bool), passed: make(map[place]int)}
-	return &goDriver{t: t, node: n, actor: actor, supervisors: make(map[string]gen.Process)}
+	actor := &counter{over: t.Context(), on: make(map[place]bool), passed: make(map[place]int),
+		fired: make(map[string][]int64)}
+	return &goDriver{t: t, node: n, actor: actor}
 }
 
 func (g *goDriver) name() string { return g.node.Name() }
 
 func (g *goDriver) host(kind string, o options) {
-	k := entity.Kind{Name: kind, Idle: o.idle, Remember: o.remember, Shutdown: o.shutdown}
-	if !o.routeOnly {
+	k := entity.Kind{Name: kind, Idle: o.idle, Remember: o.remember, Shutdown: o.shutdown, Version: o.version}
+	switch {
+	case o.routeOnly:
+	case o.alarms:
+		k.Actor = &alarmCounter{g.actor}
+	default:
 		k.Actor = g.actor
 	}
 	g.supervise(kind, k.Host())
@@ -64,13 +71,18 @@ func (g *goDriver) supervise(name string, child gen.SupervisorChildSpec) {
 	apptest.WaitNameFree(g.t, g.node, name)
 	p, err := g.node.Spawn("", gen.ProcessOptions{}, apptest.Supervisor(child))
 	require.NoError(g.t, err)
-	g.supervisors[name] = p
+	g.supervisors.Store(name, p)
 }
 
-func (g *goDriver) stop(name string) { require.NoError(g.t, g.supervisors[name].Exit("shutdown")) }
+func (g *goDriver) supervisor(name string) gen.Process {
+	p, _ := g.supervisors.Load(name)
+	return p.(gen.Process)
+}
+
+func (g *goDriver) stop(name string) { require.NoError(g.t, g.supervisor(name).Exit("shutdown")) }
 
 func (g *goDriver) hasStopped(name string) bool {
-	return !g.supervisors[name].IsAlive() && g.node.ProcessByName(name) == nil
+	return !g.supervisor(name).IsAlive() && g.node.ProcessByName(name) == nil
 }
 
 func (g *goDriver) hasLoggedLoss(kind string, casts int) bool {
@@ -83,6 +95,20 @@ func (g *goDriver) running(kind string) int {
 	instances, err := g.node.ProcessByName(kind).Children()
 	require.NoError(g.t, err)
 	return len(instances)
+}
+
+func (g *goDriver) store() *paxoskv.Store {
+	kv, err := paxoskv.Of(g.node)
+	require.NoError(g.t, err)
+	return kv
+}
+
+func (g *goDriver) list(kind string) (ids []string) {
+	for id, err := range (entity.Kind{Name: kind}).List(apptest.Context(g.t), g.store()) {
+		require.NoError(g.t, err)
+		ids = append(ids, id)
+	}
+	return ids
 }
 
 func (g *goDriver) send(r request) func() (string, int) {
@@ -122,6 +148,12 @@ func (g *goDriver) do(r request, message etf.Term) string {
 	case opStart:
 		pid, err := kind.Start(ctx, g.node, r.id)
 		return format(etf.Tuple{ok, pid}, err)
+	case opDelete:
+		return format(ok, kind.Delete(ctx, g.node, r.id))
+	case opStop:
+		return format(ok, entitytest.Stop(ctx, g.node, kind, r.id))
+	case opFire:
+		return format(ok, entitytest.FireAlarm(ctx, g.node, kind, r.id))
 	case opPlainCall:
 		return format(g.inProcess(func(p *gen.ServerProcess) (etf.Term, error) {
 			return p.CallWithTimeout(host, message, int(r.timeout.Seconds()))
@@ -165,7 +197,8 @@ func (g *goDriver) inProcess(f func(*gen.ServerProcess) (etf.Term, error)) (resu
 
 // reasons has the Go error of each reason in docs/entities.md that has no details.
 var reasons = map[string]error{"unavailable": entity.ErrUnavailable, "ignore": entity.ErrIgnore, "busy": paxoskv.ErrBusy,
-	"too_large": paxoskv.ErrTooLarge, "indeterminate": paxoskv.ErrIndeterminate, "not_started": paxoskv.ErrClosed}
+	"too_large": paxoskv.ErrTooLarge, "indeterminate": paxoskv.ErrIndeterminate, "not_started": paxoskv.ErrClosed,
+	"no_alarm": entitytest.ErrNoAlarm, "failed": entity.ErrFailed}
 
 // format returns a result as the Erlang client would.
 func format(result any, err error) string {
@@ -196,134 +229,15 @@ func (g *goDriver) passes(p point, id string) int {
 	return g.actor.passed[place{p, id}]
 }
 
+func (g *goDriver) firings(id string) []int64 {
+	g.actor.mu.Lock()
+	defer g.actor.mu.Unlock()
+	return slices.Clone(g.actor.fired[id])
+}
+
 func (g *goDriver) partition() func() {
 	g.cluster.Partition(g.index)
 	return g.cluster.Heal
 }
 
 func (g *goDriver) kill() { g.cluster.Stop(g.index) }
-
-// counter is the actor that driver describes.
-type counter struct {
-	gen.Server
-	// over ends all waits.
-	over context.Context
-
-	mu     sync.Mutex
-	on     map[place]bool
-	passed map[place]int
-}
-
-type place struct {
-	point point
-	id    string
-}
-
-type count struct {
-	id      string
-	n       int
-	unsaved bool
-}
-
-func (c *counter) isOn(at place) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.on[at]
-}
-
-func (c *counter) pass(at place) {
-	c.mu.Lock()
-	c.passed[at]++
-	c.mu.Unlock()
-	for c.isOn(at) && c.over.Err() == nil {
-		time.Sleep(time.Millisecond)
-	}
-}
-
-func (c *counter) Init(p *gen.ServerProcess, args ...etf.Term) error {
-	s := &count{id: args[0].(string)}
-	p.State = s
-	err := entity.Load(p, &s.n)
-	c.pass(place{inInit, s.id})
-	switch {
-	case c.isOn(place{initFails, s.id}):
-		return errors.New("no_database")
-	case c.isOn(place{initIgnores, s.id}):
-		return entity.ErrIgnore
-	}
-	return err
-}
-
-func (c *counter) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, request etf.Term) (etf.Term, gen.ServerStatus) {
-	s := p.State.(*count)
-	if raw, isRaw := request.(term.Raw); isRaw { // a remote call by pid, on a node without dist.Options.DropIn
-		var err error
-		request, err = term.Decode(raw)
-		if err != nil {
-			return nil, err
-		}
-	}
-	name, _ := request.(etf.Atom)
-	var argument etf.Term
-	if pair, _ := request.(etf.Tuple); len(pair) == 2 {
-		name, _ = pair[0].(etf.Atom)
-		argument = pair[1]
-	}
-	switch name {
-	case "add":
-		s.n, s.unsaved = s.n+1, false
-		return s.n, entity.Save(p, s.n)
-	case "bump":
-		s.n, s.unsaved = s.n+1, true
-		return s.n, gen.ServerStatusOK
-	case "get":
-		return s.n, gen.ServerStatusOK
-	case "erase":
-		s.n, s.unsaved = 0, false
-		return ok, entity.Erase(p)
-	case "token":
-		return entity.Token(p), gen.ServerStatusOK
-	case "node":
-		return p.Self().Node, gen.ServerStatusOK
-	case "stop":
-		return ok, gen.ServerStatusStop
-	case "crash":
-		return nil, errors.New("crashed")
-	case "ignore":
-		c.pass(place{ignored, s.id})
-		return nil, gen.ServerStatusIgnore
-	case "held":
-		c.pass(place{held, s.id})
-		return c.HandleCall(p, from, argument)
-	case "later":
-		go func() {
-			c.pass(place{later, s.id})
-			_ = p.SendReply(from, argument) // the scenario checks the caller's result
-		}()
-		return nil, gen.ServerStatusIgnore
-	case "save":
-		_ = entity.Save(p, argument) // the reply must not arrive after an error
-		return ok, gen.ServerStatusOK
-	case "load":
-		var state any = etf.Atom("none")
-		err := entity.Load(p, &state)
-		return state, err
-	}
-	return request, gen.ServerStatusOK
-}
-
-func (c *counter) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
-	_, status := c.HandleCall(p, gen.ServerFrom{}, message)
-	return status
-}
-
-func (c *counter) Terminate(p *gen.ServerProcess, reason string) {
-	s := p.State.(*count)
-	if reason != "shutdown" {
-		return
-	}
-	c.pass(place{inTerminate, s.id})
-	if !s.unsaved || entity.Save(p, s.n) == nil {
-		c.pass(place{terminated, s.id})
-	}
-}

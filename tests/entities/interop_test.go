@@ -183,7 +183,7 @@ func goCompetitor(t *testing.T, g *goDriver) competitor {
 			return 0
 		}
 		s.awaitSingleton(g)
-		return s.ask("token").token()
+		return s.ask("token").number()
 	}
 	resign := func() {
 		s.resign(g)

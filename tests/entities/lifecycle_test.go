@@ -196,11 +196,11 @@ func crashWithRequestInFlight(s *scene) {
 	id := s.id(s.a)
 	s.call(id, "add").returns("{ok,1}")
 	s.call(id, "bump").returns("{ok,2}")
-	before := s.call(id, "token").token()
+	before := s.call(id, "token").number()
 	s.call(id, "{held,crash}").returns(indeterminate)
 	s.awaitRecord(id, "{idle,1}")
 	s.call(id, "get").returns("{ok,1}")
-	require.Greater(s, s.call(id, "token").token(), before)
+	require.Greater(s, s.call(id, "token").number(), before)
 	require.Equal(s, 1, s.a.passes(held, id))
 }
 
@@ -264,11 +264,11 @@ func limits(s *scene) {
 func idleStop(s *scene) {
 	s.begin(options{idle: time.Millisecond, remember: true}, s.a)
 	id := s.id(s.a)
-	before := s.call(id, "token").token()
+	before := s.call(id, "token").number()
 	s.call(id, "bump").returns("{ok,1}")
 	s.awaitRecord(id, "{idle,1}")
 	require.Zero(s, s.a.running(s.kind))
-	require.Greater(s, s.call(id, "token").token(), before)
+	require.Greater(s, s.call(id, "token").number(), before)
 
 	for count := 3; s.a.passes(inInit, id) < 20; count += 2 {
 		s.cast(id, "bump").returns("ok")
@@ -339,7 +339,7 @@ func failingInit(s *scene) {
 	for range 20 {
 		s.call(id, "add").returns(startFailed)
 	}
-	starts := s.a.passes(inInit, id) - 1
+	starts := s.a.passes(inInit, id) - 2          // the start after the crash has no backoff
 	const shortestBackoff = 50 * time.Millisecond // with jitter
 	require.LessOrEqual(s, starts, int(time.Since(began)/shortestBackoff))
 	s.call(s.id(s.a), "add").returns("{ok,1}")

@@ -68,7 +68,9 @@ func TestScenarios(t *testing.T) {
 			s := startStore(t)
 			nodes := scene{store: s.Store(0), cluster: s.Cluster,
 				caller: assigned.caller(t, s, "caller", 0), a: assigned.a(t, s, "a", 1), b: assigned.b(t, s, "b", 2)}
-			play(t, nodes, slices.Concat(lifecycleScenarios, storeScenarios, moveScenarios, plannedScenarios, singletonScenarios, failureScenarios))
+			play(t, nodes, slices.Concat(lifecycleScenarios, storeScenarios, moveScenarios, plannedScenarios, singletonScenarios))
+			playTogether(t, nodes, slices.Concat(alarmScenarios, wakeScenarios, versionScenarios, admissionScenarios, deleteScenarios))
+			play(t, nodes, failureScenarios)
 		})
 	}
 }
@@ -83,10 +85,13 @@ type store struct {
 // emptiable is a bucket of each store.
 const emptiable = "jobs"
 
-// startStore does not print the log, because the scenarios make hosts log errors.
-func startStore(t *testing.T) store {
+func startStore(t *testing.T) store { return startStoreIn(t, "") }
+
+// startStoreIn starts a store with a data directory. It does not print the log, because the
+// scenarios make hosts log errors.
+func startStoreIn(t *testing.T, dir string) store {
 	log := new(spawn.Logs)
-	o := paxoskvtest.Options{Store: app.Options{Logger: slog.New(slog.NewTextHandler(log, nil)), Limits: storeLimits},
+	o := paxoskvtest.Options{Store: app.Options{Logger: slog.New(slog.NewTextHandler(log, nil)), Limits: storeLimits, DataDir: dir},
 		Buckets: map[string]sup.BucketOptions{emptiable: {Emptiable: true}}, Silence: erlclient.PatientSilence}
 	return store{paxoskvtest.StartWith(t, members, o), cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort(), log}
 }

@@ -45,7 +45,7 @@ func joinAndDrain(s *scene) {
 	const share = 10
 	s.begin(options{remember: true}, s.a)
 	ids := s.bumpMany(share)
-	before := s.call(ids[1], "token").token()
+	before := s.call(ids[1], "token").number()
 	s.join(s.b)
 	s.awaitRunning(s.b, share)
 	require.Equal(s, share, s.a.running(s.kind))
@@ -53,7 +53,7 @@ func joinAndDrain(s *scene) {
 		s.call(id, "node").returns(on(s.home(id)))
 		require.Equal(s, 1, s.a.passes(inInit, id))
 	}
-	require.Greater(s, s.call(ids[1], "token").token(), before)
+	require.Greater(s, s.call(ids[1], "token").number(), before)
 
 	s.drain(s.a)
 	s.awaitRunning(s.b, 2*share)
@@ -182,7 +182,7 @@ func erasedHostKey(s *scene) {
 	s.begin(options{remember: true, shutdown: time.Hour}, s.a)
 	id := s.id(s.a)
 	s.call(id, "add").returns("{ok,1}")
-	before := s.call(id, "token").token()
+	before := s.call(id, "token").number()
 	s.a.set(held, id, true)
 	r := s.request(opCall, id, "{held,{save,100}}")
 	r.timeout = time.Hour
@@ -193,7 +193,7 @@ func erasedHostKey(s *scene) {
 	s.awaitPasses(s.a, inInit, id, 2)
 	s.a.set(held, id, false)
 	s.call(id, "add").returns("{ok,2}")
-	require.Greater(s, s.call(id, "token").token(), before)
+	require.Greater(s, s.call(id, "token").number(), before)
 }
 
 // Terminate runs after a loss too, so an instance can free its resources and try to save.
@@ -221,6 +221,9 @@ func partitionedHost(s *scene) {
 	stale := s.send(s.a, s.request(opCall, id, "{held,{save,100}}"))
 	s.awaitPasses(s.a, held, id, 1)
 
+	alarms, alarmed := s.beginAlarmsOnFailingHost()
+	defer alarms.end()
+
 	heal := s.a.partition()
 	s.awaitRunning(s.b, 1)
 	s.awaitRunning(s.a, 0)
@@ -228,6 +231,7 @@ func partitionedHost(s *scene) {
 	s.call(id, "add").returns("{ok,2}")
 	s.a.set(held, id, false)
 	stale.returns(indeterminate)
+	alarms.awaitFiredOn(s.b, alarmed)
 
 	heal()
 	s.awaitHosts()
@@ -253,6 +257,8 @@ func killedHost(s *scene) {
 	single.elect(s.a, s.b)
 	single.ask("add").returns("{ok,1}")
 
+	alarms, alarmed := s.beginAlarmsOnFailingHost()
+
 	s.a.kill()
 	s.forget(s.a)
 	interrupted.returns(indeterminate)
@@ -262,4 +268,5 @@ func killedHost(s *scene) {
 	require.Equal(s, []int{0, 0}, []int{s.b.passes(inInit, finished), s.b.passes(ignored, id)})
 	single.awaitSingleton(s.b)
 	single.ask("get").returns("{ok,1}")
+	alarms.awaitFiredOn(s.b, alarmed)
 }

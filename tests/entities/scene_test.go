@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/ergo-services/ergo/etf"
@@ -138,15 +139,26 @@ func (s *scene) call(id, message string) pending {
 func (s *scene) cast(id, message string) pending {
 	return s.send(s.caller, s.request(opCast, id, message))
 }
-func (s *scene) start(id string) pending { return s.send(s.caller, s.request(opStart, id, "none")) }
+func (s *scene) start(id string) pending { return s.do(opStart, id) }
 
-// token returns the token in the result of a request.
-func (p pending) token() (token uint64) {
+// do sends a request without a message from the caller.
+func (s *scene) do(op operation, id string) pending {
+	return s.send(s.caller, s.request(op, id, "none"))
+}
+
+// repeat makes a request up to limit times in a row.
+func (s *scene) repeat(from driver, limit int, r request) pending {
+	r.limit = limit
+	return s.send(from, r)
+}
+
+// number returns the number in the result of a request.
+func (p pending) number() (n uint64) {
 	p.s.Helper()
 	result := p.result()
-	_, err := fmt.Sscanf(result, "{ok,%d}", &token)
+	_, err := fmt.Sscanf(result, "{ok,%d}", &n)
 	require.NoError(p.s, err, result)
-	return token
+	return n
 }
 
 // on returns the result of the request node for an instance on d.
@@ -193,7 +205,8 @@ func (s *scene) hostKey(d driver) etf.Term {
 	s.Helper()
 	for e, err := range s.store.WithPrefix(etf.Tuple{etf.Atom("paxos_kv_entity_host"), etf.Atom(s.kind)}).Keys(apptest.Context(s)) {
 		require.NoError(s, err)
-		if string(e.Key.(etf.Tuple)[2].(etf.Pid).Node) == d.name() {
+		key := e.Key.(etf.Tuple)
+		if pid, _ := key[len(key)-1].(etf.Pid); string(pid.Node) == d.name() {
 			return e.Key
 		}
 	}
@@ -224,4 +237,14 @@ func play(t *testing.T, nodes scene, scenarios []scenario) {
 			scenario.run(&s)
 		})
 	}
+}
+
+// playTogether runs scenarios concurrently. They mostly wait, so the limit of -parallel, which is
+// the number of CPUs, would only add time.
+func playTogether(t *testing.T, nodes scene, scenarios []scenario) {
+	var all sync.WaitGroup
+	for one := range slices.Chunk(scenarios, 1) {
+		all.Go(func() { play(t, nodes, one) })
+	}
+	all.Wait()
 }

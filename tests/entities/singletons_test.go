@@ -56,12 +56,12 @@ func (s *scene) singletonKey() etf.Term {
 func singletonHandover(s *scene) {
 	s.elect(s.a, s.b)
 	s.ask("bump").returns("{ok,1}")
-	before := s.ask("token").token()
+	before := s.ask("token").number()
 	require.Zero(s, s.b.passes(inInit, s.kind))
 	s.resign(s.a)
 	s.awaitSingleton(s.b)
 	s.ask("get").returns("{ok,1}")
-	require.Greater(s, s.ask("token").token(), before)
+	require.Greater(s, s.ask("token").number(), before)
 }
 
 func singletonCrash(s *scene) {

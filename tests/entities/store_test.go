@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -21,6 +22,7 @@ import (
 // storeScenarios combine entities with other features of the store.
 var storeScenarios = []scenario{
 	{"store: value limit", stateAboveValueLimit},
+	{"store: value limit with alarm", alarmAtValueLimit},
 	{"store: overload", overloadedStore},
 	{"store: empty", emptyingKeepsState},
 }
@@ -37,6 +39,21 @@ func stateAboveValueLimit(s *scene) {
 	s.call(id, "{save,"+binaryOf(storeLimits.Value)+"}").returns(indeterminate)
 	s.call(id, "add").returns("{ok,8}")
 	require.Equal(s, 2, s.a.passes(inInit, id))
+}
+
+// The owner, the alarm and the version do not count as state, so a failure can be recorded too.
+func alarmAtValueLimit(s *scene) {
+	s.begin(options{alarms: true, version: 1}, s.a)
+	id, at := s.id(s.a), after(time.Hour)
+	const encodingBytes = 8 // the headers of the term, the record and the binary
+	s.setAlarm(id, at)
+	s.call(id, "{save,"+binaryOf(storeLimits.Value-encodingBytes)+"}").returns("{ok,ok}")
+	s.a.set(alarmFails, id, true)
+	s.do(opFire, id).returns("{error,failed}")
+	s.do(opStop, id).returns("ok")
+	r := s.record(id)
+	require.Equal(s, []any{true, at, uint64(1)}, []any{r.Idle, r.Alarm.At, r.Alarm.Failures})
+	require.Len(s, r.State, storeLimits.Value-2)
 }
 
 // While the store replies busy, claims and saves wait, and the instance keeps running.

@@ -2,7 +2,7 @@
 -module(counter).
 -behaviour(gen_server).
 -export([setup/0, set/2, count/1, supervise/2, stop/1, has_stopped/1, running/1, singleton/1, send/2, await/1]).
--export([capture_log/0, log/2, logged/0]).
+-export([capture_log/0, log/2, logged/0, firings/1]).
 -export([init/1, handle_call/3, handle_cast/2, terminate/2]).
 
 setup() ->
@@ -21,6 +21,11 @@ pass(Event) ->
     wait(Event).
 
 wait(Switch) -> is_on(Switch) andalso receive after 1 -> wait(Switch) end.
+
+firings(Id) -> lists:sort(lists:append(ets:match(?MODULE, {{fired, Id, '_'}, '$1'}))).
+
+%% Returns the Unix time in milliseconds, without the offset of wrongclock.c.
+true_time() -> os:system_time(millisecond) - 1000 * list_to_integer(os:getenv("CLOCK_OFFSET", "0")).
 
 %% The previous supervisor may still be stopping.
 supervise(Name, Child) ->
@@ -55,6 +60,13 @@ request(Op, Kind, Id, huge, Ms) -> request(Op, Kind, Id, <<0:(65 bsl 20)/unit:8>
 request(call, Kind, Id, Message, Ms) -> paxos_kv_entity:call(Kind, Id, Message, Ms);
 request(cast, Kind, Id, Message, Ms) -> paxos_kv_entity:cast(Kind, Id, Message, Ms);
 request(start, Kind, Id, _, Ms) -> paxos_kv_entity:start(Kind, Id, Ms);
+request(delete, Kind, Id, _, Ms) -> paxos_kv_entity:delete(Kind, Id, Ms);
+request(stop, Kind, Id, _, Ms) -> paxos_kv_entity_testing:stop(Kind, Id, Ms);
+request(fire, Kind, Id, _, Ms) ->
+    case paxos_kv_entity_testing:fire_alarm(Kind, Id, Ms) of
+        {error, {failed, _}} -> {error, failed};
+        Result -> Result
+    end;
 request(plain_call, Kind, Node, Message, Ms) -> gen_server:call({Kind, binary_to_atom(Node)}, Message, Ms);
 request(plain_cast, Kind, Node, Message, _) -> gen_server:cast({Kind, binary_to_atom(Node)}, Message);
 request(singleton_cast, Name, _, Message, _) -> gen_server:cast({via, paxos_kv_singleton, Name}, Message);
@@ -71,7 +83,8 @@ send(Request, Limit) ->
     spawn(fun() -> Caller ! {Number, catch repeat(Request, Limit, 1)} end),
     Number.
 
-await(Number) -> receive {Number, Result} -> Result end.
+%% Returns soon, because concurrent scenarios share the calling process.
+await(Number) -> receive {Number, Result} -> Result after 3 -> pending end.
 
 repeat({Op, Kind, Id, Message, Ms} = Request, Limit, Count) ->
     case {request(Op, Kind, Id, Message, Ms), Count =:= Limit orelse is_on({enough, Id})} of
@@ -114,6 +127,28 @@ handle_call({later, Reply}, From, {Id, _, _} = S) ->
     {noreply, S};
 handle_call({save, State}, _, S) -> {reply, catch paxos_kv_entity:save(State), S};
 handle_call(load, _, S) -> {reply, paxos_kv_entity:load(none), S};
+handle_call({sleep, Ms}, _, S) -> {reply, timer:sleep(Ms), S};
+handle_call({each, [Last]}, From, S) -> handle_call(Last, From, S);
+handle_call({each, [First | Rest]}, From, S) ->
+    {reply, _, Next} = handle_call(First, From, S),
+    handle_call({each, Rest}, From, Next);
+handle_call({alarm, At}, _, {_, _, Count} = S) ->
+    case paxos_kv_entity:save(Count, #{alarm => At}) of
+        ok -> {reply, ok, S};
+        {error, old_hosts} -> {reply, old_hosts, S}
+    end;
+handle_call(alarm, _, S) -> {reply, paxos_kv_entity:alarm(), S};
+handle_call(now, _, S) -> {reply, paxos_kv_entity:now(), S};
+handle_call({paxos_kv, alarm}, From, {Id, _, Count} = S) ->
+    ets:insert(?MODULE, {{fired, Id, make_ref()}, true_time()}),
+    pass({alarm, Id}),
+    Next = {Id, saved, Count + 1},
+    case {is_on({alarm_fails, Id}), is_on({alarm_crashes, Id}), is_on({alarm_repeats, Id})} of
+        {true, _, _} -> {reply, {error, no_database}, S};
+        {_, true, _} -> error(crashed);
+        {_, _, true} when Count + 1 < 3 -> handle_call({alarm, paxos_kv_entity:alarm()}, From, Next);
+        _ -> {reply, paxos_kv_entity:save(Count + 1), Next}
+    end;
 handle_call(Other, _, S) -> {reply, Other, S}.
 
 handle_cast(Message, S) ->
