@@ -92,6 +92,15 @@ var budgets = append([]budget{
 	{"100,000 entities run again after a kill, s", manyRestarted, seconds, &someRestarted, 15, ours},
 	{"moving 10,000 entities back to a restarted node, s", someMovedBack, seconds, nil, 2, ""},
 	{"failed calls of entities during a rolling deploy", rollingDeploy, failed, nil, 0, ""},
+	{"100,000 entities run again after a kill, absolute, s", manyRestarted, seconds, nil, 10, ""},
+	{"successes at twice an entity's capacity, % of the capacity", entityOverload, percent, nil, 80, ""},
+	{"failed good calls beside a crashing caller", entityCrashes, failed, nil, 0, ""},
+	{"store reads of a failover, 100,000 finished entities", manyFinished, failoverReads, &noneFinished, 2, ours},
+	// The reads of a start race with the moves, and vary too much for a ratio. The running entities
+	// explain two each: a hint and a record.
+	{"store reads of a host's start, 100,000 finished entities", manyFinished, startReads, nil, 2 * warmEntities, ""},
+	{"idle CPU without garbage collection, a million pending alarms, ms/s", manyPending, idleCPU, &nonePending, 1.5, ours},
+	{"1,000 simultaneous alarms, % within 1 s", alarmBurst, percent, nil, 99, ""},
 }, append(httpBudgets(), transactionBudgets()...)...)
 
 // stores returns the names of the measured store and of its reference.
@@ -111,6 +120,8 @@ func (b budget) reference() string {
 		return "the baseline"
 	case b.against != ours:
 		return b.against
+	case b.of.at == ofEntities && b.base.clients == 0:
+		return "that with none"
 	case b.of.at == ofEntities:
 		return fmt.Sprintf("that of %d", b.base.clients)
 	case b.of.at == inPart:
@@ -121,15 +132,18 @@ func (b budget) reference() string {
 
 // better reports whether a is a better value of the metric than b.
 func better(metric int, a, b float64) bool {
-	if metric == rate || metric == share {
+	if metric == rate || metric == share || metric == percent {
 		return a > b
 	}
 	return a < b
 }
 
-// measured returns the result in the unit of the budget.
+// measured returns the result in the unit of the budget. Failures are those of the worst round.
 func (b budget) measured(r *results) float64 {
 	own, other := b.stores()
+	if b.metric == failed {
+		return r.highest(own, b.of, failed)
+	}
 	if b.base == nil {
 		return r.value(own, b.of, b.metric)
 	}

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// The scenarios with entities. Every node hosts one kind of remembered counters.
+// The scenarios with entities. Every node hosts one kind of counters, which either are remembered
+// or have alarms.
 const (
 	ofEntities = "entities"
 
@@ -17,6 +18,12 @@ const (
 	restarted = "running again after a kill"
 	movedBack = "moved back to a restarted node"
 	deployed  = "called during a rolling deploy"
+
+	overloaded     = "twice the capacity"
+	besideCrashes  = "beside a crashing caller"
+	besideFinished = "finished before a failover"
+	idling         = "pending alarms"
+	firedTogether  = "simultaneous alarms"
 )
 
 // The field clients of these scenarios is the number of entities on each node, or 0 for the latencies.
@@ -29,8 +36,23 @@ var (
 	rollingDeploy = scenario{deployed, 1000, ofEntities, here}
 )
 
+// The field clients of these scenarios is the number of finished entities or alarms in the cluster.
+var (
+	entityOverload = scenario{overloaded, 0, ofEntities, here}
+	entityCrashes  = scenario{besideCrashes, 0, ofEntities, here}
+	noneFinished   = scenario{besideFinished, 0, ofEntities, here}
+	manyFinished   = scenario{besideFinished, 100_000, ofEntities, here}
+	nonePending    = scenario{idling, 0, ofEntities, here}
+	manyPending    = scenario{idling, 1_000_000, ofEntities, here}
+	alarmBurst     = scenario{firedTogether, 1000, ofEntities, here}
+)
+
 // entityScenarios are grouped by the cluster that they share.
-var entityScenarios = [][]scenario{{entityCall, entitySave}, {someRestarted}, {manyRestarted}, {someMovedBack}, {rollingDeploy}}
+var entityScenarios = [][]scenario{
+	{entityCall, entitySave}, {someRestarted}, {manyRestarted}, {someMovedBack}, {rollingDeploy},
+	{entityOverload, entityCrashes}, {noneFinished}, {manyFinished},
+	{alarmBurst}, {nonePending}, {manyPending},
+}
 
 // warmEntities is the number of entities among which the latency scenarios find a local and a remote one.
 const warmEntities = 100
@@ -39,17 +61,14 @@ const warmEntities = 100
 const entityVictim = nodes - 1
 
 func entityScenarioName(s scenario) string {
-	if s.clients == 0 {
+	if s.clients == 0 && s.operation != besideFinished && s.operation != idling {
 		return "entities: " + s.operation
 	}
 	return fmt.Sprintf("entities: %d %s", s.clients, s.operation)
 }
 
 func (c *cluster) measureEntities(s scenario, o options) (figures, error) {
-	if err := c.startHosts(); err != nil {
-		return figures{}, err
-	}
-	ids, err := c.populate(s.clients)
+	ids, err := c.prepareEntities(s)
 	if err != nil {
 		return figures{}, err
 	}
@@ -65,8 +84,29 @@ func (c *cluster) measureEntities(s scenario, o options) (figures, error) {
 		return c.killHost(ids)
 	case movedBack:
 		return c.moveBack(ids)
+	case overloaded, besideCrashes:
+		a, err := c.askHost(0, entityOrder{Run: s.operation, For: o.each})
+		return a.Figures, err
+	case besideFinished:
+		return c.countReads(ids, s.clients, o.each)
+	case idling:
+		return c.idleWithAlarms(s.clients, o.each)
+	case firedTogether:
+		return c.fireTogether(s.clients, o.each)
 	}
 	return c.deploy(ids)
+}
+
+// prepareEntities starts the hosts of a scenario, and the entities that run when it begins.
+func (c *cluster) prepareEntities(s scenario) (idRange, error) {
+	withAlarms := s.operation == idling || s.operation == firedTogether
+	if err := c.startHosts(withAlarms); err != nil || withAlarms {
+		return idRange{}, err
+	}
+	if s.operation == besideFinished {
+		return c.populate(0)
+	}
+	return c.populate(s.clients)
 }
 
 // askHost sends an order to the host of node i.
@@ -89,6 +129,7 @@ func (c *cluster) askHosts(o entityOrder, except int) (sum entityCounts, times h
 		sum.Running += a.Entities.Running
 		sum.Total += a.Entities.Total
 		sum.StoreOperations += a.Entities.StoreOperations
+		sum.StoreReads += a.Entities.StoreReads
 		sum.Failed += a.Entities.Failed
 		times.merge(a.Measured.Times)
 	}
@@ -111,11 +152,21 @@ func (c *cluster) awaitEntities(what string, condition func(entityCounts) bool) 
 	}
 }
 
-// startHosts starts a host on each node, unless they are running.
-func (c *cluster) startHosts() error {
+// startHosts starts a host on each node, unless they are running. Each host that finds no other one
+// causes a repair of the index, whose store operations must not count for a scenario. So the first
+// host completes its repair before the others start.
+func (c *cluster) startHosts(withAlarms bool) error {
 	sum, _, err := c.askHosts(entityOrder{}, noNode)
-	if err == nil && sum.Hosts == 0 {
-		_, _, err = c.askHosts(entityOrder{Host: true}, noNode)
+	if err != nil || sum.Hosts > 0 {
+		return err
+	}
+	start := entityOrder{Host: true, WithAlarms: withAlarms}
+	_, err = c.askHost(0, start)
+	if err == nil {
+		_, err = c.askHost(0, entityOrder{AwaitIndex: true})
+	}
+	if err == nil {
+		_, _, err = c.askHosts(start, 0)
 	}
 	if err == nil {
 		_, err = c.awaitEntities("all hosts serve", func(sum entityCounts) bool { return sum.Hosts == nodes })

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -33,6 +34,68 @@ func TestSmallestEntityScenarios(t *testing.T) {
 	}
 	t.Run(movedBack, func(t *testing.T) { require.Positive(t, measure(t, movedBack, 30)[seconds]) }) // it includes a kill
 	t.Run(deployed, func(t *testing.T) { require.Positive(t, measure(t, deployed, 30)[succeeded]) })
+	t.Run(overloaded, func(t *testing.T) {
+		f := measure(t, overloaded, 0)
+		require.Positive(t, f[capacity])
+		require.InDelta(t, 2*f[capacity]*7*o.each.Seconds(), f[succeeded]+f[failed], 1.1, "the offered calls")
+	})
+	t.Run(besideCrashes, func(t *testing.T) {
+		f := measure(t, besideCrashes, 0)
+		require.Positive(t, f[crashes])
+		require.Positive(t, f[succeeded])
+		require.Zero(t, f[failed])
+	})
+	o.each = 2 * time.Millisecond // the remaining scenarios wait for large multiples of it
+	t.Run(besideFinished, func(t *testing.T) {
+		const finished = 200
+		f := measure(t, besideFinished, finished)
+		require.Positive(t, f[failoverReads])
+		require.Greater(t, f[repairReads], float64(finished), "the count must include the reads of listings")
+	})
+	t.Run(idling, func(t *testing.T) {
+		f := measure(t, idling, 30)
+		require.Positive(t, f[idleCPU])
+		require.Greater(t, f[idleCPUWithGC], f[idleCPU])
+	})
+	t.Run(firedTogether, func(t *testing.T) { require.Positive(t, measure(t, firedTogether, 30)[p99ms]) })
+}
+
+func TestSuccessRateOmitsCallsOutsideItsWindow(t *testing.T) {
+	var l entityLoad
+	from := time.Now()
+	for _, offset := range []time.Duration{-2, -1, 1, 2, 3, 5} {
+		l.successes = append(l.successes, from.Add(offset*time.Second))
+	}
+	require.Equal(t, 0.75, l.successRate(from, 4*time.Second))
+}
+
+func TestLateAlarmsCountAndEarlyOnesFail(t *testing.T) {
+	f, err := delayFigures([]time.Duration{0, time.Millisecond, time.Second, 2 * time.Second})
+	require.NoError(t, err)
+	require.Equal(t, 75.0, f[percent])
+	require.InEpsilon(t, 2000, f[p99ms], 0.02)
+	_, err = delayFigures([]time.Duration{-time.Millisecond})
+	require.ErrorContains(t, err, "1ms early")
+}
+
+func TestEntityTargetsCanBeMissed(t *testing.T) {
+	r := &results{stores: allContenders}
+	for of, rounds := range map[scenario][]figures{
+		entityOverload: {{percent: 79}},
+		entityCrashes:  {{succeeded: 9}, {succeeded: 8, failed: 1}, {succeeded: 9}},
+		noneFinished:   {{failoverReads: 100, startReads: 100}},
+		manyFinished:   {{failoverReads: 201, startReads: 201}},
+		nonePending:    {{idleCPU: 10}},
+		manyPending:    {{idleCPU: 16}},
+		alarmBurst:     {{percent: 98}},
+	} {
+		for round, f := range rounds {
+			r.rows = append(r.rows, row{Round: round, Store: ours, Scenario: of.String(), Figures: f})
+		}
+	}
+	targets := summary{results: r}.Targets()
+	require.Equal(t, 6, strings.Count(targets, missed), targets)
+	require.Contains(t, targets, "| 16.0, 1.60× that with none | at most 1.5× |")
 }
 
 func TestEntityPartsLeaveOtherResults(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log"
 	"math/rand/v2"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,8 +27,21 @@ import (
 type entityOrder struct {
 	// Host starts the host, and Close stops the node cleanly.
 	Host, Close bool
-	// Increment calls each entity of a range once.
-	Increment idRange
+	// WithAlarms gives the counters of that host alarms, instead of remembering them.
+	WithAlarms bool
+	// AwaitIndex waits until the index is complete. Reindex marks it as stale before that.
+	AwaitIndex, Reindex bool
+	// AwaitHints waits until the index has that many hints.
+	AwaitHints int
+	// Increment calls each entity of a range once. Finish also makes it exit.
+	Increment, Finish idRange
+	// Alarms writes sleeping entities, and Delays requests the delays of the alarms that have fired.
+	Alarms *alarmBatch
+	Delays bool
+	// FreeMemory does the work that the Go runtime would do in the background after a bulk load.
+	FreeMemory bool
+	// Run is the operation of a scenario that the node measures itself. For scales its duration.
+	Run string
 	// Time repeats one of the timed operations For that long.
 	Time string
 	For  time.Duration
@@ -50,8 +64,10 @@ type entityCounts struct {
 	Hosts int
 	// Running is the number of instances, and Total the sum of their counters.
 	Running, Total int
-	// StoreOperations is the number of the node's reads and changes.
+	// StoreOperations is the number of the node's reads and changes of single keys.
 	StoreOperations int
+	// StoreReads is the number of keys that it has read, including those of listings.
+	StoreReads int
 	// Failed is the number of failed calls. Only StopCallers sets it.
 	Failed int
 }
@@ -60,7 +76,15 @@ type entityCounts struct {
 const (
 	incrementRequest = etf.Atom("increment")
 	readRequest      = etf.Atom("read")
+	// slowRequest is an increment that takes serviceTime longer.
+	slowRequest = etf.Atom("slow")
+	// finishRequest is an increment after which the entity exits normally.
+	finishRequest = etf.Atom("finish")
+	crashRequest  = etf.Atom("crash")
 )
+
+// counterKind is the name of the kind.
+const counterKind = etf.Atom("counters")
 
 // counter is the actor of the entities. Without an id it is a plain gen.Server.
 type counter struct {
@@ -85,10 +109,26 @@ func (c *counter) Init(p *gen.ServerProcess, id ...etf.Term) error {
 }
 
 func (c *counter) HandleCall(p *gen.ServerProcess, _ gen.ServerFrom, request etf.Term) (etf.Term, gen.ServerStatus) {
-	value := p.State.(*int64)
-	if request != etf.Term(incrementRequest) {
-		return *value, gen.ServerStatusOK
+	switch request {
+	case incrementRequest:
+		return c.increment(p)
+	case slowRequest:
+		time.Sleep(serviceTime)
+		return c.increment(p)
+	case finishRequest:
+		value, err := c.increment(p)
+		if err != nil {
+			return nil, err
+		}
+		return value, gen.ServerStatusStop
+	case crashRequest:
+		panic("the caller has requested a crash")
 	}
+	return *p.State.(*int64), gen.ServerStatusOK
+}
+
+func (c *counter) increment(p *gen.ServerProcess) (int64, error) {
+	value := p.State.(*int64)
 	*value++
 	c.total.Add(1)
 	return *value, entity.Save(p, *value)
@@ -121,18 +161,38 @@ const entityMailboxSize = 8
 
 func newEntityHost(n ergo.Node) *entityHost {
 	h := &entityHost{node: n, actor: counter{jobs: make(chan func(*gen.ServerProcess), 1)}}
-	h.kind = entity.Kind{Name: "counters", Actor: &h.actor, Remember: true, Options: gen.ProcessOptions{MailboxSize: entityMailboxSize}}
+	h.kind = entity.Kind{Name: string(counterKind), Actor: &h.actor, Remember: true, Options: gen.ProcessOptions{MailboxSize: entityMailboxSize}}
 	return h
 }
 
 func (h *entityHost) follow(ctx context.Context, o entityOrder, a *answer) (err error) {
 	switch {
 	case o.Host:
-		err = h.start(ctx)
+		err = h.start(ctx, o.WithAlarms)
 	case o.Close:
 		return paxoskv.Default().Close()
 	case o.Increment != idRange{}:
-		err = h.incrementEach(ctx, o.Increment)
+		err = h.callEach(ctx, o.Increment, incrementRequest)
+	case o.Finish != idRange{}:
+		err = h.callEach(ctx, o.Finish, finishRequest)
+	case o.AwaitIndex:
+		err = awaitIndex(ctx)
+	case o.Reindex:
+		err = reindex(ctx)
+	case o.AwaitHints > 0:
+		err = awaitHints(ctx, o.AwaitHints)
+	case o.Alarms != nil:
+		err = o.Alarms.put(ctx)
+	case o.Delays:
+		a.Delays = h.kind.Actor.(*alarmCounter).firedDelays()
+	case o.FreeMemory:
+		debug.FreeOSMemory()
+	case o.Run == overloaded:
+		a.Figures, err = h.overload(ctx, o.For)
+	case o.Run == besideCrashes:
+		a.Figures, err = h.callBesideCrashes(ctx, o.For)
+	case o.Run == idling:
+		a.Figures = measureIdle(o.For)
 	case o.Time != "":
 		a.Measured.Times, err = h.time(ctx, o.Time, o.For)
 	case o.Callers != idRange{}:
@@ -146,6 +206,7 @@ func (h *entityHost) follow(ctx context.Context, o entityOrder, a *answer) (err 
 	}
 	stats := &bucket.OfNode(h.node).Stats
 	a.Entities.StoreOperations = int(stats.Puts.Load() + stats.Gets.Load())
+	a.Entities.StoreReads = int(stats.Gets.Load() + stats.ListedKeys.Load())
 	a.Entities.Hosts = len(h.kind.Hosts(h.node))
 	a.Entities.Running, a.Entities.Total = int(h.actor.running.Load()), int(h.actor.total.Load())
 	return err
@@ -154,7 +215,10 @@ func (h *entityHost) follow(ctx context.Context, o entityOrder, a *answer) (err 
 // plainKey is the key that has the pid of a node's plain process.
 func plainKey(node string) string { return "plain/" + node }
 
-func (h *entityHost) start(ctx context.Context) (err error) {
+func (h *entityHost) start(ctx context.Context, withAlarms bool) (err error) {
+	if withAlarms {
+		h.kind.Actor, h.kind.Remember = &alarmCounter{counter: &h.actor}, false
+	}
 	spec := h.kind.Host()
 	_, err = h.node.Spawn(spec.Name, spec.Options, spec.Child)
 	if err != nil {
@@ -168,11 +232,11 @@ func (h *entityHost) start(ctx context.Context) (err error) {
 	return err
 }
 
-func (h *entityHost) increment(ctx context.Context, number int) error {
-	return h.kind.Call(ctx, h.node, entityID(number), incrementRequest, nil)
+func (h *entityHost) call(ctx context.Context, number int, request etf.Atom) error {
+	return h.kind.Call(ctx, h.node, entityID(number), request, nil)
 }
 
-func (h *entityHost) incrementEach(ctx context.Context, ids idRange) error {
+func (h *entityHost) callEach(ctx context.Context, ids idRange, request etf.Atom) error {
 	const clients = 256
 	ctx, cancel := context.WithTimeout(ctx, 5*patience)
 	defer cancel()
@@ -180,7 +244,7 @@ func (h *entityHost) incrementEach(ctx context.Context, ids idRange) error {
 	for c := range clients {
 		calls.Go(func() (err error) {
 			for number := ids.From + c; number < ids.To && err == nil; number += clients {
-				err = h.increment(ctx, number)
+				err = h.call(ctx, number, request)
 			}
 			return err
 		})
@@ -200,7 +264,7 @@ func (h *entityHost) startCallers(ctx context.Context, ids idRange) {
 		callers.Go(func() {
 			for first := true; first || !over.Load(); first = false {
 				began := time.Now()
-				err := h.increment(ctx, ids.From+rand.N(ids.To-ids.From))
+				err := h.call(ctx, ids.From+rand.N(ids.To-ids.From), incrementRequest)
 				took := time.Since(began)
 				mu.Lock()
 				if err == nil {

@@ -48,9 +48,11 @@ type answer struct {
 	Unsettled bool // whether Settle timed out
 	Measured  measured
 	Entities  entityCounts
-	Heap      uint64      // the result of liveHeap
-	Acks      []time.Time // the acknowledgement times of Puts
-	At        time.Time   // when the node was elected or resigned
+	Figures   figures         `json:",omitzero"` // the result of entityOrder.Run
+	Delays    []time.Duration // the result of entityOrder.Delays
+	Heap      uint64          // the result of liveHeap
+	Acks      []time.Time     // the acknowledgement times of Puts
+	At        time.Time       // when the node was elected or resigned
 }
 
 // patience is the timeout of a cluster's startup, and of an order beyond the duration of its load.

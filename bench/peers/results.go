@@ -36,6 +36,17 @@ const (
 	ratio                                // p50 divided by referenceP50
 	storeOperations                      // the reads and changes of all nodes, per operation
 	succeeded                            // the number of successful calls in a bulk operation
+	percent                              // of the capacity under overload, or of the alarms that are on time
+	capacity                             // an entity's calls per second without overload
+	appliedFailures                      // the failed calls that the entity has applied
+	crashes                              // the number of calls that crashed the entity
+	failoverReads                        // the store reads of all nodes during a failover
+	startReads                           // those during the start of a host
+	repairReads                          // those during a repair of the index
+	p99ms                                // p99 in milliseconds
+	idleCPU                              // CPU milliseconds per second of all nodes, without garbage collection
+	idleCPUWithGC                        // idleCPU with the periodic collections
+	heap                                 // the live heaps of all nodes, in MB
 	metrics
 )
 
@@ -128,6 +139,14 @@ func (r *results) value(store string, s scenario, metric int) float64 {
 		all = append(all, is.Figures[metric])
 	}
 	return median(all)
+}
+
+// highest returns the maximum over the rounds, for failures that a median would hide.
+func (r *results) highest(store string, s scenario, metric int) (most float64) {
+	for _, is := range r.of(store, s) {
+		most = max(most, is.Figures[metric])
+	}
+	return most
 }
 
 // multiple returns the median ratio to another store's result in the same round. For a budget, that result may

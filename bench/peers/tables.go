@@ -17,7 +17,7 @@ func (s summary) Targets() string {
 		if len(s.results.of(own, budget.of)) == 0 || budget.base != nil && got == 0 {
 			continue // skipped or failed
 		}
-		measured, times := short(value), ""
+		measured, times := short(got), ""
 		if budget.base != nil {
 			times = "×"
 			measured = fmt.Sprintf("%s, %s× %s", short(value), short(got), budget.reference())
