@@ -44,7 +44,7 @@ type tallyHost interface {
 	running(kind string) int
 }
 
-// tally is the Go counterpart of testdata/tally.erl.
+// tally is the Go counterpart of testdata/alarm_tally.erl.
 type tally struct {
 	gen.Server
 	instances sync.Map
@@ -145,8 +145,9 @@ type erlangHost struct {
 func startErlangHost(t *testing.T, c *cluster.Cluster, nodes []*cluster.Node) erlangHost {
 	e := erlclient.Start(t, beam.All()[0], "host@127.0.0.1", beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}, nodes...)
 	e.LoadErlang("../testdata/tally.erl")
+	e.LoadErlang("testdata/alarm_tally.erl")
 	for _, kind := range []string{remembered, onDemand} {
-		e.Eval("tally:host(%s, #{remember => %t})", kind, kind == remembered)
+		e.Eval("tally:host(%s, alarm_tally, #{remember => %t, alarms => true})", kind, kind == remembered)
 		beam.AwaitEval(t, e, "length(paxos_kv_entity:hosts("+kind+"))", "1")
 	}
 	return erlangHost{t, e}
