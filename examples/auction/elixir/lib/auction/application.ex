@@ -1,0 +1,17 @@
+defmodule Auction.Application do
+  @moduledoc "Hosts a share of the lots and the accounts. The Go nodes are the store."
+
+  use Application
+  alias PaxosKV.Client.Entity
+
+  @impl true
+  def start(_type, _arguments) do
+    children = [
+      {PaxosKV.Client, nodes: [:"a@127.0.0.1", :"b@127.0.0.1", :"c@127.0.0.1"]},
+      {Entity, name: :accounts, module: Auction.Account, idle: 10_000},
+      {Entity, name: :lots, module: Auction.Lot, idle: 10_000, alarms: true}
+    ]
+
+    Supervisor.start_link(children, strategy: :one_for_one)
+  end
+end

@@ -1,0 +1,129 @@
+//go:build unix
+
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/beam"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/spawn"
+)
+
+// runEnv makes the test binary run the program instead of the tests, which saves a build.
+const runEnv = "AUCTION_TEST_RUN"
+
+func TestMain(m *testing.M) {
+	if os.Getenv(runEnv) != "" {
+		main()
+		return
+	}
+	os.Exit(m.Run())
+}
+
+// edit writes a copy of a source file with replacements, and returns its path.
+func edit(t *testing.T, file string, replacements map[string]string) string {
+	content, err := os.ReadFile(file)
+	require.NoError(t, err)
+	source := string(content)
+	for old, replacement := range replacements {
+		require.Equal(t, 1, strings.Count(source, old), "occurrences of %q in %s", old, file)
+		source = strings.Replace(source, old, replacement, 1)
+	}
+	path := filepath.Join(t.TempDir(), filepath.Base(file))
+	require.NoError(t, os.WriteFile(path, []byte(source), 0o600))
+	return path
+}
+
+// buildGo builds the program with another lot.go, and returns its path.
+func buildGo(t *testing.T, lotFile string) string {
+	dir := t.TempDir()
+	overlay, program := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "auction")
+	content, err := json.Marshal(map[string]any{"Replace": map[string]string{"lot.go": lotFile}})
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(overlay, content, 0o600))
+	out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-overlay", overlay, "-o", program, ".").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return program
+}
+
+// goNode is a process of the Go program.
+type goNode struct {
+	*spawn.Process
+	t       *testing.T
+	replies *bufio.Reader
+}
+
+func startGo(t *testing.T, network beam.Network, program, name string, env ...string) *goNode {
+	env = append(env, runEnv+"=1", fmt.Sprint("ERL_EPMD_PORT=", network.EPMDPort))
+	p, err := spawn.Start(spawn.Main(), &spawn.Logs{}, program, []string{name}, env)
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		p.Kill()
+		if t.Failed() {
+			t.Logf("log of %s:\n%s", name, p.Logs.Excerpt())
+		}
+	})
+	return &goNode{p, t, bufio.NewReader(p.Out)}
+}
+
+// do enters a command at the console, and returns the reply.
+func (n *goNode) do(format string, args ...any) string {
+	n.t.Helper()
+	_, err := fmt.Fprintf(n.In, format+"\n", args...)
+	require.NoError(n.t, err)
+	require.NoError(n.t, n.Out.SetReadDeadline(time.Now().Add(expect.Timeout)))
+	reply, err := n.replies.ReadString('\n')
+	require.NoError(n.t, err)
+	return strings.TrimSpace(reply)
+}
+
+// stopDuring stops the node cleanly, and repeats work until it has exited.
+func (n *goNode) stopDuring(work func()) {
+	require.NoError(n.t, n.Signal(syscall.SIGTERM))
+	expect.Eventually(n.t, "the node stops", func() bool {
+		work()
+		return !n.Running()
+	})
+	require.Zero(n.t, n.Cmd.ProcessState.ExitCode())
+}
+
+// otp is the oldest installation, which shares the file system of the test.
+var otp = beam.All()[0]
+
+// buildElixir compiles a copy of the Elixir application, runs its tests, and returns its directory.
+func buildElixir(t *testing.T, network beam.Network) string {
+	root := otp.Dir(t, "../../clients", "../../examples")
+	dir := root + "/examples/auction/elixir"
+	// Mix skips the Erlang modules that are already compiled, which saves seconds.
+	compiled := otp.BuildClient(t, "../../clients/erlang/paxos_kv") + "/ebin"
+	require.NoError(t, os.CopyFS(dir+"/_build/test/lib/paxos_kv/ebin", os.DirFS(compiled)))
+	mix := otp.Command(root, network.EPMDPort, "mix", "do", "format", "--check-formatted,", "compile", "--warnings-as-errors,", "test")
+	mix.Dir, mix.Env = dir, append(mix.Env, "MIX_ENV=test")
+	out, err := mix.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Contains(t, string(out), "tests, 0 failures")
+	return dir
+}
+
+// startElixir starts the application in dir, with the modules of some source files replaced.
+func startElixir(t *testing.T, network beam.Network, dir, name string, files ...string) *beam.Node {
+	n := beam.StartElixir(t, otp, name, network)
+	n.Eval("Enum.each(Path.wildcard(%q), &Code.prepend_path/1)", dir+"/_build/test/lib/*/ebin")
+	for _, file := range files {
+		n.Eval("Code.put_compiler_option(:ignore_module_conflict, true); Code.compile_file(%q); :ok", file)
+	}
+	n.Eval("{:ok, _} = Application.ensure_all_started(:auction)")
+	return n
+}
