@@ -218,8 +218,8 @@ cast(Name, Id, Message) ->
 
 %% @doc Like call/4, but sends a gen_server cast. It returns when the entity's host has queued the
 %% message. The instance or its successor handles the casts of one process once and in order, unless
-%% that host fails or its drain runs out of time. It waits while the entity's backlog would take more
-%% than half of the option `shutdown'.
+%% that host fails or its drain runs out of time. It waits while the entity's backlog would take
+%% more than half of the option `shutdown'.
 -spec cast(atom(), id(), term(), timeout()) -> ok | {error, reason()}.
 cast(Name, Id, Message, Timeout) when is_binary(Id) ->
     paxos_kv_entity_route:command(Name, cast, Id, Message, Timeout).
@@ -336,8 +336,9 @@ save(State) ->
 %% @doc Like save/1, and sets or cancels the entity's alarm in the same swap. Compute the time from
 %% now/0. A time in the past fires at once, and one after the year 9999 raises `{bad_option, _}'.
 %%
-%% Setting an alarm raises `alarms_not_enabled' in a singleton, or without the option `alarms'. While
-%% the kind has a host of release 0.4, a new alarm returns `{error, old_hosts}' and saves nothing.
+%% Setting an alarm raises `alarms_not_enabled' in a singleton, or without the option `alarms'.
+%% While the kind has a host of release 0.4, a new alarm returns `{error, old_hosts}' and saves
+%% nothing.
 -spec save(State :: term(), #{alarm => time() | cancel} | [{alarm, time() | cancel}]) ->
     ok | {error, old_hosts}.
 save(State, Options) when is_map(Options) ->

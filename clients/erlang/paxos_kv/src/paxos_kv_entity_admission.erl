@@ -14,23 +14,25 @@
 
 -export_type([samples/0]).
 
-%% A ring of service times in microseconds, followed by the number of all samples so far.
+%% A ring of service times in microseconds, the number of all samples so far, and the ring's sum.
 -opaque samples() :: atomics:atomics_ref().
 
 %% The number of samples in the ring, and the least number that gives an estimate.
 -define(MAX_SAMPLES, 32).
 -define(MIN_SAMPLES, 4).
-%% The index of the counter.
+%% The indexes of that number and of the sum.
 -define(COUNT, (?MAX_SAMPLES + 1)).
+-define(SUM, (?MAX_SAMPLES + 2)).
 
 -spec new() -> samples().
 new() ->
-    atomics:new(?COUNT, []).
+    atomics:new(?SUM, []).
 
 -spec add_sample(Microseconds :: non_neg_integer(), samples()) -> ok.
 add_sample(Microseconds, Samples) ->
     Count = atomics:add_get(Samples, ?COUNT, 1),
-    atomics:put(Samples, (Count - 1) rem ?MAX_SAMPLES + 1, Microseconds).
+    Replaced = atomics:exchange(Samples, (Count - 1) rem ?MAX_SAMPLES + 1, Microseconds),
+    atomics:add(Samples, ?SUM, Microseconds - Replaced).
 
 %% @doc Returns the mean service time in microseconds. It omits the longest sample, because one
 %% stall must not cause refusals.
@@ -70,4 +72,9 @@ admits(Queued, Deadline, Allowance, Samples) ->
 %% @doc Whether the entity is expected to handle Count requests within Ms milliseconds.
 -spec fits(Count :: non_neg_integer(), Ms :: non_neg_integer(), samples()) -> boolean().
 fits(Count, Ms, Samples) ->
-    Count * estimate(Samples) =< Ms * 1000.
+    Limit = Ms * 1000,
+    Count * upper_bound(Samples) =< Limit orelse Count * estimate(Samples) =< Limit.
+
+%% Usually this decides, which saves reading the ring for each request.
+upper_bound(Samples) ->
+    atomics:get(Samples, ?SUM) div (?MIN_SAMPLES - 1).

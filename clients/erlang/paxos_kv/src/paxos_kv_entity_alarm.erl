@@ -228,7 +228,8 @@ after_failed_start(Reason, #alarm{pending = Pending} = A) ->
 
 %% @doc Returns the argument of write/2.
 -spec unwritten(alarm()) -> unwritten().
-unwritten(#alarm{attempt = #attempt{phase = exited, result = ok, fired = Fired}, pending = Fired}) ->
+unwritten(#alarm{attempt = #attempt{phase = exited, result = ok, fired = Fired},
+                 pending = Fired}) ->
     succeeded;
 unwritten(#alarm{attempt = #attempt{phase = exited, result = Result, fired = Fired}})
   when Result =/= ok ->

@@ -72,7 +72,7 @@ trace(Server, Awaited, Rest, {_, Tag, _} = Delivery) ->
     SentAt = erlang:monotonic_time(microsecond),
     install(Server, Tag, fun ?MODULE:on_event/3, {sent, Awaited, Rest, SentAt, Delivery}).
 
-%% @doc Like sys:install/2, but does not wait. The reply is addressed to a reference, which drops it.
+%% @doc Like sys:install/2, but does not wait. The reply is sent to a reference, which drops it.
 -spec install(pid(), Id :: term(), fun((State, term(), term()) -> State | done), State) -> ok.
 install(Server, Id, Fun, State) ->
     Server ! {system, {make_ref(), ignored}, {debug, {install, {Id, Fun, State}}}},

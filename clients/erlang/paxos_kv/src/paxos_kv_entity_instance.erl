@@ -41,7 +41,8 @@
 -define(OFFER, {?MODULE, offer}).
 %% The behaviours whose modules need a start function.
 -define(OTHER_BEHAVIOURS,
-        [supervisor, supervisor_bridge, gen_event, 'Elixir.Supervisor', 'Elixir.DynamicSupervisor']).
+        [supervisor, supervisor_bridge, gen_event,
+         'Elixir.Supervisor', 'Elixir.DynamicSupervisor']).
 
 %% @doc Starts an instance without waiting for it. The slot gets `{started, Instance, Row, Tree}'
 %% after init/1, with a row of supervisor:which_children/1 and the descendants of the instance.

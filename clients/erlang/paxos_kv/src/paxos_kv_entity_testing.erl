@@ -32,9 +32,9 @@
 %% The default timeout of a request, in milliseconds.
 -define(TIMEOUT, 5000).
 
-%% @doc Calls Fun in the calling process, where the functions load, save, erase, alarm, now and token
-%% of paxos_kv_entity use Entity instead of the store. It returns the result of Fun, and the entity
-%% after its saves. To test an alarm, pass `{paxos_kv, alarm}' to the callback.
+%% @doc Calls Fun in the calling process, where the functions load, save, erase, alarm, now and
+%% token of paxos_kv_entity use Entity instead of the store. It returns the result of Fun, and the
+%% entity after its saves. To test an alarm, pass `{paxos_kv, alarm}' to the callback.
 -spec run(entity(), fun(() -> Result)) -> {Result, entity()}.
 run(Entity, Fun) ->
     case maps:to_list(maps:without([state, alarm, now, token], Entity)) of
