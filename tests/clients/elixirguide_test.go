@@ -64,6 +64,8 @@ func TestElixirGuideStepsWork(t *testing.T) {
 		all[other].reads(other + "@127.0.0.1 ticks: 1")
 		all[other].enter(g.take("Account.withdraw"))
 		all[other].reads("{:ok, 70}\n")
+		all[other].enter(g.take("fire_alarm"))
+		all[other].reads("{{:reply, 5, 5}, %{state: 5}}")
 
 		all[other].enter(`{:ok, :telemetry} = :compile.file('` + dir + `/clients/erlang/paxos_kv/test/telemetry.erl')` + "\n" + g.take(":telemetry.attach"))
 		all[other].reads(":ok")

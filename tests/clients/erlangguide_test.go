@@ -48,6 +48,8 @@ func TestErlangGuideStepsWork(t *testing.T) {
 		all[other].reads(other + "@127.0.0.1' ticks: 1")
 		all[other].enter(g.take("{withdraw, 30}"))
 		all[other].reads("{ok,70}")
+		all[other].enter(g.take("fire_alarm"))
+		all[other].reads("#{state => 5}")
 
 		all[other].enter(g.take("{ok, red} = ") + "{keys, done}.\n")
 		all[other].reads("{keys,done}")
