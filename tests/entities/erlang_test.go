@@ -134,7 +134,7 @@ func (e *erlangDriver) hosts(kind string) int {
 func (e *erlangDriver) running(kind string) int { return e.number("counter:running(%s)", kind) }
 
 func (e *erlangDriver) list(kind string) (ids []string) {
-	text := e.Eval("lists:map(fun binary_to_list/1, element(2, paxos_kv_entity:list(%s)))", kind)
+	text := e.Eval("lists:map(fun erlang:binary_to_list/1, element(2, paxos_kv_entity:list(%s)))", kind)
 	require.NoError(e.t, json.Unmarshal([]byte(text), &ids), text)
 	return ids
 }
