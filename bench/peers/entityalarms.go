@@ -25,8 +25,8 @@ const (
 	// By default it is the longest interval between a host's full polls.
 	idleWindowFactor = 60
 	// censusWaitFactor is the delay before it, in the same unit. The status page counts all keys once
-	// more, about 10 s after the last write.
-	censusWaitFactor = 15
+	// more, up to 20 s after the last write.
+	censusWaitFactor = 30
 )
 
 // alarmCounter is a counter that its alarm increments. Only the scenarios of this file use it,
