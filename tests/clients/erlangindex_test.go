@@ -69,6 +69,7 @@ func TestErlangHostMaintainsIndex(t *testing.T) {
 	e := startTally(t, beam.All()[0], "host", network, nodes...)
 	e.Eval(indexFunctions)
 	checkRestoredEntities(t, e)
+	checkRestoredAlarm(t, e)
 	checkErasedInfo(t, e)
 	checkOldHost(t, e)
 	checkObsoleteHints(t, e)
@@ -81,6 +82,16 @@ func checkRestoredEntities(t *testing.T, e *beam.Node) {
 	awaitIndex(t, e, "restored", "complete")
 	e.Eval("[{ok, stopping}] = tally:each(restored, 2, {stop, normal})")
 	beam.AwaitEval(t, e, "Hints(restored)", "1")
+}
+
+// A running instance does not know an alarm that a restore has written, so its successor fires it.
+func checkRestoredAlarm(t *testing.T, e *beam.Node) {
+	hostOn(t, "replaced", "#{alarms => true}", e)
+	e.Eval(`persistent_term:put({tally, <<"due">>}, fun(Result) -> put(alarm, {run, fun() -> ok end}), Result end),
+		{ok, 1} = Call(replaced, <<"due">>, add),
+		ok = Restore(replaced, [<<"due">>], {idle, 7, #{alarm => {1, 1, 1}}})`)
+	beam.AwaitEval(t, e, "{length(tally:seen({[entity, alarm], #{kind => replaced}})), Hints(replaced)}", "{1,0}")
+	require.Equal(t, "{ok,7}", e.Eval(`Call(replaced, <<"due">>, count)`))
 }
 
 func checkErasedInfo(t *testing.T, e *beam.Node) {
