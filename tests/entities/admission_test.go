@@ -12,6 +12,7 @@ import (
 // the service time, so they rely on its lower bound.
 var admissionScenarios = []scenario{
 	{"admission: busy", hopelessCallIsRefused},
+	{"admission: busy after waiting", lateCallIsRefused},
 	{"admission: expired", expiredCallIsNotBegun},
 	{"admission: one stall", oneStallCausesNoRefusal},
 	{"admission: casts", castsGetBackpressure},
@@ -54,6 +55,22 @@ func hopelessCallIsRefused(s *scene) {
 	s.a.set(held, id, false)
 	patient.returns("{ok,501}")
 	s.call(id, "get").returns("{ok,501}")
+}
+
+// The queue is empty, but less than one service time remains when the running request ends. On a
+// loaded machine the call may instead expire, or arrive too late to wait.
+func lateCallIsRefused(s *scene) {
+	s.begin(options{}, s.a)
+	var id string
+	await(s, "the result", busy, func() string {
+		id = s.id(s.a)
+		s.repeat(s.caller, minSamples, s.request(opCall, id, "{sleep,1000}")).returns("{ok,ok}")
+		s.cast(id, "{sleep,400}").returns("ok")
+		r := s.request(opCall, id, "add")
+		r.timeout = time.Second
+		return s.send(s.caller, r).result()
+	})
+	s.call(id, "get").returns("{ok,0}")
 }
 
 func expiredCallIsNotBegun(s *scene) {

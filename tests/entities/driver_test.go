@@ -115,4 +115,6 @@ type request struct {
 	kind, id, message string
 	timeout           time.Duration
 	limit             int
+	// pause is the time between repetitions, which saves CPU time.
+	pause time.Duration
 }

@@ -140,8 +140,8 @@ func (e *erlangDriver) list(kind string) (ids []string) {
 }
 
 func (e *erlangDriver) send(r request) func() (string, int) {
-	number := e.number("counter:send({%s, %s, %s, %s, %d}, %d)",
-		r.op, r.kind, term.Format([]byte(r.id)), r.message, r.timeout.Milliseconds(), r.limit)
+	number := e.number("counter:send({%s, %s, %s, %s, %d}, %d, %d)",
+		r.op, r.kind, term.Format([]byte(r.id)), r.message, r.timeout.Milliseconds(), r.limit, r.pause.Milliseconds())
 	return func() (string, int) {
 		reply := "pending"
 		for began := time.Now(); reply == "pending"; {

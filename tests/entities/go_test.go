@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -122,7 +123,7 @@ func (g *goDriver) send(r request) func() (string, int) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for more := true; more; {
+		for more := true; more; time.Sleep(r.pause) {
 			result = g.do(r, message)
 			count++
 			more = count < r.limit && !strings.HasPrefix(result, "{error,") && !g.actor.isOn(place{enough, r.id})

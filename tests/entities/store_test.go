@@ -2,6 +2,7 @@ package entities
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -126,7 +127,25 @@ func TestEntitiesOnReleasedStore(t *testing.T) {
 		}
 		play(t, nodes, []scenario{{"first use", firstUse}, {"join and drain", joinAndDrain},
 			{"rolling deploy", rollingDeploy}, {"erased host key", erasedHostKey}, {"handover", singletonHandover}})
+		if slices.Contains(release.Between(release.V03, release.V04), r.Version) {
+			play(t, nodes, []scenario{{"alarms", alarmsOnOldStore}})
+		}
 	})
+}
+
+// An old store node cannot return the quorum's time, so the alarm waits on the Erlang host b. A Go
+// host reads the members' clocks itself.
+func alarmsOnOldStore(s *scene) {
+	s.begin(options{alarms: true}, s.b)
+	id, at := s.id(s.a), after(0)
+	s.setAlarm(id, at)
+	expect.Eventually(s, "a warning about alarms", func() (bool, any) {
+		log := s.b.(*erlangDriver).Eval("counter:logged()")
+		return strings.Contains(log, "the alarms of entities wait"), log
+	})
+	s.join(s.a)
+	s.awaitFired(s.a, id, at, 1)
+	require.Empty(s, s.b.firings(id))
 }
 
 func storeCannotSwap(s *scene) {

@@ -1,7 +1,7 @@
 %% The Erlang side of tests/entities: the actor that its driver_test.go describes, and the means to host and call it.
 -module(counter).
 -behaviour(gen_server).
--export([setup/0, set/2, count/1, supervise/2, stop/1, has_stopped/1, running/1, singleton/1, send/2, await/1]).
+-export([setup/0, set/2, count/1, supervise/2, stop/1, has_stopped/1, running/1, singleton/1, send/3, await/1]).
 -export([capture_log/0, log/2, logged/0, firings/1]).
 -export([init/1, handle_call/3, handle_cast/2, terminate/2]).
 
@@ -78,19 +78,21 @@ request(singleton, Name, _, Message, Ms) ->
     end.
 
 %% Repeats a request in another process, and returns a number for await/1.
-send(Request, Limit) ->
+send(Request, Limit, Pause) ->
     {Caller, Number} = {self(), erlang:unique_integer([positive])},
-    spawn(fun() -> Caller ! {Number, catch repeat(Request, Limit, 1)} end),
+    spawn(fun() -> Caller ! {Number, catch repeat(Request, Limit, Pause, 1)} end),
     Number.
 
 %% Returns soon, because concurrent scenarios share the calling process.
 await(Number) -> receive {Number, Result} -> Result after 3 -> pending end.
 
-repeat({Op, Kind, Id, Message, Ms} = Request, Limit, Count) ->
+repeat({Op, Kind, Id, Message, Ms} = Request, Limit, Pause, Count) ->
     case {request(Op, Kind, Id, Message, Ms), Count =:= Limit orelse is_on({enough, Id})} of
         {{error, _} = Error, _} -> {Count, Error};
         {Result, true} -> {Count, Result};
-        {_, false} -> repeat(Request, Limit, Count + 1)
+        {_, false} ->
+            timer:sleep(Pause),
+            repeat(Request, Limit, Pause, Count + 1)
     end.
 
 init([Child]) -> {ok, {#{intensity => 5, period => 10}, [Child]}};

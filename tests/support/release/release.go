@@ -17,6 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cache"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/overlay"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/repo"
 )
@@ -88,11 +89,38 @@ func build(dir, commit string) error {
 		{"tar", "-xf", archive, "-C", source},
 		{"go", "build", "-C", source, "-buildvcs=false", "-ldflags=-w", "-o", "../node-released", "./cmd/node"},
 	} {
-		if out, err := exec.Command(c[0], c[1:]...).CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %w: %s", strings.Join(c, " "), err, out)
+		if err := run(c...); err != nil {
+			return err
 		}
 	}
 	return os.Remove(archive)
+}
+
+// BuildTests returns the test program of a package of the release, with additional files from the
+// same package of the working tree. It builds the program unless the cache has it.
+func (r Release) BuildTests(t *testing.T, pkg string, files ...string) string {
+	t.Helper()
+	var added []overlay.Edit
+	for _, file := range files {
+		added = append(added, overlay.Edit{File: filepath.Base(file), New: Current().Read(t, filepath.Join(pkg, file))})
+	}
+	source := filepath.Join(r.Source, pkg)
+	dir, err := cache.Dir(cache.Key("released-tests", source, fmt.Sprint(added)), func(dir string) error {
+		list, err := overlay.Write(dir, source, added)
+		if err != nil {
+			return err
+		}
+		return run("go", "test", "-C", source, "-c", "-vet=off", "-ldflags=-w", "-overlay", list, "-o", filepath.Join(dir, "tests"))
+	})
+	require.NoError(t, err)
+	return filepath.Join(dir, "tests")
+}
+
+func run(command ...string) error {
+	if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", strings.Join(command, " "), err, out)
+	}
+	return nil
 }
 
 // Each runs a parallel subtest for each release.
