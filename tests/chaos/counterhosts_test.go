@@ -16,9 +16,11 @@ import (
 
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/agent"
+	"github.com/paxoskv/paxoskv/tests/support/alarms"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
@@ -56,9 +58,9 @@ func (w *world) restartGoHost(r *rand.Rand) {
 	}
 	absence, ok := w.counters.beginFault(r, "Go stop", 2*time.Second)
 	if ok {
-		w.tellHost(n, "StopCounters")
+		w.tellHost(n, "StopHosts")
 		time.Sleep(absence)
-		w.tellHost(n, "StartCounters")
+		w.tellHost(n, "StartHosts")
 	}
 }
 
@@ -67,6 +69,8 @@ type erlangHost struct {
 	w             *world
 	name, library string
 	node          *beam.Node
+	// clockFlags make its clock wrong.
+	clockFlags []string
 	// pending are its calls without a result, by number.
 	pending map[int]*increment
 }
@@ -74,8 +78,9 @@ type erlangHost struct {
 // addErlangHosts returns when the new hosts run their shares, so that they meet the first faults.
 func (w *world) addErlangHosts(library string) {
 	var starts sync.WaitGroup
-	for i := range 2 {
-		e := &erlangHost{w: w, name: fmt.Sprint(erlangHostPrefix, i), library: library}
+	clock := hooks.BuildErlangClock(w.t)
+	for i, offset := range []time.Duration{-maxClockOffset, maxClockOffset} {
+		e := &erlangHost{w: w, name: fmt.Sprint(erlangHostPrefix, i), library: library, clockFlags: clock.Flags(offset)}
 		w.counters.erlang = append(w.counters.erlang, e)
 		starts.Go(e.start)
 	}
@@ -109,14 +114,16 @@ func (e *erlangHost) awaitResults() {
 
 func (e *erlangHost) start() {
 	// Schedulers that wait actively would take CPU time from the nodes.
-	e.node = e.w.newLibrary(e.name, e.library, "+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none").node
+	flags := []string{"+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none", "-env", alarms.JournalEnv, e.w.alarmJournal}
+	e.node = e.w.newLibrary(e.name, e.library, append(flags, e.clockFlags...)...).node
 	e.pending = make(map[int]*increment)
 	e.node.LoadErlang("testdata/chaos_counter.erl")
+	e.node.LoadErlang("../support/alarms/testdata/chaos_timer.erl")
 	e.startHost()
 }
 
 func (e *erlangHost) startHost() {
-	e.node.Eval("chaos_counter:start_host(%d)", agent.Counters.Shutdown.Milliseconds())
+	e.node.Eval("chaos_counter:start_hosts(%d)", agent.Counters.Shutdown.Milliseconds())
 }
 
 // pause suspends the node, often for longer than the silence timeout. Its instances then resume beside their successors.
@@ -132,7 +139,7 @@ func (e *erlangHost) pause(r *rand.Rand) {
 func (e *erlangHost) restartHost(r *rand.Rand) {
 	absence, ok := e.w.counters.beginFault(r, "Erlang stop", 2*time.Second)
 	if ok {
-		e.node.Eval("chaos_counter:stop_host()")
+		e.node.Eval("chaos_counter:stop_hosts()")
 		time.Sleep(absence)
 		e.startHost()
 	}

@@ -87,7 +87,7 @@ func (w *world) loadCounters(library string) {
 	w.t.Cleanup(c.unload)
 	w.counters = c
 	for _, h := range w.hosts {
-		w.tellHost(h.node, "StartCounters")
+		w.tellHost(h.node, "StartHosts")
 	}
 	w.incrementAll(agent.Acknowledge)
 	if library != "" {

@@ -98,9 +98,11 @@ func (o *operation) term() string {
 type command struct {
 	w       *world
 	program string
+	// input is its standard input.
+	input string
 }
 
-func (w *world) newCommand() command { return command{w, cluster.Program(w.t)} }
+func (w *world) newCommand() command { return command{w: w, program: cluster.Program(w.t)} }
 
 // The command has no release and no update, and its process does not outlive a put.
 func (command) supports(o *operation) bool {
@@ -148,6 +150,7 @@ func (c command) run(r *rand.Rand, timeout time.Duration, args ...string) (out, 
 	}
 	cmd := exec.Command(c.program, append(args, "--timeout", timeout.String(), "--host", m.Addr.String())...)
 	cmd.Env = append(parts.Environ(), config.EnvOf("cookie")+"="+w.cluster.Cookie(), fmt.Sprint("ERL_EPMD_PORT=", w.cluster.EPMDPort()))
+	cmd.Stdin = strings.NewReader(c.input)
 	out, errs, status, err := m.In.Run(cmd)
 	assert.NoError(w.t, err)
 	return out, errs, status

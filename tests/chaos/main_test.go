@@ -7,7 +7,8 @@
 // Both also share compare-and-swap registers with clients in Go (registers_test.go), and further clients hold
 // leases that they renew (leases_test.go). Clients over HTTP tie keys to sessions (sessions_test.go), and compete with Go and
 // Erlang for one lock (locks_test.go). All three run transactions (ledgers_test.go).
-// The nodes and two Erlang nodes host and call entities (counters_test.go).
+// The nodes and two Erlang nodes host and call entities (counters_test.go), some of which have
+// alarms (alarms_test.go).
 //
 //	make chaos CHAOSTIME=3m CHAOSFLAGS='-seed 7'
 //
@@ -123,6 +124,7 @@ func run(t *testing.T, o options) {
 	w.readAll()
 	var ofEntities []string
 	if o.entities {
+		w.alarms.End()
 		ofEntities = w.finishCounters()
 	}
 	time.Sleep(time.Duration(w.healed + int64(eraseBound+w.allowance()) - now())) // by then keys must be gone
@@ -142,6 +144,9 @@ func run(t *testing.T, o options) {
 	found = append(found, w.finishSessions()...)
 	found = append(found, w.finishLedgers()...)
 	found = append(found, ofEntities...)
+	if o.entities {
+		found = append(found, w.finishAlarms()...)
+	}
 	t.Logf("seed %d: %d calls, %d values of which %d might be erased; faults: %v; the run itself was held up for %v",
 		o.seed, len(w.calls), values, erasable, w.count, w.held)
 	for _, f := range found[:min(len(found), 10)] {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/tests/support/alarms"
+	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/overlay"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -99,6 +101,16 @@ var planted = map[string]struct {
 	if uncertain && errors.Is(err, status.ErrChanged) {
 `}},
 		[]string{"-entities", "-faults=pause", "-time=60s", "-every=2s"}, lostIncrement + "|" + staleToken},
+	"an alarm without a hint": {
+		[]overlay.Edit{{File: "internal/hosting/hints.go", Old: "rs.put(hint.Key(rs.kind), entitykey.HintValue)", New: "bucket.Answer{}, nil"}},
+		[]string{"-entities", "-faults=slow", "-time=8s"}, alarms.Lost},
+	"an alarm that fires by the local clock": {
+		[]overlay.Edit{{File: "internal/hosting/alarm.go", Old: "now, _ := h.store.Clocks.QuorumTime()", New: "now := time.Now()"},
+			{File: "internal/hosting/alarm.go", Old: "reached, _, err := h.store.Clocks.Bounds(in.ctx)", New: "reached, err := time.Now(), in.ctx.Err()"}},
+		[]string{"-entities", "-faults=clock", "-every=2s"}, alarms.Early},
+	"a cancellation that keeps the alarm": {
+		[]overlay.Edit{{File: "internal/hosting/alarm.go", Old: "return cancelAlarm, nil", New: "return keepAlarm, nil"}},
+		[]string{"-entities", "-faults=slow", "-time=8s"}, alarms.Canceled},
 }
 
 var powerCuts = []string{"-disk", "-faults=crash crash crash outage oneway"}
@@ -137,7 +149,7 @@ func TestChaosDetectsMutants(t *testing.T) {
 // Every edit still fits the source.
 func TestMutantEditsMatchSource(t *testing.T) {
 	for name, p := range planted {
-		_, err := overlay.Write(t.TempDir(), "../..", slices.Concat(hooks, p.edits))
+		_, err := overlay.Write(t.TempDir(), "../..", slices.Concat(hooks.Edits, p.edits))
 		require.NoError(t, err, name)
 	}
 }

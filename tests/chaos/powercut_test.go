@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
@@ -50,7 +51,7 @@ func main() {
 `), 0o600))
 	build(t, dir, nil, source)
 	cmd := exec.Command(filepath.Join(dir, "main"), path)
-	cmd.Env = append(os.Environ(), journalEnv+"=1")
+	cmd.Env = append(os.Environ(), hooks.JournalEnv+"=1")
 	out, err := cmd.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, cmd.Start())

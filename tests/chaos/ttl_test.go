@@ -18,6 +18,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
@@ -94,7 +95,7 @@ func TestTTLIgnoresTheClockOfOneNode(t *testing.T) {
 		at := fmt.Sprint("127.0.0.1:", free[number-1])
 		n := &clockedNode{t: t, clock: clockFile(dir, number), url: "http://" + at}
 		n.setClock(offset)
-		script := fmt.Sprintf("#!/bin/sh\n%s='%s' exec '%s' \"$@\"\n", clockEnv, n.clock, filepath.Join(dir, "node"))
+		script := fmt.Sprintf("#!/bin/sh\n%s='%s' exec '%s' \"$@\"\n", hooks.ClockEnv, n.clock, filepath.Join(dir, "node"))
 		require.NoError(t, os.WriteFile(n.clock+".sh", []byte(script), 0o700))
 		n.Shell = c.StartProgram(n.clock+".sh", number, "--http", at, "--http-write-token", writeToken)
 		return n

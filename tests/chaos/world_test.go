@@ -3,7 +3,6 @@
 package chaos
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -18,8 +17,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/agent"
+	"github.com/paxoskv/paxoskv/tests/support/alarms"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/lan"
 )
 
@@ -42,12 +43,14 @@ type world struct {
 	textKeys keys
 	values   atomic.Int64 // how many were put
 	// retrying are the clients that retry a call on another node.
-	retrying   []*retryingClient
-	registers  registers
-	ledgers    ledgers
-	number     number
-	httpClient *http.Client
-	counters   *counters // nil until the clients start, and in a run without entities
+	retrying     []*retryingClient
+	registers    registers
+	ledgers      ledgers
+	number       number
+	httpClient   *http.Client
+	counters     *counters   // nil until the clients start, and in a run without entities
+	alarms       *alarms.Run // likewise
+	alarmJournal string
 
 	mu    sync.Mutex
 	hosts []*host
@@ -85,10 +88,12 @@ func newWorld(t *testing.T, o *options) *world {
 	dir := t.TempDir()
 	w := &world{t: t, o: o, random: rand.New(rand.NewPCG(o.seed, 1)), count: make(map[string]int), touches: make(map[int]func(int, int) lan.Path),
 		workload: newWorkload(o.seed), record: record{nodes: nodes, size: o.size, wallAtZero: time.Now().UnixNano() - now()}}
+	w.alarmJournal = filepath.Join(dir, "alarms")
 	build(t, dir, planted[o.plant].edits, "./cmd/agent")
 	s := cluster.Setup{Size: o.size, Program: filepath.Join(dir, "agent"),
 		Env: func(number int) []string {
-			return []string{clockEnv + "=" + clockFile(dir, number-1), journalEnv + "=1"}
+			return []string{hooks.ClockEnv + "=" + clockFile(dir, number-1), hooks.JournalEnv + "=1",
+				alarms.JournalEnv + "=" + w.alarmJournal}
 		}}
 	if o.disk {
 		s.Disk = filepath.Join(dir, "disks")
@@ -115,7 +120,7 @@ func (w *world) startNode(h *host) *cluster.Node {
 		c.HTTP, c.WriteToken = w.httpAddress(h.index), writeToken
 	})
 	if w.counters != nil {
-		w.tellHost(n, "StartCounters")
+		w.tellHost(n, "StartHosts")
 	}
 	return n
 }
@@ -134,7 +139,7 @@ func clockFile(dir string, i int) string { return filepath.Join(dir, fmt.Sprint(
 
 // setClock sets the clock of a machine off.
 func (w *world) setClock(h *host, offset time.Duration) {
-	_, err := h.clock.WriteAt(binary.NativeEndian.AppendUint64(nil, uint64(offset)), 0)
+	_, err := h.clock.WriteAt(hooks.ClockOffset(offset), 0)
 	require.NoError(w.t, err)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -212,7 +217,7 @@ func (w *world) begin(f fault) (over func()) {
 	case "resize":
 		return w.resize(h)
 	case "clock":
-		w.setClock(h, time.Duration((2*f.amount-1)*float64(time.Minute)))
+		w.setClock(h, time.Duration((2*f.amount-1)*float64(maxClockOffset)))
 		return func() { w.setClock(h, 0) }
 	default:
 		return w.kill(f.kind, []*host{h})

@@ -12,6 +12,8 @@
 //   - spawn: child processes, their logs, and RPC over their standard streams
 //   - lan: network namespaces with packet loss, delay and partitions
 //   - linear: linearizability checkers
+//   - alarms: the workload and the checker of alarms in the chaos suite
+//   - hooks: wrong clocks and power cuts for real nodes
 //   - leaks: checks for leaked goroutines, descriptors and objects
 //   - overlay: builds with edited sources, for mutants
 //   - markdown: reads the tables and code blocks of the manual

@@ -45,8 +45,10 @@ func (w *world) program(args ...string) *exec.Cmd {
 }
 
 // runProgram runs cmd/node to its end. Any status but 0 is an error.
-func (w *world) runProgram(args ...string) (out, errs string, _ error) {
-	out, errs, status, err := spawn.Main().Run(w.program(args...))
+func (w *world) runProgram(input string, args ...string) (out, errs string, _ error) {
+	cmd := w.program(args...)
+	cmd.Stdin = strings.NewReader(input)
+	out, errs, status, err := spawn.Main().Run(cmd)
 	if err == nil && status != 0 {
 		err = statusError{status, fmt.Sprint(args, ": ", errs, out[:min(len(out), 1000)])}
 	}
@@ -77,20 +79,24 @@ func (w *world) connectionFlags() []string {
 
 // command runs a command on the cluster. It repeats nothing, because the command fails over itself.
 func (w *world) command(args ...string) (out string, _ error) {
+	return w.commandWithInput("", args...)
+}
+
+func (w *world) commandWithInput(input string, args ...string) (out string, _ error) {
 	w.commands.RLock()
 	defer w.commands.RUnlock()
 	end := slices.Index(args, "--")
 	if end < 0 {
 		end = len(args)
 	}
-	out, _, err := w.runProgram(slices.Concat(args[:end], w.connectionFlags(), args[end:])...)
+	out, _, err := w.runProgram(input, slices.Concat(args[:end], w.connectionFlags(), args[end:])...)
 	return out, err
 }
 
 // operate runs a command of the operator, who also is the only one to change the secrets.
 func (w *world) operate(flags []string, args ...string) {
 	w.journal.Note(Began, strings.Join(args, " "))
-	_, _, err := w.runProgram(append(args, flags...)...)
+	_, _, err := w.runProgram("", append(args, flags...)...)
 	w.checker.requireNoViolation()
 	require.NoError(w.t, err)
 }

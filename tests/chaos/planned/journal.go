@@ -4,7 +4,8 @@
 //	make planned PLANNEDTIME=10m PLANNEDFLAGS='-seed 7 -size 5'
 //
 // The applications are in app (Go) and testdata (Erlang). They and the test append their events to
-// one journal, so its order is that of real time, and no check compares clocks.
+// one journal, so its order is that of real time, and no check compares clocks. The alarms have a
+// journal and a checker of their own (alarms_test.go).
 package planned
 
 import (
@@ -13,7 +14,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
+
+	"github.com/paxoskv/paxoskv/tests/support/alarms"
 )
 
 // EventType says what has happened.
@@ -47,7 +49,8 @@ const (
 const (
 	// Began: the operation in Subject has begun.
 	Began EventType = "began"
-	// Launched, Signaled and Exited concern the process of the node in Subject.
+	// Launched, Signaled and Exited concern the process of the node in Subject. Number is the
+	// offset of a launched node's clock, in seconds.
 	Launched EventType = "launched"
 	Signaled EventType = "signaled"
 	Exited   EventType = "exited"
@@ -125,7 +128,7 @@ func (j Journal) Close() error { return j.file.Close() }
 
 // Add appends an event with one write. It panics if that fails, because the run is then void.
 func (j Journal) Add(t EventType, subject string, number int, detail string) {
-	e := Event{time.Now().UTC().Format("15:04:05.000"), j.Node, t, subject, number, detail}
+	e := Event{alarms.TrueTime().UTC().Format("15:04:05.000"), j.Node, t, subject, number, detail}
 	if _, err := j.file.WriteString(e.String() + "\n"); err != nil {
 		panic(err)
 	}

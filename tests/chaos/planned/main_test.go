@@ -51,6 +51,7 @@ func TestPlannedOperationsFailNoCall(t *testing.T) {
 	}
 	w.finish()
 	t.Log(w.checker.summary())
+	t.Log(w.alarms.Summary())
 }
 
 func selectOperations(t *testing.T) (selected []operation) {

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -36,6 +37,8 @@ type node struct {
 	// joins forbids a bootstrap. A late application hosts the jobs only after the command join.
 	joins, late bool
 	process     *spawn.Process
+	// clockOffset is how far its clock is ahead.
+	clockOffset time.Duration
 	// launchedAt is the position of the launch in the journal.
 	launchedAt int
 	signaled   bool
@@ -68,6 +71,7 @@ func (n *node) successor() *node { return &node{identity: n.identity, joins: n.j
 // launch starts the process of a node, and returns the node.
 func (w *world) launch(n *node) *node {
 	program, args, env := w.programs.app, []string(nil), w.environment()
+	n.clockOffset = w.nextClockOffset(n.role)
 	switch n.role {
 	case standalone:
 		program, args = w.programs.node, append(w.storeFlags(n), "--no-shell", n.name)
@@ -76,10 +80,11 @@ func (w *world) launch(n *node) *node {
 		way := []string{"close", "hosts", "store"}[w.applications%3]
 		w.applications++
 		args = append(w.storeFlags(n), "--run", w.dir, "--stop", way, fmt.Sprint("--late=", n.late), n.name)
+		env = append(env, w.clockVariable(n))
 	case erlang:
-		program, args = "erl", w.erlangFlags(n)
+		program, args = "erl", append(w.programs.erlangClock.Flags(n.clockOffset), w.erlangFlags(n)...)
 	}
-	w.journal.Add(Launched, n.name, 0, strings.Join(args, " "))
+	w.journal.Add(Launched, n.name, int(n.clockOffset.Seconds()), strings.Join(args, " "))
 	n.launchedAt = w.checker.position()
 	logs := &spawn.Logs{}
 	var err error

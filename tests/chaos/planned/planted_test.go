@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/tests/support/alarms"
 	"github.com/paxoskv/paxoskv/tests/support/overlay"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/repo"
@@ -18,7 +19,7 @@ import (
 
 var plantedSeeds = flag.Int("planted.seeds", 0, "how many seeds each mutant may take; 0 leaves them out")
 
-// mutant reverts one rule of a clean stop or of a planned move.
+// mutant reverts one rule of a clean stop, of a planned move or of alarms.
 type mutant struct {
 	edits []overlay.Edit
 	// operations make a run in which it is likely to show, and finds is what the run says then.
@@ -79,6 +80,16 @@ var mutants = map[string]mutant{
 	"a move that ends a callback": {
 		[]overlay.Edit{evictAtOnce, edit("internal/hosting/instance.go", slowStopLog, "		in.abandonAfter(h.Shutdown)\n")},
 		"scale", "two instances overlap|a call has failed: burst"},
+	"an alarm that fires by the local clock": {
+		[]overlay.Edit{edit("internal/hosting/alarm.go", "now, _ := h.store.Clocks.QuorumTime()", "now := time.Now()"),
+			edit("internal/hosting/alarm.go", "reached, _, err := h.store.Clocks.Bounds(in.ctx)", "reached, err := time.Now(), in.ctx.Err()")},
+		"token", alarms.Early},
+	"a postponed alarm that fires at the time of its hint": {
+		[]overlay.Edit{edit("internal/hosting/alarm.go", "{At: ms, Wake: saved.Wake,", "{At: saved.At, Wake: saved.Wake,")},
+		"restart", alarms.Early},
+	"a restore that does not mark the index": {
+		[]overlay.Edit{edit("cmd/node/restoreentities.go", "range kinds {", "range kinds[:0] {")},
+		"token", alarms.Lost},
 
 	"an Erlang client that stays on a stopping node": {
 		[]overlay.Edit{editErlang("search", "[notify_stop, subscribe]", "[subscribe]"),
@@ -104,6 +115,15 @@ var mutants = map[string]mutant{
 			editErlang("entity_slot", "    report(slow_stop, After, S);",
 				"    _ = [exit(Pid, kill) || {_, Pid, _, _} <- children(S)],\n    report(overdue, After, S);")},
 		"scale", "two instances overlap|a call has failed: burst"},
+	"an Erlang alarm without a hint": {
+		[]overlay.Edit{editErlang("entity_record", "renew_hint(New, ", "renew_hint(none, ")},
+		"token", alarms.Lost},
+	"an Erlang alarm that fires by the local clock": {
+		[]overlay.Edit{editErlang("entity_alarm", "paxos_kv_clock:time_until(Wake)", "max(0, Wake - erlang:system_time(millisecond))")},
+		"token", alarms.Early},
+	"an Erlang cancellation that keeps the alarm": {
+		[]overlay.Edit{editErlang("entity_record", "change(State, stamp(Record), Record);", "save(State, keep, Record);")},
+		"token", alarms.Canceled},
 }
 
 // Every mutant is found within a limited number of seeds.

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/overlay"
 	"github.com/paxoskv/paxoskv/tests/support/repo"
 )
@@ -21,7 +23,8 @@ import (
 type programs struct {
 	node, app string
 	// ebin has the Erlang client and the Erlang application.
-	ebin string
+	ebin        string
+	erlangClock hooks.ErlangClock
 }
 
 // build builds the programs, with the edits of a mutant.
@@ -29,13 +32,17 @@ func build(t *testing.T, edits []overlay.Edit) programs {
 	dir := t.TempDir()
 	list, err := overlay.Write(dir, repo.Path("."), edits)
 	require.NoError(t, err)
-	mustRun(t, exec.Command("go", "build", "-ldflags=-w", "-overlay", list, "-o", dir, repo.Path("cmd/node"), "./app"))
+	mustRun(t, exec.Command("go", "build", "-ldflags=-w", "-overlay", list, "-o", dir, repo.Path("cmd/node")))
+	withHooks, err := overlay.Write(t.TempDir(), repo.Path("."), slices.Concat(hooks.Edits, edits))
+	require.NoError(t, err)
+	mustRun(t, exec.Command("go", "build", "-ldflags=-w", "-overlay", withHooks, "-o", dir, "./app"))
 
 	ebin := beam.All()[0].BuildClient(t, editedClient(t, list)) + "/ebin"
 	sources, err := filepath.Glob("testdata/*.erl")
 	require.NoError(t, err)
+	sources = append(sources, repo.Path("tests/support/alarms/testdata/chaos_timer.erl"))
 	mustRun(t, exec.Command("erlc", append([]string{"-Werror", "-o", ebin}, sources...)...))
-	return programs{filepath.Join(dir, "node"), filepath.Join(dir, "app"), ebin}
+	return programs{filepath.Join(dir, "node"), filepath.Join(dir, "app"), ebin, hooks.BuildErlangClock(t)}
 }
 
 // editedClient returns a copy of the Erlang client with the edits of an overlay.

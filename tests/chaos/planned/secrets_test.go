@@ -71,7 +71,7 @@ func (w *world) tlsFlags() []string {
 }
 
 func (w *world) newToken() *token {
-	line, printed, err := w.runProgram("token", "clients", "write:*/*")
+	line, printed, err := w.runProgram("", "token", "clients", "write:*/*")
 	require.NoError(w.t, err)
 	words := strings.Fields(printed)
 	t := &token{secret: words[len(words)-1], line: line}

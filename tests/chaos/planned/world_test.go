@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/tests/support/alarms"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
@@ -43,6 +44,9 @@ type world struct {
 	size, named int
 	// applications counts the launches of the Go application, which takes turns in how it stops.
 	applications int
+	// wrongClocks counts the launches with a wrong clock.
+	wrongClocks map[role]int
+	alarms      *alarms.Run
 	secrets
 	http *http.Client
 
@@ -64,7 +68,7 @@ type world struct {
 
 // newWorld starts the nodes and the clients, and returns when all clients have made progress.
 func newWorld(t *testing.T, random *rand.Rand) *world {
-	w := &world{t: t, random: random, dir: runDirectory(t), size: *size}
+	w := &world{t: t, random: random, dir: runDirectory(t), size: *size, wrongClocks: make(map[role]int)}
 	w.programs = build(t, mutants[*plant].edits)
 	w.freePorts = ports.Free(t, ports.Max)
 	var err error
@@ -89,6 +93,7 @@ func newWorld(t *testing.T, random *rand.Rand) *world {
 	w.awaitReady(w.running()...)
 	w.startHTTPClients()
 	w.startCommands()
+	w.startAlarms()
 	w.awaitProgress()
 	return w
 }
@@ -106,6 +111,7 @@ func (w *world) perform(o operation) {
 	w.journal.Note(Began, o.name)
 	o.perform(w)
 	w.awaitProgress()
+	w.requireNoFinding(w.alarms.WrongFirings())
 	w.t.Logf("%s took %v", o.name, time.Since(began).Round(100*time.Millisecond))
 }
 
@@ -144,10 +150,11 @@ func (w *world) awaitProgress() {
 
 var applicationActivities = []string{"transactions", "sessions", "locks", "singleton", "calls", "casts", "watch"}
 
-// finish stops all nodes, and checks that no acknowledged message was left.
+// finish stops all nodes, and checks that no acknowledged message or alarm was left.
 func (w *world) finish() {
 	w.ended.Store(true)
 	w.cancelStreams()
+	w.requireNoFinding(w.alarms.Finish(expect.Timeout))
 	w.clients.Wait()
 	w.beginOutage()
 	w.stop(w.running()...)
@@ -234,5 +241,5 @@ func (w *world) write(name, content string) {
 // environment returns the variables that all nodes and commands need.
 func (w *world) environment() []string {
 	return []string{fmt.Sprint("ERL_EPMD_PORT=", w.epmdPort), "HOME=" + w.dir, "PLANNED_RUN=" + w.dir,
-		"ERL_CRASH_DUMP_SECONDS=0"}
+		"ERL_CRASH_DUMP_SECONDS=0", alarms.JournalEnv + "=" + w.alarmJournal()}
 }

@@ -4,8 +4,8 @@
 
 -behaviour(gen_server).
 
--export([start_host/1,
-         stop_host/0,
+-export([start_hosts/1,
+         stop_hosts/0,
          running/0,
          send/4,
          results/0]).
@@ -17,18 +17,25 @@
 
 -type numbers() :: [pos_integer()].
 
-%% The evaluator is linked to the host, so a host that exits by itself fails the test.
--spec start_host(Shutdown :: pos_integer()) -> ok.
-start_host(Shutdown) ->
+%% Starts the hosts of the counters and the timers. The evaluator is linked to them, so a host that
+%% exits by itself fails the test.
+-spec start_hosts(Shutdown :: pos_integer()) -> ok.
+start_hosts(Shutdown) ->
     Options = #{remember => true, shutdown => Shutdown},
-    {ok, Supervisor} = paxos_kv_entity:start_link(counters, ?MODULE, Options),
-    put(supervisor, Supervisor),
+    Hosts = [paxos_kv_entity:child_spec(counters, ?MODULE, Options) | chaos_timer:hosts()],
+    put(supervisors, lists:map(fun start_host/1, Hosts)),
     ok.
 
-%% Returns after the drain.
--spec stop_host() -> ok.
-stop_host() ->
-    Supervisor = erase(supervisor),
+start_host(#{start := {Module, Function, Arguments}}) ->
+    {ok, Supervisor} = apply(Module, Function, Arguments),
+    Supervisor.
+
+%% Returns after the drains.
+-spec stop_hosts() -> ok.
+stop_hosts() ->
+    lists:foreach(fun stop_host/1, erase(supervisors)).
+
+stop_host(Supervisor) ->
     true = unlink(Supervisor),
     gen_server:stop(Supervisor, shutdown, infinity).
 

@@ -10,7 +10,6 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/entity"
-	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 // Counters is the kind of the chaos suite. tests/chaos/testdata/chaos_counter.erl has the same actor in Erlang.
@@ -90,26 +89,6 @@ func (*counter) Terminate(p *gen.ServerProcess, _ string) {
 	if numbers := *p.State.(*[]int); loaded && len(numbers)%2 == 0 {
 		_ = entity.Save(p, numbers) // fails in a stale instance
 	}
-}
-
-// StartCounters starts the node's host of Counters. The previous one may still be draining.
-func (n *Node) StartCounters(_ struct{}, _ *struct{}) error {
-	host := Counters.Host()
-	_, err := n.node.Spawn(host.Name, host.Options, host.Child, host.Args...)
-	return err
-}
-
-// StopCounters stops that host as its supervisor would, which begins its drain.
-func (n *Node) StopCounters(_ struct{}, _ *struct{}) error {
-	host := n.node.ProcessByName(Counters.Name)
-	if host == nil {
-		return errors.New("the host of the counters has exited by itself")
-	}
-	err := host.Exit("shutdown")
-	if err == nil {
-		ergoext.AwaitGone(host)
-	}
-	return err
 }
 
 // RunningCounters returns the id of each instance on the node.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -16,6 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/tests/chaos/planned"
+	"github.com/paxoskv/paxoskv/tests/support/alarms"
 )
 
 const (
@@ -166,6 +168,20 @@ func (c *clients) castSeveral(ctx context.Context, s *sender) error {
 	}
 	time.Sleep(30 * time.Millisecond) // no faster than the work, or a drain would run out of time
 	return nil
+}
+
+// callTimer calls a request in JSON. A restore fails the next save of a running instance, so the
+// call of a restored timer may be indeterminate.
+func (c *clients) callTimer(text string) {
+	var r alarms.Request
+	must(json.Unmarshal([]byte(text), &r))
+	ctx, cancel := context.WithTimeout(context.Background(), roundTimeout)
+	defer cancel()
+	err := r.Call(ctx, c.node)
+	if isRefusal(err) || r.IsRestored && errors.Is(err, paxoskv.ErrIndeterminate) {
+		return
+	}
+	journal.Report("call of a timer", err)
 }
 
 func anyID(role string) string {

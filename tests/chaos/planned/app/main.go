@@ -1,6 +1,6 @@
 // Command app is the Go application of the planned run. It embeds a store node, hosts entities and
-// a singleton, and uses the store until SIGTERM has stopped it. It reads the commands "join" and
-// "burst" from standard input. ../testdata has the same application in Erlang.
+// a singleton, and uses the store until SIGTERM has stopped it. It reads the commands "join",
+// "burst" and "timer" from standard input. ../testdata has the same application in Erlang.
 package main
 
 import (
@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -29,6 +30,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/chaos/planned"
+	"github.com/paxoskv/paxoskv/tests/support/alarms"
 )
 
 // These flags have the meaning of those of cmd/node.
@@ -85,8 +87,9 @@ func main() {
 		hostJobs(n)
 	}
 	must(kv.WaitForQuorum(context.Background()))
-	awaitHost(n, left)
-	awaitHost(n, right)
+	for _, kind := range []entity.Kind{left, right, alarms.Timers, alarms.RestoredTimers} {
+		awaitHost(n, kind)
+	}
 
 	c := &clients{node: n, kv: kv.Text()}
 	_, err = c.kv.Put(context.Background(), planned.TakenKey, "", paxoskv.TTL(240*time.Hour))
@@ -143,13 +146,15 @@ func stop(n node.Node, kv *paxoskv.Store) {
 func obey(c *clients) {
 	journal.Note(planned.Completed, "start")
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		switch lines.Text() {
+		switch command, argument, _ := strings.Cut(lines.Text(), " "); command {
 		case "join":
 			hostJobs(c.node)
 			awaitHost(c.node, jobs)
 			journal.Note(planned.Completed, "join")
 		case "burst":
 			c.burst()
+		case "timer":
+			go c.callTimer(argument)
 		default:
 			log.Fatalf("unknown command %q", lines.Text())
 		}
@@ -186,7 +191,8 @@ func (*supervisor) Init(...etf.Term) (gen.SupervisorSpec, error) {
 		return gen.SupervisorChildSpec{Child: &counter{}, Args: []etf.Term{singletonID}}
 	})
 	return gen.SupervisorSpec{
-		Children: []gen.SupervisorChildSpec{left.Host(), right.Host(), clock},
+		Children: []gen.SupervisorChildSpec{left.Host(), right.Host(), clock,
+			alarms.Timers.Host(), alarms.RestoredTimers.Host()},
 		Strategy: gen.SupervisorStrategy{Type: gen.SupervisorStrategyOneForOne,
 			Intensity: 10, Period: 1, Restart: gen.SupervisorStrategyRestartTemporary},
 	}, nil

@@ -22,7 +22,7 @@ main() ->
               {ok, _} = application:ensure_all_started(planned, permanent),
               _ = init:get_argument(late) =:= error andalso host_jobs(),
               ok = paxos_kv:wait_for_quorum(60000),
-              lists:foreach(fun await_host/1, [left, right]),
+              lists:foreach(fun await_host/1, [left, right, timers, restored_timers]),
               persistent_term:put(planned_clients, planned_clients:start()),
               planned_journal:note(completed, "start"),
               obey()
@@ -85,4 +85,4 @@ stop(_) ->
 init([]) ->
     Clock = #{id => clock, start => {gen_server, start_link, [planned_counter, clock, []]}},
     Children = [host(left, #{}), host(right, #{}), paxos_kv_singleton:child_spec(clock, Clock)],
-    {ok, {#{intensity => 0}, Children}}.
+    {ok, {#{intensity => 0}, chaos_timer:hosts() ++ Children}}.

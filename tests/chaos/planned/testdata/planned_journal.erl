@@ -8,7 +8,7 @@
 
 -spec add(atom(), iodata(), integer(), iodata()) -> ok.
 add(Type, Subject, Number, Detail) ->
-    Now = os:system_time(millisecond),
+    Now = chaos_timer:true_time(),
     {_, {Hour, Minute, Second}} = calendar:system_time_to_universal_time(Now, millisecond),
     Line = io_lib:format("~2..0b:~2..0b:~2..0b.~3..0b\t~s\t~s\t~s\t~b\t~s~n",
                          [Hour, Minute, Second, Now rem 1000, node(), Type, Subject, Number, Detail]),
