@@ -25,6 +25,7 @@ func checkAlarms(t *testing.T, e *beam.Node) {
 	beam.Evals(t, e, [][2]string{
 		{`Call(untimed, <<"a">>, {run, fun() -> try (Save(Far))() catch error:Disabled -> Disabled end end})`,
 			"{ok,alarms_not_enabled}"},
+		{`Set(<<"early">>, Far, {run, fun() -> Far = paxos_kv_entity:now(), ok end}), Fire(<<"early">>)`, "ok"},
 	})
 	checkAlarmWithExit(t, e)
 	checkDeferredAlarm(t, e)

@@ -368,7 +368,8 @@ alarm() ->
     end.
 
 %% @doc Returns an estimate of the quorum's time, by which alarms fire. It works in any process.
-%% Until the store has reported its time, the result is that of the local clock.
+%% Until the store has reported its time, the result is that of the local clock. In the callback of
+%% an alarm it is at least the alarm's time, even if a test has fired the alarm early.
 -spec now() -> time().
 now() ->
     paxos_kv_entity_instance:now().

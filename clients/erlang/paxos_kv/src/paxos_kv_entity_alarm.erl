@@ -195,9 +195,9 @@ end_attempt(Result, #alarm{attempt = #attempt{from = From}} = A) ->
 reply(none, _) ->
     ok;
 reply(From, Reason) when Reason =:= indeterminate; Reason =:= unavailable ->
-    paxos_kv_entity_requests:reply(From, {error, Reason});
+    paxos_kv_entity_reply:send(From, {error, Reason});
 reply(From, Result) ->
-    paxos_kv_entity_requests:reply(From, {ok, term_to_binary(Result)}).
+    paxos_kv_entity_reply:send(From, fire, {ok, Result}).
 
 %% @doc Notes the exit of an instance that has served. An attempt without a reply has failed.
 -spec after_exit(Reason :: term(), alarm()) -> alarm().

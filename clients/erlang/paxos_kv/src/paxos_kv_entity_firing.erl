@@ -10,7 +10,7 @@
 
 -export([offer/3,
          conclude/2,
-         is_firing/0,
+         current/0,
          withdraw/0]).
 
 -export([run/1,
@@ -96,10 +96,15 @@ call_self(From, Alarm) ->
     self() ! {'$gen_call', From, {paxos_kv, alarm}},
     ok.
 
-%% @doc Whether the calling instance has an attempt in progress.
--spec is_firing() -> boolean().
-is_firing() ->
-    get(?MODULE) =/= undefined.
+%% @doc Returns the alarm of the calling instance's attempt in progress.
+-spec current() -> paxos_kv_entity_record:alarm() | none.
+current() ->
+    case get(?MODULE) of
+        #firing{alarm = Alarm} ->
+            Alarm;
+        undefined ->
+            none
+    end.
 
 %% @doc Drops an attempt that has not begun, because the instance has set or canceled its alarm.
 -spec withdraw() -> ok.

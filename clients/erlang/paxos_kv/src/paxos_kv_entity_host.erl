@@ -45,7 +45,7 @@
     routing = #{} ::
         #{pid() => {gen_server:from() | none, paxos_kv_entity_route:op(), Bytes :: integer()}},
     %% Their own budget: a routed request may also wait on this host, and must not count twice.
-    budget :: paxos_kv_entity_requests:budget(),
+    budget :: paxos_kv_entity_budget:budget(),
     %% In monotonic milliseconds.
     requested_at :: integer() | undefined,
     logged :: term()
@@ -90,7 +90,7 @@ activity(Host) ->
 -spec init(paxos_kv_entity_sup:kind()) -> {ok, #state{}}.
 init(Kind) ->
     process_flag(trap_exit, true),
-    {ok, prepare_lock(#state{kind = Kind, budget = paxos_kv_entity_requests:budget()})}.
+    {ok, prepare_lock(#state{kind = Kind, budget = paxos_kv_entity_budget:new()})}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) ->
     {reply, term(), #state{}} | {noreply, #state{}}.
@@ -121,7 +121,7 @@ children(#state{kind = #{table := Table, row := {Type, Modules}}}) ->
      || {Id, _, Instance} <- paxos_kv_entity_table:slots(Table), is_pid(Instance)].
 
 on_drainer(drain, #state{kind = #{budget := Budget}, hold = {held, _} = Hold} = S) ->
-    ok = paxos_kv_entity_requests:drain(Budget),
+    ok = paxos_kv_entity_budget:drain(Budget),
     {reply, Hold, S#state{status = draining}};
 on_drainer(drain, S) ->
     {reply, none, S#state{status = draining}};
@@ -280,14 +280,14 @@ route(From, Op, Id, Payload, Timeout, #state{kind = #{name := Name}, budget = Bu
 admit(Id, Bytes, Budget) ->
     case paxos_kv_entity_route:check_size(Id, Bytes) of
         ok ->
-            paxos_kv_entity_requests:reserve(Bytes, Budget);
+            paxos_kv_entity_budget:reserve(Bytes, Budget);
         Error ->
             Error
     end.
 
 on_routed(Job, Reason, #state{budget = Budget} = S) ->
     {{From, Op, Bytes}, Routing} = maps:take(Job, S#state.routing),
-    ok = paxos_kv_entity_requests:refund(Bytes, Budget),
+    ok = paxos_kv_entity_budget:refund(Bytes, Budget),
     Reply =
         case Reason of
             {done, {ok, _}} when Op =:= cast; Op =:= delete ->
@@ -302,5 +302,5 @@ on_routed(Job, Reason, #state{budget = Budget} = S) ->
 reply(none, _, S) ->
     S;
 reply(From, Reply, S) ->
-    ok = paxos_kv_entity_requests:reply(From, Reply),
+    ok = paxos_kv_entity_reply:send(From, Reply),
     S.

@@ -198,7 +198,7 @@ save(State, Alarm, Context) ->
 
 %% An alarm that a callback sets must differ from the one that has fired, which is ended afterwards.
 distinguish(Alarm) ->
-    case is_integer(Alarm) andalso paxos_kv_entity_firing:is_firing() of
+    case is_integer(Alarm) andalso paxos_kv_entity_firing:current() =/= none of
         true ->
             {fresh, Alarm};
         false ->
@@ -227,9 +227,11 @@ alarm() ->
 
 -spec now() -> paxos_kv_entity:time().
 now() ->
-    case get(?MODULE) of
-        {simulated, Entity} ->
+    case {get(?MODULE), paxos_kv_entity_firing:current()} of
+        {{simulated, Entity}, _} ->
             maps:get(now, Entity, os:system_time(millisecond));
+        {_, #{at := At}} ->
+            max(At, paxos_kv_clock:now());
         _ ->
             paxos_kv_clock:now()
     end.

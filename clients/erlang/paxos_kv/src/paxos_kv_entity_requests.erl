@@ -14,13 +14,6 @@
 %% and `{handled, Ref}' to handled/2. The timer of a call also is its tag.
 -module(paxos_kv_entity_requests).
 
--export([budget/0,
-         drain/1,
-         reserve/2,
-         refund/2,
-         reply/2,
-         format_reply/2]).
-
 -export([new/1,
          add/4,
          settle/3,
@@ -41,13 +34,9 @@
          has_waiting/1,
          is_quiet/1]).
 
--export_type([budget/0,
-              position/0,
+-export_type([position/0,
               request/0,
               requests/0]).
-
-%% The number and the bytes of the requests that wait on one host, and whether it drains.
--opaque budget() :: atomics:atomics_ref().
 
 %% lookup is a start with the reply that paxos_kv_singleton:child/1 expects.
 -type request() ::
@@ -65,7 +54,7 @@
 
 -record(requests, {
     subject :: paxos_kv_entity_report:subject(),
-    budget = none :: budget() | none,
+    budget = none :: paxos_kv_entity_budget:budget() | none,
     samples :: paxos_kv_entity_admission:samples(),
     %% The most work that may precede an acknowledged cast, in milliseconds.
     allowance = 0 :: non_neg_integer(),
@@ -91,68 +80,6 @@
 
 %% The maximum number of requests that wait for one entity, and separately for its replies.
 -define(MAX_PER_ENTITY, 4096).
-%% The maximum number of requests that wait on one host, and their maximum size in bytes.
--define(MAX_PER_HOST, 65536).
--define(MAX_BYTES_PER_HOST, 64 * 1024 * 1024).
-%% The maximum size of an encoded reply, in bytes. A Go node closes the connection on twice that.
--define(MAX_REPLY, 64 * 1024 * 1024).
-%% The index of a budget's flag for the drain.
--define(DRAINING, 3).
-
--spec budget() -> budget().
-budget() ->
-    atomics:new(3, []).
-
-%% @doc Notes that the host drains. Its slots then acknowledge a cast only if no request is queued.
--spec drain(budget()) -> ok.
-drain(Budget) ->
-    atomics:put(Budget, ?DRAINING, 1).
-
-%% @doc Counts a waiting request against the budget, until refund/2.
--spec reserve(Bytes :: non_neg_integer(), budget() | none) -> ok | busy.
-reserve(_, none) ->
-    ok;
-reserve(Bytes, Budget) ->
-    Count = atomics:add_get(Budget, 1, 1),
-    Total = atomics:add_get(Budget, 2, Bytes),
-    case Count =< ?MAX_PER_HOST andalso Total =< ?MAX_BYTES_PER_HOST of
-        true ->
-            ok;
-        false ->
-            refund(Bytes, Budget),
-            busy
-    end.
-
-%% Counts an accepted request even beyond the limit: it is the next one, or it is returning.
-charge(_, none) ->
-    ok;
-charge(Bytes, Budget) ->
-    ok = atomics:add(Budget, 1, 1),
-    atomics:add(Budget, 2, Bytes).
-
-refund_all(Entries, #requests{budget = Budget}) ->
-    lists:foreach(fun({_, Accepted}) -> refund(bytes(Accepted), Budget) end, Entries).
-
-bytes({cast, _, Bytes}) ->
-    Bytes;
-bytes({call, _, {_, _, Payload, _}}) ->
-    byte_size(Payload).
-
--spec refund(non_neg_integer(), budget() | none) -> ok.
-refund(_, none) ->
-    ok;
-refund(Bytes, Budget) ->
-    ok = atomics:sub(Budget, 1, 1),
-    atomics:sub(Budget, 2, Bytes).
-
-%% @doc Replies without blocking. A send to a node that has stopped reading suspends the sender,
-%% which then could not handle the loss of the host key.
--spec reply(gen_server:from(), term()) -> ok.
-reply({Pid, _} = From, Reply) when node(Pid) =:= node() ->
-    gen_server:reply(From, Reply);
-reply(From, Reply) ->
-    _ = spawn(gen_server, reply, [From, Reply]),
-    ok.
 
 -spec new(paxos_kv_entity_report:subject()) -> requests().
 new(Subject) ->
@@ -201,7 +128,7 @@ is_in_time(_, _, _) ->
 
 %% A request for an idle instance does not wait, so the backlogs of others do not affect it.
 enqueue({_, _, Payload, _} = Request, deliver, true, R) ->
-    charge(byte_size(Payload), R#requests.budget),
+    paxos_kv_entity_budget:charge(byte_size(Payload), R#requests.budget),
     Sequence = position(),
     accept(Sequence, Request, R#requests{immediate = Sequence});
 enqueue(Request, _, true, R) ->
@@ -216,7 +143,7 @@ enqueue(Request, Policy, false, R) ->
     end.
 
 reserve_and_accept({_, _, Payload, _} = Request, R) ->
-    case reserve(byte_size(Payload), R#requests.budget) of
+    case paxos_kv_entity_budget:reserve(byte_size(Payload), R#requests.budget) of
         ok ->
             accept(position(), Request, R);
         busy ->
@@ -226,7 +153,7 @@ reserve_and_accept({_, _, Payload, _} = Request, R) ->
 may_accept({_, cast, _, _}, #requests{budget = Budget, allowance = Allowance} = R) ->
     Ahead = count_accepted(R),
     Ahead =:= 0 orelse
-        atomics:get(Budget, ?DRAINING) =:= 0 andalso
+        not paxos_kv_entity_budget:is_draining(Budget) andalso
         paxos_kv_entity_admission:fits(Ahead, Allowance, R#requests.samples);
 may_accept(_, _) ->
     true.
@@ -257,7 +184,7 @@ is_ready(#requests{current = Current, sent = Sent, progress = Progress}) ->
     Current =:= undefined orelse paxos_kv_entity_delivery:handled(Progress) =:= Sent.
 
 wait(Sequence, {_, _, Payload, _} = Request, #requests{waiting = Waiting} = R) ->
-    case reserve(byte_size(Payload), R#requests.budget) of
+    case paxos_kv_entity_budget:reserve(byte_size(Payload), R#requests.budget) of
         ok ->
             Timer = start_timer(Sequence, Request),
             R#requests{waiting = gb_trees:insert(Sequence, {Timer, Request}, Waiting)};
@@ -272,7 +199,7 @@ accept(Sequence, {_, cast, Payload, _} = Request, R) ->
         {ok, Message} ->
             answer(Request, {ok, ok}, push(Sequence, {cast, Message, byte_size(Payload)}, R));
         Error ->
-            refund(byte_size(Payload), R#requests.budget),
+            paxos_kv_entity_budget:refund(byte_size(Payload), R#requests.budget),
             answer(Request, Error, R)
     end.
 
@@ -309,7 +236,7 @@ advance(Server, Alarm, #requests{current = undefined, inbox = Inbox} = R) ->
         {_, {cast, _, _}, _} ->
             send_casts(Server, Alarm, R);
         {Sequence, {call, _, {_, call, _, _}} = Call, Rest} ->
-            refund(bytes(Call), R#requests.budget),
+            paxos_kv_entity_budget:refund(bytes(Call), R#requests.budget),
             advance(Server, Alarm, send_call(Sequence, Call, Server, R#requests{inbox = Rest}));
         _ ->
             R
@@ -329,7 +256,7 @@ take_turn(Alarm, #requests{current = undefined, inbox = Inbox} = R) ->
     case take_before(Alarm, Inbox) of
         {_, {call, Timer, {From, fire, _, _}} = Fire, Rest} ->
             cancel_timer(Timer),
-            refund(bytes(Fire), R#requests.budget),
+            paxos_kv_entity_budget:refund(bytes(Fire), R#requests.budget),
             {fire, From, R#requests{inbox = Rest}};
         none when Alarm =/= infinity ->
             alarm;
@@ -394,26 +321,8 @@ not_begun(#requests{sent = Sent, progress = Progress}) ->
     Sent - paxos_kv_entity_delivery:begun(Progress).
 
 answer({From, Op, _, _}, Reply, R) ->
-    ok = reply(From, format_reply(Op, Reply)),
+    ok = paxos_kv_entity_reply:send(From, Op, Reply),
     R.
-
-%% @doc Returns a result in the form that the caller of an operation expects.
--spec format_reply(paxos_kv_entity_route:op() | lookup, {ok | moved | error, term()}) -> term().
-format_reply(lookup, {ok, Server}) ->
-    Server;
-format_reply(lookup, _) ->
-    undefined;
-format_reply(_, {ok, Reply}) ->
-    encode(term_to_binary(Reply));
-format_reply(_, {error, {start_failed, Reason}}) ->
-    {error, {start_failed, paxos_kv_entity_report:describe(Reason)}};
-format_reply(_, Reply) ->
-    Reply.
-
-encode(Binary) when byte_size(Binary) =< ?MAX_REPLY ->
-    {ok, Binary};
-encode(_) ->
-    {error, indeterminate}.
 
 %% @doc Applies a new policy to the waiting requests, in the order of their arrival.
 -spec settle(policy(), pid() | undefined, requests()) -> requests().
@@ -442,7 +351,7 @@ answer_waiting(IsAnswered, Reply, #requests{waiting = Waiting} = R) ->
 
 end_wait({Timer, {_, _, Payload, _} = Request}, #requests{budget = Budget}) ->
     cancel_timer(Timer),
-    refund(byte_size(Payload), Budget),
+    paxos_kv_entity_budget:refund(byte_size(Payload), Budget),
     Request.
 
 %% @doc Passes on the reply of an instance, unless the call has expired.
@@ -453,7 +362,7 @@ complete(Tag, Reply, R) ->
 end_call(Tag, Reply, #requests{calls = Calls} = R) ->
     case maps:take(Tag, Calls) of
         {From, Others} ->
-            ok = reply(From, format_reply(call, Reply)),
+            ok = paxos_kv_entity_reply:send(From, call, Reply),
             cancel_timer(Tag),
             R#requests{calls = Others};
         error ->
@@ -475,7 +384,7 @@ expire(Timer, Sequence, #requests{waiting = Waiting, inbox = Inbox} = R) ->
             answer(end_wait(Waiter, R), {error, unavailable},
                    R#requests{waiting = gb_trees:delete(Sequence, Waiting)});
         {_, {value, {call, Timer, Request} = Call}} ->
-            refund(bytes(Call), R#requests.budget),
+            paxos_kv_entity_budget:refund(bytes(Call), R#requests.budget),
             answer(Request, {error, unavailable},
                    R#requests{inbox = gb_trees:delete(Sequence, Inbox)});
         _ ->
@@ -514,11 +423,11 @@ take_back({_, Sent}, Count, R) ->
     lists:foldl(fun take_back/2, R, lists:sublist(lists:reverse(Sent), Count)).
 
 take_back({Sequence, {cast, _, Bytes} = Cast}, R) ->
-    charge(Bytes, R#requests.budget),
+    paxos_kv_entity_budget:charge(Bytes, R#requests.budget),
     push(Sequence, Cast, R);
 take_back({Sequence, {call, Tag, _} = Call}, #requests{calls = Calls} = R)
   when is_map_key(Tag, Calls) ->
-    charge(bytes(Call), R#requests.budget),
+    paxos_kv_entity_budget:charge(bytes(Call), R#requests.budget),
     push(Sequence, Call, R#requests{calls = maps:remove(Tag, Calls)});
 take_back(_, R) ->
     R.
@@ -551,6 +460,15 @@ has_waiting(#requests{waiting = Waiting}) ->
 -spec is_quiet(requests()) -> boolean().
 is_quiet(#requests{current = Current, casts = Casts, calls = Calls}) ->
     Current =:= undefined andalso Casts =:= 0 andalso map_size(Calls) =:= 0.
+
+refund_all(Entries, #requests{budget = Budget}) ->
+    Refund = fun({_, Accepted}) -> paxos_kv_entity_budget:refund(bytes(Accepted), Budget) end,
+    lists:foreach(Refund, Entries).
+
+bytes({cast, _, Bytes}) ->
+    Bytes;
+bytes({call, _, {_, _, Payload, _}}) ->
+    byte_size(Payload).
 
 start_timer(Sequence, {_, _, _, Deadline}) ->
     erlang:start_timer(paxos_kv_retry:left(Deadline), self(), {request, Sequence}).

@@ -24,7 +24,7 @@
     shutdown := pos_integer(),
     table := paxos_kv_entity_table:table(),
     %% Shared by the requests that wait on this host.
-    budget := paxos_kv_entity_requests:budget(),
+    budget := paxos_kv_entity_budget:budget(),
     %% The number of instances that serve on this host.
     running := atomics:atomics_ref()
 }.
@@ -42,7 +42,7 @@ start_link(#{name := Name} = Options) ->
 -spec init(map()) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
 init(#{name := Name} = Options) ->
     Kind = Options#{table => paxos_kv_entity_table:new(Name),
-                    budget => paxos_kv_entity_requests:budget(),
+                    budget => paxos_kv_entity_budget:new(),
                     running => atomics:new(1, [])},
     {ok,
      {#{strategy => one_for_all, intensity => 0},

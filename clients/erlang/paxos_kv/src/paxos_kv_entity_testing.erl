@@ -62,7 +62,9 @@ fire_alarm(Name, Id) ->
     fire_alarm(Name, Id, ?TIMEOUT).
 
 %% @doc Fires the pending alarm of an entity now, after the requests that are queued, and returns
-%% when the outcome is saved. It starts the entity if necessary, and does not change any clock.
+%% when the outcome is saved. It starts the entity if necessary. In the callback,
+%% paxos_kv_entity:now/0 returns at least the alarm's time.
+%%
 %% The error is `{failed, Text}' after a reply other than ok, and `indeterminate' after a crash.
 -spec fire_alarm(atom(), paxos_kv_entity:id(), timeout()) ->
     ok | {error, no_alarm | {failed, binary()} | paxos_kv_entity:reason()}.

@@ -91,7 +91,7 @@ limit_counts_the_casts_of_a_batch_test_() ->
     end).
 
 host_limits_the_bytes_of_all_inboxes_test() ->
-    New = new(paxos_kv_entity_requests:budget()),
+    New = new(paxos_kv_entity_budget:new()),
     Large = <<0:(1 bsl 20)/unit:8>>,
     Full = accept(lists:duplicate(63, Large), New),
     ?assertMatch({{error, busy}, _}, add(Large, Full)),
@@ -100,14 +100,14 @@ host_limits_the_bytes_of_all_inboxes_test() ->
 
 host_limits_the_requests_of_all_inboxes_test_() ->
     {timeout, 60, fun() ->
-        New = new(paxos_kv_entity_requests:budget()),
+        New = new(paxos_kv_entity_budget:new()),
         [Half | _] = [accept(lists:seq(1, 2048), New) || _ <- lists:seq(1, 32)],
         ?assertMatch({{error, busy}, _}, add(0, Half))
     end}.
 
 every_request_returns_its_budget_test_() ->
     with_instance(fun(Server, _) ->
-        Budget = paxos_kv_entity_requests:budget(),
+        Budget = paxos_kv_entity_budget:new(),
         Monitor = monitor(process, Server),
         Sent = send([1, exit, 2, 3], Server, new(Budget)),
         receive {'DOWN', Monitor, _, _, normal} -> ok end,
@@ -116,7 +116,7 @@ every_request_returns_its_budget_test_() ->
         {3, Dropped} = paxos_kv_entity_requests:drop_casts(paxos_kv_entity_requests:after_exit(Expired)),
         Resent = paxos_kv_entity_requests:advance(Server, infinity, paxos_kv_entity_requests:settle(deliver, Server, Dropped)),
         _ = paxos_kv_entity_requests:settle({reply, {error, ignore}}, undefined, paxos_kv_entity_requests:after_exit(Resent)),
-        ?assertEqual([ok, busy], [paxos_kv_entity_requests:reserve(Bytes, Budget) || Bytes <- [64 bsl 20, 1]])
+        ?assertEqual([ok, busy], [paxos_kv_entity_budget:reserve(Bytes, Budget) || Bytes <- [64 bsl 20, 1]])
     end).
 
 estimate_omits_the_longest_of_the_last_samples_test() ->
@@ -153,13 +153,13 @@ call_with_too_little_time_at_its_turn_is_not_sent_test_() ->
 
 cast_waits_until_the_backlog_fits_the_shutdown_time_test_() ->
     with_instance(fun(Server, _) ->
-        check_backpressure(Server, slow_down(Server, new(paxos_kv_entity_requests:budget(), 10)))
+        check_backpressure(Server, slow_down(Server, new(paxos_kv_entity_budget:new(), 10)))
     end).
 
 cast_waits_for_an_empty_queue_in_a_drain_test_() ->
     with_instance(fun(Server, _) ->
-        Budget = paxos_kv_entity_requests:budget(),
-        ok = paxos_kv_entity_requests:drain(Budget),
+        Budget = paxos_kv_entity_budget:new(),
+        ok = paxos_kv_entity_budget:drain(Budget),
         check_backpressure(Server, new(Budget))
     end).
 
@@ -204,7 +204,7 @@ with_instance(Test) ->
     {spawn, {timeout, 60, fun() ->
         {ok, Server} = gen_server:start(?MODULE, self(), []),
         try
-            Test(Server, new(paxos_kv_entity_requests:budget()))
+            Test(Server, new(paxos_kv_entity_budget:new()))
         after
             exit(Server, kill)
         end

@@ -43,8 +43,10 @@ defmodule PaxosKV.Client.Entity.Testing do
 
   @doc """
   Fires the pending alarm of an entity now, after the requests that are queued, and returns when
-  the outcome is saved. It starts the entity if necessary, and does not change any clock. The error
-  is `{:failed, text}` after a reply other than `:ok`, and `:indeterminate` after a crash.
+  the outcome is saved. It starts the entity if necessary. In the callback,
+  `PaxosKV.Client.Entity.now/0` returns at least the alarm's time.
+
+  The error is `{:failed, text}` after a reply other than `:ok`, and `:indeterminate` after a crash.
   """
   @spec fire_alarm(atom, Entity.id(), timeout) ::
           :ok | {:error, :no_alarm | {:failed, binary} | Entity.reason()}

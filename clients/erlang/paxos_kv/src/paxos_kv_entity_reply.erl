@@ -1,0 +1,39 @@
+%% @private Encodes and sends the replies of hosts and slots.
+-module(paxos_kv_entity_reply).
+
+-export([send/2,
+         send/3]).
+
+%% The maximum size of an encoded reply, in bytes. A Go node closes the connection on twice that.
+-define(MAX_REPLY, 64 * 1024 * 1024).
+
+%% @doc Replies without blocking. A send to a node that has stopped reading suspends the sender,
+%% which then could not handle the loss of the host key.
+-spec send(gen_server:from(), term()) -> ok.
+send({Pid, _} = From, Reply) when node(Pid) =:= node() ->
+    gen_server:reply(From, Reply);
+send(From, Reply) ->
+    _ = spawn(gen_server, reply, [From, Reply]),
+    ok.
+
+%% @doc Like send/2, but gives a result the form that the caller of an operation expects.
+-spec send(gen_server:from(), paxos_kv_entity_route:op() | lookup, {ok | moved | error, term()}) ->
+    ok.
+send(From, Op, Result) ->
+    send(From, format(Op, Result)).
+
+format(lookup, {ok, Server}) ->
+    Server;
+format(lookup, _) ->
+    undefined;
+format(_, {ok, Reply}) ->
+    encode(term_to_binary(Reply));
+format(_, {error, {start_failed, Reason}}) ->
+    {error, {start_failed, paxos_kv_entity_report:describe(Reason)}};
+format(_, Reply) ->
+    Reply.
+
+encode(Binary) when byte_size(Binary) =< ?MAX_REPLY ->
+    {ok, Binary};
+encode(_) ->
+    {error, indeterminate}.
