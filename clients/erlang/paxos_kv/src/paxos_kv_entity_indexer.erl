@@ -22,6 +22,9 @@
 %% and its maximum in milliseconds.
 -define(FULL_POLL_RATIO, 20).
 -define(MAX_FULL_POLL_INTERVAL, 60000).
+%% How long before the previous poll a partial one begins, in milliseconds. A hint that was skipped
+%% because of a slot must be found again when that slot has retired.
+-define(POLL_OVERLAP, 60000).
 %% The minimum interval of a pass or repair in milliseconds, and its minimum ratio to the duration.
 -define(SCAN_INTERVAL, 10000).
 -define(SCAN_RATIO, 100).
@@ -31,7 +34,7 @@
 -define(RETRY_DELAY, 500).
 
 -type activity() :: poll | pass | repair.
-%% A partial poll begins at the time of the previous one. A partial pass skips the entities of other
+%% A partial poll omits the hints that are long overdue. A partial pass skips the entities of other
 %% live hosts, which a full one cannot: the owner in a restored record may not run the entity.
 -type scope() :: full | partial.
 
@@ -45,6 +48,8 @@
     %% The quorum's time at the last poll, and the monotonic time until which polls are partial.
     polled_at = 1 :: pos_integer(),
     partial_until :: integer(),
+    %% The durations of the last full polls. The shortest counts, so that a stall delays no alarm.
+    poll_durations = [0, 0, 0] :: [non_neg_integer(), ...],
     %% The starts for alarms, and the writes that must not delay them.
     wakeups :: paxos_kv_entity_pool:pool(),
     writes :: paxos_kv_entity_pool:pool()
@@ -201,16 +206,18 @@ is_serving(#state{host = Host, members = Members}) ->
 start_job(poll, full, #state{kind = Kind, host = Host}) ->
     paxos_kv_job:start_link(paxos_kv_entity_wakeup, poll, [Kind, Host, 1]);
 start_job(poll, partial, #state{kind = Kind, host = Host, polled_at = PolledAt}) ->
-    paxos_kv_job:start_link(paxos_kv_entity_wakeup, poll, [Kind, Host, PolledAt]);
+    From = max(PolledAt - ?POLL_OVERLAP, 1),
+    paxos_kv_job:start_link(paxos_kv_entity_wakeup, poll, [Kind, Host, From]);
 start_job(pass, _, #state{kind = Kind, host = Host}) ->
     paxos_kv_job:start_link(paxos_kv_entity_wakeup, pass, [Kind, Host]);
 start_job(repair, _, #state{kind = #{name := Name, remember := Remember}}) ->
     paxos_kv_job:start_link(paxos_kv_entity_repair, run, [Name, Remember]).
 
 on_result({poll, full}, {done, {ok, Hints, _}} = Result, Duration, S) ->
-    Interval = min(?FULL_POLL_RATIO * cost(Duration, Hints), ?MAX_FULL_POLL_INTERVAL),
-    Until = paxos_kv_retry:deadline(Interval),
-    on_result({poll, partial}, Result, Duration, S#state{partial_until = Until});
+    Durations = [cost(Duration, Hints) | lists:droplast(S#state.poll_durations)],
+    Interval = min(?FULL_POLL_RATIO * lists:min(Durations), ?MAX_FULL_POLL_INTERVAL),
+    Timed = S#state{partial_until = paxos_kv_retry:deadline(Interval), poll_durations = Durations},
+    on_result({poll, partial}, Result, Duration, Timed);
 on_result({poll, partial}, {done, {ok, Hints, Now}}, Duration, S) ->
     Wakeups = paxos_kv_entity_pool:add_all(tasks(Hints, [], S), S#state.wakeups),
     Delay = max(?POLL_INTERVAL - Duration, 0),
