@@ -46,6 +46,10 @@ func TestElixirGuideStepsWork(t *testing.T) {
 			g.take(example) // the tests of elixirstore_test.go run these
 		}
 
+		// iex would compile too, which can exceed the wait for its prompt on a busy machine.
+		compiled := run("tick", "mix compile")
+		require.NoError(t, compiled.cmd.Wait(), "%s", compiled.printed())
+
 		all := make(map[string]*terminal)
 		iex := func(folder, line string) *terminal {
 			return run(folder, "exec "+strings.Replace(strings.TrimSpace(line), "iex", "iex --cookie "+network.Cookie, 1))
