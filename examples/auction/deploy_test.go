@@ -84,7 +84,7 @@ func (s *service) open(name string, seconds int, nodes ...string) string {
 	return lot
 }
 
-// sellDuringKill closes a lot whose host dies after the charge, and checks that the bidder pays once.
+// sellDuringKill closes a lot whose host dies after the charge. The bidder must pay once.
 func (s *service) sellDuringKill(lot, bidder string, awaitExit func()) {
 	s.t.Helper()
 	s.elixir.Eval("{:ok, 100} = Auction.deposit(%q, 100); {:ok, _} = Auction.bid(%q, %[1]q, 30)", bidder, lot)
