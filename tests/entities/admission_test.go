@@ -57,20 +57,22 @@ func hopelessCallIsRefused(s *scene) {
 	s.call(id, "get").returns("{ok,501}")
 }
 
-// The queue is empty, but less than one service time remains when the running request ends. On a
-// loaded machine the call may instead expire, or arrive too late to wait.
+// The queue is empty, but less than one service time remains when the running request ends. A call
+// may instead expire, or arrive between two requests, so each attempt saves its own number.
 func lateCallIsRefused(s *scene) {
 	s.begin(options{}, s.a)
-	var id string
+	id, attempt := s.id(s.a), 0
+	slow := s.repeat(s.a, math.MaxInt32, s.request(opCall, id, "{held,{sleep,600}}"))
+	s.awaitPasses(s.a, held, id, minSamples+1)
 	await(s, "the result", busy, func() string {
-		id = s.id(s.a)
-		s.repeat(s.caller, minSamples, s.request(opCall, id, "{sleep,1000}")).returns("{ok,ok}")
-		s.cast(id, "{sleep,400}").returns("ok")
-		r := s.request(opCall, id, "add")
-		r.timeout = time.Second
+		attempt++
+		r := s.request(opCall, id, fmt.Sprintf("{each,[{save,%d},{sleep,600}]}", attempt))
+		r.timeout = 600 * time.Millisecond
 		return s.send(s.caller, r).result()
 	})
-	s.call(id, "get").returns("{ok,0}")
+	s.a.set(enough, id, true)
+	slow.returns("{ok,ok}")
+	require.NotEqual(s, fmt.Sprintf("{ok,%d}", attempt), s.call(id, "load").result())
 }
 
 func expiredCallIsNotBegun(s *scene) {

@@ -68,8 +68,8 @@ func TestScenarios(t *testing.T) {
 			s := startStore(t)
 			nodes := scene{store: s.Store(0), cluster: s.Cluster,
 				caller: assigned.caller(t, s, "caller", 0), a: assigned.a(t, s, "a", 1), b: assigned.b(t, s, "b", 2)}
-			play(t, nodes, slices.Concat(lifecycleScenarios, storeScenarios, moveScenarios, plannedScenarios, singletonScenarios))
-			playTogether(t, nodes, slices.Concat(alarmScenarios, wakeScenarios, versionScenarios, admissionScenarios, deleteScenarios))
+			play(t, nodes, slices.Concat(lifecycleScenarios, storeScenarios, moveScenarios, plannedScenarios, singletonScenarios, deleteScenarios))
+			playTogether(t, nodes, slices.Concat(alarmScenarios, wakeScenarios, versionScenarios, admissionScenarios))
 			play(t, nodes, failureScenarios)
 		})
 	}

@@ -32,8 +32,10 @@ func alarmAfterIdleStop(s *scene) {
 	s.setAlarm(distant, nextHour)
 	s.awaitRunning(s.a, 0)
 	// On a loaded machine the alarm may be almost due when it is saved.
+	delay := afterSleep
 	expect.Eventually(s, "an entity that stops before its alarm", func() bool {
-		id, at := s.id(s.a), after(afterSleep)
+		id, at := s.id(s.a), after(delay)
+		delay *= 2
 		s.setAlarm(id, at)
 		s.awaitFired(s.a, id, at, 1)
 		s.awaitRecord(id, "{idle,1}")
