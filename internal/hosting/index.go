@@ -34,12 +34,6 @@ const (
 	alarmPollInterval = time.Second
 	// alarmLookahead is how early a poll starts an entity, whose instance awaits the exact time.
 	alarmLookahead = 1500 * time.Millisecond
-	// fullPollFactor is the time between full polls in durations of the last one, up to
-	// maxFullPollInterval. They are slow while a member is down, because deleted hints then stay in
-	// the indexes of the others.
-	fullPollFactor      = 20
-	maxFullPollInterval = time.Minute
-
 	// maxAlarmStarts limits the entities that polls are starting.
 	maxAlarmStarts = 8 * maxConcurrent
 
@@ -80,8 +74,7 @@ func (t *tenure) restartRemembered(ctx context.Context) {
 	})
 }
 
-// pollAlarms starts the entities whose alarms are almost due, until ctx is canceled. A full poll
-// begins at the first alarm, and any other at the time of the previous poll.
+// pollAlarms starts the entities whose alarms are almost due, until ctx is canceled.
 func (t *tenure) pollAlarms(ctx context.Context) {
 	h := t.host
 	// A slow Init must not delay the next poll.
@@ -96,23 +89,19 @@ func (t *tenure) pollAlarms(ctx context.Context) {
 		return nil
 	}
 
-	var previous, nextFull time.Time
+	var plan pollPlan
 	var placement *members
 	for ctx.Err() == nil {
 		began, now, current := time.Now(), h.now(), h.members.Load()
-		from := previous.UnixMilli()
-		isFull := hasFailed.Swap(false) || current != placement || began.After(nextFull) || now.Before(previous)
-		if isFull {
-			from = firstAlarmTime
-		}
+		from := plan.begin(now, hasFailed.Swap(false) || current != placement)
 		err := t.visitHints(ctx, from, now.Add(alarmLookahead).UnixMilli(), start)
 		took := time.Since(began)
 		if err != nil {
 			hasFailed.Store(true)
-		} else if isFull {
-			nextFull = began.Add(min(fullPollFactor*took, maxFullPollInterval))
+		} else if from == firstAlarmTime {
+			plan.endFull(took)
 		}
-		previous, placement = now, current
+		placement = current
 		sleep.For(ctx, max(alarmPollInterval-took, alarmPollInterval/4))
 	}
 }
