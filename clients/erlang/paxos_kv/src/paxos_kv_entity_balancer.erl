@@ -21,12 +21,16 @@
 -define(SLOW_MOVE, 1000).
 %% The delay after a failed watch, in milliseconds.
 -define(RETRY_DELAY, 500).
+%% The interval at which the watch's store node is compared with the selected one, in milliseconds.
+-define(NODE_CHECK_INTERVAL, 1000).
 
 -record(state, {
     kind :: paxos_kv_entity_sup:kind(),
     host :: pid(),
     draining = false :: boolean(),
     watch :: pid() | undefined,
+    %% The store node that was selected when the watch began.
+    watched_node :: node() | undefined,
     members :: paxos_kv_entity_members:members(),
     %% The serving hosts in the last complete copy of the host keys.
     hosts = [] :: paxos_kv_entity_members:versions(),
@@ -60,6 +64,7 @@ init(#{name := Name, table := Table} = Kind) ->
     process_flag(trap_exit, true),
     ok = paxos_kv_entity_table:set_server(Table, balancer, self()),
     self() ! watch,
+    self() ! check_node,
     {ok, #state{kind = Kind,
                 host = whereis(Name),
                 members = paxos_kv_entity_members:new(Name),
@@ -80,6 +85,9 @@ handle_cast(_, S) ->
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
 handle_info(watch, S) ->
     {noreply, watch(S)};
+handle_info(check_node, S) ->
+    _ = erlang:send_after(?NODE_CHECK_INTERVAL, self(), check_node),
+    {noreply, follow_node(paxos_kv_finder:selected(), S)};
 %% All keys follow in any case, and a new watch may reach an upgraded node that selects them.
 handle_info({paxos_kv, Watch, missed}, #state{watch = Watch} = S) ->
     ok = paxos_kv_watcher:stop(Watch),
@@ -105,13 +113,24 @@ handle_info(_, S) ->
 %% Hosts
 
 watch(#state{kind = #{name := Name}} = S) ->
+    Node = paxos_kv_finder:selected(),
     case paxos_kv_entity_members:watch(Name) of
         {ok, Watch} ->
             _ = erlang:monitor(process, Watch),
-            S#state{watch = Watch, members = paxos_kv_entity_members:new(Name)};
+            S#state{watch = Watch,
+                    watched_node = Node,
+                    members = paxos_kv_entity_members:new(Name)};
         {error, _} ->
             watch_later(S) % the host logs why the store is unreachable
     end.
+
+%% A watch stays on a connected node that has lost its quorum, and then gets no events.
+follow_node(Node, #state{watch = Watch, watched_node = Watched, draining = false} = S)
+  when is_pid(Watch), Node =/= undefined, Node =/= Watched ->
+    ok = paxos_kv_watcher:stop(Watch),
+    watch(S);
+follow_node(_, S) ->
+    S.
 
 watch_later(S) ->
     _ = erlang:send_after(paxos_kv_jitter:apply_to(?RETRY_DELAY), self(), watch),

@@ -16,6 +16,7 @@
 -export([start_link/0,
          find/2,
          find/3,
+         selected/0,
          subscribe/1,
          unsubscribe/1]).
 
@@ -73,7 +74,7 @@ find(#{at := Node}, Timeout) ->
 -spec find(node() | undefined, once | retry, timeout()) ->
     {ok, node()} | {error, no_node | not_started}.
 find(Lost, How, Timeout) ->
-    case persistent_term:get(?NODE, undefined) of
+    case selected() of
         Node when Node =/= undefined, Node =/= Lost ->
             {ok, Node};
         _ ->
@@ -87,6 +88,11 @@ find(Lost, How, Timeout) ->
                  Timeout,
                  no_node)
     end.
+
+%% @doc Returns the node that receives requests now, without a search.
+-spec selected() -> node() | undefined.
+selected() ->
+    persistent_term:get(?NODE, undefined).
 
 %% @doc Subscribes a process to quorum_reached and quorum_lost.
 -spec subscribe(pid()) -> ok | {error, timeout | not_started}.
