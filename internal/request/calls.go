@@ -171,3 +171,8 @@ func PlainResizeCall(size int) Call { return toCluster("resize_cluster", size) }
 func ResizeCall(size int) Call {
 	return Call{Changes: true, service: driver.ClusterName, head: tagged("resize_cluster", size)}
 }
+
+// DeleteEntityCall is {delete, Id}, for the host of a kind of entities.
+func DeleteEntityCall(kind etf.Atom, id string) Call {
+	return PlainCall(string(kind), etf.Tuple{etf.Atom("delete"), []byte(id)})
+}

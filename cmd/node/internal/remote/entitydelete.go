@@ -66,7 +66,7 @@ func (c *Cluster) sendDelete(ctx context.Context, node string, e Entity) error {
 	if err := c.Reach(ctx, node, 1); err != nil {
 		return fmt.Errorf("cannot connect to %s (%w); if EPMD does not list it, run the command in the shell of a node", node, err)
 	}
-	_, err := c.Ask(ctx, node, request.PlainCall(string(e.Kind), etf.Tuple{etf.Atom("delete"), []byte(e.ID)}))
+	_, err := c.Ask(ctx, node, request.DeleteEntityCall(e.Kind, e.ID))
 	if err == nil {
 		return nil
 	}
