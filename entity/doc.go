@@ -53,15 +53,15 @@
 //     up to the first string, or else the first field. A sole element must keep all its strings.
 //
 // Otherwise, or if the result would exceed the limit of a value, the save succeeds without them,
-// which the host logs and counts. Without an ID, an element that takes over all values of another one
-// counts as that one. So give the elements of a slice an ID, or use a map.
+// which the host logs and counts. Without an ID, an element that takes over all values of another
+// one counts as that one. So give the elements of a slice an ID, or use a map.
 //
 // A struct that Go adds has no __struct__, unless it has an etf.Atom with that tag.
 //
 // # Errors
 //
-// After an [Error], a typed entity is unchanged, but the requests that its handler has sent may have
-// taken effect. The other errors are those of the delivery.
+// After an [Error], a typed entity is unchanged, but the requests that its handler has sent may
+// have taken effect. The other errors are those of the delivery.
 //
 // After paxoskv.ErrIndeterminate, one instance may have handled the request, and after term.ErrMisfit one has. After any
 // other error none has, so it is safe to repeat the request: [ErrUnavailable], [ErrStartFailed], [ErrIgnore],

@@ -21,8 +21,8 @@ type Error etf.Atom
 
 func (e Error) Error() string { return string(e) }
 
-// The errors that every [Type] can return. Test for them with errors.Is. Like any [Error], they mean
-// that the entity's state and alarm are unchanged.
+// The errors that every [Type] can return. Test for them with errors.Is. Like any [Error], they
+// mean that the entity's state and alarm are unchanged.
 const (
 	// ErrFailed: the handler has panicked, has returned an error that is no [Error], or has left a
 	// state or an alarm that cannot be saved. The error has only the text of the cause, so that it

@@ -24,8 +24,8 @@ const (
 	// idleWindowFactor is the duration of a measurement of idle nodes, in units of the flag -each.
 	// By default it is the longest interval between a host's full polls.
 	idleWindowFactor = 60
-	// censusWaitFactor is the delay before it, in the same unit. The status page counts all keys once
-	// more, up to 20 s after the last write.
+	// censusWaitFactor is the delay before it, in the same unit. The status page counts all keys
+	// once more, up to 20 s after the last write.
 	censusWaitFactor = 30
 )
 

@@ -35,7 +35,8 @@ type entityOrder struct {
 	AwaitHints int
 	// Increment calls each entity of a range once. Finish also makes it exit.
 	Increment, Finish idRange
-	// Alarms writes sleeping entities, and Delays requests the delays of the alarms that have fired.
+	// Alarms writes sleeping entities, and Delays requests the delays of the alarms that have
+	// fired.
 	Alarms *alarmBatch
 	Delays bool
 	// FreeMemory does the work that the Go runtime would do in the background after a bulk load.

@@ -14,7 +14,8 @@ import (
 // beside a caller that crashes it. They run in that node's process.
 
 const (
-	// serviceTime is how long a slowRequest sleeps. The entity, not the machine, thus limits the rate.
+	// serviceTime is how long a slowRequest sleeps. The entity, not the machine, thus limits the
+	// rate.
 	serviceTime = 10 * time.Millisecond
 	// loadCallers is the number of closed-loop clients, which keep requests queued at all times.
 	loadCallers = 8

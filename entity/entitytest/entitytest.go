@@ -19,8 +19,8 @@ import (
 // ErrNoAlarm is the result of [FireAlarm] for an entity without a pending alarm.
 var ErrNoAlarm = errors.New("no alarm is pending")
 
-// Stop stops an entity as if it were idle, and waits until it has stopped. It keeps its state and its
-// alarm, so the next request shows what it has saved. For an entity.Type, pass its Kind.
+// Stop stops an entity as if it were idle, and waits until it has stopped. It keeps its state and
+// its alarm, so the next request shows what it has saved. For an entity.Type, pass its Kind.
 func Stop(ctx context.Context, on entity.Local, kind entity.Kind, id string) error {
 	if _, isWorld := on.(*World); isWorld {
 		return nil // its instances stop after every request

@@ -34,7 +34,8 @@ var (
 		c.Delete()
 		return nil, nil
 	})
-	// relay calls the journals with the given ids through one another. The last one casts to itself.
+	// relay calls the journals with the given ids through one another. The last one casts to
+	// itself.
 	relay entity.Method[[]string, any]
 )
 

@@ -21,8 +21,8 @@ var (
 type Account struct {
 	// Balance is negative if the bidder owes money.
 	Balance int `etf:"balance"`
-	// Lots has the ids of the lots that were charged. They are not in Requests, because an alarm can
-	// be repeated after any number of other requests.
+	// Lots has the ids of the lots that were charged. They are not in Requests, because an alarm
+	// can be repeated after any number of other requests.
 	Lots     []string       `etf:"lots"`
 	Requests RecentRequests `etf:"requests"`
 }

@@ -1,5 +1,6 @@
-// Package handlerenv separates the handlers of typed entities from the place where they run, so that
-// package entitytest can run them without a cluster, and package entity exports nothing for that.
+// Package handlerenv separates the handlers of typed entities from the place where they run, so
+// that package entitytest can run them without a cluster, and package entity exports nothing for
+// that.
 package handlerenv
 
 import (
@@ -17,8 +18,8 @@ type Host interface {
 	// Load decodes the saved state, if any, in the mode statemerge.Elixir.
 	Load(v any) error
 	// Commit saves a state, which has the given encoding in that mode. A nil alarm keeps the saved
-	// one, and the zero time cancels it. After an error of Commit or Erase, either nothing is saved,
-	// or the instance is killed and its reply is discarded.
+	// one, and the zero time cancels it. After an error of Commit or Erase, either nothing is
+	// saved, or the instance is killed and its reply is discarded.
 	Commit(state any, encoded term.Raw, alarm *time.Time) error
 	Erase() error
 	Alarm() time.Time

@@ -20,7 +20,8 @@ const (
 type pollPlan struct {
 	// previous is the quorum's time at the last poll, and nextFull is when a full one is due.
 	previous, nextFull time.Time
-	// durations are those of the last full polls. Only the shortest counts, so a stall has no effect.
+	// durations are those of the last full polls. Only the shortest counts, so a stall has no
+	// effect.
 	durations [3]time.Duration
 }
 

@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// minRetryDelay and maxRetryDelay bound the delay before a store operation is repeated, before jitter.
+	// minRetryDelay and maxRetryDelay bound the delay before a store operation is repeated, before
+	// jitter.
 	minRetryDelay, maxRetryDelay = 10 * time.Millisecond, 500 * time.Millisecond
 )
 
@@ -59,7 +60,8 @@ func (k bucketKeys) get(ctx context.Context, key etf.Term) (bucket.Answer, error
 	return bucket.Read(ctx, k.bucket, bucket.Query{Key: key})
 }
 
-// put fails while the cluster refuses swaps, because the record could be neither saved nor released.
+// put fails while the cluster refuses swaps, because the record could be neither saved nor
+// released.
 func (k bucketKeys) put(ctx context.Context, key, value etf.Term) (bucket.Answer, error) {
 	if err := k.bucket.Store().RequireSwaps(ctx, driver.Retry); err != nil {
 		return bucket.Answer{}, err
@@ -80,7 +82,8 @@ func (k bucketKeys) replica(key etf.Term) *paxos.Entry { return k.bucket.Replica
 
 // records is one tenure's access to the records of its kind.
 type records struct {
-	// ctx is canceled when the instances of the tenure are killed. Operations are repeated until then.
+	// ctx is canceled when the instances of the tenure are killed. Operations are repeated until
+	// then.
 	ctx       context.Context
 	store     keys
 	kind      etf.Term
@@ -114,8 +117,8 @@ func (rs *records) throttled(f func() error) error {
 	}
 }
 
-// retry repeats an operation until its result is definite, or the tenure is over. uncertain reports that an earlier attempt
-// may have taken effect.
+// retry repeats an operation until its result is definite, or the tenure is over. uncertain reports
+// that an earlier attempt may have taken effect.
 func (rs *records) retry(operation func() (bucket.Answer, error)) (a bucket.Answer, uncertain bool, err error) {
 	for delay := minRetryDelay; rs.ctx.Err() == nil; delay = min(2*delay, maxRetryDelay) {
 		a, err = operation()
@@ -183,10 +186,12 @@ func (rs *records) holdsKey(o owner) (bool, error) {
 	return err == nil && a.Since().Counter == o.Token, err
 }
 
-// mayReplace returns nil if the tenure may take a record from an owner that the caller has just read.
+// mayReplace returns nil if the tenure may take a record from an owner that the caller has just
+// read.
 func (rs *records) mayReplace(previous owner) error {
 	if rs.singleton {
-		// A singleton claims late, perhaps after a successor has come and gone. If it has the lock, no other owner does.
+		// A singleton claims late, perhaps after a successor has come and gone. If it has the lock,
+		// no other owner does.
 		held, err := rs.holdsKey(rs.owner)
 		if err == nil && !held {
 			err = fmt.Errorf("%w: the lock of the singleton is lost", status.ErrErased)

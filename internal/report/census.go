@@ -14,8 +14,8 @@ import (
 const (
 	// censusMaxAge is the age at which the next report starts a new census.
 	censusMaxAge = 10 * time.Second
-	// idleCensusMaxAge replaces it while the acceptor appears unchanged. The status page, probes and
-	// scrapes request reports all the time, and must not keep an idle node scanning its keys.
+	// idleCensusMaxAge replaces it while the acceptor appears unchanged. The status page, probes
+	// and scrapes request reports all the time, and must not keep an idle node scanning its keys.
 	idleCensusMaxAge = 30 * time.Minute
 )
 

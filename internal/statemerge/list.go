@@ -8,8 +8,9 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// An element of a list has no key, so its predecessor is inferred. Unknown fields on another element
-// would be an undetected error, whereas their loss is reported. So an element in doubt has none.
+// An element of a list has no key, so its predecessor is inferred. Unknown fields on another
+// element would be an undetected error, whereas their loss is reported. So an element in doubt has
+// none.
 
 // none is the predecessor of an element without one.
 const none = -1
@@ -194,9 +195,9 @@ func (l *matching) identity() func(old, next int) bool {
 	}
 }
 
-// leadingFields returns the fields that identify a struct without a unique ID: those up to its first
-// string, or else the first one. Their uniqueness proves nothing in a list of one element, so all
-// strings count there.
+// leadingFields returns the fields that identify a struct without a unique ID: those up to its
+// first string, or else the first one. Their uniqueness proves nothing in a list of one element, so
+// all strings count there.
 func (l *matching) leadingFields() (fields []int) {
 	p, hasString := l.element.target(), false
 	for i, name := range p.names {

@@ -47,8 +47,8 @@ func (m *merger) survey(p *position, stored any) (hasUnknown bool) {
 	return hasUnknown
 }
 
-// keeps reports whether a save keeps a stored field that the struct at p lacks. Code that has loaded
-// the field into another variable knows it, and drops it on purpose.
+// keeps reports whether a save keeps a stored field that the struct at p lacks. Code that has
+// loaded the field into another variable knows it, and drops it on purpose.
 func (m *merger) keeps(p *position, name string) bool {
 	return name == structKey || !m.dropUnknown && len(p.othersAt(name)) == 0
 }

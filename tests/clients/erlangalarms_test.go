@@ -33,7 +33,8 @@ func checkAlarms(t *testing.T, e *beam.Node) {
 	checkAlarmCanceledInMailbox(t, e)
 }
 
-// The reply ok ends an alarm even if the instance exits with it, unless the callback has set it again.
+// The reply ok ends an alarm even if the instance exits with it, unless the callback has set it
+// again.
 func checkAlarmWithExit(t *testing.T, e *beam.Node) {
 	beam.Evals(t, e, [][2]string{
 		{`Set(<<"a">>, Far, {stop, normal, fun() -> ok end}), {Fire(<<"a">>), Record(timed, <<"a">>)}`, "{ok,{ok,{idle,0}}}"},

@@ -57,7 +57,8 @@ func TestErlangHostReadsNoFinishedOrSleepingEntity(t *testing.T) {
 	beam.AwaitEval(t, a, "{tally:local(fresh), tally:local(used)}", "{10,10}")
 	a.Eval("Polls = fun() -> reads:listings({paxos_kv_entity_due, sleeping}) end, Before = Polls(), ok")
 	beam.AwaitEval(t, a, "Polls() >= max(Before + 1, 2)", "true")
-	// The join and the failover read a record and a hint for each running entity. A poll reads one hint.
+	// The join and the failover read a record and a hint for each running entity. A poll reads one
+	// hint.
 	require.Equal(t, "[20,20,1]", a.Eval("[reads:keys(Kind) || Kind <- [fresh, used, sleeping]]"))
 }
 

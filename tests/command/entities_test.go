@@ -199,7 +199,8 @@ func entityState(t *testing.T, c *cluster.Cluster, kind, id string) string {
 	return row.State
 }
 
-// The hosts of the new cluster are running when the backup is restored. The old cluster's tokens were a day ahead of the clock.
+// The hosts of the new cluster are running when the backup is restored. The old cluster's tokens
+// were a day ahead of the clock.
 func TestEntitiesStartAgainAfterRestore(t *testing.T) {
 	eachHost(t, func(t *testing.T, startHost hostStarter) {
 		old, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
@@ -240,7 +241,8 @@ func TestEntitiesStartAgainAfterRestore(t *testing.T) {
 			require.Greater(t, token, e.token, e.id)
 		}
 
-		// A running instance keeps its memory after an overwrite, but can no longer change the record.
+		// A running instance keeps its memory after an overwrite, but can no longer change the
+		// record.
 		h.add(remembered, "alice")
 		_, before := h.read(remembered, "alice")
 		cluster.OnFirst(t, c, 0, backup, "restore", "--overwrite")

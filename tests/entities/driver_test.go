@@ -78,8 +78,8 @@ const (
 	later       point = "later"
 	ignored     point = "ignored"
 	inAlarm     point = "alarm"
-	// alarmFails and alarmCrashes select the result of the alarm. With alarmRepeats it sets the same
-	// time again, until the count is 3.
+	// alarmFails and alarmCrashes select the result of the alarm. With alarmRepeats it sets the
+	// same time again, until the count is 3.
 	alarmFails   point = "alarm_fails"
 	alarmCrashes point = "alarm_crashes"
 	alarmRepeats point = "alarm_repeats"

@@ -1,5 +1,5 @@
-// Package hooks gives the nodes of the chaos suite wrong clocks, and disks that can lose power. Both
-// modes of the suite use all edits, so that they share one build of the standard library.
+// Package hooks gives the nodes of the chaos suite wrong clocks, and disks that can lose power.
+// Both modes of the suite use all edits, so that they share one build of the standard library.
 package hooks
 
 import (
@@ -11,16 +11,18 @@ import (
 
 const goRoot = overlay.GoRoot
 
-// Edits are the edits that every run makes: production code has no hooks for tests. They change Go itself.
+// Edits are the edits that every run makes: production code has no hooks for tests. They change Go
+// itself.
 //
-// time.Now reads from a file, which the run writes, how far the clock is off. As in a real jump of the clock,
-// the monotonic part of a time stays the same.
+// time.Now reads from a file, which the run writes, how far the clock is off. As in a real jump of
+// the clock, the monotonic part of a time stays the same.
 //
-// A killed process loses nothing that it has written, because the kernel has it. A power cut loses what was
-// not synced to the disk. So nodes keep a journal beside each file that they write at an offset, as a database
-// does. The journal has the old content of each place that was written, and is emptied by each successful
-// sync. After the node was killed, the run can undo what a power cut would have lost: all of it, or random
-// sectors. Creating, renaming and extending a file are treated as durable at once.
+// A killed process loses nothing that it has written, because the kernel has it. A power cut loses
+// what was not synced to the disk. So nodes keep a journal beside each file that they write at an
+// offset, as a database does. The journal has the old content of each place that was written, and
+// is emptied by each successful sync. After the node was killed, the run can undo what a power cut
+// would have lost: all of it, or random sectors. Creating, renaming and extending a file are
+// treated as durable at once.
 var Edits = []overlay.Edit{
 	{goRoot + "src/time/time.go", "	sec, nsec, mono := runtimeNow()\n	if mono == 0 {\n", `	sec, nsec, mono := runtimeNow()
 	if clockOffset != nil {
