@@ -32,7 +32,7 @@ go() {
 	done
 	[ "$1 $2" != "run ./cmd/node" ] || ./node "${@:3}"
 }
-cd() { [[ $made == "$1" ]] || [ -d "$ROOT/$1" ] || fail "cd $1: no such directory"; }
+cd() { [[ $made == "$1" ]] || [ -d "$ROOT/$1" ] || [ -d "$ROOT/$PAGE_DIR/$1" ] || fail "cd $1: no such directory"; }
 mkdir() { made=$1; }
 git() { [ "$1" != clone ] || made=${2##*/}; }
 for other in apt-get cp curl docker erl grep iex kill kubectl mix mv npx openssl readlink sha256sum sleep sudo ./job; do eval "$other() { :; }"; done
@@ -54,7 +54,8 @@ func TestDocumentedCommandsExist(t *testing.T) {
 	for _, b := range append(blocks(t, "sh"), inline(t)...) {
 		faults := filepath.Join(t.TempDir(), "faults")
 		cmd := exec.Command("bash", "-c", rehearsal+b.code+"\nwait")
-		cmd.Env = append(os.Environ(), "NODE="+program, "TOOLS="+tools, "ROOT="+top, "FAULTS="+faults)
+		cmd.Env = append(os.Environ(), "NODE="+program, "TOOLS="+tools, "ROOT="+top, "FAULTS="+faults,
+			"PAGE_DIR="+filepath.Dir(b.page))
 		cmd.Dir = t.TempDir()
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s: %s\n%s", b.page, out, b.code)
