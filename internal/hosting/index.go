@@ -134,12 +134,15 @@ func (t *tenure) visitHints(ctx context.Context, from, to int64, start func(id s
 // is unknown to its instance on this host.
 func (t *tenure) mustCheck(hint entitykey.Hint) bool {
 	h := t.host
-	isHome := h.members.Load().place(hint.ID, anyVersion) == h.self
 	h.mu.Lock()
-	defer h.unlock()
 	s := t.slots[hint.ID]
-	if s == nil || s.instance == nil || !hint.IsAlarm() {
-		return s == nil && isHome
+	if s == nil {
+		h.unlock()
+		return h.members.Load().place(hint.ID, anyVersion) == h.self
+	}
+	defer h.unlock()
+	if s.instance == nil || !hint.IsAlarm() {
+		return false
 	}
 	s.instance.arm() // the estimate of the time may have changed since its timer was started
 	return s.record.meta().Alarm.Hint(hint.ID) != hint

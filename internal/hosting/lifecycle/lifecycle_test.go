@@ -50,10 +50,10 @@ func TestTable(t *testing.T) {
 			{Misplaced, None, Serving, Deliver}, {Quiet, Stop, Stopping, Queue}, {Crashed, ReleaseIdle, Releasing, Queue}, leave}},
 		"crash before the move": {remembered, []step{claim, start, serve,
 			{Misplaced, None, Serving, Deliver}, {Crashed, ReleaseWanted, Releasing, Queue}, leave}},
-		"exit with casts": {Machine{Backlog: Shrinking}, []step{claim, start, serve, {Exited, Claim, Claiming, Queue}, start, serve}},
-		"exit with casts during a move": {Machine{Backlog: Shrinking}, []step{claim, start, serve,
+		"exit with casts": {Machine{HasCasts: true, Progressed: true}, []step{claim, start, serve, {Exited, Claim, Claiming, Queue}, start, serve}},
+		"exit with casts during a move": {Machine{HasCasts: true, Progressed: true}, []step{claim, start, serve,
 			{Evicted, Stop, Stopping, Queue}, {Exited, Claim, Claiming, Queue}, start, {Started, Stop, Stopping, Queue}}},
-		"casts without progress": {Machine{Backlog: Stalled}, []step{claim, start, serve,
+		"casts without progress": {Machine{HasCasts: true}, []step{claim, start, serve,
 			{Crashed, Wait, BackingOff, Queue}, {Evicted, None, BackingOff, Queue}, {Waited, Claim, Claiming, Queue}}},
 		"crash": {Machine{}, []step{claim, start, serve, {Crashed, ReleaseIdle, Releasing, Queue},
 			{Released, Wait, BackingOff, Queue}, {Waited, Remove, Absent, ReplyUnavailable}}},
@@ -137,16 +137,16 @@ func (w world) after(t *testing.T, e Event) world {
 	case Claimed, Released:
 		w.owns, w.pending = e == Claimed, None
 	case Started:
-		w.started, w.Backlog = true, NoBacklog
+		w.started, w.HasCasts = true, false
 	case KeyLost:
 		w.lost = true
 	case OwnedElsewhere, Ignored:
-		w.pending, w.Backlog = None, NoBacklog
+		w.pending, w.HasCasts = None, false
 		w.owns = w.owns && e == Ignored
 	case StartFailed, Exited, Crashed, Waited:
 		w.started, w.pending = false, None
 	}
-	hasCasts := w.Backlog != NoBacklog
+	hasCasts := w.HasCasts
 	if e == Dismissed && w.state == BackingOff {
 		w.pending = None // the next action stops the timer
 	}
@@ -154,8 +154,8 @@ func (w world) after(t *testing.T, e Event) world {
 	switch a := w.Step(e, 0); a {
 	case Dismiss:
 		require.True(t, w.pending == None && w.owns && !w.lost, "a dismissal without the record: %+v", w)
-		require.NotEqual(t, Shrinking, w.Backlog, "a dismissal before the casts: %+v", w)
-		w.pending, w.Backlog = a, NoBacklog
+		require.False(t, hasCasts && w.Progressed, "a dismissal before the casts: %+v", w)
+		w.pending, w.HasCasts = a, false
 	case Claim, Start, ReleaseIdle, ReleaseWanted, Wait:
 		require.Equal(t, None, w.pending, "two actions at a time: %+v", w)
 		require.False(t, w.lost, "an action without the host key: %+v", w)
@@ -194,7 +194,8 @@ func TestInvariantsHoldInEveryOrderOfEvents(t *testing.T) {
 			queue = append(queue, w.after(t, e))
 		}
 		if w.started && !w.Once { // the instance may leave casts
-			for _, w.Backlog = range []Backlog{Shrinking, Stalled} {
+			w.HasCasts = true
+			for _, w.Progressed = range []bool{true, false} {
 				queue = append(queue, w.after(t, Exited), w.after(t, Crashed))
 			}
 		}
