@@ -267,8 +267,8 @@ after_instance(Cause, #life{backlog = none} = L) ->
 after_instance(_, #life{backlog = Backlog, progressed = Progressed} = L)
   when Backlog =:= shrinking; Progressed ->
     claim(L);
-%% Casts that no instance begins must not prevent a delete.
-after_instance(_, #life{order = delete} = L) ->
+%% Casts that no instance begins must not prevent a delete or a stop.
+after_instance(_, #life{order = Order} = L) when Order =/= none ->
     release(ordered, L);
 after_instance(Cause, #life{backlog = stalled, mode = Mode} = L) ->
     back_off(L#life{cause = Cause, wanted = Mode =:= remembered}).

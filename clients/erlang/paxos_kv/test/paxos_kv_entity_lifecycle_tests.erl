@@ -56,6 +56,7 @@ table_test_() ->
          [claimed, started, {order, delete}, {backlog, shrinking}, Crash, claimed, started, {backlog, none}, {exited, shutdown}],
          [start, serve, stop, claim, start, serve, stop, delete], wait},
         {"casts that make no progress do not prevent a delete", on_demand, [claimed, {backlog, stalled}, {order, delete}, Crash], [start, delete], wait},
+        {"casts that make no progress do not prevent a stop", on_demand, [claimed, {backlog, stalled}, {order, stop}, Crash], [start, {release, idle}], wait},
         {"a delete goes to a live owner", on_demand, [{order, delete}, {owned, self()}],
          [{retire, false}, {answer_orders, {moved, self()}}], {reply, {moved, self()}}},
         {"a loss during a delete is indeterminate", on_demand, [{order, delete}, claimed, {lost, erased}],
