@@ -119,7 +119,7 @@ fuzz: ## every fuzz target for FUZZTIME
 bench: ## compares the store with hashicorp/raft and etcd; writes docs/benchmarks.md, the charts and the tables of docs/performance.md and README.md; 42 minutes, as root
 	cd bench/peers && $(GO) run . -docs ../../docs
 
-bench-entities: ## the entities only; rewrites their tables, and keeps the other results; 10 minutes, 10 GB of memory
+bench-entities: ## the entities only; rewrites their tables, and keeps the other results; 11 minutes, 10 GB of memory
 	cd bench/peers && $(GO) run . -stores PaxosKV -only '^entities' -docs ../../docs -parts entity
 
 bench-http: ## the requests over HTTP beside etcd's JSON gateway; rewrites their tables, and keeps the other results; 3 minutes
