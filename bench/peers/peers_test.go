@@ -218,7 +218,8 @@ func TestRunGoesOn(t *testing.T) {
 
 	t.Setenv(repairedEnv, "1")
 	require.NoError(t, o.run(t.Context()))
-	require.NotContains(t, page(), "failed")
+	require.NotContains(t, page(), "These measurements failed")
+	require.NotContains(t, page(), "| faulty | failed |")
 	second, err := openResults(allContenders, o.results)
 	require.NoError(t, err)
 	require.Len(t, second.rows, 1+2*3)
