@@ -14,7 +14,6 @@
 
 -export_type([life/0,
               mode/0,
-              backlog/0,
               event/0,
               action/0,
               policy/0]).
@@ -29,11 +28,6 @@
 -type cause() ::
     none | idle | ordered | moved | exited | crashed | ignored | {failed, Reason :: term()} |
     {owned, pid()} | {lost, Reason :: term()}.
-
-%% The acknowledged casts that earlier instances have left. They cannot move, because newer requests
-%% could overtake them, so the host keeps the record and starts a successor. shrinking: the last
-%% instance has begun a request, so restarts without a delay cannot loop.
--type backlog() :: none | shrinking | stalled.
 
 %% The requests that end an entity's run. Each slot replies to all of its orders together.
 -type order() :: stop | delete.
@@ -50,7 +44,10 @@
     %% move: the entity has to leave now, as in a drain. misplaced: it belongs on a host that has
     %% joined, and leaves once its instance is quiet, with no callback, cast or call in progress.
     move | misplaced | quiet |
-    released | backoff_over | request | idle | {backlog, backlog()} | {lost, Reason :: term()}.
+    %% Whether earlier instances have left acknowledged casts. Those cannot move, because newer
+    %% requests could overtake them, so the host keeps the record and starts a successor.
+    {has_casts, boolean()} |
+    released | backoff_over | request | idle | {lost, Reason :: term()}.
 
 -type action() ::
     %% inspect succeeds like a claim, but only if the record already names this host.
@@ -74,7 +71,7 @@
     leaving = false :: boolean(),
     %% A move waits for the event quiet.
     misplaced = false :: boolean(),
-    backlog = none :: backlog(),
+    has_casts = false :: boolean(),
     %% After the last release, the entity has to start without a request.
     wanted = false :: boolean(),
     %% A request has arrived since the last instance ended.
@@ -144,8 +141,8 @@ next({lost, Reason}, #life{phase = Phase} = L) when ?HAS_INSTANCE(Phase) ->
     {[abort], L#life{phase = lost, cause = {lost, Reason}}};
 next({lost, Reason}, #life{phase = Phase} = L) when Phase =/= lost ->
     after_loss(L#life{cause = {lost, Reason}});
-next({backlog, Backlog}, L) ->
-    {[], L#life{backlog = Backlog}};
+next({has_casts, HasCasts}, L) ->
+    {[], L#life{has_casts = HasCasts}};
 next(progressed, L) ->
     {[], L#life{progressed = true}};
 next(awaited, L) ->
@@ -169,13 +166,13 @@ next(request, #life{phase = Phase} = L) when Phase =:= releasing; Phase =:= back
 next(Event, #life{phase = Phase} = L) ->
     in_phase(Phase, Event, L).
 
-in_phase(claiming, claimed, #life{order = Order, backlog = none} = L) when Order =/= none ->
+in_phase(claiming, claimed, #life{order = Order, has_casts = false} = L) when Order =/= none ->
     release(ordered, L);
-in_phase(claiming, claimed, #life{leaving = true, backlog = none} = L) ->
+in_phase(claiming, claimed, #life{leaving = true, has_casts = false} = L) ->
     release(moved, L);
 in_phase(claiming, claimed, L) ->
     {[start], L#life{phase = starting, restarted = false}};
-in_phase(claiming, unclaimed, #life{backlog = none} = L) ->
+in_phase(claiming, unclaimed, #life{has_casts = false} = L) ->
     retire(L);
 in_phase(claiming, unclaimed, L) ->
     back_off(L);
@@ -226,7 +223,8 @@ in_phase(releasing, released, #life{mode = Mode, cause = Cause} = L)
     back_off(L);
 in_phase(releasing, released, L) ->
     retire(L);
-in_phase(backoff, backoff_over, #life{mode = on_demand, requested = false, backlog = none} = L) ->
+in_phase(backoff, backoff_over,
+         #life{mode = on_demand, requested = false, has_casts = false} = L) ->
     retire(L#life{cause = none});
 in_phase(backoff, backoff_over, L) ->
     claim(L);
@@ -252,7 +250,7 @@ answer_orders(Reply, {Actions, L}) ->
 %% A claim, a start or a release in progress is completed first.
 leave(#life{phase = serving} = L) ->
     report(moved, moved, {[stop], L#life{phase = stopping, cause = moved}});
-leave(#life{phase = backoff, backlog = none} = L) ->
+leave(#life{phase = backoff, has_casts = false} = L) ->
     retire(L);
 leave(L) ->
     {[], L}.
@@ -262,15 +260,14 @@ after_instance(Cause, #life{misplaced = true, leaving = false} = L) ->
 after_instance(crashed, #life{progressed = true, leaving = false} = L)
   when L#life.requested; L#life.mode =:= remembered ->
     claim(L);
-after_instance(Cause, #life{backlog = none} = L) ->
+after_instance(Cause, #life{has_casts = false} = L) ->
     release(Cause, L);
-after_instance(_, #life{backlog = Backlog, progressed = Progressed} = L)
-  when Backlog =:= shrinking; Progressed ->
+after_instance(_, #life{progressed = true} = L) ->
     claim(L);
 %% Casts that no instance begins must not prevent a delete or a stop.
 after_instance(_, #life{order = Order} = L) when Order =/= none ->
     release(ordered, L);
-after_instance(Cause, #life{backlog = stalled, mode = Mode} = L) ->
+after_instance(Cause, #life{mode = Mode} = L) ->
     back_off(L#life{cause = Cause, wanted = Mode =:= remembered}).
 
 %% Applies the restart type of a singleton's child, like a supervisor with the default intensity.
@@ -309,7 +306,7 @@ release(moved, #life{alarm_near = true} = L) ->
 release(Cause, L) ->
     {[{release, idle}], L#life{phase = releasing, cause = Cause, wanted = false}}.
 
-back_off(#life{leaving = true, backlog = none} = L) ->
+back_off(#life{leaving = true, has_casts = false} = L) ->
     retire(L);
 back_off(#life{delay = Delay} = L) ->
     {[{back_off, Delay}], L#life{phase = backoff, delay = min(2 * Delay, ?MAX_BACKOFF)}}.

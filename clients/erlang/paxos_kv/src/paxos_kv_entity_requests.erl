@@ -29,7 +29,7 @@
          fail_calls/1,
          after_exit/1,
          drop_casts/1,
-         backlog/1,
+         has_casts/1,
          has_progressed/1,
          has_waiting/1,
          is_quiet/1]).
@@ -439,13 +439,9 @@ drop_casts(#requests{casts = Casts} = R) ->
     refund_all(gb_trees:to_list(Inbox), R),
     {Casts, Returned#requests{inbox = gb_trees:empty(), casts = 0}}.
 
--spec backlog(requests()) -> paxos_kv_entity_lifecycle:backlog().
-backlog(#requests{casts = 0}) ->
-    none;
-backlog(#requests{progressed = true}) ->
-    shrinking;
-backlog(#requests{progressed = false}) ->
-    stalled.
+-spec has_casts(requests()) -> boolean().
+has_casts(#requests{casts = Casts}) ->
+    Casts > 0.
 
 %% @doc Whether the instance that exited last had begun a request.
 -spec has_progressed(requests()) -> boolean().
