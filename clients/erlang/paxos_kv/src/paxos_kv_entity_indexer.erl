@@ -18,13 +18,6 @@
 
 %% In milliseconds.
 -define(POLL_INTERVAL, 1000).
-%% The interval of the polls that begin at the first hint: its ratio to the duration of such a poll,
-%% and its maximum in milliseconds.
--define(FULL_POLL_RATIO, 20).
--define(MAX_FULL_POLL_INTERVAL, 60000).
-%% How long before the previous poll a partial one begins, in milliseconds. A hint that was skipped
-%% because of a slot must be found again when that slot has retired.
--define(POLL_OVERLAP, 60000).
 %% The minimum interval of a pass or repair in milliseconds, and its minimum ratio to the duration.
 -define(SCAN_INTERVAL, 10000).
 -define(SCAN_RATIO, 100).
@@ -45,11 +38,7 @@
     jobs = #{} :: #{pid() => {activity(), scope(), BeganAt :: integer()}},
     %% The timer of each activity's next run, or what has been requested during the current one.
     next = #{} :: #{activity() => reference() | {running, scope() | none}},
-    %% The quorum's time at the last poll, and the monotonic time until which polls are partial.
-    polled_at = 1 :: pos_integer(),
-    partial_until :: integer(),
-    %% The durations of the last full polls. The shortest counts, so that a stall delays no alarm.
-    poll_durations = [0, 0, 0] :: [non_neg_integer(), ...],
+    polls :: paxos_kv_entity_poll_plan:plan(),
     %% The starts for alarms, and the writes that must not delay them.
     wakeups :: paxos_kv_entity_pool:pool(),
     writes :: paxos_kv_entity_pool:pool()
@@ -77,7 +66,7 @@ init(#{name := Name, table := Table} = Kind) ->
     {ok, #state{kind = Kind,
                 host = whereis(Name),
                 members = paxos_kv_entity_members:new(Name),
-                partial_until = erlang:monotonic_time(millisecond),
+                polls = paxos_kv_entity_poll_plan:new(erlang:monotonic_time(millisecond)),
                 wakeups = paxos_kv_entity_pool:new(),
                 writes = paxos_kv_entity_pool:new()}}.
 
@@ -203,10 +192,8 @@ is_enabled(repair, #state{host = Host, members = Members}) ->
 is_serving(#state{host = Host, members = Members}) ->
     lists:keymember(Host, 1, paxos_kv_entity_members:serving(Members)).
 
-start_job(poll, full, #state{kind = Kind, host = Host}) ->
-    paxos_kv_job:start_link(paxos_kv_entity_wakeup, poll, [Kind, Host, 1]);
-start_job(poll, partial, #state{kind = Kind, host = Host, polled_at = PolledAt}) ->
-    From = max(PolledAt - ?POLL_OVERLAP, 1),
+start_job(poll, Scope, #state{kind = Kind, host = Host, polls = Polls}) ->
+    From = paxos_kv_entity_poll_plan:first_time(Scope, Polls),
     paxos_kv_job:start_link(paxos_kv_entity_wakeup, poll, [Kind, Host, From]);
 start_job(pass, _, #state{kind = Kind, host = Host}) ->
     paxos_kv_job:start_link(paxos_kv_entity_wakeup, pass, [Kind, Host]);
@@ -214,21 +201,15 @@ start_job(repair, _, #state{kind = #{name := Name, remember := Remember}}) ->
     paxos_kv_job:start_link(paxos_kv_entity_repair, run, [Name, Remember]).
 
 on_result({poll, full}, {done, {ok, Hints, _}} = Result, Duration, S) ->
-    Durations = [cost(Duration, Hints) | lists:droplast(S#state.poll_durations)],
-    Interval = min(?FULL_POLL_RATIO * lists:min(Durations), ?MAX_FULL_POLL_INTERVAL),
-    Timed = S#state{partial_until = paxos_kv_retry:deadline(Interval), poll_durations = Durations},
-    on_result({poll, partial}, Result, Duration, Timed);
-on_result({poll, partial}, {done, {ok, Hints, Now}}, Duration, S) ->
+    Now = erlang:monotonic_time(millisecond),
+    Polls = paxos_kv_entity_poll_plan:note_full_poll(cost(Duration, Hints), Now, S#state.polls),
+    on_result({poll, partial}, Result, Duration, S#state{polls = Polls});
+on_result({poll, partial}, {done, {ok, Hints, QuorumTime}}, Duration, S) ->
     Wakeups = paxos_kv_entity_pool:add_all(tasks(Hints, [], S), S#state.wakeups),
     Delay = max(?POLL_INTERVAL - Duration, 0),
-    Scope =
-        case paxos_kv_retry:left(S#state.partial_until) > Delay of
-            true ->
-                partial;
-            false ->
-                full
-        end,
-    schedule(poll, Scope, Delay, S#state{wakeups = Wakeups, polled_at = Now});
+    Polls = paxos_kv_entity_poll_plan:note_poll(QuorumTime, S#state.polls),
+    Scope = paxos_kv_entity_poll_plan:scope(erlang:monotonic_time(millisecond) + Delay, Polls),
+    schedule(poll, Scope, Delay, S#state{wakeups = Wakeups, polls = Polls});
 on_result({pass, Scope}, {done, {ok, Hints}}, Duration, #state{kind = #{table := Table}} = S) ->
     ok = paxos_kv_entity_balancer:restart_by(Table, tasks(Hints, skipped(Scope, S), S)),
     schedule(pass, full, scan_interval(cost(Duration, Hints)), S);
