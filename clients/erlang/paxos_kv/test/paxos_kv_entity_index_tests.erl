@@ -23,6 +23,7 @@ index_test_() ->
              fun repair_repeats_after_restore/0,
              fun postponing_keeps_hint_until_release/0,
              fun failed_alarm_backs_off/0,
+             fun alarm_without_reply_fails/0,
              fun claims_use_few_requests/0,
              fun lower_version_does_not_claim/0,
              fun later_release_keeps_record_and_hint/0,
@@ -149,6 +150,34 @@ failed_alarm_backs_off() ->
     {ok, _} = paxos_kv_entity_record:fail_alarm(paxos_kv_entity_record:alarm(First), First),
     ?assertMatch({ok, {_, _, #{failures := 8}}}, paxos_kv:get(?KEY)),
     ?assertMatch(#{failures := 0}, paxos_kv_entity_record:alarm(save(?LATER, Last))).
+
+%% The test process is both the slot and the instance, and delivers the timeout itself.
+alarm_without_reply_fails() ->
+    Subject = {#{name => kind, alarms => true, shutdown => 1000,
+                 budget => paxos_kv_entity_budget:new()}, ?ID},
+    Record = save(1, claim()),
+    Pending = paxos_kv_entity_alarm:update(Record, paxos_kv_entity_alarm:new(Subject)),
+    Due = await_due(Pending),
+    {_, Offered} = paxos_kv_entity_alarm:advance(self(), paxos_kv_entity_requests:new(Subject), Due),
+    {offer, {_, Tag}, Fired} = firing_step(),
+    Steps = [{Tag, {paxos_kv_entity_firing, Step}} || Step <- [{began, Fired}, returned]],
+    Deferred = lists:foldl(fun paxos_kv_entity_alarm:handle/2, Offered, Steps),
+    [TimerTag] = [T || {_, {alarm, _} = T} <- tuple_to_list(Deferred)],
+    ?assertEqual(none, firing_step()),
+
+    TimedOut = paxos_kv_entity_alarm:handle({TimerTag, timeout}, Deferred),
+    ?assertEqual({conclude, false}, firing_step()),
+    ?assertEqual(TimedOut, paxos_kv_entity_alarm:handle({Tag, ok}, TimedOut)).
+
+await_due(Alarm) ->
+    Serving = paxos_kv_entity_alarm:serve(self(), Alarm),
+    case paxos_kv_entity_alarm:is_due(Serving) of
+        true -> Serving;
+        false -> receive {{alarm, _}, timeout} -> await_due(Serving) end
+    end.
+
+firing_step() ->
+    receive {paxos_kv_entity_firing, Step} -> Step after 0 -> none end.
 
 claims_use_few_requests() ->
     Table = paxos_kv_entity_table:new(?MODULE),
