@@ -213,7 +213,7 @@ func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
 	if r == nil {
 		return paxos.Vote{}
 	}
-	v := paxos.Vote{Ballot: r.held.Ballot, Entry: r.held.Entry, Own: r.held.Own && r.held.Epoch >= cfg.Reset.Epoch}
+	v := paxos.Vote{Ballot: r.held.Ballot, Entry: r.held.Entry, Own: isOwn(cfg, r.held)}
 	v.Provisional = a.reportProvisional(now, r)
 	if v.Entry.Live() {
 		v.Tie = a.ties.worst(now, v.Entry.Ties)
@@ -221,15 +221,28 @@ func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
 	return v
 }
 
+// vote is report for a key. Unless withEntry is set, a live entry is omitted, and a packed one is not decoded.
+func (a *Acceptor) vote(now int64, cfg *paxos.Config, key paxos.Key, withEntry bool) paxos.Vote {
+	if at := a.locate(key); at.isPacked() && !withEntry {
+		held := at.in.held(at.at - 1)
+		return paxos.Vote{Ballot: held.Ballot, Omitted: true, Own: isOwn(cfg, held)}
+	}
+	v := a.report(now, cfg, a.read(key))
+	if !withEntry && v.Entry.Live() {
+		v.Entry, v.Omitted = nil, true
+	}
+	return v
+}
+
+// isOwn reports whether the acceptor has cast a vote since the last reset of cfg.
+func isOwn(cfg *paxos.Config, held paxos.Held) bool { return held.Own && held.Epoch >= cfg.Reset.Epoch }
+
 // Answer returns the reply to a query: the acceptor's vote for the key, without a new promise.
 func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Answer {
-	r := a.read(m.Key)
-	ans := paxos.Answer{Key: m.Key, Round: m.Round, BallotOnly: m.BallotOnly, ForCaller: m.ForCaller, Vote: a.report(now, cfg, r),
-		Record: r != nil || a.hasUnrecordedPromises(), Promised: a.Promised(m.Key)}
-	if ans.Vote.Entry == nil {
+	ans := paxos.Answer{Key: m.Key, Round: m.Round, BallotOnly: m.BallotOnly, ForCaller: m.ForCaller, Vote: a.vote(now, cfg, m.Key, !m.BallotOnly),
+		Record: a.locate(m.Key).at != 0 || a.hasUnrecordedPromises(), Promised: a.Promised(m.Key)}
+	if ans.Vote.Entry == nil && !ans.Vote.Omitted {
 		ans.Floor = ans.Promised
-	} else if m.BallotOnly && ans.Vote.Entry.Live() {
-		ans.Vote.Entry, ans.Vote.Omitted = nil, true
 	}
 	return ans
 }

@@ -20,6 +20,9 @@ type location struct {
 	record *record
 }
 
+// isPacked reports whether the key has a packed record.
+func (l *location) isPacked() bool { return l.at != 0 && l.at&isOpen == 0 }
+
 // slot is the state shared by all keys of a hash slot.
 type slot struct {
 	// floor is the promise of every key without a record.

@@ -155,6 +155,14 @@ func (s *rows) ballots(place uint32) (promised, held paxos.Ballot) {
 	return r.promised, r.held.Ballot
 }
 
+// held returns the vote of the row at place, without its entry.
+func (s *rows) held(place uint32) paxos.Held {
+	var r record
+	var e paxos.Entry
+	s.readTo(place, &r, &e)
+	return paxos.Held{Ballot: r.held.Ballot, Epoch: r.held.Epoch, Own: r.held.Own}
+}
+
 func (s *rows) cutBallot(b []byte) (paxos.Ballot, []byte) {
 	counter, b := cutNumber(b)
 	by, b := cutNumber(b)
