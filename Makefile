@@ -15,7 +15,7 @@ GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.9.0
 # The tests on real nodes.
 SUITES = ./tests/clients ./tests/nodes ./tests/command ./tests/releases ./tests/entities
 
-.PHONY: help test check check-rest race race-build lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-http bench-quick bench-erlang bench-parts million idle memory ci
+.PHONY: help test test-packed check check-rest race race-build lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-http bench-quick bench-erlang bench-parts million idle memory ci
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 17
@@ -32,6 +32,9 @@ QUICK = . ./entity ./internal/hosting/lifecycle ./internal/driver ./internal/buc
 test: ## the tests that take less than two minutes together; needs Go alone
 	PAXOSKV_QUICK=1 GOGC=800 $(GO) test -count=1 -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
 	@echo 'Left out: what takes long (make check), and what needs more than Go (.ci/run). See docs/testing.md.'
+
+test-packed: ## the quick tests of internal/bucket, with every mutable record packed at once
+	PAXOSKV_QUICK=1 GOGC=800 $(GO) test -count=1 -vet=off -ldflags=-w -parallel 8 -timeout 10m ./internal/bucket -packed
 
 # What takes longest begins first. EXCEPT lists import paths to leave out.
 CHECKED = $(filter-out $(EXCEPT),$(shell $(GO) list -e ./tests/clients ./tests/mutants ./tests/nodes ./docs ./tests/entities ./dist ./tests/explore ./tests/chaos ./...))

@@ -8,44 +8,99 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// CachedTerm is Cached for a key that is not encoded yet. It also returns the encoded key unless the entry is final, so
-// that a cache hit allocates no key. Once the store has stopped it returns the store's error.
-func (b *Bucket) CachedTerm(k any) (e *paxos.Entry, final bool, key paxos.Key, err error) {
-	if err := b.store.Err(); err != nil {
-		return nil, false, "", err
-	}
-	buf := keyBuffers.Get().(*[]byte)
-	defer keyBuffers.Put(buf)
-	if err := b.writeKey(buf, k); err != nil {
-		return nil, false, "", err
-	}
-	if e, final = b.cache.GetBytes(*buf); !final {
-		key = paxos.Key(*buf)
-	}
-	return e, final, key, nil
+// A node stores each entry that it has learned in one of two places: in its acceptor if that packs the
+// entry, and otherwise in the bucket's read cache. Only this file and the listener know which. Other
+// code calls Known, or one of the lookups that avoid the node's lock and return no mutable entry.
+
+// Known returns the newest live entry of a key that this node has learned, or nil, and whether it is
+// final (can never change). Any other entry may be outdated. It returns nil once the store has stopped.
+func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) {
+	return b.known(key, machine.View.Remembered)
 }
 
-// Cached returns the newest live entry of a key in the read cache, and whether it is final (can never change). It
-// returns nil once the store has stopped.
-func (b *Bucket) Cached(key paxos.Key) (e *paxos.Entry, final bool) {
+// final returns the final entry of a key, or nil. Unlike Known, it decodes no mutable entry.
+func (b *Bucket) final(key paxos.Key) *paxos.Entry {
+	if e, final := b.known(key, func(machine.View, paxos.Key) *paxos.Entry { return nil }); final {
+		return e
+	}
+	return nil
+}
+
+// known is Known with a function that looks up the acceptor's mutable entry. It reads the cache first,
+// so that it cannot miss an entry that moves from there to the acceptor.
+func (b *Bucket) known(key paxos.Key, remembered func(machine.View, paxos.Key) *paxos.Entry) (e *paxos.Entry, final bool) {
 	if b.store.Err() != nil {
 		return nil, false
 	}
-	return b.cache.Get(key)
-}
-
-// Known is like Cached, but also finds a final entry in the local acceptor.
-func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) {
-	if e, final = b.Cached(key); final || b.store.Err() != nil {
-		return e, final
+	if e, final = b.cache.Get(key); final {
+		return e, true
 	}
 	x := paxos.Learned{Key: key}
-	b.store.View(func(v machine.View) { x.Entry, x.Cluster = v.Final(key), v.Config().Cluster })
+	b.store.View(func(v machine.View) {
+		x.Entry, x.Cluster = v.Final(key), v.Config().Cluster
+		if x.Entry == nil && !b.stopped.Load() {
+			e = later(e, remembered(v, key))
+		}
+	})
 	if x.Entry == nil {
 		return e, false
 	}
 	b.cache.Add(x) // so that the next read does not need the node's lock
 	return x.Entry, true
+}
+
+// later returns the entry with the higher rev. Each may be nil.
+func later(x, y *paxos.Entry) *paxos.Entry {
+	if x == nil || y != nil && x.Rev.Less(y.Rev) {
+		return y
+	}
+	return x
+}
+
+// cachedFinal is final without the node's lock. It misses an entry that has not been read yet.
+func (b *Bucket) cachedFinal(key paxos.Key) *paxos.Entry {
+	if e, final := b.cache.Get(key); final && b.store.Err() == nil {
+		return e
+	}
+	return nil
+}
+
+// cachedWeight returns the weight of a key's entry for admission control, without the node's lock. It
+// may return 0 for an entry of up to paxos.MaxPackedBytes, which the charge per request covers.
+func (b *Bucket) cachedWeight(key paxos.Key) int {
+	e, _ := b.cache.Get(key)
+	return e.Weight()
+}
+
+// EntryWeight is cachedWeight for a key that is not encoded yet. It returns 0 for an invalid key.
+func (b *Bucket) EntryWeight(k any) int {
+	found, _ := b.lookUp(k)
+	return found.weight
+}
+
+// cacheLookup is the result of lookUp: a final entry, or else the encoded key.
+type cacheLookup struct {
+	final  *paxos.Entry
+	key    paxos.Key
+	weight int
+}
+
+// lookUp is cachedFinal and cachedWeight for a key that is not encoded yet. It allocates no key for a
+// final entry. Once the store has stopped it returns the store's error.
+func (b *Bucket) lookUp(k any) (cacheLookup, error) {
+	if err := b.store.Err(); err != nil {
+		return cacheLookup{}, err
+	}
+	buf := keyBuffers.Get().(*[]byte)
+	defer keyBuffers.Put(buf)
+	if err := b.writeKey(buf, k); err != nil {
+		return cacheLookup{}, err
+	}
+	e, final := b.cache.GetBytes(*buf)
+	if final {
+		return cacheLookup{final: e, weight: e.Weight()}, nil
+	}
+	return cacheLookup{key: paxos.Key(*buf), weight: e.Weight()}, nil
 }
 
 // setCluster clears the cache and forgets the bucket's kind if the cluster ID has changed.
@@ -77,7 +132,7 @@ func (b *Bucket) Finals(keys []paxos.Key) []*paxos.Entry {
 // Replica returns the live entry that this node's acceptor has for a key, or nil. It may be outdated, or never be chosen,
 // so it is only a guess of the rev for a swap.
 func (b *Bucket) Replica(k any) (e *paxos.Entry) {
-	_, _, key, err := b.CachedTerm(k)
+	key, err := b.Key(k)
 	if err != nil {
 		return nil
 	}

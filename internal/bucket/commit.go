@@ -142,8 +142,7 @@ func (k txnKeys) encodeSteps(steps []Step) (encoded []txn.Step, charged int, err
 		if values > k.MaxBytes() {
 			return nil, 0, fmt.Errorf("%w: the values of the transaction exceed %d bytes; split it", status.ErrTooLarge, k.MaxBytes())
 		}
-		known, _ := k.bucket.Cached(s.Key)
-		encoded, charged = append(encoded, s), charged+size+known.Weight()+stepBytes
+		encoded, charged = append(encoded, s), charged+size+k.bucket.cachedWeight(s.Key)+stepBytes
 	}
 	return encoded, min(charged, k.bucket.store.Limits().Value), nil
 }

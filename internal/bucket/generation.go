@@ -219,7 +219,7 @@ func IsGeneration(tie paxos.Tie) bool {
 // putEmptiable runs a put in a bucket that is or may be emptiable. It reads the generation after the call began, so it
 // observes every Empty that completed earlier. A concurrent Empty may erase the new entry too.
 func (b *Bucket) putEmptiable(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
-	if e, final := b.Known(r.Key); final && len(r.Ties) == 0 {
+	if e := b.final(r.Key); e != nil && len(r.Ties) == 0 {
 		return paxos.Result{Kind: paxos.Found, Entry: e}, nil // even without a quorum
 	}
 	if canEmpty, err := b.decide(ctx, p, true); err != nil {

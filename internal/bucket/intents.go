@@ -67,14 +67,14 @@ func (k txnKeys) Run(ctx context.Context, r paxos.Request) (paxos.Result, error)
 	return b.runOnce(ctx, r, k.policy)
 }
 
-// Known returns a cached entry only if the local acceptor has no other, because a transaction that starts from an outdated
+// Known returns a learned entry only if the local acceptor has no other, because a transaction that starts from an outdated
 // entry gives its other keys new revs in vain.
 func (k txnKeys) Known(key paxos.Key) *paxos.Entry {
 	b := k.bucket
 	if isInternal(key) {
 		b = b.store.own
 	}
-	e, final := b.Cached(key)
+	e, final := b.Known(key)
 	if e == nil || final {
 		return e
 	}

@@ -35,7 +35,7 @@ func (b *Bucket) learn(l paxos.Learned) {
 	if b != b.store.own {
 		b.store.recordChange(b, l)
 	}
-	if l.Final { // the local acceptor stores the entry, and the next read finds it there
+	if l.Final || l.Remembered { // the local acceptor stores the entry, and the next read finds it there
 		b.cache.Invalidate(l)
 		return
 	}

@@ -112,14 +112,14 @@ func admit(ctx context.Context, b *Bucket, q *Query) (r paxos.Request, known *pa
 	if err != nil {
 		return r, nil, a, err
 	}
-	e, final := b.Cached(r.Key)
-	if !final || len(q.Ties) > 0 {
+	e := b.cachedFinal(r.Key)
+	if e == nil || len(q.Ties) > 0 {
 		a, err = b.Store().AdmitStep(ctx, &stats.PutTime, size)
 		if err == nil || len(q.Ties) > 0 {
 			return r, nil, a, err
 		}
-		e, final = b.Known(r.Key)
-		if !final {
+		e = b.final(r.Key)
+		if e == nil {
 			return r, nil, a, err
 		}
 	}

@@ -53,19 +53,25 @@ func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
 	stats := &b.Store().Stats
 	stats.Gets.Add(1)
 	r.results = &stats.GetResults
-	var key paxos.Key
-	r.known, r.final, key, r.err = b.CachedTerm(q.Key)
-	if r.err != nil {
+	cached, err := b.lookUp(q.Key)
+	key := cached.key
+	switch {
+	case err != nil:
+		r.err = err
 		return
-	}
-	if !r.final && (r.known == nil || q.Stale) { // a cached tied entry needs a quorum read anyway
+	case cached.final != nil:
+		r.known, r.final = cached.final, true
+	case q.Stale:
 		r.known, r.final = b.Known(key)
+	case cached.weight == 0: // a cached tied entry needs a quorum read anyway
+		r.known = b.final(key)
+		r.final = r.known != nil
 	}
-	if r.final || r.known != nil && q.Stale {
+	if r.known != nil {
 		stats.GetsKnown.Add(1)
 		return
 	}
-	r.admission, r.err = b.Store().AdmitStep(ctx, &stats.GetTime, len(key)+r.known.Weight())
+	r.admission, r.err = b.Store().AdmitStep(ctx, &stats.GetTime, len(key)+cached.weight)
 	if r.err == nil {
 		r.bucket, r.key, r.policy = b, key, q.Policy
 		r.op = b.begin(ctx, &paxos.Request{Kind: paxos.Get, Key: key}, q.Policy)

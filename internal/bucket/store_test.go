@@ -64,7 +64,7 @@ func TestEntryOfFormerClusterIsNotCached(t *testing.T) {
 	bucket.CacheOf(host.Bucket).SetCluster(cfg.Cluster + 2)
 	entry := &paxos.Entry{Rev: paxos.Ballot{Counter: 9, Proposer: host.Self()}, Value: "\x83a\x01"}
 	bucket.ListenerOf(host.Store).Learned([]paxos.Learned{{Cluster: cfg.Cluster, Key: key, Entry: entry}})
-	_, final := host.Bucket.Cached(key)
+	_, final := host.Bucket.Known(key)
 	require.False(t, final)
 }
 

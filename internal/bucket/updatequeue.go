@@ -102,10 +102,8 @@ func (q *updateQueue) leave() {
 
 // lastEntry returns the newest live entry of the key that this node has learned, or nil.
 func (q *updateQueue) lastEntry() *paxos.Entry {
-	if e, _ := q.bucket.Cached(q.key); e != nil && (q.last == nil || q.last.Rev.Less(e.Rev)) {
-		return e
-	}
-	return q.last
+	e, _ := q.bucket.Known(q.key)
+	return later(q.last, e)
 }
 
 func (q *updateQueue) needsPermitUntil() *atomic.Int64 {
@@ -127,7 +125,7 @@ func (q *updateQueue) awaitPermit(ctx context.Context, p driver.WithoutQuorum) e
 	if err := q.takePermit(ctx, p); err != nil {
 		return err
 	}
-	if e := q.lastEntry(); e != nil && (e != before || e.Rev.Proposer.Name != q.bucket.store.Name()) {
+	if e := q.lastEntry(); e != nil && (before == nil || e.Rev != before.Rev || e.Rev.Proposer.Name != q.bucket.store.Name()) {
 		q.markContended()
 	}
 	return nil

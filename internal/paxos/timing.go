@@ -30,13 +30,16 @@ type Timing struct {
 	// ChunkBytes is the approximate size of a merge reply; a longer record is sent alone. Streams is the number of
 	// concurrent merge requests to one source. 0 means the default.
 	ChunkBytes, Streams int
+	// OpenRecords is the number of most recently changed mutable records that an acceptor does not pack
+	// yet; 0 means the default, and a negative number none.
+	OpenRecords int
 	// Delays configures the proposer; zero means the default.
 	Delays Delays
 }
 
 // DefaultTiming suits a local network.
 var DefaultTiming = Timing{BootstrapDelay: 2000, Settle: 200, Replace: 10000, Recover: 2000, Round: 1000, StartupGrace: 10000, Reserve: 10000, HelloInterval: 1000,
-	Stall: 250, Suspicion: MaxSuspicion, ChunkBytes: 64 << 10, Streams: 4, Delays: defaultDelays}
+	Stall: 250, Suspicion: MaxSuspicion, ChunkBytes: 64 << 10, Streams: 4, OpenRecords: 4096, Delays: defaultDelays}
 
 // Delays holds the base delays of the proposer's timers, in milliseconds. The proposer adds the measured round-trip
 // time.

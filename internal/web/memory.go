@@ -142,12 +142,11 @@ func (a *account) reserveKey(b *bucket.Bucket, key any, writes int) (*claim, err
 // replyBytes estimates the memory for the replies to an operation on a key. Each member may reply
 // with the key's entry, whose size is taken from the read cache.
 func replyBytes(b *bucket.Bucket, key any) int {
-	cached, _, _, _ := b.CachedTerm(key) // the operation reports an invalid key
 	members := 1
 	if cfg, _, _ := b.Store().Membership(); cfg != nil {
 		members = len(cfg.Members())
 	}
-	return replyFactor * members * cached.Weight()
+	return replyFactor * members * b.EntryWeight(key)
 }
 
 // costing returns h with a claim of n bytes of b for each request.

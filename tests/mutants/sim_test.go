@@ -127,7 +127,7 @@ var simulated = []fault{
 		one("records.go", "			s.rows.demoteVote(at - 1)\n", "			_ = at\n"),
 		seeds("recovery"), "seed "},
 	{"an entry answered for ever before it is known to be chosen",
-		one("packed.go", "flags&rowFinal != 0\n", "true\n"),
+		one("packed.go", "d.flags&rowFinal != 0\n", "true\n"),
 		seeds("recovery"), "seed "},
 	{"a resize that goes on after it was given up",
 		one("resize.go", "		m.round = nil // otherwise late promises would continue it\n", ""),

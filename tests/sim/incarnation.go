@@ -103,6 +103,7 @@ var timing = paxos.Timing{BootstrapDelay: 60, Settle: 20, Replace: 120, Recover:
 func (o Options) timing() paxos.Timing {
 	t := timing
 	t.Stall = o.Stall
+	t.OpenRecords = o.openRecords()
 	if o.Silence > 0 {
 		t.Suspicion = paxos.SuspicionFor(o.Silence)
 		t.Replace = cmp.Or(o.Replace, hour)
@@ -247,6 +248,7 @@ func (l *incarnation) do(step func(*paxos.Output)) {
 	for _, e := range out.Messages {
 		w.send(l, e)
 	}
+	l.checkRemembered(out.Learned)
 	if l.store != nil {
 		l.store.learn(out.Learned)
 	}

@@ -35,6 +35,9 @@ type Acceptor struct {
 	droppedPromises bool
 	// proposers interns the proposer IDs of packed records.
 	proposers proposers
+	// recent has the keys of up to maxRecent mutable records that wait to be packed, oldest first.
+	recent    containers.Queue[paxos.Key]
+	maxRecent int
 	// spare has unused records for reuse.
 	spare containers.FreeList[record]
 	// changes is the change log that serves watches: see inventory.go.
@@ -55,7 +58,7 @@ type Acceptor struct {
 // NewAcceptor returns an empty acceptor for the member self.
 func NewAcceptor(self paxos.NodeID) *Acceptor {
 	return &Acceptor{self: self, ties: newTies(self.Name), counter: new(paxos.Counter),
-		proposers: newProposers(), suspicion: paxos.MaxSuspicion}
+		proposers: newProposers(), suspicion: paxos.MaxSuspicion, maxRecent: max(paxos.DefaultTiming.OpenRecords, 0)}
 }
 
 // Step handles a message of the epoch of cfg, and outputs the reply. now is in milliseconds since 1970 UTC.
@@ -277,7 +280,8 @@ func (a *Acceptor) chosen(cfg *paxos.Config, m paxos.Chosen, out *paxos.Output) 
 	e := r.held.Entry
 	final := e.Live() && len(e.Ties) == 0
 	if final && !r.final {
-		a.modify(m.Key).final = true
+		open := a.modify(m.Key)
+		open.final, open.remembered = true, nil
 	}
 	if final {
 		a.pack(m.Key)
@@ -287,6 +291,9 @@ func (a *Acceptor) chosen(cfg *paxos.Config, m paxos.Chosen, out *paxos.Output) 
 
 // Final returns the key's entry if it is permanent and known to be chosen, and nil otherwise.
 func (a *Acceptor) Final(key paxos.Key) *paxos.Entry {
+	if at := a.locate(key); at.isPacked() && *at.in.flags(at.at - 1)&rowFinal == 0 {
+		return nil // without decoding the row
+	}
 	if r := a.read(key); r != nil && r.final {
 		return r.held.Entry
 	}
@@ -309,6 +316,10 @@ type record struct {
 	held     paxos.Held
 	// provisional is nil, or a vote at a ballot above held.Ballot: see provisional.go.
 	provisional *paxos.ProvisionalVote
+	// remembered is nil, or the last chosen entry: see remember.go.
+	remembered *paxos.Entry
+	// recent is set while the key is in Acceptor.recent.
+	recent bool
 	// final is set if the entry is known to be chosen and has no ties, so it never changes.
 	final bool
 	// listed is the record's 1-based index in Acceptor.tombstones or Acceptor.promises, or 0 if its entry is live.
@@ -339,12 +350,16 @@ func (a *Acceptor) apply(w paxos.Write, out *paxos.Output) {
 		if r.final {
 			a.pack(w.Record.Key)
 		}
+		a.packLater(r)
 	case paxos.WriteRecord:
 		r := a.modify(w.Record.Key)
 		r.promised = w.Record.Promised
 		a.setHeld(r, w.Record.Held, out)
+		a.packLater(r)
 	case paxos.WriteProvisional:
-		a.setProvisional(a.modify(w.Record.Key), w.Record.Provisional, out)
+		r := a.modify(w.Record.Key)
+		a.setProvisional(r, w.Record.Provisional, out)
+		a.packLater(r)
 	case paxos.WriteDrop:
 		a.drop(w.Record.Key, out)
 	case paxos.WriteSlot:

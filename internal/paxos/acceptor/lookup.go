@@ -106,17 +106,6 @@ func (a *Acceptor) modify(key paxos.Key) *record {
 	return at.record
 }
 
-// pack packs the record of key if its entry is permanent and small. Pointers to the open record stay readable
-// until the next record is created.
-func (a *Acceptor) pack(key paxos.Key) {
-	at := a.locate(key)
-	if at.at&isOpen == 0 || a.read(key).provisional != nil || !paxos.Packs(key, at.record.held.Entry) || !at.in.pack(at.record, at.hash) {
-		return
-	}
-	a.spare.Keep(at.record)
-	a.last = location{}
-}
-
 // drop deletes the record of key, if there is one. The caller must raise the floor first.
 func (a *Acceptor) drop(key paxos.Key, out *paxos.Output) {
 	if a.read(key) == nil {
@@ -185,6 +174,7 @@ func (a *Acceptor) wipe(out *paxos.Output) {
 	}
 	next := NewAcceptor(a.self)
 	next.counter, next.suspicion, next.changes = a.counter, a.suspicion, a.changes.restarted()
+	next.maxRecent = a.maxRecent
 	next.ties.nodes, next.ties.everConnected, next.ties.ahead = a.ties.nodes, a.ties.everConnected, a.ties.ahead
 	*a = *next
 }
@@ -217,8 +207,8 @@ func (a *Acceptor) Overhead() (promises, changes int) {
 func (a *Acceptor) EachLive(slot int, f func(paxos.Key, []paxos.Tie)) {
 	g := a.records[slot%groups]
 	for at := range g.refs(slot) {
-		if at&isOpen == 0 { // a packed entry is live and has no ties
-			f(g.key(at-1), nil)
+		if at&isOpen == 0 { // a packed entry is live
+			f(g.key(at-1), tiesOf(*g.flags(at - 1)))
 		} else if r := g.open.get(at); r.held.Entry.Live() {
 			f(r.key, r.held.Entry.Ties)
 		}

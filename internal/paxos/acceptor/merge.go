@@ -185,7 +185,7 @@ func (a *Acceptor) Snapshot(slot int) Snapshot {
 // Restore replaces the acceptor's state with s. The acceptor must have no state in any other slot.
 func (a *Acceptor) Restore(s Snapshot) {
 	var out paxos.Output
-	a.last = location{}
+	a.last, a.recent = location{}, containers.Queue[paxos.Key]{}
 	a.intents = containers.Map[paxos.Key, *paxos.Entry]{}
 	a.tombstones, a.promises, a.droppedPromises = recordList{}, recordList{}, s.DroppedPromises
 	a.uncommitted = containers.Map[paxos.Key, uint32]{}

@@ -6,75 +6,137 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// rows stores packed records as byte strings on pages that never move. A row has the length-prefixed key, a
-// flags byte, the ballots, the epoch and the value. The vote's ballot is omitted if it equals the entry's rev.
-// A promise above the vote comes last, with its proposer's name inline: interning it could add a new proposer
-// for each row.
+// rows stores packed records as byte strings on pages that never move. A row has the length-prefixed
+// key, a flags byte, and a length-prefixed body. The body has these fields, of which the flags
+// select those in brackets:
+//
+//	rev, [ballot of the vote], epoch, [promise], prev, after, [lineage], value
+//
+// The acceptor's own state comes first, so that it can be read without the entry. Ballots are stored
+// relative to the rev. A promise has its proposer's name inline: interning it could add a new
+// proposer for each row.
 type rows struct {
 	proposers *proposers
 	pages     [][]byte
-	written   int // number of rows, including obsolete ones
+	// written is the size of all rows in bytes, and obsolete that of the rows that are not in use.
+	written, obsolete int
 }
 
 const (
-	// maxRowOverhead is the maximum size of a row in bytes without its key, value and promise: 11 varints and
-	// the flags.
-	maxRowOverhead = 11*binary.MaxVarintLen64 + 1
-	// maxPromiseOverhead is the maximum size of a promise in bytes without the proposer's name: 3 varints.
-	maxPromiseOverhead = 3 * binary.MaxVarintLen64
-	pageBits           = 12
-	pageSize           = 1 << pageBits
+	pageBits = 12
+	pageSize = 1 << pageBits
 )
 
-// The flags of a row.
+// rowFlags has the flags of a row. They can change in place.
+type rowFlags = byte
+
 const (
-	rowOwn        = 1 << iota // the acceptor has voted for the entry
-	rowFinal                  // the entry is known to be chosen
-	rowReaccepted             // the vote has a higher ballot than the entry's rev
-	rowPromise                // a promise follows
+	rowOwn        rowFlags = 1 << iota // the acceptor has voted for the entry
+	rowFinal                           // the entry is permanent, and known to be chosen
+	rowRemembered                      // the entry is mutable, and known to be chosen
+	rowMutable                         // the entry has the tie paxos.Mutable
+	rowReaccepted                      // the vote has a higher ballot than the entry's rev
+	rowPromise                         // the promise is above the vote
+	rowLineage                         // the entry has a lineage
 )
 
-// write appends the row of a record and returns its position, or false if no page can be added.
-func (s *rows) write(r *record) (place uint32, ok bool) {
-	page := s.page(maxRowOverhead + len(r.key) + len(r.held.Entry.Value) + maxPromiseOverhead + len(r.promised.Proposer.Name))
-	if page == nil {
-		return 0, false
+// mutableTies is shared by all entries that are decoded from mutable rows.
+var mutableTies = []paxos.Tie{paxos.Mutable}
+
+func tiesOf(flags rowFlags) []paxos.Tie {
+	if flags&rowMutable != 0 {
+		return mutableTies
 	}
-	b := *page
-	place = uint32(len(s.pages)-1)<<pageBits | uint32(len(b))
-	e, flags := r.held.Entry, byte(0)
+	return nil
+}
+
+func flagsOf(r *record) (flags rowFlags) {
+	e := r.held.Entry
 	if r.held.Own {
 		flags |= rowOwn
 	}
 	if r.final {
 		flags |= rowFinal
 	}
-	ballots := [...]*paxos.Ballot{&e.Rev, &e.Prev, &e.After, &r.held.Ballot}
-	with := ballots[:3]
+	if r.remembered != nil {
+		flags |= rowRemembered
+	}
+	if len(e.Ties) > 0 {
+		flags |= rowMutable
+	}
 	if r.held.Ballot != e.Rev {
-		flags, with = flags|rowReaccepted, ballots[:]
+		flags |= rowReaccepted
 	}
 	if r.promised != r.held.Ballot {
 		flags |= rowPromise
 	}
-	b = append(appendText(b, string(r.key)), flags)
-	for _, x := range with {
-		b = binary.AppendUvarint(b, x.Counter)
-		b = binary.AppendUvarint(b, s.proposers.number(x.Proposer))
+	if e.Lineage != nil {
+		flags |= rowLineage
 	}
-	b = appendText(binary.AppendUvarint(b, uint64(r.held.Epoch)), string(e.Value))
+	return flags
+}
+
+// write appends the row of a record that fitsRow, and returns its position, or false if no page can
+// be added.
+func (s *rows) write(r *record) (place uint32, ok bool) {
+	e, flags := r.held.Entry, flagsOf(r)
+	fields := s.appendFields(make([]byte, 0, 256), r, flags)
+	row := append(appendText(make([]byte, 0, 512), string(r.key)), flags)
+	row = binary.AppendUvarint(row, uint64(len(fields)+len(e.Value)))
+	return s.add(append(append(row, fields...), e.Value...))
+}
+
+// appendFields appends the body of a row, up to the value.
+func (s *rows) appendFields(b []byte, r *record, flags rowFlags) []byte {
+	e := r.held.Entry
+	base := e.Rev.Counter
+	b = s.appendBallot(b, e.Rev, 0)
+	if flags&rowReaccepted != 0 {
+		b = s.appendBallot(b, r.held.Ballot, base)
+	}
+	b = binary.AppendUvarint(b, uint64(r.held.Epoch))
 	if flags&rowPromise != 0 {
-		b = binary.AppendUvarint(b, r.promised.Counter)
+		b = binary.AppendUvarint(b, r.promised.Counter-base)
 		b = appendText(b, r.promised.Proposer.Name)
 		b = binary.AppendUvarint(b, r.promised.Proposer.Incarnation)
 	}
-	*page = b
-	s.written++
+	b = s.appendBallot(b, e.Prev, base)
+	b = s.appendBallot(b, e.After, base)
+	if l := e.Lineage; l != nil {
+		b = s.appendBallot(b, l.Since, base)
+		b = s.appendBallot(b, l.Horizon, base)
+		b = binary.AppendUvarint(b, uint64(len(l.Ancestors)))
+		for _, ancestor := range l.Ancestors {
+			b = s.appendBallot(b, ancestor, base)
+		}
+	}
+	return b
+}
+
+// appendBallot appends 0 for the zero ballot. For any other it appends the number of the proposer
+// plus 1, and the difference between the counter and base, which may wrap around.
+func (s *rows) appendBallot(b []byte, x paxos.Ballot, base uint64) []byte {
+	if x == (paxos.Ballot{}) {
+		return append(b, 0)
+	}
+	b = binary.AppendUvarint(b, s.proposers.number(x.Proposer)+1)
+	return binary.AppendVarint(b, int64(x.Counter-base))
+}
+
+// add is write for an encoded row.
+func (s *rows) add(row []byte) (place uint32, ok bool) {
+	page := s.page(len(row))
+	if page == nil {
+		return 0, false
+	}
+	place = uint32(len(s.pages)-1)<<pageBits | uint32(len(*page))
+	*page = append(*page, row...)
+	s.written += len(row)
 	return place, true
 }
 
-// page returns a page with room bytes free, or nil if the page limit is reached. The first pages are small,
-// because most groups of slots have few keys.
+// page returns a page with room bytes free, or nil if the page limit is reached. The first pages are
+// small, because most groups of slots have few keys.
 func (s *rows) page(room int) *[]byte {
 	size := 4 * room
 	if n := len(s.pages); n > 0 {
@@ -87,17 +149,22 @@ func (s *rows) page(room int) *[]byte {
 	if len(s.pages) == (isOpen-1)>>pageBits {
 		return nil
 	}
-	s.pages = append(s.pages, make([]byte, 0, min(size, pageSize)))
+	s.pages = append(s.pages, make([]byte, 0, max(room, min(size, pageSize))))
 	return &s.pages[len(s.pages)-1]
 }
 
 func (s *rows) from(place uint32) []byte { return s.pages[place>>pageBits][place%pageSize:] }
 
-// has reports whether the row at place belongs to key.
-func (s *rows) has(place uint32, key paxos.Key) bool {
-	text, _ := cutText(s.from(place))
-	return string(text) == string(key)
+// encoded returns the row at place. The result aliases the page.
+func (s *rows) encoded(place uint32) []byte {
+	row := s.from(place)
+	_, rest := cutText(row)
+	_, rest = cutText(rest[1:])
+	return row[:len(row)-len(rest)]
 }
+
+// has reports whether the row at place belongs to key.
+func (s *rows) has(place uint32, key paxos.Key) bool { return string(s.text(place)) == string(key) }
 
 // text returns the key of the row at place. The result aliases the page and must not be retained.
 func (s *rows) text(place uint32) []byte {
@@ -107,11 +174,103 @@ func (s *rows) text(place uint32) []byte {
 
 func (s *rows) key(place uint32) paxos.Key { return paxos.Key(s.text(place)) }
 
-// rev returns the rev of the entry in the row at place.
-func (s *rows) rev(place uint32) paxos.Rev {
+// flags returns the address of the flags of the row at place.
+func (s *rows) flags(place uint32) *rowFlags {
 	_, rest := cutText(s.from(place))
-	rev, _ := s.cutBallot(rest[1:])
-	return rev
+	return &rest[0]
+}
+
+// rowReader decodes the body of a row, field by field.
+type rowReader struct {
+	proposers *proposers
+	flags     rowFlags
+	rev       paxos.Rev
+	// rest has the fields that have not been read.
+	rest []byte
+}
+
+// reader returns a reader that has read the rev of the row at place.
+func (s *rows) reader(place uint32) (d rowReader) {
+	_, rest := cutText(s.from(place))
+	d.proposers, d.flags = s.proposers, rest[0]
+	d.rest, _ = cutText(rest[1:])
+	d.rev = d.ballot()
+	return d
+}
+
+func (d *rowReader) number() (n uint64) {
+	n, d.rest = cutNumber(d.rest)
+	return n
+}
+
+func (d *rowReader) ballot() paxos.Ballot {
+	proposer := d.number()
+	if proposer == 0 {
+		return paxos.Ballot{}
+	}
+	difference, n := binary.Varint(d.rest)
+	d.rest = d.rest[n:]
+	return paxos.Ballot{Counter: d.rev.Counter + uint64(difference), Proposer: d.proposers.all[proposer-1]}
+}
+
+// held reads the vote, without its entry.
+func (d *rowReader) held() paxos.Held {
+	h := paxos.Held{Ballot: d.rev, Own: d.flags&rowOwn != 0}
+	if d.flags&rowReaccepted != 0 {
+		h.Ballot = d.ballot()
+	}
+	h.Epoch = paxos.Epoch(d.number())
+	return h
+}
+
+// promise reads the promise of a row whose vote has the ballot held.
+func (d *rowReader) promise(held paxos.Ballot) (p paxos.Ballot) {
+	if d.flags&rowPromise == 0 {
+		return held
+	}
+	p.Counter = d.rev.Counter + d.number()
+	name, rest := cutText(d.rest)
+	p.Proposer.Name, d.rest = string(name), rest
+	p.Proposer.Incarnation = d.number()
+	return p
+}
+
+func (d *rowReader) lineage() *paxos.Lineage {
+	if d.flags&rowLineage == 0 {
+		return nil
+	}
+	var l struct { // one allocation, unless several nodes have swapped the key
+		paxos.Lineage
+		first [1]paxos.Rev
+	}
+	l.Since = d.ballot()
+	l.Horizon = d.ballot()
+	switch n := d.number(); {
+	case n == 1:
+		l.Ancestors = l.first[:]
+	case n > 1:
+		l.Ancestors = make([]paxos.Rev, n)
+	}
+	for i := range l.Ancestors {
+		l.Ancestors[i] = d.ballot()
+	}
+	return &l.Lineage
+}
+
+// rev returns the rev of the entry in the row at place.
+func (s *rows) rev(place uint32) paxos.Rev { return s.reader(place).rev }
+
+// held returns the vote of the row at place, without its entry.
+func (s *rows) held(place uint32) paxos.Held {
+	d := s.reader(place)
+	return d.held()
+}
+
+// ballots returns the promise and the vote's ballot of the row at place.
+func (s *rows) ballots(place uint32) (promised, held paxos.Ballot) {
+	d := s.reader(place)
+	held = d.held().Ballot
+	return d.promise(held), held
 }
 
 // read decodes the row at place into a new record.
@@ -125,63 +284,25 @@ func (s *rows) read(place uint32) *record {
 	return &r.record
 }
 
-// readTo decodes the row at place into r and e, except for the key and value. It returns the value, which
-// aliases the page.
+// readTo decodes the row at place into r and e, except for the key and value. It returns the value,
+// which aliases the page.
 func (s *rows) readTo(place uint32, r *record, e *paxos.Entry) (value []byte) {
-	_, rest := cutText(s.from(place))
-	flags, rest := rest[0], rest[1:]
-	r.held.Own, r.final = flags&rowOwn != 0, flags&rowFinal != 0
-	e.Rev, rest = s.cutBallot(rest)
-	e.Prev, rest = s.cutBallot(rest)
-	e.After, rest = s.cutBallot(rest)
-	r.held.Ballot = e.Rev
-	if flags&rowReaccepted != 0 {
-		r.held.Ballot, rest = s.cutBallot(rest)
+	d := s.reader(place)
+	r.held = d.held()
+	r.promised = d.promise(r.held.Ballot)
+	e.Rev, e.Ties = d.rev, tiesOf(d.flags)
+	e.Prev = d.ballot()
+	e.After = d.ballot()
+	e.Lineage = d.lineage()
+	r.held.Entry, r.final = e, d.flags&rowFinal != 0
+	if d.flags&rowRemembered != 0 {
+		r.remembered = e
 	}
-	epoch, rest := cutNumber(rest)
-	value, rest = cutText(rest)
-	r.promised, r.held.Epoch, r.held.Entry = r.held.Ballot, paxos.Epoch(epoch), e
-	if flags&rowPromise != 0 {
-		r.promised = readPromise(rest)
-	}
-	return value
-}
-
-// ballots returns the promise and the vote's ballot of the row at place.
-func (s *rows) ballots(place uint32) (promised, held paxos.Ballot) {
-	var r record
-	var e paxos.Entry
-	s.readTo(place, &r, &e)
-	return r.promised, r.held.Ballot
-}
-
-// held returns the vote of the row at place, without its entry.
-func (s *rows) held(place uint32) paxos.Held {
-	var r record
-	var e paxos.Entry
-	s.readTo(place, &r, &e)
-	return paxos.Held{Ballot: r.held.Ballot, Epoch: r.held.Epoch, Own: r.held.Own}
-}
-
-func (s *rows) cutBallot(b []byte) (paxos.Ballot, []byte) {
-	counter, b := cutNumber(b)
-	by, b := cutNumber(b)
-	return paxos.Ballot{Counter: counter, Proposer: s.proposers.all[by]}, b
-}
-
-func readPromise(b []byte) (p paxos.Ballot) {
-	p.Counter, b = cutNumber(b)
-	name, b := cutText(b)
-	p.Proposer.Name = string(name)
-	p.Proposer.Incarnation, _ = cutNumber(b)
-	return p
+	return d.rest
 }
 
 // demoteVote turns the vote in the row at place into a copy that is not known to be chosen.
-func (s *rows) demoteVote(place uint32) {
-	_, rest := cutText(s.from(place))
-	rest[0] &^= rowOwn | rowFinal
-}
+func (s *rows) demoteVote(place uint32) { *s.flags(place) &^= rowOwn | rowFinal | rowRemembered }
 
 func appendText(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)

@@ -7,18 +7,17 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// records stores the records of a group of hash slots under one index. Most keys have a permanent entry, and
-// their records are packed into rows of bytes, which take a fraction of the memory and need no scanning by the
-// garbage collector. The other records are open: ordinary structs.
+// records stores the records of a group of hash slots under one index. Most keys have an
+// entry that no tie can end, and their records are packed into rows of bytes, which take a fraction of
+// the memory and need no scanning by the garbage collector. The other records are open: ordinary structs.
 type records struct {
 	rows
 	open *openRecords
 	// index is a hash table with linear probing. An element has the low 32 bits of the key's hash in its upper
 	// half, and the ref of the record in its lower half. Zero marks a free element.
 	index []uint64
-	// used counts the elements that are not free, live those with a record, and packed those with a packed
-	// record.
-	used, live, packed int
+	// used counts the elements that are not free, and live those with a record.
+	used, live int
 }
 
 // groups is the number of slot groups, each with its own index and pages. A new record writes to three places
@@ -131,7 +130,7 @@ func (s *records) insert(half uint32, at ref) {
 
 // pack packs an open record, and reports whether there was room.
 func (s *records) pack(r *record, hash uint64) bool {
-	if s.written > 2*s.packed+s.live/4+8 { // amortizes the rebuild, whose cost is linear in the records
+	if s.excess() > 8*len(s.index) { // amortizes the rebuild, whose cost is linear in the rows and the index
 		s.rebuild()
 	}
 	place, ok := s.write(r)
@@ -139,15 +138,13 @@ func (s *records) pack(r *record, hash uint64) bool {
 		return false
 	}
 	s.open.remove(s.move(r.key, hash, place+1))
-	s.packed++
 	return true
 }
 
 // unpack replaces a packed record with its decoded copy r, and returns the new ref.
 func (s *records) unpack(r *record, hash uint64) ref {
 	at := s.open.add(r)
-	s.move(r.key, hash, at)
-	s.packed--
+	s.obsolete += len(s.encoded(s.move(r.key, hash, at) - 1))
 	return at
 }
 
@@ -168,14 +165,17 @@ func (s *records) move(key paxos.Key, hash uint64, to ref) (from ref) {
 	return from
 }
 
-// rebuild creates a new index that is at most half full. If most rows are obsolete, it also compacts the pages.
+// excess returns by how many bytes the obsolete rows exceed a fifth of all rows.
+func (s *records) excess() int { return s.obsolete - s.written/5 }
+
+// rebuild creates a new index that is at most half full. If there is an excess, it also compacts the pages.
 func (s *records) rebuild() {
 	old, size := *s, 8
 	for size < 2*s.live {
 		size *= 2
 	}
 	s.index, s.used = make([]uint64, size), 0
-	sparse := s.written > 2*s.packed
+	sparse := s.excess() > 0
 	if sparse {
 		s.rows = rows{proposers: old.proposers}
 	}
@@ -185,7 +185,7 @@ func (s *records) rebuild() {
 			continue
 		}
 		if sparse && at&isOpen == 0 {
-			place, _ := s.write(old.read(at - 1))
+			place, _ := s.rows.add(old.encoded(at - 1))
 			at = place + 1
 		}
 		s.insert(uint32(x>>32), at)
@@ -218,7 +218,7 @@ func (s *records) demoteVotes() {
 		case x == 0 || at == removed:
 		case at&isOpen != 0:
 			r := s.open.get(at)
-			r.held.Own, r.final = false, false
+			r.held.Own, r.final, r.remembered = false, false, nil
 		default:
 			s.rows.demoteVote(at - 1)
 		}

@@ -71,7 +71,7 @@ func TestPackedRecordsReadLikeOpenOnes(t *testing.T) {
 		require.Equal(t, want, got, "seed %d", seed)
 		s.demoteVotes()
 		for r := range all(s) {
-			require.False(t, r.held.Own || r.final)
+			require.False(t, r.held.Own || r.final || r.remembered != nil)
 		}
 	}
 }

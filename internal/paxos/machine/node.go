@@ -67,6 +67,7 @@ func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.
 	n.startProposer(self)
 	n.Acceptor.ShareCounter(&n.counter)
 	n.Acceptor.SetSuspicion(t.Suspicion)
+	n.Acceptor.SetOpenRecords(cmp.Or(t.OpenRecords, paxos.DefaultTiming.OpenRecords))
 	n.Acceptor.BeginStartupGrace()
 	return n
 }
@@ -388,8 +389,10 @@ func (n *Node) drain(out *paxos.Output) {
 			env := n.local.Pop()
 			n.handle(&env, out)
 		case n.learned < len(out.Learned):
+			l := &out.Learned[n.learned]
 			n.learned++
-			n.learn(out.Learned[n.learned-1], out)
+			l.Remembered = n.Acceptor.Remember(n.Member.Config(), l)
+			n.learn(*l, out)
 		case n.missed < len(out.Missed):
 			m := out.Missed[n.missed]
 			n.missed++

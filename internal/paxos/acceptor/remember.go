@@ -1,0 +1,66 @@
+package acceptor
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// A member stores each small mutable entry once: its acceptor remembers the last chosen one, and the
+// read cache has no copy. A remembered entry may be outdated, so it serves only stale reads and
+// guesses of a rev. No promise, vote or write depends on it. The rules are those of the read cache:
+//
+//  1. An entry is remembered only after the node has learned that its current cluster chose it.
+//  2. It outlasts later votes, which may never be chosen, and intents, which stale reads ignore.
+//  3. It is forgotten when the node learns any other later entry, even one that the acceptor missed.
+//  4. It is forgotten when the cluster changes: see demoteVotes and wipe.
+
+// Remember applies these rules to an entry that the node has learned. It reports whether Remembered
+// now returns that entry or a later one.
+func (a *Acceptor) Remember(cfg *paxos.Config, l *paxos.Learned) bool {
+	if l.Final { // chosen has applied them
+		return false
+	}
+	if l.Cluster != cfg.Cluster || l.Entry.IsIntent() {
+		return false
+	}
+	switch at := a.locate(l.Key); {
+	case at.at == 0:
+		return false
+	case at.isPacked():
+		at.record = nil // the copy would keep the old flag
+		return at.in.remember(at.at-1, l.Entry.Rev)
+	}
+	r := a.read(l.Key)
+	remembers := r.remember(l.Entry.Rev)
+	a.packLater(r)
+	return remembers
+}
+
+// remember is Remember for an open record.
+func (r *record) remember(chosen paxos.Rev) bool {
+	if r.remembered != nil && r.remembered.Rev.Less(chosen) {
+		r.remembered = nil
+	}
+	if e := r.held.Entry; r.remembered == nil && e != nil && e.Rev == chosen && paxos.PacksMutable(r.key, e) {
+		r.remembered = e
+	}
+	return r.remembered != nil
+}
+
+// remember is Remember for the row at place.
+func (s *rows) remember(place uint32, chosen paxos.Rev) bool {
+	flags := s.flags(place)
+	switch rev := s.rev(place); {
+	case rev.Less(chosen):
+		*flags &^= rowRemembered
+	case rev == chosen && *flags&rowMutable != 0:
+		*flags |= rowRemembered
+	}
+	return *flags&rowRemembered != 0
+}
+
+// Remembered returns the last entry of key that is known to be chosen, if it is small and mutable, and
+// nil otherwise.
+func (a *Acceptor) Remembered(key paxos.Key) *paxos.Entry {
+	if r := a.read(key); r != nil {
+		return r.remembered
+	}
+	return nil
+}
