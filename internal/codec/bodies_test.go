@@ -31,6 +31,7 @@ var bodies = []paxos.Body{
 	paxos.Waiting{}, paxos.Proceed{}, paxos.Contended{},
 	paxos.Leave{}, paxos.LeaveReply{},
 	paxos.PrefixRequest{}, paxos.RangeRequest{}, paxos.Range{},
+	paxos.Survey{}, paxos.Surveyed{},
 }
 
 // TestBodiesListsEveryMessageType compares the lists above, which the other tests use, with the types

@@ -27,7 +27,8 @@ type source interface {
 // required are the pointers that cannot be nil.
 var (
 	typeTops = map[string]uint64{
-		"TieKind": uint64(paxos.TieTime), "TieState": uint64(paxos.Gone), "Standing": uint64(paxos.RolledBack)}
+		"TieKind": uint64(paxos.TieTime), "TieState": uint64(paxos.Gone), "Standing": uint64(paxos.RolledBack),
+		"VoteKind": uint64(paxos.ErasableVote)}
 	fieldTops = map[string]uint64{
 		"SlotState.Slot": paxos.Slots - 1, "Cursor.Slot": paxos.Slots, "Place.Slot": paxos.Slots, "MergeRequest.Until": paxos.Slots}
 	nameFields = map[string]bool{"NodeID.Name": true, "Tie.Node": true}

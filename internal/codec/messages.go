@@ -30,7 +30,7 @@ var types = [withContext]paxos.Body{
 	96: paxos.Prepare{Provisional: true}, paxos.Promise{Voted: true}, paxos.Commit{},
 	104: paxos.Waiting{}, paxos.Proceed{}, paxos.Contended{},
 	112: paxos.Leave{}, paxos.LeaveReply{},
-	120: paxos.PrefixRequest{}, paxos.RangeRequest{}, paxos.Range{},
+	120: paxos.PrefixRequest{}, paxos.RangeRequest{}, paxos.Range{}, paxos.Survey{}, paxos.Surveyed{},
 }
 
 // message encodes b, or decodes and returns a message with the tag of b. It handles the frequent messages about keys
@@ -277,35 +277,7 @@ func (c *coder) extension(b paxos.Body) paxos.Body {
 		c.bool(&m.Stays)
 		return result(c, &m)
 	}
-	return c.prefixMessage(b)
-}
-
-// prefixMessage continues extension for the types of paxos.CapPrefix.
-func (c *coder) prefixMessage(b paxos.Body) paxos.Body {
-	switch m := b.(type) {
-	case paxos.PrefixRequest:
-		c.head(120)
-		c.inventoryRequest(&m.Request)
-		list(c, (*[]string)(&m.Paths), minKeyBytes, (*coder).text)
-		return result(c, &m)
-	case paxos.RangeRequest:
-		c.head(121)
-		c.uvarint(&m.Round)
-		c.key(&m.Prefix)
-		c.text(&m.Path)
-		c.key(&m.After)
-		c.within(&m.Limit, math.MaxInt)
-		return result(c, &m)
-	case paxos.Range:
-		c.head(122)
-		c.uvarint(&m.Round)
-		c.bool(&m.Indexed)
-		list(c, &m.Keys, minKeyBytes, (*coder).key)
-		c.bool(&m.More)
-		return result(c, &m)
-	}
-	c.untagged(b)
-	return nil
+	return c.listingMessage(b)
 }
 
 func (c *coder) inventoryRequest(m *paxos.InventoryRequest) {

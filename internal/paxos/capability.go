@@ -49,6 +49,8 @@ const (
 	// CapTxn is intents in any message, and the gen_server requests commit, pause_commits and resume_commits. It implies
 	// CapProvisional. A node without it would return an intent as a value, so safety depends on Requires.
 	CapTxn Capability = "txn"
+	// CapSurvey is the messages Survey and Surveyed. It implies CapTxn and CapPrefix.
+	CapSurvey Capability = "survey"
 )
 
 // supported lists the capabilities of this version.
@@ -69,6 +71,7 @@ var supported = []Capability{
 	CapPrefix,
 	CapProvisional,
 	CapTxn,
+	CapSurvey,
 }
 
 // Supported returns the capabilities of this version.
@@ -96,6 +99,8 @@ func Requires(b Body) Capability {
 		return CapLeave
 	case PrefixRequest, RangeRequest, Range:
 		return CapPrefix
+	case Survey, Surveyed:
+		return CapSurvey
 	}
 	if hasIntent(b) {
 		return CapTxn

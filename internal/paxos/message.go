@@ -311,7 +311,7 @@ func KeyOf(b Body) (Key, bool) {
 		return b.Request.Prefix, true
 	case RangeRequest:
 		return b.Prefix, true
-	case Range:
+	case Range, Survey:
 		return "", true
 	}
 	return ForProposer(b)
@@ -330,7 +330,7 @@ func ForProposer(b Body) (Key, bool) {
 		return b.Key, true
 	case Inspected:
 		return b.Key, true
-	case HeartbeatReply:
+	case HeartbeatReply, Surveyed:
 		return "", true
 	case PermitRequest:
 		return b.Key, true

@@ -38,6 +38,10 @@ func (Range) body()         {}
 // with the shortest reply that has More, because that member may store the only record of a later key. more reports
 // whether there is such a reply.
 func MergeRanges(prefix Key, replies []Range) (keys []Key, more bool) {
+	differs := func(r Range) bool { return r.More != replies[0].More || !slices.Equal(r.Keys, replies[0].Keys) }
+	if len(replies) > 0 && !slices.ContainsFunc(replies[1:], differs) { // the usual case
+		return replies[0].Keys, replies[0].More && len(replies[0].Keys) > 0
+	}
 	order := KeyOrder(prefix)
 	for _, r := range replies {
 		keys = append(keys, r.Keys...)

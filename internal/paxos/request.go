@@ -29,6 +29,8 @@ const (
 	// its following operations, until EndPermit.
 	TakePermit
 	EndPermit
+	// SurveyKeys reads many keys with one query, as far as a quorum agrees on them: see Findings.
+	SurveyKeys
 )
 
 // Request is an operation to run.
@@ -62,6 +64,10 @@ type Request struct {
 	Window Window
 	// Earlier covers the windows of earlier attempts of this write whose outcome is unknown.
 	Earlier Window
+	// Survey names the keys or the range of a SurveyKeys. Learns makes the node learn the entries that it
+	// finds, as it does those of a Get.
+	Survey *Survey
+	Learns bool
 }
 
 // Swaps reports whether the request is a Swap or a Delete.
@@ -103,6 +109,8 @@ type Result struct {
 	Mine, Replaced bool
 	// Sent is set for Expired if the put has sent an entry, which may still take effect.
 	Sent bool
+	// Findings is the result of a SurveyKeys, or nil if no quorum has served it.
+	Findings *Findings
 }
 
 // Latest returns the state that a round has found, for Request.Follows.

@@ -47,13 +47,25 @@ func Weight(b Body) int {
 	case RangeRequest:
 		w += len(b.Path) + len(b.After)
 	case Range:
-		for _, key := range b.Keys {
-			w += pathWeight + len(key)
+		w += keysWeight(b.Keys)
+	case Survey:
+		w += keysWeight(b.Keys) + len(b.Range.Prefix) + len(b.Range.Path) + len(b.Range.After)
+	case Surveyed:
+		w += keysWeight(b.Range.Keys)
+		for i := range b.Votes {
+			w += revWeight + b.Votes[i].Entry.Weight()
 		}
 	case Inventory:
 		for i := range b.Held {
 			w += MinWeight + len(b.Held[i].Key)
 		}
+	}
+	return w
+}
+
+func keysWeight(keys []Key) (w int) {
+	for _, key := range keys {
+		w += pathWeight + len(key)
 	}
 	return w
 }

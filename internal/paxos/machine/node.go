@@ -94,6 +94,7 @@ func (n *Node) startProposer(id paxos.NodeID) {
 	n.proposer.Join(localAcceptor{n}, n.timing)
 	n.proposer.SetTime(n.clock.now, n.clock.monotonic)
 	n.proposer.FollowRetention(n.retains)
+	n.proposer.FollowSurveySupport(n.servesSurveys)
 	n.proposer.FollowLockTurns(func(key paxos.Key) bool { return n.observer != nil && n.observer.HasTurn(key) })
 	// The fast path needs a quorum. Without one, an ordinary round fails before it proposes anything, so the caller
 	// gets a definite result.
@@ -432,7 +433,7 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 		n.runReplicaForKey(key, out, step)
 		n.notifyCandidates(key, out)
 		return
-	case paxos.InventoryRequest, paxos.PrefixRequest, paxos.RangeRequest, paxos.Heartbeat: // no single key; the voters cannot change
+	case paxos.InventoryRequest, paxos.PrefixRequest, paxos.RangeRequest, paxos.Survey, paxos.Heartbeat: // no single key; the voters cannot change
 		n.runReplica(out, step)
 		return
 	case paxos.Hello:

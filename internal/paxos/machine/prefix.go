@@ -4,8 +4,15 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // ServesPrefixes reports whether the messages of paxos.CapPrefix can be sent to a member. They are not relayed.
 func (v View) ServesPrefixes(member string) bool {
-	m := v.node.Member
-	return m.Supports(member, paxos.CapPrefix) == paxos.IsSupported && !m.Relays().Has(member)
+	return v.node.servesDirectly(member, paxos.CapPrefix)
+}
+
+// servesSurveys is View.ServesPrefixes for paxos.CapSurvey.
+func (n *Node) servesSurveys(member string) bool { return n.servesDirectly(member, paxos.CapSurvey) }
+
+// servesDirectly reports whether a member has a capability, and messages to it take no relay.
+func (n *Node) servesDirectly(member string, c paxos.Capability) bool {
+	return n.Member.Supports(member, c) == paxos.IsSupported && !n.Member.Relays().Has(member)
 }
 
 // InventoryRequest returns the message that requests an inventory from a member. It has the paths if there are any and the

@@ -47,7 +47,7 @@ func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 		if m.Admits(&env, out) && env.Epoch != 0 && m.Confirms() {
 			r.Acceptor.Step(now, m.Config(), env.From, b, out)
 		}
-	case paxos.InventoryRequest, paxos.PrefixRequest, paxos.RangeRequest,
+	case paxos.InventoryRequest, paxos.PrefixRequest, paxos.RangeRequest, paxos.Survey,
 		paxos.Prepare, paxos.Accept, paxos.Query, paxos.Inspect, paxos.Collect, paxos.Chosen, paxos.Commit:
 		if !m.Admits(&env, out) || env.Epoch == 0 || !m.Voting() {
 			return // a member does not promise, vote or reply before it has merged
@@ -160,6 +160,8 @@ func (n localAcceptor) Read(q paxos.Query) (paxos.Answer, bool) {
 	}
 	return m, true
 }
+
+func (n localAcceptor) IsFinal(key paxos.Key) bool { return n.Acceptor.Final(key) != nil }
 
 func (n localAcceptor) Gone(g paxos.Tie) { n.Acceptor.MarkGone(g) }
 

@@ -74,7 +74,7 @@ func relayable(b paxos.Body) bool {
 		return false
 	case paxos.Links, paxos.Progress, paxos.Marks, paxos.Leave, paxos.LeaveReply:
 		return false
-	case paxos.PrefixRequest, paxos.RangeRequest, paxos.Range: // a relay may lack their capability
+	case paxos.PrefixRequest, paxos.RangeRequest, paxos.Range, paxos.Survey, paxos.Surveyed: // a relay may lack their capability
 		return false
 	}
 	return true

@@ -14,6 +14,7 @@ type phase uint8
 const (
 	waiting       phase = iota // a configuration, its key's queue, a permit or a backoff timer
 	querying                   // replies to a query
+	surveying                  // replies to a survey
 	fastPreparing              // the local acceptor's promise on the fast path
 	fastAccepting              // the other members' votes on the fast path
 	preparing                  // promises
@@ -35,11 +36,11 @@ type op struct {
 	since   int64
 	// resends counts how often message was resent.
 	resends int
-	// choice is the rttEstimator.choice with which a get selected a subset of the members; 0 if it has queried
-	// all of them.
+	// choice is the rttEstimator.choice with which a get or a survey selected a subset of the members;
+	// 0 if it has queried all of them.
 	choice int
 	// differs is set once a member has reported another ballot than the local acceptor, so that a ballot-only
-	// query cannot succeed.
+	// query cannot succeed. A survey sets it when it asks all members.
 	differs bool
 	// requeried is set once a get has repeated its query because of a provisional vote.
 	requeried bool
@@ -95,6 +96,8 @@ type op struct {
 	inspected paxos.Tally[paxos.TieState]
 	accepts   paxos.Tally[struct{}]
 	plan      decision
+	// survey is nil unless the operation is a survey.
+	survey *surveyState
 	// collects counts the rounds that a collect has run to bring all members to one ballot.
 	collects int
 	// sentBuf backs req.Sent and queueBuf backs the key's queue, which saves allocations: both rarely have
@@ -118,6 +121,8 @@ func (o *op) unanswered() []paxos.NodeID {
 	switch o.phase {
 	case querying:
 		return o.answers.Unanswered()
+	case surveying:
+		return o.survey.replies.Unanswered()
 	case fastPreparing, fastAccepting, preparing:
 		return o.promises.Unanswered()
 	case inspecting:

@@ -58,6 +58,8 @@ type Proposer struct {
 	suspicion   int64
 	mayPutFast  func(*paxos.Request) bool
 	hasLockTurn func(paxos.Key) bool
+	// servesSurveys is set by FollowSurveySupport.
+	servesSurveys func(member string) bool
 	// allowsProvisional is set by AllowProvisional.
 	allowsProvisional bool
 	// local is nil until Join is called.
@@ -96,6 +98,8 @@ func (p *Proposer) begin(o *op, out *paxos.Output) {
 	case o.req.Kind == paxos.EndPermit:
 		p.endKeptPermit(o.req.Key, out)
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
+	case o.req.Kind == paxos.SurveyKeys:
+		p.survey(o, out)
 	case p.cfg.Epoch == 0:
 		o.phase = waiting
 	case o.req.Kind == paxos.TakePermit:
@@ -308,6 +312,8 @@ type LocalAcceptor interface {
 	Promise(key paxos.Key, b paxos.Ballot, out *paxos.Output) (paxos.Promise, bool)
 	Vote(m paxos.Accept, out *paxos.Output) bool
 	Read(q paxos.Query) (paxos.Answer, bool)
+	// IsFinal reports whether the acceptor stores a permanent entry of a key that is known to be chosen.
+	IsFinal(paxos.Key) bool
 	// Gone marks a tie to a key as gone.
 	Gone(paxos.Tie)
 }

@@ -240,6 +240,10 @@ func (p *Proposer) onReply(env *paxos.Envelope, out *paxos.Output) {
 		if o := p.route(env, m.Round); o != nil && o.phase == querying && m.Key == o.req.Key {
 			p.onAnswer(o, env.From, &m, out)
 		}
+	case paxos.Surveyed:
+		if o := p.route(env, m.Round); o != nil && o.phase == surveying {
+			p.onSurveyed(o, env.From, &m, out)
+		}
 	case paxos.Promise:
 		p.onPromise(env, m, out)
 	case paxos.Inspected:
@@ -396,6 +400,8 @@ func (p *Proposer) fire(o *op, t paxos.Timer, out *paxos.Output) {
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out) // members are unreachable: a later sweep retries
 	case o.phase == querying && o.req.Kind != paxos.CollectTombstone && o.answers.Outcome() == paxos.Reached && !p.awaitsMoreAnswers(o):
 		p.startRound(o, out) // a quorum replied and disagrees
+	case o.phase == surveying && p.isSurveyOver(o):
+		p.endLateSurvey(o, out)
 	case o.phase == inspecting:
 		p.inspectOrDecide(o, out) // a missing reply does not count as a suspicion
 	case o.phase == preparing && o.promises.Refused(), o.phase == accepting && o.accepts.Refused():

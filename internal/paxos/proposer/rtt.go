@@ -227,6 +227,8 @@ func roundOf(b paxos.Body) uint64 {
 		return m.Ballot.Counter
 	case paxos.Inspected:
 		return m.Round
+	case paxos.Surveyed:
+		return m.Round
 	}
 	return 0
 }
@@ -268,15 +270,20 @@ func (p *Proposer) firstTargets(o *op, round uint64, all []paxos.NodeID) []paxos
 	return some
 }
 
-// queryRest sends a get's query to the remaining members, if it went to a subset.
+// rotate prefers another of the equally near members, unless that was done since choice was current.
+func (x *rttEstimator) rotate(choice int) {
+	if choice == x.choice {
+		x.choice++
+		x.choose()
+	}
+}
+
+// queryRest sends the request of a get or a survey to the remaining members, if it went to a subset.
 func (p *Proposer) queryRest(o *op, out *paxos.Output) {
 	if o.choice == 0 {
 		return
 	}
-	if o.choice == p.rtt.choice {
-		p.rtt.choice++
-		p.rtt.choose()
-	}
+	p.rtt.rotate(o.choice)
 	o.choice, o.since = 0, p.monotonic // the timeout of the remaining members starts now
 	p.sendMessage(o, out, o.unanswered()...)
 }
@@ -323,10 +330,10 @@ func (p *Proposer) TimerDelay(t *paxos.Timer, draw uint64) int64 {
 
 // latencyOf returns the latency of the members whose replies an operation needs.
 func (p *Proposer) latencyOf(o *op) latency {
-	if o.phase != inspecting && o.req.Kind != paxos.CollectTombstone {
-		return p.rtt.quorum
+	if o.phase == inspecting || o.req.Kind == paxos.CollectTombstone || o.phase == surveying && o.differs {
+		return p.rtt.all
 	}
-	return p.rtt.all
+	return p.rtt.quorum
 }
 
 // roundTrips is the number of round trips of an operation that needs a query and a full round.
@@ -404,7 +411,7 @@ func (p *Proposer) FallBack(now bool, out *paxos.Output) {
 	}
 	for q := oldest(&p.hopeful); q != nil && q.at+timeout <= p.monotonic; q = oldest(&p.hopeful) {
 		switch o := p.hopeful.Pop().op; o.phase {
-		case querying:
+		case querying, surveying:
 			p.rtt.onResend(p.monotonic, o.round)
 			p.queryRest(o, out)
 		case fastAccepting:
