@@ -59,7 +59,7 @@ type answer struct {
 
 func (a answer) String() string {
 	op := map[byte]string{'p': "put", 'n': "put without ties", 'r': "retried write", 'g': "get", 'e': "erase",
-		'x': "erase of another rev", 'c': "collect", 's': "settle", 'f': "fast write",
+		'x': "erase of another rev", 'c': "collect", 's': "settle", 'f': "fast write", 'v': "survey",
 		'w': "swap", 'd': "delete", 'W': "swap of rev 1", 'D': "delete of rev 1"}[a.kind]
 	switch a.result.Kind {
 	case paxos.Found:

@@ -29,6 +29,7 @@ func startDriver(cfg *paxos.Config, self paxos.NodeID, counter uint64, r paxos.R
 	d := &driver{p: proposer.NewProposer(self, c), self: self, cfg: cfg, req: r, fast: fast}
 	d.p.PutFast(func(*paxos.Request) bool { return fast })
 	d.p.AllowProvisional(true)
+	d.p.FollowSurveySupport(func(string) bool { return true })
 	d.p.SetUp(cfg.Members())
 	d.p.Adopt(cfg, &d.out)
 	d.p.Start(1, r, &d.out)

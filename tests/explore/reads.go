@@ -38,14 +38,17 @@ func (m *model) checkRead(s *state, began, x, y int) string {
 	return ""
 }
 
-// reading returns the results of a real get for the replies x and y of two acceptors, in every state of the
-// ties. y is 0 if only one has replied.
+// reading returns the results of a real get and a real survey for the replies x and y of two acceptors, in every
+// state of the ties. y is 0 if only one has replied.
 func (m *model) reading(x, y int) []answer {
 	return memoized(m.reads, x<<10|y, func() (all []answer) {
 		for gx := paxos.Holds; gx <= paxos.Gone; gx++ {
 			for gy := paxos.Holds; gy <= paxos.Gone; gy++ {
 				if r, ok := m.runGet(m.configs.at(1).Config, m.answerWithTie(x, gx), m.answerWithTie(y, gy)); ok {
 					all = added(all, answer{'g', r})
+				}
+				if r, ok := runSurvey(m.configs.at(1).Config, m.answerWithTie(x, gx), m.answerWithTie(y, gy)); ok {
+					all = added(all, answer{'v', r})
 				}
 			}
 		}

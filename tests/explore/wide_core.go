@@ -22,6 +22,7 @@ type wideCore struct {
 	steps     map[[3]uint16]wideStep
 	reactions map[wideInputs]wideReaction
 	queries   map[wideQuery]wideReaction
+	surveys   map[acceptorSet]paxos.Result
 	merged    map[wideMergeInput]uint16
 }
 
@@ -30,7 +31,8 @@ func newWideCore() *wideCore {
 		acceptors: newInterned[acceptor.Snapshot](), configs: newInterned[*paxos.Config](), entries: newInterned[*paxos.Entry](),
 		messages: newInterned[paxos.Body](), openings: newInterned[wideOpening](),
 		steps: make(map[[3]uint16]wideStep), reactions: make(map[wideInputs]wideReaction),
-		queries: make(map[wideQuery]wideReaction), merged: make(map[wideMergeInput]uint16)}
+		queries: make(map[wideQuery]wideReaction), surveys: make(map[acceptorSet]paxos.Result),
+		merged: make(map[wideMergeInput]uint16)}
 	c.empty = c.intern(c.real)
 	return c
 }

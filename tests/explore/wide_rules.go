@@ -53,7 +53,7 @@ func (m *wideModel) checkResult(s *wideState, r paxos.Result) string {
 // probeCounter is the counter of a ballot above those of all rounds.
 const probeCounter = counterStep * (maxWideRounds + 2)
 
-// probe checks what a get would find in each quorum, with a query and with a round.
+// probe checks what a get would find in each quorum, with a query and with a round, and what a survey would.
 func (m *wideModel) probe(s *wideState) string {
 	t := m.begin(s, 'g', wideOpening{config: s.config, counter: probeCounter, kind: paxos.Get}, nil)
 	prepare := m.react(wideInputs{opening: t.opening}).prepare
@@ -70,6 +70,9 @@ func (m *wideModel) probe(s *wideState) string {
 		}
 		if bad != "" {
 			return fmt.Sprintf("%s, by a get in members %s", bad, memberList(set))
+		}
+		if bad := m.checkResult(s, m.survey(m.acceptorsOf(s, set))); bad != "" {
+			return fmt.Sprintf("%s, by a survey of members %s", bad, memberList(set))
 		}
 	}
 	return ""

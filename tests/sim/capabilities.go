@@ -25,6 +25,9 @@ func (h *host) capabilities() (names []paxos.Capability) {
 	if h.w.opt.Listers > 0 && (!h.w.opt.NoLongPolls || h.index%2 == 0) {
 		names = append(names, paxos.CapPrefix)
 	}
+	if h.w.opt.Surveys > 0 && !h.released && (!h.w.opt.NoLongPolls || h.index != 1) {
+		names = append(names, paxos.CapSurvey)
+	}
 	return names
 }
 

@@ -245,6 +245,7 @@ func (l *incarnation) onResult(r paxos.Result) {
 	}
 	if l.releases[r.Op] {
 		delete(l.releases, r.Op)
+		l.endSurvey(r)
 		return
 	}
 	c := l.ops[r.Op]

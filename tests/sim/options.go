@@ -66,6 +66,8 @@ const (
 	Transactions Profile = "transactions"
 	// Conditional has conditional puts of one key, under the faults of one of the first profiles.
 	Conditional Profile = "conditional"
+	// Surveys has clients and watches that read with surveys, beside the clients and faults of another profile.
+	Surveys Profile = "surveys"
 	// Mixed draws one of the other profiles, most often Main. One schedule in five has watchers.
 	Mixed Profile = "mixed"
 )
@@ -75,7 +77,7 @@ func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 
 // Profiles lists all profiles.
 var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens,
-	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Transactions, Conditional, Mixed}
+	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Transactions, Conditional, Surveys, Mixed}
 
 // maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
@@ -102,6 +104,9 @@ type Options struct {
 	// Listers is the number of clients that list keys by prefix. With any, nodes have paxos.CapPrefix, except for every other
 	// one if NoLongPolls is set.
 	Listers int
+	// Surveys is the number of surveys by clients. With any, watches use surveys too, and nodes have paxos.CapSurvey,
+	// except for one if NoLongPolls is set.
+	Surveys int
 	// HasHolders makes clients rely on the tied entries that they put.
 	HasHolders bool
 	// Silence is the silence timeout in milliseconds. If it is 0, a blocked connection closes at once.
@@ -186,6 +191,9 @@ func Draw(p Profile, seed uint64) Options {
 	}
 	if p == Transactions {
 		return drawTransactions(seed, rand.New(rand.NewPCG(seed, 0x74786e))) // "txn"
+	}
+	if p == Surveys {
+		return drawSurveys(seed, rand.New(rand.NewPCG(seed, 0x737276))) // "srv"
 	}
 	if p == Downgrades {
 		return drawDowngrades(seed, r)

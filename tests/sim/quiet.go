@@ -66,7 +66,7 @@ func (w *world) garbage() reason {
 			}
 		}
 	}
-	return nil
+	return w.unfinishedSurvey()
 }
 
 // mayKeep reports whether an idle node may keep the entry e.

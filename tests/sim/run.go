@@ -36,6 +36,7 @@ type Stats struct {
 	Locks, Waits int
 	// Listings counts the complete listings.
 	Listings int
+	Surveys  SurveyStats
 	Txns     TxnStats
 	// WatchEvents counts the events that watchers received, by kind.
 	WatchEvents [watch.Current + 1]int
@@ -96,6 +97,7 @@ func (w *world) run() {
 	w.startConditionalPuts()
 	w.startWatchers()
 	w.startListers()
+	w.startSurveys()
 	w.scheduleRaises()
 	w.scheduleFault()
 	w.startStops()

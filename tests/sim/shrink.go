@@ -59,6 +59,7 @@ func reductions(o Options) []Options {
 	add(o.Disks > 0, func(c *Options) { c.Disks = 0 })
 	add(o.Watchers > 0, func(c *Options) { c.Watchers-- })
 	add(o.Listers > 1, func(c *Options) { c.Listers-- })
+	add(o.Surveys > 1, func(c *Options) { c.Surveys /= 2 })
 	add(o.Tied > 0, func(c *Options) { c.Tied = 0 })
 	add(o.Duration > 100, func(c *Options) { c.Duration = c.Duration * 3 / 4 })
 	return cs

@@ -72,9 +72,14 @@ func (c *watcher) close() {
 	c.on.do(func(out *paxos.Output) { c.on.watches.Unsubscribe(c.on.clockNow(), c.s, out) })
 }
 
-// readWatched starts the gets that the watches request. onReadResult reports one in twenty as failed.
+// readWatched starts the reads that the watches request.
 func (l *incarnation) readWatched(rs []paxos.Read) {
 	slices.SortFunc(rs, func(a, b paxos.Read) int { return cmp.Compare(a.Key, b.Key) }) // their order is not deterministic
+	l.getWatched(l.surveyWatched(rs))
+}
+
+// getWatched starts a get for each read. onReadResult reports one in twenty as failed.
+func (l *incarnation) getWatched(rs []paxos.Read) {
 	for _, r := range rs {
 		l.after(between(l.w.wch, 0, 3), func() {
 			if l.store != nil {

@@ -39,6 +39,8 @@ type witness struct {
 	inspects map[inspectOf]*roundView
 	// inspectedTies has the ties of each Inspect.
 	inspectedTies map[inspectOf][]paxos.Tie
+	// surveyedKeys has the keys of each Survey.
+	surveyedKeys map[inspectOf][]paxos.Key
 	// heartbeatTies has the ties that each Heartbeat names.
 	heartbeatTies map[heartbeatOf][]paxos.Tie
 	// complete has the members that reported a tombstone at a ballot, for the check of Collect.
@@ -122,7 +124,8 @@ func newWitness(w *world) *witness {
 		opened: make(map[voteOf]int), sized: make(map[epochOf]bool),
 		votes: make(map[voteOf]*memberSet), provisional: make(map[keyBallot]*provisionalProposal), chains: make(map[chainOf]*chain),
 		acceptors: make(map[seatOf]*acceptorView), rounds: make(map[seatOf]*roundView),
-		inspects: make(map[inspectOf]*roundView), inspectedTies: make(map[inspectOf][]paxos.Tie), complete: make(map[voteOf]*memberSet),
+		inspects: make(map[inspectOf]*roundView), inspectedTies: make(map[inspectOf][]paxos.Tie),
+		surveyedKeys: make(map[inspectOf][]paxos.Key), complete: make(map[voteOf]*memberSet),
 		heartbeatTies: make(map[heartbeatOf][]paxos.Tie),
 		collected:     make(map[chainOf]map[paxos.Rev]bool), effects: make(map[paxos.Value]paxos.Rev), erasable: make(map[keyBallot]int64),
 		tenures: make(map[keyBallot]paxos.Rev), revoked: make(map[keyBallot]bool),
@@ -274,6 +277,10 @@ func (x *witness) sent(l *incarnation, e paxos.Envelope) {
 		x.accepted(l, at, b)
 	case paxos.Answer:
 		x.answer(l, at, b)
+	case paxos.Survey:
+		x.surveyedKeys[inspectOf{l.number, b.Round}] = b.Keys
+	case paxos.Surveyed:
+		x.surveyed(l, e, b)
 	case paxos.Collect:
 		x.collect(l, at, b)
 	case paxos.Chosen:

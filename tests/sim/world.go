@@ -46,6 +46,8 @@ type world struct {
 	// listers finds a lister by the round of its request. listingRounds is the last of those.
 	listers       map[uint64]*lister
 	listingRounds uint64
+	// surveys are the running surveys.
+	surveys []*survey
 	// lockedAt is when the lock was last acquired.
 	lockedAt   int64
 	clockJumps []clockJump

@@ -6,8 +6,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// maxRefreshes is the number of concurrent gets of a feed.
-const maxRefreshes = 128
+// maxRefreshes is the number of concurrent reads of a feed. Queued ones start only when there is room for
+// refreshBatch of them, so that they can share a survey.
+const maxRefreshes, refreshBatch = 256, 128
 
 // refreshing has the keys that must be read with a get, because they may have changed since they were reported.
 type refreshing struct {
@@ -60,6 +61,9 @@ func (f *feed) refresh(key paxos.Key) *pending {
 
 // startRefreshes starts queued gets, up to maxRefreshes at a time.
 func (f *feed) startRefreshes(out *paxos.Output) {
+	if f.running > maxRefreshes-refreshBatch {
+		return
+	}
 	for f.running < maxRefreshes && len(f.queue) > 0 {
 		key := f.queue[0]
 		f.queue = f.queue[1:]
