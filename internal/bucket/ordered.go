@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"math"
@@ -20,6 +21,9 @@ func inOrder(b *Bucket) *Listing {
 	l, order := List(b, paxos.Place{}), acceptor.NewOrdered(b.Prefix())
 	l.find = func(ctx context.Context) error {
 		l.keys = nil // free the previous chunk
+		if l.surveyPrefix(ctx, func(a, b paxos.Place) int { return cmp.Compare(a.Key, b.Key) }) {
+			return nil
+		}
 		for complete := false; !complete; {
 			answers, err := l.readQuorum(ctx, order.From)
 			if err != nil {

@@ -12,6 +12,8 @@ import (
 type Selection struct {
 	// path begins the path of every selected key. Members filter by it, unless it is empty.
 	path string
+	// filter is the form of path in a request, or nil if that is empty.
+	filter paxos.Paths
 	// has reports whether the key with an encoded term is selected. Members may list others too.
 	has func(term string) bool
 }
@@ -23,7 +25,11 @@ func WithPrefix(prefix any) (*Selection, error) {
 		return nil, fmt.Errorf("prefix: %w", err)
 	}
 	canonical, _ := term.Key(prefix) // Prefix has checked it
-	return &Selection{path: paxos.PathOf(string(canonical)).String(), has: begins}, nil
+	some := &Selection{path: paxos.PathOf(string(canonical)).String(), has: begins}
+	if some.path != "" {
+		some.filter = paxos.NewPaths(some.path)
+	}
+	return some, nil
 }
 
 // Where selects the keys for whose encoded terms wanted returns true. The members still list all keys.
@@ -31,7 +37,7 @@ func Where(wanted func(term string) bool) *Selection { return &Selection{has: wa
 
 // Where restricts s to the keys for whose encoded terms wanted returns true.
 func (s *Selection) Where(wanted func(term string) bool) *Selection {
-	return &Selection{path: s.path, has: func(term string) bool { return s.has(term) && wanted(term) }}
+	return &Selection{path: s.path, filter: s.filter, has: func(term string) bool { return s.has(term) && wanted(term) }}
 }
 
 // Has reports whether the key with an encoded term is selected.
@@ -39,10 +45,10 @@ func (s *Selection) Has(term string) bool { return s == nil || s.has(term) }
 
 // paths returns the filter for the members, or nil if they must list all keys.
 func (s *Selection) paths() paxos.Paths {
-	if s == nil || s.path == "" {
+	if s == nil {
 		return nil
 	}
-	return paxos.NewPaths(s.path)
+	return s.filter
 }
 
 // SubscribePrefix watches the keys of a bucket that begin with a term, as term.Prefix defines it.

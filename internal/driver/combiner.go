@@ -63,7 +63,7 @@ const (
 )
 
 // load approximates the number of requests in flight. A large one counts as several.
-func (d *Driver) load() int { return d.inFlight.Used()/callBytes + int(d.releases.Load()) }
+func (d *Driver) load() int { return d.inFlight.Used()/callBytes + int(d.unadmitted.Load()) }
 
 // underLoad reports whether enough requests are in flight for yielding to pay off.
 func (d *Driver) underLoad() bool { return d.load() >= yieldThreshold }

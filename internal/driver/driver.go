@@ -96,9 +96,10 @@ type Driver struct {
 	combiner combiner
 	// inFlight is charged for the admitted requests.
 	inFlight Budget
-	// releases is the number of releases in flight. They need no admission, so that an overload cannot keep a lock held.
-	releases atomic.Int64
-	Stats    status.Stats
+	// unadmitted is the number of releases and surveys in flight. A release needs no admission, so that an overload cannot
+	// keep a lock held, and a survey is a step of a listing or a watch.
+	unadmitted atomic.Int64
+	Stats      status.Stats
 }
 
 // Core is the part of an ergo node that the driver uses.

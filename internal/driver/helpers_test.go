@@ -23,6 +23,7 @@ func (noBuckets) Learned([]paxos.Learned)                     {}
 func (noBuckets) Adopted()                                    {}
 func (noBuckets) Recall(paxos.Key) *paxos.Entry               { return nil }
 func (noBuckets) Read(paxos.Key) func() (paxos.Result, error) { return nil }
+func (noBuckets) Survey(keys []paxos.Key) []paxos.Result      { return make([]paxos.Result, len(keys)) }
 func (noBuckets) IsGeneration(tie paxos.Tie) bool             { return tie.Kind == paxos.TieKey }
 
 // openScope accepts every call.

@@ -220,8 +220,9 @@ func (d *Driver) CancelCalls(scope *Scope, reason error) {
 func (d *Driver) Begin(ctx context.Context, scope *Scope, r *paxos.Request, p WithoutQuorum) *Operation {
 	o := operationPool.Get().(*Operation)
 	o.driver, o.scope, o.policy, o.request, o.complete = d, scope, p, *r, o.wake // Wait has cleared the rest
-	if r.Kind == paxos.Release {
-		d.releases.Add(1)
+	o.unadmitted = r.Kind == paxos.Release || r.Kind == paxos.SurveyKeys
+	if o.unadmitted {
+		d.unadmitted.Add(1)
 	}
 	d.start(ctx, &o.call)
 	return o
@@ -234,6 +235,8 @@ type Operation struct {
 	done   chan struct{}
 	result paxos.Result
 	err    error
+	// unadmitted records that the request counts in Driver.unadmitted.
+	unadmitted bool
 	// wake is the complete function of every call that uses this Operation.
 	wake func(paxos.Result, error)
 }
@@ -260,8 +263,8 @@ func (o *Operation) Wait(ctx context.Context) (paxos.Result, error) {
 			<-o.done
 		}
 	}
-	if o.releases {
-		o.driver.releases.Add(-1)
+	if o.unadmitted {
+		o.driver.unadmitted.Add(-1)
 	}
 	result, err := o.result, o.err
 	o.call, o.driver, o.result, o.err = call{}, nil, paxos.Result{}, nil

@@ -65,7 +65,7 @@ func TestBackupRequestsShareFrameOnlyUnderLoad(t *testing.T) {
 func TestErasuresAreSentImmediatelyUnderLoad(t *testing.T) {
 	d, p, peer := driverWithPeer(t)
 	stopTicks(d) // so that a delayed message would wait forever
-	d.releases.Store(yieldThreshold)
+	d.unadmitted.Store(yieldThreshold)
 	d.stepAndWait(func(*machine.Node, *paxos.Output) { d.combiner.pacing.fastest = "other@host" })
 	b := paxos.Ballot{Counter: 2}
 	tombstone := &paxos.Entry{Rev: b, Tombstone: true}

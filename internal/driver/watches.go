@@ -60,9 +60,30 @@ func (d *Driver) InterruptWatches(bucket paxos.Key) {
 	d.stepAndWait(func(_ *machine.Node, out *paxos.Output) { d.observer.Interrupt(now(), bucket, out) })
 }
 
-// startWatchReads starts the gets that the watches requested. It runs in its own goroutine, because a get that
-// completes immediately may request the next.
+// startWatchReads starts the reads that the watches requested. It runs in its own goroutine, because it may wait for a
+// survey, and because a get that completes immediately may request the next.
 func (d *Driver) startWatchReads(rs []paxos.Read) {
+	single, shared := observer.SplitReads(rs)
+	d.startWatchGets(single)
+	if len(shared) > 0 {
+		d.startWatchGets(d.surveyWatchReads(shared))
+	}
+}
+
+// surveyWatchReads completes the reads that a survey decides, all in one step, and returns the others.
+func (d *Driver) surveyWatchReads(rs []paxos.Read) (undecided []paxos.Read) {
+	keys := make([]paxos.Key, len(rs))
+	for i, r := range rs {
+		keys[i] = r.Key
+	}
+	results := d.listener.Survey(keys)
+	d.stepAndWait(func(_ *machine.Node, out *paxos.Output) {
+		undecided = d.observer.OnSurveyResults(now(), rs, results, out)
+	})
+	return undecided
+}
+
+func (d *Driver) startWatchGets(rs []paxos.Read) {
 	for _, r := range rs {
 		wait := d.listener.Read(r.Key)
 		if wait == nil {
