@@ -63,6 +63,7 @@ func (w *world) load() {
 	w.useSessions()
 	w.useLedgers(erlangCommitters)
 	w.changeRegisters(changers)
+	w.listRegisters()
 	w.contendForLeases()
 }
 

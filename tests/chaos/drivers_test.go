@@ -243,7 +243,7 @@ func (g goAPI) do(r *rand.Rand, o *operation) answer {
 	if n == nil {
 		return answer{end: now(), outcome: refused, err: errNoNode}
 	}
-	key, options := etf.Atom(o.key), cluster.Options{Timeout: o.timeout, Mutable: o.tie == mutable}
+	key, options := registerKey(o.key), cluster.Options{Timeout: o.timeout, Mutable: o.tie == mutable}
 	var got cluster.Result
 	var err error
 	switch o.kind {

@@ -7,6 +7,7 @@
 // Both also share compare-and-swap registers with clients in Go (registers_test.go), and further clients hold
 // leases that they renew (leases_test.go). Clients over HTTP tie keys to sessions (sessions_test.go), and compete with Go and
 // Erlang for one lock (locks_test.go). All three run transactions (ledgers_test.go).
+// Listings and new watches read registers too, also beside nodes of release 0.4 (listings_test.go).
 // The nodes and two Erlang nodes host and call entities (counters_test.go), some of which have
 // alarms (alarms_test.go).
 //
@@ -49,6 +50,8 @@ type options struct {
 	entities     bool
 	faults       string // their kinds, each as often as it is likely
 	plant        string // the name of a planted fault
+	// releasedNodes is the number of nodes that run release 0.4.
+	releasedNodes int
 }
 
 var flags options
@@ -132,6 +135,7 @@ func run(t *testing.T, o options) {
 	w.registers.awaitChanges()
 	w.awaitTurns()
 	w.awaitLedgers()
+	ofListings := w.awaitListings()
 	w.unload()
 	w.requireWaitersServed()
 	found, values, erasable := w.judge(w.allowance())
@@ -140,6 +144,7 @@ func run(t *testing.T, o options) {
 		found = append(found, c.finish()...)
 	}
 	found = append(found, w.finishRegisters()...)
+	found = append(found, ofListings...)
 	found = append(found, w.finishLeases()...)
 	found = append(found, w.finishSessions()...)
 	found = append(found, w.finishLedgers()...)

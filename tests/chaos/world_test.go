@@ -22,6 +22,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/lan"
+	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // now reads the clock of the record.
@@ -45,6 +46,7 @@ type world struct {
 	// retrying are the clients that retry a call on another node.
 	retrying     []*retryingClient
 	registers    registers
+	listings     listings
 	ledgers      ledgers
 	number       number
 	httpClient   *http.Client
@@ -68,8 +70,10 @@ type world struct {
 type host struct {
 	index int
 	clock *os.File
-	node  *cluster.Node // nil while none runs
-	busy  bool          // its process has a fault
+	// program is that of its nodes, or empty for the working tree's.
+	program string
+	node    *cluster.Node // nil while none runs
+	busy    bool          // its process has a fault
 	// back ends the disturbance of a restart, as soon as the node votes; nil if there is none.
 	back func()
 }
@@ -105,6 +109,9 @@ func newWorld(t *testing.T, o *options) *world {
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = file.Close() })
 		h := &host{index: i, clock: file}
+		if i < o.releasedNodes {
+			h.program = release.Build(t, release.V04).BuildProgram(t, "tests/chaos/cmd/agent", "tests/support/agent/listing.go")
+		}
 		w.hosts = append(w.hosts, h)
 		w.setClock(h, 0)
 		h.node = w.startNode(h)
@@ -115,7 +122,7 @@ func newWorld(t *testing.T, o *options) *world {
 
 // startNode starts or restarts the node of a host.
 func (w *world) startNode(h *host) *cluster.Node {
-	n := w.cluster.StartNode(h.index+1, func(c *agent.Config) {
+	n := w.cluster.StartAgent(h.program, h.index+1, func(c *agent.Config) {
 		c.Emptiable = []string{commandClient, libraryClient, ledgerBucket}
 		c.HTTP, c.WriteToken = w.httpAddress(h.index), writeToken
 	})

@@ -162,6 +162,12 @@ func (c *Cluster) cleanup() {
 // StartNode starts or restarts an agent node. Each change function may modify its configuration.
 func (c *Cluster) StartNode(number int, change ...func(*agent.Config)) *Node {
 	c.t.Helper()
+	return c.StartAgent("", number, change...)
+}
+
+// StartAgent is StartNode with another build of the agent, such as an earlier release, unless program is empty.
+func (c *Cluster) StartAgent(program string, number int, change ...func(*agent.Config)) *Node {
+	c.t.Helper()
 	a := agent.Config{Name: c.Name(number), Silence: c.setup.Silence, Cookie: c.cookie, Listen: c.address(number),
 		EPMD: c.epmdPort, Addresses: make(map[string]string), Size: c.setup.Size, Timing: agentTiming}
 	for other := 1; other <= maxNodes; other++ {
@@ -181,7 +187,7 @@ func (c *Cluster) StartNode(number int, change ...func(*agent.Config)) *Node {
 	self, err := os.Executable()
 	require.NoError(c.t, err)
 	env := []string{agent.ConfigEnv + "=" + string(text)}
-	p := c.start(number, cmp.Or(c.setup.Program, self), nil, env)
+	p := c.start(number, cmp.Or(program, c.setup.Program, self), nil, env)
 	n := newNode(c, number, p)
 	require.NoError(c.t, n.Started(), "%s starts", n.Name)
 	return n

@@ -111,6 +111,19 @@ func (n *Node) Append(key any, suffix string, opts ...Options) (Result, error) {
 	return n.call("Append", key, suffix, paxoskv.Rev{}, opts)
 }
 
+// List lists the string keys with a prefix on the node. Their values must be strings.
+func (n *Node) List(kind agent.ListingKind, prefix string, o Options) (map[string]agent.ListedEntry, error) {
+	o.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
+	var reply agent.Listed
+	if err := n.Agent.Call("List", agent.Listing{Kind: kind, Prefix: prefix, Options: o}, &reply, o.Timeout+grace); err != nil {
+		return nil, fmt.Errorf("%s: %w", n.Name, err)
+	}
+	if reply.Err != nil {
+		return nil, reply.Err
+	}
+	return reply.Entries, nil
+}
+
 // Renew calls Store.Renew on the node, with the deadline of the options.
 func (n *Node) Renew(key any, rev paxoskv.Rev, o Options) (Result, error) {
 	return n.call("Renew", key, nil, rev, []Options{o})

@@ -102,18 +102,33 @@ func (r Release) BuildTests(t *testing.T, pkg string, files ...string) string {
 	t.Helper()
 	var added []overlay.Edit
 	for _, file := range files {
-		added = append(added, overlay.Edit{File: filepath.Base(file), New: Current().Read(t, filepath.Join(pkg, file))})
+		added = append(added, overlay.Edit{File: filepath.Join(pkg, filepath.Base(file)), New: Current().Read(t, filepath.Join(pkg, file))})
 	}
-	source := filepath.Join(r.Source, pkg)
-	dir, err := cache.Dir(cache.Key("released-tests", source, fmt.Sprint(added)), func(dir string) error {
-		list, err := overlay.Write(dir, source, added)
+	return r.compile(t, []string{"test", "-C", filepath.Join(r.Source, pkg), "-c", "-vet=off"}, added)
+}
+
+// BuildProgram is BuildTests for a main package. The files may belong to any package, and their paths start at the root.
+func (r Release) BuildProgram(t *testing.T, pkg string, files ...string) string {
+	t.Helper()
+	var added []overlay.Edit
+	for _, file := range files {
+		added = append(added, overlay.Edit{File: file, New: Current().Read(t, file)})
+	}
+	return r.compile(t, []string{"build", "-C", filepath.Join(r.Source, pkg), "-buildvcs=false"}, added)
+}
+
+// compile returns the program that the go command builds with some arguments, and with additional files.
+func (r Release) compile(t *testing.T, args []string, added []overlay.Edit) string {
+	t.Helper()
+	dir, err := cache.Dir(cache.Key("released-program", fmt.Sprint(args), fmt.Sprint(added)), func(dir string) error {
+		list, err := overlay.Write(dir, r.Source, added)
 		if err != nil {
 			return err
 		}
-		return run("go", "test", "-C", source, "-c", "-vet=off", "-ldflags=-w", "-overlay", list, "-o", filepath.Join(dir, "tests"))
+		return run(slices.Concat([]string{"go"}, args, []string{"-ldflags=-w", "-overlay", list, "-o", filepath.Join(dir, "program")})...)
 	})
 	require.NoError(t, err)
-	return filepath.Join(dir, "tests")
+	return filepath.Join(dir, "program")
 }
 
 func run(command ...string) error {
