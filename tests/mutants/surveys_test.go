@@ -28,7 +28,7 @@ var surveyVotes = []fault{
 		check{pkg: "explore", test: "^TestSurveyOfAllMembersDecidesLikeGet$"}, "Error Trace"},
 	{"a survey that takes an omitted entry for none",
 		one(surveyRules, "v.Entry == nil && !v.Omitted:", "v.Entry == nil:"),
-		check{pkg: "sim", test: "^TestSurveysDecideMostKeys$"}, "--- FAIL"},
+		check{pkg: "sim", test: "^TestSurveysDecideMostKeys$"}, "an outdated survey"},
 	{"a survey that combines votes at different ballots",
 		one("findings.go", "v.Kind == paxos.ClearVote && v.Ballot == b {", "v.Kind == paxos.ClearVote {"),
 		search("rounds-3"), "survey answers"},
