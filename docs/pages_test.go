@@ -167,7 +167,7 @@ func TestReadmeElixirExamplesComeFromTheGuide(t *testing.T) {
 func TestReadmeFiguresComeFromPerformancePage(t *testing.T) {
 	page := markdown.Read(t, "performance.md")
 	measured := make(map[string]markdown.Row)
-	for _, row := range slices.Concat(page.Table("Latency and throughput"), page.Table("Node failure")) {
+	for _, row := range slices.Concat(page.Table("Latency and throughput"), page.Table("Node failure"), page.Table("Clients in three regions")) {
 		maps.Copy(row, measured[row["Store"]])
 		measured[row["Store"]] = row
 	}
@@ -178,6 +178,8 @@ func TestReadmeFiguresComeFromPerformancePage(t *testing.T) {
 			"Median put, one client (µs)":       want["Put"],
 			"Puts/s, 64 clients":                want["Puts/s"],
 			"Outage when a node is killed (ms)": cmp.Or(want["Killed"], "–"),
+			"Put from the leader's region (ms)": cmp.Or(want["Put, leader's region"], "–"),
+			"Put from a second region (ms)":     cmp.Or(want["Put, second region"], "–"),
 		}, row)
 	}
 }

@@ -11,6 +11,7 @@ import (
 // latencies of concurrent clients.
 const (
 	names   = "names registered at once by one Erlang node"
+	agents  = "Elixir agents started under via names"
 	orphans = "keys whose node is killed"
 	filled  = "keys put by 1000 clients"
 	copied  = "keys merged by a restarted node"
@@ -18,6 +19,7 @@ const (
 
 var (
 	bootNames   = scenario{names, 10_000, atOnce, here}
+	bootAgents  = scenario{agents, 10_000, atOnce, here}
 	someOrphans = scenario{orphans, 20_000, atOnce, here}
 	manyOrphans = scenario{orphans, 200_000, atOnce, here}
 	fiveOrphans = scenario{orphans, 20_000, atOnce, fiveHere}
@@ -25,7 +27,7 @@ var (
 	aMillion    = scenario{copied, 1_000_000, atOnce, here}
 )
 
-var crowds = []scenario{bootNames, someOrphans, manyOrphans, fiveOrphans, firstPut, aMillion, manyUpdates}
+var crowds = []scenario{bootNames, bootAgents, someOrphans, manyOrphans, fiveOrphans, firstPut, aMillion, manyUpdates}
 
 func crowdKey(i int) string { return fmt.Sprint("crowd/", i) }
 

@@ -33,7 +33,7 @@ var farExtras = []scenario{farCrowd, farthestPuts}
 
 // distant lists the high-latency scenarios, grouped by cluster.
 var distant = [][]scenario{
-	{farPut, farPuts, farCrowd, {tied, 10, atLeader, far}, {again, 10, atLeader, far}},
+	{farPut, regionalPut, regionalRead, farPuts, farCrowd, {tied, 10, atLeader, far}, {again, 10, atLeader, far}},
 	{farEnded, farLost}, // a separate cluster, so that the killed node has no other tied keys
 	{putOfFive, putsOfFive, putOneDown, putTwoDown},
 	{farthestPuts},

@@ -32,7 +32,8 @@ func etcdSettings(s seat) *embed.Config {
 func startEtcd(ctx context.Context, s seat) (node, error) {
 	config := etcdSettings(s)
 	config.Dir, config.LogLevel = s.Dir, "error"
-	config.EnableGRPCGateway = true // as in the etcd command
+	config.EnableGRPCGateway = true       // as in the etcd command
+	config.CompactionBatchLimit = 100_000 // only Rewrite compacts, and nothing is timed meanwhile
 	at := func(i int, port string) url.URL { return url.URL{Scheme: "http", Host: s.Hosts[i] + port} }
 	peers, clients := []url.URL{at(s.Number, peerPort)}, []url.URL{at(s.Number, requestPort)}
 	config.ListenPeerUrls, config.AdvertisePeerUrls = peers, peers

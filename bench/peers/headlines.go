@@ -19,30 +19,43 @@ type headline struct {
 
 // headlines has the figures by the names that the templates use.
 var headlines = map[string]headline{
-	"put":               {onePut, p50},
-	"read":              {oneRead, p50},
-	"swap":              {oneSwap, p50},
-	"lock":              {oneLock, p50},
-	"puts":              {manyPuts, rate},
-	"permanent read":    {localRead, p50},
-	"deletes":           {manyDeletes, rate},
-	"large puts":        {manyLargePuts, rate},
-	"listing":           {oneListing, p50},
-	"watch":             {manyWatchers, p50},
-	"far put":           {farPut, p50ms},
-	"far put of five":   {putOfFive, p50ms},
-	"far puts of five":  {putsOfFive, rate},
-	"far put, two down": {putTwoDown, p50ms},
-	"puts of five":      {manyPutsOfFive, rate},
-	"erasure":           {someOrphans, seconds},
-	"erasure of five":   {fiveOrphans, seconds},
-	"isolated":          {losses[0], longest},
-	"killed":            {losses[1], longest},
-	"isolated of five":  {fiveLosses[0], longest},
-	"killed of five":    {fiveLosses[1], longest},
-	"quorum loss":       {cuts[0], longest},
-	"constrained":       {cuts[1], longest},
-	"chained":           {cuts[2], longest},
+	"put":                   {onePut, p50},
+	"read":                  {oneRead, p50},
+	"swap":                  {oneSwap, p50},
+	"lock":                  {oneLock, p50},
+	"puts":                  {manyPuts, rate},
+	"permanent read":        {localRead, p50},
+	"deletes":               {manyDeletes, rate},
+	"large puts":            {manyLargePuts, rate},
+	"listing":               {oneListing, p50},
+	"listings":              {manyListings, rate},
+	"new key":               {manyMutable, newKeyBytes},
+	"changed key":           {manyMutable, changedKeyBytes},
+	"put, region 1":         {regionalPut, byPlace},
+	"put, region 2":         {regionalPut, byPlace + 1},
+	"put, region 3":         {regionalPut, byPlace + 2},
+	"read, region 1":        {regionalRead, byPlace},
+	"read, region 2":        {regionalRead, byPlace + 1},
+	"read, region 3":        {regionalRead, byPlace + 2},
+	"mass erasure":          {manyOrphans, seconds},
+	"puts meanwhile":        {manyOrphans, p50},
+	"slow puts meanwhile":   {manyOrphans, p99},
+	"longest put meanwhile": {manyOrphans, longest},
+	"watch":                 {manyWatchers, p50},
+	"far put":               {farPut, p50ms},
+	"far put of five":       {putOfFive, p50ms},
+	"far puts of five":      {putsOfFive, rate},
+	"far put, two down":     {putTwoDown, p50ms},
+	"puts of five":          {manyPutsOfFive, rate},
+	"erasure":               {someOrphans, seconds},
+	"erasure of five":       {fiveOrphans, seconds},
+	"isolated":              {losses[0], longest},
+	"killed":                {losses[1], longest},
+	"isolated of five":      {fiveLosses[0], longest},
+	"killed of five":        {fiveLosses[1], longest},
+	"quorum loss":           {cuts[0], longest},
+	"constrained":           {cuts[1], longest},
+	"chained":               {cuts[2], longest},
 }
 
 func headlineNamed(name string) (headline, error) {
@@ -61,6 +74,9 @@ func (s summary) withSpread(store string, h headline) string {
 	}
 	if h.of.at == inPart {
 		return formatSpread(all, outage)
+	}
+	if h.of.operation == orphans && h.metric == seconds {
+		return formatSpread(all, s.limitedDuration)
 	}
 	return formatSpread(all, short)
 }

@@ -23,9 +23,12 @@ const (
 	httpCreate = "set of a new key"
 	httpGet    = "linearizable get"
 	httpLock   = "lock and unlock"
+	httpDelete = "delete after a set"
+	httpRenew  = "renewal of a session"
+	httpTied   = "set of a new key in a session" // last, because its tied keys stay
 )
 
-var httpOperations = []string{httpSet, httpCreate, httpGet, httpLock}
+var httpOperations = []string{httpSet, httpCreate, httpGet, httpLock, httpDelete, httpRenew, httpTied}
 
 func httpScenario(operation string, clients int) scenario {
 	return scenario{operation, clients, overHTTP, here}
@@ -79,6 +82,8 @@ func httpStep(api httpAPI, operation, prefix string) (step, error) {
 	key := func(i int) string { return prefix + strconv.Itoa(i) }
 	value := func(i int) string { return fmt.Sprintf("%016d", i) }
 	var call func(i int) error
+	untimed := func(int) error { return nil } // precedes each call
+	var session string
 	var err error
 	switch operation {
 	case httpSet:
@@ -97,13 +102,24 @@ func httpStep(api httpAPI, operation, prefix string) (step, error) {
 			return err
 		}
 	case httpLock:
-		var session string
 		session, err = api.OpenSession()
 		call = func(i int) error { return api.LockAndUnlock(session, key(i)) }
+	case httpDelete:
+		untimed = func(i int) error { return api.Set(key(i), value(i)) }
+		call = func(i int) error { return api.Delete(key(i)) }
+	case httpRenew:
+		session, err = api.OpenSession()
+		call = func(int) error { return api.Renew(session) }
+	case httpTied:
+		session, err = api.OpenSession()
+		call = func(i int) error { return api.SetInSession(session, key(i), value(i)) }
 	default:
 		err = errors.New("unknown operation " + operation)
 	}
 	return func(i int, times histogram) error {
+		if err := untimed(i); err != nil {
+			return err
+		}
 		began := time.Now()
 		err := call(i)
 		times.add(time.Since(began), 1)

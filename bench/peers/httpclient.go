@@ -18,8 +18,14 @@ type httpAPI interface {
 	Set(key, value string) error
 	// Get is a linearizable read of a key that has a value.
 	Get(key string) (string, error)
+	// Delete fails unless the key has a value.
+	Delete(key string) error
 	// OpenSession returns the ID of a session or a lease that outlasts the scenario.
 	OpenSession() (string, error)
+	// Renew restarts the TTL of a session, and fails if the session has ended.
+	Renew(session string) error
+	// SetInSession is Set of a key that ends with the session.
+	SetInSession(session, key, value string) error
 	// LockAndUnlock sends two requests. The first one would wait in the lock's queue if the lock were held.
 	LockAndUnlock(session, key string) error
 }
@@ -92,10 +98,24 @@ func (a textAPI) Get(key string) (string, error) {
 	return string(value), err
 }
 
+func (a textAPI) Delete(key string) error {
+	_, err := a.request(http.MethodDelete, "/v1/kv/"+key, nil)
+	return err
+}
+
 func (a textAPI) OpenSession() (string, error) {
 	var session struct{ ID string }
 	err := a.post("/v1/sessions?ttl=1h", nil, &session)
 	return session.ID, err
+}
+
+func (a textAPI) Renew(session string) error {
+	_, err := a.request(http.MethodPost, "/v1/sessions/"+session+"/renew", nil)
+	return err
+}
+
+func (a textAPI) SetInSession(session, key, value string) error {
+	return a.Set(key+"?session="+session, value)
 }
 
 // LockAndUnlock fails unless the first request has acquired the lock, because only the holder can unlock.
@@ -127,8 +147,19 @@ func (f gatewayFields) encode() []byte {
 	return body
 }
 
-func (a gatewayAPI) Set(key, value string) error {
-	_, err := a.request(http.MethodPost, "/v3/kv/put", gatewayFields{Key: []byte(key), Value: []byte(value)}.encode())
+func (a gatewayAPI) Set(key, value string) error { return a.SetInSession("", key, value) }
+
+func (a gatewayAPI) SetInSession(lease, key, value string) error {
+	_, err := a.request(http.MethodPost, "/v3/kv/put", gatewayFields{Key: []byte(key), Value: []byte(value), Lease: lease}.encode())
+	return err
+}
+
+func (a gatewayAPI) Delete(key string) error {
+	var done struct{ Deleted string }
+	err := a.post("/v3/kv/deleterange", gatewayFields{Key: []byte(key)}.encode(), &done)
+	if err == nil && done.Deleted != "1" {
+		return errors.New("no value to delete for the key " + key)
+	}
 	return err
 }
 
@@ -147,6 +178,15 @@ func (a gatewayAPI) OpenSession() (string, error) {
 	var lease struct{ ID string }
 	err := a.post("/v3/lease/grant", []byte(`{"TTL":3600}`), &lease)
 	return lease.ID, err
+}
+
+func (a gatewayAPI) Renew(lease string) error {
+	var renewed struct{ Result struct{ TTL string } }
+	err := a.post("/v3/lease/keepalive", []byte(`{"ID":"`+lease+`"}`), &renewed)
+	if err == nil && renewed.Result.TTL == "" {
+		return errors.New("cannot renew the lease " + lease)
+	}
+	return err
 }
 
 func (a gatewayAPI) LockAndUnlock(lease, key string) error {

@@ -1,7 +1,7 @@
 %% Many processes of one Erlang node ask for a name each, all at once, as when it boots with
 %% many servers. Meanwhile others register names one after the other.
 -module(names).
--export([at_once/4, beside/2, connect/1]).
+-export([at_once/4, agents/4, beside/2, connect/1]).
 
 %% By is paxos_kv_names or global. Prints how long it took, Most at the most, and how long the
 %% others waited, in microseconds, and how many processes got no name.
@@ -18,6 +18,28 @@ at_once(By, Count, Most, Others) ->
     Took = now_us() - Began,
     _ = [B ! {stop, Self} || B <- Besides],
     Waits = lists:append([receive {B, Times} -> Times end || B <- Besides]),
+    report(Took, Failed, Waits).
+
+%% Like at_once/4, but starts Elixir agents under via names, from Task.async_stream with its default
+%% concurrency. The other nodes are idle, and the waits are those of the starts.
+-spec agents(module(), pos_integer(), pos_integer(), [node()]) -> no_return().
+agents(By, Count, Most, Others) ->
+    lists:foreach(fun connect/1, Others),
+    {ok, _} = application:ensure_all_started(elixir),
+    Began = now_us(),
+    start(By),
+    Start = fun(N) -> now_us() - Began < Most andalso start_agent({via, By, {node(), N}}) end,
+    Stream = 'Elixir.Task':async_stream(lists:seq(1, Count), Start, [{timeout, infinity}]),
+    Waits = [Wait || {ok, {started, Wait}} <- 'Elixir.Enum':to_list(Stream)],
+    report(now_us() - Began, Count - length(Waits), Waits).
+
+start_agent(Name) ->
+    case timer:tc('Elixir.Agent', start, [fun() -> 0 end, [{name, Name}]]) of
+        {Wait, {ok, _}} -> {started, Wait};
+        {_, Error} -> Error
+    end.
+
+report(Took, Failed, Waits) ->
     io:format("{\"Took\":~w,\"Failed\":~w,\"Waits\":~w}~n", [Took, Failed, Waits]),
     halt().
 

@@ -52,10 +52,23 @@ func (c *cluster) startErlang(eval func(others string) string) error {
 	return nil
 }
 
-// registerNames measures an Erlang node that registers many names concurrently.
-func (c *cluster) registerNames(count int, most time.Duration) (f figures, err error) {
+// startAgents is registerNames for Elixir agents. It measures nothing if Elixir is not installed.
+func (c *cluster) startAgents(count int, most time.Duration) (figures, error) {
+	if _, err := exec.LookPath("elixir"); err != nil {
+		log.Print("the Elixir row is left out: ", err)
+		return figures{}, nil
+	}
+	modules, err := exec.Command("elixir", "-e", "IO.write(Path.dirname(:code.which(Agent)))").Output()
+	if err != nil {
+		return figures{}, fmt.Errorf("cannot find the modules of Elixir: %w", err)
+	}
+	return c.registerNames(fmt.Sprintf("true = code:add_pathz(%q), names:agents", modules), count, most)
+}
+
+// registerNames measures an Erlang node that registers many names concurrently, with a function of names.erl.
+func (c *cluster) registerNames(function string, count int, most time.Duration) (f figures, err error) {
 	err = c.startErlang(func(others string) string {
-		return fmt.Sprintf("names:at_once(%s, %d, %d, %s)", c.store.names, count, most.Microseconds(), others)
+		return fmt.Sprintf("%s(%s, %d, %d, %s)", function, c.store.names, count, most.Microseconds(), others)
 	})
 	if err != nil || c.erlang == nil {
 		return f, err

@@ -16,6 +16,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/beam"
 )
 
 func TestMain(m *testing.M) {
@@ -52,7 +54,7 @@ func targetsOf(t *testing.T, o options) string {
 // Every store still works, and appears in each table.
 func TestSmallestRound(t *testing.T) {
 	docs := docsDir(t)
-	only := regexp.MustCompile(`^[a-z][\w ]+, |^.0000 [^,]+$|^HTTP`)
+	only := regexp.MustCompile(`^[a-z][\w ]+, |^.0000 (names|keys) [^,]+$|^HTTP`)
 	o := options{rounds: 1, each: 10 * time.Millisecond, most: time.Second, listed: 100, memory: "/dev/shm", disk: "/var/tmp",
 		docs: docs, only: only.String(), results: filepath.Join(t.TempDir(), "results")}
 	// Starting a cluster takes longer than its scenarios, so these share one. The run adds the others.
@@ -95,6 +97,19 @@ func TestErlangCalls(t *testing.T) {
 	for _, s := range erlangCalls() {
 		require.Contains(t, page, fmt.Sprintf("\n| %s | %d | ", s.operation, s.clients))
 	}
+}
+
+func TestElixirAgentsStart(t *testing.T) {
+	beam.Need(t, beam.Elixir)
+	stores, err := choose(ours)
+	require.NoError(t, err)
+	c, err := options{memory: t.TempDir()}.newCluster(t.Context(), stores[0], here)
+	defer c.close()
+	require.NoError(t, err)
+	f, err := c.startAgents(20, patience)
+	require.NoError(t, err)
+	require.Positive(t, f[p50])
+	require.Zero(t, f[failed])
 }
 
 // madeUp has a figure for each row of each round, but for one that failed.
@@ -144,6 +159,8 @@ func TestPage(t *testing.T) {
 		"| 1000, spread | hashicorp/raft | not supported |",
 		"| killed | PaxosKV | 11.0 | 11.0 | 11.0 | 11.0 | 11.0 | killed |",
 		"| 1000000 keys merged by a restarted node | PaxosKV | 11.0 | 11.0 | 11.0 | 11.0 | 11.0 |",
+		"| 50 ms | 3 | put, all regions: the client in the third region | hashicorp/raft | 11.0 | 11.0 | 11.0 |",
+		"| 1000000 | etcd on tmpfs | 11.0 | 11.0 |",
 		"| 50 ms | 3 | put, 1000 clients | PaxosKV | 11.0 | 0.011 | 11.0 |",
 		"| 50 ms | 3 | leader failover after its node is killed | PaxosKV | 11.0 | 0.011 | 11.0 |",
 		"| 50ms RTT, 3 nodes: put, 1000 clients | hashicorp/raft | failed |",
@@ -166,7 +183,7 @@ func TestPage(t *testing.T) {
 func TestSummaryReplacesOnlyMarkedParts(t *testing.T) {
 	docs := docsDir(t)
 	before := readFile(t, docs, "performance.md")
-	s := summary{Rounds: 3, Environment: environment{CPU: "Z80", Cores: 2}, results: madeUp(t)}
+	s := summary{Rounds: 3, most: time.Minute, Environment: environment{CPU: "Z80", Cores: 2}, results: madeUp(t)}
 	require.NoError(t, s.write(docs))
 	after := readFile(t, docs, "performance.md")
 	require.Equal(t, generated.ReplaceAllString(before, ""), generated.ReplaceAllString(after, ""))
@@ -179,10 +196,54 @@ func TestSummaryReplacesOnlyMarkedParts(t *testing.T) {
 	} {
 		require.Contains(t, after, spread.Replace(text))
 	}
-	require.Contains(t, readFile(t, docs, "../README.md"), spread.Replace("\n| etcd on tmpfs | # | # | # |\n| PaxosKV on disk | # | # | – |\n"))
+	require.Contains(t, readFile(t, docs, "../README.md"), spread.Replace("\n| etcd on tmpfs | # | # | # | # | # |\n| PaxosKV on disk | # | # | – | – | – |\n"))
 
 	require.NoError(t, os.WriteFile(filepath.Join(docs, "performance.md"), []byte("<!--bench:misspelled-->\n<!--/bench-->"), 0o644))
 	require.ErrorContains(t, s.write(docs), "misspelled")
+}
+
+// A run of some scenarios adds a section that the page lacks, once, and can rewrite the README.
+func TestPartsAreAddedToThePages(t *testing.T) {
+	docs := docsDir(t)
+	const before = "# Benchmarks\n\n## Put\n\nold\n\n## Entities\n"
+	require.NoError(t, os.WriteFile(filepath.Join(docs, "benchmarks.md"), []byte(before), 0o644))
+	s := summary{Rounds: 3, results: madeUp(t)}
+	for _, prefix := range []string{"Heap", "Heap", "readme"} {
+		require.NoError(t, s.writeParts(docs, prefix))
+	}
+	page := readFile(t, docs, "benchmarks.md")
+	require.Equal(t, []string{"## Put", "## Heap of mutable keys", "## Entities"}, regexp.MustCompile(`## .*`).FindAllString(page, -1))
+	require.Contains(t, page, "\nold\n")
+	require.Contains(t, readFile(t, docs, "performance.md"), "\n| etcd on tmpfs | 11.0 (10.0–12.0) | 11.0 (10.0–12.0) |\n")
+	require.Contains(t, readFile(t, docs, readmeFile), "\n| PaxosKV | 11.0 (10.0–12.0) |")
+}
+
+func TestRegionsStartWithTheLeaders(t *testing.T) {
+	var all []answer
+	for _, latency := range []time.Duration{120 * time.Millisecond, 50 * time.Millisecond, 100 * time.Millisecond} {
+		times := make(histogram)
+		times.add(latency, 1)
+		all = append(all, answer{Measured: measured{Times: times}})
+	}
+	var f figures
+	recordRegions(&f, 1, all)
+	require.InEpsilonSlice(t, []float64{50, 100, 120}, f[byPlace:byPlace+nodes], 0.02)
+	require.InEpsilon(t, 120, f[slowestRegion], 0.02)
+}
+
+// Each figure is at least the size of a key, which both stores have in their heaps.
+func TestHeapOfMutableKeys(t *testing.T) {
+	stores, err := choose(ours + "," + etcdName)
+	require.NoError(t, err)
+	for _, store := range stores {
+		c, err := options{memory: t.TempDir()}.newCluster(t.Context(), store, here)
+		t.Cleanup(c.close)
+		require.NoError(t, err)
+		f, err := c.weighKeys(5000, 10*time.Millisecond)
+		require.NoError(t, err)
+		require.Greater(t, min(f[newKeyBytes], f[changedKeyBytes]), float64(len(rewrite{}.key(0))), store.name)
+		c.close()
+	}
 }
 
 func TestOutageChartHasOneLinearScale(t *testing.T) {

@@ -30,6 +30,7 @@ type order struct {
 	Keys int
 	// Instances is the number of keys to put for listings.
 	Instances int
+	Rewrite   *rewrite
 	Settle    *settling
 	// Puts is how long to put keys sequentially.
 	Puts time.Duration
@@ -102,6 +103,8 @@ func (o order) follow(n node, number int) (a answer) {
 		})
 	case o.Instances > 0:
 		err = n.(listingNode).PutInstances(ctx, o.Instances)
+	case o.Rewrite != nil:
+		err = n.(rewritingNode).Rewrite(ctx, *o.Rewrite)
 	case o.Settle != nil:
 		a.Unsettled = !o.Settle.await(n)
 	case o.Puts > 0:

@@ -33,6 +33,9 @@ type summary struct {
 	results     *results
 }
 
+// readmeFile is the path of the README, relative to the other pages.
+const readmeFile = "../README.md"
+
 // write writes the report into dir, which must contain performance.md. Its parent must contain README.md.
 func (s summary) write(dir string) error {
 	benchmarks, err := s.render("benchmarks.md.tmpl")
@@ -43,7 +46,6 @@ func (s summary) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	const readmeFile = "../README.md"
 	readme, err := s.refresh(filepath.Join(dir, readmeFile), "")
 	if err != nil {
 		return err
@@ -60,7 +62,7 @@ func (s summary) write(dir string) error {
 // writeParts rewrites only the marked parts and the sections of Tables whose names have a prefix, so that the results of other
 // runs stay.
 func (s summary) writeParts(dir, prefix string) error {
-	for _, name := range []string{"benchmarks.md", "performance.md"} {
+	for _, name := range []string{"benchmarks.md", "performance.md", readmeFile} {
 		file := filepath.Join(dir, name)
 		text, err := s.refresh(file, prefix)
 		if name == "benchmarks.md" {
@@ -76,15 +78,23 @@ func (s summary) writeParts(dir, prefix string) error {
 	return nil
 }
 
-// refreshSections replaces the sections of a page that have new results, and whose titles have a prefix.
+// refreshSections replaces the sections of a page that have new results, and whose titles have a prefix. It inserts those that
+// the page lacks before the entities, which follow all of them.
 func (s summary) refreshSections(page, prefix string) string {
 	const heading = "\n## "
 	sections := strings.Split(page, heading)
+	find := func(title string) int {
+		return slices.IndexFunc(sections, func(old string) bool { return strings.HasPrefix(old, title+"\n") })
+	}
 	for _, measured := range strings.Split(s.Tables(), heading)[1:] {
 		title, _, _ := strings.Cut(measured, "\n")
-		i := slices.IndexFunc(sections, func(old string) bool { return strings.HasPrefix(old, title+"\n") })
-		if i >= 0 && strings.HasPrefix(title, prefix) {
+		if !strings.HasPrefix(title, prefix) {
+			continue
+		}
+		if i := find(title); i >= 0 {
 			sections[i] = measured
+		} else if i := find("Entities"); i >= 0 {
+			sections = slices.Insert(sections, i, measured)
 		}
 	}
 	return strings.Join(sections, heading)

@@ -26,7 +26,7 @@ const (
 	longest            // in milliseconds; in a fault scenario, the longest interval without a put
 	share              // the operations of the least successful node, as a fraction of an equal share
 	growth             // of the live heaps of all nodes, in MB
-	byPlace            // the interval of longest per position, starting with the first of five; for locks, each node's share
+	byPlace            // the interval of longest per position, starting with the first of five; for locks, each node's share; for regions, p50ms
 )
 
 // The metrics after the five of byPlace.
@@ -47,7 +47,12 @@ const (
 	idleCPU                              // CPU milliseconds per second of all nodes, without garbage collection
 	idleCPUWithGC                        // idleCPU with the periodic collections
 	heap                                 // the live heaps of all nodes, in MB
-	metrics
+	newKeyBytes                          // the live heap of one node per key
+	changedKeyBytes                      // the same after each key has changed
+	slowestRegion                        // the highest p50 of a region, in milliseconds
+	regionP99                            // the p99 of each region, in milliseconds
+	regionRate      = regionP99 + nodes  // the rate of each region
+	metrics         = regionRate + nodes
 )
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

@@ -61,6 +61,8 @@ func (s scenario) String() string {
 		return "fault: one of five " + s.operation
 	case s.at == inPart:
 		return "fault: " + s.operation
+	case s.isRegional():
+		return fmt.Sprintf("%v RTT, all regions: %s", s.over.trip, s.operation)
 	case s.over != here && s.over.shared:
 		return fmt.Sprintf("%s: %s, %s", s.over.size(), s.what(), s.at)
 	case s.over != here:
@@ -89,7 +91,7 @@ func clusters() [][]scenario {
 	all = append(all, lockScenarios, fiveScenarios, httpScenarios(), erlangCalls(), []scenario{firstPut, aMillion})
 	all = append(all, distant...)
 	all = append(all, transactionScenarios...)
-	for _, s := range slices.Concat(crowds, cuts, losses, fiveLosses) {
+	for _, s := range slices.Concat(crowds, []scenario{manyMutable}, cuts, losses, fiveLosses) {
 		if s != firstPut && s != aMillion {
 			all = append(all, []scenario{s})
 		}
@@ -175,9 +177,13 @@ func (c *cluster) measure(s scenario, o options) (figures, error) {
 	case s.at == ofEntities:
 		return c.measureEntities(s, o)
 	case s.operation == names:
-		return c.registerNames(s.clients, o.most)
+		return c.registerNames("names:at_once", s.clients, o.most)
+	case s.operation == agents:
+		return c.startAgents(s.clients, o.most)
 	case s.operation == filled:
 		return c.fillKeys(s.clients)
+	case s.operation == weighed:
+		return c.weighKeys(s.clients, o.each)
 	case s.operation == updated:
 		return c.updateOften(s.clients)
 	case s.operation == copied:
@@ -213,6 +219,9 @@ func (c *cluster) measure(s scenario, o options) (figures, error) {
 	if s.locks() {
 		recordFairness(&f, s.clients, all)
 	}
+	if s.isRegional() {
+		recordRegions(&f, leader, all)
+	}
 	if s.operation == contended {
 		f[rate] = 0 // the rate is fixed by the clock
 	}
@@ -237,6 +246,8 @@ func (s scenario) long(each time.Duration) time.Duration {
 		return each / 3
 	case s.over != here && s.races(): // a write takes several round trips
 		return 3 * each
+	case s.isRegional(): // an operation may take two round trips
+		return 2 * each
 	case s.over != here && s.clients > 64: // TCP slow start takes several round trips
 		return 4 * each
 	}

@@ -45,5 +45,5 @@ func (c *cluster) settle(each time.Duration) (settled bool, _ error) {
 // erasesAtFullSpeed reports whether a scenario measures the throughput of erasures. PaxosKV collects a tombstone after
 // a second, so the first second of such a load does not show its full cost.
 func (s scenario) erasesAtFullSpeed() bool {
-	return s.clients > 1 && slices.Contains([]string{deleted, exited, freeLock, lockFree, httpLock}, s.operation)
+	return s.clients > 1 && slices.Contains([]string{deleted, exited, freeLock, lockFree, httpLock, httpDelete}, s.operation)
 }

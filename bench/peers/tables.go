@@ -62,6 +62,7 @@ func (s summary) sections() (all []section) {
 		section{"HTTP", httpColumns, httpScenarios(), s.httpRow},
 		section{"Erlang calls", "| operation | clients | median, µs | p99, µs | ops/s |", erlangCalls(), s.erlangRow},
 		section{"Bulk operations", "| operation | store | duration, s | errors | median, µs | p99, µs | max, ms |", crowds, s.crowdRow},
+		section{"Heap of mutable keys", heapColumns, []scenario{manyMutable}, s.heapRow},
 		section{"Wide-area latency", "| RTT | nodes | operation | store | median, ms | p99, ms | ops/s |", slices.Concat(distant...), s.farRow},
 		section{"Node failure", "| fault | store | worst node | node 1 | 2 | 3 |", losses, s.cutRow},
 		section{"Node failure with five members", fiveColumns, fiveLosses, s.cutRow},
@@ -101,11 +102,19 @@ func (r *results) onlyFailed(store string, of scenario) bool {
 	})
 }
 
+// limitedDuration formats the duration of a bulk operation that is abandoned after the timeout of the flag -most.
+func (s summary) limitedDuration(seconds float64) string {
+	if seconds >= s.most.Seconds() {
+		return "over " + short(s.most.Seconds())
+	}
+	return short(seconds)
+}
+
 func (s summary) crowdRow(b *strings.Builder, of scenario, c contender) {
 	value := func(metric int) float64 { return s.results.value(c.name, of, metric) }
 	took := short(value(seconds))
-	if of.operation != filled && of.operation != copied && of.operation != updated && value(seconds) >= s.most.Seconds() {
-		took = "over " + short(s.most.Seconds())
+	if of.operation != filled && of.operation != copied && of.operation != updated {
+		took = s.limitedDuration(value(seconds))
 	}
 	if value(p50) > 0 {
 		fmt.Fprintf(b, "| %v | %s | %s | %s | %s | %s | %s |\n", of, c.name, took, short(value(failed)), short(value(p50)), short(value(p99)), short(value(longest)))
@@ -117,6 +126,10 @@ func (s summary) crowdRow(b *strings.Builder, of scenario, c contender) {
 func (s summary) farRow(b *strings.Builder, of scenario, c contender) {
 	if len(s.results.of(c.name, of)) == 0 {
 		return // not measured
+	}
+	if of.isRegional() {
+		s.regionRows(b, of, c)
+		return
 	}
 	value := func(metric int) float64 { return s.results.value(c.name, of, metric) }
 	perSecond := short(value(rate))
