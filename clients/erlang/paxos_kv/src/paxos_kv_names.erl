@@ -85,7 +85,8 @@ register_name(Name, Pid) ->
     case register(Name, Pid) of
         ok ->
             yes;
-        {error, {taken, _}} ->
+        {error, {taken, Holder}} ->
+            _ = is_called_by(register_name) andalso put({?MODULE, holder, Name}, Holder),
             no;
         {error, Reason} ->
             exit({paxos_kv, Reason})
@@ -115,12 +116,26 @@ unregister_name(Name) ->
 %% with `{paxos_kv, Reason}', and so does a call through the name.
 -spec whereis_name(term()) -> pid() | undefined.
 whereis_name(Name) ->
-    element(1, lookup(Name)).
+    %% gen:start/6 looks the name up, registers it, and looks it up again if it is taken. Only the
+    %% registration needs a request: it decides whether the name is free, and returns the holder.
+    case erase({?MODULE, holder, Name}) of
+        undefined ->
+            case is_called_by(start) of
+                true ->
+                    undefined;
+                false ->
+                    element(1, lookup(Name))
+            end;
+        Holder ->
+            Holder
+    end.
 
 %% @private Like whereis_name/1, and also returns the rev of the name.
 -spec lookup(term()) -> {pid(), paxos_kv:rev()} | {undefined, none}.
 lookup(Name) ->
-    Starting = is_starting(),
+    %% A start leaves errors to the registration, which has time to wait for a quorum and reports
+    %% the cause.
+    Starting = is_called_by(start),
     case paxos_kv:get(key(Name), [rev | [{no_quorum, return} || Starting]], ?LOOKUP_TIMEOUT) of
         {ok, {Pid, _}, Rev} when is_pid(Pid) ->
             case node(Pid) =/= node() orelse is_process_alive(Pid) of
@@ -135,12 +150,10 @@ lookup(Name) ->
             {undefined, none}
     end.
 
-%% Returns true if the caller is starting a process. gen:start/6 looks the name up and then
-%% registers it. Errors are left to the registration, which has time to wait for a quorum and
-%% reports the cause.
-is_starting() ->
+%% Returns true if a function of the module gen, which starts OTP's behaviours, is among the callers.
+is_called_by(GenFunction) ->
     {current_stacktrace, Calls} = process_info(self(), current_stacktrace),
-    lists:any(fun({Module, Function, _, _}) -> {Module, Function} =:= {gen, start} end, Calls).
+    lists:any(fun({Module, Function, _, _}) -> {Module, Function} =:= {gen, GenFunction} end, Calls).
 
 %% @doc Sends a message to the process registered under Name, and returns its pid. It exits with
 %% `{badarg, {Name, Message}}' if the name is not registered.

@@ -365,6 +365,29 @@ t_names_are_registered_and_resolved(_) ->
     paxos_kv_fake:await(fun() -> supervisor:count_children(paxos_kv_registrations) =:=
         [{specs, 1}, {active, 0}, {supervisors, 0}, {workers, 0}] end).
 
+%% The registration decides whether the name is free, and returns its holder. No lookup is sent.
+t_start_under_a_name_is_one_request(_) ->
+    Name = {via, paxos_kv_names, name},
+    Store = whereis(?MODULE),
+    Self = self(),
+    Report = fun(State, {in, {'$gen_call', _, {from, _, Request}}}, _) ->
+                     Self ! {request, element(1, Request)},
+                     State;
+                (State, _, _) ->
+                     State
+             end,
+    ok = sys:install(Store, {Report, none}),
+    {ok, Pid} = gen_event:start(Name),
+    ?assertEqual({error, {already_started, Pid}}, gen_event:start_link(Name)),
+    ?assertEqual([register, register], [Kind || Kind <- requests(Store), Kind =/= ballot_clock]),
+    ?assertEqual(Pid, paxos_kv_names:whereis_name(name)),
+    ?assertEqual([get], requests(Store)),
+    ok = gen_event:stop(Pid).
+
+requests(Store) ->
+    _ = sys:get_state(Store), % its reports arrive before this reply
+    receive {request, Kind} -> [Kind | requests(Store)] after 0 -> [] end.
+
 %% A process that lives gets a lost name back.
 t_lost_name_is_registered_again(_) ->
     A = holder(),
