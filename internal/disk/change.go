@@ -1,9 +1,9 @@
 package disk
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/codec"
@@ -129,10 +129,10 @@ func (all changes) add(cs []change) {
 
 // apply writes the changes to the tree, in the tree's key order.
 func (all changes) apply(t *transaction) error {
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if err := t.change(change{[]byte(name), all[name]}); err != nil {
-			return err
-		}
+	cs := make([]change, 0, len(all))
+	for name, value := range all {
+		cs = append(cs, change{[]byte(name), value})
 	}
-	return nil
+	slices.SortFunc(cs, func(a, b change) int { return bytes.Compare(a.name, b.name) })
+	return t.change(cs...)
 }

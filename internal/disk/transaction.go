@@ -78,14 +78,15 @@ func (t *transaction) write(ws []paxos.Write) (err error) {
 // change applies changes to the tree. The member state goes into the about bucket, and everything else into the keys
 // bucket.
 func (t *transaction) change(cs ...change) (err error) {
+	keys := t.keys.Cursor() // each Get of the bucket would allocate one
 	for _, c := range cs {
 		switch {
 		case len(c.value) == 0:
-			err = t.remove(c.name)
+			err = remove(keys, &t.sums.keys, c.name)
 		case bytes.Equal(c.name, memberName):
-			err = put(t.about, &t.sums.about, c.name, c.value)
+			err = put(t.about.Cursor(), &t.sums.about, c.name, c.value)
 		default:
-			err = put(t.keys, &t.sums.keys, c.name, c.value)
+			err = put(keys, &t.sums.keys, c.name, c.value)
 		}
 		if err != nil {
 			return err
@@ -94,41 +95,40 @@ func (t *transaction) change(cs ...change) (err error) {
 	return nil
 }
 
-// put stores a sealed value and updates the bucket's tally.
-func put(b *bbolt.Bucket, sum *tally, name, sealed []byte) error {
-	if err := subtractValue(b, sum, name); err != nil {
+// put stores a sealed value in the bucket of a cursor, and updates the bucket's tally.
+func put(c *bbolt.Cursor, sum *tally, name, sealed []byte) error {
+	if _, err := subtractValue(c, sum, name); err != nil {
 		return err
 	}
 	sum.add(sealed)
-	return b.Put(name, sealed)
+	return c.Bucket().Put(name, sealed)
 }
 
 func (t *transaction) putAbout(name, value []byte) error {
-	return put(t.about, &t.sums.about, name, seal(name, value))
+	return put(t.about.Cursor(), &t.sums.about, name, seal(name, value))
 }
 
-// remove deletes a name from the keys bucket.
-func (t *transaction) remove(name []byte) error {
-	if t.keys.Get(name) == nil {
-		return nil
-	}
-	if err := subtractValue(t.keys, &t.sums.keys, name); err != nil {
+// remove deletes a name from the bucket of a cursor, and updates the bucket's tally.
+func remove(c *bbolt.Cursor, sum *tally, name []byte) error {
+	found, err := subtractValue(c, sum, name)
+	if !found || err != nil {
 		return err
 	}
-	return t.keys.Delete(name)
+	return c.Delete()
 }
 
-// subtractValue subtracts the current value of a name from the tally. It returns ErrDamaged if that value is corrupt.
-func subtractValue(b *bbolt.Bucket, sum *tally, name []byte) error {
-	old := b.Get(name)
-	if old == nil {
-		return nil
+// subtractValue moves the cursor to a name, and subtracts its value from the tally. It returns ErrDamaged if that value
+// is corrupt.
+func subtractValue(c *bbolt.Cursor, sum *tally, name []byte) (found bool, _ error) {
+	at, old := c.Seek(name)
+	if !bytes.Equal(at, name) {
+		return false, nil
 	}
 	if _, ok := unseal(name, old); !ok {
-		return fmt.Errorf("%w: checksum mismatch in the value of %q", ErrDamaged, name)
+		return true, fmt.Errorf("%w: checksum mismatch in the value of %q", ErrDamaged, name)
 	}
 	sum.remove(old)
-	return nil
+	return true, nil
 }
 
 // demoteVotes turns all stored votes into copies.
