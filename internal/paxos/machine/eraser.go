@@ -13,7 +13,8 @@ import (
 // key's coordinator. The other members check the entry again after a delay.
 type eraser struct {
 	// ready are the batches to process now, and deferred are those that wait for their recheck.
-	ready, deferred containers.Queue[*erasureBatch]
+	ready    erasureOrder
+	deferred containers.Queue[*erasureBatch]
 	// delegated is the number of deferred entries that other nodes should erase. The first reassign batches of
 	// deferred are processed again at once as a first pass, because a peer disconnected and its share needs a new
 	// coordinator.
@@ -28,9 +29,8 @@ type eraser struct {
 // erasureBatch has the entries of one tie that is suspect or gone.
 type erasureBatch struct {
 	acceptor.Erasure
-	// next is the index of the next key. delegated is the number of keys left to other nodes or to a local
-	// candidate.
-	next, delegated int
+	// delegated is the number of keys left to other nodes or to a local candidate.
+	delegated int
 	// recheck marks the second pass, in which this node erases whatever remains. due is its monotonic start time.
 	recheck bool
 	due     int64
@@ -64,24 +64,21 @@ func (n *Node) erasureLimit() int {
 
 // mayErase reports whether an erasure is queued and may start.
 func (n *Node) mayErase() bool {
-	return !n.eraser.ready.Empty() && n.proposer.MayErase(n.erasureLimit())
+	return !n.eraser.ready.empty() && n.proposer.MayErase(n.erasureLimit())
 }
 
 // eraseNext starts the next erasure, and reports false if none can start now.
 func (n *Node) eraseNext(out *paxos.Output) bool {
 	for _, e := range n.Acceptor.TakeErasures() {
-		n.eraser.ready.Push(&erasureBatch{Erasure: e})
+		n.eraser.ready.push(&erasureBatch{Erasure: e})
 	}
 	for x := &n.eraser; x.examined < maxExaminedPerInput && n.mayErase(); {
-		l := *x.ready.First()
-		if l.next == len(l.Keys) {
-			x.examined++
-			n.scheduleRecheck(x.ready.Pop())
+		l, key, finished := x.ready.next()
+		x.examined++
+		if finished {
+			n.scheduleRecheck(l)
 			continue
 		}
-		key := l.Keys[l.next]
-		l.next++
-		x.examined++
 		if !l.recheck && !n.startsErasure(&l.Erasure, key) { // before the record lookup, which is slower
 			l.delegated++
 			continue
@@ -131,9 +128,9 @@ func (n *Node) recheckErasures() {
 		l := x.deferred.Pop()
 		x.delegated -= l.delegated
 		l.RefreshKeys()
-		l.next, l.delegated, l.recheck = 0, 0, x.reassign == 0
+		l.delegated, l.recheck = 0, x.reassign == 0
 		x.reassign = max(x.reassign-1, 0)
-		x.ready.Push(l)
+		x.ready.push(l)
 	}
 }
 
