@@ -86,7 +86,7 @@ register_name(Name, Pid) ->
         ok ->
             yes;
         {error, {taken, Holder}} ->
-            _ = is_called_by(register_name) andalso put({?MODULE, holder, Name}, Holder),
+            _ = is_called_by(register_name) andalso note_taken(Name, Holder),
             no;
         {error, Reason} ->
             exit({paxos_kv, Reason})
@@ -116,26 +116,51 @@ unregister_name(Name) ->
 %% with `{paxos_kv, Reason}', and so does a call through the name.
 -spec whereis_name(term()) -> pid() | undefined.
 whereis_name(Name) ->
-    %% gen:start/6 looks the name up, registers it, and looks it up again if it is taken. Only the
-    %% registration needs a request: it decides whether the name is free, and returns the holder.
-    case erase({?MODULE, holder, Name}) of
-        undefined ->
-            case is_called_by(start) of
-                true ->
-                    undefined;
-                false ->
-                    element(1, lookup(Name))
-            end;
-        Holder ->
+    case {erase({?MODULE, holder, Name}), is_called_by(start)} of
+        {undefined, true} ->
+            whereis_before_start(Name);
+        {undefined, false} ->
+            element(1, lookup(Name, false));
+        {Holder, _} ->
             Holder
+    end.
+
+%% gen:start/6 looks a name up, registers it, and looks it up again if it is taken. The registration
+%% alone decides that, so the first lookup is omitted. But a lookup finds a taken name faster, so it
+%% is sent while the previous start on this node has found its name taken.
+whereis_before_start(Name) ->
+    case in_table(fun() -> ets:member(?MODULE, taken) end) andalso lookup(Name, true) of
+        false ->
+            undefined;
+        {undefined, _} ->
+            _ = in_table(fun() -> ets:delete(?MODULE, taken) end),
+            undefined;
+        {Pid, _} ->
+            Pid
+    end.
+
+%% Records that a start has found its name taken, and keeps the holder for its second lookup.
+note_taken(Name, Holder) ->
+    _ = put({?MODULE, holder, Name}, Holder),
+    in_table(fun() -> ets:insert(?MODULE, {taken}) end).
+
+%% Without the application there is no table, and the registration reports that.
+in_table(Access) ->
+    try
+        Access()
+    catch
+        error:badarg ->
+            false
     end.
 
 %% @private Like whereis_name/1, and also returns the rev of the name.
 -spec lookup(term()) -> {pid(), paxos_kv:rev()} | {undefined, none}.
 lookup(Name) ->
-    %% A start leaves errors to the registration, which has time to wait for a quorum and reports
-    %% the cause.
-    Starting = is_called_by(start),
+    lookup(Name, is_called_by(start)).
+
+%% A start leaves errors to the registration, which has time to wait for a quorum and reports the
+%% cause.
+lookup(Name, Starting) ->
     case paxos_kv:get(key(Name), [rev | [{no_quorum, return} || Starting]], ?LOOKUP_TIMEOUT) of
         {ok, {Pid, _}, Rev} when is_pid(Pid) ->
             case node(Pid) =/= node() orelse is_process_alive(Pid) of
@@ -150,7 +175,7 @@ lookup(Name) ->
             {undefined, none}
     end.
 
-%% Returns true if a function of the module gen, which starts OTP's behaviours, is among the callers.
+%% Returns true if the callers include that function of gen, which starts OTP's behaviours.
 is_called_by(GenFunction) ->
     {current_stacktrace, Calls} = process_info(self(), current_stacktrace),
     lists:any(fun({Module, Function, _, _}) -> {Module, Function} =:= {gen, GenFunction} end, Calls).

@@ -63,7 +63,7 @@ init(top) ->
     %% The stop of a holder has no time to wait for the code server.
     _ = code:ensure_modules_loaded([paxos_kv_reaper, paxos_kv_tree, paxos_kv_tree_scanner]),
     _ = [ets:new(Name, [named_table, public, {read_concurrency, true}])
-         || Name <- [paxos_kv_lease, paxos_kv_window, paxos_kv_registration]],
+         || Name <- [paxos_kv_lease, paxos_kv_names, paxos_kv_window, paxos_kv_registration]],
     {ok,
      {#{strategy => one_for_one, intensity => 5, period => 10},
       [#{id => finder, start => {paxos_kv_finder, start_link, []}},

@@ -365,7 +365,8 @@ t_names_are_registered_and_resolved(_) ->
     paxos_kv_fake:await(fun() -> supervisor:count_children(paxos_kv_registrations) =:=
         [{specs, 1}, {active, 0}, {supervisors, 0}, {workers, 0}] end).
 
-%% The registration decides whether the name is free, and returns its holder. No lookup is sent.
+%% The registration decides whether the name is free, and returns its holder. Starts look their names
+%% up first only while they find them taken.
 t_start_under_a_name_is_one_request(_) ->
     Name = {via, paxos_kv_names, name},
     Store = whereis(?MODULE),
@@ -380,9 +381,13 @@ t_start_under_a_name_is_one_request(_) ->
     {ok, Pid} = gen_event:start(Name),
     ?assertEqual({error, {already_started, Pid}}, gen_event:start_link(Name)),
     ?assertEqual([register, register], [Kind || Kind <- requests(Store), Kind =/= ballot_clock]),
-    ?assertEqual(Pid, paxos_kv_names:whereis_name(name)),
+    ?assertEqual({error, {already_started, Pid}}, gen_event:start(Name)),
     ?assertEqual([get], requests(Store)),
-    ok = gen_event:stop(Pid).
+    {ok, Second} = gen_event:start({via, paxos_kv_names, second}),
+    {ok, Third} = gen_event:start({via, paxos_kv_names, third}),
+    ?assertEqual([get, register, register], [Kind || Kind <- requests(Store), Kind =/= ballot_clock]),
+    ?assertEqual(Pid, paxos_kv_names:whereis_name(name)),
+    lists:foreach(fun gen_event:stop/1, [Pid, Second, Third]).
 
 requests(Store) ->
     _ = sys:get_state(Store), % its reports arrive before this reply
