@@ -176,9 +176,9 @@ lookup(Name, Starting) ->
     end.
 
 %% Returns true if the callers include that function of gen, which starts OTP's behaviours.
-is_called_by(GenFunction) ->
+is_called_by(Wanted) ->
     {current_stacktrace, Calls} = process_info(self(), current_stacktrace),
-    lists:any(fun({Module, Function, _, _}) -> {Module, Function} =:= {gen, GenFunction} end, Calls).
+    lists:any(fun({Module, Function, _, _}) -> {Module, Function} =:= {gen, Wanted} end, Calls).
 
 %% @doc Sends a message to the process registered under Name, and returns its pid. It exits with
 %% `{badarg, {Name, Message}}' if the name is not registered.
