@@ -97,7 +97,15 @@ func (p Path) at(i int) byte {
 
 // shared returns the number of bytes after the kind with which both paths begin.
 func (p Path) shared(q Path) int {
+	if q.packed {
+		p, q = q, p
+	}
 	n, limit := 0, min(p.len(), q.len())
+	if p.packed && !q.packed { // the search for a prefix among strings, an element at a time
+		for n+1 < limit && q.content[n] == tagSmallInt && q.content[n+1] == p.content[n/2] {
+			n += 2
+		}
+	}
 	for n < limit && p.at(n) == q.at(n) {
 		n++
 	}

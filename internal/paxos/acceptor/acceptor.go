@@ -228,9 +228,12 @@ func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
 
 // vote is report for a key. Unless withEntry is set, a live entry is omitted, and a packed one is not decoded.
 func (a *Acceptor) vote(now int64, cfg *paxos.Config, key paxos.Key, withEntry bool) paxos.Vote {
-	if at := a.locate(key); at.isPacked() && !withEntry {
+	if at := a.locate(key); at.isPacked() { // no tie of its entry can end
 		held := at.in.held(at.at - 1)
-		return paxos.Vote{Ballot: held.Ballot, Omitted: true, Own: isOwn(cfg, held)}
+		if withEntry {
+			held.Entry = at.entry()
+		}
+		return paxos.Vote{Ballot: held.Ballot, Entry: held.Entry, Omitted: !withEntry, Own: isOwn(cfg, held)}
 	}
 	v := a.report(now, cfg, a.read(key))
 	if !withEntry && v.Entry.Live() {

@@ -2,6 +2,7 @@ package acceptor
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -32,20 +33,18 @@ func (a *Acceptor) lookUp(s selection) (keys []paxos.Key, ok bool) {
 	if x == nil {
 		return nil, false
 	}
+	var terms []string
 	bytes := 0
 	for _, path := range s.paths {
 		for term := range x.terms(path, "") {
 			bytes += len(term)
-			if len(keys) == inventoryScan || bytes > maxLookUpBytes {
+			if len(terms) == inventoryScan || bytes > maxLookUpBytes {
 				return nil, false
 			}
-			keys = append(keys, paxos.Key(term))
+			terms = append(terms, term)
 		}
 	}
-	for i, term := range keys {
-		keys[i] = s.prefix + term
-	}
-	return keys, true
+	return keysOf(s.prefix, terms), true
 }
 
 // maxLookUpBytes bounds the keys that lookUp copies for one reply.
@@ -85,14 +84,32 @@ func (a *Acceptor) Range(q paxos.RangeRequest) paxos.Range {
 		return ans
 	}
 	ans.Indexed = true
-	bytes := 0
+	terms, bytes := make([]string, 0, 32), 0
 	for term := range x.terms(q.Path, q.After) {
-		if len(ans.Keys) >= max(q.Limit, 1) || bytes >= maxRangeBytes {
+		if len(terms) >= max(q.Limit, 1) || bytes >= maxRangeBytes {
 			ans.More = true
 			break
 		}
-		key := q.Prefix + paxos.Key(term)
-		ans.Keys, bytes = append(ans.Keys, key), bytes+sizeOf(key)
+		terms, bytes = append(terms, term), bytes+sizeOf(q.Prefix)+len(term)
 	}
+	ans.Keys = keysOf(q.Prefix, terms)
 	return ans
+}
+
+// keysOf returns the keys of some terms in a bucket. They share one allocation.
+func keysOf(prefix paxos.Key, terms []string) (keys []paxos.Key) {
+	length := len(terms) * len(prefix)
+	for _, term := range terms {
+		length += len(term)
+	}
+	var text strings.Builder
+	text.Grow(length)
+	keys = slices.Grow(keys, len(terms))
+	for _, term := range terms {
+		from := text.Len()
+		text.WriteString(string(prefix))
+		text.WriteString(term)
+		keys = append(keys, paxos.Key(text.String()[from:]))
+	}
+	return keys
 }
