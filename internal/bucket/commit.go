@@ -122,6 +122,28 @@ func (k txnKeys) transact(ctx context.Context, reads []paxos.Key, plan txn.Plan)
 	return err
 }
 
+// AwaitQueue continues during a clean stop, which finishes the admitted requests. If the bucket
+// stops, the attempts before this one fail at once.
+func (k txnKeys) AwaitQueue(ctx context.Context, ready <-chan struct{}) error {
+	for s := k.bucket.store; ; {
+		var changed <-chan struct{}
+		if k.policy != driver.Retry { // the attempt before this one may wait for a quorum
+			changed = s.Changed()
+			if s.Err() == nil && !s.Serves() {
+				s.Stats.NoQuorum.Add(1)
+				return status.ErrNoQuorum
+			}
+		}
+		select {
+		case <-ready:
+			return nil
+		case <-changed:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
 // encodeSteps encodes the keys and values of a transaction, and checks them against the limits. It also returns the size for
 // which the transaction is charged, with the replaced values as far as this node knows them.
 func (k txnKeys) encodeSteps(steps []Step) (encoded []txn.Step, charged int, err error) {

@@ -144,6 +144,15 @@ func (n *labNode) AwaitTurn(context.Context, paxos.Key) (func(), error) { return
 func (n *labNode) PauseKey() paxos.Key                                  { return "_pause" }
 func (n *labNode) MaxBytes() int                                        { return cmp.Or(n.maxBytes, 100) }
 
+func (n *labNode) AwaitQueue(ctx context.Context, ready <-chan struct{}) error {
+	select {
+	case <-ready:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
 func (n *labNode) Now(context.Context) (time.Time, error) { return time.Now().Add(n.skew), nil }
 
 func (n *labNode) NewRecordKey() paxos.Key {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -28,6 +29,9 @@ type Bucket interface {
 	// AwaitTurn waits until the contended updates and transactions of a key that arrived earlier have ended. Later ones
 	// wait until end is called. Safety does not depend on it.
 	AwaitTurn(context.Context, paxos.Key) (end func(), err error)
+	// AwaitQueue waits until another attempt of this node closes ready. It fails when an operation
+	// that waits for a quorum would.
+	AwaitQueue(ctx context.Context, ready <-chan struct{}) error
 	// PauseKey returns the internal key that exists while a backup of the bucket runs.
 	PauseKey() paxos.Key
 	// Now returns the time on the clocks of a quorum. Safety does not depend on it.
@@ -44,6 +48,8 @@ type Node struct {
 	ctx   context.Context
 	stats *status.TxnStats
 
+	queues  queues
+	tickets atomic.Uint64
 	waits   waits
 	records recordPool
 	sweeper sweeper

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -18,6 +19,10 @@ type attempt struct {
 	// keys has each key once. stepKeys has the key of each step.
 	keys, stepKeys []*keyState
 	steps          []Step
+	// refusal is the error of the plan or of a step, for the entries that were found.
+	refusal error
+	// place is nil until the attempt has joined the queues of its written keys.
+	place *place
 	// usedKnown reports that an entry was taken from memory instead of being read.
 	usedKnown bool
 	record    record
@@ -68,6 +73,26 @@ func (a *attempt) keyState(key paxos.Key) *keyState {
 	return k
 }
 
+// prepare reads the keys, calls the plan, and checks its steps.
+func (a *attempt) prepare(ctx context.Context) error {
+	entries, err := a.readInputs(ctx)
+	if err != nil {
+		return err
+	}
+	planned := time.Now()
+	steps, refusal := a.plan(entries)
+	a.planTime, a.refusal = time.Since(planned), refusal
+	if refusal != nil {
+		return nil
+	}
+	a.add(steps)
+	if err := a.read(ctx); err != nil {
+		return err
+	}
+	a.refusal = a.check()
+	return nil
+}
+
 // readInputs returns the entries for the plan.
 func (a *attempt) readInputs(ctx context.Context) ([]*paxos.Entry, error) {
 	for _, key := range a.reads {
@@ -111,6 +136,11 @@ func (a *attempt) keepOnlyInputs() {
 // read reads the keys that have not been read, and resolves the ties of the steps. That must precede the locks, because it
 // reads keys too. A remembered entry is as good as a read: it was chosen earlier, and the later stages confirm it.
 func (a *attempt) read(ctx context.Context) error {
+	if !a.isRetry && a.place == nil {
+		if err := a.awaitWriters(ctx); err != nil {
+			return err
+		}
+	}
 	var unfinished []*keyState
 	for _, k := range a.keys {
 		if !k.isRead && !a.isRetry {

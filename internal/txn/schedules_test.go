@@ -81,6 +81,7 @@ func (h *history) record(f func() (effect, error)) error {
 // A client makes random calls on one node.
 type client struct {
 	*labNode
+	number  uint64
 	history *history
 	random  *rand.Rand
 	writes  int
@@ -88,7 +89,7 @@ type client struct {
 
 func (c *client) newValue() paxos.Value {
 	c.writes++
-	return paxos.Value(fmt.Sprintf("%d.%d", c.id, c.writes))
+	return paxos.Value(fmt.Sprintf("%d.%d", c.number, c.writes))
 }
 
 func (c *client) recordedGet(ctx context.Context, key paxos.Key) (e *paxos.Entry, err error) {
@@ -253,7 +254,10 @@ func TestRandomSchedules(t *testing.T) {
 		inLab(t, nil, func(l *lab) {
 			var calls []*call
 			for i := range uint64(4) {
-				c := &client{labNode: l.newNode(), history: h, random: rand.New(rand.NewPCG(seed, i+1))}
+				if i < 2 || seed%3 > 0 { // otherwise three clients share the queues of a node
+					l.newNode()
+				}
+				c := &client{labNode: l.nodes[len(l.nodes)-1], number: i, history: h, random: rand.New(rand.NewPCG(seed, i+1))}
 				if i == 0 && seed%2 == 0 { // for this node every pause has expired
 					c.skew = 2 * PausePatience
 				}
@@ -261,6 +265,7 @@ func TestRandomSchedules(t *testing.T) {
 			}
 			l.schedule(rand.New(rand.NewPCG(seed, 0)), calls)
 			for _, n := range l.nodes {
+				assert.Empty(l.t, n.queues.byKey)
 				n.kill()
 				commits, aborts = commits+n.stats.Commits.Load(), aborts+n.stats.Aborts.Load()
 			}

@@ -45,6 +45,8 @@ type transaction struct {
 	expiries int
 	// planTime is how long the last call of plan took.
 	planTime time.Duration
+	// ticket orders the transactions in the queues of this node. It is 0 until this one joins one.
+	ticket uint64
 	// rank orders the transactions that take read locks. It is empty until this one does.
 	rank paxos.Value
 	// conflicts has the keys that have had a conflict. Later attempts take their turns.
@@ -125,6 +127,7 @@ func (t *transaction) attemptInTurn(ctx context.Context) error {
 		if !a.isFinishing { // it has ended before its commit, or the plan has panicked
 			_ = a.finish(ctx, errAborted, record{})
 		}
+		t.node.queues.leave(a.place)
 	}()
 	err := a.run(ctx)
 	if err == errAborted {
@@ -158,26 +161,18 @@ func (a *attempt) checkExpiry(ctx context.Context) error {
 	return fmt.Errorf("%w: a key that the transaction creates expires before the commit; give it a longer TTL", status.ErrInvalidValue)
 }
 
-// run reads the keys, runs the plan, and tries once to commit its steps.
+// run prepares the attempt, queues for the keys that it writes, and tries once to commit its steps.
 func (a *attempt) run(ctx context.Context) error {
-	entries, err := a.readInputs(ctx)
-	if err != nil {
-		return err
+	err := a.prepare(ctx)
+	if err == nil && a.refusal == nil && !a.isPessimistic { // a waiter must have no read locks
+		err = a.enqueue(ctx)
 	}
-	planned := time.Now()
-	steps, refusal := a.plan(entries)
-	a.planTime = time.Since(planned)
-	if a.isPessimistic && (refusal != nil || len(steps) == 0) {
-		return refusal // the read locks have shown that the entries were current together
-	}
-	if refusal == nil {
-		a.add(steps)
-		if err := a.read(ctx); err != nil {
-			return err
-		}
-		refusal = a.check()
-	}
+	refusal := a.refusal
 	switch {
+	case err != nil:
+		return err
+	case a.isPessimistic && len(a.steps) == 0:
+		return refusal // the read locks have shown that the entries were current together
 	case refusal == nil && a.isPessimistic:
 		return a.commitPessimistically(ctx)
 	case refusal == nil:

@@ -15,6 +15,8 @@ type TxnStats struct {
 	// Overtaken counts the interactive transactions that finished in a later attempt, after a plain
 	// write had changed a key that they read.
 	Overtaken int
+	// Queued counts the waits of an attempt for another one of its node.
+	Queued int
 	// Intents counts the chosen intents. Provisional were chosen with provisional votes.
 	Intents, Provisional int
 	// Upgraded were read locks that another intent replaced.

@@ -139,6 +139,20 @@ func (s *txnStore) AwaitTurn(ctx context.Context, key paxos.Key) (end func(), er
 	}, nil
 }
 
+// AwaitQueue implements txn.Bucket. One attempt can wake several, so each continues in an event of
+// its own.
+func (s *txnStore) AwaitQueue(ctx context.Context, ready <-chan struct{}) error {
+	select {
+	case <-ready:
+	case <-ctx.Done():
+	}
+	_, err := inWorld(ctx, s.goroutines, "", func(reply func(struct{}, error)) {
+		s.on.w.stats.Txns.Queued++
+		reply(struct{}{}, context.Cause(ctx))
+	})
+	return err
+}
+
 // PauseKey implements txn.Bucket.
 func (s *txnStore) PauseKey() paxos.Key { return pauseKey }
 
