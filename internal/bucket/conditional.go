@@ -64,10 +64,28 @@ func DeleteIf(ctx context.Context, b *Bucket, q Query, c Condition) (Answer, err
 	return b.changeIf(ctx, q, c, func(rev paxos.Rev) (Answer, error) { return Delete(ctx, b, q, rev) })
 }
 
+// guessRev returns the rev of the last entry of q.Key that this node has learned, if c allows it.
+// It returns none if a swap would be refused, because the condition may be false instead.
+func (b *Bucket) guessRev(q Query, c Condition) (rev paxos.Rev, ok bool) {
+	key, err := b.Key(q.Key)
+	if err != nil {
+		return rev, false
+	}
+	e, _ := b.Known(key)
+	if e == nil || !c.Holds(e.Rev) || b.store.support(paxos.CapSwap).lacking != "" {
+		return rev, false
+	}
+	return e.Rev, true
+}
+
 // changeIf calls change with the rev of the key's entry until it succeeds, or c does not hold for the entry that it has
-// found instead. A condition that allows only one state needs no read.
+// found instead. It needs no read if the condition allows only one state, or the entry that this node
+// has learned last: the change of an outdated rev has no effect, and returns the current entry.
 func (b *Bucket) changeIf(ctx context.Context, q Query, c Condition, change func(paxos.Rev) (Answer, error)) (Answer, error) {
 	rev, holds := c.soleRev()
+	if !holds && len(q.Ties) == 0 { // a false condition takes precedence over a tie that has ended
+		rev, holds = b.guessRev(q, c)
+	}
 	for {
 		var found Answer
 		var err error

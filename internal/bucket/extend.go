@@ -50,15 +50,42 @@ func (p *PendingExtend) Wait(ctx context.Context) (Answer, error) {
 	return extendReserved(p.reservation.Cover(ctx), p.bucket, p.query, p.rev, p.deadline)
 }
 
-// extendReserved is Extend after its admission.
+// extendReserved is Extend after its admission. It repeats the renewal if it has predicted too early a
+// deadline.
 func extendReserved(ctx context.Context, b *Bucket, q Query, rev paxos.Rev, requested paxos.Tie) (Answer, error) {
 	// A renewal need not know whether an earlier attempt took effect, so ballots above its windows are enough.
 	q.Window.From, q.Earlier = max(q.Window.From, q.Earlier.To), paxos.Window{}
+	var predicted prediction
+	a, err := extendTo(ctx, b, q, rev, requested, func(cur *paxos.Entry) (paxos.Tie, error) {
+		predicted = predictDeadline(b.store, requested, cur)
+		if !predicted.isZero() {
+			return predicted.deadline, nil
+		}
+		return resolveTTL(ctx, b.store, requested, q.Policy)
+	})
+	if err != nil || predicted.isZero() {
+		return a, err
+	}
+	suffices, err := predicted.suffices(ctx, b.store, requested, q.Policy)
+	if err == nil && !suffices {
+		a, err = extendTo(ctx, b, q, rev, requested, func(*paxos.Entry) (paxos.Tie, error) {
+			return resolveTTL(ctx, b.store, requested, q.Policy)
+		})
+	}
+	if err != nil && !errors.Is(err, status.ErrErased) {
+		return Answer{}, status.Indeterminate(err) // the first swap has taken effect
+	}
+	return a, err
+}
+
+// extendTo is a renewal to the time to which resolve converts the requested deadline.
+func extendTo(ctx context.Context, b *Bucket, q Query, rev paxos.Rev, requested paxos.Tie,
+	resolve func(cur *paxos.Entry) (paxos.Tie, error)) (Answer, error) {
 	extend := func(key paxos.Key, cur *paxos.Entry, next *Query) error {
 		if err := checkTenure(key, cur, rev); err != nil {
 			return err
 		}
-		deadline, err := resolveTTL(ctx, b.store, requested, q.Policy)
+		deadline, err := resolve(cur)
 		if err != nil {
 			return err
 		}

@@ -26,7 +26,7 @@ const MinSessionTTL, MaxSessionTTL = time.Second, time.Hour
 // ErrForeignSession is returned for a session that another owner has opened.
 var ErrForeignSession = errors.New("the session belongs to another token")
 
-// A Session is a session that was live when it was opened or found.
+// A Session is a session that has been opened. It may have ended since.
 type Session struct {
 	ID  string
 	TTL time.Duration
@@ -81,7 +81,13 @@ func FindSession(ctx context.Context, b *bucket.Bucket, id, owner string) (*Sess
 	return readSession(ctx, b, id, owner, false)
 }
 
-// readSession is FindSession. With stale, it also returns an ended session whose erasure this node has not learned.
+// RecallSession is FindSession, except that it may return a session that has ended, and then usually
+// sends no message. A session's owner and TTL never change, so that suffices for Renew and Tie.
+func RecallSession(ctx context.Context, b *bucket.Bucket, id, owner string) (*Session, error) {
+	return readSession(ctx, b, id, owner, true)
+}
+
+// readSession is RecallSession if stale is set, and otherwise FindSession.
 func readSession(ctx context.Context, b *bucket.Bucket, id, owner string, stale bool) (*Session, error) {
 	s := &Session{ID: id, bucket: b}
 	a, err := bucket.Read(ctx, b, bucket.Query{Key: sessionKey(id), Stale: stale})
@@ -92,6 +98,9 @@ func readSession(ctx context.Context, b *bucket.Bucket, id, owner string, stale 
 	}
 	var value sessionValue
 	if err := term.DecodeInto(term.Raw(a.Value), &value); err != nil || string(value.Owner) != owner {
+		if a.Stale { // an ended session has no owner
+			return FindSession(ctx, b, id, owner)
+		}
 		return nil, ErrForeignSession
 	}
 	s.TTL, s.since = time.Duration(value.TTL)*time.Millisecond, a.Since()
@@ -136,17 +145,22 @@ func (s *Session) Close(ctx context.Context) error {
 	return status.Indeterminate(err)
 }
 
-// Tie returns the tie to the session, for a Query. Explain converts the error of that query.
+// Tie returns the tie to the session, for a Query. The write reads the session before it proposes
+// anything. Explain converts its error.
 func (s *Session) Tie() (paxos.Tie, error) {
 	tie, err := bucket.TieToKey(sessionKey(s.ID))
 	tie.Rev = s.since
 	return tie, err
 }
 
-// Explain returns ErrErased if a write has failed because its only tie, the session, has ended. It returns other errors
-// unchanged.
-func (s *Session) Explain(err error) error {
-	if errors.Is(err, status.ErrInvalidValue) && !errors.Is(err, status.ErrIndeterminate) {
+// Explain returns ErrErased if a write whose only tie is the session has had no effect, and the
+// session has ended. That takes precedence over a false condition, which a write finds before it
+// reads the session. Explain returns other errors unchanged.
+func (s *Session) Explain(ctx context.Context, err error) error {
+	if err == nil || errors.Is(err, status.ErrIndeterminate) {
+		return err
+	}
+	if errors.Is(err, status.ErrInvalidValue) || s.hasEnded(ctx) {
 		return s.errEnded()
 	}
 	return err

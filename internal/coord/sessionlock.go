@@ -161,11 +161,10 @@ func (s *Session) endWatcher(ctx context.Context, cancel context.CancelCauseFunc
 // token. Otherwise it returns ErrErased. Its other errors are those of FindSession. After it has
 // succeeded, no earlier request of the session acquires the lock.
 //
-// A stale read of the session suffices, because its owner and its tenure never change, and the key
-// is erased with it.
+// The session is only recalled, because the key is erased with it.
 func (l SessionLock) Unlock(ctx context.Context, token uint64) error {
 	b := l.Bucket
-	s, err := readSession(ctx, b, l.Session, l.Owner, true)
+	s, err := RecallSession(ctx, b, l.Session, l.Owner)
 	if err != nil {
 		return err
 	}

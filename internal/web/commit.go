@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/access"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/txn"
 )
@@ -83,7 +84,7 @@ func (p *params) convertStep(ctx context.Context, b *bucket.Bucket, s *jsonStep,
 		return step, p.err
 	}
 	if s.Session != nil {
-		session, err := p.findSession(ctx, b, *s.Session)
+		session, err := p.findSession(ctx, coord.FindSession, b, *s.Session)
 		if err != nil {
 			return step, err
 		}

@@ -90,7 +90,7 @@ func serveOpenSession(w http.ResponseWriter, r *http.Request, p *params) error {
 }
 
 func serveRenewSession(w http.ResponseWriter, r *http.Request, p *params) error {
-	return p.inSession(p.bucketWithSomeWrites(), r.PathValue("id"), func(ctx context.Context, s *coord.Session) error {
+	return p.inSession(coord.RecallSession, r.PathValue("id"), func(ctx context.Context, s *coord.Session) error {
 		err := s.Renew(ctx)
 		if err == nil {
 			p.sessions.expireIn(s.ID, s.TTL)
@@ -101,7 +101,7 @@ func serveRenewSession(w http.ResponseWriter, r *http.Request, p *params) error 
 }
 
 func serveCloseSession(w http.ResponseWriter, r *http.Request, p *params) error {
-	return p.inSession(p.bucketWithSomeWrites(), r.PathValue("id"), func(ctx context.Context, s *coord.Session) error {
+	return p.inSession(coord.FindSession, r.PathValue("id"), func(ctx context.Context, s *coord.Session) error {
 		err := s.Close(ctx)
 		if err == nil {
 			p.sessions.expireIn(s.ID, 0)
@@ -111,23 +111,27 @@ func serveCloseSession(w http.ResponseWriter, r *http.Request, p *params) error 
 	})
 }
 
+// A sessionFinder is coord.FindSession or coord.RecallSession.
+type sessionFinder func(ctx context.Context, b *bucket.Bucket, id, owner string) (*coord.Session, error)
+
 // inSession calls serve with a session of the client, unless the request has an error.
-func (p *params) inSession(b *bucket.Bucket, id string, serve func(context.Context, *coord.Session) error) error {
+func (p *params) inSession(find sessionFinder, id string, serve func(context.Context, *coord.Session) error) error {
+	b := p.bucketWithSomeWrites()
 	p.rejectConditions()
 	if p.err != nil {
 		return p.err
 	}
 	ctx, cancel := context.WithTimeout(p.request.Context(), p.timeout())
 	defer cancel()
-	s, err := p.findSession(ctx, b, id)
+	s, err := p.findSession(ctx, find, b, id)
 	if err != nil {
 		return err
 	}
 	return serve(ctx, s)
 }
 
-func (p *params) findSession(ctx context.Context, b *bucket.Bucket, id string) (*coord.Session, error) {
-	s, err := coord.FindSession(ctx, b, id, p.owner())
+func (p *params) findSession(ctx context.Context, find sessionFinder, b *bucket.Bucket, id string) (*coord.Session, error) {
+	s, err := find(ctx, b, id, p.owner())
 	return s, p.rejectForeignSession(err)
 }
 

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -81,13 +82,13 @@ func (p *params) setInSession(ctx context.Context, b *bucket.Bucket, q bucket.Qu
 	if !p.Has("session") {
 		return bucket.Set(ctx, b, q, c)
 	}
-	session, err := p.findSession(ctx, b, p.Get("session"))
+	session, err := p.findSession(ctx, coord.RecallSession, b, p.Get("session"))
 	if err != nil {
 		return bucket.Answer{}, false, err
 	}
 	q.Tie(session.Tie())
 	a, replaced, err := bucket.Set(ctx, b, q, c)
-	return a, replaced, session.Explain(err)
+	return a, replaced, session.Explain(ctx, err)
 }
 
 // optionalCondition is writeCondition for a request that needs none.
