@@ -139,8 +139,12 @@ whereis_before_start(Name) ->
             Pid
     end.
 
-%% Records that a start has found its name taken, and keeps the holder for its second lookup.
+%% Records that a start has found its name taken, and keeps the holder for its second lookup. The
+%% new process then exits. It unlinks first, because on OTP 25 a starter that traps exits would
+%% receive a message that a lookup would have avoided.
 note_taken(Name, Holder) ->
+    {links, Links} = process_info(self(), links),
+    lists:foreach(fun erlang:unlink/1, Links),
     _ = put({?MODULE, holder, Name}, Holder),
     in_table(fun() -> ets:insert(?MODULE, {taken}) end).
 

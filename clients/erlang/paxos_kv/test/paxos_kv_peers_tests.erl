@@ -389,6 +389,19 @@ t_start_under_a_name_is_one_request(_) ->
     ?assertEqual(Pid, paxos_kv_names:whereis_name(name)),
     lists:foreach(fun gen_event:stop/1, [Pid, Second, Third]).
 
+%% The process that finds the name taken exits. On OTP 25, gen leaves its exit signal to the caller.
+t_start_under_a_taken_name_sends_no_exit(_) ->
+    Name = {via, paxos_kv_names, name},
+    {ok, Pid} = gen_event:start(Name),
+    Trapped = process_flag(trap_exit, true),
+    {links, Before} = process_info(self(), links),
+    ?assertEqual({error, {already_started, Pid}}, gen_event:start_link(Name)),
+    {links, After} = process_info(self(), links),
+    ?assertEqual([], After -- Before),
+    ?assertEqual(none, receive {'EXIT', _, _} = Exit -> Exit after 0 -> none end),
+    process_flag(trap_exit, Trapped),
+    gen_event:stop(Pid).
+
 requests(Store) ->
     _ = sys:get_state(Store), % its reports arrive before this reply
     receive {request, Kind} -> [Kind | requests(Store)] after 0 -> [] end.
