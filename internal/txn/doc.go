@@ -7,5 +7,5 @@
 // After conflicts it also locks the keys that it reads (readlock.go). Any other request that finds
 // an intent waits for the owner, and decides the transaction itself if that takes too long
 // (wait.go). sweep.go removes what failed owners have left, and pause.go keeps transactions out of
-// backups.
+// backups, which need that only for a moment (catchup.go, changelogs.go).
 package txn

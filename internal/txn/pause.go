@@ -18,6 +18,9 @@ import (
 // it, and its backups fail.
 const PausePatience = 10 * time.Second
 
+// PauseRenewal is the least time between two renewals of a pause.
+const PauseRenewal = PausePatience / 10
+
 // Pause starts or renews the pause of the backup id, and returns the first rev of the pause. Transactions were paused
 // throughout between two calls that return the same rev.
 func Pause(ctx context.Context, b Bucket, id []byte) (since paxos.Rev, err error) {
@@ -76,6 +79,15 @@ func checkNotPaused(ctx context.Context, b Bucket) error {
 	pause, err := get(ctx, b, b.PauseKey())
 	if pause != nil {
 		return errPaused
+	}
+	return err
+}
+
+// checkStillPaused returns an error unless the pause with the first rev since has lasted until now.
+func checkStillPaused(ctx context.Context, b Bucket, since paxos.Rev) error {
+	pause, err := get(ctx, b, b.PauseKey())
+	if err == nil && (pause == nil || pause.Since() != since) {
+		return fmt.Errorf("%w: transactions have ended the pause of the backup", ErrBackupInterrupted)
 	}
 	return err
 }

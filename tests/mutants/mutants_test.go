@@ -90,7 +90,7 @@ func TestChecksPassWithoutSelectedMutant(t *testing.T) {
 
 func faults() []fault {
 	return slices.Concat(rounds, attempts, swaps, tokens, epochs, relays, stalled, garbage, leaves, growths, provisional, prefixes, freshReads, names, conditionals, entities, transactions,
-		surveyVotes)
+		surveyVotes, backups)
 }
 
 // all returns every mutant.
