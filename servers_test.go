@@ -28,7 +28,7 @@ var notForActors = []string{"NotifyStop", "StopStatus",
 	"QuorumTime",                                                  // the alarms of its entities
 	"Config",                                                      // the deprecated Config of the Erlang client; Go has Store.Config
 	"Buckets", "DeclareEmptiable", "RaiseTokens", "PromiseTokens", // backup and restore
-	"PauseCommits", "ResumeCommits", // backup
+	"BackupPage", "PauseCommits", "ResumeCommits", // backup
 	"Report", "Clock", "Changes", // the doctor and the status page
 	"Capabilities", "CapabilitiesOf", "StoreStopped", // other nodes of the store
 }

@@ -89,6 +89,12 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 			replyWithKeys(caller, keys, entries, next, err)
 			return
 		}
+		if backup, continues := r.(request.BackupPage); continues {
+			page, err := bucket.NextBackupPage(ctx, b, backup.Some, backup.After)
+			<-slots
+			replyWithBackupPage(caller, backup, page, err)
+			return
+		}
 		reply, err := serve(ctx, b, r)
 		if err != nil {
 			reply = request.Error(err)
@@ -99,7 +105,7 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	return nil, gen.ServerStatusIgnore
 }
 
-// serve runs a request other than a listing, and returns the reply.
+// serve runs a request other than a listing or a backup, and returns the reply.
 func serve(ctx context.Context, b *bucket.Bucket, r request.ToAcceptor) (etf.Term, error) {
 	switch r := r.(type) {
 	case request.Info:
@@ -167,4 +173,13 @@ func replyWithKeys(caller request.Caller, r request.Keys, entries []watch.Event,
 		}
 		return r.Reply(entries)
 	})
+}
+
+// replyWithBackupPage sends the result of bucket.NextBackupPage.
+func replyWithBackupPage(caller request.Caller, r request.BackupPage, page bucket.BackupPage, err error) {
+	if err != nil {
+		caller.Reply(r.Failure(err))
+		return
+	}
+	caller.ReplyWith(page.Weight, func() etf.Term { return r.Reply(page) })
 }

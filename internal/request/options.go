@@ -201,11 +201,11 @@ var options = map[etf.Atom]option{
 	"created":   flag("put", func(r *optionValues) *bool { return &r.Created }),
 	"entries":   flag("keys", func(r *optionValues) *bool { return &r.Entries }),
 	"ties":      flag("put swap set renew keys "+reads, func(r *optionValues) *bool { return &r.Ties }),
-	"unstarted": flag("put keys pause_commits resume_commits "+reads, func(r *optionValues) *bool { return &r.Unstarted }),
+	"unstarted": flag("put keys backup pause_commits resume_commits "+reads, func(r *optionValues) *bool { return &r.Unstarted }),
 	"wait":      flag("config", func(r *optionValues) *bool { return &r.config.wait }),
 	"search":    flag("config", func(r *optionValues) *bool { return &r.config.search }),
 	"latest":    flag("config", func(r *optionValues) *bool { return &r.config.latest }),
-	"prefix": {"keys", "a key prefix: a string or binary, or a tuple or list of the first elements", func(r *optionValues, v any) bool {
+	"prefix": {"keys backup", "a key prefix: a string or binary, or a tuple or list of the first elements", func(r *optionValues, v any) bool {
 		some, err := bucket.WithPrefix(v)
 		r.Some = some
 		return err == nil && v != none{}
@@ -216,7 +216,7 @@ var options = map[etf.Atom]option{
 		r.Sorted, r.StartAfter = true, new(v)
 		return v != none{}
 	}},
-	"page": {"keys config", "a cursor: <<>>, or the one returned with the previous page", func(r *optionValues, v any) bool {
+	"page": {"keys config backup", "a cursor: <<>>, or the one returned with the previous page", func(r *optionValues, v any) bool {
 		cursor, ok := v.([]byte)
 		if raw, long := v.(term.Raw); long {
 			cursor, ok = binaryOf(raw)

@@ -94,6 +94,8 @@ func Parse(message any, rawReply bool) (Request, error) {
 		return Keys{Target: o.Target, Some: o.Some, Sorted: o.Sorted, StartAfter: o.StartAfter,
 			Paged: o.Paged, After: o.After, Limit: o.Limit,
 			Entries: o.Entries, Ties: o.Ties, Since: o.Since, Encoding: encoding}, nil
+	case "backup":
+		return BackupPage{Keys{Target: o.Target, Some: o.Some, After: o.After, Entries: true, Ties: true, Encoding: encoding}}, nil
 	case "info":
 		return Info{o.Target, t[1]}, nil
 	case "buckets":
@@ -112,7 +114,7 @@ func Parse(message any, rawReply bool) (Request, error) {
 var arities = map[etf.Atom]int{
 	"put": 4, "release": 4, "time_left": 4,
 	"get": 3, "pid": 3, "node": 3, "info": 3, "raise_tokens": 3, "promise_tokens": 3,
-	"keys": 2, "empty": 2, "buckets": 2, "generation": 2, "ballot_clock": 2, "quorum_time": 2, "declare_emptiable": 2,
+	"keys": 2, "backup": 2, "empty": 2, "buckets": 2, "generation": 2, "ballot_clock": 2, "quorum_time": 2, "declare_emptiable": 2,
 }
 
 var fields = map[etf.Atom]Field{"get": ValueField, "pid": PIDField, "node": NodeField}

@@ -78,6 +78,7 @@ var replyGuards = map[string]string{
 	"LeftMs": "X > 3000000, X =< 3600000", "Counter": "is_integer(X)", "SystemTimeUs": "abs(X - Now) < 60000000", "Configuration": "is_binary(X)", "Text": "is_binary(X)",
 	"LowerUs": "is_integer(X)", "UpperUs": "X > 0",
 	"Deleted": "is_integer(X)", "Kept": "X > 0", "Keys": "is_list(X)", "Entries": "tuple_size(hd(X)) =:= 4", "Next": "is_binary(X) orelse X =:= done", "Map": "map_size(X) > 0",
+	"Saved": "is_list(X)", "Outdated": "is_list(X)",
 	"Records": "length(X) =:= 3, tuple_size(hd(X)) =:= 2", "Kinds": `tuple_size(hd(X)) =:= 2`, "Nodes": "length(X) =:= 3, hd(X) =:= Store",
 	"Capabilities": "is_atom(hd(X))", "Reason": "X =:= erased", "Other": "X =:= Registration", "Phase": "X =:= running", "Depends": "is_boolean(X)",
 }

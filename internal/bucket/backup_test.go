@@ -1,0 +1,153 @@
+package bucket_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/txn"
+	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
+)
+
+// backupClient fetches the pages of a backup, and keeps the first byte of each saved value.
+type backupClient struct {
+	t      *testing.T
+	bucket *bucket.Bucket
+	some   *bucket.Selection
+	cursor []byte
+	saved  map[string]string
+}
+
+func startBackup(t *testing.T, b *bucket.Bucket, some *bucket.Selection) *backupClient {
+	c := &backupClient{t: t, bucket: b, some: some, saved: map[string]string{}}
+	require.NoError(t, c.fetch())
+	return c
+}
+
+func (c *backupClient) fetch() error {
+	text := func(encoded []byte) (s string) {
+		require.NoError(c.t, term.DecodeInto(encoded, &s))
+		return s
+	}
+	page, err := bucket.NextBackupPage(apptest.Context(c.t), c.bucket, c.some, c.cursor)
+	for _, key := range page.Outdated {
+		delete(c.saved, text(bucket.TermOf(key)))
+	}
+	for _, e := range page.Entries {
+		key := text(bucket.TermOf(e.Key))
+		require.NotContains(c.t, c.saved, key)
+		c.saved[key] = text([]byte(e.Entry.Value))[:1]
+	}
+	c.cursor = page.Next
+	return err
+}
+
+func (c *backupClient) finish() (err error) {
+	for err == nil && c.cursor != nil {
+		err = c.fetch()
+	}
+	return err
+}
+
+// startBuckets returns the default bucket on each member of a new cluster.
+func startBuckets(t *testing.T, size int) (buckets []*bucket.Bucket) {
+	c := paxoskvtest.Start(t, size)
+	for node := range size {
+		buckets = append(buckets, defaultBucketOf(c, node))
+	}
+	return buckets
+}
+
+// largeKeys are so large together that a backup waits for its client before it has listed them.
+var largeKeys = strings.Split("abcdefghijklmnopqrstuvwx", "")
+
+func setLargeKeys(t *testing.T, b *bucket.Bucket) {
+	for _, key := range largeKeys {
+		_, err := put(b, bucket.Query{Key: key, Value: []byte(strings.Repeat("0", 250_000)), Ties: []paxos.Tie{paxos.Mutable}})
+		require.NoError(t, err)
+	}
+}
+
+func mustCommit(t *testing.T, b *bucket.Bucket, steps ...bucket.Step) {
+	require.NoError(t, bucket.Commit(apptest.Context(t), b, steps, driver.Retry))
+}
+
+// Five members cast provisional votes. The client is slow, and delays no transaction.
+func TestBackupHasChangesMadeDuringItsListing(t *testing.T) {
+	bs := startBuckets(t, 5)
+	setLargeKeys(t, bs[0])
+	c := startBackup(t, bs[1], nil)
+	want := map[string]string{"new": "1"}
+	mustCommit(t, bs[2], setSteps("1", "new", "temporary")...)
+	mustCommit(t, bs[2], bucket.Step{Kind: txn.Delete, Query: bucket.Query{Key: "temporary"}})
+	for i, key := range largeKeys {
+		if i%2 == 0 {
+			mustCommit(t, bs[3], bucket.Step{Kind: txn.Delete, Query: bucket.Query{Key: key}})
+		} else {
+			mustCommit(t, bs[3], setSteps("1", key, "new")...)
+			want[key] = "1"
+		}
+	}
+	require.NoError(t, c.finish())
+	require.Equal(t, want, c.saved)
+}
+
+func TestBackupOfPrefixOmitsOtherChanges(t *testing.T) {
+	bs := startBuckets(t, 3)
+	mustCommit(t, bs[0], setSteps("1", "app/a", "other", "app/b")...)
+	some, err := bucket.WithPrefix("app/")
+	require.NoError(t, err)
+	c := startBackup(t, bs[0], some)
+	mustCommit(t, bs[0], setSteps("1", "other", "another")...)
+	require.NoError(t, c.finish())
+	require.Equal(t, map[string]string{"app/a": "1", "app/b": "1"}, c.saved)
+}
+
+func TestBackupCursorIsValidOnceOnItsNode(t *testing.T) {
+	bs := startBuckets(t, 3)
+	setLargeKeys(t, bs[0])
+	c := startBackup(t, bs[0], nil)
+	used := c.cursor
+	_, err := bucket.NextBackupPage(t.Context(), bs[1], nil, used)
+	require.ErrorIs(t, err, txn.ErrBackupInterrupted)
+	require.NoError(t, c.fetch())
+	_, err = bucket.NextBackupPage(t.Context(), bs[0], nil, used)
+	require.ErrorIs(t, err, txn.ErrBackupInterrupted)
+	require.NoError(t, c.finish())
+	require.Len(t, c.saved, len(largeKeys))
+}
+
+func TestBackupIsInterruptedByNewEpoch(t *testing.T) {
+	nodes := paxoskvtest.Start(t, 3)
+	nodes.Stop(2) // so the backup loses no member of its quorum
+	b := defaultBucketOf(nodes, 0)
+	setLargeKeys(t, b)
+	c := startBackup(t, b, nil)
+	resized := make(chan error, 1)
+	b.Store().Resize(apptest.Context(t), 2, func(err error) { resized <- err })
+	require.NoError(t, <-resized)
+	require.ErrorIs(t, c.finish(), txn.ErrBackupInterrupted)
+}
+
+func TestAbandonedBackupsAreLimitedAndExpire(t *testing.T) {
+	bs := startBuckets(t, 1)
+	setLargeKeys(t, bs[0])
+	for range bucket.MaxBackups {
+		startBackup(t, bs[0], nil)
+	}
+	next := func() error {
+		_, err := bucket.NextBackupPage(t.Context(), bs[0], nil, nil)
+		return err
+	}
+	require.ErrorIs(t, next(), status.ErrBusy)
+	bucket.ExpireBackups(bs[0].Store())
+	require.Eventually(t, func() bool { return next() == nil }, time.Minute, time.Millisecond)
+}

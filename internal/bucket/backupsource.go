@@ -1,0 +1,143 @@
+package bucket
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/txn"
+)
+
+// backupSource implements txn.BackupSource.
+type backupSource struct {
+	txnKeys
+	some  *Selection
+	pages *pageQueue
+	// members are a quorum of cfg.
+	cfg     *paxos.Config
+	members []paxos.NodeID
+	// step is how many keys are read at a time.
+	step int
+}
+
+// maxQueuedBytes is how far a backup runs ahead of its client, and maxPausedBytes how far while
+// transactions wait.
+const maxQueuedBytes, maxPausedBytes = 2 * pageBytes, 32 * pageBytes
+
+// runBackup adds the selected keys of a bucket to pages.
+func runBackup(ctx context.Context, b *Bucket, some *Selection, pages *pageQueue) error {
+	if err := b.store.RequireSwaps(ctx, driver.Retry); err != nil {
+		return err
+	}
+	if err := List(b, paxos.Place{}).awaitSettled(ctx); err != nil {
+		return err
+	}
+	s := &backupSource{txnKeys: txnKeys{b, driver.Retry}, some: some, pages: pages, step: 1}
+	if err := s.selectQuorum(ctx); err != nil {
+		return err
+	}
+	return b.store.WithoutIndeterminate(txn.Backup(ctx, s, []byte(rand.Text())))
+}
+
+// selectQuorum selects the first members that reply. It retries until ctx is done.
+func (s *backupSource) selectQuorum(ctx context.Context) error {
+	store := s.bucket.store
+	send := func(query *driver.MemberQuery, member paxos.NodeID) {
+		query.RequestInventory(member, s.bucket.Prefix(), nil, paxos.Cursor{Slot: paxos.Slots})
+	}
+	record := func(_ *driver.MemberQuery, env paxos.Envelope) bool {
+		if !slices.Contains(s.members, env.From) {
+			s.members = append(s.members, env.From)
+		}
+		return true
+	}
+	for {
+		cfg, up := store.Reached()
+		s.cfg, s.members = cfg, nil
+		if cfg != nil && len(up) >= cfg.Quorum() && askQuorum(ctx, store, cfg, up, send, record) != nil {
+			return nil
+		}
+		if !sleep.For(ctx, quorumRetryDelay) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (s *backupSource) Members() int { return len(s.members) }
+
+func (s *backupSource) Inventories(ctx context.Context, from []paxos.Cursor) ([]paxos.Inventory, error) {
+	replies, prefix := make([]paxos.Inventory, len(from)), s.bucket.Prefix()
+	send := func(query *driver.MemberQuery, member paxos.NodeID) {
+		query.RequestInventory(member, prefix, s.some.paths(), from[slices.Index(s.members, member)])
+	}
+	isUnselected := func(h paxos.HeldRev) bool { return !s.some.Has(string(h.Key[len(prefix):])) }
+	record := func(_ *driver.MemberQuery, env paxos.Envelope) bool {
+		inv, isInventory := env.Body.(paxos.Inventory)
+		i := slices.Index(s.members, env.From)
+		if !isInventory || i < 0 {
+			return false
+		}
+		inv.Held = slices.DeleteFunc(slices.Clone(inv.Held), isUnselected)
+		replies[i] = inv
+		return true
+	}
+	if askQuorum(ctx, s.bucket.store, s.cfg, slices.Clone(s.members), send, record) == nil {
+		return nil, fmt.Errorf("%w: a member does not respond, or the membership has changed", txn.ErrBackupInterrupted)
+	}
+	s.pages.recordProgress()
+	return replies, nil
+}
+
+func (s *backupSource) Save(ctx context.Context, keys []paxos.Key, stage txn.BackupStage) ([]paxos.Rev, error) {
+	limit := maxQueuedBytes
+	if stage == txn.Paused {
+		limit = maxPausedBytes
+	}
+	if err := s.pages.awaitRoom(ctx, limit); err != nil {
+		return nil, err
+	}
+	keys = keys[:min(s.step, len(keys))]
+	live, err := readEntries(ctx, s.bucket, keys)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := s.withTombstones(ctx, keys, live)
+	if err != nil {
+		return nil, err
+	}
+	s.step = nextStep(s.step, live)
+	s.pages.add(keys, entries, stage != txn.Listing)
+	revs := make([]paxos.Rev, len(keys))
+	for i, e := range entries {
+		if e != nil {
+			revs[i] = e.Rev
+		}
+	}
+	return revs, nil
+}
+
+// withTombstones returns the entry of each key, or nil. It reads the keys without a live entry again,
+// because only the rev of a tombstone shows that the read has reached a member's report.
+func (s *backupSource) withTombstones(ctx context.Context, keys []paxos.Key, live []watch.Event) ([]*paxos.Entry, error) {
+	entries := make([]*paxos.Entry, len(keys))
+	var gets errgroup.Group
+	for i, key := range keys {
+		if len(live) > 0 && live[0].Key == key {
+			entries[i], live = live[0].Entry, live[1:]
+			continue
+		}
+		gets.Go(func() error {
+			r, err := s.bucket.GetUncached(ctx, key)
+			entries[i] = r.Entry
+			return err
+		})
+	}
+	return entries, gets.Wait()
+}

@@ -1,0 +1,62 @@
+package request
+
+import (
+	"errors"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/txn"
+)
+
+// BackupPage is {backup, Opts}. Its entries have the form of those of Keys, and After is its cursor.
+type BackupPage struct{ Keys }
+
+// Reply returns {ok, Saved, Outdated, Next}. Next is the cursor of the next page, or done.
+func (r BackupPage) Reply(page bucket.BackupPage) etf.Term {
+	outdated := make(etf.List, len(page.Outdated))
+	for i, key := range page.Outdated {
+		outdated[i] = r.Encoding.term(bucket.TermOf(key))
+	}
+	var next etf.Term = page.Next
+	if page.Next == nil {
+		next = etf.Atom("done")
+	}
+	return tagged("ok", r.list(page.Entries), outdated, next)
+}
+
+// Failure returns the reply for an error. Its reason is expired if the backup was interrupted.
+func (BackupPage) Failure(err error) etf.Term {
+	if errors.Is(err, txn.ErrBackupInterrupted) {
+		err = status.ErrExpired
+	}
+	return ReadError(err)
+}
+
+// BackupCall returns the request for a page of a backup. SavedPageOf reads the reply.
+func BackupCall() Call { return query(bucket.Acceptor, "backup") }
+
+// SavedPage is a page of a backup.
+type SavedPage struct {
+	// Outdated has the keys whose entries on earlier pages must be discarded.
+	Outdated []any
+	Entries  []Entry
+	// Next is the cursor of the next page, or nil after the last page.
+	Next []byte
+}
+
+// SavedPageOf reads the reply to a BackupCall.
+func SavedPageOf(reply Reply, err error) (SavedPage, error) {
+	return result(reply, err, func(r *reader, f []etf.Term) (page SavedPage) {
+		for _, element := range Elements(at(f, 0)) {
+			e := Elements(element)
+			page.Entries = append(page.Entries, r.listed(at(e, 0), at(e, 1), at(e, 2), at(e, 3)))
+		}
+		for _, key := range Elements(at(f, 1)) {
+			page.Outdated = append(page.Outdated, as[any](r, key))
+		}
+		page.Next, _ = as[any](r, at(f, 2)).([]byte)
+		return page
+	})
+}
