@@ -23,13 +23,14 @@ import (
 const backupHelp = `
 Writes the keys and values of all buckets to standard output, as one line of JSON per key and a last line with
 the count. The nodes keep running. The backup contains every key that exists throughout the backup, and may contain
-keys that are put or erased while it runs. It has all writes of a transaction or none, because transactions with
-several writes wait meanwhile. Restore it with "./node restore":
+keys that are put or erased while it runs. It has all writes of a transaction or none; transactions with several
+writes wait only for a moment. Restore it with "./node restore":
 
   ./node backup > keys.json
   ./node restore < keys.json
 
 If the node stops, the backup continues on another. A backup that fails removes its output from a file.
+A bucket is written once it is complete. Until then, a large one waits in a temporary file in $TMPDIR.
 It omits the index of entities, which their hosts rebuild after a restore.`
 
 func backupCommand(s *session) *cobra.Command {
@@ -75,7 +76,7 @@ type backupWriter struct {
 	fallback remote.Fallback
 }
 
-// backup writes the keys with a prefix of all buckets, or of the bucket only, as they arrive.
+// backup writes the keys with a prefix of all buckets, or of the bucket only.
 func (a *remoteCommand) backup(ctx context.Context, only *string, prefix keyPrefix, to io.Writer) error {
 	reports, err := a.Neighbors(ctx)
 	if err != nil {
@@ -156,17 +157,12 @@ func (b *backupWriter) saveBucket(ctx context.Context, name string, bucket remot
 	if err := b.useBucket(name, bucket); err != nil {
 		return err
 	}
-	versions := make(configVersions)
-	targets := &tieTargets{prefix: b.prefix, seen: make(map[string]bool)}
-	list := b.listDuringPause
-	if b.readOnly {
-		list = b.listTwice
+	saved, err := b.saveKeys(ctx)
+	if err != nil {
+		return err
 	}
-	err := list(ctx, func(page []request.Entry) error { return b.savePage(page, versions, targets) })
-	if err == nil {
-		err = b.describeTargets(ctx, targets)
-	}
-	for config, numbers := range versions {
+	err = b.describeTargets(ctx, &saved.targets)
+	for config, numbers := range saved.versions {
 		if err == nil {
 			err = b.saveGaps(ctx, term.Raw(config), numbers)
 		}
@@ -174,42 +170,9 @@ func (b *backupWriter) saveBucket(ctx context.Context, name string, bucket remot
 	return err
 }
 
-// listDuringPause passes the selected keys to save while transactions with several writes wait.
-func (b *backupWriter) listDuringPause(ctx context.Context, save func([]request.Entry) error) error {
-	return b.WithCommitsPaused(ctx, func(progress func() error) error {
-		return b.list(ctx, func(page []request.Entry) error {
-			if err := save(page); err != nil {
-				return err
-			}
-			return progress()
-		})
-	})
-}
-
 // list passes the keys of the current bucket that have the prefix to yield.
 func (b *backupWriter) list(ctx context.Context, yield func([]request.Entry) error) error {
 	return b.listPrefix(ctx, b.prefix, true, yield, request.OptTies, request.OptUnstarted)
-}
-
-// configVersions has the saved versions of each Config, by its encoded name.
-type configVersions map[string][]int64
-
-func (b *backupWriter) savePage(page []request.Entry, versions configVersions, targets *tieTargets) error {
-	for _, e := range page {
-		if b.isDerived(e.Key) {
-			b.omittedDerived = true
-			continue
-		}
-		targets.add(e)
-		if config, number := archive.Version(e.Key); number > 0 && !slices.ContainsFunc(e.Ties, request.Option.IsTie) {
-			encoded, _ := term.Key(config) // it is part of a valid key
-			versions[string(encoded)] = append(versions[string(encoded)], number)
-		}
-		if err := b.save(e); err != nil {
-			return err
-		}
-	}
-	return b.out.Flush()
 }
 
 // isDerived reports whether a key of the current bucket belongs to an index of entities.
@@ -228,10 +191,14 @@ func (a *remoteCommand) useBucket(name string, b remote.Bucket) error {
 }
 
 func (b *backupWriter) save(e request.Entry) error {
+	b.keys++
+	return b.lineWithValue(e).Write(b.out)
+}
+
+func (b *backupWriter) lineWithValue(e request.Entry) archive.Line {
 	l := b.lineOf(e)
 	l.Value = new(term.FormatStrict(e.Value))
-	b.keys++
-	return l.Write(b.out)
+	return l
 }
 
 // lineOf returns the line of an entry, without its value.

@@ -35,9 +35,21 @@ func hasOption(message etf.Term, name etf.Atom) bool {
 	})
 }
 
-// commandWithFakeMember returns a command for a cluster of one fake node, whose disk may be
-// stalled. serve gets the requests for keys.
+// commandWithFakeMember is commandWithFakeNode for a node of release 0.4, which lacks the request
+// backup.
 func commandWithFakeMember(t *testing.T, isStalled bool, serve func(etf.Tuple) etf.Term) *remoteCommand {
+	return commandWithFakeNode(t, isStalled, func(r etf.Tuple) etf.Term {
+		if r[0] != etf.Atom("backup") {
+			return serve(r)
+		}
+		assert.False(t, isStalled, "the backup may write")
+		return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("bad_request"), []byte("expected {put, Key, Value, Opts}")}}
+	})
+}
+
+// commandWithFakeNode returns a command for a cluster of one fake node, whose disk may be
+// stalled. serve gets the requests for keys.
+func commandWithFakeNode(t *testing.T, isStalled bool, serve func(etf.Tuple) etf.Term) *remoteCommand {
 	const name = "fake0@127.0.0.1"
 	report := status.Report{Node: name, Size: 1, Seats: []status.Seat{{Node: name}}, Buckets: []string{bucket.DefaultBucket}, DiskStalled: isStalled}
 	a := commandWithFakes(t, func(message etf.Term) etf.Term {

@@ -62,6 +62,8 @@ func TestBackupAndRestoreSurviveStopOfTheirNode(t *testing.T) {
 
 	nodes[0] = nodes[0].Restart()
 	nodes[0].Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
+	cluster.OnFirst(t, c, 0, "", "bucket", "tasks") // it is saved after the node has stopped
+	cluster.OnFirst(t, c, 0, "", "put", "task", "1", "--bucket", "tasks")
 	backup, errs := commandOnFirst(t, c, "backup")
 	pipe, err := backup.StdoutPipe()
 	require.NoError(t, err)
@@ -73,8 +75,8 @@ func TestBackupAndRestoreSurviveStopOfTheirNode(t *testing.T) {
 	file, err := io.ReadAll(output)
 	require.NoError(t, err)
 	require.NoError(t, backup.Wait(), errs)
-	require.Equal(t, count+1, bytes.Count(file, []byte("\n")))
-	require.True(t, bytes.HasSuffix(file, fmt.Appendf(nil, "{\"keys\":%d}\n", count)))
+	require.Equal(t, count+4, bytes.Count(file, []byte("\n")), "the keys, two buckets and the last line")
+	require.True(t, bytes.HasSuffix(file, fmt.Appendf(nil, "{\"keys\":%d}\n", count+1)))
 }
 
 // Without their files, the running nodes have the last copy of the keys. A write would block all

@@ -1,14 +1,21 @@
 package archive
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 )
 
 // maxSpoolMemory is how many bytes a spool keeps in memory before it uses a temporary file.
 const maxSpoolMemory = 8 << 20
 
-// spool stores encoded keys and values between validation and restore.
+// ErrNoSpool is wrapped by the errors of a temporary file.
+var ErrNoSpool = errors.New("cannot write a temporary file")
+
+// spool stores the data of a backup or a restore until it is complete. Its file has no name, and
+// only its owner may read it.
 type spool struct {
 	memory []byte
 	file   *os.File
@@ -29,7 +36,7 @@ func (s *spool) add(b []byte) (at span, err error) {
 		return at, nil
 	}
 	if s.file == nil {
-		s.file, err = os.CreateTemp("", "paxoskv-restore-")
+		s.file, err = os.CreateTemp("", "paxoskv-")
 		if err == nil {
 			_ = os.Remove(s.file.Name()) // a crash then leaves nothing; where this fails, close removes it
 		}
@@ -38,7 +45,7 @@ func (s *spool) add(b []byte) (at span, err error) {
 		_, err = s.file.Write(b)
 	}
 	if err != nil {
-		return at, fmt.Errorf("cannot write a temporary file: %w; set TMPDIR to a directory with room for the backup", err)
+		return at, fmt.Errorf("%w: %w; set TMPDIR to a directory with room for the backup", ErrNoSpool, err)
 	}
 	return at, nil
 }
@@ -50,6 +57,14 @@ func (s *spool) read(at span) ([]byte, error) {
 	b := make([]byte, at.length)
 	_, err := s.file.ReadAt(b, at.offset-int64(len(s.memory)))
 	return b, err
+}
+
+// reader returns all bytes that were added.
+func (s *spool) reader() io.Reader {
+	if s.file == nil {
+		return bytes.NewReader(s.memory)
+	}
+	return io.MultiReader(bytes.NewReader(s.memory), io.NewSectionReader(s.file, 0, s.size-int64(len(s.memory))))
 }
 
 func (s *spool) close() {

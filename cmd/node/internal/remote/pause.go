@@ -13,10 +13,7 @@ import (
 
 // ErrPauseLost means that transactions may have run during a pause.
 var ErrPauseLost = errors.New("transactions have continued, so it might contain a part of one; " +
-	"repeat it, and write it to a local file, because they wait only " + txn.PausePatience.String() + " for a backup that makes no progress")
-
-// renewalInterval is the least time between two renewals of a pause.
-const renewalInterval = txn.PausePatience / 10
+	"repeat it; they wait only " + txn.PausePatience.String() + " for a backup that makes no progress")
 
 // WithCommitsPaused calls list while the bucket's transactions with several writes wait. list must call progress regularly.
 // The error is ErrPauseLost if the pause has not lasted throughout.
@@ -39,7 +36,7 @@ func (c *Cluster) WithCommitsPaused(ctx context.Context, list func(progress func
 		return err
 	}
 	err = list(func() error {
-		if time.Since(renewed) < renewalInterval {
+		if time.Since(renewed) < txn.PauseRenewal {
 			return nil
 		}
 		return renew()
@@ -70,7 +67,7 @@ func (c *Cluster) requestOfCurrentNode(ctx context.Context, call request.Call) (
 	defer func() { c.Nodes = all }()
 	for {
 		reply, err := c.Request(ctx, call.With(request.OptUnstarted))
-		if !request.Unsupported(err) || len(c.Nodes) <= 1 {
+		if request.ReasonOf(err) != "bad_request" || len(c.Nodes) <= 1 {
 			return reply, err
 		}
 		c.Nodes = c.Nodes[1:]

@@ -1,0 +1,132 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// This file selects how the keys of one bucket are read, and where their lines wait.
+
+// references has what the saved keys of a bucket refer to.
+type references struct {
+	// versions has the saved versions of each Config, by its encoded name.
+	versions map[string][]int64
+	targets  tieTargets
+}
+
+func (b *backupWriter) newReferences() *references {
+	return &references{make(map[string][]int64), tieTargets{prefix: b.prefix, seen: make(map[string]bool)}}
+}
+
+// saveKeys writes the selected keys of the current bucket.
+func (b *backupWriter) saveKeys(ctx context.Context) (*references, error) {
+	if b.readOnly {
+		return b.saveDirectly(ctx, b.listTwice)
+	}
+	saved, err := b.saveThroughDraft(ctx)
+	if errors.Is(err, archive.ErrNoSpool) {
+		fmt.Fprintf(os.Stderr, "node: transactions with several writes wait until the bucket %q is saved: %v\n", b.Bucket, err)
+		return b.saveDirectly(ctx, b.listDuringPause)
+	}
+	return saved, err
+}
+
+// saveThroughDraft writes nothing until the keys are complete, so a slow output delays no
+// transaction.
+func (b *backupWriter) saveThroughDraft(ctx context.Context) (*references, error) {
+	d := &draftWriter{backupWriter: b}
+	d.Reset()
+	defer func() { d.draft.Close() }()
+	err := d.Backup(ctx, b.prefix.term, d)
+	if errors.Is(err, remote.ErrNeedsFullPause) {
+		d.Reset()
+		err = b.listDuringPause(ctx, func(page []request.Entry) error { return d.Add(request.SavedPage{Entries: page}) })
+	}
+	if err != nil {
+		return nil, err
+	}
+	keys, err := d.draft.WriteLines(b.out)
+	b.keys += keys
+	return d.saved, errors.Join(err, b.out.Flush())
+}
+
+// draftWriter implements remote.BackupReceiver.
+type draftWriter struct {
+	*backupWriter
+	draft *archive.Draft
+	saved *references
+}
+
+// Reset implements remote.BackupReceiver.
+func (d *draftWriter) Reset() {
+	if d.draft != nil {
+		d.draft.Close()
+	}
+	d.draft, d.saved = archive.NewDraft(), d.newReferences()
+}
+
+// Add implements remote.BackupReceiver.
+func (d *draftWriter) Add(page request.SavedPage) error {
+	for _, key := range page.Outdated {
+		d.draft.Remove(key)
+	}
+	for _, e := range page.Entries {
+		if !d.admit(e, d.saved) {
+			continue
+		}
+		if err := d.draft.Add(e.Key, d.lineWithValue(e)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// saveDirectly writes each page of a listing as it arrives.
+func (b *backupWriter) saveDirectly(ctx context.Context, list func(context.Context, func([]request.Entry) error) error) (*references, error) {
+	saved := b.newReferences()
+	return saved, list(ctx, func(page []request.Entry) error {
+		for _, e := range page {
+			if !b.admit(e, saved) {
+				continue
+			}
+			if err := b.save(e); err != nil {
+				return err
+			}
+		}
+		return b.out.Flush()
+	})
+}
+
+// listDuringPause passes the selected keys to save while transactions with several writes wait.
+func (b *backupWriter) listDuringPause(ctx context.Context, save func([]request.Entry) error) error {
+	return b.WithCommitsPaused(ctx, func(progress func() error) error {
+		return b.list(ctx, func(page []request.Entry) error {
+			if err := save(page); err != nil {
+				return err
+			}
+			return progress()
+		})
+	})
+}
+
+// admit reports whether an entry belongs in the backup, and if so records its references.
+func (b *backupWriter) admit(e request.Entry, saved *references) bool {
+	if b.isDerived(e.Key) {
+		b.omittedDerived = true
+		return false
+	}
+	saved.targets.add(e)
+	if config, number := archive.Version(e.Key); number > 0 && !slices.ContainsFunc(e.Ties, request.Option.IsTie) {
+		encoded, _ := term.Key(config) // it is part of a valid key
+		saved.versions[string(encoded)] = append(saved.versions[string(encoded)], number)
+	}
+	return true
+}
