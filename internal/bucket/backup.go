@@ -13,8 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/txn"
 )
 
-// A backup runs in a goroutine of the node, ahead of the client that fetches its pages. So its pause
-// of transactions does not wait for the client, and ends even if the client is killed.
+// A backup runs in a goroutine of the node, ahead of the client that fetches its pages. So its
+// pause of transactions does not wait for the client, and ends even if the client is killed.
 
 // BackupPage is a part of a backup.
 type BackupPage struct {

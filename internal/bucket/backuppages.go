@@ -38,8 +38,8 @@ func wake(waiter chan<- struct{}) {
 // queuedKeyBytes approximates the memory of a queued key, apart from its text and its value.
 const queuedKeyBytes = 64
 
-// add appends the states of keys: a live entry, a tombstone or nil. areRepeated reports that earlier
-// pages may have the keys.
+// add appends the states of keys: a live entry, a tombstone or nil. areRepeated reports that
+// earlier pages may have the keys.
 func (q *pageQueue) add(keys []paxos.Key, entries []*paxos.Entry, areRepeated bool) {
 	defer wake(q.added)
 	q.mu.Lock()

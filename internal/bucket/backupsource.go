@@ -123,8 +123,8 @@ func (s *backupSource) Save(ctx context.Context, keys []paxos.Key, stage txn.Bac
 	return revs, nil
 }
 
-// withTombstones returns the entry of each key, or nil. It reads the keys without a live entry again,
-// because only the rev of a tombstone shows that the read has reached a member's report.
+// withTombstones returns the entry of each key, or nil. It reads the keys without a live entry
+// again, because only the rev of a tombstone shows that the read has reached a member's report.
 func (s *backupSource) withTombstones(ctx context.Context, keys []paxos.Key, live []watch.Event) ([]*paxos.Entry, error) {
 	entries := make([]*paxos.Entry, len(keys))
 	var gets errgroup.Group

@@ -10,7 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/txn"
 )
 
-// BackupPage is {backup, Opts}. Its entries have the form of those of Keys, and After is its cursor.
+// BackupPage is {backup, Opts}. Its entries have the form of those of Keys, and After is its
+// cursor.
 type BackupPage struct{ Keys }
 
 // Reply returns {ok, Saved, Outdated, Next}. Next is the cursor of the next page, or done.

@@ -158,8 +158,8 @@ func (n *labNode) transfer(from, to paxos.Key, timeout time.Duration) bool {
 	})
 }
 
-// Transfers run between the operations of a backup. Some outlast its pause, and sometimes the member
-// restarts or its log overflows.
+// Transfers run between the operations of a backup. Some outlast its pause, and sometimes the
+// member restarts or its log overflows.
 func TestBackupHasWholeTransfers(t *testing.T) {
 	outcomes := map[string]int{}
 	for seed := range uint64(300) {

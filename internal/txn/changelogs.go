@@ -114,7 +114,8 @@ func (l *changeLogs) readNext(ctx context.Context) (isComplete bool, err error) 
 }
 
 // recordReported records the rev that a member stores for a key. It is zero after a collection,
-// which needs no read of its own: the member has reported the tombstone, if it has reported the key.
+// which needs no read of its own: the member has reported the tombstone, if it has reported the
+// key.
 func (l *changeLogs) recordReported(member int, h paxos.HeldRev) {
 	reported := l.outdated[h.Key]
 	if reported == nil {
@@ -127,7 +128,8 @@ func (l *changeLogs) recordReported(member int, h paxos.HeldRev) {
 	reported[member] = h.Rev
 }
 
-// recordSaved records the rev that a read has found. The read must have begun after the last report.
+// recordSaved records the rev that a read has found. The read must have begun after the last
+// report.
 func (l *changeLogs) recordSaved(key paxos.Key, rev paxos.Rev) {
 	if !slices.ContainsFunc(l.outdated[key], rev.Less) {
 		delete(l.outdated, key)
