@@ -17,8 +17,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// labSource implements BackupSource with one member, which logs what has changed in the lab since
-// the last request. A reply has at most two keys. The simulator runs backups on real acceptors.
+// labSource implements BackupSource with two members. The first has missed all writes. The second
+// logs what has changed in the lab since the last request, and replies with at most two keys. The
+// simulator runs backups on real acceptors.
 type labSource struct {
 	*labNode
 	// stored has the member's last report of each key, and log all of them. first is the oldest that
@@ -61,14 +62,14 @@ func (s *labSource) logChanges() {
 	}
 }
 
-func (s *labSource) Members() int { return 1 }
+func (s *labSource) Members() int { return 2 }
 
 func (s *labSource) Inventories(_ context.Context, from []paxos.Cursor) ([]paxos.Inventory, error) {
 	if s.onRequest != nil {
 		s.onRequest()
 	}
 	s.logChanges()
-	c, end := from[0], uint64(len(s.log))
+	c, end := from[1], uint64(len(s.log))
 	inv := paxos.Inventory{Next: c}
 	switch {
 	case c.Log != s.logID || c.Slot == paxos.Slots && c.Seq < s.first:
@@ -79,7 +80,8 @@ func (s *labSource) Inventories(_ context.Context, from []paxos.Cursor) ([]paxos
 		inv.Next.Seq = min(c.Seq+2, end)
 		inv.Held, inv.End = s.log[c.Seq:inv.Next.Seq], inv.Next.Seq == end
 	}
-	return []paxos.Inventory{inv}, nil
+	empty := paxos.Inventory{Next: paxos.Cursor{Log: 1, Slot: paxos.Slots}, End: true}
+	return []paxos.Inventory{empty, inv}, nil
 }
 
 func (s *labSource) list(inv *paxos.Inventory) {

@@ -42,5 +42,5 @@ var backups = []fault{
 		ofTxn("TestBackupAwaitsEntryThatIsChosenLater"), tornBackup},
 	{"a backup that follows the log of one member",
 		one(changeLogsFile, "		for _, h := range inv.Held {\n			l.recordReported", "		for _, h := range replies[0].Held {\n			l.recordReported"),
-		check{pkg: "sim", test: "^TestBackups$"}, tornBackup},
+		ofTxn("TestBackupHasWholeTransfers"), tornBackup},
 }
