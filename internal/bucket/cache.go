@@ -15,31 +15,17 @@ import (
 // Known returns the newest live entry of a key that this node has learned, or nil, and whether it is
 // final (can never change). Any other entry may be outdated. It returns nil once the store has stopped.
 func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) {
-	return b.known(key, machine.View.Remembered)
-}
-
-// final returns the final entry of a key, or nil. Unlike Known, it decodes no mutable entry.
-func (b *Bucket) final(key paxos.Key) *paxos.Entry {
-	if e, final := b.known(key, func(machine.View, paxos.Key) *paxos.Entry { return nil }); final {
-		return e
-	}
-	return nil
-}
-
-// known is Known with a function that looks up the acceptor's mutable entry. It reads the cache first,
-// so that it cannot miss an entry that moves from there to the acceptor.
-func (b *Bucket) known(key paxos.Key, remembered func(machine.View, paxos.Key) *paxos.Entry) (e *paxos.Entry, final bool) {
 	if b.store.Err() != nil {
 		return nil, false
 	}
-	if e, final = b.cache.Get(key); final {
+	if e, final = b.cache.Get(key); final { // first, so that an entry that moves to the acceptor is not missed
 		return e, true
 	}
 	x := paxos.Learned{Key: key}
 	b.store.View(func(v machine.View) {
 		x.Entry, x.Cluster = v.Final(key), v.Config().Cluster
 		if x.Entry == nil && !b.stopped.Load() {
-			e = later(e, remembered(v, key))
+			e = later(e, v.Remembered(key))
 		}
 	})
 	if x.Entry == nil {
@@ -55,6 +41,18 @@ func later(x, y *paxos.Entry) *paxos.Entry {
 		return y
 	}
 	return x
+}
+
+// final returns the final entry of a key, or nil. Unlike Known, it rarely takes the node's lock for
+// another key.
+func (b *Bucket) final(key paxos.Key) *paxos.Entry {
+	if !b.store.finals.mayHave(key) {
+		return b.cachedFinal(key)
+	}
+	if e, final := b.Known(key); final {
+		return e
+	}
+	return nil
 }
 
 // cachedFinal is final without the node's lock. It misses an entry that has not been read yet.

@@ -10,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -65,6 +66,26 @@ func TestKnownIsTheLaterOfCacheAndAcceptor(t *testing.T) {
 		require.Equal(t, c.want, known)
 		require.False(t, final)
 	}
+}
+
+// The node's lock is held for whole batches. A read that waited for it would miss the next batch.
+func TestReadOfMutableKeyBeginsWithoutNodeLock(t *testing.T) {
+	t.Parallel()
+	host := buckettest.Alone(t, driver.Options{})
+	key, _ := putMutableKey(t, host.Bucket)
+	found := make(chan *paxos.Entry, 1)
+	host.View(func(machine.View) {
+		go func() { found <- bucket.FinalOf(host.Bucket, key) }()
+		require.Nil(t, expect.Receive(t, "the lookup returns", found))
+	})
+}
+
+func TestFirstReadOfPermanentKeyNeedsNoOperation(t *testing.T) {
+	t.Parallel()
+	b, ctx := buckettest.Alone(t, driver.Options{}).Bucket, apptest.Context(t)
+	_, err := bucket.Propose(ctx, b, bucket.Query{Key: "k", Value: "v"})
+	require.NoError(t, err)
+	require.True(t, bucket.BeginRead(ctx, b, bucket.Query{Key: "k"}).Done())
 }
 
 func TestStaleReadDoesNotReturnDeletedEntry(t *testing.T) {

@@ -26,6 +26,7 @@ var (
 	CountNoVotes   = countNoVotes
 	ErasureCause   = (*Store).erasureCause
 	Deregister     = (*Store).deregister
+	FinalOf        = (*Bucket).final
 	Gone           = (*Bucket).isGone
 )
 

@@ -32,8 +32,10 @@ type Store struct {
 
 	txns    *txn.Node
 	history history
-	drains  drains
-	pauses  pauseDetector
+	// finals saves most reads of other keys a lookup in the acceptor.
+	finals finalFilter
+	drains drains
+	pauses pauseDetector
 	// Gate admits the requests of clients until the node stops.
 	Gate Gate
 	stop stopState
