@@ -89,14 +89,14 @@ func TestChecksPassWithoutSelectedMutant(t *testing.T) {
 }
 
 func faults() []fault {
-	return slices.Concat(rounds, attempts, swaps, tokens, epochs, relays, stalled, garbage, leaves, growths, provisional, prefixes, freshReads, names, conditionals, entities, transactions,
+	return slices.Concat(rounds, attempts, swaps, tokens, epochs, relays, stalled, garbage, leaves, growths, provisional, prefixes, freshReads, remembering, names, conditionals, entities, transactions,
 		surveyVotes, backups)
 }
 
 // all returns every mutant.
 func all() []fault {
 	return slices.Concat(faults(), simulated, abandoned, forgotten, restarted, met, rollbacks, raises, tenures, queues, watches,
-		savedCapabilities, remembering, intents, surveys)
+		savedCapabilities, intents, surveys)
 }
 
 // found requires that the check of a fault finds it.
