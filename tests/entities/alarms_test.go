@@ -25,6 +25,7 @@ var alarmScenarios = []scenario{
 	{"alarm: requests behind crash", requestsOutliveCrashedAlarm},
 	{"alarm: stale instance", staleInstanceDoesNotFire},
 	{"alarm: stop and fire", stopAndFire},
+	{"alarm: packed records", recordAndHintArePacked},
 }
 
 // A plain save keeps the alarm. A time in the past, even before 1970, is due at once.
