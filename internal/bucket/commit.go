@@ -122,6 +122,15 @@ func (k txnKeys) transact(ctx context.Context, reads []paxos.Key, plan txn.Plan)
 	return err
 }
 
+// Begin needs a goroutine only if the bucket may be emptiable, where a request takes several operations.
+func (k txnKeys) Begin(ctx context.Context, r paxos.Request) txn.Pending {
+	b := k.bucket
+	if b.kind.Load() != permanent || r.Kind == paxos.Settle {
+		return txn.Go(ctx, k, r)
+	}
+	return b.store.Begin(ctx, &b.scope, &r, k.policy)
+}
+
 // AwaitQueue continues during a clean stop, which finishes the admitted requests. If the bucket
 // stops, the attempts before this one fail at once.
 func (k txnKeys) AwaitQueue(ctx context.Context, ready <-chan struct{}) error {

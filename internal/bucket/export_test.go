@@ -69,3 +69,7 @@ func (k *hookedKeys) Run(ctx context.Context, r paxos.Request) (paxos.Result, er
 	k.before(r)
 	return k.txnKeys.Run(ctx, r)
 }
+
+func (k *hookedKeys) Begin(ctx context.Context, r paxos.Request) txn.Pending {
+	return txn.Go(ctx, k, r)
+}

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -46,13 +47,14 @@ func (a *attempt) interrupted(ctx context.Context, outcome error) error {
 // other transaction, so there is no deadlock.
 func (a *attempt) lockAll(ctx context.Context, locked []*keyState) error {
 	open := filter(locked, func(k *keyState) bool { return k.write != nil || k.intent == nil })
-	return inParallel(open, func(k *keyState) error {
+	for _, k := range open {
 		in := intent{record: a.record, patience: a.patience, before: valueOf(k.found)}
 		if k.write != nil {
 			in.after = k.write.Value
 		}
-		return k.recordLock(a.bucket.Run(ctx, in.placement(k.key, k.expected(), k.ties)))
-	})
+		k.pending = a.bucket.Begin(ctx, in.placement(k.key, k.expected(), k.ties))
+	}
+	return finishEach(open, func(k *keyState) error { return k.recordLock(k.pending.Wait(ctx)) })
 }
 
 // recordLock records the result of a placement, and returns nil if the key is locked.
@@ -75,20 +77,21 @@ func (k *keyState) recordLock(result paxos.Result, err error) error {
 // validateAll reads all keys again, after all intents are in place. That includes the locked ones, because an erasure or a
 // release does not wait for an intent. A transaction with a record also reads the key of the pause.
 func (a *attempt) validateAll(ctx context.Context) error {
-	keys, pause := a.keys, &keyState{}
-	if !a.record.isZero() {
-		keys = append(slices.Clip(keys), pause)
+	for _, k := range a.keys {
+		k.pending = a.bucket.Begin(ctx, paxos.Request{Kind: paxos.Get, Key: k.key})
 	}
-	return inParallel(keys, func(k *keyState) error {
-		if k == pause {
-			return checkNotPaused(ctx, a.bucket)
-		}
+	var paused error
+	if !a.record.isZero() {
+		paused = checkNotPaused(ctx, a.bucket)
+	}
+	invalid := finishEach(a.keys, func(k *keyState) error {
 		return a.validate(ctx, k)
 	})
+	return cmp.Or(invalid, paused)
 }
 
 func (a *attempt) validate(ctx context.Context, k *keyState) error {
-	cur, err := get(ctx, a.bucket, k.key)
+	cur, err := liveEntry(k.pending.Wait(ctx))
 	switch {
 	case err != nil:
 		return err
@@ -174,10 +177,15 @@ func (a *attempt) unlockAll(ctx context.Context, outcome error, next record) (fi
 	if len(unresolved) == 0 && next.isZero() {
 		return true
 	}
+	finishing, cancel := context.WithTimeout(a.node.ctx, finishTimeout)
+	if !errors.Is(outcome, status.ErrIndeterminate) {
+		a.beginResolutions(finishing, unresolved, outcome == nil)
+	}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if a.resolveAll(unresolved, outcome) == nil && !next.isZero() {
+		defer cancel()
+		if a.resolveAll(finishing, unresolved, outcome) == nil && !next.isZero() {
 			a.node.records.add(next)
 		}
 	}()
@@ -189,17 +197,27 @@ func (a *attempt) unlockAll(ctx context.Context, outcome error, next record) (fi
 	}
 }
 
-func (a *attempt) resolveAll(unresolved []*keyState, outcome error) (err error) {
-	ctx, cancel := context.WithTimeout(a.node.ctx, finishTimeout)
-	defer cancel()
+func (a *attempt) beginResolutions(ctx context.Context, unresolved []*keyState, committed bool) {
+	for _, k := range unresolved {
+		k.pending = a.bucket.Begin(ctx, k.intent.resolution(committed))
+	}
+}
+
+// resolveAll waits for the resolutions. If the outcome is unknown, it first decides and begins them.
+func (a *attempt) resolveAll(ctx context.Context, unresolved []*keyState, outcome error) (err error) {
 	committed := outcome == nil
 	if errors.Is(outcome, status.ErrIndeterminate) {
 		if committed, err = a.record.decide(ctx, a.bucket); err != nil {
 			return err
 		}
+		a.beginResolutions(ctx, unresolved, committed)
 	}
-	return inParallel(unresolved, func(k *keyState) error {
-		next, err := k.intent.resolve(ctx, a.bucket, committed)
+	return finishEach(unresolved, func(k *keyState) error {
+		result, err := k.pending.Wait(ctx)
+		if err == nil && result.Kind == paxos.Indeterminate {
+			result, err = runUntilKnown(ctx, a.bucket, k.intent.resolution(committed))
+		}
+		next, err := k.intent.successor(result, err)
 		if !committed && k.found != nil {
 			k.restored = next
 		}

@@ -81,7 +81,11 @@ func (in *placedIntent) resolution(committed bool) paxos.Request {
 // resolve replaces the intent with the outcome of its transaction, unless it has been replaced
 // already. It returns the live entry that has resolved the intent if that is still known, or nil.
 func (in *placedIntent) resolve(ctx context.Context, keys Keys, committed bool) (*paxos.Entry, error) {
-	result, err := runUntilKnown(ctx, keys, in.resolution(committed))
+	return in.successor(runUntilKnown(ctx, keys, in.resolution(committed)))
+}
+
+// successor converts the known outcome of the intent's resolution to the result of resolve.
+func (in *placedIntent) successor(result paxos.Result, err error) (*paxos.Entry, error) {
 	next, err := liveEntry(result, err)
 	if !result.Mine && !in.isResolvedBy(next) {
 		return nil, err

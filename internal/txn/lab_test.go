@@ -127,6 +127,8 @@ func (n *labNode) Run(ctx context.Context, r paxos.Request) (paxos.Result, error
 	return paxos.Result{}, err
 }
 
+func (n *labNode) Begin(ctx context.Context, r paxos.Request) Pending { return Go(ctx, n, r) }
+
 func (n *labNode) Known(key paxos.Key) *paxos.Entry {
 	n.lab.mu.Lock()
 	defer n.lab.mu.Unlock()

@@ -20,6 +20,8 @@ type Keys interface {
 // Bucket is the bucket of a transaction.
 type Bucket interface {
 	Keys
+	// Begin starts Run without waiting for its result.
+	Begin(context.Context, paxos.Request) Pending
 	// Known returns a chosen, live entry that is probably still current and is no intent, or nil. It sends no message.
 	Known(paxos.Key) *paxos.Entry
 	// IsPermanent reports whether a live entry must not be replaced.

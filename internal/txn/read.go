@@ -46,6 +46,8 @@ type keyState struct {
 	restored *paxos.Entry
 	// latest is the last entry that readLockAll has seen, which may be an intent.
 	latest *paxos.Entry
+	// pending is the operation of the running stage of the commit.
+	pending Pending
 	// mayHaveIntent is set if the outcome of a lock is unknown.
 	mayHaveIntent bool
 	hasConflict   bool

@@ -36,7 +36,7 @@ var transactions = []fault{
 		one("internal/txn/commit.go", "return k.mayHaveIntent })", "return false })"),
 		ofTxn("TestOwnerFailsAtEveryStep"), "Error Trace"},
 	{"a transaction that ignores a backup",
-		one("internal/txn/commit.go", "			return checkNotPaused(ctx, a.bucket)\n", "			return nil\n"),
+		one("internal/txn/commit.go", "paused = checkNotPaused(ctx, a.bucket)\n", "paused = nil\n"),
 		ofTxn("TestRandomSchedules"), "a backup has a part of a transaction"},
 	{"a condition that holds on the intent of a delete",
 		one("internal/txn/commit.go", "mayDelete(cur):", "false:"),

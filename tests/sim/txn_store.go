@@ -71,6 +71,9 @@ func (s *txnStore) Run(ctx context.Context, r paxos.Request) (paxos.Result, erro
 	})
 }
 
+// Begin implements txn.Bucket.
+func (s *txnStore) Begin(ctx context.Context, r paxos.Request) txn.Pending { return txn.Go(ctx, s, r) }
+
 // drawGoroutineDelay returns after how many milliseconds a request reaches its node. A few are
 // slow, so that whole transactions fit between the concurrent requests of another one.
 func (w *world) drawGoroutineDelay() int64 {
