@@ -83,24 +83,23 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	ctx, cancel := r.Context(context.Background())
 	go func() {
 		defer cancel()
-		if keys, lists := r.(request.Keys); lists {
-			entries, next, err := listKeys(ctx, b, keys)
+		switch typed := r.(type) {
+		case request.Keys:
+			entries, next, err := listKeys(ctx, b, typed)
 			<-slots
-			replyWithKeys(caller, keys, entries, next, err)
-			return
-		}
-		if backup, continues := r.(request.BackupPage); continues {
-			page, err := bucket.NextBackupPage(ctx, b, backup.Some, backup.After)
+			replyWithKeys(caller, typed, entries, next, err)
+		case request.BackupPage:
+			page, err := bucket.NextBackupPage(ctx, b, typed.Some, typed.After)
 			<-slots
-			replyWithBackupPage(caller, backup, page, err)
-			return
+			replyWithBackupPage(caller, typed, page, err)
+		default:
+			reply, err := serve(ctx, b, r)
+			if err != nil {
+				reply = request.Error(err)
+			}
+			<-slots
+			caller.Reply(reply)
 		}
-		reply, err := serve(ctx, b, r)
-		if err != nil {
-			reply = request.Error(err)
-		}
-		<-slots
-		caller.Reply(reply)
 	}()
 	return nil, gen.ServerStatusIgnore
 }
