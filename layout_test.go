@@ -243,7 +243,7 @@ const (
 var coreAPI = map[string]access{
 	"machine.Node": driverOnly, "machine.NewNode": driverOnly, "machine.ForCaller": driverOnly,
 	"machine.Node.SetObserver": coreOnly, "machine.Node.Watch": coreOnly, "machine.Node.Trace": coreOnly,
-	"observer.Inputs": driverOnly, "observer.Attach": driverOnly, "observer.Options": driverOnly,
+	"observer.Inputs": driverOnly, "observer.Attach": driverOnly, "observer.Options": driverOnly, "observer.SplitReads": driverOnly,
 	"watch.Subscriber": driverOnly, "watch.NewSubscriber": driverOnly, "watch.NewSelectionSubscriber": driverOnly,
 	"watch.Subscriber.Latest": coreOnly, "lockqueue.Waiter": driverOnly,
 	"confirm.Holder": driverOnly, "confirm.MakeHolder": driverOnly, "confirm.Target": driverOnly,

@@ -208,6 +208,7 @@ func (silent) Promise(paxos.Key, paxos.Ballot, *paxos.Output) (paxos.Promise, bo
 }
 func (silent) Vote(paxos.Accept, *paxos.Output) bool { return false }
 func (silent) Read(paxos.Query) (paxos.Answer, bool) { return paxos.Answer{}, false }
+func (silent) IsFinal(paxos.Key) bool                { return false }
 func (silent) Gone(paxos.Tie)                        {}
 
 // An operation that waits for connections gives back the permit that it has.
