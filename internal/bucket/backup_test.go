@@ -151,3 +151,17 @@ func TestAbandonedBackupsAreLimitedAndExpire(t *testing.T) {
 	bucket.ExpireBackups(bs[0].Store())
 	require.Eventually(t, func() bool { return next() == nil }, time.Minute, time.Millisecond)
 }
+
+// The backup may keep an emptied key that it has read earlier, but not in place of a later write.
+func TestBackupHasTransactionThatFollowsEmpty(t *testing.T) {
+	bs := emptiable("E", startBuckets(t, 3)...)
+	setLargeKeys(t, bs[0])
+	c := startBackup(t, bs[1], nil)
+	require.NoError(t, bs[2].Empty(apptest.Context(t)))
+	written := largeKeys[:len(largeKeys)/2]
+	mustCommit(t, bs[2], setSteps("1", written...)...)
+	require.NoError(t, c.finish())
+	for _, key := range written {
+		require.Equal(t, "1", c.saved[key], key)
+	}
+}
