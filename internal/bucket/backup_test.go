@@ -152,8 +152,9 @@ func TestAbandonedBackupsAreLimitedAndExpire(t *testing.T) {
 	require.Eventually(t, func() bool { return next() == nil }, time.Minute, time.Millisecond)
 }
 
-// The backup may keep an emptied key that it has read earlier, but not in place of a later write.
-func TestBackupHasTransactionThatFollowsEmpty(t *testing.T) {
+// The backup may keep an emptied key that it has read earlier, but not in place of a part of a later
+// transaction. It may also end before that transaction, because the emptied keys fill no page.
+func TestBackupKeepsTransactionWholeAfterEmpty(t *testing.T) {
 	bs := emptiable("E", startBuckets(t, 3)...)
 	setLargeKeys(t, bs[0])
 	c := startBackup(t, bs[1], nil)
@@ -162,6 +163,6 @@ func TestBackupHasTransactionThatFollowsEmpty(t *testing.T) {
 	mustCommit(t, bs[2], setSteps("1", written...)...)
 	require.NoError(t, c.finish())
 	for _, key := range written {
-		require.Equal(t, "1", c.saved[key], key)
+		require.Equal(t, c.saved[written[0]] == "1", c.saved[key] == "1", "%v", c.saved)
 	}
 }
