@@ -37,6 +37,8 @@ casualties() ->
     receive
         {{casualty, _}, _, _, _, Reason} when Reason =:= normal; Reason =:= noproc -> casualties();
         {{casualty, {paxos_kv_search, _, _}}, _, _, _, killed} -> casualties(); % also replaced after a slow reply
+        %% A host of entities stops its watch when such a search selects another node. A purge would kill it.
+        {{casualty, {paxos_kv_watcher, _, _}}, _, _, _, shutdown} -> casualties();
         {{casualty, {Module, Function, _}}, _, _, _, Reason} -> [{Module, Function, Reason} | casualties()]
     after 0 -> []
     end.
