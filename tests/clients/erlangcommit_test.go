@@ -71,6 +71,10 @@ func (o *failingOwner) Run(ctx context.Context, r paxos.Request) (paxos.Result, 
 	return result, err
 }
 
+func (o *failingOwner) Begin(ctx context.Context, r paxos.Request) txn.Pending {
+	return txn.Go(ctx, o, r)
+}
+
 func (*failingOwner) Known(paxos.Key) *paxos.Entry { return nil }
 func (*failingOwner) MaxBytes() int                { return txn.MaxBytes }
 
