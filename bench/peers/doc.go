@@ -23,5 +23,6 @@
 // pages from that file without measuring.
 //
 // To add a store, implement node and add it to contenders. This is a separate module, so that PaxosKV does not
-// depend on the other stores. It requires Linux, and Erlang and Elixir for the rows of their clients.
+// depend on the other stores. It requires Linux, and Erlang and Elixir for the rows of their
+// clients.
 package main

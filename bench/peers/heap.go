@@ -12,7 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// weighed is the bulk operation that measures the heap of mutable keys, new and after each has changed.
+// weighed is the bulk operation that measures the heap of mutable keys, new and after each has
+// changed.
 const weighed = "mutable keys in the heap"
 
 var manyMutable = scenario{weighed, 1_000_000, atOnce, here}
@@ -30,8 +31,8 @@ type rewritingNode interface {
 	Rewrite(ctx context.Context, r rewrite) error
 }
 
-// weighKeys creates keys on one node and changes them on another. After each pass it records the largest growth of a node's live
-// heap, per key.
+// weighKeys creates keys on one node and changes them on another. After each pass it records the
+// largest growth of a node's live heap, per key.
 func (c *cluster) weighKeys(keys int, each time.Duration) (f figures, _ error) {
 	empty, err := c.settledHeaps(each)
 	if err != nil {
@@ -71,8 +72,8 @@ func (n *paxosNode) Rewrite(ctx context.Context, r rewrite) error {
 	})
 }
 
-// Rewrite uses large transactions, for speed. The Raft log would keep those in the heap, so small puts displace them, and a
-// compaction then discards the old revisions.
+// Rewrite uses large transactions, for speed. The Raft log would keep those in the heap, so small
+// puts displace them, and a compaction then discards the old revisions.
 func (n *etcdNode) Rewrite(ctx context.Context, r rewrite) error {
 	if err := n.putAll(ctx, r.Keys, r.key, r.value()); err != nil {
 		return err

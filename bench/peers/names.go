@@ -65,7 +65,8 @@ func (c *cluster) startAgents(count int, most time.Duration) (figures, error) {
 	return c.registerNames(fmt.Sprintf("true = code:add_pathz(%q), names:agents", modules), count, most)
 }
 
-// registerNames measures an Erlang node that registers many names concurrently, with a function of names.erl.
+// registerNames measures an Erlang node that registers many names concurrently, with a function of
+// names.erl.
 func (c *cluster) registerNames(function string, count int, most time.Duration) (f figures, err error) {
 	err = c.startErlang(func(others string) string {
 		return fmt.Sprintf("%s(%s, %d, %d, %s)", function, c.store.names, count, most.Microseconds(), others)

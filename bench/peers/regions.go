@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// The scenarios with one client in each of three regions. A region is one node, and all are equally far apart.
+// The scenarios with one client in each of three regions. A region is one node, and all are equally
+// far apart.
 var (
 	regionalPut  = scenario{put, nodes, spread, far}
 	regionalRead = scenario{read, nodes, spread, far}
@@ -17,7 +18,8 @@ var regionNames = [nodes]string{"the leader's region", "the second region", "the
 
 func (s scenario) isRegional() bool { return s == regionalPut || s == regionalRead }
 
-// recordRegions records the latencies and the rate of each node's client, starting with the leader's.
+// recordRegions records the latencies and the rate of each node's client, starting with the
+// leader's.
 func recordRegions(f *figures, leader int, all []answer) {
 	for place := range nodes {
 		region := newFigures(all[(leader+place)%nodes].Measured)

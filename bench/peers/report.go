@@ -78,8 +78,8 @@ func (s summary) writeParts(dir, prefix string) error {
 	return nil
 }
 
-// refreshSections replaces the sections of a page that have new results, and whose titles have a prefix. It inserts those that
-// the page lacks before the entities, which follow all of them.
+// refreshSections replaces the sections of a page that have new results, and whose titles have a
+// prefix. It inserts those that the page lacks before the entities, which follow all of them.
 func (s summary) refreshSections(page, prefix string) string {
 	const heading = "\n## "
 	sections := strings.Split(page, heading)

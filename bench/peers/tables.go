@@ -102,7 +102,8 @@ func (r *results) onlyFailed(store string, of scenario) bool {
 	})
 }
 
-// limitedDuration formats the duration of a bulk operation that is abandoned after the timeout of the flag -most.
+// limitedDuration formats the duration of a bulk operation that is abandoned after the timeout of
+// the flag -most.
 func (s summary) limitedDuration(seconds float64) string {
 	if seconds >= s.most.Seconds() {
 		return "over " + short(s.most.Seconds())

@@ -8,12 +8,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// A node stores each entry that it has learned in one of two places: in its acceptor if that packs the
-// entry, and otherwise in the bucket's read cache. Only this file and the listener know which. Other
-// code calls Known, or one of the lookups that avoid the node's lock and return no mutable entry.
+// A node stores each entry that it has learned in one of two places: in its acceptor if that packs
+// the entry, and otherwise in the bucket's read cache. Only this file and the listener know which.
+// Other code calls Known, or one of the lookups that avoid the node's lock and return no mutable
+// entry.
 
-// Known returns the newest live entry of a key that this node has learned, or nil, and whether it is
-// final (can never change). Any other entry may be outdated. It returns nil once the store has stopped.
+// Known returns the newest live entry of a key that this node has learned, or nil, and whether it
+// is final (can never change). Any other entry may be outdated. It returns nil once the store has
+// stopped.
 func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) {
 	if b.store.Err() != nil {
 		return nil, false
@@ -63,8 +65,8 @@ func (b *Bucket) cachedFinal(key paxos.Key) *paxos.Entry {
 	return nil
 }
 
-// cachedWeight returns the weight of a key's entry for admission control, without the node's lock. It
-// may return 0 for an entry of up to paxos.MaxPackedBytes, which the charge per request covers.
+// cachedWeight returns the weight of a key's entry for admission control, without the node's lock.
+// It may return 0 for an entry of up to paxos.MaxPackedBytes, which the charge per request covers.
 func (b *Bucket) cachedWeight(key paxos.Key) int {
 	e, _ := b.cache.Get(key)
 	return e.Weight()
@@ -83,8 +85,8 @@ type cacheLookup struct {
 	weight int
 }
 
-// lookUp is cachedFinal and cachedWeight for a key that is not encoded yet. It allocates no key for a
-// final entry. Once the store has stopped it returns the store's error.
+// lookUp is cachedFinal and cachedWeight for a key that is not encoded yet. It allocates no key for
+// a final entry. Once the store has stopped it returns the store's error.
 func (b *Bucket) lookUp(k any) (cacheLookup, error) {
 	if err := b.store.Err(); err != nil {
 		return cacheLookup{}, err

@@ -51,7 +51,8 @@ func TestMemberStoresMutableEntryOnce(t *testing.T) {
 	require.Equal(t, *e, a.Entry)
 }
 
-// The cache has an entry that the acceptor has missed, or an older one whose notification came late.
+// The cache has an entry that the acceptor has missed, or an older one whose notification came
+// late.
 func TestKnownIsTheLaterOfCacheAndAcceptor(t *testing.T) {
 	t.Parallel()
 	host := buckettest.Alone(t, driver.Options{})

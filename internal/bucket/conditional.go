@@ -79,8 +79,9 @@ func (b *Bucket) guessRev(q Query, c Condition) (rev paxos.Rev, ok bool) {
 }
 
 // changeIf calls change with the rev of the key's entry until it succeeds, or c does not hold for the entry that it has
-// found instead. It needs no read if the condition allows only one state, or the entry that this node
-// has learned last: the change of an outdated rev has no effect, and returns the current entry.
+// found instead. It needs no read if the condition allows only one state, or the entry that this
+// node has learned last: the change of an outdated rev has no effect, and returns the current
+// entry.
 func (b *Bucket) changeIf(ctx context.Context, q Query, c Condition, change func(paxos.Rev) (Answer, error)) (Answer, error) {
 	rev, holds := c.soleRev()
 	if !holds && len(q.Ties) == 0 { // a false condition takes precedence over a tie that has ended

@@ -50,8 +50,8 @@ func (p *PendingExtend) Wait(ctx context.Context) (Answer, error) {
 	return extendReserved(p.reservation.Cover(ctx), p.bucket, p.query, p.rev, p.deadline)
 }
 
-// extendReserved is Extend after its admission. It repeats the renewal if it has predicted too early a
-// deadline.
+// extendReserved is Extend after its admission. It repeats the renewal if it has predicted too
+// early a deadline.
 func extendReserved(ctx context.Context, b *Bucket, q Query, rev paxos.Rev, requested paxos.Tie) (Answer, error) {
 	// A renewal need not know whether an earlier attempt took effect, so ballots above its windows are enough.
 	q.Window.From, q.Earlier = max(q.Window.From, q.Earlier.To), paxos.Window{}

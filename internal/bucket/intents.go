@@ -67,8 +67,8 @@ func (k txnKeys) Run(ctx context.Context, r paxos.Request) (paxos.Result, error)
 	return b.runOnce(ctx, r, k.policy)
 }
 
-// Known returns a learned entry only if the local acceptor has no other, because a transaction that starts from an outdated
-// entry gives its other keys new revs in vain.
+// Known returns a learned entry only if the local acceptor has no other, because a transaction that
+// starts from an outdated entry gives its other keys new revs in vain.
 func (k txnKeys) Known(key paxos.Key) *paxos.Entry {
 	b := k.bucket
 	if isInternal(key) {

@@ -8,9 +8,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A TTL counts from fresh samples of the members' clocks, which a client that renews every few seconds
-// would wait for every time. So a renewal predicts its deadline from the older samples, reads the
-// clocks during its swap, and checks the prediction before it returns.
+// A TTL counts from fresh samples of the members' clocks, which a client that renews every few
+// seconds would wait for every time. So a renewal predicts its deadline from the older samples,
+// reads the clocks during its swap, and checks the prediction before it returns.
 
 // predictionMargin is added to a prediction, so that the jitter of the samples seldom costs a swap.
 const predictionMargin = 20 * time.Millisecond
@@ -39,7 +39,8 @@ func predictDeadline(s *Store, requested paxos.Tie, cur *paxos.Entry) prediction
 	return prediction{paxos.Tie{Kind: paxos.TieTime, Deadline: next}, made}
 }
 
-// suffices reports whether, by fresh samples, the deadline is at least the TTL after the prediction.
+// suffices reports whether, by fresh samples, the deadline is at least the TTL after the
+// prediction.
 func (p prediction) suffices(ctx context.Context, s *Store, ttl paxos.Tie, policy driver.WithoutQuorum) (bool, error) {
 	elapsed := time.Since(p.made)
 	now, err := s.quorumNow(ctx, policy)

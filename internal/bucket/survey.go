@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// This file reads many keys at once. A survey decides most of them, and gets decide the others. In a
-// slice of results, the zero value marks a key that is still undecided.
+// This file reads many keys at once. A survey decides most of them, and gets decide the others. In
+// a slice of results, the zero value marks a key that is still undecided.
 
 // maxSurveyKeyBytes bounds the keys that one survey names.
 const maxSurveyKeyBytes = 256 << 10
@@ -30,8 +30,8 @@ func (b *Bucket) survey(ctx context.Context, q paxos.Survey, learns bool) *paxos
 	return r.Findings
 }
 
-// discardEmptied makes the results undecided whose entries are not of the current generation, which it
-// reads once. A get erases such an entry.
+// discardEmptied makes the results undecided whose entries are not of the current generation, which
+// it reads once. A get erases such an entry.
 func (b *Bucket) discardEmptied(ctx context.Context, results []paxos.Result) {
 	if b.kind.Load() == permanent {
 		return
@@ -53,8 +53,8 @@ func (b *Bucket) discardEmptied(ctx context.Context, results []paxos.Result) {
 	}
 }
 
-// refreshCached replaces the cached entries that a survey has found outdated, as gets would. It caches no
-// further key.
+// refreshCached replaces the cached entries that a survey has found outdated, as gets would. It
+// caches no further key.
 func (b *Bucket) refreshCached(f *paxos.Findings) {
 	for i, key := range f.Keys {
 		if r := &f.Results[i]; r.Kind == paxos.Found {
@@ -98,7 +98,8 @@ func (r reading) undecided() (positions []int) {
 	return positions
 }
 
-// decideWith passes the undecided keys to read, and takes its results, if there are at least that many.
+// decideWith passes the undecided keys to read, and takes its results, if there are at least that
+// many.
 func (r reading) decideWith(least int, read func([]paxos.Key) []paxos.Result) {
 	positions := r.undecided()
 	if len(positions) < least {
@@ -113,7 +114,8 @@ func (r reading) decideWith(least int, read func([]paxos.Key) []paxos.Result) {
 	}
 }
 
-// complete decides all keys: from memory, by a survey unless there has been one, and by concurrent gets.
+// complete decides all keys: from memory, by a survey unless there has been one, and by concurrent
+// gets.
 func (r reading) complete(ctx context.Context, b *Bucket, surveyed bool) error {
 	r.decideWith(1, b.finalResults)
 	if !surveyed {

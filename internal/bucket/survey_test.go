@@ -67,7 +67,8 @@ func countEntries(t *testing.T, entries iter.Seq2[watch.Event, error]) (n int) {
 	return n
 }
 
-// eventuallyCheap repeats a measurement, because indexes take time to build, and a slow reply causes further requests.
+// eventuallyCheap repeats a measurement, because indexes take time to build, and a slow reply
+// causes further requests.
 func eventuallyCheap(t *testing.T, what string, limit int, measure func() int) {
 	t.Helper()
 	expect.Eventually(t, fmt.Sprint(what, " is at most ", limit), func() (bool, any) {

@@ -81,8 +81,9 @@ func FindSession(ctx context.Context, b *bucket.Bucket, id, owner string) (*Sess
 	return readSession(ctx, b, id, owner, false)
 }
 
-// RecallSession is FindSession, except that it may return a session that has ended, and then usually
-// sends no message. A session's owner and TTL never change, so that suffices for Renew and Tie.
+// RecallSession is FindSession, except that it may return a session that has ended, and then
+// usually sends no message. A session's owner and TTL never change, so that suffices for Renew and
+// Tie.
 func RecallSession(ctx context.Context, b *bucket.Bucket, id, owner string) (*Session, error) {
 	return readSession(ctx, b, id, owner, true)
 }

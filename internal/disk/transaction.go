@@ -117,8 +117,8 @@ func remove(c *bbolt.Cursor, sum *tally, name []byte) error {
 	return c.Delete()
 }
 
-// subtractValue moves the cursor to a name, and subtracts its value from the tally. It returns ErrDamaged if that value
-// is corrupt.
+// subtractValue moves the cursor to a name, and subtracts its value from the tally. It returns
+// ErrDamaged if that value is corrupt.
 func subtractValue(c *bbolt.Cursor, sum *tally, name []byte) (found bool, _ error) {
 	at, old := c.Seek(name)
 	if !bytes.Equal(at, name) {

@@ -96,8 +96,8 @@ type Driver struct {
 	combiner combiner
 	// inFlight is charged for the admitted requests.
 	inFlight Budget
-	// unadmitted is the number of releases and surveys in flight. A release needs no admission, so that an overload cannot
-	// keep a lock held, and a survey is a step of a listing or a watch.
+	// unadmitted is the number of releases and surveys in flight. A release needs no admission, so
+	// that an overload cannot keep a lock held, and a survey is a step of a listing or a watch.
 	unadmitted atomic.Int64
 	Stats      status.Stats
 }

@@ -2,7 +2,8 @@ package driver
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// A Listener connects the driver to the buckets of its node. Its methods must not block, except for Survey.
+// A Listener connects the driver to the buckets of its node. Its methods must not block, except for
+// Survey.
 type Listener interface {
 	// Learned is called with the entries that a batch of inputs has shown to be chosen, before their callers are woken.
 	// The slice is valid only during the call.
@@ -16,8 +17,8 @@ type Listener interface {
 	// Read begins a get on behalf of the watches, and returns a function that waits for the result. It returns nil if
 	// the key's bucket was never started on this node.
 	Read(paxos.Key) (wait func() (paxos.Result, error))
-	// Survey reads keys on behalf of the watches, with few messages. It returns for each key the result that
-	// Read would have, or zero if the key needs a get.
+	// Survey reads keys on behalf of the watches, with few messages. It returns for each key the
+	// result that Read would have, or zero if the key needs a get.
 	Survey([]paxos.Key) []paxos.Result
 	// IsGeneration reports whether a tie binds an entry to the generation of its bucket. It must not call the driver.
 	IsGeneration(paxos.Tie) bool

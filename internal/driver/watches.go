@@ -60,8 +60,9 @@ func (d *Driver) InterruptWatches(bucket paxos.Key) {
 	d.stepAndWait(func(_ *machine.Node, out *paxos.Output) { d.observer.Interrupt(now(), bucket, out) })
 }
 
-// startWatchReads starts the reads that the watches requested. It runs in its own goroutine, because it may wait for a
-// survey, and because a get that completes immediately may request the next.
+// startWatchReads starts the reads that the watches requested. It runs in its own goroutine,
+// because it may wait for a survey, and because a get that completes immediately may request the
+// next.
 func (d *Driver) startWatchReads(rs []paxos.Read) {
 	single, shared := observer.SplitReads(rs)
 	d.startWatchGets(single)
@@ -70,7 +71,8 @@ func (d *Driver) startWatchReads(rs []paxos.Read) {
 	}
 }
 
-// surveyWatchReads completes the reads that a survey decides, all in one step, and returns the others.
+// surveyWatchReads completes the reads that a survey decides, all in one step, and returns the
+// others.
 func (d *Driver) surveyWatchReads(rs []paxos.Read) (undecided []paxos.Read) {
 	keys := make([]paxos.Key, len(rs))
 	for i, r := range rs {

@@ -152,12 +152,14 @@ type Held struct {
 // MaxPackedBytes is the limit on the combined length of key and value in a packed record. Longer records are rare.
 const MaxPackedBytes = 1 << 10
 
-// Packs reports whether the record of an entry is worth packing: the entry is small, and no tie can end it.
+// Packs reports whether the record of an entry is worth packing: the entry is small, and no tie can
+// end it.
 func Packs(key Key, e *Entry) bool {
 	return e.Live() && len(e.Ties) == 0 && isSmall(key, e) || PacksMutable(key, e)
 }
 
-// PacksMutable reports whether e, which may be nil, is small, has only the tie Mutable, and is not an intent.
+// PacksMutable reports whether e, which may be nil, is small, has only the tie Mutable, and is not
+// an intent.
 func PacksMutable(key Key, e *Entry) bool {
 	return e != nil && len(e.Ties) == 1 && e.Ties[0] == Mutable && !e.IsIntent() && isSmall(key, e)
 }

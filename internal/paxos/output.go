@@ -74,7 +74,8 @@ type Learned struct {
 	Collected bool
 	// Final reports that the entry is permanent and stored by the local acceptor: see Acceptor.Final.
 	Final bool
-	// Remembered reports that the local acceptor remembers this entry or a later one: see Acceptor.Remember.
+	// Remembered reports that the local acceptor remembers this entry or a later one: see
+	// Acceptor.Remember.
 	Remembered bool
 	// Found reports that an operation found the entry, so it may have been chosen long ago.
 	Found bool

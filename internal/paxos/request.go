@@ -64,8 +64,8 @@ type Request struct {
 	Window Window
 	// Earlier covers the windows of earlier attempts of this write whose outcome is unknown.
 	Earlier Window
-	// Survey names the keys or the range of a SurveyKeys. Learns makes the node learn the entries that it
-	// finds, as it does those of a Get.
+	// Survey names the keys or the range of a SurveyKeys. Learns makes the node learn the entries
+	// that it finds, as it does those of a Get.
 	Survey *Survey
 	Learns bool
 }

@@ -78,7 +78,7 @@ type Findings struct {
 	// may follow.
 	Keys []Key
 	More bool
-	// Results has for each key the result of a get, or zero if the key needs a get. It has no intent.
-	// A result for a range has no Floor.
+	// Results has for each key the result of a get, or zero if the key needs a get. It has no
+	// intent. A result for a range has no Floor.
 	Results []Result
 }

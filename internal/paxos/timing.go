@@ -30,8 +30,8 @@ type Timing struct {
 	// ChunkBytes is the approximate size of a merge reply; a longer record is sent alone. Streams is the number of
 	// concurrent merge requests to one source. 0 means the default.
 	ChunkBytes, Streams int
-	// OpenRecords is the number of most recently changed mutable records that an acceptor does not pack
-	// yet; 0 means the default, and a negative number none.
+	// OpenRecords is the number of most recently changed mutable records that an acceptor does not
+	// pack yet; 0 means the default, and a negative number none.
 	OpenRecords int
 	// Delays configures the proposer; zero means the default.
 	Delays Delays

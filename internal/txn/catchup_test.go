@@ -22,8 +22,8 @@ import (
 // simulator runs backups on real acceptors.
 type labSource struct {
 	*labNode
-	// stored has the member's last report of each key, and log all of them. first is the oldest that
-	// it still has.
+	// stored has the member's last report of each key, and log all of them. first is the oldest
+	// that it still has.
 	stored       map[paxos.Key]paxos.HeldRev
 	log          []paxos.HeldRev
 	logID, first uint64

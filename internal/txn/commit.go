@@ -203,7 +203,8 @@ func (a *attempt) beginResolutions(ctx context.Context, unresolved []*keyState, 
 	}
 }
 
-// resolveAll waits for the resolutions. If the outcome is unknown, it first decides and begins them.
+// resolveAll waits for the resolutions. If the outcome is unknown, it first decides and begins
+// them.
 func (a *attempt) resolveAll(ctx context.Context, unresolved []*keyState, outcome error) (err error) {
 	committed := outcome == nil
 	if errors.Is(outcome, status.ErrIndeterminate) {

@@ -8,11 +8,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Only the plan shows which keys an attempt writes. So the attempt is prepared before it joins their
-// queues, and again if the attempts before it may have changed its keys.
+// Only the plan shows which keys an attempt writes. So the attempt is prepared before it joins
+// their queues, and again if the attempts before it may have changed its keys.
 
-// maxPrepareTime is how long an attempt keeps its keys while it is prepared again. That may wait for
-// the caller's function, a tie or another node's intent, for which no other attempt should wait.
+// maxPrepareTime is how long an attempt keeps its keys while it is prepared again. That may wait
+// for the caller's function, a tie or another node's intent, for which no other attempt should
+// wait.
 const maxPrepareTime = 10 * time.Millisecond
 
 // enqueue returns once no other attempt of this node writes the keys that this one writes. A slow
@@ -77,9 +78,9 @@ func (a *attempt) prepareAgain(ctx context.Context) error {
 	return a.prepare(ctx)
 }
 
-// awaitWriters waits for the attempts of this node that are writing unread keys. The node then knows
-// the new entries, whereas gets would poll the intents. It takes no place, so readers do not wait
-// for each other.
+// awaitWriters waits for the attempts of this node that are writing unread keys. The node then
+// knows the new entries, whereas gets would poll the intents. It takes no place, so readers do not
+// wait for each other.
 func (a *attempt) awaitWriters(ctx context.Context) error {
 	for _, ended := range a.node.queues.writers(a.keys) {
 		if err := a.bucket.AwaitQueue(ctx, ended); err != nil {

@@ -6,7 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A Pending is an operation that has begun. Wait must be called once, with the context of its start.
+// A Pending is an operation that has begun. Wait must be called once, with the context of its
+// start.
 //
 // The stages of a commit begin all their operations and then wait for each, because a goroutine per
 // operation has to grow its stack for the state machine.

@@ -21,11 +21,13 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// Clients in Go change groups of registers that share a prefix, while others list a group. A listing enters the
-// history as a get of each register, so checkRegisters reports an outdated value, or a missing key, as not linearizable.
+// Clients in Go change groups of registers that share a prefix, while others list a group. A
+// listing enters the history as a get of each register, so checkRegisters reports an outdated
+// value, or a missing key, as not linearizable.
 
 const (
-	// groupSize is the number of registers with one prefix. A new watch surveys them only if there are eight or more.
+	// groupSize is the number of registers with one prefix. A new watch surveys them only if there
+	// are eight or more.
 	groupSize = 12
 	// groupCalls is after how many calls the clients move to a new group.
 	groupCalls = 400
@@ -35,7 +37,8 @@ const (
 
 var listingKinds = [...]agent.ListingKind{agent.ByScan, agent.ByKeys, agent.ByRange, agent.ByWatch}
 
-// listings counts the calls on all groups, and the listings of each kind that have found several entries.
+// listings counts the calls on all groups, and the listings of each kind that have found several
+// entries.
 type listings struct {
 	calls     atomic.Int64
 	succeeded [len(listingKinds)]atomic.Int64
@@ -104,7 +107,8 @@ func (l *listings) counts() (counts []int64) {
 	return counts
 }
 
-// awaitListings gives the clients the time for a listing of each kind, and returns a finding if that is not enough.
+// awaitListings gives the clients the time for a listing of each kind, and returns a finding if
+// that is not enough.
 func (w *world) awaitListings() []string {
 	expect.Within(expect.Timeout, func() bool { return !slices.Contains(w.listings.counts(), 0) })
 	counts := w.listings.counts()
@@ -115,8 +119,9 @@ func (w *world) awaitListings() []string {
 	return nil
 }
 
-// Two of five members run release 0.4. While the other three are connected, they survey each other. Otherwise they
-// read each key, as the older nodes do. The other clients are left out, because they need corrections of later releases.
+// Two of five members run release 0.4. While the other three are connected, they survey each other.
+// Otherwise they read each key, as the older nodes do. The other clients are left out, because they
+// need corrections of later releases.
 func TestListingsAreCurrentBesideReleasedMembers(t *testing.T) {
 	parts.Need(t, parts.Network)
 	o := flags

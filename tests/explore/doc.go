@@ -14,7 +14,8 @@
 //     for all operations. The replies of a phase reach it together, because nothing is observable until there
 //     are enough of them. Each is duplicated, and interleaved with messages that it must ignore: from
 //     non-members, and of other epochs, clusters and ballots.
-//   - A get or an erasure starts its round regardless of its query. Queries and surveys are modelled by a separate reader.
+//   - A get or an erasure starts its round regardless of its query. Queries and surveys are
+//     modelled by a separate reader.
 //     A collector sends its query at the very start, and each acceptor replies at any time.
 //   - In some runs an acceptor may drop a promise without an entry at any time (Run.Drop).
 //   - Each reply may report a tie as holds, suspect or gone, so any round may find any entry erasable. That

@@ -38,8 +38,8 @@ func (m *model) checkRead(s *state, began, x, y int) string {
 	return ""
 }
 
-// reading returns the results of a real get and a real survey for the replies x and y of two acceptors, in every
-// state of the ties. y is 0 if only one has replied.
+// reading returns the results of a real get and a real survey for the replies x and y of two
+// acceptors, in every state of the ties. y is 0 if only one has replied.
 func (m *model) reading(x, y int) []answer {
 	return memoized(m.reads, x<<10|y, func() (all []answer) {
 		for gx := paxos.Holds; gx <= paxos.Gone; gx++ {

@@ -33,8 +33,8 @@ func runSurvey(cfg *paxos.Config, answers ...*paxos.Answer) (paxos.Result, bool)
 	return d.finding()
 }
 
-// survey returns the result of a survey of some real acceptors, or zero. As in a cluster, only one of
-// them is asked for entries.
+// survey returns the result of a survey of some real acceptors, or zero. As in a cluster, only one
+// of them is asked for entries.
 func (c *wideCore) survey(some acceptorSet) paxos.Result {
 	return memoized(c.surveys, some, func() paxos.Result {
 		d := newSurvey(c.cfg(some.config))

@@ -35,9 +35,9 @@ func everyAnswer() (all []paxos.Answer) {
 	return all
 }
 
-// A survey decides a key only as a get does that receives the same answers. So it never returns an entry
-// that a get would erase, which the searches do not require. If all ties hold, it decides whatever the
-// get does without a round.
+// A survey decides a key only as a get does that receives the same answers. So it never returns an
+// entry that a get would erase, which the searches do not require. If all ties hold, it decides
+// whatever the get does without a round.
 func TestSurveyDecidesLikeGet(t *testing.T) {
 	m, cfg, answers, decided := newModel(&Run{}), initialConfig(3), everyAnswer(), 0
 	for _, x := range answers {
@@ -54,8 +54,8 @@ func TestSurveyDecidesLikeGet(t *testing.T) {
 	require.Equal(t, 8, decided)
 }
 
-// If the nearest quorum disagrees on several keys, a survey asks all members. It then decides as a get does
-// with the answers of one quorum, provided that no member doubts a tie.
+// If the nearest quorum disagrees on several keys, a survey asks all members. It then decides as a
+// get does with the answers of one quorum, provided that no member doubts a tie.
 func TestSurveyOfAllMembersDecidesLikeGet(t *testing.T) {
 	m, cfg, answers, decidedByThird := newModel(&Run{}), initialConfig(3), everyAnswer(), 0
 	request := paxos.Request{Kind: paxos.SurveyKeys, Survey: &paxos.Survey{Keys: []paxos.Key{key, key + "2"}}}

@@ -14,7 +14,8 @@ import (
 // one. Commit and Collect are not rejected, so they arrive at any later time.
 //
 // A ballot is chosen if a quorum has voted for it, or if the real proposer announces it. So the model does not know the
-// size of a fast quorum. In every state, each quorum is also given a get, as a query and as a round, and a survey.
+// size of a fast quorum. In every state, each quorum is also given a get, as a query and as a
+// round, and a survey.
 //
 // All ties hold. The simulator covers suspicions, and the retries of an operation in later rounds.
 

@@ -53,7 +53,8 @@ func (m *wideModel) checkResult(s *wideState, r paxos.Result) string {
 // probeCounter is the counter of a ballot above those of all rounds.
 const probeCounter = counterStep * (maxWideRounds + 2)
 
-// probe checks what a get would find in each quorum, with a query and with a round, and what a survey would.
+// probe checks what a get would find in each quorum, with a query and with a round, and what a
+// survey would.
 func (m *wideModel) probe(s *wideState) string {
 	t := m.begin(s, 'g', wideOpening{config: s.config, counter: probeCounter, kind: paxos.Get}, nil)
 	prepare := m.react(wideInputs{opening: t.opening}).prepare

@@ -8,8 +8,8 @@ const (
 // likeGet compares a survey with a get, for all pairs of answers.
 var likeGet = check{pkg: "explore", test: "^TestSurveyDecidesLikeGet$"}
 
-// surveyVotes are mutants of each condition under which a vote in a survey is unclear, and of the rule that combines
-// the votes. The model checker detects them.
+// surveyVotes are mutants of each condition under which a vote in a survey is unclear, and of the
+// rule that combines the votes. The model checker detects them.
 var surveyVotes = []fault{
 	{"a survey that counts a copy",
 		one(surveyRules, "	case !v.Own:\n", "	case false:\n"),

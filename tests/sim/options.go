@@ -66,7 +66,8 @@ const (
 	Transactions Profile = "transactions"
 	// Conditional has conditional puts of one key, under the faults of one of the first profiles.
 	Conditional Profile = "conditional"
-	// Surveys has clients and watches that read with surveys, beside the clients and faults of another profile.
+	// Surveys has clients and watches that read with surveys, beside the clients and faults of
+	// another profile.
 	Surveys Profile = "surveys"
 	// Mixed draws one of the other profiles, most often Main. One schedule in five has watchers.
 	Mixed Profile = "mixed"
@@ -104,8 +105,8 @@ type Options struct {
 	// Listers is the number of clients that list keys by prefix. With any, nodes have paxos.CapPrefix, except for every other
 	// one if NoLongPolls is set.
 	Listers int
-	// Surveys is the number of surveys by clients. With any, watches use surveys too, and nodes have paxos.CapSurvey,
-	// except for one if NoLongPolls is set.
+	// Surveys is the number of surveys by clients. With any, watches use surveys too, and nodes
+	// have paxos.CapSurvey, except for one if NoLongPolls is set.
 	Surveys int
 	// HasHolders makes clients rely on the tied entries that they put.
 	HasHolders bool

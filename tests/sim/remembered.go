@@ -2,9 +2,9 @@ package sim
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// openRecords returns paxos.Timing.OpenRecords. A schedule has few keys, so with the default it would
-// never pack a mutable record. Half of the schedules pack every record at once, and a quarter keep
-// only one open.
+// openRecords returns paxos.Timing.OpenRecords. A schedule has few keys, so with the default it
+// would never pack a mutable record. Half of the schedules pack every record at once, and a quarter
+// keep only one open.
 func (o Options) openRecords() int { return [...]int{-1, -1, 1, 0}[paxos.Mix(o.Seed)%4] }
 
 // checkRemembered checks, after an input, what the acceptor remembers of each key of which the node

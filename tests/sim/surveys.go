@@ -20,11 +20,12 @@ func drawSurveys(seed uint64, r *rand.Rand) Options {
 	return o
 }
 
-// SurveyStats counts the keys of surveys by their results, and the surveys of each kind with findings.
+// SurveyStats counts the keys of surveys by their results, and the surveys of each kind with
+// findings.
 type SurveyStats struct{ Found, NotFound, Undecided, Ranges, ForWatches int }
 
-// survey is a running survey of a client or of the watches. Its results are checked against the chains of
-// the witness.
+// survey is a running survey of a client or of the watches. Its results are checked against the
+// chains of the witness.
 type survey struct {
 	on      *incarnation
 	op      paxos.OpID
@@ -149,8 +150,8 @@ func (s *survey) checkSettled(at chainOf, r paxos.Result) {
 	c.checkSettledFirst(r)
 }
 
-// surveyWatched starts a survey for the reads of the feeds, as the driver does for a larger number, and
-// returns the other reads.
+// surveyWatched starts a survey for the reads of the feeds, as the driver does for a larger number,
+// and returns the other reads.
 func (l *incarnation) surveyWatched(rs []paxos.Read) (others []paxos.Read) {
 	if l.w.opt.Surveys == 0 {
 		return rs

@@ -7,7 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The profile has surveys of every kind and with every result, and they decide most keys despite its faults.
+// The profile has surveys of every kind and with every result, and they decide most keys despite
+// its faults.
 func TestSurveysDecideMostKeys(t *testing.T) {
 	stats := runSeeds(t, Surveys, 1, 30, time.Time{}).Surveys
 	for _, n := range []int{stats.Found, stats.NotFound, stats.Undecided, stats.Ranges, stats.ForWatches} {

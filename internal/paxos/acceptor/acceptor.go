@@ -226,7 +226,8 @@ func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
 	return v
 }
 
-// vote is report for a key. Unless withEntry is set, a live entry is omitted, and a packed one is not decoded.
+// vote is report for a key. Unless withEntry is set, a live entry is omitted, and a packed one is
+// not decoded.
 func (a *Acceptor) vote(now int64, cfg *paxos.Config, key paxos.Key, withEntry bool) paxos.Vote {
 	if at := a.locate(key); at.isPacked() { // no tie of its entry can end
 		held := at.in.held(at.at - 1)

@@ -6,15 +6,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// rows stores packed records as byte strings on pages that never move. A row has the length-prefixed
-// key, a flags byte, and a length-prefixed body. The body has these fields, of which the flags
-// select those in brackets:
+// rows stores packed records as byte strings on pages that never move. A row has the
+// length-prefixed key, a flags byte, and a length-prefixed body. The body has these fields, of
+// which the flags select those in brackets:
 //
 //	rev, [ballot of the vote], epoch, [promise], prev, after, [lineage], value
 //
-// The acceptor's own state comes first, so that it can be read without the entry. Ballots are stored
-// relative to the rev. A promise has its proposer's name inline: interning it could add a new
-// proposer for each row.
+// The acceptor's own state comes first, so that it can be read without the entry. Ballots are
+// stored relative to the rev. A promise has its proposer's name inline: interning it could add a
+// new proposer for each row.
 type rows struct {
 	proposers *proposers
 	pages     [][]byte
@@ -135,8 +135,8 @@ func (s *rows) add(row []byte) (place uint32, ok bool) {
 	return place, true
 }
 
-// page returns a page with room bytes free, or nil if the page limit is reached. The first pages are
-// small, because most groups of slots have few keys.
+// page returns a page with room bytes free, or nil if the page limit is reached. The first pages
+// are small, because most groups of slots have few keys.
 func (s *rows) page(room int) *[]byte {
 	size := 4 * room
 	if n := len(s.pages); n > 0 {

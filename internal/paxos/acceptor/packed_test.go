@@ -152,7 +152,8 @@ func TestPackedMutableEntryIsListedWithItsTie(t *testing.T) {
 	require.Equal(t, []paxos.Tie{paxos.Mutable}, listed)
 }
 
-// An acceptor that packs at once sends, writes and remembers the same as one that keeps its records open.
+// An acceptor that packs at once sends, writes and remembers the same as one that keeps its records
+// open.
 func TestPackingChangesNoOutput(t *testing.T) {
 	keys := slotMates(3)
 	for seed := range uint64(200) {

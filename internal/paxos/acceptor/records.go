@@ -8,8 +8,9 @@ import (
 )
 
 // records stores the records of a group of hash slots under one index. Most keys have an
-// entry that no tie can end, and their records are packed into rows of bytes, which take a fraction of
-// the memory and need no scanning by the garbage collector. The other records are open: ordinary structs.
+// entry that no tie can end, and their records are packed into rows of bytes, which take a fraction
+// of the memory and need no scanning by the garbage collector. The other records are open: ordinary
+// structs.
 type records struct {
 	rows
 	open *openRecords
@@ -168,7 +169,8 @@ func (s *records) move(key paxos.Key, hash uint64, to ref) (from ref) {
 // excess returns by how many bytes the obsolete rows exceed a fifth of all rows.
 func (s *records) excess() int { return s.obsolete - s.written/5 }
 
-// rebuild creates a new index that is at most half full. If there is an excess, it also compacts the pages.
+// rebuild creates a new index that is at most half full. If there is an excess, it also compacts
+// the pages.
 func (s *records) rebuild() {
 	old, size := *s, 8
 	for size < 2*s.live {

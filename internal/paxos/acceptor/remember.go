@@ -2,13 +2,14 @@ package acceptor
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// A member stores each small mutable entry once: its acceptor remembers the last chosen one, and the
-// read cache has no copy. A remembered entry may be outdated, so it serves only stale reads and
+// A member stores each small mutable entry once: its acceptor remembers the last chosen one, and
+// the read cache has no copy. A remembered entry may be outdated, so it serves only stale reads and
 // guesses of a rev. No promise, vote or write depends on it. The rules are those of the read cache:
 //
 //  1. An entry is remembered only after the node has learned that its current cluster chose it.
 //  2. It outlasts later votes, which may never be chosen, and intents, which stale reads ignore.
-//  3. It is forgotten when the node learns any other later entry, even one that the acceptor missed.
+//  3. It is forgotten when the node learns any other later entry, even one that the acceptor
+//     has missed.
 //  4. It is forgotten when the cluster changes: see demoteVotes and wipe.
 
 // Remember applies these rules to an entry that the node has learned. It reports whether Remembered
@@ -56,8 +57,8 @@ func (s *rows) remember(place uint32, chosen paxos.Rev) bool {
 	return *flags&rowRemembered != 0
 }
 
-// Remembered returns the last entry of key that is known to be chosen, if it is small and mutable, and
-// nil otherwise.
+// Remembered returns the last entry of key that is known to be chosen, if it is small and mutable,
+// and nil otherwise.
 func (a *Acceptor) Remembered(key paxos.Key) *paxos.Entry {
 	if r := a.read(key); r != nil {
 		return r.remembered

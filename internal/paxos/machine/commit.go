@@ -23,7 +23,8 @@ type Commits struct {
 	// last held step for each hash slot and, at index Slots, of the last one with a write that belongs to no slot.
 	released  uint64
 	lastWrite [paxos.Slots + 1]uint64
-	// ended is the last result of End. Begin moves its memory to free, from which Add supplies the next steps.
+	// ended is the last result of End. Begin moves its memory to free, from which Add supplies the
+	// next steps.
 	ended []paxos.Output
 	free  []stepMemory
 }
@@ -38,7 +39,8 @@ type stepMemory struct {
 const (
 	// maxFreeSteps is the number of released steps whose memory is kept.
 	maxFreeSteps = 1024
-	// maxFreeItems is the total capacity of the slices of such a step. A step for one key needs no more.
+	// maxFreeItems is the total capacity of the slices of such a step. A step for one key needs no
+	// more.
 	maxFreeItems = 8
 )
 
@@ -68,7 +70,8 @@ func (c *Commits) Add(slot int, out *paxos.Output) bool {
 	return false
 }
 
-// renew empties the output of a held step except for its monitor changes, and gives it the memory of a released one.
+// renew empties the output of a held step except for its monitor changes, and gives it the memory
+// of a released one.
 func (c *Commits) renew(out *paxos.Output) {
 	*out = paxos.Output{Monitors: out.Monitors}
 	if last := len(c.free) - 1; last >= 0 {

@@ -7,10 +7,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// erasureOrder merges the keys of the ready batches into ascending order, which is that of the tree on disk. A
-// checkpoint then rewrites a few adjacent pages, instead of a page for almost every erased key.
+// erasureOrder merges the keys of the ready batches into ascending order, which is that of the tree
+// on disk. A checkpoint then rewrites a few adjacent pages, instead of a page for almost every
+// erased key.
 //
-// Batches that arrive during a pass wait for the next one, so that they cannot postpone the highest keys forever.
+// Batches that arrive during a pass wait for the next one, so that they cannot postpone the highest
+// keys forever.
 type erasureOrder struct {
 	pass, nextPass containers.Heap[placedBatch, *placedBatch]
 }
@@ -32,14 +34,15 @@ func place(b *erasureBatch) placedBatch {
 
 func (o *erasureOrder) empty() bool { return len(o.pass)+len(o.nextPass) == 0 }
 
-// push adds a batch to the next pass. Its keys become a heap, because sorting a million would block the node.
+// push adds a batch to the next pass. Its keys become a heap, because sorting a million would block
+// the node.
 func (o *erasureOrder) push(b *erasureBatch) {
 	heap.Init((*keyHeap)(&b.Keys))
 	o.nextPass.Push(place(b))
 }
 
-// next removes and returns the next key, with its batch. After the last key of a batch, it removes the batch and
-// returns it as finished. The order must not be empty.
+// next removes and returns the next key, with its batch. After the last key of a batch, it removes
+// the batch and returns it as finished. The order must not be empty.
 func (o *erasureOrder) next() (b *erasureBatch, key paxos.Key, finished bool) {
 	if len(o.pass) == 0 {
 		o.pass, o.nextPass = o.nextPass, o.pass

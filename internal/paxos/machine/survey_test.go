@@ -11,7 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// surveyLab is a cluster whose nodes have paxos.CapSurvey, and ten mutable keys with the value "old".
+// surveyLab is a cluster whose nodes have paxos.CapSurvey, and ten mutable keys with the value
+// "old".
 type surveyLab struct {
 	*lab
 	keys []paxos.Key
@@ -127,7 +128,8 @@ func TestSurveyOfRangeNeedsCompleteIndexes(t *testing.T) {
 	require.Equal(t, surveyCost{requests: 1}, cost)
 }
 
-// A member that has missed writes disagrees with the others until those keys change again. The other two are a quorum.
+// A member that has missed writes disagrees with the others until those keys change again. The
+// other two are a quorum.
 func TestSurveyOutvotesMemberThatMissedWrites(t *testing.T) {
 	l := newSurveyLab(t, 3, "abc", "")
 	l.Route = func(e paxos.Envelope) bool { return e.To.Name != "a" }

@@ -114,7 +114,8 @@ func (v View) Creation(node string) uint32 { return v.node.Acceptor.Creation(nod
 // Final returns the permanent entry of a key if the local acceptor knows that it is chosen, or nil.
 func (v View) Final(key paxos.Key) *paxos.Entry { return v.node.Acceptor.Final(key) }
 
-// Remembered returns the last chosen entry of a key if the local acceptor remembers it, or nil. It may be outdated.
+// Remembered returns the last chosen entry of a key if the local acceptor remembers it, or nil. It
+// may be outdated.
 func (v View) Remembered(key paxos.Key) *paxos.Entry { return v.node.Acceptor.Remembered(key) }
 
 // OpenRecords returns the number of records that the local acceptor has not packed.

@@ -6,7 +6,8 @@ import (
 )
 
 // minSurveyedReads is the number of reads from which the feeds share a survey, as they do for a new
-// subscriber. Fewer usually follow changes that are still in flight, on which a quorum may not agree.
+// subscriber. Fewer usually follow changes that are still in flight, on which a quorum may not
+// agree.
 const minSurveyedReads = 8
 
 // SplitReads separates the reads of an output into those that start as gets, and those that share a

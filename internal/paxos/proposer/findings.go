@@ -49,8 +49,9 @@ type voteReader struct {
 	votes []paxos.BriefVote
 }
 
-// take returns the vote for the next key of the findings. A member's index has every key with a record,
-// and the findings end where the shortest reply does. So a key that the reply omits has no vote.
+// take returns the vote for the next key of the findings. A member's index has every key with a
+// record, and the findings end where the shortest reply does. So a key that the reply omits has no
+// vote.
 func (r *voteReader) take(key paxos.Key) paxos.BriefVote {
 	if len(r.keys) == 0 || r.keys[0] != key {
 		return paxos.BriefVote{Kind: paxos.NoVote}
@@ -60,8 +61,8 @@ func (r *voteReader) take(key paxos.Key) paxos.BriefVote {
 	return vote
 }
 
-// readVotes is read for the votes of a survey on one key. It returns the result that a get would return
-// without a round, or zero. disputed reports that no quorum of the votes agrees.
+// readVotes is read for the votes of a survey on one key. It returns the result that a get would
+// return without a round, or zero. disputed reports that no quorum of the votes agrees.
 func readVotes(quorum int, votes []paxos.BriefVote) (r paxos.Result, disputed bool) {
 	empty, floor := 0, paxos.Ballot{}
 	for i := range votes {

@@ -36,8 +36,8 @@ type op struct {
 	since   int64
 	// resends counts how often message was resent.
 	resends int
-	// choice is the rttEstimator.choice with which a get or a survey selected a subset of the members;
-	// 0 if it has queried all of them.
+	// choice is the rttEstimator.choice with which a get or a survey selected a subset of the
+	// members; 0 if it has queried all of them.
 	choice int
 	// differs is set once a member has reported another ballot than the local acceptor, so that a ballot-only
 	// query cannot succeed. A survey sets it when it asks all members.

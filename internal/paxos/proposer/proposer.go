@@ -312,7 +312,8 @@ type LocalAcceptor interface {
 	Promise(key paxos.Key, b paxos.Ballot, out *paxos.Output) (paxos.Promise, bool)
 	Vote(m paxos.Accept, out *paxos.Output) bool
 	Read(q paxos.Query) (paxos.Answer, bool)
-	// IsFinal reports whether the acceptor stores a permanent entry of a key that is known to be chosen.
+	// IsFinal reports whether the acceptor stores a permanent entry of a key that is known to be
+	// chosen.
 	IsFinal(paxos.Key) bool
 	// Gone marks a tie to a key as gone.
 	Gone(paxos.Tie)

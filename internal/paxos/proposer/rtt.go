@@ -270,7 +270,8 @@ func (p *Proposer) firstTargets(o *op, round uint64, all []paxos.NodeID) []paxos
 	return some
 }
 
-// rotate prefers another of the equally near members, unless that was done since choice was current.
+// rotate prefers another of the equally near members, unless that was done since choice was
+// current.
 func (x *rttEstimator) rotate(choice int) {
 	if choice == x.choice {
 		x.choice++
@@ -278,7 +279,8 @@ func (x *rttEstimator) rotate(choice int) {
 	}
 }
 
-// queryRest sends the request of a get or a survey to the remaining members, if it went to a subset.
+// queryRest sends the request of a get or a survey to the remaining members, if it went to a
+// subset.
 func (p *Proposer) queryRest(o *op, out *paxos.Output) {
 	if o.choice == 0 {
 		return

@@ -13,8 +13,8 @@ const (
 	// maxDisputed is the number of keys without agreement up to which a survey ends with its first
 	// quorum. Their gets cost no more than a second request.
 	maxDisputed = 1
-	// maxSurveyResends is how often a survey is resent before it ends without findings. Gets may then
-	// succeed through relays.
+	// maxSurveyResends is how often a survey is resent before it ends without findings. Gets may
+	// then succeed through relays.
 	maxSurveyResends = 3
 )
 
@@ -28,7 +28,8 @@ type surveyState struct {
 	unsettled []paxos.Key
 }
 
-// FollowSurveySupport sets the function that reports whether a paxos.Survey can be sent to a member.
+// FollowSurveySupport sets the function that reports whether a paxos.Survey can be sent to a
+// member.
 func (p *Proposer) FollowSurveySupport(serves func(member string) bool) { p.servesSurveys = serves }
 
 // surveyMembers returns the directly connected members that serve surveys.
@@ -40,8 +41,8 @@ func (p *Proposer) surveyMembers() []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(p.up), lacks)
 }
 
-// survey sends the request of a survey. Like a get, it starts with the nearest quorum if it can. Only
-// the first of those members is asked for entries, and so are all that are asked later.
+// survey sends the request of a survey. Like a get, it starts with the nearest quorum if it can.
+// Only the first of those members is asked for entries, and so are all that are asked later.
 func (p *Proposer) survey(o *op, out *paxos.Output) {
 	members := p.surveyMembers()
 	if p.cfg.Epoch == 0 || len(members) < p.cfg.Quorum() {
@@ -92,8 +93,8 @@ func (p *Proposer) nearestQuorum(members []paxos.NodeID) []paxos.NodeID {
 	return quorum
 }
 
-// onSurveyed counts a reply to a survey. If the nearest quorum disagrees on several keys, as after a
-// member has missed writes, the survey is repeated with all members.
+// onSurveyed counts a reply to a survey. If the nearest quorum disagrees on several keys, as after
+// a member has missed writes, the survey is repeated with all members.
 func (p *Proposer) onSurveyed(o *op, from paxos.NodeID, m *paxos.Surveyed, out *paxos.Output) {
 	replies := &o.survey.replies
 	if isComplete(o.req.Survey, m) {
@@ -141,8 +142,9 @@ func (p *Proposer) endLateSurvey(o *op, out *paxos.Output) {
 	p.finishSurvey(o, findings, out)
 }
 
-// finishSurvey ends a survey. findings is nil if no quorum has replied. A member also learns the entries
-// after a dispute, because it may have missed them, and would serve their predecessors to stale reads.
+// finishSurvey ends a survey. findings is nil if no quorum has replied. A member also learns the
+// entries after a dispute, because it may have missed them, and would serve their predecessors to
+// stale reads.
 func (p *Proposer) finishSurvey(o *op, findings *paxos.Findings, out *paxos.Output) {
 	if findings != nil && (o.req.Learns || o.differs && !p.localMember.IsZero()) {
 		for i, r := range findings.Results {

@@ -6,8 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// maxRefreshes is the number of concurrent reads of a feed. Queued ones start only when there is room for
-// refreshBatch of them, so that they can share a survey.
+// maxRefreshes is the number of concurrent reads of a feed. Queued ones start only when there is
+// room for refreshBatch of them, so that they can share a survey.
 const maxRefreshes, refreshBatch = 256, 128
 
 // refreshing has the keys that must be read with a get, because they may have changed since they were reported.

@@ -165,7 +165,8 @@ func (c *Cluster) StartNode(number int, change ...func(*agent.Config)) *Node {
 	return c.StartAgent("", number, change...)
 }
 
-// StartAgent is StartNode with another build of the agent, such as an earlier release, unless program is empty.
+// StartAgent is StartNode with another build of the agent, such as an earlier release, unless
+// program is empty.
 func (c *Cluster) StartAgent(program string, number int, change ...func(*agent.Config)) *Node {
 	c.t.Helper()
 	a := agent.Config{Name: c.Name(number), Silence: c.setup.Silence, Cookie: c.cookie, Listen: c.address(number),

@@ -107,7 +107,8 @@ func (r Release) BuildTests(t *testing.T, pkg string, files ...string) string {
 	return r.compile(t, []string{"test", "-C", filepath.Join(r.Source, pkg), "-c", "-vet=off"}, added)
 }
 
-// BuildProgram is BuildTests for a main package. The files may belong to any package, and their paths start at the root.
+// BuildProgram is BuildTests for a main package. The files may belong to any package, and their
+// paths start at the root.
 func (r Release) BuildProgram(t *testing.T, pkg string, files ...string) string {
 	t.Helper()
 	var added []overlay.Edit
@@ -117,7 +118,8 @@ func (r Release) BuildProgram(t *testing.T, pkg string, files ...string) string 
 	return r.compile(t, []string{"build", "-C", filepath.Join(r.Source, pkg), "-buildvcs=false"}, added)
 }
 
-// compile returns the program that the go command builds with some arguments, and with additional files.
+// compile returns the program that the go command builds with some arguments, and with additional
+// files.
 func (r Release) compile(t *testing.T, args []string, added []overlay.Edit) string {
 	t.Helper()
 	dir, err := cache.Dir(cache.Key("released-program", fmt.Sprint(args), fmt.Sprint(added)), func(dir string) error {
