@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote/remotetest"
 	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
@@ -52,4 +54,26 @@ func TestCommitAvoidsStoppingNode(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	require.NoError(t, a.Commit(ctx, nil))
+}
+
+// resizingNode returns a fake node that loses its quorum briefly while a change is in flight, as
+// during a resize. It cancels the change unless that may wait for a quorum.
+func resizingNode(message etf.Term) etf.Term {
+	if strings.Contains(term.Format(message), "{no_quorum,return}") {
+		return etf.Tuple{etf.Atom("error"), etf.Atom("indeterminate")}
+	}
+	return etf.Atom("ok")
+}
+
+// A commit and a set cannot be repeated, so they go to a node with a quorum, and wait there.
+func TestUnfencedChangeOutlastsBriefLossOfQuorum(t *testing.T) {
+	t.Parallel()
+	c := clusterOfFakes(t, remotetest.Minority{}, resizingNode)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	require.NoError(t, c.Commit(ctx, nil))
+	require.NoError(t, c.Set(ctx, "k", 1))
+
+	c.FailFast = true
+	require.Equal(t, errIndeterminate, c.Commit(ctx, nil), "--no-quorum return does not wait")
 }

@@ -91,24 +91,30 @@ func (c *Cluster) Delete(ctx context.Context, key any, rev etf.Term) (current re
 
 // Set creates a key or replaces its value.
 func (c *Cluster) Set(ctx context.Context, key, value any, options ...request.Option) error {
-	_, err := c.sendUnfenced(ctx, change(request.SetCall(key, value), options...))
+	_, err := c.sendUnfenced(ctx, request.SetCall(key, value).With(options...))
 	return err
 }
 
 // DeletePrefix erases the mutable keys with a prefix.
 func (c *Cluster) DeletePrefix(ctx context.Context, prefix any) (bucket.Deletion, error) {
-	return request.DeletionOf(c.sendUnfenced(ctx, request.DeletePrefixCall(prefix).With(request.OptWhy)))
+	return request.DeletionOf(c.sendUnfenced(ctx, request.DeletePrefixCall(prefix)))
 }
 
 // Commit runs a transaction.
 func (c *Cluster) Commit(ctx context.Context, steps []bucket.Step) error {
-	_, err := c.sendUnfenced(ctx, change(request.CommitCall(steps)))
+	_, err := c.sendUnfenced(ctx, request.CommitCall(steps))
 	return err
 }
 
-// sendUnfenced sends a change that has no window. It is not repeated, because a delayed attempt could undo a later write.
+// sendUnfenced sends a change that has no window. It is not repeated, because a delayed attempt
+// could undo a later write. The node therefore waits for a quorum: if it canceled the change during
+// the brief loss of a quorum in a resize, the outcome would be unknown.
 func (c *Cluster) sendUnfenced(ctx context.Context, call request.Call) (request.Reply, error) {
-	reply, err := c.tryNodes(ctx, call, false, c.checkStays)
+	call = call.With(request.OptWhy)
+	if c.FailFast {
+		call = call.With(request.OptNoWait)
+	}
+	reply, err := c.tryNodes(ctx, call, false, c.checkCanFinish)
 	if isUnknown(err) {
 		return request.Reply{}, errIndeterminate
 	}

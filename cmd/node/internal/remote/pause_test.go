@@ -33,7 +33,10 @@ func TestBackupFailsIfItsPauseHasEnded(t *testing.T) {
 
 func TestCommitIsNotSentTwice(t *testing.T) {
 	var received atomic.Uint64
-	stops := func(etf.Term) etf.Term {
+	stops := func(message etf.Term) etf.Term {
+		if message == etf.Atom("quorum") {
+			return true
+		}
 		received.Add(1)
 		return nil
 	}

@@ -21,10 +21,11 @@ func (c *Cluster) SendOnce(ctx context.Context, call request.Call) (request.Repl
 	return c.tryNodes(ctx, call, false, nil)
 }
 
-// checkStays precedes a change that cannot be repeated, which a node that is about to exit could
-// leave without a reply. A node that passes the check runs long enough to finish or refuse the
-// change. The check takes at most half of the time, so that another node can still be tried.
-func (c *Cluster) checkStays(ctx context.Context, node string) ([]request.Option, error) {
+// checkCanFinish precedes a change that cannot be repeated. A node that is about to exit could
+// leave it without a reply, and a node without a quorum would hold it until the timeout. A node
+// that passes the check runs long enough to finish or refuse the change. The check takes at most
+// half of the time, so that another node can still be tried.
+func (c *Cluster) checkCanFinish(ctx context.Context, node string) ([]request.Option, error) {
 	deadline, _ := ctx.Deadline()
 	ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)/2)
 	defer cancel()
@@ -35,6 +36,9 @@ func (c *Cluster) checkStays(ctx context.Context, node string) ([]request.Option
 	}
 	if _, err := c.read(check, received.Term); request.ReasonOf(err) == "closed" {
 		return nil, err
+	}
+	if quorum, err := request.ValueOf[bool](c.Ask(ctx, node, request.QuorumCall())); err == nil && !quorum {
+		return nil, request.Failed("no_quorum")
 	}
 	return nil, nil
 }

@@ -38,6 +38,10 @@ type Unresponsive struct{}
 // request.
 type Stopping struct{}
 
+// Minority is the reply of a fake node that reports that it has no quorum, and leaves any other
+// request waiting for one.
+type Minority struct{}
+
 func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	reply := m.reply
 	message, _ = request.Opened(message)
@@ -49,6 +53,12 @@ func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message 
 			return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("bad_request"), []byte("expected")}}, gen.ServerStatusOK
 		}
 		return etf.Tuple{etf.Atom("ok"), 0, time.Now().UnixMicro()}, gen.ServerStatusOK
+	}
+	if _, ok := reply.(Minority); ok {
+		if message == etf.Atom("quorum") {
+			return false, gen.ServerStatusOK
+		}
+		return nil, gen.ServerStatusIgnore
 	}
 	if w, ok := reply.(Windowed); ok {
 		reply = w.Reply
@@ -67,8 +77,8 @@ func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message 
 }
 
 // Start starts one fake node per reply, and returns a client that knows their addresses, and their names. A reply is a
-// term, a function from the request to a term, a Windowed, an Unresponsive or a Stopping. If it is
-// nil, a request stops the node.
+// term, a function from the request to a term, a Windowed, an Unresponsive, a Stopping or a
+// Minority. If it is nil, a request stops the node.
 func Start(t *testing.T, replies ...etf.Term) (c *client.Client, nodes []string) {
 	t.Helper()
 	c, err := client.Start(t.Context(), client.Options{Host: "127.0.0.1", Cookie: "c", Patience: time.Minute})
