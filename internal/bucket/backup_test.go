@@ -152,9 +152,9 @@ func TestAbandonedBackupsAreLimitedAndExpire(t *testing.T) {
 	require.Eventually(t, func() bool { return next() == nil }, time.Minute, time.Millisecond)
 }
 
-// The backup may keep an emptied key that it has read earlier, but not in place of a part of a
-// later transaction. It may also end before that transaction, because the emptied keys fill no
-// page.
+// The bucket is emptied during a backup, and a transaction then sets some of its keys again. The
+// backup has all of those writes or none. None is possible because the backup may finish first:
+// erased keys add no page, so it does not wait for the client.
 func TestBackupKeepsTransactionWholeAfterEmpty(t *testing.T) {
 	bs := emptiable("E", startBuckets(t, 3)...)
 	setLargeKeys(t, bs[0])
