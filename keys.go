@@ -45,7 +45,9 @@ func (s *Store) list(ctx context.Context, list func(context.Context, *bucket.Buc
 				yield(Entry{}, explain(b.Store(), err))
 				return
 			}
-			if !yield(s.event(c).Entry, nil) {
+			var e Entry
+			s.fillFrom(&e, &c)
+			if !yield(e, nil) {
 				return
 			}
 		}

@@ -6,7 +6,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/term"
 )
 
 // EventKind is the kind of an Event.
@@ -101,17 +100,26 @@ func (s *Store) follow(ctx context.Context, subscribe func(*bucket.Bucket) (*buc
 // nil, but Raw always has the value.
 func (v *view) event(c watch.Event) (e Event) {
 	if c.Kind == watch.Chosen {
-		e.Entry, _ = v.entryOf(nil, bucket.Answer{Entry: *c.Entry}, nil)
 		e.Prev = revOf(c.Entry.Prev)
 	}
+	e.Kind = EventKind(c.Kind)
+	v.fillFrom(&e.Entry, &c)
+	return e
+}
+
+// fillFrom sets a zero e to the entry of an event. An erased one has only its key and rev.
+func (v *view) fillFrom(e *Entry, c *watch.Event) {
+	if c.Kind == watch.Chosen {
+		_ = e.fill(nil, &bucket.Answer{Entry: *c.Entry}, nil)
+		v.convert(e)
+	}
 	if len(c.Key) > 0 {
-		e.Key, _ = term.Decode(bucket.TermOf(c.Key))
+		e.Key = bucket.DecodeKey(c.Key)
 	}
 	if v.text {
 		e.Key = withStrings(e.Key)
 	}
-	e.Kind, e.Rev = EventKind(c.Kind), revOf(c.Rev)
-	return e
+	e.Rev = revOf(c.Rev)
 }
 
 // While returns a context that is canceled as soon as this node cannot confirm that e is live.

@@ -6,11 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/txn"
 )
@@ -103,41 +100,19 @@ func (s *backupSource) Save(ctx context.Context, keys []paxos.Key, stage txn.Bac
 	if err := s.pages.awaitRoom(ctx, limit); err != nil {
 		return nil, err
 	}
-	keys = keys[:min(s.step, len(keys))]
-	live, err := readEntries(ctx, s.bucket, keys)
-	if err != nil {
-		return nil, err
-	}
-	entries, err := s.withTombstones(ctx, keys, live)
+	r := reading{keys: keys[:min(s.step, len(keys))]}
+	live, err := r.entries(ctx, s.bucket)
 	if err != nil {
 		return nil, err
 	}
 	s.step = nextStep(s.step, live)
-	s.pages.add(keys, entries, stage != txn.Listing)
-	revs := make([]paxos.Rev, len(keys))
-	for i, e := range entries {
-		if e != nil {
-			revs[i] = e.Rev
+	// Tombstones count too, because only their revs show that a read has reached a member's report.
+	entries, revs := make([]*paxos.Entry, len(r.keys)), make([]paxos.Rev, len(r.keys))
+	for i, result := range r.results {
+		if e := result.Entry; e != nil {
+			entries[i], revs[i] = e, e.Rev
 		}
 	}
+	s.pages.add(r.keys, entries, stage != txn.Listing)
 	return revs, nil
-}
-
-// withTombstones returns the entry of each key, or nil. It reads the keys without a live entry
-// again, because only the rev of a tombstone shows that the read has reached a member's report.
-func (s *backupSource) withTombstones(ctx context.Context, keys []paxos.Key, live []watch.Event) ([]*paxos.Entry, error) {
-	entries := make([]*paxos.Entry, len(keys))
-	var gets errgroup.Group
-	for i, key := range keys {
-		if len(live) > 0 && live[0].Key == key {
-			entries[i], live = live[0].Entry, live[1:]
-			continue
-		}
-		gets.Go(func() error {
-			r, err := s.bucket.GetUncached(ctx, key)
-			entries[i] = r.Entry
-			return err
-		})
-	}
-	return entries, gets.Wait()
 }

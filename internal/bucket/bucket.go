@@ -295,6 +295,16 @@ func TermOf(k paxos.Key) term.Raw {
 	return term.Raw(canonical)
 }
 
+// DecodeKey returns the Go value of a key's term, or nil if it has none.
+func DecodeKey(k paxos.Key) any {
+	_, canonical, _ := splitKey(k)
+	if text := term.Text(canonical); text != "" {
+		return strings.Clone(text) // k may share its memory with other keys
+	}
+	decoded, _ := term.Decode([]byte(canonical))
+	return decoded
+}
+
 // makeKey joins a bucket name and the canonical encoding of a term. The name is length-prefixed, so two buckets never
 // share a key.
 func makeKey(bucket string, canonical []byte) paxos.Key {

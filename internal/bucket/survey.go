@@ -89,7 +89,7 @@ type reading struct {
 }
 
 // undecided returns the positions of the keys without a result.
-func (r reading) undecided() (positions []int) {
+func (r *reading) undecided() (positions []int) {
 	for i := range r.results {
 		if r.results[i].Kind == 0 {
 			positions = append(positions, i)
@@ -100,7 +100,7 @@ func (r reading) undecided() (positions []int) {
 
 // decideWith passes the undecided keys to read, and takes its results, if there are at least that
 // many.
-func (r reading) decideWith(least int, read func([]paxos.Key) []paxos.Result) {
+func (r *reading) decideWith(least int, read func([]paxos.Key) []paxos.Result) {
 	positions := r.undecided()
 	if len(positions) < least {
 		return
@@ -116,7 +116,7 @@ func (r reading) decideWith(least int, read func([]paxos.Key) []paxos.Result) {
 
 // complete decides all keys: from memory, by a survey unless there has been one, and by concurrent
 // gets.
-func (r reading) complete(ctx context.Context, b *Bucket, surveyed bool) error {
+func (r *reading) complete(ctx context.Context, b *Bucket, surveyed bool) error {
 	r.decideWith(1, b.finalResults)
 	if !surveyed {
 		r.decideWith(2, func(keys []paxos.Key) []paxos.Result { return b.surveyKeys(ctx, keys, false) })

@@ -182,7 +182,10 @@ func (r *KeyRecord) Detach() {
 
 // Compare orders positions by slot, then by key.
 func (c Place) Compare(o Place) int {
-	return cmp.Or(cmp.Compare(c.Slot, o.Slot), cmp.Compare(c.Key, o.Key))
+	if c.Slot != o.Slot {
+		return cmp.Compare(c.Slot, o.Slot)
+	}
+	return cmp.Compare(c.Key, o.Key)
 }
 
 // Covers reports whether key, which must belong to the slot, is within the range of s.

@@ -58,7 +58,7 @@ var restarted = []fault{
 		one("lookup.go", "	return paxos.MaxBallot(kept, a.promisedBelow)", "	if a.read(key) == nil {\n		return kept\n	}\n	return paxos.MaxBallot(kept, a.promisedBelow)"),
 		seeds("disk"), "a promise fell"},
 	{"a restart that forgets which keys were promised, and counts them as collected",
-		one("acceptor.go", "Record: a.locate(m.Key).at != 0 || a.hasUnrecordedPromises()", "Record: a.locate(m.Key).at != 0"),
+		one("internal/paxos/acceptor/query.go", "Record: a.locate(m.Key).at != 0 || a.hasUnrecordedPromises()", "Record: a.locate(m.Key).at != 0"),
 		seeds("fast"), "learned what was not chosen"},
 	{"steps let go before their turn",
 		one("commit.go", "	n := c.writing\n", "	n := len(c.held)\n"),

@@ -212,50 +212,6 @@ func (a *Acceptor) setHeld(r *record, h paxos.Held, out *paxos.Output) {
 	}
 }
 
-// report returns the vote of r as it appears in a reply in the epoch of cfg. A vote cast before the
-// configuration's last reset is reported as a copy.
-func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
-	if r == nil {
-		return paxos.Vote{}
-	}
-	v := paxos.Vote{Ballot: r.held.Ballot, Entry: r.held.Entry, Own: isOwn(cfg, r.held)}
-	v.Provisional = a.reportProvisional(now, r)
-	if v.Entry.Live() {
-		v.Tie = a.ties.worst(now, v.Entry.Ties)
-	}
-	return v
-}
-
-// vote is report for a key. Unless withEntry is set, a live entry is omitted, and a packed one is
-// not decoded.
-func (a *Acceptor) vote(now int64, cfg *paxos.Config, key paxos.Key, withEntry bool) paxos.Vote {
-	if at := a.locate(key); at.isPacked() { // no tie of its entry can end
-		held := at.in.held(at.at - 1)
-		if withEntry {
-			held.Entry = at.entry()
-		}
-		return paxos.Vote{Ballot: held.Ballot, Entry: held.Entry, Omitted: !withEntry, Own: isOwn(cfg, held)}
-	}
-	v := a.report(now, cfg, a.read(key))
-	if !withEntry && v.Entry.Live() {
-		v.Entry, v.Omitted = nil, true
-	}
-	return v
-}
-
-// isOwn reports whether the acceptor has cast a vote since the last reset of cfg.
-func isOwn(cfg *paxos.Config, held paxos.Held) bool { return held.Own && held.Epoch >= cfg.Reset.Epoch }
-
-// Answer returns the reply to a query: the acceptor's vote for the key, without a new promise.
-func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Answer {
-	ans := paxos.Answer{Key: m.Key, Round: m.Round, BallotOnly: m.BallotOnly, ForCaller: m.ForCaller, Vote: a.vote(now, cfg, m.Key, !m.BallotOnly),
-		Record: a.locate(m.Key).at != 0 || a.hasUnrecordedPromises(), Promised: a.Promised(m.Key)}
-	if ans.Vote.Entry == nil && !ans.Vote.Omitted {
-		ans.Floor = ans.Promised
-	}
-	return ans
-}
-
 // collect deletes the tombstone accepted at m.Ballot, unless a higher ballot is promised: the round of that
 // ballot may have seen this tombstone, and an older one on another member. The slot's floor takes over the
 // promise, so that delayed messages with lower ballots are still rejected.

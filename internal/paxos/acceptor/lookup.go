@@ -23,14 +23,6 @@ type location struct {
 // isPacked reports whether the key has a packed record.
 func (l *location) isPacked() bool { return l.at != 0 && l.at&isOpen == 0 }
 
-// entry decodes the entry of a packed record. It allocates less than a copy of the whole record.
-func (l *location) entry() *paxos.Entry {
-	var r record
-	e := new(paxos.Entry)
-	e.Value = paxos.Value(l.in.readTo(l.at-1, &r, e))
-	return e
-}
-
 // slot is the state shared by all keys of a hash slot.
 type slot struct {
 	// floor is the promise of every key without a record.

@@ -260,10 +260,17 @@ func (d *rowReader) lineage() *paxos.Lineage {
 // rev returns the rev of the entry in the row at place.
 func (s *rows) rev(place uint32) paxos.Rev { return s.reader(place).rev }
 
-// held returns the vote of the row at place, without its entry.
-func (s *rows) held(place uint32) paxos.Held {
-	d := s.reader(place)
-	return d.held()
+// held returns the vote of the row at place, with or without its entry. It allocates less than
+// read.
+func (s *rows) held(place uint32, withEntry bool) paxos.Held {
+	if !withEntry {
+		d := s.reader(place)
+		return d.held()
+	}
+	var r record
+	e := new(paxos.Entry)
+	e.Value = paxos.Value(s.readTo(place, &r, e))
+	return r.held
 }
 
 // ballots returns the promise and the vote's ballot of the row at place.

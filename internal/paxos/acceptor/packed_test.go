@@ -70,7 +70,7 @@ func TestRowsKeepEveryField(t *testing.T) {
 	for place, x := range want {
 		promised, held := written.ballots(place)
 		require.Equal(t, [...]paxos.Ballot{x.promised, x.held.Ballot, x.held.Entry.Rev}, [...]paxos.Ballot{promised, held, written.rev(place)})
-		require.Equal(t, paxos.Held{Ballot: x.held.Ballot, Epoch: x.held.Epoch, Own: x.held.Own}, written.held(place))
+		require.Equal(t, paxos.Held{Ballot: x.held.Ballot, Epoch: x.held.Epoch, Own: x.held.Own}, written.held(place, false))
 		copied, ok := compacted.add(written.encoded(place))
 		require.True(t, ok)
 		require.Equal(t, x, compacted.read(copied))

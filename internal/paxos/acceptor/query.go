@@ -1,0 +1,79 @@
+package acceptor
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// This file reports votes, and replies to the queries, which promise nothing.
+
+// report returns the vote of r as it appears in a reply in the epoch of cfg. A vote cast before the
+// configuration's last reset is reported as a copy.
+func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
+	if r == nil {
+		return paxos.Vote{}
+	}
+	v := paxos.Vote{Ballot: r.held.Ballot, Entry: r.held.Entry, Own: isOwn(cfg, r.held)}
+	v.Provisional = a.reportProvisional(now, r)
+	if v.Entry.Live() {
+		v.Tie = a.ties.worst(now, v.Entry.Ties)
+	}
+	return v
+}
+
+// vote is report for a key. Unless withEntry is set, a live entry is omitted, and a packed one is
+// not decoded.
+func (a *Acceptor) vote(now int64, cfg *paxos.Config, key paxos.Key, withEntry bool) paxos.Vote {
+	if at := a.locate(key); at.isPacked() { // no tie of its entry can end
+		held := at.in.held(at.at-1, withEntry)
+		return paxos.Vote{Ballot: held.Ballot, Entry: held.Entry, Omitted: !withEntry, Own: isOwn(cfg, held)}
+	}
+	v := a.report(now, cfg, a.read(key))
+	if !withEntry && v.Entry.Live() {
+		v.Entry, v.Omitted = nil, true
+	}
+	return v
+}
+
+// isOwn reports whether the acceptor has cast a vote since the last reset of cfg.
+func isOwn(cfg *paxos.Config, held paxos.Held) bool { return held.Own && held.Epoch >= cfg.Reset.Epoch }
+
+// Answer returns the reply to a query: the acceptor's vote for the key, without a new promise.
+func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Answer {
+	ans := paxos.Answer{Key: m.Key, Round: m.Round, BallotOnly: m.BallotOnly, ForCaller: m.ForCaller, Vote: a.vote(now, cfg, m.Key, !m.BallotOnly),
+		Record: a.locate(m.Key).at != 0 || a.hasUnrecordedPromises(), Promised: a.Promised(m.Key)}
+	ans.Floor = a.floor(m.Key, &ans.Vote)
+	return ans
+}
+
+// floor returns paxos.Answer.Floor for a key with the vote v.
+func (a *Acceptor) floor(key paxos.Key, v *paxos.Vote) paxos.Ballot {
+	if v.Entry != nil || v.Omitted {
+		return paxos.Ballot{}
+	}
+	return a.Promised(key)
+}
+
+// Survey returns the reply to a survey: a summary of the Answer for each key.
+func (a *Acceptor) Survey(now int64, cfg *paxos.Config, q paxos.Survey) paxos.Surveyed {
+	reply, keys := paxos.Surveyed{Round: q.Round}, q.Keys
+	if q.IsRange() {
+		reply.Range = a.Range(q.Range)
+		keys = reply.Range.Keys
+	}
+	room := 0
+	if q.WithEntries {
+		room = paxos.MaxSurveyBytes
+	}
+	reply.Votes = make([]paxos.BriefVote, len(keys))
+	var answer paxos.Answer // only what Brief reads
+	for i, key := range keys {
+		answer.Vote = a.vote(now, cfg, key, room > 0)
+		answer.Floor = a.floor(key, &answer.Vote)
+		vote := answer.Brief()
+		if weight := vote.Entry.Weight(); weight <= room {
+			room -= weight
+		} else {
+			vote.Entry = nil
+		}
+		reply.Votes[i] = vote
+	}
+	return reply
+}
