@@ -16,7 +16,18 @@ import (
 // Known returns the newest live entry of a key that this node has learned, or nil, and whether it
 // is final (can never change). Any other entry may be outdated. It returns nil once the store has
 // stopped.
-func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) {
+func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) { return b.known(key, true) }
+
+// final returns the final entry of a key, or nil. Unlike Known, it decodes no mutable entry.
+func (b *Bucket) final(key paxos.Key) *paxos.Entry {
+	if e, final := b.known(key, false); final {
+		return e
+	}
+	return nil
+}
+
+// known is Known, with or without the entry that the acceptor remembers.
+func (b *Bucket) known(key paxos.Key, withRemembered bool) (e *paxos.Entry, final bool) {
 	if b.store.Err() != nil {
 		return nil, false
 	}
@@ -26,7 +37,7 @@ func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) {
 	x := paxos.Learned{Key: key}
 	b.store.View(func(v machine.View) {
 		x.Entry, x.Cluster = v.Final(key), v.Config().Cluster
-		if x.Entry == nil && !b.stopped.Load() {
+		if x.Entry == nil && withRemembered && !b.stopped.Load() {
 			e = later(e, v.Remembered(key))
 		}
 	})
@@ -43,18 +54,6 @@ func later(x, y *paxos.Entry) *paxos.Entry {
 		return y
 	}
 	return x
-}
-
-// final returns the final entry of a key, or nil. Unlike Known, it rarely takes the node's lock for
-// another key.
-func (b *Bucket) final(key paxos.Key) *paxos.Entry {
-	if !b.store.finals.mayHave(key) {
-		return b.cachedFinal(key)
-	}
-	if e, final := b.Known(key); final {
-		return e
-	}
-	return nil
 }
 
 // cachedFinal is final without the node's lock. It misses an entry that has not been read yet.

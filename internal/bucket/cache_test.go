@@ -10,7 +10,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -67,18 +66,6 @@ func TestKnownIsTheLaterOfCacheAndAcceptor(t *testing.T) {
 		require.Equal(t, c.want, known)
 		require.False(t, final)
 	}
-}
-
-// The node's lock is held for whole batches. A read that waited for it would miss the next batch.
-func TestReadOfMutableKeyBeginsWithoutNodeLock(t *testing.T) {
-	t.Parallel()
-	host := buckettest.Alone(t, driver.Options{})
-	key, _ := putMutableKey(t, host.Bucket)
-	found := make(chan *paxos.Entry, 1)
-	host.View(func(machine.View) {
-		go func() { found <- bucket.FinalOf(host.Bucket, key) }()
-		require.Nil(t, expect.Receive(t, "the lookup returns", found))
-	})
 }
 
 func TestFirstReadOfPermanentKeyNeedsNoOperation(t *testing.T) {

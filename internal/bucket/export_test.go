@@ -26,7 +26,6 @@ var (
 	CountNoVotes   = countNoVotes
 	ErasureCause   = (*Store).erasureCause
 	Deregister     = (*Store).deregister
-	FinalOf        = (*Bucket).final
 	Gone           = (*Bucket).isGone
 )
 

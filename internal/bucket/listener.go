@@ -18,9 +18,6 @@ func (x listener) Learned(entries []paxos.Learned) {
 	var b *Bucket // the bucket of the previous key, and probably of the next
 	for _, l := range entries {
 		x.store.txns.Learned(l.Key, l.Entry.Rev)
-		if l.Final {
-			x.store.finals.add(l.Key)
-		}
 		if l.Entry.IsIntent() { // stale reads, updates and the status page use the cache and the history
 			continue
 		}

@@ -32,10 +32,8 @@ type Store struct {
 
 	txns    *txn.Node
 	history history
-	// finals saves most reads of other keys a lookup in the acceptor.
-	finals finalFilter
-	drains drains
-	pauses pauseDetector
+	drains  drains
+	pauses  pauseDetector
 	// Gate admits the requests of clients until the node stops.
 	Gate Gate
 	stop stopState
