@@ -34,10 +34,10 @@ var epochs = []fault{
 		one("statemerge.go", "- m.cfg.Quorum() + 1\n", "- m.cfg.Quorum()\n"),
 		search("replace"), "VIOLATION: "},
 	{"a merged copy counted as a vote",
-		one("acceptor.go", "held.Own && held.Epoch >= cfg.Reset.Epoch", "held.Epoch > 0"),
+		one("internal/paxos/acceptor/query.go", "held.Own && held.Epoch >= cfg.Reset.Epoch", "held.Epoch > 0"),
 		search("replace"), "VIOLATION: answer"},
 	{"a vote from before a change of size counted",
-		one("acceptor.go", "held.Own && held.Epoch >= cfg.Reset.Epoch", "held.Own"),
+		one("internal/paxos/acceptor/query.go", "held.Own && held.Epoch >= cfg.Reset.Epoch", "held.Own"),
 		search("any-2"), "VIOLATION: answer"},
 	{"a snapshot before the epoch is adopted",
 		[]edit{
