@@ -10,6 +10,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
@@ -56,7 +57,7 @@ var planted = map[string]struct {
 		[]overlay.Edit{{File: "internal/bucket/swap.go", Old: ", Earlier: q.Earlier}", New: "}"}},
 		[]string{"-faults=oneway"}, deniedWrite},
 	"an update that is repeated after an indeterminate swap": {
-		[]overlay.Edit{{File: "internal/bucket/update.go", Old: "		a, err := b.replace(ctx, cur, next)\n", New: `		attempt, cancel := context.WithTimeout(ctx, maxTurnTime/2) // 100 ms
+		[]overlay.Edit{{File: "internal/bucket/update.go", Old: "		a, err := b.replace(ctx, cur, next)\n", New: `		attempt, cancel := context.WithTimeout(ctx, maxPermitTime/2) // 100 ms
 		a, err := b.replace(attempt, cur, next)
 		if cancel(); errors.Is(err, status.ErrIndeterminate) && ctx.Err() == nil {
 			cur, current = nil, false
@@ -154,5 +155,13 @@ func TestMutantEditsMatchSource(t *testing.T) {
 	for name, p := range planted {
 		_, err := overlay.Write(t.TempDir(), "../..", slices.Concat(hooks.Edits, p.edits))
 		require.NoError(t, err, name)
+	}
+}
+
+// Only the nightly search runs the mutants, so it would be the first to compile them.
+func TestMutantsCompile(t *testing.T) {
+	parts.Long(t)
+	for name, p := range planted {
+		assert.NoError(t, overlay.Compile(t.TempDir(), "../..", p.edits), name)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
@@ -153,5 +154,13 @@ func TestMutantEditsMatchSource(t *testing.T) {
 	for name, m := range mutants {
 		_, err := overlay.Write(t.TempDir(), repo.Path("."), m.edits)
 		require.NoError(t, err, name)
+	}
+}
+
+// Only the nightly search runs the mutants, so it would be the first to compile them.
+func TestMutantsCompile(t *testing.T) {
+	parts.Long(t)
+	for name, m := range mutants {
+		assert.NoError(t, overlay.Compile(t.TempDir(), repo.Path("."), m.edits), name)
 	}
 }
