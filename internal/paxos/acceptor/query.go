@@ -39,17 +39,14 @@ func isOwn(cfg *paxos.Config, held paxos.Held) bool { return held.Own && held.Ep
 func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Answer {
 	ans := paxos.Answer{Key: m.Key, Round: m.Round, BallotOnly: m.BallotOnly, ForCaller: m.ForCaller, Vote: a.vote(now, cfg, m.Key, !m.BallotOnly),
 		Record: a.locate(m.Key).at != 0 || a.hasUnrecordedPromises(), Promised: a.Promised(m.Key)}
-	ans.Floor = a.floor(m.Key, &ans.Vote)
+	if isEmpty(&ans.Vote) {
+		ans.Floor = ans.Promised
+	}
 	return ans
 }
 
-// floor returns paxos.Answer.Floor for a key with the vote v.
-func (a *Acceptor) floor(key paxos.Key, v *paxos.Vote) paxos.Ballot {
-	if v.Entry != nil || v.Omitted {
-		return paxos.Ballot{}
-	}
-	return a.Promised(key)
-}
+// isEmpty reports whether a vote is for no entry. Its answer then has the promise as its floor.
+func isEmpty(v *paxos.Vote) bool { return v.Entry == nil && !v.Omitted }
 
 // Survey returns the reply to a survey: a summary of the Answer for each key.
 func (a *Acceptor) Survey(now int64, cfg *paxos.Config, q paxos.Survey) paxos.Surveyed {
@@ -63,10 +60,11 @@ func (a *Acceptor) Survey(now int64, cfg *paxos.Config, q paxos.Survey) paxos.Su
 		room = paxos.MaxSurveyBytes
 	}
 	reply.Votes = make([]paxos.BriefVote, len(keys))
-	var answer paxos.Answer // only what Brief reads
 	for i, key := range keys {
-		answer.Vote = a.vote(now, cfg, key, room > 0)
-		answer.Floor = a.floor(key, &answer.Vote)
+		answer := paxos.Answer{Vote: a.vote(now, cfg, key, room > 0)} // only what Brief reads
+		if isEmpty(&answer.Vote) {
+			answer.Floor = a.Promised(key)
+		}
 		vote := answer.Brief()
 		if weight := vote.Entry.Weight(); weight <= room {
 			room -= weight
