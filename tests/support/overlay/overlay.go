@@ -96,7 +96,7 @@ func Read(list string) (edited map[string]string, err error) {
 }
 
 // Compile applies edits, and compiles the packages of dir whose Go files they change. It links no
-// program, so it finds an edit that does not compile in about a second.
+// program.
 func Compile(temp, dir string, edits []Edit) error {
 	list, err := Write(temp, dir, edits)
 	if err != nil {
