@@ -60,6 +60,7 @@ func TestNowIsTheTimeOfAQuorum(t *testing.T) {
 	type members = map[string]member
 	for name, x := range map[string]struct {
 		size    int
+		vacant  int
 		spare   bool
 		old     members // sampled a minute ago
 		members members
@@ -78,10 +79,15 @@ func TestNowIsTheTimeOfAQuorum(t *testing.T) {
 		"slow, and no node has read one": {size: 3, members: members{"m1": {ahead: hour}}, want: hour},
 		"the others have been set":       {size: 3, old: members{"m1": {}, "m2": {}}, members: members{"m1": {ahead: hour}, "m2": {ahead: hour}}, want: hour},
 		"five, two are fast":             {size: 5, members: members{"m1": {ahead: hour}, "m2": {ahead: hour}, "m3": {delay: 20 * time.Millisecond}, "m4": {}}},
+		"growing, and another is slow":   {size: 4, vacant: 1, members: members{"m1": {ahead: -hour}, "m2": {}}},
+		"growing, and this one is slow":  {size: 4, vacant: 1, members: members{"m1": {ahead: hour}, "m2": {ahead: hour}}, want: hour},
+		"growing, and another is fast":   {size: 4, vacant: 1, members: members{"m1": {ahead: hour}, "m2": {}}},
+		"two of three seats, one slow":   {size: 3, vacant: 1, members: members{"m1": {ahead: -hour}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			e, _ := newEstimator(x.size)
+			e, _ := newEstimator(x.size - x.vacant)
+			e.config.Membership().Size = x.size
 			if x.spare {
 				e.config.Name = "spare"
 			}

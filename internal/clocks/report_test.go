@@ -23,7 +23,8 @@ func TestReportedQuorumTime(t *testing.T) {
 		"this one is slow":    {3, 3, []int64{50, 40}, 40},
 		"this one is fast":    {3, 3, []int64{-50, -40}, -40},
 		"one unread":          {3, 3, []int64{50}, 50},
-		"fewer than a quorum": {5, 2, []int64{-50}, -50},
+		"fewer than a quorum": {5, 2, []int64{-50}, 0},
+		"a vacant seat":       {4, 3, []int64{-50, 0}, 0},
 	} {
 		r := status.Report{Node: "m0", Now: now, Size: c.size}
 		for i := range c.seats {
