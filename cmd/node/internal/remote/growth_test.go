@@ -1,12 +1,15 @@
 package remote
 
 import (
+	"context"
 	"testing"
 	"time"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 func TestLeaseOutlastsGrowthFromOne(t *testing.T) {
@@ -33,4 +36,44 @@ func TestLeaseOutlastsGrowthFromOne(t *testing.T) {
 		l.record(step.pong)
 		require.Equal(t, at(step.from).Add(leaseTime), l.expiry(), step.what)
 	}
+}
+
+func TestLeaseTrustsNodeWithoutSeatOnlyWithCompletedGrowth(t *testing.T) {
+	merging, foreign := viewOf(2, 3, "a b c"), viewOf(2, 3, "a b c")
+	merging.Quorum, foreign.Cluster = false, "other"
+	for name, c := range map[string]struct {
+		report status.Report
+		size   int
+	}{
+		"a completed growth":                  {viewOf(2, 3, "a b c"), 3},
+		"the first member may still be alone": {merging, 1},
+		"another cluster":                     {foreign, 1},
+	} {
+		l := lease{view: viewOf(1, 1, "a"), pinged: map[string]time.Time{}}
+		l.record(pong{node: "b", quorum: true, report: &c.report})
+		require.Equal(t, c.size, l.view.Size, name)
+	}
+}
+
+// The first member may stop between the growth and the next ping.
+func TestGuardOfClusterOfOneRequestsReportsFromSpares(t *testing.T) {
+	t.Parallel()
+	grown := viewOf(2, 3, "a b c")
+	grown.Node = "b"
+	c := clusterOfFakes(t, func(message etf.Term) etf.Term {
+		if message == etf.Atom("report") {
+			return grown
+		}
+		return true
+	})
+	g := &Guard{lock: c.NewLock("k", nil), pongs: make(chan pong)}
+	g.view.Store(new(viewOf(1, 1, "a")))
+	ctx, cancel := context.WithCancel(t.Context())
+	defer g.probes.Wait()
+	defer cancel()
+	g.probes.Go(func() { g.probe(ctx, c.Nodes[0]) })
+
+	p := expect.Receive(t, "the reply of the spare", g.pongs)
+	require.NotNil(t, p.report)
+	require.Equal(t, grown.Seats, p.report.Seats)
 }

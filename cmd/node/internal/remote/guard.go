@@ -49,7 +49,7 @@ type lease struct {
 // record applies the reply of a node. While a cluster grows from one, no node has a quorum, so the replies of that epoch
 // count without one.
 func (l *lease) record(p pong) {
-	if p.report != nil {
+	if p.report != nil && l.trusts(p.node, *p.report) {
 		l.observe(*p.report)
 	}
 	if p.quorum || l.grown && p.report != nil && l.isCurrent(*p.report) {
@@ -57,13 +57,21 @@ func (l *lease) record(p pong) {
 	}
 }
 
+// trusts reports whether the report r of a node may change the view. Of a node without a seat, only
+// a completed growth from one counts, because the first member may have stopped since. The new
+// members have a quorum only after that member has adopted the growth.
+func (l *lease) trusts(node string, r status.Report) bool {
+	_, seated := l.view.Seat(node)
+	return seated || r.Quorum && l.reportsGrowth(r)
+}
+
 // isCurrent reports whether r is of the same epoch as the view.
 func (l *lease) isCurrent(r status.Report) bool {
 	return r.Cluster == l.view.Cluster && r.Epoch == l.view.Epoch
 }
 
-// observe adopts the membership in r, unless r is stale or comes from a node without a quorum. A growth from one is
-// reported by the first member, which then no longer erases keys by itself.
+// observe adopts the membership in r, unless r is stale or comes from a node without a quorum. The first member reports
+// a growth from one also without a quorum, and then no longer erases keys by itself.
 func (l *lease) observe(r status.Report) {
 	switch {
 	case l.reportsGrowth(r):
@@ -238,7 +246,8 @@ func (g *Guard) probeAll(ctx context.Context, probes map[string]context.CancelFu
 }
 
 func (g *Guard) isMember(node string) bool {
-	return slices.ContainsFunc(g.view.Load().Seats, func(s status.Seat) bool { return s.Node == node })
+	_, seated := g.view.Load().Seat(node)
+	return seated
 }
 
 // probe keeps node connected, pings it, and sends each reply to g.pongs.
@@ -262,14 +271,17 @@ func (g *Guard) probe(ctx context.Context, node string) {
 		}
 		p.quorum = quorum
 		// A report makes the node count its keys, so request one only when the membership may have changed.
-		if g.isMember(node) {
+		if g.isMember(node) || alone && quorum {
 			nodes, _ := request.ValueOf[any](g.ask(ctx, node, request.NodesAndSizeCall()))
 			if !quorum || !SameTerm(nodes, known) || g.degraded.Load() && time.Since(reported) > sparePingInterval {
 				r, err := request.ReportOf(g.ask(ctx, node, request.ReportCall()))
 				if err != nil {
 					continue
 				}
-				p.report, known, reported = &r, nodes, time.Now()
+				p.report = &r
+				if r.Quorum { // the lease may ignore any other
+					known, reported = nodes, time.Now()
+				}
 			}
 		}
 		select {
