@@ -12,13 +12,18 @@ import (
 
 // MarkIndexStale makes a host rebuild the index of a kind from the records. A state that is already
 // stale gets a new rev, because a repair in progress may have missed the latest records. c.Timeout
-// applies to each attempt.
+// applies to each attempt. A second mark is harmless, so it repeats one whose outcome is unknown, as
+// when a resize cancels it and a host changes the state meanwhile.
 //
 // It does not use Set, which nodes up to release 0.3 lack.
 func (c *Cluster) MarkIndexStale(ctx context.Context, kind etf.Atom) error {
-	for {
+	for unknown := 0; ; {
 		_, err := RetryUnchanged(ctx, func() (request.Entry, error) { return c.tryMarkStale(ctx, entitykey.IndexKey(kind)) })
-		if !isConflict(err) {
+		switch {
+		case isConflict(err):
+		case isUnknown(err) && unknown+1 < maxWriteAttempts && ctx.Err() == nil:
+			unknown++
+		default:
 			return err
 		}
 	}
