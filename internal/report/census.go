@@ -14,23 +14,16 @@ import (
 const (
 	// censusMaxAge is the age at which the next report starts a new census.
 	censusMaxAge = 10 * time.Second
-	// idleCensusMaxAge replaces it while the acceptor appears unchanged. The status page, probes
+	// idleCensusMaxAge replaces it while the acceptor is unchanged. The status page, probes
 	// and scrapes request reports all the time, and must not keep an idle node scanning its keys.
 	idleCensusMaxAge = 30 * time.Minute
 )
 
-// acceptorMark changes with almost every write. It misses only one that has a lower ballot than an
-// earlier write, and leaves all counts equal.
-type acceptorMark struct {
-	counter                   uint64
-	records, tombstones, ties int
-}
+// acceptorMark changes with every write, and with no read: hosts of entities poll all the time.
+type acceptorMark uint64
 
 func markOf(s *bucket.Store) (m acceptorMark) {
-	s.View(func(v machine.View) {
-		m.counter = v.Counter()
-		m.records, m.tombstones, m.ties = v.Held()
-	})
+	s.View(func(v machine.View) { m = acceptorMark(v.Applied()) })
 	return m
 }
 

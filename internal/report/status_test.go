@@ -127,7 +127,9 @@ func TestCensusIsRepeatedOnlyAfterAWrite(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, c.isOutdated(markOf(h.Store)))
 		c.mark = markOf(h.Store)
-		require.False(t, c.isOutdated(markOf(h.Store)))
+		_, err = bucket.Read(t.Context(), h.Bucket, bucket.Query{Key: "a"})
+		require.NoError(t, err)
+		require.False(t, c.isOutdated(markOf(h.Store)), "after a read")
 	}
 }
 

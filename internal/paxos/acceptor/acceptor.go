@@ -45,6 +45,8 @@ type Acceptor struct {
 	// indexes serve listings by prefix: see index.go.
 	indexes indexes
 	counter *paxos.Counter
+	// applied is the number of writes that this incarnation has applied.
+	applied uint64
 	// reserved is the ballot counter below which a promise needs no write. promisedBelow is the minimum
 	// promise for every key: see PromiseBelow.
 	reserved      uint64
@@ -303,6 +305,7 @@ func (a *Acceptor) change(w paxos.Write, out *paxos.Output) {
 
 // apply applies a write to the in-memory state.
 func (a *Acceptor) apply(w paxos.Write, out *paxos.Output) {
+	a.applied++
 	a.counter.Observe(w.Record.Promised)
 	switch w.Kind {
 	case paxos.WritePromise:

@@ -174,7 +174,7 @@ func (a *Acceptor) wipe(out *paxos.Output) {
 	}
 	next := NewAcceptor(a.self)
 	next.counter, next.suspicion, next.changes = a.counter, a.suspicion, a.changes.restarted()
-	next.maxRecent = a.maxRecent
+	next.maxRecent, next.applied = a.maxRecent, a.applied
 	next.ties.nodes, next.ties.everConnected, next.ties.ahead = a.ties.nodes, a.ties.everConnected, a.ties.ahead
 	*a = *next
 }
@@ -194,6 +194,10 @@ func (a *Acceptor) Len() int {
 func (a *Acceptor) Held() (records, tombstones, ties int) {
 	return a.Len() - len(a.promises.all), len(a.tombstones.all), a.ties.watched.n
 }
+
+// Applied returns the number of writes that this incarnation has applied. The records are the same
+// for as long as it is.
+func (a *Acceptor) Applied() uint64 { return a.applied }
 
 // Overhead returns the number of records that have only a promise, and the size of the change log in bytes.
 func (a *Acceptor) Overhead() (promises, changes int) {

@@ -138,6 +138,9 @@ func (v View) Intents() map[paxos.Key]*paxos.Entry { return v.node.Acceptor.Inte
 // Held returns the number of records, tombstones and ties in the local acceptor.
 func (v View) Held() (records, tombstones, ties int) { return v.node.Acceptor.Held() }
 
+// Applied returns the number of writes that the local acceptor has applied.
+func (v View) Applied() uint64 { return v.node.Acceptor.Applied() }
+
 // Overhead returns the number of records that hold only a promise, and the size of the change log in bytes.
 func (v View) Overhead() (promises, changes int) { return v.node.Acceptor.Overhead() }
 
