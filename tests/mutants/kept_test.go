@@ -43,7 +43,7 @@ var forgotten = []fault{
 // restarted are faults of nodes that keep what they hold on disk.
 var restarted = []fault{
 	{"an answer before the write behind it is durable",
-		one("commit.go", "	c.renew(out)\n	return false\n", "	return true\n"),
+		one("commit.go", "	*out = paxos.Output{Monitors: out.Monitors}\n	return false\n", "	return true\n"),
 		seeds("disk"), "seed "},
 	{"an answer that overtakes a write that it speaks of",
 		one("commit.go", "	if len(out.Writes) == 0 && c.Durable(slot) {\n", "	if len(out.Writes) == 0 {\n"),

@@ -3,7 +3,6 @@ package machine
 import (
 	"slices"
 
-	"github.com/paxoskv/paxoskv/internal/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
@@ -23,26 +22,7 @@ type Commits struct {
 	// last held step for each hash slot and, at index Slots, of the last one with a write that belongs to no slot.
 	released  uint64
 	lastWrite [paxos.Slots + 1]uint64
-	// ended is the last result of End. Begin moves its memory to free, from which Add supplies the
-	// next steps.
-	ended []paxos.Output
-	free  []stepMemory
 }
-
-// stepMemory has the empty slices of a released step.
-type stepMemory struct {
-	writes   []paxos.Write
-	messages []paxos.Envelope
-	learned  []paxos.Learned
-}
-
-const (
-	// maxFreeSteps is the number of released steps whose memory is kept.
-	maxFreeSteps = 1024
-	// maxFreeItems is the total capacity of the slices of such a step. A step for one key needs no
-	// more.
-	maxFreeItems = 8
-)
 
 // Durable reports whether all writes that affect a hash slot are durable. For Slots it covers all writes.
 func (c *Commits) Durable(slot int) bool {
@@ -66,30 +46,8 @@ func (c *Commits) Add(slot int, out *paxos.Output) bool {
 		c.lastWrite[slotOfWrite(&held.Writes[i])] = c.released + uint64(len(c.held))
 	}
 	c.weight += held.Weight()
-	c.renew(out)
-	return false
-}
-
-// renew empties the output of a held step except for its monitor changes, and gives it the memory
-// of a released one.
-func (c *Commits) renew(out *paxos.Output) {
 	*out = paxos.Output{Monitors: out.Monitors}
-	if last := len(c.free) - 1; last >= 0 {
-		m := c.free[last]
-		out.Writes, out.Messages, out.Learned = m.writes, m.messages, m.learned
-		c.free = slices.Delete(c.free, last, last+1)
-	}
-}
-
-// recycle frees the memory of the outputs that End has returned.
-func (c *Commits) recycle() {
-	for i := range c.ended {
-		o := &c.ended[i]
-		if len(c.free) < maxFreeSteps && cap(o.Writes)+cap(o.Messages)+cap(o.Learned) <= maxFreeItems {
-			c.free = append(c.free, stepMemory{containers.Recycle(o.Writes), containers.Recycle(o.Messages), containers.Recycle(o.Learned)})
-		}
-	}
-	c.ended = containers.Recycle(c.ended)
+	return false
 }
 
 // Begin returns the next batch of writes, which the caller must make durable atomically. It returns nil if nothing
@@ -98,12 +56,8 @@ func (c *Commits) Begin() []paxos.Write {
 	if c.writing > 0 {
 		return nil
 	}
-	c.recycle()
 	c.writing = len(c.held)
-	if c.writing == 0 {
-		return nil
-	}
-	ws := make([]paxos.Write, 0, c.writing) // most steps have one write
+	var ws []paxos.Write
 	for i := range c.held {
 		ws = append(ws, c.held[i].Writes...)
 	}
@@ -111,19 +65,17 @@ func (c *Commits) Begin() []paxos.Write {
 }
 
 // End records that the batch from Begin is durable, and returns the outputs that may be carried out now, in order.
-// They are valid until the next call of Begin.
 func (c *Commits) End() []paxos.Output {
 	n := c.writing
 	for n < len(c.held) && len(c.held[n].Writes) == 0 {
 		n++
 	}
-	c.ended, c.held = c.held[:n], append(c.ended[:0], c.held[n:]...)
-	clear(c.ended[n:][:len(c.held)])
-	for i := range c.ended {
-		c.weight -= c.ended[i].Weight()
+	out := c.held[:n]
+	for i := range out {
+		c.weight -= out[i].Weight()
 	}
-	c.writing, c.released = 0, c.released+uint64(n)
-	return c.ended
+	c.held, c.writing, c.released = slices.Clone(c.held[n:]), 0, c.released+uint64(n)
+	return out
 }
 
 // slotOfWrite returns the hash slot that a write affects, or Slots if it is not limited to one.

@@ -24,20 +24,3 @@ func TestRepliesOfOneSlotKeepTheirOrder(t *testing.T) {
 	require.Len(t, c.End(), 3)
 	require.True(t, c.Add(paxos.SlotOf("a"), &paxos.Output{}))
 }
-
-// A batch allocates the slice of its writes, and nothing per step.
-func TestHeldStepsReuseMemory(t *testing.T) {
-	var c Commits
-	var step paxos.Output
-	allocations := testing.AllocsPerRun(10, func() {
-		for range 100 {
-			step.Writes = append(step.Writes, paxos.Write{Kind: paxos.WriteDrop, Record: paxos.KeyRecord{Key: "a"}})
-			step.Messages = append(step.Messages, paxos.Envelope{})
-			c.Add(paxos.SlotOf("a"), &step)
-		}
-		c.Begin()
-		c.End()
-		c.Begin()
-	})
-	require.LessOrEqual(t, allocations, 2.0)
-}
