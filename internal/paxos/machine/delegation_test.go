@@ -19,7 +19,7 @@ func TestDelegatedErasuresAreRecheckedInBoundedSteps(t *testing.T) {
 	}
 	x := &e.b.eraser
 	e.Input(e.b, func(out *paxos.Output) { e.b.PeerDown(e.Now, "a", out) }) // and c does not notice
-	for more := true; more || !x.ready.empty(); e.settle() {
+	for more := true; more || x.ready.Len() > 0; e.settle() {
 		e.Input(e.b, func(out *paxos.Output) { more = e.b.Sweep(e.Now, out) })
 	}
 	require.Greater(t, x.deferred.Len(), maxExaminedPerInput)

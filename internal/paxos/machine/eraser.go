@@ -13,8 +13,7 @@ import (
 // key's coordinator. The other members check the entry again after a delay.
 type eraser struct {
 	// ready are the batches to process now, and deferred are those that wait for their recheck.
-	ready    erasureOrder
-	deferred containers.Queue[*erasureBatch]
+	ready, deferred containers.Queue[*erasureBatch]
 	// delegated is the number of deferred entries that other nodes should erase. The first reassign batches of
 	// deferred are processed again at once as a first pass, because a peer disconnected and its share needs a new
 	// coordinator.
@@ -29,8 +28,9 @@ type eraser struct {
 // erasureBatch has the entries of one tie that is suspect or gone.
 type erasureBatch struct {
 	acceptor.Erasure
-	// delegated is the number of keys left to other nodes or to a local candidate.
-	delegated int
+	// next is the index of the next key. delegated is the number of keys left to other nodes or to a local
+	// candidate.
+	next, delegated int
 	// recheck marks the second pass, in which this node erases whatever remains. due is its monotonic start time.
 	recheck bool
 	due     int64
@@ -64,21 +64,24 @@ func (n *Node) erasureLimit() int {
 
 // mayErase reports whether an erasure is queued and may start.
 func (n *Node) mayErase() bool {
-	return !n.eraser.ready.empty() && n.proposer.MayErase(n.erasureLimit())
+	return !n.eraser.ready.Empty() && n.proposer.MayErase(n.erasureLimit())
 }
 
 // eraseNext starts the next erasure, and reports false if none can start now.
 func (n *Node) eraseNext(out *paxos.Output) bool {
 	for _, e := range n.Acceptor.TakeErasures() {
-		n.eraser.ready.push(&erasureBatch{Erasure: e})
+		n.eraser.ready.Push(&erasureBatch{Erasure: e})
 	}
 	for x := &n.eraser; x.examined < maxExaminedPerInput && n.mayErase(); {
-		l, key, finished := x.ready.next()
-		x.examined++
-		if finished {
-			n.scheduleRecheck(l)
+		l := *x.ready.First()
+		if l.next == len(l.Keys) {
+			x.examined++
+			n.scheduleRecheck(x.ready.Pop())
 			continue
 		}
+		key := l.Keys[l.next]
+		l.next++
+		x.examined++
 		if !l.recheck && !n.startsErasure(&l.Erasure, key) { // before the record lookup, which is slower
 			l.delegated++
 			continue
@@ -128,9 +131,9 @@ func (n *Node) recheckErasures() {
 		l := x.deferred.Pop()
 		x.delegated -= l.delegated
 		l.RefreshKeys()
-		l.delegated, l.recheck = 0, x.reassign == 0
+		l.next, l.delegated, l.recheck = 0, 0, x.reassign == 0
 		x.reassign = max(x.reassign-1, 0)
-		x.ready.push(l)
+		x.ready.Push(l)
 	}
 }
 

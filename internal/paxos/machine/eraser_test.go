@@ -2,13 +2,11 @@ package machine
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
 // ending is a cluster with keys that are tied to processes of a.
@@ -143,46 +141,4 @@ func TestSurvivorsShareErasuresDuringPuts(t *testing.T) {
 			require.Fail(t, "some are left", "%d erasures run", e.b.Erasing())
 		})
 	}
-}
-
-// The keys of different ties are interleaved, and one tie has more keys than the acceptor sorts.
-func TestErasuresStartInKeyOrder(t *testing.T) {
-	const keys = 3000
-	e := newEnding(t)
-	for i := range keys {
-		e.put(e.a, paxos.Key(fmt.Sprint("k", i)), process(min(i%4, 2)))
-	}
-	var started []paxos.Key
-	e.lose = func(m paxos.Envelope) bool {
-		if prepare, ok := m.Body.(paxos.Prepare); ok && m.To.Name == "b" {
-			started = append(started, prepare.Key)
-		}
-		return false
-	}
-	e.gone(e.a, process(0), process(1), process(2))
-	e.settle()
-	require.Equal(t, keys, len(started))
-	require.True(t, slices.IsSorted(started))
-}
-
-func TestLaterBatchesDoNotPostponeErasures(t *testing.T) {
-	var o erasureOrder
-	push := func(keys ...paxos.Key) { o.push(&erasureBatch{Erasure: acceptor.Erasure{Keys: keys}}) }
-	push("z", "b")
-	push()
-	var order []paxos.Key
-	batches := 0
-	for !o.empty() {
-		_, key, finished := o.next()
-		if finished {
-			batches++
-			continue
-		}
-		order = append(order, key)
-		if key == "b" {
-			push("c", "a")
-		}
-	}
-	require.Equal(t, []paxos.Key{"b", "z", "a", "c"}, order)
-	require.Equal(t, 3, batches)
 }
