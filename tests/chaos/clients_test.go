@@ -61,7 +61,9 @@ func (w *world) load() {
 	}
 	w.takeTurns(erlangHolders)
 	w.useSessions()
-	w.useLedgers(erlangCommitters)
+	if !w.o.noLedgers {
+		w.useLedgers(erlangCommitters)
+	}
 	w.changeRegisters(changers)
 	w.listRegisters()
 	w.contendForLeases()

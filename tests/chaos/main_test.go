@@ -48,6 +48,7 @@ type options struct {
 	size, spares int
 	disk, resize bool
 	entities     bool
+	noLedgers    bool
 	faults       string // their kinds, each as often as it is likely
 	plant        string // the name of a planted fault
 	// releasedNodes is the number of nodes that run release 0.4.
@@ -65,6 +66,7 @@ func init() {
 	flag.BoolVar(&flags.disk, "disk", false, "nodes with disks, and faults of these")
 	flag.BoolVar(&flags.resize, "resize", false, "also grow the cluster by one member and shrink it again; needs a spare")
 	flag.BoolVar(&flags.entities, "entities", true, "host and call entities")
+	flag.BoolVar(&flags.noLedgers, "no-ledgers", false, "run no transactions, and audit no backups")
 	flag.StringVar(&flags.faults, "faults", "", "the kinds of faults, such as 'kill kill clock' (all of them)")
 	flag.StringVar(&flags.plant, "plant", "", "plant a fault in the nodes, by its name")
 }
@@ -134,7 +136,9 @@ func run(t *testing.T, o options) {
 	w.readAll()
 	w.registers.awaitChanges()
 	w.awaitTurns()
-	w.awaitLedgers()
+	if !o.noLedgers {
+		w.awaitLedgers()
+	}
 	ofListings := w.awaitListings()
 	w.unload()
 	w.requireWaitersServed()
@@ -147,7 +151,9 @@ func run(t *testing.T, o options) {
 	found = append(found, ofListings...)
 	found = append(found, w.finishLeases()...)
 	found = append(found, w.finishSessions()...)
-	found = append(found, w.finishLedgers()...)
+	if !o.noLedgers {
+		found = append(found, w.finishLedgers()...)
+	}
 	found = append(found, ofEntities...)
 	if o.entities {
 		found = append(found, w.finishAlarms()...)

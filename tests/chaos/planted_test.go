@@ -91,7 +91,8 @@ var planted = map[string]struct {
 		[]string{"-faults=slow"}, "a waiter is not served"},
 	"a survey that trusts one member": {
 		[]overlay.Edit{{File: "internal/paxos/proposer/findings.go", Old: "case agreeing < quorum:", New: "case agreeing == 0 || e == nil:"}},
-		[]string{"-faults=isolate isolate oneway lossy", "-size=5"}, notLinearizable + "|" + deniedWrite + "|" + unevenSum},
+		// The audit of a backup could find it before the listings do.
+		[]string{"-faults=isolate isolate oneway lossy", "-size=5", "-no-ledgers"}, notLinearizable + "|" + deniedWrite},
 	"a transaction without validation": {
 		[]overlay.Edit{{File: "internal/txn/commit.go", Old: "		return a.validate(ctx, k)\n", New: "		return nil\n"}},
 		[]string{"-faults=slow"}, notSerializable + "|" + unevenSum},
