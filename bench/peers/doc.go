@@ -8,7 +8,7 @@
 // The stores run one at a time, interleaved in rounds, so that changes in the machine's speed affect all of them.
 // The results are medians over the rounds. Some long scenarios run only once, after the last round.
 //
-//	make bench            # about 48 minutes
+//	make bench            # about 50 minutes
 //	make bench-entities   # only the entities; keeps the other results on the pages
 //	make bench-http       # likewise, only the requests over HTTP
 //	make bench-quick      # one short round of the loopback scenarios

@@ -24,7 +24,7 @@ func main() {
 	flag.DurationVar(&o.repeat, "repeat", 6*time.Second, "time for repeated attempts, per store and round")
 	flag.IntVar(&o.listed, "listed", 100_000, "number of keys among which the listings find ten")
 	flag.DurationVar(&o.each, "each", time.Second, "duration of most scenarios")
-	flag.DurationVar(&o.most, "most", 10*time.Second, "timeout for registering many names, and for erasing a killed node's keys")
+	flag.DurationVar(&o.most, "most", 20*time.Second, "timeout for registering many names, and for erasing a killed node's keys")
 	flag.StringVar(&o.memory, "memory", "/dev/shm", "a directory in memory")
 	flag.StringVar(&o.disk, "disk", "/var/tmp", "a directory on a disk")
 	flag.StringVar(&o.docs, "docs", "", "write benchmarks.md and the charts into this directory, and update its performance.md and the README.md above it")
