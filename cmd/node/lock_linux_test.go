@@ -110,7 +110,8 @@ func (r *testCluster) script(t *testing.T, line string) (out, errs string, statu
 // requireNextHolderIsAlone checks that a process has exited when the next holder of the key "job" starts.
 func (r *testCluster) requireNextHolderIsAlone(t *testing.T, pid int) {
 	t.Helper()
-	_, errs, status := r.run(t, fmt.Sprintf("lock job -- test ! -e /proc/%d", pid))
+	// As for gone, a zombie does not count: the keeper may release the lock without reaping it.
+	_, errs, status := r.script(t, fmt.Sprintf(`"$0" lock job -- sh -c '! grep -qs "^State:.[^ZX]" /proc/%d/status'`, pid))
 	require.Equal(t, statusOK, status, errs)
 }
 
