@@ -28,8 +28,8 @@ type eraser struct {
 // erasureBatch has the entries of one tie that is suspect or gone.
 type erasureBatch struct {
 	acceptor.Erasure
-	// next is the index of the next key. delegated is the number of keys left to other nodes or to a local
-	// candidate.
+	// next is the index of the next key. delegated is the number of keys left to other nodes or to
+	// a local candidate.
 	next, delegated int
 	// recheck marks the second pass, in which this node erases whatever remains. due is its monotonic start time.
 	recheck bool

@@ -12,8 +12,8 @@ import (
 
 // MarkIndexStale makes a host rebuild the index of a kind from the records. A state that is already
 // stale gets a new rev, because a repair in progress may have missed the latest records. c.Timeout
-// applies to each attempt. A second mark is harmless, so it repeats one whose outcome is unknown, as
-// when a resize cancels it and a host changes the state meanwhile.
+// applies to each attempt. A second mark is harmless, so it repeats one whose outcome is unknown,
+// as when a resize cancels it and a host changes the state meanwhile.
 //
 // It does not use Set, which nodes up to release 0.3 lack.
 func (c *Cluster) MarkIndexStale(ctx context.Context, kind etf.Atom) error {

@@ -38,7 +38,7 @@ func TestLeaseOutlastsGrowthFromOne(t *testing.T) {
 	}
 }
 
-func TestLeaseTrustsNodeWithoutSeatOnlyWithCompletedGrowth(t *testing.T) {
+func TestLeaseTrustsSpareOnlyWithCompletedGrowth(t *testing.T) {
 	merging, foreign := viewOf(2, 3, "a b c"), viewOf(2, 3, "a b c")
 	merging.Quorum, foreign.Cluster = false, "other"
 	for name, c := range map[string]struct {

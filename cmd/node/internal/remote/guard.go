@@ -57,8 +57,8 @@ func (l *lease) record(p pong) {
 	}
 }
 
-// trusts reports whether the report r of a node may change the view. Of a node without a seat, only
-// a completed growth from one counts, because the first member may have stopped since. The new
+// trusts reports whether the report r of a node may change the view. A spare's report counts only
+// if it shows a completed growth from one, because the first member may have stopped since. The new
 // members have a quorum only after that member has adopted the growth.
 func (l *lease) trusts(node string, r status.Report) bool {
 	_, seated := l.view.Seat(node)
@@ -70,8 +70,9 @@ func (l *lease) isCurrent(r status.Report) bool {
 	return r.Cluster == l.view.Cluster && r.Epoch == l.view.Epoch
 }
 
-// observe adopts the membership in r, unless r is stale or comes from a node without a quorum. The first member reports
-// a growth from one also without a quorum, and then no longer erases keys by itself.
+// observe adopts the membership in r, unless r is stale or comes from a node without a quorum. The
+// first member reports a growth from one also without a quorum, and then no longer erases keys by
+// itself.
 func (l *lease) observe(r status.Report) {
 	switch {
 	case l.reportsGrowth(r):
