@@ -67,6 +67,41 @@ func TestSingletonSavesInTerminateBeforeItsSuccessorStarts(t *testing.T) {
 	}
 }
 
+// busy stays in its first callback until it gets an exit signal, and reports the reason of
+// Terminate.
+type busy struct {
+	gen.Server
+	entered chan struct{}
+	reason  chan string
+}
+
+func (b *busy) Init(p *gen.ServerProcess, _ ...etf.Term) error { return p.Send(p.Self(), "work") }
+
+func (b *busy) HandleInfo(p *gen.ServerProcess, _ etf.Term) gen.ServerStatus {
+	b.entered <- struct{}{}
+	<-p.Context().Done()
+	return gen.ServerStatusOK
+}
+
+func (b *busy) Terminate(_ *gen.ServerProcess, reason string) { b.reason <- reason }
+
+// After the callback, gen.Server selects at random between the signal and the canceled context. So
+// the test stops many singletons.
+func TestBusySingletonTerminatesWithShutdown(t *testing.T) {
+	n := apptest.Store(t)
+	actor := &busy{entered: make(chan struct{}, 1), reason: make(chan string, 1)}
+	for name := range 20 {
+		child := sup.Singleton(name, func(uint64) gen.SupervisorChildSpec {
+			return gen.SupervisorChildSpec{Child: actor}
+		})
+		keeper, err := n.Spawn("", child.Options, child.Child)
+		require.NoError(t, err)
+		expect.Receive(t, "the start of the callback", actor.entered)
+		require.NoError(t, keeper.Exit("shutdown"))
+		require.Equal(t, "shutdown", expect.Receive(t, "the reason of Terminate", actor.reason))
+	}
+}
+
 // brokenTroupe is a supervisor that cannot start its child. ergo never returns from the Spawn of such a supervisor.
 type brokenTroupe struct {
 	stage

@@ -82,16 +82,22 @@ func (l *loop) run(from gen.ProcessChannels) string {
 			// Queue it after the messages that the dead process sent before.
 			_ = l.p.Send(l.p.Self(), gen.MessageExit{Pid: x.From, Reason: x.Reason})
 		case <-killed:
-			select {
-			case x := <-from.GracefulExit: // the exit signal that caused the kill
-				return x.Reason
-			default:
-				return "kill"
-			}
+			return SignaledReason(from.GracefulExit, "kill")
 		}
 		if reason != "" {
 			return reason
 		}
+	}
+}
+
+// SignaledReason returns the reason of a pending exit signal, or otherwise fallback. A process that
+// does not trap exits is killed right after the signal, and may detect the kill first.
+func SignaledReason(signals <-chan gen.ProcessGracefulExitRequest, fallback string) string {
+	select {
+	case x := <-signals:
+		return x.Reason
+	default:
+		return fallback
 	}
 }
 

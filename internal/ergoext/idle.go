@@ -104,10 +104,5 @@ func (i *Idle) exit(pid etf.Pid, reason string, killed <-chan gen.ProcessGracefu
 		i.exiting.Store(true) // first, so that WillNotify never promises a call that has been made
 		i.Ended(pid)
 	}
-	select {
-	case x := <-killed:
-		return x.Reason
-	default:
-		return reason
-	}
+	return SignaledReason(killed, reason)
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/lib"
+
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 // The failure of a callback is logged where it happens, because the stack is gone afterwards, and
@@ -81,6 +83,15 @@ func (s loggingServer) HandleDirect(p *gen.ServerProcess, ref etf.Ref, message a
 		}
 	}()
 	return s.ServerBehavior.HandleDirect(p, ref, message)
+}
+
+// Terminate corrects the reason. After a callback, gen.Server selects at random between an exit
+// signal and the kill that follows it, and an instance may save only on a shutdown.
+func (s loggingServer) Terminate(p *gen.ServerProcess, reason string) {
+	if reason == "kill" && !p.TrapExit() {
+		reason = ergoext.SignaledReason(p.ProcessChannels().GracefulExit, reason)
+	}
+	s.ServerBehavior.Terminate(p, reason)
 }
 
 // finish is deferred by a handler. It logs a failure, and converts a panic into a status.
