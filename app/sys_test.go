@@ -6,6 +6,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
+	"github.com/ergo-services/ergo/node"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/app"
@@ -25,10 +26,16 @@ func (*pausingTree) Init(...etf.Term) (gen.SupervisorSpec, error) {
 	return treeOf(sup.Bucket("jobs")).Init()
 }
 
+// orderedStockKind is a stock node with the option that docs/ergo.md requires for Erlang peers.
+var orderedStockKind = kind{stockKind.name, func(name string, port uint16, o node.Options) (node.Node, error) {
+	apptest.KeepOrder(&o)
+	return stockKind.start(name, port, o)
+}}
+
 func TestErlangInspectsServersAndSupervisors(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
-		for _, k := range kinds {
+		for _, k := range []kind{orderedStockKind, rawKind, dropInKind} {
 			if k.name == stockKind.name && o.Release != "25" { // later releases reject ergo's handshake
 				continue
 			}

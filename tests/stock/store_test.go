@@ -276,11 +276,7 @@ func TestStockMembersConfirmRemoteHolder(t *testing.T) {
 
 func TestKeysCanBeTiedToNodeBehindProxy(t *testing.T) {
 	n := newNetwork(t)
-	ordered := func(o *node.Options) { // ergo closes a proxy connection on which messages are reordered
-		proto := node.DefaultProtoOptions()
-		proto.NumHandlers = 1
-		o.Proto = ergodist.CreateProto(proto)
-	}
+	ordered := apptest.KeepOrder // ergo closes a proxy connection on which messages are reordered
 	h := n.stock(a, ordered, func(o *node.Options) {
 		o.Applications, o.Proxy.Accept = []gen.ApplicationBehavior{app.New(app.Options{Size: 1})}, true
 	})
@@ -334,7 +330,10 @@ func TestErlangNodeTiesKeysOnStockMembers(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(epmd.Serve(l).Close)
 	port := uint16(l.Addr().(*net.TCPAddr).Port)
-	all := n.members("stock stock stock", func(o *node.Options) { o.Registrar = ergodist.CreateRegistrarWithRemoteEPMD(loopback, port) })
+	all := n.members("stock stock stock", func(o *node.Options) {
+		apptest.KeepOrder(o)
+		o.Registrar = ergodist.CreateRegistrarWithRemoteEPMD(loopback, port)
+	})
 	erlang := beam.StartErlang(t, beam.All()[0], d, beam.Network{Cookie: cookie, EPMDPort: port})
 	erlang.Eval("Holder = spawn(fun() -> receive stop -> ok end end)")
 	for key, tie := range map[etf.Atom]string{"process": "{pid, Holder}", "node": "{node, node()}"} {

@@ -18,3 +18,12 @@ func ErgoHandshake(version node.HandshakeVersion, marked bool) node.HandshakeInt
 		}
 	}
 }
+
+// KeepOrder makes a node of ergo.StartNode handle the messages of a connection in order. By default
+// ergo decodes them concurrently, so one from an Erlang node can read a stale entry of the
+// connection's atom cache, and is then lost or altered.
+func KeepOrder(o *node.Options) {
+	proto := node.DefaultProtoOptions()
+	proto.NumHandlers = 1
+	o.Proto = ergodist.CreateProto(proto)
+}
