@@ -244,8 +244,8 @@ func (e *Estimator) QuorumTime() (quorum, own time.Time) {
 	return own.Add(microseconds(offsets.Quorum(cfg))), own
 }
 
-// LatestTime returns the upper bound of QuorumTime, given the uncertainty. A holder that must stop before a deadline
-// uses it.
+// LatestTime returns the upper bound of QuorumTime, given the uncertainty. No later deadline can
+// have caused an erasure.
 func (e *Estimator) LatestTime() time.Time {
 	offsets, own := e.Estimates()
 	cfg := e.config.Membership()

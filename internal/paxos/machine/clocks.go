@@ -26,7 +26,7 @@ func (c Clocks) Quorum(cfg *paxos.Config) int64 {
 	})
 }
 
-// Latest returns an upper bound of Quorum, for callers that must stop before a deadline.
+// Latest returns an upper bound of Quorum.
 func (c Clocks) Latest(cfg *paxos.Config) int64 { return quorumOffset(cfg, c.Of) }
 
 // Of returns an upper bound of a member's offset, or 0 if it has not been measured.
