@@ -212,9 +212,11 @@ func TestRestartReplacesStaleErlangConnection(t *testing.T) {
 			g.do(nil, "address", e.Name, p.address())
 			return g
 		}
+		e.Eval("net_kernel:monitor_nodes(true, [{node_type, all}])")
 		g := start()
 		g.connect(e.Name)
-		e.Eval("net_kernel:monitor_nodes(true, [{node_type, all}]), G = gen_server:call({agent, '%s'}, {wish, self, []}), monitor(process, G)", g.name)
+		require.Equal(t, "{nodeup,'g@127.0.0.1',hidden}", nodeEvent(e))
+		e.Eval("G = gen_server:call({agent, '%s'}, {wish, self, []}), monitor(process, G)", g.name)
 		p.pass(false, false)
 		g.Kill()
 		require.Equal(t, "['g@127.0.0.1']", e.Eval("nodes(hidden)"), "Erlang knows of nothing")
