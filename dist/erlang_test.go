@@ -98,7 +98,9 @@ func TestErlangTermsPassUnaltered(t *testing.T) {
 			got := e.Eval("(fun(T) -> gen_server:call({agent, '%s'}, T) =:= T end)(%s)", g.name, text)
 			require.Equal(t, "true", got, "%.200s", text)
 		}
-		require.Equal(t, "true", e.Eval("(fun(T) -> gen_server:call({agent, '%s'}, T, 60000) =:= T end)(binary:copy(<<1>>, 50000000))", g.name))
+		// Copying a single byte so often would block a loaded VM beyond the silence timeout.
+		const large = "binary:copy(binary:copy(<<1>>, 1000), 50000)"
+		require.Equal(t, "true", e.Eval("(fun(T) -> gen_server:call({agent, '%s'}, T, 60000) =:= T end)(%s)", g.name, large))
 	})
 }
 

@@ -85,7 +85,7 @@ func TestMutualTLSWorksWithErlang(t *testing.T) {
 					g.connect(e.Name)
 				}
 				require.Equal(t, "pong", e.Eval("net_adm:ping('%s')", g.name))
-				require.Equal(t, "true", e.Eval("(fun(T) -> gen_server:call({agent, '%s'}, T, 60000) =:= T end)(binary:copy(<<1>>, 5000000))", g.name))
+				require.Equal(t, "true", e.Eval("(fun(T) -> gen_server:call({agent, '%s'}, T, 60000) =:= T end)(binary:copy(binary:copy(<<1>>, 1000), 5000))", g.name))
 			})
 		}
 	})

@@ -105,7 +105,7 @@ func TestOversizedErlangPutKeepsConnections(t *testing.T) {
 	e, _ := retryingClient(t)
 	beam.Evals(t, e, [][2]string{
 		{"{ok, mine, Rev} = Succeeds(fun() -> paxos_kv:put(held, mine, [rev, {node, node()}]) end), ok", "ok"},
-		{"ok = net_kernel:monitor_nodes(true, [{node_type, all}]), paxos_kv:put(big, binary:copy(<<1>>, 129 * 1024 * 1024))", "{error,too_large}"},
+		{"ok = net_kernel:monitor_nodes(true, [{node_type, all}]), paxos_kv:put(big, binary:copy(<<0:8192>>, 129 * 1024))", "{error,too_large}"},
 		{"Succeeds(fun() -> paxos_kv:get(held, [rev]) end) =:= {ok, mine, Rev}", "true"},
 		{"receive {nodedown, Node, _} -> Node after 0 -> none end", "none"},
 	})
