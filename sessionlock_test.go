@@ -19,9 +19,9 @@ func sessionLock(b *bucket.Bucket, s *coord.Session, key string) coord.SessionLo
 
 func lockAndUnlock(t *testing.T, l coord.SessionLock) {
 	t.Helper()
-	r, err := l.Request(t.Context(), time.Now())
+	r, err := l.Request(t.Context(), time.Now(), time.Minute)
 	require.NoError(t, err)
-	since, err := r.Acquire(t.Context(), "value", time.Minute)
+	since, err := r.Acquire(t.Context(), "value")
 	require.NoError(t, err)
 	require.NoError(t, l.Unlock(t.Context(), since.Counter))
 }
@@ -40,19 +40,19 @@ func TestStalledRequestFailsOnlyAfterUnsessionLockItsSession(t *testing.T) {
 		key, elsewhere := fmt.Sprint("job", i), nodes[(i+1)%len(nodes)]
 		lock := sessionLock(stalled, s, key)
 		for _, wait := range []time.Duration{0, time.Minute} {
-			earlier, err := lock.Request(t.Context(), time.Now())
+			earlier, err := lock.Request(t.Context(), time.Now(), wait)
 			require.NoError(t, err)
 			lockAndUnlock(t, sessionLock(elsewhere, s, key))
-			_, err = earlier.Acquire(t.Context(), "value", wait)
+			_, err = earlier.Acquire(t.Context(), "value")
 			require.ErrorIs(t, err, status.ErrBusy)
 			_, err = bucket.Read(t.Context(), stalled, bucket.Query{Key: key})
 			require.ErrorIs(t, err, status.ErrNotFound)
 
-			later, err := lock.Request(t.Context(), time.Now())
+			later, err := lock.Request(t.Context(), time.Now(), wait)
 			require.NoError(t, err)
 			lockAndUnlock(t, sessionLock(elsewhere, other, key))
 			lockAndUnlock(t, sessionLock(elsewhere, s, "another key"))
-			_, err = later.Acquire(t.Context(), "value", wait)
+			_, err = later.Acquire(t.Context(), "value")
 			require.NoError(t, err)
 			require.NoError(t, lock.Unlock(t.Context(), 0))
 		}

@@ -98,6 +98,9 @@ type claim struct {
 	checkDelay time.Duration
 	// waitEnd, unless it is nil, fires when the claim stops queueing. Unlike a context, it cancels no put.
 	waitEnd <-chan time.Time
+	// ticket, unless it is 0, is the place at which the claim joins the queue. A claim with a
+	// waitEnd sets it to its own place when it fails.
+	ticket uint64
 }
 
 const (
@@ -157,6 +160,9 @@ func (c *claim) acquire(ctx context.Context) (*Hold, error) {
 func (c *claim) obtain(ctx context.Context) (*paxos.Entry, error) {
 	e, err := c.putUntilOwn(ctx)
 	if err != nil {
+		if c.waitEnd != nil && c.waiter != nil {
+			c.ticket = c.bucket.Store().TicketOf(c.waiter)
+		}
 		c.leaveQueue(paxos.Rev{})
 		return nil, err
 	}

@@ -46,20 +46,31 @@ type LockRequest struct {
 	key     paxos.Key
 	session *Session
 	unlocks unlockCheck
+	// wait is how long the request may be queued, and ticket the place that it resumes, or 0.
+	wait   time.Duration
+	ticket uint64
 	// follows is the state of the lock before the last check. It is nil once a put has used it.
 	follows *paxos.Ballot
 }
 
-// Request finds the session. Its errors are those of FindSession and Acquire, which must follow.
-func (l SessionLock) Request(ctx context.Context, arrived time.Time) (*LockRequest, error) {
+// Request finds the session, and its place in the queue if the request may wait. Its errors are
+// those of FindSession and Acquire, which must follow.
+func (l SessionLock) Request(ctx context.Context, arrived time.Time, wait time.Duration) (*LockRequest, error) {
 	key, err := l.Bucket.Key(l.Key)
 	if err != nil {
 		return nil, err
 	}
 	s := l.Bucket.Store()
-	r := &LockRequest{lock: l, key: key}
+	r := &LockRequest{lock: l, key: key, wait: wait}
 	r.unlocks = unlockCheck{store: s, record: unlockRecord(l.Session, key), arrived: arrived, pause: s.RecentPause()}
+	var place *bucket.PendingRead
+	if wait > 0 {
+		place = bucket.BeginRead(ctx, s.Own(), r.placeRecord())
+	}
 	r.session, err = r.check(ctx, r.localState())
+	if place != nil {
+		r.ticket = r.awaitPlace(ctx, place)
+	}
 	return r, err
 }
 
@@ -101,21 +112,22 @@ func (r *LockRequest) put(ctx context.Context, q bucket.Query, hasWaited bool) (
 }
 
 // Acquire ties the key to the session, and returns the first rev of its tenure. If another holder
-// has the key, it waits in the key's queue for at most wait, and then returns ErrLocked. A session
-// that holds the key gets the same rev again, so a request is safe to repeat. The error is
-// ErrErased if the session ends first, and ErrBusy if it has unlocked the key since the request.
-func (r *LockRequest) Acquire(ctx context.Context, value any, wait time.Duration) (paxos.Rev, error) {
+// has the key, it waits in the key's queue for the request's time, keeps the place for the next
+// request, and returns ErrLocked. A session that holds the key gets the same rev again, so a
+// request is safe to repeat. The error is ErrErased if the session ends first, and ErrBusy if it
+// has unlocked the key since the request.
+func (r *LockRequest) Acquire(ctx context.Context, value any) (paxos.Rev, error) {
 	s := r.session
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	c := &claim{Claim: Claim{Key: r.lock.Key, Value: value, Queue: wait > 0, Resume: true},
-		kind: sessionLockKind{session: s}, bucket: s.bucket, key: r.key, ties: []paxos.Tie{s.resolvedTie()}}
+	c := &claim{Claim: Claim{Key: r.lock.Key, Value: value, Queue: r.wait > 0, Resume: true},
+		kind: sessionLockKind{session: s}, bucket: s.bucket, key: r.key, ties: []paxos.Tie{s.resolvedTie()}, ticket: r.ticket}
 	c.OnLongWait = s.endWatcher(ctx, cancel)
 	c.send = func(ctx context.Context, q bucket.Query) (bucket.Answer, error) {
 		return r.put(ctx, q, c.checkAt != nil)
 	}
 	if c.Queue {
-		timer := time.NewTimer(wait)
+		timer := time.NewTimer(r.wait)
 		defer timer.Stop()
 		c.waitEnd = timer.C
 	}
@@ -127,6 +139,8 @@ func (r *LockRequest) Acquire(ctx context.Context, value any, wait time.Duration
 		return paxos.Rev{}, s.errEnded()
 	case c.uncertain:
 		return paxos.Rev{}, status.Indeterminate(err)
+	case c.ticket != 0 && (errors.Is(err, status.ErrLocked) || errors.Is(err, bucket.ErrStopping)):
+		r.keepPlace(ctx, c.ticket)
 	}
 	return paxos.Rev{}, err
 }

@@ -27,10 +27,15 @@ const (
 var errUnlockedSince = fmt.Errorf("%w: the request may be older than the session's last unlock of the key; "+
 	"repeat it only if you still need the lock", status.ErrBusy)
 
-// unlockRecord returns the query for an unlock record. The hash keeps it within the limit on keys.
+// unlockRecord returns the query for an unlock record.
 func unlockRecord(session string, lock paxos.Key) bucket.Query {
+	return bucket.Query{Key: bucket.OwnKey("unlock", recordName(session, lock))}
+}
+
+// recordName names the records of a session and a lock. The hash keeps it within the limit on keys.
+func recordName(session string, lock paxos.Key) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q%s", session, lock))
-	return bucket.Query{Key: bucket.OwnKey("unlock", string(sum[:16]))}
+	return string(sum[:16])
 }
 
 // recordUnlock fails the session's running requests for a lock. Its error is never indeterminate,

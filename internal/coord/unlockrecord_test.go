@@ -37,12 +37,12 @@ func TestQueuedRequestDoesNotAcquireAfterUnlock(t *testing.T) {
 func TestRequestWithDelayedFirstCheckFailsAfterUnlock(t *testing.T) {
 	b, s := lockedBySession(t)
 	lock, arrived := lockOf(b, s, "k"), time.Now().Add(-time.Second)
-	_, err := lock.Request(t.Context(), arrived)
+	_, err := lock.Request(t.Context(), arrived, 0)
 	require.NoError(t, err)
-	_, err = lock.Request(t.Context(), arrived.Add(-time.Hour))
+	_, err = lock.Request(t.Context(), arrived.Add(-time.Hour), 0)
 	require.ErrorIs(t, err, status.ErrBusy, "the record of an unlock may have expired")
 	require.NoError(t, lock.Unlock(t.Context(), 0))
-	_, err = lock.Request(t.Context(), arrived)
+	_, err = lock.Request(t.Context(), arrived, 0)
 	require.ErrorIs(t, err, status.ErrBusy)
 }
 

@@ -13,6 +13,8 @@ type Waiter struct {
 	// OnTurn is called when the waiter should put the key. It must not block or call the driver. The client reports the
 	// result with Requeue or RemoveWaiter.
 	OnTurn func()
+	// Resumes is as in lockqueue.Waiter.
+	Resumes uint64
 
 	queued lockqueue.Waiter
 }
@@ -23,11 +25,17 @@ func (d *Driver) Waiters() (n int) {
 	return n
 }
 
-// AddWaiter appends a waiter to the queue of its key. seen is the entry that its put has found, or zero if it has not
-// put yet. HasMachine must be true, and the caller must call RemoveWaiter.
+// AddWaiter adds a waiter to the queue of its key. seen is the entry that its put has found, or
+// zero if it has not put yet. HasMachine must be true, and the caller must call RemoveWaiter.
 func (d *Driver) AddWaiter(w *Waiter, seen paxos.Rev) {
-	w.queued = lockqueue.Waiter{Prefix: w.Prefix, Key: w.Key, Client: w}
+	w.queued = lockqueue.Waiter{Prefix: w.Prefix, Key: w.Key, Client: w, Resumes: w.Resumes}
 	d.step(func(_ *machine.Node, out *paxos.Output) { d.observer.AddWaiter(now(), &w.queued, seen, out) })
+}
+
+// TicketOf returns the place of a waiter in its queue, or 0 if the driver has stopped.
+func (d *Driver) TicketOf(w *Waiter) (ticket uint64) {
+	d.stepAndWait(func(*machine.Node, *paxos.Output) { ticket = w.queued.Ticket() })
+	return ticket
 }
 
 // Requeue ends the turn of a waiter whose put has found the entry seen.

@@ -50,11 +50,11 @@ func serveLock(w http.ResponseWriter, r *http.Request, p *params) error {
 	defer cancel()
 	finding, cancelFinding := context.WithTimeout(ctx, timeout)
 	defer cancelFinding()
-	request, err := lock.Request(finding, arrived)
+	request, err := lock.Request(finding, arrived, wait)
 	if err != nil {
 		return p.rejectForeignSession(err)
 	}
-	since, err := request.Acquire(ctx, value, wait)
+	since, err := request.Acquire(ctx, value)
 	if err == nil {
 		writeJSON(w, http.StatusOK, grant{since.Counter})
 	}

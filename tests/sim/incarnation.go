@@ -282,8 +282,7 @@ func (l *incarnation) notifyClients(out *paxos.Output) {
 		case paxos.HolderConfirmed:
 			n.Client.(*holder).onConfirmed()
 		case paxos.TurnStarted:
-			r := n.Client.(*lockRequest)
-			r.after(0, r.tryPut)
+			n.Client.(*lockRequest).onTurn()
 		case paxos.EventsReady:
 			n.Client.(*watcher).woken = true
 		}

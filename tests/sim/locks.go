@@ -37,6 +37,8 @@ type locker struct {
 	left int
 	// holdFor is the longest time for which it keeps the lock, in milliseconds.
 	holdFor int64
+	// maxWait, unless it is 0, is the time after which it repeats a request, in milliseconds.
+	maxWait int64
 	// request is the running acquisition, or nil.
 	request *lockRequest
 }
@@ -50,6 +52,8 @@ type lockRequest struct {
 	waiter *lockqueue.Waiter
 	put    *call
 	holds  bool
+	// hasTurn is set from the notice of a turn to the start of its put.
+	hasTurn bool
 	// before is the number of acquisitions before the coordinator can know of the request: that takes up to five message
 	// delays, if the put is rejected in its second phase and then reported. It is neverAt until then.
 	before int64
@@ -66,11 +70,14 @@ func (w *world) startLockers() {
 		}
 		w.runUntil(w.now + 500)
 	}
-	for range w.opt.Lockers {
+	for i := range w.opt.Lockers {
 		k := w.addLocker(w.hosts[w.cli.IntN(len(w.hosts))], w.opt.Calls)
 		k.holdFor = [...]int64{0, 5, 30}[w.cli.IntN(3)]
 		if !w.opt.Fair && w.cli.IntN(2) == 0 {
 			k.holdFor = 200 + 2*w.opt.Silence
+		}
+		if w.opt.Seed%4 == 1 && i%2 == 0 {
+			k.maxWait = 40 + k.holdFor/8
 		}
 	}
 }
@@ -137,9 +144,39 @@ func (r *lockRequest) wait(seen paxos.Rev) {
 	case r.waiter != nil:
 		l.do(func(out *paxos.Output) { l.watches.Requeue(l.clockNow(), r.waiter, seen, out) })
 	default:
-		r.waiter = &lockqueue.Waiter{Prefix: "x", Key: lockKey, Client: r}
-		l.do(func(out *paxos.Output) { l.watches.AddWaiter(l.clockNow(), r.waiter, seen, out) })
+		r.join(seen, 0)
 	}
+}
+
+// join adds a new waiter for the request, which resumes a ticket unless that is 0.
+func (r *lockRequest) join(seen paxos.Rev, ticket uint64) {
+	l := r.on
+	r.waiter = &lockqueue.Waiter{Prefix: "x", Key: lockKey, Client: r, Resumes: ticket}
+	l.do(func(out *paxos.Output) { l.watches.AddWaiter(l.clockNow(), r.waiter, seen, out) })
+	if r.maxWait > 0 {
+		r.after(r.maxWait, r.repeat)
+	}
+}
+
+// repeat replaces the waiter with one that resumes its ticket, as a repeated HTTP request does.
+func (r *lockRequest) repeat() {
+	switch {
+	case r.holds:
+	case r.put != nil || r.hasTurn:
+		r.after(1, r.repeat)
+	default:
+		ticket := r.waiter.Ticket()
+		r.leaveQueue(paxos.Rev{})
+		r.join(paxos.Rev{}, ticket)
+	}
+}
+
+func (r *lockRequest) onTurn() {
+	r.hasTurn = true
+	r.after(0, func() {
+		r.hasTurn = false
+		r.tryPut()
+	})
 }
 
 func (r *lockRequest) tryPut() {

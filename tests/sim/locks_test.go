@@ -94,3 +94,31 @@ func TestNextRemoteHolderIsConfirmedAtOnce(t *testing.T) {
 	require.False(t, confirmedAtOnce())
 	require.Nil(t, w.violation)
 }
+
+// The first locker repeats its request many times while later ones wait, also on its own node.
+func TestRepeatedRequestKeepsItsPlace(t *testing.T) {
+	for seed := range uint64(8) {
+		w := newLockScenario(t, seed, false)
+		l := w.hosts[0].running
+		held := w.putTied(l, lockKey, paxos.Tie{Kind: paxos.TieNode, Node: l.name, Creation: l.creation})
+		w.runUntil(w.now + 100)
+		first := w.addLocker(w.hosts[seed%4], 1)
+		first.maxWait = 200
+		for _, h := range w.hosts {
+			w.runUntil(w.now + 150)
+			w.addLocker(h, 1)
+		}
+		w.runUntil(w.now + 500) // midway between two repetitions
+		l.release(lockKey, held.rev)
+		w.await(w.opt.Silence, func() bool { return w.stats.Locks == len(w.lockers) })
+		require.Nil(t, w.violation, "seed %d", seed)
+		var order []int
+		for _, c := range w.calls {
+			if c.lock != nil && c.mine {
+				order = append(order, slices.Index(w.lockers, c.lock.locker))
+			}
+		}
+		require.Len(t, order, len(w.lockers))
+		require.Zero(t, order[0], "seed %d: %v", seed, order)
+	}
+}

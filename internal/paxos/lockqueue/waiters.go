@@ -16,19 +16,25 @@ type Waiter struct {
 	// Client receives paxos.TurnStarted when the waiter should put the key. It reports the result with Locks.Requeue or
 	// Locks.RemoveWaiter.
 	Client paxos.Client
+	// Resumes, unless it is 0, is the Ticket of an earlier waiter of the same client, on any node.
+	// This waiter takes its place.
+	Resumes uint64
 
 	// ticket is 0 unless the waiter is queued.
 	ticket     uint64
 	prev, next *Waiter
 }
 
+// Ticket returns the waiter's place in the queue, or 0 unless it is queued.
+func (x *Waiter) Ticket() uint64 { return x.ticket }
+
 // notifyOfTurn lets the waiter put.
 func (x *Waiter) notifyOfTurn(out *paxos.Output) {
 	out.Notices = append(out.Notices, paxos.Notice{Kind: paxos.TurnStarted, Client: x.Client})
 }
 
-// waiterSide has the waiters of a node. It keeps those for a key in order of arrival, and reports only the oldest to the
-// key's coordinator.
+// waiterSide has the waiters of a node. It keeps those for a key in the order of their tickets, and
+// reports only the oldest to the key's coordinator.
 //
 // The first waiter for a key that is not known to be contended puts directly, so a free key costs no further message.
 // It is reported only if its put finds an entry, is rejected by a member, or is slow.
@@ -73,13 +79,17 @@ type waiterList struct {
 	unanswered    bool
 }
 
-// add appends a waiter to the queue of its key. seen is the entry that its put has found, or zero if it has not put
-// yet. contended reports whether the key is known to have waiters.
+// add puts a waiter into the queue of its key. seen is the entry that its put has found, or zero if
+// it has not put yet. contended reports whether the key is known to have waiters.
 func (w *waiterSide) add(now int64, x *Waiter, seen paxos.Rev, contended bool, out *paxos.Output) {
-	x.ticket = w.drawTicket()
+	w.lastTicket = max(w.lastTicket, x.Resumes)
+	x.ticket = cmp.Or(x.Resumes, w.drawTicket())
 	w.queued++
 	if l := w.lists[x.Key]; l != nil {
-		x.prev, l.last.next, l.last = l.last, x, x
+		l.insert(x)
+		if l.first == x {
+			w.report(now, l, seen, out)
+		}
 		return
 	}
 	if w.lists == nil {
@@ -107,6 +117,10 @@ func (w *waiterSide) onNack(now int64, key paxos.Key, out *paxos.Output) {
 func (w *waiterSide) requeue(now int64, x *Waiter, seen paxos.Rev, out *paxos.Output) {
 	if l := w.lists[x.Key]; l != nil && l.first == x {
 		l.endTurn()
+		if x.next != nil && x.next.ticket < x.ticket { // an older waiter has resumed during the put
+			l.remove(x)
+			l.insert(x)
+		}
 		w.report(now, l, seen, out)
 	}
 }
@@ -120,6 +134,7 @@ func (w *waiterSide) remove(now int64, x *Waiter, acquired paxos.Rev, out *paxos
 	l := w.lists[x.Key]
 	wasFirst := l.first == x
 	l.remove(x)
+	x.ticket = 0
 	w.queued--
 	if l.first == nil {
 		delete(w.lists, x.Key)
@@ -128,6 +143,26 @@ func (w *waiterSide) remove(now int64, x *Waiter, acquired paxos.Rev, out *paxos
 		l.endTurn()
 		l.used = cmp.Or(w.takePending(now, l), l.used)
 		w.report(now, l, acquired, out)
+	}
+}
+
+// insert adds a waiter to a list that is not empty, by its ticket. A waiter that is putting stays
+// the first.
+func (l *waiterList) insert(x *Waiter) {
+	isPutting := l.direct || l.turn != 0
+	x.prev = l.last
+	for x.prev != nil && x.ticket < x.prev.ticket && !(isPutting && x.prev == l.first) {
+		x.prev, x.next = x.prev.prev, x.prev
+	}
+	if x.prev == nil {
+		l.first = x
+	} else {
+		x.prev.next = x
+	}
+	if x.next == nil {
+		l.last = x
+	} else {
+		x.next.prev = x
 	}
 }
 
@@ -142,7 +177,7 @@ func (l *waiterList) remove(x *Waiter) {
 	} else {
 		x.next.prev = x.prev
 	}
-	x.ticket, x.prev, x.next = 0, nil, nil
+	x.prev, x.next = nil, nil
 }
 
 func (l *waiterList) endTurn() {
