@@ -15,8 +15,6 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
-	"github.com/paxoskv/paxoskv/internal/mtls"
-	"github.com/paxoskv/paxoskv/internal/status"
 
 	"github.com/stretchr/testify/require"
 )
@@ -148,27 +146,4 @@ func TestErrorKeyIgnoresPortsAndTimes(t *testing.T) {
 	}
 	require.Equal(t, errorKey(expired("2026-01-02T03:04:05Z")), errorKey(expired("2026-01-02T03:04:06Z")))
 	require.NotEqual(t, errorKey(fmt.Errorf("%w: node1@10.0.0.1", ErrCookie)), errorKey(fmt.Errorf("%w: node2@10.0.0.1", ErrCookie)))
-}
-
-// It polls every minute, from 20 days before expiry until after it.
-func TestCertificateWarningsRepeatDaily(t *testing.T) {
-	end := time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC)
-	uses := []status.Certificate{{Name: "a.example", Until: end.Unix()}}
-	said, lines := make(warningLog), map[slog.Level][]time.Time{}
-	for now := end.AddDate(0, 0, -20); now.Before(end.Add(time.Hour)); now = now.Add(time.Minute) {
-		for _, line := range said.due(certWarnings(uses, mtls.Use{}, now), now) {
-			lines[line.level] = append(lines[line.level], now)
-			require.Equal(t, "a.example", line.certificate)
-			require.Equal(t, "2030-01-31 12:00 UTC", line.expires)
-		}
-	}
-	require.Len(t, lines[slog.LevelWarn], 14, "one a day")
-	require.Equal(t, end.AddDate(0, 0, -14).Add(time.Minute), lines[slog.LevelWarn][0])
-	require.Equal(t, []time.Time{end}, lines[slog.LevelError])
-
-	bad := errors.New("key.pem: no such file")
-	require.Len(t, said.due(certWarnings(nil, mtls.Use{Err: bad}, end), end), 1)
-	require.Empty(t, said.due(certWarnings(nil, mtls.Use{Err: bad}, end), end))
-	require.Empty(t, said.due(nil, end))
-	require.Len(t, said.due(certWarnings(nil, mtls.Use{Err: bad}, end), end), 1, "it has come back")
 }

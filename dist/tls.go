@@ -3,15 +3,10 @@ package dist
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
-	"log/slog"
 	"net"
-	"slices"
-	"time"
 
 	"github.com/paxoskv/paxoskv/internal/mtls"
-	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -107,152 +102,13 @@ func (w *Wire) clientTLS(conn net.Conn, p policy, peer string) net.Conn {
 	return conn
 }
 
-const (
-	// certFilePollInterval is how often certificate files are checked for changes. It affects only
-	// logs, Certificates and Files: new connections always use the current certificates.
-	certFilePollInterval = time.Second
-	// certRefreshInterval is how often certificates are inspected even if no file changed, because
-	// callbacks may return new ones.
-	certRefreshInterval = time.Minute
-	// certExpiryWarning is how long before a certificate expires the warnings start.
-	certExpiryWarning = 14 * 24 * time.Hour
-	// certWarningInterval is how often a certificate warning is repeated.
-	certWarningInterval = 24 * time.Hour
-)
-
 // Certificates returns the names and expiry times of this node's certificates and of the CAs that it
 // trusts. From a CA pool that the application built, it returns only the CAs that signed this node's
 // certificate.
-func (w *Wire) Certificates() []status.Certificate {
-	if now := w.certificates.Load(); now != nil {
-		return slices.Clone(*now)
-	}
-	return nil
-}
+func (w *Wire) Certificates() []status.Certificate { return w.certificates.Certificates() }
 
-// watchCertificates keeps Certificates up to date, and logs reload failures and upcoming expiry.
+// watchCertificates keeps Certificates and Files up to date.
 func (w *Wire) watchCertificates() {
 	defer w.work.Done()
-	logged := make(warningLog)
-	var inspected time.Time
-	var state any
-	var use mtls.Use
-	for {
-		began := status.Monotonic()
-		now, files := time.Now(), mtls.Files(w.opts.TLS)
-		if files != state || now.Sub(inspected) >= certRefreshInterval {
-			use = mtls.Inspect(w.ctx, w.opts.TLS, w.certificateName(w.name))
-			if w.ctx.Err() != nil {
-				return
-			}
-			if state != nil && files != state && use.Err == nil {
-				w.log.Info("certificates reloaded; new connections use them")
-			}
-			inspected, state = now, files
-			known := expiries(use)
-			w.certificates.Store(&known)
-		}
-		if files != nil {
-			w.tlsFilesRead.Record(began, use.Err)
-		}
-		for _, warning := range logged.due(certWarnings(w.Certificates(), use, now), now) {
-			warning.log(w.log)
-		}
-		if !sleep.For(w.ctx, certFilePollInterval) {
-			return
-		}
-	}
-}
-
-// expiries returns the name and expiry time of each distinct certificate in use.
-func expiries(use mtls.Use) (out []status.Certificate) {
-	add := func(kind string, certificates []*x509.Certificate) {
-		for _, c := range certificates {
-			one := status.Certificate{Name: kind + nameOf(c), Until: c.NotAfter.Unix()}
-			if !slices.Contains(out, one) {
-				out = append(out, one)
-			}
-		}
-	}
-	add("", use.Shown)
-	add("authority ", use.Trusted)
-	return out
-}
-
-// nameOf returns a display name for a certificate's host or CA.
-func nameOf(c *x509.Certificate) string {
-	switch {
-	case c.Subject.CommonName != "":
-		return c.Subject.CommonName
-	case len(c.DNSNames) > 0:
-		return c.DNSNames[0]
-	case len(c.IPAddresses) > 0:
-		return c.IPAddresses[0].String()
-	case len(c.URIs) > 0:
-		return c.URIs[0].String()
-	}
-	return c.Subject.String()
-}
-
-// certWarning is a log line that is repeated while its condition lasts.
-type certWarning struct {
-	level                slog.Level
-	message              string
-	certificate, expires string // set for expiry
-	cause                string // set for a file that cannot be used
-}
-
-func (c certWarning) log(to *slog.Logger) {
-	attrs := []any{"certificate", c.certificate, "expires", c.expires, "hint", "renew it"}
-	if c.cause != "" {
-		attrs = []any{"error", c.cause}
-	}
-	to.Log(context.Background(), c.level, c.message, attrs...)
-}
-
-// certWarnings returns the warnings that apply at now.
-func certWarnings(certificates []status.Certificate, use mtls.Use, now time.Time) (all []certWarning) {
-	warn := func(message, cause string) {
-		all = append(all, certWarning{level: slog.LevelWarn, message: message, cause: cause})
-	}
-	if use.Err != nil {
-		warn("cannot reload certificates; the previous ones stay in use", use.Err.Error())
-	}
-	for _, cause := range use.Skipped {
-		warn("invalid CA certificate skipped; hosts that it signed cannot connect", cause)
-	}
-	for _, c := range certificates {
-		until := time.Unix(c.Until, 0).UTC()
-		w := certWarning{certificate: c.Name, expires: until.Format("2006-01-02 15:04 UTC")}
-		switch {
-		case !now.Before(until):
-			w.level, w.message = slog.LevelError, "certificate has expired; new connections that use it fail"
-		case until.Sub(now) < certExpiryWarning:
-			w.level, w.message = slog.LevelWarn, "certificate expires soon"
-		default:
-			continue
-		}
-		all = append(all, w)
-	}
-	return all
-}
-
-// warningLog records when each warning was last logged.
-type warningLog map[certWarning]time.Time
-
-// due returns the warnings to log now. It forgets cleared warnings, so that a recurrence is logged
-// immediately.
-func (r warningLog) due(all []certWarning, now time.Time) (due []certWarning) {
-	for old := range r {
-		if !slices.Contains(all, old) {
-			delete(r, old)
-		}
-	}
-	for _, t := range all {
-		if last, logged := r[t]; !logged || now.Sub(last) >= certWarningInterval {
-			r[t] = now
-			due = append(due, t)
-		}
-	}
-	return due
+	w.certificates.Run(w.ctx, w.opts.TLS, w.certificateName(w.name), w.log)
 }

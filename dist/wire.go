@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/mtls"
 	"github.com/paxoskv/paxoskv/internal/status"
 
 	"github.com/ergo-services/ergo"
@@ -72,13 +73,13 @@ type Wire struct {
 	exitReasons  exitReasons
 	challenges   challenges
 	dials        selfDialDetector
-	attempts     singleflight.Group                   // the outbound attempt for each node name
-	cookies      []string                             // Cookie, then FormerCookies
-	certificates atomic.Pointer[[]status.Certificate] // nil until first inspected
+	attempts     singleflight.Group // the outbound attempt for each node name
+	cookies      []string           // Cookie, then FormerCookies
+	certificates mtls.Monitor
 	allowList    atomic.Pointer[allowList]
-	// allowFileRead and tlsFilesRead are the results that Files returns.
-	allowFileRead, tlsFilesRead status.LastRead
-	frameHandler                atomic.Pointer[func(peer string, frame []byte, more bool)]
+	// allowFileRead is a result that Files returns.
+	allowFileRead status.LastRead
+	frameHandler  atomic.Pointer[func(peer string, frame []byte, more bool)]
 
 	maxMonitors, maxLinks int // per-peer limits; tests lower them
 
@@ -153,7 +154,7 @@ func (w *Wire) Plug(options *node.Options) {
 // Files returns the result of the last read of the files that the Wire reloads: Options.AllowFile,
 // and those of LoadTLS.
 func (w *Wire) Files() []status.File {
-	return append(w.allowFileRead.Report(status.AllowFile), w.tlsFilesRead.Report(status.TLSFiles)...)
+	return append(w.allowFileRead.Report(status.AllowFile), w.certificates.Files(status.TLSFiles)...)
 }
 
 // Attach binds the Wire to the started node. The Wire then accepts peers and dials the requested nodes.

@@ -17,8 +17,14 @@ import (
 // trusted CAs. Server and Client reread the files for each new connection, so certificates can be
 // rotated without a restart. While the files are invalid, their last valid content stays in use.
 func Load(cert, key, ca string) (*tls.Config, error) {
-	f := &files{own: source[tls.Certificate]{paths: []string{cert, key}, parse: parseKeyPair},
-		trusted: source[caBundle]{paths: []string{ca}, parse: parseCABundle}}
+	return load(cert, key, source[caBundle]{paths: []string{ca}, parse: parseCABundle})
+}
+
+// LoadKeyPair is Load without CAs, for a server that requests no client certificate.
+func LoadKeyPair(cert, key string) (*tls.Config, error) { return load(cert, key, source[caBundle]{}) }
+
+func load(cert, key string, trusted source[caBundle]) (*tls.Config, error) {
+	f := &files{own: source[tls.Certificate]{paths: []string{cert, key}, parse: parseKeyPair}, trusted: trusted}
 	f.refresh()
 	if err := f.now.Load().err; err != nil {
 		return nil, err
