@@ -27,7 +27,7 @@ until it is interrupted:
   {current,Key}, current        everything chosen so far has been printed
 
 Ties has {mutable,true} for a mutable key, and {since,Rev} if the entry continues the tenure that began with
-that rev. If the node fails, the watch prints missed and continues on another node.`
+that rev. If the node fails, or has had no quorum for 5 s, the watch prints missed and continues on another node.`
 
 func watchCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "event", "key", "value", "rev", "ties", "since")

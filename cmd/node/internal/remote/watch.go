@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -15,8 +16,9 @@ import (
 // missed is the event with which a watch ends when its node fails.
 var missed = request.Notification{Name: "missed", Event: etf.Atom("missed")}
 
-// Watch subscribes to a key, or to the whole bucket if keys is empty, and passes each event to handle. It returns when
-// handle fails or ctx is canceled, or after passing missed when the node stops or disconnects. c.Timeout applies to the
+// Watch subscribes to a key, or to the whole bucket if keys is empty, and passes each event to
+// handle. It returns when handle fails or ctx is canceled. It also returns after passing missed, if
+// the node stops or disconnects, or lacks a quorum that another node has. c.Timeout applies to the
 // subscription.
 func (c *Cluster) Watch(ctx context.Context, keys etf.List, handle func(request.Notification) error) error {
 	return c.watch(ctx, func(pid etf.Pid) request.Call { return request.WatchCall(pid, keys...) }, handle)
@@ -44,6 +46,9 @@ func (c *Cluster) watch(ctx context.Context, call func(listener etf.Pid) request
 	if errors.Is(err, ErrNoReply) && c.lacksBucket(ctx) {
 		return request.Failed("unknown_bucket")
 	}
+	node, check := c.lastNode(), time.NewTicker(quorumCheckInterval)
+	defer check.Stop()
+	isCurrent, hadQuorum := false, time.Now()
 	for err == nil {
 		select {
 		case m := <-messages:
@@ -51,11 +56,22 @@ func (c *Cluster) watch(ctx context.Context, call func(listener etf.Pid) request
 			if event.Name == "closed" {
 				return handle(missed)
 			}
+			if event.Name == "current" || event.Name == "behind" {
+				isCurrent, hadQuorum = event.Name == "current", time.Now()
+			}
 			if ours {
 				err = handle(event)
 			}
+		case <-check.C:
+			switch {
+			case isCurrent || len(c.Nodes) == 1:
+			case c.findsQuorum(ctx, node):
+				hadQuorum = time.Now()
+			case time.Since(hadQuorum) >= c.Wire.Silence() && c.preferNodeWithQuorum(ctx):
+				return handle(missed)
+			}
 		case e := <-connections.C:
-			if !e.Up && e.Peer.Name == c.Wire.Called(c.lastNode()) {
+			if !e.Up && e.Peer.Name == c.Wire.Called(node) {
 				return handle(missed)
 			}
 		case <-ctx.Done():
@@ -63,6 +79,31 @@ func (c *Cluster) watch(ctx context.Context, call func(listener etf.Pid) request
 		}
 	}
 	return err
+}
+
+// quorumCheckInterval is how often a watch that is not current checks its node, and the time that
+// each node has for a check.
+const quorumCheckInterval = time.Second
+
+// findsQuorum reports whether a node can be reached quickly, and has a quorum.
+func (c *Cluster) findsQuorum(ctx context.Context, node string) bool {
+	ctx, cancel := context.WithTimeout(ctx, quorumCheckInterval)
+	defer cancel()
+	return c.Reach(ctx, node, 1) == nil && c.hasQuorum(ctx, node)
+}
+
+// preferNodeWithQuorum makes the next request start with a node that has a quorum, and reports
+// whether there is one.
+func (c *Cluster) preferNodeWithQuorum(ctx context.Context) bool {
+	previous := c.Nodes[len(c.Nodes)-1]
+	for _, node := range c.Nodes {
+		if c.findsQuorum(ctx, node) {
+			c.slow.Store(previous) // the order starts after it
+			return true
+		}
+		previous = node
+	}
+	return false
 }
 
 // lacksBucket reports whether a node replies that it does not run the bucket. A watch cannot find that out, because it
