@@ -14,8 +14,8 @@ import (
 
 // HTTP serves [Store.Handler] at addr, "host:port". The server starts before there is a quorum, so that
 // a missing quorum can be diagnosed. An address that other machines can reach requires a token or
-// TLS. With TLS, the server accepts the same certificates as the nodes accept from each other, and
-// also TLS 1.2.
+// [TLS]. With TLS, the server accepts the same certificates as the nodes accept from each other,
+// and also TLS 1.2. A loopback address is encrypted only with [HTTPCertificate].
 func HTTP(addr string) StartOption { return startOption(func(o *startOptions) { o.node.HTTP = addr }) }
 
 // HTTPToken sets a secret that HTTP clients must send, as a bearer token or as the basic-auth password
@@ -36,6 +36,13 @@ func HTTPWriteToken(secret string) StartOption {
 // docs/security.md describes it.
 func HTTPAccessFile(path string) StartOption {
 	return startOption(func(o *startOptions) { o.node.AccessFile = path })
+}
+
+// HTTPCertificate makes the server of [HTTP] serve HTTPS on any address, with the certificate and
+// the private key in these PEM files. It needs no [TLS] between the nodes, and authenticates no
+// client. Each new connection uses the current files.
+func HTTPCertificate(certFile, keyFile string) StartOption {
+	return startOption(func(o *startOptions) { o.node.Certificate = web.KeyPair{Cert: certFile, Key: keyFile} })
 }
 
 // Registry registers the store's Prometheus metrics with r.

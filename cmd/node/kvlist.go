@@ -65,34 +65,59 @@ const textFieldsHelp = `Tabs separate the fields of a line. A field that has con
 Go string. A value that is an Erlang term other than a binary follows an empty string, as in "" {a,1}.`
 
 const kvListHelp = `
-Prints the text keys in byte order, one on each line. ` + textFieldsHelp
+Prints the text keys in byte order, one on each line. With --ties, the field after the key has mutable, permanent, or a
+list of process, node, session, key and until TIME.
+
+` + textFieldsHelp
 
 func kvListCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term")
 	var flag textPrefixFlag
-	var withValues bool
+	var withValues, withTies, onlyCount bool
 	c := textCommand(a, "list", "list the text keys", kvListHelp, nil)
+	count := 0
 	printPage := func(page []request.Entry) error {
 		out := bufio.NewWriter(s.out)
 		for _, e := range page {
-			switch {
-			case !flag.selects(e.Key):
-			case withValues:
-				fmt.Fprintf(out, "%s\t%s\n", textField(e.Key), textField(e.Value))
-			default:
-				fmt.Fprintln(out, textField(e.Key))
+			if !flag.selects(e.Key) {
+				continue
+			}
+			count++
+			if !onlyCount {
+				fmt.Fprintln(out, listedLine(e, withTies, withValues))
 			}
 		}
 		return out.Flush()
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
+		if onlyCount && (withValues || withTies) {
+			return fmt.Errorf("%w: --count excludes --values and --ties", config.ErrUsage)
+		}
 		return a.withClient(c.Context(), func() error {
-			return a.List(c.Context(), withValues, printPage, request.OptSorted, request.OptPrefix(flag.term()))
+			err := a.List(c.Context(), withValues || withTies, printPage, request.OptSorted, request.OptPrefix(flag.term()))
+			if err == nil && onlyCount {
+				_, err = fmt.Fprintln(s.out, count)
+			}
+			return err
 		})
 	}
 	flag.addTo(c)
 	c.Flags().BoolVar(&withValues, "values", false, "print each value after its key")
+	c.Flags().BoolVar(&withTies, "ties", false, "print whether each key is permanent, expires or has a holder")
+	c.Flags().BoolVar(&onlyCount, "count", false, "print only the number of keys")
 	return c
+}
+
+// listedLine returns the line of kv list for an entry. The value is last, because it may be long.
+func listedLine(e request.Entry, withTies, withValue bool) string {
+	line := textField(e.Key)
+	if withTies {
+		line += "\t" + strings.Join(e.Tied.Lifetime(), ", ")
+	}
+	if withValue {
+		line += "\t" + textField(e.Value)
+	}
+	return line
 }
 
 const kvWatchHelp = `

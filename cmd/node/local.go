@@ -133,7 +133,8 @@ func greeting(cfg config.Config) string {
 func statusPageNotice(cfg config.Config) string {
 	site, scheme := cfg.Web.Nodes[0], "http"
 	host, _, _ := net.SplitHostPort(site)
-	if cfg.TLS != (config.TLS{}) && host != "localhost" && !net.ParseIP(host).IsLoopback() { // the rule of package web
+	isLoopback := host == "localhost" || net.ParseIP(host).IsLoopback()
+	if cfg.Web.Cert != "" || cfg.TLS != (config.TLS{}) && !isLoopback { // the rule of package web
 		scheme = "https"
 	}
 	if host == "" {

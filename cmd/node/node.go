@@ -20,6 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/web"
 )
 
 // node is a running node.
@@ -42,7 +43,8 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 		Application: actors.Standalone(cfg.Buckets, cfg.Emptiable),
 		Store: driver.Options{Size: cfg.Size, Limits: cfg.Limits, Logger: log, IgnoreRefusals: cfg.IgnoreRefusals,
 			NoBootstrap: cfg.NoBootstrap, HandoverTimeout: cfg.HandoverTimeout},
-		HTTP: cfg.Web.Addr, Token: cfg.Web.Token, WriteToken: cfg.Web.WriteToken, AccessFile: cfg.Web.AccessFile, Pprof: cfg.Web.Pprof})
+		HTTP: cfg.Web.Addr, Token: cfg.Web.Token, WriteToken: cfg.Web.WriteToken, AccessFile: cfg.Web.AccessFile,
+		Certificate: web.KeyPair{Cert: cfg.Web.Cert, Key: cfg.Web.Key}, Pprof: cfg.Web.Pprof})
 	if errors.Is(err, dist.ErrNameTaken) {
 		return nil, fmt.Errorf("%w: %s; nodes on one machine need different names before the @", errNameTaken, cfg.Name)
 	} else if err != nil {

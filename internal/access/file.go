@@ -33,10 +33,16 @@ type Token struct {
 	revoke context.CancelCauseFunc
 }
 
-// A File has the last valid content of an access file. Find and Status are safe for concurrent use.
+// A File has the last valid content of an access file. Except for Follow, its methods are safe for
+// concurrent use.
 type File struct {
 	path   string
 	tokens atomic.Pointer[map[hash]*Token]
+	// names is the number of different names among the tokens.
+	names atomic.Int64
+	// buckets are those that the rights name, and unknown those of them that do not run.
+	buckets []status.UnknownBucket
+	unknown atomic.Pointer[[]status.UnknownBucket]
 	// content is that of the last read, or nil if it has failed. invalid is why it was rejected.
 	content []byte
 	invalid error
@@ -61,6 +67,14 @@ func (f *File) Find(secret string) *Token {
 	return (*f.tokens.Load())[hashOf(secret)]
 }
 
+// Names returns the number of different names among the tokens. A nil File has none.
+func (f *File) Names() int {
+	if f == nil {
+		return 0
+	}
+	return int(f.names.Load())
+}
+
 // Status returns the result of the last read. A nil File has none.
 func (f *File) Status() []status.File {
 	if f == nil {
@@ -69,14 +83,15 @@ func (f *File) Status() []status.File {
 	return f.lastRead.Report(status.AccessFile)
 }
 
-// Follow reloads the file until ctx is done.
-func (f *File) Follow(ctx context.Context, log *slog.Logger) {
+// Follow reloads the file, and checks that the buckets of its rights run, until ctx is done.
+func (f *File) Follow(ctx context.Context, runs func(bucket string) bool, log *slog.Logger) {
 	ticker := time.NewTicker(reloadInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
 			f.reloadAndLog(log)
+			f.checkBuckets(runs, log)
 		case <-ctx.Done():
 			return
 		}
@@ -133,7 +148,9 @@ func readBounded(path string) ([]byte, error) {
 // replace installs the grants, and revokes the tokens that they do not keep unchanged.
 func (f *File) replace(grants map[hash]Grant) {
 	before, tokens := *f.tokens.Load(), make(map[hash]*Token, len(grants))
+	names := make(map[string]bool)
 	for h, g := range grants {
+		names[g.Name] = true
 		t := before[h]
 		if t == nil || t.Name != g.Name || !slices.Equal(t.Rights, g.Rights) {
 			t = &Token{Grant: g}
@@ -141,6 +158,8 @@ func (f *File) replace(grants map[hash]Grant) {
 		}
 		tokens[h] = t
 	}
+	f.buckets = namedBuckets(grants)
+	f.names.Store(int64(len(names)))
 	f.tokens.Store(&tokens)
 	for h, t := range before {
 		if tokens[h] != t {

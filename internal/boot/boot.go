@@ -18,7 +18,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/web"
 )
@@ -41,13 +40,16 @@ type Options struct {
 	WriteToken string
 	// AccessFile is the path of the file with further tokens and their rights.
 	AccessFile string
-	Pprof      bool
+	// Certificate, if set, is the HTTP server's own.
+	Certificate web.KeyPair
+	Pprof       bool
 }
 
 // Node starts a node. It does not wait for peers, but may wait until DNS resolves its own host name. ctx bounds only
 // the startup.
 func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wire, error) {
-	httpServer, err := web.Listen(o.HTTP, web.Access{Token: o.Token, WriteToken: o.WriteToken, File: o.AccessFile, TLS: o.Links.TLS})
+	httpServer, err := web.Listen(o.HTTP, web.Access{Token: o.Token, WriteToken: o.WriteToken, File: o.AccessFile,
+		TLS: o.Links.TLS, Certificate: o.Certificate})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -64,10 +66,8 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 	}
 	guard.store.Store(s)
 	s.OnStop(httpServer.Close)
-	httpServer.Serve(web.Handler(s, web.Options{Profiles: o.Pprof, WriteToken: o.WriteToken}), s.Logger())
+	httpServer.ServeStore(s, web.Options{Profiles: o.Pprof, WriteToken: o.WriteToken})
 	if httpServer != nil {
-		report.SetHTTPFiles(s, httpServer.Files)
-		s.SetHTTPShutdown(httpServer.Shutdown)
 		s.Logger().Info("see this node at " + httpServer.URL())
 	}
 	if err := connect(s, wire, seeds, o.Discover, peersKnown); err != nil {

@@ -45,7 +45,8 @@ type sessionValue struct {
 // sessionTag is the first element of a session's key.
 const sessionTag = etf.Atom("paxos_kv_sessions")
 
-func sessionKey(id string) etf.Term { return etf.Tuple{sessionTag, []byte(id)} }
+// SessionKey returns the key of a session.
+func SessionKey(id string) etf.Term { return etf.Tuple{sessionTag, []byte(id)} }
 
 // IsSessionKey reports whether a decoded key is that of a session.
 func IsSessionKey(key any) bool {
@@ -63,7 +64,7 @@ func OpenSession(ctx context.Context, b *bucket.Bucket, owner string, ttl time.D
 		return nil, err
 	}
 	s := &Session{ID: rand.Text(), TTL: ttl, bucket: b}
-	q := bucket.Query{Key: sessionKey(s.ID), Value: sessionValue{[]byte(owner), ttl.Milliseconds()}}
+	q := bucket.Query{Key: SessionKey(s.ID), Value: sessionValue{[]byte(owner), ttl.Milliseconds()}}
 	q.Expire(bucket.After(ttl))
 	a, err := bucket.Propose(ctx, b, q)
 	for err == status.ErrIndeterminate { // overtaken, and not canceled
@@ -91,10 +92,8 @@ func RecallSession(ctx context.Context, b *bucket.Bucket, id, owner string) (*Se
 // readSession is RecallSession if stale is set, and otherwise FindSession.
 func readSession(ctx context.Context, b *bucket.Bucket, id, owner string, stale bool) (*Session, error) {
 	s := &Session{ID: id, bucket: b}
-	a, err := bucket.Read(ctx, b, bucket.Query{Key: sessionKey(id), Stale: stale})
-	if errors.Is(err, status.ErrNotFound) {
-		return nil, s.errEnded()
-	} else if err != nil {
+	a, err := s.read(ctx, stale)
+	if err != nil {
 		return nil, err
 	}
 	var value sessionValue
@@ -108,13 +107,33 @@ func readSession(ctx context.Context, b *bucket.Bucket, id, owner string, stale 
 	return s, nil
 }
 
+// EndSession closes a live session of any owner. Its error is ErrErased if the session has ended.
+func EndSession(ctx context.Context, b *bucket.Bucket, id string) error {
+	s := &Session{ID: id, bucket: b}
+	a, err := s.read(ctx, false)
+	if err != nil {
+		return err
+	}
+	s.since = a.Since()
+	return s.Close(ctx)
+}
+
+// read returns the entry of the session's key, or ErrErased.
+func (s *Session) read(ctx context.Context, stale bool) (bucket.Answer, error) {
+	a, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: SessionKey(s.ID), Stale: stale})
+	if errors.Is(err, status.ErrNotFound) {
+		return a, s.errEnded()
+	}
+	return a, err
+}
+
 func (s *Session) errEnded() error {
 	return fmt.Errorf("%w: the bucket %q has no session %.40q: it has expired or was closed; open a new one", status.ErrErased, s.bucket.Name(), s.ID)
 }
 
 // Renew makes the session last for its TTL from the start of the call. It is safe to repeat.
 func (s *Session) Renew(ctx context.Context) error {
-	_, err := bucket.Extend(ctx, s.bucket, bucket.Query{Key: sessionKey(s.ID)}, s.since, bucket.After(s.TTL))
+	_, err := bucket.Extend(ctx, s.bucket, bucket.Query{Key: SessionKey(s.ID)}, s.since, bucket.After(s.TTL))
 	switch {
 	case errors.Is(err, status.ErrErased):
 		return s.errEnded()
@@ -128,18 +147,18 @@ func (s *Session) Renew(ctx context.Context) error {
 
 // hasEnded reports whether a quorum confirms that the session has ended.
 func (s *Session) hasEnded(ctx context.Context) bool {
-	_, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: sessionKey(s.ID)})
+	_, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: SessionKey(s.ID)})
 	return errors.Is(err, status.ErrNotFound)
 }
 
 // Close ends the session, and with it the keys that are tied to it.
 func (s *Session) Close(ctx context.Context) error {
-	if err := s.bucket.Release(ctx, sessionKey(s.ID), s.since, driver.Retry); err != nil {
+	if err := s.bucket.Release(ctx, SessionKey(s.ID), s.since, driver.Retry); err != nil {
 		return err
 	}
 	// Messages between two nodes are ordered, so the quorum that answers this read has learned of the erasure. Every later
 	// request reaches one of those members, which reports the tie as gone.
-	_, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: sessionKey(s.ID)})
+	_, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: SessionKey(s.ID)})
 	if errors.Is(err, status.ErrNotFound) {
 		return nil
 	}
@@ -149,7 +168,7 @@ func (s *Session) Close(ctx context.Context) error {
 // Tie returns the tie to the session, for a Query. The write reads the session before it proposes
 // anything. Explain converts its error.
 func (s *Session) Tie() (paxos.Tie, error) {
-	tie, err := bucket.TieToKey(sessionKey(s.ID))
+	tie, err := bucket.TieToKey(SessionKey(s.ID))
 	tie.Rev = s.since
 	return tie, err
 }

@@ -29,7 +29,7 @@ func (s *Session) holds(e *paxos.Entry) bool { return slices.Contains(e.Ties, s.
 
 // resolvedTie returns the tie to the session as entries store it.
 func (s *Session) resolvedTie() paxos.Tie {
-	key, _ := s.bucket.Key(sessionKey(s.ID)) // it has been read or put
+	key, _ := s.bucket.Key(SessionKey(s.ID)) // it has been read or put
 	return paxos.Tie{Kind: paxos.TieKey, Subject: string(key), Rev: s.since}
 }
 
@@ -161,7 +161,7 @@ func (s *Session) endWatcher(ctx context.Context, cancel context.CancelCauseFunc
 		if subscribed.Swap(true) {
 			return
 		}
-		bucket.Rely(ctx, s.bucket, sessionKey(s.ID), driver.Holder{Rev: s.since}, func(why error) {
+		bucket.Rely(ctx, s.bucket, SessionKey(s.ID), driver.Holder{Rev: s.since}, func(why error) {
 			if errors.Is(why, status.ErrErased) {
 				go confirm(why)
 			} else {

@@ -19,11 +19,11 @@ func lockOf(b *bucket.Bucket, s *coord.Session, key string) coord.SessionLock {
 
 // acquire makes a lock request, and returns the fencing token.
 func acquire(t *testing.T, l coord.SessionLock, wait time.Duration) (uint64, error) {
-	r, err := l.Request(t.Context(), time.Now())
+	r, err := l.Request(t.Context(), time.Now(), wait)
 	if err != nil {
 		return 0, err
 	}
-	since, err := r.Acquire(t.Context(), "value", wait)
+	since, err := r.Acquire(t.Context(), "value")
 	return since.Counter, err
 }
 

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -31,6 +32,11 @@ func checkCertificates(d *diagnosis) {
 		if left > 0 {
 			d.addLasting(Warning, "Renew it before then; see \"Certificate rotation\" in docs/security.md",
 				"the certificate %s of %s expires in %s, at %s", c.Name, nodes, formatDays(left), until)
+			continue
+		}
+		if strings.HasPrefix(c.Name, status.HTTPSPrefix) {
+			d.addLasting(Critical, "Renew it now; see \"HTTPS\" in docs/security.md",
+				"the certificate %s of %s expired at %s: HTTP clients cannot connect", c.Name, nodes, until)
 			continue
 		}
 		d.add(Critical, "Renew it now; see \"Certificate rotation\" in docs/security.md. Restart no node until then, because it could not reconnect",

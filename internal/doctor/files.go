@@ -25,7 +25,7 @@ func checkFiles(d *diagnosis) {
 
 // fileName returns what the manual calls a file. A later release may report other kinds.
 func fileName(f status.File) string {
-	known := map[string]string{status.AllowFile: "allow list", status.TLSFiles: "TLS files"}
+	known := map[string]string{status.AllowFile: "allow list", status.TLSFiles: "TLS files", status.HTTPSFiles: "HTTPS certificate"}
 	return cmp.Or(known[f.Kind], f.Kind+" file")
 }
 

@@ -66,7 +66,8 @@ func Diagnose(f Facts) []Finding {
 	for _, rule := range []func(*diagnosis){
 		checkClusterIDs, checkOlderSeeds, checkDeclinedRebootstrap, checkQuorum, checkUninitialized,
 		checkDataLoss, checkDuplicateNames, checkFailedStores, checkDisks, checkUnresponsiveNodes, checkConnections, checkSeats,
-		checkEpochs, checkCertificates, checkFiles, checkClocks, checkQueueUsage, checkEPMD, checkSettings, checkOTPVersions,
+		checkEpochs, checkCertificates, checkFiles, checkClocks, checkQueueUsage, checkBudgets, checkRights,
+		checkEPMD, checkSettings, checkOTPVersions,
 	} {
 		rule(d)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -43,6 +44,8 @@ type census struct {
 type censusResult struct {
 	// keys is the number of live keys by bucket, and tied the number by the node whose failure would erase them.
 	keys, tied []status.Number
+	// sessions is the number of HTTP sessions by token name.
+	sessions []status.Number
 	// hosts are the first host keys of entities, and moreHosts is the number of the others.
 	hosts     hostKeys
 	moreHosts int
@@ -81,11 +84,16 @@ func (c *census) isOutdated(current acceptorMark) bool {
 
 // run scans the keys, and stores the result.
 func (c *census) run(s *bucket.Store) {
-	keys, tied := make(map[string]int64), make(map[string]int64)
+	keys, tied, sessions := make(map[string]int64), make(map[string]int64), make(map[string]int64)
 	var hosts hostKeys
-	count := func(key paxos.Key, ties []paxos.Tie) {
+	count := func(v machine.View, key paxos.Key, ties []paxos.Tie) {
 		name := bucket.BucketNameOf(key)
 		keys[name]++
+		if paxos.Deadline(ties) != paxos.Forever { // every session has one
+			if id, isSession := coord.SessionIDOf(bucket.TermOf(key)); isSession {
+				sessions[coord.DescribeSession(id, v.Entry(key)).TokenName]++
+			}
+		}
 		if name == bucket.DefaultBucket && slices.ContainsFunc(ties, hasNode) { // unlike a record, a host key is a lock
 			hosts.add(key)
 		}
@@ -97,12 +105,14 @@ func (c *census) run(s *bucket.Store) {
 		}
 	}
 	for slot := range paxos.Slots { // requests run between slots, because there may be a million keys
-		s.View(func(v machine.View) { v.EachLive(slot, count) })
+		s.View(func(v machine.View) {
+			v.EachLive(slot, func(key paxos.Key, ties []paxos.Tie) { count(v, key, ties) })
+		})
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.running, c.finishedAt = false, time.Now()
-	c.result.keys, c.result.tied = sortedNumbers(keys), sortedNumbers(tied)
+	c.result.keys, c.result.tied, c.result.sessions = sortedNumbers(keys), sortedNumbers(tied), sortedNumbers(sessions)
 	c.result.hosts, c.result.moreHosts = hosts.first()
 	syncs := s.Stats.SyncTime.Read()
 	if recent := syncs.Since(c.syncs); recent.Total() > 0 {

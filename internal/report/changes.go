@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/termfmt"
@@ -57,7 +58,7 @@ func changeOf(p bucket.Change) Change {
 		return c
 	}
 	c.By, c.Rev = p.Rev.Proposer.Name, p.Rev.String()
-	c.Key, c.Whole = FormatTerm(bucket.TermOf(p.Key))
+	c.Key, c.Whole = FormatKey(bucket.TermOf(p.Key))
 	c.KeyText = FormatText(bucket.TermOf(p.Key))
 	if p.Kind == watch.Erased {
 		c.Why = describeErasure(p.Ended, p.Lost)
@@ -67,7 +68,7 @@ func changeOf(p bucket.Change) Change {
 		return c
 	}
 	value := []byte(p.Entry.Value)
-	c.Value, _ = FormatTerm(value)
+	c.Value = FormatValue(bucket.TermOf(p.Key), p.Entry)
 	c.ValueText = FormatText(value)
 	if len(value) < p.Size { // the history omits large values
 		c.Value, c.ValueText = fmt.Sprintf("%d KiB", p.Size>>10), ""
@@ -155,6 +156,11 @@ func TiesOf(entryTies []paxos.Tie) [][]Part {
 		add("node ", Part{Node: n})
 	}
 	for _, k := range keys {
+		encoded, _ := term.Key(k) // it was decoded from that form
+		if id, isSession := coord.SessionIDOf(encoded); isSession {
+			add(sessionLabel, Part{Term: id})
+			continue
+		}
 		short, _ := Truncate(term.FormatStrict(k))
 		add("key ", Part{Term: short})
 	}
@@ -188,6 +194,8 @@ func describeLifetime(entryTies []paxos.Tie, value []byte) (why []Part) {
 			why = append(why, join("while ", tie[1:], " runs")...)
 		case "key ":
 			why = append(why, join("while the ", tie, " exists")...)
+		case sessionLabel:
+			why = append(why, join("while the ", tie, " lasts")...)
 		case "mutable":
 			why = append(why, text("mutable"))
 		default:
@@ -217,6 +225,8 @@ func describeErasure(ended paxos.Tie, lost bool) []Part {
 		return []Part{text("its node "), {Node: ended.Node}, text(" stopped or disconnected")}
 	case what == "process ":
 		return join("its ", ties[0], " exited")
+	case what == sessionLabel:
+		return join("its ", ties[0], " ended")
 	case what == "key ":
 		return join("the ", ties[0], " that it was tied to was erased")
 	}

@@ -35,7 +35,8 @@ func Of(s *bucket.Store) status.Report {
 	})
 	addConnections(&r, s.Peers().Transport())
 	addClocks(&r, d.Clocks)
-	r.Files, r.OlderSeeds = reloadedFiles(s), d.OlderSeeds
+	addFromSources(&r, s) // after addConnections, which sets the certificates
+	r.Files, r.OlderSeeds = append(r.Files, s.Peers().Transport().Files()...), d.OlderSeeds
 	for _, b := range s.Buckets() {
 		r.Buckets = append(r.Buckets, b.Name())
 		if !b.Ready() {
@@ -47,7 +48,7 @@ func Of(s *bucket.Store) status.Report {
 	slices.SortFunc(r.Fills, func(a, b status.Fill) int { return strings.Compare(a.Name, b.Name) })
 	addCounters(&r, s)
 	c := censusOf(s).latest(s)
-	r.Keys, r.Tied, r.Sync = c.keys, c.tied, c.syncTime.Microseconds()
+	r.Keys, r.Tied, r.Sessions, r.Sync = c.keys, c.tied, c.sessions, c.syncTime.Microseconds()
 	r.EntityHosts, r.MoreEntityHosts = c.hosts.current(s), c.moreHosts
 	return r
 }

@@ -9,12 +9,13 @@ import (
 const (
 	AccessFile = "access" // The HTTP tokens and their rights.
 	AllowFile  = "allow"  // The nodes that may connect.
+	HTTPSFiles = "https"  // The HTTP server's own certificate, and its key.
 	TLSFiles   = "tls"    // The certificate, its key and the trusted CAs.
 )
 
 // File is the result of the last read of a file that a node reloads.
 type File struct {
-	// Kind is AccessFile, AllowFile or TLSFiles.
+	// Kind is one of the constants above.
 	Kind string `etf:"kind" json:"kind"`
 	// Rejected is why the node still uses an earlier content; "" if it uses the current one.
 	Rejected string `etf:"rejected" json:"rejected"`

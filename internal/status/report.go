@@ -104,6 +104,13 @@ type Report struct {
 	MoreEntityHosts int          `etf:"more_entity_hosts" json:"more_entity_hosts,omitempty"`
 	// Fills is the usage of each queue or other bounded resource.
 	Fills []Fill `etf:"fills" json:"fills"`
+
+	// Budgets lists the HTTP budgets that are in use. Sessions is the number of HTTP sessions that
+	// the local acceptor stores, by token name, and is as old as Keys. Release 0.4 and earlier
+	// report neither, nor UnknownBuckets.
+	Budgets        []Budget        `etf:"budgets" json:"budgets,omitempty"`
+	Sessions       []Number        `etf:"sessions" json:"sessions,omitempty"`
+	UnknownBuckets []UnknownBucket `etf:"unknown_buckets" json:"unknown_buckets,omitempty"`
 }
 
 // Seat identifies a member in the node's current configuration.

@@ -71,5 +71,6 @@ func clusterOf(r status.Report) cluster {
 // added fields. Over HTTP, the metrics and /readyz?verbose have their content.
 func statusBody(r status.Report) status.Report {
 	r.Files, r.OlderSeeds, r.DeclinesBootstrap = nil, nil, false
+	r.Budgets, r.Sessions, r.UnknownBuckets = nil, nil, nil
 	return r
 }

@@ -1,18 +1,20 @@
 package web
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/paxoskv/paxoskv/internal/access"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 )
 
-// A Server authenticates each request, and passes a token of the access file to the handler in the request's context. The
-// handler authorizes it. Any other client may read everything, and write with the write token.
+// A Server authenticates each request, and passes its client to the handler in the request's
+// context. The handler authorizes a token of the access file. Any other client may read everything,
+// and write with the write token.
 
 var (
 	errNoToken      = errors.New("the token is missing or wrong: send it as a bearer token, or for a read also as a password")
@@ -22,23 +24,6 @@ var (
 		"or use the option HTTPWriteToken or Store.WritableHandler")
 	errNoRight = errors.New("forbidden")
 )
-
-// tokenKey is the context key of a request's *access.Token.
-type tokenKey struct{}
-
-// tokenOf returns the token of the access file with which a request was authenticated, or nil.
-func tokenOf(r *http.Request) *access.Token {
-	t, _ := r.Context().Value(tokenKey{}).(*access.Token)
-	return t
-}
-
-// serveWithToken serves a request that ends when its token is revoked.
-func serveWithToken(h http.Handler, w http.ResponseWriter, r *http.Request, t *access.Token) {
-	ctx, cancel := context.WithCancelCause(context.WithValue(r.Context(), tokenKey{}, t))
-	defer cancel(nil)
-	defer context.AfterFunc(t.Valid, func() { cancel(access.ErrRevoked) })()
-	h.ServeHTTP(w, r.WithContext(ctx))
-}
 
 // writer returns h for the clients that may write at least something. allowedIfOff are the other methods of its path.
 func (s *service) writer(allowedIfOff string, h endpoint) endpoint {
@@ -91,8 +76,15 @@ func (s *service) reject(r *http.Request, err error) error {
 	if t := tokenOf(r); t != nil {
 		name = t.Name
 	}
-	s.rejections.log(s.store.Logger(), r, name, err)
+	logRejection(s.store.Logger(), &s.rejections, r, name, err)
 	return err
+}
+
+// logRejection logs a request that lacks a token or a right.
+func logRejection(to *slog.Logger, limit *logLimit, r *http.Request, token string, why error) {
+	if omitted, ok := limit.admit(token, time.Now()); ok {
+		to.Warn("HTTP request rejected", "token", token, "client", r.RemoteAddr, "err", why, "omitted", omitted)
+	}
 }
 
 // showingKeys returns h, which may show any key, for the clients that may read all of them.

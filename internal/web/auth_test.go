@@ -22,6 +22,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/report"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/web"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
@@ -31,6 +33,7 @@ import (
 type guardedNode struct {
 	t         *testing.T
 	store     *bucket.Store
+	server    *web.Server
 	url, file string
 	// secrets and lines are by the name of the token.
 	secrets, lines map[string]string
@@ -52,25 +55,30 @@ func (n *guardedNode) logged(text string) int {
 }
 
 func startGuarded(t *testing.T, readToken string) *guardedNode {
+	return startWithTokens(t, readToken, driver.Limits{}, map[string]string{"all-read": "read:*/*", "all-write": "write:*/*",
+		"bucket-read": "read:PaxosKV/*", "bucket-write": "write:PaxosKV/*", "a-read": "read:PaxosKV/a/*", "a-write": "write:PaxosKV/a/*",
+		"b-write": "write:PaxosKV/b/*", "elsewhere": "write:Other/*"})
+}
+
+// startWithTokens starts a node whose access file has the right of each name.
+func startWithTokens(t *testing.T, readToken string, limits driver.Limits, rights map[string]string) *guardedNode {
 	parts.Long(t)
 	n := &guardedNode{t: t, file: filepath.Join(t.TempDir(), "access"), lines: make(map[string]string),
 		secrets: map[string]string{"none": "", "wrong": "wr0ng", "read": readToken, "write": writeToken}}
-	for name, right := range map[string]string{"all-read": "read:*/*", "all-write": "write:*/*", "bucket-read": "read:PaxosKV/*",
-		"bucket-write": "write:PaxosKV/*", "a-read": "read:PaxosKV/a/*", "a-write": "write:PaxosKV/a/*", "b-write": "write:PaxosKV/b/*",
-		"elsewhere": "write:Other/*"} {
+	for name, right := range rights {
 		secret, grant, err := access.NewToken(name, []string{right})
 		require.NoError(t, err)
 		n.secrets[name], n.lines[name] = secret, grant.String()
 	}
 	n.save()
 	logger := slog.New(slog.NewTextHandler(n, nil))
-	n.store = buckettest.Alone(t, driver.Options{Logger: logger}).Store
+	n.store = buckettest.Alone(t, driver.Options{Logger: logger, Limits: limits}).Store
 	buckettest.Open(n.store, bucket.DefaultBucket)
 	s, err := web.Listen("localhost:0", web.Access{Token: readToken, WriteToken: writeToken, File: n.file})
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
-	s.Serve(web.Handler(n.store, web.Options{WriteToken: writeToken, Profiles: true}), logger)
-	n.url = s.URL()
+	s.ServeStore(n.store, web.Options{WriteToken: writeToken, Profiles: true})
+	n.server, n.url = s, s.URL()
 	return n
 }
 
@@ -101,6 +109,17 @@ func (n *guardedNode) code(name, line string, changes ...func(*http.Request)) in
 	got := n.send(name, line, changes...)
 	require.NoError(n.t, got.Body.Close())
 	return got.StatusCode
+}
+
+// body returns that of a response with the status 200.
+func (n *guardedNode) body(name, line string) string {
+	n.t.Helper()
+	got := n.send(name, line)
+	defer got.Body.Close()
+	body, err := io.ReadAll(got.Body)
+	require.NoError(n.t, err)
+	require.Equal(n.t, http.StatusOK, got.StatusCode, "%s", body)
+	return string(body)
 }
 
 func (n *guardedNode) openSession(name string) string {
@@ -150,9 +169,10 @@ func TestEveryRouteWithEveryKindOfToken(t *testing.T) {
 		"DELETE /v1/kv/{key...}":       {"/v1/kv/a/k": aWriters},
 		"DELETE /v1/kv":                {"/v1/kv?prefix=a/": aWriters, "/v1/kv?prefix=a": bucketWriters},
 		"POST /v1/commit":              {"/v1/commit": sessionOwners, "/v1/commit?terms": bucketWriters},
+		"GET /v1/sessions":             {"/v1/sessions": bucketReaders},
 		"POST /v1/sessions":            {"/v1/sessions?ttl=1h": sessionOwners},
 		"POST /v1/sessions/{id}/renew": {"/v1/sessions/x/renew": sessionOwners},
-		"DELETE /v1/sessions/{id}":     {"/v1/sessions/x": sessionOwners},
+		"DELETE /v1/sessions/{id}":     {"/v1/sessions/x": sessionOwners, "/v1/sessions/x?force": bucketWriters},
 		"POST /v1/locks/{key...}":      {"/v1/locks/a/k?session=x": aWriters},
 		"DELETE /v1/locks/{key...}":    {"/v1/locks/a/k?session=x": aWriters},
 	}
@@ -211,4 +231,17 @@ func TestRevocationEndsWatchesAndIsLogged(t *testing.T) {
 	require.Equal(t, 401, n.code("a-read", "GET /v1/kv?prefix=a/"))
 	require.Equal(t, 201, n.code("a-write", "PUT /v1/kv/a/k"))
 	require.Zero(t, n.logged(n.secrets["a-read"]))
+}
+
+func TestRightToUnknownBucketIsReportedUntilTheBucketRuns(t *testing.T) {
+	t.Parallel()
+	n := startWithTokens(t, "", driver.Limits{}, map[string]string{"shop": "write:shop/*", "bank": "write:PaxosKV/bank/*", "all": "read:*/*"})
+	awaitUnknown := func(want ...status.UnknownBucket) {
+		expect.Eventually(t, "the report", func() bool { return slices.Equal(report.Of(n.store).UnknownBuckets, want) })
+	}
+	awaitUnknown(status.UnknownBucket{Bucket: "shop", Token: "shop"})
+	buckettest.Open(n.store, "shop")
+	awaitUnknown()
+	require.Equal(t, 1, n.logged("a right names a bucket"))
+	require.Equal(t, 1, n.logged("token=shop bucket=shop"))
 }

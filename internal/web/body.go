@@ -77,7 +77,7 @@ func (a *account) readBody(w http.ResponseWriter, r *http.Request, limit int) ([
 	case r.Header.Get("Content-Range") != "":
 		return nil, nil, badRequest("the request has a Content-Range: send the whole value")
 	case r.ContentLength == 0: // the server already waits for a disconnection, and a read deadline would look like one
-		return []byte{}, &claim{budget: &a.bodies}, nil
+		return []byte{}, &claim{budget: a.bodies, client: a.client}, nil
 	}
 	control := http.NewResponseController(w)
 	_ = control.SetReadDeadline(time.Now().Add(a.patience + bodyTimeout)) // not every ResponseWriter supports deadlines
@@ -98,7 +98,7 @@ func (a *account) readBody(w http.ResponseWriter, r *http.Request, limit int) ([
 // the budget could all fail. A body of unknown length claims the limit, unless it is short.
 func (a *account) readClaimed(r *http.Request, limit int) (content []byte, held *claim, err error) {
 	if r.ContentLength > 0 {
-		held, err = a.reserve(&a.bodies, int(r.ContentLength))
+		held, err = a.reserve(a.bodies, int(r.ContentLength))
 		if err == nil {
 			content = make([]byte, r.ContentLength)
 			_, err = io.ReadFull(r.Body, content)
@@ -108,9 +108,9 @@ func (a *account) readClaimed(r *http.Request, limit int) (content []byte, held 
 	body := io.LimitReader(r.Body, int64(limit)+1)
 	start, err := io.ReadAll(io.LimitReader(body, freeBytes))
 	if err != nil || len(start) < freeBytes {
-		return start, &claim{budget: &a.bodies}, err
+		return start, &claim{budget: a.bodies, client: a.client}, err
 	}
-	held, err = a.reserve(&a.bodies, limit)
+	held, err = a.reserve(a.bodies, limit)
 	if err == nil {
 		content, err = io.ReadAll(io.MultiReader(bytes.NewReader(start), body))
 		held.settle(len(content))

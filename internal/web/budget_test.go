@@ -1,7 +1,9 @@
 package web
 
 import (
-	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,16 +15,15 @@ import (
 func TestBudgetAdmitsWhatFits(t *testing.T) {
 	const mib = 1 << 20
 	b := &budget{limit: 8 * mib}
-	expired, cancel := context.WithCancel(t.Context())
-	cancel()
-	oversized, err := b.reserve(expired, 100*mib)
+	only := client{name: "only", clients: 2}
+	oversized, err := b.reserve(t.Context(), 0, only, 100*mib)
 	require.NoError(t, err, "a claim above the limit is possible")
-	_, err = b.reserve(expired, 100*mib)
+	_, err = b.reserve(t.Context(), 0, only, 100*mib)
 	require.ErrorIs(t, err, status.ErrBusy, "but only one at a time")
 
 	granted := make(chan *claim)
 	go func() {
-		c, _ := b.reserve(t.Context(), 4*mib)
+		c, _ := b.reserve(t.Context(), expect.Timeout, only, 4*mib)
 		granted <- c
 	}()
 	expect.Eventually(t, "the wait", func() bool {
@@ -30,10 +31,10 @@ func TestBudgetAdmitsWhatFits(t *testing.T) {
 		defer b.mu.Unlock()
 		return len(b.waiting) == 1
 	})
-	small, err := b.try(2 * mib)
+	small, err := b.try(only, 2*mib)
 	require.NoError(t, err, "it overtakes the claim that waits")
 	require.ErrorIs(t, small.grow(2*mib+1), status.ErrBusy)
-	_, err = b.try(freeBytes)
+	_, err = b.try(only, freeBytes)
 	require.NoError(t, err)
 
 	oversized.settle(2 * mib)
@@ -43,4 +44,33 @@ func TestBudgetAdmitsWhatFits(t *testing.T) {
 		c.release()
 	}
 	require.Zero(t, b.used)
+}
+
+func TestShareIsGuaranteedAndTotalIsBounded(t *testing.T) {
+	for seed := range uint64(40) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		b, clients := &budget{limit: 96 << 20, isCount: seed%2 == 0}, 2+r.IntN(30)
+		size, bound := func() int { return 1 << (15 + r.IntN(13)) }, 3
+		if b.isCount {
+			b.limit, size, bound = 16, func() int { return 1 }, 2
+		}
+		var held []*claim
+		for range 1000 {
+			if len(held) > 0 && r.IntN(4) == 0 {
+				i := r.IntN(len(held))
+				held[i].release()
+				held = slices.Delete(held, i, i+1)
+			}
+			by, n := client{name: fmt.Sprint(r.IntN(1 + r.IntN(clients))), clients: clients}, size()
+			fits := b.usages()[by.name].used+b.charge(n) <= b.limit/clients || b.used+b.charge(n) <= b.limit
+			c, err := b.try(by, n)
+			require.True(t, err == nil || !fits, "seed %d: %v", seed, err)
+			require.LessOrEqual(t, b.used, bound*b.limit, "seed %d", seed)
+			held = append(held, c)
+		}
+		for _, c := range held {
+			c.release()
+		}
+		require.Zero(t, b.used)
+	}
 }

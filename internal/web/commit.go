@@ -41,7 +41,7 @@ func serveCommit(w http.ResponseWriter, r *http.Request, p *params) error {
 		}
 		needed += replyBytes(b, steps[i].Key)
 	}
-	if _, err := p.account.reserve(&p.account.entries, needed); err != nil {
+	if _, err := p.account.reserve(p.account.entries, needed); err != nil {
 		return err
 	}
 	err = bucket.Commit(ctx, b, steps, driver.Retry)

@@ -50,7 +50,7 @@ func (p *params) decodeSteps(body []byte) (steps []jsonStep, err error) {
 	if err := checkUnicode(p.request.Header, body); err != nil {
 		return nil, err
 	}
-	if _, err := p.account.reserve(&p.account.entries, writeFactor*len(body)); err != nil {
+	if _, err := p.account.reserve(p.account.entries, writeFactor*len(body)); err != nil {
 		return nil, err
 	}
 	d := json.NewDecoder(bytes.NewReader(body))

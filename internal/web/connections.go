@@ -8,13 +8,22 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/paxoskv/paxoskv/internal/access"
 )
 
 const (
-	// maxConnections is the number of open connections of a Server. Further clients wait in the listener's backlog.
-	maxConnections = 2 * maxWatches
-	// maxHTTP2Connections is how many of them may use HTTP/2, whose buffers and streams take megabytes. Further clients
-	// negotiate HTTP/1.1.
+	// maxServedConnections is the budget for the HTTP/1 connections that have a request.
+	maxServedConnections = 2 * maxWatches
+	// maxConnections is the number of open connections of a Server. Further clients wait in the
+	// listener's backlog. It exceeds what the budget can admit, because only a request shows
+	// whether its token is under its share.
+	maxConnections = 2*maxServedConnections + 512
+	// connectionWait is how long a request waits for that budget. A burst of short requests passes
+	// within it, and a longer wait would keep other tokens in the backlog.
+	connectionWait = time.Second
+	// maxHTTP2Connections is how many connections may use HTTP/2, whose buffers and streams take
+	// megabytes. Further clients negotiate HTTP/1.1.
 	maxHTTP2Connections = 32
 	// headersBytes is the budget for the URLs and headers of requests, of which each may have 1 MiB.
 	headersBytes = 32 << 20
@@ -32,9 +41,11 @@ type limitedListener struct {
 	server *http.Server
 	// slots and http2Slots have one element for each open connection.
 	slots, http2Slots chan struct{}
-	headers           budget
-	closed            context.Context
-	setClosed         context.CancelFunc
+	headers, served   *budget
+	// tokens is nil without an access file.
+	tokens    *access.File
+	closed    context.Context
+	setClosed context.CancelFunc
 
 	mu sync.Mutex
 	// unused has the connections without a request, each with the earliest time of its dismissal,
@@ -44,9 +55,11 @@ type limitedListener struct {
 }
 
 // limitConnections returns l with the limits, and installs their hooks in the server.
-func limitConnections(l net.Listener, server *http.Server) *limitedListener {
+func limitConnections(l net.Listener, server *http.Server, tokens *access.File) *limitedListener {
 	limited := &limitedListener{Listener: l, server: server, slots: make(chan struct{}, maxConnections),
-		http2Slots: make(chan struct{}, maxHTTP2Connections), headers: budget{purpose: "headers", limit: headersBytes}}
+		http2Slots: make(chan struct{}, maxHTTP2Connections), tokens: tokens,
+		headers: &budget{name: "headers", limit: headersBytes},
+		served:  &budget{name: "connections", limit: maxServedConnections, isCount: true}}
 	limited.closed, limited.setClosed = context.WithCancel(context.Background())
 	limited.unused = make(map[net.Conn]time.Time)
 	server.ConnState = func(conn net.Conn, state http.ConnState) {
@@ -71,7 +84,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	limitUnsent(c)
-	return &connection{Conn: c, listener: l, header: claim{budget: &l.headers}}, nil
+	return &connection{Conn: c, listener: l, header: claim{budget: l.headers, client: anonymous(l.tokens)}}, nil
 }
 
 // takeSlot turns keep-alives off while it waits, so that idle connections cannot lock out a health probe.
@@ -97,19 +110,29 @@ func (l *limitedListener) Close() error {
 	return l.Listener.Close()
 }
 
-// admit counts the URL and the header of each request while h serves it, and bounds the time for its body.
-func (l *limitedListener) admit(h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c, err := l.headers.try(headerBytes(r))
-		if err != nil {
-			panic(http.ErrAbortHandler) // a response could block, and would keep the header in memory
-		}
-		defer c.release()
-		if r.ContentLength != 0 { // the server reads a body that the handler has ignored
-			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout))
-		}
-		h.ServeHTTP(paced(w), r)
-	})
+// admit claims the memory of a request's URL and header, and its connection, and bounds the time
+// for its body. The caller must call release, also after an error.
+func (l *limitedListener) admit(w http.ResponseWriter, r *http.Request, by client) (release func(), err error) {
+	header, err := l.headers.try(by, headerBytes(r))
+	if err != nil {
+		panic(http.ErrAbortHandler) // a response could block, and would keep the header in memory
+	}
+	control := http.NewResponseController(w)
+	if r.ContentLength != 0 { // the server reads a body that the handler has ignored
+		_ = control.SetReadDeadline(time.Now().Add(bodyTimeout))
+	}
+	if r.ProtoMajor > 1 || isHealthProbe(r) { // an orchestrator restarts a node that fails a probe
+		return header.release, nil
+	}
+	conn, err := l.served.reserve(r.Context(), connectionWait, by, 1)
+	if err != nil {
+		w.Header().Set("Connection", "close")
+		_ = control.SetReadDeadline(time.Now().Add(connectionWait))
+	}
+	return func() {
+		conn.release()
+		header.release()
+	}, err
 }
 
 // headerBytes estimates the memory of a request without its body.
@@ -123,7 +146,8 @@ func headerBytes(r *http.Request) int {
 	return n
 }
 
-// connection counts the header of an HTTP/1 request while the server reads it.
+// connection counts the header of an HTTP/1 request while the server reads it. Its token is not
+// known yet.
 type connection struct {
 	net.Conn
 	listener *limitedListener

@@ -2,13 +2,13 @@ package web
 
 import (
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -130,9 +130,7 @@ func tiesOf(gs []paxos.Tie) (texts []string) {
 		texts = append(texts, "mutable")
 	}
 	if !until.IsZero() {
-		texts = append(texts, describeDeadline(until))
+		texts = append(texts, request.DescribeDeadline(until))
 	}
 	return texts
 }
-
-func describeDeadline(t time.Time) string { return "until " + t.UTC().Format(time.RFC3339Nano) }

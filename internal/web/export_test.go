@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -31,6 +32,42 @@ func SetMaxSessions(t testing.TB, n int) {
 // MaxWaiters is the number of requests of a handler that may wait for locks.
 const MaxWaiters = maxWaiters
 
+// BudgetNames returns the name of each budget of a store.
+func BudgetNames(store *bucket.Store) (names []string) {
+	for _, b := range resourcesOf(store).allBudgets() {
+		names = append(names, b.name)
+	}
+	return names
+}
+
+func budgetOf(store *bucket.Store, name string) *budget {
+	return resourcesOf(store).allBudgets()[slices.Index(BudgetNames(store), name)]
+}
+
+// BudgetState reports whether a token has made a claim on a budget, and whether the budget has
+// refused or delayed one.
+func BudgetState(store *bucket.Store, name, token string) (hasClaimed, isExhausted bool) {
+	b := budgetOf(store, name)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.users[token] != nil, len(b.waiting) > 0 || b.lastRefusals().Refusals > 0
+}
+
+// Occupy claims a budget for a token until it is refused, and releases it at the end of the test.
+func Occupy(t testing.TB, store *bucket.Store, name, token string) {
+	b := budgetOf(store, name)
+	for {
+		c, err := b.try(client{name: token, clients: 2}, b.limit/8)
+		if err != nil {
+			return
+		}
+		t.Cleanup(c.release)
+	}
+}
+
+// Guarded returns the handler of a Server that has begun to serve.
+func (s *Server) Guarded() http.Handler { return s.server.Handler }
+
 type patterns []string
 
 func (p *patterns) Handle(pattern string, _ http.Handler) { *p = append(*p, pattern) }
@@ -38,7 +75,7 @@ func (p *patterns) Handle(pattern string, _ http.Handler) { *p = append(*p, patt
 // Patterns returns the pattern of every route.
 func Patterns(store *bucket.Store) []string {
 	var all patterns
-	(&service{store: store, memory: newMemory(0)}).serveAll(&all, Options{Profiles: true})
+	(&service{resources: resourcesOf(store)}).serveAll(&all, Options{Profiles: true})
 	return all
 }
 

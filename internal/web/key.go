@@ -56,7 +56,7 @@ func serveKey(w http.ResponseWriter, r *http.Request, p *params) error {
 			return err
 		}
 		held.settle(a.Weight())
-		return serveBytes(w, p.account, &a.Entry, c, rawBytes)
+		return p.serveBytes(w, &a.Entry, c, rawBytes, nil) // as JSON, a client would take it for a keyState
 	}
 	state, entry, err := describe(ctx, b, key)
 	held.settle(entry.Weight())

@@ -28,7 +28,7 @@ func serveKeys(w http.ResponseWriter, r *http.Request, p *params) error {
 	if p.err != nil {
 		return p.err
 	}
-	held, err := p.account.reserve(&p.account.entries, p.store.Limits().Value) // a page may end with the largest value
+	held, err := p.account.reserveListing(b)
 	if err != nil {
 		return err
 	}

@@ -15,14 +15,12 @@ import (
 const (
 	// maxWait and the default timeout together stay below the 60 s after which nginx and most load balancers end a request.
 	maxWait = 50 * time.Second
-	// maxWaiters is the number of requests of a handler that may wait for locks. With the watches, they leave a quarter of the
-	// connections for the renewals and unlocks that they wait for.
+	// maxWaiters is the budget for the requests that wait for locks. With the watches, they leave a
+	// quarter of the connections for the renewals and unlocks that they wait for.
 	maxWaiters = 512
 	// maxLockValueBytes keeps the values of waiters out of the budgets, which the requests that they wait for may need.
 	maxLockValueBytes = 4 << 10
 )
-
-var errTooManyWaiters = fmt.Errorf("%w: %d requests already wait for locks on this node; retry later, or use another node", status.ErrBusy, maxWaiters)
 
 // grant is the response to a lock request.
 type grant struct {
@@ -41,10 +39,9 @@ func serveLock(w http.ResponseWriter, r *http.Request, p *params) error {
 		return err
 	}
 	if wait > 0 {
-		if !p.waiters.enter(maxWaiters) {
-			return errTooManyWaiters
+		if err := p.account.count(p.waiters); err != nil {
+			return err
 		}
-		defer p.waiters.leave()
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), wait+timeout)
 	defer cancel()

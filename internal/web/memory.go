@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
@@ -28,36 +27,38 @@ const (
 // reportBytes is the estimate for a report of the node's state, including the compressor of the metrics.
 const reportBytes = 2 << 20
 
-// memory has the budgets of a handler. A request claims from them in the order of the fields, and
-// has at most one claim on each. So it never waits for itself, or for other requests in a cycle.
+// memory has the memory budgets of a node. A request claims from them in the order of the fields,
+// and has at most one claim on each. So it never waits for itself, or for other requests in a
+// cycle.
 type memory struct {
 	// bodies is for the bodies of requests, from their first byte.
-	bodies budget
+	bodies *budget
 	// entries is for the entries that requests write and read, until their responses are sent.
-	entries budget
+	entries *budget
 	// events is for the entries that watches are sending.
-	events budget
+	events *budget
 	// texts is for formatted terms, until they are sent.
-	texts budget
-	// conversions is for terms while they are parsed or formatted. No claim on it waits for a client.
-	conversions budget
+	texts *budget
+	// conversions is for terms while they are parsed or formatted. No claim on it waits for a
+	// client.
+	conversions *budget
 	// reports is separate, so that an overloaded node can be monitored.
-	reports budget
+	reports *budget
 
 	mu sync.Mutex
 	// shared has the entries that are being sent.
 	shared map[entryID]*sharedEntry
 }
 
-// newMemory derives the budgets from the limit for requests in flight.
-func newMemory(underWay int) *memory {
+// newMemory derives the budgets from the limit for requests in flight, and passes each through add.
+func newMemory(underWay int, add func(*budget) *budget) *memory {
 	return &memory{
-		bodies:      budget{purpose: "bodies", limit: underWay / 4},
-		entries:     budget{purpose: "entries", limit: underWay / 8 * 3},
-		events:      budget{purpose: "watch events", limit: underWay / 8},
-		texts:       budget{purpose: "responses", limit: underWay / 4},
-		conversions: budget{purpose: "parsing and formatting", limit: underWay / 4},
-		reports:     budget{purpose: "reports", limit: 8 * reportBytes},
+		bodies:      add(&budget{name: "bodies", limit: underWay / 4}),
+		entries:     add(&budget{name: "entries", limit: underWay / 8 * 3}),
+		events:      add(&budget{name: "events", limit: underWay / 8}),
+		texts:       add(&budget{name: "responses", limit: underWay / 4}),
+		conversions: add(&budget{name: "conversions", limit: underWay / 4}),
+		reports:     add(&budget{name: "reports", limit: 8 * reportBytes}),
 		shared:      make(map[entryID]*sharedEntry),
 	}
 }
@@ -65,7 +66,8 @@ func newMemory(underWay int) *memory {
 // account has the claims of one request, or of one event of a watch.
 type account struct {
 	*memory
-	ctx context.Context
+	ctx    context.Context
+	client client
 	// patience bounds each wait for a budget.
 	patience time.Duration
 	// claims has at most one claim per budget.
@@ -75,8 +77,8 @@ type account struct {
 }
 
 // open returns an account, which the caller must close.
-func (m *memory) open(ctx context.Context) *account {
-	return &account{memory: m, ctx: ctx, patience: defaultTimeout}
+func (m *memory) open(ctx context.Context, c client) *account {
+	return &account{memory: m, ctx: ctx, client: c, patience: defaultTimeout}
 }
 
 // close releases all claims.
@@ -92,9 +94,7 @@ func (a *account) close() {
 
 // wait claims n bytes of b, which the caller must release.
 func (a *account) wait(b *budget, n int) (*claim, error) {
-	ctx, cancel := context.WithTimeout(a.ctx, a.patience)
-	defer cancel()
-	return b.reserve(ctx, n)
+	return b.reserve(a.ctx, a.patience, a.client, n)
 }
 
 // reserve claims n bytes of b until the account is closed. It first releases an earlier claim on b,
@@ -109,9 +109,16 @@ func (a *account) reserve(b *budget, n int) (*claim, error) {
 	return c, err
 }
 
+// count claims one unit of b until the account is closed, or returns ErrBusy at once.
+func (a *account) count(b *budget) error {
+	c, err := b.try(a.client, 1)
+	a.claims = append(a.claims, c)
+	return err
+}
+
 // convert runs a function that parses or formats terms of n bytes.
 func (a *account) convert(n int, run func()) error {
-	c, err := a.wait(&a.conversions, conversionFactor*n)
+	c, err := a.wait(a.conversions, conversionFactor*n)
 	defer c.release()
 	if err == nil {
 		run()
@@ -127,7 +134,7 @@ func (a *account) parse(text string) (encoded term.Raw, err error) {
 
 // format is convert for a function whose text is kept until the account is closed. run returns the size of that text.
 func (a *account) format(n int, run func() int) error {
-	c, err := a.reserve(&a.texts, textFactor*n)
+	c, err := a.reserve(a.texts, textFactor*n)
 	if err != nil {
 		return err
 	}
@@ -136,7 +143,12 @@ func (a *account) format(n int, run func() int) error {
 
 // reserveKey claims the memory for an operation on a key that writes the given number of bytes.
 func (a *account) reserveKey(b *bucket.Bucket, key any, writes int) (*claim, error) {
-	return a.reserve(&a.entries, writeFactor*writes+replyBytes(b, key))
+	return a.reserve(a.entries, writeFactor*writes+replyBytes(b, key))
+}
+
+// reserveListing claims the memory for a page of a listing, which may end with the largest value.
+func (a *account) reserveListing(b *bucket.Bucket) (*claim, error) {
+	return a.reserve(a.entries, b.Store().Limits().Value)
 }
 
 // replyBytes estimates the memory for the replies to an operation on a key. Each member may reply
@@ -150,9 +162,9 @@ func replyBytes(b *bucket.Bucket, key any) int {
 }
 
 // costing returns h with a claim of n bytes of b for each request.
-func (m *memory) costing(b *budget, n int, h http.Handler) endpoint {
+func (s *service) costing(b *budget, n int, h http.Handler) endpoint {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		a := m.open(r.Context())
+		a := s.memory.open(r.Context(), s.clientOf(r))
 		defer a.close()
 		_, err := a.reserve(b, n)
 		if err == nil {
@@ -161,29 +173,3 @@ func (m *memory) costing(b *budget, n int, h http.Handler) endpoint {
 		return err
 	}
 }
-
-// limited returns h for at most n requests at a time. Further requests fail at once with the given error.
-func limited(n int64, tooMany error, h endpoint) endpoint {
-	var open gauge
-	return func(w http.ResponseWriter, r *http.Request) error {
-		if !open.enter(n) {
-			return tooMany
-		}
-		defer open.leave()
-		return h(w, r)
-	}
-}
-
-// gauge counts the requests of a kind that are being served.
-type gauge struct{ open atomic.Int64 }
-
-// enter counts a request unless there are limit others. If it reports true, the caller must call leave.
-func (g *gauge) enter(limit int64) bool {
-	if g.open.Add(1) > limit {
-		g.leave()
-		return false
-	}
-	return true
-}
-
-func (g *gauge) leave() { g.open.Add(-1) }

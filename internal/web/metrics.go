@@ -14,8 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
-// Collector returns a Prometheus collector for a store. Members and files may be label values. Keys, processes and
-// other nodes may not, because their cardinality is unbounded.
+// Collector returns a Prometheus collector for a store. Members, files and token names may be label
+// values. Keys, processes and other nodes may not, because their cardinality is unbounded.
 func Collector(s *bucket.Store) prometheus.Collector {
 	c := &collector{}
 	c.store.Store(s)
@@ -43,6 +43,7 @@ func (*collector) Describe(ch chan<- *prometheus.Desc) {
 	o := output{descriptions: ch}
 	o.report(&status.Report{})
 	o.stats(&status.Stats{})
+	o.http(nil)
 }
 
 // Collect implements prometheus.Collector.
@@ -51,6 +52,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	r := report.Of(s)
 	o.report(&r)
 	o.stats(&s.Stats)
+	o.http(resourcesOf(s))
 }
 
 // output emits either the descriptions or the values of metrics, so that Describe and Collect share one list.
@@ -140,7 +142,8 @@ func (o output) report(r *status.Report) {
 	o.gauge("ties", "Processes, nodes, keys and deadlines that keys on this node are tied to.", float64(r.Count("ties")))
 	o.gauges("usage_ratio", "Usage of a limit, from 0 to 1: the fullest mailbox, the fullest outbox, in-flight requests or the disk queue.", "limit", maxUsage(r.Fills))
 	o.gauges("certificate_expiry_timestamp_seconds", "Expiry time of a certificate that this node presents or trusts, in Unix seconds.", "certificate", expiryTimes(r.Certificates))
-	o.gauges("file_rejected", "Whether this node has rejected a file that it reloads, and uses an earlier content: 1 or 0. The file is access, allow or tls.", "file", rejectedFiles(r.Files))
+	o.gauges("file_rejected", "Whether this node has rejected a file that it reloads, and uses an earlier content: 1 or 0. The file is access, allow, https or tls.", "file", rejectedFiles(r.Files))
+	o.gauges("http_sessions", "Live HTTP sessions that this node stores as a member, on whichever node they were opened.", "token", valuesOf(r.Sessions))
 	o.gauges("build_info", "Always 1; the label is the software version.", "version", values{r.Version: 1})
 
 	causes, offsets, roundTrips := values{status.Absent: 0, status.Silent: 0, status.Refused: 0, "unknown": 0}, make(values), make(values)
@@ -163,6 +166,14 @@ func (o output) report(r *status.Report) {
 	o.gauges("members_away", "Members that this node is not connected to, by cause: absent (not running), silent (no response), refused (handshake rejected) or unknown.", "cause", causes)
 	o.gauges("member_clock_offset_seconds", "How far the clock of a member is ahead of this node's.", "member", offsets)
 	o.gauges("member_round_trip_seconds", "Round-trip time to a member.", "member", roundTrips)
+}
+
+func valuesOf(numbers []status.Number) values {
+	vs := make(values)
+	for _, n := range numbers {
+		vs[n.Name] = float64(n.Value)
+	}
+	return vs
 }
 
 func boolValue(holds bool) float64 {

@@ -66,7 +66,7 @@ func servePageList(w http.ResponseWriter, r *http.Request, p *params) error {
 	if p.err != nil {
 		return p.err
 	}
-	held, err := p.account.reserve(&p.account.entries, p.store.Limits().Value) // a page may end with the largest value
+	held, err := p.account.reserveListing(b)
 	if err != nil {
 		return err
 	}
@@ -101,9 +101,9 @@ func servePageList(w http.ResponseWriter, r *http.Request, p *params) error {
 func pageEntryOf(e watch.Event) pageEntry {
 	key := bucket.TermOf(e.Key)
 	shown := pageEntry{KeyText: report.FormatText(key), ValueText: report.FormatText(e.Entry.Value)}
-	shown.Key, shown.Whole = report.FormatTerm(key)
+	shown.Key, shown.Whole = report.FormatKey(key)
 	if shown.ValueText == "" {
-		shown.Value, _ = report.FormatTerm([]byte(e.Entry.Value))
+		shown.Value = report.FormatValue(key, e.Entry)
 	}
 	return shown
 }

@@ -16,7 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// defaultTimeout bounds a request to the store, and maxTimeout the parameter timeout, with which a write changes that.
+// defaultTimeout bounds a request to the store, and maxTimeout the parameter timeout, which changes
+// that.
 const defaultTimeout, maxTimeout = 5 * time.Second, time.Minute
 
 // params reads the query of a request, never its body. Its methods record the first error in err.
@@ -43,7 +44,7 @@ func (s *service) route(serve operation, accepted ...string) endpoint {
 			return err
 		}
 		defer s.store.Gate.Leave()
-		p := &params{Values: values, service: s, request: r, account: s.memory.open(r.Context())}
+		p := &params{Values: values, service: s, request: r, account: s.memory.open(r.Context(), s.clientOf(r))}
 		defer p.account.close()
 		p.account.patience = p.timeout()
 		if p.err != nil {
@@ -124,6 +125,9 @@ func (p *params) flag(name string) bool {
 	p.check(name, err)
 	return on
 }
+
+// flagUnlessOff is flag for a parameter that is true by default.
+func (p *params) flagUnlessOff(name string) bool { return !p.Has(name) || p.flag(name) }
 
 // deadline parses the required parameter until. A duration counts from the time of a quorum.
 func (p *params) deadline() paxos.Tie {

@@ -14,7 +14,8 @@ var (
 	// repeatable are the parameters that a query may have more than once.
 	repeatable = []string{"tie", "name[]"}
 	// emptiable are the parameters that need no value. Any other empty one usually comes from an unset variable.
-	emptiable = []string{"raw", "mutable", "verbose", "after", "sorted", "stale", "watch", "permanent", "terms"}
+	emptiable = []string{"raw", "mutable", "verbose", "after", "sorted", "stale", "watch", "permanent", "terms",
+		"values", "ties", "count", "keys", "force"}
 )
 
 // parseQuery returns the parameters of r, and rejects all but the accepted ones: a misspelled until would create a

@@ -40,11 +40,11 @@ func rawBytes(e *paxos.Entry) (string, bool) {
 	return holderText(e)
 }
 
-// serveBytes responds with the bytes of a value.
-func serveBytes(w http.ResponseWriter, a *account, e *paxos.Entry, c bucket.Condition, convert conversion) error {
+// serveBytes responds with the bytes of a value. accept has the Accept headers that it may follow.
+func (p *params) serveBytes(w http.ResponseWriter, e *paxos.Entry, c bucket.Condition, convert conversion, accept []string) error {
 	content, ok := binaryOf(e.Value)
 	if !ok {
-		err := a.format(len(e.Value), func() int {
+		err := p.account.format(len(e.Value), func() int {
 			content, ok = convert(e)
 			return len(content)
 		})
@@ -55,9 +55,13 @@ func serveBytes(w http.ResponseWriter, a *account, e *paxos.Entry, c bucket.Cond
 	if !ok {
 		return errNotBytes
 	}
+	contentType, err := p.account.contentType(accept, content)
+	if err != nil {
+		return err
+	}
 	proceed, err := checkRead(w, c, e.Rev)
 	if proceed {
-		w.Header().Set("Content-Type", "application/octet-stream")
+		w.Header().Set("Content-Type", contentType)
 		w.Header().Set("Content-Length", strconv.Itoa(len(content)))
 		w.Header().Set("Cache-Control", "no-store")
 		writeString(w, content)

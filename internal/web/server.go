@@ -3,7 +3,6 @@ package web
 import (
 	"cmp"
 	"context"
-	"crypto/subtle"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -11,13 +10,15 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/access"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/mtls"
 	"github.com/paxoskv/paxoskv/internal/neterr"
+	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -30,12 +31,15 @@ type Access struct {
 	WriteToken string
 	// File, if set, is the path of an access file. Clients without credentials may then request only /livez and /readyz.
 	File string
-	// TLS, if set, encrypts connections and authenticates clients with a certificate from its ClientCAs.
+	// TLS, if set, is the cluster's. It authenticates clients with a certificate from its ClientCAs.
+	// Without Certificate it also encrypts the connections, except on loopback.
 	TLS *tls.Config
+	// Certificate, if set, encrypts the connections on any address. Its files are reloaded.
+	Certificate KeyPair
 }
 
-// ErrUnprotected is returned for a non-loopback address with neither a token nor TLS.
-var ErrUnprotected = errors.New("other machines can reach this address: set a token or an access file, enable TLS, or listen on localhost")
+// ErrUnprotected is returned for a non-loopback address with neither a token nor the cluster's TLS.
+var ErrUnprotected = errors.New("other machines can reach this address: set a token or an access file, enable TLS for the cluster, or listen on localhost")
 
 // Server serves a Handler on one address. A nil Server does nothing.
 type Server struct {
@@ -43,10 +47,19 @@ type Server struct {
 	server   http.Server
 	access   Access
 	loopback bool
+	// isEncrypted is set for HTTPS. ignoresTLS is set for plain HTTP in a cluster with TLS.
+	isEncrypted, ignoresTLS bool
+	// certificate is nil without Access.Certificate.
+	certificate *tls.Config
+	monitor     mtls.Monitor
 	// tokens is nil without an access file.
 	tokens     *access.File
 	logger     *slog.Logger
-	rejections rejections
+	rejections logLimit
+	// refuse responds to a request that the handler does not get, and runs reports whether the node
+	// runs a bucket. ServeStore replaces both.
+	refuse func(http.ResponseWriter, *http.Request, error)
+	runs   func(bucket string) bool
 }
 
 // Listen binds addr, or returns a nil Server if addr is empty. Connections wait until Serve is called.
@@ -67,22 +80,23 @@ func Listen(addr string, a Access) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("serve HTTP: %w", err)
 	}
-	s := &Server{access: a, loopback: l.Addr().(*net.TCPAddr).IP.IsLoopback(), tokens: tokens}
+	s := &Server{access: a, loopback: l.Addr().(*net.TCPAddr).IP.IsLoopback(), tokens: tokens,
+		refuse: WriteError, runs: func(string) bool { return true }}
 	if !s.loopback {
 		s.access.Token = cmp.Or(a.Token, a.WriteToken) // without a read token, the write token protects reads
 	}
-	switch {
-	case s.loopback:
-		s.access.TLS = nil
-	case !s.access.takesTokens() && a.TLS == nil:
-		return nil, errors.Join(fmt.Errorf("serve HTTP at %s: %w", addr, ErrUnprotected), l.Close())
-	case a.TLS != nil:
-		s.server.TLSConfig, err = s.access.serverTLS()
-		if err != nil {
-			return nil, errors.Join(fmt.Errorf("serve HTTP at %s: %w: %w", addr, dist.ErrOptions, err), l.Close())
-		}
+	if s.loopback && a.Certificate == (KeyPair{}) {
+		s.access.TLS, s.ignoresTLS = nil, a.TLS != nil
 	}
-	s.listener = limitConnections(l, &s.server)
+	err = s.setUpTLS()
+	if !s.loopback && !s.access.takesTokens() && a.TLS == nil {
+		err = ErrUnprotected
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("serve HTTP at %s: %w", addr, err), l.Close())
+	}
+	s.isEncrypted = s.server.TLSConfig != nil
+	s.listener = limitConnections(l, &s.server, tokens)
 	return s, nil
 }
 
@@ -111,30 +125,39 @@ func (a *Access) trimTokens() error {
 	return nil
 }
 
-// serverTLS returns the server's TLS configuration. A client certificate is required unless there is a token.
-func (a Access) serverTLS() (*tls.Config, error) {
-	if err := mtls.Check(a.TLS, tls.VersionTLS12); err != nil {
-		return nil, err
-	}
-	c := a.TLS.Clone()
-	c.NextProtos = []string{"h2", "http/1.1"}
-	demand := tls.RequireAndVerifyClientCert
-	if a.takesTokens() {
-		demand = tls.VerifyClientCertIfGiven
-	}
-	return mtls.Server(c, tls.VersionTLS12, demand), nil
-}
-
-// Files returns the state of the access file, if the server has one.
-func (s *Server) Files() []status.File { return s.tokens.Status() }
-
 // URL returns the server's base URL.
 func (s *Server) URL() string {
 	scheme := "http"
-	if s.access.TLS != nil {
+	if s.isEncrypted {
 		scheme = "https"
 	}
 	return scheme + "://" + s.listener.Addr().String()
+}
+
+// ServeStore serves the Handler of a store, and adds the server to the store's metrics, its status
+// report and its clean stop.
+func (s *Server) ServeStore(store *bucket.Store, o Options) {
+	if s == nil {
+		return
+	}
+	service := newService(store, o)
+	service.add(s.listener.headers)
+	service.add(s.listener.served)
+	s.refuse = service.refuse
+	s.runs = func(name string) bool { return store.Started(name) != nil }
+	report.AddSource(store, s.addTo)
+	store.SetHTTPShutdown(s.Shutdown)
+	s.Serve(service, store.Logger())
+}
+
+// addTo adds the server's files and its own certificate to a status report.
+func (s *Server) addTo(r *status.Report) {
+	r.Files = slices.Concat(r.Files, s.tokens.Status(), s.monitor.Files(status.HTTPSFiles))
+	r.UnknownBuckets = s.tokens.UnknownBuckets()
+	for _, c := range s.monitor.Certificates() {
+		c.Name = status.HTTPSPrefix + c.Name
+		r.Certificates = append(r.Certificates, c)
+	}
 }
 
 // Serve serves h in the background until Close is called.
@@ -144,12 +167,19 @@ func (s *Server) Serve(h http.Handler, logger *slog.Logger) {
 	}
 	s.logger = logger
 	if s.tokens != nil {
-		go s.tokens.Follow(s.listener.closed, logger)
+		go s.tokens.Follow(s.listener.closed, s.runs, logger)
 	}
-	s.server.Handler = s.listener.admit(s.authenticate(h))
+	if s.certificate != nil {
+		go s.monitor.Run(s.listener.closed, s.certificate, "", logger.With("use", "HTTPS"))
+	}
+	if s.ignoresTLS {
+		logger.Info("HTTP is not encrypted, because the cluster's certificate does not apply to a loopback address",
+			"hint", "for HTTPS, pass --http-tls-cert and --http-tls-key (paxoskv.HTTPCertificate)")
+	}
+	s.server.Handler = s.guard(h)
 	s.server.ReadHeaderTimeout, s.server.IdleTimeout, s.server.ErrorLog = 10*time.Second, 2*time.Minute, log.New(errorLog{}, "", 0)
 	go func() {
-		if s.access.TLS != nil {
+		if s.isEncrypted {
 			_ = s.server.ServeTLS(s.listener, "", "") // returns on Close
 		} else {
 			_ = s.server.Serve(s.listener)
@@ -176,59 +206,4 @@ func (s *Server) Close() {
 	}
 	_ = s.server.Close()
 	_ = s.listener.Close() // the server closes it too, but only after Serve
-}
-
-// authenticate wraps h with the rules described at Access.
-func (s *Server) authenticate(h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		secret := secretOf(r)
-		switch token := s.tokens.Find(secret); {
-		case token != nil:
-			serveWithToken(h, w, r, token)
-		case r.TLS != nil && len(r.TLS.VerifiedChains) > 0, s.access.takesTokens() && isHealthProbe(r):
-			h.ServeHTTP(w, r)
-		case isToken(secret, s.access.Token), isToken(bearerToken(r), s.access.WriteToken):
-			h.ServeHTTP(w, r)
-		case s.access.takesTokens():
-			if secret != "" { // a browser first sends none
-				s.rejections.log(s.logger, r, "unknown", errUnknownToken)
-			}
-			WriteError(w, r, errNoToken)
-		case !s.loopback:
-			WriteError(w, r, fmt.Errorf("%w: a client certificate is required", errNoRight))
-		case !isLiteralHost(r.Host):
-			WriteError(w, r, fmt.Errorf("%w: without a token, the Host header must be localhost or an IP address", errNoRight))
-		default:
-			h.ServeHTTP(w, r)
-		}
-	})
-}
-
-var errUnknownToken = errors.New("the token is wrong, or was revoked")
-
-// secretOf returns the bearer token of a request, or else its password.
-func secretOf(r *http.Request) string {
-	_, password, _ := r.BasicAuth()
-	return cmp.Or(bearerToken(r), strings.TrimSpace(password))
-}
-
-// isToken compares in constant time. Nothing matches an empty token.
-func isToken(sent, token string) bool {
-	return token != "" && subtle.ConstantTimeCompare([]byte(sent), []byte(token)) == 1
-}
-
-// isHealthProbe reports whether r is a plain liveness or readiness probe. These need no token, because orchestrators
-// and load balancers often cannot send one.
-func isHealthProbe(r *http.Request) bool {
-	return withoutCacheBusters(r.URL.RawQuery) == "" && (r.URL.Path == "/livez" || r.URL.Path == "/readyz")
-}
-
-// isLiteralHost reports whether a Host header is an IP address, localhost or empty. Any other name may be a DNS
-// rebinding attack through the user's browser. An empty header is safe: HTTP/1.0 allows it, but browsers always send
-// one.
-func isLiteralHost(host string) bool {
-	if name, _, err := net.SplitHostPort(host); err == nil {
-		host = name
-	}
-	return host == "" || strings.EqualFold(host, "localhost") || net.ParseIP(strings.Trim(host, "[]")) != nil
 }

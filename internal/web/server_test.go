@@ -170,9 +170,9 @@ func TestClientCertificateGrantsAccess(t *testing.T) {
 	_, err = stranger.Get(url)
 	require.ErrorContains(t, err, "ends in 1m0s", "it shows the new certificate at once")
 
-	trusting := config.Clone()
-	trusting.ClientCAs = nil // which would be the authorities of the machine
-	_, err = web.Listen(":0", web.Access{TLS: trusting})
+	unverified := config.Clone()
+	unverified.ClientCAs = nil // which would be the authorities of the machine
+	_, err = web.Listen(":0", web.Access{TLS: unverified})
 	require.ErrorIs(t, err, dist.ErrOptions)
 }
 

@@ -4,68 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
-	"sync"
-	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/coord"
-	"github.com/paxoskv/paxoskv/internal/status"
 )
-
-// maxSessions is the number of live sessions from which a handler opens no further one. Tests lower it.
-var maxSessions = 16384
-
-// sessionCount counts the sessions that a handler has opened, until they expire. It knows only of the renewals and the
-// closings that it serves itself. The zero value is ready for use.
-type sessionCount struct {
-	mu        sync.Mutex
-	deadlines map[string]time.Time
-	// opening counts the sessions that have been admitted, and have no ID yet.
-	opening int
-}
-
-// open calls start unless there are too many sessions, and counts the one that it returns.
-func (c *sessionCount) open(start func() (*coord.Session, error)) (*coord.Session, error) {
-	if !c.admit() {
-		return nil, fmt.Errorf("%w: the node has opened %d sessions that are still live; close some, or use another node", status.ErrBusy, maxSessions)
-	}
-	s, err := start()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.opening--
-	if err == nil {
-		c.deadlines[s.ID] = time.Now().Add(s.TTL)
-	}
-	return s, err
-}
-
-func (c *sessionCount) admit() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.deadlines == nil {
-		c.deadlines = make(map[string]time.Time)
-	}
-	if len(c.deadlines)+c.opening >= maxSessions {
-		now := time.Now()
-		maps.DeleteFunc(c.deadlines, func(_ string, deadline time.Time) bool { return deadline.Before(now) })
-	}
-	if len(c.deadlines)+c.opening >= maxSessions {
-		return false
-	}
-	c.opening++
-	return true
-}
-
-// expireIn sets the remaining time of a session, if it is counted.
-func (c *sessionCount) expireIn(id string, left time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if _, counted := c.deadlines[id]; counted {
-		c.deadlines[id] = time.Now().Add(left)
-	}
-}
 
 // sessionState is the response to the opening or the renewal of a session.
 type sessionState struct {
@@ -82,7 +25,9 @@ func serveOpenSession(w http.ResponseWriter, r *http.Request, p *params) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), p.timeout())
 	defer cancel()
-	s, err := p.sessions.open(func() (*coord.Session, error) { return coord.OpenSession(ctx, b, p.owner(), ttl) })
+	s, err := p.sessions.open(ctx, p.account.client, b, func() (*coord.Session, error) {
+		return coord.OpenSession(ctx, b, p.owner(), ttl)
+	})
 	if err == nil {
 		writeJSON(w, http.StatusCreated, stateOf(s))
 	}
@@ -93,7 +38,6 @@ func serveRenewSession(w http.ResponseWriter, r *http.Request, p *params) error 
 	return p.inSession(coord.RecallSession, r.PathValue("id"), func(ctx context.Context, s *coord.Session) error {
 		err := s.Renew(ctx)
 		if err == nil {
-			p.sessions.expireIn(s.ID, s.TTL)
 			writeJSON(w, http.StatusOK, stateOf(s))
 		}
 		return err
@@ -101,14 +45,36 @@ func serveRenewSession(w http.ResponseWriter, r *http.Request, p *params) error 
 }
 
 func serveCloseSession(w http.ResponseWriter, r *http.Request, p *params) error {
+	if p.flag("force") {
+		return p.endSession(w, r.PathValue("id"))
+	}
 	return p.inSession(coord.FindSession, r.PathValue("id"), func(ctx context.Context, s *coord.Session) error {
 		err := s.Close(ctx)
 		if err == nil {
-			p.sessions.expireIn(s.ID, 0)
+			p.sessions.forget(p.bucketName(), s.ID)
 			w.WriteHeader(http.StatusNoContent)
 		}
 		return err
 	})
+}
+
+// endSession closes a session of any token. A client with its right can erase the session's key
+// through the term routes too.
+func (p *params) endSession(w http.ResponseWriter, id string) error {
+	b := p.bucket()
+	p.rejectConditions()
+	if p.err != nil {
+		return p.err
+	}
+	ctx, cancel := context.WithTimeout(p.request.Context(), p.timeout())
+	defer cancel()
+	if err := coord.EndSession(ctx, b, id); err != nil {
+		return err
+	}
+	p.sessions.forget(b.Name(), id)
+	p.store.Logger().Info("HTTP session ended by force", "session", id, "bucket", b.Name(), "token", p.account.client.name)
+	w.WriteHeader(http.StatusNoContent)
+	return nil
 }
 
 // A sessionFinder is coord.FindSession or coord.RecallSession.

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
@@ -8,13 +9,15 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// entryID identifies an entry. key is encoded.
+// entryID identifies an entry for one client, so that none waits for the claims of another. key is
+// encoded.
 type entryID struct {
-	bucket, key string
-	rev         paxos.Rev
+	client, bucket, key string
+	rev                 paxos.Rev
 }
 
-// sharedEntry is an entry that reads and watches are sending. It is formatted once, and counted once, for all of them.
+// sharedEntry is an entry that the reads and watches of a client are sending. It is formatted once,
+// and counted once, for all of them.
 type sharedEntry struct {
 	key   term.Raw
 	entry *paxos.Entry
@@ -29,12 +32,12 @@ type sharedEntry struct {
 
 // share returns the shared state of a live entry, which lasts until the accounts of all its users are closed.
 func (a *account) share(b *bucket.Bucket, key term.Raw, e *paxos.Entry) *sharedEntry {
-	id := entryID{bucket: b.Name(), key: string(key), rev: e.Rev}
+	id := entryID{client: a.client.name, bucket: b.Name(), key: string(key), rev: e.Rev}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s := a.shared[id]
 	if s == nil {
-		s = &sharedEntry{key: key, entry: e, event: claim{budget: &a.events}, lock: make(chan struct{}, 1)}
+		s = &sharedEntry{key: key, entry: e, event: claim{budget: a.events, client: a.client}, lock: make(chan struct{}, 1)}
 		a.shared[id] = s
 	}
 	s.users++
@@ -66,8 +69,12 @@ func (a *account) formatShared(b *bucket.Bucket, key term.Raw, e *paxos.Entry) (
 func (a *account) shareEvent(b *bucket.Bucket, key term.Raw, e *paxos.Entry) (*sharedEntry, error) {
 	s := a.share(b, key, e)
 	a.mu.Lock()
-	defer a.mu.Unlock()
-	return s, s.event.grow(len(key) + e.Weight())
+	isCounted := s.event.tryGrow(len(key) + e.Weight())
+	a.mu.Unlock()
+	if !isCounted {
+		return s, a.events.refuse(a.client)
+	}
+	return s, nil
 }
 
 // formatEvent is formatShared for a watch.
@@ -87,14 +94,14 @@ func (a *account) textOfShared(s *sharedEntry) (keyEntry, error) {
 	case s.lock <- struct{}{}:
 		defer func() { <-s.lock }()
 	case <-expired.C:
-		return keyEntry{}, a.texts.busy()
+		return keyEntry{}, a.texts.refuse(a.client)
 	case <-a.ctx.Done():
-		return keyEntry{}, a.texts.busy()
+		return keyEntry{}, context.Cause(a.ctx)
 	}
 	if s.text != nil {
 		return *s.text, nil
 	}
-	s.account = account{memory: a.memory, ctx: a.ctx, patience: a.patience}
+	s.account = account{memory: a.memory, ctx: a.ctx, client: a.client, patience: a.patience}
 	text, err := s.account.formatEntry(s.key, s.entry)
 	if err != nil {
 		s.account.close()

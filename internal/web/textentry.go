@@ -23,7 +23,7 @@ type textEntry struct {
 	Rev   string     `json:"rev,omitempty"`
 	// Token is the fencing token of the entry's tenure.
 	Token uint64 `json:"token,omitempty"`
-	// Ties is set only by writeTextEntry.
+	// Ties is set only by writeTextEntry, and in a listing with the parameter ties.
 	Ties []string `json:"ties,omitempty"`
 }
 

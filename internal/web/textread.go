@@ -9,8 +9,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
@@ -19,15 +17,16 @@ import (
 func (s *service) serveText(m router) {
 	const reads = "GET, HEAD"
 	m.Handle("GET /v1/kv/{key...}", s.route(serveTextGet, "bucket", "stale", "watch"))
-	m.Handle("GET /v1/kv", s.route(serveTextList, "bucket", "prefix", "limit", "after", "watch"))
+	m.Handle("GET /v1/kv", s.route(serveTextList, "bucket", "prefix", "limit", "after", "values", "ties", "count", "timeout", "watch"))
 	m.Handle("GET /v1/events", s.route(serveTextEvents, "bucket", "key", "prefix"))
 	m.Handle("PUT /v1/kv/{key...}", s.writer(reads, s.route(serveTextSet, "bucket", "ttl", "session", "permanent", "timeout")))
 	m.Handle("DELETE /v1/kv/{key...}", s.writer(reads, s.route(serveTextDelete, "bucket", "timeout")))
 	m.Handle("DELETE /v1/kv", s.writer(reads, s.route(serveTextDeletePrefix, "bucket", "prefix", "timeout")))
 	m.Handle("POST /v1/commit", s.writer("", s.route(serveCommit, "bucket", "terms", "timeout")))
+	m.Handle("GET /v1/sessions", s.route(serveListSessions, "bucket", "token_name", "keys", "limit", "after", "timeout"))
 	m.Handle("POST /v1/sessions", s.writer("", s.route(serveOpenSession, "bucket", "ttl", "timeout")))
 	m.Handle("POST /v1/sessions/{id}/renew", s.writer("", s.route(serveRenewSession, "bucket", "timeout")))
-	m.Handle("DELETE /v1/sessions/{id}", s.writer("", s.route(serveCloseSession, "bucket", "timeout")))
+	m.Handle("DELETE /v1/sessions/{id}", s.writer("", s.route(serveCloseSession, "bucket", "force", "timeout")))
 	m.Handle("POST /v1/locks/{key...}", s.writer("", s.route(serveLock, "bucket", "session", "wait", "timeout")))
 	m.Handle("DELETE /v1/locks/{key...}", s.writer("", s.route(serveUnlock, "bucket", "session", "token", "timeout")))
 }
@@ -58,7 +57,8 @@ func serveTextGet(w http.ResponseWriter, r *http.Request, p *params) error {
 	if !termfmt.IsBinary(a.Value) && !isHeldOnNode(&a.Entry) {
 		return errNotBinary
 	}
-	return serveBytes(w, p.account, &a.Entry, c, holderText)
+	w.Header().Add("Vary", "Accept")
+	return p.serveBytes(w, &a.Entry, c, holderText, r.Header.Values("Accept"))
 }
 
 // serveTextEvents serves the watches of the two reads. OpenAPI cannot give a parameter a type of response of its own.
@@ -86,60 +86,4 @@ func explainAbsence(err error, key string) error {
 		return fmt.Errorf("%w: the key %.300q has no value", err, key)
 	}
 	return err
-}
-
-// textPage is one page of text keys.
-type textPage struct {
-	Keys []textEntry `json:"keys"`
-	// Next is the last key of the page, or empty if none follows.
-	Next string `json:"next"`
-}
-
-func serveTextList(w http.ResponseWriter, r *http.Request, p *params) error {
-	prefix := p.text("prefix")
-	b, some, limit := p.bucketWith(prefix), textKeys(prefix), p.limit()
-	if p.flag("watch") {
-		p.exclude("watch", "limit", "after")
-		return p.watchTextKeys(w, b, some)
-	}
-	if p.err != nil {
-		return p.err
-	}
-	var after paxos.Key
-	if text := p.Get("after"); text != "" {
-		after, p.err = b.Key([]byte(text))
-	}
-	held, err := p.account.reserve(&p.account.entries, p.store.Limits().Value) // a page may end with the largest value
-	if err = cmp.Or(p.err, err); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), defaultTimeout)
-	defer cancel()
-	entries, more, err := readTextPage(ctx, b, some, after, limit)
-	if err != nil {
-		return err
-	}
-	held.settle(weightOf(entries))
-	var page textPage
-	page.Keys, err = p.account.formatTextEntries(entries...)
-	if err != nil {
-		return err
-	}
-	if more {
-		page.Next = *page.Keys[len(entries)-1].Key
-	}
-	writeJSON(w, http.StatusOK, page)
-	return nil
-}
-
-// readTextPage returns the entries that follow a key. If more may follow, the last one can name the next page: there is
-// one, and it is not the empty key.
-func readTextPage(ctx context.Context, b *bucket.Bucket, some *bucket.Selection, after paxos.Key, limit int) (entries []watch.Event, more bool, _ error) {
-	for cursor := []byte(nil); ; {
-		found, next, err := bucket.RangePage(ctx, b, some, after, cursor, limit)
-		entries, cursor = append(entries, found...), next
-		if err != nil || next == nil || len(entries) > 0 && textOfKey(entries[len(entries)-1].Key) != "" {
-			return entries, next != nil, err
-		}
-	}
 }

@@ -136,7 +136,7 @@ func serveTextDeletePrefix(w http.ResponseWriter, r *http.Request, p *params) er
 	if p.err != nil {
 		return p.err
 	}
-	if _, err := p.account.reserve(&p.account.entries, p.store.Limits().Value); err != nil { // as for a listing
+	if _, err := p.account.reserveListing(b); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), p.timeout())

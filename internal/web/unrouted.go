@@ -17,9 +17,10 @@ var routeMethods = []string{http.MethodGet, http.MethodHead, http.MethodPut, htt
 // serveUnrouted fails a request that has no route. http.ServeMux would respond in plain text, and
 // would allow a GET of every path because of the status page's pattern.
 func (s *service) serveUnrouted(w http.ResponseWriter, r *http.Request) error {
+	w.(*meteredWriter).route = unknownRoute
 	var methods []string
 	for _, method := range routeMethods {
-		if s.hasRoute(method, r) {
+		if _, ok := s.routeOf(method, r); ok {
 			methods = append(methods, method)
 		}
 	}
@@ -31,12 +32,9 @@ func (s *service) serveUnrouted(w http.ResponseWriter, r *http.Request) error {
 	return fmt.Errorf("%w: this path takes %s, not %.40s", errMethod, allowed, r.Method)
 }
 
-// hasRoute reports whether the path of r has a route with a method.
-func (s *service) hasRoute(method string, r *http.Request) bool {
+// routeOf returns the route that the path of r has with a method, and whether there is one.
+func (s *service) routeOf(method string, r *http.Request) (route, bool) {
 	h, pattern := s.mux.Handler(&http.Request{Method: method, Host: r.Host, URL: r.URL})
-	if pattern == anyRead {
-		return page.HasFile(r.URL.Path)
-	}
-	_, isRoute := h.(endpoint) // and no redirection
-	return isRoute && pattern != anyRequest
+	found, isRoute := h.(route) // unlike a redirection, or serveUnrouted
+	return found, isRoute && (pattern != anyRead || page.HasFile(r.URL.Path))
 }

@@ -13,11 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// maxWatches is the number of concurrent watches of a handler.
+// maxWatches is the budget for open watches.
 const maxWatches = 1024
-
-var errTooManyWatches = fmt.Errorf("%w: the node already serves %d watches; watch a prefix instead of single keys, or use another node",
-	status.ErrBusy, maxWatches)
 
 // heartbeatInterval is the longest silence of a watch. The heartbeat keeps proxies from closing the connection, and lets
 // both ends detect a dead one. Tests shorten it.
@@ -76,18 +73,22 @@ func serveWatch(w http.ResponseWriter, _ *http.Request, p *params) error {
 // An eventFormat returns the data of an event.
 type eventFormat func(*account, *bucket.Bucket, watch.Event) (any, error)
 
-// stream sends server-sent events until the client disconnects or stalls, or the bucket stops. The subscription
-// bounds what a slow client costs: it replaces the events that do not fit with missed.
+// errIsolated ends the watches of a node without a quorum, so that their clients use another node.
+var errIsolated = errors.New("this node has no quorum; watch on another node")
+
+// stream sends server-sent events until the client disconnects or stalls, the bucket stops, or the
+// node is isolated. The subscription bounds what a slow client costs: it replaces the events that
+// do not fit with missed.
 func (p *params) stream(w http.ResponseWriter, b *bucket.Bucket, format eventFormat, subscribe func() (*bucket.Subscription, error)) error {
 	if p.err != nil {
 		return p.err
 	}
-	if !p.watches.enter(maxWatches) {
-		return errTooManyWatches
+	if err := p.account.count(p.watches); err != nil {
+		return err
 	}
-	defer p.watches.leave()
 	r := p.request
-	s := eventStream{w: w, control: http.NewResponseController(w), memory: p.memory, bucket: b, format: format, subscribe: subscribe}
+	s := eventStream{w: w, control: http.NewResponseController(w), memory: p.memory, client: p.account.client,
+		bucket: b, format: format, subscribe: subscribe}
 	var err error
 	s.subscription, err = s.subscribe()
 	if err != nil {
@@ -100,15 +101,25 @@ func (p *params) stream(w http.ResponseWriter, b *bucket.Bucket, format eventFor
 	if r.Method == http.MethodHead {
 		return nil
 	}
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	go func() {
+		if p.store.AwaitIsolation(ctx) {
+			cancel(errIsolated)
+		}
+	}()
 	err = s.write("retry: 1000\n\n") // sends the header, also without a quorum
 	if err == nil && r.Header.Get("Last-Event-ID") != "" {
-		err = s.send(r.Context(), watch.Event{Kind: watch.Missed}) // the store has no history to resume from
+		err = s.send(ctx, watch.Event{Kind: watch.Missed}) // the store has no history to resume from
 	}
 	for err == nil {
-		err = s.forward(r.Context())
+		err = s.forward(ctx)
 		if errors.Is(err, status.ErrBusy) {
-			err = s.restart(r.Context())
+			err = s.restart(ctx)
 		}
+	}
+	if context.Cause(ctx) == errIsolated {
+		_ = s.write(": " + errIsolated.Error() + "\n\n") // the client may have disconnected
 	}
 	return nil // the response has begun, so the end of the stream is the only signal
 }
@@ -118,6 +129,7 @@ type eventStream struct {
 	w            http.ResponseWriter
 	control      *http.ResponseController
 	memory       *memory
+	client       client
 	bucket       *bucket.Bucket
 	format       eventFormat
 	subscribe    func() (*bucket.Subscription, error)
@@ -167,7 +179,7 @@ func (s *eventStream) forward(ctx context.Context) error {
 }
 
 func (s *eventStream) send(ctx context.Context, e watch.Event) error {
-	a := s.memory.open(ctx)
+	a := s.memory.open(ctx, s.client)
 	defer a.close()
 	a.patience = heartbeatInterval
 	data, err := s.format(a, s.bucket, e)

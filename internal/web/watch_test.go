@@ -19,7 +19,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/web"
+	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // events is the client's end of a watch.
@@ -179,4 +181,31 @@ func TestWatchesAreLimited(t *testing.T) {
 		require.Equal(t, "busy", a.expect(503, "GET /v1/watch", "").fields["reason"])
 	})
 	a.watch("").expect("current")
+}
+
+func TestWatchEndsOnlyOnTheNodeWithoutQuorum(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	c := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Silence: 2 * time.Second})
+	nodes := clusterAPIs(t, c, 2)
+	isolated := []*events{nodes[0].watch(""), nodes[0].stream("GET /v1/events?key=k", "TextEvent")}
+	connected := nodes[1].stream("GET /v1/events?key=k", "TextEvent")
+	for _, w := range append(isolated, connected) {
+		w.expect("current")
+	}
+	began := time.Now()
+	c.Partition(0)
+	isolated = append(isolated, nodes[0].watch("?key=opened_in_the_partition"))
+	for _, w := range isolated {
+		var comment string
+		for w.lines.Scan() {
+			comment = cmp.Or(w.lines.Text(), comment)
+		}
+		require.Equal(t, ": this node has no quorum; watch on another node", comment)
+	}
+	require.GreaterOrEqual(t, time.Since(began), 2*time.Second)
+	nodes[1].expect(201, "PUT /v1/kv/k", "1")
+	for name := ""; name != "chosen"; {
+		name, _ = connected.next()
+	}
 }

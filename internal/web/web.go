@@ -24,35 +24,39 @@ type Options struct {
 
 // service is the state that the routes of a Handler share.
 type service struct {
-	store  *bucket.Store
-	memory *memory
-	mux    http.ServeMux
+	*resources
+	mux http.ServeMux
 	// writeToken is empty if only tokens of the access file may write.
-	writeToken       string
-	rejections       rejections
-	sessions         sessionCount
-	watches, waiters gauge
+	writeToken string
+	rejections logLimit
 }
 
 // Handler returns the HTTP handler of a store. It does not authenticate reads: Server does.
-func Handler(store *bucket.Store, o Options) http.Handler {
-	s := &service{store: store, memory: newMemory(store.Limits().UnderWay), writeToken: strings.TrimSpace(o.WriteToken)}
-	s.serveAll(&s.mux, o)
+func Handler(store *bucket.Store, o Options) http.Handler { return newService(store, o) }
+
+func newService(store *bucket.Store, o Options) *service {
+	s := &service{resources: resourcesOf(store), writeToken: strings.TrimSpace(o.WriteToken)}
+	s.serveAll(s, o)
 	s.mux.Handle(anyRequest, endpoint(s.serveUnrouted))
-	return endpoint(func(w http.ResponseWriter, r *http.Request) error {
-		w.Header().Set("X-Content-Type-Options", "nosniff") // keys and values may be any text
-		if store.StopPhase() != bucket.NotStopping {
-			w.Header().Set("Connection", "close") // a load balancer then selects another node
-		}
-		r, err := withLiteralKey(r)
-		if err == nil {
-			s.mux.ServeHTTP(paced(w), r)
-		}
-		return err
-	})
+	return s
 }
 
-// A router is an http.ServeMux, or in tests a list of the routes.
+func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("X-Content-Type-Options", "nosniff") // keys and values may be any text
+	if s.store.StopPhase() != bucket.NotStopping {
+		w.Header().Set("Connection", "close") // a load balancer then selects another node
+	}
+	literal, err := withLiteralKey(r)
+	if err != nil {
+		s.refuse(w, r, err)
+		return
+	}
+	metered := s.meter(paced(w), r)
+	s.mux.ServeHTTP(metered, literal)
+	metered.finish()
+}
+
+// A router is a service, or in tests a list of the routes.
 type router interface {
 	Handle(pattern string, h http.Handler)
 }
@@ -74,7 +78,7 @@ func (s *service) serveAll(m router, o Options) {
 
 // reporting returns h with the claim for a report of the node's state.
 func (s *service) reporting(h http.Handler) http.Handler {
-	return s.memory.costing(&s.memory.reports, reportBytes, h)
+	return s.costing(s.memory.reports, reportBytes, h)
 }
 
 func (s *service) serveProfiles(all router) {

@@ -77,7 +77,9 @@ type Web struct {
 	WriteToken string
 	// AccessFile lists further tokens and their rights.
 	AccessFile string
-	Pprof      bool
+	// Cert and Key are the PEM files of the server's own certificate; both are empty for none.
+	Cert, Key string
+	Pprof     bool
 	// Nodes has the HTTP address of each of a launcher's nodes, starting with node 1.
 	Nodes []string
 }

@@ -52,6 +52,8 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 	f.Func("http-access-file", "accept the HTTP tokens in `FILE`, which is reloaded, with their rights; see docs/security.md", func(s string) error {
 		return errors.Join(path(&c.Web.AccessFile)(s), errorIf(c.Web.AccessFile == "", "it is empty"))
 	})
+	f.Func("http-tls-cert", "serve HTTPS with the certificate in `FILE`, which is reloaded; see docs/security.md", path(&c.Web.Cert))
+	f.Func("http-tls-key", "`FILE` with the private key of that certificate", path(&c.Web.Key))
 	f.BoolVar(&c.Web.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/ on the --http address")
 	f.BoolVar(&c.NoShell, "no-shell", false, "run without a shell, until a signal arrives")
 	f.BoolVar(&c.StopOnError, "stop-on-error", false, "stop a script at the first command that fails, with exit status 3")
@@ -91,6 +93,9 @@ func (c *Config) SeveralNodes(f *pflag.FlagSet) {
 func (c *Config) Check() error {
 	if given := (c.TLS != TLS{}); given && (c.TLS.Cert == "" || c.TLS.Key == "" || c.TLS.CA == "") {
 		return fmt.Errorf("%w: --tls-cert, --tls-key and --tls-ca must be used together, each with a file", ErrUsage)
+	}
+	if (c.Web.Cert == "") != (c.Web.Key == "") {
+		return fmt.Errorf("%w: --http-tls-cert and --http-tls-key must be used together, each with a file", ErrUsage)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -71,7 +72,8 @@ func ballotOf(b paxos.Ballot) ballot {
 // lookupTimeout bounds a key lookup.
 const lookupTimeout = 2 * time.Second
 
-// serveKey looks up the key in the query parameter "term", which is in Erlang syntax or else a text key.
+// serveKey looks up the key in the query parameter "term": an Erlang term, a session, or else a text
+// key.
 func (p *page) serveKey(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
@@ -83,6 +85,9 @@ func (p *page) serveKey(w http.ResponseWriter, r *http.Request) {
 func (p *page) lookUp(ctx context.Context, text string) lookupResult {
 	var asTerm lookupResult
 	k, err := term.ParseStrict(text)
+	if session, ok := report.ParseSession(text); ok {
+		k, err = session, nil
+	}
 	if err == nil {
 		asTerm = p.lookUpKey(ctx, k)
 	}
@@ -118,6 +123,10 @@ func (p *page) lookUpKey(ctx context.Context, k any) lookupResult {
 	}
 	if len(h.Answers) == 0 {
 		shown, _ := report.Truncate(term.FormatStrict(k))
+		if coord.IsSessionKey(k) {
+			encoded, _ := term.Key(k) // an invalid key is shown as undecodable
+			shown, _ = report.FormatKey(encoded)
+		}
 		h.Error = explainAbsence(shown, cmp.Or(errs...))
 	}
 	return h
@@ -152,7 +161,8 @@ func lookUpInBucket(ctx context.Context, b *bucket.Bucket, key any) (*bucketResu
 	}
 	switch {
 	case d.Found:
-		f.Value, _ = report.FormatTerm([]byte(d.Value))
+		encoded, _ := term.Key(key) // Describe has checked it
+		f.Value = report.FormatValue(encoded, &d.Entry)
 		f.Text = report.FormatText(d.Value)
 		f.Rev, f.Mutable = ballotOf(d.Rev), bucket.IsMutable(d.Ties)
 		f.Ties = report.TiesOf(slices.DeleteFunc(slices.Clone(d.Ties), func(tie paxos.Tie) bool { return tie == paxos.Mutable }))

@@ -9,7 +9,7 @@ import (
 )
 
 func TestRejectionsAreLoggedAtABoundedRate(t *testing.T) {
-	var l rejections
+	var l logLimit
 	now, lines := time.Now(), 0
 	for i := range 1000 {
 		if _, ok := l.admit(fmt.Sprint("token", i/10), now); ok {
@@ -17,8 +17,8 @@ func TestRejectionsAreLoggedAtABoundedRate(t *testing.T) {
 			lines++
 		}
 	}
-	require.Equal(t, maxLoggedRejections, lines)
-	omitted, ok := l.admit("token0", now.Add(rejectionPeriod))
+	require.Equal(t, maxLoggedLines, lines)
+	omitted, ok := l.admit("token0", now.Add(logPeriod))
 	require.True(t, ok)
-	require.Equal(t, 1000-10*(maxLoggedRejections-1)-1, omitted)
+	require.Equal(t, 1000-10*(maxLoggedLines-1)-1, omitted)
 }

@@ -1,0 +1,25 @@
+package bucket
+
+import (
+	"cmp"
+	"context"
+	"time"
+)
+
+// defaultSilence replaces the silence timeout of a transport that has none.
+const defaultSilence = 5 * time.Second
+
+// AwaitIsolation waits until the node has reached no quorum for the silence timeout, and reports
+// false if ctx is done or the store stops first. A shorter loss is usually a restart or a resize.
+func (s *Store) AwaitIsolation(ctx context.Context) bool {
+	self := func() *Store { return s }
+	for Await(ctx, self, func(s *Store) bool { return !s.Serves() }) == nil {
+		recovering, cancel := context.WithTimeout(ctx, cmp.Or(s.Silence(), defaultSilence))
+		err := Await(recovering, self, (*Store).Serves)
+		cancel()
+		if err != nil {
+			return ctx.Err() == nil && s.Err() == nil
+		}
+	}
+	return false
+}
