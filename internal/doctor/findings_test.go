@@ -200,6 +200,20 @@ var cases = map[string]struct {
 	}, []string{"critical: the certificate cert.pem of node2@h expired at 2029-12-31 23:00 UTC | Restart no node until then",
 		"warning: the certificate ca.pem of node1@h, node2@h and node3@h expires in 9 days | Renew it",
 		"warning: the certificate cert.pem of node3@h expires in 5 h"}},
+	"an HTTPS certificate": {3, 3, func(f *doctor.Facts) {
+		r := node(f, 1).Report
+		r.Certificates = []status.Certificate{{Name: status.HTTPSPrefix + "kv.example", Until: r.Now/1e6 - 1}}
+	}, []string{"critical: the certificate HTTPS kv.example of node1@h expired | HTTP clients cannot connect | !Restart no node"}},
+	"HTTP budgets": {3, 3, func(f *doctor.Facts) {
+		node(f, 1).Report.Budgets = []status.Budget{{Name: "entries", Used: 75, Limit: 100, Token: "shop", TokenUsed: 75},
+			{Name: "watches", Used: 1024, Limit: 1024, Token: "shop", TokenUsed: 1000, Refusals: 76}}
+		node(f, 2).Report.Budgets = []status.Budget{{Name: "waiters", Used: 500, Limit: 512, Token: "bank", TokenUsed: 256}}
+	}, []string{"warning: the HTTP budget for watches on node1@h is exhausted, and has refused 76 requests | the token shop, with 97 %",
+		"warning: the HTTP budget for waiters on node2@h is nearly exhausted | the token bank, with 50 %"}},
+	"a right to an unknown bucket": {3, 3, func(f *doctor.Facts) {
+		unknown := []status.UnknownBucket{{Bucket: "shop", Token: "team"}}
+		node(f, 1).Report.UnknownBuckets, node(f, 3).Report.UnknownBuckets = unknown, unknown
+	}, []string{`warning: the token team has a right to the bucket "shop", which does not run on node1@h and node3@h | write:PaxosKV/shop/*`}},
 	"a clock that only others see": {3, 3, func(f *doctor.Facts) {
 		gone(f, 3, doctor.Unreachable)
 		p := peer(node(f, 2).Report, 3)

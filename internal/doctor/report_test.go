@@ -27,7 +27,9 @@ func full() status.Report {
 		Buckets: []string{"PaxosKV"}, Down: []string{"b"}, Settings: []status.Number{{Name: "round", Value: 200}},
 		Counts: []status.Number{{Name: "records", Value: 1 << 40}},
 		Keys:   []status.Number{{Name: "PaxosKV", Value: 9}}, Tied: []status.Number{{Name: "node2@127.0.0.1", Value: 3}}, Sync: 140,
-		Fills: []status.Fill{{Name: "mailbox", Used: 1, Most: 8192}},
+		Fills:    []status.Fill{{Name: "mailbox", Used: 1, Most: 8192}},
+		Budgets:  []status.Budget{{Name: "watches", Used: 9, Limit: 8, Token: "shop", TokenUsed: 7, Refusals: 6}},
+		Sessions: []status.Number{{Name: "shop", Value: 2}}, UnknownBuckets: []status.UnknownBucket{{Bucket: "b", Token: "shop"}},
 
 		EntityHosts: []status.EntityHost{{Kind: "accounts", Node: "node2@127.0.0.1", State: "draining"}}, MoreEntityHosts: 2,
 	}
@@ -53,6 +55,7 @@ func normal(r status.Report) status.Report {
 		r.Twins, r.Certificates = []status.Twin{}, []status.Certificate{}
 		r.OlderSeeds = []string{}
 		r.EntityHosts, r.Files = []status.EntityHost{}, []status.File{}
+		r.Budgets, r.Sessions, r.UnknownBuckets = []status.Budget{}, []status.Number{}, []status.UnknownBucket{}
 	}
 	return r
 }

@@ -53,6 +53,11 @@ func TestKVCommandsUseTextKeys(t *testing.T) {
 		{line: "kv set app/id 2", status: 1, errs: "permanent"},
 		{line: "kv set é 1"},
 		{line: "kv list --prefix app/ --values", out: "app/a\t\"50%\\n\\xff\"\napp/id\t1\napp/lease\t1\napp/term\t\"\" {a,1}\n"},
+		{line: "kv list --prefix app/i --ties --values", out: "app/id\tpermanent\t1\n"},
+		{line: "kv list --prefix app/a --ties", out: "app/a\tmutable\n"},
+		{line: "kv list --prefix app/ --count", out: "4\n"},
+		{line: "kv list --prefix none --count", out: "0\n"},
+		{line: "kv list --count --ties", status: 2, errs: "excludes"},
 		{line: "lock --text-key app/lease --try -- true", status: 6, errs: "did not run"},
 		{line: "lock 'app/lease' -- true", errs: "--text-key"},
 		{line: "lock 'app/a' -- true"}, // the text key has no holder
@@ -72,22 +77,28 @@ func TestKVCommandsUseTextKeys(t *testing.T) {
 	}
 }
 
+// startWatch runs kv watch until the test ends, and returns the lines of its output.
+func startWatch(t *testing.T, on spawn.Starter, c *cluster.Cluster, args ...string) (*spawn.Process, <-chan string) {
+	env := []string{config.EnvOf("cookie") + "=" + c.Cookie(), "HOME=" + t.TempDir(), "ERL_EPMD_PORT=1"}
+	p, err := spawn.Start(on, &spawn.Logs{}, cluster.Program(t), append([]string{"kv", "watch", "--timeout", "1m"}, args...), env)
+	require.NoError(t, err)
+	t.Cleanup(p.Kill)
+	lines := make(chan string, 100)
+	go func() {
+		for s := bufio.NewScanner(p.Out); s.Scan(); {
+			lines <- s.Text()
+		}
+	}()
+	return p, lines
+}
+
 func TestKVWatchPrintsChangesOfKeyOrPrefix(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
 	c, nodes := cluster.Start(t, 1, cluster.Setup{Size: 1})
 	put := func(key, value any) { cluster.Put(t, nodes[0], key, value) }
 	watch := func(args ...string) (expectLines func(...string)) {
-		env := []string{config.EnvOf("cookie") + "=" + c.Cookie(), "HOME=" + t.TempDir(), "ERL_EPMD_PORT=1"}
-		p, err := spawn.Start(spawn.Main(), &spawn.Logs{}, cluster.Program(t), append([]string{"kv", "watch", "--timeout", "1m", "--at", c.At(1)}, args...), env)
-		require.NoError(t, err)
-		t.Cleanup(p.Kill)
-		lines := make(chan string, 100)
-		go func() {
-			for s := bufio.NewScanner(p.Out); s.Scan(); {
-				lines <- s.Text()
-			}
-		}()
+		p, lines := startWatch(t, spawn.Main(), c, append([]string{"--at", c.At(1)}, args...)...)
 		return func(want ...string) {
 			for _, line := range want {
 				require.Equal(t, line, expect.Receive(t, line, lines), p.Log())

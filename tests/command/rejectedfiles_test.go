@@ -38,8 +38,9 @@ func TestRejectedFileBlocksRestartUntilCorrected(t *testing.T) {
 
 			c := cluster.New(t, cluster.Setup{Size: 1})
 			address := fmt.Sprintf("localhost:%d", ports.Free(t, 1)[0])
-			c.StartShell(1, append(tlsFlags(dir),
+			node := c.StartShell(1, append(tlsFlags(dir),
 				"--http", address, "--http-access-file", accessFile, "--allow-file", allowFile)...)
+			expect.Logged(t, node, "HTTP is not encrypted")
 			site := cluster.NewSite(t, "http://user:"+secret+"@"+address)
 			metric := fmt.Sprintf("paxoskv_file_rejected{file=%q} ", kind)
 			site.Says("/readyz", http.StatusOK)

@@ -3,6 +3,7 @@ package page_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"os"
@@ -24,6 +25,8 @@ type guardedNode struct {
 	*cluster.Shell
 	t       *testing.T
 	address string
+	// start starts the node again.
+	start func() *cluster.Shell
 	// secrets are by the name of the token.
 	secrets map[string]string
 }
@@ -38,21 +41,35 @@ func startGuarded(t *testing.T) guardedNode {
 	}
 	file := filepath.Join(t.TempDir(), "access.txt")
 	require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600))
-	n.Shell = cluster.New(t, cluster.Setup{Size: 1}).StartShell(1, "--http", n.address, "--http-access-file", file)
-	cluster.NewSite(t, "http://"+n.address).Says("/readyz", 200)
+	c := cluster.New(t, cluster.Setup{Size: 1})
+	n.start = func() *cluster.Shell {
+		shell := c.StartShell(1, "--http", n.address, "--http-access-file", file)
+		cluster.NewSite(t, "http://"+n.address).Says("/readyz", 200)
+		return shell
+	}
+	n.Shell = n.start()
 	return n
 }
 
 // change sends a PUT or a DELETE for a text key.
 func (n guardedNode) change(method, key, value string) {
 	n.t.Helper()
-	r, err := http.NewRequestWithContext(context.Background(), method, "http://"+n.address+"/v1/kv/"+url.PathEscape(key), strings.NewReader(value))
+	n.call(method, "/v1/kv/"+url.PathEscape(key), value)
+}
+
+// call sends a request with the token admin, and returns the body of its success.
+func (n guardedNode) call(method, path, body string) []byte {
+	n.t.Helper()
+	r, err := http.NewRequestWithContext(context.Background(), method, "http://"+n.address+path, strings.NewReader(body))
 	require.NoError(n.t, err)
 	r.Header.Set("Authorization", "Bearer "+n.secrets["admin"])
 	got, err := http.DefaultClient.Do(r)
 	require.NoError(n.t, err)
-	require.NoError(n.t, got.Body.Close())
-	require.Less(n.t, got.StatusCode, 300)
+	defer got.Body.Close()
+	response, err := io.ReadAll(got.Body)
+	require.NoError(n.t, err)
+	require.Less(n.t, got.StatusCode, 300, "%s", response)
+	return response
 }
 
 // logIn opens a path with a token as the password, which the browser then remembers.
