@@ -75,7 +75,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the certificate {{ $labels.certificate }} of {{ $labels.instance }} has expired"
-          description: "Lost connections cannot be reopened. Renew it: security.md, Certificate rotation. Restart no node until then, because it could not reconnect."
+          description: "Lost connections cannot be reopened. Renew it: security.md, Certificate rotation. Restart no node until then, because it could not reconnect. A certificate whose name begins with HTTPS affects only HTTP clients."
 
       - alert: PaxosKVCertificateEnds
         expr: 0 < paxoskv_certificate_expiry_timestamp_seconds - time() < 14 * 86400
@@ -167,6 +167,35 @@ groups:
         annotations:
           summary: "more than 1 % of the requests on {{ $labels.instance }} fail"
           description: "paxoskv_request_failures_total breaks the failures down by reason."
+
+      - alert: PaxosKVHTTPBudgetFull
+        expr: >-
+          topk without (token) (1, paxoskv_http_budget_usage_ratio)
+          and ignoring (token) sum without (token) (paxoskv_http_budget_usage_ratio) > 0.9
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "the HTTP budget for {{ $labels.budget }} on {{ $labels.instance }} is nearly exhausted; the token {{ $labels.token }} has {{ $value | humanizePercentage }}"
+          description: "Tokens under their shares are still served. Reduce that token's use, or spread it over more nodes: http.md, Budgets."
+
+      # Claims on memory are often too short for a scrape to find the budget full.
+      - alert: PaxosKVHTTPBudgetRefuses
+        expr: rate(paxoskv_http_budget_refusals_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "the HTTP budget for {{ $labels.budget }} on {{ $labels.instance }} keeps refusing the token {{ $labels.token }}"
+          description: "The token needs more than its share of an exhausted budget. ./node doctor names the largest user: http.md, Budgets."
+
+      - alert: PaxosKVHTTPRequestsFail
+        expr: >-
+          sum without (route, code) (rate(paxoskv_http_requests_total{code=~"5..", route!="GET /readyz"}[5m]))
+          > 0.03 + 0.01 * sum without (route, code) (rate(paxoskv_http_requests_total[5m]))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "more than 1 % of the HTTP requests of the token {{ $labels.token }} on {{ $labels.instance }} fail"
+          description: "paxoskv_http_requests_total breaks them down by route and status code. Run ./node doctor for a missing quorum or an exhausted budget."
 
       # The failures of one lost host leave the window before the alert fires.
       - alert: PaxosKVEntitiesFail

@@ -108,3 +108,23 @@ tests:
         eval_time: 3m
         exp_samples: [{labels: '{file="access"}', value: 1}]
       - {expr: 'ALERTS{alertname="PaxosKVFileRejected"}', eval_time: 6m, exp_samples: []}
+
+  - name: one token fills the watches and is refused, and another has one burst of failures
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_http_budget_usage_ratio{instance="a", budget="watches", token="shop"}', values: 0.85x20}
+      - {series: 'paxoskv_http_budget_usage_ratio{instance="a", budget="watches", token="billing"}', values: 0.15x20}
+      - {series: 'paxoskv_http_budget_usage_ratio{instance="a", budget="waiters", token="billing"}', values: 0.8x20}
+      - {series: 'paxoskv_http_budget_usage_ratio{instance="b", budget="watches", token="billing"}', values: 0.5x20}
+      - {series: 'paxoskv_http_budget_refusals_total{instance="a", budget="watches", token="shop"}', values: 0+60x20}
+      - {series: 'paxoskv_http_budget_refusals_total{instance="a", budget="entries", token="billing"}', values: 0 50x19}
+      - {series: 'paxoskv_http_requests_total{instance="a", route="GET /v1/events", code="503", token="shop"}', values: 0+60x20}
+      - {series: 'paxoskv_http_requests_total{instance="a", route="GET /v1/kv", code="503", token="billing"}', values: 0 50x19}
+      - {series: 'paxoskv_http_requests_total{instance="a", route="GET /v1/kv", code="404", token="billing"}', values: 0+60x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance, budget, token) (ALERTS{token!="", alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="PaxosKVHTTPBudgetFull", instance="a", budget="watches", token="shop"}', value: 1}
+          - {labels: '{alertname="PaxosKVHTTPBudgetRefuses", instance="a", budget="watches", token="shop"}', value: 1}
+          - {labels: '{alertname="PaxosKVHTTPRequestsFail", instance="a", token="shop"}', value: 1}
