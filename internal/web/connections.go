@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/access"
@@ -22,6 +23,9 @@ const (
 	// connectionWait is how long a request waits for that budget. A burst of short requests passes
 	// within it, and a longer wait would keep other tokens in the backlog.
 	connectionWait = time.Second
+	// A full server closes a connection that has been idle for minIdleTime, or has sent no request
+	// at all for minSilentTime.
+	minIdleTime, minSilentTime = time.Second, 5 * time.Second
 	// maxHTTP2Connections is how many connections may use HTTP/2, whose buffers and streams take
 	// megabytes. Further clients negotiate HTTP/1.1.
 	maxHTTP2Connections = 32
@@ -38,30 +42,37 @@ const (
 // limitedListener bounds the number of connections, and the memory that requests take before they reach a handler.
 type limitedListener struct {
 	net.Listener
-	server *http.Server
 	// slots and http2Slots have one element for each open connection.
 	slots, http2Slots chan struct{}
 	headers, served   *budget
+	// isFull is set while a client may be waiting for a slot.
+	isFull atomic.Bool
 	// tokens is nil without an access file.
 	tokens    *access.File
 	closed    context.Context
 	setClosed context.CancelFunc
 
 	mu sync.Mutex
-	// unused has the connections without a request, each with the earliest time of its dismissal,
-	// until dismissUnused sets dismissing.
-	unused     map[net.Conn]time.Time
+	// unused has the connections without a request, until dismissUnused sets dismissing.
+	unused     map[net.Conn]unusedState
 	dismissing bool
+}
+
+// unusedState describes a connection without a request.
+type unusedState struct {
+	since time.Time
+	// isNew is set if it has never had one.
+	isNew bool
 }
 
 // limitConnections returns l with the limits, and installs their hooks in the server.
 func limitConnections(l net.Listener, server *http.Server, tokens *access.File) *limitedListener {
-	limited := &limitedListener{Listener: l, server: server, slots: make(chan struct{}, maxConnections),
+	limited := &limitedListener{Listener: l, slots: make(chan struct{}, maxConnections),
 		http2Slots: make(chan struct{}, maxHTTP2Connections), tokens: tokens,
 		headers: &budget{name: "headers", limit: headersBytes},
 		served:  &budget{name: "connections", limit: maxServedConnections, isCount: true}}
 	limited.closed, limited.setClosed = context.WithCancel(context.Background())
-	limited.unused = make(map[net.Conn]time.Time)
+	limited.unused = make(map[net.Conn]unusedState)
 	server.ConnState = func(conn net.Conn, state http.ConnState) {
 		onConnState(conn, state)
 		limited.track(conn, state)
@@ -87,20 +98,36 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 	return &connection{Conn: c, listener: l, header: claim{budget: l.headers, client: anonymous(l.tokens)}}, nil
 }
 
-// takeSlot turns keep-alives off while it waits, so that idle connections cannot lock out a health probe.
+// takeSlot makes room while it waits, so that idle connections cannot lock out a health probe.
 func (l *limitedListener) takeSlot() error {
 	select {
 	case l.slots <- struct{}{}:
 		return nil
 	default:
 	}
-	l.server.SetKeepAlivesEnabled(false)
-	defer l.server.SetKeepAlivesEnabled(true)
-	select {
-	case l.slots <- struct{}{}:
-		return nil
-	case <-l.closed.Done():
-		return net.ErrClosed
+	l.isFull.Store(true)
+	defer l.isFull.Store(false)
+	for {
+		l.closeUnused()
+		select {
+		case l.slots <- struct{}{}:
+			return nil
+		case <-time.After(minIdleTime / 10):
+		case <-l.closed.Done():
+			return net.ErrClosed
+		}
+	}
+}
+
+// closeUnused closes the connections that have had no request for a while. It spares the others,
+// unlike http.Server.SetKeepAlivesEnabled, because their next requests may be in flight.
+func (l *limitedListener) closeUnused() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for conn, u := range l.unused {
+		if idle := time.Since(u.since); idle >= minSilentTime || idle >= minIdleTime && !u.isNew {
+			_ = underlying(conn).Close() // a TLS alert could block
+		}
 	}
 }
 
@@ -120,6 +147,9 @@ func (l *limitedListener) admit(w http.ResponseWriter, r *http.Request, by clien
 	control := http.NewResponseController(w)
 	if r.ContentLength != 0 { // the server reads a body that the handler has ignored
 		_ = control.SetReadDeadline(time.Now().Add(bodyTimeout))
+	}
+	if r.ProtoMajor == 1 && l.isFull.Load() {
+		w.Header().Set("Connection", "close")
 	}
 	if r.ProtoMajor > 1 || isHealthProbe(r) { // an orchestrator restarts a node that fails a probe
 		return header.release, nil

@@ -2,8 +2,6 @@ package web
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
@@ -45,10 +43,8 @@ func serveListSessions(w http.ResponseWriter, r *http.Request, p *params) error 
 	defer cancel()
 	sessions, more, err := coord.ListSessions(ctx, b, p.Get("token_name"), p.Get("after"), limit)
 	if err == nil && withKeys {
-		err = coord.FindSessionKeys(ctx, b, sessions)
-		if errors.Is(err, context.DeadlineExceeded) {
-			err = fmt.Errorf("cannot scan the bucket for the keys of the sessions: %w; raise timeout, or add keys=false", err)
-		}
+		err = explainTimeout(coord.FindSessionKeys(ctx, b, sessions),
+			"cannot scan the bucket for the keys of the sessions", "raise timeout, or add keys=false")
 	}
 	if err != nil {
 		return err

@@ -44,17 +44,14 @@ func (s *Server) Shutdown(ctx context.Context) {
 func (l *limitedListener) track(conn net.Conn, state http.ConnState) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var earliest time.Time
-	if state == http.StateNew {
-		earliest = time.Now().Add(firstRequestTime)
-	}
+	unused := unusedState{since: time.Now(), isNew: state == http.StateNew}
 	switch {
 	case state != http.StateNew && state != http.StateIdle:
 		delete(l.unused, conn)
 	case l.dismissing:
-		dismissAt(earliest, conn)
+		unused.scheduleDismissal(conn)
 	default:
-		l.unused[conn] = earliest
+		l.unused[conn] = unused
 	}
 }
 
@@ -63,12 +60,18 @@ func (l *limitedListener) dismissUnused() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.dismissing = true
-	for conn, earliest := range l.unused {
-		dismissAt(earliest, conn)
+	for conn, unused := range l.unused {
+		unused.scheduleDismissal(conn)
 	}
 }
 
-func dismissAt(t time.Time, conn net.Conn) { time.AfterFunc(time.Until(t), func() { dismiss(conn) }) }
+func (u unusedState) scheduleDismissal(conn net.Conn) {
+	var delay time.Duration
+	if u.isNew {
+		delay = firstRequestTime - time.Since(u.since)
+	}
+	time.AfterFunc(delay, func() { dismiss(conn) })
+}
 
 // dismiss sends the response to the next request of an HTTP/1 connection in advance, and closes its
 // own direction. A client that has not sent a request discards the connection.

@@ -93,7 +93,7 @@ func (p *params) countKeys(w http.ResponseWriter, b *bucket.Bucket, some *bucket
 	count := 0
 	for _, err := range bucket.Scan(ctx, b, some) {
 		if err != nil {
-			return err
+			return explainTimeout(err, "cannot count all keys", "raise timeout")
 		}
 		count++
 	}
