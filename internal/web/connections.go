@@ -65,6 +65,13 @@ type unusedState struct {
 	isNew bool
 }
 
+func (u unusedState) closableFrom() time.Time {
+	if u.isNew {
+		return u.since.Add(minSilentTime)
+	}
+	return u.since.Add(minIdleTime)
+}
+
 // limitConnections returns l with the limits, and installs their hooks in the server.
 func limitConnections(l net.Listener, server *http.Server, tokens *access.File) *limitedListener {
 	limited := &limitedListener{Listener: l, slots: make(chan struct{}, maxConnections),
@@ -108,7 +115,7 @@ func (l *limitedListener) takeSlot() error {
 	l.isFull.Store(true)
 	defer l.isFull.Store(false)
 	for {
-		l.closeUnused()
+		l.closeOldestUnused()
 		select {
 		case l.slots <- struct{}{}:
 			return nil
@@ -119,15 +126,22 @@ func (l *limitedListener) takeSlot() error {
 	}
 }
 
-// closeUnused closes the connections that have had no request for a while. It spares the others,
-// unlike http.Server.SetKeepAlivesEnabled, because their next requests may be in flight.
-func (l *limitedListener) closeUnused() {
+// closeOldestUnused closes the connection that has had no request for the longest time, if that is
+// long enough. http.Server.SetKeepAlivesEnabled would close all idle ones, also those of other
+// tokens whose next requests are in flight.
+func (l *limitedListener) closeOldestUnused() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	var oldest net.Conn
+	earliest := time.Now()
 	for conn, u := range l.unused {
-		if idle := time.Since(u.since); idle >= minSilentTime || idle >= minIdleTime && !u.isNew {
-			_ = underlying(conn).Close() // a TLS alert could block
+		if from := u.closableFrom(); !from.After(earliest) {
+			oldest, earliest = conn, from
 		}
+	}
+	if oldest != nil {
+		delete(l.unused, oldest)
+		_ = underlying(oldest).Close() // a TLS alert could block
 	}
 }
 
