@@ -46,8 +46,8 @@ func (m *Monitor) Certificates() []status.Certificate {
 // has none.
 func (m *Monitor) Files(kind string) []status.File { return m.lastRead.Report(kind) }
 
-// Run keeps the monitor up to date, and logs reload failures and upcoming expiry, until ctx is done.
-// own is as for Inspect.
+// Run keeps the monitor up to date, and logs reload failures and upcoming expiry, until ctx is
+// done. own is as for Inspect.
 func (m *Monitor) Run(ctx context.Context, c *tls.Config, own string, log *slog.Logger) {
 	logged := make(warningLog)
 	var inspected time.Time

@@ -67,15 +67,15 @@ func isToken(sent, token string) bool {
 	return token != "" && subtle.ConstantTimeCompare([]byte(sent), []byte(token)) == 1
 }
 
-// isHealthProbe reports whether r is a plain liveness or readiness probe. These need no token, because orchestrators
-// and load balancers often cannot send one.
+// isHealthProbe reports whether r is a plain liveness or readiness probe. These need no token,
+// because orchestrators and load balancers often cannot send one.
 func isHealthProbe(r *http.Request) bool {
 	return withoutCacheBusters(r.URL.RawQuery) == "" && (r.URL.Path == "/livez" || r.URL.Path == "/readyz")
 }
 
-// isLiteralHost reports whether a Host header is an IP address, localhost or empty. Any other name may be a DNS
-// rebinding attack through the user's browser. An empty header is safe: HTTP/1.0 allows it, but browsers always send
-// one.
+// isLiteralHost reports whether a Host header is an IP address, localhost or empty. Any other name
+// may be a DNS rebinding attack through the user's browser. An empty header is safe: HTTP/1.0
+// allows it, but browsers always send one.
 func isLiteralHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name

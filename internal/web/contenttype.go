@@ -11,8 +11,8 @@ import (
 const bytesType, jsonType = "application/octet-stream", "application/json"
 
 // contentType returns the type under which a value is served. The store keeps no types, so a value
-// is JSON only if the client prefers that and the value is valid. No other type is possible, because
-// a browser could run it.
+// is JSON only if the client prefers that and the value is valid. No other type is possible,
+// because a browser could run it.
 func (a *account) contentType(accept []string, content string) (string, error) {
 	if quality(accept, jsonType) <= quality(accept, bytesType) {
 		return bytesType, nil

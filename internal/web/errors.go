@@ -106,7 +106,8 @@ func badRequest(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", request.ErrBadRequest, fmt.Sprintf(format, args...))
 }
 
-// explainTimeout adds what has failed and a remedy to a timeout, and returns other errors unchanged.
+// explainTimeout adds what has failed and a remedy to a timeout, and returns other errors
+// unchanged.
 func explainTimeout(err error, failed, remedy string) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("%s: %w; %s", failed, err, remedy)

@@ -31,8 +31,8 @@ type Access struct {
 	WriteToken string
 	// File, if set, is the path of an access file. Clients without credentials may then request only /livez and /readyz.
 	File string
-	// TLS, if set, is the cluster's. It authenticates clients with a certificate from its ClientCAs.
-	// Without Certificate it also encrypts the connections, except on loopback.
+	// TLS, if set, is the cluster's. It authenticates clients with a certificate from its
+	// ClientCAs. Without Certificate it also encrypts the connections, except on loopback.
 	TLS *tls.Config
 	// Certificate, if set, encrypts the connections on any address. Its files are reloaded.
 	Certificate KeyPair

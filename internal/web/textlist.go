@@ -101,8 +101,8 @@ func (p *params) countKeys(w http.ResponseWriter, b *bucket.Bucket, some *bucket
 	return nil
 }
 
-// readTextPage returns the entries that follow a key. If more may follow, the last one can name the next page: there is
-// one, and it is not the empty key.
+// readTextPage returns the entries that follow a key. If more may follow, the last one can name the
+// next page: there is one, and it is not the empty key.
 func readTextPage(ctx context.Context, b *bucket.Bucket, some *bucket.Selection, after paxos.Key, limit int) (entries []watch.Event, more bool, _ error) {
 	for cursor := []byte(nil); ; {
 		found, next, err := bucket.RangePage(ctx, b, some, after, cursor, limit)

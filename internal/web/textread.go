@@ -24,7 +24,7 @@ func (s *service) serveText(m router) {
 	m.Handle("DELETE /v1/kv", s.writer(reads, s.route(serveTextDeletePrefix, "bucket", "prefix", "timeout")))
 	m.Handle("POST /v1/commit", s.writer("", s.route(serveCommit, "bucket", "terms", "timeout")))
 	m.Handle("GET /v1/sessions", s.route(serveListSessions, "bucket", "token_name", "keys", "limit", "after", "timeout"))
-	m.Handle("POST /v1/sessions", s.writer("", s.route(serveOpenSession, "bucket", "ttl", "timeout")))
+	m.Handle("POST /v1/sessions", s.writer(reads, s.route(serveOpenSession, "bucket", "ttl", "timeout")))
 	m.Handle("POST /v1/sessions/{id}/renew", s.writer("", s.route(serveRenewSession, "bucket", "timeout")))
 	m.Handle("DELETE /v1/sessions/{id}", s.writer("", s.route(serveCloseSession, "bucket", "force", "timeout")))
 	m.Handle("POST /v1/locks/{key...}", s.writer("", s.route(serveLock, "bucket", "session", "wait", "timeout")))

@@ -72,8 +72,8 @@ func ballotOf(b paxos.Ballot) ballot {
 // lookupTimeout bounds a key lookup.
 const lookupTimeout = 2 * time.Second
 
-// serveKey looks up the key in the query parameter "term": an Erlang term, a session, or else a text
-// key.
+// serveKey looks up the key in the query parameter "term": an Erlang term, a session, or else a
+// text key.
 func (p *page) serveKey(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
