@@ -15,6 +15,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/access"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/web"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -167,4 +168,15 @@ func TestManualHasEveryReason(t *testing.T) {
 	for _, reason := range web.Reasons() {
 		require.Contains(t, table, "`"+reason+"`")
 	}
+}
+
+func TestBucketThatIsDownIsUnavailableAndNotUnknown(t *testing.T) {
+	a, b := newSingleAPI(t, driver.Limits{})
+	b.Close(bucket.Learner)
+	for _, line := range []string{"GET /v1/kv/k", "PUT /v1/kv/k", "POST /v1/sessions/ID/renew"} {
+		require.Equal(t, "closed", a.expect(503, line, "").fields["reason"])
+	}
+	a.expect(404, "GET /v1/kv/k?bucket=other", "")
+	b.Store().Close()
+	a.expect(503, "GET /v1/kv/k?bucket=other", "")
 }

@@ -50,8 +50,20 @@ func (s *service) route(serve operation, accepted ...string) endpoint {
 		if p.err != nil {
 			return p.err
 		}
-		return serve(w, r, p)
+		return p.explainMissingBucket(serve(w, r, p))
 	}
+}
+
+// explainMissingBucket replaces ErrUnknownBucket with ErrClosed if the bucket has crashed or the
+// node is exiting. A client takes a 404 for an absent key, and would not try another node.
+func (p *params) explainMissingBucket(err error) error {
+	if !errors.Is(err, status.ErrUnknownBucket) || errors.Is(err, status.ErrIndeterminate) {
+		return err
+	}
+	if p.store.Attached() && p.store.Started(p.bucketName()) == nil {
+		return err
+	}
+	return fmt.Errorf("%w: the bucket %.300q is down on this node; retry, or use another node", status.ErrClosed, p.bucketName())
 }
 
 func (p *params) check(name string, err error) {
