@@ -20,6 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/web"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
 // The teams of a shared node.
@@ -142,6 +143,11 @@ func TestTokenUnderItsShareIsServedWhileAnotherExhaustsEachBudget(t *testing.T) 
 	teams := map[string]string{greedy: "write:*/*", modest: "write:*/*"}
 	all := web.BudgetNames(startWithTokens(t, "", driver.Limits{}, teams).store)
 	require.ElementsMatch(t, all, slices.Collect(maps.Keys(budgetRows)), "each budget needs a row")
+	var documented []string
+	for _, row := range markdown.Read(t, "../../docs/http.md").Table("Budgets") {
+		documented = append(documented, markdown.Code(row["Budget"])...)
+	}
+	require.ElementsMatch(t, all, documented, "and one in the manual")
 	for name, row := range budgetRows {
 		t.Run(name, func(t *testing.T) {
 			n := startWithTokens(t, "", row.limits, teams)
