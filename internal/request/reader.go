@@ -7,6 +7,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -93,13 +94,7 @@ type Entry struct {
 }
 
 // Tied is what an entry is tied to.
-type Tied struct {
-	PIDs    []etf.Pid
-	Nodes   []string
-	Keys    []any
-	Until   time.Time
-	Mutable bool
-}
+type Tied = coord.Tied
 
 func (r *reader) setValue(e *Entry, value any) {
 	e.Value = as[any](r, value)

@@ -7,8 +7,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -130,7 +130,7 @@ func tiesOf(gs []paxos.Tie) (texts []string) {
 		texts = append(texts, "mutable")
 	}
 	if !until.IsZero() {
-		texts = append(texts, request.DescribeDeadline(until))
+		texts = append(texts, coord.DescribeDeadline(until))
 	}
 	return texts
 }

@@ -5,9 +5,9 @@ import (
 	"net/http"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/request"
 )
 
 // textPage is one page of text keys.
@@ -73,7 +73,7 @@ func (a *account) formatTextPage(entries []watch.Event, withValues, withTies boo
 	}
 	if withTies {
 		for i, e := range entries {
-			texts[i].Ties = request.TiedOf(e.Entry.Ties).Lifetime()
+			texts[i].Ties = coord.TiedOf(e.Entry.Ties).Lifetime()
 		}
 	}
 	return texts, err

@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/request"
 )
 
 // tiesHeader has the ties of a key after a text PUT.
@@ -15,7 +15,7 @@ const tiesHeader = "PaxosKV-Ties"
 // key has kept some that the request does not name: a client that validates by the schema of
 // release 0.4 rejects that field.
 func writeTextEntry(w http.ResponseWriter, code int, key string, e *paxos.Entry, namesTies bool) {
-	body, tied := withoutValue(key, e), request.TiedOf(e.Ties)
+	body, tied := withoutValue(key, e), coord.TiedOf(e.Ties)
 	if !namesTies {
 		body.Ties = tied.Kinds()
 	}

@@ -1,13 +1,23 @@
-package request
+package coord
 
 import (
 	"slices"
 	"time"
 
+	"github.com/ergo-services/ergo/etf"
+
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
+
+// Tied is what an entry is tied to.
+type Tied struct {
+	PIDs    []etf.Pid
+	Nodes   []string
+	Keys    []any
+	Until   time.Time
+	Mutable bool
+}
 
 // TiedOf decodes the ties of a stored entry.
 func TiedOf(ties []paxos.Tie) (t Tied) {
@@ -25,10 +35,10 @@ func (t Tied) Kinds() (kinds []string) {
 	if len(t.Nodes) > 0 {
 		kinds = append(kinds, "node")
 	}
-	if slices.ContainsFunc(t.Keys, coord.IsSessionKey) {
+	if slices.ContainsFunc(t.Keys, IsSessionKey) {
 		kinds = append(kinds, "session")
 	}
-	if slices.ContainsFunc(t.Keys, func(key any) bool { return !coord.IsSessionKey(key) }) {
+	if slices.ContainsFunc(t.Keys, func(key any) bool { return !IsSessionKey(key) }) {
 		kinds = append(kinds, "key")
 	}
 	if !t.Until.IsZero() {
