@@ -72,9 +72,10 @@ func (n guardedNode) call(method, path, body string) []byte {
 	return response
 }
 
-// logIn opens a path with a token as the password, which the browser then remembers.
+// logIn opens a path with a token as the password, which the browser then remembers. It first opens
+// the status page, because for any other the browser would request /favicon.ico, and log the 404.
 func (n guardedNode) logIn(b *browser, token, path string) {
-	require.NoError(n.t, chromedp.Do(b.ctx, chromedp.Navigate("http://"+token+":"+n.secrets[token]+"@"+n.address+"/rights"),
+	require.NoError(n.t, chromedp.Do(b.ctx, chromedp.Navigate("http://"+token+":"+n.secrets[token]+"@"+n.address+"/"),
 		chromedp.Navigate("http://"+n.address+path)))
 }
 
