@@ -28,7 +28,7 @@ help: ## this list
 # does, gets its own package below tests; and each package with tests is one more program to link.
 # go test -exec 'time -f "%U %S %C"' shows the CPU time of each package, and -debug-actiongraph=FILE what is built for it.
 QUICK = . ./entity ./internal/hosting/lifecycle ./internal/driver ./internal/bucket ./internal/txn ./internal/coord ./internal/clocks ./internal/readcache ./internal/disk \
-	./actors/... ./internal/paxos/... ./internal/codec ./tests/sim
+	./actors/... ./internal/paxos/... ./internal/codec ./tests/sim ./tests/layout
 test: ## the tests that take less than two minutes together; needs Go alone
 	PAXOSKV_QUICK=1 GOGC=800 $(GO) test -count=1 -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
 	@echo 'Left out: what takes long (make check), and what needs more than Go (.ci/run). See docs/testing.md.'

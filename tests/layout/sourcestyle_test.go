@@ -1,4 +1,4 @@
-package paxoskv_test
+package layout_test
 
 import (
 	"go/ast"
@@ -31,6 +31,7 @@ func sourceFiles(t *testing.T) (files []string) {
 		}
 		return nil
 	}))
+	require.Contains(t, files, "Makefile")
 	return files
 }
 

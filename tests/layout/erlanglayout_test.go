@@ -1,4 +1,4 @@
-package paxoskv_test
+package layout_test
 
 import (
 	"os"
