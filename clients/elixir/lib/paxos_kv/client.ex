@@ -416,7 +416,7 @@ defmodule PaxosKV.Client do
 
   @doc """
   Returns the live keys of a bucket, or their entries with the option `:entries`. To follow
-  changes, use `watch_all/1`.
+  changes, use `watch_prefix/2` or `watch_all/1`.
 
       iex> PaxosKV.Client.put("a key", 1)
       {:ok, 1}
@@ -582,6 +582,25 @@ defmodule PaxosKV.Client do
   def watch(key, options \\ []), do: :paxos_kv.watch(key, options)
 
   @doc """
+  Watches the keys that begin with `prefix`: it sends their entries, the event `:current`, and then
+  each change. The events are those of `watch_all/1`, and the options those of `watch/2`.
+
+      iex> {:ok, "on", _rev} = PaxosKV.Client.set("flags/search", "on")
+      iex> {:ok, watch} = PaxosKV.Client.watch_prefix("flags/")
+      iex> receive do
+      ...>   {:paxos_kv, ^watch, {:chosen, key, _rev, value, _ties}} -> {key, value}
+      ...> end
+      {"flags/search", "on"}
+      iex> PaxosKV.Client.unwatch(watch)
+      :ok
+
+  A string matches leading bytes, so `""` selects all binary keys. A tuple or list matches leading
+  elements, and any other term only itself. Each call starts an independent watch.
+  """
+  @spec watch_prefix(key, options) :: {:ok, watch} | {:error, reason}
+  def watch_prefix(prefix, options \\ []), do: :paxos_kv.watch_prefix(prefix, options)
+
+  @doc """
   Watches all keys of a bucket: see `watch/2`.
 
   `:missed`, `:behind` and `:current` have no key here. After `:missed`, discard all keys: the
@@ -592,8 +611,8 @@ defmodule PaxosKV.Client do
   def watch_all(options \\ []), do: :paxos_kv.watch_all(options)
 
   @doc """
-  Cancels a watch started by `watch/2`, `watch_all/1` or `lost/3`, and flushes its messages from
-  the caller's mailbox.
+  Cancels a watch started by `watch/2`, `watch_prefix/2`, `watch_all/1` or `lost/3`, and flushes its
+  messages from the caller's mailbox.
   """
   @spec unwatch(watch) :: :ok
   def unwatch(watch), do: :paxos_kv.unwatch(watch)

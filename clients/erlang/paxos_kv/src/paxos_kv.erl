@@ -59,6 +59,8 @@
 
 -export([watch/1,
          watch/2,
+         watch_prefix/1,
+         watch_prefix/2,
          watch_all/0,
          watch_all/1,
          unwatch/1,
@@ -453,7 +455,7 @@ keys() ->
     keys([]).
 
 %% @doc Returns the live keys of a bucket, or their entries with the option entries. To follow
-%% changes, use watch_all/1.
+%% changes, use watch_prefix/2 or watch_all/1.
 -spec keys(options()) -> {ok, [key() | {key(), value(), rev(), ties()}]} | {error, reason()}.
 keys(Options) ->
     request(records, {keys, []}, Options).
@@ -624,6 +626,20 @@ watch(Key) ->
 watch(Key, Options) ->
     paxos_kv_watcher:start(watch, {watch, Key}, Options).
 
+%% @equiv watch_prefix(Prefix, [])
+-spec watch_prefix(key()) -> {ok, watch()} | {error, reason()}.
+watch_prefix(Prefix) ->
+    watch_prefix(Prefix, []).
+
+%% @doc Watches the keys that begin with Prefix: it sends their entries, the event current, and then
+%% each change. The events are those of watch_all/1, and the options those of watch/2.
+%%
+%% A binary matches leading bytes, so `<<>>' selects all binary keys. A tuple or list matches
+%% leading elements, and any other term only itself. Each call starts an independent watch.
+-spec watch_prefix(key(), options()) -> {ok, watch()} | {error, reason()}.
+watch_prefix(Prefix, Options) ->
+    paxos_kv_watcher:start(watch, {watch_prefix, Prefix}, Options).
+
 %% @equiv watch_all([])
 -spec watch_all() -> {ok, watch()} | {error, reason()}.
 watch_all() ->
@@ -634,8 +650,8 @@ watch_all() ->
 watch_all(Options) ->
     paxos_kv_watcher:start(watch, {watch}, Options).
 
-%% @doc Cancels a watch started by watch/2, watch_all/1 or lost/3, and flushes its messages from the
-%% caller's mailbox.
+%% @doc Cancels a watch started by watch/2, watch_prefix/2, watch_all/1 or lost/3, and flushes its
+%% messages from the caller's mailbox.
 -spec unwatch(watch()) -> ok.
 unwatch(Watch) ->
     paxos_kv_watcher:stop(Watch).

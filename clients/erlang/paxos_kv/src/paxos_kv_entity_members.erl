@@ -38,16 +38,10 @@
 
 -opaque members() :: #members{}.
 
-%% @doc Watches the host keys for the calling process. A node of release 0.3 or earlier has no watch
-%% of a prefix, and sends all changes of the bucket instead.
+%% @doc Watches the host keys for the calling process.
 -spec watch(atom()) -> {ok, pid()} | {error, paxos_kv:reason()}.
 watch(Kind) ->
-    case paxos_kv_watcher:start(watch, {watch_prefix, {paxos_kv_entity_host, Kind}}, []) of
-        {error, {bad_request, _}} ->
-            paxos_kv_watcher:start(watch, {watch}, []);
-        Result ->
-            Result
-    end.
+    paxos_kv_watcher:start(watch, {watch_prefix, {paxos_kv_entity_host, Kind}}, []).
 
 -spec read(atom()) -> {ok, members()} | {error, paxos_kv:reason()}.
 read(Kind) ->

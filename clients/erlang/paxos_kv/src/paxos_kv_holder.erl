@@ -199,7 +199,7 @@ subscribe(Subscriber, What, #{wire := Wire, deadline := Deadline} = Call, Renewe
 send_subscription(Subscriber, To, What, Timeout, {Ref, _} = Lease, Call) ->
     Relay = paxos_kv_relay:start(Subscriber),
     Request = erlang:insert_element(2, What, Relay),
-    case paxos_kv_call:call(To, Request, {Ref, owner(Call)}, Timeout) of
+    case call_learner(To, Request, {Ref, owner(Call)}, paxos_kv_retry:deadline(Timeout)) of
         {reply, ok} ->
             held(What, To, Lease, Relay, Call);
         {reply, {error, invalid_value}} ->
@@ -208,6 +208,24 @@ send_subscription(Subscriber, To, What, Timeout, {Ref, _} = Lease, Call) ->
         Outcome ->
             true = exit(Relay, kill),
             not_held(Outcome, Lease)
+    end.
+
+%% Sends a subscription. A node of release 0.3 or earlier has no watch of a prefix, so it is asked
+%% for all events of the bucket, which paxos_kv_watcher filters.
+call_learner({_, Node} = To, Request, Monitors, Deadline) ->
+    case {paxos_kv_call:call(To, Request, Monitors, paxos_kv_retry:left(Deadline)), Request} of
+        {{reply, {error, {bad_request, _}}} = Rejected, {watch_prefix, Relay, _}} ->
+            Capability = paxos_kv_capability:required(Request),
+            case paxos_kv_capability:check(Node, Capability, paxos_kv_retry:left(Deadline)) of
+                supported ->
+                    Rejected;
+                unsupported ->
+                    call_learner(To, {watch, Relay}, Monitors, Deadline);
+                unknown ->
+                    unknown
+            end;
+        {Outcome, _} ->
+            Outcome
     end.
 
 %% Makes one attempt under the lease on its server. The subscription to a loss fails over after half

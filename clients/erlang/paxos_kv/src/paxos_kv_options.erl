@@ -10,9 +10,9 @@
 -export_type([call/0,
               kind/0]).
 
-%% The kind of call: watch covers watch/2 and watch_all/1, records covers keys/1 and info/2, command
-%% covers start_bucket/2 and connect/2, and lock also covers try_lock/2. name is that of
-%% paxos_kv_names:hold/2.
+%% The kind of call: watch covers watch/2, watch_prefix/2 and watch_all/1, records covers keys/1 and
+%% info/2, command covers start_bucket/2 and connect/2, and lock also covers try_lock/2. name is
+%% that of paxos_kv_names:hold/2.
 -type kind() ::
     put | swap | set | delete | delete_prefix | commit | renew | update | release | read |
     records | resize | cluster | command | watch | lost | lock | once | name.

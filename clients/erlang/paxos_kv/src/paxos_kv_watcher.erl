@@ -142,13 +142,35 @@ report_loss(_, {Owner, _} = S) ->
     notify(Owner, closed),
     {stop, normal, S}.
 
-%% The events of a failover name the watched key, and are not sent for a loss.
+%% The events of a failover name the watched key, and are not sent for a loss. An older node sends
+%% the watch of a prefix the events of all keys.
 forward(Owner, Event, {watch, Key}) when is_atom(Event) ->
     notify(Owner, {Event, Key});
 forward(_, Event, {lost, _, _}) when is_atom(Event) ->
     ok;
+forward(Owner, Event, {watch_prefix, Prefix}) when is_tuple(Event) ->
+    _ = has_prefix(element(2, Event), Prefix) andalso notify(Owner, Event),
+    ok;
 forward(Owner, Event, _) ->
     notify(Owner, Event).
+
+%% Matches as the store does (term.Prefix): leading bytes of a binary, or leading elements of a
+%% tuple or list. Any other prefix, including an improper list, matches only itself.
+has_prefix(Key, Prefix) when is_binary(Key), is_binary(Prefix) ->
+    binary:longest_common_prefix([Key, Prefix]) =:= byte_size(Prefix);
+has_prefix(Key, Prefix) when is_tuple(Key), is_tuple(Prefix) ->
+    has_elements(tuple_to_list(Key), tuple_to_list(Prefix));
+has_prefix(Key, Prefix) when is_list(Key), is_list(Prefix) ->
+    has_elements(Key, Prefix);
+has_prefix(Key, Prefix) ->
+    Key =:= Prefix.
+
+has_elements(_, []) ->
+    true;
+has_elements([Element | Key], [Element | Prefix]) ->
+    has_elements(Key, Prefix);
+has_elements(Key, Prefix) ->
+    Key =:= Prefix.
 
 notify(Owner, Event) ->
     Owner ! {paxos_kv, self(), Event},
