@@ -81,7 +81,8 @@ func TestWaitingRequestsAreAdmitted(t *testing.T) {
 	jobs := append(etf.List{option("bucket", etf.Atom("jobs"))}, long...)
 	for name, args := range map[etf.Atom][]etf.Term{
 		"renew": {"k", rev, 1, long}, "release": {"k", rev, long}, "unlock": {"k", etf.Atom("any"), long}, "unregister": {"k", long},
-		"commit": {etf.List{step("delete", "k")}, long}, "pause_commits": {[]byte("id"), long}, "resume_commits": {[]byte("id"), long},
+		"delete_key": {"k", long},
+		"commit":     {etf.List{step("delete", "k")}, long}, "pause_commits": {[]byte("id"), long}, "resume_commits": {[]byte("id"), long},
 		"empty": {jobs}, "generation": {jobs}, "register": {"k", etf.Atom("self"), long},
 		"config": {"k", etf.Atom("none"), append(long, etf.Atom("wait"))},
 	} {

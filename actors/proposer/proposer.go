@@ -113,6 +113,10 @@ func (st *state) admit(c call, r request.ToProposer) (job, error) {
 		ctx, cancel := r.Context(b.ProposerContext())
 		set := bucket.BeginSet(b, r.Query, bucket.Condition{})
 		return c.write(ctx, cancel, set, r.Reply), nil
+	case request.DeleteKey:
+		return c.reserve(r.Target, r.Query.Key, func(ctx context.Context) etf.Term {
+			return r.Reply(bucket.DeleteIf(ctx, b, r.Query, bucket.Condition{}))
+		})
 	case request.DeletePrefix:
 		return c.reserve(r.Target, r.Query.Key, func(ctx context.Context) etf.Term {
 			return r.Reply(bucket.DeletePrefix(ctx, b, r.Query.Key))

@@ -51,6 +51,8 @@ const (
 	CapTxn Capability = "txn"
 	// CapSurvey is the messages Survey and Surveyed. It implies CapTxn and CapPrefix.
 	CapSurvey Capability = "survey"
+	// CapDeleteKey is the gen_server request delete_key.
+	CapDeleteKey Capability = "delete_key"
 )
 
 // supported lists the capabilities of this version.
@@ -72,6 +74,7 @@ var supported = []Capability{
 	CapProvisional,
 	CapTxn,
 	CapSurvey,
+	CapDeleteKey,
 }
 
 // Supported returns the capabilities of this version.

@@ -14,6 +14,10 @@ import (
 // cursor.
 type BackupPage struct{ Keys }
 
+func parseBackupPage(p *parsed) (Request, error) {
+	return BackupPage{Keys{Target: p.Target, Some: p.Some, After: p.After, Entries: true, Ties: true, Encoding: p.encoding}}, nil
+}
+
 // Reply returns {ok, Saved, Outdated, Next}. Next is the cursor of the next page, or done.
 func (r BackupPage) Reply(page bucket.BackupPage) etf.Term {
 	outdated := make(etf.List, len(page.Outdated))

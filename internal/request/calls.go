@@ -7,6 +7,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
 // Call is a request as a client builds it: the inverse of Parse, ParseCluster and ParseSubscription. Keys and values
@@ -25,6 +26,8 @@ type Call struct {
 	plain etf.Term
 	// untagged reports that a successful reply does not start with ok.
 	untagged bool
+	// isAboutCommits reports that commitFailure reads an error reply.
+	isAboutCommits bool
 }
 
 // With returns c with more options.
@@ -42,6 +45,15 @@ func (c Call) Has(options ...Option) bool {
 func (c Call) name() etf.Atom {
 	name, _ := at(c.head, 0).(etf.Atom)
 	return name
+}
+
+// Capability returns what a node needs to serve the request, or "". A client whose request is
+// rejected as a bad_request sends a CapabilitiesCall to learn whether the node is too old.
+func (c Call) Capability() paxos.Capability {
+	if s := signatureOf(c.name()); s != nil {
+		return s.capability
+	}
+	return ""
 }
 
 // TakesBucket reports whether the request takes OptBucket, with which the servers of any bucket serve it.
@@ -105,6 +117,7 @@ func NodeCall(key any) Call                       { return query(bucket.Learner,
 func SwapCall(key any, rev etf.Term, to any) Call { return change("swap", key, rev, to) }
 func SetCall(key, value any) Call                 { return change("set", key, value) }
 func DeleteCall(key any, rev etf.Term) Call       { return change("delete", key, rev) }
+func DeleteKeyCall(key any) Call                  { return change("delete_key", key) }
 func ReleaseCall(key any, rev etf.Term) Call      { return change("release", key, rev) }
 func TimeLeftCall(key any, rev etf.Term) Call     { return query(bucket.Learner, "time_left", key, rev) }
 func InfoCall(key any) Call                       { return query(bucket.Acceptor, "info", key) }
@@ -159,6 +172,7 @@ func ReportCall() Call                 { return clusterState("report") }
 func QuorumCall() Call                 { return clusterState("quorum") }
 func NodesAndSizeCall() Call           { return clusterState("nodes_and_cluster_size") }
 func ClusterInfoCall() Call            { return PlainCall(driver.ClusterName, etf.Atom("cluster_info")) }
+func CapabilitiesCall() Call           { return PlainCall(driver.ClusterName, etf.Atom("capabilities")) }
 func SubscribeCall(pid etf.Pid) Call   { return toCluster("subscribe", pid) }
 func UnsubscribeCall(pid etf.Pid) Call { return toCluster("unsubscribe", pid) }
 func StartBucketCall(name string) Call { return toCluster("start_bucket", []byte(name)) }

@@ -112,8 +112,8 @@ func parseResize(args etf.Tuple) (any, error) {
 	if len(args) == 2 {
 		opts = args[1]
 	}
-	o, err := parseOptions("resize_cluster", opts)
-	if err != nil {
+	o := newParsed(&resizeSignature)
+	if err := o.readOptions(opts); err != nil {
 		return nil, err
 	}
 	return Resize{Size: int(size), Timeout: o.Timeout, Policy: o.Query.Policy, Why: o.Why}, nil

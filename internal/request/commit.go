@@ -47,39 +47,36 @@ func (Backup) toProposer() {}
 // maxBackupIDBytes is the maximum size of the ID of a backup, in bytes.
 const maxBackupIDBytes = 64
 
-// commitArities are the tuple sizes of the requests about transactions.
-var commitArities = map[etf.Atom]int{"commit": 3, "pause_commits": 3, "resume_commits": 3}
-
 // stepArities are the tuple sizes of the steps.
 var stepArities = map[etf.Atom]int{"if_held": 3, "if_rev": 3, "if_absent": 2, "set": 3, "create": 4, "delete": 2}
 
 // conditionErrors are the reasons of false conditions. In the reply to a commit, their detail is always a key.
 var conditionErrors = map[etf.Atom]error{"erased": status.ErrErased, "changed": status.ErrChanged, "not_found": status.ErrNotFound}
 
-// parseCommit decodes a request whose name is in commitArities.
-func parseCommit(name etf.Atom, t etf.Tuple, encoding Encoding) (Request, error) {
-	if len(t) != commitArities[name] {
-		return nil, bad("expected {commit, Steps, Opts} or {pause_commits | resume_commits, Id, Opts}, got %s", show(t))
-	}
-	o, err := parseOptions(string(name), t[2])
-	if err != nil {
+func parseCommit(p *parsed) (Request, error) {
+	steps, err := parseSteps(p.tuple[1], p.Query.Text)
+	if isBadRequest(err) {
 		return nil, err
 	}
-	if name == "commit" {
-		steps, err := parseSteps(t[1], o.Query.Text)
-		if isBadRequest(err) {
-			return nil, err
-		}
-		return Commit{Target: o.Target, Steps: steps, Err: err, Policy: o.Query.Policy, Why: o.Why, Encoding: encoding}, nil
-	}
-	id, isBinary := t[1].([]byte)
+	return Commit{Target: p.Target, Steps: steps, Err: err, Policy: p.Query.Policy, Why: p.Why, Encoding: p.encoding}, nil
+}
+
+func parsePauseCommits(p *parsed) (Request, error) {
+	b, err := p.backup()
+	return PauseCommits{b}, err
+}
+
+func parseResumeCommits(p *parsed) (Request, error) {
+	b, err := p.backup()
+	return ResumeCommits{b}, err
+}
+
+func (p *parsed) backup() (Backup, error) {
+	id, isBinary := p.tuple[1].([]byte)
 	if !isBinary || len(id) > maxBackupIDBytes {
-		return nil, bad("%s takes a binary of at most %d bytes, got %s", name, maxBackupIDBytes, show(t[1]))
+		return Backup{}, bad("%s takes a binary of at most %d bytes, got %s", p.signature.name, maxBackupIDBytes, show(p.tuple[1]))
 	}
-	if name == "pause_commits" {
-		return PauseCommits{Backup{o.Target, id, o.Why}}, nil
-	}
-	return ResumeCommits{Backup{o.Target, id, o.Why}}, nil
+	return Backup{p.Target, id, p.Why}, nil
 }
 
 // parseSteps decodes the steps of a commit. It returns ErrTooLarge for too many, without reading any of them.
@@ -128,8 +125,8 @@ func parseStep(v any) (s bucket.Step, err error) {
 	case "set":
 		s.Kind, s.Value = txn.Set, t[2]
 	case "create":
-		o, err := parseOptions(createStep, t[3])
-		if err != nil {
+		o := newParsed(&createSignature)
+		if err := o.readOptions(t[3]); err != nil {
 			return s, err
 		}
 		s.Kind, s.Value, s.Ties, s.Err = txn.Create, t[2], o.Query.Ties, o.Query.Err
@@ -138,9 +135,6 @@ func parseStep(v any) (s bucket.Step, err error) {
 	}
 	return s, nil
 }
-
-// createStep is the step whose ties are parsed as options. It takes no others, not even those of all requests.
-const createStep = "create"
 
 // Reply returns ok, {error, {Reason, Key}} for a false condition, or another error. why adds no text to the reasons of
 // conditions, because it could not be distinguished from a key.
@@ -178,7 +172,7 @@ func CommitCall(steps []bucket.Step) Call {
 	for i := range steps {
 		list[i], isText = stepTerm(&steps[i]), isText || steps[i].Text
 	}
-	c := change("commit", list)
+	c := aboutCommits(change("commit", list))
 	if isText {
 		return c.With(OptText)
 	}
@@ -186,10 +180,19 @@ func CommitCall(steps []bucket.Step) Call {
 }
 
 // PauseCommitsCall returns the request that starts or renews the pause of a backup. RevOf reads the reply.
-func PauseCommitsCall(id []byte) Call { return query(bucket.Proposer, "pause_commits", id) }
+func PauseCommitsCall(id []byte) Call {
+	return aboutCommits(query(bucket.Proposer, "pause_commits", id))
+}
 
 // ResumeCommitsCall returns the request that ends the pause of a backup.
-func ResumeCommitsCall(id []byte) Call { return query(bucket.Proposer, "resume_commits", id) }
+func ResumeCommitsCall(id []byte) Call {
+	return aboutCommits(query(bucket.Proposer, "resume_commits", id))
+}
+
+func aboutCommits(c Call) Call {
+	c.isAboutCommits = true
+	return c
+}
 
 // stepTerm is the inverse of parseStep.
 func stepTerm(s *bucket.Step) etf.Tuple {

@@ -83,7 +83,7 @@ func TestMalformedCommitsAreRejected(t *testing.T) {
 		{create(OptTimeout(1).Term()), "step 2: create has no option timeout"}, {create(OptBucket("b").Term()), "step 2: create has no option bucket"},
 		{create(OptRev.Term()), "step 2: create has no option rev"}, {create(OptPID(1).Term()), "step 2: option pid takes"},
 		{create(etf.Atom("forever")), "step 2: unknown option forever"},
-		{tagged("pause_commits", "id", etf.List{}), "at most 64 bytes"}, {tagged("resume_commits", []byte("id")), "expected {commit"},
+		{tagged("pause_commits", "id", etf.List{}), "at most 64 bytes"}, {tagged("resume_commits", []byte("id")), "expected {resume_commits, Id, Opts}"},
 		{tagged("pause_commits", make([]byte, 65), etf.List{}), "at most 64 bytes"},
 		{tagged("resume_commits", make([]byte, 5000), etf.List{}), "at most 64 bytes"},
 	} {

@@ -34,18 +34,13 @@ func (Config) toProposer() {}
 // configOptions are the values of the options of Config.
 type configOptions struct{ wait, search, latest bool }
 
-// parseConfig decodes a Config.
-func parseConfig(t etf.Tuple, encoding Encoding) (Request, error) {
+func parseConfig(p *parsed) (Request, error) {
 	var known coord.ConfigVersion
-	if len(t) != 4 || !isAtom(t[2], "none") && !parseVersion(t[2], &known.Number, &known.Rev) {
-		return nil, bad("expected {config, Key, {Number, Rev} | none, Opts}, got %s", show(t))
+	if !isAtom(p.tuple[2], "none") && !parseVersion(p.tuple[2], &known.Number, &known.Rev) {
+		return nil, p.errMalformed()
 	}
-	o, err := parseOptions("config", t[3])
-	if err != nil {
-		return nil, err
-	}
-	c := o.config
-	return Config{o.Target, t[1], known, c.wait, c.search || c.latest || o.Paged, c.latest, o.After, encoding}, nil
+	c := p.config
+	return Config{p.Target, p.Query.Key, known, c.wait, c.search || c.latest || p.Paged, c.latest, p.After, p.encoding}, nil
 }
 
 func parseVersion(v any, number *int, r *paxos.Rev) bool {

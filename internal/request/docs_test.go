@@ -40,10 +40,8 @@ func documentedRequests(t *testing.T) map[string]bool {
 
 func TestPageHasEveryRequest(t *testing.T) {
 	documented := documentedRequests(t)
-	for _, table := range []map[etf.Atom]int{arities, claimArities, changeArities, commitArities} {
-		for name := range table {
-			require.True(t, documented[string(name)], "%s has no row for the request %s", referencePage, name)
-		}
+	for _, s := range requests {
+		require.True(t, documented[string(s.name)], "%s has no row for the request %s", referencePage, s.name)
 	}
 	for name := range clusterAtoms {
 		require.Contains(t, documented, string(name))
@@ -59,7 +57,7 @@ func TestPageListsTheRequestsOfEachOption(t *testing.T) {
 	}
 	slices.Sort(all)
 	documented, accepted := make(map[etf.Atom][]string), make(map[etf.Atom][]string)
-	groups := strings.NewReplacer("all", strings.Join(all, " "), "reads", reads, ",", "")
+	groups := strings.NewReplacer("all", strings.Join(all, " "), "reads", "get pid node", ",", "")
 	for _, row := range markdown.Read(t, referencePage).Table("Options") {
 		for _, form := range markdown.Code(row["Option"]) {
 			name := etf.Atom(atomPattern.FindString(form))
@@ -68,16 +66,13 @@ func TestPageListsTheRequestsOfEachOption(t *testing.T) {
 			documented[name] = slices.Compact(requests)
 		}
 	}
-	names := maps.Clone(options)
-	maps.Copy(names, claimOptionTable)
-	for name := range names {
-		for _, request := range all {
-			o, known := (&optionValues{request: request}).lookupOption(name)
-			if known && (o.of == "" || slices.Contains(strings.Fields(o.of), request)) {
-				accepted[name] = append(accepted[name], request)
-			}
+	for _, s := range append(slices.Clone(requests), resizeSignature) {
+		for _, name := range s.options {
+			accepted[name] = append(accepted[name], string(s.name))
+			slices.Sort(accepted[name])
 		}
 	}
+	require.ElementsMatch(t, slices.Collect(maps.Keys(options)), slices.Collect(maps.Keys(accepted)))
 	require.Equal(t, accepted, documented)
 }
 

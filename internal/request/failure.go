@@ -3,7 +3,6 @@ package request
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/ergo-services/ergo/etf"
@@ -69,21 +68,11 @@ func (f *Failure) Error() string { return f.StoreError().Error() }
 
 // StoreError returns the error that the Go API has for the failure.
 func (f *Failure) StoreError() error {
-	switch {
+	switch missing := f.missingFeature(); {
 	case f.condition != nil:
 		return fmt.Errorf("%w: the condition on the key %s is false, so no value was changed", f.condition.Err(), show(f.Detail))
-	case f.lacksCommits:
-		return fmt.Errorf("%w: the version of the node has no transactions; upgrade it", errors.ErrUnsupported)
-	case LacksTTL(f):
-		return fmt.Errorf("%w: the version of the node has no TTL; upgrade it, or give a time", errors.ErrUnsupported)
-	case rejectedWith(f, "unknown option {on_loss,"):
-		return fmt.Errorf("%w: the version of the node does not report the loss of names; upgrade it", errors.ErrUnsupported)
-	case rejectedWith(f, "unknown option sorted"):
-		return fmt.Errorf("%w: the version of the node cannot list keys in order; upgrade it", errors.ErrUnsupported)
-	case LacksPrefixWatch(f):
-		return fmt.Errorf("%w: the version of the node cannot watch a prefix; upgrade it, or watch all keys", errors.ErrUnsupported)
-	case Unsupported(f) && (strings.Contains(f.Text, "got {set,") || strings.Contains(f.Text, "got {delete_prefix,")):
-		return fmt.Errorf("%w: the version of the node cannot change keys without a rev; upgrade it", errors.ErrUnsupported)
+	case missing != "":
+		return fmt.Errorf("%w: the version of the node %s", errors.ErrUnsupported, missing)
 	case f.Text != "":
 		kind := (&Failure{Reason: f.Reason}).StoreError()
 		return fmt.Errorf("%w: %s", kind, strings.TrimPrefix(f.Text, kind.Error()+": "))
@@ -103,31 +92,4 @@ func (f *Failure) StoreError() error {
 		}
 	}
 	return fmt.Errorf("%w %s", ErrUnexpectedReply, show(f.Term()))
-}
-
-// Unsupported reports whether err is a node's rejection of a request or an option that its version lacks.
-func Unsupported(err error) bool { return rejectedWith(err, "unknown option", "expected {put") }
-
-// LacksPaging reports whether err is the reply of a node of release 0.1 to OptPage.
-func LacksPaging(err error) bool { return rejectedWith(err, "unknown option {page,") }
-
-// LacksPrefixWatch reports whether err is the reply of a node up to release 0.3 to a WatchPrefixCall.
-func LacksPrefixWatch(err error) bool {
-	f, ok := errors.AsType[*Failure](err)
-	return ok && Unsupported(f) && strings.Contains(f.Text, "got {watch_prefix,")
-}
-
-// LacksTTL reports whether err is the reply of a node up to release 0.3 to a request with a TTL. Such a node also
-// rejects the window that fences a renewal with a TTL.
-func LacksTTL(err error) bool {
-	return rejectedWith(err, "unknown option {ttl_ms,", "renew has no option window",
-		"renew takes a system time in milliseconds, got {ttl_ms,")
-}
-
-// rejectedWith reports whether err is a bad_request whose text has one of the prefixes. Nothing else in a reply shows what
-// a node lacks.
-func rejectedWith(err error, prefixes ...string) bool {
-	f, ok := errors.AsType[*Failure](err)
-	return ok && f.Reason == "bad_request" &&
-		slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(f.Text, prefix) })
 }

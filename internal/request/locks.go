@@ -102,118 +102,61 @@ type claimOptions struct {
 	onLoss                      coord.OnLoss
 }
 
-// claimArities are the tuple sizes of the requests in this file.
-var claimArities = map[etf.Atom]int{"lock": 3, "try_lock": 3, "unlock": 4, "register": 4, "unregister": 3}
+// coordClaim returns the claim of a lock or a registration.
+func (p *parsed) coordClaim() coord.Claim {
+	q := &p.Query
+	c := coord.Claim{Key: q.Key, Value: p.claim.value, Holder: p.claim.holder, Resume: p.claim.resume || p.isFenced(),
+		Reclaim: p.claim.reclaim, Policy: q.Policy, Window: q.Window, Earlier: q.Earlier}
+	if held := p.claim.held; len(held) > 0 {
+		c.Held = func(pid etf.Pid) bool { return slices.Contains(held, pid) }
+	}
+	return c
+}
 
-// parseClaim decodes one of the requests in this file.
-func parseClaim(name etf.Atom, t etf.Tuple, encoding Encoding) (Request, error) {
+func (p *parsed) isFenced() bool { return !p.Query.Window.IsZero() || !p.Query.Earlier.IsZero() }
+
+func (p *parsed) lock() Lock {
+	return Lock{p.Target, p.coordClaim(), p.claim.hasValue, p.claim.unless, p.claim.hasUnless, p.encoding}
+}
+
+func parseLock(p *parsed) (Request, error) {
+	r := p.lock()
+	r.Claim.Queue = true
+	return r, nil
+}
+
+func parseTryLock(p *parsed) (Request, error) { return p.lock(), nil }
+
+func parseUnlock(p *parsed) (Request, error) {
 	var rev paxos.Rev
-	var pid etf.Pid
-	valid := claimArities[name] == len(t)
-	if valid && name == "unlock" {
-		valid = parseRev(t[2], &rev) || isAtom(t[2], "any")
-	} else if valid && name == "register" {
-		pid, valid = t[2].(etf.Pid)
+	if !parseRev(p.tuple[2], &rev) && !isAtom(p.tuple[2], AnyRev) {
+		return nil, p.errMalformed()
 	}
-	if !valid {
-		return nil, bad("expected {lock | try_lock, Key, Opts}, {unlock, Key, Rev | any, Opts}, {register, Name, Pid, Opts} or {unregister, Name, Opts}, got %s", show(t))
-	}
-	o, err := parseOptions(string(name), t[len(t)-1])
-	if err != nil {
-		return nil, err
-	}
-	o.Query.Key = t[1]
-	fenced := !o.Query.Window.IsZero() || !o.Query.Earlier.IsZero()
-	c := coord.Claim{Key: t[1], Value: o.claim.value, Holder: o.claim.holder, Queue: name == "lock", Resume: o.claim.resume || fenced,
-		Reclaim: o.claim.reclaim, Policy: o.Query.Policy, Window: o.Query.Window, Earlier: o.Query.Earlier}
-	if held := o.claim.held; len(held) > 0 {
-		c.Held = func(p etf.Pid) bool { return slices.Contains(held, p) }
-	}
+	return Unlock{p.Target, bucket.Query{Key: p.Query.Key, Policy: p.Query.Policy}, rev, p.claim.holder}, nil
+}
+
+func parseRegister(p *parsed) (Request, error) {
+	pid, isPID := p.tuple[2].(etf.Pid)
+	c := p.coordClaim()
 	switch {
-	case name == "unlock":
-		return Unlock{o.Target, o.Query, rev, c.Holder}, nil
-	case name == "unregister":
-		return Unregister{o.Target, o.Query, c.Holder}, nil
-	case name != "register":
-		return Lock{o.Target, c, o.claim.hasValue, o.claim.unless, o.claim.hasUnless, encoding}, nil
+	case !isPID:
+		return nil, p.errMalformed()
 	case c.Holder == pid:
 		return nil, bad("the registration must be another process than the named one, because unregister stops it")
-	case (fenced || c.Reclaim) && c.Holder == (etf.Pid{}):
+	case (p.isFenced() || c.Reclaim) && c.Holder == (etf.Pid{}):
 		return nil, bad("the options reclaim, window and earlier of register need the option registration")
-	case o.claim.onLoss != coord.IgnoreLoss && c.Holder != (etf.Pid{}):
+	case p.claim.onLoss != coord.IgnoreLoss && c.Holder != (etf.Pid{}):
 		return nil, bad("the option on_loss of register excludes the option registration, which receives lost itself")
 	}
-	return Register{o.Target, t[1], pid, c, o.claim.onLoss, encoding}, nil
+	return Register{p.Target, c.Key, pid, c, p.claim.onLoss, p.encoding}, nil
 }
 
-func isAtom(v any, name etf.Atom) bool {
-	a, ok := v.(etf.Atom)
-	return ok && a == name
-}
-
-// claimOptionTable has the options that only locks and names have, or that differ from those of a put.
-var claimOptionTable = map[etf.Atom]option{
-	"pid":          {"lock try_lock unlock", "a pid", setHolder},
-	"registration": {"register unregister", "a pid", setHolder},
-	"value": {"lock try_lock", "a term", func(r *optionValues, v any) bool {
-		r.claim.value, r.claim.hasValue = v, true
-		_, missing := v.(none)
-		return !missing
-	}},
-	"unless": {"lock try_lock", "a key", func(r *optionValues, v any) bool {
-		r.claim.unless, r.claim.hasUnless = v, true
-		_, missing := v.(none)
-		return !missing
-	}},
-	"resume":  flag("lock try_lock", func(r *optionValues) *bool { return &r.claim.resume }),
-	"reclaim": flag("register", func(r *optionValues) *bool { return &r.claim.reclaim }),
-	"on_loss": {"register", "notify or stop", func(r *optionValues, v any) (ok bool) {
-		action, _ := v.(etf.Atom)
-		r.claim.onLoss, ok = lossActions[action]
-		return ok
-	}},
-	"held": {"lock try_lock", "a list of up to 1000 pids", func(r *optionValues, v any) bool {
-		v, err := Opened(v)
-		list, ok := v.(etf.List)
-		for _, p := range list {
-			pid, isPID := p.(etf.Pid)
-			r.claim.held, ok = append(r.claim.held, pid), ok && isPID
-		}
-		return ok && err == nil && len(r.claim.held) <= maxElements
-	}},
-	"timeout": {"", "milliseconds, from 1 to 86400000, or for lock also infinity", func(r *optionValues, v any) bool {
-		if r.request == "lock" && isAtom(v, "infinity") {
-			r.Timeout = noTimeout
-			return true
-		}
-		return options["timeout"].set(r, v)
-	}},
-	"no_quorum": borrowed("no_quorum", ""),
-	"window":    borrowed("window", "try_lock register"),
-	"earlier":   borrowed("earlier", "try_lock register"),
+func parseUnregister(p *parsed) (Request, error) {
+	return Unregister{p.Target, p.Query, p.claim.holder}, nil
 }
 
 // lossActions are the values of the option on_loss.
 var lossActions = map[etf.Atom]coord.OnLoss{"notify": coord.NotifyOnLoss, "stop": coord.StopOnLoss}
-
-// borrowed returns an option of put for other requests.
-func borrowed(name etf.Atom, of string) option {
-	return option{of, options[name].takes, options[name].set}
-}
-
-func setHolder(r *optionValues, v any) (ok bool) {
-	r.claim.holder, ok = v.(etf.Pid)
-	return ok
-}
-
-// lookupOption returns the option with a name, as the request understands it.
-func (r *optionValues) lookupOption(name etf.Atom) (option, bool) {
-	if opt, known := claimOptionTable[name]; known && claimArities[etf.Atom(r.request)] != 0 {
-		return opt, true
-	}
-	opt, known := options[name]
-	return opt, known
-}
 
 // Claimed returns the reply to a lock or a registration with this result.
 func Claimed(r paxos.Rev, err error, enc Encoding) etf.Term {

@@ -13,7 +13,6 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
@@ -37,87 +36,39 @@ func Parse(message any, rawReply bool) (Request, error) {
 		return nil, err
 	}
 	name, _ := t[0].(etf.Atom)
-	if claimArities[name] != 0 {
-		return parseClaim(name, t, Encoding{Raw: rawReply})
-	}
-	if changeArities[name] != 0 {
-		return parseChange(name, t, Encoding{Raw: rawReply})
-	}
-	if commitArities[name] != 0 {
-		return parseCommit(name, t, Encoding{Raw: rawReply})
-	}
-	if name == "config" {
-		return parseConfig(t, Encoding{Raw: rawReply})
-	}
-	if name == "info" && len(t) == 2 {
+	if name == "info" && len(t) == 2 { // the only request whose options may be omitted
 		t = etf.Tuple{name, t[1], etf.List{}}
 	}
-	var held paxos.Rev
-	if arities[name] != len(t) || (name == "release" || name == "time_left") && !parseRev(t[2], &held) {
-		return nil, bad("expected {put, Key, Value, Opts}, {get | pid | node | info, Key, Opts}, {release, Key, Rev, Opts} or {keys | empty, Opts}, got %s", show(message))
+	s := signatureOf(name)
+	if s == nil {
+		return nil, errUnknownRequest(message)
 	}
-	var token int64
-	if name == "raise_tokens" || name == "promise_tokens" {
-		var isInteger bool
-		if token, isInteger = Integer(t[1]); !isInteger || token < 0 || token > driver.MaxTokenFloor {
-			return nil, bad("%s takes a token from 0 to %d, got %s", name, int64(driver.MaxTokenFloor), show(t[1]))
-		}
+	p := newParsed(s)
+	p.tuple, p.encoding = t, Encoding{Raw: rawReply}
+	if len(t) != len(s.args)+2 {
+		return nil, p.errMalformed()
 	}
-	o, err := parseOptions(string(name), t[len(t)-1])
-	if err != nil {
+	if err := p.readOptions(t[len(t)-1]); err != nil {
 		return nil, err
 	}
-	encoding := Encoding{Raw: rawReply}
-	switch name {
-	case "put":
-		o.Query.Key, o.Query.Value = t[1], t[2]
-		return Put{Target: o.Target, Query: o.Query, Rev: o.Rev, Created: o.Created, Ties: o.Ties, Since: o.Since, Encoding: encoding}, nil
-	case "get", "pid", "node":
-		o.Query.Key = t[1]
-		return Get{Target: o.Target, Query: o.Query, Field: fields[name], Rev: o.Rev, Marked: o.Marked, Ties: o.Ties,
-			Since: o.Since, Default: o.Default, HasDefault: o.HasDefault, Encoding: encoding}, nil
-	case "release":
-		o.Query.Key = t[1]
-		return Release{o.Target, o.Query, held}, nil
-	case "time_left":
-		o.Query.Key = t[1]
-		return TimeLeft{o.Target, o.Query, held}, nil
-	case "empty":
-		return Empty{o.Target, o.Generation}, nil
-	case "generation":
-		return Generation{o.Target}, nil
-	case "quorum_time":
-		return QuorumTime{o.Target}, nil
-	case "ballot_clock":
-		return BallotClock{o.Target}, nil
-	case "keys":
-		return Keys{Target: o.Target, Some: o.Some, Sorted: o.Sorted, StartAfter: o.StartAfter,
-			Paged: o.Paged, After: o.After, Limit: o.Limit,
-			Entries: o.Entries, Ties: o.Ties, Since: o.Since, Encoding: encoding}, nil
-	case "backup":
-		return BackupPage{Keys{Target: o.Target, Some: o.Some, After: o.After, Entries: true, Ties: true, Encoding: encoding}}, nil
-	case "info":
-		return Info{o.Target, t[1]}, nil
-	case "buckets":
-		return Buckets{o.Target}, nil
-	case "declare_emptiable":
-		o.Unstarted = true
-		return DeclareEmptiable{o.Target}, nil
-	case "raise_tokens":
-		return RaiseTokens{o.Target, uint64(token)}, nil
-	default:
-		return PromiseTokens{o.Target, uint64(token)}, nil
+	if len(s.args) > 0 {
+		p.Query.Key = t[1]
 	}
+	return s.parse(p)
 }
 
-// arities are the tuple sizes of the requests. The last element is always Opts.
-var arities = map[etf.Atom]int{
-	"put": 4, "release": 4, "time_left": 4,
-	"get": 3, "pid": 3, "node": 3, "info": 3, "raise_tokens": 3, "promise_tokens": 3,
-	"keys": 2, "backup": 2, "empty": 2, "buckets": 2, "generation": 2, "ballot_clock": 2, "quorum_time": 2, "declare_emptiable": 2,
+// errMalformed returns the error for a request whose arguments do not match its signature.
+func (p *parsed) errMalformed() error {
+	return bad("expected %s, got %s", p.signature, show(p.tuple))
 }
 
-var fields = map[etf.Atom]Field{"get": ValueField, "pid": PIDField, "node": NodeField}
+// revArgument returns the rev that follows the key.
+func (p *parsed) revArgument() (r paxos.Rev, err error) {
+	if !parseRev(p.tuple[2], &r) {
+		err = p.errMalformed()
+	}
+	return r, err
+}
 
 // tuple decodes the outermost level of a message, which must be a non-empty tuple.
 func tuple(message any) (etf.Tuple, error) {

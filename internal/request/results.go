@@ -33,7 +33,7 @@ func (c Call) Read(server string, message etf.Term) (Reply, error) {
 	reply := Reply{call: c, server: server}
 	var failure *Failure
 	switch outcome, rest := r.tagged(message); {
-	case outcome == "error" && commitArities[c.name()] != 0:
+	case outcome == "error" && c.isAboutCommits:
 		failure = c.commitFailure(&r, at(rest, 0))
 	case outcome == "error":
 		if reason, entry := r.tagged(at(rest, 0)); reason == "changed" && len(entry) > 1 {
@@ -98,7 +98,7 @@ func EntryOf(reply Reply, err error) (Entry, error) {
 		}
 		r.setValue(&e, next())
 		name := c.name()
-		isChange := changeArities[name] != 0
+		isChange := c.Changes && name != "put" // the reply is that of a Change
 		isDefault := len(f) == 1 && c.Has(OptDefault(nil))
 		if isDefault || !isChange && !c.Has(OptRev, OptSince, OptCreated, OptMarked, OptTies) {
 			return e

@@ -14,25 +14,19 @@ import (
 type (
 	// Set is {set, Key, Value, Opts}. Its reply is that of a swap.
 	Set struct{ Change }
+	// DeleteKey is {delete_key, Key, Opts}. Its reply is that of a delete.
+	DeleteKey struct{ Change }
 	// DeletePrefix is {delete_prefix, Prefix, Opts}. Query.Key is the prefix.
 	DeletePrefix struct{ Change }
 )
 
-// parseWithoutRev decodes set or delete_prefix.
-func parseWithoutRev(name etf.Atom, t etf.Tuple, encoding Encoding) (Request, error) {
-	if len(t) != changeArities[name] {
-		return nil, bad("expected {set, Key, Value, Opts} or {delete_prefix, Prefix, Opts}, got %s", show(t))
-	}
-	c, err := changeOf(name, t, encoding)
-	switch {
-	case err != nil:
-		return nil, err
-	case name == "set":
-		c.Query.Value = t[2]
-		return Set{c}, nil
-	}
-	return DeletePrefix{c}, nil
+func parseSet(p *parsed) (Request, error) {
+	p.Query.Value = p.tuple[2]
+	return Set{p.change()}, nil
 }
+
+func parseDeleteKey(p *parsed) (Request, error)    { return DeleteKey{p.change()}, nil }
+func parseDeletePrefix(p *parsed) (Request, error) { return DeletePrefix{p.change()}, nil }
 
 // Reply returns the reply to a set with this result. locked has no text, because {locked, Value} is the reply to a lock.
 func (r Set) Reply(a bucket.Answer, err error) etf.Term {

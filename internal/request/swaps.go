@@ -48,49 +48,44 @@ type (
 
 func (Change) toProposer() {}
 
-// changeArities are the tuple sizes of the requests that change an entry.
-var changeArities = map[etf.Atom]int{"swap": 5, "delete": 4, "renew": 5, "set": 4, "delete_prefix": 3}
+// change returns the Change of a request without a rev.
+func (p *parsed) change() Change {
+	return Change{Target: p.Target, Query: p.Query, Since: p.Since, Ties: p.Ties, Why: p.Why, Encoding: p.encoding}
+}
 
-// parseChange decodes a request whose name is in changeArities.
-func parseChange(name etf.Atom, t etf.Tuple, encoding Encoding) (Request, error) {
-	if name == "set" || name == "delete_prefix" {
-		return parseWithoutRev(name, t, encoding)
-	}
-	var expected paxos.Rev
-	if len(t) != changeArities[name] || !parseRev(t[2], &expected) {
-		return nil, bad("expected {swap, Key, Rev, Value, Opts}, {delete, Key, Rev, Opts} or {renew, Key, Rev, UntilMs, Opts}, got %s", show(t))
-	}
-	c, err := changeOf(name, t, encoding)
+// changeOfRev returns the Change of a request whose key is followed by a rev.
+func (p *parsed) changeOfRev() (c Change, err error) {
+	c = p.change()
+	c.Rev, err = p.revArgument()
+	return c, err
+}
+
+func parseSwap(p *parsed) (Request, error) {
+	p.Query.Value = p.tuple[3]
+	c, err := p.changeOfRev()
+	return Swap{c}, err
+}
+
+func parseDelete(p *parsed) (Request, error) {
+	c, err := p.changeOfRev()
+	return Delete{c}, err
+}
+
+func parseRenew(p *parsed) (Request, error) {
+	c, err := p.changeOfRev()
 	if err != nil {
 		return nil, err
 	}
-	c.Rev = expected
-	switch name {
-	case "swap":
-		c.Query.Value = t[3]
-		return Swap{c}, nil
-	case "delete":
-		return Delete{c}, nil
-	}
-	if ms, isTime := Integer(t[3]); isTime {
+	until := p.tuple[3]
+	if ms, isTime := Integer(until); isTime {
 		return Renew{c, bucket.At(time.UnixMilli(ms))}, nil
 	}
-	if pair, _ := tuple(t[3]); len(pair) == 2 && isAtom(pair[0], "ttl_ms") {
+	if pair, _ := tuple(until); len(pair) == 2 && isAtom(pair[0], "ttl_ms") {
 		if deadline, ok := parseTTL(pair[1]); ok {
 			return Renew{c, deadline}, nil
 		}
 	}
-	return nil, bad("renew takes a system time in milliseconds, or {ttl_ms, Ms} with %s, got %s", ttlValue, show(t[3]))
-}
-
-// changeOf decodes the key and the options of a change.
-func changeOf(name etf.Atom, t etf.Tuple, encoding Encoding) (Change, error) {
-	o, err := parseOptions(string(name), t[len(t)-1])
-	if err != nil {
-		return Change{}, err
-	}
-	o.Query.Key = t[1]
-	return Change{Target: o.Target, Query: o.Query, Since: o.Since, Ties: o.Ties, Why: o.Why, Encoding: encoding}, nil
+	return nil, bad("renew takes a system time in milliseconds, or {ttl_ms, Ms} with %s, got %s", ttlValue, show(until))
 }
 
 // Reply returns the reply to a change with this result.

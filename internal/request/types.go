@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Request is a decoded request to an actor of a bucket: one of the types in this file.
+// Request is a decoded request to an actor of a bucket. table.go lists them.
 type Request interface {
 	// Context returns a child of parent that expires with the request's timeout.
 	Context(parent context.Context) (context.Context, context.CancelFunc)
