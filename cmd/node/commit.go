@@ -53,9 +53,9 @@ func kvCommitCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term")
 	c := textCommand(a, "commit STEP...", "change several keys atomically, or only while holding a lock",
 		commitHelp+"\n  ./node kv commit set app/version 2 delete app/draft", func(ctx context.Context, args []string) error {
-			return a.commit(ctx, stepReader{words: args, isText: true,
+			return s.confirm(a.commit(ctx, stepReader{words: args, isText: true,
 				key:   func(word string) (any, error) { return textKey(word) },
-				value: func(word string) (any, error) { return []byte(word), nil }})
+				value: func(word string) (any, error) { return []byte(word), nil }}))
 		})
 	a.addNoQuorumFlag(c)
 	return c

@@ -166,7 +166,7 @@ func startAtTerminal(t *testing.T, args ...string) (*ptytest.PTY, *exec.Cmd) {
 func TestLocalShellEditsAndCancelsLines(t *testing.T) {
 	pty, cmd := startAtTerminal(t, "local")
 	prompt := "\r\nnode1@127.0.0.1> "
-	pty.Expect("node1@127.0.0.1 to node3@127.0.0.1 are up; help lists the commands\r\nstatus page: http://127.0.0.1:")
+	pty.Expect("node1@127.0.0.1 to node3@127.0.0.1 are up\r\n" + greetingHint + "\r\nstatus page: http://127.0.0.1:")
 	pty.Expect(prompt)
 	before := pty.Settings()
 	pty.Answers("at 2 pu\tlang ergo\r", "\r\nergo"+prompt)

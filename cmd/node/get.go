@@ -26,22 +26,13 @@ func getCommand(s *session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if stale {
-				options = append(options, request.OptStale)
-			}
-			if stale && s.reply != nil {
-				options = append(options, request.OptMarked)
-			}
-			e, err := a.getWithTies(ctx, key[0], a.print.format != "term", options)
+			e, err := a.getWithTies(ctx, key[0], a.print.format != "term", stale, options)
 			if err != nil {
 				return a.explainNotFound(ctx, key[0], err)
 			}
 			if text, ok := textOf(e.Value); ok && asText && s.reply == nil {
 				_, err = io.WriteString(s.out, text)
 				return err
-			}
-			if s.reply != nil {
-				s.reply.stale = e.Stale
 			}
 			cells := []any{termCell{key[0]}, termCell{e.Value}, revCell(e.Rev), stale}
 			if since := sinceCell(e); since != nil {
@@ -62,13 +53,25 @@ func getCommand(s *session) *cobra.Command {
 }
 
 // getWithTies reads an entry, with its ties if they are wanted and the node's version sends them.
-func (a *remoteCommand) getWithTies(ctx context.Context, key any, wanted bool, options []request.Option) (request.Entry, error) {
-	return new(remote.Fallback).Try(func(extended bool) (request.Entry, error) {
+// stale allows a read from the node's cache, which the reply of a script then reports.
+func (a *remoteCommand) getWithTies(ctx context.Context, key any, wanted, stale bool, options []request.Option) (request.Entry, error) {
+	reply := a.session.reply
+	if stale {
+		options = append(options, request.OptStale)
+	}
+	if stale && reply != nil {
+		options = append(options, request.OptMarked)
+	}
+	e, err := new(remote.Fallback).Try(func(extended bool) (request.Entry, error) {
 		if extended && wanted {
 			return a.Get(ctx, request.GetCall(key), append(options, request.OptTies)...)
 		}
 		return a.Get(ctx, request.GetCall(key), options...)
 	})
+	if reply != nil {
+		reply.stale = e.Stale
+	}
+	return e, err
 }
 
 // textOf returns the text of an atom or a string in UTF-8, and the bytes of a binary or of a Go string that is not

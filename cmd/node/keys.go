@@ -21,11 +21,11 @@ func clusterCommand(a *remoteCommand, use, short, long string, do func(context.C
 	return c
 }
 
-// keyCommand is clusterCommand with --bucket and with completion of the key argument.
+// keyCommand is clusterCommand for a key that is a term, with --bucket and completion of the key.
 func keyCommand(a *remoteCommand, use, short, long string, do func(context.Context, []string) error) *cobra.Command {
 	c := clusterCommand(a, use, short, long, do)
 	a.addBucketFlag(c)
-	c.ValidArgsFunction = a.completeKey
+	c.GroupID, c.ValidArgsFunction = groupTerms, a.completeKey
 	return c
 }
 
@@ -40,7 +40,7 @@ func keysCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "key", "value", "rev", "ties", "since")
 	a.print.list = true
 	c := clusterCommand(a, "keys", "list the keys that have a value", keysHelp, nil)
-	c.SuggestFor = []string{"list", "ls", "scan"}
+	c.GroupID, c.SuggestFor = groupTerms, []string{"list", "ls", "scan"}
 	var flag prefixFlag
 	flag.addTo(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {

@@ -25,9 +25,9 @@ Elixir, and of Store.Text in Go.
   ./node kv list --prefix app/`
 
 func kvCommand(s *session) *cobra.Command {
-	c := &cobra.Command{Use: "kv COMMAND", Short: "get, set, delete, commit, list or watch text keys", Long: kvHelp, GroupID: groupStore,
+	c := &cobra.Command{Use: "kv COMMAND", Short: "set, get, list, delete, commit or watch text keys", Long: kvHelp, GroupID: groupText,
 		RunE: func(*cobra.Command, []string) error {
-			return fmt.Errorf("%w: expected one of the commands get, set, delete, commit, list and watch", config.ErrUsage)
+			return fmt.Errorf("%w: expected one of the commands set, get, list, delete, commit and watch", config.ErrUsage)
 		}}
 	c.AddCommand(kvGetCommand(s), kvSetCommand(s), kvDeleteCommand(s), kvCommitCommand(s), kvListCommand(s), kvWatchCommand(s))
 	return c
@@ -55,20 +55,20 @@ func textKey(text string) ([]byte, error) {
 	return []byte(text), nil
 }
 
+const kvGetHelp = `
+Prints the value of KEY as it is, without a final newline. The shell of a node adds the newline, and quotes the value as
+a Go string if it has control characters, is not UTF-8 or starts with ".`
+
 func kvGetCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term")
 	var stale bool
-	c := textCommand(a, "get KEY", "print the bytes of a value", "Prints the value of KEY as it is, without a final newline.",
+	c := textCommand(a, "get KEY", "print the bytes of a value", kvGetHelp,
 		func(ctx context.Context, args []string) error {
 			key, err := textKey(args[0])
 			if err != nil {
 				return err
 			}
-			options := []request.Option{request.OptRev}
-			if stale {
-				options = append(options, request.OptStale)
-			}
-			e, err := a.getWithTies(ctx, key, true, options)
+			e, err := a.getWithTies(ctx, key, true, stale, []request.Option{request.OptRev})
 			if err != nil {
 				return a.explainNotFound(ctx, key, err)
 			}
@@ -76,9 +76,13 @@ func kvGetCommand(s *session) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if s.shell {
+				return s.printFields(s.out, value)
+			}
 			_, err = s.out.Write(value)
 			return err
 		})
+	c.SuggestFor = []string{"read", "show", "cat"}
 	c.Flags().BoolVar(&stale, "stale", false, "read the node's cache, even without a quorum")
 	a.addNoQuorumFlag(c)
 	return c
@@ -111,21 +115,22 @@ func kvSetCommand(s *session) *cobra.Command {
 			return err
 		}
 		if isPermanent {
-			return a.setPermanent(ctx, key, []byte(args[1]))
+			return s.confirm(a.setPermanent(ctx, key, []byte(args[1])))
 		}
 		options := []request.Option{request.OptText}
 		if ttl > 0 {
 			options = append(options, request.OptDeadline(bucket.After(ttl)))
 		}
-		return explainSet(a.Set(ctx, key, []byte(args[1]), options...))
+		return s.confirm(explainSet(a.Set(ctx, key, []byte(args[1]), options...)))
 	})
+	c.SuggestFor = []string{"set", "write", "update"}
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if isPermanent && ttl > 0 {
 			return fmt.Errorf("%w: give either --ttl or --permanent", config.ErrUsage)
 		}
 		if args[1] == "-" { // read it before the timeout starts
-			args[1], err = s.readValue(c.Context(), "kv set")
+			args[1], err = s.readValue(c)
 			if err != nil {
 				return err
 			}
@@ -145,7 +150,8 @@ func kvSetCommand(s *session) *cobra.Command {
 func (a *remoteCommand) setPermanent(ctx context.Context, key, value []byte) error {
 	e, err := a.Put(ctx, key, value, request.OptRev, request.OptTies)
 	if err == nil && (slices.ContainsFunc(e.Ties, request.Option.IsTie) || !remote.SameTerm(value, e.Value)) {
-		return outcome{status: statusTaken, text: "the key already has another value, or is not permanent, so nothing was changed"}
+		return outcome{status: statusTaken, reason: "taken",
+			text: "the key already has another value, or is not permanent, so nothing was changed"}
 	}
 	return err
 }
@@ -154,7 +160,8 @@ func (a *remoteCommand) setPermanent(ctx context.Context, key, value []byte) err
 func explainSet(err error) error {
 	switch request.ReasonOf(err) {
 	case "locked":
-		return outcome{status: statusTaken, text: "the key has a holder or a deadline, so nothing was changed; give --ttl for a key with a deadline, or delete the key first"}
+		return outcome{status: statusTaken, reason: "locked",
+			text: "the key has a holder or a deadline, so nothing was changed; give --ttl for a key with a deadline, or delete the key first"}
 	case "indeterminate":
 		return indeterminate("the outcome is unknown: the change may have taken effect, or may still" + repeatAdvice)
 	}
@@ -175,7 +182,7 @@ func kvDeleteCommand(s *session) *cobra.Command {
 			return err
 		case key != nil:
 			_, err = a.Delete(ctx, key, nil)
-			return explainSet(a.explainNotFound(ctx, key, err))
+			return s.confirm(explainSet(a.explainNotFound(ctx, key, err)))
 		case flag.prefix == nil:
 			return fmt.Errorf("%w: give either KEY or --prefix", config.ErrUsage)
 		}
@@ -186,9 +193,9 @@ func kvDeleteCommand(s *session) *cobra.Command {
 		if count.Kept > 0 {
 			fmt.Fprintf(s.errs, "node: kept %d keys that are permanent, or have a holder or a deadline\n", count.Kept)
 		}
-		_, err = fmt.Fprintln(s.out, count.Deleted)
-		return err
+		return s.printResult(s.out, count.Deleted, fmt.Sprint(count.Deleted))
 	})
+	c.SuggestFor = []string{"del", "remove", "rm", "erase"}
 	flag.addTo(c)
 	return c
 }

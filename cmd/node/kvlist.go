@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"unicode"
@@ -61,6 +62,37 @@ func textField(v any) string {
 	}
 }
 
+// printFields prints a line of fields, separated by tabs. A script receives the only field, or a
+// tuple of the fields.
+func (s *session) printFields(out io.Writer, fields ...any) error {
+	tuple, texts := make(etf.Tuple, len(fields)), make([]string, len(fields))
+	for i, field := range fields {
+		tuple[i], texts[i] = field, textField(field)
+	}
+	if len(fields) == 1 {
+		return s.printResult(out, fields[0], texts[0])
+	}
+	return s.printResult(out, tuple, strings.Join(texts, "\t"))
+}
+
+// printResult prints a line of a command below kv. In a script it adds result to the reply instead.
+func (s *session) printResult(out io.Writer, result any, line string) error {
+	if s.reply != nil {
+		s.reply.rows = append(s.reply.rows, result)
+		return nil
+	}
+	_, err := fmt.Fprintln(out, line)
+	return err
+}
+
+// confirm returns err, the result of a change. A shell prints ok if it is nil.
+func (s *session) confirm(err error) error {
+	if err != nil || !s.shell {
+		return err
+	}
+	return s.printResult(s.out, etf.Atom("ok"), "ok")
+}
+
 const textFieldsHelp = `Tabs separate the fields of a line. A field that has control characters, is not UTF-8 or starts with " is quoted as a
 Go string. A value that is an Erlang term other than a binary follows an empty string, as in "" {a,1}.`
 
@@ -84,7 +116,7 @@ func kvListCommand(s *session) *cobra.Command {
 			}
 			count++
 			if !onlyCount {
-				fmt.Fprintln(out, listedLine(e, withTies, withValues))
+				_ = s.printFields(out, listedFields(e, withTies, withValues)...) // Flush returns the error
 			}
 		}
 		return out.Flush()
@@ -93,14 +125,18 @@ func kvListCommand(s *session) *cobra.Command {
 		if onlyCount && (withValues || withTies) {
 			return fmt.Errorf("%w: --count excludes --values and --ties", config.ErrUsage)
 		}
+		if s.reply != nil {
+			s.reply.list = !onlyCount
+		}
 		return a.withClient(c.Context(), func() error {
 			err := a.List(c.Context(), withValues || withTies, printPage, request.OptSorted, request.OptPrefix(flag.term()))
 			if err == nil && onlyCount {
-				_, err = fmt.Fprintln(s.out, count)
+				err = s.printResult(s.out, count, strconv.Itoa(count))
 			}
 			return err
 		})
 	}
+	c.SuggestFor = []string{"list", "ls", "scan"}
 	flag.addTo(c)
 	c.Flags().BoolVar(&withValues, "values", false, "print each value after its key")
 	c.Flags().BoolVar(&withTies, "ties", false, "print whether each key is permanent, expires or has a holder")
@@ -108,16 +144,16 @@ func kvListCommand(s *session) *cobra.Command {
 	return c
 }
 
-// listedLine returns the line of kv list for an entry. The value is last, because it may be long.
-func listedLine(e request.Entry, withTies, withValue bool) string {
-	line := textField(e.Key)
+// listedFields returns what kv list prints for an entry. The value is last, because it may be long.
+func listedFields(e request.Entry, withTies, withValue bool) []any {
+	fields := []any{e.Key}
 	if withTies {
-		line += "\t" + strings.Join(e.Tied.Lifetime(), ", ")
+		fields = append(fields, []byte(strings.Join(e.Tied.Lifetime(), ", ")))
 	}
 	if withValue {
-		line += "\t" + textField(e.Value)
+		fields = append(fields, e.Value)
 	}
-	return line
+	return fields
 }
 
 const kvWatchHelp = `
@@ -145,7 +181,7 @@ func kvWatchCommand(s *session) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.repeatWatch(c.Context(), func(ctx context.Context) error {
+		return a.repeatWatch(c, func(ctx context.Context) error {
 			if key != nil {
 				return a.Watch(ctx, etf.List{key}, printEvent)
 			}

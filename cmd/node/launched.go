@@ -37,11 +37,11 @@ func (l *localCluster) targets(context.Context) ([]string, error) {
 // parseAt strips the prefix "at N" from a line, and sets l.at to N, or to 0 without the prefix.
 func (l *localCluster) parseAt(line string) (rest string, err error) {
 	l.at = 0
-	word, rest := cutWord(strings.TrimSpace(line))
+	word, rest := cutWord(trimIndent(line))
 	if word != "at" {
 		return line, nil
 	}
-	number, rest := cutWord(strings.TrimSpace(rest))
+	number, rest := cutWord(trimIndent(rest))
 	l.at, err = l.parseNumber(number)
 	return rest, err
 }

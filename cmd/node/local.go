@@ -120,13 +120,13 @@ func (s *session) awaitCluster(ctx context.Context) {
 	})
 }
 
-// greeting returns the first line of an interactive shell, which names the nodes.
+// greeting returns the first lines of an interactive shell, which name the nodes.
 func greeting(cfg config.Config) string {
 	who := cfg.NameOf(1) + " is up"
 	if cfg.Nodes > 1 {
 		who = fmt.Sprintf("%s to %s are up", cfg.NameOf(1), cfg.NameOf(cfg.Nodes))
 	}
-	return who + "; help lists the commands"
+	return who + "\n" + greetingHint
 }
 
 // statusPageNotice returns the line that gives the URL of the first node's status page.

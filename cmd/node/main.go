@@ -102,7 +102,7 @@ func rootCommand() *cobra.Command {
 	s.targets = func(ctx context.Context) ([]string, error) {
 		return registeredNodes(ctx, cfg.Host, "with --at NODE or "+config.EnvOf("at"))
 	}
-	root.AddCommand(localCommand(cfg), renameCommand(), tokenCommand(), backupCommand(s), restoreCommand(s), lockCommand(s), kvCommand(s))
+	root.AddCommand(localCommand(cfg), renameCommand(), tokenCommand(), backupCommand(s), restoreCommand(s), lockCommand(s))
 	root.AddCommand(s.commands()...)
 	return root
 }
@@ -123,7 +123,28 @@ func flagNames(c *cobra.Command) (names []string) {
 }
 
 // Groups of commands in the help text.
-const groupStore, groupNodes, groupTry, groupMore = "store", "nodes", "try", "more"
+const (
+	groupText, groupTerms, groupStore = "text", "terms", "store"
+	groupNodes, groupTry, groupMore   = "nodes", "try", "more"
+)
+
+// commandsByGroup returns the subcommands of root in the order of its help text.
+func commandsByGroup(root *cobra.Command) (all []*cobra.Command) {
+	for _, group := range root.Groups() {
+		for _, c := range root.Commands() {
+			if c.GroupID == group.ID {
+				all = append(all, c)
+			}
+		}
+	}
+	return all
+}
+
+// commandName returns the words that select c, such as "kv set". It is empty for the root.
+func commandName(c *cobra.Command) string {
+	_, name, _ := strings.Cut(c.CommandPath(), " ")
+	return name
+}
 
 // loadCookie sets the default cookie if none is configured, and warns about a questionable one.
 func loadCookie(cfg *config.Config) (err error) {
@@ -140,10 +161,10 @@ func loadCookie(cfg *config.Config) (err error) {
 // come from an unquoted term that the user's shell has split, so the error suggests quotes.
 func checkArgs(c *cobra.Command, args []string) error {
 	wanted := strings.Fields(c.Use)[1:]
-	expected := c.Use
+	expected := strings.Join(append([]string{commandName(c)}, wanted...), " ")
 	if len(args) > len(wanted) && !strings.HasSuffix(c.Use, "...") {
 		if strings.HasPrefix(args[len(wanted)], "--") {
-			return fmt.Errorf("%w: unknown option %s; \"help %s\" lists the options", config.ErrUsage, quote(args[len(wanted)]), c.Name())
+			return fmt.Errorf("%w: unknown option %s; \"help %s\" lists the options", config.ErrUsage, quote(args[len(wanted)]), commandName(c))
 		} else if name := c.Use[strings.LastIndex(c.Use, " ")+1:]; name == "KEY" || name == "VALUE" {
 			expected += ", with quotes around a " + name + " that contains spaces or braces"
 		}

@@ -117,7 +117,7 @@ func (w *writeFlags) add(s *session, c *cobra.Command) {
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if args[1] == "-" { // read it before the timeout starts
-			args[1], err = s.readValue(c.Context(), c.Name())
+			args[1], err = s.readValue(c)
 			if err != nil {
 				return err
 			}
@@ -174,13 +174,13 @@ func stdin(ctx context.Context) io.Reader {
 	return r
 }
 
-// readValue reads the VALUE argument from standard input.
-func (s *session) readValue(ctx context.Context, command string) (string, error) {
+// readValue reads the VALUE argument of c from standard input.
+func (s *session) readValue(c *cobra.Command) (string, error) {
 	if s.shell {
 		return "", fmt.Errorf("%w: cannot read the value from standard input, which supplies the commands of this shell; "+
-			"type the value, or run ./node %s KEY - outside the shell", config.ErrUsage, command)
+			"type the value, or run %s KEY - outside the shell", config.ErrUsage, c.CommandPath())
 	}
-	text, err := io.ReadAll(io.LimitReader(stdin(ctx), maxInputBytes+1))
+	text, err := io.ReadAll(io.LimitReader(stdin(c.Context()), maxInputBytes+1))
 	if err == nil && len(text) > maxInputBytes {
 		err = fmt.Errorf("the value is too large: standard input exceeds %d bytes", maxInputBytes)
 	}

@@ -56,10 +56,7 @@ type listDoc struct {
 
 func referenceData() map[string]any {
 	root := rootCommand()
-	var all []*cobra.Command
-	for _, group := range root.Groups() {
-		all = append(all, slices.DeleteFunc(slices.Clone(root.Commands()), func(c *cobra.Command) bool { return c.GroupID != group.ID })...)
-	}
+	all := commandsByGroup(root)
 	shellOnly := slices.DeleteFunc((&session{local: &localCluster{}}).shellCommands().Commands(), func(c *cobra.Command) bool {
 		return c.Name() == "help" || slices.ContainsFunc(all, func(other *cobra.Command) bool { return other.Name() == c.Name() })
 	})

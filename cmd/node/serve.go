@@ -129,7 +129,7 @@ func serveNode(ctx context.Context, cfg config.Config, number int, log nodeLog) 
 	}
 	s := &session{cfg: &cfg, client: client.Of(n.wire, n.Node()), embedded: true}
 	s.targets = func(context.Context) ([]string, error) { return []string{name}, nil }
-	err = s.runShell(ctx, &shell.Shell{Prompt: name + "> ", Greeting: name + " is up; help lists the commands", Logs: log.lines})
+	err = s.runShell(ctx, &shell.Shell{Prompt: name + "> ", Greeting: name + " is up\n" + greetingHint, Logs: log.lines})
 	if cause := context.Cause(ctx); errors.Is(cause, errNodeFailed) {
 		return cause
 	}

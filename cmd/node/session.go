@@ -34,8 +34,8 @@ type session struct {
 
 // commands returns the commands that are available both on the command line and in a shell.
 func (s *session) commands() []*cobra.Command {
-	return append(adminCommands(s), putCommand(s), getCommand(s), swapCommand(s), deleteCommand(s), renewCommand(s), commitCommand(s),
-		keysCommand(s), infoCommand(s), watchCommand(s), emptyCommand(s),
+	return append(adminCommands(s), kvCommand(s), putCommand(s), getCommand(s), swapCommand(s), deleteCommand(s),
+		renewCommand(s), commitCommand(s), keysCommand(s), infoCommand(s), watchCommand(s), emptyCommand(s),
 		tieCommand(s, "pid", request.PIDCall, "print the process that a key is tied to"),
 		tieCommand(s, "node", request.NodeCall, "print the node that a key is tied to"),
 		entityCommand(s), membersCommand(s), resizeCommand(s), statusCommand(s), clusterInfoCommand(s), doctorCommand(s))
@@ -47,17 +47,31 @@ func newRoot(c *cobra.Command) *cobra.Command {
 	c.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: programName} // node may be Node.js
 	c.SetHelpFunc(printHelp)
 	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fmt.Errorf("%w: %w", config.ErrUsage, err) })
-	c.AddGroup(&cobra.Group{ID: groupStore, Title: "Use a running cluster, without joining it:"}, &cobra.Group{ID: groupNodes, Title: "Nodes:"},
+	c.AddGroup(&cobra.Group{ID: groupText, Title: "Read and write keys:"},
+		&cobra.Group{ID: groupTerms, Title: "Write-once keys, and keys and values that are Erlang terms:"},
+		&cobra.Group{ID: groupStore, Title: "Other commands for a running cluster:"}, &cobra.Group{ID: groupNodes, Title: "Nodes:"},
 		&cobra.Group{ID: groupTry, Title: "Experiment with nodes that this program started:"}, &cobra.Group{ID: groupMore, Title: "More:"})
 	c.SetHelpCommandGroupID(groupMore)
 	return c
 }
 
+const shellHelp = `Each line is a command for this cluster, as on the command line but without ./node:
+
+  kv set app/mode fast
+  kv get app/mode
+  kv set app/config '{"workers": 4}'
+  kv list --prefix app/ --values
+
+"help kv" lists the commands for text keys. The other commands take Erlang terms, which need no quotes here, as in
+put leader {node,1}.`
+
+// greetingHint follows the first line of an interactive shell.
+const greetingHint = `try "kv set app/mode fast", then "kv get app/mode"; "help" lists the commands`
+
 // shellCommands returns the command tree of a shell. It is rebuilt for each line, because commands retain their flag
 // values.
 func (s *session) shellCommands() *cobra.Command {
-	root := newRoot(&cobra.Command{Use: programName, Long: "Each line is a command for this cluster, as on the command line. " +
-		"Omit " + programName + " and the quotes around terms."})
+	root := newRoot(&cobra.Command{Use: programName, Long: shellHelp})
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.AddCommand(s.commands()...)
 	root.AddCommand(&cobra.Command{Use: "exit", Short: "exit the shell and stop its nodes", GroupID: groupMore, Args: checkArgs,

@@ -23,12 +23,13 @@ import (
 const programName = "./node"
 
 // parseLine splits a shell line into arguments for root. A term needs no quotes, even if it contains spaces. After the
-// positional arguments, options may omit their dashes: put a b until +5s.
+// positional arguments, options may omit their dashes: put a b until +5s. The arguments of kv are
+// text instead of terms.
 func parseLine(root *cobra.Command, line string) ([]string, error) {
 	if !utf8.ValidString(line) {
 		return nil, fmt.Errorf("%w: the line is not UTF-8: set the terminal to UTF-8, or save the script in it", config.ErrUsage)
 	}
-	name, rest := cutWord(strings.TrimSpace(line))
+	name, rest := cutWord(trimIndent(line))
 	copied := name == programName
 	if copied {
 		name, rest = cutWord(strings.TrimSpace(rest))
@@ -37,7 +38,12 @@ func parseLine(root *cobra.Command, line string) ([]string, error) {
 	if err != nil || c == root {
 		return nil, fmt.Errorf("%w: %s", config.ErrUsage, unknownCommandText(root, name))
 	}
-	if copied {
+	if copied || c.GroupID == groupText {
+		if !copied {
+			if err := checkTextQuoting(rest); err != nil {
+				return nil, err
+			}
+		}
 		words, err := scriptWords(rest)
 		return append([]string{name}, words...), err
 	}
@@ -76,6 +82,23 @@ func parseLine(root *cobra.Command, line string) ([]string, error) {
 		options = append(options, "--"+f.Name+"="+trimLineEnd(root.ErrOrStderr(), value, rest))
 	}
 	return append(options, others...), nil
+}
+
+// textWords matches the leading words from which scriptWords removes only enclosing quotes. Such a
+// word is wholly in quotes, possibly after --flag=, or has no quote, backslash, leading # or
+// non-ASCII space. The last closing quote may be missing, which scriptWords reports.
+var textWords = regexp.MustCompile(`^(?:(?:` +
+	`(?:--[a-z-]+=)?(?:'[^']*(?:'|$)|"(?:[^"\\]|\\.)*(?:"|$))|` +
+	`[^#'"\\\s\v\x{85}\pZ][^'"\\\s\v\x{85}\pZ]*)?(?:[ \t]+|$))*`)
+
+// checkTextQuoting rejects the arguments of kv if the rules of a POSIX shell would drop characters
+// that are probably part of a key or value, as in {"a":1}, C:\temp or #fff.
+func checkTextQuoting(text string) error {
+	if rest := text[len(textWords.FindString(text)):]; rest != "" {
+		return fmt.Errorf("%w: %s has a quote, a backslash, a leading # or a special space, which would be dropped; "+
+			"put quotes around the whole key or value", config.ErrUsage, shorten(rest))
+	}
+	return nil
 }
 
 // scriptWords splits text into words as a POSIX shell does, honoring quotes and backslashes. It rejects text that a
@@ -203,18 +226,28 @@ func unknownCommandText(root *cobra.Command, word string) string {
 	root.SuggestionsMinimumDistance = min(2, len(word)-1) // any word is within distance 2 of a short one
 	near := root.SuggestionsFor(word)
 	slices.Sort(near)
-	for _, c := range root.Commands() {
-		if slices.Contains(c.SuggestFor, word) {
-			near = []string{c.Name()}
-		}
-	}
 	if begins := slices.DeleteFunc(slices.Clone(near), func(name string) bool { return name[0] != word[0] }); len(begins) > 0 {
 		near = begins
+	}
+	if synonyms := commandsSuggestedFor(commandsByGroup(root), word); len(synonyms) > 0 {
+		near = synonyms
 	}
 	if len(near) > 0 {
 		return text + "; did you mean " + strings.Join(near, " or ") + "?"
 	}
 	return text + "; \"help\" lists the commands"
+}
+
+// commandsSuggestedFor returns the names of the commands and their subcommands that list word in
+// SuggestFor.
+func commandsSuggestedFor(commands []*cobra.Command, word string) (names []string) {
+	for _, c := range commands {
+		if slices.Contains(c.SuggestFor, word) {
+			names = append(names, commandName(c))
+		}
+		names = append(names, commandsSuggestedFor(c.Commands(), word)...)
+	}
+	return names
 }
 
 // complete returns the completions of the last word of a line.
@@ -233,13 +266,18 @@ func (s *session) complete(line string) (words []string) {
 		before = before[:len(before)-1]
 	}
 	if len(before) == 0 {
-		for _, c := range root.Commands() {
+		for _, c := range commandsByGroup(root) {
 			words = append(words, c.Name())
 		}
-	} else if c, _, err := root.Find(before[:1]); err == nil && c != root {
+	} else if c, args, err := root.Find(before); err == nil && c != root {
 		c.SetContext(context.Background())
+		if len(args) == 0 {
+			for _, below := range c.Commands() {
+				words = append(words, below.Name())
+			}
+		}
 		if c.ValidArgsFunction != nil && !strings.HasPrefix(last, "-") {
-			words, _ = c.ValidArgsFunction(c, before[1:], last)
+			words, _ = c.ValidArgsFunction(c, args, last)
 		}
 		c.Flags().VisitAll(func(f *pflag.Flag) {
 			if !f.Hidden && !slices.Contains(before, "--"+f.Name) && strings.HasPrefix(last, "-") {
@@ -252,6 +290,9 @@ func (s *session) complete(line string) (words []string) {
 	}
 	return slices.DeleteFunc(words, func(w string) bool { return !strings.HasPrefix(w, last) })
 }
+
+// trimIndent removes the spaces at the start of text. Those at its end may belong to a value.
+func trimIndent(text string) string { return strings.TrimLeftFunc(text, unicode.IsSpace) }
 
 // cutWord splits text after its first word.
 func cutWord(text string) (word, rest string) {

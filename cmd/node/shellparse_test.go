@@ -62,8 +62,8 @@ func TestShellLinesParseToArguments(t *testing.T) {
 func TestInvalidLineGetsOneErrorReply(t *testing.T) {
 	for line, want := range map[string]string{
 		"ptu a b":                    `unknown command \"ptu\"; did you mean pid or put?`,
-		"set a b":                    "did you mean put?",
-		"rm a":                       "did you mean delete?",
+		"insert a b":                 "did you mean put?",
+		"rm a":                       "did you mean kv delete or delete?",
 		"swap a b":                   "--rev is missing",
 		"swap a b rev 7":             "expected TOKEN.NODE#INCARNATION",
 		"renew a rev 7.a@h#1":        "--until is missing",
@@ -115,7 +115,7 @@ func TestUnquotedTextErrorSuggestsQuoting(t *testing.T) {
 	s := newSession()
 	for _, text := range []string{"user:1", "Bob", "10.0.0.1:80", "/config/db", "my-key", "a@b.c"} {
 		_, err := s.parseTerms([]string{text})
-		require.EqualError(t, err, "usage: "+text+" is not an Erlang term: for a string, write \""+text+"\"")
+		require.EqualError(t, err, "usage: "+text+" is not an Erlang term: for a string, write \""+text+"\"; for plain text, use kv")
 	}
 	_, err := s.parseTerms([]string{"{a b}"})
 	require.ErrorContains(t, err, "column 4")

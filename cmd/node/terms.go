@@ -30,10 +30,9 @@ func (s *session) explainSyntax(arg string, cause error) error {
 		return fmt.Errorf("%s would be changed by Erlang's syntax: %w; for a string, write %s", quote(arg), cause, s.quoted(shorten(arg)))
 	case erlangErr == nil:
 		return fmt.Errorf("%s would be changed by Erlang's syntax: %w", quote(arg), cause)
-	case isText && !s.shell:
-		return fmt.Errorf("%s is not an Erlang term: for a string, write %s; for plain text, use ./node kv", shorten(arg), s.quoted(shorten(arg)))
 	case isText:
-		return fmt.Errorf("%s is not an Erlang term: for a string, write %s", shorten(arg), s.quoted(shorten(arg)))
+		return fmt.Errorf("%s is not an Erlang term: for a string, write %s; for plain text, use %s",
+			shorten(arg), s.quoted(shorten(arg)), s.invocation("kv"))
 	}
 	return fmt.Errorf("%s is not an Erlang term: %w", quote(arg), cause)
 }
@@ -42,6 +41,14 @@ func (s *session) explainSyntax(arg string, cause error) error {
 func looksLikeText(arg string) bool {
 	v, err := term.Parse(`"` + arg + `"`)
 	return err == nil && term.FormatStrict(v) == `"`+arg+`"` && !strings.ContainsAny(arg, "{}[]<>'$#~`")
+}
+
+// invocation returns a command as the user must type it.
+func (s *session) invocation(command string) string {
+	if s.shell {
+		return command
+	}
+	return programName + " " + command
 }
 
 // quoted returns text as the user must type it to get an Erlang string. A POSIX shell strips one pair of quotes.

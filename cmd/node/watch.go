@@ -35,9 +35,6 @@ func watchCommand(s *session) *cobra.Command {
 	var flag prefixFlag
 	flag.addTo(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if s.reply != nil {
-			return fmt.Errorf("%w: watch never returns, so a shell script cannot use it; run ./node watch outside the shell", config.ErrUsage)
-		}
 		about, err := s.parseTerms(args)
 		if err != nil {
 			return err
@@ -49,14 +46,19 @@ func watchCommand(s *session) *cobra.Command {
 		if prefix.term != nil && len(about) > 0 {
 			return fmt.Errorf("%w: give either KEY or --prefix", config.ErrUsage)
 		}
-		return a.repeatWatch(c.Context(), func(ctx context.Context) error { return a.printEvents(ctx, about, prefix) })
+		return a.repeatWatch(c, func(ctx context.Context) error { return a.printEvents(ctx, about, prefix) })
 	}
 	return c
 }
 
-// repeatWatch runs a watch on one node after another, until it fails, ctx is done or the reader of the output exits.
-func (a *remoteCommand) repeatWatch(ctx context.Context, watch func(context.Context) error) error {
-	ctx, stop := context.WithCancel(ctx)
+// repeatWatch runs a watch on one node after another, until it fails, c is canceled or the reader
+// of the output exits.
+func (a *remoteCommand) repeatWatch(c *cobra.Command, watch func(context.Context) error) error {
+	if a.session.reply != nil {
+		return fmt.Errorf("%w: %s never returns, so a shell script cannot use it; run %s outside the shell",
+			config.ErrUsage, commandName(c), c.CommandPath())
+	}
+	ctx, stop := context.WithCancel(c.Context())
 	defer stop()
 	if !a.session.shell {
 		signal.Ignore(syscall.SIGPIPE)
