@@ -45,7 +45,7 @@ func flagsFromEnv(c *cobra.Command, notices io.Writer) error {
 	accepted.Visit(func(f *pflag.Flag) {
 		if value, ok := reported[f]; ok {
 			fmt.Fprintf(notices, "node: %s=%q in the environment sets --%s of %s; pass the flag, or unset the variable\n",
-				config.EnvOf(f.Name), value, f.Name, c.Name())
+				config.EnvOf(f.Name), value, f.Name, commandName(c))
 		}
 	})
 	return err

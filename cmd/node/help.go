@@ -21,7 +21,7 @@ var (
 
 // printHelp prints the help of a command, rewrapped to helpWidth.
 func printHelp(c *cobra.Command, _ []string) {
-	text := strings.TrimSpace(cmp.Or(c.Long, c.Short)) + statusesHelp[c.Name()] + "\n\n" + c.UsageString()
+	text := strings.TrimSpace(cmp.Or(c.Long, c.Short)) + statusesHelp[commandName(c)] + "\n\n" + c.UsageString()
 	for line := range strings.Lines(softBreak.ReplaceAllString(text, "$1 $2")) {
 		fmt.Fprint(c.OutOrStdout(), wrapLine(line))
 	}

@@ -22,7 +22,9 @@ Elixir, and of Store.Text in Go.
 
   ./node kv set app/config '{"workers": 4}'
   ./node kv get app/config
-  ./node kv list --prefix app/`
+  ./node kv list --prefix app/
+
+The help of each command lists its exit statuses.`
 
 func kvCommand(s *session) *cobra.Command {
 	c := &cobra.Command{Use: "kv COMMAND", Short: "set, get, list, delete, commit or watch text keys", Long: kvHelp, GroupID: groupText,

@@ -56,9 +56,9 @@ type listDoc struct {
 
 func referenceData() map[string]any {
 	root := rootCommand()
-	all := commandsByGroup(root)
+	all := withSubcommands(commandsByGroup(root)...)
 	shellOnly := slices.DeleteFunc((&session{local: &localCluster{}}).shellCommands().Commands(), func(c *cobra.Command) bool {
-		return c.Name() == "help" || slices.ContainsFunc(all, func(other *cobra.Command) bool { return other.Name() == c.Name() })
+		return c.Name() == "help" || slices.ContainsFunc(all, func(other *cobra.Command) bool { return commandName(other) == c.Name() })
 	})
 	lists := []listDoc{{"findings", jsonFields(reflect.TypeFor[doctor.Finding]())}}
 	facts := reflect.TypeFor[doctor.Facts]()
@@ -78,11 +78,14 @@ var listedStatus = regexp.MustCompile(`(?m)^  (\d+(?:\+N)?)  `)
 
 func commandDocs(commands []*cobra.Command) (docs []commandDoc) {
 	for _, c := range commands {
-		doc := commandDoc{Use: c.Use, Short: c.Short}
+		if c.HasSubCommands() {
+			continue
+		}
+		doc := commandDoc{Use: commandName(c) + strings.TrimPrefix(c.Use, c.Name()), Short: c.Short}
 		if c.Name() == "node" { // alone, it would read as the program
 			doc.Use = programName + " " + c.Use
 		}
-		for _, match := range listedStatus.FindAllStringSubmatch(statusesHelp[c.Name()], -1) {
+		for _, match := range listedStatus.FindAllStringSubmatch(statusesHelp[commandName(c)], -1) {
 			doc.Statuses = append(doc.Statuses, match[1])
 		}
 		if output := c.Flags().Lookup("output"); output != nil && !output.Hidden {
@@ -111,7 +114,7 @@ func flagDocs(root *cobra.Command, commands []*cobra.Command) (docs []*flagDoc) 
 				docs = append(docs, doc)
 			}
 			if common.Flags().Lookup(f.Name) == nil {
-				doc.Commands = append(doc.Commands, c.Name())
+				doc.Commands = append(doc.Commands, commandName(c))
 			}
 		})
 	}

@@ -19,7 +19,9 @@ only OLD for a member that keeps its name:
 
 Directories that were renamed with the same arguments form one cluster, and the command prints the same cluster ID
 for each. Any other directory belongs to a different cluster. To correct a mistake, repeat the command before you
-start the nodes; the last run takes effect.`
+start the nodes; the last run takes effect.
+
+` + outcomesHelp
 
 func renameCommand() *cobra.Command {
 	var dir string

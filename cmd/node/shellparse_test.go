@@ -4,12 +4,10 @@ import (
 	"bytes"
 	"context"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
-	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
@@ -143,7 +141,7 @@ func TestHelpFits80ColumnsAndAvoidsBareNode(t *testing.T) {
 	program, shell := rootCommand(), newSession().shellCommands()
 	program.InitDefaultHelpCmd()
 	nodeJS := regexp.MustCompile(`(?m)("|^ +)node \w`)
-	for _, c := range slices.Concat([]*cobra.Command{program, shell}, program.Commands(), shell.Commands()) {
+	for _, c := range withSubcommands(program, shell) {
 		var help bytes.Buffer
 		c.SetOut(&help)
 		require.NoError(t, c.Help())

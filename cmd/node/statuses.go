@@ -1,6 +1,6 @@
 package main
 
-// outcomesHelp lists the exit statuses that all remote commands share.
+// outcomesHelp lists the exit statuses that all remote commands, rename and token share.
 const outcomesHelp = `The exit status is 0 on success, or
   1  failure; the cause is printed
   2  usage error`
@@ -9,16 +9,30 @@ const (
 	noQuorumHelp  = "\n  4  no quorum"
 	unchangedHelp = noQuorumHelp + ": nothing was changed"
 	noReplyHelp   = "\n  5  indeterminate: the node did not reply, and may still execute the command"
-	noTieHelp     = "\n  3  not found: the key has no value, or no such tie" + noQuorumHelp
-	changeHelp    = "\n  3  not found: the key has no value" + unchangedHelp + `
+	noValueHelp   = "\n  3  not found: the key has no value"
+	noTieHelp     = noValueHelp + ", or no such tie" + noQuorumHelp
+	changeHelp    = noValueHelp + unchangedHelp + `
   5  indeterminate: the change may have taken effect, or may still
   6  changed: the key has another rev than --rev, and its value is printed` + refusedHelp
+	commitStatusesHelp = "\n  3  not found: the key of if-rev has no value, or that of if-held has lost its holder" + unchangedHelp + `
+  5  indeterminate: the transaction may have committed, or may still
+  6  changed: the key of if-rev, if-absent or create has another entry` + refusedHelp
 	refusedHelp = "\n\nThe status is 1 if the key is permanent, or while the cluster has a node whose version cannot change keys."
 )
 
-// statusesHelp continues outcomesHelp for the commands that have further exit statuses.
+// statusesHelp continues outcomesHelp for the commands that have further exit statuses. Its keys
+// are the results of commandName.
 var statusesHelp = map[string]string{
-	"get":  "\n  3  not found: the key has no value" + noQuorumHelp,
+	"kv get": noValueHelp + noQuorumHelp,
+	"kv set": unchangedHelp + `
+  5  indeterminate: the value may have been stored, or may still be
+  6  taken: the key has a holder or a deadline; with --permanent, it has another value or is not permanent` + refusedHelp,
+	"kv delete": "\n  3  not found: KEY has no value; a prefix without keys is a success" + unchangedHelp +
+		"\n  5  indeterminate: the key, or some keys with the prefix, may have been erased, or may still be" + refusedHelp,
+	"kv commit": commitStatusesHelp,
+	"kv list":   noQuorumHelp,
+
+	"get":  noValueHelp + noQuorumHelp,
 	"pid":  noTieHelp,
 	"node": noTieHelp,
 	"entity": "\n  3  not found: the entity is not running, or there is no host; with --show, --delete or --reindex, nothing is stored" +
@@ -27,13 +41,7 @@ var statusesHelp = map[string]string{
   5  indeterminate: the value may have been chosen, or may still be
   6  taken: the key has another value, which is printed
   7  not new: with --new, the key already had a value, which is printed`,
-	"set": unchangedHelp + `
-  5  indeterminate: the value may have been stored, or may still be
-  6  taken: the key has a holder or a deadline, or with --permanent another value` + refusedHelp,
-	"commit": "\n  3  not found: the key of if-rev has no value, or that of if-held has lost its holder" + unchangedHelp + `
-  5  indeterminate: the transaction may have committed, or may still
-  6  changed: the key of if-rev, if-absent or create has another entry` + refusedHelp,
-	"list":   noQuorumHelp,
+	"commit": commitStatusesHelp,
 	"swap":   changeHelp,
 	"delete": changeHelp,
 	"renew": "\n  3  not found: the entry was erased, or the key has another holder" + unchangedHelp +

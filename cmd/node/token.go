@@ -14,7 +14,9 @@ const tokenHelp = `Creates a token for HTTP clients. It prints the token on stan
 output. The line has only a hash, so the token cannot be shown again. Each RIGHT is read:BUCKET/PREFIX* or
 write:BUCKET/PREFIX*. BUCKET may be *, and write includes read:
 
-  ./node token shop 'write:PaxosKV/shop/*' 'read:PaxosKV/shared/*' >> access.txt`
+  ./node token shop 'write:PaxosKV/shop/*' 'read:PaxosKV/shared/*' >> access.txt
+
+` + outcomesHelp
 
 func tokenCommand() *cobra.Command {
 	return &cobra.Command{
