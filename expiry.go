@@ -44,21 +44,21 @@ var lossRelays = struct {
 // minPollDelay is the shortest time for which a relay waits before it checks for a renewal.
 const minPollDelay = 5 * time.Millisecond
 
-func subjectOf(server string, key any) lossSubject {
-	canonical, _ := term.Key(key) // the request reports an invalid key
-	return lossSubject{server, string(canonical)}
+func (c call) subjectOf(key any) lossSubject {
+	canonical, _ := term.Key(c.to.view().toTerm(key)) // the request reports an invalid key
+	return lossSubject{c.server, string(canonical)}
 }
 
 // timeLeft returns the request for the time until the deadline of e, counted from when the request is sent.
 func (s Servers) timeLeft(e Entry) Request[time.Duration] {
-	k, err := encodePart("key", e.Key)
+	k, err := s.encode("key", e.Key)
 	return Request[time.Duration]{s.fixed(request.TimeLeftCall(k, e.Rev.term()), err), request.TimeLeftOf}
 }
 
 // startLossRelay starts the relay of the request c for the actor p, and stops the one that it replaces.
 func startLossRelay(p gen.Process, c call) (_ *lossRelay, err error) {
 	e := *c.expiring
-	r := &lossRelay{lossSubject: subjectOf(c.server, e.Key), rev: e.Rev, actor: p, timeLeft: c.to.timeLeft(e),
+	r := &lossRelay{lossSubject: c.subjectOf(e.Key), rev: e.Rev, actor: p, timeLeft: c.to.timeLeft(e),
 		notice: MessageLost{Bucket: c.to.bucket(), Key: e.Key, Rev: e.Rev}}
 	r.ctx, r.cancel = context.WithCancel(p.Context())
 	r.process, err = p.Spawn("", gen.ProcessOptions{MailboxSize: 4, DirectboxSize: 1}, r)

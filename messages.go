@@ -74,7 +74,11 @@ type MessageDisconnected struct{ Node string }
 // DecodeMessage converts a message from one of the store's servers, local or remote, to a [MessageEvent], [MessageLost],
 // [MessageClosed], [MessageNameLost], [MessageNameReclaimed], [MessageNameConflict] or [MessageQuorum]. It returns every
 // other message unchanged, so an actor's HandleInfo can switch on the type of the result.
-func DecodeMessage(message etf.Term) etf.Term {
+func DecodeMessage(message etf.Term) etf.Term { return Servers{}.DecodeMessage(message) }
+
+// DecodeMessage is the function [DecodeMessage] for the subscriptions of s. After [Servers.Text],
+// the binaries in keys, names and values are strings.
+func (s Servers) DecodeMessage(message etf.Term) etf.Term {
 	raw, ok := request.Unseal(message)
 	if !ok {
 		raw = plainMessage(message)
@@ -89,21 +93,22 @@ func DecodeMessage(message etf.Term) etf.Term {
 		}
 		return message
 	}
+	key := s.view().fromTerm(n.Key)
 	switch n.Name {
 	case "closed":
 		return MessageClosed{n.Bucket}
 	case "lost":
-		return MessageLost{Bucket: n.Bucket, Key: n.Key, Rev: revOf(n.Rev), Err: n.Err}
+		return MessageLost{Bucket: n.Bucket, Key: key, Rev: revOf(n.Rev), Err: n.Err}
 	case "name_lost":
-		return MessageNameLost{Bucket: n.Bucket, Name: n.Key, Err: n.Err}
+		return MessageNameLost{Bucket: n.Bucket, Name: key, Err: n.Err}
 	case "name_reclaimed":
-		return MessageNameReclaimed{Bucket: n.Bucket, Name: n.Key, Rev: revOf(n.Rev)}
+		return MessageNameReclaimed{Bucket: n.Bucket, Name: key, Rev: revOf(n.Rev)}
 	case "name_conflict":
-		return MessageNameConflict{Bucket: n.Bucket, Name: n.Key, Other: n.Other}
+		return MessageNameConflict{Bucket: n.Bucket, Name: key, Other: n.Other}
 	}
 	for _, kind := range []EventKind{Chosen, Erased, Missed, Behind, Current} {
 		if kind.String() == string(n.Name) {
-			return MessageEvent{n.Bucket, Event{Kind: kind, Entry: remoteEntry(n.Key, n.Entry), Prev: revOf(n.Prev)}}
+			return MessageEvent{n.Bucket, Event{Kind: kind, Entry: s.entry(key, n.Entry), Prev: revOf(n.Prev)}}
 		}
 	}
 	return message

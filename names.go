@@ -85,7 +85,7 @@ func (s *Store) HoldName(ctx context.Context, name any, pid etf.Pid, onLoss OnLo
 // means that the actor cannot rely on the name: it must then exit, or unregister the name. On a node of release 0.3 the error is
 // errors.ErrUnsupported.
 func (s Servers) HoldName(name any, onLoss OnLoss) Request[Rev] {
-	n, nameErr := encodePart("name", name)
+	n, nameErr := s.encode("name", name)
 	action, actionErr := choose(onLoss, request.OptNotifyOnLoss, request.OptStopOnLoss)
 	c := s.forActor(func(actor etf.Pid) request.Call { return request.RegisterCall(n, actor).With(action) }, nameErr, actionErr)
 	c.subscribes = true

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -39,7 +40,7 @@ func (r Request[T]) Call(p gen.Process) (none T, _ error) {
 	if err != nil {
 		return none, err
 	}
-	value, err := r.result(r.await(p, pending.Wait))
+	value, err := r.result(p, pending.Wait)
 	relay.begin(err)
 	return value, err
 }
@@ -54,7 +55,7 @@ func (r Request[T]) Send(p gen.Process, tag any) {
 		return
 	}
 	go func() {
-		value, err := r.result(r.await(p, pending.Await))
+		value, err := r.result(p, pending.Await)
 		relay.begin(err)
 		ergoext.Deliver(p, MessageReply[T]{Tag: tag, Value: value, Err: err})
 		for _, loss := range pending.Finish() { // the server's own notice may have overtaken the reply
@@ -63,8 +64,9 @@ func (r Request[T]) Send(p gen.Process, tag any) {
 	}()
 }
 
-// result decodes a reply.
-func (r Request[T]) result(reply etf.Term, err error) (none T, _ error) {
+// result awaits the reply to the request of the actor p, and decodes it.
+func (r Request[T]) result(p gen.Process, wait func(context.Context) (etf.Term, error)) (none T, _ error) {
+	reply, err := r.await(p, wait)
 	if err != nil {
 		return none, err
 	}
@@ -77,7 +79,25 @@ func (r Request[T]) result(reply etf.Term, err error) (none T, _ error) {
 	if r.form.Changes && errors.Is(err, request.ErrUnexpectedReply) {
 		err = status.Indeterminate(err)
 	}
+	if errors.Is(err, request.ErrBadRequest) {
+		err = cmp.Or(r.checkCapability(p), err)
+	}
 	return value, err
+}
+
+// checkCapability returns errors.ErrUnsupported if the servers' node reports that it lacks the
+// capability of the request.
+func (c call) checkCapability(p gen.Process) error {
+	needed := c.form.Capability()
+	if needed == "" {
+		return nil
+	}
+	ask := Request[[]etf.Atom]{c.to.fixed(request.CapabilitiesCall()), request.ValueOf[[]etf.Atom]}
+	names, err := ask.Call(p)
+	if err != nil || slices.Contains(names, etf.Atom(needed)) {
+		return nil
+	}
+	return fmt.Errorf("%w: the version of %s lacks the capability %s; upgrade that node", errors.ErrUnsupported, c.address(p).Node, needed)
 }
 
 // unsealedError returns the error for a reply without an envelope. Only a known rejection, such as

@@ -9,15 +9,22 @@ import (
 	"github.com/paxoskv/paxoskv/internal/request"
 )
 
-// Commit returns the request for [Txn.Commit] of the steps that tx has now, in the bucket of s. An actor without a store starts
-// from the zero Txn:
+// Txn returns an empty transaction for [Servers.Commit]. Without [Servers.Text] it is the zero Txn.
+func (s Servers) Txn() *Txn { return &Txn{view: *s.view()} }
+
+// Commit returns the request for [Txn.Commit] of the steps that tx has now, in the bucket of s:
 //
-//	_, err := servers.Commit(new(paxoskv.Txn).IfHeld("leader", token).Set("state", v)).Call(p)
+//	_, err := servers.Commit(servers.Txn().IfHeld("leader", token).Set("state", v)).Call(p)
+//
+// After [Servers.Text], the error is ErrInvalidValue unless tx also comes from a text handle.
 //
 // A false condition is a [*ConditionError]. Without a reply the error is ErrIndeterminate: do not send the request again then,
 // unless its conditions prevent a second commit. Nodes of release 0.3 and earlier fail with errors.ErrUnsupported.
 func (s Servers) Commit(tx *Txn) Request[struct{}] {
 	steps, err := encodeSteps(tx.steps)
+	if s.text && !tx.view.text {
+		err = fmt.Errorf("%w: the keys of the transaction are not text keys; start it with the method Txn of these servers", ErrInvalidValue)
+	}
 	keys := slices.Clone(tx.keys)
 	commit := s.fixed(request.CommitCall(steps).With(request.OptWhy), err)
 	return Request[struct{}]{commit, func(_ request.Reply, err error) (struct{}, error) {

@@ -27,44 +27,45 @@ func (s Servers) Lock(key, value any) Request[Rev] {
 func (s Servers) TryLock(key, value any) Request[Rev] { return s.lock(request.TryLockCall, key, value) }
 
 func (s Servers) lock(newCall func(key any) request.Call, key, value any) Request[Rev] {
-	k, keyErr := encodePart("key", key)
-	v, valueErr := encodePart("value", value)
-	lock := newCall(k)
-	if value != nil {
-		lock = lock.With(request.OptValue(v))
-	}
-	c := s.forActor(heldBy(lock), cmp.Or(keyErr, valueErr))
+	k, keyErr := s.encode("key", key)
+	v, valueErr := s.encode("value", value)
+	c := s.forActor(func(actor etf.Pid) request.Call {
+		lock := newCall(k).With(request.OptPID(actor))
+		switch {
+		case value != nil:
+			return lock.With(request.OptValue(v))
+		case s.text:
+			return lock.With(request.OptValue([]byte(actor.Node)))
+		}
+		return lock
+	}, cmp.Or(keyErr, valueErr))
 	c.subscribes = true
 	return converted(c, request.RevOf, revOf)
-}
-
-// heldBy makes the actor the holder in a request about a lock.
-func heldBy(c request.Call) func(actor etf.Pid) request.Call {
-	return func(actor etf.Pid) request.Call { return c.With(request.OptPID(actor)) }
 }
 
 // Unlock returns the request that releases the lock with this rev. With a zero rev it cancels the actor's waiting Lock
 // request, which then fails, and releases the lock if the actor holds it.
 func (s Servers) Unlock(key any, rev Rev) Request[struct{}] {
-	k, err := encodePart("key", key)
+	k, err := s.encode("key", key)
 	which := rev.term()
 	if rev == (Rev{}) {
 		which = request.AnyRev
 	}
-	return acknowledged(s.forActor(heldBy(request.UnlockCall(k, which)), err))
+	unlock := request.UnlockCall(k, which)
+	return acknowledged(s.forActor(func(actor etf.Pid) request.Call { return unlock.With(request.OptPID(actor)) }, err))
 }
 
 // Register returns the request that registers a process under a cluster-wide name, or fails with ErrNameTaken. The servers'
 // node keeps the name registered until the process exits, the name is unregistered or the bucket stops there. If another
 // process may have had the name during a partition, pid receives a [MessageNameConflict]: see [Store.Register].
 func (s Servers) Register(name any, pid etf.Pid) Request[Rev] {
-	n, err := encodePart("name", name)
+	n, err := s.encode("name", name)
 	return converted(s.fixed(request.RegisterCall(n, pid), err), request.RevOf, revOf)
 }
 
 // Unregister returns the request that frees a name. The named process keeps running.
 func (s Servers) Unregister(name any) Request[struct{}] {
-	n, err := encodePart("name", name)
+	n, err := s.encode("name", name)
 	return acknowledged(s.fixed(request.UnregisterCall(n), err))
 }
 

@@ -2,8 +2,6 @@ package paxoskv
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -29,7 +27,24 @@ type Servers struct {
 	Bucket string
 	// Timeout is how long the server works on a request, from 1 ms to 24 h; 0 means 4.5 s, and no limit for Lock.
 	Timeout time.Duration
+
+	// text makes Go strings binaries.
+	text bool
 }
+
+// Text returns servers whose Go strings are binaries, as in [Store.Text]. Its requests share their
+// keys, locks and names with Elixir, the command and HTTP:
+//
+//	_, err := paxoskv.Servers{}.Text().Set("app/mode", "fast").Call(p)
+//
+// Decode the messages of its watches and locks with [Servers.DecodeMessage], and build its
+// transactions with [Servers.Txn].
+func (s Servers) Text() Servers {
+	s.text = true
+	return s
+}
+
+func (s Servers) view() *view { return &view{text: s.text} }
 
 func (s Servers) timeout() time.Duration { return cmp.Or(s.Timeout, request.DefaultTimeout) }
 
@@ -37,38 +52,41 @@ func (s Servers) bucket() string { return cmp.Or(s.Bucket, bucket.DefaultBucket)
 
 // Put returns the request for [Store.Put].
 func (s Servers) Put(key, value any, opts ...PutOption) Request[Entry] {
-	q := withPut(bucket.Query{}, opts)
-	k, keyErr := encodePart("key", key)
-	v, valueErr := encodePart("value", value)
+	q := s.view().write(key, value, opts)
+	k, keyErr := encodePart("key", q.Key)
+	v, valueErr := encodePart("value", q.Value)
 	put := request.PutCall(k, v).With(request.Options(q)...).With(request.OptTies)
-	return withEntry(s.fixed(put, keyErr, valueErr, q.Err, bucket.CheckTTL(q.Ties...)), key)
+	return s.withEntry(s.fixed(put, keyErr, valueErr, q.Err, bucket.CheckTTL(q.Ties...)), key)
 }
 
 // Get returns the request for [Store.Get].
 func (s Servers) Get(key any, opts ...GetOption) Request[Entry] {
-	k, err := encodePart("key", key)
+	k, err := s.encode("key", key)
 	get := request.GetCall(k).With(request.Options(withGet(bucket.Query{}, opts))...).With(request.OptTies)
-	return withEntry(s.fixed(get, err), key)
+	return s.withEntry(s.fixed(get, err), key)
 }
 
 // Swap returns the request for [Store.Swap]. With ErrChanged the result is the current entry, so an update is a loop
 // around Swap.
 func (s Servers) Swap(old Entry, value any, opts ...PutOption) Request[Entry] {
-	q := withPut(bucket.Query{}, opts)
-	k, keyErr := encodePart("key", old.Key)
-	v, valueErr := encodePart("value", value)
+	q := s.view().write(old.Key, value, opts)
+	k, keyErr := encodePart("key", q.Key)
+	v, valueErr := encodePart("value", q.Value)
 	swap := request.SwapCall(k, old.Rev.term(), v).With(request.Options(q)...).With(request.OptTies, request.OptWhy)
-	return withEntry(s.fixed(swap, keyErr, valueErr, q.Err, bucket.CheckTTL(q.Ties...)), old.Key)
+	return s.withEntry(s.fixed(swap, keyErr, valueErr, q.Err, bucket.CheckTTL(q.Ties...)), old.Key)
 }
 
 // Set returns the request for [Store.Set], except that Created is always false. Nodes of release 0.3 and earlier fail with
 // errors.ErrUnsupported.
 func (s Servers) Set(key, value any, opts ...PutOption) Request[Entry] {
-	q := withPut(bucket.Query{}, opts)
-	k, keyErr := encodePart("key", key)
-	v, valueErr := encodePart("value", value)
+	q := s.view().write(key, value, opts)
+	k, keyErr := encodePart("key", q.Key)
+	v, valueErr := encodePart("value", q.Value)
 	set := request.SetCall(k, v).With(request.Options(q)...).With(request.OptTies, request.OptWhy)
-	return withEntry(s.fixed(set, keyErr, valueErr, q.Err, bucket.CheckTTL(q.Ties...)), key)
+	if q.Text {
+		set = set.With(request.OptText)
+	}
+	return s.withEntry(s.fixed(set, keyErr, valueErr, q.Err, bucket.CheckTTL(q.Ties...)), key)
 }
 
 // Renew returns the request for [Store.Renew].
@@ -83,15 +101,22 @@ func (s Servers) RenewFor(e Entry, ttl time.Duration) Request[Entry] {
 }
 
 func (s Servers) renew(e Entry, deadline request.Option, deadlineErr error) Request[Entry] {
-	k, keyErr := encodePart("key", e.Key)
+	k, keyErr := s.encode("key", e.Key)
 	renew := request.RenewCall(k, e.Rev.term(), deadline).With(request.OptTies, request.OptWhy)
-	return withEntry(s.fixed(renew, keyErr, deadlineErr), e.Key)
+	return s.withEntry(s.fixed(renew, keyErr, deadlineErr), e.Key)
 }
 
 // Delete returns the request for [Store.Delete].
 func (s Servers) Delete(old Entry) Request[struct{}] {
-	k, err := encodePart("key", old.Key)
+	k, err := s.encode("key", old.Key)
 	return acknowledged(s.fixed(request.DeleteCall(k, old.Rev.term()).With(request.OptWhy), err))
+}
+
+// DeleteKey returns the request for [Store.DeleteKey]. Nodes of release 0.4 and earlier fail with
+// errors.ErrUnsupported.
+func (s Servers) DeleteKey(key any) Request[struct{}] {
+	k, err := s.encode("key", key)
+	return acknowledged(s.fixed(request.DeleteKeyCall(k).With(request.OptWhy), err))
 }
 
 // Deletion is the result of [Servers.DeletePrefix].
@@ -102,14 +127,14 @@ type Deletion struct {
 
 // DeletePrefix returns the request for [Store.DeletePrefix]. Nodes of release 0.3 and earlier fail with errors.ErrUnsupported.
 func (s Servers) DeletePrefix(prefix any) Request[Deletion] {
-	p, err := encodePart("prefix", prefix)
+	p, err := s.encode("prefix", prefix)
 	return converted(s.fixed(request.DeletePrefixCall(p).With(request.OptWhy), err), request.DeletionOf,
 		func(count bucket.Deletion) Deletion { return Deletion(count) })
 }
 
 // Release returns the request for [Store.Release].
 func (s Servers) Release(e Entry) Request[struct{}] {
-	k, err := encodePart("key", e.Key)
+	k, err := s.encode("key", e.Key)
 	return acknowledged(s.fixed(request.ReleaseCall(k, request.RevTerm(e.tenure())), err))
 }
 
@@ -130,10 +155,10 @@ type Page struct {
 func (s Servers) Keys(prefix any, after []byte) Request[Page] {
 	keys := request.KeysCall().With(request.OptEntries, request.OptSince, request.OptPage(after))
 	if prefix != nil {
-		keys = keys.With(request.OptPrefix(prefix))
+		keys = keys.With(request.OptPrefix(s.view().toTerm(prefix)))
 	}
 	return converted(s.fixed(keys), request.PageOf, func(read request.Page) Page {
-		return Page{Entries: remoteEntries(read), Next: read.Next}
+		return Page{Entries: s.entries(read), Next: read.Next}
 	})
 }
 
@@ -145,30 +170,30 @@ func (s Servers) Range(prefix any, opts ...RangeOption) Request[[]Entry] {
 	keys := request.KeysCall().With(request.OptEntries, request.OptSince, request.OptSorted)
 	var prefixErr, afterErr error
 	if prefix != nil {
-		prefix, prefixErr = encodePart("prefix", prefix)
+		prefix, prefixErr = s.encode("prefix", prefix)
 		keys = keys.With(request.OptPrefix(prefix))
 	}
 	if o.after != nil {
 		var after term.Raw
-		after, afterErr = encodePart("key", *o.after)
+		after, afterErr = s.encode("key", *o.after)
 		keys = keys.With(request.OptStartAfter(after))
 	}
 	if o.limit > 0 {
 		keys = keys.With(request.OptLimit(o.limit))
 	}
-	return converted(s.fixed(keys, o.err, prefixErr, afterErr), request.PageOf, remoteEntries)
+	return converted(s.fixed(keys, o.err, prefixErr, afterErr), request.PageOf, s.entries)
 }
 
-func remoteEntries(page request.Page) (entries []Entry) {
+func (s Servers) entries(page request.Page) (entries []Entry) {
 	for _, e := range page.Entries {
-		entries = append(entries, remoteEntry(e.Key, e))
+		entries = append(entries, s.entry(s.view().fromTerm(e.Key), e))
 	}
 	return entries
 }
 
 // Info returns the request for each member's state for a key, as in [KeyInfo] but without Promised and Accepted.
 func (s Servers) Info(key any) Request[[]MemberInfo] {
-	k, err := encodePart("key", key)
+	k, err := s.encode("key", key)
 	return converted(s.fixed(request.InfoCall(k), err), request.MembersOf, func(read []request.Member) (members []MemberInfo) {
 		for _, m := range read {
 			members = append(members, MemberInfo{Node: m.Node, Answered: m.State != bucket.NoAnswer,
@@ -185,7 +210,7 @@ func (s Servers) Info(key any) Request[[]MemberInfo] {
 // ergo's own network stack may reorder the messages from a remote server, unless its NumHandlers is 1 on both nodes.
 // Package dist keeps their order.
 func (s Servers) Watch(key any) Request[struct{}] {
-	return s.subscribe(func(actor etf.Pid) request.Call { return request.WatchCall(actor, key) })
+	return s.subscribe(func(actor etf.Pid) request.Call { return request.WatchCall(actor, s.view().toTerm(key)) })
 }
 
 // WatchAll is like Watch for all keys of the bucket.
@@ -196,14 +221,14 @@ func (s Servers) WatchAll() Request[struct{}] {
 // WatchPrefix is like Watch for the keys that start with prefix, as in [Store.WithPrefix]. Nodes of release 0.3 and earlier
 // fail with errors.ErrUnsupported.
 func (s Servers) WatchPrefix(prefix any) Request[struct{}] {
-	return s.subscribe(func(actor etf.Pid) request.Call { return request.WatchPrefixCall(actor, prefix) })
+	return s.subscribe(func(actor etf.Pid) request.Call { return request.WatchPrefixCall(actor, s.view().toTerm(prefix)) })
 }
 
 // WatchLoss returns the request for one [MessageLost] when the actor can no longer rely on e; see [Store.While]. A
 // [MessageDisconnected] from the servers' node also means that it cannot. If e.Ties has a deadline, the message arrives by
 // then even if the servers' node is unreachable.
 func (s Servers) WatchLoss(e Entry) Request[struct{}] {
-	r := s.subscribe(func(actor etf.Pid) request.Call { return request.LostCall(actor, e.Key, e.Rev.term()) })
+	r := s.subscribe(func(actor etf.Pid) request.Call { return request.LostCall(actor, s.view().toTerm(e.Key), e.Rev.term()) })
 	if !e.Ties.Until.IsZero() {
 		r.expiring = &e
 	}
@@ -212,8 +237,8 @@ func (s Servers) WatchLoss(e Entry) Request[struct{}] {
 
 // Unwatch returns the request that cancels the actor's Watch and WatchLoss of a key.
 func (s Servers) Unwatch(key any) Request[struct{}] {
-	r := acknowledged(s.forActor(func(actor etf.Pid) request.Call { return request.UnwatchCall(actor, key) }))
-	r.unwatches = new(subjectOf(r.server, key))
+	r := acknowledged(s.forActor(func(actor etf.Pid) request.Call { return request.UnwatchCall(actor, s.view().toTerm(key)) }))
+	r.unwatches = new(r.subjectOf(key))
 	return r
 }
 
@@ -224,7 +249,7 @@ func (s Servers) UnwatchAll() Request[struct{}] {
 
 // UnwatchPrefix returns the request that cancels the actor's WatchPrefix of the same prefix.
 func (s Servers) UnwatchPrefix(prefix any) Request[struct{}] {
-	return acknowledged(s.forActor(func(actor etf.Pid) request.Call { return request.UnwatchPrefixCall(actor, prefix) }))
+	return acknowledged(s.forActor(func(actor etf.Pid) request.Call { return request.UnwatchPrefixCall(actor, s.view().toTerm(prefix)) }))
 }
 
 // Subscribe returns the request that subscribes the actor to the quorum of the servers' node. The actor receives a
@@ -259,59 +284,4 @@ func (s Servers) StartBucket() Request[struct{}] {
 // Connect returns the request that makes the servers' node attempt once to connect to another node.
 func (s Servers) Connect(node string) Request[struct{}] {
 	return acknowledged(s.fixed(request.ConnectCall(node)))
-}
-
-// encodePart encodes the key or the value of a request.
-func encodePart(part string, v any) (term.Raw, error) {
-	encoded, err := term.Encode(v)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", part, err)
-	}
-	return encoded, nil
-}
-
-func (r Rev) term() etf.Term { return request.RevTerm(r.internal()) }
-
-// forActor returns a call that depends on the actor that sends it. It cannot be sent if one of errs is set.
-func (s Servers) forActor(build func(actor etf.Pid) request.Call, errs ...error) call {
-	form := build(etf.Pid{})
-	return call{to: s, server: form.Server(s.bucket()), form: form, build: build, err: errors.Join(errs...)}
-}
-
-// fixed is forActor for a call that is the same for every actor.
-func (s Servers) fixed(c request.Call, errs ...error) call {
-	return s.forActor(func(etf.Pid) request.Call { return c }, errs...)
-}
-
-// subscribe returns a request that starts a subscription of the actor.
-func (s Servers) subscribe(build func(actor etf.Pid) request.Call) Request[struct{}] {
-	r := acknowledged(s.forActor(build))
-	r.subscribes = true
-	return r
-}
-
-// acknowledged returns a request whose reply is ok.
-func acknowledged(c call) Request[struct{}] {
-	return Request[struct{}]{c, func(_ request.Reply, err error) (struct{}, error) { return struct{}{}, err }}
-}
-
-// converted returns a request whose result is that of read, converted to a type of the API.
-func converted[R, T any](c call, read func(request.Reply, error) (R, error), convert func(R) T) Request[T] {
-	return Request[T]{c, func(reply request.Reply, err error) (none T, _ error) {
-		result, err := read(reply, err)
-		if err != nil && request.ReasonOf(err) != "changed" {
-			return none, err
-		}
-		return convert(result), err
-	}}
-}
-
-// withEntry returns a request whose result is the entry of key.
-func withEntry(c call, key any) Request[Entry] {
-	return converted(c, request.EntryOf, func(e request.Entry) Entry { return remoteEntry(key, e) })
-}
-
-func remoteEntry(key any, e request.Entry) Entry {
-	return Entry{Key: key, Value: e.Value, Raw: e.Raw, Rev: revOf(e.Rev), Since: revOf(e.Since), Ties: Ties(e.Tied),
-		Created: e.Created, Stale: e.Stale}
 }

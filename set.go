@@ -27,6 +27,22 @@ func (s *Store) Set(ctx context.Context, key, value any, opts ...PutOption) (Ent
 	return s.changeResult(b, key, value, a, err)
 }
 
+// DeleteKey erases key, whatever value it has, and even if another client holds it. A holder is
+// notified with ErrErased. [Store.Delete] erases only an entry that has not changed.
+//
+// The error is ErrNotFound if the key has no value, and ErrRefused if it is permanent. Other errors
+// are those of [Store.Set]. A repetition after [ErrIndeterminate] may erase a later write.
+func (s *Store) DeleteKey(ctx context.Context, key any) error {
+	b, err := s.admit(ctx)
+	if err != nil {
+		return err
+	}
+	defer leave(b)
+	key = s.toTerm(key)
+	_, err = bucket.DeleteIf(ctx, b, bucket.Query{Key: key}, bucket.Condition{})
+	return changeError(b, key, err)
+}
+
 // DeletePrefix erases the mutable keys that start with prefix, as [Store.WithPrefix] defines it, and returns their number. kept
 // counts the keys that stay because they are permanent, or have a holder or a deadline.
 //

@@ -1,6 +1,7 @@
 package paxoskv_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
@@ -44,6 +46,27 @@ func TestSetTakesNoKeyFromItsHolder(t *testing.T) {
 		}
 		require.Equal(t, first.Since, ok(kv.Set(ctx, key, 3, own)).Since)
 	}
+}
+
+func TestDeleteKeyErasesAnyEntryOnAnyNode(t *testing.T) {
+	c, ctx, ok := storetest.WithSpare(t), apptest.Context(t), succeeding(t)
+	for i := range 4 {
+		ok(c.Store(i).Set(ctx, "k", 1))
+		ok(c.Store((i+1)%4).Set(ctx, "k", 2))
+		require.NoError(t, c.Store(i).DeleteKey(ctx, "k"))
+		require.ErrorIs(t, c.Store((i+2)%4).DeleteKey(ctx, "k"), paxoskv.ErrNotFound)
+	}
+	kv := c.Store(0)
+	ok(kv.Put(ctx, "permanent", 1))
+	require.ErrorIs(t, kv.DeleteKey(ctx, "permanent"), paxoskv.ErrRefused)
+	require.ErrorIs(t, kv.DeleteKey(ctx, make(chan int)), paxoskv.ErrBadTerm)
+
+	l, err := kv.Text().Lock(ctx, "lock")
+	require.NoError(t, err)
+	require.ErrorIs(t, c.Store(1).DeleteKey(ctx, "lock"), paxoskv.ErrNotFound, "it is another key without Text")
+	require.NoError(t, c.Store(1).Text().DeleteKey(ctx, "lock"))
+	expect.Receive(t, "the loss of the lock", l.Context().Done())
+	require.ErrorIs(t, context.Cause(l.Context()), paxoskv.ErrErased)
 }
 
 func TestDeletePrefixErasesOnlyMutableKeys(t *testing.T) {

@@ -42,7 +42,15 @@ func isNamedBytes(value any) bool {
 	return termfmt.IsNamedBytes(reflect.Indirect(reflect.ValueOf(value)))
 }
 
-// convert is the inverse of toTerm for the decoded parts of e, apart from its key.
+// fromTerm is the inverse of toTerm for a decoded term, which it may change.
+func (v *view) fromTerm(decoded any) any {
+	if v.text {
+		return withStrings(decoded)
+	}
+	return decoded
+}
+
+// convert is fromTerm for the decoded parts of e, apart from its key.
 func (v *view) convert(e *Entry) {
 	if !v.text {
 		return

@@ -16,7 +16,7 @@ import (
 // the state before the writes, whatever the order of the calls. It has at most 128 steps and 2 MiB, which include the values that
 // it replaces, and writes each key at most once. A Txn is not safe for concurrent use.
 //
-// The zero Txn is empty and belongs to no store. Only [Servers.Commit] can commit it.
+// The zero Txn is empty and belongs to no store, like that of [Servers.Txn]. Only [Servers.Commit] can commit it.
 type Txn struct {
 	view  view
 	steps []bucket.Step

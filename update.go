@@ -41,7 +41,8 @@ func (s *Store) Swap(ctx context.Context, old Entry, value any, opts ...PutOptio
 // Delete erases the entry of old.Key if it still has old.Rev, even if another client holds it. A holder is notified with ErrErased. Of
 // several deletes of one entry, at most one succeeds. Its errors are those of [Store.Swap].
 //
-// A holder erases its own entry with [Store.Release], which also succeeds if the entry was renewed or is already erased.
+// [Store.DeleteKey] needs no entry. A holder erases its own entry with [Store.Release], which also
+// succeeds if the entry was renewed or is already erased.
 func (s *Store) Delete(ctx context.Context, old Entry) error {
 	b, err := s.admit(ctx)
 	if err != nil {

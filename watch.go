@@ -114,10 +114,7 @@ func (v *view) fillFrom(e *Entry, c *watch.Event) {
 		v.convert(e)
 	}
 	if len(c.Key) > 0 {
-		e.Key = bucket.DecodeKey(c.Key)
-	}
-	if v.text {
-		e.Key = withStrings(e.Key)
+		e.Key = v.fromTerm(bucket.DecodeKey(c.Key))
 	}
 	e.Rev = revOf(c.Rev)
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Releases up to 0.4 added requests and options without a capability, so only the text of a
-// bad_request shows that a node lacks them. These are the texts of those nodes.
+// Several requests and options were released without a capability, so only the text of a
+// bad_request shows that a node lacks them. These are the texts of the nodes up to release 0.4.
 //
 // Do not add to this file: a new request or option needs a capability, which Call.Capability
 // returns.

@@ -21,8 +21,8 @@ type signature struct {
 	parse func(*parsed) (Request, error)
 	// mayWaitForever allows the option {timeout, infinity}.
 	mayWaitForever bool
-	// capability is what a node needs to serve the request. The requests of release 0.4 have none
-	// here: see compat.go.
+	// capability is what a node needs to serve the request. Every new request has one; compat.go
+	// recognizes the nodes that lack one of the others.
 	capability paxos.Capability
 }
 

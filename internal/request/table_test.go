@@ -11,7 +11,7 @@ import (
 )
 
 // Clients must not need the text of an error to recognize a node that lacks a request.
-func TestRequestsAfterRelease04HaveCapabilities(t *testing.T) {
+func TestNewRequestsHaveCapabilities(t *testing.T) {
 	released := []etf.Atom{"put", "set", "swap", "renew", "delete", "delete_prefix", "release", "empty",
 		"get", "pid", "node", "time_left", "keys", "info", "config",
 		"lock", "try_lock", "unlock", "register", "unregister",

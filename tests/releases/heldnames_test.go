@@ -2,8 +2,6 @@ package releases
 
 import (
 	"errors"
-	"log/slog"
-	"strings"
 	"testing"
 
 	"github.com/ergo-services/ergo/etf"
@@ -13,7 +11,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
-	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/release"
@@ -40,24 +37,14 @@ func TestErlangClientHoldsNameOnReleasedNode(t *testing.T) {
 // member's servers refuse newer requests.
 func TestGoHoldsNameBesideReleasedMember(t *testing.T) {
 	release.EachOf(t, release.Between(release.V02, release.V03), func(t *testing.T, r release.Release) {
-		c := cluster.New(t, cluster.Setup{Size: 1})
-		member := c.StartProgram(r.Program, 1)
-		member.Expect("cluster", cluster.ClusterLine(1, 1))
-		// The name is unique in the test program, so that bucket.Any finds this store.
-		name, ctx := "holder"+strings.ReplaceAll(string(r.Version), ".", "")+"@127.0.0.1", apptest.Context(t)
-		_, address, _ := strings.Cut(c.At(2), "@")
-		kv, err := paxoskv.Start(t.Context(), name, paxoskv.Join(c.At(1)), paxoskv.Cookie(c.Cookie()), paxoskv.NoEPMD(),
-			paxoskv.Listen(address), paxoskv.Logger(slog.New(slog.DiscardHandler)))
-		require.NoError(t, err)
-		t.Cleanup(func() { kv.Close() })
-		require.NoError(t, kv.WaitForQuorum(ctx))
-		n := bucket.Any(name).Node()
+		name, kv, member := startBesideRelease(t, r, "holder")
+		ctx, n := apptest.Context(t), bucket.Any(name).Node()
 		notified, stopped := apptest.Spawn(t, n), apptest.Spawn(t, n)
-		_, err = paxoskv.Servers{Node: c.Name(1), Timeout: expect.Timeout}.HoldName("cart", paxoskv.NotifyOnLoss).Call(notified)
+		_, err := paxoskv.Servers{Node: member.Name, Timeout: expect.Timeout}.HoldName("cart", paxoskv.NotifyOnLoss).Call(notified)
 		require.ErrorIs(t, err, errors.ErrUnsupported)
-		_, err = paxoskv.Servers{Node: c.Name(1), Timeout: expect.Timeout}.Set("k", 1).Call(notified)
+		_, err = paxoskv.Servers{Node: member.Name, Timeout: expect.Timeout}.Set("k", 1).Call(notified)
 		require.ErrorIs(t, err, errors.ErrUnsupported)
-		_, err = paxoskv.Servers{Node: c.Name(1), Timeout: expect.Timeout}.DeletePrefix("k").Call(notified)
+		_, err = paxoskv.Servers{Node: member.Name, Timeout: expect.Timeout}.DeletePrefix("k").Call(notified)
 		require.ErrorIs(t, err, errors.ErrUnsupported)
 
 		first, err := kv.HoldName(ctx, "cart", notified.Self(), paxoskv.NotifyOnLoss)
