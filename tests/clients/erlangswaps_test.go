@@ -105,8 +105,9 @@ func TestErlangSetIsNotRepeatedWithoutAReply(t *testing.T) {
 	e, _ := retryingClient(t)
 	e.Eval(`Call = (paxos_kv_options:default([], paxos_kv_retry:deadline(60000)))#{send => fun(_, _, _) -> self() ! sent, unknown end}, ok`)
 	beam.Evals(t, e, [][2]string{
-		{"[paxos_kv_retry:run(element(1, R), R, Call) || R <- [{set, k, 1, []}, {delete_prefix, {k}, []}]]", "[{error,indeterminate},{error,indeterminate}]"},
-		{"[receive sent -> sent after 0 -> none end || _ <- [1, 2, 3]]", "[sent,sent,none]"},
+		{"[paxos_kv_retry:run(element(1, R), R, Call) || R <- [{set, k, 1, []}, {delete_key, k, []}, {delete_prefix, {k}, []}]]",
+			"[{error,indeterminate},{error,indeterminate},{error,indeterminate}]"},
+		{"[receive sent -> sent after 0 -> none end || _ <- [1, 2, 3, 4]]", "[sent,sent,sent,none]"},
 	})
 }
 

@@ -284,6 +284,25 @@ defmodule PaxosKV.Client do
   def set(key, value, options \\ []), do: :paxos_kv.set(key, value, to_erlang(options))
 
   @doc """
+  Erases `key`, whatever value it has. It also erases a tied key, and notifies its holder.
+
+      iex> {:ok, "hello", _rev} = PaxosKV.Client.set("banner", "hello")
+      iex> PaxosKV.Client.delete_key("banner")
+      :ok
+      iex> PaxosKV.Client.delete_key("banner")
+      {:error, :not_found}
+
+  The error is `:refused` if the key is permanent, or all nodes are of release 0.4 or earlier;
+  `why: true` adds the cause.
+
+  An attempt without a reply is not repeated, because it could erase a later value. Before you
+  repeat the call after `:indeterminate`, see `docs/guarantees.md#after-an-indeterminate-change`.
+  To erase only the entry that you have read, use `delete/3`.
+  """
+  @spec delete_key(key, options) :: :ok | {:error, reason | {reason, binary}}
+  def delete_key(key, options \\ []), do: :paxos_kv.delete_key(key, options)
+
+  @doc """
   Erases the mutable keys that begin with `prefix`, one by one, and returns `{:ok, deleted, kept}`.
   It keeps the keys that are permanent or tied.
   """
@@ -326,7 +345,7 @@ defmodule PaxosKV.Client do
 
   @doc """
   Erases `key` if its entry still has `rev`, and notifies its holder. The errors are those of
-  `swap/4`.
+  `swap/4`. To erase a key without its rev, use `delete_key/2`.
 
       iex> {:ok, 1, rev} = PaxosKV.Client.put(:draft, 1, mutable: true, rev: true)
       iex> PaxosKV.Client.delete(:draft, rev)

@@ -87,6 +87,8 @@
          set/3,
          delete/2,
          delete/3,
+         delete_key/1,
+         delete_key/2,
          delete_prefix/1,
          delete_prefix/2,
          commit/1,
@@ -315,6 +317,22 @@ set(Key, Value) ->
 set(Key, Value, Options) ->
     request(set, {set, Key, Value, []}, Options).
 
+%% @equiv delete_key(Key, [])
+-spec delete_key(key()) -> ok | {error, reason()}.
+delete_key(Key) ->
+    delete_key(Key, []).
+
+%% @doc Erases Key, whatever value it has. It also erases a tied key, and notifies its holder. The
+%% error is not_found if the key has no value, and refused if the key is permanent or all nodes are
+%% of release 0.4 or earlier; the option why adds the cause.
+%%
+%% An attempt without a reply is not repeated, because it could erase a later value. Before you
+%% repeat the call after indeterminate, see docs/guarantees.md#after-an-indeterminate-change. To
+%% erase only the entry that you have read, use delete/3.
+-spec delete_key(key(), options()) -> ok | {error, reason() | {reason(), binary()}}.
+delete_key(Key, Options) ->
+    request(delete_key, {delete_key, Key, []}, Options).
+
 %% @equiv delete_prefix(Prefix, [])
 -spec delete_prefix(key()) -> deletion().
 delete_prefix(Prefix) ->
@@ -360,7 +378,7 @@ delete(Key, Rev) ->
     delete(Key, Rev, []).
 
 %% @doc Erases Key if its entry still has Rev, and notifies its holder. Returns ok, or an error of
-%% swap/4.
+%% swap/4. To erase a key without its rev, use delete_key/2.
 -spec delete(key(), rev(), options()) -> ok | changed().
 delete(Key, Rev, Options) ->
     request(delete, {delete, Key, Rev, []}, Options).

@@ -14,8 +14,8 @@
 %% info/2, command covers start_bucket/2 and connect/2, and lock also covers try_lock/2. name is
 %% that of paxos_kv_names:hold/2.
 -type kind() ::
-    put | swap | set | delete | delete_prefix | commit | renew | update | release | read |
-    records | resize | cluster | command | watch | lost | lock | once | name.
+    put | swap | set | delete | delete_key | delete_prefix | commit | renew | update | release |
+    read | records | resize | cluster | command | watch | lost | lock | once | name.
 
 -type call() :: #{
     timeout := timeout(),
@@ -43,7 +43,8 @@
         Name =:= since).
 %% The kinds of call that send one request about the keys of a bucket, or a loop of them.
 -define(KEYED,
-        [put, swap, set, delete, delete_prefix, commit, renew, update, release, read, records]).
+        [put, swap, set, delete, delete_key, delete_prefix, commit, renew, update, release, read,
+         records]).
 -define(ALL, [resize, cluster, command, watch, lost, lock, once | ?KEYED]).
 
 %% The maximum length of a bucket name, in characters. An atom has at most 255, and the names of a
@@ -152,7 +153,7 @@ option(limit) ->
 option(entries) ->
     {[records], "a boolean", fun is_boolean/1};
 option(why) ->
-    {[resize, swap, set, delete, delete_prefix, commit, renew, update], "a boolean",
+    {[resize, swap, set, delete, delete_key, delete_prefix, commit, renew, update], "a boolean",
      fun is_boolean/1};
 option(silence) ->
     {[lost, lock, once, name], "milliseconds, 10 or more",

@@ -19,6 +19,12 @@
 %% </ul>
 %%
 %% Every other call returns indeterminate.
+%%
+%% == Older nodes ==
+%%
+%% If a node rejects a request because it lacks the capability, the call continues on a node that
+%% has it, and is otherwise refused: see paxos_kv_capability. Only the requests and options up to
+%% release 0.4 are recognized by the text of the rejection.
 -module(paxos_kv_retry).
 
 -export([call/3,
@@ -35,20 +41,22 @@
               suspended/0]).
 
 %% The first four kinds change nothing, and differ in their server. release, renew and command are
-%% safe to repeat. The last six are not repeated after an attempt without a reply: a lock would
-%% queue behind its own entry, a set could overwrite a later value, and a commit could apply twice.
+%% safe to repeat. The last seven are not repeated after an attempt without a reply: a lock would
+%% queue behind its own entry, a set or a deletion could undo a later write, and a commit could
+%% apply twice.
 -type kind() ::
     read | records | cluster | query |
     put | swap | delete |
     release | renew | command |
     register |
-    resize | unrepeatable | lock | set | delete_prefix | commit.
+    resize | unrepeatable | lock | set | delete_key | delete_prefix | commit.
 -type deadline() :: integer() | infinity.
 
 -define(IS_READ(Kind),
         (Kind =:= read orelse Kind =:= records orelse Kind =:= cluster orelse Kind =:= query)).
 -define(IS_CHANGE(Kind), (Kind =:= swap orelse Kind =:= delete)).
--define(HAS_NO_REV(Kind), (Kind =:= set orelse Kind =:= delete_prefix orelse Kind =:= commit)).
+-define(HAS_NO_REV(Kind),
+        (Kind =:= set orelse Kind =:= delete_key orelse Kind =:= delete_prefix orelse Kind =:= commit)).
 
 -record(run, {
     kind :: kind(),
@@ -146,21 +154,22 @@ run(Kind, Request, Call) ->
 resume(Outcome, {Node, #run{call = Call} = R}, Send) ->
     on_outcome(Outcome, Node, R#run{call = Call#{send => Send}}).
 
-attempt(#run{kind = Kind, call = #{no_quorum := Policy, deadline := Deadline} = Call} = R) ->
+attempt(#run{call = #{no_quorum := Policy, deadline := Deadline} = Call} = R) ->
     case paxos_kv_finder:find(Call, left(Deadline)) of
-        {ok, Node} when Kind =:= put; ?IS_CHANGE(Kind) ->
-            send_fenced(Node, R);
-        {ok, Node} when Kind =:= renew, is_tuple(element(4, R#run.request)) ->
-            send_fenced(Node, R);
-        {ok, Node} when Kind =:= register ->
-            send_fenced(Node, R);
         {ok, Node} ->
-            send(Node, [], R);
+            attempt(Node, R);
         {error, no_node} when Policy =:= retry ->
             retry(no_node, R);
         {error, Reason} ->
             failed(R#run{reason = Reason})
     end.
+
+attempt(Node, #run{kind = Kind} = R) when Kind =:= put; ?IS_CHANGE(Kind); Kind =:= register ->
+    send_fenced(Node, R);
+attempt(Node, #run{kind = renew, request = Request} = R) when is_tuple(element(4, Request)) ->
+    send_fenced(Node, R);
+attempt(Node, R) ->
+    send(Node, [], R).
 
 send_fenced(Node, #run{earlier = Earlier} = R) ->
     Above =
@@ -220,6 +229,16 @@ with_options(Request, Options) when is_list(element(tuple_size(Request), Request
 with_options(Request, _) ->
     Request.
 
+on_outcome({reply, {error, {bad_request, _}} = Reply}, Node, #run{request = Request} = R) ->
+    Capability = paxos_kv_capability:required(Request),
+    case paxos_kv_capability:check(Node, Capability, query_timeout(R)) of
+        supported ->
+            on_reply(Reply, Node, R);
+        unsupported ->
+            without_capability(Capability, Node, R);
+        unknown ->
+            retry(timed_out(R), avoid(Node, R))
+    end;
 on_outcome({reply, Reply}, Node, R) ->
     on_reply(Reply, Node, R);
 on_outcome({pending, Attempt}, Node, #run{call = Call} = R) ->
@@ -234,6 +253,41 @@ on_outcome(unknown, Node, #run{kind = Kind})
     {error, indeterminate};
 on_outcome(unknown, Node, R) ->
     on_unknown(avoid(Node, R)).
+
+%% Continues after a node that is too old for the request. That node stays selected, because it
+%% serves all other requests.
+without_capability(Capability, Node, #run{call = #{at := undefined, deadline := Deadline}} = R) ->
+    case paxos_kv_capability:find(Node, Capability, query_timeout(R)) of
+        {ok, Upgraded} ->
+            case pause(0, Deadline) of
+                true ->
+                    attempt(Upgraded, R);
+                false ->
+                    failed(R#run{reason = timed_out(R)})
+            end;
+        none ->
+            refuse(lacks(Capability, Node), Node, R);
+        unknown ->
+            retry(timed_out(R), avoid(Node, R))
+    end;
+without_capability(Capability, Node, R) ->
+    refuse(lacks(Capability, Node), Node, R).
+
+lacks(Capability, Node) ->
+    <<"the version of ", (atom_to_binary(Node))/binary, " has no ",
+      (atom_to_binary(Capability))/binary, "; upgrade that node">>.
+
+refuse(Text, Node, #run{call = #{wire := Wire}} = R) ->
+    case lists:member(why, Wire) of
+        true ->
+            on_reply({error, {refused, Text}}, Node, R);
+        false ->
+            on_reply({error, refused}, Node, R)
+    end.
+
+%% Returns the timeout of a query between two attempts.
+query_timeout(#run{call = #{deadline := Deadline}}) ->
+    attempt_timeout(query, left(Deadline)).
 
 avoid(Node, #run{call = Call} = R) ->
     R#run{call = Call#{lost => Node}}.
@@ -306,18 +360,9 @@ server_timeout(_, Timeout) ->
     max(1, Timeout - max(Timeout div 10, min(?REPLY_MARGIN, Timeout div 2))).
 
 %% Handles a reply. The explanation of an error does not affect retries.
-on_reply({error, {bad_request, <<"expected {put, ", _/binary>>}}, Node,
-         #run{kind = Kind, call = #{wire := Wire}} = R)
-  when Kind =:= renew; ?IS_CHANGE(Kind); ?HAS_NO_REV(Kind) ->
-    on_reply({error,
-              case lists:member(why, Wire) of
-                  true ->
-                      {refused, too_old(Kind, Node)};
-                  false ->
-                      refused
-              end},
-             Node,
-             R);
+on_reply({error, {bad_request, <<"expected {put, ", _/binary>>}}, Node, #run{kind = Kind} = R)
+  when Kind =:= renew; ?IS_CHANGE(Kind); Kind =:= set; Kind =:= delete_prefix; Kind =:= commit ->
+    refuse(too_old(Kind, Node), Node, R);
 on_reply({error, {bad_request, <<"unknown option ", Name/binary>>}}, Node, R)
   when Name =:= <<"since">>; Name =:= <<"mutable">> ->
     on_reply({error, {bad_request, too_old(R#run.kind, Node)}}, Node, R);

@@ -7,6 +7,7 @@
 -define(GET(Options), fun() -> paxos_kv:get(k, [{at, node()} | Options]) end).
 -define(SWAP(Options), fun() -> paxos_kv:swap(k, rev, v, [{at, node()} | Options]) end).
 -define(COMMIT(Options), fun() -> paxos_kv:commit([{set, k, v}], [{at, node()} | Options]) end).
+-define(DELETE_KEY(Options), fun() -> paxos_kv:delete_key(k, [{at, node()} | Options]) end).
 -define(RENEW, fun() -> paxos_kv:renew(k, rev, 1, [{at, node()}]) end).
 -define(EMPTY(Timeout), fun() -> paxos_kv:empty(jobs, [{at, node()}, {timeout, Timeout}]) end).
 -define(RESIZE, fun() -> paxos_kv:resize_cluster(3, [{at, node()}]) end).
@@ -81,6 +82,13 @@ replies_determine_result_and_retries_test_() ->
         {"a commit is repeated after closed", ?COMMIT([why]), [{reply, {error, {closed, <<"why">>}}}, {reply, ok}], ok, 2},
         {"a commit without a reply is not repeated", ?COMMIT([{timeout, 1200}]), [silent, {reply, ok}], Indeterminate, 1},
         {"a commit on an older node", ?COMMIT([]), [{reply, Unknown}], {error, refused}, 1},
+        {"a delete_key needs no capabilities", ?DELETE_KEY([]), [{reply, ok}], ok, 1},
+        {"a delete_key is retried after a definite failure", ?DELETE_KEY([]),
+            [{reply, {error, busy}}, {reply, ok}], ok, 2},
+        {"an indeterminate delete_key is not repeated", ?DELETE_KEY([]),
+            [{reply, Indeterminate}, {reply, ok}], Indeterminate, 1},
+        {"a delete_key without a reply is not repeated", ?DELETE_KEY([{timeout, 300}]),
+            [silent, {reply, ok}], Indeterminate, 1},
         {"a resize", ?RESIZE, [{reply, ok}], ok, 1},
         {"a resize refused", ?RESIZE, [{reply, {error, refused}}], {error, refused}, 1},
         {"a resize refused, and why", fun() -> paxos_kv:resize_cluster(3, [why, {at, node()}]) end,
@@ -101,6 +109,23 @@ outcome(Call, Steps, Want, Most) ->
     after
         lists:foreach(fun paxos_kv_fake:stop/1, Servers)
     end.
+
+%% The text of the bad_request decides nothing.
+capabilities_identify_an_older_node_test_() ->
+    Rejections = [{error, {bad_request, Text}} || Text <- [<<"expected {put, ">>, <<"other">>]],
+    [?_assertEqual(Want, after_rejection(Rejected, Replies))
+     || Rejected <- Rejections,
+        {Replies, Want} <- [{[{ok, [swap]}], {error, refused}},
+                            {[{error, {bad_request, <<"release 0.2">>}}], {error, refused}},
+                            {[{ok, [swap, delete_key]}], Rejected},
+                            {[{error, closed}], ok}]].
+
+after_rejection(Rejected, Replies) ->
+    Servers = [paxos_kv_fake:start('PaxosKV.Proposer', [{reply, Rejected}, {reply, ok}]),
+               paxos_kv_fake:start('PaxosKV.Cluster', [{reply, Reply} || Reply <- Replies])],
+    Result = (?DELETE_KEY([]))(),
+    lists:foreach(fun paxos_kv_fake:stop/1, Servers),
+    Result.
 
 %% The store works on a resize for as long as the caller waits.
 resize_gets_the_whole_timeout_test() ->
@@ -141,7 +166,7 @@ resize_without_a_reply_is_not_repeated_test() ->
 %% The monitor reports noproc, and a new server has the change. A repeat would find its effect.
 change_is_not_repeated_after_server_start_test_() ->
     [?_assertEqual({error, indeterminate}, during_server_start(Change))
-     || Change <- [?COMMIT([]), ?SWAP([]), ?PUT(v, [mutable])]].
+     || Change <- [?COMMIT([]), ?DELETE_KEY([]), ?SWAP([]), ?PUT(v, [mutable])]].
 
 during_server_start(Change) ->
     Test = self(),
