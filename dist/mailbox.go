@@ -20,12 +20,6 @@ func (c *connection) sendPid(from, to etf.Pid, message etf.Term, size int) error
 	if !c.wire.isLocal(to) {
 		return lib.ErrProcessIncarnation
 	}
-	if p := c.wire.node.ProcessByPid(to); p != nil {
-		interceptor, intercepts := p.Behavior().(ergoext.Interceptor)
-		if intercepts && interceptor.Intercept(message, size) {
-			return nil
-		}
-	}
 	return c.wire.overflow.send(c.router, from, to, message, size)
 }
 

@@ -32,13 +32,6 @@ func (*Server) HandleCast(*gen.ServerProcess, etf.Term) gen.ServerStatus { retur
 // a message that leaves the mailbox empty.
 type IdleHandler interface{ Rest(*gen.ServerProcess) }
 
-// Interceptor is implemented by an actor that can handle a message for its pid in the reader of a dist connection, which
-// saves a goroutine switch. Intercept must not block. It runs concurrently with the actor's callbacks, so the message may
-// overtake others. If it returns false, the message goes to the mailbox.
-type Interceptor interface {
-	Intercept(message etf.Term, size int) (handled bool)
-}
-
 // loop runs one process.
 type loop struct {
 	p *gen.ServerProcess
@@ -119,10 +112,11 @@ func (l *loop) message(message any) string {
 	if !ok || len(t) < 2 {
 		return l.info(message)
 	}
-	if from, request, isCall := ParseCall(t); isCall {
-		return l.call(from, request)
-	}
 	switch {
+	case len(t) == 3 && t[0] == etf.Term(etf.Atom("$gen_call")):
+		if from, ok := parseFrom(t[1]); ok {
+			return l.call(from, t[2])
+		}
 	case len(t) == 2 && t[0] == etf.Term(etf.Atom("$gen_cast")):
 		return reasonOf(l.b.HandleCast(l.p, t[1]))
 	case len(t) == 2:
@@ -132,15 +126,6 @@ func (l *loop) message(message any) string {
 		}
 	}
 	return l.info(message)
-}
-
-// ParseCall decodes {'$gen_call', From, Request}.
-func ParseCall(t etf.Tuple) (from gen.ServerFrom, request etf.Term, ok bool) {
-	if len(t) != 3 || t[0] != etf.Term(etf.Atom("$gen_call")) {
-		return from, nil, false
-	}
-	from, ok = parseFrom(t[1])
-	return from, t[2], ok
 }
 
 // parseFrom decodes the From of a call: {Pid, Ref}, or {Pid, [alias|Ref]} as Erlang's gen sends it

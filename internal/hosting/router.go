@@ -1,7 +1,6 @@
 package hosting
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -21,39 +20,7 @@ const (
 // router is the process in the host key. It outlives the front by the drain, for which an ergo supervisor does not wait.
 type router struct {
 	ergoext.Server
-	host    *Host
-	process atomic.Pointer[gen.ServerProcess]
-}
-
-// Init enables Intercept.
-func (r *router) Init(p *gen.ServerProcess, _ ...etf.Term) error {
-	r.process.Store(p)
-	return nil
-}
-
-// Intercept handles short requests and replies, which need no order. It leaves them to the mailbox while the host is
-// busy, because the connection also carries the store's messages.
-func (r *router) Intercept(message etf.Term, size int) bool {
-	p := r.process.Load()
-	if p == nil || size > maxShortBytes || !r.host.isIdle() {
-		return false
-	}
-	parts, _ := message.(etf.Tuple)
-	from, request, isCall := ergoext.ParseCall(parts)
-	if !isCall {
-		return r.host.onReply(message)
-	}
-	r.HandleCall(p, from, request)
-	return true
-}
-
-// isIdle reports whether mu is free.
-func (h *Host) isIdle() bool {
-	free := h.mu.TryLock()
-	if free {
-		h.mu.Unlock()
-	}
-	return free
+	host *Host
 }
 
 // HandleCall accepts the request of another host.
@@ -117,18 +84,19 @@ func (h *Host) onPeerDown(peer etf.Pid) {
 	}
 }
 
-// onReply passes on the message {Ref, Reply} of an instance or another host. It reports whether an attempt awaited it.
-func (h *Host) onReply(message etf.Term) bool {
+// onReply passes on the message {Ref, Reply} of an instance or another host. It ignores other
+// messages.
+func (h *Host) onReply(message etf.Term) {
 	parts, _ := message.(etf.Tuple)
 	if len(parts) != 2 {
-		return false
+		return
 	}
 	ref, _ := parts[0].(etf.Ref)
 	h.mu.Lock()
 	a := h.awaited(ref)
 	h.unlock()
 	if a == nil {
-		return false
+		return
 	}
 	var o outcome
 	if a.instance != nil {
@@ -139,7 +107,6 @@ func (h *Host) onReply(message etf.Term) bool {
 	h.mu.Lock()
 	defer h.unlock()
 	h.answer(a, o)
-	return true
 }
 
 // accept passes an attempt to its entity, which starts if it belongs on this host.
