@@ -88,8 +88,8 @@ func (k txnKeys) ResolveTies(ctx context.Context, named []paxos.Tie) ([]paxos.Ti
 	return resolveTies(ctx, k.bucket, named, k.policy)
 }
 
-// AwaitTurn joins the queue of the key's updates, and takes its permit.
-func (k txnKeys) AwaitTurn(ctx context.Context, key paxos.Key) (end func(), err error) {
+// AwaitPermit joins the queue of the key's updates, and takes its permit.
+func (k txnKeys) AwaitPermit(ctx context.Context, key paxos.Key) (end func(), err error) {
 	queue, err := k.bucket.enqueueUpdate(ctx, key)
 	if err != nil {
 		return nil, err

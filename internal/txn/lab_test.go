@@ -141,10 +141,10 @@ func (n *labNode) ResolveTies(_ context.Context, ties []paxos.Tie) ([]paxos.Tie,
 	return ties, nil
 }
 
-// AwaitTurn grants every turn at once, because safety must not depend on turns.
-func (n *labNode) AwaitTurn(context.Context, paxos.Key) (func(), error) { return func() {}, nil }
-func (n *labNode) PauseKey() paxos.Key                                  { return "_pause" }
-func (n *labNode) MaxBytes() int                                        { return cmp.Or(n.maxBytes, 100) }
+// AwaitPermit grants every permit at once, because safety must not depend on permits.
+func (n *labNode) AwaitPermit(context.Context, paxos.Key) (func(), error) { return func() {}, nil }
+func (n *labNode) PauseKey() paxos.Key                                    { return "_pause" }
+func (n *labNode) MaxBytes() int                                          { return cmp.Or(n.maxBytes, 100) }
 
 func (n *labNode) AwaitQueue(ctx context.Context, ready <-chan struct{}) error {
 	select {

@@ -28,9 +28,9 @@ type Bucket interface {
 	IsPermanent(*paxos.Entry) bool
 	// ResolveTies checks the ties that a step names, and returns them as they are stored.
 	ResolveTies(context.Context, []paxos.Tie) ([]paxos.Tie, error)
-	// AwaitTurn waits until the contended updates and transactions of a key that arrived earlier have ended. Later ones
+	// AwaitPermit waits until the contended updates and transactions of a key that arrived earlier have ended. Later ones
 	// wait until end is called. Safety does not depend on it.
-	AwaitTurn(context.Context, paxos.Key) (end func(), err error)
+	AwaitPermit(context.Context, paxos.Key) (end func(), err error)
 	// AwaitQueue waits until another attempt of this node closes ready. It fails when an operation
 	// that waits for a quorum would.
 	AwaitQueue(ctx context.Context, ready <-chan struct{}) error

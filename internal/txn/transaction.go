@@ -49,7 +49,7 @@ type transaction struct {
 	ticket uint64
 	// rank orders the transactions that take read locks. It is empty until this one does.
 	rank paxos.Value
-	// conflicts has the keys that have had a conflict. Later attempts take their turns.
+	// conflicts has the keys that have had a conflict. Later attempts take their permits.
 	conflicts map[paxos.Key]bool
 	// restored has the keys to which an aborted attempt has given a new rev.
 	restored map[paxos.Key]restoration
@@ -69,7 +69,7 @@ func (n *Node) Run(ctx context.Context, b Bucket, reads []paxos.Key, plan Plan) 
 	t := &transaction{node: n, bucket: b, reads: reads, plan: plan, began: time.Now()}
 	for repeat := true; repeat; t.isRetry = true {
 		began := time.Now()
-		repeat, err = t.prepareRetry(ctx, t.attemptInTurn(ctx), began)
+		repeat, err = t.prepareRetry(ctx, t.attemptWithPermits(ctx), began)
 	}
 	if _, isFalse := errors.AsType[*ConditionError](err); isFalse {
 		n.stats.Conflicts.Add(1)
@@ -108,15 +108,15 @@ func (t *transaction) prepareRetry(ctx context.Context, outcome error, began tim
 	return err == nil, err
 }
 
-// maxTurns bounds the turns of an attempt, because each takes a round trip of its own.
-const maxTurns = 4
+// maxPermits bounds the permits of an attempt, because each takes a round trip of its own.
+const maxPermits = 4
 
-// attemptInTurn runs an attempt while the transaction has the turns of its first contended keys,
+// attemptWithPermits runs an attempt while the transaction has the permits of its first contended keys,
 // which saves conflicts. It takes them in key order, so that there is no deadlock.
-func (t *transaction) attemptInTurn(ctx context.Context) error {
+func (t *transaction) attemptWithPermits(ctx context.Context) error {
 	contended := slices.Sorted(maps.Keys(t.conflicts))
-	for _, key := range contended[:min(len(contended), maxTurns)] {
-		end, err := t.bucket.AwaitTurn(ctx, key)
+	for _, key := range contended[:min(len(contended), maxPermits)] {
+		end, err := t.bucket.AwaitPermit(ctx, key)
 		if err != nil {
 			return err
 		}

@@ -15,7 +15,7 @@ import (
 type patience uint8
 
 const (
-	// preemptible is the patience of a first attempt, which takes no turns. A starved write aborts it without waiting.
+	// preemptible is the patience of a first attempt, which takes no permits. A starved write aborts it without waiting.
 	preemptible patience = iota
 	// basePatience is that of later attempts. Each level above it doubles the time.
 	basePatience

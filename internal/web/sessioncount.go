@@ -33,8 +33,8 @@ type sessionCount struct {
 	// isRecounting is set while the goroutine of recountPeriodically runs.
 	isRecounting bool
 
-	// turn is a lock for the fields below, which a request can stop waiting for.
-	turn chan struct{}
+	// locked is a mutex for the fields below, which a request can stop waiting for.
+	locked chan struct{}
 	// recounted is when the last complete recount began, and next is when another one may.
 	recounted, next time.Time
 }
@@ -42,7 +42,7 @@ type sessionCount struct {
 type sessionID struct{ bucket, id string }
 
 func newSessionCount(store *bucket.Store, b *budget) *sessionCount {
-	return &sessionCount{store: store, budget: b, claims: make(map[sessionID]*claim), turn: make(chan struct{}, 1)}
+	return &sessionCount{store: store, budget: b, claims: make(map[sessionID]*claim), locked: make(chan struct{}, 1)}
 }
 
 // open calls start if the budget admits another session, and counts the one that it returns.
@@ -99,8 +99,8 @@ func (c *sessionCount) recountPeriodically() {
 func (c *sessionCount) recount(ctx context.Context) {
 	called := time.Now()
 	select {
-	case c.turn <- struct{}{}:
-		defer func() { <-c.turn }()
+	case c.locked <- struct{}{}:
+		defer func() { <-c.locked }()
 	case <-ctx.Done():
 		return
 	}

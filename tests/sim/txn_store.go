@@ -23,8 +23,8 @@ type txnStore struct {
 	running []*txnOperation
 	// cache has the last learned entry of each key, apart from intents.
 	cache map[paxos.Key]*paxos.Entry
-	// turns has a semaphore for each key of the workload.
-	turns map[paxos.Key]chan struct{}
+	// permits has a semaphore for each key of the workload.
+	permits map[paxos.Key]chan struct{}
 }
 
 // A txnOperation is a request that a goroutine waits for.
@@ -48,9 +48,9 @@ func (l *incarnation) startTxnStore() {
 	}
 	g := l.w.txns.goroutines
 	l.store = &txnStore{on: l, goroutines: g, node: txn.NewNode(g.ctx, new(status.TxnStats)),
-		cache: make(map[paxos.Key]*paxos.Entry), turns: make(map[paxos.Key]chan struct{})}
+		cache: make(map[paxos.Key]*paxos.Entry), permits: make(map[paxos.Key]chan struct{})}
 	for _, key := range l.w.keys {
-		l.store.turns[key] = make(chan struct{}, 1)
+		l.store.permits[key] = make(chan struct{}, 1)
 	}
 	l.every(25, 140, l.store.sweep)
 }
@@ -119,18 +119,18 @@ func (s *txnStore) ResolveTies(ctx context.Context, ties []paxos.Tie) ([]paxos.T
 	})
 }
 
-// AwaitTurn implements txn.Bucket with the permits of the core.
-func (s *txnStore) AwaitTurn(ctx context.Context, key paxos.Key) (end func(), err error) {
+// AwaitPermit implements txn.Bucket with the permits of the core.
+func (s *txnStore) AwaitPermit(ctx context.Context, key paxos.Key) (end func(), err error) {
 	if ctx.Err() != nil { // the select would choose at random
 		return nil, context.Cause(ctx)
 	}
 	select {
-	case s.turns[key] <- struct{}{}:
+	case s.permits[key] <- struct{}{}:
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
 	if _, err := s.Run(ctx, paxos.Request{Kind: paxos.TakePermit, Key: key}); err != nil {
-		<-s.turns[key]
+		<-s.permits[key]
 		return nil, err
 	}
 	return func() {
@@ -138,7 +138,7 @@ func (s *txnStore) AwaitTurn(ctx context.Context, key paxos.Key) (end func(), er
 			s.on.run(func() { s.on.startUnawaited(paxos.Request{Kind: paxos.EndPermit, Key: key}) })
 			reply(struct{}{}, nil)
 		})
-		<-s.turns[key]
+		<-s.permits[key]
 	}, nil
 }
 

@@ -1,4 +1,4 @@
-%% @private The alarm of one slot: it waits for the alarm's time and then for its turn among the
+%% @private The alarm of one slot: it waits for the alarm's time and then for its place among the
 %% requests, and follows the attempt until the record has the outcome.
 %%
 %% While an instance runs, only that instance writes the record: see paxos_kv_entity_firing. If it
@@ -266,7 +266,7 @@ abandon(#alarm{attempt = #attempt{}} = A) ->
 abandon(A) ->
     close(A).
 
-%% @doc Whether the alarm waits for its turn.
+%% @doc Whether the alarm is queued among the requests.
 -spec is_due(alarm()) -> boolean().
 is_due(#alarm{position = Position}) ->
     Position =/= infinity.
