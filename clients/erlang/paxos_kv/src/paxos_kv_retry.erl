@@ -56,7 +56,8 @@
         (Kind =:= read orelse Kind =:= records orelse Kind =:= cluster orelse Kind =:= query)).
 -define(IS_CHANGE(Kind), (Kind =:= swap orelse Kind =:= delete)).
 -define(HAS_NO_REV(Kind),
-        (Kind =:= set orelse Kind =:= delete_key orelse Kind =:= delete_prefix orelse Kind =:= commit)).
+        (Kind =:= set orelse Kind =:= delete_key orelse Kind =:= delete_prefix orelse
+         Kind =:= commit)).
 
 -record(run, {
     kind :: kind(),
