@@ -36,10 +36,6 @@ func TestElixirGuideStepsWork(t *testing.T) {
 		const deps, children = `(?s)  defp deps do.*?\n  end\n`, `(?s)    children = \[.*?\n    \]\n`
 		edit("mix.exs", deps, strings.Replace(g.take("path:"), "../paxoskv/", "../", 1))
 		edit("lib/tick/application.ex", children, g.take("children ="))
-		const singleton = "{PaxosKV.Client.Singleton"
-		edit("lib/tick/application.ex", regexp.QuoteMeta(singleton), g.take("name: :accounts")+singleton)
-		o.Write(t, dir+"/tick/lib/tick/account.ex", g.take("defmodule Tick.Account"))
-		o.Write(t, dir+"/tick/lib/tick/clock.ex", g.take("defmodule Tick.Clock"))
 		g.take("mix paxos_kv.cluster") // TestMixTaskRunsCluster runs it; here the nodes are those of the test
 
 		for _, example := range []string{"PaxosKV.Client.Store,\n", "join:", "paxos_kv.build", "RELEASE_NODE"} {
@@ -47,15 +43,29 @@ func TestElixirGuideStepsWork(t *testing.T) {
 		}
 
 		// iex would compile too, which can exceed the wait for its prompt on a busy machine.
-		compiled := run("tick", "mix compile")
-		require.NoError(t, compiled.cmd.Wait(), "%s", compiled.printed())
-
-		all := make(map[string]*terminal)
+		compile := func() {
+			compiled := run("tick", "mix compile")
+			require.NoError(t, compiled.cmd.Wait(), "%s", compiled.printed())
+		}
 		iex := func(folder, line string) *terminal {
 			return run(folder, "exec "+strings.Replace(strings.TrimSpace(line), "iex", "iex --cookie "+network.Cookie, 1))
 		}
+		start := map[string]string{"one": g.take("--name one"), "two": g.take("--name two")}
+		compile()
+		// It has another name, because EPMD may still list a killed node when the next one starts.
+		first := iex("tick", strings.Replace(start["one"], "one@", "first@", 1))
+		first.runsElixir(g.takeAll("Client.get(", "watch_prefix", "ttl_ms", "printer", "if_held"))
+		first.kill()
+
+		edit("lib/tick/application.ex", children, g.take("children ="))
+		const singleton = "{PaxosKV.Client.Singleton"
+		edit("lib/tick/application.ex", regexp.QuoteMeta(singleton), g.take("name: :accounts")+singleton)
+		o.Write(t, dir+"/tick/lib/tick/account.ex", g.take("defmodule Tick.Account"))
+		o.Write(t, dir+"/tick/lib/tick/clock.ex", g.take("defmodule Tick.Clock"))
+		compile()
+		all := make(map[string]*terminal)
 		for _, name := range []string{"one", "two"} {
-			all[name] = iex("tick", g.take("--name "+name))
+			all[name] = iex("tick", start[name])
 			all[name].enter(":started")
 			all[name].reads(":started")
 		}
@@ -73,9 +83,7 @@ func TestElixirGuideStepsWork(t *testing.T) {
 
 		all[other].enter(`{:ok, :telemetry} = :compile.file('` + dir + `/clients/erlang/paxos_kv/test/telemetry.erl')` + "\n" + g.take(":telemetry.attach"))
 		all[other].reads(":ok")
-		all[other].enter(g.take("Client.put(:color, :red)") + g.take("{PaxosKV.Cluster, ") + ":keys_done")
-		all[other].reads(":keys_done\n")
-		require.NotContains(t, all[other].printed(), "**")
+		all[other].runsElixir(g.takeAll(":tally", "Client.put(:color, :red)", "quorum?", "{PaxosKV.Cluster, "))
 		require.Contains(t, all[other].printed(), "put: ok after ")
 
 		// The same project with libcluster, of which the tests have a stand-in.
@@ -96,4 +104,12 @@ func TestElixirGuideStepsWork(t *testing.T) {
 		}
 		g.end()
 	})
+}
+
+// runsElixir enters expressions into iex, and checks that none of them fails.
+func (s *terminal) runsElixir(lines string) {
+	s.t.Helper()
+	s.enter(lines + "{:examples,:done}")
+	s.reads("{:examples, :done}\n")
+	require.NotContains(s.t, s.printed(), "**")
 }

@@ -33,10 +33,14 @@ func TestErlangGuideStepsWork(t *testing.T) {
 
 		o.Write(t, dir+"/account.erl", g.take("-module(account)"))
 
-		start, supervise := g.take("erl -name one"), g.take("tick:start_link()")+g.take("paxos_kv_entity:start_link")
+		start, startClient := g.take("erl -name one"), g.take("{ok, _} = application:ensure_all_started")
+		supervise := g.take("tick:start_link()") + g.take("paxos_kv_entity:start_link")
 		all := make(map[string]*terminal)
 		for _, name := range []string{"one", "two"} {
 			all[name] = run("exec " + strings.Replace(strings.TrimSpace(start), "one@127.0.0.1", name+"@127.0.0.1 -setcookie "+network.Cookie, 1))
+			if name == "one" {
+				all[name].runsErlang(startClient + g.takeAll(":get(", "watch_prefix", "ttl_ms", "printer", "if_held"))
+			}
 			all[name].enter(supervise)
 		}
 		one, other := ticks(t, all)
@@ -51,9 +55,7 @@ func TestErlangGuideStepsWork(t *testing.T) {
 		all[other].enter(g.take("fire_alarm"))
 		all[other].reads("#{state => 5}")
 
-		all[other].enter(g.take("{ok, red} = ") + "{keys, done}.\n")
-		all[other].reads("{keys,done}")
-		require.NotContains(t, all[other].printed(), "exception")
+		all[other].runsErlang(g.takeAll("my_events", "{ok, red} = ", "has_quorum"))
 
 		project, config := g.take("git_subdir"), g.take("[{paxos_kv, [{nodes")
 		if o.Release == "25" { // the other has neither git nor rebar3
@@ -61,6 +63,15 @@ func TestErlangGuideStepsWork(t *testing.T) {
 		}
 		g.end()
 	})
+}
+
+// runsErlang enters expressions into an Erlang shell, and checks that none of them fails.
+func (s *terminal) runsErlang(lines string) {
+	s.t.Helper()
+	s.enter(lines + "{examples, done}.")
+	s.reads("{examples,done}")
+	require.NotContains(s.t, s.printed(), "exception")
+	require.NotRegexp(s.t, `\* \d+:`, s.printed(), "a syntax error or an unbound variable")
 }
 
 // dependErlang builds a rebar3 project that depends on the client in a repository, and

@@ -46,6 +46,16 @@ func (g *guide) take(text string) string {
 	return ""
 }
 
+// takeAll returns the concatenation of one example for each text.
+func (g *guide) takeAll(texts ...string) string {
+	g.t.Helper()
+	var all strings.Builder
+	for _, text := range texts {
+		all.WriteString(g.take(text))
+	}
+	return all.String()
+}
+
 // end checks that all examples have been used.
 func (g *guide) end() {
 	g.t.Helper()

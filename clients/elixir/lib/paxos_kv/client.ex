@@ -2,8 +2,23 @@ defmodule PaxosKV.Client do
   @moduledoc """
   Elixir client for PaxosKV, a leaderless, linearizable key-value store for cluster coordination.
 
-  The first put of a key wins on all nodes. A key is permanent unless it is mutable, or tied to a
-  process, a node, another key or a deadline. Those keys can change: see `update/3` and `swap/4`.
+  Use strings as keys and values. They are the text keys that Go, HTTP and the command line share.
+
+      iex> {:ok, "8", _rev} = PaxosKV.Client.set("config/workers", "8")
+      iex> {:ok, "eu", _rev} = PaxosKV.Client.set("config/region", "eu")
+      iex> PaxosKV.Client.get("config/workers")
+      {:ok, "8"}
+      iex> PaxosKV.Client.keys(prefix: "config/", sorted: true)
+      {:ok, ["config/region", "config/workers"]}
+      iex> PaxosKV.Client.delete_key("config/region")
+      :ok
+
+  `watch_prefix/2` follows the changes of keys, `update/3` and `commit/2` change keys atomically,
+  and `lock/2` acquires a lock. For processes, see `PaxosKV.Client.Singleton`,
+  `PaxosKV.Client.Entity` and `PaxosKV.Client.Names`.
+
+  `put/3` is the write-once primitive: the first value wins on all nodes. The key is permanent
+  unless it is mutable, or tied to a process, a node, another key or a deadline.
 
       iex> PaxosKV.Client.put(:color, :red)
       {:ok, :red}
@@ -12,7 +27,7 @@ defmodule PaxosKV.Client do
       iex> PaxosKV.Client.get(:color)
       {:ok, :red}
 
-  Keys and values can be any term. Keys are compared with `===`.
+  In every function, keys and values can be any term. Keys are compared with `===`.
 
   ## Connecting to the cluster
 
@@ -42,7 +57,8 @@ defmodule PaxosKV.Client do
     * `:not_found` - the key has no value, or is not tied to a process or node
     * `:invalid_value` - the process, node or key of a tie does not exist any more
     * `:indeterminate` - the change may have taken effect, or may still. Only some calls may be
-      repeated: see `docs/guarantees.md#after-an-indeterminate-change`.
+      repeated, and `set/3`, `delete_key/2`, `delete_prefix/2`, `update/3` and `commit/2` could take
+      effect twice: see `docs/guarantees.md#after-an-indeterminate-change`.
     * `:timeout` - the call timed out; nothing was stored
     * `:too_large` - the key, the value or its ties exceed a limit of the store
     * `:unknown_bucket` - the store has no such bucket
@@ -51,7 +67,7 @@ defmodule PaxosKV.Client do
     * `{:changed, value, rev}` - the key has another entry than `swap/4` or `delete/3` expected
     * `{:erased | :changed | :not_found, key}` - a condition of `commit/2` is false
     * `:erased` - the tenure is over, so `renew/4` or `set_lock/3` changed nothing
-    * `:locked` - another process holds the key, and `try_lock/2` does not wait
+    * `:locked` - the key has another holder, so `try_lock/2` or `set/3` changed nothing
     * `:never_free` - waiting for the lock cannot succeed; see `lock/2`
     * `:no_connection` - the store cannot connect to the given node
     * `:not_started` - the `:paxos_kv` application is not running
@@ -59,7 +75,7 @@ defmodule PaxosKV.Client do
 
   ## Options
 
-  All functions accept:
+  All functions with options accept:
 
     * `:timeout` - milliseconds or `:infinity` (default 5000)
     * `:at` - sends the request to this node only
@@ -68,10 +84,11 @@ defmodule PaxosKV.Client do
 
     * `:bucket` - the bucket of the key (default `PaxosKV`)
     * `:no_quorum` - the behaviour without a quorum: `:retry` until the timeout (default),
-      `:return` the error immediately, or `:fail`, which exits
+      `:return` the error immediately, or `:fail`, which exits. Watches, locks and `once/3` do not
+      accept it.
 
-  `put/3` and `swap/4` accept `mutable: true`, which lets a key without ties change, and ties.
-  The key is erased as soon as one of them fails:
+  `set/3`, `put/3` and `swap/4` accept `mutable: true`, which lets a key without ties change, and
+  ties. The key is erased as soon as one of them fails:
 
     * `:pid` - the process exits; this option and the next two may be repeated
     * `:node` - the node stops or disconnects
@@ -98,11 +115,16 @@ defmodule PaxosKV.Client do
     * `:created` - if `true`, the result is `{:ok, value, rev, created}`, where `created` is true
       if this put created the entry
 
+  `set/3`, `delete_key/2`, `delete_prefix/2`, `update/3`, `commit/2`, `swap/4`, `delete/3`,
+  `renew/4` and `resize_cluster/2` accept:
+
+    * `:why` - if `true`, the store's errors are `{:error, {reason, text}}`
+
   `keys/1` and `stream_keys/1` accept:
 
     * `:entries` - if `true`, each key is returned as `{key, value, rev, ties}`
-    * `:prefix` - returns only keys with this prefix: `{:worker}` matches `{:worker, 7}`, and
-      `"a"` matches `"abc"`
+    * `:prefix` - returns only keys with this prefix: `"a"` matches `"abc"`, and `{:worker}` matches
+      `{:worker, 7}`
     * `:sorted` - if `true`, keys are returned in key order
     * `:start_after` - returns, in key order, the keys that follow this one
     * `:limit` - the maximum number of keys in a sorted list, or in each page of a stream
@@ -270,7 +292,7 @@ defmodule PaxosKV.Client do
 
   @doc """
   Stores `value` under `key`, whatever value the key has. A new key is mutable, unless the options
-  tie it. With strings, these are the keys of the text interface of HTTP.
+  tie it. The result has the new rev.
 
       iex> {:ok, "4", _rev} = PaxosKV.Client.set("pool/size", "4")
       iex> {:ok, "8", _rev} = PaxosKV.Client.set("pool/size", "8")
@@ -278,7 +300,7 @@ defmodule PaxosKV.Client do
       {:ok, 1, 0}
 
   The error is `:locked` if the entry has a tie that the options do not repeat, and `:refused` if
-  the key is permanent.
+  the key is permanent. An attempt without a reply is not repeated.
   """
   @spec set(key, value, options) :: :paxos_kv.changed()
   def set(key, value, options \\ []), do: :paxos_kv.set(key, value, to_erlang(options))
@@ -326,8 +348,8 @@ defmodule PaxosKV.Client do
   Conditions refer to the state before the writes. A transaction has at most 128 steps and 2 MiB,
   and writes each key at most once. The steps are:
 
-    * `{:if_held, key, token}` - requires the tenure with this fencing token: the first element of
-      its first rev, such as the rev of a lock. Otherwise the error is `{:erased, key}`.
+    * `{:if_held, key, fencing_token}` - requires the tenure with this fencing token: the first
+      element of its first rev, such as the rev of a lock. Otherwise the error is `{:erased, key}`.
     * `{:if_rev, key, rev}` - requires that entry, or fails with `{:changed, key}` or
       `{:not_found, key}`
     * `{:if_absent, key}` - requires that the key has no value, or fails with `{:changed, key}`
@@ -434,16 +456,15 @@ defmodule PaxosKV.Client do
   def node(key, options \\ []), do: :paxos_kv.node(key, to_erlang(options))
 
   @doc """
-  Returns the live keys of a bucket, or their entries with the option `:entries`. To follow
-  changes, use `watch_prefix/2` or `watch_all/1`.
+  Returns the live keys of a bucket, or their entries with the option `:entries`. The order is
+  unspecified without `:sorted`. To follow changes, use `watch_prefix/2` or `watch_all/1`.
 
-      iex> PaxosKV.Client.put("a key", 1)
-      {:ok, 1}
-      iex> "a key" in PaxosKV.Client.keys!()
-      true
-      iex> {:ok, entries} = PaxosKV.Client.keys(entries: true)
-      iex> for {"a key", value, _rev, ties} <- entries, do: {value, ties}
-      [{1, []}]
+      iex> for key <- ["sizes/s", "sizes/m"], do: PaxosKV.Client.set(key, "in stock")
+      iex> PaxosKV.Client.keys!(prefix: "sizes/", sorted: true)
+      ["sizes/m", "sizes/s"]
+      iex> {:ok, entries} = PaxosKV.Client.keys(prefix: "sizes/", sorted: true, entries: true)
+      iex> for {key, value, _rev, _ties} <- entries, do: {key, value}
+      [{"sizes/m", "in stock"}, {"sizes/s", "in stock"}]
   """
   @spec keys(options) :: {:ok, [key | {key, value, rev, keyword}]} | {:error, reason}
   def keys(options \\ []), do: :paxos_kv.keys(options)
@@ -642,8 +663,7 @@ defmodule PaxosKV.Client do
   It sends one message, `{:paxos_kv, watch, {:lost, key, rev, reason}}`, as soon as the tenure of
   this rev cannot be confirmed as live. The reasons are:
 
-    * `{:erased | :changed | :not_found, key}` - a condition of `commit/2` is false
-    * `:erased` - the entry was erased
+    * `:erased` - the entry was erased, or its deadline has passed
     * `:no_quorum` - a majority of the members has lost its connection to the node of the tie, and
       may erase the key at any moment
     * `:no_node` - no node of the store replies

@@ -1,17 +1,30 @@
 %% @doc Erlang client for PaxosKV, a leaderless, linearizable key-value store for cluster
 %% coordination.
 %%
-%% The first put of a key wins. A key can be tied to a process, a node, another key or a deadline,
-%% and is then erased when the process exits, the node disconnects, the other key is erased or the
-%% deadline passes. A tied or mutable key can also be swapped and deleted; any other key is
-%% permanent.
+%% Use binaries as keys and values. They are the text keys that Go, HTTP and the command line share.
+%% ```
+%% {ok, <<"8">>, _Rev} = paxos_kv:set(<<"config/workers">>, <<"8">>),
+%% {ok, <<"8">>} = paxos_kv:get(<<"config/workers">>),
+%% {ok, Entries} = paxos_kv:keys([{prefix, <<"config/">>}, sorted, entries]),
+%% ok = paxos_kv:delete_key(<<"config/workers">>),
+%% {ok, Watch} = paxos_kv:watch_prefix(<<"config/">>).
+%% '''
+%% update/2 and commit/1 change keys atomically, and lock/1 acquires a lock. For processes, see
+%% paxos_kv_singleton, paxos_kv_entity and paxos_kv_names.
+%%
+%% A key can be tied to a process, a node, another key or a deadline, and is then erased when the
+%% process exits, the node disconnects, the other key is erased or the deadline passes.
+%%
+%% put/2 is the write-once primitive: the first value wins, and the key is permanent unless it is
+%% tied or mutable. In every function, a key or a value can be any term.
 %%
 %% Requests return `{ok, Value}' or `{error, Reason}' within their timeout (default 5 seconds). They
 %% do not exit when a node is down or there is no quorum, except with the option
 %% `{no_quorum, fail}'.
 %%
 %% After `{error, indeterminate}' a change may have taken effect, or may still. Only some calls may
-%% then be repeated: see docs/guarantees.md#after-an-indeterminate-change.
+%% then be repeated, and set, delete_key, delete_prefix, update and commit could take effect twice:
+%% see docs/guarantees.md#after-an-indeterminate-change.
 -module(paxos_kv).
 
 -compile({no_auto_import, [get/1, put/2, node/1, nodes/0, nodes/1]}).
@@ -132,13 +145,13 @@
 -type value() :: term().
 
 -type option() ::
-    %% The ties of a put or swap. Each may be repeated.
+    %% The ties of a set, put or swap. Each may be repeated.
     {pid, pid()} | {node, node()} | {key, key()} |
     %% A deadline that counts from the time of a quorum, whatever this node's clock shows.
     {ttl_ms, Ms :: pos_integer()} |
     %% A deadline on the clocks of a quorum.
     {until, SystemTimeMs :: integer()} |
-    %% Lets a key without ties be swapped and deleted.
+    %% Lets a key without ties be changed and deleted.
     mutable | {mutable, boolean()} |
     %% The default is 'PaxosKV', which is also the bucket PaxosKV of Elixir.
     {bucket, atom() | string() | binary()} |
@@ -472,8 +485,9 @@ node(Key, Options, Timeout) ->
 keys() ->
     keys([]).
 
-%% @doc Returns the live keys of a bucket, or their entries with the option entries. To follow
-%% changes, use watch_prefix/2 or watch_all/1.
+%% @doc Returns the live keys of a bucket, or their entries with the option entries. The option
+%% prefix selects keys, and sorted lists them in key order; the order is otherwise unspecified. To
+%% follow changes, use watch_prefix/2 or watch_all/1.
 -spec keys(options()) -> {ok, [key() | {key(), value(), rev(), ties()}]} | {error, reason()}.
 keys(Options) ->
     request(records, {keys, []}, Options).
@@ -663,7 +677,9 @@ watch_prefix(Prefix, Options) ->
 watch_all() ->
     watch_all([]).
 
-%% @doc Watches all keys of a bucket.
+%% @doc Watches all keys of a bucket, as watch/2 does one. The events missed, behind and current
+%% have no key here. After missed, discard all keys: the live entries are sent again, followed by
+%% current. `{missed, Key}' can also occur, followed by the state of that key.
 -spec watch_all(options()) -> {ok, watch()} | {error, reason()}.
 watch_all(Options) ->
     paxos_kv_watcher:start(watch, {watch}, Options).

@@ -52,7 +52,7 @@
 -export_type([child/0]).
 
 %% The child spec, or a function that builds it from the fencing token. `{Module, Function, Args}'
-%% gets the token as its last argument.
+%% gets the fencing token as its last argument.
 -type child() ::
     supervisor:child_spec() |
     fun((paxos_kv:rev()) -> supervisor:child_spec()) |
