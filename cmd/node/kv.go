@@ -17,8 +17,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-const kvHelp = `Uses text keys, whose values are plain bytes. Nothing is parsed. They are the keys of /v1/kv in HTTP, of strings in
-Elixir, and of Store.Text in Go.
+const kvHelp = `Reads and writes text keys, whose values are plain bytes. Nothing is parsed. They are the keys of /v1/kv in HTTP, of
+strings in Elixir, and of Store.Text in Go. For keys and values that are Erlang terms, see "./node put --help".
 
   ./node kv set app/config '{"workers": 4}'
   ./node kv get app/config

@@ -83,6 +83,7 @@ func TestHelpPresentsTextKeysBeforeTerms(t *testing.T) {
 	for _, root := range []interface{ UsageString() string }{rootCommand(), newSession().shellCommands()} {
 		require.Regexp(t, `(?s)\n  kv .*Erlang terms.*\n  get .*\n  put .*\n  swap `, root.UsageString())
 	}
+	require.Regexp(t, `(?s)kv set .*kv get `, rootCommand().Long)
 	s := newSession()
 	s.reply = nil
 	var help bytes.Buffer

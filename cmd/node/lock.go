@@ -32,7 +32,7 @@ selects. A warning is printed if a key with the same text has a holder when COMM
 
 COMMAND runs without a shell. It inherits the terminal, the open files and the environment, plus
 PAXOSKV_LOCK_TOKEN, a fencing token that is higher than those of all earlier holders. Pass it to the resource that the
-lock protects, which should reject lower tokens. A suspended COMMAND keeps the lock. On Linux the lock also covers
+lock protects, which should reject lower ones. A suspended COMMAND keeps the lock. On Linux the lock also covers
 descendants in other process groups, unless they start a new session. On Windows it covers only COMMAND itself,
 which is killed at once if the lock is lost.
 

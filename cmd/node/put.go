@@ -23,6 +23,7 @@ const putHelp = `
 Stores VALUE under KEY unless KEY already has a value, and prints the value that KEY then has. Both are
 Erlang terms. The key is permanent unless it is mutable, or tied to a process, a node, another key or a deadline.
 If VALUE is -, it is read from standard input. With --text, VALUE is arbitrary text or file content instead of a term.
+For an ordinary text key whose value can be replaced, use "./node kv set".
 
   ./node put leader '{node,1}'
   ./node put config - --text < config.json

@@ -36,15 +36,22 @@ var (
 	errStopTimeout = errors.New("the node did not stop in time")
 )
 
-const nodeHelp = `Starts a PaxosKV node and opens a shell on it. The shell is interactive at a terminal, and reads a script from a
-pipe. The argument names the node:
+const nodeHelp = `Runs the nodes of a PaxosKV cluster, and is their client. To try it, start three nodes, and write and read a key in
+their shell or in another terminal:
+
+  ./node local
+  ./node kv set app/mode fast
+  ./node kv get app/mode
+
+Without a command, it starts one node and opens a shell on it. The shell is interactive at a terminal, and reads a
+script from a pipe. The argument names the node:
 
   NUMBER     nodeNUMBER@HOST; it connects to the NUMBER nodes before it and after it
   _          the same, with the lowest free number, starting at 1
   NAME@HOST  this name; it connects to the nodes in --join
 
 The exit status is 0 on success, 1 if the node failed or could not start, 2 for a usage error, and 3 if a command of
-a script failed and --stop-on-error is given.
+a script failed and --stop-on-error is given. The help of each command has its own statuses.
 
 Each flag can also be set in the environment, for example --data-dir as PAXOSKV_DATA_DIR. Values may have the quotes
 and spaces that environment files leave. Without a shell and a terminal, a node ignores SIGHUP.`

@@ -10,9 +10,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/access"
 )
 
-const tokenHelp = `Creates a token for HTTP clients. It prints the token on standard error, and its line for --http-access-file on standard
-output. The line has only a hash, so the token cannot be shown again. Each RIGHT is read:BUCKET/PREFIX* or
-write:BUCKET/PREFIX*. BUCKET may be *, and write includes read:
+const tokenHelp = `Creates an access token for HTTP clients. It prints the access token on standard error, and its line for
+--http-access-file on standard output. The line has only a hash, so the access token cannot be shown again. Each RIGHT is
+read:BUCKET/PREFIX* or write:BUCKET/PREFIX*. BUCKET may be *, and write includes read:
 
   ./node token shop 'write:PaxosKV/shop/*' 'read:PaxosKV/shared/*' >> access.txt
 
@@ -20,7 +20,7 @@ write:BUCKET/PREFIX*. BUCKET may be *, and write includes read:
 
 func tokenCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "token NAME RIGHT...", Short: "create an HTTP token, and its line for the access file", Long: tokenHelp, GroupID: groupNodes,
+		Use: "token NAME RIGHT...", Short: "create an access token for HTTP, and its line for the access file", Long: tokenHelp, GroupID: groupNodes,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return fmt.Errorf("%w: NAME is missing; expected a name and its rights", config.ErrUsage)

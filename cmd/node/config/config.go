@@ -73,9 +73,9 @@ type TLS struct {
 type Web struct {
 	Addr  string // The listen address; empty for no server.
 	Token string
-	// WriteToken enables writes and watches.
+	// WriteToken enables writes and /v1/watch.
 	WriteToken string
-	// AccessFile lists further tokens and their rights.
+	// AccessFile lists further access tokens and their rights.
 	AccessFile string
 	// Cert and Key are the PEM files of the server's own certificate; both are empty for none.
 	Cert, Key string

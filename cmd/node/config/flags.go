@@ -47,9 +47,9 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 		func(s string) error { return errors.Join(path(&c.DataDir)(s), errorIf(c.DataDir == "", "it is empty")) })
 	f.Func("log-level", "log `LEVEL`: debug, info, warn or error (default info; with local, warn)", c.setLevel)
 	f.Func("http", "serve the status page, metrics and HTTP API at `HOST:PORT` (with local, on consecutive ports); see docs/monitoring.md", c.setHTTP)
-	f.StringVar(&c.Web.Token, "http-token", "", "`SECRET` token for HTTP reads; remote clients need it or a client certificate")
-	f.StringVar(&c.Web.WriteToken, "http-write-token", "", "allow HTTP writes and watches with this `SECRET` as a bearer token; see docs/http.md (default off)")
-	f.Func("http-access-file", "accept the HTTP tokens in `FILE`, which is reloaded, with their rights; see docs/security.md", func(s string) error {
+	f.StringVar(&c.Web.Token, "http-token", "", "`SECRET` access token for HTTP reads; remote clients need it or a client certificate")
+	f.StringVar(&c.Web.WriteToken, "http-write-token", "", "allow HTTP writes and /v1/watch with this `SECRET` as the access token; see docs/http.md (default off)")
+	f.Func("http-access-file", "accept the access tokens in `FILE`, which is reloaded, with their rights; see docs/security.md", func(s string) error {
 		return errors.Join(path(&c.Web.AccessFile)(s), errorIf(c.Web.AccessFile == "", "it is empty"))
 	})
 	f.Func("http-tls-cert", "serve HTTPS with the certificate in `FILE`, which is reloaded; see docs/security.md", path(&c.Web.Cert))

@@ -181,7 +181,7 @@ func (a *Archive) parse(r *Record, l *Line) error {
 		r.ties[i].rev, a.MaxToken = rev, max(a.MaxToken, rev.Token)
 	}
 	if a.MaxToken > driver.MaxTokenFloor {
-		return fmt.Errorf("its token is %d, and the limit is %d", a.MaxToken, int64(driver.MaxTokenFloor))
+		return fmt.Errorf("its fencing token is %d, and the limit is %d", a.MaxToken, int64(driver.MaxTokenFloor))
 	}
 	if name, number := Version(key); number > 0 && r.Permanent() {
 		config, _ := term.Key(name) // it is part of a valid key
