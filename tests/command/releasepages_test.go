@@ -1,0 +1,67 @@
+package command
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/markdown"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/ports"
+	"github.com/paxoskv/paxoskv/tests/support/repo"
+)
+
+// writeArchivePages runs the step of .ci/release that adds the pages to an archive in dir.
+func writeArchivePages(dir string) (string, error) {
+	out, err := exec.Command(repo.Path(".ci/release-pages"), dir, "0123abc").CombinedOutput()
+	return string(out), err
+}
+
+func TestArchivePagesLinkToRepositoryAtCommit(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	out, err := writeArchivePages(dir)
+	require.NoError(t, err, out)
+	for _, page := range []string{"README.md", "CHANGELOG.md"} {
+		text, err := os.ReadFile(filepath.Join(dir, page))
+		require.NoError(t, err)
+		require.Contains(t, string(text), "](https://github.com/paxoskv/paxoskv/blob/0123abc/docs/")
+		require.NotContains(t, string(text), "0123abc/https:")
+	}
+}
+
+func TestDanglingLinkInArchiveFailsRelease(t *testing.T) {
+	t.Parallel()
+	for _, link := range []string{"[a](gone.md#b)", "![a](gone.md 'b')", "[a]: gone.md", `<img src="gone.md">`} {
+		dir := t.TempDir()
+		require.NoError(t, os.Mkdir(filepath.Join(dir, "deploy"), 0o755))
+		page := link + "\n[a](../README.md#b) [a](#b) [a](https://example.com)\n"
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "deploy", "notes.md"), []byte(page), 0o644))
+		out, err := writeArchivePages(dir)
+		require.Error(t, err, link)
+		require.Equal(t, filepath.Join(dir, "deploy", "notes.md")+" links to gone.md, which does not exist\n", out)
+	}
+}
+
+// The first command of the README starts the shell in which the second block is typed.
+func TestCommandsOfArchiveReadmeWork(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	dir := t.TempDir()
+	out, err := writeArchivePages(dir)
+	require.NoError(t, err, out)
+	require.NoError(t, os.Symlink(cluster.Program(t), filepath.Join(dir, "node")))
+	readme := markdown.Read(t, filepath.Join(dir, "README.md"))
+	cmd := exec.Command("sh", "-ec", readme.Block("sh"))
+	cmd.Env = append(parts.Environ(), "HOME="+dir, fmt.Sprint("ERL_EPMD_PORT=", ports.One(t)), "PAXOSKV_STOP_ON_ERROR=true")
+	cmd.Dir, cmd.Stdin = dir, strings.NewReader(readme.Block("text"))
+	replies, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", replies)
+	require.Contains(t, string(replies), `{ok,<<"fast">>}`)
+}
