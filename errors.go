@@ -12,7 +12,7 @@ var (
 	ErrNotFound = status.ErrNotFound
 	// ErrNoQuorum: too few members are connected. Nothing was proposed. Retry later.
 	ErrNoQuorum = status.ErrNoQuorum
-	// ErrIndeterminate: a Put, Release, Empty or other change may have taken effect, or may still.
+	// ErrIndeterminate: a Set, Put, Commit or other change may have taken effect, or may still.
 	// It wraps the cause, which can be ErrNoQuorum or the error of the context, so test for it
 	// first.
 	//
@@ -35,7 +35,8 @@ var (
 	ErrTooLarge = status.ErrTooLarge
 	// ErrBusy: this node has too many requests in flight. Nothing was proposed. Retry later.
 	ErrBusy = status.ErrBusy
-	// ErrChanged: Swap or Delete found that the key has another entry than the expected one. Nothing was changed.
+	// ErrChanged: Swap, Delete or the condition of a transaction found that the key has another entry
+	// than the expected one. Nothing was changed.
 	ErrChanged = status.ErrChanged
 	// ErrErased: the tenure is over, because the entry was erased or replaced. It is the cause of a
 	// canceled While, and the error of Renew and Lock.Set.

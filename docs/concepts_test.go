@@ -17,21 +17,21 @@ import (
 
 // After each call in the table of docs/concepts.md, the key has the state that the row shows.
 func TestLifeOfOneKey(t *testing.T) {
-	ctx, kv := t.Context(), paxoskvtest.Start(t, 1).Store(0)
+	ctx, kv := t.Context(), paxoskvtest.Start(t, 1).Store(0).Text()
 	session, err := kv.NewSession(ctx)
 	require.NoError(t, err)
 	var e paxoskv.Entry
 	calls := []func(){
-		func() { _, err = kv.Put(ctx, "k", "a", paxoskv.TiedToPID(session.PID())) },
-		func() { _, err = kv.Put(ctx, "k", "b") },
-		func() { _, err = kv.Swap(ctx, e, "b") },
-		func() { session.Close() },
-		func() { _, err = kv.Put(ctx, "k", "c", paxoskv.Mutable()) },
-		func() { _, err = kv.Swap(ctx, e, "d") },
-		func() { _, err = kv.Swap(ctx, e, "e", paxoskv.TTL(time.Minute)) },
+		func() { _, err = kv.Set(ctx, "k", "a") },
+		func() { _, err = kv.Set(ctx, "k", "b") },
+		func() { _, err = kv.Swap(ctx, e, "c") },
+		func() { _, err = kv.Swap(ctx, e, "d", paxoskv.TTL(time.Minute)) },
 		func() { _, err = kv.RenewFor(ctx, e, time.Hour) },
-		func() { err = kv.Delete(ctx, e) },
+		func() { err = kv.DeleteKey(ctx, "k") },
+		func() { _, err = kv.Set(ctx, "k", "e", paxoskv.TiedToPID(session.PID())) },
+		func() { session.Close() },
 		func() { _, err = kv.Put(ctx, "k", "f") },
+		func() { _, err = kv.Put(ctx, "k", "g") },
 	}
 	source, err := os.ReadFile("concepts_test.go")
 	require.NoError(t, err)

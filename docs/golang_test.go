@@ -54,14 +54,15 @@ type scheduler struct{ gen.Server }
 
 var (
 	ctx  context.Context
-	kv   *paxoskv.Store
+	kv, store *paxoskv.Store
+	name string
 	self etf.Pid
 	n    node.Node
 	err  error
 
 	others  []string
 	migrate func(context.Context) error
-	lead    func(context.Context, uint64) error
+	lead, work func(context.Context, uint64) error
 )
 
 `
@@ -73,7 +74,7 @@ var declares = regexp.MustCompile(`(?m)^(func|type) `)
 func TestGoExamplesCompile(t *testing.T) {
 	imports := repo.Exports(t, ".", "./app", "./discover", "./dist", "./entity", "./entity/entitytest", "./paxoskvtest", "./sup", "os/signal")
 	all := blocks(t, "go")
-	for _, task := range tasks(t) {
+	for _, task := range append(textTasks(t), termTasks(t)...) {
 		all = append(all, block{"docs/recipes.md", strings.Join(markdown.Code(task["Go"]), "\n")})
 	}
 	for _, b := range all {

@@ -1,28 +1,33 @@
 package docs_test
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/markdown"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
 
-// Two candidates run the script of docs/http.md against different nodes. The first renews its deadline, is notified of a
-// delete, and is replaced after a crash.
+// Two candidates run the script of docs/http.md against different nodes. The first leads, notices a delete of its
+// lock, and is replaced after a crash.
 func TestCurlRecipeElectsLeader(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
@@ -36,10 +41,10 @@ func TestCurlRecipeElectsLeader(t *testing.T) {
 		stores = append(stores, fmt.Sprintf("http://127.0.0.1:%d", port))
 		c.StartShell(i+1, "--http", stores[i][len("http://"):], "--http-write-token", "s3cret")
 	}
-	send := func(method, query string) (int, string) {
-		r, err := http.NewRequest(method, stores[2]+"/v1/key?key=leader"+query, nil)
+	send := func(method string) (int, string) {
+		r, err := http.NewRequest(method, stores[2]+"/v1/kv/leader", nil)
 		require.NoError(t, err)
-		r.Header = http.Header{"Authorization": {"Bearer s3cret"}, "If-Match": {"*"}}
+		r.Header = http.Header{"Authorization": {"Bearer s3cret"}}
 		got, err := http.DefaultClient.Do(r)
 		require.NoError(t, err)
 		defer got.Body.Close()
@@ -71,13 +76,8 @@ func TestCurlRecipeElectsLeader(t *testing.T) {
 
 	crash := campaign("first", stores[0])
 	awaitLog(`first leads`)
-	expect.Eventually(t, "a renewal", func() (bool, any) {
-		_, body := send(http.MethodGet, "")
-		revs := regexp.MustCompile(`"text":"first","rev":"(.+?)","since":"(.+?)"`).FindStringSubmatch(body)
-		return revs != nil && revs[1] != revs[2], body
-	})
 	expect.Eventually(t, "a delete", func() (bool, any) {
-		code, body := send(http.MethodDelete, "")
+		code, body := send(http.MethodDelete)
 		return code == http.StatusNoContent, body
 	})
 	awaitLog(`first has stopped leading\nfirst leads`)
@@ -91,7 +91,35 @@ func TestCurlRecipeElectsLeader(t *testing.T) {
 	}
 	require.Less(t, tokens[0], tokens[1])
 	expect.Eventually(t, "the leader's name", func() (bool, any) {
-		_, name := send(http.MethodGet, "&raw")
+		_, name := send(http.MethodGet)
 		return name == "second", name
 	})
+}
+
+// The HTTP requests of the recipes work in their order, and do what the commands beside them do.
+func TestTasksWorkOverHTTP(t *testing.T) {
+	kv := paxoskvtest.Start(t, 1).Store(0)
+	server := httptest.NewServer(kv.WritableHandler("s3cret"))
+	defer server.Close()
+	for _, task := range textTasks(t) {
+		method, path, _ := strings.Cut(markdown.Code(task["HTTP"])[0], " ")
+		var body io.Reader
+		if method == http.MethodPut {
+			body = strings.NewReader(strings.Fields(strings.Trim(task["Command"], "`"))[4])
+		}
+		r, err := http.NewRequest(method, server.URL+path, body)
+		require.NoError(t, err)
+		r.Header.Set("Authorization", "Bearer s3cret")
+		got, err := server.Client().Do(r)
+		require.NoError(t, err)
+		var text string
+		for lines := bufio.NewScanner(got.Body); !strings.Contains(text, "event: current") && lines.Scan(); {
+			text += lines.Text() + "\n"
+		}
+		require.NoError(t, got.Body.Close())
+		require.Less(t, got.StatusCode, 300, "%s: %s", task["Task"], text)
+		for _, shown := range markdown.Code(task["Output"]) {
+			require.Regexp(t, strings.ReplaceAll(shown, "...", "(?s:.*)"), text, task["Task"])
+		}
+	}
 }

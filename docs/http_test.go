@@ -19,11 +19,7 @@ type jsonObject = map[string]any
 // docs/http.md has the routes, parameters and error statuses of the OpenAPI description, and its samples have only fields
 // of that. Package web checks the description against the server.
 func TestHTTPPageMatchesOpenAPI(t *testing.T) {
-	text, err := os.ReadFile(root + "/internal/web/openapi.json")
-	require.NoError(t, err)
-	var api openAPI
-	require.NoError(t, json.Unmarshal(text, &api))
-	page := markdown.Read(t, "http.md")
+	api, page := readOpenAPI(t), markdown.Read(t, "http.md")
 
 	routes, statuses := map[string][]string{"GET /v1/openapi.json": nil}, make(map[string]bool)
 	for path := range api.at(api, "paths") {
@@ -55,9 +51,24 @@ func TestHTTPPageMatchesOpenAPI(t *testing.T) {
 		require.NoError(t, json.Unmarshal([]byte(samples[i]), &sample))
 		api.requireFields(t, api.at(api, "paths", path, "get", "responses", "200", "content", "application/json", "schema"), sample)
 	}
+	for _, row := range page.Table("First requests") {
+		var sample any
+		require.NoError(t, json.Unmarshal([]byte(markdown.Code(row["Response"])[0]), &sample))
+		method, path, _ := strings.Cut(markdown.Code(row["Request"])[0], " ")
+		responses := api.at(api, "paths", path, strings.ToLower(method), "responses")
+		success := slices.Min(slices.Collect(maps.Keys(responses)))
+		api.requireFields(t, api.at(responses, success, "content", "application/json", "schema"), sample)
+	}
 }
 
 type openAPI jsonObject
+
+func readOpenAPI(t *testing.T) (api openAPI) {
+	text, err := os.ReadFile(root + "/internal/web/openapi.json")
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(text, &api))
+	return api
+}
 
 // at returns the object at a path below from, following references, or nil.
 func (api openAPI) at(from jsonObject, path ...string) jsonObject {

@@ -54,6 +54,11 @@ type block struct {
 
 var fence = regexp.MustCompile("(?ms)^```([a-z]*)\n(.*?)^```$")
 
+var indentation = regexp.MustCompile(`(?m)^\t+`)
+
+// unindented returns code without the tabs at the start of its lines.
+func unindented(code string) string { return indentation.ReplaceAllString(code, "") }
+
 // blocks returns the code blocks in a language. It skips the clients' pages, whose examples package tests runs.
 func blocks(t *testing.T, language string) (all []block) {
 	for page, text := range pages(t) {
@@ -148,19 +153,6 @@ func anchors(text string) (names []string) {
 		names = append(names, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-"))
 	}
 	return names
-}
-
-// The Elixir examples of the README are excerpts of the client's guide, which package tests runs.
-func TestReadmeElixirExamplesComeFromTheGuide(t *testing.T) {
-	all := pages(t)
-	found := 0
-	for _, m := range fence.FindAllStringSubmatch(all["README.md"], -1) {
-		if m[1] == "elixir" {
-			require.Contains(t, all["clients/elixir/README.md"], m[2])
-			found++
-		}
-	}
-	require.Positive(t, found)
 }
 
 // make bench rewrites both pages, and no edit may make them disagree.

@@ -1,23 +1,72 @@
 package docs_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
-// The first example of the README is an excerpt of a program that package entity runs.
-func TestReadmeExamplesStartWithEntity(t *testing.T) {
-	program, err := os.ReadFile(filepath.Join(root, "entity", "example_test.go"))
-	require.NoError(t, err)
+func readmeKey(ctx context.Context, store *paxoskv.Store, check func(string, error)) error {
+	kv := store.Text()
+	if _, err := kv.Set(ctx, "app/mode", "fast"); err != nil {
+		return err
+	}
+	mode, err := paxoskv.As[string](kv.Get(ctx, "app/mode"))
+	check(mode, err)
+	return nil
+}
+
+func readmeLock(ctx context.Context, kv *paxoskv.Store, work func(context.Context, uint64) error) error {
+	lock, err := kv.Lock(ctx, "printer") // waits in a fair queue
+	if err != nil {
+		return err
+	}
+	defer lock.Unlock()
+	return work(lock.Context(), lock.Token)
+}
+
+// The README has one example each of a key, a lock and an entity, and all are excerpts of code that
+// tests run.
+func TestReadmeExamplesAreTested(t *testing.T) {
+	var examples []string
 	for _, m := range fence.FindAllStringSubmatch(pages(t)["README.md"], -1) {
-		if m[1] == "go" || m[1] == "elixir" {
-			require.Contains(t, m[2], "entity.Type[")
-			require.Contains(t, string(program), m[2])
-			return
+		if m[1] == "go" {
+			examples = append(examples, m[2])
 		}
 	}
-	t.Fatal("the README has no example")
+	require.Len(t, examples, 3)
+	for i, file := range []string{"docs/readme_test.go", "docs/readme_test.go", "entity/example_test.go"} {
+		source, err := os.ReadFile(filepath.Join(root, file))
+		require.NoError(t, err)
+		require.Contains(t, unindented(string(source)), unindented(examples[i]))
+	}
+
+	ctx, store := t.Context(), paxoskvtest.Start(t, 1).Store(0)
+	require.NoError(t, readmeKey(ctx, store, func(mode string, err error) {
+		require.NoError(t, err)
+		require.Equal(t, "fast", mode)
+	}))
+	require.NoError(t, readmeLock(ctx, store.Text(), func(held context.Context, token uint64) error {
+		return store.Text().Txn().IfHeld("printer", token).Commit(held)
+	}))
+}
+
+// The calls in other languages are those of the recipes, which tests run.
+func TestReadmeCallsComeFromRecipes(t *testing.T) {
+	recipes := make(map[string]markdown.Row)
+	for _, row := range textTasks(t) {
+		recipes[row["Task"]] = row
+	}
+	for _, row := range markdown.Read(t, filepath.Join(root, "README.md")).Table("A key") {
+		for column, call := range row {
+			require.Equal(t, recipes[row["Task"]][column], call)
+		}
+	}
 }

@@ -85,7 +85,7 @@ func (s uncertainStore) RenewFor(ctx context.Context, e paxoskv.Entry, ttl time.
 }
 
 func TestClaimRecipeRunsJobOnce(t *testing.T) {
-	kv, runs := paxoskvtest.Start(t, 1).Store(0), 0
+	kv, runs := paxoskvtest.Start(t, 1).Store(0).Text(), 0
 	job := func(context.Context) error {
 		runs++
 		return nil
@@ -99,7 +99,7 @@ func TestClaimRecipeRunsJobOnce(t *testing.T) {
 }
 
 func TestLeaseRecipeLeadsUntilLeaseIsLost(t *testing.T) {
-	ctx, kv := t.Context(), paxoskvtest.Start(t, 1).Store(0)
+	ctx, kv := t.Context(), paxoskvtest.Start(t, 1).Store(0).Text()
 	tokens, result := make(chan uint64, 2), make(chan error, 1)
 	lead := func(_ context.Context, token uint64) { tokens <- token }
 	go func() { result <- leaseRecipe(ctx, uncertainStore{Store: kv}, lead) }()

@@ -109,8 +109,8 @@ func (w *world) enter(t *testing.T, typed string) string {
 		return ""
 	}
 	shown := ""
-	if strings.HasPrefix(typed, "watch") {
-		shown = w.pty.Expect("\r\n"+current) + "\r\n" + current
+	if end := endOfEntries(typed); end != "" {
+		shown = w.pty.Expect("\r\n"+end) + "\r\n" + end
 		w.pty.Type("\x03")
 	}
 	_, answer, _ := strings.Cut(shown+w.pty.Expect(prompt), "\r\n") // after what was typed

@@ -12,31 +12,35 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// The steps of docs/start.md work from an empty directory: one of three programs leads, and another
-// takes over when the leader is killed.
+// The steps of docs/start.md work from an empty directory: three programs share keys, one of them
+// leads, and another takes over when the leader is killed.
 func TestGoTutorialElectsLeader(t *testing.T) {
 	top, err := filepath.Abs(root)
 	require.NoError(t, err)
 	steps := `git() { ln -s "$ROOT" "${2##*/}"; }` + "\n" // instead of a clone, what is being tested
+	var program string
 	for _, m := range fence.FindAllStringSubmatch(pages(t)["docs/start.md"], -1) {
-		if strings.HasPrefix(m[2], "go run .") {
-			break
+		switch {
+		case m[1] == "go" && program == "":
+			program = m[2]
+			steps += `echo "$PROGRAM" >main.go` + "\n"
+		case m[1] == "go":
+			program = strings.Replace(program, "\t<-ctx.Done()\n\treturn nil\n", m[2], 1)
+		case m[1] == "sh" && !strings.Contains(m[2], "go run "):
+			steps += m[2]
 		}
-		if m[1] == "go" {
-			m[2] = "cat >main.go <<'END'\n" + m[2] + "END\n"
-		}
-		steps += m[2]
 	}
 	// The module must be complete on its own. The workspace then lets the build reuse the compiled
 	// store: see .ci/nested.
 	steps += `go list -deps >/dev/null; go work init . "$ROOT"` + "\n"
 	hello := filepath.Join(t.TempDir(), "hello")
 	compile := exec.Command("bash", "-ec", steps+"go build -ldflags=-w -o "+hello)
-	compile.Dir, compile.Env = t.TempDir(), append(os.Environ(), "ROOT="+top)
+	compile.Dir, compile.Env = t.TempDir(), append(os.Environ(), "ROOT="+top, "PROGRAM="+program)
 	out, err := compile.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 
@@ -58,6 +62,12 @@ func TestGoTutorialElectsLeader(t *testing.T) {
 		start(all...)
 		all = append(all[1:], all[0])
 	}
+	for listed := make(map[string]bool); len(listed) < len(all); {
+		if key, _, isEntry := strings.Cut(expect.Receive(t, "the keys", lines), " = "); isEntry {
+			require.Contains(t, all, strings.TrimPrefix(key, "started/"))
+			listed[key] = true
+		}
+	}
 	first, token := nextLeader(t, lines, 0)
 	nodes[first].Kill()
 	second, token := nextLeader(t, lines, token)
@@ -73,7 +83,7 @@ func nextLeader(t *testing.T, lines <-chan string, last uint64) (name string, to
 	for patience := time.After(time.Minute); ; {
 		select {
 		case line := <-lines:
-			if n, _ := fmt.Sscanf(line, "%s leads, with token %d", &name, &token); n == 2 && token > last {
+			if n, _ := fmt.Sscanf(line, "%s leads, with fencing token %d", &name, &token); n == 2 && token > last {
 				return name, token
 			}
 		case <-patience:

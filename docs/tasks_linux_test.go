@@ -2,6 +2,7 @@ package docs_test
 
 import (
 	"bufio"
+	"cmp"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -16,19 +17,27 @@ import (
 // The commands of the basic operations print the documented output, in a script and in the shell.
 func TestTasksGiveSameResultsInShellAndScript(t *testing.T) {
 	script, shell := startWorld(t, cluster.Program(t)), startWorld(t, cluster.Program(t))
-	for _, task := range tasks(t) {
+	for _, task := range append(textTasks(t), termTasks(t)...) {
 		line, output := strings.Trim(task["Command"], "`"), strings.Join(markdown.Code(task["Output"]), "\n")
 		script.compare(t, line, output, script.script(t, line))
-		if typed := strings.TrimPrefix(line, "./node "); !strings.HasPrefix(typed, "lock ") { // the shell has no lock
-			shell.compare(t, typed, output, shell.enter(t, typed))
-		}
+		typed := strings.TrimPrefix(line, "./node ")
+		shell.compare(t, typed, cmp.Or(output, "ok"), shell.enter(t, typed))
 	}
 	script.enter(t, "exit")
 	shell.enter(t, "exit")
 }
 
-// current ends what a watch prints at first. After that only changes come.
-const current = "{current,"
+// endOfEntries returns the start of the line that follows the current entries, if a command is a
+// watch, and otherwise "".
+func endOfEntries(command string) string {
+	switch command = strings.TrimPrefix(command, "./node "); {
+	case strings.HasPrefix(command, "watch"):
+		return "{current,"
+	case strings.HasPrefix(command, "kv watch"):
+		return "current"
+	}
+	return ""
+}
 
 // script runs a command, and ends a watch with a signal.
 func (w *world) script(t *testing.T, line string) string {
@@ -39,7 +48,8 @@ func (w *world) script(t *testing.T, line string) string {
 	require.NoError(t, cmd.Start())
 	var printed []string
 	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if printed = append(printed, lines.Text()); strings.HasPrefix(lines.Text(), current) {
+		printed = append(printed, lines.Text())
+		if end := endOfEntries(line); end != "" && strings.HasPrefix(lines.Text(), end) {
 			require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
 		}
 	}

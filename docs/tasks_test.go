@@ -6,8 +6,14 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
-// tasks returns the table of basic operations in the recipes.
-func tasks(t *testing.T) []markdown.Row {
+// textTasks returns the table of basic operations in the recipes.
+func textTasks(t *testing.T) []markdown.Row {
 	t.Helper()
 	return markdown.Read(t, "recipes.md").Table("Basic operations")
+}
+
+// termTasks returns their table of operations on terms.
+func termTasks(t *testing.T) []markdown.Row {
+	t.Helper()
+	return markdown.Read(t, "recipes.md").Table("Write-once keys and terms")
 }

@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -98,18 +97,5 @@ func TestLeaderElectedAfterPartitionAndKill(t *testing.T) {
 
 	again.Kill()
 	for next(t, lines, "leads") == again { // output from before it was killed
-	}
-}
-
-// The functions in the README are those of this example.
-func TestReadmeCodeMatchesExample(t *testing.T) {
-	readme, err := os.ReadFile("../../README.md")
-	require.NoError(t, err)
-	code, err := os.ReadFile("main.go")
-	require.NoError(t, err)
-	blocks := regexp.MustCompile("(?s)```go\n(func .*?)```").FindAllStringSubmatch(string(readme), -1)
-	require.Len(t, blocks, 1)
-	for _, block := range blocks {
-		require.Contains(t, string(code), block[1])
 	}
 }

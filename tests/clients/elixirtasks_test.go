@@ -46,8 +46,10 @@ func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 	c.StartShell(4, "--http", at)
 
 	var examples []string
-	for _, task := range markdown.Read(t, recipesPage).Table("Basic operations") {
-		examples = append(examples, markdown.Code(task["Elixir"])...)
+	for _, table := range []string{"Basic operations", "Write-once keys and terms"} {
+		for _, task := range markdown.Read(t, recipesPage).Table(table) {
+			examples = append(examples, markdown.Code(task["Elixir"])...)
+		}
 	}
 	page, err := os.ReadFile(recipesPage)
 	require.NoError(t, err)
@@ -55,7 +57,7 @@ func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 		examples = append(examples, string(m[1]))
 	}
 	for _, code := range examples {
-		require.Regexp(t, `^{:ok, .*}$`, e.Eval("alias PaxosKV.Client; %s", code), code)
+		require.Regexp(t, `^(:ok|{:ok, .*})$`, e.Eval("alias PaxosKV.Client; %s", code), code)
 	}
 	for _, name := range []string{"PaxosKV.Client.Singleton, :leader", "PaxosKV.Client.Names, :tally"} {
 		expect.Eventually(t, name+" is found", func() (bool, any) {
@@ -64,8 +66,11 @@ func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 	}
 
 	web := cluster.NewSite(t, "http://"+at)
-	for _, key := range []string{"color", "job", "owner", "lease", "printer", "{paxos_kv_singleton,leader}", "{paxos_kv_names,tally}"} {
+	for _, key := range []string{"color", "job", "owner", "lease", "{paxos_kv_singleton,leader}", "{paxos_kv_names,tally}"} {
 		web.Says("/v1/key?key="+key, http.StatusOK, `"found":true`)
 	}
+	web.Says("/v1/kv/app/hosts", http.StatusOK, "10.0.0.7")
+	web.Says("/v1/kv/workers/7", http.StatusOK, "10.0.0.7:9000")
+	web.Says("/v1/kv/printer", http.StatusOK, "tasks@127.0.0.1")
 	web.Says("/v1/keys", http.StatusOK, `"key":"color"`)
 }

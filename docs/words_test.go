@@ -1,0 +1,113 @@
+package docs_test
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/markdown"
+)
+
+var (
+	// notProse matches code spans and the targets of links.
+	notProse = regexp.MustCompile("`[^`]+`|\\]\\([^)]*\\)")
+	// tokenUse matches the word token, and the word that states its kind.
+	tokenUse = regexp.MustCompile(`(?i)(?:(fencing|access|bearer|read|write)\s+)?\btokens?\b`)
+)
+
+// The store has fencing tokens and access tokens. Each section states which it means, before it
+// shortens the term. One that has both shortens neither.
+func TestTokensAreQualified(t *testing.T) {
+	checked := 0
+	for page, text := range pages(t) {
+		for _, section := range strings.Split(fence.ReplaceAllString(text, ""), "\n## ") {
+			var hasFencing, hasAccess, hasBare bool
+			title, _, _ := strings.Cut(section, "\n")
+			for _, m := range tokenUse.FindAllStringSubmatch(notProse.ReplaceAllString(section, "…"), -1) {
+				checked++
+				switch strings.ToLower(m[1]) {
+				case "":
+					hasBare = true
+				case "fencing":
+					hasFencing = true
+				default:
+					hasAccess = true
+				}
+				if hasBare && hasFencing == hasAccess {
+					t.Errorf("%s, %q: write fencing token or access token", page, title)
+					break
+				}
+			}
+		}
+	}
+	require.Positive(t, checked)
+}
+
+// qualifiedName matches a method, a field, or a declaration with its package.
+var qualifiedName = regexp.MustCompile(`^\w+\.[A-Za-z]\w*$`)
+
+// The functions and fields that the map of the code names exist.
+func TestNamedDeclarationsExist(t *testing.T) {
+	declared, checked := declarations(t), 0
+	for _, name := range markdown.Code(pages(t)["docs/design.md"]) {
+		isFile := strings.HasSuffix(name, ".go") || strings.HasSuffix(name, ".json")
+		if qualifiedName.MatchString(name) && !isFile && !strings.HasPrefix(name, "PaxosKV.") {
+			checked++
+			if !declared[name] {
+				t.Errorf("docs/design.md names %s, which does not exist", name)
+			}
+		}
+	}
+	require.Positive(t, checked)
+}
+
+// declarations returns the names of the repository's Go code, as package.Name and Type.member.
+func declarations(t *testing.T) map[string]bool {
+	declared := make(map[string]bool)
+	require.NoError(t, fs.WalkDir(os.DirFS(root), ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
+			return err
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, name), nil, parser.SkipObjectResolution)
+		if err != nil {
+			return err
+		}
+		for node := range ast.Preorder(file) {
+			for _, name := range namesOf(file.Name.Name, node) {
+				declared[name] = true
+			}
+		}
+		return nil
+	}))
+	return declared
+}
+
+// namesOf returns the qualified names that a function or a type of a package declares.
+func namesOf(pkg string, node ast.Node) (names []string) {
+	switch d := node.(type) {
+	case *ast.FuncDecl:
+		if d.Recv != nil {
+			pkg = strings.TrimPrefix(types.ExprString(d.Recv.List[0].Type), "*")
+		}
+		return []string{pkg + "." + d.Name.Name}
+	case *ast.TypeSpec:
+		names = append(names, pkg+"."+d.Name.Name)
+		if s, isStruct := d.Type.(*ast.StructType); isStruct {
+			for _, field := range s.Fields.List {
+				for _, name := range field.Names {
+					names = append(names, d.Name.Name+"."+name.Name)
+				}
+			}
+		}
+	}
+	return names
+}
