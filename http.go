@@ -18,13 +18,13 @@ import (
 // and also TLS 1.2. A loopback address is encrypted only with [HTTPCertificate].
 func HTTP(addr string) StartOption { return startOption(func(o *startOptions) { o.node.HTTP = addr }) }
 
-// HTTPToken sets a secret that HTTP clients must send, as a bearer token or as the basic-auth password
+// HTTPToken sets an access token that HTTP clients must send, as a bearer token or as the basic-auth password
 // of any user. Only /livez and /readyz are served without it.
 func HTTPToken(secret string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Token = secret })
 }
 
-// HTTPWriteToken enables writes and watches on the server of [HTTP], for clients that send secret as a
+// HTTPWriteToken enables writes and /v1/watch on the server of [HTTP], for clients that send the access token secret as a
 // bearer token, also on loopback and with a client certificate. Those clients may read too. The secret must
 // differ from that of [HTTPToken]; an empty one leaves writes off. docs/http.md describes the requests.
 func HTTPWriteToken(secret string) StartOption {
@@ -63,7 +63,7 @@ func Traces(p trace.TracerProvider) StartOption {
 // under a prefix, use http.StripPrefix. It serves no Go profiles: add net/http/pprof to your own server.
 func (s *Store) Handler() http.Handler { return s.WritableHandler("") }
 
-// WritableHandler is [Store.Handler] with writes and watches, for clients that send token as a bearer
+// WritableHandler is [Store.Handler] with writes and /v1/watch, for clients that send the access token as a bearer
 // token. A blank token leaves them off. Reads are not authenticated: add your own check if others can
 // reach the handler, and let it pass the Authorization header on. docs/http.md describes the requests.
 func (s *Store) WritableHandler(token string) http.Handler {

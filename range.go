@@ -49,7 +49,8 @@ func rangeOptionsOf(opts []RangeOption) (o rangeOptions) {
 // Range is like Keys in key order: strings and binaries are sorted lexicographically, and tuples and lists by their encoded
 // elements. It reads an index on the members, so a page costs the same wherever it starts:
 //
-//	for e, err := range kv.WithPrefix("user/").Range(ctx, paxoskv.StartAfter(last), paxoskv.Limit(100)) {
+//	users := kv.WithPrefix("user/")
+//	for e, err := range users.Range(ctx, paxoskv.StartAfter(last), paxoskv.Limit(100)) {
 //
 // Fewer entries than the limit mean that no key follows. The next page may be read on any node.
 func (s *Store) Range(ctx context.Context, opts ...RangeOption) iter.Seq2[Entry, error] {

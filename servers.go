@@ -15,7 +15,8 @@ import (
 // actor's node or on another one, so the actor's node needs no store. The zero value addresses the default bucket on
 // the actor's node.
 //
-//	e, err := paxoskv.Servers{Bucket: "jobs"}.Put("leader", "me", paxoskv.TiedToPID(p.Self())).Call(p)
+//	jobs := paxoskv.Servers{Bucket: "jobs"}.Text()
+//	e, err := jobs.Set("workers/7", "10.0.0.7:9000", paxoskv.TiedToPID(p.Self())).Call(p)
 //
 // Options, results and errors are those of the [Store] methods of the same names. Keys and values are encoded by package
 // term and travel as binaries, so they arrive unchanged on every kind of node. Nodes of releases 0.1 and 0.2 do not

@@ -228,6 +228,6 @@ func (a *remoteCommand) raiseTokens(ctx context.Context, token uint64, node stat
 	case int64(token) < node.Now-node.Now%1000:
 		return nil
 	}
-	return fmt.Errorf("the backup has the fencing token %d, which is ahead of the clock of %s, and this version of the nodes cannot raise tokens: "+
+	return fmt.Errorf("the backup has the fencing token %d, which is ahead of the clock of %s, and this version of the nodes cannot raise fencing tokens: "+
 		"upgrade the nodes, or wait until %s", token, node.Node, time.UnixMicro(int64(token)).UTC().Add(time.Second).Format(time.RFC3339))
 }

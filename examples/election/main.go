@@ -40,7 +40,7 @@ func run(ctx context.Context, page, name string, others []string) error {
 // work runs only on the leader. Its context is canceled as soon as another node may lead. Pass the
 // fencing token with every write, so that the recipient can reject previous leaders.
 func work(ctx context.Context, token uint64) error {
-	fmt.Println("leads with token", token)
+	fmt.Println("leads with fencing token", token)
 	<-ctx.Done()
 	fmt.Println("stops leading:", context.Cause(ctx))
 	return ctx.Err() // an error rejoins the election; nil would make Campaign return

@@ -135,4 +135,4 @@ await register(session);
 console.log("registered");
 follow();
 await editConfig();
-console.log(`leading with token ${await campaign(session)}`);
+console.log(`leading with fencing token ${await campaign(session)}`);

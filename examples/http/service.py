@@ -148,5 +148,5 @@ register(session)
 report("registered")
 threading.Thread(target=follow, daemon=True).start()
 edit_config()
-report(f"leading with token {campaign(session)}")
+report(f"leading with fencing token {campaign(session)}")
 threading.Event().wait()  # lead meanwhile

@@ -157,7 +157,7 @@ func TestInstancesSurviveTheirNodeAndTheirRestart(t *testing.T) {
 	forEachLeader(t, []string{"killed", "partitioned", "unresponsive"}, func(t *testing.T, fault func(*testing.T, *site), leader, follower []string) {
 		s, out := startSite(t), new(output)
 		kill := out.start(t, leader, "a", s.urls...)
-		_, firstToken := out.await(t, "a leading with token")
+		_, firstToken := out.await(t, "a leading with fencing token")
 		out.start(t, follower, "b", s.urls...)
 		out.await(t, "a instances: services/a services/b")
 		out.await(t, "b instances: services/a services/b")
@@ -194,13 +194,13 @@ func TestLeaderStepsDownBeforeItsSuccessorLeads(t *testing.T) {
 	forEachLeader(t, []string{"killed", "partitioned"}, func(t *testing.T, fault func(*testing.T, *site), leader, follower []string) {
 		s, out := startSite(t), new(output)
 		out.start(t, leader, "a", s.urls[0])
-		_, firstToken := out.await(t, "a leading with token")
+		_, firstToken := out.await(t, "a leading with fencing token")
 		out.start(t, follower, "b", s.urls[1])
 		out.await(t, "b instances: services/a services/b")
 
 		fault(t, s)
 		lost, _ := out.await(t, "a lost the session")
-		leading, secondToken := out.await(t, "b leading with token")
+		leading, secondToken := out.await(t, "b leading with fencing token")
 		require.Less(t, lost, leading)
 		require.Less(t, number(t, firstToken), number(t, secondToken))
 		out.await(t, "b instances: services/b\n")

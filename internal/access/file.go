@@ -23,7 +23,7 @@ const (
 )
 
 // ErrRevoked is the cause with which the context of a Token ends.
-var ErrRevoked = errors.New("the token was revoked, or its rights have changed")
+var ErrRevoked = errors.New("the access token was revoked, or its rights have changed")
 
 // A Token is a grant of the current file.
 type Token struct {

@@ -25,7 +25,7 @@ func RaiseTokens(ctx context.Context, s *Store, token uint64) error {
 			}
 			if len(cfg.Seats)-len(unable) < cfg.Quorum() {
 				slices.Sort(unable)
-				return fmt.Errorf("%w: the version of %s cannot raise tokens; upgrade a majority of the members", status.ErrRefused, strings.Join(unable, ", "))
+				return fmt.Errorf("%w: the version of %s cannot raise fencing tokens; upgrade a majority of the members", status.ErrRefused, strings.Join(unable, ", "))
 			}
 		}
 		select {

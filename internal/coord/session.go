@@ -24,7 +24,7 @@ import (
 const MinSessionTTL, MaxSessionTTL = time.Second, time.Hour
 
 // ErrForeignSession is returned for a session that another owner has opened.
-var ErrForeignSession = errors.New("the session belongs to another token")
+var ErrForeignSession = errors.New("the session belongs to another access token")
 
 // A Session is a session that has been opened. It may have ended since.
 type Session struct {

@@ -39,6 +39,6 @@
 //     invariants 3 to 5, and checkCollect that a dropped promise is not taken for a collected tombstone.
 //  9. An epoch has one configuration: "two configurations of one epoch", "a seat too many".
 //  10. A holder is notified first: "an owner who was not told in time", "a holder confirmed after the erasure".
-//  11. Rollback detection: "a healthy member taken for rolled back", "a rolled-back member votes". The model checker
-//     has no disks; machine/rollback_test.go has further cases.
+//  11. Rollback detection: "a healthy member taken for rolled back", "a rolled-back member votes".
+//     The model checker has no disks; machine/rollback_test.go has further cases.
 package paxos

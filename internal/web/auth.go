@@ -67,7 +67,7 @@ func (s *service) require(r *http.Request, needed access.Right) error {
 	if t == nil || t.Rights.Allow(needed) {
 		return nil
 	}
-	return s.reject(r, fmt.Errorf("%w: the token %s lacks the right %.300s", errNoRight, t.Name, needed))
+	return s.reject(r, fmt.Errorf("%w: the access token %s lacks the right %.300s", errNoRight, t.Name, needed))
 }
 
 // reject logs why the token of a request is not allowed, and returns that error.
@@ -116,7 +116,7 @@ func (p *params) bucketWith(prefix string) *bucket.Bucket {
 func (p *params) bucketWithSomeWrites() *bucket.Bucket {
 	var denied error
 	if t := tokenOf(p.request); t != nil && !t.Rights.AllowSome(access.Write, p.bucketName()) {
-		denied = p.reject(p.request, fmt.Errorf("%w: the token %s may not write to the bucket %.300q", errNoRight, t.Name, p.bucketName()))
+		denied = p.reject(p.request, fmt.Errorf("%w: the access token %s may not write to the bucket %.300q", errNoRight, t.Name, p.bucketName()))
 	}
 	return p.bucketUnless(denied)
 }

@@ -49,12 +49,12 @@ func (s *Server) authenticate(r *http.Request, by client) error {
 	case !s.loopback:
 		return fmt.Errorf("%w: a client certificate is required", errNoRight)
 	case !isLiteralHost(r.Host) && r.TLS == nil: // a browser checks the name of a certificate
-		return fmt.Errorf("%w: without a token, the Host header must be localhost or an IP address", errNoRight)
+		return fmt.Errorf("%w: without an access token, the Host header must be localhost or an IP address", errNoRight)
 	}
 	return nil
 }
 
-var errUnknownToken = errors.New("the token is wrong, or was revoked")
+var errUnknownToken = errors.New("the access token is wrong, or was revoked")
 
 // secretOf returns the bearer token of a request, or else its password.
 func secretOf(r *http.Request) string {

@@ -141,7 +141,7 @@ func TestTokenCommandCreatesTokenThatNodeAccepts(t *testing.T) {
 	cluster.New(t, cluster.Setup{Size: 1}).StartShell(1, "--http", at, "--http-access-file", file)
 	site := cluster.NewSite(t, "http://user:"+secret+"@"+at)
 	site.Says("/v1/kv?prefix=shop/", 200)
-	site.Says("/v1/kv?prefix=bank/", 403, "the token shop lacks")
+	site.Says("/v1/kv?prefix=bank/", 403, "the access token shop lacks")
 
 	for args, want := range map[string]string{"": "NAME is missing", "shop": "no rights", "shop write:PaxosKV/shop/": "final *", "a:b read:*/*": "the name"} {
 		out, errs, status := cluster.Command{}.Run(t, strings.Fields("token "+args)...)

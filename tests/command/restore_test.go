@@ -131,7 +131,7 @@ func TestBackupAcrossVersions(t *testing.T) { release.EachSince02(t, backupAcros
 
 func backupAcrossVersions(t *testing.T, r release.Release) {
 	old, current := r.Program, cluster.Program(t)
-	limited := r.Version == release.V02 // it restores one bucket at a time, and cannot raise tokens
+	limited := r.Version == release.V02 // it restores one bucket at a time, and cannot raise fencing tokens
 	start := func(t *testing.T, program string) *cluster.Cluster {
 		c := cluster.New(t, cluster.Setup{Size: 1})
 		c.StartProgram(program, 1, "--size", "1", "--emptiable-bucket", "jobs").Expect("cluster", cluster.ClusterLine(1, 1))
@@ -159,10 +159,10 @@ func backupAcrossVersions(t *testing.T, r release.Release) {
 			require.Equal(t, "3\n", cluster.OnFirst(t, other, 0, "", "get", "tied", "--bucket", "jobs"))
 			if limited && nodes == old {
 				ahead := cluster.BackupOf(fmt.Sprintf(`{"key":"b","value":"1","rev":"%d.a@h#1"}`, time.Now().Add(time.Hour).UnixMicro()))
-				require.Contains(t, cluster.OnFirst(t, other, 1, ahead, "restore"), "cannot raise tokens")
+				require.Contains(t, cluster.OnFirst(t, other, 1, ahead, "restore"), "cannot raise fencing tokens")
 				other.StartShell(2, "--size", "1").Expect("get a", "{ok,1}") // a current spare of an old member
 				_, errs, _ := cluster.Command{Cookie: other.Cookie(), Input: ahead}.Run(t, "restore", "--at", other.At(2), "--timeout", "30s")
-				require.Contains(t, errs, "cannot raise tokens")
+				require.Contains(t, errs, "cannot raise fencing tokens")
 				cluster.OnFirst(t, other, 3, "", "get", "b")
 			}
 		})

@@ -2,7 +2,7 @@
 // orders the keys for a restore. Values wait in a temporary file, so memory does not grow with
 // their size.
 //
-//	{"bucket":"jobs","kind":"emptiable"}       precedes the keys of each bucket, in a backup of several
+//	{"bucket":"jobs","kind":"emptiable"}       starts each bucket, in a backup of several
 //	{"key":…,"value":…,"rev":…,"ties":[…],"key_revs":[…],"bucket":…}
 //	{"keys":1}                                 ends a backup
 //
