@@ -3,6 +3,7 @@ package docs_test
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"os"
 	"regexp"
@@ -55,12 +56,28 @@ func leaseRecipe(ctx context.Context, kv uncertainStore, lead func(context.Conte
 	return context.Cause(held)
 }
 
+func jsonRecipe(ctx context.Context, kv *paxoskv.Store) error {
+	job := struct{ Customer string }{"acme"}
+	encoded, err := json.Marshal(job)
+	if err != nil {
+		return err
+	}
+	if _, err := kv.Set(ctx, "jobs/7", encoded); err != nil {
+		return err
+	}
+	stored, err := paxoskv.As[[]byte](kv.Get(ctx, "jobs/7"))
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(stored, &job)
+}
+
 // The bodies of the functions above are code blocks of the page.
 func TestRecipesUnderTestAreOnThePage(t *testing.T) {
 	source, err := os.ReadFile("recipes_test.go")
 	require.NoError(t, err)
 	recipes := regexp.MustCompile(`(?ms)^func \w+Recipe\(.*?{(\n.*?)^}`).FindAllStringSubmatch(string(source), -1)
-	require.Len(t, recipes, 2)
+	require.Len(t, recipes, 3)
 	for _, m := range recipes {
 		require.Contains(t, pages(t)["docs/recipes.md"], "```go"+strings.ReplaceAll(m[1], "\n\t", "\n")+"```")
 	}
@@ -82,6 +99,14 @@ func (s uncertainStore) Put(ctx context.Context, key, value any, opts ...paxoskv
 func (s uncertainStore) RenewFor(ctx context.Context, e paxoskv.Entry, ttl time.Duration) (paxoskv.Entry, error) {
 	_, err := s.Store.RenewFor(ctx, e, ttl)
 	return paxoskv.Entry{}, errors.Join(paxoskv.ErrIndeterminate, err)
+}
+
+func TestJSONRecipeStoresText(t *testing.T) {
+	kv := paxoskvtest.Start(t, 1).Store(0).Text()
+	require.NoError(t, jsonRecipe(t.Context(), kv))
+	e, err := kv.Get(t.Context(), "jobs/7")
+	require.NoError(t, err)
+	require.Equal(t, `{"Customer":"acme"}`, e.Value)
 }
 
 func TestClaimRecipeRunsJobOnce(t *testing.T) {

@@ -36,7 +36,8 @@ const doctorHelp = `Diagnoses a cluster without joining it, and prints each prob
 (NUMBER, NODE or NODE:PORT), or by default from the nodes named nodeNUMBER on HOST, and discovers the others from them.
 
 The findings come first, the most severe at the top, and then a table of the nodes. LINKS counts a node's connections to
-other store nodes, RECORDS the keys that it stores, and CLOCK is its offset from the clock of this machine.
+other store nodes, RECORDS the keys that it stores, and CLOCK is its offset from the clock of this machine. RECORDS may
+differ between healthy members, because a key needs only a quorum.
 
 The exit status is 0 if there are no findings, 1 if there are findings, and 2 if the cluster could not be
 examined. With --wait it is also 0 if no finding blocks a rolling restart; differing versions, for example, do not.`

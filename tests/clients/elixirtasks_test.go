@@ -70,7 +70,9 @@ func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 		web.Says("/v1/key?key="+key, http.StatusOK, `"found":true`)
 	}
 	web.Says("/v1/kv/app/hosts", http.StatusOK, "10.0.0.7")
-	web.Says("/v1/kv/workers/7", http.StatusOK, "10.0.0.7:9000")
+	for range 2 { // the registration returns after a loss
+		expect.Eventually(t, "the registration", func() bool { return e.Eval(`PaxosKV.Client.delete_key("workers/7")`) == ":ok" })
+	}
 	web.Says("/v1/kv/printer", http.StatusOK, "tasks@127.0.0.1")
 	web.Says("/v1/keys", http.StatusOK, `"key":"color"`)
 }

@@ -722,7 +722,8 @@ defmodule PaxosKV.Client do
   def lock(key, options \\ []), do: :paxos_kv.lock(key, options)
 
   @doc """
-  Like `lock/2`, but returns the error `:locked` instead of waiting for another holder.
+  Like `lock/2`, but returns the error `:locked` instead of waiting for another holder. If the
+  caller holds the lock itself, the error is `:never_free`.
   """
   @spec try_lock(key, options) :: {:ok, lock} | {:ok, lock, rev} | {:error, reason}
   def try_lock(key, options \\ []), do: :paxos_kv.try_lock(key, options)
