@@ -109,16 +109,26 @@ func TestTextServersLockAndRegisterTextKeys(t *testing.T) {
 }
 
 func TestTextServersWatchTextKeys(t *testing.T) {
-	for name, watch := range map[string]func(paxoskv.Servers) paxoskv.Request[struct{}]{
-		"key":    func(s paxoskv.Servers) paxoskv.Request[struct{}] { return s.Watch("p/a") },
-		"prefix": func(s paxoskv.Servers) paxoskv.Request[struct{}] { return s.WatchPrefix("p/") },
+	type subscribe = func(paxoskv.Servers, any) paxoskv.Request[struct{}]
+	for name, c := range map[string]struct{ watch, unwatch subscribe }{
+		"key":    {paxoskv.Servers.Watch, paxoskv.Servers.Unwatch},
+		"prefix": {paxoskv.Servers.WatchPrefix, paxoskv.Servers.UnwatchPrefix},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := startTextActor(t)
 			resultOf(t, a, a.Set("p/a", "1"))
-			resultOf(t, a, watch(a.Servers))
+			resultOf(t, a, c.watch(a.Servers, "p/a"))
 			e := awaitText[paxoskv.MessageEvent](t, a)
 			require.Equal(t, []any{paxoskv.Chosen, "p/a", "1"}, []any{e.Kind, e.Key, e.Value})
+
+			resultOf(t, a, c.unwatch(a.Servers, "p/a"))
+			resultOf(t, a, a.Set("p/a", "unwatched"))
+			resultOf(t, a, a.Set("end", "end"))
+			resultOf(t, a, a.Watch("end"))
+			for e.Value != "end" {
+				e = awaitText[paxoskv.MessageEvent](t, a)
+				require.NotEqual(t, "unwatched", e.Value)
+			}
 		})
 	}
 }

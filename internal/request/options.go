@@ -57,7 +57,7 @@ func newParsed(s *signature) *parsed {
 }
 
 // readOptions decodes the proplist opts.
-func (r *parsed) readOptions(opts any) error {
+func (p *parsed) readOptions(opts any) error {
 	opts, err := Opened(opts)
 	if err != nil {
 		return bad("%v", err)
@@ -67,14 +67,14 @@ func (r *parsed) readOptions(opts any) error {
 		return bad("expected a list of options, got %s", show(opts))
 	}
 	for _, o := range list {
-		if err := r.option(o); err != nil {
+		if err := p.option(o); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *parsed) option(o any) error {
+func (p *parsed) option(o any) error {
 	o, err := Opened(o)
 	if err != nil {
 		return bad("%v", err)
@@ -91,9 +91,9 @@ func (r *parsed) option(o any) error {
 	switch {
 	case !known:
 		return bad("unknown option %s", show(o))
-	case !slices.Contains(r.signature.options, name):
-		return bad("%s has no option %s", r.signature.name, name)
-	case !opt.set(r, value):
+	case !slices.Contains(p.signature.options, name):
+		return bad("%s has no option %s", p.signature.name, name)
+	case !opt.set(p, value):
 		return bad("option %s takes %s, got %s", name, opt.takes, show(o))
 	}
 	return nil
