@@ -24,9 +24,10 @@ help: ## this list
 # most. Those that wait much come first, and eight run at a time: they wait while the others
 # use the CPUs. With GOGC and one thread the compiler takes a quarter less CPU time, and
 # up to half a gigabyte.
-# To keep it quick: tests that start cmd/node belong to "make check"; a test that needs modules of its own, as the browser
-# does, gets its own package below tests; and each package with tests is one more program to link.
-# go test -exec 'time -f "%U %S %C"' shows the CPU time of each package, and -debug-actiongraph=FILE what is built for it.
+# To keep it quick: tests that start cmd/node belong to "make check"; a test that needs modules of
+# its own, as the browser does, gets its own package below tests; and each package with tests is one
+# more program to link. go test -exec 'time -f "%U %S %C"' shows the CPU time of each package, and
+# -debug-actiongraph=FILE what is built for it.
 QUICK = . ./entity ./internal/hosting/lifecycle ./internal/driver ./internal/bucket ./internal/txn ./internal/coord ./internal/clocks ./internal/readcache ./internal/disk \
 	./actors/... ./internal/paxos/... ./internal/codec ./tests/sim ./tests/layout
 test: ## the tests that take less than two minutes together; needs Go alone
@@ -42,15 +43,17 @@ check: ## every test, also those that take long; PAXOSKV_REQUIRE=all for those t
 	@test -n '$(firstword $(CHECKED))' || { echo 'go list found no packages'; exit 1; }
 	$(GO) test -count=1 -vet=off -ldflags=-w -p 3 -timeout 30m $(CHECKED)
 
-# Only tests/support/parts leaves tests out, so "make test" runs all tests of a package that does not import it.
+# Only tests/support/parts leaves tests out, so "make test" runs all tests of a package that does
+# not import it.
 check-rest: ## check, without the packages that "make test" runs completely
 	$(MAKE) check EXCEPT="$$(for p in $$($(GO) list $(QUICK)); do $(GO) list -test -deps $$p | grep -q '/tests/support/parts\b' || echo $$p; done | xargs)"
 
 # The packages whose goroutines share memory.
 SHARING = ./paxoskvtest ./tests/nodes ./dist ./cmd/node ./internal/driver ./internal/bucket ./internal/cleanstop ./internal/txn ./internal/coord ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./entity ./pauseuntil \
 	./actors/... ./internal/hosting ./dist/epmd ./discover ./cmd/node/... ./internal/disk ./internal/web/page ./internal/web
-# ergo's package node clears an exiting process while its other goroutines read it: see "Known races in ergo" in
-# docs/testing.md. The flag is in GOFLAGS so that the programs that tests build share the compiled packages.
+# ergo's package node clears an exiting process while its other goroutines read it: see "Known races
+# in ergo" in docs/testing.md. The flag is in GOFLAGS so that the programs that tests build share
+# the compiled packages.
 ERGO_RACES = -gcflags=github.com/ergo-services/ergo/node=-race=false
 race race-build: export GOFLAGS := $(GOFLAGS) $(ERGO_RACES)
 race race-build: export CGO_ENABLED := 1

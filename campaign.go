@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/sleep"
 )
 
-// Campaign runs a leader election on key and calls lead each time this program becomes the leader. It
-// returns when lead returns nil, ctx is canceled, or the store stops.
+// Campaign runs a leader election on key and calls lead each time this program becomes the leader.
+// It returns when lead returns nil, ctx is canceled, or the store stops.
 //
 //	err = kv.Campaign(ctx, "leader", func(ctx context.Context, token uint64) error {
 //		return work(ctx, token)
@@ -19,19 +19,19 @@ import (
 //
 // The context of lead is canceled as soon as leadership is uncertain. lead must then return the
 // context's error, and Campaign rejoins the election after a short delay. It also rejoins after any
-// other error, but logs the error and backs off exponentially, up to 30 s, so that other candidates can
-// lead. If Campaign later fails, its error wraps the last error of lead. When lead returns, the next
-// candidate becomes the leader immediately. The value of the key is the name of the leader's node, or
-// the value given to [Store.WithValue].
+// other error, but logs the error and backs off exponentially, up to 30 s, so that other candidates
+// can lead. If Campaign later fails, its error wraps the last error of lead. When lead returns, the
+// next candidate becomes the leader immediately. The value of the key is the name of the leader's
+// node, or the value given to [Store.WithValue].
 //
-// If lead is nil, Campaign only holds the key until ctx is canceled. This keeps a name registered, and
-// registers it again after a partition:
+// If lead is nil, Campaign only holds the key until ctx is canceled. This keeps a name registered,
+// and registers it again after a partition:
 //
 //	err = kv.WithValue("10.0.0.7:9000").Campaign(ctx, etf.Tuple{"worker", 7}, nil)
 //
 // A leader has the guarantees of a lock holder (see [Store.Lock]): two programs may briefly both
-// believe that they lead. Pass the fencing token to each resource, which must reject any token lower
-// than the highest it has seen. Campaign returns ErrNeverFree in the same cases as Lock.
+// believe that they lead. Pass the fencing token to each resource, which must reject any token
+// lower than the highest it has seen. Campaign returns ErrNeverFree in the same cases as Lock.
 func (s *Store) Campaign(ctx context.Context, key any, lead func(ctx context.Context, token uint64) error) error {
 	if lead == nil {
 		lead = func(ctx context.Context, _ uint64) error {
@@ -84,8 +84,9 @@ func (l *Lock) do(ctx context.Context, f func(ctx context.Context, token uint64)
 }
 
 // Leader reports the leader of a Campaign key, or the holder of a lock. The channel receives the
-// current entry and then each new one; an entry with a zero Rev means that there is no leader. A slow
-// receiver gets only the latest entry. The channel is closed when ctx is canceled or the store stops.
+// current entry and then each new one; an entry with a zero Rev means that there is no leader. A
+// slow receiver gets only the latest entry. The channel is closed when ctx is canceled or the store
+// stops.
 //
 // An entry may be stale by the time it is received. Use it to locate the leader, not to authorize
 // writes: a previous leader must itself reject requests that it cannot serve.
@@ -99,8 +100,8 @@ func (s *Store) Leader(ctx context.Context, key any) (<-chan Entry, error) {
 	return leaders, nil
 }
 
-// forwardLeaders converts the watch events of key into leader entries, keeping only the latest while
-// the receiver is busy. It closes leaders when events is closed.
+// forwardLeaders converts the watch events of key into leader entries, keeping only the latest
+// while the receiver is busy. It closes leaders when events is closed.
 func forwardLeaders(key any, events <-chan Event, leaders chan<- Entry) {
 	defer close(leaders)
 	leader, known := Entry{Key: key}, false

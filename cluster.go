@@ -12,15 +12,15 @@ import (
 type ClusterInfo struct {
 	// Size is the configured number of members.
 	Size int
-	// Nodes are the names of the connected nodes that run the store, including this one. Members are
-	// the voting nodes among them.
+	// Nodes are the names of the connected nodes that run the store, including this one. Members
+	// are the voting nodes among them.
 	Nodes, Members []string
 	// Seats are the names of all members, connected or not.
 	Seats []string
 	// Quorum reports whether a quorum of members is connected.
 	Quorum bool
-	// DiskStalled reports that a write to this node's data directory has been in flight for 2 s. Until it
-	// completes the node cannot vote, and serves requests through the other members.
+	// DiskStalled reports that a write to this node's data directory has been in flight for 2 s.
+	// Until it completes the node cannot vote, and serves requests through the other members.
 	DiskStalled bool
 }
 
@@ -35,9 +35,9 @@ func (s *Store) Cluster() ClusterInfo {
 
 func infoOf(on *bucket.Store) ClusterInfo { return ClusterInfo(on.ClusterInfo()) }
 
-// WatchCluster sends this node's view of the cluster and then each change, such as the loss or return
-// of a quorum. A slow receiver gets only the latest view. The channel is closed when ctx is canceled or
-// the store stops on this node.
+// WatchCluster sends this node's view of the cluster and then each change, such as the loss or
+// return of a quorum. A slow receiver gets only the latest view. The channel is closed when ctx is
+// canceled or the store stops on this node.
 func (s *Store) WatchCluster(ctx context.Context) (<-chan ClusterInfo, error) {
 	on, err := s.scoped(ctx).running()
 	if err != nil {
@@ -66,14 +66,14 @@ func (s *Store) WatchCluster(ctx context.Context) (<-chan ClusterInfo, error) {
 	return infos, nil
 }
 
-// Resize changes the number of members, one at a time, and waits for each step. If too few nodes are
-// available for all steps, it changes nothing and returns ErrRefused with the cause and the remedy.
-// A cluster of one grows in a single step, and needs a connected spare for each new seat.
+// Resize changes the number of members, one at a time, and waits for each step. If too few nodes
+// are available for all steps, it changes nothing and returns ErrRefused with the cause and the
+// remedy. A cluster of one grows in a single step, and needs a connected spare for each new seat.
 //
 // Resize stops when ctx is canceled. The error then states the current size and what blocked the
-// resize. That size is final unless the error is also ErrIndeterminate: members may have voted for the
-// next step, which may still take effect. If another call requests a different size from this node
-// meanwhile, the earlier call returns ErrRefused.
+// resize. That size is final unless the error is also ErrIndeterminate: members may have voted for
+// the next step, which may still take effect. If another call requests a different size from this
+// node meanwhile, the earlier call returns ErrRefused.
 func (s *Store) Resize(ctx context.Context, size int) error {
 	on, err := s.scoped(ctx).running()
 	if err != nil {
@@ -93,17 +93,17 @@ type MemberInfo struct {
 	Node string
 	// Answered is false if the member did not reply in time. The fields below are then zero.
 	Answered bool
-	// Promised is the highest ballot that the member has promised, and Accepted is the ballot at which
-	// it accepted its entry.
+	// Promised is the highest ballot that the member has promised, and Accepted is the ballot at
+	// which it accepted its entry.
 	Promised, Accepted Rev
 	// Rev identifies the accepted entry. Erased reports that the entry is a tombstone.
 	Rev    Rev
 	Erased bool
-	// Ties is the state of the entry's ties on this member: "holds", "suspect" (the connection to the
-	// node of a tie is lost) or "gone".
+	// Ties is the state of the entry's ties on this member: "holds", "suspect" (the connection to
+	// the node of a tie is lost) or "gone".
 	Ties string
-	// Provisional reports that the member's vote for the entry is provisional. In a cluster of four or more, a vote is
-	// provisional until the member learns that the entry is chosen.
+	// Provisional reports that the member's vote for the entry is provisional. In a cluster of four
+	// or more, a vote is provisional until the member learns that the entry is chosen.
 	Provisional bool
 }
 
@@ -116,8 +116,8 @@ type KeyInfo struct {
 }
 
 // Info returns every member's state for a key, for diagnosis. It waits up to 500 ms for replies and
-// needs no quorum: without one, the Entry is the last one that this node learned, and is marked Stale.
-// A Stale Entry without a Rev does not show that the key is absent.
+// needs no quorum: without one, the Entry is the last one that this node learned, and is marked
+// Stale. A Stale Entry without a Rev does not show that the key is absent.
 func (s *Store) Info(ctx context.Context, key any) (KeyInfo, error) {
 	b, err := s.findBucket(ctx)
 	if err != nil {

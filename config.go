@@ -10,16 +10,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Config is a versioned value, such as a configuration. Each version is stored under its own permanent
-// key, {config, Key, Version}. The highest version is the latest, and all nodes see the same versions
-// in the same order.
+// Config is a versioned value, such as a configuration. Each version is stored under its own
+// permanent key, {config, Key, Version}. The highest version is the latest, and all nodes see the
+// same versions in the same order.
 //
 // If the store loses versions, because the cluster was restored from a backup or the bucket was
 // emptied, a running Config reverts to the latest version in the store, or to none.
 //
-// Deprecated: Old versions occupy memory as long as the cluster exists, and cannot be erased, because
-// programs built with earlier versions of this package rely on them. Use one [Mutable] key with
-// [Store.Update], [Store.Get] and [Store.Watch]. The example migrates a value.
+// Deprecated: Old versions occupy memory as long as the cluster exists, and cannot be erased,
+// because programs built with earlier versions of this package rely on them. Use one [Mutable] key
+// with [Store.Update], [Store.Get] and [Store.Watch]. The example migrates a value.
 type Config struct {
 	kv  *Store
 	key any
@@ -42,10 +42,12 @@ func (v configVersion) is(o configVersion) bool {
 	return v.number == o.number && v.entry.Rev == o.entry.Rev
 }
 
-// Config loads the latest version of the value named key and tracks new versions until ctx is canceled.
-// Loading scans the keys of the bucket. It reads the values of old versions only if the bucket is emptiable.
+// Config loads the latest version of the value named key and tracks new versions until ctx is
+// canceled. Loading scans the keys of the bucket. It reads the values of old versions only if the
+// bucket is emptiable.
 //
-// Deprecated: Use one [Mutable] key with [Store.Update], [Store.Get] and [Store.Watch]; see [Config].
+// Deprecated: Use one [Mutable] key with [Store.Update], [Store.Get] and [Store.Watch]; see
+// [Config].
 func (s *Store) Config(ctx context.Context, key any) (*Config, error) {
 	c := &Config{kv: &Store{on: s.on, node: s.node, bucket: s.bucket}, key: key, changed: make(chan struct{})}
 	if err := c.find(ctx, configVersion{}); err != nil {
@@ -141,9 +143,9 @@ func (c *Config) awaitChange(ctx context.Context) error {
 	return nil
 }
 
-// Latest returns the latest version known to this node, and a channel that is closed when that version
-// is superseded. It never blocks. While the store has no version, as before the first Set, the entry's
-// Rev is zero.
+// Latest returns the latest version known to this node, and a channel that is closed when that
+// version is superseded. It never blocks. While the store has no version, as before the first Set,
+// the entry's Rev is zero.
 func (c *Config) Latest() (latest Entry, changed <-chan struct{}) {
 	v, changed := c.snapshot()
 	return v.entry, changed
@@ -178,8 +180,8 @@ func (c *Config) Update(ctx context.Context, change func(latest Entry) (any, err
 		if c.isStored(ctx, known) {
 			c.replace(known, configVersion{known.number + 1, e, known.contiguous || e.Created})
 		} else if err := c.find(ctx, known); err != nil && !e.Created {
-			// The cluster lost its state during the put, which may have left a gap in the new state. If
-			// the put created a version and the search failed, follow searches again.
+			// The cluster lost its state during the put, which may have left a gap in the new
+			// state. If the put created a version and the search failed, follow searches again.
 			return Entry{}, err
 		}
 		if e.Created {

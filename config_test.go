@@ -24,7 +24,8 @@ func latestValue(c *paxoskv.Config) any {
 	return e.Value
 }
 
-// With gaps in its versions, a Config has the highest one, and a Set is not replaced by an older value.
+// With gaps in its versions, a Config has the highest one, and a Set is not replaced by an older
+// value.
 func TestConfigUsesHighestVersionDespiteGaps(t *testing.T) {
 	apptest.Store(t)
 	ctx, kv := apptest.Context(t), paxoskv.Default()

@@ -26,12 +26,12 @@
 //
 // # Guarantees
 //
-//   - The history of puts, gets, swaps and erasures of a key is linearizable. The only exception is a read
-//     with [Stale], whose result is marked.
+//   - The history of puts, gets, swaps and erasures of a key is linearizable. The only exception is
+//     a read with [Stale], whose result is marked.
 //   - Transactions on several keys, by [Store.Txn] and [Store.Transact], are strictly serializable.
-//   - A permanent entry is erased only when its bucket is emptied, and a mutable one also by a delete.
-//     A tied entry is also erased by [Store.Release], when one of its ties is gone, or when a quorum of
-//     members has lost the connection to the node of a tie.
+//   - A permanent entry is erased only when its bucket is emptied, and a mutable one also by a
+//     delete. A tied entry is also erased by [Store.Release], when one of its ties is gone, or when
+//     a quorum of members has lost the connection to the node of a tie.
 //   - The [Rev] of a key only increases, and so does its fencing token.
 //   - Waiters acquire a lock approximately in order of arrival.
 //   - Every call returns when its context is canceled. Without a quorum, a write waits until then.
@@ -39,13 +39,13 @@
 // # Limits
 //
 //   - Progress requires a quorum: more than half of the cluster's size.
-//   - All keys must fit in memory. They survive as long as a quorum of members keeps running, and with
-//     [DataDir] they survive any restart.
-//   - After a key is erased, its previous holder may briefly believe that it still holds the key. Pass
-//     the fencing token to the protected resource, which must reject any that is lower than the highest
-//     it has seen.
+//   - All keys must fit in memory. They survive as long as a quorum of members keeps running, and
+//     with [DataDir] they survive any restart.
+//   - After a key is erased, its previous holder may briefly believe that it still holds the key.
+//     Pass the fencing token to the protected resource, which must reject any that is lower than
+//     the highest it has seen.
 //
-// The package-level functions, such as [Put] and [Get], use the [Default] store. A program that has its
-// own ergo node runs package [github.com/paxoskv/paxoskv/app] on it and calls [Of].
+// The package-level functions, such as [Put] and [Get], use the [Default] store. A program that has
+// its own ergo node runs package [github.com/paxoskv/paxoskv/app] on it and calls [Of].
 // The repository's docs/guarantees.md defines the terms and has the full guarantees.
 package paxoskv

@@ -47,8 +47,8 @@ func listKeys(t *testing.T, kv *paxoskv.Store) (keys []any) {
 	return keys
 }
 
-// The first use of a bucket determines for all nodes whether it is emptiable, regardless of their own
-// options. A bucket that already had keys stays as it is.
+// The first use of a bucket determines for all nodes whether it is emptiable, regardless of their
+// own options. A bucket that already had keys stays as it is.
 func TestFirstUseDeterminesWhetherBucketIsEmptiable(t *testing.T) {
 	stores, ctx := startThree(t), apptest.Context(t)
 	nodes := []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"}
@@ -89,8 +89,8 @@ func TestFirstUseDeterminesWhetherBucketIsEmptiable(t *testing.T) {
 	require.ErrorIs(t, jobs[0].Empty(over), context.Canceled)
 }
 
-// A node persists a bucket's entries and that it was emptied, even if it stops before the erased keys
-// are collected.
+// A node persists a bucket's entries and that it was emptied, even if it stops before the erased
+// keys are collected.
 func TestEmptySurvivesRestart(t *testing.T) {
 	dir, ctx := t.TempDir(), apptest.Context(t)
 	start := func() *paxoskv.Store {
@@ -119,8 +119,8 @@ func TestEmptySurvivesRestart(t *testing.T) {
 	require.Len(t, listKeys(t, kv.Bucket("jobs")), 1)
 }
 
-// A bucket is emptied with its last supervisor if each one shut down cleanly. A node that stops does
-// not count, because it is expected to return.
+// A bucket is emptied with its last supervisor if each one shut down cleanly. A node that stops
+// does not count, because it is expected to return.
 func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 	stores := startThree(t)
 	nodes := []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"}

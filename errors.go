@@ -16,17 +16,17 @@ var (
 	// It wraps the cause, which can be ErrNoQuorum or the error of the context, so test for it
 	// first.
 	//
-	// The node decides the outcome as soon as it has a quorum, and later calls on that node wait for
-	// the decision. So a Get without Stale, a listing or a new watch on the same Store shows the
-	// final outcome. A read proves nothing on another node, after a restart, or after a request of
-	// Servers that got no reply: the change may follow it.
+	// The node decides the outcome as soon as it has a quorum, and later calls on that node wait
+	// for the decision. So a Get without Stale, a listing or a new watch on the same Store shows
+	// the final outcome. A read proves nothing on another node, after a restart, or after a request
+	// of Servers that got no reply: the change may follow it.
 	//
 	// A repeated change can take effect twice. Before repeating one, see the table in
 	// https://github.com/paxoskv/paxoskv/blob/main/docs/guarantees.md#after-an-indeterminate-change.
 	ErrIndeterminate = status.ErrIndeterminate
 	// ErrInvalidValue: the key cannot be tied, because the process or node is not running, too few
-	// members can reach it, the other key has no value, or the deadline has passed. Or an argument is
-	// invalid, such as a prefix outside that of the handle. Nothing was proposed.
+	// members can reach it, the other key has no value, or the deadline has passed. Or an argument
+	// is invalid, such as a prefix outside that of the handle. Nothing was proposed.
 	ErrInvalidValue = status.ErrInvalidValue
 	// ErrBadTerm: the key or the value cannot be encoded as an Erlang term.
 	ErrBadTerm = term.ErrBadTerm
@@ -35,24 +35,24 @@ var (
 	ErrTooLarge = status.ErrTooLarge
 	// ErrBusy: this node has too many requests in flight. Nothing was proposed. Retry later.
 	ErrBusy = status.ErrBusy
-	// ErrChanged: Swap, Delete or the condition of a transaction found that the key has another entry
-	// than the expected one. Nothing was changed.
+	// ErrChanged: Swap, Delete or the condition of a transaction found that the key has another
+	// entry than the expected one. Nothing was changed.
 	ErrChanged = status.ErrChanged
 	// ErrErased: the tenure is over, because the entry was erased or replaced. It is the cause of a
 	// canceled While, and the error of Renew and Lock.Set.
 	ErrErased = status.ErrErased
-	// ErrNeverFree: waiting for the lock would block forever, because its key is permanent or mutable, or the
-	// caller already holds the lock.
+	// ErrNeverFree: waiting for the lock would block forever, because its key is permanent or
+	// mutable, or the caller already holds the lock.
 	ErrNeverFree = status.ErrNeverFree
 	// ErrLocked: TryLock or Set found that the key has another holder.
 	ErrLocked = status.ErrLocked
 	// ErrUnknownBucket: no bucket of that name runs on this node. If it is starting, use
 	// WaitForBucket.
 	ErrUnknownBucket = status.ErrUnknownBucket
-	// ErrRefused: the key to release or change is permanent, a node of the cluster is too old to store
-	// changed values, the bucket is not emptiable or has a key outside the prefix of the handle, or
-	// a resize is impossible or was superseded by another. Nothing was changed, except that a
-	// resize keeps the steps that it completed.
+	// ErrRefused: the key to release or change is permanent, a node of the cluster is too old to
+	// store changed values, the bucket is not emptiable or has a key outside the prefix of the
+	// handle, or a resize is impossible or was superseded by another. Nothing was changed, except
+	// that a resize keeps the steps that it completed.
 	ErrRefused = status.ErrRefused
 	// ErrClosed: the store is not running on this node.
 	ErrClosed = status.ErrClosed

@@ -183,7 +183,8 @@ func ExampleStore_Once() {
 	// done <nil>
 }
 
-// A Config moves to one mutable key. Stop its writers first. The put is safe to repeat: it does not undo later updates.
+// A Config moves to one mutable key. Stop its writers first. The put is safe to repeat: it does not
+// undo later updates.
 func ExampleConfig() {
 	kv, ctx, stop := start()
 	defer stop()

@@ -15,8 +15,9 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A lossRelay serves a WatchLoss of an entry with a deadline on another node. That node's notice does not arrive during a
-// partition, so the relay also runs a timer. It subscribes instead of the actor, and delivers whichever notice comes first.
+// A lossRelay serves a WatchLoss of an entry with a deadline on another node. That node's notice
+// does not arrive during a partition, so the relay also runs a timer. It subscribes instead of the
+// actor, and delivers whichever notice comes first.
 type lossRelay struct {
 	ergoext.Server
 	lossSubject
@@ -26,7 +27,8 @@ type lossRelay struct {
 	// timeLeft requests the time to the deadline, and notice is the message for its expiry.
 	timeLeft Request[time.Duration]
 	notice   MessageLost
-	// ctx is canceled when the relay has delivered a notice or was stopped. mu orders the delivery against that.
+	// ctx is canceled when the relay has delivered a notice or was stopped. mu orders the delivery
+	// against that.
 	ctx    context.Context
 	cancel context.CancelFunc
 	mu     sync.Mutex
@@ -49,13 +51,15 @@ func (c call) subjectOf(key any) lossSubject {
 	return lossSubject{c.server, string(canonical)}
 }
 
-// timeLeft returns the request for the time until the deadline of e, counted from when the request is sent.
+// timeLeft returns the request for the time until the deadline of e, counted from when the request
+// is sent.
 func (s Servers) timeLeft(e Entry) Request[time.Duration] {
 	k, err := s.encode("key", e.Key)
 	return Request[time.Duration]{s.fixed(request.TimeLeftCall(k, e.Rev.term()), err), request.TimeLeftOf}
 }
 
-// startLossRelay starts the relay of the request c for the actor p, and stops the one that it replaces.
+// startLossRelay starts the relay of the request c for the actor p, and stops the one that it
+// replaces.
 func startLossRelay(p gen.Process, c call) (_ *lossRelay, err error) {
 	e := *c.expiring
 	r := &lossRelay{lossSubject: c.subjectOf(e.Key), rev: e.Rev, actor: p, timeLeft: c.to.timeLeft(e),
@@ -139,7 +143,8 @@ func (r *lossRelay) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.Serve
 	return gen.ServerStatusOK
 }
 
-// deliver sends the first notice to the actor, and ends the relay. While the actor's mailbox is full, a goroutine retries.
+// deliver sends the first notice to the actor, and ends the relay. While the actor's mailbox is
+// full, a goroutine retries.
 func (r *lossRelay) deliver(notice etf.Term) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -156,8 +161,8 @@ func (r *lossRelay) reportLoss(why error) {
 	r.deliver(notice)
 }
 
-// begin starts the timer, given the error of the subscription. It blocks until it knows the deadline, or has reported that
-// it cannot confirm it. r may be nil.
+// begin starts the timer, given the error of the subscription. It blocks until it knows the
+// deadline, or has reported that it cannot confirm it. r may be nil.
 func (r *lossRelay) begin(subscribed error) {
 	if r == nil || subscribed != nil {
 		r.stop()
@@ -175,7 +180,8 @@ func (r *lossRelay) begin(subscribed error) {
 	}
 }
 
-// follow reports the loss at the expiry. It checks for a renewal whenever half of the remaining time has passed.
+// follow reports the loss at the expiry. It checks for a renewal whenever half of the remaining
+// time has passed.
 func (r *lossRelay) follow(expiry time.Time) {
 	timer := time.AfterFunc(time.Until(expiry), func() { r.reportLoss(ErrErased) })
 	defer timer.Stop()
@@ -188,14 +194,16 @@ func (r *lossRelay) follow(expiry time.Time) {
 	}
 }
 
-// poll returns the latest local time at which the deadline has certainly not passed. known is its previous result.
+// poll returns the latest local time at which the deadline has certainly not passed. known is its
+// previous result.
 func (r *lossRelay) poll(known time.Time) (time.Time, error) {
 	sent := time.Now()
 	left, err := r.timeLeft.Call(r.process)
 	if err != nil {
 		return known, err
 	}
-	// The deadline is between these bounds. A slow reply must not move the expiry back further than it proves.
+	// The deadline is between these bounds. A slow reply must not move the expiry back further than
+	// it proves.
 	earliest, latest := sent.Add(left), time.Now().Add(left)
 	switch {
 	case known.Before(earliest):

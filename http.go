@@ -12,28 +12,29 @@ import (
 	"github.com/paxoskv/paxoskv/internal/web"
 )
 
-// HTTP serves [Store.Handler] at addr, "host:port". The server starts before there is a quorum, so that
-// a missing quorum can be diagnosed. An address that other machines can reach requires a token or
-// [TLS]. With TLS, the server accepts the same certificates as the nodes accept from each other,
+// HTTP serves [Store.Handler] at addr, "host:port". The server starts before there is a quorum, so
+// that a missing quorum can be diagnosed. An address that other machines can reach requires a token
+// or [TLS]. With TLS, the server accepts the same certificates as the nodes accept from each other,
 // and also TLS 1.2. A loopback address is encrypted only with [HTTPCertificate].
 func HTTP(addr string) StartOption { return startOption(func(o *startOptions) { o.node.HTTP = addr }) }
 
-// HTTPToken sets an access token that HTTP clients must send, as a bearer token or as the basic-auth password
-// of any user. Only /livez and /readyz are served without it.
+// HTTPToken sets an access token that HTTP clients must send, as a bearer token or as the
+// basic-auth password of any user. Only /livez and /readyz are served without it.
 func HTTPToken(secret string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Token = secret })
 }
 
-// HTTPWriteToken enables writes and /v1/watch on the server of [HTTP], for clients that send the access token secret as a
-// bearer token, also on loopback and with a client certificate. Those clients may read too. The secret must
-// differ from that of [HTTPToken]; an empty one leaves writes off. docs/http.md describes the requests.
+// HTTPWriteToken enables writes and /v1/watch on the server of [HTTP], for clients that send the
+// access token secret as a bearer token, also on loopback and with a client certificate. Those
+// clients may read too. The secret must differ from that of [HTTPToken]; an empty one leaves writes
+// off. docs/http.md describes the requests.
 func HTTPWriteToken(secret string) StartOption {
 	return startOption(func(o *startOptions) { o.node.WriteToken = secret })
 }
 
-// HTTPAccessFile makes the server of [HTTP] accept the tokens in a file, each with its own rights to buckets and key prefixes.
-// Clients without credentials are then rejected on loopback too. The node reloads the file within about a second of a change.
-// docs/security.md describes it.
+// HTTPAccessFile makes the server of [HTTP] accept the tokens in a file, each with its own rights
+// to buckets and key prefixes. Clients without credentials are then rejected on loopback too. The
+// node reloads the file within about a second of a change. docs/security.md describes it.
 func HTTPAccessFile(path string) StartOption {
 	return startOption(func(o *startOptions) { o.node.AccessFile = path })
 }
@@ -50,22 +51,24 @@ func Registry(r prometheus.Registerer) StartOption {
 	return startOption(func(o *startOptions) { o.registry = r })
 }
 
-// Traces records an OpenTelemetry span for each Put, Swap and Delete, with a child span for each request
-// to another member that lasts until the reply. The span of an Update, Renew or Lock.Set has its puts and
-// swaps as children. Spans contain no keys or values.
+// Traces records an OpenTelemetry span for each Put, Swap and Delete, with a child span for each
+// request to another member that lasts until the reply. The span of an Update, Renew or Lock.Set
+// has its puts and swaps as children. Spans contain no keys or values.
 func Traces(p trace.TracerProvider) StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.Traces = p })
 }
 
 // Handler returns an HTTP handler that serves the cluster's status page, Prometheus metrics at
-// /metrics, the probes /livez and /readyz, and a JSON API under /v1/, which /v1/openapi.json describes.
-// The handler is read-only and does no authentication: add your own if others can reach it. To mount it
-// under a prefix, use http.StripPrefix. It serves no Go profiles: add net/http/pprof to your own server.
+// /metrics, the probes /livez and /readyz, and a JSON API under /v1/, which /v1/openapi.json
+// describes. The handler is read-only and does no authentication: add your own if others can reach
+// it. To mount it under a prefix, use http.StripPrefix. It serves no Go profiles: add
+// net/http/pprof to your own server.
 func (s *Store) Handler() http.Handler { return s.WritableHandler("") }
 
-// WritableHandler is [Store.Handler] with writes and /v1/watch, for clients that send the access token as a bearer
-// token. A blank token leaves them off. Reads are not authenticated: add your own check if others can
-// reach the handler, and let it pass the Authorization header on. docs/http.md describes the requests.
+// WritableHandler is [Store.Handler] with writes and /v1/watch, for clients that send the access
+// token as a bearer token. A blank token leaves them off. Reads are not authenticated: add your own
+// check if others can reach the handler, and let it pass the Authorization header on. docs/http.md
+// describes the requests.
 func (s *Store) WritableHandler(token string) http.Handler {
 	var mu sync.Mutex
 	var last *bucket.Store

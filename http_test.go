@@ -94,8 +94,8 @@ func next(t *testing.T, from *bufio.Scanner) (name string, data string) {
 	return "", ""
 }
 
-// A browser gets the page with its assets, the cluster state, key changes, and the state of a single
-// key.
+// A browser gets the page with its assets, the cluster state, key changes, and the state of a
+// single key.
 func TestStatusPageServesAssetsStateAndKeys(t *testing.T) {
 	n := apptest.Store(t)
 	site := httptest.NewServer(page.Handler(bucket.Any(n.Name())))

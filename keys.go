@@ -9,22 +9,23 @@ import (
 )
 
 // Keys iterates over the entries of the bucket, ordered by encoded key. It yields every entry that
-// exists for the whole iteration, may yield entries that are created or erased meanwhile, and yields no
-// key twice. An error is yielded last, without an entry: ErrUnknownBucket, ErrClosed, ErrNoQuorum, or
-// the context's error.
+// exists for the whole iteration, may yield entries that are created or erased meanwhile, and
+// yields no key twice. An error is yielded last, without an entry: ErrUnknownBucket, ErrClosed,
+// ErrNoQuorum, or the context's error.
 //
 //	for e, err := range kv.Keys(ctx) {
 //
 // [Store.WithPrefix] restricts the iteration to a key prefix.
 //
-// To sort the keys, Keys must list them all before it yields the first entry. [Store.Scan] and [Store.Range] do not.
+// To sort the keys, Keys must list them all before it yields the first entry. [Store.Scan] and
+// [Store.Range] do not.
 func (s *Store) Keys(ctx context.Context) iter.Seq2[Entry, error] {
 	return s.list(ctx, bucket.Entries)
 }
 
-// Scan is like Keys but unordered: it yields the first entries immediately, whatever the size of the
-// bucket, and uses little memory. The caller may take any time per entry; a deadline on ctx bounds the
-// whole scan.
+// Scan is like Keys but unordered: it yields the first entries immediately, whatever the size of
+// the bucket, and uses little memory. The caller may take any time per entry; a deadline on ctx
+// bounds the whole scan.
 func (s *Store) Scan(ctx context.Context) iter.Seq2[Entry, error] { return s.list(ctx, bucket.Scan) }
 
 func (s *Store) list(ctx context.Context, list func(context.Context, *bucket.Bucket, *bucket.Selection) iter.Seq2[watch.Event, error]) iter.Seq2[Entry, error] {

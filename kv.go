@@ -11,11 +11,11 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Put proposes value for key and returns the chosen entry. If the key already has a value, Put returns
-// the existing entry, with Created false. It waits for a quorum until ctx is canceled.
+// Put proposes value for key and returns the chosen entry. If the key already has a value, Put
+// returns the existing entry, with Created false. It waits for a quorum until ctx is canceled.
 //
-// Errors: ErrBadTerm, ErrInvalidValue, ErrNoQuorum, ErrIndeterminate, ErrTooLarge, ErrUnknownBucket,
-// ErrClosed, ErrBusy, or the context's error.
+// Errors: ErrBadTerm, ErrInvalidValue, ErrNoQuorum, ErrIndeterminate, ErrTooLarge,
+// ErrUnknownBucket, ErrClosed, ErrBusy, or the context's error.
 func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (Entry, error) {
 	q := s.write(key, value, opts)
 	b, err := s.admit(ctx)
@@ -41,8 +41,9 @@ func (v *view) write(key, value any, opts []PutOption) bucket.Query {
 	return q
 }
 
-// Get returns the entry of key, or ErrNotFound. A permanent entry that this node has learned is read from
-// memory, except in an emptiable bucket. Any other read waits for a quorum, unless it has [Stale].
+// Get returns the entry of key, or ErrNotFound. A permanent entry that this node has learned is
+// read from memory, except in an emptiable bucket. Any other read waits for a quorum, unless it has
+// [Stale].
 //
 // Other errors: ErrBadTerm, ErrNoQuorum, ErrTooLarge, ErrUnknownBucket, ErrClosed, ErrBusy, or the
 // context's error.
@@ -68,9 +69,9 @@ func (s *Store) Get(ctx context.Context, key any, opts ...GetOption) (e Entry, e
 	return e, err
 }
 
-// Release erases a tied entry while its ties still hold, for example one of several keys of a session.
-// The holder calls it with the entry that Put returned, or any later one of its tenure. When Release returns nil,
-// the key is free on all nodes or has another holder.
+// Release erases a tied entry while its ties still hold, for example one of several keys of a
+// session. The holder calls it with the entry that Put returned, or any later one of its tenure.
+// When Release returns nil, the key is free on all nodes or has another holder.
 //
 // A permanent entry cannot be released: the error is ErrRefused. Other
 // errors are those of Put.
@@ -105,8 +106,8 @@ func explain(on *bucket.Store, err error) error {
 	return err
 }
 
-// Empty atomically erases all keys of the bucket, tied or not. Once it has returned, a Get or Put on
-// any node finds those keys free. Entries that are put concurrently may be erased too. After
+// Empty atomically erases all keys of the bucket, tied or not. Once it has returned, a Get or Put
+// on any node finds those keys free. Entries that are put concurrently may be erased too. After
 // ErrIndeterminate either all keys or none are erased; after any other error, none.
 //
 // The bucket must be emptiable (see [EmptiableBuckets]); otherwise Empty returns ErrRefused. Other

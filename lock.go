@@ -17,8 +17,9 @@ import (
 
 // Lock is a distributed lock that this program holds.
 type Lock struct {
-	// Token is the fencing token, higher than that of every earlier holder. Pass it to each resource
-	// that the lock protects, which must reject any token lower than the highest it has seen.
+	// Token is the fencing token, higher than that of every earlier holder. Pass it to each
+	// resource that the lock protects, which must reject any token lower than the highest it has
+	// seen.
 	Token   uint64
 	store   *Store
 	key     any
@@ -34,19 +35,20 @@ type cancelable struct {
 	cancel context.CancelCauseFunc
 }
 
-// Lock blocks until this program holds the lock named key, or ctx is canceled. The value of the key is
-// the name of this node, or the value given to [Store.WithValue]. Waiters acquire the lock
-// approximately in order of arrival, on whichever nodes they run. Concurrent calls within one program
-// also exclude each other.
+// Lock blocks until this program holds the lock named key, or ctx is canceled. The value of the key
+// is the name of this node, or the value given to [Store.WithValue]. Waiters acquire the lock
+// approximately in order of arrival, on whichever nodes they run. Concurrent calls within one
+// program also exclude each other.
 //
-// Lock returns ErrNeverFree immediately if the key cannot become free while the caller waits: the key
-// is permanent or mutable, or is tied only to this node and to locks that the caller holds. Lock detects those
-// locks if ctx is derived from their [Lock.Context].
+// Lock returns ErrNeverFree immediately if the key cannot become free while the caller waits: the
+// key is permanent or mutable, or is tied only to this node and to locks that the caller holds.
+// Lock detects those locks if ctx is derived from their [Lock.Context].
 //
-// A later holder always has a higher Token, so a resource that checks tokens accepts no write from an
-// earlier holder after one from a later holder. An earlier holder is not guaranteed to know that it has
-// lost the lock: if a program is paused or its connections break, two programs may briefly both believe
-// that they hold it. The lock's Context is canceled as soon as the program can detect the loss.
+// A later holder always has a higher Token, so a resource that checks tokens accepts no write from
+// an earlier holder after one from a later holder. An earlier holder is not guaranteed to know that
+// it has lost the lock: if a program is paused or its connections break, two programs may briefly
+// both believe that they hold it. The lock's Context is canceled as soon as the program can detect
+// the loss.
 func (s *Store) Lock(ctx context.Context, key any) (*Lock, error) {
 	return s.lock(ctx, key, true, coord.Lock)
 }
@@ -126,12 +128,13 @@ func (h *holder) has(p etf.Pid) bool {
 	return h != nil && (h.session.pid == p && h.session.ctx.Err() == nil || h.before.has(p))
 }
 
-// Context returns a context that is canceled when the lock is released, or as soon as another holder
-// may have acquired it (see [Store.While]). Use it for all work that requires the lock.
+// Context returns a context that is canceled when the lock is released, or as soon as another
+// holder may have acquired it (see [Store.While]). Use it for all work that requires the lock.
 func (l *Lock) Context() context.Context { return l.held.ctx }
 
-// Set replaces the value of the lock's key, for example with a new address of the holder. The lock, its Token and the keys
-// that are tied to it stay. Set returns ErrErased if the lock was released or lost. Other errors are those of [Store.Update].
+// Set replaces the value of the lock's key, for example with a new address of the holder. The lock,
+// its Token and the keys that are tied to it stay. Set returns ErrErased if the lock was released
+// or lost. Other errors are those of [Store.Update].
 func (l *Lock) Set(ctx context.Context, value any) error {
 	b, err := (&Store{on: l.session.on, bucket: l.store.bucket}).admit(ctx) // l.store may resolve to another node
 	if err != nil {
@@ -182,8 +185,8 @@ func (l *Lock) within(ctx context.Context) (context.Context, context.CancelFunc)
 	}
 }
 
-// isPermanentError reports whether a retry is pointless: ctx is canceled, or another attempt would fail
-// with the same error.
+// isPermanentError reports whether a retry is pointless: ctx is canceled, or another attempt would
+// fail with the same error.
 func isPermanentError(ctx context.Context, err error) bool {
 	if ctx.Err() != nil || errors.Is(err, ErrIndeterminate) {
 		return ctx.Err() != nil
@@ -196,6 +199,6 @@ func isPermanentError(ctx context.Context, err error) bool {
 	return errors.As(err, new(*coord.FoundError))
 }
 
-// sleepBeforeRetry sleeps for about 100 ms. The jitter keeps the waiters for a key from all retrying at
-// once.
+// sleepBeforeRetry sleeps for about 100 ms. The jitter keeps the waiters for a key from all
+// retrying at once.
 func sleepBeforeRetry(ctx context.Context) { sleep.Jittered(ctx, 100*time.Millisecond) }

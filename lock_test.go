@@ -16,8 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// waiters starts many Lock calls on the first node of startThree, and returns when all are queued behind the earlier
-// ones. got is called with each result.
+// waiters starts many Lock calls on the first node of startThree, and returns when all are queued
+// behind the earlier ones. got is called with each result.
 func waiters(t testing.TB, ctx context.Context, kv *paxoskv.Store, earlier, many int, got func(*paxoskv.Lock, error)) *sync.WaitGroup {
 	t.Helper()
 	// The holder leaves the queue in the background.
@@ -59,8 +59,8 @@ func TestUnlockWakesOneWaiter(t *testing.T) {
 	require.Less(t, putsBegun()-before, uint64(3*many))
 }
 
-// A canceled waiter blocks no other, whether or not it is at the head of the queue. A long queue does
-// not prevent the detection of a self-deadlock.
+// A canceled waiter blocks no other, whether or not it is at the head of the queue. A long queue
+// does not prevent the detection of a self-deadlock.
 func TestWaitQueueSkipsCanceledWaiters(t *testing.T) {
 	ctx, kv := apptest.Context(t), startThree(t)[0]
 	first, err := kv.Lock(ctx, "lock")
@@ -102,7 +102,8 @@ func TestWhileTakesNoGoroutine(t *testing.T) {
 	}
 }
 
-// BenchmarkManyWaiters measures how long it takes until 300 calls on one node have had a lock, one after the other.
+// BenchmarkManyWaiters measures how long it takes until 300 calls on one node have had a lock, one
+// after the other.
 func BenchmarkManyWaiters(b *testing.B) {
 	ctx, kv := b.Context(), startThree(b)[0]
 	for b.Loop() {

@@ -18,27 +18,30 @@ type MessageReply[T any] struct {
 	Err   error
 }
 
-// MessageEvent is an event of [Servers.Watch] or [Servers.WatchAll]. For a watch of one key, Key is always set.
+// MessageEvent is an event of [Servers.Watch] or [Servers.WatchAll]. For a watch of one key, Key is
+// always set.
 type MessageEvent struct {
 	Bucket string
 	Event
 }
 
-// MessageLost reports that the holder can no longer rely on an entry; see [Servers.WatchLoss] and [Servers.Lock].
+// MessageLost reports that the holder can no longer rely on an entry; see [Servers.WatchLoss] and
+// [Servers.Lock].
 type MessageLost struct {
 	Bucket string
 	Key    any
 	Rev    Rev
-	// Err is ErrErased, ErrNoQuorum or ErrClosed, as for [Store.While]. It is ErrClosed also if the server has exited.
+	// Err is ErrErased, ErrNoQuorum or ErrClosed, as for [Store.While]. It is ErrClosed also if the
+	// server has exited.
 	Err error
 }
 
-// MessageClosed is the last message of each watch when the bucket's learner exits or the store stops. Watch again when
-// the bucket is running.
+// MessageClosed is the last message of each watch when the bucket's learner exits or the store
+// stops. Watch again when the bucket is running.
 type MessageClosed struct{ Bucket string }
 
-// MessageNameLost reports that the receiver can no longer rely on a name of [Store.HoldName] or [Servers.HoldName], because
-// another process may register it.
+// MessageNameLost reports that the receiver can no longer rely on a name of [Store.HoldName] or
+// [Servers.HoldName], because another process may register it.
 type MessageNameLost struct {
 	Bucket string
 	Name   any
@@ -46,16 +49,18 @@ type MessageNameLost struct {
 	Err error
 }
 
-// MessageNameReclaimed follows a [MessageNameLost] if the receiver has its name again, and no other process has had it.
+// MessageNameReclaimed follows a [MessageNameLost] if the receiver has its name again, and no other
+// process has had it.
 type MessageNameReclaimed struct {
 	Bucket string
 	Name   any
-	// Rev has the current fencing token. It is higher than the previous one if the name was erased, and otherwise the same.
+	// Rev has the current fencing token. It is higher than the previous one if the name was erased,
+	// and otherwise the same.
 	Rev Rev
 }
 
-// MessageNameConflict reports that the receiver has lost a name of [Servers.Register], and that another process has had
-// it since, or may have.
+// MessageNameConflict reports that the receiver has lost a name of [Servers.Register], and that
+// another process has had it since, or may have.
 type MessageNameConflict struct {
 	Bucket string
 	Name   any
@@ -66,14 +71,16 @@ type MessageNameConflict struct {
 // MessageQuorum reports whether a quorum of members is connected; see [Servers.Subscribe].
 type MessageQuorum struct{ Reached bool }
 
-// MessageDisconnected reports that the connection has closed to a node at which the actor has subscribed with
-// [Servers]. All its watches and subscriptions there have ended, and it cannot rely on the entries of its WatchLoss,
-// Lock and HoldName requests. Subscribe again, at that node or another.
+// MessageDisconnected reports that the connection has closed to a node at which the actor has
+// subscribed with [Servers]. All its watches and subscriptions there have ended, and it cannot rely
+// on the entries of its WatchLoss, Lock and HoldName requests. Subscribe again, at that node or
+// another.
 type MessageDisconnected struct{ Node string }
 
-// DecodeMessage converts a message from one of the store's servers, local or remote, to a [MessageEvent], [MessageLost],
-// [MessageClosed], [MessageNameLost], [MessageNameReclaimed], [MessageNameConflict] or [MessageQuorum]. It returns every
-// other message unchanged, so an actor's HandleInfo can switch on the type of the result.
+// DecodeMessage converts a message from one of the store's servers, local or remote, to a
+// [MessageEvent], [MessageLost], [MessageClosed], [MessageNameLost], [MessageNameReclaimed],
+// [MessageNameConflict] or [MessageQuorum]. It returns every other message unchanged, so an actor's
+// HandleInfo can switch on the type of the result.
 func DecodeMessage(message etf.Term) etf.Term { return Servers{}.DecodeMessage(message) }
 
 // DecodeMessage is the function [DecodeMessage] for the subscriptions of s. After [Servers.Text],
@@ -114,7 +121,8 @@ func (s Servers) DecodeMessage(message etf.Term) etf.Term {
 	return message
 }
 
-// plainMessage returns the encoding of a message that may be a notification without an envelope, or else nil.
+// plainMessage returns the encoding of a message that may be a notification without an envelope, or
+// else nil.
 func plainMessage(message etf.Term) (raw term.Raw) {
 	switch m := message.(type) {
 	case term.Raw:

@@ -18,12 +18,13 @@ import (
 //		return "done", migrate(ctx)
 //	})
 //
-// One program at a time runs do while the others wait. If do fails, Once returns its error and the next
-// program tries.
+// One program at a time runs do while the others wait. If do fails, Once returns its error and the
+// next program tries.
 //
-// All callers get the same result, and do is not called once a result exists. However, do may run more
-// than once, so it must be safe to repeat: a program may crash or be partitioned after do has finished
-// and before the result is chosen. The context of do is canceled as soon as another program may start.
+// All callers get the same result, and do is not called once a result exists. However, do may run
+// more than once, so it must be safe to repeat: a program may crash or be partitioned after do has
+// finished and before the result is chosen. The context of do is canceled as soon as another
+// program may start.
 func (s *Store) Once(ctx context.Context, key any, do func(ctx context.Context) (any, error)) (Entry, error) {
 	if e, err := s.Get(ctx, key); !errors.Is(err, ErrNotFound) { // a stored result needs no session
 		return e, err

@@ -34,49 +34,50 @@ func (f callOption) put(q *bucket.Query) { f(q) }
 func (f callOption) get(q *bucket.Query) { f(q) }
 
 // TiedToPID ties the key to a process on any Go or Erlang node: the key is erased when the process
-// exits. A quorum of members must be connected to the process's node, or be able to dial it; otherwise
-// Put returns ErrInvalidValue.
+// exits. A quorum of members must be connected to the process's node, or be able to dial it;
+// otherwise Put returns ErrInvalidValue.
 //
-// Ergo treats a process whose Init returned an error as alive until its node stops. An Init that has
-// put such a key must therefore call the process's Kill before it returns an error.
+// Ergo treats a process whose Init returned an error as alive until its node stops. An Init that
+// has put such a key must therefore call the process's Kill before it returns an error.
 func TiedToPID(p etf.Pid) PutOption {
 	return putOption(func(q *bucket.Query) { q.Tie(bucket.TieToPID(p)) })
 }
 
-// TiedToNode ties the key to the current incarnation of a Go or Erlang node: the key is erased when the
-// node stops or restarts. The node must be reachable as for TiedToPID.
+// TiedToNode ties the key to the current incarnation of a Go or Erlang node: the key is erased when
+// the node stops or restarts. The node must be reachable as for TiedToPID.
 func TiedToNode(name string) PutOption {
 	return putOption(func(q *bucket.Query) { q.Tie(paxos.Tie{Kind: paxos.TieNode, Node: name}, nil) })
 }
 
-// TiedToKey ties the key to the current entry of another key in the bucket: the key is erased when the
-// tenure of that entry ends.
+// TiedToKey ties the key to the current entry of another key in the bucket: the key is erased when
+// the tenure of that entry ends.
 func TiedToKey(key any) PutOption {
 	return putOption(func(q *bucket.Query) { q.Tie(bucket.TieToKey((&view{text: q.Text}).toTerm(key))) })
 }
 
-// TTL ties the key to a deadline: the key is erased d after the store serves the call, with millisecond precision. d counts
-// from the time of a quorum, so a wrong clock on this node has no effect. Entry.Ties.Until is the resulting deadline. The
-// error is ErrInvalidValue unless d is positive. Of several TTL and Until options, the last one applies.
+// TTL ties the key to a deadline: the key is erased d after the store serves the call, with
+// millisecond precision. d counts from the time of a quorum, so a wrong clock on this node has no
+// effect. Entry.Ties.Until is the resulting deadline. The error is ErrInvalidValue unless d is
+// positive. Of several TTL and Until options, the last one applies.
 func TTL(d time.Duration) PutOption {
 	return putOption(func(q *bucket.Query) { q.Expire(bucket.After(d)) })
 }
 
-// Until ties the key to a deadline: the key is erased when the clocks of a quorum reach t, with millisecond precision. For a
-// duration use [TTL], because time.Now depends on this node's clock.
+// Until ties the key to a deadline: the key is erased when the clocks of a quorum reach t, with
+// millisecond precision. For a duration use [TTL], because time.Now depends on this node's clock.
 func Until(t time.Time) PutOption { return putOption(func(q *bucket.Query) { q.Until(t) }) }
 
-// Stale lets Get return the last entry that this node learned, marked Stale, without contacting other
-// members. If the node has learned none, Get queries the cluster. Permanent keys do not need this
-// option: once learned, they are read from memory.
+// Stale lets Get return the last entry that this node learned, marked Stale, without contacting
+// other members. If the node has learned none, Get queries the cluster. Permanent keys do not need
+// this option: once learned, they are read from memory.
 func Stale() GetOption { return getOption(func(q *bucket.Query) { q.Stale = true }) }
 
-// FailFast makes a call return ErrNoQuorum as soon as there is no quorum, instead of waiting for one
-// until the context is canceled.
+// FailFast makes a call return ErrNoQuorum as soon as there is no quorum, instead of waiting for
+// one until the context is canceled.
 func FailFast() CallOption { return callOption(func(q *bucket.Query) { q.Policy = driver.Return }) }
 
-// withPut applies opts to a copy of q. A query passed to an option escapes to the heap, so this is a
-// separate function: calls without options do not allocate one.
+// withPut applies opts to a copy of q. A query passed to an option escapes to the heap, so this is
+// a separate function: calls without options do not allocate one.
 func withPut(q bucket.Query, opts []PutOption) bucket.Query {
 	for _, o := range opts {
 		o.put(&q)

@@ -20,11 +20,13 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
-// Every client locks again as soon as it has unlocked, which is when it could overtake the others. No wait may then last
-// for more than two rounds of acquisitions, which is also the simulator's bound.
+// Every client locks again as soon as it has unlocked, which is when it could overtake the others.
+// No wait may then last for more than two rounds of acquisitions, which is also the simulator's
+// bound.
 //
-// The queue orders only the waiters that its coordinator knows of, and passes over a node whose turn times out. So each
-// holder waits in awaitQueued, and a stall of the machine that could have caused a timeout ends the check.
+// The queue orders only the waiters that its coordinator knows of, and passes over a node whose
+// turn times out. So each holder waits in awaitQueued, and a stall of the machine that could have
+// caused a timeout ends the check.
 func TestLockIsFairAcrossNodes(t *testing.T) {
 	const rounds = 20
 	c := storetest.WithSpare(t)
@@ -74,14 +76,16 @@ func TestLockIsFairAcrossNodes(t *testing.T) {
 	}
 }
 
-// awaitQueued waits until a cluster of four nodes has n waiters, and their order is settled, or until ctx ends.
+// awaitQueued waits until a cluster of four nodes has n waiters, and their order is settled, or
+// until ctx ends.
 func awaitQueued(ctx context.Context, t *testing.T, c *paxoskvtest.Cluster, n int) {
 	for ctx.Err() == nil && storetest.WaitersOn(c, 0, 1, 2, 3) < n {
 		runtime.Gosched()
 	}
 	queuedAt := time.Now().UnixMilli()
-	// Info queries every member, and connections keep the order of messages. So the first pass follows the reports to the
-	// coordinator, and the second follows its replies. Tickets from different nodes are ordered by the millisecond.
+	// Info queries every member, and connections keep the order of messages. So the first pass
+	// follows the reports to the coordinator, and the second follows its replies. Tickets from
+	// different nodes are ordered by the millisecond.
 	for pass := 0; ctx.Err() == nil && (pass < 2 || time.Now().UnixMilli() == queuedAt); pass++ {
 		for node := range 4 {
 			if _, err := c.Store(node).Info(ctx, "another key"); ctx.Err() == nil {
@@ -122,7 +126,8 @@ func TestQueueContinuesWhenNodeStops(t *testing.T) {
 	all.Wait()
 }
 
-// A waiter that has never put, because it found a queue, still detects a key that has become permanent.
+// A waiter that has never put, because it found a queue, still detects a key that has become
+// permanent.
 func TestWaitersDetectPermanentKey(t *testing.T) {
 	c, ctx := storetest.WithSpare(t), apptest.Context(t)
 	first, err := c.Store(0).Lock(ctx, "lock")

@@ -46,8 +46,9 @@ func rangeOptionsOf(opts []RangeOption) (o rangeOptions) {
 	return o
 }
 
-// Range is like Keys in key order: strings and binaries are sorted lexicographically, and tuples and lists by their encoded
-// elements. It reads an index on the members, so a page costs the same wherever it starts:
+// Range is like Keys in key order: strings and binaries are sorted lexicographically, and tuples
+// and lists by their encoded elements. It reads an index on the members, so a page costs the same
+// wherever it starts:
 //
 //	users := kv.WithPrefix("user/")
 //	for e, err := range users.Range(ctx, paxoskv.StartAfter(last), paxoskv.Limit(100)) {

@@ -50,8 +50,8 @@ func TestRangeReturnsPagesInKeyOrder(t *testing.T) {
 	}
 }
 
-// The bound is below the size of the other keys, which a listing or watch of the whole bucket would transfer. It holds once
-// the members have built their indexes.
+// The bound is below the size of the other keys, which a listing or watch of the whole bucket would
+// transfer. It holds once the members have built their indexes.
 func TestPrefixCostsWhatItReturns(t *testing.T) {
 	t.Parallel()
 	const others, maxBytes = 5000, 20_000

@@ -20,21 +20,22 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Request is a gen_server request whose result has type T. The methods of [Servers] build one, and it can be sent any
-// number of times, by any actor.
+// Request is a gen_server request whose result has type T. The methods of [Servers] build one, and
+// it can be sent any number of times, by any actor.
 //
-// The server is monitored during a request. If it is not running the error is ErrUnknownBucket, or ErrClosed for the
-// cluster service. If it exits or its node is disconnected, the error is ErrClosed, and after the timeout it is
-// context.DeadlineExceeded. If the server may have received a change by then, the error is also ErrIndeterminate.
-// A reply to a change that this version does not know is [ErrIndeterminate] too.
+// The server is monitored during a request. If it is not running the error is ErrUnknownBucket, or
+// ErrClosed for the cluster service. If it exits or its node is disconnected, the error is
+// ErrClosed, and after the timeout it is context.DeadlineExceeded. If the server may have received
+// a change by then, the error is also ErrIndeterminate. A reply to a change that this version does
+// not know is [ErrIndeterminate] too.
 type Request[T any] struct {
 	call
 	// read converts the reply to the result.
 	read func(request.Reply, error) (T, error)
 }
 
-// Call sends the request for the actor p, and waits for the result. p handles no messages meanwhile. Unlike ergo's Call
-// it also works in Init.
+// Call sends the request for the actor p, and waits for the result. p handles no messages
+// meanwhile. Unlike ergo's Call it also works in Init.
 func (r Request[T]) Call(p gen.Process) (none T, _ error) {
 	pending, relay, err := r.start(p)
 	if err != nil {
@@ -45,9 +46,10 @@ func (r Request[T]) Call(p gen.Process) (none T, _ error) {
 	return value, err
 }
 
-// Send sends the request for the actor p, and waits only if its node has to connect first. Unless p exits, its
-// HandleInfo later receives exactly one [MessageReply] of type T with the given tag, which may be any value. Requests that
-// are in flight at the same time may take effect in any order.
+// Send sends the request for the actor p, and waits only if its node has to connect first. Unless p
+// exits, its HandleInfo later receives exactly one [MessageReply] of type T with the given tag,
+// which may be any value. Requests that are in flight at the same time may take effect in any
+// order.
 func (r Request[T]) Send(p gen.Process, tag any) {
 	pending, relay, err := r.start(p)
 	if err != nil {
@@ -124,22 +126,24 @@ type call struct {
 	to Servers
 	// server is the registered name of the server.
 	server string
-	// build returns the request of an actor. form is that of no actor, which has the same kind of reply.
+	// build returns the request of an actor. form is that of no actor, which has the same kind of
+	// reply.
 	build func(actor etf.Pid) request.Call
 	form  request.Call
 	// subscribes reports that the request starts a subscription.
 	subscribes bool
 	// unlimited reports that the request has no timeout.
 	unlimited bool
-	// expiring is the entry of a WatchLoss if it has a deadline, and unwatches is the subject of an Unwatch: see lossRelay.
+	// expiring is the entry of a WatchLoss if it has a deadline, and unwatches is the subject of an
+	// Unwatch: see lossRelay.
 	expiring  *Entry
 	unwatches *lossSubject
 	// err is why the request cannot be sent.
 	err error
 }
 
-// replyAllowance is how much longer than the server's timeout a caller waits, so that it gets the server's more precise
-// error.
+// replyAllowance is how much longer than the server's timeout a caller waits, so that it gets the
+// server's more precise error.
 const replyAllowance = 500 * time.Millisecond
 
 // address returns the server of an actor's request.
@@ -164,7 +168,8 @@ func (c call) await(p gen.Process, wait func(context.Context) (etf.Term, error))
 	return reply, err
 }
 
-// start sends the request of an actor. relay is nil unless the request needs one; the caller must call its begin.
+// start sends the request of an actor. relay is nil unless the request needs one; the caller must
+// call its begin.
 func (c call) start(p gen.Process) (pending *ergoext.Monitored, relay *lossRelay, err error) {
 	subscriber := p.Self()
 	switch {
@@ -232,15 +237,16 @@ func unanswered(server gen.ProcessID, reason error) error {
 // subscribedNodes has a subscribedNode for each call of reportDisconnection that is in effect.
 var subscribedNodes sync.Map
 
-// subscribedNode is a remote node at which an actor has subscribed. The actor is identified by its context.
+// subscribedNode is a remote node at which an actor has subscribed. The actor is identified by its
+// context.
 type subscribedNode struct {
 	actor context.Context
 	node  string
 }
 
-// reportDisconnection sends p one MessageDisconnected when the connection to a node closes, because the servers there
-// then drop p's subscriptions and cannot notify it. It monitors net_kernel, which every node has: ergo's MonitorNode
-// can crash the program.
+// reportDisconnection sends p one MessageDisconnected when the connection to a node closes, because
+// the servers there then drop p's subscriptions and cannot notify it. It monitors net_kernel, which
+// every node has: ergo's MonitorNode can crash the program.
 func reportDisconnection(p gen.Process, name string) {
 	key := subscribedNode{p.Context(), name}
 	if _, known := subscribedNodes.LoadOrStore(key, nil); known {

@@ -18,8 +18,9 @@ func (s Servers) Txn() *Txn { return &Txn{view: *s.view()} }
 //
 // After [Servers.Text], the error is ErrInvalidValue unless tx also comes from a text handle.
 //
-// A false condition is a [*ConditionError]. Without a reply the error is ErrIndeterminate: do not send the request again then,
-// unless its conditions prevent a second commit. Nodes of release 0.3 and earlier fail with errors.ErrUnsupported.
+// A false condition is a [*ConditionError]. Without a reply the error is ErrIndeterminate: do not
+// send the request again then, unless its conditions prevent a second commit. Nodes of release 0.3
+// and earlier fail with errors.ErrUnsupported.
 func (s Servers) Commit(tx *Txn) Request[struct{}] {
 	steps, err := encodeSteps(tx.steps)
 	if s.text && !tx.view.text {
@@ -35,7 +36,8 @@ func (s Servers) Commit(tx *Txn) Request[struct{}] {
 	}}
 }
 
-// encodeSteps returns a copy of steps whose keys and values are encoded, so that a request does not change with them.
+// encodeSteps returns a copy of steps whose keys and values are encoded, so that a request does not
+// change with them.
 func encodeSteps(steps []bucket.Step) ([]bucket.Step, error) {
 	steps = slices.Clone(steps)
 	for i := range steps {

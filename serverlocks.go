@@ -9,14 +9,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/request"
 )
 
-// Lock returns the request for the lock named key, in the same queue as [Store.Lock]. The result has the fencing token.
-// The key gets the given value, or the name of the actor's node if that is nil. Without a Timeout the request waits
-// indefinitely, so an actor usually sends it with Send.
+// Lock returns the request for the lock named key, in the same queue as [Store.Lock]. The result
+// has the fencing token. The key gets the given value, or the name of the actor's node if that is
+// nil. Without a Timeout the request waits indefinitely, so an actor usually sends it with Send.
 //
-// The actor holds the lock until it unlocks it or exits. It must stop relying on the lock when it receives a
-// [MessageLost] with this rev, which may be repeated, or a [MessageDisconnected] from the servers' node. After those
-// messages and after ErrIndeterminate the key may still be tied to the actor: send Unlock before the next Lock.
-// Only the node of a request can cancel it, so send that Unlock there too before you use another.
+// The actor holds the lock until it unlocks it or exits. It must stop relying on the lock when it
+// receives a [MessageLost] with this rev, which may be repeated, or a [MessageDisconnected] from
+// the servers' node. After those messages and after ErrIndeterminate the key may still be tied to
+// the actor: send Unlock before the next Lock. Only the node of a request can cancel it, so send
+// that Unlock there too before you use another.
 func (s Servers) Lock(key, value any) Request[Rev] {
 	r := s.lock(request.LockCall, key, value)
 	r.unlimited = s.Timeout == 0
@@ -43,8 +44,8 @@ func (s Servers) lock(newCall func(key any) request.Call, key, value any) Reques
 	return converted(c, request.RevOf, revOf)
 }
 
-// Unlock returns the request that releases the lock with this rev. With a zero rev it cancels the actor's waiting Lock
-// request, which then fails, and releases the lock if the actor holds it.
+// Unlock returns the request that releases the lock with this rev. With a zero rev it cancels the
+// actor's waiting Lock request, which then fails, and releases the lock if the actor holds it.
 func (s Servers) Unlock(key any, rev Rev) Request[struct{}] {
 	k, err := s.encode("key", key)
 	which := rev.term()
@@ -55,9 +56,10 @@ func (s Servers) Unlock(key any, rev Rev) Request[struct{}] {
 	return acknowledged(s.forActor(func(actor etf.Pid) request.Call { return unlock.With(request.OptPID(actor)) }, err))
 }
 
-// Register returns the request that registers a process under a cluster-wide name, or fails with ErrNameTaken. The servers'
-// node keeps the name registered until the process exits, the name is unregistered or the bucket stops there. If another
-// process may have had the name during a partition, pid receives a [MessageNameConflict]: see [Store.Register].
+// Register returns the request that registers a process under a cluster-wide name, or fails with
+// ErrNameTaken. The servers' node keeps the name registered until the process exits, the name is
+// unregistered or the bucket stops there. If another process may have had the name during a
+// partition, pid receives a [MessageNameConflict]: see [Store.Register].
 func (s Servers) Register(name any, pid etf.Pid) Request[Rev] {
 	n, err := s.encode("name", name)
 	return converted(s.fixed(request.RegisterCall(n, pid), err), request.RevOf, revOf)
@@ -69,8 +71,8 @@ func (s Servers) Unregister(name any) Request[struct{}] {
 	return acknowledged(s.fixed(request.UnregisterCall(n), err))
 }
 
-// Whereis returns the request for the process that is registered under a name. It fails with ErrNotFound if there is
-// none.
+// Whereis returns the request for the process that is registered under a name. It fails with
+// ErrNotFound if there is none.
 func (s Servers) Whereis(name any) Request[etf.Pid] {
 	return Request[etf.Pid]{s.Get(coord.NameKey(name)).call, request.RegisteredOf}
 }

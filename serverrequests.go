@@ -28,7 +28,8 @@ func encodePart(part string, v any) (term.Raw, error) {
 
 func (r Rev) term() etf.Term { return request.RevTerm(r.internal()) }
 
-// forActor returns a call that depends on the actor that sends it. It cannot be sent if one of errs is set.
+// forActor returns a call that depends on the actor that sends it. It cannot be sent if one of errs
+// is set.
 func (s Servers) forActor(build func(actor etf.Pid) request.Call, errs ...error) call {
 	form := build(etf.Pid{})
 	return call{to: s, server: form.Server(s.bucket()), form: form, build: build, err: errors.Join(errs...)}

@@ -11,22 +11,24 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Servers builds the requests that an ergo actor sends to the gen_servers of a bucket. The servers may run on the
-// actor's node or on another one, so the actor's node needs no store. The zero value addresses the default bucket on
-// the actor's node.
+// Servers builds the requests that an ergo actor sends to the gen_servers of a bucket. The servers
+// may run on the actor's node or on another one, so the actor's node needs no store. The zero value
+// addresses the default bucket on the actor's node.
 //
 //	jobs := paxoskv.Servers{Bucket: "jobs"}.Text()
 //	e, err := jobs.Set("workers/7", "10.0.0.7:9000", paxoskv.TiedToPID(p.Self())).Call(p)
 //
-// Options, results and errors are those of the [Store] methods of the same names. Keys and values are encoded by package
-// term and travel as binaries, so they arrive unchanged on every kind of node. Nodes of releases 0.1 and 0.2 do not
-// serve these requests: the error is errors.ErrUnsupported.
+// Options, results and errors are those of the [Store] methods of the same names. Keys and values
+// are encoded by package term and travel as binaries, so they arrive unchanged on every kind of
+// node. Nodes of releases 0.1 and 0.2 do not serve these requests: the error is
+// errors.ErrUnsupported.
 type Servers struct {
 	// Node is the name of the servers' node; "" means the actor's.
 	Node string
 	// Bucket is the name of the bucket; "" means the default bucket.
 	Bucket string
-	// Timeout is how long the server works on a request, from 1 ms to 24 h; 0 means 4.5 s, and no limit for Lock.
+	// Timeout is how long the server works on a request, from 1 ms to 24 h; 0 means 4.5 s, and no
+	// limit for Lock.
 	Timeout time.Duration
 
 	// text makes Go strings binaries.
@@ -67,8 +69,8 @@ func (s Servers) Get(key any, opts ...GetOption) Request[Entry] {
 	return s.withEntry(s.fixed(get, err), key)
 }
 
-// Swap returns the request for [Store.Swap]. With ErrChanged the result is the current entry, so an update is a loop
-// around Swap.
+// Swap returns the request for [Store.Swap]. With ErrChanged the result is the current entry, so an
+// update is a loop around Swap.
 func (s Servers) Swap(old Entry, value any, opts ...PutOption) Request[Entry] {
 	q := s.view().write(old.Key, value, opts)
 	k, keyErr := encodePart("key", q.Key)
@@ -77,8 +79,8 @@ func (s Servers) Swap(old Entry, value any, opts ...PutOption) Request[Entry] {
 	return s.withEntry(s.fixed(swap, keyErr, valueErr, q.Err, bucket.CheckTTL(q.Ties...)), old.Key)
 }
 
-// Set returns the request for [Store.Set], except that Created is always false. Nodes of release 0.3 and earlier fail with
-// errors.ErrUnsupported.
+// Set returns the request for [Store.Set], except that Created is always false. Nodes of
+// release 0.3 and earlier fail with errors.ErrUnsupported.
 func (s Servers) Set(key, value any, opts ...PutOption) Request[Entry] {
 	q := s.view().write(key, value, opts)
 	k, keyErr := encodePart("key", q.Key)
@@ -122,11 +124,13 @@ func (s Servers) DeleteKey(key any) Request[struct{}] {
 
 // Deletion is the result of [Servers.DeletePrefix].
 type Deletion struct {
-	// Deleted counts the erased keys, and Kept those that are permanent, or have a holder or a deadline.
+	// Deleted counts the erased keys, and Kept those that are permanent, or have a holder or a
+	// deadline.
 	Deleted, Kept int
 }
 
-// DeletePrefix returns the request for [Store.DeletePrefix]. Nodes of release 0.3 and earlier fail with errors.ErrUnsupported.
+// DeletePrefix returns the request for [Store.DeletePrefix]. Nodes of release 0.3 and earlier fail
+// with errors.ErrUnsupported.
 func (s Servers) DeletePrefix(prefix any) Request[Deletion] {
 	p, err := s.encode("prefix", prefix)
 	return converted(s.fixed(request.DeletePrefixCall(p).With(request.OptWhy), err), request.DeletionOf,
@@ -151,8 +155,9 @@ type Page struct {
 	Next []byte
 }
 
-// Keys returns the request for one page of the entries whose keys start with prefix, as in [Store.WithPrefix]. A nil
-// prefix selects all keys. after is nil for the first page, and otherwise the Next of the previous one.
+// Keys returns the request for one page of the entries whose keys start with prefix, as in
+// [Store.WithPrefix]. A nil prefix selects all keys. after is nil for the first page, and otherwise
+// the Next of the previous one.
 func (s Servers) Keys(prefix any, after []byte) Request[Page] {
 	keys := request.KeysCall().With(request.OptEntries, request.OptSince, request.OptPage(after))
 	if prefix != nil {
@@ -163,9 +168,9 @@ func (s Servers) Keys(prefix any, after []byte) Request[Page] {
 	})
 }
 
-// Range returns the request for [Store.Range] of the keys that start with prefix, or of all keys if that is nil. The limit
-// may be up to 4,000. Entries that do not fit into one reply fail with ErrTooLarge, and nodes of release 0.3 and earlier
-// with errors.ErrUnsupported.
+// Range returns the request for [Store.Range] of the keys that start with prefix, or of all keys if
+// that is nil. The limit may be up to 4,000. Entries that do not fit into one reply fail with
+// ErrTooLarge, and nodes of release 0.3 and earlier with errors.ErrUnsupported.
 func (s Servers) Range(prefix any, opts ...RangeOption) Request[[]Entry] {
 	o := rangeOptionsOf(opts)
 	keys := request.KeysCall().With(request.OptEntries, request.OptSince, request.OptSorted)
@@ -192,7 +197,8 @@ func (s Servers) entries(page request.Page) (entries []Entry) {
 	return entries
 }
 
-// Info returns the request for each member's state for a key, as in [KeyInfo] but without Promised and Accepted.
+// Info returns the request for each member's state for a key, as in [KeyInfo] but without Promised
+// and Accepted.
 func (s Servers) Info(key any) Request[[]MemberInfo] {
 	k, err := s.encode("key", key)
 	return converted(s.fixed(request.InfoCall(k), err), request.MembersOf, func(read []request.Member) (members []MemberInfo) {
@@ -204,12 +210,13 @@ func (s Servers) Info(key any) Request[[]MemberInfo] {
 	})
 }
 
-// Watch returns the request that subscribes the actor to a key, as [Store.Watch] does. The actor receives a
-// [MessageEvent] for the current entry and for each change, until it unsubscribes or exits, or receives [MessageClosed]
-// or [MessageDisconnected]. A second watch of a key replaces the first.
+// Watch returns the request that subscribes the actor to a key, as [Store.Watch] does. The actor
+// receives a [MessageEvent] for the current entry and for each change, until it unsubscribes or
+// exits, or receives [MessageClosed] or [MessageDisconnected]. A second watch of a key replaces the
+// first.
 //
-// ergo's own network stack may reorder the messages from a remote server, unless its NumHandlers is 1 on both nodes.
-// Package dist keeps their order.
+// ergo's own network stack may reorder the messages from a remote server, unless its NumHandlers is
+// 1 on both nodes. Package dist keeps their order.
 func (s Servers) Watch(key any) Request[struct{}] {
 	return s.subscribe(func(actor etf.Pid) request.Call { return request.WatchCall(actor, s.view().toTerm(key)) })
 }
@@ -219,15 +226,15 @@ func (s Servers) WatchAll() Request[struct{}] {
 	return s.subscribe(func(actor etf.Pid) request.Call { return request.WatchCall(actor) })
 }
 
-// WatchPrefix is like Watch for the keys that start with prefix, as in [Store.WithPrefix]. Nodes of release 0.3 and earlier
-// fail with errors.ErrUnsupported.
+// WatchPrefix is like Watch for the keys that start with prefix, as in [Store.WithPrefix]. Nodes of
+// release 0.3 and earlier fail with errors.ErrUnsupported.
 func (s Servers) WatchPrefix(prefix any) Request[struct{}] {
 	return s.subscribe(func(actor etf.Pid) request.Call { return request.WatchPrefixCall(actor, s.view().toTerm(prefix)) })
 }
 
-// WatchLoss returns the request for one [MessageLost] when the actor can no longer rely on e; see [Store.While]. A
-// [MessageDisconnected] from the servers' node also means that it cannot. If e.Ties has a deadline, the message arrives by
-// then even if the servers' node is unreachable.
+// WatchLoss returns the request for one [MessageLost] when the actor can no longer rely on e; see
+// [Store.While]. A [MessageDisconnected] from the servers' node also means that it cannot. If
+// e.Ties has a deadline, the message arrives by then even if the servers' node is unreachable.
 func (s Servers) WatchLoss(e Entry) Request[struct{}] {
 	r := s.subscribe(func(actor etf.Pid) request.Call { return request.LostCall(actor, s.view().toTerm(e.Key), e.Rev.term()) })
 	if !e.Ties.Until.IsZero() {
@@ -243,7 +250,8 @@ func (s Servers) Unwatch(key any) Request[struct{}] {
 	return r
 }
 
-// UnwatchAll returns the request that cancels the actor's WatchAll. Watches of single keys continue.
+// UnwatchAll returns the request that cancels the actor's WatchAll. Watches of single keys
+// continue.
 func (s Servers) UnwatchAll() Request[struct{}] {
 	return acknowledged(s.forActor(func(actor etf.Pid) request.Call { return request.UnwatchCall(actor) }))
 }
@@ -253,9 +261,10 @@ func (s Servers) UnwatchPrefix(prefix any) Request[struct{}] {
 	return acknowledged(s.forActor(func(actor etf.Pid) request.Call { return request.UnwatchPrefixCall(actor, s.view().toTerm(prefix)) }))
 }
 
-// Subscribe returns the request that subscribes the actor to the quorum of the servers' node. The actor receives a
-// [MessageQuorum] with the current state and after each change, until it unsubscribes or exits, or receives
-// [MessageDisconnected]. It stays subscribed when the cluster service restarts.
+// Subscribe returns the request that subscribes the actor to the quorum of the servers' node. The
+// actor receives a [MessageQuorum] with the current state and after each change, until it
+// unsubscribes or exits, or receives [MessageDisconnected]. It stays subscribed when the cluster
+// service restarts.
 func (s Servers) Subscribe() Request[struct{}] {
 	return s.subscribe(request.SubscribeCall)
 }
@@ -276,8 +285,8 @@ func (s Servers) Resize(size int) Request[struct{}] {
 	return acknowledged(s.fixed(request.ResizeCall(size).With(request.OptWhy)))
 }
 
-// StartBucket returns the request that starts the bucket on the servers' node, unless it is running. The bucket has no
-// parent supervisor.
+// StartBucket returns the request that starts the bucket on the servers' node, unless it is
+// running. The bucket has no parent supervisor.
 func (s Servers) StartBucket() Request[struct{}] {
 	return acknowledged(s.fixed(request.StartBucketCall(s.bucket())))
 }

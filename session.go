@@ -19,8 +19,8 @@ import (
 //	...
 //	_, err = kv.Put(ctx, "worker 7", address, paxoskv.TiedToPID(session.PID()))
 //
-// The keys are erased when the session is closed, when the program exits, or when a quorum of members
-// has lost the connection to its node. There is no TTL and no lease to renew.
+// The keys are erased when the session is closed, when the program exits, or when a quorum of
+// members has lost the connection to its node. There is no TTL and no lease to renew.
 type Session struct {
 	on  *bucket.Store
 	pid etf.Pid
@@ -28,8 +28,8 @@ type Session struct {
 	end context.CancelCauseFunc
 }
 
-// NewSession waits until this node is directly connected to a quorum, and starts a session. ctx bounds
-// only the wait; canceling it later does not close the session.
+// NewSession waits until this node is directly connected to a quorum, and starts a session. ctx
+// bounds only the wait; canceling it later does not close the session.
 func (s *Store) NewSession(ctx context.Context) (*Session, error) {
 	if err := s.waitForQuorum(ctx, (*bucket.Store).Quorum); err != nil {
 		return nil, err
@@ -69,17 +69,17 @@ func (s *Session) exitCause(cut error) error {
 // PID returns the session's process, for TiedToPID and HeldBy.
 func (s *Session) PID() etf.Pid { return s.pid }
 
-// Done returns a channel that is closed when the session is closed, its process exits, the store stops,
-// or too few members are connected to confirm that the session's keys are live. [Store.While] does the
-// same for a single entry, with the same guarantees.
+// Done returns a channel that is closed when the session is closed, its process exits, the store
+// stops, or too few members are connected to confirm that the session's keys are live.
+// [Store.While] does the same for a single entry, with the same guarantees.
 func (s *Session) Done() <-chan struct{} { return s.ctx.Done() }
 
 // maxCloseWait is the timeout of Close and Unlock.
 const maxCloseWait = 5 * time.Second
 
 // Close closes the session and waits until its keys are free, so that a later Put on any node finds
-// them erased. It waits at most 5 s, and not at all without a quorum. Use CloseContext to choose the
-// timeout and get the outcome.
+// them erased. It waits at most 5 s, and not at all without a quorum. Use CloseContext to choose
+// the timeout and get the outcome.
 func (s *Session) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), maxCloseWait)
 	defer cancel()
@@ -87,8 +87,8 @@ func (s *Session) Close() {
 }
 
 // CloseContext is like Close, but waits until the keys are free or ctx is canceled. The session is
-// closed in either case, so every error wraps ErrIndeterminate: the keys are erased as soon as there is
-// a quorum.
+// closed in either case, so every error wraps ErrIndeterminate: the keys are erased as soon as
+// there is a quorum.
 func (s *Session) CloseContext(ctx context.Context) error {
 	for {
 		err := s.close(ctx)

@@ -156,7 +156,8 @@ func TestLockReturnsErrNeverFreeImmediately(t *testing.T) {
 	free.Unlock()
 }
 
-// TryLock's error has the holder's value, as set with WithValue. Each lock is released independently.
+// TryLock's error has the holder's value, as set with WithValue. Each lock is released
+// independently.
 func TestTryLockReportsHolder(t *testing.T) {
 	apptest.Store(t)
 	ctx, kv := apptest.Context(t), paxoskv.Default()
@@ -437,7 +438,8 @@ func memoryOfSessions(t testing.TB, count int) (heap, stack, sys float64) {
 	return each(before.HeapAlloc, after.HeapAlloc), each(before.StackInuse, after.StackInuse), each(before.Sys, after.Sys)
 }
 
-// The session ends right after its put, while the other members may have only provisional votes for the entry.
+// The session ends right after its put, while the other members may have only provisional votes for
+// the entry.
 func TestClosedSessionFreesItsKeysWithFiveMembers(t *testing.T) {
 	t.Parallel()
 	c, ctx := paxoskvtest.Start(t, 5), apptest.Context(t)

@@ -8,14 +8,16 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Set stores value under key, whatever value the key has, and returns the new entry. Created reports that the key had none. A
-// new key is [Mutable], unless the options tie it.
+// Set stores value under key, whatever value the key has, and returns the new entry. Created
+// reports that the key had none. A new key is [Mutable], unless the options tie it.
 //
-// Set does not take a key from its holder: it returns ErrLocked if the entry has a tie that the options do not repeat, such
-// as the process of a lock. Any [TTL] or [Until] repeats a deadline. [Store.Swap] changes such an entry.
+// Set does not take a key from its holder: it returns ErrLocked if the entry has a tie that the
+// options do not repeat, such as the process of a lock. Any [TTL] or [Until] repeats a deadline.
+// [Store.Swap] changes such an entry.
 //
-// The error is ErrRefused if the key is permanent, or if a [Store.Text] handle would replace another term with a string. Other
-// errors are those of [Store.Update]. See [ErrIndeterminate] before repeating a Set.
+// The error is ErrRefused if the key is permanent, or if a [Store.Text] handle would replace
+// another term with a string. Other errors are those of [Store.Update]. See [ErrIndeterminate]
+// before repeating a Set.
 func (s *Store) Set(ctx context.Context, key, value any, opts ...PutOption) (Entry, error) {
 	b, err := s.admit(ctx)
 	if err != nil {
@@ -43,8 +45,9 @@ func (s *Store) DeleteKey(ctx context.Context, key any) error {
 	return changeError(b, key, err)
 }
 
-// DeletePrefix erases the mutable keys that start with prefix, as [Store.WithPrefix] defines it, and returns their number. kept
-// counts the keys that stay because they are permanent, or have a holder or a deadline.
+// DeletePrefix erases the mutable keys that start with prefix, as [Store.WithPrefix] defines it,
+// and returns their number. kept counts the keys that stay because they are permanent, or have a
+// holder or a deadline.
 //
 // prefix is not relative to the prefix of the handle, and must start with it:
 //

@@ -25,10 +25,10 @@ import (
 // first, Start stops the node and returns an error that lists the unreachable nodes and the causes.
 // After Start has returned, ctx has no effect: call Close to stop the node.
 //
-// The nodes of a cluster authenticate with a shared secret, the cookie. Without the [Cookie] option it
-// is read from the file .erlang.cookie, as in Erlang, so machines with different files cannot connect.
-// Nodes look up each other's ports in EPMD, whose own port ERL_EPMD_PORT overrides. If a machine runs
-// no EPMD, its first node provides one.
+// The nodes of a cluster authenticate with a shared secret, the cookie. Without the [Cookie] option
+// it is read from the file .erlang.cookie, as in Erlang, so machines with different files cannot
+// connect. Nodes look up each other's ports in EPMD, whose own port ERL_EPMD_PORT overrides. If a
+// machine runs no EPMD, its first node provides one.
 //
 // A program should run only one node, because ergo has global state.
 func Start(ctx context.Context, name string, opts ...StartOption) (*Store, error) {
@@ -58,8 +58,8 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 			return nil, err
 		}
 	}
-	// A cookie read from a file often has a trailing newline. Nodes of releases 0.1 and 0.2 treat the
-	// newline as part of the cookie, so the untrimmed form is accepted too.
+	// A cookie read from a file often has a trailing newline. Nodes of releases 0.1 and 0.2 treat
+	// the newline as part of the cookie, so the untrimmed form is accepted too.
 	if links := &o.node.Links; cookie.Line(links.Cookie) != links.Cookie && cookie.Line(links.Cookie) != "" {
 		links.FormerCookies = append(links.FormerCookies, links.Cookie)
 		links.Cookie = cookie.Line(links.Cookie)

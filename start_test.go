@@ -169,8 +169,8 @@ func TestRevRoundTripsAsText(t *testing.T) {
 	}
 }
 
-// Nodes discover the other members through one seed. The list may include the node's own name, so that
-// all nodes can share it.
+// Nodes discover the other members through one seed. The list may include the node's own name, so
+// that all nodes can share it.
 func TestOneSeedIsEnoughToJoin(t *testing.T) {
 	nodes := []struct{ name, join, cookie string }{ // cookies as files have them
 		{"a@127.0.0.1", "a@127.0.0.1", "secret"}, {"b@127.0.0.1", "a@127.0.0.1", "secret\r\n"}, {"c@127.0.0.1", "a@127.0.0.1, c@127.0.0.1,", "secret\n"}}

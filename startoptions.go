@@ -31,10 +31,10 @@ type startOption func(*startOptions)
 
 func (f startOption) start(o *startOptions) { f(o) }
 
-// Join lists seed nodes. The node connects to them at startup and reconnects whenever a connection is
-// lost. One running seed is enough to discover the other members, and the list may include the node's
-// own name. A name with a port, such as b@10.0.0.2:9100 or b@[fd00::2]:9100, needs no EPMD. An
-// argument may also be a comma-separated list of names.
+// Join lists seed nodes. The node connects to them at startup and reconnects whenever a connection
+// is lost. One running seed is enough to discover the other members, and the list may include the
+// node's own name. A name with a port, such as b@10.0.0.2:9100 or b@[fd00::2]:9100, needs no EPMD.
+// An argument may also be a comma-separated list of names.
 func Join(nodes ...string) StartOption {
 	return startOption(func(o *startOptions) {
 		for _, n := range splitNodeLists(nodes) {
@@ -61,8 +61,8 @@ func splitNodeLists(nodes []string) (names []string) {
 	return names
 }
 
-// Discover connects the node to all nodes that d finds, at startup and while it runs. Package discover
-// provides discovery through DNS (for example, a Kubernetes headless service) and EPMD.
+// Discover connects the node to all nodes that d finds, at startup and while it runs. Package
+// discover provides discovery through DNS (for example, a Kubernetes headless service) and EPMD.
 func Discover(d discover.Discoverer) StartOption {
 	return startOption(func(o *startOptions) { o.node.Discover = d })
 }
@@ -73,10 +73,10 @@ func Buckets(names ...string) StartOption {
 	return startOption(func(o *startOptions) { o.buckets = append(o.buckets, names...) })
 }
 
-// EmptiableBuckets is like Buckets, but starts buckets that support [Store.Empty]. Their permanent keys
-// cannot be read from memory, so every Get queries the members, and a Put takes one more round trip.
-// Configure all nodes alike: the first node to use a bucket determines for the whole cluster whether it
-// is emptiable.
+// EmptiableBuckets is like Buckets, but starts buckets that support [Store.Empty]. Their permanent
+// keys cannot be read from memory, so every Get queries the members, and a Put takes one more round
+// trip. Configure all nodes alike: the first node to use a bucket determines for the whole cluster
+// whether it is emptiable.
 func EmptiableBuckets(names ...string) StartOption {
 	return startOption(func(o *startOptions) { o.emptiable = append(o.emptiable, names...) })
 }
@@ -85,10 +85,10 @@ func EmptiableBuckets(names ...string) StartOption {
 // them. A node that joins an existing cluster adopts that cluster's size.
 func Size(n int) StartOption { return startOption(func(o *startOptions) { o.node.Store.Size = n }) }
 
-// IgnoreRefusals lets the node bootstrap a new, empty cluster even though a configured peer is running
-// and the handshake with it is rejected, in either direction, because of the cookie, a certificate or
-// Allow. By default this blocks the bootstrap, because the peer may have the cluster's data. A quorum
-// of the bootstrapping nodes must set the option.
+// IgnoreRefusals lets the node bootstrap a new, empty cluster even though a configured peer is
+// running and the handshake with it is rejected, in either direction, because of the cookie, a
+// certificate or Allow. By default this blocks the bootstrap, because the peer may have the
+// cluster's data. A quorum of the bootstrapping nodes must set the option.
 func IgnoreRefusals() StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.IgnoreRefusals = true })
 }
@@ -116,47 +116,48 @@ func Cookie(secret string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Links.Cookie = secret })
 }
 
-// TLS enables mutual TLS between nodes. Each side presents a certificate for the host in its node name,
-// so c needs Certificates, RootCAs and ClientCAs. dist.LoadTLS loads them from files.
+// TLS enables mutual TLS between nodes. Each side presents a certificate for the host in its node
+// name, so c needs Certificates, RootCAs and ClientCAs. dist.LoadTLS loads them from files.
 func TLS(c *tls.Config) StartOption {
 	return startOption(func(o *startOptions) { o.node.Links.TLS = c })
 }
 
-// Allow restricts connections to the listed nodes. The pattern "db*@host" matches every node on host
-// whose name starts with db.
+// Allow restricts connections to the listed nodes. The pattern "db*@host" matches every node on
+// host whose name starts with db.
 func Allow(nodes ...string) StartOption {
 	return startOption(func(o *startOptions) {
 		o.node.Links.AllowNodes = append(o.node.Links.AllowNodes, splitNodeLists(nodes)...)
 	})
 }
 
-// AllowFile is like Allow, but reads the nodes from a file and reloads it when it changes, so that a member
-// can be replaced without a restart. Nodes that are no longer listed are disconnected. A file that is invalid,
-// or that would cost this node its quorum, is logged and ignored. docs/security.md describes the format.
+// AllowFile is like Allow, but reads the nodes from a file and reloads it when it changes, so that
+// a member can be replaced without a restart. Nodes that are no longer listed are disconnected. A
+// file that is invalid, or that would cost this node its quorum, is logged and ignored.
+// docs/security.md describes the format.
 func AllowFile(path string) StartOption {
 	return startOption(func(o *startOptions) {
 		o.node.Links.AllowFile = cmp.Or(path, ".") // an empty path must fail, and not allow every node
 	})
 }
 
-// Listen sets the address, "host:port", for connections from other nodes. The default is the host in
-// the node name and any free port. If that host is this machine's hostname and /etc/hosts maps it only
-// to a loopback address, as on Debian, the node listens on all addresses.
+// Listen sets the address, "host:port", for connections from other nodes. The default is the host
+// in the node name and any free port. If that host is this machine's hostname and /etc/hosts maps
+// it only to a loopback address, as on Debian, the node listens on all addresses.
 func Listen(addr string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Links.Listen = addr })
 }
 
-// NoEPMD starts the node without EPMD. It requires a fixed port, as in Listen(":9100"). Other nodes are
-// expected on the same port, unless Join or Discover gives a different one.
+// NoEPMD starts the node without EPMD. It requires a fixed port, as in Listen(":9100"). Other nodes
+// are expected on the same port, unless Join or Discover gives a different one.
 func NoEPMD() StartOption {
 	return startOption(func(o *startOptions) { o.node.Links.EPMD.Fixed = true })
 }
 
-// DataDir sets the directory in which the node persists its records. Without it, records are kept in
-// memory, and a restarted node fetches them from the other members.
+// DataDir sets the directory in which the node persists its records. Without it, records are kept
+// in memory, and a restarted node fetches them from the other members.
 //
-// The directory belongs to one node name. Never start a member from an older copy of it, or two nodes from
-// one directory: a member that forgets its votes can let a key change its value.
+// The directory belongs to one node name. Never start a member from an older copy of it, or two
+// nodes from one directory: a member that forgets its votes can let a key change its value.
 func DataDir(dir string) StartOption {
 	return startOption(func(o *startOptions) { o.node.DataDir = dir })
 }
@@ -172,32 +173,32 @@ func Logger(l *slog.Logger) StartOption {
 // Key, Value and Ties are enforced by the node that receives a request. A member with lower limits
 // still stores entries that other nodes admitted.
 type Limits struct {
-	// Key is the maximum length of a key in canonical form (default 2 MiB). The same limit applies to
-	// the total length of the keys that a key is tied to.
+	// Key is the maximum length of a key in canonical form (default 2 MiB). The same limit applies
+	// to the total length of the keys that a key is tied to.
 	Key int
 	// Value is the maximum length of an encoded value (default 16 MiB).
 	Value int
 	// Ties is the maximum number of ties per key (default 64).
 	Ties int
-	// UnderWay is the memory budget of this node's requests in flight (default 256 MiB). Each counts as
-	// 4 KiB plus its key, value and ties. Requests over the budget fail with ErrBusy.
+	// UnderWay is the memory budget of this node's requests in flight (default 256 MiB). Each
+	// counts as 4 KiB plus its key, value and ties. Requests over the budget fail with ErrBusy.
 	UnderWay int
 	// Learned is the size of each bucket's cache of chosen entries, which serves reads from memory
 	// (default 512 MiB).
 	Learned int
-	// Outbox is the maximum size of the send queue to one peer (default 64 MiB). Further messages are
-	// dropped and retransmitted later.
+	// Outbox is the maximum size of the send queue to one peer (default 64 MiB). Further messages
+	// are dropped and retransmitted later.
 	Outbox int
-	// Subscriptions is the memory budget of this node's gen_server requests watch in all buckets, and
-	// separately of its requests lost (default 1 GiB). Each counts as 9 KiB plus three times its key.
-	// Requests over the budget fail with ErrBusy.
+	// Subscriptions is the memory budget of this node's gen_server requests watch in all buckets,
+	// and separately of its requests lost (default 1 GiB). Each counts as 9 KiB plus three times
+	// its key. Requests over the budget fail with ErrBusy.
 	Subscriptions int
 }
 
 func (l Limits) start(o *startOptions) { o.node.Store.Limits = driver.Limits(l) }
 
-// FormerCookies lists secrets that the node accepts in addition to Cookie, and tries with peers that
-// reject Cookie. Use it to rotate the cookie of a running cluster; see docs/security.md.
+// FormerCookies lists secrets that the node accepts in addition to Cookie, and tries with peers
+// that reject Cookie. Use it to rotate the cookie of a running cluster; see docs/security.md.
 func FormerCookies(secrets ...string) StartOption {
 	return startOption(func(o *startOptions) {
 		o.node.Links.FormerCookies = append(o.node.Links.FormerCookies, secrets...)

@@ -13,8 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/cleanstop"
 )
 
-// Store is a handle to one bucket of the cluster, through a node of this program. Start returns one.
-// Its methods are safe for concurrent use.
+// Store is a handle to one bucket of the cluster, through a node of this program. Start returns
+// one. Its methods are safe for concurrent use.
 type Store struct {
 	// on is the node's store. It is nil for Default, which looks the store up on each call.
 	on *bucket.Store
@@ -28,10 +28,10 @@ type Store struct {
 
 var defaultStore = &Store{bucket: bucket.DefaultBucket}
 
-// Default returns a handle that looks up this program's running store on each call, so it can be used
-// to wait for a node that has not started yet. If several stores run, it uses the first;
-// package paxoskvtest describes an exception for its nodes. The package-level functions, such as Put and
-// Get, use this handle.
+// Default returns a handle that looks up this program's running store on each call, so it can be
+// used to wait for a node that has not started yet. If several stores run, it uses the first;
+// package paxoskvtest describes an exception for its nodes. The package-level functions, such as
+// Put and Get, use this handle.
 func Default() *Store { return defaultStore }
 
 // Of returns the store of an ergo node on which this program runs package app or sup. It returns
@@ -44,8 +44,9 @@ func Of(n node.Node) (*Store, error) {
 	return &Store{on: on, bucket: bucket.DefaultBucket}, nil
 }
 
-// Bucket returns a handle to another bucket of the same store. The bucket must be started on this node,
-// by the [Buckets] option or package sup; until then the handle's methods return ErrUnknownBucket.
+// Bucket returns a handle to another bucket of the same store. The bucket must be started on this
+// node, by the [Buckets] option or package sup; until then the handle's methods return
+// ErrUnknownBucket.
 func (s *Store) Bucket(name string) *Store { return &Store{on: s.on, bucket: name, view: s.view} }
 
 // view is the per-handle state that WithValue, WithPrefix and Text set.
@@ -60,8 +61,8 @@ type view struct {
 
 func (s *Store) withView(v view) *Store { return &Store{on: s.on, bucket: s.bucket, view: v} }
 
-// WithValue returns a handle whose Lock, TryLock and Campaign store value under the key instead of the
-// node name. A typical value is this program's address:
+// WithValue returns a handle whose Lock, TryLock and Campaign store value under the key instead of
+// the node name. A typical value is this program's address:
 //
 //	err = kv.WithValue("10.0.0.1:9000").Campaign(ctx, "leader", lead)
 func (s *Store) WithValue(value any) *Store {
@@ -70,8 +71,8 @@ func (s *Store) WithValue(value any) *Store {
 	return s.withView(v)
 }
 
-// WithPrefix returns a handle whose Keys, Scan, Range and WatchAll cover only keys that start with prefix. A
-// string prefix matches leading characters, and a tuple prefix matches leading elements:
+// WithPrefix returns a handle whose Keys, Scan, Range and WatchAll cover only keys that start with
+// prefix. A string prefix matches leading characters, and a tuple prefix matches leading elements:
 //
 //	for e, err := range kv.WithPrefix(etf.Tuple{"worker"}).Keys(ctx) // {"worker", 7}
 //
@@ -79,8 +80,8 @@ func (s *Store) WithValue(value any) *Store {
 // ignore it, and another WithPrefix replaces it. [Store.DeletePrefix] and [Store.Empty] fail
 // instead of erasing keys outside it.
 //
-// The members filter the keys. The first such call makes them index the bucket, so that the cost of later ones depends
-// on the number of matches and not on the size of the bucket.
+// The members filter the keys. The first such call makes them index the bucket, so that the cost of
+// later ones depends on the number of matches and not on the size of the bucket.
 func (s *Store) WithPrefix(prefix any) *Store {
 	v := s.view
 	v.prefix = &prefix
@@ -95,14 +96,14 @@ func (v *view) selection() (*bucket.Selection, error) {
 	return bucket.WithPrefix(v.toTerm(*v.prefix))
 }
 
-// WaitForBucket waits until the bucket is running on this node. It returns ErrUnknownBucket if ctx is
-// canceled first, and ErrClosed if the store has stopped.
+// WaitForBucket waits until the bucket is running on this node. It returns ErrUnknownBucket if ctx
+// is canceled first, and ErrClosed if the store has stopped.
 func (s *Store) WaitForBucket(ctx context.Context) error {
 	return s.wait(ctx, s.errUnknownBucket(), func(on *bucket.Store) bool { return on.Bucket(s.bucket) != nil })
 }
 
-// WaitForQuorum waits until a quorum is reachable, directly or through a relay. It returns ErrNoQuorum
-// if ctx is canceled first, and ErrClosed if the store has stopped.
+// WaitForQuorum waits until a quorum is reachable, directly or through a relay. It returns
+// ErrNoQuorum if ctx is canceled first, and ErrClosed if the store has stopped.
 func (s *Store) WaitForQuorum(ctx context.Context) error {
 	return s.waitForQuorum(ctx, (*bucket.Store).Serves)
 }
@@ -127,10 +128,10 @@ func (s *Store) wait(ctx context.Context, missing error, holds func(*bucket.Stor
 	return fmt.Errorf("%w (%w)", missing, err)
 }
 
-// Done returns a channel that is closed when the store has stopped on this node; Err returns the cause.
-// A store that fails, for example because of its disk, also stops its node if Start created that node. A
-// program that depends on the store should then exit and be restarted. Any other node keeps running; see
-// package sup.
+// Done returns a channel that is closed when the store has stopped on this node; Err returns the
+// cause. A store that fails, for example because of its disk, also stops its node if Start created
+// that node. A program that depends on the store should then exit and be restarted. Any other node
+// keeps running; see package sup.
 func (s *Store) Done() <-chan struct{} {
 	if on := s.resolve(); on != nil {
 		return on.Ended()
@@ -140,7 +141,8 @@ func (s *Store) Done() <-chan struct{} {
 	return done
 }
 
-// Err returns nil while the store is running on this node, and otherwise an ErrClosed with the cause.
+// Err returns nil while the store is running on this node, and otherwise an ErrClosed with the
+// cause.
 func (s *Store) Err() error {
 	_, err := s.running()
 	return err
@@ -173,8 +175,8 @@ func (s *Store) resolve() *bucket.Store {
 	return bucket.Any("")
 }
 
-// scoped returns the handle for a call with ctx. That is s, unless s is derived from Default and ctx from
-// a process of a test cluster: the call then goes to the store of that process's node.
+// scoped returns the handle for a call with ctx. That is s, unless s is derived from Default and
+// ctx from a process of a test cluster: the call then goes to the store of that process's node.
 func (s *Store) scoped(ctx context.Context) *Store {
 	if s.on == nil {
 		if n := bucket.NodeOf(ctx); n != nil {
@@ -196,8 +198,8 @@ func (s *Store) running() (*bucket.Store, error) {
 	return nil, fmt.Errorf("%w: %s", ErrClosed, s.describeMissing())
 }
 
-// describeMissing returns the error text for a store that is not running, with the names of the stores
-// that are.
+// describeMissing returns the error text for a store that is not running, with the names of the
+// stores that are.
 func (s *Store) describeMissing() string {
 	names := bucket.Names()
 	if s.on == nil || len(names) == 0 {

@@ -9,16 +9,18 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Text returns a handle whose Go strings are binaries, at any depth of keys, values, prefixes and names. It shares its keys
-// and locks with Elixir strings, Erlang binaries and the text interface of HTTP:
+// Text returns a handle whose Go strings are binaries, at any depth of keys, values, prefixes and
+// names. It shares its keys and locks with Elixir strings, Erlang binaries and the text interface
+// of HTTP:
 //
 //	_, err = kv.Text().Set(ctx, "app/config", `{"workers": 4}`)
 //
 // Named types of string and []byte, such as json.RawMessage, are binaries too. Arrays, etf.Atom,
 // etf.Charlist and term.Raw keep their terms.
 //
-// In the entries that it returns, binaries are strings, and lists of bytes stay lists. Pass those entries only to a text
-// handle, because "a" is another key without Text. [Store.Config] ignores Text.
+// In the entries that it returns, binaries are strings, and lists of bytes stay lists. Pass those
+// entries only to a text handle, because "a" is another key without Text. [Store.Config] ignores
+// Text.
 func (s *Store) Text() *Store {
 	v := s.view
 	v.text = true
@@ -61,7 +63,8 @@ func (v *view) convert(e *Entry) {
 	}
 }
 
-// withStrings replaces the binaries in a decoded term with strings, and its strings with lists. It changes the term in place.
+// withStrings replaces the binaries in a decoded term with strings, and its strings with lists. It
+// changes the term in place.
 func withStrings(decoded any) any {
 	switch t := decoded.(type) {
 	case []byte:

@@ -60,7 +60,8 @@ func (s textSpan) SetAttributes(all ...attribute.KeyValue) {
 	}
 }
 
-// pathProvider records each ended span as the names of its ancestors and itself, followed by its result.
+// pathProvider records each ended span as the names of its ancestors and itself, followed by its
+// result.
 type pathProvider struct {
 	noop.TracerProvider
 	ended chan string
@@ -102,7 +103,8 @@ func TestEachChangeHasSpan(t *testing.T) {
 	spans := pathProvider{ended: make(chan string, 1000)}
 	kv := startThree(t, paxoskv.Traces(spans))[0]
 	ctx, ok := apptest.Context(t), succeeding(t)
-	// requireSpans requires these spans since its last call. The number of requests to members varies.
+	// requireSpans requires these spans since its last call. The number of requests to members
+	// varies.
 	requireSpans := func(requestsBelow string, want ...string) {
 		t.Helper()
 		var got, requests []string
@@ -131,7 +133,8 @@ func TestEachChangeHasSpan(t *testing.T) {
 	requireSpans("", "renew error applied=false")
 }
 
-// A swap that loses a race is no error in its span, and neither throughput nor a failure on the status page.
+// A swap that loses a race is no error in its span, and neither throughput nor a failure on the
+// status page.
 func TestConflictIsNoFailure(t *testing.T) {
 	parts.Long(t)
 	spans := pathProvider{ended: make(chan string, 10)}

@@ -12,11 +12,13 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Txn is a transaction on keys of one bucket: conditions and writes that [Txn.Commit] applies atomically. Conditions refer to
-// the state before the writes, whatever the order of the calls. It has at most 128 steps and 2 MiB, which include the values that
-// it replaces, and writes each key at most once. A Txn is not safe for concurrent use.
+// Txn is a transaction on keys of one bucket: conditions and writes that [Txn.Commit] applies
+// atomically. Conditions refer to the state before the writes, whatever the order of the calls. It
+// has at most 128 steps and 2 MiB, which include the values that it replaces, and writes each key
+// at most once. A Txn is not safe for concurrent use.
 //
-// The zero Txn is empty and belongs to no store, like that of [Servers.Txn]. Only [Servers.Commit] can commit it.
+// The zero Txn is empty and belongs to no store, like that of [Servers.Txn]. Only [Servers.Commit]
+// can commit it.
 type Txn struct {
 	view  view
 	steps []bucket.Step
@@ -45,14 +47,14 @@ func (t *Txn) add(key any, step bucket.Step) *Txn {
 	return t
 }
 
-// IfHeld requires that the holder with this fencing token still has the key: [Lock.Token], or the Token of [Entry.Since].
-// Otherwise the error is ErrErased.
+// IfHeld requires that the holder with this fencing token still has the key: [Lock.Token], or the
+// Token of [Entry.Since]. Otherwise the error is ErrErased.
 func (t *Txn) IfHeld(key any, token uint64) *Txn {
 	return t.add(key, bucket.Step{Kind: txn.IfHeld, Token: token})
 }
 
-// IfUnchanged requires that e.Key still has e.Rev. Otherwise the error is ErrChanged, or ErrNotFound if the key has no value. A
-// zero Rev requires that it has none.
+// IfUnchanged requires that e.Key still has e.Rev. Otherwise the error is ErrChanged, or
+// ErrNotFound if the key has no value. A zero Rev requires that it has none.
 func (t *Txn) IfUnchanged(e Entry) *Txn {
 	return t.add(e.Key, bucket.Step{Kind: txn.IfRev, Rev: e.Rev.internal()})
 }
@@ -60,13 +62,14 @@ func (t *Txn) IfUnchanged(e Entry) *Txn {
 // IfAbsent requires that the key has no value. Otherwise the error is ErrChanged.
 func (t *Txn) IfAbsent(key any) *Txn { return t.IfUnchanged(Entry{Key: key}) }
 
-// Set replaces the value of a key. The entry keeps its ties and its tenure, also if it has a holder. A new key is [Mutable].
+// Set replaces the value of a key. The entry keeps its ties and its tenure, also if it has a
+// holder. A new key is [Mutable].
 func (t *Txn) Set(key, value any) *Txn {
 	return t.add(key, bucket.Step{Kind: txn.Set, Query: t.view.write(key, value, nil)})
 }
 
-// Create is IfAbsent and Set. The new key has the ties that the options name, or else is [Mutable]. It can be tied only to a key
-// that exists before the transaction.
+// Create is IfAbsent and Set. The new key has the ties that the options name, or else is [Mutable].
+// It can be tied only to a key that exists before the transaction.
 func (t *Txn) Create(key, value any, opts ...PutOption) *Txn {
 	return t.add(key, bucket.Step{Kind: txn.Create, Query: t.view.write(key, value, opts)})
 }
@@ -74,12 +77,14 @@ func (t *Txn) Create(key, value any, opts ...PutOption) *Txn {
 // Delete erases a key if it has a value, even if another client holds it.
 func (t *Txn) Delete(key any) *Txn { return t.add(key, bucket.Step{Kind: txn.Delete}) }
 
-// Commit applies all writes at one moment at which all conditions hold, or none of them. Transactions and the calls on single
-// keys are strictly serializable. A transaction with only conditions checks that they hold together.
+// Commit applies all writes at one moment at which all conditions hold, or none of them.
+// Transactions and the calls on single keys are strictly serializable. A transaction with only
+// conditions checks that they hold together.
 //
-// A false condition is a [*ConditionError]. The error is ErrRefused if a written key is permanent, or while the cluster has a
-// node whose version has no transactions, and ErrInvalidValue if a key is written twice. Other errors are those of [Store.Put].
-// After any error but ErrIndeterminate no value has changed, but the written keys may have new revs.
+// A false condition is a [*ConditionError]. The error is ErrRefused if a written key is permanent,
+// or while the cluster has a node whose version has no transactions, and ErrInvalidValue if a key
+// is written twice. Other errors are those of [Store.Put]. After any error but ErrIndeterminate no
+// value has changed, but the written keys may have new revs.
 //
 // A repetition after [ErrIndeterminate] may commit the transaction twice.
 func (t *Txn) Commit(ctx context.Context) error {
@@ -89,7 +94,8 @@ func (t *Txn) Commit(ctx context.Context) error {
 	return t.withKey(t.commit(ctx, t.steps))
 }
 
-// ConditionError is the first false condition of a transaction. It wraps ErrErased, ErrChanged or ErrNotFound.
+// ConditionError is the first false condition of a transaction. It wraps ErrErased, ErrChanged or
+// ErrNotFound.
 type ConditionError struct {
 	// Key is the key of the condition, as it was passed to the transaction.
 	Key any
@@ -111,13 +117,14 @@ func (t *Txn) withKey(err error) error {
 	return err
 }
 
-// Transact reads keys, calls change with their entries in the same order, and commits the steps that change adds to tx, provided
-// that all those keys are unchanged. After a conflict it starts again. A key without a value has an Entry with a zero Rev and
-// a nil Value.
+// Transact reads keys, calls change with their entries in the same order, and commits the steps
+// that change adds to tx, provided that all those keys are unchanged. After a conflict it starts
+// again. A key without a value has an Entry with a zero Rev and a nil Value.
 //
-// change may be called several times, and with entries that are outdated or do not belong together. So it must have no side
-// effects, and must not update the same keys or commit tx. If it adds no step or returns an error, Transact returns once the
-// entries of that call are known to have been current together.
+// change may be called several times, and with entries that are outdated or do not belong together.
+// So it must have no side effects, and must not update the same keys or commit tx. If it adds no
+// step or returns an error, Transact returns once the entries of that call are known to have been
+// current together.
 //
 // After two conflicts, Transact locks the keys against writes while change runs, which gives them
 // new revs. The errors are those of change and of [Txn.Commit]; a [*ConditionError] concerns a

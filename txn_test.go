@@ -163,7 +163,8 @@ func TestTransactReturnsErrorsOfItsFunction(t *testing.T) {
 	require.Zero(t, storetest.Count(t, kv.Keys(ctx)))
 }
 
-// Each kind of write runs in a loop on the key "hot", against a loop of another kind on another node.
+// Each kind of write runs in a loop on the key "hot", against a loop of another kind on another
+// node.
 func TestContendedWritesShareTheKey(t *testing.T) {
 	parts.Long(t)
 	c := paxoskvtest.Start(t, 3)

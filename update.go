@@ -9,24 +9,27 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Mutable lets a key that has no other ties be changed by Swap and Update, and erased by Delete. Any tie allows that too,
-// so Put ignores Mutable if there is one. Unlike a permanent key, a mutable one is not read from memory: each Get queries
-// the members, unless it has the option [Stale].
+// Mutable lets a key that has no other ties be changed by Swap and Update, and erased by Delete.
+// Any tie allows that too, so Put ignores Mutable if there is one. Unlike a permanent key, a
+// mutable one is not read from memory: each Get queries the members, unless it has the option
+// [Stale].
 //
 // As an option of Swap, Mutable removes the deadline.
 func Mutable() PutOption { return putOption((*bucket.Query).Mutable) }
 
-// Swap replaces the value of old.Key if its entry still has old.Rev, and returns the new entry. Otherwise it returns the
-// current entry with ErrChanged, or ErrNotFound if the key has none. Of several swaps of one entry, at most one succeeds.
+// Swap replaces the value of old.Key if its entry still has old.Rev, and returns the new entry.
+// Otherwise it returns the current entry with ErrChanged, or ErrNotFound if the key has none. Of
+// several swaps of one entry, at most one succeeds.
 //
-// Without options the new entry keeps the ties of the old one. [TTL] or [Until] alone replaces the deadline, and any other tie
-// replaces all. If the ties stay the same and the deadline does not move to an earlier time, the new entry continues the
-// tenure: [Entry.Since] stays, its holder keeps it, and keys that are tied to it remain. Otherwise the holder is notified
-// with ErrErased and those keys are erased, as after Delete.
+// Without options the new entry keeps the ties of the old one. [TTL] or [Until] alone replaces the
+// deadline, and any other tie replaces all. If the ties stay the same and the deadline does not
+// move to an earlier time, the new entry continues the tenure: [Entry.Since] stays, its holder
+// keeps it, and keys that are tied to it remain. Otherwise the holder is notified with ErrErased
+// and those keys are erased, as after Delete.
 //
-// The error is ErrRefused if the entry is permanent, or while the cluster has a node whose version cannot store changed
-// values. Other errors are those of Put. After ErrIndeterminate, a second Swap of old returns ErrChanged if the first one
-// took effect.
+// The error is ErrRefused if the entry is permanent, or while the cluster has a node whose version
+// cannot store changed values. Other errors are those of Put. After ErrIndeterminate, a second Swap
+// of old returns ErrChanged if the first one took effect.
 func (s *Store) Swap(ctx context.Context, old Entry, value any, opts ...PutOption) (Entry, error) {
 	q := s.write(old.Key, value, opts)
 	b, err := s.admit(ctx)
@@ -38,8 +41,9 @@ func (s *Store) Swap(ctx context.Context, old Entry, value any, opts ...PutOptio
 	return s.changeResult(b, old.Key, value, a, err)
 }
 
-// Delete erases the entry of old.Key if it still has old.Rev, even if another client holds it. A holder is notified with ErrErased. Of
-// several deletes of one entry, at most one succeeds. Its errors are those of [Store.Swap].
+// Delete erases the entry of old.Key if it still has old.Rev, even if another client holds it. A
+// holder is notified with ErrErased. Of several deletes of one entry, at most one succeeds. Its
+// errors are those of [Store.Swap].
 //
 // [Store.DeleteKey] needs no entry. A holder erases its own entry with [Store.Release], which also
 // succeeds if the entry was renewed or is already erased.
@@ -53,13 +57,14 @@ func (s *Store) Delete(ctx context.Context, old Entry) error {
 	return changeError(b, s.toTerm(old.Key), err)
 }
 
-// Update atomically replaces the value of key with the result of change, and returns the new entry. The entry keeps its
-// ties. If the key has no value, change gets an Entry with a zero Rev and a nil Value, and the key is created as [Mutable].
+// Update atomically replaces the value of key with the result of change, and returns the new entry.
+// The entry keeps its ties. If the key has no value, change gets an Entry with a zero Rev and a nil
+// Value, and the key is created as [Mutable].
 //
-// change is called again whenever another write intervenes, and may at first be given an outdated entry, so it must have no
-// side effects. If it returns an error for the current entry, Update changes nothing and returns that error. The updates of
-// a key run one at a time on each node, and the nodes alternate; change must therefore be quick, and must not update or
-// renew the same key.
+// change is called again whenever another write intervenes, and may at first be given an outdated
+// entry, so it must have no side effects. If it returns an error for the current entry, Update
+// changes nothing and returns that error. The updates of a key run one at a time on each node, and
+// the nodes alternate; change must therefore be quick, and must not update or renew the same key.
 //
 // Other errors are those of [Store.Swap], except ErrChanged and ErrNotFound.
 func (s *Store) Update(ctx context.Context, key any, change func(Entry) (any, error)) (Entry, error) {
@@ -85,18 +90,20 @@ func (s *Store) Update(ctx context.Context, key any, change func(Entry) (any, er
 	return s.changeResult(b, key, nil, a, err)
 }
 
-// Renew moves the deadline of an entry to until, and returns the new entry. The tenure continues, so its holder keeps it,
-// with the same fencing token and the keys that are tied to it. e may be any entry of the tenure; the current value is kept.
+// Renew moves the deadline of an entry to until, and returns the new entry. The tenure continues,
+// so its holder keeps it, with the same fencing token and the keys that are tied to it. e may be
+// any entry of the tenure; the current value is kept.
 //
-// Renew never shortens: if the entry has a later deadline or none, it changes nothing and returns the current entry. So it
-// is safe to repeat after any error. It returns ErrErased if the tenure is over, and ErrInvalidValue if until has passed on
-// the clocks of a quorum; an entry that lasts longer tolerates one second. Other errors are those of [Store.Update].
+// Renew never shortens: if the entry has a later deadline or none, it changes nothing and returns
+// the current entry. So it is safe to repeat after any error. It returns ErrErased if the tenure is
+// over, and ErrInvalidValue if until has passed on the clocks of a quorum; an entry that lasts
+// longer tolerates one second. Other errors are those of [Store.Update].
 func (s *Store) Renew(ctx context.Context, e Entry, until time.Time) (Entry, error) {
 	return s.renew(ctx, e, bucket.At(until))
 }
 
-// RenewFor is like [Store.Renew], with a deadline that counts as for [TTL]. After it has succeeded, the deadline is at least
-// ttl after the start of the call.
+// RenewFor is like [Store.Renew], with a deadline that counts as for [TTL]. After it has succeeded,
+// the deadline is at least ttl after the start of the call.
 func (s *Store) RenewFor(ctx context.Context, e Entry, ttl time.Duration) (Entry, error) {
 	return s.renew(ctx, e, bucket.After(ttl))
 }

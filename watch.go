@@ -17,11 +17,12 @@ const (
 	Chosen = EventKind(watch.Chosen)
 	// Erased: the entry of Rev and all earlier entries are erased, and Key has no value.
 	Erased = EventKind(watch.Erased)
-	// Missed: events were dropped. If Key is set, they concerned that key, and the next event has its
-	// current state. Otherwise discard everything reported so far: all current entries follow, and then
-	// Current.
+	// Missed: events were dropped. If Key is set, they concerned that key, and the next event has
+	// its current state. Otherwise discard everything reported so far: all current entries follow,
+	// and then Current.
 	Missed = EventKind(watch.Missed)
-	// Behind: this node lost the connection to a member. Events may be delayed until the next Current.
+	// Behind: this node lost the connection to a member. Events may be delayed until the next
+	// Current.
 	Behind = EventKind(watch.Behind)
 	// Current: the watch is up to date. It has reported everything that was chosen before the watch
 	// started, before the last Missed without a Key, and before the last Behind.
@@ -34,8 +35,8 @@ func (k EventKind) String() string { return watch.Kind(k).String() }
 // Event is a notification from Watch or WatchAll.
 type Event struct {
 	Kind EventKind
-	// Entry is the chosen entry. For Erased only Key and Rev are set, and for Missed only Key, if the
-	// event concerns one key. The Rev of a key only increases.
+	// Entry is the chosen entry. For Erased only Key and Rev are set, and for Missed only Key, if
+	// the event concerns one key. The Rev of a key only increases.
 	Entry
 	// Prev is the rev of the entry or tombstone that a chosen entry replaced, or zero if there was
 	// none.
@@ -43,20 +44,20 @@ type Event struct {
 }
 
 // Watch sends the current entry of a key and then each change. The channel is closed when ctx is
-// canceled, or the bucket or the store stops on this node. A slow receiver does not block the store: it
-// gets a Missed event instead.
+// canceled, or the bucket or the store stops on this node. A slow receiver does not block the
+// store: it gets a Missed event instead.
 //
-// The first event arrives after a quorum of members has replied. On a member, later events arrive as
-// soon as the node learns of a change; on a spare, one or two round trips later.
+// The first event arrives after a quorum of members has replied. On a member, later events arrive
+// as soon as the node learns of a change; on a spare, one or two round trips later.
 //
 // Errors: ErrBadTerm, ErrUnknownBucket, ErrClosed.
 func (s *Store) Watch(ctx context.Context, key any) (<-chan Event, error) {
 	return s.follow(ctx, func(b *bucket.Bucket) (*bucket.Subscription, error) { return bucket.Subscribe(b, s.toTerm(key)) })
 }
 
-// WatchAll is like Watch for all keys of the bucket. It sends their current entries in any order, then
-// Current, then each change. On a spare, changes arrive up to 100 ms late. [Store.WithPrefix] restricts
-// the watch to a key prefix.
+// WatchAll is like Watch for all keys of the bucket. It sends their current entries in any order,
+// then Current, then each change. On a spare, changes arrive up to 100 ms late. [Store.WithPrefix]
+// restricts the watch to a key prefix.
 func (s *Store) WatchAll(ctx context.Context) (<-chan Event, error) {
 	return s.follow(ctx, func(b *bucket.Bucket) (*bucket.Subscription, error) {
 		if s.prefix != nil {
@@ -122,17 +123,17 @@ func (v *view) fillFrom(e *Entry, c *watch.Event) {
 // While returns a context that is canceled as soon as this node cannot confirm that e is live.
 // context.Cause returns the reason:
 //
-//   - ErrErased: the entry was erased, or its deadline has passed on the clocks of a quorum. A swap or
-//     renewal that continues the tenure does not count.
-//   - ErrNoQuorum: too few members are connected to the node of a tie, so the entry may be erased at
-//     any time. It may still be live; repeat the Put to find out.
+//   - ErrErased: the entry was erased, or its deadline has passed on the clocks of a quorum. A swap
+//     or renewal that continues the tenure does not count.
+//   - ErrNoQuorum: too few members are connected to the node of a tie, so the entry may be erased
+//     at any time. It may still be live; repeat the Put to find out.
 //   - ErrClosed: the bucket or the store has stopped on this node.
 //
-// The holder of a key should call While right after Put, on the node that the key is tied to. If the
-// network then stops delivering packets, the context is canceled before another holder can acquire the
-// key. This is not guaranteed if connections are reset, the node is paused, or members restart at the
-// same time. Therefore pass the fencing token, e.Since.Token, to the protected resource, which must
-// reject lower tokens. docs/guarantees.md gives the time bounds.
+// The holder of a key should call While right after Put, on the node that the key is tied to. If
+// the network then stops delivering packets, the context is canceled before another holder can
+// acquire the key. This is not guaranteed if connections are reset, the node is paused, or members
+// restart at the same time. Therefore pass the fencing token, e.Since.Token, to the protected
+// resource, which must reject lower tokens. docs/guarantees.md gives the time bounds.
 //
 // Other callers can use While to wait until the key may be free.
 func (s *Store) While(ctx context.Context, e Entry) (context.Context, context.CancelFunc) {

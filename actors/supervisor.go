@@ -25,8 +25,9 @@ var strategy = gen.SupervisorStrategy{
 	Restart:   gen.SupervisorStrategyRestartPermanent,
 }
 
-// supervisor is a one-for-one supervisor with its own process loop. ergo's loop discards the requests of Erlang nodes,
-// does not wait for its children to exit, and hangs its spawner if the name of a child is taken.
+// supervisor is a one-for-one supervisor with its own process loop. ergo's loop discards the
+// requests of Erlang nodes, does not wait for its children to exit, and hangs its spawner if the
+// name of a child is taken.
 type supervisor struct {
 	gen.Supervisor
 	// plan returns what to supervise, given the arguments of the start.
@@ -43,12 +44,14 @@ type plan struct {
 	err error
 	// dynamic reports that the plan comes from the arguments of the start.
 	dynamic bool
-	// name is a name under which the supervisor registers, or "". If it is taken, the start fails only if needsName is set.
+	// name is a name under which the supervisor registers, or "". If it is taken, the start fails
+	// only if needsName is set.
 	name      string
 	needsName bool
 	// runsStore reports that the store cannot run without the children.
 	runsStore bool
-	// onStart, if set, is called before the children start. Its result is called after they have exited.
+	// onStart, if set, is called before the children start. Its result is called after they have
+	// exited.
 	onStart func(*bucket.Store) (onExit func(orderly bool))
 }
 
@@ -63,12 +66,14 @@ type refusal struct {
 	delay  time.Duration
 }
 
-// refusalInterval is the least time between the exits of refused dynamic starts. ergo's simple_one_for_one supervisor
-// ignores its restart intensity, and would restart such a child in a busy loop.
+// refusalInterval is the least time between the exits of refused dynamic starts. ergo's
+// simple_one_for_one supervisor ignores its restart intensity, and would restart such a child in a
+// busy loop.
 const refusalInterval = time.Second
 
-// ProcessInit rejects invalid options and children that are already running. Without a parent it returns the error. A
-// parent supervisor would hang on an error, so under a parent it logs the error and exits in ProcessLoop.
+// ProcessInit rejects invalid options and children that are already running. Without a parent it
+// returns the error. A parent supervisor would hang on an error, so under a parent it logs the
+// error and exits in ProcessLoop.
 func (s *supervisor) ProcessInit(p gen.Process, args ...etf.Term) (gen.ProcessState, error) {
 	p.SetTrapExit(true)
 	r := &run{plan: s.plan(args...), p: p, supervised: ergoext.IsSupervisor(p.Parent())}
@@ -115,7 +120,8 @@ func (s *supervisor) ProcessLoop(ps gen.ProcessState, started chan<- bool) (reas
 type run struct {
 	plan
 	p gen.Process
-	// supervised reports that the parent is a supervisor, which may restart this one. An application does not.
+	// supervised reports that the parent is a supervisor, which may restart this one. An
+	// application does not.
 	supervised bool
 
 	store *bucket.Store
@@ -129,7 +135,8 @@ type run struct {
 	restarts []time.Time
 }
 
-// prepare finds the store and takes the supervisor's name. After an error it also returns the exit reason.
+// prepare finds the store and takes the supervisor's name. After an error it also returns the exit
+// reason.
 func (r *run) prepare() (reason string, err error) {
 	r.storeMade, r.exited = bucket.Made(), make(chan struct{}, 1)
 	r.store, err = bucket.OfProcess(r.p)
@@ -162,8 +169,8 @@ func (r *run) prepare() (reason string, err error) {
 	return "", nil
 }
 
-// handleNext waits for one event and handles it. Like the other methods of run that return a reason, it returns the
-// supervisor's exit reason, or "" to continue.
+// handleNext waits for one event and handles it. Like the other methods of run that return a
+// reason, it returns the supervisor's exit reason, or "" to continue.
 func (r *run) handleNext() (reason string) {
 	from := r.p.ProcessChannels()
 	var storeEnded <-chan struct{}
@@ -191,8 +198,8 @@ func (r *run) handleNext() (reason string) {
 	return ""
 }
 
-// killReason returns the exit reason after the supervisor's context was canceled. A parent that shuts down sends an exit
-// signal and cancels the context right after it.
+// killReason returns the exit reason after the supervisor's context was canceled. A parent that
+// shuts down sends an exit signal and cancels the context right after it.
 func (r *run) killReason() string {
 	for signals := r.p.ProcessChannels().GracefulExit; len(signals) > 0; {
 		if x := <-signals; x.From == r.p.Self() {
@@ -228,8 +235,8 @@ func (r *run) startChildren() (reason string) {
 	return ""
 }
 
-// spawn starts a child that exits with the supervisor. It watches the child's context, because ergo loses the exit of a
-// process that is just being linked.
+// spawn starts a child that exits with the supervisor. It watches the child's context, because ergo
+// loses the exit of a process that is just being linked.
 func (r *run) spawn(c gen.SupervisorChildSpec) (gen.Process, error) {
 	c.Options.Context, c.Options.GroupLeader = r.p.Context(), r.p
 	if leader := r.p.GroupLeader(); leader != nil {
@@ -272,8 +279,8 @@ func (r *run) restartChildren() (reason string) {
 	return ""
 }
 
-// followStore restarts the children if the node has a new store, which it has after the cluster service was stopped and
-// started again.
+// followStore restarts the children if the node has a new store, which it has after the cluster
+// service was stopped and started again.
 func (r *run) followStore() (reason string) {
 	r.storeMade = bucket.Made()
 	current, err := bucket.OfProcess(r.p)

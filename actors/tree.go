@@ -1,5 +1,5 @@
-// Package actors defines the store's supervision tree and the ergo application that contains it. Packages sup and app
-// are its public API.
+// Package actors defines the store's supervision tree and the ergo application that contains it.
+// Packages sup and app are its public API.
 package actors
 
 import (
@@ -29,7 +29,8 @@ const bucketMailboxSize = 8192
 // Bucket returns the supervisor of the named bucket's acceptor, learner and proposer.
 func Bucket(name string) gen.SupervisorBehavior { return BucketWith(name, bucket.Options{}) }
 
-// BucketWith is Bucket with options. The arguments of a start may replace the name, and then the options.
+// BucketWith is Bucket with options. The arguments of a start may replace the name, and then the
+// options.
 func BucketWith(name string, o bucket.Options) gen.SupervisorBehavior {
 	return &supervisor{plan: func(args ...etf.Term) plan {
 		b, dynamic := specOf(bucket.Spec{Name: name, Options: o}, args)
@@ -39,7 +40,8 @@ func BucketWith(name string, o bucket.Options) gen.SupervisorBehavior {
 	}}
 }
 
-// specOf applies the arguments of a start to a specification, and reports whether they name a bucket.
+// specOf applies the arguments of a start to a specification, and reports whether they name a
+// bucket.
 func specOf(b bucket.Spec, args []etf.Term) (_ bucket.Spec, named bool) {
 	if len(args) == 0 {
 		return b, false
@@ -118,14 +120,14 @@ type application struct {
 	buckets []bucket.Spec
 }
 
-// Application returns an application that starts cluster (a result of Cluster), the default bucket and the extra
-// buckets.
+// Application returns an application that starts cluster (a result of Cluster), the default bucket
+// and the extra buckets.
 func Application(cluster gen.SupervisorBehavior, others ...bucket.Spec) gen.ApplicationBehavior {
 	return &application{cluster: cluster, buckets: others}
 }
 
-// Standalone returns the constructor of the application of a standalone node, which starts the named buckets in
-// addition to the default one.
+// Standalone returns the constructor of the application of a standalone node, which starts the
+// named buckets in addition to the default one.
 func Standalone(buckets, emptiable []string) func(driver.Options) gen.ApplicationBehavior {
 	var extra []bucket.Spec
 	for _, name := range emptiable {
@@ -137,8 +139,8 @@ func Standalone(buckets, emptiable []string) func(driver.Options) gen.Applicatio
 	return func(o driver.Options) gen.ApplicationBehavior { return Application(Cluster(o), extra...) }
 }
 
-// Load returns the specification. It fails if a child would refuse to start, so that the error reaches the caller
-// that starts the node.
+// Load returns the specification. It fails if a child would refuse to start, so that the error
+// reaches the caller that starts the node.
 func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {
 	children := []gen.ApplicationChildSpec{{Name: clusterSupervisor, Child: a.cluster},
 		{Name: bucket.DefaultBucket + ".Sup", Child: Bucket(bucket.DefaultBucket)}}

@@ -1,5 +1,6 @@
 // Package app provides the store as an ergo application, with the node's cluster service and the
-// default bucket. It is for programs that start their own ergo node; other programs call paxoskv.Start.
+// default bucket. It is for programs that start their own ergo node; other programs call
+// paxoskv.Start.
 //
 //	wire, n, err := dist.Start(ctx, "a@10.0.0.1", node.Options{
 //		Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 3})},

@@ -49,8 +49,8 @@ func TestApplicationStartsEachExtraBucketOnce(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// When the proposer exits, processes with a put or read in flight get an error, while Go callers keep
-// waiting. An exit of the learner fails no request.
+// When the proposer exits, processes with a put or read in flight get an error, while Go callers
+// keep waiting. An exit of the learner fails no request.
 func TestProposerExitFailsOnlyProcessRequests(t *testing.T) {
 	n := withoutQuorum(t)
 	ctx, cancel := context.WithCancel(context.Background())

@@ -156,8 +156,8 @@ func TestNoQuorumReplyPrecedesCallerTimeout(t *testing.T) {
 	}
 	require.Equal(t, false, a.Ask(t, driver.ClusterName, atom("quorum")))
 	require.Equal(t, 3, a.Ask(t, driver.ClusterName, atom("cluster_size")))
-	// By default a request runs until just before the caller's 5 s timeout. On a slow machine the reply
-	// may then arrive too late.
+	// By default a request runs until just before the caller's 5 s timeout. On a slow machine the
+	// reply may then arrive too late.
 	ask := func(server string, message etf.Term) etf.Term {
 		return a.Do(t, func(p *gen.ServerProcess) (etf.Term, error) {
 			return p.CallWithTimeout(server, message, int(expect.Timeout.Seconds()))

@@ -33,8 +33,8 @@ type client struct {
 	kv     *paxoskv.Store
 }
 
-// onEveryRoute runs a subtest with an actor on the store's node, and one with an actor on a node without a store, for
-// every kind of node.
+// onEveryRoute runs a subtest with an actor on the store's node, and one with an actor on a node
+// without a store, for every kind of node.
 func onEveryRoute(t *testing.T, test func(*testing.T, client)) {
 	start := func(t *testing.T, k kind) client {
 		h := k.host(t, app.NewWith(app.Options{Size: 1}, map[string]sup.BucketOptions{"jobs": {Emptiable: true}}))
@@ -289,7 +289,8 @@ func TestRequestsLockAndRegister(t *testing.T) {
 	})
 }
 
-// repliesHeld is an actor whose mailbox is full for the replies to its locks until accept is closed.
+// repliesHeld is an actor whose mailbox is full for the replies to its locks until accept is
+// closed.
 type repliesHeld struct {
 	gen.Process
 	accept chan struct{}
@@ -308,7 +309,8 @@ func (p repliesHeld) Send(to any, message etf.Term) error {
 	return p.Process.Send(to, message)
 }
 
-// If a loss overtakes the reply to its lock, which a full mailbox has delayed, the holder gets it again after the reply.
+// If a loss overtakes the reply to its lock, which a full mailbox has delayed, the holder gets it
+// again after the reply.
 func TestLossFollowsReplyToLock(t *testing.T) {
 	parts.Long(t)
 	c := client{Actor: apptest.Spawn(t, apptest.Store(t))}

@@ -51,7 +51,8 @@ func (h host) spawn(t *testing.T, name string, b gen.ProcessBehavior) gen.Proces
 	return p
 }
 
-// stopApp stops an application as ApplicationStop does, which races with the application's exit inside ergo.
+// stopApp stops an application as ApplicationStop does, which races with the application's exit
+// inside ergo.
 func stopApp(t *testing.T, p gen.Process) {
 	t.Helper()
 	require.NoError(t, p.Exit("normal"))

@@ -109,7 +109,8 @@ func (s *sleeper) HandleDirect(*gen.ServerProcess, etf.Ref, any) (any, gen.Direc
 	return nil, errors.New("no requests")
 }
 
-// A watcher with a full mailbox delays no other process. It gets missed, and then the current state.
+// A watcher with a full mailbox delays no other process. It gets missed, and then the current
+// state.
 func TestWatcherWithFullMailboxGetsMissed(t *testing.T) {
 	log.SetOutput(io.Discard) // the ergo runtime logs each message that finds the mailbox full
 	t.Cleanup(func() { log.SetOutput(os.Stderr) })
@@ -150,7 +151,8 @@ func TestWatcherWithFullMailboxGetsMissed(t *testing.T) {
 	}
 }
 
-// A holder gets one message when its entry is erased or the learner exits, unless it has unsubscribed.
+// A holder gets one message when its entry is erased or the learner exits, unless it has
+// unsubscribed.
 func TestHolderNotifiedOnceOfLoss(t *testing.T) {
 	n := apptest.Store(t)
 	ctx := apptest.Context(t)

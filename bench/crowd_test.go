@@ -17,9 +17,9 @@ import (
 // voters is how many nodes of a crowd have a seat.
 const voters = 5
 
-// BenchmarkNews counts what nodes tell each other when one more joins, and when one of the five members
-// ends and another node gets its seat. In the cases "all" every node is connected to every other, and
-// otherwise spares only to members.
+// BenchmarkNews counts what nodes tell each other when one more joins, and when one of the five
+// members ends and another node gets its seat. In the cases "all" every node is connected to every
+// other, and otherwise spares only to members.
 func BenchmarkNews(b *testing.B) {
 	for _, count := range []int{10, 100, 1000} {
 		for _, all := range []bool{false, true} {
@@ -41,8 +41,8 @@ func BenchmarkNews(b *testing.B) {
 	}
 }
 
-// BenchmarkIdleWatchers counts what members and others tell each other in a second while every node without a
-// seat watches a key, or all keys, and nothing changes.
+// BenchmarkIdleWatchers counts what members and others tell each other in a second while every node
+// without a seat watches a key, or all keys, and nothing changes.
 func BenchmarkIdleWatchers(b *testing.B) {
 	for _, count := range []int{10, 100, 1000} {
 		for what, key := range map[string]paxos.Key{"key": "b/1", "all": ""} {
@@ -83,7 +83,8 @@ type crowd struct {
 type crowdNode struct {
 	*machine.Node
 	name string
-	// wasVoting is the state before the current input, which decides whose traffic the output counts as.
+	// wasVoting is the state before the current input, which decides whose traffic the output
+	// counts as.
 	wasVoting bool
 	// watches is nil unless the node watches keys.
 	watches *observer.Inputs

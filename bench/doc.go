@@ -1,5 +1,5 @@
-// Package bench measures the cost of idle nodes, the traffic within large clusters, and the startup time with a
-// million persistent keys:
+// Package bench measures the cost of idle nodes, the traffic within large clusters, and the startup
+// time with a million persistent keys:
 //
 //	make idle
 //

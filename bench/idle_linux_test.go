@@ -30,10 +30,11 @@ func TestMain(m *testing.M) { cluster.Main(m) }
 // idleTime is how long BenchmarkIdle measures idle nodes.
 const idleTime = 20 * time.Second
 
-// BenchmarkIdle starts members, and further nodes in this program. While there are no requests, it reports how
-// much of a core a member takes, and each of the others, and the same while each of the others watches a key;
-// how long a put then takes; and the heap that a member needs for each connection. In the cases "all" every
-// node is connected to every other, and otherwise spares only to members.
+// BenchmarkIdle starts members, and further nodes in this program. While there are no requests, it
+// reports how much of a core a member takes, and each of the others, and the same while each of the
+// others watches a key; how long a put then takes; and the heap that a member needs for each
+// connection. In the cases "all" every node is connected to every other, and otherwise spares only
+// to members.
 func BenchmarkIdle(b *testing.B) {
 	debug.SetGCPercent(400)
 	for _, c := range []struct {

@@ -18,11 +18,13 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
-// BenchmarkPrefix reads ten mutable keys by their prefix, among permanent ones. The three members run in this process.
+// BenchmarkPrefix reads ten mutable keys by their prefix, among permanent ones. The three members
+// run in this process.
 //
-//   - index-s is the time until the members have indexed the bucket. One client puts meanwhile, and for as long afterwards.
-//   - ns/op and wire-B/op are the time and the traffic of a listing. page-µs is the time of a Range of ten keys from the
-//     middle of the bucket.
+//   - index-s is the time until the members have indexed the bucket. One client puts meanwhile, and
+//     for as long afterwards.
+//   - ns/op and wire-B/op are the time and the traffic of a listing. page-µs is the time of a Range
+//     of ten keys from the middle of the bucket.
 //   - watch-KiB is the heap that the first watch of the prefix adds, on all nodes together.
 func BenchmarkPrefix(b *testing.B) {
 	for _, keys := range []int{10_000, million} {

@@ -18,9 +18,10 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// BenchmarkMillionStart reads what a node with a million keys of 11 bytes has on its disk, with values of 16
-// and of 1,000 bytes: nearly all that such a node does when it starts. open-s is how long it takes to check and
-// open the file, load-s to read it into the replica. The others are the CPU times.
+// BenchmarkMillionStart reads what a node with a million keys of 11 bytes has on its disk, with
+// values of 16 and of 1,000 bytes: nearly all that such a node does when it starts. open-s is how
+// long it takes to check and open the file, load-s to read it into the replica. The others are the
+// CPU times.
 func BenchmarkMillionStart(b *testing.B) {
 	for _, size := range []int{16, 1000} {
 		b.Run(fmt.Sprintf("value=%d", size), func(b *testing.B) {

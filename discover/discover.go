@@ -1,5 +1,5 @@
-// Package discover finds the nodes of a cluster from a static list, DNS, or the EPMD of given hosts.
-// Discovery is repeated while a node runs, so nodes may join and leave.
+// Package discover finds the nodes of a cluster from a static list, DNS, or the EPMD of given
+// hosts. Discovery is repeated while a node runs, so nodes may join and leave.
 package discover
 
 import (
@@ -26,8 +26,8 @@ type Node struct {
 
 // Discoverer is a source of the cluster's current nodes.
 type Discoverer interface {
-	// Discover returns the nodes that exist now, possibly including the calling node. With an error the
-	// list may be partial; the caller then keeps the nodes that it already knows.
+	// Discover returns the nodes that exist now, possibly including the calling node. With an error
+	// the list may be partial; the caller then keeps the nodes that it already knows.
 	Discover(ctx context.Context) ([]Node, error)
 }
 
@@ -37,9 +37,9 @@ type Static []Node
 // Discover returns the list.
 func (s Static) Discover(context.Context) ([]Node, error) { return s, nil }
 
-// DNS discovers nodes from the DNS records of Name. If Name starts with an underscore, each SRV record
-// gives the host and port of a node. Otherwise each IPv4 address is one node, as with a Kubernetes
-// headless service. IPv6 requires SRV records: AAAA records are ignored.
+// DNS discovers nodes from the DNS records of Name. If Name starts with an underscore, each SRV
+// record gives the host and port of a node. Otherwise each IPv4 address is one node, as with a
+// Kubernetes headless service. IPv6 requires SRV records: AAAA records are ignored.
 type DNS struct {
 	// Node is the part before the @ in every node's name.
 	Node string
@@ -137,8 +137,8 @@ func Parse(text string) (Discoverer, error) {
 	return nil, wrong
 }
 
-// serverAddress normalizes HOST or HOST:PORT to HOST:PORT, with port 53 as the default. An IPv6 address
-// may be in brackets.
+// serverAddress normalizes HOST or HOST:PORT to HOST:PORT, with port 53 as the default. An IPv6
+// address may be in brackets.
 func serverAddress(server string) (address string, ok bool) {
 	host, port, err := net.SplitHostPort(server)
 	if err != nil {

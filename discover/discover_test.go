@@ -93,8 +93,8 @@ func follow(t *testing.T, d discover.Discoverer) *links {
 	return l
 }
 
-// Nodes are added and dropped with the addresses of a name. A connected node is kept even if DNS omits
-// it, and a failed lookup drops none.
+// Nodes are added and dropped with the addresses of a name. A connected node is kept even if DNS
+// omits it, and a failed lookup drops none.
 func TestFollowTracksDNSAddresses(t *testing.T) {
 	z := startZone(t, "kv.test. 0 A 10.0.0.1", "kv.test. 0 A 10.0.0.2")
 	l := follow(t, parse(t, "dns://"+z.Address+"/n@kv.test."))

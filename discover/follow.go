@@ -14,20 +14,20 @@ type Links interface {
 	Connect(node string) error
 	Disconnect(node string)
 	SetAddress(node, address string)
-	// Link returns the creation of a connected node and the serial number of its connection, or zeros
-	// if it is not connected.
+	// Link returns the creation of a connected node and the serial number of its connection, or
+	// zeros if it is not connected.
 	Link(node string) (creation uint32, serial uint64)
 }
 
-// The polling interval is reset to minPollInterval after a change, and doubles up to maxPollInterval. A
-// jitter of ±50% keeps nodes that start together from polling in step.
+// The polling interval is reset to minPollInterval after a change, and doubles up to
+// maxPollInterval. A jitter of ±50% keeps nodes that start together from polling in step.
 const minPollInterval, maxPollInterval = 250 * time.Millisecond, 10 * time.Second
 
 // pollTimeout bounds one call of Discover.
 const pollTimeout = 5 * time.Second
 
-// Follow polls d and connects the node named self to every node that d returns, until ended is closed.
-// A node that d stops returning is dropped once it is disconnected.
+// Follow polls d and connects the node named self to every node that d returns, until ended is
+// closed. A node that d stops returning is dropped once it is disconnected.
 func Follow(ended <-chan struct{}, d Discoverer, self string, links Links, log *slog.Logger) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -106,8 +106,8 @@ func (f *follower) add(n Node) {
 	f.known[n.Name] = n.Address
 }
 
-// forget drops all state about a node. Where nodes keep getting new names, as in Kubernetes, that state
-// would otherwise grow without bound.
+// forget drops all state about a node. Where nodes keep getting new names, as in Kubernetes, that
+// state would otherwise grow without bound.
 func (f *follower) forget(name string) {
 	if f.known[name] != "" {
 		f.links.SetAddress(name, "")

@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// allowFilePollInterval is how often Options.AllowFile is read. A change applies when two consecutive reads agree.
+	// allowFilePollInterval is how often Options.AllowFile is read. A change applies when two
+	// consecutive reads agree.
 	allowFilePollInterval = time.Second
 	// maxAllowFileBytes is the maximum size of Options.AllowFile.
 	maxAllowFileBytes = 1 << 20
@@ -84,11 +85,12 @@ var (
 	allowedHost  = regexp.MustCompile(`^[\pL\pN_.-]+$`)
 )
 
-// lineEnding also matches a lone CR, after which a comment would otherwise hide the remaining entries.
+// lineEnding also matches a lone CR, after which a comment would otherwise hide the remaining
+// entries.
 var lineEnding = regexp.MustCompile(`\r\n?|\n`)
 
-// parseAllowFile returns Options.AllowNodes and the entries of a file. current is the list in force, with which it
-// recognizes a file that ends in the middle of an entry.
+// parseAllowFile returns Options.AllowNodes and the entries of a file. current is the list in
+// force, with which it recognizes a file that ends in the middle of an entry.
 func (w *Wire) parseAllowFile(text string, current allowList) (allowList, error) {
 	var entries, lastLine []string
 	for i, line := range lineEnding.Split(text, -1) {
@@ -129,8 +131,9 @@ func (w *Wire) watchAllowFile() {
 	}
 }
 
-// pollAllowFile applies the file if it has not changed since the previous call, and logs why if it cannot. It always
-// closes the connections of unlisted nodes, because a handshake may have been in flight at the last change.
+// pollAllowFile applies the file if it has not changed since the previous call, and logs why if it
+// cannot. It always closes the connections of unlisted nodes, because a handshake may have been in
+// flight at the last change.
 func (w *Wire) pollAllowFile(watch *allowFileWatch) {
 	defer w.closeUnlisted()
 	began := status.Monotonic()
@@ -154,7 +157,8 @@ func (w *Wire) pollAllowFile(watch *allowFileWatch) {
 	}
 }
 
-// applyAllowFile replaces the allow list, unless the text is invalid or Options.CheckAllowFile rejects it.
+// applyAllowFile replaces the allow list, unless the text is invalid or Options.CheckAllowFile
+// rejects it.
 func (w *Wire) applyAllowFile(text string) error {
 	current := *w.allowList.Load()
 	list, err := w.parseAllowFile(text, current)

@@ -24,9 +24,9 @@ func (w *Wire) checkPeer(them shake.Name) error {
 	return nil
 }
 
-// challengePeer sends a challenge, verifies the response, and returns this node's own proof. Until it
-// succeeds, the peer is unauthenticated and nothing that it sent may take effect. It completes an
-// identity of version 5.
+// challengePeer sends a challenge, verifies the response, and returns this node's own proof. Until
+// it succeeds, the peer is unauthenticated and nothing that it sent may take effect. It completes
+// an identity of version 5.
 func (h handshake) challengePeer(them *shake.Name) (ack shake.Digest, err error) {
 	number, forget := h.wire.challenges.issue()
 	defer forget()
@@ -80,8 +80,8 @@ func (h handshake) answerChallenge(them shake.Challenge) error {
 	return h.checkAck(ack)
 }
 
-// challenges holds the challenges that this node has sent in unfinished handshakes. A peer that sends one
-// of them back is attempting a reflection attack, to make this node compute the response.
+// challenges holds the challenges that this node has sent in unfinished handshakes. A peer that
+// sends one of them back is attempting a reflection attack, to make this node compute the response.
 type challenges struct {
 	mu   sync.Mutex
 	open map[uint32]bool
@@ -113,9 +113,10 @@ func (c *challenges) has(challenge uint32) bool {
 	return c.open[challenge]
 }
 
-// A node has several cookies during cookie rotation. It accepts any of them from an inbound peer. When it
-// dials, it tries one cookie per handshake, and moves to the next only if the peer rejects the current one
-// by closing the connection. To the peer, each handshake looks like that of a node with a single cookie.
+// A node has several cookies during cookie rotation. It accepts any of them from an inbound peer.
+// When it dials, it tries one cookie per handshake, and moves to the next only if the peer rejects
+// the current one by closing the connection. To the peer, each handshake looks like that of a node
+// with a single cookie.
 
 // cookieFor returns the cookie to use when dialing peer.
 func (w *Wire) cookieFor(peer string) string { return w.cookies[w.table.get(peer).cookie] }
@@ -125,8 +126,8 @@ func (w *Wire) tryNextCookie(peer string) {
 	w.table.change(peer, func(s *peerState) { s.cookie = (s.cookie + 1) % len(w.cookies) })
 }
 
-// matchCookie finds the cookie that produced a peer's digest and returns its proofs. That cookie is then
-// also used to dial the peer. A listener with its own cookie accepts no other.
+// matchCookie finds the cookie that produced a peer's digest and returns its proofs. That cookie is
+// then also used to dial the peer. A listener with its own cookie accepts no other.
 func (h handshake) matchCookie(peer string, shown shake.Digest, prove func(cookie string) shake.Proofs) (proofs shake.Proofs, known bool) {
 	w := h.wire
 	if h.policy.cookie != "" {

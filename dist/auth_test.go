@@ -84,8 +84,8 @@ func TestDialerTriesOneCookiePerConnection(t *testing.T) {
 	require.False(t, hasPeer(a, i.name))
 }
 
-// impostor is an attacker without the cookie. It registers the name of a stopped node, and tries to make
-// nodes that dial it answer other nodes' challenges.
+// impostor is an attacker without the cookie. It registers the name of a stopped node, and tries to
+// make nodes that dial it answer other nodes' challenges.
 type impostor struct {
 	t        testing.TB
 	name     string
@@ -155,8 +155,8 @@ func (i *impostor) relay(victim, target *child, claim string) (answered, satisfi
 	return true, err == nil
 }
 
-// A victim dials an impostor, which forwards the challenge of a target: the victim itself, or another node.
-// Both have two cookies, and the victim tries each.
+// A victim dials an impostor, which forwards the challenge of a target: the victim itself, or
+// another node. Both have two cookies, and the victim tries each.
 func TestRelayedChallengeIsNotAnswered(t *testing.T) {
 	port := mapper(t)
 	one := startChild(t, childConfig{Name: "node1@127.0.0.1", EPMD: port, Former: []string{"old"}})
@@ -186,8 +186,8 @@ func TestRelayedChallengeIsNotAnswered(t *testing.T) {
 	}
 }
 
-// Two impostors are dialed, and the victim's challenge to one is forwarded to the node that dials the
-// other.
+// Two impostors are dialed, and the victim's challenge to one is forwarded to the node that dials
+// the other.
 func TestDialerChallengeCannotBeRelayed(t *testing.T) {
 	port := mapper(t)
 	a := startChild(t, childConfig{Name: "node1@127.0.0.1", EPMD: port})

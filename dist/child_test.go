@@ -49,7 +49,8 @@ type childNode struct {
 	procs  map[string]gen.Process
 }
 
-// serveChild reports whether this process is a child. If so, it first runs a node until the parent closes standard input.
+// serveChild reports whether this process is a child. If so, it first runs a node until the parent
+// closes standard input.
 func serveChild() bool {
 	c := &childNode{procs: map[string]gen.Process{}}
 	if !spawn.Serve(childEnv, func(config childConfig) (any, error) { c.config = config; return c, nil }) {
@@ -245,8 +246,8 @@ func (c *childNode) runIn(p gen.Process, command string, a args) (any, error) {
 	case "register": // NAME: another name
 		return nil, c.node.RegisterName(arg[string](a, 0), p.Self())
 	case "end": // REASON
-		// The process exits by itself. After ergo's Exit, its reason could be "kill" unless it is waiting
-		// for a message at that moment.
+		// The process exits by itself. After ergo's Exit, its reason could be "kill" unless it is
+		// waiting for a message at that moment.
 		if reason := arg[string](a, 0); reason == "kill" {
 			p.Kill()
 		} else {

@@ -18,12 +18,13 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-// connection is an authenticated connection to a peer. It implements node.ConnectionInterface. The ergo
-// runtime calls those methods from any goroutine, often with locks held, so they only encode and enqueue.
+// connection is an authenticated connection to a peer. It implements node.ConnectionInterface. The
+// ergo runtime calls those methods from any goroutine, often with locks held, so they only encode
+// and enqueue.
 //
-// Each connection has a reader (ergo's goroutine, in serve) and a writer; one heartbeat goroutine serves
-// all connections. The states are: handed over to ergo; serving; closed (the socket is closed and methods
-// fail); and gone (every process has been notified, and the name is free).
+// Each connection has a reader (ergo's goroutine, in serve) and a writer; one heartbeat goroutine
+// serves all connections. The states are: handed over to ergo; serving; closed (the socket is
+// closed and methods fail); and gone (every process has been notified, and the name is free).
 type connection struct {
 	node.Connection
 	wire     *Wire
@@ -57,8 +58,8 @@ type connection struct {
 	sig signals
 }
 
-// signals holds the monitors and process links that cross one connection. The mutex is never held during a
-// call into ergo, because ergo calls back with its own locks held.
+// signals holds the monitors and process links that cross one connection. The mutex is never held
+// during a call into ergo, because ergo calls back with its own locks held.
 type signals struct {
 	mu        sync.Mutex
 	closed    bool
@@ -103,7 +104,8 @@ func newConnection(w *Wire, conn net.Conn, them shake.Name, dialed bool) *connec
 	return c.apply(w.outbound)
 }
 
-// apply sets the policy under which the handshake ran, and returns c. It must precede any other use of c.
+// apply sets the policy under which the handshake ran, and returns c. It must precede any other use
+// of c.
 func (c *connection) apply(p policy) *connection {
 	c.policy, c.peer.Flags = p, c.identity.Flags&p.flags
 	c.queue.canFragment = c.has(shake.Fragments) || c.isErgoPeer
@@ -112,8 +114,8 @@ func (c *connection) apply(p policy) *connection {
 
 func (c *connection) isErlangPeer() bool { return !c.isGoPeer && !c.isErgoPeer }
 
-// offers reports whether the peer announced a flag. For some flags that suffices: they state only what a
-// node accepts.
+// offers reports whether the peer announced a flag. For some flags that suffices: they state only
+// what a node accepts.
 func (c *connection) offers(flag uint64) bool { return c.identity.Flags&flag != 0 }
 
 // has reports whether both sides announced a distribution flag.
@@ -129,8 +131,8 @@ func (c *connection) close(reason error) {
 // isClosed reports whether close has been called.
 func (c *connection) isClosed() bool { return c.ctx.Err() != nil }
 
-// markGone frees the peer's name after ergo has dropped the connection or failed to accept it. Subscribers
-// receive a Down event if an Up event was published.
+// markGone frees the peer's name after ergo has dropped the connection or failed to accept it.
+// Subscribers receive a Down event if an Up event was published.
 func (c *connection) markGone() {
 	c.goneOnce.Do(func() {
 		c.close(ErrDisconnected)
@@ -150,8 +152,8 @@ func underlying(conn net.Conn) net.Conn {
 	return conn
 }
 
-// serve runs the connection until it closes. It implements ergo's Serve: when it returns, ergo removes the
-// connection and notifies every process that monitors the node.
+// serve runs the connection until it closes. It implements ergo's Serve: when it returns, ergo
+// removes the connection and notifies every process that monitors the node.
 func (c *connection) serve(router node.CoreRouter) {
 	c.setup.end()
 	c.serving.Store(true)
@@ -182,9 +184,9 @@ func (c *connection) readRecovering() (reason error) {
 	return c.read()
 }
 
-// tearDown sends noconnection to every process with a monitor or link across this connection, and removes
-// those from ergo, leaving ergo nothing to do. ergo would drop notifications for full mailboxes, and would
-// crash if a process were linked to two processes on the peer.
+// tearDown sends noconnection to every process with a monitor or link across this connection, and
+// removes those from ergo, leaving ergo nothing to do. ergo would drop notifications for full
+// mailboxes, and would crash if a process were linked to two processes on the peer.
 //
 // tearDown returns with nodeDownMu and ergoext.GlobalMu held, and Terminate releases them. In
 // between, ergo reports the node as down; two concurrent reports would write to the same map.

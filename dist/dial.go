@@ -14,8 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// dialTimeout bounds one TCP connect. After a partition heals, a peer is redialed within dialTimeout plus
-// RedialMax.
+// dialTimeout bounds one TCP connect. After a partition heals, a peer is redialed within
+// dialTimeout plus RedialMax.
 const dialTimeout = 2 * time.Second
 
 // stableAfter is how long a connection must last to reset the redial backoff.
@@ -25,8 +25,8 @@ const stableAfter = 2 * time.Second
 const selfDialBackoff = time.Minute
 
 // Connect maintains a connection to a node until Disconnect. It dials immediately, and redials with
-// jittered exponential backoff whenever the connection is down. It does not block; see Wait. Before Attach,
-// it only records the request.
+// jittered exponential backoff whenever the connection is down. It does not block; see Wait. Before
+// Attach, it only records the request.
 func (w *Wire) Connect(name string) error {
 	return w.request(name, func(s *peerState) { s.wanted, s.dialBlocked = true, false })
 }
@@ -54,22 +54,22 @@ func (w *Wire) request(name string, f func(*peerState)) error {
 	return nil
 }
 
-// Disconnect undoes Connect and Allow and closes the connection, if any. The node may be named by any alias
-// of its host. This node does not dial it again until the next Connect or Allow. The peer can still dial
-// this node; use Options.AllowNodes to prevent that.
+// Disconnect undoes Connect and Allow and closes the connection, if any. The node may be named by
+// any alias of its host. This node does not dial it again until the next Connect or Allow. The peer
+// can still dial this node; use Options.AllowNodes to prevent that.
 func (w *Wire) Disconnect(name string) {
 	for _, name := range w.allNames(name) {
 		w.disconnect(name, true)
 	}
 }
 
-// Forget is Disconnect for a name that is not expected to return. It keeps no record of the request, so
-// Dial can connect if the name does return. If name is an alias, the node stays connected under its real
-// name.
+// Forget is Disconnect for a name that is not expected to return. It keeps no record of the
+// request, so Dial can connect if the name does return. If name is an alias, the node stays
+// connected under its real name.
 func (w *Wire) Forget(name string) { w.disconnect(name, false) }
 
-// disconnect cancels the requests for name and closes its connection. If blockDial is set, only Connect and
-// Allow can start another attempt.
+// disconnect cancels the requests for name and closes its connection. If blockDial is set, only
+// Connect and Allow can start another attempt.
 func (w *Wire) disconnect(name string, blockDial bool) {
 	w.table.change(name, func(s *peerState) {
 		s.wanted, s.allowed, s.dialBlocked = false, false, blockDial
@@ -95,16 +95,16 @@ func (w *Wire) Wait(ctx context.Context, name string) error {
 	return nil
 }
 
-// Dial makes one attempt to connect to a node. It returns when the node is connected, the attempt fails, or
-// ctx is done, and it does not maintain the connection. For a disconnected node that Connect was called
-// for, Dial returns ErrNoLink immediately, because background attempts continue. It does the same after
-// Disconnect.
+// Dial makes one attempt to connect to a node. It returns when the node is connected, the attempt
+// fails, or ctx is done, and it does not maintain the connection. For a disconnected node that
+// Connect was called for, Dial returns ErrNoLink immediately, because background attempts continue.
+// It does the same after Disconnect.
 func (w *Wire) Dial(ctx context.Context, name string) error {
 	if err := w.running(); err != nil {
 		return err
 	}
-	// Wait for teardown in progress: a closed connection that ergo has not removed yet, or a dialer that
-	// Disconnect or Forget has canceled.
+	// Wait for teardown in progress: a closed connection that ergo has not removed yet, or a dialer
+	// that Disconnect or Forget has canceled.
 	err := w.table.wait(ctx, name, func(s *peerState) bool { return !s.dialerStopping && (s.connection == nil || !s.connection.isClosed()) })
 	if err != nil {
 		return err
@@ -137,8 +137,8 @@ func (w *Wire) Dial(ctx context.Context, name string) error {
 	return fmt.Errorf("%w: %s", ErrNoLink, name)
 }
 
-// dialOnDemand starts a background attempt if Allow was called for the node. It runs when ergo finds no
-// connection.
+// dialOnDemand starts a background attempt if Allow was called for the node. It runs when ergo
+// finds no connection.
 func (w *Wire) dialOnDemand(name string) {
 	if w.running() != nil {
 		return
@@ -150,8 +150,8 @@ func (w *Wire) dialOnDemand(name string) {
 	}
 }
 
-// connectNow connects to a node for a process that needs it, and returns when ergo has the connection or
-// the attempt has failed. Unlike Dial, it ignores the backoff of a dialer.
+// connectNow connects to a node for a process that needs it, and returns when ergo has the
+// connection or the attempt has failed. Unlike Dial, it ignores the backoff of a dialer.
 func (w *Wire) connectNow(name string) {
 	ctx, cancel := context.WithTimeoutCause(w.ctx, w.opts.HandshakeTimeout, errHandshakeTimeout)
 	defer cancel()
@@ -171,8 +171,8 @@ func (w *Wire) connectNow(name string) {
 	}
 }
 
-// attempt makes one attempt to connect to a node, or joins the one in progress. Two concurrent handshakes
-// would replace each other's connection.
+// attempt makes one attempt to connect to a node, or joins the one in progress. Two concurrent
+// handshakes would replace each other's connection.
 func (w *Wire) attempt(ctx context.Context, name string) (*connection, error) {
 	c, err, _ := w.attempts.Do(name, func() (any, error) {
 		if c := w.table.connection(name); c != nil {
@@ -183,7 +183,8 @@ func (w *Wire) attempt(ctx context.Context, name string) (*connection, error) {
 	return c.(*connection), err
 }
 
-// startDialer starts the peer's dialer goroutine unless it is running. The table's mutex must be held.
+// startDialer starts the peer's dialer goroutine unless it is running. The table's mutex must be
+// held.
 func (w *Wire) startDialer(name string, s *peerState) {
 	if s.dialer != nil || w.ctx.Err() != nil {
 		return
@@ -204,8 +205,8 @@ func (w *Wire) startDialer(name string, s *peerState) {
 	}()
 }
 
-// keepConnected dials and redials a node while it is wanted. It makes a single attempt for a node that is
-// not.
+// keepConnected dials and redials a node while it is wanted. It makes a single attempt for a node
+// that is not.
 func (w *Wire) keepConnected(ctx context.Context, name string) {
 	select {
 	case <-w.attached:
@@ -241,7 +242,8 @@ func (w *Wire) keepConnected(ctx context.Context, name string) {
 	}
 }
 
-// awaitGone blocks until the connection is gone, and resets the backoff if the connection was stable.
+// awaitGone blocks until the connection is gone, and resets the backoff if the connection was
+// stable.
 func (w *Wire) awaitGone(ctx context.Context, c *connection, delay *backoff) {
 	start := time.Now()
 	select {
@@ -261,8 +263,9 @@ func (w *Wire) isRequested(name string) bool {
 	return s.wanted || s.allowed
 }
 
-// recordDialFailure records and logs a failed attempt. It takes and returns the key of the last logged
-// error, and logs a repeat at debug level. A rejection is a warning; a node that is merely down is not.
+// recordDialFailure records and logs a failed attempt. It takes and returns the key of the last
+// logged error, and logs a repeat at debug level. A rejection is a warning; a node that is merely
+// down is not.
 func (w *Wire) recordDialFailure(name string, err error, logged string) string {
 	if w.ctx.Err() != nil || errors.Is(err, ErrCrossed) || w.table.connection(name) != nil {
 		return logged // the peer's own attempt won
@@ -287,12 +290,12 @@ func (w *Wire) recordDialFailure(name string, err error, logged string) string {
 	return key
 }
 
-// maxStolenChallenges is how many consecutive challenges may look relayed before the attempt fails. One in
-// 256 of Erlang's challenges looks relayed by chance, and redialing yields a new one.
+// maxStolenChallenges is how many consecutive challenges may look relayed before the attempt fails.
+// One in 256 of Erlang's challenges looks relayed by chance, and redialing yields a new one.
 const maxStolenChallenges = 3
 
-// connectAt makes one attempt to connect to a node at an address. It redials to try each cookie, and after
-// a challenge that looks relayed.
+// connectAt makes one attempt to connect to a node at an address. It redials to try each cookie,
+// and after a challenge that looks relayed.
 func (w *Wire) connectAt(ctx context.Context, name string, to target) (c *connection, err error) {
 	for stolen, refused := 0, 0; ; {
 		c, err = w.dial(ctx, name, to)
@@ -336,8 +339,8 @@ func (w *Wire) dial(ctx context.Context, name string, to target) (*connection, e
 // backoff generates exponentially growing delays.
 type backoff struct{ min, max, last time.Duration }
 
-// next returns the next delay. Delays double from min to max, and jitter shortens each by up to half. draw
-// is a random number in [0, 1).
+// next returns the next delay. Delays double from min to max, and jitter shortens each by up to
+// half. draw is a random number in [0, 1).
 func (b *backoff) next(draw float64) time.Duration {
 	b.last = max(b.min, min(2*b.last, b.max))
 	return b.last - time.Duration(draw*float64(b.last)/2)

@@ -13,20 +13,20 @@ import (
 	"github.com/paxoskv/paxoskv/internal/sleep"
 )
 
-// A copied configuration, or a host that was replaced while still running, produces two running nodes with
-// one name. If each displaced the other on every reconnect, neither could work. A node that sees both
-// therefore accepts only one; see shake.Name.Precedes. A probe distinguishes this case from a restart: the
-// connection to a stopped incarnation does not reply.
+// A copied configuration, or a host that was replaced while still running, produces two running
+// nodes with one name. If each displaced the other on every reconnect, neither could work. A node
+// that sees both therefore accepts only one; see shake.Name.Precedes. A probe distinguishes this
+// case from a restart: the connection to a stopped incarnation does not reply.
 
 const (
-	// probeTimeout is how long an existing connection has to reply to a probe before a new one replaces it.
-	// A live node that replies too slowly reconnects and is accepted again.
+	// probeTimeout is how long an existing connection has to reply to a probe before a new one
+	// replaces it. A live node that replies too slowly reconnects and is accepted again.
 	probeTimeout = 500 * time.Millisecond
-	// maxDuplicateBackoff is the maximum redial backoff of a node that was rejected as a duplicate. It
-	// keeps dialing because the other node may stop.
+	// maxDuplicateBackoff is the maximum redial backoff of a node that was rejected as a duplicate.
+	// It keeps dialing because the other node may stop.
 	maxDuplicateBackoff = 5 * time.Second
-	// duplicateTTL is how long both nodes count as running after a conflict was last seen. A conflict is
-	// logged again only if it was not seen for duplicateLogTTL.
+	// duplicateTTL is how long both nodes count as running after a conflict was last seen. A
+	// conflict is logged again only if it was not seen for duplicateLogTTL.
 	duplicateTTL, duplicateLogTTL = 6 * maxDuplicateBackoff, 10 * time.Minute
 )
 
@@ -76,8 +76,8 @@ func (w *Wire) recordDuplicate(name, accepted, rejected string) {
 	}
 }
 
-// Twins returns the duplicate node names seen recently, each with the addresses of the two nodes. The first
-// address is that of the accepted node.
+// Twins returns the duplicate node names seen recently, each with the addresses of the two nodes.
+// The first address is that of the accepted node.
 func (w *Wire) Twins() map[string][]string {
 	w.duplicates.mu.Lock()
 	defer w.duplicates.mu.Unlock()
@@ -90,10 +90,12 @@ func (w *Wire) Twins() map[string][]string {
 	return twins
 }
 
-// isDuplicate reports whether a peer recently rejected this node in favor of another with the same name.
+// isDuplicate reports whether a peer recently rejected this node in favor of another with the same
+// name.
 func (w *Wire) isDuplicate() bool { return w.Twins()[w.name] != nil }
 
-// checkAck returns an error if the peer's authenticated acknowledgement rejects this node as a duplicate.
+// checkAck returns an error if the peer's authenticated acknowledgement rejects this node as a
+// duplicate.
 func (h handshake) checkAck(ack shake.Ack) error {
 	if ack.Rival == "" {
 		return nil
@@ -103,8 +105,8 @@ func (h handshake) checkAck(ack shake.Ack) error {
 	return err
 }
 
-// resolveNameConflict returns nil if c may replace an existing connection to another incarnation of the
-// same name. It may if the existing peer does not reply to a probe, or if c's peer precedes it.
+// resolveNameConflict returns nil if c may replace an existing connection to another incarnation of
+// the same name. It may if the existing peer does not reply to a probe, or if c's peer precedes it.
 func (c *connection) resolveNameConflict(ctx context.Context, existing *connection) error {
 	brief, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -131,8 +133,8 @@ func (c *connection) listenAddress() string {
 	return host
 }
 
-// respondsToProbe sends a numbered probe and waits for the matching reply. Other traffic proves nothing: it
-// may have been in flight when the peer stopped.
+// respondsToProbe sends a numbered probe and waits for the matching reply. Other traffic proves
+// nothing: it may have been in flight when the peer stopped.
 func (c *connection) respondsToProbe(ctx context.Context) bool {
 	for !c.serving.Load() { // the handshake's last message may not have been sent yet
 		if c.isClosed() || !sleep.For(ctx, 5*time.Millisecond) {

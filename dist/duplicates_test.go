@@ -62,8 +62,8 @@ func TestDuplicateNameIsRejectedUntilFirstNodeStops(t *testing.T) {
 	second.do(nil, "wait", b.name)
 }
 
-// Each of two nodes with one name is connected to a different part of the cluster, until some node sees
-// both.
+// Each of two nodes with one name is connected to a different part of the cluster, until some node
+// sees both.
 func TestDuplicateNamesConvergeOnFirstStarted(t *testing.T) {
 	t.Parallel()
 	a, b := startChild(t, childConfig{Name: "a@127.0.0.1"}), startChild(t, childConfig{Name: "b@127.0.0.1"})
@@ -107,8 +107,8 @@ func TestNewIncarnationReplacesUnresponsiveOne(t *testing.T) {
 	}
 }
 
-// The peers send no start time and do not implement the rule, so the node decides alone and never accepts
-// both.
+// The peers send no start time and do not implement the rule, so the node decides alone and never
+// accepts both.
 func TestDuplicatesWithoutStartTimeAreResolved(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	first := linked(t, a, "x@127.0.0.1") // its creation is 7
@@ -140,7 +140,8 @@ func TestDuplicatesWithoutStartTimeAreResolved(t *testing.T) {
 	requireEvents(t, a, "x@127.0.0.1 true", "x@127.0.0.1 false", "x@127.0.0.1 true")
 }
 
-// Erlang accepts the latest connection, so the node that a Go peer rejected as a duplicate has to back off.
+// Erlang accepts the latest connection, so the node that a Go peer rejected as a duplicate has to
+// back off.
 func TestDuplicateGivesWayAtErlangNode(t *testing.T) {
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		port := mapper(t)

@@ -19,8 +19,8 @@ import (
 // handoffHost is the address of ergo's internal listener.
 const handoffHost = "127.0.0.1"
 
-// handoffListener returns ergo's internal listener. ergo cannot pick an ephemeral port, and its default
-// range has the ports that the node's own listeners are likely to use.
+// handoffListener returns ergo's internal listener. ergo cannot pick an ephemeral port, and its
+// default range has the ports that the node's own listeners are likely to use.
 func handoffListener() node.Listener {
 	return node.Listener{Hostname: handoffHost, ListenBegin: 61000 + rand.N[uint16](3000), ListenEnd: 65534}
 }
@@ -28,21 +28,22 @@ func handoffListener() node.Listener {
 // handoffTimeout bounds each step of a handoff, all of which are local.
 const handoffTimeout = 2 * time.Second
 
-// handoff passes authenticated connections to the ergo runtime. ergo runs inbound handshakes serially and
-// dials in the sender's goroutine, so one unresponsive peer would block others. Handshakes therefore run
-// concurrently outside ergo. For each one that succeeds, the Wire opens a placeholder connection to ergo's
-// internal listener. ergo keeps the placeholder, and closes it to close the real connection.
+// handoff passes authenticated connections to the ergo runtime. ergo runs inbound handshakes
+// serially and dials in the sender's goroutine, so one unresponsive peer would block others.
+// Handshakes therefore run concurrently outside ergo. For each one that succeeds, the Wire opens a
+// placeholder connection to ergo's internal listener. ergo keeps the placeholder, and closes it to
+// close the real connection.
 //
-// Accept identifies a placeholder by its remote address. A socket of this process is bound to that address,
-// so no other client can use it.
+// Accept identifies a placeholder by its remote address. A socket of this process is bound to that
+// address, so no other client can use it.
 type handoff struct {
 	address string // of ergo's internal listener
 	mu      sync.Mutex
 	waiting map[string]*connection
 }
 
-// handOver passes a connection to ergo. It returns once the placeholder is connected, possibly before ergo
-// accepts it.
+// handOver passes a connection to ergo. It returns once the placeholder is connected, possibly
+// before ergo accepts it.
 func (w *Wire) handOver(c *connection) error {
 	conn, err := w.handoff.dial(w.ctx, c)
 	if err != nil {
@@ -54,8 +55,8 @@ func (w *Wire) handOver(c *connection) error {
 	return nil
 }
 
-// dial opens a placeholder for c. It holds the mutex until the local address is recorded, because ergo's
-// Accept may run before the dial returns.
+// dial opens a placeholder for c. It holds the mutex until the local address is recorded, because
+// ergo's Accept may run before the dial returns.
 func (h *handoff) dial(ctx context.Context, c *connection) (net.Conn, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -91,8 +92,8 @@ func (h *handoff) abandon(local string, c *connection) (accepted bool) {
 	return false
 }
 
-// watchPlaceholder closes the connection when ergo closes its placeholder. It also frees the peer's name if
-// ergo never claims or never serves the connection.
+// watchPlaceholder closes the connection when ergo closes its placeholder. It also frees the peer's
+// name if ergo never claims or never serves the connection.
 func (w *Wire) watchPlaceholder(conn net.Conn, c *connection) {
 	defer conn.Close()
 	timer := time.AfterFunc(handoffTimeout, func() {
@@ -130,13 +131,14 @@ func (h handshaker) Init(name string, _ uint32, _ node.Flags) error {
 
 func (h handshaker) Version() node.HandshakeVersion { return 6 }
 
-// Start implements node.HandshakeInterface. It always fails, because ergo never dials; see registrar.
+// Start implements node.HandshakeInterface. It always fails, because ergo never dials; see
+// registrar.
 func (h handshaker) Start(net.Addr, lib.NetReadWriter, bool, string) (node.HandshakeDetails, error) {
 	return node.HandshakeDetails{}, errNotOurs
 }
 
-// Accept implements node.HandshakeInterface without I/O. It rejects unknown connections with io.EOF, which
-// ergo does not log.
+// Accept implements node.HandshakeInterface without I/O. It rejects unknown connections with
+// io.EOF, which ergo does not log.
 func (h handshaker) Accept(remote net.Addr, _ lib.NetReadWriter, _ bool, _ string) (node.HandshakeDetails, error) {
 	c := h.w.handoff.claim(remote.String())
 	if c == nil {
@@ -150,7 +152,8 @@ func (h handshaker) Accept(remote net.Addr, _ lib.NetReadWriter, _ bool, _ strin
 	}, nil
 }
 
-// protocol implements node.ProtoInterface, through which ergo starts, serves and terminates a connection.
+// protocol implements node.ProtoInterface, through which ergo starts, serves and terminates a
+// connection.
 type protocol struct{ w *Wire }
 
 func (protocol) Init(_ context.Context, _ lib.NetReadWriter, _ string, d node.HandshakeDetails) (node.ConnectionInterface, error) {
@@ -166,8 +169,8 @@ func (protocol) Serve(c node.ConnectionInterface, router node.CoreRouter) {
 	c.(*connection).serve(router)
 }
 
-// Terminate implements node.ProtoInterface. ergo has reported the node down by now, so it releases the
-// locks that tearDown took.
+// Terminate implements node.ProtoInterface. ergo has reported the node down by now, so it releases
+// the locks that tearDown took.
 func (p protocol) Terminate(c node.ConnectionInterface) {
 	ergoext.GlobalMu.RUnlock()
 	p.w.nodeDownMu.Unlock()
@@ -196,11 +199,11 @@ func (e *setupLock) end() {
 	}
 }
 
-// The embedded node.Connection rejects the remaining methods of node.ConnectionInterface, which serve proxy
-// connections.
+// The embedded node.Connection rejects the remaining methods of node.ConnectionInterface, which
+// serve proxy connections.
 
-// ProxyConnectRequest implements node.ConnectionInterface. ergo calls it if this connection came up while
-// it was looking for one. With this error, it then uses the connection directly.
+// ProxyConnectRequest implements node.ConnectionInterface. ergo calls it if this connection came up
+// while it was looking for one. With this error, it then uses the connection directly.
 func (c *connection) ProxyConnectRequest(node.ProxyConnectRequest) error { return lib.ErrProxyNoRoute }
 
 func (c *connection) ProxyConnectCancel(node.ProxyConnectCancel) error { return lib.ErrUnsupported }

@@ -15,8 +15,8 @@ import (
 	"github.com/ergo-services/ergo/lib"
 )
 
-// On a DropIn node, the application's processes send and receive through package etf, ergo's codec. The
-// store's processes (ergoext.IsOwn) do not.
+// On a DropIn node, the application's processes send and receive through package etf, ergo's codec.
+// The store's processes (ergoext.IsOwn) do not.
 
 // usesErgoCodec reports whether a local process sends and receives through ergo's codec.
 func (w *Wire) usesErgoCodec(p gen.Process) bool {
@@ -36,7 +36,8 @@ func (c *connection) appendMessage(dst []byte, message etf.Term) ([]byte, error)
 	if err != nil || !c.isErlangPeer() {
 		return b, err
 	}
-	// Erlang closes the connection on some terms that ergo encodes, such as NaN and duplicate map keys.
+	// Erlang closes the connection on some terms that ergo encodes, such as NaN and duplicate map
+	// keys.
 	encoded, saved := b[len(dst)-1:], b[len(dst)-1]
 	encoded[0] = ext.Version
 	err = term.Valid(encoded)
@@ -50,8 +51,9 @@ func (c *connection) appendMessage(dst []byte, message etf.Term) ([]byte, error)
 // maxErgoDepth limits the nesting of an outgoing message, so that a cyclic one is an error.
 const maxErgoDepth = 100_000
 
-// appendErgo appends a term as ergo encodes it. It walks the containers of package etf itself, so that they
-// may hold the types of package term, and references of five words, which ergo would truncate.
+// appendErgo appends a term as ergo encodes it. It walks the containers of package etf itself, so
+// that they may hold the types of package term, and references of five words, which ergo would
+// truncate.
 func appendErgo(dst []byte, value any, depth int) (_ []byte, err error) {
 	if depth > maxErgoDepth {
 		return dst, fmt.Errorf("dist: encode: %w", term.ErrTooDeep)
@@ -94,8 +96,9 @@ func appendErgoElements(dst []byte, elements []etf.Term, depth int) (_ []byte, e
 	return dst, err
 }
 
-// appendByErgo appends a value with etf.Encode, which never returns for an empty slice outside a container.
-// The value is therefore wrapped in a tuple, whose header temporarily replaces the last two bytes of dst.
+// appendByErgo appends a value with etf.Encode, which never returns for an empty slice outside a
+// container. The value is therefore wrapped in a tuple, whose header temporarily replaces the last
+// two bytes of dst.
 func appendByErgo(dst []byte, value any) (out []byte, err error) {
 	at := len(dst) - 2
 	saved, buffer := [2]byte(dst[at:]), lib.Buffer{B: dst[:at]}
@@ -111,8 +114,8 @@ func appendByErgo(dst []byte, value any) (out []byte, err error) {
 	return nil, etf.Encode(etf.Tuple{value}, &buffer, etf.EncodeOptions{FlagBigPidRef: true, FlagBigCreation: true})
 }
 
-// decodeErgo decodes a term with etf.Decode, which may overwrite it. It rejects a term that ergo would
-// silently alter.
+// decodeErgo decodes a term with etf.Decode, which may overwrite it. It rejects a term that ergo
+// would silently alter.
 func decodeErgo(raw Raw) (value any, err error) {
 	if err := ext.CheckForErgo(raw); err != nil {
 		return nil, err
@@ -132,8 +135,9 @@ func decodeErgo(raw Raw) (value any, err error) {
 	return value, err
 }
 
-// decodeForErgo converts a payload to the value that a process receives on ergo's own network stack. A
-// message from the store is decoded by package term instead, so that its keys and values are exact.
+// decodeForErgo converts a payload to the value that a process receives on ergo's own network
+// stack. A message from the store is decoded by package term instead, so that its keys and values
+// are exact.
 func (c *connection) decodeForErgo(m *control.Message, p payload) (etf.Term, error) {
 	if len(p.b) <= 1 { // ergo sends nil as no payload
 		return nil, nil
@@ -156,7 +160,8 @@ func (c *connection) decodeForErgo(m *control.Message, p payload) (etf.Term, err
 	return message, err
 }
 
-// monitorOfCall returns the monitor that an Erlang caller, as returned by parseFrom, has set for its call.
+// monitorOfCall returns the monitor that an Erlang caller, as returned by parseFrom, has set for
+// its call.
 func monitorOfCall(from etf.Tuple) etf.Ref {
 	tag := from[1]
 	if l, ok := tag.(etf.List); ok {

@@ -49,7 +49,8 @@ func wish(e *beam.Node, g *child, key, wish, with string) string {
 	return e.Eval("gen_server:call({%s, '%s'}, {wish, %s, %s}, 20000)", key, g.name, wish, with)
 }
 
-// Erlang uses a link and two monitors. Arbitrary reasons must not become atoms, which Erlang never frees.
+// Erlang uses a link and two monitors. Arbitrary reasons must not become atoms, which Erlang never
+// frees.
 func TestErlangSeesExitOfGoProcess(t *testing.T) {
 	long := strings.Repeat("long ", 100)
 	goAndErlang(t, func(t *testing.T, g *child, e *beam.Node) {

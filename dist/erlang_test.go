@@ -104,8 +104,8 @@ func TestErlangTermsPassUnaltered(t *testing.T) {
 	})
 }
 
-// The idle time exceeds both timeouts. One peer disconnects after 2.5 s without traffic, and the other
-// sends nothing for 15 s unless probed.
+// The idle time exceeds both timeouts. One peer disconnects after 2.5 s without traffic, and the
+// other sends nothing for 15 s unless probed.
 func TestIdleErlangConnectionStaysUp(t *testing.T) {
 	for _, ticktime := range []string{"2", "60"} {
 		t.Run("ticktime"+ticktime, func(t *testing.T) {
@@ -202,8 +202,8 @@ func TestErlangMonitorsAndDisconnectsGoNode(t *testing.T) {
 	})
 }
 
-// The Go node restarts before Erlang notices that it stopped, and Erlang must drop the old connection
-// immediately.
+// The Go node restarts before Erlang notices that it stopped, and Erlang must drop the old
+// connection immediately.
 func TestRestartReplacesStaleErlangConnection(t *testing.T) {
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		port := mapper(t)
@@ -234,8 +234,9 @@ func TestRestartReplacesStaleErlangConnection(t *testing.T) {
 	})
 }
 
-// Three Erlang nodes form a full mesh, with global's default prevention of overlapping partitions. One
-// loses its connection to a Go node, which must not disconnect the Erlang nodes from each other.
+// Three Erlang nodes form a full mesh, with global's default prevention of overlapping partitions.
+// One loses its connection to a Go node, which must not disconnect the Erlang nodes from each
+// other.
 func TestErlangMeshSurvivesLossOfGoConnection(t *testing.T) {
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		port := mapper(t)

@@ -9,11 +9,13 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// serveRPC replies to a spawn request of erpc:call that a local process offers as an ergoext.RPC, and reports
-// whether it did. The Erlang clients of releases 0.1 and 0.2 look up singletons that way.
+// serveRPC replies to a spawn request of erpc:call that a local process offers as an ergoext.RPC,
+// and reports whether it did. The Erlang clients of releases 0.1 and 0.2 look up singletons that
+// way.
 //
-// erpc spawns erpc:execute_call(Tag, Module, Function, Args) with a monitor, and expects the exit reason
-// {Tag, return, Result}. No process is needed for that: the reply names a pid that is never assigned.
+// erpc spawns erpc:execute_call(Tag, Module, Function, Args) with a monitor, and expects the exit
+// reason {Tag, return, Result}. No process is needed for that: the reply names a pid that is never
+// assigned.
 func (c *connection) serveRPC(m control.Message, request payload) bool {
 	if m.Spawn.Module != "erpc" || m.Spawn.Function != "execute_call" || !m.Spawn.Monitor || !c.has(shake.ExitPayload) {
 		return false

@@ -7,8 +7,8 @@ var (
 	ErrOptions = errors.New("dist: invalid options")
 	// ErrName reports a malformed node name, or an attempt to connect to this node's own name.
 	ErrName = errors.New("dist: invalid node name")
-	// ErrNameTaken reports that another running node with this name is registered with EPMD or connected to
-	// the peer.
+	// ErrNameTaken reports that another running node with this name is registered with EPMD or
+	// connected to the peer.
 	ErrNameTaken = errors.New("dist: node name is taken")
 	// ErrPortTaken reports that the listen address is in use.
 	ErrPortTaken = errors.New("dist: port is in use")
@@ -17,15 +17,16 @@ var (
 
 	// ErrCookie reports that the two nodes have different cookies.
 	ErrCookie = errors.New("dist: wrong cookie")
-	// ErrStolen reports a relay or reflection attack: the peer sent a challenge issued by this node or by a
-	// third one, in order to authenticate with the response without knowing the cookie.
+	// ErrStolen reports a relay or reflection attack: the peer sent a challenge issued by this node
+	// or by a third one, in order to authenticate with the response without knowing the cookie.
 	ErrStolen = errors.New("dist: peer relayed another node's challenge")
 	// ErrNotAllowed reports that one node is missing from the other's Options.AllowNodes, or has no
 	// certificate for its host.
 	ErrNotAllowed = errors.New("dist: node is not allowed")
 	// ErrMissingFlags reports that the peer lacks a mandatory distribution flag.
 	ErrMissingFlags = errors.New("dist: peer lacks mandatory flags")
-	// ErrWrongName reports that the peer's name is not the dialed one, is malformed, or is this node's own.
+	// ErrWrongName reports that the peer's name is not the dialed one, is malformed, or is this
+	// node's own.
 	ErrWrongName = errors.New("dist: wrong node name")
 	// ErrHandshake reports a handshake that was aborted, timed out or violated the protocol.
 	ErrHandshake = errors.New("dist: handshake failed")
@@ -36,14 +37,16 @@ var (
 	// ErrCrossed reports a simultaneous connect in which the peer's attempt won.
 	ErrCrossed = errors.New("dist: simultaneous connect")
 
-	// ErrSilent reports that a connection was closed because the peer sent nothing for Options.Silence.
+	// ErrSilent reports that a connection was closed because the peer sent nothing for
+	// Options.Silence.
 	ErrSilent = errors.New("dist: peer stopped responding")
-	// ErrStalled reports that a connection was closed because the peer stopped reading: its send queue
-	// overflowed, or a write made no progress for Options.Silence.
+	// ErrStalled reports that a connection was closed because the peer stopped reading: its send
+	// queue overflowed, or a write made no progress for Options.Silence.
 	ErrStalled = errors.New("dist: peer stopped reading")
 	// ErrGarbled reports that a connection was closed because the peer sent a malformed frame.
 	ErrGarbled = errors.New("dist: malformed frame")
-	// ErrReplaced reports that a connection was closed in favor of a newer one to the same node name.
+	// ErrReplaced reports that a connection was closed in favor of a newer one to the same node
+	// name.
 	ErrReplaced = errors.New("dist: replaced by a newer connection")
 	// ErrDisconnected reports that this node closed the connection deliberately.
 	ErrDisconnected = errors.New("dist: disconnected")
@@ -54,7 +57,7 @@ var (
 	// connection stays up.
 	ErrTooLarge = errors.New("dist: message too large")
 
-	// errNoConnection is returned to ergo, which uses the text as the reason of an EXIT signal. The text
-	// must therefore be Erlang's reason, noconnection.
+	// errNoConnection is returned to ergo, which uses the text as the reason of an EXIT signal. The
+	// text must therefore be Erlang's reason, noconnection.
 	errNoConnection = errors.New("noconnection")
 )

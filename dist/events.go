@@ -20,17 +20,17 @@ type Peer struct {
 
 // Event reports that a connection came up or went down.
 //
-// Events for one peer alternate, starting with Up, and a Down has the Serial of the preceding Up. Up is
-// published once messages can be sent. Down is published after every process with a monitor or link across
-// the connection has been notified.
+// Events for one peer alternate, starting with Up, and a Down has the Serial of the preceding Up.
+// Up is published once messages can be sent. Down is published after every process with a monitor
+// or link across the connection has been notified.
 type Event struct {
 	Up     bool
 	Peer   Peer
 	Reason error // why the connection went down; nil for Up
 }
 
-// Subscription delivers connection events on C, in order and without loss; its buffer is unbounded. Close
-// closes C.
+// Subscription delivers connection events on C, in order and without loss; its buffer is unbounded.
+// Close closes C.
 type Subscription struct {
 	C <-chan Event
 
@@ -42,7 +42,8 @@ type Subscription struct {
 	end   context.CancelFunc
 }
 
-// Subscribe returns a subscription to connection events. It starts with an Up for every live connection.
+// Subscribe returns a subscription to connection events. It starts with an Up for every live
+// connection.
 func (w *Wire) Subscribe() *Subscription { return w.table.subscribe() }
 
 // Peers returns the live connections, oldest first.
@@ -90,8 +91,8 @@ func (s *Subscription) run(out chan<- Event) {
 	}
 }
 
-// publish queues an event for every subscriber. The table's mutex must be held, so that a subscription's
-// initial snapshot is consistent with later events.
+// publish queues an event for every subscriber. The table's mutex must be held, so that a
+// subscription's initial snapshot is consistent with later events.
 func (t *peerTable) publish(e Event) {
 	for _, s := range t.subscribers {
 		s.put(e)

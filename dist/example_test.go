@@ -16,8 +16,8 @@ import (
 // greeter answers gen_server:call({greeter, 'a@127.0.0.1'}, {hello, Who}).
 type greeter struct{ gen.Server }
 
-// HandleCall implements gen.ServerBehavior. Requests from other nodes arrive as Raw; requests from local
-// processes arrive unchanged.
+// HandleCall implements gen.ServerBehavior. Requests from other nodes arrive as Raw; requests from
+// local processes arrive unchanged.
 func (*greeter) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, request etf.Term) (etf.Term, gen.ServerStatus) {
 	raw, _ := request.(dist.Raw)
 	v, err := term.Decode(raw)
@@ -28,8 +28,8 @@ func (*greeter) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, request etf.T
 	return etf.Tuple{etf.Atom("welcome"), hello[1]}, gen.ServerStatusOK
 }
 
-// This example starts a node with a greeter that Go, Erlang and Elixir nodes can call. The peer has a
-// static address, so EPMD is not needed.
+// This example starts a node with a greeter that Go, Erlang and Elixir nodes can call. The peer has
+// a static address, so EPMD is not needed.
 func Example() {
 	wire, n, err := dist.Start(context.Background(), "a@127.0.0.1", node.Options{}, dist.Options{
 		Cookie:    "secret",
@@ -54,7 +54,8 @@ func Example() {
 	// Output: a@127.0.0.1 0
 }
 
-// This example starts a node as ergo.StartNode would. The peer has a static route, so EPMD is not needed.
+// This example starts a node as ergo.StartNode would. The peer has a static route, so EPMD is not
+// needed.
 func ExampleStartNode() {
 	n, err := dist.StartNode("c@127.0.0.1", "secret", node.Options{StaticRoutesOnly: true})
 	if err != nil {

@@ -24,8 +24,8 @@ type handshake struct {
 	policy  policy
 }
 
-// runHandshake calls run, closing conn and returning the context's cause if ctx is done first. The context
-// is the only deadline, so a peer gains no time by trickling bytes.
+// runHandshake calls run, closing conn and returning the context's cause if ctx is done first. The
+// context is the only deadline, so a peer gains no time by trickling bytes.
 func runHandshake(ctx context.Context, conn net.Conn, run func() (*connection, error)) (*connection, error) {
 	defer context.AfterFunc(ctx, func() { closeNow(conn) })()
 	c, err := run()
@@ -35,14 +35,16 @@ func runHandshake(ctx context.Context, conn net.Conn, run func() (*connection, e
 	return c, err
 }
 
-// protocolError marks a handshake that failed above the transport: TLS rejected it, or the peer sent a
-// malformed message. Most errors of crypto/tls and of its callbacks have no type of their own.
+// protocolError marks a handshake that failed above the transport: TLS rejected it, or the peer
+// sent a malformed message. Most errors of crypto/tls and of its callbacks have no type of their
+// own.
 type protocolError struct{ error }
 
 func (e protocolError) Unwrap() error { return e.error }
 
-// handshakeError wraps the error of a read, a write or the TLS handshake in ErrHandshake. It strips the
-// addresses from a socket error, so that the same fault always has the same text; the log line names the peer.
+// handshakeError wraps the error of a read, a write or the TLS handshake in ErrHandshake. It strips
+// the addresses from a socket error, so that the same fault always has the same text; the log line
+// names the peer.
 func handshakeError(err error) error {
 	var op *net.OpError
 	switch {
@@ -91,8 +93,8 @@ func (w *Wire) newIdentity(flags uint64) shake.Name {
 	return own
 }
 
-// acceptHandshake runs the handshake as the accepting side (B). It stores the peer's claimed identity in
-// claimed, even if the handshake then fails.
+// acceptHandshake runs the handshake as the accepting side (B). It stores the peer's claimed
+// identity in claimed, even if the handshake then fails.
 func (w *Wire) acceptHandshake(ctx context.Context, conn net.Conn, p policy, claimed *shake.Name) (*connection, error) {
 	h, err := w.newHandshake(ctx, w.serverTLS(conn, p), p)
 	if err != nil {
@@ -139,8 +141,8 @@ func (w *Wire) acceptHandshake(ctx context.Context, conn net.Conn, p policy, cla
 	return c, nil
 }
 
-// sendStatus sends the handshake status. After "alive", it reads whether the peer wants to replace its
-// existing connection.
+// sendStatus sends the handshake status. After "alive", it reads whether the peer wants to replace
+// its existing connection.
 func (h handshake) sendStatus(status shake.Status, peer string) error {
 	if err := h.send(shake.AppendStatus(nil, status)); err != nil {
 		return err
@@ -160,8 +162,8 @@ func (h handshake) sendStatus(status shake.Status, peer string) error {
 	return nil
 }
 
-// initiateHandshake runs the handshake as the initiating side (A). It returns ErrCrossed if an inbound
-// handshake from the peer completes first.
+// initiateHandshake runs the handshake as the initiating side (A). It returns ErrCrossed if an
+// inbound handshake from the peer completes first.
 func (w *Wire) initiateHandshake(ctx context.Context, conn net.Conn, p policy, peer string) (*connection, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -210,10 +212,10 @@ func (h handshake) exchangeNames(peer string) (them shake.Challenge, err error) 
 	return them, h.wire.checkPeer(them.Name)
 }
 
-// handleStatus acts on the peer's status. On "alive" (the peer has a connection for this name), it requests
-// the peer to continue: this node would not dial if its end were open. It backs off instead with
-// Options.GiveWay, or if this node is a known duplicate and the peer does not probe the existing connection
-// itself.
+// handleStatus acts on the peer's status. On "alive" (the peer has a connection for this name), it
+// requests the peer to continue: this node would not dial if its end were open. It backs off
+// instead with Options.GiveWay, or if this node is a known duplicate and the peer does not probe
+// the existing connection itself.
 func (h handshake) handleStatus(status shake.Status, peer string) error {
 	switch status {
 	case shake.OK, shake.OKSimultaneous:

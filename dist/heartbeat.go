@@ -9,8 +9,9 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// minBeats is the number of heartbeats per silence timeout, unless that would exceed maxBeatInterval. A
-// peer is disconnected after one beat fewer, because it may stop responding right after a beat.
+// minBeats is the number of heartbeats per silence timeout, unless that would exceed
+// maxBeatInterval. A peer is disconnected after one beat fewer, because it may stop responding
+// right after a beat.
 const minBeats = 5
 
 // maxBeatInterval is the longest time between heartbeats. An Erlang node disconnects a peer after
@@ -23,12 +24,14 @@ func beatSchedule(silence time.Duration) (every time.Duration, n int) {
 	return silence / time.Duration(n), n
 }
 
-// probeName is a process name that is never registered. A running node replies to a monitor on it with an
-// immediate DOWN, and a suspended node does not, so the monitor serves as a ping that Erlang understands.
+// probeName is a process name that is never registered. A running node replies to a monitor on it
+// with an immediate DOWN, and a suspended node does not, so the monitor serves as a ping that
+// Erlang understands.
 const probeName = etf.Atom("$dist_probe")
 
 // liveness is the failure detector's state for one connection. It counts beats instead of comparing
-// timestamps, so a node that was itself suspended sees one late beat rather than unresponsive peers.
+// timestamps, so a node that was itself suspended sees one late beat rather than unresponsive
+// peers.
 type liveness struct {
 	in, out       uint64
 	silent, stuck int
@@ -37,9 +40,9 @@ type liveness struct {
 	loose         bool
 }
 
-// beat advances the detector by one heartbeat, given the total bytes received and sent. It returns whether
-// to send a probe or a tick, or the reason to disconnect. waiting reports whether data is queued;
-// probeAfter is the number of silent beats tolerated before probing.
+// beat advances the detector by one heartbeat, given the total bytes received and sent. It returns
+// whether to send a probe or a tick, or the reason to disconnect. waiting reports whether data is
+// queued; probeAfter is the number of silent beats tolerated before probing.
 func (v *liveness) beat(in, out uint64, waiting bool, probeAfter int) (probe, tick bool, verdict error) {
 	received, wrote := in != v.in, out != v.out
 	v.in, v.out = in, out
@@ -60,10 +63,10 @@ func (v *liveness) beat(in, out uint64, waiting bool, probeAfter int) (probe, ti
 	return v.silent > probeAfter, received && !wrote, nil
 }
 
-// newLiveness returns the initial detector state. A Go peer that reads nothing for the silence timeout may
-// be behind a one-way partition, which a member must detect. An Erlang peer gets looseBeats times as long:
-// behind such a partition it disconnects by itself, and if it is merely overloaded it should keep its tied
-// keys.
+// newLiveness returns the initial detector state. A Go peer that reads nothing for the silence
+// timeout may be behind a one-way partition, which a member must detect. An Erlang peer gets
+// looseBeats times as long: behind such a partition it disconnects by itself, and if it is merely
+// overloaded it should keep its tied keys.
 func newLiveness(beats int, isGoPeer bool) liveness {
 	v := liveness{beats: beats, maxStuck: beats - 1}
 	if !isGoPeer {
@@ -72,19 +75,21 @@ func newLiveness(beats int, isGoPeer bool) liveness {
 	return v
 }
 
-// looseBeats is the factor by which heartbeats slow down on a loose connection, capped by maxBeatInterval.
-// With the default silence timeout, the peer is disconnected after a minute, as in Erlang.
+// looseBeats is the factor by which heartbeats slow down on a loose connection, capped by
+// maxBeatInterval. With the default silence timeout, the peer is disconnected after a minute, as in
+// Erlang.
 const looseBeats = 12
 
-// Ease reduces heartbeat traffic on the current connections, using how to classify each peer. Every probe
-// wakes both nodes, which adds up in a large cluster.
+// Ease reduces heartbeat traffic on the current connections, using how to classify each peer. Every
+// probe wakes both nodes, which adds up in a large cluster.
 //
-// If follows is true, the peer is expected to probe, and this node probes only if the peer does not. A node
-// that all others follow thus sends its probes and receives the replies in one batch.
+// If follows is true, the peer is expected to probe, and this node probes only if the peer does
+// not. A node that all others follow thus sends its probes and receives the replies in one batch.
 //
-// If loose is true, the silence timeout is multiplied by twelve, but not beyond the greater of one minute
-// and Options.Silence. The extension is suspended while a local process has a monitor or link across the
-// connection. A DropIn node never extends it, because ergo does not report calls of MonitorNode.
+// If loose is true, the silence timeout is multiplied by twelve, but not beyond the greater of one
+// minute and Options.Silence. The extension is suspended while a local process has a monitor or
+// link across the connection. A DropIn node never extends it, because ergo does not report calls of
+// MonitorNode.
 func (w *Wire) Ease(how func(peer string) (follows, loose bool)) {
 	for _, c := range w.table.connections() {
 		follows, loose := how(c.peer.Name)
@@ -93,8 +98,8 @@ func (w *Wire) Ease(how func(peer string) (follows, loose bool)) {
 	}
 }
 
-// heartbeat runs the failure detector for all connections. Its ticks are aligned with the node's other
-// periodic work, so that the process wakes up once for all of it.
+// heartbeat runs the failure detector for all connections. Its ticks are aligned with the node's
+// other periodic work, so that the process wakes up once for all of it.
 func (w *Wire) heartbeat() {
 	defer w.work.Done()
 	every, _ := beatSchedule(w.opts.Silence)
@@ -116,8 +121,8 @@ func (w *Wire) heartbeat() {
 	}
 }
 
-// isLoose reports whether the connection is loose and no local process has a monitor or link across it. A
-// change resets the beat counts, because the beat interval changes.
+// isLoose reports whether the connection is loose and no local process has a monitor or link across
+// it. A change resets the beat counts, because the beat interval changes.
 func (c *connection) isLoose() bool {
 	loose := c.loose.Load()
 	if loose {
@@ -131,7 +136,8 @@ func (c *connection) isLoose() bool {
 	return loose
 }
 
-// beat runs one heartbeat: it sends a tick or probe, or disconnects a peer that is silent or not reading.
+// beat runs one heartbeat: it sends a tick or probe, or disconnects a peer that is silent or not
+// reading.
 func (c *connection) beat() {
 	probeAfter := 0
 	if c.follows.Load() {
@@ -155,8 +161,8 @@ func (c *connection) beat() {
 // tickFrame is the empty keepalive frame.
 var tickFrame = []byte{0, 0, 0, 0}
 
-// probe sends a liveness probe, whose reply carries the same number. Probes and their replies are written
-// inline, because waking the writers of many connections costs more.
+// probe sends a liveness probe, whose reply carries the same number. Probes and their replies are
+// written inline, because waking the writers of many connections costs more.
 func (c *connection) probe(number uint64) {
 	m := monitor{by: c.wire.probePid(), target: control.Who{Name: probeName}}
 	c.post(m.message(control.Monitor, c.wire.wireRef(number)), nil, true)

@@ -80,8 +80,8 @@ func TestProbesAreWrittenInline(t *testing.T) {
 	deliver(links[0])
 }
 
-// The kernel accepts more data only after a third of a full buffer drains, which must not look like a
-// stall.
+// The kernel accepts more data only after a third of a full buffer drains, which must not look like
+// a stall.
 func TestSlowReaderStaysConnected(t *testing.T) {
 	w := lonelyWire(t)
 	defer w.stop()

@@ -121,8 +121,8 @@ func nested(depth int) []byte {
 	return append(b, bytes.Repeat([]byte{106}, depth+1)...)
 }
 
-// cruel is an authenticated peer that violates the protocol. fatal is set if the violation must close its
-// connection.
+// cruel is an authenticated peer that violates the protocol. fatal is set if the violation must
+// close its connection.
 type cruel struct {
 	name  string
 	fatal bool

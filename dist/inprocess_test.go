@@ -24,8 +24,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The tests of StartNode run several nodes in the test's process, as ergo's own tests do. Those in which processes
-// exit are long, because the race detector would report ergo's own races.
+// The tests of StartNode run several nodes in the test's process, as ergo's own tests do. Those in
+// which processes exit are long, because the race detector would report ergo's own races.
 
 // startFunc has the signature of ergo.StartNode.
 type startFunc func(name, cookie string, options node.Options) (node.Node, error)
@@ -59,8 +59,8 @@ func startStock(name, cookie string, options node.Options) (node.Node, error) {
 	}
 }
 
-// eachPair runs a test for every pair of network stacks. The pair of ergo nodes shows that the test expects what ergo
-// does.
+// eachPair runs a test for every pair of network stacks. The pair of ergo nodes shows that the test
+// expects what ergo does.
 func eachPair(t *testing.T, f func(t *testing.T, a, b startFunc)) {
 	parts.Long(t)
 	stacks := map[string]startFunc{"ergo": startStock, "dist": dist.StartNode}

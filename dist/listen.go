@@ -31,8 +31,8 @@ type endpoint struct {
 	sockets  multiListener
 }
 
-// register opens the endpoints, registers the name, and starts the accept and heartbeat goroutines. o
-// describes ergo's internal listener.
+// register opens the endpoints, registers the name, and starts the accept and heartbeat goroutines.
+// o describes ergo's internal listener.
 func (w *Wire) register(ctx context.Context, name string, o node.RegisterOptions) error {
 	if err := w.checkOwnName(name); err != nil {
 		return err
@@ -65,7 +65,8 @@ func (w *Wire) register(ctx context.Context, name string, o node.RegisterOptions
 	return nil
 }
 
-// registerName registers the first endpoint with node.Options.Registrar, or else with the local EPMD.
+// registerName registers the first endpoint with node.Options.Registrar, or else with the local
+// EPMD.
 func (w *Wire) registerName(o node.RegisterOptions) error {
 	o.Port, o.EnableTLS, o.EnableProxy = w.port, w.endpoints[0].policy.tls != nil, false
 	if w.given.Registrar != nil && !w.opts.EPMD.Unlisted {
@@ -82,7 +83,8 @@ func (w *Wire) registerName(o node.RegisterOptions) error {
 		return err
 	}
 	keeper.Log = w.log
-	// ergo dials an entry with these marks without a client certificate, which Options.TLS requires.
+	// ergo dials an entry with these marks without a client certificate, which Options.TLS
+	// requires.
 	if w.opts.TLS == nil && (w.opts.DropIn || o.EnableTLS) {
 		keeper.Entry.Ergo, keeper.Entry.TLS = true, o.EnableTLS
 	}
@@ -114,9 +116,9 @@ func (w *Wire) closeAll() {
 	}
 }
 
-// listen opens an endpoint on its host, or else on every local address of the host in the node name. It
-// retries while a host name is unknown or has no local address, because DNS may be updated only after the
-// node starts. A DropIn node fails at once, as ergo does.
+// listen opens an endpoint on its host, or else on every local address of the host in the node
+// name. It retries while a host name is unknown or has no local address, because DNS may be updated
+// only after the node starts. A DropIn node fails at once, as ergo does.
 func (w *Wire) listen(ctx context.Context, e *endpoint) error {
 	host, service, err := net.SplitHostPort(cmp.Or(e.address, ":0"))
 	port := 0
@@ -145,8 +147,8 @@ func (w *Wire) listen(ctx context.Context, e *endpoint) error {
 	}
 }
 
-// listenAt makes one attempt to open an endpoint on host. Unless exact is set, host may stand for all
-// interfaces.
+// listenAt makes one attempt to open an endpoint on host. Unless exact is set, host may stand for
+// all interfaces.
 func (w *Wire) listenAt(ctx context.Context, e *endpoint, host string, port int, exact bool) error {
 	ips, err := lookupIPs(ctx, host)
 	if err != nil {
@@ -192,8 +194,8 @@ func (w *Wire) listenIPs() (ips []string) {
 	return ips
 }
 
-// lookupIPs resolves host, omitting IPv6 link-local addresses. IPv4 comes first, because older nodes
-// support nothing else.
+// lookupIPs resolves host, omitting IPv6 link-local addresses. IPv4 comes first, because older
+// nodes support nothing else.
 func lookupIPs(ctx context.Context, host string) (ips []string, err error) {
 	if isAddress(host) {
 		return []string{host}, nil
@@ -211,12 +213,12 @@ func lookupIPs(ctx context.Context, host string) (ips []string, err error) {
 	return slices.Compact(ips), err
 }
 
-// debianAddress is the address that Debian and its derivatives assign to the machine's name in /etc/hosts
-// if the machine has no permanent IP address.
+// debianAddress is the address that Debian and its derivatives assign to the machine's name in
+// /etc/hosts if the machine has no permanent IP address.
 const debianAddress = "127.0.1.1"
 
-// standsForMachine reports whether host should mean all interfaces: it is the machine's own name and
-// resolves only to loopback. Any other name for a loopback address means loopback only.
+// standsForMachine reports whether host should mean all interfaces: it is the machine's own name
+// and resolves only to loopback. Any other name for a loopback address means loopback only.
 func standsForMachine(host string, ips []string) bool {
 	if isLoopbackHost(host) || slices.ContainsFunc(ips, isExternal) {
 		return false
@@ -248,7 +250,8 @@ func listenAll(ips []string, port string) (multiListener, error) {
 	}
 }
 
-// tryListenAll is one attempt of listenAll. With port "0", the first listener picks the port for the rest.
+// tryListenAll is one attempt of listenAll. With port "0", the first listener picks the port for
+// the rest.
 func tryListenAll(ips []string, port string) (all multiListener, unavailable error) {
 	for _, ip := range ips {
 		l, err := net.Listen("tcp", net.JoinHostPort(ip, port))

@@ -47,8 +47,8 @@ func (b *logQuota) spend(now time.Time) bool {
 	return true
 }
 
-// transientConnection is how long an unsolicited inbound connection must last to be logged at info level.
-// Commands such as "node get" connect briefly and often.
+// transientConnection is how long an unsolicited inbound connection must last to be logged at info
+// level. Commands such as "node get" connect briefly and often.
 const transientConnection = 5 * time.Second
 
 // logUp logs the connection: immediately if this node dialed or requested the peer, otherwise after
@@ -72,8 +72,8 @@ func (c *connection) logUp() (down func()) {
 	}
 }
 
-// variableParts matches what varies between occurrences of the same error: port numbers, and the current
-// time in a certificate expiry error.
+// variableParts matches what varies between occurrences of the same error: port numbers, and the
+// current time in a certificate expiry error.
 var variableParts = regexp.MustCompile(`:\d+\b|current time \S+`)
 
 // errorKey returns the error's text without its variable parts, for deduplicating log lines.

@@ -64,8 +64,8 @@ func (w *Wire) process(pid etf.Pid) gen.Process {
 	return w.node.ProcessByPid(pid)
 }
 
-// elixirPrefix starts every Elixir module name. If a prefixed name is not registered, the message is
-// delivered to the name without the prefix.
+// elixirPrefix starts every Elixir module name. If a prefixed name is not registered, the message
+// is delivered to the name without the prefix.
 const elixirPrefix = "Elixir."
 
 func (w *Wire) processByName(name string) gen.Process {
@@ -90,8 +90,8 @@ func (w *Wire) receiver(m *control.Message) gen.Process {
 	return w.processByName(string(m.To.Name))
 }
 
-// mailboxRoom returns the free capacity of a process's mailbox. It returns MaxInt for a process that has
-// exited, so that the send is attempted and fails.
+// mailboxRoom returns the free capacity of a process's mailbox. It returns MaxInt for a process
+// that has exited, so that the send is attempted and fails.
 func (w *Wire) mailboxRoom(pid etf.Pid) int {
 	room := math.MaxInt
 	if p := w.process(pid); p != nil {
@@ -103,9 +103,9 @@ func (w *Wire) mailboxRoom(pid etf.Pid) int {
 	return room
 }
 
-// overflow buffers ("parks") messages for processes with a full mailbox, and delivers them in per-process
-// order as room appears. DOWN and EXIT messages are always kept; others only while the total stays within
-// limit bytes.
+// overflow buffers ("parks") messages for processes with a full mailbox, and delivers them in
+// per-process order as room appears. DOWN and EXIT messages are always kept; others only while the
+// total stays within limit bytes.
 type overflow struct {
 	// fragmentBytes is the memory of the messages that have partly arrived: see substituteFor.
 	fragmentBytes atomic.Int64
@@ -133,7 +133,8 @@ type parked struct {
 // parkedOverhead is the number of bytes charged per parked message in addition to its payload.
 const parkedOverhead = 128
 
-// signalSize is the size charged for a DOWN or EXIT. It also marks the message as exempt from the limit.
+// signalSize is the size charged for a DOWN or EXIT. It also marks the message as exempt from the
+// limit.
 const signalSize = 0
 
 func (o *overflow) busy() bool { return o.waiting.Load() > 0 }
@@ -156,8 +157,8 @@ func (o *overflow) send(router node.CoreRouter, from, to etf.Pid, message etf.Te
 }
 
 // route passes a message to ergo. If the process is exiting, ergo finds a nil mailbox and drops the
-// message. That is harmless but is a data race, which would fail users' tests, so race builds synchronize
-// with the exit.
+// message. That is harmless but is a data race, which would fail users' tests, so race builds
+// synchronize with the exit.
 func (o *overflow) route(router node.CoreRouter, from, to etf.Pid, message etf.Term) (err error) {
 	if ergoext.Racing && o.process != nil {
 		err = lib.ErrProcessUnknown // also just after the exit, when ergo may still have the mailbox
@@ -177,8 +178,8 @@ func (o *overflow) sendSignal(router node.CoreRouter, from, to etf.Pid, message 
 	o.add(to, parked{router, from, message, signalSize})
 }
 
-// add parks a message behind the others for the same process. If there are none, it first tries to deliver
-// the message.
+// add parks a message behind the others for the same process. If there are none, it first tries to
+// deliver the message.
 func (o *overflow) add(to etf.Pid, p parked) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -227,8 +228,8 @@ func (o *overflow) drain() {
 	}
 }
 
-// deliverParked delivers as many parked messages as the mailboxes can take. It reports whether any were
-// delivered and whether any remain.
+// deliverParked delivers as many parked messages as the mailboxes can take. It reports whether any
+// were delivered and whether any remain.
 func (o *overflow) deliverParked() (moved, left bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

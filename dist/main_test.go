@@ -92,7 +92,8 @@ func get[T any](c *child, command string, args ...any) (result T) {
 	return result
 }
 
-// try runs a command in the child. Arguments and results are encoded as JSON, because their types vary by command.
+// try runs a command in the child. Arguments and results are encoded as JSON, because their types
+// vary by command.
 func (c *child) try(out any, command string, args ...any) error {
 	call, err := json.Marshal(append([]any{command}, args...))
 	if err != nil {

@@ -12,9 +12,9 @@ import (
 	"github.com/ergo-services/ergo/lib"
 )
 
-// Limits on the monitors and links that one peer's processes may have on this node. An excess monitor gets
-// a DOWN, and an excess link an EXIT, with the reason system_limit. The link limit is lower because ergo
-// scans all links of a process to add one.
+// Limits on the monitors and links that one peer's processes may have on this node. An excess
+// monitor gets a DOWN, and an excess link an EXIT, with the reason system_limit. The link limit is
+// lower because ergo scans all links of a process to add one.
 const (
 	maxMonitors = 1 << 17
 	maxLinks    = 1 << 14
@@ -54,9 +54,9 @@ func (m monitor) message(op control.Op, ref etf.Ref) control.Message {
 	return control.Message{Op: op, From: control.Who{Pid: m.by}, To: m.target, Ref: ref}
 }
 
-// Monitor implements node.ConnectionInterface. It rejects a pid from another incarnation of the peer
-// without sending a request: the peer would reply noproc, although the pid's incarnation might be the newer
-// one.
+// Monitor implements node.ConnectionInterface. It rejects a pid from another incarnation of the
+// peer without sending a request: the peer would reply noproc, although the pid's incarnation might
+// be the newer one.
 func (c *connection) Monitor(local, remote etf.Pid, ref etf.Ref) error {
 	switch {
 	case !c.has(shake.DistMonitor):
@@ -74,9 +74,9 @@ func (c *connection) MonitorReg(local etf.Pid, remote gen.ProcessID, ref etf.Ref
 	return c.monitor(monitor{by: local, target: control.Who{Name: etf.Atom(remote.Name)}, ref: ref})
 }
 
-// monitor sends a monitor request under a new wireRef. ergo's references repeat after 262,144, and two
-// monitors with the same reference would lose a DOWN. A process that uses ergo's codec keeps its reference
-// unless that is taken, because the monitored node shows it in Process.IsMonitor.
+// monitor sends a monitor request under a new wireRef. ergo's references repeat after 262,144, and
+// two monitors with the same reference would lose a DOWN. A process that uses ergo's codec keeps
+// its reference unless that is taken, because the monitored node shows it in Process.IsMonitor.
 func (c *connection) monitor(m monitor) error {
 	keepsRef := c.wire.opts.DropIn && c.wire.usesErgoCodec(c.wire.process(m.by))
 	c.sig.mu.Lock()
@@ -136,8 +136,8 @@ func (c *connection) onDown(ref etf.Ref, reason string) {
 	}
 }
 
-// deliverDown delivers a DOWN to the local monitoring process and removes the monitor from ergo, retrying
-// in case ergo has not recorded it yet.
+// deliverDown delivers a DOWN to the local monitoring process and removes the monitor from ergo,
+// retrying in case ergo has not recorded it yet.
 func (c *connection) deliverDown(m monitor, reason string) {
 	router, forgotten := c.router, func() bool {
 		return c.router.RouteDemonitor(m.by, m.ref) != lib.ErrMonitorUnknown
@@ -174,10 +174,10 @@ func (w *Wire) hasMonitor(m monitor) bool {
 	return false
 }
 
-// ergo records a monitor or link only after it has notified the peer, and checks that a local process is
-// alive before that. If the process exits in between, the entry leaks or the notification is lost. This
-// package therefore delivers DOWN and EXIT from its own tables, removes ergo's entries, and repeats the
-// removal later in case ergo records them late.
+// ergo records a monitor or link only after it has notified the peer, and checks that a local
+// process is alive before that. If the process exits in between, the entry leaks or the
+// notification is lost. This package therefore delivers DOWN and EXIT from its own tables, removes
+// ergo's entries, and repeats the removal later in case ergo records them late.
 
 // settleDelays is the retry schedule for removing such entries.
 var settleDelays = []time.Duration{
@@ -196,9 +196,10 @@ func retryAfter(try func() (done bool), delays []time.Duration) {
 	})
 }
 
-// whenSettled calls deliver in the background once try returns true, or after the last of settleDelays. It
-// holds back the reply "noproc" that has overtaken its request, so that the process does not find the
-// monitor or link in ergo's lists afterwards. No other signal of the sender can follow that reply.
+// whenSettled calls deliver in the background once try returns true, or after the last of
+// settleDelays. It holds back the reply "noproc" that has overtaken its request, so that the
+// process does not find the monitor or link in ergo's lists afterwards. No other signal of the
+// sender can follow that reply.
 func whenSettled(try func() (done bool), deliver func()) {
 	left := len(settleDelays)
 	retryAfter(func() bool {
@@ -211,8 +212,8 @@ func whenSettled(try func() (done bool), deliver func()) {
 	}, settleDelays)
 }
 
-// afterExitSettles runs f once an exiting process has had time to notify ergo, unless the connection closes
-// first.
+// afterExitSettles runs f once an exiting process has had time to notify ergo, unless the
+// connection closes first.
 func (c *connection) afterExitSettles(f func()) {
 	time.AfterFunc(100*time.Millisecond, func() {
 		if !c.isClosed() {
@@ -221,9 +222,9 @@ func (c *connection) afterExitSettles(f func()) {
 	})
 }
 
-// monitored is an ergo monitor on a local process. The peer's monitors on that process share it, because
-// each ergo monitor adds to the cost of a process exit. If the process uses ergo's codec, each has its own,
-// so that Process.MonitoredBy lists them.
+// monitored is an ergo monitor on a local process. The peer's monitors on that process share it,
+// because each ergo monitor adds to the cost of a process exit. If the process uses ergo's codec,
+// each has its own, so that Process.MonitoredBy lists them.
 type monitored struct {
 	monitoredKey
 	owner etf.Pid
@@ -236,8 +237,8 @@ type monitoredKey struct {
 	unshared etf.Ref // the reference of the peer's monitor; zero if the ergo monitor is shared
 }
 
-// peerMonitor is a monitor that a process of the peer has on a local process. name is set if the target was
-// given by registered name.
+// peerMonitor is a monitor that a process of the peer has on a local process. name is set if the
+// target was given by registered name.
 type peerMonitor struct {
 	by   etf.Pid
 	name etf.Atom
@@ -294,8 +295,8 @@ func (c *connection) proxyPid() etf.Pid {
 	return etf.Pid{Node: etf.Atom(c.peer.Name), ID: 1, Creation: c.peer.Creation}
 }
 
-// resolveTarget returns the pid of a monitor's target. Names are resolved here, because ergo loses monitors
-// on names registered with RegisterName.
+// resolveTarget returns the pid of a monitor's target. Names are resolved here, because ergo loses
+// monitors on names registered with RegisterName.
 func (c *connection) resolveTarget(to control.Who) (pid etf.Pid, found bool) {
 	if to.Name == "" {
 		return to.Pid, c.wire.process(to.Pid) != nil
@@ -325,8 +326,8 @@ func (c *connection) removePeerMonitor(ref etf.Ref) *peerMonitor {
 	return x
 }
 
-// failCall sends a DOWN for the monitor of a gen_server call whose reply cannot be sent. Otherwise the
-// caller would wait until its timeout.
+// failCall sends a DOWN for the monitor of a gen_server call whose reply cannot be sent. Otherwise
+// the caller would wait until its timeout.
 func (c *connection) failCall(monitor etf.Ref, why error) {
 	if x := c.removePeerMonitor(monitor); x != nil {
 		down := c.downOf(x, x.on.pid, why.Error())
@@ -335,8 +336,8 @@ func (c *connection) failCall(monitor etf.Ref, why error) {
 	}
 }
 
-// MonitorExit implements node.ConnectionInterface. It sends a DOWN for each of the peer's monitors on a
-// local process that has exited.
+// MonitorExit implements node.ConnectionInterface. It sends a DOWN for each of the peer's monitors
+// on a local process that has exited.
 func (c *connection) MonitorExit(_, terminated etf.Pid, reason string, ref etf.Ref) error {
 	c.sig.mu.Lock()
 	defer c.sig.mu.Unlock()
@@ -356,12 +357,12 @@ func (c *connection) MonitorExit(_, terminated etf.Pid, reason string, ref etf.R
 	return err
 }
 
-// MonitorExitReg implements node.ConnectionInterface. It does nothing, because ergo is only given pids to
-// monitor.
+// MonitorExitReg implements node.ConnectionInterface. It does nothing, because ergo is only given
+// pids to monitor.
 func (c *connection) MonitorExitReg(etf.Pid, gen.ProcessID, string, etf.Ref) error { return nil }
 
-// onMonitoredDead sends noproc for the monitors on a process that exited before ergo recorded the shared
-// monitor. It sends nothing if ergo has reported the exit.
+// onMonitoredDead sends noproc for the monitors on a process that exited before ergo recorded the
+// shared monitor. It sends nothing if ergo has reported the exit.
 func (c *connection) onMonitoredDead(on *monitored) {
 	c.MonitorExit(on.owner, on.pid, "noproc", on.ref)
 	c.router.RouteDemonitor(on.owner, on.ref)

@@ -21,8 +21,8 @@ func (w *Wire) checkOwnName(name string) error {
 	return checkName(name, host != "")
 }
 
-// checkName validates a node name. If hasAddress is set, the host is never resolved and need not be a valid
-// host name.
+// checkName validates a node name. If hasAddress is set, the host is never resolved and need not be
+// a valid host name.
 func checkName(name string, hasAddress bool) error {
 	alive, host, _ := strings.Cut(name, "@")
 	bare, port, _ := net.SplitHostPort(host)
@@ -49,8 +49,8 @@ func hostOf(name string) string {
 	return host
 }
 
-// isLoopbackHost reports whether host is a loopback address or a conventional name for one. It does not
-// query DNS.
+// isLoopbackHost reports whether host is a loopback address or a conventional name for one. It does
+// not query DNS.
 func isLoopbackHost(host string) bool {
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
 	return isAddress(host) && !isExternal(host) || host == "localhost" || strings.HasSuffix(host, ".localhost") ||
@@ -68,8 +68,8 @@ func isExternal(address string) bool {
 	return err == nil && !a.Unmap().IsLoopback()
 }
 
-// Address returns a node's listen address: the configured one, the one dialed, or the one that the node
-// announced. It returns "" if none is known, and does not query EPMD.
+// Address returns a node's listen address: the configured one, the one dialed, or the one that the
+// node announced. It returns "" if none is known, and does not query EPMD.
 func (w *Wire) Address(name string) string {
 	s := w.table.get(name)
 	if c := s.connection; s.address == "" && c != nil && (c.peer.Dialed || c.identity.Port != 0) {
@@ -78,15 +78,15 @@ func (w *Wire) Address(name string) string {
 	return s.address
 }
 
-// SetAddress sets a node's static address, as "host:port". An empty address removes the entry, so that the
-// node is looked up in EPMD again.
+// SetAddress sets a node's static address, as "host:port". An empty address removes the entry, so
+// that the node is looked up in EPMD again.
 func (w *Wire) SetAddress(name, address string) {
 	w.table.change(name, func(s *peerState) { s.address = address })
 }
 
-// A host can have several names: ALPHA and alpha, the short alpha and alpha.example, and its IP addresses.
-// To Erlang and to the store, each spelling gives a different node name. A node that is requested by such
-// an alias is therefore connected under its real name.
+// A host can have several names: ALPHA and alpha, the short alpha and alpha.example, and its IP
+// addresses. To Erlang and to the store, each spelling gives a different node name. A node that is
+// requested by such an alias is therefore connected under its real name.
 
 // misnamedError reports that the node at an address has a different name from the one dialed.
 type misnamedError struct {
@@ -112,19 +112,19 @@ func (e misnamedError) isAlias() bool {
 		at != nil && (at.IP.Equal(net.ParseIP(asked)) || at.IP.Equal(net.ParseIP(real))))
 }
 
-// isShortFormOf reports whether host equals of, or is of without its domain, ignoring case. IP addresses
-// match only if equal.
+// isShortFormOf reports whether host equals of, or is of without its domain, ignoring case. IP
+// addresses match only if equal.
 func isShortFormOf(host, of string) bool {
 	host, of = strings.ToLower(strings.TrimSuffix(host, ".")), strings.ToLower(strings.TrimSuffix(of, "."))
 	return host == of || !isAddress(host) && !isAddress(of) && strings.HasPrefix(of, host+".")
 }
 
-// errSelf reports that a node dialed itself through an alias of its host. It wraps ErrCrossed so that the
-// attempt is treated as redundant, not as failed.
+// errSelf reports that a node dialed itself through an alias of its host. It wraps ErrCrossed so
+// that the attempt is treated as redundant, not as failed.
 var errSelf = fmt.Errorf("%w: the address belongs to this node", ErrCrossed)
 
-// selfDialDetector detects a node dialing itself. It maps the local address of each outbound handshake to
-// whether this node also accepted that connection.
+// selfDialDetector detects a node dialing itself. It maps the local address of each outbound
+// handshake to whether this node also accepted that connection.
 type selfDialDetector struct{ sync.Map }
 
 func (d *selfDialDetector) begin(conn net.Conn) (end func()) {
@@ -132,8 +132,8 @@ func (d *selfDialDetector) begin(conn net.Conn) (end func()) {
 	return func() { d.Delete(conn.LocalAddr().String()) }
 }
 
-// markIfOwn reports whether an accepted connection is one of this node's outbound connections, and records
-// that.
+// markIfOwn reports whether an accepted connection is one of this node's outbound connections, and
+// records that.
 func (d *selfDialDetector) markIfOwn(conn net.Conn) bool {
 	return d.CompareAndSwap(conn.RemoteAddr().String(), false, true)
 }
@@ -144,8 +144,8 @@ func (d *selfDialDetector) reachedSelf(conn net.Conn) bool {
 	return self == true
 }
 
-// connectOnce resolves a node and makes one connection attempt. If name turns out to be an alias, it
-// connects under the real name.
+// connectOnce resolves a node and makes one connection attempt. If name turns out to be an alias,
+// it connects under the real name.
 func (w *Wire) connectOnce(ctx context.Context, name string) (*connection, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, w.opts.HandshakeTimeout, errHandshakeTimeout)
 	defer cancel()
@@ -175,8 +175,8 @@ func (w *Wire) recordAlias(asked, real string) {
 	}
 }
 
-// connectRealName waits for a connection to the node name, which was found at address under the alias
-// asked. It starts a dialer if none is running.
+// connectRealName waits for a connection to the node name, which was found at address under the
+// alias asked. It starts a dialer if none is running.
 func (w *Wire) connectRealName(ctx context.Context, asked, name, address string) (c *connection, err error) {
 	requested := w.isRequested(asked)
 	w.table.change(name, func(s *peerState) {
@@ -204,8 +204,8 @@ func (w *Wire) connectRealName(ctx context.Context, asked, name, address string)
 	return nil, fmt.Errorf("%w: %s", ErrNoLink, name)
 }
 
-// Called returns the real name of a connected node that was requested by an alias of its host. It returns
-// any other name unchanged.
+// Called returns the real name of a connected node that was requested by an alias of its host. It
+// returns any other name unchanged.
 func (w *Wire) Called(name string) string {
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
@@ -235,8 +235,8 @@ func (w *Wire) allNames(node string) (all []string) {
 	return append(all, own)
 }
 
-// matchesName reports whether name refers to the peer under any spelling of its host, as far as that can be
-// determined without DNS.
+// matchesName reports whether name refers to the peer under any spelling of its host, as far as
+// that can be determined without DNS.
 func (c *connection) matchesName(name string) bool {
 	alive, host, _ := strings.Cut(name, "@")
 	same, own, _ := strings.Cut(c.peer.Name, "@")
@@ -251,7 +251,8 @@ func (c *connection) matchesName(name string) bool {
 	return alive == same && (isShortFormOf(host, own) || isShortFormOf(own, host) || ip != nil && ip.Equal(net.ParseIP(at)))
 }
 
-// aliased returns the connection to the node for which s is an alias, or nil. The mutex must be held.
+// aliased returns the connection to the node for which s is an alias, or nil. The mutex must be
+// held.
 func (t *peerTable) aliased(s *peerState) *connection {
 	if other := t.entries[s.alias]; s.alias != "" && other != nil {
 		return other.connection
@@ -259,8 +260,9 @@ func (t *peerTable) aliased(s *peerState) *connection {
 	return nil
 }
 
-// checkNotConnectedAt returns a misnamedError if the node at an address is already connected under another
-// spelling of its host. A second handshake would make that node treat this one as a duplicate.
+// checkNotConnectedAt returns a misnamedError if the node at an address is already connected under
+// another spelling of its host. A second handshake would make that node treat this one as a
+// duplicate.
 func (w *Wire) checkNotConnectedAt(at net.Addr, name string) error {
 	for _, c := range w.table.connections() {
 		e := misnamedError{name, c.peer.Name, at}

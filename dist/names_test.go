@@ -24,8 +24,8 @@ func names(c *child) (names []string) {
 	return names
 }
 
-// The node is connected under its real name, also after a restart. An alias of the dialing node itself is
-// ignored.
+// The node is connected under its real name, also after a restart. An alias of the dialing node
+// itself is ignored.
 func TestAliasesShareOneConnection(t *testing.T) {
 	t.Parallel()
 	port := mapper(t)

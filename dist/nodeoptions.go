@@ -17,8 +17,8 @@ import (
 	ergodist "github.com/ergo-services/ergo/proto/dist"
 )
 
-// This file translates the network settings of node.Options. Each is applied or rejected with ErrOptions.
-// Settings that only tune ergo's own network stack are accepted and logged.
+// This file translates the network settings of node.Options. Each is applied or rejected with
+// ErrOptions. Settings that only tune ergo's own network stack are accepted and logged.
 
 // policy holds the settings of a connection that depend on its listener or route.
 type policy struct {
@@ -80,8 +80,8 @@ func (w *Wire) adoptCreation(creation uint32) error {
 	return nil
 }
 
-// checkTLS validates the TLS configuration of the node or of a listener. Without a certificate ergo uses it
-// only for dialing, and accepts plain TCP. Only a DropIn node does the same.
+// checkTLS validates the TLS configuration of the node or of a listener. Without a certificate ergo
+// uses it only for dialing, and accepts plain TCP. Only a DropIn node does the same.
 func (w *Wire) checkTLS(option string, config *tls.Config) error {
 	if config != nil && !canServe(config) && !w.opts.DropIn && w.opts.TLS == nil {
 		return fmt.Errorf("%w: %s has no certificate, so peers could connect without TLS; set Certificates or "+
@@ -105,8 +105,8 @@ func canServe(c *tls.Config) bool {
 // The ports among which ergo chooses for a listener without a port.
 const firstDefaultPort, lastDefaultPort = 15000, 65000
 
-// adoptListeners sets the endpoints. The first is the one that the node registers: that of Options.Listen,
-// if set.
+// adoptListeners sets the endpoints. The first is the one that the node registers: that of
+// Options.Listen, if set.
 func (w *Wire) adoptListeners(listeners []node.Listener) error {
 	own := &endpoint{address: w.opts.Listen, policy: w.outbound}
 	if len(listeners) == 0 && w.opts.Listen == "" && w.opts.DropIn {
@@ -197,8 +197,8 @@ func (w *Wire) announced(f node.Flags) uint64 {
 	return flags
 }
 
-// unusedFlags lists the flags that cannot be turned off, because OTP 26 and later require them. The atom
-// cache and proxy connections are only permitted by their flags, and are never used.
+// unusedFlags lists the flags that cannot be turned off, because OTP 26 and later require them. The
+// atom cache and proxy connections are only permitted by their flags, and are never used.
 func unusedFlags(f node.Flags) (unused []string) {
 	if f.Enable && !f.EnableBigCreation {
 		unused = append(unused, "Flags.EnableBigCreation")
@@ -241,9 +241,10 @@ func (s stackSettings) unusedPerPeer() []string {
 	return s.unused
 }
 
-// readStack returns the settings of ergo's own handshake and protocol, either of which may be nil. It
-// rejects other implementations. ergo has no accessors for the settings, so it reads them by reflection.
-// The handshake version needs no setting: the Wire accepts both, and every ergo node accepts version 6.
+// readStack returns the settings of ergo's own handshake and protocol, either of which may be nil.
+// It rejects other implementations. ergo has no accessors for the settings, so it reads them by
+// reflection. The handshake version needs no setting: the Wire accepts both, and every ergo node
+// accepts version 6.
 func readStack(option string, h node.HandshakeInterface, p node.ProtoInterface) (s stackSettings, err error) {
 	custom := func(field string, v any) error {
 		return fmt.Errorf("%w: %s.%s: %T cannot be used, because package dist replaces that layer; leave the field nil, "+

@@ -38,7 +38,8 @@ type rig struct {
 	log spawn.Logs
 }
 
-// eachStart runs a test with each way to start a node. StartNode is Start with DropIn, which can capture the log.
+// eachStart runs a test with each way to start a node. StartNode is Start with DropIn, which can
+// capture the log.
 func eachStart(t *testing.T, f func(r *rig)) {
 	for name, start := range map[string]func(o dist.Options) startFunc{
 		"Start":  startWith,
@@ -180,7 +181,8 @@ func (*namedApplication) Load(...etf.Term) (gen.ApplicationSpec, error) {
 
 type customHandshake struct{ node.Handshake }
 
-// optionChecks has the checks for the fields of node.Options. A key lists fields, and one covers those nested in it.
+// optionChecks has the checks for the fields of node.Options. A key lists fields, and one covers
+// those nested in it.
 func optionChecks() map[string][]func(*rig) {
 	checks := map[string][]func(*rig){
 		"Applications Env": {func(r *rig) {
@@ -323,7 +325,8 @@ func TestConflictingOptionsAreRefused(t *testing.T) {
 	}
 }
 
-// Released programs could repeat a setting in both options, and plug new Wires into the same options.
+// Released programs could repeat a setting in both options, and plug new Wires into the same
+// options.
 func TestRedundantOptionsAreAccepted(t *testing.T) {
 	config, _ := tlsConfig(t)
 	config.ClientCAs = config.RootCAs
@@ -342,7 +345,8 @@ func TestRedundantOptionsAreAccepted(t *testing.T) {
 	}
 }
 
-// networkMethods are the network methods of node.Node, which TestNetworkMethodsWorkOrAreRefused calls.
+// networkMethods are the network methods of node.Node, which TestNetworkMethodsWorkOrAreRefused
+// calls.
 var networkMethods = strings.Fields(`AddStaticRoute AddStaticRoutePort AddStaticRouteOptions RemoveStaticRoute StaticRoutes
 	StaticRoute AddProxyRoute RemoveProxyRoute ProxyRoutes ProxyRoute Resolve ResolveProxy Registrar Connect Disconnect Nodes
 	NodesIndirect NetworkStats ProvideRemoteSpawn RevokeRemoteSpawn Uptime Stop`)

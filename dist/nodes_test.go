@@ -168,8 +168,8 @@ func TestOlderPeerGetsLegacyOperations(t *testing.T) {
 	require.Equal(t, map[uint64]string{3: "killed", 21: "killed"}, seen)
 }
 
-// laterTerms are encodings that this package cannot decode: {badmatch, #m:point{x = 1}} with a native
-// record of OTP 29, and a tag that no OTP version has.
+// laterTerms are encodings that this package cannot decode: {badmatch, #m:point{x = 1}} with a
+// native record of OTP 29, and a tag that no OTP version has.
 var laterTerms = map[string]string{
 	"native record": "h\x02w\x08badmatchC\x00\x00\x00\x01\x01w\x01mw\x05pointw\x01xa\x01",
 	"unknown tag":   "h\x02a\x01\x01and so on",
@@ -200,8 +200,8 @@ func TestNewerTermTypesKeepConnectionUp(t *testing.T) {
 			n += 3
 			require.Equal(t, []string{"DOWN pid ...", "EXIT ...", "bad term"}, waitLog(t, a, "agent", n)[n-3:])
 
-			// The agent echoes a term that is not portable, so the caller receives a DOWN instead of a
-			// reply.
+			// The agent echoes a term that is not portable, so the caller receives a DOWN instead
+			// of a reply.
 			require.NoError(t, p.frame(p.monitorOfAgent(78)))
 			call, err := term.Encode(etf.Tuple{etf.Atom("$gen_call"),
 				etf.Tuple{p.pid(5), etf.ListImproper{etf.Atom("alias"), p.ref(78)}}, 0})

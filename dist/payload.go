@@ -12,8 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Raw is one term in the external term format, including the version byte (131). Processes receive terms
-// from peers as Raw, and can forward them unchanged.
+// Raw is one term in the external term format, including the version byte (131). Processes receive
+// terms from peers as Raw, and can forward them unchanged.
 type Raw = term.Raw
 
 // The tags of gen_server messages.
@@ -25,7 +25,8 @@ const (
 // envelopeDepth is the nesting depth of the tuples that gen.Server wraps around a message.
 const envelopeDepth = 3
 
-// maxEnvelopeDepth is how many levels of tuples and lists may enclose a term of term.MaxDepth in a message.
+// maxEnvelopeDepth is how many levels of tuples and lists may enclose a term of term.MaxDepth in a
+// message.
 const maxEnvelopeDepth = 8
 
 // appendTerm appends a term without a version byte. It encodes binaries, raw terms and gen.Server's
@@ -102,15 +103,15 @@ func isAliasTag(l etf.ListImproper) (etf.Ref, bool) {
 	return ref, ok
 }
 
-// payload is the encoded term after a control tuple. Unless owned is set, the bytes belong to the reader's
-// buffer and must be copied to be retained.
+// payload is the encoded term after a control tuple. Unless owned is set, the bytes belong to the
+// reader's buffer and must be copied to be retained.
 type payload struct {
 	b     []byte
 	owned bool
 }
 
-// decode converts a payload to the value that a process receives: a gen.Server envelope around the Raw
-// request or reply, or otherwise []byte, Raw or the result of Options.Plain.
+// decode converts a payload to the value that a process receives: a gen.Server envelope around the
+// Raw request or reply, or otherwise []byte, Raw or the result of Options.Plain.
 func (c *connection) decode(p payload) (etf.Term, error) {
 	if err := checkIncoming(p.b); err != nil {
 		return nil, err
@@ -129,8 +130,8 @@ func (c *connection) decode(p payload) (etf.Term, error) {
 	return raw, nil
 }
 
-// checkIncoming validates an incoming term. It accepts unknown term types, because only the receiving
-// process can reply with an error.
+// checkIncoming validates an incoming term. It accepts unknown term types, because only the
+// receiving process can reply with an error.
 func checkIncoming(b []byte) error {
 	if err := ext.Validate(b); err != ext.ErrUnknownKind {
 		return err
@@ -146,8 +147,8 @@ func (p payload) keep(b []byte) []byte {
 	return append(make([]byte, 0, len(b)), b...)
 }
 
-// rest returns the payload's last term as Raw. If the payload is owned, it avoids a copy by writing the
-// version byte over a byte that has already been parsed.
+// rest returns the payload's last term as Raw. If the payload is owned, it avoids a copy by writing
+// the version byte over a byte that has already been parsed.
 func (p payload) rest(r *ext.Reader) Raw {
 	if at := len(p.b) - len(r.B) - 1; p.owned && at > 0 {
 		p.b[at] = ext.Version
@@ -157,8 +158,8 @@ func (p payload) rest(r *ext.Reader) Raw {
 	return append(append(out, ext.Version), r.B...)
 }
 
-// envelope parses {'$gen_call', {Pid, Tag}, X}, {'$gen_cast', X} and {Ref, X}, leaving X as Raw. The
-// payload is known to be one complete term, so X is all the remaining bytes.
+// envelope parses {'$gen_call', {Pid, Tag}, X}, {'$gen_cast', X} and {Ref, X}, leaving X as Raw.
+// The payload is known to be one complete term, so X is all the remaining bytes.
 func (p payload) envelope(r *ext.Reader) (etf.Term, bool) {
 	if !r.IsTuple() {
 		return nil, false
@@ -180,8 +181,8 @@ func (p payload) envelope(r *ext.Reader) (etf.Term, bool) {
 	return nil, false
 }
 
-// parseFrom parses a gen_server caller, {Pid, Tag}. It converts the tag to a form that gen.Server accepts:
-// a reference, or the proper list [alias, Ref].
+// parseFrom parses a gen_server caller, {Pid, Tag}. It converts the tag to a form that gen.Server
+// accepts: a reference, or the proper list [alias, Ref].
 func parseFrom(r *ext.Reader) (etf.Tuple, bool) {
 	if !r.IsTuple() || r.Tuple() != 2 || !r.IsPid() {
 		return nil, false
@@ -197,12 +198,13 @@ func parseFrom(r *ext.Reader) (etf.Tuple, bool) {
 	return etf.Tuple{pid, wrapTag(r.Skip())}, r.Err == nil
 }
 
-// An Erlang caller expects its tag back in the reply. A tag can be any term; gen_server:multi_call uses
-// {Ref, Node} and [[alias|Alias]|Monitor]. gen.Server supports only references, so other tags are wrapped
-// in a fake reference whose node field holds the encoded tag, and are unwrapped when the reply is encoded.
+// An Erlang caller expects its tag back in the reply. A tag can be any term; gen_server:multi_call
+// uses {Ref, Node} and [[alias|Alias]|Monitor]. gen.Server supports only references, so other tags
+// are wrapped in a fake reference whose node field holds the encoded tag, and are unwrapped when
+// the reply is encoded.
 
-// wrappedTagPrefix starts the node field of such a reference. It is invalid UTF-8, so no atom starts with
-// it.
+// wrappedTagPrefix starts the node field of such a reference. It is invalid UTF-8, so no atom
+// starts with it.
 const wrappedTagPrefix = "\xff"
 
 // wrapTag wraps an encoded tag in a fake reference.
@@ -219,8 +221,8 @@ func unwrapTag(ref etf.Ref) (tag []byte, ok bool) {
 	return tag, err == nil && len(rest) == 0
 }
 
-// replyTo inspects the tag of a gen_server reply. It returns the monitor that the caller set for the call,
-// and the alias if the reply must be sent there instead of to the caller's pid.
+// replyTo inspects the tag of a gen_server reply. It returns the monitor that the caller set for
+// the call, and the alias if the reply must be sent there instead of to the caller's pid.
 func replyTo(message etf.Term) (monitor, alias etf.Ref) {
 	t, ok := message.(etf.Tuple)
 	if !ok || len(t) != 2 {

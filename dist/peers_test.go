@@ -77,8 +77,9 @@ func (p *rawPeer) prove() error {
 	return err
 }
 
-// linked completes a handshake. A node can keep a name for an instant after reporting its connection down,
-// and then sends the status "alive". linked replies as a real node would, so the new connection succeeds.
+// linked completes a handshake. A node can keep a name for an instant after reporting its
+// connection down, and then sends the status "alive". linked replies as a real node would, so the
+// new connection succeeds.
 func linked(t testing.TB, c *child, name string) *rawPeer {
 	t.Helper()
 	return knock(t, c, name).link(c)
@@ -218,8 +219,8 @@ func (p *rawPeer) tick() {
 	}
 }
 
-// proxy simulates a partition between two nodes, in either direction. It discards bytes without closing a
-// connection.
+// proxy simulates a partition between two nodes, in either direction. It discards bytes without
+// closing a connection.
 type proxy struct {
 	listener net.Listener
 	target   string
@@ -266,8 +267,8 @@ func (p *proxy) run() {
 	}
 }
 
-// copy forwards bytes and the close. A partitioned direction loses both, which leaves the other side with a
-// half-open connection.
+// copy forwards bytes and the close. A partitioned direction loses both, which leaves the other
+// side with a half-open connection.
 func (p *proxy) copy(to, from net.Conn, open *bool) {
 	b := make([]byte, 32<<10)
 	for {

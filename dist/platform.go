@@ -10,7 +10,8 @@ import (
 // wordBits is the size of an int. Tests replace it.
 var wordBits = strconv.IntSize
 
-// checkPlatform rejects 32-bit systems, where ergo panics on an unaligned atomic operation as soon as a node starts.
+// checkPlatform rejects 32-bit systems, where ergo panics on an unaligned atomic operation as soon
+// as a node starts.
 func checkPlatform() error {
 	if wordBits >= 64 {
 		return nil

@@ -16,8 +16,8 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-// ergo calls the methods below with its own locks held. Each updates the link set and enqueues its signal
-// under one lock, so that the peer receives changes in the order in which they were made.
+// ergo calls the methods below with its own locks held. Each updates the link set and enqueues its
+// signal under one lock, so that the peer receives changes in the order in which they were made.
 
 func (c *connection) Link(local, remote etf.Pid) error {
 	if c.wire.opts.DropIn && c.isStale(remote.Creation) {
@@ -34,8 +34,8 @@ func (c *connection) Link(local, remote etf.Pid) error {
 	return nil
 }
 
-// Unlink implements node.ConnectionInterface. It never fails, because ergo would turn an error into an EXIT
-// for the process that unlinked.
+// Unlink implements node.ConnectionInterface. It never fails, because ergo would turn an error into
+// an EXIT for the process that unlinked.
 func (c *connection) Unlink(local, remote etf.Pid) error {
 	c.sig.mu.Lock()
 	defer c.sig.mu.Unlock()
@@ -50,8 +50,8 @@ func (c *connection) Unlink(local, remote etf.Pid) error {
 	return nil
 }
 
-// LinkExit implements node.ConnectionInterface. It sends an EXIT from the local process terminated to the
-// linked remote process to.
+// LinkExit implements node.ConnectionInterface. It sends an EXIT from the local process terminated
+// to the linked remote process to.
 func (c *connection) LinkExit(to, terminated etf.Pid, reason string) error {
 	c.sig.mu.Lock()
 	defer c.sig.mu.Unlock()
@@ -98,7 +98,8 @@ func (c *connection) onUnlink(pair linkset.Pair, id uint64) {
 	}
 	c.sig.mu.Unlock()
 	if existed {
-		// ergo removes both of its entries. It calls Unlink in turn, which finds no link and sends nothing.
+		// ergo removes both of its entries. It calls Unlink in turn, which finds no link and sends
+		// nothing.
 		c.router.RouteUnlink(pair.Local, pair.Remote)
 	}
 }
@@ -128,13 +129,14 @@ func (c *connection) onLinkedDead(pair linkset.Pair) {
 	c.unlinkInErgo(pair)
 }
 
-// unlinkRepeats is how many times each retry removes a link from ergo. If a process links while another of
-// its links is being removed, ergo updates a stale copy of the list, which can duplicate entries. Each
-// removal deletes one entry, and a leftover would cause a spurious EXIT when the node goes down.
+// unlinkRepeats is how many times each retry removes a link from ergo. If a process links while
+// another of its links is being removed, ergo updates a stale copy of the list, which can duplicate
+// entries. Each removal deletes one entry, and a leftover would cause a spurious EXIT when the node
+// goes down.
 const unlinkRepeats = 16
 
-// unlinkInErgo removes a terminated link from ergo, retrying in case ergo records it late. It must not run
-// after the connection is gone, because ergo would then generate an EXIT of its own.
+// unlinkInErgo removes a terminated link from ergo, retrying in case ergo records it late. It must
+// not run after the connection is gone, because ergo would then generate an EXIT of its own.
 func (c *connection) unlinkInErgo(pair linkset.Pair) {
 	c.router.RouteUnlink(pair.Local, pair.Remote)
 	retryAfter(func() bool {
@@ -151,16 +153,16 @@ func (c *connection) unlinkInErgo(pair linkset.Pair) {
 	}, settleDelays[:3])
 }
 
-// signalExit delivers an exit signal to a local process. explicit is set if the signal comes from exit/2
-// rather than a link; only then is "kill" untrappable. A process that uses ergo's codec gets ergo's rule that
-// a linked process's normal exit ends it too.
+// signalExit delivers an exit signal to a local process. explicit is set if the signal comes from
+// exit/2 rather than a link; only then is "kill" untrappable. A process that uses ergo's codec gets
+// ergo's rule that a linked process's normal exit ends it too.
 func (w *Wire) signalExit(router node.CoreRouter, to, from etf.Pid, reason string, explicit bool) {
 	p := w.process(to)
 	if p == nil {
 		return
 	}
-	// ergo clears an exiting process's function fields without a lock. A call at that moment panics, which
-	// only means that the process is already exiting.
+	// ergo clears an exiting process's function fields without a lock. A call at that moment
+	// panics, which only means that the process is already exiting.
 	defer func() { _ = recover() }()
 	asErgo := w.usesErgoCodec(p)
 	switch {
@@ -178,9 +180,10 @@ func (w *Wire) signalExit(router node.CoreRouter, to, from etf.Pid, reason strin
 	}
 }
 
-// sendExitRequest delivers a trapped exit signal as ergo does, on the process's GracefulExit channel, and
-// reports whether it did. It skips a gen.Server, which would move the signal to its mailbox, or drop it if
-// that is full. Process.Exit cannot be used, because it names the process itself as the sender.
+// sendExitRequest delivers a trapped exit signal as ergo does, on the process's GracefulExit
+// channel, and reports whether it did. It skips a gen.Server, which would move the signal to its
+// mailbox, or drop it if that is full. Process.Exit cannot be used, because it names the process
+// itself as the sender.
 func sendExitRequest(p gen.Process, from etf.Pid, reason string) (sent bool) {
 	if _, isServer := p.Behavior().(gen.ServerBehavior); isServer {
 		return false
@@ -196,8 +199,9 @@ func sendExitRequest(p gen.Process, from etf.Pid, reason string) (sent bool) {
 	return sent
 }
 
-// exitReasons records the reasons of exit signals sent to local processes. ergo terminates such a process
-// with either that reason or "kill", nondeterministically, and peers must see the original reason.
+// exitReasons records the reasons of exit signals sent to local processes. ergo terminates such a
+// process with either that reason or "kill", nondeterministically, and peers must see the original
+// reason.
 type exitReasons struct{ reasons sync.Map } // from etf.Pid to string
 
 // exitReasonTTL is how long a reason is kept. The process normally exits immediately.
@@ -208,8 +212,8 @@ func (e *exitReasons) record(pid etf.Pid, reason string) {
 	time.AfterFunc(exitReasonTTL, func() { e.reasons.Delete(pid) })
 }
 
-// reason returns the exit reason to report for pid: the recorded one if ergo reported "kill", otherwise
-// ergo's.
+// reason returns the exit reason to report for pid: the recorded one if ergo reported "kill",
+// otherwise ergo's.
 func (e *exitReasons) reason(pid etf.Pid, reported string) string {
 	if recorded, ok := e.reasons.Load(pid); ok && reported == "kill" {
 		return recorded.(string)

@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/frame"
 )
 
-// chunkSize is the size in bytes of the buffers that batch small frames, and of the writer's largest system
-// call.
+// chunkSize is the size in bytes of the buffers that batch small frames, and of the writer's
+// largest system call.
 const chunkSize = 64 << 10
 
 var (
@@ -19,17 +19,17 @@ var (
 	errQueueClosed = errors.New("dist: queue is closed")
 )
 
-// queue is the send queue of one connection. It has several streams, each of them FIFO. Bytes count against
-// the limit until they are written, so overflow reveals a peer that does not read. No method blocks on the
-// network.
+// queue is the send queue of one connection. It has several streams, each of them FIFO. Bytes count
+// against the limit until they are written, so overflow reveals a peer that does not read. No
+// method blocks on the network.
 //
-// At most one goroutine writes at a time: the connection's writer, or a sender that found the queue idle
-// and writes its own frame without blocking.
+// At most one goroutine writes at a time: the connection's writer, or a sender that found the queue
+// idle and writes its own frame without blocking.
 type queue struct {
 	limit int
 	wake  chan struct{}
-	// try writes as much as the socket accepts without blocking; nil if the connection does not support
-	// that.
+	// try writes as much as the socket accepts without blocking; nil if the connection does not
+	// support that.
 	try func([]byte) int
 	// canFragment is set if the peer accepts fragmented messages.
 	canFragment bool
@@ -45,17 +45,18 @@ type queue struct {
 	last    time.Time // time of the last eager push
 }
 
-// burstGap is the longest gap between frames of one burst. The writer batches a burst into one system call.
-// An isolated frame is written by its sender, because waking the writer takes longer than the write.
+// burstGap is the longest gap between frames of one burst. The writer batches a burst into one
+// system call. An isolated frame is written by its sender, because waking the writer takes longer
+// than the write.
 const burstGap = 20 * time.Microsecond
 
 func newQueue(limit int) *queue {
 	return &queue{limit: limit, wake: make(chan struct{}, 1)}
 }
 
-// push enqueues a frame that carries a process message or signal. A small frame is copied; the queue takes
-// ownership of a large one and returns taken. eager allows the caller's goroutine to write an isolated
-// frame inline.
+// push enqueues a frame that carries a process message or signal. A small frame is copied; the
+// queue takes ownership of a large one and returns taken. eager allows the caller's goroutine to
+// write an isolated frame inline.
 func (q *queue) push(b []byte, eager bool) (taken bool, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -84,8 +85,8 @@ func (q *queue) push(b []byte, eager bool) (taken bool, err error) {
 // fragments.
 const maxUnfragmentedBytes = 1 << 20
 
-// write sends an application frame, inline if the queue is idle. It copies any bytes that have to be
-// queued.
+// write sends an application frame, inline if the queue is idle. It copies any bytes that have to
+// be queued.
 func (q *queue) write(b []byte) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -132,8 +133,8 @@ func (q *queue) addFragmented(to int, b, message []byte) {
 	q.add(to, item{parts: parts})
 }
 
-// tryNow writes a frame inline if the queue is idle and there is no burst, and reports whether it did. The
-// mutex must be held; it is released during the write.
+// tryNow writes a frame inline if the queue is idle and there is no burst, and reports whether it
+// did. The mutex must be held; it is released during the write.
 func (q *queue) tryNow(b []byte) bool {
 	now := time.Now()
 	lone := now.Sub(q.last) > burstGap
@@ -158,8 +159,8 @@ func (q *queue) hasPending() bool {
 	return q.rest != nil
 }
 
-// writeNow writes as much of a frame as the socket accepts, and queues the rest. The mutex must be held; it
-// is released during the write.
+// writeNow writes as much of a frame as the socket accepts, and queues the rest. The mutex must be
+// held; it is released during the write.
 func (q *queue) writeNow(b []byte) {
 	q.trying = true
 	q.mu.Unlock()
@@ -198,8 +199,8 @@ func (q *queue) notify() {
 	}
 }
 
-// take returns the next chunk of each stream. The writer calls it until it returns nothing. It also returns
-// nothing during an inline write; that sender then wakes the writer.
+// take returns the next chunk of each stream. The writer calls it until it returns nothing. It also
+// returns nothing during an inline write; that sender then wakes the writer.
 func (q *queue) take(into [][]byte) [][]byte {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -244,8 +245,8 @@ func (q *queue) waiting() int {
 	return q.bytes
 }
 
-// The streams of a queue. The writer serves them round-robin, a chunk at a time, so a large message delays
-// only its own stream.
+// The streams of a queue. The writer serves them round-robin, a chunk at a time, so a large message
+// delays only its own stream.
 const (
 	appStream      = iota // application frames
 	largeAppStream        // fragmented application frames
@@ -280,8 +281,8 @@ func (s *stream) next() []byte {
 	return chunk
 }
 
-// write is the writer goroutine: it drains the queue until the connection closes. Frames queued during one
-// write are sent in the next, which batches without a timer.
+// write is the writer goroutine: it drains the queue until the connection closes. Frames queued
+// during one write are sent in the next, which batches without a timer.
 func (c *connection) write() {
 	var chunks [][]byte
 	for {
@@ -305,8 +306,8 @@ func (c *connection) write() {
 	}
 }
 
-// writeChunk writes at most chunkSize bytes at a time, so that the heartbeat sees progress within a large
-// chunk.
+// writeChunk writes at most chunkSize bytes at a time, so that the heartbeat sees progress within a
+// large chunk.
 func (c *connection) writeChunk(chunk []byte) error {
 	for rest := chunk; len(rest) > 0; {
 		n, err := c.conn.Write(rest[:min(len(rest), chunkSize)])

@@ -100,8 +100,8 @@ func (s *socket) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Senders write inline, concurrently with the writer, to a socket that accepts partial writes. Every byte
-// arrives once, in order for each sender.
+// Senders write inline, concurrently with the writer, to a socket that accepts partial writes.
+// Every byte arrives once, in order for each sender.
 func TestInlineWritesKeepOrder(t *testing.T) {
 	const senders, each = 4, 3000
 	s := &socket{}
@@ -136,7 +136,8 @@ func TestInlineWritesKeepOrder(t *testing.T) {
 	require.NotZero(t, tries)
 }
 
-// A node with many peers sends all its ticks at once. If they were queued, each would occupy a chunk.
+// A node with many peers sends all its ticks at once. If they were queued, each would occupy a
+// chunk.
 func TestTicksAllocateNoChunk(t *testing.T) {
 	l := &connection{queue: newQueue(1 << 20), liveness: newLiveness(minBeats, true)}
 	var out []byte

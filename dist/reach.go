@@ -69,8 +69,9 @@ func ReachOf(err error) Reach {
 	return ReachOdd
 }
 
-// Cause reduces r to what it implies about the peer: "absent" (not running), "silent" (no response, so it
-// may be running) or "refused" (running, but one side rejects the other). It returns "" for ReachOdd.
+// Cause reduces r to what it implies about the peer: "absent" (not running), "silent" (no response,
+// so it may be running) or "refused" (running, but one side rejects the other). It returns "" for
+// ReachOdd.
 func (r Reach) Cause() string {
 	switch r {
 	case ReachUnregistered, ReachRefused:
@@ -86,8 +87,8 @@ func (r Reach) Cause() string {
 // errDialing is reported for a node whose first connection attempt is still in flight.
 var errDialing = errors.New("dist: first connection attempt in progress")
 
-// Trouble returns the last connection error of each disconnected node that Connect was called for. The
-// error is from this node's last attempt, or from a rejected attempt of the peer.
+// Trouble returns the last connection error of each disconnected node that Connect was called for.
+// The error is from this node's last attempt, or from a rejected attempt of the peer.
 func (w *Wire) Trouble() map[string]error {
 	trouble := w.errs()
 	maps.DeleteFunc(trouble, func(_ string, err error) bool { return err == nil })
@@ -95,7 +96,8 @@ func (w *Wire) Trouble() map[string]error {
 }
 
 // Contacts returns the connection state of each node that Connect was called for: "linked" if it is
-// connected, "trying" during the first attempt, and otherwise the Reach.Cause of its last connection error.
+// connected, "trying" during the first attempt, and otherwise the Reach.Cause of its last
+// connection error.
 func (w *Wire) Contacts() map[string]string {
 	contacts := make(map[string]string)
 	for name, why := range w.errs() {
@@ -129,16 +131,16 @@ func (w *Wire) errs() map[string]error {
 	return errs
 }
 
-// lastError returns why a node is disconnected, or nil if no attempt has failed yet. If the outbound error
-// does not show that the peer is running, a rejected inbound handshake from the peer takes precedence. The
-// table's mutex must be held.
+// lastError returns why a node is disconnected, or nil if no attempt has failed yet. If the
+// outbound error does not show that the peer is running, a rejected inbound handshake from the peer
+// takes precedence. The table's mutex must be held.
 func (s *peerState) lastError(name string, rejected []rejection) error {
 	if s.failed != nil && ReachOf(s.failed).Cause() == status.Refused {
 		return s.failed
 	}
 	for _, r := range rejected {
-		// A rejection without a node name is attributed to every node whose dial fails at the same host,
-		// unless the client merely opened and closed the port.
+		// A rejection without a node name is attributed to every node whose dial fails at the same
+		// host, unless the client merely opened and closed the port.
 		if r.peer.Name == name || r.peer.Name == "" && !isClosedByPeer(r.err) && failedAtHost(s.failed, r.from) {
 			return fmt.Errorf("inbound connection rejected: %w", r.err)
 		}
@@ -165,8 +167,8 @@ func (e erlangPeerError) Unwrap() error { return e.error }
 // Storeless is the marker method that the store looks for with errors.As.
 func (erlangPeerError) Storeless() {}
 
-// markIfErlang wraps err in erlangPeerError if the peer sent a name without a nonce, as Erlang nodes do.
-// An ergo peer has no nonce either, but may run the store.
+// markIfErlang wraps err in erlangPeerError if the peer sent a name without a nonce, as Erlang
+// nodes do. An ergo peer has no nonce either, but may run the store.
 func markIfErlang(them shake.Name, err error) error {
 	if them.Name != "" && them.Nonce == (shake.Nonce{}) && !them.IsErgo() {
 		return erlangPeerError{err}

@@ -23,7 +23,8 @@ func contact(c *child, peer string) string {
 	return contacts[peer]
 }
 
-// fullListener returns an address that drops connection attempts: that of a listener whose backlog is full.
+// fullListener returns an address that drops connection attempts: that of a listener whose backlog
+// is full.
 func fullListener(t testing.TB) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

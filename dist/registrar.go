@@ -16,14 +16,14 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-// registrar implements node.Registrar. When ergo finds no connection to a node, it calls ResolveProxy,
-// checks its connections again, and would then resolve the name and dial. It must never get that far: it
-// dials in the sender's goroutine, sometimes while it holds its monitor mutex. ResolveProxy therefore
-// either connects through the Wire or ends the attempt.
+// registrar implements node.Registrar. When ergo finds no connection to a node, it calls
+// ResolveProxy, checks its connections again, and would then resolve the name and dial. It must
+// never get that far: it dials in the sender's goroutine, sometimes while it holds its monitor
+// mutex. ResolveProxy therefore either connects through the Wire or ends the attempt.
 type registrar struct{ w *Wire }
 
-// Register implements node.Registrar. ergo calls it during startup, after opening its listener and before
-// accepting. An error aborts the startup.
+// Register implements node.Registrar. ergo calls it during startup, after opening its listener and
+// before accepting. An error aborts the startup.
 func (r registrar) Register(ctx context.Context, name string, o node.RegisterOptions) error {
 	if r.w.holdsErgoMu { // registration can be slow, and must not block other nodes in this process
 		ergoext.GlobalMu.Unlock()
@@ -53,11 +53,13 @@ func (r registrar) ResolveProxy(name string) (node.ProxyRoute, error) {
 	if operation == "monitorNode" {
 		w.serializeNodeDown(name)
 	}
-	// ergo cannot reach a proxy without a name, and returns lib.ErrNoRoute without trying a static route.
+	// ergo cannot reach a proxy without a name, and returns lib.ErrNoRoute without trying a static
+	// route.
 	return node.ProxyRoute{}, nil
 }
 
-// Resolve implements node.Registrar. It returns a route only to Node.Resolve, so that ergo does not dial.
+// Resolve implements node.Registrar. It returns a route only to Node.Resolve, so that ergo does not
+// dial.
 func (r registrar) Resolve(name string) (node.Route, error) {
 	if operation, _ := findOperation(); operation != "" || r.w.running() != nil {
 		return node.Route{}, lib.ErrNoRoute
@@ -100,8 +102,9 @@ func (r registrar) SetConfigUpdateCallback(f func(string, etf.Term) error) error
 	return lib.ErrUnsupported
 }
 
-// dialingOperations are the functions of ergo that start using a node. They hold no lock. The others that
-// need a connection remove a link or monitor, or report an exit, which is pointless on a new connection.
+// dialingOperations are the functions of ergo that start using a node. They hold no lock. The
+// others that need a connection remove a link or monitor, or report an exit, which is pointless on
+// a new connection.
 var dialingOperations = map[string]bool{
 	"RouteSend": true, "RouteSendReg": true, "RouteSendAlias": true, "RouteSpawnRequest": true,
 	"RouteLink": true, "RouteMonitor": true, "RouteMonitorReg": true, "monitorNode": true,
@@ -113,11 +116,12 @@ var (
 	modulePath = strings.TrimSuffix(reflect.TypeFor[Options]().PkgPath(), "dist")
 )
 
-// findOperation returns the function of ergo that needs a connection, or "" if the registrar was called for
-// another reason. It also reports whether the store called ergo; the store must not wait for a dial.
+// findOperation returns the function of ergo that needs a connection, or "" if the registrar was
+// called for another reason. It also reports whether the store called ergo; the store must not wait
+// for a dial.
 //
-// ergo passes the registrar nothing but a node name, so findOperation reads the call stack. That costs a few
-// microseconds, and happens only if there is no connection.
+// ergo passes the registrar nothing but a node name, so findOperation reads the call stack. That
+// costs a few microseconds, and happens only if there is no connection.
 func findOperation() (operation string, byStore bool) {
 	var counters [32]uintptr
 	frames := runtime.CallersFrames(counters[:runtime.Callers(3, counters[:])])
@@ -138,10 +142,10 @@ func findOperation() (operation string, byStore bool) {
 	return operation, false
 }
 
-// serializeNodeDown holds nodeDownMu while ergo reports an unreachable node to a caller of MonitorNode. Two
-// concurrent reports write to the same map and crash the program. ergo has no callback for the end of a
-// report, but its last step breaks the links to the node. A process that is linked to a made-up pid on that
-// node therefore exits at that point.
+// serializeNodeDown holds nodeDownMu while ergo reports an unreachable node to a caller of
+// MonitorNode. Two concurrent reports write to the same map and crash the program. ergo has no
+// callback for the end of a report, but its last step breaks the links to the node. A process that
+// is linked to a made-up pid on that node therefore exits at that point.
 func (w *Wire) serializeNodeDown(name string) {
 	sentinel, err := w.node.Spawn("", ergoext.IdleOptions, &ergoext.Idle{})
 	if err != nil {

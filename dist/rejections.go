@@ -15,16 +15,17 @@ import (
 )
 
 const (
-	// rejectionLogInterval is the minimum time between log lines for the same rejection: a peer with the
-	// wrong cookie may retry several times a second, for days.
+	// rejectionLogInterval is the minimum time between log lines for the same rejection: a peer
+	// with the wrong cookie may retry several times a second, for days.
 	rejectionLogInterval = time.Minute
 	// maxRejections bounds the recorded rejections, because peers can invent names.
 	maxRejections = 1000
 )
 
-// rejections records failed inbound handshakes. They show what outbound attempts may not: that a peer is
-// running and one side rejects the other. The peers are unauthenticated, so the records serve only for
-// diagnostics and to block actions that assume that a peer is down, such as bootstrapping.
+// rejections records failed inbound handshakes. They show what outbound attempts may not: that a
+// peer is running and one side rejects the other. The peers are unauthenticated, so the records
+// serve only for diagnostics and to block actions that assume that a peer is down, such as
+// bootstrapping.
 type rejections struct {
 	mu   sync.Mutex
 	seen map[string]*rejection // by host, node name and errorKey
@@ -41,8 +42,8 @@ type rejection struct {
 	unlogged int // occurrences since the last log line
 }
 
-// add records a rejection. If a log line is due, add returns the number of occurrences since the previous
-// line; otherwise it returns 0.
+// add records a rejection. If a log line is due, add returns the number of occurrences since the
+// previous line; otherwise it returns 0.
 func (r *rejections) add(them shake.Name, from net.Addr, err error, ttl time.Duration) (due int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -68,8 +69,8 @@ func (r *rejections) add(them shake.Name, from net.Addr, err error, ttl time.Dur
 	return due
 }
 
-// recordRejection counts and records a failed inbound handshake, and logs it unless the same failure was
-// logged recently.
+// recordRejection counts and records a failed inbound handshake, and logs it unless the same
+// failure was logged recently.
 func (w *Wire) recordRejection(them shake.Name, from net.Addr, err error) {
 	if w.ctx.Err() != nil || errors.Is(err, ErrCrossed) {
 		return
@@ -87,11 +88,12 @@ func (w *Wire) recordRejection(them shake.Name, from net.Addr, err error) {
 	}
 }
 
-// rejectionTTL returns how long a rejection stays relevant. It leaves a rejected node time to redial, which
-// takes at most RedialMax, and to repeat the handshake.
+// rejectionTTL returns how long a rejection stays relevant. It leaves a rejected node time to
+// redial, which takes at most RedialMax, and to repeat the handshake.
 func (w *Wire) rejectionTTL() time.Duration { return 5 * w.opts.RedialMax }
 
-// recentRejections returns the unexpired failures in which one node rejected the other, omitting timeouts.
+// recentRejections returns the unexpired failures in which one node rejected the other, omitting
+// timeouts.
 func (w *Wire) recentRejections() (all []rejection) {
 	w.rejections.mu.Lock()
 	defer w.rejections.mu.Unlock()
@@ -103,13 +105,13 @@ func (w *Wire) recentRejections() (all []rejection) {
 	return all
 }
 
-// Knocks returns the PaxosKV nodes whose inbound handshakes keep being rejected, with the cause. Such a
-// node considers this node part of its cluster, even if this node has no configured peers, as is the case
-// for a seed node. The names are unauthenticated. A node that fails TLS before it sends its name is listed
-// as "a node at HOST".
+// Knocks returns the PaxosKV nodes whose inbound handshakes keep being rejected, with the cause.
+// Such a node considers this node part of its cluster, even if this node has no configured peers,
+// as is the case for a seed node. The names are unauthenticated. A node that fails TLS before it
+// sends its name is listed as "a node at HOST".
 //
-// Single attempts (as commands make) and Erlang nodes are omitted. So are connected nodes: they abort a
-// handshake if they dialed this node by another name for its host.
+// Single attempts (as commands make) and Erlang nodes are omitted. So are connected nodes: they
+// abort a handshake if they dialed this node by another name for its host.
 func (w *Wire) Knocks() map[string]error {
 	who := make(map[string]error)
 	for _, r := range w.recentRejections() {

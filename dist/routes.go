@@ -20,8 +20,8 @@ type target struct {
 	policy
 }
 
-// resolve returns where and how to dial a node. A static address takes precedence over the port of a static
-// route, and that over a lookup.
+// resolve returns where and how to dial a node. A static address takes precedence over the port of
+// a static route, and that over a lookup.
 func (w *Wire) resolve(ctx context.Context, name string) (t target, err error) {
 	route, static := w.node.StaticRoute(name)
 	t.address = addressOf(route.Host, route.Port)
@@ -43,8 +43,8 @@ func addressOf(host string, port uint16) string {
 	return net.JoinHostPort(host, strconv.Itoa(int(port)))
 }
 
-// lookup returns a node's listen address, ignoring static routes. If the query fails, it falls back to the
-// address at which the node was found under an alias.
+// lookup returns a node's listen address, ignoring static routes. If the query fails, it falls back
+// to the address at which the node was found under an alias.
 func (w *Wire) lookup(ctx context.Context, name string) (address string, o node.RouteOptions, err error) {
 	s := w.table.get(name)
 	found, host := s.aliasAddress, hostOf(name)
@@ -80,8 +80,8 @@ func (w *Wire) queryEPMD(ctx context.Context, name string) (node.Route, error) {
 	return route, err
 }
 
-// queryRegistrar resolves a name with node.Options.Registrar. The call has its own goroutine, because
-// ergo's EPMD client has no timeout and panics on an empty reply.
+// queryRegistrar resolves a name with node.Options.Registrar. The call has its own goroutine,
+// because ergo's EPMD client has no timeout and panics on an empty reply.
 func (w *Wire) queryRegistrar(ctx context.Context, name string) (node.Route, error) {
 	var route node.Route
 	done := make(chan error, 1)
@@ -123,7 +123,8 @@ func (w *Wire) policyFor(name, address string, o node.RouteOptions) (policy, err
 	return p, err
 }
 
-// routeTLS returns the configuration for dialing over a route, or nil for plain TCP and for Options.TLS.
+// routeTLS returns the configuration for dialing over a route, or nil for plain TCP and for
+// Options.TLS.
 func (w *Wire) routeTLS(name string, o node.RouteOptions) *tls.Config {
 	own := w.outbound.tls
 	switch {

@@ -43,11 +43,11 @@ func (c *connection) SendAlias(from gen.Process, to etf.Alias, message etf.Term)
 	return c.postMessage(from, m, message)
 }
 
-// postMessage enqueues a process message. If a gen_server reply cannot be encoded, the caller receives a
-// DOWN instead.
+// postMessage enqueues a process message. If a gen_server reply cannot be encoded, the caller
+// receives a DOWN instead.
 //
-// The application's processes on a DropIn node never write inline. ergo's Send returns before the message
-// leaves, and programs such as gen.Raft record a request only after they have sent it.
+// The application's processes on a DropIn node never write inline. ergo's Send returns before the
+// message leaves, and programs such as gen.Raft record a request only after they have sent it.
 func (c *connection) postMessage(from gen.Process, m control.Message, message etf.Term) (err error) {
 	switch {
 	case !c.wire.opts.DropIn && !c.offers(shake.ExactSend) && !from.Compression():
@@ -72,7 +72,8 @@ func (c *connection) postMessage(from gen.Process, m control.Message, message et
 	return err
 }
 
-// isStale reports whether the creation of a pid or alias is that of another incarnation of the peer.
+// isStale reports whether the creation of a pid or alias is that of another incarnation of the
+// peer.
 func (c *connection) isStale(creation uint32) bool {
 	return creation != 0 && c.peer.Creation != 0 && creation != c.peer.Creation
 }
@@ -89,14 +90,15 @@ const maxPooledBytes = chunkSize
 // frames pools the buffers in which frames are encoded.
 var frames = sync.Pool{New: func() any { return new(make([]byte, 0, 1024)) }}
 
-// post encodes and enqueues a control message and its payload. An encoding error loses only this message; a
-// full queue disconnects the peer. eager allows an inline write, and requires that the caller hold no lock.
+// post encodes and enqueues a control message and its payload. An encoding error loses only this
+// message; a full queue disconnects the peer. eager allows an inline write, and requires that the
+// caller hold no lock.
 func (c *connection) post(m control.Message, message etf.Term, eager bool) error {
 	return c.postFrom(nil, m, message, eager)
 }
 
-// postFrom is post for a message of one of the application's processes, if from is set. It applies the
-// process's compression, and on a DropIn node waits for room in the queue.
+// postFrom is post for a message of one of the application's processes, if from is set. It applies
+// the process's compression, and on a DropIn node waits for room in the queue.
 func (c *connection) postFrom(from gen.Process, m control.Message, message etf.Term, eager bool) error {
 	buffer := frames.Get().(*[]byte)
 	b, err := c.encode((*buffer)[:0], &m, message)
@@ -124,12 +126,12 @@ func (c *connection) postFrom(from gen.Process, m control.Message, message etf.T
 	return err
 }
 
-// maxBacklog is the number of queued bytes above which the application's processes on a DropIn node wait.
-// It is below the backlog at which the store's messages pause.
+// maxBacklog is the number of queued bytes above which the application's processes on a DropIn node
+// wait. It is below the backlog at which the store's messages pause.
 const maxBacklog = 4 << 20
 
-// pace waits until the queue has room or the connection is closed, and returns with c.pacing held. The
-// heartbeat closes a connection whose peer stops reading.
+// pace waits until the queue has room or the connection is closed, and returns with c.pacing held.
+// The heartbeat closes a connection whose peer stops reading.
 func (c *connection) pace() {
 	c.pacing.Lock()
 	for c.queue.waiting() > min(maxBacklog, c.wire.opts.QueueBytes/4) && !c.isClosed() {
@@ -137,8 +139,8 @@ func (c *connection) pace() {
 	}
 }
 
-// onEnqueue handles the result of an enqueue: it counts the frame on success, and disconnects the peer if
-// the queue is full.
+// onEnqueue handles the result of an enqueue: it counts the frame on success, and disconnects the
+// peer if the queue is full.
 func (c *connection) onEnqueue(err error) error {
 	switch err {
 	case nil:
@@ -153,8 +155,9 @@ func (c *connection) onEnqueue(err error) error {
 // passThrough is the first byte of a frame without a distribution header.
 const passThrough = 112
 
-// encode appends a length-prefixed frame: a control tuple, optionally followed by a message or exit reason.
-// With fragmentation, every frame has a distribution header and its terms have no version byte.
+// encode appends a length-prefixed frame: a control tuple, optionally followed by a message or exit
+// reason. With fragmentation, every frame has a distribution header and its terms have no version
+// byte.
 func (c *connection) encode(dst []byte, m *control.Message, message etf.Term) ([]byte, error) {
 	head, lead := []byte{passThrough, ext.Version}, []byte{ext.Version}
 	if c.queue.canFragment {
@@ -183,29 +186,30 @@ func (c *connection) encode(dst []byte, m *control.Message, message etf.Term) ([
 	return b, err
 }
 
-// Nodes that run this package can exchange application frames alongside process messages. These frames
-// bypass mailboxes for minimal latency: the connection's reader calls the handler directly, and the sender
-// writes inline unless another write is in progress.
+// Nodes that run this package can exchange application frames alongside process messages. These
+// frames bypass mailboxes for minimal latency: the connection's reader calls the handler directly,
+// and the sender writes inline unless another write is in progress.
 
-// appFrameTag is the first byte of an application frame. No Erlang frame starts with it, and Erlang nodes
-// are never sent one.
+// appFrameTag is the first byte of an application frame. No Erlang frame starts with it, and Erlang
+// nodes are never sent one.
 const appFrameTag = 'S'
 
-// FrameHead is the number of bytes that a sender must reserve for the header at the start of a frame; see
-// FrameWriter.
+// FrameHead is the number of bytes that a sender must reserve for the header at the start of a
+// frame; see FrameWriter.
 const FrameHead = 5
 
-// HandleFrames sets the handler for application frames, which peers send with FrameWriter. The handler runs
-// on the connection's reader goroutine and blocks further reads; frame is valid only until it returns. more
-// reports that another frame is already buffered, which lets the handler batch. If the buffered data
-// contains no further application frame, the handler is called once more with a nil frame.
+// HandleFrames sets the handler for application frames, which peers send with FrameWriter. The
+// handler runs on the connection's reader goroutine and blocks further reads; frame is valid only
+// until it returns. more reports that another frame is already buffered, which lets the handler
+// batch. If the buffered data contains no further application frame, the handler is called once
+// more with a nil frame.
 func (w *Wire) HandleFrames(handle func(peer string, frame []byte, more bool)) {
 	w.frameHandler.Store(&handle)
 }
 
 // FrameWriter returns a function that sends application frames to a node, or nil if the node is
-// disconnected or does not run this package. The function overwrites the first FrameHead bytes of frame. It
-// does not block and does not retain frame.
+// disconnected or does not run this package. The function overwrites the first FrameHead bytes of
+// frame. It does not block and does not retain frame.
 func (w *Wire) FrameWriter(name string) func(frame []byte) error {
 	if c := w.table.connection(name); c != nil && c.isGoPeer {
 		return c.writeFrame

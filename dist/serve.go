@@ -18,7 +18,8 @@ import (
 	"github.com/ergo-services/ergo/lib"
 )
 
-// read is the reader loop. It dispatches each frame before it reads the next, which preserves order.
+// read is the reader loop. It dispatches each frame before it reads the next, which preserves
+// order.
 func (c *connection) read() error {
 	scanner := frame.NewScanner(countingReader{reader(c.conn), &c.bytesIn}, c.wire.opts.MaxFrame)
 	joiner := frame.NewJoiner(c.wire.opts.MaxFrame)
@@ -57,8 +58,8 @@ func (c *connection) read() error {
 	}
 }
 
-// next returns the next frame, reassembling fragments. The result is empty for a tick and for a non-final
-// fragment.
+// next returns the next frame, reassembling fragments. The result is empty for a tick and for a
+// non-final fragment.
 func (c *connection) next(scanner *frame.Scanner, joiner *frame.Joiner) (b []byte, owned bool, err error) {
 	b, owned, err = scanner.Next()
 	if err != nil || !c.queue.canFragment || !frame.IsFragment(b) {
@@ -71,8 +72,8 @@ func (c *connection) next(scanner *frame.Scanner, joiner *frame.Joiner) (b []byt
 	return b, true, err
 }
 
-// countingReader counts received bytes, so that the heartbeat sees a live peer while a large frame is
-// arriving.
+// countingReader counts received bytes, so that the heartbeat sees a live peer while a large frame
+// is arriving.
 type countingReader struct {
 	read  func([]byte) (int, error)
 	bytes *atomic.Uint64
@@ -84,8 +85,8 @@ func (m countingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// handle parses and dispatches one frame. It returns an error only if the connection must be closed; lesser
-// faults drop the message.
+// handle parses and dispatches one frame. It returns an error only if the connection must be
+// closed; lesser faults drop the message.
 func (c *connection) handle(b []byte, owned bool) error {
 	if c.policy.flags&shake.Compression != 0 && c.queue.canFragment && bytes.HasPrefix(b, frame.CompressedHeader) {
 		whole, err := frame.Decompress(b, c.wire.opts.MaxFrame)
@@ -113,8 +114,8 @@ func (c *connection) handle(b []byte, owned bool) error {
 	}
 	c.messagesIn.Add(1)
 	if headed && m.Payload {
-		// After a distribution header, the payload has no version byte. Write one over the control tuple's
-		// last byte.
+		// After a distribution header, the payload has no version byte. Write one over the control
+		// tuple's last byte.
 		rest = b[len(b)-len(rest)-1:]
 		rest[0] = ext.Version
 	}
@@ -173,8 +174,8 @@ func (c *connection) dispatch(m control.Message, p payload) {
 	}
 }
 
-// fromPeer reports whether a signal is supported and originates on the peer. A peer may not send signals on
-// behalf of processes on other nodes.
+// fromPeer reports whether a signal is supported and originates on the peer. A peer may not send
+// signals on behalf of processes on other nodes.
 func (c *connection) fromPeer(m control.Message) bool {
 	switch m.Op {
 	case control.GroupLeader, control.NodeLink:

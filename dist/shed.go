@@ -12,11 +12,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
-// substituteFor returns the substitute for a message that begins with head: the same call with the request
-// {ergoext.Shed, Name}. It returns nil unless the message is a call to a process that limits its arrivals.
+// substituteFor returns the substitute for a message that begins with head: the same call with the
+// request {ergoext.Shed, Name}. It returns nil unless the message is a call to a process that
+// limits its arrivals.
 //
-// An Erlang node interleaves the large messages of all its processes, so a reader that paused would never complete one.
-// Only discarding some of them bounds the memory.
+// An Erlang node interleaves the large messages of all its processes, so a reader that paused would
+// never complete one. Only discarding some of them bounds the memory.
 func (c *connection) substituteFor(head []byte) *frame.Substitute {
 	tuple, plain := bytes.CutPrefix(head, frame.Header)
 	if !plain {

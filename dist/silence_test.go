@@ -31,7 +31,8 @@ func within(t testing.TB, d time.Duration, what string, f func() bool) {
 	require.Less(t, took, d+10*longest, what)
 }
 
-// heldUp measures this process's longest scheduling delay. The returned function stops the measurement.
+// heldUp measures this process's longest scheduling delay. The returned function stops the
+// measurement.
 func heldUp() (longest func() time.Duration) {
 	const pause = 5 * time.Millisecond
 	stop, most := make(chan struct{}), make(chan time.Duration)
@@ -54,8 +55,8 @@ func heldUp() (longest func() time.Duration) {
 	}
 }
 
-// othersGoOn checks that a node that lost a peer can still call another. On a busy machine, a 1 s stall
-// (the silence timeout) can drop that connection briefly too.
+// othersGoOn checks that a node that lost a peer can still call another. On a busy machine, a 1 s
+// stall (the silence timeout) can drop that connection briefly too.
 func othersGoOn(t testing.TB, a, other *child) {
 	t.Helper()
 	var got string
@@ -112,8 +113,8 @@ func TestPartitionIsDetectedInEitherDirection(t *testing.T) {
 	}
 }
 
-// The peers send ticks but read nothing. A Go peer may be behind a one-way partition. An Erlang peer is
-// treated as overloaded, and stays connected while its queue has room.
+// The peers send ticks but read nothing. A Go peer may be behind a one-way partition. An Erlang
+// peer is treated as overloaded, and stays connected while its queue has room.
 func TestStalledGoPeerIsDisconnectedBeforeErlangPeer(t *testing.T) {
 	t.Parallel()
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: 3 * time.Second, Queue: 8 << 20})
@@ -190,9 +191,9 @@ func TestSimultaneousConnectsYieldOneConnection(t *testing.T) {
 	}
 }
 
-// Connections with links and monitors in both directions close at the same instant: three of them many
-// times, and many a few times. ergo can crash on concurrent node-down reports, and on a process linked to
-// two processes of one node. The peers are raw sockets, to keep the test fast.
+// Connections with links and monitors in both directions close at the same instant: three of them
+// many times, and many a few times. ergo can crash on concurrent node-down reports, and on a
+// process linked to two processes of one node. The peers are raw sockets, to keep the test fast.
 func TestConcurrentDisconnectsDoNotCrashErgo(t *testing.T) {
 	parts.Long(t)
 	for _, c := range []struct{ falls, width int }{{200, 3}, {5, 200}} {

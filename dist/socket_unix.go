@@ -22,8 +22,8 @@ func socketOf(conn net.Conn) syscall.RawConn {
 	return nil
 }
 
-// reader returns a Read function for conn that uses readSocket on plain TCP. The function is not safe for
-// concurrent use.
+// reader returns a Read function for conn that uses readSocket on plain TCP. The function is not
+// safe for concurrent use.
 func reader(conn net.Conn) func([]byte) (int, error) {
 	raw := socketOf(conn)
 	if raw == nil {
@@ -54,9 +54,9 @@ func reader(conn net.Conn) func([]byte) (int, error) {
 	}
 }
 
-// tryWriter returns a function that writes as much as a TCP socket accepts without blocking, or nil if conn
-// is not plain TCP. Go's sockets are non-blocking, so one system call suffices. Errors are ignored: the
-// writer goroutine sends the remainder and gets the same error.
+// tryWriter returns a function that writes as much as a TCP socket accepts without blocking, or nil
+// if conn is not plain TCP. Go's sockets are non-blocking, so one system call suffices. Errors are
+// ignored: the writer goroutine sends the remainder and gets the same error.
 //
 // The queue ensures that only one goroutine writes at a time; otherwise RawConn.Write would block.
 func tryWriter(conn net.Conn, written *atomic.Uint64) func([]byte) int {

@@ -16,10 +16,11 @@ import (
 	"github.com/ergo-services/ergo/lib"
 )
 
-// A peer can start only the behaviors that the application has passed to Node.ProvideRemoteSpawn. The module
-// of a request names the behavior.
+// A peer can start only the behaviors that the application has passed to Node.ProvideRemoteSpawn.
+// The module of a request names the behavior.
 
-// errNotSupported is Erlang's reason for a node that cannot spawn. rpc:call returns it as {badrpc, notsup}.
+// errNotSupported is Erlang's reason for a node that cannot spawn. rpc:call returns it as
+// {badrpc, notsup}.
 var errNotSupported = errors.New("notsup")
 
 // SpawnRequest implements node.ConnectionInterface.
@@ -95,8 +96,8 @@ func (c *connection) decodeArguments(p payload) (args []etf.Term, err error) {
 	return nil, err
 }
 
-// SpawnReply implements node.ConnectionInterface. It also sets up the link and the monitor that an Erlang
-// process has requested, after the reply, which must precede their signals.
+// SpawnReply implements node.ConnectionInterface. It also sets up the link and the monitor that an
+// Erlang process has requested, after the reply, which must precede their signals.
 func (c *connection) SpawnReply(to etf.Pid, ref etf.Ref, spawned etf.Pid) error {
 	reply := &control.Spawn{Result: control.Who{Pid: spawned}}
 	if request, found := c.spawns.Load(ref); found {

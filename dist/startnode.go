@@ -10,22 +10,22 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-// StartNode replaces ergo.StartNode. The node's processes behave as on ergo's own network stack; see
-// Options.DropIn. Its Wire is in the environment, under EnvKey. To set further Options, call Start with
-// Options.DropIn instead.
+// StartNode replaces ergo.StartNode. The node's processes behave as on ergo's own network stack;
+// see Options.DropIn. Its Wire is in the environment, under EnvKey. To set further Options, call
+// Start with Options.DropIn instead.
 func StartNode(name string, cookie string, options node.Options) (node.Node, error) {
 	return StartNodeWithContext(context.Background(), name, cookie, options)
 }
 
-// StartNodeWithContext replaces ergo.StartNodeWithContext. It is StartNode for a node that stops when ctx
-// is done.
+// StartNodeWithContext replaces ergo.StartNodeWithContext. It is StartNode for a node that stops
+// when ctx is done.
 func StartNodeWithContext(ctx context.Context, name string, cookie string, options node.Options) (node.Node, error) {
 	_, n, err := Start(ctx, name, options, Options{Cookie: cookie, DropIn: true, allowEmptyCookie: true})
 	return n, err
 }
 
-// startedNode is the node that Start returns. It overrides the methods that ergo would serve from its own
-// network stack. The others reach the Wire through registrar.
+// startedNode is the node that Start returns. It overrides the methods that ergo would serve from
+// its own network stack. The others reach the Wire through registrar.
 type startedNode struct {
 	node.Node
 	node.CoreRouter // ergo's node has these methods too
@@ -39,11 +39,12 @@ func (n *startedNode) Stop() {
 	n.wire.closeAll()
 }
 
-// Uptime returns the seconds since the start. ergo derives them from the creation, which is random here.
+// Uptime returns the seconds since the start. ergo derives them from the creation, which is random
+// here.
 func (n *startedNode) Uptime() int64 { return int64(time.Since(n.wire.started) / time.Second) }
 
-// Disconnect closes the connection to a node, and waits until ergo has removed it. Unlike Wire.Disconnect,
-// it does not prevent the next dial.
+// Disconnect closes the connection to a node, and waits until ergo has removed it. Unlike
+// Wire.Disconnect, it does not prevent the next dial.
 func (n *startedNode) Disconnect(name string) error {
 	c := n.wire.table.connection(name)
 	if err := n.Node.Disconnect(name); err != nil || c == nil {
@@ -97,9 +98,9 @@ func errProxy(option string) error {
 		"AddStaticRoute, or start this node with ergo.StartNode", ErrOptions, option)
 }
 
-// standIn is an application without processes. It stands in for one that ergo.StartNode starts, because
-// programs can list those and depend on them. ergo's own would send metrics to its authors and reply
-// incorrectly to net_adm:ping.
+// standIn is an application without processes. It stands in for one that ergo.StartNode starts,
+// because programs can list those and depend on them. ergo's own would send metrics to its authors
+// and reply incorrectly to net_adm:ping.
 type standIn struct {
 	gen.Application
 	name, description string

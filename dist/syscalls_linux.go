@@ -10,24 +10,26 @@ import (
 	"unsafe"
 )
 
-// Socket I/O uses raw system calls while the node is busy. Go's sockets never block, but an ordinary system
-// call in an idle process wakes the runtime's sysmon thread, which then polls every 20 µs. Even a busy node
-// is idle between frames, and this polling cost a tenth of its time.
+// Socket I/O uses raw system calls while the node is busy. Go's sockets never block, but an
+// ordinary system call in an idle process wakes the runtime's sysmon thread, which then polls every
+// 20 µs. Even a busy node is idle between frames, and this polling cost a tenth of its time.
 //
-// sysmon also preempts goroutines, so it must not sleep for long while frames create work. It wakes for the
-// next timer. Each span of raw calls therefore starts after an ordinary call and is ended by a timer.
+// sysmon also preempts goroutines, so it must not sleep for long while frames create work. It wakes
+// for the next timer. Each span of raw calls therefore starts after an ordinary call and is ended
+// by a timer.
 //
-// Race builds use ordinary calls only: the race detector needs them to order a frame's write before its
-// read.
+// Race builds use ordinary calls only: the race detector needs them to order a frame's write before
+// its read.
 
 const (
 	// span is the length of one span of raw calls, equal to the runtime's preemption interval.
 	span = 10 * time.Millisecond
-	// A span starts once ordinary calls have transferred minBusyBytes, with each call counting as callBytes
-	// more. So a single client with small frames benefits too, and an idle node seldom arms the timer.
+	// A span starts once ordinary calls have transferred minBusyBytes, with each call counting as
+	// callBytes more. So a single client with small frames benefits too, and an idle node seldom
+	// arms the timer.
 	minBusyBytes, callBytes = 1 << 10, 32
-	// A call for more than maxRawBytes may be slow, so it is always an ordinary call, which frees its CPU for
-	// other goroutines.
+	// A call for more than maxRawBytes may be slow, so it is always an ordinary call, which frees
+	// its CPU for other goroutines.
 	maxRawBytes = 64 << 10
 )
 

@@ -61,8 +61,8 @@ func TestSmallFramesStartSpan(t *testing.T) {
 	}, time.Minute, time.Millisecond)
 }
 
-// The span's timer is what lets the runtime preempt goroutines again. During a span, a full socket accepts
-// nothing.
+// The span's timer is what lets the runtime preempt goroutines again. During a span, a full socket
+// accepts nothing.
 func TestRawCallSpanExpires(t *testing.T) {
 	near, _ := tcpPair(t)
 	write, frame := tryWriter(near, new(atomic.Uint64)), bytes.Repeat([]byte{1}, minBusyBytes)

@@ -10,8 +10,8 @@ import (
 )
 
 // spawnSystem starts the processes that Erlang expects on every node: net_kernel, which replies to
-// net_adm:ping, and rex, which rejects remote procedure calls. On a DropIn node the name rex is left to the
-// application, as in ergo.
+// net_adm:ping, and rex, which rejects remote procedure calls. On a DropIn node the name rex is
+// left to the application, as in ergo.
 func (w *Wire) spawnSystem(n node.Node) error {
 	refusals := map[string]etf.Tuple{"net_kernel": {etf.Atom("error"), etf.Atom("unsupported")}}
 	if !w.opts.DropIn {
@@ -27,8 +27,8 @@ func (w *Wire) spawnSystem(n node.Node) error {
 	return nil
 }
 
-// systemServer is the gen_server behind net_kernel and rex. It replies to the is_auth call and to OTP's
-// features_request, and rejects every other call.
+// systemServer is the gen_server behind net_kernel and rex. It replies to the is_auth call and to
+// OTP's features_request, and rejects every other call.
 type systemServer struct {
 	ergoext.Server
 	node    string

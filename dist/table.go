@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
 )
 
-// peerTable holds the connection, handshakes and dial requests of every node name. One mutex serializes all
-// changes, so concurrent handshakes with a peer never produce two connections.
+// peerTable holds the connection, handshakes and dial requests of every node name. One mutex
+// serializes all changes, so concurrent handshakes with a peer never produce two connections.
 type peerTable struct {
 	mu      sync.Mutex
 	entries map[string]*peerState
@@ -19,8 +19,8 @@ type peerTable struct {
 	subscribers []*Subscription
 }
 
-// peerState is the table's entry for one node name. connection is set from the end of the handshake until
-// ergo has removed the connection.
+// peerState is the table's entry for one node name. connection is set from the end of the handshake
+// until ergo has removed the connection.
 type peerState struct {
 	connection *connection
 	dialing    context.CancelCauseFunc // cancels the outbound handshake, once it sends its name
@@ -111,9 +111,9 @@ func (t *peerTable) endInbound(peer string) {
 // inboundGrace is how long an outbound handshake waits for an inbound one from the same peer.
 const inboundGrace = 500 * time.Millisecond
 
-// beginOutbound registers an outbound handshake, or returns ErrCrossed if the peer is connected. It first
-// waits for an inbound handshake from the peer, but only for inboundGrace, because that peer is not
-// authenticated yet.
+// beginOutbound registers an outbound handshake, or returns ErrCrossed if the peer is connected. It
+// first waits for an inbound handshake from the peer, but only for inboundGrace, because that peer
+// is not authenticated yet.
 func (t *peerTable) beginOutbound(ctx context.Context, peer string, cancel context.CancelCauseFunc) error {
 	brief, done := context.WithTimeout(ctx, inboundGrace)
 	defer done()
@@ -133,8 +133,8 @@ func (t *peerTable) endOutbound(peer string) {
 }
 
 // install makes c the connection for its peer's name, unless an existing connection wins. A losing
-// connection is closed first, and install waits until it is gone: ergo must report the old connection down
-// before it sees the new one.
+// connection is closed first, and install waits until it is gone: ergo must report the old
+// connection down before it sees the new one.
 func (t *peerTable) install(ctx context.Context, own string, c *connection, answer shake.Status) error {
 	situation := shake.Situation{Own: own, Peer: c.peer.Name}
 	for {

@@ -10,10 +10,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// LoadTLS builds Options.TLS from PEM files: the certificate for this node's host, its private key, and the
-// CA certificates that the cluster trusts. The files are reloaded when they change, and new connections use
-// the new contents. If the new files are invalid or do not match each other yet, the previous contents stay
-// in use.
+// LoadTLS builds Options.TLS from PEM files: the certificate for this node's host, its private key,
+// and the CA certificates that the cluster trusts. The files are reloaded when they change, and new
+// connections use the new contents. If the new files are invalid or do not match each other yet,
+// the previous contents stay in use.
 func LoadTLS(cert, key, ca string) (*tls.Config, error) {
 	c, err := mtls.Load(cert, key, ca)
 	if err != nil {
@@ -45,8 +45,8 @@ func (w *Wire) certificateName(peer string) string {
 	return hostOf(peer)
 }
 
-// verifyClientHost checks that an inbound peer's certificate is valid for the host in its node name, as
-// Options.TLS requires. For outbound connections, crypto/tls does this.
+// verifyClientHost checks that an inbound peer's certificate is valid for the host in its node
+// name, as Options.TLS requires. For outbound connections, crypto/tls does this.
 func (h handshake) verifyClientHost(peer string) error {
 	conn, encrypted := h.conn.(*tls.Conn)
 	if !encrypted || h.wire.opts.TLS == nil {
@@ -62,8 +62,9 @@ func (h handshake) verifyClientHost(peer string) error {
 	return nil
 }
 
-// newHandshake prepares conn for the distribution handshake, running the TLS handshake first if conn uses
-// TLS. Handshake messages have a 4-byte length prefix over TLS, and a 2-byte one otherwise.
+// newHandshake prepares conn for the distribution handshake, running the TLS handshake first if
+// conn uses TLS. Handshake messages have a 4-byte length prefix over TLS, and a 2-byte one
+// otherwise.
 func (w *Wire) newHandshake(ctx context.Context, conn net.Conn, p policy) (handshake, error) {
 	if tcp, ok := underlying(conn).(*net.TCPConn); ok {
 		tcp.SetNoDelay(true)
@@ -90,8 +91,8 @@ func (w *Wire) serverTLS(conn net.Conn, p policy) net.Conn {
 	return conn
 }
 
-// clientTLS wraps an outbound connection in TLS, if enabled. Options.TLS verifies the peer's certificate
-// against the host in its node name.
+// clientTLS wraps an outbound connection in TLS, if enabled. Options.TLS verifies the peer's
+// certificate against the host in its node name.
 func (w *Wire) clientTLS(conn net.Conn, p policy, peer string) net.Conn {
 	switch {
 	case w.opts.TLS != nil:
@@ -102,9 +103,9 @@ func (w *Wire) clientTLS(conn net.Conn, p policy, peer string) net.Conn {
 	return conn
 }
 
-// Certificates returns the names and expiry times of this node's certificates and of the CAs that it
-// trusts. From a CA pool that the application built, it returns only the CAs that signed this node's
-// certificate.
+// Certificates returns the names and expiry times of this node's certificates and of the CAs that
+// it trusts. From a CA pool that the application built, it returns only the CAs that signed this
+// node's certificate.
 func (w *Wire) Certificates() []status.Certificate { return w.certificates.Certificates() }
 
 // watchCertificates keeps Certificates and Files up to date.

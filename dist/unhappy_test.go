@@ -19,16 +19,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// unhappy is a connection that must be rejected. dialer and acceptor are the texts that each side must log;
-// "" means no line.
+// unhappy is a connection that must be rejected. dialer and acceptor are the texts that each side
+// must log; "" means no line.
 type unhappy struct {
 	name             string
 	a, b             childConfig
 	dialer, acceptor string
 }
 
-// Each side logs one line, however often a dials b. Both conclude that the other is running, although b's
-// own attempts never get through.
+// Each side logs one line, however often a dials b. Both conclude that the other is running,
+// although b's own attempts never get through.
 func TestRejectionIsLoggedAndCountedOnBothSides(t *testing.T) {
 	t.Parallel()
 	ours, others := certs.New(t), certs.New(t)
@@ -124,8 +124,8 @@ func TestPeerWithInvalidNameOrFlagsIsRejected(t *testing.T) {
 	}
 }
 
-// The peers trickle bytes, as dialer and as listener. The timeout must leave enough time for well-behaved
-// peers.
+// The peers trickle bytes, as dialer and as listener. The timeout must leave enough time for
+// well-behaved peers.
 func TestTimeoutCoversWholeHandshake(t *testing.T) {
 	t.Parallel()
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Verbose: true, Shake: 2 * time.Second})

@@ -25,7 +25,8 @@ import (
 //   - public API: wire.go, startnode.go, options.go, events.go, errors.go, probe.go
 //   - interfaces to the ergo runtime: ergo.go, registrar.go, nodeoptions.go
 //   - node names and addresses: names.go, routes.go
-//   - connection setup: listen.go (inbound), dial.go (outbound), handshake.go, auth.go, allowlist.go, tls.go
+//   - connection setup: listen.go (inbound), dial.go (outbound), handshake.go, auth.go,
+//     allowlist.go, tls.go
 //   - one connection per node name: table.go, duplicates.go
 //   - connection errors: reach.go (classification), rejections.go (inbound handshakes), log.go
 //   - lifecycle and failure detection: connection.go, heartbeat.go
@@ -36,8 +37,8 @@ import (
 //   - peers on ergo's own network stack: stock.go
 //   - wire formats, without I/O: internal/
 
-// Wire is the distribution layer of one node. Create it with New, install it in the node's options with
-// Plug, start the node, and call Attach. Start does all of this.
+// Wire is the distribution layer of one node. Create it with New, install it in the node's options
+// with Plug, start the node, and call Attach. Start does all of this.
 type Wire struct {
 	opts    Options
 	log     *slog.Logger
@@ -127,11 +128,12 @@ func New(o Options) (*Wire, error) {
 	return w, nil
 }
 
-// Plug installs the Wire in options, which the caller then passes to node.StartWithContext. The Wire
-// takes over the network settings in options; if it cannot apply one, the start fails with ErrOptions. Plug
-// then replaces Handshake, Proto, Registrar, Creation, Listeners and TLS, and adds the Wire to Env. The new
-// listener is internal: ergo receives established connections through it, and peers never use it. Plug also
-// disables ergo's anonymous metrics, which ergo would send to its authors' server.
+// Plug installs the Wire in options, which the caller then passes to node.StartWithContext. The
+// Wire takes over the network settings in options; if it cannot apply one, the start fails with
+// ErrOptions. Plug then replaces Handshake, Proto, Registrar, Creation, Listeners and TLS, and adds
+// the Wire to Env. The new listener is internal: ergo receives established connections through it,
+// and peers never use it. Plug also disables ergo's anonymous metrics, which ergo would send to its
+// authors' server.
 //
 // Do not use ergo.StartNode: its system processes reply incorrectly to Erlang's net_kernel.
 func (w *Wire) Plug(options *node.Options) {
@@ -157,7 +159,8 @@ func (w *Wire) Files() []status.File {
 	return append(w.allowFileRead.Report(status.AllowFile), w.certificates.Files(status.TLSFiles)...)
 }
 
-// Attach binds the Wire to the started node. The Wire then accepts peers and dials the requested nodes.
+// Attach binds the Wire to the started node. The Wire then accepts peers and dials the requested
+// nodes.
 func (w *Wire) Attach(n node.Node) error {
 	if w.listener == nil || n.Name() != w.name {
 		return fmt.Errorf("%w: cannot attach a node that was started without this Wire; call Plug first", ErrStopped)
@@ -204,12 +207,12 @@ func (w *Wire) running() error {
 	return nil
 }
 
-// Start starts an ergo node with a new Wire. The node runs until it is stopped or ctx is done, so ctx must
-// not carry a timeout meant only for startup.
+// Start starts an ergo node with a new Wire. The node runs until it is stopped or ctx is done, so
+// ctx must not carry a timeout meant only for startup.
 //
-// The applications in options start in order once the node is reachable, and Start returns after they have
-// started. An application may therefore wait for other nodes, for example for a quorum of the store.
-// Options.Connect lists the nodes to connect to.
+// The applications in options start in order once the node is reachable, and Start returns after
+// they have started. An application may therefore wait for other nodes, for example for a quorum of
+// the store. Options.Connect lists the nodes to connect to.
 //
 // Processes receive terms from other nodes as Raw, unless Options.DropIn is set.
 func Start(ctx context.Context, name string, options node.Options, o Options) (*Wire, node.Node, error) {
@@ -251,8 +254,8 @@ func Start(ctx context.Context, name string, options node.Options, o Options) (*
 	return w, &startedNode{n, n.(node.CoreRouter), w}, nil
 }
 
-// startAll connects to Options.Connect and starts the applications. Left to ergo, they would start before
-// Attach.
+// startAll connects to Options.Connect and starts the applications. Left to ergo, they would start
+// before Attach.
 func (w *Wire) startAll(n node.Node, applications []gen.ApplicationBehavior) error {
 	for _, peer := range w.opts.Connect {
 		if peer == w.name {
@@ -300,10 +303,10 @@ func (w *Wire) setEnv(options *node.Options) {
 // Port returns the port on which this node accepts peers.
 func (w *Wire) Port() uint16 { return w.port }
 
-// Link returns a connected node's creation and the serial of its connection, or zeros if the node is
-// disconnected. A connection is visible here before ergo registers it and until ergo has removed it. For
-// every node in node.Nodes(), Link therefore returns the incarnation that ergo is connected to, or a later
-// one.
+// Link returns a connected node's creation and the serial of its connection, or zeros if the node
+// is disconnected. A connection is visible here before ergo registers it and until ergo has removed
+// it. For every node in node.Nodes(), Link therefore returns the incarnation that ergo is connected
+// to, or a later one.
 func (w *Wire) Link(name string) (creation uint32, serial uint64) {
 	if c := w.table.connection(name); c != nil {
 		return c.peer.Creation, c.peer.Serial
@@ -319,8 +322,8 @@ func (w *Wire) Mapper() uint16 {
 	return w.opts.EPMD.Port
 }
 
-// Silence returns the silence timeout; see Options.Silence. An unresponsive peer is disconnected after two
-// thirds of the timeout at the earliest.
+// Silence returns the silence timeout; see Options.Silence. An unresponsive peer is disconnected
+// after two thirds of the timeout at the earliest.
 func (w *Wire) Silence() time.Duration { return w.opts.Silence }
 
 // Queued returns the number of bytes in a node's send queue; see Options.QueueBytes.
@@ -333,7 +336,8 @@ func (w *Wire) Queued(name string) int {
 
 // Batch calls send.
 //
-// Deprecated: Send the messages directly. Those that follow each other closely share a write anyway.
+// Deprecated: Send the messages directly. Those that follow each other closely share a write
+// anyway.
 func (w *Wire) Batch(name string, send func()) { send() }
 
 // Stats holds cumulative counters of a Wire.

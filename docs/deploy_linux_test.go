@@ -50,7 +50,8 @@ func write(t *testing.T, path, text string, mode os.FileMode) {
 
 func TestWorkflowsPassActionlint(t *testing.T) {
 	parts.Need(t, parts.Deploy)
-	// The results would otherwise depend on whether, and in which versions, these linters are installed.
+	// The results would otherwise depend on whether, and in which versions, these linters are
+	// installed.
 	args := []string{"-shellcheck=", "-pyflakes="}
 	workflows, err := os.ReadDir(filepath.Join(root, ".github/workflows"))
 	require.NoError(t, err)
@@ -65,8 +66,8 @@ func TestAlertsPassPromtool(t *testing.T) {
 	output(t, tool(t, "promtool"), "test", "rules", "docs/monitoring/alerts_test.yml")
 }
 
-// The result of the Dockerfile runs without privileges in an otherwise empty root: alone, with the settings of the
-// systemd unit, and in the Kubernetes manifests.
+// The result of the Dockerfile runs without privileges in an otherwise empty root: alone, with the
+// settings of the systemd unit, and in the Kubernetes manifests.
 func TestDeployment(t *testing.T) {
 	parts.Need(t, parts.Deploy, parts.Network)
 	i := buildImage(t)
@@ -126,7 +127,8 @@ func (i image) clone(t *testing.T, etc map[string]string) image {
 	return i
 }
 
-// command returns a command that runs as the image's user, in its root, and with no other environment.
+// command returns a command that runs as the image's user, in its root, and with no other
+// environment.
 func (i image) command(env []string, args ...string) *exec.Cmd {
 	return &exec.Cmd{Path: args[0], Args: args, Env: append([]string{}, env...), Dir: "/", SysProcAttr: &syscall.SysProcAttr{
 		Chroot: i.root, Credential: &syscall.Credential{Uid: uint32(i.uid), Gid: uint32(i.gid)}, Pdeathsig: syscall.SIGKILL}}
@@ -211,7 +213,8 @@ func testSystemdUnit(t *testing.T, i image) {
 	const program, state = "/opt/paxoskv/node", "/var/lib/paxoskv"
 	unit, file := read(t, "deploy/systemd/paxoskv.service"), filepath.Join(t.TempDir(), "paxoskv.service")
 	write(t, file, strings.ReplaceAll(unit, program, i.root+"/node"), 0o644)
-	// systemd-analyze only warns about an invalid setting, and also reports those of the machine's own units.
+	// systemd-analyze only warns about an invalid setting, and also reports those of the machine's
+	// own units.
 	out, err := exec.Command("systemd-analyze", "verify", "--man=no", file).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.NotContains(t, string(out), "paxoskv.service")

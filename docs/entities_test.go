@@ -17,7 +17,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// The program in docs/ergo.md counts each visit once, and continues on another node when the entity's node is killed.
+// The program in docs/ergo.md counts each visit once, and continues on another node when the
+// entity's node is killed.
 func TestErgoGuideEntitySurvivesItsNode(t *testing.T) {
 	parts.Long(t)
 	source, program := filepath.Join(t.TempDir(), "main.go"), filepath.Join(t.TempDir(), "visits")

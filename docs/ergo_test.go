@@ -14,7 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
-// The picture in docs/ergo.md shows the processes of a running application, in the order of their start.
+// The picture in docs/ergo.md shows the processes of a running application, in the order of their
+// start.
 func TestSupervisionTreeMatchesRunningNode(t *testing.T) {
 	picture := markdown.Read(t, "ergo.md").Block("text")
 	var drawn, running []string

@@ -26,8 +26,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
 
-// Two candidates run the script of docs/http.md against different nodes. The first leads, notices a delete of its
-// lock, and is replaced after a crash.
+// Two candidates run the script of docs/http.md against different nodes. The first leads, notices a
+// delete of its lock, and is replaced after a crash.
 func TestCurlRecipeElectsLeader(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()

@@ -16,8 +16,8 @@ import (
 
 type jsonObject = map[string]any
 
-// docs/http.md has the routes, parameters and error statuses of the OpenAPI description, and its samples have only fields
-// of that. Package web checks the description against the server.
+// docs/http.md has the routes, parameters and error statuses of the OpenAPI description, and its
+// samples have only fields of that. Package web checks the description against the server.
 func TestHTTPPageMatchesOpenAPI(t *testing.T) {
 	api, page := readOpenAPI(t), markdown.Read(t, "http.md")
 

@@ -28,8 +28,8 @@ func TestOperationsTableMatchesInterfaces(t *testing.T) {
 	for name, c := range map[string]struct {
 		column  string
 		offered []string
-		// unlisted are no operations of the store: they manage a node, a handle or a subscription, or
-		// are deprecated.
+		// unlisted are no operations of the store: they manage a node, a handle or a subscription,
+		// or are deprecated.
 		unlisted string
 	}{
 		"Store": {"`Store`", methodsOf[*paxoskv.Store](),

@@ -38,14 +38,15 @@ const (
 	stepTimeout = 4 * time.Minute
 )
 
-// kubernetes is a real API server and StatefulSet controller, on the loopback interface of machine 0. It simulates the
-// scheduler, the kubelet and the cluster's DNS, and runs pod N on machine N+1.
+// kubernetes is a real API server and StatefulSet controller, on the loopback interface of machine
+// 0. It simulates the scheduler, the kubelet and the cluster's DNS, and runs pod N on machine N+1.
 type kubernetes struct {
 	t      *testing.T
 	lan    *lan.LAN
 	dns    *zone.Zone
 	client *http.Client
-	// dir is the working directory of scripts. It also has the volumes, and the "kubectl exec" of each pod.
+	// dir is the working directory of scripts. It also has the volumes, and the "kubectl exec" of
+	// each pod.
 	dir    string
 	tools  string
 	images map[string]image
@@ -198,7 +199,8 @@ func (k *kubernetes) await(what string, done func() bool) {
 	})
 }
 
-// run runs a script with the real kubectl, except for "kubectl exec POD -- COMMAND". It returns the output.
+// run runs a script with the real kubectl, except for "kubectl exec POD -- COMMAND". It returns the
+// output.
 func (k *kubernetes) run(script string) string {
 	k.t.Helper()
 	cmd := exec.Command("bash", "-ec", `kubectl() { if [ "$1" = exec ]; then "exec/$2" "${@:4}"; else command kubectl "$@"; fi; }`+"\n"+script)
@@ -208,7 +210,8 @@ func (k *kubernetes) run(script string) string {
 	return p.succeeds(k.t)
 }
 
-// syncPod takes the next step in the life cycle of a pod. The next call repeats a request that failed.
+// syncPod takes the next step in the life cycle of a pod. The next call repeats a request that
+// failed.
 func (k *kubernetes) syncPod(p pod) {
 	name, path := p.Metadata.Name, coreAPI+"pods/"+p.Metadata.Name
 	switch c := k.containers[name]; {
@@ -306,7 +309,8 @@ func (k *kubernetes) startContainer(p pod) *container {
 	return c
 }
 
-// mountVolumes moves the volumes into a root, and returns the persistent ones. Nothing else there is writable.
+// mountVolumes moves the volumes into a root, and returns the persistent ones. Nothing else there
+// is writable.
 func (k *kubernetes) mountVolumes(p pod, root string) map[string]string {
 	output(k.t, "chown", "-R", "0:0", root)
 	persistent := make(map[string]string)

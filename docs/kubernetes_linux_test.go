@@ -16,7 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/certs"
 )
 
-// testKubernetesRecipes runs all code of docs/kubernetes.md against one cluster, which must keep its keys.
+// testKubernetesRecipes runs all code of docs/kubernetes.md against one cluster, which must keep
+// its keys.
 func testKubernetesRecipes(t *testing.T, i image) {
 	var recipes []string
 	for _, m := range fence.FindAllStringSubmatch(read(t, "docs/kubernetes.md"), -1) {

@@ -22,8 +22,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
-// The table of options has exactly the flags of a node with their variables, the options of Start, and the fields of
-// sup.Options.
+// The table of options has exactly the flags of a node with their variables, the options of Start,
+// and the fields of sup.Options.
 func TestOptionsTableMatchesCode(t *testing.T) {
 	var flags, options, fields []string
 	for _, row := range markdown.Read(t, "limits.md").Table("Options") {
@@ -54,8 +54,8 @@ func nodeFlags(t *testing.T) (flags []string) {
 	return flags
 }
 
-// startOptions returns the exported functions of package paxoskv that return a StartOption, and the exported types that
-// implement it.
+// startOptions returns the exported functions of package paxoskv that return a StartOption, and the
+// exported types that implement it.
 func startOptions(t *testing.T) (names []string) {
 	paths, err := filepath.Glob(filepath.Join(root, "*.go"))
 	require.NoError(t, err)

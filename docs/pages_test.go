@@ -43,7 +43,8 @@ func pages(t *testing.T) map[string]string {
 	return all
 }
 
-// buildDirectories are filled by tools, and may contain copies of pages or the pages of dependencies.
+// buildDirectories are filled by tools, and may contain copies of pages or the pages of
+// dependencies.
 var buildDirectories = []string{".git", ".bin", "bin", "_build", "deps"}
 
 // block is code on a page.
@@ -59,7 +60,8 @@ var indentation = regexp.MustCompile(`(?m)^\t+`)
 // unindented returns code without the tabs at the start of its lines.
 func unindented(code string) string { return indentation.ReplaceAllString(code, "") }
 
-// blocks returns the code blocks in a language. It skips the clients' pages, whose examples package tests runs.
+// blocks returns the code blocks in a language. It skips the clients' pages, whose examples package
+// tests runs.
 func blocks(t *testing.T, language string) (all []block) {
 	for page, text := range pages(t) {
 		if strings.HasPrefix(page, "clients/") {
@@ -147,7 +149,8 @@ func linksOf(page, text string) (links []target) {
 	return links
 }
 
-// anchors returns the names that GitHub gives to the headings of a page. A comment in a code block is not a heading.
+// anchors returns the names that GitHub gives to the headings of a page. A comment in a code block
+// is not a heading.
 func anchors(text string) (names []string) {
 	for _, m := range heading.FindAllStringSubmatch(fence.ReplaceAllString(text, ""), -1) {
 		names = append(names, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-"))

@@ -17,8 +17,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// A 32-bit program refuses to start a node with a clear error, which requires that it compiles. Checking the types
-// from source takes a fraction of the time of a build.
+// A 32-bit program refuses to start a node with a clear error, which requires that it compiles.
+// Checking the types from source takes a fraction of the time of a build.
 func TestProgramsCompileFor32BitSystems(t *testing.T) {
 	parts.Long(t)
 	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,Module", "./cmd/node", ".", "./app", "./sup")
@@ -49,7 +49,8 @@ func TestProgramsCompileFor32BitSystems(t *testing.T) {
 	require.Contains(t, checked, "github.com/paxoskv/paxoskv/cmd/node")
 }
 
-// checkedPackages is a types.Importer for packages that have been checked. vendored maps the standard library's imports.
+// checkedPackages is a types.Importer for packages that have been checked. vendored maps the
+// standard library's imports.
 type checkedPackages struct {
 	checked  map[string]*types.Package
 	vendored map[string]string

@@ -83,7 +83,8 @@ func TestRecipesUnderTestAreOnThePage(t *testing.T) {
 	}
 }
 
-// uncertainStore reports each put and renewal as indeterminate. They take effect unless dropsPuts is set, which drops the puts.
+// uncertainStore reports each put and renewal as indeterminate. They take effect unless dropsPuts
+// is set, which drops the puts.
 type uncertainStore struct {
 	*paxoskv.Store
 	dropsPuts bool

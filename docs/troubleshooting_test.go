@@ -19,7 +19,8 @@ var (
 	stringLiteral = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"`)
 )
 
-// A reworded log message must not leave its old text in the index. Package doctor checks the index of findings.
+// A reworded log message must not leave its old text in the index. Package doctor checks the index
+// of findings.
 func TestIndexedLogMessagesExist(t *testing.T) {
 	var literals strings.Builder
 	require.NoError(t, filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {

@@ -11,7 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Each step that .ci/run defines is in one of its two lists, and each list is the matrix of a workflow.
+// Each step that .ci/run defines is in one of its two lists, and each list is the matrix of a
+// workflow.
 func TestWorkflowsRunEveryStep(t *testing.T) {
 	matches := func(file, pattern string) (found []string) {
 		text, err := os.ReadFile(filepath.Join(root, file))

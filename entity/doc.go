@@ -1,8 +1,8 @@
 // Package entity runs one actor per id in a cluster of ergo, Erlang and Elixir nodes.
 //
-// An entity starts on its first request, on one of the nodes that host its [Kind]. It moves when a host joins, stops or
-// fails, and takes its saved state along. Each run of it is an instance, and a stale instance can never overwrite the
-// state of its successor.
+// An entity starts on its first request, on one of the nodes that host its [Kind]. It moves when a
+// host joins, stops or fails, and takes its saved state along. Each run of it is an instance, and a
+// stale instance can never overwrite the state of its successor.
 //
 // # Typed entities
 //
@@ -63,8 +63,9 @@
 // After an [Error], a typed entity is unchanged, but the requests that its handler has sent may
 // have taken effect. The other errors are those of the delivery.
 //
-// After paxoskv.ErrIndeterminate, one instance may have handled the request, and after term.ErrMisfit one has. After any
-// other error none has, so it is safe to repeat the request: [ErrUnavailable], [ErrStartFailed], [ErrIgnore],
-// paxoskv.ErrBusy, paxoskv.ErrTooLarge, paxoskv.ErrBadTerm, and paxoskv.ErrClosed if this node runs no host of the kind.
-// See docs/guarantees.md#after-an-indeterminate-change.
+// After paxoskv.ErrIndeterminate, one instance may have handled the request, and after
+// term.ErrMisfit one has. After any other error none has, so it is safe to repeat the request:
+// [ErrUnavailable], [ErrStartFailed], [ErrIgnore], paxoskv.ErrBusy, paxoskv.ErrTooLarge,
+// paxoskv.ErrBadTerm, and paxoskv.ErrClosed if this node runs no host of the kind. See
+// docs/guarantees.md#after-an-indeterminate-change.
 package entity

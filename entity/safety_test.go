@@ -26,7 +26,8 @@ func (f *fixture) owner(id string) etf.Tuple {
 	return e.Value.(etf.Tuple)[0].(etf.Tuple)
 }
 
-// The record changes as by the claim of a successor, while the host still relies on its key, as after a long pause.
+// The record changes as by the claim of a successor, while the host still relies on its key, as
+// after a long pause.
 func TestInstanceCannotSaveOverAnotherClaim(t *testing.T) {
 	t.Parallel()
 	f := start(t, 1, entity.Kind{Actor: new(counter)})

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// Errors of a pause, for errors.Is. The reported error also wraps the one that the function returned.
+// Errors of a pause, for errors.Is. The reported error also wraps the one that the function
+// returned.
 var (
 	// ErrDeadline: the function had not returned nil by the deadline.
 	ErrDeadline = errors.New("the deadline has passed")
@@ -18,11 +19,12 @@ var (
 	ErrEnded = errors.New("the supervisor exited")
 )
 
-// cancelGrace is how long to wait for the function after its context is canceled, so that its own error
-// can be reported. After that the function is abandoned.
+// cancelGrace is how long to wait for the function after its context is canceled, so that its own
+// error can be reported. After that the function is abandoned.
 const cancelGrace = time.Second
 
-// callWithTimeout calls f in a new goroutine and waits for it, for at most timeout plus cancelGrace.
+// callWithTimeout calls f in a new goroutine and waits for it, for at most timeout plus
+// cancelGrace.
 func callWithTimeout(ctx context.Context, timeout time.Duration, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

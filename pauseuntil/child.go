@@ -12,8 +12,8 @@ import (
 )
 
 // Child returns the specification of a child that blocks its supervisor until f returns nil, for at
-// most timeout. The child is registered under name, which may be empty. If timeout is zero or negative,
-// f is called with an expired context.
+// most timeout. The child is registered under name, which may be empty. If timeout is zero or
+// negative, f is called with an expired context.
 func Child(name string, timeout time.Duration, f func(ctx context.Context) error, opts ...Option) gen.SupervisorChildSpec {
 	c := &child{timeout: timeout, f: f, log: slog.Default, onError: func(error) {}}
 	for _, o := range opts {
@@ -25,8 +25,8 @@ func Child(name string, timeout time.Duration, f func(ctx context.Context) error
 // Option configures a Child.
 type Option func(*child)
 
-// OnError sets a function that is called when f fails, before the supervisor exits. Its argument wraps
-// the error that f returned, and ErrDeadline, ErrPanic or ErrEnded where one applies.
+// OnError sets a function that is called when f fails, before the supervisor exits. Its argument
+// wraps the error that f returned, and ErrDeadline, ErrPanic or ErrEnded where one applies.
 func OnError(failed func(error)) Option { return func(c *child) { c.onError = failed } }
 
 // Log sets the logger for failures; the default is slog.Default().

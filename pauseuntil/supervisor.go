@@ -7,10 +7,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
-// Supervisor replaces gen.Supervisor in a supervisor that has a Child: embed it. It exits as soon as
-// the Child fails. If any other child fails to start, it exits with reason panic, where gen.Supervisor
-// would hang its spawner forever. After a restart it waits until its previous named children have
-// exited. It also answers sys:get_state and supervisor:which_children from Erlang nodes.
+// Supervisor replaces gen.Supervisor in a supervisor that has a Child: embed it. It exits as soon
+// as the Child fails. If any other child fails to start, it exits with reason panic, where
+// gen.Supervisor would hang its spawner forever. After a restart it waits until its previous named
+// children have exited. It also answers sys:get_state and supervisor:which_children from Erlang
+// nodes.
 type Supervisor struct{ gen.Supervisor }
 
 // ProcessInit initializes the supervisor and waits until its children's names are free.
@@ -62,8 +63,8 @@ func (p withoutMailbox) ProcessChannels() gen.ProcessChannels {
 	return channels
 }
 
-// serveMailbox answers the requests of OTP's modules sys and supervisor in a goroutine. The supervisor calls stop as it
-// exits.
+// serveMailbox answers the requests of OTP's modules sys and supervisor in a goroutine. The
+// supervisor calls stop as it exits.
 func serveMailbox(p gen.ProcessState) (stop func()) {
 	strategy, mailbox, done := p.State.(*gen.SupervisorSpec).Strategy, p.ProcessChannels().Mailbox, make(chan struct{})
 	children := func() (running []gen.Process) {
@@ -94,8 +95,8 @@ func serveMailbox(p gen.ProcessState) (stop func()) {
 	}
 }
 
-// stopSupervisor makes the supervisor of p exit because of err. The package comment describes how this
-// differs by type of supervisor.
+// stopSupervisor makes the supervisor of p exit because of err. The package comment describes how
+// this differs by type of supervisor.
 func stopSupervisor(p gen.Process, err error) error {
 	parent := p.Parent()
 	if parent == nil {
@@ -105,8 +106,8 @@ func stopSupervisor(p gen.Process, err error) error {
 	case interface{ stopsAtOnce() }:
 		parent.SetEnv(failedKey, err)
 	case gen.SupervisorBehavior:
-		// Send the exit signal first, so that it arrives before the exits of the children. Otherwise
-		// the supervisor would restart them.
+		// Send the exit signal first, so that it arrives before the exits of the children.
+		// Otherwise the supervisor would restart them.
 		ergoext.LinkAbove(parent)
 		_ = parent.Exit(err.Error())
 		parent.Kill()

@@ -42,7 +42,8 @@ func spec(children ...gen.SupervisorChildSpec) gen.SupervisorSpec {
 		Intensity: 5, Period: 10}}
 }
 
-// sibling is a child that counts its starts and exits, and records whether its context was canceled.
+// sibling is a child that counts its starts and exits, and records whether its context was
+// canceled.
 type sibling struct {
 	gen.Server
 	starts, ends, dead atomic.Int32

@@ -20,24 +20,26 @@ import (
 
 // Options configures a cluster. The zero value describes in-memory members with the default bucket.
 type Options struct {
-	// Store configures each node's store. Size defaults to the number of nodes; with a smaller size, the
-	// other nodes are spares. DataDir, such as t.TempDir(), gets one subdirectory per node. Without a
-	// Logger, warnings and errors go to the test's log.
+	// Store configures each node's store. Size defaults to the number of nodes; with a smaller
+	// size, the other nodes are spares. DataDir, such as t.TempDir(), gets one subdirectory per
+	// node. Without a Logger, warnings and errors go to the test's log.
 	Store app.Options
 	// Buckets are started on each node, in addition to the default bucket.
 	Buckets map[string]sup.BucketOptions
-	// Node adjusts the ergo options of node i before each of its starts. o.Applications has the store's
-	// application. Append new instances of your applications, or replace the list if one of them
-	// supervises sup.Cluster. They start once the node is connected, and may wait for a quorum.
+	// Node adjusts the ergo options of node i before each of its starts. o.Applications has the
+	// store's application. Append new instances of your applications, or replace the list if one of
+	// them supervises sup.Cluster. They start once the node is connected, and may wait for a
+	// quorum.
 	Node func(i int, o *node.Options)
-	// Silence is the nodes' silence timeout (see dist.Options). A long one keeps locks and entities alive
-	// while a loaded machine gives a process no CPU time. Stop and Partition do not wait for it.
+	// Silence is the nodes' silence timeout (see dist.Options). A long one keeps locks and entities
+	// alive while a loaded machine gives a process no CPU time. Stop and Partition do not wait for
+	// it.
 	Silence time.Duration
 }
 
-// Cluster is a set of nodes that run in the test's process. Store, Node and Cookie may be called from
-// any goroutine. The other methods fail the test with t.Fatal, so only the test's goroutine may call
-// them.
+// Cluster is a set of nodes that run in the test's process. Store, Node and Cookie may be called
+// from any goroutine. The other methods fail the test with t.Fatal, so only the test's goroutine
+// may call them.
 type Cluster struct {
 	t       testing.TB
 	options Options
@@ -90,8 +92,8 @@ func StartWith(t testing.TB, n int, o Options) *Cluster {
 	return c
 }
 
-// Store returns the default bucket of node i. The handle belongs to the node's current incarnation, and
-// returns paxoskv.ErrClosed once that has stopped. Call Store again after Restart.
+// Store returns the default bucket of node i. The handle belongs to the node's current incarnation,
+// and returns paxoskv.ErrClosed once that has stopped. Call Store again after Restart.
 func (c *Cluster) Store(i int) *paxoskv.Store { return c.latest(i).handle }
 
 // Node returns the current incarnation of node i, on which the test can spawn processes.
@@ -118,12 +120,12 @@ func (c *Cluster) Stop(nodes ...int) {
 	c.awaitStores()
 }
 
-// Restart starts new incarnations of the given nodes concurrently, after stopping any that still run.
-// A node stays on its side of a partition. If all nodes are then running and connected, Restart waits
-// until the cluster has all its voting members again.
+// Restart starts new incarnations of the given nodes concurrently, after stopping any that still
+// run. A node stays on its side of a partition. If all nodes are then running and connected,
+// Restart waits until the cluster has all its voting members again.
 //
-// Without a DataDir, a restarted node fetches the keys from the others. Keys may therefore be lost if half
-// of the members or more are stopped at the same time.
+// Without a DataDir, a restarted node fetches the keys from the others. Keys may therefore be lost
+// if half of the members or more are stopped at the same time.
 func (c *Cluster) Restart(nodes ...int) {
 	c.t.Helper()
 	c.checkNumbers(nodes)
@@ -134,8 +136,8 @@ func (c *Cluster) Restart(nodes ...int) {
 	c.start(nodes)
 }
 
-// start starts nodes that are not running: first the bare nodes, then their connections, and then their
-// applications.
+// start starts nodes that are not running: first the bare nodes, then their connections, and then
+// their applications.
 func (c *Cluster) start(nodes []int) {
 	c.t.Helper()
 	next := slices.Clone(c.nodes)
@@ -163,12 +165,13 @@ func (c *Cluster) start(nodes []int) {
 // detectionLead is how much earlier than the other nodes the isolated nodes detect a partition.
 const detectionLead = 100 * time.Millisecond
 
-// Partition disconnects the given nodes from all others until Heal. They stay connected to each other,
-// unless an earlier Partition has separated them. It returns when all nodes have detected the partition.
+// Partition disconnects the given nodes from all others until Heal. They stay connected to each
+// other, unless an earlier Partition has separated them. It returns when all nodes have detected
+// the partition.
 //
-// Detection does not wait for the silence timeout. The given nodes detect the partition first, and the
-// others 100 ms later. So if the given nodes are a minority, their locks are lost before another node can
-// acquire them, as on a network that drops packets.
+// Detection does not wait for the silence timeout. The given nodes detect the partition first, and
+// the others 100 ms later. So if the given nodes are a minority, their locks are lost before
+// another node can acquire them, as on a network that drops packets.
 func (c *Cluster) Partition(nodes ...int) {
 	c.t.Helper()
 	c.checkNumbers(nodes)
@@ -213,8 +216,8 @@ func (c *Cluster) reachable(nodes []*incarnation, i, j int) bool {
 	return nodes[i].running() && nodes[j].running() && c.sides[i] == c.sides[j]
 }
 
-// route opens the links between nodes that should be connected and closes the others. It waits for the
-// new connections.
+// route opens the links between nodes that should be connected and closes the others. It waits for
+// the new connections.
 func (c *Cluster) route(nodes []*incarnation) {
 	c.t.Helper()
 	for _, l := range c.links {
@@ -246,8 +249,8 @@ func (c *Cluster) awaitStores() {
 	}
 }
 
-// awaitStore waits until the store of node i is connected to exactly the nodes that it can reach. If
-// those are all nodes, it also waits for the membership.
+// awaitStore waits until the store of node i is connected to exactly the nodes that it can reach.
+// If those are all nodes, it also waits for the membership.
 func (c *Cluster) awaitStore(i int) {
 	c.t.Helper()
 	c.await(func() error {

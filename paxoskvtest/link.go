@@ -6,8 +6,9 @@ import (
 	"sync"
 )
 
-// link is a TCP proxy between two nodes. It lets a partition close the two ends of their connection at
-// different times. Only one of the nodes dials, so that no connection is replaced by a simultaneous one.
+// link is a TCP proxy between two nodes. It lets a partition close the two ends of their connection
+// at different times. Only one of the nodes dials, so that no connection is replaced by a
+// simultaneous one.
 type link struct {
 	// dialer and listener are the numbers of the nodes.
 	dialer, listener int
@@ -15,7 +16,8 @@ type link struct {
 	work             sync.WaitGroup
 
 	mu sync.Mutex
-	// target is the listener's address. While it is empty, the link forwards neither data nor a close.
+	// target is the listener's address. While it is empty, the link forwards neither data nor a
+	// close.
 	target string
 	// ends maps each open socket to the node at its other end.
 	ends map[net.Conn]int

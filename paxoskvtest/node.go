@@ -26,8 +26,8 @@ import (
 const (
 	// redialInterval is the longest delay between two attempts to connect, and so bounds Heal.
 	redialInterval = 20 * time.Millisecond
-	// exitTimeout is how long a stop waits for the node's processes. ergo never removes a process whose
-	// Init has failed.
+	// exitTimeout is how long a stop waits for the node's processes. ergo never removes a process
+	// whose Init has failed.
 	exitTimeout = time.Second
 )
 
@@ -72,8 +72,9 @@ func startNode(i int, cookie string, o Options) (*incarnation, error) {
 	return n, nil
 }
 
-// forwardEvents passes connection events to the cluster service. ergo sends its own events only on the
-// program's newest node, and the others would notice a change only at their next periodic check.
+// forwardEvents passes connection events to the cluster service. ergo sends its own events only on
+// the program's newest node, and the others would notice a change only at their next periodic
+// check.
 func (n *incarnation) forwardEvents() {
 	for e := range n.events.C {
 		if p := n.node.ProcessByName(driver.ClusterName); p != nil {
@@ -82,7 +83,8 @@ func (n *incarnation) forwardEvents() {
 	}
 }
 
-// startApplications starts the applications in order, and finds the store that one of them has started.
+// startApplications starts the applications in order, and finds the store that one of them has
+// started.
 func (n *incarnation) startApplications() (err error) {
 	for _, a := range n.applications {
 		name, err := n.node.ApplicationLoad(a)
@@ -110,8 +112,8 @@ func (n *incarnation) connectedTo(peer *incarnation) bool {
 	return slices.ContainsFunc(n.wire.Peers(), func(p dist.Peer) bool { return p.Name == name && p.Creation == peer.creation })
 }
 
-// checkMembership returns an error unless the node has a quorum, is connected to the member of every seat
-// that can be filled, and votes if it has a seat itself.
+// checkMembership returns an error unless the node has a quorum, is connected to the member of
+// every seat that can be filled, and votes if it has a seat itself.
 func (n *incarnation) checkMembership() error {
 	info := n.handle.Cluster()
 	config, up, voting := n.store.Membership()

@@ -102,7 +102,8 @@ func TestBusySingletonTerminatesWithShutdown(t *testing.T) {
 	}
 }
 
-// brokenTroupe is a supervisor that cannot start its child. ergo never returns from the Spawn of such a supervisor.
+// brokenTroupe is a supervisor that cannot start its child. ergo never returns from the Spawn of
+// such a supervisor.
 type brokenTroupe struct {
 	stage
 	child gen.SupervisorChildSpec

@@ -1,25 +1,25 @@
-// Package sup provides the store's supervisors, for use in your own supervision tree. Package app wraps
-// them in an ergo application.
+// Package sup provides the store's supervisors, for use in your own supervision tree. Package app
+// wraps them in an ergo application.
 //
 //	Cluster (one for each node)          Bucket (one for each bucket)
 //	├── PaxosKV.Monitor                  ├── NAME.Acceptor
 //	└── PaxosKV.Cluster                  ├── NAME.Learner
 //	                                     └── NAME.Proposer
 //
-// Both use the one-for-one strategy, because no actor has state that another needs. Promises, votes,
-// membership, ballots, learned entries and quorum subscribers live in the node's store, which outlives
-// the actors. For Go callers, an actor restart is only a delay of a few milliseconds. Processes that use
-// the actors directly lose their requests in flight at a proposer and their watches at a learner, and
-// are notified by a message.
+// Both use the one-for-one strategy, because no actor has state that another needs. Promises,
+// votes, membership, ballots, learned entries and quorum subscribers live in the node's store,
+// which outlives the actors. For Go callers, an actor restart is only a delay of a few
+// milliseconds. Processes that use the actors directly lose their requests in flight at a proposer
+// and their watches at a learner, and are notified by a message.
 //
 // A supervisor exits after more than ten restarts within ten seconds [OTP, Supervisor Behaviour,
 // "Maximum Restart Intensity"].
 //
 // # Inspection from Erlang
 //
-// The supervisors answer supervisor:which_children and count_children. They and the gen_servers also
-// answer sys:get_state, sys:get_status and gen_server:stop. The state is a map, which OTP 25.2 returns
-// as {ok, Map}. Other calls of sys and supervisor return an error.
+// The supervisors answer supervisor:which_children and count_children. They and the gen_servers
+// also answer sys:get_state, sys:get_status and gen_server:stop. The state is a map, which OTP 25.2
+// returns as {ok, Map}. Other calls of sys and supervisor return an error.
 //
 // # Stopping
 //
@@ -28,16 +28,17 @@
 // admitted requests ("Stopping a node" in docs/operations.md). Stopping the node or a supervisor of
 // your own does not, because ergo then kills the children.
 //
-// When a bucket's supervisor exits, only that bucket stops, on this node. Its calls in flight fail, its
-// watches are closed, and the holders of its entries are notified with ErrClosed. The node keeps the
-// bucket's keys and votes on them, so a bucket that is started again has all of them.
+// When a bucket's supervisor exits, only that bucket stops, on this node. Its calls in flight fail,
+// its watches are closed, and the holders of its entries are notified with ErrClosed. The node
+// keeps the bucket's keys and votes on them, so a bucket that is started again has all of them.
 //
 // When the Cluster supervisor exits, the store stops: at once if that supervisor has no parent
-// supervisor, as in package app, and otherwise unless it is restarted within ten seconds. Conversely,
-// the supervisor exits when the store fails, for example because of its disk. The Done channel of
-// paxoskv.Store is closed, and the other members treat the node as one without a store, so a spare can
-// replace it. The next start of a Cluster supervisor creates a new store, as a restart of the node would;
-// get it with paxoskv.Of. Buckets that are still running continue with the new store.
+// supervisor, as in package app, and otherwise unless it is restarted within ten seconds.
+// Conversely, the supervisor exits when the store fails, for example because of its disk. The Done
+// channel of paxoskv.Store is closed, and the other members treat the node as one without a store,
+// so a spare can replace it. The next start of a Cluster supervisor creates a new store, as a
+// restart of the node would; get it with paxoskv.Of. Buckets that are still running continue with
+// the new store.
 package sup
 
 import (
@@ -58,12 +59,12 @@ import (
 type Options struct {
 	// Size is the number of members of a new cluster; 0 means 3.
 	Size int
-	// DataDir is the directory in which the node persists its records (see paxoskv.DataDir); "" keeps
-	// them in memory.
+	// DataDir is the directory in which the node persists its records (see paxoskv.DataDir); ""
+	// keeps them in memory.
 	DataDir string
-	// Join names nodes to stay connected to, separated by commas. One node of the cluster is enough,
-	// because the store finds and redials the members by itself. It may be empty if the program connects
-	// to such a node.
+	// Join names nodes to stay connected to, separated by commas. One node of the cluster is
+	// enough, because the store finds and redials the members by itself. It may be empty if the
+	// program connects to such a node.
 	Join string
 	// IgnoreRefusals permits a bootstrap although a peer's handshake is rejected (see
 	// paxoskv.IgnoreRefusals).
@@ -86,12 +87,12 @@ type BucketOptions struct {
 	// cannot be read from memory, so every get queries the members, and a put takes one more round
 	// trip. The default bucket is never emptiable.
 	Emptiable bool
-	// EndsWithLast implies Emptiable, and empties the bucket when its last supervisor in the cluster
-	// shuts down cleanly. A clean shutdown is an Exit with reason normal or shutdown, as a parent
-	// supervisor sends it, after which the node keeps running for at least a second. A node that stops
-	// or disconnects does not count, nor does a supervisor that is killed or exceeds its restart
-	// intensity. Those are expected to return, without a time limit: every node that has started the
-	// bucket must shut it down cleanly.
+	// EndsWithLast implies Emptiable, and empties the bucket when its last supervisor in the
+	// cluster shuts down cleanly. A clean shutdown is an Exit with reason normal or shutdown, as a
+	// parent supervisor sends it, after which the node keeps running for at least a second. A node
+	// that stops or disconnects does not count, nor does a supervisor that is killed or exceeds its
+	// restart intensity. Those are expected to return, without a time limit: every node that has
+	// started the bucket must shut it down cleanly.
 	EndsWithLast bool
 	// SupervisorName is the name under which the bucket's supervisor is registered, instead of the
 	// bucket's name. The bucket fails to start if that name is taken. It may differ between nodes.
@@ -100,13 +101,13 @@ type BucketOptions struct {
 	Unregistered bool
 }
 
-// Bucket returns a supervisor for the actors of the named bucket. It fails to start if the node already
-// runs that bucket.
+// Bucket returns a supervisor for the actors of the named bucket. It fails to start if the node
+// already runs that bucket.
 //
 // The supervisor is registered under the bucket's name, in addition to any name in its child
-// specification. It is not if another process has that name, or if the name could be one of the store's
-// own, such as "x.Proposer". If your program registers that name later, set BucketOptions.SupervisorName
-// or Unregistered.
+// specification. It is not if another process has that name, or if the name could be one of the
+// store's own, such as "x.Proposer". If your program registers that name later, set
+// BucketOptions.SupervisorName or Unregistered.
 //
 // The arguments of a start, a name and optionally BucketOptions, replace those of this function. A
 // simple_one_for_one supervisor with the child specification
@@ -117,8 +118,8 @@ type BucketOptions struct {
 //
 //	p, err := s.StartChild(supervisor, "bucket", "jobs", sup.BucketOptions{Emptiable: true})
 //
-// Ergo cannot return a child's error from StartChild. If the bucket is already running or its options
-// are invalid, the error is logged and p exits.
+// Ergo cannot return a child's error from StartChild. If the bucket is already running or its
+// options are invalid, the error is logged and p exits.
 func Bucket(name string) gen.SupervisorBehavior { return actors.Bucket(name) }
 
 // BucketWith is like Bucket, with options.

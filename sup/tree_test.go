@@ -324,8 +324,8 @@ func TestSupervisorRestartsWithItsState(t *testing.T) {
 	}
 }
 
-// A supervisor that is restarted after a crash continues with the same bucket. A clean shutdown of the
-// last one empties it.
+// A supervisor that is restarted after a crash continues with the same bucket. A clean shutdown of
+// the last one empties it.
 func TestEndsWithLastIgnoresCrash(t *testing.T) {
 	n := apptest.Node(t)
 	transient := permanent
@@ -361,7 +361,8 @@ func TestEndsWithLastIgnoresCrash(t *testing.T) {
 	require.ErrorIs(t, err, paxoskv.ErrClosed)
 }
 
-// An application that is listed before the store's can have a bucket, and actors that use it in their Init.
+// An application that is listed before the store's can have a bucket, and actors that use it in
+// their Init.
 func TestRequestsBeforeClusterServiceStarts(t *testing.T) {
 	jobs := paxoskv.Servers{Bucket: "jobs"}
 	early := func(t *testing.T, request func(gen.Process)) any {

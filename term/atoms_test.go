@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// There are more atoms than slots, so they evict each other. The input buffer is reused, as that of a connection is.
+// There are more atoms than slots, so they evict each other. The input buffer is reused, as that of
+// a connection is.
 func TestCachedAtomsKeepTheirNames(t *testing.T) {
 	var buffer []byte
 	var want, got []any

@@ -11,13 +11,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
-// canon reads an encoded term and appends its canonical form to dst: the single encoding shared by all
-// terms that are =:= in OTP 27. It validates while it reads, so its output can be decoded without
-// further checks.
+// canon reads an encoded term and appends its canonical form to dst: the single encoding shared by
+// all terms that are =:= in OTP 27. It validates while it reads, so its output can be decoded
+// without further checks.
 //
-// Invariants: unless there is an error, each call of term reads exactly one term and appends exactly
-// one, or nothing if discard is set; pairs is a stack on which each open map owns the part above the
-// length at which it started.
+// Invariants: unless there is an error, each call of term reads exactly one term and appends
+// exactly one, or nothing if discard is set; pairs is a stack on which each open map owns the part
+// above the length at which it started.
 type canon struct {
 	reader
 	dst     []byte
@@ -187,8 +187,8 @@ func appendSize(dst []byte, n int) []byte {
 
 func putSize(b []byte, n int) { binary.BigEndian.PutUint32(b, uint32(n)) }
 
-// listState tracks a list that is being read: its offset in dst, its element count so far, and whether
-// all elements are bytes.
+// listState tracks a list that is being read: its offset in dst, its element count so far, and
+// whether all elements are bytes.
 type listState struct {
 	start, total int
 	bytes        bool
@@ -236,8 +236,8 @@ func (c *canon) tail(l *listState, depth int) (end int) {
 	return len(c.dst) - 1
 }
 
-// packList rewrites a proper list of n bytes, which occupies dst[start:], as a STRING_EXT. It works in
-// place, because the string is never longer than the list.
+// packList rewrites a proper list of n bytes, which occupies dst[start:], as a STRING_EXT. It works
+// in place, because the string is never longer than the list.
 func packList(dst []byte, start, n int) []byte {
 	const listHeader, stringHeader = 5, 3
 	from, to := dst[start+listHeader:], dst[start:]

@@ -96,8 +96,8 @@ func (c *canon) float(f float64) {
 	c.dst = termfmt.AppendFloat(c.dst, f)
 }
 
-// floatText reads the old text form of a float, "%.20e" padded with zero bytes. It rejects the forms
-// that Go accepts and Erlang does not.
+// floatText reads the old text form of a float, "%.20e" padded with zero bytes. It rejects the
+// forms that Go accepts and Erlang does not.
 func (c *canon) floatText(b []byte) {
 	text, _, _ := strings.Cut(string(b), "\x00")
 	digits := strings.TrimLeft(text, "+-")

@@ -11,9 +11,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
-// Decode returns the Go value of an encoded term, which starts with the version byte 131. The package
-// comment lists the Go type for each kind of term. Equal terms decode to equal values, however they
-// were encoded. Decoding is lossless: Encode of the result is =:= to the original.
+// Decode returns the Go value of an encoded term, which starts with the version byte 131. The
+// package comment lists the Go type for each kind of term. Equal terms decode to equal values,
+// however they were encoded. Decoding is lossless: Encode of the result is =:= to the original.
 func Decode(b []byte) (any, error) {
 	if isPlain(b) {
 		return decode(b[1:])
@@ -38,8 +38,8 @@ func Encodes(b []byte, s string) bool {
 	return len(b) == len(s)+4 && isPlain(b) && b[1] == termfmt.TagString && string(b[4:]) == s
 }
 
-// Text returns the string that b encodes, as Decode would, but without copying. It returns "" if b is
-// not a string of at most 65535 bytes.
+// Text returns the string that b encodes, as Decode would, but without copying. It returns "" if b
+// is not a string of at most 65535 bytes.
 func Text(b string) string {
 	if len(b) < 4 || b[0] != termfmt.TagVersion || b[1] != termfmt.TagString || len(b)-4 != int(b[2])<<8|int(b[3]) {
 		return ""
@@ -57,8 +57,8 @@ func decode(b []byte) (any, error) {
 	return v, nil
 }
 
-// decoder decodes terms in canonical form only. Canonicalization has already validated them, including
-// their depth; reads are bounds-checked anyway.
+// decoder decodes terms in canonical form only. Canonicalization has already validated them,
+// including their depth; reads are bounds-checked anyway.
 type decoder struct{ reader }
 
 func (d *decoder) value() any {
@@ -148,7 +148,8 @@ func (d *decoder) name(tag int) *cachedAtom {
 	return internAtom(d.take(int(d.number(size))))
 }
 
-// list reads a LIST_EXT. A list of bytes that was too long for STRING_EXT still becomes a Go string.
+// list reads a LIST_EXT. A list of bytes that was too long for STRING_EXT still becomes a Go
+// string.
 func (d *decoder) list() any {
 	l := d.values(d.count(4, 1))
 	if d.peek() != termfmt.TagNil {
@@ -249,12 +250,12 @@ func (d *decoder) fun() any {
 }
 
 // Open decodes only the outermost level of a term. For a tuple or list it returns an etf.Tuple,
-// etf.List or etf.ListImproper whose elements are Raw; any other term is returned as Raw. The result
-// takes about as much memory as the input, whereas fully decoded values may take forty times as much.
-// If the element count exceeds the second argument, Open returns ErrTooLarge.
+// etf.List or etf.ListImproper whose elements are Raw; any other term is returned as Raw. The
+// result takes about as much memory as the input, whereas fully decoded values may take forty times
+// as much. If the element count exceeds the second argument, Open returns ErrTooLarge.
 //
-// The elements may nest a few levels deeper than MaxDepth, so that a message that wraps a term of the
-// full depth can be opened level by level. Decode and Encode check the depth of a Raw.
+// The elements may nest a few levels deeper than MaxDepth, so that a message that wraps a term of
+// the full depth can be opened level by level. Decode and Encode check the depth of a Raw.
 func Open(b []byte, maxElements int) (any, error) {
 	t, err := body(b)
 	if err != nil {

@@ -1,7 +1,8 @@
 // Package term encodes, compares, parses and prints Erlang terms. It provides a lossless codec for
-// the external term format (Encode, Decode, Valid), a canonical form for keys (Key, KeyOfETF), and a
-// parser and printer for Erlang syntax (Parse, ParsePrefix, Format; for text from and to users, ParseStrict,
-// FormatStrict and UTF8Text). It is pure: it uses no I/O, clock, goroutine or randomness.
+// the external term format (Encode, Decode, Valid), a canonical form for keys (Key, KeyOfETF), and
+// a parser and printer for Erlang syntax (Parse, ParsePrefix, Format; for text from and to users,
+// ParseStrict, FormatStrict and UTF8Text). It is pure: it uses no I/O, clock, goroutine or
+// randomness.
 //
 // # Go values and Erlang terms
 //
@@ -59,8 +60,8 @@
 //	fun M:F/A, a closure                     Export, Fun
 //
 // A map always decodes to a Map: binaries and lists cannot be keys of a Go map, and a result type
-// that depended on the keys would be surprising. etf.Pid has the serial in the upper half of its ID.
-// An etf.Ref is encoded with three words if its last two are 0, and otherwise with five.
+// that depended on the keys would be surprising. etf.Pid has the serial in the upper half of its
+// ID. An etf.Ref is encoded with three words if its last two are 0, and otherwise with five.
 //
 // # Keys
 //
@@ -88,9 +89,9 @@
 //
 // Parse accepts the term syntax of Erlang's own parser, including the sigils and triple-quoted
 // strings of OTP 27. The final full stop is optional. Binaries are limited to the forms that Format
-// writes: bytes, "text", "text"/utf8, and up to 7 trailing bits, as in <<1,5:3>>. Parse rejects other
-// sizes and types of the bit syntax, maps with a duplicate key, and integers of more than 1,048,576
-// digits in any base but 16.
+// writes: bytes, "text", "text"/utf8, and up to 7 trailing bits, as in <<1,5:3>>. Parse rejects
+// other sizes and types of the bit syntax, maps with a duplicate key, and integers of more than
+// 1,048,576 digits in any base but 16.
 //
 // Terms that Erlang prints but cannot read back have their own forms here, which include the node
 // and its creation:
@@ -100,7 +101,7 @@
 //	#Port<node1@127.0.0.1.ID.CREATION>
 //	#Fun<module/ARITY:BASE64>                        the whole external term, in base64url
 //
-// All numbers are decimal. The forms contain no spaces and are parsed from the right, so a node name
-// may contain dots. A node name is quoted like an atom if it lacks an @, or has characters other
-// than letters, digits and _ @ - . as in #Port<'a b'.1.2>.
+// All numbers are decimal. The forms contain no spaces and are parsed from the right, so a node
+// name may contain dots. A node name is quoted like an atom if it lacks an @, or has characters
+// other than letters, digits and _ @ - . as in #Port<'a b'.1.2>.
 package term

@@ -12,8 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
-// checkDepth rejects a container that is nested inside MaxDepth others. This also stops the recursion
-// on a cyclic value.
+// checkDepth rejects a container that is nested inside MaxDepth others. This also stops the
+// recursion on a cyclic value.
 func checkDepth(v any, depth int) error {
 	if depth < MaxDepth {
 		return nil

@@ -10,16 +10,16 @@ import (
 var (
 	// ErrMisfit is returned by DecodeInto for a term that does not fit the Go value.
 	ErrMisfit = errors.New("term: the term does not fit the Go value")
-	// ErrBadTerm reports that a Go value cannot be encoded as an Erlang term. The message names the Go
-	// type and the path to the value. Every error of Encode and Key wraps it.
+	// ErrBadTerm reports that a Go value cannot be encoded as an Erlang term. The message names the
+	// Go type and the path to the value. Every error of Encode and Key wraps it.
 	ErrBadTerm = errors.New("term: Go value has no Erlang form")
 
-	// ErrBadETF reports that the input is not exactly one well-formed term in the external term format.
-	// Every error of Decode, KeyOfETF and Valid wraps it.
+	// ErrBadETF reports that the input is not exactly one well-formed term in the external term
+	// format. Every error of Decode, KeyOfETF and Valid wraps it.
 	ErrBadETF = errors.New("term: malformed external term")
 
-	// ErrSyntax reports that a text is not an Erlang term. Every error of Parse and ParsePrefix wraps
-	// it, and is a *SyntaxError with the position.
+	// ErrSyntax reports that a text is not an Erlang term. Every error of Parse and ParsePrefix
+	// wraps it, and is a *SyntaxError with the position.
 	ErrSyntax = errors.New("term: syntax error")
 
 	// ErrTooDeep reports that a term nests deeper than MaxDepth.
@@ -28,16 +28,16 @@ var (
 	// ErrDuplicateKey reports that a map has two keys that are =:= equal.
 	ErrDuplicateKey = errors.New("term: duplicate map key")
 
-	// ErrTooLarge reports that a compressed term inflates to more than MaxInflated, or that a list or
-	// tuple has more elements than the caller of Open allows.
+	// ErrTooLarge reports that a compressed term inflates to more than MaxInflated, or that a list
+	// or tuple has more elements than the caller of Open allows.
 	ErrTooLarge = errors.New("term: too large")
 
 	// ErrLocalExt reports that a term contains a LOCAL_EXT, which only the node that encoded it can
 	// decode.
 	ErrLocalExt = errors.New("term: LOCAL_EXT can be read only by its own node")
 
-	// ErrNativeRecord reports that a term contains a native record, which OTP 29 introduced and other
-	// nodes cannot decode.
+	// ErrNativeRecord reports that a term contains a native record, which OTP 29 introduced and
+	// other nodes cannot decode.
 	ErrNativeRecord = errors.New("term: native records are not supported")
 
 	// ErrAtomCache reports that a term refers to a connection's atom cache or starts with a
@@ -53,8 +53,8 @@ func badETF(cause error, format string, args ...any) error {
 	return fmt.Errorf("%w: %w: "+format, append([]any{ErrBadETF, cause}, args...)...)
 }
 
-// refusedETF is the error for a term that is valid in Erlang but unsupported here. It wraps ErrBadETF,
-// but its message does not call the term malformed.
+// refusedETF is the error for a term that is valid in Erlang but unsupported here. It wraps
+// ErrBadETF, but its message does not call the term malformed.
 type refusedETF struct {
 	cause error
 	what  string
@@ -67,8 +67,8 @@ func refuseETF(cause error, format string, args ...any) error {
 func (e *refusedETF) Error() string   { return e.cause.Error() + ": " + e.what }
 func (e *refusedETF) Unwrap() []error { return []error{ErrBadETF, e.cause} }
 
-// termError is an ErrBadTerm with the path to the offending value. The path is stored innermost first,
-// because steps are added as the recursion unwinds.
+// termError is an ErrBadTerm with the path to the offending value. The path is stored innermost
+// first, because steps are added as the recursion unwinds.
 type termError struct {
 	cause  error
 	goType string

@@ -15,10 +15,10 @@ import (
 )
 
 // Format returns a Go value in Erlang syntax, on one line, as ~0tp does with the printable range
-// unicode: lists and binaries of printable characters appear as text. Map pairs are sorted by the text
-// of their keys. An integer of more than 131,072 bits (about 39,000 digits) is printed in base 16, as
-// in 16#FF. Parse reads the result back as the same term. For a value that cannot be encoded, Format
-// returns the error in angle brackets, which Parse rejects.
+// unicode: lists and binaries of printable characters appear as text. Map pairs are sorted by the
+// text of their keys. An integer of more than 131,072 bits (about 39,000 digits) is printed in base
+// 16, as in 16#FF. Parse reads the result back as the same term. For a value that cannot be
+// encoded, Format returns the error in angle brackets, which Parse rejects.
 func Format(v any) string { return printer{}.format(v) }
 
 // printer prints terms. If strict is set, it adds the escapes that FormatStrict describes.
@@ -28,8 +28,8 @@ type printer struct {
 	escapeHigh bool
 }
 
-// format prints from the canonical encoding, because the Go values of many small terms would take 25 times
-// its size.
+// format prints from the canonical encoding, because the Go values of many small terms would take
+// 25 times its size.
 func (pr printer) format(v any) string {
 	b, err := Encode(v)
 	if err == nil {
@@ -138,7 +138,8 @@ func (pr printer) appendListText(dst []byte, d *decoder, n int) []byte {
 	return append(dst, ']')
 }
 
-// characters reads the n elements and the tail of a list if it is proper and printable, and otherwise nothing.
+// characters reads the n elements and the tail of a list if it is proper and printable, and
+// otherwise nothing.
 func (d *decoder) characters(n int) ([]rune, bool) {
 	ahead := *d
 	for range n {
@@ -189,8 +190,8 @@ func (pr printer) appendMapText(dst []byte, d *decoder, n int) []byte {
 	return append(dst[:end], '}')
 }
 
-// appendIdentifier prints a pid, reference, port or fun. Erlang's own syntax for these is missing or
-// omits the node; the package comment lists the forms used here.
+// appendIdentifier prints a pid, reference, port or fun. Erlang's own syntax for these is missing
+// or omits the node; the package comment lists the forms used here.
 func (pr printer) appendIdentifier(dst []byte, v any) []byte {
 	switch t := v.(type) {
 	case etf.Pid:
@@ -226,8 +227,8 @@ func (pr printer) appendNode(dst []byte, node etf.Atom) []byte {
 	return pr.appendQuoted(dst, []rune(node), '\'')
 }
 
-// appendFunText prints a closure: its module and arity for the reader, then its full encoding for the
-// parser.
+// appendFunText prints a closure: its module and arity for the reader, then its full encoding for
+// the parser.
 func (pr printer) appendFunText(dst []byte, f Fun) []byte {
 	b, err := Encode(f)
 	if err != nil {

@@ -81,8 +81,8 @@ func appendByteItems(dst, items []byte) []byte {
 	return dst
 }
 
-// appendBinaryText prints a binary as a string if it is printable UTF-8 or Latin-1, and otherwise as
-// bytes. Only non-ASCII UTF-8 gets the suffix /utf8.
+// appendBinaryText prints a binary as a string if it is printable UTF-8 or Latin-1, and otherwise
+// as bytes. Only non-ASCII UTF-8 gets the suffix /utf8.
 func (pr printer) appendBinaryText(dst, b []byte) []byte {
 	dst = append(dst, "<<"...)
 	if runes := []rune(string(b)); utf8.Valid(b) && isText(runes) && len(b) > 0 {
@@ -116,8 +116,8 @@ func (pr printer) appendAtomText(dst []byte, a etf.Atom) []byte {
 	return pr.appendQuoted(dst, []rune(a), '\'')
 }
 
-// isBareAtom reports whether an atom needs no quotes. Words reserved only since OTP 27 are quoted too,
-// so that every OTP version can read them.
+// isBareAtom reports whether an atom needs no quotes. Words reserved only since OTP 27 are quoted
+// too, so that every OTP version can read them.
 func isBareAtom(s string) bool {
 	first, _ := utf8.DecodeRuneInString(s)
 	if !isLower(first) || slices.Contains(reserved, s) || s == "maybe" || s == "else" {

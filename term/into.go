@@ -12,12 +12,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
-// DecodeInto decodes an encoded term into the variable that v points to. It is the inverse of Encode,
-// and accepts these conversions:
+// DecodeInto decodes an encoded term into the variable that v points to. It is the inverse of
+// Encode, and accepts these conversions:
 //
 //   - an integer to any numeric type that can represent it, and a float to a float type;
-//   - a binary, an atom or a list of characters to a string, and a binary or a list of characters to a
-//     []byte;
+//   - a binary, an atom or a list of characters to a string, and a binary or a list of characters
+//     to a []byte;
 //   - a list or a tuple to a slice, or to an array of the same length;
 //   - a map to a map, or to a struct by the field names that Encode uses: keys without a field are
 //     ignored, and fields without a key keep their values;

@@ -12,8 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
-// Key returns the canonical encoding of a Go value: Key(a) and Key(b) are equal if and only if a =:= b
-// in OTP 27. The result is itself a valid encoded term, which Decode accepts.
+// Key returns the canonical encoding of a Go value: Key(a) and Key(b) are equal if and only if a
+// =:= b in OTP 27. The result is itself a valid encoded term, which Decode accepts.
 func Key(v any) ([]byte, error) { return AppendKey(make([]byte, 0, 64), v) }
 
 // AppendKey appends Key(v) to dst. On error it returns dst unchanged.
@@ -64,9 +64,9 @@ func lossless(b []byte) ([]byte, error) {
 	return c.dst, nil
 }
 
-// Valid returns an error unless Decode would accept b as exactly one term. It checks lengths, depth,
-// numbers, names and duplicate map keys. It does not allocate, except for compressed terms and maps
-// with large keys.
+// Valid returns an error unless Decode would accept b as exactly one term. It checks lengths,
+// depth, numbers, names and duplicate map keys. It does not allocate, except for compressed terms
+// and maps with large keys.
 func Valid(b []byte) error {
 	if isPlain(b) {
 		return nil
@@ -86,9 +86,9 @@ func validBody(b []byte, depth int) error {
 	return c.whole(depth)
 }
 
-// Prefix returns a predicate that reports whether a key, encoded by Key, starts with v. A tuple or list
-// prefix matches leading elements, so a string matches leading characters, and a binary prefix matches
-// leading bytes. Any other prefix matches only itself.
+// Prefix returns a predicate that reports whether a key, encoded by Key, starts with v. A tuple or
+// list prefix matches leading elements, so a string matches leading characters, and a binary prefix
+// matches leading bytes. Any other prefix matches only itself.
 func Prefix(v any) (func(key string) bool, error) {
 	canon, err := Key(v)
 	if err != nil {
@@ -154,9 +154,9 @@ const (
 	maxPlainElements = 64
 )
 
-// isPlain is a fast path that reports whether b is certainly one term in canonical form. It recognizes
-// only the most common forms: small integers, short atoms, binaries, strings, empty lists, new pids,
-// and small tuples of those. False means that the full check is needed.
+// isPlain is a fast path that reports whether b is certainly one term in canonical form. It
+// recognizes only the most common forms: small integers, short atoms, binaries, strings, empty
+// lists, new pids, and small tuples of those. False means that the full check is needed.
 func isPlain(b []byte) bool {
 	if len(b) == 0 || b[0] != termfmt.TagVersion {
 		return false
@@ -186,8 +186,8 @@ func isPlain(b []byte) bool {
 	return len(b) == 0
 }
 
-// plainLeaf returns the length of the canonical leaf at the start of the non-empty b, or 0 if it does
-// not recognize one. The length may exceed len(b).
+// plainLeaf returns the length of the canonical leaf at the start of the non-empty b, or 0 if it
+// does not recognize one. The length may exceed len(b).
 func plainLeaf(b []byte) int {
 	switch b[0] {
 	case termfmt.TagSmallInt:

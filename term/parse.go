@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
-// SyntaxError describes where and why a text is not an Erlang term. errors.As finds it in every error
-// of Parse and ParsePrefix. It wraps ErrSyntax.
+// SyntaxError describes where and why a text is not an Erlang term. errors.As finds it in every
+// error of Parse and ParsePrefix. It wraps ErrSyntax.
 type SyntaxError struct {
 	Line, Column int    // 1-based; columns count characters.
 	Expected     string // What the parser expected at this position.
@@ -28,10 +28,11 @@ func (e *SyntaxError) Error() string {
 // Unwrap returns ErrSyntax.
 func (e *SyntaxError) Unwrap() error { return ErrSyntax }
 
-// Parse parses exactly one Erlang term, with optional whitespace, comments and a final full stop. It
-// returns the same Go value as Decode does for that term.
+// Parse parses exactly one Erlang term, with optional whitespace, comments and a final full stop.
+// It returns the same Go value as Decode does for that term.
 //
-// Parse follows Erlang even where that discards input: 50% is 50. For text from users, see ParseStrict.
+// Parse follows Erlang even where that discards input: 50% is 50. For text from users, see
+// ParseStrict.
 func Parse(s string) (any, error) {
 	p := parser{s: s, concat: true}
 	p.whole()
@@ -73,9 +74,9 @@ func (p *parser) value() (any, error) {
 	return decode(b[1:])
 }
 
-// ParsePrefix parses one Erlang term at the start of s and returns the remaining text, without leading
-// whitespace and comments. Whitespace must separate the term from the rest. Unlike in Parse, adjacent
-// strings are separate terms. A full stop at the very end of s is skipped.
+// ParsePrefix parses one Erlang term at the start of s and returns the remaining text, without
+// leading whitespace and comments. Whitespace must separate the term from the rest. Unlike in
+// Parse, adjacent strings are separate terms. A full stop at the very end of s is skipped.
 func ParsePrefix(s string) (v any, rest string, err error) {
 	p := parser{s: s}
 	p.utf8()
@@ -93,9 +94,9 @@ func ParsePrefix(s string) (v any, rest string, err error) {
 	return v, s[p.pos:], nil
 }
 
-// parser is a recursive descent parser over s. Its error is sticky: the first one moves pos to the end
-// of the text, so its methods need not return errors. It encodes each term as soon as it has read it,
-// because the Go values of many small terms would take 25 times the size of their text.
+// parser is a recursive descent parser over s. Its error is sticky: the first one moves pos to the
+// end of the text, so its methods need not return errors. It encodes each term as soon as it has
+// read it, because the Go values of many small terms would take 25 times the size of their text.
 type parser struct {
 	out    encoder // Its output lacks the version byte, and is not canonical.
 	s      string
@@ -294,8 +295,8 @@ func (p *parser) open(tag byte) (header int) {
 
 func (p *parser) setCount(header, n int) { putSize(p.out.b[header+1:], n) }
 
-// sequence reads terms separated by commas up to a closing token, which it does not read. It returns
-// their number.
+// sequence reads terms separated by commas up to a closing token, which it does not read. It
+// returns their number.
 func (p *parser) sequence(depth int) (n int) {
 	for {
 		p.term(depth + 1)
@@ -367,8 +368,8 @@ func (p *parser) maps(depth int) {
 	p.expect("}", "',' or '}'")
 }
 
-// key reads a key that is not inside another key, and adds its canonical form to known. That also checks
-// all maps inside the key in one pass.
+// key reads a key that is not inside another key, and adds its canonical form to known. That also
+// checks all maps inside the key in one pass.
 func (p *parser) key(depth int, known map[string]bool) {
 	p.skip()
 	at, start := p.pos, len(p.out.b)

@@ -13,13 +13,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
-// reserved lists the words that are atoms only when quoted. OTP 27 also reserves maybe and else; the
-// parser accepts both, because older OTP versions print them without quotes.
+// reserved lists the words that are atoms only when quoted. OTP 27 also reserves maybe and else;
+// the parser accepts both, because older OTP versions print them without quotes.
 var reserved = strings.Fields(`after and andalso band begin bnot bor bsl bsr bxor case
 	catch cond div end fun if let not of or orelse receive rem try when xor`)
 
-// isLower reports whether r is a lower-case letter in Erlang, whose letters are those of Latin-1. The
-// signs × and ÷ lie within the letter ranges and are excluded.
+// isLower reports whether r is a lower-case letter in Erlang, whose letters are those of Latin-1.
+// The signs × and ÷ lie within the letter ranges and are excluded.
 
 func isLower(r rune) bool {
 	return r >= 'a' && r <= 'z' || r >= 'ß' && r <= 'ÿ' && r != '÷'
@@ -112,8 +112,8 @@ func (p *parser) export() any {
 	return x
 }
 
-// The text forms of identifiers. Erlang's own, such as <0.1.2>, omit the node and its creation, so no
-// other node could parse them.
+// The text forms of identifiers. Erlang's own, such as <0.1.2>, omit the node and its creation, so
+// no other node could parse them.
 const (
 	pidForm  = "#Pid<NODE.ID.SERIAL.CREATION>"
 	refForm  = "#Ref<NODE.WORD:WORD:WORD.CREATION>"
@@ -146,8 +146,8 @@ func (p *parser) identifier(depth int) any {
 	return nil
 }
 
-// fields reads a node name and n dot-separated fields, up to the closing >. An unquoted node name may
-// itself contain dots.
+// fields reads a node name and n dot-separated fields, up to the closing >. An unquoted node name
+// may itself contain dots.
 func (p *parser) fields(n int, form string) (node etf.Atom, fields []string) {
 	start := p.pos
 	quoted := p.peek() == '\''
@@ -180,8 +180,8 @@ func (p *parser) untilClosingAngle() string {
 	return text
 }
 
-// isBareNode reports whether a node name needs no quotes inside an identifier. It must contain an @, as
-// real node names do; otherwise Erlang's own form #Ref<0.1.2.3> would be misread.
+// isBareNode reports whether a node name needs no quotes inside an identifier. It must contain an
+// @, as real node names do; otherwise Erlang's own form #Ref<0.1.2.3> would be misread.
 func isBareNode(s string) bool {
 	if !strings.Contains(s, "@") || len(s) > termfmt.MaxAtomChars {
 		return false
@@ -195,8 +195,8 @@ func isBareNode(s string) bool {
 	return true
 }
 
-// field parses a decimal field that must fit in bits. On error it reports form as expected at offset
-// at.
+// field parses a decimal field that must fit in bits. On error it reports form as expected at
+// offset at.
 func (p *parser) field(at int, form, field string, bits int) uint64 {
 	n, err := strconv.ParseUint(field, 10, bits)
 	if err != nil || field[0] == '+' {
@@ -229,7 +229,8 @@ func (p *parser) ref() any {
 	return r
 }
 
-// fun reads a closure. The text contains its encoding, which must match the module and arity before it.
+// fun reads a closure. The text contains its encoding, which must match the module and arity before
+// it.
 func (p *parser) fun(depth int) any {
 	at := p.pos
 	module := p.anyAtom()

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// maxDigits is the maximum number of digits of an integer in any base but 16, because conversion takes
-// superlinear time.
+// maxDigits is the maximum number of digits of an integer in any base but 16, because conversion
+// takes superlinear time.
 const maxDigits = 1 << 20
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }

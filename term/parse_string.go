@@ -33,8 +33,8 @@ func (p *parser) str() []rune {
 	return p.quoted('"', false)
 }
 
-// quoted reads from an opening delimiter to the closing quote. It processes backslash escapes unless
-// verbatim is set.
+// quoted reads from an opening delimiter to the closing quote. It processes backslash escapes
+// unless verbatim is set.
 func (p *parser) quoted(quote rune, verbatim bool) (out []rune) {
 	start := p.pos
 	p.pos++
@@ -61,8 +61,8 @@ func (p *parser) quoted(quote rune, verbatim bool) (out []rune) {
 	}
 }
 
-// failUnterminated reports a quote that is never closed. The error points at the opening quote, because
-// the end of the text would not help to locate it.
+// failUnterminated reports a quote that is never closed. The error points at the opening quote,
+// because the end of the text would not help to locate it.
 func (p *parser) failUnterminated(start int, quote rune) {
 	p.failFor(start, "a closing "+string(quote), len(p.s))
 }
@@ -195,8 +195,8 @@ const tripleQuote = `"""`
 // isWhite reports whether r is whitespace within a line of a triple-quoted string.
 func isWhite(r rune) bool { return r <= ' ' && r != '\n' || r >= 0x80 && r <= 0xA0 }
 
-// triple reads a triple-quoted string: the lines between two delimiters of three or more quotes. The
-// indentation of the closing delimiter is removed from each line.
+// triple reads a triple-quoted string: the lines between two delimiters of three or more quotes.
+// The indentation of the closing delimiter is removed from each line.
 func (p *parser) triple(verbatim bool) []rune {
 	start := p.pos
 	rest := strings.TrimLeft(p.s[start:], `"`)

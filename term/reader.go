@@ -9,13 +9,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
-// reader consumes bytes from the front of b. Its error is sticky: after the first one it has no input
-// left, so callers check err once, at the end. Every method checks the remaining length first, so a
-// forged length cannot cause an out-of-bounds read or a large allocation.
+// reader consumes bytes from the front of b. Its error is sticky: after the first one it has no
+// input left, so callers check err once, at the end. Every method checks the remaining length
+// first, so a forged length cannot cause an out-of-bounds read or a large allocation.
 //
-// Invariant: budget is at least the number of elements still promised by the container headers read so
-// far. Each element takes at least one byte, so all containers together cannot have more elements than
-// the input has bytes.
+// Invariant: budget is at least the number of elements still promised by the container headers read
+// so far. Each element takes at least one byte, so all containers together cannot have more
+// elements than the input has bytes.
 type reader struct {
 	b      []byte
 	budget int
@@ -113,8 +113,8 @@ func body(b []byte) ([]byte, error) {
 	return b[1:], nil
 }
 
-// inflate decompresses a term: a four-byte uncompressed size, then a zlib stream. The buffer grows only
-// with the actual output, so a forged size costs nothing.
+// inflate decompresses a term: a four-byte uncompressed size, then a zlib stream. The buffer grows
+// only with the actual output, so a forged size costs nothing.
 func inflate(b []byte) ([]byte, error) {
 	if len(b) < 4 {
 		return nil, badETF(nil, "compressed term ends early")

@@ -8,13 +8,14 @@ import (
 	"unicode/utf8"
 )
 
-// ParseStrict is Parse for text from a sender who may not know Erlang, such as an argument of a command or
-// the body of an HTTP request. It skips a byte order mark and reads JSON's \uXXXX. It rejects the text that
-// Erlang would silently change:
+// ParseStrict is Parse for text from a sender who may not know Erlang, such as an argument of a
+// command or the body of an HTTP request. It skips a byte order mark and reads JSON's \uXXXX. It
+// rejects the text that Erlang would silently change:
 //
-//   - a % that touches a term, or follows an atom or a number that is the whole term: sale%10, 50 % off;
-//   - as the whole term, an atom with a full stop, a sigil like ~/dir/, or an integer in an unusual spelling:
-//     007, +49, $5, 2024_01, 12#34;
+//   - a % that touches a term, or follows an atom or a number that is the whole term: sale%10, 50 %
+//     off;
+//   - as the whole term, an atom with a full stop, a sigil like ~/dir/, or an integer in an unusual
+//     spelling: 007, +49, $5, 2024_01, 12#34;
 //   - a float with more digits than 64 bits keep;
 //   - a control character outside quotes, other than a tab or a line break;
 //   - an escape that drops its backslash or belongs to a regular expression: \U, \., \d, \s, \1;
@@ -27,8 +28,8 @@ func ParseStrict(s string) (any, error) {
 	return parseStrict(s).value()
 }
 
-// ParseStrictRaw is ParseStrict followed by Encode. It needs a fraction of the memory, because it does not
-// build the Go value.
+// ParseStrictRaw is ParseStrict followed by Encode. It needs a fraction of the memory, because it
+// does not build the Go value.
 func ParseStrictRaw(s string) (Raw, error) { return parseStrict(s).encoded() }
 
 func parseStrict(s string) *parser {
@@ -37,15 +38,16 @@ func parseStrict(s string) *parser {
 	return p
 }
 
-// FormatStrict is Format for text that ParseStrict must read back. Parse and Erlang read it too. It prints
-// bytes as \xHH where Format would show them as Latin-1 characters that they are not: in a binary that is not
-// UTF-8, and in a list of bytes that is UTF-8, such as a Go string.
+// FormatStrict is Format for text that ParseStrict must read back. Parse and Erlang read it too. It
+// prints bytes as \xHH where Format would show them as Latin-1 characters that they are not: in a
+// binary that is not UTF-8, and in a list of bytes that is UTF-8, such as a Go string.
 func FormatStrict(v any) string { return printer{strict: true}.format(v) }
 
 // commentExpected is the expectation at a % that ParseStrict does not take as a comment.
 const commentExpected = "quotes around text with a % (it would start a comment)"
 
-// refusesToSkip reports whether the next byte is whitespace or a comment only to Erlang, and fails if so.
+// refusesToSkip reports whether the next byte is whitespace or a comment only to Erlang, and fails
+// if so.
 func (p *parser) refusesToSkip() bool {
 	c := p.s[p.pos]
 	switch {
@@ -70,8 +72,9 @@ func mayPrecedeComment(text string) bool {
 // usualNumber matches the spellings of a number that are unlikely to be a code, a date or a price.
 var usualNumber = regexp.MustCompile(`^(0|-?([1-9]\d*|[1-9]\d{0,2}(_\d{3})+|(2|8|16)#\w+)|[-+]?(0|[1-9]\d*|[1-9]\d{0,2}(_\d{3})+)\..+)$`)
 
-// checkOutermost applies the rules of ParseStrict to the whole term, which has been read from offset start.
-// They are stricter than inside brackets, because a text without brackets may not be meant as Erlang at all.
+// checkOutermost applies the rules of ParseStrict to the whole term, which has been read from
+// offset start. They are stricter than inside brackets, because a text without brackets may not be
+// meant as Erlang at all.
 func (p *parser) checkOutermost(start int) {
 	if !p.strict || p.err != nil {
 		return
@@ -108,8 +111,8 @@ func (p *parser) textEscape(quote rune) rune {
 	return p.escape()
 }
 
-// isUnambiguousEscape reports whether the text after a backslash starts with an escape that JSON or C share with
-// Erlang, or that Format prints.
+// isUnambiguousEscape reports whether the text after a backslash starts with an escape that JSON or
+// C share with Erlang, or that Format prints.
 func isUnambiguousEscape(text string, quote rune) bool {
 	c, isAtom := text[0], quote == '\''
 	switch {
@@ -153,23 +156,26 @@ func (p *parser) codeUnit() rune {
 	return rune(unit)
 }
 
-// windowsPath matches the start of a path whose first backslash would be read as an escape, such as C:\temp.
+// windowsPath matches the start of a path whose first backslash would be read as an escape, such as
+// C:\temp.
 var windowsPath = regexp.MustCompile(`^[C-Zc]:\\[bdefnrtv][a-z]`)
 
-// resemblesPath reports whether windowsPath would match text, whose third character has an escape letter, as
-// Format prints it.
+// resemblesPath reports whether windowsPath would match text, whose third character has an escape
+// letter, as Format prints it.
 func resemblesPath(text []rune) bool {
 	return len(text) > 3 && windowsPath.MatchString(string(text[:2])+`\`+string(letters[text[2]])+string(text[3]))
 }
 
-// losesDigits reports whether f, the nearest float to the decimal text, differs from it within its digits.
+// losesDigits reports whether f, the nearest float to the decimal text, differs from it within its
+// digits.
 func losesDigits(text string, f float64) bool {
 	digits := significantDigits(text)
 	shortest, rounded := strconv.FormatFloat(f, 'e', -1, 64), strconv.FormatFloat(f, 'e', len(digits)-1, 64)
 	return digits != significantDigits(shortest) && digits != significantDigits(rounded)
 }
 
-// significantDigits returns the digits of an unsigned decimal, without its exponent and its outer zeros.
+// significantDigits returns the digits of an unsigned decimal, without its exponent and its outer
+// zeros.
 func significantDigits(decimal string) string {
 	mantissa, _, _ := strings.Cut(decimal, "e")
 	return strings.Trim(strings.Replace(mantissa, ".", "", 1), "0")

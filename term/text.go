@@ -6,10 +6,12 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// UTF8Text returns the text of a decoded atom, binary or string in UTF-8, and false if v is not text.
+// UTF8Text returns the text of a decoded atom, binary or string in UTF-8, and false if v is not
+// text.
 //
-// A list of bytes is ambiguous: Go's "é" is [195,169], and Erlang's "é" is [233]. UTF8Text takes the list as UTF-8 if
-// it is valid UTF-8, and otherwise as code points. A list of code points is text only if all are printable.
+// A list of bytes is ambiguous: Go's "é" is [195,169], and Erlang's "é" is [233]. UTF8Text takes
+// the list as UTF-8 if it is valid UTF-8, and otherwise as code points. A list of code points is
+// text only if all are printable.
 func UTF8Text(v any) (string, bool) {
 	var runes []rune
 	printable := false

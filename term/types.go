@@ -6,14 +6,14 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// Raw is one complete encoded term, including the version byte 131. Encode accepts it instead of any
-// value and writes it unchanged, so that a value can pass through without being decoded. Decode never
-// returns it.
+// Raw is one complete encoded term, including the version byte 131. Encode accepts it instead of
+// any value and writes it unchanged, so that a value can pass through without being decoded. Decode
+// never returns it.
 type Raw []byte
 
 // Map is an Erlang map: an unordered list of pairs of arbitrary terms. Decode and Parse return this
-// type for every map, because binaries, lists and maps cannot be keys of a Go map. No two keys of one
-// Map are =:= equal.
+// type for every map, because binaries, lists and maps cannot be keys of a Go map. No two keys of
+// one Map are =:= equal.
 type Map []Pair
 
 // Pair is one association of a Map.
@@ -21,8 +21,8 @@ type Pair struct {
 	Key, Value any
 }
 
-// Get returns the value whose key is =:= equal to key. It compares canonical forms one by one, so it
-// takes linear time.
+// Get returns the value whose key is =:= equal to key. It compares canonical forms one by one, so
+// it takes linear time.
 func (m Map) Get(key any) (any, bool) {
 	want, err := Key(key)
 	if err != nil {
@@ -54,8 +54,8 @@ type Port struct {
 	Creation uint32
 }
 
-// Fun is a closure created by an Erlang node. Go can store, forward and compare it, but not call it. As
-// in OTP 26 and later, comparison ignores Pid, the process that created the closure.
+// Fun is a closure created by an Erlang node. Go can store, forward and compare it, but not call
+// it. As in OTP 26 and later, comparison ignores Pid, the process that created the closure.
 type Fun struct {
 	Module   etf.Atom
 	Arity    uint8
@@ -68,8 +68,8 @@ type Fun struct {
 }
 
 const (
-	// MaxDepth is the maximum nesting depth of a term, in any representation. All elements of a list
-	// are one level below the list, whatever its length.
+	// MaxDepth is the maximum nesting depth of a term, in any representation. All elements of a
+	// list are one level below the list, whatever its length.
 	MaxDepth = 1024
 
 	// MaxInflated is the largest size, in bytes, that a compressed term may inflate to.

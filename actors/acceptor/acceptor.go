@@ -1,6 +1,7 @@
-// Package acceptor implements the gen_server BUCKET.Acceptor, the entry point for requests that list or inspect the keys
-// of a bucket. It is not the Paxos acceptor: that role is part of the node's state machine, because a promise must
-// outlive a crash of an actor, and a member also votes for buckets that it has not started.
+// Package acceptor implements the gen_server BUCKET.Acceptor, the entry point for requests that
+// list or inspect the keys of a bucket. It is not the Paxos acceptor: that role is part of the
+// node's state machine, because a promise must outlive a crash of an actor, and a member also votes
+// for buckets that it has not started.
 //
 // docs/requests.md describes its requests.
 package acceptor
@@ -22,7 +23,8 @@ import (
 )
 
 const (
-	// maxConcurrent is the number of requests served at a time. It is low because a request may buffer all keys.
+	// maxConcurrent is the number of requests served at a time. It is low because a request may
+	// buffer all keys.
 	maxConcurrent = 16
 	// maxKeysBytes bounds the reply to a keys request without paging.
 	maxKeysBytes = 16 << 20
@@ -37,8 +39,8 @@ type state struct {
 	slots chan struct{}
 }
 
-// New returns the behaviour of the actor, which is started with the bucket's name. A restart loses nothing: promises
-// and votes are in the store, which exists as long as the node.
+// New returns the behaviour of the actor, which is started with the bucket's name. A restart loses
+// nothing: promises and votes are in the store, which exists as long as the node.
 func New() gen.ServerBehavior { return &server{} }
 
 // Init opens the bucket's acceptor role.

@@ -14,8 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// maxBuckets is the number of buckets on a node at which start_bucket is rejected. A bucket takes a few hundred
-// kilobytes, and a client might use buckets as if they were keys.
+// maxBuckets is the number of buckets on a node at which start_bucket is rejected. A bucket takes a
+// few hundred kilobytes, and a client might use buckets as if they were keys.
 const maxBuckets = 100
 
 // bucketStart is a pending start_bucket request.
@@ -51,7 +51,8 @@ func (st *state) startNextBucket() {
 	}()
 }
 
-// spawnBucket starts a bucket on this node unless it is running, and waits until it accepts requests.
+// spawnBucket starts a bucket on this node unless it is running, and waits until it accepts
+// requests.
 func spawnBucket(s *bucket.Store, name string, newBucket func(string) gen.SupervisorBehavior) error {
 	if s.Bucket(name) != nil {
 		return nil
@@ -71,8 +72,8 @@ func spawnBucket(s *bucket.Store, name string, newBucket func(string) gen.Superv
 	return bucket.Await(ctx, func() *bucket.Store { return s }, func(on *bucket.Store) bool { return on.Bucket(name) != nil })
 }
 
-// connect makes one attempt to connect to a node, which need not run the store, and replies. It starts a goroutine only for
-// a request that was admitted.
+// connect makes one attempt to connect to a node, which need not run the store, and replies. It
+// starts a goroutine only for a request that was admitted.
 func connect(s *bucket.Store, caller request.Caller, r request.Connect) {
 	ctx, reservation, err := s.Reserve(context.Background(), 0)
 	if err != nil {
@@ -91,8 +92,8 @@ func connect(s *bucket.Store, caller request.Caller, r request.Connect) {
 
 var errCallerExited = errors.New("the caller has exited")
 
-// resize starts a resize. It is canceled when its timeout expires or its caller exits, because no process would learn
-// of a later change.
+// resize starts a resize. It is canceled when its timeout expires or its caller exits, because no
+// process would learn of a later change.
 func (st *state) resize(caller request.Caller, r request.Resize) {
 	if r.Policy != driver.Retry && !st.store.Quorum() {
 		caller.Reply(request.Error(status.ErrNoQuorum))

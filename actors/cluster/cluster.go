@@ -1,5 +1,5 @@
-// Package cluster implements the gen_server PaxosKV.Cluster, which represents a node in its cluster. Each node has one.
-// A subscriber of the quorum stays subscribed when the server restarts.
+// Package cluster implements the gen_server PaxosKV.Cluster, which represents a node in its
+// cluster. Each node has one. A subscriber of the quorum stays subscribed when the server restarts.
 //
 // docs/requests.md describes its requests.
 package cluster
@@ -47,8 +47,8 @@ type (
 	startFinished struct{}
 )
 
-// Service is the gen_server behaviour. Its arguments are driver.Options and, if requests may start buckets, the
-// constructor of a bucket's supervisor.
+// Service is the gen_server behaviour. Its arguments are driver.Options and, if requests may start
+// buckets, the constructor of a bucket's supervisor.
 type Service struct{ ergoext.Server }
 
 // state is the state of the actor. Only its callbacks access it.
@@ -68,7 +68,8 @@ type state struct {
 	resizes map[etf.Ref]context.CancelCauseFunc
 	// newBucket returns the supervisor of a bucket; nil if requests may not start buckets.
 	newBucket func(name string) gen.SupervisorBehavior
-	// starts are the pending start_bucket requests. Only the first is running, so that no bucket is started twice.
+	// starts are the pending start_bucket requests. Only the first is running, so that no bucket is
+	// started twice.
 	starts []bucketStart
 }
 
@@ -144,22 +145,24 @@ func (st *state) tick() {
 	st.rest(st.store.Idle())
 }
 
-// onNodeUp handles a new connection. Network events can be reordered and carry no creation, so the store compares all
-// connections instead of relying on the event. It then greets the node and monitors its processes again. Every tick
-// repeats the comparison, which repairs a lost event.
+// onNodeUp handles a new connection. Network events can be reordered and carry no creation, so the
+// store compares all connections instead of relying on the event. It then greets the node and
+// monitors its processes again. Every tick repeats the comparison, which repairs a lost event.
 func (st *state) onNodeUp() {
 	st.store.Network()
 	st.rest(false) // the node may be given a seat
 }
 
-// onNodeDown handles a closed connection. The store compares all connections, as in onNodeUp, and marks the ties to the
-// node and to its processes as suspect, which leads to the erasure of their keys.
+// onNodeDown handles a closed connection. The store compares all connections, as in onNodeUp, and
+// marks the ties to the node and to its processes as suspect, which leads to the erasure of their
+// keys.
 func (st *state) onNodeDown() {
 	st.store.Network()
 	st.rest(false) // the node may have to be replaced
 }
 
-// drainInbox handles the messages from goroutines. Every callback calls it, because a full mailbox drops the wakeup.
+// drainInbox handles the messages from goroutines. Every callback calls it, because a full mailbox
+// drops the wakeup.
 func (st *state) drainInbox() {
 	for _, message := range st.inbox.Drain() {
 		switch m := message.(type) {
@@ -174,7 +177,8 @@ func (st *state) drainInbox() {
 	}
 }
 
-// HandleInfo handles frames, ticks, node-up and node-down events, and the exits of subscribers and of resize callers.
+// HandleInfo handles frames, ticks, node-up and node-down events, and the exits of subscribers and
+// of resize callers.
 func (s *Service) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	st := p.State.(*state)
 	st.drainInbox()
@@ -294,7 +298,8 @@ func (st *state) SystemState() etf.Map {
 		etf.Atom("members"): atoms(info.Members), etf.Atom("subscribers"): len(st.subscriberMonitors)}
 }
 
-// view returns the reply that read computes from this node's view of the cluster, or nil if the store has stopped.
+// view returns the reply that read computes from this node's view of the cluster, or nil if the
+// store has stopped.
 func (st *state) view(read func(m machine.View) etf.Term) (reply etf.Term) {
 	st.store.View(func(m machine.View) { reply = read(m) })
 	return reply

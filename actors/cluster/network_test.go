@@ -50,7 +50,8 @@ func startNode(t *testing.T, name string) (*dist.Wire, node.Node) {
 	return wire, n
 }
 
-// The node-up and node-down events suffice: the periodic comparison of connections is only a repair.
+// The node-up and node-down events suffice: the periodic comparison of connections is only a
+// repair.
 func TestNodeDownErasesTiedKeyWithoutTicks(t *testing.T) {
 	const peerName, timeout = "peer@127.0.0.1", time.Minute
 	peerWire, peer := startNode(t, peerName)

@@ -4,7 +4,8 @@ import "github.com/ergo-services/ergo/etf"
 
 // The node has the quorum subscribers, so that they outlive this actor. The actor monitors them.
 
-// adoptSubscribers monitors the subscribers of the previous cluster service, unless their nodes are disconnected.
+// adoptSubscribers monitors the subscribers of the previous cluster service, unless their nodes are
+// disconnected.
 func (st *state) adoptSubscribers() {
 	for _, pid := range st.subscribers.Attach(st.store) {
 		if st.store.Linked(string(pid.Node)) {

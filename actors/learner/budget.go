@@ -11,20 +11,24 @@ import (
 )
 
 const (
-	// subscriptionBytes is the size that is charged for each subscription, in addition to its key. It approximates the
-	// memory of its goroutine, its monitor and its state in the store.
+	// subscriptionBytes is the size that is charged for each subscription, in addition to its key.
+	// It approximates the memory of its goroutine, its monitor and its state in the store.
 	subscriptionBytes = 9 << 10
-	// keyCopies is how often a subscription keeps its key: in the request, as its subject, and in the store.
+	// keyCopies is how often a subscription keeps its key: in the request, as its subject, and in
+	// the store.
 	keyCopies = 3
 	// windowBytes bounds the events that are being sent to one other node.
 	windowBytes = 16 << 20
-	// smallEventBytes is the size of the largest event that a window does not count. The subscription is charged for it.
+	// smallEventBytes is the size of the largest event that a window does not count. The
+	// subscription is charged for it.
 	smallEventBytes = 1 << 10
 )
 
-// budget counts the memory of the subscriptions of all buckets of a node, until their goroutines have returned.
+// budget counts the memory of the subscriptions of all buckets of a node, until their goroutines
+// have returned.
 type budget struct {
-	// watches and losses are limited separately, so that watches cannot prevent a holder from moving to this node.
+	// watches and losses are limited separately, so that watches cannot prevent a holder from
+	// moving to this node.
 	watches, losses driver.Budget
 
 	mu      sync.Mutex
@@ -41,7 +45,8 @@ func (b *budget) usedBy(s *subscription) *driver.Budget {
 
 func (s *subscription) weight() int { return subscriptionBytes + keyCopies*len(s.subject) }
 
-// add charges s and gives it the window of its node. It returns false instead if that would exceed limit, in bytes.
+// add charges s and gives it the window of its node. It returns false instead if that would exceed
+// limit, in bytes.
 func (b *budget) add(s *subscription, limit int) bool {
 	if !b.usedBy(s).Charge(s.weight(), limit) {
 		return false
@@ -71,16 +76,17 @@ func (b *budget) remove(s *subscription) {
 	}
 }
 
-// window limits the messages that are built for one node and not yet sent. Each is a copy of the value, so one write would
-// otherwise take its size times the number of watchers. The processes of another node share its connection, so waiting for
-// the window delays none that could be reached.
+// window limits the messages that are built for one node and not yet sent. Each is a copy of the
+// value, so one write would otherwise take its size times the number of watchers. The processes of
+// another node share its connection, so waiting for the window delays none that could be reached.
 type window struct {
 	free *semaphore.Weighted
 	// subscriptions is the number of its users. budget.mu protects it.
 	subscriptions int
 }
 
-// with calls send when there is room for size bytes, and returns its result, or false if ctx is done first.
+// with calls send when there is room for size bytes, and returns its result, or false if ctx is
+// done first.
 func (w *window) with(ctx context.Context, size int, send func() bool) bool {
 	bytes := int64(min(size, windowBytes))
 	if w.free.Acquire(ctx, bytes) != nil {

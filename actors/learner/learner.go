@@ -1,5 +1,6 @@
-// Package learner implements the gen_server BUCKET.Learner, the entry point for reads, watches and loss notifications. It
-// is not the Paxos learner: chosen entries are kept in the node's store, and a read from Go passes through no mailbox.
+// Package learner implements the gen_server BUCKET.Learner, the entry point for reads, watches and
+// loss notifications. It is not the Paxos learner: chosen entries are kept in the node's store, and
+// a read from Go passes through no mailbox.
 //
 // docs/requests.md describes its requests and events.
 package learner
@@ -32,8 +33,9 @@ type state struct {
 	budget   *budget
 }
 
-// New returns the behaviour of the actor, which is started with the bucket's name. A restart cancels the subscriptions,
-// and each subscriber is notified. Nothing else is lost: the cached entries are in the store.
+// New returns the behaviour of the actor, which is started with the bucket's name. A restart
+// cancels the subscriptions, and each subscriber is notified. Nothing else is lost: the cached
+// entries are in the store.
 func New() gen.ServerBehavior { return &Learner{} }
 
 // Init opens the bucket's learner role.
@@ -66,7 +68,8 @@ func (*Learner) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message et
 	return request.ServeAdmitted(st.bucket.Store(), p, from, message, st.serve)
 }
 
-// HandleCast serves subscription requests, for a process that cannot wait for a reply. It ignores other messages.
+// HandleCast serves subscription requests, for a process that cannot wait for a reply. It ignores
+// other messages.
 func (*Learner) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	st := p.State.(*state)
 	st.removeFinished()
@@ -88,15 +91,17 @@ func (*Learner) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerSta
 	return gen.ServerStatusOK
 }
 
-// reportOverload sends the last message of a subscription if err has rejected its cast, because the process would otherwise
-// rely on it. It makes one attempt, since retries would need the memory that is lacking.
+// reportOverload sends the last message of a subscription if err has rejected its cast, because the
+// process would otherwise rely on it. It makes one attempt, since retries would need the memory
+// that is lacking.
 func (st *state) reportOverload(err error, pid etf.Pid, last etf.Term) {
 	if errors.Is(err, status.ErrBusy) {
 		st.bucket.Store().Deliver(pid, last, 0)
 	}
 }
 
-// plainEncoding returns the encoding for a process that is subscribed by a cast. The cast may precede the node-up event.
+// plainEncoding returns the encoding for a process that is subscribed by a cast. The cast may
+// precede the node-up event.
 func (st *state) plainEncoding(pid etf.Pid) request.Encoding {
 	st.bucket.Store().OnPeerMessage(string(pid.Node))
 	return request.Encoding{Raw: st.bucket.Store().TakesEncoded(string(pid.Node))}
@@ -130,7 +135,8 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 		if encoding := caller.EncodingFor(r.PID); string(r.PID.Node) == st.bucket.Store().Name() {
 			err = st.notifyOfLoss(r, encoding, func() {})
 		} else if err = st.notifyOfLoss(r, encoding, func() { caller.Reply(etf.Atom("ok")) }); err == nil {
-			// A remote holder relies on its entry from the reply on, so the reply waits for the members' confirmation.
+			// A remote holder relies on its entry from the reply on, so the reply waits for the
+			// members' confirmation.
 			return nil, gen.ServerStatusIgnore
 		}
 	}
@@ -147,7 +153,8 @@ func (*Learner) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerSta
 	return gen.ServerStatusOK
 }
 
-// get admits a read before it starts a goroutine, so that the limit on requests in flight also bounds the goroutines.
+// get admits a read before it starts a goroutine, so that the limit on requests in flight also
+// bounds the goroutines.
 func get(caller request.Caller, b *bucket.Bucket, r request.Get) {
 	ctx, cancel := r.Context(b.ProposerContext())
 	read := bucket.BeginRead(ctx, b, r.Query)

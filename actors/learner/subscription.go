@@ -17,8 +17,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// subscription is a watch or a loss notification of one process. Each has a goroutine that sends one message at a time,
-// so that a slow process does not delay others.
+// subscription is a watch or a loss notification of one process. Each has a goroutine that sends
+// one message at a time, so that a slow process does not delay others.
 type subscription struct {
 	bucket   *bucket.Bucket
 	pid      etf.Pid
@@ -28,8 +28,8 @@ type subscription struct {
 	window   *window
 	// stop cancels the context of the goroutine.
 	stop context.CancelFunc
-	// unreachable reports that the process has exited or its node is disconnected. The goroutine sets it, and the actor
-	// reads it after the goroutine has returned.
+	// unreachable reports that the process has exited or its node is disconnected. The goroutine
+	// sets it, and the actor reads it after the goroutine has returned.
 	unreachable bool
 
 	// mu orders sends against cancel, so that no message follows the reply to unwatch.
@@ -45,7 +45,8 @@ func (s *subscription) cancel() {
 	s.stop()
 }
 
-// unlessCanceled calls send, which must not block, unless the subscription is canceled. It reports whether it did.
+// unlessCanceled calls send, which must not block, unless the subscription is canceled. It reports
+// whether it did.
 func (s *subscription) unlessCanceled(send func()) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,8 +56,8 @@ func (s *subscription) unlessCanceled(send func()) bool {
 	return !s.canceled
 }
 
-// forwardEvents sends events to the process until it unsubscribes or becomes unreachable. If the actor or the store stops
-// first, it sends closed.
+// forwardEvents sends events to the process until it unsubscribes or becomes unreachable. If the
+// actor or the store stops first, it sends closed.
 func (s *subscription) forwardEvents(ctx context.Context, events *bucket.Subscription, r request.Watch) {
 	defer events.Close()
 	for !s.unreachable {
@@ -78,9 +79,9 @@ func (s *subscription) deliverEvent(ctx context.Context, r request.Watch, e watc
 	return s.window.with(ctx, size, send)
 }
 
-// awaitLoss sends one message when the entry is lost, unless the subscription is canceled first. If the actor exits, the
-// reason is closed, as when the store stops. It calls confirmed when the process may rely on the entry, or else after the
-// message.
+// awaitLoss sends one message when the entry is lost, unless the subscription is canceled first. If
+// the actor exits, the reason is closed, as when the store stops. It calls confirmed when the
+// process may rely on the entry, or else after the message.
 func (s *subscription) awaitLoss(ctx context.Context, r request.Lost, confirmed func()) {
 	reliable, lost := make(chan struct{}), make(chan error, 1)
 	holder := driver.Holder{Rev: r.Rev, Node: string(r.PID.Node), Confirmed: func() { close(reliable) }}
@@ -99,8 +100,9 @@ func (s *subscription) awaitLoss(ctx context.Context, r request.Lost, confirmed 
 	s.sendLast(r.Message(s.bucket.Name(), err))
 }
 
-// deliver sends a message of about size bytes, and waits until the mailbox or the connection has accepted it. Meanwhile
-// up to WatchMost events are queued. It returns false if ctx is done or the subscription is canceled first.
+// deliver sends a message of about size bytes, and waits until the mailbox or the connection has
+// accepted it. Meanwhile up to WatchMost events are queued. It returns false if ctx is done or the
+// subscription is canceled first.
 func (s *subscription) deliver(ctx context.Context, message etf.Term, size int) bool {
 	message = s.encoding.Seal(message)
 	for backoff := ergoext.MinBackoff; ; backoff = min(2*backoff, ergoext.MaxBackoff) {
@@ -125,13 +127,14 @@ func (s *subscription) deliver(ctx context.Context, message etf.Term, size int) 
 	}
 }
 
-// sendLast delivers the final message of a subscription, even after the actor has exited. It retries until the process
-// exits or its node is disconnected, or else for lastMessageTimeout.
+// sendLast delivers the final message of a subscription, even after the actor has exited. It
+// retries until the process exits or its node is disconnected, or else for lastMessageTimeout.
 func (s *subscription) sendLast(message etf.Term) {
 	ctx, cancel := context.WithTimeout(context.Background(), lastMessageTimeout)
 	defer cancel()
 	s.deliver(ctx, message, 0)
 }
 
-// lastMessageTimeout bounds the retries of a store that has stopped, and so does not notice a disconnection.
+// lastMessageTimeout bounds the retries of a store that has stopped, and so does not notice a
+// disconnection.
 const lastMessageTimeout = time.Hour

@@ -13,14 +13,15 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// watcher is a monitored process and its subscriptions. The rev of a watch is zero; that of a loss notification is the
-// rev of the entry.
+// watcher is a monitored process and its subscriptions. The rev of a watch is zero; that of a loss
+// notification is the rev of the entry.
 type watcher struct {
 	monitor       etf.Ref
 	subscriptions map[subject]map[paxos.Rev]*subscription
 }
 
-// subject is what a subscription observes: a key in canonical form, prefixMark and a prefix in that form, or allKeys.
+// subject is what a subscription observes: a key in canonical form, prefixMark and a prefix in that
+// form, or allKeys.
 type subject string
 
 // allKeys is the subject of a watch of the whole bucket. No term has an empty encoding.
@@ -63,7 +64,8 @@ func (w *watcher) remove(s *subscription) {
 	}
 }
 
-// cancel cancels and deletes the subscriptions to one subject. Its cost does not depend on the other subjects.
+// cancel cancels and deletes the subscriptions to one subject. Its cost does not depend on the
+// other subjects.
 func (w *watcher) cancel(about subject) {
 	for _, s := range w.subscriptions[about] {
 		s.cancel()
@@ -96,7 +98,8 @@ func (st *state) subscribe(r request.Watch) (*bucket.Subscription, error) {
 	return bucket.Subscribe(st.bucket, r.Key)
 }
 
-// notifyOfLoss starts a loss notification. Unless it returns an error, confirmed is called once; see awaitLoss.
+// notifyOfLoss starts a loss notification. Unless it returns an error, confirmed is called once;
+// see awaitLoss.
 func (st *state) notifyOfLoss(r request.Lost, encoding request.Encoding, confirmed func()) error {
 	s, err := st.newSubscription(request.Watch{PID: r.PID, Key: r.Key}, encoding, r.Rev)
 	if err != nil {
@@ -141,7 +144,8 @@ func (st *state) start(s *subscription, run func(context.Context)) {
 	}()
 }
 
-// unwatch cancels the subscriptions of a process to one subject, and demonitors the process if none remain.
+// unwatch cancels the subscriptions of a process to one subject, and demonitors the process if none
+// remain.
 func (st *state) unwatch(r request.Unwatch) error {
 	about, err := subjectOf(request.Watch(r))
 	w := st.watchers[r.PID]

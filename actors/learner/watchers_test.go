@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A canceled subscription does not send even a message that it had ready, so a process that watches a key again does not
-// receive a change twice.
+// A canceled subscription does not send even a message that it had ready, so a process that watches
+// a key again does not receive a change twice.
 func TestCanceledSubscriptionSendsNothing(t *testing.T) {
 	sent, stopped := 0, 0
 	s := &subscription{stop: func() { stopped++ }}

@@ -10,17 +10,18 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A monitor of a remote process costs every member two signals, and a lock is usually released before its holder could
-// exit. So during a burst of ties to one node, the monitors are deferred, and those that are still needed are sent
-// together. The actor is then not woken for each tie either. Frequent exits end the burst, because the node's clients
-// are releasing their keys by exiting. Occasional ones do not: a DOWN can overtake the release that preceded the exit.
+// A monitor of a remote process costs every member two signals, and a lock is usually released
+// before its holder could exit. So during a burst of ties to one node, the monitors are deferred,
+// and those that are still needed are sent together. The actor is then not woken for each tie
+// either. Frequent exits end the burst, because the node's clients are releasing their keys by
+// exiting. Occasional ones do not: a DOWN can overtake the release that preceded the exit.
 
 const (
-	// burstLength is the score above which a node is in a burst. Each tie to one of its processes since the last sweep adds
-	// one, up to twice that score, and each exit subtracts exitPenalty.
+	// burstLength is the score above which a node is in a burst. Each tie to one of its processes
+	// since the last sweep adds one, up to twice that score, and each exit subtracts exitPenalty.
 	burstLength, exitPenalty = 32, 2
-	// deferInterval is the period of the deferred monitors. Each waits for one to three periods, which should exceed the
-	// time between a put and its release even on an overloaded node.
+	// deferInterval is the period of the deferred monitors. Each waits for one to three periods,
+	// which should exceed the time between a put and its release even on an overloaded node.
 	deferInterval = 25 * time.Millisecond
 )
 
@@ -28,13 +29,16 @@ const (
 type bursts struct {
 	// scores has the score of each node.
 	scores map[etf.Atom]int
-	// due are monitored when the timer fires, and next one period later. The timer runs while due is not empty.
+	// due are monitored when the timer fires, and next one period later. The timer runs while due
+	// is not empty.
 	due, next []etf.Pid
-	// nodes has the names of the nodes that are in a burst. Unlike the other fields, it is read outside the actor.
+	// nodes has the names of the nodes that are in a burst. Unlike the other fields, it is read
+	// outside the actor.
 	nodes sync.Map
 }
 
-// cover reports whether all changes are about nodes that are in a burst. It is safe in any goroutine.
+// cover reports whether all changes are about nodes that are in a burst. It is safe in any
+// goroutine.
 func (b *bursts) cover(changes []paxos.MonitorChange) bool {
 	return !slices.ContainsFunc(changes, func(c paxos.MonitorChange) bool {
 		_, inBurst := b.nodes.Load(c.Tie.Node)

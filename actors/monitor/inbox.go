@@ -9,7 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// storeRequest is a request in the monitor's inbox: one of the types below. driver.Monitor documents their callbacks.
+// storeRequest is a request in the monitor's inbox: one of the types below. driver.Monitor
+// documents their callbacks.
 type storeRequest any
 
 type (
@@ -36,7 +37,8 @@ type (
 		pid            etf.Pid
 		stop, notified func()
 	}
-	// checkFree requests a call of free for each of nodes, once it stores no key that is tied to pid.
+	// checkFree requests a call of free for each of nodes, once it stores no key that is tied to
+	// pid.
 	checkFree struct {
 		nodes []string
 		pid   etf.Pid
@@ -83,7 +85,8 @@ func (c client) Free(nodes []string, pid etf.Pid, free func()) {
 	c.inbox.Post(checkFree{nodes, pid, free})
 }
 
-// drainInbox serves the queued requests in order. The sweep also calls it, in case a full mailbox dropped the wakeup.
+// drainInbox serves the queued requests in order. The sweep also calls it, in case a full mailbox
+// dropped the wakeup.
 func (s *state) drainInbox() {
 	for _, r := range s.inbox.Drain() {
 		s.serve(r)
@@ -131,8 +134,8 @@ func (s *state) serve(r storeRequest) {
 	}
 }
 
-// onNodeUp monitors the processes of a node again. The monitors of the previous connection ended with it, and their
-// DOWN messages were in the mailbox before this request.
+// onNodeUp monitors the processes of a node again. The monitors of the previous connection ended
+// with it, and their DOWN messages were in the mailbox before this request.
 func (s *state) onNodeUp(name string) {
 	for pid, w := range s.pids {
 		if string(pid.Node) == name && !w.monitored {

@@ -1,10 +1,10 @@
-// Package monitor implements the gen_server PaxosKV.Monitor, of which each node has one. It monitors the processes
-// that keys are tied to, once each, and reports their exits to the store. The process of a Session is not monitored:
-// it reports its own exit.
+// Package monitor implements the gen_server PaxosKV.Monitor, of which each node has one. It
+// monitors the processes that keys are tied to, once each, and reports their exits to the store.
+// The process of a Session is not monitored: it reports its own exit.
 //
-// A remote process may be on a node that does not run the store, so its liveness is queried with a monitor, which
-// fires immediately if the process does not exist. Puts use that to check their ties, and the sweep to recover lost
-// DOWN messages.
+// A remote process may be on a node that does not run the store, so its liveness is queried with a
+// monitor, which fires immediately if the process does not exist. Puts use that to check their
+// ties, and the sweep to recover lost DOWN messages.
 package monitor
 
 import (
@@ -20,8 +20,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// MailboxSize is the largest mailbox that ergo allows. A DOWN message that does not fit is recovered by a later
-// sweep.
+// MailboxSize is the largest mailbox that ergo allows. A DOWN message that does not fit is
+// recovered by a later sweep.
 const MailboxSize = 65535
 
 const sweepEvery = 2 * ergoext.TickInterval
@@ -91,7 +91,8 @@ func (w *Watcher) Terminate(p *gen.ServerProcess, reason string) {
 	}
 }
 
-// HandleInfo handles inbox wakeups, sweeps, DOWN messages and messages from the monitors of other nodes.
+// HandleInfo handles inbox wakeups, sweeps, DOWN messages and messages from the monitors of other
+// nodes.
 func (w *Watcher) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	s := p.State.(*state)
 	switch m := message.(type) {

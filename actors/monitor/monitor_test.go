@@ -94,7 +94,8 @@ func TestSweepRecoversLostDown(t *testing.T) {
 	require.Equal(t, 1, w.downs())
 }
 
-// During a burst, a process whose key is released soon is never monitored, and the others are monitored a little later.
+// During a burst, a process whose key is released soon is never monitored, and the others are
+// monitored a little later.
 func TestBurstDefersMonitors(t *testing.T) {
 	w := newWorld(t)
 	w.link("e@there", 7)
@@ -126,8 +127,8 @@ func (w *world) exitAll() {
 	}
 }
 
-// The holder of a lock exits just after its release, and a member may receive the DOWN first. If that ended the burst,
-// the next monitors would cause more DOWNs.
+// The holder of a lock exits just after its release, and a member may receive the DOWN first. If
+// that ended the burst, the next monitors would cause more DOWNs.
 func TestOccasionalExitsDoNotEndBurst(t *testing.T) {
 	w := newWorld(t)
 	w.link("e@there", 7)
@@ -204,8 +205,8 @@ func TestSweepsRecheckProcessesInRotation(t *testing.T) {
 	require.Empty(t, w.s.pidRound)
 }
 
-// A node keeps a limited number of monitors. Processes beyond that have not ended. A sweep does not ask about all
-// of them, but who waits for the end of one need not wait for its turn.
+// A node keeps a limited number of monitors. Processes beyond that have not ended. A sweep does not
+// ask about all of them, but who waits for the end of one need not wait for its turn.
 func TestMonitorLimitIsNotAnExit(t *testing.T) {
 	w := newWorld(t)
 	w.link("e@there", 7)
@@ -360,8 +361,9 @@ func TestConnectionQueryIsAnsweredOnce(t *testing.T) {
 	require.Len(t, w.s.polls.open, 1)
 }
 
-// ergo's own network stack returns only 18 bits of a reference's first word, so a DOWN would not match its monitor.
-// Store.EndProcess takes the reply as proof that the member has acted on all earlier messages, which may have arrived together.
+// ergo's own network stack returns only 18 bits of a reference's first word, so a DOWN would not
+// match its monitor. Store.EndProcess takes the reply as proof that the member has acted on all
+// earlier messages, which may have arrived together.
 func TestConnectionQueryFollowsPendingMonitorsAndExits(t *testing.T) {
 	w, p := newWorld(t), pid(1, 5)
 	w.link(string(p.Node), p.Creation)
@@ -389,7 +391,8 @@ func TestReferencesSurviveErgosDecoder(t *testing.T) {
 	require.NotContains(t, seen, m.ref())
 }
 
-// Through a proxy of ergo, the reason of a lost connection is noproxy. The process may still be running.
+// Through a proxy of ergo, the reason of a lost connection is noproxy. The process may still be
+// running.
 func TestLostProxyIsNotAnExit(t *testing.T) {
 	w := newWorld(t)
 	w.link("far@host", 7)

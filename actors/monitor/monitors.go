@@ -8,9 +8,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/peers"
 )
 
-// monitorRouter is the part of the ergo runtime that creates monitors with a given reference. The references of
-// Process.MonitorProcess repeat after 262,144, and if two monitors share one, the exit of one process removes the
-// monitor of the other.
+// monitorRouter is the part of the ergo runtime that creates monitors with a given reference. The
+// references of Process.MonitorProcess repeat after 262,144, and if two monitors share one, the
+// exit of one process removes the monitor of the other.
 type monitorRouter interface {
 	RouteMonitor(by, process etf.Pid, ref etf.Ref) error
 	RouteMonitorReg(by etf.Pid, process gen.ProcessID, ref etf.Ref) error
@@ -24,16 +24,19 @@ type monitors struct {
 	self   etf.Pid
 	last   uint64
 	onDown map[uint64]func(reason string) // by the number of the reference
-	// queue is set if requests to other nodes may block. It queues the request for a monitor; see peers.Set.Run.
+	// queue is set if requests to other nodes may block. It queues the request for a monitor; see
+	// peers.Set.Run.
 	queue func(node string, ref etf.Ref, request func()) bool
 	// queued has the node of each monitor that was created through queue.
 	queued map[etf.Ref]string
 }
 
 const (
-	// refMark, in the third word, distinguishes these references from those of ergo and of package dist.
+	// refMark, in the third word, distinguishes these references from those of ergo and of package
+	// dist.
 	refMark = 1 << 31
-	// refWordBits is the number of bits of a reference's first word that ergo's own network stack preserves.
+	// refWordBits is the number of bits of a reference's first word that ergo's own network stack
+	// preserves.
 	refWordBits = 18
 )
 
@@ -58,8 +61,8 @@ func (m *monitors) refOf(n uint64) etf.Ref {
 		ID: [5]uint32{uint32(n % (1 << refWordBits)), uint32(n >> refWordBits), uint32(m.self.ID) | refMark}}
 }
 
-// process monitors a process. end is called once, with the exit reason or an inconclusive one. If the monitor cannot
-// be created, process returns false and end is not called.
+// process monitors a process. end is called once, with the exit reason or an inconclusive one. If
+// the monitor cannot be created, process returns false and end is not called.
 func (m *monitors) process(pid etf.Pid, end func(string)) (etf.Ref, bool) {
 	return m.create(string(pid.Node), end, func(ref etf.Ref) error { return m.core.RouteMonitor(m.self, pid, ref) })
 }
@@ -69,8 +72,8 @@ func (m *monitors) name(to gen.ProcessID, end func(string)) (etf.Ref, bool) {
 	return m.create(to.Node, end, func(ref etf.Ref) error { return m.core.RouteMonitorReg(m.self, to, ref) })
 }
 
-// create requests a monitor on a node, and records it unless the request fails. A DOWN message that has already
-// arrived is still in the mailbox.
+// create requests a monitor on a node, and records it unless the request fails. A DOWN message that
+// has already arrived is still in the mailbox.
 func (m *monitors) create(node string, end func(string), request func(etf.Ref) error) (etf.Ref, bool) {
 	ref, created := m.ref(), false
 	if m.queue == nil || node == string(m.self.Node) {
@@ -84,8 +87,9 @@ func (m *monitors) create(node string, end func(string), request func(etf.Ref) e
 	return ref, created
 }
 
-// queueRequests makes the goroutines of the peers send the requests to other nodes, so that a partition cannot block
-// the actor p. A request that is dropped results in a DOWN with the reason noconnection.
+// queueRequests makes the goroutines of the peers send the requests to other nodes, so that a
+// partition cannot block the actor p. A request that is dropped results in a DOWN with the reason
+// noconnection.
 func (m *monitors) queueRequests(p gen.Process, all *peers.Set) {
 	m.queued = make(map[etf.Ref]string)
 	m.queue = func(node string, ref etf.Ref, request func()) bool {
@@ -118,11 +122,13 @@ func (m *monitors) down(d gen.MessageDown) {
 	}
 }
 
-// reasonMonitorLimit is the DOWN reason from a node of package dist that has reached its limit of monitors for this node.
+// reasonMonitorLimit is the DOWN reason from a node of package dist that has reached its limit of
+// monitors for this node.
 const reasonMonitorLimit = "system_limit"
 
-// inconclusive reports whether a DOWN reason leaves the state of the process unknown: its node is disconnected, has
-// restarted, or is at its monitor limit. The process may also have exited with that reason; a new monitor decides.
+// inconclusive reports whether a DOWN reason leaves the state of the process unknown: its node is
+// disconnected, has restarted, or is at its monitor limit. The process may also have exited with
+// that reason; a new monitor decides.
 func inconclusive(reason string) bool {
 	switch reason {
 	case "noconnection", "noproxy", "unsupported", "incarnation", reasonMonitorLimit:

@@ -15,7 +15,8 @@ type watchedPID struct {
 	tie       paxos.Tie
 	gone      bool
 	monitored bool
-	// refused reports that the process's node is at its monitor limit. The sweeps then recheck it in rotation.
+	// refused reports that the process's node is at its monitor limit. The sweeps then recheck it
+	// in rotation.
 	refused bool
 	// deferred reports that its monitor waits for the end of a period: see bursts.
 	deferred bool
@@ -42,8 +43,9 @@ func (s *state) unwatch(g paxos.Tie) {
 	}
 }
 
-// connected reports whether the node of a process is connected and has the pid's creation. Otherwise nothing may be
-// sent to it: ergo's own network stack would dial in this goroutine, which must not block.
+// connected reports whether the node of a process is connected and has the pid's creation.
+// Otherwise nothing may be sent to it: ergo's own network stack would dial in this goroutine, which
+// must not block.
 func (s *state) connected(pid etf.Pid) bool {
 	return s.store.Creation(string(pid.Node)) == pid.Creation
 }
@@ -69,9 +71,9 @@ func (s *state) monitor(pid etf.Pid, w *watchedPID) {
 	}
 }
 
-// reportsOwnExit reports whether a local process will call Ended, as that of a Session does. Such exits are batched, and cost
-// less than a monitor each. A process that has already called Ended needs a monitor, because no key may have been
-// tied to it then.
+// reportsOwnExit reports whether a local process will call Ended, as that of a Session does. Such
+// exits are batched, and cost less than a monitor each. A process that has already called Ended
+// needs a monitor, because no key may have been tied to it then.
 func (s *state) reportsOwnExit(pid etf.Pid) bool {
 	if string(pid.Node) != s.store.Name() {
 		return false
@@ -106,8 +108,8 @@ func (s *state) isRunning(pid etf.Pid) bool {
 	return pid.Creation == s.p.Self().Creation && s.p.ProcessByPid(pid) != nil
 }
 
-// endProcess stops a local process and calls r.notified when all its monitors have fired. The ergo runtime fires
-// monitors in the order of their creation, so the one created here is the last.
+// endProcess stops a local process and calls r.notified when all its monitors have fired. The ergo
+// runtime fires monitors in the order of their creation, so the one created here is the last.
 func (s *state) endProcess(r endProcess) {
 	ref, monitored := s.monitors.process(r.pid, func(string) { r.notified() })
 	wasRunning := s.isRunning(r.pid)
@@ -118,8 +120,8 @@ func (s *state) endProcess(r endProcess) {
 	}
 }
 
-// whenFree calls free when no key in the local acceptor is tied to a process. If one is, monitoring the process may have
-// been left to another member, so Observe starts it here too.
+// whenFree calls free when no key in the local acceptor is tied to a process. If one is, monitoring
+// the process may have been left to another member, so Observe starts it here too.
 func (s *state) whenFree(pid etf.Pid, free func()) {
 	tie, err := bucket.TieToPID(pid)
 	if err != nil {

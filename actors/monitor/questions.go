@@ -10,12 +10,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/request"
 )
 
-// Monitors query each other whether they are connected to the incarnation of a node that has this creation:
+// Monitors query each other whether they are connected to the incarnation of a node that has this
+// creation:
 //
 //	{sees, Asker, Serial, Node, Creation} -> {seen, Serial, true | false}
 //
-// A monitor that is not connected dials the node before it answers. It first creates the monitors that earlier messages
-// have requested, and reports the exits that they have revealed, because Store.EndProcess relies on that.
+// A monitor that is not connected dials the node before it answers. It first creates the monitors
+// that earlier messages have requested, and reports the exits that they have revealed, because
+// Store.EndProcess relies on that.
 //
 // They also request a reply once no entry in the peer's acceptor is tied to a process:
 //
@@ -94,9 +96,10 @@ func (p *polls) dropExpired() {
 // fenceName is never registered.
 const fenceName = "PaxosKV.Nobody"
 
-// sendAliveChecks sends the batched liveness checks. A monitor on a process that does not exist fires immediately, and one on
-// a running process does not. The batch for each node therefore ends with a fence: a monitor on an unregistered name.
-// Signals arrive in order, so when the fence fires, every process without a DOWN is running.
+// sendAliveChecks sends the batched liveness checks. A monitor on a process that does not exist
+// fires immediately, and one on a running process does not. The batch for each node therefore ends
+// with a fence: a monitor on an unregistered name. Signals arrive in order, so when the fence
+// fires, every process without a DOWN is running.
 func (s *state) sendAliveChecks() {
 	fences := make(map[etf.Atom][]func())
 	for _, a := range s.aliveChecks {

@@ -1,7 +1,7 @@
 package monitor
 
-// maxRechecks is the number of remote processes that one sweep rechecks. Sweeps only repair lost messages, so a full
-// round may be slow.
+// maxRechecks is the number of remote processes that one sweep rechecks. Sweeps only repair lost
+// messages, so a full round may be slow.
 const maxRechecks = 1000
 
 // sweep finds process exits whose DOWN message was lost.

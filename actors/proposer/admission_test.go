@@ -31,7 +31,8 @@ func startLimited(t *testing.T, nodes int) *paxoskvtest.Cluster {
 		Buckets: map[string]sup.BucketOptions{"jobs": {Emptiable: true}}})
 }
 
-// Updates that queue behind a slow one count against the limit, and those that were admitted succeed.
+// Updates that queue behind a slow one count against the limit, and those that were admitted
+// succeed.
 func TestQueuedUpdatesAreAdmitted(t *testing.T) {
 	kv, ctx := startLimited(t, 1).Store(0), apptest.Context(t)
 	lease, err := kv.Put(ctx, "k", 0, paxoskv.TTL(time.Hour))
@@ -94,7 +95,8 @@ func TestWaitingRequestsAreAdmitted(t *testing.T) {
 			if name == "register" {
 				args[1] = c.Self()
 			}
-			// The callers exit with the test. A reply during that exit would be a race in ergo, so the store stops afterwards.
+			// The callers exit with the test. A reply during that exit would be a race in ergo, so
+			// the store stops afterwards.
 			t.Cleanup(func() {
 				expect.Eventually(t, "the exit of the callers", func() bool { return !slices.ContainsFunc(cluster.Node(0).ProcessList(), isCaller) })
 			})

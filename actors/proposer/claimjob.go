@@ -16,7 +16,8 @@ import (
 // A claimFunc is coord.Lock, or a variant of it.
 type claimFunc func(context.Context, *bucket.Bucket, coord.Claim) (*coord.Hold, error)
 
-// claimJob runs a lock or a registration, replies, and subscribes the holder to the loss of its entry.
+// claimJob runs a lock or a registration, replies, and subscribes the holder to the loss of its
+// entry.
 type claimJob struct {
 	call
 	claims *claims
@@ -53,8 +54,9 @@ func (st *state) claim(c call, t request.Target, claim coord.Claim, acquire clai
 	}, nil
 }
 
-// run waits for the end of the replaced request, which may be nil, acquires the key and sends the reply. If the outcome is
-// unknown and the holder cannot resume the request, it then releases what the request has acquired.
+// run waits for the end of the replaced request, which may be nil, acquires the key and sends the
+// reply. If the outcome is unknown and the holder cannot resume the request, it then releases what
+// the request has acquired.
 func (j *claimJob) run(ctx context.Context, replaced *pendingClaim, acquire claimFunc) {
 	caller, s := j.caller, j.bucket.Store()
 	if err := replaced.await(ctx); err != nil {
@@ -77,8 +79,9 @@ func (j *claimJob) run(ctx context.Context, replaced *pendingClaim, acquire clai
 	}
 }
 
-// subscribe sends the reply to a claim that has succeeded, and later the loss notice. Its callback does not refer to j, so
-// that a holder does not keep the value and the context of its request in memory.
+// subscribe sends the reply to a claim that has succeeded, and later the loss notice. Its callback
+// does not refer to j, so that a holder does not keep the value and the context of its request in
+// memory.
 func (j *claimJob) subscribe(h *coord.Hold) {
 	c, claims, id := j.call, j.claims, holdID{j.key, h.Rev}
 	lost := request.Lost{PID: j.claim.Holder, Key: j.claim.Key, Rev: h.Rev}
@@ -96,7 +99,8 @@ func (c call) notifyLoss(lost request.Lost, why error) {
 	s := c.bucket.Store()
 	enc, message := c.caller.EncodingFor(lost.PID), lost.Message(c.bucket.Name(), why)
 	if enc.Sealed && c.caller.PID() != lost.PID {
-		// The caller passes the reply on to the holder. If the notice overtakes that, the caller repeats it.
+		// The caller passes the reply on to the holder. If the notice overtakes that, the caller
+		// repeats it.
 		s.Deliver(c.caller.PID(), enc.Seal(message), 0)
 	}
 	deliver(s, lost.PID, enc, message)

@@ -18,13 +18,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// claims has the locks and names that processes have requested from this actor. A request has a goroutine until it is
-// answered; a holder has none.
+// claims has the locks and names that processes have requested from this actor. A request has a
+// goroutine until it is answered; a holder has none.
 type claims struct {
 	actor gen.Process
 	store *bucket.Store
-	// inbox receives each request that has waited for long, and again when it ends. monitored has those requests by the
-	// references of their monitors. Only the actor accesses it.
+	// inbox receives each request that has waited for long, and again when it ends. monitored has
+	// those requests by the references of their monitors. Only the actor accesses it.
 	inbox     *ergoext.Inbox[*pendingClaim]
 	monitored map[etf.Ref]*pendingClaim
 
@@ -51,7 +51,8 @@ type pendingClaim struct {
 	cancel context.CancelCauseFunc
 	// done is closed when the request has ended, and can no longer acquire or release the key.
 	done chan struct{}
-	// waitedLong is set by the request's goroutine before it first posts to the inbox. monitor is set by the actor.
+	// waitedLong is set by the request's goroutine before it first posts to the inbox. monitor is
+	// set by the actor.
 	waitedLong bool
 	monitor    etf.Ref
 }
@@ -120,8 +121,9 @@ func (cs *claims) onLongWait(c *pendingClaim) {
 	}
 }
 
-// updateMonitors monitors the holders of the requests that have waited for long, so that one that exits leaves the queue.
-// Any other waiter that has exited costs one turn, which is cheaper than a monitor for each.
+// updateMonitors monitors the holders of the requests that have waited for long, so that one that
+// exits leaves the queue. Any other waiter that has exited costs one turn, which is cheaper than a
+// monitor for each.
 func (cs *claims) updateMonitors() {
 	for _, c := range cs.inbox.Drain() {
 		switch {
@@ -158,8 +160,8 @@ func (cs *claims) subscribe(id holdID, h *coord.Hold) {
 	}
 }
 
-// unsubscribe removes and returns the hold of an entry, or returns nil if there is none. If only is set, it removes no
-// other hold.
+// unsubscribe removes and returns the hold of an entry, or returns nil if there is none. If only is
+// set, it removes no other hold.
 func (cs *claims) unsubscribe(id holdID, only *coord.Hold) *coord.Hold {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -171,7 +173,8 @@ func (cs *claims) unsubscribe(id holdID, only *coord.Hold) *coord.Hold {
 	return h
 }
 
-// deliver sends a notification to a process, and retries while its mailbox or its connection is full.
+// deliver sends a notification to a process, and retries while its mailbox or its connection is
+// full.
 func deliver(s *bucket.Store, to etf.Pid, enc request.Encoding, message etf.Term) {
 	message = enc.Seal(message)
 	for backoff := ergoext.MinBackoff; errors.Is(<-s.Deliver(to, message, 0), status.ErrBusy); backoff = min(2*backoff, ergoext.MaxBackoff) {

@@ -13,7 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// admitConfig admits a request for a Config. One that waits for a put is charged like a lock, so that it cannot block that put.
+// admitConfig admits a request for a Config. One that waits for a put is charged like a lock, so
+// that it cannot block that put.
 func admitConfig(c call, r request.Config) (job, error) {
 	serve := func(ctx context.Context) etf.Term { return config(ctx, c.bucket, r) }
 	if !r.Wait {
@@ -56,7 +57,8 @@ func config(ctx context.Context, b *bucket.Bucket, r request.Config) etf.Term {
 	return r.Reply(highest, err)
 }
 
-// nextConfig returns the successor of the known version. A request that waits gets the known version at its timeout.
+// nextConfig returns the successor of the known version. A request that waits gets the known
+// version at its timeout.
 func nextConfig(ctx context.Context, b *bucket.Bucket, r request.Config) (coord.ConfigVersion, error) {
 	v, err := coord.NextConfig(ctx, b, r.Key, r.Known)
 	if err != nil || !r.Wait || v.Number != r.Known.Number {

@@ -10,7 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/request"
 )
 
-// A job is the part of an admitted request that blocks. It sends the reply, and refunds what the request was charged.
+// A job is the part of an admitted request that blocks. It sends the reply, and refunds what the
+// request was charged.
 type job func()
 
 // A call is the sender of a request, and the bucket that the request names.
@@ -21,12 +22,14 @@ type call struct {
 
 // A pendingWrite is a put, swap, set, delete or renewal that has passed through admission control.
 type pendingWrite interface {
-	// Done reports whether the write was rejected or answered from memory, so that Wait does not block.
+	// Done reports whether the write was rejected or answered from memory, so that Wait does not
+	// block.
 	Done() bool
 	Wait(context.Context) (bucket.Answer, error)
 }
 
-// write returns the job of a write. If the result is already known, it sends the reply and returns nil.
+// write returns the job of a write. If the result is already known, it sends the reply and returns
+// nil.
 func (c call) write(ctx context.Context, cancel func(), w pendingWrite, reply func(bucket.Answer, error) etf.Term) job {
 	finish := func() {
 		a, err := w.Wait(ctx)
@@ -40,7 +43,8 @@ func (c call) write(ctx context.Context, cancel func(), w pendingWrite, reply fu
 	return finish
 }
 
-// commit returns the job of a transaction. If the transaction is rejected, it sends the reply and returns nil.
+// commit returns the job of a transaction. If the transaction is rejected, it sends the reply and
+// returns nil.
 func (c call) commit(r request.Commit) job {
 	if r.Err != nil {
 		c.caller.Reply(r.Reply(r.Err))
@@ -75,12 +79,12 @@ func (c call) reserve(t request.Target, key any, serve serveFunc) (job, error) {
 	return c.newJob(ctx, t, reservation.End, serve), nil
 }
 
-// waiterBytes is the size that is charged for a waiting request, in addition to its key and value. It approximates the
-// memory of its goroutine.
+// waiterBytes is the size that is charged for a waiting request, in addition to its key and value.
+// It approximates the memory of its goroutine.
 const waiterBytes = 4 << 10
 
-// waiterBudget is charged for the waiting requests of all buckets of a node. They are not charged as requests in flight,
-// because they could then block the operations that they wait for.
+// waiterBudget is charged for the waiting requests of all buckets of a node. They are not charged
+// as requests in flight, because they could then block the operations that they wait for.
 type waiterBudget struct{ driver.Budget }
 
 // admitWaiter admits a request that may wait for another request, such as a lock.
@@ -93,8 +97,8 @@ func (c call) admitWaiter(bytes int) (refund func(), err error) {
 	return func() { budget.Refund(charged) }, nil
 }
 
-// newJob starts the timeout of an admitted request. Its job calls refund before it replies, so that the caller's next
-// request finds room.
+// newJob starts the timeout of an admitted request. Its job calls refund before it replies, so that
+// the caller's next request finds room.
 func (c call) newJob(ctx context.Context, t request.Target, refund func(), serve serveFunc) job {
 	ctx, cancel := t.Context(ctx)
 	return func() {

@@ -54,8 +54,8 @@ func (st *state) register(c call, r request.Register) (job, error) {
 	})
 }
 
-// unlock admits the release of an entry. That of a subscribed holder is not charged, so overload cannot keep a lock from
-// being freed; the holds bound the number of those requests.
+// unlock admits the release of an entry. That of a subscribed holder is not charged, so overload
+// cannot keep a lock from being freed; the holds bound the number of those requests.
 func (st *state) unlock(c call, r request.Unlock) (job, error) {
 	key, err := c.bucket.Key(r.Query.Key)
 	if err != nil {
@@ -75,7 +75,8 @@ func (st *state) unlock(c call, r request.Unlock) (job, error) {
 	})
 }
 
-// unlockAny admits an unlock without a rev, which cancels the request of a process and releases what it holds.
+// unlockAny admits an unlock without a rev, which cancels the request of a process and releases
+// what it holds.
 func (st *state) unlockAny(c call, key paxos.Key, r request.Unlock) (job, error) {
 	b, holder, policy := c.bucket, cmp.Or(r.Holder, c.caller.PID()), r.Query.Policy
 	ctx, reservation, err := b.Store().Reserve(context.Background(), len(key))

@@ -22,7 +22,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
-// lockClient is a process that sends requests to the proposer of a node, which may be another one than its own.
+// lockClient is a process that sends requests to the proposer of a node, which may be another one
+// than its own.
 type lockClient struct {
 	*apptest.Actor
 	t        *testing.T
@@ -76,7 +77,8 @@ func (c lockClient) awaitWaiters(n int) {
 	})
 }
 
-// awaitLongWait waits until the proposer of the client's own node monitors it, which happens when the request reads its key.
+// awaitLongWait waits until the proposer of the client's own node monitors it, which happens when
+// the request reads its key.
 func (c lockClient) awaitLongWait() {
 	c.t.Helper()
 	proposer := c.to.ProcessByName("PaxosKV.Proposer").Self()
@@ -173,8 +175,8 @@ func TestRemoteLockHolders(t *testing.T) {
 	}
 }
 
-// A caller that has no reply repeats its request on another node. Both requests are queued when one of them acquires the
-// key, so the other has to detect that the entry is its holder's.
+// A caller that has no reply repeats its request on another node. Both requests are queued when one
+// of them acquires the key, so the other has to detect that the entry is its holder's.
 func TestResumedLockDoesNotWaitForItsOwnEntry(t *testing.T) {
 	c := storetest.WithSpare(t)
 	var held []*paxoskv.Lock
@@ -202,8 +204,8 @@ func TestResumedLockDoesNotWaitForItsOwnEntry(t *testing.T) {
 	expect.Eventually(t, "the queues are empty", func() bool { return storetest.WaitersOn(c, 0, 1, 2, 3) == 0 })
 }
 
-// The waiter is the second of its node, so it gets no turn. The first may be putting when the partition begins, and its
-// outcome is then indeterminate.
+// The waiter is the second of its node, so it gets no turn. The first may be putting when the
+// partition begins, and its outcome is then indeterminate.
 func TestWaiterFailsWhenItsNodeLosesTheQuorum(t *testing.T) {
 	c := storetest.WithSpare(t)
 	_, err := c.Store(1).Lock(apptest.Context(t), "k")
@@ -221,7 +223,8 @@ func TestWaiterFailsWhenItsNodeLosesTheQuorum(t *testing.T) {
 	client.awaitWaiters(1)
 }
 
-// A process that keeps running is not left with a lock that its request has acquired without its knowledge.
+// A process that keeps running is not left with a lock that its request has acquired without its
+// knowledge.
 func TestIndeterminateLockIsReleased(t *testing.T) {
 	parts.Long(t)
 	c := paxoskvtest.Start(t, 3)
@@ -299,7 +302,8 @@ func TestNamesSurvivePartitionsAndRegistrars(t *testing.T) {
 	require.Equal(t, `{paxos_kv,'PaxosKV',{name_conflict,"lost",`+term.Format(remote.Self())+"}}", term.Format(expect.Receive(t, "the conflict", local.Messages)))
 	expect.Eventually(t, "the name is registered again", func() bool { return registered(t, c.Store(1), "kept")[0] == local.Self() })
 
-	// A name does not depend on the node that has registered it, and cannot be unregistered halfway.
+	// A name does not depend on the node that has registered it, and cannot be unregistered
+	// halfway.
 	c.Partition(2)
 	require.Equal(t, remote.Self(), registered(t, c.Store(1), "lost")[0])
 	registration := registered(t, c.Store(1), "lost")[1]

@@ -1,5 +1,6 @@
-// Package proposer implements the gen_server BUCKET.Proposer, the entry point for requests that write to a bucket. It is
-// not the Paxos proposer: that role is part of the node's state machine, and a put from Go passes through no mailbox.
+// Package proposer implements the gen_server BUCKET.Proposer, the entry point for requests that
+// write to a bucket. It is not the Paxos proposer: that role is part of the node's state machine,
+// and a put from Go passes through no mailbox.
 //
 // docs/requests.md describes its requests.
 package proposer
@@ -28,8 +29,9 @@ type state struct {
 
 // New returns the behaviour of the actor, which is started with the bucket's name.
 //
-// A restart cancels the puts and reads that processes have in flight. They fail with closed, or with indeterminate if a
-// value had been proposed. Holders are notified with closed, and keep their keys. Calls of the Go API continue.
+// A restart cancels the puts and reads that processes have in flight. They fail with closed, or
+// with indeterminate if a value had been proposed. Holders are notified with closed, and keep their
+// keys. Calls of the Go API continue.
 func New() gen.ServerBehavior { return &server{} }
 
 // Init opens the bucket's proposer role.
@@ -70,13 +72,15 @@ func (st *state) SystemState() etf.Map {
 	return etf.Map{etf.Atom("bucket"): etf.Atom(st.bucket.Name())}
 }
 
-// HandleCall starts a request. It never blocks: a request that has to wait runs in a worker, which sends the reply.
+// HandleCall starts a request. It never blocks: a request that has to wait runs in a worker, which
+// sends the reply.
 func (*server) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	st := p.State.(*state)
 	return request.ServeAdmitted(st.bucket.Store(), p, from, message, st.serve)
 }
 
-// serve admits a request, and passes its job to a worker. So the limits on requests also bound the goroutines.
+// serve admits a request, and passes its job to a worker. So the limits on requests also bound the
+// goroutines.
 func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.ServerStatus) {
 	r, b, err := request.Accept[request.ToProposer](caller, st.bucket, message)
 	if err != nil {
@@ -92,7 +96,8 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	return nil, gen.ServerStatusIgnore
 }
 
-// admit returns the job of a request, without blocking. It returns no job and no error if it has sent the reply itself.
+// admit returns the job of a request, without blocking. It returns no job and no error if it has
+// sent the reply itself.
 func (st *state) admit(c call, r request.ToProposer) (job, error) {
 	b := c.bucket
 	switch r := r.(type) {

@@ -49,8 +49,8 @@ func TestReclaimRequests(t *testing.T) {
 	}
 }
 
-// While a spare is partitioned, the members collect tombstones. Its process registers some names on its own node, and the
-// others through a member.
+// While a spare is partitioned, the members collect tombstones. Its process registers some names on
+// its own node, and the others through a member.
 func TestNamesOfSpareReturnOnlyIfUndisputed(t *testing.T) {
 	c, none := storetest.WithSpare(t), etf.List{}
 	spare, member := 0, 0

@@ -14,8 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 )
 
-// A reply that is lost for another reason than its size is not replaced by busy. That would deny a lock that was granted,
-// and count as overload.
+// A reply that is lost for another reason than its size is not replaced by busy. That would deny a
+// lock that was granted, and count as overload.
 func TestLostSmallReplyIsNotReplaced(t *testing.T) {
 	n := paxoskvtest.Start(t, 1).Node(0)
 	stats := &bucket.OfNode(n).Stats

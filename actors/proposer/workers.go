@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// workers runs the jobs of all requests. It reuses goroutines, because a request outgrows a new stack three times. A
-// request never waits for a worker.
+// workers runs the jobs of all requests. It reuses goroutines, because a request outgrows a new
+// stack three times. A request never waits for a worker.
 type workers struct {
 	mu sync.Mutex
 	// idle has the channels of the idle workers. The last one has the most recently used stack.
@@ -15,8 +15,8 @@ type workers struct {
 	dismissing bool
 }
 
-// maxWorkerIdleTime is the longest time for which a goroutine waits for another request. One timer serves all workers,
-// because a timer for each would cost as much as the reuse saves.
+// maxWorkerIdleTime is the longest time for which a goroutine waits for another request. One timer
+// serves all workers, because a timer for each would cost as much as the reuse saves.
 const maxWorkerIdleTime = 250 * time.Millisecond
 
 // run calls j in an idle goroutine, or else in a new one.

@@ -1,9 +1,10 @@
-// Package certmagickv provides storage and cluster-wide locks for github.com/caddyserver/certmagic, so that one machine
-// obtains a certificate and the others reuse it.
+// Package certmagickv provides storage and cluster-wide locks for github.com/caddyserver/certmagic,
+// so that one machine obtains a certificate and the others reuse it.
 //
-// Without a quorum, a call fails after 10 seconds, even if its context has no deadline. During a TLS handshake it fails
-// as soon as the node has no quorum, and a read after at most a second, so that certmagic serves the cached certificate. Lock
-// waits for another holder as long as certmagic requires, but only while the cluster responds.
+// Without a quorum, a call fails after 10 seconds, even if its context has no deadline. During a
+// TLS handshake it fails as soon as the node has no quorum, and a read after at most a second, so
+// that certmagic serves the cached certificate. Lock waits for another holder as long as certmagic
+// requires, but only while the cluster responds.
 package certmagickv
 
 import (
@@ -19,34 +20,36 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// New returns a storage that keeps certificates, private keys and ACME accounts in the bucket of kv, with the locks of
-// [Storage]. The servers need no other storage.
+// New returns a storage that keeps certificates, private keys and ACME accounts in the bucket of
+// kv, with the locks of [Storage]. The servers need no other storage.
 //
 //	certmagic.Default.Storage = certmagickv.New(kv.Bucket("certificates"))
 //
-// Give the nodes data directories: an in-memory cluster loses the certificates when it stops, and certificate authorities
-// limit how often they issue new ones. The private keys are stored unencrypted, so every node and client of the cluster can
-// read them, as can anyone with access to its HTTP reads, data directories or backups.
+// Give the nodes data directories: an in-memory cluster loses the certificates when it stops, and
+// certificate authorities limit how often they issue new ones. The private keys are stored
+// unencrypted, so every node and client of the cluster can read them, as can anyone with access to
+// its HTTP reads, data directories or backups.
 //
-// It behaves like certmagic.FileStorage, except that directories are implicit: a directory exists while it contains a file,
-// Load returns fs.ErrNotExist for it, and a file may have the same name.
+// It behaves like certmagic.FileStorage, except that directories are implicit: a directory exists
+// while it contains a file, Load returns fs.ErrNotExist for it, and a file may have the same name.
 //
-// The first List, Delete, or Stat or Exists of a name that is not a file reads the whole bucket, so use one without other
-// keys. The node then keeps it indexed in memory until the storage is garbage collected, and later calls cost one round trip
-// and the files that they find.
+// The first List, Delete, or Stat or Exists of a name that is not a file reads the whole bucket, so
+// use one without other keys. The node then keeps it indexed in memory until the storage is garbage
+// collected, and later calls cost one round trip and the files that they find.
 func New(kv *paxoskv.Store) certmagic.Storage {
 	return &storage{files: &clusterFiles{kv: kv}, kv: kv, claims: make(map[string]*claim)}
 }
 
-// Storage wraps s, such as an S3 bucket or a shared disk, and replaces its locks with the cluster's. A lock is
-// released when its machine fails, so it needs no timeout. The result also implements certmagic.TryLocker.
+// Storage wraps s, such as an S3 bucket or a shared disk, and replaces its locks with the
+// cluster's. A lock is released when its machine fails, so it needs no timeout. The result also
+// implements certmagic.TryLocker.
 //
 //	certmagic.Default.Storage = certmagickv.Storage(certmagic.Default.Storage, kv)
 //
-// Unlock gets only a name, and cannot distinguish a former holder from its successor. So if a lock is
-// lost in a partition, its name stays taken in this Storage until the former holder unlocks it.
-// Other machines can acquire the lock meanwhile. certmagic cannot stop the former holder, so two machines
-// may then request the same certificate.
+// Unlock gets only a name, and cannot distinguish a former holder from its successor. So if a lock
+// is lost in a partition, its name stays taken in this Storage until the former holder unlocks it.
+// Other machines can acquire the lock meanwhile. certmagic cannot stop the former holder, so two
+// machines may then request the same certificate.
 func Storage(s certmagic.Storage, kv *paxoskv.Store) certmagic.Storage {
 	return &storage{files: s, kv: kv, claims: make(map[string]*claim)}
 }
@@ -97,8 +100,9 @@ func (s *storage) Lock(ctx context.Context, name string) error {
 	}
 }
 
-// awaitLock waits for the cluster's lock while the cluster keeps confirming that it has another holder. That wait has no
-// limit of its own, because a holder may retry an issuance for days, and certmagic does not repeat a failed Lock.
+// awaitLock waits for the cluster's lock while the cluster keeps confirming that it has another
+// holder. That wait has no limit of its own, because a holder may retry an issuance for days, and
+// certmagic does not repeat a failed Lock.
 func (s *storage) awaitLock(ctx context.Context, key any) (*paxoskv.Lock, error) {
 	for {
 		l, err := s.tryLock(ctx, key)

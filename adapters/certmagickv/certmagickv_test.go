@@ -71,8 +71,8 @@ func TestOneMachineObtainsTheCertificate(t *testing.T) {
 	require.NoError(t, s.Unlock(ctx, "x"))
 }
 
-// Unlock gets only a name. So after a lock is lost, its name stays taken in this program until the former holder
-// unlocks it.
+// Unlock gets only a name. So after a lock is lost, its name stays taken in this program until the
+// former holder unlocks it.
 func TestFormerHolderCannotUnlockSuccessor(t *testing.T) {
 	apptest.Store(t)
 	ctx, kv := apptest.Context(t), paxoskv.Default()

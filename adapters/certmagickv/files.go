@@ -16,7 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// clusterFiles stores each file under a mutable key. A directory has no key: it exists while it contains a file.
+// clusterFiles stores each file under a mutable key. A directory has no key: it exists while it
+// contains a file.
 type clusterFiles struct {
 	kv *paxoskv.Store
 
@@ -32,7 +33,8 @@ type file struct {
 	Content  []byte
 }
 
-// keyOf returns {certmagic_file, Component...}, so that the key of a directory is a prefix of the keys of its files.
+// keyOf returns {certmagic_file, Component...}, so that the key of a directory is a prefix of the
+// keys of its files.
 func keyOf(name string) etf.Tuple {
 	key := etf.Tuple{etf.Atom("certmagic_file")}
 	for component := range strings.SplitSeq(path.Clean("/"+name), "/") {
@@ -45,7 +47,8 @@ func keyOf(name string) etf.Tuple {
 
 func isRoot(name string) bool { return len(keyOf(name)) == 1 }
 
-// pathError wraps err, which may be nil. A missing key is exactly fs.ErrNotExist, so os.IsNotExist recognizes it too.
+// pathError wraps err, which may be nil. A missing key is exactly fs.ErrNotExist, so os.IsNotExist
+// recognizes it too.
 func pathError(op, name string, err error) error {
 	switch {
 	case err == nil:
@@ -118,7 +121,8 @@ func (c *clusterFiles) Exists(ctx context.Context, name string) bool {
 	return err == nil
 }
 
-// List returns the names in the order of certmagic.FileStorage: sorted by component, each directory before its contents.
+// List returns the names in the order of certmagic.FileStorage: sorted by component, each directory
+// before its contents.
 func (c *clusterFiles) List(ctx context.Context, dir string, recursive bool) ([]string, error) {
 	depth := len(keyOf(dir))
 	var below [][]string
@@ -143,7 +147,8 @@ func (c *clusterFiles) List(ctx context.Context, dir string, recursive bool) ([]
 	return names, nil
 }
 
-// Stat gives a directory the modification time of its newest file, by which certmagic selects the latest account.
+// Stat gives a directory the modification time of its newest file, by which certmagic selects the
+// latest account.
 func (c *clusterFiles) Stat(ctx context.Context, name string) (certmagic.KeyInfo, error) {
 	f, err := c.get(ctx, name)
 	isFile := err == nil

@@ -17,7 +17,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 )
 
-// observe returns what the reading methods report about a name, without times and the sizes of directories.
+// observe returns what the reading methods report about a name, without times and the sizes of
+// directories.
 func observe(ctx context.Context, s certmagic.Storage, name string) map[string]any {
 	outcome := func(result any, err error) []any { return []any{result, err == nil, os.IsNotExist(err)} }
 	info, err := s.Stat(ctx, name)

@@ -48,7 +48,8 @@ func unusedAddress(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// serve runs a program until the test ends, waits until it listens on the addresses, and returns the path of its log.
+// serve runs a program until the test ends, waits until it listens on the addresses, and returns
+// the path of its log.
 func serve(t *testing.T, addresses []string, program string, args ...string) string {
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
@@ -109,7 +110,8 @@ func (p pebble) issued(t *testing.T) int {
 	return strings.Count(string(log), "Issued certificate serial")
 }
 
-// newServer returns the certmagic configuration of a server that has its own cache, and no storage but kv.
+// newServer returns the certmagic configuration of a server that has its own cache, and no storage
+// but kv.
 func (p pebble) newServer(t *testing.T, kv *paxoskv.Store) *certmagic.Config {
 	var config *certmagic.Config
 	cache := certmagic.NewCache(certmagic.CacheOptions{GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return config, nil }})
@@ -119,7 +121,8 @@ func (p pebble) newServer(t *testing.T, kv *paxoskv.Store) *certmagic.Config {
 	return config
 }
 
-// servedSerial makes a verified TLS connection to a server, and returns the serial number of its certificate.
+// servedSerial makes a verified TLS connection to a server, and returns the serial number of its
+// certificate.
 func (p pebble) servedSerial(t *testing.T, server *certmagic.Config) string {
 	https := httptest.NewUnstartedServer(http.NotFoundHandler())
 	https.TLS = server.TLSConfig()
@@ -131,7 +134,8 @@ func (p pebble) servedSerial(t *testing.T, server *certmagic.Config) string {
 	return conn.ConnectionState().PeerCertificates[0].SerialNumber.String()
 }
 
-// Three servers that start together get one certificate. They share its renewal, which survives a restart of the cluster.
+// Three servers that start together get one certificate. They share its renewal, which survives a
+// restart of the cluster.
 func TestThreeServersShareOneCertificate(t *testing.T) {
 	parts.Need(t, parts.Pebble)
 	c, ctx := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Store: app.Options{DataDir: t.TempDir()}}), apptest.Context(t)

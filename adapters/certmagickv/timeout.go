@@ -10,18 +10,22 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// certmagic often passes a context without a deadline, even during a TLS handshake, and the store waits for a quorum
-// until its context is canceled. So each request to the store runs through request or read.
+// certmagic often passes a context without a deadline, even during a TLS handshake, and the store
+// waits for a quorum until its context is canceled. So each request to the store runs through
+// request or read.
 
 const (
-	// requestTimeout limits one request to the store. It outlasts the bootstrap of a cluster and the failure of a member.
+	// requestTimeout limits one request to the store. It outlasts the bootstrap of a cluster and
+	// the failure of a member.
 	requestTimeout = 10 * time.Second
-	// handshakeReadTimeout limits a read during a TLS handshake, while the node has not yet detected the loss of its quorum.
+	// handshakeReadTimeout limits a read during a TLS handshake, while the node has not yet
+	// detected the loss of its quorum.
 	handshakeReadTimeout = time.Second
 )
 
-// request calls f with a context that expires after requestTimeout. During a TLS handshake it does not wait for a quorum,
-// because certmagic serves the cached certificate only after its calls have failed.
+// request calls f with a context that expires after requestTimeout. During a TLS handshake it does
+// not wait for a quorum, because certmagic serves the cached certificate only after its calls have
+// failed.
 func request(ctx context.Context, kv *paxoskv.Store, f func(context.Context) error) error {
 	if inHandshake(ctx) {
 		if err := checkQuorum(ctx, kv); err != nil {

@@ -35,7 +35,8 @@ func start(f func() error) <-chan error {
 	return result
 }
 
-// For an on-demand certificate that is due for renewal, certmagic reads the storage in each handshake.
+// For an on-demand certificate that is due for renewal, certmagic reads the storage in each
+// handshake.
 func TestHandshakeServesCachedCertificateWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	const name = "kv.example.com"

@@ -10,14 +10,15 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// walk calls visit with the file of this name and with each file below it. A file that changes meanwhile may be visited
-// again. It returns ErrNotFound if there is none, except for the root.
+// walk calls visit with the file of this name and with each file below it. A file that changes
+// meanwhile may be visited again. It returns ErrNotFound if there is none, except for the root.
 func (c *clusterFiles) walk(ctx context.Context, name string, visit func(paxoskv.Entry) error) error {
 	return read(ctx, c.kv, func(ctx context.Context) error { return c.readWatch(ctx, name, visit) })
 }
 
-// readWatch implements walk. It reads a watch of the prefix up to Current, which includes every write that has returned on
-// any node. Store.Scan would list the whole bucket each time, and certmagic.CleanStorage walks twice for each certificate.
+// readWatch implements walk. It reads a watch of the prefix up to Current, which includes every
+// write that has returned on any node. Store.Scan would list the whole bucket each time, and
+// certmagic.CleanStorage walks twice for each certificate.
 func (c *clusterFiles) readWatch(ctx context.Context, name string, visit func(paxoskv.Entry) error) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -45,8 +46,9 @@ func (c *clusterFiles) readWatch(ctx context.Context, name string, visit func(pa
 	return cmp.Or(context.Cause(ctx), paxoskv.ErrClosed)
 }
 
-// keepIndex keeps a watch open between walks. A node reads a bucket and indexes it by prefix for its first such watch, and
-// follows only the changes until its last one ends. The prefix of this watch matches no key. ctx limits only its start.
+// keepIndex keeps a watch open between walks. A node reads a bucket and indexes it by prefix for
+// its first such watch, and follows only the changes until its last one ends. The prefix of this
+// watch matches no key. ctx limits only its start.
 func (c *clusterFiles) keepIndex(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

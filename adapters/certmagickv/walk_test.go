@@ -50,7 +50,8 @@ func TestWorkPerCertificateDoesNotGrowWithTheirNumber(t *testing.T) {
 	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
 	valid, expired := certificateUntil(t, time.Now().Add(time.Hour)), certificateUntil(t, time.Now().Add(-time.Hour))
 	writer, keys := certmagickv.New(c.Store(0)), certmagic.StorageKeys
-	// bytesPerSite stores that many sites, and measures a cleaning in which every second certificate has expired.
+	// bytesPerSite stores that many sites, and measures a cleaning in which every second
+	// certificate has expired.
 	bytesPerSite := func(sites int) float64 {
 		for i := range sites {
 			site := fmt.Sprintf("%d.example", i)

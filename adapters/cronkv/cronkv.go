@@ -1,8 +1,8 @@
-// Package cronkv coordinates job schedulers on several machines, so that each scheduled run executes once. It
-// supports github.com/go-co-op/gocron/v2 and github.com/robfig/cron/v3.
+// Package cronkv coordinates job schedulers on several machines, so that each scheduled run
+// executes once. It supports github.com/go-co-op/gocron/v2 and github.com/robfig/cron/v3.
 //
-// If another run has claimed the job, the error is paxoskv.ErrLocked. A run that is skipped for any reason other
-// than another node's claim is logged as a warning to the default logger of log/slog.
+// If another run has claimed the job, the error is paxoskv.ErrLocked. A run that is skipped for any
+// reason other than another node's claim is logged as a warning to the default logger of log/slog.
 package cronkv
 
 import (
@@ -22,17 +22,19 @@ import (
 // skipped is the log message for a skipped run.
 const skipped = "cronkv: a scheduled run is skipped on this node"
 
-// Locker returns a gocron.Locker that lets one scheduler at a time run a job, identified by its name.
+// Locker returns a gocron.Locker that lets one scheduler at a time run a job, identified by its
+// name.
 //
-// Schedulers do not fire at exactly the same moment, so no run starts within minInterval of the start of the
-// previous run, even if that run has finished. minInterval must be longer than the clock skew between the machines
-// and shorter than the job's period. For a DurationJob, which each scheduler times from its own start, use nearly
-// the whole period.
+// Schedulers do not fire at exactly the same moment, so no run starts within minInterval of the
+// start of the previous run, even if that run has finished. minInterval must be longer than the
+// clock skew between the machines and shorter than the job's period. For a DurationJob, which each
+// scheduler times from its own start, use nearly the whole period.
 //
 //	gocron.NewScheduler(gocron.WithDistributedLocker(cronkv.Locker(kv, 30*time.Second)))
 //
-// A run is skipped if it cannot be claimed within half of minInterval, for example without a quorum; AfterLockError
-// receives the reason. If a machine fails during a run, no other machine repeats the run.
+// A run is skipped if it cannot be claimed within half of minInterval, for example without a
+// quorum; AfterLockError receives the reason. If a machine fails during a run, no other machine
+// repeats the run.
 func Locker(kv *paxoskv.Store, minInterval time.Duration) gocron.Locker {
 	return &locker{kv: kv, minInterval: minInterval}
 }
@@ -58,8 +60,9 @@ func (l *locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
 	return nil, fmt.Errorf("run %s: %w", job, err)
 }
 
-// claim acquires a lock for the duration of the run, and puts a key that expires after minInterval, which covers
-// short runs. elsewhere reports whether it failed because another node has claimed the run.
+// claim acquires a lock for the duration of the run, and puts a key that expires after minInterval,
+// which covers short runs. elsewhere reports whether it failed because another node has claimed the
+// run.
 func (l *locker) claim(ctx context.Context, job string) (lock *paxoskv.Lock, elsewhere bool, err error) {
 	key, self := etf.Tuple{etf.Atom("job"), job}, l.node.Load()
 	lock, err = l.kv.TryLock(ctx, key)

@@ -28,7 +28,8 @@ func stores(t *testing.T) []*paxoskv.Store {
 	return []*paxoskv.Store{c.Store(0), c.Store(1), c.Store(2)}
 }
 
-// schedule starts a scheduler with a job, which tells its number, and returns the errors of its locker.
+// schedule starts a scheduler with a job, which tells its number, and returns the errors of its
+// locker.
 func schedule(t *testing.T, number int, every time.Duration, ran chan<- int, option gocron.SchedulerOption) (missed chan error) {
 	t.Helper()
 	missed = make(chan error, 1000)

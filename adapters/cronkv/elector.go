@@ -20,10 +20,11 @@ const (
 	retryDelay = 100 * time.Millisecond
 )
 
-// Elector returns a gocron.Elector that lets one scheduler run all jobs: the holder of the lock on key, for which
-// the schedulers compete until ctx is canceled. A job that is due during an election, such as one that starts
-// immediately, waits up to 5 seconds for the result. When the leader fails, another scheduler takes over, and a job
-// that was due at that moment may run twice or not at all.
+// Elector returns a gocron.Elector that lets one scheduler run all jobs: the holder of the lock on
+// key, for which the schedulers compete until ctx is canceled. A job that is due during an
+// election, such as one that starts immediately, waits up to 5 seconds for the result. When the
+// leader fails, another scheduler takes over, and a job that was due at that moment may run twice
+// or not at all.
 //
 //	gocron.NewScheduler(gocron.WithDistributedElector(cronkv.Elector(ctx, kv, "scheduler")))
 func Elector(ctx context.Context, kv *paxoskv.Store, key any) gocron.Elector {
@@ -54,7 +55,8 @@ func (e *elector) publish(valid context.Context, err error) {
 	close(e.current.Swap(&term{valid: valid, err: err, replaced: make(chan struct{})}).replaced)
 }
 
-// campaign runs one election after the other, until ctx is canceled or the lock can never be acquired.
+// campaign runs one election after the other, until ctx is canceled or the lock can never be
+// acquired.
 func (e *elector) campaign(ctx context.Context) {
 	var lastToken uint64
 	for {
@@ -86,8 +88,9 @@ func (e *elector) lead(ctx context.Context, lock *paxoskv.Lock) {
 	}
 }
 
-// follow publishes that another scheduler leads, and returns why that has become uncertain. It publishes nothing
-// for the entry with lastToken: this scheduler has lost that lock, and the key is about to be erased.
+// follow publishes that another scheduler leads, and returns why that has become uncertain. It
+// publishes nothing for the entry with lastToken: this scheduler has lost that lock, and the key is
+// about to be erased.
 func (e *elector) follow(ctx context.Context, lastToken uint64) error {
 	leader, err := e.kv.Get(ctx, e.key)
 	if err != nil {
@@ -111,7 +114,8 @@ func (e *elector) IsLeader(ctx context.Context) error {
 	return err
 }
 
-// awaitResult returns the result of the current term, and waits for the next term if the current one is over.
+// awaitResult returns the result of the current term, and waits for the next term if the current
+// one is over.
 func (e *elector) awaitResult(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, maxElectionWait)
 	defer cancel()

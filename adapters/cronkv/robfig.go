@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// Once returns a robfig/cron job wrapper with the behaviour of Locker. All schedulers must use the same name for
-// the job.
+// Once returns a robfig/cron job wrapper with the behaviour of Locker. All schedulers must use the
+// same name for the job.
 //
 //	c.AddJob("0 3 * * *", cronkv.Once(kv, "nightly", time.Minute)(cron.FuncJob(nightly)))
 func Once(kv *paxoskv.Store, name string, minInterval time.Duration) cron.JobWrapper {

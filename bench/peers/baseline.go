@@ -3,9 +3,9 @@ package main
 import "context"
 
 // A baseline is a lower bound on the cost of a replicated store in Go. Each operation writes to two
-// peers and completes with the first reply, and the goroutine that reads a connection handles its requests. There
-// is no consensus protocol, so concurrent puts of one key are unsafe. It measures only the cost of Go and the
-// kernel.
+// peers and completes with the first reply, and the goroutine that reads a connection handles its
+// requests. There is no consensus protocol, so concurrent puts of one key are unsafe. It measures
+// only the cost of Go and the kernel.
 type baseline struct {
 	table
 	peers []*link
@@ -30,8 +30,8 @@ func startBaseline(ctx context.Context, s seat) (node, error) {
 	return b, nil
 }
 
-// do applies an operation, and returns the key's previous value on this node, or else on the first peer that
-// replies.
+// do applies an operation, and returns the key's previous value on this node, or else on the first
+// peer that replies.
 func (b *baseline) do(op byte, key, value string) string {
 	inFlight.Add(1)
 	defer inFlight.Add(-1)

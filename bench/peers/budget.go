@@ -5,15 +5,16 @@ import (
 	"fmt"
 )
 
-// A budget is a performance target for PaxosKV: an absolute value, or a multiple of another result in the
-// same round.
+// A budget is a performance target for PaxosKV: an absolute value, or a multiple of another result
+// in the same round.
 type budget struct {
 	name   string
 	of     scenario
 	metric int
 	base   *scenario // the scenario of that result; nil if limit is absolute
 	limit  float64
-	// against is the store of that result; empty for the baseline. A persistent one selects persistent PaxosKV.
+	// against is the store of that result; empty for the baseline. A persistent one selects
+	// persistent PaxosKV.
 	against string
 }
 

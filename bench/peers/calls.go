@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// The calls of an Erlang node. All run on the same three Erlang nodes beside one PaxosKV cluster, those of OTP's global
-// too, so that their ratios compare like with like.
+// The calls of an Erlang node. All run on the same three Erlang nodes beside one PaxosKV cluster,
+// those of OTP's global too, so that their ratios compare like with like.
 
 // fromErlang is the place of the clients in these scenarios.
 const fromErlang = "Erlang"
@@ -62,7 +62,8 @@ func (c *cluster) callFromErlang(s scenario, each time.Duration) (f figures, err
 	return figures{p50: result.P50, p99: result.P99, rate: result.Rate}, nil
 }
 
-// readErlang decodes the next result of an Erlang node, and kills the node if that takes much longer than expected.
+// readErlang decodes the next result of an Erlang node, and kills the node if that takes much
+// longer than expected.
 func (c *cluster) readErlang(p *spawn.Process, expected time.Duration, result any) error {
 	ctx, cancel := context.WithTimeout(c.ctx, expected+patience)
 	defer cancel()

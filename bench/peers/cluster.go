@@ -98,8 +98,8 @@ func (c *cluster) start(i int) error {
 	return nil
 }
 
-// hosts returns n loopback addresses that only this program uses, so that its ports are free. Linux routes all of
-// 127.0.0.0/8 to loopback.
+// hosts returns n loopback addresses that only this program uses, so that its ports are free. Linux
+// routes all of 127.0.0.0/8 to loopback.
 func hosts(n int) (all []string) {
 	for i := range n {
 		all = append(all, host(1+i))
@@ -169,8 +169,8 @@ func (c *cluster) leader() (int, error) {
 	return max(slices.IndexFunc(all, func(a answer) bool { return a.Leads }), 0), err
 }
 
-// check verifies that the store works: a value put on one node is readable on the others, the first value wins, and
-// an erased key can be put again.
+// check verifies that the store works: a value put on one node is readable on the others, the first
+// value wins, and an erased key can be put again.
 func (c *cluster) check() error {
 	for _, s := range []struct {
 		node                   int

@@ -34,7 +34,8 @@ func transactionBudgets() []budget {
 	}
 }
 
-// transactionScenarios are grouped by cluster. In a race, the first node runs the transactions, and the second Update.
+// transactionScenarios are grouped by cluster. In a race, the first node runs the transactions, and
+// the second Update.
 var transactionScenarios = [][]scenario{
 	{manyTransfers, {commitRace, 2, spread, here}, {transactRace, 2, spread, here}},
 	{farGuardedWrite, farSeveralWrites, {commitRace, 2, spread, far}, {transactRace, 2, spread, far}},

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// The bulk operations, which affect many keys at once. Each runs in a new cluster. Its p50 and p99 are the
-// latencies of concurrent clients.
+// The bulk operations, which affect many keys at once. Each runs in a new cluster. Its p50 and p99
+// are the latencies of concurrent clients.
 const (
 	names   = "names registered at once by one Erlang node"
 	agents  = "Elixir agents started under via names"
@@ -31,8 +31,8 @@ var crowds = []scenario{bootNames, bootAgents, someOrphans, manyOrphans, fiveOrp
 
 func crowdKey(i int) string { return fmt.Sprint("crowd/", i) }
 
-// orphan kills a node that has many tied keys, and measures the time until the other nodes have erased them. The
-// other nodes run loads meanwhile.
+// orphan kills a node that has many tied keys, and measures the time until the other nodes have
+// erased them. The other nodes run loads meanwhile.
 func (c *cluster) orphan(keys, victim int, loads []order, most time.Duration) (figures, error) {
 	if _, err := c.ask(victim, order{Crowd: keys}, 2*patience); err != nil {
 		return figures{}, err
@@ -68,8 +68,8 @@ func (c *cluster) fillKeys(keys int) (f figures, err error) {
 	return f, err
 }
 
-// copyKeys measures state transfer. It fills the store, restarts an in-memory node, and measures the time until
-// that node votes and the concurrent put latency on another node.
+// copyKeys measures state transfer. It fills the store, restarts an in-memory node, and measures
+// the time until that node votes and the concurrent put latency on another node.
 func (c *cluster) copyKeys(keys int) (f figures, err error) {
 	const victim = nodes - 1
 	if _, err := c.ask(0, order{Keys: keys}, 2*patience); err != nil {

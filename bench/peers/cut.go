@@ -9,9 +9,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/lan"
 )
 
-// The fault scenarios: the loss of one node, and partial partitions of five nodes in which most nodes
-// reach a majority only through another node [Omni-Paxos, EuroSys 2023]. Nodes are identified by position. If the
-// store has a leader, the leader before the fault has the last position.
+// The fault scenarios: the loss of one node, and partial partitions of five nodes in which most
+// nodes reach a majority only through another node [Omni-Paxos, EuroSys 2023]. Nodes are identified
+// by position. If the store has a leader, the leader before the fault has the last position.
 const (
 	quorumLoss  = "quorum loss"
 	constrained = "constrained election"
@@ -22,8 +22,8 @@ const (
 	inPart = "in part"
 
 	beforeCut, cutFor, afterCut = 500 * time.Millisecond, 7 * time.Second, 2 * time.Second
-	// cutBefore is how much earlier the first of five positions is disconnected from the last, so that it misses the
-	// latest puts.
+	// cutBefore is how much earlier the first of five positions is disconnected from the last, so
+	// that it misses the latest puts.
 	cutBefore = 300 * time.Millisecond
 	// maxOutage is the threshold at which an outage counts as lasting for the whole partition.
 	maxOutage = 6 * time.Second
@@ -31,7 +31,8 @@ const (
 
 var three, five = network{members: nodes}, network{members: 5}
 
-// cuts, losses and fiveLosses are the fault scenarios. They run a client on each node that is still connected to another.
+// cuts, losses and fiveLosses are the fault scenarios. They run a client on each node that is still
+// connected to another.
 var (
 	cuts       = []scenario{{quorumLoss, 5, inPart, five}, {constrained, 4, inPart, five}, {chained, 5, inPart, five}}
 	losses     = []scenario{{isolated, 2, inPart, three}, {killed, 2, inPart, three}}
@@ -53,8 +54,8 @@ func (s scenario) joined(a, b int) bool {
 	return b == a+1
 }
 
-// cut measures the longest interval without a successful put at each position, during the fault and shortly after
-// it.
+// cut measures the longest interval without a successful put at each position, during the fault and
+// shortly after it.
 func (c *cluster) cut(s scenario) (f figures, err error) {
 	leader, err := c.leader()
 	if err != nil {
@@ -99,7 +100,8 @@ func (c *cluster) cut(s scenario) (f figures, err error) {
 	return f, nil
 }
 
-// gap returns the longest interval between acknowledgements, from the last one before cut until end.
+// gap returns the longest interval between acknowledgements, from the last one before cut until
+// end.
 func gap(acks []time.Time, cut, end time.Time) (longest time.Duration) {
 	last := cut.Add(-beforeCut)
 	for _, at := range append(acks, end) {
@@ -114,7 +116,8 @@ func gap(acks []time.Time, cut, end time.Time) (longest time.Duration) {
 	return longest
 }
 
-// putOn puts new keys for the given duration, ignoring errors, and returns the time of each acknowledgement.
+// putOn puts new keys for the given duration, ignoring errors, and returns the time of each
+// acknowledgement.
 func putOn(n node, number int, long time.Duration) (acks []time.Time) {
 	ctx, cancel := context.WithTimeout(context.Background(), long)
 	defer cancel()

@@ -39,8 +39,9 @@ var distant = [][]scenario{
 	{farthestPuts},
 }
 
-// succeed measures failover time: from the loss of a leader until the next is elected. If only the leader's process
-// exits, it campaigns again and the measurement repeats. A killed node does not return.
+// succeed measures failover time: from the loss of a leader until the next is elected. If only the
+// leader's process exits, it campaigns again and the measurement repeats. A killed node does not
+// return.
 func (c *cluster) succeed(s scenario) (figures, error) {
 	type led struct {
 		node int

@@ -26,7 +26,8 @@ const (
 	firedTogether  = "simultaneous alarms"
 )
 
-// The field clients of these scenarios is the number of entities on each node, or 0 for the latencies.
+// The field clients of these scenarios is the number of entities on each node, or 0 for the
+// latencies.
 var (
 	entityCall    = scenario{warmCall, 0, ofEntities, here}
 	entitySave    = scenario{oneSave, 0, ofEntities, here}
@@ -54,7 +55,8 @@ var entityScenarios = [][]scenario{
 	{alarmBurst}, {nonePending}, {manyPending},
 }
 
-// warmEntities is the number of entities among which the latency scenarios find a local and a remote one.
+// warmEntities is the number of entities among which the latency scenarios find a local and a
+// remote one.
 const warmEntities = 100
 
 // entityVictim is the node that is killed.
@@ -114,7 +116,8 @@ func (c *cluster) askHost(i int, o entityOrder) (answer, error) {
 	return c.ask(i, order{Entities: &o}, 5*patience)
 }
 
-// askHosts sends an order to the hosts of all running nodes except one, and returns the sums. Hosts is the minimum.
+// askHosts sends an order to the hosts of all running nodes except one, and returns the sums. Hosts
+// is the minimum.
 func (c *cluster) askHosts(o entityOrder, except int) (sum entityCounts, times histogram, _ error) {
 	sum.Hosts, times = nodes, make(histogram)
 	for i, p := range c.processes {
@@ -189,7 +192,8 @@ func (c *cluster) profileHosts(prefix string) (stop func()) {
 	}
 }
 
-// populate starts entities, each of which saves the value 1, until the victim has at least that many.
+// populate starts entities, each of which saves the value 1, until the victim has at least that
+// many.
 func (c *cluster) populate(onVictim int) (ids idRange, _ error) {
 	for more := max(nodes*onVictim, warmEntities); more > 0; {
 		_, err := c.askHost(0, entityOrder{Increment: idRange{ids.To, ids.To + more}})
@@ -206,8 +210,8 @@ func (c *cluster) populate(onVictim int) (ids idRange, _ error) {
 	return ids, nil
 }
 
-// compare times an operation and its reference alternately, so that changes in the machine's speed affect both. It counts the
-// store operations of all nodes during the former.
+// compare times an operation and its reference alternately, so that changes in the machine's speed
+// affect both. It counts the store operations of all nodes during the former.
 func (c *cluster) compare(operation, reference string, each time.Duration) (figures, error) {
 	const turns = 40
 	own, others, operations := make(histogram), make(histogram), 0
@@ -230,8 +234,8 @@ func (c *cluster) compare(operation, reference string, each time.Duration) (figu
 	return f, nil
 }
 
-// awaitAllRunning waits until each entity has an instance, and checks that their counters add up to at least acknowledged and
-// at most attempted.
+// awaitAllRunning waits until each entity has an instance, and checks that their counters add up to
+// at least acknowledged and at most attempted.
 func (c *cluster) awaitAllRunning(ids idRange, acknowledged, attempted int) error {
 	sum, err := c.awaitEntities("all entities run", func(sum entityCounts) bool { return sum.Running == ids.To })
 	if err == nil && (sum.Total < acknowledged || sum.Total > attempted) {
@@ -240,7 +244,8 @@ func (c *cluster) awaitAllRunning(ids idRange, acknowledged, attempted int) erro
 	return err
 }
 
-// killHost kills a node, and measures the time until its entities run on the others with their state. Nothing calls them.
+// killHost kills a node, and measures the time until its entities run on the others with their
+// state. Nothing calls them.
 func (c *cluster) killHost(ids idRange) (f figures, err error) {
 	began := time.Now()
 	c.kill(entityVictim)
@@ -282,7 +287,8 @@ func (c *cluster) restartHost(i, share int) error {
 	return err
 }
 
-// deploy stops and restarts each node in turn, while clients on the other nodes increment random entities.
+// deploy stops and restarts each node in turn, while clients on the other nodes increment random
+// entities.
 func (c *cluster) deploy(ids idRange) (figures, error) {
 	began, times, failures := time.Now(), make(histogram), 0
 	for i := range nodes {

@@ -12,7 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Each entity scenario works with a few entities. A warm call uses no store operation, and a save uses one.
+// Each entity scenario works with a few entities. A warm call uses no store operation, and a save
+// uses one.
 func TestSmallestEntityScenarios(t *testing.T) {
 	o := options{each: 20 * time.Millisecond, memory: t.TempDir()}
 	stores, err := choose(ours)

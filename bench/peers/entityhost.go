@@ -46,7 +46,8 @@ type entityOrder struct {
 	// Time repeats one of the timed operations For that long.
 	Time string
 	For  time.Duration
-	// Callers starts clients that increment random entities of a range, until the order StopCallers.
+	// Callers starts clients that increment random entities of a range, until the order
+	// StopCallers.
 	Callers     idRange
 	StopCallers bool
 	// Profile is the file of a CPU profile, which lasts until the order StopProfile.
@@ -327,7 +328,8 @@ func (h *entityHost) castToLocalEntity(ctx context.Context) error {
 	return h.kind.Cast(ctx, h.node, id, readRequest)
 }
 
-// prepare returns a timed operation. Both calls go to the same node, and a swap writes a value like a record.
+// prepare returns a timed operation. Both calls go to the same node, and a swap writes a value like
+// a record.
 func (h *entityHost) prepare(ctx context.Context, name string) (func(*gen.ServerProcess) error, error) {
 	id, instance, err := h.find(ctx, false)
 	if err != nil {

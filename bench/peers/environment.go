@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// An environment describes the machine and the software of a run. A fact that cannot be read is "unknown".
+// An environment describes the machine and the software of a run. A fact that cannot be read is
+// "unknown".
 type environment struct {
 	CPU, Kernel, FileSystem string
 	Cores                   int

@@ -18,8 +18,9 @@ type etcdNode struct {
 	client *clientv3.Client
 }
 
-// etcdSettings follows etcd's tuning guide: the defaults on a local network, and otherwise a heartbeat interval of one
-// round trip and an election timeout of ten. The method in docs/performance.md states these settings.
+// etcdSettings follows etcd's tuning guide: the defaults on a local network, and otherwise a
+// heartbeat interval of one round trip and an election timeout of ten. The method in
+// docs/performance.md states these settings.
 func etcdSettings(s seat) *embed.Config {
 	config := embed.NewConfig()
 	if s.RTT > 0 {
@@ -80,8 +81,8 @@ func (n *etcdNode) Tie(ctx context.Context) (putFunc, error) {
 	}, nil
 }
 
-// Crowd attaches the keys to one lease, which is kept alive while this process runs. Its TTL is two seconds, etcd's
-// minimum.
+// Crowd attaches the keys to one lease, which is kept alive while this process runs. Its TTL is two
+// seconds, etcd's minimum.
 func (n *etcdNode) Crowd(ctx context.Context, keys int) error {
 	lease, err := n.client.Grant(ctx, 1)
 	if err != nil {

@@ -2,7 +2,8 @@ package main
 
 import "slices"
 
-// The scenarios with five members on loopback. They share a cluster, so those with members down are last.
+// The scenarios with five members on loopback. They share a cluster, so those with members down are
+// last.
 var (
 	manyPutsOfFive = scenario{put, 64, atLeader, fiveHere}
 	fiveScenarios  = []scenario{{put, 1, atLeader, fiveHere}, manyPutsOfFive, {put, 64, spread, fiveHere},

@@ -81,8 +81,8 @@ func (s summary) withSpread(store string, h headline) string {
 	return formatSpread(all, short)
 }
 
-// formatSpread formats the median of the rounds, and after it the lowest and the highest result unless they are the same. It
-// returns a dash if there is no result.
+// formatSpread formats the median of the rounds, and after it the lowest and the highest result
+// unless they are the same. It returns a dash if there is no result.
 func formatSpread(all []float64, format func(float64) string) string {
 	if len(all) == 0 {
 		return "–"
@@ -100,7 +100,8 @@ func (s summary) Ours(name string) (string, error) {
 	return s.withSpread(ours, h), err
 }
 
-// Rows returns the rows of a table with the named figures as columns, for each store that runs the first of them.
+// Rows returns the rows of a table with the named figures as columns, for each store that runs the
+// first of them.
 func (s summary) Rows(names ...string) (string, error) {
 	var columns []headline
 	for _, name := range names {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A histogram counts durations with 2% precision, in 64 buckets per power of two of nanoseconds. Histograms can be
-// merged, also across processes.
+// A histogram counts durations with 2% precision, in 64 buckets per power of two of nanoseconds.
+// Histograms can be merged, also across processes.
 type histogram map[int]int
 
 const steps = 64

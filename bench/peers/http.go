@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// The scenarios over HTTP compare PaxosKV's text interface with etcd's JSON gateway. Their clients run in this process, and
-// connect to the leader, or to the first node of PaxosKV.
+// The scenarios over HTTP compare PaxosKV's text interface with etcd's JSON gateway. Their clients
+// run in this process, and connect to the leader, or to the first node of PaxosKV.
 
 // overHTTP is the place of the clients in these scenarios.
 const overHTTP = "HTTP"
@@ -41,7 +41,8 @@ func httpScenarios() (all []scenario) {
 	return all
 }
 
-// httpBudgets requires that no operation over HTTP has a lower rate than in etcd with the same durability.
+// httpBudgets requires that no operation over HTTP has a lower rate than in etcd with the same
+// durability.
 func httpBudgets() (all []budget) {
 	for _, s := range httpScenarios() {
 		all = append(all, budget{fmt.Sprintf("%v, ops/s", s), s, rate, &s, 1, etcdName},
@@ -50,7 +51,8 @@ func httpBudgets() (all []budget) {
 	return all
 }
 
-// callOverHTTP measures one scenario. The nodes run idleOrders meanwhile, so the CPU time is theirs, without that of the clients.
+// callOverHTTP measures one scenario. The nodes run idleOrders meanwhile, so the CPU time is
+// theirs, without that of the clients.
 func (c *cluster) callOverHTTP(s scenario, leader int, idleOrders []order) (figures, error) {
 	l := *idleOrders[leader].Load
 	l.Clients, l.Profile = s.clients, ""
@@ -140,7 +142,8 @@ func (s summary) httpRow(b *strings.Builder, of scenario, c contender) {
 	b.WriteString("\n")
 }
 
-// HTTPMultiples returns the rows of a table that has PaxosKV's rates as multiples of etcd's, in memory and on disk.
+// HTTPMultiples returns the rows of a table that has PaxosKV's rates as multiples of etcd's, in
+// memory and on disk.
 func (s summary) HTTPMultiples() string {
 	var b strings.Builder
 	for _, operation := range httpOperations {

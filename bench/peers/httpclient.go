@@ -12,7 +12,8 @@ import (
 	"net/http"
 )
 
-// An httpAPI is one client of a store's HTTP interface. Each method sends one request, except for LockAndUnlock.
+// An httpAPI is one client of a store's HTTP interface. Each method sends one request, except for
+// LockAndUnlock.
 type httpAPI interface {
 	// Set creates the key or replaces its value.
 	Set(key, value string) error
@@ -26,12 +27,13 @@ type httpAPI interface {
 	Renew(session string) error
 	// SetInSession is Set of a key that ends with the session.
 	SetInSession(session, key, value string) error
-	// LockAndUnlock sends two requests. The first one would wait in the lock's queue if the lock were held.
+	// LockAndUnlock sends two requests. The first one would wait in the lock's queue if the lock
+	// were held.
 	LockAndUnlock(session, key string) error
 }
 
-// An httpConnection is an HTTP/1.1 connection that is kept alive. It omits the goroutines and the pool of http.Client, whose
-// CPU time the nodes would lack.
+// An httpConnection is an HTTP/1.1 connection that is kept alive. It omits the goroutines and the
+// pool of http.Client, whose CPU time the nodes would lack.
 type httpConnection struct {
 	conn net.Conn
 	in   *bufio.Reader
@@ -118,7 +120,8 @@ func (a textAPI) SetInSession(session, key, value string) error {
 	return a.Set(key+"?session="+session, value)
 }
 
-// LockAndUnlock fails unless the first request has acquired the lock, because only the holder can unlock.
+// LockAndUnlock fails unless the first request has acquired the lock, because only the holder can
+// unlock.
 func (a textAPI) LockAndUnlock(session, key string) error {
 	target := "/v1/locks/" + key + "?session=" + session
 	var grant struct{ Token uint64 }

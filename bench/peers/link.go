@@ -12,9 +12,9 @@ import (
 	"time"
 )
 
-// A link is a connection that carries requests to another process, and their replies. Writes are batched: a sender
-// that finds the link idle writes the whole queue in one system call. If the connection fails, its requests get no
-// reply and the run times out.
+// A link is a connection that carries requests to another process, and their replies. Writes are
+// batched: a sender that finds the link idle writes the whole queue in one system call. If the
+// connection fails, its requests get no reply and the run times out.
 type link struct {
 	conn net.Conn
 
@@ -25,8 +25,8 @@ type link struct {
 	waiting    map[uint64]chan<- string
 }
 
-// inFlight counts the requests that this process has sent or is handling. If there are many, a writer yields first,
-// so that other goroutines can add to the batch.
+// inFlight counts the requests that this process has sent or is handling. If there are many, a
+// writer yields first, so that other goroutines can add to the batch.
 var inFlight atomic.Int64
 
 const many = 5
@@ -47,8 +47,9 @@ func dial(ctx context.Context, address string) (*link, error) {
 	}
 }
 
-// serve calls handle for each request, on the reading goroutine. It writes the queued replies when no further
-// request is buffered; a later reply needs a flush. The request is valid until handle returns.
+// serve calls handle for each request, on the reading goroutine. It writes the queued replies when
+// no further request is buffered; a later reply needs a flush. The request is valid until handle
+// returns.
 func serve(address string, handle func(from *link, id uint64, request []byte)) error {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
@@ -101,8 +102,8 @@ func (l *link) flush() {
 	l.mu.Unlock()
 }
 
-// write is flush with the lock held; it releases the lock during the system call. If another goroutine is already
-// writing, that goroutine also writes the new frames.
+// write is flush with the lock held; it releases the lock during the system call. If another
+// goroutine is already writing, that goroutine also writes the new frames.
 func (l *link) write() {
 	if l.writing || len(l.out) == 0 {
 		return
@@ -132,7 +133,8 @@ func appendFrame[B []byte | string](out []byte, id uint64, body B) []byte {
 	return append(binary.BigEndian.AppendUint64(out, id), body...)
 }
 
-// read calls frame for each frame, and writes the replies to frames that arrived together in one batch.
+// read calls frame for each frame, and writes the replies to frames that arrived together in one
+// batch.
 func (l *link) read(frame func(id uint64, body []byte)) {
 	in := bufio.NewReaderSize(l.conn, 64<<10)
 	head, body := make([]byte, frameHead), make([]byte, 1<<16)

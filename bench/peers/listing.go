@@ -11,7 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// listed is the operation that reads the instances of one service, in a store that holds many services.
+// listed is the operation that reads the instances of one service, in a store that holds many
+// services.
 const listed = "listing by prefix"
 
 const (
@@ -38,7 +39,8 @@ type listingNode interface {
 	List(ctx context.Context, prefix string) ([]string, error)
 }
 
-// prepareListings fills the store unless it is full, and lists once, so that a store that builds its index on demand has it.
+// prepareListings fills the store unless it is full, and lists once, so that a store that builds
+// its index on demand has it.
 func (c *cluster) prepareListings(keys int) error {
 	if c.hasInstances {
 		return nil

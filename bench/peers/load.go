@@ -31,8 +31,8 @@ const (
 	tied      = "put tied to a process of its own"
 )
 
-// operationGroups lists the operations that have a table each, grouped by the cluster that they share. Those that leave
-// tied keys, an index or a large heap behind are the last of their group.
+// operationGroups lists the operations that have a table each, grouped by the cluster that they
+// share. Those that leave tied keys, an index or a large heap behind are the last of their group.
 var operationGroups = [][]string{{put, read, local, contended, swap, increment, deleted, exited, sharing, tied}, {largeRead, largePut},
 	{watched, listed}}
 
@@ -41,8 +41,8 @@ var operations = slices.Concat(operationGroups...)
 // largeValue is the size of the values of largePut and largeRead.
 const largeValue = 4096
 
-// A load is the closed-loop workload of one node: for a fixed duration, each client starts an operation when its
-// previous one returns.
+// A load is the closed-loop workload of one node: for a fixed duration, each client starts an
+// operation when its previous one returns.
 type load struct {
 	Operation string
 	Clients   int
@@ -134,8 +134,8 @@ func (l load) observe(times []histogram, runClients func() error) (measured, err
 	return m, err
 }
 
-// await blocks until the load is over. The load of the orphans scenario runs until this node has erased all
-// orphaned keys.
+// await blocks until the load is over. The load of the orphans scenario runs until this node has
+// erased all orphaned keys.
 func (l load) await(ctx context.Context, n node) error {
 	if l.Operation != orphans {
 		time.Sleep(l.For)
@@ -152,10 +152,12 @@ func (l load) await(ctx context.Context, n node) error {
 // A step runs the i-th operation and records its latency.
 type step func(i int, times histogram) error
 
-// reads is the number of local reads that are timed together, because reading the clock takes as long as one read.
+// reads is the number of local reads that are timed together, because reading the clock takes as
+// long as one read.
 const reads = 100
 
-// beat is the interval of contended puts: all nodes put the same key at each multiple of it on the shared clock.
+// beat is the interval of contended puts: all nodes put the same key at each multiple of it on the
+// shared clock.
 const beat = 5 * time.Millisecond
 
 // client prepares one client, and returns its step. A client of a lock appends to waits.

@@ -15,7 +15,8 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// The operations on locks. Each acquires a lock and releases it: heldLock after holdTime, the others at once.
+// The operations on locks. Each acquires a lock and releases it: heldLock after holdTime, the
+// others at once.
 const (
 	freeLock   = "lock of a free key"
 	sharedLock = "lock of one key for all"
@@ -60,7 +61,8 @@ func (n *paxosNode) Locker(ctx context.Context) (lockFunc, error) {
 	}, nil
 }
 
-// Locker gives the client its own session, because the mutexes of one session do not exclude each other.
+// Locker gives the client its own session, because the mutexes of one session do not exclude each
+// other.
 func (n *etcdNode) Locker(ctx context.Context) (lockFunc, error) {
 	session, err := concurrency.NewSession(n.client, concurrency.WithContext(ctx))
 	return func(key string, holding func()) error {
@@ -73,11 +75,12 @@ func (n *etcdNode) Locker(ctx context.Context) (lockFunc, error) {
 	}, err
 }
 
-// A wait is the interval from the call of a lock to its acquisition, in nanoseconds on the clock that all nodes share.
+// A wait is the interval from the call of a lock to its acquisition, in nanoseconds on the clock
+// that all nodes share.
 type wait struct{ From, To int64 }
 
-// lockStep returns the step of a client of a lock, which appends to waits unless the key is free. freeKey returns a key
-// that no other client uses.
+// lockStep returns the step of a client of a lock, which appends to waits unless the key is free.
+// freeKey returns a key that no other client uses.
 func (l load) lockStep(ctx context.Context, n node, freeKey func(i int) string, waits *[]wait) (step, error) {
 	lock, err := n.(lockingNode).Locker(ctx)
 	var began time.Time
@@ -101,8 +104,9 @@ func (l load) lockStep(ctx context.Context, n node, freeKey func(i int) string, 
 	}, err
 }
 
-// recordFairness records each node's percentage of the operations, and the worst overtaking in rounds. In a round each
-// client acquires the lock once, so a FIFO queue stays just under one round.
+// recordFairness records each node's percentage of the operations, and the worst overtaking in
+// rounds. In a round each client acquires the lock once, so a FIFO queue stays just under one
+// round.
 func recordFairness(f *figures, clients int, all []answer) {
 	sum := add(all)
 	for i, a := range all {
@@ -112,8 +116,8 @@ func recordFairness(f *figures, clients int, all []answer) {
 	f[passedRounds] = float64(worstOvertaking(sum.Waits)) / float64(clients)
 }
 
-// worstOvertaking returns the most acquisitions by other clients during one wait. Unlike the longest wait, it does not
-// grow when the whole cluster stalls.
+// worstOvertaking returns the most acquisitions by other clients during one wait. Unlike the
+// longest wait, it does not grow when the whole cluster stalls.
 func worstOvertaking(waits []wait) (passed int) {
 	slices.SortFunc(waits, func(a, b wait) int { return cmp.Compare(a.To, b.To) })
 	for i, w := range waits {

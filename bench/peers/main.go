@@ -111,8 +111,9 @@ func (o options) run(ctx context.Context) error {
 	return os.Rename(file, done)
 }
 
-// measureAll runs the rounds, and then the scenarios that are measured once, whose results count as those of the first round.
-// A run that is interrupted late thus has all figures of the summary that have a spread.
+// measureAll runs the rounds, and then the scenarios that are measured once, whose results count as
+// those of the first round. A run that is interrupted late thus has all figures of the summary that
+// have a spread.
 func (o options) measureAll(ctx context.Context, r *results, wanted func(scenario) bool) error {
 	for pass := range o.rounds + 1 {
 		once, name := pass == o.rounds, fmt.Sprintf("round %d of %d", pass+1, o.rounds)
@@ -130,8 +131,8 @@ func (o options) measureAll(ctx context.Context, r *results, wanted func(scenari
 	return nil
 }
 
-// resultsFile returns the path of the run's results. The name depends on the binary and its flags, so that a run
-// never resumes with the results of other code.
+// resultsFile returns the path of the run's results. The name depends on the binary and its flags,
+// so that a run never resumes with the results of other code.
 func (o options) resultsFile() (string, error) {
 	self, err := os.Executable()
 	if err != nil {

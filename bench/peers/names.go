@@ -18,8 +18,8 @@ import (
 //go:embed *.erl
 var erlangModules embed.FS
 
-// startErlang starts three Erlang nodes next to the store, or none if Erlang is not installed. The first one evaluates the
-// expression that eval returns for the list of the others.
+// startErlang starts three Erlang nodes next to the store, or none if Erlang is not installed. The
+// first one evaluates the expression that eval returns for the list of the others.
 func (c *cluster) startErlang(eval func(others string) string) error {
 	if _, err := exec.LookPath("erlc"); err != nil {
 		log.Print("the Erlang rows are left out: ", err)
@@ -91,7 +91,8 @@ func (c *cluster) registerNames(function string, count int, most time.Duration) 
 	return f, nil
 }
 
-// compile puts the compiled Erlang client and the modules of the benchmark into the cluster's directory, and returns it.
+// compile puts the compiled Erlang client and the modules of the benchmark into the cluster's
+// directory, and returns it.
 func (c *cluster) compile() (string, error) {
 	files, err := compiledErlang()
 	for name, content := range files {
@@ -100,7 +101,8 @@ func (c *cluster) compile() (string, error) {
 	return c.dir, err
 }
 
-// compiledErlang returns the contents of those files by name. It compiles them once, because that takes seconds.
+// compiledErlang returns the contents of those files by name. It compiles them once, because that
+// takes seconds.
 var compiledErlang = sync.OnceValues(func() (map[string][]byte, error) {
 	const client = "../../clients/erlang/paxos_kv/src"
 	sources, err := filepath.Glob(filepath.Join(client, "*.erl"))

@@ -21,8 +21,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/web"
 )
 
-// A paxosNode is a PaxosKV node. Hold ties each key to its own process: Erase stops the process, and waits
-// until the key is erased.
+// A paxosNode is a PaxosKV node. Hold ties each key to its own process: Erase stops the process,
+// and waits until the key is erased.
 type paxosNode struct {
 	ergo     ergo.Node
 	entities *entityHost
@@ -107,8 +107,8 @@ func (n *paxosNode) Put(ctx context.Context, key, value string) (string, error) 
 	return text(paxoskv.Put(ctx, key, value))
 }
 
-// spawn starts a process to tie keys to. Its mailbox is small, because allocating ergo's default of 100 messages
-// costs more than a put.
+// spawn starts a process to tie keys to. Its mailbox is small, because allocating ergo's default of
+// 100 messages costs more than a put.
 func (n *paxosNode) spawn() (gen.Process, error) {
 	return n.ergo.Spawn("", gen.ProcessOptions{MailboxSize: 1}, &owner{})
 }

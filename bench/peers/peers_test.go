@@ -28,7 +28,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// docsDir returns a new directory with a copy of the repository's performance.md, below a copy of its README.md.
+// docsDir returns a new directory with a copy of the repository's performance.md, below a copy of
+// its README.md.
 func docsDir(t *testing.T) string {
 	dir := filepath.Join(t.TempDir(), "docs")
 	require.NoError(t, os.Mkdir(dir, 0o755))
@@ -57,7 +58,8 @@ func TestSmallestRound(t *testing.T) {
 	only := regexp.MustCompile(`^[a-z][\w ]+, |^.0000 (names|keys) [^,]+$|^HTTP`)
 	o := options{rounds: 1, each: 10 * time.Millisecond, most: time.Second, listed: 100, memory: "/dev/shm", disk: "/var/tmp",
 		docs: docs, only: only.String(), results: filepath.Join(t.TempDir(), "results")}
-	// Starting a cluster takes longer than its scenarios, so these share one. The run adds the others.
+	// Starting a cluster takes longer than its scenarios, so these share one. The run adds the
+	// others.
 	shared := slices.Concat(scenarios(operations...), lockScenarios, httpScenarios())
 	r, err := openResults(allContenders, o.results)
 	require.NoError(t, err)

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// The charts are panels of horizontal bars, with linear scales that start at zero. Sizes are in pixels.
+// The charts are panels of horizontal bars, with linear scales that start at zero. Sizes are in
+// pixels.
 const (
 	// margin surrounds the panels.
 	margin = 20
@@ -17,7 +18,8 @@ const (
 	chartWidth = 840
 )
 
-// chartStyle gives a chart its own background, so that it is legible even if the page has the other colour scheme.
+// chartStyle gives a chart its own background, so that it is legible even if the page has the other
+// colour scheme.
 const chartStyle = `<style>
 .card{fill:#fff;stroke:#d1d9e0}text{fill:#1f2328}.ours{fill:#0969da}.other{fill:#9aa4af}.title{font-weight:bold}
 @media (prefers-color-scheme:dark){.card{fill:#0d1117;stroke:#3d444d}text{fill:#e6edf3}.ours{fill:#4493f8}.other{fill:#6e7681}}
@@ -52,7 +54,8 @@ func outageChart(r *results) string {
 	return chart(r, "Outage when a node fails", true, rows...)
 }
 
-// chart returns an SVG image with rows of panels. With oneScale, equal values have equal lengths in all panels.
+// chart returns an SVG image with rows of panels. With oneScale, equal values have equal lengths in
+// all panels.
 func chart(r *results, title string, oneScale bool, rows ...[]panel) string {
 	var shared float64
 	for _, row := range rows {
@@ -91,7 +94,8 @@ func (p panel) highest(r *results) (highest float64) {
 	return highest
 }
 
-// draw draws a bar for each store that was measured, and returns the height. The value scale fills the width.
+// draw draws a bar for each store that was measured, and returns the height. The value scale fills
+// the width.
 func (p panel) draw(b *strings.Builder, r *results, width int, scale float64) (height int) {
 	fmt.Fprintf(b, `<text class="title" y="14">%s</text>`+"\n", p.title)
 	height = titleHeight

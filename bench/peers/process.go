@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// Each process runs one node of a contender and its clients. It reads orders and writes replies, one line of JSON
-// each, until its input is closed.
+// Each process runs one node of a contender and its clients. It reads orders and writes replies,
+// one line of JSON each, until its input is closed.
 
-// processEnv is the environment variable that makes this program run as such a process. Its value is a role in
-// JSON.
+// processEnv is the environment variable that makes this program run as such a process. Its value
+// is a role in JSON.
 const processEnv = "PEERS_ROLE"
 
 type role struct {
@@ -21,7 +21,8 @@ type role struct {
 	Seat  seat
 }
 
-// An order is a command to a process: a load, a bulk operation, or a single call that checks the store.
+// An order is a command to a process: a load, a bulk operation, or a single call that checks the
+// store.
 type order struct {
 	Load *load
 	// Crowd is the number of keys to put that are tied to the node.

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A raftNode is hashicorp/raft with an in-memory log. The library does not forward requests, so a follower sends
-// them to the leader over a link.
+// A raftNode is hashicorp/raft with an in-memory log. The library does not forward requests, so a
+// follower sends them to the leader over a link.
 type raftNode struct {
 	table
 	raft  *raft.Raft
@@ -21,8 +21,8 @@ type raftNode struct {
 	links []*link // indexed by node
 }
 
-// raftSettings tunes the library as the comments of its Config and NetworkTransportConfig advise. The method in
-// docs/performance.md states these settings.
+// raftSettings tunes the library as the comments of its Config and NetworkTransportConfig advise.
+// The method in docs/performance.md states these settings.
 func raftSettings(s seat) (*raft.Config, *raft.NetworkTransportConfig) {
 	config := raft.DefaultConfig()
 	config.LocalID = raft.ServerID(s.Hosts[s.Number])

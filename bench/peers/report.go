@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// The report is benchmarks.md, two charts, and the parts of performance.md and README.md that are between markers.
+// The report is benchmarks.md, two charts, and the parts of performance.md and README.md that are
+// between markers.
 
 //go:embed *.tmpl
 var templateFiles embed.FS
@@ -36,7 +37,8 @@ type summary struct {
 // readmeFile is the path of the README, relative to the other pages.
 const readmeFile = "../README.md"
 
-// write writes the report into dir, which must contain performance.md. Its parent must contain README.md.
+// write writes the report into dir, which must contain performance.md. Its parent must contain
+// README.md.
 func (s summary) write(dir string) error {
 	benchmarks, err := s.render("benchmarks.md.tmpl")
 	if err != nil {
@@ -59,8 +61,8 @@ func (s summary) write(dir string) error {
 	return nil
 }
 
-// writeParts rewrites only the marked parts and the sections of Tables whose names have a prefix, so that the results of other
-// runs stay.
+// writeParts rewrites only the marked parts and the sections of Tables whose names have a prefix,
+// so that the results of other runs stay.
 func (s summary) writeParts(dir, prefix string) error {
 	for _, name := range []string{"benchmarks.md", "performance.md", readmeFile} {
 		file := filepath.Join(dir, name)
@@ -112,10 +114,12 @@ func (s summary) render(name string) (string, error) {
 	return b.String(), err
 }
 
-// generated matches a part of a page that is generated from the template with the name in its marker.
+// generated matches a part of a page that is generated from the template with the name in its
+// marker.
 var generated = regexp.MustCompile(`(?s)<!--bench:(\w+)-->\n.*?<!--/bench-->`)
 
-// refresh returns the text of a page, after rendering the generated parts whose names have a prefix.
+// refresh returns the text of a page, after rendering the generated parts whose names have a
+// prefix.
 func (s summary) refresh(file, prefix string) (string, error) {
 	page, err := os.ReadFile(file)
 	text := generated.ReplaceAllStringFunc(string(page), func(part string) string {

@@ -73,8 +73,8 @@ type row struct {
 	Failed   string `json:",omitempty"` // the error, if there are no figures
 }
 
-// results holds all rows. They are also appended to a file, one line per row, so that an interrupted run can
-// resume.
+// results holds all rows. They are also appended to a file, one line per row, so that an
+// interrupted run can resume.
 type results struct {
 	stores []contender
 	file   string
@@ -154,8 +154,8 @@ func (r *results) highest(store string, s scenario, metric int) (most float64) {
 	return most
 }
 
-// multiple returns the median ratio to another store's result in the same round. For a budget, that result may
-// belong to another scenario.
+// multiple returns the median ratio to another store's result in the same round. For a budget, that
+// result may belong to another scenario.
 func (r *results) multiple(store string, s scenario, other string, ofOther scenario, metric int) float64 {
 	return median(r.multiples(store, s, other, ofOther, metric))
 }

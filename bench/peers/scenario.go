@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// A scenario specifies an operation, the number of clients, the nodes that they run on, and the network.
+// A scenario specifies an operation, the number of clients, the nodes that they run on, and the
+// network.
 type scenario struct {
 	operation string
 	clients   int
@@ -18,13 +19,14 @@ type scenario struct {
 	over      network
 }
 
-// A network is the topology of a cluster. Either all nodes share the loopback interface, or each has its own
-// network namespace (package lan), with a round-trip time of trip between them.
+// A network is the topology of a cluster. Either all nodes share the loopback interface, or each
+// has its own network namespace (package lan), with a round-trip time of trip between them.
 type network struct {
 	members int
 	trip    time.Duration
 	shared  bool
-	// down is the number of members that are killed before a scenario. The leader is not among them.
+	// down is the number of members that are killed before a scenario. The leader is not among
+	// them.
 	down int
 }
 
@@ -99,8 +101,8 @@ func clusters() [][]scenario {
 	return append(all, entityScenarios...)
 }
 
-// scenarios returns the scenarios of some operations with three members on loopback. In a contended put, each client
-// competes with one client on every other node.
+// scenarios returns the scenarios of some operations with three members on loopback. In a contended
+// put, each client competes with one client on every other node.
 func scenarios(operations ...string) (all []scenario) {
 	for _, o := range operations {
 		switch o {
@@ -124,8 +126,8 @@ func scenarios(operations ...string) (all []scenario) {
 	return all
 }
 
-// baseline returns the baseline scenario for s. It can differ from s, because the baseline has no ties
-// or swaps.
+// baseline returns the baseline scenario for s. It can differ from s, because the baseline has no
+// ties or swaps.
 func (s scenario) baseline() scenario {
 	switch s.operation {
 	case sharing, tied, swap:

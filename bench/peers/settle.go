@@ -34,16 +34,17 @@ func (s settling) await(n node) bool {
 	return false
 }
 
-// settle waits until no node has work left from earlier scenarios, and reports whether that happened in time. Its
-// durations scale with those of the scenarios, so that short runs stay short.
+// settle waits until no node has work left from earlier scenarios, and reports whether that
+// happened in time. Its durations scale with those of the scenarios, so that short runs stay short.
 func (c *cluster) settle(each time.Duration) (settled bool, _ error) {
 	wait := settling{Quiet: each / 10, Most: 4 * each}
 	all, err := c.order(slices.Repeat([]order{{Settle: &wait}}, len(c.processes)), wait.Most+patience)
 	return !slices.ContainsFunc(all, func(a answer) bool { return a.Unsettled }), err
 }
 
-// erasesAtFullSpeed reports whether a scenario measures the throughput of erasures. PaxosKV collects a tombstone after
-// a second, so the first second of such a load does not show its full cost.
+// erasesAtFullSpeed reports whether a scenario measures the throughput of erasures. PaxosKV
+// collects a tombstone after a second, so the first second of such a load does not show its full
+// cost.
 func (s scenario) erasesAtFullSpeed() bool {
 	return s.clients > 1 && slices.Contains([]string{deleted, exited, freeLock, lockFree, httpLock, httpDelete}, s.operation)
 }

@@ -36,7 +36,8 @@ type swappingNode interface {
 
 var errConflict = errors.New("a swap without contention has failed")
 
-// swapStep returns the step of a client that swaps a key of its own, or increments the load's counter.
+// swapStep returns the step of a client that swaps a key of its own, or increments the load's
+// counter.
 func (l load) swapStep(ctx context.Context, n swappingNode, key, value string) (_ step, err error) {
 	change := func(string) error { return n.Increment(ctx, l.Name) }
 	if l.Operation == swap {
@@ -50,8 +51,8 @@ func (l load) swapStep(ctx context.Context, n swappingNode, key, value string) (
 	}, err
 }
 
-// checkIncrements verifies that the counter of a load equals the number of increments. It returns the smallest number that
-// a node made, as a fraction of an equal share.
+// checkIncrements verifies that the counter of a load equals the number of increments. It returns
+// the smallest number that a node made, as a fraction of an equal share.
 func (c *cluster) checkIncrements(counter string, all []answer) (float64, error) {
 	total, least := 0, all[0].Measured.Times.count()
 	for _, a := range all {
@@ -64,8 +65,8 @@ func (c *cluster) checkIncrements(counter string, all []answer) (float64, error)
 	return float64(least*len(all)) / float64(total), err
 }
 
-// updateOften increments one key from one client, and measures how much the heaps of all nodes grow after the first
-// tenth of the updates.
+// updateOften increments one key from one client, and measures how much the heaps of all nodes grow
+// after the first tenth of the updates.
 func (c *cluster) updateOften(updates int) (f figures, err error) {
 	times, began := make(histogram), time.Now()
 	var heaps [2]float64
@@ -144,7 +145,8 @@ func (n *etcdNode) Swapper(ctx context.Context, key, value string) (func(string)
 	return change, change(value)
 }
 
-// Increment starts from this node's own copy of the key, and continues with the value that a failed transaction returns.
+// Increment starts from this node's own copy of the key, and continues with the value that a failed
+// transaction returns.
 func (n *etcdNode) Increment(ctx context.Context, key string) error {
 	local, err := n.client.Get(ctx, key, clientv3.WithSerializable())
 	if err != nil {

@@ -7,11 +7,13 @@ import (
 	"sync"
 )
 
-// A table is the state machine of the baseline and of hashicorp/raft: the first value of a key wins.
+// A table is the state machine of the baseline and of hashicorp/raft: the first value of a key
+// wins.
 type table struct {
 	mu     sync.Mutex
 	values map[string]string
-	// sorted has the keys in order. A listing builds it and a write drops it, so that writes pay nothing for it.
+	// sorted has the keys in order. A listing builds it and a write drops it, so that writes pay
+	// nothing for it.
 	sorted []string
 }
 

@@ -192,8 +192,8 @@ func (s summary) row(b *strings.Builder, of scenario, c contender) {
 	fmt.Fprintf(b, " | %s |\n", strings.Join(s.ahead(of, c), ", "))
 }
 
-// ahead lists the metrics in which a contender beats PaxosKV. In-memory stores are compared with in-memory PaxosKV,
-// and persistent stores with persistent PaxosKV.
+// ahead lists the metrics in which a contender beats PaxosKV. In-memory stores are compared with
+// in-memory PaxosKV, and persistent stores with persistent PaxosKV.
 func (s summary) ahead(of scenario, c contender) (in []string) {
 	with := ours
 	if c.disk {

@@ -21,7 +21,8 @@ var manyTransfers = scenario{transfer, 64, atLeader, here}
 
 // A transferringNode is a node of a store with transactions.
 type transferringNode interface {
-	// Transfer atomically moves one unit between two decimal balances, and repeats after a conflict.
+	// Transfer atomically moves one unit between two decimal balances, and repeats after a
+	// conflict.
 	Transfer(ctx context.Context, from, to string) error
 }
 
@@ -78,7 +79,8 @@ func (n *paxosNode) Transfer(ctx context.Context, from, to string) error {
 	})
 }
 
-// Transfer reads both accounts in one request. A commit that conflicts returns their current values.
+// Transfer reads both accounts in one request. A commit that conflicts returns their current
+// values.
 func (n *etcdNode) Transfer(ctx context.Context, from, to string) error {
 	gets := []clientv3.Op{clientv3.OpGet(from), clientv3.OpGet(to)}
 	done, err := n.client.Txn(ctx).Then(gets...).Commit()

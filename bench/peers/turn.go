@@ -38,8 +38,8 @@ func (t *turn) run(ctx context.Context, wanted func(scenario) bool) error {
 	return nil
 }
 
-// inCluster starts a cluster and measures scenarios until one fails. It returns the remaining scenarios, which need
-// a new cluster.
+// inCluster starts a cluster and measures scenarios until one fails. It returns the remaining
+// scenarios, which need a new cluster.
 func (t *turn) inCluster(ctx context.Context, some []scenario) (rest []scenario, err error) {
 	c, broken := t.newCluster(ctx, t.store, some[0].over)
 	defer c.close()
@@ -64,8 +64,8 @@ func (t *turn) inCluster(ctx context.Context, some []scenario) (rest []scenario,
 	return nil, nil
 }
 
-// measure measures a scenario, and repeats a closed-loop workload that the hypervisor has disturbed, while the turn has time
-// for that. The other scenarios need a fresh cluster.
+// measure measures a scenario, and repeats a closed-loop workload that the hypervisor has
+// disturbed, while the turn has time for that. The other scenarios need a fresh cluster.
 func (t *turn) measure(c *cluster, s scenario) (figures, error) {
 	attempts := 1
 	if s.at == fromErlang || s.at == overHTTP || s.locks() || slices.Contains(operations, s.operation) {

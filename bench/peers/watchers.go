@@ -20,7 +20,8 @@ var manyWatchers = scenario{watched, 1000, spread, here}
 
 const (
 	changeInterval = 25 * time.Millisecond
-	// The values between the first and the last are the times at which the writer started the change.
+	// The values between the first and the last are the times at which the writer started the
+	// change.
 	firstValue, lastValue = "first", "last"
 )
 
@@ -28,13 +29,15 @@ const (
 type watchingNode interface {
 	node
 	swappingNode
-	// Watch returns when the watch is established. next blocks until the key has a new value, or ctx ends.
+	// Watch returns when the watch is established. next blocks until the key has a new value, or
+	// ctx ends.
 	Watch(ctx context.Context, key string) (next func() (string, error), _ error)
 }
 
 var errWatchEnded = errors.New("a watch has ended before the last change")
 
-// watch runs the watchers of one node, and measures the time from the start of each change until each of them has it.
+// watch runs the watchers of one node, and measures the time from the start of each change until
+// each of them has it.
 func (l load) watch(ctx context.Context, n watchingNode, number int) (measured, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -127,8 +130,8 @@ func (n *paxosNode) Watch(ctx context.Context, key string) (func() (string, erro
 	return func() (string, error) { return await(paxoskv.Chosen) }, err
 }
 
-// Watch leaves the watch open, because canceling hundreds at once blocks all watches of etcd's in-process client. Its key
-// never changes again.
+// Watch leaves the watch open, because canceling hundreds at once blocks all watches of etcd's
+// in-process client. Its key never changes again.
 func (n *etcdNode) Watch(ctx context.Context, key string) (func() (string, error), error) {
 	responses := n.client.Watch(context.WithoutCancel(ctx), key, clientv3.WithCreatedNotify())
 	if first := <-responses; !first.Created {

@@ -22,12 +22,12 @@ import (
 	"github.com/paxoskv/paxoskv/sup"
 )
 
-// adminServerName is the registered name of the adminServer. The server has no access control of its own, because any
-// node that may connect can already do more than it offers.
+// adminServerName is the registered name of the adminServer. The server has no access control of
+// its own, because any node that may connect can already do more than it offers.
 const adminServerName = "PaxosKV.Program"
 
-// adminServer is a gen_server that executes the commands which must run on the node itself. Its requests are {spawn},
-// {kill, Pid}, {bucket, Name}, {connect, Node} and {disconnect, Node}.
+// adminServer is a gen_server that executes the commands which must run on the node itself. Its
+// requests are {spawn}, {kill, Pid}, {bucket, Name}, {connect, Node} and {disconnect, Node}.
 type adminServer struct {
 	ergoext.Server
 	node ergo.Node
@@ -37,7 +37,8 @@ type adminServer struct {
 	spawned []etf.Pid
 }
 
-// HandleCall runs each request in its own goroutine, so that a slow request does not block the others.
+// HandleCall runs each request in its own goroutine, so that a slow request does not block the
+// others.
 func (h *adminServer) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	ctx := p.Context()
 	go func() {
@@ -96,7 +97,8 @@ func (h *adminServer) spawn() etf.Term {
 	return request.OK(p.Self())
 }
 
-// kill kills a process that spawn started. It rejects any other pid, because the node may depend on that process.
+// kill kills a process that spawn started. It rejects any other pid, because the node may depend on
+// that process.
 func (h *adminServer) kill(pid etf.Pid) etf.Term {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -137,8 +139,8 @@ var adminHelp = map[string]string{
 disconnected in the same way. "./node connect" ends the partition.`,
 }
 
-// sendAdmin sends a request to an adminServer. Without a reply the outcome is unknown, because a paused node executes
-// the request when it resumes.
+// sendAdmin sends a request to an adminServer. Without a reply the outcome is unknown, because a
+// paused node executes the request when it resumes.
 func (a *remoteCommand) sendAdmin(ctx context.Context, message etf.Term) (request.Reply, error) {
 	reply, err := a.SendOnce(ctx, request.PlainCall(adminServerName, message))
 	if errors.Is(err, remote.ErrNoReply) {

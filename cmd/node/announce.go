@@ -16,19 +16,21 @@ import (
 	"github.com/paxoskv/paxoskv/internal/doctor"
 )
 
-// One node of a host serves EPMD, so pausing that node would hide the healthy ones from commands. On Linux, each node
-// therefore also announces its name and port in the name of an abstract Unix socket. The kernel lists these names for
-// the network namespace, and removes them when their processes exit. As with EPMD, any local user can announce a name;
-// the handshake authenticates the node.
+// One node of a host serves EPMD, so pausing that node would hide the healthy ones from commands.
+// On Linux, each node therefore also announces its name and port in the name of an abstract Unix
+// socket. The kernel lists these names for the network namespace, and removes them when their
+// processes exit. As with EPMD, any local user can announce a name; the handshake authenticates the
+// node.
 
 // epmdStallTimeout is how long a command waits for EPMD before it uses the announced ports.
 const epmdStallTimeout = 500 * time.Millisecond
 
-// announcementPrefix returns the start of the socket names of the nodes that share this program's EPMD port.
+// announcementPrefix returns the start of the socket names of the nodes that share this program's
+// EPMD port.
 func announcementPrefix() string { return fmt.Sprintf("@paxoskv/%d/", epmd.Port()) }
 
-// announce announces the port of a node until ended is closed. If that fails, for example because the name is too
-// long, the node is found through EPMD only.
+// announce announces the port of a node until ended is closed. If that fails, for example because
+// the name is too long, the node is found through EPMD only.
 func announce(name string, port uint16, ended <-chan struct{}) {
 	if runtime.GOOS != "linux" {
 		return
@@ -56,8 +58,8 @@ func announcedAddresses() map[string]string {
 	return addresses
 }
 
-// bypassStalledEPMD sets a.announced if a node to query is announced and its EPMD does not respond. If the user has
-// named no nodes, it selects the announced numbered nodes on the configured host.
+// bypassStalledEPMD sets a.announced if a node to query is announced and its EPMD does not respond.
+// If the user has named no nodes, it selects the announced numbered nodes on the configured host.
 func (a *remoteCommand) bypassStalledEPMD(ctx context.Context) {
 	cfg, addresses := a.session.cfg, announcedAddresses()
 	nodes := slices.DeleteFunc(slices.Sorted(maps.Keys(addresses)), func(name string) bool {
@@ -80,8 +82,8 @@ func (a *remoteCommand) bypassStalledEPMD(ctx context.Context) {
 	}
 }
 
-// useAnnouncedAddress makes the next connection to node use its announced address, if it has one. The address is
-// read each time, because a node that restarts gets another port.
+// useAnnouncedAddress makes the next connection to node use its announced address, if it has one.
+// The address is read each time, because a node that restarts gets another port.
 func (a *remoteCommand) useAnnouncedAddress(node string) {
 	if !a.announced || a.Reaches(node) || a.session.cfg.Ports[node] != 0 {
 		return

@@ -171,7 +171,8 @@ func TestCommandOutputsAndExitStatuses(t *testing.T) {
 	require.Contains(t, errs, "node9@127.0.0.1")
 }
 
-// Each command takes less than half a second in at least one run; the retries tolerate a busy machine.
+// Each command takes less than half a second in at least one run; the retries tolerate a busy
+// machine.
 func TestCommandsAreQuick(t *testing.T) {
 	r := startCluster(t)
 	for _, line := range []string{"get ready", "put ready yes", "keys", "info ready", "members", "status"} {

@@ -223,8 +223,8 @@ func (b *backupWriter) get(ctx context.Context, key any) (request.Entry, error) 
 	return e, err
 }
 
-// saveGaps saves the versions of a Config that are missing below a saved version. The listing misses a version that is
-// set after the cursor has passed its position.
+// saveGaps saves the versions of a Config that are missing below a saved version. The listing
+// misses a version that is set after the cursor has passed its position.
 func (b *backupWriter) saveGaps(ctx context.Context, config term.Raw, saved []int64) error {
 	slices.Sort(saved)
 	below := int64(0)

@@ -159,7 +159,8 @@ func TestRestoreFencesAbandonedPut(t *testing.T) {
 	require.Zero(t, unfenced.Load())
 }
 
-// A node of release 0.2 cannot send a page of many large values. The listing continues with short pages.
+// A node of release 0.2 cannot send a page of many large values. The listing continues with short
+// pages.
 func TestOversizedPageOfOldNodeIsShortened(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()

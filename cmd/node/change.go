@@ -115,7 +115,8 @@ func addRevFlag(c *cobra.Command, rev *etf.Term, usage string) {
 	})
 }
 
-// parseRev parses a rev in either form that the command prints: as text, or as the term {Token, Node, Incarnation}.
+// parseRev parses a rev in either form that the command prints: as text, or as the term
+// {Token, Node, Incarnation}.
 func parseRev(text string) (paxos.Rev, error) {
 	text = typed.Value(text)
 	v, _ := term.Parse(text)

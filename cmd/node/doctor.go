@@ -25,8 +25,8 @@ const (
 	statusCannotCheck = 2 // The cluster could not be examined.
 )
 
-// recheckDelay is the delay before findings are checked again. It filters out transient states, such as a starting
-// node, an opening connection or the replacement of a member.
+// recheckDelay is the delay before findings are checked again. It filters out transient states,
+// such as a starting node, an opening connection or the replacement of a member.
 const recheckDelay = 1500 * time.Millisecond
 
 // numberedNode matches the names that this program gives to numbered nodes.
@@ -63,7 +63,8 @@ func doctorCommand(s *session) *cobra.Command {
 	return c
 }
 
-// parseNodes converts node arguments, each of which may be a comma-separated list, to full node names.
+// parseNodes converts node arguments, each of which may be a comma-separated list, to full node
+// names.
 func parseNodes(cfg *config.Config, nodes []string) (names []string, err error) {
 	for _, node := range typed.List(strings.Join(nodes, ",")) {
 		name, err := cfg.Node(node)
@@ -81,8 +82,8 @@ type doctorOptions struct {
 	stepTimeout time.Duration
 }
 
-// run examines the cluster and prints the findings. With --wait it first repeats the examination until nothing blocks a
-// restart.
+// run examines the cluster and prints the findings. With --wait it first repeats the examination
+// until nothing blocks a restart.
 func (d doctorOptions) run(ctx context.Context, cfg config.Config, nodes []string) error {
 	var facts doctor.Facts
 	var found []doctor.Finding
@@ -122,7 +123,8 @@ func (d doctorOptions) run(ctx context.Context, cfg config.Config, nodes []strin
 	return nil
 }
 
-// restartBlocker returns the reason why the next node of a rolling restart must not be restarted yet, or "".
+// restartBlocker returns the reason why the next node of a rolling restart must not be restarted
+// yet, or "".
 func restartBlocker(found []doctor.Finding, err error) string {
 	if err != nil {
 		return err.Error()
@@ -138,8 +140,9 @@ func restartBlocker(found []doctor.Finding, err error) string {
 // defaultStepTimeout is the default of --patience, the timeout of each step in probing a node.
 const defaultStepTimeout = 5 * time.Second
 
-// runInSubprocess runs "node doctor" on behalf of a shell. The doctor starts its own ergo node, and a process can have
-// only one, because the ergo runtime uses global variables. A script receives the findings without the table.
+// runInSubprocess runs "node doctor" on behalf of a shell. The doctor starts its own ergo node, and
+// a process can have only one, because the ergo runtime uses global variables. A script receives
+// the findings without the table.
 func (d doctorOptions) runInSubprocess(ctx context.Context, s *session, nodes []string) error {
 	self, err := os.Executable()
 	if err == nil && len(nodes) == 0 {
@@ -177,8 +180,8 @@ func (d doctorOptions) runInSubprocess(ctx context.Context, s *session, nodes []
 	return nil
 }
 
-// examine probes the cluster and diagnoses it. If there are findings, it repeats that after recheckDelay and returns
-// the second result.
+// examine probes the cluster and diagnoses it. If there are findings, it repeats that after
+// recheckDelay and returns the second result.
 func examine(ctx context.Context, cfg config.Config, nodes []string, stepTimeout time.Duration) (facts doctor.Facts, found []doctor.Finding, err error) {
 	options, err := clientOptions(&cfg, stepTimeout)
 	if err != nil {

@@ -12,15 +12,16 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 )
 
-// neutralFlags select nodes, timeouts and output formats. They never change which data a command reads or writes.
+// neutralFlags select nodes, timeouts and output formats. They never change which data a command
+// reads or writes.
 var neutralFlags = []string{"at", "timeout", "patience", "no-quorum", "try", "wait", "grace", "output", "json"}
 
 // flagsFromEnv sets each flag that was not given from its environment variable.
 //
-// A command often runs in the environment of a node, where PAXOSKV_BUCKET lists the buckets to start. Each variable
-// that changes which data a command uses is therefore reported to notices. The commands backup and restore ignore such
-// variables, because a partial backup is noticed too late. So does entity, where a variable could
-// turn a read into a deletion.
+// A command often runs in the environment of a node, where PAXOSKV_BUCKET lists the buckets to
+// start. Each variable that changes which data a command uses is therefore reported to notices. The
+// commands backup and restore ignore such variables, because a partial backup is noticed too late.
+// So does entity, where a variable could turn a read into a deletion.
 func flagsFromEnv(c *cobra.Command, notices io.Writer) error {
 	if !c.HasParent() || c.Name() == "local" {
 		return config.FromEnv(c.Flags())

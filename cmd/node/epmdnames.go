@@ -14,9 +14,9 @@ import (
 	"github.com/paxoskv/paxoskv/dist/epmd"
 )
 
-// nameReserver returns a function that registers the name of node n with EPMD until ctx is canceled, whether or not the
-// node is running. EPMD grants each name once, so of two launchers that start together, one gets node1 and the other
-// starts nothing.
+// nameReserver returns a function that registers the name of node n with EPMD until ctx is
+// canceled, whether or not the node is running. EPMD grants each name once, so of two launchers
+// that start together, one gets node1 and the other starts nothing.
 func nameReserver(ctx context.Context, cfg config.Config, log *slog.Logger) func(n int) error {
 	reserved := make(map[int]bool)
 	return func(n int) error {
@@ -38,8 +38,8 @@ func nameReserver(ctx context.Context, cfg config.Config, log *slog.Logger) func
 	}
 }
 
-// nameTakenError returns the error for a name that is already registered. It lists all running nodes, because a whole
-// local cluster is usually running.
+// nameTakenError returns the error for a name that is already registered. It lists all running
+// nodes, because a whole local cluster is usually running.
 func nameTakenError(ctx context.Context, name string) error {
 	epmdPort := epmd.Port()
 	running, _ := epmd.Names(ctx, net.JoinHostPort("127.0.0.1", strconv.Itoa(int(epmdPort))))

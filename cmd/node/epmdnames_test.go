@@ -11,7 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The other launchers list the running nodes and exit. The names become available when the winner exits.
+// The other launchers list the running nodes and exit. The names become available when the winner
+// exits.
 func TestOnlyOneConcurrentLauncherGetsTheNames(t *testing.T) {
 	type launcher struct {
 		cmd    *exec.Cmd

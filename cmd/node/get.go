@@ -75,8 +75,8 @@ func (a *remoteCommand) getWithTies(ctx context.Context, key any, wanted, stale 
 	return e, err
 }
 
-// textOf returns the text of an atom or a string in UTF-8, and the bytes of a binary or of a Go string that is not
-// text. It returns false for any other term.
+// textOf returns the text of an atom or a string in UTF-8, and the bytes of a binary or of a Go
+// string that is not text. It returns false for any other term.
 func textOf(v any) (string, bool) {
 	if text, ok := term.UTF8Text(v); ok {
 		return text, true
@@ -88,8 +88,8 @@ func textOf(v any) (string, bool) {
 	return bytes, ok
 }
 
-// explainNotFound is notFoundWithHint for the error of a request that needs an entry. Other errors, and the replies of a
-// script, stay unchanged.
+// explainNotFound is notFoundWithHint for the error of a request that needs an entry. Other errors,
+// and the replies of a script, stay unchanged.
 func (a *remoteCommand) explainNotFound(ctx context.Context, key any, err error) error {
 	if request.ReasonOf(err) != "not_found" || a.session.reply != nil {
 		return err
@@ -97,8 +97,8 @@ func (a *remoteCommand) explainNotFound(ctx context.Context, key any, err error)
 	return a.notFoundWithHint(ctx, key)
 }
 
-// notFoundWithHint returns the not_found error for key. An atom, a string and a binary with the same text are different
-// keys, so if one of the other forms has a value, the message names it.
+// notFoundWithHint returns the not_found error for key. An atom, a string and a binary with the
+// same text are different keys, so if one of the other forms has a value, the message names it.
 func (a *remoteCommand) notFoundWithHint(ctx context.Context, key any) error {
 	missing := outcomes["not_found"]
 	for _, other := range otherForms(key) {
@@ -110,7 +110,8 @@ func (a *remoteCommand) notFoundWithHint(ctx context.Context, key any) error {
 	return missing
 }
 
-// tieCommand returns the command pid or node, which prints the process or node that a key is tied to.
+// tieCommand returns the command pid or node, which prints the process or node that a key is tied
+// to.
 func tieCommand(s *session, what string, newCall func(key any) request.Call, short string) *cobra.Command {
 	a := s.newRemoteCommand("term", "key", what)
 	c := keyCommand(a, what+" KEY", short, "Prints the "+what+" that KEY is tied to.", func(ctx context.Context, args []string) error {

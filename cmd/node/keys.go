@@ -13,7 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/request"
 )
 
-// clusterCommand returns a cobra command that calls do with a client, and has the flags of all remote commands.
+// clusterCommand returns a cobra command that calls do with a client, and has the flags of all
+// remote commands.
 func clusterCommand(a *remoteCommand, use, short, long string, do func(context.Context, []string) error) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: short, Long: strings.TrimSpace(long + "\n\n" + outcomesHelp), GroupID: groupStore,
 		Args: checkArgs, RunE: a.run(do)}

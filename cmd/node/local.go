@@ -51,11 +51,12 @@ func localCommand(cfg *config.Config) *cobra.Command {
 	return c
 }
 
-// maxLocalNodes is the maximum number of nodes of "node local", including those that start-node adds.
+// maxLocalNodes is the maximum number of nodes of "node local", including those that start-node
+// adds.
 const maxLocalNodes = 9
 
-// serveLocal runs each node in a child process, and one shell for all of them. The nodes stop whenever this process
-// exits.
+// serveLocal runs each node in a child process, and one shell for all of them. The nodes stop
+// whenever this process exits.
 func serveLocal(ctx context.Context, cfg config.Config, log nodeLog) (err error) {
 	chooseShell(&cfg, log)
 	ports, err := local.FreePorts(cfg.Host, maxLocalNodes, os.Getpid())
@@ -102,8 +103,9 @@ const (
 	startupPollInterval = 10 * time.Millisecond
 )
 
-// awaitCluster waits until the first node is connected to all others and has a quorum, so that the first commands of a
-// session succeed. It returns after startupTimeout anyway, because the shell is useful without a quorum.
+// awaitCluster waits until the first node is connected to all others and has a quorum, so that the
+// first commands of a session succeed. It returns after startupTimeout anyway, because the shell is
+// useful without a quorum.
 func (s *session) awaitCluster(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, startupTimeout)
 	defer cancel()
@@ -143,8 +145,8 @@ func statusPageNotice(cfg config.Config) string {
 	return "status page: " + scheme + "://" + site
 }
 
-// webAddresses returns the HTTP address of each node: consecutive ports starting at first or, if first is empty, free
-// ports on localhost.
+// webAddresses returns the HTTP address of each node: consecutive ports starting at first or, if
+// first is empty, free ports on localhost.
 func webAddresses(first string) (addresses []string, err error) {
 	host := "127.0.0.1"
 	ports, err := local.FreePorts(host, 2*maxLocalNodes, os.Getpid())

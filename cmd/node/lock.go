@@ -115,8 +115,8 @@ func (o *lockOptions) setWait(text string) (err error) {
 	return err
 }
 
-// run acquires the lock, runs the command, and releases the lock. ctx is canceled by a signal before the command
-// starts.
+// run acquires the lock, runs the command, and releases the lock. ctx is canceled by a signal
+// before the command starts.
 func (o lockOptions) run(ctx context.Context, l *remote.Lock, keeper *job.Keeper, command []string) error {
 	defer l.Close()
 	waiting, stop := context.WithCancel(ctx)

@@ -107,7 +107,8 @@ func (r *testCluster) script(t *testing.T, line string) (out, errs string, statu
 	return runProgram(t, cmd, "")
 }
 
-// requireNextHolderIsAlone checks that a process has exited when the next holder of the key "job" starts.
+// requireNextHolderIsAlone checks that a process has exited when the next holder of the key "job"
+// starts.
 func (r *testCluster) requireNextHolderIsAlone(t *testing.T, pid int) {
 	t.Helper()
 	// As for gone, a zombie does not count: the keeper may release the lock without reaping it.
@@ -265,7 +266,8 @@ func TestLockSurvivesOneUnresponsiveMember(t *testing.T) {
 	require.Equal(t, statusOK, status, errs)
 }
 
-// One member that still replies does not keep the lock, and neither SIG_IGN nor a full standard error saves the job.
+// One member that still replies does not keep the lock, and neither SIG_IGN nor a full standard
+// error saves the job.
 func TestLostLockKillsJobDespiteBlockedStderr(t *testing.T) {
 	parts.Long(t)
 	r := startCluster(t)

@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/ptytest"
 )
 
-// atTerminal starts a command as the leader of a session with a terminal. $NODE is the program, and $ECHO a job that
-// repeats lines from the terminal.
+// atTerminal starts a command as the leader of a session with a terminal. $NODE is the program, and
+// $ECHO a job that repeats lines from the terminal.
 func (r *testCluster) atTerminal(t *testing.T, args ...string) (*ptytest.PTY, *exec.Cmd) {
 	t.Helper()
 	pty := ptytest.Open(t)

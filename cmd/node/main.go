@@ -1,5 +1,5 @@
-// Command node runs one PaxosKV node, or a local cluster, and opens a shell on it. Its subcommands are clients of a
-// running cluster. See "node --help".
+// Command node runs one PaxosKV node, or a local cluster, and opens a shell on it. Its subcommands
+// are clients of a running cluster. See "node --help".
 package main
 
 import (
@@ -31,8 +31,9 @@ const (
 
 func main() { os.Exit(execute(os.Args[1:])) }
 
-// execute runs the program and returns its exit status. The first signal cancels the command, and a second one kills
-// the process. SIGHUP stays ignored if it was inherited as ignored, as under nohup.
+// execute runs the program and returns its exit status. The first signal cancels the command, and a
+// second one kills the process. SIGHUP stays ignored if it was inherited as ignored, as under
+// nohup.
 func execute(args []string) int {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) {
@@ -157,8 +158,9 @@ func loadCookie(cfg *config.Config) (err error) {
 	return err
 }
 
-// checkArgs checks args against the usage line of c, where brackets mark optional arguments. Surplus arguments often
-// come from an unquoted term that the user's shell has split, so the error suggests quotes.
+// checkArgs checks args against the usage line of c, where brackets mark optional arguments.
+// Surplus arguments often come from an unquoted term that the user's shell has split, so the error
+// suggests quotes.
 func checkArgs(c *cobra.Command, args []string) error {
 	wanted := strings.Fields(c.Use)[1:]
 	expected := strings.Join(append([]string{commandName(c)}, wanted...), " ")

@@ -29,8 +29,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// programEnv makes the test binary run as the program, and is inherited by the nodes of a launcher. The value
-// losesStore makes the store of each node fail, and twoNames limits clients to two node names.
+// programEnv makes the test binary run as the program, and is inherited by the nodes of a launcher.
+// The value losesStore makes the store of each node fail, and twoNames limits clients to two node
+// names.
 const (
 	programEnv = "TEST_PROGRAM"
 	losesStore = "loses its store"
@@ -39,7 +40,8 @@ const (
 
 func TestMain(m *testing.M) {
 	if os.Getenv(programEnv) == "" {
-		// Under nohup or in the background, these signals are ignored, and children would inherit that.
+		// Under nohup or in the background, these signals are ignored, and children would inherit
+		// that.
 		for _, s := range []os.Signal{syscall.SIGHUP, syscall.SIGINT} {
 			if signal.Ignored(s) {
 				signal.Notify(make(chan os.Signal, 1), s)
@@ -82,7 +84,8 @@ func program(t *testing.T, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// runProgram runs cmd with the given input, and returns its standard output, standard error and exit status.
+// runProgram runs cmd with the given input, and returns its standard output, standard error and
+// exit status.
 func runProgram(t *testing.T, cmd *exec.Cmd, in string) (out, errs string, status int) {
 	t.Helper()
 	cmd.Stdin = strings.NewReader(in)
@@ -198,7 +201,8 @@ func TestUnnumberedNodesAreListedInError(t *testing.T) {
 	}
 }
 
-// firstLineThenStop returns the first line of standard error, and checks that SIGTERM then causes a clean exit.
+// firstLineThenStop returns the first line of standard error, and checks that SIGTERM then causes a
+// clean exit.
 func firstLineThenStop(t *testing.T, cmd *exec.Cmd) string {
 	t.Helper()
 	errs := lines(t, cmd, cmd.StderrPipe)
@@ -209,7 +213,8 @@ func firstLineThenStop(t *testing.T, cmd *exec.Cmd) string {
 	return line
 }
 
-// A script behaves the same in any encoding. A failed line changes the exit status only with --stop-on-error.
+// A script behaves the same in any encoding. A failed line changes the exit status only with
+// --stop-on-error.
 func TestScriptEncodingsAndStopOnError(t *testing.T) {
 	for _, script := range []string{"put a b\nget a\n", "\ufeffput a b\r\nget a\r\n", "put a b\rget a", "\xff\xfep\x00u\x00t\x00 \x00a\x00 \x00b\x00\n\x00g\x00e\x00t\x00 \x00a\x00"} {
 		out, errs, status := runProgram(t, program(t, "1", "--size", "1", "--log-level", "error", "--stop-on-error"), script)
@@ -231,7 +236,8 @@ func TestScriptEncodingsAndStopOnError(t *testing.T) {
 	require.Equal(t, statusScript, status)
 }
 
-// The launcher warns about an unknown variable and a questionable cookie; its nodes do not repeat that.
+// The launcher warns about an unknown variable and a questionable cookie; its nodes do not repeat
+// that.
 func TestEnvironmentWarningsArePrintedOnce(t *testing.T) {
 	cmd := program(t, "local", "--nodes", "2", "--log-level", "error", "--http", "127.0.0.1:"+strconv.Itoa(int(ports.One(t))))
 	cmd.Env = append(cmd.Env, "PAXOSKV_DATADIR=/data", "PAXOSKV_COOKIE=SECRET ", "PAXOSKV_TIMEOUT=5s")

@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// clusterInfoCommand returns the command cluster, which scripts use to wait until all nodes are connected.
+// clusterInfoCommand returns the command cluster, which scripts use to wait until all nodes are
+// connected.
 func clusterInfoCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "size", "nodes", "quorum")
 	return clusterCommand(a, "cluster", "print the size, connected nodes and quorum state", `

@@ -29,11 +29,12 @@ type node struct {
 	wire *dist.Wire
 }
 
-// errNameTaken is returned by startNode if another node has the name. "node _" then tries the next number.
+// errNameTaken is returned by startNode if another node has the name. "node _" then tries the next
+// number.
 var errNameTaken = errors.New("a node with this name is already running")
 
-// startNode starts a node with its store and its adminServer, and returns when the node accepts requests. It is the
-// only place where the program starts a store.
+// startNode starts a node with its store and its adminServer, and returns when the node accepts
+// requests. It is the only place where the program starts a store.
 func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node, error) {
 	links, err := wireOptions(cfg, log)
 	if err != nil {
@@ -64,8 +65,9 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 	return &node{on, wire}, nil
 }
 
-// wireOptions returns the distribution options of a node. A node with static routes does not register with EPMD. If a
-// launcher started it, the launcher has registered it, and it uses EPMD only to find other nodes.
+// wireOptions returns the distribution options of a node. A node with static routes does not
+// register with EPMD. If a launcher started it, the launcher has registered it, and it uses EPMD
+// only to find other nodes.
 func wireOptions(cfg config.Config, log *slog.Logger) (o dist.Options, err error) {
 	o = dist.Options{Cookie: cfg.Cookie, FormerCookies: cfg.FormerCookies, AllowNodes: cfg.Allow, AllowFile: cfg.AllowFile,
 		Log: log, Listen: cfg.ListenAddress()}

@@ -11,8 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
-// nodeLog is the standard error of a process that runs nodes. It queues its output, so neither a full nor a closed pipe
-// stops the process.
+// nodeLog is the standard error of a process that runs nodes. It queues its output, so neither a
+// full nor a closed pipe stops the process.
 type nodeLog struct {
 	// Writer accepts plain text, and logger accepts records. Both use one queue.
 	io.Writer
@@ -21,8 +21,8 @@ type nodeLog struct {
 	lines *shell.Logs
 }
 
-// withLog calls serve with a nodeLog, which also receives the output of package log, as used by ergo. It then logs the
-// error of serve and flushes the queue.
+// withLog calls serve with a nodeLog, which also receives the output of package log, as used by
+// ergo. It then logs the error of serve and flushes the queue.
 func withLog(cfg config.Config, serve func(nodeLog) error) error {
 	lines := shell.NewLogs(stderrWithoutSIGPIPE())
 	logger := logqueue.Wrap(newLogger(cfg, lines))

@@ -11,8 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// checkOverwrite returns an error if --overwrite cannot apply to the backup. old is set if the contacted node runs a
-// release up to 0.2.
+// checkOverwrite returns an error if --overwrite cannot apply to the backup. old is set if the
+// contacted node runs a release up to 0.2.
 func (r *restorer) checkOverwrite(old bool) error {
 	if old {
 		return fmt.Errorf("the version of %s cannot change keys: upgrade all nodes first, or omit --overwrite", r.contacted.Node)
@@ -23,11 +23,12 @@ func (r *restorer) checkOverwrite(old bool) error {
 	return nil
 }
 
-// mayOverwrite reports whether the value of record may replace that of an entry with the ties has. wanted are the ties
-// of the record in this cluster.
+// mayOverwrite reports whether the value of record may replace that of an entry with the ties has.
+// wanted are the ties of the record in this cluster.
 //
-// Only a mutable entry is replaced, and it keeps its ties. An entry with a deadline, a process or a node has a holder,
-// which relies on its value, and other ties would end the tenure and erase the keys that are tied to it.
+// Only a mutable entry is replaced, and it keeps its ties. An entry with a deadline, a process or a
+// node has a holder, which relies on its value, and other ties would end the tenure and erase the
+// keys that are tied to it.
 func mayOverwrite(record *archive.Record, has, wanted []request.Option) bool {
 	if record.Permanent() && record.Version == 0 {
 		return sameTies(has, []request.Option{request.OptMutable})
@@ -35,8 +36,9 @@ func mayOverwrite(record *archive.Record, has, wanted []request.Option) bool {
 	return record.Until == paxos.Forever && sameTies(has, wanted)
 }
 
-// overwriteKey swaps the entry with that rev, and reports whether the key has value afterwards. It does not repeat the
-// swap on a newer entry, because that is a write that was acknowledged during the restore.
+// overwriteKey swaps the entry with that rev, and reports whether the key has value afterwards. It
+// does not repeat the swap on a newer entry, because that is a write that was acknowledged during
+// the restore.
 func (r *restorer) overwriteKey(ctx context.Context, key term.Raw, rev paxos.Rev, value term.Raw) (bool, error) {
 	current, err := remote.RetryUnchanged(ctx, func() (request.Entry, error) {
 		ctx, cancel := context.WithTimeout(ctx, r.timeoutFor(key, value))

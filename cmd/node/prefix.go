@@ -54,7 +54,8 @@ func (f *prefixFlag) parse(s *session) (keyPrefix, error) {
 	return keyPrefix{terms[0], begins}, err
 }
 
-// selects reports whether a key has the prefix. The command checks every key, because older nodes cannot filter.
+// selects reports whether a key has the prefix. The command checks every key, because older nodes
+// cannot filter.
 func (p keyPrefix) selects(key any) bool {
 	if p.begins == nil {
 		return true

@@ -56,12 +56,12 @@ func (p *printer) String() string { return p.format }
 // Type implements pflag.Value.
 func (p *printer) Type() string { return "FORMAT" }
 
-// maxCellWidth is the number of characters after which a table cell is truncated, because the longest cell widens every
-// row.
+// maxCellWidth is the number of characters after which a table cell is truncated, because the
+// longest cell widens every row.
 const maxCellWidth = 100
 
-// row buffers one result until the next flush. The format term prints whole; json and table print cells, one per
-// column.
+// row buffers one result until the next flush. The format term prints whole; json and table print
+// cells, one per column.
 func (p *printer) row(whole any, cells ...any) error {
 	if r := p.session.reply; r != nil && !p.explicit {
 		r.rows = append(r.rows, whole)
@@ -112,7 +112,8 @@ func (p *printer) flush() error {
 // termCell is a cell that contains an Erlang term. Other cells contain plain Go values.
 type termCell struct{ term any }
 
-// tiesCell is a cell with the ties of an entry as a node lists them. A table omits prev and since, which are not ties.
+// tiesCell is a cell with the ties of an entry as a node lists them. A table omits prev and since,
+// which are not ties.
 type tiesCell []string
 
 // tiesOf formats each element of the ties of an entry.
@@ -140,8 +141,8 @@ func revCell(r paxos.Rev) any {
 	return publicRev(r)
 }
 
-// sinceCell returns the first rev of the tenure of an entry. The cell is empty for a permanent entry, which has no
-// tenure.
+// sinceCell returns the first rev of the tenure of an entry. The cell is empty for a permanent
+// entry, which has no tenure.
 func sinceCell(e request.Entry) any {
 	if !slices.ContainsFunc(e.Ties, request.Option.IsTie) {
 		return nil
@@ -149,8 +150,9 @@ func sinceCell(e request.Entry) any {
 	return revCell(e.Since)
 }
 
-// printJSON prints the non-nil cells as one line of JSON, keyed by column name. A term appears twice: as text that
-// term.ParseStrict accepts, and under NAME_json as a native JSON value. The second form is lossy.
+// printJSON prints the non-nil cells as one line of JSON, keyed by column name. A term appears
+// twice: as text that term.ParseStrict accepts, and under NAME_json as a native JSON value. The
+// second form is lossy.
 func (p *printer) printJSON(w io.Writer, cells []any) error {
 	var b strings.Builder
 	fields := json.NewEncoder(&b)
@@ -190,8 +192,8 @@ func cellText(cell any) string {
 	return fmt.Sprint(cell)
 }
 
-// jsonValue converts a term to a JSON value. Atoms, binaries and charlists become strings, and tuples become arrays. A
-// term without a JSON equivalent becomes its Erlang text.
+// jsonValue converts a term to a JSON value. Atoms, binaries and charlists become strings, and
+// tuples become arrays. A term without a JSON equivalent becomes its Erlang text.
 func jsonValue(v any) any {
 	switch v := v.(type) {
 	case bool, int, int64, uint64, float64, etf.Atom:
@@ -231,8 +233,8 @@ func fieldName(key any) string {
 	return term.FormatStrict(key)
 }
 
-// printableString returns the text of a list that is a Go string or an Erlang string. A list with a control character,
-// such as [1,2], is more likely a list of numbers.
+// printableString returns the text of a list that is a Go string or an Erlang string. A list with a
+// control character, such as [1,2], is more likely a list of numbers.
 func printableString(v any) (string, bool) {
 	switch v.(type) {
 	case string, etf.List:

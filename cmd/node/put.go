@@ -65,7 +65,8 @@ func putCommand(s *session) *cobra.Command {
 	return c
 }
 
-// put reports whether the key had its entry before. After a retry that may be unknown, which is an error only if mustKnow is set.
+// put reports whether the key had its entry before. After a retry that may be unknown, which is an
+// error only if mustKnow is set.
 func (a *remoteCommand) put(ctx context.Context, key, value any, mustKnow bool, ties []request.Option) (e request.Entry, existed bool, err error) {
 	if !mustKnow {
 		return a.PutOrFind(ctx, key, value, append([]request.Option{request.OptRev}, ties...)...)
@@ -74,7 +75,8 @@ func (a *remoteCommand) put(ctx context.Context, key, value any, mustKnow bool, 
 	return e, !e.Created, err
 }
 
-// alreadyHadValue ends a put that has stored nothing. Its output alone looks like that of a successful one.
+// alreadyHadValue ends a put that has stored nothing. Its output alone looks like that of a
+// successful one.
 func (s *session) alreadyHadValue(status int) error {
 	if !s.shell {
 		fmt.Fprintln(s.errs, "node: the key already had a value, which stays; ./node swap and ./node kv set replace that of a mutable key")
@@ -105,7 +107,8 @@ func (w *writeFlags) parse(s *session, args []string) (key, value any, err error
 	return keys[0], values[0], nil
 }
 
-// options returns the ties as request options. Mutability is sent as its deadline, which nodes of every version accept.
+// options returns the ties as request options. Mutability is sent as its deadline, which nodes of
+// every version accept.
 func (w *writeFlags) options() []request.Option {
 	if w.isMutable && len(w.ties) == 0 {
 		return []request.Option{request.OptUntil(paxos.Forever)}
@@ -151,8 +154,8 @@ func (w *writeFlags) add(s *session, c *cobra.Command) {
 	})
 }
 
-// isQuotedTerm reports whether v is an atom whose text is another kind of term, such as '[1]'. The user has then
-// probably quoted the term as a POSIX shell would require.
+// isQuotedTerm reports whether v is an atom whose text is another kind of term, such as '[1]'. The
+// user has then probably quoted the term as a POSIX shell would require.
 func isQuotedTerm(v etf.Term) bool {
 	atom, _ := v.(etf.Atom)
 	inner, err := term.Parse(string(atom))
@@ -160,11 +163,12 @@ func isQuotedTerm(v etf.Term) bool {
 	return err == nil && !word
 }
 
-// maxInputBytes limits a value that is read from standard input. It exceeds every value limit of a node.
+// maxInputBytes limits a value that is read from standard input. It exceeds every value limit of a
+// node.
 const maxInputBytes = 1 << 30
 
-// stdin returns a reader of standard input that fails when ctx is canceled. A direct read from a terminal cannot be
-// interrupted.
+// stdin returns a reader of standard input that fails when ctx is canceled. A direct read from a
+// terminal cannot be interrupted.
 func stdin(ctx context.Context) io.Reader {
 	r, w := io.Pipe()
 	context.AfterFunc(ctx, func() { _ = w.CloseWithError(ctx.Err()) })

@@ -96,8 +96,8 @@ func commandDocs(commands []*cobra.Command) (docs []commandDoc) {
 	return docs
 }
 
-// flagDocs describes each flag once for all commands that give it the same meaning. It omits the flags of a node,
-// which docs/limits.md lists.
+// flagDocs describes each flag once for all commands that give it the same meaning. It omits the
+// flags of a node, which docs/limits.md lists.
 func flagDocs(root *cobra.Command, commands []*cobra.Command) (docs []*flagDoc) {
 	common := &cobra.Command{}
 	new(session).newRemoteCommand("term").addFlags(common)

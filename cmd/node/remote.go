@@ -22,7 +22,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// remoteCommand is the state of a command that sends requests to a cluster as a client, without joining it.
+// remoteCommand is the state of a command that sends requests to a cluster as a client, without
+// joining it.
 type remoteCommand struct {
 	session *session
 	at      []string
@@ -62,8 +63,8 @@ func (a *remoteCommand) run(do func(ctx context.Context, args []string) error) f
 	}
 }
 
-// withClient starts a client and calls do. If another client has the same node name, it retries with a new client. A
-// shell keeps the client for its next command.
+// withClient starts a client and calls do. If another client has the same node name, it retries
+// with a new client. A shell keeps the client for its next command.
 func (a *remoteCommand) withClient(ctx context.Context, do func() error) error {
 	for {
 		if err := a.startClient(ctx); err != nil {
@@ -115,8 +116,9 @@ func (a *remoteCommand) startClient(ctx context.Context) (err error) {
 // errNoNode is returned if the user names no node and EPMD lists none.
 var errNoNode = errors.New("no node found")
 
-// registeredNodes returns the numbered nodes that are registered with EPMD on host. If there are none, it retries for
-// remote.RestartGrace. how explains, for the error message, how to specify a node.
+// registeredNodes returns the numbered nodes that are registered with EPMD on host. If there are
+// none, it retries for remote.RestartGrace. how explains, for the error message, how to specify a
+// node.
 func registeredNodes(ctx context.Context, host, how string) (nodes []string, err error) {
 	var others []string
 	for began := time.Now(); ; time.Sleep(remote.RetryDelay / 5) {

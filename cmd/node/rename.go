@@ -55,7 +55,8 @@ func renameCommand() *cobra.Command {
 	return c
 }
 
-// parseNames returns the new name for each old name. An argument is OLD=NEW, or OLD for a node that keeps its name.
+// parseNames returns the new name for each old name. An argument is OLD=NEW, or OLD for a node that
+// keeps its name.
 func parseNames(args []string) (map[string]string, error) {
 	names := make(map[string]string)
 	for _, arg := range args {

@@ -17,8 +17,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// scriptReply collects the result of one line of a shell script. It is printed as one line: {ok,Value}, {stale,Value},
-// ok or {error,Reason}.
+// scriptReply collects the result of one line of a shell script. It is printed as one line:
+// {ok,Value}, {stale,Value}, ok or {error,Reason}.
 type scriptReply struct {
 	rows  etf.List
 	list  bool // Value is the list of all rows, even if there is only one.
@@ -35,7 +35,8 @@ type replyError struct {
 func (r replyError) Error() string { return r.text }
 func (r replyError) Unwrap() error { return r.error }
 
-// write prints the reply for a command that returned err. help is the output of a help command, if any.
+// write prints the reply for a command that returned err. help is the output of a help command, if
+// any.
 func (r *scriptReply) write(out io.Writer, help string, err error) error {
 	var v any = etf.Atom("ok")
 	failed := err != nil && err != exit(statusTaken) && !errors.Is(err, shell.ErrEnd)
@@ -86,7 +87,8 @@ func errorReason(err error) any {
 	return etf.Tuple{etf.Atom("failed"), charlist(why)}
 }
 
-// charlist converts text to an Erlang string of code points. A Go string would be encoded as a list of bytes.
+// charlist converts text to an Erlang string of code points. A Go string would be encoded as a list
+// of bytes.
 func charlist(text string) any {
 	return etf.Charlist(strings.ToValidUTF8(strings.TrimSpace(text), "\uFFFD"))
 }

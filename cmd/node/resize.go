@@ -59,7 +59,8 @@ func (a *remoteCommand) resize(ctx context.Context, size int) error {
 	}
 }
 
-// resizeProgress describes the current size and what the resize is waiting for. It works even if ctx has expired.
+// resizeProgress describes the current size and what the resize is waiting for. It works even if
+// ctx has expired.
 func (a *remoteCommand) resizeProgress(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()

@@ -88,7 +88,8 @@ func selectPrefix(file *archive.Archive, prefix keyPrefix) error {
 	return nil
 }
 
-// rejectFileArg returns an argument check that rejects a file name, and shows the redirection to use instead.
+// rejectFileArg returns an argument check that rejects a file name, and shows the redirection to
+// use instead.
 func rejectFileArg(how string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) > 0 {
@@ -98,8 +99,8 @@ func rejectFileArg(how string) cobra.PositionalArgs {
 	}
 }
 
-// assignBuckets returns the parts to restore, each with its destination bucket. chosen is the value of --bucket, or
-// nil.
+// assignBuckets returns the parts to restore, each with its destination bucket. chosen is the value
+// of --bucket, or nil.
 func assignBuckets(parts []*archive.Part, chosen *string, notices io.Writer) ([]*archive.Part, error) {
 	if chosen == nil {
 		for _, p := range parts {
@@ -165,8 +166,8 @@ func (a *remoteCommand) restore(ctx context.Context, file *archive.Archive, over
 	return nil
 }
 
-// prepare checks that the cluster can accept every key, and raises its fencing tokens above those in the backup. It
-// returns the cluster's buckets, including those that the restore will create.
+// prepare checks that the cluster can accept every key, and raises its fencing tokens above those
+// in the backup. It returns the cluster's buckets, including those that the restore will create.
 func (r *restorer) prepare(ctx context.Context) (map[string]remote.Bucket, error) {
 	reports, err := r.Neighbors(ctx)
 	if err != nil {
@@ -215,8 +216,8 @@ func (r *restorer) prepare(ctx context.Context) (map[string]remote.Bucket, error
 	return buckets, r.raiseTokens(ctx, r.file.MaxToken, report)
 }
 
-// raiseTokens makes all later fencing tokens higher than token. Nodes up to release 0.2 cannot do so; their tokens
-// start at the wall-clock time, which suffices unless a clock was ahead.
+// raiseTokens makes all later fencing tokens higher than token. Nodes up to release 0.2 cannot do
+// so; their tokens start at the wall-clock time, which suffices unless a clock was ahead.
 func (a *remoteCommand) raiseTokens(ctx context.Context, token uint64, node status.Report) error {
 	if token == 0 {
 		return nil

@@ -13,9 +13,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// ensureBucketRuns makes the keys of the current bucket readable. The members store the keys of any bucket, but only a
-// node that runs it serves them. If no node does, it starts the bucket on all; if that fails, it adds the bucket to
-// r.unreadable. The kind of an emptiable bucket must have been declared, because the nodes start it without one.
+// ensureBucketRuns makes the keys of the current bucket readable. The members store the keys of any
+// bucket, but only a node that runs it serves them. If no node does, it starts the bucket on all;
+// if that fails, it adds the bucket to r.unreadable. The kind of an emptiable bucket must have been
+// declared, because the nodes start it without one.
 func (r *restorer) ensureBucketRuns(ctx context.Context) (err error) {
 	if runsBucket(&r.contacted, r.Bucket) || slices.Contains(r.unreadable, r.Bucket) {
 		return nil
@@ -58,7 +59,8 @@ func (r *restorer) lacksBucket(node status.Report) bool {
 	})
 }
 
-// startBucketEverywhere starts the current bucket on each reachable node, and returns the nodes that run it then.
+// startBucketEverywhere starts the current bucket on each reachable node, and returns the nodes
+// that run it then.
 func (r *restorer) startBucketEverywhere(ctx context.Context) (started []string) {
 	for _, n := range r.others {
 		if err := r.startBucket(ctx, n.Name); err != nil {

@@ -24,8 +24,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// stopTimeout limits how long the program waits for its node to stop. Exiting earlier is safe, because the other nodes
-// detect the exit anyway.
+// stopTimeout limits how long the program waits for its node to stop. Exiting earlier is safe,
+// because the other nodes detect the exit anyway.
 const stopTimeout = 5 * time.Second
 
 // start is startNode. Tests replace it with a function that makes the store fail.
@@ -86,10 +86,12 @@ func nodeCommand(cfg *config.Config) *cobra.Command {
 	return c
 }
 
-// Special results of parseNodeArg: lowestFree selects the lowest free number, and unnumbered means NAME@HOST.
+// Special results of parseNodeArg: lowestFree selects the lowest free number, and unnumbered means
+// NAME@HOST.
 const lowestFree, unnumbered = -1, -2
 
-// parseNodeArg returns the node number that the argument selects. For NAME@HOST it stores the name and host in cfg.
+// parseNodeArg returns the node number that the argument selects. For NAME@HOST it stores the name
+// and host in cfg.
 func parseNodeArg(c *cobra.Command, cfg *config.Config, who string) (int, error) {
 	who = typed.Value(who)
 	n, numbered := config.Number(who)
@@ -143,8 +145,8 @@ func serveNode(ctx context.Context, cfg config.Config, number int, log nodeLog) 
 	return errors.Join(err, stopNode(n))
 }
 
-// startAny starts the node that the command line names, or the one with the lowest free number. EPMD arbitrates between
-// nodes that start at the same time.
+// startAny starts the node that the command line names, or the one with the lowest free number.
+// EPMD arbitrates between nodes that start at the same time.
 func startAny(ctx context.Context, cfg config.Config, number int, log *slog.Logger) (*node, error) {
 	if number == unnumbered {
 		return start(ctx, cfg, log)
@@ -162,9 +164,10 @@ func startAny(ctx context.Context, cfg config.Config, number int, log *slog.Logg
 	}
 }
 
-// chooseShell disables the shell if standard input cannot provide commands. A service, which has neither a shell nor a
-// terminal, ignores SIGHUP: service managers send it to request a reload, and a node reloads its certificates
-// automatically. At a terminal SIGHUP means a hangup, and stops the node.
+// chooseShell disables the shell if standard input cannot provide commands. A service, which has
+// neither a shell nor a terminal, ignores SIGHUP: service managers send it to request a reload, and
+// a node reloads its certificates automatically. At a terminal SIGHUP means a hangup, and stops the
+// node.
 func chooseShell(cfg *config.Config, log io.Writer) {
 	terminal := term.IsTerminal(int(os.Stdin.Fd()))
 	in, err := os.Stdin.Stat()
@@ -197,8 +200,8 @@ func atTerminal() bool {
 	return term.IsTerminal(int(os.Stdin.Fd())) && term.IsTerminal(int(os.Stdout.Fd()))
 }
 
-// runShell runs the shell until it exits or ctx is canceled. Without a shell it only waits for ctx. The child of a
-// launcher reports that it is ready, and returns when its standard input closes.
+// runShell runs the shell until it exits or ctx is canceled. Without a shell it only waits for ctx.
+// The child of a launcher reports that it is ready, and returns when its standard input closes.
 func (s *session) runShell(ctx context.Context, sh *shell.Shell) (err error) {
 	if s.cfg.Child {
 		fmt.Println(local.Ready)
@@ -226,7 +229,8 @@ func (s *session) runShell(ctx context.Context, sh *shell.Shell) (err error) {
 	return err
 }
 
-// newLogger returns a logger that writes each record as one line, which the shell's terminal requires.
+// newLogger returns a logger that writes each record as one line, which the shell's terminal
+// requires.
 func newLogger(cfg config.Config, to io.Writer) *slog.Logger {
 	return slog.New(slog.NewTextHandler(to, &slog.HandlerOptions{Level: cfg.LogLevel}))
 }

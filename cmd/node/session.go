@@ -18,7 +18,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/request"
 )
 
-// session is the state that commands share. The program runs one command in a session, and a shell runs one per line.
+// session is the state that commands share. The program runs one command in a session, and a shell
+// runs one per line.
 type session struct {
 	cfg       *config.Config
 	out, errs io.Writer
@@ -41,7 +42,8 @@ func (s *session) commands() []*cobra.Command {
 		entityCommand(s), membersCommand(s), resizeCommand(s), statusCommand(s), clusterInfoCommand(s), doctorCommand(s))
 }
 
-// newRoot configures c as a root command, with the program's help format, error handling and command groups.
+// newRoot configures c as a root command, with the program's help format, error handling and
+// command groups.
 func newRoot(c *cobra.Command) *cobra.Command {
 	c.SilenceErrors, c.SilenceUsage, c.SuggestionsMinimumDistance = true, true, 2
 	c.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: programName} // node may be Node.js
@@ -68,8 +70,8 @@ put leader {node,1}.`
 // greetingHint follows the first line of an interactive shell.
 const greetingHint = `try "kv set app/mode fast", then "kv get app/mode"; "help" lists the commands`
 
-// shellCommands returns the command tree of a shell. It is rebuilt for each line, because commands retain their flag
-// values.
+// shellCommands returns the command tree of a shell. It is rebuilt for each line, because commands
+// retain their flag values.
 func (s *session) shellCommands() *cobra.Command {
 	root := newRoot(&cobra.Command{Use: programName, Long: shellHelp})
 	root.CompletionOptions.DisableDefaultCmd = true
@@ -90,7 +92,8 @@ func (s *session) exit() error {
 	return shell.ErrEnd
 }
 
-// run executes one line of a shell. It prints one term for a script, and the program's usual output at a terminal.
+// run executes one line of a shell. It prints one term for a script, and the program's usual output
+// at a terminal.
 func (s *session) run(ctx context.Context, line string, out io.Writer) error {
 	var help bytes.Buffer
 	s.out = out
@@ -106,8 +109,8 @@ func (s *session) run(ctx context.Context, line string, out io.Writer) error {
 	return err
 }
 
-// runCommand parses and executes one line. It converts a panic to an error, because the process may be a node that
-// serves other clients.
+// runCommand parses and executes one line. It converts a panic to an error, because the process may
+// be a node that serves other clients.
 func (s *session) runCommand(ctx context.Context, line string, help io.Writer) (err error) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -18,13 +18,13 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// programName is the program's name in help and documentation. A shell line that starts with it was copied from there,
-// and is split by POSIX rules.
+// programName is the program's name in help and documentation. A shell line that starts with it was
+// copied from there, and is split by POSIX rules.
 const programName = "./node"
 
-// parseLine splits a shell line into arguments for root. A term needs no quotes, even if it contains spaces. After the
-// positional arguments, options may omit their dashes: put a b until +5s. The arguments of kv are
-// text instead of terms.
+// parseLine splits a shell line into arguments for root. A term needs no quotes, even if it
+// contains spaces. After the positional arguments, options may omit their dashes: put a b until
+// +5s. The arguments of kv are text instead of terms.
 func parseLine(root *cobra.Command, line string) ([]string, error) {
 	if !utf8.ValidString(line) {
 		return nil, fmt.Errorf("%w: the line is not UTF-8: set the terminal to UTF-8, or save the script in it", config.ErrUsage)
@@ -101,8 +101,8 @@ func checkTextQuoting(text string) error {
 	return nil
 }
 
-// scriptWords splits text into words as a POSIX shell does, honoring quotes and backslashes. It rejects text that a
-// shell would expand.
+// scriptWords splits text into words as a POSIX shell does, honoring quotes and backslashes. It
+// rejects text that a shell would expand.
 func scriptWords(text string) (words []string, err error) {
 	var word strings.Builder
 	var quoted rune
@@ -151,7 +151,8 @@ scan:
 	return words, nil
 }
 
-// expands reports whether a shell expands a dollar sign that precedes rest. quoted is the open quote, or 0.
+// expands reports whether a shell expands a dollar sign that precedes rest. quoted is the open
+// quote, or 0.
 func expands(rest string, quoted rune) bool {
 	if rest == "" {
 		return false
@@ -172,7 +173,8 @@ func lookupFlag(c *cobra.Command, word string) *pflag.Flag {
 	return nil
 }
 
-// cutArgument splits text after its first Erlang term or, if it does not start with a term, after its first word.
+// cutArgument splits text after its first Erlang term or, if it does not start with a term, after
+// its first word.
 func cutArgument(text string) (arg, rest string, err error) {
 	word, afterWord := cutWord(text)
 	isWord := !strings.ContainsAny(text[:min(len(text), 1)], termOpeners)
@@ -186,18 +188,20 @@ func cutArgument(text string) (arg, rest string, err error) {
 	return strings.TrimSpace(text[:len(text)-len(rest)]), rest, nil
 }
 
-// termOpeners are the characters that start a term other than a word or a number, or a malformed term.
+// termOpeners are the characters that start a term other than a word or a number, or a malformed
+// term.
 const termOpeners = "{[<\"'#~$]})"
 
-// endOfLine matches a word or number with what may end a line, as in Erlang's shell: a full stop and a comment. The
-// comment follows a space and is not empty, so 50% and 50 % do not match.
+// endOfLine matches a word or number with what may end a line, as in Erlang's shell: a full stop
+// and a comment. The comment follows a space and is not empty, so 50% and 50 % do not match.
 var endOfLine = regexp.MustCompile(`^(\S+?) *\.?(\s+%.*\S)?$`)
 
-// trimLineEnd removes the full stop and the comment from the last argument of a line, if that is a word or a number.
-// term.ParseStrict accepts them only after other terms. rest is the text that follows arg.
+// trimLineEnd removes the full stop and the comment from the last argument of a line, if that is a
+// word or a number. term.ParseStrict accepts them only after other terms. rest is the text that
+// follows arg.
 //
-// The line may also be meant as text, as in 50 % off. Scripts have such comments, so it prints a notice instead of
-// failing, unless a full stop or %% shows that the sender knows Erlang's syntax.
+// The line may also be meant as text, as in 50 % off. Scripts have such comments, so it prints a
+// notice instead of failing, unless a full stop or %% shows that the sender knows Erlang's syntax.
 func trimLineEnd(notices io.Writer, arg, rest string) string {
 	found := endOfLine.FindStringSubmatch(arg)
 	if rest != "" || found == nil || strings.ContainsAny(arg[:1], termOpeners) {
@@ -302,7 +306,8 @@ func cutWord(text string) (word, rest string) {
 	return text, ""
 }
 
-// quote formats user input for a message: shortened, in quotes, and with control characters escaped.
+// quote formats user input for a message: shortened, in quotes, and with control characters
+// escaped.
 func quote(text string) string {
 	if strings.Contains(text, `"`) {
 		return "'" + shorten(text) + "'"

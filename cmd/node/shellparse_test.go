@@ -20,7 +20,8 @@ func newSession() *session {
 		targets: func(context.Context) ([]string, error) { return nil, outcomes["node_down"] }}
 }
 
-// A line means the same as the command line. Options without dashes are accepted for scripts written for release 0.1.
+// A line means the same as the command line. Options without dashes are accepted for scripts
+// written for release 0.1.
 func TestShellLinesParseToArguments(t *testing.T) {
 	for line, want := range map[string]string{
 		"get lang":                            "get|--|lang",

@@ -37,7 +37,8 @@ func (s *session) explainSyntax(arg string, cause error) error {
 	return fmt.Errorf("%s is not an Erlang term: %w", quote(arg), cause)
 }
 
-// looksLikeText reports whether arg was probably meant as plain text, such as user:1, rather than as a malformed term.
+// looksLikeText reports whether arg was probably meant as plain text, such as user:1, rather than
+// as a malformed term.
 func looksLikeText(arg string) bool {
 	v, err := term.Parse(`"` + arg + `"`)
 	return err == nil && term.FormatStrict(v) == `"`+arg+`"` && !strings.ContainsAny(arg, "{}[]<>'$#~`")
@@ -51,7 +52,8 @@ func (s *session) invocation(command string) string {
 	return programName + " " + command
 }
 
-// quoted returns text as the user must type it to get an Erlang string. A POSIX shell strips one pair of quotes.
+// quoted returns text as the user must type it to get an Erlang string. A POSIX shell strips one
+// pair of quotes.
 func (s *session) quoted(text string) string {
 	if s.shell {
 		return `"` + text + `"`

@@ -10,8 +10,9 @@ import (
 // ergoModule is the one dependency whose version is printed.
 const ergoModule = "github.com/ergo-services/ergo"
 
-// version returns the build information, for example "paxoskv v1.2.3 4f2a9c1, ergo v1.999.224, go1.26.0". Without a
-// version stamp from go build, the version is "(devel)" and the revision is omitted.
+// version returns the build information, for example "paxoskv v1.2.3 4f2a9c1, ergo v1.999.224,
+// go1.26.0". Without a version stamp from go build, the version is "(devel)" and the revision is
+// omitted.
 func version() string {
 	b, ok := debug.ReadBuildInfo()
 	if !ok {

@@ -23,8 +23,8 @@ func (e requestError) Error() string { return fmt.Sprintf("epmd: %s: %v", e.requ
 
 func (e requestError) Unwrap() error { return e.cause }
 
-// EPMDRequest is the marker method by which dist.ReachOf distinguishes a failure to reach EPMD from a failure
-// to reach the node.
+// EPMDRequest is the marker method by which dist.ReachOf distinguishes a failure to reach EPMD from
+// a failure to reach the node.
 func (requestError) EPMDRequest() {}
 
 func dial(ctx context.Context, addr string) (net.Conn, error) {
@@ -32,8 +32,8 @@ func dial(ctx context.Context, addr string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", addr)
 }
 
-// Lookup returns the port of a node from the EPMD at addr ("host:4369"). It returns ErrUnknownNode if the
-// name is not registered; any other error means that the query failed.
+// Lookup returns the port of a node from the EPMD at addr ("host:4369"). It returns ErrUnknownNode
+// if the name is not registered; any other error means that the query failed.
 func Lookup(ctx context.Context, addr, name string) (port uint16, err error) {
 	e, err := LookupEntry(ctx, addr, name)
 	return e.Port, err
@@ -63,8 +63,8 @@ func Names(ctx context.Context, addr string) (entries []Entry, err error) {
 	return entries, err
 }
 
-// parseNames parses a NAMES_RESP: EPMD's own port in four bytes, then lines of the form "name NAME at port
-// PORT".
+// parseNames parses a NAMES_RESP: EPMD's own port in four bytes, then lines of the form "name NAME
+// at port PORT".
 func parseNames(answer []byte) (entries []Entry, err error) {
 	if len(answer) < 4 {
 		return nil, fmt.Errorf("%w: names", ErrProtocol)
@@ -94,8 +94,8 @@ func parsePortAnswer(answer []byte, name string) (Entry, error) {
 	return e, err
 }
 
-// Register registers a node with the EPMD at addr. The registration lasts until either side closes the
-// returned connection.
+// Register registers a node with the EPMD at addr. The registration lasts until either side closes
+// the returned connection.
 func Register(ctx context.Context, addr string, e Entry) (net.Conn, error) {
 	return registerWithin(ctx, addr, e, stepTimeout)
 }
@@ -139,13 +139,13 @@ func register(conn net.Conn, e Entry, timeout time.Duration) error {
 	return err
 }
 
-// failoverTimeout is how long a query retries after an EPMD stops. In that time, another node on the host
-// starts a server and the rest register with it.
+// failoverTimeout is how long a query retries after an EPMD stops. In that time, another node on
+// the host starts a server and the rest register with it.
 const failoverTimeout = 500 * time.Millisecond
 
-// query sends a request and passes the reply, limited to maxBytes, to read. An embedded EPMD can stop with
-// its node in mid-request. In that case query retries for up to failoverTimeout, also while the successor
-// does not know the name yet.
+// query sends a request and passes the reply, limited to maxBytes, to read. An embedded EPMD can
+// stop with its node in mid-request. In that case query retries for up to failoverTimeout, also
+// while the successor does not know the name yet.
 func query(ctx context.Context, addr string, request []byte, maxBytes int64, read func(answer []byte) error) error {
 	interrupted := false
 	for began := time.Now(); ; {
@@ -166,8 +166,8 @@ func isInterrupted(err error) bool {
 	return neterr.Reset.Matches(err) || neterr.BrokenPipe.Matches(err) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// exchange sends a request and reads the reply up to EOF. It returns io.ErrUnexpectedEOF for an empty
-// reply.
+// exchange sends a request and reads the reply up to EOF. It returns io.ErrUnexpectedEOF for an
+// empty reply.
 func exchange(ctx context.Context, addr string, request []byte, maxBytes int64) ([]byte, error) {
 	conn, err := dial(ctx, addr)
 	if err != nil {

@@ -28,7 +28,8 @@ func freeAddress(t *testing.T) string {
 	return fmt.Sprintf("127.0.0.1:%d", ports.One(t))
 }
 
-// eachServer runs a test against the embedded server and, if Erlang is required, against OTP's EPMD.
+// eachServer runs a test against the embedded server and, if Erlang is required, against OTP's
+// EPMD.
 func eachServer(t *testing.T, f func(t *testing.T, addr string)) {
 	t.Run("own", func(t *testing.T) {
 		f(t, server(t, plain))

@@ -18,13 +18,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// Keeper keeps one node registered with the local EPMD, and registers again whenever EPMD restarts. If
-// ServeAddrs is set and its first address is free, the Keeper runs an embedded EPMD server.
+// Keeper keeps one node registered with the local EPMD, and registers again whenever EPMD restarts.
+// If ServeAddrs is set and its first address is free, the Keeper runs an embedded EPMD server.
 type Keeper struct {
 	// Addr is EPMD's address, such as "127.0.0.1:4369".
 	Addr string
-	// ServeAddrs are the listen addresses of the embedded server, which starts if registration at Addr
-	// fails. If it is empty, no server is started.
+	// ServeAddrs are the listen addresses of the embedded server, which starts if registration at
+	// Addr fails. If it is empty, no server is started.
 	ServeAddrs []string
 	// Entry is the node to register.
 	Entry Entry
@@ -37,8 +37,8 @@ type Keeper struct {
 	done   chan struct{}
 }
 
-// NewKeeper returns a Keeper for the local node NAME@HOST, which listens at address. mapper is the EPMD
-// port; the Keeper runs an embedded server there if the port is free.
+// NewKeeper returns a Keeper for the local node NAME@HOST, which listens at address. mapper is the
+// EPMD port; the Keeper runs an embedded server there if the port is free.
 func NewKeeper(node, address string, mapper uint16) (*Keeper, error) {
 	return NewKeeperOn(node, address, mapper)
 }
@@ -63,10 +63,10 @@ func NewKeeperOn(node, address string, mapper uint16, more ...string) (*Keeper, 
 	}, nil
 }
 
-// Start registers the node, and keeps it registered until ctx is done; Wait then waits for the cleanup.
-// Start returns ErrNameTaken if the name is in use, or the last error after ten failed attempts. If EPMD
-// hangs, for example because its process is suspended, Start returns nil and the node is registered as soon
-// as that process resumes or exits.
+// Start registers the node, and keeps it registered until ctx is done; Wait then waits for the
+// cleanup. Start returns ErrNameTaken if the name is in use, or the last error after ten failed
+// attempts. If EPMD hangs, for example because its process is suspended, Start returns nil and the
+// node is registered as soon as that process resumes or exits.
 func (k *Keeper) Start(ctx context.Context) error {
 	if k.Log == nil {
 		k.Log = slog.New(slog.DiscardHandler)
@@ -85,10 +85,10 @@ func (k *Keeper) Start(ctx context.Context) error {
 	return nil
 }
 
-// registerInitially makes a bounded number of attempts to register. The first attempt does not start a
-// server: if EPMD has just stopped, its nodes should register again before a new node can take one of their
-// names. ErrNameTaken is retried, because EPMD may not have noticed yet that the name's previous node has
-// stopped.
+// registerInitially makes a bounded number of attempts to register. The first attempt does not
+// start a server: if EPMD has just stopped, its nodes should register again before a new node can
+// take one of their names. ErrNameTaken is retried, because EPMD may not have noticed yet that the
+// name's previous node has stopped.
 func (k *Keeper) registerInitially(ctx context.Context) (conn net.Conn, err error) {
 	const attempts, silent, taken = 10, 3, 5
 	for attempt := range attempts {
@@ -152,7 +152,8 @@ func awaitClose(ctx context.Context, conn net.Conn) {
 	conn.Read(make([]byte, 1))
 }
 
-// reregister retries the registration with backoff until it succeeds. It returns nil if ctx is done.
+// reregister retries the registration with backoff until it succeeds. It returns nil if ctx is
+// done.
 func (k *Keeper) reregister(ctx context.Context) net.Conn {
 	logged := false
 	for wait := time.Millisecond; sleep.Jittered(ctx, wait); wait = min(2*wait, time.Second) {
@@ -171,8 +172,8 @@ func (k *Keeper) reregister(ctx context.Context) net.Conn {
 	return nil
 }
 
-// register makes one attempt to register. If that fails and mayServe is set, it starts the embedded server
-// and tries again.
+// register makes one attempt to register. If that fails and mayServe is set, it starts the embedded
+// server and tries again.
 func (k *Keeper) register(ctx context.Context, mayServe bool) (net.Conn, error) {
 	timeout := stepTimeout
 	if k.hung {
@@ -185,8 +186,8 @@ func (k *Keeper) register(ctx context.Context, mayServe bool) (net.Conn, error) 
 	return conn, err
 }
 
-// serve tries to start the embedded server. If several nodes try at once, one gets the port, and the others
-// find its server on their next attempt.
+// serve tries to start the embedded server. If several nodes try at once, one gets the port, and
+// the others find its server on their next attempt.
 func (k *Keeper) serve() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -220,15 +221,15 @@ func (k *Keeper) close() {
 	}
 }
 
-// addressEnv is Erlang's environment variable that restricts EPMD to the listed addresses and loopback
-// [https://www.erlang.org/doc/apps/erts/epmd_cmd.html].
+// addressEnv is Erlang's environment variable that restricts EPMD to the listed addresses and
+// loopback [https://www.erlang.org/doc/apps/erts/epmd_cmd.html].
 const addressEnv = "ERL_EPMD_ADDRESS"
 
 // Local nodes register over loopback. Erlang nodes that use IPv6 register at ::1.
 const loopback, loopback6 = "127.0.0.1", "::1"
 
-// serveAddrs returns the addresses on which EPMD must listen for a node that listens on hosts: loopback and
-// those hosts. given, the value of addressEnv, replaces hosts if it is set.
+// serveAddrs returns the addresses on which EPMD must listen for a node that listens on hosts:
+// loopback and those hosts. given, the value of addressEnv, replaces hosts if it is set.
 func serveAddrs(hosts []string, given, port string) (addrs []string) {
 	if given != "" {
 		hosts = typed.List(given)
@@ -251,7 +252,8 @@ func serveAddrs(hosts []string, given, port string) (addrs []string) {
 // maxExternalHostsBytes limits the address list in a registration.
 const maxExternalHostsBytes = 900
 
-// externalHosts returns the hosts of addrs other than 127.0.0.1 and ::1, as a list for Entry.externalHosts.
+// externalHosts returns the hosts of addrs other than 127.0.0.1 and ::1, as a list for
+// Entry.externalHosts.
 func externalHosts(addrs []string) (list string) {
 	var hosts []string
 	for _, addr := range addrs {
@@ -301,8 +303,8 @@ func isTimeout(err error) bool {
 	return errors.As(err, &n) && n.Timeout()
 }
 
-// portOwner describes the local process that listens on addr's port. If this user cannot see that process,
-// the description is a command that identifies it.
+// portOwner describes the local process that listens on addr's port. If this user cannot see that
+// process, the description is a command that identifies it.
 func portOwner(addr string) string {
 	_, port, _ := net.SplitHostPort(addr)
 	sockets := listeningSockets(port)

@@ -154,7 +154,8 @@ func TestKeeperStartFailsWithoutServer(t *testing.T) {
 	require.False(t, k.Serving())
 }
 
-// A suspended process owns the port. The keeper logs that process, and registers when it resumes or exits.
+// A suspended process owns the port. The keeper logs that process, and registers when it resumes or
+// exits.
 func TestKeeperStartsDespiteHungEPMD(t *testing.T) {
 	for _, goesOn := range []bool{true, false} {
 		t.Run(fmt.Sprint("it goes on: ", goesOn), func(t *testing.T) {
@@ -219,8 +220,8 @@ func TestKeeperErrorNamesOwnerOfPort(t *testing.T) {
 	require.ErrorContains(t, err, fmt.Sprintf("local port %d is in use by process %d", l.Addr().(*net.TCPAddr).Port, os.Getpid()))
 }
 
-// Later nodes on a machine may use other addresses than the node that runs the server. The server listens
-// there too, unless ERL_EPMD_ADDRESS restricts it.
+// Later nodes on a machine may use other addresses than the node that runs the server. The server
+// listens there too, unless ERL_EPMD_ADDRESS restricts it.
 func TestServerAddsAddressesOfRegisteredNodes(t *testing.T) {
 	for _, given := range []string{"", "127.0.0.1"} {
 		t.Run(given, func(t *testing.T) {
@@ -248,8 +249,8 @@ func TestServerAddsAddressesOfRegisteredNodes(t *testing.T) {
 	}
 }
 
-// Loopback includes ::1, where Erlang nodes with IPv6 register. ERL_EPMD_ADDRESS replaces the node's
-// address.
+// Loopback includes ::1, where Erlang nodes with IPv6 register. ERL_EPMD_ADDRESS replaces the
+// node's address.
 func TestServerListensOnLoopbackAndNodeAddress(t *testing.T) {
 	for given, at := range map[string]struct{ served, not []string }{
 		"":                     {[]string{"127.0.0.1", "::1", "127.0.0.4"}, []string{"127.0.0.5"}},

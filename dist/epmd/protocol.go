@@ -22,8 +22,8 @@ const maxNamesBytes = 1 << 20
 // stepTimeout bounds each step of the client: dial, write, read.
 const stepTimeout = time.Second
 
-// hungTimeout is the reply timeout for an EPMD that is known to hang. It is long because every request
-// stays in that EPMD's backlog, and a pending request is served as soon as EPMD resumes.
+// hungTimeout is the reply timeout for an EPMD that is known to hang. It is long because every
+// request stays in that EPMD's backlog, and a pending request is served as soon as EPMD resumes.
 const hungTimeout = time.Minute
 
 const (
@@ -43,13 +43,13 @@ var (
 	ErrNameTaken = errors.New("epmd: node name is taken")
 	// ErrUnknownNode reports that no node is registered under the name.
 	ErrUnknownNode = errors.New("epmd: no such node")
-	// ErrProtocol reports a message that violates the EPMD protocol, usually because another service owns
-	// the port.
+	// ErrProtocol reports a message that violates the EPMD protocol, usually because another
+	// service owns the port.
 	ErrProtocol = errors.New("epmd: not the protocol of a port mapper")
 )
 
-// ergoExtra starts the Extra field of an ergo node: a magic number and a version. The next byte is 1 if the node
-// uses TLS.
+// ergoExtra starts the Extra field of an ergo node: a magic number and a version. The next byte is
+// 1 if the node uses TLS.
 const ergoExtra = "\x11\x3b\x01"
 
 // Entry is one registered node.
@@ -57,7 +57,8 @@ type Entry struct {
 	Name   string // the part before the @
 	Port   uint16
 	Hidden bool
-	// Ergo marks an ergo node, and TLS one that accepts only TLS. ergo's own network stack dials accordingly.
+	// Ergo marks an ergo node, and TLS one that accepts only TLS. ergo's own network stack dials
+	// accordingly.
 	Ergo, TLS bool
 
 	externalHosts string // the node's external addresses, comma-separated, sent in the Extra field; see Server.listenAlso

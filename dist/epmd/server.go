@@ -17,16 +17,17 @@ import (
 	"github.com/paxoskv/paxoskv/internal/neterr"
 )
 
-// maxPending limits the connections that are not registrations. At the limit, the oldest is closed, so that
-// idle clients cannot lock others out.
+// maxPending limits the connections that are not registrations. At the limit, the oldest is closed,
+// so that idle clients cannot lock others out.
 const maxPending = 512
 
-// requestTimeout bounds reading a request and writing its reply. An Erlang node waits 10 s for a reply and
-// may be slow to send its request; a shorter timeout would make nodes fail to start on a busy machine.
+// requestTimeout bounds reading a request and writing its reply. An Erlang node waits 10 s for a
+// reply and may be slow to send its request; a shorter timeout would make nodes fail to start on a
+// busy machine.
 const requestTimeout = 10 * time.Second
 
-// Server is an EPMD server. Any client can look up nodes, but only local nodes can register. Unlike OTP's
-// EPMD, it cannot be stopped over the network.
+// Server is an EPMD server. Any client can look up nodes, but only local nodes can register. Unlike
+// OTP's EPMD, it cannot be stopped over the network.
 type Server struct {
 	listeners       []net.Listener
 	canAddListeners bool // enables listenAlso
@@ -43,9 +44,9 @@ type Server struct {
 // Serve starts an EPMD server on listeners. Close stops it.
 func Serve(listeners ...net.Listener) *Server { return serve(listeners, false) }
 
-// serve is Serve with names reserved for nodes that are about to register. A node that starts a server must
-// reserve its own name before accepting requests. Otherwise another node could take the name, and free it
-// on stopping while the original node still runs.
+// serve is Serve with names reserved for nodes that are about to register. A node that starts a
+// server must reserve its own name before accepting requests. Otherwise another node could take the
+// name, and free it on stopping while the original node still runs.
 func serve(listeners []net.Listener, canAddListeners bool, reserved ...Entry) *Server {
 	s := &Server{
 		listeners:       listeners,
@@ -92,8 +93,9 @@ func (s *Server) Close() {
 // maxExtraListeners limits the listeners that registrations can add.
 const maxExtraListeners = 64
 
-// listenAlso adds listeners on the comma-separated hosts of a newly registered node. The server starts with
-// only its own node's addresses, and peers query EPMD at the address of the node that they want.
+// listenAlso adds listeners on the comma-separated hosts of a newly registered node. The server
+// starts with only its own node's addresses, and peers query EPMD at the address of the node that
+// they want.
 func (s *Server) listenAlso(hosts string) {
 	if !s.canAddListeners {
 		return
@@ -139,8 +141,8 @@ func (s *Server) accept(l net.Listener) {
 	}
 }
 
-// addPending tracks a new connection, evicting the oldest at maxPending. It returns false if the server is
-// closed.
+// addPending tracks a new connection, evicting the oldest at maxPending. It returns false if the
+// server is closed.
 func (s *Server) addPending(conn net.Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -212,7 +214,8 @@ func (s *Server) onNames(conn net.Conn) {
 }
 
 const (
-	// maxNodes limits the number of registered nodes. At the limit, evictStale makes room or the registration fails.
+	// maxNodes limits the number of registered nodes. At the limit, evictStale makes room or the
+	// registration fails.
 	maxNodes = 1024
 	// maxNameChars limits a registered name to the length of an atom.
 	maxNameChars = 255
@@ -232,7 +235,8 @@ func (r *registration) close() {
 	}
 }
 
-// onRegister handles an ALIVE2_REQ: it registers a local node and blocks until the connection closes.
+// onRegister handles an ALIVE2_REQ: it registers a local node and blocks until the connection
+// closes.
 func (s *Server) onRegister(conn net.Conn, body []byte) {
 	e, high, err := parseEntry(body)
 	if err != nil || !isValidName(e.Name) || !isLocal(conn) {
@@ -279,9 +283,9 @@ func (s *Server) register(r *registration) (creation uint32, err error) {
 	return s.creation, nil
 }
 
-// evictStale drops one registration whose port is closed or shared with another registration, to make room
-// for a node that listens on port. Bogus registrations thus cannot lock out real nodes: each would need its
-// own listening port. The mutex must be held.
+// evictStale drops one registration whose port is closed or shared with another registration, to
+// make room for a node that listens on port. Bogus registrations thus cannot lock out real nodes:
+// each would need its own listening port. The mutex must be held.
 func (s *Server) evictStale(port uint16) bool {
 	if !isListening(port) {
 		return false
@@ -305,7 +309,8 @@ func (s *Server) evictStale(port uint16) bool {
 	return false
 }
 
-// isListening reports whether a local process listens on port, by trying to bind the wildcard address.
+// isListening reports whether a local process listens on port, by trying to bind the wildcard
+// address.
 func isListening(port uint16) bool {
 	l, err := net.Listen("tcp", net.JoinHostPort("", strconv.Itoa(int(port))))
 	if err == nil {
@@ -314,15 +319,16 @@ func isListening(port uint16) bool {
 	return neterr.AddrInUse.Matches(err)
 }
 
-// isValidName reports whether name can be registered without corrupting the reply that lists all names.
+// isValidName reports whether name can be registered without corrupting the reply that lists all
+// names.
 func isValidName(name string) bool {
 	return utf8.RuneCountInString(name) <= maxNameChars && utf8.ValidString(name) && !strings.ContainsFunc(name, func(r rune) bool {
 		return r == '@' || unicode.IsSpace(r) || !unicode.IsGraphic(r)
 	})
 }
 
-// isLocal reports whether conn comes from this machine: from loopback, or from the address that it connects
-// to. Only local nodes may register.
+// isLocal reports whether conn comes from this machine: from loopback, or from the address that it
+// connects to. Only local nodes may register.
 func isLocal(conn net.Conn) bool {
 	remote, ok := conn.RemoteAddr().(*net.TCPAddr)
 	here, _ := conn.LocalAddr().(*net.TCPAddr)

@@ -6,8 +6,8 @@
 groups:
   - name: paxoskv
     rules:
-      # The labels job, namespace and cluster tell clusters apart. A cluster is expected to report if it has done so
-      # within a day, or has targets in a job whose name starts with paxoskv.
+      # The labels job, namespace and cluster tell clusters apart. A cluster is expected to report
+      # if it has done so within a day, or has targets in a job whose name starts with paxoskv.
       - alert: PaxosKVNoNode
         expr: >-
           (
@@ -157,7 +157,8 @@ groups:
           summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of a limit: {{ $labels.limit }}"
           description: "At the limit, further work waits, is dropped and retried, or fails with busy: limits.md, Overload."
 
-      # 0.03 per second is about ten in five minutes, so a few failures on an idle cluster do not fire.
+      # 0.03 per second is about ten in five minutes, so a few failures on an idle cluster do not
+      # fire.
       - alert: PaxosKVRequestsFail
         expr: >-
           sum without (reason) (rate(paxoskv_request_failures_total[5m]))

@@ -1,5 +1,5 @@
-// Command election elects one of three nodes as the leader, and another one when the leader fails. The
-// arguments are the node's own name, then the names of its peers:
+// Command election elects one of three nodes as the leader, and another one when the leader fails.
+// The arguments are the node's own name, then the names of its peers:
 //
 //	go run ./examples/election -http localhost:8080 a@127.0.0.1 b@127.0.0.1 c@127.0.0.1
 //	go run ./examples/election b@127.0.0.1 c@127.0.0.1 a@127.0.0.1

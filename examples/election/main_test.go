@@ -77,8 +77,8 @@ func next(t *testing.T, lines <-chan line, what string) *spawn.Process {
 	}
 }
 
-// An isolated leader stops leading. When its peers return, the key may still be its own, and a leader
-// must be elected anyway. When the leader is killed, another node leads.
+// An isolated leader stops leading. When its peers return, the key may still be its own, and a
+// leader must be elected anyway. When the leader is killed, another node leads.
 func TestLeaderElectedAfterPartitionAndKill(t *testing.T) {
 	nodes, lines := startAll(t)
 	leader := next(t, lines, "leads")

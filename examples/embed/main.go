@@ -1,6 +1,6 @@
-// Command embed runs the store in a program that has its own ergo node. Its supervision tree has the
-// cluster service, a bucket, and a child that waits until the bucket is up. The program then puts a key
-// that is tied to a process.
+// Command embed runs the store in a program that has its own ergo node. Its supervision tree has
+// the cluster service, a bucket, and a child that waits until the bucket is up. The program then
+// puts a key that is tied to a process.
 //
 //	go run ./examples/embed
 package main
@@ -25,8 +25,8 @@ import (
 
 const bucket = "locks"
 
-// tree is the program's supervisor. It embeds pauseuntil.Supervisor instead of gen.Supervisor, so that
-// it exits immediately if the bucket does not start.
+// tree is the program's supervisor. It embeds pauseuntil.Supervisor instead of gen.Supervisor, so
+// that it exits immediately if the bucket does not start.
 type tree struct{ pauseuntil.Supervisor }
 
 // Init returns the children in start order.
@@ -60,9 +60,9 @@ func run(out io.Writer) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 
-	// A one-node cluster needs no EPMD. For three nodes, set Size to 3, configure addresses or EPMD,
-	// and list the peers in Connect. The node stops when the context of dist.Start is canceled, so do
-	// not pass ctx, which has a timeout.
+	// A one-node cluster needs no EPMD. For three nodes, set Size to 3, configure addresses or
+	// EPMD, and list the peers in Connect. The node stops when the context of dist.Start is
+	// canceled, so do not pass ctx, which has a timeout.
 	wire, n, err := dist.Start(context.Background(), "embed@127.0.0.1", node.Options{},
 		dist.Options{Cookie: "secret", EPMD: dist.EPMD{Off: true}})
 	if err != nil {
@@ -85,8 +85,8 @@ func run(out io.Writer) error {
 	return lock(ctx, out, n, kv.Bucket(bucket))
 }
 
-// lock puts a key that is tied to a worker process, and shows that the key is erased when the worker
-// exits.
+// lock puts a key that is tied to a worker process, and shows that the key is erased when the
+// worker exits.
 func lock(ctx context.Context, out io.Writer, n node.Node, kv *paxoskv.Store) error {
 	w, err := n.Spawn("worker", gen.ProcessOptions{}, &worker{})
 	if err != nil {

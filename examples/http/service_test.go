@@ -24,7 +24,8 @@ import (
 
 const token = "a-token-for-the-examples"
 
-// output has the lines of all instances in the order of their arrival, each after the name of its instance.
+// output has the lines of all instances in the order of their arrival, each after the name of its
+// instance.
 type output struct {
 	mu    sync.Mutex
 	lines []string

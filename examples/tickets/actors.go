@@ -15,7 +15,8 @@ var seats = paxoskv.Servers{Bucket: bucket}
 
 func failure(reason string) etf.Term { return etf.Tuple{etf.Atom("error"), etf.Atom(reason)} }
 
-// seatNumber converts a term to a seat number. Integers arrive as int or as int64, depending on their size.
+// seatNumber converts a term to a seat number. Integers arrive as int or as int64, depending on
+// their size.
 func seatNumber(t etf.Term) (seat int64, ok bool) {
 	if small, ok := t.(int); ok {
 		return int64(small), true
@@ -24,7 +25,8 @@ func seatNumber(t etf.Term) (seat int64, ok bool) {
 	return seat, ok
 }
 
-// boxOffice serves {reserve, Seat}. It does not wait for the store, so it serves many callers at once.
+// boxOffice serves {reserve, Seat}. It does not wait for the store, so it serves many callers at
+// once.
 type boxOffice struct{ gen.Server }
 
 func (*boxOffice) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, request etf.Term) (etf.Term, gen.ServerStatus) {
@@ -53,7 +55,8 @@ func (*boxOffice) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerS
 	return gen.ServerStatusOK
 }
 
-// board watches the bucket, and replies to the call reserved with the sorted list of reserved seats.
+// board watches the bucket, and replies to the call reserved with the sorted list of reserved
+// seats.
 type board struct{ gen.Server }
 
 type seatSet map[int64]bool

@@ -27,8 +27,8 @@ func (*tickets) Load(...etf.Term) (gen.ApplicationSpec, error) {
 
 func (*tickets) Start(gen.Process, ...etf.Term) {}
 
-// supervisor embeds pauseuntil.Supervisor instead of gen.Supervisor, so that it starts no actor if the
-// pause fails.
+// supervisor embeds pauseuntil.Supervisor instead of gen.Supervisor, so that it starts no actor if
+// the pause fails.
 type supervisor struct{ pauseuntil.Supervisor }
 
 func (*supervisor) Init(...etf.Term) (gen.SupervisorSpec, error) {

@@ -28,7 +28,8 @@ var ErrRevoked = errors.New("the access token was revoked, or its rights have ch
 // A Token is a grant of the current file.
 type Token struct {
 	Grant
-	// Valid is canceled when the grant is removed or changed, so that its watches and waiting requests can end.
+	// Valid is canceled when the grant is removed or changed, so that its watches and waiting
+	// requests can end.
 	Valid  context.Context
 	revoke context.CancelCauseFunc
 }

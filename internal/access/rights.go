@@ -1,4 +1,5 @@
-// Package access reads the file that grants rights to HTTP tokens. docs/security.md describes its format.
+// Package access reads the file that grants rights to HTTP tokens. docs/security.md describes its
+// format.
 package access
 
 import (
@@ -24,7 +25,8 @@ func (l Level) String() string { return [...]string{Read: "read", Write: "write"
 type Scope struct {
 	// Bucket is empty for every bucket.
 	Bucket string
-	// Prefix begins the text keys of the scope. If it is empty, the scope also has the keys that are other terms.
+	// Prefix begins the text keys of the scope. If it is empty, the scope also has the keys that
+	// are other terms.
 	Prefix string
 }
 
@@ -61,7 +63,8 @@ func (r Right) String() string {
 	return fmt.Sprintf("%s:%s/%s*", r.Level, bucket, strings.ReplaceAll(url.PathEscape(r.Prefix), "%2F", "/"))
 }
 
-// ParseRight reads LEVEL:BUCKET/PREFIX*. The final asterisk is required, because a truncated prefix would grant more.
+// ParseRight reads LEVEL:BUCKET/PREFIX*. The final asterisk is required, because a truncated prefix
+// would grant more.
 func ParseRight(text string) (r Right, err error) {
 	level, scope, _ := strings.Cut(text, ":")
 	r.Level = map[string]Level{"read": Read, "write": Write}[level]

@@ -65,7 +65,8 @@ func newGrant(name string, rights []string) (Grant, error) {
 	return g, nil
 }
 
-// parseLine reads the fields NAME sha256:HASH RIGHT... Its error omits the second, which may be a secret by mistake.
+// parseLine reads the fields NAME sha256:HASH RIGHT... Its error omits the second, which may be a
+// secret by mistake.
 func parseLine(fields []string) (Grant, error) {
 	var digest []byte
 	if len(fields) > 1 && strings.HasPrefix(fields[1], hashPrefix) {
@@ -79,7 +80,8 @@ func parseLine(fields []string) (Grant, error) {
 	return g, err
 }
 
-// firstInvisible returns the first control or format character of a text. In a right, it would silently name other keys.
+// firstInvisible returns the first control or format character of a text. In a right, it would
+// silently name other keys.
 func firstInvisible(text string) (r rune, found bool) {
 	for _, r := range text {
 		if unicode.In(r, unicode.Cc, unicode.Cf) {

@@ -10,7 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// quorumGuard rejects a reloaded allow list that would cost the node its quorum, as a truncated file may.
+// quorumGuard rejects a reloaded allow list that would cost the node its quorum, as a truncated
+// file may.
 type quorumGuard struct {
 	// store is nil until the node has started.
 	store atomic.Pointer[bucket.Store]

@@ -1,5 +1,5 @@
-// Package boot starts a standalone node: an ergo node with a store, an optional HTTP server, and connections to the
-// rest of its cluster.
+// Package boot starts a standalone node: an ergo node with a store, an optional HTTP server, and
+// connections to the rest of its cluster.
 package boot
 
 import (
@@ -27,14 +27,15 @@ type Options struct {
 	// DataDir is the data directory; empty for an in-memory node.
 	DataDir string
 	Store   driver.Options
-	// Application returns the ergo application for the options of the store, once its storage is open.
+	// Application returns the ergo application for the options of the store, once its storage is
+	// open.
 	Application func(driver.Options) gen.ApplicationBehavior
 	Links       dist.Options
 	// Join lists nodes to connect to. Discover, if set, finds more.
 	Join     []string
 	Discover discover.Discoverer
-	// HTTP is the listen address of the HTTP server; empty for none. Remote clients need Token, or a certificate that
-	// Links.TLS trusts.
+	// HTTP is the listen address of the HTTP server; empty for none. Remote clients need Token, or
+	// a certificate that Links.TLS trusts.
 	HTTP, Token string
 	// WriteToken enables writes and watches through the HTTP server.
 	WriteToken string
@@ -45,8 +46,8 @@ type Options struct {
 	Pprof       bool
 }
 
-// Node starts a node. It does not wait for peers, but may wait until DNS resolves its own host name. ctx bounds only
-// the startup.
+// Node starts a node. It does not wait for peers, but may wait until DNS resolves its own host
+// name. ctx bounds only the startup.
 func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wire, error) {
 	httpServer, err := web.Listen(o.HTTP, web.Access{Token: o.Token, WriteToken: o.WriteToken, File: o.AccessFile,
 		TLS: o.Links.TLS, Certificate: o.Certificate})
@@ -131,7 +132,8 @@ type peerDiscoverer struct {
 	store      *bucket.Store
 	seeds      *seeds
 	discoverer discover.Discoverer
-	// searched reports that Discover has run before. markPeersKnown ends the store's wait for the first result.
+	// searched reports that Discover has run before. markPeersKnown ends the store's wait for the
+	// first result.
 	searched       bool
 	markPeersKnown func()
 }

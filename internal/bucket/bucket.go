@@ -18,8 +18,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Bucket is one key namespace on this node, with its own actors and read cache. The state machine is shared: it has the
-// records and operations of all buckets.
+// Bucket is one key namespace on this node, with its own actors and read cache. The state machine
+// is shared: it has the records and operations of all buckets.
 type Bucket struct {
 	store *Store
 	name  string
@@ -31,8 +31,8 @@ type Bucket struct {
 	// open reports, for each role, whether its actor is running.
 	open [roles]atomic.Bool
 
-	// kind is permanent unless the bucket was declared; the cluster then decides it. kindTie is the tie to the internal
-	// key that records the decision.
+	// kind is permanent unless the bucket was declared; the cluster then decides it. kindTie is the
+	// tie to the internal key that records the decision.
 	kind        atomic.Int32
 	starts      atomic.Uint64
 	declaration atomic.Pointer[Declaration]
@@ -45,8 +45,8 @@ type Bucket struct {
 
 	// starting orders a start of the bucket against the stop of the previous run.
 	starting sync.Mutex
-	// presence lasts until the bucket is gone or the store stops; nil before the first proposer. presenceMu orders its
-	// end against the start of a proposer.
+	// presence lasts until the bucket is gone or the store stops; nil before the first proposer.
+	// presenceMu orders its end against the start of a proposer.
 	presence   atomic.Pointer[driver.Lifetime]
 	presenceMu sync.Mutex
 
@@ -57,7 +57,8 @@ type Bucket struct {
 	updates updateQueues
 }
 
-// Prefix returns the prefix of all keys of the bucket. It is not a key itself, because no term has an empty encoding.
+// Prefix returns the prefix of all keys of the bucket. It is not a key itself, because no term has
+// an empty encoding.
 func (b *Bucket) Prefix() paxos.Key { return paxos.Key(b.prefix) }
 
 // Name returns the bucket's name.
@@ -84,7 +85,8 @@ func (s *Store) Started(name string) *Bucket {
 	return nil
 }
 
-// Buckets returns the buckets that were started on this node and not stopped cleanly, sorted by name.
+// Buckets returns the buckets that were started on this node and not stopped cleanly, sorted by
+// name.
 func (s *Store) Buckets() []*Bucket {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -109,8 +111,8 @@ func (s *Store) BucketOf(k paxos.Key) *Bucket {
 	return s.buckets[name]
 }
 
-// Open records that the actor of a role is running. A new proposer cancels the gen_server requests of its predecessor.
-// Requests of Go callers do not go through an actor, and continue.
+// Open records that the actor of a role is running. A new proposer cancels the gen_server requests
+// of its predecessor. Requests of Go callers do not go through an actor, and continue.
 func (s *Store) Open(name string, r Role) *Bucket {
 	b := s.bucketNamed(name)
 	if r == Proposer {
@@ -148,8 +150,9 @@ func (s *Store) newBucket(name string) *Bucket {
 	return b
 }
 
-// ProposerContext returns a context that is canceled with ErrClosed when the bucket's current proposer actor exits.
-// Puts and reads that arrive as gen_server requests run under it; those of Go callers do not.
+// ProposerContext returns a context that is canceled with ErrClosed when the bucket's current
+// proposer actor exits. Puts and reads that arrive as gen_server requests run under it; those of Go
+// callers do not.
 func (b *Bucket) ProposerContext() context.Context {
 	if l := b.proposer.Load(); l != nil {
 		return l
@@ -157,13 +160,15 @@ func (b *Bucket) ProposerContext() context.Context {
 	return context.Background()
 }
 
-// isGone reports whether the bucket was stopped, or its proposer was not restarted within maxRestartWait.
+// isGone reports whether the bucket was stopped, or its proposer was not restarted within
+// maxRestartWait.
 func (b *Bucket) isGone() bool {
 	return b.stopped.Load() || !b.open[Proposer].Load() && status.Monotonic().Milliseconds()-b.proposerExited.Load() >= maxRestartWait.Milliseconds()
 }
 
-// Context returns a context that is canceled with ErrClosed when the bucket is stopped or not restarted, or the store
-// stops. Watches and holders end with it, because they could no longer read their keys.
+// Context returns a context that is canceled with ErrClosed when the bucket is stopped or not
+// restarted, or the store stops. Watches and holders end with it, because they could no longer read
+// their keys.
 func (b *Bucket) Context() context.Context {
 	if l := b.presence.Load(); l != nil {
 		return l
@@ -211,11 +216,12 @@ func (b *Bucket) Close(r Role) {
 // Up reports whether the bucket accepts requests.
 func (b *Bucket) Up() bool { return b.store.Attached() && b.Ready() }
 
-// maxRestartWait is how long Go callers wait for an actor that has exited. Its supervisor usually restarts it within
-// milliseconds.
+// maxRestartWait is how long Go callers wait for an actor that has exited. Its supervisor usually
+// restarts it within milliseconds.
 const maxRestartWait = time.Second
 
-// AwaitUp waits up to maxRestartWait for the bucket to accept requests, and reports whether it does.
+// AwaitUp waits up to maxRestartWait for the bucket to accept requests, and reports whether it
+// does.
 func (b *Bucket) AwaitUp(ctx context.Context) bool {
 	short, cancel := context.WithTimeout(ctx, maxRestartWait)
 	defer cancel()
@@ -248,8 +254,8 @@ const (
 
 var roleNames = [...]string{".Proposer", ".Acceptor", ".Learner"}
 
-// maxNameLength is the maximum length of a bucket name, in characters. The names of its actors are atoms, which are
-// limited to 255.
+// maxNameLength is the maximum length of a bucket name, in characters. The names of its actors are
+// atoms, which are limited to 255.
 const maxNameLength = 245
 
 // CheckBucket returns an error if name is not a valid bucket name.
@@ -305,8 +311,8 @@ func DecodeKey(k paxos.Key) any {
 	return decoded
 }
 
-// makeKey joins a bucket name and the canonical encoding of a term. The name is length-prefixed, so two buckets never
-// share a key.
+// makeKey joins a bucket name and the canonical encoding of a term. The name is length-prefixed, so
+// two buckets never share a key.
 func makeKey(bucket string, canonical []byte) paxos.Key {
 	key := append(binary.AppendUvarint(nil, uint64(len(bucket))), bucket...)
 	return paxos.Key(append(key, canonical...))

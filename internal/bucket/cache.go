@@ -109,8 +109,8 @@ func (b *Bucket) setCluster(c paxos.ClusterID) {
 	}
 }
 
-// Finals returns the final entry of each key, or nil where this node knows none. It does not add to the cache, so that
-// a long listing does not evict frequently read keys.
+// Finals returns the final entry of each key, or nil where this node knows none. It does not add to
+// the cache, so that a long listing does not evict frequently read keys.
 func (b *Bucket) Finals(keys []paxos.Key) []*paxos.Entry {
 	entries := make([]*paxos.Entry, len(keys))
 	b.store.View(func(v machine.View) {
@@ -128,8 +128,8 @@ func (b *Bucket) Finals(keys []paxos.Key) []*paxos.Entry {
 	return entries
 }
 
-// Replica returns the live entry that this node's acceptor has for a key, or nil. It may be outdated, or never be chosen,
-// so it is only a guess of the rev for a swap.
+// Replica returns the live entry that this node's acceptor has for a key, or nil. It may be
+// outdated, or never be chosen, so it is only a guess of the rev for a swap.
 func (b *Bucket) Replica(k any) (e *paxos.Entry) {
 	key, err := b.Key(k)
 	if err != nil {
@@ -142,7 +142,8 @@ func (b *Bucket) Replica(k any) (e *paxos.Entry) {
 	return e
 }
 
-// GetUncached reads the entry of a key and leaves it out of the cache, unless the key was cached before.
+// GetUncached reads the entry of a key and leaves it out of the cache, unless the key was cached
+// before.
 func (b *Bucket) GetUncached(ctx context.Context, key paxos.Key) (paxos.Result, error) {
 	before, _ := b.cache.Get(key)
 	r, err := b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: key}, driver.Retry)

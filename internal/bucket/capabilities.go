@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// capabilitiesGrace is how long a request waits for the capabilities of a node that has just connected.
+	// capabilitiesGrace is how long a request waits for the capabilities of a node that has just
+	// connected.
 	capabilitiesGrace = 250 * time.Millisecond
 	// capabilitiesInterval is how often it checks for them meanwhile.
 	capabilitiesInterval = 2 * time.Millisecond
@@ -35,7 +36,8 @@ var (
 type support struct {
 	// lacking is a node that is known to lack it, and unknown is a member that may.
 	lacking, unknown string
-	// unknownConnected reports that the member unknown is connected, so it will reply or disconnect.
+	// unknownConnected reports that the member unknown is connected, so it will reply or
+	// disconnect.
 	unknownConnected bool
 	// awaited reports that a connected node has yet to reply with its capabilities.
 	awaited bool
@@ -57,10 +59,12 @@ func (s *Store) RequireSwaps(ctx context.Context, p driver.WithoutQuorum) error 
 	return s.require(ctx, swaps, p)
 }
 
-// require returns ErrRefused unless every member and every connected node has a feature, because any other node could not
-// read a key that uses it. Safety does not depend on this check: that node would lose the messages about the key.
+// require returns ErrRefused unless every member and every connected node has a feature, because
+// any other node could not read a key that uses it. Safety does not depend on this check: that node
+// would lose the messages about the key.
 //
-// A node that has just started knows nothing about a disconnected member. It waits for a quorum, and asks the others.
+// A node that has just started knows nothing about a disconnected member. It waits for a quorum,
+// and asks the others.
 func (s *Store) require(ctx context.Context, f feature, p driver.WithoutQuorum) error {
 	for waited, asked := time.Duration(0), ""; ; {
 		switch x := s.support(f.capability); {
@@ -96,7 +100,8 @@ func (s *Store) require(ctx context.Context, f feature, p driver.WithoutQuorum) 
 	}
 }
 
-// askAboutMember runs Driver.AskAboutMember once for all concurrent callers, and waits for it or until ctx is done.
+// askAboutMember runs Driver.AskAboutMember once for all concurrent callers, and waits for it or
+// until ctx is done.
 func (s *Store) askAboutMember(ctx context.Context, member string, c paxos.Capability) {
 	ask := func() (any, error) {
 		s.AskAboutMember(member, c)

@@ -7,8 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// ClusterInfo is a node's view of the cluster. paxoskv.ClusterInfo documents the fields. The tags are the keys in the
-// reply to the request cluster_info.
+// ClusterInfo is a node's view of the cluster. paxoskv.ClusterInfo documents the fields. The tags
+// are the keys in the reply to the request cluster_info.
 type ClusterInfo struct {
 	Size        int      `etf:"size"`
 	Nodes       []string `etf:"nodes"`

@@ -14,7 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Step is a condition or a write of a transaction, as in txn.Step. Query has its key, and the value and ties of a write.
+// Step is a condition or a write of a transaction, as in txn.Step. Query has its key, and the value
+// and ties of a write.
 type Step struct {
 	Kind txn.Kind
 	Query
@@ -22,8 +23,9 @@ type Step struct {
 	Token uint64
 }
 
-// Commit applies all writes among the steps at one moment at which all conditions hold, or none of them. A false condition
-// is a *txn.ConditionError. The error is ErrRefused if a written key is permanent, or a node does not support transactions.
+// Commit applies all writes among the steps at one moment at which all conditions hold, or none of
+// them. A false condition is a *txn.ConditionError. The error is ErrRefused if a written key is
+// permanent, or a node does not support transactions.
 func Commit(ctx context.Context, b *Bucket, steps []Step, p driver.WithoutQuorum) error {
 	return BeginCommit(b, steps, p).Wait(ctx)
 }
@@ -60,8 +62,9 @@ func (c *PendingCommit) Wait(ctx context.Context) error {
 	return c.keys.transact(c.reservation.Cover(ctx), nil, func([]*paxos.Entry) ([]txn.Step, error) { return c.steps, nil })
 }
 
-// Transact reads keys, and commits the steps that plan returns for their entries, provided that those are unchanged. It
-// calls plan again after each conflict. A nil entry means that the key has none. Its errors are those of plan and of Commit.
+// Transact reads keys, and commits the steps that plan returns for their entries, provided that
+// those are unchanged. It calls plan again after each conflict. A nil entry means that the key has
+// none. Its errors are those of plan and of Commit.
 func Transact(ctx context.Context, b *Bucket, keys []any, plan func([]*paxos.Entry) ([]Step, error)) error {
 	k := txnKeys{b, driver.Retry}
 	conditions := make([]Step, len(keys))
@@ -154,8 +157,9 @@ func (k txnKeys) AwaitQueue(ctx context.Context, ready <-chan struct{}) error {
 	}
 }
 
-// encodeSteps encodes the keys and values of a transaction, and checks them against the limits. It also returns the size for
-// which the transaction is charged, with the replaced values as far as this node knows them.
+// encodeSteps encodes the keys and values of a transaction, and checks them against the limits. It
+// also returns the size for which the transaction is charged, with the replaced values as far as
+// this node knows them.
 func (k txnKeys) encodeSteps(steps []Step) (encoded []txn.Step, charged int, err error) {
 	if len(steps) > txn.MaxSteps {
 		return nil, 0, fmt.Errorf("%w: the transaction has %d steps or keys, and at most %d are allowed; split it", status.ErrTooLarge, len(steps), txn.MaxSteps)
@@ -208,8 +212,9 @@ func (b *Bucket) encodeStep(s *Step) (_ txn.Step, size int, err error) {
 	return encoded, size, nil
 }
 
-// PauseCommits pauses the bucket's transactions with several writes for the backup id, as txn.Pause does. It needs only swaps, because
-// a node that is not connected to an older one may still run transactions.
+// PauseCommits pauses the bucket's transactions with several writes for the backup id, as txn.Pause
+// does. It needs only swaps, because a node that is not connected to an older one may still run
+// transactions.
 func PauseCommits(ctx context.Context, b *Bucket, id []byte) (since paxos.Rev, err error) {
 	if err := b.store.RequireSwaps(ctx, driver.Retry); err != nil {
 		return paxos.Rev{}, err

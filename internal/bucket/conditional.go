@@ -14,8 +14,8 @@ type RevSet struct {
 	Revs []paxos.Rev
 }
 
-// Contains reports whether the entry with that rev is in the set. The zero rev stands for a key without an entry, and is
-// in no set.
+// Contains reports whether the entry with that rev is in the set. The zero rev stands for a key
+// without an entry, and is in no set.
 func (s RevSet) Contains(rev paxos.Rev) bool {
 	return !rev.IsZero() && (s.All || slices.Contains(s.Revs, rev))
 }
@@ -26,7 +26,8 @@ type Condition struct {
 	In, NotIn *RevSet
 }
 
-// Holds reports whether the condition allows a write to the entry with that rev, or to a key without one if rev is zero.
+// Holds reports whether the condition allows a write to the entry with that rev, or to a key
+// without one if rev is zero.
 func (c Condition) Holds(rev paxos.Rev) bool {
 	return (c.In == nil || c.In.Contains(rev)) && (c.NotIn == nil || !c.NotIn.Contains(rev))
 }
@@ -39,9 +40,9 @@ func (c Condition) soleRev() (rev paxos.Rev, ok bool) {
 	return rev, c.In == nil && c.NotIn != nil && c.NotIn.All
 }
 
-// WriteIf atomically checks c and stores q.Value: by a put if the key has no entry, and otherwise by a swap. replaced
-// reports which. If c does not hold, it returns the current entry with ErrChanged, or ErrNotFound if the key has none. Other
-// errors are those of Swap.
+// WriteIf atomically checks c and stores q.Value: by a put if the key has no entry, and otherwise
+// by a swap. replaced reports which. If c does not hold, it returns the current entry with
+// ErrChanged, or ErrNotFound if the key has none. Other errors are those of Swap.
 func WriteIf(ctx context.Context, b *Bucket, q Query, c Condition) (a Answer, replaced bool, err error) {
 	a, err = b.changeIf(ctx, q, c, func(rev paxos.Rev) (Answer, error) {
 		if replaced = !rev.IsZero(); replaced {
@@ -78,10 +79,10 @@ func (b *Bucket) guessRev(q Query, c Condition) (rev paxos.Rev, ok bool) {
 	return e.Rev, true
 }
 
-// changeIf calls change with the rev of the key's entry until it succeeds, or c does not hold for the entry that it has
-// found instead. It needs no read if the condition allows only one state, or the entry that this
-// node has learned last: the change of an outdated rev has no effect, and returns the current
-// entry.
+// changeIf calls change with the rev of the key's entry until it succeeds, or c does not hold for
+// the entry that it has found instead. It needs no read if the condition allows only one state, or
+// the entry that this node has learned last: the change of an outdated rev has no effect, and
+// returns the current entry.
 func (b *Bucket) changeIf(ctx context.Context, q Query, c Condition, change func(paxos.Rev) (Answer, error)) (Answer, error) {
 	rev, holds := c.soleRev()
 	if !holds && len(q.Ties) == 0 { // a false condition takes precedence over a tie that has ended

@@ -12,10 +12,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// A request gives a deadline as a time, or as a TTL. Only this file converts a TTL to a time, by the clocks of a quorum, so
-// neither the caller's clock nor that of the serving node matters.
+// A request gives a deadline as a time, or as a TTL. Only this file converts a TTL to a time, by
+// the clocks of a quorum, so neither the caller's clock nor that of the serving node matters.
 
-// ttlSubject marks a tie whose Deadline is a TTL in milliseconds. Such a tie is resolved before it reaches the state machine.
+// ttlSubject marks a tie whose Deadline is a TTL in milliseconds. Such a tie is resolved before it
+// reaches the state machine.
 const ttlSubject = "ttl"
 
 // At returns the deadline t.
@@ -62,8 +63,8 @@ func resolveTTL(ctx context.Context, s *Store, tie paxos.Tie, policy driver.With
 	return paxos.Tie{Kind: paxos.TieTime, Deadline: now.UnixMilli() + 1 + tie.Deadline}, err
 }
 
-// quorumNow returns an upper bound of the quorum's time. It first waits for a quorum, so that an outage does not use up a
-// TTL.
+// quorumNow returns an upper bound of the quorum's time. It first waits for a quorum, so that an
+// outage does not use up a TTL.
 func (s *Store) quorumNow(ctx context.Context, policy driver.WithoutQuorum) (now time.Time, err error) {
 	for now.IsZero() && err == nil {
 		if policy != driver.Retry && s.Err() == nil && !s.Serves() {
@@ -91,12 +92,13 @@ func (s *Store) LocalTime(ctx context.Context, deadline int64) (time.Time, error
 	return time.Now().Add(time.UnixMilli(deadline).Sub(now)), err
 }
 
-// maxClockError is the difference between two estimates of the quorum's time that is attributed to their uncertainty, or to
-// a delay of the request.
+// maxClockError is the difference between two estimates of the quorum's time that is attributed to
+// their uncertainty, or to a delay of the request.
 const maxClockError = time.Second
 
-// keepLaterDeadline gives the swap r, whose TTL has been resolved, the deadline of the entry that it replaces if that is only
-// slightly later. An earlier deadline would end the tenure, although the caller has repeated the same TTL.
+// keepLaterDeadline gives the swap r, whose TTL has been resolved, the deadline of the entry that
+// it replaces if that is only slightly later. An earlier deadline would end the tenure, although
+// the caller has repeated the same TTL.
 func (b *Bucket) keepLaterDeadline(ctx context.Context, r *paxos.Request, ttl int64, p driver.WithoutQuorum) error {
 	cur, _ := b.Known(r.Key)
 	if cur == nil || cur.Rev != r.Rev {
@@ -113,10 +115,12 @@ func (b *Bucket) keepLaterDeadline(ctx context.Context, r *paxos.Request, ttl in
 	return nil
 }
 
-// TimeLeft returns how long the holder of the tenure of rev may rely on its deadline, counted from the start of the call.
-// expires is false if the entry has none. The error is ErrErased if the tenure is over.
+// TimeLeft returns how long the holder of the tenure of rev may rely on its deadline, counted from
+// the start of the call. expires is false if the entry has none. The error is ErrErased if the
+// tenure is over.
 //
-// A holder on another node needs this for a timer of its own, because no notification reaches it during a partition.
+// A holder on another node needs this for a timer of its own, because no notification reaches it
+// during a partition.
 func TimeLeft(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (left time.Duration, expires bool, err error) {
 	began := time.Now()
 	key, err := b.Key(q.Key)
@@ -138,8 +142,8 @@ func TimeLeft(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (left time
 	return max(time.UnixMilli(paxos.Deadline(a.Ties)).Sub(now.Add(-elapsed)), 0), true, err
 }
 
-// awaitClocks waits until the clocks of a quorum are known, for at most clocks.ReadTimeout, or until ctx is done.
-// Before that, this node would use its own clock, which may be wrong.
+// awaitClocks waits until the clocks of a quorum are known, for at most clocks.ReadTimeout, or
+// until ctx is done. Before that, this node would use its own clock, which may be wrong.
 func awaitClocks(ctx context.Context, s *Store) {
 	if s.Clocks.KnowsQuorum() {
 		return
@@ -149,8 +153,9 @@ func awaitClocks(ctx context.Context, s *Store) {
 	_ = Await(ctx, func() *Store { return s }, func(*Store) bool { return s.Clocks.KnowsQuorum() })
 }
 
-// checkDeadline rejects a deadline that has passed on the clocks of a quorum, at least grace ago. The error mentions a skew
-// of the local clock, from which the caller may have computed the deadline.
+// checkDeadline rejects a deadline that has passed on the clocks of a quorum, at least grace ago.
+// The error mentions a skew of the local clock, from which the caller may have computed the
+// deadline.
 func checkDeadline(s *Store, deadline int64, grace time.Duration) error {
 	until := time.UnixMilli(deadline)
 	switch quorum, _ := s.Clocks.QuorumTime(); {

@@ -42,7 +42,8 @@ func TestTTLCountsFromQuorumTime(t *testing.T) {
 	}
 }
 
-// Two estimates of the quorum's time differ slightly, which must not end the tenure of a holder that repeats its TTL.
+// Two estimates of the quorum's time differ slightly, which must not end the tenure of a holder
+// that repeats its TTL.
 func TestSwapWithSameTTLKeepsTenure(t *testing.T) {
 	b := buckettest.Alone(t, driver.Options{}).Bucket
 	put, err := bucket.Propose(t.Context(), b, withTTL(time.Hour+900*time.Millisecond))

@@ -25,9 +25,9 @@ type Deletion struct {
 	Deleted, Kept int
 }
 
-// DeletePrefix erases the mutable keys that begin with a term, one by one. A key that is created meanwhile may stay. It
-// returns ErrInvalidValue for a prefix that is empty or no sequence, and ErrIndeterminate if it fails after it has erased a
-// key.
+// DeletePrefix erases the mutable keys that begin with a term, one by one. A key that is created
+// meanwhile may stay. It returns ErrInvalidValue for a prefix that is empty or no sequence, and
+// ErrIndeterminate if it fails after it has erased a key.
 func DeletePrefix(ctx context.Context, b *Bucket, prefix any) (Deletion, error) {
 	some, err := nonEmptyPrefix(prefix)
 	if err != nil {
@@ -76,7 +76,8 @@ func nonEmptyPrefix(prefix any) (*Selection, error) {
 	return WithPrefix(prefix)
 }
 
-// deleteIfMutable erases the entry e of a key, or the one that has replaced it, unless it is permanent or has a holder.
+// deleteIfMutable erases the entry e of a key, or the one that has replaced it, unless it is
+// permanent or has a holder.
 func deleteIfMutable(ctx context.Context, b *Bucket, key term.Raw, e *paxos.Entry) (Deletion, error) {
 	for e != nil {
 		if isPermanent(e) || slices.ContainsFunc(e.Ties, isHolder) {

@@ -17,7 +17,8 @@ type Description struct {
 	// Answer is the key's entry if Found is set.
 	Answer
 	Found bool
-	// NoQuorum reports that there is no quorum. The entry is then the last one that this node learned.
+	// NoQuorum reports that there is no quorum. The entry is then the last one that this node
+	// learned.
 	NoQuorum bool
 	// ReadErr is the error of reading the entry; nil if it was read, or if the key has none.
 	ReadErr error
@@ -36,7 +37,8 @@ type Member struct {
 	Node               string
 	State              RecordState
 	Promised, Accepted paxos.Ballot
-	// Entry is the accepted entry if State is Live or Erased. For an intent it is the entry that the intent replaces.
+	// Entry is the accepted entry if State is Live or Erased. For an intent it is the entry that
+	// the intent replaces.
 	Entry *paxos.Entry
 	// Provisional reports that the member's vote for Entry is provisional.
 	Provisional bool
@@ -44,7 +46,8 @@ type Member struct {
 	TieState string
 }
 
-// RecordState classifies what a member stores for a key. Its values appear in info replies and in the HTTP API.
+// RecordState classifies what a member stores for a key. Its values appear in info replies and in
+// the HTTP API.
 type RecordState string
 
 // The states of a record.
@@ -55,8 +58,8 @@ const (
 	Live     RecordState = "live"
 )
 
-// Describe returns a key's entry and every member's state for the key. It does not wait for a quorum, and fails only if
-// the key is invalid.
+// Describe returns a key's entry and every member's state for the key. It does not wait for a
+// quorum, and fails only if the key is invalid.
 func Describe(ctx context.Context, b *Bucket, key any) (d Description, err error) {
 	d.Members, err = DescribeMembers(ctx, b, key)
 	if err != nil {

@@ -2,7 +2,8 @@ package bucket
 
 import "sync"
 
-// drains has the hosts of entities and singletons, which hand their instances over before a clean stop.
+// drains has the hosts of entities and singletons, which hand their instances over before a clean
+// stop.
 type drains struct {
 	mu    sync.Mutex
 	hosts map[*drain]struct{}
@@ -14,8 +15,8 @@ type drain struct {
 	done  <-chan struct{}
 }
 
-// OnDrain makes Drain call begin and wait for done, until remove is called. begin must not block, and the host must bound
-// its drain.
+// OnDrain makes Drain call begin and wait for done, until remove is called. begin must not block,
+// and the host must bound its drain.
 func (s *Store) OnDrain(begin func(), done <-chan struct{}) (remove func()) {
 	d, all := &drain{begin, done}, &s.drains
 	all.mu.Lock()
@@ -34,7 +35,8 @@ func (s *Store) OnDrain(begin func(), done <-chan struct{}) (remove func()) {
 	}
 }
 
-// Drain drains all hosts of this node concurrently, and waits for them. A host that starts later takes no entities.
+// Drain drains all hosts of this node concurrently, and waits for them. A host that starts later
+// takes no entities.
 func (s *Store) Drain() {
 	for _, done := range s.drains.begin() {
 		select {

@@ -10,7 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Empty erases all keys of the bucket. Once it has returned nil, no get or put on any node finds an earlier entry.
+// Empty erases all keys of the bucket. Once it has returned nil, no get or put on any node finds an
+// earlier entry.
 func (b *Bucket) Empty(ctx context.Context) error {
 	current, err := b.Generation(ctx)
 	if err != nil || current.IsZero() {

@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	// freeTimeout is how long EndProcess waits for the members to report that the keys are erased. Members of
-	// release 0.1 never report that.
+	// freeTimeout is how long EndProcess waits for the members to report that the keys are erased.
+	// Members of release 0.1 never report that.
 	freeTimeout = 50 * time.Millisecond
 	// replyTimeout is how long EndProcess waits for replies before it repeats a request.
 	replyTimeout = time.Second
 )
 
-// EndProcess terminates a local process by calling end, possibly more than once. It returns nil once no later put can
-// find a key that was tied to the process. It returns an error if ctx is done, there is no quorum, or the store stops;
-// the process is terminated anyway.
+// EndProcess terminates a local process by calling end, possibly more than once. It returns nil
+// once no later put can find a key that was tied to the process. It returns an error if ctx is
+// done, there is no quorum, or the store stops; the process is terminated anyway.
 func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 	defer end() // even if the monitor is restarting
 	var monitor driver.Monitor
@@ -37,8 +37,8 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 			return err
 		}
 	}
-	// The keys are free once a quorum has accepted the erasures. Wait briefly for all members anyway, because they may
-	// still have to repair an erasure that one of them missed.
+	// The keys are free once a quorum has accepted the erasures. Wait briefly for all members
+	// anyway, because they may still have to repair an erasure that one of them missed.
 	members, sizes, err := s.connectedMembers()
 	if err != nil {
 		return err
@@ -48,10 +48,11 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 	if got, err := s.awaitReplies(ctx, free, freeTimeout); err != nil || got >= min(len(members), sizes.quorum) {
 		return err
 	}
-	// Otherwise it is enough that every quorum includes a member that knows of the exit, because that member keeps a
-	// put from returning the entry. Messages between two nodes are ordered, so a reply proves that the member has
-	// processed the earlier notification. Two rounds are needed if a member started to monitor the process late: its
-	// first reply follows its query about the process, and its second follows the result of that query.
+	// Otherwise it is enough that every quorum includes a member that knows of the exit, because
+	// that member keeps a put from returning the entry. Messages between two nodes are ordered, so
+	// a reply proves that the member has processed the earlier notification. Two rounds are needed
+	// if a member started to monitor the process late: its first reply follows its query about the
+	// process, and its second follows the result of that query.
 	for rounds := 0; rounds < 2; {
 		if members, sizes, err = s.connectedMembers(); err != nil {
 			return err
@@ -72,7 +73,8 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 	return nil
 }
 
-// runningMonitor returns this node's monitor, or an error if it is restarting or the store has stopped.
+// runningMonitor returns this node's monitor, or an error if it is restarting or the store has
+// stopped.
 func (s *Store) runningMonitor() (driver.Monitor, error) {
 	monitor := s.Monitor()
 	switch {
@@ -84,7 +86,8 @@ func (s *Store) runningMonitor() (driver.Monitor, error) {
 	return monitor, nil
 }
 
-// quorumSizes has the size of a quorum, and of the smallest set of members that intersects every quorum.
+// quorumSizes has the size of a quorum, and of the smallest set of members that intersects every
+// quorum.
 type quorumSizes struct{ quorum, blocking int }
 
 func (s *Store) connectedMembers() (names []string, n quorumSizes, err error) {
@@ -95,7 +98,8 @@ func (s *Store) connectedMembers() (names []string, n quorumSizes, err error) {
 	return paxos.Names(up), quorumSizes{cfg.Quorum(), cfg.Size - cfg.Quorum() + 1}, nil
 }
 
-// replies carries acknowledgements from the monitor. Its capacity is the number that the caller waits for.
+// replies carries acknowledgements from the monitor. Its capacity is the number that the caller
+// waits for.
 type replies chan struct{}
 
 // add records an acknowledgement without blocking.
@@ -106,8 +110,8 @@ func (r replies) add() {
 	}
 }
 
-// awaitReplies waits for cap(r) replies or the timeout, and returns how many arrived. It returns an error if ctx is
-// done or the store stops.
+// awaitReplies waits for cap(r) replies or the timeout, and returns how many arrived. It returns an
+// error if ctx is done or the store stops.
 func (s *Store) awaitReplies(ctx context.Context, r replies, timeout time.Duration) (got int, err error) {
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
@@ -125,7 +129,8 @@ func (s *Store) awaitReplies(ctx context.Context, r replies, timeout time.Durati
 	return got, nil
 }
 
-// ProcessEnded is called by a local process that is about to exit, so that it needs no monitor on this node.
+// ProcessEnded is called by a local process that is about to exit, so that it needs no monitor on
+// this node.
 func (s *Store) ProcessEnded(pid etf.Pid) {
 	if monitor := s.Monitor(); monitor != nil { // otherwise the next monitor detects the exit
 		monitor.Ended(pid)

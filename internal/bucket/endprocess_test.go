@@ -21,8 +21,8 @@ type oldMonitor struct{ *drivertest.Monitor }
 
 func (oldMonitor) Free([]string, etf.Pid, func()) {}
 
-// With members of release 0.1, EndProcess returns after enough members have replied twice. Otherwise it returns the
-// cause.
+// With members of release 0.1, EndProcess returns after enough members have replied twice.
+// Otherwise it returns the cause.
 func TestEndProcessWithMembersThatDoNotReportFreeKeys(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
 	ends := 0

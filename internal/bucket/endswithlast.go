@@ -13,24 +13,27 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A bucket with EndsWithLast is emptied when its last supervisor stops. The protocol uses two kinds of internal keys:
+// A bucket with EndsWithLast is emptied when its last supervisor stops. The protocol uses two kinds
+// of internal keys:
 //
-// Each supervisor registers under supervisorKey. The registration is released on a clean shutdown, not when the node
-// disconnects.
+// Each supervisor registers under supervisorKey. The registration is released on a clean shutdown,
+// not when the node disconnects.
 //
-// A leaving supervisor holds leaveLockKey while it checks for other registrations, and a starting supervisor waits
-// for that lock after it registers. So either the leaving one sees the new registration, or the new one starts with
-// an empty bucket. A partitioned node loses the lock and checks again when it reconnects.
+// A leaving supervisor holds leaveLockKey while it checks for other registrations, and a starting
+// supervisor waits for that lock after it registers. So either the leaving one sees the new
+// registration, or the new one starts with an empty bucket. A partitioned node loses the lock and
+// checks again when it reconnects.
 const (
 	supervisorKey = etf.Atom("supervisor")
 	leaveLockKey  = etf.Atom("ending")
 )
 
-// leaveDelay is how long the node must outlive a supervisor for the stop to count as leaving the bucket. An exiting
-// program may stop the supervisor first and the node right after it.
+// leaveDelay is how long the node must outlive a supervisor for the stop to count as leaving the
+// bucket. An exiting program may stop the supervisor first and the node right after it.
 const leaveDelay = time.Second
 
-// register records that this node has a supervisor of the bucket, and waits until no node holds the leave lock.
+// register records that this node has a supervisor of the bucket, and waits until no node holds the
+// leave lock.
 func register(ctx context.Context, b *Bucket) error {
 	own := b.Store().Own()
 	me := Query{Key: OwnKey(supervisorKey, b.Name(), b.Store().Name()), Value: true}
@@ -51,7 +54,8 @@ func register(ctx context.Context, b *Bucket) error {
 	}
 }
 
-// leave deregisters a cleanly stopped supervisor under the leave lock, and empties the bucket if it was the last.
+// leave deregisters a cleanly stopped supervisor under the leave lock, and empties the bucket if it
+// was the last.
 func (r *bucketRun) leave() {
 	time.Sleep(leaveDelay)
 	<-r.decided // otherwise the registration could land after the deregistration

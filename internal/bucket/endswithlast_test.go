@@ -25,8 +25,8 @@ func inUse(t *testing.T, s *bucket.Store, key string) (b *bucket.Bucket, leave f
 	return b, leave
 }
 
-// The node of the last supervisor is partitioned just before it empties the bucket. The keys of a supervisor that
-// starts in the meantime must survive.
+// The node of the last supervisor is partitioned just before it empties the bucket. The keys of a
+// supervisor that starts in the meantime must survive.
 func TestPartitionedLastSupervisorKeepsNewKeys(t *testing.T) {
 	n, bs := buckettest.NewNet(t, 3, 3, nil)
 	own := bs[0].Store().Own()

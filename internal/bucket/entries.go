@@ -14,8 +14,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// Scan yields the entries of a bucket in the order of a Listing. An entry that exists throughout the scan is yielded
-// exactly once; one that is created or erased meanwhile, at most once. An error ends the sequence.
+// Scan yields the entries of a bucket in the order of a Listing. An entry that exists throughout
+// the scan is yielded exactly once; one that is created or erased meanwhile, at most once. An error
+// ends the sequence.
 func Scan(ctx context.Context, b *Bucket, some *Selection) iter.Seq2[watch.Event, error] {
 	return iterate(ctx, some, math.MaxInt, func() *Listing { return List(b, paxos.Place{}) })
 }
@@ -53,9 +54,10 @@ func Unused(ctx context.Context, b *Bucket) (bool, error) {
 // pageBytes is the size at which a page ends. Its last entry may exceed it.
 const pageBytes = 1 << 20
 
-// Page returns up to limit entries after a cursor, in the order of Scan, and the cursor of the next page, which is nil
-// after the last page. An empty cursor is the beginning. A short or empty page need not be the last: if ctx is done
-// after some progress, Page returns what it has instead of an error.
+// Page returns up to limit entries after a cursor, in the order of Scan, and the cursor of the next
+// page, which is nil after the last page. An empty cursor is the beginning. A short or empty page
+// need not be the last: if ctx is done after some progress, Page returns what it has instead of an
+// error.
 func Page(ctx context.Context, b *Bucket, some *Selection, after []byte, limit int) (entries []watch.Event, next []byte, err error) {
 	from, ok := b.Place(after)
 	if !ok {
@@ -101,12 +103,14 @@ var ErrBadRequest = errors.New("bad request")
 // slotBytes is the size of the slot in a cursor.
 const slotBytes = 2
 
-// Cursor encodes a position in a listing for callers: the slot, followed by the canonical encoding of the key.
+// Cursor encodes a position in a listing for callers: the slot, followed by the canonical encoding
+// of the key.
 func (b *Bucket) Cursor(p paxos.Place) []byte {
 	return append(binary.BigEndian.AppendUint16(nil, uint16(p.Slot)), strings.TrimPrefix(string(p.Key), b.prefix)...)
 }
 
-// Place is the inverse of Cursor. An empty cursor is the beginning. ok is false if the cursor is malformed.
+// Place is the inverse of Cursor. An empty cursor is the beginning. ok is false if the cursor is
+// malformed.
 func (b *Bucket) Place(cursor []byte) (p paxos.Place, ok bool) {
 	if len(cursor) == 0 {
 		return p, true

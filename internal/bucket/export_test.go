@@ -11,7 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/txn"
 )
 
-// Internals for the external tests. Package buckettest imports this package, so only external tests can use it.
+// Internals for the external tests. Package buckettest imports this package, so only external tests
+// can use it.
 
 const (
 	PageBytes            = pageBytes
@@ -38,10 +39,12 @@ func PollsOf(s *Store) *singleflight.Group { return &s.polls }
 // WaitingKeys returns the number of senders and keys that have a put which is not submitted yet.
 func WaitingKeys(o *PutOrder) int { return len(o.last) }
 
-// BackdateProposerExit makes the last exit of the proposer older than the time allowed for a restart.
+// BackdateProposerExit makes the last exit of the proposer older than the time allowed for a
+// restart.
 func BackdateProposerExit(b *Bucket) { b.proposerExited.Store(-maxRestartWait.Milliseconds()) }
 
-// DeclareEndsWithLast declares a bucket with EndsWithLast. leave does what follows a clean stop of its supervisor.
+// DeclareEndsWithLast declares a bucket with EndsWithLast. leave does what follows a clean stop of
+// its supervisor.
 func DeclareEndsWithLast(s *Store, name string) (leave func()) {
 	b := s.Declare(name, Declaration{Unused: Unused, Join: register})
 	r := &bucketRun{bucket: b, start: b.Starts(), decided: make(chan struct{})}

@@ -13,9 +13,9 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Extend moves the deadline of q.Key to a result of At or After as long as the tenure of rev lasts, and otherwise returns
-// ErrErased. It changes nothing if the entry would last that long anyway, so it is safe to repeat. It returns
-// ErrInvalidValue for a time that has passed.
+// Extend moves the deadline of q.Key to a result of At or After as long as the tenure of rev lasts,
+// and otherwise returns ErrErased. It changes nothing if the entry would last that long anyway, so
+// it is safe to repeat. It returns ErrInvalidValue for a time that has passed.
 func Extend(ctx context.Context, b *Bucket, q Query, rev paxos.Rev, deadline paxos.Tie) (Answer, error) {
 	return BeginExtend(b, q, rev, deadline).Wait(ctx)
 }
@@ -53,7 +53,8 @@ func (p *PendingExtend) Wait(ctx context.Context) (Answer, error) {
 // extendReserved is Extend after its admission. It repeats the renewal if it has predicted too
 // early a deadline.
 func extendReserved(ctx context.Context, b *Bucket, q Query, rev paxos.Rev, requested paxos.Tie) (Answer, error) {
-	// A renewal need not know whether an earlier attempt took effect, so ballots above its windows are enough.
+	// A renewal need not know whether an earlier attempt took effect, so ballots above its windows
+	// are enough.
 	q.Window.From, q.Earlier = max(q.Window.From, q.Earlier.To), paxos.Window{}
 	var predicted prediction
 	a, err := extendTo(ctx, b, q, rev, requested, func(cur *paxos.Entry) (paxos.Tie, error) {
@@ -110,8 +111,9 @@ func extendTo(ctx context.Context, b *Bucket, q Query, rev paxos.Rev, requested 
 	return a, err
 }
 
-// checkLateRenewal returns ErrErased if the members have erased a key whose new deadline seems to have passed. This node's
-// estimate of their clocks may be wrong, for example if its own clock jumps while a member is down.
+// checkLateRenewal returns ErrErased if the members have erased a key whose new deadline seems to
+// have passed. This node's estimate of their clocks may be wrong, for example if its own clock
+// jumps while a member is down.
 func checkLateRenewal(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) error {
 	cur, err := entryOrNil(Read(ctx, b, q))
 	switch {
@@ -123,8 +125,9 @@ func checkLateRenewal(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) er
 	return nil
 }
 
-// checkUnextended returns errUnchanged for a renewal to a deadline that is not later than that of cur, or an error if the
-// caller could take that for a success: cur has expired, or the caller's clock is slow, so its renewals extend nothing.
+// checkUnextended returns errUnchanged for a renewal to a deadline that is not later than that of
+// cur, or an error if the caller could take that for a success: cur has expired, or the caller's
+// clock is slow, so its renewals extend nothing.
 func checkUnextended(ctx context.Context, s *Store, deadline paxos.Tie, cur *paxos.Entry) error {
 	awaitClocks(ctx, s)
 	if err := checkDeadline(s, deadline.Deadline, maxClockError); err != nil {

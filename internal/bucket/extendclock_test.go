@@ -37,7 +37,8 @@ func (s swapTracer) Start(ctx context.Context, name string, options ...trace.Spa
 	return s.Tracer.Start(ctx, name, options...)
 }
 
-// The node's estimate of the quorum's time jumps beyond the new deadline during the renewal, but no member's clock does.
+// The node's estimate of the quorum's time jumps beyond the new deadline during the renewal, but no
+// member's clock does.
 func TestRenewalSurvivesWrongEstimateOfQuorumTime(t *testing.T) {
 	hook := new(swapHook)
 	b := buckettest.Alone(t, driver.Options{Traces: hook}).Bucket

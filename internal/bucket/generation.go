@@ -13,10 +13,11 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Every entry of an emptiable bucket is tied to one internal entry, the bucket's generation. Empty releases that entry,
-// and the members erase its dependents as for any other tie. With many keys that takes time, so every put or get that
-// finds an entry also checks that its generation is current. If it is not, the request erases the entry and retries. No
-// request therefore returns an entry of an ended generation, however far the members have got.
+// Every entry of an emptiable bucket is tied to one internal entry, the bucket's generation. Empty
+// releases that entry, and the members erase its dependents as for any other tie. With many keys
+// that takes time, so every put or get that finds an entry also checks that its generation is
+// current. If it is not, the request erases the entry and retries. No request therefore returns an
+// entry of an ended generation, however far the members have got.
 
 // kind records whether a bucket is emptiable.
 type kind = int32
@@ -29,7 +30,8 @@ const (
 	emptiable
 )
 
-// ownPrefix begins every internal key. The internal bucket has the empty name, so users cannot start it.
+// ownPrefix begins every internal key. The internal bucket has the empty name, so users cannot
+// start it.
 const ownPrefix = "\x00"
 
 func isInternal(key paxos.Key) bool { return strings.HasPrefix(string(key), ownPrefix) }
@@ -59,15 +61,15 @@ func (b *Bucket) ownKey(what etf.Atom) paxos.Key {
 
 // Declaration is how this node wants a bucket to behave. It is set before the bucket opens.
 type Declaration struct {
-	// Unused is set if the bucket should be emptiable. It reports whether the bucket has no keys; only then can it
-	// become emptiable, because permanent keys are never erased.
+	// Unused is set if the bucket should be emptiable. It reports whether the bucket has no keys;
+	// only then can it become emptiable, because permanent keys are never erased.
 	Unused func(context.Context, *Bucket) (bool, error)
 	// Join, if set, is called before this node's first put into an emptiable bucket.
 	Join func(context.Context, *Bucket) error
 }
 
-// Declare records a start of a bucket, and makes its kind subject to the cluster's decision. The first put decides it
-// permanently. The default bucket is always permanent.
+// Declare records a start of a bucket, and makes its kind subject to the cluster's decision. The
+// first put decides it permanently. The default bucket is always permanent.
 func (s *Store) Declare(name string, d Declaration) *Bucket {
 	b := s.bucketNamed(name)
 	b.starting.Lock()
@@ -84,8 +86,8 @@ func (s *Store) Declare(name string, d Declaration) *Bucket {
 // Starts returns how many times the bucket was declared on this node.
 func (b *Bucket) Starts() uint64 { return b.starts.Load() }
 
-// MarkStopped records that the bucket was stopped cleanly. It clears the cache, and cancels the calls in flight, the
-// watches and the holders.
+// MarkStopped records that the bucket was stopped cleanly. It clears the cache, and cancels the
+// calls in flight, the watches and the holders.
 func (b *Bucket) MarkStopped() {
 	b.stopped.Store(true)
 	b.cache.SetCluster(0)
@@ -96,17 +98,18 @@ func (b *Bucket) MarkStopped() {
 // Own returns the bucket of the internal keys. It has no name and no actors.
 func (s *Store) Own() *Bucket { return s.own }
 
-// Decide reports whether the bucket is emptiable. If the cluster has not decided that yet, Decide proposes the kind
-// that was declared.
+// Decide reports whether the bucket is emptiable. If the cluster has not decided that yet, Decide
+// proposes the kind that was declared.
 func (b *Bucket) Decide(ctx context.Context) (bool, error) { return b.decide(ctx, driver.Retry, true) }
 
-// IsEmptiable is Decide for a caller that does not write: it proposes nothing unless this node has declared the bucket
-// emptiable.
+// IsEmptiable is Decide for a caller that does not write: it proposes nothing unless this node has
+// declared the bucket emptiable.
 func (b *Bucket) IsEmptiable(ctx context.Context) (bool, error) {
 	return b.decide(ctx, driver.Retry, false)
 }
 
-// decide implements Decide. If uses is false and this node did not declare the bucket emptiable, it proposes nothing.
+// decide implements Decide. If uses is false and this node did not declare the bucket emptiable, it
+// proposes nothing.
 func (b *Bucket) decide(ctx context.Context, p driver.WithoutQuorum, uses bool) (bool, error) {
 	if k := b.kind.Load(); k != undecided {
 		return k == emptiable, nil
@@ -164,8 +167,8 @@ func (s *Store) clusterID() paxos.ClusterID {
 	return 0
 }
 
-// putInternal puts an internal key and returns its entry, retrying after an indeterminate outcome. Its error is never
-// ErrIndeterminate, because the caller's own key has not been touched yet.
+// putInternal puts an internal key and returns its entry, retrying after an indeterminate outcome.
+// Its error is never ErrIndeterminate, because the caller's own key has not been touched yet.
 func (b *Bucket) putInternal(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (*paxos.Entry, error) {
 	for {
 		found, err := b.run(ctx, r, p)
@@ -179,7 +182,8 @@ func (b *Bucket) putInternal(ctx context.Context, r paxos.Request, p driver.With
 	}
 }
 
-// generationTie returns the tie to the current generation, and starts a generation if there is none.
+// generationTie returns the tie to the current generation, and starts a generation if there is
+// none.
 func (b *Bucket) generationTie(ctx context.Context, p driver.WithoutQuorum) (tie paxos.Tie, err error) {
 	tie = paxos.Tie{Kind: paxos.TieKey, Subject: string(b.ownKey(generation))}
 	found, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: paxos.Key(tie.Subject)}, p)
@@ -216,8 +220,9 @@ func IsGeneration(tie paxos.Tie) bool {
 	return tie.Kind == paxos.TieKey && isInternal(paxos.Key(tie.Subject))
 }
 
-// putEmptiable runs a put in a bucket that is or may be emptiable. It reads the generation after the call began, so it
-// observes every Empty that completed earlier. A concurrent Empty may erase the new entry too.
+// putEmptiable runs a put in a bucket that is or may be emptiable. It reads the generation after
+// the call began, so it observes every Empty that completed earlier. A concurrent Empty may erase
+// the new entry too.
 func (b *Bucket) putEmptiable(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	if e := b.final(r.Key); e != nil && len(r.Ties) == 0 {
 		return paxos.Result{Kind: paxos.Found, Entry: e}, nil // even without a quorum

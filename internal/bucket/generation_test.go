@@ -43,7 +43,8 @@ func mustPut(t testing.TB, b *bucket.Bucket, key, value any) bucket.Answer {
 	return a
 }
 
-// After a member or a spare empties a bucket, its keys are absent on every node at once. Other buckets are unchanged.
+// After a member or a spare empties a bucket, its keys are absent on every node at once. Other
+// buckets are unchanged.
 func TestEmptyErasesOnlyItsBucketOnAllNodes(t *testing.T) {
 	_, others := buckettest.NewNet(t, 3, 4, nil)
 	bs := emptiable("jobs", others...)
@@ -135,8 +136,8 @@ func (a *acts) add(key int, x linear.Op, what string, own paxos.Value, r bucket.
 	a.of[key] = append(a.of[key], x)
 }
 
-// check verifies the history. A value may be erased from the start of any Empty that returns after its put began. A
-// value seen before an Empty starts must not be seen after it returns.
+// check verifies the history. A value may be erased from the start of any Empty that returns after
+// its put began. A value seen before an Empty starts must not be seen after it returns.
 func (a *acts) check(t *testing.T) {
 	t.Helper()
 	require.NoError(t, a.failed)
@@ -180,8 +181,8 @@ func (a *acts) check(t *testing.T) {
 	}
 }
 
-// Several nodes empty a bucket concurrently with puts and gets, while messages are lost. No value survives a later
-// Empty, and none reappears.
+// Several nodes empty a bucket concurrently with puts and gets, while messages are lost. No value
+// survives a later Empty, and none reappears.
 func TestConcurrentEmptyIsLinearizable(t *testing.T) {
 	n, others := buckettest.NewNet(t, 3, 4, nil)
 	bs := emptiable("jobs", others...)
@@ -227,8 +228,8 @@ func TestConcurrentEmptyIsLinearizable(t *testing.T) {
 	require.ErrorIs(t, until.Err(), context.Canceled, "%d times emptied, %d values seen", len(a.empty), len(a.revs))
 }
 
-// A node that was partitioned while its bucket was emptied finds no old key afterwards, and a put that it began during
-// the partition gets the new generation.
+// A node that was partitioned while its bucket was emptied finds no old key afterwards, and a put
+// that it began during the partition gets the new generation.
 func TestPartitionedNodeSeesBucketEmptied(t *testing.T) {
 	n, others := buckettest.NewNet(t, 3, 3, nil)
 	bs := emptiable("jobs", others...)

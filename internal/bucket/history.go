@@ -13,7 +13,8 @@ import (
 const (
 	// maxHistory is the number of changes that a node keeps for display.
 	maxHistory = 128
-	// maxHistoryPerSecond is the number of changes recorded per second. One Missed event stands for the rest.
+	// maxHistoryPerSecond is the number of changes recorded per second. One Missed event stands for
+	// the rest.
 	maxHistoryPerSecond = 50
 	// maxHistoryValueBytes is the size of the largest value that is recorded.
 	maxHistoryValueBytes = 4 << 10
@@ -23,7 +24,8 @@ const (
 
 // history has the latest changes of keys that this node learned.
 type history struct {
-	// thisSecond counts the changes in the current second, and stops just above maxHistoryPerSecond.
+	// thisSecond counts the changes in the current second, and stops just above
+	// maxHistoryPerSecond.
 	thisSecond atomic.Int32
 
 	mu      sync.Mutex
@@ -39,16 +41,16 @@ type Change struct {
 	Bucket string
 	// Size is the length of the value in bytes. Entry omits a value above maxHistoryValueBytes.
 	Size int
-	// Ended is the tie that probably caused an erasure, or zero if that is unknown. Lost reports that the connection to
-	// the tie's node was lost.
+	// Ended is the tie that probably caused an erasure, or zero if that is unknown. Lost reports
+	// that the connection to the tie's node was lost.
 	Ended paxos.Tie
 	Lost  bool
 	// Requested reports that a swap or a delete made the change.
 	Requested bool
 }
 
-// History returns the retained changes that follow the first after changes, and the total number so far. A member
-// learns of every key; a spare only of its own puts.
+// History returns the retained changes that follow the first after changes, and the total number so
+// far. A member learns of every key; a spare only of its own puts.
 func (s *Store) History(after uint64) (changes []Change, total uint64) {
 	h := &s.history
 	h.mu.Lock()
@@ -57,8 +59,8 @@ func (s *Store) History(after uint64) (changes []Change, total uint64) {
 	return slices.Clone(h.changes[len(h.changes)-int(n):]), h.total
 }
 
-// recordChange adds a change to the history. It must run before the cache is updated, because it takes the ties of an
-// erased entry from there.
+// recordChange adds a change to the history. It must run before the cache is updated, because it
+// takes the ties of an erased entry from there.
 func (s *Store) recordChange(b *Bucket, l paxos.Learned) {
 	h := &s.history
 	if l.Found || l.Collected || l.Entry.IsVoid() || h.thisSecond.Load() > maxHistoryPerSecond {

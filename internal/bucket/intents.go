@@ -18,7 +18,8 @@ import (
 
 // This file connects package txn to the operations of a bucket.
 
-// pass returns the result of r, whose first run has found an intent, once no transaction locks the key.
+// pass returns the result of r, whose first run has found an intent, once no transaction locks the
+// key.
 func (b *Bucket) pass(ctx context.Context, r paxos.Request, p driver.WithoutQuorum, found paxos.Result) (paxos.Result, error) {
 	again := func() (paxos.Result, error) { return b.runOnce(ctx, r, p) }
 	result, err := b.store.txns.Pass(ctx, txnKeys{b, p}, &r, found, again)
@@ -33,7 +34,8 @@ func (s *Store) explainTimeout(err error) error {
 	return s.CancellationError(err, false)
 }
 
-// Sweep starts the periodic removal of erasable entries, tombstones, and what failed transactions have left.
+// Sweep starts the periodic removal of erasable entries, tombstones, and what failed transactions
+// have left.
 func (s *Store) Sweep() {
 	s.pauses.noteRunning(time.Now())
 	s.Driver.Sweep()

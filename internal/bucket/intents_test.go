@@ -43,8 +43,8 @@ func afterDecision(r paxos.Request) bool {
 	return r.Swaps() && !(&paxos.Entry{Value: r.Value}).IsIntent()
 }
 
-// holdCommit starts a transaction, and returns when its owner is blocked before an operation that matches. resume lets it
-// continue, and returns its result.
+// holdCommit starts a transaction, and returns when its owner is blocked before an operation that
+// matches. resume lets it continue, and returns its result.
 func holdCommit(t *testing.T, b *bucket.Bucket, matches func(paxos.Request) bool, steps []bucket.Step) (resume func() error) {
 	reached, proceed, result := make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	block := sync.OnceFunc(func() {
@@ -304,7 +304,8 @@ func TestHolderKeepsItsKeyThroughAbortAndCommit(t *testing.T) {
 	require.ErrorIs(t, context.Cause(lock.Context()), paxoskv.ErrErased)
 }
 
-// A client that has lost the reply to a commit learns or decides its outcome with a put of a key that the commit creates.
+// A client that has lost the reply to a commit learns or decides its outcome with a put of a key
+// that the commit creates.
 func TestPutOfReceiptDecidesTransaction(t *testing.T) {
 	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
 	for want, stage := range map[string]func(paxos.Request) bool{"no": beforeDecision, "yes": afterDecision} {
@@ -317,7 +318,8 @@ func TestPutOfReceiptDecidesTransaction(t *testing.T) {
 	}
 }
 
-// A client's retry on another node has a window, and the earlier attempt's window may contain the rev of the intent.
+// A client's retry on another node has a window, and the earlier attempt's window may contain the
+// rev of the intent.
 func TestRetriedPutWaitsForIntent(t *testing.T) {
 	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
 	b := defaultBucketOf(c, 1)

@@ -20,14 +20,15 @@ type inventoryReader struct {
 }
 
 const (
-	// hedgeDelay is how long the first quorum may take before the request goes to all reachable members. After maxWaits
-	// such delays the attempt fails.
+	// hedgeDelay is how long the first quorum may take before the request goes to all reachable
+	// members. After maxWaits such delays the attempt fails.
 	hedgeDelay, maxWaits = 100 * time.Millisecond, 20
 	// quorumRetryDelay is the delay between attempts to get replies from a quorum.
 	quorumRetryDelay = 20 * time.Millisecond
 )
 
-// readQuorum returns the inventories of a quorum, starting at a cursor. It retries until ctx is done.
+// readQuorum returns the inventories of a quorum, starting at a cursor. It retries until ctx is
+// done.
 func (q *inventoryReader) readQuorum(ctx context.Context, from paxos.Cursor) ([]paxos.Inventory, error) {
 	for {
 		if err := q.bucket.Store().Err(); err != nil {
@@ -47,8 +48,8 @@ func (q *inventoryReader) readQuorum(ctx context.Context, from paxos.Cursor) ([]
 	}
 }
 
-// tryQuorum makes one attempt in one configuration, and returns nil if no quorum replies. It prefers the members that
-// filter the keys.
+// tryQuorum makes one attempt in one configuration, and returns nil if no quorum replies. It
+// prefers the members that filter the keys.
 func (q *inventoryReader) tryQuorum(ctx context.Context, cfg *paxos.Config, up []paxos.NodeID, from paxos.Cursor) (answers []paxos.Inventory) {
 	s, paths := q.bucket.Store(), q.some.paths()
 	if paths != nil {
@@ -80,9 +81,9 @@ func (q *inventoryReader) tryQuorum(ctx context.Context, cfg *paxos.Config, up [
 	return answers
 }
 
-// askQuorum sends a request to members of one configuration, and returns the replies of a quorum, or nil. It starts with a
-// minimal quorum from the beginning of up, which includes this node if it is among them. counts, unless it is nil, reports
-// whether a reply is usable.
+// askQuorum sends a request to members of one configuration, and returns the replies of a quorum,
+// or nil. It starts with a minimal quorum from the beginning of up, which includes this node if it
+// is among them. counts, unless it is nil, reports whether a reply is usable.
 func askQuorum(ctx context.Context, s *Store, cfg *paxos.Config, up []paxos.NodeID,
 	send func(*driver.MemberQuery, paxos.NodeID), counts func(*driver.MemberQuery, paxos.Envelope) bool) []paxos.Body {
 	if i := slices.Index(up, s.Self()); i > 0 {

@@ -54,8 +54,8 @@ func tally(t *testing.T, counts map[any]int, entries []watch.Event) {
 	}
 }
 
-// Pages are read from different nodes while a member stops. A key that exists throughout is listed exactly once, and
-// one that is created or erased meanwhile at most once.
+// Pages are read from different nodes while a member stops. A key that exists throughout is listed
+// exactly once, and one that is created or erased meanwhile at most once.
 func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
 	net, bs := buckettest.NewNet(t, 3, 4, nil)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -103,8 +103,8 @@ func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
 	}
 }
 
-// Entries are sorted on every node, whatever the length of their keys. A key that exists throughout is listed exactly
-// once, one that changes meanwhile at most once, and an erased key never.
+// Entries are sorted on every node, whatever the length of their keys. A key that exists throughout
+// is listed exactly once, one that changes meanwhile at most once, and an erased key never.
 func TestEntriesAreSortedAndListedOnce(t *testing.T) {
 	_, bs := buckettest.NewNet(t, 3, 4, nil)
 	_, err := put(bs[0], bucket.Query{Key: "gone", Value: 1, Ties: buckettest.Until(time.Now().Add(50 * time.Millisecond))})

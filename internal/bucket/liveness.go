@@ -12,14 +12,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// connectedTimeout is how long a put waits for the members to report whether they are connected to the node of a tie. A
-// member may have to dial that node first.
+// connectedTimeout is how long a put waits for the members to report whether they are connected to
+// the node of a tie. A member may have to dial that node first.
 const connectedTimeout = driver.DialTimeout + 300*time.Millisecond
 
-// Unconnected returns the number of members that are not connected to this incarnation of a node, as soon as it is
-// known whether that is more than of - need. If it is, a key tied to the node would be erased immediately. A member
-// that does not reply is not counted. Without a quorum, or if ctx is done first, it returns zeros: the put itself
-// reports these conditions.
+// Unconnected returns the number of members that are not connected to this incarnation of a node,
+// as soon as it is known whether that is more than of - need. If it is, a key tied to the node
+// would be erased immediately. A member that does not reply is not counted. Without a quorum, or if
+// ctx is done first, it returns zeros: the put itself reports these conditions.
 func (s *Store) Unconnected(ctx context.Context, node string, creation uint32) (without, need, of int) {
 	var cfg *paxos.Config
 	var quorum bool
@@ -37,7 +37,8 @@ func (s *Store) Unconnected(ctx context.Context, node string, creation uint32) (
 	}
 }
 
-// pollMembers queries the members of cfg, and returns how many are not connected to this incarnation of a node.
+// pollMembers queries the members of cfg, and returns how many are not connected to this
+// incarnation of a node.
 func (s *Store) pollMembers(monitor driver.Monitor, cfg *paxos.Config, node string, creation uint32) int {
 	votes := make(chan bool, len(cfg.Seats))
 	var others []string
@@ -53,8 +54,8 @@ func (s *Store) pollMembers(monitor driver.Monitor, cfg *paxos.Config, node stri
 	return countNoVotes(votes, cfg.Quorum(), len(cfg.Seats), time.After(connectedTimeout))
 }
 
-// countNoVotes receives the votes of up to of members until need of them have voted yes, that has become impossible,
-// or the timeout fires. It returns the number that voted no.
+// countNoVotes receives the votes of up to of members until need of them have voted yes, that has
+// become impossible, or the timeout fires. It returns the number that voted no.
 func countNoVotes(votes <-chan bool, need, of int, timeout <-chan time.Time) (no int) {
 	for yes := 0; yes < need && of-no >= need; {
 		select {
@@ -71,12 +72,12 @@ func countNoVotes(votes <-chan bool, need, of int, timeout <-chan time.Time) (no
 	return no
 }
 
-// aliveTimeout is how long a put waits to learn whether the process of a tie is running. After that it proceeds: if the
-// process has exited, the key is erased soon afterwards.
+// aliveTimeout is how long a put waits to learn whether the process of a tie is running. After that
+// it proceeds: if the process has exited, the key is erased soon afterwards.
 const aliveTimeout = time.Second
 
-// Alive reports whether a process is running. It assumes so if the process is on another node and no reply arrives
-// within aliveTimeout, or before ctx is done.
+// Alive reports whether a process is running. It assumes so if the process is on another node and
+// no reply arrives within aliveTimeout, or before ctx is done.
 func (s *Store) Alive(ctx context.Context, pid etf.Pid) bool {
 	if string(pid.Node) == s.Name() {
 		return s.node.ProcessByPid(pid) != nil

@@ -11,8 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/tracing"
 )
 
-// Run runs an operation on a key of the bucket, and waits for its result or until ctx is done. It also waits for a
-// transaction that locks the key.
+// Run runs an operation on a key of the bucket, and waits for its result or until ctx is done. It
+// also waits for a transaction that locks the key.
 func (b *Bucket) Run(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	result, err := b.runOnce(ctx, r, p)
 	if result.Entry.IsIntent() && r.Kind != paxos.Release {
@@ -41,8 +41,8 @@ func (b *Bucket) run(ctx context.Context, r paxos.Request, p driver.WithoutQuoru
 	return b.store.Begin(ctx, &b.scope, &r, p).Wait(ctx)
 }
 
-// Release erases the entry of a key, even though its ties hold, if rev is the first or the current rev of its tenure. It
-// returns ErrChanged for a rev between those.
+// Release erases the entry of a key, even though its ties hold, if rev is the first or the current
+// rev of its tenure. It returns ErrChanged for a rev between those.
 func (b *Bucket) Release(ctx context.Context, key any, rev paxos.Rev, p driver.WithoutQuorum) error {
 	k, err := b.Key(key)
 	if err != nil {
@@ -55,16 +55,17 @@ func (b *Bucket) Release(ctx context.Context, key any, rev paxos.Rev, p driver.W
 	return err
 }
 
-// operation is a request between begin and wait. One of its fields is set. It does not contain the request, because
-// copies of that slow down every put and get.
+// operation is a request between begin and wait. One of its fields is set. It does not contain the
+// request, because copies of that slow down every put and get.
 type operation struct {
 	submitted *driver.Operation
 	deferred  func(context.Context) (paxos.Result, error)
 }
 
-// begin is the first half of Run: it does not block, and the caller must call wait once. In a bucket that cannot be
-// emptied, operations reach the state machine in the order of the calls of begin. In other buckets a request may take
-// several operations in sequence, so it runs entirely in wait.
+// begin is the first half of Run: it does not block, and the caller must call wait once. In a
+// bucket that cannot be emptied, operations reach the state machine in the order of the calls of
+// begin. In other buckets a request may take several operations in sequence, so it runs entirely in
+// wait.
 func (b *Bucket) begin(ctx context.Context, r *paxos.Request, p driver.WithoutQuorum) operation {
 	if b.kind.Load() != permanent {
 		request := *r
@@ -76,8 +77,8 @@ func (b *Bucket) begin(ctx context.Context, r *paxos.Request, p driver.WithoutQu
 // begun reports whether o is a result of begin rather than the zero value.
 func (o operation) begun() bool { return o.submitted != nil || o.deferred != nil }
 
-// wait returns the result of the operation. If ctx is done first, it cancels the operation. If the result is an
-// intent, the caller must continue with Bucket.pass.
+// wait returns the result of the operation. If ctx is done first, it cancels the operation. If the
+// result is an intent, the caller must continue with Bucket.pass.
 func (o operation) wait(ctx context.Context) (paxos.Result, error) {
 	if o.deferred != nil {
 		return o.deferred(ctx)
@@ -85,8 +86,8 @@ func (o operation) wait(ctx context.Context) (paxos.Result, error) {
 	return o.submitted.Wait(ctx)
 }
 
-// WithoutIndeterminate removes ErrIndeterminate from the error of an auxiliary operation, one whose outcome does not
-// affect the caller's key.
+// WithoutIndeterminate removes ErrIndeterminate from the error of an auxiliary operation, one whose
+// outcome does not affect the caller's key.
 func (s *Store) WithoutIndeterminate(err error) error {
 	var e *status.IndeterminateError
 	switch {
@@ -98,7 +99,8 @@ func (s *Store) WithoutIndeterminate(err error) error {
 	return s.CancellationError(e.Reason, false)
 }
 
-// startSpan starts the span of an operation, and returns the context for its children. The span is nil if tracing is off.
+// startSpan starts the span of an operation, and returns the context for its children. The span is
+// nil if tracing is off.
 func (b *Bucket) startSpan(ctx context.Context, op tracing.Operation, k any) (context.Context, *tracing.Span) {
 	tracer := b.store.Tracer()
 	if tracer == nil {

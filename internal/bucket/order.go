@@ -9,8 +9,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// PutOrder submits the pipelined puts of one process to one key in the order in which they arrived, so that the first
-// one wins. It tracks only puts that BeginPut cannot submit immediately. The zero value is ready for use.
+// PutOrder submits the pipelined puts of one process to one key in the order in which they arrived,
+// so that the first one wins. It tracks only puts that BeginPut cannot submit immediately. The zero
+// value is ready for use.
 type PutOrder struct {
 	mu sync.Mutex
 	// last is the latest put of each sender and key that has not been submitted yet.
@@ -22,7 +23,8 @@ type senderKey struct {
 	key paxos.Key
 }
 
-// Sender is the process that sent a put. The zero value is a caller that waits for each put before the next.
+// Sender is the process that sent a put. The zero value is a caller that waits for each put before
+// the next.
 type Sender struct {
 	Order *PutOrder
 	PID   etf.Pid
@@ -32,13 +34,14 @@ type Sender struct {
 type position struct {
 	order *PutOrder
 	id    senderKey
-	// previous is closed when all earlier puts have been submitted or have failed; nil if there are none.
+	// previous is closed when all earlier puts have been submitted or have failed; nil if there are
+	// none.
 	previous <-chan struct{}
 	done     chan struct{}
 }
 
-// enqueue queues a put behind the sender's earlier puts to the key. It returns nil if there are none and the put
-// itself is not delayed.
+// enqueue queues a put behind the sender's earlier puts to the key. It returns nil if there are
+// none and the put itself is not delayed.
 func (s Sender) enqueue(key paxos.Key, delayed bool) *position {
 	o, id := s.Order, senderKey{s.PID, key}
 	if o == nil {
@@ -73,7 +76,8 @@ func (p *position) wait(ctx context.Context) {
 	}
 }
 
-// finish lets the next put proceed. If this put failed while it waited, the next one still waits for the earlier ones.
+// finish lets the next put proceed. If this put failed while it waited, the next one still waits
+// for the earlier ones.
 func (p *position) finish() {
 	switch {
 	case p == nil:

@@ -11,8 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// Entries is like Scan, but sorted by encoded key. No index has that order, so each chunk of the result costs a pass over
-// all keys, unless a prefix selects few.
+// Entries is like Scan, but sorted by encoded key. No index has that order, so each chunk of the
+// result costs a pass over all keys, unless a prefix selects few.
 func Entries(ctx context.Context, b *Bucket, some *Selection) iter.Seq2[watch.Event, error] {
 	return iterate(ctx, some, math.MaxInt, func() *Listing { return inOrder(b) })
 }

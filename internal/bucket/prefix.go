@@ -32,7 +32,8 @@ func WithPrefix(prefix any) (*Selection, error) {
 	return some, nil
 }
 
-// Where selects the keys for whose encoded terms wanted returns true. The members still list all keys.
+// Where selects the keys for whose encoded terms wanted returns true. The members still list all
+// keys.
 func Where(wanted func(term string) bool) *Selection { return &Selection{has: wanted} }
 
 // Where restricts s to the keys for whose encoded terms wanted returns true.

@@ -22,7 +22,8 @@ func OfProcess(p gen.Process) (*Store, error) {
 	return s, nil
 }
 
-// OpenRole opens a role of a bucket for the actor p. args are the actor's start arguments: only the bucket's name.
+// OpenRole opens a role of a bucket for the actor p. args are the actor's start arguments: only the
+// bucket's name.
 func OpenRole(p gen.Process, role Role, args []etf.Term) (*Bucket, error) {
 	var name string
 	if len(args) == 1 {
@@ -39,8 +40,8 @@ func OpenRole(p gen.Process, role Role, args []etf.Term) (*Bucket, error) {
 	return s.Open(name, role), nil
 }
 
-// ReplaceStopped is OfProcess, except that it replaces a store that has stopped. It first waits until that store's data
-// directory is closed.
+// ReplaceStopped is OfProcess, except that it replaces a store that has stopped. It first waits
+// until that store's data directory is closed.
 func ReplaceStopped(p gen.Process) (*Store, error) {
 	s, err := OfProcess(p)
 	if err != nil || s.Err() == nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Propose proposes q.Value for q.Key, and returns the chosen value, which may be another one. It blocks until then, or
-// until ctx is done.
+// Propose proposes q.Value for q.Key, and returns the chosen value, which may be another one. It
+// blocks until then, or until ctx is done.
 func Propose(ctx context.Context, b *Bucket, q Query) (a Answer, err error) {
 	_, span := b.startSpan(ctx, tracing.Put, q.Key)
 	defer func() { span.End(a.Created, err) }()
@@ -34,14 +34,16 @@ type PendingPut struct {
 	err   error
 
 	admission driver.Admission
-	// op has not begun while the put has to wait for the checks of its ties, or for the sender's earlier puts.
+	// op has not begun while the put has to wait for the checks of its ties, or for the sender's
+	// earlier puts.
 	op        operation
 	checkTies bool
 	position  *position
 }
 
-// BeginPut is the first half of Propose, for an actor. It admits the put without blocking, so that a rejected put
-// costs no goroutine, and fixes its position among the sender's puts. The caller must call Wait once.
+// BeginPut is the first half of Propose, for an actor. It admits the put without blocking, so that
+// a rejected put costs no goroutine, and fixes its position among the sender's puts. The caller
+// must call Wait once.
 func BeginPut(ctx context.Context, b *Bucket, q Query, from Sender) *PendingPut {
 	put := new(PendingPut)
 	put.begin(ctx, b, &q, from)
@@ -101,9 +103,9 @@ func (p *PendingPut) submit(ctx context.Context) (err error) {
 	return nil
 }
 
-// admit encodes a put, checks it against the limits, and applies admission control. If the put has no ties and the key
-// has a final entry in the cache, admit returns that entry as known. An overloaded node also checks its acceptor for
-// one before it rejects the put.
+// admit encodes a put, checks it against the limits, and applies admission control. If the put has
+// no ties and the key has a final entry in the cache, admit returns that entry as known. An
+// overloaded node also checks its acceptor for one before it rejects the put.
 func admit(ctx context.Context, b *Bucket, q *Query) (r paxos.Request, known *paxos.Entry, a driver.Admission, err error) {
 	stats := &b.Store().Stats
 	stats.Puts.Add(1)
@@ -127,8 +129,8 @@ func admit(ctx context.Context, b *Bucket, q *Query) (r paxos.Request, known *pa
 	return r, e, a, nil
 }
 
-// encodeWrite sets the key and the value of a put, swap or delete, and checks them and the ties against the limits. It
-// returns the size for which the request is charged.
+// encodeWrite sets the key and the value of a put, swap or delete, and checks them and the ties
+// against the limits. It returns the size for which the request is charged.
 func encodeWrite(b *Bucket, q *Query, r *paxos.Request) (size int, err error) {
 	r.Key, err = b.Key(q.Key)
 	if err != nil {
@@ -169,7 +171,8 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 // maxPooledBytes is the capacity of the largest buffer that is returned to buffers.
 const maxPooledBytes = 64 << 10
 
-// checkLimits returns the size of a put in bytes, without its key, or ErrTooLarge if it exceeds a limit.
+// checkLimits returns the size of a put in bytes, without its key, or ErrTooLarge if it exceeds a
+// limit.
 func checkLimits(b *Bucket, q *Query, value paxos.Value) (int, error) {
 	l, ties := b.Store().Limits(), q.Ties
 	switch n := len(ties); {
@@ -202,8 +205,8 @@ func overheadBytes(key any, value paxos.Value) int {
 	return entitykey.OverheadBytes(term.Raw(value))
 }
 
-// Release erases the entry of q.Key as Bucket.Release does. It reads the entry first, and returns ErrRefused if the
-// entry is permanent.
+// Release erases the entry of q.Key as Bucket.Release does. It reads the entry first, and returns
+// ErrRefused if the entry is permanent.
 func Release(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) error {
 	a, err := Read(ctx, b, q)
 	switch {

@@ -66,7 +66,8 @@ func TestRequestsOverLimitGetErrBusy(t *testing.T) {
 	again.End()
 }
 
-// A put of a key with a final entry returns immediately, even while hundreds of other puts wait for a quorum.
+// A put of a key with a final entry returns immediately, even while hundreds of other puts wait for
+// a quorum.
 func TestPutOfPermanentKeyNeedsNoQuorum(t *testing.T) {
 	n, bs := buckettest.NewNet(t, 3, 3, nil)
 	first, err := bucket.Propose(context.Background(), bs[0], bucket.Query{Key: "known", Value: 1})
@@ -158,8 +159,8 @@ func TestReleaseErasesOnlyTiedEntryWithRev(t *testing.T) {
 	require.ErrorIs(t, release(func() {}, stays.Rev), term.ErrBadTerm)
 }
 
-// The first attempt's entry was chosen and erased, and the key now has a permanent value. The retry must not
-// report that its put had no effect.
+// The first attempt's entry was chosen and erased, and the key now has a permanent value. The retry
+// must not report that its put had no effect.
 func TestRetryOfErasedPutIsIndeterminateAfterPermanentPut(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
 	tied := bucket.Query{Key: "k", Value: 1, Ties: buckettest.Until(time.Now().Add(time.Hour))}

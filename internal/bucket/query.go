@@ -21,27 +21,32 @@ type Query struct {
 	// Ties of a put, added by Tie, Until and Expire. Err is the error from encoding any of them.
 	Ties []paxos.Tie
 	Err  error
-	// TiesChecked omits the checks of the ties, which must be resolved and have passed a check recently.
+	// TiesChecked omits the checks of the ties, which must be resolved and have passed a check
+	// recently.
 	TiesChecked bool
 	// Reclaim is as in paxos.Request. A put that it prevents returns ErrNotFound.
 	Reclaim bool
 	// Follows is as in paxos.Request. A put that it prevents returns an *OvertakenError.
 	Follows *paxos.Ballot
-	// presumeAbsent makes modify begin with a put instead of a read, if this node knows no entry of the key.
+	// presumeAbsent makes modify begin with a put instead of a read, if this node knows no entry of
+	// the key.
 	presumeAbsent bool
 	// replacesTies is as in paxos.Request.
 	replacesTies bool
-	// Text marks a request of the text interface, whose Set does not replace another term with a binary.
+	// Text marks a request of the text interface, whose Set does not replace another term with a
+	// binary.
 	Text bool
 	// Stale allows a get to return the entry that this node learned last.
 	Stale bool
 	// Policy selects what the request does while there is no quorum.
 	Policy driver.WithoutQuorum
-	// Window and Earlier are as in paxos.Request, for a put that a client may retry on another node.
+	// Window and Earlier are as in paxos.Request, for a put that a client may retry on another
+	// node.
 	Window, Earlier paxos.Window
 }
 
-// Answer is the result of a put or get: a chosen, live entry. After a stale read it may have been erased since.
+// Answer is the result of a put or get: a chosen, live entry. After a stale read it may have been
+// erased since.
 type Answer struct {
 	paxos.Entry
 	// Created reports that this put created the entry.
@@ -69,8 +74,8 @@ func Outcome(r paxos.Result, err error) (Answer, error) {
 	return Answer{}, status.ErrNotFound
 }
 
-// Tie adds a tie to a put. It accepts the results of TieToPID and TieToKey directly. The put fills in the creation of a
-// node and the rev of a key (resolveTies).
+// Tie adds a tie to a put. It accepts the results of TieToPID and TieToKey directly. The put fills
+// in the creation of a node and the rev of a key (resolveTies).
 func (q *Query) Tie(tie paxos.Tie, err error) {
 	if len(q.Ties) == 1 && q.Ties[0] == paxos.Mutable {
 		q.Ties = nil
@@ -105,14 +110,15 @@ func (q *Query) Until(t time.Time) {
 	}
 }
 
-// milliseconds returns t as Unix time in milliseconds, clamped to about 146 million years to avoid overflow.
+// milliseconds returns t as Unix time in milliseconds, clamped to about 146 million years to avoid
+// overflow.
 func milliseconds(t time.Time) int64 {
 	const limit = 1 << 62 / 1000
 	return min(max(t.Unix(), -limit), limit)*1000 + int64(t.Nanosecond()/1e6)
 }
 
-// TiedTo decodes the ties of an entry for users. It omits the tie to the bucket's generation, which is internal, and
-// paxos.Mutable: see IsMutable.
+// TiedTo decodes the ties of an entry for users. It omits the tie to the bucket's generation, which
+// is internal, and paxos.Mutable: see IsMutable.
 func TiedTo(ties []paxos.Tie) (pids []etf.Pid, nodes []string, keys []any, until time.Time) {
 	for _, tie := range ties {
 		switch tie.Kind {

@@ -12,7 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Read returns the chosen value of q.Key, or ErrNotFound. It blocks until then, or until ctx is done.
+// Read returns the chosen value of q.Key, or ErrNotFound. It blocks until then, or until ctx is
+// done.
 func Read(ctx context.Context, b *Bucket, q Query) (a Answer, err error) {
 	var read PendingRead
 	read.begin(ctx, b, &q)
@@ -25,7 +26,8 @@ func Read(ctx context.Context, b *Bucket, q Query) (a Answer, err error) {
 
 // PendingRead is a read between BeginRead and Wait.
 type PendingRead struct {
-	// known and err are the result if op has not begun. final reports that known cannot be out of date.
+	// known and err are the result if op has not begun. final reports that known cannot be out of
+	// date.
 	known *paxos.Entry
 	final bool
 	err   error
@@ -39,16 +41,17 @@ type PendingRead struct {
 	policy driver.WithoutQuorum
 }
 
-// BeginRead is the first half of Read, for an actor. It admits the read without blocking, so that a rejected or cached
-// read costs no goroutine. The caller must call Wait once.
+// BeginRead is the first half of Read, for an actor. It admits the read without blocking, so that a
+// rejected or cached read costs no goroutine. The caller must call Wait once.
 func BeginRead(ctx context.Context, b *Bucket, q Query) *PendingRead {
 	read := new(PendingRead)
 	read.begin(ctx, b, &q)
 	return read
 }
 
-// begin serves a read locally if this node knows a final entry, or any entry for a stale read. Otherwise it admits the
-// read, with the size of the cached entry as an estimate of the result, and begins its operation.
+// begin serves a read locally if this node knows a final entry, or any entry for a stale read.
+// Otherwise it admits the read, with the size of the cached entry as an estimate of the result, and
+// begins its operation.
 func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
 	stats := &b.Store().Stats
 	stats.Gets.Add(1)
@@ -106,7 +109,8 @@ func (b *Bucket) awaitGet(ctx context.Context, op operation, key paxos.Key, p dr
 	return result, err
 }
 
-// HeldBy returns the first rev of a key's tenure if the key is tied to a process, and otherwise zero.
+// HeldBy returns the first rev of a key's tenure if the key is tied to a process, and otherwise
+// zero.
 func HeldBy(ctx context.Context, b *Bucket, key paxos.Key, holder etf.Pid, p driver.WithoutQuorum) (paxos.Rev, error) {
 	tie, err := TieToPID(holder)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 )
 
-// Rely calls onLoss once, when the holder can no longer rely on its entry, and uses no goroutine meanwhile. onLoss may
-// be called from any goroutine, and must not block. Its argument is one of:
+// Rely calls onLoss once, when the holder can no longer rely on its entry, and uses no goroutine
+// meanwhile. onLoss may be called from any goroutine, and must not block. Its argument is one of:
 //
 //   - ErrErased: the entry is erased, or its deadline has passed on the clocks of a quorum.
 //   - ErrNoQuorum: too few members confirm its ties, so others may erase it from now on.
@@ -24,6 +24,6 @@ func Rely(ctx context.Context, b *Bucket, key any, holder driver.Holder, onLoss 
 	b.Store().RelyDuring(b.Context(), ctx, &holder, onLoss)
 }
 
-// NextCut returns the next moment at which this node can no longer confirm the entries tied to it or to its processes.
-// The caller must call Leave on the result.
+// NextCut returns the next moment at which this node can no longer confirm the entries tied to it
+// or to its processes. The caller must call Leave on the result.
 func NextCut(b *Bucket) *driver.Cut { return b.Store().NextCut() }

@@ -14,11 +14,13 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Set stores q.Value under q.Key without a rev, and reports whether it has replaced an entry. A new key has the ties of q,
-// or else is mutable. In a replacement the ties of q, if it has any, replace all of the entry.
+// Set stores q.Value under q.Key without a rev, and reports whether it has replaced an entry. A new
+// key has the ties of q, or else is mutable. In a replacement the ties of q, if it has any, replace
+// all of the entry.
 //
-// If c does not hold, the results are those of WriteIf. Unless c names revs, Set returns ErrLocked for an entry with a tie
-// that q does not name, because the caller does not know of that holder. Other errors are those of Swap.
+// If c does not hold, the results are those of WriteIf. Unless c names revs, Set returns ErrLocked
+// for an entry with a tie that q does not name, because the caller does not know of that holder.
+// Other errors are those of Swap.
 func Set(ctx context.Context, b *Bucket, q Query, c Condition) (a Answer, replaced bool, err error) {
 	p := BeginSet(b, q, c)
 	a, err = p.Wait(ctx)
@@ -96,10 +98,12 @@ func checkText(key paxos.Key, cur *paxos.Entry, next paxos.Value) error {
 	return nil
 }
 
-// isHolder reports whether a tie can end its entry. Some client then relies on the entry until that happens.
+// isHolder reports whether a tie can end its entry. Some client then relies on the entry until that
+// happens.
 func isHolder(tie paxos.Tie) bool { return tie != paxos.Mutable && !IsGeneration(tie) }
 
-// namesTie reports whether one of the unresolved ties of q has the subject of a stored tie. Any deadline names a deadline.
+// namesTie reports whether one of the unresolved ties of q has the subject of a stored tie. Any
+// deadline names a deadline.
 func (b *Bucket) namesTie(q *Query, stored paxos.Tie) bool {
 	return slices.ContainsFunc(q.Ties, func(named paxos.Tie) bool {
 		switch {
@@ -114,8 +118,9 @@ func (b *Bucket) namesTie(q *Query, stored paxos.Tie) bool {
 	})
 }
 
-// SetPermanent stores q.Value under a key that has no entry, and reports whether this call has created it. It is safe to
-// repeat: the error is ErrRefused only if the key has another value, or ties.
+// SetPermanent stores q.Value under a key that has no entry, and reports whether this call has
+// created it. It is safe to repeat: the error is ErrRefused only if the key has another value, or
+// ties.
 func SetPermanent(ctx context.Context, b *Bucket, q Query) (Answer, error) {
 	value, err := encode(q.Value)
 	if err != nil {

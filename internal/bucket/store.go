@@ -17,7 +17,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/txn"
 )
 
-// Store is one node's store: its driver and its buckets. It exists as long as the node, whatever happens to its actors.
+// Store is one node's store: its driver and its buckets. It exists as long as the node, whatever
+// happens to its actors.
 type Store struct {
 	*driver.Driver
 	node driver.Core
@@ -26,7 +27,8 @@ type Store struct {
 	// own is the bucket of the store's internal keys. It is always open, and is not in buckets.
 	own *Bucket
 
-	// mu protects buckets. The driver's Listener takes it during steps, so its holder must not call the driver.
+	// mu protects buckets. The driver's Listener takes it during steps, so its holder must not call
+	// the driver.
 	mu      sync.RWMutex
 	buckets map[string]*Bucket
 
@@ -45,8 +47,9 @@ type Store struct {
 	shared sync.Map
 }
 
-// Shared returns the store's only T, which starts as the zero value. With it, a package above this one keeps state that
-// belongs to the node rather than to a bucket or an actor. T must be safe for concurrent use.
+// Shared returns the store's only T, which starts as the zero value. With it, a package above this
+// one keeps state that belongs to the node rather than to a bucket or an actor. T must be safe for
+// concurrent use.
 func Shared[T any](s *Store) *T {
 	key := (*T)(nil)
 	v, ok := s.shared.Load(key)
@@ -56,16 +59,16 @@ func Shared[T any](s *Store) *T {
 	return v.(*T)
 }
 
-// registry holds the stores of the nodes in this program; usually there is one. Its key is the node itself, because
-// the nodes of parallel tests may have equal names and creations.
+// registry holds the stores of the nodes in this program; usually there is one. Its key is the node
+// itself, because the nodes of parallel tests may have equal names and creations.
 var registry = struct {
 	sync.Mutex
 	stores map[driver.Core]*Store
 	made   chan struct{} // closed and replaced when a store is created
 }{stores: make(map[driver.Core]*Store), made: make(chan struct{})}
 
-// Of returns the store of p's node, and creates it if necessary. An actor that is still running after the store of its
-// stopped node was removed gets a new, closed store.
+// Of returns the store of p's node, and creates it if necessary. An actor that is still running
+// after the store of its stopped node was removed gets a new, closed store.
 func Of(n driver.Core, p gen.Process) *Store {
 	registry.Lock()
 	defer registry.Unlock()
@@ -102,8 +105,8 @@ func OfNode(n node.Node) *Store {
 
 type nodeKey struct{}
 
-// WithNode returns a context with which to start a node. The contexts of the node's processes are derived from it, so
-// NodeOf finds the node from any of them. get returns the started node.
+// WithNode returns a context with which to start a node. The contexts of the node's processes are
+// derived from it, so NodeOf finds the node from any of them. get returns the started node.
 func WithNode(ctx context.Context, get func() node.Node) context.Context {
 	return context.WithValue(ctx, nodeKey{}, get)
 }
@@ -116,8 +119,8 @@ func NodeOf(ctx context.Context) node.Node {
 	return nil
 }
 
-// Any returns the store of the named node in this program, or of any node if name is empty. Among several it prefers a
-// running store, then the oldest. It returns nil if there is none.
+// Any returns the store of the named node in this program, or of any node if name is empty. Among
+// several it prefers a running store, then the oldest. It returns nil if there is none.
 func Any(name string) (found *Store) {
 	registry.Lock()
 	defer registry.Unlock()
@@ -157,8 +160,8 @@ func Made() <-chan struct{} {
 	return registry.made
 }
 
-// Await waits until condition is true for the store that find returns, which may be nil at first. It returns the cause
-// if that store stops or ctx is done.
+// Await waits until condition is true for the store that find returns, which may be nil at first.
+// It returns the cause if that store stops or ctx is done.
 func Await(ctx context.Context, find func() *Store, condition func(*Store) bool) error {
 	for {
 		changed := Made()
@@ -181,7 +184,8 @@ func Await(ctx context.Context, find func() *Store, condition func(*Store) bool)
 	}
 }
 
-// AwaitMachine waits until the state machine exists, because a bucket can start before the cluster service.
+// AwaitMachine waits until the state machine exists, because a bucket can start before the cluster
+// service.
 func (s *Store) AwaitMachine(ctx context.Context, policy driver.WithoutQuorum) error {
 	switch {
 	case s.Quorum() || s.HasMachine(): // Quorum does not wait for a running step
@@ -225,8 +229,8 @@ func (s *Store) closeWith(n driver.Core) {
 	}
 }
 
-// deregister frees the resources of a stopped store and removes it from the registry, because the program may go on to
-// start other nodes.
+// deregister frees the resources of a stopped store and removes it from the registry, because the
+// program may go on to start other nodes.
 func (s *Store) deregister() {
 	s.Peers().Close()
 	for _, b := range s.Buckets() {

@@ -55,7 +55,8 @@ func TestUnattachedStoreIsReleased(t *testing.T) {
 	}, expect.Timeout, time.Millisecond)
 }
 
-// A batch reports an entry of the former cluster after another batch has switched the cache to the new one.
+// A batch reports an entry of the former cluster after another batch has switched the cache to the
+// new one.
 func TestEntryOfFormerClusterIsNotCached(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
 	cfg, _, _ := host.Membership()
@@ -95,7 +96,8 @@ func TestActorPutReturnsWheneverProposerRestarts(t *testing.T) {
 	}
 }
 
-// A proposer that crashed has not called Close. Its successor cancels its requests, and the bucket stays available.
+// A proposer that crashed has not called Close. Its successor cancels its requests, and the bucket
+// stays available.
 func TestProposerRestartCancelsRequestsOfPredecessor(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
 	bucket.BackdateProposerExit(host.Bucket)

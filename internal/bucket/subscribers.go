@@ -14,8 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// QuorumSubscribers are the processes that are notified when a node reaches or loses its quorum. They outlive the
-// cluster service, and pass to the node's next store.
+// QuorumSubscribers are the processes that are notified when a node reaches or loses its quorum.
+// They outlive the cluster service, and pass to the node's next store.
 type QuorumSubscribers struct {
 	// mu is held during a send, so that no message follows Remove.
 	mu    sync.Mutex
@@ -25,17 +25,19 @@ type QuorumSubscribers struct {
 	all    map[etf.Pid]*quorumSubscriber
 }
 
-// quorumSubscriber has the states that a process has yet to receive. While there are any, a goroutine delivers them.
+// quorumSubscriber has the states that a process has yet to receive. While there are any, a
+// goroutine delivers them.
 type quorumSubscriber struct{ pending []bool }
 
-// maxPendingStates bounds the states that wait for a full mailbox. Beyond it, a loss and the return of the quorum are
-// merged with the previous ones.
+// maxPendingStates bounds the states that wait for a full mailbox. Beyond it, a loss and the return
+// of the quorum are merged with the previous ones.
 const maxPendingStates = 16
 
 // subscribersKey is the key of the QuorumSubscribers in the environment of a node.
 const subscribersKey gen.EnvKey = "paxoskv:subscribers"
 
-// QuorumSubscribers returns the subscribers of the store's node. Only the cluster service may call it.
+// QuorumSubscribers returns the subscribers of the store's node. Only the cluster service may call
+// it.
 func (s *Store) QuorumSubscribers() *QuorumSubscribers {
 	q, ok := s.Node().Env(subscribersKey).(*QuorumSubscribers)
 	if !ok {
@@ -70,7 +72,8 @@ func (q *QuorumSubscribers) refresh() {
 	}
 }
 
-// Add subscribes a process unless it is subscribed, and sends it the current state. Attach must have been called.
+// Add subscribes a process unless it is subscribed, and sends it the current state. Attach must
+// have been called.
 func (q *QuorumSubscribers) Add(pid etf.Pid) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -107,7 +110,8 @@ func (q *QuorumSubscribers) send(pid etf.Pid, s *quorumSubscriber) <-chan error 
 	return q.store.Deliver(pid, etf.Atom("quorum_lost"), 0)
 }
 
-// deliver waits for the result of a send, repeats it while the mailbox is full, and then sends the other pending states.
+// deliver waits for the result of a send, repeats it while the mailbox is full, and then sends the
+// other pending states.
 func (q *QuorumSubscribers) deliver(pid etf.Pid, s *quorumSubscriber, sent <-chan error) {
 	for backoff := ergoext.MinBackoff; sent != nil; {
 		busy := errors.Is(<-sent, status.ErrBusy)

@@ -24,15 +24,15 @@ type Spec struct {
 type bucketRun struct {
 	bucket *Bucket
 	start  uint64
-	// decided is closed once the cluster has decided whether the bucket is emptiable and this supervisor is
-	// registered, or when decideEmptiable is abandoned.
+	// decided is closed once the cluster has decided whether the bucket is emptiable and this
+	// supervisor is registered, or when decideEmptiable is abandoned.
 	decided chan struct{}
 	// stopped reports that the supervisor was shut down cleanly.
 	stopped atomic.Bool
 }
 
-// Supervise declares a bucket when its supervisor starts, before the actors do. The supervisor must call onExit
-// after they have exited.
+// Supervise declares a bucket when its supervisor starts, before the actors do. The supervisor must
+// call onExit after they have exited.
 func Supervise(s *Store, name string, o Options) (onExit func(orderly bool)) {
 	var d Declaration
 	if o.Emptiable || o.EndsWithLast {
@@ -54,8 +54,8 @@ func Supervise(s *Store, name string, o Options) (onExit func(orderly bool)) {
 	}
 }
 
-// stopRun marks the bucket as stopped and reports true, unless it has been started again since that start. A supervisor
-// may be restarted before its predecessor has exited.
+// stopRun marks the bucket as stopped and reports true, unless it has been started again since that
+// start. A supervisor may be restarted before its predecessor has exited.
 func (b *Bucket) stopRun(start uint64) bool {
 	b.starting.Lock()
 	defer b.starting.Unlock()
@@ -66,7 +66,8 @@ func (b *Bucket) stopRun(start uint64) bool {
 	return true
 }
 
-// storeRunning reports whether the store has not stopped. Its cluster service may still be starting or restarting.
+// storeRunning reports whether the store has not stopped. Its cluster service may still be starting
+// or restarting.
 func (r *bucketRun) storeRunning() bool { return !r.bucket.Store().IsStopped() }
 
 // isCurrent reports whether the store is running and this is the bucket's latest run on this node.
@@ -82,7 +83,8 @@ func (r *bucketRun) retryWhile(while func() bool, try func(context.Context) erro
 	}
 }
 
-// decideEmptiable has the cluster decide whether the bucket is emptiable, without waiting for its first use.
+// decideEmptiable has the cluster decide whether the bucket is emptiable, without waiting for its
+// first use.
 func (r *bucketRun) decideEmptiable() {
 	defer close(r.decided)
 	s := r.bucket.Store()

@@ -12,9 +12,10 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Swap replaces the entry of q.Key with q.Value if it has the given rev, and returns the new entry. q.Ties are as in
-// paxos.Request. With ErrChanged it returns the current entry. It returns ErrNotFound if the key has none, and ErrRefused
-// if the entry is permanent or a node of the cluster does not support swaps.
+// Swap replaces the entry of q.Key with q.Value if it has the given rev, and returns the new entry.
+// q.Ties are as in paxos.Request. With ErrChanged it returns the current entry. It returns
+// ErrNotFound if the key has none, and ErrRefused if the entry is permanent or a node of the
+// cluster does not support swaps.
 func Swap(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (_ Answer, err error) {
 	_, span := b.startSpan(ctx, tracing.Swap, q.Key)
 	defer func() { span.End(err == nil, err) }()
@@ -42,8 +43,8 @@ type PendingSwap struct {
 	admission driver.Admission
 }
 
-// BeginSwap is the first half of Swap, for an actor. It admits the swap without blocking, so that a rejected one costs no
-// goroutine. The caller must call Wait once.
+// BeginSwap is the first half of Swap, for an actor. It admits the swap without blocking, so that a
+// rejected one costs no goroutine. The caller must call Wait once.
 func BeginSwap(b *Bucket, q Query, rev paxos.Rev) *PendingSwap {
 	swap := new(PendingSwap)
 	swap.begin(context.Background(), b, &q, paxos.Swap, rev)
@@ -95,7 +96,8 @@ func (p *PendingSwap) Wait(ctx context.Context) (_ Answer, err error) {
 	return swapOutcome(r, result, err)
 }
 
-// resolveSwapTies applies resolveTies to a swap. It also rejects a tie to the key itself, which the swap would end.
+// resolveSwapTies applies resolveTies to a swap. It also rejects a tie to the key itself, which the
+// swap would end.
 func resolveSwapTies(ctx context.Context, b *Bucket, r *paxos.Request, p driver.WithoutQuorum) error {
 	named := r.Ties
 	ties, err := resolveTies(ctx, b, named, p)
@@ -140,8 +142,9 @@ func isPermanent(e *paxos.Entry) bool {
 // IsMutable reports whether an entry has the tie paxos.Mutable.
 func IsMutable(ties []paxos.Tie) bool { return slices.Contains(ties, paxos.Mutable) }
 
-// swapEmptiable runs a swap or a delete in a bucket that is or may be emptiable. It reads the entry first: its generation
-// must be current, that tie alone does not allow a change, and new ties must include it. That costs two more round trips.
+// swapEmptiable runs a swap or a delete in a bucket that is or may be emptiable. It reads the entry
+// first: its generation must be current, that tie alone does not allow a change, and new ties must
+// include it. That costs two more round trips.
 func (b *Bucket) swapEmptiable(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	if canEmpty, err := b.decide(ctx, p, false); err != nil {
 		return paxos.Result{}, err

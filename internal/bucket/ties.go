@@ -19,8 +19,8 @@ func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", status.ErrInvalidValue, fmt.Sprintf(format, args...))
 }
 
-// onlyLocalProcess reports whether the only tie is a running process of this node. That is the common case, and needs
-// no further check.
+// onlyLocalProcess reports whether the only tie is a running process of this node. That is the
+// common case, and needs no further check.
 func onlyLocalProcess(s *Store, named []paxos.Tie) bool {
 	if len(named) != 1 || named[0].Kind != paxos.TiePID || named[0].Node != s.Name() || mayRecur(named[0].Creation) {
 		return false
@@ -29,8 +29,9 @@ func onlyLocalProcess(s *Store, named []paxos.Tie) bool {
 	return ok && s.IsLocalProcessAlive(p)
 }
 
-// resolveTies checks the ties of a put concurrently, and returns them with the creations of nodes, the revs of keys and
-// the time of a TTL filled in. It returns ErrInvalidValue if one of them is already gone.
+// resolveTies checks the ties of a put concurrently, and returns them with the creations of nodes,
+// the revs of keys and the time of a TTL filled in. It returns ErrInvalidValue if one of them is
+// already gone.
 func resolveTies(ctx context.Context, b *Bucket, named []paxos.Tie, policy driver.WithoutQuorum) (_ []paxos.Tie, err error) {
 	if err := b.Store().AwaitMachine(ctx, policy); err != nil { // until then, no node counts as connected
 		return nil, err
@@ -76,7 +77,8 @@ func resolveDeadline(ctx context.Context, s *Store, tie *paxos.Tie, policy drive
 	return err
 }
 
-// resolveKey fills in the rev of a tie to another key. If the tie names a rev, the entry must be in its tenure.
+// resolveKey fills in the rev of a tie to another key. If the tie names a rev, the entry must be in
+// its tenure.
 func resolveKey(ctx context.Context, b *Bucket, tie *paxos.Tie, policy driver.WithoutQuorum) error {
 	q := Query{Key: term.Raw(tie.Subject), Policy: policy}
 	key, err := b.Key(q.Key)
@@ -106,11 +108,12 @@ func resolveNode(ctx context.Context, s *Store, tie *paxos.Tie) error {
 	return checkConnected(ctx, s, *tie)
 }
 
-// mayRecur reports whether a node with this creation could restart with the same one, and so inherit a tie. By default,
-// a node on ergo's own network stack uses the Unix second of its start.
+// mayRecur reports whether a node with this creation could restart with the same one, and so
+// inherit a tie. By default, a node on ergo's own network stack uses the Unix second of its start.
 func mayRecur(creation uint32) bool { return creation == uint32(time.Now().Unix()) }
 
-// awaitUnique waits until a creation cannot recur, which takes less than a second, or until ctx is done.
+// awaitUnique waits until a creation cannot recur, which takes less than a second, or until ctx is
+// done.
 func awaitUnique(ctx context.Context, creation uint32) {
 	for mayRecur(creation) && ctx.Err() == nil {
 		select {
@@ -120,7 +123,8 @@ func awaitUnique(ctx context.Context, creation uint32) {
 	}
 }
 
-// checkProcess returns an error unless the process of a tie is running on a node that is connected to a quorum.
+// checkProcess returns an error unless the process of a tie is running on a node that is connected
+// to a quorum.
 func checkProcess(ctx context.Context, s *Store, tie paxos.Tie) error {
 	pid, _ := term.PID(tie.Subject)
 	awaitUnique(ctx, tie.Creation)
@@ -141,8 +145,8 @@ func checkProcess(ctx context.Context, s *Store, tie paxos.Tie) error {
 	return checks.Wait()
 }
 
-// checkConnected returns an error if too few members are connected to the node of a tie. This node needs no check:
-// the members are connected to it, or it has no quorum.
+// checkConnected returns an error if too few members are connected to the node of a tie. This node
+// needs no check: the members are connected to it, or it has no quorum.
 func checkConnected(ctx context.Context, s *Store, tie paxos.Tie) error {
 	if tie.Node == s.Name() {
 		return nil

@@ -25,7 +25,8 @@ func linked(t *testing.T) (*buckettest.Host, *drivertest.Links, *drivertest.Moni
 	return host, l, m
 }
 
-// A put is rejected if it is tied to an unconnected node, an exited process, or another incarnation of a node.
+// A put is rejected if it is tied to an unconnected node, an exited process, or another incarnation
+// of a node.
 func TestInvalidTiesAreRejected(t *testing.T) {
 	host, l, m := linked(t)
 	process, err := bucket.TieToPID(etf.Pid{Node: "e@host", ID: 5, Creation: 7})
@@ -77,7 +78,8 @@ func TestTieChecksAreCanceledWithContext(t *testing.T) {
 	require.ErrorIs(t, err, errGone)
 }
 
-// Of one sender's pipelined puts to a key the first wins, even if its goroutine runs last and a put in between fails.
+// Of one sender's pipelined puts to a key the first wins, even if its goroutine runs last and a put
+// in between fails.
 func TestPipelinedPutsKeepTheirOrder(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
 	_, err := bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "first use", Value: 0})

@@ -15,7 +15,8 @@ import (
 
 // RaiseTokens returns once a quorum of one configuration rejects every ballot whose counter is not
 // above token. Every later round needs one of these members, or a member that has merged the state
-// of one. So every later entry has a higher token, whichever node proposes it. ctx must have a deadline.
+// of one. So every later entry has a higher token, whichever node proposes it. ctx must have a
+// deadline.
 func RaiseTokens(ctx context.Context, s *Store, token uint64) error {
 	for {
 		if cfg, _, _ := s.Membership(); cfg != nil {
@@ -39,8 +40,8 @@ func RaiseTokens(ctx context.Context, s *Store, token uint64) error {
 // promiseTimeout bounds the wait for the promise of one member before the request is repeated.
 const promiseTimeout = 2 * time.Second
 
-// collectPromises sends promise_tokens to the members that are known to support it, and waits for a quorum or for all
-// replies. unable are the members that are known not to support it.
+// collectPromises sends promise_tokens to the members that are known to support it, and waits for a
+// quorum or for all replies. unable are the members that are known not to support it.
 func collectPromises(ctx context.Context, s *Store, cfg *paxos.Config, token uint64) (promised int, unable []string) {
 	var members []string
 	for _, member := range paxos.Names(cfg.Members()) {

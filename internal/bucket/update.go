@@ -12,9 +12,10 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Update replaces the value of q.Key with the result of change, and returns the new entry. If the key has no entry, change
-// gets nil and the key is created as mutable. change is called again whenever another write intervenes, and its first
-// argument may be outdated; its error is returned only if it was given the current state.
+// Update replaces the value of q.Key with the result of change, and returns the new entry. If the
+// key has no entry, change gets nil and the key is created as mutable. change is called again
+// whenever another write intervenes, and its first argument may be outdated; its error is returned
+// only if it was given the current state.
 func Update(ctx context.Context, b *Bucket, q Query, change func(cur *Answer) (value any, err error)) (Answer, error) {
 	ctx, reservation, err := b.Reserve(ctx, q.Key, 0)
 	if err != nil {
@@ -34,7 +35,8 @@ func Update(ctx context.Context, b *Bucket, q Query, change func(cur *Answer) (v
 	})
 }
 
-// SetValue replaces the value of q.Key with q.Value as long as the tenure of rev lasts, and otherwise returns ErrErased.
+// SetValue replaces the value of q.Key with q.Value as long as the tenure of rev lasts, and
+// otherwise returns ErrErased.
 func SetValue(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (Answer, error) {
 	ctx, reservation, err := b.reserveWrite(ctx, &q)
 	if err != nil {
@@ -44,7 +46,8 @@ func SetValue(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (Answer, e
 	return b.modify(ctx, tracing.Update, q, func(key paxos.Key, cur *paxos.Entry, _ *Query) error { return checkTenure(key, cur, rev) })
 }
 
-// reserveWrite is Reserve for a write. It checks the limits, and replaces q.Value with its encoding.
+// reserveWrite is Reserve for a write. It checks the limits, and replaces q.Value with its
+// encoding.
 func (b *Bucket) reserveWrite(ctx context.Context, q *Query) (context.Context, driver.Reservation, error) {
 	value, err := encode(q.Value)
 	if err != nil {
@@ -58,8 +61,9 @@ func (b *Bucket) reserveWrite(ctx context.Context, q *Query) (context.Context, d
 	return b.Reserve(ctx, q.Key, size)
 }
 
-// Reserve admits a request of several steps on a key, before it waits for anything: see driver.Reservation. The request is
-// charged for a value of the given size, or for the one that this node has learned last if that is larger.
+// Reserve admits a request of several steps on a key, before it waits for anything: see
+// driver.Reservation. The request is charged for a value of the given size, or for the one that
+// this node has learned last if that is larger.
 func (b *Bucket) Reserve(ctx context.Context, key any, size int) (context.Context, driver.Reservation, error) {
 	k, err := b.Key(key)
 	if err != nil {
@@ -68,7 +72,8 @@ func (b *Bucket) Reserve(ctx context.Context, key any, size int) (context.Contex
 	return b.store.Reserve(ctx, len(k)+max(size, b.cachedWeight(k)))
 }
 
-// checkTenure returns an error unless cur, which may be nil, belongs to the tenure of rev and can be swapped.
+// checkTenure returns an error unless cur, which may be nil, belongs to the tenure of rev and can
+// be swapped.
 func checkTenure(key paxos.Key, cur *paxos.Entry, rev paxos.Rev) error {
 	switch {
 	case !cur.Covers(rev):
@@ -79,14 +84,16 @@ func checkTenure(key paxos.Key, cur *paxos.Entry, rev paxos.Rev) error {
 	return nil
 }
 
-// A modification sets the value and ties of next, the write that replaces cur. cur is nil if the key has no entry.
+// A modification sets the value and ties of next, the write that replaces cur. cur is nil if the
+// key has no entry.
 type modification func(key paxos.Key, cur *paxos.Entry, next *Query) error
 
 // errUnchanged is the result of a modification that leaves a live entry as it is.
 var errUnchanged = errors.New("unchanged")
 
-// modify runs a read-modify-write loop, after the earlier ones of this node on the key. It starts from the last entry that
-// the node has learned, so an uncontended one takes a single swap. ctx must be a result of Reserve.
+// modify runs a read-modify-write loop, after the earlier ones of this node on the key. It starts
+// from the last entry that the node has learned, so an uncontended one takes a single swap. ctx
+// must be a result of Reserve.
 func (b *Bucket) modify(ctx context.Context, op tracing.Operation, q Query, change modification) (result Answer, err error) {
 	ctx, span := b.startSpan(ctx, op, q.Key)
 	defer func() { span.End(result.Created, err) }()
@@ -146,7 +153,8 @@ func (b *Bucket) modify(ctx context.Context, op tracing.Operation, q Query, chan
 	}
 }
 
-// replace swaps cur, or creates the key if cur is nil: as mutable, unless next has ties. Its errors are those of Swap.
+// replace swaps cur, or creates the key if cur is nil: as mutable, unless next has ties. Its errors
+// are those of Swap.
 func (b *Bucket) replace(ctx context.Context, cur *paxos.Entry, next Query) (Answer, error) {
 	if cur != nil {
 		return Swap(ctx, b, next, cur.Rev)

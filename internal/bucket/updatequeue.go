@@ -12,15 +12,17 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// The updates of one key on one node run one at a time, in order of arrival, so they never conflict with each other. While
-// they conflict with those of other nodes, the node takes the key's permit from the coordinator, and keeps it for the updates
-// that are waiting at that moment. Otherwise the node that wrote last would win every race, because only it knows the rev.
-// A transaction that has had a conflict on the key waits in the same queue.
+// The updates of one key on one node run one at a time, in order of arrival, so they never conflict
+// with each other. While they conflict with those of other nodes, the node takes the key's permit
+// from the coordinator, and keeps it for the updates that are waiting at that moment. Otherwise the
+// node that wrote last would win every race, because only it knows the rev. A transaction that has
+// had a conflict on the key waits in the same queue.
 
 const (
 	// maxUpdatesPerPermit and maxPermitTime limit how long the other nodes wait.
 	maxUpdatesPerPermit, maxPermitTime = 64, 200 * time.Millisecond
-	// conflictMemory is how long a node requests permits for a key after it has last noticed another node's writes.
+	// conflictMemory is how long a node requests permits for a key after it has last noticed
+	// another node's writes.
 	conflictMemory = 300 * time.Millisecond
 )
 
@@ -28,13 +30,13 @@ const (
 type updateQueues struct {
 	mu    sync.Mutex
 	byKey map[paxos.Key]*updateQueue
-	// needsPermitUntil has the ends of conflictMemory, by status.Monotonic. Keys share them, so that nothing remains of an
-	// idle key.
+	// needsPermitUntil has the ends of conflictMemory, by status.Monotonic. Keys share them, so
+	// that nothing remains of an idle key.
 	needsPermitUntil [64]atomic.Int64
 }
 
-// updateQueue exists while an update of its key runs. updateQueues.mu protects waiting; only the running update uses the
-// fields below it.
+// updateQueue exists while an update of its key runs. updateQueues.mu protects waiting; only the
+// running update uses the fields below it.
 type updateQueue struct {
 	bucket *Bucket
 	key    paxos.Key
@@ -43,13 +45,15 @@ type updateQueue struct {
 
 	// last is the entry that the previous update created, or nil.
 	last *paxos.Entry
-	// hasPermit reports that the node keeps the key's permit: for permitUpdates more updates, and at most until permitEnd.
+	// hasPermit reports that the node keeps the key's permit: for permitUpdates more updates, and
+	// at most until permitEnd.
 	hasPermit     bool
 	permitUpdates int
 	permitEnd     time.Duration
 }
 
-// enqueueUpdate waits until the earlier updates of a key have ended. Unless it fails, the caller must call leave.
+// enqueueUpdate waits until the earlier updates of a key have ended. Unless it fails, the caller
+// must call leave.
 func (b *Bucket) enqueueUpdate(ctx context.Context, key paxos.Key) (*updateQueue, error) {
 	all := &b.updates
 	all.mu.Lock()
@@ -146,7 +150,8 @@ func (q *updateQueue) takePermit(ctx context.Context, p driver.WithoutQuorum) er
 	return nil
 }
 
-// endPermit returns the permit. It uses the store's own bucket, which runs even after the key's bucket has stopped.
+// endPermit returns the permit. It uses the store's own bucket, which runs even after the key's
+// bucket has stopped.
 func (q *updateQueue) endPermit() {
 	s := q.bucket.store
 	q.hasPermit = false

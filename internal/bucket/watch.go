@@ -87,7 +87,8 @@ func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 	return e, nil
 }
 
-// Each calls visit with each event until that or Next returns an error, and then closes the subscription.
+// Each calls visit with each event until that or Next returns an error, and then closes the
+// subscription.
 func (s *Subscription) Each(ctx context.Context, visit func(watch.Event) error) error {
 	defer s.Close()
 	for {

@@ -115,8 +115,8 @@ func countEvents(followers []*follower) map[watch.Kind]int {
 	return kinds
 }
 
-// Members and a spare lose messages and are partitioned repeatedly. The watches deliver events in order, and eventually
-// the last state of each key.
+// Members and a spare lose messages and are partitioned repeatedly. The watches deliver events in
+// order, and eventually the last state of each key.
 func TestWatchConvergesOnLossyNetwork(t *testing.T) {
 	const keys = 12
 	net, bs := buckettest.NewNet(t, 3, 4, nil)
@@ -200,8 +200,8 @@ func next(t *testing.T, s *bucket.Subscription) watch.Event {
 	return c
 }
 
-// Watches of a key and of the bucket are notified when one of the bucket's actors exits. Closing the last one frees the
-// feed.
+// Watches of a key and of the bucket are notified when one of the bucket's actors exits. Closing
+// the last one frees the feed.
 func TestWatchIsInterruptedWhenActorExits(t *testing.T) {
 	b := buckettest.Alone(t, driver.Options{}).Bucket
 	one, err := bucket.Subscribe(b, "k")

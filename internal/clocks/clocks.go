@@ -1,5 +1,6 @@
-// Package clocks estimates the offsets of the members' clocks. The estimates decide no erasure: they only determine when a
-// node asks the members about a deadline, when a holder must stop, and from which time a TTL counts.
+// Package clocks estimates the offsets of the members' clocks. The estimates decide no erasure:
+// they only determine when a node asks the members about a deadline, when a holder must stop, and
+// from which time a TTL counts.
 package clocks
 
 import (
@@ -22,8 +23,8 @@ import (
 )
 
 const (
-	// pollInterval is the mean time between two samples of a member's clock. The first sample on a connection is taken
-	// under startup load, so the second follows after ReadTimeout.
+	// pollInterval is the mean time between two samples of a member's clock. The first sample on a
+	// connection is taken under startup load, so the second follows after ReadTimeout.
 	pollInterval = 30 * time.Second
 	// ReadTimeout is how long a member may take to report its clock.
 	ReadTimeout = 3 * time.Second
@@ -46,8 +47,8 @@ type Config struct {
 	Logger        func() *slog.Logger
 }
 
-// An Estimator samples the clocks of the members. It ignores those of spares, so that the total work does not grow
-// with the square of the number of nodes. It is safe for concurrent use.
+// An Estimator samples the clocks of the members. It ignores those of spares, so that the total
+// work does not grow with the square of the number of nodes. It is safe for concurrent use.
 type Estimator struct {
 	config Config
 
@@ -64,14 +65,15 @@ func New(c Config) *Estimator {
 	return &Estimator{config: c, members: make(map[string]*clock), skewed: make(map[string]bool), sampled: make(chan struct{})}
 }
 
-// clock is the latest sample of a member's clock. It is extrapolated even while the member is disconnected.
+// clock is the latest sample of a member's clock. It is extrapolated even while the member is
+// disconnected.
 type clock struct {
 	// conn is the connection of the latest request.
 	conn   peers.Connection
 	next   time.Time // when to read it again
 	failed bool      // the latest request has had no reply
-	// reading is the member's time at the local time at, within uncertainty. at has a monotonic reading, so a step of
-	// the local clock does not affect the estimate.
+	// reading is the member's time at the local time at, within uncertainty. at has a monotonic
+	// reading, so a step of the local clock does not affect the estimate.
 	reading, at time.Time
 	uncertainty time.Duration
 	// quorumAhead is how far the time of a quorum was ahead of reading, if the member knowsQuorum.
@@ -90,7 +92,8 @@ func (c *clock) estimate(now time.Time) time.Time {
 	return c.reading.Add(now.Sub(c.at))
 }
 
-// Poll requests the samples that are due, without waiting for them. The driver calls it on every Tick.
+// Poll requests the samples that are due, without waiting for them. The driver calls it on every
+// Tick.
 func (e *Estimator) Poll() {
 	cfg := e.config.Membership()
 	if cfg == nil {
@@ -140,8 +143,8 @@ func (e *Estimator) startRead(name string, c *clock, now time.Time) {
 	}()
 }
 
-// readClock samples the clock of a member. A node of release 0.1 has no clock request, and sends its time only in its
-// report.
+// readClock samples the clock of a member. A node of release 0.1 has no clock request, and sends
+// its time only in its report.
 func (e *Estimator) readClock(name string) {
 	ctx, cancel := context.WithTimeout(context.Background(), ReadTimeout)
 	defer cancel()
@@ -152,7 +155,8 @@ func (e *Estimator) readClock(name string) {
 		}
 		if r, ok := parseReading(a.Term); ok {
 			_, uncertainty := a.Ahead(r.Now)
-			// Counted from the request, the sample is old if the local clock has stepped since then: see isYounger.
+			// Counted from the request, the sample is old if the local clock has stepped since
+			// then: see isYounger.
 			e.record(name, a.Asked.Add(uncertainty), r, uncertainty)
 			return
 		}
@@ -168,7 +172,8 @@ func parseReading(reply any) (r Reading, ok bool) {
 	return r, err == nil && r.Node != ""
 }
 
-// Record stores a sample: at the local time at, the clock of a member was ahead by the given offset.
+// Record stores a sample: at the local time at, the clock of a member was ahead by the given
+// offset.
 func (e *Estimator) Record(name string, at time.Time, ahead, uncertainty time.Duration) {
 	e.record(name, at, Reading{Now: at.Add(ahead).UnixMicro()}, uncertainty)
 }
@@ -195,7 +200,8 @@ func (e *Estimator) clockOf(name string) *clock {
 	return e.members[name]
 }
 
-// Offsets returns the current offsets of the sampled clocks, and the local time to which they refer.
+// Offsets returns the current offsets of the sampled clocks, and the local time to which they
+// refer.
 func (e *Estimator) Offsets() (offsets machine.Clocks, own time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -209,8 +215,8 @@ func (e *Estimator) Offsets() (offsets machine.Clocks, own time.Time) {
 	return offsets, own
 }
 
-// Estimates is Offsets, except that a clock that this node has not read is assumed to show the quorum's time, if another
-// member has reported that. The local clock would otherwise count twice.
+// Estimates is Offsets, except that a clock that this node has not read is assumed to show the
+// quorum's time, if another member has reported that. The local clock would otherwise count twice.
 func (e *Estimator) Estimates() (offsets machine.Clocks, own time.Time) {
 	offsets, own = e.Offsets()
 	e.mu.Lock()
@@ -236,8 +242,9 @@ func (e *Estimator) Estimates() (offsets machine.Clocks, own time.Time) {
 // microseconds converts a clock offset to a Duration.
 func microseconds(n int64) time.Duration { return time.Duration(n) * time.Microsecond }
 
-// QuorumTime returns the estimated time that the clocks of a quorum have reached, and the local time. The cluster
-// evaluates deadlines by the former, so a difference means that the local clock is wrong.
+// QuorumTime returns the estimated time that the clocks of a quorum have reached, and the local
+// time. The cluster evaluates deadlines by the former, so a difference means that the local clock
+// is wrong.
 func (e *Estimator) QuorumTime() (quorum, own time.Time) {
 	offsets, own := e.Estimates()
 	cfg := e.config.Membership()
@@ -252,7 +259,8 @@ func (e *Estimator) LatestTime() time.Time {
 	return own.Add(microseconds(offsets.Latest(cfg)))
 }
 
-// KnowsQuorum reports whether the clocks of a quorum have been read. Until then this node relies on its own clock.
+// KnowsQuorum reports whether the clocks of a quorum have been read. Until then this node relies on
+// its own clock.
 func (e *Estimator) KnowsQuorum() bool {
 	cfg := e.config.Membership()
 	if cfg == nil {
@@ -268,8 +276,8 @@ func (e *Estimator) KnowsQuorum() bool {
 	return known >= cfg.Quorum()
 }
 
-// logSkew logs the clocks that have become skewed or have recovered. It logs without holding mu, because a log may
-// block and every tick of the state machine reads the offsets.
+// logSkew logs the clocks that have become skewed or have recovered. It logs without holding mu,
+// because a log may block and every tick of the state machine reads the offsets.
 func (e *Estimator) logSkew() {
 	offsets, _ := e.Offsets()
 	offsets[e.config.Name] = machine.ClockView{}
@@ -301,8 +309,8 @@ func (e *Estimator) logSkew() {
 	}
 }
 
-// referenceOffset returns the offset of the presumably correct time, in microseconds: 0 if at least half of the clocks
-// agree with the local one, and otherwise the median.
+// referenceOffset returns the offset of the presumably correct time, in microseconds: 0 if at least
+// half of the clocks agree with the local one, and otherwise the median.
 func referenceOffset(offsets machine.Clocks) int64 {
 	var all []int64
 	agree := 0
@@ -328,7 +336,8 @@ func formatOffset(d time.Duration) string {
 	return d.Abs().Round(100*time.Millisecond).String() + " " + word
 }
 
-// DescribeSkew describes how the local clock differs from those of a quorum, or returns "" if it agrees with them.
+// DescribeSkew describes how the local clock differs from those of a quorum, or returns "" if it
+// agrees with them.
 func (e *Estimator) DescribeSkew() string {
 	quorum, own := e.QuorumTime()
 	off := own.Sub(quorum)

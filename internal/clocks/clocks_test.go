@@ -44,7 +44,8 @@ func (l *clockLog) take() (lines []string) {
 	return lines
 }
 
-// newEstimator returns the estimator of m0 in a cluster of the given size. ahead are the offsets of m1, m2 and so on.
+// newEstimator returns the estimator of m0 in a cluster of the given size. ahead are the offsets of
+// m1, m2 and so on.
 func newEstimator(size int, ahead ...time.Duration) (*Estimator, *clockLog) {
 	var log clockLog
 	cfg := &paxos.Config{Cluster: 1, Epoch: 1, Size: size}

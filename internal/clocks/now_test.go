@@ -19,10 +19,12 @@ import (
 
 // member is a connected member as the estimator's node sees it.
 type member struct {
-	// ahead is the offset of its clock, and quorum that of the quorum's time that it reports, if any.
+	// ahead is the offset of its clock, and quorum that of the quorum's time that it reports, if
+	// any.
 	ahead  time.Duration
 	quorum *time.Duration
-	// delay is how long it takes to reply. A silent one never does, and an old one sends a status report.
+	// delay is how long it takes to reply. A silent one never does, and an old one sends a status
+	// report.
 	delay       time.Duration
 	silent, old bool
 }
@@ -140,7 +142,8 @@ func TestSampleIsOldIfTheLocalClockStepsDuringItsRead(t *testing.T) {
 	require.False(t, e.members["m1"].isYounger(time.Now(), time.Minute))
 }
 
-// onWallClock moves the wall clock reading of t by whole seconds, and keeps its monotonic reading. Package time cannot.
+// onWallClock moves the wall clock reading of t by whole seconds, and keeps its monotonic reading.
+// Package time cannot.
 func onWallClock(t time.Time, step time.Duration) time.Time {
 	const secondsShift = 30 // the position of the seconds in the first word of a Time with a monotonic reading
 	*(*uint64)(unsafe.Pointer(&t)) += uint64(step/time.Second) << secondsShift

@@ -34,8 +34,8 @@ var bodies = []paxos.Body{
 	paxos.Survey{}, paxos.Surveyed{},
 }
 
-// TestBodiesListsEveryMessageType compares the lists above, which the other tests use, with the types
-// that have a method body in the source of package paxos.
+// TestBodiesListsEveryMessageType compares the lists above, which the other tests use, with the
+// types that have a method body in the source of package paxos.
 func TestBodiesListsEveryMessageType(t *testing.T) {
 	var listed []string
 	for _, b := range slices.Concat(bodies, untagged) {

@@ -11,19 +11,20 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// coder encodes or decodes a frame. Each type has one function for both directions, which visits its fields in order
-// by pointer. Encoding never modifies a value, because other goroutines may be reading it.
+// coder encodes or decodes a frame. Each type has one function for both directions, which visits
+// its fields in order by pointer. Encoding never modifies a value, because other goroutines may be
+// reading it.
 //
-// The first error is sticky. After it, output is discarded and reads return zeros and empty lists, so the functions
-// need no error checks and terminate quickly.
+// The first error is sticky. After it, output is discarded and reads return zeros and empty lists,
+// so the functions need no error checks and terminate quickly.
 type coder struct {
 	buf     []byte
 	reading bool
 	err     error
 	ids     identities
 
-	// next is the context of the message being encoded, and changed reports whether it differs from the previous
-	// one.
+	// next is the context of the message being encoded, and changed reports whether it differs from
+	// the previous one.
 	next    context
 	changed bool
 
@@ -32,7 +33,8 @@ type coder struct {
 	// lists is the memory of the frame's decoded lists, in bytes.
 	lists int
 	names names
-	// arena is an arena for short-lived strings. While useArena is set, decoded strings are allocated in it.
+	// arena is an arena for short-lived strings. While useArena is set, decoded strings are
+	// allocated in it.
 	arena    containers.StringArena
 	useArena bool
 	// draft and ties are scratch space for cachedEntry.
@@ -135,7 +137,8 @@ func (c *coder) readUvarint() uint64 {
 		c.pos++
 		return uint64(c.buf[c.pos-1])
 	}
-	// A ballot counter is a time in microseconds, which takes eight bytes. Join their groups of seven bits without a loop.
+	// A ballot counter is a time in microseconds, which takes eight bytes. Join their groups of
+	// seven bits without a loop.
 	if c.left() >= 8 {
 		if x := binary.LittleEndian.Uint64(c.buf[c.pos:]); x&0x8080808080808080 == 0x0080808080808080 {
 			c.pos += 8
@@ -267,9 +270,9 @@ func list[T any](c *coder, all *[]T, minBytes int, form func(*coder, *T)) {
 	}
 }
 
-// allocList returns a slice of n elements, reusing old if it is large enough. Before it allocates, it rejects a count
-// that cannot fit into the rest of the frame. Decoded elements are much larger than encoded ones, so it also
-// enforces maxListBytes.
+// allocList returns a slice of n elements, reusing old if it is large enough. Before it allocates,
+// it rejects a count that cannot fit into the rest of the frame. Decoded elements are much larger
+// than encoded ones, so it also enforces maxListBytes.
 func allocList[T any](c *coder, old []T, n uint64, minBytes int) []T {
 	size := int(reflect.TypeFor[T]().Size())
 	switch {
@@ -288,12 +291,12 @@ func allocList[T any](c *coder, old []T, n uint64, minBytes int) []T {
 	return make([]T, n)
 }
 
-// maxLinearIDs is the number of IDs that are found by linear search; further ones are in a map. A frame rarely has more IDs
-// than the cluster has members.
+// maxLinearIDs is the number of IDs that are found by linear search; further ones are in a map. A
+// frame rarely has more IDs than the cluster has members.
 const maxLinearIDs = 16
 
-// maxPooledTable is the capacity of the largest table that is reused for the next frame, so that one huge frame does not pin
-// its memory.
+// maxPooledTable is the capacity of the largest table that is reused for the next frame, so that
+// one huge frame does not pin its memory.
 const maxPooledTable = 1024
 
 // identities is the table of the node IDs in a frame, numbered from 1.
@@ -365,8 +368,8 @@ func (t *identities) number(n *paxos.NodeID) (number uint64, isNew bool) {
 	return uint64(len(t.all)), true
 }
 
-// names interns node names, so that they are not allocated for each frame. It is cleared when it is full, so a peer
-// that invents names cannot exhaust memory.
+// names interns node names, so that they are not allocated for each frame. It is cleared when it is
+// full, so a peer that invents names cannot exhaust memory.
 type names map[string]string
 
 const maxNames = 1024

@@ -2,17 +2,17 @@ package codec
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// Some fields and message types predate the capability exchange, and have no bytes or tag of their own. They are
-// encoded as special values of other fields, which nodes of release 0.1 ignore, echo or reject harmlessly. Nodes of
-// release 0.2 send and expect these encodings, so they cannot change within version 2. testdata/v2-compat.golden pins
-// them.
+// Some fields and message types predate the capability exchange, and have no bytes or tag of their
+// own. They are encoded as special values of other fields, which nodes of release 0.1 ignore, echo
+// or reject harmlessly. Nodes of release 0.2 send and expect these encodings, so they cannot change
+// within version 2. testdata/v2-compat.golden pins them.
 //
 // Do not add to this file: a new meaning needs a new message type and a capability.
 
 // Flags in the top bits of a Round. Every version echoes the whole number in its reply.
 const (
-	// optionBit is BallotOnly in a Query and an Answer, MayWait in an InventoryRequest, and WaitDeclined in
-	// an Inventory. So a node that only echoes it declines to wait.
+	// optionBit is BallotOnly in a Query and an Answer, MayWait in an InventoryRequest, and
+	// WaitDeclined in an Inventory. So a node that only echoes it declines to wait.
 	optionBit = 1 << 62
 	// forCallerBit is ForCaller in all four.
 	forCallerBit = 1 << 63
@@ -67,8 +67,8 @@ func (c *coder) untagged(b paxos.Body) {
 	}
 }
 
-// decodedAs returns the untagged message that a special value of another type stands for. When encoding, it rejects
-// that value, because the receiver would decode another message.
+// decodedAs returns the untagged message that a special value of another type stands for. When
+// encoding, it rejects that value, because the receiver would decode another message.
 func (c *coder) decodedAs(b paxos.Body) paxos.Body {
 	if !c.reading {
 		c.fail(ErrMalformed, "the message would be decoded as a %T", b)
@@ -86,12 +86,14 @@ func (c *coder) asHeartbeatReply(m *paxos.Inspected) paxos.Body {
 	return c.decodedAs(paxos.HeartbeatReply{ID: unpackID(m.Round), Tie: m.Tie})
 }
 
-// asLinks converts a ConfigPromise without a ballot. To a node of release 0.1 that is a reply to no round.
+// asLinks converts a ConfigPromise without a ballot. To a node of release 0.1 that is a reply to no
+// round.
 func (c *coder) asLinks(m *paxos.ConfigPromise) paxos.Body {
 	return c.decodedAs(paxos.Links{Members: m.Connected})
 }
 
-// A ConfirmID is one number: the group, followed by 40 bits of the time. Those last for 34 years of uptime.
+// A ConfirmID is one number: the group, followed by 40 bits of the time. Those last for 34 years of
+// uptime.
 const (
 	sentBits = 40
 	sentMask = 1<<sentBits - 1
@@ -116,8 +118,9 @@ func (c *coder) confirmID(id *paxos.ConfirmID) {
 	}
 }
 
-// preparedEntry codes the ballot and the entry of a Prepare. Suspects is an entry with a zero ballot; the real ballot is
-// the entry's rev. A member of release 0.1 rejects the zero ballot, so it never votes without sharing the suspicion.
+// preparedEntry codes the ballot and the entry of a Prepare. Suspects is an entry with a zero
+// ballot; the real ballot is the entry's rev. A member of release 0.1 rejects the zero ballot, so
+// it never votes without sharing the suspicion.
 func (c *coder) preparedEntry(m *paxos.Prepare) {
 	b := m.Ballot
 	if m.Suspects {
@@ -138,15 +141,15 @@ func (c *coder) preparedEntry(m *paxos.Prepare) {
 	}
 }
 
-// rejectedBallot codes the ballot of a Nack. Unsupported is the zero ballot of Prepare.Suspects, which release 0.1
-// echoes.
+// rejectedBallot codes the ballot of a Nack. Unsupported is the zero ballot of Prepare.Suspects,
+// which release 0.1 echoes.
 func (c *coder) rejectedBallot(m *paxos.Nack) {
 	c.ballot(&m.Ballot)
 	c.implied(&m.Unsupported, m.Ballot.IsZero(), "Nack.Unsupported")
 }
 
-// helloConfig codes Config and Refused of a Hello. The refused names are the seats of a configuration with epoch 0,
-// which release 0.1 ignores.
+// helloConfig codes Config and Refused of a Hello. The refused names are the seats of a
+// configuration with epoch 0, which release 0.1 ignores.
 func (c *coder) helloConfig(cfg *paxos.Config, refused *[]string) {
 	if c.reading {
 		c.config(cfg)
@@ -169,11 +172,11 @@ func (c *coder) helloConfig(cfg *paxos.Config, refused *[]string) {
 	c.config(&encoded)
 }
 
-// requestCursor codes the cursor of an inventory request, also where a reply repeats it. Ordered is an After that
-// belongs to another slot than Slot, and Seq then carries Bytes.
+// requestCursor codes the cursor of an inventory request, also where a reply repeats it. Ordered is
+// an After that belongs to another slot than Slot, and Seq then carries Bytes.
 //
-// An ordered cursor whose After happens to be in Slot is therefore decoded as a plain one. The member then lists by
-// slot, as those of release 0.1 always do.
+// An ordered cursor whose After happens to be in Slot is therefore decoded as a plain one. The
+// member then lists by slot, as those of release 0.1 always do.
 func (c *coder) requestCursor(r *paxos.Cursor) {
 	if !c.reading {
 		plain := plainCursor(*r)
@@ -194,8 +197,9 @@ func plainCursor(r paxos.Cursor) paxos.Cursor {
 	return r
 }
 
-// nextCursor codes Next, EndGroup and Until of an Inventory. An ordered reply has EndGroup in Seq and Until in After. A
-// reply by slot echoes Bytes in Seq instead, which is far above the number of slots.
+// nextCursor codes Next, EndGroup and Until of an Inventory. An ordered reply has EndGroup in Seq
+// and Until in After. A reply by slot echoes Bytes in Seq instead, which is far above the number of
+// slots.
 func (c *coder) nextCursor(m *paxos.Inventory) {
 	next := plainCursor(m.Next)
 	if m.EndGroup != 0 {
@@ -213,8 +217,9 @@ func (c *coder) nextCursor(m *paxos.Inventory) {
 
 // floor codes Floor and Reserved of a SlotState. Reserved is a floor without a proposer.
 //
-// A member of release 0.1 stores that as an ordinary floor, so it may still be in the data directory after an upgrade.
-// Such a Floor is written as it is, and the receiver correctly decodes it as Reserved.
+// A member of release 0.1 stores that as an ordinary floor, so it may still be in the data
+// directory after an upgrade. Such a Floor is written as it is, and the receiver correctly decodes
+// it as Reserved.
 func (c *coder) floor(s *paxos.SlotState) {
 	switch {
 	case c.reading:

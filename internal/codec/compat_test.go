@@ -21,7 +21,8 @@ var (
 	ordered   = paxos.Cursor{Log: 7, Ordered: true, Bytes: 32 << 10, Slot: otherSlot, After: "b/k"}
 )
 
-// compatCases has a message for each meaning that version 2 encodes as a special value of another field.
+// compatCases has a message for each meaning that version 2 encodes as a special value of another
+// field.
 var compatCases = []struct {
 	name string
 	body paxos.Body
@@ -62,7 +63,8 @@ func TestGoldenFramesOfCompatEncodings(t *testing.T) {
 	requireGolden(t, "v2-compat.golden", text.String())
 }
 
-// Version 2 cannot mark such a cursor as ordered. The position must survive, so that the member can list by slot.
+// Version 2 cannot mark such a cursor as ordered. The position must survive, so that the member can
+// list by slot.
 func TestOrderedCursorWithinItsSlotDecodesAsPlain(t *testing.T) {
 	sent := ordered
 	sent.Slot = paxos.SlotOf(sent.After)
@@ -73,8 +75,8 @@ func TestOrderedCursorWithinItsSlotDecodesAsPlain(t *testing.T) {
 	require.Equal(t, paxos.InventoryRequest{From: paxos.Cursor{Log: sent.Log, Seq: sent.Bytes, Slot: sent.Slot, After: sent.After}}, got[0].Body)
 }
 
-// A member of release 0.1 stores a merged reservation as a floor without a proposer, and passes it on after its
-// upgrade.
+// A member of release 0.1 stores a merged reservation as a floor without a proposer, and passes it
+// on after its upgrade.
 func TestStoredFloorWithoutProposerIsSentAsReservation(t *testing.T) {
 	stored, err := codec.AppendSlot(nil, paxos.Ballot{Counter: 100}, older)
 	require.NoError(t, err)

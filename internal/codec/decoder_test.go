@@ -155,8 +155,8 @@ func TestSteadyAllocations(t *testing.T) {
 	require.LessOrEqual(t, testing.AllocsPerRun(100, func() { _, _, _, _ = d.Decode(frame) }), 128.0)
 }
 
-// TestVotesShareMemory checks that the keys of votes and notifications take no memory of their own, and
-// stay right while later frames are read.
+// TestVotesShareMemory checks that the keys of votes and notifications take no memory of their own,
+// and stay right while later frames are read.
 func TestVotesShareMemory(t *testing.T) {
 	var bodies []paxos.Body
 	for i := range 64 {

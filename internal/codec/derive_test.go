@@ -34,8 +34,8 @@ func splitRound(n uint64) (round uint64, option, forCaller bool) {
 	return n &^ (3 << 62), n&(1<<62) != 0, n&(1<<63) != 0
 }
 
-// withDerived returns the message that the wire values in the fields of b stand for. It restates the encodings of
-// compat.go, so that the round-trip tests check them with arbitrary values.
+// withDerived returns the message that the wire values in the fields of b stand for. It restates
+// the encodings of compat.go, so that the round-trip tests check them with arbitrary values.
 func withDerived(b paxos.Body) paxos.Body {
 	switch m := b.(type) {
 	case paxos.Query:

@@ -7,14 +7,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// entryCache caches the entries of recently decoded votes, indexed by ballot. Repeated gets of a tied key return the same
-// entry, which then needs no allocation. Entries are immutable, so all decoders share the cache.
+// entryCache caches the entries of recently decoded votes, indexed by ballot. Repeated gets of a
+// tied key return the same entry, which then needs no allocation. Entries are immutable, so all
+// decoders share the cache.
 var entryCache [256]atomic.Pointer[paxos.Entry]
 
 // maxCachedWeight is the maximum weight of a cached entry, which limits the cache to 256 KiB.
 const maxCachedWeight = 1 << 10
 
-// cachedEntry decodes the optional entry of a vote at ballot b, and returns the cached copy if that is equal.
+// cachedEntry decodes the optional entry of a vote at ballot b, and returns the cached copy if that
+// is equal.
 func (c *coder) cachedEntry(b *paxos.Ballot) *paxos.Entry {
 	is := false
 	c.bool(&is)

@@ -5,8 +5,8 @@ import "errors"
 // Version is the only wire format that this package writes and reads.
 const Version = 2
 
-// Limits of a frame, for both encoding and decoding. They bound the memory that a faulty peer can make a node
-// allocate.
+// Limits of a frame, for both encoding and decoding. They bound the memory that a faulty peer can
+// make a node allocate.
 const (
 	// MaxFrame is the maximum length of a frame, in bytes.
 	MaxFrame = 64 << 20
@@ -14,11 +14,13 @@ const (
 	MaxMessages = 1 << 16
 	// MaxName is the maximum length of a node name, in bytes: an atom of 255 four-byte characters.
 	MaxName = 4 * 255
-	// maxListBytes limits the memory of all decoded lists of a frame, in bytes. Real frames need at most a MiB.
+	// maxListBytes limits the memory of all decoded lists of a frame, in bytes. Real frames need at
+	// most a MiB.
 	maxListBytes = 64 << 20
 )
 
-// Sentinel errors, for errors.Is. Each invalidates the whole frame, which the caller must treat as lost.
+// Sentinel errors, for errors.Is. Each invalidates the whole frame, which the caller must treat as
+// lost.
 var (
 	// ErrVersion means that the sender uses another wire format. The error names both versions.
 	ErrVersion = errors.New("wire: unknown version")

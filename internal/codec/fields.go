@@ -79,8 +79,8 @@ func (c *coder) lineage(l *paxos.Lineage) {
 	c.ballot(&l.Horizon)
 }
 
-// tie codes a tie. Its node name is coded as an ID without an incarnation, so that it is written once per frame and
-// interned.
+// tie codes a tie. Its node name is coded as an ID without an incarnation, so that it is written
+// once per frame and interned.
 func (c *coder) tie(g *paxos.Tie) {
 	c.byte((*byte)(&g.Kind))
 	if g.Kind < paxos.TiePID || g.Kind > paxos.TieTime {
@@ -157,8 +157,8 @@ func (c *coder) slotState(s *paxos.SlotState) {
 	list(c, &s.Records, minRecordBytes, (*coder).keyRecord)
 }
 
-// keyRecord codes a record of a merge. Its strings go into the arena, because the receiver packs most records and
-// then drops the strings. The other records are detached.
+// keyRecord codes a record of a merge. Its strings go into the arena, because the receiver packs
+// most records and then drops the strings. The other records are detached.
 func (c *coder) keyRecord(r *paxos.KeyRecord) {
 	c.useArena = c.reading
 	c.key(&r.Key)

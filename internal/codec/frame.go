@@ -6,8 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// AppendFrame encodes envs as one frame and appends it to dst. Every envelope must have the given sender and
-// receiver. On failure it returns dst unchanged, with ErrTooLarge or ErrMalformed.
+// AppendFrame encodes envs as one frame and appends it to dst. Every envelope must have the given
+// sender and receiver. On failure it returns dst unchanged, with ErrTooLarge or ErrMalformed.
 func AppendFrame(dst []byte, from, to paxos.NodeID, envs []paxos.Envelope) ([]byte, error) {
 	if len(envs) > MaxMessages {
 		return dst, fmt.Errorf("%w: %d messages in a frame", ErrTooLarge, len(envs))
@@ -59,16 +59,16 @@ type context struct {
 	epoch   paxos.Epoch
 }
 
-// Decoder decodes frames. The zero Decoder is ready for use. It interns a bounded number of node names across
-// frames, and is not safe for concurrent use.
+// Decoder decodes frames. The zero Decoder is ready for use. It interns a bounded number of node
+// names across frames, and is not safe for concurrent use.
 type Decoder struct {
 	coder
 	envs []paxos.Envelope
 }
 
-// Decode decodes one frame and keeps no reference to it. The next call reuses the returned slice, but the contents
-// of the envelopes remain valid. On failure it returns no envelopes, and ErrVersion, ErrTruncated, ErrMalformed or
-// ErrTooLarge.
+// Decode decodes one frame and keeps no reference to it. The next call reuses the returned slice,
+// but the contents of the envelopes remain valid. On failure it returns no envelopes, and
+// ErrVersion, ErrTruncated, ErrMalformed or ErrTooLarge.
 func (d *Decoder) Decode(frame []byte) (from, to paxos.NodeID, envs []paxos.Envelope, err error) {
 	if cap(d.envs) > maxPooledTable {
 		d.envs = nil

@@ -35,8 +35,8 @@ func TestGoldenFrames(t *testing.T) {
 	requireGoldenFrames(t, "", fmt.Sprintf("v%d.golden", codec.Version))
 }
 
-// Each capability that has messages pins them in a file of its own. So a new message that lacks a capability fails
-// TestGoldenFrames.
+// Each capability that has messages pins them in a file of its own. So a new message that lacks a
+// capability fails TestGoldenFrames.
 func TestGoldenFramesOfExtensions(t *testing.T) {
 	for _, b := range bodies {
 		if c := paxos.Requires(b); c != "" {

@@ -9,7 +9,8 @@ import (
 // withContext is set in a tag byte if cluster and epoch follow.
 const withContext = 0x80
 
-// types maps each tag to the zero message of its type. Tags are part of the format and are never reused.
+// types maps each tag to the zero message of its type. Tags are part of the format and are never
+// reused.
 var types = [withContext]paxos.Body{
 	1: paxos.Prepare{}, paxos.Accept{}, paxos.Query{}, paxos.Inspect{}, paxos.Collect{}, paxos.Chosen{},
 
@@ -33,8 +34,8 @@ var types = [withContext]paxos.Body{
 	120: paxos.PrefixRequest{}, paxos.RangeRequest{}, paxos.Range{}, paxos.Survey{}, paxos.Surveyed{},
 }
 
-// message encodes b, or decodes and returns a message with the tag of b. It handles the frequent messages about keys
-// itself.
+// message encodes b, or decodes and returns a message with the tag of b. It handles the frequent
+// messages about keys itself.
 func (c *coder) message(b paxos.Body) paxos.Body {
 	switch m := b.(type) {
 	case paxos.Prepare:

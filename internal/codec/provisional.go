@@ -6,8 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// This file codes what needs paxos.CapProvisional. Prepare.Provisional and Promise.Voted take no bytes: they select the
-// tag.
+// This file codes what needs paxos.CapProvisional. Prepare.Provisional and Promise.Voted take no
+// bytes: they select the tag.
 
 func (c *coder) provisionalPrepare(m *paxos.Prepare) {
 	c.head(96)

@@ -103,8 +103,8 @@ func TestAppendFramePreservesPrefix(t *testing.T) {
 	require.Equal(t, envs, got)
 }
 
-// TestEmptyListIsNil checks that an empty list and nil have the same form, and that only the reader takes it for nil:
-// others may use the entry while it is written.
+// TestEmptyListIsNil checks that an empty list and nil have the same form, and that only the reader
+// takes it for nil: others may use the entry while it is written.
 func TestEmptyListIsNil(t *testing.T) {
 	sent := &paxos.Entry{Ties: []paxos.Tie{}}
 	frame, err := codec.AppendFrame(nil, alice, bob, []paxos.Envelope{envelope(paxos.Accept{Key: "k", Entry: sent})})

@@ -2,8 +2,8 @@ package codec
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// Stored values use the same encoding as frames, with a separate ID table for each value. Changing it needs a new
-// disk format (package disk).
+// Stored values use the same encoding as frames, with a separate ID table for each value. Changing
+// it needs a new disk format (package disk).
 
 // AppendBallot appends a ballot to dst.
 func AppendBallot(dst []byte, b paxos.Ballot) ([]byte, error) {

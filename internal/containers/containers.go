@@ -1,19 +1,19 @@
-// Package containers provides generic collections that shrink after a burst, so that a node's memory
-// use follows its current load rather than its peak.
+// Package containers provides generic collections that shrink after a burst, so that a node's
+// memory use follows its current load rather than its peak.
 package containers
 
 import "strings"
 
-// MinCapacity is the capacity, in items, at or below which a collection does not shrink. It covers the
-// requests in flight under normal load.
+// MinCapacity is the capacity, in items, at or below which a collection does not shrink. It covers
+// the requests in flight under normal load.
 const MinCapacity = 256
 
-// Sparse reports whether a collection with the given length and capacity should shrink: its capacity
-// exceeds MinCapacity and at most an eighth is in use.
+// Sparse reports whether a collection with the given length and capacity should shrink: its
+// capacity exceeds MinCapacity and at most an eighth is in use.
 func Sparse(length, capacity int) bool { return capacity > MinCapacity && length <= capacity/8 }
 
-// Map is a map that shrinks after a burst; a Go map keeps its peak capacity. Read it through Items, and
-// change it only through its methods.
+// Map is a map that shrinks after a burst; a Go map keeps its peak capacity. Read it through Items,
+// and change it only through its methods.
 type Map[K comparable, V any] struct {
 	Items map[K]V
 	// peak is the largest length of Items since it was allocated.
@@ -87,8 +87,8 @@ func (q *Queue[T]) Pop() T {
 	return x
 }
 
-// compact moves the items to the front of the array, or to a smaller array if they fill less than an
-// eighth of a large one.
+// compact moves the items to the front of the array, or to a smaller array if they fill less than
+// an eighth of a large one.
 func (q *Queue[T]) compact() {
 	left := q.items[q.next:]
 	if cap(q.items) > minQueueCap && len(left) < cap(q.items)/8 {

@@ -56,8 +56,8 @@ func (h *Heap[T, P]) Pop() T {
 // removed in logarithmic time. This suits deadlines, most of which are canceled before they expire.
 type IndexedHeap[T interface {
 	Before(T) bool
-	// Place returns the element's position field: 1-based, or 0 if it is in no heap. An element can be
-	// in only one heap at a time.
+	// Place returns the element's position field: 1-based, or 0 if it is in no heap. An element can
+	// be in only one heap at a time.
 	Place() *int
 }] struct{ all indexedSlice[T] }
 

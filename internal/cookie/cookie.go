@@ -1,6 +1,6 @@
-// Package cookie reads and creates the user's Erlang cookie, the shared secret of a cluster. It looks
-// where Erlang does: for .erlang.cookie in the home directory, and then in the erlang subdirectory of
-// the user's configuration directory.
+// Package cookie reads and creates the user's Erlang cookie, the shared secret of a cluster. It
+// looks where Erlang does: for .erlang.cookie in the home directory, and then in the erlang
+// subdirectory of the user's configuration directory.
 package cookie
 
 import (
@@ -46,8 +46,8 @@ func Default() (string, error) {
 	return Find(home, config)
 }
 
-// Find returns the cookie from the home directory or, failing that, from the configuration directory,
-// which may be "". If neither has a cookie file, it creates one in home.
+// Find returns the cookie from the home directory or, failing that, from the configuration
+// directory, which may be "". If neither has a cookie file, it creates one in home.
 func Find(home, config string) (string, error) {
 	path := filepath.Join(home, fileName)
 	cookie, err := Read(path)
@@ -89,8 +89,8 @@ func Read(path string) (string, error) {
 	return cookie, nil
 }
 
-// Line strips a trailing line break from text, with any line breaks and spaces after it. Spaces before
-// the break remain part of the cookie, as in Erlang (check_cookie in module auth).
+// Line strips a trailing line break from text, with any line breaks and spaces after it. Spaces
+// before the break remain part of the cookie, as in Erlang (check_cookie in module auth).
 func Line(text string) string {
 	if end := strings.IndexAny(text, "\r\n"); end >= 0 && strings.Trim(text[end:], "\r\n ") == "" {
 		return text[:end]
@@ -98,8 +98,8 @@ func Line(text string) string {
 	return text
 }
 
-// Check returns ErrBadCookie unless cookie is 1 to 255 printable ASCII characters. Spaces count as part
-// of the cookie.
+// Check returns ErrBadCookie unless cookie is 1 to 255 printable ASCII characters. Spaces count as
+// part of the cookie.
 func Check(cookie string) error {
 	for i, r := range []rune(cookie) {
 		if r < ' ' || r > '~' {
@@ -112,8 +112,8 @@ func Check(cookie string) error {
 	return nil
 }
 
-// Warning returns a warning if cookie starts or ends with whitespace or a quote, and "" otherwise. Such
-// characters are usually accidental, and peers whose cookie lacks them reject the node.
+// Warning returns a warning if cookie starts or ends with whitespace or a quote, and "" otherwise.
+// Such characters are usually accidental, and peers whose cookie lacks them reject the node.
 func Warning(cookie string) string {
 	odd := func(r rune) bool { return r <= ' ' || r == '"' || r == '\'' }
 	if strings.TrimFunc(cookie, odd) == cookie {
@@ -122,8 +122,8 @@ func Warning(cookie string) string {
 	return "the cookie begins or ends with whitespace or a quote, which counts as part of it and is easily lost; keep it on all nodes or remove it on all"
 }
 
-// create creates the cookie file, unless another process does so first. It links a complete temporary
-// file into place, so that nodes that start together all read the same cookie.
+// create creates the cookie file, unless another process does so first. It links a complete
+// temporary file into place, so that nodes that start together all read the same cookie.
 func create(path string) error {
 	temporary := path + "." + rand.Text()
 	if err := write(temporary); err != nil {

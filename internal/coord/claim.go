@@ -16,21 +16,25 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Locks and names are claims: a put of a key that is tied to its holder, repeated in the order of the key's queue until
-// it succeeds, followed by a subscription to the loss of the entry. A claim of a free key costs one put.
+// Locks and names are claims: a put of a key that is tied to its holder, repeated in the order of
+// the key's queue until it succeeds, followed by a subscription to the loss of the entry. A claim
+// of a free key costs one put.
 
 // A Claim is a request to hold a key.
 type Claim struct {
 	Key, Value any
 	// Holder is the process that relies on the entry. A lock is tied to it.
 	Holder etf.Pid
-	// Reliant is the node of a named process that is notified of the loss. By default the node of Holder relies on the entry.
+	// Reliant is the node of a named process that is notified of the loss. By default the node of
+	// Holder relies on the entry.
 	Reliant string
-	// Caller is the node of the client. Its processes are assumed to run while it responds: see responsive.
+	// Caller is the node of the client. Its processes are assumed to run while it responds: see
+	// responsive.
 	Caller string
 	// Queue makes a lock wait for another holder.
 	Queue bool
-	// Resume accepts an entry that another request has tied to Holder, before this one or while it waits.
+	// Resume accepts an entry that another request has tied to Holder, before this one or while it
+	// waits.
 	Resume bool
 	// Reclaim is set if Holder has had the name before: see ClaimName.
 	Reclaim bool
@@ -41,7 +45,8 @@ type Claim struct {
 	Window, Earlier paxos.Window
 	// Lifetime ends the Hold when it is done.
 	Lifetime context.Context
-	// OnLongWait, if set, is called when the claim has been queued for longWait, and possibly again later.
+	// OnLongWait, if set, is called when the claim has been queued for longWait, and possibly again
+	// later.
 	OnLongWait func()
 }
 
@@ -54,14 +59,15 @@ type Hold struct {
 	reliance driver.Reliance
 }
 
-// OnLoss calls f once the holder can no longer rely on the entry, with a cause as for bucket.Rely, or with context.Canceled after
-// Forget or Release. f must not block. OnLoss may be called once.
+// OnLoss calls f once the holder can no longer rely on the entry, with a cause as for bucket.Rely,
+// or with context.Canceled after Forget or Release. f must not block. OnLoss may be called once.
 func (h *Hold) OnLoss(f func(why error)) { h.reliance.OnEnd(f) }
 
 // Forget ends the subscription to the loss, and leaves the entry in place.
 func (h *Hold) Forget() { h.reliance.End(context.Canceled) }
 
-// Release calls Forget and erases the entry, in one round. The holder must have stopped relying on it.
+// Release calls Forget and erases the entry, in one round. The holder must have stopped relying on
+// it.
 func (h *Hold) Release(ctx context.Context, p driver.WithoutQuorum) error {
 	h.Forget()
 	_, err := h.bucket.Run(ctx, paxos.Request{Kind: paxos.Release, Key: h.key, Rev: h.Rev}, p)
@@ -93,10 +99,12 @@ type claim struct {
 	// waiter is nil until the claim has joined the queue. turns signals its turns.
 	waiter *driver.Waiter
 	turns  chan struct{}
-	// checkAt fires after checkDelay, which starts as longWait. It is nil until the claim has to wait.
+	// checkAt fires after checkDelay, which starts as longWait. It is nil until the claim has to
+	// wait.
 	checkAt    *time.Timer
 	checkDelay time.Duration
-	// waitEnd, unless it is nil, fires when the claim stops queueing. Unlike a context, it cancels no put.
+	// waitEnd, unless it is nil, fires when the claim stops queueing. Unlike a context, it cancels
+	// no put.
 	waitEnd <-chan time.Time
 	// ticket, unless it is 0, is the place at which the claim joins the queue. A claim with a
 	// waitEnd sets it to its own place when it fails.
@@ -110,12 +118,13 @@ const (
 	maxCheckDelay = 4 * time.Second
 	// unconfirmedDelay is the delay before a claim that the members have not confirmed is repeated.
 	unconfirmedDelay = 100 * time.Millisecond
-	// retryDelay is the longest delay before a failed release, or an unanswered stop of a registration, is repeated.
+	// retryDelay is the longest delay before a failed release, or an unanswered stop of a
+	// registration, is repeated.
 	retryDelay = 50 * time.Millisecond
 )
 
-// run returns once the holder may rely on the key. Its error is ErrIndeterminate if the holder may have an entry
-// nevertheless.
+// run returns once the holder may rely on the key. Its error is ErrIndeterminate if the holder may
+// have an entry nevertheless.
 func (c *claim) run(ctx context.Context) (h *Hold, err error) {
 	c.key, err = c.bucket.Key(c.Key)
 	if err != nil {
@@ -170,8 +179,9 @@ func (c *claim) obtain(ctx context.Context) (*paxos.Entry, error) {
 	return e, nil
 }
 
-// putUntilOwn puts the key until the entry is the holder's. A claim with Queue puts only in its turn, which it gets at once
-// if the key is not contended. Any other claim joins the queue only if it has to repeat its put.
+// putUntilOwn puts the key until the entry is the holder's. A claim with Queue puts only in its
+// turn, which it gets at once if the key is not contended. Any other claim joins the queue only if
+// it has to repeat its put.
 func (c *claim) putUntilOwn(ctx context.Context) (*paxos.Entry, error) {
 	if c.Queue {
 		if err := c.awaitTurn(ctx, paxos.Rev{}); err != nil {
@@ -192,8 +202,8 @@ func (c *claim) putUntilOwn(ctx context.Context) (*paxos.Entry, error) {
 	}
 }
 
-// put puts the key, and returns the chosen entry and whether it is the holder's. It settles a put with an unknown
-// outcome, and repeats it.
+// put puts the key, and returns the chosen entry and whether it is the holder's. It settles a put
+// with an unknown outcome, and repeats it.
 func (c *claim) put(ctx context.Context) (e *paxos.Entry, own bool, err error) {
 	for {
 		a, err := c.propose(ctx)
@@ -235,7 +245,8 @@ func (c *claim) propose(ctx context.Context) (bucket.Answer, error) {
 	return a, err
 }
 
-// isOnCallersNode reports whether all ties are to processes on the caller's node, and that node is not this one.
+// isOnCallersNode reports whether all ties are to processes on the caller's node, and that node is
+// not this one.
 func (c *claim) isOnCallersNode() bool {
 	return c.Caller != c.bucket.Store().Name() && !slices.ContainsFunc(c.ties, func(g paxos.Tie) bool {
 		return g.Kind != paxos.TiePID || g.Node != c.Caller || g.Creation != c.ties[0].Creation
@@ -245,13 +256,14 @@ func (c *claim) isOnCallersNode() bool {
 // reliant returns the node that the members must confirm.
 func (c *claim) reliant() string { return cmp.Or(c.Reliant, string(c.Holder.Node)) }
 
-// needsConfirmation reports whether the holder may rely on its entry only once the members have confirmed its node.
+// needsConfirmation reports whether the holder may rely on its entry only once the members have
+// confirmed its node.
 func (c *claim) needsConfirmation() bool {
 	return c.confirmed && c.reliant() != c.bucket.Store().Name()
 }
 
-// dropUnconfirmed releases the entry of a holder that the members have not confirmed. Without an error, the claim is then
-// repeated.
+// dropUnconfirmed releases the entry of a holder that the members have not confirmed. Without an
+// error, the claim is then repeated.
 func (c *claim) dropUnconfirmed(ctx context.Context, h *Hold) error {
 	why := h.reliance.Err()
 	if err := h.Release(ctx, c.Policy); err != nil {

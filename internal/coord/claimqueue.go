@@ -13,14 +13,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// errPutNow ends the wait of a claim whose put cannot overtake a waiter: it is invalid, or it resumes an entry.
+// errPutNow ends the wait of a claim whose put cannot overtake a waiter: it is invalid, or it
+// resumes an entry.
 var errPutNow = errors.New("the claim needs no turn")
 
 // errOthersFirst ends a limited wait at a moment between two other holders.
 var errOthersFirst = fmt.Errorf("%w: earlier waiters are still queued", status.ErrLocked)
 
-// awaitTurn queues the claim, or requeues it, and waits until it may put. seen is the entry that its put has found, or
-// zero.
+// awaitTurn queues the claim, or requeues it, and waits until it may put. seen is the entry that
+// its put has found, or zero.
 func (c *claim) awaitTurn(ctx context.Context, seen paxos.Rev) error {
 	if err := c.bucket.Store().AwaitMachine(ctx, c.Policy); err != nil {
 		return err
@@ -100,7 +101,8 @@ func (c *claim) join(seen paxos.Rev) {
 	c.bucket.Store().AddWaiter(c.waiter, seen)
 }
 
-// leaveQueue removes the claim from the queue, if it has joined it. acquired is the entry that it holds, or zero.
+// leaveQueue removes the claim from the queue, if it has joined it. acquired is the entry that it
+// holds, or zero.
 func (c *claim) leaveQueue(acquired paxos.Rev) {
 	if c.checkAt != nil {
 		c.checkAt.Stop()
@@ -111,8 +113,8 @@ func (c *claim) leaveQueue(acquired paxos.Rev) {
 	c.waiter, c.checkAt = nil, nil
 }
 
-// checkCached rejects a claim that would otherwise fail only in its turn, or never get one. It reads the key only if the
-// entry that this node has learned last suggests that.
+// checkCached rejects a claim that would otherwise fail only in its turn, or never get one. It
+// reads the key only if the entry that this node has learned last suggests that.
 func (c *claim) checkCached(ctx context.Context) error {
 	b := c.bucket
 	if !b.AcceptsValue(c.Value) {

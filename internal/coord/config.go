@@ -20,8 +20,9 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A Config stores each version of its value under a key of its own, {config, Key, Number}. Programs follow it by waiting
-// for the version after their own. A restore or an Empty can remove versions, and leave gaps between those put since.
+// A Config stores each version of its value under a key of its own, {config, Key, Number}. Programs
+// follow it by waiting for the version after their own. A restore or an Empty can remove versions,
+// and leave gaps between those put since.
 
 // ConfigVersion is one version of a Config. The zero value precedes the first version.
 type ConfigVersion struct {
@@ -41,7 +42,8 @@ func readConfig(ctx context.Context, b *bucket.Bucket, key any, number int) (Con
 	return ConfigVersion{number, a.Entry}, err
 }
 
-// NextConfig returns the successor of known, or known if it has none. It returns ErrErased if the store has lost known.
+// NextConfig returns the successor of known, or known if it has none. It returns ErrErased if the
+// store has lost known.
 func NextConfig(ctx context.Context, b *bucket.Bucket, key any, known ConfigVersion) (ConfigVersion, error) {
 	next, err := readConfig(ctx, b, key, known.Number+1)
 	if err == nil && known.Number > 0 {
@@ -123,7 +125,8 @@ func currentRev(ctx context.Context, sub *bucket.Subscription) (rev paxos.Rev, e
 
 // A ConfigSearch finds the highest version of a Config. The zero value is a new search.
 type ConfigSearch struct {
-	// at is the position of the listing. listed has the numbers up to there, and perhaps some that were never chosen.
+	// at is the position of the listing. listed has the numbers up to there, and perhaps some that
+	// were never chosen.
 	at     paxos.Place
 	listed map[int]bool
 }
@@ -131,8 +134,9 @@ type ConfigSearch struct {
 // maxConfigGaps is how many missing versions are filled at most.
 const maxConfigGaps = 10_000
 
-// Run returns the highest version, and how many versions below it were missing. It gives those the value of the highest
-// one, because running programs would never pass a gap. After an error, Run continues where it has stopped.
+// Run returns the highest version, and how many versions below it were missing. It gives those the
+// value of the highest one, because running programs would never pass a gap. After an error, Run
+// continues where it has stopped.
 func (s *ConfigSearch) Run(ctx context.Context, b *bucket.Bucket, key any) (highest ConfigVersion, gaps int, err error) {
 	if err := s.list(ctx, b, key); err != nil {
 		return highest, 0, err
@@ -162,7 +166,8 @@ func (s *ConfigSearch) Run(ctx context.Context, b *bucket.Bucket, key any) (high
 	return highest, gaps, nil
 }
 
-// list collects the numbers of the versions. It reads entries only in an emptiable bucket, which may list erased keys.
+// list collects the numbers of the versions. It reads entries only in an emptiable bucket, which
+// may list erased keys.
 func (s *ConfigSearch) list(ctx context.Context, b *bucket.Bucket, key any) error {
 	matches, err := term.Prefix(etf.Tuple{etf.Atom("config"), key})
 	if err != nil {
@@ -213,8 +218,8 @@ func (s *ConfigSearch) add(number int64) {
 	}
 }
 
-// Cursor encodes the progress of the search, so that any node can continue it: the count of the listed numbers, those
-// numbers, and the position of the listing.
+// Cursor encodes the progress of the search, so that any node can continue it: the count of the
+// listed numbers, those numbers, and the position of the listing.
 func (s *ConfigSearch) Cursor(b *bucket.Bucket) []byte {
 	cursor := binary.AppendVarint(nil, int64(len(s.listed)))
 	for _, number := range slices.Sorted(maps.Keys(s.listed)) {

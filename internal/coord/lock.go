@@ -16,11 +16,12 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Lock puts a key that is tied to c.Holder, and returns once the holder may rely on it. If another holder has the key, it
-// returns a *LockedError, or with c.Queue waits in the key's queue until ctx is done. It returns ErrNeverFree instead if
-// the entry cannot be erased meanwhile.
+// Lock puts a key that is tied to c.Holder, and returns once the holder may rely on it. If another
+// holder has the key, it returns a *LockedError, or with c.Queue waits in the key's queue until ctx
+// is done. It returns ErrNeverFree instead if the entry cannot be erased meanwhile.
 //
-// After ErrIndeterminate the holder may have the key: it must exit, or the caller must call Abandon.
+// After ErrIndeterminate the holder may have the key: it must exit, or the caller must call
+// Abandon.
 func Lock(ctx context.Context, b *bucket.Bucket, c Claim) (*Hold, error) {
 	tie, err := bucket.TieToPID(c.Holder)
 	if err != nil {
@@ -67,7 +68,8 @@ func (lockKind) refusal(ctx context.Context, c *claim, e *paxos.Entry) error {
 	return nil
 }
 
-// canEnd reports whether an entry has a deadline, or a tie to a process or node that can end while the claim waits.
+// canEnd reports whether an entry has a deadline, or a tie to a process or node that can end while
+// the claim waits.
 func (c *claim) canEnd(e *paxos.Entry) bool {
 	pids, _, _, until := bucket.TiedTo(e.Ties)
 	canExit := func(p etf.Pid) bool { return p != c.Holder && (c.Held == nil || !c.Held(p)) }
@@ -77,7 +79,8 @@ func (c *claim) canEnd(e *paxos.Entry) bool {
 	return !until.IsZero() || slices.ContainsFunc(pids, canExit) || slices.ContainsFunc(e.Ties, canStop)
 }
 
-// outlastsWait reports whether no tie of an entry can end while the claim waits, not even through other keys.
+// outlastsWait reports whether no tie of an entry can end while the claim waits, not even through
+// other keys.
 func (c *claim) outlastsWait(ctx context.Context, e *paxos.Entry) bool {
 	return !c.canEnd(e) && !slices.ContainsFunc(e.Ties, func(g paxos.Tie) bool {
 		if g.Kind != paxos.TieKey || bucket.IsGeneration(g) {
@@ -88,9 +91,9 @@ func (c *claim) outlastsWait(ctx context.Context, e *paxos.Entry) bool {
 	})
 }
 
-// Abandon releases the entry that an indeterminate Lock may have tied to a process, and retries until the outcome is
-// certain or the bucket stops. since is the store's Counter before that Lock: an older entry, or one that another node
-// has put, belongs to another request.
+// Abandon releases the entry that an indeterminate Lock may have tied to a process, and retries
+// until the outcome is certain or the bucket stops. since is the store's Counter before that Lock:
+// an older entry, or one that another node has put, belongs to another request.
 func Abandon(b *bucket.Bucket, key paxos.Key, holder etf.Pid, since uint64) {
 	for ctx := b.Store().Context(); ; {
 		var rev paxos.Rev

@@ -19,12 +19,14 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A name is the key {paxos_kv_names, Name} with the value {Pid, Registration}. The registration is a second process,
-// which claims the name again after a loss, and exits when the name is unregistered. The key is tied to Pid, and:
+// A name is the key {paxos_kv_names, Name} with the value {Pid, Registration}. The registration is
+// a second process, which claims the name again after a loss, and exits when the name is
+// unregistered. The key is tied to Pid, and:
 //
 //   - to the registration, if both run on one node;
-//   - otherwise to the registration's anchor, a key that is tied to Pid, so that the name does not depend on a second
-//     node. A registration that cannot be stopped finds a marker key when it claims the name again.
+//   - otherwise to the registration's anchor, a key that is tied to Pid, so that the name does not
+//     depend on a second node. A registration that cannot be stopped finds a marker key when it
+//     claims the name again.
 //
 // The Erlang client of release 0.2 writes and reads the same keys.
 
@@ -77,11 +79,13 @@ func (e *TakenError) Unwrap() error { return status.ErrTaken }
 // errNameLost is the error of a reclaim that finds the name free, but not as its holder left it.
 var errNameLost = fmt.Errorf("%w: another process may have had the name since it was lost", status.ErrErased)
 
-// ClaimName registers a name for pid, with c.Holder as its registration. If a running process has the name, it returns a
-// *TakenError. It sets the key and the value of c, and waits for confirmations only with c.Reliant.
+// ClaimName registers a name for pid, with c.Holder as its registration. If a running process has
+// the name, it returns a *TakenError. It sets the key and the value of c, and waits for
+// confirmations only with c.Reliant.
 //
-// After it has succeeded once, the registration must set c.Reclaim. The process then gets the name back only if no other
-// has had it in between. If the store cannot show that, the error is ErrErased.
+// After it has succeeded once, the registration must set c.Reclaim. The process then gets the name
+// back only if no other has had it in between. If the store cannot show that, the error is
+// ErrErased.
 func ClaimName(ctx context.Context, b *bucket.Bucket, name any, pid etf.Pid, c Claim) (*Hold, error) {
 	registration, anchored := c.Holder, c.Holder.Node != pid.Node
 	c.Key, c.Value, c.Queue, c.Resume = NameKey(name), etf.Tuple{pid, registration}, false, true
@@ -110,7 +114,8 @@ func ClaimName(ctx context.Context, b *bucket.Bucket, name any, pid etf.Pid, c C
 	return h, err
 }
 
-// putAnchor puts the anchor of a registration, and returns ErrUnregistered if its name was unregistered.
+// putAnchor puts the anchor of a registration, and returns ErrUnregistered if its name was
+// unregistered.
 func putAnchor(ctx context.Context, b *bucket.Bucket, pid, registration etf.Pid, p driver.WithoutQuorum) error {
 	if !b.Store().Alive(ctx, registration) {
 		return status.ErrUnregistered
@@ -123,7 +128,8 @@ func putAnchor(ctx context.Context, b *bucket.Bucket, pid, registration etf.Pid,
 	return checkMarker(ctx, b, registration, p)
 }
 
-// checkRegistered returns ErrUnregistered if Unregister has stopped a registration, or has put its marker.
+// checkRegistered returns ErrUnregistered if Unregister has stopped a registration, or has put its
+// marker.
 func checkRegistered(ctx context.Context, b *bucket.Bucket, registration etf.Pid, p driver.WithoutQuorum) error {
 	if !b.Store().Alive(ctx, registration) {
 		return status.ErrUnregistered
@@ -164,7 +170,8 @@ func (k nameKind) isOwn(c *claim, e *paxos.Entry) bool {
 	return ok && pid == k.pid && registration == c.Holder
 }
 
-// refusal waits only for an entry whose process has exited: a supervisor restarts a process before its name is erased.
+// refusal waits only for an entry whose process has exited: a supervisor restarts a process before
+// its name is erased.
 func (k nameKind) refusal(ctx context.Context, c *claim, e *paxos.Entry) error {
 	pid, _, ok := ParseName(e.Value)
 	tied, _, _, _ := bucket.TiedTo(e.Ties)
@@ -178,8 +185,8 @@ func (k nameKind) refusal(ctx context.Context, c *claim, e *paxos.Entry) error {
 	return &TakenError{k.name, pid}
 }
 
-// Unregister frees a name, whichever node or client has registered it. The named process keeps running. After an error
-// the name may still become free.
+// Unregister frees a name, whichever node or client has registered it. The named process keeps
+// running. After an error the name may still become free.
 func Unregister(ctx context.Context, b *bucket.Bucket, name any, p driver.WithoutQuorum) error {
 	q := bucket.Query{Key: NameKey(name), Policy: p}
 	a, err := bucket.Read(ctx, b, q)
@@ -209,7 +216,8 @@ func Unregister(ctx context.Context, b *bucket.Bucket, name any, p driver.Withou
 	return status.Indeterminate(err)
 }
 
-// DropRegistration frees a name if it belongs to a registration that has stopped claiming it, and releases the anchor.
+// DropRegistration frees a name if it belongs to a registration that has stopped claiming it, and
+// releases the anchor.
 func DropRegistration(ctx context.Context, b *bucket.Bucket, name any, registration etf.Pid, p driver.WithoutQuorum) error {
 	anchor, err := bucket.Read(ctx, b, bucket.Query{Key: anchorKey(registration), Policy: p})
 	if errors.Is(err, status.ErrNotFound) {
@@ -238,7 +246,8 @@ func dropName(ctx context.Context, b *bucket.Bucket, name any, registration etf.
 	return relinquish(ctx, b, name, a.Since(), p)
 }
 
-// relinquish releases the tenure of a name that its registration will not reclaim, so that no tombstone is retained.
+// relinquish releases the tenure of a name that its registration will not reclaim, so that no
+// tombstone is retained.
 func relinquish(ctx context.Context, b *bucket.Bucket, name any, since paxos.Rev, p driver.WithoutQuorum) error {
 	key, err := b.Key(NameKey(name))
 	if err != nil {
@@ -248,7 +257,8 @@ func relinquish(ctx context.Context, b *bucket.Bucket, name any, since paxos.Rev
 	return err
 }
 
-// anchoredStopTimeout is how long Unregister waits for the exit of a registration before it puts the marker instead.
+// anchoredStopTimeout is how long Unregister waits for the exit of a registration before it puts
+// the marker instead.
 const anchoredStopTimeout = time.Second
 
 // stopAnchored keeps a registration with an anchor from claiming its name again.
@@ -265,8 +275,9 @@ func stopAnchored(ctx context.Context, b *bucket.Bucket, pid, registration etf.P
 	return nil
 }
 
-// stopRegistration stops a registration on any node, and waits until it has exited. ergo cannot send an exit signal to
-// an unlinked remote process, so it sends the message of OTP's sys:terminate.
+// stopRegistration stops a registration on any node, and waits until it has exited. ergo cannot
+// send an exit signal to an unlinked remote process, so it sends the message of OTP's
+// sys:terminate.
 func stopRegistration(ctx context.Context, s *bucket.Store, registration etf.Pid) error {
 	node := string(registration.Node)
 	terminate := etf.Tuple{etf.Atom("system"), etf.Tuple{registration, etf.Atom("paxos_kv")}, etf.Tuple{etf.Atom("terminate"), etf.Atom("shutdown")}}

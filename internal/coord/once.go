@@ -20,8 +20,9 @@ func (e *FoundError) Error() string {
 	return fmt.Sprintf("the lock was not acquired: %s", describeValue(e.Key, e.Value))
 }
 
-// LockUnless is Lock for a caller that would compute the value of another key, result. It returns a *FoundError instead
-// as soon as that key has a value, which with many waiters is long before each of them could acquire the lock.
+// LockUnless is Lock for a caller that would compute the value of another key, result. It returns a
+// *FoundError instead as soon as that key has a value, which with many waiters is long before each
+// of them could acquire the lock.
 func LockUnless(ctx context.Context, b *bucket.Bucket, c Claim, result any) (*Hold, error) {
 	q := bucket.Query{Key: result, Policy: c.Policy}
 	if err := checkAbsent(ctx, b, q); err != nil {

@@ -18,8 +18,9 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A Registration keeps a name registered for a process. The members erase the names of a node that they have lost,
-// although its processes keep running, so the registration reclaims its name after each loss.
+// A Registration keeps a name registered for a process. The members erase the names of a node that
+// they have lost, although its processes keep running, so the registration reclaims its name after
+// each loss.
 type Registration struct {
 	// Rev is the entry of the first claim.
 	Rev    paxos.Rev
@@ -52,31 +53,33 @@ type NameOptions struct {
 	// Policy applies to the first claim.
 	Policy driver.WithoutQuorum
 	OnLoss OnLoss
-	// Lost receives ErrErased, ErrNoQuorum or ErrClosed. Reclaimed receives the entry that the process may rely on again.
+	// Lost receives ErrErased, ErrNoQuorum or ErrClosed. Reclaimed receives the entry that the
+	// process may rely on again.
 	Lost      func(why error)
 	Reclaimed func(paxos.Rev)
-	// Conflict is called before the registration stops if another process may have had the name since a loss. other is the
-	// process that has the name, or zero if it is free.
+	// Conflict is called before the registration stops if another process may have had the name
+	// since a loss. other is the process that has the name, or zero if it is free.
 	Conflict func(other etf.Pid)
 }
 
 const (
-	// lossShutdownTimeout is how long a process that traps exits has to terminate after StopOnLoss. A partitioned node detects
-	// the loss 0.7 s before another process can register the name.
+	// lossShutdownTimeout is how long a process that traps exits has to terminate after StopOnLoss.
+	// A partitioned node detects the loss 0.7 s before another process can register the name.
 	lossShutdownTimeout = 500 * time.Millisecond
 	// reclaimInterval is the shortest time between two claims of a name.
 	reclaimInterval = 500 * time.Millisecond
-	// maxUnreachable is how long a registration waits for the node of its process to reconnect. It outlasts the name's
-	// tombstone, so that a process that returns too late is notified of the conflict.
+	// maxUnreachable is how long a registration waits for the node of its process to reconnect. It
+	// outlasts the name's tombstone, so that a process that returns too late is notified of the
+	// conflict.
 	maxUnreachable = 4 * paxos.NameRetention * time.Millisecond
 )
 
-// reclaimDelay returns the delay between two claims for a process that has been unreachable for some time. It grows, because
-// most such nodes never return.
+// reclaimDelay returns the delay between two claims for a process that has been unreachable for
+// some time. It grows, because most such nodes never return.
 func reclaimDelay(unreachable time.Duration) time.Duration { return reclaimInterval + unreachable/200 }
 
-// Register registers a name for a process on any node, as ClaimName does, and keeps it registered until the process
-// exits or the name is unregistered. ctx bounds only the first claim.
+// Register registers a name for a process on any node, as ClaimName does, and keeps it registered
+// until the process exits or the name is unregistered. ctx bounds only the first claim.
 func Register(ctx context.Context, b *bucket.Bucket, name any, pid etf.Pid, o NameOptions) (*Registration, error) {
 	s := b.Store()
 	r := &Registration{bucket: b, name: name, pid: pid, NameOptions: o}
@@ -107,7 +110,8 @@ func Register(ctx context.Context, b *bucket.Bucket, name any, pid etf.Pid, o Na
 	return r, nil
 }
 
-// LocalProcess returns the process that is to be registered, or ErrInvalidValue unless it runs on the store's node.
+// LocalProcess returns the process that is to be registered, or ErrInvalidValue unless it runs on
+// the store's node.
 func LocalProcess(s *bucket.Store, pid etf.Pid) (gen.Process, error) {
 	p := s.Node().ProcessByPid(pid)
 	if p == nil || p.Self() != pid { // ergo compares only the ID

@@ -9,12 +9,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A put that is tied to a process on another node first checks that the process runs, and that a quorum is connected to
-// its node. That takes a round trip. A claim omits it for the processes of its caller's node if a check of that node has
-// just succeeded. If such a process has exited anyway, the members erase the entry at once.
+// A put that is tied to a process on another node first checks that the process runs, and that a
+// quorum is connected to its node. That takes a round trip. A claim omits it for the processes of
+// its caller's node if a check of that node has just succeeded. If such a process has exited
+// anyway, the members erase the entry at once.
 //
-// The request of a client that has timed out may be served late, by a node that was paused or partitioned. The last check
-// of that node is then too old, so the request is checked, and is refused because its holder has exited.
+// The request of a client that has timed out may be served late, by a node that was paused or
+// partitioned. The last check of that node is then too old, so the request is checked, and is
+// refused because its holder has exited.
 
 // responsiveFor is how long a successful check of a node counts, from its start.
 const responsiveFor = 250 * time.Millisecond
@@ -32,8 +34,9 @@ type nodeCheck struct {
 	renewing bool
 }
 
-// has reports whether the node of a tie has passed a check recently, and is still connected. It returns false once in the
-// second half of responsiveFor, so that one claim repeats the check instead of all that are in flight at the expiry.
+// has reports whether the node of a tie has passed a check recently, and is still connected. It
+// returns false once in the second half of responsiveFor, so that one claim repeats the check
+// instead of all that are in flight at the expiry.
 func (r *responsive) has(s *bucket.Store, tie paxos.Tie, now time.Duration) bool {
 	return r.isRecent(tie, now) && s.Creation(tie.Node) == tie.Creation
 }

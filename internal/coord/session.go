@@ -16,9 +16,10 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A session is the holder for a client that has no process on a node: a key with a deadline, to which the client's keys and
-// locks are tied. So a renewal changes none of them. Like a name, the key is in the bucket of those keys. It cannot be an
-// internal one, because released nodes take every tie to an internal key for the generation of an emptiable bucket.
+// A session is the holder for a client that has no process on a node: a key with a deadline, to
+// which the client's keys and locks are tied. So a renewal changes none of them. Like a name, the
+// key is in the bucket of those keys. It cannot be an internal one, because released nodes take
+// every tie to an internal key for the generation of an emptiable bucket.
 
 // MinSessionTTL and MaxSessionTTL bound the TTL of a session.
 const MinSessionTTL, MaxSessionTTL = time.Second, time.Hour
@@ -54,8 +55,8 @@ func IsSessionKey(key any) bool {
 	return len(t) == 2 && t[0] == sessionTag
 }
 
-// OpenSession starts a session that ends unless its owner renews it within ttl. After an error a session may exist, but no
-// client knows it, so the error is never ErrIndeterminate.
+// OpenSession starts a session that ends unless its owner renews it within ttl. After an error a
+// session may exist, but no client knows it, so the error is never ErrIndeterminate.
 func OpenSession(ctx context.Context, b *bucket.Bucket, owner string, ttl time.Duration) (*Session, error) {
 	if ttl < MinSessionTTL || ttl > MaxSessionTTL {
 		return nil, fmt.Errorf("%w: the TTL of a session must be from %v to %v, not %v", status.ErrInvalidValue, MinSessionTTL, MaxSessionTTL, ttl)
@@ -77,7 +78,8 @@ func OpenSession(ctx context.Context, b *bucket.Bucket, owner string, ttl time.D
 	return s, nil
 }
 
-// FindSession returns a live session of an owner. Its error is ErrErased if the session has ended, or ErrForeignSession.
+// FindSession returns a live session of an owner. Its error is ErrErased if the session has ended,
+// or ErrForeignSession.
 func FindSession(ctx context.Context, b *bucket.Bucket, id, owner string) (*Session, error) {
 	return readSession(ctx, b, id, owner, false)
 }
@@ -156,8 +158,8 @@ func (s *Session) Close(ctx context.Context) error {
 	if err := s.bucket.Release(ctx, SessionKey(s.ID), s.since, driver.Retry); err != nil {
 		return err
 	}
-	// Messages between two nodes are ordered, so the quorum that answers this read has learned of the erasure. Every later
-	// request reaches one of those members, which reports the tie as gone.
+	// Messages between two nodes are ordered, so the quorum that answers this read has learned of
+	// the erasure. Every later request reaches one of those members, which reports the tie as gone.
 	_, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: SessionKey(s.ID)})
 	if errors.Is(err, status.ErrNotFound) {
 		return nil

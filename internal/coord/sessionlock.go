@@ -145,10 +145,11 @@ func (r *LockRequest) Acquire(ctx context.Context, value any) (paxos.Rev, error)
 	return paxos.Rev{}, err
 }
 
-// endWatcher returns a function that subscribes to the end of the session, unless a subscription exists. cancel gets the cause.
+// endWatcher returns a function that subscribes to the end of the session, unless a subscription
+// exists. cancel gets the cause.
 //
-// A node also reports an erasure when the deadline passes by its own estimate, which a wrong clock or a missed renewal makes
-// too early. So the members have to confirm it.
+// A node also reports an erasure when the deadline passes by its own estimate, which a wrong clock
+// or a missed renewal makes too early. So the members have to confirm it.
 func (s *Session) endWatcher(ctx context.Context, cancel context.CancelCauseFunc) func() {
 	var subscribed atomic.Bool
 	confirm := func(why error) {

@@ -13,8 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A singleton is a lock whose value is {Keeper, Holder}. The keeper is the process that starts the instance, and knows
-// its pid. The Erlang client uses the same form.
+// A singleton is a lock whose value is {Keeper, Holder}. The keeper is the process that starts the
+// instance, and knows its pid. The Erlang client uses the same form.
 
 // SingletonModule is the Erlang module of singletons, and the tag of their keys.
 const SingletonModule = etf.Atom("paxos_kv_singleton")
@@ -71,7 +71,8 @@ func onlyElement(list etf.Term) etf.Term {
 	return nil
 }
 
-// callPid makes a gen_server call, and returns the decoded reply. It returns nil if server is not a pid.
+// callPid makes a gen_server call, and returns the decoded reply. It returns nil if server is not a
+// pid.
 func callPid(ctx context.Context, s *bucket.Store, server, request etf.Term) (etf.Term, error) {
 	pid, ok := server.(etf.Pid)
 	if !ok {

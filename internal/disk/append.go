@@ -6,8 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Append makes writes durable in the journal, with one sync. A batch that is too long for a journal, or cannot be
-// journaled, goes directly into the tree.
+// Append makes writes durable in the journal, with one sync. A batch that is too long for a
+// journal, or cannot be journaled, goes directly into the tree.
 func (s *disk) Append(ws []paxos.Write) error {
 	if err := s.checkUsable(); err != nil {
 		return err

@@ -10,11 +10,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// change sets the value of a name in the tree. A sealed value is never empty, so an empty one means deletion.
+// change sets the value of a name in the tree. A sealed value is never empty, so an empty one means
+// deletion.
 type change struct{ name, value []byte }
 
-// changesOf translates writes into changes. whole reports instead that one of the writes cannot be journaled and
-// needs a transaction.
+// changesOf translates writes into changes. whole reports instead that one of the writes cannot be
+// journaled and needs a transaction.
 func changesOf(ws []paxos.Write) (cs []change, whole bool, err error) {
 	cs = make([]change, 0, 2*len(ws))
 	for i := range ws {
@@ -49,15 +50,16 @@ func appendChanges(cs []change, w *paxos.Write) ([]change, error) {
 	return cs, fmt.Errorf("%w: unsupported write kind %d", ErrFormat, w.Kind)
 }
 
-// appendPromise adds the change for a promise. It is stored separately from the accepted entry, so that a promise
-// does not rewrite a long value.
+// appendPromise adds the change for a promise. It is stored separately from the accepted entry, so
+// that a promise does not rewrite a long value.
 func appendPromise(cs []change, k paxos.Key, b paxos.Ballot) ([]change, error) {
 	name, value := recordName(k, partPromise)
 	value, err := codec.AppendBallot(value, b)
 	return append(cs, change{name, seal(name, value)}), err
 }
 
-// appendRecord adds the changes for a record. The promise is stored only if it is above the accepted ballot.
+// appendRecord adds the changes for a record. The promise is stored only if it is above the
+// accepted ballot.
 func appendRecord(cs []change, r *paxos.KeyRecord) (_ []change, err error) {
 	if r.Held.Entry != nil && r.Promised == r.Held.Ballot {
 		cs = append(cs, removed(r.Key, partPromise))
@@ -90,8 +92,8 @@ func removed(k paxos.Key, part byte) change {
 	return change{name: name}
 }
 
-// encode appends the journal encoding of changes to b: for each, the length-prefixed name and the length-prefixed
-// value.
+// encode appends the journal encoding of changes to b: for each, the length-prefixed name and the
+// length-prefixed value.
 func encode(b []byte, cs []change) []byte {
 	for _, c := range cs {
 		for _, part := range [][]byte{c.name, c.value} {

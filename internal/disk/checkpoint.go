@@ -1,10 +1,10 @@
 package disk
 
-// A checkpoint applies a full journal to the tree, while Append continues in the other journal. A journal is reused
-// only after its checkpoint has completed.
+// A checkpoint applies a full journal to the tree, while Append continues in the other journal. A
+// journal is reused only after its checkpoint has completed.
 
-// rotateJournal switches to the other journal and starts a checkpoint of the full one. It first waits for the
-// previous checkpoint.
+// rotateJournal switches to the other journal and starts a checkpoint of the full one. It first
+// waits for the previous checkpoint.
 func (s *disk) rotateJournal() error {
 	if err := s.awaitCheckpoint(); err != nil {
 		return err
@@ -36,8 +36,8 @@ func (s *disk) pollCheckpoint() error {
 	return s.awaitCheckpoint()
 }
 
-// commit applies the journaled changes and then f to the tree, in one transaction. It consumes a commit number, so
-// that the journals show a gap if the tree is replaced by an older copy.
+// commit applies the journaled changes and then f to the tree, in one transaction. It consumes a
+// commit number, so that the journals show a gap if the tree is replaced by an older copy.
 func (s *disk) commit(f func(*transaction) error) error {
 	if err := s.awaitCheckpoint(); err != nil {
 		return err

@@ -15,8 +15,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// create creates the tree of a new member. It writes a temporary file and renames it, so that an interruption leaves
-// no partial tree.
+// create creates the tree of a new member. It writes a temporary file and renames it, so that an
+// interruption leaves no partial tree.
 func create(dir, name string, draw uint64) error {
 	if err := checkNoRemains(dir); err != nil {
 		return err
@@ -46,8 +46,8 @@ func create(dir, name string, draw uint64) error {
 	return syncDir(dir)
 }
 
-// checkNoRemains returns ErrDamaged if a directory without a tree has had one. The other files are created only after the
-// tree is durable, so a crash does not cause that.
+// checkNoRemains returns ErrDamaged if a directory without a tree has had one. The other files are
+// created only after the tree is durable, so a crash does not cause that.
 func checkNoRemains(dir string) error {
 	for _, name := range []string{JournalNames[0], JournalNames[1], MarksName} {
 		_, err := os.Lstat(filepath.Join(dir, name))
@@ -62,9 +62,9 @@ func checkNoRemains(dir string) error {
 	return nil
 }
 
-// syncAncestors makes the path to a new data directory durable. It syncs every ancestor, because any of them may just
-// have been created: by this start, an interrupted one, or a script. It skips those that this user may not read, and those
-// on a file system that cannot sync directories.
+// syncAncestors makes the path to a new data directory durable. It syncs every ancestor, because
+// any of them may just have been created: by this start, an interrupted one, or a script. It skips
+// those that this user may not read, and those on a file system that cannot sync directories.
 func syncAncestors(dir string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -81,7 +81,8 @@ func syncAncestors(dir string) error {
 	return nil
 }
 
-// makeJournals creates the journals of a tree that has none. It overwrites any that remain from an interrupted start.
+// makeJournals creates the journals of a tree that has none. It overwrites any that remain from an
+// interrupted start.
 func (s *disk) makeJournals(dir string, sectors int) (err error) {
 	s.journalID, s.sectors = rand.Uint64()|1, sectors // never 0, which means no journals
 	for i, name := range JournalNames {
@@ -96,8 +97,8 @@ func (s *disk) makeJournals(dir string, sectors int) (err error) {
 // openDB opens a new tree, or one that checkFile has verified.
 func openDB(path string) (db *bbolt.DB, err error) {
 	err = recovering(func() error {
-		// Rebuild the freelist from the tree instead of storing it, so that a corrupt freelist cannot hand out a
-		// page that is in use.
+		// Rebuild the freelist from the tree instead of storing it, so that a corrupt freelist
+		// cannot hand out a page that is in use.
 		db, err = bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockTimeout, PageSize: pageSize, NoFreelistSync: true,
 			FreelistType: bbolt.FreelistMapType, NoStatistics: true})
 		return err

@@ -126,8 +126,8 @@ func TestLargeCorruptionIsDetected(t *testing.T) {
 	require.Greater(t, p.refused, 1000)
 }
 
-// A page of an earlier transaction is noticed, if it is in use. The exception is the last meta page:
-// then nothing shows that there was a last transaction.
+// A page of an earlier transaction is noticed, if it is in use. The exception is the last meta
+// page: then nothing shows that there was a last transaction.
 func TestStalePagesAreDetected(t *testing.T) {
 	var members, twins [][]paxos.Write
 	for i := range uint64(6) {

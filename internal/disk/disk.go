@@ -17,23 +17,27 @@ import (
 )
 
 const (
-	// FileName is the name of the tree in a data directory. It may be a symbolic link. If the target is missing, as on
-	// an unmounted disk, opening fails instead of starting empty.
+	// FileName is the name of the tree in a data directory. It may be a symbolic link. If the
+	// target is missing, as on an unmounted disk, opening fails instead of starting empty.
 	FileName = "paxoskv.db"
 	lockName = "lock"
 	newName  = "paxoskv.new"
-	// formatIntents is the format from the first intent on. Earlier versions would return an intent as a value.
+	// formatIntents is the format from the first intent on. Earlier versions would return an intent
+	// as a value.
 	formatIntents = 6
-	// formatProvisional is the format from the first provisional vote on. Earlier versions would not count such a vote.
+	// formatProvisional is the format from the first provisional vote on. Earlier versions would
+	// not count such a vote.
 	formatProvisional = 5
-	// formatLineages is the format from the first entry with a lineage on. Earlier versions cannot decode such an entry.
+	// formatLineages is the format from the first entry with a lineage on. Earlier versions cannot
+	// decode such an entry.
 	formatLineages = 4
 	// format is the format of the files until then, so that a node can be downgraded.
 	format = 3
-	// formatNoReservations is the format without ballot reservations. Versions that write it would ignore a reservation, so
-	// they must not open a later format.
+	// formatNoReservations is the format without ballot reservations. Versions that write it would
+	// ignore a reservation, so they must not open a later format.
 	formatNoReservations = 2
-	// formatNoJournals is the format without journals. A new tree also has it until its first start has created them.
+	// formatNoJournals is the format without journals. A new tree also has it until its first start
+	// has created them.
 	formatNoJournals = 1
 	// journalSectors is the length of a new journal in sectors: 1 MiB.
 	journalSectors = 2048
@@ -64,7 +68,8 @@ type disk struct {
 	db          *bbolt.DB
 	self        paxos.NodeID
 	incarnation uint64
-	// tree is the file of db, for reads that bypass bbolt. transaction is the ID of the last transaction in it.
+	// tree is the file of db, for reads that bypass bbolt. transaction is the ID of the last
+	// transaction in it.
 	tree        *os.File
 	transaction uint64
 	// files are the tree and then the journals. They do not change after open.
@@ -96,8 +101,9 @@ type disk struct {
 	failed error
 }
 
-// Open opens the data directory of the named node, and creates it if necessary. The new incarnation is draw, or one
-// above the last incarnation if that is higher. Errors wrap the sentinel errors of this package where one applies.
+// Open opens the data directory of the named node, and creates it if necessary. The new incarnation
+// is draw, or one above the last incarnation if that is higher. Errors wrap the sentinel errors of
+// this package where one applies.
 func Open(dir, name string, draw uint64) (Store, error) {
 	return openWith(dir, name, draw, journalSectors)
 }
@@ -175,7 +181,8 @@ func (s *disk) open(dir, name string, draw uint64, sectors int) (err error) {
 	})
 }
 
-// unused reports whether the node has never written any state, and so has never been a member, promised or voted.
+// unused reports whether the node has never written any state, and so has never been a member,
+// promised or voted.
 func (s *disk) unused() (unused bool, err error) {
 	err = s.view(func(tx *bbolt.Tx) error {
 		unused = len(s.pending) == 0 && s.keys == tally{} && tx.Bucket(aboutBucket).Get(memberName) == nil
@@ -184,9 +191,9 @@ func (s *disk) unused() (unused bool, err error) {
 	return unused, err
 }
 
-// read opens and verifies the files without changing them. It also tests the lock on the tree itself, in case the
-// lock file of a running node was deleted: that node's writes would look like corruption, and an operator might
-// delete the directory.
+// read opens and verifies the files without changing them. It also tests the lock on the tree
+// itself, in case the lock file of a running node was deleted: that node's writes would look like
+// corruption, and an operator might delete the directory.
 func (s *disk) read() (err error) {
 	tree, err := lockFile(s.path, 0)
 	if err == nil {

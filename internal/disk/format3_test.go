@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// The three nodes of release 0.2 that wrote this fixture were killed, so their last writes are only in
-// the journals. Each directory opens with its keys, their ties and the reserved ballots.
+// The three nodes of release 0.2 that wrote this fixture were killed, so their last writes are only
+// in the journals. Each directory opens with its keys, their ties and the reserved ballots.
 func TestFormat3KeepsKeysAndReservation(t *testing.T) {
 	const bucket = "\x07PaxosKV"
 	dir := unpack(t, 3)

@@ -38,8 +38,8 @@ func TestFormat4BeginsWithFirstLineage(t *testing.T) {
 	require.EqualValues(t, formatLineages, reopen().format)
 }
 
-// The three nodes of release 0.3 that wrote this fixture swapped, renewed and deleted keys, and were then killed. So
-// their last writes are only in the journals.
+// The three nodes of release 0.3 that wrote this fixture swapped, renewed and deleted keys, and
+// were then killed. So their last writes are only in the journals.
 func TestFormat4KeepsLineagesAndMarks(t *testing.T) {
 	dir := unpack(t, formatLineages)
 	for _, node := range []string{"node1@127.0.0.1", "node2@127.0.0.1", "node3@127.0.0.1"} {

@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// A write to an open file succeeds even if the file has been removed, moved or overwritten, but the next start would not
-// find it. So Append and Probe check the files after their sync.
+// A write to an open file succeeds even if the file has been removed, moved or overwritten, but the
+// next start would not find it. So Append and Probe check the files after their sync.
 
 // openFile identifies the tree or a journal.
 type openFile struct {
@@ -60,7 +60,8 @@ type missingError string
 func (e missingError) Error() string        { return string(e) }
 func (e missingError) Is(target error) bool { return target == ErrMissing }
 
-// confirm returns nil if the next start would find all writes. Any error but ErrMissing is permanent.
+// confirm returns nil if the next start would find all writes. Any error but ErrMissing is
+// permanent.
 func (s *disk) confirm() error {
 	if s.checkpoint == nil { // a checkpoint changes the tree, and checks it first
 		if err := s.checkTree(); err != nil {
@@ -74,7 +75,8 @@ func (s *disk) confirm() error {
 	return s.fail(err)
 }
 
-// checkTree returns ErrDamaged unless the last transaction in the tree is the last one of this store.
+// checkTree returns ErrDamaged unless the last transaction in the tree is the last one of this
+// store.
 func (s *disk) checkTree() error {
 	if s.tree == nil { // it is being created
 		return nil

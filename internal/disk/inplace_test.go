@@ -127,7 +127,8 @@ func TestRemovedTargetOfLinkIsDetected(t *testing.T) {
 	require.ErrorIs(t, s.Probe(), ErrMissing)
 }
 
-// Each proper subset of a node's files is rejected, and stays as it is, so that the missing files can be put back.
+// Each proper subset of a node's files is rejected, and stays as it is, so that the missing files
+// can be put back.
 func TestIncompleteDirectoryIsRejected(t *testing.T) {
 	for removed := 1; removed < 1<<len(stateFiles); removed++ {
 		dir, aside := memoryDir(t), memoryDir(t)

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 )
 
-// journal is a write-ahead log of fixed length. It is overwritten from the start and never truncated; commit numbers
-// identify obsolete sectors.
+// journal is a write-ahead log of fixed length. It is overwritten from the start and never
+// truncated; commit numbers identify obsolete sectors.
 type journal struct {
 	file *os.File
 	// id is unique among the journals of all nodes.
@@ -23,8 +23,8 @@ type journal struct {
 	buf  []byte
 }
 
-// makeJournal creates a journal and fills it with zeros. Later writes then change no file system metadata, which
-// keeps syncs cheap.
+// makeJournal creates a journal and fills it with zeros. Later writes then change no file system
+// metadata, which keeps syncs cheap.
 func makeJournal(path string, id uint64, sectors int) (j journal, err error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -71,8 +71,8 @@ func (j *journal) write(number uint64, payload []byte) error {
 	return nil
 }
 
-// checkTail returns ErrDamaged if the last used sector is not the one that was written there. It reads from the page
-// cache.
+// checkTail returns ErrDamaged if the last used sector is not the one that was written there. It
+// reads from the page cache.
 func (j *journal) checkTail() error {
 	if j.used == 0 {
 		return nil
@@ -87,8 +87,8 @@ func (j *journal) checkTail() error {
 	return nil
 }
 
-// read calls f for each written sector, in order. It returns ErrDamaged for a sector that is neither intact nor all
-// zeros.
+// read calls f for each written sector, in order. It returns ErrDamaged for a sector that is
+// neither intact nor all zeros.
 func (j *journal) read(sectors int, f func(number uint64, length int, payload []byte)) error {
 	b, err := io.ReadAll(j.file)
 	if err != nil {

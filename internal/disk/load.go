@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Load calls f with the member state, and then with the records and slots. If it returns an error, the caller must
-// discard what it has received.
+// Load calls f with the member state, and then with the records and slots. If it returns an error,
+// the caller must discard what it has received.
 func (s *disk) Load(f func(paxos.Write)) error {
 	if err := s.checkUsable(); err != nil {
 		return err
@@ -76,8 +76,8 @@ func (t tally) compare(want tally, bucket []byte) error {
 	return nil
 }
 
-// readKey decodes a value of the keys bucket. An accepted ballot also counts as promised. A higher promise is read
-// afterwards, because its name sorts later.
+// readKey decodes a value of the keys bucket. An accepted ballot also counts as promised. A higher
+// promise is read afterwards, because its name sorts later.
 func readKey(name, sealed []byte) (w paxos.Write, err error) {
 	value, ok := unseal(name, sealed)
 	if !ok {

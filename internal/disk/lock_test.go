@@ -8,7 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// bbolt locks only a tree that exists, and only after the tree has been read. So two first starts depend on this lock.
+// bbolt locks only a tree that exists, and only after the tree has been read. So two first starts
+// depend on this lock.
 func TestLockedDirectoryIsNotCreatedTwice(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -8,8 +8,9 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// tryLock locks a file, or returns ErrLocked. Windows enforces a lock on reads and writes of its range, so the range is
-// one byte beyond any content. It is the byte that bbolt locks, so the lock on a tree is detected too.
+// tryLock locks a file, or returns ErrLocked. Windows enforces a lock on reads and writes of its
+// range, so the range is one byte beyond any content. It is the byte that bbolt locks, so the lock
+// on a tree is detected too.
 func tryLock(f *os.File) error {
 	const flags = windows.LOCKFILE_EXCLUSIVE_LOCK | windows.LOCKFILE_FAIL_IMMEDIATELY
 	at := &windows.Overlapped{Offset: math.MaxUint32, OffsetHigh: math.MaxUint32}

@@ -11,8 +11,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A count that is too low would make a healthy member rejoin, and one that is too high would hide a rollback. The
-// journals are short, so the batches include checkpoints and transactions of the tree.
+// A count that is too low would make a healthy member rejoin, and one that is too high would hide a
+// rollback. The journals are short, so the batches include checkpoints and transactions of the
+// tree.
 func TestRunsCountEveryBatch(t *testing.T) {
 	dir, r := memoryDir(t), rand.New(rand.NewPCG(1, 1))
 	var runs []paxos.Run
@@ -44,7 +45,8 @@ func TestNewMemberIDIsDurable(t *testing.T) {
 	require.Zero(t, replica(t, s).Acceptor.Len())
 }
 
-// The file is not synced, so a power cut can leave anything in it. Damage must never yield other marks.
+// The file is not synced, so a power cut can leave anything in it. Damage must never yield other
+// marks.
 func TestDamagedMarksAreIgnored(t *testing.T) {
 	dir := memoryDir(t)
 	s := open(t, dir, 5)

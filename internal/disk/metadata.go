@@ -33,7 +33,8 @@ func (s *disk) readMetadata() error {
 	})
 }
 
-// readLayout reads the format and, if it has journals, their ID and length and the last commit in the tree.
+// readLayout reads the format and, if it has journals, their ID and length and the last commit in
+// the tree.
 func (s *disk) readLayout(about *bbolt.Bucket) error {
 	v, ok := unseal(formatName, about.Get(formatName))
 	f, n := binary.Uvarint(v)
@@ -55,8 +56,8 @@ func (s *disk) readLayout(about *bbolt.Bucket) error {
 	return nil
 }
 
-// readSum reads the expected tallies of the buckets. Every transaction writes them, so they must come from the last
-// one.
+// readSum reads the expected tallies of the buckets. Every transaction writes them, so they must
+// come from the last one.
 func (s *disk) readSum(tx *bbolt.Tx, about *bbolt.Bucket) error {
 	v, ok := unseal(sumName, about.Get(sumName))
 	if !ok || len(v) != 5*8 {
@@ -70,8 +71,8 @@ func (s *disk) readSum(tx *bbolt.Tx, about *bbolt.Bucket) error {
 	return nil
 }
 
-// readNode decodes the value of node and reports whether it is valid. It has the length-prefixed name, the
-// incarnation of the member ID, and the latest incarnation.
+// readNode decodes the value of node and reports whether it is valid. It has the length-prefixed
+// name, the incarnation of the member ID, and the latest incarnation.
 func (s *disk) readNode(v []byte) bool {
 	n, used := binary.Uvarint(v)
 	if used <= 0 || uint64(len(v)-used) != n+16 {

@@ -20,8 +20,8 @@ var ErrNames = errors.New("storage: wrong names")
 type Names struct {
 	// New maps the name under which each member last ran to its new name, which may be the same.
 	New map[string]string
-	// Copy is a label for a copy of a cluster. It gives the copy a cluster ID that differs from those of the
-	// original and of other copies.
+	// Copy is a label for a copy of a cluster. It gives the copy a cluster ID that differs from
+	// those of the original and of other copies.
 	Copy string
 }
 
@@ -48,8 +48,8 @@ type owner struct {
 	state *paxos.MemberState
 }
 
-// rename returns o with the new names. They must cover every member that o knows; with partial mappings, each
-// directory could end up in a cluster of its own.
+// rename returns o with the new names. They must cover every member that o knows; with partial
+// mappings, each directory could end up in a cluster of its own.
 func (n Names) rename(o owner) (owner, error) {
 	var missing []string
 	name := func(old string) string {
@@ -81,7 +81,8 @@ func (n Names) rename(o owner) (owner, error) {
 	return r, nil
 }
 
-// wasRemoved reports whether o's configuration refers to a node only as a former member whose state is merged.
+// wasRemoved reports whether o's configuration refers to a node only as a former member whose state
+// is merged.
 func (o owner) wasRemoved(name string) bool {
 	if o.state == nil || o.state.Config == nil {
 		return false
@@ -121,7 +122,8 @@ func (n Names) cluster(id paxos.ClusterID) paxos.ClusterID {
 	return paxos.ClusterID(binary.BigEndian.Uint64(sum[:]) | 1)
 }
 
-// encode returns the stored form of o: the latest incarnation, the length-prefixed name, and the state.
+// encode returns the stored form of o: the latest incarnation, the length-prefixed name, and the
+// state.
 func (o owner) encode(incarnation uint64) ([]byte, error) {
 	b := binary.BigEndian.AppendUint64(nil, incarnation)
 	b = append(binary.AppendUvarint(b, uint64(len(o.name))), o.name...)

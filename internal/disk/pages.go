@@ -10,8 +10,8 @@ import (
 )
 
 // This file verifies the page structure of a bbolt file (version 2, native byte order; see
-// go.etcd.io/bbolt/internal/common). bbolt follows page references without checks, even in cycles, so it must not
-// open a corrupt tree.
+// go.etcd.io/bbolt/internal/common). bbolt follows page references without checks, even in cycles,
+// so it must not open a corrupt tree.
 
 const (
 	pageHeader    = 16 // id 8, flags 2, count 2, overflow 4
@@ -41,7 +41,8 @@ type treeChecker struct {
 	seen []bool
 }
 
-// checkFile verifies the page structure of a tree. It returns ErrForeign or ErrDamaged if that is invalid.
+// checkFile verifies the page structure of a tree. It returns ErrForeign or ErrDamaged if that is
+// invalid.
 func checkFile(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -108,8 +109,8 @@ func readMeta(f io.ReaderAt, at int64, id uint64) (m metaPage, err error) {
 	return m, nil
 }
 
-// bounds constrains the keys of a subtree: it starts with first, and all keys are below end. nil means no
-// constraint.
+// bounds constrains the keys of a subtree: it starts with first, and all keys are below end. nil
+// means no constraint.
 type bounds struct{ first, end []byte }
 
 // order checks that a key is within the bounds, and comes after the last one.
@@ -136,7 +137,8 @@ func (p *treeChecker) tree(id uint64, in bounds, depth int) error {
 	return p.walk(id, page, in, depth)
 }
 
-// walk checks a page and its subtrees. The page may be an inline bucket, which is stored within a value.
+// walk checks a page and its subtrees. The page may be an inline bucket, which is stored within a
+// value.
 func (p *treeChecker) walk(id uint64, page []byte, in bounds, depth int) error {
 	flags, count := native.Uint16(page[8:]), int(native.Uint16(page[10:]))
 	if pageHeader+count*pageElement > len(page) || flags != branchFlag && flags != leafFlag ||
@@ -161,8 +163,8 @@ func (p *treeChecker) walk(id uint64, page []byte, in bounds, depth int) error {
 	return nil
 }
 
-// branch checks the subtree of element i of a branch page. The subtree must start with the element's key, which
-// bbolt relies on, and end before the next element's key.
+// branch checks the subtree of element i of a branch page. The subtree must start with the
+// element's key, which bbolt relies on, and end before the next element's key.
 func (p *treeChecker) branch(page []byte, i int, in bounds, depth int) (key []byte, err error) {
 	element := func(i int) (key []byte, id uint64, err error) {
 		at := pageHeader + i*pageElement
@@ -209,8 +211,8 @@ func (p *treeChecker) leaf(page []byte, i int, _ bounds, depth int) (key []byte,
 	return nil, fmt.Errorf("%w: invalid inline bucket %.100q", ErrDamaged, key)
 }
 
-// part returns the bytes to which the element at offset at refers. pos is relative to the element. The first size is
-// that of the key, which must not be empty.
+// part returns the bytes to which the element at offset at refers. pos is relative to the element.
+// The first size is that of the key, which must not be empty.
 func part(page []byte, at int, pos uint32, sizes ...uint32) ([]byte, error) {
 	from, to := uint64(at)+uint64(pos), uint64(at)+uint64(pos)
 	for _, n := range sizes {

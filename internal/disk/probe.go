@@ -7,16 +7,16 @@ import (
 
 // Prober is a Store that can test its disk.
 type Prober interface {
-	// Probe writes and syncs without changing what is stored, and waits for a running checkpoint. It blocks and fails
-	// where Append would.
+	// Probe writes and syncs without changing what is stored, and waits for a running checkpoint.
+	// It blocks and fails where Append would.
 	Probe() error
-	// CheckPaths returns ErrMissing if the path of a file no longer leads to the file that the store has opened. It writes
-	// nothing, and may be called concurrently with any method.
+	// CheckPaths returns ErrMissing if the path of a file no longer leads to the file that the
+	// store has opened. It writes nothing, and may be called concurrently with any method.
 	CheckPaths() error
 }
 
-// Probe implements Prober. It rewrites the first sector of the current journal: a sync without a write may not reach
-// the device.
+// Probe implements Prober. It rewrites the first sector of the current journal: a sync without a
+// write may not reach the device.
 func (s *disk) Probe() error {
 	if err := s.checkUsable(); err != nil {
 		return err

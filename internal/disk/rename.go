@@ -21,13 +21,14 @@ type Renamed struct {
 	Cluster paxos.ClusterID
 }
 
-// Rename atomically renames all nodes of a cluster in the data directory of one stopped node. The old names are
-// those under which the nodes last ran, so until the node starts again, another Rename replaces this one.
+// Rename atomically renames all nodes of a cluster in the data directory of one stopped node. The
+// old names are those under which the nodes last ran, so until the node starts again, another
+// Rename replaces this one.
 //
-// The cluster also gets a new ID, derived from the old ID and the names. Directories with the same renaming
-// therefore form one cluster again. A directory with another renaming, or none, belongs to another cluster, which
-// for the protocol equals a member whose messages are lost. Each member is in only one of these clusters, so at most
-// one of them has a quorum.
+// The cluster also gets a new ID, derived from the old ID and the names. Directories with the same
+// renaming therefore form one cluster again. A directory with another renaming, or none, belongs to
+// another cluster, which for the protocol equals a member whose messages are lost. Each member is
+// in only one of these clusters, so at most one of them has a quorum.
 //
 // Ballots keep the names of their proposers, because only their uniqueness and order matter.
 func Rename(dir string, n Names) (r Renamed, err error) {
@@ -78,9 +79,9 @@ func (s *disk) rename(n Names) (r Renamed, err error) {
 	})
 }
 
-// owner returns the member that owned the directory when its node last ran. It also returns changes that give an
-// expired deadline to the entries tied to a renamed node or its processes. Those ties have ended, but no node with
-// the old name will connect to reveal that.
+// owner returns the member that owned the directory when its node last ran. It also returns changes
+// that give an expired deadline to the entries tied to a renamed node or its processes. Those ties
+// have ended, but no node with the old name will connect to reveal that.
 func (s *disk) owner(n Names) (o owner, ended []change, err error) {
 	o.name = s.self.Name
 	var failed error
@@ -117,8 +118,8 @@ func (s *disk) owner(n Names) (o owner, ended []change, err error) {
 	return o, ended, nil
 }
 
-// endTies replaces the ties of an entry by an expired deadline if one of them names a renamed node, and reports whether it
-// did. The entry must not be shared.
+// endTies replaces the ties of an entry by an expired deadline if one of them names a renamed node,
+// and reports whether it did. The entry must not be shared.
 func (n Names) endTies(e *paxos.Entry) bool {
 	if !slices.ContainsFunc(e.Ties, func(g paxos.Tie) bool { return n.New[g.Node] != "" }) {
 		return false

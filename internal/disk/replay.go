@@ -11,11 +11,11 @@ type journalCommit struct {
 	payload []byte
 }
 
-// replay reads the journaled commits that are not in the tree. They must follow the last commit in the tree without
-// a gap. A torn last commit is ignored, because it was never reported as durable.
+// replay reads the journaled commits that are not in the tree. They must follow the last commit in
+// the tree without a gap. A torn last commit is ignored, because it was never reported as durable.
 //
-// The next transaction of the tree takes the number of a torn commit (see commit). No later commit in a journal has
-// that number, so sectors of two commits are never combined.
+// The next transaction of the tree takes the number of a torn commit (see commit). No later commit
+// in a journal has that number, so sectors of two commits are never combined.
 func (s *disk) replay() error {
 	all, err := s.readJournals()
 	if err != nil {

@@ -7,9 +7,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// The value of starts has 16 bytes for each of the latest incarnations: the incarnation, and the number of the commit
-// that started it. Each Append is one commit, so the difference to the next start bounds the batches of an incarnation,
-// and a put writes nothing for it. Versions that do not know the value keep it; their commits raise the last bound.
+// The value of starts has 16 bytes for each of the latest incarnations: the incarnation, and the
+// number of the commit that started it. Each Append is one commit, so the difference to the next
+// start bounds the batches of an incarnation, and a put writes nothing for it. Versions that do not
+// know the value keep it; their commits raise the last bound.
 var startsName = []byte("starts")
 
 const startBytes = 16
@@ -17,7 +18,8 @@ const startBytes = 16
 // Runs returns the earlier incarnations that the directory records, oldest first.
 func (s *disk) Runs() []paxos.Run { return s.runs }
 
-// putStart records the start of this incarnation, in the commit that starts it, and reads the earlier ones.
+// putStart records the start of this incarnation, in the commit that starts it, and reads the
+// earlier ones.
 func (s *disk) putStart(t *transaction) error {
 	var starts []byte
 	if sealed := t.about.Get(startsName); sealed != nil {

@@ -5,16 +5,16 @@ import (
 	"hash/crc32"
 )
 
-// A journal consists of sectors, the unit that a disk writes atomically. A commit occupies consecutive sectors, each
-// with this layout:
+// A journal consists of sectors, the unit that a disk writes atomically. A commit occupies
+// consecutive sectors, each with this layout:
 //
 //	checksum  4 bytes
 //	length    4 bytes, of the payload of the whole commit
 //	number    8 bytes, of the commit
 //	payload   the next part of the payload, padded with zeros
 //
-// The checksum covers the rest of the sector, the journal's ID and the sector's index, so it also detects
-// misdirected writes.
+// The checksum covers the rest of the sector, the journal's ID and the sector's index, so it also
+// detects misdirected writes.
 const (
 	sectorSize   = 512
 	sectorHeader = 16

@@ -10,8 +10,8 @@ import (
 type Store interface {
 	// Self returns the node's member ID.
 	Self() paxos.NodeID
-	// Incarnation returns the node's current incarnation. It is higher than all earlier ones and already durable, so
-	// it is never reused.
+	// Incarnation returns the node's current incarnation. It is higher than all earlier ones and
+	// already durable, so it is never reused.
 	Incarnation() uint64
 	// Runs returns the earlier incarnations that the store records, oldest first: the latest
 	// paxos.MaxRuns. Their batches are the calls of Append.
@@ -29,9 +29,9 @@ type Store interface {
 	SaveCapabilities([]paxos.MemberCapabilities) error
 	// Load calls f with writes that reproduce the stored state.
 	Load(f func(paxos.Write)) error
-	// Append makes writes durable before it returns. After an error it is unknown whether they are on disk, and the
-	// store rejects further writes. ErrMissing is the exception: the writes are in the open files, and count as durable
-	// once a Probe succeeds.
+	// Append makes writes durable before it returns. After an error it is unknown whether they are
+	// on disk, and the store rejects further writes. ErrMissing is the exception: the writes are in
+	// the open files, and count as durable once a Probe succeeds.
 	Append(ws []paxos.Write) error
 	Close() error
 }
@@ -41,10 +41,11 @@ const resetAdvice = `reset the whole directory, as described under "Disk failure
 
 // Sentinel errors, for errors.Is. The returned errors add the file name and the cause.
 var (
-	// ErrDamaged means that a file is corrupt. After the directory is deleted, the node rejoins and merges the state
-	// of the other members.
+	// ErrDamaged means that a file is corrupt. After the directory is deleted, the node rejoins and
+	// merges the state of the other members.
 	ErrDamaged = errors.New("storage: damaged")
-	// ErrMissing means that a file of an open store was removed, moved or replaced, alone or with its directory.
+	// ErrMissing means that a file of an open store was removed, moved or replaced, alone or with
+	// its directory.
 	ErrMissing = errors.New("storage: missing")
 	// ErrForeign means that the file was not written by this package.
 	ErrForeign = errors.New("storage: not a file of this store")
@@ -56,7 +57,8 @@ var (
 	ErrLocked = errors.New("storage: in use")
 	// ErrNotWritable means that the directory or a file in it is not writable.
 	ErrNotWritable = errors.New("storage: not writable")
-	// ErrFailed means that an earlier write failed, so the content of the files is unknown. The node must restart.
+	// ErrFailed means that an earlier write failed, so the content of the files is unknown. The
+	// node must restart.
 	ErrFailed = errors.New("storage: failed")
 	// ErrClosed means that the store is closed.
 	ErrClosed = errors.New("storage: closed")

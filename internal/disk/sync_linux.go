@@ -7,7 +7,8 @@ import (
 	"syscall"
 )
 
-// syncData makes the content of a file durable. It uses fdatasync, which skips the modification time.
+// syncData makes the content of a file durable. It uses fdatasync, which skips the modification
+// time.
 func syncData(f *os.File) error {
 	for {
 		err := syscall.Fdatasync(int(f.Fd()))

@@ -17,8 +17,8 @@ type transaction struct {
 	sums        struct{ about, keys tally }
 }
 
-// update runs f in a transaction and then writes the tallies. last is the number of the last commit that the tree
-// then contains.
+// update runs f in a transaction and then writes the tallies. last is the number of the last commit
+// that the tree then contains.
 func (s *disk) update(last uint64, f func(*transaction) error) error {
 	if err := s.checkTree(); err != nil {
 		return err
@@ -75,8 +75,8 @@ func (t *transaction) write(ws []paxos.Write) (err error) {
 	return nil
 }
 
-// change applies changes to the tree. The member state goes into the about bucket, and everything else into the keys
-// bucket.
+// change applies changes to the tree. The member state goes into the about bucket, and everything
+// else into the keys bucket.
 func (t *transaction) change(cs ...change) (err error) {
 	keys := t.keys.Cursor() // each Get of the bucket would allocate one
 	for _, c := range cs {
@@ -169,7 +169,8 @@ func (t *transaction) putFormat(f uint64) error {
 	return t.putAbout(formatName, binary.AppendUvarint(nil, f))
 }
 
-// putJournals stores the ID and the length of the tree's journals, and the number of the last commit in the tree.
+// putJournals stores the ID and the length of the tree's journals, and the number of the last
+// commit in the tree.
 func (t *transaction) putJournals(id uint64, sectors int, last uint64) error {
 	var v []byte
 	for _, n := range []uint64{id, uint64(sectors), last} {

@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// maxInlineKeyBytes is the maximum length of a key that is stored as a name, in bytes, so that a page fits several. Longer
-// keys are hashed.
+// maxInlineKeyBytes is the maximum length of a key that is stored as a name, in bytes, so that a
+// page fits several. Longer keys are hashed.
 const maxInlineKeyBytes = 512
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -33,7 +33,8 @@ func unseal(key, sealed []byte) (value []byte, ok bool) {
 	return value, binary.BigEndian.Uint32(sealed) == crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 }
 
-// tally summarizes a bucket: the number of values, and an order-independent digest of their checksums and lengths.
+// tally summarizes a bucket: the number of values, and an order-independent digest of their
+// checksums and lengths.
 type tally struct{ count, digest uint64 }
 
 func (t *tally) add(sealed []byte) {
@@ -46,8 +47,8 @@ func (t *tally) remove(sealed []byte) {
 	t.digest ^= digestOf(sealed)
 }
 
-// digestOf hashes the checksum and the length of a sealed value with the finalizer of SplitMix64. The result is part of
-// the disk format.
+// digestOf hashes the checksum and the length of a sealed value with the finalizer of SplitMix64.
+// The result is part of the disk format.
 func digestOf(sealed []byte) uint64 {
 	x := uint64(binary.BigEndian.Uint32(sealed))<<32 | uint64(uint32(len(sealed)))
 	x ^= x >> 30
@@ -71,8 +72,8 @@ func slotName(slot int) []byte {
 	return binary.BigEndian.AppendUint16([]byte{kindSlot}, uint16(slot))
 }
 
-// recordName returns the name under which a part of a key's record is stored. If the name contains only a hash of
-// the key, prefix is the encoded key, which must precede the value.
+// recordName returns the name under which a part of a key's record is stored. If the name contains
+// only a hash of the key, prefix is the encoded key, which must precede the value.
 func recordName(k paxos.Key, part byte) (name, prefix []byte) {
 	if len(k) <= maxInlineKeyBytes {
 		name = make([]byte, 0, len(k)+2)

@@ -33,7 +33,8 @@ func checkUninitialized(d *diagnosis) {
 	}
 }
 
-// addNoCluster reports that no cluster exists yet, and what the uninitialized nodes need to bootstrap one.
+// addNoCluster reports that no cluster exists yet, and what the uninitialized nodes need to
+// bootstrap one.
 func (d *diagnosis) addNoCluster() {
 	size := 0
 	var joiners, founders []string

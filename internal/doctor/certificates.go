@@ -11,8 +11,8 @@ import (
 // expiryWarningPeriod is how long before a certificate expires the doctor starts to warn.
 const expiryWarningPeriod = 14 * 24 * time.Hour
 
-// checkCertificates reports certificates that have expired or will expire soon. A node cannot open new connections
-// with an expired certificate.
+// checkCertificates reports certificates that have expired or will expire soon. A node cannot open
+// new connections with an expired certificate.
 func checkCertificates(d *diagnosis) {
 	users := make(map[status.Certificate][]string)
 	var order []status.Certificate

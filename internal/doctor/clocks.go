@@ -5,18 +5,19 @@ import (
 	"time"
 )
 
-// clockTolerance is the clock skew from which the doctor warns. Only key deadlines depend on wall clocks, and they
-// rarely need more precision.
+// clockTolerance is the clock skew from which the doctor warns. Only key deadlines depend on wall
+// clocks, and they rarely need more precision.
 const clockTolerance = time.Second
 
-// clockOffset is how far a node's clock is ahead of the local clock, with the uncertainty of the measurement.
+// clockOffset is how far a node's clock is ahead of the local clock, with the uncertainty of the
+// measurement.
 type clockOffset struct {
 	node                string
 	offset, uncertainty time.Duration
 }
 
-// checkClocks reports skew between the fastest and the slowest clock. Skew matters because a deadline expires when it
-// has passed on the clocks of a quorum.
+// checkClocks reports skew between the fastest and the slowest clock. Skew matters because a
+// deadline expires when it has passed on the clocks of a quorum.
 func checkClocks(d *diagnosis) {
 	clocks := d.clockOffsets()
 	if len(clocks) < 2 {
@@ -33,8 +34,8 @@ func checkClocks(d *diagnosis) {
 		skew.Round(10*time.Millisecond), fast.node, slow.node)
 }
 
-// clockOffsets returns the clock offset of each node. For a node that sent no report, it uses the latest measurement
-// by a peer that is connected to the node.
+// clockOffsets returns the clock offset of each node. For a node that sent no report, it uses the
+// latest measurement by a peer that is connected to the node.
 func (d *diagnosis) clockOffsets() (all []clockOffset) {
 	for _, n := range d.reporting {
 		all = append(all, clockOffset{n.Name, n.Ahead, n.Doubt})

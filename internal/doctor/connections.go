@@ -6,8 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// checkConnections reports pairs of store nodes that are not connected in both directions. Two spares need no
-// connection, because the members serve both.
+// checkConnections reports pairs of store nodes that are not connected in both directions. Two
+// spares need no connection, because the members serve both.
 func checkConnections(d *diagnosis) {
 	for i, a := range d.reporting {
 		for _, b := range d.reporting[i+1:] {
@@ -56,7 +56,8 @@ func isSpare(r *status.Report) bool {
 	return !seated && r.Cluster != ""
 }
 
-// connectErrorSuffix formats the node's last connection error for peer as the tail of a finding; "" if there is none.
+// connectErrorSuffix formats the node's last connection error for peer as the tail of a finding; ""
+// if there is none.
 func connectErrorSuffix(r *status.Report, peer string) string {
 	if p, _ := r.Peer(peer); p.Trouble != "" {
 		return fmt.Sprintf("; last error from %s to %s: %s", r.Node, peer, p.Trouble)
@@ -70,8 +71,8 @@ func isDialing(r *status.Report, peer string) bool {
 	return p.Trouble != ""
 }
 
-// checkSeats reports vacant seats, a resize in progress, and seats whose node has restarted or joined another
-// cluster.
+// checkSeats reports vacant seats, a resize in progress, and seats whose node has restarted or
+// joined another cluster.
 func checkSeats(d *diagnosis) {
 	for _, c := range d.clusters {
 		l := c.latest

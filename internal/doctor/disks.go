@@ -2,8 +2,9 @@ package doctor
 
 import "time"
 
-// checkDisks reports nodes whose data directory was rolled back or lacks a file, or whose disk does not respond.
-// Such a member stays connected, so the other nodes still count it toward their quorum.
+// checkDisks reports nodes whose data directory was rolled back or lacks a file, or whose disk does
+// not respond. Such a member stays connected, so the other nodes still count it toward their
+// quorum.
 func checkDisks(d *diagnosis) {
 	for _, c := range d.clusters {
 		for _, n := range c.nodes {
@@ -31,7 +32,8 @@ func checkDisks(d *diagnosis) {
 	}
 }
 
-// missingFilesAdvice returns the remedy for a missing file. It is critical if too few other members vote.
+// missingFilesAdvice returns the remedy for a missing file. It is critical if too few other members
+// vote.
 func missingFilesAdvice(level Level) string {
 	const moveBack = "If the file or directory was moved, move it back; the node then recovers. "
 	if level == Critical {

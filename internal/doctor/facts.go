@@ -13,7 +13,8 @@ import (
 
 // Facts is a snapshot of what is known about a cluster.
 type Facts struct {
-	// Nodes has one element for each node that was requested or that a report mentions, sorted by name.
+	// Nodes has one element for each node that was requested or that a report mentions, sorted by
+	// name.
 	Nodes []Node `json:"nodes"`
 	// Mappers has the EPMD state of each host on which a node was looked up.
 	Mappers []Mapper `json:"mappers"`
@@ -22,8 +23,8 @@ type Facts struct {
 // Node is the result of requesting one node's status report.
 type Node struct {
 	Name string `json:"name"`
-	// Asked reports that the caller named the node or found it in EPMD, as opposed to finding it only in another
-	// node's report.
+	// Asked reports that the caller named the node or found it in EPMD, as opposed to finding it
+	// only in another node's report.
 	Asked bool `json:"asked"`
 	// Reach is the outcome of the request, and Why is the text of the error, if any.
 	Reach Reach  `json:"reach"`
@@ -34,8 +35,8 @@ type Node struct {
 	Address string `json:"address,omitempty"`
 	// Report is the node's status report; nil if it sent none.
 	Report *status.Report `json:"report,omitempty"`
-	// Ahead is how far the node's clock is ahead of the local clock, and Doubt is the uncertainty of that
-	// measurement.
+	// Ahead is how far the node's clock is ahead of the local clock, and Doubt is the uncertainty
+	// of that measurement.
 	Ahead time.Duration `json:"ahead,omitempty"`
 	Doubt time.Duration `json:"doubt,omitempty"`
 	// OTP is the major OTP version of an Erlang node; "" for other nodes.
@@ -52,8 +53,8 @@ type Mapper struct {
 // Reach is the outcome of an attempt to connect to a node and fetch its status report.
 type Reach string
 
-// The outcomes. The first three apply to a connected node. The others are connection failures, which package dist
-// documents.
+// The outcomes. The first three apply to a connected node. The others are connection failures,
+// which package dist documents.
 const (
 	Answers Reach = "answers"  // The node sent its report.
 	NoStore Reach = "no store" // The node is an Erlang node or runs no store.

@@ -39,12 +39,13 @@ type Finding struct {
 // String formats the finding as one line.
 func (f Finding) String() string { return fmt.Sprintf("%s: %s. %s.", f.Level, f.Text, f.Advice) }
 
-// diagnosis is the working state of one Diagnose call: the facts, indexes over them, and the findings so far.
+// diagnosis is the working state of one Diagnose call: the facts, indexes over them, and the
+// findings so far.
 type diagnosis struct {
 	Facts
 	findings []Finding
-	// reporting lists the nodes that sent a report. Unless its store has failed, each is also in one of clusters, or
-	// in uninitialized if it has no configuration yet.
+	// reporting lists the nodes that sent a report. Unless its store has failed, each is also in
+	// one of clusters, or in uninitialized if it has no configuration yet.
 	reporting     []*Node
 	clusters      []*cluster
 	uninitialized []*Node

@@ -16,8 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// cases pairs facts with the expected findings, most severe first. Each expectation lists substrings separated by " |
-// "; a substring that starts with "!" must not occur.
+// cases pairs facts with the expected findings, most severe first. Each expectation lists
+// substrings separated by " | "; a substring that starts with "!" must not occur.
 var cases = map[string]struct {
 	nodes, size int
 	do          func(f *doctor.Facts)
@@ -335,8 +335,8 @@ func TestDiagnoseReportsExpectedFindings(t *testing.T) {
 	}
 }
 
-// A rolling upgrade proceeds despite differing versions or an earlier data loss, but waits for members that do not
-// vote.
+// A rolling upgrade proceeds despite differing versions or an earlier data loss, but waits for
+// members that do not vote.
 func TestLastingFindingsDoNotBlockUpgrade(t *testing.T) {
 	f := healthy(3, 3)
 	node(f, 2).Report.Version, node(f, 2).Report.Wished, node(f, 3).Report.Loss = "v2", 5, "all"

@@ -11,8 +11,8 @@ import (
 
 func name(i int) string { return fmt.Sprintf("node%d@h", i) }
 
-// healthy returns the facts for nodes 1 to n, all connected. The first size nodes are members and the rest are
-// spares.
+// healthy returns the facts for nodes 1 to n, all connected. The first size nodes are members and
+// the rest are spares.
 func healthy(n, size int) *doctor.Facts {
 	f := &doctor.Facts{Mappers: []doctor.Mapper{{Host: "h", Ports: map[string]int{}}}}
 	for i := 1; i <= n; i++ {

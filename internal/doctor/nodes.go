@@ -89,7 +89,8 @@ func (n *Node) otpSuffix() string {
 	return " (Erlang/OTP " + n.OTP + ")"
 }
 
-// explainCookie explains a cookie mismatch. Whether other nodes accepted the cookie shows which side is wrong.
+// explainCookie explains a cookie mismatch. Whether other nodes accepted the cookie shows which
+// side is wrong.
 func (d *diagnosis) explainCookie(n *Node) (text, advice string) {
 	const give = "the other nodes' cookie (--cookie, PAXOSKV_COOKIE or ~/.erlang.cookie)"
 	switch {
@@ -139,8 +140,9 @@ func checkUnresponsiveNodes(d *diagnosis) {
 	}
 }
 
-// peerViews returns the reporting nodes that list the named node as a member, the reporting nodes that are connected
-// to it as a store node, and whether any reporting node is connected to it at all.
+// peerViews returns the reporting nodes that list the named node as a member, the reporting nodes
+// that are connected to it as a store node, and whether any reporting node is connected to it at
+// all.
 func (d *diagnosis) peerViews(name string) (seats, storePeers []string, connected bool) {
 	for _, a := range d.reporting {
 		if _, found := a.Report.Seat(name); found {

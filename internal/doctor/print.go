@@ -11,7 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Print writes one line for each finding, or a summary line if there are none, followed by a table of the nodes.
+// Print writes one line for each finding, or a summary line if there are none, followed by a table
+// of the nodes.
 func Print(w io.Writer, f Facts, found []Finding) error {
 	var b strings.Builder
 	for _, x := range found {
@@ -54,7 +55,8 @@ func healthySummary(f Facts) string {
 	return line
 }
 
-// isListed reports whether n belongs in the table. A name that a peer merely tries to connect to does not.
+// isListed reports whether n belongs in the table. A name that a peer merely tries to connect to
+// does not.
 func (f *Facts) isListed(n *Node) bool {
 	if n.Report != nil || n.Asked || n.OTP != "" {
 		return true
@@ -105,8 +107,8 @@ func yesNo(b bool) string {
 	return "no"
 }
 
-// formatOffset formats the offset of the node's clock from the local clock; "0" if it is negligible or within the
-// uncertainty.
+// formatOffset formats the offset of the node's clock from the local clock; "0" if it is negligible
+// or within the uncertainty.
 func formatOffset(n *Node) string {
 	if n.Ahead.Abs() <= n.Doubt || n.Ahead.Abs() < 10*time.Millisecond {
 		return "0"

@@ -7,7 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// checkClusterIDs reports nodes with different cluster IDs. Such clusters are independent and share no keys.
+// checkClusterIDs reports nodes with different cluster IDs. Such clusters are independent and share
+// no keys.
 func checkClusterIDs(d *diagnosis) {
 	if len(d.clusters) < 2 {
 		return
@@ -30,8 +31,8 @@ func (c *cluster) maxRecords() (most int64) {
 	return most
 }
 
-// checkQuorum reports clusters in which no node has a quorum, and nodes that are partitioned from a quorum that other
-// nodes have.
+// checkQuorum reports clusters in which no node has a quorum, and nodes that are partitioned from a
+// quorum that other nodes have.
 func checkQuorum(d *diagnosis) {
 	if len(d.reporting) == 0 {
 		d.add(Critical, "See each node's finding for the cause and the remedy",
@@ -65,7 +66,8 @@ func (d *diagnosis) connectedMembers(r *status.Report) string {
 	return list(to)
 }
 
-// addNoQuorum reports a cluster without a quorum, with the state of each member and the way to recover.
+// addNoQuorum reports a cluster without a quorum, with the state of each member and the way to
+// recover.
 func (d *diagnosis) addNoQuorum(c *cluster) {
 	l := c.latest
 	var states, absent []string
@@ -87,7 +89,8 @@ func (d *diagnosis) addNoQuorum(c *cluster) {
 		c.id, quorumOf(l.Size), plural(l.Size, "member"), strings.Join(states, ", "))
 }
 
-// seatState describes the member in seat s, and reports whether it is running in this cluster and whether it votes.
+// seatState describes the member in seat s, and reports whether it is running in this cluster and
+// whether it votes.
 func (d *diagnosis) seatState(c *cluster, s status.Seat) (state string, there, voting bool) {
 	n := d.Node(s.Node)
 	switch {

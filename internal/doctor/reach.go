@@ -15,8 +15,8 @@ func (n *Node) SetError(err error) {
 	}
 }
 
-// PeerName returns the name that a node gave in the handshake, if err reports that a different name was expected.
-// Otherwise it returns "".
+// PeerName returns the name that a node gave in the handshake, if err reports that a different name
+// was expected. Otherwise it returns "".
 func PeerName(err error) string {
 	var misnamed interface{ PeerName() string }
 	if errors.As(err, &misnamed) {

@@ -35,7 +35,8 @@ func reachOf(err error) doctor.Reach {
 	return n.Reach
 }
 
-// A peer chooses its own name and so controls part of an error's text. Only the error's type selects the finding.
+// A peer chooses its own name and so controls part of an error's text. Only the error's type
+// selects the finding.
 func TestErrorTextDoesNotSelectFinding(t *testing.T) {
 	for _, text := range []string{"peer: lookup x: no such host", epmd.ErrProtocol.Error()} {
 		n := doctor.Node{Name: "a@h", Asked: true, Reach: doctor.Unmapped, Why: text, Err: errors.New(text)}

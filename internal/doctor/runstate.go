@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// runState is whether a node is known to be running. All advice depends on it, because restarting an in-memory node
-// that is still running destroys its state.
+// runState is whether a node is known to be running. All advice depends on it, because restarting
+// an in-memory node that is still running destroys its state.
 type runState int
 
 const (
@@ -29,8 +29,8 @@ func (r Reach) runState() runState {
 	return stateUnknown
 }
 
-// runStateOf returns the state of the named node. It also consults the peers' reports, because a peer may reach a
-// node that is unreachable from here.
+// runStateOf returns the state of the named node. It also consults the peers' reports, because a
+// peer may reach a node that is unreachable from here.
 func (d *diagnosis) runStateOf(name string) runState {
 	n := d.Node(name)
 	if n != nil && n.Report != nil {
@@ -75,8 +75,8 @@ func (d *diagnosis) restartAdvice(name string) string {
 	return "restart it only if it has a data directory or its keys are not needed: too few other members vote to have all keys"
 }
 
-// isRedundant reports whether the named node can lose its state without loss of keys, which is the case if the other
-// voting members intersect every quorum.
+// isRedundant reports whether the named node can lose its state without loss of keys, which is the
+// case if the other voting members intersect every quorum.
 func (d *diagnosis) isRedundant(name string) bool {
 	for _, c := range d.clusters {
 		l := c.latest
@@ -97,8 +97,8 @@ func (d *diagnosis) countVoters(c *cluster, without string) (n int) {
 	return n
 }
 
-// recoveryAdvice returns how to bring back absent members. Each runState has its own remedy, because the wrong one
-// can destroy a member's state.
+// recoveryAdvice returns how to bring back absent members. Each runState has its own remedy,
+// because the wrong one can destroy a member's state.
 func (d *diagnosis) recoveryAdvice(absent []string) string {
 	by := make(map[runState][]string)
 	for _, name := range absent {

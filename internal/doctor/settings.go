@@ -75,8 +75,8 @@ func (d *diagnosis) settingNames() (out []string) {
 	return out
 }
 
-// checkUniform adds a finding if value differs between nodes. It skips nodes for which value returns "", because
-// another version may lack the setting.
+// checkUniform adds a finding if value differs between nodes. It skips nodes for which value
+// returns "", because another version may lack the setting.
 func (d *diagnosis) checkUniform(l Level, advice, what string, value func(*status.Report) string) {
 	var values []string
 	nodes := make(map[string][]string)

@@ -8,12 +8,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A batch is one pass of the combiner: the inputs that it took from the queue, and their effects on this node.
+// A batch is one pass of the combiner: the inputs that it took from the queue, and their effects on
+// this node.
 type batch struct {
 	driver *Driver
 	inputs []input
 	out    paxos.Output
-	// at is the time of the current step. next is the delay until the state machine needs a tick, in milliseconds.
+	// at is the time of the current step. next is the delay until the state machine needs a tick,
+	// in milliseconds.
 	at, next int64
 	// completions and callbacks are deferred until no lock is held.
 	completions []completion
@@ -49,7 +51,8 @@ func (b *batch) hasCallbacks() bool {
 	return len(b.callbacks)+len(b.out.Notes)+len(b.out.Losses)+len(b.out.Resized) > 0 || b.out.Adopted != nil
 }
 
-// dispatch passes the state machine's outputs to the log, the listener, holders and the callers of Resize.
+// dispatch passes the state machine's outputs to the log, the listener, holders and the callers of
+// Resize.
 func (b *batch) dispatch() {
 	d, out := b.driver, &b.out
 	for _, n := range out.Notes {

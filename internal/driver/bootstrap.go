@@ -13,8 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// syncUnconnected reports to the state machine which peers are untried or rejected, if that has changed. Both block
-// bootstrap.
+// syncUnconnected reports to the state machine which peers are untried or rejected, if that has
+// changed. Both block bootstrap.
 func (d *Driver) syncUnconnected(n *machine.Node, out *paxos.Output) {
 	a := membership.Unconnected{}
 	if !n.View().Quorum() { // otherwise bootstrap is over
@@ -26,7 +26,8 @@ func (d *Driver) syncUnconnected(n *machine.Node, out *paxos.Output) {
 	}
 }
 
-// findUnconnected returns the untried and rejected peers according to the transport. It is called with mu held.
+// findUnconnected returns the untried and rejected peers according to the transport. It is called
+// with mu held.
 func (d *Driver) findUnconnected() (a membership.Unconnected) {
 	if d.opts.IgnoreRefusals {
 		return a
@@ -53,8 +54,8 @@ func (d *Driver) findUnconnected() (a membership.Unconnected) {
 		}
 	}
 	slices.Sort(a.Refused)
-	// Connection attempts and discovery have their own timeouts. Should one hang, the node still bootstraps after the
-	// startup grace period.
+	// Connection attempts and discovery have their own timeouts. Should one hang, the node still
+	// bootstraps after the startup grace period.
 	grace := cmp.Or(d.opts.Timing.StartupGrace, paxos.DefaultTiming.StartupGrace)
 	a.Untried = a.Untried && d.uptime() < grace
 	return a
@@ -66,7 +67,8 @@ const bootstrapBlocked = "bootstrap blocked: a running peer may have the cluster
 // A blocker is a peer that blocks bootstrap because a handshake with it is rejected.
 type blocker struct{ peer, cause string }
 
-// blockers returns the peers because of which the nodes do not bootstrap a cluster although there are enough of them.
+// blockers returns the peers because of which the nodes do not bootstrap a cluster although there
+// are enough of them.
 func (d *Driver) blockers(v machine.View) (all []blocker) {
 	if !v.BootstrapBlocked() {
 		return nil
@@ -86,7 +88,8 @@ func (d *Driver) blockers(v machine.View) (all []blocker) {
 	return all
 }
 
-// explainBlockers returns the text of status.Report.Withheld, which is empty if there are no blockers.
+// explainBlockers returns the text of status.Report.Withheld, which is empty if there are no
+// blockers.
 func explainBlockers(blockers []blocker) string {
 	if len(blockers) == 0 {
 		return ""
@@ -98,7 +101,8 @@ func explainBlockers(blockers []blocker) string {
 	return bootstrapBlocked + ": " + strings.Join(causes, "; ")
 }
 
-// logBlockedBootstrap logs each peer that blocks bootstrap, once for as long as bootstrap stays blocked.
+// logBlockedBootstrap logs each peer that blocks bootstrap, once for as long as bootstrap stays
+// blocked.
 func (d *Driver) logBlockedBootstrap() {
 	var blockers, unlogged []blocker
 	d.View(func(v machine.View) { blockers = d.blockers(v) })

@@ -2,8 +2,9 @@ package driver
 
 import "sync/atomic"
 
-// A Budget counts the bytes that are charged against a limit. The zero value is empty, and it is safe for concurrent use.
-// The limit is an argument of Charge, because a bucket's actors can start before the node's limits are set.
+// A Budget counts the bytes that are charged against a limit. The zero value is empty, and it is
+// safe for concurrent use. The limit is an argument of Charge, because a bucket's actors can start
+// before the node's limits are set.
 type Budget struct{ used atomic.Int64 }
 
 // Charge adds bytes, or returns false and adds nothing if the total would exceed limit.

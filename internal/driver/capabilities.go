@@ -15,8 +15,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
-// A node learns the capabilities of a peer as a client does: it calls the peer's cluster service. A version without
-// capabilities replies bad_request and logs nothing, so every version gives a definite reply.
+// A node learns the capabilities of a peer as a client does: it calls the peer's cluster service. A
+// version without capabilities replies bad_request and logs nothing, so every version gives a
+// definite reply.
 
 // capabilitiesTimeout is how long a node waits for the capabilities of a peer before it asks again.
 const capabilitiesTimeout = 3 * time.Second
@@ -33,8 +34,8 @@ func CapabilityAtoms(names []paxos.Capability) etf.List {
 	return atoms
 }
 
-// syncCapabilities copies the known capabilities of a peer to its outbox, and requests them if they are unknown. It is
-// called with mu held.
+// syncCapabilities copies the known capabilities of a peer to its outbox, and requests them if they
+// are unknown. It is called with mu held.
 func (d *Driver) syncCapabilities(v machine.View, peer string) {
 	if !d.peers.SetCapabilities(peer, v.Capabilities(peer)) {
 		return
@@ -72,8 +73,9 @@ func (d *Driver) requestCapabilities(peer string) ([]paxos.Capability, error) {
 	return parseCapabilities(a.Term)
 }
 
-// AskAboutMember requests the last known capabilities of a member from the other connected members, and records the first
-// reply that shows whether it has c. It returns then, or when all have replied or timed out.
+// AskAboutMember requests the last known capabilities of a member from the other connected members,
+// and records the first reply that shows whether it has c. It returns then, or when all have
+// replied or timed out.
 func (d *Driver) AskAboutMember(member string, c paxos.Capability) {
 	var others []string
 	d.View(func(v machine.View) { others = paxos.Names(v.Up()) })
@@ -111,7 +113,8 @@ func parseCapabilityList(reply any) (names []paxos.Capability, ok bool) {
 	return names, ok
 }
 
-// parseCapabilities parses {ok, [Atom]}, or the {error, {bad_request, Text}} of a version that has none.
+// parseCapabilities parses {ok, [Atom]}, or the {error, {bad_request, Text}} of a version that has
+// none.
 func parseCapabilities(reply any) (names []paxos.Capability, err error) {
 	if names, ok := parseCapabilityList(reply); ok {
 		return names, nil

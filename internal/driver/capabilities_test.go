@@ -25,7 +25,8 @@ func TestParseCapabilities(t *testing.T) {
 	}
 }
 
-// A mark is dropped for a peer that cannot decode it. Otherwise it leaves even if no other message does.
+// A mark is dropped for a peer that cannot decode it. Otherwise it leaves even if no other message
+// does.
 func TestMarkLeavesOnlyWithCapability(t *testing.T) {
 	d, p, peer := driverWithPeer(t)
 	mark := func(commits uint64) paxos.Envelope {

@@ -14,30 +14,33 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// combiner serializes inputs to the state machine by flat combining. A goroutine (an API caller or a connection reader)
-// enqueues its input and, if no other goroutine is combining, runs the whole queue as one batch. Inputs that arrive
-// during a batch go into the next one. Having no dedicated goroutine saves a scheduler handoff on every request.
+// combiner serializes inputs to the state machine by flat combining. A goroutine (an API caller or
+// a connection reader) enqueues its input and, if no other goroutine is combining, runs the whole
+// queue as one batch. Inputs that arrive during a batch go into the next one. Having no dedicated
+// goroutine saves a scheduler handoff on every request.
 type combiner struct {
 	mu     sync.Mutex
 	queue  []input
 	active bool
-	// messages is the number of queued messages. While it exceeds maxQueuedMessages, readers wait on notFull.
+	// messages is the number of queued messages. While it exceeds maxQueuedMessages, readers wait
+	// on notFull.
 	messages int
 	notFull  sync.Cond
-	// calls is the number of queued requests. yielder is the batch of the combining goroutine while that yields to
-	// other callers. When calls reaches wantCalls, the caller that added the last request takes over.
+	// calls is the number of queued requests. yielder is the batch of the combining goroutine while
+	// that yields to other callers. When calls reaches wantCalls, the caller that added the last
+	// request takes over.
 	calls, wantCalls int
 	yielder          *batch
-	// noYieldUntil is when yielding resumes, by status.Monotonic. backoff is the length of that pause as a multiple of
-	// the slow yield that caused it.
+	// noYieldUntil is when yielding resumes, by status.Monotonic. backoff is the length of that
+	// pause as a multiple of the slow yield that caused it.
 	noYieldUntil, backoff time.Duration
 	// Only the combining goroutine uses the following fields.
 	ticks  tickSchedule
 	pacing pacing
 }
 
-// An input is a new call, a slice of received messages, or a function that runs with Driver.mu held. The zero input
-// only triggers a batch.
+// An input is a new call, a slice of received messages, or a function that runs with Driver.mu
+// held. The zero input only triggers a batch.
 type input struct {
 	call    *call
 	envs    []paxos.Envelope
@@ -48,17 +51,21 @@ type input struct {
 const (
 	// maxInputMessages is the most messages in one input. Larger frames are split.
 	maxInputMessages = 64
-	// maxQueuedMessages is the queue length, in messages, above which readers wait. It bounds the delay of a request.
+	// maxQueuedMessages is the queue length, in messages, above which readers wait. It bounds the
+	// delay of a request.
 	maxQueuedMessages = 256
 	// maxCombinerBatches is how many batches one goroutine runs before it returns to its own work.
 	maxCombinerBatches = 8
-	// yieldThreshold is the number of requests in flight from which the combining goroutine yields to callers.
+	// yieldThreshold is the number of requests in flight from which the combining goroutine yields
+	// to callers.
 	yieldThreshold = 4
-	// minBatchCalls is the smallest number of requests that justifies a frame of its own under load.
+	// minBatchCalls is the smallest number of requests that justifies a frame of its own under
+	// load.
 	minBatchCalls = 16
 	// maxYieldTime is the longest yield that does not count as slow.
 	maxYieldTime = time.Millisecond
-	// maxYieldBackoff bounds combiner.backoff, so that persistently slow yields cost about 1% of the time.
+	// maxYieldBackoff bounds combiner.backoff, so that persistently slow yields cost about 1% of
+	// the time.
 	maxYieldBackoff = 100
 )
 
@@ -68,8 +75,9 @@ func (d *Driver) load() int { return d.inFlight.Used()/callBytes + int(d.unadmit
 // underLoad reports whether enough requests are in flight for yielding to pay off.
 func (d *Driver) underLoad() bool { return d.load() >= yieldThreshold }
 
-// batchTarget returns how many requests to batch into one frame: none under low load, otherwise half of those in
-// flight. If all were sent together, this node and its peers would alternate, each idle while the other works.
+// batchTarget returns how many requests to batch into one frame: none under low load, otherwise
+// half of those in flight. If all were sent together, this node and its peers would alternate, each
+// idle while the other works.
 func (d *Driver) batchTarget() int {
 	if !d.underLoad() {
 		return 0
@@ -77,8 +85,8 @@ func (d *Driver) batchTarget() int {
 	return max(d.load()/2, minBatchCalls)
 }
 
-// submit enqueues an input, and runs the queue unless another goroutine does. more announces that another input follows
-// immediately, so the queue need not run yet.
+// submit enqueues an input, and runs the queue unless another goroutine does. more announces that
+// another input follows immediately, so the queue need not run yet.
 func (d *Driver) submit(in input, more bool) {
 	c := &d.combiner
 	c.mu.Lock()
@@ -101,9 +109,10 @@ func (d *Driver) submit(in input, more bool) {
 	}
 }
 
-// combine runs the queued inputs as a batch. It then releases the combiner, so that the next batch can start while it
-// writes one frame per peer and wakes the callers. It repeats until the queue is empty. It hands the queue to a new
-// goroutine after maxCombinerBatches batches, and before a callback that may block.
+// combine runs the queued inputs as a batch. It then releases the combiner, so that the next batch
+// can start while it writes one frame per peer and wakes the callers. It repeats until the queue is
+// empty. It hands the queue to a new goroutine after maxCombinerBatches batches, and before a
+// callback that may block.
 func (d *Driver) combine() {
 	b := batchPool.Get().(*batch)
 	b.driver = d
@@ -127,8 +136,9 @@ func (d *Driver) combine() {
 	batchPool.Put(b)
 }
 
-// takeBatch moves the queued inputs into b. It first yields to runnable callers until wantCalls requests are queued, so
-// that they share frames. It returns false if one of those callers has taken over.
+// takeBatch moves the queued inputs into b. It first yields to runnable callers until wantCalls
+// requests are queued, so that they share frames. It returns false if one of those callers has
+// taken over.
 func (c *combiner) takeBatch(b *batch, wantCalls int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -156,8 +166,9 @@ func (c *combiner) takeBatch(b *batch, wantCalls int) bool {
 	return true
 }
 
-// recordYield suspends yielding after a slow yield, with exponential backoff. One slow yield may mean that the OS ran
-// another process. Frequent ones mean that this program has other CPU-bound goroutines.
+// recordYield suspends yielding after a slow yield, with exponential backoff. One slow yield may
+// mean that the OS ran another process. Frequent ones mean that this program has other CPU-bound
+// goroutines.
 func (c *combiner) recordYield(began, ended time.Duration) {
 	if took := ended - began; took > maxYieldTime {
 		c.backoff = min(2*c.backoff+1, maxYieldBackoff)
@@ -175,7 +186,8 @@ func (c *combiner) release() (left bool) {
 	return len(c.queue) > 0
 }
 
-// tryAcquire makes the caller the combining goroutine if inputs are queued and no other goroutine is combining.
+// tryAcquire makes the caller the combining goroutine if inputs are queued and no other goroutine
+// is combining.
 func (c *combiner) tryAcquire() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -184,7 +196,8 @@ func (c *combiner) tryAcquire() bool {
 	return begins
 }
 
-// step submits f as an input, and may return before f has run. f is skipped if there is no state machine.
+// step submits f as an input, and may return before f has run. f is skipped if there is no state
+// machine.
 func (d *Driver) step(f func(n *machine.Node, out *paxos.Output)) {
 	d.submit(input{run: func(b *batch) {
 		if n := d.core; n != nil {
@@ -193,8 +206,8 @@ func (d *Driver) step(f func(n *machine.Node, out *paxos.Output)) {
 	}}, false)
 }
 
-// stepAndWait is step, but returns only after f has run or been skipped. The caller must not hold a lock that a step
-// needs.
+// stepAndWait is step, but returns only after f has run or been skipped. The caller must not hold a
+// lock that a step needs.
 func (d *Driver) stepAndWait(f func(n *machine.Node, out *paxos.Output)) {
 	done := make(chan struct{})
 	d.submit(input{run: func(b *batch) {
@@ -206,8 +219,9 @@ func (d *Driver) stepAndWait(f func(n *machine.Node, out *paxos.Output)) {
 	<-done
 }
 
-// step passes the inputs from index first to the state machine, and returns the index of the next input. If the state
-// machine panics, it is dropped and the driver stops; the remaining inputs still run, so that their callers return.
+// step passes the inputs from index first to the state machine, and returns the index of the next
+// input. If the state machine panics, it is dropped and the driver stops; the remaining inputs
+// still run, so that their callers return.
 func (b *batch) step(first int) (next int) {
 	d := b.driver
 	d.mu.Lock()
@@ -291,8 +305,8 @@ func (b *batch) afterSteps(n *machine.Node) {
 	b.next = n.Next()
 }
 
-// onMessage passes a received message to the state machine, or to the MemberQuery that it answers. The state machine
-// ignores replies to requests that it did not send.
+// onMessage passes a received message to the state machine, or to the MemberQuery that it answers.
+// The state machine ignores replies to requests that it did not send.
 func (b *batch) onMessage(n *machine.Node, env *paxos.Envelope) {
 	d := b.driver
 	if d.replies.route(env) {
@@ -304,13 +318,15 @@ func (b *batch) onMessage(n *machine.Node, env *paxos.Envelope) {
 			b.callbacks = append(b.callbacks, d.refresh) // this peer may complete the quorum
 		}
 	case paxos.Links:
-		// A transport without Features.Frames does not report the relay that a message came through. Members still find
-		// each other, but a reply cannot be routed back to a spare, so a spare must not use relays.
+		// A transport without Features.Frames does not report the relay that a message came
+		// through. Members still find each other, but a reply cannot be routed back to a spare, so
+		// a spare must not use relays.
 		if !n.View().Config().Has(d.Self()) && !d.peers.Transport().Features().Frames {
 			return
 		}
 	case paxos.Nack:
-		// If the nack names the put's own ballot, its prepare was resent after a slow reply. That is not contention.
+		// If the nack names the put's own ballot, its prepare was resent after a slow reply. That
+		// is not contention.
 		if m.Promised != m.Ballot {
 			d.Stats.Nacks.Add(1)
 		}

@@ -7,9 +7,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Concurrent operations share frames, but only as many help as the members can decide in one round trip. The messages
-// of further ones would queue until they are retransmitted, which worsens an overload. So calls beyond the
-// bandwidth-delay product wait in calls.queue.
+// Concurrent operations share frames, but only as many help as the members can decide in one round
+// trip. The messages of further ones would queue until they are retransmitted, which worsens an
+// overload. So calls beyond the bandwidth-delay product wait in calls.queue.
 const (
 	// minConcurrency is the lower bound of the concurrency limit.
 	minConcurrency = 256
@@ -17,13 +17,15 @@ const (
 	opsPerSecond = 50_000
 )
 
-// concurrencyLimit returns how many operations may run at once, given the round-trip time to a quorum.
+// concurrencyLimit returns how many operations may run at once, given the round-trip time to a
+// quorum.
 func concurrencyLimit(rtt time.Duration) int64 {
 	return max(minConcurrency, int64(rtt*opsPerSecond/time.Second))
 }
 
-// canStart reports whether another operation may start. Operations that wait for another one on the same key do not
-// count. While an outbox is congested, as with large values, the limit is minConcurrency.
+// canStart reports whether another operation may start. Operations that wait for another one on the
+// same key do not count. While an outbox is congested, as with large values, the limit is
+// minConcurrency.
 func (d *Driver) canStart(n *machine.Node) bool {
 	active := n.Active()
 	if d.calls.rttProbe.running {
@@ -38,20 +40,22 @@ func (d *Driver) canStart(n *machine.Node) bool {
 const (
 	// rttProbeDelay is how long the RTT must be inflated, with calls queued, before a probe starts.
 	rttProbeDelay = 3 * time.Second
-	// A probe ends after rttProbeRoundTrips, but at most maxRTTProbe, even if other operations keep the node loaded.
+	// A probe ends after rttProbeRoundTrips, but at most maxRTTProbe, even if other operations keep
+	// the node loaded.
 	rttProbeRoundTrips = 12
 	maxRTTProbe        = 3 * time.Second
 	// rttProbeBackoff is the pause after such a probe, as a multiple of its duration.
 	rttProbeBackoff = 20
 )
 
-// rttProbe lets the base RTT rise under sustained load. The samples of a loaded node do not show whether the network
-// has become slower or its own messages queue. So if they stay far above the base RTT, the node briefly runs almost no
-// operations, like BBR in its ProbeRTT state. Either the samples then fall, usually at once, or they raise the base RTT.
-// Driver.mu protects it.
+// rttProbe lets the base RTT rise under sustained load. The samples of a loaded node do not show
+// whether the network has become slower or its own messages queue. So if they stay far above the
+// base RTT, the node briefly runs almost no operations, like BBR in its ProbeRTT state. Either the
+// samples then fall, usually at once, or they raise the base RTT. Driver.mu protects it.
 type rttProbe struct {
 	running bool
-	// start is when the running or the next probe starts, by status.Monotonic; 0 means that none is scheduled.
+	// start is when the running or the next probe starts, by status.Monotonic; 0 means that none is
+	// scheduled.
 	start time.Duration
 }
 

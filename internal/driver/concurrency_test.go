@@ -13,8 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// distantNode returns a member of a cluster of three whose messages are lost, and which has measured the given
-// round-trip time to the others.
+// distantNode returns a member of a cluster of three whose messages are lost, and which has
+// measured the given round-trip time to the others.
 func distantNode(t *testing.T, rtt time.Duration) *Driver {
 	net, stores := newCluster(t, 3, 3)
 	d := stores[0]
@@ -26,8 +26,8 @@ func distantNode(t *testing.T, rtt time.Duration) *Driver {
 	return d
 }
 
-// measure runs reads on the state machine, and passes it the replies of the other members after a simulated delay. load
-// is the number of further operations that run meanwhile.
+// measure runs reads on the state machine, and passes it the replies of the other members after a
+// simulated delay. load is the number of further operations that run meanwhile.
 func measure(d *Driver, rtt time.Duration, load int) {
 	d.stepAndWait(func(n *machine.Node, _ *paxos.Output) { measureNode(n, rtt, load) })
 }
@@ -62,7 +62,8 @@ func measureNode(n *machine.Node, rtt time.Duration, load int) {
 	}
 }
 
-// startPuts starts puts of the keys from first up to limit, and returns the number of running and of queued operations.
+// startPuts starts puts of the keys from first up to limit, and returns the number of running and
+// of queued operations.
 func startPuts(d *Driver, first, limit int) [2]int { return startCalls(d, paxos.Put, first, limit) }
 
 func startCalls(d *Driver, kind paxos.Kind, first, limit int) (counts [2]int) {
@@ -86,7 +87,8 @@ func TestOwnLoadDoesNotRaiseConcurrencyLimit(t *testing.T) {
 	require.Equal(t, [2]int{500, 100}, startPuts(d, 0, 600))
 }
 
-// runningAfterBatch returns the number of running operations once the current batch has started queued calls.
+// runningAfterBatch returns the number of running operations once the current batch has started
+// queued calls.
 func runningAfterBatch(d *Driver) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -5,9 +5,9 @@ import (
 	"sync"
 )
 
-// A Cut is the next moment at which this node can no longer confirm the entries that are tied to it or to its
-// processes, typically because of a partition. All waiters share one Cut, because a program may have very many
-// sessions.
+// A Cut is the next moment at which this node can no longer confirm the entries that are tied to it
+// or to its processes, typically because of a partition. All waiters share one Cut, because a
+// program may have very many sessions.
 type Cut struct {
 	shared *sharedCut
 	ctx    context.Context // canceled at that moment
@@ -33,7 +33,8 @@ func (d *Driver) NextCut() *Cut {
 	return c
 }
 
-// join adds a user to the current Cut and returns it. It returns nil if there is none, or if it is over.
+// join adds a user to the current Cut and returns it. It returns nil if there is none, or if it is
+// over.
 func (x *sharedCut) join() *Cut {
 	x.Lock()
 	defer x.Unlock()
@@ -44,8 +45,8 @@ func (x *sharedCut) join() *Cut {
 	return x.current
 }
 
-// share makes c the current Cut. The holder of c must already be submitted, so that it reaches the state machine before
-// any partition that a joining waiter could miss.
+// share makes c the current Cut. The holder of c must already be submitted, so that it reaches the
+// state machine before any partition that a joining waiter could miss.
 func (x *sharedCut) share(c *Cut) {
 	x.Lock()
 	defer x.Unlock()

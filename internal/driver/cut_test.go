@@ -18,7 +18,8 @@ func afterNextBatch(d *Driver, f func()) {
 	d.submit(input{run: func(b *batch) { b.callbacks = append(b.callbacks, f) }}, true)
 }
 
-// The combining goroutine runs the callbacks of other goroutines, which may call the function that it is in.
+// The combining goroutine runs the callbacks of other goroutines, which may call the function that
+// it is in.
 func TestNextCutIsReentrantFromCallback(t *testing.T) {
 	d := singleNode(t)
 	stopTicks(d)

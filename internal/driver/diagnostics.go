@@ -14,24 +14,27 @@ type Diagnostics struct {
 	// Clocks are the clock offsets of the other members.
 	Clocks machine.Clocks
 
-	// The remaining fields are zero unless the driver is running. Size and Timing are those of its Options.
+	// The remaining fields are zero unless the driver is running. Size and Timing are those of its
+	// Options.
 	Size   int
 	Timing paxos.Timing
-	// BootstrapBlocked explains why the nodes do not bootstrap a cluster although there are enough; it is usually empty.
+	// BootstrapBlocked explains why the nodes do not bootstrap a cluster although there are enough;
+	// it is usually empty.
 	BootstrapBlocked string
 	// OlderSeeds lists the seed nodes that belong to an older cluster than this node's.
 	OlderSeeds []string
 	// Persistent reports whether the node has a data directory.
 	Persistent bool
-	// DiskStalled reports whether the disk has stopped responding. DiskWait is for how many milliseconds the pending
-	// operation has run, or 0 if the disk is known to work.
+	// DiskStalled reports whether the disk has stopped responding. DiskWait is for how many
+	// milliseconds the pending operation has run, or 0 if the disk is known to work.
 	DiskStalled bool
 	DiskWait    int64
 	// DiskMissing describes the missing file for which a stalled disk waits; it is usually empty.
 	DiskMissing string
 }
 
-// Diagnostics returns the current snapshot. It starts a probe of an idle disk, but does not wait for it.
+// Diagnostics returns the current snapshot. It starts a probe of an idle disk, but does not wait
+// for it.
 func (d *Driver) Diagnostics() Diagnostics {
 	diag := Diagnostics{Uptime: d.uptime(), UnderWay: int64(d.inFlight.Used())}
 	diag.Clocks, _ = d.Clocks.Offsets()

@@ -15,7 +15,8 @@ import (
 // DialTimeout limits one connection attempt of Dial.
 const DialTimeout = 700 * time.Millisecond
 
-// Reach returns the creation of another node, or 0 if it is not connected. It first waits for Dial, unless ctx is done.
+// Reach returns the creation of another node, or 0 if it is not connected. It first waits for Dial,
+// unless ctx is done.
 func (d *Driver) Reach(ctx context.Context, name string, want uint32) uint32 {
 	if done := d.Dial(name, want); done != nil {
 		select {
@@ -32,9 +33,9 @@ type dials struct {
 	done map[string]chan struct{}
 }
 
-// Dial starts a connection attempt to a node, or joins the one in progress, and returns a channel that is closed when
-// the attempt is over. It returns nil if no attempt is needed or possible. want is the creation that the caller
-// expects, or 0 for any.
+// Dial starts a connection attempt to a node, or joins the one in progress, and returns a channel
+// that is closed when the attempt is over. It returns nil if no attempt is needed or possible. want
+// is the creation that the caller expects, or 0 for any.
 func (d *Driver) Dial(name string, want uint32) <-chan struct{} {
 	known := d.Creation(name)
 	transport := d.peers.Transport()
@@ -57,8 +58,8 @@ func (d *Driver) Dial(name string, want uint32) <-chan struct{} {
 	return pending.done[name]
 }
 
-// dial makes the connection attempt of Dial, and wakes its waiters on failure or timeout. On success, Network wakes
-// them as soon as the state machine knows of the connection.
+// dial makes the connection attempt of Dial, and wakes its waiters on failure or timeout. On
+// success, Network wakes them as soon as the state machine knows of the connection.
 func (d *Driver) dial(transport peers.Transport, name string) {
 	ctx, cancel := context.WithTimeout(context.Background(), DialTimeout)
 	defer cancel()
@@ -71,8 +72,9 @@ func (d *Driver) dial(transport peers.Transport, name string) {
 // connectionPoll is how often a dial checks whether the ergo runtime has registered its connection.
 const connectionPoll = 10 * time.Millisecond
 
-// awaitConnection waits until the state machine knows of the connection to a node, or ctx is done. It does not rely on
-// the network event: of several nodes in one program, ergo sends events only on the one that started last.
+// awaitConnection waits until the state machine knows of the connection to a node, or ctx is done.
+// It does not rely on the network event: of several nodes in one program, ergo sends events only on
+// the one that started last.
 func (d *Driver) awaitConnection(ctx context.Context, transport peers.Transport, name string) {
 	for ; ctx.Err() == nil; time.Sleep(connectionPoll) {
 		d.Network()
@@ -93,8 +95,8 @@ func (d *Driver) finishDial(name string) {
 	}
 }
 
-// Ask calls a gen_server on a node over the existing connections, and waits for the reply until ctx is done. ctx must
-// have a deadline.
+// Ask calls a gen_server on a node over the existing connections, and waits for the reply until ctx
+// is done. ctx must have a deadline.
 func (d *Driver) Ask(ctx context.Context, node, server string, request etf.Term) (ergoext.Reply, error) {
 	from, ok := d.node.(ergoext.Spawner)
 	if !ok {

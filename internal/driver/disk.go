@@ -16,8 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// identity is the node's member ID, which survives restarts with a data directory, and its proposer ID, which is new
-// for each incarnation.
+// identity is the node's member ID, which survives restarts with a data directory, and its proposer
+// ID, which is new for each incarnation.
 type identity struct{ member, proposer paxos.NodeID }
 
 // Self returns the node's member ID.
@@ -26,13 +26,14 @@ func (d *Driver) Self() paxos.NodeID { return d.id.Load().member }
 // ProposerID returns the node's proposer ID, which is new for each incarnation.
 func (d *Driver) ProposerID() paxos.NodeID { return d.id.Load().proposer }
 
-// drawIncarnation returns a new incarnation number: the time of day followed by 16 random bits, so that later starts
-// get higher numbers.
+// drawIncarnation returns a new incarnation number: the time of day followed by 16 random bits, so
+// that later starts get higher numbers.
 func drawIncarnation() uint64 {
 	return uint64(time.Now().UnixMilli())<<16 | uint64(rand.Uint32N(1<<16))
 }
 
-// OpenStorage opens or creates a node's data directory, for Options.Storage. It returns the errors of package disk.
+// OpenStorage opens or creates a node's data directory, for Options.Storage. It returns the errors
+// of package disk.
 func OpenStorage(dir, node string) (disk.Store, error) {
 	d, err := disk.Open(dir, node, drawIncarnation())
 	if err != nil {
@@ -41,8 +42,8 @@ func OpenStorage(dir, node string) (disk.Store, error) {
 	return &storage{d, sync.OnceValue(d.Close)}, nil
 }
 
-// storage makes Close idempotent. Both the driver and the caller of OpenStorage close it, since the driver may never
-// start.
+// storage makes Close idempotent. Both the driver and the caller of OpenStorage close it, since the
+// driver may never start.
 type storage struct {
 	disk.Store
 	close func() error
@@ -54,9 +55,9 @@ func (s *storage) Probe() error { return probe(s.Store) }
 
 func (s *storage) CheckPaths() error { return checkPaths(s.Store) }
 
-// committer writes the state machine's changes to the disk by group commit: the writes of all keys that accumulate
-// during one commit go into the next. The state machine holds back each output until the writes that it depends on are
-// durable.
+// committer writes the state machine's changes to the disk by group commit: the writes of all keys
+// that accumulate during one commit go into the next. The state machine holds back each output
+// until the writes that it depends on are durable.
 type committer struct {
 	driver *Driver
 	disk   disk.Store
@@ -64,14 +65,16 @@ type committer struct {
 	wake, stop chan struct{}
 	// probes requests a test of the disk.
 	probes chan struct{}
-	// closed is closed when the disk is. done is closed then too, or when the disk hangs after the driver has stopped.
+	// closed is closed when the disk is. done is closed then too, or when the disk hangs after the
+	// driver has stopped.
 	closed, done chan struct{}
 	health       diskHealth
 	marks        marksSaver
 }
 
-// startMachine creates the state machine unless it exists. If the disk is unreadable, it stops the driver instead of
-// returning an error, because ergo waits forever for an application that fails to start.
+// startMachine creates the state machine unless it exists. If the disk is unreadable, it stops the
+// driver instead of returning an error, because ergo waits forever for an application that fails to
+// start.
 func (d *Driver) startMachine(o Options, creation uint32) {
 	var err error
 	unused := false // whether o.Storage is left unused
@@ -92,7 +95,8 @@ func (d *Driver) startMachine(o Options, creation uint32) {
 	}
 }
 
-// createMachine creates the state machine, from the disk if there is one. It is called with mu held.
+// createMachine creates the state machine, from the disk if there is one. It is called with mu
+// held.
 func (d *Driver) createMachine(o Options, creation uint32, out *paxos.Output) error {
 	if o.DataDir != "" {
 		var err error
@@ -153,8 +157,9 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 	return nil
 }
 
-// checkCreation returns ErrSameCreation if the loaded records are tied to an earlier run of the node that had the same
-// creation. It checks a member once per run: a store that is started again on a running node finds ties to this run.
+// checkCreation returns ErrSameCreation if the loaded records are tied to an earlier run of the
+// node that had the same creation. It checks a member once per run: a store that is started again
+// on a running node finds ties to this run.
 func (d *Driver) checkCreation(v machine.View, member paxos.NodeID, creation uint32) error {
 	checked := gen.EnvKey(fmt.Sprint("paxoskv:checked:", member.Incarnation))
 	env, hasEnv := d.node.(environment)
@@ -172,7 +177,8 @@ func (d *Driver) checkCreation(v machine.View, member paxos.NodeID, creation uin
 	return nil
 }
 
-// run commits pending writes and probes the disk on request. When the driver stops, it closes the disk and returns.
+// run commits pending writes and probes the disk on request. When the driver stops, it closes the
+// disk and returns.
 func (c *committer) run() {
 	defer close(c.closed)
 	for {
@@ -195,8 +201,8 @@ func (d *Driver) closeDisk(storage disk.Store) {
 	}
 }
 
-// commit makes the pending writes durable, and releases the outputs that waited for them. It returns false if there
-// were none or the write failed.
+// commit makes the pending writes durable, and releases the outputs that waited for them. It
+// returns false if there were none or the write failed.
 func (c *committer) commit() bool {
 	var ws []paxos.Write
 	c.driver.mu.Lock()

@@ -19,7 +19,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// workload puts keys through the running nodes until it is stopped, and records the acknowledged puts.
+// workload puts keys through the running nodes until it is stopped, and records the acknowledged
+// puts.
 type workload struct {
 	cluster *diskCluster
 	tied    bool
@@ -276,7 +277,8 @@ func TestPersistentNodeConfiguresWatches(t *testing.T) {
 
 var errDisk = errors.New("input/output error")
 
-// The node's callers get the error, the other nodes continue, and the node rejoins once its disk works.
+// The node's callers get the error, the other nodes continue, and the node rejoins once its disk
+// works.
 func TestDiskFailureStopsOnlyItsNode(t *testing.T) {
 	c := newDiskCluster(t)
 	var ps []*netNode
@@ -361,7 +363,8 @@ func TestUnusableStorageStopsDriver(t *testing.T) {
 	require.ErrorIs(t, attach(s, name), status.ErrSameCreation)
 }
 
-// A put that was submitted before the disk was read completes, and a monitor that was set before gets the stored ties.
+// A put that was submitted before the disk was read completes, and a monitor that was set before
+// gets the stored ties.
 func TestCallsAndMonitorMayPrecedeAttach(t *testing.T) {
 	p := &fakeDisk{name: drivertest.NodeName(t)}
 	s := p.open()

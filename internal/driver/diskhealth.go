@@ -11,20 +11,23 @@ import (
 )
 
 const (
-	// diskProofAge is how long a completed operation shows that the disk works. After that a report probes the disk,
-	// because an idle node would not notice that it hangs.
+	// diskProofAge is how long a completed operation shows that the disk works. After that a report
+	// probes the disk, because an idle node would not notice that it hangs.
 	diskProofAge = time.Second
-	// diskCloseTimeout is how long an operation may hang before a stopping node no longer waits for it.
+	// diskCloseTimeout is how long an operation may hang before a stopping node no longer waits for
+	// it.
 	diskCloseTimeout = 4 * time.Second
 )
 
 // diskHealth tracks the operation that the committer has in flight.
 type diskHealth struct {
 	mu sync.Mutex
-	// began is when that operation began, and completed when the last one returned, by status.Monotonic.
+	// began is when that operation began, and completed when the last one returned, by
+	// status.Monotonic.
 	began, completed time.Duration
 	busy, stalled    bool
-	// missing is the text of the disk.ErrMissing for which the operation waits; "" if there is none. It implies stalled.
+	// missing is the text of the disk.ErrMissing for which the operation waits; "" if there is
+	// none. It implies stalled.
 	missing string
 	// watchdog fires when the operation has taken status.DiskStallTimeout.
 	watchdog *time.Timer
@@ -40,7 +43,8 @@ func (h *diskHealth) notifyWaiters() {
 	}
 }
 
-// inFlight returns how long the current operation has taken; 0 if there is none. It is called with mu held.
+// inFlight returns how long the current operation has taken; 0 if there is none. It is called with
+// mu held.
 func (h *diskHealth) inFlight() time.Duration {
 	if !h.busy {
 		return 0
@@ -97,8 +101,8 @@ func (c *committer) onWatchdog() {
 	}
 }
 
-// check returns nil if the state of the disk is known. Otherwise it requests a probe, and returns a channel that is
-// closed when the state is known. It is called with the health's mu held.
+// check returns nil if the state of the disk is known. Otherwise it requests a probe, and returns a
+// channel that is closed when the state is known. It is called with the health's mu held.
 func (c *committer) check() <-chan struct{} {
 	h := &c.health
 	if h.stalled || h.completed != 0 && status.Monotonic()-h.completed < diskProofAge {
@@ -127,8 +131,8 @@ func probe(s disk.Store) error {
 	return nil
 }
 
-// condition reports whether the disk is stalled, for how many milliseconds a pending operation or probe has run, and which
-// file it waits for. It does not wait for the disk.
+// condition reports whether the disk is stalled, for how many milliseconds a pending operation or
+// probe has run, and which file it waits for. It does not wait for the disk.
 func (c *committer) condition() (stalled bool, waited int64, missing string) {
 	c.health.mu.Lock()
 	defer c.health.mu.Unlock()
@@ -138,8 +142,8 @@ func (c *committer) condition() (stalled bool, waited int64, missing string) {
 	return stalled, waited, c.health.missing
 }
 
-// awaitClose closes done when the disk is closed, or when it hangs. A system call cannot be canceled, so the committer
-// then stays behind, and closes the disk if the call returns.
+// awaitClose closes done when the disk is closed, or when it hangs. A system call cannot be
+// canceled, so the committer then stays behind, and closes the disk if the call returns.
 func (c *committer) awaitClose() {
 	defer close(c.done)
 	began := status.Monotonic()
@@ -170,8 +174,8 @@ func (d *Driver) committer() *committer {
 	return d.disk
 }
 
-// DiskStalled reports whether an operation on the disk has been in flight for status.DiskStallTimeout, or waits for a
-// missing file.
+// DiskStalled reports whether an operation on the disk has been in flight for
+// status.DiskStallTimeout, or waits for a missing file.
 func (d *Driver) DiskStalled() bool {
 	c := d.committer()
 	if c == nil {
@@ -182,8 +186,8 @@ func (d *Driver) DiskStalled() bool {
 	return c.health.stalled
 }
 
-// CheckDisk waits until the disk is known to work or to be stalled, at most about status.DiskStallTimeout. It probes
-// an idle disk.
+// CheckDisk waits until the disk is known to work or to be stalled, at most about
+// status.DiskStallTimeout. It probes an idle disk.
 func (d *Driver) CheckDisk(ctx context.Context) {
 	c := d.committer()
 	if c == nil {

@@ -37,7 +37,8 @@ func (d *hangingDisk) Close() error {
 	return d.Store.Close()
 }
 
-// stalledStore returns an idle store that has detected a hung disk, and the function that repairs the disk.
+// stalledStore returns an idle store that has detected a hung disk, and the function that repairs
+// the disk.
 func stalledStore(t *testing.T) (*Driver, *hangingDisk, func()) {
 	parts.Long(t)
 	t.Parallel()

@@ -7,15 +7,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk"
 )
 
-// A node whose files were removed, moved or replaced behaves as if its disk hung: it acknowledges no write, and recovers if
-// the files are moved back. It does not stop, because it may have the last copy of the keys, and a service manager would
-// start it again with an empty directory.
+// A node whose files were removed, moved or replaced behaves as if its disk hung: it acknowledges
+// no write, and recovers if the files are moved back. It does not stop, because it may have the
+// last copy of the keys, and a service manager would start it again with an empty directory.
 
 // pathCheckInterval is the time between two checks of the files by a node that does not write.
 const pathCheckInterval = time.Second
 
-// watchPaths requests a probe whenever a file is not in place, until the driver stops. It runs beside the committer, so
-// that a hung file system does not block the committer outside the watchdog.
+// watchPaths requests a probe whenever a file is not in place, until the driver stops. It runs
+// beside the committer, so that a hung file system does not block the committer outside the
+// watchdog.
 func (c *committer) watchPaths() {
 	for c.awaitPathCheck() {
 		if checkPaths(c.disk) != nil {
@@ -41,8 +42,8 @@ func checkPaths(s disk.Store) error {
 	return nil
 }
 
-// awaitFiles returns err, the result of an operation on the disk. After disk.ErrMissing it waits until the files are in
-// place again or the driver stops, and returns the result of the last probe.
+// awaitFiles returns err, the result of an operation on the disk. After disk.ErrMissing it waits
+// until the files are in place again or the driver stops, and returns the result of the last probe.
 func (c *committer) awaitFiles(err error) error {
 	for errors.Is(err, disk.ErrMissing) {
 		c.reportMissing(err)

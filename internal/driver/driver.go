@@ -25,19 +25,21 @@ import (
 	"github.com/paxoskv/paxoskv/internal/tracing"
 )
 
-// A Driver runs the state machine of one node. It exists as long as the node, whatever happens to the node's actors.
+// A Driver runs the state machine of one node. It exists as long as the node, whatever happens to
+// the node's actors.
 type Driver struct {
 	name     string
 	node     Core
 	listener Listener
-	// id changes when the node reads its identity from the disk, and when it rejoins after a rollback.
+	// id changes when the node reads its identity from the disk, and when it rejoins after a
+	// rollback.
 	id  atomic.Pointer[identity]
 	log atomic.Pointer[slog.Logger]
 	// limits are those of the options, or the defaults before Attach.
 	limits atomic.Pointer[Limits]
 
-	// mu protects core, observer, probing, calls, opts, disk, knownPeers, unconnected and onStop. core is the state machine; it
-	// is nil before the first Attach and after shutdown.
+	// mu protects core, observer, probing, calls, opts, disk, knownPeers, unconnected and onStop.
+	// core is the state machine; it is nil before the first Attach and after shutdown.
 	mu   sync.Mutex
 	core *machine.Node
 	// observer has the state machine's inputs for watches, holders and lock waiters.
@@ -56,7 +58,8 @@ type Driver struct {
 	cancel context.CancelCauseFunc
 	onStop []func() // see OnStop
 
-	// capabilityRequests holds the incarnation of each peer whose capabilities are being requested; mu protects it.
+	// capabilityRequests holds the incarnation of each peer whose capabilities are being requested;
+	// mu protects it.
 	capabilityRequests map[string]uint64
 
 	peers *peers.Set
@@ -91,7 +94,8 @@ type Driver struct {
 	// tracer is nil if tracing is off.
 	tracer atomic.Pointer[tracing.Tracer]
 
-	// Every request writes to the following fields, so they share no cache line with those that it only reads.
+	// Every request writes to the following fields, so they share no cache line with those that it
+	// only reads.
 	_        [64]byte
 	combiner combiner
 	// inFlight is charged for the admitted requests.
@@ -119,13 +123,14 @@ type Options struct {
 	Timing paxos.Timing
 	// Limits bounds the size of entries and the memory of the node.
 	Limits Limits
-	// Storage persists the node's state; see OpenStorage. The driver closes it when the node stops. If it is nil, the
-	// node is in-memory, and merges its state from the other members after a restart.
+	// Storage persists the node's state; see OpenStorage. The driver closes it when the node stops.
+	// If it is nil, the node is in-memory, and merges its state from the other members after a
+	// restart.
 	Storage disk.Store
 	// DataDir is an alternative to Storage: a directory that the driver opens when it starts.
 	DataDir string
-	// IgnoreRefusals allows the bootstrap of an empty cluster although the handshake with a running, configured peer is
-	// rejected.
+	// IgnoreRefusals allows the bootstrap of an empty cluster although the handshake with a
+	// running, configured peer is rejected.
 	IgnoreRefusals bool
 	// NoBootstrap restricts the node to joining a cluster: see membership.Member.DisableBootstrap.
 	NoBootstrap bool
@@ -135,10 +140,11 @@ type Options struct {
 	// of Join. It must not block. If it is nil, they are the nodes to which the program has asked
 	// the transport to stay connected.
 	Seeds func() []string
-	// HandoverTimeout is how long Leave waits at most; 0 means DefaultHandoverTimeout. If it is negative, Leave does nothing.
+	// HandoverTimeout is how long Leave waits at most; 0 means DefaultHandoverTimeout. If it is
+	// negative, Leave does nothing.
 	HandoverTimeout time.Duration
-	// PeersKnown is closed once the node's configured peers are known; nil means that they already are. The node does not
-	// bootstrap a cluster before it has tried to connect to them.
+	// PeersKnown is closed once the node's configured peers are known; nil means that they already
+	// are. The node does not bootstrap a cluster before it has tried to connect to them.
 	PeersKnown <-chan struct{}
 	// Logger receives the log; nil discards it.
 	Logger *slog.Logger
@@ -188,7 +194,8 @@ func (d *Driver) newClocks() *clocks.Estimator {
 	})
 }
 
-// Running reports whether the driver has started and not stopped. Its cluster service may be restarting.
+// Running reports whether the driver has started and not stopped. Its cluster service may be
+// restarting.
 func (d *Driver) Running() bool { return d.clusterService() != nil && !d.IsStopped() }
 
 // Attached reports whether the driver and its cluster service are running.
@@ -197,7 +204,8 @@ func (d *Driver) Attached() bool {
 	return d.Err() == nil && p != nil && p.Context().Err() == nil // unlike IsAlive, this takes no lock
 }
 
-// clusterService returns the latest cluster service, through which messages are sent, or nil before the first Attach.
+// clusterService returns the latest cluster service, through which messages are sent, or nil before
+// the first Attach.
 func (d *Driver) clusterService() gen.Process {
 	if p := d.service.Load(); p != nil {
 		return *p
@@ -214,11 +222,12 @@ func (d *Driver) Logger() *slog.Logger { return d.log.Load() }
 // Tracer returns the tracer of writes, or nil if tracing is off.
 func (d *Driver) Tracer() *tracing.Tracer { return d.tracer.Load() }
 
-// Attach makes p the node's cluster service. The first call creates the state machine, and later calls reuse it.
-// onChange is called when the number of connected nodes or the quorum has changed.
+// Attach makes p the node's cluster service. The first call creates the state machine, and later
+// calls reuse it. onChange is called when the number of connected nodes or the quorum has changed.
 //
-// Attach returns ErrAlreadyStarted if another process is the cluster service, and ErrLimits if the limits are invalid.
-// If the disk is unreadable or belongs to another node, it returns nil and the driver stops: see Err.
+// Attach returns ErrAlreadyStarted if another process is the cluster service, and ErrLimits if the
+// limits are invalid. If the disk is unreadable or belongs to another node, it returns nil and the
+// driver stops: see Err.
 func (d *Driver) Attach(p gen.Process, o Options, onChange func()) error {
 	limits, err := o.Limits.withDefaults()
 	if err != nil {
@@ -252,8 +261,9 @@ func (d *Driver) Attach(p gen.Process, o Options, onChange func()) error {
 	return nil
 }
 
-// View calls f with read-only access to the state machine, unless the driver has not started or has stopped. f runs
-// under the lock of the state machine, so it must not block, keep v or call the driver.
+// View calls f with read-only access to the state machine, unless the driver has not started or has
+// stopped. f runs under the lock of the state machine, so it must not block, keep v or call the
+// driver.
 func (d *Driver) View(f func(v machine.View)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -262,8 +272,8 @@ func (d *Driver) View(f func(v machine.View)) {
 	}
 }
 
-// Tick repairs missed network events, dials disconnected members, logs why there is no quorum, and polls the members'
-// clocks. The cluster service calls it a few times a second.
+// Tick repairs missed network events, dials disconnected members, logs why there is no quorum, and
+// polls the members' clocks. The cluster service calls it a few times a second.
 func (d *Driver) Tick() {
 	d.Network()
 	d.redial()
@@ -274,7 +284,8 @@ func (d *Driver) Tick() {
 	d.Clocks.Poll()
 }
 
-// Idle reports whether Tick only has to repair missed events until a message arrives or the network changes.
+// Idle reports whether Tick only has to repair missed events until a message arrives or the network
+// changes.
 func (d *Driver) Idle() (idle bool) {
 	d.View(func(v machine.View) { idle = v.Idle() })
 	return idle

@@ -23,7 +23,8 @@ func TestWaitForUntriedPeersUsesMonotonicTime(t *testing.T) {
 	require.False(t, d.findUnconnected().Untried)
 }
 
-// A resent prepare is rejected because of the promise to the first one. That is a slow reply, not a lost round.
+// A resent prepare is rejected because of the promise to the first one. That is a slow reply, not a
+// lost round.
 func TestNackOfOwnBallotIsNotCounted(t *testing.T) {
 	d := singleNode(t)
 	nack := func(asked, promised uint64) {

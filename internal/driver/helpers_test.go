@@ -16,7 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// noBuckets is the Listener of a node without buckets. It treats every tie to a key as a tie to a generation.
+// noBuckets is the Listener of a node without buckets. It treats every tie to a key as a tie to a
+// generation.
 type noBuckets struct{}
 
 func (noBuckets) Learned([]paxos.Learned)                     {}

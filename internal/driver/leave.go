@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// DefaultHandoverTimeout is the default of Options.HandoverTimeout. With the time that a node needs to stop, it is
-	// within the 30 s that Kubernetes allows by default.
+	// DefaultHandoverTimeout is the default of Options.HandoverTimeout. With the time that a node
+	// needs to stop, it is within the 30 s that Kubernetes allows by default.
 	DefaultHandoverTimeout = 20 * time.Second
 	// NoHandover is an Options.HandoverTimeout with which the node stops at once.
 	NoHandover time.Duration = -1

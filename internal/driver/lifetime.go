@@ -7,8 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/containers"
 )
 
-// A Lifetime is a context with which many reliances end. Any other context costs each of them a context.AfterFunc, which
-// takes several allocations.
+// A Lifetime is a context with which many reliances end. Any other context costs each of them a
+// context.AfterFunc, which takes several allocations.
 type Lifetime struct {
 	context.Context
 	cancel context.CancelCauseFunc

@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Limits bounds the size of an entry and the memory that a node uses for requests, caches, outboxes and subscriptions.
-// Package paxoskv documents the fields. Zero means the default.
+// Limits bounds the size of an entry and the memory that a node uses for requests, caches, outboxes
+// and subscriptions. Package paxoskv documents the fields. Zero means the default.
 type Limits struct{ Key, Value, Ties, UnderWay, Learned, Outbox, Subscriptions int }
 
 // DefaultLimits has the default of each limit.
@@ -35,8 +35,8 @@ func (o *Options) Check() error {
 	return o.Limits.Check()
 }
 
-// withDefaults fills in the defaults and validates the limits. The largest record must fit into half a frame; otherwise
-// it could not be merged, and no member could be replaced.
+// withDefaults fills in the defaults and validates the limits. The largest record must fit into
+// half a frame; otherwise it could not be merged, and no member could be replaced.
 func (l Limits) withDefaults() (Limits, error) {
 	d := DefaultLimits
 	for _, f := range []struct{ v, d *int }{{&l.Key, &d.Key}, {&l.Value, &d.Value}, {&l.Ties, &d.Ties},
@@ -76,8 +76,8 @@ func TooLarge(what string, is, limit int) error {
 	return fmt.Errorf("%w: a %s of %d bytes, and at most %d are allowed", status.ErrTooLarge, what, is, limit)
 }
 
-// callBytes is the size that is charged for each request in flight, in addition to its content. It approximates the
-// memory of its operation, timers and messages.
+// callBytes is the size that is charged for each request in flight, in addition to its content. It
+// approximates the memory of its operation, timers and messages.
 const callBytes = 4 << 10
 
 // An Admission counts a request as in flight until End is called.
@@ -88,13 +88,14 @@ type Admission struct {
 	began   time.Duration
 }
 
-// Admit reserves memory for a request of the given size, or returns ErrBusy if that would exceed Limits.UnderWay. End
-// adds the request's duration to latency.
+// Admit reserves memory for a request of the given size, or returns ErrBusy if that would exceed
+// Limits.UnderWay. End adds the request's duration to latency.
 func (d *Driver) Admit(latency *status.Histogram, bytes int) (Admission, error) {
 	return d.AdmitStep(context.Background(), latency, bytes)
 }
 
-// charge adds to the bytes in flight, and reports false instead if that would exceed Limits.UnderWay.
+// charge adds to the bytes in flight, and reports false instead if that would exceed
+// Limits.UnderWay.
 func (d *Driver) charge(bytes int) bool { return d.inFlight.Charge(bytes, d.Limits().UnderWay) }
 
 // End releases the reservation and records the latency. It must be called exactly once.

@@ -17,8 +17,9 @@ func (d *Driver) newPeers() *peers.Set {
 	})
 }
 
-// sender returns the process that sends this node's terms, or nil before the first Attach. ergo sends only for a running
-// process, so net_kernel, which every node has, stands in for a cluster service that has exited.
+// sender returns the process that sends this node's terms, or nil before the first Attach. ergo
+// sends only for a running process, so net_kernel, which every node has, stands in for a cluster
+// service that has exited.
 func (d *Driver) sender() gen.Process {
 	service := d.clusterService()
 	if service != nil && !service.IsAlive() {
@@ -56,9 +57,10 @@ func (d *Driver) TakesEncoded(node string) bool {
 	return node != d.name && d.peers.Transport().Features().RawTerms
 }
 
-// tuneProbes sets how closely the transport monitors each connection. Members must know which nodes are connected, and
-// every node must know which members are. So members probe the other nodes, and two spares need not detect each other's
-// failure quickly. Nodes that do not run the store may expect more probes.
+// tuneProbes sets how closely the transport monitors each connection. Members must know which nodes
+// are connected, and every node must know which members are. So members probe the other nodes, and
+// two spares need not detect each other's failure quickly. Nodes that do not run the store may
+// expect more probes.
 func (d *Driver) tuneProbes() {
 	stores, members := map[string]bool{}, map[string]bool{}
 	d.View(func(v machine.View) {

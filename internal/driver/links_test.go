@@ -69,7 +69,8 @@ func (peerDownHook) HasTurn(paxos.Key) bool                            { return 
 func (peerDownHook) Tick(*paxos.Output)                                {}
 func (peerDownHook) Due() int64                                        { return never }
 
-// The watches call the listener when a connection is lost. Holding state at that point risks a deadlock.
+// The watches call the listener when a connection is lost. Holding state at that point risks a
+// deadlock.
 func TestStateLockIsFreeDuringPeerDown(t *testing.T) {
 	d, n, l, _ := driverWithLinks(t)
 	losses, free := 0, false

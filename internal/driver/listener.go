@@ -5,27 +5,28 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // A Listener connects the driver to the buckets of its node. Its methods must not block, except for
 // Survey.
 type Listener interface {
-	// Learned is called with the entries that a batch of inputs has shown to be chosen, before their callers are woken.
-	// The slice is valid only during the call.
+	// Learned is called with the entries that a batch of inputs has shown to be chosen, before
+	// their callers are woken. The slice is valid only during the call.
 	Learned([]paxos.Learned)
-	// Adopted is called when the node has adopted a configuration. Two batches may finish out of order, so it is also
-	// called on every Tick, and must read the current configuration itself.
+	// Adopted is called when the node has adopted a configuration. Two batches may finish out of
+	// order, so it is also called on every Tick, and must read the current configuration itself.
 	Adopted()
-	// Recall returns the cached permanent entry of a key, or nil. It is called during a step of the state machine, so it
-	// must not call the driver.
+	// Recall returns the cached permanent entry of a key, or nil. It is called during a step of the
+	// state machine, so it must not call the driver.
 	Recall(paxos.Key) *paxos.Entry
-	// Read begins a get on behalf of the watches, and returns a function that waits for the result. It returns nil if
-	// the key's bucket was never started on this node.
+	// Read begins a get on behalf of the watches, and returns a function that waits for the result.
+	// It returns nil if the key's bucket was never started on this node.
 	Read(paxos.Key) (wait func() (paxos.Result, error))
 	// Survey reads keys on behalf of the watches, with few messages. It returns for each key the
 	// result that Read would have, or zero if the key needs a get.
 	Survey([]paxos.Key) []paxos.Result
-	// IsGeneration reports whether a tie binds an entry to the generation of its bucket. It must not call the driver.
+	// IsGeneration reports whether a tie binds an entry to the generation of its bucket. It must
+	// not call the driver.
 	IsGeneration(paxos.Tie) bool
 }
 
-// A Scope has the callbacks that all calls of one bucket share. Both run during a step of the state machine, so they
-// must not block or call the driver.
+// A Scope has the callbacks that all calls of one bucket share. Both run during a step of the state
+// machine, so they must not block or call the driver.
 type Scope struct {
 	// Check returns an error if a call must not start.
 	Check func() error

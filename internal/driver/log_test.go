@@ -34,8 +34,8 @@ func (l slowLog) written() string {
 	return all.String()
 }
 
-// The program may exit as soon as the driver has stopped, so the reason must be in the log by then. A blocked log
-// delays the stop by a bounded time.
+// The program may exit as soon as the driver has stopped, so the reason must be in the log by then.
+// A blocked log delays the stop by a bounded time.
 func TestFailureIsLoggedBeforeDriverStops(t *testing.T) {
 	for delay, logged := range map[time.Duration]bool{500 * time.Millisecond: true, time.Hour: false} {
 		t.Run(delay.String(), func(t *testing.T) {

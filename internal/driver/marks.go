@@ -9,7 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// saveMarksDelay is how long changed marks wait before they are saved, so that many commits share one write.
+// saveMarksDelay is how long changed marks wait before they are saved, so that many commits share
+// one write.
 const saveMarksDelay = 20 * time.Millisecond
 
 // marksSaver saves the marks and the capabilities of the members beside the committer, so that no

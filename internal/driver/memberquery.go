@@ -7,7 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// A MemberQuery sends read-only requests to the members of one configuration, outside any operation of the proposer.
+// A MemberQuery sends read-only requests to the members of one configuration, outside any operation
+// of the proposer.
 type MemberQuery struct {
 	// Replies receives the replies. Those that do not fit into its buffer are dropped.
 	Replies <-chan paxos.Envelope
@@ -23,8 +24,9 @@ func (d *Driver) QueryMembers(cfg *paxos.Config) *MemberQuery {
 	return &MemberQuery{Replies: replies, driver: d, cfg: cfg, round: d.replies.register(replies)}
 }
 
-// Inspect requests the acceptor state of a key from every directly connected member, including the local one. The
-// request is the same as for a read, and the replies are of type paxos.Answer. It returns the number of those members.
+// Inspect requests the acceptor state of a key from every directly connected member, including the
+// local one. The request is the same as for a read, and the replies are of type paxos.Answer. It
+// returns the number of those members.
 func (q *MemberQuery) Inspect(key paxos.Key) (queried int) {
 	d, request := q.driver, paxos.Query{Key: key, Round: q.round, ForCaller: true}
 	for _, member := range q.cfg.Members() {
@@ -39,8 +41,9 @@ func (q *MemberQuery) Inspect(key paxos.Key) (queried int) {
 	return queried
 }
 
-// RequestInventory requests a member's keys that have a prefix, starting at a cursor. The member may omit
-// those that paths does not select, unless that is nil. The reply is of type paxos.Inventory.
+// RequestInventory requests a member's keys that have a prefix, starting at a cursor. The member
+// may omit those that paths does not select, unless that is nil. The reply is of type
+// paxos.Inventory.
 func (q *MemberQuery) RequestInventory(member paxos.NodeID, prefix paxos.Key, paths paxos.Paths, from paxos.Cursor) {
 	request := paxos.InventoryRequest{Round: q.round, ForCaller: true, Prefix: prefix, From: from}
 	var body paxos.Body = request
@@ -50,7 +53,8 @@ func (q *MemberQuery) RequestInventory(member paxos.NodeID, prefix paxos.Key, pa
 	q.driver.post([]paxos.Envelope{q.envelope(member, body)})
 }
 
-// RequestRange requests keys in key order from a member that serves prefixes. The reply is of type paxos.Range.
+// RequestRange requests keys in key order from a member that serves prefixes. The reply is of type
+// paxos.Range.
 func (q *MemberQuery) RequestRange(member paxos.NodeID, request paxos.RangeRequest) {
 	request.Round = q.round
 	q.driver.post([]paxos.Envelope{q.envelope(member, request)})

@@ -15,35 +15,39 @@ func (d *Driver) Gone(ties ...paxos.Tie) {
 	d.step(func(n *machine.Node, out *paxos.Output) { n.Gone(now(), ties, out) })
 }
 
-// Observe starts monitoring the process of a tie now, if a local record has that tie; monitoring may have been
-// delegated to another member. It returns after the request has been passed to the Monitor.
+// Observe starts monitoring the process of a tie now, if a local record has that tie; monitoring
+// may have been delegated to another member. It returns after the request has been passed to the
+// Monitor.
 func (d *Driver) Observe(tie paxos.Tie) {
 	d.stepAndWait(func(n *machine.Node, out *paxos.Output) { n.Observe(now(), tie, out) })
 }
 
-// A Monitor observes tied processes for the driver, and calls Gone when they exit. None of its methods may block.
+// A Monitor observes tied processes for the driver, and calls Gone when they exit. None of its
+// methods may block.
 type Monitor interface {
-	// Watch starts and stops monitoring processes, in order. It is called with Driver.mu held, so it must not call the
-	// driver.
+	// Watch starts and stops monitoring processes, in order. It is called with Driver.mu held, so
+	// it must not call the driver.
 	Watch([]paxos.MonitorChange)
 	// Up reports that a node has connected or reconnected.
 	Up(name string)
 	// Alive asks the node of a pid whether the process is running. It may never call reply.
 	Alive(pid etf.Pid, reply func(bool))
-	// Connected asks the monitors of nodes whether they are connected to this incarnation of the named node. It calls
-	// reply at most once for each of them.
+	// Connected asks the monitors of nodes whether they are connected to this incarnation of the
+	// named node. It calls reply at most once for each of them.
 	Connected(nodes []string, name string, creation uint32, reply func(bool))
-	// End stops a local process by calling end. It calls reported once the process has exited and all its monitors have
-	// been sent a notification.
+	// End stops a local process by calling end. It calls reported once the process has exited and
+	// all its monitors have been sent a notification.
 	End(pid etf.Pid, end, reported func())
 	// Ended reports that a local process, which announces its own exit, is about to exit.
 	Ended(pid etf.Pid)
-	// Free asks the monitors of nodes, possibly including this one, to reply once their acceptor stores no entry that
-	// is tied to a process. It calls free for each reply. Versions without this request do not reply.
+	// Free asks the monitors of nodes, possibly including this one, to reply once their acceptor
+	// stores no entry that is tied to a process. It calls free for each reply. Versions without
+	// this request do not reply.
 	Free(nodes []string, pid etf.Pid, free func())
 }
 
-// SetMonitor sets the monitor; nil means none. A new monitor has no state, so it is passed all monitored ties.
+// SetMonitor sets the monitor; nil means none. A new monitor has no state, so it is passed all
+// monitored ties.
 func (d *Driver) SetMonitor(m Monitor) {
 	d.state.Lock()
 	d.monitor = m
@@ -82,17 +86,19 @@ func (d *Driver) IsLocalProcessAlive(pid etf.Pid) bool {
 }
 
 const (
-	// maxSweepSteps is the number of steps in one Sweep, each over a few thousand ties. That covers all ties of most
-	// nodes, and bounds the CPU time on a node with millions. A pass over a million ties then takes about 16 sweeps,
-	// which delays the repair of a lost notification by as many seconds.
+	// maxSweepSteps is the number of steps in one Sweep, each over a few thousand ties. That covers
+	// all ties of most nodes, and bounds the CPU time on a node with millions. A pass over a
+	// million ties then takes about 16 sweeps, which delays the repair of a lost notification by as
+	// many seconds.
 	maxSweepSteps = 16
-	// maxSweepTombstones is how many tombstones one Sweep collects. Very many accumulate while a member is
-	// disconnected.
+	// maxSweepTombstones is how many tombstones one Sweep collects. Very many accumulate while a
+	// member is disconnected.
 	maxSweepTombstones = 8_000
 )
 
-// Sweep is the periodic repair scan. It erases erasable entries, collects tombstones, and dials the disconnected nodes
-// that entries are tied to. The work of one call is bounded, and the next call continues it.
+// Sweep is the periodic repair scan. It erases erasable entries, collects tombstones, and dials the
+// disconnected nodes that entries are tied to. The work of one call is bounded, and the next call
+// continues it.
 func (d *Driver) Sweep() {
 	for _, name := range d.sweep(maxSweepSteps) {
 		d.Dial(name, 0)
@@ -100,8 +106,8 @@ func (d *Driver) Sweep() {
 	d.step(func(n *machine.Node, out *paxos.Output) { n.CollectHeld(now(), maxSweepTombstones, out) })
 }
 
-// sweep checks ties in at most the given number of steps, between which other inputs run. It stops early if the driver
-// has stopped. It returns the disconnected nodes that entries are tied to.
+// sweep checks ties in at most the given number of steps, between which other inputs run. It stops
+// early if the driver has stopped. It returns the disconnected nodes that entries are tied to.
 func (d *Driver) sweep(steps int) (disconnected []string) {
 	for more := true; more && steps > 0; steps-- {
 		more = false

@@ -8,15 +8,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// HasMachine reports whether the state machine exists. A bucket can receive requests before it does.
+// HasMachine reports whether the state machine exists. A bucket can receive requests before it
+// does.
 func (d *Driver) HasMachine() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.core != nil
 }
 
-// refresh updates the cached quorum state and node count. If they have changed, it logs them, notifies the waiters, and
-// cancels the calls that do not wait for a lost quorum.
+// refresh updates the cached quorum state and node count. If they have changed, it logs them,
+// notifies the waiters, and cancels the calls that do not wait for a lost quorum.
 func (d *Driver) refresh() {
 	d.refreshing.Lock() // otherwise an older state could overwrite a newer one
 	var nodes, size int
@@ -54,9 +55,9 @@ func (d *Driver) refresh() {
 	}
 }
 
-// logMissingMembers logs the members that a cluster without a quorum lacks, whenever they change. The list must be the
-// same in two consecutive ticks, because a joining node learns the configuration from its first peer just before it
-// connects to the others.
+// logMissingMembers logs the members that a cluster without a quorum lacks, whenever they change.
+// The list must be the same in two consecutive ticks, because a joining node learns the
+// configuration from its first peer just before it connects to the others.
 func (d *Driver) logMissingMembers() {
 	var missing []string
 	d.View(func(v machine.View) { missing = v.Missing() })
@@ -73,8 +74,8 @@ func (d *Driver) logMissingMembers() {
 	}
 }
 
-// Changed returns a channel that is closed at the next change of the network, the quorum, the buckets or the health of
-// the disk.
+// Changed returns a channel that is closed at the next change of the network, the quorum, the
+// buckets or the health of the disk.
 func (d *Driver) Changed() <-chan struct{} {
 	d.state.RLock()
 	defer d.state.RUnlock()
@@ -92,8 +93,8 @@ func (d *Driver) NotifyChange() {
 // Quorum reports whether a quorum of members is directly connected.
 func (d *Driver) Quorum() bool { return d.serves(true) }
 
-// Serves reports whether a quorum is reachable, directly or through relays. That suffices for requests without ties to
-// processes, nodes or keys.
+// Serves reports whether a quorum is reachable, directly or through relays. That suffices for
+// requests without ties to processes, nodes or keys.
 func (d *Driver) Serves() bool { return d.serves(false) }
 
 // serves is Quorum if direct is set, and otherwise Serves.
@@ -103,8 +104,8 @@ func (d *Driver) serves(direct bool) bool {
 	return d.quorum || d.serving && !direct
 }
 
-// Creation returns the Erlang creation of this node or of a connected one, and otherwise 0. On a transport without
-// Features.Links it is known only for nodes that run the store.
+// Creation returns the Erlang creation of this node or of a connected one, and otherwise 0. On a
+// transport without Features.Links it is known only for nodes that run the store.
 func (d *Driver) Creation(name string) (c uint32) {
 	d.View(func(v machine.View) { c = v.Creation(name) })
 	return c

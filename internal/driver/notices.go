@@ -2,8 +2,9 @@ package driver
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// deliverNotices passes the notices of the steps so far to their clients, and starts the probes. It runs under Driver.mu,
-// because batches may finish out of order, and a holder's confirmation must not follow its loss. So nothing here blocks.
+// deliverNotices passes the notices of the steps so far to their clients, and starts the probes. It
+// runs under Driver.mu, because batches may finish out of order, and a holder's confirmation must
+// not follow its loss. So nothing here blocks.
 func (b *batch) deliverNotices() {
 	for _, n := range b.out.Notices {
 		switch n.Kind {

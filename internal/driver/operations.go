@@ -66,8 +66,8 @@ func (d *Driver) start(ctx context.Context, c *call) {
 	d.submit(input{call: c}, false)
 }
 
-// addCall registers a call, and starts its operation or queues it behind the concurrency limit. A put of a key whose
-// permanent value this node stores bypasses the limit and needs no quorum.
+// addCall registers a call, and starts its operation or queues it behind the concurrency limit. A
+// put of a key whose permanent value this node stores bypasses the limit and needs no quorum.
 func (b *batch) addCall(c *call) {
 	d := b.driver
 	err := d.Err()
@@ -89,7 +89,8 @@ func (b *batch) addCall(c *call) {
 	}
 }
 
-// hasPermanentValue reports whether r is a put without ties of a key whose permanent value this node stores.
+// hasPermanentValue reports whether r is a put without ties of a key whose permanent value this
+// node stores.
 func (d *Driver) hasPermanentValue(r *paxos.Request) bool {
 	return d.core != nil && r.Kind == paxos.Put && len(r.Ties) == 0 && d.core.View().Final(r.Key) != nil
 }
@@ -148,7 +149,8 @@ func (b *batch) cancelCall(id paxos.OpID, reason error) {
 	b.completions = append(b.completions, completion{call: c, reason: reason})
 }
 
-// CanceledPutError returns the error of a tied put that was canceled before anything was proposed, and counts it in Stats.
+// CanceledPutError returns the error of a tied put that was canceled before anything was proposed,
+// and counts it in Stats.
 func (d *Driver) CanceledPutError(reason error) error {
 	return d.callError(&call{direct: true}, reason)
 }
@@ -171,8 +173,9 @@ func (d *Driver) callError(c *call, reason error) error {
 	return err
 }
 
-// CancellationError returns the error of a request that was canceled for a reason. It adds ErrNoQuorum to a timeout if there
-// is no quorum. direct means that the request needs a direct quorum.
+// CancellationError returns the error of a request that was canceled for a reason. It adds
+// ErrNoQuorum to a timeout if there is no quorum. direct means that the request needs a direct
+// quorum.
 func (d *Driver) CancellationError(reason error, direct bool) error {
 	if errors.Is(reason, context.DeadlineExceeded) && !d.serves(direct) {
 		return fmt.Errorf("%w (%w)", status.ErrNoQuorum, reason)
@@ -191,13 +194,14 @@ func (d *Driver) cancelMatching(reason error, match func(*call) bool) {
 	}}, false)
 }
 
-// onQuorumLost cancels the calls that do not wait for a quorum. direct means that only the direct quorum was lost, so
-// calls that can use relays continue.
+// onQuorumLost cancels the calls that do not wait for a quorum. direct means that only the direct
+// quorum was lost, so calls that can use relays continue.
 func (d *Driver) onQuorumLost(direct bool) {
 	d.cancelMatching(status.ErrNoQuorum, func(c *call) bool { return c.policy != Retry && (c.direct || !direct) })
 }
 
-// requireDirectQuorum treats the calls in Output.Direct like those whose requests need a direct quorum.
+// requireDirectQuorum treats the calls in Output.Direct like those whose requests need a direct
+// quorum.
 func (b *batch) requireDirectQuorum() {
 	d := b.driver
 	for i := 0; i < len(b.out.Direct); i++ { // a cancellation starts the next operation on the key, which may be added
@@ -215,8 +219,8 @@ func (d *Driver) CancelCalls(scope *Scope, reason error) {
 	d.cancelMatching(reason, func(c *call) bool { return c.scope == scope })
 }
 
-// Begin submits a request to the state machine, and does not wait for its result. The caller must call Wait once.
-// Operations reach the state machine in the order of the calls of Begin.
+// Begin submits a request to the state machine, and does not wait for its result. The caller must
+// call Wait once. Operations reach the state machine in the order of the calls of Begin.
 func (d *Driver) Begin(ctx context.Context, scope *Scope, r *paxos.Request, p WithoutQuorum) *Operation {
 	o := operationPool.Get().(*Operation)
 	o.driver, o.scope, o.policy, o.request, o.complete = d, scope, p, *r, o.wake // Wait has cleared the rest
@@ -250,8 +254,8 @@ var operationPool = sync.Pool{New: func() any {
 	return o
 }}
 
-// Wait returns the result of the operation. If ctx is done first, it cancels the operation. o must not be used
-// afterwards.
+// Wait returns the result of the operation. If ctx is done first, it cancels the operation. o must
+// not be used afterwards.
 func (o *Operation) Wait(ctx context.Context) (paxos.Result, error) {
 	if canceled := ctx.Done(); canceled == nil {
 		<-o.done // a select costs more

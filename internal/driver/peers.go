@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/peers"
 )
 
-// Network reconciles the state machine with the node's current connections. It is called on every network event, and on
-// every Tick because events may be lost.
+// Network reconciles the state machine with the node's current connections. It is called on every
+// network event, and on every Tick because events may be lost.
 func (d *Driver) Network() {
 	if !d.HasMachine() {
 		return
@@ -42,17 +42,18 @@ func (d *Driver) Network() {
 	}
 }
 
-// OnPeerMessage records that a message has arrived from a node. A connection carries requests before its node-up event is
-// handled, and replies to an unknown node would be dropped. It may call Network, so the caller must not hold a lock
-// that a step needs.
+// OnPeerMessage records that a message has arrived from a node. A connection carries requests
+// before its node-up event is handled, and replies to an unknown node would be dropped. It may call
+// Network, so the caller must not hold a lock that a step needs.
 func (d *Driver) OnPeerMessage(node string) {
 	if !d.Linked(node) {
 		d.Network()
 	}
 }
 
-// OnStoreStopped records that the store of a connected node has stopped. The state machine sees a reconnection after
-// which the node sends no Hello: it can lose its seat, and keys can still be tied to it.
+// OnStoreStopped records that the store of a connected node has stopped. The state machine sees a
+// reconnection after which the node sends no Hello: it can lose its seat, and keys can still be
+// tied to it.
 func (d *Driver) OnStoreStopped(node string) {
 	d.stepAndWait(func(n *machine.Node, out *paxos.Output) {
 		conns := d.peers.Connections()
@@ -68,9 +69,9 @@ func (d *Driver) OnStoreStopped(node string) {
 	d.refresh()
 }
 
-// reportPeersDown reports to the state machine the known peers that have disconnected or restarted; a new creation
-// implies a disconnection, even if no event showed it. conns must be read while mu is held, because concurrent calls of
-// Network may be reordered.
+// reportPeersDown reports to the state machine the known peers that have disconnected or restarted;
+// a new creation implies a disconnection, even if no event showed it. conns must be read while mu
+// is held, because concurrent calls of Network may be reordered.
 func (d *Driver) reportPeersDown(conns map[string]peers.Connection, core *machine.Node, out *paxos.Output) (lost bool) {
 	for _, n := range slices.Sorted(maps.Keys(d.knownPeers)) {
 		if l, connected := conns[n]; !connected || l.Creation != d.knownPeers[n].Creation {
@@ -83,8 +84,8 @@ func (d *Driver) reportPeersDown(conns map[string]peers.Connection, core *machin
 	return lost
 }
 
-// reportPeersUp reports new peers to the state machine, and peers that reconnected without a restart, so that it sends
-// them a Hello.
+// reportPeersUp reports new peers to the state machine, and peers that reconnected without a
+// restart, so that it sends them a Hello.
 func (d *Driver) reportPeersUp(conns map[string]peers.Connection, core *machine.Node, out *paxos.Output) {
 	for n, l := range conns {
 		if reported, known := d.knownPeers[n]; known && reported == l {

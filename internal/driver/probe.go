@@ -7,7 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// startProbe probes a node for the state machine, unless a probe of it is in flight. It is called with mu held.
+// startProbe probes a node for the state machine, unless a probe of it is in flight. It is called
+// with mu held.
 func (d *Driver) startProbe(node string) {
 	if d.probing[node] {
 		return

@@ -10,8 +10,8 @@ import (
 type Waiter struct {
 	// Prefix is the key prefix of the bucket.
 	Prefix, Key paxos.Key
-	// OnTurn is called when the waiter should put the key. It must not block or call the driver. The client reports the
-	// result with Requeue or RemoveWaiter.
+	// OnTurn is called when the waiter should put the key. It must not block or call the driver.
+	// The client reports the result with Requeue or RemoveWaiter.
 	OnTurn func()
 	// Resumes is as in lockqueue.Waiter.
 	Resumes uint64
@@ -43,7 +43,8 @@ func (d *Driver) Requeue(w *Waiter, seen paxos.Rev) {
 	d.step(func(_ *machine.Node, out *paxos.Output) { d.observer.Requeue(now(), &w.queued, seen, out) })
 }
 
-// RemoveWaiter removes a waiter from its queue. acquired is the entry that its put has created, or zero.
+// RemoveWaiter removes a waiter from its queue. acquired is the entry that its put has created, or
+// zero.
 func (d *Driver) RemoveWaiter(w *Waiter, acquired paxos.Rev) {
 	d.step(func(_ *machine.Node, out *paxos.Output) { d.observer.RemoveWaiter(now(), &w.queued, acquired, out) })
 }

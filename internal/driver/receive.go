@@ -14,9 +14,9 @@ var decoders = sync.Pool{New: func() any { return new(codec.Decoder) }}
 // Receive handles a frame that arrived as a message to the cluster service.
 func (d *Driver) Receive(frame []byte) { d.receive("", frame, false) }
 
-// receive decodes a frame from a connection and submits its messages in chunks, or forwards them if this node is their
-// relay. more announces that another frame follows immediately. A nil frame only runs the queue. A malformed frame is
-// counted and dropped.
+// receive decodes a frame from a connection and submits its messages in chunks, or forwards them if
+// this node is their relay. more announces that another frame follows immediately. A nil frame only
+// runs the queue. A malformed frame is counted and dropped.
 func (d *Driver) receive(peer string, frame []byte, more bool) {
 	if frame == nil {
 		d.submit(input{}, false)
@@ -54,8 +54,8 @@ func (d *Driver) receive(peer string, frame []byte, more bool) {
 	d.submit(input{}, more)
 }
 
-// recordRoute records the relay, if any, through which the messages of a node arrive. peer is the other end of the
-// connection.
+// recordRoute records the relay, if any, through which the messages of a node arrive. peer is the
+// other end of the connection.
 func (d *Driver) recordRoute(from, peer string) {
 	relay := ""
 	if peer == "" { // ergo's own network stack does not report the connection
@@ -76,7 +76,8 @@ func (d *Driver) recordRoute(from, peer string) {
 	}}, true)
 }
 
-// logBadFrame logs the first malformed frame of a connection. A peer with an incompatible version keeps sending them.
+// logBadFrame logs the first malformed frame of a connection. A peer with an incompatible version
+// keeps sending them.
 func (d *Driver) logBadFrame(peer string, err error) {
 	if !d.peers.RecordBadFrame(peer) {
 		return

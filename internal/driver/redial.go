@@ -23,8 +23,9 @@ type redial struct {
 	delay time.Duration
 }
 
-// redial dials the disconnected members and nodes of Options.Join whose backoff has expired. A node therefore needs a
-// connection to only one node of the cluster, and reconnects after a partition, on either network stack.
+// redial dials the disconnected members and nodes of Options.Join whose backoff has expired. A node
+// therefore needs a connection to only one node of the cluster, and reconnects after a partition,
+// on either network stack.
 func (d *Driver) redial() {
 	var wanted []string
 	d.View(func(v machine.View) { wanted = slices.Concat(d.opts.Join, paxos.Names(v.Config().Members())) })
@@ -33,7 +34,8 @@ func (d *Driver) redial() {
 	}
 }
 
-// due returns the disconnected nodes to dial now, and resets the backoff of all nodes that are not listed.
+// due returns the disconnected nodes to dial now, and resets the backoff of all nodes that are not
+// listed.
 func (r *redials) due(disconnected []string, now time.Time) (names []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -15,8 +15,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// Only the first of five nodes is connected to all. An entry tied to another one would be erased by a quorum that is
-// not connected to it, so such a put has no quorum.
+// Only the first of five nodes is connected to all. An entry tied to another one would be erased by
+// a quorum that is not connected to it, so such a put has no quorum.
 func TestStarTopologyServesOnlyRelayablePuts(t *testing.T) {
 	net, nodes := newCluster(t, 5, 5)
 	cut := func(yes bool) {
@@ -51,7 +51,8 @@ func TestStarTopologyServesOnlyRelayablePuts(t *testing.T) {
 	expect.Eventually(t, "a tied put to succeed", func() bool { return tied(nodes[1]) == nil })
 }
 
-// The request of a swap does not show that it keeps a tie to its own node, and so needs a direct quorum.
+// The request of a swap does not show that it keeps a tie to its own node, and so needs a direct
+// quorum.
 func TestSwapThatKeepsLocalTieFailsAtOnceWithoutDirectQuorum(t *testing.T) {
 	net, nodes := newCluster(t, 4, 4)
 	d := nodes[1]
@@ -68,7 +69,8 @@ func TestSwapThatKeepsLocalTieFailsAtOnceWithoutDirectQuorum(t *testing.T) {
 	require.NoError(t, ctx.Err())
 }
 
-// On ergo's own network stack the relay of a message is unknown, so replies cannot be routed back to a spare.
+// On ergo's own network stack the relay of a message is unknown, so replies cannot be routed back
+// to a spare.
 func TestSpareUsesNoRelaysWithoutLinksFeature(t *testing.T) {
 	net, nodes := newCluster(t, 5, 6)
 	i := slices.IndexFunc(nodes, func(d *Driver) bool { _, _, voting := d.Membership(); return !voting })

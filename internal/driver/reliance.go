@@ -11,21 +11,21 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// A Holder is a client that relies on one entry, or on every entry tied to this node. confirm.Target documents the fields
-// that name the entry.
+// A Holder is a client that relies on one entry, or on every entry tied to this node.
+// confirm.Target documents the fields that name the entry.
 type Holder struct {
 	Prefix, Key paxos.Key
 	Rev         paxos.Rev
 	Node        string
 	Ties        []paxos.Tie
-	// Confirmed, if set, is called once when the holder may start to rely on the entry, unless it is notified of the
-	// loss first. It must not block or call the driver.
+	// Confirmed, if set, is called once when the holder may start to rely on the entry, unless it
+	// is notified of the loss first. It must not block or call the driver.
 	Confirmed func()
 }
 
-// A Reliance is a holder that is registered with the state machine. It ends once: with ErrErased or ErrNoQuorum, with Err
-// if the driver is not running, with the cause of one of its contexts, or by End. It uses no goroutine, because a program
-// may have very many.
+// A Reliance is a holder that is registered with the state machine. It ends once: with ErrErased or
+// ErrNoQuorum, with Err if the driver is not running, with the cause of one of its contexts, or by
+// End. It uses no goroutine, because a program may have very many.
 type Reliance struct {
 	holder confirm.Holder
 	// notifyConfirmed is Holder.Confirmed.
@@ -42,8 +42,8 @@ type Reliance struct {
 	hooks   [2]endHook
 }
 
-// Rely registers a holder until ctx is done, and calls notify with the cause of its end. Rely does not wait, and notify
-// must not block.
+// Rely registers a holder until ctx is done, and calls notify with the cause of its end. Rely does
+// not wait, and notify must not block.
 func (d *Driver) Rely(ctx context.Context, o *Holder, notify func(why error)) {
 	d.RelyDuring(d.ctx, ctx, o, notify)
 }
@@ -53,8 +53,8 @@ func (d *Driver) RelyDuring(scope, ctx context.Context, o *Holder, notify func(w
 	(&Reliance{onEnd: notify}).Begin(d, scope, ctx, o)
 }
 
-// Begin registers a copy of the holder o until scope or ctx is done. scope is derived from the driver's Context. Begin
-// does not wait.
+// Begin registers a copy of the holder o until scope or ctx is done. scope is derived from the
+// driver's Context. Begin does not wait.
 func (r *Reliance) Begin(d *Driver, scope, ctx context.Context, o *Holder) {
 	r.driver, r.notifyConfirmed = d, o.Confirmed
 	r.holder = confirm.MakeHolder(r, confirm.Target{Prefix: o.Prefix, Key: o.Key, Rev: o.Rev, Node: o.Node, Ties: o.Ties})
@@ -74,8 +74,8 @@ func (r *Reliance) register(b *batch) {
 	}
 }
 
-// AwaitConfirmation waits until the holder may rely on its entry, the reliance ends or ctx is done. It reports whether the
-// holder was confirmed.
+// AwaitConfirmation waits until the holder may rely on its entry, the reliance ends or ctx is done.
+// It reports whether the holder was confirmed.
 func (r *Reliance) AwaitConfirmation(ctx context.Context) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -92,7 +92,8 @@ func (r *Reliance) AwaitConfirmation(ctx context.Context) bool {
 	return r.confirmed
 }
 
-// OnEnd calls f with the cause of the end, at once if the reliance has ended. f must not block. OnEnd may be called once.
+// OnEnd calls f with the cause of the end, at once if the reliance has ended. f must not block.
+// OnEnd may be called once.
 func (r *Reliance) OnEnd(f func(why error)) {
 	r.mu.Lock()
 	why := r.why

@@ -6,9 +6,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// A Reservation counts a request of several steps, such as an update, as in flight until End is called. Its steps run one at
-// a time, and are admitted even while the node is overloaded. Otherwise queued requests could use up the limit, and the
-// one that they wait for would fail.
+// A Reservation counts a request of several steps, such as an update, as in flight until End is
+// called. Its steps run one at a time, and are admitted even while the node is overloaded.
+// Otherwise queued requests could use up the limit, and the one that they wait for would fail.
 type Reservation struct {
 	driver *Driver
 	bytes  int
@@ -20,8 +20,8 @@ type reservationKey struct{}
 // stepSlack is how much larger than its reservation a step may be. It is part of callBytes.
 const stepSlack = 1 << 10
 
-// Reserve admits a request whose largest step has the given size, or returns ErrBusy. The steps must use the returned
-// context.
+// Reserve admits a request whose largest step has the given size, or returns ErrBusy. The steps
+// must use the returned context.
 func (d *Driver) Reserve(ctx context.Context, bytes int) (context.Context, Reservation, error) {
 	if !d.charge(bytes + callBytes) {
 		return ctx, Reservation{}, d.Busy()
@@ -38,8 +38,9 @@ func (r Reservation) Cover(ctx context.Context) context.Context {
 // End releases the reservation. It must be called exactly once.
 func (r Reservation) End() { r.driver.inFlight.Refund(r.bytes + callBytes) }
 
-// AdmitStep is Admit, except that an overloaded node accepts an operation that the Reservation of ctx covers.
-// A larger one needs room only for the excess, so that a request is never refused for its own bytes.
+// AdmitStep is Admit, except that an overloaded node accepts an operation that the Reservation of
+// ctx covers. A larger one needs room only for the excess, so that a request is never refused for
+// its own bytes.
 func (d *Driver) AdmitStep(ctx context.Context, latency *status.Histogram, bytes int) (Admission, error) {
 	n := bytes + callBytes
 	if d.charge(n) {

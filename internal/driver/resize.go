@@ -13,8 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// resizes are the pending calls of Resize, which all request the same size. Calls are added and canceled during steps
-// of the state machine, which serializes them.
+// resizes are the pending calls of Resize, which all request the same size. Calls are added and
+// canceled during steps of the state machine, which serializes them.
 type resizes struct {
 	mu      sync.Mutex
 	waiting []*resizeCall
@@ -58,9 +58,10 @@ func completeAll(cs []*resizeCall, err error) {
 	}
 }
 
-// Resize changes the number of members, one at a time, until it equals size or ctx is done. It calls complete once:
-// with nil when the size is reached, or with ErrRefused if that is impossible or another resize supersedes this one.
-// After an error the size does not change further, unless the error is also ErrIndeterminate.
+// Resize changes the number of members, one at a time, until it equals size or ctx is done. It
+// calls complete once: with nil when the size is reached, or with ErrRefused if that is impossible
+// or another resize supersedes this one. After an error the size does not change further, unless
+// the error is also ErrIndeterminate.
 func (d *Driver) Resize(ctx context.Context, size int, complete func(error)) {
 	if !d.HasMachine() {
 		complete(status.ErrClosed)
@@ -105,8 +106,8 @@ func (d *Driver) leaveResize(c *resizeCall, reason error) {
 	completeAll(gone, reason)
 }
 
-// withUnmerged adds to the error of a resize the members, connected or not, that this node has not seen finish their
-// merge. Any such member blocks a change of size.
+// withUnmerged adds to the error of a resize the members, connected or not, that this node has not
+// seen finish their merge. Any such member blocks a change of size.
 func withUnmerged(m machine.View, err error) error {
 	if names := paxos.Names(m.Unmerged()); len(names) > 0 {
 		return fmt.Errorf("%w: every member must merge state after the last change of size; "+
@@ -115,8 +116,8 @@ func withUnmerged(m machine.View, err error) error {
 	return err
 }
 
-// withSize adds the current size to the error of a resize. If members may have voted for a different size,
-// possibleSize, the error is an ErrIndeterminate.
+// withSize adds the current size to the error of a resize. If members may have voted for a
+// different size, possibleSize, the error is an ErrIndeterminate.
 func withSize(c *paxos.Config, reason error, possibleSize int) error {
 	switch {
 	case c.Epoch == 0:
@@ -164,7 +165,8 @@ func (r *resizes) errAfterStop(reason error) error {
 	return reason
 }
 
-// recordShutdown stops the current resize and records its outcome, before the state machine is dropped.
+// recordShutdown stops the current resize and records its outcome, before the state machine is
+// dropped.
 func (r *resizes) recordShutdown(n *machine.Node, reason error) {
 	reason = withSize(n.View().Config(), reason, n.StopResize())
 	r.stopErr.Store(&reason)

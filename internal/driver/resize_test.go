@@ -47,7 +47,8 @@ func TestResizeReturnsWithQuorumRestored(t *testing.T) {
 	}
 }
 
-// The resize waits while that member is connected, and is refused otherwise. Both errors name the member.
+// The resize waits while that member is connected, and is refused otherwise. Both errors name the
+// member.
 func TestUnmergedMemberBlocksResize(t *testing.T) {
 	net, nodes := newCluster(t, 4, 4)
 	silent := nodes[3]

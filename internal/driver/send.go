@@ -24,7 +24,8 @@ func (d *Driver) post(messages []paxos.Envelope) {
 	d.submit(input{envs: own}, false)
 }
 
-// enqueueMessages moves the state machine's outgoing messages to the outboxes, and schedules the next tick.
+// enqueueMessages moves the state machine's outgoing messages to the outboxes, and schedules the
+// next tick.
 func (b *batch) enqueueMessages() {
 	d, at := b.driver, monotonic()
 	pacing, loaded := &d.combiner.pacing, d.underLoad()
@@ -44,7 +45,8 @@ func (b *batch) enqueueMessages() {
 	d.combiner.ticks.schedule(at, min(at+b.next, d.peers.PromoteDelayed(at, awaited)))
 }
 
-// nextHop returns the peer to send a message to: its receiver, or the relay to the receiver. It also traces the message.
+// nextHop returns the peer to send a message to: its receiver, or the relay to the receiver. It
+// also traces the message.
 func (d *Driver) nextHop(env *paxos.Envelope) string {
 	if x := d.tracer.Load(); x != nil {
 		x.Sent(*env)
@@ -55,7 +57,8 @@ func (d *Driver) nextHop(env *paxos.Envelope) string {
 // Send sends a small term to a process on any node. It does not block.
 func (d *Driver) Send(node string, to any, term etf.Term) { d.peers.Send(node, to, term, 0) }
 
-// SendLong is Send for a large term. bytes is its approximate size. It returns false if the term was dropped.
+// SendLong is Send for a large term. bytes is its approximate size. It returns false if the term
+// was dropped.
 func (d *Driver) SendLong(node string, to any, term etf.Term, bytes int) bool {
 	return d.peers.Send(node, to, term, bytes)
 }

@@ -18,11 +18,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
-// The driver stops with its node. A node that was started for the store also stops with its driver. Any other node
-// belongs to the program and keeps running, so the driver notifies its peers: the node stays connected, and would
-// otherwise keep its seat.
+// The driver stops with its node. A node that was started for the store also stops with its driver.
+// Any other node belongs to the program and keeps running, so the driver notifies its peers: the
+// node stays connected, and would otherwise keep its seat.
 
-// environment is the part of an ergo node that keeps values for as long as the node runs, beyond any one driver.
+// environment is the part of an ergo node that keeps values for as long as the node runs, beyond
+// any one driver.
 type environment interface {
 	Env(gen.EnvKey) any
 	SetEnv(gen.EnvKey, any)
@@ -57,11 +58,12 @@ func (d *Driver) Ended() <-chan struct{} { return d.ctx.Done() }
 // Context returns a context that is canceled when the driver has stopped, with Err as its cause.
 func (d *Driver) Context() context.Context { return d.ctx }
 
-// nodeStopDelay is how long a node outlives its failed driver. The node may still be starting, and its starter should
-// get the node, with the reason in Err.
+// nodeStopDelay is how long a node outlives its failed driver. The node may still be starting, and
+// its starter should get the node, with the reason in Err.
 const nodeStopDelay = time.Second
 
-// Fail stops the driver after a failure. It does nothing if the driver or the node has already stopped.
+// Fail stops the driver after a failure. It does nothing if the driver or the node has already
+// stopped.
 func (d *Driver) Fail(reason error) {
 	if d.OwnsNode() {
 		d.stop(reason, slog.LevelError, "the store failed, so the node is stopping")
@@ -92,12 +94,12 @@ func (d *Driver) stop(reason error, level slog.Level, message string) {
 	}
 }
 
-// maxStopAttempts is how often a peer is notified of a stop unless it replies. Its cluster service may be restarting,
-// or it may run no store.
+// maxStopAttempts is how often a peer is notified of a stop unless it replies. Its cluster service
+// may be restarting, or it may run no store.
 const maxStopAttempts = 5
 
-// announceStop notifies a peer that this node's store has stopped. A peer that lacks paxos.CapStoreStopped rejects
-// the request, and is disconnected instead.
+// announceStop notifies a peer that this node's store has stopped. A peer that lacks
+// paxos.CapStoreStopped rejects the request, and is disconnected instead.
 func (d *Driver) announceStop(peer string) {
 	for range maxStopAttempts {
 		if !d.node.IsAlive() || !slices.Contains(d.node.Nodes(), peer) {
@@ -116,8 +118,9 @@ func (d *Driver) announceStop(peer string) {
 	}
 }
 
-// Detach records that the cluster service p has exited. The node cannot work without one, so the driver fails unless
-// another attaches within Timing.Replace, after which the members would replace a disconnected node.
+// Detach records that the cluster service p has exited. The node cannot work without one, so the
+// driver fails unless another attaches within Timing.Replace, after which the members would replace
+// a disconnected node.
 func (d *Driver) Detach(p gen.Process) {
 	if d.IsStopped() { // the timer would keep the driver in memory
 		return
@@ -145,8 +148,8 @@ func (d *Driver) Close() {
 	}
 }
 
-// OnStop calls f when the driver stops, before the channel of Ended is closed. If the driver has already stopped, it
-// calls f immediately.
+// OnStop calls f when the driver stops, before the channel of Ended is closed. If the driver has
+// already stopped, it calls f immediately.
 func (d *Driver) OnStop(f func()) {
 	d.mu.Lock()
 	runs := d.Err() == nil
@@ -159,7 +162,8 @@ func (d *Driver) OnStop(f func()) {
 	}
 }
 
-// shutdown drops the state machine and fails all pending calls. It returns false if the driver had already stopped.
+// shutdown drops the state machine and fails all pending calls. It returns false if the driver had
+// already stopped.
 func (d *Driver) shutdown(reason error) bool {
 	d.mu.Lock()
 	c, first := d.disk, d.stopped.CompareAndSwap(nil, &stopReason{reason})
@@ -180,8 +184,9 @@ func (d *Driver) shutdown(reason error) bool {
 	return true
 }
 
-// dropMachine drops the state machine, if there is one, and records which calls have sent a change. After a panic the
-// state machine may be unable to report that, and every started call is then indeterminate. It is called with mu held.
+// dropMachine drops the state machine, if there is one, and records which calls have sent a change.
+// After a panic the state machine may be unable to report that, and every started call is then
+// indeterminate. It is called with mu held.
 func (d *Driver) dropMachine(reason error) {
 	n := d.core
 	if n == nil {

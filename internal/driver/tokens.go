@@ -9,8 +9,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// MaxTokenFloor is the highest token that PromiseTokens accepts. As a time of day it is more than 18,000 years away,
-// and it leaves the counters room to grow: above paxos.MaxCounter, no put with a window is valid.
+// MaxTokenFloor is the highest token that PromiseTokens accepts. As a time of day it is more than
+// 18,000 years away, and it leaves the counters room to grow: above paxos.MaxCounter, no put with a
+// window is valid.
 const MaxTokenFloor = paxos.MaxCounter / 2
 
 // durablePoll is how often PromiseTokens checks whether its write has finished.

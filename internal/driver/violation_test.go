@@ -12,7 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// A peer sends two entries at one ballot. The node has the first on its disk, and stops without a reply to the second.
+// A peer sends two entries at one ballot. The node has the first on its disk, and stops without a
+// reply to the second.
 func TestViolationStopsNodeBeforeItRepliesOrWrites(t *testing.T) {
 	peer := paxos.NodeID{Name: "peer@host", Incarnation: 9}
 	disk := &fakeDisk{}

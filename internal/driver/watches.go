@@ -21,8 +21,8 @@ type Subscriber struct {
 	queue *watch.Subscriber
 }
 
-// Subscribe watches one key of a bucket, or all its keys if key is empty. Up to limit events are queued. It returns nil
-// if the driver is not running.
+// Subscribe watches one key of a bucket, or all its keys if key is empty. Up to limit events are
+// queued. It returns nil if the driver is not running.
 func (d *Driver) Subscribe(bucket, key paxos.Key, limit int) *Subscriber {
 	s := &Subscriber{Wake: make(chan struct{}, 1)}
 	s.queue = watch.NewSubscriber(s, key, limit)
@@ -49,7 +49,8 @@ func (d *Driver) Unsubscribe(sub *Subscriber) {
 	d.stepAndWait(func(_ *machine.Node, out *paxos.Output) { d.observer.Unsubscribe(now(), sub.queue, out) })
 }
 
-// TakeEvents removes and returns up to about limit queued events of a subscription. It does not wait for events.
+// TakeEvents removes and returns up to about limit queued events of a subscription. It does not
+// wait for events.
 func (d *Driver) TakeEvents(sub *Subscriber, limit int) (events []watch.Event) {
 	d.stepAndWait(func(_ *machine.Node, out *paxos.Output) { events = d.observer.Take(now(), sub.queue, limit, out) })
 	return events

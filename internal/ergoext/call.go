@@ -16,7 +16,8 @@ import (
 // ErrNoNode is returned if the caller's node cannot start a process.
 var ErrNoNode = errors.New("this node cannot call other nodes")
 
-// Reply is a decoded reply. Package cmd/node/client returns it, so its exported names are public API.
+// Reply is a decoded reply. Package cmd/node/client returns it, so its exported names are public
+// API.
 type Reply struct {
 	// Asked and Came are the local times at which the request was sent and the reply was received.
 	Asked, Came time.Time
@@ -28,7 +29,8 @@ type Spawner interface {
 	Spawn(name string, o gen.ProcessOptions, b gen.ProcessBehavior, args ...etf.Term) (gen.Process, error)
 }
 
-// Call sends a gen_server call from a temporary process, and waits for the reply until ctx is canceled.
+// Call sends a gen_server call from a temporary process, and waits for the reply until ctx is
+// canceled.
 func Call(ctx context.Context, from Spawner, to gen.ProcessID, request etf.Term) (Reply, error) {
 	if ctx.Err() != nil {
 		return Reply{}, context.Cause(ctx)
@@ -72,8 +74,8 @@ type caller struct {
 	sendErr error
 }
 
-// Init sends the request. It stores a send error instead of returning it, because ergo never removes a
-// process whose Init fails.
+// Init sends the request. It stores a send error instead of returning it, because ergo never
+// removes a process whose Init fails.
 func (c *caller) Init(p *gen.ServerProcess, _ ...etf.Term) error {
 	c.ref, c.sentAt = p.MakeRef(), time.Now()
 	c.sendErr = p.Send(c.to, etf.Tuple{etf.Atom("$gen_call"), etf.Tuple{p.Self(), c.ref}, c.request})

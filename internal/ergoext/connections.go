@@ -10,23 +10,26 @@ import (
 
 // Connections reads the connection table of a node that runs ergo's own network stack.
 //
-// ergo's API has only the names of the connected nodes. Ties need their creations too, and a sender must know that a
-// send queue is filling up, because ergo blocks a sender on a full queue permanently if the connection then closes.
-// Connections therefore reads ergo's unexported fields by reflection, under ergo's own locks. It changes nothing.
+// ergo's API has only the names of the connected nodes. Ties need their creations too, and a sender
+// must know that a send queue is filling up, because ergo blocks a sender on a full queue
+// permanently if the connection then closes. Connections therefore reads ergo's unexported fields
+// by reflection, under ergo's own locks. It changes nothing.
 type Connections struct {
 	mu    *sync.RWMutex
 	table reflect.Value
 }
 
-// ConnectionsOf returns the connection table of n. It returns false if this version of ergo has other fields.
+// ConnectionsOf returns the connection table of n. It returns false if this version of ergo has
+// other fields.
 func ConnectionsOf(n node.Node) (Connections, bool) {
 	network := field(reflect.ValueOf(n), "coreInternal", "networkInternal")
 	c := Connections{mutex(network, "connectionsMutex"), field(network, "connections")}
 	return c, c.mu != nil && c.table.Kind() == reflect.Map
 }
 
-// Identify returns the creation of a connected node, and a number that distinguishes the connection from the previous
-// one. Both are 0 if the node is disconnected. The creation is also 0 on a connection of a custom node.ProtoInterface.
+// Identify returns the creation of a connected node, and a number that distinguishes the connection
+// from the previous one. Both are 0 if the node is disconnected. The creation is also 0 on a
+// connection of a custom node.ProtoInterface.
 func (c Connections) Identify(name string) (creation uint32, serial uint64) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -50,7 +53,8 @@ func (c Connections) Identify(name string) (creation uint32, serial uint64) {
 
 var sessionSeed = maphash.MakeSeed()
 
-// proxiedCreation returns the creation of a node that is connected through the proxy at the other end of connection.
+// proxiedCreation returns the creation of a node that is connected through the proxy at the other
+// end of connection.
 func proxiedCreation(connection reflect.Value, name string) reflect.Value {
 	mu, sessions := mutex(connection, "proxySessionsMutex"), field(connection, "proxySessionsByPeerName")
 	if mu == nil || sessions.Kind() != reflect.Map {
@@ -61,8 +65,8 @@ func proxiedCreation(connection reflect.Value, name string) reflect.Value {
 	return field(sessions.MapIndex(reflect.ValueOf(name)), "session", "Creation")
 }
 
-// IsBacklogged reports whether the send queues of the connection to a node are more than a quarter full. ergo fills
-// its queues in rotation, so the first one stands for all.
+// IsBacklogged reports whether the send queues of the connection to a node are more than a quarter
+// full. ergo fills its queues in rotation, so the first one stands for all.
 func (c Connections) IsBacklogged(name string) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()

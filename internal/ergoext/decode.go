@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// DecodeReply decodes a message. Unlike term.Decode it accepts the levels of tuples and lists that a
-// message adds around a key or value of term.MaxDepth.
+// DecodeReply decodes a message. Unlike term.Decode it accepts the levels of tuples and lists that
+// a message adds around a key or value of term.MaxDepth.
 func DecodeReply(raw term.Raw) (any, error) {
 	v, tooDeep := term.Decode(raw)
 	if !errors.Is(tooDeep, term.ErrTooDeep) {

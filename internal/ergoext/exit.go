@@ -6,14 +6,14 @@ import (
 	"github.com/ergo-services/ergo/gen"
 )
 
-// ending orders the exit of a process after its concurrent uses. When a process loop has returned, the
-// ergo runtime clears the process without a lock, so a concurrent caller races with it and may call a
-// nil function. Processes therefore call Ending before they exit, and other goroutines access them only
-// through While or Kill.
+// ending orders the exit of a process after its concurrent uses. When a process loop has returned,
+// the ergo runtime clears the process without a lock, so a concurrent caller races with it and may
+// call a nil function. Processes therefore call Ending before they exit, and other goroutines
+// access them only through While or Kill.
 var ending sync.RWMutex
 
-// Ending marks p as exiting and waits for running calls of While. A process calls it just before its
-// loop returns.
+// Ending marks p as exiting and waits for running calls of While. A process calls it just before
+// its loop returns.
 func Ending(p gen.Process) {
 	p.Kill()  // later calls of While skip p
 	p.Links() // takes p's lock, to wait for linked processes that are delivering their exit

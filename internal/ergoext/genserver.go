@@ -10,16 +10,17 @@ import (
 )
 
 // Server is the base type that an actor embeds instead of gen.Server. Its loop runs the callbacks
-// inline, it answers the requests of OTP's module sys, and it ignores messages for which the actor has no callback.
+// inline, it answers the requests of OTP's module sys, and it ignores messages for which the actor
+// has no callback.
 //
 // gen.Server starts a goroutine for each message and waits for it, so that a callback can use Call
 // while the loop receives the reply. This project's actors never block: if a reply is not ready,
-// another goroutine sends it later. Running callbacks inline saves two goroutine switches per message.
-// Everything else is as in gen.Server of ergo v1.999.224: callbacks, statuses, exit signals, and the
-// exit reason "panic" after a panic.
+// another goroutine sends it later. Running callbacks inline saves two goroutine switches per
+// message. Everything else is as in gen.Server of ergo v1.999.224: callbacks, statuses, exit
+// signals, and the exit reason "panic" after a panic.
 //
-// A callback must not use Call or CallWithTimeout of its process: it would block the loop that receives
-// the reply, and deadlock.
+// A callback must not use Call or CallWithTimeout of its process: it would block the loop that
+// receives the reply, and deadlock.
 type Server struct{ gen.Server }
 
 // HandleInfo ignores the message.
@@ -67,8 +68,8 @@ func (l *loop) run(from gen.ProcessChannels) string {
 			reason = l.runCallback(func() string { return l.direct(d) })
 		case x := <-from.GracefulExit:
 			if !l.p.TrapExit() {
-				// The ergo runtime also kills the process. If this process exited first, the runtime
-				// would panic in the process whose exit signal it is delivering.
+				// The ergo runtime also kills the process. If this process exited first, the
+				// runtime would panic in the process whose exit signal it is delivering.
 				<-killed
 				return x.Reason
 			}
@@ -94,7 +95,8 @@ func SignaledReason(signals <-chan gen.ProcessGracefulExitRequest, fallback stri
 	}
 }
 
-// runCallback runs callback and recovers from a panic. It returns the exit reason, or "" to continue.
+// runCallback runs callback and recovers from a panic. It returns the exit reason, or "" to
+// continue.
 func (l *loop) runCallback(callback func() string) (reason string) {
 	if lib.CatchPanic() {
 		defer func() {

@@ -15,7 +15,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// teller is an actor that reports its callbacks to the test and executes the commands that it receives.
+// teller is an actor that reports its callbacks to the test and executes the commands that it
+// receives.
 type teller struct {
 	ergoext.Server
 	said chan string

@@ -17,8 +17,8 @@ type Idle struct {
 	End, Cut <-chan struct{}
 	// Terminable makes the process exit on the message of OTP's sys:terminate.
 	Terminable bool
-	// Ended is called just before the process exits, for any reason, to notify the store. If it is nil,
-	// the store must monitor the process.
+	// Ended is called just before the process exits, for any reason, to notify the store. If it is
+	// nil, the store must monitor the process.
 	Ended   func(etf.Pid)
 	exiting atomic.Bool
 }
@@ -34,9 +34,9 @@ func (*Idle) ProcessInit(p gen.Process, _ ...etf.Term) (gen.ProcessState, error)
 	return gen.ProcessState{Process: p}, nil
 }
 
-// ProcessLoop discards messages until the process exits; any client can read the pid from a key's ties
-// and send to it. All other work is in functions that are not inlined, so that most of these processes
-// keep the minimum goroutine stack.
+// ProcessLoop discards messages until the process exits; any client can read the pid from a key's
+// ties and send to it. All other work is in functions that are not inlined, so that most of these
+// processes keep the minimum goroutine stack.
 func (i *Idle) ProcessLoop(p gen.ProcessState, started chan<- bool) string {
 	from, killed := p.ProcessChannels(), p.Context().Done()
 	started <- true

@@ -7,8 +7,8 @@ import (
 	"github.com/ergo-services/ergo/gen"
 )
 
-// Inbox carries messages from goroutines to an actor. Unlike the mailbox it never drops a message, and it is safe to
-// use after the actor has exited.
+// Inbox carries messages from goroutines to an actor. Unlike the mailbox it never drops a message,
+// and it is safe to use after the actor has exited.
 type Inbox[T any] struct {
 	actor gen.Process
 
@@ -19,15 +19,15 @@ type Inbox[T any] struct {
 	woken bool
 }
 
-// Wake is the message that an actor receives when its Inbox becomes non-empty. It is lost if the mailbox is full, so the
-// actor must also call Drain in other callbacks.
+// Wake is the message that an actor receives when its Inbox becomes non-empty. It is lost if the
+// mailbox is full, so the actor must also call Drain in other callbacks.
 type Wake struct{}
 
 // NewInbox returns an inbox for actor, which must call Close in Terminate.
 func NewInbox[T any](actor gen.Process) *Inbox[T] { return &Inbox[T]{actor: actor} }
 
-// Post queues a message without blocking. After Close it discards the message: ergo clears an exiting process without a
-// lock, and a send would race with that.
+// Post queues a message without blocking. After Close it discards the message: ergo clears an
+// exiting process without a lock, and a send would race with that.
 func (i *Inbox[T]) Post(message T) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -37,8 +37,8 @@ func (i *Inbox[T]) Post(message T) {
 	}
 }
 
-// PostWithin is Post for a message that may wait for others. It wakes the actor after at most delay, which must be the
-// same in all calls.
+// PostWithin is Post for a message that may wait for others. It wakes the actor after at most
+// delay, which must be the same in all calls.
 func (i *Inbox[T]) PostWithin(delay time.Duration, message T) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -55,7 +55,8 @@ func (i *Inbox[T]) PostWithin(delay time.Duration, message T) {
 	}
 }
 
-// wake sends a Wake if there are messages and none has been sent for them. It is called with mu held.
+// wake sends a Wake if there are messages and none has been sent for them. It is called with mu
+// held.
 func (i *Inbox[T]) wake() {
 	if len(i.queue) > 0 && !i.woken {
 		i.woken = true

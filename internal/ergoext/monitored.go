@@ -8,16 +8,17 @@ import (
 	"github.com/ergo-services/ergo/gen"
 )
 
-// Down is the error of a Monitored whose server has exited, does not exist ("noproc") or is disconnected
-// ("noconnection").
+// Down is the error of a Monitored whose server has exited, does not exist ("noproc") or is
+// disconnected ("noconnection").
 type Down struct{ Reason string }
 
 func (d Down) Error() string { return "the server is down: " + d.Reason }
 
-// Monitored is a temporary process that monitors a server for an actor, and may wait for the reply to a call.
+// Monitored is a temporary process that monitors a server for an actor, and may wait for the reply
+// to a call.
 //
-// An actor that uses it instead of its own Call can do so in Init, where ergo's Call blocks forever, and learns at once
-// that the server is down.
+// An actor that uses it instead of its own Call can do so in Init, where ergo's Call blocks
+// forever, and learns at once that the server is down.
 type Monitored struct {
 	caller
 	process gen.Process
@@ -27,8 +28,8 @@ type Monitored struct {
 	others []etf.Term
 }
 
-// Monitor starts to monitor a server, and sends it request as a call unless that is nil. After an error nothing was
-// sent; otherwise the caller must call Wait.
+// Monitor starts to monitor a server, and sends it request as a call unless that is nil. After an
+// error nothing was sent; otherwise the caller must call Wait.
 func Monitor[S gen.ProcessID | etf.Pid](actor Spawner, server S, request etf.Term) (_ *Monitored, err error) {
 	m := &Monitored{caller: caller{to: server, request: request, replies: make(chan Reply, 1)}, down: make(chan Down, 1)}
 	m.process, err = actor.Spawn("", gen.ProcessOptions{MailboxSize: 4, DirectboxSize: 1}, m)
@@ -93,7 +94,8 @@ func (m *Monitored) Wait(ctx context.Context) (etf.Term, error) {
 // maxOthers is how many messages other than the reply a Monitored keeps.
 const maxOthers = 2
 
-// Finish stops the process, and returns the first messages other than the reply that it has received by now.
+// Finish stops the process, and returns the first messages other than the reply that it has
+// received by now.
 func (m *Monitored) Finish() []etf.Term {
 	defer Kill(m.process)
 	others := make(flush, 1)
@@ -127,7 +129,8 @@ func (m *Monitored) Await(ctx context.Context) (etf.Term, error) {
 // MinBackoff and MaxBackoff bound the delay before a send to a full mailbox is retried.
 const MinBackoff, MaxBackoff = time.Millisecond, time.Second
 
-// Deliver sends a message to a local process. While its mailbox is full, Deliver retries until the process exits.
+// Deliver sends a message to a local process. While its mailbox is full, Deliver retries until the
+// process exits.
 func Deliver(p gen.Process, message etf.Term) {
 	for backoff := MinBackoff; p.IsAlive() && p.Send(p.Self(), message) != nil; backoff = min(2*backoff, MaxBackoff) {
 		select {

@@ -8,8 +8,8 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-// Register gives p a name in addition to the one that it was spawned with. If an exiting process has the name, it waits
-// for it. p must call Unregister before its loop returns.
+// Register gives p a name in addition to the one that it was spawned with. If an exiting process
+// has the name, it waits for it. p must call Unregister before its loop returns.
 func Register(p gen.Process, name string) (err error) {
 	poll(func() bool {
 		err = p.RegisterName(name)
@@ -18,8 +18,9 @@ func Register(p gen.Process, name string) (err error) {
 	return err
 }
 
-// Unregister releases the name that Register gave to the exiting process p, and fires the monitors of that name. ergo
-// does so only for the name that a process was spawned with, so a short-lived process is spawned with it.
+// Unregister releases the name that Register gave to the exiting process p, and fires the monitors
+// of that name. ergo does so only for the name that a process was spawned with, so a short-lived
+// process is spawned with it.
 func Unregister(p gen.Process, name, reason string) {
 	n, ok := p.Env(node.EnvKeyNode).(node.Node)
 	if !ok || !n.IsAlive() {
@@ -46,12 +47,12 @@ func (e exiting) ProcessLoop(_ gen.ProcessState, started chan<- bool) string {
 	return string(e)
 }
 
-// AwaitExit waits until an exiting process has run its Terminate, released its names and notified its monitors. ergo's
-// Wait returns before all of that.
+// AwaitExit waits until an exiting process has run its Terminate, released its names and notified
+// its monitors. ergo's Wait returns before all of that.
 func AwaitExit(p gen.Process) { poll(func() bool { return isGone(p) }) }
 
-// poll calls done until it returns true, for about nameTimeout. It counts attempts, so that a pause of the whole program
-// does not use up the time.
+// poll calls done until it returns true, for about nameTimeout. It counts attempts, so that a pause
+// of the whole program does not use up the time.
 func poll(done func() bool) {
 	for attempts := nameTimeout / namePollInterval; attempts > 0 && !done(); attempts-- {
 		time.Sleep(namePollInterval)

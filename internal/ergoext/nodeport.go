@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// SplitPort splits NODE:PORT, in which :PORT is optional. An IPv6 address is in brackets if a port follows, as in
-// a@[::1]:9100; the returned name has no brackets.
+// SplitPort splits NODE:PORT, in which :PORT is optional. An IPv6 address is in brackets if a port
+// follows, as in a@[::1]:9100; the returned name has no brackets.
 func SplitPort(node string) (name, port string, hasPort bool) {
 	alive, host, _ := strings.Cut(node, "@")
 	if net.ParseIP(host) != nil {

@@ -26,8 +26,9 @@ func Shutdown(p gen.Process, reason string, timeout time.Duration) {
 	tree.KillDescendants()
 }
 
-// signal calls send unless p is exiting. A user's process does not call Ending, so ergo may still clear it meanwhile
-// and then call a nil function. The process has exited in that case, so the panic is ignored.
+// signal calls send unless p is exiting. A user's process does not call Ending, so ergo may still
+// clear it meanwhile and then call a nil function. The process has exited in that case, so the
+// panic is ignored.
 func signal(p gen.Process, send func()) {
 	defer func() { _ = recover() }()
 	While(p, send)
@@ -36,7 +37,8 @@ func signal(p gen.Process, send func()) {
 // isGone reports whether ergo has cleared p, which it does after Terminate has returned.
 func isGone(p gen.Process) bool { return p.Behavior() == nil }
 
-// AwaitGone waits until p has exited, its name is free and its monitors are notified. ergo has no notification of that.
+// AwaitGone waits until p has exited, its name is free and its monitors are notified. ergo has no
+// notification of that.
 func AwaitGone(p gen.Process) {
 	<-p.Context().Done()
 	for backoff := MinBackoff; !isGone(p); backoff = min(2*backoff, MaxBackoff) {

@@ -10,13 +10,14 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// This file answers the requests of OTP's modules sys and supervisor, which ergo ignores. The replies contain only
-// terms that ergo's codec encodes correctly.
+// This file answers the requests of OTP's modules sys and supervisor, which ergo ignores. The
+// replies contain only terms that ergo's codec encodes correctly.
 
 // Inspectable is implemented by the State of a Server that has something to show to sys:get_state.
 type Inspectable interface{ SystemState() etf.Map }
 
-// maxSystemBytes is the size of the largest encoded request that is decoded. A fun in sys:replace_state may be large.
+// maxSystemBytes is the size of the largest encoded request that is decoded. A fun in
+// sys:replace_state may be large.
 const maxSystemBytes = 64 << 10
 
 // systemMessage is {system, From, Request}.
@@ -43,14 +44,14 @@ func parseSystem(message any) (m systemMessage, ok bool) {
 	return m, ok
 }
 
-// serve replies to the message as a gen_server with the given state does. more is appended to the last list of its
-// status. serve returns the exit reason after sys:terminate, and otherwise "".
+// serve replies to the message as a gen_server with the given state does. more is appended to the
+// last list of its status. serve returns the exit reason after sys:terminate, and otherwise "".
 func (m systemMessage) serve(p gen.Process, state etf.Map, more ...etf.Term) (reason string) {
 	var result etf.Term
 	switch name, args := splitRequest(m.request); {
 	case name == "get_state":
-		// sys of OTP 27 requires this form. That of OTP 25.2 expects the bare state and returns any reply, and a request
-		// does not reveal its version.
+		// sys of OTP 27 requires this form. That of OTP 25.2 expects the bare state and returns any
+		// reply, and a request does not reveal its version.
 		result = etf.Tuple{etf.Atom("ok"), state}
 	case name == "get_status":
 		result = statusOf(p, state, more)
@@ -63,7 +64,8 @@ func (m systemMessage) serve(p gen.Process, state etf.Map, more ...etf.Term) (re
 	return reason
 }
 
-// splitRequest returns the name and the arguments of a request that is an atom, or a tuple that starts with one.
+// splitRequest returns the name and the arguments of a request that is an atom, or a tuple that
+// starts with one.
 func splitRequest(request etf.Term) (name etf.Atom, args []etf.Term) {
 	if t, _ := request.(etf.Tuple); len(t) > 0 {
 		request, args = t[0], t[1:]
@@ -90,7 +92,8 @@ func statusOf(p gen.Process, state etf.Map, more etf.List) etf.Term {
 		etf.List{etf.List{}, running, parent, etf.List{}, sections}}
 }
 
-// reply sends the reply to a call, as gen.ServerProcess.SendReply does. It fails only if the caller is gone.
+// reply sends the reply to a call, as gen.ServerProcess.SendReply does. It fails only if the caller
+// is gone.
 func reply(p gen.Process, to gen.ServerFrom, result etf.Term) {
 	if to.ReplyByAlias {
 		_ = p.Send(etf.Alias(to.Ref), etf.Tuple{etf.ListImproper{etf.Atom("alias"), to.Ref}, result})
@@ -102,9 +105,9 @@ func reply(p gen.Process, to gen.ServerFrom, result etf.Term) {
 // module stands for the callback module of a process, which a Go process does not have.
 const module = etf.Atom("ergo")
 
-// ServeSupervisor handles a message to the supervisor p: a system message, or a call of module supervisor. It ignores
-// other messages. children returns the children in the order of their starts. The result is the exit reason after
-// sys:terminate, and otherwise "".
+// ServeSupervisor handles a message to the supervisor p: a system message, or a call of module
+// supervisor. It ignores other messages. children returns the children in the order of their
+// starts. The result is the exit reason after sys:terminate, and otherwise "".
 func ServeSupervisor(p gen.Process, strategy gen.SupervisorStrategy, children func() []gen.Process, message any) (reason string) {
 	if m, ok := parseSystem(message); ok {
 		return m.serve(p, etf.Map{
@@ -136,8 +139,8 @@ func ServeSupervisor(p gen.Process, strategy gen.SupervisorStrategy, children fu
 	return ""
 }
 
-// whichChildren returns {Id, Child, Type, Modules} for each child, the last one first as in OTP. Id is the child's
-// registered name.
+// whichChildren returns {Id, Child, Type, Modules} for each child, the last one first as in OTP. Id
+// is the child's registered name.
 func whichChildren(children []gen.Process) etf.List {
 	all := etf.List{}
 	for _, c := range slices.Backward(children) {

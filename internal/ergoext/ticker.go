@@ -8,13 +8,13 @@ import (
 	"github.com/ergo-services/ergo/gen"
 )
 
-// TickInterval is the interval at which an idle node wakes up. All periodic work is aligned to multiples of it,
-// including, by default, the connection checks.
+// TickInterval is the interval at which an idle node wakes up. All periodic work is aligned to
+// multiples of it, including, by default, the connection checks.
 const TickInterval = time.Second
 
-// NextTick returns the delay from now to the first multiple of d in Unix time that is at least d/2 away.
-// This aligns periodic work within a node and across the cluster; a wakeup costs more than most of that
-// work.
+// NextTick returns the delay from now to the first multiple of d in Unix time that is at least d/2
+// away. This aligns periodic work within a node and across the cluster; a wakeup costs more than
+// most of that work.
 func NextTick(now time.Time, d time.Duration) time.Duration {
 	left := d - time.Duration(now.UnixNano())%d
 	if left < d/2 {
@@ -36,8 +36,8 @@ type Ticker struct {
 	paused bool
 }
 
-// NewTicker sends message to p immediately and then at multiples of d (see Next). The actor must call Stop
-// in Terminate. A tick is dropped if the mailbox is full; later ticks are still sent.
+// NewTicker sends message to p immediately and then at multiples of d (see Next). The actor must
+// call Stop in Terminate. A tick is dropped if the mailbox is full; later ticks are still sent.
 func NewTicker(p gen.Process, d time.Duration, message etf.Term) *Ticker {
 	b := &Ticker{every: d, quit: make(chan struct{}), done: make(chan struct{}), timer: time.NewTimer(NextTick(time.Now(), d))}
 	go func() {

@@ -10,8 +10,9 @@ import (
 	"github.com/ergo-services/ergo/lib"
 )
 
-// behavior wraps that of an instance, to work around ergo. ergo does not report when Terminate has returned, never removes
-// a process whose Init has failed, and blocks the spawner forever if a supervisor cannot start a child.
+// behavior wraps that of an instance, to work around ergo. ergo does not report when Terminate has
+// returned, never removes a process whose Init has failed, and blocks the spawner forever if a
+// supervisor cannot start a child.
 type behavior struct {
 	inner    gen.ProcessBehavior
 	instance *Instance
@@ -118,8 +119,8 @@ func (p *selfView) Behavior() gen.ProcessBehavior {
 	return p.behavior
 }
 
-// Send discards the messages of an instance whose save has failed. It passes a reply to the host directly, so that the
-// reply precedes the instance's exit.
+// Send discards the messages of an instance whose save has failed. It passes a reply to the host
+// directly, so that the reply precedes the instance's exit.
 func (p *selfView) Send(to any, message etf.Term) error {
 	h := p.instance.host
 	if err := p.instance.record.failure(); err != nil && err != errEnded {

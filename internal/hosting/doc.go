@@ -1,5 +1,5 @@
-// Package hosting runs entities and singletons on an ergo node, by the rules of docs/entities.md. Packages entity and sup
-// are its API.
+// Package hosting runs entities and singletons on an ergo node, by the rules of docs/entities.md.
+// Packages entity and sup are its API.
 //
 //	front     the supervised process, with the requests of nodes without a client
 //	Host      one kind on one node: its key, the drain, and the routing of requests
@@ -11,6 +11,7 @@
 //
 // A singleton is a Host without a router, whose tenure has one slot and ends with it.
 //
-// One mutex per Host protects all of this. Its holder never waits for the store, the network or an actor: actions run in
-// goroutines and report their results as events, and replies are sent after the mutex is released.
+// One mutex per Host protects all of this. Its holder never waits for the store, the network or an
+// actor: actions run in goroutines and report their results as events, and replies are sent after
+// the mutex is released.
 package hosting

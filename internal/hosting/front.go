@@ -26,8 +26,8 @@ func Of(p gen.Process) *Host {
 	return h
 }
 
-// front is the supervised process of a host, whose exit starts the drain. That of a kind serves the requests of nodes
-// without a client, and that of a singleton serves lookups.
+// front is the supervised process of a host, whose exit starts the drain. That of a kind serves the
+// requests of nodes without a client, and that of a singleton serves lookups.
 type front struct {
 	ergoext.Server
 	spec spec
@@ -128,7 +128,8 @@ func parsePlain(message any) (r Request, deadline time.Time, ok bool) {
 	return r, deadline, ok && err == nil
 }
 
-// plainReply returns the reply to a request of parsePlain, in a form that reaches the caller as a term.
+// plainReply returns the reply to a request of parsePlain, in a form that reaches the caller as a
+// term.
 func (h *Host) plainReply(op Op, o outcome, caller etf.Pid) etf.Term {
 	switch {
 	case o.verdict != succeeded:

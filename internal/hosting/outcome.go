@@ -81,7 +81,8 @@ func (o outcome) term() etf.Term {
 	return etf.Tuple{etf.Atom("error"), etf.Atom(o.verdict)}
 }
 
-// parseOutcome is the inverse of outcome.term. A reply that it does not know proves nothing about the delivery.
+// parseOutcome is the inverse of outcome.term. A reply that it does not know proves nothing about
+// the delivery.
 func parseOutcome(reply any) outcome {
 	parts := elements(decodeShort(reply), 2)
 	if len(parts) != 2 {

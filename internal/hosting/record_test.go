@@ -23,7 +23,8 @@ type memoryKeys struct {
 	puts    int
 	// outdated, if set, is the replica of every key.
 	outdated *paxos.Entry
-	// lose, if set, is called instead of the next swap, which is then indeterminate. It may apply the swap.
+	// lose, if set, is called instead of the next swap, which is then indeterminate. It may apply
+	// the swap.
 	lose func(apply func())
 }
 

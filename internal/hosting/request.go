@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// DefaultTimeout is the timeout of a request that has none. It is that of the store's gen_server requests.
+	// DefaultTimeout is the timeout of a request that has none. It is that of the store's
+	// gen_server requests.
 	DefaultTimeout = 4500 * time.Millisecond
 	// maxTimeout limits the timeout in a message.
 	maxTimeout = 24 * time.Hour
@@ -73,7 +74,8 @@ func parseDeadline(timeout any) (deadline time.Time, ok bool) {
 	return time.Now().Add(time.Duration(min(ms, uint64(maxTimeout.Milliseconds()))) * time.Millisecond), ok
 }
 
-// attempt is a Request at one host. Until it is answered, it is either in a queue or awaits a reply.
+// attempt is a Request at one host. Until it is answered, it is either in a queue or awaits a
+// reply.
 type attempt struct {
 	Request
 	deadline time.Time
@@ -150,7 +152,8 @@ func (q *queue) remove(a *attempt) {
 	a.queue, a.element = nil, nil
 }
 
-// begin starts the timer of an attempt, unless it has ended. Like the following methods, it is called with mu held.
+// begin starts the timer of an attempt, unless it has ended. Like the following methods, it is
+// called with mu held.
 func (h *Host) begin(a *attempt) {
 	if !a.answered {
 		a.expiry = time.AfterFunc(time.Until(a.deadline), func() { h.withdraw(a) })
@@ -160,7 +163,8 @@ func (h *Host) begin(a *attempt) {
 // refNumberBits is the number of bits in the first word of a reference that all Erlang nodes keep.
 const refNumberBits = 18
 
-// expectReply records that an attempt awaits a reply, and returns the reference of the call. ergo's own references repeat.
+// expectReply records that an attempt awaits a reply, and returns the reference of the call. ergo's
+// own references repeat.
 func (h *Host) expectReply(a *attempt) etf.Ref {
 	h.calls++
 	a.number = h.calls

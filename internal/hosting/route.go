@@ -13,19 +13,21 @@ import (
 )
 
 const (
-	// immediateAttempts is the number of attempts without a delay. A move may take one at each of two hosts, and a third.
+	// immediateAttempts is the number of attempts without a delay. A move may take one at each of
+	// two hosts, and a third.
 	immediateAttempts = 3
-	// maxAttemptDelay bounds the delay between later attempts, which doubles from a millisecond, before jitter.
+	// maxAttemptDelay bounds the delay between later attempts, which doubles from a millisecond,
+	// before jitter.
 	maxAttemptDelay = 128 * time.Millisecond
-	// minAttemptTime is the time that a delayed attempt needs. If the deadline cut it off, a request that no host has
-	// accepted would be indeterminate.
+	// minAttemptTime is the time that a delayed attempt needs. If the deadline cut it off, a
+	// request that no host has accepted would be indeterminate.
 	minAttemptTime = 50 * time.Millisecond
 	// maxReplyMargin bounds the time that cutoffOf reserves for the reply of another host.
 	maxReplyMargin = 100 * time.Millisecond
 )
 
-// cutoffOf returns the time at which another host gives up a request. It precedes the deadline, so that the caller learns
-// whether the request was delivered.
+// cutoffOf returns the time at which another host gives up a request. It precedes the deadline, so
+// that the caller learns whether the request was delivered.
 func cutoffOf(deadline time.Time) time.Time {
 	return deadline.Add(-min(maxReplyMargin, time.Until(deadline)/10))
 }
@@ -48,13 +50,14 @@ func (h *Host) Do(ctx context.Context, r Request) (term.Raw, error) {
 	return nil, h.explain(o, cause)
 }
 
-// Go is Do without waiting, and with the default timeout. Another goroutine passes the result to done.
+// Go is Do without waiting, and with the default timeout. Another goroutine passes the result to
+// done.
 func (h *Host) Go(ctx context.Context, r Request, done func(term.Raw, error)) {
 	h.routeAsync(ctx, r, time.Now().Add(DefaultTimeout), func(o outcome) { done(o.value, h.explain(o, context.Cause(ctx))) })
 }
 
-// explain returns the error of an outcome, with what this node knows of its cause. cause is why the caller stopped
-// waiting, or nil.
+// explain returns the error of an outcome, with what this node knows of its cause. cause is why the
+// caller stopped waiting, or nil.
 func (h *Host) explain(o outcome, cause error) error {
 	err := o.err()
 	if o.verdict != unavailable && o.verdict != indeterminate {
@@ -172,7 +175,8 @@ func (h *Host) reach(ctx context.Context, peer etf.Pid, deadline time.Time) bool
 	if dialed == nil {
 		return false
 	}
-	// The host may be gone, so the caller places the request again without waiting for the whole attempt.
+	// The host may be gone, so the caller places the request again without waiting for the whole
+	// attempt.
 	select {
 	case <-dialed:
 	case <-ctx.Done():

@@ -13,11 +13,13 @@ import (
 const (
 	// deliverTag starts the call {deliver, Op, Id, Payload, TimeoutMs}.
 	deliverTag = etf.Atom("deliver")
-	// routerMailboxSize is the number of messages that may wait for a router. Package dist buffers further ones.
+	// routerMailboxSize is the number of messages that may wait for a router. Package dist buffers
+	// further ones.
 	routerMailboxSize = 8192
 )
 
-// router is the process in the host key. It outlives the front by the drain, for which an ergo supervisor does not wait.
+// router is the process in the host key. It outlives the front by the drain, for which an ergo
+// supervisor does not wait.
 type router struct {
 	ergoext.Server
 	host *Host
@@ -64,8 +66,8 @@ func (r *router) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.ServerSt
 	return gen.ServerStatusOK
 }
 
-// reply answers a call that the process p has received. It drops the reply if the caller's node has disconnected,
-// because ergo would dial it.
+// reply answers a call that the process p has received. It drops the reply if the caller's node has
+// disconnected, because ergo would dial it.
 func (h *Host) reply(p *gen.ServerProcess, to gen.ServerFrom, reply etf.Term) {
 	if h.isConnected(to.Pid) {
 		h.transmit(func() { _ = p.SendReply(to, reply) }) // the caller times out

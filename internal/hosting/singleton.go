@@ -10,8 +10,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/sleep"
 )
 
-// runSingleton runs one instance each time this node has the lock. It returns the exit reason of an instance that has
-// exited by itself. After a failed start it backs off without the lock, so that other nodes can try.
+// runSingleton runs one instance each time this node has the lock. It returns the exit reason of an
+// instance that has exited by itself. After a failed start it backs off without the lock, so that
+// other nodes can try.
 func (h *Host) runSingleton() error {
 	var delay time.Duration
 	for {

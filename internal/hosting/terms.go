@@ -6,8 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// elements returns the elements of a tuple that has at most limit of them, and otherwise nil. Those of an encoded tuple stay
-// encoded, so that a state or a payload is not decoded on its way.
+// elements returns the elements of a tuple that has at most limit of them, and otherwise nil. Those
+// of an encoded tuple stay encoded, so that a state or a payload is not decoded on its way.
 func elements(v any, limit int) etf.Tuple {
 	if raw, encoded := v.(term.Raw); encoded {
 		v, _ = term.Open(raw, limit)
@@ -19,10 +19,12 @@ func elements(v any, limit int) etf.Tuple {
 	return tuple
 }
 
-// maxShortBytes is the size up to which a decoded message needs little memory, whatever it contains.
+// maxShortBytes is the size up to which a decoded message needs little memory, whatever it
+// contains.
 const maxShortBytes = 4096
 
-// decodeShort decodes a short message in one pass, which is faster than element by element. It returns others unchanged.
+// decodeShort decodes a short message in one pass, which is faster than element by element. It
+// returns others unchanged.
 func decodeShort(message any) any {
 	if raw, encoded := message.(term.Raw); encoded && len(raw) <= maxShortBytes {
 		message, _ = term.Decode(raw)

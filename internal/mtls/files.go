@@ -58,8 +58,8 @@ type content struct {
 	err     error
 }
 
-// refresh rereads the files, unless another call is doing so. If a read hangs, as it may on a network
-// file system, other callers continue with the current content.
+// refresh rereads the files, unless another call is doing so. If a read hangs, as it may on a
+// network file system, other callers continue with the current content.
 func (f *files) refresh() {
 	if !f.reading.TryLock() {
 		return
@@ -71,8 +71,8 @@ func (f *files) refresh() {
 	}
 }
 
-// Files rereads the files of c and returns a comparable value that changes whenever their content or
-// error does. It returns nil if c was not made by Load.
+// Files rereads the files of c and returns a comparable value that changes whenever their content
+// or error does. It returns nil if c was not made by Load.
 func Files(c *tls.Config) any {
 	f, loaded := c.ClientSessionCache.(*files)
 	if !loaded {

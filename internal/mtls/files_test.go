@@ -26,7 +26,8 @@ func write(t *testing.T, text []byte, path ...string) {
 	require.NoError(t, os.WriteFile(filepath.Join(path...), text, 0o600))
 }
 
-// The certificates and then their CA are renewed, while both sides keep their original configurations.
+// The certificates and then their CA are renewed, while both sides keep their original
+// configurations.
 func TestCARotationNeedsNoNewConfig(t *testing.T) {
 	former, next := certs.New(t), certs.New(t)
 	a, b := former.Issue(t.TempDir(), former), former.Issue(t.TempDir(), former)

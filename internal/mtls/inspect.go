@@ -11,7 +11,8 @@ import (
 type Use struct {
 	// Shown are the certificates that it presents, with their intermediates. Trusted are its CAs.
 	Shown, Trusted []*x509.Certificate
-	// Err is why its files could not be reloaded, in which case their last valid content stays in use.
+	// Err is why its files could not be reloaded, in which case their last valid content stays in
+	// use.
 	Err error
 	// Skipped describes the unusable entries of its CA file.
 	Skipped []string
@@ -20,8 +21,8 @@ type Use struct {
 // Inspect returns the certificates that c uses. Callbacks may choose them, so it runs an in-memory
 // handshake of c with itself. own is the host of this node.
 //
-// An x509.CertPool cannot be enumerated. Of a pool that the program built itself, Inspect reports only
-// the CAs that signed this node's certificates.
+// An x509.CertPool cannot be enumerated. Of a pool that the program built itself, Inspect reports
+// only the CAs that signed this node's certificates.
 func Inspect(ctx context.Context, c *tls.Config, own string) (u Use) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()

@@ -1,5 +1,5 @@
-// Package mtls enforces mutual TLS on top of a caller's tls.Config. The configuration's callbacks may
-// choose certificates and CAs, and add checks, but cannot weaken authentication.
+// Package mtls enforces mutual TLS on top of a caller's tls.Config. The configuration's callbacks
+// may choose certificates and CAs, and add checks, but cannot weaken authentication.
 package mtls
 
 import (
@@ -11,8 +11,8 @@ import (
 	"net"
 )
 
-// Check returns an error unless c has a certificate for both accepting and dialing, verifies peers in
-// both directions, and allows the minimum TLS version.
+// Check returns an error unless c has a certificate for both accepting and dialing, verifies peers
+// in both directions, and allows the minimum TLS version.
 func Check(c *tls.Config, minVersion uint16) error {
 	switch {
 	case len(c.Certificates) == 0 && c.GetCertificate == nil && (c.GetConfigForClient == nil || c.GetClientCertificate == nil):
@@ -25,12 +25,12 @@ func Check(c *tls.Config, minVersion uint16) error {
 	return nil
 }
 
-// Server returns the configuration for incoming connections. Clients must present a valid certificate;
-// with VerifyClientCertIfGiven they may also present none.
+// Server returns the configuration for incoming connections. Clients must present a valid
+// certificate; with VerifyClientCertIfGiven they may also present none.
 //
-// crypto/tls calls GetConfigForClient for each client, and its result replaces all other settings, so
-// the requirements are applied there. Session resumption is disabled, because a resumed session would
-// not be verified against the current CAs.
+// crypto/tls calls GetConfigForClient for each client, and its result replaces all other settings,
+// so the requirements are applied there. Session resumption is disabled, because a resumed session
+// would not be verified against the current CAs.
 func Server(c *tls.Config, minVersion uint16, clientAuth tls.ClientAuthType) *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		chosen := c
@@ -55,8 +55,8 @@ func Server(c *tls.Config, minVersion uint16, clientAuth tls.ClientAuthType) *tl
 	}}
 }
 
-// skipChecksWithoutCert wraps the program's verification callbacks so that they run only if the client
-// presented a certificate.
+// skipChecksWithoutCert wraps the program's verification callbacks so that they run only if the
+// client presented a certificate.
 func skipChecksWithoutCert(s *tls.Config) {
 	if check := s.VerifyPeerCertificate; check != nil {
 		s.VerifyPeerCertificate = func(raw [][]byte, chains [][]*x509.Certificate) error {
@@ -76,9 +76,9 @@ func skipChecksWithoutCert(s *tls.Config) {
 	}
 }
 
-// Client returns the configuration for dialing a server whose certificate must be valid for the host
-// peer. If c has no client certificate, it presents the one that GetCertificate returns for own, the
-// host of this node.
+// Client returns the configuration for dialing a server whose certificate must be valid for the
+// host peer. If c has no client certificate, it presents the one that GetCertificate returns for
+// own, the host of this node.
 func Client(c *tls.Config, minVersion uint16, peer, own string) *tls.Config {
 	s := strict(c, minVersion)
 	s.ServerName, s.InsecureSkipVerify, s.ClientSessionCache = peer, false, nil
@@ -94,8 +94,8 @@ func Client(c *tls.Config, minVersion uint16, peer, own string) *tls.Config {
 				return &s.Certificates[i], nil
 			}
 		}
-		// Present an unsuitable certificate rather than none, so that the peer's error names the real
-		// cause.
+		// Present an unsuitable certificate rather than none, so that the peer's error names the
+		// real cause.
 		return &s.Certificates[0], nil
 	}
 	return s
@@ -110,8 +110,8 @@ func strict(c *tls.Config, minVersion uint16) *tls.Config {
 
 var errCertificateChosen = errors.New("the certificate is chosen")
 
-// serverCertificate returns the certificate that c.GetCertificate chooses for host. Only crypto/tls can
-// build a complete ClientHelloInfo, so it starts an in-memory handshake.
+// serverCertificate returns the certificate that c.GetCertificate chooses for host. Only crypto/tls
+// can build a complete ClientHelloInfo, so it starts an in-memory handshake.
 func serverCertificate(ctx context.Context, c *tls.Config, host string) (own *tls.Certificate, err error) {
 	client := &tls.Config{ServerName: host, RootCAs: c.RootCAs} // the server aborts after the ClientHello
 	server := &tls.Config{GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
@@ -134,8 +134,8 @@ type pipeConn struct{ net.Conn }
 func (pipeConn) LocalAddr() net.Addr  { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
 func (pipeConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
 
-// handshakeInMemory runs a handshake between two configurations over a pipe, and returns the server's
-// error.
+// handshakeInMemory runs a handshake between two configurations over a pipe, and returns the
+// server's error.
 func handshakeInMemory(ctx context.Context, client, server *tls.Config) error {
 	a, b := net.Pipe()
 	defer a.Close()

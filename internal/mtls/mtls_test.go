@@ -109,8 +109,8 @@ type cache struct{ session *tls.ClientSessionState }
 func (c *cache) Get(string) (*tls.ClientSessionState, bool) { return c.session, c.session != nil }
 func (c *cache) Put(_ string, s *tls.ClientSessionState)    { c.session = s }
 
-// A session ticket from another server with the same ticket keys grants no access, whether it has no
-// certificate or one of a previous CA.
+// A session ticket from another server with the same ticket keys grants no access, whether it has
+// no certificate or one of a previous CA.
 func TestNoSessionIsResumed(t *testing.T) {
 	ca := certs.New(t)
 	good := load(t, ca.Issue(t.TempDir(), ca))

@@ -18,13 +18,13 @@ type block struct {
 	line int
 }
 
-// beginLine matches a line that is meant to start a block, even if a word processor has replaced its
-// dashes.
+// beginLine matches a line that is meant to start a block, even if a word processor has replaced
+// its dashes.
 var beginLine = regexp.MustCompile(`^[\p{Pd}−]+ *BEGIN `)
 
-// parseBlocks returns the PEM blocks of a file. encoding/pem silently skips blocks that are indented,
-// follow a byte-order mark, or are incomplete. parseBlocks accepts the first two kinds and fails on the
-// rest, because a silently missing CA would lock hosts out.
+// parseBlocks returns the PEM blocks of a file. encoding/pem silently skips blocks that are
+// indented, follow a byte-order mark, or are incomplete. parseBlocks accepts the first two kinds
+// and fails on the rest, because a silently missing CA would lock hosts out.
 func parseBlocks(file []byte) (all []block, err error) {
 	if bytes.HasPrefix(file, []byte{0x30, 0x82}) {
 		return nil, errors.New("the file is DER, not PEM; convert a certificate with \"openssl x509 -inform der -in FILE -out NEW\"")

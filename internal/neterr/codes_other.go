@@ -13,6 +13,7 @@ var (
 	Refused = Class{syscall.ECONNREFUSED}
 	// Reset means that the peer has reset the connection.
 	Reset = Class{syscall.ECONNRESET}
-	// BrokenPipe means that a write failed because the other end of the connection or pipe is closed.
+	// BrokenPipe means that a write failed because the other end of the connection or pipe is
+	// closed.
 	BrokenPipe = Class{syscall.EPIPE}
 )

@@ -1,7 +1,8 @@
 // Package neterr classifies the errors of sockets and pipes on every operating system.
 //
-// On Windows, syscall.EADDRINUSE and its relatives are numbers that Go invents and no system call returns, and
-// syscall.Errno.Is does not map the Winsock codes to them. So portable code must not compare an error with them.
+// On Windows, syscall.EADDRINUSE and its relatives are numbers that Go invents and no system call
+// returns, and syscall.Errno.Is does not map the Winsock codes to them. So portable code must not
+// compare an error with them.
 package neterr
 
 import (
@@ -19,7 +20,8 @@ func (c Class) Matches(err error) bool {
 	return slices.ContainsFunc(c, func(code syscall.Errno) bool { return errors.Is(err, code) })
 }
 
-// Ends reports whether text ends with the message of a code of the class. It is for errors that arrive only as text.
+// Ends reports whether text ends with the message of a code of the class. It is for errors that
+// arrive only as text.
 func (c Class) Ends(text string) bool {
 	return slices.ContainsFunc(c, func(code syscall.Errno) bool { return strings.HasSuffix(text, code.Error()) })
 }

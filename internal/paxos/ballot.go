@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// Ballot numbers a Paxos round. Ballots are totally ordered and unique: a proposer never repeats a counter within an
-// incarnation, and no two incarnations share an ID.
+// Ballot numbers a Paxos round. Ballots are totally ordered and unique: a proposer never repeats a
+// counter within an incarnation, and no two incarnations share an ID.
 type Ballot struct {
 	Counter  uint64
 	Proposer NodeID
 }
 
-// Rev is the revision of an entry: the ballot that created it. The revs of a key only increase, so a rev serves as a
-// fencing token.
+// Rev is the revision of an entry: the ballot that created it. The revs of a key only increase, so
+// a rev serves as a fencing token.
 type Rev = Ballot
 
 // IsZero reports whether b is the zero ballot, which is below all others.
@@ -55,9 +55,10 @@ func MaxBallot(a, b Ballot) Ballot {
 
 // NodeID identifies a member, or one incarnation (run) of a node.
 //
-// A node that restarts with its state keeps its member ID. One that restarts without it is a new member with the
-// same Name and a higher Incarnation. A proposer always uses the ID of the current incarnation, so that no ballot is
-// used twice and replies to an earlier incarnation are ignored. On an in-memory node the two IDs are equal.
+// A node that restarts with its state keeps its member ID. One that restarts without it is a new
+// member with the same Name and a higher Incarnation. A proposer always uses the ID of the current
+// incarnation, so that no ballot is used twice and replies to an earlier incarnation are ignored.
+// On an in-memory node the two IDs are equal.
 type NodeID struct {
 	// Name is the node's name in the cluster, such as node1@127.0.0.1.
 	Name string
@@ -92,9 +93,9 @@ func (n NodeID) String() string {
 	return n.Name + "#" + strconv.FormatUint(n.Incarnation, 36)
 }
 
-// ClusterID identifies a cluster; zero means none. It is drawn at bootstrap, and clusters with different IDs never
-// combine. The upper half is the Unix time in seconds and the lower half is random. In clusters that release 0.1
-// bootstrapped, all of it is random.
+// ClusterID identifies a cluster; zero means none. It is drawn at bootstrap, and clusters with
+// different IDs never combine. The upper half is the Unix time in seconds and the lower half is
+// random. In clusters that release 0.1 bootstrapped, all of it is random.
 type ClusterID uint64
 
 // BootstrapTime returns the Unix time of the cluster's bootstrap, in seconds.
@@ -107,14 +108,14 @@ func (c ClusterID) String() string { return strconv.FormatUint(uint64(c), 36) }
 // adopted none.
 type Epoch uint64
 
-// Counter tracks the highest ballot counter that a node has drawn or observed. The proposer draws from it, so that
-// no ballot is used twice. The acceptor records the ballots of other nodes in it, so that a new ballot is seldom
-// rejected.
+// Counter tracks the highest ballot counter that a node has drawn or observed. The proposer draws
+// from it, so that no ballot is used twice. The acceptor records the ballots of other nodes in it,
+// so that a new ballot is seldom rejected.
 type Counter struct{ highest uint64 }
 
-// Draw returns a counter that is above all earlier ones and at least the wall-clock time in microseconds. Fencing
-// tokens therefore keep increasing even if all members restart without their state. now is the Unix time in
-// milliseconds.
+// Draw returns a counter that is above all earlier ones and at least the wall-clock time in
+// microseconds. Fencing tokens therefore keep increasing even if all members restart without their
+// state. now is the Unix time in milliseconds.
 func (c *Counter) Draw(now int64) uint64 {
 	c.highest = max(c.highest+1, uint64(max(now, 0))*1000)
 	return c.highest

@@ -2,52 +2,64 @@ package paxos
 
 import "slices"
 
-// Capability names an extension of the protocol or of the gen_server requests. Nodes exchange these names, and
-// clients ask for them, so a released name never changes its meaning. Nodes of releases 0.1 and 0.2 have none.
+// Capability names an extension of the protocol or of the gen_server requests. Nodes exchange these
+// names, and clients ask for them, so a released name never changes its meaning. Nodes of
+// releases 0.1 and 0.2 have none.
 //
-// An extension adds message types, or optional parts behind a new flag. It never gives an existing field a second
-// meaning. A node requests a peer's capabilities after the first Hello of that peer's incarnation on a connection.
-// They are valid until the connection closes or the peer restarts, because it may then run another version.
+// An extension adds message types, or optional parts behind a new flag. It never gives an existing
+// field a second meaning. A node requests a peer's capabilities after the first Hello of that
+// peer's incarnation on a connection. They are valid until the connection closes or the peer
+// restarts, because it may then run another version.
 type Capability string
 
-// The capabilities. To add one, declare it here and append it to supported. If it has messages, add them to Requires.
+// The capabilities. To add one, declare it here and append it to supported. If it has messages, add
+// them to Requires.
 const (
 	// CapExchange is the exchange of capabilities itself.
 	CapExchange Capability = "capabilities"
 	// CapMarks is the detection of rolled-back data directories: the messages Progress and Marks.
 	CapMarks Capability = "marks"
-	// CapConfirm is the confirmation of a holder's node by the members: the messages Confirm and Confirmed.
+	// CapConfirm is the confirmation of a holder's node by the members: the messages Confirm and
+	// Confirmed.
 	CapConfirm Capability = "confirm"
-	// CapPromiseTokens is the gen_server request promise_tokens, with which a restore raises all fencing tokens.
+	// CapPromiseTokens is the gen_server request promise_tokens, with which a restore raises all
+	// fencing tokens.
 	CapPromiseTokens Capability = "promise_tokens"
-	// CapBallotClock is the fencing of retried puts: the gen_server request ballot_clock, and the put options window
-	// and earlier.
+	// CapBallotClock is the fencing of retried puts: the gen_server request ballot_clock, and the
+	// put options window and earlier.
 	CapBallotClock Capability = "ballot_clock"
-	// CapGeneration is the gen_server request generation, and the option generation of the request empty.
+	// CapGeneration is the gen_server request generation, and the option generation of the request
+	// empty.
 	CapGeneration Capability = "generation"
-	// CapEnvelope is the envelope {paxos_kv, Binary} of gen_server requests, the request cluster_info, and the option ties
-	// of reads.
+	// CapEnvelope is the envelope {paxos_kv, Binary} of gen_server requests, the request
+	// cluster_info, and the option ties of reads.
 	CapEnvelope Capability = "envelope"
 	// CapStoreStopped is the gen_server request store_stopped.
 	CapStoreStopped Capability = "store_stopped"
-	// CapSwap is entries with a Lineage in any message, and the gen_server requests swap, delete and renew.
+	// CapSwap is entries with a Lineage in any message, and the gen_server requests swap, delete
+	// and renew.
 	CapSwap Capability = "swap"
-	// CapLocks is the lock queue: the messages Waiting, Proceed and Contended, and the gen_server requests lock,
-	// try_lock, unlock, register and unregister.
+	// CapLocks is the lock queue: the messages Waiting, Proceed and Contended, and the gen_server
+	// requests lock, try_lock, unlock, register and unregister.
 	CapLocks Capability = "locks"
 	// CapLeave is the handover at a clean stop: the messages Leave and LeaveReply.
 	CapLeave Capability = "leave"
-	// CapReclaim is the retention of the tombstones of names, and the option reclaim of the gen_server request register.
+	// CapReclaim is the retention of the tombstones of names, and the option reclaim of the
+	// gen_server request register.
 	CapReclaim Capability = "reclaim"
-	// CapGrow is the growth of a cluster of one, during which the node's holders keep their entries.
+	// CapGrow is the growth of a cluster of one, during which the node's holders keep their
+	// entries.
 	CapGrow Capability = "grow"
-	// CapPrefix is the filtering and ordering of keys by members: the messages PrefixRequest, RangeRequest and Range, and
-	// the options sorted and start_after of the gen_server request keys.
+	// CapPrefix is the filtering and ordering of keys by members: the messages PrefixRequest,
+	// RangeRequest and Range, and the options sorted and start_after of the gen_server request
+	// keys.
 	CapPrefix Capability = "prefix"
-	// CapProvisional is provisional votes in any message, and the message Commit. It implies CapSwap.
+	// CapProvisional is provisional votes in any message, and the message Commit. It implies
+	// CapSwap.
 	CapProvisional Capability = "provisional"
-	// CapTxn is intents in any message, and the gen_server requests commit, pause_commits and resume_commits. It implies
-	// CapProvisional. A node without it would return an intent as a value, so safety depends on Requires.
+	// CapTxn is intents in any message, and the gen_server requests commit, pause_commits and
+	// resume_commits. It implies CapProvisional. A node without it would return an intent as a
+	// value, so safety depends on Requires.
 	CapTxn Capability = "txn"
 	// CapSurvey is the messages Survey and Surveyed. It implies CapTxn and CapPrefix.
 	CapSurvey Capability = "survey"
@@ -87,9 +99,10 @@ type MemberCapabilities struct {
 	Names  []Capability
 }
 
-// Requires returns the capability that a node needs to decode a message; "" if every version can. A node drops a whole
-// frame that has a message it cannot decode, so such a message is sent or relayed only to a node that is known to have
-// the capability. Otherwise it is lost, as any message may be.
+// Requires returns the capability that a node needs to decode a message; "" if every version can. A
+// node drops a whole frame that has a message it cannot decode, so such a message is sent or
+// relayed only to a node that is known to have the capability. Otherwise it is lost, as any message
+// may be.
 func Requires(b Body) Capability {
 	switch b.(type) {
 	case Progress, Marks:
@@ -121,7 +134,8 @@ func Requires(b Body) Capability {
 type Support uint8
 
 const (
-	// SupportUnknown means that the peer is not connected, or has not replied yet. Assume neither of the other two.
+	// SupportUnknown means that the peer is not connected, or has not replied yet. Assume neither
+	// of the other two.
 	SupportUnknown Support = iota
 	// Unsupported means that the peer lacks the capability.
 	Unsupported

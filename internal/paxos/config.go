@@ -10,8 +10,8 @@ import (
 // Quorum returns the majority of size seats. Any two quorums intersect.
 func Quorum(size int) int { return size/2 + 1 }
 
-// Config lists the members of a cluster in one epoch. The members of epoch e decide epoch e+1 in one Paxos instance.
-// A chosen Config is immutable, and its slices are shared.
+// Config lists the members of a cluster in one epoch. The members of epoch e decide epoch e+1 in
+// one Paxos instance. A chosen Config is immutable, and its slices are shared.
 type Config struct {
 	Cluster ClusterID
 	Epoch   Epoch
@@ -21,8 +21,8 @@ type Config struct {
 	Seats []Seat
 	// Former is the cluster whose survivors bootstrapped this one; 0 if there was none.
 	Former ClusterID
-	// Reset is the last change after which every member had to merge: a resize or a recovery. Its Epoch is 0 if
-	// there was none.
+	// Reset is the last change after which every member had to merge: a resize or a recovery. Its
+	// Epoch is 0 if there was none.
 	Reset Reset
 }
 
@@ -31,13 +31,14 @@ type Seat struct {
 	Node NodeID
 	// Since is the epoch in which Node took the seat.
 	Since Epoch
-	// Replaced reports that Node replaced another member, so it must merge before it votes. A seat that was vacant,
-	// or was filled at bootstrap, needs no merge.
+	// Replaced reports that Node replaced another member, so it must merge before it votes. A seat
+	// that was vacant, or was filled at bootstrap, needs no merge.
 	Replaced bool
 }
 
-// Reset is a change after which every member must merge before it votes. Each member reads the state of Need of the
-// Sources, counting itself, after those have adopted Epoch. Votes from earlier epochs then count as copies.
+// Reset is a change after which every member must merge before it votes. Each member reads the
+// state of Need of the Sources, counting itself, after those have adopted Epoch. Votes from earlier
+// epochs then count as copies.
 type Reset struct {
 	Epoch   Epoch
 	Sources []NodeID
@@ -72,8 +73,8 @@ func (c *Config) Members() []NodeID {
 	return m
 }
 
-// MergeEpoch returns the epoch after which n must merge before it votes: that in which it replaced a member, or that
-// of the last reset. It returns 0 if n need not merge.
+// MergeEpoch returns the epoch after which n must merge before it votes: that in which it replaced
+// a member, or that of the last reset. It returns 0 if n need not merge.
 func (c *Config) MergeEpoch(n NodeID) Epoch {
 	s, ok := c.Seat(n)
 	switch {
@@ -97,8 +98,9 @@ func (c *Config) Clone() Config {
 	return d
 }
 
-// Coordinator returns the candidate that coordinates permits and erasures for key; zero if there are none. It uses
-// rendezvous hashing [Thaler and Ravishankar, 1998], so nodes with the same candidates choose the same one.
+// Coordinator returns the candidate that coordinates permits and erasures for key; zero if there
+// are none. It uses rendezvous hashing [Thaler and Ravishankar, 1998], so nodes with the same
+// candidates choose the same one.
 func Coordinator(key Key, candidates []NodeID) NodeID {
 	var best NodeID
 	var top uint64
@@ -145,8 +147,8 @@ func (c *Config) Grow() Config {
 	return d
 }
 
-// Shrink removes the seat of leaver, or a vacant seat if leaver is zero. Every member then merges a quorum of the
-// old configuration.
+// Shrink removes the seat of leaver, or a vacant seat if leaver is zero. Every member then merges a
+// quorum of the old configuration.
 func (c *Config) Shrink(leaver NodeID) Config {
 	d := c.next()
 	d.Size--
@@ -155,8 +157,9 @@ func (c *Config) Shrink(leaver NodeID) Config {
 	return d
 }
 
-// Recover replaces the members that lost their state with others, the nodes that now run under their names. Every
-// member then merges need of the kept members, which together store everything that was chosen.
+// Recover replaces the members that lost their state with others, the nodes that now run under
+// their names. Every member then merges need of the kept members, which together store everything
+// that was chosen.
 func (c *Config) Recover(kept, others []NodeID, need int) Config {
 	d := c.next()
 	d.Reset = Reset{Epoch: d.Epoch, Sources: slices.Clone(kept), Need: need}
@@ -200,8 +203,8 @@ func (c *Config) unseat(n NodeID) {
 	c.Seats = slices.DeleteFunc(c.Seats, func(s Seat) bool { return s.Node == n })
 }
 
-// DataLoss describes the data that was lost when survivors of another cluster bootstrapped this one; "" if they did
-// not. After a later reset the survivors are no longer known.
+// DataLoss describes the data that was lost when survivors of another cluster bootstrapped this
+// one; "" if they did not. After a later reset the survivors are no longer known.
 func (c *Config) DataLoss() string {
 	const many = "more members lost their state than the cluster tolerates: a new cluster "
 	switch {

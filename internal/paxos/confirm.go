@@ -1,6 +1,7 @@
 package paxos
 
-// ConfirmID identifies a request to confirm holders. The reply repeats it, so the sender keeps no state per request.
+// ConfirmID identifies a request to confirm holders. The reply repeats it, so the sender keeps no
+// state per request.
 type ConfirmID struct {
 	// Group is the number of the sender's group of holders, below MaxConfirmGroups.
 	Group uint64
@@ -13,9 +14,9 @@ const MaxConfirmGroups = 1 << 23
 
 // Messages between the node that serves a holder and a member of any version.
 type (
-	// Heartbeat lets a member receive data from the sender, and requests its view of Ties. It is sent instead of
-	// Confirm if the member may lack CapConfirm, or if there is no node to confirm. It belongs to no round, so a
-	// suspicion in the reply never counts towards an erasure.
+	// Heartbeat lets a member receive data from the sender, and requests its view of Ties. It is
+	// sent instead of Confirm if the member may lack CapConfirm, or if there is no node to confirm.
+	// It belongs to no round, so a suspicion in the reply never counts towards an erasure.
 	Heartbeat struct {
 		ID   ConfirmID
 		Ties []Tie
@@ -27,7 +28,8 @@ type (
 	}
 )
 
-// Messages between the node that serves a holder and a member. They require CapConfirm; package confirm has the rule.
+// Messages between the node that serves a holder and a member. They require CapConfirm; package
+// confirm has the rule.
 type (
 	// Confirm asks a member to confirm that it will not suspect a node soon.
 	Confirm struct {
@@ -35,16 +37,18 @@ type (
 		// Node is a tie to the holder's node, with its creation.
 		Node Tie
 	}
-	// Confirmed is the reply. A member that is not connected to the node sends one at once, and a second one if it
-	// can connect.
+	// Confirmed is the reply. A member that is not connected to the node sends one at once, and a
+	// second one if it can connect.
 	Confirmed struct {
 		ID ConfirmID
-		// Heard reports whether the member received data from the node after it received the request.
+		// Heard reports whether the member received data from the node after it received the
+		// request.
 		Heard bool
-		// Suspected is at least the rev counter of each entry for which the member reported a suspicion of the node that
-		// a round may still count; 0 if there is none.
+		// Suspected is at least the rev counter of each entry for which the member reported a
+		// suspicion of the node that a round may still count; 0 if there is none.
 		Suspected uint64
-		// Next is the successor configuration that the member has accepted, or nil. It may be chosen.
+		// Next is the successor configuration that the member has accepted, or nil. It may be
+		// chosen.
 		Next *Config
 	}
 )

@@ -1,14 +1,15 @@
-// Package paxos defines the types of the protocol: ballots, entries, configurations, messages and outputs. Each key
-// is a register that is decided by its own Basic Paxos instance [Lamport, Paxos Made Simple, 2001] and erased by
-// choosing a tombstone. A chain of configurations, each decided by one Paxos instance, lists the members that vote.
+// Package paxos defines the types of the protocol: ballots, entries, configurations, messages and
+// outputs. Each key is a register that is decided by its own Basic Paxos instance [Lamport, Paxos
+// Made Simple, 2001] and erased by choosing a tombstone. A chain of configurations, each decided by
+// one Paxos instance, lists the members that vote.
 //
-// The subpackages acceptor, proposer and membership implement the roles, and machine combines them into one node.
-// All are deterministic state machines without I/O: they take messages and observations as inputs, and append
-// messages, results, writes and timers to an Output. The model checker, the simulator and the golden scenarios in
-// tests/ rely on that determinism.
+// The subpackages acceptor, proposer and membership implement the roles, and machine combines them
+// into one node. All are deterministic state machines without I/O: they take messages and
+// observations as inputs, and append messages, results, writes and timers to an Output. The model
+// checker, the simulator and the golden scenarios in tests/ rely on that determinism.
 //
-// docs/protocol.md defines the terms and states the rules. A quorum of N seats is N/2 + 1. Votes are counted by
-// member ID, so a duplicated reply counts once.
+// docs/protocol.md defines the terms and states the rules. A quorum of N seats is N/2 + 1. Votes
+// are counted by member ID, so a duplicated reply counts once.
 //
 // The protocol differs from Paxos Made Simple in four ways:
 //
@@ -19,26 +20,29 @@
 //
 // # Checks of the invariants
 //
-// The numbers are those of docs/protocol.md. Functions are checks of the model checker (tests/explore), and quoted
-// texts are violations that the simulator (tests/sim) reports. tests/mutants verifies that both detect broken rules.
+// The numbers are those of docs/protocol.md. Functions are checks of the model checker
+// (tests/explore), and quoted texts are violations that the simulator (tests/sim) reports.
+// tests/mutants verifies that both detect broken rules.
 //
 //  1. A ballot carries one entry: "a ballot used again", "two entries at one ballot".
-//  2. Promises are kept, and an entry that a promise reported stays until a later one is accepted: "a promise fell",
-//     "a promise that is not kept".
+//  2. Promises are kept, and an entry that a promise reported stays until a later one is accepted:
+//     "a promise fell", "a promise that is not kept".
 //  3. Agreement: checkChain, checkProposal, "agreement".
-//  4. Linearizability, and only chosen entries are announced as chosen: checkResult, checkEnding, checkEndings, "not
-//     linearizable", "an answer that was not chosen", "chosen without a quorum of votes", "a copy passed off as a
-//     vote".
-//  5. A write takes effect at most once: checkChain, checkSwaps, "one put took effect twice", "a put took effect
-//     after it returned another value".
+//  4. Linearizability, and only chosen entries are announced as chosen: checkResult, checkEnding,
+//     checkEndings, "not linearizable", "an answer that was not chosen", "chosen without a quorum
+//     of votes", "a copy passed off as a vote".
+//  5. A write takes effect at most once: checkChain, checkSwaps, "one put took effect twice", "a
+//     put took effect after it returned another value".
 //  6. A settled change stays settled: checkSettled.
-//  7. No spurious erasure; an erasure affects only the tenure that it names, and a swap or delete only the rev:
-//     checkErasure, checkProposal, checkSwap, "erased without cause", "erased by too few clocks", "suspected without
-//     cause", "a swap that nobody requested".
-//  8. Collection needs every member: "collected before all hold it". The model checker's runs with collects check
-//     invariants 3 to 5, and checkCollect that a dropped promise is not taken for a collected tombstone.
+//  7. No spurious erasure; an erasure affects only the tenure that it names, and a swap or delete
+//     only the rev: checkErasure, checkProposal, checkSwap, "erased without cause", "erased by too
+//     few clocks", "suspected without cause", "a swap that nobody requested".
+//  8. Collection needs every member: "collected before all hold it". The model checker's runs with
+//     collects check invariants 3 to 5, and checkCollect that a dropped promise is not taken for a
+//     collected tombstone.
 //  9. An epoch has one configuration: "two configurations of one epoch", "a seat too many".
-//  10. A holder is notified first: "an owner who was not told in time", "a holder confirmed after the erasure".
+//  10. A holder is notified first: "an owner who was not told in time", "a holder confirmed after
+//     the erasure".
 //  11. Rollback detection: "a healthy member taken for rolled back", "a rolled-back member votes".
 //     The model checker has no disks; machine/rollback_test.go has further cases.
 package paxos

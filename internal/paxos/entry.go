@@ -7,11 +7,12 @@ import (
 	"strings"
 )
 
-// Key is the canonical encoding of a register's name: two keys are the same exactly if their bytes are equal. The
-// core does not interpret it, apart from IsName.
+// Key is the canonical encoding of a register's name: two keys are the same exactly if their bytes
+// are equal. The core does not interpret it, apart from IsName.
 type Key string
 
-// Mix scrambles the bits of x with the finalizer of SplitMix64. FNV alone barely mixes the last bytes of its input.
+// Mix scrambles the bits of x with the finalizer of SplitMix64. FNV alone barely mixes the last
+// bytes of its input.
 func Mix(x uint64) uint64 {
 	x ^= x >> 30
 	x *= 0xbf58476d1ce4e5b9
@@ -20,7 +21,8 @@ func Mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// Slots is the number of hash slots. Acceptors keep one floor per slot, and merges transfer state slot by slot.
+// Slots is the number of hash slots. Acceptors keep one floor per slot, and merges transfer state
+// slot by slot.
 const Slots = 1024
 
 // SlotOf returns the hash slot of key.
@@ -44,15 +46,15 @@ type Entry struct {
 	Rev Rev
 	// Prev is the rev of the entry that this one replaced or erased; zero if there was none.
 	Prev Rev
-	// After is set if the entry replaced nothing. It is the highest tombstone that the proposer's quorum had
-	// collected in the key's slot. A retried put uses it to decide whether its own earlier entry may have been
-	// erased.
+	// After is set if the entry replaced nothing. It is the highest tombstone that the proposer's
+	// quorum had collected in the key's slot. A retried put uses it to decide whether its own
+	// earlier entry may have been erased.
 	After Ballot
 	// Tombstone marks an erased key. Ties is then empty, and so is Value unless IsRetained.
 	Tombstone bool
 	Value     Value
-	// Ties bound the lifetime of a live entry: it is erased when any one of them ends. An entry without ties is
-	// permanent.
+	// Ties bound the lifetime of a live entry: it is erased when any one of them ends. An entry
+	// without ties is permanent.
 	Ties []Tie
 	// Lineage is nil unless a Swap or a Delete created the entry.
 	Lineage *Lineage
@@ -65,13 +67,14 @@ func (e *Entry) Live() bool { return e != nil && !e.Tombstone }
 // quorum holds no entry.
 func (e *Entry) IsVoid() bool { return e.Tombstone && e.Prev.IsZero() }
 
-// RaisesToken reports whether the counter of a new entry is above those of all earlier entries of its key, which makes the
-// counter a fencing token.
+// RaisesToken reports whether the counter of a new entry is above those of all earlier entries of
+// its key, which makes the counter a fencing token.
 func (e *Entry) RaisesToken() bool {
 	return e.Tombstone || e.Rev.Counter > max(e.Prev.Counter, e.After.Counter)
 }
 
-// String returns L (live) or T (tombstone) and the rev, followed in parentheses by Prev or by a slash and After.
+// String returns L (live) or T (tombstone) and the rev, followed in parentheses by Prev or by a
+// slash and After.
 func (e *Entry) String() string {
 	if e == nil {
 		return "nothing"
@@ -86,8 +89,8 @@ func (e *Entry) String() string {
 	return fmt.Sprintf("%s%s(%s)", kind, e.Rev, e.Prev)
 }
 
-// TieKind is the kind of a tie. A new kind also needs support in the codec, which validates kinds, in the request
-// code that builds and checks ties, and in package monitor.
+// TieKind is the kind of a tie. A new kind also needs support in the codec, which validates kinds,
+// in the request code that builds and checks ties, and in package monitor.
 type TieKind uint8
 
 // The kinds of ties.
@@ -98,7 +101,8 @@ const (
 	TieTime                    // a deadline: suspected once it has passed
 )
 
-// Tie binds the lifetime of an entry to a process, a node, another key or a deadline. Ties are comparable with ==.
+// Tie binds the lifetime of an entry to a process, a node, another key or a deadline. Ties are
+// comparable with ==.
 type Tie struct {
 	Kind TieKind
 	// Subject is the encoded pid of TiePID and the Key of TieKey.
@@ -118,16 +122,17 @@ func (g Tie) Compare(o Tie) int {
 		cmp.Compare(g.Creation, o.Creation), g.Rev.Compare(o.Rev), cmp.Compare(g.Deadline, o.Deadline))
 }
 
-// TieState is one acceptor's view of a tie. Higher is worse, and the state of an entry is that of its worst tie.
+// TieState is one acceptor's view of a tie. Higher is worse, and the state of an entry is that of
+// its worst tie.
 type TieState uint8
 
 // The states of a tie.
 const (
 	// Holds means that the tie is neither suspected nor known to be gone.
 	Holds TieState = iota
-	// Suspect means that the tie's node is disconnected, or that its deadline has passed on the local clock. It
-	// reverts if the node reconnects with the same creation or the clock is set back. An erasure needs the
-	// suspicions of a quorum.
+	// Suspect means that the tie's node is disconnected, or that its deadline has passed on the
+	// local clock. It reverts if the node reconnects with the same creation or the clock is set
+	// back. An erasure needs the suspicions of a quorum.
 	Suspect
 	// Gone means that the tie has ended permanently.
 	Gone
@@ -149,7 +154,8 @@ type Held struct {
 	Own bool
 }
 
-// MaxPackedBytes is the limit on the combined length of key and value in a packed record. Longer records are rare.
+// MaxPackedBytes is the limit on the combined length of key and value in a packed record. Longer
+// records are rare.
 const MaxPackedBytes = 1 << 10
 
 // Packs reports whether the record of an entry is worth packing: the entry is small, and no tie can
@@ -166,7 +172,8 @@ func PacksMutable(key Key, e *Entry) bool {
 
 func isSmall(key Key, e *Entry) bool { return len(key)+len(e.Value) <= MaxPackedBytes }
 
-// Packs reports whether an acceptor that merges r packs it, and so keeps no reference to its strings.
+// Packs reports whether an acceptor that merges r packs it, and so keeps no reference to its
+// strings.
 func (r *KeyRecord) Packs() bool { return Packs(r.Key, r.Held.Entry) && r.Provisional == nil }
 
 // Detach copies the strings of r, so that keeping r does not pin a shared buffer.

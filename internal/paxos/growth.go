@@ -2,9 +2,9 @@ package paxos
 
 import "slices"
 
-// GrowFromOne gives a cluster of one a new seat for each spare. Every spare then merges the sole member, which is the
-// only quorum of the old configuration. Grow cannot do this: with a vacant second seat, no quorum would be left to
-// fill it.
+// GrowFromOne gives a cluster of one a new seat for each spare. Every spare then merges the sole
+// member, which is the only quorum of the old configuration. Grow cannot do this: with a vacant
+// second seat, no quorum would be left to fill it.
 func (c *Config) GrowFromOne(spares []NodeID) Config {
 	d := c.next()
 	d.Size += len(spares)

@@ -1,7 +1,7 @@
 package paxos
 
-// Messages with which a member checks, before a clean stop, that a quorum remains. They belong to no epoch, and require
-// CapLeave.
+// Messages with which a member checks, before a clean stop, that a quorum remains. They belong to
+// no epoch, and require CapLeave.
 type (
 	// Leave announces that the sender is about to stop, and asks whether the receiver stays.
 	Leave struct {
@@ -14,7 +14,8 @@ type (
 	LeaveReply struct {
 		// Leaver is the Incarnation of the Leave, and Incarnation is that of the sender.
 		Leaver, Incarnation uint64
-		// Stays reports that the sender is not stopping, and is a member or can replace the receiver.
+		// Stays reports that the sender is not stopping, and is a member or can replace the
+		// receiver.
 		Stays bool
 	}
 )
@@ -30,6 +31,7 @@ const (
 	Staying Departure = iota
 	// Leaving means that the node is to stop, but the cluster may still need it for a quorum.
 	Leaving
-	// Left means that the node may stop: a quorum remains without it, or waiting would not preserve one.
+	// Left means that the node may stop: a quorum remains without it, or waiting would not preserve
+	// one.
 	Left
 )

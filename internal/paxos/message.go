@@ -1,7 +1,7 @@
 package paxos
 
-// Envelope carries a message between nodes. Cluster and Epoch identify the sender's configuration; the receiver
-// compares them with its own (Member.Admits).
+// Envelope carries a message between nodes. Cluster and Epoch identify the sender's configuration;
+// the receiver compares them with its own (Member.Admits).
 type Envelope struct {
 	From, To NodeID
 	Cluster  ClusterID
@@ -14,16 +14,16 @@ type Envelope struct {
 // Body is a protocol message.
 type Body interface{ body() }
 
-// Vote reports the entry that an acceptor accepted last for a key, and the ballot at which it did. The zero Vote
-// means that it has accepted nothing.
+// Vote reports the entry that an acceptor accepted last for a key, and the ballot at which it did.
+// The zero Vote means that it has accepted nothing.
 type Vote struct {
 	Ballot Ballot
 	Entry  *Entry
-	// Omitted reports that Entry is nil although the acceptor stores an entry at Ballot: see Query.BallotOnly and
-	// Promise.Voted.
+	// Omitted reports that Entry is nil although the acceptor stores an entry at Ballot: see
+	// Query.BallotOnly and Promise.Voted.
 	Omitted bool
-	// Own reports that the acceptor cast this vote itself, since the last reset of the configuration. It is false
-	// for a copy from a merge.
+	// Own reports that the acceptor cast this vote itself, since the last reset of the
+	// configuration. It is false for a copy from a merge.
 	Own bool
 	// Tie is the acceptor's view of the ties of a live Entry.
 	Tie TieState
@@ -33,17 +33,18 @@ type Vote struct {
 
 // Messages from a proposer to an acceptor.
 type (
-	// Prepare opens a round: phase 1a. On the fast path it also carries the Entry to vote for. Over is then the
-	// ballot at which the proposer's node stores the entry being replaced, or zero.
+	// Prepare opens a round: phase 1a. On the fast path it also carries the Entry to vote for. Over
+	// is then the ballot at which the proposer's node stores the entry being replaced, or zero.
 	Prepare struct {
 		Key    Key
 		Ballot Ballot
 		Entry  *Entry
 		Over   Ballot
-		// Suspects reports that the proposer only suspects a tie of the entry being replaced. A member may then vote
-		// only if it shares the suspicion. It requires an Entry.
+		// Suspects reports that the proposer only suspects a tie of the entry being replaced. A
+		// member may then vote only if it shares the suspicion. It requires an Entry.
 		Suspects bool
-		// Provisional requests a provisional vote for Entry, whose Rev is then below Ballot. Otherwise its Rev is Ballot.
+		// Provisional requests a provisional vote for Entry, whose Rev is then below Ballot.
+		// Otherwise its Rev is Ballot.
 		Provisional bool
 	}
 	// Accept requests a vote for Entry at Ballot: phase 2a.
@@ -52,19 +53,22 @@ type (
 		Ballot Ballot
 		Entry  *Entry
 	}
-	// Query reads the vote for a key without requesting a promise. Round matches replies to requests.
+	// Query reads the vote for a key without requesting a promise. Round matches replies to
+	// requests.
 	Query struct {
 		Key   Key
 		Round uint64
-		// BallotOnly allows the member to omit a live entry from its reply. The sender stores a live entry itself,
-		// and can recognize it by its ballot. Members of release 0.1 send the entry anyway.
+		// BallotOnly allows the member to omit a live entry from its reply. The sender stores a
+		// live entry itself, and can recognize it by its ballot. Members of release 0.1 send the
+		// entry anyway.
 		BallotOnly bool
-		// ForCaller marks a request that the driver sends itself, for an inspection or a listing. Its Round is from a
-		// separate sequence, and the driver takes the reply.
+		// ForCaller marks a request that the driver sends itself, for an inspection or a listing.
+		// Its Round is from a separate sequence, and the driver takes the reply.
 		ForCaller bool
 	}
-	// Inspect requests an acceptor's view of the ties of the entry that a round has found. Round matches replies to
-	// requests. It is a ballot counter that was drawn after the entry was found, so it is above the entry's rev.
+	// Inspect requests an acceptor's view of the ties of the entry that a round has found. Round
+	// matches replies to requests. It is a ballot counter that was drawn after the entry was found,
+	// so it is above the entry's rev.
 	Inspect struct {
 		Key   Key
 		Round uint64
@@ -84,18 +88,19 @@ type (
 
 // Messages from an acceptor to a proposer.
 type (
-	// Promise is the reply to Prepare: phase 1b. Collected is the highest ballot of a tombstone that the acceptor
-	// has collected in the key's slot.
+	// Promise is the reply to Prepare: phase 1b. Collected is the highest ballot of a tombstone
+	// that the acceptor has collected in the key's slot.
 	Promise struct {
 		Key       Key
 		Ballot    Ballot
 		Vote      Vote
 		Collected Ballot
-		// Voted reports a provisional vote for the entry in the Prepare. Vote omits its entry if its ballot is Over.
+		// Voted reports a provisional vote for the entry in the Prepare. Vote omits its entry if
+		// its ballot is Over.
 		Voted bool
 	}
-	// Accepted is the reply to Accept: phase 2b. It is also the reply to a Prepare with an entry, if the member
-	// promised and voted in one step.
+	// Accepted is the reply to Accept: phase 2b. It is also the reply to a Prepare with an entry,
+	// if the member promised and voted in one step.
 	Accepted struct {
 		Key    Key
 		Ballot Ballot
@@ -105,13 +110,13 @@ type (
 		Key      Key
 		Ballot   Ballot
 		Promised Ballot
-		// Unsupported reports that the member runs release 0.1, and has rejected a Prepare because of Suspects. Ballot
-		// is then unknown and zero.
+		// Unsupported reports that the member runs release 0.1, and has rejected a Prepare because
+		// of Suspects. Ballot is then unknown and zero.
 		Unsupported bool
 	}
-	// Answer is the reply to Query. Promised is the promise for the key, and Floor repeats it if nothing is
-	// accepted. Record is false only if the acceptor has no record of the key and cannot have lost one in a restart;
-	// the promise is then the floor of the slot.
+	// Answer is the reply to Query. Promised is the promise for the key, and Floor repeats it if
+	// nothing is accepted. Record is false only if the acceptor has no record of the key and cannot
+	// have lost one in a restart; the promise is then the floor of the slot.
 	Answer struct {
 		Key   Key
 		Round uint64
@@ -149,11 +154,11 @@ type (
 	}
 )
 
-// Messages about configurations. Their ballots belong to the instance that decides the successor of the envelope's
-// epoch or, if the envelope has no cluster, to the bootstrap instance.
+// Messages about configurations. Their ballots belong to the instance that decides the successor of
+// the envelope's epoch or, if the envelope has no cluster, to the bootstrap instance.
 type (
-	// Hello announces the identity and the state of a node. A node sends it to its peers on every change and on
-	// request.
+	// Hello announces the identity and the state of a node. A node sends it to its peers on every
+	// change and on request.
 	Hello struct {
 		// Size is the size with which this node was started.
 		Size int
@@ -163,32 +168,34 @@ type (
 		Creation uint32
 		// Config is the configuration that the node has adopted; zero if it is uninitialized.
 		Config Config
-		// Refused lists the running peers with which the handshake of an uninitialized node was rejected. They may
-		// have the data of a cluster, so they block a bootstrap.
+		// Refused lists the running peers with which the handshake of an uninitialized node was
+		// rejected. They may have the data of a cluster, so they block a bootstrap.
 		Refused []string
 		// Done is the highest epoch for which the node has completed its merge.
 		Done Epoch
 		// Reply requests a Hello in return.
 		Reply bool
 	}
-	// Links lists the members to which the sender can relay messages, including itself. It belongs to no cluster and
-	// is never relayed. Nodes of release 0.1 ignore it.
+	// Links lists the members to which the sender can relay messages, including itself. It belongs
+	// to no cluster and is never relayed. Nodes of release 0.1 ignore it.
 	Links struct{ Members []NodeID }
-	// ConfigPrepare is phase 1a of a configuration round. Recovery marks a round that recovers from the loss of more
-	// members than the cluster tolerates. Former is the cluster whose survivors are bootstrapping a new one.
+	// ConfigPrepare is phase 1a of a configuration round. Recovery marks a round that recovers from
+	// the loss of more members than the cluster tolerates. Former is the cluster whose survivors
+	// are bootstrapping a new one.
 	ConfigPrepare struct {
 		Ballot   Ballot
 		Recovery bool
 		Former   ClusterID
 	}
-	// ConfigPromise is the reply to ConfigPrepare: phase 1b. It has the member's last vote, and the IDs of the nodes
-	// to which the member is connected.
+	// ConfigPromise is the reply to ConfigPrepare: phase 1b. It has the member's last vote, and the
+	// IDs of the nodes to which the member is connected.
 	ConfigPromise struct {
 		Ballot    Ballot
 		Vote      ConfigVote
 		Connected []NodeID
 	}
-	// ConfigNack rejects a ConfigPrepare or a ConfigAccept at Ballot because of the promise Promised.
+	// ConfigNack rejects a ConfigPrepare or a ConfigAccept at Ballot because of the promise
+	// Promised.
 	ConfigNack struct {
 		Ballot   Ballot
 		Promised Ballot
@@ -212,13 +219,14 @@ type ConfigVote struct {
 
 // Messages between members that transfer state in a merge.
 type (
-	// MergeRequest requests the acceptor state from the position From up to, but excluding, the slot Until.
+	// MergeRequest requests the acceptor state from the position From up to, but excluding, the
+	// slot Until.
 	MergeRequest struct {
 		From  Place
 		Until int
 	}
-	// MergeState is the reply to MergeRequest: one chunk, from From up to, but excluding, Next. Empty slots are
-	// omitted. Voting reports whether the source may vote.
+	// MergeState is the reply to MergeRequest: one chunk, from From up to, but excluding, Next.
+	// Empty slots are omitted. Voting reports whether the source may vote.
 	MergeState struct {
 		From, Next Place
 		Voting     bool
@@ -226,22 +234,24 @@ type (
 	}
 )
 
-// Place is a position in the state of an acceptor, which is ordered by slot and then by key. A slot starts at the
-// empty key.
+// Place is a position in the state of an acceptor, which is ordered by slot and then by key. A slot
+// starts at the empty key.
 type Place struct {
 	Slot int
 	Key  Key
 }
 
-// SlotState is an atomic snapshot of an acceptor's state in one slot, for the keys from From up to, but excluding,
-// To. An empty To means the end of the slot.
+// SlotState is an atomic snapshot of an acceptor's state in one slot, for the keys from From up to,
+// but excluding, To. An empty To means the end of the slot.
 type SlotState struct {
 	Slot     int
 	From, To Key
-	// Floor is the promise for the keys of the slot that have no record. It is zero if Reserved is set.
+	// Floor is the promise for the keys of the slot that have no record. It is zero if Reserved is
+	// set.
 	Floor Ballot
-	// Reserved is set if the source may have made promises that it did not record. The receiver must then promise, for
-	// every key, all ballots with a lower counter. It is above the counter of the source's floor.
+	// Reserved is set if the source may have made promises that it did not record. The receiver
+	// must then promise, for every key, all ballots with a lower counter. It is above the counter
+	// of the source's floor.
 	Reserved uint64
 	// Collected is the highest ballot of a tombstone collected in the slot.
 	Collected Ballot
@@ -284,7 +294,8 @@ func (ConfigRequest) body()  {}
 func (MergeRequest) body()   {}
 func (MergeState) body()     {}
 
-// KeyOf reports whether a message is about keys or their ties, and returns its key or key prefix, if it has one.
+// KeyOf reports whether a message is about keys or their ties, and returns its key or key prefix,
+// if it has one.
 func KeyOf(b Body) (Key, bool) {
 	switch b := b.(type) {
 	case Prepare:
@@ -317,7 +328,8 @@ func KeyOf(b Body) (Key, bool) {
 	return ForProposer(b)
 }
 
-// ForProposer reports whether a message is addressed to a proposer, and returns its key, if it has one.
+// ForProposer reports whether a message is addressed to a proposer, and returns its key, if it has
+// one.
 func ForProposer(b Body) (Key, bool) {
 	switch b := b.(type) {
 	case Promise:

@@ -1,7 +1,8 @@
 package paxos
 
-// Output collects the effects of state machine steps, which the caller carries out. One Output may batch many steps.
-// A persistent node must send the messages of a step only after the step's writes are durable.
+// Output collects the effects of state machine steps, which the caller carries out. One Output may
+// batch many steps. A persistent node must send the messages of a step only after the step's writes
+// are durable.
 type Output struct {
 	// Writes are the changes that must survive a restart.
 	Writes []Write
@@ -11,8 +12,8 @@ type Output struct {
 	Monitors []MonitorChange
 	// Disconnected lists the disconnected nodes to which a sweep found entries tied.
 	Disconnected []string
-	// Notices are for holders, waiters and subscribers. They must be delivered before Losses, and before the Losses of
-	// later steps.
+	// Notices are for holders, waiters and subscribers. They must be delivered before Losses, and
+	// before the Losses of later steps.
 	Notices []Notice
 	// Losses are notifications for holders.
 	Losses []LossNotice
@@ -20,7 +21,8 @@ type Output struct {
 	Probes []string
 	// Results are the results of completed operations.
 	Results []Result
-	// Direct lists the operations that have turned out to need a direct quorum: see Request.NeedsDirectQuorum.
+	// Direct lists the operations that have turned out to need a direct quorum: see
+	// Request.NeedsDirectQuorum.
 	Direct []OpID
 	// Timers are to be passed to Proposer.Fire after their delays.
 	Timers []Timer
@@ -72,7 +74,8 @@ type Learned struct {
 	Entry   *Entry
 	// Collected reports that Entry is a tombstone that this node has just collected.
 	Collected bool
-	// Final reports that the entry is permanent and stored by the local acceptor: see Acceptor.Final.
+	// Final reports that the entry is permanent and stored by the local acceptor: see
+	// Acceptor.Final.
 	Final bool
 	// Remembered reports that the local acceptor remembers this entry or a later one: see
 	// Acceptor.Remember.
@@ -81,7 +84,8 @@ type Learned struct {
 	Found bool
 }
 
-// Resized is the result of a resize to Size. On a persistent node another resize may have started since.
+// Resized is the result of a resize to Size. On a persistent node another resize may have started
+// since.
 type Resized struct {
 	// Number is what Resize returned.
 	Number uint64
@@ -104,14 +108,14 @@ type Read struct {
 	Serial uint64
 }
 
-// Write is one change to the persistent state of a replica: its promises, votes and configuration. Peers, monitors
-// and a running merge are rebuilt after a restart.
+// Write is one change to the persistent state of a replica: its promises, votes and configuration.
+// Peers, monitors and a running merge are rebuilt after a restart.
 //
 // The writes of one step must be stored atomically.
 type Write struct {
 	Kind WriteKind
-	// Record is for WriteRecord. WritePromise uses only its Key and Promised, WriteProvisional its Key and Provisional,
-	// and WriteDrop only its Key.
+	// Record is for WriteRecord. WritePromise uses only its Key and Promised, WriteProvisional its
+	// Key and Provisional, and WriteDrop only its Key.
 	Record KeyRecord
 	// Slot is for WriteSlot, without records.
 	Slot *SlotState
@@ -143,8 +147,8 @@ type MemberState struct {
 	Config *Config
 	// Done is the highest epoch in its cluster for which the merge was completed.
 	Done Epoch
-	// Next is the acceptor state of the instance that decides the successor of Config. Bootstrap is that of the
-	// instance that bootstraps a cluster.
+	// Next is the acceptor state of the instance that decides the successor of Config. Bootstrap is
+	// that of the instance that bootstraps a cluster.
 	Next, Bootstrap ConfigAcceptor
 	// Reserved is above the counters of all ballots that were promised without a write: see
 	// Acceptor.Reserves.

@@ -6,16 +6,18 @@ import (
 	"strings"
 )
 
-// The canonical encoding of a tuple, list or binary begins with its length, so the terms that begin with the same elements
-// are not adjacent in the order of their encodings. The path of a term is its type followed by its elements, without their
-// count. If one term begins with another, its path begins with the other's path. The order of paths is the key order.
+// The canonical encoding of a tuple, list or binary begins with its length, so the terms that begin
+// with the same elements are not adjacent in the order of their encodings. The path of a term is
+// its type followed by its elements, without their count. If one term begins with another, its path
+// begins with the other's path. The order of paths is the key order.
 
 // Path is the path of a term. It refers to the term's encoding, so comparisons allocate nothing.
 type Path struct {
 	// kind is the first byte of the path, or 0 if the path is empty. content has the others.
 	kind    byte
 	content string
-	// packed reports that content has the elements of a string, which the path has as small integers of two bytes each.
+	// packed reports that content has the elements of a string, which the path has as small
+	// integers of two bytes each.
 	packed bool
 }
 
@@ -137,20 +139,23 @@ func (p Path) HasPrefix(q Path) bool {
 	return p.shared(q) == q.len()
 }
 
-// KeyOrder returns the comparison of the keys of the bucket with this prefix. Only improper lists can have equal paths, and
-// their encodings order them.
+// KeyOrder returns the comparison of the keys of the bucket with this prefix. Only improper lists
+// can have equal paths, and their encodings order them.
 func KeyOrder(prefix Key) func(a, b Key) int {
 	path := func(k Key) Path { return PathOf(strings.TrimPrefix(string(k), string(prefix))) }
 	return func(a, b Key) int { return cmp.Or(path(a).Compare(path(b)), cmp.Compare(a, b)) }
 }
 
-// MaxPathBytes is the length to which the paths in a request are shortened. A shorter path only selects more keys.
+// MaxPathBytes is the length to which the paths in a request are shortened. A shorter path only
+// selects more keys.
 const MaxPathBytes = 1024
 
-// Paths selects the terms whose paths begin with one of its elements. They are sorted, and none begins with another.
+// Paths selects the terms whose paths begin with one of its elements. They are sorted, and none
+// begins with another.
 type Paths []string
 
-// NewPaths returns the Paths that selects at least what each of the given paths does; nil if there are none.
+// NewPaths returns the Paths that selects at least what each of the given paths does; nil if there
+// are none.
 func NewPaths(paths ...string) (all Paths) {
 	for _, path := range slices.Sorted(slices.Values(paths)) {
 		path = path[:min(len(path), MaxPathBytes)]

@@ -2,16 +2,18 @@ package paxos
 
 import "slices"
 
-// Messages with which a node reads a part of a bucket. They require CapPrefix. See "Listings" in docs/protocol.md.
+// Messages with which a node reads a part of a bucket. They require CapPrefix. See "Listings" in
+// docs/protocol.md.
 type (
-	// PrefixRequest is an InventoryRequest that allows the member to omit the keys that Paths does not select. The reply
-	// is an Inventory with the same cursors, so the sender can pass Request alone to a member without the capability.
+	// PrefixRequest is an InventoryRequest that allows the member to omit the keys that Paths does
+	// not select. The reply is an Inventory with the same cursors, so the sender can pass Request
+	// alone to a member without the capability.
 	PrefixRequest struct {
 		Request InventoryRequest
 		Paths   Paths
 	}
-	// RangeRequest requests, in KeyOrder, up to Limit keys with Prefix whose paths begin with Path. They follow the key
-	// After, unless that is empty. Round matches replies to requests.
+	// RangeRequest requests, in KeyOrder, up to Limit keys with Prefix whose paths begin with Path.
+	// They follow the key After, unless that is empty. Round matches replies to requests.
 	RangeRequest struct {
 		Round  uint64
 		Prefix Key
@@ -24,7 +26,8 @@ type (
 		Round uint64
 		// Indexed is false, and Keys is empty, while the member builds its index of the bucket.
 		Indexed bool
-		// Keys have a record on the member, but perhaps no live entry. More reports that others follow.
+		// Keys have a record on the member, but perhaps no live entry. More reports that others
+		// follow.
 		Keys []Key
 		More bool
 	}
@@ -34,9 +37,9 @@ func (PrefixRequest) body() {}
 func (RangeRequest) body()  {}
 func (Range) body()         {}
 
-// MergeRanges returns the keys in the indexed replies of a quorum, in the order of the bucket with this prefix. It ends
-// with the shortest reply that has More, because that member may store the only record of a later key. more reports
-// whether there is such a reply.
+// MergeRanges returns the keys in the indexed replies of a quorum, in the order of the bucket with
+// this prefix. It ends with the shortest reply that has More, because that member may store the
+// only record of a later key. more reports whether there is such a reply.
 func MergeRanges(prefix Key, replies []Range) (keys []Key, more bool) {
 	differs := func(r Range) bool { return r.More != replies[0].More || !slices.Equal(r.Keys, replies[0].Keys) }
 	if len(replies) > 0 && !slices.ContainsFunc(replies[1:], differs) { // the usual case

@@ -1,6 +1,7 @@
 package paxos
 
-// Members record each other's durable progress, so that they detect a data directory that was rolled back.
+// Members record each other's durable progress, so that they detect a data directory that was
+// rolled back.
 
 // Mark states that a member had made Commits batches of writes durable in one of its incarnations.
 type Mark struct {
@@ -8,15 +9,15 @@ type Mark struct {
 	Incarnation, Commits uint64
 }
 
-// Run is one incarnation of a node, as its data directory records it. Commits is at least the number of batches
-// that the incarnation made durable in this directory.
+// Run is one incarnation of a node, as its data directory records it. Commits is at least the
+// number of batches that the incarnation made durable in this directory.
 type Run struct{ Incarnation, Commits uint64 }
 
 // MaxRuns is how many earlier incarnations a data directory records.
 const MaxRuns = 64
 
-// SavedMarks are the marks that a node keeps across restarts. Losing them can hide a rollback, but never fakes one,
-// so they need no sync.
+// SavedMarks are the marks that a node keeps across restarts. Losing them can hide a rollback, but
+// never fakes one, so they need no sync.
 type SavedMarks struct {
 	// Cluster and Epoch identify the configuration in which the marks were saved.
 	Cluster ClusterID
@@ -46,7 +47,8 @@ type (
 	Marks struct {
 		Marks    []Mark
 		Standing Standing
-		// Informed is set if the sender has checked the marks with which the receiver reported RolledBack.
+		// Informed is set if the sender has checked the marks with which the receiver reported
+		// RolledBack.
 		Informed bool
 		// Reply requests the marks of the receiver.
 		Reply bool

@@ -12,8 +12,8 @@ const (
 	Impossible                // too many members rejected the request
 )
 
-// Tally counts the replies to one phase of one round. Only the first reply of each member counts, so duplicates and
-// replies of non-members are ignored.
+// Tally counts the replies to one phase of one round. Only the first reply of each member counts,
+// so duplicates and replies of non-members are ignored.
 type Tally[T any] struct {
 	members []NodeID
 	need    int

@@ -15,18 +15,18 @@ const (
 	Erase
 	// CollectTombstone deletes a chosen tombstone once every member stores it.
 	CollectTombstone
-	// Release erases an entry on request, although its ties hold. It names the first or the last rev of the tenure, and
-	// never erases a permanent entry.
+	// Release erases an entry on request, although its ties hold. It names the first or the last
+	// rev of the tenure, and never erases a permanent entry.
 	Release
 	// Settle decides the outcome of the changes that were sent at ballots up to Rev: once it is
 	// done, each of them has either taken effect or never will.
 	Settle
-	// Swap replaces the entry with a given rev, and Delete erases it, if it has ties and is not erasable. Otherwise both
-	// are a Get. Result.Mine reports that they took effect.
+	// Swap replaces the entry with a given rev, and Delete erases it, if it has ties and is not
+	// erasable. Otherwise both are a Get. Result.Mine reports that they took effect.
 	Swap
 	Delete
-	// TakePermit waits for a permit on the key, or until the coordinator seems not to reply. The node then keeps the permit for
-	// its following operations, until EndPermit.
+	// TakePermit waits for a permit on the key, or until the coordinator seems not to reply. The
+	// node then keeps the permit for its following operations, until EndPermit.
 	TakePermit
 	EndPermit
 	// SurveyKeys reads many keys with one query, as far as a quorum agrees on them: see Findings.
@@ -37,27 +37,31 @@ const (
 type Request struct {
 	Kind Kind
 	Key  Key
-	// Value and Ties are what a Put or a Swap proposes. A Swap without ties keeps those of the entry, and one with only
-	// a deadline keeps the others.
+	// Value and Ties are what a Put or a Swap proposes. A Swap without ties keeps those of the
+	// entry, and one with only a deadline keeps the others.
 	Value Value
 	Ties  []Tie
 	// ReplacesTies makes a Swap with only a deadline drop the other ties.
 	ReplacesTies bool
-	// Relayable reports that no lost connection can end any of the ties, not even through a tied key.
+	// Relayable reports that no lost connection can end any of the ties, not even through a tied
+	// key.
 	Relayable bool
-	// Reclaim makes a Put of a name succeed only if the key's last holder had the same Value. Otherwise it is a Get.
+	// Reclaim makes a Put of a name succeed only if the key's last holder had the same Value.
+	// Otherwise it is a Get.
 	Reclaim bool
 	// Follows, if set, makes a Put conditional: it creates its entry only over the entry with that
 	// rev, or if the key has none and no higher tombstone was collected. Otherwise it is a Get.
 	Follows *Ballot
-	// Relinquished reports that the holder of the name that an Erase or a Release targets will not reclaim it: its
-	// process has exited, or the name is unregistered.
+	// Relinquished reports that the holder of the name that an Erase or a Release targets will not
+	// reclaim it: its process has exited, or the name is unregistered.
 	Relinquished bool
-	// Rev is the entry that an Erase, Release, Swap or Delete targets. Lost reports that this node knows one of its ties to
-	// be gone or suspects it, so the erasure starts with a round instead of a query.
+	// Rev is the entry that an Erase, Release, Swap or Delete targets. Lost reports that this node
+	// knows one of its ties to be gone or suspects it, so the erasure starts with a round instead
+	// of a query.
 	Rev  Rev
 	Lost bool
-	// Sent lists the ballots at which this write has sent an entry of its own, and Proposed is the last such entry.
+	// Sent lists the ballots at which this write has sent an entry of its own, and Proposed is the
+	// last such entry.
 	Sent     []Rev
 	Proposed *Entry
 	// Window limits the ballots at which a write may create its entry; zero means no limit.
@@ -73,10 +77,12 @@ type Request struct {
 // Swaps reports whether the request is a Swap or a Delete.
 func (r *Request) Swaps() bool { return r.Kind == Swap || r.Kind == Delete }
 
-// Writes reports whether the request is a write: it creates an entry of its own, and reports whether that took effect.
+// Writes reports whether the request is a write: it creates an entry of its own, and reports
+// whether that took effect.
 func (r *Request) Writes() bool { return r.Kind == Put || r.Swaps() }
 
-// ExpectsWrite reports whether the request is expected to write, and therefore starts with a round instead of a query.
+// ExpectsWrite reports whether the request is expected to write, and therefore starts with a round
+// instead of a query.
 func (r *Request) ExpectsWrite() bool {
 	return r.Writes() || r.Kind == Release || r.Kind == Settle || r.Lost
 }
@@ -85,8 +91,8 @@ func (r *Request) ExpectsWrite() bool {
 // earlier attempt on another one.
 func (r *Request) IsRetry() bool { return len(r.Sent) > 0 || !r.Earlier.IsZero() }
 
-// NeedsDirectQuorum reports whether a put needs direct connections to a quorum, because lost connections can end its
-// ties.
+// NeedsDirectQuorum reports whether a put needs direct connections to a quorum, because lost
+// connections can end its ties.
 func (r *Request) NeedsDirectQuorum() bool {
 	return !r.Relayable && slices.ContainsFunc(r.Ties, func(g Tie) bool { return g.Kind != TieTime })
 }
@@ -98,14 +104,15 @@ type OpID uint64
 type Result struct {
 	Op   OpID
 	Kind ResultKind
-	// Entry is the live entry for Found. For NotFound it is the tombstone, unless that was collected. For a Release
-	// it is the entry that stays because the request named a rev in the middle of its tenure, or nil.
+	// Entry is the live entry for Found. For NotFound it is the tombstone, unless that was
+	// collected. For a Release it is the entry that stays because the request named a rev in the
+	// middle of its tenure, or nil.
 	Entry *Entry
-	// Floor is set for NotFound without a tombstone. Every entry of the key that was chosen and erased has a lower
-	// rev.
+	// Floor is set for NotFound without a tombstone. Every entry of the key that was chosen and
+	// erased has a lower rev.
 	Floor Ballot
-	// Mine reports that this write took effect. Replaced reports that its Entry has since been replaced; the predecessor
-	// is then unknown.
+	// Mine reports that this write took effect. Replaced reports that its Entry has since been
+	// replaced; the predecessor is then unknown.
 	Mine, Replaced bool
 	// Sent is set for Expired if the put has sent an entry, which may still take effect.
 	Sent bool
@@ -143,20 +150,20 @@ type TimerKind uint8
 
 // The kinds of timers.
 const (
-	// TimerResend resends a request to the members that have not replied, after slightly more than a round trip.
-	// Attempt counts from 1.
+	// TimerResend resends a request to the members that have not replied, after slightly more than
+	// a round trip. Attempt counts from 1.
 	TimerResend TimerKind = iota + 1
 	// TimerBackoff retries after a lost round. Its random delay doubles with Attempt.
 	TimerBackoff
 	// TimerPermit revokes a permit that was not returned in time.
 	TimerPermit
-	// TimerCollect starts a collection once the tombstone has had time to reach every member. The delay is longer if
-	// Attempt is 2.
+	// TimerCollect starts a collection once the tombstone has had time to reach every member. The
+	// delay is longer if Attempt is 2.
 	TimerCollect
 )
 
-// Timer is a timer that the caller passes to Proposer.Fire after its delay. It may fire late, or never if its
-// proposer stops. An outdated timer has no effect.
+// Timer is a timer that the caller passes to Proposer.Fire after its delay. It may fire late, or
+// never if its proposer stops. An outdated timer has no effect.
 type Timer struct {
 	Kind    TimerKind
 	Attempt int

@@ -25,8 +25,9 @@ const (
 	EpochRises           = "the epoch of a cluster only rises"
 )
 
-// Violated panics with a Violation. The caller must not have changed any state or output for the offending step. The
-// driver then discards the state machine with its pending output, and stops the store.
+// Violated panics with a Violation. The caller must not have changed any state or output for the
+// offending step. The driver then discards the state machine with its pending output, and stops the
+// store.
 //
 // Callers test the condition themselves, so that the arguments cost nothing while it holds.
 func Violated(invariant, format string, args ...any) {

@@ -1,6 +1,7 @@
 package paxos
 
-// A weight approximates a size in bytes on the wire and, within a factor of two or three, in memory.
+// A weight approximates a size in bytes on the wire and, within a factor of two or three, in
+// memory.
 const (
 	MinWeight  = 64
 	tieWeight  = 48
@@ -99,8 +100,8 @@ func (r *KeyRecord) Weight() int {
 	return MinWeight + len(r.Key) + r.Held.Entry.Weight() + r.Provisional.Proposed().Weight()
 }
 
-// Weight returns the approximate size of the output in bytes. It includes the writes, because only the output
-// references them.
+// Weight returns the approximate size of the output in bytes. It includes the writes, because only
+// the output references them.
 func (o *Output) Weight() int {
 	w := MinWeight * 8
 	for i := range o.Writes {

@@ -143,7 +143,8 @@ func TestLaterMarkReplacesQueuedMark(t *testing.T) {
 	require.Equal(t, []paxos.Envelope{urgentMessage(2), markMessage(4)}, <-f.frames)
 }
 
-// After a restart, requests go from the incarnation to the member ID, and marks from the member ID to the incarnation.
+// After a restart, requests go from the incarnation to the member ID, and marks from the member ID
+// to the incarnation.
 func TestMarkSharesFrameWithRequests(t *testing.T) {
 	f := newFixture(t, withFrames)
 	f.set.SetCapabilities(remoteID.Name, paxos.Supported())

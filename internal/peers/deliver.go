@@ -33,8 +33,8 @@ func (d delivery) finish(err error) {
 	}
 }
 
-// Send sends a term of about that many bytes to a process on this node or on a peer. It does not block. If the term
-// cannot be sent, it is dropped and counted, and Send returns false.
+// Send sends a term of about that many bytes to a process on this node or on a peer. It does not
+// block. If the term cannot be sent, it is dropped and counted, and Send returns false.
 func (s *Set) Send(node string, to any, term etf.Term, bytes int) (sent bool) {
 	if service := s.config.Service(); node == s.config.Name && service != nil {
 		sent = s.sendLocal(service, to, term) == nil
@@ -47,10 +47,10 @@ func (s *Set) Send(node string, to any, term etf.Term, bytes int) (sent bool) {
 	return sent
 }
 
-// Deliver is Send with flow control. The returned channel receives nil once the term has left this node's queue,
-// status.ErrBusy if the queue is full, or status.ErrClosed if the process has exited or its node is disconnected. A
-// caller that waits for the result before it sends again has at most one term in the queue. A nil result does not
-// prove that a remote process received the term.
+// Deliver is Send with flow control. The returned channel receives nil once the term has left this
+// node's queue, status.ErrBusy if the queue is full, or status.ErrClosed if the process has exited
+// or its node is disconnected. A caller that waits for the result before it sends again has at most
+// one term in the queue. A nil result does not prove that a remote process received the term.
 func (s *Set) Deliver(to etf.Pid, term etf.Term, bytes int) <-chan error {
 	l, service := s.linkTo(string(to.Node)), s.config.Service()
 	result := make(chan error, 1)
@@ -67,16 +67,17 @@ func (s *Set) Deliver(to etf.Pid, term etf.Term, bytes int) <-chan error {
 	return result
 }
 
-// Run queues a function that sends a signal to a peer, for a transport with Features.Blocks. It does not block, and
-// returns false if the peer is disconnected or its queue is full. Otherwise run is called in order with the peer's
-// terms, or dropped is called if the peer disconnects first. dropped must not block or call the Set.
+// Run queues a function that sends a signal to a peer, for a transport with Features.Blocks. It
+// does not block, and returns false if the peer is disconnected or its queue is full. Otherwise run
+// is called in order with the peer's terms, or dropped is called if the peer disconnects first.
+// dropped must not block or call the Set.
 func (s *Set) Run(node string, run, dropped func()) bool {
 	l := s.linkTo(node)
 	return l != nil && l.push(delivery{call: &call{run, dropped}}, 0)
 }
 
-// sendLocal sends a term to a process on this node. It sends nothing while the node is stopping: ergo then clears the
-// mailboxes without a lock, so a send would be a data race.
+// sendLocal sends a term to a process on this node. It sends nothing while the node is stopping:
+// ergo then clears the mailboxes without a lock, so a send would be a data race.
 func (s *Set) sendLocal(service gen.Process, to any, term etf.Term) error {
 	if !s.config.Node.IsAlive() {
 		return status.ErrClosed

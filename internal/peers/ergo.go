@@ -18,25 +18,30 @@ import (
 )
 
 const (
-	// assumedSilence is the silence timeout from which a node on ergo's own network stack derives the timing of its
-	// holders. ergo disconnects a silent peer only after a minute, but members on package dist do so after their default.
+	// assumedSilence is the silence timeout from which a node on ergo's own network stack derives
+	// the timing of its holders. ergo disconnects a silent peer only after a minute, but members on
+	// package dist do so after their default.
 	assumedSilence = 5 * time.Second
-	// dialStagger is the mean time for which the node with the greater name delays an attempt to connect. If two nodes
-	// dial each other at once, ergo can close both connections, and the nodes' ticks are aligned.
+	// dialStagger is the mean time for which the node with the greater name delays an attempt to
+	// connect. If two nodes dial each other at once, ergo can close both connections, and the
+	// nodes' ticks are aligned.
 	dialStagger = 100 * time.Millisecond
-	// attemptOverdue is the age at which an attempt to connect stops blocking the next one. ergo queries EPMD without a
-	// timeout, so an attempt that began during a partition can last for minutes.
+	// attemptOverdue is the age at which an attempt to connect stops blocking the next one. ergo
+	// queries EPMD without a timeout, so an attempt that began during a partition can last for
+	// minutes.
 	attemptOverdue = 3 * time.Second
 	// maxAttempts limits the unfinished attempts to connect to one node.
 	maxAttempts = 64
-	// probeRetry is the delay before a probe is first repeated. ergo loses a DOWN that overtakes the registration of its
-	// monitor.
+	// probeRetry is the delay before a probe is first repeated. ergo loses a DOWN that overtakes
+	// the registration of its monitor.
 	probeRetry = 100 * time.Millisecond
-	// probeName is a process name that is never registered, so a running node replies to a monitor on it with noproc.
+	// probeName is a process name that is never registered, so a running node replies to a monitor
+	// on it with noproc.
 	probeName = "PaxosKV.Nobody"
 )
 
-// ergoTransport is the Transport of a node that runs ergo's own network stack. It has no diagnostics.
+// ergoTransport is the Transport of a node that runs ergo's own network stack. It has no
+// diagnostics.
 type ergoTransport struct {
 	Bare
 	node        node.Node
@@ -87,7 +92,8 @@ func (t *ergoTransport) Dial(ctx context.Context, name string) error {
 	}
 }
 
-// joinAttempt returns the latest attempt to connect to a node, and starts one if there is none or it is overdue.
+// joinAttempt returns the latest attempt to connect to a node, and starts one if there is none or
+// it is overdue.
 func (t *ergoTransport) joinAttempt(name string) *attempt {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -133,8 +139,8 @@ func (t *ergoTransport) connect(name string) (err error) {
 	return err
 }
 
-// connectWithVersion6 connects to an Erlang node through a temporary static route, and reports whether it succeeded.
-// OTP 25.0 to 25.2 reject the handshake with which ergo opens by default.
+// connectWithVersion6 connects to an Erlang node through a temporary static route, and reports
+// whether it succeeded. OTP 25.0 to 25.2 reject the handshake with which ergo opens by default.
 func (t *ergoTransport) connectWithVersion6(name string) bool {
 	if _, static := t.node.StaticRoute(name); static {
 		return false
@@ -150,8 +156,8 @@ func (t *ergoTransport) connectWithVersion6(name string) bool {
 	return t.node.Connect(name) == nil
 }
 
-// hasOverdueAttempt reports whether a query of EPMD may be hanging. A change of the static routes would wait for it,
-// and would block all other attempts of the node meanwhile.
+// hasOverdueAttempt reports whether a query of EPMD may be hanging. A change of the static routes
+// would wait for it, and would block all other attempts of the node meanwhile.
 func (t *ergoTransport) hasOverdueAttempt() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

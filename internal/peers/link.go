@@ -12,17 +12,19 @@ import (
 )
 
 const (
-	// maxTransportBacklog is the number of unwritten bytes in the transport above which the queues of a peer pause. With
-	// a far larger backlog, the transport would disconnect the peer.
+	// maxTransportBacklog is the number of unwritten bytes in the transport above which the queues
+	// of a peer pause. With a far larger backlog, the transport would disconnect the peer.
 	maxTransportBacklog = 8 << 20
-	// MaxSmallBytes is the size of the largest term that does not compete with large ones for the queue.
+	// MaxSmallBytes is the size of the largest term that does not compete with large ones for the
+	// queue.
 	MaxSmallBytes = 1 << 10
 	// backlogPollInterval is how often a paused queue checks that backlog.
 	backlogPollInterval = time.Millisecond
 )
 
-// link is one connected peer: its outbox for protocol messages, and its queue of terms for processes. Each link has a
-// goroutine that sends the terms, so a send that blocks delays only this peer.
+// link is one connected peer: its outbox for protocol messages, and its queue of terms for
+// processes. Each link has a goroutine that sends the terms, so a send that blocks delays only this
+// peer.
 type link struct {
 	set    *Set
 	peer   string
@@ -35,8 +37,8 @@ type link struct {
 
 	mu    sync.Mutex
 	queue []delivery
-	// bytes is the approximate size of the queued terms and of those that are being sent. smallBytes is the part of it
-	// that small terms of Send take.
+	// bytes is the approximate size of the queued terms and of those that are being sent.
+	// smallBytes is the part of it that small terms of Send take.
 	bytes, smallBytes int
 	closed            bool
 }
@@ -48,8 +50,9 @@ func newLink(s *Set, peer string, isErgo bool) *link {
 	return l
 }
 
-// push queues a term of about that many bytes, and reports whether it fit. An empty queue accepts a term of any size.
-// A small term whose sender will not retry counts only against other such terms, so large ones cannot displace a reply.
+// push queues a term of about that many bytes, and reports whether it fit. An empty queue accepts a
+// term of any size. A small term whose sender will not retry counts only against other such terms,
+// so large ones cannot displace a reply.
 func (l *link) push(d delivery, bytes int) bool {
 	small := bytes <= MaxSmallBytes && d.result == nil
 	bytes += messageOverhead
@@ -138,7 +141,8 @@ func (l *link) send(service gen.Process, d delivery) error {
 	return service.Send(d.to, d.term)
 }
 
-// awaitTransport waits while the transport has a large backlog for the peer, so that terms wait in the bounded queue.
+// awaitTransport waits while the transport has a large backlog for the peer, so that terms wait in
+// the bounded queue.
 func (l *link) awaitTransport(t Transport) {
 	for t.Queued(l.peer) > maxTransportBacklog && !l.isClosed() {
 		time.Sleep(backlogPollInterval)

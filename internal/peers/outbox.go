@@ -15,22 +15,27 @@ import (
 )
 
 const (
-	// messageOverhead is the number of bytes that a queued message counts for in addition to its content.
+	// messageOverhead is the number of bytes that a queued message counts for in addition to its
+	// content.
 	messageOverhead = 192
-	// maxFrameBytes is the approximate size limit of a frame, so that no frame delays the next one for long.
+	// maxFrameBytes is the approximate size limit of a frame, so that no frame delays the next one
+	// for long.
 	maxFrameBytes = 1 << 20
-	// maxFlushBatches is the number of batches that a caller of Flush writes before another goroutine takes over.
+	// maxFlushBatches is the number of batches that a caller of Flush writes before another
+	// goroutine takes over.
 	maxFlushBatches = 8
 	// maxDelayedBytes is the size at which an outbox is written although its messages could wait.
 	maxDelayedBytes = 256 << 10
-	// maxDelay is how many milliseconds a delayed message may wait to share a frame with other messages.
+	// maxDelay is how many milliseconds a delayed message may wait to share a frame with other
+	// messages.
 	maxDelay = 2
-	// markDelay is the same for a paxos.Progress. Members that only vote exchange no other messages, so without the delay
-	// every commit would cost them a frame.
+	// markDelay is the same for a paxos.Progress. Members that only vote exchange no other
+	// messages, so without the delay every commit would cost them a frame.
 	markDelay = 20
 )
 
-// Never is a time in milliseconds that is never reached. Adding a real time to it does not overflow.
+// Never is a time in milliseconds that is never reached. Adding a real time to it does not
+// overflow.
 const Never = math.MaxInt64 / 4
 
 // The priorities of an outbox, in ascending order. An outbox has that of its most urgent message.
@@ -41,8 +46,9 @@ const (
 	priorityUrgent  // all other messages, which the next Flush writes
 )
 
-// outbox queues the protocol messages for one peer. It has no goroutine: the caller of Flush writes the messages, unless
-// another caller is already writing. Messages that are ready at the same time therefore share a frame.
+// outbox queues the protocol messages for one peer. It has no goroutine: the caller of Flush writes
+// the messages, unless another caller is already writing. Messages that are ready at the same time
+// therefore share a frame.
 type outbox struct {
 	config   *Config
 	peer     string
@@ -60,7 +66,8 @@ type outbox struct {
 	// mark is the 1-based index of the last paxos.Progress in queue, or 0.
 	mark   int
 	closed bool
-	// writing reports that a goroutine is draining the queue. That goroutine owns spare and frame, two reused buffers.
+	// writing reports that a goroutine is draining the queue. That goroutine owns spare and frame,
+	// two reused buffers.
 	writing bool
 	spare   []paxos.Envelope
 	frame   []byte
@@ -74,8 +81,9 @@ type frameWriter struct {
 	queued func() int
 }
 
-// Enqueue adds a protocol message to the outbox of a peer, for a later Flush. It drops and counts the message if the
-// peer is disconnected, the outbox is full, or the peer lacks the capability to decode it.
+// Enqueue adds a protocol message to the outbox of a peer, for a later Flush. It drops and counts
+// the message if the peer is disconnected, the outbox is full, or the peer lacks the capability to
+// decode it.
 func (s *Set) Enqueue(peer string, env paxos.Envelope) {
 	switch env.Body.(type) {
 	case paxos.Progress:
@@ -103,9 +111,10 @@ func (s *Set) Flush() {
 	}
 }
 
-// PromoteDelayed makes delayed messages urgent once their delay has expired, and returns the time at which to call it
-// again, or Never. Times are monotonic milliseconds. If awaited is true, a client may be waiting for them, so all except
-// marks become urgent at once. Calls must not overlap.
+// PromoteDelayed makes delayed messages urgent once their delay has expired, and returns the time
+// at which to call it again, or Never. Times are monotonic milliseconds. If awaited is true, a
+// client may be waiting for them, so all except marks become urgent at once. Calls must not
+// overlap.
 func (s *Set) PromoteDelayed(now int64, awaited bool) (next int64) {
 	next = Never
 	for _, o := range s.outboxes.Load().all {
@@ -131,7 +140,8 @@ func (s *Set) Congested() bool {
 	return slices.ContainsFunc(s.outboxes.Load().all, func(o *outbox) bool { return o.queuedBytes() > maxFrameBytes })
 }
 
-// SetCapabilities sets the capabilities that a peer is known to have, and reports whether the peer is connected.
+// SetCapabilities sets the capabilities that a peer is known to have, and reports whether the peer
+// is connected.
 func (s *Set) SetCapabilities(peer string, capabilities []paxos.Capability) (connected bool) {
 	o := s.outboxes.Load().byPeer[peer]
 	if o == nil {
@@ -143,7 +153,8 @@ func (s *Set) SetCapabilities(peer string, capabilities []paxos.Capability) (con
 	return true
 }
 
-// add queues a message, and returns false if it counts as dropped. An empty outbox accepts a message of any size.
+// add queues a message, and returns false if it counts as dropped. An empty outbox accepts a
+// message of any size.
 func (o *outbox) add(env *paxos.Envelope, priority int32) bool {
 	bytes := messageOverhead + paxos.Weight(env.Body)
 	required := paxos.Requires(env.Body)
@@ -187,10 +198,12 @@ func (o *outbox) flush() {
 	}
 }
 
-// drain writes batches until no urgent message is left. It is called with mu held, and releases mu for each write.
+// drain writes batches until no urgent message is left. It is called with mu held, and releases mu
+// for each write.
 //
-// While the transport has a large backlog, drain continues on a timer, so that messages wait in the bounded queue. If
-// messages keep arriving, it continues on a new goroutine, because the caller of Flush has results to return.
+// While the transport has a large backlog, drain continues on a timer, so that messages wait in the
+// bounded queue. If messages keep arriving, it continues on a new goroutine, because the caller of
+// Flush has results to return.
 func (o *outbox) drain() {
 	o.writing = true
 	for batches := 0; o.priority.Load() == priorityUrgent; batches++ {
@@ -243,8 +256,8 @@ func (o *outbox) queuedBytes() int {
 	return o.bytes
 }
 
-// writeBatch splits messages into frames and writes them. All messages of a frame have the same sender and the same
-// receiver, including their incarnations.
+// writeBatch splits messages into frames and writes them. All messages of a frame have the same
+// sender and the same receiver, including their incarnations.
 func (o *outbox) writeBatch(batch []paxos.Envelope, write func([]byte) error) {
 	addressMarks(batch)
 	for len(batch) > 0 {
@@ -260,8 +273,8 @@ func (o *outbox) writeBatch(batch []paxos.Envelope, write func([]byte) error) {
 	}
 }
 
-// writeFrame encodes messages as one frame and writes it. If the frame exceeds the codec's limit, it writes each half
-// separately.
+// writeFrame encodes messages as one frame and writes it. If the frame exceeds the codec's limit,
+// it writes each half separately.
 func (o *outbox) writeFrame(batch []paxos.Envelope, write func([]byte) error) {
 	stats := o.config.Stats
 	frame, err := codec.AppendFrame(append(o.frame[:0], make([]byte, dist.FrameHead)...), batch[0].From, batch[0].To, batch)

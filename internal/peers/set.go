@@ -19,7 +19,8 @@ type LocalNode interface {
 	Nodes() []string
 }
 
-// Config holds the dependencies of a Set. Those that change while the node runs are functions, which must not block.
+// Config holds the dependencies of a Set. Those that change while the node runs are functions,
+// which must not block.
 type Config struct {
 	// Name is the name of Node.
 	Name string
@@ -34,7 +35,8 @@ type Config struct {
 	Stats       *status.Stats
 }
 
-// Connection identifies one connection to one incarnation of a node. It is zero if the transport lacks Features.Links.
+// Connection identifies one connection to one incarnation of a node. It is zero if the transport
+// lacks Features.Links.
 type Connection struct {
 	// Creation is the Erlang creation of the node.
 	Creation uint32
@@ -42,7 +44,8 @@ type Connection struct {
 	Serial uint64
 }
 
-// Set is the set of connected peers. It is safe for concurrent use, except where a method states otherwise.
+// Set is the set of connected peers. It is safe for concurrent use, except where a method states
+// otherwise.
 type Set struct {
 	config Config
 	// outboxes is a copy-on-write index of the links' outboxes, so that senders do not take mu.
@@ -80,9 +83,9 @@ func (s *Set) Transport() Transport {
 	return s.transport
 }
 
-// Sync updates the set from the node's current connections. A peer keeps its queues if it reconnects, and gets empty
-// ones if it restarts, or if a send on its previous connection may still block. Sync returns the peers with a new
-// connection, and whether the set has changed.
+// Sync updates the set from the node's current connections. A peer keeps its queues if it
+// reconnects, and gets empty ones if it restarts, or if a send on its previous connection may still
+// block. Sync returns the peers with a new connection, and whether the set has changed.
 func (s *Set) Sync() (connected []string, changed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,7 +130,8 @@ func (s *Set) readConnections() map[string]Connection {
 	return current
 }
 
-// writerFor returns the frame writer for the current connection of a link. It is called with mu held.
+// writerFor returns the frame writer for the current connection of a link. It is called with mu
+// held.
 func (s *Set) writerFor(l *link) frameWriter {
 	if t := s.transport; t.Features().Frames && !l.isErgo {
 		return frameWriter{write: t.FrameWriter(l.peer), queued: func() int { return t.Queued(l.peer) }}
@@ -150,7 +154,8 @@ func (s *Set) publishOutboxes() {
 	s.outboxes.Store(index)
 }
 
-// Close drops all peers and their queued messages, and ends their goroutines. Call it after the node has stopped.
+// Close drops all peers and their queued messages, and ends their goroutines. Call it after the
+// node has stopped.
 func (s *Set) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -202,8 +207,9 @@ func (s *Set) HasQueuedTerms() bool {
 	return false
 }
 
-// RecordBadFrame records that a frame from a peer could not be decoded, and reports whether it is the first since the
-// peer joined the set. For a peer that is not in the set it always reports true.
+// RecordBadFrame records that a frame from a peer could not be decoded, and reports whether it is
+// the first since the peer joined the set. For a peer that is not in the set it always reports
+// true.
 func (s *Set) RecordBadFrame(peer string) (first bool) {
 	l := s.linkTo(peer)
 	return l == nil || !l.sentBadFrame.Swap(true)

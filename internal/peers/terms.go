@@ -8,14 +8,15 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// encodedTag marks a term that ergo's codec cannot carry. It is sent as {'$etf', Binary}, in the external term format.
+// encodedTag marks a term that ergo's codec cannot carry. It is sent as {'$etf', Binary}, in the
+// external term format.
 const encodedTag = etf.Atom("$etf")
 
 // maxErgoString is the length of the longest string that ergo's codec decodes.
 const maxErgoString = 65533
 
-// ForErgo converts a message for a connection that has ergo's codec at either end. That codec does not know the types
-// of package term, alters some terms, and closes the connection on others.
+// ForErgo converts a message for a connection that has ergo's codec at either end. That codec does
+// not know the types of package term, alters some terms, and closes the connection on others.
 func ForErgo(message any) any {
 	switch v := message.(type) {
 	case term.Raw:

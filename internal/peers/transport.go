@@ -13,18 +13,20 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Transport is the network stack of a node: package dist, or ergo's own. The methods of dist.Wire document the details.
+// Transport is the network stack of a node: package dist, or ergo's own. The methods of dist.Wire
+// document the details.
 type Transport interface {
 	// Features reports which optional methods work.
 	Features() Features
 
-	// Link returns the creation of a connected node and the serial number of the connection, or zeros if the node is
-	// disconnected. It does not block.
+	// Link returns the creation of a connected node and the serial number of the connection, or
+	// zeros if the node is disconnected. It does not block.
 	Link(name string) (creation uint32, serial uint64)
-	// IsErgo reports whether either end of the connection to a node is ergo's own network stack. Such a connection
-	// reorders messages, carries no frames, and has ergo's codec.
+	// IsErgo reports whether either end of the connection to a node is ergo's own network stack.
+	// Such a connection reorders messages, carries no frames, and has ergo's codec.
 	IsErgo(name string) bool
-	// Dial makes one attempt to connect to a node, unless it is connected, and waits for the result.
+	// Dial makes one attempt to connect to a node, unless it is connected, and waits for the
+	// result.
 	Dial(ctx context.Context, name string) error
 	// Probe reports whether a connected node replies before ctx ends.
 	Probe(ctx context.Context, name string) bool
@@ -35,10 +37,11 @@ type Transport interface {
 	// Stop closes all connections and waits for the goroutines of the transport.
 	Stop()
 
-	// HandleFrames sets the handler for received frames. more reports that another frame is already buffered.
+	// HandleFrames sets the handler for received frames. more reports that another frame is already
+	// buffered.
 	HandleFrames(handle func(peer string, frame []byte, more bool))
-	// FrameWriter returns a non-blocking function that sends frames to a node, or nil if the node cannot receive any.
-	// Each frame starts with dist.FrameHead reserved bytes.
+	// FrameWriter returns a non-blocking function that sends frames to a node, or nil if the node
+	// cannot receive any. Each frame starts with dist.FrameHead reserved bytes.
 	FrameWriter(name string) func(frame []byte) error
 	// Queued returns the number of bytes that the transport has yet to write to a node.
 	Queued(name string) int
@@ -54,10 +57,11 @@ type Transport interface {
 	Called(name string) string
 	// Trouble returns the last connection error for each node that should be connected and is not.
 	Trouble() map[string]error
-	// Contacts returns the state of each node that should be connected: status.Linked, status.Trying, the kind of
-	// connection error, or "" if the kind is unknown.
+	// Contacts returns the state of each node that should be connected: status.Linked,
+	// status.Trying, the kind of connection error, or "" if the kind is unknown.
 	Contacts() map[string]string
-	// Knocks returns the nodes whose repeated attempts to connect this node rejects, with the reasons.
+	// Knocks returns the nodes whose repeated attempts to connect this node rejects, with the
+	// reasons.
 	Knocks() map[string]error
 	// Twins returns the names that two running nodes share, with the addresses of both.
 	Twins() map[string][]string
@@ -69,18 +73,19 @@ type Transport interface {
 
 // Features lists the optional parts of a Transport.
 type Features struct {
-	// Links reports that Link and Dial work. Without them a node knows only the creations that other nodes of the store
-	// send in their Hellos, so keys cannot be tied to plain Erlang nodes.
+	// Links reports that Link and Dial work. Without them a node knows only the creations that
+	// other nodes of the store send in their Hellos, so keys cannot be tied to plain Erlang nodes.
 	Links bool
-	// Frames reports that HandleFrames and FrameWriter work, so the receiver of a frame knows which connection it came
-	// from. Without them a frame travels as a message to the peer's cluster service.
+	// Frames reports that HandleFrames and FrameWriter work, so the receiver of a frame knows which
+	// connection it came from. Without them a frame travels as a message to the peer's cluster
+	// service.
 	Frames bool
 	// Probes reports that Probe works.
 	Probes bool
 	// RawTerms reports that a message may contain terms that are already encoded, as term.Raw.
 	RawTerms bool
-	// Blocks reports that a send or a monitor request dials a disconnected node in the caller's goroutine, and never
-	// returns if the connection closes under it. Such calls belong in Set.Run.
+	// Blocks reports that a send or a monitor request dials a disconnected node in the caller's
+	// goroutine, and never returns if the connection closes under it. Such calls belong in Set.Run.
 	Blocks bool
 }
 
@@ -104,7 +109,8 @@ func (distTransport) Features() Features {
 	return Features{Links: true, Frames: true, Probes: true, RawTerms: true}
 }
 
-// Bare is a Transport that only delivers messages to processes. It has no optional features and no diagnostics.
+// Bare is a Transport that only delivers messages to processes. It has no optional features and no
+// diagnostics.
 type Bare struct{}
 
 func (Bare) Features() Features                      { return Features{} }

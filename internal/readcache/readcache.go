@@ -7,8 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Cache has the newest known live entry of each key of one bucket. It serves stale reads, and all reads of final
-// entries: those without ties, which never change. It is safe for concurrent use.
+// Cache has the newest known live entry of each key of one bucket. It serves stale reads, and all
+// reads of final entries: those without ties, which never change. It is safe for concurrent use.
 type Cache struct {
 	// MaxBytes returns the current size limit. It must be set before the first Add.
 	MaxBytes func() int
@@ -39,8 +39,8 @@ func (c *Cache) Add(x paxos.Learned) bool {
 	}
 	c.remove(x.Key, old)
 	if x.Entry.Tombstone {
-		// A tombstone is not cached. It could only keep a late, older entry out, and that entry has ties, so it serves
-		// only stale reads.
+		// A tombstone is not cached. It could only keep a late, older entry out, and that entry has
+		// ties, so it serves only stale reads.
 		return true
 	}
 	c.entries[x.Key] = x.Entry
@@ -88,8 +88,9 @@ func (c *Cache) Evict(key paxos.Key, e *paxos.Entry) {
 	}
 }
 
-// SetCluster sets the cluster whose entries are cached, and reports whether it has changed. A change clears the cache,
-// because the new cluster may not have kept everything that the former one chose.
+// SetCluster sets the cluster whose entries are cached, and reports whether it has changed. A
+// change clears the cache, because the new cluster may not have kept everything that the former one
+// chose.
 func (c *Cache) SetCluster(id paxos.ClusterID) (changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -100,7 +101,8 @@ func (c *Cache) SetCluster(id paxos.ClusterID) (changed bool) {
 	return true
 }
 
-// shrink evicts random entries until the cache is within its limit. It may evict the entry that was just added.
+// shrink evicts random entries until the cache is within its limit. It may evict the entry that was
+// just added.
 func (c *Cache) shrink() {
 	for k, e := range c.entries {
 		c.remove(k, e)
@@ -117,5 +119,6 @@ func (c *Cache) remove(k paxos.Key, e *paxos.Entry) {
 	}
 }
 
-// entryBytes returns the approximate memory size of a cached entry; see BenchmarkMemory in package bucket.
+// entryBytes returns the approximate memory size of a cached entry; see BenchmarkMemory in package
+// bucket.
 func entryBytes(k paxos.Key, e *paxos.Entry) int { return 96 + len(k) + e.Weight() }

@@ -28,8 +28,8 @@ func markOf(s *bucket.Store) (m acceptorMark) {
 	return m
 }
 
-// census counts the keys in a node's acceptor. That scans every key, so it runs in the background, and only while
-// reports are requested.
+// census counts the keys in a node's acceptor. That scans every key, so it runs in the background,
+// and only while reports are requested.
 type census struct {
 	mu         sync.Mutex
 	running    bool
@@ -42,7 +42,8 @@ type census struct {
 }
 
 type censusResult struct {
-	// keys is the number of live keys by bucket, and tied the number by the node whose failure would erase them.
+	// keys is the number of live keys by bucket, and tied the number by the node whose failure
+	// would erase them.
 	keys, tied []status.Number
 	// sessions is the number of HTTP sessions by token name.
 	sessions []status.Number

@@ -26,7 +26,8 @@ type Change struct {
 	// Whole reports that Key is not truncated and can be used for a lookup.
 	Whole bool   `json:"whole" etf:"whole"`
 	Value string `json:"value" etf:"value"`
-	// KeyText and ValueText are the results of FormatText. Nodes of release 0.3 and earlier send neither.
+	// KeyText and ValueText are the results of FormatText. Nodes of release 0.3 and earlier send
+	// neither.
 	KeyText   string `json:"keyText,omitempty" etf:"key_text"`
 	ValueText string `json:"valueText,omitempty" etf:"value_text"`
 	Why       []Part `json:"why" etf:"why"`
@@ -35,7 +36,8 @@ type Change struct {
 	Rev string `json:"rev" etf:"rev"`
 }
 
-// ChangeBatch is a node's most recent changes, with the total number of changes that the node has recorded.
+// ChangeBatch is a node's most recent changes, with the total number of changes that the node has
+// recorded.
 type ChangeBatch struct {
 	Total   uint64   `etf:"total"`
 	Changes []Change `etf:"changes"`
@@ -80,8 +82,9 @@ func changeOf(p bucket.Change) Change {
 	return c
 }
 
-// Part is a fragment of a description, with exactly one field set. The status page shortens node names and shows
-// times by the browser's clock; typed fragments keep it from mistaking a term for either.
+// Part is a fragment of a description, with exactly one field set. The status page shortens node
+// names and shows times by the browser's clock; typed fragments keep it from mistaking a term for
+// either.
 type Part struct {
 	Text string `json:"text,omitempty" etf:"text"`
 	Term string `json:"term,omitempty" etf:"term"`
@@ -115,8 +118,9 @@ func FormatTerm(raw []byte) (text string, whole bool) {
 // binaryHeaderBytes is the size of the version, the tag and the length of an encoded binary.
 const binaryHeaderBytes = 6
 
-// FormatText returns the content of an encoded binary for display, truncated like a term. The result is empty for any other
-// term, and unless the displayed part is UTF-8 without control characters other than white space.
+// FormatText returns the content of an encoded binary for display, truncated like a term. The
+// result is empty for any other term, and unless the displayed part is UTF-8 without control
+// characters other than white space.
 func FormatText[T ~string | ~[]byte](raw T) string {
 	if !termfmt.IsBinary(raw) || len(raw) < binaryHeaderBytes {
 		return ""
@@ -134,8 +138,8 @@ func FormatText[T ~string | ~[]byte](raw T) string {
 	return short
 }
 
-// Truncate limits text to maxTermRunes and reports whether it is complete. It escapes bidirectional control
-// characters, which could make one name look like another.
+// Truncate limits text to maxTermRunes and reports whether it is complete. It escapes bidirectional
+// control characters, which could make one name look like another.
 func Truncate(text string) (short string, whole bool) {
 	runes := []rune(bidiControls.ReplaceAllStringFunc(text, func(r string) string { return fmt.Sprintf("\\x{%X}", []rune(r)[0]) }))
 	if len(runes) <= maxTermRunes {

@@ -12,8 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// The census finds the host keys of entities, and each report reads only those. A watch would be more current, but it would
-// make the node follow every key of the bucket.
+// The census finds the host keys of entities, and each report reads only those. A watch would be
+// more current, but it would make the node follow every key of the bucket.
 
 // maxHosts is the number of hosts in a report.
 const maxHosts = 1000

@@ -53,7 +53,8 @@ func Of(s *bucket.Store) status.Report {
 	return r
 }
 
-// addMembership adds the configuration, the state of the local member, and the peers that the state machine knows.
+// addMembership adds the configuration, the state of the local member, and the peers that the state
+// machine knows.
 func addMembership(r *status.Report, v machine.View) {
 	cfg := v.Config()
 	if cfg.Cluster != 0 {
@@ -80,11 +81,13 @@ func addMembership(r *status.Report, v machine.View) {
 	}
 }
 
-// dataLossReportPeriod is how long a data loss is reported. A week reaches operators who check only on working days.
-// The period is limited because nothing that they do clears the report, and a permanent one would hide the next loss.
+// dataLossReportPeriod is how long a data loss is reported. A week reaches operators who check only
+// on working days. The period is limited because nothing that they do clears the report, and a
+// permanent one would hide the next loss.
 const dataLossReportPeriod = 7 * 24 * time.Hour
 
-// recentDataLoss describes when and how the cluster lost its data, or returns "" if it has not lost any recently.
+// recentDataLoss describes when and how the cluster lost its data, or returns "" if it has not lost
+// any recently.
 func recentDataLoss(c *paxos.Config, now time.Time) string {
 	what, when := c.DataLoss(), time.Unix(c.Cluster.BootstrapTime(), 0)
 	if what == "" || now.Sub(when).Abs() > dataLossReportPeriod { // a cluster ID of release 0.1 may decode to any time
@@ -133,7 +136,8 @@ func addConnections(r *status.Report, t peers.Transport) {
 	slices.SortFunc(r.Peers, func(a, b status.Peer) int { return strings.Compare(a.Node, b.Node) })
 }
 
-// errorKind returns the kind of connection error in a value of Transport.Contacts, or "" if it is not an error.
+// errorKind returns the kind of connection error in a value of Transport.Contacts, or "" if it is
+// not an error.
 func errorKind(contact string) string {
 	if contact == status.Linked || contact == status.Trying {
 		return ""
@@ -154,7 +158,8 @@ func addFill(r *status.Report, name string, used, limit int) {
 	r.Fills = append(r.Fills, status.Fill{Name: name, Used: int64(used), Most: int64(limit)})
 }
 
-// addQueues adds the usage of the outboxes, and of the mailboxes of the node's services and of r.Buckets.
+// addQueues adds the usage of the outboxes, and of the mailboxes of the node's services and of
+// r.Buckets.
 func addQueues(r *status.Report, s *bucket.Store) {
 	names := []string{driver.ClusterName, driver.MonitorName}
 	for _, name := range r.Buckets {
@@ -199,7 +204,8 @@ func addCounters(r *status.Report, s *bucket.Store) {
 // modulePath is the path of this module in the build information of a program.
 const modulePath = "github.com/paxoskv/paxoskv"
 
-// version returns the version of this module in the running program, or "" if the build does not record it.
+// version returns the version of this module in the running program, or "" if the build does not
+// record it.
 func version() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

@@ -27,9 +27,10 @@ type Caller struct {
 	admitted bool
 }
 
-// Serve implements HandleCall for a server of the store. It opens the request's envelope, if it has one, and calls
-// serve, which returns as HandleCall does. It first notifies the store of the caller's node, because the call may
-// precede the node-up event, and a reply to an unknown node would be dropped.
+// Serve implements HandleCall for a server of the store. It opens the request's envelope, if it has
+// one, and calls serve, which returns as HandleCall does. It first notifies the store of the
+// caller's node, because the call may precede the node-up event, and a reply to an unknown node
+// would be dropped.
 func Serve(s *bucket.Store, server gen.Process, from gen.ServerFrom, message etf.Term,
 	serve func(Caller, etf.Term) (etf.Term, gen.ServerStatus)) (etf.Term, gen.ServerStatus) {
 	s.OnPeerMessage(string(from.Pid.Node))
@@ -70,7 +71,8 @@ func (c Caller) Admit(serve func(Caller) (etf.Term, gen.ServerStatus)) (etf.Term
 	return reply, outcome
 }
 
-// shedRequest returns the name of a request that the distribution has discarded. shed is false for any other message.
+// shedRequest returns the name of a request that the distribution has discarded. shed is false for
+// any other message.
 func shedRequest(message etf.Term) (name etf.Atom, shed bool) {
 	raw, _ := message.(term.Raw)
 	if !bytes.HasPrefix(raw, shedPrefix) {
@@ -94,16 +96,17 @@ func (c Caller) EncodingFor(pid etf.Pid) Encoding {
 // PID returns the caller's pid.
 func (c Caller) PID() etf.Pid { return c.from.Pid }
 
-// Reply sends the reply. It is safe in any goroutine and does not wait for the network. If the queue to the caller's
-// node has no room for a large reply, the caller gets ErrBusy.
+// Reply sends the reply. It is safe in any goroutine and does not wait for the network. If the
+// queue to the caller's node has no room for a large reply, the caller gets ErrBusy.
 func (c Caller) Reply(reply etf.Term) {
 	if c.sendOr(reply, status.ErrBusy) {
 		c.store.Stats.Busy.Add(1)
 	}
 }
 
-// sendOr sends the reply, or substitute if the reply is large and was dropped. It reports whether it has sent
-// substitute. A small reply is never replaced: it may grant a lock, and the error would need as much room.
+// sendOr sends the reply, or substitute if the reply is large and was dropped. It reports whether
+// it has sent substitute. A small reply is never replaced: it may grant a lock, and the error would
+// need as much room.
 func (c Caller) sendOr(reply etf.Term, substitute error) (replaced bool) {
 	size, sent := c.send(reply)
 	if !sent && size > peers.MaxSmallBytes {
@@ -115,8 +118,8 @@ func (c Caller) sendOr(reply etf.Term, substitute error) (replaced bool) {
 	return replaced
 }
 
-// send uses the store's queues, or the server's process if the cluster service is not running. size is the weight of
-// the reply in a queue.
+// send uses the store's queues, or the server's process if the cluster service is not running. size
+// is the weight of the reply in a queue.
 func (c Caller) send(reply etf.Term) (size int, sent bool) {
 	to, message := any(c.from.Pid), etf.Tuple{c.from.Ref, Encoding{Sealed: c.sealed}.Seal(reply)}
 	if c.from.ReplyByAlias {
@@ -176,11 +179,12 @@ func weightOfAll(elements []etf.Term) (size int) {
 	return size
 }
 
-// Accept decodes a call to an actor of the bucket own, and returns the request and the bucket that it addresses. R is
-// the set of requests that the actor serves.
+// Accept decodes a call to an actor of the bucket own, and returns the request and the bucket that
+// it addresses. R is the set of requests that the actor serves.
 //
-// It returns ErrBusy if the actor's mailbox is three quarters full. Rejecting a request is much faster than serving
-// it, and messages for a full mailbox wait in the distribution, where they may be dropped without a reply.
+// It returns ErrBusy if the actor's mailbox is three quarters full. Rejecting a request is much
+// faster than serving it, and messages for a full mailbox wait in the distribution, where they may
+// be dropped without a reply.
 func Accept[R Request](c Caller, own *bucket.Bucket, message any) (r R, b *bucket.Bucket, err error) {
 	if mailbox := c.server.ProcessChannels().Mailbox; len(mailbox) > cap(mailbox)/4*3 {
 		return r, nil, c.store.Busy()
@@ -210,8 +214,9 @@ func Unserved(r Request) error {
 	return bad("this server does not serve the request; send it to the bucket's Acceptor")
 }
 
-// find returns the bucket that t addresses, or nil if it does not run on this node. A name that matches no bucket is
-// retried without the prefix "Elixir.", because the Elixir alias PaxosKV is the atom 'Elixir.PaxosKV'.
+// find returns the bucket that t addresses, or nil if it does not run on this node. A name that
+// matches no bucket is retried without the prefix "Elixir.", because the Elixir alias PaxosKV is
+// the atom 'Elixir.PaxosKV'.
 func (t Target) find(own *bucket.Bucket) *bucket.Bucket {
 	if t.Bucket == "" {
 		return own

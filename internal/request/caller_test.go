@@ -10,7 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A caller that takes no encoded terms gets the decoded value, which must count against the send queue all the same.
+// A caller that takes no encoded terms gets the decoded value, which must count against the send
+// queue all the same.
 func TestDecodedValuesHaveTheirWeight(t *testing.T) {
 	const size = 10_000
 	binary := make([]byte, size)

@@ -35,7 +35,8 @@ func (o Option) Is(options ...Option) bool {
 // IsTTL reports whether o is a result of OptTTL.
 func (o Option) IsTTL() bool { return o.Name == "ttl_ms" }
 
-// IsTie reports whether an element of the ties of an entry limits its lifetime. The others are revs of earlier entries.
+// IsTie reports whether an element of the ties of an entry limits its lifetime. The others are revs
+// of earlier entries.
 func (o Option) IsTie() bool { return o.Name != "prev" && o.Name != "since" }
 
 // The options that select the form of the reply.

@@ -10,18 +10,21 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Call is a request as a client builds it: the inverse of Parse, ParseCluster and ParseSubscription. Keys and values
-// may be encoded, and revs are results of RevTerm.
+// Call is a request as a client builds it: the inverse of Parse, ParseCluster and
+// ParseSubscription. Keys and values may be encoded, and revs are results of RevTerm.
 type Call struct {
-	// Changes reports that the request changes the store, so that its outcome is unknown without a reply.
+	// Changes reports that the request changes the store, so that its outcome is unknown without a
+	// reply.
 	Changes bool
 	// Options follow those that the sender passes to Term.
 	Options []Option
 
-	// service is the registered name of the server. If it is empty, the server is the one of a bucket with this role.
+	// service is the registered name of the server. If it is empty, the server is the one of a
+	// bucket with this role.
 	service string
 	role    bucket.Role
-	// head is the request without its list of options. If it takes none, plain is the whole request instead.
+	// head is the request without its list of options. If it takes none, plain is the whole request
+	// instead.
 	head  etf.Tuple
 	plain etf.Term
 	// untagged reports that a successful reply does not start with ok.
@@ -56,7 +59,8 @@ func (c Call) Capability() paxos.Capability {
 	return ""
 }
 
-// TakesBucket reports whether the request takes OptBucket, with which the servers of any bucket serve it.
+// TakesBucket reports whether the request takes OptBucket, with which the servers of any bucket
+// serve it.
 func (c Call) TakesBucket() bool { return c.service == "" && c.plain == nil }
 
 // Server returns the registered name of the server that serves the request for a bucket.
@@ -67,8 +71,8 @@ func (c Call) Server(bucketName string) string {
 	return bucket.ActorName(bucketName, c.role)
 }
 
-// Term returns the message to send. first are the options of this attempt, such as its timeout. They are omitted if the
-// request takes no options.
+// Term returns the message to send. first are the options of this attempt, such as its timeout.
+// They are omitted if the request takes no options.
 func (c Call) Term(first ...Option) etf.Term {
 	if c.plain != nil {
 		return c.plain
@@ -130,7 +134,8 @@ func RenewCall(key any, rev etf.Term, deadline Option) Call {
 	return change("renew", key, rev, deadline.Args[0])
 }
 
-// The requests about locks and names. RevOf reads the replies that have a rev. The rev of an unlock may be AnyRev.
+// The requests about locks and names. RevOf reads the replies that have a rev. The rev of an unlock
+// may be AnyRev.
 
 func LockCall(key any) Call                   { return change("lock", key) }
 func TryLockCall(key any) Call                { return change("try_lock", key) }
@@ -153,7 +158,8 @@ func BucketsCall() Call                 { return query(bucket.Acceptor, "buckets
 func DeclareEmptiableCall() Call        { return query(bucket.Acceptor, "declare_emptiable") }
 func RaiseTokensCall(token uint64) Call { return query(bucket.Acceptor, "raise_tokens", token) }
 
-// The requests that subscribe a process to one key, or without a key to all. ReadNotification reads its messages.
+// The requests that subscribe a process to one key, or without a key to all. ReadNotification reads
+// its messages.
 
 func WatchCall(pid etf.Pid, key ...etf.Term) Call      { return subscription("watch", pid, key...) }
 func UnwatchCall(pid etf.Pid, key ...etf.Term) Call    { return subscription("unwatch", pid, key...) }

@@ -77,7 +77,8 @@ func TestCallsParseAsTheirRequests(t *testing.T) {
 	}
 }
 
-// Every combination of the options that select the reply is read back, whether the reply is encoded or not.
+// Every combination of the options that select the reply is read back, whether the reply is encoded
+// or not.
 func TestEntryOfInvertsReply(t *testing.T) {
 	answer := bucket.Answer{Created: true, Stale: true,
 		Entry: paxos.Entry{Rev: calledRev, Ties: []paxos.Tie{bucket.At(time.UnixMilli(5))}}}

@@ -101,8 +101,8 @@ func ParseCluster(message any) (r any, err error) {
 		"{stop_status, Nodes}, {notify_stop, Pid}, {subscribe, Pid} or {unsubscribe, Pid}, got %s", show(message))
 }
 
-// parseResize decodes the arguments of resize_cluster. It returns nil and no error unless they are a valid size and at
-// most one more term.
+// parseResize decodes the arguments of resize_cluster. It returns nil and no error unless they are
+// a valid size and at most one more term.
 func parseResize(args etf.Tuple) (any, error) {
 	size, ok := Integer(args[0])
 	if !ok || size < 1 || size > maxClusterSize || len(args) > 2 {

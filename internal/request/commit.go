@@ -17,8 +17,8 @@ import (
 
 // The requests about transactions. A bucket's proposer serves them.
 type (
-	// Commit is {commit, Steps, Opts}. No window fences it, so a client must not repeat it after an attempt whose outcome is
-	// unknown.
+	// Commit is {commit, Steps, Opts}. No window fences it, so a client must not repeat it after an
+	// attempt whose outcome is unknown.
 	Commit struct {
 		Target
 		Steps []bucket.Step
@@ -50,7 +50,8 @@ const maxBackupIDBytes = 64
 // stepArities are the tuple sizes of the steps.
 var stepArities = map[etf.Atom]int{"if_held": 3, "if_rev": 3, "if_absent": 2, "set": 3, "create": 4, "delete": 2}
 
-// conditionErrors are the reasons of false conditions. In the reply to a commit, their detail is always a key.
+// conditionErrors are the reasons of false conditions. In the reply to a commit, their detail is
+// always a key.
 var conditionErrors = map[etf.Atom]error{"erased": status.ErrErased, "changed": status.ErrChanged, "not_found": status.ErrNotFound}
 
 func parseCommit(p *parsed) (Request, error) {
@@ -79,7 +80,8 @@ func (p *parsed) backup() (Backup, error) {
 	return Backup{p.Target, id, p.Why}, nil
 }
 
-// parseSteps decodes the steps of a commit. It returns ErrTooLarge for too many, without reading any of them.
+// parseSteps decodes the steps of a commit. It returns ErrTooLarge for too many, without reading
+// any of them.
 func parseSteps(v any, isText bool) ([]bucket.Step, error) {
 	opened, err := Opened(v)
 	list, isList := opened.(etf.List)
@@ -136,8 +138,8 @@ func parseStep(v any) (s bucket.Step, err error) {
 	return s, nil
 }
 
-// Reply returns ok, {error, {Reason, Key}} for a false condition, or another error. why adds no text to the reasons of
-// conditions, because it could not be distinguished from a key.
+// Reply returns ok, {error, {Reason, Key}} for a false condition, or another error. why adds no
+// text to the reasons of conditions, because it could not be distinguished from a key.
 func (r Commit) Reply(err error) etf.Term {
 	if e, ok := errors.AsType[*txn.ConditionError](err); ok {
 		key, _ := term.Encode(r.Steps[e.Step].Key) // the store has encoded it before
@@ -165,8 +167,8 @@ func resultWithText(err error, why bool) etf.Term {
 	return Result(err)
 }
 
-// CommitCall returns the request for a transaction. It has OptText if a step has Text. The caller checks the Err of each step.
-// FalseConditionOf reads the error of a false condition.
+// CommitCall returns the request for a transaction. It has OptText if a step has Text. The caller
+// checks the Err of each step. FalseConditionOf reads the error of a false condition.
 func CommitCall(steps []bucket.Step) Call {
 	list, isText := make(etf.List, len(steps)), false
 	for i := range steps {
@@ -179,7 +181,8 @@ func CommitCall(steps []bucket.Step) Call {
 	return c
 }
 
-// PauseCommitsCall returns the request that starts or renews the pause of a backup. RevOf reads the reply.
+// PauseCommitsCall returns the request that starts or renews the pause of a backup. RevOf reads the
+// reply.
 func PauseCommitsCall(id []byte) Call {
 	return aboutCommits(query(bucket.Proposer, "pause_commits", id))
 }
@@ -227,7 +230,8 @@ type FalseCondition struct {
 // Err returns ErrErased, ErrChanged or ErrNotFound.
 func (c FalseCondition) Err() error { return conditionErrors[c.Reason] }
 
-// FalseConditionOf returns the false condition in an error of Call.Read. ok is false for any other error.
+// FalseConditionOf returns the false condition in an error of Call.Read. ok is false for any other
+// error.
 func FalseConditionOf(err error) (_ FalseCondition, ok bool) {
 	f, ok := errors.AsType[*Failure](err)
 	if !ok || f.condition == nil {
@@ -236,7 +240,8 @@ func FalseConditionOf(err error) (_ FalseCondition, ok bool) {
 	return *f.condition, true
 }
 
-// commitFailure converts the Reason of {error, Reason} in the reply to a request about transactions.
+// commitFailure converts the Reason of {error, Reason} in the reply to a request about
+// transactions.
 func (c Call) commitFailure(r *reader, reason any) *Failure {
 	name, detail := r.tagged(reason)
 	if c.name() != "commit" || conditionErrors[name] == nil || len(detail) != 1 {

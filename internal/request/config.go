@@ -9,8 +9,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Config is {config, Key, {Number, Rev} | none, Opts}. It requests the version of a Config that follows a known one: its
-// successor, or the highest version if the store has lost the known one. The replies are:
+// Config is {config, Key, {Number, Rev} | none, Opts}. It requests the version of a Config that
+// follows a known one: its successor, or the highest version if the store has lost the known one.
+// The replies are:
 //
 //	{ok, {Number, Rev}, Value}
 //	{ok, none}                   the store has no version
@@ -22,7 +23,8 @@ type Config struct {
 	Known coord.ConfigVersion
 	// Wait delays the reply unchanged until the timeout.
 	Wait bool
-	// Search fills the gaps first, and requests the highest version if there were any. Latest requests it in any case.
+	// Search fills the gaps first, and requests the highest version if there were any. Latest
+	// requests it in any case.
 	Search, Latest bool
 	// After is the cursor of the search.
 	After    []byte

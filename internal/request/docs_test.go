@@ -76,8 +76,8 @@ func TestPageListsTheRequestsOfEachOption(t *testing.T) {
 	require.Equal(t, accepted, documented)
 }
 
-// A string literal of this package that has the form of an atom is a request, an option, a reason or an event. This
-// also finds those that a switch parses.
+// A string literal of this package that has the form of an atom is a request, an option, a reason
+// or an event. This also finds those that a switch parses.
 func TestPageMentionsEveryAtom(t *testing.T) {
 	text, err := os.ReadFile(referencePage)
 	require.NoError(t, err)

@@ -8,9 +8,10 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A request may be sealed in an envelope, {paxos_kv, Binary}, where Binary is the encoded request. The reply, and the
-// messages of a subscription that the request starts, are then sealed too. ergo's codec alters or drops some terms, such
-// as maps with binary keys and improper lists, but passes a binary unchanged.
+// A request may be sealed in an envelope, {paxos_kv, Binary}, where Binary is the encoded request.
+// The reply, and the messages of a subscription that the request starts, are then sealed too.
+// ergo's codec alters or drops some terms, such as maps with binary keys and improper lists, but
+// passes a binary unchanged.
 
 // Tag is the first element of an envelope, and of a notification.
 const Tag = etf.Atom("paxos_kv")
@@ -21,7 +22,8 @@ func Seal(message etf.Term) (etf.Term, error) {
 	return etf.Tuple{Tag, []byte(encoded)}, err
 }
 
-// Unseal returns the content of an envelope, which may be encoded itself. ok is false for any other message.
+// Unseal returns the content of an envelope, which may be encoded itself. ok is false for any other
+// message.
 func Unseal(message any) (content term.Raw, ok bool) {
 	if raw, encoded := message.(term.Raw); encoded {
 		if len(raw) < 3 || raw[1] != termfmt.TagSmallTuple || raw[2] != 2 {

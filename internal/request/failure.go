@@ -10,14 +10,17 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Failure is the reply {error, Reason} or {error, {Reason, Detail}}: the inverse of Error and Explained.
+// Failure is the reply {error, Reason} or {error, {Reason, Detail}}: the inverse of Error and
+// Explained.
 type Failure struct {
 	Reason etf.Atom
-	// Text is the node's explanation, if it has sent one. Detail is any other detail, such as the value of a lock.
+	// Text is the node's explanation, if it has sent one. Detail is any other detail, such as the
+	// value of a lock.
 	Text   string
 	Detail any
 
-	// condition is set for a false condition of a commit. Detail is then its key, even if that is a binary.
+	// condition is set for a false condition of a commit. Detail is then its key, even if that is a
+	// binary.
 	condition *FalseCondition
 	// lacksCommits reports that the node has rejected a request about transactions as unknown.
 	lacksCommits bool

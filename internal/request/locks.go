@@ -14,8 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Lock is {lock | try_lock, Key, Opts}. The reply is {ok, Rev}, and the holder later receives the message of Lost at most
-// once. Besides bucket, timeout and no_quorum, the options are:
+// Lock is {lock | try_lock, Key, Opts}. The reply is {ok, Rev}, and the holder later receives the
+// message of Lost at most once. Besides bucket, timeout and no_quorum, the options are:
 //
 //	{pid, P}        the holder, to which the key is tied; by default the caller
 //	{value, V}      the value of the key; by default the name of the holder's node
@@ -23,8 +23,8 @@ import (
 //	{unless, K}     fail with {found, Value} as soon as the key K has a value
 //	resume          accept an entry that is already tied to the holder
 //
-// The timeout of lock may be infinity. try_lock also takes window and earlier, which imply resume. The further errors
-// are never_free, canceled and, for try_lock, {locked, Value}.
+// The timeout of lock may be infinity. try_lock also takes window and earlier, which imply resume.
+// The further errors are never_free, canceled and, for try_lock, {locked, Value}.
 type Lock struct {
 	Target
 	// Claim has no Holder unless the request names one.
@@ -37,8 +37,8 @@ type Lock struct {
 	Encoding  Encoding
 }
 
-// Unlock is {unlock, Key, Rev | any, Opts}. With any it cancels the request of the process {pid, P}, by default the caller,
-// and releases the key if it is tied to that process.
+// Unlock is {unlock, Key, Rev | any, Opts}. With any it cancels the request of the process
+// {pid, P}, by default the caller, and releases the key if it is tied to that process.
 type Unlock struct {
 	Target
 	Query bucket.Query
@@ -47,11 +47,13 @@ type Unlock struct {
 	Holder etf.Pid
 }
 
-// Register is {register, Name, Pid, Opts}. The reply is {ok, Rev} or, among the errors, {taken, Other}. With the option
-// {registration, R}, R maintains the name: it receives the message of Lost, and repeats the request with the option reclaim.
-// The error is then unregistered if the name has been unregistered meanwhile, and erased if another process may have had it.
-// Without the option the node maintains the name, and Pid receives the result of Conflict if it cannot get the name back.
-// With {on_loss, notify} it also receives those of Lost and Reclaimed. With {on_loss, stop} it is terminated instead.
+// Register is {register, Name, Pid, Opts}. The reply is {ok, Rev} or, among the errors,
+// {taken, Other}. With the option {registration, R}, R maintains the name: it receives the message
+// of Lost, and repeats the request with the option reclaim. The error is then unregistered if the
+// name has been unregistered meanwhile, and erased if another process may have had it. Without the
+// option the node maintains the name, and Pid receives the result of Conflict if it cannot get the
+// name back. With {on_loss, notify} it also receives those of Lost and Reclaimed. With
+// {on_loss, stop} it is terminated instead.
 type Register struct {
 	Target
 	Name any
@@ -62,8 +64,8 @@ type Register struct {
 	Encoding Encoding
 }
 
-// Unregister is {unregister, Name, Opts}. With the option {registration, R} it frees only a name that R has registered,
-// and does not stop R. A further error is nodedown.
+// Unregister is {unregister, Name, Opts}. With the option {registration, R} it frees only a name
+// that R has registered, and does not stop R. A further error is nodedown.
 type Unregister struct {
 	Target
 	Query        bucket.Query
@@ -78,8 +80,9 @@ func (Unregister) toProposer() {}
 // noTimeout is the Timeout of a request with {timeout, infinity}.
 const noTimeout = -1
 
-// ClaimContext is Context for a lock or a registration, which may have no timeout, and which a later request may cancel with
-// a cause. Only its context.Cause shows a timeout. That saves a second, nested context.
+// ClaimContext is Context for a lock or a registration, which may have no timeout, and which a
+// later request may cancel with a cause. Only its context.Cause shows a timeout. That saves a
+// second, nested context.
 func (t Target) ClaimContext(parent context.Context) (context.Context, context.CancelCauseFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
 	if t.Timeout == noTimeout {
@@ -173,8 +176,8 @@ func Claimed(r paxos.Rev, err error, enc Encoding) etf.Term {
 	return Error(err)
 }
 
-// refusingValue returns the stored value because of which a claim has failed, and its tag in the reply. ok is false for
-// other errors.
+// refusingValue returns the stored value because of which a claim has failed, and its tag in the
+// reply. ok is false for other errors.
 func refusingValue(err error) (reason etf.Atom, value paxos.Value, ok bool) {
 	var locked *coord.LockedError
 	var found *coord.FoundError
@@ -207,12 +210,13 @@ func (r Register) Reclaimed(bucketName string, current paxos.Rev) etf.Term {
 	return notification(bucketName, tagged("name_reclaimed", r.Name, rev(current)))
 }
 
-// Conflict returns the message for a process whose name was erased and may since have been another's:
+// Conflict returns the message for a process whose name was erased and may since have been
+// another's:
 //
 //	{paxos_kv, Bucket, {name_conflict, Name, Other}}
 //
-// If other is zero, because the name is free again, Other is undefined. In an envelope it is the zero pid, because the
-// DecodeMessage of release 0.3 requires a pid.
+// If other is zero, because the name is free again, Other is undefined. In an envelope it is the
+// zero pid, because the DecodeMessage of release 0.3 requires a pid.
 func (r Register) Conflict(bucketName string, other etf.Pid) etf.Term {
 	holder := etf.Term(other)
 	if other == (etf.Pid{}) && !r.Encoding.Sealed {

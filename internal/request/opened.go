@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// maxDecodedBytes is the size in bytes of the largest term that is decoded completely. The sender chooses the term, and its
-	// Go values may take forty times as much memory.
+	// maxDecodedBytes is the size in bytes of the largest term that is decoded completely. The
+	// sender chooses the term, and its Go values may take forty times as much memory.
 	maxDecodedBytes = 1 << 10
 	// maxElements is the maximum number of elements of a larger tuple or list.
 	maxElements = 1000

@@ -12,8 +12,9 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// reader reads the parts of a reply or notification, which may be encoded or decoded. It opens an encoded message level
-// by level, so that a value keeps its encoding. After an error its methods return zero values.
+// reader reads the parts of a reply or notification, which may be encoded or decoded. It opens an
+// encoded message level by level, so that a value keeps its encoding. After an error its methods
+// return zero values.
 type reader struct {
 	// err is the first error.
 	err error
@@ -58,7 +59,8 @@ func as[T any](r *reader, v any) (result T) {
 	return result
 }
 
-// tagged reads an atom, or a tuple that starts with one, and returns the atom and the other elements.
+// tagged reads an atom, or a tuple that starts with one, and returns the atom and the other
+// elements.
 func (r *reader) tagged(v any) (name etf.Atom, rest []etf.Term) {
 	if all := Elements(v); len(all) > 0 {
 		v, rest = all[0], all[1:]
@@ -77,13 +79,15 @@ func (r *reader) rev(v any) paxos.Rev {
 		Proposer: paxos.NodeID{Name: as[string](r, at(f, 1)), Incarnation: as[uint64](r, at(f, 2))}}
 }
 
-// Entry is an entry as a reply or notification describes it. The parts that were not requested are zero.
+// Entry is an entry as a reply or notification describes it. The parts that were not requested are
+// zero.
 type Entry struct {
 	// Key is set in listings and notifications.
 	Key, Value any
 	// Raw is the encoded value, if the message was encoded.
 	Raw term.Raw
-	// Since is the first rev of the tenure, or Rev if the message names none. Prev is the rev that the entry replaced.
+	// Since is the first rev of the tenure, or Rev if the message names none. Prev is the rev that
+	// the entry replaced.
 	Rev, Since, Prev paxos.Rev
 	Created, Stale   bool
 	// Ties is the list of ties as it was sent, and nil only if none was. Tied has its content.
@@ -150,17 +154,20 @@ func (r *reader) listed(key, value, rev, ties any) Entry {
 // Notification is the message {paxos_kv, Bucket, Event} of a subscription, a lock or a name.
 type Notification struct {
 	Bucket string
-	// Event is in the form in which it arrived. Name is that atom, or the first element of that tuple.
+	// Event is in the form in which it arrived. Name is that atom, or the first element of that
+	// tuple.
 	Event any
 	Name  etf.Atom
 	// Entry has the parts that the event has. Its Key is nil if the event is an atom.
 	Entry
-	// Err is the reason of lost and name_lost, and Other is the holder of name_conflict, if there is one.
+	// Err is the reason of lost and name_lost, and Other is the holder of name_conflict, if there
+	// is one.
 	Err   error
 	Other etf.Pid
 }
 
-// ReadNotification is the inverse of the methods Message, Lost, Reclaimed and Conflict. ok is false for any other message.
+// ReadNotification is the inverse of the methods Message, Lost, Reclaimed and Conflict. ok is false
+// for any other message.
 func ReadNotification(message any) (n Notification, ok bool) {
 	var r reader
 	tag, parts := r.tagged(message)

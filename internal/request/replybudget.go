@@ -9,28 +9,28 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// replyBudget is charged for the large replies of all buckets of a node while they are built. Each copies its values
-// before the send queue counts it, and its request may have been small.
+// replyBudget is charged for the large replies of all buckets of a node while they are built. Each
+// copies its values before the send queue counts it, and its request may have been small.
 type replyBudget struct{ driver.Budget }
 
-// ReplyWith is Reply for a reply that contains stored values of about the given size. If there is no room to build it,
-// the caller gets ErrBusy.
+// ReplyWith is Reply for a reply that contains stored values of about the given size. If there is
+// no room to build it, the caller gets ErrBusy.
 func (c Caller) ReplyWith(bytes int, build func() etf.Term) {
 	if !c.withRoom(bytes, func() { c.Reply(build()) }) {
 		c.Reply(Error(c.store.Busy()))
 	}
 }
 
-// ReplyToChange is ReplyWith for a request that may have changed its key, which ErrBusy would deny. The caller gets
-// ErrIndeterminate instead.
+// ReplyToChange is ReplyWith for a request that may have changed its key, which ErrBusy would deny.
+// The caller gets ErrIndeterminate instead.
 func (c Caller) ReplyToChange(bytes int, build func() etf.Term) {
 	if !c.withRoom(bytes, func() { c.sendOr(build(), status.ErrIndeterminate) }) {
 		c.Reply(Error(status.ErrIndeterminate))
 	}
 }
 
-// withRoom calls reply unless the budget is exhausted, and reports whether it did. A reply that exceeds the limit takes
-// the whole budget.
+// withRoom calls reply unless the budget is exhausted, and reports whether it did. A reply that
+// exceeds the limit takes the whole budget.
 func (c Caller) withRoom(bytes int, reply func()) bool {
 	if bytes <= peers.MaxSmallBytes {
 		reply()

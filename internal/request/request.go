@@ -1,6 +1,7 @@
-// Package request decodes the gen_server calls of the store into typed requests, and encodes and sends the replies.
-// It also has the inverses for clients in Go: a Call builds a request, and a Reply reads the result.
-// docs/requests.md describes the requests, options, replies, events and errors, and a test fails if it lacks one.
+// Package request decodes the gen_server calls of the store into typed requests, and encodes and
+// sends the replies. It also has the inverses for clients in Go: a Call builds a request, and a
+// Reply reads the result. docs/requests.md describes the requests, options, replies, events and
+// errors, and a test fails if it lacks one.
 package request
 
 import (
@@ -25,11 +26,12 @@ func bad(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrBadRequest, fmt.Sprintf(format, args...))
 }
 
-// DefaultTimeout applies to requests without the option timeout. It expires before the default 5 s of
-// gen_server:call/2.
+// DefaultTimeout applies to requests without the option timeout. It expires before the default 5 s
+// of gen_server:call/2.
 const DefaultTimeout = 4500 * time.Millisecond
 
-// Parse decodes a request to an actor of a bucket. rawReply reports whether the reply may contain encoded terms.
+// Parse decodes a request to an actor of a bucket. rawReply reports whether the reply may contain
+// encoded terms.
 func Parse(message any, rawReply bool) (Request, error) {
 	t, err := tuple(message)
 	if err != nil {

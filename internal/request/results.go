@@ -14,8 +14,9 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Reply is the reply to a Call. The functions of this file convert it to a result, and are the inverses of the Reply
-// methods of the requests. Each passes on the error of its second argument, so it can wrap the call that sends the request.
+// Reply is the reply to a Call. The functions of this file convert it to a result, and are the
+// inverses of the Reply methods of the requests. Each passes on the error of its second argument,
+// so it can wrap the call that sends the request.
 type Reply struct {
 	call   Call
 	server string
@@ -26,8 +27,9 @@ type Reply struct {
 // Has reports whether the request of r had an option.
 func (r Reply) Has(o Option) bool { return r.call.Has(o) }
 
-// Read opens the reply of a server to c, which may be encoded. It returns a *Failure for an error reply. With the reason
-// changed, the Reply has the current entry, except after a commit: see FalseConditionOf.
+// Read opens the reply of a server to c, which may be encoded. It returns a *Failure for an error
+// reply. With the reason changed, the Reply has the current entry, except after a commit: see
+// FalseConditionOf.
 func (c Call) Read(server string, message etf.Term) (Reply, error) {
 	var r reader
 	reply := Reply{call: c, server: server}
@@ -88,7 +90,8 @@ func RevOf(reply Reply, err error) (paxos.Rev, error) {
 	return result(reply, err, func(r *reader, f []etf.Term) paxos.Rev { return r.rev(at(f, 0)) })
 }
 
-// EntryOf reads the reply to a put, a read or a change, whose elements depend on the options of the request.
+// EntryOf reads the reply to a put, a read or a change, whose elements depend on the options of the
+// request.
 func EntryOf(reply Reply, err error) (Entry, error) {
 	return result(reply, err, func(r *reader, f []etf.Term) (e Entry) {
 		c, used := reply.call, 0
@@ -162,7 +165,8 @@ type Member struct {
 	Term  any
 	Node  string
 	State bucket.RecordState
-	// Entry has the rev of a live or erased entry, and the ties of a live one. TieState is their state on the member.
+	// Entry has the rev of a live or erased entry, and the ties of a live one. TieState is their
+	// state on the member.
 	Entry
 	TieState string
 }
@@ -199,7 +203,8 @@ func BucketsOf(reply Reply, err error) (map[string]string, error) {
 	})
 }
 
-// TimeLeftOf reads the reply to a TimeLeftCall. Without a deadline the result is the longest Duration.
+// TimeLeftOf reads the reply to a TimeLeftCall. Without a deadline the result is the longest
+// Duration.
 func TimeLeftOf(reply Reply, err error) (time.Duration, error) {
 	return result(reply, err, func(r *reader, f []etf.Term) time.Duration {
 		ms, finite := Integer(as[any](r, at(f, 0)))
@@ -220,7 +225,8 @@ func BallotTimeOf(reply Reply, err error) (BallotTime, error) {
 	})
 }
 
-// ReportOf reads the reply to a ReportCall. For an error reply it returns the error of status.Parse.
+// ReportOf reads the reply to a ReportCall. For an error reply it returns the error of
+// status.Parse.
 func ReportOf(reply Reply, err error) (status.Report, error) {
 	if f, ok := errors.AsType[*Failure](err); ok {
 		return status.Parse(f.Term())

@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// The requests that change keys without a rev. No window fences them, so a client must not repeat one after an attempt whose
-// outcome is unknown, unless its caller asks for that.
+// The requests that change keys without a rev. No window fences them, so a client must not repeat
+// one after an attempt whose outcome is unknown, unless its caller asks for that.
 type (
 	// Set is {set, Key, Value, Opts}. Its reply is that of a swap.
 	Set struct{ Change }
@@ -28,7 +28,8 @@ func parseSet(p *parsed) (Request, error) {
 func parseDeleteKey(p *parsed) (Request, error)    { return DeleteKey{p.change()}, nil }
 func parseDeletePrefix(p *parsed) (Request, error) { return DeletePrefix{p.change()}, nil }
 
-// Reply returns the reply to a set with this result. locked has no text, because {locked, Value} is the reply to a lock.
+// Reply returns the reply to a set with this result. locked has no text, because {locked, Value} is
+// the reply to a lock.
 func (r Set) Reply(a bucket.Answer, err error) etf.Term {
 	if errors.Is(err, status.ErrLocked) {
 		return Error(err)

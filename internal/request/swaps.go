@@ -17,12 +17,12 @@ import (
 //	{delete, Key, Rev, Opts}          -> ok
 //	{renew, Key, Rev, UntilMs, Opts}  -> {ok, Value, NewRev}
 //
-// renew also takes {ttl_ms, Ms} instead of UntilMs. swap and delete fail with {error, {changed, Value, Rev}} if the key
-// has another entry, and renew with erased if the tenure of Rev is over. swap takes the ties of a put, and all take its
-// options window and earlier.
+// renew also takes {ttl_ms, Ms} instead of UntilMs. swap and delete fail with {error,
+// {changed, Value, Rev}} if the key has another entry, and renew with erased if the tenure of Rev
+// is over. swap takes the ties of a put, and all take its options window and earlier.
 //
-// The option since appends the first rev of the tenure to a reply with a rev, and ties then appends the entry's
-// ties. With why, the other errors are {error, {Reason, Text}}.
+// The option since appends the first rev of the tenure to a reply with a rev, and ties then appends
+// the entry's ties. With why, the other errors are {error, {Reason, Text}}.
 type Change struct {
 	Target
 	Query bucket.Query

@@ -56,8 +56,8 @@ func (t Target) target() Target { return t }
 type Put struct {
 	Target
 	Query bucket.Query
-	// Rev, Created and Ties select the reply. Each adds an element to the reply of the one before: the rev, whether
-	// this put created the entry, and the entry's ties.
+	// Rev, Created and Ties select the reply. Each adds an element to the reply of the one before:
+	// the rev, whether this put created the entry, and the entry's ties.
 	Rev, Created, Ties bool
 	// Since appends the first rev of the tenure, and implies Rev.
 	Since    bool
@@ -69,7 +69,8 @@ type Get struct {
 	Target
 	Query bucket.Query
 	Field Field
-	// Rev adds the rev to the reply. Marked adds the rev and whether the value may be stale, and Ties also the ties.
+	// Rev adds the rev to the reply. Marked adds the rev and whether the value may be stale, and
+	// Ties also the ties.
 	Rev, Marked, Ties bool
 	// Since is as for a Put.
 	Since bool
@@ -137,15 +138,16 @@ type Keys struct {
 	Target
 	// Some selects keys; nil selects all.
 	Some *bucket.Selection
-	// Sorted requests key order, and makes Limit apply without Paged too. StartAfter is nil, or the key that precedes the first.
+	// Sorted requests key order, and makes Limit apply without Paged too. StartAfter is nil, or the
+	// key that precedes the first.
 	Sorted     bool
 	StartAfter *any
 	// Paged requests one page of at most Limit keys, starting at the cursor After.
 	Paged bool
 	After []byte
 	Limit int
-	// Entries adds each key's value, rev and ties to the reply. Ties adds the revs to ties to keys. Ties and
-	// Since add {since, Rev} to the ties of an entry that continues a tenure.
+	// Entries adds each key's value, rev and ties to the reply. Ties adds the revs to ties to keys.
+	// Ties and Since add {since, Rev} to the ties of an entry that continues a tenure.
 	Entries, Ties, Since bool
 	Encoding             Encoding
 }
@@ -193,7 +195,8 @@ func (PromiseTokens) toAcceptor()    {}
 
 // Encoding is the form in which keys and values are sent to a process.
 type Encoding struct {
-	// Raw reports that the transport to the process accepts encoded terms, which saves decoding them.
+	// Raw reports that the transport to the process accepts encoded terms, which saves decoding
+	// them.
 	Raw bool
 	// Sealed reports that messages are sent in an envelope.
 	Sealed bool

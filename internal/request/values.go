@@ -64,7 +64,8 @@ func appendText(b []byte, v any) (_ []byte, ok bool) {
 	return nil, false
 }
 
-// Integer converts a decoded integer of any Go type to int64, and reports whether v is one that fits.
+// Integer converts a decoded integer of any Go type to int64, and reports whether v is one that
+// fits.
 func Integer(v any) (int64, bool) {
 	switch n := v.(type) {
 	case int:

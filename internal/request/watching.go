@@ -8,7 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// Watch is {watch, Pid, Key}, {watch, Pid} for all keys of the bucket, or {watch_prefix, Pid, Prefix} for some of them.
+// Watch is {watch, Pid, Key}, {watch, Pid} for all keys of the bucket, or
+// {watch_prefix, Pid, Prefix} for some of them.
 type Watch struct {
 	PID etf.Pid
 	// All reports that the request names no key.
@@ -18,19 +19,20 @@ type Watch struct {
 	Key      any
 }
 
-// Unwatch is {unwatch, Pid, Key}, {unwatch, Pid} or {unwatch_prefix, Pid, Prefix}. It cancels the Watch with the same
-// fields. The first form also cancels every Lost for Key.
+// Unwatch is {unwatch, Pid, Key}, {unwatch, Pid} or {unwatch_prefix, Pid, Prefix}. It cancels the
+// Watch with the same fields. The first form also cancels every Lost for Key.
 type Unwatch Watch
 
-// Lost is {lost, Pid, Key, Rev}. It requests one notification when the holder can no longer rely on the entry.
+// Lost is {lost, Pid, Key, Rev}. It requests one notification when the holder can no longer rely on
+// the entry.
 type Lost struct {
 	PID etf.Pid
 	Key any
 	Rev paxos.Rev
 }
 
-// ParseSubscription decodes a result of Opened as a Watch, Unwatch or Lost. It returns nil and no error if the message
-// is another kind of request.
+// ParseSubscription decodes a result of Opened as a Watch, Unwatch or Lost. It returns nil and no
+// error if the message is another kind of request.
 func ParseSubscription(message any) (any, error) {
 	t, _ := message.(etf.Tuple)
 	if len(t) == 0 {
@@ -81,10 +83,10 @@ func parseRev(v any, r *paxos.Rev) bool {
 //	{paxos_kv, Bucket, {missed, Key}}
 //	{paxos_kv, Bucket, missed | behind | current}
 //
-// Ties are options as in a put: {pid, P}, {node, N}, {key, K}, {until, Ms}, {mutable, true}, and also
-// {prev, Rev} if the entry replaced one, and {since, Rev} if it continues a tenure.
-// Rev of erased is none if it is not known. A
-// process that watches one key gets {missed | behind | current, Key}.
+// Ties are options as in a put: {pid, P}, {node, N}, {key, K}, {until, Ms}, {mutable, true}, and
+// also {prev, Rev} if the entry replaced one, and {since, Rev} if it continues a tenure.
+// Rev of erased is none if it is not known. A process that watches one key gets
+// {missed | behind | current, Key}.
 func (w Watch) Message(bucketName string, c watch.Event, enc Encoding) etf.Term {
 	var what etf.Term = etf.Atom(c.Kind.String())
 	switch key := enc.term(bucket.TermOf(c.Key)); c.Kind {

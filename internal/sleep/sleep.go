@@ -18,6 +18,6 @@ func For(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// Jittered is For with a random time between 0.5 and 1.5 times d, so that clients that failed together do not retry
-// together. d must be positive.
+// Jittered is For with a random time between 0.5 and 1.5 times d, so that clients that failed
+// together do not retry together. d must be positive.
 func Jittered(ctx context.Context, d time.Duration) bool { return For(ctx, d/2+rand.N(d)) }

@@ -20,7 +20,8 @@ var (
 	ErrChanged       = errors.New("changed: the key has another entry")
 )
 
-// IsConflict reports whether err is the result of a swap or delete whose key has another entry, or none.
+// IsConflict reports whether err is the result of a swap or delete whose key has another entry, or
+// none.
 func IsConflict(err error) bool { return errors.Is(err, ErrChanged) || errors.Is(err, ErrNotFound) }
 
 // The errors of locks and names.
@@ -39,14 +40,16 @@ var (
 
 // The errors of a put that names a paxos.Window.
 var (
-	// ErrExpired: the ballots of the node are above the window. The client can retry with a later one.
+	// ErrExpired: the ballots of the node are above the window. The client can retry with a later
+	// one.
 	ErrExpired = errors.New("the window of the put has expired")
-	// ErrUndecidable: an earlier attempt may have created an entry that was erased since. No further
-	// attempt can find out.
+	// ErrUndecidable: an earlier attempt may have created an entry that was erased since. No
+	// further attempt can find out.
 	ErrUndecidable = fmt.Errorf("%w: an earlier attempt may have taken effect", ErrIndeterminate)
 )
 
-// IndeterminateError is ErrIndeterminate for an operation that had sent a change when it ended for a reason.
+// IndeterminateError is ErrIndeterminate for an operation that had sent a change when it ended for
+// a reason.
 type IndeterminateError struct{ Reason error }
 
 func (e *IndeterminateError) Error() string {

@@ -28,8 +28,8 @@ type Histogram struct {
 
 var epoch = time.Now()
 
-// Monotonic returns a monotonic timestamp for Histogram.Since. It costs half as much as time.Now, because it
-// does not read the wall clock.
+// Monotonic returns a monotonic timestamp for Histogram.Since. It costs half as much as time.Now,
+// because it does not read the wall clock.
 func Monotonic() time.Duration { return time.Since(epoch) }
 
 // Since records the time elapsed since began, a result of Now.
@@ -89,8 +89,8 @@ func (c HistogramCounts) UpTo(d time.Duration) (n uint64) {
 	return n
 }
 
-// Quantile estimates the q-quantile, such as 0.99 for p99. Like Prometheus, it interpolates linearly
-// within a bucket. It returns 0 if there are no observations.
+// Quantile estimates the q-quantile, such as 0.99 for p99. Like Prometheus, it interpolates
+// linearly within a bucket. It returns 0 if there are no observations.
 func (c HistogramCounts) Quantile(q float64) time.Duration {
 	rank := q * float64(c.Total())
 	var below time.Duration

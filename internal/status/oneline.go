@@ -6,8 +6,9 @@ import (
 	"unicode"
 )
 
-// OneLine escapes non-graphic characters as \x{...}, so that text stays on one line and cannot move the cursor, or
-// hide or reorder terminal output. The term parser accepts these escapes inside quotes.
+// OneLine escapes non-graphic characters as \x{...}, so that text stays on one line and cannot move
+// the cursor, or hide or reorder terminal output. The term parser accepts these escapes inside
+// quotes.
 func OneLine(text string) string {
 	var b strings.Builder
 	for _, r := range text {

@@ -19,7 +19,8 @@ const AdviceForJoiner = "Start the members of the existing cluster, or repair th
 const AdviceAfterTotalLoss = "To bootstrap an empty cluster, restart without --no-bootstrap (paxoskv.NoBootstrap), " +
 	"and then restore a backup"
 
-// WithoutQuorum explains why the node has no quorum: how many members are connected, and why the others are not.
+// WithoutQuorum explains why the node has no quorum: how many members are connected, and why the
+// others are not.
 func (r *Report) WithoutQuorum() string {
 	if r.Withheld != "" {
 		return r.Withheld + ". " + Unite

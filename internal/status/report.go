@@ -1,5 +1,5 @@
-// Package status defines a node's status report: its membership, connections, settings and queue usage. A report is
-// plain data and travels between nodes as an Erlang term.
+// Package status defines a node's status report: its membership, connections, settings and queue
+// usage. A report is plain data and travels between nodes as an Erlang term.
 package status
 
 import (
@@ -11,13 +11,15 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// DiskStallTimeout is how long an operation on a disk may take before the node reports it as stalled.
+// DiskStallTimeout is how long an operation on a disk may take before the node reports it as
+// stalled.
 const DiskStallTimeout = 2 * time.Second
 
 // Report is a snapshot of one node's state. Its term form is a map; see Parse.
 type Report struct {
 	Node string `etf:"node" json:"node"`
-	// Incarnation identifies the node as a member. Creation is the Erlang creation number of this run.
+	// Incarnation identifies the node as a member. Creation is the Erlang creation number of this
+	// run.
 	Incarnation uint64 `etf:"incarnation" json:"incarnation"`
 	Creation    uint32 `etf:"creation" json:"creation"`
 	// Version is the software version. Wire is the version of the message format between nodes.
@@ -26,30 +28,34 @@ type Report struct {
 	// Now is the node's clock, in Unix microseconds. Up is the store's uptime in milliseconds.
 	Now int64 `etf:"now" json:"now"`
 	Up  int64 `etf:"up" json:"up"`
-	// Disk reports that the node is persistent. Failed is the error that stopped its store; "" while the store runs.
+	// Disk reports that the node is persistent. Failed is the error that stopped its store; ""
+	// while the store runs.
 	Disk   bool   `etf:"disk" json:"disk"`
 	Failed string `etf:"failed" json:"failed"`
-	// DiskWait is how many milliseconds the node has waited for its disk; 0 if an operation completed recently.
-	// DiskStalled reports that the wait has reached DiskStallTimeout. The node cannot vote until it is over.
+	// DiskWait is how many milliseconds the node has waited for its disk; 0 if an operation
+	// completed recently. DiskStalled reports that the wait has reached DiskStallTimeout. The node
+	// cannot vote until it is over.
 	DiskWait    int64 `etf:"disk_wait" json:"disk_wait"`
 	DiskStalled bool  `etf:"disk_stalled" json:"disk_stalled"`
-	// DiskMissing names a file of the data directory that was removed, moved or replaced while the node was running; "" if
-	// there is none. DiskStalled is then set too.
+	// DiskMissing names a file of the data directory that was removed, moved or replaced while the
+	// node was running; "" if there is none. DiskStalled is then set too.
 	DiskMissing string `etf:"disk_missing" json:"disk_missing,omitempty"`
-	// RolledBack reports that the data directory lacks writes that the member had made. It cannot vote until it has rejoined.
+	// RolledBack reports that the data directory lacks writes that the member had made. It cannot
+	// vote until it has rejoined.
 	RolledBack bool `etf:"rolled_back" json:"rolled_back"`
-	// Port is the distribution port; 0 if unknown. Mapper is the port of the EPMD with which the node is registered;
-	// 0 if there is none.
+	// Port is the distribution port; 0 if unknown. Mapper is the port of the EPMD with which the
+	// node is registered; 0 if there is none.
 	Port   int `etf:"port" json:"port"`
 	Mapper int `etf:"mapper" json:"mapper"`
 
-	// Cluster is the cluster ID in base 36. Former is the ID of the cluster whose survivors bootstrapped this one; ""
-	// if there is none.
+	// Cluster is the cluster ID in base 36. Former is the ID of the cluster whose survivors
+	// bootstrapped this one; "" if there is none.
 	Cluster string `etf:"cluster" json:"cluster"`
 	Former  string `etf:"former" json:"former"`
 	Epoch   uint64 `etf:"epoch" json:"epoch"`
-	// Size is the cluster's size, and Wished is the size that the node was started with. Target is the goal of a
-	// resize that this node runs, or of an undecided resize step that it voted for; 0 if there is none.
+	// Size is the cluster's size, and Wished is the size that the node was started with. Target is
+	// the goal of a resize that this node runs, or of an undecided resize step that it voted for; 0
+	// if there is none.
 	Size   int    `etf:"size" json:"size"`
 	Wished int    `etf:"wished" json:"wished"`
 	Target int    `etf:"target" json:"target"`
@@ -57,16 +63,17 @@ type Report struct {
 	// Quorum reports that this node has a quorum. Voting reports that its own vote counts.
 	Quorum bool `etf:"quorum" json:"quorum"`
 	Voting bool `etf:"voting" json:"voting"`
-	// Merged and ToMerge are the progress of a state merge: hash slots done, and in total. Both are 0 if the node has
-	// nothing to merge.
+	// Merged and ToMerge are the progress of a state merge: hash slots done, and in total. Both are
+	// 0 if the node has nothing to merge.
 	Merged  int `etf:"merged" json:"merged"`
 	ToMerge int `etf:"to_merge" json:"to_merge"`
-	// Missing lists the members that are unaccounted for while there is no quorum. Foreign lists the IDs of other
-	// clusters that the node has detected.
+	// Missing lists the members that are unaccounted for while there is no quorum. Foreign lists
+	// the IDs of other clusters that the node has detected.
 	Missing []string `etf:"missing" json:"missing"`
 	Foreign []string `etf:"foreign" json:"foreign"`
-	// Withheld is why bootstrap is blocked although enough uninitialized nodes are connected: a configured peer is
-	// running, but the handshake with it is rejected. It is "" if bootstrap is not blocked.
+	// Withheld is why bootstrap is blocked although enough uninitialized nodes are connected: a
+	// configured peer is running, but the handshake with it is rejected. It is "" if bootstrap is
+	// not blocked.
 	Withheld string `etf:"withheld" json:"withheld"`
 	// DeclinesBootstrap reports that the node is without a cluster because it may only join one: it
 	// has reached none, or all members of its cluster have lost their state.
@@ -74,8 +81,8 @@ type Report struct {
 	// OlderSeeds lists the nodes that this node joins or has discovered, and that belong to an
 	// older cluster.
 	OlderSeeds []string `etf:"older_seeds" json:"older_seeds,omitempty"`
-	// Loss describes the data lost when the cluster was re-bootstrapped from the survivors of another; "" if none was
-	// lost or the notice has expired.
+	// Loss describes the data lost when the cluster was re-bootstrapped from the survivors of
+	// another; "" if none was lost or the notice has expired.
 	Loss string `etf:"loss" json:"loss"`
 	// Twins lists the node names that this node sees in use by more than one running node.
 	Twins []Twin `etf:"twins" json:"twins"`
@@ -84,7 +91,8 @@ type Report struct {
 	// Files lists the files that this node reloads. Release 0.4 and earlier report none.
 	Files []File `etf:"files" json:"files,omitempty"`
 
-	// Peers lists the nodes that are connected or being dialed, and store nodes that have disconnected.
+	// Peers lists the nodes that are connected or being dialed, and store nodes that have
+	// disconnected.
 	Peers []Peer `etf:"peers" json:"peers"`
 	// Buckets lists the buckets that were started. Down is the subset that is not running.
 	Buckets []string `etf:"buckets" json:"buckets"`
@@ -92,14 +100,14 @@ type Report struct {
 	// Settings should be equal on all nodes. Counts has counters since startup and current gauges.
 	Settings []Number `etf:"settings" json:"settings"`
 	Counts   []Number `etf:"counts" json:"counts"`
-	// Keys is the number of live keys by bucket, and Tied the number of keys tied to each node, both from the local
-	// acceptor. Sync is the median latency of recent disk writes, in microseconds. All three may be a few seconds
-	// old.
+	// Keys is the number of live keys by bucket, and Tied the number of keys tied to each node,
+	// both from the local acceptor. Sync is the median latency of recent disk writes, in
+	// microseconds. All three may be a few seconds old.
 	Keys []Number `etf:"keys" json:"keys"`
 	Tied []Number `etf:"tied" json:"tied"`
 	Sync int64    `etf:"sync" json:"sync"`
-	// EntityHosts lists the hosts whose keys the local acceptor stores, by kind and node. A new host may be missing for a few
-	// seconds. MoreEntityHosts is the number that did not fit.
+	// EntityHosts lists the hosts whose keys the local acceptor stores, by kind and node. A new
+	// host may be missing for a few seconds. MoreEntityHosts is the number that did not fit.
 	EntityHosts     []EntityHost `etf:"entity_hosts" json:"entity_hosts,omitempty"`
 	MoreEntityHosts int          `etf:"more_entity_hosts" json:"more_entity_hosts,omitempty"`
 	// Fills is the usage of each queue or other bounded resource.
@@ -127,12 +135,13 @@ type Peer struct {
 	Store bool `etf:"store" json:"store"`
 	// Address is the peer's last known listen address.
 	Address string `etf:"address" json:"address"`
-	// Trouble is the last connection error, while the peer is disconnected. Cause classifies it as Absent, Silent or
-	// Refused; "" if unknown.
+	// Trouble is the last connection error, while the peer is disconnected. Cause classifies it as
+	// Absent, Silent or Refused; "" if unknown.
 	Trouble string `etf:"trouble" json:"trouble"`
 	Cause   string `etf:"cause" json:"cause"`
-	// RoundTrip is the round-trip time to the peer. Ahead is how far the peer's clock is ahead of this node's, and
-	// Doubt is the uncertainty of Ahead. All are in microseconds, and 0 if not measured.
+	// RoundTrip is the round-trip time to the peer. Ahead is how far the peer's clock is ahead of
+	// this node's, and Doubt is the uncertainty of Ahead. All are in microseconds, and 0 if not
+	// measured.
 	RoundTrip int64 `etf:"round_trip" json:"round_trip"`
 	Ahead     int64 `etf:"ahead" json:"ahead"`
 	Doubt     int64 `etf:"doubt" json:"doubt"`
@@ -151,7 +160,8 @@ const (
 	Trying = "trying" // No attempt has completed since startup or since the connection closed.
 )
 
-// Twin is a duplicate node name, with the addresses of the nodes that use it. The first address is the accepted one.
+// Twin is a duplicate node name, with the addresses of the nodes that use it. The first address is
+// the accepted one.
 type Twin struct {
 	Node      string   `etf:"node" json:"node"`
 	Addresses []string `etf:"addresses" json:"addresses"`
@@ -224,8 +234,8 @@ func find(numbers []Number, name string) (int64, bool) {
 // ErrNotReport is returned for a term that is not a report.
 var ErrNotReport = errors.New("not a status report")
 
-// Parse decodes a report from its term form, a map with atom keys. It ignores unknown keys and leaves missing fields
-// zero, so the sender may run another version.
+// Parse decodes a report from its term form, a map with atom keys. It ignores unknown keys and
+// leaves missing fields zero, so the sender may run another version.
 func Parse(t any) (r Report, err error) {
 	raw, err := term.Encode(t)
 	if err == nil {

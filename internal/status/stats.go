@@ -35,7 +35,8 @@ type Stats struct {
 
 // TxnStats counts the transactions that a node has run.
 type TxnStats struct {
-	// Commits counts the transactions that committed, and Conflicts those that failed by a false condition.
+	// Commits counts the transactions that committed, and Conflicts those that failed by a false
+	// condition.
 	Commits, Conflicts atomic.Uint64
 	// Aborts counts the attempts that were abandoned and repeated.
 	Aborts atomic.Uint64

@@ -172,7 +172,8 @@ func AppendPidNumbers(dst []byte, id, serial, creation uint32) []byte {
 
 // RefWords returns how many words of a reference to encode. =:= ignores trailing zero words, so the
 // result is three, as for OTP's own references, if the last two are zero, and five otherwise.
-// An etf.Ref does not store its length; the fourth word of a five-word reference of OTP 27 is never zero.
+// An etf.Ref does not store its length; the fourth word of a five-word reference of OTP 27 is never
+// zero.
 func RefWords(id [MaxRefWords]uint32) int {
 	if id[3] == 0 && id[4] == 0 {
 		return 3

@@ -1,6 +1,7 @@
 package termfmt
 
-// IsSequence reports whether a canonical term has elements. As a prefix, any other term matches only itself.
+// IsSequence reports whether a canonical term has elements. As a prefix, any other term matches
+// only itself.
 func IsSequence(encoded []byte) bool {
 	switch encoded[1] {
 	case TagSmallTuple, TagLargeTuple, TagNil, TagString, TagList, TagBinary:
@@ -9,7 +10,8 @@ func IsSequence(encoded []byte) bool {
 	return false
 }
 
-// IsEmptySequence reports whether a canonical term is an empty tuple, list or binary. As a prefix, it matches all of its kind.
+// IsEmptySequence reports whether a canonical term is an empty tuple, list or binary. As a prefix,
+// it matches all of its kind.
 func IsEmptySequence(encoded []byte) bool {
 	switch string(encoded[1:]) {
 	case string([]byte{TagNil}), string([]byte{TagSmallTuple, 0}), string([]byte{TagBinary, 0, 0, 0, 0}):

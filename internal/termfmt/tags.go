@@ -1,6 +1,6 @@
-// Package termfmt has the tags of Erlang's external term format, and functions that append one leaf or one header in
-// its canonical encoding. The encoder of package term, its canonical form and the control messages of package dist
-// all use them, so that equal terms always have equal bytes.
+// Package termfmt has the tags of Erlang's external term format, and functions that append one leaf
+// or one header in its canonical encoding. The encoder of package term, its canonical form and the
+// control messages of package dist all use them, so that equal terms always have equal bytes.
 package termfmt
 
 // Tags of the external term format, as the OTP document erl_ext_dist lists them.

@@ -18,9 +18,10 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A Tracer creates a span for each write, and a child span for each request to another member, which lasts until the
-// reply. Sent and Received only record times, because they may run under the driver's lock. The child spans are created
-// when the write returns, because that calls the program's exporter.
+// A Tracer creates a span for each write, and a child span for each request to another member,
+// which lasts until the reply. Sent and Received only record times, because they may run under the
+// driver's lock. The child spans are created when the write returns, because that calls the
+// program's exporter.
 type Tracer struct {
 	spans trace.Tracer
 
@@ -32,8 +33,8 @@ type Tracer struct {
 // Operation names a span.
 type Operation string
 
-// The operations. Update and Renew send no requests themselves: the writes that they run are their children.
-// Commit, a transaction, has no children.
+// The operations. Update and Renew send no requests themselves: the writes that they run are their
+// children. Commit, a transaction, has no children.
 const (
 	Put    Operation = "put"
 	Swap   Operation = "swap"
@@ -57,8 +58,8 @@ func New(p trace.TracerProvider) *Tracer {
 	return &Tracer{spans: p.Tracer("github.com/paxoskv/paxoskv"), writes: make(map[paxos.Key]*list.List)}
 }
 
-// Span is the span of an operation in flight; a nil Span does nothing. It exports neither the key nor the value, which may
-// be secret.
+// Span is the span of an operation in flight; a nil Span does nothing. It exports neither the key
+// nor the value, which may be secret.
 type Span struct {
 	tracer    *Tracer
 	ctx       context.Context
@@ -79,8 +80,8 @@ func (x *Tracer) Start(ctx context.Context, op Operation, bucket string, key pax
 	return s.ctx, s
 }
 
-// End ends the span. applied reports whether the operation has changed the key. A conflict is a result and no error, like
-// a put that finds another value.
+// End ends the span. applied reports whether the operation has changed the key. A conflict is a
+// result and no error, like a put that finds another value.
 func (s *Span) End(applied bool, err error) {
 	if s == nil {
 		return
@@ -151,8 +152,8 @@ func (x *Tracer) oldestWrite(key paxos.Key) *tracedWrite {
 	return nil
 }
 
-// exportRoundTrip creates the span of a round trip. Without a reply the span ends with its write, which did not need that
-// reply.
+// exportRoundTrip creates the span of a round trip. Without a reply the span ends with its write,
+// which did not need that reply.
 func (x *Tracer) exportRoundTrip(ctx context.Context, t roundTrip) {
 	replied := !t.replied.IsZero()
 	if !replied {
@@ -163,8 +164,8 @@ func (x *Tracer) exportRoundTrip(ctx context.Context, t roundTrip) {
 	span.End(trace.WithTimestamp(t.replied))
 }
 
-// Sent records a request to another node. It is attributed to the oldest write of its key, because the others wait for
-// that one.
+// Sent records a request to another node. It is attributed to the oldest write of its key, because
+// the others wait for that one.
 func (x *Tracer) Sent(env paxos.Envelope) {
 	var key paxos.Key
 	var request string
@@ -185,7 +186,8 @@ func (x *Tracer) Sent(env paxos.Envelope) {
 	}
 }
 
-// Received records a message from another node as the reply to the last request to that node for the same key.
+// Received records a message from another node as the reply to the last request to that node for
+// the same key.
 func (x *Tracer) Received(env *paxos.Envelope) {
 	key, isReply := paxos.ForProposer(env.Body)
 	if !isReply {

@@ -11,7 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// commit runs the stages lock, validate, decide and finish. If the attempt commits, it takes effect between lock and validate.
+// commit runs the stages lock, validate, decide and finish. If the attempt commits, it takes effect
+// between lock and validate.
 func (a *attempt) commit(ctx context.Context) (err error) {
 	locked := filter(a.keys, (*keyState).needsLock)
 	written := filter(a.keys, func(k *keyState) bool { return k.write != nil })
@@ -35,7 +36,8 @@ func (a *attempt) commit(ctx context.Context) (err error) {
 	return a.finish(ctx, err, next)
 }
 
-// interrupted returns the error of an attempt with this outcome whose context is done before it has finished.
+// interrupted returns the error of an attempt with this outcome whose context is done before it has
+// finished.
 func (a *attempt) interrupted(ctx context.Context, outcome error) error {
 	if outcome == errConflict || outcome == errAborted || outcome == errPaused {
 		return context.Cause(ctx)
@@ -74,8 +76,9 @@ func (k *keyState) recordLock(result paxos.Result, err error) error {
 	return errConflict
 }
 
-// validateAll reads all keys again, after all intents are in place. That includes the locked ones, because an erasure or a
-// release does not wait for an intent. A transaction with a record also reads the key of the pause.
+// validateAll reads all keys again, after all intents are in place. That includes the locked ones,
+// because an erasure or a release does not wait for an intent. A transaction with a record also
+// reads the key of the pause.
 func (a *attempt) validateAll(ctx context.Context) error {
 	for _, k := range a.keys {
 		k.pending = a.bucket.Begin(ctx, paxos.Request{Kind: paxos.Get, Key: k.key})
@@ -100,7 +103,8 @@ func (a *attempt) validate(ctx context.Context, k *keyState) error {
 		return errAborted
 	case k.intent != nil:
 		return nil
-	// Another transaction's intent has a new rev, but continues the tenure unless it deletes the key.
+	// Another transaction's intent has a new rev, but continues the tenure unless it deletes the
+	// key.
 	case !a.allows(k, behindReadLock(k.key, cur)), mayDelete(cur):
 		k.hasConflict = true
 		return errConflict
@@ -117,8 +121,8 @@ func mayDelete(cur *paxos.Entry) bool {
 	return err != nil || in.after == ""
 }
 
-// decide commits the attempt: it swaps the record, or resolves the intent of the only written key. It returns the record
-// for the owner's next transaction.
+// decide commits the attempt: it swaps the record, or resolves the intent of the only written key.
+// It returns the record for the owner's next transaction.
 func (a *attempt) decide(ctx context.Context, locked []*keyState, written *keyState) (next record, err error) {
 	var r paxos.Request
 	if a.record.isZero() {
@@ -169,7 +173,8 @@ func (a *attempt) finish(ctx context.Context, outcome error, next record) error 
 // unlockAll resolves the intents, and then keeps the record next for another transaction. It
 // returns false if ctx is done first, and then continues in the background.
 func (a *attempt) unlockAll(ctx context.Context, outcome error, next record) (finished bool) {
-	// An intent whose lock had an unknown outcome may still appear, so its record must never commit.
+	// An intent whose lock had an unknown outcome may still appear, so its record must never
+	// commit.
 	if outcome == errAborted || slices.ContainsFunc(a.keys, func(k *keyState) bool { return k.mayHaveIntent }) {
 		next = record{}
 	}

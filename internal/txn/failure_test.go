@@ -42,7 +42,8 @@ type failure struct {
 	step int
 	// isKilled: the node stops. Otherwise only the caller's context is canceled.
 	isKilled bool
-	// inFlight is when the operations in flight take effect: never, at once, or late, after the recovery.
+	// inFlight is when the operations in flight take effect: never, at once, or late, after the
+	// recovery.
 	inFlight string
 	// bySweep: nobody reads the keys before the sweeps have finished.
 	bySweep bool
@@ -68,8 +69,8 @@ func TestOwnerFailsAtEveryStep(t *testing.T) {
 	}
 }
 
-// runFailure checks that the transaction takes effect wholly or not at all, as its result claims, and that nothing is left.
-// reached is false if the transaction has finished before the failure.
+// runFailure checks that the transaction takes effect wholly or not at all, as its result claims,
+// and that nothing is left. reached is false if the transaction has finished before the failure.
 func (l *lab) runFailure(s scenario, f failure, about string) (committed, reached bool) {
 	t, owner, other := l.t, l.newNode(), l.newNode()
 	ctx, cancel := context.WithCancel(owner.ctx)

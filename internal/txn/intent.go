@@ -6,16 +6,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// An intent is the value of a key while a transaction locks it. Its entry has the ties of the entry that it replaces, and
-// so continues the tenure, or else those of the entry to be created.
+// An intent is the value of a key while a transaction locks it. Its entry has the ties of the entry
+// that it replaces, and so continues the tenure, or else those of the entry to be created.
 type intent struct {
-	// record decides the transaction. It is zero if the transaction writes at most one key; the entry that replaces the
-	// intent is then the decision.
+	// record decides the transaction. It is zero if the transaction writes at most one key; the
+	// entry that replaces the intent is then the decision.
 	record record
 	// patience selects how long other requests wait for the owner.
 	patience patience
-	// before and after are the values after an abort and after a commit. An empty one means no entry.
-	// In a read lock, after is the rank of the transaction.
+	// before and after are the values after an abort and after a commit. An empty one means no
+	// entry. In a read lock, after is the rank of the transaction.
 	before, after paxos.Value
 }
 

@@ -17,8 +17,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// A lab runs nodes on linearizable registers, in virtual time. An operation takes effect only when the test delivers it, so
-// the test chooses the interleaving. The core's own suites show that it implements such registers.
+// A lab runs nodes on linearizable registers, in virtual time. An operation takes effect only when
+// the test delivers it, so the test chooses the interleaving. The core's own suites show that it
+// implements such registers.
 type lab struct {
 	t       *testing.T
 	mu      sync.Mutex
@@ -196,8 +197,8 @@ func (l *lab) execute(op *operation) paxos.Result {
 
 func (l *lab) deliver(op *operation) { op.result <- l.execute(op) }
 
-// deliverUntil delivers the operations that pass a filter, and lets time pass when there is none, until done returns true. It
-// returns the time that this took.
+// deliverUntil delivers the operations that pass a filter, and lets time pass when there is none,
+// until done returns true. It returns the time that this took.
 func (l *lab) deliverUntil(done func() bool, passes func(*operation) bool) time.Duration {
 	l.t.Helper()
 	began := time.Now()
@@ -253,7 +254,8 @@ func (n *labNode) commit(ctx context.Context, steps ...Step) error {
 	return n.Node.Run(ctx, n, nil, func([]*paxos.Entry) ([]Step, error) { return steps, nil })
 }
 
-// startCommit starts a transaction, and delivers its operations up to the first for which stop returns true.
+// startCommit starts a transaction, and delivers its operations up to the first for which stop
+// returns true.
 func (n *labNode) startCommit(stop func(paxos.Request) bool, steps ...Step) *call {
 	n.lab.t.Helper()
 	c := start(func() error { return n.commit(n.ctx, steps...) })
@@ -302,7 +304,8 @@ func (l *lab) intents() map[paxos.Key]*paxos.Entry {
 	return found
 }
 
-// sweepAll runs a sweep each second until no intent or record is left, and returns the time that this took.
+// sweepAll runs a sweep each second until no intent or record is left, and returns the time that
+// this took.
 func (n *labNode) sweepAll() time.Duration {
 	l := n.lab
 	var next time.Time

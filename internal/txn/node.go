@@ -11,7 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Keys runs operations on single keys: those of a bucket, and the internal ones. Its values must be comparable.
+// Keys runs operations on single keys: those of a bucket, and the internal ones. Its values must be
+// comparable.
 type Keys interface {
 	// Run returns the result of an operation, which may be an intent.
 	Run(context.Context, paxos.Request) (paxos.Result, error)
@@ -22,14 +23,15 @@ type Bucket interface {
 	Keys
 	// Begin starts Run without waiting for its result.
 	Begin(context.Context, paxos.Request) Pending
-	// Known returns a chosen, live entry that is probably still current and is no intent, or nil. It sends no message.
+	// Known returns a chosen, live entry that is probably still current and is no intent, or nil.
+	// It sends no message.
 	Known(paxos.Key) *paxos.Entry
 	// IsPermanent reports whether a live entry must not be replaced.
 	IsPermanent(*paxos.Entry) bool
 	// ResolveTies checks the ties that a step names, and returns them as they are stored.
 	ResolveTies(context.Context, []paxos.Tie) ([]paxos.Tie, error)
-	// AwaitPermit waits until the contended updates and transactions of a key that arrived earlier have ended. Later ones
-	// wait until end is called. Safety does not depend on it.
+	// AwaitPermit waits until the contended updates and transactions of a key that arrived earlier
+	// have ended. Later ones wait until end is called. Safety does not depend on it.
 	AwaitPermit(context.Context, paxos.Key) (end func(), err error)
 	// AwaitQueue waits until another attempt of this node closes ready. It fails when an operation
 	// that waits for a quorum would.
@@ -44,7 +46,8 @@ type Bucket interface {
 	MaxBytes() int
 }
 
-// Node is the state that the transactions and requests of one node share. It is safe for concurrent use.
+// Node is the state that the transactions and requests of one node share. It is safe for concurrent
+// use.
 type Node struct {
 	// ctx lasts as long as the store. Work that must outlast its caller runs under it.
 	ctx   context.Context
@@ -72,7 +75,8 @@ func liveEntry(r paxos.Result, err error) (*paxos.Entry, error) {
 	return r.Entry, nil
 }
 
-// runUntilKnown repeats an idempotent write while it is overtaken so often that its outcome is unknown.
+// runUntilKnown repeats an idempotent write while it is overtaken so often that its outcome is
+// unknown.
 func runUntilKnown(ctx context.Context, keys Keys, r paxos.Request) (paxos.Result, error) {
 	for {
 		result, err := keys.Run(ctx, r)
@@ -90,7 +94,8 @@ func definite(err error) error {
 	return err
 }
 
-// inParallel calls f for all items concurrently, and returns the error of the first item that has one.
+// inParallel calls f for all items concurrently, and returns the error of the first item that has
+// one.
 func inParallel[T any](items []T, f func(T) error) error {
 	if len(items) == 0 {
 		return nil

@@ -9,10 +9,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// While the pause key of a bucket exists, no transaction with several writes passes its validation. One that has passed it
-// earlier has placed all its intents, so a listing that starts later waits for each of them, and contains all its writes or
-// none. The value of the key lists the running backups, each with a deadline. The key itself has
-// none, so a slow backup fails only if a transaction needs its pause to end.
+// While the pause key of a bucket exists, no transaction with several writes passes its validation.
+// One that has passed it earlier has placed all its intents, so a listing that starts later waits
+// for each of them, and contains all its writes or none. The value of the key lists the running
+// backups, each with a deadline. The key itself has none, so a slow backup fails only if a
+// transaction needs its pause to end.
 
 // PausePatience is how long a pause lasts after its last renewal. The next transaction then deletes
 // it, and its backups fail.
@@ -21,8 +22,8 @@ const PausePatience = 10 * time.Second
 // PauseRenewal is the least time between two renewals of a pause.
 const PauseRenewal = PausePatience / 10
 
-// Pause starts or renews the pause of the backup id, and returns the first rev of the pause. Transactions were paused
-// throughout between two calls that return the same rev.
+// Pause starts or renews the pause of the backup id, and returns the first rev of the pause.
+// Transactions were paused throughout between two calls that return the same rev.
 func Pause(ctx context.Context, b Bucket, id []byte) (since paxos.Rev, err error) {
 	e, err := changePause(ctx, b, id, true)
 	if err != nil {

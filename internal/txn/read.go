@@ -41,7 +41,8 @@ type keyState struct {
 	// found is the key's entry, or nil, once isRead is set.
 	found  *paxos.Entry
 	isRead bool
-	// intent is the attempt's own intent, and restored the entry that has replaced it after an abort.
+	// intent is the attempt's own intent, and restored the entry that has replaced it after an
+	// abort.
 	intent   *placedIntent
 	restored *paxos.Entry
 	// latest is the last entry that readLockAll has seen, which may be an intent.
@@ -53,8 +54,8 @@ type keyState struct {
 	hasConflict   bool
 }
 
-// needsLock reports whether the key gets an intent. An absent key does, because two reads cannot show that it had no entry in
-// between.
+// needsLock reports whether the key gets an intent. An absent key does, because two reads cannot
+// show that it had no entry in between.
 func (k *keyState) needsLock() bool { return k.write != nil || k.found == nil }
 
 // expected returns the entry that the key has unless another request has changed it.
@@ -126,7 +127,8 @@ func (a *attempt) add(steps []Step) {
 	}
 }
 
-// keepOnlyInputs removes the steps, so that a commit only confirms the entries that the plan has read.
+// keepOnlyInputs removes the steps, so that a commit only confirms the entries that the plan has
+// read.
 func (a *attempt) keepOnlyInputs() {
 	a.steps, a.stepKeys = nil, nil
 	a.keys = slices.DeleteFunc(a.keys, func(k *keyState) bool { return !k.isInput })
@@ -135,8 +137,9 @@ func (a *attempt) keepOnlyInputs() {
 	}
 }
 
-// read reads the keys that have not been read, and resolves the ties of the steps. That must precede the locks, because it
-// reads keys too. A remembered entry is as good as a read: it was chosen earlier, and the later stages confirm it.
+// read reads the keys that have not been read, and resolves the ties of the steps. That must
+// precede the locks, because it reads keys too. A remembered entry is as good as a read: it was
+// chosen earlier, and the later stages confirm it.
 func (a *attempt) read(ctx context.Context) error {
 	if !a.isRetry && a.place == nil {
 		if err := a.awaitWriters(ctx); err != nil {
@@ -166,7 +169,8 @@ func (a *attempt) read(ctx context.Context) error {
 	})
 }
 
-// check returns the error of the first step that does not allow the entry that was found, or ErrTooLarge.
+// check returns the error of the first step that does not allow the entry that was found, or
+// ErrTooLarge.
 func (a *attempt) check() error {
 	for i, k := range a.stepKeys {
 		if err := a.checkStep(i, k.found); err != nil {
@@ -196,7 +200,8 @@ func (a *attempt) checkStep(i int, cur *paxos.Entry) error {
 	return err
 }
 
-// allows reports whether the transaction can still commit if the key has cur instead of the entry that was found.
+// allows reports whether the transaction can still commit if the key has cur instead of the entry
+// that was found.
 func (a *attempt) allows(k *keyState, cur *paxos.Entry) bool {
 	if k.isInput && revOf(cur) != revOf(k.found) {
 		return false

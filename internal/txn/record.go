@@ -8,12 +8,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A record is one entry of an internal key, and decides the transaction whose intents name it. The transaction is pending
-// while that entry is current. The owner commits by swapping it, and any node aborts by deleting it, so at most one of the two
-// succeeds.
+// A record is one entry of an internal key, and decides the transaction whose intents name it. The
+// transaction is pending while that entry is current. The owner commits by swapping it, and any
+// node aborts by deleting it, so at most one of the two succeeds.
 //
-// The entry of a commit lists the locked keys, and stays until their intents are resolved. It then serves as the record of the
-// owner's next transaction, which saves a put, a delete and a round trip.
+// The entry of a commit lists the locked keys, and stays until their intents are resolved. It then
+// serves as the record of the owner's next transaction, which saves a put, a delete and a round
+// trip.
 type record struct {
 	key paxos.Key
 	rev paxos.Rev
@@ -21,8 +22,9 @@ type record struct {
 
 func (r record) isZero() bool { return r.key == "" }
 
-// isCommittedBy reports whether cur, the live entry of the record's key or nil, shows that its transaction has committed. It
-// is also false once all intents of the transaction are resolved, when the outcome no longer matters.
+// isCommittedBy reports whether cur, the live entry of the record's key or nil, shows that its
+// transaction has committed. It is also false once all intents of the transaction are resolved,
+// when the outcome no longer matters.
 func (r record) isCommittedBy(cur *paxos.Entry) bool { return cur != nil && cur.Prev == r.rev }
 
 // isPendingIn reports whether cur is the record itself.
@@ -59,7 +61,8 @@ func (n *Node) newRecord(ctx context.Context, b Bucket) (record, error) {
 	}
 }
 
-// maxRecordIdle is how long a record can be used again after its last change. The members delete it after recordLifetime.
+// maxRecordIdle is how long a record can be used again after its last change. The members delete it
+// after recordLifetime.
 const maxRecordIdle = 2 * time.Second
 
 // recordPool has the records that no intent names.

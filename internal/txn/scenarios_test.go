@@ -38,7 +38,8 @@ func TestErasedIntentAborts(t *testing.T) {
 	})
 }
 
-// Each condition holds when it is validated, but the two never hold together after the reader has seen the old value.
+// Each condition holds when it is validated, but the two never hold together after the reader has
+// seen the old value.
 func TestAbsentKeyIsLocked(t *testing.T) {
 	inLab(t, initial, func(l *lab) {
 		owner, other := l.newNode(), l.newNode()
@@ -158,7 +159,8 @@ func TestRoundTrips(t *testing.T) {
 	})
 }
 
-// The other node's operations arrive only while the key is locked, as they do if the loop has no latency between its commits.
+// The other node's operations arrive only while the key is locked, as they do if the loop has no
+// latency between its commits.
 func TestLoopOfCommitsStarvesNoRequest(t *testing.T) {
 	for _, kind := range []paxos.Kind{paxos.Get, paxos.Put} {
 		inLab(t, initial, func(l *lab) {

@@ -29,7 +29,8 @@ var (
 	twins        = scheduleKeys[3:]
 )
 
-// An effect is what a call has observed or required, and what it has written. An empty value means no entry.
+// An effect is what a call has observed or required, and what it has written. An empty value means
+// no entry.
 type effect struct {
 	saw, wrote map[paxos.Key]paxos.Value
 	isUnknown  bool
@@ -207,8 +208,8 @@ func (c *client) makeCalls() error {
 	return nil
 }
 
-// schedule delivers operations in random order until the calls have ended. It also pauses and kills nodes, loses
-// operations and replies, and starts sweeps.
+// schedule delivers operations in random order until the calls have ended. It also pauses and kills
+// nodes, loses operations and replies, and starts sweeps.
 func (l *lab) schedule(random *rand.Rand, calls []*call) {
 	var paused *labNode
 	for slices.ContainsFunc(calls, func(c *call) bool { l.waiting(); return !c.isDone() }) {

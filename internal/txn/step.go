@@ -7,8 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// MaxSteps and MaxBytes limit a transaction, so that it finishes before other requests abort it. The bytes are those of the
-// keys, of the new values and of the values that they replace.
+// MaxSteps and MaxBytes limit a transaction, so that it finishes before other requests abort it.
+// The bytes are those of the keys, of the new values and of the values that they replace.
 const MaxSteps, MaxBytes = 128, 2 << 20
 
 // Kind is the kind of a step.
@@ -31,7 +31,8 @@ const (
 // Writes reports whether a step of this kind changes its key.
 func (k Kind) Writes() bool { return k >= Set }
 
-// Step is a condition or a write. Conditions refer to the state before the writes. At most one step may write a key.
+// Step is a condition or a write. Conditions refer to the state before the writes. At most one step
+// may write a key.
 type Step struct {
 	Kind  Kind
 	Key   paxos.Key
@@ -57,7 +58,8 @@ func (e *ConditionError) Error() string {
 
 func (e *ConditionError) Unwrap() error { return e.Err }
 
-// check returns an error unless the step at a position allows cur, which is nil if the key has no entry.
+// check returns an error unless the step at a position allows cur, which is nil if the key has no
+// entry.
 func (s *Step) check(position int, cur *paxos.Entry) error {
 	switch {
 	case s.Kind == IfHeld && (cur == nil || cur.Since().Counter != s.Token):

@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// intentLifetime and recordLifetime are how long a member stores an intent or a record before it removes it. A record
-	// outlasts maxRecordIdle and the longest patience, so that a sweep does not abort a running transaction.
+	// intentLifetime and recordLifetime are how long a member stores an intent or a record before
+	// it removes it. A record outlasts maxRecordIdle and the longest patience, so that a sweep does
+	// not abort a running transaction.
 	intentLifetime = 500 * time.Millisecond
 	recordLifetime = 7 * time.Second
 	// maxRemovals is how many keys a sweep works on at a time, and sweepTimeout bounds it.
@@ -33,8 +34,8 @@ type sighting struct {
 	at  time.Time
 }
 
-// Sweep starts to remove the intents of failed owners, and the records that are no longer used. stored has those of the local
-// acceptor. Call it periodically. It does not block.
+// Sweep starts to remove the intents of failed owners, and the records that are no longer used.
+// stored has those of the local acceptor. Call it periodically. It does not block.
 func (n *Node) Sweep(keys Keys, stored map[paxos.Key]*paxos.Entry) {
 	s := &n.sweeper
 	if !s.isRunning.CompareAndSwap(false, true) {
@@ -94,7 +95,8 @@ func (n *Node) remove(ctx context.Context, keys Keys, key paxos.Key, stored *pax
 	}
 }
 
-// removeRecord resolves the remaining intents of the transaction that the entry e has committed, and then deletes e.
+// removeRecord resolves the remaining intents of the transaction that the entry e has committed,
+// and then deletes e.
 func removeRecord(ctx context.Context, keys Keys, key paxos.Key, e *paxos.Entry) error {
 	lockedKeys, err := decodeRecord(e.Value)
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// A Plan returns the steps of a transaction for the entries that it has read; nil stands for no entry.
+// A Plan returns the steps of a transaction for the entries that it has read; nil stands for no
+// entry.
 type Plan func(entries []*paxos.Entry) ([]Step, error)
 
 // The reasons for another attempt. Each leaves all values unchanged.
@@ -55,16 +56,17 @@ type transaction struct {
 	restored map[paxos.Key]restoration
 }
 
-// A restoration is an entry that differs from the original only in its rev. Conditions apply to the original, because a
-// transaction must not fail by its own abort.
+// A restoration is an entry that differs from the original only in its rev. Conditions apply to the
+// original, because a transaction must not fail by its own abort.
 type restoration struct {
 	rev      paxos.Rev
 	original *paxos.Entry
 }
 
-// Run reads keys, and applies the writes of plan at one moment at which its conditions hold and those keys are unchanged. It
-// calls plan again whenever they have changed. The error of plan, or of a step, is returned only if the entries that plan
-// was given were current together. Only the error ErrIndeterminate leaves the outcome unknown.
+// Run reads keys, and applies the writes of plan at one moment at which its conditions hold and
+// those keys are unchanged. It calls plan again whenever they have changed. The error of plan, or
+// of a step, is returned only if the entries that plan was given were current together. Only the
+// error ErrIndeterminate leaves the outcome unknown.
 func (n *Node) Run(ctx context.Context, b Bucket, reads []paxos.Key, plan Plan) (err error) {
 	t := &transaction{node: n, bucket: b, reads: reads, plan: plan, began: time.Now()}
 	for repeat := true; repeat; t.isRetry = true {
@@ -79,8 +81,8 @@ func (n *Node) Run(ctx context.Context, b Bucket, reads []paxos.Key, plan Plan) 
 	return err
 }
 
-// prepareRetry reports whether an attempt with this outcome is repeated, and waits until it may be. Otherwise it returns the
-// error of the transaction.
+// prepareRetry reports whether an attempt with this outcome is repeated, and waits until it may be.
+// Otherwise it returns the error of the transaction.
 func (t *transaction) prepareRetry(ctx context.Context, outcome error, began time.Time) (repeat bool, err error) {
 	switch outcome {
 	case errOutdated:
@@ -111,8 +113,8 @@ func (t *transaction) prepareRetry(ctx context.Context, outcome error, began tim
 // maxPermits bounds the permits of an attempt, because each takes a round trip of its own.
 const maxPermits = 4
 
-// attemptWithPermits runs an attempt while the transaction has the permits of its first contended keys,
-// which saves conflicts. It takes them in key order, so that there is no deadlock.
+// attemptWithPermits runs an attempt while the transaction has the permits of its first contended
+// keys, which saves conflicts. It takes them in key order, so that there is no deadlock.
 func (t *transaction) attemptWithPermits(ctx context.Context) error {
 	contended := slices.Sorted(maps.Keys(t.conflicts))
 	for _, key := range contended[:min(len(contended), maxPermits)] {
@@ -209,7 +211,8 @@ func (t *transaction) noteConflict(key paxos.Key) {
 	t.conflicts[key] = true
 }
 
-// noteRestored records that an aborted attempt has replaced the entry found with one of another rev.
+// noteRestored records that an aborted attempt has replaced the entry found with one of another
+// rev.
 func (t *transaction) noteRestored(key paxos.Key, found *paxos.Entry, rev paxos.Rev) {
 	if t.restored == nil {
 		t.restored = make(map[paxos.Key]restoration)

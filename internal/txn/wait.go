@@ -10,12 +10,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// patience is how long other requests wait for the owner of an intent before they abort its transaction. It rises with the
-// aborts of a transaction, so that a slow one finishes eventually.
+// patience is how long other requests wait for the owner of an intent before they abort its
+// transaction. It rises with the aborts of a transaction, so that a slow one finishes eventually.
 type patience uint8
 
 const (
-	// preemptible is the patience of a first attempt, which takes no permits. A starved write aborts it without waiting.
+	// preemptible is the patience of a first attempt, which takes no permits. A starved write
+	// aborts it without waiting.
 	preemptible patience = iota
 	// basePatience is that of later attempts. Each level above it doubles the time.
 	basePatience
@@ -36,12 +37,13 @@ func patienceFor(d time.Duration) patience {
 	return p
 }
 
-// maxIntentsPerWrite is how many intents a write waits for before it counts as starved. A node that commits in a loop always
-// locks a key again before the other nodes learn its rev.
+// maxIntentsPerWrite is how many intents a write waits for before it counts as starved. A node that
+// commits in a loop always locks a key again before the other nodes learn its rev.
 const maxIntentsPerWrite = 2
 
-// Pass returns the result of the operation r as if no transaction locked its key. found is the result of a first run, and
-// again runs it once more. A result that is an intent has had no effect, unless the operation has created that intent.
+// Pass returns the result of the operation r as if no transaction locked its key. found is the
+// result of a first run, and again runs it once more. A result that is an intent has had no effect,
+// unless the operation has created that intent.
 func (n *Node) Pass(ctx context.Context, keys Keys, r *paxos.Request, found paxos.Result, again func() (paxos.Result, error)) (_ paxos.Result, err error) {
 	hasAwaitedWrite := false
 	for waited := 0; err == nil && found.Entry.IsIntent() && !found.Mine; waited++ {
@@ -77,7 +79,8 @@ func (n *Node) run(ctx context.Context, keys Keys, r paxos.Request) (paxos.Resul
 }
 
 // resultBefore returns the result of a get just before an intent was chosen. That moment was during
-// any get that has seen an earlier intent of the key. Behind a read lock, the value is still current.
+// any get that has seen an earlier intent of the key. Behind a read lock, the value is still
+// current.
 func resultBefore(in *placedIntent) paxos.Result {
 	if before := in.predecessor(); before != nil {
 		return paxos.Result{Kind: paxos.Found, Entry: before}
@@ -120,8 +123,8 @@ type blocker struct {
 	remove func(context.Context) error
 }
 
-// A wait is shared by the requests of this node that one entry blocks. It continues after they are canceled, because requests
-// with short timeouts would otherwise never remove the entry.
+// A wait is shared by the requests of this node that one entry blocks. It continues after they are
+// canceled, because requests with short timeouts would otherwise never remove the entry.
 type wait struct {
 	blocker
 	// replaced is closed when the node learns a later entry, and done when err is set.
@@ -155,10 +158,12 @@ func (n *Node) awaitChange(ctx context.Context, b blocker) error {
 	}
 }
 
-// The first and the longest delay between the polls of a wait. A spare needs them, because it learns only its own writes.
+// The first and the longest delay between the polls of a wait. A spare needs them, because it
+// learns only its own writes.
 const firstPoll, maxPoll = 2 * time.Millisecond, 128 * time.Millisecond
 
-// outlast polls the key until its entry is replaced, and removes the entry when the patience has run out.
+// outlast polls the key until its entry is replaced, and removes the entry when the patience has
+// run out.
 func (w *wait) outlast(ctx context.Context) error {
 	for waited, delay := time.Duration(0), firstPoll; waited < w.patience; waited, delay = waited+delay, min(2*delay, maxPoll) {
 		select {
@@ -217,7 +222,8 @@ func (ws *waits) removeIf(key paxos.Key, matches func(*wait) bool) {
 	}
 }
 
-// Learned wakes the requests that wait for an entry of a key before the chosen entry rev. It does not block.
+// Learned wakes the requests that wait for an entry of a key before the chosen entry rev. It does
+// not block.
 func (n *Node) Learned(key paxos.Key, rev paxos.Rev) {
 	ws := &n.waits
 	if ws.running.Load() == 0 {

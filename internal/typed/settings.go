@@ -5,14 +5,14 @@ import (
 	"unicode"
 )
 
-// List splits text into names at commas and whitespace. It drops empty names and any quotes left over
-// from a settings file.
+// List splits text into names at commas and whitespace. It drops empty names and any quotes left
+// over from a settings file.
 func List(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,"'`, r) })
 }
 
-// Bool translates YAML's boolean words (yes, no, on, off, y, n) for strconv.ParseBool. It returns other
-// text unquoted and in lower case.
+// Bool translates YAML's boolean words (yes, no, on, off, y, n) for strconv.ParseBool. It returns
+// other text unquoted and in lower case.
 func Bool(text string) string {
 	switch text = strings.ToLower(Value(text)); text {
 	case "yes", "on", "y":

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Size parses a positive size, such as 4096, 64K, 8M or 1G. All suffixes are binary: 1M, 1MB, 1Mi and
-// 1MiB are 1,048,576.
+// Size parses a positive size, such as 4096, 64K, 8M or 1G. All suffixes are binary: 1M, 1MB, 1Mi
+// and 1MiB are 1,048,576.
 func Size(text string) (int, error) {
 	digits := strings.TrimRight(text, "KMGBkmgbi ")
 	unit := strings.ToLower(strings.TrimSpace(text[len(digits):]))

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Reader returns a reader that strips a byte-order mark and converts UTF-16, as Windows tools write it,
-// to UTF-8. Other input passes through unchanged.
+// Reader returns a reader that strips a byte-order mark and converts UTF-16, as Windows tools write
+// it, to UTF-8. Other input passes through unchanged.
 func Reader(r io.Reader) io.Reader { return &reader{from: bufio.NewReader(r)} }
 
 type reader struct {
@@ -25,8 +25,8 @@ func (r *reader) Read(p []byte) (int, error) {
 	return r.text.Read(p)
 }
 
-// detectEncoding returns a decoder chosen from the first bytes. UTF-16 without a mark is recognized by
-// a zero byte, because every supported format starts with an ASCII character.
+// detectEncoding returns a decoder chosen from the first bytes. UTF-16 without a mark is recognized
+// by a zero byte, because every supported format starts with an ASCII character.
 func (r *reader) detectEncoding() io.Reader {
 	first, _ := r.from.Peek(2) // if it fails, so does the next read
 	switch {

@@ -13,8 +13,8 @@ var (
 	date   = regexp.MustCompile(`^[0-9]{4}-[0-9]`)
 )
 
-// Time parses a point in time: an offset from now, such as +5s or +1d, an ISO 8601 date with time and
-// zone, or a Unix timestamp.
+// Time parses a point in time: an offset from now, such as +5s or +1d, an ISO 8601 date with time
+// and zone, or a Unix timestamp.
 func Time(text string, now time.Time) (time.Time, error) {
 	text = strings.TrimSpace(text)
 	switch {
@@ -35,15 +35,16 @@ func Time(text string, now time.Time) (time.Time, error) {
 	return now.Add(d), nil
 }
 
-// Offset returns the duration of a text that Time would take as an offset from now, and reports whether it is one.
+// Offset returns the duration of a text that Time would take as an offset from now, and reports
+// whether it is one.
 func Offset(text string) (time.Duration, bool) {
 	d, err := Duration(strings.TrimPrefix(strings.TrimSpace(text), "+"))
 	return d, err == nil
 }
 
 // parseUnixTime parses a Unix timestamp in milliseconds. A value below 1e11 is taken as seconds,
-// because as milliseconds it would be before 1974. A value beyond the year 9999, such as a timestamp in
-// microseconds, is rejected.
+// because as milliseconds it would be before 1974. A value beyond the year 9999, such as a
+// timestamp in microseconds, is rejected.
 func parseUnixTime(text string) (time.Time, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if n < 1e9 { // probably a duration without its unit

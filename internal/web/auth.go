@@ -25,7 +25,8 @@ var (
 	errNoRight = errors.New("forbidden")
 )
 
-// writer returns h for the clients that may write at least something. allowedIfOff are the other methods of its path.
+// writer returns h for the clients that may write at least something. allowedIfOff are the other
+// methods of its path.
 func (s *service) writer(allowedIfOff string, h endpoint) endpoint {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		hasFileToken := tokenOf(r) != nil && bearerToken(r) != ""
@@ -98,12 +99,12 @@ func (s *service) showingKeys(h http.Handler) endpoint {
 	}
 }
 
-// bucket returns the bucket that the request names, if the client has a right to all its keys. The term routes need that,
-// because their cursors and ties name other keys.
+// bucket returns the bucket that the request names, if the client has a right to all its keys. The
+// term routes need that, because their cursors and ties name other keys.
 func (p *params) bucket() *bucket.Bucket { return p.bucketWith("") }
 
-// bucketWith returns the bucket that the request names, if the client has a right to the text keys with a prefix. The method of
-// the request determines the level.
+// bucketWith returns the bucket that the request names, if the client has a right to the text keys
+// with a prefix. The method of the request determines the level.
 func (p *params) bucketWith(prefix string) *bucket.Bucket {
 	needed := access.Right{Level: access.Write, Scope: access.Scope{Bucket: p.bucketName(), Prefix: prefix}}
 	if !isChange(p.request) {
@@ -112,7 +113,8 @@ func (p *params) bucketWith(prefix string) *bucket.Bucket {
 	return p.bucketUnless(p.require(p.request, needed))
 }
 
-// bucketWithSomeWrites returns the bucket that the request names, if the client may write to some of its keys.
+// bucketWithSomeWrites returns the bucket that the request names, if the client may write to some
+// of its keys.
 func (p *params) bucketWithSomeWrites() *bucket.Bucket {
 	var denied error
 	if t := tokenOf(p.request); t != nil && !t.Rights.AllowSome(access.Write, p.bucketName()) {
@@ -121,7 +123,8 @@ func (p *params) bucketWithSomeWrites() *bucket.Bucket {
 	return p.bucketUnless(denied)
 }
 
-// owner returns the name under which the client's sessions are opened. That of the write token is empty.
+// owner returns the name under which the client's sessions are opened. That of the write token is
+// empty.
 func (p *params) owner() string {
 	if t := tokenOf(p.request); t != nil {
 		return t.Name

@@ -20,8 +20,8 @@ import (
 // bodyTimeout is how long a client may take to send the body of a request.
 const bodyTimeout = time.Minute
 
-// readValue returns the encoded value in the body of r: a binary if isRaw is set, and otherwise the term that the
-// body spells.
+// readValue returns the encoded value in the body of r: a binary if isRaw is set, and otherwise the
+// term that the body spells.
 func (a *account) readValue(w http.ResponseWriter, r *http.Request, isRaw bool, limit int) (value term.Raw, err error) {
 	content, held, err := a.readBody(w, r, limit)
 	if err != nil {
@@ -94,8 +94,9 @@ func (a *account) readBody(w http.ResponseWriter, r *http.Request, limit int) ([
 	return content, held, nil
 }
 
-// readClaimed reads up to limit+1 bytes. It claims all of them in advance, because uploads that each have a part of
-// the budget could all fail. A body of unknown length claims the limit, unless it is short.
+// readClaimed reads up to limit+1 bytes. It claims all of them in advance, because uploads that
+// each have a part of the budget could all fail. A body of unknown length claims the limit, unless
+// it is short.
 func (a *account) readClaimed(r *http.Request, limit int) (content []byte, held *claim, err error) {
 	if r.ContentLength > 0 {
 		held, err = a.reserve(a.bodies, int(r.ContentLength))

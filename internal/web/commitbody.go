@@ -75,7 +75,8 @@ func (p *params) decodeSteps(body []byte) (steps []jsonStep, err error) {
 	return steps, nil
 }
 
-// checkUnicode rejects the JSON that package json would silently change: invalid UTF-8, and escapes of unpaired surrogates.
+// checkUnicode rejects the JSON that package json would silently change: invalid UTF-8, and escapes
+// of unpaired surrogates.
 func checkUnicode(h http.Header, body []byte) error {
 	if err := checkCharset(h, body); err != nil {
 		return err

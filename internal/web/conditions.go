@@ -11,16 +11,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// readCondition parses the condition of a read. The conditions on dates are ignored, as RFC 9110 requires of a resource
-// without a modification date.
+// readCondition parses the condition of a read. The conditions on dates are ignored, as RFC 9110
+// requires of a resource without a modification date.
 func readCondition(r *http.Request) (bucket.Condition, error) {
 	c, _, err := conditionOf(r.Header)
 	return c, err
 }
 
-// writeCondition parses the condition of a PUT or DELETE. Without one, a client would overwrite a lock by accident.
-// It rejects a condition that is never true, which a client would retry forever, and one that protects less than its
-// sender expects.
+// writeCondition parses the condition of a PUT or DELETE. Without one, a client would overwrite a
+// lock by accident. It rejects a condition that is never true, which a client would retry forever,
+// and one that protects less than its sender expects.
 func writeCondition(r *http.Request) (bucket.Condition, error) {
 	c, excluded, err := conditionOf(r.Header)
 	switch {
@@ -72,8 +72,8 @@ func conditionalHeaders(h http.Header) (names []string) {
 	return names
 }
 
-// conditionOf parses If-Match and If-None-Match, and also returns the tags of the latter. An If-Match that no entry can
-// match is an error.
+// conditionOf parses If-Match and If-None-Match, and also returns the tags of the latter. An
+// If-Match that no entry can match is an error.
 func conditionOf(h http.Header) (c bucket.Condition, excluded []entityTag, err error) {
 	required, err := parseTags(h, "If-Match")
 	if err != nil {
@@ -94,14 +94,15 @@ type entityTag struct {
 	text  string
 }
 
-// firstTag matches the first entity tag of a list, and the commas around it. A tag may itself contain commas.
+// firstTag matches the first entity tag of a list, and the commas around it. A tag may itself
+// contain commas.
 var firstTag = regexp.MustCompile(`^[ \t,]*(?:W/)?"([^"\x00-\x20\x7f]*)"[ \t]*(?:,[ \t,]*|$)`)
 
 // maxTags is the number of entity tags that a header may list.
 const maxTags = 1000
 
-// parseTags returns the tags of a header, or nil if it is absent. An empty list is an error: it usually comes from an
-// unset variable, and as If-None-Match it would allow every write.
+// parseTags returns the tags of a header, or nil if it is absent. An empty list is an error: it
+// usually comes from an unset variable, and as If-None-Match it would allow every write.
 func parseTags(h http.Header, name string) (tags []entityTag, err error) {
 	lines := h.Values(name)
 	if len(lines) == 0 {
@@ -140,7 +141,8 @@ func revsOf(tags []entityTag) *bucket.RevSet {
 	return set
 }
 
-// noRev returns the error for a header that names no entry. It gives the likely cause, judging by its first tag.
+// noRev returns the error for a header that names no entry. It gives the likely cause, judging by
+// its first tag.
 func noRev(name string, tag entityTag) error {
 	if tag.text == "*" {
 		return badRequest(`%s has "*", which matches no entry: send * without quotes`, name)
@@ -148,8 +150,8 @@ func noRev(name string, tag entityTag) error {
 	return badRequest(`%s has %.100q, which is no rev and matches no entry: send an ETag, or the field rev in quotes`, name, tag.text)
 }
 
-// checkRead sets the ETag of a read and evaluates its condition, If-Match first. rev is zero if the key has no entry.
-// It reports false if it has responded with 304, or returns an error.
+// checkRead sets the ETag of a read and evaluates its condition, If-Match first. rev is zero if the
+// key has no entry. It reports false if it has responded with 304, or returns an error.
 func checkRead(w http.ResponseWriter, c bucket.Condition, rev paxos.Rev) (proceed bool, err error) {
 	if !rev.IsZero() {
 		setETag(w, rev)

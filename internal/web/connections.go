@@ -29,17 +29,21 @@ const (
 	// maxHTTP2Connections is how many connections may use HTTP/2, whose buffers and streams take
 	// megabytes. Further clients negotiate HTTP/1.1.
 	maxHTTP2Connections = 32
-	// headersBytes is the budget for the URLs and headers of requests, of which each may have 1 MiB.
+	// headersBytes is the budget for the URLs and headers of requests, of which each may have
+	// 1 MiB.
 	headersBytes = 32 << 20
-	// freeHeaderBytes is how much a connection may read before a request without a claim. A TLS handshake fits.
+	// freeHeaderBytes is how much a connection may read before a request without a claim. A TLS
+	// handshake fits.
 	freeHeaderBytes = 4 << 10
-	// headerFactor is the memory per byte of a header with many short fields, and fieldBytes the overhead of a field.
+	// headerFactor is the memory per byte of a header with many short fields, and fieldBytes the
+	// overhead of a field.
 	headerFactor, fieldBytes = 20, 128
 	// urlFactor is the memory per byte of a URL: its copies, and the keys that it names.
 	urlFactor = 8
 )
 
-// limitedListener bounds the number of connections, and the memory that requests take before they reach a handler.
+// limitedListener bounds the number of connections, and the memory that requests take before they
+// reach a handler.
 type limitedListener struct {
 	net.Listener
 	// slots and http2Slots have one element for each open connection.
@@ -197,7 +201,8 @@ type connection struct {
 	listener *limitedListener
 
 	mu sync.Mutex
-	// serving is set from the end of a header to the end of the response. read counts the bytes since that response.
+	// serving is set from the end of a header to the end of the response. read counts the bytes
+	// since that response.
 	serving bool
 	read    int
 	header  claim
@@ -220,7 +225,8 @@ func (c *connection) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// CloseWrite lets the server deliver an error response before it closes a connection with an unread body.
+// CloseWrite lets the server deliver an error response before it closes a connection with an unread
+// body.
 func (c *connection) CloseWrite() error { return c.Conn.(*net.TCPConn).CloseWrite() }
 
 // Close frees the slots and the claim of the connection.
@@ -238,7 +244,8 @@ func (c *connection) Close() error {
 	return c.Conn.Close()
 }
 
-// onConnState ends the count of a header when it is complete, and starts the next one when the connection is idle.
+// onConnState ends the count of a header when it is complete, and starts the next one when the
+// connection is idle.
 func onConnState(conn net.Conn, state http.ConnState) {
 	c := underlying(conn)
 	c.mu.Lock()
@@ -270,7 +277,8 @@ func (c *connection) takeHTTP2Slot() bool {
 	return c.isHTTP2
 }
 
-// limitHTTP2 wraps a configuration of mtls.Server, which returns a new configuration for each client.
+// limitHTTP2 wraps a configuration of mtls.Server, which returns a new configuration for each
+// client.
 func limitHTTP2(config *tls.Config) *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		chosen, err := config.GetConfigForClient(hello)

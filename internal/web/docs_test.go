@@ -22,7 +22,8 @@ const docs = "../../docs/monitoring"
 // metric matches a metric name, with any histogram suffix.
 var metric = regexp.MustCompile(`paxoskv_[a-z_]+`)
 
-// The documentation names every metric. Neither it, the dashboard nor the alerts name an unknown one.
+// The documentation names every metric. Neither it, the dashboard nor the alerts name an unknown
+// one.
 func TestDocsMatchMetricNames(t *testing.T) {
 	descriptions := make(chan *prometheus.Desc, 1000)
 	web.Collector(bucket.Any(apptest.Store(t).Name())).Describe(descriptions)

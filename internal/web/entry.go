@@ -57,7 +57,8 @@ func (a *account) formatEntry(key term.Raw, e *paxos.Entry) (k keyEntry, err err
 	return k, err
 }
 
-// Sizes in the external term format. The header of a value includes the version, the tag and the length.
+// Sizes in the external term format. The header of a value includes the version, the tag and the
+// length.
 const (
 	sequenceHeaderBytes, smallTupleHeaderBytes = 6, 3
 	intBytes, smallIntBytes                    = 5, 2
@@ -71,8 +72,9 @@ func binaryOf(v paxos.Value) (content string, ok bool) {
 	return string(v[sequenceHeaderBytes:]), true
 }
 
-// integersOf decodes a list or tuple of integers of up to 32 bits, such as a string, and returns nil for any other
-// uncompressed value. Only those can be text or bytes, and others may take far more memory.
+// integersOf decodes a list or tuple of integers of up to 32 bits, such as a string, and returns
+// nil for any other uncompressed value. Only those can be text or bytes, and others may take far
+// more memory.
 func integersOf(v paxos.Value) any {
 	var rest paxos.Value
 	switch v[1] {
@@ -98,8 +100,8 @@ func integersOf(v paxos.Value) any {
 	return decoded
 }
 
-// textOf returns the content of a value that is a binary in UTF-8, or a string without control characters, and
-// otherwise nil. It saves a client the parsing of Erlang syntax.
+// textOf returns the content of a value that is a binary in UTF-8, or a string without control
+// characters, and otherwise nil. It saves a client the parsing of Erlang syntax.
 func textOf(v paxos.Value) *string {
 	text, ok := binaryOf(v)
 	if ok {

@@ -26,7 +26,8 @@ var (
 		`If-Match: "REV" to change that entry, or If-Match: * to change any`)
 )
 
-// failures maps errors to responses. The first match applies; an indeterminate error also wraps its cause.
+// failures maps errors to responses. The first match applies; an indeterminate error also wraps its
+// cause.
 var failures = []struct {
 	err    error
 	code   int

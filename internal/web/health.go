@@ -28,7 +28,8 @@ func (c check) String() string {
 	return fmt.Sprintf("[%s] %s: %s", mark, c.name, status.OneLine(c.text))
 }
 
-// livenessChecks returns the checks for /livez. They cover only failures that a restart of the node would fix.
+// livenessChecks returns the checks for /livez. They cover only failures that a restart of the node
+// would fix.
 func livenessChecks(r status.Report) []check {
 	if r.Failed != "" {
 		return []check{{"store", false, "stopped: " + r.Failed}}
@@ -81,8 +82,8 @@ func checkQuorum(r status.Report) check {
 	return check{"quorum", false, r.WithoutQuorum()}
 }
 
-// checkSeat fails while the node is waiting to become a member. A spare is ready, because it serves requests through
-// the members.
+// checkSeat fails while the node is waiting to become a member. A spare is ready, because it serves
+// requests through the members.
 func checkSeat(r status.Report) check {
 	s, named := r.Seat(r.Node)
 	switch {
@@ -106,8 +107,8 @@ func checkMerged(r status.Report) check {
 	return check{"merged", true, "nothing is left to merge"}
 }
 
-// checkDeploy paces a rolling deploy, which stops an old node as soon as a new one is ready. It fails until a new spare
-// has seen all members available, and while the node is stopping.
+// checkDeploy paces a rolling deploy, which stops an old node as soon as a new one is ready. It
+// fails until a new spare has seen all members available, and while the node is stopping.
 func checkDeploy(v machine.View, phase bucket.StopPhase) check {
 	unavailable := strings.Join(v.Unavailable(), ", ")
 	switch {
@@ -146,8 +147,8 @@ func FailedReadinessChecks(ctx context.Context, s *bucket.Store) (failed []strin
 // checkLiveness runs all checks of /livez.
 func checkLiveness(_ context.Context, s *bucket.Store) []check { return livenessChecks(report.Of(s)) }
 
-// healthHandler responds with 200 if all checks pass, and otherwise with 503 and the names of the failed checks. That
-// response needs no token, so the explanations appear only with ?verbose.
+// healthHandler responds with 200 if all checks pass, and otherwise with 503 and the names of the
+// failed checks. That response needs no token, so the explanations appear only with ?verbose.
 func healthHandler(s *bucket.Store, checks func(context.Context, *bucket.Store) []check) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var details strings.Builder

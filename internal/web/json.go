@@ -18,8 +18,9 @@ func writeJSON(w http.ResponseWriter, code int, v any) {
 	_ = streamJSON(w, "", v, "\n") // the client may have disconnected
 }
 
-// streamJSON writes v between two texts. Unlike encoding/json, it holds only a small part of the output at a time, and
-// encodes a nil slice as []. The JSON of a value can be twelve times its size.
+// streamJSON writes v between two texts. Unlike encoding/json, it holds only a small part of the
+// output at a time, and encodes a nil slice as []. The JSON of a value can be twelve times its
+// size.
 func streamJSON(w io.Writer, before string, v any, after string) error {
 	s := jsonStream{w: w}
 	s.write(before)

@@ -13,7 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// keyState is the response of /v1/key: a key's value and each member's vote. Terms are in Erlang syntax.
+// keyState is the response of /v1/key: a key's value and each member's vote. Terms are in Erlang
+// syntax.
 type keyState struct {
 	Bucket string `json:"bucket"`
 	Key    string `json:"key"`
@@ -84,7 +85,8 @@ func serveKey(w http.ResponseWriter, r *http.Request, p *params) error {
 	return nil
 }
 
-// describe returns the state of a key without its terms, and its entry, or nil if a quorum has none.
+// describe returns the state of a key without its terms, and its entry, or nil if a quorum has
+// none.
 func describe(ctx context.Context, b *bucket.Bucket, key term.Raw) (keyState, *paxos.Entry, error) {
 	d, err := bucket.Describe(ctx, b, key)
 	if err = cmp.Or(err, d.Err()); err != nil {

@@ -13,12 +13,14 @@ import (
 )
 
 const (
-	// maxWait and the default timeout together stay below the 60 s after which nginx and most load balancers end a request.
+	// maxWait and the default timeout together stay below the 60 s after which nginx and most load
+	// balancers end a request.
 	maxWait = 50 * time.Second
 	// maxWaiters is the budget for the requests that wait for locks. With the watches, they leave a
 	// quarter of the connections for the renewals and unlocks that they wait for.
 	maxWaiters = 512
-	// maxLockValueBytes keeps the values of waiters out of the budgets, which the requests that they wait for may need.
+	// maxLockValueBytes keeps the values of waiters out of the budgets, which the requests that
+	// they wait for may need.
 	maxLockValueBytes = 4 << 10
 )
 
@@ -65,7 +67,8 @@ func (p *params) sessionLock(key string) coord.SessionLock {
 	return lock
 }
 
-// withoutLockValue replaces the errors for a key that is taken, which have its value in Erlang syntax and of any size.
+// withoutLockValue replaces the errors for a key that is taken, which have its value in Erlang
+// syntax and of any size.
 func withoutLockValue(err error, key string) error {
 	if _, isHeld := err.(*coord.LockedError); isHeld {
 		return fmt.Errorf("%w: cannot lock %.300q; repeat the request, with wait to join the queue", status.ErrLocked, key)

@@ -14,17 +14,21 @@ import (
 
 // The estimates of memory per byte of input.
 const (
-	// conversionFactor is for parsing or formatting a term: its encodings, its characters, and the growing result.
+	// conversionFactor is for parsing or formatting a term: its encodings, its characters, and the
+	// growing result.
 	conversionFactor = 16
-	// textFactor is for the text of an encoded term. A byte of a binary takes up to four characters.
+	// textFactor is for the text of an encoded term. A byte of a binary takes up to four
+	// characters.
 	textFactor = 4
-	// writeFactor is for the copies of a new value: its encoding, its entry, and its record in the journal.
+	// writeFactor is for the copies of a new value: its encoding, its entry, and its record in the
+	// journal.
 	writeFactor = 3
 	// replyFactor is for a member's reply with an entry: the frame, and the decoded entry.
 	replyFactor = 2
 )
 
-// reportBytes is the estimate for a report of the node's state, including the compressor of the metrics.
+// reportBytes is the estimate for a report of the node's state, including the compressor of the
+// metrics.
 const reportBytes = 2 << 20
 
 // memory has the memory budgets of a node. A request claims from them in the order of the fields,
@@ -126,13 +130,15 @@ func (a *account) convert(n int, run func()) error {
 	return err
 }
 
-// parse returns the encoding of a term in a request, without its Go value, which may be much larger.
+// parse returns the encoding of a term in a request, without its Go value, which may be much
+// larger.
 func (a *account) parse(text string) (encoded term.Raw, err error) {
 	busy := a.convert(len(text), func() { encoded, err = term.ParseStrictRaw(text) })
 	return encoded, cmp.Or(busy, err)
 }
 
-// format is convert for a function whose text is kept until the account is closed. run returns the size of that text.
+// format is convert for a function whose text is kept until the account is closed. run returns the
+// size of that text.
 func (a *account) format(n int, run func() int) error {
 	c, err := a.reserve(a.texts, textFactor*n)
 	if err != nil {

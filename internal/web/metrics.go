@@ -22,8 +22,8 @@ func Collector(s *bucket.Store) prometheus.Collector {
 	return c
 }
 
-// Register adds a store's metrics to a registry. They replace those of an earlier store with the same labels, because
-// a program may restart its node.
+// Register adds a store's metrics to a registry. They replace those of an earlier store with the
+// same labels, because a program may restart its node.
 func Register(r prometheus.Registerer, s *bucket.Store) error {
 	err := r.Register(Collector(s))
 	var already prometheus.AlreadyRegisteredError
@@ -55,13 +55,15 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	o.http(resourcesOf(s))
 }
 
-// output emits either the descriptions or the values of metrics, so that Describe and Collect share one list.
+// output emits either the descriptions or the values of metrics, so that Describe and Collect share
+// one list.
 type output struct {
 	descriptions chan<- *prometheus.Desc
 	metrics      chan<- prometheus.Metric
 }
 
-// values maps the label values of one metric to samples. A metric without a label has the single key "".
+// values maps the label values of one metric to samples. A metric without a label has the single
+// key "".
 type values map[string]float64
 
 func (o output) gauge(name, help string, value float64) { o.gauges(name, help, "", values{"": value}) }
@@ -185,7 +187,8 @@ func boolValue(holds bool) float64 {
 
 func seconds(micros int64) float64 { return float64(micros) / 1e6 }
 
-// expiryTimes returns the expiry time of each certificate name; the earliest if several certificates share a name.
+// expiryTimes returns the expiry time of each certificate name; the earliest if several
+// certificates share a name.
 func expiryTimes(cs []status.Certificate) values {
 	expiries := make(values)
 	for _, c := range cs {
@@ -205,7 +208,8 @@ func rejectedFiles(files []status.File) values {
 	return rejected
 }
 
-// maxUsage returns the highest usage ratio for each kind of queue. The kind is the first word of the queue's name.
+// maxUsage returns the highest usage ratio for each kind of queue. The kind is the first word of
+// the queue's name.
 func maxUsage(fills []status.Fill) values {
 	most := make(values)
 	for _, f := range fills {

@@ -109,7 +109,8 @@ func requireFits(t *testing.T, schema object, text string) {
 
 const writeToken = "wr1te"
 
-// api sends requests to a handler with writes, and checks each response against the OpenAPI description.
+// api sends requests to a handler with writes, and checks each response against the OpenAPI
+// description.
 type api struct {
 	t *testing.T
 	http.Handler
@@ -136,7 +137,8 @@ type response struct {
 // tag returns the entity tag of the entry that a JSON response describes.
 func (r response) tag() string { return fmt.Sprintf("%q", r.fields["rev"]) }
 
-// newRequest returns a request such as "PUT /v1/key?key=a". It has the write token, unless the headers replace that.
+// newRequest returns a request such as "PUT /v1/key?key=a". It has the write token, unless the
+// headers replace that.
 func newRequest(line string, body io.Reader, headers ...string) *http.Request {
 	method, target, _ := strings.Cut(line, " ")
 	r := httptest.NewRequest(method, target, body)
@@ -193,7 +195,8 @@ func describedPath(path string) string {
 	return sessionInPath.ReplaceAllString(keyInPath.ReplaceAllString(path, "$1/{key}"), "/v1/sessions/{id}")
 }
 
-// The routes that exist are the described ones, need the described token, and accept the described parameters.
+// The routes that exist are the described ones, need the described token, and accept the described
+// parameters.
 func TestOpenAPIDescribesRoutesAndReasons(t *testing.T) {
 	a, b := newSingleAPI(t, driver.Limits{})
 	paths := lookUp(description(), "paths")

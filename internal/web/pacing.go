@@ -9,10 +9,12 @@ import (
 // chunkBytes is how much of a response a client must read within stallTimeout.
 const chunkBytes = 64 << 10
 
-// stallTimeout is how long a write to a client may block before the response ends. Tests shorten it.
+// stallTimeout is how long a write to a client may block before the response ends. Tests shorten
+// it.
 var stallTimeout = 30 * time.Second
 
-// pacedWriter ends the response to a client that stops reading, which would otherwise keep its claims forever.
+// pacedWriter ends the response to a client that stops reading, which would otherwise keep its
+// claims forever.
 type pacedWriter struct{ http.ResponseWriter }
 
 // paced returns w with a deadline for each write.

@@ -58,8 +58,8 @@ type pageEntry struct {
 	ValueText string `json:"valueText"`
 }
 
-// servePageList lists the text keys with a prefix, the keys that begin with a term, or all keys. Unlike /v1 it shortens the
-// values, which may be too large for a browser.
+// servePageList lists the text keys with a prefix, the keys that begin with a term, or all keys.
+// Unlike /v1 it shortens the values, which may be too large for a browser.
 func servePageList(w http.ResponseWriter, r *http.Request, p *params) error {
 	b, some := p.bucketWith(p.Get("prefix")), p.pageSelection()
 	after := p.pageStart(b)

@@ -13,13 +13,14 @@ import (
 var (
 	// repeatable are the parameters that a query may have more than once.
 	repeatable = []string{"tie", "name[]"}
-	// emptiable are the parameters that need no value. Any other empty one usually comes from an unset variable.
+	// emptiable are the parameters that need no value. Any other empty one usually comes from an
+	// unset variable.
 	emptiable = []string{"raw", "mutable", "verbose", "after", "sorted", "stale", "watch", "permanent", "terms",
 		"values", "ties", "count", "keys", "force"}
 )
 
-// parseQuery returns the parameters of r, and rejects all but the accepted ones: a misspelled until would create a
-// permanent key, and a misspelled prefix would list every key.
+// parseQuery returns the parameters of r, and rejects all but the accepted ones: a misspelled until
+// would create a permanent key, and a misspelled prefix would list every key.
 func parseQuery(r *http.Request, accepted []string) (url.Values, error) {
 	query := withoutCacheBusters(r.URL.RawQuery)
 	values, err := url.ParseQuery(query)
@@ -55,7 +56,8 @@ func withoutCacheBusters(query string) string {
 	return kept.String()
 }
 
-// plusInQuotes matches a + between unescaped quotes. A form encoder, for which + is a space, escapes the quotes too.
+// plusInQuotes matches a + between unescaped quotes. A form encoder, for which + is a space,
+// escapes the quotes too.
 var plusInQuotes = regexp.MustCompile(`^([^"']|"[^"+]*"|'[^'+]*')*("[^"+]*\+[^"]*"|'[^'+]*\+[^']*')`)
 
 func checkParameter(name string, values, accepted []string) error {
@@ -80,8 +82,8 @@ func checkParameter(name string, values, accepted []string) error {
 	return nil
 }
 
-// isControl reports whether r is a control character other than whitespace. In a URL it usually comes from an unescaped
-// percent sign, as in sale%10.
+// isControl reports whether r is a control character other than whitespace. In a URL it usually
+// comes from an unescaped percent sign, as in sale%10.
 func isControl(r rune) bool { return r < ' ' && r != '\t' && r != '\n' && r != '\r' }
 
 // losesPlus reports whether a query has a term with an unescaped + at one end that its sender may

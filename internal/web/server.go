@@ -24,12 +24,13 @@ import (
 
 // Access configures authentication. The zero value allows loopback clients only.
 type Access struct {
-	// Token, if set, authenticates clients that send it as a bearer token or as the basic-auth password of any user.
-	// Other clients may request only /livez and /readyz.
+	// Token, if set, authenticates clients that send it as a bearer token or as the basic-auth
+	// password of any user. Other clients may request only /livez and /readyz.
 	Token string
 	// WriteToken is that of the handler's Options. As a bearer token it also authenticates reads.
 	WriteToken string
-	// File, if set, is the path of an access file. Clients without credentials may then request only /livez and /readyz.
+	// File, if set, is the path of an access file. Clients without credentials may then request
+	// only /livez and /readyz.
 	File string
 	// TLS, if set, is the cluster's. It authenticates clients with a certificate from its
 	// ClientCAs. Without Certificate it also encrypts the connections, except on loopback.
@@ -62,7 +63,8 @@ type Server struct {
 	runs   func(bucket string) bool
 }
 
-// Listen binds addr, or returns a nil Server if addr is empty. Connections wait until Serve is called.
+// Listen binds addr, or returns a nil Server if addr is empty. Connections wait until Serve is
+// called.
 func Listen(addr string, a Access) (*Server, error) {
 	if addr == "" {
 		return nil, nil
@@ -110,7 +112,8 @@ func (a Access) loadFile() (*access.File, error) {
 // takesTokens reports whether a read needs a token, unless the client has a certificate.
 func (a Access) takesTokens() bool { return a.Token != "" || a.File != "" }
 
-// trimTokens trims and checks the tokens. A token file often ends with a newline, which a header cannot carry.
+// trimTokens trims and checks the tokens. A token file often ends with a newline, which a header
+// cannot carry.
 func (a *Access) trimTokens() error {
 	read, write := strings.TrimSpace(a.Token), strings.TrimSpace(a.WriteToken)
 	switch {
@@ -187,8 +190,8 @@ func (s *Server) Serve(h http.Handler, logger *slog.Logger) {
 	}()
 }
 
-// errorLog forwards the HTTP server's errors to the standard logger. It drops those caused by TCP health checks,
-// which load balancers run constantly.
+// errorLog forwards the HTTP server's errors to the standard logger. It drops those caused by TCP
+// health checks, which load balancers run constantly.
 type errorLog struct{}
 
 func (errorLog) Write(text []byte) (int, error) {

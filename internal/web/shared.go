@@ -21,7 +21,8 @@ type entryID struct {
 type sharedEntry struct {
 	key   term.Raw
 	entry *paxos.Entry
-	// users and event are guarded by memory.mu. event counts the entry itself, once a watch sends it.
+	// users and event are guarded by memory.mu. event counts the entry itself, once a watch sends
+	// it.
 	users int
 	event claim
 	// lock protects the fields below. It is a channel, so that a request can stop waiting for it.
@@ -30,7 +31,8 @@ type sharedEntry struct {
 	account account
 }
 
-// share returns the shared state of a live entry, which lasts until the accounts of all its users are closed.
+// share returns the shared state of a live entry, which lasts until the accounts of all its users
+// are closed.
 func (a *account) share(b *bucket.Bucket, key term.Raw, e *paxos.Entry) *sharedEntry {
 	id := entryID{client: a.client.name, bucket: b.Name(), key: string(key), rev: e.Rev}
 	a.mu.Lock()
@@ -64,8 +66,8 @@ func (a *account) formatShared(b *bucket.Bucket, key term.Raw, e *paxos.Entry) (
 	return a.textOfShared(a.share(b, key, e))
 }
 
-// shareEvent is share for a watch. It also counts the entry, and does not wait for that: the entry is in memory already,
-// and the store may have replaced it.
+// shareEvent is share for a watch. It also counts the entry, and does not wait for that: the entry
+// is in memory already, and the store may have replaced it.
 func (a *account) shareEvent(b *bucket.Bucket, key term.Raw, e *paxos.Entry) (*sharedEntry, error) {
 	s := a.share(b, key, e)
 	a.mu.Lock()

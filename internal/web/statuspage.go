@@ -9,7 +9,8 @@ import (
 // maxViewers is the budget for open status pages.
 const maxViewers = 128
 
-// servePage registers the routes of the status page. Its files are for every token, and it requests only what /rights allows.
+// servePage registers the routes of the status page. Its files are for every token, and it requests
+// only what /rights allows.
 func (s *service) servePage(m router) {
 	h := page.Handler(s.store)
 	m.Handle("GET /live", s.showingKeys(s.viewing(accepting(h))))
@@ -36,8 +37,8 @@ func (s *service) viewing(h endpoint) endpoint {
 	}
 }
 
-// lookingUp returns h with the claim for a lookup, which parses a key and may find the largest value on each member. It
-// formats only short values.
+// lookingUp returns h with the claim for a lookup, which parses a key and may find the largest
+// value on each member. It formats only short values.
 func (s *service) lookingUp(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n := replyFactor*s.store.Limits().Value + 2*conversionFactor*len(r.URL.RawQuery) // it also builds the Go value

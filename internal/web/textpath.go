@@ -13,8 +13,8 @@ var keyPaths = []string{"/v1/kv/", "/v1/locks/"}
 
 var errNoKey = badRequest("the key is missing: append it to the path")
 
-// withLiteralKey returns r with the key in its path escaped as one segment. http.ServeMux would otherwise redirect a//b and
-// a/../b to other keys.
+// withLiteralKey returns r with the key in its path escaped as one segment. http.ServeMux would
+// otherwise redirect a//b and a/../b to other keys.
 func withLiteralKey(r *http.Request) (*http.Request, error) {
 	switch path := r.URL.Path; { // these usually come from an unset variable, and would be redirected too
 	case path == "/v1/locks", path == "/v1/kv" && r.Method == http.MethodPut:

@@ -61,7 +61,8 @@ func serveTextGet(w http.ResponseWriter, r *http.Request, p *params) error {
 	return p.serveBytes(w, &a.Entry, c, holderText, r.Header.Values("Accept"))
 }
 
-// serveTextEvents serves the watches of the two reads. OpenAPI cannot give a parameter a type of response of its own.
+// serveTextEvents serves the watches of the two reads. OpenAPI cannot give a parameter a type of
+// response of its own.
 func serveTextEvents(w http.ResponseWriter, _ *http.Request, p *params) error {
 	if p.Has("key") {
 		p.exclude("key", "prefix")

@@ -106,7 +106,8 @@ func (p *params) optionalCondition() bucket.Condition {
 	return c
 }
 
-// rejectConditions is for a change that evaluates no condition, which a client may believe to protect it.
+// rejectConditions is for a change that evaluates no condition, which a client may believe to
+// protect it.
 func (p *params) rejectConditions() {
 	if names := conditionalHeaders(p.request.Header); len(names) > 0 && p.err == nil {
 		p.err = badRequest("this request takes no %.40s: omit the header", names[0])

@@ -9,8 +9,9 @@ import (
 // maxUnsentBytes is how much of a response the kernel queues beyond the client's receive window.
 const maxUnsentBytes = 32 << 10
 
-// limitUnsent keeps the kernel from buffering megabytes for each client that does not read. That memory counts against
-// the limit of a container. A smaller send buffer would also reduce the throughput to distant clients.
+// limitUnsent keeps the kernel from buffering megabytes for each client that does not read. That
+// memory counts against the limit of a container. A smaller send buffer would also reduce the
+// throughput to distant clients.
 func limitUnsent(c net.Conn) {
 	raw, err := c.(*net.TCPConn).SyscallConn()
 	if err != nil {

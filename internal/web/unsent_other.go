@@ -4,5 +4,6 @@ package web
 
 import "net"
 
-// limitUnsent does nothing: only Linux counts socket buffers against the memory limit of a container.
+// limitUnsent does nothing: only Linux counts socket buffers against the memory limit of a
+// container.
 func limitUnsent(net.Conn) {}

@@ -16,8 +16,8 @@ import (
 // maxWatches is the budget for open watches.
 const maxWatches = 1024
 
-// heartbeatInterval is the longest silence of a watch. The heartbeat keeps proxies from closing the connection, and lets
-// both ends detect a dead one. Tests shorten it.
+// heartbeatInterval is the longest silence of a watch. The heartbeat keeps proxies from closing the
+// connection, and lets both ends detect a dead one. Tests shorten it.
 var heartbeatInterval = 15 * time.Second
 
 // restartDelay is how long a watch pauses after it has dropped its events for lack of memory.
@@ -134,7 +134,8 @@ type eventStream struct {
 	format       eventFormat
 	subscribe    func() (*bucket.Subscription, error)
 	subscription *bucket.Subscription
-	// sent counts the events. It is their ID, which makes a client send Last-Event-ID when it reconnects.
+	// sent counts the events. It is their ID, which makes a client send Last-Event-ID when it
+	// reconnects.
 	sent uint64
 }
 

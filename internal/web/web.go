@@ -1,5 +1,6 @@
-// Package web implements a node's HTTP interface: Prometheus metrics, health checks, the status page and the JSON
-// API. It is available as soon as the store starts, so that it can show why there is no quorum.
+// Package web implements a node's HTTP interface: Prometheus metrics, health checks, the status
+// page and the JSON API. It is available as soon as the store starts, so that it can show why there
+// is no quorum.
 package web
 
 import (
@@ -16,9 +17,11 @@ import (
 
 // Options selects the optional routes of a Handler.
 type Options struct {
-	// Profiles serves Go profiles at /debug/pprof/. Profiling slows the node down and exposes its command line.
+	// Profiles serves Go profiles at /debug/pprof/. Profiling slows the node down and exposes its
+	// command line.
 	Profiles bool
-	// WriteToken, unless it is blank, enables writes and /v1/watch for clients that send it as a bearer token.
+	// WriteToken, unless it is blank, enables writes and /v1/watch for clients that send it as a
+	// bearer token.
 	WriteToken string
 }
 

@@ -48,7 +48,8 @@ func changed(w http.ResponseWriter, a bucket.Answer) error {
 	return fmt.Errorf("%w: the key has the rev %s", errPrecondition, a.Rev)
 }
 
-// preconditionError converts the results of a PUT whose condition is false, and returns other errors unchanged.
+// preconditionError converts the results of a PUT whose condition is false, and returns other
+// errors unchanged.
 func preconditionError(w http.ResponseWriter, a bucket.Answer, err error) error {
 	switch {
 	case errors.Is(err, status.ErrChanged):
@@ -110,7 +111,8 @@ func serveDelete(w http.ResponseWriter, r *http.Request, p *params) error {
 	return p.deleteIf(w, b, key, c)
 }
 
-// deleteIf responds with 404 for a key without a value, which takes precedence over the condition (RFC 9110, 13.2.1).
+// deleteIf responds with 404 for a key without a value, which takes precedence over the condition
+// (RFC 9110, 13.2.1).
 func (p *params) deleteIf(w http.ResponseWriter, b *bucket.Bucket, key any, c bucket.Condition) error {
 	if _, err := p.account.reserveKey(b, key, 0); err != nil {
 		return err
@@ -129,7 +131,8 @@ func (p *params) deleteIf(w http.ResponseWriter, b *bucket.Bucket, key any, c bu
 // maxRevBytes limits the body of a renewal.
 const maxRevBytes = 1024
 
-// serveRenew takes the rev from the body. If-Match would mean the current rev, whereas any rev of the tenure is valid here.
+// serveRenew takes the rev from the body. If-Match would mean the current rev, whereas any rev of
+// the tenure is valid here.
 func serveRenew(w http.ResponseWriter, r *http.Request, p *params) error {
 	key, deadline, timeout, b := p.term("key"), p.deadline(), p.timeout(), p.bucket()
 	if p.err != nil {

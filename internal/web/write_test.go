@@ -55,7 +55,8 @@ func TestKeyIsCreatedSwappedAndDeleted(t *testing.T) {
 
 func TestPreconditionsFollowRFC9110(t *testing.T) {
 	a, _ := newSingleAPI(t, driver.Limits{})
-	// In the headers, TAG is the ETag of the key's entry, and REV its rev. The codes are those of GET, PUT and DELETE.
+	// In the headers, TAG is the ETag of the key's entry, and REV its rev. The codes are those of
+	// GET, PUT and DELETE.
 	for i, c := range []struct{ headers, present, absent string }{
 		{`Accept: */*`, "200 428 428", "200 428 428"},
 		{`If-Unmodified-Since: Sat, 29 Oct 1994 19:43:31 GMT`, "200 428 428", "200 428 428"},
@@ -284,7 +285,8 @@ func TestConcurrentWritersLoseNoUpdate(t *testing.T) {
 	require.Equal(t, clients*increments, apis[1].expect(200, "GET"+url, "").Body.Len())
 }
 
-// A write that was sent to silent members is indeterminate. One that waits for a quorum has changed nothing.
+// A write that was sent to silent members is indeterminate. One that waits for a quorum has changed
+// nothing.
 func TestIndeterminateDiffersFromNoQuorum(t *testing.T) {
 	parts.Long(t)
 	net, buckets := buckettest.NewNet(t, 3, 3, nil)

@@ -69,7 +69,8 @@ func (w *world) load() {
 	w.contendForLeases()
 }
 
-// measureDelays starts to measure how long the run itself is held up. That and all clients end with the test.
+// measureDelays starts to measure how long the run itself is held up. That and all clients end with
+// the test.
 func (w *world) measureDelays() {
 	w.t.Cleanup(w.unload)
 	w.clients.Go(func() { w.measure(10*time.Millisecond, func() {}) })
@@ -127,8 +128,8 @@ func (w *workload) unload() {
 	w.clients.Wait()
 }
 
-// keys are those of the clients: only a few at a time, so that clients contend, and each for a limited
-// number of calls. One in five is tied to nothing.
+// keys are those of the clients: only a few at a time, so that clients contend, and each for a
+// limited number of calls. One in five is tied to nothing.
 type keys [8]atomic.Int64
 
 const keyCalls = 250
@@ -162,8 +163,8 @@ func (w *world) anyNode(r *rand.Rand) (*cluster.Node, int) {
 	return h.node, h.index
 }
 
-// draw makes a call on a node, from a machine. A put of a key that does not last is tied to a deadline, or
-// has to be tied to a process.
+// draw makes a call on a node, from a machine. A put of a key that does not last is tied to a
+// deadline, or has to be tied to a process.
 func (w *world) draw(r *rand.Rand, at, from int) (c *call, tied bool) {
 	key, lasts := w.keys.draw(r)
 	c = &call{key: key, at: at, from: from, put: r.IntN(2) == 0, timeout: int64(200*time.Millisecond) << r.IntN(6)}
@@ -257,8 +258,8 @@ func publicRev(r paxos.Rev) paxoskv.Rev {
 	return paxoskv.Rev{Token: r.Counter, Node: r.Proposer.Name, Incarnation: r.Proposer.Incarnation}
 }
 
-// callErlang calls a gen_server of the store. What it puts is tied to a process of its own node, which
-// lives for a moment.
+// callErlang calls a gen_server of the store. What it puts is tied to a process of its own node,
+// which lives for a moment.
 func (w *world) callErlang(r *rand.Rand, e *beam.Node) {
 	n, at := w.anyNode(r)
 	if n == nil {

@@ -14,7 +14,8 @@ type increment struct {
 	agent.CounterCall
 	caller string // a node
 	begin  int64
-	// end is when the result was known, or 0. outcome is found if the increment is acknowledged by a receipt.
+	// end is when the result was known, or 0. outcome is found if the increment is acknowledged by
+	// a receipt.
 	end     int64
 	outcome outcome
 	receipt agent.Receipt
@@ -41,11 +42,12 @@ const (
 	staleToken         = "a later instance has no higher token"
 )
 
-// checkCounter compares the calls of one counter with the numbers of the increments that its last state has. It returns
-// the first finding, or "".
+// checkCounter compares the calls of one counter with the numbers of the increments that its last
+// state has. It returns the first finding, or "".
 //
-// A counter saves each increment before it replies, so docs/entities.md makes the increments linearizable even while two
-// instances overlap. An indeterminate increment is applied at most once, at any time after its begin.
+// A counter saves each increment before it replies, so docs/entities.md makes the increments
+// linearizable even while two instances overlap. An indeterminate increment is applied at most
+// once, at any time after its begin.
 func checkCounter(calls []*increment, applied []int) string {
 	finding, culprit := findViolation(calls, applied)
 	if finding == "" {

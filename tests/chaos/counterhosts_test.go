@@ -24,13 +24,14 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// The hosts of the counters have faults of their own, besides those of the schedule. These do not disturb the store, so
-// they are not in the record, and excuse nothing in the other checks.
+// The hosts of the counters have faults of their own, besides those of the schedule. These do not
+// disturb the store, so they are not in the record, and excuse nothing in the other checks.
 
 // erlangHostPrefix starts the names of the Erlang nodes that host counters.
 const erlangHostPrefix = "entities"
 
-// beginFault counts a fault of a host, and returns its length. It returns false once the time for faults is over.
+// beginFault counts a fault of a host, and returns its length. It returns false once the time for
+// faults is over.
 func (c *counters) beginFault(r *rand.Rand, kind string, longest time.Duration) (time.Duration, bool) {
 	left := time.Until(c.faultsEnd)
 	if left <= 0 {
@@ -64,7 +65,8 @@ func (w *world) restartGoHost(r *rand.Rand) {
 	}
 }
 
-// erlangHost is an Erlang node on the clients' machine that hosts and calls counters. One goroutine at a time uses it.
+// erlangHost is an Erlang node on the clients' machine that hosts and calls counters. One goroutine
+// at a time uses it.
 type erlangHost struct {
 	w             *world
 	name, library string
@@ -89,8 +91,9 @@ func (w *world) addErlangHosts(library string) {
 	require.Empty(w.t, w.awaitPlacement())
 }
 
-// run alternates between calls and each kind of fault in turn, until the clients stop. A fault waits until the host has
-// instances: otherwise, on a loaded machine, the next one would come before the host has taken over anything.
+// run alternates between calls and each kind of fault in turn, until the clients stop. A fault
+// waits until the host has instances: otherwise, on a loaded machine, the next one would come
+// before the host has taken over anything.
 func (e *erlangHost) run(r *rand.Rand) {
 	faults := []func(*rand.Rand){e.pause, e.restartHost, e.kill}
 	turn, hosting := r.IntN(len(faults)), true
@@ -126,7 +129,8 @@ func (e *erlangHost) startHost() {
 	e.node.Eval("chaos_counter:start_hosts(%d)", agent.Counters.Shutdown.Milliseconds())
 }
 
-// pause suspends the node, often for longer than the silence timeout. Its instances then resume beside their successors.
+// pause suspends the node, often for longer than the silence timeout. Its instances then resume
+// beside their successors.
 func (e *erlangHost) pause(r *rand.Rand) {
 	length, ok := e.w.counters.beginFault(r, "Erlang pause", 10*time.Second)
 	if ok {

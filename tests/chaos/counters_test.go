@@ -24,13 +24,14 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// The entities of a run are counters of one kind. Every node hosts and calls them, as do two Erlang nodes
-// (counterhosts_test.go). countercheck_test.go checks the results, and countertally_test.go that there was enough work.
+// The entities of a run are counters of one kind. Every node hosts and calls them, as do two Erlang
+// nodes (counterhosts_test.go). countercheck_test.go checks the results, and countertally_test.go
+// that there was enough work.
 
 const (
 	counterCount = 300
-	// Half of all calls go to hotCounters counters, so that faults meet requests in progress. One of those is replaced
-	// after hotCalls calls, which keeps the states small.
+	// Half of all calls go to hotCounters counters, so that faults meet requests in progress. One
+	// of those is replaced after hotCalls calls, which keeps the states small.
 	hotCounters, hotCalls = 6, 50
 	// agentPatience is longer than any pause of a node.
 	agentPatience = time.Minute
@@ -63,7 +64,8 @@ func (c *counters) begin(caller, id string, then agent.Sequel, timeout time.Dura
 	return i
 }
 
-// draw begins a random call. Only every tenth counter is ever stopped, so the others must keep running.
+// draw begins a random call. Only every tenth counter is ever stopped, so the others must keep
+// running.
 func (c *counters) draw(r *rand.Rand, caller string) *increment {
 	index := r.IntN(counterCount)
 	if r.IntN(2) == 0 {
@@ -80,8 +82,8 @@ func (c *counters) draw(r *rand.Rand, caller string) *increment {
 	return c.begin(caller, counterID(index), then, 200*time.Millisecond<<r.IntN(6))
 }
 
-// loadCounters starts all counters on the nodes, and then the Erlang hosts, the callers, and the faults of hosts.
-// library is the directory of the Erlang client, or "".
+// loadCounters starts all counters on the nodes, and then the Erlang hosts, the callers, and the
+// faults of hosts. library is the directory of the Erlang client, or "".
 func (w *world) loadCounters(library string) {
 	c := &counters{workload: newWorkload(w.o.seed), faults: make(map[string]int)}
 	w.t.Cleanup(c.unload)
@@ -127,7 +129,8 @@ func (w *world) incrementInGo(n *cluster.Node, i *increment) {
 	}
 }
 
-// incrementAll has each counter acknowledge an increment while there is no fault. It returns the last call of each.
+// incrementAll has each counter acknowledge an increment while there is no fault. It returns the
+// last call of each.
 func (w *world) incrementAll(then agent.Sequel) []*increment {
 	last, deadline := make([]*increment, counterCount), time.Now().Add(expect.Timeout)
 	var calls errgroup.Group
@@ -147,14 +150,16 @@ func (w *world) incrementAll(then agent.Sequel) []*increment {
 	return last
 }
 
-// finishCounters stops the callers, checks the counters, and returns the findings. The scheduled faults must be over.
+// finishCounters stops the callers, checks the counters, and returns the findings. The scheduled
+// faults must be over.
 func (w *world) finishCounters() (findings []string) {
 	c, began := w.counters, time.Now()
 	c.unload()
 	withErlang := len(c.erlang) > 0
 	scheduled := tallyCounters(slices.DeleteFunc(slices.Clone(c.calls[counterCount:]), func(i *increment) bool { return i.begin > w.healed }))
 	findings = w.awaitPlacement()
-	// A schedule may leave little time for work. These steps ensure that the tally is complete with any seed.
+	// A schedule may leave little time for work. These steps ensure that the tally is complete with
+	// any seed.
 	if withErlang {
 		c.callFromErlang()
 		w.incrementAll(agent.Acknowledge)
@@ -180,7 +185,8 @@ func (w *world) finishCounters() (findings []string) {
 	return findings
 }
 
-// awaitPlacement waits, without a request, until the counters run where they belong. It returns the findings.
+// awaitPlacement waits, without a request, until the counters run where they belong. It returns the
+// findings.
 func (w *world) awaitPlacement() []string {
 	var misplaced []string
 	expect.Within(expect.Timeout, func() bool {
@@ -193,8 +199,8 @@ func (w *world) awaitPlacement() []string {
 	return []string{"a remembered entity does not run once, on its host:\n" + strings.Join(misplaced, "\n")}
 }
 
-// misplacedCounters describes the counters that do not run exactly once, where docs/entities.md places them. One that
-// was asked to stop may be absent.
+// misplacedCounters describes the counters that do not run exactly once, where docs/entities.md
+// places them. One that was asked to stop may be absent.
 func (w *world) misplacedCounters() (misplaced []string) {
 	byNode := make(map[string][]string)
 	for _, h := range w.hosts {

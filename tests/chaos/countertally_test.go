@@ -19,7 +19,8 @@ type counterTally struct {
 	outcomes map[string]int
 	// routes counts the acknowledged increments by the runtimes of the caller and of the host.
 	routes map[string]int
-	// takeovers counts, by their runtimes, how often one node acknowledged an increment and another one the next.
+	// takeovers counts, by their runtimes, how often one node acknowledged an increment and another
+	// one the next.
 	takeovers map[string]int
 }
 
@@ -44,7 +45,8 @@ func tallyCounters(calls []*increment) counterTally {
 	return t
 }
 
-// missing describes the work that was not done, or returns "". Without Erlang no takeover is certain.
+// missing describes the work that was not done, or returns "". Without Erlang no takeover is
+// certain.
 func (t counterTally) missing(withErlang bool) string {
 	routes, takeovers := []string{"Go to Go"}, []string(nil)
 	if withErlang {

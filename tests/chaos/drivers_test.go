@@ -30,7 +30,8 @@ type driver interface {
 	supports(o *operation) bool
 }
 
-// farDeadline is the deadline of a put that is tied to one. No run, and no jump of a clock, reaches it.
+// farDeadline is the deadline of a put that is tied to one. No run, and no jump of a clock, reaches
+// it.
 const farDeadline = 365 * 24 * time.Hour
 
 // library drives the Erlang client library on an Erlang node of its own.
@@ -39,7 +40,8 @@ type library struct {
 	node *beam.Node
 }
 
-// newLibrary starts an Erlang node with the library that was built in dir, and with further flags of erl.
+// newLibrary starts an Erlang node with the library that was built in dir, and with further flags
+// of erl.
 func (w *world) newLibrary(name, dir string, flags ...string) library {
 	var names []string
 	for _, h := range w.hosts {
@@ -85,8 +87,8 @@ func (l library) eval(format string, args ...any) answer {
 	return l.w.erlangAnswer(l.node.Eval(format, args...))
 }
 
-// term returns the value of a put or a swap as an Erlang term. That of a register is a string, because an atom has at most
-// 255 characters.
+// term returns the value of a put or a swap as an Erlang term. That of a register is a string,
+// because an atom has at most 255 characters.
 func (o *operation) term() string {
 	if o.kind == swapOp || o.tie == mutable {
 		return strconv.Quote(o.over + o.value)

@@ -101,10 +101,11 @@ const (
 	strayValue  = "a value that was not put"
 )
 
-// checkHistory checks the history of a client that makes one call at a time, and that alone changes its
-// keys. It returns at most one finding for each key, with the calls on that key.
+// checkHistory checks the history of a client that makes one call at a time, and that alone changes
+// its keys. It returns at most one finding for each key, with the calls on that key.
 //
-// A call with a definite result takes effect before it returns, or never. After an indeterminate result:
+// A call with a definite result takes effect before it returns, or never. After an indeterminate
+// result:
 //   - A put may create its entry at any later time.
 //   - A release may erase the entry of its rev at any later time.
 //   - An empty may erase the keys of its bucket until a later empty has succeeded.
@@ -140,7 +141,8 @@ func checkHistory(history []*operation) (findings []string) {
 type keyState struct {
 	// puts are the puts so far, by their values.
 	puts map[string]*operation
-	// last is the rev of the latest entry that was seen. live is true until that entry is known to be erased.
+	// last is the rev of the latest entry that was seen. live is true until that entry is known to
+	// be erased.
 	last paxos.Rev
 	live bool
 	// erasable is true if the entry may be erased without a further call.

@@ -24,7 +24,8 @@ const (
 	httpPort = 8080
 	// dialTimeout is short, because a dial occupies the thread that also starts the commands.
 	dialTimeout = 200 * time.Millisecond
-	// responseMargin is how much longer than the timeout of a request a client waits, so that the response says what happened.
+	// responseMargin is how much longer than the timeout of a request a client waits, so that the
+	// response says what happened.
 	responseMargin = time.Second
 )
 
@@ -33,7 +34,8 @@ func (w *world) httpAddress(machine int) string {
 	return netip.AddrPortFrom(w.Machine(machine).Addr, httpPort).String()
 }
 
-// newHTTPClient returns a client on the clients' machine, so its connections have that machine's faults.
+// newHTTPClient returns a client on the clients' machine, so its connections have that machine's
+// faults.
 func (w *world) newHTTPClient() *http.Client {
 	transport := &http.Transport{DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
 		return spawn.On(w.Machine(w.nodes).In, func() (net.Conn, error) { return net.DialTimeout("tcp4", address, dialTimeout) })
@@ -67,8 +69,8 @@ func (r response) failure() error {
 	return cmp.Or(r.err, fmt.Errorf("status %d: %s", r.status, strings.TrimSpace(string(r.body))))
 }
 
-// request sends "METHOD TARGET" to the node of a machine. A PUT only creates. The run fails on a status that is neither expected
-// nor the result of a fault.
+// request sends "METHOD TARGET" to the node of a machine. A PUT only creates. The run fails on a
+// status that is neither expected nor the result of a fault.
 func (w *world) request(machine int, timeout time.Duration, line, body string, expected ...int) response {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout+responseMargin)
 	defer cancel()

@@ -19,14 +19,14 @@ import (
 
 // The judge's tolerances.
 const (
-	// reconnect is how long after a disturbance two nodes may still be apart. A silent node is disconnected
-	// after 5 s, so even a shorter cut may end that way. It is dialled again within 1 s, with 3 s for the
-	// handshake.
+	// reconnect is how long after a disturbance two nodes may still be apart. A silent node is
+	// disconnected after 5 s, so even a shorter cut may end that way. It is dialled again within
+	// 1 s, with 3 s for the handshake.
 	reconnect = 12 * time.Second
 	// eraseBound is how long a key may outlive what it is tied to, after all is healed.
 	eraseBound = 15 * time.Second
-	// lateBound is how much later than its time a call may end, on a node that runs, and enough is how long
-	// one must have had before its failure is a finding.
+	// lateBound is how much later than its time a call may end, on a node that runs, and enough is
+	// how long one must have had before its failure is a finding.
 	lateBound, enough = 2 * time.Second, 3 * time.Second
 	clockDoubt        = 50 * time.Millisecond
 
@@ -34,13 +34,14 @@ const (
 	all   = -1 // machines
 )
 
-// record is everything that is known about a run. Times are nanoseconds of the machine's monotonic clock.
+// record is everything that is known about a run. Times are nanoseconds of the machine's monotonic
+// clock.
 type record struct {
 	calls        []*call
 	disturbances []*disturbance
 	clocks       []clock
-	// Of the machines, nodes have a node, of which size have seats. wallAtZero is the time of day when the
-	// monotonic clock was zero, and healed is when the last fault was over.
+	// Of the machines, nodes have a node, of which size have seats. wallAtZero is the time of day
+	// when the monotonic clock was zero, and healed is when the last fault was over.
 	nodes, size        int
 	wallAtZero, healed int64
 }
@@ -102,8 +103,8 @@ func (c *call) String() string {
 
 func seconds(ns int64) string { return fmt.Sprintf("%.6f", float64(ns)/1e9) }
 
-// process is one that keys are tied to. It was born at born or later, and ended at end or later; ended is when
-// that was known. They are 0 while it runs.
+// process is one that keys are tied to. It was born at born or later, and ended at end or later;
+// ended is when that was known. They are 0 while it runs.
 type process struct {
 	pid              etf.Pid
 	node             *cluster.Node
@@ -111,8 +112,8 @@ type process struct {
 	born, end, ended int64
 }
 
-// disturbance is a time in which two machines may have lost their connection; b may be all. to is 0 while it
-// lasts.
+// disturbance is a time in which two machines may have lost their connection; b may be all. to is 0
+// while it lasts.
 type disturbance struct {
 	a, b     int
 	from, to int64
@@ -253,8 +254,9 @@ func (r *record) runningTime(machine int, from, to int64) time.Duration {
 	return time.Duration(running)
 }
 
-// apart is the first time at from or later at which a fault may have parted two machines; never if that was
-// after to. It may take some time until they are connected again. If b is all, any other will do.
+// apart is the first time at from or later at which a fault may have parted two machines; never if
+// that was after to. It may take some time until they are connected again. If b is all, any other
+// will do.
 func (r *record) apart(a, b int, from, to int64) int64 {
 	at := int64(never)
 	for _, d := range r.disturbances {
@@ -266,9 +268,10 @@ func (r *record) apart(a, b int, from, to int64) int64 {
 	return at
 }
 
-// mayLoseLock reports whether the faults between from and to allow a holder on a machine to lose its lock: the
-// machine itself had a fault, or a quorum of other nodes had one each. Those need not overlap, because the holder
-// cannot distinguish a member that restarted from one that suspected it (docs/guarantees.md).
+// mayLoseLock reports whether the faults between from and to allow a holder on a machine to lose
+// its lock: the machine itself had a fault, or a quorum of other nodes had one each. Those need not
+// overlap, because the holder cannot distinguish a member that restarted from one that suspected it
+// (docs/guarantees.md).
 func (r *record) mayLoseLock(at int, from, to int64) bool {
 	failed := 0
 	for m := range r.nodes {
@@ -279,8 +282,9 @@ func (r *record) mayLoseLock(at int, from, to int64) bool {
 	return r.apart(at, all, from, to) != never || failed >= paxos.Quorum(r.size)
 }
 
-// undisturbed says whether the nodes that nothing parted from each other, with the one of the call, were a
-// quorum whoever had the seats. Calls of others are left out: their own connection may be disturbed.
+// undisturbed says whether the nodes that nothing parted from each other, with the one of the call,
+// were a quorum whoever had the seats. Calls of others are left out: their own connection may be
+// disturbed.
 func (r *record) undisturbed(c *call) bool {
 	if c.from != c.at || r.apart(c.at, c.at, c.begin, c.end) != never {
 		return false
@@ -301,8 +305,8 @@ func (r *record) undisturbed(c *call) bool {
 	return len(well) >= paxos.Quorum(r.size)+r.nodes-r.size
 }
 
-// erasable is the earliest time at which what a put has put may be erased: when its process may be gone or
-// suspected, when its session may have ended, or when a clock may have shown its deadline.
+// erasable is the earliest time at which what a put has put may be erased: when its process may be
+// gone or suspected, when its session may have ended, or when a clock may have shown its deadline.
 // How many have to suspect it, the simulator checks.
 func (r *record) erasable(put *call) int64 {
 	at := int64(never)

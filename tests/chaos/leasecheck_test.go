@@ -15,22 +15,22 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/confirm"
 )
 
-// tenure is the time for which one client has held a lease. Times are those of the record; 0 means that the event is
-// not known to have happened.
+// tenure is the time for which one client has held a lease. Times are those of the record; 0 means
+// that the event is not known to have happened.
 type tenure struct {
 	lease
 	machine int
 	since   paxos.Rev
 	// asked and from are when its put began and returned.
 	asked, from int64
-	// acknowledged is the last deadline that the store has confirmed, and requested is the last one that it may have
-	// stored. Both are milliseconds since 1970.
+	// acknowledged is the last deadline that the store has confirmed, and requested is the last one
+	// that it may have stored. Both are milliseconds since 1970.
 	acknowledged, requested int64
 	// renewals counts the successful renewals, and renewed is when the last one began.
 	renewals int
 	renewed  int64
-	// notified is when the holder's node canceled the context of While, released is when the holder began to release the
-	// key, and over is when a renewal had returned ErrErased.
+	// notified is when the holder's node canceled the context of While, released is when the holder
+	// began to release the key, and over is when a renewal had returned ErrErased.
 	notified, released, over int64
 }
 
@@ -49,11 +49,12 @@ const (
 	lateNotice   = "a holder was notified late"
 )
 
-// firstConfirmations is how long a new holder's node may rely on confirmations before it has read the entry's deadline.
+// firstConfirmations is how long a new holder's node may rely on confirmations before it has read
+// the entry's deadline.
 const firstConfirmations = confirm.DefaultValidity * time.Millisecond
 
-// checkTenures checks that the tenures of each lease exclude each other, and that their holders were notified in time.
-// timed is the number of notices for which the faults allow a time limit.
+// checkTenures checks that the tenures of each lease exclude each other, and that their holders
+// were notified in time. timed is the number of notices for which the faults allow a time limit.
 func (r *record) checkTenures(tenures []*tenure, allowance time.Duration) (findings []string, timed int) {
 	acquired := make(map[string]int64) // by key, the first time at which a tenure with a higher token had begun
 	for _, t := range slices.SortedFunc(slices.Values(tenures), func(a, b *tenure) int { return b.since.Compare(a.since) }) {
@@ -91,29 +92,30 @@ func (r *record) earliestEnd(t *tenure) int64 {
 	return at
 }
 
-// earliestExpiry returns the earliest time at which some clock may have shown the acknowledged deadline of a tenure.
+// earliestExpiry returns the earliest time at which some clock may have shown the acknowledged
+// deadline of a tenure.
 func (r *record) earliestExpiry(t *tenure) int64 {
 	recent := *r
 	recent.clocks = slices.DeleteFunc(slices.Clone(r.clocks), func(c clock) bool { return c.to != 0 && c.to+int64(lateBound) < t.asked })
 	return recent.erasable(&call{begin: t.asked, until: t.acknowledged})
 }
 
-// noticeDue returns when the holder of a tenure that had ended by a given time must have been notified; never if the
-// guarantees give no such time, or if its node was killed first.
+// noticeDue returns when the holder of a tenure that had ended by a given time must have been
+// notified; never if the guarantees give no such time, or if its node was killed first.
 func (r *record) noticeDue(t *tenure, ended int64) int64 {
 	if t.notified == 0 || t.renewals == 0 {
 		return never
 	}
 	due := int64(never)
-	// A node extrapolates a member's clock from its last sample, however old. So the estimate may be wrong for any time
-	// after a jump of that clock, or of its own.
+	// A node extrapolates a member's clock from its last sample, however old. So the estimate may
+	// be wrong for any time after a jump of that clock, or of its own.
 	if !slices.ContainsFunc(r.clocks, func(c clock) bool { return c.offset != 0 && c.from < t.notified }) {
 		if due = r.passes(&call{until: t.requested}); !t.tied {
 			due = min(due, ended) // the stored deadline had passed by then, whichever renewals took effect
 		}
 	}
-	// Before the deadline, only lost connections can have erased the key. The holder is notified first unless a restart
-	// has closed them.
+	// Before the deadline, only lost connections can have erased the key. The holder is notified
+	// first unless a restart has closed them.
 	restart := func(d *disturbance) bool {
 		return slices.Contains([]string{"kill", "crash", "wipe", "outage"}, d.why) && d.from < ended && (d.to == 0 || d.to+int64(reconnect) > t.asked)
 	}
@@ -130,7 +132,8 @@ func TestLeaseCheckerDetectsViolations(t *testing.T) {
 	}
 	tie, requestLater := func(t *tenure) { t.tied = true }, func(t *tenure) { t.requested = 39_000 }
 	isolated := during("isolate", 0, 21, 40)
-	// The holder on machine 0 acquires the lease at second 10, and at second 20 renews it until second 30.
+	// The holder on machine 0 acquires the lease at second 10, and at second 20 renews it until
+	// second 30.
 	for _, c := range []struct {
 		name, finds         string // finds is "" for a good record
 		notified, successor int64  // in seconds

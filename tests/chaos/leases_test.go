@@ -36,8 +36,8 @@ const (
 	leaseTimeout = time.Second
 )
 
-// deadline returns a new deadline for the lease, in milliseconds since 1970. That of a tied lease is later than the
-// silence timeout, so that a partition erases the key first.
+// deadline returns a new deadline for the lease, in milliseconds since 1970. That of a tied lease
+// is later than the silence timeout, so that a partition erases the key first.
 func (l lease) deadline() int64 {
 	if l.tied {
 		return time.Now().Add(8 * time.Second).UnixMilli()
@@ -45,7 +45,8 @@ func (l lease) deadline() int64 {
 	return time.Now().Add(time.Second).UnixMilli()
 }
 
-// contendForLeases starts clients that acquire leases on random nodes, and renew them for up to 4 s.
+// contendForLeases starts clients that acquire leases on random nodes, and renew them for up to
+// 4 s.
 func (w *world) contendForLeases() {
 	for i := range uint64(len(leases) + 2) {
 		w.every(70+i, 100*time.Millisecond, func(r *rand.Rand) {
@@ -56,8 +57,8 @@ func (w *world) contendForLeases() {
 	}
 }
 
-// hold tries once to acquire a lease on the node of a machine, and renews it for some time or until it is notified. Then
-// it releases a tied lease, and waits for the expiry of any other.
+// hold tries once to acquire a lease on the node of a machine, and renews it for some time or until
+// it is notified. Then it releases a tied lease, and waits for the expiry of any other.
 func (w *world) hold(n *cluster.Node, machine int, l lease, long time.Duration) {
 	t := &tenure{lease: l, machine: machine, asked: now(), acknowledged: l.deadline()}
 	key, o := etf.Atom(l.key), cluster.Options{Until: time.UnixMilli(t.acknowledged), Timeout: leaseTimeout}
@@ -124,7 +125,8 @@ func (w *world) renew(n *cluster.Node, t *tenure, e cluster.Result) cluster.Resu
 	return next
 }
 
-// finishLeases returns the findings about all tenures. The faults must be over, and the clients stopped.
+// finishLeases returns the findings about all tenures. The faults must be over, and the clients
+// stopped.
 func (w *world) finishLeases() []string {
 	allowance := w.allowance()
 	w.mu.Lock()
@@ -141,8 +143,8 @@ func (w *world) finishLeases() []string {
 	return findings
 }
 
-// A member and a spare each hold two leases beyond the first deadline, and are then isolated. There is no other fault, so
-// nothing excuses a late notice.
+// A member and a spare each hold two leases beyond the first deadline, and are then isolated. There
+// is no other fault, so nothing excuses a late notice.
 func TestRenewedHoldersAreNotifiedInPartition(t *testing.T) {
 	parts.Need(t, parts.Network)
 	w := newWorld(t, &options{size: 3, spares: 1, plant: flags.plant})
@@ -150,7 +152,8 @@ func TestRenewedHoldersAreNotifiedInPartition(t *testing.T) {
 	members := w.hosts[0].node.Cluster().Members
 	spare := slices.IndexFunc(w.hosts, func(h *host) bool { return !slices.Contains(members, h.node.Name) })
 	isolated, successor := []int{spare, (spare + 1) % w.nodes}, (spare+2)%w.nodes
-	// acquire has one node contend for each lease until the end, and returns tenures on those nodes that meet a condition.
+	// acquire has one node contend for each lease until the end, and returns tenures on those nodes
+	// that meet a condition.
 	acquire := func(machine func(lease int) int, what string, condition func(*tenure) bool) []*tenure {
 		for i, l := range leases {
 			h := w.hosts[machine(i)]

@@ -14,12 +14,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A ledger is a group of keys on which transactions and plain calls run together. The checker knows a value by the number
-// of its write, and 0 stands for no value.
+// A ledger is a group of keys on which transactions and plain calls run together. The checker knows
+// a value by the number of its write, and 0 stands for no value.
 type ledgerKey int
 
-// The keys of a ledger: three accounts whose sum is zero, two slots that come and go, a lease, and a state that only the
-// holder of the lease writes.
+// The keys of a ledger: three accounts whose sum is zero, two slots that come and go, a lease, and
+// a state that only the holder of the lease writes.
 const (
 	firstAccount ledgerKey = 0
 	firstSlot    ledgerKey = 3
@@ -30,7 +30,8 @@ const (
 
 const notSerializable = "not strictly serializable"
 
-// An effect is a call on a ledger that may have succeeded: what it has observed or required, and what it has written.
+// An effect is a call on a ledger that may have succeeded: what it has observed or required, and
+// what it has written.
 type effect struct {
 	name       string
 	saw, wrote map[ledgerKey]int64

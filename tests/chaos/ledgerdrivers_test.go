@@ -18,7 +18,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 )
 
-// ledgerDriver reads and commits text keys through one interface of the product. A commit has succeeded if its answer has no error.
+// ledgerDriver reads and commits text keys through one interface of the product. A commit has
+// succeeded if its answer has no error.
 type ledgerDriver interface {
 	getText(r *rand.Rand, key string, o agent.Options) answer
 	commit(r *rand.Rand, steps []agent.Step, o agent.Options) answer
@@ -87,8 +88,8 @@ func (h httpAPI) commit(r *rand.Rand, steps []agent.Step, o agent.Options) answe
 	return a
 }
 
-// evalText evaluates a call of the library, which takes o as its last argument. It converts a value to an atom, and omits the
-// key of a false condition.
+// evalText evaluates a call of the library, which takes o as its last argument. It converts a value
+// to an atom, and omits the key of a false condition.
 func (l library) evalText(call string, o agent.Options) answer {
 	return l.eval(`(fun({ok, V, Rev}) -> {ok, binary_to_atom(V), Rev}; ({error, {Reason, _}}) -> {error, Reason}; (Other) -> Other end)(
 		paxos_kv:%s{bucket, '%s'}, {timeout, %d}]))`, call, bucketName(o), o.Timeout.Milliseconds())

@@ -48,7 +48,8 @@ type ledgers struct {
 	indeterminate int
 }
 
-// useLedgers starts the clients of transactions. erlang has the node with the library, if there is one.
+// useLedgers starts the clients of transactions. erlang has the node with the library, if there is
+// one.
 func (w *world) useLedgers(erlang []library) {
 	l := &w.ledgers
 	l.calls, l.shown = make(map[int][]effect), make(map[string]bool)
@@ -106,7 +107,8 @@ func (w *world) observeLedger(r *rand.Rand) {
 	}
 }
 
-// emptyLedgers empties ledgerBucket. An indeterminate call names a generation, so it has no effect after the next successful one.
+// emptyLedgers empties ledgerBucket. An indeterminate call names a generation, so it has no effect
+// after the next successful one.
 func (w *world) emptyLedgers(r *rand.Rand) {
 	e := effect{name: "empty", wrote: make(map[ledgerKey]int64), begin: now(), end: math.MaxInt64}
 	for key := range ledgerKey(ledgerKeys) {

@@ -144,7 +144,8 @@ func (v *visit) makeRandomCalls() {
 	}
 }
 
-// transact is a transfer by Store.Transact. If the node is killed, the entries that it has read are unknown.
+// transact is a transfer by Store.Transact. If the node is killed, the entries that it has read are
+// unknown.
 func (v *visit) transact(from, to ledgerKey) {
 	d := v.draft("Transact").set(from, 0).set(to, 0)
 	d.run(func() answer {
@@ -169,7 +170,8 @@ func (v *visit) audit() {
 	assert.Zero(v.w.t, sum, "%s in an audit of ledger %d", unevenSum, v.ledger)
 }
 
-// lead writes the state as the holder of the lease. Or it takes the lease, from its holder if necessary, and reads the state.
+// lead writes the state as the holder of the lease. Or it takes the lease, from its holder if
+// necessary, and reads the state.
 func (v *visit) lead() {
 	begin := now()
 	a, token := v.w.inGo(v.r, func(n *cluster.Node) (cluster.Result, error) { return n.Get([]byte(v.name(leaseKey)), v.options) })
@@ -193,7 +195,8 @@ func (v *visit) lead() {
 	}
 }
 
-// plainWrite swaps, deletes or puts a key that the visit has read. It keeps the balance of an account.
+// plainWrite swaps, deletes or puts a key that the visit has read. It keeps the balance of an
+// account.
 func (v *visit) plainWrite(key ledgerKey) {
 	old, name, balance := v.found[key], []byte(v.name(key)), v.account(key).Balance
 	d := v.draft("plain write").ifUnchanged(key).set(key, balance)

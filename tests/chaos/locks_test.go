@@ -27,7 +27,8 @@ const (
 // lockWait is how long a client waits for the lock.
 const lockWait = time.Second
 
-// number is what a lock protects. It refuses a lower token than it has seen, as Lock asks of every resource.
+// number is what a lock protects. It refuses a lower token than it has seen, as Lock asks of every
+// resource.
 type number struct {
 	mu      sync.Mutex
 	token   uint64
@@ -52,8 +53,8 @@ type refusal struct {
 	from, to int64
 }
 
-// takeTurns makes the nodes and the Erlang clients take a lock in turns, and count up the number that it protects. The
-// clients of useSessions join them.
+// takeTurns makes the nodes and the Erlang clients take a lock in turns, and count up the number
+// that it protects. The clients of useSessions join them.
 func (w *world) takeTurns(erlang []library) {
 	w.number.turns = map[string]int{goHolder: 0, httpHolder: 0}
 	if len(erlang) > 0 {
@@ -67,7 +68,8 @@ func (w *world) takeTurns(erlang []library) {
 	}
 }
 
-// awaitTurns lets the clients run until each kind has had a turn, because most waits in the long queue time out.
+// awaitTurns lets the clients run until each kind has had a turn, because most waits in the long
+// queue time out.
 func (w *world) awaitTurns() {
 	expect.Within(time.Minute, func() bool {
 		w.number.mu.Lock()
@@ -117,8 +119,8 @@ func (l library) lock() *hold {
 		mayBeLost: func(from, to int64) bool { return l.w.mayLoseLock(l.w.nodes, from, to) }}
 }
 
-// countUp acquires the lock with a function that returns nil if it fails. It reads the number, and writes the next one after a
-// while, even if the lock was lost meanwhile.
+// countUp acquires the lock with a function that returns nil if it fails. It reads the number, and
+// writes the next one after a while, even if the lock was lost meanwhile.
 func (w *world) countUp(r *rand.Rand, holder string, lock func() *hold) {
 	if w.t.Failed() {
 		return
@@ -153,8 +155,9 @@ func (w *world) countUp(r *rand.Rand, holder string, lock func() *hold) {
 	}
 }
 
-// requireWaitersServed has several clients on every node wait for the lock at once, after all faults have healed. The
-// faults and the canceled waits must have left nothing behind that blocks one of them.
+// requireWaitersServed has several clients on every node wait for the lock at once, after all
+// faults have healed. The faults and the canceled waits must have left nothing behind that blocks
+// one of them.
 func (w *world) requireWaitersServed() {
 	const clients, turns, timeout = 2, 10, 20 * time.Second
 	var all sync.WaitGroup

@@ -1,27 +1,29 @@
 //go:build linux
 
-// Package chaos runs a cluster of real nodes, each a process in a network namespace of its own, under a
-// seeded schedule of faults. Meanwhile clients in Go and Erlang put and get the same keys. Afterwards all
-// answers are checked against the record of the faults (judge_test.go). The Erlang client library and the
-// node command, which retry on other nodes, have keys and a checker of their own (retrying_test.go).
-// Both also share compare-and-swap registers with clients in Go (registers_test.go), and further clients hold
-// leases that they renew (leases_test.go). Clients over HTTP tie keys to sessions (sessions_test.go), and compete with Go and
-// Erlang for one lock (locks_test.go). All three run transactions (ledgers_test.go).
-// Listings and new watches read registers too, also beside nodes of release 0.4 (listings_test.go).
-// The nodes and two Erlang nodes host and call entities (counters_test.go), some of which have
-// alarms (alarms_test.go).
+// Package chaos runs a cluster of real nodes, each a process in a network namespace of its own,
+// under a seeded schedule of faults. Meanwhile clients in Go and Erlang put and get the same keys.
+// Afterwards all answers are checked against the record of the faults (judge_test.go). The Erlang
+// client library and the node command, which retry on other nodes, have keys and a checker of their
+// own (retrying_test.go). Both also share compare-and-swap registers with clients in Go
+// (registers_test.go), and further clients hold leases that they renew (leases_test.go). Clients
+// over HTTP tie keys to sessions (sessions_test.go), and compete with Go and Erlang for one lock
+// (locks_test.go). All three run transactions (ledgers_test.go). Listings and new watches read
+// registers too, also beside nodes of release 0.4 (listings_test.go). The nodes and two Erlang
+// nodes host and call entities (counters_test.go), some of which have alarms (alarms_test.go).
 //
 //	make chaos CHAOSTIME=3m CHAOSFLAGS='-seed 7'
 //
-// Every node must serve within 5 s after the last heal. The retrying clients run under the schedule, and then against a
-// node that is paused or whose replies are dropped: a call with a definite result must take effect before it returns,
-// or never. If the machine stalls the run itself for more than 0.5 s, all time limits grow by 30 times that stall.
+// Every node must serve within 5 s after the last heal. The retrying clients run under the
+// schedule, and then against a node that is paused or whose replies are dropped: a call with a
+// definite result must take effect before it returns, or never. If the machine stalls the run
+// itself for more than 0.5 s, all time limits grow by 30 times that stall.
 //
-// This suite adds real processes, disks, clocks and connections. It leaves to the simulator a majority that restarts
-// without its state, the events of watches, and how many members must suspect a node.
+// This suite adds real processes, disks, clocks and connections. It leaves to the simulator a
+// majority that restarts without its state, the events of watches, and how many members must
+// suspect a node.
 //
-// A seed determines the schedule: which fault, where, when and for how long. What the nodes do then depends
-// on the machine, so the same seed makes the same finding likely, not certain.
+// A seed determines the schedule: which fault, where, when and for how long. What the nodes do then
+// depends on the machine, so the same seed makes the same finding likely, not certain.
 package chaos
 
 import (
@@ -98,8 +100,8 @@ type fault struct {
 	amount float64
 }
 
-// plan draws the schedule of a seed. On a logarithmic scale all lengths are equally likely: as many faults
-// last between 4 and 8 ms as between 4 and 8 s.
+// plan draws the schedule of a seed. On a logarithmic scale all lengths are equally likely: as many
+// faults last between 4 and 8 ms as between 4 and 8 s.
 func (o options) plan(machines int) (all []fault) {
 	r := rand.New(rand.NewPCG(o.seed, 0))
 	kinds := strings.Fields(o.faults)

@@ -21,8 +21,8 @@ import (
 
 var plantedSeeds = flag.Int("planted.seeds", 0, "how many seeds each planted fault may take; 0 leaves them out")
 
-// planted are faults of the nodes that a run has to find, by their names. Those that the simulator finds are
-// planted there alone, in tests/mutants.
+// planted are faults of the nodes that a run has to find, by their names. Those that the simulator
+// finds are planted there alone, in tests/mutants.
 var planted = map[string]struct {
 	edits []overlay.Edit
 	// args make a run in which the fault is likely to show, and finds is what it says then.
@@ -120,7 +120,8 @@ var planted = map[string]struct {
 
 var powerCuts = []string{"-disk", "-faults=crash crash crash outage oneway"}
 
-// Every planted fault is found within a limited number of seeds. The same run without it finds nothing.
+// Every planted fault is found within a limited number of seeds. The same run without it finds
+// nothing.
 func TestChaosDetectsMutants(t *testing.T) {
 	parts.Need(t, parts.Network)
 	if *plantedSeeds == 0 {
@@ -129,7 +130,8 @@ func TestChaosDetectsMutants(t *testing.T) {
 	for name, p := range planted {
 		t.Run(name, func(t *testing.T) {
 			run := func(seed int, plant string) (string, error) {
-				// Entities are off unless a fault needs them, because they could report a fault of the store before its own check does.
+				// Entities are off unless a fault needs them, because they could report a fault of
+				// the store before its own check does.
 				args := append([]string{"-test.run=^TestClusterIsCorrectUnderFaults$", "-time=20s", "-entities=false",
 					fmt.Sprint("-seed=", seed), "-plant=" + plant}, p.args...)
 				out, err := exec.Command(os.Args[0], args...).CombinedOutput()

@@ -28,14 +28,16 @@ const (
 	notLinearizable = "not linearizable"
 )
 
-// checkRegisters checks that the calls on each key are those of a linearizable compare-and-swap register. It returns at
-// most one finding for each key, with the calls on that key.
+// checkRegisters checks that the calls on each key are those of a linearizable compare-and-swap
+// register. It returns at most one finding for each key, with the calls on that key.
 //
-// A write with a definite result takes effect before it returns, or never. An indeterminate one may take effect at any
-// later time: a put, a swap or an update has if some result lists it, and a delete may have.
+// A write with a definite result takes effect before it returns, or never. An indeterminate one may
+// take effect at any later time: a put, a swap or an update has if some result lists it, and a
+// delete may have.
 //
-// All keys get the check by the order of revs, which takes linear time. Porcupine's search also finds a key that is absent
-// during a swap; unsearched is the number of keys for which it had no time left.
+// All keys get the check by the order of revs, which takes linear time. Porcupine's search also
+// finds a key that is absent during a swap; unsearched is the number of keys for which it had no
+// time left.
 func checkRegisters(history []*operation, limit time.Duration) (findings []string, unsearched int) {
 	end := time.Now().Add(limit)
 	for _, calls := range byKey(history) {
@@ -97,11 +99,13 @@ type register struct {
 	writes map[string]*operation
 	// values has the value that each write has created, if some result lists the write.
 	values map[*operation]string
-	// revs has the revs of the values that were returned. The others are only known as predecessors.
+	// revs has the revs of the values that were returned. The others are only known as
+	// predecessors.
 	revs map[string]paxos.Rev
 }
 
-// traceValues attributes each returned value and its predecessors to their writes. It returns a finding, or "".
+// traceValues attributes each returned value and its predecessors to their writes. It returns a
+// finding, or "".
 func (r *register) traceValues() string {
 	for _, o := range r.calls {
 		if o.value != "" {
@@ -164,7 +168,8 @@ func (r *register) orderValues() (order []linear.Written, finding string) {
 		}
 		successors[over] = o
 	}
-	// The last value before each delete was returned, so its rev is known and orders the values that led to it.
+	// The last value before each delete was returned, so its rev is known and orders the values
+	// that led to it.
 	last := make(map[string]paxos.Rev)
 	for returned, rev := range r.revs {
 		if next := successors[returned]; next == nil || next.kind == deleteOp {
@@ -185,7 +190,8 @@ func (r *register) orderValues() (order []linear.Written, finding string) {
 	return order, ""
 }
 
-// effects returns the calls with a known effect. A swap or a delete that found another entry, or none, is a read.
+// effects returns the calls with a known effect. A swap or a delete that found another entry, or
+// none, is a read.
 func (r *register) effects() (ops []linear.Op) {
 	for _, o := range r.calls {
 		op := linear.Op{Call: o, Value: paxos.Value(o.got), Begin: uint64(o.begin), End: uint64(o.end), BeginAt: o.begin, EndAt: o.end}

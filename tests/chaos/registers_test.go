@@ -15,14 +15,15 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/lan"
 )
 
-// A register is a mutable key that all clients put, swap, update, delete and read. Each write appends a unique suffix
-// such as ".17" to the value that it replaces, so a value lists the writes that led to it.
+// A register is a mutable key that all clients put, swap, update, delete and read. Each write
+// appends a unique suffix such as ".17" to the value that it replaces, so a value lists the writes
+// that led to it.
 
 const (
 	// goClient is the name of the clients that use the Go API.
 	goClient = "go"
-	// minChanges is how many swaps and updates must succeed. Those after the last heal count too, because a schedule
-	// may leave almost no time with a quorum.
+	// minChanges is how many swaps and updates must succeed. Those after the last heal count too,
+	// because a schedule may leave almost no time with a quorum.
 	minChanges = 100
 )
 
@@ -68,8 +69,8 @@ func (w *world) changeRegisters(retrying []registerClient) {
 	}
 }
 
-// drawGoSlot returns the slot of a call in Go. These calls are frequent, and seldom use the last slot, so that the rev
-// of a slow client is still current there.
+// drawGoSlot returns the slot of a call in Go. These calls are frequent, and seldom use the last
+// slot, so that the rev of a slow client is still current there.
 func drawGoSlot(r *rand.Rand) int {
 	switch n := r.IntN(32); {
 	case n == 0:
@@ -90,8 +91,8 @@ func (w *world) changeRegister(r *rand.Rand, c registerClient, slot int, timeout
 	w.callRegister(r, c, registerKinds[r.IntN(len(registerKinds))], key, timeout)
 }
 
-// callRegister makes a call and records it. A swap or a delete expects the last known entry, and becomes a put if there
-// is none. It returns nil if the client has no such call.
+// callRegister makes a call and records it. A swap or a delete expects the last known entry, and
+// becomes a put if there is none. It returns nil if the client has no such call.
 func (w *world) callRegister(r *rand.Rand, c registerClient, kind operationKind, key string, timeout time.Duration) *operation {
 	all := &w.registers
 	all.mu.Lock()
@@ -129,8 +130,8 @@ func (w *world) callRegister(r *rand.Rand, c registerClient, kind operationKind,
 
 func (o *operation) isSwapOrUpdate() bool { return o.kind == swapOp || o.kind == updateOp }
 
-// awaitChanges gives the clients the time for minChanges, which takes longer on a loaded machine. finishRegisters reports
-// if they have not reached it.
+// awaitChanges gives the clients the time for minChanges, which takes longer on a loaded machine.
+// finishRegisters reports if they have not reached it.
 func (all *registers) awaitChanges() {
 	expect.Within(expect.Timeout, func() bool {
 		all.mu.Lock()
@@ -141,8 +142,8 @@ func (all *registers) awaitChanges() {
 
 var outcomeNames = map[outcome]string{unknown: "indeterminate", found: "ok", absent: "not found", refused: "failed", changed: "changed"}
 
-// finishRegisters has each retrying client lose a reply to each kind of change, reads all registers, and returns the
-// findings. The scheduled faults must be over, and the clients stopped.
+// finishRegisters has each retrying client lose a reply to each kind of change, reads all
+// registers, and returns the findings. The scheduled faults must be over, and the clients stopped.
 func (w *world) finishRegisters() (findings []string) {
 	all, r, began := &w.registers, rand.New(rand.NewPCG(w.o.seed, 69)), time.Now()
 	results := make(map[string]int)
@@ -177,9 +178,9 @@ func (w *world) readRegister(r *rand.Rand, key string) {
 	require.True(w.t, o.succeeded(), "%s", o)
 }
 
-// loseReply has a client make a change twice, on a new register. The first change must succeed. The second one reaches
-// a node whose replies are then dropped, so the client retries a change that has taken effect. loseReply reports
-// false if that did not happen in maxRounds rounds.
+// loseReply has a client make a change twice, on a new register. The first change must succeed. The
+// second one reaches a node whose replies are then dropped, so the client retries a change that has
+// taken effect. loseReply reports false if that did not happen in maxRounds rounds.
 func (w *world) loseReply(r *rand.Rand, c registerClient, kind operationKind) bool {
 	request := kind
 	if kind == updateOp {

@@ -11,11 +11,12 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// resizeTimeout is how long the schedule waits for a resize. A step that members have voted for may complete later.
+// resizeTimeout is how long the schedule waits for a resize. A step that members have voted for may
+// complete later.
 const resizeTimeout = time.Second
 
-// resize has the node of h grow the cluster by one member, or shrink it to its first size. It returns what ends the
-// fault, or nil if it may not begin.
+// resize has the node of h grow the cluster by one member, or shrink it to its first size. It
+// returns what ends the fault, or nil if it may not begin.
 func (w *world) resize(h *host) (over func()) {
 	var ends []func()
 	target := w.o.size + 1
@@ -46,8 +47,8 @@ func (w *world) resize(h *host) (over func()) {
 	}
 }
 
-// settledSize returns the size that all nodes report, or 0 if they disagree, a seat is vacant or the size may still
-// change. All nodes must be running.
+// settledSize returns the size that all nodes report, or 0 if they disagree, a seat is vacant or
+// the size may still change. All nodes must be running.
 func (w *world) settledSize() (size int) {
 	for _, h := range w.hosts {
 		c := h.node.Cluster()

@@ -28,16 +28,16 @@ const (
 	// maxRounds limits how often a scenario is run with a paused node, each time with twice the
 	// timeout, until its call succeeds through another node.
 	maxRounds = 4
-	// lateAttemptTime is how long a resumed node gets to execute an abandoned attempt. A correct node
-	// does nothing, so there is no condition to wait for.
+	// lateAttemptTime is how long a resumed node gets to execute an abandoned attempt. A correct
+	// node does nothing, so there is no condition to wait for.
 	lateAttemptTime = 100 * time.Millisecond
 	// recentKeys is how many keys are read after each scenario.
 	recentKeys = 8
 )
 
-// retryingClient puts, releases and empties through an interface that retries on other nodes. It makes
-// one call at a time, on keys and a bucket of its own, so every change of them is its own doing. It
-// reads through the Go API.
+// retryingClient puts, releases and empties through an interface that retries on other nodes. It
+// makes one call at a time, on keys and a bucket of its own, so every change of them is its own
+// doing. It reads through the Go API.
 type retryingClient struct {
 	w      *world
 	name   string
@@ -56,7 +56,8 @@ func (w *world) addRetryingClient(name string, d driver) {
 	w.retrying = append(w.retrying, &retryingClient{w: w, name: name, driver: d})
 }
 
-// scenario is a call whose first attempt may be delayed, and calls after it that would expose that attempt.
+// scenario is a call whose first attempt may be delayed, and calls after it that would expose that
+// attempt.
 type scenario struct {
 	name string
 	// prepare makes the calls before, and returns the call; nil if it cannot be made.
@@ -211,8 +212,9 @@ func (c *retryingClient) runWithPause(s scenario) bool {
 	return false
 }
 
-// pauseReceiver runs call, and pauses the first node to which the clients' machine sends a request of
-// that kind, before the request arrives. It returns the host of the paused node; nil if there is none.
+// pauseReceiver runs call, and pauses the first node to which the clients' machine sends a request
+// of that kind, before the request arrives. It returns the host of the paused node; nil if there is
+// none.
 func (w *world) pauseReceiver(kind operationKind, call func()) *host {
 	var err error
 	receiver := w.intercept(kind, call, func(h *host) {
@@ -223,8 +225,9 @@ func (w *world) pauseReceiver(kind operationKind, call func()) *host {
 	return receiver
 }
 
-// intercept runs call, and calls before with the first node to which the clients' machine sends a request of that
-// kind, before the request arrives. It returns the host of that node; nil if there is none.
+// intercept runs call, and calls before with the first node to which the clients' machine sends a
+// request of that kind, before the request arrives. It returns the host of that node; nil if there
+// is none.
 func (w *world) intercept(kind operationKind, call func(), before func(*host)) *host {
 	atom := append([]byte{byte(len(kind))}, kind...) // as the external term format encodes it
 	var taken atomic.Bool

@@ -13,13 +13,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// session is a session over HTTP. Times are those of the record; 0 means that the event is not known to have happened.
+// session is a session over HTTP. Times are those of the record; 0 means that the event is not
+// known to have happened.
 type session struct {
 	id string
 	// opened and renewed are when the opening and the last successful renewal began.
 	opened, renewed int64
 	renewals        int
-	// closing is when the first attempt to close it began, and over is when a request had returned 410.
+	// closing is when the first attempt to close it began, and over is when a request had returned
+	// 410.
 	closing, over int64
 	// refusal describes that request and its response.
 	refusal string
@@ -50,13 +52,14 @@ func (r *record) firstWrongClock(from int64) int64 {
 	return at
 }
 
-// earliestSessionEnd returns the earliest time at which a session may have ended. No fault but a wrong clock excuses an
-// earlier end, because a session is tied to no node.
+// earliestSessionEnd returns the earliest time at which a session may have ended. No fault but a
+// wrong clock excuses an earlier end, because a session is tied to no node.
 func (r *record) earliestSessionEnd(s *session) int64 {
 	return min(s.renewed+int64(sessionTTL-clockDoubt), r.firstWrongClock(s.renewed), cmp.Or(s.closing, never))
 }
 
-// checkSessions checks that no session ended early, and that each kind of request has succeeded. work has their numbers.
+// checkSessions checks that no session ended early, and that each kind of request has succeeded.
+// work has their numbers.
 func (r *record) checkSessions(sessions []*session) (findings []string, work map[string]int) {
 	work = map[string]int{"renewals": 0, "closed": 0, "keys created": 0, "keys read": 0}
 	for _, s := range sessions {

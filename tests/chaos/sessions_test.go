@@ -37,7 +37,8 @@ func (w *world) useSessions() {
 	})
 }
 
-// runSession opens a session, ties keys to it and takes turns with the lock. Then it closes the session, or lets it expire.
+// runSession opens a session, ties keys to it and takes turns with the lock. Then it closes the
+// session, or lets it expire.
 func (w *world) runSession(r *rand.Rand) {
 	s := w.openSession(r)
 	if s == nil {
@@ -45,7 +46,8 @@ func (w *world) runSession(r *rand.Rand) {
 	}
 	renewals := newWorkload(r.Uint64())
 	renewals.every(0, renewInterval, func(r *rand.Rand) { w.renewSession(r, s) })
-	// A session whose unlock has failed takes no further turn: a late unlock would release its next lock.
+	// A session whose unlock has failed takes no further turn: a late unlock would release its next
+	// lock.
 	usable := true
 	for turns := 1 + r.IntN(4); turns > 0 && usable; turns-- {
 		for range 3 {
@@ -98,8 +100,8 @@ func (w *world) closeSession(r *rand.Rand, s *session) bool {
 	return true
 }
 
-// awaitExpiry waits for the TTL of a session that is no longer renewed. It reports false if a wrong clock may have
-// postponed the deadline, which would block the lock beyond the run.
+// awaitExpiry waits for the TTL of a session that is no longer renewed. It reports false if a wrong
+// clock may have postponed the deadline, which would block the lock beyond the run.
 func (w *world) awaitExpiry(s *session) (expired bool) {
 	if !w.await(nil, time.After(sessionTTL)) {
 		return true
@@ -129,7 +131,8 @@ func (w *world) noteEnd(s *session, request string, r response) {
 	}
 }
 
-// lockInSession returns nil unless the session holds the lock. It repeats a request without a definite result once.
+// lockInSession returns nil unless the session holds the lock. It repeats a request without a
+// definite result once.
 func (w *world) lockInSession(r *rand.Rand, s *session) *hold {
 	line := fmt.Sprintf("POST /v1/locks/%s?session=%s&wait=%v", agent.LockKey, s.id, lockWait)
 	expected := []int{http.StatusOK, http.StatusLocked}
@@ -144,13 +147,15 @@ func (w *world) lockInSession(r *rand.Rand, s *session) *hold {
 	return &hold{token: grant.Token, mayBeLost: func(_, to int64) bool { return w.earliestSessionEnd(s) <= to }}
 }
 
-// unlockInSession reports whether the lock was released. The session's lock can be lost only with the session, so 410 counts as its end.
+// unlockInSession reports whether the lock was released. The session's lock can be lost only with
+// the session, so 410 counts as its end.
 func (w *world) unlockInSession(r *rand.Rand, s *session) bool {
 	line := fmt.Sprintf("DELETE /v1/locks/%s?session=%s", agent.LockKey, s.id)
 	return w.requestInSession(r, s, line, http.StatusNoContent).status == http.StatusNoContent
 }
 
-// createText tries to create a text key that is tied to a session, and records the call for the checker.
+// createText tries to create a text key that is tied to a session, and records the call for the
+// checker.
 func (w *world) createText(r *rand.Rand, s *session) {
 	key, _ := w.textKeys.draw(r)
 	c := &call{key: textPrefix + key, put: true, value: fmt.Sprint("v", w.values.Add(1)), session: s,
@@ -170,7 +175,8 @@ func (w *world) getText(at int, key string, timeout time.Duration) {
 	w.ends(c, w.textAnswer(response, string(response.body)))
 }
 
-// textAnswer converts a response that has just arrived. value is that of the entry if the request has succeeded.
+// textAnswer converts a response that has just arrived. value is that of the entry if the request
+// has succeeded.
 func (w *world) textAnswer(r response, value string) answer {
 	a := answer{end: now(), err: r.failure()}
 	switch {

@@ -20,8 +20,8 @@ import (
 
 var startsCount = flag.Int("starts.count", 6, "how many times a cluster is started")
 
-// Three nodes are one cluster 10 s after the last of them, whether they start at the same moment or in random
-// order with pauses between them.
+// Three nodes are one cluster 10 s after the last of them, whether they start at the same moment or
+// in random order with pauses between them.
 func TestConcurrentStartsFormOneCluster(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()

@@ -40,7 +40,8 @@ func (n *clockedNode) setClock(offset time.Duration) {
 	require.NoError(n.t, err)
 }
 
-// request returns the status of an HTTP request, and the rev and the deadline of the entry in its response.
+// request returns the status of an HTTP request, and the rev and the deadline of the entry in its
+// response.
 func (n *clockedNode) request(line, body string) (status int, rev string, deadline time.Time) {
 	method, path, _ := strings.Cut(line, " ")
 	r, err := http.NewRequestWithContext(n.t.Context(), method, n.url+path, strings.NewReader(body))
@@ -66,7 +67,8 @@ func (n *clockedNode) request(line, body string) (status int, rev string, deadli
 	return response.StatusCode, entry.Rev, deadline
 }
 
-// requireTTLs checks that durations count from a time that is ahead of the test's by an offset, in the shell and over HTTP.
+// requireTTLs checks that durations count from a time that is ahead of the test's by an offset, in
+// the shell and over HTTP.
 func (n *clockedNode) requireTTLs(key string, ahead time.Duration) {
 	n.t.Helper()
 	began := time.Now()
@@ -119,7 +121,8 @@ func TestTTLIgnoresTheClockOfOneNode(t *testing.T) {
 	spare.requireTTLs("spare", 0)
 	spare.Exit()
 
-	// The serving node is set last, or it could read the other clocks after its own step and before theirs.
+	// The serving node is set last, or it could read the other clocks after its own step and before
+	// theirs.
 	for _, n := range []*clockedNode{slow, second, first} {
 		n.setClock(2 * time.Hour)
 	}

@@ -37,7 +37,8 @@ type world struct {
 	cluster *cluster.Cluster
 	random  *rand.Rand // for the faults
 	count   map[string]int
-	// touches are the effects of the current faults of the network on the path from one machine to another.
+	// touches are the effects of the current faults of the network on the path from one machine to
+	// another.
 	touches map[int]func(from, to int) lan.Path
 	keys    keys
 	// textKeys are the keys that are tied to sessions, without textPrefix.
@@ -60,8 +61,8 @@ type world struct {
 	// tenures are those of the clients that hold leases.
 	tenures  []*tenure
 	sessions []*session
-	// held is the longest delay with which the run itself woke up, or wrote to a disk. The machine's load
-	// may have delayed any node as much.
+	// held is the longest delay with which the run itself woke up, or wrote to a disk. The
+	// machine's load may have delayed any node as much.
 	held time.Duration
 	record
 }
@@ -273,8 +274,8 @@ func (w *world) setPaths() {
 	}
 }
 
-// kill ends nodes with SIGKILL, and starts them again in random order when the fault is over. Without
-// disks they lose their memory. Only one may at a time: see complete.
+// kill ends nodes with SIGKILL, and starts them again in random order when the fault is over.
+// Without disks they lose their memory. Only one may at a time: see complete.
 func (w *world) kill(kind string, hosts []*host) (over func()) {
 	if (!w.o.disk || kind == "wipe") && !w.complete() {
 		return nil
@@ -316,8 +317,9 @@ func (w *world) set(h *host, n *cluster.Node, busy bool) {
 	h.node, h.busy = n, busy
 }
 
-// complete says whether every seat is held by a node that votes and that all are connected to, and no cut
-// hides that this changes. Then one node may lose its memory: the cluster tolerates the loss of a minority.
+// complete says whether every seat is held by a node that votes and that all are connected to, and
+// no cut hides that this changes. Then one node may lose its memory: the cluster tolerates the loss
+// of a minority.
 func (w *world) complete() bool {
 	w.seeVotes()
 	for _, d := range w.disturbances {
@@ -346,8 +348,8 @@ func votes(n *cluster.Node) bool {
 	return i.Quorum && len(i.Unmerged) == 0 && (i.Voting || !slices.Contains(i.Members, n.Name))
 }
 
-// recover waits until every node serves again after the last heal, and until all seats are taken. That a
-// seat is taken over from a node that was away takes longer.
+// recover waits until every node serves again after the last heal, and until all seats are taken.
+// That a seat is taken over from a node that was away takes longer.
 func (w *world) recover() {
 	w.healed = now()
 	began := time.Now()
@@ -363,8 +365,8 @@ func (w *world) recover() {
 	require.Less(w.t, time.Since(began), 15*time.Second+w.allowance(), "seats not filled after the heal")
 }
 
-// allowance is the additional time for everything if the machine was so busy that the run itself was
-// delayed: an answer takes some tens of steps, each of which may be delayed as much.
+// allowance is the additional time for everything if the machine was so busy that the run itself
+// was delayed: an answer takes some tens of steps, each of which may be delayed as much.
 func (w *world) allowance() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -19,8 +19,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// The holder outlasts its first deadline, and is notified at the renewed one although no node responds. Its lease on the
-// node is too long to cause the notice.
+// The holder outlasts its first deadline, and is notified at the renewed one although no node
+// responds. Its lease on the node is too long to cause the notice.
 func TestErlangHolderIsNotifiedAtDeadlineWithoutReplies(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
@@ -41,7 +41,8 @@ func TestErlangHolderIsNotifiedAtDeadlineWithoutReplies(t *testing.T) {
 	require.Equal(t, "[]", e.Eval("[M || {paxos_kv, _, _} = M <- element(2, process_info(self(), messages))]"))
 }
 
-// An actor gets one notice for each entry, at its renewed deadline, and before its connection to a paused node times out.
+// An actor gets one notice for each entry, at its renewed deadline, and before its connection to a
+// paused node times out.
 func TestRemoteActorIsNotifiedAtDeadlineWithoutReplies(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()

@@ -1,3 +1,3 @@
-// Package clients tests the Erlang and Elixir clients, their guides, and plain gen_server requests from BEAM nodes,
-// against real nodes. Most tests run on each OTP release of package beam.
+// Package clients tests the Erlang and Elixir clients, their guides, and plain gen_server requests
+// from BEAM nodes, against real nodes. Most tests run on each OTP release of package beam.
 package clients

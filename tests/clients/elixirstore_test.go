@@ -26,7 +26,8 @@ type mixProject struct {
 	env  []string
 }
 
-// newMixProject writes a project in dir with the guide's singleton, and with the given definition of children.
+// newMixProject writes a project in dir with the guide's singleton, and with the given definition
+// of children.
 func newMixProject(t *testing.T, o beam.OTP, dir, client, children string) *mixProject {
 	p := &mixProject{t: t, o: o, dir: dir, epmd: uint16(ports.Free(t, 1)[0])}
 	p.run("mkdir lib test")
@@ -120,7 +121,8 @@ func TestMixTestRunsPrivateStore(t *testing.T) {
 	})
 }
 
-// awaitExit waits until an operating system process has exited. A container may have no init that reaps it.
+// awaitExit waits until an operating system process has exited. A container may have no init that
+// reaps it.
 func awaitExit(t *testing.T, pid string) {
 	t.Helper()
 	expect.Eventually(t, "process "+pid+" exits", func() (bool, any) {
@@ -141,8 +143,8 @@ func TestElixirReleaseIncludesStoreNode(t *testing.T) {
 	child := strings.NewReplacer("store@10.0.0.1", "store@127.0.0.1", "store@10.0.0.2", nodes[0].Name, "store@10.0.0.3", nodes[1].Name,
 		"/var/lib/kv", dir+"/data").Replace(g.take("join:"))
 	p := newMixProject(t, o, dir, client, "children = ["+child+"{PaxosKV.Client.Singleton, child: Tick.Clock}]")
-	// The build has its own home directory. It needs this user's Go caches, and the Go settings too, because build flags
-	// are part of the cache key.
+	// The build has its own home directory. It needs this user's Go caches, and the Go settings
+	// too, because build flags are part of the cache key.
 	cluster.Program(t)
 	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOENV"} {
 		path, err := exec.Command("go", "env", name).Output()

@@ -107,7 +107,8 @@ func TestElixirStoreFollowsDistributionSettings(t *testing.T) {
 	})
 }
 
-// startErlangEPMD runs Erlang's EPMD for a project, so that its VMs start no daemon that outlives the test.
+// startErlangEPMD runs Erlang's EPMD for a project, so that its VMs start no daemon that outlives
+// the test.
 func startErlangEPMD(t *testing.T, p *mixProject) {
 	open(t, p.command("exec epmd -address 127.0.0.1,::1"))
 	expect.Eventually(t, "EPMD listens", func() bool {

@@ -35,7 +35,8 @@ func TestGoAndErlangShareNamesAndSingletons(t *testing.T) {
 	})
 }
 
-// useHandWrittenKeys checks the client with keys that a Go program has written without Register or Singleton.
+// useHandWrittenKeys checks the client with keys that a Go program has written without Register or
+// Singleton.
 func useHandWrittenKeys(t *testing.T, c *paxoskvtest.Cluster, e *beam.Node) {
 	ctx, actor := apptest.Context(t), apptest.Spawn(t, c.Node(1))
 	_, err := c.Store(1).Lock(ctx, etf.Tuple{etf.Atom("paxos_kv_singleton"), 1})

@@ -10,13 +10,14 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 )
 
-// cacheEval defines Cached(Name), which looks a name up and returns whether that needed no request to the store.
+// cacheEval defines Cached(Name), which looks a name up and returns whether that needed no request
+// to the store.
 const cacheEval = `erlang:trace_pattern({paxos_kv, get, 3}, true, [call_count]),
 Reads = fun() -> element(2, erlang:trace_info({paxos_kv, get, 3}, call_count)) end,
 Cached = fun(Name) -> Before = Reads(), is_pid(paxos_kv_cached:whereis_name(Name)) andalso Reads() =:= Before end, ok`
 
-// A cached name is dropped when it is unregistered, when its process exits, when the cache is full, and when the store
-// cannot confirm it.
+// A cached name is dropped when it is unregistered, when its process exits, when the cache is full,
+// and when the store cannot confirm it.
 func TestErlangCacheDropsStaleNames(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()

@@ -44,7 +44,8 @@ func TestErlangClientCommits(t *testing.T) {
 		{"element(1, element(2, paxos_kv:commit([], [mutable])))", "bad_request"},
 	})
 
-	// The commit stays in the mailbox of a paused node. A second attempt on another node would set the key.
+	// The commit stays in the mailbox of a paused node. A second attempt on another node would set
+	// the key.
 	asked.Pause()
 	beam.Evals(t, e, [][2]string{
 		{"paxos_kv:commit([{set, once, 1}], [{timeout, 1200}])", "{error,indeterminate}"},
@@ -53,7 +54,8 @@ func TestErlangClientCommits(t *testing.T) {
 	asked.Continue()
 }
 
-// failingOwner is the bucket of a transaction with one write, whose node fails once it has placed its intent.
+// failingOwner is the bucket of a transaction with one write, whose node fails once it has placed
+// its intent.
 type failingOwner struct {
 	txn.Bucket
 	bucket *bucket.Bucket
@@ -78,7 +80,8 @@ func (o *failingOwner) Begin(ctx context.Context, r paxos.Request) txn.Pending {
 func (*failingOwner) Known(paxos.Key) *paxos.Entry { return nil }
 func (*failingOwner) MaxBytes() int                { return txn.MaxBytes }
 
-// leaveIntent locks a key for a transaction that sets it to uncommitted, and is never decided by its owner.
+// leaveIntent locks a key for a transaction that sets it to uncommitted, and is never decided by
+// its owner.
 func leaveIntent(t *testing.T, b *bucket.Bucket, name etf.Atom) {
 	key, err := b.Key(name)
 	require.NoError(t, err)
@@ -103,8 +106,8 @@ func startSpare(t *testing.T, c *cluster.Cluster) *bucket.Bucket {
 	return bucket.Any(name).Bucket(bucket.DefaultBucket)
 }
 
-// A put gets no reply, and its retry finds the key locked by a transaction. The retry must neither return the uncommitted value,
-// nor deny that the first attempt has created the entry.
+// A put gets no reply, and its retry finds the key locked by a transaction. The retry must neither
+// return the uncommitted value, nor deny that the first attempt has created the entry.
 func TestRetriedErlangPutWaitsForIntent(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
@@ -134,7 +137,8 @@ func TestRetriedErlangPutWaitsForIntent(t *testing.T) {
 		if !put.intentFirst {
 			leaveIntent(t, b, put.key)
 		}
-		// Entries that the transaction and its abort create may hide whether the first attempt has taken effect.
+		// Entries that the transaction and its abort create may hide whether the first attempt has
+		// taken effect.
 		result := e.Eval("Finish(Put_%s)", put.key)
 		require.Contains(t, []string{"{ok,mine,true}", "{error,indeterminate}"}, result, put.key)
 		values := []string{"{ok,mine}"}

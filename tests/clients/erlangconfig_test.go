@@ -11,7 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 )
 
-// With gaps in its versions, a configuration has the highest one, and a set is not replaced by an older value.
+// With gaps in its versions, a configuration has the highest one, and a set is not replaced by an
+// older value.
 func TestErlangConfigReturnsHighestVersionDespiteGaps(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()

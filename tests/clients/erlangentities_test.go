@@ -13,7 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// entityFunctions binds the functions that the expressions of these tests use. Their timeouts suit an overloaded machine.
+// entityFunctions binds the functions that the expressions of these tests use. Their timeouts suit
+// an overloaded machine.
 const entityFunctions = `
 	Call = fun(Kind, Id, Request) -> paxos_kv_entity:call(Kind, Id, Request, 60000) end,
 	Instance = fun(Kind, Id) -> {ok, Pid} = paxos_kv_entity:start(Kind, Id, 60000), Pid end,
@@ -24,7 +25,8 @@ const entityFunctions = `
 	Block = fun() -> Me ! {blocked, self()}, receive go -> unblocked end end,
 	Blocked = fun() -> receive {blocked, Pid} -> Pid after 60000 -> error(not_blocked) end end, ok`
 
-// startTally starts a client with the module of testdata/tally.erl, and records its events and log lines.
+// startTally starts a client with the module of testdata/tally.erl, and records its events and log
+// lines.
 func startTally(t *testing.T, o beam.OTP, name string, network beam.Network, nodes ...*cluster.Node) *beam.Node {
 	t.Helper()
 	e := erlclient.StartPatient(t, o, name+"@127.0.0.1", network, nodes...)
@@ -50,7 +52,8 @@ func awaitHosts(t *testing.T, kind string, count int, on ...*beam.Node) {
 	}
 }
 
-// The scenarios of tests/entities cover the lifecycle. These checks add the logs, the telemetry and the client's own interface.
+// The scenarios of tests/entities cover the lifecycle. These checks add the logs, the telemetry and
+// the client's own interface.
 func TestErlangEntityLifecycle(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
@@ -144,7 +147,8 @@ func checkFailedStart(t *testing.T, e *beam.Node) {
 	beam.Evals(t, e, [][2]string{{`length(tally:seen("failed to start on this node: no_database"))`, "1"}})
 }
 
-// A save that fails kills the instance, although it catches exceptions. The next instance loads the operator's state.
+// A save that fails kills the instance, although it catches exceptions. The next instance loads the
+// operator's state.
 func checkChangedRecord(t *testing.T, e *beam.Node) {
 	hostOn(t, "edited", "#{}", e)
 	beam.Evals(t, e, [][2]string{
@@ -160,7 +164,8 @@ func checkChangedRecord(t *testing.T, e *beam.Node) {
 func checkWaitingRequests(t *testing.T, e *beam.Node) {
 	hostOn(t, "slow", "#{shutdown => 3600000}", e) // so that no cast waits for its acknowledgment
 	beam.Evals(t, e, [][2]string{
-		// The watch may report the host key before the host has its reply, and deliver is not retried.
+		// The watch may report the host key before the host has its reply, and deliver is not
+		// retried.
 		{`Call(slow, <<"other">>, count)`, "{ok,0}"},
 		{`persistent_term:put({tally, <<"slow">>}, fun(Result) -> Block(), Result end),
 			Deliver = fun(Request, Ms) -> gen_server:send_request(slow, {deliver, call, <<"slow">>, term_to_binary(Request), Ms}) end,
@@ -203,7 +208,8 @@ func checkAbandonedDrain(t *testing.T, e *beam.Node) {
 	beam.AwaitEval(t, e, "lists:any(fun erlang:is_process_alive/1, Hung)", "false")
 }
 
-// After the loss of the host key, a blocked instance is killed before its successor starts. Another one runs terminate.
+// After the loss of the host key, a blocked instance is killed before its successor starts. Another
+// one runs terminate.
 func checkLostHostKey(t *testing.T, e *beam.Node) {
 	hostOn(t, "lost", "#{remember => true}", e)
 	beam.Evals(t, e, [][2]string{
@@ -232,7 +238,8 @@ func checkLargeTerms(t *testing.T, e *beam.Node) {
 	})
 }
 
-// Entities spread over two hosts, and follow them through a rolling deploy and a kill. A third node only routes.
+// Entities spread over two hosts, and follow them through a rolling deploy and a kill. A third node
+// only routes.
 func TestErlangEntitiesMoveBetweenHosts(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
@@ -271,7 +278,8 @@ func TestErlangEntitiesMoveBetweenHosts(t *testing.T) {
 	require.Equal(t, "{ok,2}", caller.Eval(`Call(moving, <<"300">>, count)`))
 }
 
-// The host of an instance stops noticing anything, as when it is paused, and loses its key. When the instance saves, its successor has.
+// The host of an instance stops noticing anything, as when it is paused, and loses its key. When
+// the instance saves, its successor has.
 func TestStaleErlangInstanceCannotOverwriteSuccessor(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
@@ -294,7 +302,8 @@ func TestStaleErlangInstanceCannotOverwriteSuccessor(t *testing.T) {
 	})
 }
 
-// The store node that serves a host is killed while entities save. No increment is lost or applied twice, and the host still follows others.
+// The store node that serves a host is killed while entities save. No increment is lost or applied
+// twice, and the host still follows others.
 func TestErlangEntitiesSurviveFailoverOfStoreNode(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
@@ -314,7 +323,8 @@ func TestErlangEntitiesSurviveFailoverOfStoreNode(t *testing.T) {
 	awaitHosts(t, "steady", 2, a, b)
 }
 
-// Release 0.3 has swaps, and only lacks the watch of a prefix. Earlier releases cannot store entities.
+// Release 0.3 has swaps, and only lacks the watch of a prefix. Earlier releases cannot store
+// entities.
 func TestErlangEntitiesOnReleasedNode(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)

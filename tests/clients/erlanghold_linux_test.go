@@ -12,7 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// No packet reaches a client. Its processes are stopped or notified before another client can register their names.
+// No packet reaches a client. Its processes are stopped or notified before another client can
+// register their names.
 func TestPartitionedErlangNameIsReportedBeforeSuccessor(t *testing.T) {
 	parts.Need(t, parts.Network)
 	beam.Need(t, beam.Erlang)
@@ -44,7 +45,8 @@ func TestPartitionedErlangNameIsReportedBeforeSuccessor(t *testing.T) {
 	require.Equal(t, "taken", first.Eval("{exit, {name_conflict, Name, _}} = held:next(taken, 50000), Name"))
 }
 
-// A node without the client loses two members. The third maintains its name, and notifies it before they can erase the name.
+// A node without the client loses two members. The third maintains its name, and notifies it before
+// they can erase the name.
 func TestNameMaintainedByMemberIsReportedBeforeMembersSuspect(t *testing.T) {
 	parts.Need(t, parts.Network)
 	beam.Need(t, beam.Erlang)

@@ -18,7 +18,8 @@ func TestErlangHeldNameReportsEveryLoss(t *testing.T) {
 	e.Eval("Rev = fun(N) -> element(3, paxos_kv:get({paxos_kv_names, N}, [rev])) end, " +
 		"Erase = fun(N) -> ok = paxos_kv:delete({paxos_kv_names, N}, Rev(N)) end, ok = paxos_kv:wait_for_quorum(30000)")
 
-	// The client's lease expires long before the members would erase the name, so the process gets the same token back.
+	// The client's lease expires long before the members would erase the name, so the process gets
+	// the same token back.
 	e.Eval("{ok, Brief} = held:start(brief, [{silence, 1000}]), ok")
 	for _, n := range nodes {
 		n.Pause()

@@ -12,13 +12,14 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// waiterEval defines Wait(Key, Tag), which starts a process that waits for a lock, reports it, and unlocks it, and Got(),
-// which returns the next such tag.
+// waiterEval defines Wait(Key, Tag), which starts a process that waits for a lock, reports it, and
+// unlocks it, and Got(), which returns the next such tag.
 const waiterEval = `Me = self(),
 Wait = fun(Key, Tag) -> spawn(fun() -> {ok, L} = paxos_kv:lock(Key, [{timeout, infinity}]), Me ! {got, Tag}, paxos_kv:unlock(L) end) end,
 Got = fun() -> receive {got, Tag} -> Tag after 30000 -> nothing end end, ok`
 
-// A lock, a name and a singleton keep their entries when the node that serves them fails, and a waiter still gets its turn.
+// A lock, a name and a singleton keep their entries when the node that serves them fails, and a
+// waiter still gets its turn.
 func TestErlangHoldersSurviveFailover(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
@@ -37,7 +38,8 @@ func TestErlangHoldersSurviveFailover(t *testing.T) {
 			before := e.Eval(entries)
 
 			undo := erlclient.Strike(t, nodes, erlclient.Used(t, e, nodes), strike)
-			// Each holder has subscribed on another node when it monitors a relay, which that node monitors too.
+			// Each holder has subscribed on another node when it monitors a relay, which that node
+			// monitors too.
 			beam.AwaitEval(t, e, "[length([P || {process, P} <- element(2, process_info(L, monitors)), is_pid(P), "+
 				"{monitored_by, By} <- [process_info(P, monitored_by)], lists:member(L, By), P =/= self(), [B || B <- By, node(B) =/= node()] =/= []]) || L <- [Lock, Released]]", "[1,1]")
 			undo()
@@ -68,7 +70,8 @@ func TestErlangLockIsFair(t *testing.T) {
 	require.Equal(t, "[0,1,2,3,4,again]", e.Eval("ok = paxos_kv:unlock(Lock), Wait(l, again), [Got() || _ <- lists:seq(1, 6)]"))
 }
 
-// sharesLocksAndNames checks that two clients exclude each other, and find each other's names and singletons.
+// sharesLocksAndNames checks that two clients exclude each other, and find each other's names and
+// singletons.
 func sharesLocksAndNames(t *testing.T, a, b *beam.Node) {
 	t.Helper()
 	for _, e := range []*beam.Node{a, b} {

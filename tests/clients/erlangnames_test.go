@@ -83,7 +83,8 @@ func TestErlangNameIsTiedToRemoteProcess(t *testing.T) {
 	require.Equal(t, "{error,not_started}", b.Eval("paxos_kv_names:register(far, self())"))
 }
 
-// The same holds for a process of a node without the client, and whoever wants to can free its name.
+// The same holds for a process of a node without the client, and whoever wants to can free its
+// name.
 func TestErlangNameIsTiedToProcessWithoutClient(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()

@@ -54,7 +54,8 @@ func TestErlangNameOfProcessWithoutClientReturns(t *testing.T) {
 	beam.AwaitEval(t, a, "Far =:= paxos_kv_names:whereis_name(far)", "true")
 }
 
-// A released node cannot show who has had an erased name. The client keeps a name that was not erased, and never puts one again.
+// A released node cannot show who has had an erased name. The client keeps a name that was not
+// erased, and never puts one again.
 func TestErlangClientReclaimsNoErasedNameOnReleasedNode(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	release.EachOf(t, release.Between(release.V02, release.V03), func(t *testing.T, r release.Release) {

@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 )
 
-// An application with a singleton runs in a release, whose modules are loaded at the start, and only
-// those that an application names; and its code can be upgraded while it runs.
+// An application with a singleton runs in a release, whose modules are loaded at the start, and
+// only those that an application names; and its code can be upgraded while it runs.
 func TestErlangSingletonRunsInOTPRelease(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()

@@ -70,7 +70,8 @@ func TestErlangHoldersSurviveChangesUntilDeleted(t *testing.T) {
 
 		{"Delete(lease), receive {paxos_kv, Lost, {lost, lease, First, Reason}} -> Reason after 30000 -> nothing end", "erased"},
 		{"paxos_kv:renew(lease, First, Until + 3)", "{error,erased}"},
-		// The former holder has not handled its notice yet, and must not change its successor's value.
+		// The former holder has not handled its notice yet, and must not change its successor's
+		// value.
 		{"{ok, Late} = paxos_kv:lock(m), erlang:suspend_process(Late), Setter = spawn(fun() -> receive {go, From} -> From ! {set, paxos_kv:set_lock(Late, late, 60000)} end end), " +
 			"Setter ! {go, self()}, ok", "ok"},
 	})
@@ -81,12 +82,14 @@ func TestErlangHoldersSurviveChangesUntilDeleted(t *testing.T) {
 		{"paxos_kv:set_lock(Stuck, late)", "{error,erased}"},
 		{"Delete(Name), Delete(Single)", "ok"},
 	})
-	// The name is registered again, the singleton restarts, and the cache has dropped the deleted tenure.
+	// The name is registered again, the singleton restarts, and the cache has dropped the deleted
+	// tenure.
 	beam.AwaitEval(t, e, "{Since(Name) > NameSince, Since(Single) > SingleSince, is_process_alive(Child)}", "{true,true,false}")
 	beam.AwaitEval(t, e, "Cached(name) andalso [R || {_, _, _, R, _} <- ets:lookup(paxos_kv_cached, Name)] =:= [Since(Name)]", "true")
 }
 
-// The first attempt of a swap stays in the mailbox of a paused node. The retry succeeds, and the swap takes effect once.
+// The first attempt of a swap stays in the mailbox of a paused node. The retry succeeds, and the
+// swap takes effect once.
 func TestAbandonedErlangSwapTakesEffectOnce(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
@@ -111,8 +114,8 @@ func TestErlangSetIsNotRepeatedWithoutAReply(t *testing.T) {
 	})
 }
 
-// The first attempt takes effect, but its node is paused before the reply arrives, and another client changes the key.
-// The retry must not report that as a conflict.
+// The first attempt takes effect, but its node is paused before the reply arrives, and another
+// client changes the key. The retry must not report that as a conflict.
 func TestRetriedErlangChangeIsNoConflictAfterTakingEffect(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()

@@ -207,7 +207,8 @@ func checkWrappedSupervisor(t *testing.T, first, second *beam.Node) {
 	second.Eval("application = Probe.supervise(plain_children.())")
 	awaitScheduler(t, second, first)
 
-	// The worker has a local name, so a restart beside its predecessor would fail and move the tree.
+	// The worker has a local name, so a restart beside its predecessor would fail and move the
+	// tree.
 	first.Eval("old = Process.whereis(Scheduler.Worker); Process.exit(Process.whereis(Scheduler), :kill)")
 	awaitTrue(t, first, "Process.whereis(Scheduler.Worker) not in [nil, old]")
 	awaitScheduler(t, second, first)

@@ -33,8 +33,9 @@ func TestPartitionedErlangHolderIsNotified(t *testing.T) {
 	n.Alone(3, false, 1, 2)
 }
 
-// An Erlang holder loses two members. It is notified while their connections to it have not timed out, so it does not
-// depend on its member learning of the erasure. A new request gets the loss before its reply.
+// An Erlang holder loses two members. It is notified while their connections to it have not timed
+// out, so it does not depend on its member learning of the erasure. A new request gets the loss
+// before its reply.
 func TestErlangHolderNotifiedBeforeMembersSuspect(t *testing.T) {
 	parts.Need(t, parts.Network)
 	beam.Need(t, beam.Erlang)

@@ -13,8 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// Processes put a key each, and then end all at once, by themselves or with their node: all keys are erased,
-// and nothing is left behind.
+// Processes put a key each, and then end all at once, by themselves or with their node: all keys
+// are erased, and nothing is left behind.
 func TestMassExitOfErlangProcessesErasesAllKeys(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()

@@ -9,14 +9,15 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 )
 
-// queued returns the expression that is true when the store monitors the lock process of a waiter, which is then queued.
+// queued returns the expression that is true when the store monitors the lock process of a waiter,
+// which is then queued.
 func queued(waiter string) string {
 	return "[queued || {_, Ms} <- [process_info(" + waiter + ", monitors)], {process, L} <- Ms, " +
 		"P <- element(2, process_info(L, monitored_by)), node(P) =/= node()] =:= [queued]"
 }
 
-// The client and the user's modules are replaced twice while everything that the client offers is in use, and again while
-// the client is disconnected.
+// The client and the user's modules are replaced twice while everything that the client offers is
+// in use, and again while the client is disconnected.
 func TestErlangClientSurvivesCodeReloads(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
@@ -71,7 +72,8 @@ func TestErlangClientSurvivesCodeReloads(t *testing.T) {
 	})
 	beam.AwaitEval(t, e, "length(supervisor:which_children(Standby))", "1")
 
-	// The watch is between two nodes, and the names are being reclaimed. One of them has a lease that soon expires.
+	// The watch is between two nodes, and the names are being reclaimed. One of them has a lease
+	// that soon expires.
 	e.Eval("{ok, Brief} = held:start(brief, [{silence, 5000}]), ok")
 	e.Eval("Cookie = erlang:get_cookie(), erlang:set_cookie(another), [erlang:disconnect_node(N) || N <- nodes(connected)]")
 	require.Equal(t, "lost", e.Eval("element(1, held:next(brief, 30000))"))

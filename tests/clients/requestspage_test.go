@@ -15,11 +15,12 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
-// An Erlang node without the client sends each request and option of docs/requests.md to a cluster. The replies, errors
-// and events match the patterns on the page.
+// An Erlang node without the client sends each request and option of docs/requests.md to a cluster.
+// The replies, errors and events match the patterns on the page.
 //
-// A new row needs no change here unless it has a new variable: bind one of a request in requestFixture, and give one of
-// a reply a guard in replyGuards. A new error or event needs a step that causes it.
+// A new row needs no change here unless it has a new variable: bind one of a request in
+// requestFixture, and give one of a reply a guard in replyGuards. A new error or event needs a step
+// that causes it.
 func TestRequestsPageMatchesCluster(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
@@ -69,8 +70,8 @@ var createsEntry = []string{"put", "set", "lock", "try_lock", "register", "pause
 
 const revGuard = "is_integer(element(1, X)), is_binary(element(2, X)), is_integer(element(3, X)), tuple_size(X) =:= 3"
 
-// replyGuards has the guard for each variable X of a reply, error or event. A variable that the fixture binds must
-// have that value.
+// replyGuards has the guard for each variable X of a reply, error or event. A variable that the
+// fixture binds must have that value.
 var replyGuards = map[string]string{
 	"Key": "true", "Name": "true", "Value": "true", "Pid": "true", "Node": "true", "Size": "true",
 	"Rev": revGuard, "Generation": revGuard, "NewRev": revGuard + ", X > Rev", "FirstRev": "X =:= Rev", "Chosen": "X =:= Value",
@@ -133,7 +134,8 @@ func (p requestsPage) checkRequests() {
 	}
 }
 
-// checkOptions sends each option with the first request of its row. Package request checks the rest of that list.
+// checkOptions sends each option with the first request of its row. Package request checks the rest
+// of that list.
 func (p requestsPage) checkOptions() {
 	for _, row := range p.Table("Options") {
 		name := strings.NewReplacer("all", "put", "reads", "get").Replace(erlangAtom.FindString(row["Requests"]))
@@ -151,7 +153,8 @@ func (p requestsPage) checkOptions() {
 	}
 }
 
-// errorCauses has an expression that fails with each reason on the page. It runs after requestFixture and heldKey.
+// errorCauses has an expression that fails with each reason on the page. It runs after
+// requestFixture and heldKey.
 var errorCauses = map[string]string{
 	"{bad_request, Text}":   `Call('Learner', {get, Key, [created]})`,
 	"{changed, Value, Rev}": `Call('Proposer', {delete, Key, ParentRev, []})`,
@@ -170,8 +173,8 @@ var errorCauses = map[string]string{
 	"expired":       `Call('Proposer', {put, {free, Key}, Value, [{window, {1, 2}}]})`,
 }
 
-// needsFault lists the errors and events that only a race or a further failed node causes. The tests of names, retries
-// and watches cover them.
+// needsFault lists the errors and events that only a race or a further failed node causes. The
+// tests of names, retries and watches cover them.
 var needsFault = []string{"unregistered", "nodedown", "undecidable", "{missed, Key}", "missed"}
 
 func (p requestsPage) checkErrors() {

@@ -30,7 +30,8 @@ func retryingClientOf(t *testing.T, c *cluster.Cluster) (e *beam.Node, asked *cl
 	beam.AwaitEval(t, e, "lists:sort(nodes(connected))", erlclient.List(nodes))
 	asked = erlclient.Used(t, e, nodes)
 	e.Eval("Asked = '%s'", asked.Name)
-	// Succeeds repeats a call until it has a definite result, which an overloaded machine can delay.
+	// Succeeds repeats a call until it has a definite result, which an overloaded machine can
+	// delay.
 	e.Eval("Succeeds = fun Retry(Call) -> case Call() of {error, R} when R =/= not_found -> Retry(Call); Result -> Result end end, ok")
 	return e, asked
 }

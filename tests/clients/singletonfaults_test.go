@@ -11,8 +11,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// singletonFunctions binds Supervise, which starts a singleton under a supervisor with the default intensity. Its child is a
-// tally, whose start Init can change. Ask repeats a lookup that has timed out.
+// singletonFunctions binds Supervise, which starts a singleton under a supervisor with the default
+// intensity. Its child is a tally, whose start Init can change. Ask repeats a lookup that has timed
+// out.
 const singletonFunctions = `
 	Tally = fun(Id, Restart) -> #{id => it, start => {gen_server, start_link, [tally, Id, []]}, restart => Restart} end,
 	Init = fun(Id, Fun) -> persistent_term:put({tally, Id}, Fun) end,
@@ -54,7 +55,8 @@ func checkIgnoredSingleton(t *testing.T, a, b *beam.Node) {
 	beam.AwaitEval(t, a, "Ask(off, {run, fun erlang:node/0})", "'b@127.0.0.1'")
 }
 
-// A temporary child runs again after a crash. After a normal exit its node keeps the key, so that no other node repeats the work.
+// A temporary child runs again after a crash. After a normal exit its node keeps the key, so that
+// no other node repeats the work.
 func checkTemporarySingleton(t *testing.T, a, _ *beam.Node) {
 	a.Eval("Supervise(job, Tally(job, temporary))")
 	beam.AwaitEval(t, a, "Starts(job)", "1")
@@ -65,7 +67,8 @@ func checkTemporarySingleton(t *testing.T, a, _ *beam.Node) {
 	require.Equal(t, "{undefined,ok}", a.Eval("{paxos_kv_singleton:whereis_name(job), element(1, paxos_kv:get({paxos_kv_singleton, job}))}"))
 }
 
-// A singleton crashes, and then cannot start on any node. All nodes try, and their supervisors keep running.
+// A singleton crashes, and then cannot start on any node. All nodes try, and their supervisors keep
+// running.
 func checkFailingSingleton(t *testing.T, a, b *beam.Node) {
 	both := []*beam.Node{a, b}
 	for _, e := range both {
@@ -85,7 +88,8 @@ func checkFailingSingleton(t *testing.T, a, b *beam.Node) {
 	beam.AwaitEval(t, a, "Ask(db, {run, fun erlang:node/0})", "'b@127.0.0.1'")
 }
 
-// The successor starts after terminate has saved, and loads that state. So does a node that gets the key back.
+// The successor starts after terminate has saved, and loads that state. So does a node that gets
+// the key back.
 func checkSingletonState(t *testing.T, a, b *beam.Node) {
 	a.Eval("Init(kept, fun(Result) -> process_flag(trap_exit, true), Result end), Leader = Supervise(kept, Tally(kept, permanent))")
 	beam.AwaitEval(t, a, "Starts(kept)", "1")
@@ -113,7 +117,8 @@ func checkSingletonState(t *testing.T, a, b *beam.Node) {
 	beam.AwaitEval(t, b, "Ask(kept, count)", "10")
 }
 
-// The module of a child function changes twice, which makes the function invalid. The singleton then loses its key.
+// The module of a child function changes twice, which makes the function invalid. The singleton
+// then loses its key.
 func checkStaleChildFunction(t *testing.T, a, b *beam.Node) {
 	const recompile = `Recompile = fun(Version) ->
 		Forms = [element(2, erl_parse:parse_form(element(2, erl_scan:string(lists:flatten(Text))))) || Text <- [
@@ -132,7 +137,8 @@ func checkStaleChildFunction(t *testing.T, a, b *beam.Node) {
 	beam.AwaitEval(t, b, `{length(tally:seen("child function has been recompiled")), is_process_alive(Reader)}`, "{1,true}")
 }
 
-// The client of release 0.1 has singletons, but no locks. TestReleasedErlangClientSharesLocksAndNames covers later releases.
+// The client of release 0.1 has singletons, but no locks.
+// TestReleasedErlangClientSharesLocksAndNames covers later releases.
 func TestFirstErlangClientCompetesForSingleton(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
@@ -162,7 +168,8 @@ func TestManyErlangSingletonsStartTogether(t *testing.T) {
 	t.Parallel()
 	_, nodes, network := erlclient.StartPatientCluster(t)
 	e := startTally(t, beam.All()[0], "many", network, nodes...)
-	// The handler runs at the end of an attempt, and keeps its turn until the test lets it continue.
+	// The handler runs at the end of an attempt, and keeps its turn until the test lets it
+	// continue.
 	e.Eval(`ok = paxos_kv:wait_for_quorum(60000), Attempts = ets:new(attempts, [public]),
 		Hold = fun(_, _, #{request := try_lock}, _) -> ets:insert(Attempts, {self()}), receive go -> ok end; (_, _, _, _) -> ok end,
 		telemetry:attach(hold, [paxos_kv, call, stop], Hold, []),

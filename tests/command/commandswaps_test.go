@@ -24,8 +24,9 @@ type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
-// pausingProxy forwards one connection to a node, and returns the NAME:PORT of the proxy. When the node sends a
-// message that contains marker, the proxy pauses the node, and drops that message and all later ones.
+// pausingProxy forwards one connection to a node, and returns the NAME:PORT of the proxy. When the
+// node sends a message that contains marker, the proxy pauses the node, and drops that message and
+// all later ones.
 func pausingProxy(t *testing.T, c *cluster.Cluster, n *cluster.Node, marker string) (at string, paused *atomic.Bool) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -59,7 +60,8 @@ func pausingProxy(t *testing.T, c *cluster.Cluster, n *cluster.Node, marker stri
 	return name + "@" + l.Addr().String(), paused
 }
 
-// The first attempt takes effect, and its node is paused before the reply arrives. The retry finds another rev.
+// The first attempt takes effect, and its node is paused before the reply arrives. The retry finds
+// another rev.
 func TestRetriedSwapDoesNotReportItsOwnChange(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
@@ -96,7 +98,8 @@ func TestDeleteCommandNotifiesHolderInGo(t *testing.T) {
 	require.ErrorIs(t, context.Cause(lock.Context()), paxoskv.ErrErased)
 }
 
-// The message names the released node, whether the command sends its request to that node or to a current one.
+// The message names the released node, whether the command sends its request to that node or to a
+// current one.
 func TestChangeCommandsNameTheReleasedNode(t *testing.T) {
 	release.EachWithoutSwaps(t, func(t *testing.T, r release.Release) {
 		c, today := cluster.New(t, cluster.Setup{}), cluster.Program(t)

@@ -1,3 +1,3 @@
-// Package command tests the subcommands of cmd/node against running clusters: backup, restore, doctor, and the commands
-// that read and change keys.
+// Package command tests the subcommands of cmd/node against running clusters: backup, restore,
+// doctor, and the commands that read and change keys.
 package command

@@ -25,7 +25,8 @@ func revOnFirst(t *testing.T, c *cluster.Cluster, key, bucket string) string {
 	return entry.Rev
 }
 
-// --overwrite undoes changes of mutable keys, and keeps what is tied to them, leases, and permanent keys.
+// --overwrite undoes changes of mutable keys, and keeps what is tied to them, leases, and permanent
+// keys.
 func TestRestoreOverwritesOnlyMutableKeys(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)

@@ -15,8 +15,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// After a restore every new entry has a higher token than the backup: also that of a key that was not
-// restored, from a spare, after all members have restarted.
+// After a restore every new entry has a higher token than the backup: also that of a key that was
+// not restored, from a spare, after all members have restarted.
 func TestRestoreRaisesTokens(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
@@ -42,8 +42,8 @@ func TestRestoreRaisesTokens(t *testing.T) {
 	}
 }
 
-// A restore ties keys only to the entries of the backup, keeps an acknowledged Set, and writes nothing
-// if a key exceeds a limit.
+// A restore ties keys only to the entries of the backup, keeps an acknowledged Set, and writes
+// nothing if a key exceeds a limit.
 func TestRestoreIntoUsedCluster(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)

@@ -2,9 +2,11 @@ package entities
 
 import "time"
 
-// driver is a node with an application that uses entities. Messages and results are terms in Erlang syntax.
+// driver is a node with an application that uses entities. Messages and results are terms in Erlang
+// syntax.
 //
-// Its actor is a counter, which loads its count in init. It saves in terminate after a bump, if the reason is shutdown.
+// Its actor is a counter, which loads its count in init. It saves in terminate after a bump, if the
+// reason is shutdown.
 //
 //	add            increments, saves, and returns the count
 //	bump, get      return the count; bump increments it first, without a save
@@ -27,7 +29,8 @@ import "time"
 // It returns any other request unchanged. The message huge stands for a binary of 65 MiB.
 type driver interface {
 	name() string
-	// host starts a supervisor with a host of a kind, and standBy one with a singleton, whose id is its name.
+	// host starts a supervisor with a host of a kind, and standBy one with a singleton, whose id is
+	// its name.
 	host(kind string, o options)
 	standBy(name string)
 	// stop makes that supervisor stop, without waiting for it.
@@ -41,10 +44,12 @@ type driver interface {
 	// list returns the ids that have state, in any order.
 	list(kind string) []string
 
-	// send starts a request. The function waits for its result, and also returns how often it was made.
+	// send starts a request. The function waits for its result, and also returns how often it was
+	// made.
 	send(r request) func() (result string, count int)
 
-	// set operates the switch of an entity on this node. passes returns how often its instances have reached a point.
+	// set operates the switch of an entity on this node. passes returns how often its instances
+	// have reached a point.
 	set(p point, id string, on bool)
 	passes(p point, id string) int
 	// firings returns the true times, in Unix ms, at which its alarm callbacks have begun.
@@ -104,7 +109,8 @@ const (
 	// opPlainCall and opPlainCast send a gen_server request to the host on the node that id names.
 	opPlainCall operation = "plain_call"
 	opPlainCast operation = "plain_cast"
-	// opSingleton and opSingletonCast send a request to the singleton that kind names. Each error is {error,failed}.
+	// opSingleton and opSingletonCast send a request to the singleton that kind names. Each error
+	// is {error,failed}.
 	opSingleton     operation = "singleton"
 	opSingletonCast operation = "singleton_cast"
 )

@@ -38,7 +38,8 @@ func (e *erlangDriver) Eval(format string, args ...any) string {
 	return e.Node.Eval(format, args...)
 }
 
-// startErlang starts a node with the client in a source directory, and connects it to a store node. flags are passed to erl.
+// startErlang starts a node with the client in a source directory, and connects it to a store node.
+// flags are passed to erl.
 func startErlang(t *testing.T, o beam.OTP, source, name string, network beam.Network, storeNode string, flags ...string) *erlangDriver {
 	e := &erlangDriver{t: t}
 	flags = append(flags, "-pa", o.BuildClient(t, source)+"/ebin", "-kernel", "logger_level", "none",
@@ -64,7 +65,8 @@ func (s store) startErlang(t *testing.T, o beam.OTP, source, name string, flags 
 	return e
 }
 
-// startWithWrongClock starts a node whose time of day has an offset. It uses the OTP release outside the chroot.
+// startWithWrongClock starts a node whose time of day has an offset. It uses the OTP release
+// outside the chroot.
 func (s store) startWithWrongClock(t *testing.T, name string, offset time.Duration) *erlangDriver {
 	library := filepath.Join(t.TempDir(), "wrongclock.so")
 	out, err := exec.Command("cc", "-shared", "-fPIC", "-o", library, "../testdata/wrongclock.c").CombinedOutput()

@@ -38,7 +38,8 @@ const elixirAccount = `
 		end
 	end`
 
-// A Go spare and an Elixir client each host one kind, and route the other. They are not connected until one calls the other.
+// A Go spare and an Elixir client each host one kind, and route the other. They are not connected
+// until one calls the other.
 func TestGoAndElixirCallEachOther(t *testing.T) {
 	beam.Need(t, beam.Erlang, beam.Elixir)
 	parts.Long(t)
@@ -71,8 +72,8 @@ func TestGoAndElixirCallEachOther(t *testing.T) {
 	}
 }
 
-// startSpare starts a Go node that joins a cluster, and finds Erlang nodes through EPMD. It has the default size, because with
-// a size of 1 it could form a cluster of its own before it connects.
+// startSpare starts a Go node that joins a cluster, and finds Erlang nodes through EPMD. It has the
+// default size, because with a size of 1 it could form a cluster of its own before it connects.
 func startSpare(t *testing.T, name string, members []*cluster.Node, network beam.Network, silence time.Duration) *goDriver {
 	log := slog.New(slog.DiscardHandler)
 	o := node.Options{Applications: []gen.ApplicationBehavior{app.New(app.Options{Logger: log})}}
@@ -106,7 +107,8 @@ func startElixir(t *testing.T, members []*cluster.Node, network beam.Network) *b
 type competitor struct {
 	name            string
 	standBy, resign func()
-	// token returns that of its instance, or 0. finds returns the node on which it finds the singleton.
+	// token returns that of its instance, or 0. finds returns the node on which it finds the
+	// singleton.
 	token func() uint64
 	finds func() string
 }
@@ -141,7 +143,8 @@ func TestGoErlangAndReleasedClientCompeteForSingleton(t *testing.T) {
 	})
 }
 
-// awaitWinner waits until all nodes find the singleton on one of them, and checks that no other runs it.
+// awaitWinner waits until all nodes find the singleton on one of them, and checks that no other
+// runs it.
 func awaitWinner(t *testing.T, all []competitor) (winner competitor, token uint64) {
 	t.Helper()
 	expect.Eventually(t, "a node runs the singleton", func() bool {

@@ -87,7 +87,8 @@ func foreignRecord(s *scene) {
 	await(s, "the first count", "{ok,0}", func() string { return s.call(id, "get").result() })
 }
 
-// After a restore, a record may name a live host on which the entity does not belong, and which does not run it.
+// After a restore, a record may name a live host on which the entity does not belong, and which
+// does not run it.
 func liveOwner(s *scene) {
 	s.begin(options{}, s.a, s.b)
 	id, neighbor := s.id(s.b), s.id(s.a)
@@ -107,7 +108,8 @@ func requestsWaitForInit(s *scene) {
 	s.a.set(inInit, id, true)
 	waiting := s.call(id, "add")
 	s.awaitPasses(s.a, inInit, id, 1)
-	// All callers learn that, unless the host's replies are late, as they may be on a loaded machine.
+	// All callers learn that, unless the host's replies are late, as they may be on a loaded
+	// machine.
 	r := s.request(opCall, id, "add")
 	r.timeout = time.Second
 	await(s, "the results", unavailable, func() string {
@@ -151,7 +153,8 @@ func termsArriveUnchanged(s *scene) {
 	}
 }
 
-// A cast starts its entity, and returns before it is handled. Later requests of its sender follow it.
+// A cast starts its entity, and returns before it is handled. Later requests of its sender follow
+// it.
 func castsArriveInOrder(s *scene) {
 	s.begin(options{}, s.a)
 	id := s.id(s.a)
@@ -204,7 +207,8 @@ func crashWithRequestInFlight(s *scene) {
 	require.Equal(s, 1, s.a.passes(held, id))
 }
 
-// The actor ignores the failure, and still acknowledges nothing. Its host keeps its key, so only the rev protects the state.
+// The actor ignores the failure, and still acknowledges nothing. Its host keeps its key, so only
+// the rev protects the state.
 func failedSave(s *scene) {
 	s.begin(options{}, s.a)
 	id := s.id(s.a)
@@ -260,7 +264,8 @@ func limits(s *scene) {
 	await(s, "the count", "{ok,4096}", func() string { return s.call(id, "get").result() })
 }
 
-// An idle entity saves in terminate, and stays stopped although it is remembered. No request is lost as it comes and goes.
+// An idle entity saves in terminate, and stays stopped although it is remembered. No request is
+// lost as it comes and goes.
 func idleStop(s *scene) {
 	s.begin(options{idle: time.Millisecond, remember: true}, s.a)
 	id := s.id(s.a)
@@ -328,7 +333,8 @@ func rememberedCrash(s *scene) {
 	s.call(id, "get").returns("{ok,1}")
 }
 
-// Requests get the cause, and do not shorten the backoff. The state and the other entities are not affected.
+// Requests get the cause, and do not shorten the backoff. The state and the other entities are not
+// affected.
 func failingInit(s *scene) {
 	s.begin(options{}, s.a)
 	id := s.id(s.a)

@@ -49,8 +49,9 @@ func erlangDayBehind(t *testing.T, s store, name string, _ int) driver {
 	return s.startWithWrongClock(t, name, -24*time.Hour)
 }
 
-// TestScenarios runs all scenarios with each assignment of runtimes to their nodes. In the mixed ones, every request crosses from
-// one runtime to the other, and so does the state of every entity that moves. Wrong clocks must make no difference.
+// TestScenarios runs all scenarios with each assignment of runtimes to their nodes. In the mixed
+// ones, every request crosses from one runtime to the other, and so does the state of every entity
+// that moves. Wrong clocks must make no difference.
 func TestScenarios(t *testing.T) {
 	t.Parallel()
 	for name, assigned := range map[string]struct{ a, b, caller runtime }{
@@ -75,7 +76,8 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-// store is a cluster in the test's process, with the port of an EPMD through which Erlang nodes find each other.
+// store is a cluster in the test's process, with the port of an EPMD through which Erlang nodes
+// find each other.
 type store struct {
 	*paxoskvtest.Cluster
 	epmd uint16

@@ -109,7 +109,8 @@ func rollingDeploy(s *scene) {
 	}
 }
 
-// The successor starts after the delivered requests and the save in terminate. Later requests wait for it.
+// The successor starts after the delivered requests and the save in terminate. Later requests wait
+// for it.
 func drainFinishesRequests(s *scene) {
 	s.begin(options{}, s.a, s.b)
 	id := s.id(s.a)
@@ -169,7 +170,8 @@ func drainAbandons(s *scene) {
 	s.awaitPasses(s.a, held, id, 1)
 	s.drain(s.a)
 	stuck.returns(indeterminate)
-	// The record still names the old host, so a request may be on its way there when that host exits.
+	// The record still names the old host, so a request may be on its way there when that host
+	// exits.
 	await(s, "the count", "{ok,1}", func() string { return s.call(id, "get").result() })
 	s.call(id, "add").returns("{ok,2}")
 	s.a.set(held, id, false)
@@ -177,7 +179,8 @@ func drainAbandons(s *scene) {
 	s.awaitRecord(id, "{idle,2}")
 }
 
-// The host gets a new key, and restarts its remembered entities. A delivered call ends although its instance hangs.
+// The host gets a new key, and restarts its remembered entities. A delivered call ends although its
+// instance hangs.
 func erasedHostKey(s *scene) {
 	s.begin(options{remember: true, shutdown: time.Hour}, s.a)
 	id := s.id(s.a)
@@ -210,7 +213,8 @@ func terminateAfterLoss(s *scene) {
 	}
 }
 
-// The host stops its instances, and refuses requests. Its stale instance cannot overwrite the state of the successor.
+// The host stops its instances, and refuses requests. Its stale instance cannot overwrite the state
+// of the successor.
 func partitionedHost(s *scene) {
 	s.begin(options{remember: true}, s.b)
 	s.options.impatient = true

@@ -19,7 +19,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// scene is one run of a scenario. It has a kind of its own, on nodes that it shares with the other scenarios.
+// scene is one run of a scenario. It has a kind of its own, on nodes that it shares with the other
+// scenarios.
 type scene struct {
 	*testing.T
 	// a and b may host the kind, and caller only routes.
@@ -31,7 +32,8 @@ type scene struct {
 	// kind is also the name of the scenario's singleton.
 	kind    string
 	options options
-	// serving has the nodes that host the kind, and supervising those that the end of the scenario has to stop.
+	// serving has the nodes that host the kind, and supervising those that the end of the scenario
+	// has to stop.
 	serving, supervising []driver
 	ids                  int
 }
@@ -87,7 +89,8 @@ func (s *scene) end() {
 	}
 }
 
-// home returns the host on which an entity belongs while a and b serve, by the rule of docs/entities.md.
+// home returns the host on which an entity belongs while a and b serve, by the rule of
+// docs/entities.md.
 func (s *scene) home(id string) driver {
 	score := func(d driver) string { return fmt.Sprintf("%x", md5.Sum([]byte(d.name()+"\x00"+id))) }
 	if score(s.a) > score(s.b) {
@@ -187,7 +190,8 @@ func (s *scene) recordKey(id string) etf.Term {
 	return etf.Tuple{etf.Atom("paxos_kv_entity"), etf.Atom(s.kind), []byte(id)}
 }
 
-// awaitRecord waits until the record of an entity has a value, or until there is none if want is "none".
+// awaitRecord waits until the record of an entity has a value, or until there is none if want is
+// "none".
 func (s *scene) awaitRecord(id, want string) {
 	s.Helper()
 	await(s, "the record of "+id, want, func() string {
@@ -221,7 +225,8 @@ func (s *scene) erase(key etf.Term) {
 	require.NoError(s, s.store.Delete(apptest.Context(s), e))
 }
 
-// scenario is a function that drives a scene, with the row of the lifecycle table or the section that it covers.
+// scenario is a function that drives a scene, with the row of the lifecycle table or the section
+// that it covers.
 type scenario struct {
 	name string
 	run  func(*scene)

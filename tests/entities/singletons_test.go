@@ -38,8 +38,8 @@ func (s *scene) ask(message string) pending {
 	return s.send(s.caller, s.request(opSingleton, "", message))
 }
 
-// awaitSingleton waits until the caller finds the singleton on d. It asks only once an instance has started there, because ergo
-// does not notice that the process of a call exits.
+// awaitSingleton waits until the caller finds the singleton on d. It asks only once an instance has
+// started there, because ergo does not notice that the process of a call exits.
 func (s *scene) awaitSingleton(d driver) {
 	s.Helper()
 	s.awaitPasses(d, inInit, s.kind, 1)
@@ -74,7 +74,8 @@ func singletonCrash(s *scene) {
 	s.ask("add").returns("{ok,2}")
 }
 
-// Each node tries again and again, and its supervisor keeps running. The singleton runs on the first node that can start it.
+// Each node tries again and again, and its supervisor keeps running. The singleton runs on the
+// first node that can start it.
 func singletonCannotStart(s *scene, fault point) {
 	for _, d := range []driver{s.a, s.b} {
 		d.set(fault, s.kind, true)

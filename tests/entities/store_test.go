@@ -110,8 +110,8 @@ func emptyingKeepsState(s *scene) {
 	require.Equal(s, 1, s.a.passes(inInit, id))
 }
 
-// A Go spare and an Erlang client share a kind on a store of each release. Release 0.3 has all that entities need. Earlier
-// releases cannot store changed values, and the error says so.
+// A Go spare and an Erlang client share a kind on a store of each release. Release 0.3 has all that
+// entities need. Earlier releases cannot store changed values, and the error says so.
 func TestEntitiesOnReleasedStore(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	release.Each(t, func(t *testing.T, r release.Release) {

@@ -24,13 +24,14 @@ const (
 type test struct {
 	name      string
 	usesProxy bool
-	// callsExit is set if the test calls Process.Exit. In ergo, that call panics if the process terminates on another CPU
-	// before it returns, on any network stack.
+	// callsExit is set if the test calls Process.Exit. In ergo, that call panics if the process
+	// terminates on another CPU before it returns, on any network stack.
 	callsExit bool
 }
 
-// buildSuite compiles ergo's tests into dir, with package starter in the place of package ergo. The sources exist
-// only in an overlay, as a package of this module, because the go command does not overlay the module cache.
+// buildSuite compiles ergo's tests into dir, with package starter in the place of package ergo. The
+// sources exist only in an overlay, as a package of this module, because the go command does not
+// overlay the module cache.
 func buildSuite(dir string) (binary string, tests []test, err error) {
 	dirs, err := goCommand("list", "-f", "{{.Dir}}", ergoModule, ownPackage)
 	if err != nil {
@@ -81,7 +82,8 @@ func goCommand(args ...string) (string, error) {
 	return string(out), nil
 }
 
-// multiNodeTests returns the tests that start a node more than once, or call a function that starts nodes in a loop.
+// multiNodeTests returns the tests that start a node more than once, or call a function that starts
+// nodes in a loop.
 func multiNodeTests(functions map[string]*ast.FuncDecl) (tests []test) {
 	for name, f := range functions {
 		if !strings.HasPrefix(name, "Test") {
@@ -108,7 +110,8 @@ func multiNodeTests(functions map[string]*ast.FuncDecl) (tests []test) {
 	return tests
 }
 
-// countStarts counts the calls of a start function in a syntax tree. One in a range loop counts twice.
+// countStarts counts the calls of a start function in a syntax tree. One in a range loop counts
+// twice.
 func countStarts(tree ast.Node) (starts int) {
 	ast.Inspect(tree, func(n ast.Node) bool {
 		switch n := n.(type) {

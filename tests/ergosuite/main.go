@@ -1,9 +1,10 @@
-// Command ergosuite runs ergo's own multi-node tests from the module cache, with only the start function replaced. It
-// prints how many pass with ergo.StartNode, dist.Start and dist.StartNode, and fails if one that uses no proxy fails
-// with dist.StartNode. No run is repeated because it failed.
+// Command ergosuite runs ergo's own multi-node tests from the module cache, with only the start
+// function replaced. It prints how many pass with ergo.StartNode, dist.Start and dist.StartNode,
+// and fails if one that uses no proxy fails with dist.StartNode. No run is repeated because it
+// failed.
 //
-// Each test runs in its own process and network namespace, because the tests use fixed ports. That needs the commands
-// unshare and ip, and root or unprivileged user namespaces.
+// Each test runs in its own process and network namespace, because the tests use fixed ports. That
+// needs the commands unshare and ip, and root or unprivileged user namespaces.
 package main
 
 import (
@@ -103,8 +104,8 @@ func run() error {
 func runAll(binary string, starts []string, tests []test) (results []*result) {
 	var all sync.WaitGroup
 	busy := semaphore.NewWeighted(maxBusy)
-	// launch starts a run once it has the slots. It frees them when the run ends, or after hold: a run that takes
-	// longer only waits for its timeout.
+	// launch starts a run once it has the slots. It frees them when the run ends, or after hold: a
+	// run that takes longer only waits for its timeout.
 	launch := func(slots int64, hold time.Duration, run func()) {
 		_ = busy.Acquire(context.Background(), slots) // fails only if the context ends
 		release := sync.OnceFunc(func() { busy.Release(slots) })

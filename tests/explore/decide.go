@@ -7,8 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// replies is the set of phase 1 replies available to a proposer when it decides: for each node, the number of
-// its promise (0 for none) and whether it rejects the ballot.
+// replies is the set of phase 1 replies available to a proposer when it decides: for each node, the
+// number of its promise (0 for none) and whether it rejects the ballot.
 type replies struct {
 	promise [maxNodes]uint16
 	ballot  uint8
@@ -83,14 +83,14 @@ func added(all []answer, a answer) []answer {
 	return append(all, a)
 }
 
-// class is an equivalence class of proposers in phase 2. It represents all operations, of any kind, that
-// request the same votes.
+// class is an equivalence class of proposers in phase 2. It represents all operations, of any kind,
+// that request the same votes.
 type class struct {
 	entry int
 	// over is the ballot of the entry that a fast put replaces.
 	over int
-	// suspects is set if the proposer only suspects the entry being replaced. bad describes an invariant that
-	// the proposal violates.
+	// suspects is set if the proposer only suspects the entry being replaced. bad describes an
+	// invariant that the proposal violates.
 	suspects  bool
 	bad       string
 	histories []history
@@ -98,8 +98,8 @@ type class struct {
 	ends [64]*ending
 }
 
-// history is an operation with the inputs that brought its proposer into its state. Replaying the inputs
-// reproduces that state.
+// history is an operation with the inputs that brought its proposer into its state. Replaying the
+// inputs reproduces that state.
 type history struct {
 	cfg    *paxos.Config
 	kind   byte
@@ -120,8 +120,8 @@ func (t history) with(w ...input) history {
 	return t
 }
 
-// play replays a history on a real proposer. It duplicates every message, and interleaves messages that the
-// proposer must ignore.
+// play replays a history on a real proposer. It duplicates every message, and interleaves messages
+// that the proposer must ignore.
 func (m *model) play(t history) *driver {
 	d := inRound(t)
 	d.sendNoise(t.b)
@@ -166,8 +166,9 @@ func (m *model) waits(t history) bool {
 	return !sent && !ended && !asks
 }
 
-// orders lists the sequences of replies that may reach the proposer first: one, two or three promises, or one
-// promise and a rejection. In a run with configuration changes, the only sequence is h itself.
+// orders lists the sequences of replies that may reach the proposer first: one, two or three
+// promises, or one promise and a rejection. In a run with configuration changes, the only sequence
+// is h itself.
 func (m *model) orders(h replies) (all [][]input) {
 	var came []input
 	for i, p := range h.promise {
@@ -203,8 +204,8 @@ func (m *model) promised(b, i, id int) input {
 	return input{i, p}
 }
 
-// tieStates expands the promises with every combination of tie states: each acceptor may report holds, suspect
-// or gone.
+// tieStates expands the promises with every combination of tie states: each acceptor may report
+// holds, suspect or gone.
 func (m *model) tieStates(inputs []input) [][]input {
 	all := [][]input{nil}
 	for _, w := range inputs {

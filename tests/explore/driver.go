@@ -36,9 +36,10 @@ func startDriver(cfg *paxos.Config, self paxos.NodeID, counter uint64, r paxos.R
 	return d
 }
 
-// inRound starts an operation and advances it to phase 1 of its ballot. If the operation starts with a query,
-// it gets replies that force a round: a live entry whose tie is gone or, for a collect, a tombstone at
-// different ballots. The search thus covers every round that could start; the reader covers queries.
+// inRound starts an operation and advances it to phase 1 of its ballot. If the operation starts
+// with a query, it gets replies that force a round: a live entry whose tie is gone or, for a
+// collect, a tombstone at different ballots. The search thus covers every round that could start;
+// the reader covers queries.
 func inRound(t history) *driver {
 	cfg, b, r := t.cfg, t.b, t.req
 	counter := ballot(b).Counter - 1
@@ -78,8 +79,8 @@ func (d *driver) receive(from paxos.NodeID, m paxos.Body) {
 		Body: m}, &d.out)
 }
 
-// sendNoise sends the proposer of ballot b messages that it must ignore: replies of other epochs and clusters,
-// replies to other proposers, and replies from non-members.
+// sendNoise sends the proposer of ballot b messages that it must ignore: replies of other epochs
+// and clusters, replies to other proposers, and replies from non-members.
 func (d *driver) sendNoise(b int) {
 	// Counting one would show in the result, as an entry that no put created or a tie that is gone.
 	foreign := &paxos.Entry{Rev: ballot(maxBallots + 1)}

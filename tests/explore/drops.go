@@ -38,8 +38,9 @@ func (a *nodes) drop(i, id int) int {
 	}).to)
 }
 
-// checkCollect emits a violation if a Collect for ballot b would delete a tombstone that was not chosen. A dropped
-// promise leaves a floor, as a collected tombstone does, and the collector must distinguish the two.
+// checkCollect emits a violation if a Collect for ballot b would delete a tombstone that was not
+// chosen. A dropped promise leaves a floor, as a collected tombstone does, and the collector must
+// distinguish the two.
 func (m *model) checkCollect(s *state, b int, emit emitter) {
 	f := m.fact(m.entry(s, b))
 	if !f.tomb || m.tookEffect(s, f.rev) {

@@ -14,8 +14,8 @@ type ending struct {
 	announced bool
 }
 
-// checkEndings passes the votes and rejections of ballot b to its proposer and checks the reaction: it may
-// return a result or send Chosen only if a quorum voted. It returns the violation, or "".
+// checkEndings passes the votes and rejections of ballot b to its proposer and checks the reaction:
+// it may return a result or send Chosen only if a quorum voted. It returns the violation, or "".
 func (m *model) checkEndings(s *state, b int) string {
 	e := m.entry(s, b)
 	if e == 0 || m.run.Steps != nil {
@@ -59,8 +59,8 @@ func (m *model) checkEndings(s *state, b int) string {
 	return ""
 }
 
-// checkEnding checks the result of a round that ran phase 2: it must be the state of the chain after the
-// round's own entry was chosen.
+// checkEnding checks the result of a round that ran phase 2: it must be the state of the chain
+// after the round's own entry was chosen.
 func (m *model) checkEnding(s *state, b int, chosen bool, a answer) string {
 	f := m.fact(m.entry(s, b))
 	wrong := !chosen
@@ -82,8 +82,8 @@ func (m *model) checkEnding(s *state, b int, chosen bool, a answer) string {
 	return ""
 }
 
-// ending replays phase 2 for each history of the class, once with the votes first and once with the rejections
-// first.
+// ending replays phase 2 for each history of the class, once with the votes first and once with the
+// rejections first.
 func (m *model) ending(c *class, votes, refusals int) *ending {
 	at := &c.ends[votes<<3|refusals]
 	if *at != nil {

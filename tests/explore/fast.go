@@ -6,9 +6,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// In a fast put, the proposer's local acceptor promises first, and its state determines the entry that the
-// Prepare carries to the others. Acceptors are interchangeable, so the proposer always sees the local acceptor
-// as acceptor 0.
+// In a fast put, the proposer's local acceptor promises first, and its state determines the entry
+// that the Prepare carries to the others. Acceptors are interchangeable, so the proposer always
+// sees the local acceptor as acceptor 0.
 
 // fast reports whether ballot b is a fast put, and returns its local acceptor.
 func (s *state) fast(b int) (local int, ok bool) {
@@ -20,8 +20,8 @@ func (s *state) fast(b int) (local int, ok bool) {
 	return 0, false
 }
 
-// hasFastVote reports whether an acceptor other than the local one has voted for b. From then on, any acceptor
-// may receive an Accept for b.
+// hasFastVote reports whether an acceptor other than the local one has voted for b. From then on,
+// any acceptor may receive an Accept for b.
 func (s *state) hasFastVote(b, local int) bool {
 	for i := range s.cols {
 		if i != local && s.cols[i].votedFor(b) == 1 {
@@ -34,8 +34,8 @@ func (s *state) hasFastVote(b, local int) bool {
 // others returns the two acceptors other than the local one.
 func others(local int) [2]int { return [2]int{(local + 1) % 3, (local + 2) % 3} }
 
-// startFast emits the steps in which acceptor i promises b as the local acceptor of a fast put, and the
-// proposer sends the entry that follows from that promise.
+// startFast emits the steps in which acceptor i promises b as the local acceptor of a fast put, and
+// the proposer sends the entry that follows from that promise.
 func (m *model) startFast(s *state, b, i int, emit emitter) {
 	if m.run.Fast>>b&1 == 0 || m.run.RetryOf[b] != 0 || s.prop(b) != undecided ||
 		s.promised(b) {
@@ -56,8 +56,8 @@ func (m *model) startFast(s *state, b, i int, emit emitter) {
 	}
 }
 
-// fastProposals returns the classes of the proposals that the real proposer may send after the local promise,
-// for every state of the ties in that promise.
+// fastProposals returns the classes of the proposals that the real proposer may send after the
+// local promise, for every state of the ties in that promise.
 func (m *model) fastProposals(b, promise int) []int {
 	return memoized(m.fastClasses, b<<16|promise, func() (classes []int) {
 		for _, inputs := range m.tieStates([]input{m.promised(b, 0, promise)}) {
@@ -84,7 +84,8 @@ func (m *model) fastRequests(b int, inputs []input) (all []paxos.Request) {
 	return all
 }
 
-// fastProposal returns the class of the proposal that follows the local promise, or 0 if an ordinary round follows.
+// fastProposal returns the class of the proposal that follows the local promise, or 0 if an
+// ordinary round follows.
 func (m *model) fastProposal(t history) int {
 	p, _, ok := last[paxos.Prepare](m.play(t))
 	if !ok || p.Entry == nil {
@@ -105,8 +106,8 @@ func fastConfig(b int) *paxos.Config {
 	return c
 }
 
-// deliverFast emits the steps in which the fast Prepare of b reaches a remote acceptor, which may or may not
-// suspect the entry being replaced.
+// deliverFast emits the steps in which the fast Prepare of b reaches a remote acceptor, which may
+// or may not suspect the entry being replaced.
 func (m *model) deliverFast(s *state, b, i int, emit emitter) {
 	c := m.classes.at(s.prop(b) - firstClass)
 	m.deliverFastWith(s, b, i, c, false, emit)
@@ -135,8 +136,8 @@ func (m *model) deliverFastWith(s *state, b, i int, c *class, suspects bool, emi
 	emit(&n, act(stVote, i, b, 0), bad)
 }
 
-// finishUnvoted emits the steps that follow when both remote acceptors promised b without voting. The proposer
-// returns the entry that they report, or continues at another ballot like a new put.
+// finishUnvoted emits the steps that follow when both remote acceptors promised b without voting.
+// The proposer returns the entry that they report, or continues at another ballot like a new put.
 func (m *model) finishUnvoted(s *state, b, local int, emit emitter) {
 	x, y := s.cols[others(local)[0]].prom(b), s.cols[others(local)[1]].prom(b)
 	if x == 0 || y == 0 || s.hasFastVote(b, local) {
@@ -161,8 +162,8 @@ func (m *model) finishUnvoted(s *state, b, local int, emit emitter) {
 	}
 }
 
-// unvotedResults returns the real proposer's reactions to two promises without a vote. A zero result means that
-// it continues.
+// unvotedResults returns the real proposer's reactions to two promises without a vote. A zero
+// result means that it continues.
 func (m *model) unvotedResults(prop, x, y int) []answer {
 	return memoized(m.unvotedMemo, [3]int{prop, x, y}, func() (all []answer) {
 		t := m.classes.at(prop - firstClass).histories[0]

@@ -89,7 +89,8 @@ func (c *outcomeSet) outcomes() []outcome {
 	return all
 }
 
-// class returns the number of the class of proposers that request the same votes and return the same results.
+// class returns the number of the class of proposers that request the same votes and return the
+// same results.
 func (m *model) class(histories map[string]history) int {
 	kinds := make([]string, 0, len(histories))
 	for k := range histories {
@@ -106,8 +107,8 @@ func (m *model) class(histories map[string]history) int {
 	return firstClass + m.classes.id(fmt.Sprintf("%d %d %d %s", b, epoch, cl.entry, strings.Join(kinds, ",")), cl)
 }
 
-// resultAfterQuorum describes the proposer's result after the votes of a quorum. With fewer votes it must
-// return none.
+// resultAfterQuorum describes the proposer's result after the votes of a quorum. With fewer votes
+// it must return none.
 func (m *model) resultAfterQuorum(t history) string {
 	var votes []input
 	for _, n := range t.cfg.Members() {

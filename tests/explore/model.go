@@ -6,8 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// model is the transition system for one key: the nodes, one proposer per ballot, a reader, a collector, and
-// configuration changes.
+// model is the transition system for one key: the nodes, one proposer per ballot, a reader, a
+// collector, and configuration changes.
 type model struct {
 	*nodes
 	classes     *interned[*class]
@@ -58,8 +58,8 @@ func (m *model) startWith(s *state, e *paxos.Entry) {
 	}
 }
 
-// canon reduces a state to the canonical form that all symmetric states share. It also drops the replies to the
-// collector that are irrelevant, because their ballot can never carry a tombstone.
+// canon reduces a state to the canonical form that all symmetric states share. It also drops the
+// replies to the collector that are irrelevant, because their ballot can never carry a tombstone.
 func (m *model) canon(s *state) {
 	if m.run.Collect {
 		over := 0
@@ -151,8 +151,8 @@ func (m *model) isRetry(s *state, b int) bool {
 	return first != 0 && (m.run.Elsewhere || m.wrote(s, first))
 }
 
-// promise emits the steps in which the Prepare of b reaches node i. Without configuration changes, that may
-// happen long after the proposer has decided.
+// promise emits the steps in which the Prepare of b reaches node i. Without configuration changes,
+// that may happen long after the proposer has decided.
 func (m *model) promise(s *state, b, i int, emit emitter) {
 	if first := m.run.RetryOf[b]; first != 0 && s.prop(first) == undecided && !m.run.Elsewhere ||
 		m.run.Steps != nil && s.prop(b) != undecided {
@@ -200,8 +200,8 @@ func (m *model) pendingReplies(s *state, b int) replies {
 	return h
 }
 
-// decisions emits the steps in which the proposer of b receives enough replies to decide. In a run with
-// configuration changes, those are the promises of exactly one quorum.
+// decisions emits the steps in which the proposer of b receives enough replies to decide. In a run
+// with configuration changes, those are the promises of exactly one quorum.
 func (m *model) decisions(s *state, b int, emit emitter) {
 	if !s.promised(b) {
 		return

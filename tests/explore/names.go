@@ -10,8 +10,8 @@ import (
 // key is the only key of the model.
 const key paxos.Key = "k"
 
-// nodeID returns the ID of node i, counted from 0. The first three are the members of epoch 1. Node 3 is a
-// later incarnation of node 0, to check that nodes are distinguished by ID and not by name.
+// nodeID returns the ID of node i, counted from 0. The first three are the members of epoch 1. Node
+// 3 is a later incarnation of node 0, to check that nodes are distinguished by ID and not by name.
 func nodeID(i int) paxos.NodeID { return nodeIDs[i] }
 
 // indexOf is the inverse of nodeID.
@@ -32,8 +32,8 @@ func identities(name string, first int) (ids [maxNodes + 2]paxos.NodeID) {
 	return ids
 }
 
-// ballot returns the real ballot for the number b. Its counter is b+1, because a get draws a round number for
-// its query before its first ballot.
+// ballot returns the real ballot for the number b. Its counter is b+1, because a get draws a round
+// number for its query before its first ballot.
 func ballot(b int) paxos.Ballot {
 	if b == 0 {
 		return paxos.Ballot{}

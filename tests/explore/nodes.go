@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// nodes runs the real replica, including its acceptor, epoch check and merges, once for each pair of a state
-// and an input. States are interned snapshots.
+// nodes runs the real replica, including its acceptor, epoch check and merges, once for each pair
+// of a state and an input. States are interned snapshots.
 type nodes struct {
 	run  *Run
 	real []*machine.Replica // one for each node, whose state is restored for each step
@@ -32,8 +32,8 @@ type config struct {
 	seats, quorum int
 }
 
-// stepped is the result of an input: the next state and the reply. The reply is the number of a Promise or an
-// Answer, 1 for a vote, and 0 for a rejection or no reply.
+// stepped is the result of an input: the next state and the reply. The reply is the number of a
+// Promise or an Answer, 1 for a vote, and 0 for a rejection or no reply.
 type stepped struct {
 	to     uint32
 	answer uint16
@@ -56,7 +56,8 @@ func newNodes(r *Run) *nodes {
 	return a
 }
 
-// initial returns the number of node i's initial state: empty, and connected to the nodes of all ties.
+// initial returns the number of node i's initial state: empty, and connected to the nodes of all
+// ties.
 func (a *nodes) initial(i int, first *paxos.Config) int {
 	r := a.real[i]
 	for b := 1; b <= a.run.Ballots; b++ {
@@ -76,8 +77,8 @@ func (a *nodes) config(c *paxos.Config) int {
 	return a.configs.id(fmt.Sprintf("%+v", *c), x)
 }
 
-// intern returns the number of node i's state. The state includes the node's index only while it merges,
-// because the sources of a merge depend on it.
+// intern returns the number of node i's state. The state includes the node's index only while it
+// merges, because the sources of a merge depend on it.
 func (a *nodes) intern(i int, r *machine.Replica) int {
 	s := r.Snapshot(a.slot)
 	var w strings.Builder
@@ -130,7 +131,8 @@ func (a *nodes) step(i, id, epoch int, from paxos.NodeID, b paxos.Body) (int, pa
 	return a.intern(i, r), reply
 }
 
-// request passes a message to a replica, and returns the reply if a proposer in that epoch would count it.
+// request passes a message to a replica, and returns the reply if a proposer in that epoch would
+// count it.
 func (a *nodes) request(r *machine.Replica, i, epoch int, from paxos.NodeID, b paxos.Body) (reply paxos.Body) {
 	for _, e := range a.deliver(r, paxos.Envelope{From: from, To: nodeID(i), Cluster: 1, Epoch: paxos.Epoch(epoch), Body: b}) {
 		if e.To == from && a.counts(epoch, int(e.Epoch)) {
@@ -152,8 +154,8 @@ func (a *nodes) counts(asked, answered int) bool {
 	})
 }
 
-// memoize runs f once for each node, state and input. Without configuration changes, all nodes share the
-// results.
+// memoize runs f once for each node, state and input. Without configuration changes, all nodes
+// share the results.
 func (a *nodes) memoize(i, id, input int, f func() stepped) stepped {
 	if a.run.Steps == nil {
 		i = 0
@@ -185,8 +187,8 @@ func (a *nodes) prepare(i, id, epoch, b int) stepped {
 	})
 }
 
-// promise returns the number of a promise's content. The ballot is left out, because the place where the number
-// is stored implies it.
+// promise returns the number of a promise's content. The ballot is left out, because the place
+// where the number is stored implies it.
 func (a *nodes) promise(p paxos.Promise) int {
 	p.Ballot = paxos.Ballot{}
 	if !a.run.usesCollected() {
@@ -210,8 +212,8 @@ func (a *nodes) accept(i, id, epoch, b, entry int) stepped {
 // voted is the value of stepped.answer for a vote on a fast Prepare.
 const voted = 1<<16 - 1
 
-// fastPrepare delivers a fast Prepare to a remote acceptor. If down is set, the acceptor is disconnected during
-// the step from the node to which the replaced entry is tied.
+// fastPrepare delivers a fast Prepare to a remote acceptor. If down is set, the acceptor is
+// disconnected during the step from the node to which the replaced entry is tied.
 func (a *nodes) fastPrepare(id, b int, c *class, down bool) stepped {
 	input := inFastPrepare | b<<20 | c.over<<16 | c.entry
 	if c.suspects {
@@ -249,7 +251,8 @@ func (a *nodes) collect(i, id, epoch, b int) int {
 	}).to)
 }
 
-// answer returns the number of node i's reply to a query of an epoch, or 0 if it may not vote in that epoch.
+// answer returns the number of node i's reply to a query of an epoch, or 0 if it may not vote in
+// that epoch.
 func (a *nodes) answer(i, id, epoch int) int {
 	return int(a.memoize(i, id, inAnswer|epoch, func() (s stepped) {
 		_, reply := a.step(i, id, epoch, proposerID(0), paxos.Query{Key: key, Round: 1})
@@ -260,8 +263,8 @@ func (a *nodes) answer(i, id, epoch int) int {
 	}).answer)
 }
 
-// vote returns the number of a node's reply to the reader, reduced to the vote, which is all that a reader uses
-// (TestReaderLooksAtVotes).
+// vote returns the number of a node's reply to the reader, reduced to the vote, which is all that a
+// reader uses (TestReaderLooksAtVotes).
 func (a *nodes) vote(id int) int {
 	return int(a.memoize(0, id, inVote, func() stepped {
 		m := paxos.Answer{Key: key, Vote: a.answers.at(a.answer(0, id, 1)).Vote, Record: true}
@@ -283,8 +286,8 @@ func (a *nodes) adopt(i, id, cfg int) int {
 	}).to)
 }
 
-// merge makes node i request and merge the state of node j. That is one step, because an incomplete merge is
-// not observable.
+// merge makes node i request and merge the state of node j. That is one step, because an incomplete
+// merge is not observable.
 func (a *nodes) merge(i, id, j, from int) int {
 	return int(a.memoize(i, id, inMerge|j<<24|from, func() stepped {
 		ask := paxos.Envelope{From: nodeID(i), To: nodeID(j), Cluster: 1, Epoch: a.states.at(id).Config.Epoch,

@@ -2,8 +2,9 @@ package explore
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// read emits the steps of a reader that queries two acceptors, each at any time. A third reply can only agree
-// with one of the two, and another reader covers that pair. TestThirdAnswer checks this reduction.
+// read emits the steps of a reader that queries two acceptors, each at any time. A third reply can
+// only agree with one of the two, and another reader covers that pair. TestThirdAnswer checks this
+// reduction.
 func (m *model) read(s *state, emit emitter) {
 	first := -1
 	for i := range m.real {
@@ -82,8 +83,9 @@ func (m *model) runGet(cfg *paxos.Config, answers ...*paxos.Answer) (paxos.Resul
 	return d.result()
 }
 
-// collect emits the steps in which a Collect for ballot b reaches a node. The collector may have queried in any
-// epoch, and needs a suitable reply from every member of that epoch, each from any time.
+// collect emits the steps in which a Collect for ballot b reaches a node. The collector may have
+// queried in any epoch, and needs a suitable reply from every member of that epoch, each from any
+// time.
 func (m *model) collect(s *state, b int, emit emitter) {
 	for e := 1; e <= s.last(); e++ {
 		seats := m.configs.at(s.config(e)).seats
@@ -101,9 +103,9 @@ func (m *model) collect(s *state, b int, emit emitter) {
 	}
 }
 
-// collectableBallots returns the bit set of ballots at which a reply lets the real collector collect, if the
-// other two acceptors store the tombstone at that ballot. TestCollectorIsConjunctive shows that a collector
-// needs exactly three such replies.
+// collectableBallots returns the bit set of ballots at which a reply lets the real collector
+// collect, if the other two acceptors store the tombstone at that ballot.
+// TestCollectorIsConjunctive shows that a collector needs exactly three such replies.
 func (m *model) collectableBallots(answer int) int {
 	return memoized(m.collectable, answer, func() (bits int) {
 		x := m.answers.at(answer)

@@ -7,14 +7,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// These checks implement the invariants of docs/protocol.md independently of the core: they use only messages,
-// votes and results. Each check returns a description of the violation, or "".
+// These checks implement the invariants of docs/protocol.md independently of the core: they use
+// only messages, votes and results. Each check returns a description of the violation, or "".
 
 // quorum of three acceptors.
 const quorum = 2
 
-// checkProposal checks an Accept: it has the round's ballot, its entry is new or the one found in phase 1, and
-// an erasure does not touch another rev.
+// checkProposal checks an Accept: it has the round's ballot, its entry is new or the one found in
+// phase 1, and an erasure does not touch another rev.
 func (m *model) checkProposal(t history, a paxos.Accept) string {
 	e, cur := a.Entry, current(t.inputs).Entry
 	switch {
@@ -28,8 +28,8 @@ func (m *model) checkProposal(t history, a paxos.Accept) string {
 	return checkSwap(t, e)
 }
 
-// checkErasure checks the invariant "No spurious erasure" for a proposal that replaces a live entry: in this
-// round, one reply must report its tie as gone, or a quorum must suspect it.
+// checkErasure checks the invariant "No spurious erasure" for a proposal that replaces a live
+// entry: in this round, one reply must report its tie as gone, or a quorum must suspect it.
 func (m *model) checkErasure(t history, e *paxos.Entry) string {
 	cur := current(t.inputs).Entry
 	if e.Rev != ballot(t.b) || !cur.Live() || t.req.Swaps() && t.req.Rev == cur.Rev {
@@ -124,8 +124,8 @@ func (m *model) follows(s *state, e, rev int) bool {
 	return false
 }
 
-// checkChain checks that each chosen entry, in ballot order, follows the previous one, and that no put takes
-// effect twice or after it was denied.
+// checkChain checks that each chosen entry, in ballot order, follows the previous one, and that no
+// put takes effect twice or after it was denied.
 func (m *model) checkChain(s *state) string {
 	chosen, last, revs := m.chosen(s), 0, 0
 	for b := 1; b <= m.run.Ballots; b++ {
@@ -161,8 +161,8 @@ func (m *model) checkChain(s *state) string {
 	return m.checkConditional(revs)
 }
 
-// checkSettled records that the settle at ballot b has finished, and checks the chain. An entry of a lower
-// ballot that has not taken effect by now must never do so.
+// checkSettled records that the settle at ballot b has finished, and checks the chain. An entry of
+// a lower ballot that has not taken effect by now must never do so.
 func (m *model) checkSettled(s *state, b int) string {
 	for rev := 1; rev < b; rev++ {
 		if !m.tookEffect(s, rev) {
@@ -172,7 +172,8 @@ func (m *model) checkSettled(s *state, b int) string {
 	return m.checkChain(s)
 }
 
-// wasCurrent reports whether e was the key's entry at some moment since began was the highest chosen ballot.
+// wasCurrent reports whether e was the key's entry at some moment since began was the highest
+// chosen ballot.
 func (m *model) wasCurrent(s *state, began int, e *paxos.Entry) bool {
 	for b := max(began, 1); b <= m.run.Ballots; b++ {
 		if f := m.fact(m.entry(s, b)); m.chosen(s)>>(b-1)&1 == 1 && !f.tomb && f.rev == number(e.Rev) && f.value == e.Value {
@@ -182,8 +183,8 @@ func (m *model) wasCurrent(s *state, began int, e *paxos.Entry) bool {
 	return false
 }
 
-// wasEmpty reports whether the key had no entry, or a tombstone, at some moment since began was the highest
-// chosen ballot.
+// wasEmpty reports whether the key had no entry, or a tombstone, at some moment since began was the
+// highest chosen ballot.
 func (m *model) wasEmpty(s *state, began int) bool {
 	if began == 0 {
 		return true
@@ -206,8 +207,8 @@ func (m *model) tookEffect(s *state, rev int) bool {
 	return false
 }
 
-// replaced reports whether any ballot has proposed to erase or replace an entry in a way that leaves no trace of it. A
-// swap leaves one.
+// replaced reports whether any ballot has proposed to erase or replace an entry in a way that
+// leaves no trace of it. A swap leaves one.
 func (m *model) replaced(s *state) bool {
 	for b := 1; b <= m.run.Ballots; b++ {
 		if f := m.fact(m.entry(s, b)); f.tomb || f.prev != 0 && !f.swapped {
@@ -217,8 +218,8 @@ func (m *model) replaced(s *state) bool {
 	return false
 }
 
-// checkResult checks that a result returned in state s is linearizable. began was the highest chosen ballot
-// when the operation started.
+// checkResult checks that a result returned in state s is linearizable. began was the highest
+// chosen ballot when the operation started.
 func (m *model) checkResult(s *state, who string, began int, a answer) string {
 	if a.denies() && m.applied(s, m.run.first()) {
 		return fmt.Sprintf("retry: %s: %v, but its own write took effect", who, a)

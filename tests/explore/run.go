@@ -24,7 +24,8 @@ type Run struct {
 	Elsewhere bool
 	// Fast has a bit for each ballot that may be a fast put.
 	Fast int
-	// Tombstone starts the run with a tombstone at ballot 1 on every acceptor, and Live with an entry that has a tie.
+	// Tombstone starts the run with a tombstone at ballot 1 on every acceptor, and Live with an
+	// entry that has a tie.
 	Tombstone, Live bool
 	// Conditional is the ballot whose put follows the tombstone at ballot 1, or 0.
 	Conditional int
@@ -32,15 +33,16 @@ type Run struct {
 	Read, Collect bool
 	// Drop lets an acceptor drop a promise without an entry at any time.
 	Drop bool
-	// Steps lists, for each epoch, the configuration changes that may follow it: r(eplace), a(dd), g(row),
-	// s(hrink), and o: grow from one member to two or three. Such a run has up to three ballots, of puts and gets.
+	// Steps lists, for each epoch, the configuration changes that may follow it: r(eplace), a(dd),
+	// g(row), s(hrink), and o: grow from one member to two or three. Such a run has up to three
+	// ballots, of puts and gets.
 	Steps []string
 	// Alone starts the run with one member instead of three.
 	Alone bool
 	// SparesAdopt lets non-members adopt configurations, too.
 	SparesAdopt bool
-	// CI includes a run in the searches for every change, and Long excludes it. MinStates is a lower bound on
-	// its states, which detects a model that has lost behaviours.
+	// CI includes a run in the searches for every change, and Long excludes it. MinStates is a
+	// lower bound on its states, which detects a model that has lost behaviours.
 	CI, Long  bool
 	MinStates int
 }
@@ -75,8 +77,8 @@ func (r *Run) first() int {
 	return 0
 }
 
-// Runs returns all searches. Those with up to four ballots, unless marked Long, and those marked CI run on
-// every change.
+// Runs returns all searches. Those with up to four ballots, unless marked Long, and those marked CI
+// run on every change.
 func Runs() []*Run {
 	return append([]*Run{
 		{Name: "rounds-3", What: "three ballots of any operation, queries, collects",

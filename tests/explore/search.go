@@ -15,7 +15,8 @@ func (a action) parts() (kind, x, y, z int) {
 	return int(a & 0xff), int(a >> 8 & 0xffff), int(a >> 24 & 0xffff), int(a >> 40)
 }
 
-// Result is the outcome of a search, which visits every reachable state or stops at the first violation.
+// Result is the outcome of a search, which visits every reachable state or stops at the first
+// violation.
 type Result struct {
 	States, Depth int
 	// Violation describes the violated invariant, and Trace is a shortest path to the violation.
@@ -50,8 +51,9 @@ func hash[S comparable](s *S) [2]uint64 {
 	return [2]uint64{maphash.Comparable(seeds[0], *s), maphash.Comparable(seeds[1], *s)}
 }
 
-// search visits the states of m breadth-first, so the first violation has a shortest trace. States are compared
-// by their 128-bit hashes; with 10^8 states, about one search in 10^22 has a collision.
+// search visits the states of m breadth-first, so the first violation has a shortest trace. States
+// are compared by their 128-bit hashes; with 10^8 states, about one search in 10^22 has a
+// collision.
 func search[S comparable](m system[S]) (r Result) {
 	began := time.Now()
 	level := []S{m.init()}
@@ -87,8 +89,8 @@ func search[S comparable](m system[S]) (r Result) {
 	}
 }
 
-// replay reconstructs the trace from the initial state through at to the state in path. It replays the steps on
-// non-canonical states, so that each node keeps its name throughout the trace.
+// replay reconstructs the trace from the initial state through at to the state in path. It replays
+// the steps on non-canonical states, so that each node keeps its name throughout the trace.
 func replay[S comparable](m system[S], path [][2]uint64, at [2]uint64, before map[[2]uint64][2]uint64) (lines []string) {
 	for ; before[at] != [2]uint64{}; at = before[at] {
 		path = append(path, at)

@@ -6,10 +6,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// reconfigure emits the steps of configuration changes: choosing, adopting and merging. The Paxos instance for
-// a configuration is abstract: the next one is chosen once a quorum of voting members has adopted the current
-// one, and each node learns of it at any time. A crashed node is one that takes no more steps. The returned
-// emitter also checks, after any step, that a get would return the right result.
+// reconfigure emits the steps of configuration changes: choosing, adopting and merging. The Paxos
+// instance for a configuration is abstract: the next one is chosen once a quorum of voting members
+// has adopted the current one, and each node learns of it at any time. A crashed node is one that
+// takes no more steps. The returned emitter also checks, after any step, that a get would return
+// the right result.
 func (m *model) reconfigure(s *state, emit emitter) emitter {
 	asked := func(n *state, a action, bad string) {
 		if bad == "" {
@@ -94,8 +95,8 @@ func (m *model) successors(s *state, cfg config, merging bool) (all []paxos.Conf
 	return all
 }
 
-// checkQueries checks that a get that queries any quorum of any epoch now returns the current state of the
-// chain, if it returns a result.
+// checkQueries checks that a get that queries any quorum of any epoch now returns the current state
+// of the chain, if it returns a result.
 func (m *model) checkQueries(s *state) string {
 	for e := 1; e <= s.last(); e++ {
 		h := replies{config: uint8(s.config(e))}

@@ -12,9 +12,9 @@ const (
 	maxEpochs  = 4
 )
 
-// state is the packed state of the whole system: numbers of interned states, and bits for the messages that
-// exist. Messages are never removed: a lost message is one that is never delivered, and a duplicate is one that
-// is delivered again.
+// state is the packed state of the whole system: numbers of interned states, and bits for the
+// messages that exist. Messages are never removed: a lost message is one that is never delivered,
+// and a duplicate is one that is delivered again.
 type state struct {
 	cols [maxNodes]column
 	// props holds 10 bits for each ballot: the state of its proposer.
@@ -27,15 +27,15 @@ type state struct {
 	epochs uint64
 }
 
-// column is the state of one node. Without configuration changes, states that differ only in the order of their
-// columns are symmetric.
+// column is the state of one node. Without configuration changes, states that differ only in the
+// order of their columns are symmetric.
 type column struct {
 	// proms holds 10 bits for each ballot: the promise that a proposer may still receive,
 	// because it has not decided, or 0.
 	proms uint64
-	// rest holds the replica (24 bits), the ballots that it voted for (6), those at which its reply to the
-	// collector allows a collect (12, see collectable), its reply to the reader (10), and the fast puts of
-	// which it is the local acceptor (6).
+	// rest holds the replica (24 bits), the ballots that it voted for (6), those at which its reply
+	// to the collector allows a collect (12, see collectable), its reply to the reader (10), and
+	// the fast puts of which it is the local acceptor (6).
 	rest uint64
 }
 
@@ -61,8 +61,9 @@ func (c *column) vote(b int)         { c.rest |= 1 << (23 + b) }
 func (c *column) read() int          { return bitsAt(c.rest, 42, 10) }
 func (c *column) setRead(id int)     { setAt(&c.rest, 42, 10, id) }
 
-// collectable returns the bit set of ballots at which the node's reply in an epoch allows a collect. The bit
-// ranges of the epochs overlap, because a run never has both more than three ballots and several epochs.
+// collectable returns the bit set of ballots at which the node's reply in an epoch allows a
+// collect. The bit ranges of the epochs overlap, because a run never has both more than three
+// ballots and several epochs.
 func (c *column) collectable(epoch int) int   { return bitsAt(c.rest, 27+3*epoch, 15-3*epoch) }
 func (c *column) allow(epoch, ballots int)    { c.rest |= uint64(ballots) << (27 + 3*epoch) }
 func (c *column) disallow(epoch, ballots int) { c.rest &^= uint64(ballots) << (27 + 3*epoch) }
@@ -90,15 +91,16 @@ func (s *state) choose(epoch, id int) { setAt(&s.epochs, 8*(epoch-1), 8, id) }
 // last returns the latest chosen epoch.
 func (s *state) last() int { return (bits.Len(uint(s.epochs&(1<<32-1))) + 7) / 8 }
 
-// began returns the highest ballot that was chosen when the round of b, or the reader's query, started.
+// began returns the highest ballot that was chosen when the round of b, or the reader's query,
+// started.
 func (s *state) began(b int) int     { return bitsAt(s.misc, 3*(b-1), 3) }
 func (s *state) setBegan(b, top int) { setAt(&s.misc, 3*(b-1), 3, top) }
 
 // reader is the pseudo-ballot under which began stores the start of the reader's query.
 const reader = maxBallots + 1
 
-// denied reports whether the entry of ballot b must never be chosen, because its put returned another value or
-// was settled.
+// denied reports whether the entry of ballot b must never be chosen, because its put returned
+// another value or was settled.
 func (s *state) denied(b int) bool { return bitsAt(s.misc, 21+b, 1) == 1 }
 func (s *state) deny(b int)        { s.misc |= 1 << (21 + b) }
 

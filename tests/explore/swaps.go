@@ -46,8 +46,8 @@ func swapRuns() []*Run {
 	return runs
 }
 
-// swapRequest returns the request of ballot b for one of swapKinds. Lowercase letters expect the rev that the round
-// finds, whether or not it is chosen, and uppercase letters expect rev 1.
+// swapRequest returns the request of ballot b for one of swapKinds. Lowercase letters expect the
+// rev that the round finds, whether or not it is chosen, and uppercase letters expect rev 1.
 func swapRequest(kind byte, b int, inputs []input) paxos.Request {
 	r := paxos.Request{Kind: paxos.Delete, Key: key, Rev: ballot(1)}
 	if cur := current(inputs).Entry; cur != nil && kind >= 'a' {
@@ -60,7 +60,8 @@ func swapRequest(kind byte, b int, inputs []input) paxos.Request {
 	return r
 }
 
-// firstRequest returns the request of the write that ballot first starts and a later ballot retries.
+// firstRequest returns the request of the write that ballot first starts and a later ballot
+// retries.
 func (r *Run) firstRequest(first int) paxos.Request {
 	if ops := r.ops(first); strings.ContainsAny(ops, swapKinds) {
 		return swapRequest(ops[0], first, nil)
@@ -68,7 +69,8 @@ func (r *Run) firstRequest(first int) paxos.Request {
 	return r.put(first)
 }
 
-// checkSwap checks a proposed entry: a swap or a delete creates one only over the live entry that it expects.
+// checkSwap checks a proposed entry: a swap or a delete creates one only over the live entry that
+// it expects.
 func checkSwap(t history, e *paxos.Entry) string {
 	cur := current(t.inputs).Entry
 	if e.Rev != ballot(t.b) || e.Lineage == nil || t.req.Swaps() && cur.Live() && cur.Rev == t.req.Rev && e.Prev == cur.Rev {
@@ -77,7 +79,8 @@ func checkSwap(t history, e *paxos.Entry) string {
 	return fmt.Sprintf("swap: P%d expects rev %d, and proposes %s over %s", t.b, number(t.req.Rev), origin(e), name(cur))
 }
 
-// wrote reports whether ballot b proposed an entry of its own write: a new value, or the tombstone of a delete.
+// wrote reports whether ballot b proposed an entry of its own write: a new value, or the tombstone
+// of a delete.
 func (m *model) wrote(s *state, b int) bool {
 	f := m.fact(m.entry(s, b))
 	return b != 0 && f.rev == b && (!f.tomb || f.swapped)
@@ -86,8 +89,8 @@ func (m *model) wrote(s *state, b int) bool {
 // applied reports whether the write of ballot b took effect at that ballot.
 func (m *model) applied(s *state, b int) bool { return m.wrote(s, b) && m.tookEffect(s, b) }
 
-// checkSwaps checks that the entry that a swap or a delete replaced has no other successor, and that none takes
-// effect after it has reported the opposite.
+// checkSwaps checks that the entry that a swap or a delete replaced has no other successor, and
+// that none takes effect after it has reported the opposite.
 func (m *model) checkSwaps(s *state) string {
 	for b := 2; b <= m.run.Ballots; b++ {
 		f := m.fact(m.entry(s, b))
@@ -106,7 +109,8 @@ func (m *model) checkSwaps(s *state) string {
 	return ""
 }
 
-// denies reports whether a is the result of a retried write that reports that it did not take effect.
+// denies reports whether a is the result of a retried write that reports that it did not take
+// effect.
 func (a answer) denies() bool {
 	return a.kind == 'r' && !a.result.Mine && (a.result.Kind == paxos.Found || a.result.Kind == paxos.NotFound)
 }

@@ -9,13 +9,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// The wide model has four or five members, and therefore provisional votes. To stay small, it runs each round as one step,
-// in ballot order. That loses no behaviour, because an acceptor rejects the requests of a round once it has seen a higher
-// one. Commit and Collect are not rejected, so they arrive at any later time.
+// The wide model has four or five members, and therefore provisional votes. To stay small, it runs
+// each round as one step, in ballot order. That loses no behaviour, because an acceptor rejects the
+// requests of a round once it has seen a higher one. Commit and Collect are not rejected, so they
+// arrive at any later time.
 //
-// A ballot is chosen if a quorum has voted for it, or if the real proposer announces it. So the model does not know the
-// size of a fast quorum. In every state, each quorum is also given a get, as a query and as a
-// round, and a survey.
+// A ballot is chosen if a quorum has voted for it, or if the real proposer announces it. So the
+// model does not know the size of a fast quorum. In every state, each quorum is also given a get,
+// as a query and as a round, and a survey.
 //
 // All ties hold. The simulator covers suspicions, and the retries of an operation in later rounds.
 
@@ -27,11 +28,13 @@ type WideRun struct {
 	Ops string
 	// Live starts the run with a chosen entry.
 	Live bool
-	// Overlap lets the ballot of a round lie between the rev and the ballot of the next fast proposal.
+	// Overlap lets the ballot of a round lie between the rev and the ballot of the next fast
+	// proposal.
 	Overlap bool
 	// Collect adds tombstone collection.
 	Collect bool
-	// Changes are the configuration changes, of which one happens: r(eplace), g(row), s(hrink) and v (recovery).
+	// Changes are the configuration changes, of which one happens: r(eplace), g(row), s(hrink) and
+	// v (recovery).
 	Changes string
 	// Long and MinStates are as for a Run.
 	Long      bool
@@ -61,7 +64,8 @@ func WideRuns() []*WideRun {
 // Bounds of a wideState.
 const maxWideMembers, maxWideRounds = 5, 3
 
-// wideState is the state of the system between two rounds. Its numbers are those of interned values.
+// wideState is the state of the system between two rounds. Its numbers are those of interned
+// values.
 type wideState struct {
 	// members has the members of the configuration in the order of its seats, and then zeros.
 	members [maxWideMembers]wideMember
@@ -78,7 +82,8 @@ type wideState struct {
 	pending [2 * maxWideRounds]uint16
 }
 
-// wideMember is the state of one member. isNew is 1 if it has joined in the last change, and merging is 1 until it votes.
+// wideMember is the state of one member. isNew is 1 if it has joined in the last change, and
+// merging is 1 until it votes.
 type wideMember struct{ isNew, merging, acceptor uint16 }
 
 func (a wideMember) compare(b wideMember) int {

@@ -111,8 +111,8 @@ func (c *wideCore) message(b paxos.Body) uint16 {
 	return narrow(c.messages.id(fmt.Sprintf("%T %s", b, identity), b))
 }
 
-// wideStep is the state of an acceptor after a message, and its reply. votes reports an ordinary vote, and
-// votesProvisionally the other kind.
+// wideStep is the state of an acceptor after a message, and its reply. votes reports an ordinary
+// vote, and votesProvisionally the other kind.
 type wideStep struct {
 	acceptor, reply           uint16
 	votes, votesProvisionally bool
@@ -152,11 +152,12 @@ type wideOpening struct {
 
 func (c *wideCore) opening(o wideOpening) uint16 { return narrow(c.openings.id(fmt.Sprint(o), o)) }
 
-// wideInputs is what a proposer receives in a round. Its arrays are indexed by the members as the proposer sees them.
+// wideInputs is what a proposer receives in a round. Its arrays are indexed by the members as the
+// proposer sees them.
 type wideInputs struct {
 	opening uint16
-	// replies has the replies to the Prepare. The first early of them arrive before the proposer's timeout, if timesOut is
-	// set, and the others after it.
+	// replies has the replies to the Prepare. The first early of them arrive before the proposer's
+	// timeout, if timesOut is set, and the others after it.
 	replies  [maxWideMembers]uint16
 	early    uint16
 	timesOut bool

@@ -23,8 +23,8 @@ type wideAttempt struct {
 	opening uint16
 	// local is the member of a fast proposer.
 	local int
-	// prepared are the members that got the Prepare, and steps has their replies. counted are those whose replies
-	// precede the proposer's decision.
+	// prepared are the members that got the Prepare, and steps has their replies. counted are those
+	// whose replies precede the proposer's decision.
 	prepared, counted int
 	steps             [maxWideMembers]wideStep
 }
@@ -67,7 +67,8 @@ func (m *wideModel) storedEntry(x wideMember) *paxos.Entry {
 	return nil
 }
 
-// ordinaryRounds emits the rounds whose Prepare reaches exactly a quorum. A further promise would only reject messages.
+// ordinaryRounds emits the rounds whose Prepare reaches exactly a quorum. A further promise would
+// only reject messages.
 func (m *wideModel) ordinaryRounds(t wideAttempt, emit wideEmitter) {
 	prepare := m.react(wideInputs{opening: t.opening}).prepare
 	for set := range t.distinctSubsets(m.voters(&t.wideState)) {
@@ -113,7 +114,8 @@ func (m *wideModel) prepare(t wideAttempt, to int, message uint16) wideAttempt {
 	return t
 }
 
-// decide emits the steps that follow from the counted replies: the Accept, if there is one, reaches any members.
+// decide emits the steps that follow from the counted replies: the Accept, if there is one, reaches
+// any members.
 func (m *wideModel) decide(t wideAttempt, emit wideEmitter) {
 	in, seenAs := t.inputs()
 	early := in
@@ -169,8 +171,9 @@ func (m *wideModel) finish(t wideAttempt, acceptedBy int, proposed uint16, r wid
 	emit(&n, act(wideRound, int(t.op)<<8|(t.local+1), t.prepared<<8|t.counted, acceptedBy), bad)
 }
 
-// inputs returns the replies to the Prepare, and the index under which the proposer sees each member. The local member
-// comes first, and votes precede other replies, because that order lets the proposer wait longest.
+// inputs returns the replies to the Prepare, and the index under which the proposer sees each
+// member. The local member comes first, and votes precede other replies, because that order lets
+// the proposer wait longest.
 func (t *wideAttempt) inputs() (in wideInputs, seenAs [maxWideMembers]int) {
 	in = wideInputs{opening: t.opening, early: uint16(bits.OnesCount(uint(t.counted))), timesOut: true}
 	next := 0
@@ -200,8 +203,8 @@ func (t *wideAttempt) rank(i int) int {
 	return 4 // not a member
 }
 
-// distinctSubsets yields the subsets of a bit set, except those that differ from another only by an exchange of two
-// neighbours in the same state.
+// distinctSubsets yields the subsets of a bit set, except those that differ from another only by an
+// exchange of two neighbours in the same state.
 func (t wideAttempt) distinctSubsets(of int) iter.Seq[int] {
 	twins := 0 // the members that equal their predecessors
 	for i := 1; i < maxWideMembers; i++ {

@@ -6,8 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// checkSuccessor checks an entry that is chosen next. It must be the last chosen one or follow it, and must not give effect
-// to a write that has denied its effect.
+// checkSuccessor checks an entry that is chosen next. It must be the last chosen one or follow it,
+// and must not give effect to a write that has denied its effect.
 func (m *wideModel) checkSuccessor(s *wideState, entry uint16) string {
 	e, head := m.entries.at(int(entry)), m.entries.at(int(s.head))
 	follows := head == nil || entry == s.head || head.Tombstone && head.Rev.Less(e.Rev)

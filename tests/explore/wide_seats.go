@@ -7,8 +7,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// change emits the steps in which all members adopt the second configuration. A member that adopts it later could only
-// receive more messages of the first epoch, which is the same as receiving them before the change.
+// change emits the steps in which all members adopt the second configuration. A member that adopts
+// it later could only receive more messages of the first epoch, which is the same as receiving them
+// before the change.
 func (m *wideModel) change(s *wideState, emit wideEmitter) {
 	cfg := m.cfg(s.config)
 	if cfg.Epoch > 1 || s.rounds == 0 {
@@ -38,7 +39,8 @@ func (m *wideModel) change(s *wideState, emit wideEmitter) {
 	}
 }
 
-// nextWideConfig returns the configuration that follows a change, and how many of the first members it keeps.
+// nextWideConfig returns the configuration that follows a change, and how many of the first members
+// it keeps.
 func nextWideConfig(cfg *paxos.Config, kind rune) (next paxos.Config, keeps int) {
 	members := cfg.Members()
 	last := len(members) - 1
@@ -84,15 +86,16 @@ func (m *wideModel) merges(s *wideState, emit wideEmitter) {
 	}
 }
 
-// wideMergeInput is a merge of one member. members has its state and those of its sources, and zeros for the others.
+// wideMergeInput is a merge of one member. members has its state and those of its sources, and
+// zeros for the others.
 type wideMergeInput struct {
 	config  uint16
 	member  int
 	members [maxWideMembers]wideMember
 }
 
-// merge runs a merge on a real replica, which decides how many sources it needs. It returns the state of the acceptor, or
-// 0 if the member does not vote yet.
+// merge runs a merge on a real replica, which decides how many sources it needs. It returns the
+// state of the acceptor, or 0 if the member does not vote yet.
 func (m *wideModel) merge(in wideMergeInput) uint16 {
 	return memoized(m.merged, in, func() uint16 {
 		cfg := m.cfg(in.config)

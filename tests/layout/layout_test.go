@@ -22,8 +22,8 @@ import (
 
 const module = "github.com/paxoskv/paxoskv"
 
-// layers lists the production packages from top to bottom. A directory that is not listed belongs to the
-// nearest listed directory above it.
+// layers lists the production packages from top to bottom. A directory that is not listed belongs
+// to the nearest listed directory above it.
 var layers = []string{
 	"cmd/node", "cmd/node/internal/remote", "cmd/node/probe", "cmd/node/client",
 	"app", "sup", "entity",
@@ -90,8 +90,9 @@ func TestImportsPointDown(t *testing.T) {
 	}
 }
 
-// pure lists the other packages that the core may import. It has no clock (time), randomness, concurrency (sync,
-// context) or I/O (log, os). fmt is for String methods and notes. The B-tree is used without its lock.
+// pure lists the other packages that the core may import. It has no clock (time), randomness,
+// concurrency (sync, context) or I/O (log, os). fmt is for String methods and notes. The B-tree is
+// used without its lock.
 var pure = []string{"cmp", "container/heap", "encoding/binary", "fmt", "hash/fnv", "iter", "maps", "math", "slices", "strconv", "strings",
 	"github.com/tidwall/btree"}
 
@@ -112,9 +113,10 @@ func TestCoreIsPure(t *testing.T) {
 	require.Positive(t, checked)
 }
 
-// coreEffects returns the constructs of a file by which a step could have an effect outside its Output, or read a clock.
-// A stored function must be a query: one without a result is a callback, and one without a parameter depends on something
-// other than the inputs. The test cannot show that a query is pure.
+// coreEffects returns the constructs of a file by which a step could have an effect outside its
+// Output, or read a clock. A stored function must be a query: one without a result is a callback,
+// and one without a parameter depends on something other than the inputs. The test cannot show that
+// a query is pure.
 func coreEffects(f *ast.File) (found []string) {
 	isQuery := func(t *ast.FuncType) bool { return t.Params.NumFields() > 0 && t.Results.NumFields() > 0 }
 	ast.Inspect(f, func(n ast.Node) bool {
@@ -237,9 +239,9 @@ const (
 	everywhere
 )
 
-// coreAPI lists the types, functions and members of the packages below internal/paxos that other production packages may
-// use. Everything else there is for the core and its tests, except constants. A member has the access of its type,
-// unless it is listed itself.
+// coreAPI lists the types, functions and members of the packages below internal/paxos that other
+// production packages may use. Everything else there is for the core and its tests, except
+// constants. A member has the access of its type, unless it is listed itself.
 var coreAPI = map[string]access{
 	"machine.Node": driverOnly, "machine.NewNode": driverOnly, "machine.ForCaller": driverOnly,
 	"machine.Node.SetObserver": coreOnly, "machine.Node.Watch": coreOnly, "machine.Node.Trace": coreOnly,
@@ -256,8 +258,8 @@ var coreAPI = map[string]access{
 	"acceptor.Ordered": everywhere, "acceptor.NewOrdered": everywhere,
 }
 
-// Only the driver changes the state machine, and only through its inputs. No other package gets hold of a machine.Node,
-// and no package gets hold of one of its components.
+// Only the driver changes the state machine, and only through its inputs. No other package gets
+// hold of a machine.Node, and no package gets hold of one of its components.
 func TestOnlyDriverChangesStateMachine(t *testing.T) {
 	c := &checker{t: t, fset: token.NewFileSet(), files: map[string][]*ast.File{}, packages: map[string]*types.Package{}}
 	for _, file := range productionFiles(t) {
@@ -284,8 +286,9 @@ func TestOnlyDriverChangesStateMachine(t *testing.T) {
 	}
 }
 
-// checker type-checks the production packages, and collects their violations of coreAPI. For speed it loads no package
-// of another module or of the standard library, and ignores the type errors that result.
+// checker type-checks the production packages, and collects their violations of coreAPI. For speed
+// it loads no package of another module or of the standard library, and ignores the type errors
+// that result.
 type checker struct {
 	t          *testing.T
 	fset       *token.FileSet

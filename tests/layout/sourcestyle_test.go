@@ -16,7 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// sourceFiles returns the files of the repository, without hidden directories other than those of CI, and without build output.
+// sourceFiles returns the files of the repository, without hidden directories other than those of
+// CI, and without build output.
 func sourceFiles(t *testing.T) (files []string) {
 	require.NoError(t, filepath.WalkDir(".", func(file string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -35,7 +36,8 @@ func sourceFiles(t *testing.T) (files []string) {
 	return files
 }
 
-// A reader who scans conditions misses a change of state before the semicolon. So a header may only set variables.
+// A reader who scans conditions misses a change of state before the semicolon. So a header may only
+// set variables.
 func TestHeadersHaveNoSideEffects(t *testing.T) {
 	checked := 0
 	for _, file := range sourceFiles(t) {
@@ -102,7 +104,8 @@ func onlySetsVariables(s ast.Stmt) bool {
 	return true
 }
 
-// A hash has no order, so the source and the manual use the names of the releases. One table maps them to their commits.
+// A hash has no order, so the source and the manual use the names of the releases. One table maps
+// them to their commits.
 func TestReleasesAreNamedNotHashed(t *testing.T) {
 	const table = "CHANGELOG.md"
 	lists := []string{".ci/released-earlier", ".ci/released"}
@@ -118,7 +121,8 @@ func TestReleasesAreNamedNotHashed(t *testing.T) {
 		require.True(t, strings.HasPrefix(commits[i], row[1]), "%s is not the commit %s", row[0], commits[i])
 	}
 	for _, file := range sourceFiles(t) {
-		// Only text counts: a pseudo-version in go.mod ends with a hash, and a binary records its commit.
+		// Only text counts: a pseudo-version in go.mod ends with a hash, and a binary records its
+		// commit.
 		if !slices.Contains([]string{".go", ".md", ".erl", ".ex", ".exs", ".yml", ".yaml", ".json", ".js"}, path.Ext(file)) {
 			continue
 		}

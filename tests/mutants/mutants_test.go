@@ -61,8 +61,8 @@ func located(edits []edit) ([]edit, error) {
 	return edits, nil
 }
 
-// TestChecksDetectMutants requires that every mutant is detected by its check. The unchanged core passes these checks
-// in their own packages.
+// TestChecksDetectMutants requires that every mutant is detected by its check. The unchanged core
+// passes these checks in their own packages.
 func TestChecksDetectMutants(t *testing.T) {
 	parts.Long(t)
 	for _, f := range selected(t, faults()) {
@@ -132,8 +132,8 @@ func (c check) run(t *testing.T, edits []edit) (passed bool, out string) {
 	return err == nil, string(b)
 }
 
-// TestEditsFitTheSource finds in seconds an edit that does not fit any more, or does not compile; the
-// long tests would find it much later.
+// TestEditsFitTheSource finds in seconds an edit that does not fit any more, or does not compile;
+// the long tests would find it much later.
 func TestEditsFitTheSource(t *testing.T) {
 	files := token.NewFileSet()
 	others := importer.ForCompiler(files, "gc", repo.Exports(t, "./entity", "./tests/sim"))

@@ -27,8 +27,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// withoutAssertions disables the runtime assertions of the core. They would stop many mutants early, and hide whether
-// the check itself detects them.
+// withoutAssertions disables the runtime assertions of the core. They would stop many mutants
+// early, and hide whether the check itself detects them.
 var withoutAssertions = edit{File: "internal/paxos/violation.go", Old: "	panic(Violation{", New: "	_ = (Violation{"}
 
 // A combination is the core with all mutants that can share a program.
@@ -58,8 +58,8 @@ func mutantID(edits []edit) string {
 // sharedPrograms maps a package to the function that builds its tests once, with the combination.
 var sharedPrograms sync.Map
 
-// command returns a command that runs the tests of a package on the core with edits. Only a mutant that the combination
-// lacks is compiled on its own.
+// command returns a command that runs the tests of a package on the core with edits. Only a mutant
+// that the combination lacks is compiled on its own.
 func command(t *testing.T, pkg string, edits []edit) *exec.Cmd {
 	c, err := combine()
 	require.NoError(t, err)

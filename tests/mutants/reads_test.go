@@ -1,7 +1,7 @@
 package mutants
 
-// freshReads are mutants of the rules for reads that follow an indeterminate change or the emptying of a bucket, and for
-// what a restarted node knows about an absent member.
+// freshReads are mutants of the rules for reads that follow an indeterminate change or the emptying
+// of a bucket, and for what a restarted node knows about an absent member.
 var freshReads = []fault{
 	{"a get that does not wait for the settling of its key",
 		one("settle.go", "return o.id < backgroundOp && p.isUnsettled(o.req.Key)", "return false"),

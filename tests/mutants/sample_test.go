@@ -14,8 +14,8 @@ import (
 // sampleParts is the number of consecutive samples that cover all mutants.
 const sampleParts = 10
 
-// A sample is the mutants that one run of CI checks: those with a quick check, those in changed files, and a part of the
-// rest.
+// A sample is the mutants that one run of CI checks: those with a quick check, those in changed
+// files, and a part of the rest.
 type sample struct {
 	number  parts.Sample
 	changed []string
@@ -46,7 +46,8 @@ func (s sample) of(t *testing.T, faults []fault) (chosen []fault) {
 	return chosen
 }
 
-// isSearch reports whether a check runs the simulator or the model checker, or needs a build of its own, which takes seconds.
+// isSearch reports whether a check runs the simulator or the model checker, or needs a build of its
+// own, which takes seconds.
 func (c check) isSearch() bool { return c.pkg == "sim" || c.pkg == "explore" || c.pkg == bucketPackage }
 
 func TestConsecutiveSamplesCoverAllMutants(t *testing.T) {

@@ -1,6 +1,7 @@
 package mutants
 
-// swaps are mutants of the rules for swaps and deletes that the model checker or a test of the core finds.
+// swaps are mutants of the rules for swaps and deletes that the model checker or a test of the core
+// finds.
 var swaps = []fault{
 	{"a swap of another rev",
 		one("decide.go", "r.Swaps() && cur.Rev == r.Rev && ", "r.Swaps() && "),

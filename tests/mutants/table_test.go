@@ -14,7 +14,8 @@ type fault struct {
 	finds string
 }
 
-// check is a test of a package below tests/ or, without one, of the core. With a profile, it is TestSeeds of package sim.
+// check is a test of a package below tests/ or, without one, of the core. With a profile, it is
+// TestSeeds of package sim.
 type check struct {
 	pkg, test, profile string
 	// maxSeeds, unless 0, limits the search of a profile.

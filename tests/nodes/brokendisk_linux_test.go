@@ -19,8 +19,8 @@ import (
 
 // A disk is full, or fails to sync: strace makes the kernel return that error. The node ends with
 // an exit status and the reason, also when it is started again, and the others go on. With a disk
-// that works it is the same member as before: the configuration has not changed, its vote counts, and
-// all that was acknowledged is there.
+// that works it is the same member as before: the configuration has not changed, its vote counts,
+// and all that was acknowledged is there.
 func TestNodeExitsOnDiskErrorAndRejoins(t *testing.T) {
 	if _, err := exec.LookPath("strace"); err != nil {
 		parts.Need(t, parts.Strace)

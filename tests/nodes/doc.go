@@ -1,3 +1,3 @@
-// Package nodes tests the store on real nodes: operating system processes that are killed, paused, restarted,
-// partitioned and flooded, and whose disks and names fail.
+// Package nodes tests the store on real nodes: operating system processes that are killed, paused,
+// restarted, partitioned and flooded, and whose disks and names fail.
 package nodes

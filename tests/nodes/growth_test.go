@@ -18,7 +18,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// A user starts with one node, adds two, and loses the first, which then returns with its old flags.
+// A user starts with one node, adds two, and loses the first, which then returns with its old
+// flags.
 func TestClusterOfOneGrowsWithKeysAndLock(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
@@ -56,7 +57,8 @@ func TestClusterOfOneGrowsWithKeysAndLock(t *testing.T) {
 	}
 }
 
-// holdLock runs "node lock" through node 1 until unlock is called, which requires that the lock was never lost.
+// holdLock runs "node lock" through node 1 until unlock is called, which requires that the lock was
+// never lost.
 func holdLock(t *testing.T, c *cluster.Cluster, key string) (unlock func()) {
 	held, done := filepath.Join(t.TempDir(), "held"), make(chan struct{})
 	go func() {
@@ -77,7 +79,8 @@ func holdLock(t *testing.T, c *cluster.Cluster, key string) (unlock func()) {
 	return unlock
 }
 
-// The holder's context would be canceled by the time that the confirmations from before the growth have expired.
+// The holder's context would be canceled by the time that the confirmations from before the growth
+// have expired.
 func TestGoHolderIsNotNotifiedOfGrowthFromOne(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)

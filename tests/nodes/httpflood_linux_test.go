@@ -30,7 +30,8 @@ import (
 
 const floodToken = "wr1te"
 
-// httpFlood sends HTTP and gen_server requests to the first of three persistent nodes with the settings of the Kubernetes manifest.
+// httpFlood sends HTTP and gen_server requests to the first of three persistent nodes with the
+// settings of the Kubernetes manifest.
 type httpFlood struct {
 	t       *testing.T
 	address string
@@ -70,7 +71,8 @@ func newHTTPFlood(t *testing.T) *httpFlood {
 	return f
 }
 
-// send returns the status of a request after it has read the response, or 0 if the connection was closed.
+// send returns the status of a request after it has read the response, or 0 if the connection was
+// closed.
 func (f *httpFlood) send(method, target string, body []byte) int {
 	ctx, cancel := context.WithTimeout(context.Background(), 4*expect.Timeout)
 	defer cancel()
@@ -135,7 +137,8 @@ func (f *httpFlood) hangUp() {
 	f.stalled = nil
 }
 
-// finish waits for the responses, and requires that the nodes have stayed within the limit and serve again.
+// finish waits for the responses, and requires that the nodes have stayed within the limit and
+// serve again.
 func (f *httpFlood) finish() {
 	f.running.Wait()
 	f.t.Log("responses by status:", f.statuses)

@@ -29,8 +29,8 @@ func hangDisk(t *testing.T, pid int) (repair func()) {
 	return repair
 }
 
-// Two members of five have hung disks: one is the command, one a Go program. Both report it, serve requests
-// through the other three, and recover.
+// Two members of five have hung disks: one is the command, one a Go program. Both report it, serve
+// requests through the other three, and recover.
 func TestHungDiskIsReportedAndBypassed(t *testing.T) {
 	parts.Long(t)
 	if _, err := exec.LookPath("strace"); err != nil {

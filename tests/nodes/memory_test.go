@@ -33,8 +33,9 @@ var (
 // lanes is how many rounds of work a node does at a time.
 const lanes = 32
 
-// pooledObjects bounds what pooled batches and decoders still refer to on an idle node: the messages of earlier steps,
-// and interned names. It varies with scheduling. The default run has enough rounds to expose one leaked object per round.
+// pooledObjects bounds what pooled batches and decoders still refer to on an idle node: the
+// messages of earlier steps, and interned names. It varies with scheduling. The default run has
+// enough rounds to expose one leaked object per round.
 const pooledObjects = 2000
 
 // stretch is a stretch of work on all nodes, with visitors.
@@ -68,8 +69,8 @@ func (s *stretch) work(t *testing.T) {
 	expect.Together(all...)
 }
 
-// visit is what a short-lived command does, or an Erlang node: it connects to a node, asks its cluster
-// service, and ends.
+// visit is what a short-lived command does, or an Erlang node: it connects to a node, asks its
+// cluster service, and ends.
 func visit(ctx context.Context, c *cluster.Cluster, n *cluster.Node, name string, request etf.Term) (any, error) {
 	_, address, _ := strings.Cut(c.At(n.Number), "@")
 	ctx, cancel := context.WithTimeout(ctx, expect.Timeout)

@@ -13,7 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 )
 
-// loopback is an address and a port of 127.0.0.1 in the kernel's tables, in which an IPv6 socket may have it, too.
+// loopback is an address and a port of 127.0.0.1 in the kernel's tables, in which an IPv6 socket
+// may have it, too.
 var loopback = regexp.MustCompile(`^(0{16}FFFF0000)?0100007F:`)
 
 // All sockets of the program's nodes are on loopback.

@@ -14,8 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// Node 2 and node 1 choose a value while node 3 is down. Node 2 then starts from an earlier copy of its directory while
-// node 1 is down, so node 2 and node 3 would be a quorum that lacks the value.
+// Node 2 and node 1 choose a value while node 3 is down. Node 2 then starts from an earlier copy of
+// its directory while node 1 is down, so node 2 and node 3 would be a quorum that lacks the value.
 func TestRolledBackMemberRejoins(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()

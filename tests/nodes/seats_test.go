@@ -10,9 +10,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// Two of three nodes restart without their state. Until both are back, the running ones say who is missing, and
-// only what is final is read, or what may be over by those who take that. Then the cluster goes on with
-// the survivor's data.
+// Two of three nodes restart without their state. Until both are back, the running ones say who is
+// missing, and only what is final is read, or what may be over by those who take that. Then the
+// cluster goes on with the survivor's data.
 func TestClusterRecoversAfterMajorityLosesState(t *testing.T) {
 	t.Parallel()
 	c, nodes := cluster.Start(t, 3, cluster.Setup{})

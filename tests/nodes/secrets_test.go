@@ -12,9 +12,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// TestSecretsRotateWithoutDowntime follows the manual on three nodes without disks: the cookie is changed in
-// two rounds of restarts. Between them the certificates and their authority are replaced, and
-// the nodes of the second round connect with those. Puts go on all the time.
+// TestSecretsRotateWithoutDowntime follows the manual on three nodes without disks: the cookie is
+// changed in two rounds of restarts. Between them the certificates and their authority are
+// replaced, and the nodes of the second round connect with those. Puts go on all the time.
 func TestSecretsRotateWithoutDowntime(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()

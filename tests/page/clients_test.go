@@ -19,7 +19,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// The page lists a client node with its tied keys, follows a mutable key, and keeps failed puts out of the throughput.
+// The page lists a client node with its tied keys, follows a mutable key, and keeps failed puts out
+// of the throughput.
 func TestStatusPageShowsClientsMutableKeysAndFailedPuts(t *testing.T) {
 	parts.Need(t, parts.Chromium)
 	t.Parallel()

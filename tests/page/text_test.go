@@ -149,7 +149,8 @@ func TestTextKeysInBrowser(t *testing.T) {
 	b.shows("#listed", "the access token shop lacks the right read:PaxosKV/bank/*")
 	b.lists()
 
-	// Its EventSource follows a key and a prefix. The status page's policy allows that, like any page of the same origin.
+	// Its EventSource follows a key and a prefix. The status page's policy allows that, like any
+	// page of the same origin.
 	b.is(`window.seen = {key: [], prefix: []},
 		Object.entries({key: 'v1/kv/shared/region?watch', prefix: 'v1/kv?prefix=shared/&watch'}).map(([name, url]) => {
 			const source = new EventSource(url);

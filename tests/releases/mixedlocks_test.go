@@ -19,8 +19,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// Go clients on a current spare, and commands of both versions, take one lock through members of both versions. Without a
-// current member the spare coordinates its own waiters. Each holder creates a directory, which fails if there are two.
+// Go clients on a current spare, and commands of both versions, take one lock through members of
+// both versions. Without a current member the spare coordinates its own waiters. Each holder
+// creates a directory, which fails if there are two.
 func TestLocksAreExclusiveWithReleasedNodes(t *testing.T) {
 	release.Each(t, func(t *testing.T, r release.Release) {
 		c, today := cluster.New(t, cluster.Setup{}), cluster.Program(t)

@@ -14,7 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// While one of five members runs release 0.3, the others cast no provisional vote, so they can still be downgraded.
+// While one of five members runs release 0.3, the others cast no provisional vote, so they can
+// still be downgraded.
 func TestProvisionalVotesBeginAfterLastUpgrade(t *testing.T) {
 	release.EachOf(t, []release.Version{release.V03}, func(t *testing.T, r release.Release) {
 		c, today := cluster.New(t, cluster.Setup{Size: 5, Disk: t.TempDir()}), cluster.Program(t)
@@ -43,7 +44,8 @@ func TestProvisionalVotesBeginAfterLastUpgrade(t *testing.T) {
 
 		restart(2, today)
 		restart(5, today)
-		// The nodes first exchange their capabilities. If the release opens the directory, it exits at the end of its input.
+		// The nodes first exchange their capabilities. If the release opens the directory, it exits
+		// at the end of its input.
 		expect.Eventually(t, "release 0.3 refuses the data directory", func() (bool, any) {
 			putOnEach()
 			nodes[1].Kill()

@@ -15,8 +15,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// TestRollingUpgradeKeepsServing replaces the nodes of each release by current ones, one at a time while puts continue,
-// and downgrades one of them on the way. The commands of both versions run at each step.
+// TestRollingUpgradeKeepsServing replaces the nodes of each release by current ones, one at a time
+// while puts continue, and downgrades one of them on the way. The commands of both versions run at
+// each step.
 func TestRollingUpgradeKeepsServing(t *testing.T) { release.Each(t, upgradeFrom) }
 
 func upgradeFrom(t *testing.T, r release.Release) {

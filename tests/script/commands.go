@@ -17,7 +17,8 @@ var errUsage = errors.New("not a command of this form")
 // commands has the commands of doc.go by name.
 var commands map[string]command
 
-// command defines a command: its minimum number of arguments, its verbosity, and its implementation.
+// command defines a command: its minimum number of arguments, its verbosity, and its
+// implementation.
 type command struct {
 	minArgs int
 	shows   shown

@@ -9,7 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/machinetest"
 )
 
-// interpreter is the state of a running script: a machinetest cluster, and the transcript of the current command.
+// interpreter is the state of a running script: a machinetest cluster, and the transcript of the
+// current command.
 type interpreter struct {
 	*machinetest.Cluster[*node]
 	size int
@@ -65,8 +66,8 @@ func (l *interpreter) node(name string) (*node, error) {
 	return nil, fmt.Errorf("no node %q", name)
 }
 
-// start starts a new incarnation of a node, stops the previous one if it runs, and connects the node to all
-// others.
+// start starts a new incarnation of a node, stops the previous one if it runs, and connects the
+// node to all others.
 func (l *interpreter) start(name string) {
 	if l.Nodes[name] != nil {
 		l.Stop(name)
@@ -106,8 +107,8 @@ func (l *interpreter) report(n *node, out *paxos.Output) {
 	}
 }
 
-// route sends a message directly or through a relay, and reports whether it arrives. A partition, a lose command or a
-// restart of the destination drops it.
+// route sends a message directly or through a relay, and reports whether it arrives. A partition, a
+// lose command or a restart of the destination drops it.
 func (l *interpreter) route(e paxos.Envelope) bool {
 	from, to, relay := e.From.Name, e.To.Name, e.To.Name
 	if n, err := l.node(from); err == nil {

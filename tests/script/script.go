@@ -7,8 +7,8 @@ import (
 
 const indent = "    "
 
-// Run executes a scenario and returns its text with the actual outcomes. If a command fails, the error names
-// its line.
+// Run executes a scenario and returns its text with the actual outcomes. If a command fails, the
+// error names its line.
 func Run(text string) (string, error) {
 	var l interpreter
 	l.reset()

@@ -103,8 +103,8 @@ func showMessage(e paxos.Envelope) string {
 	return fmt.Sprintf("%s -> %s %s", nodeName(e.From), nodeName(e.To), showBody(e.Body))
 }
 
-// sends adds outgoing messages to the transcript, one line for consecutive messages with the same text. It
-// omits the members' lists of their connections.
+// sends adds outgoing messages to the transcript, one line for consecutive messages with the same
+// text. It omits the members' lists of their connections.
 func (l *interpreter) sends(es []paxos.Envelope) {
 	es = slices.DeleteFunc(slices.Clone(es), func(e paxos.Envelope) bool {
 		_, is := e.Body.(paxos.Links)

@@ -41,7 +41,8 @@ func (c *call) abandon() {
 	c.on.releases[c.op] = true // no client waits for these results
 }
 
-// retry continues a put whose attempt has no definite result. sent means that the attempt may take effect.
+// retry continues a put whose attempt has no definite result. sent means that the attempt may take
+// effect.
 func (c *call) retry(sent bool) {
 	w := c.w
 	if sent && c.earlier.IsZero() {

@@ -33,7 +33,8 @@ func (h *host) capabilities() (names []paxos.Capability) {
 
 func (h *host) hasMarks() bool { return h.w.opt.Marks && !h.released }
 
-// learnCapabilities gives l the capabilities of a connected node. A node that has none does not request them.
+// learnCapabilities gives l the capabilities of a connected node. A node that has none does not
+// request them.
 func (l *incarnation) learnCapabilities(h *host) {
 	if incarnation, needs := l.n.Member.NeedsCapabilities(h.name); needs && l.capabilities() != nil {
 		l.do(func(out *paxos.Output) { l.n.SetCapabilities(l.clockNow(), h.name, incarnation, h.capabilities(), out) })

@@ -23,8 +23,8 @@ func (o outcome) String() string {
 	return [...]string{"open", "found", "absent", "unknown", "never"}[o]
 }
 
-// call is one put, get, swap or delete of a client, with its result. begin and end are positions in the global order of
-// invocations and returns. beginAt and endAt are simulated times.
+// call is one put, get, swap or delete of a client, with its result. begin and end are positions in
+// the global order of invocations and returns. beginAt and endAt are simulated times.
 type call struct {
 	w      *world
 	client *client
@@ -34,7 +34,8 @@ type call struct {
 	ties   []paxos.Tie
 	on     *incarnation
 	op     paxos.OpID
-	// over is the call that found the entry that a swap or a delete expects. A swap also has put set.
+	// over is the call that found the entry that a swap or a delete expects. A swap also has put
+	// set.
 	over *call
 	// lock is the request that a put belongs to, or nil.
 	lock *lockRequest
@@ -105,7 +106,8 @@ func (c *client) scheduleNext() {
 	c.w.after(between(c.w.cli, 1, pause), c.next)
 }
 
-// next starts the client's next call on a random node. Sometimes it first releases its last tied entry.
+// next starts the client's next call on a random node. Sometimes it first releases its last tied
+// entry.
 func (c *client) next() {
 	if c.left == 0 {
 		c.w.pending--

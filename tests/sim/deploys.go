@@ -7,13 +7,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// This file has the profile Deploys: rolling deploys with new names, and clean stops among other faults.
+// This file has the profile Deploys: rolling deploys with new names, and clean stops among other
+// faults.
 
-// drawDeploys draws a rolling deploy or, in a third of the schedules, adds clean stops to the faults.
+// drawDeploys draws a rolling deploy or, in a third of the schedules, adds clean stops to the
+// faults.
 func (o *Options) drawDeploys(r *rand.Rand) {
 	o.Marks, o.Leaves = true, true
 	if r.IntN(3) == 0 {
-		// A clean stop cannot be undone, so it must not have to wait until the loss of its state is tolerated.
+		// A clean stop cannot be undone, so it must not have to wait until the loss of its state is
+		// tolerated.
 		o.BoundedLoss = r.IntN(2) == 0
 		if o.BoundedLoss {
 			o.Disks = 1
@@ -83,13 +86,14 @@ func (l *incarnation) stop(timeout int64, stopped func()) {
 	})
 }
 
-// probeDelay is the time from the readiness of a node until the platform reacts, in milliseconds. Within it, the members
-// detect the new connection.
+// probeDelay is the time from the readiness of a node until the platform reacts, in milliseconds.
+// Within it, the members detect the new connection.
 const probeDelay = 100
 
-// deploy replaces the initial nodes by the others, as a platform does that sees only readiness. It starts Surge nodes,
-// and one more for each old node that it has asked to stop. That node stops after up to Drain. In an Upgrade, the next node
-// starts only when the old one has stopped. No old node returns before the new ones have a quorum.
+// deploy replaces the initial nodes by the others, as a platform does that sees only readiness. It
+// starts Surge nodes, and one more for each old node that it has asked to stop. That node stops
+// after up to Drain. In an Upgrade, the next node starts only when the old one has stopped. No old
+// node returns before the new ones have a quorum.
 func (w *world) deploy() {
 	old, waiting := w.hosts[:w.opt.Size], w.hosts[w.opt.Size:]
 	successors, running := waiting, len(old)

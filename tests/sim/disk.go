@@ -7,15 +7,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// disk is the state that a host keeps across restarts: a member ID and the durable writes. A batch that is
-// interrupted by a crash is applied completely or not at all, like a transaction.
+// disk is the state that a host keeps across restarts: a member ID and the durable writes. A batch
+// that is interrupted by a crash is applied completely or not at all, like a transaction.
 type disk struct {
 	owner *identity
 	diskCopy
 	// copies are the contents before each batch of this identity.
 	copies []diskCopy
-	// rollback is nil unless the disk was rolled back. rejoining is the identity that replaces owner once it is
-	// written.
+	// rollback is nil unless the disk was rolled back. rejoining is the identity that replaces
+	// owner once it is written.
 	rollback  *rollback
 	rejoining *identity
 	// inFlight is the batch that is being written, or nil.
@@ -82,7 +82,8 @@ func (d *disk) interruptBatch(chance *rand.Rand) {
 	d.inFlight = nil
 }
 
-// load restores an incarnation from its disk. The first one has no state to load, but counts its batches too.
+// load restores an incarnation from its disk. The first one has no state to load, but counts its
+// batches too.
 func (l *incarnation) load(first bool) {
 	l.disk.runs = append(slices.Clip(l.disk.runs), paxos.Run{Incarnation: l.proposerID.Incarnation})
 	if first {

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// checkWritesReproduceState loads the writes of an incarnation into a new replica and compares the two states. That
-// detects any change that was made without a write.
+// checkWritesReproduceState loads the writes of an incarnation into a new replica and compares the
+// two states. That detects any change that was made without a write.
 func (l *incarnation) checkWritesReproduceState() {
 	r := machine.NewReplica(l.id, l.creation, 1, 1, timing)
 	for _, w := range l.writes {
@@ -23,8 +23,8 @@ func (l *incarnation) checkWritesReproduceState() {
 	}
 }
 
-// durableState returns the state of a replica that must survive a restart. It omits promises below the reservation,
-// which need no write.
+// durableState returns the state of a replica that must survive a restart. It omits promises below
+// the reservation, which need no write.
 func durableState(r *machine.Replica) []paxos.Write {
 	var ws []paxos.Write
 	reserved := uint64(0)

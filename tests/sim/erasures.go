@@ -7,9 +7,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// requireErasures checks three erasures in a cluster without faults: a release, an expired deadline, and a key that
-// is tied to the released entry. They must work without sweeps, which only repair lost messages. No node may start
-// an erasure before the deadline, however wrong its clock is, because each has measured the clocks of the others.
+// requireErasures checks three erasures in a cluster without faults: a release, an expired
+// deadline, and a key that is tied to the released entry. They must work without sweeps, which only
+// repair lost messages. No node may start an erasure before the deadline, however wrong its clock
+// is, because each has measured the clocks of the others.
 func (w *world) requireErasures() {
 	w.calm, w.calmAt = true, w.now
 	first := w.hosts[0].running
@@ -35,8 +36,8 @@ func (w *world) requireErasures() {
 	}
 }
 
-// requireSweepRepairs has a spare release a key that another key is tied to, while all Chosen messages are dropped.
-// The sweeps of the members must then erase the tied key.
+// requireSweepRepairs has a spare release a key that another key is tied to, while all Chosen
+// messages are dropped. The sweeps of the members must then erase the tied key.
 func (w *world) requireSweepRepairs(spare *incarnation) {
 	other := w.putTied(spare, "other", deadlineTie(w.quorumClock(spare.config)+hour))
 	if !w.awaitPuts(other) {
@@ -73,8 +74,8 @@ func (w *world) awaitPuts(cs ...*call) bool {
 	return ok
 }
 
-// awaitErasure waits until the entry of a call is erased. If its tie was already gone, that can happen before the
-// call learns its rev.
+// awaitErasure waits until the entry of a call is erased. If its tie was already gone, that can
+// happen before the call learns its rev.
 func (w *world) awaitErasure(c *call) {
 	over := func() bool {
 		last := w.witness.last(chainOf{w.hosts[0].running.config.Cluster, c.key})
@@ -85,8 +86,8 @@ func (w *world) awaitErasure(c *call) {
 	}
 }
 
-// storesTiedEntry reports whether any node still stores a tied entry. A node that missed the replacement of one
-// keeps trying to erase it.
+// storesTiedEntry reports whether any node still stores a tied entry. A node that missed the
+// replacement of one keeps trying to erase it.
 func (w *world) storesTiedEntry() bool {
 	for _, h := range w.hosts {
 		for _, k := range w.keys {

@@ -100,7 +100,8 @@ func (c *watcher) onMissed(key paxos.Key) {
 	}
 }
 
-// checkOrder checks that the revs of a key only increase, and records entries that were skipped without Missed.
+// checkOrder checks that the revs of a key only increase, and records entries that were skipped
+// without Missed.
 func (c *watcher) checkOrder(e watch.Event) {
 	v, chosen := c.view(e.Key), c.chain(e.Key)
 	again := e.Rev == v.rev && (e.Rev.IsZero() || e.Kind == watch.Erased && v.kind == watch.Chosen || e.Kind == v.kind && !v.gapless)
@@ -123,8 +124,8 @@ func (c *watcher) checkOrder(e watch.Event) {
 	v.rev, v.kind, v.gapless = e.Rev, e.Kind, true
 }
 
-// checkCurrent checks that the watcher has received everything that was chosen before it started to wait for
-// Current.
+// checkCurrent checks that the watcher has received everything that was chosen before it started to
+// wait for Current.
 func (c *watcher) checkCurrent() {
 	for _, key := range c.on.w.keys[:c.on.w.opt.Keys] {
 		if c.key != "" && c.key != key {
@@ -143,8 +144,8 @@ func (c *watcher) checkCurrent() {
 	}
 }
 
-// staleClient describes a watcher that lacks the latest state of a key, or a holder that lacks its loss notice. It
-// returns nil if there is none.
+// staleClient describes a watcher that lacks the latest state of a key, or a holder that lacks its
+// loss notice. It returns nil if there is none.
 func (w *world) staleClient() reason {
 	for _, h := range w.hosts {
 		if h.running == nil {
@@ -164,7 +165,8 @@ func (w *world) staleClient() reason {
 	return w.unnotifiedHolder()
 }
 
-// staleView describes how the watcher's view of a key differs from the chosen state, or returns nil.
+// staleView describes how the watcher's view of a key differs from the chosen state, or returns
+// nil.
 func (c *watcher) staleView(key paxos.Key) reason {
 	v, last := c.view(key), c.chain(key).before(neverAt)
 	switch {

@@ -137,7 +137,8 @@ func (w *world) isolate(a *host) bool {
 	return w.closeLinks(30, 400, func(from, to *host) bool { return from == a || to == a })
 }
 
-// partitionPartially temporarily reduces the network to a star around hub or, in a third of the cases, to a chain.
+// partitionPartially temporarily reduces the network to a star around hub or, in a third of the
+// cases, to a chain.
 func (w *world) partitionPartially(hub *host) bool {
 	chain := w.flt.IntN(3) == 0
 	return w.closeLinks(30, 600, func(from, to *host) bool {
@@ -148,8 +149,8 @@ func (w *world) partitionPartially(hub *host) bool {
 	})
 }
 
-// closeLinks temporarily blocks the selected connections. Afterwards they are open in both directions, even if
-// another fault has blocked them too.
+// closeLinks temporarily blocks the selected connections. Afterwards they are open in both
+// directions, even if another fault has blocked them too.
 func (w *world) closeLinks(minDuration, maxDuration int64, closes func(from, to *host) bool) bool {
 	set := func(open bool) {
 		for _, a := range w.hosts {
@@ -180,8 +181,8 @@ const hour = 3600_000
 // maxMembers bounds the member IDs of one schedule, so that they fit into a memberSet.
 const maxMembers = 120
 
-// crash crashes a node and restarts it later. A persistent node usually keeps its disk. Otherwise it restarts
-// without its state, as a new member.
+// crash crashes a node and restarts it later. A persistent node usually keeps its disk. Otherwise
+// it restarts without its state, as a new member.
 func (w *world) crash(l *incarnation) bool {
 	if l.disk != nil && w.dsk.IntN(6) > 0 {
 		l.crash()
@@ -235,8 +236,8 @@ func (w *world) join() bool {
 	return false
 }
 
-// sizeHint returns the size with which later nodes are started. It is at least 3 while a cluster runs, because a
-// node with size 1 would bootstrap its own cluster.
+// sizeHint returns the size with which later nodes are started. It is at least 3 while a cluster
+// runs, because a node with size 1 would bootstrap its own cluster.
 func (w *world) sizeHint() int {
 	if w.noClusterRuns() {
 		return w.opt.Size
@@ -244,8 +245,8 @@ func (w *world) sizeHint() int {
 	return max(3, w.opt.Size)
 }
 
-// mayStart reports whether one more uninitialized node may run. A partitioned quorum of them would bootstrap a
-// second cluster, which is intended behaviour but not the subject of these schedules.
+// mayStart reports whether one more uninitialized node may run. A partitioned quorum of them would
+// bootstrap a second cluster, which is intended behaviour but not the subject of these schedules.
 func (w *world) mayStart() bool {
 	if !w.opt.BoundedLoss && w.noClusterRuns() {
 		return true
@@ -280,8 +281,8 @@ func (w *world) pause(l *incarnation) bool {
 	return true
 }
 
-// jumpClock sets a host's clock forward or back, sometimes by an hour. For the node, a forward jump counts as
-// elapsed time.
+// jumpClock sets a host's clock forward or back, sometimes by an hour. For the node, a forward jump
+// counts as elapsed time.
 func (w *world) jumpClock(h *host) {
 	old := h.offset
 	h.offset = between(w.flt, -200, 200)
@@ -295,8 +296,8 @@ func (w *world) jumpClock(h *host) {
 	w.clockJumps = append(w.clockJumps, clockJump{h, w.now, h.offset})
 }
 
-// toleratesLoss reports whether l may lose its state now: in the latest configuration, and in each successor that
-// may be chosen, a quorum of members must keep the state of their seats.
+// toleratesLoss reports whether l may lose its state now: in the latest configuration, and in each
+// successor that may be chosen, a quorum of members must keep the state of their seats.
 func (w *world) toleratesLoss(l *incarnation) bool {
 	for _, c := range w.witness.possibleConfigs() {
 		good, all := 0, true
@@ -318,8 +319,8 @@ func (w *world) toleratesLoss(l *incarnation) bool {
 	return true
 }
 
-// hasStateFor reports whether an incarnation has the state of its seat in c: it may vote, or it has its state from
-// before a resize and only needs to merge.
+// hasStateFor reports whether an incarnation has the state of its seat in c: it may vote, or it has
+// its state from before a resize and only needs to merge.
 func (l *incarnation) hasStateFor(c *paxos.Config, s paxos.Seat) bool {
 	if l.disk != nil && l.disk.rollback != nil && l.identity == l.disk.owner && s.Since <= l.disk.rollback.epoch {
 		return false

@@ -8,13 +8,13 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/linear"
 )
 
-// A history has the clients' operations on one key. Erasures are not client calls: an entry may be erased from the
-// moment at which one of its ties is gone, or at which an erasure was proposed that the witness found justified. A
-// put with an unknown outcome never returns. It counts if a client has seen its value, and can otherwise be ordered
-// last.
+// A history has the clients' operations on one key. Erasures are not client calls: an entry may be
+// erased from the moment at which one of its ties is gone, or at which an erasure was proposed that
+// the witness found justified. A put with an unknown outcome never returns. It counts if a client
+// has seen its value, and can otherwise be ordered last.
 
-// history returns the operations on a key in the order of their invocations, and the values in the order of their
-// revs. It also checks that revs and values correspond one to one.
+// history returns the operations on a key in the order of their invocations, and the values in the
+// order of their revs. It also checks that revs and values correspond one to one.
 func (w *world) history(key paxos.Key) (acts []linear.Op, values []linear.Written) {
 	revs := make(map[paxos.Value]paxos.Rev)
 	for _, c := range w.calls {
@@ -96,8 +96,9 @@ func (w *world) checkHistories() {
 	}
 }
 
-// checkAgreement is the weaker check for schedules with more than one cluster, as after a re-bootstrap. Within each
-// cluster a rev has one value, and no result has a lower rev than an earlier result.
+// checkAgreement is the weaker check for schedules with more than one cluster, as after a
+// re-bootstrap. Within each cluster a rev has one value, and no result has a lower rev than an
+// earlier result.
 func (w *world) checkAgreement() {
 	type revOf struct {
 		chainOf

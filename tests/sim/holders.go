@@ -28,7 +28,8 @@ func (l *incarnation) drawHolderNode() *incarnation {
 	return l
 }
 
-// onConfirmed makes the client rely on its entry. A remote holder must not be confirmed after the erasure.
+// onConfirmed makes the client rely on its entry. A remote holder must not be confirmed after the
+// erasure.
 func (o *holder) onConfirmed() {
 	w := o.on.w
 	w.tracef("%s: the holder of %s of %s on %s is confirmed", o.on.id, o.Rev, o.Key, o.Node)
@@ -38,8 +39,9 @@ func (o *holder) onConfirmed() {
 	}
 }
 
-// notificationDelay returns how long the client continues after its notification was sent, in milliseconds. For a
-// remote holder the worst case is assumed: the notification is lost, and the Erlang client's last ping expires.
+// notificationDelay returns how long the client continues after its notification was sent, in
+// milliseconds. For a remote holder the worst case is assumed: the notification is lost, and the
+// Erlang client's last ping expires.
 func (o *holder) notificationDelay(erased bool) int64 {
 	if o.Node == o.on.name || erased {
 		return 0

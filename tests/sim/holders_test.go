@@ -10,7 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// holderScenario is a cluster without random faults, and one holder. The holder's node is the last spare.
+// holderScenario is a cluster without random faults, and one holder. The holder's node is the last
+// spare.
 type holderScenario struct {
 	*world
 	t    *testing.T
@@ -51,14 +52,16 @@ func (s *holderScenario) partition(a *host, others ...*host) {
 	}
 }
 
-// requireErasedAfterNotification waits for the erasure, at which the witness checks that the holder has stopped.
+// requireErasedAfterNotification waits for the erasure, at which the witness checks that the holder
+// has stopped.
 func (s *holderScenario) requireErasedAfterNotification() {
 	erased := s.await(progressTimeout, func() bool { return s.witness.replacedSince("x", s.holders[0].Rev) <= s.now })
 	require.Nil(s.t, s.violation, "seed %d", s.opt.Seed)
 	require.True(s.t, erased, "seed %d", s.opt.Seed)
 }
 
-// The holder's node loses two members. The member that serves it loses them too, just before the first connections time out.
+// The holder's node loses two members. The member that serves it loses them too, just before the
+// first connections time out.
 func TestRemoteHolderNotifiedBeforeErasure(t *testing.T) {
 	for seed := range uint64(20) {
 		s := newHolderScenario(t, seed, 3, 1)
@@ -71,8 +74,9 @@ func TestRemoteHolderNotifiedBeforeErasure(t *testing.T) {
 	}
 }
 
-// replaceConfirmer leaves the holder connected to the first and the last member only, and has a spare that the holder cannot
-// reach replace the first one. It returns the last one, once that has accepted the new configuration.
+// replaceConfirmer leaves the holder connected to the first and the last member only, and has a
+// spare that the holder cannot reach replace the first one. It returns the last one, once that has
+// accepted the new configuration.
 func (s *holderScenario) replaceConfirmer() *host {
 	s.hold(s.node)
 	others := s.hosts[:len(s.hosts)-1]
@@ -99,7 +103,8 @@ func TestHolderNotifiedBeforeNewMemberErases(t *testing.T) {
 	}
 }
 
-// With four members, the holder's confirmers can both miss the new epoch, and confirm it in the old one forever.
+// With four members, the holder's confirmers can both miss the new epoch, and confirm it in the old
+// one forever.
 func TestHolderNotifiedWhenConfirmersMissNewEpoch(t *testing.T) {
 	reached := 0
 	for seed := range uint64(20) {
@@ -108,7 +113,8 @@ func TestHolderNotifiedWhenConfirmersMissNewEpoch(t *testing.T) {
 		for _, h := range s.hosts[:5] {
 			s.setLink(h, last, h == last) // its vote still arrives
 		}
-		// The configuration is not chosen if the last member had proposed it, or if the round must be repeated.
+		// The configuration is not chosen if the last member had proposed it, or if the round must
+		// be repeated.
 		if s.await(4*s.opt.Silence, s.hosts[4].running.n.Member.Voting) || s.violation != nil {
 			reached++
 			s.requireErasedAfterNotification()
@@ -117,8 +123,8 @@ func TestHolderNotifiedWhenConfirmersMissNewEpoch(t *testing.T) {
 	require.GreaterOrEqual(t, reached, 5)
 }
 
-// A holder outlasts its first deadline after a renewal. In a partition it can renew no further, and is notified before
-// the others erase its entry.
+// A holder outlasts its first deadline after a renewal. In a partition it can renew no further, and
+// is notified before the others erase its entry.
 func TestRenewedHolderNotifiedInPartition(t *testing.T) {
 	for seed := range uint64(10) {
 		s := newHolderScenario(t, seed, 3, 1)

@@ -29,10 +29,12 @@ type host struct {
 	joinsOnly bool
 }
 
-// identity is a member ID. It lasts for one incarnation of an in-memory node, and for several of a persistent one.
+// identity is a member ID. It lasts for one incarnation of an in-memory node, and for several of a
+// persistent one.
 type identity struct {
 	id paxos.NodeID
-	// For the witness: the index of this member ID, its adopted configuration, and the floors that it has reported.
+	// For the witness: the index of this member ID, its adopted configuration, and the floors that
+	// it has reported.
 	member int
 	config *paxos.Config
 	floors map[floorOf]paxos.Ballot
@@ -52,21 +54,22 @@ type incarnation struct {
 	cluster paxos.ClusterID
 	// wakeAt is the time of the next scheduled Tick, or neverAt.
 	wakeAt int64
-	// resizing is the number of the last resize. resizeStopped is set once the node has reported that it can have
-	// no further effect.
+	// resizing is the number of the last resize. resizeStopped is set once the node has reported
+	// that it can have no further effect.
 	resizing      uint64
 	resizeStopped bool
 	ops           map[paxos.OpID]*call
 	nextOp        paxos.OpID
-	// linked[i] is the incarnation of host i to which this one is connected. identified[i] is the same once its
-	// creation is known, from a Hello or the handshake.
+	// linked[i] is the incarnation of host i to which this one is connected. identified[i] is the
+	// same once its creation is known, from a Hello or the handshake.
 	linked, identified []*incarnation
 	// clockOffsets are the last measured clock offsets of the other hosts, by name.
 	clockOffsets map[string]int64
-	// tickOffset is the host's own offset at the last tick, when the node was given those of the others.
+	// tickOffset is the host's own offset at the last tick, when the node was given those of the
+	// others.
 	tickOffset int64
-	// everConnected[i] is set once host i has sent a Hello or completed a handshake. firstInputAt is the time of
-	// the node's first input, or neverAt.
+	// everConnected[i] is set once host i has sent a Hello or completed a handshake. firstInputAt
+	// is the time of the node's first input, or neverAt.
 	everConnected []bool
 	firstInputAt  int64
 	// jumped is how far its clock has jumped forward.
@@ -76,7 +79,8 @@ type incarnation struct {
 	reads    map[paxos.OpID]paxos.Read
 	watches  observer.Inputs
 	watchers []*watcher
-	// releases are the running operations for whose results no client waits: releases and abandoned attempts.
+	// releases are the running operations for whose results no client waits: releases and abandoned
+	// attempts.
 	releases map[paxos.OpID]bool
 	// store is nil unless the schedule has transactions.
 	store *txnStore
@@ -94,8 +98,8 @@ type incarnation struct {
 	startedAt int64
 }
 
-// timing has membership timeouts of a few tens of message delays, so that configuration changes and rounds on keys
-// overlap in every way. A merge sends each record in its own chunk.
+// timing has membership timeouts of a few tens of message delays, so that configuration changes and
+// rounds on keys overlap in every way. A merge sends each record in its own chunk.
 var timing = paxos.Timing{BootstrapDelay: 60, Settle: 20, Replace: 120, Recover: 60, Round: 40, HelloInterval: 100,
 	StartupGrace: 150, Reserve: 50, Retain: 120, ChunkBytes: 1, Streams: 2}
 
@@ -198,7 +202,8 @@ func (l *incarnation) after(ms int64, f func()) {
 	l.w.after(ms, func() { l.run(f) })
 }
 
-// run runs f on this incarnation, unless it has crashed. During a pause, f is deferred until it resumes.
+// run runs f on this incarnation, unless it has crashed. During a pause, f is deferred until it
+// resumes.
 func (l *incarnation) run(f func()) {
 	switch {
 	case l.dead:
@@ -309,8 +314,8 @@ func (l *incarnation) scheduleTick() {
 	})
 }
 
-// clocks returns the measured offsets of the other clocks, relative to the local one. They reflect a jump of the
-// local clock at once.
+// clocks returns the measured offsets of the other clocks, relative to the local one. They reflect
+// a jump of the local clock at once.
 func (l *incarnation) clocks() machine.Clocks {
 	of := make(machine.Clocks, len(l.clockOffsets))
 	for name, offset := range l.clockOffsets {
@@ -319,7 +324,8 @@ func (l *incarnation) clocks() machine.Clocks {
 	return of
 }
 
-// trace passes the output of the node's components to the witness, including the messages between them.
+// trace passes the output of the node's components to the witness, including the messages between
+// them.
 func (l *incarnation) trace(out *paxos.Output) {
 	l.checkRolledBackVoter()
 	l.w.witness.checkTieReports(l, out.Messages)
@@ -343,7 +349,8 @@ func (l *incarnation) trace(out *paxos.Output) {
 	}
 }
 
-// poll does a node's periodic work: it checks its connections and monitors, saves its marks, sweeps and collects.
+// poll does a node's periodic work: it checks its connections and monitors, saves its marks, sweeps
+// and collects.
 func (l *incarnation) poll() {
 	for i := range l.w.hosts {
 		l.checkConnection(i)

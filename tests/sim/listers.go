@@ -12,8 +12,8 @@ import (
 const (
 	// bucketPrefix begins the keys that are watched and listed.
 	bucketPrefix = "x"
-	// listingTimeout is how many milliseconds a lister waits for a quorum before it repeats its request, and
-	// maxListingRequests how many requests it makes at most.
+	// listingTimeout is how many milliseconds a lister waits for a quorum before it repeats its
+	// request, and maxListingRequests how many requests it makes at most.
 	listingTimeout, maxListingRequests = 60, 12
 )
 
@@ -22,9 +22,9 @@ func pathOf(key paxos.Key) string {
 	return paxos.PathOf(strings.TrimPrefix(string(key), bucketPrefix)).String()
 }
 
-// lister is a client that lists the keys of a path, in one inventory or in pages of ranges. As package bucket does, it
-// takes the keys from the replies of a quorum. It reads their entries only beside transactions,
-// because other gets are checked on their own.
+// lister is a client that lists the keys of a path, in one inventory or in pages of ranges. As
+// package bucket does, it takes the keys from the replies of a quorum. It reads their entries only
+// beside transactions, because other gets are checked on their own.
 type lister struct {
 	on      *incarnation
 	cluster paxos.ClusterID
@@ -34,7 +34,8 @@ type lister struct {
 	pageSize int
 	keys     []paxos.Key
 
-	// cfg, round and replies belong to the current request. logs has the IDs of the members' change logs.
+	// cfg, round and replies belong to the current request. logs has the IDs of the members' change
+	// logs.
 	cfg      *paxos.Config
 	round    uint64
 	requests int
@@ -107,7 +108,8 @@ func (c *lister) ask(member paxos.NodeID) {
 	}
 }
 
-// passToLister reports whether a message is the reply to a lister of this node, and if so delivers it.
+// passToLister reports whether a message is the reply to a lister of this node, and if so delivers
+// it.
 func (l *incarnation) passToLister(e paxos.Envelope) bool {
 	if e.To.Name != l.name || !machine.ForCaller(e.Body) {
 		return false
@@ -160,7 +162,8 @@ func (c *lister) onReply(e paxos.Envelope) {
 	}
 }
 
-// takeInventory adds the keys that have an entry. A schedule has so few that one reply covers all slots.
+// takeInventory adds the keys that have an entry. A schedule has so few that one reply covers all
+// slots.
 func (c *lister) takeInventory(inv paxos.Inventory) {
 	for _, h := range inv.Held {
 		if !h.Rev.IsZero() {

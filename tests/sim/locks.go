@@ -8,13 +8,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/lockqueue"
 )
 
-// This file has the clients that take turns with a lock, as package bucket drives them, and the checks of the lock queue.
-// Their puts, releases and holders are checked like all others.
+// This file has the clients that take turns with a lock, as package bucket drives them, and the
+// checks of the lock queue. Their puts, releases and holders are checked like all others.
 
 // lockKey is the key of the lock.
 const lockKey = "x"
 
-// drawLocks replaces the clients with lockers. Every third schedule has no faults, and checks fairness.
+// drawLocks replaces the clients with lockers. Every third schedule has no faults, and checks
+// fairness.
 func (o *Options) drawLocks(r *rand.Rand) {
 	o.Keys, o.Clients, o.HasHolders = 1, 0, true
 	o.Lockers, o.Calls, o.Released = 2+r.IntN(5), 2+r.IntN(3), [...]float64{0, 0, 0.3}[r.IntN(3)]
@@ -54,13 +55,14 @@ type lockRequest struct {
 	holds  bool
 	// hasTurn is set from the notice of a turn to the start of its put.
 	hasTurn bool
-	// before is the number of acquisitions before the coordinator can know of the request: that takes up to five message
-	// delays, if the put is rejected in its second phase and then reported. It is neverAt until then.
+	// before is the number of acquisitions before the coordinator can know of the request: that
+	// takes up to five message delays, if the put is rejected in its second phase and then
+	// reported. It is neverAt until then.
 	before int64
 }
 
-// startLockers starts the lockers on random hosts. In a fair schedule it first starts the spares, and sets one clock far
-// ahead.
+// startLockers starts the lockers on random hosts. In a fair schedule it first starts the spares,
+// and sets one clock far ahead.
 func (w *world) startLockers() {
 	if w.opt.Fair {
 		w.startSpares()
@@ -224,7 +226,8 @@ func (r *lockRequest) hold(c *call) {
 	r.after(between(r.w.cli, 0, r.holdFor), func() { r.awaitRelease(r.on.release(lockKey, c.rev)) })
 }
 
-// awaitRelease locks again as soon as a release has finished, which is when a client can overtake the waiters.
+// awaitRelease locks again as soon as a release has finished, which is when a client can overtake
+// the waiters.
 func (r *lockRequest) awaitRelease(x *release) {
 	if r.on.releases[x.op] {
 		r.after(1, func() { r.awaitRelease(x) })
@@ -260,8 +263,8 @@ func (r *lockRequest) leaveQueue(acquired paxos.Rev) {
 	}
 }
 
-// checkFairness checks, in a schedule without faults, how many acquisitions a request has waited for, and that the lock
-// was handed over without a timeout.
+// checkFairness checks, in a schedule without faults, how many acquisitions a request has waited
+// for, and that the lock was handed over without a timeout.
 func (r *lockRequest) checkFairness() {
 	w := r.w
 	if !w.opt.Fair {
@@ -275,8 +278,8 @@ func (r *lockRequest) checkFairness() {
 	}
 }
 
-// pendingLock describes a locker that has not finished, or a queue that outlasts its waiters. It returns nil if there is
-// none.
+// pendingLock describes a locker that has not finished, or a queue that outlasts its waiters. It
+// returns nil if there is none.
 func (w *world) pendingLock() reason {
 	for _, k := range w.lockers {
 		if k.left > 0 {

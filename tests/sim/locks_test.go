@@ -29,8 +29,9 @@ func TestMostLockRequestsWait(t *testing.T) {
 	require.Greater(t, stats.Waits, stats.Locks/2)
 }
 
-// A node with the oldest waiter fails while the lock is held. It is the key's coordinator or another member. A node that
-// crashes is detected at once. One that is paused stays connected, so only the timeouts of the queue pass over it.
+// A node with the oldest waiter fails while the lock is held. It is the key's coordinator or
+// another member. A node that crashes is detected at once. One that is paused stays connected, so
+// only the timeouts of the queue pass over it.
 func TestFailedNodeDelaysWaitersUntilItIsDetected(t *testing.T) {
 	for seed := range uint64(12) {
 		w := newLockScenario(t, seed, false)
@@ -70,7 +71,8 @@ func TestFailedNodeDelaysWaitersUntilItIsDetected(t *testing.T) {
 	}
 }
 
-// The confirmations of a client's node outlast its lock, so that its next lock needs no round trip for them.
+// The confirmations of a client's node outlast its lock, so that its next lock needs no round trip
+// for them.
 func TestNextRemoteHolderIsConfirmedAtOnce(t *testing.T) {
 	w := newLockScenario(t, 1, true)
 	server, client := w.hosts[0].running, w.hosts[3].running

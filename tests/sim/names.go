@@ -7,13 +7,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// This file has the clients that register a name and reclaim it, and the check that no name returns after another holder.
+// This file has the clients that register a name and reclaim it, and the check that no name returns
+// after another holder.
 
 // nameKey is the key of the name n in the bucket b.
 const nameKey paxos.Key = "\x01b\x83\x68\x02\x77\x0epaxos_kv_names\x77\x01n"
 
-// nameHolder registers the name once, and then reclaims it at random times on random nodes. It ignores all results, so its
-// reclaims also follow conflicts and unknown outcomes, and overlap like the attempts of a client that fails over.
+// nameHolder registers the name once, and then reclaims it at random times on random nodes. It
+// ignores all results, so its reclaims also follow conflicts and unknown outcomes, and overlap like
+// the attempts of a client that fails over.
 type nameHolder struct {
 	w     *world
 	value paxos.Value
@@ -35,7 +37,8 @@ func (w *world) startNameHolders() {
 	}
 }
 
-// next sends the holder's next put. The entry has a short deadline, so that many are erased while their process runs.
+// next sends the holder's next put. The entry has a short deadline, so that many are erased while
+// their process runs.
 func (h *nameHolder) next() {
 	w := h.w
 	h.running = slices.DeleteFunc(h.running, func(runs func() bool) bool { return !runs() })
@@ -67,8 +70,8 @@ func (h *nameHolder) next() {
 
 func isReclaim(e *paxos.Entry) bool { return slices.Contains(e.Ties, paxos.Mutable) }
 
-// checkReclaims checks that each chosen reclaim descends from an entry of the same holder, and that no other holder's entry
-// was chosen between the two. It does not use the values in tombstones.
+// checkReclaims checks that each chosen reclaim descends from an entry of the same holder, and that
+// no other holder's entry was chosen between the two. It does not use the values in tombstones.
 func (x *witness) checkReclaims(c *chain) {
 	for _, l := range c.links {
 		if !isReclaim(l.entry) {

@@ -6,7 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The check of reclaims needs schedules in which names return, change their holder, and have their tombstones collected.
+// The check of reclaims needs schedules in which names return, change their holder, and have their
+// tombstones collected.
 func TestNamesAreReclaimedAndCollected(t *testing.T) {
 	const schedules = 30
 	reclaimed, changed, collected := 0, 0, 0

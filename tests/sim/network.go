@@ -2,8 +2,8 @@ package sim
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// send sends a message to its next hop, and may duplicate it. The message is lost unless the connection is open
-// both when it is sent and when it arrives.
+// send sends a message to its next hop, and may duplicate it. The message is lost unless the
+// connection is open both when it is sent and when it arrives.
 func (w *world) send(from *incarnation, e paxos.Envelope) {
 	local := from.passToLister(e)
 	to := w.hostOf(from.n.Member.Relays().Next(&e))
@@ -89,9 +89,10 @@ func (w *world) deliver(from *incarnation, to *host, e paxos.Envelope) {
 	})
 }
 
-// isStaleHello reports whether a Hello has to be dropped because its connection was replaced by a later one to the
-// same host. A real transport always drops it. The simulator delivers it once the later incarnation has sent a
-// Hello too, because the node can then distinguish them. For other messages the connection does not matter.
+// isStaleHello reports whether a Hello has to be dropped because its connection was replaced by a
+// later one to the same host. A real transport always drops it. The simulator delivers it once the
+// later incarnation has sent a Hello too, because the node can then distinguish them. For other
+// messages the connection does not matter.
 func (l *incarnation) isStaleHello(from *incarnation, e paxos.Envelope) bool {
 	_, hello := e.Body.(paxos.Hello)
 	now := l.linked[from.index]
@@ -126,7 +127,8 @@ func (w *world) hostOf(name string) *host {
 	return nil
 }
 
-// checkConnection reports a changed connection to host i to the node. Each side detects the change at its own time.
+// checkConnection reports a changed connection to host i to the node. Each side detects the change
+// at its own time.
 func (l *incarnation) checkConnection(i int) {
 	peer := l.w.hosts[i]
 	if peer == l.host {

@@ -11,52 +11,63 @@ type Profile string
 
 // The profiles.
 const (
-	// Main has every fault, in clusters of one to five nodes, within the protocol's fault tolerance.
+	// Main has every fault, in clusters of one to five nodes, within the protocol's fault
+	// tolerance.
 	Main Profile = "main"
 	// Rounds contends for one key in a cluster with fixed membership.
 	Rounds Profile = "rounds"
 	// Seats continuously replaces members and resizes the cluster.
 	Seats Profile = "seats"
-	// Merges is Seats with many keys in one hash slot, so that rounds, erasures and collections run between the
-	// chunks of every merge.
+	// Merges is Seats with many keys in one hash slot, so that rounds, erasures and collections run
+	// between the chunks of every merge.
 	Merges Profile = "merges"
-	// Churn continuously puts, erases and collects one key, with clients that never time out and a network that
-	// loses and delays many messages.
+	// Churn continuously puts, erases and collects one key, with clients that never time out and a
+	// network that loses and delays many messages.
 	Churn Profile = "churn"
-	// Fast puts absent keys, as most real puts do, with one or two clients at a time. One schedule in four has
-	// every fault and may lose entries, like Recovery. One in eight is a Pairs schedule.
+	// Fast puts absent keys, as most real puts do, with one or two clients at a time. One schedule
+	// in four has every fault and may lose entries, like Recovery. One in eight is a Pairs
+	// schedule.
 	Fast Profile = "fast"
 	// Disk continuously crashes persistent nodes, singly and all at once, with few keys.
 	Disk Profile = "disk"
-	// Recovery restarts more members without their state than the cluster tolerates. Entries may then be lost, so
-	// after a re-bootstrap it checks only agreement within each cluster, the order of revs, and progress.
+	// Recovery restarts more members without their state than the cluster tolerates. Entries may
+	// then be lost, so after a re-bootstrap it checks only agreement within each cluster, the order
+	// of revs, and progress.
 	Recovery Profile = "recovery"
-	// Pairs has one key and two frequent kinds of faults, for bugs that need a rare interleaving of those two.
+	// Pairs has one key and two frequent kinds of faults, for bugs that need a rare interleaving of
+	// those two.
 	Pairs Profile = "pairs"
 	// Watches has many short-lived and long-lived watchers.
 	Watches Profile = "watches"
-	// Owners has holders, and connections that stop responding before they time out. No member is replaced.
+	// Owners has holders, and connections that stop responding before they time out. No member is
+	// replaced.
 	Owners Profile = "owners"
-	// Holders is Owners with spares that replace disconnected members, and with holders that another node serves, as it
-	// does for an Erlang node.
+	// Holders is Owners with spares that replace disconnected members, and with holders that
+	// another node serves, as it does for an Erlang node.
 	Holders Profile = "holders"
-	// Rollbacks has members that exchange marks, and that restart from earlier copies of their disks.
+	// Rollbacks has members that exchange marks, and that restart from earlier copies of their
+	// disks.
 	Rollbacks Profile = "rollbacks"
 	// Tokens has a client that raises all fencing tokens, as a restore does.
 	Tokens Profile = "tokens"
-	// Names has clients that register a name and reclaim it, under the faults of one of the first profiles.
+	// Names has clients that register a name and reclaim it, under the faults of one of the first
+	// profiles.
 	Names Profile = "names"
-	// Swaps has clients that swap and delete entries, under the faults of one of the first profiles.
+	// Swaps has clients that swap and delete entries, under the faults of one of the first
+	// profiles.
 	Swaps Profile = "swaps"
 	// Renewals is Holders with swaps, most of which move a holder's deadline.
 	Renewals Profile = "renewals"
-	// Locks has clients that take turns with a lock, under the faults of another profile or without faults.
+	// Locks has clients that take turns with a lock, under the faults of another profile or without
+	// faults.
 	Locks Profile = "locks"
-	// Deploys replaces all nodes by ones with new names, or stops nodes cleanly under the faults of another profile.
+	// Deploys replaces all nodes by ones with new names, or stops nodes cleanly under the faults of
+	// another profile.
 	Deploys Profile = "deploys"
 	// Growth starts with a cluster of one, which grows under the faults of another profile.
 	Growth Profile = "growth"
-	// Wide has four, five or seven members that cast provisional votes, with the clients and faults of another profile.
+	// Wide has four, five or seven members that cast provisional votes, with the clients and faults
+	// of another profile.
 	Wide Profile = "wide"
 	// Downgrades has persistent members that restart with or without provisional votes, and that
 	// save each other's capabilities.
@@ -102,22 +113,25 @@ type Options struct {
 	Delays paxos.Delays
 	// Watchers is the number of watching clients.
 	Watchers int
-	// Listers is the number of clients that list keys by prefix. With any, nodes have paxos.CapPrefix, except for every other
-	// one if NoLongPolls is set.
+	// Listers is the number of clients that list keys by prefix. With any, nodes have
+	// paxos.CapPrefix, except for every other one if NoLongPolls is set.
 	Listers int
 	// Surveys is the number of surveys by clients. With any, watches use surveys too, and nodes
 	// have paxos.CapSurvey, except for one if NoLongPolls is set.
 	Surveys int
 	// HasHolders makes clients rely on the tied entries that they put.
 	HasHolders bool
-	// Silence is the silence timeout in milliseconds. If it is 0, a blocked connection closes at once.
+	// Silence is the silence timeout in milliseconds. If it is 0, a blocked connection closes at
+	// once.
 	Silence int64
-	// Replace is after how many milliseconds a spare replaces a disconnected member if Silence is set; 0 means never.
+	// Replace is after how many milliseconds a spare replaces a disconnected member if Silence is
+	// set; 0 means never.
 	Replace int64
-	// Probes lets members probe nodes, and has clients rely on entries that are tied to other nodes than the one they call.
+	// Probes lets members probe nodes, and has clients rely on entries that are tied to other nodes
+	// than the one they call.
 	Probes bool
-	// Marks has members detect rolled-back disks. Released is the share of nodes that lack this capability, and
-	// the lock queue.
+	// Marks has members detect rolled-back disks. Released is the share of nodes that lack this
+	// capability, and the lock queue.
 	Marks    bool
 	Released float64
 	// NameHolders is the number of clients that register one name, and then reclaim it.
@@ -126,49 +140,51 @@ type Options struct {
 	ConditionalPuts int
 	// Raises is how often a client raises all fencing tokens.
 	Raises int
-	// Lockers is the number of clients that acquire a lock, Calls times each. Fair marks a schedule without faults, in
-	// which they must be served in order.
+	// Lockers is the number of clients that acquire a lock, Calls times each. Fair marks a schedule
+	// without faults, in which they must be served in order.
 	Lockers int
 	Fair    bool
 	// Transactors is the number of clients that run transactions, and PlainClients of those that
 	// use the same keys one at a time. While there are faults, the timers of package txn run
 	// TimerRate times too fast, so that waits and sweeps abort running transactions too.
 	Transactors, PlainClients, TimerRate int
-	// Leaves has nodes stop cleanly. If Surge is set, they do so in a rolling deploy that starts Surge nodes at once, and
-	// in which a node stops up to Drain milliseconds after its successor is ready. In an Upgrade, the old nodes cannot
-	// hand over.
+	// Leaves has nodes stop cleanly. If Surge is set, they do so in a rolling deploy that starts
+	// Surge nodes at once, and in which a node stops up to Drain milliseconds after its successor
+	// is ready. In an Upgrade, the old nodes cannot hand over.
 	Leaves, Upgrade bool
 	Surge           int
 	Drain           int64
-	// Provisional lets members cast provisional votes. If Uncommitted is set, most Commits are lost while there are faults,
-	// and no sweep settles those votes meanwhile.
+	// Provisional lets members cast provisional votes. If Uncommitted is set, most Commits are lost
+	// while there are faults, and no sweep settles those votes meanwhile.
 	Provisional, Uncommitted bool
 	// Downgrades is the chance that a node starts with a version that has no capabilities.
 	Downgrades float64
 	// Grows lets a cluster of one grow.
 	Grows bool
-	// NoLongPolls makes members reply to inventory requests at once, like versions without long polls.
+	// NoLongPolls makes members reply to inventory requests at once, like versions without long
+	// polls.
 	NoLongPolls bool
 	// Puts is the share of puts among the calls, Tied the share of puts with ties.
 	Puts, Tied float64
 	// Swaps is the share of swaps and deletes among the calls; Puts then applies to the rest.
 	Swaps float64
-	// Faults has the weight of each kind of fault. FaultInterval is the mean time between two faults, in
-	// milliseconds.
+	// Faults has the weight of each kind of fault. FaultInterval is the mean time between two
+	// faults, in milliseconds.
 	Faults        faultCounts
 	FaultInterval int64
 	// Bursts is the share of faults that closely follow another one.
 	Bursts float64
-	// Disks is the share of persistent nodes. Sync is the longest time until a write is durable, in milliseconds.
+	// Disks is the share of persistent nodes. Sync is the longest time until a write is durable, in
+	// milliseconds.
 	Disks float64
 	Sync  int64
 	// Stall is Timing.Stall. If it is set, one write in a hundred also hangs for up to maxHang.
 	Stall int64
-	// Clock is the initial wall clock, in milliseconds since 1970. Before 1970, ballots and request numbers count
-	// from one, so that different incarnations use the same numbers.
+	// Clock is the initial wall clock, in milliseconds since 1970. Before 1970, ballots and request
+	// numbers count from one, so that different incarnations use the same numbers.
 	Clock int64
-	// Backwards sets the clock back between the starts of an in-memory node, so that its later member IDs are
-	// lower.
+	// Backwards sets the clock back between the starts of an in-memory node, so that its later
+	// member IDs are lower.
 	Backwards bool
 	// BoundedLoss limits the members that have lost their state to N - Q at a time.
 	BoundedLoss bool
@@ -290,7 +306,8 @@ func (o *Options) drawWatches(r *rand.Rand) {
 	o.Faults[faultProcessExit], o.HasHolders = 8, r.IntN(2) == 0
 }
 
-// drawOwners adds holders and partitions that outlast the silence timeout. No other fault closes a connection.
+// drawOwners adds holders and partitions that outlast the silence timeout. No other fault closes a
+// connection.
 func (o *Options) drawOwners(r *rand.Rand) {
 	o.HasHolders, o.Silence = true, 300+r.Int64N(300)
 	o.Size, o.Spares, o.Keys, o.Clients, o.Calls = 3+2*r.IntN(2), r.IntN(2), 1, 3, 16
@@ -339,8 +356,8 @@ func (o *Options) drawHosts() {
 	}
 }
 
-// drawFaults draws the weights of the faults. Each kind is omitted from some schedules, so that the others occur
-// more often.
+// drawFaults draws the weights of the faults. Each kind is omitted from some schedules, so that the
+// others occur more often.
 func (o *Options) drawFaults(r *rand.Rand) {
 	for k := range faultPower {
 		if r.IntN(4) > 0 {

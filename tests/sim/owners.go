@@ -15,7 +15,8 @@ type holder struct {
 	notified bool
 	// superseded is set if the entry was erased or replaced before the put returned.
 	superseded bool
-	// relies reports whether the client has begun to rely on the entry. stops is when it stops, once it was notified.
+	// relies reports whether the client has begun to rely on the entry. stops is when it stops,
+	// once it was notified.
 	relies bool
 	stops  int64
 }
@@ -55,8 +56,9 @@ func (o *holder) onLoss(erased bool) {
 	o.notified, o.stops = true, w.now+o.notificationDelay(erased)
 }
 
-// deadlinePassed reports whether the holder's node may conclude that the clocks of a quorum have passed the entry's
-// deadline. It may have measured a clock before a jump, and uses its own clock for those that it has not measured.
+// deadlinePassed reports whether the holder's node may conclude that the clocks of a quorum have
+// passed the entry's deadline. It may have measured a clock before a jump, and uses its own clock
+// for those that it has not measured.
 func (o *holder) deadlinePassed() bool {
 	at, any, _ := earliestDeadline(o.ties)
 	w, late := o.on.w, 0
@@ -71,8 +73,8 @@ func (o *holder) deadlinePassed() bool {
 	return any && late >= o.on.n.Member.Config().Quorum()
 }
 
-// checkHoldersNotified checks that no holder still relies on an entry that by supersedes, if only a silence timeout
-// can have made the entry erasable.
+// checkHoldersNotified checks that no holder still relies on an entry that by supersedes, if only a
+// silence timeout can have made the entry erasable.
 func (w *world) checkHoldersNotified(key paxos.Key, by *paxos.Entry) {
 	for _, o := range w.holders {
 		if o.relies && o.stops > w.now && !o.superseded && o.Key == key && w.witness.supersedes(key, by.Rev, o.Rev) && o.protected() {
@@ -81,8 +83,8 @@ func (w *world) checkHoldersNotified(key paxos.Key, by *paxos.Entry) {
 	}
 }
 
-// protected reports whether only a silence timeout can have erased the entry, so that the holder must be notified
-// first.
+// protected reports whether only a silence timeout can have erased the entry, so that the holder
+// must be notified first.
 func (o *holder) protected() bool {
 	w := o.on.w
 	elsewhere := func(g paxos.Tie) bool {
@@ -95,7 +97,8 @@ func (o *holder) protected() bool {
 		!w.witness.wasReleased(keyBallot{o.Key, w.witness.since(o.Key, o.Rev)})
 }
 
-// wasReleased reports whether any client has released a tenure, or ended it with a swap or a delete.
+// wasReleased reports whether any client has released a tenure, or ended it with a swap or a
+// delete.
 func (x *witness) wasReleased(tenure keyBallot) bool {
 	for r := range x.released {
 		if (keyBallot{r.key, x.since(r.key, r.ballot)}) == tenure {
@@ -105,7 +108,8 @@ func (x *witness) wasReleased(tenure keyBallot) bool {
 	return x.revoked[tenure]
 }
 
-// unnotifiedHolder describes a holder that was not notified although its entry is superseded, or returns nil.
+// unnotifiedHolder describes a holder that was not notified although its entry is superseded, or
+// returns nil.
 func (w *world) unnotifiedHolder() reason {
 	for _, o := range w.holders {
 		last := w.witness.chains[chainOf{o.on.cluster, o.Key}].before(neverAt)
@@ -116,8 +120,9 @@ func (w *world) unnotifiedHolder() reason {
 	return nil
 }
 
-// awaitsTimeout reports whether an incarnation has not yet detected that its connection to host i is blocked. The
-// connection times out after at least two thirds of the silence timeout, or closes when the other side closes it.
+// awaitsTimeout reports whether an incarnation has not yet detected that its connection to host i
+// is blocked. The connection times out after at least two thirds of the silence timeout, or closes
+// when the other side closes it.
 func (l *incarnation) awaitsTimeout(i int) bool {
 	w, peer := l.w, l.w.hosts[i].running
 	switch {
@@ -130,8 +135,8 @@ func (l *incarnation) awaitsTimeout(i int) bool {
 	return w.now < cut+w.opt.Silence*2/3+cut%(w.opt.Silence/3)
 }
 
-// delivers reports whether messages from an incarnation reach a host. With a silence timeout, both sides must also
-// still have the connection.
+// delivers reports whether messages from an incarnation reach a host. With a silence timeout, both
+// sides must also still have the connection.
 func (w *world) delivers(l *incarnation, to *host) bool {
 	return w.open[l.index][to.index] &&
 		(w.opt.Silence == 0 || to.running != nil && l.linked[to.index] == to.running && to.running.linked[l.index] == l)

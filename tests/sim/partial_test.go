@@ -10,8 +10,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// partialPartitions are topologies of five nodes in which most nodes lack a direct quorum. joined reports whether
-// two nodes are connected. cutOff is the number of nodes, at the end, that are isolated.
+// partialPartitions are topologies of five nodes in which most nodes lack a direct quorum. joined
+// reports whether two nodes are connected. cutOff is the number of nodes, at the end, that are
+// isolated.
 var partialPartitions = map[string]struct {
 	joined func(a, b int) bool
 	cutOff int
@@ -21,8 +22,8 @@ var partialPartitions = map[string]struct {
 	"chained":              {func(a, b int) bool { return a-b == 1 || b-a == 1 }, 0},
 }
 
-// fiveNodeCluster returns a cluster that has run for a while without faults. A message takes up to delay
-// milliseconds, and a write up to sync; with a sync of 0 the nodes are in-memory.
+// fiveNodeCluster returns a cluster that has run for a while without faults. A message takes up to
+// delay milliseconds, and a write up to sync; with a sync of 0 the nodes are in-memory.
 func fiveNodeCluster(t *testing.T, seed uint64, sync, delay int64) *world {
 	o := Draw(Main, seed)
 	o.Size, o.Spares, o.Keys, o.Loss, o.Duplicate, o.Faults = 5, 0, 1, 0, 0, [faultKinds]int{}
@@ -35,8 +36,8 @@ func fiveNodeCluster(t *testing.T, seed uint64, sync, delay int64) *world {
 	return w
 }
 
-// Every node that is not isolated makes progress, even with high latency or slow disks: before the partition is
-// detected, and after the connections have timed out.
+// Every node that is not isolated makes progress, even with high latency or slow disks: before the
+// partition is detected, and after the connections have timed out.
 func TestPartialPartitionKeepsProgress(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -73,7 +74,8 @@ func TestPartialPartitionKeepsProgress(t *testing.T) {
 	}
 }
 
-// Without partitions or message loss, almost nothing is relayed, although members with slow disks reply late.
+// Without partitions or message loss, almost nothing is relayed, although members with slow disks
+// reply late.
 func TestNoRelaysWhileAllAreConnected(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -97,8 +99,8 @@ func TestNoRelaysWhileAllAreConnected(t *testing.T) {
 	}
 }
 
-// All nodes put continuously while a partial partition starts, so a put loses some of its messages. No put takes
-// much longer than the detection of an unresponsive connection.
+// All nodes put continuously while a partial partition starts, so a put loses some of its messages.
+// No put takes much longer than the detection of an unresponsive connection.
 func TestPutsStayFastWhenPartialPartitionStarts(t *testing.T) {
 	for name, p := range partialPartitions {
 		t.Run(name, func(t *testing.T) {
@@ -129,7 +131,8 @@ func partitionSilently(w *world, joined func(a, b int) bool) {
 	}
 }
 
-// keepPutting puts one key after the other on a node, and records the longest time that a put takes.
+// keepPutting puts one key after the other on a node, and records the longest time that a put
+// takes.
 func keepPutting(w *world, round, i int, worst *int64) {
 	c := putOn(w, round, i)
 	var look func()

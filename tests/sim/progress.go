@@ -6,11 +6,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// progressTimeout bounds every wait after the faults have healed, in simulated milliseconds. It is a few thousand
-// message delays.
+// progressTimeout bounds every wait after the faults have healed, in simulated milliseconds. It is
+// a few thousand message delays.
 const progressTimeout = 30_000
 
-// await advances the time until ok returns true, for at most ms milliseconds, and reports whether it did.
+// await advances the time until ok returns true, for at most ms milliseconds, and reports whether
+// it did.
 func (w *world) await(ms int64, ok func() bool) bool {
 	for end := w.now + ms; w.now < end && w.violation == nil; {
 		if ok() {
@@ -21,8 +22,8 @@ func (w *world) await(ms int64, ok func() bool) bool {
 	return false
 }
 
-// heal stops the faults: it opens every connection, runs every node and stops the loss of messages. Clocks keep
-// their offsets.
+// heal stops the faults: it opens every connection, runs every node and stops the loss of messages.
+// Clocks keep their offsets.
 func (w *world) heal() {
 	w.tracef("all heals")
 	w.faulty = false
@@ -39,7 +40,8 @@ func (w *world) heal() {
 	}
 }
 
-// requireProgress checks liveness after heal: it waits for all pending work, then reads every key on every node.
+// requireProgress checks liveness after heal: it waits for all pending work, then reads every key
+// on every node.
 func (w *world) requireProgress() {
 	began := w.now
 	if !w.opt.BoundedLoss {
@@ -71,8 +73,8 @@ func (w *world) requireProgress() {
 	w.stats.Healing = w.now - began
 }
 
-// reason describes unfinished work. It is a function because the text is rarely needed, and formatting it would
-// dominate the run time.
+// reason describes unfinished work. It is a function because the text is rarely needed, and
+// formatting it would dominate the run time.
 type reason func() string
 
 func because(format string, args ...any) reason {
@@ -121,9 +123,9 @@ func (w *world) pendingWork() reason {
 	return w.pendingSettle()
 }
 
-// pendingForKey requires that an entry with a gone tie or an expired deadline is erased, and that tombstones are
-// collected. An entry that an unfinished put has replaced on all members counts as erased, because the next read
-// completes that put.
+// pendingForKey requires that an entry with a gone tie or an expired deadline is erased, and that
+// tombstones are collected. An entry that an unfinished put has replaced on all members counts as
+// erased, because the next read completes that put.
 func (w *world) pendingForKey(k paxos.Key) reason {
 	cluster := w.hosts[0].running.config.Cluster
 	last := w.witness.last(chainOf{cluster, k})
@@ -157,8 +159,8 @@ func (w *world) readEverywhere() {
 	}
 }
 
-// restartOtherClusters follows the log's advice for two clusters: it restarts the nodes outside the largest cluster
-// without their state, so that they join it.
+// restartOtherClusters follows the log's advice for two clusters: it restarts the nodes outside the
+// largest cluster without their state, so that they join it.
 func (w *world) restartOtherClusters() {
 	w.after(2000, func() {
 		count, most := make(map[paxos.ClusterID]int), paxos.ClusterID(0)

@@ -2,8 +2,9 @@ package sim
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// quietPeriod is how long an idle cluster must send nothing, in simulated milliseconds. It is longer than any cycle of
-// background work: two sweeps, and the delay before a collect or the recheck of an erasure.
+// quietPeriod is how long an idle cluster must send nothing, in simulated milliseconds. It is
+// longer than any cycle of background work: two sweeps, and the delay before a collect or the
+// recheck of an erasure.
 const quietPeriod = 400
 
 // work is a message that an idle cluster would not send, with the time at which it was sent.
@@ -12,8 +13,8 @@ type work struct {
 	at      int64
 }
 
-// recordWork records a message, even one that a node sends to itself, unless it belongs to the periodic requests of
-// watches and holders. Their number does not depend on the stored keys.
+// recordWork records a message, even one that a node sends to itself, unless it belongs to the
+// periodic requests of watches and holders. Their number does not depend on the stored keys.
 func (w *world) recordWork(e paxos.Envelope) {
 	switch e.Body.(type) {
 	case paxos.InventoryRequest, paxos.Inventory, paxos.Heartbeat, paxos.HeartbeatReply, paxos.Confirm, paxos.Confirmed:
@@ -23,8 +24,8 @@ func (w *world) recordWork(e paxos.Envelope) {
 	}
 }
 
-// requireQuiet checks that a healed cluster without clients stops sending messages, although its sweeps continue, and
-// that its nodes then store no garbage.
+// requireQuiet checks that a healed cluster without clients stops sending messages, although its
+// sweeps continue, and that its nodes then store no garbage.
 func (w *world) requireQuiet() {
 	var undone reason
 	quiet := func() bool {
@@ -45,8 +46,8 @@ func (w *world) requireQuiet() {
 	}
 }
 
-// garbage describes an unfinished erasure or a record that does not belong to a live key, or returns nil. A member may
-// lack the record of a live key, or store an earlier entry in it.
+// garbage describes an unfinished erasure or a record that does not belong to a live key, or
+// returns nil. A member may lack the record of a live key, or store an earlier entry in it.
 func (w *world) garbage() reason {
 	for _, h := range w.hosts {
 		l := h.running
@@ -78,6 +79,7 @@ func (l *incarnation) mayKeep(k paxos.Key, e *paxos.Entry) bool {
 	if last := l.w.witness.last(at); last != nil && last.entry.Live() {
 		return true
 	}
-	// A node that stops cannot settle its writes. Their outcome stays open until the next round on the key.
+	// A node that stops cannot settle its writes. Their outcome stays open until the next round on
+	// the key.
 	return !l.w.witness.revChosen(at, e.Rev) && l.w.witness.incarnationOf(e.Rev.Proposer).dead
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
-// runRefusalSchedule restarts all nodes but one without their state, one after the other, and the remaining members
-// reject them. One of them has no configured peers. No second cluster may be bootstrapped while the last member
-// runs. Finally all nodes accept each other.
+// runRefusalSchedule restarts all nodes but one without their state, one after the other, and the
+// remaining members reject them. One of them has no configured peers. No second cluster may be
+// bootstrapped while the last member runs. Finally all nodes accept each other.
 func runRefusalSchedule(seed uint64) *Violation {
 	o := Draw(Main, seed)
 	o.Size, o.Spares, o.Disks, o.BoundedLoss, o.Backwards, o.Faults = 3+int(seed%3), 0, 0, false, false, [faultKinds]int{}

@@ -27,8 +27,8 @@ func (l *incarnation) release(key paxos.Key, rev paxos.Rev) *release {
 	return r
 }
 
-// cancel cancels a release whose client has timed out, and checks what its node reports: a release that has sent
-// its tombstone is indeterminate.
+// cancel cancels a release whose client has timed out, and checks what its node reports: a release
+// that has sent its tombstone is indeterminate.
 func (r *release) cancel() {
 	l, sent := r.on, false
 	if !l.releases[r.op] {
@@ -62,8 +62,9 @@ func (l *incarnation) mustSettle(key paxos.Key, b paxos.Ballot) {
 	}
 }
 
-// pendingSettle describes an indeterminate change that can still take effect although its node is running and has a
-// quorum, because nothing was chosen at or above its ballot. It returns nil if there is none.
+// pendingSettle describes an indeterminate change that can still take effect although its node is
+// running and has a quorum, because nothing was chosen at or above its ballot. It returns nil if
+// there is none.
 func (w *world) pendingSettle() reason {
 	for _, u := range w.unsettled {
 		if u.on.dead || u.on.cluster != u.cluster {
@@ -82,8 +83,9 @@ func (u unsettled) isOpen() bool {
 	return last == nil || last.ballot.Less(u.ballot)
 }
 
-// checkSettledFirst checks that a call reports the state of its key only after the earlier indeterminate changes of its
-// node are settled. A permanent entry needs no settling, because nothing can replace it.
+// checkSettledFirst checks that a call reports the state of its key only after the earlier
+// indeterminate changes of its node are settled. A permanent entry needs no settling, because
+// nothing can replace it.
 func (c *call) checkSettledFirst(r paxos.Result) {
 	mayChange := r.Kind == paxos.NotFound || r.Kind == paxos.Found && len(r.Entry.Ties) > 0
 	for _, u := range c.w.unsettled {

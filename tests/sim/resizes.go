@@ -11,15 +11,16 @@ func (l *incarnation) resize(size int) {
 	})
 }
 
-// onResized records the result of a resize. On a persistent node it may arrive after the next resize has started.
+// onResized records the result of a resize. On a persistent node it may arrive after the next
+// resize has started.
 func (l *incarnation) onResized(r paxos.Resized) {
 	if r.Number == l.resizing {
 		l.resizeStopped = r.PossibleSize == 0
 	}
 }
 
-// checkResize checks that a node does not propose another size after it has reported that its resize has no further
-// effect. It may only complete an earlier proposal of the same epoch.
+// checkResize checks that a node does not propose another size after it has reported that its
+// resize has no further effect. It may only complete an earlier proposal of the same epoch.
 func (x *witness) checkResize(l *incarnation, at epochOf, c *paxos.Config) {
 	now := l.n.Member.Config()
 	if at != (epochOf{now.Cluster, now.Epoch}) || c.Size == now.Size {

@@ -19,17 +19,19 @@ type diskCopy struct {
 
 // rollback records that a disk lacks writes of its member.
 type rollback struct {
-	// epoch is the member's epoch at the rollback. A seat of a later epoch starts without state, so it has lost nothing.
+	// epoch is the member's epoch at the rollback. A seat of a later epoch starts without state, so
+	// it has lost nothing.
 	epoch paxos.Epoch
 	// uninformed is set once a member has sent marks that do not prove the rollback.
 	uninformed bool
 }
 
-// undetectable stops a schedule in which a rollback is beyond the documented limits. It is not a violation.
+// undetectable stops a schedule in which a rollback is beyond the documented limits. It is not a
+// violation.
 const undetectable = "an undetectable rollback"
 
-// drawRollbacks gives most nodes disks, and rolls them back in two schedules of three. The others only check that no
-// healthy member is suspected.
+// drawRollbacks gives most nodes disks, and rolls them back in two schedules of three. The others
+// only check that no healthy member is suspected.
 func (o *Options) drawRollbacks(r *rand.Rand) {
 	o.Marks, o.Disks, o.Released = true, [...]float64{1, 1, 1, 0.7}[r.IntN(4)], [...]float64{0, 0, 0, 0.3}[r.IntN(4)]
 	o.Size, o.Faults[faultPower] = max(o.Size, 3), r.IntN(3)
@@ -55,7 +57,8 @@ func (d *disk) lacks(k paxos.Mark) bool {
 		!slices.ContainsFunc(d.runs, func(r paxos.Run) bool { return r.Incarnation == k.Incarnation && r.Commits >= k.Commits })
 }
 
-// rollBack crashes a node and restarts it from an earlier copy of its disk, if the cluster tolerates the loss of that disk.
+// rollBack crashes a node and restarts it from an earlier copy of its disk, if the cluster
+// tolerates the loss of that disk.
 func (w *world) rollBack(l *incarnation) bool {
 	d := l.disk
 	if d == nil || l.released || len(d.copies) == 0 || d.rollback != nil || !w.toleratesLoss(l) || w.witness.identities >= maxMembers {
@@ -118,7 +121,8 @@ func (l *incarnation) checkRolledBackVoter() {
 	}
 }
 
-// mayMissRollback reports whether a member could pass its check with the help of a node that has no evidence.
+// mayMissRollback reports whether a member could pass its check with the help of a node that has no
+// evidence.
 func (l *incarnation) mayMissRollback() bool {
 	seats := l.n.Member.Config().Seats
 	return l.disk.rollback.uninformed || len(seats) == 1 || slices.ContainsFunc(seats, func(s paxos.Seat) bool {

@@ -32,7 +32,8 @@ func TestMostRollbacksAreDetected(t *testing.T) {
 	require.Greater(t, stats.Rejoins, 2*stats.Undetectable)
 }
 
-// In this schedule c is rolled back, loses its seat and takes a new one. Then b restarts with marks of c's first seat.
+// In this schedule c is rolled back, loses its seat and takes a new one. Then b restarts with marks
+// of c's first seat.
 func TestMarksOfAnEarlierSeatAreNoEvidence(t *testing.T) {
 	runSeeds(t, Rollbacks, 103566, 1, time.Time{})
 }

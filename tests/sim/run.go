@@ -26,11 +26,14 @@ type Stats struct {
 	Growths int
 	// FastQuorums counts the ballots that were chosen with provisional votes.
 	FastQuorums int
-	// Swaps counts the swaps that reported success, and Renewals the later deadlines that they gave to holders.
+	// Swaps counts the swaps that reported success, and Renewals the later deadlines that they gave
+	// to holders.
 	Swaps, Renewals int
-	// Rejoins counts the rollbacks that members detected, and Undetectable those that ended a schedule.
+	// Rejoins counts the rollbacks that members detected, and Undetectable those that ended a
+	// schedule.
 	Rejoins, Undetectable int
-	// Raises counts the successful raises of tokens, and RaisedEntries the checks of an entry against one.
+	// Raises counts the successful raises of tokens, and RaisedEntries the checks of an entry
+	// against one.
 	Raises, RaisedEntries int
 	// Locks counts the acquisitions of the lock, and Waits those that followed a wait for another.
 	Locks, Waits int
@@ -40,8 +43,8 @@ type Stats struct {
 	Txns     TxnStats
 	// WatchEvents counts the events that watchers received, by kind.
 	WatchEvents [watch.Current + 1]int
-	// Healing is the longest time of any schedule from the end of the faults until all liveness conditions held, in
-	// simulated milliseconds.
+	// Healing is the longest time of any schedule from the end of the faults until all liveness
+	// conditions held, in simulated milliseconds.
 	Healing int64
 }
 
@@ -68,8 +71,8 @@ func sum(a, b reflect.Value) {
 	}
 }
 
-// Run runs a schedule and returns its first violation, or nil. If trace is not nil, it receives one line per event.
-// A schedule with transactions must run in a synctest bubble.
+// Run runs a schedule and returns its first violation, or nil. If trace is not nil, it receives one
+// line per event. A schedule with transactions must run in a synctest bubble.
 func Run(o Options, trace io.Writer) (Stats, *Violation) {
 	w := newWorld(o, trace)
 	w.tracef("%+v", o)
@@ -129,7 +132,8 @@ func (w *world) run() {
 	}
 }
 
-// bootstrapCluster starts the initial nodes at random times, and waits until all have a configuration.
+// bootstrapCluster starts the initial nodes at random times, and waits until all have a
+// configuration.
 func (w *world) bootstrapCluster() bool {
 	for _, h := range w.hosts[:w.opt.Size] {
 		h.offset = between(w.flt, -100, 100)

@@ -15,8 +15,8 @@ func runSafely(o Options) (stats Stats, v *Violation) {
 	return Run(o, nil)
 }
 
-// Shrink returns a smaller schedule that violates the same rule, with fewer kinds of faults, fewer calls and keys,
-// and a more reliable network.
+// Shrink returns a smaller schedule that violates the same rule, with fewer kinds of faults, fewer
+// calls and keys, and a more reliable network.
 func Shrink(o Options) Options {
 	_, v := runSafely(o)
 	if v == nil {

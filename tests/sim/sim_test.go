@@ -46,8 +46,8 @@ func runSchedule(t *testing.T, o Options) (stats Stats, v *Violation) {
 	return stats, v
 }
 
-// runSeeds runs the schedules of a range of seeds in parallel, and continues with further seeds until the time
-// until. It stops at the first failure.
+// runSeeds runs the schedules of a range of seeds in parallel, and continues with further seeds
+// until the time until. It stops at the first failure.
 func runSeeds(t *testing.T, p Profile, from, seeds uint64, until time.Time) (total Stats) {
 	var (
 		mu      sync.Mutex
@@ -94,8 +94,8 @@ func TestSeeds(t *testing.T) {
 // rangeShares is the number of consecutive samples that cover the seeds of TestRange.
 const rangeShares = 4
 
-// TestRange runs a fixed range of seeds for each profile. The mutants of package mutants must fail within it, and
-// the unchanged core must pass.
+// TestRange runs a fixed range of seeds for each profile. The mutants of package mutants must fail
+// within it, and the unchanged core must pass.
 func TestRange(t *testing.T) {
 	parts.Long(t)
 	for p, seeds := range map[Profile]uint64{Main: 1000, Rounds: 6000, Churn: 1500, Fast: 3000, Seats: 2500, Merges: 4000,
@@ -138,8 +138,8 @@ func TestSameSeedProducesSameTrace(t *testing.T) {
 	}
 }
 
-// Every kind of fault occurs, as do erasures, collections and new epochs. Recoveries and every kind of watch event
-// occur in their profiles.
+// Every kind of fault occurs, as do erasures, collections and new epochs. Recoveries and every kind
+// of watch event occur in their profiles.
 func TestProfilesCoverTheirFaultsAndEvents(t *testing.T) {
 	parts.Long(t)
 	for _, p := range []Profile{Main, Seats, Recovery, Watches, Fast} {
@@ -180,8 +180,8 @@ func TestShrinkKeepsViolatedRule(t *testing.T) {
 	require.Empty(t, small.Faults.String())
 }
 
-// A configuration round that times out gives the next one more time, so a network may be slower than Timing
-// expects.
+// A configuration round that times out gives the next one more time, so a network may be slower
+// than Timing expects.
 func TestClusterFormsOnSlowNetwork(t *testing.T) {
 	for seed := uint64(1); seed <= 20; seed++ {
 		o := Draw(Recovery, seed)

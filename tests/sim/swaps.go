@@ -8,7 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// This file has the clients that swap and delete entries, and the witness's checks of those changes.
+// This file has the clients that swap and delete entries, and the witness's checks of those
+// changes.
 
 // drawSwaps adds swaps to a schedule, mostly of one contended key.
 func (o *Options) drawSwaps(r *rand.Rand) {
@@ -21,8 +22,8 @@ func (o *Options) drawSwaps(r *rand.Rand) {
 	}
 }
 
-// drawSwapTies returns the ties of a put in a schedule with swaps: many entries last until they are deleted, and
-// holders also have a deadline.
+// drawSwapTies returns the ties of a put in a schedule with swaps: many entries last until they are
+// deleted, and holders also have a deadline.
 func (w *world) drawSwapTies(l *incarnation, ties []paxos.Tie) []paxos.Tie {
 	switch n := w.cli.IntN(20); {
 	case w.opt.Silence > 0 && n < 14:
@@ -121,7 +122,8 @@ func (c *call) request() paxos.Request {
 	return r
 }
 
-// onSwapped checks the entry that a swap or a delete returned. The holders on its node now know of a renewal.
+// onSwapped checks the entry that a swap or a delete returned. The holders on its node now know of
+// a renewal.
 func (c *call) onSwapped(e *paxos.Entry) {
 	w := c.w
 	if !c.mine {
@@ -158,7 +160,8 @@ func (x *witness) supersedes(key paxos.Key, by, rev paxos.Rev) bool {
 	return rev.Less(x.since(key, by))
 }
 
-// checkSwap checks that a client has requested e in place of old, and records what that does to the tenure.
+// checkSwap checks that a client has requested e in place of old, and records what that does to the
+// tenure.
 func (x *witness) checkSwap(key paxos.Key, e, old *paxos.Entry) {
 	w := x.w
 	requested := func(c *call) bool { return c.key == key && c.over != nil && c.over.rev == e.Prev && c.value == e.Value }
@@ -180,7 +183,8 @@ func (x *witness) checkSwap(key paxos.Key, e, old *paxos.Entry) {
 	}
 }
 
-// keepsTies reports whether two lists have the same ties, apart from a deadline that is not earlier in next.
+// keepsTies reports whether two lists have the same ties, apart from a deadline that is not earlier
+// in next.
 func keepsTies(old, next []paxos.Tie) bool {
 	for _, g := range slices.Concat(old, next) {
 		if !isDeadline(g) && slices.Contains(old, g) != slices.Contains(next, g) {
@@ -199,8 +203,8 @@ func (x *witness) markErasable(entry keyBallot) {
 	}
 }
 
-// erasableAt returns from when the value of an entry may be gone without a known swap. That includes its replacement by a
-// swap whose value no client has seen, and that was erased in turn.
+// erasableAt returns from when the value of an entry may be gone without a known swap. That
+// includes its replacement by a swap whose value no client has seen, and that was erased in turn.
 func (x *witness) erasableAt(entry keyBallot, seen map[paxos.Value]paxos.Rev) int64 {
 	at := x.w.anyGoneSince(x.entries[entry].Ties)
 	if t, ok := x.erasable[entry]; ok {
@@ -214,7 +218,8 @@ func (x *witness) erasableAt(entry keyBallot, seen map[paxos.Value]paxos.Rev) in
 	return at
 }
 
-// releasesOf returns the releases on l that name an entry, by its rev or by the first rev of its tenure.
+// releasesOf returns the releases on l that name an entry, by its rev or by the first rev of its
+// tenure.
 func (x *witness) releasesOf(l *incarnation, entry keyBallot) (all []*release) {
 	for _, rev := range slices.Compact([]paxos.Rev{entry.ballot, x.since(entry.key, entry.ballot)}) {
 		if r := x.released[releaseBy{l.number, keyBallot{entry.key, rev}}]; r != nil {

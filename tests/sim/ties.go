@@ -59,7 +59,8 @@ func (w *world) anyHost() *host {
 	return w.hosts[slices.IndexFunc(w.hosts, func(h *host) bool { return h.running != nil })]
 }
 
-// drawPID returns a tie to a process. Some processes are shared by several keys, and some have already exited.
+// drawPID returns a tie to a process. Some processes are shared by several keys, and some have
+// already exited.
 func (w *world) drawPID(l *incarnation) paxos.Tie {
 	var p *pid
 	if n := len(w.pids); n > 0 && w.cli.IntN(3) == 0 {
@@ -93,8 +94,8 @@ func (w *world) killPID() bool {
 	return w.exit(p)
 }
 
-// exit exits a process, and reports whether it was running. Each connected node that monitors it detects that after its
-// own delay.
+// exit exits a process, and reports whether it was running. Each connected node that monitors it
+// detects that after its own delay.
 func (w *world) exit(p *pid) bool {
 	if p.diedAt != neverAt {
 		return false
@@ -135,7 +136,8 @@ func (l *incarnation) onMonitorChange(x paxos.MonitorChange) {
 	}
 }
 
-// checkProcess reports the exit of a monitored process to the node, if it is connected to the node of the process.
+// checkProcess reports the exit of a monitored process to the node, if it is connected to the node
+// of the process.
 func (l *incarnation) checkProcess(g paxos.Tie) {
 	p := l.w.pidOf(g)
 	if here := p.on == l || l.identified[p.on.index] == p.on; here && p.diedAt != neverAt {
@@ -150,8 +152,8 @@ func (l *incarnation) reportGone(g paxos.Tie) {
 	}
 }
 
-// goneSince returns the ground truth about a tie: the simulated time from which it is gone, or neverAt. A deadline
-// is only ever suspected, never gone.
+// goneSince returns the ground truth about a tie: the simulated time from which it is gone, or
+// neverAt. A deadline is only ever suspected, never gone.
 func (w *world) goneSince(g paxos.Tie) int64 {
 	switch g.Kind {
 	case paxos.TiePID:
@@ -196,8 +198,8 @@ func (w *world) clockReached(h *host, deadline int64) bool {
 	return false
 }
 
-// earliestDeadline returns the earliest deadline among ties. any reports whether there is one, and only whether all
-// ties are deadlines.
+// earliestDeadline returns the earliest deadline among ties. any reports whether there is one, and
+// only whether all ties are deadlines.
 func earliestDeadline(gs []paxos.Tie) (at int64, any, only bool) {
 	at, only = neverAt, true
 	for _, g := range gs {
@@ -222,8 +224,8 @@ func (w *world) overdue(gs []paxos.Tie, c *paxos.Config) bool {
 	return n >= c.Quorum()
 }
 
-// mayBeGone reports whether a node may truthfully report one of the ties as gone. After the loss of a cluster, the
-// entry of a key tie may have been lost with it, so such a report cannot be checked.
+// mayBeGone reports whether a node may truthfully report one of the ties as gone. After the loss of
+// a cluster, the entry of a key tie may have been lost with it, so such a report cannot be checked.
 func (w *world) mayBeGone(gs []paxos.Tie) bool {
 	return w.anyGoneSince(gs) <= w.now || tiedToKey(gs) && w.clusters() > 1
 }

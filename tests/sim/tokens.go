@@ -6,24 +6,28 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// This file has the client that raises all fencing tokens, as a restore does, and checks the tokens of later puts.
+// This file has the client that raises all fencing tokens, as a restore does, and checks the tokens
+// of later puts.
 
 // raise is one request to raise the tokens above token.
 type raise struct {
 	w     *world
 	token uint64
-	// end is its position in the global order of invocations and returns, or 0 until it has succeeded.
+	// end is its position in the global order of invocations and returns, or 0 until it has
+	// succeeded.
 	end uint64
 }
 
-// drawTokens adds raises. The calls are spread over a longer time, so that many of them follow a raise and a fault.
+// drawTokens adds raises. The calls are spread over a longer time, so that many of them follow a
+// raise and a fault.
 func (o *Options) drawTokens(r *rand.Rand) {
 	o.Raises, o.Marks = 1+r.IntN(3), r.IntN(2) == 0
 	o.Puts, o.Tied, o.Calls = 0.8, 0.7+0.3*r.Float64(), o.Calls+3
 	o.Faults[faultProcessExit] = 8
 }
 
-// scheduleRaises starts the raises at random times. A token is just above the highest counter, or far above all clocks.
+// scheduleRaises starts the raises at random times. A token is just above the highest counter, or
+// far above all clocks.
 func (w *world) scheduleRaises() {
 	for range w.opt.Raises {
 		w.after(between(w.tok, 0, w.opt.Duration), func() {
@@ -40,8 +44,9 @@ func (w *world) scheduleRaises() {
 	}
 }
 
-// attempt requests a promise from the members of a random node's configuration, and is repeated until a quorum has
-// promised in that configuration. One request in four is lost, so that often no more than a quorum promises.
+// attempt requests a promise from the members of a random node's configuration, and is repeated
+// until a quorum has promised in that configuration. One request in four is lost, so that often no
+// more than a quorum promises.
 func (r *raise) attempt() {
 	w := r.w
 	if r.end != 0 {
@@ -75,7 +80,8 @@ func (r *raise) attempt() {
 	}
 }
 
-// restartPersistentNodes crashes all nodes that have a disk, so that only their durable promises remain.
+// restartPersistentNodes crashes all nodes that have a disk, so that only their durable promises
+// remain.
 func (w *world) restartPersistentNodes() {
 	for _, h := range w.hosts {
 		if h.disk != nil && h.running != nil {
@@ -85,7 +91,8 @@ func (w *world) restartPersistentNodes() {
 	}
 }
 
-// promiseTokens handles the request promise_tokens. A node that votes calls reply once its promise is durable.
+// promiseTokens handles the request promise_tokens. A node that votes calls reply once its promise
+// is durable.
 func (l *incarnation) promiseTokens(token uint64, reply func(*paxos.Config)) {
 	var cfg *paxos.Config
 	l.do(func(out *paxos.Output) { cfg = l.n.PromiseTokens(l.clockNow(), token, out) })
@@ -104,7 +111,8 @@ func (l *incarnation) promiseTokens(token uint64, reply func(*paxos.Config)) {
 	poll()
 }
 
-// checkToken checks the token of a chosen entry against the raises that succeeded before its put started.
+// checkToken checks the token of a chosen entry against the raises that succeeded before its put
+// started.
 func (w *world) checkToken(e *paxos.Entry) {
 	put := w.puts[e.Value]
 	for _, r := range w.raises {

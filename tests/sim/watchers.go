@@ -16,7 +16,8 @@ type watcher struct {
 	s  *watch.Subscriber
 	// key is empty for all keys.
 	key paxos.Key
-	// pace is the longest delay before it takes its next events. taking is set while a take is scheduled.
+	// pace is the longest delay before it takes its next events. taking is set while a take is
+	// scheduled.
 	pace   int64
 	taking bool
 	// woken is set by a notice, until a take is scheduled for it.
@@ -25,8 +26,8 @@ type watcher struct {
 	// since is the time up to which Current must cover all chosen entries.
 	since   int64
 	current bool
-	// hasEvents is set if it has received events since the last Missed for all keys. clusterChanged is set if those
-	// came from another cluster.
+	// hasEvents is set if it has received events since the last Missed for all keys. clusterChanged
+	// is set if those came from another cluster.
 	hasEvents, clusterChanged bool
 }
 
@@ -57,8 +58,8 @@ func (l *incarnation) startWatcher() {
 	}
 }
 
-// newSubscriber returns a subscriber with a queue of that length. A quarter of the watchers select their keys by path, as a
-// watch of a prefix does, and half of them in a schedule with listers.
+// newSubscriber returns a subscriber with a queue of that length. A quarter of the watchers select
+// their keys by path, as a watch of a prefix does, and half of them in a schedule with listers.
 func (c *watcher) newSubscriber(queue int) *watch.Subscriber {
 	if queue%4 != 0 && (c.on.w.opt.Listers == 0 || queue%2 != 0) {
 		return watch.NewSubscriber(c, c.key, queue)
@@ -157,8 +158,8 @@ func (c *watcher) show(events []watch.Event) {
 	c.on.w.tracef("%s: who watches %q is told%s", c.on.id, c.key, s[1:])
 }
 
-// repliesWithoutLongPoll replies to an inventory request at once, like a version without long polls, if the
-// schedule has NoLongPolls. It reports whether it did.
+// repliesWithoutLongPoll replies to an inventory request at once, like a version without long
+// polls, if the schedule has NoLongPolls. It reports whether it did.
 func (l *incarnation) repliesWithoutLongPoll(e paxos.Envelope) bool {
 	q, asks := e.Body.(paxos.InventoryRequest)
 	cfg := l.n.Member.Config()
@@ -178,8 +179,8 @@ func (l *incarnation) onMemberDown(name string) {
 	}
 }
 
-// joinCluster records the node's cluster. Revs of different clusters are not comparable, so the watchers must start
-// again.
+// joinCluster records the node's cluster. Revs of different clusters are not comparable, so the
+// watchers must start again.
 func (l *incarnation) joinCluster(cluster paxos.ClusterID) {
 	if l.cluster != 0 && l.cluster != cluster {
 		for _, c := range l.watchers {

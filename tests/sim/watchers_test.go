@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// An idle spare sends each member one request per second, and learns of a change within milliseconds. It polls
-// members without long polls more often.
+// An idle spare sends each member one request per second, and learns of a change within
+// milliseconds. It polls members without long polls more often.
 func TestSpareWatchesWithLongPolls(t *testing.T) {
 	for _, c := range []struct {
 		name    string

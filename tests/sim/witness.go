@@ -4,28 +4,31 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// witness is the safety checker. It sees every message when it is sent, and relies only on the meaning of the
-// messages, not on the core's implementation. It counts votes itself, and compares each report of a node with its
-// earlier reports and with the ground truth about ties.
+// witness is the safety checker. It sees every message when it is sent, and relies only on the
+// meaning of the messages, not on the core's implementation. It counts votes itself, and compares
+// each report of a node with its earlier reports and with the ground truth about ties.
 type witness struct {
 	w            *world
 	incarnations []*incarnation
 	// identities counts the member IDs so far.
 	identities int
-	// configs has the configuration of each epoch. proposed has all proposed successors, chosen or not.
+	// configs has the configuration of each epoch. proposed has all proposed successors, chosen or
+	// not.
 	configs  map[epochOf]*paxos.Config
 	proposed []*paxos.Config
 	latest   *paxos.Config
 
 	// entries is the one entry that each ballot proposed.
 	entries map[keyBallot]*paxos.Entry
-	// opened is the incarnation that used each ballot. The key is empty for ballots on configurations.
+	// opened is the incarnation that used each ballot. The key is empty for ballots on
+	// configurations.
 	opened map[voteOf]int
 	// sized are the epochs in which another size was proposed.
 	sized map[epochOf]bool
 	// votes has the members that accepted a ballot in an epoch.
 	votes map[voteOf]*memberSet
-	// provisional has each Prepare that requested provisional votes, under its ballot and under the rev of its entry.
+	// provisional has each Prepare that requested provisional votes, under its ballot and under the
+	// rev of its entry.
 	provisional map[keyBallot]*provisionalProposal
 	// chains lists what was chosen for a key in a cluster, by ballot.
 	chains map[chainOf]*chain
@@ -53,8 +56,8 @@ type witness struct {
 	released map[releaseBy]*release
 	// erasable is when the first justified erasure of an entry was proposed.
 	erasable map[keyBallot]int64
-	// swaps are the entries that swaps proposed. tenures has the first rev of the tenure of those that continue one, and
-	// revoked the tenures whose end a swap or a delete has proposed.
+	// swaps are the entries that swaps proposed. tenures has the first rev of the tenure of those
+	// that continue one, and revoked the tenures whose end a swap or a delete has proposed.
 	swaps   []keyBallot
 	tenures map[keyBallot]paxos.Rev
 	revoked map[keyBallot]bool
@@ -163,8 +166,8 @@ func (x *witness) memberOf(n paxos.NodeID) *identity {
 	return nil
 }
 
-// adopted records the configuration that a node adopted. A node starts a new seat without state, so its earlier
-// promises do not count.
+// adopted records the configuration that a node adopted. A node starts a new seat without state, so
+// its earlier promises do not count.
 func (x *witness) adopted(l *incarnation, c *paxos.Config) {
 	x.checkConfig(c)
 	if x.latest == nil || c.Cluster == x.latest.Cluster && c.Epoch > x.latest.Epoch || c.Former == x.latest.Cluster {
@@ -213,7 +216,8 @@ func (x *witness) checkConfig(c *paxos.Config) {
 	}
 }
 
-// checkSeats checks that each node name has at most one seat, and that there are no more members than the size.
+// checkSeats checks that each node name has at most one seat, and that there are no more members
+// than the size.
 func (x *witness) checkSeats(c *paxos.Config) {
 	for i, s := range c.Seats {
 		if i > 0 && s.Node.Name == c.Seats[i-1].Node.Name || i >= c.Size {
@@ -241,7 +245,8 @@ func sameConfig(a, b *paxos.Config) bool {
 	return true
 }
 
-// possibleConfigs returns the latest adopted configuration, and the proposed ones that may succeed it.
+// possibleConfigs returns the latest adopted configuration, and the proposed ones that may succeed
+// it.
 func (x *witness) possibleConfigs() []*paxos.Config {
 	if x.latest == nil {
 		return nil
@@ -324,8 +329,8 @@ func (x *witness) learned(l *incarnation, e paxos.Learned) {
 	}
 }
 
-// answered checks that the value that a call returned was chosen. A node may learn a value of its next cluster
-// before that configuration is durable.
+// answered checks that the value that a call returned was chosen. A node may learn a value of its
+// next cluster before that configuration is durable.
 func (x *witness) answered(c *call) {
 	if now := c.on.n.Member.Config().Cluster; x.revChosen(chainOf{now, c.key}, c.rev) {
 		c.cluster = now

@@ -20,8 +20,8 @@ type link struct {
 	epoch  paxos.Epoch
 }
 
-// choose records a chosen ballot and checks it against its neighbours in the chain. A later ballot must have the
-// same entry, or one that descends from it. A replaced rev must not return.
+// choose records a chosen ballot and checks it against its neighbours in the chain. A later ballot
+// must have the same entry, or one that descends from it. A replaced rev must not return.
 func (x *witness) choose(k chainOf, b paxos.Ballot, epoch paxos.Epoch) {
 	e := x.entries[keyBallot{k.key, b}]
 	if e == nil {
@@ -65,9 +65,9 @@ func (x *witness) choose(k chainOf, b paxos.Ballot, epoch paxos.Epoch) {
 	}
 }
 
-// checkEffect checks that a put takes effect at most once, whether or not a client has seen it. Each put has a
-// unique value. After more members have lost their state than the cluster tolerates, a lost put may take effect
-// again.
+// checkEffect checks that a put takes effect at most once, whether or not a client has seen it.
+// Each put has a unique value. After more members have lost their state than the cluster tolerates,
+// a lost put may take effect again.
 func (x *witness) checkEffect(e *paxos.Entry) {
 	if rev, known := x.effects[e.Value]; known && rev != e.Rev && x.w.opt.BoundedLoss {
 		x.w.fail("one put took effect twice", "%s was chosen as %s, and then as %s", e.Value, rev, e.Rev)
@@ -141,7 +141,8 @@ func (x *witness) isChosen(k chainOf, b paxos.Ballot) bool {
 	return ok
 }
 
-// revChosen reports whether an entry was chosen. An entry that a chosen entry names as its predecessor also counts.
+// revChosen reports whether an entry was chosen. An entry that a chosen entry names as its
+// predecessor also counts.
 func (x *witness) revChosen(k chainOf, rev paxos.Rev) bool {
 	c := x.chains[k]
 	if c == nil {
@@ -161,7 +162,8 @@ func (x *witness) last(k chainOf) *link {
 	return nil
 }
 
-// replacedSince returns when an entry that ends the tenure of rev was first chosen in any cluster, or neverAt.
+// replacedSince returns when an entry that ends the tenure of rev was first chosen in any cluster,
+// or neverAt.
 func (x *witness) replacedSince(key paxos.Key, rev paxos.Rev) int64 {
 	at := int64(neverAt)
 	for k, c := range x.chains {

@@ -6,10 +6,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// This file has the witness's checks of erasures: the tie states that members report, and the cause of each erasure.
+// This file has the witness's checks of erasures: the tie states that members report, and the cause
+// of each erasure.
 
-// recordSuspicion records that a member suspects a tie in a round. A report about several suspectable ties does not
-// identify one, so it does not count. Ties to keys are never suspected.
+// recordSuspicion records that a member suspects a tie in a round. A report about several
+// suspectable ties does not identify one, so it does not count. Ties to keys are never suspected.
 func (x *witness) recordSuspicion(l *incarnation, r *roundView, gs []paxos.Tie, s paxos.TieState) {
 	gs = slices.DeleteFunc(slices.Clone(gs), func(g paxos.Tie) bool { return g.Kind == paxos.TieKey })
 	if s != paxos.Suspect || len(gs) != 1 {
@@ -24,8 +25,8 @@ func (x *witness) recordSuspicion(l *incarnation, r *roundView, gs []paxos.Tie, 
 	r.suspects[gs[0]].add(l.member)
 }
 
-// checkTieReports checks the tie states in a node's messages. On a persistent node they may have waited for a
-// write, so the node may know more by now.
+// checkTieReports checks the tie states in a node's messages. On a persistent node they may have
+// waited for a write, so the node may know more by now.
 func (x *witness) checkTieReports(l *incarnation, es []paxos.Envelope) {
 	for _, e := range es {
 		var v paxos.Vote
@@ -87,14 +88,14 @@ func (l *incarnation) lacksConnection(g paxos.Tie) bool {
 	return h != l.host && (l.identified[h.index] == nil || l.identified[h.index].creation != g.Creation)
 }
 
-// inStartupGrace reports whether l is within its startup grace period and has not yet been connected to the node of
-// a tie.
+// inStartupGrace reports whether l is within its startup grace period and has not yet been
+// connected to the node of a tie.
 func (l *incarnation) inStartupGrace(g paxos.Tie) bool {
 	return !l.everConnected[l.w.hostOf(g.Node).index] && (l.firstInputAt == neverAt || l.w.now+l.jumped < l.firstInputAt+timing.StartupGrace)
 }
 
-// graceExpiredUnconnected reports whether l's startup grace period has certainly expired without a connection to
-// the node of a tie.
+// graceExpiredUnconnected reports whether l's startup grace period has certainly expired without a
+// connection to the node of a tie.
 func (l *incarnation) graceExpiredUnconnected(g paxos.Tie) bool {
 	h := l.w.hostOf(g.Node)
 	return h != l.host && !l.everConnected[h.index] && l.firstInputAt != neverAt && l.w.now-l.pausedFor > l.firstInputAt+timing.StartupGrace+2*timing.HelloInterval
@@ -110,9 +111,9 @@ func (x *witness) inspected(l *incarnation, e paxos.Envelope, b paxos.Inspected)
 	}
 }
 
-// checkErasure checks that an entry is erased or replaced only if it was released, if one of its ties is gone, or
-// if a quorum suspected the same tie in one round. If all its ties are deadlines, the clocks of a quorum must
-// really have reached one, whatever the members reported.
+// checkErasure checks that an entry is erased or replaced only if it was released, if one of its
+// ties is gone, or if a quorum suspected the same tie in one round. If all its ties are deadlines,
+// the clocks of a quorum must really have reached one, whatever the members reported.
 func (x *witness) checkErasure(l *incarnation, r *roundView, at epochOf, b paxos.Accept, old *paxos.Entry) {
 	k := keyBallot{b.Key, old.Rev}
 	if released := x.releasesOf(l, k); !b.Entry.Tombstone || released == nil {
@@ -145,17 +146,19 @@ func (x *witness) checkErasureCause(l *incarnation, r *roundView, at epochOf, b 
 	}
 }
 
-// suspectedErasure is a fast proposal whose proposer only suspects a tie of the entry that it replaces.
+// suspectedErasure is a fast proposal whose proposer only suspects a tie of the entry that it
+// replaces.
 type suspectedErasure struct {
 	by    *incarnation
 	round *roundView
-	// voters are the other members that have voted for it. shared is set once they and the proposer's are a quorum.
+	// voters are the other members that have voted for it. shared is set once they and the
+	// proposer's are a quorum.
 	voters memberSet
 	shared bool
 }
 
-// confirmSuspicion treats a remote vote for a suspectedErasure as a suspicion, and checks the erasure once the
-// suspicions are a quorum.
+// confirmSuspicion treats a remote vote for a suspectedErasure as a suspicion, and checks the
+// erasure once the suspicions are a quorum.
 func (x *witness) confirmSuspicion(l *incarnation, at epochOf, k keyBallot) {
 	d, e := x.suspicions[k], x.entries[k]
 	if d == nil || d.shared || l.name == d.by.name {

@@ -28,7 +28,8 @@ func (x *witness) prepareProvisional(l *incarnation, at epochOf, b paxos.Prepare
 	}
 }
 
-// votedProvisionally checks and counts the vote in a promise. It returns the promise with its omitted entry.
+// votedProvisionally checks and counts the vote in a promise. It returns the promise with its
+// omitted entry.
 func (x *witness) votedProvisionally(l *incarnation, b paxos.Promise) paxos.Promise {
 	p := x.provisional[keyBallot{b.Key, b.Ballot}]
 	if promised := x.acceptorView(l, b.Key).promised; p.entry.Rev.Less(promised) {
@@ -47,8 +48,8 @@ func (x *witness) countProvisional(l *incarnation, p *provisionalProposal) {
 	x.checkFastQuorum(p.round.keyBallot)
 }
 
-// checkFastQuorum records a ballot as chosen if it proposes the entry of its Prepare, 2Q - 3 members have voted for that
-// provisionally, and a further one has voted in either way.
+// checkFastQuorum records a ballot as chosen if it proposes the entry of its Prepare, 2Q - 3
+// members have voted for that provisionally, and a further one has voted in either way.
 func (x *witness) checkFastQuorum(b keyBallot) {
 	p := x.provisional[b]
 	if p == nil || b != p.round.keyBallot || !sameEntry(x.entries[b], p.entry) {
@@ -69,7 +70,8 @@ func (x *witness) checkFastQuorum(b keyBallot) {
 	}
 }
 
-// checkAdoption checks that an Accept carries the entry of a provisional proposal only if Q - 1 members have voted for it.
+// checkAdoption checks that an Accept carries the entry of a provisional proposal only if Q - 1
+// members have voted for it.
 func (x *witness) checkAdoption(l *incarnation, b paxos.Accept) {
 	p := x.provisional[keyBallot{b.Key, b.Entry.Rev}]
 	if p == nil || p.entry.Rev != b.Entry.Rev {
@@ -80,8 +82,8 @@ func (x *witness) checkAdoption(l *incarnation, b paxos.Accept) {
 	}
 }
 
-// countCommitted counts the vote into which a member has turned its provisional vote for a chosen ballot. It sends no
-// message about that.
+// countCommitted counts the vote into which a member has turned its provisional vote for a chosen
+// ballot. It sends no message about that.
 func (x *witness) countCommitted(l *incarnation, s *acceptorView, b keyBallot) {
 	p := x.provisional[b]
 	if p == nil || b != p.round.keyBallot || !p.voters.has(l.member) || !s.accepted.Less(b.ballot) {
@@ -92,7 +94,8 @@ func (x *witness) countCommitted(l *incarnation, s *acceptorView, b keyBallot) {
 	}
 }
 
-// checkMerged checks that a member that has merged stores a live entry that was chosen before, or a later one.
+// checkMerged checks that a member that has merged stores a live entry that was chosen before, or a
+// later one.
 func (x *witness) checkMerged(l *incarnation, at epochOf, key paxos.Key, v paxos.Vote) {
 	c, last := x.configs[at], x.last(chainOf{at.cluster, key})
 	if c == nil || last == nil || !last.entry.Live() || x.w.opt.Faults[faultRollback] > 0 {

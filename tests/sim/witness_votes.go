@@ -38,8 +38,8 @@ func (x *witness) prepare(l *incarnation, at epochOf, b paxos.Prepare) {
 	}
 }
 
-// current returns the round of a proposer on a key, and checks that b is not from an earlier one: only one
-// operation per node may run rounds on a key.
+// current returns the round of a proposer on a key, and checks that b is not from an earlier one:
+// only one operation per node may run rounds on a key.
 func (x *witness) current(l *incarnation, key paxos.Key, b paxos.Ballot) *roundView {
 	r := x.round(l, key)
 	if b.Less(r.ballot) {
@@ -48,7 +48,8 @@ func (x *witness) current(l *incarnation, key paxos.Key, b paxos.Ballot) *roundV
 	return r
 }
 
-// promise checks that the promises of an acceptor never decrease, and that they report its true vote.
+// promise checks that the promises of an acceptor never decrease, and that they report its true
+// vote.
 func (x *witness) promise(l *incarnation, e paxos.Envelope, b paxos.Promise) {
 	if b.Voted {
 		b = x.votedProvisionally(l, b)
@@ -71,8 +72,8 @@ func (x *witness) promise(l *incarnation, e paxos.Envelope, b paxos.Promise) {
 	}
 }
 
-// checkPromiseKept checks that an entry that a promise reported stays until a later one is accepted, even if it is
-// a tombstone, because a proposer relies on it.
+// checkPromiseKept checks that an entry that a promise reported stays until a later one is
+// accepted, even if it is a tombstone, because a proposer relies on it.
 func (x *witness) checkPromiseKept(l *incarnation, s *acceptorView, key paxos.Key, v paxos.Vote) {
 	if v.Ballot.Less(s.reported) && !s.reported.Less(s.accepted) {
 		x.w.fail("a promise that is not kept", "%s told that it holds something at %s for %s, and then %+v",
@@ -113,8 +114,8 @@ func (x *witness) checkVote(l *incarnation, at epochOf, key paxos.Key, v paxos.V
 	}
 }
 
-// loaded records what an incarnation has loaded from its disk: its configuration, and votes that became durable but
-// were never sent.
+// loaded records what an incarnation has loaded from its disk: its configuration, and votes that
+// became durable but were never sent.
 func (x *witness) loaded(l *incarnation, cfg *paxos.Config) {
 	if cfg != l.config && cfg.Epoch > 0 {
 		x.adopted(l, cfg)
@@ -134,8 +135,8 @@ func (x *witness) loaded(l *incarnation, cfg *paxos.Config) {
 	}
 }
 
-// checkOwnVote checks that a member reports as its own vote only what it has accepted itself since the last resize
-// or recovery.
+// checkOwnVote checks that a member reports as its own vote only what it has accepted itself since
+// the last resize or recovery.
 func (x *witness) checkOwnVote(l *incarnation, at epochOf, key paxos.Key, b paxos.Ballot) {
 	s := x.acceptors[seatOf{l.member, key}]
 	c := x.configs[at]
@@ -150,9 +151,9 @@ func (x *witness) checkOwnVote(l *incarnation, at epochOf, key paxos.Key, b paxo
 // accept checks that each ballot has one entry, and that a live entry is replaced only with cause.
 func (x *witness) accept(l *incarnation, at epochOf, b paxos.Accept) {
 	k := keyBallot{b.Key, b.Ballot}
-	// A member that only promised, because it does not share the suspicion, is sent the entry once it is chosen.
-	// The next round may have started in the same step, and the witness sees calls of the local acceptor before
-	// messages.
+	// A member that only promised, because it does not share the suspicion, is sent the entry once
+	// it is chosen. The next round may have started in the same step, and the witness sees calls of
+	// the local acceptor before messages.
 	if b.Entry.Tombstone || !x.isChosen(chainOf{at.cluster, b.Key}, b.Ballot) {
 		x.current(l, b.Key, b.Ballot)
 	}
@@ -229,8 +230,8 @@ func (x *witness) countVote(l *incarnation, s *acceptorView, at epochOf, b keyBa
 	x.checkFastQuorum(b)
 }
 
-// fullVote returns the vote of an Answer, with the entry restored if it was omitted. It checks that an entry is
-// omitted only if it is live and the query had BallotOnly.
+// fullVote returns the vote of an Answer, with the entry restored if it was omitted. It checks that
+// an entry is omitted only if it is live and the query had BallotOnly.
 func (x *witness) fullVote(l *incarnation, b paxos.Answer) paxos.Vote {
 	if b.Vote.Omitted {
 		b.Vote.Entry = x.entries[keyBallot{b.Key, b.Vote.Ballot}]
@@ -262,8 +263,8 @@ func (x *witness) answer(l *incarnation, at epochOf, b paxos.Answer) {
 	m.add(l.member)
 }
 
-// collect checks that every member has reported in one epoch, by an Answer or a vote, that it stores the tombstone
-// at this ballot or has a floor at or above it.
+// collect checks that every member has reported in one epoch, by an Answer or a vote, that it
+// stores the tombstone at this ballot or has a floor at or above it.
 func (x *witness) collect(l *incarnation, at epochOf, b paxos.Collect) {
 	v := voteOf{at, keyBallot{b.Key, b.Ballot}}
 	c, m, votes := x.configs[at], x.complete[v], x.votes[v]
@@ -292,8 +293,8 @@ func (x *witness) collect(l *incarnation, at epochOf, b paxos.Collect) {
 	}
 }
 
-// floorOf identifies the floor that an acceptor reported in one epoch for a key without a record. A reply from an
-// earlier epoch still counts for a proposer that sent its request in that epoch.
+// floorOf identifies the floor that an acceptor reported in one epoch for a key without a record. A
+// reply from an earlier epoch still counts for a proposer that sent its request in that epoch.
 type floorOf struct {
 	key paxos.Key
 	at  epochOf

@@ -10,9 +10,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// world is a running schedule: the simulated time, the event queue and the hosts. The network, faults, clients,
-// disks, watchers and raises have separate random sources, so that reducing one of them changes the rest of the schedule
-// little.
+// world is a running schedule: the simulated time, the event queue and the hosts. The network,
+// faults, clients, disks, watchers and raises have separate random sources, so that reducing one of
+// them changes the rest of the schedule little.
 type world struct {
 	opt                          Options
 	net, flt, cli, dsk, wch, tok *rand.Rand
@@ -67,7 +67,8 @@ type world struct {
 	calmAt int64
 	// dropChosen drops all Chosen messages.
 	dropChosen bool
-	// noErasureBefore, unless 0, is the time that the clocks of a quorum must reach before any erasure starts.
+	// noErasureBefore, unless 0, is the time that the clocks of a quorum must reach before any
+	// erasure starts.
 	noErasureBefore int64
 	violation       *Violation
 	trace           io.Writer
@@ -109,8 +110,8 @@ func newWorld(o Options, trace io.Writer) *world {
 	return w
 }
 
-// sameSlotKeys are keys of one hash slot: collecting one raises the floor of all, and a merge splits them into
-// chunks.
+// sameSlotKeys are keys of one hash slot: collecting one raises the floor of all, and a merge
+// splits them into chunks.
 var sameSlotKeys = func() [maxKeys]paxos.Key {
 	mates := [maxKeys]paxos.Key{"x"}
 	for i, n := 1, 0; n < maxKeys-1; i++ {

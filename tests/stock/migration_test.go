@@ -87,7 +87,8 @@ func startProgram(config programConfig) (_ any, err error) {
 	return p, err
 }
 
-// worker is the application's actor. For an Exchange it calls an actor and the store on another node.
+// worker is the application's actor. For an Exchange it calls an actor and the store on another
+// node.
 type worker struct{ gen.Server }
 
 // Exchange is one round of work with the node To.
@@ -169,7 +170,8 @@ type migration struct {
 	t     *testing.T
 	ports []int // of the nodes, then of EPMD
 	logs  [3]spawn.Logs
-	// mu is held for each exchange. A node is out of service, and takes part in no exchange, while it restarts.
+	// mu is held for each exchange. A node is out of service, and takes part in no exchange, while
+	// it restarts.
 	mu           sync.Mutex
 	programs     [3]program
 	outOfService int
@@ -258,7 +260,8 @@ func TestClusterMigratesNodeByNode(t *testing.T) {
 	}
 }
 
-// migrate restarts a node with dist.StartNode. The key of its worker is erased, and those of the other workers stay.
+// migrate restarts a node with dist.StartNode. The key of its worker is erased, and those of the
+// other workers stay.
 func (m *migration) migrate(i int) {
 	t, survivor := m.t, m.programs[(i+1)%3]
 	m.takeOutOfService(i)

@@ -33,7 +33,8 @@ const (
 
 var names = []string{a, b, c, d}
 
-// network connects the in-process nodes of one test through relays, so that the test can partition them.
+// network connects the in-process nodes of one test through relays, so that the test can partition
+// them.
 type network struct {
 	t      *testing.T
 	ports  map[string]uint16

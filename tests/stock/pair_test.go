@@ -57,8 +57,8 @@ func exit(t *testing.T, from *apptest.Actor, pid etf.Pid, reason etf.Atom) {
 	require.NoError(t, from.Send(pid, etf.Tuple{etf.Atom("$gen_cast"), reason}))
 }
 
-// inBothDirections runs a test for each handshake version of the stock node, and for each of the two nodes as the
-// dialer. start starts the nodes.
+// inBothDirections runs a test for each handshake version of the stock node, and for each of the
+// two nodes as the dialer. start starts the nodes.
 func inBothDirections(t *testing.T, start func(*network, node.HandshakeInterface) (stock, ours host), test func(t *testing.T, from, to host)) {
 	t.Parallel()
 	for _, version := range []node.HandshakeVersion{5, 6} {
@@ -167,7 +167,8 @@ func certificate(t *testing.T, signer, trusted certs.CA, host string) *tls.Confi
 	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: trusted.Pool(), ClientCAs: trusted.Pool()}
 }
 
-// withTLS starts a stock node with the configuration that theirs returns, and a node with mutual TLS.
+// withTLS starts a stock node with the configuration that theirs returns, and a node with mutual
+// TLS.
 func withTLS(theirs func(t *testing.T, ca certs.CA) *tls.Config) func(*network, node.HandshakeInterface) (host, host) {
 	return func(n *network, h node.HandshakeInterface) (host, host) {
 		ca := certs.New(n.t)
@@ -183,7 +184,8 @@ func TestNodesInteroperateWithMutualTLS(t *testing.T) {
 		requireInteroperation)
 }
 
-// Many ergo clusters have self-signed certificates, and both nodes keep that configuration in node.Options.
+// Many ergo clusters have self-signed certificates, and both nodes keep that configuration in
+// node.Options.
 func TestNodesInteroperateWithErgosTLS(t *testing.T) {
 	inBothDirections(t, func(n *network, h node.HandshakeInterface) (host, host) {
 		unverified := func() *tls.Config {
@@ -241,7 +243,8 @@ func TestStockNodeWhoseChallengeLooksRelayed(t *testing.T) {
 	connect(t, stock, migrated)
 }
 
-// ergo dials from each goroutine that finds no connection, and keeps the first connection that it registers.
+// ergo dials from each goroutine that finds no connection, and keeps the first connection that it
+// registers.
 //
 // Each round has its own nodes, because the attempt that Dial has started can outlast the round.
 func TestConcurrentDialsLeaveOneConnection(t *testing.T) {
@@ -262,8 +265,8 @@ func TestConcurrentDialsLeaveOneConnection(t *testing.T) {
 			}
 			all.Wait()
 			for _, err := range results {
-				// ergo looks the connection up twice. If it is registered in between, ergo mistakes it for a proxy, and
-				// sends nothing.
+				// ergo looks the connection up twice. If it is registered in between, ergo mistakes
+				// it for a proxy, and sends nothing.
 				if !errors.Is(err, lib.ErrPeerUnsupported) {
 					require.NoError(t, err)
 					expect.Receive(t, "every message", receiver.Messages)

@@ -37,7 +37,8 @@ type member struct {
 	kv *paxoskv.Store
 }
 
-// members starts a cluster of three, with "stock" or "dist" for each node. Only the first node is known to the others.
+// members starts a cluster of three, with "stock" or "dist" for each node. Only the first node is
+// known to the others.
 func (n *network) members(kinds string, change ...func(*node.Options)) (all []member) {
 	n.t.Helper()
 	for i, kind := range strings.Fields(kinds) {
@@ -109,14 +110,16 @@ func awaitErased(t *testing.T, all []member, key any) {
 	}
 }
 
-// putFrom sends a put to a node's proposer, as an actor that knows nothing of this project's packages would.
+// putFrom sends a put to a node's proposer, as an actor that knows nothing of this project's
+// packages would.
 func putFrom(t *testing.T, from *apptest.Actor, to string, key, value any, options ...etf.Term) etf.Term {
 	t.Helper()
 	options = append(options, etf.Tuple{etf.Atom("timeout"), 25_000})
 	return call(t, from, gen.ProcessID{Name: "PaxosKV.Proposer", Node: to}, etf.Tuple{etf.Atom("put"), key, value, etf.List(options)})
 }
 
-// tieFrom is putFrom with one tie. It repeats the put if a member was too slow to connect to the node of the tie.
+// tieFrom is putFrom with one tie. It repeats the put if a member was too slow to connect to the
+// node of the tie.
 func tieFrom(t *testing.T, from *apptest.Actor, to string, key any, kind etf.Atom, subject any) {
 	t.Helper()
 	expect.Eventually(t, fmt.Sprint("the put of ", key), func() (bool, any) {
@@ -194,7 +197,8 @@ func TestStockClientReceivesEveryValue(t *testing.T) {
 	})
 }
 
-// During the partition the store sends more than ergo's send queues hold. A full queue would block a sender permanently.
+// During the partition the store sends more than ergo's send queues hold. A full queue would block
+// a sender permanently.
 func TestMembersReconnectAfterPartition(t *testing.T) {
 	forEachCluster(t, func(t *testing.T, n *network, all []member) {
 		majority, isolated := all[:2], all[2]
@@ -251,7 +255,8 @@ func expectDone(ctx context.Context) error {
 	return nil
 }
 
-// The members probe the node of a holder that runs no store, and notify the holder when it stops responding.
+// The members probe the node of a holder that runs no store, and notify the holder when it stops
+// responding.
 func TestStockMembersConfirmRemoteHolder(t *testing.T) {
 	n := newNetwork(t)
 	n.members("stock stock stock")
@@ -322,7 +327,8 @@ func TestJoinDialsSeedUntilItRuns(t *testing.T) {
 	awaitMembers(t, all, 3)
 }
 
-// The Erlang node connects to one member, and the others use ergo's default handshake, which OTP 25.2 rejects.
+// The Erlang node connects to one member, and the others use ergo's default handshake, which OTP
+// 25.2 rejects.
 func TestErlangNodeTiesKeysOnStockMembers(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	n := newNetwork(t)

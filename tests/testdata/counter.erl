@@ -1,4 +1,5 @@
-%% The Erlang side of tests/entities: the actor that its driver_test.go describes, and the means to host and call it.
+%% The Erlang side of tests/entities: the actor that its driver_test.go describes, and the means to
+%% host and call it.
 -module(counter).
 -behaviour(gen_server).
 -export([setup/0, set/2, count/1, supervise/2, stop/1, has_stopped/1, running/1, singleton/1, send/3, await/1]).

@@ -1,4 +1,5 @@
-%% A server with a via name, which it holds. It sends its other messages to the process that started it.
+%% A server with a via name, which it holds. It sends its other messages to the process that started
+%% it.
 -module(held).
 -behaviour(gen_server).
 -export([start/2, token/1, next/2, init/1, handle_call/3, handle_cast/2, handle_info/2]).

@@ -1,11 +1,13 @@
-%% Replaces modules as a recompilation or a release upgrade does, and reports the processes that it kills.
+%% Replaces modules as a recompilation or a release upgrade does, and reports the processes that it
+%% kills.
 -module(reload).
 -export([client_sources/0, compile/1, twice/1, monitor_all/0, casualties/0, parse_transform/2]).
 
 client_sources() ->
     filelib:wildcard(filename:join([filename:dirname(code:which(paxos_kv)), "..", "src", "*.erl"])).
 
-%% Returns new versions of modules. They differ from the loaded ones, whose funs a purge therefore invalidates.
+%% Returns new versions of modules. They differ from the loaded ones, whose funs a purge therefore
+%% invalidates.
 compile(Sources) ->
     Options = [binary, report_errors, no_ssa_opt, {parse_transform, ?MODULE}],
     [begin
@@ -37,7 +39,8 @@ casualties() ->
     receive
         {{casualty, _}, _, _, _, Reason} when Reason =:= normal; Reason =:= noproc -> casualties();
         {{casualty, {paxos_kv_search, _, _}}, _, _, _, killed} -> casualties(); % also replaced after a slow reply
-        %% A host of entities stops its watch when such a search selects another node. A purge would kill it.
+        %% A host of entities stops its watch when such a search selects another node. A purge would
+        %% kill it.
         {{casualty, {paxos_kv_watcher, _, _}}, _, _, _, shutdown} -> casualties();
         {{casualty, {Module, Function, _}}, _, _, _, Reason} -> [{Module, Function, Reason} | casualties()]
     after 0 -> []

@@ -1,5 +1,5 @@
-// Package client sends requests to a cluster from a temporary hidden node. That node never becomes a member and does
-// not register with EPMD.
+// Package client sends requests to a cluster from a temporary hidden node. That node never becomes
+// a member and does not register with EPMD.
 package client
 
 import (
@@ -23,8 +23,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
-// Names is the size of the pool of client node names. The pool is bounded because a member remembers the name of
-// every node that has ever connected to it.
+// Names is the size of the pool of client node names. The pool is bounded because a member
+// remembers the name of every node that has ever connected to it.
 var Names = 1000
 
 // namePrefix is the start of a client's node name. A number follows it.
@@ -54,18 +54,19 @@ type Client struct {
 	borrowed bool
 }
 
-// Of returns a client that sends requests from an existing node, to that node or to others. Stop leaves the node
-// running.
+// Of returns a client that sends requests from an existing node, to that node or to others. Stop
+// leaves the node running.
 func Of(wire *dist.Wire, node ergo.Node) *Client {
 	return &Client{Wire: wire, node: node, borrowed: true}
 }
 
-// disableErgoWarnings turns off ergo's warnings. A client's process exits on its reply, and if another message
-// arrives at that moment, ergo prints a spurious "mailbox is full" warning to standard error.
+// disableErgoWarnings turns off ergo's warnings. A client's process exits on its reply, and if
+// another message arrives at that moment, ergo prints a spurious "mailbox is full" warning to
+// standard error.
 var disableErgoWarnings = sync.OnceValue(func() error { return flag.Set("ergo.warning", "false") })
 
-// Start starts a client with a random name. The caller must call Stop. If another client already uses the name at a
-// node, Connect returns dist.ErrNameTaken; start a new client in that case.
+// Start starts a client with a random name. The caller must call Stop. If another client already
+// uses the name at a node, Connect returns dist.ErrNameTaken; start a new client in that case.
 func Start(ctx context.Context, o Options) (*Client, error) {
 	if err := disableErgoWarnings(); err != nil {
 		return nil, err
@@ -108,8 +109,8 @@ func (c *Client) Connect(ctx context.Context, node string) error {
 // ErrLost is returned if the connection to a node closes before the reply arrives.
 var ErrLost = errors.New("the connection was lost")
 
-// Call calls a gen_server on a connected node. It waits until the reply arrives, the connection closes or ctx is
-// done. ctx must have a deadline.
+// Call calls a gen_server on a connected node. It waits until the reply arrives, the connection
+// closes or ctx is done. ctx must have a deadline.
 func (c *Client) Call(ctx context.Context, node, server string, request etf.Term) (ergoext.Reply, error) {
 	node = c.Wire.Called(node)
 	ctx, lost := context.WithCancelCause(ctx)
@@ -129,8 +130,8 @@ func (c *Client) Call(ctx context.Context, node, server string, request etf.Term
 	return ergoext.Call(ctx, c.node, gen.ProcessID{Name: server, Node: node}, request)
 }
 
-// Listen spawns a process and returns its pid and a channel of the messages that it receives. The process exits when
-// ctx is done.
+// Listen spawns a process and returns its pid and a channel of the messages that it receives. The
+// process exits when ctx is done.
 func (c *Client) Listen(ctx context.Context) (etf.Pid, <-chan etf.Term, error) {
 	messages := make(chan etf.Term)
 	p, err := c.node.Spawn("", gen.ProcessOptions{}, &listener{ctx: ctx, messages: messages})
@@ -141,8 +142,8 @@ func (c *Client) Listen(ctx context.Context) (etf.Pid, <-chan etf.Term, error) {
 	return p.Self(), messages, nil
 }
 
-// listener is a process that forwards its messages to a channel. It does not use ergo's own loop, which can
-// deadlock when several callbacks in a row return a stop status.
+// listener is a process that forwards its messages to a channel. It does not use ergo's own loop,
+// which can deadlock when several callbacks in a row return a stop status.
 type listener struct {
 	ergoext.Server
 	ctx      context.Context

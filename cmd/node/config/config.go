@@ -47,7 +47,8 @@ type Config struct {
 	StopOnError bool
 	Web         Web
 
-	// IgnoreRefusals bootstraps a new cluster even if the handshake with a running peer is rejected.
+	// IgnoreRefusals bootstraps a new cluster even if the handshake with a running peer is
+	// rejected.
 	IgnoreRefusals bool
 	// NoBootstrap lets the node only join an existing cluster.
 	NoBootstrap bool
@@ -84,8 +85,8 @@ type Web struct {
 	Nodes []string
 }
 
-// ListenAddress returns the node's listen address in the form that package dist expects. A launcher's nodes listen
-// only on Host, which is loopback by default.
+// ListenAddress returns the node's listen address in the form that package dist expects. A
+// launcher's nodes listen only on Host, which is loopback by default.
 func (c Config) ListenAddress() string {
 	host := c.Listen
 	if host == "" && c.Routed {

@@ -24,8 +24,8 @@ func EnvOf(flag string) string {
 	return EnvPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// FromEnv sets flags from the environment, unless they were given on the command line. It unsets the variables, so
-// that child processes do not inherit them.
+// FromEnv sets flags from the environment, unless they were given on the command line. It unsets
+// the variables, so that child processes do not inherit them.
 func FromEnv(f *pflag.FlagSet) error {
 	var all error
 	f.VisitAll(func(flag *pflag.Flag) {
@@ -47,12 +47,12 @@ func FromEnv(f *pflag.FlagSet) error {
 	return all
 }
 
-// inheritedEnv is the environment variable that passes an encoded Config to a child process. Unlike a command line,
-// the environment is not readable by other users.
+// inheritedEnv is the environment variable that passes an encoded Config to a child process. Unlike
+// a command line, the environment is not readable by other users.
 const inheritedEnv = EnvPrefix + "CONFIG"
 
-// Env returns the environment for a child process that reads this configuration with Inherit. Discover is not passed
-// on.
+// Env returns the environment for a child process that reads this configuration with Inherit.
+// Discover is not passed on.
 func (c Config) Env() []string {
 	c.Discover = nil
 	var b strings.Builder
@@ -64,8 +64,9 @@ func (c Config) Env() []string {
 	return append(os.Environ(), inheritedEnv+"="+b.String())
 }
 
-// Inherit replaces c with the configuration that the parent process passed with Env, if there is one. It keeps
-// nothing from c: variables such as PAXOSKV_DISCOVER are meant for another node, and the launcher has no such flag.
+// Inherit replaces c with the configuration that the parent process passed with Env, if there is
+// one. It keeps nothing from c: variables such as PAXOSKV_DISCOVER are meant for another node, and
+// the launcher has no such flag.
 func (c *Config) Inherit() error {
 	text, given := os.LookupEnv(inheritedEnv)
 	if !given {
@@ -79,22 +80,23 @@ func (c *Config) Inherit() error {
 	return os.Unsetenv(inheritedEnv)
 }
 
-// settableFromEnv reports whether a flag may be set from the environment. --version may not, because a container
-// image may store its version in PAXOSKV_VERSION.
+// settableFromEnv reports whether a flag may be set from the environment. --version may not,
+// because a container image may store its version in PAXOSKV_VERSION.
 func settableFromEnv(flag *pflag.Flag) bool {
 	return !flag.Hidden && flag.Name != "help" && flag.Name != "version"
 }
 
-// serviceVariable matches the variables that Kubernetes injects for a service, whose name may begin with paxoskv.
+// serviceVariable matches the variables that Kubernetes injects for a service, whose name may begin
+// with paxoskv.
 var serviceVariable = regexp.MustCompile(`_SERVICE_(HOST|PORT.*)$|_PORT_[0-9]+_(TCP|UDP|SCTP).*$`)
 
 func isServiceVariable(name, value string) bool {
 	return serviceVariable.MatchString(name) || strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://")
 }
 
-// Doubts returns a warning for each variable that resembles a flag's variable but is not one, and for an invalid
-// ERL_EPMD_PORT. A misspelling could otherwise start a node without its data directory. flags lists the flags of all
-// commands.
+// Doubts returns a warning for each variable that resembles a flag's variable but is not one, and
+// for an invalid ERL_EPMD_PORT. A misspelling could otherwise start a node without its data
+// directory. flags lists the flags of all commands.
 func Doubts(environment, flags []string) (lines []string) {
 	for _, variable := range environment {
 		name, value, _ := strings.Cut(variable, "=")
@@ -112,7 +114,8 @@ func Doubts(environment, flags []string) (lines []string) {
 	return lines
 }
 
-// similarity scores two names by the length of their common prefix and suffix, minus the length of the rest.
+// similarity scores two names by the length of their common prefix and suffix, minus the length of
+// the rest.
 func similarity(a, b string) int {
 	a, b = letters(a), letters(b)
 	begin, end, shorter := 0, 0, min(len(a), len(b))
@@ -125,7 +128,8 @@ func similarity(a, b string) int {
 	return 3*(begin+end) - len(a) - len(b)
 }
 
-// letters returns the letters of name in upper case, so that comparisons ignore case and separators.
+// letters returns the letters of name in upper case, so that comparisons ignore case and
+// separators.
 func letters(name string) string {
 	return strings.Map(func(r rune) rune {
 		if r < 'A' || r > 'Z' {

@@ -116,9 +116,9 @@ func number(into *int, from, to int) func(string) error {
 	}
 }
 
-// path returns a flag parser for a file or directory name. It strips the quotes and spaces that environment files may
-// leave, and expands ~/, which shells expand only at the start of a word. A name that exists is used verbatim,
-// because older versions created directories with such names.
+// path returns a flag parser for a file or directory name. It strips the quotes and spaces that
+// environment files may leave, and expands ~/, which shells expand only at the start of a word. A
+// name that exists is used verbatim, because older versions created directories with such names.
 func path(into *string) func(string) error {
 	return func(s string) error {
 		*into = s
@@ -225,8 +225,8 @@ func (c *Config) setListen(s string, setPort func(string) error) error {
 	return errorIf(!isHost(host) && net.ParseIP(host) == nil, "it is not an address, such as 10.0.0.1, 10.0.0.1:9100 or :9100")
 }
 
-// portSetters returns the functions with which --port and --listen set the port. They reject conflicting ports,
-// because one of the two may come from the environment.
+// portSetters returns the functions with which --port and --listen set the port. They reject
+// conflicting ports, because one of the two may come from the environment.
 func (c *Config) portSetters() (byPort, byListen func(string) error) {
 	var ports [2]int
 	setter := func(i int) func(string) error {

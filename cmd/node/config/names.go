@@ -17,9 +17,10 @@ const MostNodes = 999
 // NameOf returns the name of node n, such as node1@127.0.0.1.
 func (c Config) NameOf(n int) string { return fmt.Sprintf("node%d@%s", n, c.Host) }
 
-// Numbered returns the configuration of node n. The node dials nodes 0 to 2n, so that in every pair the
-// higher-numbered node dials the lower. A launcher's node dials only the lower-numbered nodes that have a port: the
-// launcher lists the nodes that it has already started in Join, and later nodes dial for themselves.
+// Numbered returns the configuration of node n. The node dials nodes 0 to 2n, so that in every pair
+// the higher-numbered node dials the lower. A launcher's node dials only the lower-numbered nodes
+// that have a port: the launcher lists the nodes that it has already started in Join, and later
+// nodes dial for themselves.
 func (c Config) Numbered(n int) Config {
 	c.Name, c.Join = c.NameOf(n), slices.Clone(c.Join)
 	for i := range 2*n + 1 {
@@ -30,7 +31,8 @@ func (c Config) Numbered(n int) Config {
 	return c
 }
 
-// Node parses a node number or name, with an optional :PORT, and returns the name. It records the port in c.Ports.
+// Node parses a node number or name, with an optional :PORT, and returns the name. It records the
+// port in c.Ports.
 func (c *Config) Node(s string) (name string, err error) {
 	name, port, hasPort := ergoext.SplitPort(s)
 	if n, ok := Number(name); ok {
@@ -61,7 +63,8 @@ var namePattern = regexp.MustCompile(`^[\w.-]+$`)
 
 func isHost(host string) bool { return namePattern.MatchString(host) || net.ParseIP(host) != nil }
 
-// IsNode reports whether node has the form NAME@HOST. HOST may be an IPv6 address, without brackets, as in Erlang.
+// IsNode reports whether node has the form NAME@HOST. HOST may be an IPv6 address, without
+// brackets, as in Erlang.
 func IsNode(node string) bool {
 	name, host, _ := strings.Cut(node, "@")
 	return namePattern.MatchString(name) && isHost(host)

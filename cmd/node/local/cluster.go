@@ -27,8 +27,8 @@ type Options struct {
 	Nodes   int                   // The number of nodes, which are numbered from 1.
 	Name    func(n int) string    // Returns the name of node n.
 	Command func(n int) *exec.Cmd // Returns the command that runs node n.
-	// Claim reserves the name of node n for the launcher, and fails if the name is in use. It is called before each
-	// start.
+	// Claim reserves the name of node n for the launcher, and fails if the name is in use. It is
+	// called before each start.
 	Claim func(n int) error
 
 	Logs io.Writer // Receives the nodes' output, with a prefix on each line.
@@ -37,7 +37,8 @@ type Options struct {
 	StopTimeout  time.Duration // How long a node may take to exit before it is killed.
 }
 
-// Cluster is the set of node processes that a launcher has started. It is not safe for concurrent use.
+// Cluster is the set of node processes that a launcher has started. It is not safe for concurrent
+// use.
 type Cluster struct {
 	opts  Options
 	nodes map[int]*Node

@@ -32,8 +32,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// fakeNode imitates a node process. A failing one exits before it is ready, a silent one neither exits nor becomes
-// ready, a crashing one exits once it is ready, and a stubborn one ignores the launcher's exit.
+// fakeNode imitates a node process. A failing one exits before it is ready, a silent one neither
+// exits nor becomes ready, a crashing one exits once it is ready, and a stubborn one ignores the
+// launcher's exit.
 func fakeNode(sort, name string) int {
 	fmt.Fprintf(os.Stderr, "this is %s with the process %d\n", name, os.Getpid())
 	switch sort {

@@ -19,7 +19,8 @@ const Ready = "ready"
 const (
 	// drainTimeout bounds the wait for the remaining output of a node that has exited.
 	drainTimeout = time.Second
-	// killTimeout bounds the wait for a killed node to exit. Only a process that is stuck in the kernel takes longer.
+	// killTimeout bounds the wait for a killed node to exit. Only a process that is stuck in the
+	// kernel takes longer.
 	killTimeout = 10 * time.Second
 )
 
@@ -62,8 +63,9 @@ func startNode(opts Options, n int) (*Node, error) {
 
 // Run starts a command and returns a channel that is closed when the command has exited.
 //
-// On Linux, a child receives its parent-death signal when the thread that started it exits, and Go may terminate a
-// thread at any time. Run therefore locks that thread to a goroutine that outlives the command.
+// On Linux, a child receives its parent-death signal when the thread that started it exits, and Go
+// may terminate a thread at any time. Run therefore locks that thread to a goroutine that outlives
+// the command.
 func Run(c *exec.Cmd) (ended <-chan struct{}, err error) {
 	started, done := make(chan error), make(chan struct{})
 	go func() {
@@ -116,8 +118,8 @@ func (n *Node) Kill() error {
 	return nil
 }
 
-// Stop shuts the process down by closing its standard input. It kills the process if it is paused or exceeds
-// StopTimeout.
+// Stop shuts the process down by closing its standard input. It kills the process if it is paused
+// or exceeds StopTimeout.
 func (n *Node) Stop() error {
 	n.stopRequested.Store(true)
 	n.in.Close()

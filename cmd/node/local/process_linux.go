@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// attributes puts a node in its own process group, so that Ctrl-C in the launcher's terminal does not reach it, and
-// has the kernel kill it when the launcher exits.
+// attributes puts a node in its own process group, so that Ctrl-C in the launcher's terminal does
+// not reach it, and has the kernel kill it when the launcher exits.
 func attributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
@@ -28,6 +28,6 @@ func awaitStop(pid int) error {
 	}
 }
 
-// Attached returns the attributes for a child that stays in this process group and receives SIGTERM when the thread
-// that started it exits.
+// Attached returns the attributes for a child that stays in this process group and receives SIGTERM
+// when the thread that started it exits.
 func Attached() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM} }

@@ -4,8 +4,9 @@ package local
 
 import "syscall"
 
-// attributes puts a node in its own process group, so that Ctrl-C in the launcher's terminal does not reach it. When
-// the launcher exits, the group is orphaned and the kernel continues a paused node.
+// attributes puts a node in its own process group, so that Ctrl-C in the launcher's terminal does
+// not reach it. When the launcher exits, the group is orphaned and the kernel continues a paused
+// node.
 func attributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 // awaitStop returns at once: on this platform it cannot wait without consuming the event.

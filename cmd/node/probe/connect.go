@@ -28,8 +28,8 @@ func (p *prober) probeNode(ctx context.Context, name string) *doctor.Node {
 	return n
 }
 
-// resolveAddress sets n.Address and reports success, or records in n why the address is unknown. If EPMD does not
-// know the node, it falls back to the address that a peer reported.
+// resolveAddress sets n.Address and reports success, or records in n why the address is unknown. If
+// EPMD does not know the node, it falls back to the address that a peer reported.
 func (p *prober) resolveAddress(ctx context.Context, n *doctor.Node) bool {
 	host := doctor.Host(n.Name)
 	if port := p.o.Ports[n.Name]; port != 0 {

@@ -1,6 +1,7 @@
-// Package probe collects the facts about a cluster for package doctor. It queries EPMD, connects to the given nodes
-// and to every node that their reports mention, and requests a status report from each. It does so from a temporary
-// hidden node that never becomes a member and does not register with EPMD.
+// Package probe collects the facts about a cluster for package doctor. It queries EPMD, connects to
+// the given nodes and to every node that their reports mention, and requests a status report from
+// each. It does so from a temporary hidden node that never becomes a member and does not register
+// with EPMD.
 package probe
 
 import (
@@ -23,7 +24,8 @@ type Options struct {
 	client.Options
 	// Nodes lists the node names to start from.
 	Nodes []string
-	// Registered reports that Nodes came from EPMD rather than from the user, so their host parts may be aliases.
+	// Registered reports that Nodes came from EPMD rather than from the user, so their host parts
+	// may be aliases.
 	Registered bool
 	// Ports maps node names to ports. EPMD is not queried for these nodes.
 	Ports map[string]int
@@ -109,8 +111,8 @@ func (p *prober) visit(ctx context.Context, names []string) {
 	all.Wait()
 }
 
-// correctName replaces a name that was derived from EPMD with the node's real name. EPMD stores only the part before
-// the @, and a host may have several names, such as localhost and 127.0.0.1.
+// correctName replaces a name that was derived from EPMD with the node's real name. EPMD stores
+// only the part before the @, and a host may have several names, such as localhost and 127.0.0.1.
 func (p *prober) correctName(n *doctor.Node) {
 	if n.Reach != doctor.Misnamed || !p.o.Registered {
 		return
@@ -126,8 +128,8 @@ func (p *prober) correctName(n *doctor.Node) {
 	}
 }
 
-// addPeers queues the nodes that a report mentions and records their addresses. It skips clients, including this
-// probe, because they could use up maxNodes.
+// addPeers queues the nodes that a report mentions and records their addresses. It skips clients,
+// including this probe, because they could use up maxNodes.
 func (p *prober) addPeers(r *status.Report) {
 	names := make([]string, 0, len(r.Peers)+len(r.Seats))
 	for _, peer := range r.Peers {

@@ -15,8 +15,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// A report lists the connected clients. They must not use up maxNodes, and a store node with a client-like name is
-// still probed.
+// A report lists the connected clients. They must not use up maxNodes, and a store node with a
+// client-like name is still probed.
 func TestClientsAreNotProbed(t *testing.T) {
 	p := &prober{nodes: make(map[string]*doctor.Node), addresses: make(map[string]string)}
 	r := &status.Report{Peers: []status.Peer{{Node: "client1@a", Store: true}, {Node: "clients@a"}, {Node: "node2@h"}},

@@ -12,14 +12,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// storeGrace is how long to wait for the store's reply after the RPC server has replied. After that, the node is
-// classified as running no store.
+// storeGrace is how long to wait for the store's reply after the RPC server has replied. After
+// that, the node is classified as running no store.
 const storeGrace = time.Second
 
 // diskPollInterval is the delay between requests to a node that is probing its disk.
 const diskPollInterval = 20 * time.Millisecond
 
-// fetchReport requests the report of a connected node, and repeats until its disk is known to work or to be stalled.
+// fetchReport requests the report of a connected node, and repeats until its disk is known to work
+// or to be stalled.
 func (p *prober) fetchReport(ctx context.Context, n *doctor.Node) {
 	p.fetchReportOnce(ctx, n)
 	deadline := time.Now().Add(2 * status.DiskStallTimeout)
@@ -34,8 +35,8 @@ func (p *prober) fetchReport(ctx context.Context, n *doctor.Node) {
 	}
 }
 
-// fetchReportOnce requests the report of a connected node. To recognize Erlang nodes, it also requests the OTP
-// version from the RPC server rex; store nodes reject that call.
+// fetchReportOnce requests the report of a connected node. To recognize Erlang nodes, it also
+// requests the OTP version from the RPC server rex; store nodes reject that call.
 func (p *prober) fetchReportOnce(ctx context.Context, n *doctor.Node) {
 	ctx, cancel := context.WithTimeout(ctx, p.o.Patience)
 	defer cancel()
@@ -61,8 +62,8 @@ func (p *prober) fetchReportOnce(ctx context.Context, n *doctor.Node) {
 	}
 }
 
-// call starts a gen_server call and returns a channel for the reply. If the call fails, nothing is sent on the
-// channel.
+// call starts a gen_server call and returns a channel for the reply. If the call fails, nothing is
+// sent on the channel.
 func (p *prober) call(ctx context.Context, node, server string, message etf.Term) <-chan ergoext.Reply {
 	c := make(chan ergoext.Reply, 1)
 	go func() {

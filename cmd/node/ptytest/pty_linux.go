@@ -1,5 +1,5 @@
-// Package ptytest provides a pseudo-terminal for tests. The program under test uses one end, and the test acts as the
-// user on the other.
+// Package ptytest provides a pseudo-terminal for tests. The program under test uses one end, and
+// the test acts as the user on the other.
 package ptytest
 
 import (
@@ -49,8 +49,8 @@ func Open(t *testing.T) *PTY {
 	return p
 }
 
-// unlock unlocks the pseudo-terminal, sets its size and returns its number. It avoids Fd, which would switch the file
-// to blocking mode and make Close wait for a pending Read.
+// unlock unlocks the pseudo-terminal, sets its size and returns its number. It avoids Fd, which
+// would switch the file to blocking mode and make Close wait for a pending Read.
 func unlock(t *testing.T, master *os.File) (number uint32) {
 	t.Helper()
 	conn, err := master.SyscallConn()
@@ -92,8 +92,8 @@ func (p *PTY) Type(keys string) {
 // HangUp closes the master end, as closing a terminal window does.
 func (p *PTY) HangUp() error { return p.master.Close() }
 
-// Expect waits until text appears after the previous match, and returns the output between the two. It fails the test
-// on timeout.
+// Expect waits until text appears after the previous match, and returns the output between the two.
+// It fails the test on timeout.
 func (p *PTY) Expect(text string) string {
 	p.t.Helper()
 	late := false

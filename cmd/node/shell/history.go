@@ -5,7 +5,8 @@ import "strings"
 // maxHistoryLines is the number of lines that a terminal's history retains.
 const maxHistoryLines = 1000
 
-// history is the line history for the up and down keys. It omits blank lines and consecutive duplicates.
+// history is the line history for the up and down keys. It omits blank lines and consecutive
+// duplicates.
 type history struct {
 	lines []string // The oldest first.
 }

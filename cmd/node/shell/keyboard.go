@@ -12,19 +12,19 @@ import (
 
 const ctrlC = 3
 
-// clearLine replaces Ctrl-C at the prompt with the keys Ctrl-E, Ctrl-U and Enter. The line editor would treat Ctrl-C
-// as the end of input, which would stop the node.
+// clearLine replaces Ctrl-C at the prompt with the keys Ctrl-E, Ctrl-U and Enter. The line editor
+// would treat Ctrl-C as the end of input, which would stop the node.
 const clearLine = "\x05\x15\r"
 
-// The bracketed paste markers. The line editor drops typed text beyond 4,096 characters, but accepts pasted text of
-// any length.
+// The bracketed paste markers. The line editor drops typed text beyond 4,096 characters, but
+// accepts pasted text of any length.
 const (
 	pasteStart = "\x1b[200~"
 	pasteEnd   = "\x1b[201~"
 )
 
-// keyboard buffers terminal input. It keeps reading while a command runs, because in raw mode Ctrl-C arrives as a
-// byte instead of a signal.
+// keyboard buffers terminal input. It keeps reading while a command runs, because in raw mode
+// Ctrl-C arrives as a byte instead of a signal.
 type keyboard struct {
 	mu          sync.Mutex
 	ready       *sync.Cond
@@ -34,7 +34,8 @@ type keyboard struct {
 	maxReadSize int // The largest buffer passed to Read so far.
 }
 
-// newKeyboard starts a goroutine that reads from in until a read fails. If ctx is done first, Read returns its error.
+// newKeyboard starts a goroutine that reads from in until a read fails. If ctx is done first, Read
+// returns its error.
 func newKeyboard(ctx context.Context, in io.Reader) *keyboard {
 	k := &keyboard{}
 	k.ready = sync.NewCond(&k.mu)
@@ -56,8 +57,8 @@ func newKeyboard(ctx context.Context, in io.Reader) *keyboard {
 	return k
 }
 
-// Read implements io.Reader for the line editor. An unhandled Ctrl-C clears the line being edited. Printable text is
-// returned as a bracketed paste, and everything else byte by byte.
+// Read implements io.Reader for the line editor. An unhandled Ctrl-C clears the line being edited.
+// Printable text is returned as a bracketed paste, and everything else byte by byte.
 func (k *keyboard) Read(p []byte) (int, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -84,8 +85,8 @@ func (k *keyboard) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// textLength returns the length of the longest prefix of b, up to maxBytes, that consists of complete non-control
-// characters.
+// textLength returns the length of the longest prefix of b, up to maxBytes, that consists of
+// complete non-control characters.
 func textLength(b []byte, maxBytes int) (n int) {
 	for n < len(b) {
 		r, size := utf8.DecodeRune(b[n:])
@@ -97,8 +98,9 @@ func textLength(b []byte, maxBytes int) (n int) {
 	return n
 }
 
-// onInterrupt sets the function that Ctrl-C calls; with nil, Read handles Ctrl-C. It calls f at once if Ctrl-C was
-// pressed between the end of a line and the start of its command, when the editor is not reading.
+// onInterrupt sets the function that Ctrl-C calls; with nil, Read handles Ctrl-C. It calls f at
+// once if Ctrl-C was pressed between the end of a line and the start of its command, when the
+// editor is not reading.
 func (k *keyboard) onInterrupt(f func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -114,8 +116,8 @@ func (k *keyboard) enqueue(p []byte) {
 	k.ready.Broadcast()
 }
 
-// interruptPending calls k.interrupt if Ctrl-C is pending. It discards the input before the Ctrl-C, which was typed
-// ahead to follow the canceled command.
+// interruptPending calls k.interrupt if Ctrl-C is pending. It discards the input before the Ctrl-C,
+// which was typed ahead to follow the canceled command.
 func (k *keyboard) interruptPending() {
 	i := bytes.LastIndexByte(k.pending, ctrlC)
 	if i < 0 || k.interrupt == nil {

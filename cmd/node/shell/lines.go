@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// MaxLine is the maximum length of a script line, in bytes. A longer line is truncated to a length that still exceeds
-// MaxLine, so that Shell.Run can reject it.
+// MaxLine is the maximum length of a script line, in bytes. A longer line is truncated to a length
+// that still exceeds MaxLine, so that Shell.Run can reject it.
 const MaxLine = 1 << 20
 
 // inputLine is one line of input. The last line carries the read error or io.EOF.
@@ -18,7 +18,8 @@ type inputLine struct {
 	err  error
 }
 
-// readLines returns a channel of the lines of in. It stops reading on an error, at EOF, or when ctx is done.
+// readLines returns a channel of the lines of in. It stops reading on an error, at EOF, or when ctx
+// is done.
 func readLines(ctx context.Context, in io.Reader) <-chan inputLine {
 	out := make(chan inputLine)
 	go func() {

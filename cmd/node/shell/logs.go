@@ -6,8 +6,9 @@ import (
 	"sync"
 )
 
-// Logs is a writer for log output. While a terminal is open, it prints above the line being edited; otherwise it
-// writes to the original writer. It buffers partial lines, so that it always writes whole lines.
+// Logs is a writer for log output. While a terminal is open, it prints above the line being edited;
+// otherwise it writes to the original writer. It buffers partial lines, so that it always writes
+// whole lines.
 type Logs struct {
 	mu      sync.Mutex
 	to      io.Writer

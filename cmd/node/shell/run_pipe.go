@@ -12,8 +12,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// Pipe runs the lines of a script until EOF or until ctx is done. A command that is running at that moment still
-// prints its result. A read may be in flight when Pipe returns, so do not use in afterwards.
+// Pipe runs the lines of a script until EOF or until ctx is done. A command that is running at that
+// moment still prints its result. A read may be in flight when Pipe returns, so do not use in
+// afterwards.
 func (s *Shell) Pipe(ctx context.Context, in io.Reader, out io.Writer) error {
 	lines := readLines(ctx, typed.Reader(in))
 	for number := 1; ; {
@@ -40,8 +41,8 @@ func (s *Shell) Pipe(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 }
 
-// runLine runs one line of a script. It also logs usage errors, because scripts often ignore the output that reports
-// them.
+// runLine runs one line of a script. It also logs usage errors, because scripts often ignore the
+// output that reports them.
 func (s *Shell) runLine(ctx context.Context, number int, line string, out io.Writer) error {
 	if isBlank(line) {
 		return nil

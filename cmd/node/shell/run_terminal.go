@@ -11,8 +11,8 @@ import (
 	"golang.org/x/term"
 )
 
-// Terminal runs an interactive session until EOF, until Run returns ErrEnd, or until ctx is done. It always restores
-// the terminal's state.
+// Terminal runs an interactive session until EOF, until Run returns ErrEnd, or until ctx is done.
+// It always restores the terminal's state.
 func (s *Shell) Terminal(ctx context.Context, in *os.File, out io.Writer) error {
 	fd := int(in.Fd())
 	state, err := term.MakeRaw(fd)
@@ -79,8 +79,8 @@ func (s *Shell) completer(out io.Writer) func(string, int, rune) (string, int, b
 	}
 }
 
-// extend completes the word before pos to the longest common prefix of its completions. It returns the new line and
-// position, and the choices if the word could not be extended.
+// extend completes the word before pos to the longest common prefix of its completions. It returns
+// the new line and position, and the choices if the word could not be extended.
 func (s *Shell) extend(line string, pos int) (string, int, []string) {
 	word := line[strings.LastIndexAny(line[:pos], " \t")+1 : pos]
 	choices := s.Complete(line[:pos])

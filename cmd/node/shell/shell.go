@@ -15,8 +15,8 @@ type Shell struct {
 	// StopOnError stops a script at the first line that fails.
 	StopOnError bool
 
-	// Run executes a line and writes the result to out. It returns ErrEnd to exit the shell. Run must write any other
-	// error to out itself; the shell does not print it.
+	// Run executes a line and writes the result to out. It returns ErrEnd to exit the shell. Run
+	// must write any other error to out itself; the shell does not print it.
 	Run func(ctx context.Context, line string, out io.Writer) error
 	// Complete returns the completions of the last word of line.
 	Complete func(line string) []string

@@ -46,7 +46,8 @@ spec:
             - {name: kv, containerPort: 9100}
             - {name: epmd, containerPort: 4369}
             - {name: http, containerPort: 8080}
-          # All keys are in memory: see Sizing in docs/limits.md. There is no CPU limit, because throttling delays votes.
+          # All keys are in memory: see Sizing in docs/limits.md. There is no CPU limit, because
+          # throttling delays votes.
           resources:
             requests: {cpu: 250m, memory: 1Gi}
             limits: {memory: 1Gi}
@@ -54,8 +55,8 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          # A node may take an hour to load its data, and be unresponsive for a minute. Restarting busy nodes
-          # could cost the quorum.
+          # A node may take an hour to load its data, and be unresponsive for a minute. Restarting
+          # busy nodes could cost the quorum.
           startupProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 2, failureThreshold: 1800}
           livenessProbe: {httpGet: {path: /livez, port: http}, timeoutSeconds: 10, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /readyz, port: http}, timeoutSeconds: 5, periodSeconds: 5}

@@ -10,7 +10,8 @@ spec:
             - {name: PAXOSKV_TLS_CERT, value: /tls/tls.crt}
             - {name: PAXOSKV_TLS_KEY, value: /tls/tls.key}
             - {name: PAXOSKV_TLS_CA, value: /tls/ca.crt}
-          # The kubelet has no client certificate. Its probes pass because the node has an HTTP token.
+          # The kubelet has no client certificate. Its probes pass because the node has an HTTP
+          # token.
           startupProbe: {httpGet: {scheme: HTTPS}}
           livenessProbe: {httpGet: {scheme: HTTPS}}
           readinessProbe: {httpGet: {scheme: HTTPS}}

@@ -1,6 +1,6 @@
-// Package control encodes and decodes the control messages of the distribution protocol: the tuples that
-// address a message or carry a link, monitor or exit signal. It parses every operation that OTP 25 to 28
-// can send, with or without a payload or trace token, into one Message type.
+// Package control encodes and decodes the control messages of the distribution protocol: the tuples
+// that address a message or carry a link, monitor or exit signal. It parses every operation that
+// OTP 25 to 28 can send, with or without a payload or trace token, into one Message type.
 package control
 
 import (
@@ -64,8 +64,8 @@ const exactSend = 122
 var (
 	// ErrMalformed reports a control tuple that cannot be parsed. The connection must be closed.
 	ErrMalformed = errors.New("control: malformed message")
-	// ErrUnknownOp reports an unknown operation, or an unknown term type within one. The connection can
-	// stay open.
+	// ErrUnknownOp reports an unknown operation, or an unknown term type within one. The connection
+	// can stay open.
 	ErrUnknownOp = errors.New("control: unknown operation")
 )
 
@@ -97,8 +97,9 @@ type form struct {
 }
 
 // forms is indexed by the number on the wire. Letters: f from, t to, r reference,
-// i unlink id, a the flags of AltactAlias, s reason, x anything (tokens, unused elements). Of a spawn: g group
-// leader, m {Module, Function, Arity}, o options, l the flags of the reply, v result.
+// i unlink id, a the flags of AltactAlias, s reason, x anything (tokens, unused elements). Of a
+// spawn: g group leader, m {Module, Function, Arity}, o options, l the flags of the reply, v
+// result.
 var forms = [...]form{
 	1:  {Link, "ft", false},
 	2:  {Send, "xt", true},
@@ -135,7 +136,8 @@ var forms = [...]form{
 	exactSend:  {Send, "ft", true},
 }
 
-// Parse parses one control tuple without a version byte, and returns the bytes after it, which alias b.
+// Parse parses one control tuple without a version byte, and returns the bytes after it, which
+// alias b.
 func Parse(b []byte, intern *ext.Intern) (m Message, rest []byte, err error) {
 	r := ext.Reader{B: b, Intern: intern}
 	arity := r.Tuple()
@@ -169,7 +171,8 @@ func Parse(b []byte, intern *ext.Intern) (m Message, rest []byte, err error) {
 	return m, r.B, nil
 }
 
-// altactForm returns the layout of the elements after an altactSend's flags. The priority flag is ignored.
+// altactForm returns the layout of the elements after an altactSend's flags. The priority flag is
+// ignored.
 func altactForm(flags uint64) form {
 	f := form{}
 	switch flags &^ (altactPriority | altactToken) {
@@ -217,13 +220,14 @@ func who(r *ext.Reader) Who {
 	return Who{Pid: r.Pid()}
 }
 
-// IsMessage reports whether the operation's payload is a process message rather than an exit reason.
+// IsMessage reports whether the operation's payload is a process message rather than an exit
+// reason.
 func (m *Message) IsMessage() bool {
 	return m.Op == Send || m.Op == RegSend || m.Op == AliasSend
 }
 
-// Append appends the control tuple, without a version byte or payload. A Send without From uses the old
-// variant, which omits the sender.
+// Append appends the control tuple, without a version byte or payload. A Send without From uses the
+// old variant, which omits the sender.
 func (m *Message) Append(dst []byte) ([]byte, error) {
 	number := m.number()
 	layout := forms[number].layout

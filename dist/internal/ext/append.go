@@ -8,7 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
-// The functions in this file validate a name before package termfmt encodes it, because names come from callers.
+// The functions in this file validate a name before package termfmt encodes it, because names come
+// from callers.
 
 // ErrAtom reports a name that cannot be an atom: it exceeds 255 characters or is invalid UTF-8.
 var ErrAtom = errors.New("ext: not an atom")

@@ -12,8 +12,9 @@ var (
 	errInteger  = errors.New("ergo cannot decode the term: it would alter an integer between -2^64 and -2^63")
 )
 
-// CheckForErgo returns an error unless b is one term, with its version byte, in which ergo's decoder finds
-// nothing that it would silently omit or alter. The decoder can still reject the term.
+// CheckForErgo returns an error unless b is one term, with its version byte, in which ergo's
+// decoder finds nothing that it would silently omit or alter. The decoder can still reject the
+// term.
 func CheckForErgo(b []byte) error {
 	if err := ValidatePortable(b); err != nil {
 		return err

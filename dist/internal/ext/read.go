@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
-// Reader consumes terms from the front of a byte slice. Errors are sticky: after the first, reads return
-// zero values, so the caller checks Err once at the end.
+// Reader consumes terms from the front of a byte slice. Errors are sticky: after the first, reads
+// return zero values, so the caller checks Err once at the end.
 type Reader struct {
 	B      []byte
 	Err    error
@@ -54,8 +54,8 @@ func (r *Reader) Skip() []byte {
 	return start[:len(start)-len(rest)]
 }
 
-// Last is Skip for the final term of the input, which may have an unknown type because its end need not be
-// found.
+// Last is Skip for the final term of the input, which may have an unknown type because its end need
+// not be found.
 func (r *Reader) Last() []byte {
 	start := r.B
 	b := r.Skip()
@@ -78,8 +78,8 @@ func (r *Reader) Tuple() int {
 	return 0
 }
 
-// List reads a list header and returns the number of elements. A tail follows them, unless the list is
-// empty.
+// List reads a list header and returns the number of elements. A tail follows them, unless the list
+// is empty.
 func (r *Reader) List() int {
 	switch r.number(1) {
 	case termfmt.TagNil:
@@ -204,8 +204,8 @@ func (r *Reader) Binary() []byte {
 // IsBinary reports whether the next term is a binary.
 func (r *Reader) IsBinary() bool { return r.Peek() == termfmt.TagBinary }
 
-// AliasTag reads the improper list [alias|Ref], the tag of gen_server:call since OTP 24. For any other
-// term, it consumes nothing and returns false.
+// AliasTag reads the improper list [alias|Ref], the tag of gen_server:call since OTP 24. For any
+// other term, it consumes nothing and returns false.
 func (r *Reader) AliasTag() (ref etf.Ref, ok bool) {
 	probe := *r
 	if probe.number(1) != termfmt.TagList || probe.number(4) != 1 || !probe.IsAtom() ||
@@ -220,8 +220,8 @@ func (r *Reader) AliasTag() (ref etf.Ref, ok bool) {
 	return ref, true
 }
 
-// MultiTag reads [[alias|Alias]|Monitor], the tag of gen_server:multi_call since OTP 26. It returns zeros
-// for any other term.
+// MultiTag reads [[alias|Alias]|Monitor], the tag of gen_server:multi_call since OTP 26. It returns
+// zeros for any other term.
 func (r *Reader) MultiTag() (monitor, alias etf.Ref) {
 	if r.number(1) != termfmt.TagList || r.number(4) != 1 {
 		return monitor, alias
@@ -242,15 +242,15 @@ func latin1(b []byte) []byte {
 	return out
 }
 
-// Limits on the number and size of interned atoms, so that a peer cannot exhaust memory. Atoms beyond them
-// are allocated on each use.
+// Limits on the number and size of interned atoms, so that a peer cannot exhaust memory. Atoms
+// beyond them are allocated on each use.
 const (
 	maxInternedAtoms = 4096
 	maxInternedBytes = 255
 )
 
-// Intern caches the atoms of one connection, so that recurring node and process names are allocated once.
-// It is not safe for concurrent use. A nil *Intern converts without caching.
+// Intern caches the atoms of one connection, so that recurring node and process names are allocated
+// once. It is not safe for concurrent use. A nil *Intern converts without caching.
 type Intern struct{ seen map[string]etf.Atom }
 
 // Atom returns the bytes as an atom.

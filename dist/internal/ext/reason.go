@@ -17,8 +17,8 @@ const (
 	maxReasonTextBytes = 1024
 )
 
-// reasonAtoms lists the exit reasons that are sent as atoms. The set is fixed, because an Erlang node never
-// frees atoms and crashes at about a million. ergo's reason "kill" is Erlang's killed.
+// reasonAtoms lists the exit reasons that are sent as atoms. The set is fixed, because an Erlang
+// node never frees atoms and crashes at about a million. ergo's reason "kill" is Erlang's killed.
 var reasonAtoms = map[string]etf.Atom{
 	"normal": "normal", "shutdown": "shutdown", "kill": "killed", "killed": "killed",
 	"noproc": "noproc", "noconnection": "noconnection", "system_limit": "system_limit", "panic": "panic",
@@ -34,9 +34,9 @@ func AppendReason(dst []byte, reason string) []byte {
 	return termfmt.AppendBinary(dst, []byte(reason))
 }
 
-// Reason converts an encoded exit reason, without a version byte, to the string that ergo needs. An atom or
-// a UTF-8 binary yields its text, inverting AppendReason. Any other term is formatted, and truncated with
-// "..." if it is too long.
+// Reason converts an encoded exit reason, without a version byte, to the string that ergo needs. An
+// atom or a UTF-8 binary yields its text, inverting AppendReason. Any other term is formatted, and
+// truncated with "..." if it is too long.
 func Reason(b []byte) string {
 	r := Reader{B: b}
 	if r.IsAtom() {

@@ -9,15 +9,15 @@ import (
 var (
 	// ErrMalformed reports bytes that are not exactly one term in the external term format.
 	ErrMalformed = errors.New("ext: malformed term")
-	// ErrUnknownKind reports a term that is, or contains, a type that not every peer can decode. Except for
-	// native records, the length of such a term is unknown.
+	// ErrUnknownKind reports a term that is, or contains, a type that not every peer can decode.
+	// Except for native records, the length of such a term is unknown.
 	ErrUnknownKind = errors.New("ext: term type is not supported by all OTP versions")
 )
 
 // Skip skips one term without a version byte, and returns the remaining bytes.
 //
-// It counts the outstanding terms instead of keeping a stack, so nesting costs no memory. Every term takes
-// at least one byte, so the count never exceeds the remaining bytes.
+// It counts the outstanding terms instead of keeping a stack, so nesting costs no memory. Every
+// term takes at least one byte, so the count never exceeds the remaining bytes.
 func Skip(b []byte) ([]byte, error) { return skip(b, true) }
 
 func skip(b []byte, records bool) ([]byte, error) {
@@ -39,12 +39,12 @@ func skip(b []byte, records bool) ([]byte, error) {
 	return b, nil
 }
 
-// Validate checks that b is exactly one term with its version byte. ErrUnknownKind is inconclusive: the
-// term may be valid in a newer OTP version.
+// Validate checks that b is exactly one term with its version byte. ErrUnknownKind is inconclusive:
+// the term may be valid in a newer OTP version.
 func Validate(b []byte) error { return validate(b, true) }
 
-// ValidatePortable is Validate for an outgoing term. It also rejects native records, because a peer closes
-// the connection on a term type that it does not know.
+// ValidatePortable is Validate for an outgoing term. It also rejects native records, because a peer
+// closes the connection on a term type that it does not know.
 func ValidatePortable(b []byte) error { return validate(b, false) }
 
 func validate(b []byte, records bool) error {
@@ -58,8 +58,8 @@ func validate(b []byte, records bool) error {
 	return err
 }
 
-// shape describes the encoding of one tag. The header has head bytes and contains a count n of width bytes
-// at offset at. It is followed by n*bytes bytes of data and n*terms+more nested terms.
+// shape describes the encoding of one tag. The header has head bytes and contains a count n of
+// width bytes at offset at. It is followed by n*bytes bytes of data and n*terms+more nested terms.
 type shape struct{ head, at, width, bytes, terms, more uint8 }
 
 var shapes = [256]shape{

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// With DFLAG_FRAGMENTS, every frame starts with a distribution header, and a large message may be split
-// into fragments that are interleaved with other frames.
+// With DFLAG_FRAGMENTS, every frame starts with a distribution header, and a large message may be
+// split into fragments that are interleaved with other frames.
 const (
 	version       = 131
 	tagHeader     = 68 // an unfragmented message
@@ -33,9 +33,9 @@ type Fragments struct {
 	begun        bool
 }
 
-// Split splits a message without a header into frames of at most size bytes. number is the sequence ID,
-// which must be unique among the messages in flight. The protocol requires the control tuple to fit the
-// first fragment; it is far smaller than any size in use.
+// Split splits a message without a header into frames of at most size bytes. number is the sequence
+// ID, which must be unique among the messages in flight. The protocol requires the control tuple to
+// fit the first fragment; it is far smaller than any size in use.
 func Split(message []byte, number uint64, size int) *Fragments {
 	room := size - fragmentBytes - 1
 	return &Fragments{rest: message, number: number, size: size, left: uint64((len(message) + room - 1) / room)}
@@ -78,7 +78,8 @@ type Joiner struct {
 	substituteFor func(head []byte) *Substitute
 }
 
-// A Substitute replaces an incomplete message when the other incomplete ones take more than Limit bytes.
+// A Substitute replaces an incomplete message when the other incomplete ones take more than Limit
+// bytes.
 type Substitute struct {
 	Message []byte
 	Limit   int
@@ -87,16 +88,18 @@ type Substitute struct {
 type partial struct {
 	b    []byte
 	left uint64
-	// substitute is nil if the message cannot be replaced. replaced reports that b is the substitute.
+	// substitute is nil if the message cannot be replaced. replaced reports that b is the
+	// substitute.
 	substitute *Substitute
 	replaced   bool
 }
 
-// maxGrowth bounds how much the buffer of a message grows at once, as a multiple of the bytes that have arrived.
+// maxGrowth bounds how much the buffer of a message grows at once, as a multiple of the bytes that
+// have arrived.
 const maxGrowth = 4
 
-// add appends a fragment. It grows the buffer towards the size that the remaining fragments announce, because
-// append alone would allocate five times a large message.
+// add appends a fragment. It grows the buffer towards the size that the remaining fragments
+// announce, because append alone would allocate five times a large message.
 func (p *partial) add(fragment []byte) {
 	if len(p.b)+len(fragment) > cap(p.b) {
 		arrived := len(p.b) + len(fragment)
@@ -111,8 +114,8 @@ func NewJoiner(max int) *Joiner {
 	return &Joiner{max: max, partial: make(map[uint64]*partial), buffered: new(atomic.Int64)}
 }
 
-// Shed makes the Joiner count its memory in buffered, and call substituteFor with the beginning of each fragmented
-// message. It must precede the first Join.
+// Shed makes the Joiner count its memory in buffered, and call substituteFor with the beginning of
+// each fragmented message. It must precede the first Join.
 func (j *Joiner) Shed(buffered *atomic.Int64, substituteFor func(head []byte) *Substitute) {
 	j.buffered, j.substituteFor = buffered, substituteFor
 }

@@ -113,7 +113,8 @@ func TestJoinerLimitsSizeButNotCount(t *testing.T) {
 	}
 }
 
-// Of interleaved messages, those with a substitute are replaced while the others take too much memory.
+// Of interleaved messages, those with a substitute are replaced while the others take too much
+// memory.
 func TestInterleavedMessagesAreShedBeyondLimit(t *testing.T) {
 	const count, size, limit, kept = 20, 10_000, 25_000, 0
 	var buffered atomic.Int64

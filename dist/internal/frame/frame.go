@@ -1,6 +1,6 @@
 // Package frame splits a connection's byte stream into frames, and fragments and reassembles large
-// messages. A frame is a 4-byte big-endian length followed by that many bytes. An empty frame is a tick
-// (keepalive).
+// messages. A frame is a 4-byte big-endian length followed by that many bytes. An empty frame is a
+// tick (keepalive).
 package frame
 
 import (
@@ -12,15 +12,15 @@ import (
 	"io"
 )
 
-// A Scanner's read buffer starts at firstSize bytes and grows to bufferSize under load, because most
-// connections in a large cluster are nearly idle. Frames that fit the buffer are not copied.
+// A Scanner's read buffer starts at firstSize bytes and grows to bufferSize under load, because
+// most connections in a large cluster are nearly idle. Frames that fit the buffer are not copied.
 const firstSize, bufferSize = 4 << 10, 64 << 10
 
 // maxPreallocBytes limits the memory allocated for a frame before its bytes arrive.
 const maxPreallocBytes = 1 << 20
 
-// ErrTooLarge reports a frame or reassembled message that exceeds the limit. An oversized frame is not
-// read.
+// ErrTooLarge reports a frame or reassembled message that exceeds the limit. An oversized frame is
+// not read.
 var ErrTooLarge = errors.New("frame: too large")
 
 // Scanner reads frames. It is not safe for concurrent use.
@@ -43,8 +43,8 @@ func (s *Scanner) growBuffer() {
 	s.r.Peek(len(rest)) // copies rest into the new buffer
 }
 
-// Next returns the next frame without its length prefix; a tick is empty. Unless owned is true, the bytes
-// are valid only until the next call.
+// Next returns the next frame without its length prefix; a tick is empty. Unless owned is true, the
+// bytes are valid only until the next call.
 func (s *Scanner) Next() (b []byte, owned bool, err error) {
 	s.r.Discard(s.discard)
 	s.discard = 0
@@ -80,8 +80,8 @@ func (s *Scanner) More() bool {
 	return int64(n-4) >= int64(binary.BigEndian.Uint32(b[s.discard:]))
 }
 
-// readLarge reads a frame into a new slice that grows only as bytes arrive, so that a large length prefix
-// alone cannot exhaust memory.
+// readLarge reads a frame into a new slice that grows only as bytes arrive, so that a large length
+// prefix alone cannot exhaust memory.
 func (s *Scanner) readLarge(n int) ([]byte, error) {
 	b := make([]byte, 0, min(n, maxPreallocBytes))
 	for len(b) < n {

@@ -10,8 +10,8 @@ import (
 	"sync"
 )
 
-// ergo compresses the control tuple and the payload together. The frame has CompressedHeader, their size in
-// four bytes, and the gzip stream.
+// ergo compresses the control tuple and the payload together. The frame has CompressedHeader, their
+// size in four bytes, and the gzip stream.
 
 // compressedOffset is added to the tag of a header or a fragment if the message is compressed.
 const compressedOffset = 200 - tagHeader
@@ -25,14 +25,16 @@ var ErrCompressed = errors.New("frame: malformed compressed message")
 // deflateWindow is the number of bytes that a gzip reader returns at a time.
 const deflateWindow = 32 << 10
 
-// writers pools the gzip writers of each level from gzip.DefaultCompression on; each takes about 1 MB.
+// writers pools the gzip writers of each level from gzip.DefaultCompression on; each takes about 1
+// MB.
 var writers [gzip.BestCompression - gzip.DefaultCompression + 1]sync.Pool
 
-// Compress compresses a length-prefixed frame that has Header. It returns the frame unchanged if the result
-// would not be smaller, or if level is not a gzip level.
+// Compress compresses a length-prefixed frame that has Header. It returns the frame unchanged if
+// the result would not be smaller, or if level is not a gzip level.
 func Compress(b []byte, level int) []byte {
 	message := b[4+len(Header):]
-	// ergo closes the connection if the end of the stream takes a read of its own, as it does after a full window.
+	// ergo closes the connection if the end of the stream takes a read of its own, as it does after
+	// a full window.
 	if len(message)%deflateWindow == 0 || level < gzip.DefaultCompression || level > gzip.BestCompression {
 		return b
 	}
@@ -52,8 +54,8 @@ func Compress(b []byte, level int) []byte {
 	return out.Bytes()
 }
 
-// Decompress converts a frame with CompressedHeader, and without a length, to one with Header. It returns
-// ErrTooLarge if that would exceed max bytes.
+// Decompress converts a frame with CompressedHeader, and without a length, to one with Header. It
+// returns ErrTooLarge if that would exceed max bytes.
 func Decompress(b []byte, max int) ([]byte, error) {
 	b = b[len(CompressedHeader):]
 	if len(b) < 4 {

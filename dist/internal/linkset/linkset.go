@@ -1,8 +1,8 @@
-// Package linkset tracks the process links between two nodes, following OTP's UNLINK_ID protocol. It does
-// no I/O: its methods return what the caller must send.
+// Package linkset tracks the process links between two nodes, following OTP's UNLINK_ID protocol.
+// It does no I/O: its methods return what the caller must send.
 //
-// A pair is unlinked, linked, or locally unlinked and awaiting the peer's acknowledgement. In the last
-// state, exit signals and link requests from the peer predate the unlink and are ignored.
+// A pair is unlinked, linked, or locally unlinked and awaiting the peer's acknowledgement. In the
+// last state, exit signals and link requests from the peer predate the unlink and are ignored.
 package linkset
 
 import "github.com/ergo-services/ergo/etf"
@@ -21,8 +21,8 @@ type Set struct {
 	lastID uint64
 }
 
-// Link records a link made by the local process. It returns true if the link is new and must be sent to the
-// peer.
+// Link records a link made by the local process. It returns true if the link is new and must be
+// sent to the peer.
 func (s *Set) Link(p Pair) (send bool) {
 	if s.pairs == nil {
 		s.pairs = make(map[Pair]state)
@@ -42,7 +42,8 @@ func (s *Set) Linked(p Pair) bool {
 	return s.Link(p)
 }
 
-// Unlink records an unlink by the local process. If the link existed, it returns the unlink ID to send.
+// Unlink records an unlink by the local process. If the link existed, it returns the unlink ID to
+// send.
 func (s *Set) Unlink(p Pair) (id uint64, send bool) {
 	if !s.pairs[p].active {
 		return 0, false
@@ -59,8 +60,8 @@ func (s *Set) Acked(p Pair, id uint64) {
 	}
 }
 
-// End removes a link after either process exits or the peer unlinks, and reports whether the link existed.
-// The caller must acknowledge an unlink in either case.
+// End removes a link after either process exits or the peer unlinks, and reports whether the link
+// existed. The caller must acknowledge an unlink in either case.
 func (s *Set) End(p Pair) bool {
 	if !s.pairs[p].active {
 		return false

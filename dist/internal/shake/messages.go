@@ -41,8 +41,8 @@ type Name struct {
 	Name     string
 	Nonce    Nonce
 	Start
-	// Incomplete reports an opening message of version 5, which lacks the creation and the upper half of the
-	// flags; see Complete.
+	// Incomplete reports an opening message of version 5, which lacks the creation and the upper
+	// half of the flags; see Complete.
 	Incomplete bool
 }
 
@@ -52,8 +52,8 @@ type Challenge struct {
 	Challenge uint32
 }
 
-// Ack is B's last message. A non-empty Rival rejects A: it is the address of another running node with A's
-// name, to which B is connected.
+// Ack is B's last message. A non-empty Rival rejects A: it is the address of another running node
+// with A's name, to which B is connected.
 type Ack struct {
 	Digest
 	Rival string
@@ -78,8 +78,8 @@ func AppendChallenge(dst []byte, c Challenge) []byte {
 	return appendTail(dst, c.Name)
 }
 
-// nonceTag precedes the nonce. Erlang ignores bytes after the name, but a future OTP version may send its
-// own there.
+// nonceTag precedes the nonce. Erlang ignores bytes after the name, but a future OTP version may
+// send its own there.
 const nonceTag = "dist.go1"
 
 // startTag precedes the Start, which follows the nonce.
@@ -127,8 +127,8 @@ func ParseName(b []byte) (Name, error) {
 	return parseTail(Name{Flags: binary.BigEndian.Uint64(b[1:])}, b[9:])
 }
 
-// parseOldName reads an opening message of version 5. It accepts only that of an ergo node, which continues
-// with version 6.
+// parseOldName reads an opening message of version 5. It accepts only that of an ergo node, which
+// continues with version 6.
 func parseOldName(b []byte) (Name, error) {
 	if len(b) < 7 {
 		return Name{}, ErrOldVersion
@@ -161,8 +161,8 @@ func ParseChallenge(b []byte) (Challenge, error) {
 	return c, err
 }
 
-// parseTail parses the creation, name, nonce and Start. It ignores other bytes after the name, which the
-// protocol reserves for future versions.
+// parseTail parses the creation, name, nonce and Start. It ignores other bytes after the name,
+// which the protocol reserves for future versions.
 func parseTail(n Name, b []byte) (Name, error) {
 	size := int(binary.BigEndian.Uint16(b[4:]))
 	if size > len(b)-6 {
@@ -217,8 +217,8 @@ const (
 	tlsHello = 0x1603
 )
 
-// Read reads one message with a length prefix of lenSize (2 or 4) bytes. It does not read ahead, because
-// the following bytes belong to the established connection.
+// Read reads one message with a length prefix of lenSize (2 or 4) bytes. It does not read ahead,
+// because the following bytes belong to the established connection.
 func Read(r io.Reader, lenSize int) ([]byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[4-lenSize:]); err != nil {

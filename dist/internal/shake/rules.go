@@ -38,7 +38,8 @@ const (
 
 // Flags that OTP does not define. Erlang nodes ignore them.
 const (
-	// ExactSend announces that the node accepts control.Message.Exact, and messages without a payload.
+	// ExactSend announces that the node accepts control.Message.Exact, and messages without a
+	// payload.
 	ExactSend uint64 = 1 << 61
 	// Compression is ergo's flag for a node that accepts frames compressed with gzip.
 	Compression uint64 = 1 << 63
@@ -48,26 +49,27 @@ const (
 const mandatory25 = ExtendedReferences | FunTags | NewFunTags | ExtendedPidsPorts | ExportPtrTag |
 	BitBinaries | NewFloats | UTF8Atoms | MapTag | BigCreation | Handshake23
 
-// Mandatory is the set of flags that a peer must announce. OTP 26 to 28 require it, and OTP 25 announces it
-// too.
+// Mandatory is the set of flags that a peer must announce. OTP 26 to 28 require it, and OTP 25
+// announces it too.
 const Mandatory = mandatory25 | V4NC | UnlinkID
 
-// Announced is the base of the flags that this node announces; its options add Spawn, Compression and
-// ExactSend. It omits PUBLISHED (the node is hidden, so global and rpc ignore it) and DIST_HDR_ATOM_CACHE
-// (which saves bytes but needs state). With FRAGMENTS, every frame has a distribution header.
+// Announced is the base of the flags that this node announces; its options add Spawn, Compression
+// and ExactSend. It omits PUBLISHED (the node is hidden, so global and rpc ignore it) and
+// DIST_HDR_ATOM_CACHE (which saves bytes but needs state). With FRAGMENTS, every frame has a
+// distribution header.
 const Announced = Mandatory | Mandatory25Digest | DistMonitor | DistMonitorName | Alias |
 	SendSender | ExitPayload | SmallAtomTags | BigSeqtraceLabels | UnicodeIO | AltactSig | Fragments
 
-// Ergo is a set of flags that ergo's own network stack announces whatever its options. It includes two
-// obsolete flags that no supported OTP version announces.
+// Ergo is a set of flags that ergo's own network stack announces whatever its options. It includes
+// two obsolete flags that no supported OTP version announces.
 const Ergo = mandatory25&^BigCreation | AtomCache | HiddenAtomCache | DistMonitor | DistMonitorName
 
-// IsErgo reports whether the node runs ergo's own network stack. Such a node decodes all terms of the
-// mandatory flags, even those that it does not announce, and lacks only UnlinkID.
+// IsErgo reports whether the node runs ergo's own network stack. Such a node decodes all terms of
+// the mandatory flags, even those that it does not announce, and lacks only UnlinkID.
 func (n Name) IsErgo() bool { return n.Flags&(Ergo|UnlinkID) == Ergo && n.Nonce == Nonce{} }
 
-// Missing returns the mandatory flags that a peer did not announce. Mandatory25Digest implies all of
-// mandatory25.
+// Missing returns the mandatory flags that a peer did not announce. Mandatory25Digest implies all
+// of mandatory25.
 func Missing(flags uint64) uint64 {
 	if flags&Mandatory25Digest != 0 {
 		flags |= mandatory25
@@ -91,12 +93,12 @@ type Situation struct {
 	Ergo      bool // the peer runs ergo's own network stack, which aborts the handshake on any status but OK
 }
 
-// Answer returns the status that B sends to A. In a simultaneous connect, both sides keep the attempt of
-// the node with the greater name.
+// Answer returns the status that B sends to A. In a simultaneous connect, both sides keep the
+// attempt of the node with the greater name.
 //
-// An existing connection to A may be left over from a partition or from an earlier incarnation, or may
-// belong to another running node with the same name. AliveAsked notifies A that B probes the existing
-// connection before replacing it.
+// An existing connection to A may be left over from a partition or from an earlier incarnation, or
+// may belong to another running node with the same name. AliveAsked notifies A that B probes the
+// existing connection before replacing it.
 func (s Situation) Answer() Status {
 	switch {
 	case s.Ergo:
@@ -113,13 +115,13 @@ func (s Situation) Answer() Status {
 	return OK
 }
 
-// Yields reports whether a completed handshake replaces the existing connection. answer is the status that
-// this side sent in the new handshake (empty if it dialed). dialed and existingDialed report whether this
-// side dialed the new and the existing connection.
+// Yields reports whether a completed handshake replaces the existing connection. answer is the
+// status that this side sent in the new handshake (empty if it dialed). dialed and existingDialed
+// report whether this side dialed the new and the existing connection.
 //
-// After "alive", the peer has confirmed that its end of the old connection is closed, so the new one wins.
-// Otherwise the existing connection came up during the handshake: this is a simultaneous connect, and both
-// sides keep the connection that the greater name dialed.
+// After "alive", the peer has confirmed that its end of the old connection is closed, so the new
+// one wins. Otherwise the existing connection came up during the handshake: this is a simultaneous
+// connect, and both sides keep the connection that the greater name dialed.
 func (s Situation) Yields(answer Status, dialed, existingDialed bool) bool {
 	if answer == Alive || answer == AliveAsked || dialed == existingDialed {
 		return true
@@ -127,17 +129,17 @@ func (s Situation) Yields(answer Status, dialed, existingDialed bool) bool {
 	return dialed == (s.Own > s.Peer)
 }
 
-// Start is a Go node's start time and listen port, used to resolve duplicate node names. It is zero for
-// other nodes.
+// Start is a Go node's start time and listen port, used to resolve duplicate node names. It is zero
+// for other nodes.
 type Start struct {
 	Time uint64 // Unix microseconds, by the node's own clock
 	Port uint16
 }
 
-// Precedes reports whether n keeps its name against another running node with the same name. The node that
-// started first wins, because it is already in service. The compared values are constant for an
-// incarnation, so every node decides alike. Nodes that send no Start (Erlang nodes and older Go nodes) win,
-// because they do not understand the rejection and would redial every second.
+// Precedes reports whether n keeps its name against another running node with the same name. The
+// node that started first wins, because it is already in service. The compared values are constant
+// for an incarnation, so every node decides alike. Nodes that send no Start (Erlang nodes and older
+// Go nodes) win, because they do not understand the rejection and would redial every second.
 func (n Name) Precedes(other Name) bool {
 	if n.Time != other.Time {
 		return n.Time < other.Time

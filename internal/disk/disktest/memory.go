@@ -9,7 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Memory is an in-memory data directory. It outlives the stores that are opened on it, so a test can restart a node.
+// Memory is an in-memory data directory. It outlives the stores that are opened on it, so a test
+// can restart a node.
 type Memory struct {
 	mu           sync.Mutex
 	self         paxos.NodeID

@@ -1,6 +1,6 @@
-// Package drivertest has fakes of what a driver runs on: an ergo node, its cluster service, a transport, a monitor and
-// a network of nodes. It does not import package driver, so the driver's internal tests can use it. Package buckettest
-// adds stores with buckets.
+// Package drivertest has fakes of what a driver runs on: an ergo node, its cluster service, a
+// transport, a monitor and a network of nodes. It does not import package driver, so the driver's
+// internal tests can use it. Package buckettest adds stores with buckets.
 package drivertest
 
 import (

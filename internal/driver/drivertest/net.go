@@ -26,7 +26,8 @@ type Store interface {
 	Membership() (cfg *paxos.Config, up []paxos.NodeID, voting bool)
 }
 
-// Net is an in-memory network that can lose messages, close connections, or drop all traffic on an open connection.
+// Net is an in-memory network that can lose messages, close connections, or drop all traffic on an
+// open connection.
 type Net[S Store] struct {
 	t testing.TB
 	// Loses makes the network lose a tenth of all frames.
@@ -108,8 +109,8 @@ func NewNet[S Store](t testing.TB) *Net[S] {
 	return n
 }
 
-// NewCluster starts the given number of nodes, and waits until they have formed a cluster of size members. start
-// creates the driver of each node.
+// NewCluster starts the given number of nodes, and waits until they have formed a cluster of size
+// members. start creates the driver of each node.
 func NewCluster[S Store](t testing.TB, size, nodes int, start func(*Life[S]) S) (*Net[S], []S) {
 	t.Helper()
 	n, all := NewNet[S](t), make([]S, nodes)

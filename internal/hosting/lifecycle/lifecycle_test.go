@@ -110,7 +110,8 @@ func TestBackoffDoublesUntilAnInstanceHasRunLong(t *testing.T) {
 // world is a Machine with what its host has done so far.
 type world struct {
 	Machine
-	// pending is the action whose result is outstanding. Start stays pending until the instance is gone.
+	// pending is the action whose result is outstanding. Start stays pending until the instance is
+	// gone.
 	pending                       Action
 	started, owns, lost, finished bool
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Acceptor stores one node's promises and votes for all keys, and tracks the ties of their entries. It does not
-// check epochs: machine.Replica passes it only messages of the current epoch, and only while the member may
-// vote.
+// Acceptor stores one node's promises and votes for all keys, and tracks the ties of their entries.
+// It does not check epochs: machine.Replica passes it only messages of the current epoch, and only
+// while the member may vote.
 //
 // Invariant: a reply is output only after the state that it reports has been set, in the same step.
 type Acceptor struct {
@@ -22,14 +22,17 @@ type Acceptor struct {
 	ties    ties
 	// pendingErasures is drained by TakeErasures.
 	pendingErasures []Erasure
-	// tombstones lists the records whose entry is a tombstone, and promises those without an entry: see garbage.go.
+	// tombstones lists the records whose entry is a tombstone, and promises those without an entry:
+	// see garbage.go.
 	tombstones, promises recordList
 	sweeps               uint32
-	// unswept is the number of records at the start of promises that the current sweep has yet to examine.
+	// unswept is the number of records at the start of promises that the current sweep has yet to
+	// examine.
 	unswept int
 	// uncommitted has the keys with a provisional vote, and the sweep count at which each was cast.
 	uncommitted containers.Map[paxos.Key, uint32]
-	// intents has the accepted entries that are intents, so that those of failed transactions are found without a scan.
+	// intents has the accepted entries that are intents, so that those of failed transactions are
+	// found without a scan.
 	intents containers.Map[paxos.Key, *paxos.Entry]
 	// droppedPromises is set once DropPromise has deleted a record.
 	droppedPromises bool
@@ -47,8 +50,8 @@ type Acceptor struct {
 	counter *paxos.Counter
 	// applied is the number of writes that this incarnation has applied.
 	applied uint64
-	// reserved is the ballot counter below which a promise needs no write. promisedBelow is the minimum
-	// promise for every key: see PromiseBelow.
+	// reserved is the ballot counter below which a promise needs no write. promisedBelow is the
+	// minimum promise for every key: see PromiseBelow.
 	reserved      uint64
 	promisedBelow paxos.Ballot
 	// suspicion is the suspicion window in milliseconds: see paxos.Timing.Suspicion.
@@ -63,7 +66,8 @@ func NewAcceptor(self paxos.NodeID) *Acceptor {
 		proposers: newProposers(), suspicion: paxos.MaxSuspicion, maxRecent: max(paxos.DefaultTiming.OpenRecords, 0)}
 }
 
-// Step handles a message of the epoch of cfg, and outputs the reply. now is in milliseconds since 1970 UTC.
+// Step handles a message of the epoch of cfg, and outputs the reply. now is in milliseconds since
+// 1970 UTC.
 func (a *Acceptor) Step(now int64, cfg *paxos.Config, from paxos.NodeID, m paxos.Body, out *paxos.Output) {
 	var reply paxos.Body
 	switch m := m.(type) {
@@ -115,8 +119,8 @@ func (a *Acceptor) prepare(now int64, cfg *paxos.Config, m paxos.Prepare, out *p
 	return a.Promise(now, cfg, m.Key, b, out)
 }
 
-// Promise promises ballot b for a key and returns the promise, with the current vote. The caller must have
-// checked that b is above the key's promise.
+// Promise promises ballot b for a key and returns the promise, with the current vote. The caller
+// must have checked that b is above the key's promise.
 func (a *Acceptor) Promise(now int64, cfg *paxos.Config, key paxos.Key, b paxos.Ballot, out *paxos.Output) paxos.Promise {
 	a.change(paxos.Write{Kind: paxos.WritePromise, Record: paxos.KeyRecord{Key: key, Promised: b}}, out)
 	vote := a.report(now, cfg, a.read(key))
@@ -147,16 +151,17 @@ func (a *Acceptor) Vote(cfg *paxos.Config, key paxos.Key, b paxos.Ballot, e *pax
 	}
 }
 
-// canVoteFast reports whether this acceptor may vote for the entry in a fast Prepare, because it has nothing
-// newer than the proposer's node. It must have no provisional vote and no promise above the entry's rev, and its vote
-// must not be above the ballot of the entry being replaced. If the entry replaces nothing, the acceptor must also
-// have collected nothing above the entry's After; otherwise a newly added member could make a put take effect twice.
+// canVoteFast reports whether this acceptor may vote for the entry in a fast Prepare, because it
+// has nothing newer than the proposer's node. It must have no provisional vote and no promise above
+// the entry's rev, and its vote must not be above the ballot of the entry being replaced. If the
+// entry replaces nothing, the acceptor must also have collected nothing above the entry's After;
+// otherwise a newly added member could make a put take effect twice.
 //
-// If the proposer's node only suspects the entry being replaced, this acceptor must store the same entry and
-// suspect it too. The voters and the proposer's node are then a quorum of suspicions.
+// If the proposer's node only suspects the entry being replaced, this acceptor must store the same
+// entry and suspect it too. The voters and the proposer's node are then a quorum of suspicions.
 //
-// A swap or delete gets no vote from an acceptor that knows a tie of its own entry to be gone: an ordinary round would
-// find that entry erasable.
+// A swap or delete gets no vote from an acceptor that knows a tie of its own entry to be gone: an
+// ordinary round would find that entry erasable.
 func (a *Acceptor) canVoteFast(now int64, m paxos.Prepare) bool {
 	r := a.read(m.Key)
 	switch {
@@ -179,17 +184,18 @@ func (a *Acceptor) canVoteFast(now int64, m paxos.Prepare) bool {
 	return !m.Entry.Prev.IsZero() || !m.Entry.After.Less(a.locate(m.Key).slot.collected)
 }
 
-// SetSuspicion sets the suspicion window: for how many milliseconds another member's suspicion may be combined
-// with this one's.
+// SetSuspicion sets the suspicion window: for how many milliseconds another member's suspicion may
+// be combined with this one's.
 func (a *Acceptor) SetSuspicion(ms int64) { a.suspicion = ms }
 
-// AdoptCollected raises the slot's collected ballot to the one in another acceptor's promise. Otherwise this
-// node's fast puts would get no votes until the next collect in the slot.
+// AdoptCollected raises the slot's collected ballot to the one in another acceptor's promise.
+// Otherwise this node's fast puts would get no votes until the next collect in the slot.
 func (a *Acceptor) AdoptCollected(p paxos.Promise, out *paxos.Output) {
 	a.changeSlot(paxos.SlotOf(p.Key), paxos.Ballot{}, p.Collected, out)
 }
 
-// setHeld sets the vote of r to h, and updates the record lists, the change log and the watched ties.
+// setHeld sets the vote of r to h, and updates the record lists, the change log and the watched
+// ties.
 func (a *Acceptor) setHeld(r *record, h paxos.Held, out *paxos.Output) {
 	key, old := r.key, r.held.Entry
 	a.unlist(r)
@@ -214,9 +220,9 @@ func (a *Acceptor) setHeld(r *record, h paxos.Held, out *paxos.Output) {
 	}
 }
 
-// collect deletes the tombstone accepted at m.Ballot, unless a higher ballot is promised: the round of that
-// ballot may have seen this tombstone, and an older one on another member. The slot's floor takes over the
-// promise, so that delayed messages with lower ballots are still rejected.
+// collect deletes the tombstone accepted at m.Ballot, unless a higher ballot is promised: the round
+// of that ballot may have seen this tombstone, and an older one on another member. The slot's floor
+// takes over the promise, so that delayed messages with lower ballots are still rejected.
 func (a *Acceptor) collect(cfg *paxos.Config, m paxos.Collect, out *paxos.Output) {
 	r := a.read(m.Key)
 	if r == nil || r.held.Entry == nil || !r.held.Entry.Tombstone || r.held.Ballot != m.Ballot || m.Ballot.Less(a.Promised(m.Key)) {
@@ -228,8 +234,8 @@ func (a *Acceptor) collect(cfg *paxos.Config, m paxos.Collect, out *paxos.Output
 	a.change(paxos.Write{Kind: paxos.WriteDrop, Record: paxos.KeyRecord{Key: m.Key}}, out)
 }
 
-// chosen learns that the entry accepted at m.Ballot was chosen. Messages may be reordered, so a Chosen that
-// arrives before its Accept is kept, one per slot.
+// chosen learns that the entry accepted at m.Ballot was chosen. Messages may be reordered, so a
+// Chosen that arrives before its Accept is kept, one per slot.
 func (a *Acceptor) chosen(cfg *paxos.Config, m paxos.Chosen, out *paxos.Output) {
 	r := a.read(m.Key)
 	if r == nil || r.held.Ballot.Less(m.Ballot) {
@@ -264,8 +270,8 @@ func (a *Acceptor) Final(key paxos.Key) *paxos.Entry {
 	return nil
 }
 
-// ShareCounter makes the acceptor record the ballots that it observes in c, so that the local proposer draws
-// higher ones.
+// ShareCounter makes the acceptor record the ballots that it observes in c, so that the local
+// proposer draws higher ones.
 func (a *Acceptor) ShareCounter(c *paxos.Counter) { a.counter = c }
 
 // record is an acceptor's state for one key. Invariants:
@@ -286,12 +292,14 @@ type record struct {
 	recent bool
 	// final is set if the entry is known to be chosen and has no ties, so it never changes.
 	final bool
-	// listed is the record's 1-based index in Acceptor.tombstones or Acceptor.promises, or 0 if its entry is live.
+	// listed is the record's 1-based index in Acceptor.tombstones or Acceptor.promises, or 0 if its
+	// entry is live.
 	listed uint32
 }
 
-// change applies a write and outputs it for persistence, unless it is a promise that the reservation covers.
-// Every change to promises and votes goes through it, so the persistent state matches and assert.go sees it.
+// change applies a write and outputs it for persistence, unless it is a promise that the
+// reservation covers. Every change to promises and votes goes through it, so the persistent state
+// matches and assert.go sees it.
 func (a *Acceptor) change(w paxos.Write, out *paxos.Output) {
 	a.assertChange(&w)
 	a.apply(w, out)
@@ -385,7 +393,8 @@ func (a *Acceptor) Load(w paxos.Write) {
 	}
 }
 
-// Writes yields a sequence of writes that reproduces the current state: each slot's floor, then its records.
+// Writes yields a sequence of writes that reproduces the current state: each slot's floor, then its
+// records.
 func (a *Acceptor) Writes(yield func(paxos.Write) bool) {
 	for i, s := range a.slots {
 		if s != nil && !a.slotWrites(i, yield) {
@@ -394,29 +403,32 @@ func (a *Acceptor) Writes(yield func(paxos.Write) bool) {
 	}
 }
 
-// A promise must survive a restart, but needs no write of its own. A persistent node reserves ballots by
-// writing a counter that is some seconds ahead. It can then promise any lower ballot for any key without a
-// write, because after a restart it treats all of those ballots as promised for every key. It may thus promise
-// more than its earlier incarnations did, which is always safe, but never less.
+// A promise must survive a restart, but needs no write of its own. A persistent node reserves
+// ballots by writing a counter that is some seconds ahead. It can then promise any lower ballot for
+// any key without a write, because after a restart it treats all of those ballots as promised for
+// every key. It may thus promise more than its earlier incarnations did, which is always safe, but
+// never less.
 
 // Reserves reports whether the durable reservation covers b, so that promising b needs no write.
 func (a *Acceptor) Reserves(b paxos.Ballot) bool { return b.Counter < a.reserved }
 
-// PromiseBelow promises, for every key, all ballots with a counter below reserved. Earlier incarnations of this
-// node, or of a member whose state it merges, may have promised any of them.
+// PromiseBelow promises, for every key, all ballots with a counter below reserved. Earlier
+// incarnations of this node, or of a member whose state it merges, may have promised any of them.
 func (a *Acceptor) PromiseBelow(reserved uint64) {
 	a.promisedBelow = paxos.MaxBallot(a.promisedBelow, paxos.Ballot{Counter: reserved})
 	a.counter.Observe(a.promisedBelow)
 }
 
-// hasUnrecordedPromises reports whether a promise may have no record, because this incarnation dropped it or an
-// earlier one did not write it. The absence of a record then does not prove that this member collected a tombstone,
-// so its replies do not claim that. Otherwise a tombstone that was never chosen could be collected.
+// hasUnrecordedPromises reports whether a promise may have no record, because this incarnation
+// dropped it or an earlier one did not write it. The absence of a record then does not prove that
+// this member collected a tombstone, so its replies do not claim that. Otherwise a tombstone that
+// was never chosen could be collected.
 func (a *Acceptor) hasUnrecordedPromises() bool {
 	return a.droppedPromises || !a.promisedBelow.IsZero()
 }
 
-// SetReserved records that a reservation is durable: promising a ballot with a lower counter needs no write.
+// SetReserved records that a reservation is durable: promising a ballot with a lower counter needs
+// no write.
 func (a *Acceptor) SetReserved(counter uint64) { a.reserved = counter }
 
 // Reservation returns the counter below which all ballots count as promised for every key.

@@ -2,9 +2,10 @@ package acceptor
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// The acceptor rejects every request that would break a local invariant, so only a bug can fail these assertions. The
-// exception is a second entry at one ballot, which proves that a proposer is faulty. Load asserts nothing, because
-// stored data must always open. A wipe starts a new member, which has promised nothing.
+// The acceptor rejects every request that would break a local invariant, so only a bug can fail
+// these assertions. The exception is a second entry at one ballot, which proves that a proposer is
+// faulty. Load asserts nothing, because stored data must always open. A wipe starts a new member,
+// which has promised nothing.
 
 // assertChange checks a write before it is applied.
 func (a *Acceptor) assertChange(w *paxos.Write) {
@@ -50,7 +51,8 @@ func (a *Acceptor) assertVote(r *paxos.KeyRecord) {
 	}
 }
 
-// isSameEntry compares the fields that every release stores and sends. A copy from an older member may lack others.
+// isSameEntry compares the fields that every release stores and sends. A copy from an older member
+// may lack others.
 func isSameEntry(a, b *paxos.Entry) bool {
 	return a.Rev == b.Rev && a.Prev == b.Prev && a.Tombstone == b.Tombstone && (a.Tombstone || a.Value == b.Value)
 }

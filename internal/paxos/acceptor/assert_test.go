@@ -62,7 +62,8 @@ func TestViolationChangesNothing(t *testing.T) {
 	}
 }
 
-// A member of an older release drops After, the lineage and the value of a tombstone from the entries that it passes on.
+// A member of an older release drops After, the lineage and the value of a tombstone from the
+// entries that it passes on.
 func TestAcceptRepeatsCopyFromOlderMember(t *testing.T) {
 	cfg, b := &paxos.Config{Cluster: 1, Epoch: 1}, paxos.Ballot{Counter: 5}
 	a := NewAcceptor(paxos.NodeID{Name: "a", Incarnation: 1})

@@ -9,23 +9,24 @@ import (
 )
 
 const (
-	// maxChangeLogBytes is the approximate capacity of the change log: about 80,000 changes with short keys. A
-	// reader that is further behind must list all keys again.
+	// maxChangeLogBytes is the approximate capacity of the change log: about 80,000 changes with
+	// short keys. A reader that is further behind must list all keys again.
 	maxChangeLogBytes = 4 << 20
 	// maxSegmentBytes is the size at which a new log segment starts.
 	maxSegmentBytes = 64 << 10
-	// maxLogProposers is the number of distinct proposer IDs above which the log is reset. Each incarnation of
-	// a node has its own ID.
+	// maxLogProposers is the number of distinct proposer IDs above which the log is reset. Each
+	// incarnation of a node has its own ID.
 	maxLogProposers = 4096
 )
 
-// changeLog records the latest changes to an acceptor's entries, in order. Recording starts with the first
-// inventory request. If the log overflows without another request, it is discarded and recording stops.
+// changeLog records the latest changes to an acceptor's entries, in order. Recording starts with
+// the first inventory request. If the log overflows without another request, it is discarded and
+// recording stops.
 type changeLog struct {
 	log     uint64
 	enabled bool
-	// next is the sequence number of the next change. read is its value at the last request, and lastChosen
-	// its value when an entry was last chosen.
+	// next is the sequence number of the next change. read is its value at the last request, and
+	// lastChosen its value when an entry was last chosen.
 	next, read, lastChosen uint64
 	proposers              proposers
 	// segments has the changes, oldest first, and bytes is their total size.
@@ -35,8 +36,8 @@ type changeLog struct {
 	polls polls
 }
 
-// logSegment stores consecutive changes as bytes, which the garbage collector need not scan. first is the
-// sequence number of the first change.
+// logSegment stores consecutive changes as bytes, which the garbage collector need not scan. first
+// is the sequence number of the first change.
 type logSegment struct {
 	first uint64
 	rows  []byte
@@ -146,20 +147,20 @@ func (r *changeLog) reaches(c paxos.Cursor) bool {
 	return c.Log == r.log && r.first() <= c.Seq && c.Seq <= r.next
 }
 
-// InitChangeLog creates the acceptor's change log. The seed must be random, so that cursors from an earlier
-// incarnation do not match.
+// InitChangeLog creates the acceptor's change log. The seed must be random, so that cursors from an
+// earlier incarnation do not match.
 func (a *Acceptor) InitChangeLog(seed uint64) { a.changes = &changeLog{log: paxos.Mix(seed)} }
 
-// Spares receive no Chosen messages. A spare that watches keys long-polls the members instead: a member keeps
-// its inventory request until there is a matching change. So a watch has low latency, and costs almost nothing
-// while no key changes.
+// Spares receive no Chosen messages. A spare that watches keys long-polls the members instead: a
+// member keeps its inventory request until there is a matching change. So a watch has low latency,
+// and costs almost nothing while no key changes.
 //
-// The spare repeats its request after a second. The reply then also includes changes that the member does not
-// know to be chosen, because the Chosen message may have been lost. Reporting them sooner would trigger reads
-// that disturb the put.
+// The spare repeats its request after a second. The reply then also includes changes that the
+// member does not know to be chosen, because the Chosen message may have been lost. Reporting them
+// sooner would trigger reads that disturb the put.
 
-// maxPollsPerNode is the maximum number of long polls kept for one node, which has one per bucket. maxPollBytes
-// is the maximum size of one.
+// maxPollsPerNode is the maximum number of long polls kept for one node, which has one per bucket.
+// maxPollBytes is the maximum size of one.
 const maxPollsPerNode, maxPollBytes = 64, 4 << 10
 
 // poll is a long poll: an inventory request that waits for a change.
@@ -175,8 +176,8 @@ type poll struct {
 // noChange is the value of poll.since while none of the poll's keys has changed.
 const noChange = 1<<64 - 1
 
-// polls indexes a member's long polls by requesting node (of), and by key (narrow) or, for polls of a whole
-// bucket, by prefix (wide).
+// polls indexes a member's long polls by requesting node (of), and by key (narrow) or, for polls of
+// a whole bucket, by prefix (wide).
 type polls struct {
 	of     map[string][]*poll
 	narrow map[paxos.Key][]*poll
@@ -245,8 +246,8 @@ func (p *polls) about(key paxos.Key) []*poll {
 	return qs
 }
 
-// pollChanges returns the reply to a poll, with the matching changes. If there are none, it advances the poll
-// so that the same changes are not scanned again.
+// pollChanges returns the reply to a poll, with the matching changes. If there are none, it
+// advances the poll so that the same changes are not scanned again.
 func (a *Acceptor) pollChanges(q *poll) paxos.Inventory {
 	ask := q.InventoryRequest
 	ask.From.Seq = q.since
@@ -265,8 +266,8 @@ func (a *Acceptor) pollChanges(q *poll) paxos.Inventory {
 	return ans
 }
 
-// Ask handles an inventory request. If there is nothing new, and the requester is connected and allows waiting,
-// the request is kept as a long poll until Notify finds a change.
+// Ask handles an inventory request. If there is nothing new, and the requester is connected and
+// allows waiting, the request is kept as a long poll until Notify finds a change.
 func (a *Acceptor) Ask(cfg *paxos.Config, from paxos.NodeID, connected bool, ask paxos.InventoryRequest, out *paxos.Output) {
 	a.AskPrefixes(cfg, from, connected, paxos.PrefixRequest{Request: ask}, out)
 }
@@ -296,7 +297,8 @@ func (a *Acceptor) AskPrefixes(cfg *paxos.Config, from paxos.NodeID, connected b
 	a.send(cfg, from, ans, out)
 }
 
-// RecordChosen records that an entry was chosen for key, and reports whether a long poll matches the key.
+// RecordChosen records that an entry was chosen for key, and reports whether a long poll matches
+// the key.
 func (a *Acceptor) RecordChosen(key paxos.Key) (asked bool) {
 	a.changes.lastChosen = a.changes.next
 	return len(a.changes.polls.of) > 0 && len(a.changes.polls.about(key)) > 0
@@ -312,5 +314,6 @@ func (a *Acceptor) Notify(cfg *paxos.Config, key paxos.Key, out *paxos.Output) {
 	}
 }
 
-// DropPolls discards all long polls at the start of an epoch. Their senders repeat them in the new epoch.
+// DropPolls discards all long polls at the start of an epoch. Their senders repeat them in the new
+// epoch.
 func (a *Acceptor) DropPolls() { a.changes.polls = polls{} }

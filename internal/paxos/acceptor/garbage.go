@@ -7,20 +7,22 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A record without a live entry is garbage once no round needs it. A tombstone is collected by a proposer, because
-// that needs every member. A promise without an entry is left by any round that proposes nothing or does not finish,
-// such as the delete of an absent key. The acceptor drops it by itself.
+// A record without a live entry is garbage once no round needs it. A tombstone is collected by a
+// proposer, because that needs every member. A promise without an entry is left by any round that
+// proposes nothing or does not finish, such as the delete of an absent key. The acceptor drops it
+// by itself.
 
 // maxPromisesPerStep is the maximum number of records that one call of DropOldPromises examines.
 const maxPromisesPerStep = 1024
 
-// recordList is a set of records with their ages. Each record stores its index, so adding and removing take constant
-// time: every put and every erasure does both on every member.
+// recordList is a set of records with their ages. Each record stores its index, so adding and
+// removing take constant time: every put and every erasure does both on every member.
 type recordList struct{ all []listedRecord }
 
 type listedRecord struct {
 	of *record
-	// since is the sweep count at which the record accepted its tombstone or, without an entry, made its promise.
+	// since is the sweep count at which the record accepted its tombstone or, without an entry,
+	// made its promise.
 	since uint32
 }
 
@@ -54,8 +56,8 @@ func (a *Acceptor) enlist(r *record) {
 	}
 }
 
-// enlistPromise is enlist for a record that may have just been created, or has made a promise. It leaves the age of a
-// tombstone.
+// enlistPromise is enlist for a record that may have just been created, or has made a promise. It
+// leaves the age of a tombstone.
 func (a *Acceptor) enlistPromise(r *record) {
 	if r.held.Entry == nil {
 		a.enlist(r)
@@ -73,7 +75,8 @@ func (a *Acceptor) unlist(r *record) {
 	}
 }
 
-// NextSweep advances the sweep count by which the age of records is measured, and starts a pass of DropOldPromises.
+// NextSweep advances the sweep count by which the age of records is measured, and starts a pass of
+// DropOldPromises.
 func (a *Acceptor) NextSweep() {
 	a.sweeps++
 	a.dropIdleIndexes()
@@ -83,8 +86,8 @@ func (a *Acceptor) NextSweep() {
 // isOld reports whether a whole interval between two sweeps has passed since a record was listed.
 func (a *Acceptor) isOld(r listedRecord) bool { return a.sweeps-r.since > 1 }
 
-// Tombstones returns up to limit keys whose tombstone is older than one sweep. Most newer ones are about to be
-// collected by the node that erased them.
+// Tombstones returns up to limit keys whose tombstone is older than one sweep. Most newer ones are
+// about to be collected by the node that erased them.
 func (a *Acceptor) Tombstones(limit int) []paxos.Key {
 	var keys []paxos.Key
 	all := a.tombstones.all
@@ -110,8 +113,9 @@ func (a *Acceptor) HoldsTombstone(key paxos.Key) bool {
 // HasUnsweptPromises reports whether DropOldPromises has records left to examine in this sweep.
 func (a *Acceptor) HasUnsweptPromises() bool { return a.unswept > 0 }
 
-// DropOldPromises continues the sweep's pass over the records without an entry, and drops those whose promise is older
-// than one sweep. A newer promise stays, because as a floor it would reject running rounds on other keys of the slot.
+// DropOldPromises continues the sweep's pass over the records without an entry, and drops those
+// whose promise is older than one sweep. A newer promise stays, because as a floor it would reject
+// running rounds on other keys of the slot.
 func (a *Acceptor) DropOldPromises(out *paxos.Output) {
 	a.unswept = min(a.unswept, len(a.promises.all))
 	for range min(a.unswept, maxPromisesPerStep) {
@@ -122,10 +126,10 @@ func (a *Acceptor) DropOldPromises(out *paxos.Output) {
 	}
 }
 
-// DropPromise deletes the record of key if it has no entry and no provisional vote, which is safe at any time. The
-// slot's floor takes over the promise, so lower ballots are still rejected, and the round that got the promise can still
-// get a vote. The slot's collected ballot stays, because no entry is deleted: raising it would make retried writes
-// indeterminate.
+// DropPromise deletes the record of key if it has no entry and no provisional vote, which is safe
+// at any time. The slot's floor takes over the promise, so lower ballots are still rejected, and
+// the round that got the promise can still get a vote. The slot's collected ballot stays, because
+// no entry is deleted: raising it would make retried writes indeterminate.
 //
 // droppedPromises needs no write, because a restarted acceptor always has unrecorded promises.
 func (a *Acceptor) DropPromise(key paxos.Key, out *paxos.Output) {

@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A node restarts, and a key is tied to its new incarnation while an acceptor is still connected to the old
-// one. That must not count as the exit of a process of the new incarnation.
+// A node restarts, and a key is tied to its new incarnation while an acceptor is still connected to
+// the old one. That must not count as the exit of a process of the new incarnation.
 func TestConnectionToEarlierIncarnationOnlySuspectsTie(t *testing.T) {
 	g := newTies("a")
 	g.nodes["a"], g.nodes["b"] = 5, 1

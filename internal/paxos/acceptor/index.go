@@ -11,15 +11,17 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A member keeps an ordered index of a bucket only while nodes request its keys by prefix or in key order. The first such
-// request creates an empty index, which from then on follows the records that are created and deleted. Background steps
-// add the existing records, slot by slot. An index is not read before it is complete, and is never written to disk.
+// A member keeps an ordered index of a bucket only while nodes request its keys by prefix or in key
+// order. The first such request creates an empty index, which from then on follows the records that
+// are created and deleted. Background steps add the existing records, slot by slot. An index is not
+// read before it is complete, and is never written to disk.
 
 const (
-	// indexStepRecords and indexStepSlots bound a step of building an index, because all requests of the node wait for it.
-	// A step ends with a whole slot.
+	// indexStepRecords and indexStepSlots bound a step of building an index, because all requests
+	// of the node wait for it. A step ends with a whole slot.
 	indexStepRecords, indexStepSlots = 256, 64
-	// maxIdleSweeps is the number of sweeps without a request after which an index is dropped: about an hour.
+	// maxIdleSweeps is the number of sweeps without a request after which an index is dropped:
+	// about an hour.
 	maxIdleSweeps = 3600
 )
 
@@ -27,14 +29,15 @@ const (
 type index struct {
 	prefix paxos.Key
 	items  *btree.BTreeG[item]
-	// nextSlot is the first slot whose existing records have not been added, or paxos.Slots if the index is complete.
+	// nextSlot is the first slot whose existing records have not been added, or paxos.Slots if the
+	// index is complete.
 	nextSlot int
 	// lastUsed is the number of the sweep in which the index was last requested.
 	lastUsed uint32
 }
 
-// item is termMark and the term of a key. A search may also start at pathMark and a path, which precedes all terms with
-// that path.
+// item is termMark and the term of a key. A search may also start at pathMark and a path, which
+// precedes all terms with that path.
 type item string
 
 const pathMark, termMark = "p", "t"
@@ -61,7 +64,8 @@ func (x *index) itemOf(key paxos.Key) item {
 
 func (x *index) isComplete() bool { return x.nextSlot == paxos.Slots }
 
-// terms yields the terms whose paths begin with path. They follow the key after, unless that is empty.
+// terms yields the terms whose paths begin with path. They follow the key after, unless that is
+// empty.
 func (x *index) terms(path string, after paxos.Key) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		start, begins := item(pathMark+path), paxos.ParsePath(path)
@@ -80,7 +84,8 @@ type indexes struct {
 	incomplete []*index
 }
 
-// search returns the position of the first index whose prefix is not below key, and whether it equals key.
+// search returns the position of the first index whose prefix is not below key, and whether it
+// equals key.
 func (s *indexes) search(key paxos.Key) (int, bool) {
 	return slices.BinarySearchFunc(s.all, key, func(x *index, key paxos.Key) int { return cmp.Compare(x.prefix, key) })
 }
@@ -110,7 +115,8 @@ func (s *indexes) remove(key paxos.Key) {
 	}
 }
 
-// useIndex returns the index of a bucket if it is complete. Otherwise it returns nil, and ensures that it is being built.
+// useIndex returns the index of a bucket if it is complete. Otherwise it returns nil, and ensures
+// that it is being built.
 func (a *Acceptor) useIndex(prefix paxos.Key) *index {
 	s := &a.indexes
 	i, found := s.search(prefix)
@@ -149,7 +155,8 @@ func (a *Acceptor) BuildIndex() {
 	}
 }
 
-// addSlot adds the bucket's records in nextSlot, which belongs to the group g. It returns the number of records in the slot.
+// addSlot adds the bucket's records in nextSlot, which belongs to the group g. It returns the
+// number of records in the slot.
 func (x *index) addSlot(g *records) (seen int) {
 	for at := range g.refs(x.nextSlot) {
 		seen++

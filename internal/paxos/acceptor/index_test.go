@@ -32,7 +32,8 @@ func (s *shelf) buildIndex() {
 	}
 }
 
-// listByPrefix lists the keys of the bucket "x/" that continue with text. It returns the number of requests too.
+// listByPrefix lists the keys of the bucket "x/" that continue with text. It returns the number of
+// requests too.
 func (s *shelf) listByPrefix(text string) (held []paxos.HeldRev, requests int) {
 	for c := (paxos.Cursor{}); c.Slot < paxos.Slots; requests++ {
 		ans := s.a.inventory(paxos.InventoryRequest{Prefix: "x/", From: c, ForCaller: true}, pathOf(text))
@@ -81,7 +82,8 @@ func TestPrefixListingVisitsOnlyItsKeys(t *testing.T) {
 	}
 }
 
-// The index and the scan give the same pages, also for more keys than fit into a reply or may be examined for one.
+// The index and the scan give the same pages, also for more keys than fit into a reply or may be
+// examined for one.
 func TestPrefixListingOfManyKeysIsComplete(t *testing.T) {
 	for _, n := range []int{3000, inventoryScan + 1} {
 		s := newShelf(t)
@@ -185,7 +187,8 @@ func TestLongPollOfPrefixIgnoresOtherKeysAndListings(t *testing.T) {
 	require.Equal(t, []paxos.HeldRev{{Key: "x/m", Rev: rev}}, out.Messages[0].Body.(paxos.Inventory).Held)
 }
 
-// BenchmarkBuildIndex reports the time and the memory of an index for each of a million keys of 18 bytes.
+// BenchmarkBuildIndex reports the time and the memory of an index for each of a million keys of 18
+// bytes.
 func BenchmarkBuildIndex(b *testing.B) {
 	const keys = 1_000_000
 	s := &shelf{a: NewAcceptor(paxos.NodeID{Name: "a"})}

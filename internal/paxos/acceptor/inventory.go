@@ -14,9 +14,9 @@ const (
 	inventoryScan = 1 << 14
 )
 
-// Inventory returns the keys and revs that follow the request's cursor: first a full listing, then changes. If
-// the cursor belongs to another change log, or is too far behind, the reply has a new cursor that restarts the
-// listing.
+// Inventory returns the keys and revs that follow the request's cursor: first a full listing, then
+// changes. If the cursor belongs to another change log, or is too far behind, the reply has a new
+// cursor that restarts the listing.
 func (a *Acceptor) Inventory(q paxos.InventoryRequest) paxos.Inventory { return a.inventory(q, nil) }
 
 // inventory is Inventory for the keys that paths selects, or for all keys if it is nil.
@@ -82,8 +82,8 @@ func (a *Acceptor) list(ans *paxos.Inventory, some selection) {
 	}
 }
 
-// after returns the sorted keys and revs of a slot that are selected and sort after last. seen is the number
-// of records in the slot.
+// after returns the sorted keys and revs of a slot that are selected and sort after last. seen is
+// the number of records in the slot.
 func (a *Acceptor) after(slot int, some selection, last paxos.Key) (held []paxos.HeldRev, seen int) {
 	g := a.records[slot%groups]
 	for at := range g.refs(slot) {

@@ -174,8 +174,8 @@ func TestChangeLogStaysBoundedWithLongKeys(t *testing.T) {
 	require.LessOrEqual(t, len(s.a.changes.proposers.all), maxLogProposers+1)
 }
 
-// A poll of one key scans none of the changes to other keys, and advances the reader's cursor so that they can
-// be dropped.
+// A poll of one key scans none of the changes to other keys, and advances the reader's cursor so
+// that they can be dropped.
 func TestPollOfUnchangedKeySkipsOtherChanges(t *testing.T) {
 	s := newShelf(t)
 	_, c, _ := s.read("", paxos.Cursor{})

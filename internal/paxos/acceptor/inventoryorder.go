@@ -6,24 +6,25 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Members index their keys by hash slot, but some readers need them sorted. Such a reader scans all slots for the
-// smallest keys, up to a byte budget, and then repeats the scan for the keys that follow. So no member maintains the
-// order of encodings, and memory stays bounded however long the keys are.
+// Members index their keys by hash slot, but some readers need them sorted. Such a reader scans all
+// slots for the smallest keys, up to a byte budget, and then repeats the scan for the keys that
+// follow. So no member maintains the order of encodings, and memory stays bounded however long the
+// keys are.
 //
-// A member scans whole groups of slots, whose records are adjacent in memory. The reader also accepts replies that
-// list by slot: see compat.go.
+// A member scans whole groups of slots, whose records are adjacent in memory. The reader also
+// accepts replies that list by slot: see compat.go.
 
 const (
 	// orderedScan is the number of records after which a member scans no further group for a reply.
 	// maxOrderedReplyBytes is the approximate maximum size of the keys in a reply.
 	orderedScan, maxOrderedReplyBytes = 1 << 13, 512 << 10
-	// firstChunkBytes is a reader's initial budget, which is small so that the first keys arrive soon. The
-	// budget grows to maxChunkBytes. Up to twice the budget is in memory.
+	// firstChunkBytes is a reader's initial budget, which is small so that the first keys arrive
+	// soon. The budget grows to maxChunkBytes. Up to twice the budget is in memory.
 	firstChunkBytes, maxChunkBytes = 32 << 10, 16 << 20
 )
 
-// listOrdered adds the smallest keys after the cursor from some groups to ans, without their revs. If those
-// groups have more keys, Until is the last key added.
+// listOrdered adds the smallest keys after the cursor from some groups to ans, without their revs.
+// If those groups have more keys, Until is the last key added.
 func (a *Acceptor) listOrdered(ans *paxos.Inventory, some selection) {
 	requests := uint64(min(a.Len()/orderedScan+1, groups)) // how many requests cover all groups
 	f, group := firstKeys{maxBytes: int(min(ans.From.Bytes/requests, maxOrderedReplyBytes))}, ans.From.Slot%groups
@@ -85,7 +86,8 @@ func NewOrdered(prefix paxos.Key) *Ordered {
 	return &Ordered{From: paxos.Cursor{Ordered: true, Bytes: firstChunkBytes, After: prefix}, found: firstKeys{maxBytes: maxChunkBytes}}
 }
 
-// Take adds the wanted keys from the replies of a quorum, and reports whether the current chunk is complete.
+// Take adds the wanted keys from the replies of a quorum, and reports whether the current chunk is
+// complete.
 func (o *Ordered) Take(answers []paxos.Inventory, wanted func(paxos.Key) bool) bool {
 	for i := range answers {
 		if until := untilOf(&answers[i]); between(until, "", o.found.until) {
@@ -111,7 +113,8 @@ func (o *Ordered) Take(answers []paxos.Inventory, wanted func(paxos.Key) bool) b
 	return o.From.Slot < 0
 }
 
-// Chunk returns the keys of the complete chunk and whether it is the last, and starts the next chunk.
+// Chunk returns the keys of the complete chunk and whether it is the last, and starts the next
+// chunk.
 func (o *Ordered) Chunk() (keys []paxos.Key, last bool) {
 	o.found.trim()
 	keys, until := o.found.keys, o.found.until
@@ -121,8 +124,9 @@ func (o *Ordered) Chunk() (keys []paxos.Key, last bool) {
 	return keys, until == ""
 }
 
-// firstKeys retains the smallest of the keys added to it: as many as fit into maxBytes, and at least two. With
-// only one key from each group of slots, a scan would establish only the smallest key overall.
+// firstKeys retains the smallest of the keys added to it: as many as fit into maxBytes, and at
+// least two. With only one key from each group of slots, a scan would establish only the smallest
+// key overall.
 type firstKeys struct {
 	maxBytes int
 	keys     []paxos.Key
@@ -168,8 +172,8 @@ func covers(inv *paxos.Inventory, slot int) bool {
 	return slot%groups >= inv.From.Slot%groups && slot%groups < inv.EndGroup
 }
 
-// untilOf returns the key up to which a reply is complete for the slots that it covers, or "" if it has all
-// their keys.
+// untilOf returns the key up to which a reply is complete for the slots that it covers, or "" if it
+// has all their keys.
 func untilOf(inv *paxos.Inventory) paxos.Key {
 	if inv.EndGroup == 0 {
 		return untilBySlot(inv)

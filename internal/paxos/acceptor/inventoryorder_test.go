@@ -28,8 +28,8 @@ func (s *shelf) released(q paxos.InventoryRequest) paxos.Inventory {
 	return ans
 }
 
-// Keys are listed in order and once each, whichever versions the members run. Memory stays bounded however long
-// the keys are.
+// Keys are listed in order and once each, whichever versions the members run. Memory stays bounded
+// however long the keys are.
 func TestOrderedListsEachKeyOnceInOrder(t *testing.T) {
 	const most = 64 << 10
 	a, b, want := newShelf(t), newShelf(t), make(map[paxos.Key]bool)

@@ -5,22 +5,24 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A key can be tied to the entry of another key, the target. A node usually learns when the target is erased or
-// replaced: see Acceptor.Learn. But that notification can be lost, or arrive before the tie does. So the node
-// also checks whether its acceptor still stores the target, and reads the target's key if not. That read starts
-// after the tying put found the target chosen. So if it finds nothing, or another tenure, the tie is gone.
+// A key can be tied to the entry of another key, the target. A node usually learns when the target
+// is erased or replaced: see Acceptor.Learn. But that notification can be lost, or arrive before
+// the tie does. So the node also checks whether its acceptor still stores the target, and reads the
+// target's key if not. That read starts after the tying put found the target chosen. So if it finds
+// nothing, or another tenure, the tie is gone.
 //
-// A member that missed the erasure of the target does not notice it this way. But quorums intersect, so at
-// least one member that stores the tied entry does.
+// A member that missed the erasure of the target does not notice it this way. But quorums
+// intersect, so at least one member that stores the tied entry does.
 
-// maxUnreadTies is the maximum number of ties to keys that are queued for a check. Later sweeps queue the rest.
+// maxUnreadTies is the maximum number of ties to keys that are queued for a check. Later sweeps
+// queue the rest.
 const maxUnreadTies = 500
 
 // keyTies schedules the checks of ties to keys, round-robin.
 type keyTies struct {
 	unread containers.Queue[paxos.Tie]
-	// round flips with each pass over the ties; a tie whose watched.round equals it was queued in this pass.
-	// overflowed is set if the current sweep found the queue full.
+	// round flips with each pass over the ties; a tie whose watched.round equals it was queued in
+	// this pass. overflowed is set if the current sweep found the queue full.
 	round, overflowed bool
 }
 
@@ -51,8 +53,8 @@ func (x *keyTies) endSweep() {
 // HasTiesToRead reports whether ties to keys are queued for NextTieToRead.
 func (a *Acceptor) HasTiesToRead() bool { return !a.ties.keys.unread.Empty() }
 
-// NextTieToRead returns the next queued tie to a key whose target entry this acceptor does not store, or false
-// if there is none.
+// NextTieToRead returns the next queued tie to a key whose target entry this acceptor does not
+// store, or false if there is none.
 func (a *Acceptor) NextTieToRead() (paxos.Tie, bool) {
 	for unread := &a.ties.keys.unread; !unread.Empty(); {
 		if d := unread.Pop(); a.ties.watched.get(d) != nil && !a.Entry(paxos.Key(d.Subject)).Covers(d.Rev) {

@@ -16,7 +16,8 @@ type location struct {
 	in   *records
 	// at is 0 if there is no record.
 	at ref
-	// record is nil if there is none, or if it has not been read yet. For a packed record it is a copy.
+	// record is nil if there is none, or if it has not been read yet. For a packed record it is a
+	// copy.
 	record *record
 }
 
@@ -69,7 +70,8 @@ func (a *Acceptor) Promised(key paxos.Key) paxos.Ballot {
 	return paxos.MaxBallot(kept, a.promisedBelow)
 }
 
-// ballots returns a key's promise, from its record or else its slot's floor, and the ballot of its vote.
+// ballots returns a key's promise, from its record or else its slot's floor, and the ballot of its
+// vote.
 func (a *Acceptor) ballots(key paxos.Key) (promised, held paxos.Ballot) {
 	switch at := a.locate(key); {
 	case at.at == 0:
@@ -90,8 +92,8 @@ func (a *Acceptor) read(key paxos.Key) *record {
 	return at.record
 }
 
-// modify returns the record of key for modification, unpacking it if necessary. If there is none, it creates
-// one with the floor as its promise, which the caller must enlist.
+// modify returns the record of key for modification, unpacking it if necessary. If there is none,
+// it creates one with the floor as its promise, which the caller must enlist.
 func (a *Acceptor) modify(key paxos.Key) *record {
 	r, at := a.read(key), &a.last
 	switch {
@@ -127,8 +129,8 @@ func (a *Acceptor) drop(key paxos.Key, out *paxos.Output) {
 	}
 }
 
-// shrink releases the capacity left by a burst of open records. It moves the highest-numbered records into the
-// free positions.
+// shrink releases the capacity left by a burst of open records. It moves the highest-numbered
+// records into the free positions.
 func (a *Acceptor) shrink() {
 	all := a.open.records
 	left := len(all) - len(a.open.free)
@@ -151,7 +153,8 @@ func (a *Acceptor) shrink() {
 	a.open.records, a.open.free = slices.Clone(all[:left]), nil
 }
 
-// Holds returns the acceptor's entry for key if it is live and has the given rev, and nil otherwise.
+// Holds returns the acceptor's entry for key if it is live and has the given rev, and nil
+// otherwise.
 func (a *Acceptor) Holds(key paxos.Key, rev paxos.Rev) *paxos.Entry {
 	if r := a.read(key); r != nil && r.held.Entry.Live() && r.held.Entry.Rev == rev {
 		return r.held.Entry
@@ -199,7 +202,8 @@ func (a *Acceptor) Held() (records, tombstones, ties int) {
 // for as long as it is.
 func (a *Acceptor) Applied() uint64 { return a.applied }
 
-// Overhead returns the number of records that have only a promise, and the size of the change log in bytes.
+// Overhead returns the number of records that have only a promise, and the size of the change log
+// in bytes.
 func (a *Acceptor) Overhead() (promises, changes int) {
 	if a.changes != nil {
 		changes = a.changes.bytes

@@ -17,9 +17,9 @@ func (a *Acceptor) State(index int) paxos.SlotState {
 	return a.part(paxos.Place{Slot: index}, unlimited)
 }
 
-// Chunk returns about room bytes of state for a merge, starting at from and ending before the slot until, and
-// the position of the next chunk. It includes at least one record if there are any, so it exceeds room by at
-// most one record.
+// Chunk returns about room bytes of state for a merge, starting at from and ending before the slot
+// until, and the position of the next chunk. It includes at least one record if there are any, so
+// it exceeds room by at most one record.
 func (a *Acceptor) Chunk(from paxos.Place, until, room int) (states []paxos.SlotState, next paxos.Place) {
 	for next = from; next.Slot < until && room > 0; {
 		st := a.part(next, room)
@@ -69,8 +69,8 @@ type keyed struct {
 	at  ref
 }
 
-// smallest returns the first limit records of a slot from the key from on, in key order. A slot may have far
-// more records than fit into a chunk, so it avoids sorting all of them.
+// smallest returns the first limit records of a slot from the key from on, in key order. A slot may
+// have far more records than fit into a chunk, so it avoids sorting all of them.
 func (s *records) smallest(slot int, from paxos.Key, limit int) []keyed {
 	var first []keyed
 	var keys containers.StringArena
@@ -94,17 +94,17 @@ func sortByKey(ks []keyed) {
 	slices.SortFunc(ks, func(x, y keyed) int { return strings.Compare(string(x.key), string(y.key)) })
 }
 
-// Merge merges another member's state of a slot, or of part of one, read in the given epoch. For each key it
-// keeps the higher promise, using the slot's floor for a side without a record, and the vote with the higher
-// ballot. A vote taken from the other member is stored as a copy. It also keeps the higher floor and collected
-// ballot.
+// Merge merges another member's state of a slot, or of part of one, read in the given epoch. For
+// each key it keeps the higher promise, using the slot's floor for a side without a record, and the
+// vote with the higher ballot. A vote taken from the other member is stored as a copy. It also
+// keeps the higher floor and collected ballot.
 //
-// The parts of a slot may be read at different times. Keys are independent Paxos instances, so only each key's
-// state must be from a single moment. Each key falls into exactly one part, which has its record or else the
-// source's floor at that moment; that is why every part carries the floor. A tombstone collected between two
-// parts appears in neither, but the later part's floor includes its promise. A part's floor may also raise the
-// promises of keys in other parts that have no record here, which is safe because a promise may always be
-// raised.
+// The parts of a slot may be read at different times. Keys are independent Paxos instances, so only
+// each key's state must be from a single moment. Each key falls into exactly one part, which has
+// its record or else the source's floor at that moment; that is why every part carries the floor. A
+// tombstone collected between two parts appears in neither, but the later part's floor includes its
+// promise. A part's floor may also raise the promises of keys in other parts that have no record
+// here, which is safe because a promise may always be raised.
 func (a *Acceptor) Merge(epoch paxos.Epoch, st paxos.SlotState, out *paxos.Output) {
 	a.PromiseBelow(st.Reserved)
 	for _, kr := range st.Records {
@@ -116,8 +116,8 @@ func (a *Acceptor) Merge(epoch paxos.Epoch, st paxos.SlotState, out *paxos.Outpu
 	a.changeSlot(st.Slot, st.Floor, st.Collected, out)
 }
 
-// keysBelowFloor returns the sorted keys in the range of st that have no record in st, and a local record with
-// a promise below the floor of st.
+// keysBelowFloor returns the sorted keys in the range of st that have no record in st, and a local
+// record with a promise below the floor of st.
 func (a *Acceptor) keysBelowFloor(st paxos.SlotState) []paxos.Key {
 	var keys []paxos.Key
 	if st.Floor.IsZero() {
@@ -151,13 +151,14 @@ func (a *Acceptor) mergeRecord(epoch paxos.Epoch, kr paxos.KeyRecord, out *paxos
 	}
 }
 
-// DemoteVotes turns all votes into copies, which do not prove that an entry was chosen: see paxos.Held.Own.
+// DemoteVotes turns all votes into copies, which do not prove that an entry was chosen: see
+// paxos.Held.Own.
 func (a *Acceptor) DemoteVotes(out *paxos.Output) {
 	a.change(paxos.Write{Kind: paxos.WriteDemoteVotes}, out)
 }
 
-// Snapshot is an acceptor's state for one slot, with its tie states. Two acceptors with equal snapshots reply
-// identically to every message about a key of that slot.
+// Snapshot is an acceptor's state for one slot, with its tie states. Two acceptors with equal
+// snapshots reply identically to every message about a key of that slot.
 type Snapshot struct {
 	// State has both the floor and the reservation, unlike the state that a merge reads.
 	State paxos.SlotState

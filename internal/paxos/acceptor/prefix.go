@@ -22,9 +22,9 @@ func selects[T paxos.Key | []byte](s selection, key T) bool {
 	return hasPrefix(key, s.prefix) && (s.paths == nil || s.paths.Select(string(key[len(s.prefix):])))
 }
 
-// lookUp returns the keys of a selection that have a record, from the index of its bucket. ok is false if the member has to
-// scan its records instead: the selection is the whole bucket, the index is incomplete, or the keys are more than one reply
-// may examine.
+// lookUp returns the keys of a selection that have a record, from the index of its bucket. ok is
+// false if the member has to scan its records instead: the selection is the whole bucket, the index
+// is incomplete, or the keys are more than one reply may examine.
 func (a *Acceptor) lookUp(s selection) (keys []paxos.Key, ok bool) {
 	if s.paths == nil {
 		return nil, false
@@ -50,8 +50,8 @@ func (a *Acceptor) lookUp(s selection) (keys []paxos.Key, ok bool) {
 // maxLookUpBytes bounds the keys that lookUp copies for one reply.
 const maxLookUpBytes = 4 << 20
 
-// slotReader returns the sorted keys and revs of a slot that sort after last, and how many records it has examined. The
-// slots must ascend from call to call.
+// slotReader returns the sorted keys and revs of a slot that sort after last, and how many records
+// it has examined. The slots must ascend from call to call.
 type slotReader func(slot int, last paxos.Key) (held []paxos.HeldRev, seen int)
 
 // slotsOf returns the reader of the keys of a selection.

@@ -6,12 +6,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A record has at most one provisional vote, whose ballot is above that of its vote. It may belong to a fast quorum, so
-// only a vote or a copy at the same or a higher ballot removes it. Until then the acceptor treats the entry as possibly
-// chosen: it lists the entry in inventories and watches its ties.
+// A record has at most one provisional vote, whose ballot is above that of its vote. It may belong
+// to a fast quorum, so only a vote or a copy at the same or a higher ballot removes it. Until then
+// the acceptor treats the entry as possibly chosen: it lists the entry in inventories and watches
+// its ties.
 
-// voteProvisionally promises the ballot of a fast Prepare, and stores a provisional vote for its entry. The caller must
-// have checked canVoteFast.
+// voteProvisionally promises the ballot of a fast Prepare, and stores a provisional vote for its
+// entry. The caller must have checked canVoteFast.
 func (a *Acceptor) voteProvisionally(now int64, cfg *paxos.Config, m paxos.Prepare, out *paxos.Output) paxos.Promise {
 	p := a.Promise(now, cfg, m.Key, m.Ballot, out)
 	a.changeProvisional(m.Key, &paxos.ProvisionalVote{Entry: m.Entry, Need: cfg.Quorum() - 1}, out)
@@ -22,8 +23,9 @@ func (a *Acceptor) voteProvisionally(now int64, cfg *paxos.Config, m paxos.Prepa
 	return p
 }
 
-// commit turns a provisional vote into a vote, or into a copy if a higher ballot has been promised since. It acknowledges
-// the vote for a tombstone, because provisional votes do not allow a collection.
+// commit turns a provisional vote into a vote, or into a copy if a higher ballot has been promised
+// since. It acknowledges the vote for a tombstone, because provisional votes do not allow a
+// collection.
 func (a *Acceptor) commit(cfg *paxos.Config, m paxos.Commit, out *paxos.Output) (reply paxos.Body) {
 	if r := a.read(m.Key); r != nil && r.provisional.IsAt(m.Rev) {
 		key, e := r.key, r.provisional.Entry
@@ -40,7 +42,8 @@ func (a *Acceptor) commit(cfg *paxos.Config, m paxos.Commit, out *paxos.Output) 
 	return reply
 }
 
-// storeCopy stores a copy of a vote for e at ballot b, unless the key has a vote at that ballot or a higher one.
+// storeCopy stores a copy of a vote for e at ballot b, unless the key has a vote at that ballot or
+// a higher one.
 func (a *Acceptor) storeCopy(epoch paxos.Epoch, key paxos.Key, b paxos.Ballot, e *paxos.Entry, out *paxos.Output) {
 	a.mergeRecord(epoch, paxos.KeyRecord{Key: key, Promised: b, Held: paxos.Held{Ballot: b, Entry: e}}, out)
 }
@@ -57,7 +60,8 @@ func (a *Acceptor) changeProvisional(key paxos.Key, v *paxos.ProvisionalVote, ou
 	a.change(paxos.Write{Kind: paxos.WriteProvisional, Record: paxos.KeyRecord{Key: key, Provisional: v}}, out)
 }
 
-// setProvisional applies a paxos.WriteProvisional to r, and updates the change log and the watched ties.
+// setProvisional applies a paxos.WriteProvisional to r, and updates the change log and the watched
+// ties.
 func (a *Acceptor) setProvisional(r *record, v *paxos.ProvisionalVote, out *paxos.Output) {
 	old := r.provisional.Proposed()
 	r.provisional = v
@@ -93,7 +97,8 @@ func (r *record) latest() *paxos.Entry {
 	return r.held.Entry
 }
 
-// tiedTo returns the entry of the record's vote if it has the tie, or else that of its provisional vote, or nil.
+// tiedTo returns the entry of the record's vote if it has the tie, or else that of its provisional
+// vote, or nil.
 func (r *record) tiedTo(d paxos.Tie) *paxos.Entry {
 	for _, e := range [...]*paxos.Entry{r.held.Entry, r.provisional.Proposed()} {
 		if e.Live() && slices.Contains(e.Ties, d) {
@@ -103,7 +108,8 @@ func (r *record) tiedTo(d paxos.Tie) *paxos.Entry {
 	return nil
 }
 
-// TiedEntry returns an entry with a tie that the acceptor has accepted for key, provisionally or not, or nil.
+// TiedEntry returns an entry with a tie that the acceptor has accepted for key, provisionally or
+// not, or nil.
 func (a *Acceptor) TiedEntry(key paxos.Key, d paxos.Tie) *paxos.Entry {
 	if r := a.read(key); r != nil {
 		return r.tiedTo(d)
@@ -114,8 +120,8 @@ func (a *Acceptor) TiedEntry(key paxos.Key, d paxos.Tie) *paxos.Entry {
 // ProvisionalVotes returns the number of provisional votes.
 func (a *Acceptor) ProvisionalVotes() int { return len(a.uncommitted.Items) }
 
-// Uncommitted returns up to limit keys whose provisional vote is older than one sweep, in order. Its proposer has
-// stopped, or a message was lost.
+// Uncommitted returns up to limit keys whose provisional vote is older than one sweep, in order.
+// Its proposer has stopped, or a message was lost.
 func (a *Acceptor) Uncommitted(limit int) (keys []paxos.Key) {
 	for key, since := range a.uncommitted.Items {
 		if a.isOld(listedRecord{since: since}) {
@@ -126,12 +132,13 @@ func (a *Acceptor) Uncommitted(limit int) (keys []paxos.Key) {
 	return keys[:min(limit, len(keys))]
 }
 
-// Sightings counts, for each key and ballot, the sources of one merge that have reported a provisional vote.
+// Sightings counts, for each key and ballot, the sources of one merge that have reported a
+// provisional vote.
 type Sightings map[paxos.Chosen]int
 
-// MergeProvisional applies the rule of a round to the provisional votes in st: an entry that enough members report is
-// stored as a copy. A provisional vote itself is never copied, because it would then count twice. The caller must pass
-// each source's record of a key only once.
+// MergeProvisional applies the rule of a round to the provisional votes in st: an entry that enough
+// members report is stored as a copy. A provisional vote itself is never copied, because it would
+// then count twice. The caller must pass each source's record of a key only once.
 func (a *Acceptor) MergeProvisional(epoch paxos.Epoch, st paxos.SlotState, seen Sightings, out *paxos.Output) {
 	for i := range st.Records {
 		key, v := st.Records[i].Key, st.Records[i].Provisional

@@ -14,16 +14,16 @@ import (
 type records struct {
 	rows
 	open *openRecords
-	// index is a hash table with linear probing. An element has the low 32 bits of the key's hash in its upper
-	// half, and the ref of the record in its lower half. Zero marks a free element.
+	// index is a hash table with linear probing. An element has the low 32 bits of the key's hash
+	// in its upper half, and the ref of the record in its lower half. Zero marks a free element.
 	index []uint64
 	// used counts the elements that are not free, and live those with a record.
 	used, live int
 }
 
-// groups is the number of slot groups, each with its own index and pages. A new record writes to three places
-// in its group. With many groups those would rarely be in the CPU cache; with few, an index would take long to
-// rebuild.
+// groups is the number of slot groups, each with its own index and pages. A new record writes to
+// three places in its group. With many groups those would rarely be in the CPU cache; with few, an
+// index would take long to rebuild.
 const groups = 64
 
 // ref locates a record: its row position plus 1 if it is packed, or its number with the isOpen bit.
@@ -194,8 +194,8 @@ func (s *records) rebuild() {
 	}
 }
 
-// refs yields the refs of the records of a hash slot, in no particular order. The probe sequences of a slot's
-// keys start at every 16th position of the index, so only those sequences are scanned.
+// refs yields the refs of the records of a hash slot, in no particular order. The probe sequences
+// of a slot's keys start at every 16th position of the index, so only those sequences are scanned.
 func (s *records) refs(slot int) iter.Seq[ref] {
 	return func(yield func(ref) bool) {
 		if s == nil || s.live == 0 {
@@ -250,7 +250,8 @@ func (o *openRecords) remove(at ref) {
 	o.free = append(o.free, at)
 }
 
-// proposers interns the proposer IDs of packed ballots as small numbers. Number 0 is the zero NodeID.
+// proposers interns the proposer IDs of packed ballots as small numbers. Number 0 is the zero
+// NodeID.
 type proposers struct {
 	all     []paxos.NodeID
 	numbers map[paxos.NodeID]uint64

@@ -2,7 +2,8 @@ package acceptor
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// Rejoin discards all records and continues under another member ID. Both changes become durable together.
+// Rejoin discards all records and continues under another member ID. Both changes become durable
+// together.
 func (a *Acceptor) Rejoin(self paxos.NodeID, out *paxos.Output) {
 	a.self = self
 	a.Wipe(out)

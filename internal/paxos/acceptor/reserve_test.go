@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Reserved ballots may have been promised without a write. So the next incarnation rejects them for every key,
-// as does a member that merges its state.
+// Reserved ballots may have been promised without a write. So the next incarnation rejects them for
+// every key, as does a member that merges its state.
 func TestReservedBallotsOutliveARestart(t *testing.T) {
 	cfg := &paxos.Config{Cluster: 1, Epoch: 1, Size: 3}
 	ask := func(a *Acceptor, m paxos.Body) (paxos.Body, []paxos.Write) {
@@ -61,8 +61,8 @@ func TestReservedBallotsOutliveARestart(t *testing.T) {
 	}
 }
 
-// A member that merges a reservation does not learn the floor below it. Its inventories must still report the
-// ballot up to which entries may be stale.
+// A member that merges a reservation does not learn the floor below it. Its inventories must still
+// report the ballot up to which entries may be stale.
 func TestInventoryKeepsFloorAfterMergingReservation(t *testing.T) {
 	source, merged := NewAcceptor(paxos.NodeID{Name: "a", Incarnation: 1}), NewAcceptor(paxos.NodeID{Name: "b", Incarnation: 1})
 	collected := paxos.Ballot{Counter: 50, Proposer: paxos.NodeID{Name: "p", Incarnation: 1}}

@@ -7,8 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// This file has what holders need to know about the suspicions of an acceptor. No rule of safety depends on it: an
-// acceptor may always withhold a suspicion.
+// This file has what holders need to know about the suspicions of an acceptor. No rule of safety
+// depends on it: an acceptor may always withhold a suspicion.
 
 // reported summarizes the suspicions of one node that the acceptor has reported recently.
 type reported struct {
@@ -18,8 +18,8 @@ type reported struct {
 	counter uint64
 }
 
-// recordSuspicions records which nodes of the ties are suspected in a reply about an entry. counter is at least the
-// entry's rev counter.
+// recordSuspicions records which nodes of the ties are suspected in a reply about an entry. counter
+// is at least the entry's rev counter.
 func (a *Acceptor) recordSuspicions(now int64, ties []paxos.Tie, counter uint64) {
 	g := &a.ties
 	for _, d := range ties {
@@ -45,8 +45,8 @@ func (a *Acceptor) Suspected(now int64, node string) uint64 {
 	return 0
 }
 
-// BeginHandover withholds the suspicion of each node until NodeHeard or NodeUp is called for it, or EndHandover. It
-// returns the names of the other connected nodes, sorted.
+// BeginHandover withholds the suspicion of each node until NodeHeard or NodeUp is called for it, or
+// EndHandover. It returns the names of the other connected nodes, sorted.
 func (a *Acceptor) BeginHandover() (connected []string) {
 	g := &a.ties
 	g.heard = map[string]struct{}{}

@@ -10,18 +10,18 @@ import (
 const (
 	// maxTiesPerSweep is the approximate maximum number of ties that one call of Sweep checks.
 	maxTiesPerSweep = 3_000
-	// maxMonitorsPerSweep is the maximum number of delegated processes that one call of Sweep starts to
-	// monitor: see ties.delegatesMonitor.
+	// maxMonitorsPerSweep is the maximum number of delegated processes that one call of Sweep
+	// starts to monitor: see ties.delegatesMonitor.
 	maxMonitorsPerSweep = 100
-	// maxSortedKeys is the maximum number of keys of one tie that are erased in sorted order. Larger sets are
-	// not worth sorting.
+	// maxSortedKeys is the maximum number of keys of one tie that are erased in sorted order.
+	// Larger sets are not worth sorting.
 	maxSortedKeys = 1_000
 )
 
-// Sweep requests the erasure of entries with a tie that this node considers gone or suspect: see TakeErasures.
-// Call it after connections change, and periodically to recover from lost messages. To keep steps short, each
-// call checks a bounded number of ties, continuing where the previous call stopped. more reports that ties
-// remain; otherwise the next call starts a new pass.
+// Sweep requests the erasure of entries with a tie that this node considers gone or suspect: see
+// TakeErasures. Call it after connections change, and periodically to recover from lost messages.
+// To keep steps short, each call checks a bounded number of ties, continuing where the previous
+// call stopped. more reports that ties remain; otherwise the next call starts a new pass.
 func (a *Acceptor) Sweep(now int64, out *paxos.Output) (more bool) {
 	g := &a.ties
 	erasable, delegated := make(map[paxos.Tie]*watched), make(map[paxos.Tie]*watched)
@@ -77,8 +77,8 @@ func (a *Acceptor) requestErasure(d paxos.Tie, w *watched) {
 	a.pendingErasures = append(a.pendingErasures, Erasure{Tie: d, Gone: w.gone, Keys: w.sorted(), of: w})
 }
 
-// Erasure asks the node to erase all entries with a tie that is gone or suspect. The node looks up the keys one
-// at a time, and calls End after the last.
+// Erasure asks the node to erase all entries with a tie that is gone or suspect. The node looks up
+// the keys one at a time, and calls End after the last.
 type Erasure struct {
 	Tie paxos.Tie
 	// Gone is set if the tie is gone rather than suspected.
@@ -94,15 +94,16 @@ func (a *Acceptor) TakeErasures() []Erasure {
 	return es
 }
 
-// Survived reports whether entries survived an earlier suspicion of the tie, because other members did not
-// share it. The next attempt should then query them before it starts a round.
+// Survived reports whether entries survived an earlier suspicion of the tie, because other members
+// did not share it. The next attempt should then query them before it starts a round.
 func (e *Erasure) Survived() bool { return e.of.survived }
 
 // RefreshKeys reloads Keys for a second pass.
 func (e *Erasure) RefreshKeys() { e.Keys = e.of.sorted() }
 
-// End ends a pass over the keys, and reports whether it was the last. A first pass is followed by a second if
-// left keys were delegated to other nodes, or if the other members may lose the connection slightly later.
+// End ends a pass over the keys, and reports whether it was the last. A first pass is followed by a
+// second if left keys were delegated to other nodes, or if the other members may lose the
+// connection slightly later.
 func (e *Erasure) End(second bool, left int) (last bool) {
 	w := e.of
 	if last = second || w.keys.empty() || left == 0 && (e.Gone || w.survived); last {

@@ -8,15 +8,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// ties tracks the state of the ties of an acceptor's live entries. A tie names its node's creation, and is
-// suspected unless the node is connected with that creation. A connection with another creation does not prove
-// that the tie is gone: creations are unordered, so if this node has not noticed a restart, the tie may belong
-// to the newer incarnation. Only for its own name does a node know that no other incarnation is running.
+// ties tracks the state of the ties of an acceptor's live entries. A tie names its node's creation,
+// and is suspected unless the node is connected with that creation. A connection with another
+// creation does not prove that the tie is gone: creations are unordered, so if this node has not
+// noticed a restart, the tie may belong to the newer incarnation. Only for its own name does a node
+// know that no other incarnation is running.
 //
-// Two incarnations must therefore have different creations. Package dist draws them at random. ergo's own network
-// stack uses the Unix second of the start, so a put waits while the creation of a tie equals the current second
-// (awaitUnique in package bucket). An incarnation that has a tie has then outlived that second, provided that the two
-// nodes' clocks agree and are not set back.
+// Two incarnations must therefore have different creations. Package dist draws them at random.
+// ergo's own network stack uses the Unix second of the start, so a put waits while the creation of
+// a tie equals the current second (awaitUnique in package bucket). An incarnation that has a tie
+// has then outlived that second, provided that the two nodes' clocks agree and are not set back.
 type ties struct {
 	// self is the name of this node.
 	self    string
@@ -30,14 +31,16 @@ type ties struct {
 	keys  keyTies
 	// nodes holds the creation of each connected node, and of this one.
 	nodes map[string]uint32
-	// ahead is the estimated lead of this node's clock over the clocks of a quorum, in milliseconds. It
-	// determines when deadlines are checked, and never the state reported for them.
+	// ahead is the estimated lead of this node's clock over the clocks of a quorum, in
+	// milliseconds. It determines when deadlines are checked, and never the state reported for
+	// them.
 	ahead int64
-	// everConnected has the nodes that have been connected since this incarnation started; it is nil outside
-	// the startup grace period. Other nodes are not suspected yet. Otherwise members that restart together
-	// would erase the keys tied to whichever node reconnects last.
+	// everConnected has the nodes that have been connected since this incarnation started; it is
+	// nil outside the startup grace period. Other nodes are not suspected yet. Otherwise members
+	// that restart together would erase the keys tied to whichever node reconnects last.
 	everConnected map[string]struct{}
-	// heard has the nodes from which data has arrived since a handover began; nil if there is no handover.
+	// heard has the nodes from which data has arrived since a handover began; nil if there is no
+	// handover.
 	heard map[string]struct{}
 	// reported has the recent suspicions of each node.
 	reported map[string]reported
@@ -57,7 +60,8 @@ func (g *ties) state(now int64, d paxos.Tie) paxos.TieState {
 	return g.evaluate(now, d)
 }
 
-// evaluate derives the state of a tie that is not marked as gone from the clock and the connections.
+// evaluate derives the state of a tie that is not marked as gone from the clock and the
+// connections.
 func (g *ties) evaluate(now int64, d paxos.Tie) paxos.TieState {
 	switch d.Kind {
 	case paxos.TieTime:
@@ -79,8 +83,8 @@ func (g *ties) evaluate(now int64, d paxos.Tie) paxos.TieState {
 	return paxos.Holds
 }
 
-// mayBeErasable reports whether an erasure is worth trying for a tie that is not marked as gone. It evaluates
-// deadlines on the estimated clock of a quorum.
+// mayBeErasable reports whether an erasure is worth trying for a tie that is not marked as gone. It
+// evaluates deadlines on the estimated clock of a quorum.
 func (g *ties) mayBeErasable(now int64, d paxos.Tie) bool {
 	if d.Kind == paxos.TieTime {
 		now -= g.ahead
@@ -88,16 +92,18 @@ func (g *ties) mayBeErasable(now int64, d paxos.Tie) bool {
 	return g.evaluate(now, d) != paxos.Holds
 }
 
-// inStartupGrace reports whether the startup grace period is running and the named node has not connected yet.
+// inStartupGrace reports whether the startup grace period is running and the named node has not
+// connected yet.
 //
-// The grace period only removes suspicions, and does not affect ties that are gone. A member is never required to
-// suspect, and each round asks again. Holds is never used as evidence: an entry that is not erasable is returned only
-// if it is known to be chosen. In the model checker any reply may report any state, so its runs include this rule.
-// The simulator and TestStartupGraceDelaysSuspicion check the rule itself, and tests/mutants/kept_test.go breaks it.
+// The grace period only removes suspicions, and does not affect ties that are gone. A member is
+// never required to suspect, and each round asks again. Holds is never used as evidence: an entry
+// that is not erasable is returned only if it is known to be chosen. In the model checker any reply
+// may report any state, so its runs include this rule. The simulator and
+// TestStartupGraceDelaysSuspicion check the rule itself, and tests/mutants/kept_test.go breaks it.
 //
-// The cost is that the keys of a node that stopped while the members were down are erased up to one grace period
-// later. A restarted member also forgets which ties were gone, and has to observe that again. Any entry may be
-// erasable in one round and not in the next, so neither adds a new case.
+// The cost is that the keys of a node that stopped while the members were down are erased up to one
+// grace period later. A restarted member also forgets which ties were gone, and has to observe that
+// again. Any entry may be erasable in one round and not in the next, so neither adds a new case.
 func (g *ties) inStartupGrace(name string) bool {
 	_, connected := g.everConnected[name]
 	return g.everConnected != nil && !connected
@@ -112,10 +118,10 @@ func (g *ties) worst(now int64, ds []paxos.Tie) paxos.TieState {
 	return s
 }
 
-// delegatesMonitor reports whether this node leaves the monitoring of a tied process to the member on which it
-// runs. That member put the entry, stores it, and erases it when the process exits, usually long before a
-// remote monitor would be set up. Sweeps start monitors for entries that last longer. A merging member misses
-// entries, so nothing is delegated to it.
+// delegatesMonitor reports whether this node leaves the monitoring of a tied process to the member
+// on which it runs. That member put the entry, stores it, and erases it when the process exits,
+// usually long before a remote monitor would be set up. Sweeps start monitors for entries that last
+// longer. A merging member misses entries, so nothing is delegated to it.
 func (g *ties) delegatesMonitor(e *paxos.Entry, d paxos.Tie) bool {
 	return d.Kind == paxos.TiePID && d.Node == e.Rev.Proposer.Name && d.Node != g.self && slices.Contains(g.voters, d.Node)
 }
@@ -141,8 +147,8 @@ func (g *ties) watch(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 	}
 }
 
-// unwatch stops watching the ties of old for key, except those of the entries that the record r stores now. r may be
-// nil.
+// unwatch stops watching the ties of old for key, except those of the entries that the record r
+// stores now. r may be nil.
 func (g *ties) unwatch(key paxos.Key, old *paxos.Entry, r *record, out *paxos.Output) {
 	for _, d := range old.Ties {
 		w := g.watched.get(d)
@@ -176,17 +182,18 @@ func (g *ties) forget(w *watched) {
 // TieState returns the state of a tie at now (milliseconds since 1970 UTC).
 func (a *Acceptor) TieState(now int64, d paxos.Tie) paxos.TieState { return a.ties.state(now, d) }
 
-// Lost reports whether any of the ties is gone, or suspected because its node is disconnected. Deadlines do not
-// count, because the members' clocks may differ.
+// Lost reports whether any of the ties is gone, or suspected because its node is disconnected.
+// Deadlines do not count, because the members' clocks may differ.
 func (a *Acceptor) Lost(now int64, ds []paxos.Tie) bool {
 	return slices.ContainsFunc(ds, func(d paxos.Tie) bool { return d.Kind != paxos.TieTime && a.ties.state(now, d) != paxos.Holds })
 }
 
-// SetAhead sets the estimated lead of this node's clock over the clocks of a quorum, in milliseconds.
+// SetAhead sets the estimated lead of this node's clock over the clocks of a quorum, in
+// milliseconds.
 func (a *Acceptor) SetAhead(ms int64) { a.ties.ahead = ms }
 
-// Learn records that e was chosen for key. That ends all earlier tenures of key, so ties to them are
-// marked as gone. An entry that is only accepted must not be passed.
+// Learn records that e was chosen for key. That ends all earlier tenures of key, so ties to them
+// are marked as gone. An entry that is only accepted must not be passed.
 func (a *Acceptor) Learn(key paxos.Key, e *paxos.Entry) {
 	for _, g := range slices.Clone(a.ties.byKey.Items[key]) {
 		if e.Supersedes(g.Rev) {
@@ -195,8 +202,8 @@ func (a *Acceptor) Learn(key paxos.Key, e *paxos.Entry) {
 	}
 }
 
-// MarkGone marks a watched tie as gone and requests the erasure of its entries. The mark stays for as long as
-// the tie is watched.
+// MarkGone marks a watched tie as gone and requests the erasure of its entries. The mark stays for
+// as long as the tie is watched.
 func (a *Acceptor) MarkGone(g paxos.Tie) {
 	if w := a.ties.watched.get(g); w != nil && !w.gone {
 		a.ties.watched.markGone(w)
@@ -213,8 +220,8 @@ func (a *Acceptor) NodeUp(name string, creation uint32) {
 	}
 }
 
-// NodeDown records that the connection to a node is lost. Ties to the node and its processes become suspect,
-// not gone.
+// NodeDown records that the connection to a node is lost. Ties to the node and its processes become
+// suspect, not gone.
 func (a *Acceptor) NodeDown(name string) { delete(a.ties.nodes, name) }
 
 // Ties yields the ties of the acceptor's entries, in no particular order.
@@ -228,8 +235,8 @@ func (a *Acceptor) Ties() iter.Seq[paxos.Tie] {
 	}
 }
 
-// Watched returns the sorted ties to processes that must be monitored, so that a restarted monitor can set them
-// up again.
+// Watched returns the sorted ties to processes that must be monitored, so that a restarted monitor
+// can set them up again.
 func (a *Acceptor) Watched() []paxos.Tie {
 	gs := make([]paxos.Tie, 0, a.ties.watched.n)
 	for g, w := range a.ties.watched.all() {
@@ -244,8 +251,8 @@ func (a *Acceptor) Watched() []paxos.Tie {
 // Creation returns the creation of a connected node, or 0 if it is not connected.
 func (a *Acceptor) Creation(name string) uint32 { return a.ties.nodes[name] }
 
-// BeginStartupGrace starts the startup grace period: until EndStartupGrace, the acceptor does not suspect a
-// node that has never been connected.
+// BeginStartupGrace starts the startup grace period: until EndStartupGrace, the acceptor does not
+// suspect a node that has never been connected.
 func (a *Acceptor) BeginStartupGrace() {
 	if g := &a.ties; g.everConnected == nil {
 		g.everConnected = map[string]struct{}{g.self: {}}
@@ -255,8 +262,8 @@ func (a *Acceptor) BeginStartupGrace() {
 // EndStartupGrace ends the startup grace period: every disconnected node is suspected from now on.
 func (a *Acceptor) EndStartupGrace() { a.ties.everConnected = nil }
 
-// PeerDown records that the connection to a node is lost, drops the node's long polls, and restarts the sweep
-// to find the ties that are now suspect.
+// PeerDown records that the connection to a node is lost, drops the node's long polls, and restarts
+// the sweep to find the ties that are now suspect.
 func (a *Acceptor) PeerDown(now int64, name string, out *paxos.Output) {
 	a.changes.polls.removeNode(name)
 	a.NodeDown(name)

@@ -14,8 +14,8 @@ type watched struct {
 	// next is another tie with the same hash, or nil.
 	next *watched
 	gone bool
-	// monitored is set once a monitor was requested for the process. swept is set once a sweep has seen the
-	// tie; the next sweep then ends a delegation.
+	// monitored is set once a monitor was requested for the process. swept is set once a sweep has
+	// seen the tie; the next sweep then ends a delegation.
 	monitored, swept bool
 	// erasing is set while an Erasure for the tie is in progress.
 	erasing bool
@@ -33,11 +33,12 @@ func (w *watched) startMonitor(d paxos.Tie, out *paxos.Output) {
 	out.Monitors = append(out.Monitors, paxos.MonitorChange{Tie: d})
 }
 
-// tieParts is the number of partitions of the watched ties. With a million ties, each has about 4,000.
+// tieParts is the number of partitions of the watched ties. With a million ties, each has about
+// 4,000.
 const tieParts = 256
 
-// watchedTies is the set of watched ties. It is partitioned by hash, so that a sweep of a million ties can be
-// spread over several steps.
+// watchedTies is the set of watched ties. It is partitioned by hash, so that a sweep of a million
+// ties can be spread over several steps.
 type watchedTies struct {
 	parts [tieParts]containers.Map[uint64, *watched]
 	n     int
@@ -49,8 +50,8 @@ type watchedTies struct {
 	deadlines containers.IndexedHeap[*watched]
 }
 
-// hashTie returns the partition of a tie, and its key there. The map's own hash of a whole tie would take several times
-// as long.
+// hashTie returns the partition of a tie, and its key there. The map's own hash of a whole tie
+// would take several times as long.
 func hashTie(g *paxos.Tie) (part int, hash uint64) {
 	h := paxos.Mix(uint64(g.Deadline) + paxos.Hash(paxos.Key(g.Subject)))
 	return int(h % tieParts), h + g.Rev.Counter + uint64(g.Creation)

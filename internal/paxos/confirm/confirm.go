@@ -8,7 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// DefaultValidity is how long a confirmation counts with the default silence timeout: half of it, in milliseconds.
+// DefaultValidity is how long a confirmation counts with the default silence timeout: half of it,
+// in milliseconds.
 const DefaultValidity = 2500
 
 // never is a time before all others, in milliseconds.
@@ -16,7 +17,8 @@ const never = math.MinInt64 / 2
 
 // confirmation is what one member has replied about a group. Times are in milliseconds.
 type confirmation struct {
-	// until is when its confirmation of the node expires, and replied is when its last reply of any kind does.
+	// until is when its confirmation of the node expires, and replied is when its last reply of any
+	// kind does.
 	until, replied int64
 	// notBefore is the earliest time at which its confirmation counts.
 	notBefore int64
@@ -30,8 +32,9 @@ func (c *confirmation) counts(now int64, g *group) bool {
 	return now < c.until && now >= c.notBefore && !(g.remote && c.suspected >= g.oldest)
 }
 
-// validity is how long a confirmation counts after the request was sent, in milliseconds. For a remote holder it is a
-// third of the silence timeout, because the notification may be lost and the client then needs another 0.3 to time out.
+// validity is how long a confirmation counts after the request was sent, in milliseconds. For a
+// remote holder it is a third of the silence timeout, because the notification may be lost and the
+// client then needs another 0.3 to time out.
 func (t *Tracker) validity(g *group) int64 {
 	if g.remote {
 		return t.localValidity * 2 / 3
@@ -61,9 +64,9 @@ func (t *Tracker) poll(now int64, g *group, out *paxos.Output) {
 	t.checkGroup(now, g, out)
 }
 
-// beginGrace gives the members of a new group time for their first replies. A local holder relies on its entry
-// meanwhile, because the members that voted for its put have just received data from this node. A remote holder
-// waits.
+// beginGrace gives the members of a new group time for their first replies. A local holder relies
+// on its entry meanwhile, because the members that voted for its put have just received data from
+// this node. A remote holder waits.
 func (t *Tracker) beginGrace(now int64, g *group) {
 	g.members, g.graceEnd = make(map[paxos.NodeID]*confirmation), now+t.localValidity*2/5
 	for _, m := range t.node.Member.Config().Members() {
@@ -74,8 +77,8 @@ func (t *Tracker) beginGrace(now int64, g *group) {
 	}
 }
 
-// requestConfirmations sends the requests of a group. No request is relayed, because the member has to receive data
-// from this node directly. Members without paxos.CapConfirm get a Heartbeat.
+// requestConfirmations sends the requests of a group. No request is relayed, because the member has
+// to receive data from this node directly. Members without paxos.CapConfirm get a Heartbeat.
 func (t *Tracker) requestConfirmations(g *group, out *paxos.Output) {
 	if g.needs == (needs{}) {
 		return
@@ -97,9 +100,9 @@ func (t *Tracker) requestConfirmations(g *group, out *paxos.Output) {
 	}
 }
 
-// OnHeartbeatReply handles the reply to a Heartbeat. It shows that the member has received data from this node. For
-// a remote node it shows only that the connection has not timed out yet, which is accepted only from a member that
-// cannot probe.
+// OnHeartbeatReply handles the reply to a Heartbeat. It shows that the member has received data
+// from this node. For a remote node it shows only that the connection has not timed out yet, which
+// is accepted only from a member that cannot probe.
 func (t *Tracker) OnHeartbeatReply(now int64, env *paxos.Envelope, m paxos.HeartbeatReply, out *paxos.Output) {
 	if g := t.groupOf(env, m.ID); g != nil {
 		counts := !g.remote || t.node.Member.Supports(env.From.Name, paxos.CapConfirm) == paxos.Unsupported
@@ -114,7 +117,8 @@ func (t *Tracker) OnConfirmed(now int64, env *paxos.Envelope, m paxos.Confirmed,
 	}
 }
 
-// groupOf returns the group that a reply is for; nil if there is none, or if the reply is from another epoch.
+// groupOf returns the group that a reply is for; nil if there is none, or if the reply is from
+// another epoch.
 func (t *Tracker) groupOf(env *paxos.Envelope, id paxos.ConfirmID) *group {
 	cfg := t.node.Member.Config()
 	i := slices.IndexFunc(t.groups, func(g *group) bool { return g.number == id.Group })
@@ -148,11 +152,12 @@ func (g *group) member(m paxos.NodeID) *confirmation {
 	return g.members[m]
 }
 
-// checkGroup notifies the followers of a group if too few members confirm, or if their deadlines have passed.
+// checkGroup notifies the followers of a group if too few members confirm, or if their deadlines
+// have passed.
 //
-// A deadline is compared with the estimated clocks of the members, which continue on monotonic time. So a holder is
-// notified in time even if its node has a slow clock or is partitioned. If the clocks of a quorum jump past the
-// deadline, it is notified only when the key is erased.
+// A deadline is compared with the estimated clocks of the members, which continue on monotonic
+// time. So a holder is notified in time even if its node has a slow clock or is partitioned. If the
+// clocks of a quorum jump past the deadline, it is notified only when the key is erased.
 func (t *Tracker) checkGroup(now int64, g *group, out *paxos.Output) {
 	cfg, size := t.node.Member.Config(), t.effectiveSize(now)
 	var room [2][7]paxos.NodeID // every new remote holder causes a check, which then allocates nothing
@@ -210,15 +215,17 @@ func (t *Tracker) notifyGroupLoss(now int64, g *group, out *paxos.Output) {
 	t.dropIfUnused(now, g)
 }
 
-// minConfirmers returns N-Q+1, the number of members that prevent an erasure if they suspect nothing.
+// minConfirmers returns N-Q+1, the number of members that prevent an erasure if they suspect
+// nothing.
 func minConfirmers(size int) int { return max(1, size-paxos.Quorum(size)+1) }
 
-// blocksErasure reports whether the confirmers are enough, in this configuration and in each successor that one of them
-// has accepted: that one may be chosen although none of them learns it. Any later one needs the vote of a confirmer, so
-// it is chosen after the request, and its handover outlasts the confirmation.
+// blocksErasure reports whether the confirmers are enough, in this configuration and in each
+// successor that one of them has accepted: that one may be chosen although none of them learns it.
+// Any later one needs the vote of a confirmer, so it is chosen after the request, and its handover
+// outlasts the confirmation.
 //
-// With an even size, all confirmers can miss the new epoch and keep confirming in the old one. But one of them has
-// then voted for the new configuration.
+// With an even size, all confirmers can miss the new epoch and keep confirming in the old one. But
+// one of them has then voted for the new configuration.
 func (t *Tracker) blocksErasure(g *group, confirmers []paxos.NodeID, size int) bool {
 	for _, m := range confirmers {
 		next := g.member(m).next
@@ -243,13 +250,14 @@ func (t *Tracker) blocksErasure(g *group, confirmers []paxos.NodeID, size int) b
 
 // confirmers appends to ms the members that confirm the node of a group.
 //
-// A member that has just reported a suspicion does not count, because a round may still add that suspicion to later
-// ones. For this node, that is any member that recently failed to confirm. The holder of a remote node may have come
-// from another node, so the member itself reports its suspicions. It also counts while it is disconnected from this
-// node: its connection to the remote node is what matters.
+// A member that has just reported a suspicion does not count, because a round may still add that
+// suspicion to later ones. For this node, that is any member that recently failed to confirm. The
+// holder of a remote node may have come from another node, so the member itself reports its
+// suspicions. It also counts while it is disconnected from this node: its connection to the remote
+// node is what matters.
 //
-// This node confirms itself even while it merges after a resize. It votes for no erasure then, and later for none of
-// what is tied to it. So the others need as many votes without it.
+// This node confirms itself even while it merges after a resize. It votes for no erasure then, and
+// later for none of what is tied to it. So the others need as many votes without it.
 func (t *Tracker) confirmers(now int64, ms []paxos.NodeID, g *group, up []paxos.NodeID) []paxos.NodeID {
 	for _, seat := range t.node.Member.Config().Seats {
 		m := seat.Node
@@ -269,7 +277,8 @@ func (t *Tracker) confirmers(now int64, ms []paxos.NodeID, g *group, up []paxos.
 	return ms
 }
 
-// replying counts this node, if it is a member, and the connected members that have replied recently.
+// replying counts this node, if it is a member, and the connected members that have replied
+// recently.
 func (t *Tracker) replying(now int64, g *group, up []paxos.NodeID) (n int) {
 	for _, m := range up {
 		if m.Name == t.node.ProposerID().Name {
@@ -281,9 +290,10 @@ func (t *Tracker) replying(now int64, g *group, up []paxos.NodeID) (n int) {
 	return n
 }
 
-// OnAdopted schedules a poll of all groups in the new epoch, and forgets former members. A spare that
-// became a member counts for a remote node only when the rounds of the old epoch are over, because its predecessor
-// may vote in them. That does not apply to a member that restarted, so that a rolling restart notifies no holder.
+// OnAdopted schedules a poll of all groups in the new epoch, and forgets former members. A spare
+// that became a member counts for a remote node only when the rounds of the old epoch are over,
+// because its predecessor may vote in them. That does not apply to a member that restarted, so that
+// a rolling restart notifies no holder.
 func (t *Tracker) OnAdopted(now int64) {
 	cfg := t.node.Member.Config()
 	for _, g := range t.groups {
@@ -306,9 +316,10 @@ func (t *Tracker) OnAdopted(now int64) {
 	t.effectiveSize(now)
 }
 
-// effectiveSize returns the cluster size by which confirmations are counted. After a shrink, members of the larger
-// configuration may still erase an entry until a quorum of them has adopted the new one. That is certain once this node
-// has merged and the confirmations of the old epoch have expired.
+// effectiveSize returns the cluster size by which confirmations are counted. After a shrink,
+// members of the larger configuration may still erase an entry until a quorum of them has adopted
+// the new one. That is certain once this node has merged and the confirmations of the old epoch
+// have expired.
 func (t *Tracker) effectiveSize(now int64) int {
 	m := t.node.Member
 	if cfg := m.Config(); (m.Voting() || !cfg.Has(t.node.ProposerID())) && now-t.adoptedAt >= t.localValidity {

@@ -7,20 +7,23 @@ import (
 
 // Target is the tenure that a Holder or a Lookout follows.
 type Target struct {
-	// Prefix is the key prefix of the bucket. Key is empty for a holder of every entry tied to this node.
+	// Prefix is the key prefix of the bucket. Key is empty for a holder of every entry tied to this
+	// node.
 	Prefix, Key paxos.Key
 	// Rev is any chosen rev of the tenure.
 	Rev paxos.Rev
 	// Node is the node on which a holder runs; empty means this one.
 	Node string
-	// Ties is set by a holder whose put has just returned the entry. A remote one is then confirmed without a read, and
-	// the confirmations of its node continue for a while after it, so that the next one needs no round trip.
+	// Ties is set by a holder whose put has just returned the entry. A remote one is then confirmed
+	// without a read, and the confirmations of its node continue for a while after it, so that the
+	// next one needs no round trip.
 	Ties []paxos.Tie
 }
 
-// A Holder is a client that relies on one entry, or on every entry tied to this node. It receives paxos.HolderConfirmed
-// when it may start to rely on the entry: for a holder on another node, once enough members have confirmed that node. It
-// receives at most one paxos.LossNotice, as soon as the node can no longer confirm that the entry is live.
+// A Holder is a client that relies on one entry, or on every entry tied to this node. It receives
+// paxos.HolderConfirmed when it may start to rely on the entry: for a holder on another node, once
+// enough members have confirmed that node. It receives at most one paxos.LossNotice, as soon as the
+// node can no longer confirm that the entry is live.
 type Holder struct{ follower }
 
 // MakeHolder returns a holder whose notices name client. It must not be copied once it is added.
@@ -28,21 +31,22 @@ func MakeHolder(client paxos.Client, target Target) Holder {
 	return Holder{follower{Target: target, client: client}}
 }
 
-// A Lookout follows another client's entry for the lock queue, which waits for its end. Nothing relies on the entry, so a
-// lookout is never confirmed, and its loss stays within the core: see Tracker.TakeLookoutLosses.
+// A Lookout follows another client's entry for the lock queue, which waits for its end. Nothing
+// relies on the entry, so a lookout is never confirmed, and its loss stays within the core: see
+// Tracker.TakeLookoutLosses.
 type Lookout struct{ follower }
 
-// MakeLookout returns a lookout whose loss names client. It must not be copied once it is added. mayLag is set if the
-// entry may still be on its way to the local acceptor.
+// MakeLookout returns a lookout whose loss names client. It must not be copied once it is added.
+// mayLag is set if the entry may still be on its way to the local acceptor.
 func MakeLookout(client paxos.Client, target Target, mayLag bool) Lookout {
 	return Lookout{follower{Target: target, client: client, isLookout: true, mayLag: mayLag}}
 }
 
 // follower is the state that holders and lookouts have in common.
 //
-// Many followers wait only briefly, and a member learns of most erasures anyway because it votes on them. So a follower
-// starts without a watch. After WatchDelay, or at once if the node might not learn of the erasure, its key is watched
-// and the members are polled for confirmations.
+// Many followers wait only briefly, and a member learns of most erasures anyway because it votes on
+// them. So a follower starts without a watch. After WatchDelay, or at once if the node might not
+// learn of the erasure, its key is watched and the members are polled for confirmations.
 type follower struct {
 	Target
 	client            paxos.Client
@@ -55,21 +59,22 @@ type follower struct {
 	// tiesKnown reports whether group was chosen by the entry's actual ties.
 	tiesKnown bool
 	serial    uint64
-	// positions are the follower's indexes in the list of its key, the list of its group, and the deadline heap.
+	// positions are the follower's indexes in the list of its key, the list of its group, and the
+	// deadline heap.
 	positions [3]int
 	// watchAt is when its key starts to be watched, in milliseconds.
 	watchAt int64
 	// watch is the subscription to its key, or nil before that time.
 	watch *watch.Subscriber
-	// group has the followers with the same needs. It is nil before the follower joins one, and if neither a lost
-	// connection nor a deadline can erase the entry.
+	// group has the followers with the same needs. It is nil before the follower joins one, and if
+	// neither a lost connection nor a deadline can erase the entry.
 	group *group
 	// deadline is the entry's earliest deadline in milliseconds since 1970 UTC, or 0.
 	deadline int64
 }
 
-// WatchDelay is how long a follower goes without a watch, in milliseconds. It is much shorter than the silence timeout,
-// after which other nodes may erase the key.
+// WatchDelay is how long a follower goes without a watch, in milliseconds. It is much shorter than
+// the silence timeout, after which other nodes may erase the key.
 const WatchDelay = 50
 
 // confirm outputs paxos.HolderConfirmed for a holder, at most once.
@@ -80,8 +85,8 @@ func (o *follower) confirm(out *paxos.Output) {
 	}
 }
 
-// followerList is an unordered list with constant-time removal, because very many holders may rely on one key or
-// node. kind is its index in follower.positions.
+// followerList is an unordered list with constant-time removal, because very many holders may rely
+// on one key or node. kind is its index in follower.positions.
 type followerList struct {
 	items []*follower
 	kind  int

@@ -14,8 +14,8 @@ type needs struct {
 	node paxos.Tie
 	// remote reports whether node is not this one.
 	remote bool
-	// elsewhere reports whether the entry also has another tie that can fail. A quorum has to reply then, so that
-	// this node learns of the erasure.
+	// elsewhere reports whether the entry also has another tie that can fail. A quorum has to reply
+	// then, so that this node learns of the erasure.
 	elsewhere bool
 }
 
@@ -36,8 +36,8 @@ type group struct {
 	sole soleConfirmation
 	// lastRequest is when the last requests were sent, in milliseconds.
 	lastRequest int64
-	// graceEnd is when the time for the first replies is over, in milliseconds. For a remote node it is set to 0 once
-	// enough members have confirmed it.
+	// graceEnd is when the time for the first replies is over, in milliseconds. For a remote node
+	// it is set to 0 once enough members have confirmed it.
 	graceEnd int64
 	// keepUntil is until when the group is polled although it has no followers, in milliseconds.
 	keepUntil int64
@@ -67,8 +67,9 @@ func (t *Tracker) isRemote(o *follower) bool {
 	return o.Node != "" && o.Node != t.node.ProposerID().Name
 }
 
-// needsOf returns the needs of a follower of an entry with these ties. The node to confirm is the follower's if a tie names
-// it, and otherwise this one if a tie names it. A tie without a creation is to this incarnation.
+// needsOf returns the needs of a follower of an entry with these ties. The node to confirm is the
+// follower's if a tie names it, and otherwise this one if a tie names it. A tie without a creation
+// is to this incarnation.
 func (t *Tracker) needsOf(o *follower, ties []paxos.Tie) (n needs) {
 	name, emptiable := t.node.ProposerID().Name, false
 	n.remote = t.isRemote(o) && slices.ContainsFunc(ties, func(g paxos.Tie) bool { return g.Node == o.Node })
@@ -94,8 +95,8 @@ func (t *Tracker) needsOf(o *follower, ties []paxos.Tie) (n needs) {
 	return n
 }
 
-// join adds a follower to the group with its needs. If neither a lost connection nor a deadline can erase the entry, it
-// needs none.
+// join adds a follower to the group with its needs. If neither a lost connection nor a deadline can
+// erase the entry, it needs none.
 func (t *Tracker) join(o *follower, n needs, until int64, out *paxos.Output) {
 	if o.tiesKnown && !n.remote {
 		o.confirm(out)
@@ -132,8 +133,8 @@ func (t *Tracker) joinKnown(o *follower, ties []paxos.Tie, out *paxos.Output) {
 	t.join(o, t.needsOf(o, ties), earliestDeadline(ties), out)
 }
 
-// joinUnknown adds a follower to a group until the ties of its entry have been read. A local holder is assumed to depend
-// on this node. A remote holder does not rely on its entry yet.
+// joinUnknown adds a follower to a group until the ties of its entry have been read. A local holder
+// is assumed to depend on this node. A remote holder does not rely on its entry yet.
 func (t *Tracker) joinUnknown(o *follower, out *paxos.Output) {
 	if t.isRemote(o) {
 		t.join(o, needs{elsewhere: true}, 0, out)
@@ -142,8 +143,8 @@ func (t *Tracker) joinUnknown(o *follower, out *paxos.Output) {
 	}
 }
 
-// renew moves the deadline of a follower to that of a chosen entry of its tenure, if that is later. It stays in its
-// group, which has the confirmations so far and awaits those in flight.
+// renew moves the deadline of a follower to that of a chosen entry of its tenure, if that is later.
+// It stays in its group, which has the confirmations so far and awaits those in flight.
 //
 // A follower that misses a renewal is notified at the earlier deadline, which is safe.
 func (t *Tracker) renew(o *follower, e *paxos.Entry) {
@@ -178,7 +179,8 @@ func (t *Tracker) leave(now int64, o *follower) {
 	t.dropIfUnused(now, g)
 }
 
-// dropIfUnused deletes a group without followers, unless it is kept for later ones, and reports whether it has.
+// dropIfUnused deletes a group without followers, unless it is kept for later ones, and reports
+// whether it has.
 func (t *Tracker) dropIfUnused(now int64, g *group) bool {
 	if len(g.untimed.items)+g.timed.Len() > 0 {
 		return false
@@ -191,8 +193,9 @@ func (t *Tracker) dropIfUnused(now int64, g *group) bool {
 	return true
 }
 
-// regroup moves a follower to the group for the ties of its entry. A new group takes over the replies of the old one,
-// because a second grace period would give the follower more time than the members do.
+// regroup moves a follower to the group for the ties of its entry. A new group takes over the
+// replies of the old one, because a second grace period would give the follower more time than the
+// members do.
 func (t *Tracker) regroup(now int64, o *follower, ties []paxos.Tie, out *paxos.Output) {
 	from := o.group
 	t.leave(now, o)

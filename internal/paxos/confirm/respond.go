@@ -11,30 +11,33 @@ import (
 
 // Responder confirms nodes on behalf of this member.
 //
-// A connection that exists now may time out in the next millisecond. So a member confirms a node only after it has
-// received data from it. For the requester's own node that is the request. Any other node is probed first.
+// A connection that exists now may time out in the next millisecond. So a member confirms a node
+// only after it has received data from it. For the requester's own node that is the request. Any
+// other node is probed first.
 type Responder struct {
-	// CanProbe reports whether the driver carries out paxos.Output.Probes. Without it the member confirms each connected
-	// node, and has no handover.
+	// CanProbe reports whether the driver carries out paxos.Output.Probes. Without it the member
+	// confirms each connected node, and has no handover.
 	CanProbe bool
 
 	node *machine.Node
 	// validity is how long a confirmation counts, in milliseconds.
 	validity int64
-	// probing has the requests that wait for the reply to a probe: the last one of each requester for each node.
+	// probing has the requests that wait for the reply to a probe: the last one of each requester
+	// for each node.
 	probing map[string][]probedRequest
 	// pruned is when expired requests were last removed from probing, in milliseconds.
 	pruned int64
 	// cluster and mergeEpoch identify the last configuration change that started a handover.
 	cluster    paxos.ClusterID
 	mergeEpoch paxos.Epoch
-	// handoverDue is when to check the handover next, in milliseconds; 0 if there is none. merged reports whether
-	// this member has merged since it began.
+	// handoverDue is when to check the handover next, in milliseconds; 0 if there is none. merged
+	// reports whether this member has merged since it began.
 	handoverDue int64
 	merged      bool
 }
 
-// NewResponder returns the responder of a node. validity is half of the silence timeout, in milliseconds.
+// NewResponder returns the responder of a node. validity is half of the silence timeout, in
+// milliseconds.
 func NewResponder(n *machine.Node, validity int64) *Responder {
 	return &Responder{node: n, validity: validity}
 }
@@ -86,7 +89,8 @@ func (p *Responder) pruneProbing(now int64) {
 	}
 }
 
-// OnProbeReply records that a node has just replied to a probe, and replies to the requests that waited for that.
+// OnProbeReply records that a node has just replied to a probe, and replies to the requests that
+// waited for that.
 func (p *Responder) OnProbeReply(node string, out *paxos.Output) {
 	p.node.Acceptor.NodeHeard(node)
 	for _, r := range p.probing[node] {
@@ -108,12 +112,13 @@ func (p *Responder) reply(r probedRequest, out *paxos.Output) {
 // acceptedConfig returns the successor configuration that a member has accepted, or nil.
 func acceptedConfig(n *machine.Node) *paxos.Config { return n.Member.State().Next.Vote.Config }
 
-// OnAdopted starts a handover if this member has just replaced another one, or the size has changed.
+// OnAdopted starts a handover if this member has just replaced another one, or the size has
+// changed.
 //
-// A partitioned holder does not learn of the new epoch. It relies on confirmations of the old members, which are
-// too few in the new configuration. Until these have expired, this member suspects only nodes from which it has
-// received data in the new epoch: their connections cannot time out sooner, and the keys of a node that is killed
-// are still erased at once.
+// A partitioned holder does not learn of the new epoch. It relies on confirmations of the old
+// members, which are too few in the new configuration. Until these have expired, this member
+// suspects only nodes from which it has received data in the new epoch: their connections cannot
+// time out sooner, and the keys of a node that is killed are still erased at once.
 func (p *Responder) OnAdopted(now int64, out *paxos.Output) {
 	cfg, i := p.node.Member.Config(), p.seat()
 	if i < 0 || !p.CanProbe {
@@ -138,8 +143,8 @@ const mergePoll = 50
 // Due returns when Tick next has work, or math.MaxInt64.
 func (p *Responder) Due() int64 { return cmp.Or(p.handoverDue, math.MaxInt64) }
 
-// Tick ends the handover earliestTimeout after the merge, because the old members may serve puts until then.
-// The next sweep finds the entries that have become erasable.
+// Tick ends the handover earliestTimeout after the merge, because the old members may serve puts
+// until then. The next sweep finds the entries that have become erasable.
 func (p *Responder) Tick(now int64) {
 	switch {
 	case p.handoverDue == 0 || now < p.handoverDue:
@@ -153,6 +158,6 @@ func (p *Responder) Tick(now int64) {
 	}
 }
 
-// earliestTimeout is how long a connection lasts at least after data has arrived, in milliseconds: two thirds of the
-// silence timeout.
+// earliestTimeout is how long a connection lasts at least after data has arrived, in milliseconds:
+// two thirds of the silence timeout.
 func (p *Responder) earliestTimeout() int64 { return p.validity*4/3 + 1 }

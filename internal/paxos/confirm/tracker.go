@@ -11,8 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// Tracker follows the entries of a node's holders and lookouts. It learns of erasures from the node and its feeds, and
-// polls the members for confirmations.
+// Tracker follows the entries of a node's holders and lookouts. It learns of erasures from the node
+// and its feeds, and polls the members for confirmations.
 type Tracker struct {
 	node  *machine.Node
 	feeds *watch.Feeds
@@ -30,8 +30,8 @@ type Tracker struct {
 	lastGroup uint64
 	// nextCheck is when to poll the groups again, in milliseconds.
 	nextCheck int64
-	// size is the last result of effectiveSize. adoptedAt is when this node adopted its configuration, in
-	// milliseconds.
+	// size is the last result of effectiveSize. adoptedAt is when this node adopted its
+	// configuration, in milliseconds.
 	size      int
 	adoptedAt int64
 
@@ -40,20 +40,22 @@ type Tracker struct {
 	vacated       []paxos.Key
 }
 
-// NewTracker returns the tracker of a node. validity is half of the silence timeout, in milliseconds. isGeneration
-// reports whether a tie is to the generation of a bucket, which is erased only on request; it may be nil.
+// NewTracker returns the tracker of a node. validity is half of the silence timeout, in
+// milliseconds. isGeneration reports whether a tie is to the generation of a bucket, which is
+// erased only on request; it may be nil.
 func NewTracker(n *machine.Node, feeds *watch.Feeds, validity int64, isGeneration func(paxos.Tie) bool) *Tracker {
 	return &Tracker{node: n, feeds: feeds, localValidity: validity, isGeneration: isGeneration}
 }
 
-// AddHolder registers a holder. contended reports whether its key has waiters: see TakeVacated. The output of this call
-// may already contain the holder's notices.
+// AddHolder registers a holder. contended reports whether its key has waiters: see TakeVacated. The
+// output of this call may already contain the holder's notices.
 func (t *Tracker) AddHolder(now int64, h *Holder, contended bool, out *paxos.Output) {
 	h.contended = contended
 	t.add(now, &h.follower, out)
 }
 
-// RemoveHolder unregisters a holder. It does nothing if the holder was already notified of a loss, or removed.
+// RemoveHolder unregisters a holder. It does nothing if the holder was already notified of a loss,
+// or removed.
 func (t *Tracker) RemoveHolder(now int64, h *Holder) { t.remove(now, &h.follower) }
 
 // AddLookout registers a lookout. This call causes no loss.
@@ -73,7 +75,8 @@ func (t *Tracker) MarkContended(key paxos.Key) {
 	t.byKey.Items[key].each(func(o *follower) { o.contended = !o.isLookout })
 }
 
-// TakeVacated returns the keys of the contended holders that were removed or lost since the last call.
+// TakeVacated returns the keys of the contended holders that were removed or lost since the last
+// call.
 func (t *Tracker) TakeVacated() (keys []paxos.Key) {
 	keys, t.vacated = t.vacated, nil
 	return keys
@@ -117,14 +120,16 @@ func (t *Tracker) add(now int64, o *follower, out *paxos.Output) {
 	t.unwatched = append(t.unwatched, o)
 }
 
-// lagsBehind reports whether the local acceptor stores a predecessor of a follower's entry. The entry is then usually in
-// flight, and its erasure follows. A read would find the members in disagreement, and its round would preempt the next put.
+// lagsBehind reports whether the local acceptor stores a predecessor of a follower's entry. The
+// entry is then usually in flight, and its erasure follows. A read would find the members in
+// disagreement, and its round would preempt the next put.
 func (t *Tracker) lagsBehind(o *follower) bool {
 	e := t.node.Acceptor.Entry(o.Key)
 	return e != nil && e.Rev.Less(o.Rev)
 }
 
-// joinRemote adds a remote holder to its group. It is blocked until it is confirmed, so the group is polled at once.
+// joinRemote adds a remote holder to its group. It is blocked until it is confirmed, so the group
+// is polled at once.
 func (t *Tracker) joinRemote(now int64, o *follower, ties []paxos.Tie, out *paxos.Output) {
 	t.joinKnown(o, ties, out)
 	if o.group != nil {
@@ -192,8 +197,8 @@ func (t *Tracker) watchDueKeys(now, until int64, out *paxos.Output) {
 	}
 }
 
-// CheckWatched checks the followers whose keys have had an event in the feeds. It notifies those whose tenures have
-// ended, regroups those whose ties are now known, and follows renewals.
+// CheckWatched checks the followers whose keys have had an event in the feeds. It notifies those
+// whose tenures have ended, regroups those whose ties are now known, and follows renewals.
 func (t *Tracker) CheckWatched(now int64, out *paxos.Output) {
 	var changed []*follower
 	for _, client := range t.feeds.TakeChanged() {
@@ -213,7 +218,8 @@ func (t *Tracker) CheckWatched(now int64, out *paxos.Output) {
 	}
 }
 
-// OnLearned notifies the followers of a key whose tenures a chosen entry ends, and follows a renewal.
+// OnLearned notifies the followers of a key whose tenures a chosen entry ends, and follows a
+// renewal.
 func (t *Tracker) OnLearned(now int64, l paxos.Learned, out *paxos.Output) {
 	if l.Cluster != t.node.Member.Config().Cluster {
 		return
@@ -227,8 +233,8 @@ func (t *Tracker) OnLearned(now int64, l paxos.Learned, out *paxos.Output) {
 	})
 }
 
-// OnMissed starts to watch a key whose chosen entry this node does not store, because its followers might otherwise not
-// learn of an erasure.
+// OnMissed starts to watch a key whose chosen entry this node does not store, because its followers
+// might otherwise not learn of an erasure.
 func (t *Tracker) OnMissed(now int64, m paxos.Chosen, out *paxos.Output) {
 	t.byKey.Items[m.Key].each(func(o *follower) {
 		if o.Rev.Less(m.Ballot) {
@@ -243,7 +249,8 @@ const readFlag = 1 << 63
 // OwnsRead reports whether a Tracker has requested a read.
 func OwnsRead(r paxos.Read) bool { return r.Serial >= readFlag }
 
-// OnReadResult handles the result of the get that was started for a new follower. ok is false if the get failed.
+// OnReadResult handles the result of the get that was started for a new follower. ok is false if
+// the get failed.
 func (t *Tracker) OnReadResult(now int64, r paxos.Read, result paxos.Result, ok bool, out *paxos.Output) {
 	t.byKey.Items[r.Key].each(func(o *follower) {
 		switch {
@@ -256,8 +263,8 @@ func (t *Tracker) OnReadResult(now int64, r paxos.Read, result paxos.Result, ok 
 	})
 }
 
-// OnPeerDown watches the keys of all followers and checks their groups at once, because a closed connection can make an
-// entry erasable without a timeout.
+// OnPeerDown watches the keys of all followers and checks their groups at once, because a closed
+// connection can make an entry erasable without a timeout.
 func (t *Tracker) OnPeerDown(now int64, out *paxos.Output) {
 	t.watchDueKeys(now, math.MaxInt64, out)
 	t.nextCheck = 0
@@ -275,7 +282,8 @@ func (t *Tracker) Due() int64 {
 	return at
 }
 
-// Tick starts the watches and polls that are due, and notifies the followers whose confirmations have expired.
+// Tick starts the watches and polls that are due, and notifies the followers whose confirmations
+// have expired.
 func (t *Tracker) Tick(now int64, out *paxos.Output) {
 	t.watchDueKeys(now, now, out)
 	if t.nextCheck <= now {

@@ -9,10 +9,11 @@ import (
 
 // coordinatorSide has the queues that this node coordinates.
 //
-// The coordinator gives one turn at a time, to the node with the lowest ticket. The turn ends with the node's report of
-// the entry that its put has created or found. The next turn starts with the erasure of that entry. A member gets it in
-// advance, because it votes on the erasure and needs no further message. A spare gets it when the coordinator has voted.
-// All this state is soft: the nodes repeat their reports.
+// The coordinator gives one turn at a time, to the node with the lowest ticket. The turn ends with
+// the node's report of the entry that its put has created or found. The next turn starts with the
+// erasure of that entry. A member gets it in advance, because it votes on the erasure and needs no
+// further message. A spare gets it when the coordinator has voted. All this state is soft: the
+// nodes repeat their reports.
 type coordinatorSide struct {
 	*site
 	queues map[paxos.Key]*queue
@@ -22,7 +23,8 @@ type coordinatorSide struct {
 type blocker struct {
 	confirm.Lookout
 	queue *queue
-	// endsAtVote is set if this member's vote for the erasure ends the wait. Otherwise the erasure must be chosen.
+	// endsAtVote is set if this member's vote for the erasure ends the wait. Otherwise the erasure
+	// must be chosen.
 	endsAtVote bool
 }
 
@@ -30,16 +32,19 @@ type blocker struct {
 type queue struct {
 	prefix, key paxos.Key
 	nodes       []queuedNode
-	// turn is the number of the turn that was given, or 0. turnOf is its node. turnEnd is its deadline in milliseconds,
-	// which does not apply while there is a blocker.
+	// turn is the number of the turn that was given, or 0. turnOf is its node. turnEnd is its
+	// deadline in milliseconds, which does not apply while there is a blocker.
 	turn    uint64
 	turnOf  string
 	turnEnd int64
-	// blocker is nil if the key may be free. A turn that exists together with a blocker was given in advance.
+	// blocker is nil if the key may be free. A turn that exists together with a blocker was given
+	// in advance.
 	blocker *blocker
-	// freed is the last entry that ended a wait. A put may find it again, because an erasure can be abandoned.
+	// freed is the last entry that ended a wait. A put may find it again, because an erasure can be
+	// abandoned.
 	freed paxos.Rev
-	// paused delays the next turn until the next scan, because this node could not confirm the entry.
+	// paused delays the next turn until the next scan, because this node could not confirm the
+	// entry.
 	paused bool
 	// notified is the last node that was notified of the contention.
 	notified string
@@ -89,7 +94,8 @@ func (c *coordinatorSide) onWaiting(now int64, from paxos.NodeID, m paxos.Waitin
 	c.advanceQueue(now, q, out)
 }
 
-// revokeOvertakingTurn revokes a turn that was given in advance, if an older waiter has been reported since.
+// revokeOvertakingTurn revokes a turn that was given in advance, if an older waiter has been
+// reported since.
 func (c *coordinatorSide) revokeOvertakingTurn(q *queue, out *paxos.Output) {
 	if i, next := q.indexOf(q.turnOf), q.oldest(); q.blocker != nil && i >= 0 && next != nil && next.ticket < q.nodes[i].ticket {
 		c.send(q.nodes[i].id, paxos.Proceed{Key: q.key, Number: q.turn}, out)
@@ -128,8 +134,8 @@ func (q *queue) oldest() (first *queuedNode) {
 	return first
 }
 
-// waitFor delays the start of the next turn until the erasure of an entry starts. If the entry has survived an erasure, it waits
-// until one is chosen.
+// waitFor delays the start of the next turn until the erasure of an entry starts. If the entry has
+// survived an erasure, it waits until one is chosen.
 func (c *coordinatorSide) waitFor(now int64, q *queue, rev paxos.Rev, out *paxos.Output) {
 	if q.blocker != nil {
 		c.tracker.RemoveLookout(now, &q.blocker.Lookout)
@@ -145,7 +151,8 @@ func (c *coordinatorSide) waitFor(now int64, q *queue, rev paxos.Rev, out *paxos
 	c.tracker.AddLookout(now, &b.Lookout, out)
 }
 
-// awaitingVote returns the queue of a key if this member's vote for an erasure would end its wait, and nil otherwise.
+// awaitingVote returns the queue of a key if this member's vote for an erasure would end its wait,
+// and nil otherwise.
 func (c *coordinatorSide) awaitingVote(key paxos.Key) *queue {
 	if q := c.queues[key]; q != nil && q.blocker != nil && q.blocker.endsAtVote {
 		return q
@@ -161,15 +168,16 @@ func (c *coordinatorSide) onErasureVote(now int64, key paxos.Key, rev paxos.Rev,
 	}
 }
 
-// onBlockerLost gives the next turn, or starts the timeout of one given in advance, because the entry is being erased
-// or cannot be confirmed.
+// onBlockerLost gives the next turn, or starts the timeout of one given in advance, because the
+// entry is being erased or cannot be confirmed.
 func (c *coordinatorSide) onBlockerLost(now int64, q *queue, erased bool, out *paxos.Output) {
 	q.freed, q.blocker, q.paused = q.blocker.Rev, nil, !erased
 	q.turnEnd = now + c.turnTimeout()
 	c.advanceQueue(now, q, out)
 }
 
-// advanceQueue gives the next turn unless something has to end first, and deletes a queue without waiters.
+// advanceQueue gives the next turn unless something has to end first, and deletes a queue without
+// waiters.
 func (c *coordinatorSide) advanceQueue(now int64, q *queue, out *paxos.Output) {
 	if len(q.nodes) == 0 {
 		if q.blocker != nil {
@@ -204,8 +212,8 @@ func (q *queue) proceed(ticket uint64) paxos.Proceed {
 	return m
 }
 
-// notifyOfContention sends Contended to the node that has put an entry. Its client would otherwise release the key
-// and put it again before the next waiter can.
+// notifyOfContention sends Contended to the node that has put an entry. Its client would otherwise
+// release the key and put it again before the next waiter can.
 func (c *coordinatorSide) notifyOfContention(q *queue, to paxos.NodeID, out *paxos.Output) {
 	if q.notified != to.Name {
 		q.notified = to.Name
@@ -213,20 +221,22 @@ func (c *coordinatorSide) notifyOfContention(q *queue, to paxos.NodeID, out *pax
 	}
 }
 
-// onChosen notifies the proposer of ballot b if it has overtaken the waiter whose turn it is. That waiter's put may keep
-// losing its rounds, so its report would come too late.
+// onChosen notifies the proposer of ballot b if it has overtaken the waiter whose turn it is. That
+// waiter's put may keep losing its rounds, so its report would come too late.
 func (c *coordinatorSide) onChosen(key paxos.Key, b paxos.Ballot, out *paxos.Output) {
 	if q := c.queues[key]; q != nil && q.isTurnRunning() && b.Proposer.Name != q.turnOf && q.freed.Less(b) {
 		c.notifyOfContention(q, b.Proposer, out)
 	}
 }
 
-// startsItsTurn reports whether the node with the turn of a queue puts without an erasure: see startTurnsAfterFailure.
+// startsItsTurn reports whether the node with the turn of a queue puts without an erasure: see
+// startTurnsAfterFailure.
 func (c *coordinatorSide) startsItsTurn(q *queue) bool {
 	return q.turn != 0 && c.isUp(q.turnOf) && c.isHolderLost(q.key)
 }
 
-// expireTurns ends the turns and the pauses that have lasted too long, and drops the nodes that have stopped reporting.
+// expireTurns ends the turns and the pauses that have lasted too long, and drops the nodes that
+// have stopped reporting.
 func (c *coordinatorSide) expireTurns(now int64, out *paxos.Output) {
 	silent := func(n queuedNode) bool { return now-n.reported > 2*c.validity }
 	overdue := func(q *queue) bool { return q.isTurnRunning() && q.turnEnd <= now }

@@ -22,18 +22,20 @@ func New(n *machine.Node, tracker *confirm.Tracker, validity int64) *Locks {
 	return &Locks{waiters: waiterSide{site: s}, coordinator: coordinatorSide{site: s}}
 }
 
-// AddWaiter appends a waiter to the queue of its key. seen is the entry that its put has found, or zero if it has not put
-// yet.
+// AddWaiter appends a waiter to the queue of its key. seen is the entry that its put has found, or
+// zero if it has not put yet.
 func (k *Locks) AddWaiter(now int64, x *Waiter, seen paxos.Rev, out *paxos.Output) {
 	k.waiters.add(now, x, seen, k.IsContended(x.Key), out)
 }
 
-// Requeue ends the turn of a waiter whose put has found the entry seen. The waiter keeps its position.
+// Requeue ends the turn of a waiter whose put has found the entry seen. The waiter keeps its
+// position.
 func (k *Locks) Requeue(now int64, x *Waiter, seen paxos.Rev, out *paxos.Output) {
 	k.waiters.requeue(now, x, seen, out)
 }
 
-// RemoveWaiter removes a waiter. acquired is the entry that its put has created, or zero if it gives up.
+// RemoveWaiter removes a waiter. acquired is the entry that its put has created, or zero if it
+// gives up.
 func (k *Locks) RemoveWaiter(now int64, x *Waiter, acquired paxos.Rev, out *paxos.Output) {
 	k.waiters.remove(now, x, acquired, out)
 }
@@ -59,8 +61,8 @@ func (k *Locks) OnLearned(l paxos.Learned, out *paxos.Output) {
 	}
 }
 
-// OnMissed is OnLearned for an entry that this member does not store. A member with an old provisional vote misses every
-// entry that the others choose on the fast path.
+// OnMissed is OnLearned for an entry that this member does not store. A member with an old
+// provisional vote misses every entry that the others choose on the fast path.
 func (k *Locks) OnMissed(m paxos.Chosen, out *paxos.Output) {
 	k.coordinator.onChosen(m.Key, m.Ballot, out)
 }
@@ -71,8 +73,9 @@ func (k *Locks) OnErasureVote(now int64, key paxos.Key, rev paxos.Rev, out *paxo
 	k.waiters.onErasureVote(now, key, rev, out)
 }
 
-// FollowTracker takes the tracker's results. Call it after each call of the tracker, before any other method. A lost
-// entry ends the wait for it. A key that a holder has left is marked again, so that the holder queues if it locks again.
+// FollowTracker takes the tracker's results. Call it after each call of the tracker, before any
+// other method. A lost entry ends the wait for it. A key that a holder has left is marked again, so
+// that the holder queues if it locks again.
 func (k *Locks) FollowTracker(now int64, out *paxos.Output) {
 	tracker := k.waiters.tracker
 	for _, key := range tracker.TakeVacated() {
@@ -121,8 +124,8 @@ func (k *Locks) Tick(now int64, out *paxos.Output) {
 // Waiters returns the number of this node's waiters.
 func (k *Locks) Waiters() int { return k.waiters.queued }
 
-// IsContended reports whether a key is known to have waiters. A new waiter then does not put directly, because it could
-// succeed between two holders and overtake the others.
+// IsContended reports whether a key is known to have waiters. A new waiter then does not put
+// directly, because it could succeed between two holders and overtake the others.
 func (k *Locks) IsContended(key paxos.Key) bool {
 	return k.waiters.lists[key] != nil || k.coordinator.queues[key] != nil || k.HasRemoteWaiters(key)
 }
@@ -141,7 +144,8 @@ func (k *Locks) AwaitsErasureVote(key paxos.Key) bool {
 	return k.waiters.hasCandidate(key) || k.coordinator.awaitingVote(key) != nil
 }
 
-// ReplacesEntry reports whether a put replaces the entry of a key at once, so that this node need not erase it.
+// ReplacesEntry reports whether a put replaces the entry of a key at once, so that this node need
+// not erase it.
 func (k *Locks) ReplacesEntry(key paxos.Key) bool {
 	if q := k.coordinator.awaitingVote(key); q != nil && k.coordinator.startsItsTurn(q) {
 		return true

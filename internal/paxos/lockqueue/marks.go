@@ -2,8 +2,8 @@ package lockqueue
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// contentionMarks has the keys that are known to have waiters on other nodes. It keeps them in two generations, so that
-// they expire without a timer each.
+// contentionMarks has the keys that are known to have waiters on other nodes. It keeps them in two
+// generations, so that they expire without a timer each.
 type contentionMarks struct {
 	young, old map[paxos.Key]struct{}
 	// agedAt is when the young generation began, in milliseconds.

@@ -13,8 +13,8 @@ import (
 type Waiter struct {
 	// Prefix is the key prefix of the bucket.
 	Prefix, Key paxos.Key
-	// Client receives paxos.TurnStarted when the waiter should put the key. It reports the result with Locks.Requeue or
-	// Locks.RemoveWaiter.
+	// Client receives paxos.TurnStarted when the waiter should put the key. It reports the result
+	// with Locks.Requeue or Locks.RemoveWaiter.
 	Client paxos.Client
 	// Resumes, unless it is 0, is the Ticket of an earlier waiter of the same client, on any node.
 	// This waiter takes its place.
@@ -36,21 +36,25 @@ func (x *Waiter) notifyOfTurn(out *paxos.Output) {
 // waiterSide has the waiters of a node. It keeps those for a key in the order of their tickets, and
 // reports only the oldest to the key's coordinator.
 //
-// The first waiter for a key that is not known to be contended puts directly, so a free key costs no further message.
-// It is reported only if its put finds an entry, is rejected by a member, or is slow.
+// The first waiter for a key that is not known to be contended puts directly, so a free key costs
+// no further message. It is reported only if its put finds an entry, is rejected by a member, or is
+// slow.
 type waiterSide struct {
 	*site
 	lists map[paxos.Key]*waiterList
-	// queued is the number of waiters in all lists, and candidates that of the lists with a candidate.
+	// queued is the number of waiters in all lists, and candidates that of the lists with a
+	// candidate.
 	queued, candidates int
 	// lastReport is the serial of the last report.
 	lastReport uint64
-	// unresponsive has the members that are passed over as coordinators, each until a time in milliseconds.
+	// unresponsive has the members that are passed over as coordinators, each until a time in
+	// milliseconds.
 	unresponsive map[string]int64
 	marks        contentionMarks
 }
 
-// A candidate is a turn that was given in advance. It starts when the erasure of the entry that its lookout follows does.
+// A candidate is a turn that was given in advance. It starts when the erasure of the entry that its
+// lookout follows does.
 type candidate struct {
 	confirm.Lookout
 	list *waiterList
@@ -66,15 +70,16 @@ type waiterList struct {
 	coordinator paxos.NodeID
 	// direct is set while the first waiter is putting without a turn.
 	direct bool
-	// turn is the number of the turn in which the first waiter is putting, or 0. used is that of the last turn that
-	// has ended.
+	// turn is the number of the turn in which the first waiter is putting, or 0. used is that of
+	// the last turn that has ended.
 	turn, used uint64
-	// pending is the number of a turn that was given in advance, or 0. candidate is nil unless there is one.
-	// Both outlast a change of the coordinator, which may have failed together with the holder.
+	// pending is the number of a turn that was given in advance, or 0. candidate is nil unless
+	// there is one. Both outlast a change of the coordinator, which may have failed together with
+	// the holder.
 	pending   uint64
 	candidate *candidate
-	// due is when to repeat the report, and interval is the delay before that repetition, in milliseconds. While
-	// unanswered is set, due is the deadline for the reply to a repetition.
+	// due is when to repeat the report, and interval is the delay before that repetition, in
+	// milliseconds. While unanswered is set, due is the deadline for the reply to a repetition.
 	due, interval int64
 	unanswered    bool
 }
@@ -105,15 +110,16 @@ func (w *waiterSide) add(now int64, x *Waiter, seen paxos.Rev, contended bool, o
 	x.notifyOfTurn(out)
 }
 
-// onNack reports a waiter whose direct put has been rejected. A client on a member can lock and unlock so quickly that
-// the put would keep losing its rounds.
+// onNack reports a waiter whose direct put has been rejected. A client on a member can lock and
+// unlock so quickly that the put would keep losing its rounds.
 func (w *waiterSide) onNack(now int64, key paxos.Key, out *paxos.Output) {
 	if l := w.lists[key]; l != nil && l.coordinator.IsZero() {
 		w.report(now, l, paxos.Rev{}, out)
 	}
 }
 
-// requeue ends the turn of a waiter whose put has found the entry seen. The waiter keeps its position.
+// requeue ends the turn of a waiter whose put has found the entry seen. The waiter keeps its
+// position.
 func (w *waiterSide) requeue(now int64, x *Waiter, seen paxos.Rev, out *paxos.Output) {
 	if l := w.lists[x.Key]; l != nil && l.first == x {
 		l.endTurn()
@@ -125,8 +131,8 @@ func (w *waiterSide) requeue(now int64, x *Waiter, seen paxos.Rev, out *paxos.Ou
 	}
 }
 
-// remove removes a waiter, and ends its turn if it has one. acquired is the entry that its put has created, or
-// zero if it gives up.
+// remove removes a waiter, and ends its turn if it has one. acquired is the entry that its put has
+// created, or zero if it gives up.
 func (w *waiterSide) remove(now int64, x *Waiter, acquired paxos.Rev, out *paxos.Output) {
 	if x.ticket == 0 {
 		return
@@ -187,8 +193,8 @@ func (l *waiterList) endTurn() {
 	}
 }
 
-// coordinatorOf returns the node that orders the waiters for a key: one of the connected members that have a lock
-// queue, or this node if there is none.
+// coordinatorOf returns the node that orders the waiters for a key: one of the connected members
+// that have a lock queue, or this node if there is none.
 func (w *waiterSide) coordinatorOf(key paxos.Key) paxos.NodeID {
 	able := slices.DeleteFunc(w.node.Member.Up(), func(m paxos.NodeID) bool {
 		_, unresponsive := w.unresponsive[m.Name]
@@ -211,9 +217,9 @@ func (w *waiterSide) scheduleRepetition(now int64, l *waiterList) {
 	l.due = now + l.interval
 }
 
-// sendReport completes m with the state of a list, and sends it to the key's coordinator. If that has changed, it
-// withdraws the list from the previous one, and names the stored entry so that the new one starts no turn before its
-// erasure.
+// sendReport completes m with the state of a list, and sends it to the key's coordinator. If that
+// has changed, it withdraws the list from the previous one, and names the stored entry so that the
+// new one starts no turn before its erasure.
 func (w *waiterSide) sendReport(l *waiterList, m paxos.Waiting, out *paxos.Output) {
 	to := w.coordinatorOf(l.key)
 	if l.coordinator != to && !l.coordinator.IsZero() {
@@ -265,7 +271,8 @@ func (w *waiterSide) onProceed(now int64, from paxos.NodeID, m paxos.Proceed, ou
 	}
 }
 
-// awaitErasure accepts a turn that is given in advance. It starts at once if this member has voted for the erasure.
+// awaitErasure accepts a turn that is given in advance. It starts at once if this member has voted
+// for the erasure.
 func (w *waiterSide) awaitErasure(now int64, l *waiterList, m paxos.Proceed, out *paxos.Output) {
 	if w.isBeingErased(l.key, m.After) {
 		w.startTurn(now, l, m.Number, true, out)
@@ -287,7 +294,8 @@ func (w *waiterSide) hasCandidate(key paxos.Key) bool {
 	return l != nil && l.candidate != nil
 }
 
-// onErasureVote starts the turn that waits for the erasure of the entry rev, or lets an orphaned list put.
+// onErasureVote starts the turn that waits for the erasure of the entry rev, or lets an orphaned
+// list put.
 func (w *waiterSide) onErasureVote(now int64, key paxos.Key, rev paxos.Rev, out *paxos.Output) {
 	l := w.lists[key]
 	if l != nil && l.candidate != nil && !rev.Less(l.candidate.Rev) {
@@ -299,15 +307,17 @@ func (w *waiterSide) onErasureVote(now int64, key paxos.Key, rev paxos.Rev, out 
 	}
 }
 
-// startPendingTurn starts the turn that was given in advance, because the entry is being erased or cannot be confirmed.
+// startPendingTurn starts the turn that was given in advance, because the entry is being erased or
+// cannot be confirmed.
 func (w *waiterSide) startPendingTurn(now int64, l *waiterList, out *paxos.Output) {
 	number := w.takePending(now, l)
 	w.startTurn(now, l, number, true, out)
 }
 
-// startTurnsAfterFailure starts the turns given in advance for entries of disconnected members. Every member
-// detects that itself, so the coordinator starts no erasure, and the put replaces the entry. The successor of a failed
-// coordinator does not know of the turn, and its erasure would compete with the put.
+// startTurnsAfterFailure starts the turns given in advance for entries of disconnected members.
+// Every member detects that itself, so the coordinator starts no erasure, and the put replaces the
+// entry. The successor of a failed coordinator does not know of the turn, and its erasure would
+// compete with the put.
 func (w *waiterSide) startTurnsAfterFailure(now int64, out *paxos.Output) {
 	for _, key := range keysWhere(w.lists, func(l *waiterList) bool {
 		return l.pending != 0 && w.isUp(l.coordinator.Name) && w.isHolderLost(l.key)
@@ -316,13 +326,15 @@ func (w *waiterSide) startTurnsAfterFailure(now int64, out *paxos.Output) {
 	}
 }
 
-// isOrphaned reports whether an idle list has just lost its coordinator. If this node has to erase the entry then, the
-// first waiter replaces it instead. That can overtake older waiters once, but asking for them would take a round trip.
+// isOrphaned reports whether an idle list has just lost its coordinator. If this node has to erase
+// the entry then, the first waiter replaces it instead. That can overtake older waiters once, but
+// asking for them would take a round trip.
 func (w *waiterSide) isOrphaned(l *waiterList) bool {
 	return l != nil && l.turn == 0 && !l.direct && !w.isUp(l.coordinator.Name)
 }
 
-// takePending removes the turn that was given in advance, and returns its number, or 0 if there is none.
+// takePending removes the turn that was given in advance, and returns its number, or 0 if there is
+// none.
 func (w *waiterSide) takePending(now int64, l *waiterList) (number uint64) {
 	if c := l.candidate; c != nil {
 		w.tracker.RemoveLookout(now, &c.Lookout)
@@ -348,7 +360,8 @@ func (w *waiterSide) startTurn(now int64, l *waiterList, number uint64, contende
 	}
 }
 
-// onContended marks a key and its holders, so that a client that locks the key again joins the queue.
+// onContended marks a key and its holders, so that a client that locks the key again joins the
+// queue.
 func (w *waiterSide) onContended(now int64, from paxos.NodeID, key paxos.Key) {
 	delete(w.unresponsive, from.Name)
 	w.marks.add(now, key)
@@ -362,7 +375,8 @@ func (w *waiterSide) onContended(now int64, from paxos.NodeID, key paxos.Key) {
 	}
 }
 
-// onCoordinatorReply schedules the next repetition of a report. The interval doubles up to half of the silence timeout.
+// onCoordinatorReply schedules the next repetition of a report. The interval doubles up to half of
+// the silence timeout.
 func (w *waiterSide) onCoordinatorReply(now int64, l *waiterList) {
 	if l.unanswered {
 		l.interval, l.unanswered = min(2*l.interval, w.validity), false
@@ -377,8 +391,9 @@ func (w *waiterSide) followCoordinators(now int64, out *paxos.Output) {
 	}
 }
 
-// repeatReports repeats the reports that are due, because a message or the coordinator's state may have been lost. A
-// coordinator that does not reply is passed over until it sends a message, or for twice the silence timeout.
+// repeatReports repeats the reports that are due, because a message or the coordinator's state may
+// have been lost. A coordinator that does not reply is passed over until it sends a message, or for
+// twice the silence timeout.
 func (w *waiterSide) repeatReports(now int64, out *paxos.Output) {
 	maps.DeleteFunc(w.unresponsive, func(_ string, until int64) bool { return until <= now })
 	failed := false

@@ -9,8 +9,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// runClients lets clients on the first node put new keys for ten round trips. A message to or from the i-th node takes
-// rtt/2+i milliseconds. The clients start in groups, one group in each millisecond.
+// runClients lets clients on the first node put new keys for ten round trips. A message to or from
+// the i-th node takes rtt/2+i milliseconds. The clients start in groups, one group in each
+// millisecond.
 func runClients(l *lab, clients int, rtt int64) {
 	const group = 3
 	nodes, arrivals := l.All(), make(map[int64][]paxos.Envelope)
@@ -35,8 +36,9 @@ func runClients(l *lab, clients int, rtt int64) {
 	}
 }
 
-// Both phases of a round have one ballot, so a late Promise looks like an early reply to the Accept. Three members run
-// both phases after a fast put has timed out, and larger clusters always do. At 200 ms the first requests are also resent.
+// Both phases of a round have one ballot, so a late Promise looks like an early reply to the
+// Accept. Three members run both phases after a fast put has timed out, and larger clusters always
+// do. At 200 ms the first requests are also resent.
 func TestBaseRoundTripIsMeasuredUnderLoad(t *testing.T) {
 	for _, size := range []int{3, 5, 7} {
 		for _, rtt := range []int64{50, 200} {

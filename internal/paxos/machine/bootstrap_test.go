@@ -33,8 +33,8 @@ func TestBootstrapWaitsUntilAllPeersWereTried(t *testing.T) {
 	require.True(t, l.Nodes["a"].r.Member.Quorum(), "its patience was over long ago")
 }
 
-// All members seemed to have lost their state, and an empty cluster was proposed. Then one returns with its state,
-// as after one start without its data directory.
+// All members seemed to have lost their state, and an empty cluster was proposed. Then one returns
+// with its state, as after one start without its data directory.
 func TestEmptyRebootstrapIsAbandonedWhenSurvivorReturns(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	require.True(t, l.op("a", paxos.Request{Kind: paxos.Put, Key: "k", Value: "v"}).Mine)

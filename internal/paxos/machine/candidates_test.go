@@ -8,7 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// candidate is the observer of a node with a client that waits to put the key "k", until it is notified.
+// candidate is the observer of a node with a client that waits to put the key "k", until it is
+// notified.
 type candidate struct {
 	heard
 	told func()

@@ -13,18 +13,20 @@ func (n *Node) SetLastCapabilities(name string, names []paxos.Capability) {
 	n.Member.SetLastCapabilities(name, names)
 }
 
-// LastCapabilities returns the capabilities that a node is last known to have had, even if it is disconnected. The caller
-// must not modify them.
+// LastCapabilities returns the capabilities that a node is last known to have had, even if it is
+// disconnected. The caller must not modify them.
 func (v View) LastCapabilities(name string) (names []paxos.Capability, known bool) {
 	return v.node.Member.LastCapabilities(name)
 }
 
-// UnknownMember returns the name of a member that may or may not have a capability, or "", and whether it is connected.
+// UnknownMember returns the name of a member that may or may not have a capability, or "", and
+// whether it is connected.
 func (v View) UnknownMember(c paxos.Capability) (name string, connected bool) {
 	return v.node.Member.UnknownMember(c)
 }
 
-// LoadHadIntents records that an earlier incarnation has stored an intent. See membership.Member.LoadHadIntents.
+// LoadHadIntents records that an earlier incarnation has stored an intent. See
+// membership.Member.LoadHadIntents.
 func (n *Node) LoadHadIntents() { n.Member.LoadHadIntents() }
 
 // LoadCapabilities restores the capabilities of the members. See

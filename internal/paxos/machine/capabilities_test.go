@@ -8,7 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A peer may run another version after a restart, so its capabilities hold for one connection and incarnation.
+// A peer may run another version after a restart, so its capabilities hold for one connection and
+// incarnation.
 func TestCapabilitiesHoldForOneIncarnation(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	a := l.Nodes["a"]

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A member that has joined another cluster must neither count for the quorum nor keep its seat because it is
-// connected.
+// A member that has joined another cluster must neither count for the quorum nor keep its seat
+// because it is connected.
 func TestMemberOfOtherClusterDoesNotCount(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	a := l.Nodes["a"]

@@ -6,11 +6,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Commits implements group commit. It holds back the outputs of a replica's steps until their writes are durable.
-// Steps that arrive during a write are written together as the next batch.
+// Commits implements group commit. It holds back the outputs of a replica's steps until their
+// writes are durable. Steps that arrive during a write are written together as the next batch.
 //
-// Every step passes through Commits in order, because a step that writes nothing may still report the change of an
-// earlier step. Such a step is not delayed if no write is pending for its hash slot.
+// Every step passes through Commits in order, because a step that writes nothing may still report
+// the change of an earlier step. Such a step is not delayed if no write is pending for its hash
+// slot.
 type Commits struct {
 	// held are the outputs that wait for a write, oldest first.
 	held []paxos.Output
@@ -18,20 +19,22 @@ type Commits struct {
 	writing int
 	// weight is the approximate size of the held steps, in bytes.
 	weight int
-	// released is the number of held steps that have been released so far. lastWrite is the sequence number of the
-	// last held step for each hash slot and, at index Slots, of the last one with a write that belongs to no slot.
+	// released is the number of held steps that have been released so far. lastWrite is the
+	// sequence number of the last held step for each hash slot and, at index Slots, of the last one
+	// with a write that belongs to no slot.
 	released  uint64
 	lastWrite [paxos.Slots + 1]uint64
 }
 
-// Durable reports whether all writes that affect a hash slot are durable. For Slots it covers all writes.
+// Durable reports whether all writes that affect a hash slot are durable. For Slots it covers all
+// writes.
 func (c *Commits) Durable(slot int) bool {
 	return len(c.held) == 0 || slot != paxos.Slots && max(c.lastWrite[slot], c.lastWrite[paxos.Slots]) <= c.released
 }
 
-// Add takes the output of a step and reports whether the caller may carry it out now. slot is the hash slot of the
-// step, or Slots if it is not limited to one. A held output is returned later by End, and out keeps only its
-// monitor changes: no other node sees them, so they never wait.
+// Add takes the output of a step and reports whether the caller may carry it out now. slot is the
+// hash slot of the step, or Slots if it is not limited to one. A held output is returned later by
+// End, and out keeps only its monitor changes: no other node sees them, so they never wait.
 func (c *Commits) Add(slot int, out *paxos.Output) bool {
 	if len(out.Writes) == 0 && c.Durable(slot) {
 		return true
@@ -50,8 +53,8 @@ func (c *Commits) Add(slot int, out *paxos.Output) bool {
 	return false
 }
 
-// Begin returns the next batch of writes, which the caller must make durable atomically. It returns nil if nothing
-// is pending or a batch is in progress.
+// Begin returns the next batch of writes, which the caller must make durable atomically. It returns
+// nil if nothing is pending or a batch is in progress.
 func (c *Commits) Begin() []paxos.Write {
 	if c.writing > 0 {
 		return nil
@@ -64,7 +67,8 @@ func (c *Commits) Begin() []paxos.Write {
 	return ws
 }
 
-// End records that the batch from Begin is durable, and returns the outputs that may be carried out now, in order.
+// End records that the batch from Begin is durable, and returns the outputs that may be carried out
+// now, in order.
 func (c *Commits) End() []paxos.Output {
 	n := c.writing
 	for n < len(c.held) && len(c.held[n].Writes) == 0 {

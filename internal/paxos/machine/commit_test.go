@@ -8,7 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Replies about the keys of a hash slot are released in the order of their steps, whatever else is being written.
+// Replies about the keys of a hash slot are released in the order of their steps, whatever else is
+// being written.
 func TestRepliesOfOneSlotKeepTheirOrder(t *testing.T) {
 	var c Commits
 	write := func(key paxos.Key) bool {

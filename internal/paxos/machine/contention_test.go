@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// race puts one key on all nodes, and interleaves the starts and the messages at random until none is left. Each
-// connection keeps its order, and no time passes.
+// race puts one key on all nodes, and interleaves the starts and the messages at random until none
+// is left. Each connection keeps its order, and no time passes.
 func (x *trio) race(key paxos.Key, random *rand.Rand) {
 	for idle := slices.Clone(x.All()); len(idle)+len(x.Queue) > 0; {
 		i := random.IntN(len(idle) + len(x.Queue))
@@ -28,7 +28,8 @@ func (x *trio) race(key paxos.Key, random *rand.Rand) {
 	}
 }
 
-// A backoff takes ten times as long as a put on a local network, and a resend timeout hundreds of times.
+// A backoff takes ten times as long as a put on a local network, and a resend timeout hundreds of
+// times.
 func TestContendedPutsSeldomWaitForTimers(t *testing.T) {
 	const races = 2000
 	x, random := newTrio(), rand.New(rand.NewPCG(1, 2))
@@ -54,8 +55,8 @@ func TestContendedPutsSeldomWaitForTimers(t *testing.T) {
 // lockPut is the put of a lock.
 var lockPut = paxos.Request{Kind: paxos.Put, Key: benchKey(0), Value: "holder", Ties: []paxos.Tie{paxos.Mutable}}
 
-// beginHandoff lets node a acquire the lock and begin its release. Only b has voted for the tombstone, and a has not
-// received that vote.
+// beginHandoff lets node a acquire the lock and begin its release. Only b has voted for the
+// tombstone, and a has not received that vote.
 func beginHandoff() (x *trio, a, b, c *labNode, release paxos.OpID) {
 	x = newTrio()
 	x.advance(1000)
@@ -68,8 +69,9 @@ func beginHandoff() (x *trio, a, b, c *labNode, release paxos.OpID) {
 	return x, a, b, c, release
 }
 
-// A waiter gets its turn as soon as the coordinator has voted for the tombstone. Its put can therefore arrive before the
-// tombstone, find the entry, and make the release lose its round. No time passes in this test.
+// A waiter gets its turn as soon as the coordinator has voted for the tombstone. Its put can
+// therefore arrive before the tombstone, find the entry, and make the release lose its round. No
+// time passes in this test.
 func TestInterruptedReleaseNeedsNoBackoff(t *testing.T) {
 	x, a, _, c, release := beginHandoff()
 	put := x.Begin(c, lockPut)
@@ -85,8 +87,8 @@ func TestInterruptedReleaseNeedsNoBackoff(t *testing.T) {
 	require.True(t, x.Results[put].Mine)
 }
 
-// The next holders can overtake a release. Further rounds of that release would interrupt theirs, and delay the next put
-// of its node.
+// The next holders can overtake a release. Further rounds of that release would interrupt theirs,
+// and delay the next put of its node.
 func TestOvertakenReleaseNeedsNoFurtherRound(t *testing.T) {
 	x, a, b, c, release := beginHandoff()
 	put := x.Begin(b, lockPut)
@@ -102,7 +104,8 @@ func TestOvertakenReleaseNeedsNoFurtherRound(t *testing.T) {
 	require.True(t, x.Results[put].Mine)
 }
 
-// deliverLinks delivers the messages from the first to the second node of each pair, until none is left.
+// deliverLinks delivers the messages from the first to the second node of each pair, until none is
+// left.
 func (x *trio) deliverLinks(links ...[2]*labNode) {
 	for i := 0; i < len(x.Queue); i++ {
 		m := x.Queue[i]

@@ -11,8 +11,8 @@ import (
 
 const hour = 3600_000
 
-// This covers keys that are erased long before their deadlines, and keys that expire together, which takes several
-// steps.
+// This covers keys that are erased long before their deadlines, and keys that expire together,
+// which takes several steps.
 func TestManyDeadlinesLeaveNoState(t *testing.T) {
 	const keys, step = 5001, 1000
 	for name, early := range map[string]bool{"erased early": true, "passed": false} {

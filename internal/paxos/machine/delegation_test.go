@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Very many processes exit with their node. Callers must not wait for the recheck, whether it is due or the other
-// node has disconnected too.
+// Very many processes exit with their node. Callers must not wait for the recheck, whether it is
+// due or the other node has disconnected too.
 func TestDelegatedErasuresAreRecheckedInBoundedSteps(t *testing.T) {
 	const keys = 3 * maxExaminedPerInput
 	e := newEnding(t)
@@ -35,8 +35,8 @@ func TestDelegatedErasuresAreRecheckedInBoundedSteps(t *testing.T) {
 	}
 }
 
-// The member on which a process runs may have missed its own entry, so the others must not leave the monitor to it
-// permanently.
+// The member on which a process runs may have missed its own entry, so the others must not leave
+// the monitor to it permanently.
 func TestSweepsMonitorDelegatedProcess(t *testing.T) {
 	e := newEnding(t)
 	monitors := 0

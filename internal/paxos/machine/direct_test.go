@@ -8,7 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Otherwise a quorum could suspect the ties just after it voted, and the holder would be notified too late.
+// Otherwise a quorum could suspect the ties just after it voted, and the holder would be notified
+// too late.
 func TestTiedPutsAreNotRelayed(t *testing.T) {
 	l := newLab(t, 5, "a", "b", "c", "d", "e")
 	l.Run(5000)

@@ -6,22 +6,23 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
-// eraser schedules the erasure of entries whose ties are suspect or gone. One node failure can affect very many
-// entries, so it limits the number of concurrent erasures and looks up each entry only when its erasure is next.
+// eraser schedules the erasure of entries whose ties are suspect or gone. One node failure can
+// affect very many entries, so it limits the number of concurrent erasures and looks up each entry
+// only when its erasure is next.
 //
-// To avoid dueling proposers, one node starts each erasure: the member on which the tied process ran, or else the
-// key's coordinator. The other members check the entry again after a delay.
+// To avoid dueling proposers, one node starts each erasure: the member on which the tied process
+// ran, or else the key's coordinator. The other members check the entry again after a delay.
 type eraser struct {
 	// ready are the batches to process now, and deferred are those that wait for their recheck.
 	ready, deferred containers.Queue[*erasureBatch]
-	// delegated is the number of deferred entries that other nodes should erase. The first reassign batches of
-	// deferred are processed again at once as a first pass, because a peer disconnected and its share needs a new
-	// coordinator.
+	// delegated is the number of deferred entries that other nodes should erase. The first reassign
+	// batches of deferred are processed again at once as a first pass, because a peer disconnected
+	// and its share needs a new coordinator.
 	delegated, reassign int
 	// examined counts the entries and batches examined during the current input.
 	examined int
-	// lastRemoteErasure and lastPut are the monotonic times at which this node last learned of a tombstone from
-	// another proposer, and of a live entry from any proposer.
+	// lastRemoteErasure and lastPut are the monotonic times at which this node last learned of a
+	// tombstone from another proposer, and of a live entry from any proposer.
 	lastRemoteErasure, lastPut int64
 }
 
@@ -31,7 +32,8 @@ type erasureBatch struct {
 	// next is the index of the next key. delegated is the number of keys left to other nodes or to
 	// a local candidate.
 	next, delegated int
-	// recheck marks the second pass, in which this node erases whatever remains. due is its monotonic start time.
+	// recheck marks the second pass, in which this node erases whatever remains. due is its
+	// monotonic start time.
 	recheck bool
 	due     int64
 }
@@ -41,13 +43,13 @@ const (
 	maxErasures = 512
 	// maxErasuresDuringPuts is the lower limit that keeps erasures from delaying concurrent puts.
 	maxErasuresDuringPuts = 32
-	// maxPersistentErasuresDuringPuts is that limit on a persistent node. It is higher because erasures mostly
-	// wait for a sync, which they share.
+	// maxPersistentErasuresDuringPuts is that limit on a persistent node. It is higher because
+	// erasures mostly wait for a sync, which they share.
 	maxPersistentErasuresDuringPuts = 96
 	// recentPutWindow is how long the lower limits apply after a put, in milliseconds.
 	recentPutWindow = 20
-	// maxExaminedPerInput bounds the time that one input spends on entries that are already erased or are
-	// delegated. A million processes may have exited with their node.
+	// maxExaminedPerInput bounds the time that one input spends on entries that are already erased
+	// or are delegated. A million processes may have exited with their node.
 	maxExaminedPerInput = 1024
 )
 
@@ -103,8 +105,8 @@ func (n *Node) eraseNext(out *paxos.Output) bool {
 	return false
 }
 
-// startsErasure reports whether this node is the first to erase an entry: the member on which the process ran, or
-// else the key's coordinator.
+// startsErasure reports whether this node is the first to erase an entry: the member on which the
+// process ran, or else the key's coordinator.
 func (n *Node) startsErasure(e *acceptor.Erasure, key paxos.Key) bool {
 	if e.Gone && e.Tie.Kind == paxos.TiePID && n.proposer.IsUp(e.Tie.Node) {
 		return e.Tie.Node == n.self.Name
@@ -123,8 +125,8 @@ func (n *Node) scheduleRecheck(l *erasureBatch) {
 	n.eraser.delegated += l.delegated
 }
 
-// recheckErasures requeues the deferred batches that other nodes should have erased by now, or that have to be
-// reassigned because a peer disconnected.
+// recheckErasures requeues the deferred batches that other nodes should have erased by now, or that
+// have to be reassigned because a peer disconnected.
 func (n *Node) recheckErasures() {
 	x := &n.eraser
 	for budget := maxExaminedPerInput; budget > 0 && !x.deferred.Empty() && n.recheckDue() <= n.clock.monotonic; budget-- {
@@ -137,8 +139,9 @@ func (n *Node) recheckErasures() {
 	}
 }
 
-// recheckDue returns the monotonic time at which the first deferred batch is due. While other nodes are erasing,
-// they may still be working through the delegated entries, so they get up to 1 ms more for each.
+// recheckDue returns the monotonic time at which the first deferred batch is due. While other nodes
+// are erasing, they may still be working through the delegated entries, so they get up to 1 ms more
+// for each.
 func (n *Node) recheckDue() int64 {
 	x := &n.eraser
 	if x.reassign > 0 {
@@ -148,7 +151,8 @@ func (n *Node) recheckDue() int64 {
 	return max(due, min(x.lastRemoteErasure+n.timing.Delays.Erase, due+int64(x.delegated)))
 }
 
-// runBackground runs the erasure rechecks and tombstone collections that are due, and drops old promises.
+// runBackground runs the erasure rechecks and tombstone collections that are due, and drops old
+// promises.
 func (n *Node) runBackground(out *paxos.Output) {
 	n.recheckErasures()
 	n.Acceptor.BuildIndex()
@@ -173,8 +177,8 @@ func (n *Node) backgroundDue() int64 {
 	return min(at, n.proposer.NextCollect())
 }
 
-// readNext starts a read of the next key that local entries are tied to but whose entry this node does not store.
-// It reports false if there is none, or if no read can start now.
+// readNext starts a read of the next key that local entries are tied to but whose entry this node
+// does not store. It reports false if there is none, or if no read can start now.
 func (n *Node) readNext(out *paxos.Output) bool {
 	if !n.proposer.MayReadTie() {
 		return false

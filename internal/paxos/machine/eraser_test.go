@@ -83,8 +83,8 @@ func TestErasuresAreThrottledDuringPuts(t *testing.T) {
 	require.Zero(t, e.a.Erasing())
 }
 
-// Very many keys are tied to the stopped node. The two other members finish long before either rechecks the keys
-// that it delegated.
+// Very many keys are tied to the stopped node. The two other members finish long before either
+// rechecks the keys that it delegated.
 func TestSurvivorsShareErasuresOfStoppedNode(t *testing.T) {
 	const keys = 10_000
 	e := newEnding(t)

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// One member only promises, and the other votes. The put continues at its ballot, even if the local disk is slower
-// than the backoff after a lost round.
+// One member only promises, and the other votes. The put continues at its ballot, even if the local
+// disk is slower than the backoff after a lost round.
 func TestFastPutCompletesWithOneRemoteVote(t *testing.T) {
 	e := newEnding(t)
 	e.put(e.a, "k", process(1))

@@ -9,7 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// idle runs the cluster with a sweep every second, and returns the number of messages about keys that it sent.
+// idle runs the cluster with a sweep every second, and returns the number of messages about keys
+// that it sent.
 func (l *lab) idle(seconds int) (messages int) {
 	for range seconds {
 		for _, n := range l.All() {
@@ -34,8 +35,8 @@ func (l *lab) requireRecords(want int) {
 	}
 }
 
-// opWithout runs an operation on a node without advancing the time. Its messages to the node missing are lost, unless
-// that is the node itself.
+// opWithout runs an operation on a node without advancing the time. Its messages to the node
+// missing are lost, unless that is the node itself.
 func (l *lab) opWithout(missing, node string, r paxos.Request) paxos.Result {
 	l.Mute(l.Nodes[node], l.Nodes[missing])
 	defer l.UnmuteAll()
@@ -83,7 +84,8 @@ func TestPromisesForAbsentKeysAreDropped(t *testing.T) {
 	}
 }
 
-// A member needs no other member to drop a promise, here that of a put that was canceled in phase 1.
+// A member needs no other member to drop a promise, here that of a put that was canceled in phase
+// 1.
 func TestPromisesAreDroppedWhileMemberIsDown(t *testing.T) {
 	l := running(t, 5, "a", "b", "c", "d", "e")
 	l.Stop("e")
@@ -96,7 +98,8 @@ func TestPromisesAreDroppedWhileMemberIsDown(t *testing.T) {
 	l.requireRecords(0)
 }
 
-// The members drop the promises of a slow round before its Accept arrives. It still gets their votes.
+// The members drop the promises of a slow round before its Accept arrives. It still gets their
+// votes.
 func TestRoundSurvivesItsDroppedPromises(t *testing.T) {
 	l := running(t, 5, "a", "b", "c", "d", "e")
 	id := l.Begin(l.Nodes["a"], paxos.Request{Kind: paxos.Put, Key: "k", Value: "v"})
@@ -111,7 +114,8 @@ func TestRoundSurvivesItsDroppedPromises(t *testing.T) {
 	require.Equal(t, ballot, l.Results[id].Entry.Rev)
 }
 
-// A promise is as old as its latest ballot, so the floor never rejects a round that has just started.
+// A promise is as old as its latest ballot, so the floor never rejects a round that has just
+// started.
 func TestRecentPromiseDoesNotRaiseFloor(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	for range 4 {
@@ -121,7 +125,8 @@ func TestRecentPromiseDoesNotRaiseFloor(t *testing.T) {
 	}
 }
 
-// A dropped promise is no collected tombstone, so it does not make the retry of a put indeterminate.
+// A dropped promise is no collected tombstone, so it does not make the retry of a put
+// indeterminate.
 func TestDroppedPromiseKeepsRetryDefinite(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	earlier := paxos.Window{From: uint64(l.Now) * paxos.Micro, To: uint64(l.Now+50) * paxos.Micro}
@@ -168,8 +173,9 @@ func TestMemberThatMissedPutReplacesItsTombstone(t *testing.T) {
 	}
 }
 
-// In each case one member misses a change, so that its sweeps find work that a quorum does not have. Each member takes
-// that role once, because the coordinator of a key starts its erasure with a round and the others with a query.
+// In each case one member misses a change, so that its sweeps find work that a quorum does not
+// have. Each member takes that role once, because the coordinator of a key starts its erasure with
+// a round and the others with a query.
 func TestSweepsRepairStaleMember(t *testing.T) {
 	process := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: "spare", Creation: 1}
 	put := func(key paxos.Key, ties ...paxos.Tie) paxos.Request {

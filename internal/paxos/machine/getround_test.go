@@ -44,8 +44,8 @@ func TestGetAndPutOfOneKeyBothComplete(t *testing.T) {
 	require.Equal(t, l.Results[500].Entry.Rev, l.Results[502].Entry.Rev)
 }
 
-// The node's clock was set back before it restarted, so its new member ID is lower than the old one. It gets its
-// seat like any spare.
+// The node's clock was set back before it restarted, so its new member ID is lower than the old
+// one. It gets its seat like any spare.
 func TestNodeWithLowerIncarnationRegainsSeat(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	l.Stop("c")

@@ -123,7 +123,8 @@ func TestGrowthFromOneWaitsForUninitializedSpare(t *testing.T) {
 	require.Equal(t, "abc", l.members("a"))
 }
 
-// The first member is the only source, so it must not be stopped yet. A spare that fails does not stop the cluster.
+// The first member is the only source, so it must not be stopped yet. A spare that fails does not
+// stop the cluster.
 func TestGrowthFromOneWaitsForConnectedMembersToMerge(t *testing.T) {
 	l := newGrowthLab(t, "bc", "")
 	l.drop = func(e paxos.Envelope) bool { return e.To.Name == "c" && is[paxos.MergeState](e) }

@@ -8,7 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A late Hello of an earlier incarnation does not replace it, and it also covers a node that never sends a Hello.
+// A late Hello of an earlier incarnation does not replace it, and it also covers a node that never
+// sends a Hello.
 func TestHandshakeCreationTakesPrecedence(t *testing.T) {
 	a := NewReplica(paxos.NodeID{Name: "a", Incarnation: 1}, 1, 3, 5, paxos.DefaultTiming)
 	var out paxos.Output
@@ -36,8 +37,8 @@ func TestHandshakeCreationTakesPrecedence(t *testing.T) {
 	require.Len(t, a.Member.Nodes(), 2, "only a and b are nodes of the store")
 }
 
-// This holds even if the node never learned of its removal, because its entries may have been erased and collected
-// since.
+// This holds even if the node never learned of its removal, because its entries may have been
+// erased and collected since.
 func TestReaddedMemberStartsEmpty(t *testing.T) {
 	a, out := paxos.NodeID{Name: "a", Incarnation: 1}, &paxos.Output{}
 	r := NewReplica(a, 1, 1, 1, paxos.DefaultTiming)

@@ -14,8 +14,8 @@ func tieTo(key paxos.Key, rev paxos.Rev) []paxos.Tie {
 	return []paxos.Tie{{Kind: paxos.TieKey, Subject: string(key), Rev: rev}}
 }
 
-// Very many keys are tied to entries that this node does not store. The sweeps reach all of them, with a bounded
-// number of concurrent reads.
+// Very many keys are tied to entries that this node does not store. The sweeps reach all of them,
+// with a bounded number of concurrent reads.
 func TestSweepsReadAllTiedKeysInBatches(t *testing.T) {
 	const most = 500 // wait to be read at once
 	const ties = 3*most + 1
@@ -48,8 +48,8 @@ func TestSweepsReadAllTiedKeysInBatches(t *testing.T) {
 	require.Zero(t, watched)
 }
 
-// After a rebootstrap, a key may have an earlier entry than the one that a tie names. That entry is lost, so the tie is
-// gone. Otherwise every sweep would read the key again.
+// After a rebootstrap, a key may have an earlier entry than the one that a tie names. That entry is
+// lost, so the tie is gone. Otherwise every sweep would read the key again.
 func TestTieToLostEntryIsGone(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	earlier := l.op("a", paxos.Request{Kind: paxos.Put, Key: "target", Value: "v"}).Entry

@@ -14,7 +14,8 @@ import (
 type deployLab struct {
 	*lab
 	incarnation uint64
-	// released are the nodes without capabilities, and persistent those that report a data directory.
+	// released are the nodes without capabilities, and persistent those that report a data
+	// directory.
 	released, persistent string
 	// drop selects messages that are lost.
 	drop func(paxos.Envelope) bool
@@ -152,7 +153,8 @@ func TestStopDoesNotWaitInVain(t *testing.T) {
 	}
 }
 
-// b has replied to a that it stays. a may stop whenever that reply arrives, so b must keep its state.
+// b has replied to a that it stays. a may stop whenever that reply arrives, so b must keep its
+// state.
 func TestMemberThatPromisedToStayKeepsItsSeat(t *testing.T) {
 	l := newDeployLab(t, "abc", "xy")
 	l.drop = func(e paxos.Envelope) bool {
@@ -165,7 +167,8 @@ func TestMemberThatPromisedToStayKeepsItsSeat(t *testing.T) {
 	require.Equal(t, "abc", l.members("x"))
 }
 
-// a is about to exit, and b does not know it. If b gave up its seat, its replacement could not merge.
+// a is about to exit, and b does not know it. If b gave up its seat, its replacement could not
+// merge.
 func TestHandoverNeedsPromisesOfAllMembers(t *testing.T) {
 	l := newDeployLab(t, "abc", "xy")
 	l.Partition(l.Nodes["a"], l.Nodes["x"])

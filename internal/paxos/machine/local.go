@@ -2,11 +2,13 @@ package machine
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// Load applies one write of an earlier incarnation. Load all of them in order, and then call Resume.
+// Load applies one write of an earlier incarnation. Load all of them in order, and then call
+// Resume.
 func (n *Node) Load(w paxos.Write) { n.Replica.Load(w) }
 
-// QueryLocal passes a query of the driver to the local acceptor, and outputs the reply as a message for this node. The
-// reply does not wait for pending writes, so it is for diagnostics only. A node that does not vote does not reply.
+// QueryLocal passes a query of the driver to the local acceptor, and outputs the reply as a message
+// for this node. The reply does not wait for pending writes, so it is for diagnostics only. A node
+// that does not vote does not reply.
 func (n *Node) QueryLocal(now int64, q paxos.Query, out *paxos.Output) {
 	if !n.Member.Voting() {
 		return
@@ -16,6 +18,6 @@ func (n *Node) QueryLocal(now int64, q paxos.Query, out *paxos.Output) {
 	out.Messages = append(out.Messages, reply.Messages...)
 }
 
-// StopResize abandons the resize that was requested on this node. It returns the size that members may already have
-// voted for, or 0.
+// StopResize abandons the resize that was requested on this node. It returns the size that members
+// may already have voted for, or 0.
 func (n *Node) StopResize() (possible int) { return n.Member.StopResize() }

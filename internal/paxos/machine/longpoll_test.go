@@ -68,8 +68,8 @@ func told(t *testing.T, key paxos.Key, got []paxos.Inventory) {
 	require.False(t, got[0].WaitDeclined)
 }
 
-// Reading an entry before it is chosen would disturb its put. If the Chosen message is lost, the reader learns of
-// the entry with its next request.
+// Reading an entry before it is chosen would disturb its put. If the Chosen message is lost, the
+// reader learns of the entry with its next request.
 func TestLongPollWaitsUntilEntryIsChosen(t *testing.T) {
 	for name, only := range map[string][]paxos.Key{"a key": {"x/1"}, "all keys": nil} {
 		for _, first := range []bool{true, false} { // the request arrives first

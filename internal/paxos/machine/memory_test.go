@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A partitioned member keeps no records for absent keys, however many are requested. The requests continue once
-// there is a quorum.
+// A partitioned member keeps no records for absent keys, however many are requested. The requests
+// continue once there is a quorum.
 func TestRequestsWithoutQuorumLeaveNoState(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	a, b, puts := l.Nodes["a"], l.Nodes["b"], paxos.OpID(1000)

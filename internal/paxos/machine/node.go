@@ -9,12 +9,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/proposer"
 )
 
-// Node is the protocol state machine of one node: its membership, acceptor and proposer. Its inputs are messages,
-// requests, the time, and the status of peers and processes. Its outputs are messages to other nodes, results,
-// writes and monitor changes. Messages between the components, retries and timers are handled internally.
+// Node is the protocol state machine of one node: its membership, acceptor and proposer. Its inputs
+// are messages, requests, the time, and the status of peers and processes. Its outputs are messages
+// to other nodes, results, writes and monitor changes. Messages between the components, retries and
+// timers are handled internally.
 //
-// The parameter now is the wall clock in milliseconds since 1970 UTC, which may jump. The same inputs in the same
-// order produce the same outputs. A Node is not safe for concurrent use.
+// The parameter now is the wall clock in milliseconds since 1970 UTC, which may jump. The same
+// inputs in the same order produce the same outputs. A Node is not safe for concurrent use.
 type Node struct {
 	*Replica
 	proposer *proposer.Proposer
@@ -30,16 +31,18 @@ type Node struct {
 	clock     clock
 	// clocks are the clock offsets of the members, as of the last Tick.
 	clocks Clocks
-	// Trace, if set, receives the output of each component when it is released. It is for checkers and debugging.
+	// Trace, if set, receives the output of each component when it is released. It is for checkers
+	// and debugging.
 	Trace func(*paxos.Output)
-	// lastMemberTick is the monotonic time of the last Member.Tick, and idle is the result of Member.Idle since
-	// then.
+	// lastMemberTick is the monotonic time of the last Member.Tick, and idle is the result of
+	// Member.Idle since then.
 	lastMemberTick int64
 	idle           bool
 	// timers are the proposer's armed timers, earliest first.
 	timers containers.Heap[armedTimer, *armedTimer]
 
-	// scratch receives the output of a replica step, which may have to wait until its writes are durable.
+	// scratch receives the output of a replica step, which may have to wait until its writes are
+	// durable.
 	scratch paxos.Output
 	// local queues the messages that the components have sent to this node.
 	local     containers.Queue[paxos.Envelope]
@@ -52,13 +55,15 @@ type Node struct {
 	// observer may be nil. missed is the number of items of out.Missed that were passed to it.
 	observer Observer
 	missed   int
-	// hasQuorum reports whether this node is a voting member and reaches a quorum, directly or through relays.
+	// hasQuorum reports whether this node is a voting member and reaches a quorum, directly or
+	// through relays.
 	hasQuorum bool
 	// voters are the names of the connected voting members.
 	voters []string
 }
 
-// NewNode returns an uninitialized node. size is the size of a cluster that it bootstraps. seed must be random.
+// NewNode returns an uninitialized node. size is the size of a cluster that it bootstraps. seed
+// must be random.
 func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing) *Node {
 	t.Delays, t.Suspicion = cmp.Or(t.Delays, paxos.DefaultTiming.Delays), cmp.Or(t.Suspicion, paxos.MaxSuspicion)
 	t.Stall = cmp.Or(t.Stall, paxos.DefaultTiming.Stall)
@@ -72,8 +77,8 @@ func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.
 	return n
 }
 
-// EnablePersistence makes all messages of the replica wait until the writes that they depend on are durable. See
-// Writes.
+// EnablePersistence makes all messages of the replica wait until the writes that they depend on are
+// durable. See Writes.
 func (n *Node) EnablePersistence() { n.persistent = true }
 
 // DisableBootstrap restricts the node to joining an existing cluster. Call it before any input.
@@ -96,8 +101,8 @@ func (n *Node) startProposer(id paxos.NodeID) {
 	n.proposer.FollowRetention(n.retains)
 	n.proposer.FollowSurveySupport(n.servesSurveys)
 	n.proposer.FollowLockTurns(func(key paxos.Key) bool { return n.observer != nil && n.observer.HasTurn(key) })
-	// The fast path needs a quorum. Without one, an ordinary round fails before it proposes anything, so the caller
-	// gets a definite result.
+	// The fast path needs a quorum. Without one, an ordinary round fails before it proposes
+	// anything, so the caller gets a definite result.
 	n.proposer.PutFast(func(r *paxos.Request) bool {
 		if n.stall.active { // a fast put waits for the local acceptor
 			return false
@@ -106,14 +111,16 @@ func (n *Node) startProposer(id paxos.NodeID) {
 	})
 }
 
-// ProposerID returns the identity of this incarnation, which the proposer uses in ballots and messages.
+// ProposerID returns the identity of this incarnation, which the proposer uses in ballots and
+// messages.
 func (n *Node) ProposerID() paxos.NodeID { return n.proposer.ID() }
 
-// RoundTrip returns the estimated round-trip time to a member in microseconds, or 0 if it has not been measured.
+// RoundTrip returns the estimated round-trip time to a member in microseconds, or 0 if it has not
+// been measured.
 func (n *Node) RoundTrip(member string) int64 { return n.proposer.RoundTrip(member) }
 
-// BaseRoundTrip returns the round-trip time to the nearest quorum in microseconds, or 0 if it is unknown. Unlike
-// RoundTrip, it does not grow with this node's own load.
+// BaseRoundTrip returns the round-trip time to the nearest quorum in microseconds, or 0 if it is
+// unknown. Unlike RoundTrip, it does not grow with this node's own load.
 func (n *Node) BaseRoundTrip() int64 { return n.proposer.BaseRoundTrip() }
 
 // LatestRoundTrip is like BaseRoundTrip, but includes the current queuing delay.
@@ -122,8 +129,8 @@ func (n *Node) LatestRoundTrip() int64 { return n.proposer.LatestRoundTrip() }
 // MaxIdleOps is the number of running operations up to which slower samples raise BaseRoundTrip.
 const MaxIdleOps = proposer.MaxIdleOps
 
-// Active returns the number of running client operations. Those queued behind another one on their key do not
-// count.
+// Active returns the number of running client operations. Those queued behind another one on their
+// key do not count.
 func (n *Node) Active() int { return n.proposer.Active() }
 
 // Erasing returns the number of running erasures.
@@ -132,8 +139,8 @@ func (n *Node) Erasing() int { return n.proposer.Erasing() }
 // Start starts an operation. id must be below 1<<63 and not in use.
 func (n *Node) Start(now int64, id paxos.OpID, r paxos.Request, out *paxos.Output) {
 	n.begin(now, out)
-	// An earlier attempt of a tied put may have been chosen and erased before the permanent entry, so the
-	// decision table has to decide its retry.
+	// An earlier attempt of a tied put may have been chosen and erased before the permanent entry,
+	// so the decision table has to decide its retry.
 	retried := r.IsRetry() && len(r.Ties) > 0
 	if e := n.Acceptor.Final(r.Key); e != nil && !retried && (r.Kind == paxos.Put || r.Kind == paxos.Get) {
 		out.Results = append(out.Results, paxos.Result{Op: id, Kind: paxos.Found, Entry: e})
@@ -149,7 +156,8 @@ func (n *Node) Cancel(now int64, id paxos.OpID, out *paxos.Output) (sent bool) {
 	return sent
 }
 
-// Sent reports whether an operation has sent its change, so that it may take effect even if it is canceled.
+// Sent reports whether an operation has sent its change, so that it may take effect even if it is
+// canceled.
 func (n *Node) Sent(id paxos.OpID) bool { return n.proposer.Sent(id) }
 
 // Step handles a message from another node.
@@ -160,8 +168,8 @@ func (n *Node) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	n.drain(out)
 }
 
-// PeerUp records a new connection. creation is the peer's creation from the handshake, or 0 if the handshake has
-// none.
+// PeerUp records a new connection. creation is the peer's creation from the handshake, or 0 if the
+// handshake has none.
 func (n *Node) PeerUp(now int64, name string, creation uint32, out *paxos.Output) {
 	n.stepMembership(now, out, func(w *paxos.Output) {
 		n.Member.PeerUp(name, w)
@@ -171,7 +179,8 @@ func (n *Node) PeerUp(now int64, name string, creation uint32, out *paxos.Output
 	})
 }
 
-// SetUnconnected records the status of the configured peers that are not connected. See membership.Unconnected.
+// SetUnconnected records the status of the configured peers that are not connected. See
+// membership.Unconnected.
 func (n *Node) SetUnconnected(now int64, a membership.Unconnected, out *paxos.Output) {
 	n.stepMembership(now, out, func(w *paxos.Output) { n.Member.SetUnconnected(a, w) })
 }
@@ -200,16 +209,16 @@ func (n *Node) Observe(now int64, g paxos.Tie, out *paxos.Output) {
 	n.stepVolatile(now, out, func(w *paxos.Output) { n.Acceptor.StartMonitor(g, w) })
 }
 
-// Sweep scans some of the ties for erasable entries that were overlooked, and reports whether ties remain to be
-// scanned.
+// Sweep scans some of the ties for erasable entries that were overlooked, and reports whether ties
+// remain to be scanned.
 func (n *Node) Sweep(now int64, out *paxos.Output) (more bool) {
 	n.stepVolatile(now, out, func(w *paxos.Output) { more = n.Acceptor.Sweep(now, w) })
 	return more
 }
 
-// CollectHeld starts to collect tombstones that this node still stores, up to limit at a time. While many
-// collections are in flight, it only adds keys of which it is the coordinator. It also settles the old provisional votes.
-// The following ticks drop the old promises that have no entry.
+// CollectHeld starts to collect tombstones that this node still stores, up to limit at a time.
+// While many collections are in flight, it only adds keys of which it is the coordinator. It also
+// settles the old provisional votes. The following ticks drop the old promises that have no entry.
 func (n *Node) CollectHeld(now int64, limit int, out *paxos.Output) {
 	n.Acceptor.NextSweep()
 	n.forgetReplaced(limit)
@@ -225,8 +234,8 @@ func (n *Node) Resize(now int64, size int, out *paxos.Output) (number uint64) {
 	return number
 }
 
-// Writes returns the next batch of writes, which the caller must make durable atomically and then report with
-// Written. It returns nil if nothing is pending or a batch is in progress.
+// Writes returns the next batch of writes, which the caller must make durable atomically and then
+// report with Written. It returns nil if nothing is pending or a batch is in progress.
 func (n *Node) Writes() []paxos.Write {
 	ws := n.commits.Begin()
 	if ws != nil {
@@ -235,10 +244,12 @@ func (n *Node) Writes() []paxos.Write {
 	return ws
 }
 
-// Backlog returns the approximate size in bytes of the pending writes and of the outputs that wait for them.
+// Backlog returns the approximate size in bytes of the pending writes and of the outputs that wait
+// for them.
 func (n *Node) Backlog() int { return n.commits.weight }
 
-// Written records that the batch from Writes is durable, and releases the outputs that waited for it.
+// Written records that the batch from Writes is durable, and releases the outputs that waited for
+// it.
 func (n *Node) Written(now int64, out *paxos.Output) {
 	n.begin(now, out)
 	n.stall = stall{since: n.clock.monotonic}
@@ -258,8 +269,8 @@ func (n *Node) begin(now int64, out *paxos.Output) {
 	n.proposer.SetTime(now, n.clock.monotonic)
 }
 
-// refreshVoters passes the connected voting members to the acceptor and the proposer. Call it whenever they may
-// have changed.
+// refreshVoters passes the connected voting members to the acceptor and the proposer. Call it
+// whenever they may have changed.
 func (n *Node) refreshVoters() {
 	n.voters = n.Member.Voters(n.voters[:0])
 	n.Acceptor.SetVoters(n.voters)
@@ -272,8 +283,8 @@ func (n *Node) refreshVoters() {
 	n.proposer.AllowProvisional(n.Member.Config().Quorum() > 2 && n.Member.AllSupport(paxos.CapProvisional))
 }
 
-// stepMembership handles an input that may change the membership or the connections. It runs f as a replica step,
-// refreshes the voters and drains the resulting local work.
+// stepMembership handles an input that may change the membership or the connections. It runs f as a
+// replica step, refreshes the voters and drains the resulting local work.
 func (n *Node) stepMembership(now int64, out *paxos.Output, f func(*paxos.Output)) {
 	n.begin(now, out)
 	n.runReplica(out, f)
@@ -289,12 +300,13 @@ func (n *Node) stepVolatile(now int64, out *paxos.Output, f func(*paxos.Output))
 	n.drain(out)
 }
 
-// runReplica runs a step of the replica. On a persistent node its messages are released only when its writes are
-// durable, even those to the local proposer, because a vote must be on disk before it counts.
+// runReplica runs a step of the replica. On a persistent node its messages are released only when
+// its writes are durable, even those to the local proposer, because a vote must be on disk before
+// it counts.
 func (n *Node) runReplica(out *paxos.Output, f func(*paxos.Output)) { n.runReplicaForKey("", out, f) }
 
-// runReplicaForKey is runReplica for a step that concerns one key, and does not wait for writes to other hash
-// slots. An empty key means that the step may depend on any write.
+// runReplicaForKey is runReplica for a step that concerns one key, and does not wait for writes to
+// other hash slots. An empty key means that the step may depend on any write.
 func (n *Node) runReplicaForKey(key paxos.Key, out *paxos.Output, f func(*paxos.Output)) {
 	if !n.persistent {
 		n.runVolatile(out, f)
@@ -318,7 +330,8 @@ func (n *Node) runReplicaForKey(key paxos.Key, out *paxos.Output, f func(*paxos.
 	}
 }
 
-// runVolatile runs a step whose output does not wait for the disk, such as one of the proposer or the observer.
+// runVolatile runs a step whose output does not wait for the disk, such as one of the proposer or
+// the observer.
 func (n *Node) runVolatile(out *paxos.Output, f func(*paxos.Output)) {
 	sent, adopted := len(out.Messages), out.Adopted
 	out.Adopted = nil
@@ -351,8 +364,8 @@ func (n *Node) release(w, out *paxos.Output) {
 	})
 }
 
-// extractLocal moves messages for this node from out to the local queue, and arms the timers in out. It starts at
-// the message with index kept.
+// extractLocal moves messages for this node from out to the local queue, and arms the timers in
+// out. It starts at the message with index kept.
 func (n *Node) extractLocal(kept int, out *paxos.Output) {
 	for i := kept; i < len(out.Messages); i++ {
 		e := &out.Messages[i]
@@ -375,8 +388,8 @@ func (n *Node) extractLocal(kept int, out *paxos.Output) {
 	out.Timers = out.Timers[:0]
 }
 
-// drain processes local work until none is left. A new configuration comes first, because queued messages may
-// belong to its epoch.
+// drain processes local work until none is left. A new configuration comes first, because queued
+// messages may belong to its epoch.
 func (n *Node) drain(out *paxos.Output) {
 	for {
 		switch {

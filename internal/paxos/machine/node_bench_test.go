@@ -8,7 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/machinetest"
 )
 
-// trio is a cluster of three members that records neither results nor notes, so that it does not allocate.
+// trio is a cluster of three members that records neither results nor notes, so that it does not
+// allocate.
 type trio struct {
 	*machinetest.Cluster[*labNode]
 	// local is the node that receives the requests.

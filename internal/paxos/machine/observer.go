@@ -2,28 +2,30 @@ package machine
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// Observer is the component of a Node that serves watches, holders and lock waiters; package observer implements it.
-// Like the other components it has no goroutine, and appends its effects to an Output.
+// Observer is the component of a Node that serves watches, holders and lock waiters; package
+// observer implements it. Like the other components it has no goroutine, and appends its effects to
+// an Output.
 type Observer interface {
 	// OnLearned reports a chosen entry.
 	OnLearned(paxos.Learned, *paxos.Output)
 	// OnMissed reports that an entry was chosen that this node does not store.
 	OnMissed(paxos.Chosen, *paxos.Output)
-	// OnMessage handles the messages that belong to no operation: inventories, confirmations and the lock queue.
-	// It also receives each Nack.
+	// OnMessage handles the messages that belong to no operation: inventories, confirmations and
+	// the lock queue. It also receives each Nack.
 	OnMessage(*paxos.Envelope, *paxos.Output)
 	// OnAdopted reports that the node has adopted a new configuration.
 	OnAdopted(*paxos.Output)
 	// OnPeerDown reports that the connection to a node is lost.
 	OnPeerDown(name string, out *paxos.Output)
-	// HasCandidate reports whether a client waits to put a key as soon as its entry is erased. HasLocalCandidate reports
-	// whether a put will replace the entry without an erasure by this node.
+	// HasCandidate reports whether a client waits to put a key as soon as its entry is erased.
+	// HasLocalCandidate reports whether a put will replace the entry without an erasure by this
+	// node.
 	HasCandidate(paxos.Key) bool
 	HasLocalCandidate(paxos.Key) bool
 	// HasTurn reports whether a waiter of this node has its turn in the lock queue of a key.
 	HasTurn(paxos.Key) bool
-	// OnErasureVote notifies the candidates for a key that the erasure of the entry with this rev has started, or
-	// that they should replace it.
+	// OnErasureVote notifies the candidates for a key that the erasure of the entry with this rev
+	// has started, or that they should replace it.
 	OnErasureVote(paxos.Key, paxos.Rev, *paxos.Output)
 	// Tick runs the work that is due.
 	Tick(*paxos.Output)
@@ -45,8 +47,9 @@ func (n *Node) Monotonic() int64 { return n.clock.monotonic }
 // Now returns the wall-clock time of the last input, in milliseconds since 1970 UTC.
 func (n *Node) Now() int64 { return n.clock.now }
 
-// ForCaller reports whether a message is the reply to a request that the driver sent itself. The driver takes such
-// replies from the output messages and from the network, and must not pass them to Step.
+// ForCaller reports whether a message is the reply to a request that the driver sent itself. The
+// driver takes such replies from the output messages and from the network, and must not pass them
+// to Step.
 func ForCaller(b paxos.Body) bool {
 	switch m := b.(type) {
 	case paxos.Inventory:
@@ -59,8 +62,8 @@ func ForCaller(b paxos.Body) bool {
 	return false
 }
 
-// routeToObserver passes a message of one of its types to the observer, unless it is a reply to an earlier incarnation.
-// It reports whether the message is for the observer alone.
+// routeToObserver passes a message of one of its types to the observer, unless it is a reply to an
+// earlier incarnation. It reports whether the message is for the observer alone.
 func (n *Node) routeToObserver(env *paxos.Envelope, out *paxos.Output) bool {
 	forMember, consumed := false, true
 	switch env.Body.(type) {
@@ -86,17 +89,19 @@ func (n *Node) notifyObserver(f func(Observer, *paxos.Output), out *paxos.Output
 	}
 }
 
-// A candidate stands for the next waiter in a lock queue, on the waiter's node and on the coordinator. It does not wait
-// until the tombstone is chosen: it is notified when this member accepts the tombstone, so its put follows directly.
-// Where this node would start the erasure, the put of a local candidate replaces the entry instead. The entry may
-// survive if no proposer completes the round.
+// A candidate stands for the next waiter in a lock queue, on the waiter's node and on the
+// coordinator. It does not wait until the tombstone is chosen: it is notified when this member
+// accepts the tombstone, so its put follows directly. Where this node would start the erasure, the
+// put of a local candidate replaces the entry instead. The entry may survive if no proposer
+// completes the round.
 
 // hasLocalCandidate reports whether a key has a candidate on this node.
 func (n *Node) hasLocalCandidate(key paxos.Key) bool {
 	return n.observer != nil && n.observer.HasLocalCandidate(key)
 }
 
-// notifyCandidates notifies the candidates for a key if this member has accepted a tombstone for it.
+// notifyCandidates notifies the candidates for a key if this member has accepted a tombstone for
+// it.
 func (n *Node) notifyCandidates(key paxos.Key, out *paxos.Output) {
 	if n.observer == nil || !n.observer.HasCandidate(key) {
 		return
@@ -106,8 +111,9 @@ func (n *Node) notifyCandidates(key paxos.Key, out *paxos.Output) {
 	}
 }
 
-// PendingErasure returns the rev of the entry whose tombstone this member has accepted. It returns zero if there is
-// none, or if this node is not a voting member with a quorum, because a put would not use the local record then.
+// PendingErasure returns the rev of the entry whose tombstone this member has accepted. It returns
+// zero if there is none, or if this node is not a voting member with a quorum, because a put would
+// not use the local record then.
 func (n *Node) PendingErasure(key paxos.Key) paxos.Rev {
 	if e := n.Acceptor.Entry(key); n.hasQuorum && e != nil && e.Tombstone {
 		return e.Prev

@@ -24,7 +24,8 @@ func (h *heard) HasTurn(paxos.Key) bool                            { return fals
 func (h *heard) OnErasureVote(paxos.Key, paxos.Rev, *paxos.Output) {}
 func (h *heard) Due() int64                                        { return math.MaxInt64 }
 
-// A member receives Chosen for an entry that it does not store. Watches must not have to wait for their next poll.
+// A member receives Chosen for an entry that it does not store. Watches must not have to wait for
+// their next poll.
 func TestObserverIsNotifiedOfMissedEntry(t *testing.T) {
 	e, h := newEnding(t), &heard{}
 	e.b.SetObserver(h)

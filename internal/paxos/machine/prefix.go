@@ -2,7 +2,8 @@ package machine
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// ServesPrefixes reports whether the messages of paxos.CapPrefix can be sent to a member. They are not relayed.
+// ServesPrefixes reports whether the messages of paxos.CapPrefix can be sent to a member. They are
+// not relayed.
 func (v View) ServesPrefixes(member string) bool {
 	return v.node.servesDirectly(member, paxos.CapPrefix)
 }
@@ -15,8 +16,8 @@ func (n *Node) servesDirectly(member string, c paxos.Capability) bool {
 	return n.Member.Supports(member, c) == paxos.IsSupported && !n.Member.Relays().Has(member)
 }
 
-// InventoryRequest returns the message that requests an inventory from a member. It has the paths if there are any and the
-// member can filter by them. Any other member replies with more keys.
+// InventoryRequest returns the message that requests an inventory from a member. It has the paths
+// if there are any and the member can filter by them. Any other member replies with more keys.
 func (v View) InventoryRequest(member string, q paxos.InventoryRequest, paths paxos.Paths) paxos.Body {
 	if len(paths) == 0 || !v.ServesPrefixes(member) {
 		return q

@@ -12,7 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
-// newWideLab returns a running cluster of the members a, b and so on. Those in old lack paxos.CapProvisional.
+// newWideLab returns a running cluster of the members a, b and so on. Those in old lack
+// paxos.CapProvisional.
 func newWideLab(t *testing.T, size int, old string) *lab {
 	l := newLab(t, size, strings.Split("abcdefg"[:size], "")...)
 	l.OnOutput = nil
@@ -39,7 +40,8 @@ func (l *lab) hop() {
 	}
 }
 
-// roundTrips returns the number of round trips until an operation has its result, which must not take a timeout.
+// roundTrips returns the number of round trips until an operation has its result, which must not
+// take a timeout.
 func (l *lab) roundTrips(id paxos.OpID) int {
 	for hops := 0; ; hops++ {
 		if _, done := l.Results[id]; done {
@@ -50,7 +52,8 @@ func (l *lab) roundTrips(id paxos.OpID) int {
 	}
 }
 
-// cost runs an operation on the key k, and returns its entry and its round trips and messages as text.
+// cost runs an operation on the key k, and returns its entry and its round trips and messages as
+// text.
 func (l *lab) cost(node string, r paxos.Request) (*paxos.Entry, string) {
 	messages := 0
 	l.Route = func(e paxos.Envelope) bool {
@@ -73,7 +76,8 @@ func TestWritesTakeOneRoundTripAtAnySize(t *testing.T) {
 	for _, c := range []struct {
 		size      int
 		down, old string
-		// want has the round trips and messages of a put, a swap, a release, and a put over the tombstone.
+		// want has the round trips and messages of a put, a swap, a release, and a put over the
+		// tombstone.
 		want string
 	}{
 		{3, "", "", "1/6 1/6 1/6 1/6"},
@@ -117,7 +121,8 @@ func TestContendedPutTakesNoMoreThanOrdinaryRound(t *testing.T) {
 	}
 }
 
-// One member stops responding while its connections stay open. No put waits for it, with five members as with three.
+// One member stops responding while its connections stay open. No put waits for it, with five
+// members as with three.
 func TestSilentMemberDelaysNoPut(t *testing.T) {
 	for _, size := range []int{3, 5, 7} {
 		l := newWideLab(t, size, "")
@@ -230,7 +235,8 @@ func TestInventoriesListUncommittedEntry(t *testing.T) {
 	require.Equal(t, []paxos.HeldRev{{Key: "k"}}, b.Inventory(paxos.InventoryRequest{From: start}).Held)
 }
 
-// Store.EndProcess waits until the members watch no tie to the process, so they must watch it from their first vote on.
+// Store.EndProcess waits until the members watch no tie to the process, so they must watch it from
+// their first vote on.
 func TestUncommittedEntryEndsWithItsTie(t *testing.T) {
 	l := newWideLab(t, 5, "")
 	tie := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: "a", Creation: 1}

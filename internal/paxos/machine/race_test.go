@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A put that has sent its entry learns which entry was chosen. It returns a permanent entry at once. If its own
-// round is lost, it first reads a tied entry, which may have been erased.
+// A put that has sent its entry learns which entry was chosen. It returns a permanent entry at
+// once. If its own round is lost, it first reads a tied entry, which may have been erased.
 func TestPutUsesLearnedEntry(t *testing.T) {
 	tied := []paxos.Tie{{Kind: paxos.TieNode, Node: "b", Creation: 1}}
 	for name, x := range map[string]struct {

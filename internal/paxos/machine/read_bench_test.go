@@ -29,8 +29,8 @@ func (x *trio) read(key paxos.Key) {
 	x.DeliverAll()
 }
 
-// hold puts a key, and exits the process that it is tied to. Meanwhile the tombstones of earlier ones
-// are collected.
+// hold puts a key, and exits the process that it is tied to. Meanwhile the tombstones of earlier
+// ones are collected.
 func (x *trio) hold(i int) {
 	x.gone(x.tiedPut(i))
 	x.DeliverAll()

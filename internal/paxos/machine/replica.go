@@ -16,8 +16,8 @@ type Replica struct {
 	linked map[string]struct{}
 }
 
-// NewReplica returns an uninitialized replica. size is the size of a cluster that it bootstraps. seed must be
-// random.
+// NewReplica returns an uninitialized replica. size is the size of a cluster that it bootstraps.
+// seed must be random.
 func NewReplica(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing) *Replica {
 	a := acceptor.NewAcceptor(self)
 	a.InitChangeLog(seed)
@@ -26,8 +26,8 @@ func NewReplica(self paxos.NodeID, creation uint32, size int, seed uint64, t pax
 		linked: make(map[string]struct{})}
 }
 
-// Step handles a message for the member or the acceptor; see paxos.ForProposer for the others. now is in
-// milliseconds since 1970 UTC.
+// Step handles a message for the member or the acceptor; see paxos.ForProposer for the others. now
+// is in milliseconds since 1970 UTC.
 func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	m := r.Member
 	if marks, ok := env.Body.(paxos.Marks); ok { // addressed to the incarnation, not to the member
@@ -65,22 +65,24 @@ func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	}
 }
 
-// Linked records the creation from the handshake of a connected node, which need not run a store. Until PeerDown it
-// takes precedence over the creation in a Hello, because a Hello of an earlier incarnation may arrive late.
+// Linked records the creation from the handshake of a connected node, which need not run a store.
+// Until PeerDown it takes precedence over the creation in a Hello, because a Hello of an earlier
+// incarnation may arrive late.
 func (r *Replica) Linked(name string, creation uint32) {
 	r.linked[name] = struct{}{}
 	r.Acceptor.NodeUp(name, creation)
 }
 
-// PeerDown records that the connection to a node is lost. The acceptor then suspects the ties to that node.
+// PeerDown records that the connection to a node is lost. The acceptor then suspects the ties to
+// that node.
 func (r *Replica) PeerDown(now int64, name string, out *paxos.Output) {
 	r.Member.PeerDown(name, out)
 	delete(r.linked, name)
 	r.Acceptor.PeerDown(now, name, out)
 }
 
-// Load applies one write of an earlier incarnation. Loading all its writes in order, or the result of its State,
-// restores the state of that incarnation.
+// Load applies one write of an earlier incarnation. Loading all its writes in order, or the result
+// of its State, restores the state of that incarnation.
 func (r *Replica) Load(w paxos.Write) {
 	if w.Kind == paxos.WriteMember {
 		r.Member.Load(*w.Member)
@@ -89,40 +91,41 @@ func (r *Replica) Load(w paxos.Write) {
 	}
 }
 
-// Continue starts a new incarnation of the member whose state was loaded. It promises all reserved ballots and
-// restarts an unfinished merge. incarnation must be higher than all earlier ones.
+// Continue starts a new incarnation of the member whose state was loaded. It promises all reserved
+// ballots and restarts an unfinished merge. incarnation must be higher than all earlier ones.
 func (r *Replica) Continue(incarnation uint64, out *paxos.Output) {
 	r.Acceptor.PromiseBelow(r.Member.Reserved())
 	r.Member.Continue(incarnation, out)
 }
 
-// State iterates over writes that reproduce the replica's state, in a fixed order: the member state, then the floor
-// and the records of each hash slot.
+// State iterates over writes that reproduce the replica's state, in a fixed order: the member
+// state, then the floor and the records of each hash slot.
 func (r *Replica) State(yield func(paxos.Write) bool) {
 	if s := r.Member.State(); yield(paxos.Write{Kind: paxos.WriteMember, Member: &s}) {
 		r.Acceptor.Writes(yield)
 	}
 }
 
-// RecordRoute records that a message from a node arrived through relay, or directly if relay is empty. Replies take
-// the same route.
+// RecordRoute records that a message from a node arrived through relay, or directly if relay is
+// empty. Replies take the same route.
 func (n *Node) RecordRoute(from, relay string) { n.Member.RecordRoute(n.clock.monotonic, from, relay) }
 
-// OnRelayFailed handles a message that this node was asked to relay but cannot, for lack of a connection. The
-// sender's list of this member's connections is stale, so the list is sent again.
+// OnRelayFailed handles a message that this node was asked to relay but cannot, for lack of a
+// connection. The sender's list of this member's connections is stale, so the list is sent again.
 func (n *Node) OnRelayFailed(now int64, from string, out *paxos.Output) {
 	n.stepVolatile(now, out, func(w *paxos.Output) { n.Member.SendLinks(paxos.NodeID{Name: from}, w) })
 }
 
-// canCallLocal reports whether the proposer may call the local acceptor directly. Such a call bypasses
-// Member.Admits, so the configurations are compared here. A cluster of one is excluded, because the reply would
-// complete the quorum before the request is registered.
+// canCallLocal reports whether the proposer may call the local acceptor directly. Such a call
+// bypasses Member.Admits, so the configurations are compared here. A cluster of one is excluded,
+// because the reply would complete the quorum before the request is registered.
 func (n *Node) canCallLocal() bool {
 	return n.hasQuorum && n.proposer.Config() == n.Member.Config() && n.Member.Config().Quorum() > 1
 }
 
-// localAcceptor implements the proposer's direct calls to the acceptor of the same node. A method reports false if
-// the proposer has to send a message instead, for example because the reply must wait for a write.
+// localAcceptor implements the proposer's direct calls to the acceptor of the same node. A method
+// reports false if the proposer has to send a message instead, for example because the reply must
+// wait for a write.
 type localAcceptor struct{ *Node }
 
 func (n localAcceptor) Promise(key paxos.Key, b paxos.Ballot, out *paxos.Output) (paxos.Promise, bool) {
@@ -173,8 +176,9 @@ func (n *Node) traceCall(request, reply paxos.Body) {
 	n.Trace(&paxos.Output{Messages: []paxos.Envelope{there, back}})
 }
 
-// ReplicaSnapshot has the state of one hash slot and the membership state of a replica. Together they determine how
-// it replies to messages about keys of the slot, merges and chosen configurations.
+// ReplicaSnapshot has the state of one hash slot and the membership state of a replica. Together
+// they determine how it replies to messages about keys of the slot, merges and chosen
+// configurations.
 type ReplicaSnapshot struct {
 	Keys acceptor.Snapshot
 	membership.MemberSnapshot

@@ -8,7 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// On a persistent node, the result of a resize may be released after the next one to the same size has started.
+// On a persistent node, the result of a resize may be released after the next one to the same size
+// has started.
 func TestResizeResultsCarryTheirNumber(t *testing.T) {
 	l := running(t, 3, "a", "b", "c", "d")
 	a := l.Nodes["a"]

@@ -24,8 +24,8 @@ func (l *lab) again(name string, life uint64) *labNode {
 	return n
 }
 
-// Members that restart together wait for the node of a tie to connect. A node that has connected and disconnected
-// is suspected at once.
+// Members that restart together wait for the node of a tie to connect. A node that has connected
+// and disconnected is suspected at once.
 func TestStartupGraceDelaysSuspicion(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	l.start("d", 9, 3)

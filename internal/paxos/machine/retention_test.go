@@ -170,7 +170,8 @@ func TestRetainedTombstoneIsQuietAndThenCollected(t *testing.T) {
 	require.Equal(t, paxos.NotFound, n.reclaim().Kind)
 }
 
-// A sweep finds an ordinary tombstone, and the name is registered and erased again before its collect starts.
+// A sweep finds an ordinary tombstone, and the name is registered and erased again before its
+// collect starts.
 func TestCollectOfEarlierTombstoneKeepsRetainedOne(t *testing.T) {
 	n := newNaming(t)
 	n.partition()
@@ -181,7 +182,8 @@ func TestCollectOfEarlierTombstoneKeepsRetainedOne(t *testing.T) {
 	require.True(t, n.reclaim().Mine, "the name did not return")
 }
 
-// A name of a process on another node than its registration's, or in an emptiable bucket, is also tied to a key.
+// A name of a process on another node than its registration's, or in an emptiable bucket, is also
+// tied to a key.
 func TestOnlyNameOfRunningProcessIsRetained(t *testing.T) {
 	withAnchor := func(t *testing.T) (*naming, paxos.Request) {
 		n := newNaming(t)

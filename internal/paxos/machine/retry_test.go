@@ -8,7 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// The first attempt was chosen and released, so its retry must not report that the permanent entry was there first.
+// The first attempt was chosen and released, so its retry must not report that the permanent entry
+// was there first.
 func TestRetryOfTiedPutIsNotServedFromMemory(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	put := paxos.Request{Kind: paxos.Put, Key: "k", Value: "tied", Ties: []paxos.Tie{paxos.Mutable}}

@@ -167,7 +167,8 @@ func (l *diskLab) rollBack(name string) (snapshot directory) {
 	return snapshot
 }
 
-// requireRejoined requires that a node votes under a later member ID than that of a snapshot, and has merged the key.
+// requireRejoined requires that a node votes under a later member ID than that of a snapshot, and
+// has merged the key.
 func (l *diskLab) requireRejoined(snapshot directory) {
 	l.t.Helper()
 	n := l.Nodes[snapshot.self.Name]
@@ -195,7 +196,8 @@ func TestRolledBackMemberRejoins(t *testing.T) {
 	require.Equal(t, l.dirs["b"].self, l.Nodes["b"].id, "a restart keeps the new ID")
 }
 
-// The only member that saw the lost write is down. The third member has learned the mark from it, and has saved it.
+// The only member that saw the lost write is down. The third member has learned the mark from it,
+// and has saved it.
 func TestMarksSpreadAndSurviveRestarts(t *testing.T) {
 	l := newDiskLab(t, "abc")
 	l.down("c")
@@ -217,8 +219,8 @@ func TestMarksSpreadAndSurviveRestarts(t *testing.T) {
 	l.requireRejoined(snapshot)
 }
 
-// A rollback that no connected member can prove is detected when a member with the evidence returns, also after the
-// rolled-back member has restarted and written again.
+// A rollback that no connected member can prove is detected when a member with the evidence
+// returns, also after the rolled-back member has restarted and written again.
 func TestRollbackIsDetectedLate(t *testing.T) {
 	l := newDiskLab(t, "abc")
 	l.down("c")
@@ -304,7 +306,8 @@ func TestLateMarksDoNotEndCheck(t *testing.T) {
 	require.Equal(t, "ac", l.voters())
 }
 
-// A write during the check can hold a reservation. So it is reported when the check ends, without a further write.
+// A write during the check can hold a reservation. So it is reported when the check ends, without a
+// further write.
 func TestWritesDuringCheckAreReported(t *testing.T) {
 	l := newDiskLab(t, "abc")
 	l.down("b")
@@ -323,7 +326,8 @@ func TestWritesDuringCheckAreReported(t *testing.T) {
 	require.Contains(t, l.Nodes["a"].Member.SavedMarks().Marks, mark)
 }
 
-// One member with newer state must not make a majority discard what it has written since it was restored.
+// One member with newer state must not make a majority discard what it has written since it was
+// restored.
 func TestRolledBackMajorityKeepsItsState(t *testing.T) {
 	l := newDiskLab(t, "abc")
 	b, c := l.dirs["b"], l.dirs["c"]
@@ -341,7 +345,8 @@ func TestRolledBackMajorityKeepsItsState(t *testing.T) {
 	}
 }
 
-// A copy of all directories is a cluster, even if the restore leaves the newer marks files in place.
+// A copy of all directories is a cluster, even if the restore leaves the newer marks files in
+// place.
 func TestRestoreOfAllDirectoriesIsNoRollback(t *testing.T) {
 	l := newDiskLab(t, "abc")
 	copies := []directory{l.dirs["a"], l.dirs["b"], l.dirs["c"]}

@@ -84,8 +84,8 @@ func (w *wan) step(questions *int) (ended bool) {
 	return ended
 }
 
-// At any latency, a put and a get take one round trip and resend nothing. The estimate follows a change within a
-// few calls.
+// At any latency, a put and a get take one round trip and resend nothing. The estimate follows a
+// change within a few calls.
 func TestTimeoutsAdaptToRoundTripTime(t *testing.T) {
 	w, key := newWAN(), 0
 	calls := func(kind paxos.Kind, n int, each func(took int64, questions int)) {

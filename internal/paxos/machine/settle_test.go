@@ -9,7 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// abandon starts a change on node a, and cancels it when only c has voted for it. The messages in flight are lost.
+// abandon starts a change on node a, and cancels it when only c has voted for it. The messages in
+// flight are lost.
 func (l *lab) abandon(change paxos.Request) {
 	a := l.Nodes["a"]
 	op := l.Begin(a, change)
@@ -22,8 +23,8 @@ func (l *lab) abandon(change paxos.Request) {
 	l.Queue = nil
 }
 
-// settleThroughC first lets a and b serve queries, which show no abandoned change. Then a and c decide the outcomes, so
-// the changes take effect.
+// settleThroughC first lets a and b serve queries, which show no abandoned change. Then a and c
+// decide the outcomes, so the changes take effect.
 func (l *lab) settleThroughC() {
 	l.RunDropping(300, func(m paxos.Envelope) bool {
 		_, prepares := m.Body.(paxos.Prepare)
@@ -63,7 +64,8 @@ func TestGetShowsOutcomeOfIndeterminateChange(t *testing.T) {
 	}
 }
 
-// With many unsettled keys, most Settle operations are queued. One that a caller waits for starts at once.
+// With many unsettled keys, most Settle operations are queued. One that a caller waits for starts
+// at once.
 func TestOperationsAwaitQueuedSettle(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	a := l.Nodes["a"]

@@ -48,7 +48,8 @@ func TestSuspectedEntryIsErasedInOneRoundTrip(t *testing.T) {
 	})
 }
 
-// Exactly a quorum suspects the tie. The member b lacks the entry, so the round inspects it before the promise of c arrives.
+// Exactly a quorum suspects the tie. The member b lacks the entry, so the round inspects it before
+// the promise of c arrives.
 func TestErasureCountsSuspicionOfLatePromise(t *testing.T) {
 	l := newWideLab(t, 5, "abcde")
 	for _, n := range l.All() {

@@ -110,7 +110,8 @@ func TestQueuedSwapsShareOneRound(t *testing.T) {
 	require.LessOrEqual(t, e.sent["b paxos.Prepare"], 4)
 }
 
-// A round on a finds the second entry, but its replies are delayed until a swap of the third entry is queued behind it.
+// A round on a finds the second entry, but its replies are delayed until a swap of the third entry
+// is queued behind it.
 func TestSwapIsNotFailedByEarlierRound(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	first := l.create(paxos.Mutable)

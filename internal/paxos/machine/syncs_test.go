@@ -8,15 +8,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// cost is how many writes to the disk an operation waits for, one after the other, and how many each
-// member makes in all.
+// cost is how many writes to the disk an operation waits for, one after the other, and how many
+// each member makes in all.
 type cost struct {
 	waits int
 	each  [3]int
 }
 
-// count has operations run until there are so many results, or erasures, and nothing is left to write.
-// All members write at the same time, and that takes longer than all messages that are under way.
+// count has operations run until there are so many results, or erasures, and nothing is left to
+// write. All members write at the same time, and that takes longer than all messages that are under
+// way.
 func (x *trio) count(results int, start func()) (c cost) {
 	x.OnOutput = func(_ *labNode, out *paxos.Output) { results -= ended(out) }
 	start()
@@ -50,8 +51,8 @@ func ended(out *paxos.Output) (n int) {
 	return n + len(out.Results)
 }
 
-// All members sync concurrently, and each writes once. Only a node whose ballot reservation has expired writes its
-// promise first.
+// All members sync concurrently, and each writes once. Only a node whose ballot reservation has
+// expired writes its promise first.
 func TestUncontendedOperationWaitsForOneSync(t *testing.T) {
 	x := newTrio()
 	for _, n := range x.Nodes {

@@ -2,9 +2,9 @@ package machine
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// clock derives a monotonic time from the wall clock, which may jump. Both are in milliseconds. The monotonic time
-// advances by the interval between two inputs, up to maxClockStep: a longer interval means that the clock jumped or
-// the process was paused, and the node received nothing meanwhile.
+// clock derives a monotonic time from the wall clock, which may jump. Both are in milliseconds. The
+// monotonic time advances by the interval between two inputs, up to maxClockStep: a longer interval
+// means that the clock jumped or the process was paused, and the node received nothing meanwhile.
 type clock struct{ now, monotonic int64 }
 
 // maxClockStep is the most that the monotonic time advances between two inputs, in milliseconds.
@@ -18,7 +18,8 @@ func (c *clock) tick(now int64) {
 	c.now = now
 }
 
-// armedTimer is a proposer's timer with the monotonic time at which it fires. A stale timer has no effect.
+// armedTimer is a proposer's timer with the monotonic time at which it fires. A stale timer has no
+// effect.
 type armedTimer struct {
 	at    int64
 	timer paxos.Timer
@@ -27,8 +28,8 @@ type armedTimer struct {
 // Before orders timers by the time at which they fire.
 func (d *armedTimer) Before(o *armedTimer) bool { return d.at < o.at }
 
-// memberTickInterval returns the interval of Member.Tick in milliseconds. It is longer while the member is idle,
-// because each tick wakes the process.
+// memberTickInterval returns the interval of Member.Tick in milliseconds. It is longer while the
+// member is idle, because each tick wakes the process.
 func (n *Node) memberTickInterval() int64 {
 	if n.idle {
 		return n.timing.HelloInterval
@@ -92,7 +93,8 @@ func (n *Node) Next() int64 {
 	return max(at, 0)
 }
 
-// fire passes a timer to the proposer. It drops the timer of a tombstone that another node has collected meanwhile.
+// fire passes a timer to the proposer. It drops the timer of a tombstone that another node has
+// collected meanwhile.
 func (n *Node) fire(t paxos.Timer, out *paxos.Output) {
 	if t.Kind == paxos.TimerCollect && !n.Acceptor.HoldsTombstone(t.Key) {
 		n.proposer.CancelCollect(t)
@@ -102,8 +104,9 @@ func (n *Node) fire(t paxos.Timer, out *paxos.Output) {
 	n.proposer.Fire(t, out)
 }
 
-// rerouteUnanswered tries another route to each member that has not replied to the timer's request and whose
-// connection seems unresponsive. It reports whether the request can now be resent through a relay.
+// rerouteUnanswered tries another route to each member that has not replied to the timer's request
+// and whose connection seems unresponsive. It reports whether the request can now be resent through
+// a relay.
 func (n *Node) rerouteUnanswered(t *paxos.Timer) (helps bool) {
 	unanswered, unresponsive, direct := n.proposer.Unanswered(t)
 	for _, m := range unresponsive {

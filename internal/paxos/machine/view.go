@@ -8,8 +8,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
-// View is read-only access to a Node. It is not a snapshot: use it only while no input runs. Configurations, entries and
-// slices that it returns are shared with the node, and must not be modified.
+// View is read-only access to a Node. It is not a snapshot: use it only while no input runs.
+// Configurations, entries and slices that it returns are shared with the node, and must not be
+// modified.
 type View struct{ node *Node }
 
 // View returns read-only access to the node.
@@ -88,8 +89,8 @@ func (v View) Supports(node string, c paxos.Capability) paxos.Support {
 	return v.node.Member.Supports(node, c)
 }
 
-// Lacking returns a node that is known to lack a capability, and reports whether a reply is awaited: see
-// membership.Member.Lacking.
+// Lacking returns a node that is known to lack a capability, and reports whether a reply is
+// awaited: see membership.Member.Lacking.
 func (v View) Lacking(c paxos.Capability) (name string, awaited bool) {
 	return v.node.Member.Lacking(c)
 }
@@ -97,7 +98,8 @@ func (v View) Lacking(c paxos.Capability) (name string, awaited bool) {
 // Capabilities returns the known capabilities of a peer.
 func (v View) Capabilities(peer string) []paxos.Capability { return v.node.Member.Capabilities(peer) }
 
-// NeedsCapabilities reports whether the capabilities of a peer have to be requested, and for which incarnation.
+// NeedsCapabilities reports whether the capabilities of a peer have to be requested, and for which
+// incarnation.
 func (v View) NeedsCapabilities(peer string) (incarnation uint64, needs bool) {
 	return v.node.Member.NeedsCapabilities(peer)
 }
@@ -126,7 +128,8 @@ func (v View) Holds(key paxos.Key, rev paxos.Rev) *paxos.Entry {
 	return v.node.Acceptor.Holds(key, rev)
 }
 
-// Entry returns the entry that the local acceptor has accepted for a key, or nil. It may not be chosen.
+// Entry returns the entry that the local acceptor has accepted for a key, or nil. It may not be
+// chosen.
 func (v View) Entry(key paxos.Key) *paxos.Entry { return v.node.Acceptor.Entry(key) }
 
 // Latest returns the state of a key in the local acceptor, for paxos.Request.Follows.
@@ -141,7 +144,8 @@ func (v View) Held() (records, tombstones, ties int) { return v.node.Acceptor.He
 // Applied returns the number of writes that the local acceptor has applied.
 func (v View) Applied() uint64 { return v.node.Acceptor.Applied() }
 
-// Overhead returns the number of records that hold only a promise, and the size of the change log in bytes.
+// Overhead returns the number of records that hold only a promise, and the size of the change log
+// in bytes.
 func (v View) Overhead() (promises, changes int) { return v.node.Acceptor.Overhead() }
 
 // EachLive calls f for each live entry that the local acceptor holds in a hash slot.
@@ -153,7 +157,8 @@ func (v View) Ties() iter.Seq[paxos.Tie] { return v.node.Acceptor.Ties() }
 // Watched returns the ties that this node has to monitor.
 func (v View) Watched() []paxos.Tie { return v.node.Acceptor.Watched() }
 
-// RoundTrip returns the smoothed round-trip time to a member in microseconds, or 0 if there is no sample.
+// RoundTrip returns the smoothed round-trip time to a member in microseconds, or 0 if there is no
+// sample.
 func (v View) RoundTrip(member string) int64 { return v.node.RoundTrip(member) }
 
 // Backlog returns the approximate number of bytes that wait for the disk.

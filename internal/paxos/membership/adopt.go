@@ -7,9 +7,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// adoptIfNewer adopts a chosen configuration if it is a newer one of this node's cluster, if this node is
-// uninitialized, if it follows a re-bootstrap of its cluster, or if it returns from an empty cluster of one. It logs any
-// other cluster as foreign.
+// adoptIfNewer adopts a chosen configuration if it is a newer one of this node's cluster, if this
+// node is uninitialized, if it follows a re-bootstrap of its cluster, or if it returns from an
+// empty cluster of one. It logs any other cluster as foreign.
 func (m *Member) adoptIfNewer(from paxos.NodeID, c *paxos.Config, out *paxos.Output) {
 	switch {
 	case c.Epoch == 0:
@@ -20,13 +20,14 @@ func (m *Member) adoptIfNewer(from paxos.NodeID, c *paxos.Config, out *paxos.Out
 	case m.cfg.Cluster == 0, m.follows(c), m.returnsTo(c):
 		m.adopt(c, out)
 	case m.cfg.Former != c.Cluster || c.Has(from) && !m.cfg.Has(from):
-		// A node of the former cluster is not logged if it will follow as soon as it learns of this one.
+		// A node of the former cluster is not logged if it will follow as soon as it learns of this
+		// one.
 		m.noteForeign(c, out)
 	}
 }
 
-// follows reports whether this node leaves its cluster for c, a re-bootstrap of it. It does if it voted for c, or
-// if it is a spare without a quorum and so has no vote to lose.
+// follows reports whether this node leaves its cluster for c, a re-bootstrap of it. It does if it
+// voted for c, or if it is a spare without a quorum and so has no vote to lose.
 func (m *Member) follows(c *paxos.Config) bool {
 	if c.Former != m.cfg.Cluster {
 		return false
@@ -59,8 +60,8 @@ func (m *Member) Foreign() []paxos.ClusterID {
 	return ids
 }
 
-// adopt switches to a chosen configuration. A node that gains or loses a seat discards its records. The survivors
-// of a re-bootstrap keep theirs, because no other member has any.
+// adopt switches to a chosen configuration. A node that gains or loses a seat discards its records.
+// The survivors of a re-bootstrap keep theirs, because no other member has any.
 func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	if c.Cluster == m.cfg.Cluster && c.Cluster != 0 && c.Epoch <= m.cfg.Epoch {
 		paxos.Violated(paxos.EpochRises, "cluster %s, from %d to %d", c.Cluster, m.cfg.Epoch, c.Epoch)

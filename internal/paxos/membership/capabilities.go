@@ -25,8 +25,9 @@ func (m *Member) Supports(name string, c paxos.Capability) paxos.Support {
 	return paxos.Unsupported
 }
 
-// Lacking returns the name of a connected node that lacks a capability, or of a disconnected member that lacked it when it
-// was last connected; "" if there is none. awaited reports that a connected node has yet to reply with its capabilities.
+// Lacking returns the name of a connected node that lacks a capability, or of a disconnected member
+// that lacked it when it was last connected; "" if there is none. awaited reports that a connected
+// node has yet to reply with its capabilities.
 //
 // A member whose capabilities are unknown does not count: see UnknownMember.
 func (m *Member) Lacking(c paxos.Capability) (name string, awaited bool) {
@@ -43,8 +44,9 @@ func (m *Member) Lacking(c paxos.Capability) (name string, awaited bool) {
 	return name, awaited
 }
 
-// AllSupport reports whether every member, and every connected node that runs the store, is known to have a capability.
-// A connected node whose reply is awaited does not count, unless it is a member.
+// AllSupport reports whether every member, and every connected node that runs the store, is known
+// to have a capability. A connected node whose reply is awaited does not count, unless it is a
+// member.
 func (m *Member) AllSupport(c paxos.Capability) bool {
 	for _, s := range m.cfg.Seats {
 		if s.Node.Name == m.self.Name {
@@ -71,8 +73,8 @@ func (m *Member) LastCapabilities(name string) (names []paxos.Capability, known 
 	return names, len(names) > 0
 }
 
-// Decides reports whether a result of LastCapabilities shows that a node has a capability, or that it lacks it. One that
-// only a mark proves is incomplete.
+// Decides reports whether a result of LastCapabilities shows that a node has a capability, or that
+// it lacks it. One that only a mark proves is incomplete.
 func Decides(names []paxos.Capability, c paxos.Capability) bool {
 	return slices.Contains(names, c) || !slices.Equal(names, markedCapabilities)
 }
@@ -107,7 +109,8 @@ func (m *Member) SetLastCapabilities(name string, names []paxos.Capability) {
 	}
 }
 
-// Capabilities returns the capabilities of a peer, or nil while they are unknown. The caller must not modify them.
+// Capabilities returns the capabilities of a peer, or nil while they are unknown. The caller must
+// not modify them.
 func (m *Member) Capabilities(name string) []paxos.Capability {
 	if p := m.peers[name]; p != nil {
 		return p.capabilities.names
@@ -115,8 +118,9 @@ func (m *Member) Capabilities(name string) []paxos.Capability {
 	return nil
 }
 
-// NeedsCapabilities reports whether a connected node has sent a Hello and its capabilities are unknown. The caller
-// then requests them, and passes the reply to SetCapabilities together with the returned incarnation.
+// NeedsCapabilities reports whether a connected node has sent a Hello and its capabilities are
+// unknown. The caller then requests them, and passes the reply to SetCapabilities together with the
+// returned incarnation.
 func (m *Member) NeedsCapabilities(name string) (incarnation uint64, needs bool) {
 	p := m.peers[name]
 	if p == nil || !p.connected || p.id.IsZero() || p.capabilities.known {
@@ -125,8 +129,8 @@ func (m *Member) NeedsCapabilities(name string) (incarnation uint64, needs bool)
 	return p.hello.Incarnation, true
 }
 
-// SetCapabilities records the capabilities of a peer. It ignores a reply to a request that was sent to another
-// incarnation, because the peer may run another version now.
+// SetCapabilities records the capabilities of a peer. It ignores a reply to a request that was sent
+// to another incarnation, because the peer may run another version now.
 func (m *Member) SetCapabilities(name string, incarnation uint64, names []paxos.Capability, out *paxos.Output) {
 	if current, needs := m.NeedsCapabilities(name); !needs || current != incarnation {
 		return

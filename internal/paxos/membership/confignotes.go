@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// noteConfigChange logs the adoption of a configuration: the changes of members and size, and whether this node has
-// become a spare.
+// noteConfigChange logs the adoption of a configuration: the changes of members and size, and
+// whether this node has become a spare.
 func (m *Member) noteConfigChange(before, after *paxos.Config, out *paxos.Output) {
 	note := func(format string, args ...any) {
 		out.Notes = append(out.Notes, paxos.Note{Text: fmt.Sprintf(format, args...)})

@@ -18,8 +18,9 @@ type configRound struct {
 	vote     paxos.ConfigVote
 }
 
-// Tick resends Hellos and merge requests, advances a resize, and proposes the next configuration when that is due.
-// Call it a few times per second, or less often while Idle. now is monotonic, in milliseconds.
+// Tick resends Hellos and merge requests, advances a resize, and proposes the next configuration
+// when that is due. Call it a few times per second, or less often while Idle. now is monotonic, in
+// milliseconds.
 func (m *Member) Tick(now int64, out *paxos.Output) {
 	m.checkStartupGrace(now)
 	if m.merge != nil {
@@ -58,15 +59,16 @@ func (m *Member) Tick(now int64, out *paxos.Output) {
 	m.propose(now, s, out)
 }
 
-// Idle reports whether the member has a quorum and nothing to do until a message arrives or a connection changes.
+// Idle reports whether the member has a quorum and nothing to do until a message arrives or a
+// connection changes.
 func (m *Member) Idle() bool {
 	_, wants := m.want()
 	return m.Quorum() && m.merge == nil && m.resize.target == 0 && !wants && !m.suspended(m.self) &&
 		m.Arrived() && m.departure != paxos.Leaving
 }
 
-// checkStartupGrace starts the startup grace period at the first Tick, and ends it when it has expired. The
-// acceptor then also suspects nodes to which it has never been connected.
+// checkStartupGrace starts the startup grace period at the first Tick, and ends it when it has
+// expired. The acceptor then also suspects nodes to which it has never been connected.
 func (m *Member) checkStartupGrace(now int64) {
 	switch {
 	case m.graceEnd == 0:
@@ -76,8 +78,8 @@ func (m *Member) checkStartupGrace(now int64) {
 	}
 }
 
-// rank returns this node's position among the nodes that want the same step. Each position adds Timing.Round to the
-// delay, so that they propose one after the other.
+// rank returns this node's position among the nodes that want the same step. Each position adds
+// Timing.Round to the delay, so that they propose one after the other.
 func (m *Member) rank(s step) int64 {
 	if s.kind.resizes() {
 		return 0 // only the node that received the request wants this step
@@ -99,7 +101,8 @@ func (m *Member) rank(s step) int64 {
 	return int64(i)
 }
 
-// propose starts phase 1 for a step, unless unmerged members block a resize or refusals block a bootstrap.
+// propose starts phase 1 for a step, unless unmerged members block a resize or refusals block a
+// bootstrap.
 func (m *Member) propose(now int64, s step, out *paxos.Output) {
 	if s.kind.resizes() && len(m.Unmerged()) > 0 || s.startsEmpty() && m.blocksBootstrap(s.others) {
 		return
@@ -171,9 +174,9 @@ func (m *Member) onConfigPromise(now int64, env paxos.Envelope, p paxos.ConfigPr
 	m.sendToVoters(r, paxos.ConfigAccept{Vote: r.vote}, out)
 }
 
-// choose returns the configuration for phase 2: the highest-ballot vote among the promises [Paxos Made Simple,
-// P2c], or else the result of the wanted step, if the connections that the promises report still justify it. It
-// returns nil if there is neither.
+// choose returns the configuration for phase 2: the highest-ballot vote among the promises [Paxos
+// Made Simple, P2c], or else the result of the wanted step, if the connections that the promises
+// report still justify it. It returns nil if there is neither.
 func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Config {
 	var last paxos.ConfigVote
 	disconnected := 0
@@ -199,9 +202,9 @@ func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Con
 	return &c
 }
 
-// resumeAccepted returns the configuration to propose when a promise reports the earlier vote last. That is usually
-// the same configuration. It is a new cluster if the earlier one cannot have been chosen or has lost all its
-// survivors, and nil if this round must not complete it.
+// resumeAccepted returns the configuration to propose when a promise reports the earlier vote last.
+// That is usually the same configuration. It is a new cluster if the earlier one cannot have been
+// chosen or has lost all its survivors, and nil if this round must not complete it.
 func (m *Member) resumeAccepted(now int64, s step, last paxos.ConfigVote, r *configRound) *paxos.Config {
 	switch {
 	case s.kind == stepRecover && !last.Recovery:
@@ -221,8 +224,8 @@ func (m *Member) resumeAccepted(now int64, s step, last paxos.ConfigVote, r *con
 	return last.Config
 }
 
-// dropsSurvivorState reports whether c would discard the state of a survivor that has not voted for it. Such a
-// configuration needs that survivor's vote, so c was not chosen.
+// dropsSurvivorState reports whether c would discard the state of a survivor that has not voted for
+// it. Such a configuration needs that survivor's vote, so c was not chosen.
 func (r *configRound) dropsSurvivorState(c *paxos.Config) (yes bool) {
 	r.promises.Each(func(n paxos.NodeID, p *paxos.ConfigPromise) {
 		voted := p.Vote.Config != nil && p.Vote.Config.Cluster == c.Cluster
@@ -250,8 +253,8 @@ func (m *Member) configAfter(now int64, s step, r *configRound) paxos.Config {
 	return m.cfg.Replace(s.old, s.new)
 }
 
-// initialMembers returns the voters of a bootstrap in the order in which they get seats. Those that promised come
-// first, because the others may be unreachable.
+// initialMembers returns the voters of a bootstrap in the order in which they get seats. Those that
+// promised come first, because the others may be unreachable.
 func initialMembers(r *configRound) []paxos.NodeID {
 	var ns []paxos.NodeID
 	r.promises.Each(func(n paxos.NodeID, _ *paxos.ConfigPromise) { ns = append(ns, n) })
@@ -279,8 +282,8 @@ func (m *Member) onConfigNack(env paxos.Envelope, n paxos.ConfigNack) {
 	}
 }
 
-// inBackoff reports whether this node is backing off after a preempted round. The backoff is random and
-// exponential, so that one of several competing proposers succeeds.
+// inBackoff reports whether this node is backing off after a preempted round. The backoff is random
+// and exponential, so that one of several competing proposers succeeds.
 func (m *Member) inBackoff(now int64) bool {
 	if m.preempted {
 		m.preempted = false
@@ -296,8 +299,8 @@ func (m *Member) postpone() {
 	}
 }
 
-// onConfigAccepted counts a vote. Once the configuration is chosen, it adopts it and announces it to the voters and
-// the new members.
+// onConfigAccepted counts a vote. Once the configuration is chosen, it adopts it and announces it
+// to the voters and the new members.
 func (m *Member) onConfigAccepted(env paxos.Envelope, a paxos.ConfigAccepted, out *paxos.Output) {
 	r := m.roundOf(env, a.Ballot)
 	if r == nil || r.vote.Config == nil {

@@ -2,8 +2,8 @@ package membership
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// configAcceptorFor returns the acceptor of the instance that a message belongs to, or nil if this node may not
-// vote in it.
+// configAcceptorFor returns the acceptor of the instance that a message belongs to, or nil if this
+// node may not vote in it.
 func (m *Member) configAcceptorFor(env paxos.Envelope, recovery bool, former paxos.ClusterID) *paxos.ConfigAcceptor {
 	switch {
 	case m.suspended(m.self):
@@ -14,7 +14,8 @@ func (m *Member) configAcceptorFor(env paxos.Envelope, recovery bool, former pax
 			return &m.bootstrap
 		}
 	case env.Cluster == m.cfg.Cluster && env.Epoch == m.cfg.Epoch:
-		// In a recovery, a member that has its state from before a reset may vote although it could not merge.
+		// In a recovery, a member that has its state from before a reset may vote although it could
+		// not merge.
 		if m.Voting() || recovery && m.hasState(m.self) {
 			return &m.next
 		}
@@ -22,15 +23,16 @@ func (m *Member) configAcceptorFor(env paxos.Envelope, recovery bool, former pax
 	return nil
 }
 
-// mayLeave reports whether this node may vote for a re-bootstrap of its cluster. It may if it is a spare without a
-// quorum, or if it has itself determined that the cluster can never reach a quorum again.
+// mayLeave reports whether this node may vote for a re-bootstrap of its cluster. It may if it is a
+// spare without a quorum, or if it has itself determined that the cluster can never reach a quorum
+// again.
 func (m *Member) mayLeave() bool {
 	kept, _, missing := m.classifySeats()
 	return !m.cfg.Has(m.self) && !m.Quorum() || len(missing) == 0 && m.quorumLostPermanently(kept)
 }
 
-// onConfigPrepare handles phase 1a. The promise also lists this node's connections, which the proposer needs for
-// removals and resizes.
+// onConfigPrepare handles phase 1a. The promise also lists this node's connections, which the
+// proposer needs for removals and resizes.
 func (m *Member) onConfigPrepare(env paxos.Envelope, q paxos.ConfigPrepare, out *paxos.Output) {
 	x := m.configAcceptorFor(env, q.Recovery, q.Former)
 	if x == nil {

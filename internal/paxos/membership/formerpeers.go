@@ -6,13 +6,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// maxFormerPeers is the number of disconnected non-members that a member remembers. Each short-lived command
-// connects under a new name.
+// maxFormerPeers is the number of disconnected non-members that a member remembers. Each
+// short-lived command connects under a new name.
 const maxFormerPeers = 100
 
-// prunePeers bounds the peer table after the node name has disconnected. It forgets that node at once if it never
-// sent a Hello, because it was only a client. It keeps all members, and up to maxFormerPeers other nodes for status
-// reports.
+// prunePeers bounds the peer table after the node name has disconnected. It forgets that node at
+// once if it never sent a Hello, because it was only a client. It keeps all members, and up to
+// maxFormerPeers other nodes for status reports.
 func (m *Member) prunePeers(name string) {
 	var gone []string
 	for _, n := range m.names {

@@ -41,9 +41,9 @@ func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	}
 }
 
-// Admits reports whether a message belongs to this node's epoch or to a bootstrap. For an older epoch it sends the
-// current configuration, and for a newer one it requests the sender's. This is the only place where the epochs of
-// requests are compared.
+// Admits reports whether a message belongs to this node's epoch or to a bootstrap. For an older
+// epoch it sends the current configuration, and for a newer one it requests the sender's. This is
+// the only place where the epochs of requests are compared.
 func (m *Member) Admits(env *paxos.Envelope, out *paxos.Output) bool {
 	sender := paxos.NodeID{Name: env.From.Name} // the sender may be a member or a proposer, so address the node
 	switch {

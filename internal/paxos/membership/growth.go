@@ -7,9 +7,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A cluster of one grows to any size in one step, which fills every new seat: see paxos.Config.GrowFromOne. It does not
-// pass through size 2, where the failure of a spare would cost the quorum. The step cannot be undone, so it is proposed
-// only with spares that can merge.
+// A cluster of one grows to any size in one step, which fills every new seat: see
+// paxos.Config.GrowFromOne. It does not pass through size 2, where the failure of a spare would
+// cost the quorum. The step cannot be undone, so it is proposed only with spares that can merge.
 
 // refuseGrowFromOne is refuseResize for a cluster of one.
 func (m *Member) refuseGrowFromOne() string {
@@ -45,8 +45,9 @@ func (m *Member) foreignPeers() []string {
 	return paxos.Names(slices.DeleteFunc(m.Nodes(), m.present))
 }
 
-// wantGrowFromOne returns the step with which a cluster of one grows, once there is a spare for each new seat. An
-// uninitialized node does not count, because it may still bootstrap another cluster.
+// wantGrowFromOne returns the step with which a cluster of one grows, once there is a spare for
+// each new seat. An uninitialized node does not count, because it may still bootstrap another
+// cluster.
 func (m *Member) wantGrowFromOne() (step, bool) {
 	if m.cfg.Size != 1 || m.resize.target <= 1 {
 		return step{}, false
@@ -59,8 +60,9 @@ func (m *Member) wantGrowFromOne() (step, bool) {
 	return s, m.Quorum() && !unready(sole) && 1+len(spares) >= m.resize.target
 }
 
-// chooseNewMembers returns the grown configuration, with spares to which the sole member has reported a connection,
-// because merges are not relayed. If they are too few, it refuses the resize and returns nil.
+// chooseNewMembers returns the grown configuration, with spares to which the sole member has
+// reported a connection, because merges are not relayed. If they are too few, it refuses the resize
+// and returns nil.
 func (m *Member) chooseNewMembers(r *configRound, out *paxos.Output) *paxos.Config {
 	var connected, unconnected []paxos.NodeID
 	r.promises.Each(func(_ paxos.NodeID, p *paxos.ConfigPromise) {
@@ -82,8 +84,9 @@ func (m *Member) chooseNewMembers(r *configRound, out *paxos.Output) *paxos.Conf
 	return &c
 }
 
-// awaitsNewMembers reports whether the cluster has grown from one, and a connected member has not merged yet. Only the
-// first member can be its source, so the resize is not complete while that one is indispensable.
+// awaitsNewMembers reports whether the cluster has grown from one, and a connected member has not
+// merged yet. Only the first member can be its source, so the resize is not complete while that one
+// is indispensable.
 func (m *Member) awaitsNewMembers() bool {
 	return m.cfg.GrewFromOne() && slices.ContainsFunc(m.Unmerged(), m.present)
 }
@@ -116,8 +119,8 @@ func (m *Member) formerQuorumHasResized() bool {
 	return adopted >= m.cfg.Reset.Need
 }
 
-// AwaitsFirstMember reports whether this node has a seat from a growth from one, and the first member is not known to have
-// adopted it. That member may then still erase any entry by itself.
+// AwaitsFirstMember reports whether this node has a seat from a growth from one, and the first
+// member is not known to have adopted it. That member may then still erase any entry by itself.
 func (m *Member) AwaitsFirstMember() bool {
 	if m.merge == nil || !m.cfg.GrewFromOne() {
 		return false
@@ -126,9 +129,9 @@ func (m *Member) AwaitsFirstMember() bool {
 	return m.peers[first.Name] == nil || !m.inSameEpoch(first)
 }
 
-// returnsTo reports whether this node leaves its own cluster of one for c, in which its name has a seat. A node that
-// restarts without its state and with size 1 bootstraps before the members of c have reconnected. While it stores
-// nothing, it loses nothing by joining them.
+// returnsTo reports whether this node leaves its own cluster of one for c, in which its name has a
+// seat. A node that restarts without its state and with size 1 bootstraps before the members of c
+// have reconnected. While it stores nothing, it loses nothing by joining them.
 func (m *Member) returnsTo(c *paxos.Config) bool {
 	if m.cfg.Size != 1 || !m.cfg.Has(m.self) || c.Size == 1 || !slices.ContainsFunc(c.Members(), m.self.Follows) {
 		return false

@@ -23,9 +23,9 @@ func (m *Member) sendHello(names []string, out *paxos.Output) {
 	}
 }
 
-// announce sends a Hello after a configuration was adopted. A member sends it to all peers, and a spare only to the
-// members, unless it has changed clusters. Otherwise each change would cost a million messages among a thousand
-// nodes.
+// announce sends a Hello after a configuration was adopted. A member sends it to all peers, and a
+// spare only to the members, unless it has changed clusters. Otherwise each change would cost a
+// million messages among a thousand nodes.
 func (m *Member) announce(newCluster bool, out *paxos.Output) {
 	receivers := m.names
 	if !newCluster && !m.cfg.Has(m.self) {
@@ -34,12 +34,12 @@ func (m *Member) announce(newCluster bool, out *paxos.Output) {
 	m.sendHello(receivers, out)
 }
 
-// resendHellos repairs the effects of lost Hellos. Every change is announced at once. If that Hello is lost, its
-// sender or receiver sees the other in a transient state, and requests a new one. So nodes that agree exchange no
-// Hellos, however many there are.
+// resendHellos repairs the effects of lost Hellos. Every change is announced at once. If that Hello
+// is lost, its sender or receiver sees the other in a transient state, and requests a new one. So
+// nodes that agree exchange no Hellos, however many there are.
 //
-// A node without a quorum may have a stale configuration, and be connected to no node that would announce the new
-// one. It also polls its peers in turn.
+// A node without a quorum may have a stale configuration, and be connected to no node that would
+// announce the new one. It also polls its peers in turn.
 func (m *Member) resendHellos(out *paxos.Output) {
 	m.helloResends++
 	noQuorum := m.cfg.Epoch > 0 && !m.Quorum()
@@ -56,17 +56,18 @@ func (m *Member) resendHellos(out *paxos.Output) {
 	}
 }
 
-// needsLinks reports whether a Hello to a peer could improve the routes: the peer is behind a relay, its list of
-// connections omits this member, or it is a member and this node reaches no quorum.
+// needsLinks reports whether a Hello to a peer could improve the routes: the peer is behind a
+// relay, its list of connections omits this member, or it is a member and this node reaches no
+// quorum.
 func (m *Member) needsLinks(name string) bool {
 	p := m.peers[name]
 	unheard := p.links != nil && m.Voting() && !slices.Contains(p.links, m.self)
 	return m.relays.Has(name) || m.cfg.Has(p.id) && (unheard || !m.Serves())
 }
 
-// awaitsHello reports whether a newer Hello is expected from a peer: it has sent none, has a different
-// configuration, is a member that has not merged, or is uninitialized and reports refusals. Two spares ignore a
-// difference of their epochs, because the members update both.
+// awaitsHello reports whether a newer Hello is expected from a peer: it has sent none, has a
+// different configuration, is a member that has not merged, or is uninitialized and reports
+// refusals. Two spares ignore a difference of their epochs, because the members update both.
 func (m *Member) awaitsHello(p *peer) bool {
 	c := &p.hello.Config
 	return p.id.IsZero() || c.Cluster != m.cfg.Cluster ||

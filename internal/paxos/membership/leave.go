@@ -6,26 +6,32 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A member that stops cleanly cannot know whether it will return under its name. It therefore keeps its seat if the
-// cluster can do without it, so that a restart needs no merge. If too few other members stay and spares are available,
-// it keeps running until spares have replaced enough members.
+// A member that stops cleanly cannot know whether it will return under its name. It therefore keeps
+// its seat if the cluster can do without it, so that a restart needs no merge. If too few other
+// members stay and spares are available, it keeps running until spares have replaced enough
+// members.
 //
-// A member stops once a quorum of other voters has replied that they stay. A node that is leaving never replies so.
-// Of all members that have stopped this way, the one that began last therefore still has its quorum.
+// A member stops once a quorum of other voters has replied that they stay. A node that is leaving
+// never replies so. Of all members that have stopped this way, the one that began last therefore
+// still has its quorum.
 //
-// Agreement does not depend on these rules: a handover is an ordinary replacement, and a node may crash at any time.
+// Agreement does not depend on these rules: a handover is an ordinary replacement, and a node may
+// crash at any time.
 
 // peerLeave is the state of the exchange of Leave messages with one incarnation of a peer.
 type peerLeave struct {
-	// leaving is set once the peer has sent a Leave. promised is set if this node has replied that it stays.
+	// leaving is set once the peer has sent a Leave. promised is set if this node has replied that
+	// it stays.
 	leaving, promised bool
-	// succeeded is set if a node with a new name has connected since the peer's Leave: see wantSuccession.
+	// succeeded is set if a node with a new name has connected since the peer's Leave: see
+	// wantSuccession.
 	succeeded bool
 	// replied is set once the peer has replied to this node's Leave, and stays is its last reply.
 	replied, stays bool
 }
 
-// Leave starts a clean stop, which cannot be canceled. The node may stop once Departure returns paxos.Left.
+// Leave starts a clean stop, which cannot be canceled. The node may stop once Departure returns
+// paxos.Left.
 func (m *Member) Leave(out *paxos.Output) {
 	switch {
 	case m.departure != paxos.Staying:
@@ -40,7 +46,8 @@ func (m *Member) Leave(out *paxos.Output) {
 // Departure returns the progress of the clean stop.
 func (m *Member) Departure() paxos.Departure { return m.departure }
 
-// tickLeave asks all peers whether they stay. It does so repeatedly, because messages are lost and spares get seats.
+// tickLeave asks all peers whether they stay. It does so repeatedly, because messages are lost and
+// spares get seats.
 func (m *Member) tickLeave(out *paxos.Output) {
 	m.checkDeparture()
 	if m.departure != paxos.Leaving {
@@ -53,8 +60,9 @@ func (m *Member) tickLeave(out *paxos.Output) {
 	}
 }
 
-// onLeave records that a peer is leaving, and replies whether this node stays. An in-memory spare declines to replace a
-// persistent member. Otherwise stopping a whole cluster could move its state from the disks to such spares.
+// onLeave records that a peer is leaving, and replies whether this node stays. An in-memory spare
+// declines to replace a persistent member. Otherwise stopping a whole cluster could move its state
+// from the disks to such spares.
 func (m *Member) onLeave(from paxos.NodeID, q paxos.Leave, out *paxos.Output) {
 	p := m.peers[from.Name]
 	if p == nil || p.hello.Incarnation != q.Incarnation {
@@ -77,8 +85,8 @@ func (m *Member) onLeaveReply(from paxos.NodeID, r paxos.LeaveReply) {
 	m.checkDeparture()
 }
 
-// stays reports whether a connected peer is known to stay. A node without CapLeave cannot be asked, and is assumed to
-// stay; as a spare it may be in-memory.
+// stays reports whether a connected peer is known to stay. A node without CapLeave cannot be asked,
+// and is assumed to stay; as a spare it may be in-memory.
 func (m *Member) stays(n paxos.NodeID) bool {
 	if n == m.self || !m.present(n) {
 		return false
@@ -126,14 +134,16 @@ func (m *Member) isNeeded() bool {
 	case m.isQuorum(func(n paxos.NodeID) bool { return m.stays(n) && m.votes(n) }):
 		return false
 	}
-	// Waiting helps only if the remaining nodes can form a quorum, and one of them does not vote yet.
+	// Waiting helps only if the remaining nodes can form a quorum, and one of them does not vote
+	// yet.
 	remaining := slices.DeleteFunc(m.Nodes(), func(n paxos.NodeID) bool { return !m.mayStay(n) })
 	return len(remaining) >= m.cfg.Quorum() && slices.ContainsFunc(remaining, func(n paxos.NodeID) bool { return !m.votes(n) })
 }
 
-// wantHandover returns the step with which a leaving member gives a seat to a spare, if too few members stay. It
-// replaces a disconnected member without the usual delay or, if there is none, this member. It waits for running merges,
-// which a new epoch would restart. Timing.Settle keeps seats in place when all nodes are stopped together.
+// wantHandover returns the step with which a leaving member gives a seat to a spare, if too few
+// members stay. It replaces a disconnected member without the usual delay or, if there is none,
+// this member. It waits for running merges, which a new epoch would restart. Timing.Settle keeps
+// seats in place when all nodes are stopped together.
 func (m *Member) wantHandover() (step, bool) {
 	if m.departure != paxos.Leaving || !m.cfg.Has(m.self) || m.isQuorum(m.mayStay) {
 		return step{}, false

@@ -8,14 +8,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
-// Member is the membership state of one node, whether it is a voting member or a spare: the adopted configuration,
-// its votes on the next one, its merge, and the change that it proposes.
+// Member is the membership state of one node, whether it is a voting member or a spare: the adopted
+// configuration, its votes on the next one, its merge, and the change that it proposes.
 //
 // Invariants:
 //
 //  1. A configuration is adopted only after it was chosen, and epochs only increase.
-//  2. One member ID adopts only one cluster. The exceptions are a re-bootstrap that it voted for, or that it learns
-//     of as a spare, and the return from an empty cluster of one.
+//  2. One member ID adopts only one cluster. The exceptions are a re-bootstrap that it voted for,
+//     or that it learns of as a spare, and the return from an empty cluster of one.
 //  3. It votes, on keys and on configurations, only while Voting.
 type Member struct {
 	self paxos.NodeID
@@ -28,8 +28,8 @@ type Member struct {
 	acceptor    *acceptor.Acceptor
 
 	cfg *paxos.Config
-	// former is the last configuration of the cluster that this node has left. It is sent to nodes that have an
-	// older one, in which they may still be members.
+	// former is the last configuration of the cluster that this node has left. It is sent to nodes
+	// that have an older one, in which they may still be members.
 	former *paxos.Config
 	// seat caches whether this node is a member of the configuration of, and its merge epoch there.
 	seat struct {
@@ -39,8 +39,8 @@ type Member struct {
 	}
 	// done is the highest epoch of this cluster for which this node has completed its merge.
 	done paxos.Epoch
-	// next and bootstrap are this node's acceptors in two Paxos instances: the one that decides the successor of
-	// cfg, and the one that bootstraps a cluster.
+	// next and bootstrap are this node's acceptors in two Paxos instances: the one that decides the
+	// successor of cfg, and the one that bootstraps a cluster.
 	next, bootstrap paxos.ConfigAcceptor
 	// reserved is MemberState.Reserved.
 	reserved uint64
@@ -54,8 +54,8 @@ type Member struct {
 	foreign map[paxos.ClusterID]struct{}
 	counter uint64
 	round   *configRound
-	// failedRounds counts the rounds for the wanted step that were preempted or timed out. preempted is set from a
-	// nack until its backoff is drawn. No round starts before backoffUntil.
+	// failedRounds counts the rounds for the wanted step that were preempted or timed out.
+	// preempted is set from a nack until its backoff is drawn. No round starts before backoffUntil.
 	failedRounds int
 	preempted    bool
 	backoffUntil int64
@@ -72,8 +72,8 @@ type Member struct {
 	unconnected Unconnected
 	// noBootstrap is set by DisableBootstrap.
 	noBootstrap bool
-	// relays are the current routes, and sentLinks is the list of connections that was last broadcast: see
-	// relay.go.
+	// relays are the current routes, and sentLinks is the list of connections that was last
+	// broadcast: see relay.go.
 	relays    *Relays
 	sentLinks []paxos.NodeID
 	// progress and check detect a rolled-back data directory: see progress.go and rollback.go.
@@ -81,7 +81,8 @@ type Member struct {
 	check    check
 	// persistent reports that this node has a data directory.
 	persistent bool
-	// arrival and departure are the progress of this node's start and clean stop: see successor.go and leave.go.
+	// arrival and departure are the progress of this node's start and clean stop: see successor.go
+	// and leave.go.
 	arrival   arrival
 	departure paxos.Departure
 }
@@ -93,8 +94,8 @@ type peer struct {
 	hello     paxos.Hello
 	// unanswered counts the Hello requests since its last Hello.
 	unanswered int
-	// links are the members to which it can relay, as it last reported. rerouted is when the route to it was last
-	// confirmed by a message, or changed for lack of a reply.
+	// links are the members to which it can relay, as it last reported. rerouted is when the route
+	// to it was last confirmed by a message, or changed for lack of a reply.
 	links    []paxos.NodeID
 	rerouted int64
 
@@ -107,8 +108,8 @@ type peer struct {
 	leave              peerLeave
 }
 
-// NewMember returns an uninitialized member. seed must be random, because it determines the IDs of the clusters
-// that the node bootstraps.
+// NewMember returns an uninitialized member. seed must be random, because it determines the IDs of
+// the clusters that the node bootstraps.
 func NewMember(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing, keys *acceptor.Acceptor) *Member {
 	t.ChunkBytes, t.Streams = cmp.Or(t.ChunkBytes, paxos.DefaultTiming.ChunkBytes), cmp.Or(t.Streams, paxos.DefaultTiming.Streams)
 	t.StartupGrace, t.Reserve = cmp.Or(t.StartupGrace, paxos.DefaultTiming.StartupGrace), cmp.Or(t.Reserve, paxos.DefaultTiming.Reserve)
@@ -139,7 +140,8 @@ func (m *Member) hasMerged() bool {
 	return m.seat.taken && m.seat.mergeEpoch <= m.done
 }
 
-// mayVote reports whether n is a member that is known to need no merge. Once true, it stays true for the epoch.
+// mayVote reports whether n is a member that is known to need no merge. Once true, it stays true
+// for the epoch.
 func (m *Member) mayVote(n paxos.NodeID) bool {
 	if n == m.self {
 		return m.hasMerged()
@@ -153,7 +155,8 @@ func (m *Member) mayVote(n paxos.NodeID) bool {
 	return mergeEpoch == 0 || known && mergeEpoch <= p.hello.Done
 }
 
-// Connected reports whether the node with exactly this member ID is connected. This node counts as connected.
+// Connected reports whether the node with exactly this member ID is connected. This node counts as
+// connected.
 func (m *Member) Connected(n paxos.NodeID) bool {
 	if n == m.self {
 		return true
@@ -167,14 +170,14 @@ func (m *Member) ConnectedTo(name string) bool {
 	return p != nil && p.connected
 }
 
-// present reports whether n is connected and has not joined another cluster, in which case it never votes in this
-// one.
+// present reports whether n is connected and has not joined another cluster, in which case it never
+// votes in this one.
 func (m *Member) present(n paxos.NodeID) bool {
 	return n == m.self || m.Connected(n) && m.compatibleCluster(m.peers[n.Name].hello.Config.Cluster)
 }
 
-// Quorum reports whether this node is directly connected to a quorum of voting members. Ties to this node and
-// configuration changes require that.
+// Quorum reports whether this node is directly connected to a quorum of voting members. Ties to
+// this node and configuration changes require that.
 func (m *Member) Quorum() bool { return m.isQuorum(m.votes) }
 
 // Serves reports whether this node reaches a quorum of voting members, directly or through relays.
@@ -271,7 +274,8 @@ func (m *Member) send(to paxos.NodeID, b paxos.Body, out *paxos.Output) {
 		Cluster: m.cfg.Cluster, Epoch: m.cfg.Epoch, Body: b})
 }
 
-// OnHello handles a Hello. It reports false if it ignored the Hello as one of an earlier incarnation.
+// OnHello handles a Hello. It reports false if it ignored the Hello as one of an earlier
+// incarnation.
 func (m *Member) OnHello(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bool {
 	p := m.peer(from.Name) // only PeerUp marks it as connected
 	if p.id.Name != "" && h.Incarnation < p.hello.Incarnation {

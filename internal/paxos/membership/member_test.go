@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
-// One of the two sources of a recovery restarts without its state before all members have merged from it. That
-// merge can never complete, so the voting members recover again.
+// One of the two sources of a recovery restarts without its state before all members have merged
+// from it. That merge can never complete, so the voting members recover again.
 func TestRecoveryRepeatsAfterSourceIsLost(t *testing.T) {
 	id := func(name string, inc uint64) paxos.NodeID { return paxos.NodeID{Name: name, Incarnation: inc} }
 	cfg := &paxos.Config{Cluster: 7, Epoch: 4, Size: 4,
@@ -32,8 +32,9 @@ func TestRecoveryRepeatsAfterSourceIsLost(t *testing.T) {
 	require.Equal(t, []paxos.NodeID{id("b", 2), id("d", 2)}, s.others)
 }
 
-// Five members shrink to four, and two of those lose their state before the merge. An entry that three of the five
-// chose may be on neither survivor, so they re-bootstrap. A survivor that has merged stores the entry.
+// Five members shrink to four, and two of those lose their state before the merge. An entry that
+// three of the five chose may be on neither survivor, so they re-bootstrap. A survivor that has
+// merged stores the entry.
 func TestRecoveryDuringResizeNeedsMergedSurvivor(t *testing.T) {
 	id := func(name string, inc uint64) paxos.NodeID { return paxos.NodeID{Name: name, Incarnation: inc} }
 	sources := []paxos.NodeID{id("a", 1), id("b", 1), id("c", 1), id("d", 1), id("e", 1)}
@@ -56,8 +57,8 @@ func TestRecoveryDuringResizeNeedsMergedSurvivor(t *testing.T) {
 	}
 }
 
-// A node restarts and regains its seat before another member notices. That member still sees the earlier
-// incarnation as a spare, and must not give it a vacant seat.
+// A node restarts and regains its seat before another member notices. That member still sees the
+// earlier incarnation as a spare, and must not give it a vacant seat.
 func TestEarlierIncarnationGetsNoSeat(t *testing.T) {
 	now, before := paxos.NodeID{Name: "d", Incarnation: 2}, paxos.NodeID{Name: "d", Incarnation: 1}
 	cfg := &paxos.Config{Cluster: 7, Epoch: 3, Size: 5, Seats: []paxos.Seat{{Node: paxos.NodeID{Name: "a", Incarnation: 1}, Since: 1}, {Node: paxos.NodeID{Name: "b", Incarnation: 1}, Since: 1},

@@ -10,8 +10,8 @@ type PeerView struct {
 	Connected bool
 }
 
-// Peers returns the connected nodes, and the disconnected ones that have sent a Hello, sorted by name. Other
-// disconnected nodes were only clients, and may be many.
+// Peers returns the connected nodes, and the disconnected ones that have sent a Hello, sorted by
+// name. Other disconnected nodes were only clients, and may be many.
 func (m *Member) Peers() []PeerView {
 	var views []PeerView
 	for _, name := range m.names {
@@ -22,8 +22,8 @@ func (m *Member) Peers() []PeerView {
 	return views
 }
 
-// Merging returns the number of hash slots merged so far and the total, summed over the required sources. Both are
-// 0 if no merge is running.
+// Merging returns the number of hash slots merged so far and the total, summed over the required
+// sources. Both are 0 if no merge is running.
 func (m *Member) Merging() (read, slots int) {
 	if m.merge == nil {
 		return 0, 0
@@ -35,8 +35,8 @@ func (m *Member) Merging() (read, slots int) {
 	return min(read, slots), slots
 }
 
-// Unmerged returns the members that are not known to have merged, or whose standing keeps them from voting. They
-// block a resize.
+// Unmerged returns the members that are not known to have merged, or whose standing keeps them from
+// voting. They block a resize.
 func (m *Member) Unmerged() []paxos.NodeID {
 	var ns []paxos.NodeID
 	for _, s := range m.cfg.Seats {

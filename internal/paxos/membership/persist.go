@@ -18,7 +18,8 @@ func (m *Member) Load(s paxos.MemberState) {
 	m.cfg, m.done, m.next, m.bootstrap, m.merge, m.reserved = s.Config, s.Done, s.Next, s.Bootstrap, nil, s.Reserved
 }
 
-// Continue starts a new incarnation of the member whose state was loaded, and restarts an unfinished merge.
+// Continue starts a new incarnation of the member whose state was loaded, and restarts an
+// unfinished merge.
 func (m *Member) Continue(incarnation uint64, out *paxos.Output) {
 	m.incarnation.Incarnation = incarnation
 	m.startMerge(out)

@@ -8,13 +8,14 @@ import (
 
 // This file records and exchanges marks. rollback.go decides what they mean for this member.
 //
-// A mark is sent only after its batch is durable, and a directory never loses a durable batch, so a healthy member is
-// never reported as rolled back. A lost message or a lost file of marks can only hide a rollback. No put waits for a
-// mark: it shares a frame with other messages or is delayed briefly, and a later mark replaces one that is still
-// queued. Members exchange all their marks when they connect and in each new epoch. Spares keep none.
+// A mark is sent only after its batch is durable, and a directory never loses a durable batch, so a
+// healthy member is never reported as rolled back. A lost message or a lost file of marks can only
+// hide a rollback. No put waits for a mark: it shares a frame with other messages or is delayed
+// briefly, and a later mark replaces one that is still queued. Members exchange all their marks
+// when they connect and in each new epoch. Spares keep none.
 
-// maxMarks is how many incarnations of each member have a mark. With only one, a member that was rolled back and
-// started to vote would replace the evidence against it.
+// maxMarks is how many incarnations of each member have a mark. With only one, a member that was
+// rolled back and started to vote would replace the evidence against it.
 const maxMarks = 4
 
 // progress is the durable progress of this node, and of the members as far as this node knows.
@@ -28,13 +29,15 @@ type progress struct {
 	version uint64
 }
 
-// exchange is the state of the exchange of marks with one peer. It holds for one connection, incarnation and epoch.
+// exchange is the state of the exchange of marks with one peer. It holds for one connection,
+// incarnation and epoch.
 type exchange struct {
 	// received is set once the peer's marks have arrived.
 	received bool
 	// rolledBack is set if the peer has reported that standing.
 	rolledBack bool
-	// intact is set if the peer is still Current after it has checked the marks that prove this member's rollback.
+	// intact is set if the peer is still Current after it has checked the marks that prove this
+	// member's rollback.
 	intact bool
 }
 
@@ -47,7 +50,8 @@ func (p *progress) contains(r paxos.Run) bool {
 	return covers(p.run) || slices.ContainsFunc(p.earlier, covers)
 }
 
-// record adds a mark. It keeps the highest mark of each incarnation, for the latest incarnations of the member.
+// record adds a mark. It keeps the highest mark of each incarnation, for the latest incarnations of
+// the member.
 func (p *progress) record(mark paxos.Mark) {
 	count, oldest := 0, 0
 	for i, k := range p.marks {
@@ -84,15 +88,16 @@ func (m *Member) SavedMarks() paxos.SavedMarks {
 // MarksVersion changes whenever the marks do.
 func (m *Member) MarksVersion() uint64 { return m.progress.version }
 
-// Committed counts a batch of writes that has become durable, and reports it to the other members. Call it before the
-// replies that waited for the batch are sent, so that a member that counts a vote already has its mark.
+// Committed counts a batch of writes that has become durable, and reports it to the other members.
+// Call it before the replies that waited for the batch are sent, so that a member that counts a
+// vote already has its mark.
 func (m *Member) Committed(out *paxos.Output) {
 	m.progress.run.Commits++
 	m.reportProgress(out)
 }
 
-// reportProgress sends this member's mark to the others. A member that has not passed the check reports nothing,
-// because after several restarts its marks would replace the evidence against it.
+// reportProgress sends this member's mark to the others. A member that has not passed the check
+// reports nothing, because after several restarts its marks would replace the evidence against it.
 func (m *Member) reportProgress(out *paxos.Output) {
 	if m.check.standing != paxos.Current || !m.cfg.Has(m.self) || m.progress.run.Commits == 0 {
 		return
@@ -107,7 +112,8 @@ func (m *Member) reportProgress(out *paxos.Output) {
 	}
 }
 
-// OnProgress records the mark of another member. It belongs to no epoch, and causes no write and no message.
+// OnProgress records the mark of another member. It belongs to no epoch, and causes no write and no
+// message.
 func (m *Member) OnProgress(env *paxos.Envelope, p paxos.Progress) {
 	if env.Cluster == m.cfg.Cluster && p.Mark.Member != m.self {
 		m.recordMark(p.Mark)
@@ -126,7 +132,8 @@ func (p *peer) incarnation() paxos.NodeID {
 	return paxos.NodeID{Name: p.id.Name, Incarnation: p.hello.Incarnation}
 }
 
-// exchangesMarks reports whether this node and a peer are connected members, and the peer has CapMarks.
+// exchangesMarks reports whether this node and a peer are connected members, and the peer has
+// CapMarks.
 func (m *Member) exchangesMarks(p *peer) bool {
 	return p != nil && slices.Contains(p.capabilities.names, paxos.CapMarks) && m.cfg.Has(m.self) && m.cfg.Has(p.id)
 }
@@ -139,8 +146,9 @@ func (m *Member) sendMarks(p *peer, reply bool, out *paxos.Output) {
 	}
 }
 
-// requestMarks requests the marks of a peer, if this member still waits for them. Every member requests them, not only
-// one that has restarted, so the marks also reach members that were down or had no seat when they were sent.
+// requestMarks requests the marks of a peer, if this member still waits for them. Every member
+// requests them, not only one that has restarted, so the marks also reach members that were down or
+// had no seat when they were sent.
 func (m *Member) requestMarks(p *peer, out *paxos.Output) {
 	if p != nil && (!p.exchange.received || m.check.standing == paxos.RolledBack && !p.exchange.intact) {
 		m.sendMarks(p, true, out)
@@ -154,8 +162,8 @@ func (m *Member) requestAllMarks(out *paxos.Output) {
 	}
 }
 
-// OnMarks handles the marks of another member. Marks that were sent to an earlier incarnation of this node may lack
-// what that incarnation wrote afterwards, so they do not count.
+// OnMarks handles the marks of another member. Marks that were sent to an earlier incarnation of
+// this node may lack what that incarnation wrote afterwards, so they do not count.
 func (m *Member) OnMarks(env *paxos.Envelope, b paxos.Marks, out *paxos.Output) {
 	if env.To != m.incarnation || !m.Admits(env, out) || !m.cfg.Has(m.self) || !m.cfg.Has(env.From) || !m.Connected(env.From) {
 		return
@@ -176,15 +184,16 @@ func (m *Member) OnMarks(env *paxos.Envelope, b paxos.Marks, out *paxos.Output) 
 	}
 }
 
-// sameSeat reports whether the subject of a mark from an epoch still has the seat that it had then. A later seat
-// starts without state, so a write that the member lost before it is no evidence against it.
+// sameSeat reports whether the subject of a mark from an epoch still has the seat that it had then.
+// A later seat starts without state, so a write that the member lost before it is no evidence
+// against it.
 func (m *Member) sameSeat(mark paxos.Mark, epoch paxos.Epoch) bool {
 	seat, ok := m.cfg.Seat(mark.Member)
 	return ok && seat.Since <= epoch
 }
 
-// adoptMarks drops the marks that do not belong to the configuration that was just adopted, and restarts the exchange.
-// previous is the epoch before the adoption.
+// adoptMarks drops the marks that do not belong to the configuration that was just adopted, and
+// restarts the exchange. previous is the epoch before the adoption.
 func (m *Member) adoptMarks(newCluster bool, previous paxos.Epoch) {
 	dropAll := newCluster || !m.cfg.Has(m.self)
 	m.progress.marks = slices.DeleteFunc(m.progress.marks, func(k paxos.Mark) bool { return dropAll || !m.sameSeat(k, previous) })

@@ -7,14 +7,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Recovery handles the loss of more members than the cluster tolerates: fewer than a quorum still have their state.
-// The ordinary rules can then never choose anything, because a member that restarts without its state has a new
-// member ID. Once a node is running for every seat, the survivors continue. They form the next epoch if they store
-// everything that was chosen and none of them has voted for a later configuration. Otherwise they re-bootstrap as a
-// new cluster.
+// Recovery handles the loss of more members than the cluster tolerates: fewer than a quorum still
+// have their state. The ordinary rules can then never choose anything, because a member that
+// restarts without its state has a new member ID. Once a node is running for every seat, the
+// survivors continue. They form the next epoch if they store everything that was chosen and none of
+// them has voted for a later configuration. Otherwise they re-bootstrap as a new cluster.
 
-// hasState reports whether member n is connected and has the state of its seat: it has merged, or it is a source of
-// this epoch's reset and has its state from before.
+// hasState reports whether member n is connected and has the state of its seat: it has merged, or
+// it is a source of this epoch's reset and has its state from before.
 func (m *Member) hasState(n paxos.NodeID) bool {
 	if !m.present(n) || !m.cfg.Has(n) {
 		return false
@@ -23,8 +23,9 @@ func (m *Member) hasState(n paxos.NodeID) bool {
 	return m.mayVote(n) || resetting
 }
 
-// classifySeats partitions the members. kept are connected and have their state. others are the nodes that run
-// under a member's name without that state. missing are the names of the rest, and of missingInNextConfig.
+// classifySeats partitions the members. kept are connected and have their state. others are the
+// nodes that run under a member's name without that state. missing are the names of the rest, and
+// of missingInNextConfig.
 func (m *Member) classifySeats() (kept, others []paxos.NodeID, missing []string) {
 	for _, s := range m.cfg.Seats {
 		switch n, up := m.runningAs(s.Node.Name); {
@@ -39,9 +40,9 @@ func (m *Member) classifySeats() (kept, others []paxos.NodeID, missing []string)
 	return kept, others, append(missing, m.missingInNextConfig()...)
 }
 
-// missingInNextConfig returns the names of the disconnected nodes that are members only in the successor
-// configuration that this node has accepted. That configuration may have been chosen, and they alone may store its
-// entries.
+// missingInNextConfig returns the names of the disconnected nodes that are members only in the
+// successor configuration that this node has accepted. That configuration may have been chosen, and
+// they alone may store its entries.
 func (m *Member) missingInNextConfig() (missing []string) {
 	if m.next.Vote.Config == nil {
 		return nil
@@ -54,8 +55,8 @@ func (m *Member) missingInNextConfig() (missing []string) {
 	return missing
 }
 
-// runningAs returns the member ID of the node with a name, if it is connected and belongs to this cluster or to
-// none.
+// runningAs returns the member ID of the node with a name, if it is connected and belongs to this
+// cluster or to none.
 func (m *Member) runningAs(name string) (paxos.NodeID, bool) {
 	if name == m.self.Name {
 		return m.self, true
@@ -67,8 +68,8 @@ func (m *Member) runningAs(name string) (paxos.NodeID, bool) {
 	return p.id, true
 }
 
-// quorumLostPermanently reports whether the ordinary rules can never again produce a quorum of voters from the
-// survivors in kept.
+// quorumLostPermanently reports whether the ordinary rules can never again produce a quorum of
+// voters from the survivors in kept.
 func (m *Member) quorumLostPermanently(kept []paxos.NodeID) bool {
 	voters, sources := m.countMerged(kept)
 	need := m.cfg.Quorum()
@@ -88,7 +89,8 @@ func (m *Member) quorumLostPermanently(kept []paxos.NodeID) bool {
 	return voters < need
 }
 
-// countMerged counts the members of kept that have merged, and those that are sources of the last reset.
+// countMerged counts the members of kept that have merged, and those that are sources of the last
+// reset.
 func (m *Member) countMerged(kept []paxos.NodeID) (voters, sources int) {
 	for _, n := range kept {
 		if m.mayVote(n) {
@@ -101,9 +103,10 @@ func (m *Member) countMerged(kept []paxos.NodeID) (voters, sources int) {
 	return voters, sources
 }
 
-// coversChosen reports whether the survivors in kept store everything that was chosen. Entries of this epoch were
-// chosen by a quorum, so kept must intersect every quorum. Entries from before a reset are stored by each member
-// that has merged since; if no survivor has, as many sources are needed as for a merge.
+// coversChosen reports whether the survivors in kept store everything that was chosen. Entries of
+// this epoch were chosen by a quorum, so kept must intersect every quorum. Entries from before a
+// reset are stored by each member that has merged since; if no survivor has, as many sources are
+// needed as for a merge.
 func (m *Member) coversChosen(kept []paxos.NodeID) bool {
 	voters, sources := m.countMerged(kept)
 	return len(kept) >= m.minIntersecting() && (voters > 0 || sources >= m.cfg.Reset.Need)
@@ -112,8 +115,8 @@ func (m *Member) coversChosen(kept []paxos.NodeID) bool {
 // minIntersecting returns the smallest number of members that intersects every quorum.
 func (m *Member) minIntersecting() int { return len(m.cfg.Seats) - m.cfg.Quorum() + 1 }
 
-// recoverySources returns how many survivors every member has to merge in a recovery: enough to intersect every
-// quorum, or all of them if some have not merged themselves.
+// recoverySources returns how many survivors every member has to merge in a recovery: enough to
+// intersect every quorum, or all of them if some have not merged themselves.
 func (m *Member) recoverySources(kept []paxos.NodeID) int {
 	if voters, _ := m.countMerged(kept); voters < len(kept) {
 		return len(kept)
@@ -121,8 +124,9 @@ func (m *Member) recoverySources(kept []paxos.NodeID) int {
 	return m.minIntersecting()
 }
 
-// wantRecovery returns a recovery or re-bootstrap step if the quorum is permanently lost and no seat is missing.
-// The members propose it or, if there are no survivors, the nodes that run under their names.
+// wantRecovery returns a recovery or re-bootstrap step if the quorum is permanently lost and no
+// seat is missing. The members propose it or, if there are no survivors, the nodes that run under
+// their names.
 func (m *Member) wantRecovery() (step, bool) {
 	kept, others, missing := m.classifySeats()
 	mine := m.cfg.Has(m.self) || len(kept) == 0 && slices.Contains(others, m.self)
@@ -138,14 +142,16 @@ func (m *Member) wantRecovery() (step, bool) {
 	return s, true
 }
 
-// recoveryForbidden reports whether a survivor has accepted a successor configuration by the ordinary rules. A
-// later epoch may then exist that no connected node knows, so only a re-bootstrap is safe.
+// recoveryForbidden reports whether a survivor has accepted a successor configuration by the
+// ordinary rules. A later epoch may then exist that no connected node knows, so only a re-bootstrap
+// is safe.
 func (m *Member) recoveryForbidden() bool {
 	v := m.next.Vote
 	return m.recoveryBarred == m.cfg.Epoch || v.Config != nil && !v.Recovery
 }
 
-// Missing returns the names of the members that a recovery waits for, or nil if this node has a quorum.
+// Missing returns the names of the members that a recovery waits for, or nil if this node has a
+// quorum.
 func (m *Member) Missing() []string {
 	if m.Quorum() {
 		return nil

@@ -7,22 +7,23 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// If two nodes cannot connect but are both connected to a member, that member relays their messages. To the
-// receiver a relayed message is only a delayed one. A relay uses only its direct connections, so there are no
-// routing loops. One hop is enough: in a connected cluster of up to five members, each is at most one relay away
-// from a quorum.
+// If two nodes cannot connect but are both connected to a member, that member relays their
+// messages. To the receiver a relayed message is only a delayed one. A relay uses only its direct
+// connections, so there are no routing loops. One hop is enough: in a connected cluster of up to
+// five members, each is at most one relay away from a quorum.
 //
-// Messages that depend on a connection or describe connections are not relayed: see relayable. So ties and
-// membership depend only on direct connections.
+// Messages that depend on a connection or describe connections are not relayed: see relayable. So
+// ties and membership depend only on direct connections.
 
-// Relays is an immutable routing table. Member.Relays returns the current one. A nil table routes everything
-// directly.
+// Relays is an immutable routing table. Member.Relays returns the current one. A nil table routes
+// everything directly.
 type Relays struct {
 	// of maps the name of a receiver to the name of its relay.
 	of map[string]string
 }
 
-// maxRoutes bounds the routing table. A route that is dropped is learned again from the node's next message.
+// maxRoutes bounds the routing table. A route that is dropped is learned again from the node's next
+// message.
 const maxRoutes = 1000
 
 // Next returns the name of the next hop of a message: its relay or its receiver.
@@ -59,15 +60,15 @@ func (m *Member) Relays() *Relays { return m.relays }
 
 // relayable reports whether a message of this type may be relayed.
 //
-// Rounds, queries, permits, Chosen and Collect name their ballot or round, their sender and their receiver, and votes
-// are counted by voter, whichever route they took. A chosen configuration is valid from any source, and an inventory
-// is only a hint. Hello and Links describe the connection that carries them, and membership follows direct
-// connections.
+// Rounds, queries, permits, Chosen and Collect name their ballot or round, their sender and their
+// receiver, and votes are counted by voter, whichever route they took. A chosen configuration is
+// valid from any source, and an inventory is only a hint. Hello and Links describe the connection
+// that carries them, and membership follows direct connections.
 //
-// paxos.Envelope.Direct excludes further messages. A put that a lost connection can erase, a Confirm and a Heartbeat
-// are themselves the evidence that the connection works. The lock queue needs the capability exchange, which is
-// direct too. Suspicions also follow direct connections: a node that a quorum has lost loses its tied keys, even
-// though its messages still arrive.
+// paxos.Envelope.Direct excludes further messages. A put that a lost connection can erase, a
+// Confirm and a Heartbeat are themselves the evidence that the connection works. The lock queue
+// needs the capability exchange, which is direct too. Suspicions also follow direct connections: a
+// node that a quorum has lost loses its tied keys, even though its messages still arrive.
 func relayable(b paxos.Body) bool {
 	switch b.(type) {
 	case paxos.Hello, paxos.ConfigPrepare, paxos.ConfigPromise, paxos.ConfigNack, paxos.ConfigAccept, paxos.ConfigAccepted, paxos.MergeRequest, paxos.MergeState:
@@ -99,8 +100,8 @@ func (m *Member) SendLinks(n paxos.NodeID, out *paxos.Output) {
 	out.Messages = append(out.Messages, paxos.Envelope{From: m.self, To: n, Body: paxos.Links{Members: m.sentLinks}})
 }
 
-// links returns the members to which this one can relay: the connected voters that support relays. It includes this
-// node, so that a member's list is never empty.
+// links returns the members to which this one can relay: the connected voters that support relays.
+// It includes this node, so that a member's list is never empty.
 func (m *Member) links() (ns []paxos.NodeID) {
 	if !m.cfg.Has(m.self) {
 		return nil
@@ -128,8 +129,8 @@ func (m *Member) onLinks(from paxos.NodeID, links []paxos.NodeID, out *paxos.Out
 	m.broadcastLinks(out) // the sender's first list adds it to this member's links
 }
 
-// findRelay returns the first member that can relay to n and is not in unanswered, or "". If after is not empty,
-// the search starts after the member with that name.
+// findRelay returns the first member that can relay to n and is not in unanswered, or "". If after
+// is not empty, the search starts after the member with that name.
 func (m *Member) findRelay(n paxos.NodeID, after string, unanswered []paxos.NodeID) string {
 	begun := after == ""
 	for _, s := range m.cfg.Seats {
@@ -156,8 +157,8 @@ func (m *Member) Reached() (ns []paxos.NodeID) {
 	return ns
 }
 
-// RecordRoute records that a message from a node arrived through relay, or directly if relay is empty, and makes
-// that the route to the node.
+// RecordRoute records that a message from a node arrived through relay, or directly if relay is
+// empty, and makes that the route to the node.
 func (m *Member) RecordRoute(now int64, from, relay string) {
 	if p := m.peers[from]; p != nil {
 		p.rerouted = now
@@ -165,10 +166,10 @@ func (m *Member) RecordRoute(now int64, from, relay string) {
 	m.route(from, relay)
 }
 
-// OnReplyOverdue switches to the next route to a member that has not replied in time, because a dead connection
-// takes seconds to time out. A route is tried for at least minDwell milliseconds, and is kept once a reply arrives
-// over it. Members in unanswered, which have not replied to the same request, are not used as relays: if all are
-// slow, no route is better.
+// OnReplyOverdue switches to the next route to a member that has not replied in time, because a
+// dead connection takes seconds to time out. A route is tried for at least minDwell milliseconds,
+// and is kept once a reply arrives over it. Members in unanswered, which have not replied to the
+// same request, are not used as relays: if all are slow, no route is better.
 func (m *Member) OnReplyOverdue(now, minDwell int64, n paxos.NodeID, unanswered []paxos.NodeID) {
 	was := m.relays.to(n.Name)
 	relay := m.findRelay(n, was, unanswered)
@@ -195,7 +196,8 @@ func (m *Member) route(name, relay string) {
 	}
 }
 
-// reroute drops the routes through disconnected relays, and finds relays for the disconnected members.
+// reroute drops the routes through disconnected relays, and finds relays for the disconnected
+// members.
 func (m *Member) reroute() {
 	of := m.relays.copy()
 	up := func(name string) bool { return m.peers[name] != nil && m.peers[name].connected }

@@ -8,8 +8,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// resize is the state of a resize that was requested on this node. The size changes by one per step, and every
-// member has to merge between two steps. growth.go has the exception, a cluster of one.
+// resize is the state of a resize that was requested on this node. The size changes by one per
+// step, and every member has to merge between two steps. growth.go has the exception, a cluster of
+// one.
 type resize struct {
 	// number identifies the resize on this node.
 	number uint64
@@ -17,16 +18,17 @@ type resize struct {
 	target int
 	// remaining is target minus the cluster size at the last check.
 	remaining int
-	// begun is set after the first step. Before that, a resize that a disconnected member would block is refused.
-	// Afterwards it waits for that member or its replacement.
+	// begun is set after the first step. Before that, a resize that a disconnected member would
+	// block is refused. Afterwards it waits for that member or its replacement.
 	begun bool
-	// proposed is the size for which this node has started phase 2 in this epoch, or 0. Votes cannot be withdrawn.
+	// proposed is the size for which this node has started phase 2 in this epoch, or 0. Votes
+	// cannot be withdrawn.
 	proposed int
 }
 
-// Resize starts a resize and returns its number, with which Output.Resized reports the result. A running resize to
-// the same size is continued, and any other is canceled. If the connected nodes do not suffice for all steps, the
-// resize is refused without a change.
+// Resize starts a resize and returns its number, with which Output.Resized reports the result. A
+// running resize to the same size is continued, and any other is canceled. If the connected nodes
+// do not suffice for all steps, the resize is refused without a change.
 func (m *Member) Resize(size int, out *paxos.Output) (number uint64) {
 	r := &m.resize
 	if size != r.target || size == 0 {
@@ -45,8 +47,8 @@ func (m *Member) Resize(size int, out *paxos.Output) (number uint64) {
 // invalidSize is the refusal of a size below 1.
 const invalidSize = "the size must be at least 1"
 
-// StopResize cancels the running resize. It returns the size that may still be chosen because a member may have
-// voted for it, or 0.
+// StopResize cancels the running resize. It returns the size that may still be chosen because a
+// member may have voted for it, or 0.
 func (m *Member) StopResize() (may int) {
 	m.resize.target = 0
 	if r := m.round; r != nil && r.vote.Config == nil && r.step.kind.resizes() {
@@ -55,8 +57,8 @@ func (m *Member) StopResize() (may int) {
 	return m.undecidedSize()
 }
 
-// undecidedSize returns a different size that this node has accepted or proposed and that may still be chosen, or
-// 0.
+// undecidedSize returns a different size that this node has accepted or proposed and that may still
+// be chosen, or 0.
 func (m *Member) undecidedSize() int {
 	if size := m.acceptedSize(); size != 0 {
 		return size
@@ -64,8 +66,8 @@ func (m *Member) undecidedSize() int {
 	return m.resize.proposed
 }
 
-// acceptedSize returns the size of the successor configuration that this node has accepted, if it differs from the
-// current size, or 0. See wantFinish.
+// acceptedSize returns the size of the successor configuration that this node has accepted, if it
+// differs from the current size, or 0. See wantFinish.
 func (m *Member) acceptedSize() int {
 	if c := m.next.Vote.Config; c != nil && c.Size != m.cfg.Size {
 		return c.Size
@@ -80,8 +82,8 @@ func (m *Member) recordProposedSize(c *paxos.Config) {
 	}
 }
 
-// Target returns the target of the running resize, or else a different size that this node has accepted and that
-// may still be chosen, or 0.
+// Target returns the target of the running resize, or else a different size that this node has
+// accepted and that may still be chosen, or 0.
 func (m *Member) Target() int {
 	if m.resize.target != 0 {
 		return m.resize.target
@@ -89,8 +91,8 @@ func (m *Member) Target() int {
 	return m.acceptedSize()
 }
 
-// checkResize finishes a resize that is complete or cannot continue. It is complete when a quorum has merged and
-// votes at the target size.
+// checkResize finishes a resize that is complete or cannot continue. It is complete when a quorum
+// has merged and votes at the target size.
 func (m *Member) checkResize(out *paxos.Output) {
 	r := &m.resize
 	if r.target == 0 {
@@ -118,9 +120,9 @@ func (m *Member) endResize(refused string, out *paxos.Output) {
 	out.Resized = append(out.Resized, paxos.Resized{Number: r.number, Size: r.target, Refused: refused, PossibleSize: m.StopResize()})
 }
 
-// resizeWouldIsolate reports whether a member that has promised is connected to fewer than a quorum. Merges are not
-// relayed, so after the resize that member could neither merge nor vote. The resize is then refused, or waits if it
-// has already made a step.
+// resizeWouldIsolate reports whether a member that has promised is connected to fewer than a
+// quorum. Merges are not relayed, so after the resize that member could neither merge nor vote. The
+// resize is then refused, or waits if it has already made a step.
 func (m *Member) resizeWouldIsolate(r *configRound, out *paxos.Output) bool {
 	var isolated []string
 	r.promises.Each(func(n paxos.NodeID, p *paxos.ConfigPromise) {
@@ -141,8 +143,8 @@ func (m *Member) resizeWouldIsolate(r *configRound, out *paxos.Output) bool {
 	return len(isolated) > 0
 }
 
-// refuseResize returns why the target size cannot be reached and what to do, or "" if it can or that is not known
-// yet.
+// refuseResize returns why the target size cannot be reached and what to do, or "" if it can or
+// that is not known yet.
 func (m *Member) refuseResize() string {
 	r, size := &m.resize, m.cfg.Size
 	switch {
@@ -169,8 +171,9 @@ const mergeRequired = "every member must merge state after each step of a resize
 // shrinkStepwise is the advice for shrinking by more than one seat.
 const shrinkStepwise = "then stop one member and shrink by one for each further step"
 
-// refuseGrow is refuseResize for a larger size. A quorum of the target size must be connected, or growing would
-// lose the quorum. While a disconnected member has no replacement, only one step is possible.
+// refuseGrow is refuseResize for a larger size. A quorum of the target size must be connected, or
+// growing would lose the quorum. While a disconnected member has no replacement, only one step is
+// possible.
 func (m *Member) refuseGrow() string {
 	spares, disconnected := len(m.spares()), m.disconnectedMembers()
 	nodes, need := len(m.cfg.Seats)-len(disconnected)+spares, paxos.Quorum(m.resize.target)
@@ -188,8 +191,8 @@ func (m *Member) refuseGrow() string {
 		areDisconnected(disconnected), mergeRequired)
 }
 
-// refuseShrink is refuseResize for a smaller size. Each step removes a vacant seat or, if there is none, a
-// disconnected member. While another member is disconnected, no further step is possible.
+// refuseShrink is refuseResize for a smaller size. Each step removes a vacant seat or, if there is
+// none, a disconnected member. While another member is disconnected, no further step is possible.
 func (m *Member) refuseShrink() string {
 	disconnected, vacant, steps := m.disconnectedMembers(), m.cfg.Size-len(m.cfg.Seats), -m.resize.remaining
 	next := m.cfg.Size - 1
@@ -230,7 +233,8 @@ func (m *Member) refuseUnmerged(disconnected []string) string {
 		areDisconnected(unmerged), mergeRequired)
 }
 
-// disconnectedMembers returns the names of the members under which no node of this cluster is connected.
+// disconnectedMembers returns the names of the members under which no node of this cluster is
+// connected.
 func (m *Member) disconnectedMembers() (names []string) {
 	for _, s := range m.cfg.Seats {
 		if _, runs := m.runningAs(s.Node.Name); !runs {
@@ -250,15 +254,15 @@ func areDisconnected(names []string) string {
 
 func list(names []string) string { return strings.Join(names, ", ") }
 
-// wantGrow returns a grow step during a resize to a larger size, once all members have merged and a quorum of the
-// next size is connected.
+// wantGrow returns a grow step during a resize to a larger size, once all members have merged and a
+// quorum of the next size is connected.
 func (m *Member) wantGrow() (step, bool) {
 	s := step{name: fmt.Sprint("grow ", m.cfg.Epoch), kind: stepGrow}
 	return s, m.resize.target > m.cfg.Size && len(m.Up()) >= paxos.Quorum(m.cfg.Size+1) && len(m.Unmerged()) == 0
 }
 
-// wantShrink returns a shrink step during a resize to a smaller size, once all members have merged and a seat can
-// be removed.
+// wantShrink returns a shrink step during a resize to a smaller size, once all members have merged
+// and a seat can be removed.
 func (m *Member) wantShrink() (step, bool) {
 	if m.resize.target == 0 || m.resize.target >= m.cfg.Size || m.cfg.Size <= 2 || len(m.Unmerged()) > 0 {
 		return step{}, false
@@ -267,8 +271,8 @@ func (m *Member) wantShrink() (step, bool) {
 	return step{name: fmt.Sprint("shrink ", m.cfg.Epoch), kind: stepShrink, old: leaver}, ok
 }
 
-// memberToRemove returns the member that a shrink removes, or zero if a seat is vacant. It reports false while
-// every seat has a connected member.
+// memberToRemove returns the member that a shrink removes, or zero if a seat is vacant. It reports
+// false while every seat has a connected member.
 func (m *Member) memberToRemove() (paxos.NodeID, bool) {
 	if len(m.cfg.Seats) < m.cfg.Size {
 		return paxos.NodeID{}, true
@@ -280,8 +284,8 @@ func (m *Member) memberToRemove() (paxos.NodeID, bool) {
 	return m.cfg.Seats[i].Node, true
 }
 
-// wantFinish returns a step that completes a resize that this node has accepted but has not seen chosen. Otherwise
-// the next unrelated configuration change would complete it unexpectedly.
+// wantFinish returns a step that completes a resize that this node has accepted but has not seen
+// chosen. Otherwise the next unrelated configuration change would complete it unexpectedly.
 func (m *Member) wantFinish() (step, bool) {
 	return step{name: fmt.Sprint("finish ", m.cfg.Epoch), kind: stepFinish, delay: 2 * m.timing.Round},
 		m.acceptedSize() != 0 && m.Quorum()

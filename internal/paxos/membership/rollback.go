@@ -7,19 +7,22 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A member that starts from an earlier copy of its data directory has forgotten promises and votes. So after a restart
-// a member compares its directory with the marks of the other members before it votes. If the directory lacks a
-// mark, the member discards its state and takes a new member ID, like a member that restarts without its state.
+// A member that starts from an earlier copy of its data directory has forgotten promises and votes.
+// So after a restart a member compares its directory with the marks of the other members before it
+// votes. If the directory lacks a mark, the member discards its state and takes a new member ID,
+// like a member that restarts without its state.
 
 // check is the state of that comparison.
 type check struct {
 	standing paxos.Standing
-	// deadline is when the member stops waiting for the remaining members; 0 until it has reached a quorum.
+	// deadline is when the member stops waiting for the remaining members; 0 until it has reached a
+	// quorum.
 	deadline int64
 }
 
-// Resume starts the check of the data directory. Call it after Load and before Continue. earlier are the earlier
-// incarnations that the directory records, and saved is the last result of SavedMarks that it has, or zero.
+// Resume starts the check of the data directory. Call it after Load and before Continue. earlier
+// are the earlier incarnations that the directory records, and saved is the last result of
+// SavedMarks that it has, or zero.
 func (m *Member) Resume(incarnation uint64, earlier []paxos.Run, saved paxos.SavedMarks, out *paxos.Output) {
 	m.persistent = true
 	m.progress.earlier, m.progress.run = earlier, paxos.Run{Incarnation: incarnation}
@@ -27,8 +30,8 @@ func (m *Member) Resume(incarnation uint64, earlier []paxos.Run, saved paxos.Sav
 		return // the first incarnation of a member cannot have lost anything
 	}
 	m.check.standing = paxos.Checking
-	// Saved marks that are newer than the other files were left behind by a restore. If every directory was restored in
-	// that way, they would stop every member.
+	// Saved marks that are newer than the other files were left behind by a restore. If every
+	// directory was restored in that way, they would stop every member.
 	if saved.Cluster != m.cfg.Cluster || !m.progress.contains(saved.Writer) {
 		saved.Marks = nil
 	}
@@ -63,8 +66,8 @@ func (m *Member) lacks(mark paxos.Mark) bool {
 	return mark.Member == m.self && !m.progress.contains(paxos.Run{Incarnation: mark.Incarnation, Commits: mark.Commits})
 }
 
-// detectRollback stops this member from voting. It does so at any time, because the only member with the evidence
-// may connect after the check has ended.
+// detectRollback stops this member from voting. It does so at any time, because the only member
+// with the evidence may connect after the check has ended.
 func (m *Member) detectRollback(mark paxos.Mark, source string, out *paxos.Output) {
 	if m.check.standing == paxos.RolledBack {
 		return
@@ -78,7 +81,8 @@ func (m *Member) detectRollback(mark paxos.Mark, source string, out *paxos.Outpu
 	m.requestAllMarks(out)
 }
 
-// decideStanding ends the check if no member is left to wait for, and rejoins after a rollback once that is safe.
+// decideStanding ends the check if no member is left to wait for, and rejoins after a rollback once
+// that is safe.
 func (m *Member) decideStanding(out *paxos.Output) {
 	switch {
 	case !m.cfg.Has(m.self):
@@ -89,15 +93,16 @@ func (m *Member) decideStanding(out *paxos.Output) {
 	}
 }
 
-// tickCheck repeats lost requests for marks. It ends the check without the remaining members once a quorum has been
-// reachable for Timing.Round: a quorum has to be able to restart on its own.
+// tickCheck repeats lost requests for marks. It ends the check without the remaining members once a
+// quorum has been reachable for Timing.Round: a quorum has to be able to restart on its own.
 func (m *Member) tickCheck(now int64, out *paxos.Output) {
 	m.requestAllMarks(out)
 	m.decideStanding(out)
 	if m.check.standing != paxos.Checking {
 		return
 	}
-	// A node that lost its state does not count: it has no marks. A relay has exchanged marks with the members behind it.
+	// A node that lost its state does not count: it has no marks. A relay has exchanged marks with
+	// the members behind it.
 	direct := func(n paxos.NodeID) bool { return m.present(n) && m.hasReported(n) }
 	reached := func(n paxos.NodeID) bool { return direct(n) || !m.ConnectedTo(n.Name) && m.reaches(n) }
 	switch {
@@ -110,8 +115,8 @@ func (m *Member) tickCheck(now int64, out *paxos.Output) {
 	}
 }
 
-// passCheck lets this member vote. It reports the writes that it made during the check, because they may include a
-// reservation, which covers promises that need no further write.
+// passCheck lets this member vote. It reports the writes that it made during the check, because
+// they may include a reservation, which covers promises that need no further write.
 func (m *Member) passCheck(out *paxos.Output) {
 	m.check.standing = paxos.Current
 	m.reportProgress(out)
@@ -127,8 +132,8 @@ func (m *Member) countOthers(is func(paxos.NodeID) bool) (count int) {
 	return count
 }
 
-// hasReported reports whether a member's marks have arrived, or the node that runs under its name cannot have any: it
-// lacks CapMarks, has restarted without its state, or has left the cluster.
+// hasReported reports whether a member's marks have arrived, or the node that runs under its name
+// cannot have any: it lacks CapMarks, has restarted without its state, or has left the cluster.
 func (m *Member) hasReported(n paxos.NodeID) bool {
 	p := m.peers[n.Name]
 	if p == nil || !p.connected || p.id.IsZero() {
@@ -137,16 +142,18 @@ func (m *Member) hasReported(n paxos.NodeID) bool {
 	return p.exchange.received || !m.present(n) || m.Supports(n.Name, paxos.CapMarks) == paxos.Unsupported
 }
 
-// isIntact reports whether a member is connected and is not affected by the evidence against this member. A member
-// discards its state only if enough others are intact to merge from. Otherwise one node with newer state, such as an
-// original that returns after the others were restored, would make a majority discard all that it has written since.
+// isIntact reports whether a member is connected and is not affected by the evidence against this
+// member. A member discards its state only if enough others are intact to merge from. Otherwise one
+// node with newer state, such as an original that returns after the others were restored, would
+// make a majority discard all that it has written since.
 func (m *Member) isIntact(n paxos.NodeID) bool {
 	return m.present(n) && !m.suspended(n) &&
 		(m.peers[n.Name].exchange.intact || m.Supports(n.Name, paxos.CapMarks) == paxos.Unsupported)
 }
 
-// rejoin discards this member's state and continues under a new member ID. The members then replace the old ID by the
-// new one, which merges before it votes. The proposer keeps its incarnation, so running requests and ties continue.
+// rejoin discards this member's state and continues under a new member ID. The members then replace
+// the old ID by the new one, which merges before it votes. The proposer keeps its incarnation, so
+// running requests and ties continue.
 func (m *Member) rejoin(out *paxos.Output) {
 	self := paxos.NodeID{Name: m.self.Name, Incarnation: m.incarnation.Incarnation + 1}
 	m.self, m.incarnation, m.seat.of = self, self, nil
@@ -160,8 +167,8 @@ func (m *Member) rejoin(out *paxos.Output) {
 	m.sendHello(m.names, out)
 }
 
-// leaveSeat handles the loss of the seat, which has discarded the state. The next seat may be one that the lost writes
-// belong to, so a member that was rolled back checks again.
+// leaveSeat handles the loss of the seat, which has discarded the state. The next seat may be one
+// that the lost writes belong to, so a member that was rolled back checks again.
 func (m *Member) leaveSeat() {
 	if m.check.standing == paxos.RolledBack {
 		m.check.standing = paxos.Checking

@@ -6,19 +6,22 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// step is a configuration change that a node wants to propose. It is derived from the current configuration and the
-// peers' states alone, so it can be checked again against the promises of a quorum.
+// step is a configuration change that a node wants to propose. It is derived from the current
+// configuration and the peers' states alone, so it can be checked again against the promises of a
+// quorum.
 type step struct {
 	// name identifies the step, to measure how long it has been wanted.
 	name string
 	kind stepKind
 	// old is the member to remove, and new is the node to add.
 	old, new paxos.NodeID
-	// kept are the survivors of a recovery. others are the nodes without state in a recovery or a bootstrap.
+	// kept are the survivors of a recovery. others are the nodes without state in a recovery or a
+	// bootstrap.
 	kept, others []paxos.NodeID
 	// delay is how long the step must be wanted before it is proposed, in milliseconds.
 	delay int64
-	// proposers, if set, are the nodes that may want a step like this one, in the order in which they propose it.
+	// proposers, if set, are the nodes that may want a step like this one, in the order in which
+	// they propose it.
 	proposers []paxos.NodeID
 }
 
@@ -41,8 +44,9 @@ const (
 
 func (k stepKind) resizes() bool { return k == stepGrow || k == stepGrowFromOne || k == stepShrink }
 
-// want returns the step that this node would propose now. Members are replaced before the cluster grows. A shrink
-// comes before a spare is added, because the spare would fill the seat that is to be removed.
+// want returns the step that this node would propose now. Members are replaced before the cluster
+// grows. A shrink comes before a spare is added, because the spare would fill the seat that is to
+// be removed.
 func (m *Member) want() (step, bool) {
 	if m.cfg.Epoch == 0 {
 		return m.wantBootstrap()
@@ -71,12 +75,13 @@ func (m *Member) seatCandidates() []paxos.NodeID {
 	return w
 }
 
-// compatibleCluster reports whether a node of cluster c is uninitialized or belongs to this cluster.
+// compatibleCluster reports whether a node of cluster c is uninitialized or belongs to this
+// cluster.
 func (m *Member) compatibleCluster(c paxos.ClusterID) bool { return c == 0 || c == m.cfg.Cluster }
 
-// replacementFor returns the first candidate that may replace old, or fill a vacant seat if old is zero. A node
-// whose name already has a seat may take only that one. Otherwise a member that has not noticed a restart could
-// give the earlier incarnation a second seat.
+// replacementFor returns the first candidate that may replace old, or fill a vacant seat if old is
+// zero. A node whose name already has a seat may take only that one. Otherwise a member that has
+// not noticed a restart could give the earlier incarnation a second seat.
 func (m *Member) replacementFor(old paxos.NodeID) (paxos.NodeID, bool) {
 	for _, n := range m.seatCandidates() {
 		other := func(s paxos.Seat) bool { return s.Node.Name == n.Name && s.Node != old }
@@ -87,8 +92,8 @@ func (m *Member) replacementFor(old paxos.NodeID) (paxos.NodeID, bool) {
 	return paxos.NodeID{}, false
 }
 
-// wantRestarted returns a step that replaces a member that has restarted without its state. It has no delay,
-// because the old member ID can never return.
+// wantRestarted returns a step that replaces a member that has restarted without its state. It has
+// no delay, because the old member ID can never return.
 func (m *Member) wantRestarted() (step, bool) {
 	for _, s := range m.cfg.Seats {
 		if n, up := m.runningAs(s.Node.Name); up && n.Follows(s.Node) {
@@ -107,7 +112,8 @@ func (m *Member) wantAdd() (step, bool) {
 	return step{name: "add " + n.String(), kind: stepAdd, new: n}, ok
 }
 
-// wantDisconnected returns a step that replaces a disconnected member by a spare, after Timing.Replace.
+// wantDisconnected returns a step that replaces a disconnected member by a spare, after
+// Timing.Replace.
 func (m *Member) wantDisconnected() (step, bool) {
 	for _, s := range m.cfg.Seats {
 		if m.present(s.Node) {

@@ -11,8 +11,8 @@ import (
 // MemberSnapshot is the state of a member without that of its peers, for the model checker.
 type MemberSnapshot struct {
 	paxos.MemberState
-	// Need is the number of sources that the running merge requires. Read are those that it has read completely,
-	// sorted.
+	// Need is the number of sources that the running merge requires. Read are those that it has
+	// read completely, sorted.
 	Need int
 	Read []paxos.NodeID
 	// Sightings are the provisional votes that the sources have reported.

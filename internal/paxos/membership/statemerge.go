@@ -8,7 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
-// merge is a running state transfer, which a member completes before it votes. A new epoch restarts it.
+// merge is a running state transfer, which a member completes before it votes. A new epoch restarts
+// it.
 type merge struct {
 	// need is the number of other members whose state must be read completely.
 	need    int
@@ -19,8 +20,9 @@ type merge struct {
 	sightings acceptor.Sightings
 }
 
-// source is a member whose state is read in several parallel streams, so that chunks are in flight while one is
-// being merged. Its positions survive a disconnection, because any chunk that was read in this epoch stays valid.
+// source is a member whose state is read in several parallel streams, so that chunks are in flight
+// while one is being merged. Its positions survive a disconnection, because any chunk that was read
+// in this epoch stays valid.
 type source struct {
 	node    paxos.NodeID
 	streams []stream
@@ -32,18 +34,18 @@ type source struct {
 type stream struct {
 	next  paxos.Place
 	until int
-	// requested is set once the chunk at next has been requested. since is the time of the first Tick after that,
-	// or 0.
+	// requested is set once the chunk at next has been requested. since is the time of the first
+	// Tick after that, or 0.
 	requested bool
 	since     int64
 }
 
 // startMerge starts the merge that this node needs in the adopted epoch, if any.
 //
-// In the epoch of a reset it merges Need of the Sources, counting itself. They need not be voters, because their
-// state is from before the reset. After replacing a member, or if a later epoch has superseded the reset, it merges
-// |members| - Q + 1 other voting members of the current configuration. In both cases the sources intersect every
-// quorum.
+// In the epoch of a reset it merges Need of the Sources, counting itself. They need not be voters,
+// because their state is from before the reset. After replacing a member, or if a later epoch has
+// superseded the reset, it merges |members| - Q + 1 other voting members of the current
+// configuration. In both cases the sources intersect every quorum.
 func (m *Member) startMerge(out *paxos.Output) {
 	mergeEpoch := m.cfg.MergeEpoch(m.self)
 	if mergeEpoch <= m.done {
@@ -97,9 +99,9 @@ func (s *source) progress() int {
 	return n
 }
 
-// activeSources selects as many sources as are still needed. Only connected members that have adopted this epoch
-// would reply. It prefers the fewest retries and then the most progress, so a source that disconnects or stops
-// responding is replaced.
+// activeSources selects as many sources as are still needed. Only connected members that have
+// adopted this epoch would reply. It prefers the fewest retries and then the most progress, so a
+// source that disconnects or stops responding is replaced.
 func (m *Member) activeSources() []*source {
 	g, left := m.merge, m.merge.need
 	var open []*source
@@ -123,8 +125,8 @@ func (m *Member) inSameEpoch(n paxos.NodeID) bool {
 	return c.Cluster == m.cfg.Cluster && c.Epoch == m.cfg.Epoch
 }
 
-// requestChunks requests the next chunk of each idle stream, and repeats requests that have timed out. The timeout
-// grows exponentially, because the connection may be slow. now is 0 outside Tick.
+// requestChunks requests the next chunk of each idle stream, and repeats requests that have timed
+// out. The timeout grows exponentially, because the connection may be slow. now is 0 outside Tick.
 func (m *Member) requestChunks(now int64, out *paxos.Output) {
 	for _, s := range m.activeSources() {
 		timeout, again := m.timing.Round<<min(s.tries, 3), false
@@ -151,8 +153,8 @@ func (m *Member) requestChunk(s *source, l *stream, out *paxos.Output) {
 	m.send(s.node, paxos.MergeRequest{From: l.next, Until: l.until}, out)
 }
 
-// onMergeRequest replies with one chunk of the state. The chunk is read atomically, after this node has adopted the
-// epoch. Its size is limited so that other requests are not delayed.
+// onMergeRequest replies with one chunk of the state. The chunk is read atomically, after this node
+// has adopted the epoch. Its size is limited so that other requests are not delayed.
 func (m *Member) onMergeRequest(from paxos.NodeID, q paxos.MergeRequest, out *paxos.Output) {
 	if !m.cfg.Has(m.self) || m.suspended(m.self) || q.From.Slot < 0 || q.From.Slot >= q.Until || q.Until > paxos.Slots {
 		return

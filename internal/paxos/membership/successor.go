@@ -7,23 +7,25 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A rolling deploy starts a node with a new name, waits until it is ready, and stops an old node. This file has the part
-// of the new node; leave.go has that of the old one.
+// A rolling deploy starts a node with a new name, waits until it is ready, and stops an old node.
+// This file has the part of the new node; leave.go has that of the old one.
 
-// maxArrivalFactor is for how many times Timing.Replace a spare must see all members available if it has reason to wait:
-// see checkArrival.
+// maxArrivalFactor is for how many times Timing.Replace a spare must see all members available if
+// it has reason to wait: see checkArrival.
 const maxArrivalFactor = 3
 
 // arrival is the state of a node from its start until it is ready to succeed a member.
 type arrival struct {
-	// done is set once the node has been ready. It stays set, so a failure of a member does not affect running spares.
+	// done is set once the node has been ready. It stays set, so a failure of a member does not
+	// affect running spares.
 	done bool
 	// complete is set while all members are available, and since is when that began.
 	complete bool
 	since    int64
 }
 
-// Arrived reports whether this node has voted, or has seen a cluster in which any one member can stop.
+// Arrived reports whether this node has voted, or has seen a cluster in which any one member can
+// stop.
 func (m *Member) Arrived() bool { return m.arrival.done }
 
 // Unavailable returns the names of the members that are unreachable, do not vote, or are leaving.
@@ -33,8 +35,8 @@ func (m *Member) Unavailable() []string {
 	}))
 }
 
-// checkArrival updates the result of Arrived. A spare waits longer for a member that it reaches only through a relay,
-// because the relay may not have noticed that the member has stopped.
+// checkArrival updates the result of Arrived. A spare waits longer for a member that it reaches
+// only through a relay, because the relay may not have noticed that the member has stopped.
 func (m *Member) checkArrival(now int64) {
 	a := &m.arrival
 	if a.done {
@@ -50,9 +52,10 @@ func (m *Member) checkArrival(now int64) {
 	a.done = m.Voting() || complete && (waited || !relayed && !m.isStaggered(now))
 }
 
-// isStaggered reports whether this spare waits because members without CapLeave could lose the quorum by stopping
-// together. Only the spare that started first is then ready promptly, so that a deploy stops them one at a time. The
-// others wait for a limited time, because the first may be a standing spare.
+// isStaggered reports whether this spare waits because members without CapLeave could lose the
+// quorum by stopping together. Only the spare that started first is then ready promptly, so that a
+// deploy stops them one at a time. The others wait for a limited time, because the first may be a
+// standing spare.
 func (m *Member) isStaggered(now int64) bool {
 	leavesCleanly := func(n paxos.NodeID) bool { return m.Supports(n.Name, paxos.CapLeave) == paxos.IsSupported }
 	if m.isQuorum(leavesCleanly) {
@@ -78,9 +81,10 @@ func (m *Member) noteNewName() {
 	}
 }
 
-// wantSuccession returns the step with which this spare replaces a member that has stopped cleanly, without the usual
-// delay, once another node has started under a new name. That node is probably the next of a deploy, and is not ready
-// until the seat is filled. A restart under the same name does not cause this step.
+// wantSuccession returns the step with which this spare replaces a member that has stopped cleanly,
+// without the usual delay, once another node has started under a new name. That node is probably
+// the next of a deploy, and is not ready until the seat is filled. A restart under the same name
+// does not cause this step.
 func (m *Member) wantSuccession() (step, bool) {
 	for _, s := range m.cfg.Seats {
 		old := s.Node

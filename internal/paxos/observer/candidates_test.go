@@ -9,7 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/confirm"
 )
 
-// voteToErase has a member accept the tombstone of an entry from a proposer that reaches no other member.
+// voteToErase has a member accept the tombstone of an entry from a proposer that reaches no other
+// member.
 func (n *testNode) voteToErase(prev paxos.Rev) {
 	ballot := paxos.Ballot{Counter: n.Counter() + 1000, Proposer: paxos.NodeID{Name: "other", Incarnation: 1}}
 	cfg := n.Member.Config()
@@ -17,8 +18,8 @@ func (n *testNode) voteToErase(prev paxos.Rev) {
 		Body: paxos.Accept{Key: k, Ballot: ballot, Entry: &paxos.Entry{Rev: ballot, Prev: prev, Tombstone: true}}})
 }
 
-// A turn in advance starts as soon as the local member votes to erase the entry. A vote to erase an earlier entry does
-// not count.
+// A turn in advance starts as soon as the local member votes to erase the entry. A vote to erase an
+// earlier entry does not count.
 func TestCandidateNotifiedAtFirstErasureVote(t *testing.T) {
 	c := newLockCluster(t)
 	holder, next := c.lock(coordinator), c.lock(third)
@@ -44,8 +45,8 @@ func TestTurnInAdvanceStartsAtOnceAfterErasureVote(t *testing.T) {
 	require.False(t, next.n.w.HasCandidate(k))
 }
 
-// The marks of a key expire while it is held for long. They return when the holder leaves, so that it cannot lock again
-// ahead of the waiters.
+// The marks of a key expire while it is held for long. They return when the holder leaves, so that
+// it cannot lock again ahead of the waiters.
 func TestKeyIsContendedWhenItsHolderLeaves(t *testing.T) {
 	c := newLockCluster(t)
 	holder := c.lock(third)

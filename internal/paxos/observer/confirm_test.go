@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/confirm"
 )
 
-// exchangeCapabilities has all nodes learn that the others have these capabilities. With paxos.CapConfirm they also
-// probe, and get the reply in the next millisecond.
+// exchangeCapabilities has all nodes learn that the others have these capabilities. With
+// paxos.CapConfirm they also probe, and get the reply in the next millisecond.
 func (c *testCluster) exchangeCapabilities(names ...paxos.Capability) {
 	for _, n := range c.All() {
 		for _, o := range c.All() {
@@ -61,8 +61,8 @@ func TestRemoteHolderWithMembersOfReleasedVersion(t *testing.T) {
 	c.within(validity/5+5, false, x)
 }
 
-// A member has suspected the holder's node in a round, and is connected to it again. The node that serves the holder
-// has not seen that, and the round may still count it.
+// A member has suspected the holder's node in a round, and is connected to it again. The node that
+// serves the holder has not seen that, and the round may still count it.
 func TestRecentSuspicionWithholdsConfirmation(t *testing.T) {
 	c := newCluster(t)
 	c.exchangeCapabilities(paxos.CapConfirm)
@@ -95,8 +95,8 @@ func TestHolderWithDeadlineNotifiedInPartition(t *testing.T) {
 	c.within(validity, false, x)
 }
 
-// After a resize a member suspects a node at once only if it has received data from it since. Holders keep their
-// entries.
+// After a resize a member suspects a node at once only if it has received data from it since.
+// Holders keep their entries.
 func TestHandoverWithholdsSuspicionOfUnheardNodes(t *testing.T) {
 	c := newClusterOf(t, 3, "a", "b", "c", "d", "e")
 	c.exchangeCapabilities(paxos.CapConfirm)
@@ -116,8 +116,8 @@ func TestHandoverWithholdsSuspicionOfUnheardNodes(t *testing.T) {
 	require.Equal(t, paxos.Suspect, n.Acceptor.TieState(n.time(), unheard))
 }
 
-// After a shrink from five members to four, the former member and two that lag are a quorum of the old epoch. So the
-// confirmations of two members do not suffice at first.
+// After a shrink from five members to four, the former member and two that lag are a quorum of the
+// old epoch. So the confirmations of two members do not suffice at first.
 func TestLargerSizeCountsAfterShrink(t *testing.T) {
 	c := newClusterOf(t, 5, "a", "b", "c", "d", "e", "f")
 	members, spare := c.seated()

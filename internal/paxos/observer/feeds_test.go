@@ -9,7 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/confirm"
 )
 
-// Gets of a closed feed may return when the bucket has a new one. They may miss entries that were put since.
+// Gets of a closed feed may return when the bucket has a new one. They may miss entries that were
+// put since.
 func TestFeedIgnoresReadsOfClosedFeed(t *testing.T) {
 	c := newCluster(t)
 	members, spare := c.seated()

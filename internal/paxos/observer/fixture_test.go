@@ -20,8 +20,9 @@ const (
 	origin = 1e12
 )
 
-// testCluster is a machinetest cluster whose nodes have watches: by default three members and a spare. Time advances in steps
-// of one millisecond, and a message arrives in the step after it was sent.
+// testCluster is a machinetest cluster whose nodes have watches: by default three members and a
+// spare. Time advances in steps of one millisecond, and a message arrives in the step after it was
+// sent.
 type testCluster struct {
 	*machinetest.Cluster[*testNode]
 	t *testing.T

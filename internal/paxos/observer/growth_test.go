@@ -9,7 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/confirm"
 )
 
-// newClusterOfOne returns a cluster of one with three spares, of which b and c are the first to get seats.
+// newClusterOfOne returns a cluster of one with three spares, of which b and c are the first to get
+// seats.
 func newClusterOfOne(t *testing.T) (c *testCluster, a, b, d *testNode) {
 	c = newClusterOf(t, 1, "a", "b", "c", "d")
 	c.exchangeCapabilities(paxos.CapConfirm, paxos.CapGrow)
@@ -21,7 +22,8 @@ func (n *testNode) resize(size int) {
 	n.step(func(out *paxos.Output) { n.Resize(n.time(), size, out) })
 }
 
-// The merge outlasts every confirmation from before the growth. The growth begins at several points between two polls.
+// The merge outlasts every confirmation from before the growth. The growth begins at several points
+// between two polls.
 func TestGrowthFromOneNotifiesNoHolder(t *testing.T) {
 	for i, on := range []string{"a", "b", "d"} {
 		c, a, _, d := newClusterOfOne(t)
@@ -46,7 +48,8 @@ func TestGrowthFromOneNotifiesNoHolder(t *testing.T) {
 	}
 }
 
-// The first member has voted for the growth, but has not learned that it was chosen. It still erases keys by itself.
+// The first member has voted for the growth, but has not learned that it was chosen. It still
+// erases keys by itself.
 func TestNewMembersConfirmOnlyAfterFirstMemberAdopts(t *testing.T) {
 	for _, size := range []int{2, 3} {
 		c, a, b, d := newClusterOfOne(t)
@@ -67,7 +70,8 @@ func TestNewMembersConfirmOnlyAfterFirstMemberAdopts(t *testing.T) {
 	}
 }
 
-// The growth may have been chosen, so the confirmations of the first member stop counting although it keeps replying.
+// The growth may have been chosen, so the confirmations of the first member stop counting although
+// it keeps replying.
 func TestFirstMemberConfirmsAloneOnlyUntilItAcceptsGrowth(t *testing.T) {
 	c, a, b, _ := newClusterOfOne(t)
 	x := a.own(confirm.Target{Key: k, Rev: a.put(k, a.tie())})

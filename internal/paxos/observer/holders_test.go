@@ -15,8 +15,8 @@ import (
 
 const k = paxos.Key(prefix + "k")
 
-// This holds on a member, on a spare, and for a holder of everything tied to its node. One unresponsive member
-// causes no notification.
+// This holds on a member, on a spare, and for a holder of everything tied to its node. One
+// unresponsive member causes no notification.
 func TestHolderNotifiedBeforeSilenceTimeout(t *testing.T) {
 	c := newCluster(t)
 	members, spare := c.seated()
@@ -50,7 +50,8 @@ func TestHolderNotifiedAtOnceWhenConnectionsClose(t *testing.T) {
 	c.within(1, false, x)
 }
 
-// The notification is immediate on a member and prompt on a spare, even if the erasure preceded the registration.
+// The notification is immediate on a member and prompt on a spare, even if the erasure preceded the
+// registration.
 func TestHolderNotifiedOfErasure(t *testing.T) {
 	c := newCluster(t)
 	members, spare := c.seated()
@@ -71,8 +72,8 @@ func TestHolderNotifiedOfErasure(t *testing.T) {
 	}
 }
 
-// The holder keeps an entry that is tied to another node while a quorum replies, whichever members have lost that
-// node.
+// The holder keeps an entry that is tied to another node while a quorum replies, whichever members
+// have lost that node.
 func TestHolderOfEntryTiedElsewhereNeedsOnlyQuorum(t *testing.T) {
 	c := newCluster(t)
 	members, spare := c.seated()
@@ -187,7 +188,8 @@ func TestHolderNotifiedAfterPause(t *testing.T) {
 	c.within(1, false, x)
 }
 
-// A spare first reads the ties of the entry. Confirmations that arrive meanwhile still expire on time.
+// A spare first reads the ties of the entry. Confirmations that arrive meanwhile still expire on
+// time.
 func TestSlowReadDoesNotExtendConfirmations(t *testing.T) {
 	c := newCluster(t)
 	members, spare := c.seated()
@@ -230,8 +232,8 @@ func TestLateHolderCannotRelyOnVotesOfPut(t *testing.T) {
 	c.within(validity/2, false, n.own(confirm.Target{Key: k, Rev: rev}))
 }
 
-// A member that was disconnected may have suspected the holder's node, and a round may still add that to the
-// suspicion of another member. So its confirmation does not count for a while.
+// A member that was disconnected may have suspected the holder's node, and a round may still add
+// that to the suspicion of another member. So its confirmation does not count for a while.
 func TestHolderNotifiedWhenMembersDisconnectInTurn(t *testing.T) {
 	c := newCluster(t)
 	members, _ := c.seated()

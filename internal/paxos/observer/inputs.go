@@ -12,8 +12,8 @@ import (
 
 // Options configures the observer of a node.
 type Options struct {
-	// Validity is how long a confirmation counts: half of the silence timeout, in milliseconds. 0 means
-	// confirm.DefaultValidity.
+	// Validity is how long a confirmation counts: half of the silence timeout, in milliseconds. 0
+	// means confirm.DefaultValidity.
 	Validity int64
 	// CanProbe reports whether the driver carries out paxos.Output.Probes.
 	CanProbe bool
@@ -23,8 +23,9 @@ type Options struct {
 	IsGeneration func(paxos.Tie) bool
 }
 
-// Inputs is the driver's only access to the observer of a node. Each method with an Output runs as one input of the
-// machine.Node, so the node also processes everything that follows from it. now is the time of day in milliseconds.
+// Inputs is the driver's only access to the observer of a node. Each method with an Output runs as
+// one input of the machine.Node, so the node also processes everything that follows from it. now is
+// the time of day in milliseconds.
 type Inputs struct{ o *observer }
 
 // Attach adds an observer to a node, before its first input. elapsed is as for SetElapsed.
@@ -40,8 +41,8 @@ func Attach(n *machine.Node, elapsed int64, opt Options) Inputs {
 	return Inputs{o}
 }
 
-// SetElapsed sets the elapsed time for the following inputs of the node, including those that are not methods of Inputs.
-// It must have been read after those inputs arrived.
+// SetElapsed sets the elapsed time for the following inputs of the node, including those that are
+// not methods of Inputs. It must have been read after those inputs arrived.
 func (in Inputs) SetElapsed(ms int64) { in.o.now = ms }
 
 // Subscribe adds a subscriber to the feed of a bucket.
@@ -83,7 +84,8 @@ func (in Inputs) RemoveHolder(now int64, h *confirm.Holder, out *paxos.Output) {
 	})
 }
 
-// OnReadResult handles the result of a paxos.Read that the node has output. ok is false if the read failed.
+// OnReadResult handles the result of a paxos.Read that the node has output. ok is false if the read
+// failed.
 func (in Inputs) OnReadResult(now int64, r paxos.Read, result paxos.Result, ok bool, out *paxos.Output) {
 	in.o.node.Watch(now, out, func(out *paxos.Output) { in.o.onReadResult(r, result, ok, out) })
 }

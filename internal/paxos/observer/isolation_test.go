@@ -9,8 +9,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/confirm"
 )
 
-// A holder on an isolated node is notified while the other members still return its entry. They erase the entry once
-// they detect the partition, and the node learns of the erasure after the partition heals.
+// A holder on an isolated node is notified while the other members still return its entry. They
+// erase the entry once they detect the partition, and the node learns of the erasure after the
+// partition heals.
 func TestHolderNotifiedBeforeErasure(t *testing.T) {
 	for name, onSpare := range map[string]bool{"member": false, "spare": true} {
 		t.Run(name, func(t *testing.T) {

@@ -10,7 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// observer implements machine.Observer. It passes each notification of the node to the protocols that need it.
+// observer implements machine.Observer. It passes each notification of the node to the protocols
+// that need it.
 type observer struct {
 	node *machine.Node
 	// now is the elapsed time of the current input.
@@ -21,7 +22,8 @@ type observer struct {
 	locks     *lockqueue.Locks
 }
 
-// propagate passes the results of each protocol to the next: from the feeds to the tracker, and on to the lock queue.
+// propagate passes the results of each protocol to the next: from the feeds to the tracker, and on
+// to the lock queue.
 func (o *observer) propagate(out *paxos.Output) {
 	o.tracker.CheckWatched(o.now, out)
 	o.locks.FollowTracker(o.now, out)

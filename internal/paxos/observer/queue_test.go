@@ -15,7 +15,8 @@ import (
 // lockCluster is a testCluster with clients that wait for the key k.
 type lockCluster struct {
 	*testCluster
-	// nodes are the coordinator of k, the member that would succeed it, the third member and the spare.
+	// nodes are the coordinator of k, the member that would succeed it, the third member and the
+	// spare.
 	nodes   []*testNode
 	clients []*lockClient
 }
@@ -113,8 +114,8 @@ func (x *lockClient) stopNode() { x.n.c.Stop(x.n.name) }
 // memberOrders are the permutations of the members.
 var memberOrders = [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
 
-// The oldest waiter on a member gets the key after one message of the erasure and the round trip of its put, whichever
-// member is the coordinator, and whether or not the third member has a waiter.
+// The oldest waiter on a member gets the key after one message of the erasure and the round trip of
+// its put, whichever member is the coordinator, and whether or not the third member has a waiter.
 func TestHandoffTakesThreeMessageDelays(t *testing.T) {
 	for name, end := range map[string]func(*lockClient){
 		"release": (*lockClient).release, "process exit": (*lockClient).exit, "node failure": (*lockClient).stopNode,
@@ -137,8 +138,9 @@ func TestHandoffTakesThreeMessageDelays(t *testing.T) {
 	}
 }
 
-// If every member has a waiter, a put replaces the entry of a failed node in one round trip. It is the oldest waiter's,
-// unless that node was also the coordinator: its successor cannot know the order yet.
+// If every member has a waiter, a put replaces the entry of a failed node in one round trip. It is
+// the oldest waiter's, unless that node was also the coordinator: its successor cannot know the
+// order yet.
 func TestFailoverTakesOneRoundTrip(t *testing.T) {
 	for _, order := range memberOrders {
 		t.Run(fmt.Sprint(order), func(t *testing.T) {
@@ -167,7 +169,8 @@ func TestSpareGetsItsTurnFromCoordinator(t *testing.T) {
 	c.delaysUntilHeld(next)
 }
 
-// The new coordinator knows of its own waiter first, and has to revoke its turn when the older one is reported.
+// The new coordinator knows of its own waiter first, and has to revoke its turn when the older one
+// is reported.
 func TestOrderSurvivesCoordinatorFailure(t *testing.T) {
 	c := newLockCluster(t)
 	holder, older, newer := c.lock(third), c.lock(third), c.lock(successor)
@@ -182,7 +185,8 @@ func TestOrderSurvivesCoordinatorFailure(t *testing.T) {
 	require.Equal(t, 3, c.delaysUntilHeld(newer))
 }
 
-// A turn that is given in advance does not time out while the key is held, and passes on if its waiter gives up.
+// A turn that is given in advance does not time out while the key is held, and passes on if its
+// waiter gives up.
 func TestTurnInAdvanceLastsUntilWaiterLeaves(t *testing.T) {
 	c := newLockCluster(t)
 	holder, leaving, next, last := c.lock(coordinator), c.lock(successor), c.lock(third), c.lock(coordinator)
@@ -224,8 +228,8 @@ func TestLostTurnInAdvanceIsRepeated(t *testing.T) {
 	require.Equal(t, 3, c.delaysUntilHeld(next))
 }
 
-// A read that finds the members in disagreement runs a round, which can preempt the put of the next holder. No other waiter
-// puts meanwhile, so a backoff would only leave the lock free.
+// A read that finds the members in disagreement runs a round, which can preempt the put of the next
+// holder. No other waiter puts meanwhile, so a backoff would only leave the lock free.
 func TestPutInItsTurnRepeatsPreemptedRoundAtOnce(t *testing.T) {
 	c := newLockCluster(t)
 	holder, next := c.lock(coordinator), c.lock(third)
@@ -241,7 +245,8 @@ func TestPutInItsTurnRepeatsPreemptedRoundAtOnce(t *testing.T) {
 	require.Equal(t, 6, c.delaysUntilHeld(next), "the rejected fast round, and the two phases of the next")
 }
 
-// The report of a new holder can overtake its entry on the way to the coordinator or to the next waiter.
+// The report of a new holder can overtake its entry on the way to the coordinator or to the next
+// waiter.
 func TestCandidateOnLaggingMemberDoesNotRead(t *testing.T) {
 	c := newLockCluster(t)
 	first := c.lock(successor)
@@ -263,7 +268,8 @@ func TestCandidateOnLaggingMemberDoesNotRead(t *testing.T) {
 	require.True(t, n.w.tracker.IsIdle())
 }
 
-// The waiter has its turn, but has not put yet. The coordinator does not store the entry of the node that overtakes it.
+// The waiter has its turn, but has not put yet. The coordinator does not store the entry of the
+// node that overtakes it.
 func TestCoordinatorNotifiesOvertakingNodeWhoseEntryItMissed(t *testing.T) {
 	c := newLockCluster(t)
 	holder, waiter := c.lock(third), c.lock(successor)

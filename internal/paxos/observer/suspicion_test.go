@@ -26,8 +26,9 @@ func erasedBy(n *testNode, others ...*testNode) paxos.Key {
 	return key
 }
 
-// b suspects a briefly, and its erasure reaches another member much later, when that member has lost a. The two are
-// no quorum for any silence timeout, even for a holder that registered after b's suspicion.
+// b suspects a briefly, and its erasure reaches another member much later, when that member has
+// lost a. The two are no quorum for any silence timeout, even for a holder that registered after
+// b's suspicion.
 func TestSuspicionsFarApartEraseNothing(t *testing.T) {
 	for _, silence := range []int64{1000, 2 * validity} {
 		c := newClusterWithTimeout(t, silence, 3, "a", "b", "c")
@@ -52,9 +53,9 @@ func TestSuspicionsFarApartEraseNothing(t *testing.T) {
 	}
 }
 
-// During a partition one member accepted a tombstone, and it is still disconnected. The holder puts the key again,
-// finds its own entry and relies on it. The tombstone must not erase the entry when that member returns, however
-// late.
+// During a partition one member accepted a tombstone, and it is still disconnected. The holder puts
+// the key again, finds its own entry and relies on it. The tombstone must not erase the entry when
+// that member returns, however late.
 func TestMinorityTombstoneErasesNothingAfterRepeatedPut(t *testing.T) {
 	c := newCluster(t)
 	members, spare := c.seated()
@@ -118,7 +119,8 @@ func TestLateHolderNotifiedDespiteClockSkew(t *testing.T) {
 	c.within(validity/2, false, n.own(confirm.Target{Key: k, Rev: rev}))
 }
 
-// The same holds while ballots are ahead of all clocks, so that a ballot does not show the age of a suspicion.
+// The same holds while ballots are ahead of all clocks, so that a ballot does not show the age of a
+// suspicion.
 func TestDelayedSuspicionErasesNothingAfterTokensAreRaised(t *testing.T) {
 	c := newCluster(t)
 	members, _ := c.seated()

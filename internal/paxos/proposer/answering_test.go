@@ -80,8 +80,8 @@ func TestCollectFinishesAHalfDonePutOverATombstone(t *testing.T) {
 	}
 }
 
-// A partitioned member learns of a new epoch. Its queued erasures all end, and none restarts, which would block
-// its key permanently.
+// A partitioned member learns of a new epoch. Its queued erasures all end, and none restarts, which
+// would block its key permanently.
 func TestErasuresEndTogetherInANewEpoch(t *testing.T) {
 	ns, cfg, p := proposerOfThree()
 	var out paxos.Output
@@ -146,8 +146,8 @@ func TestCollectsDoNotHoldUpErasures(t *testing.T) {
 	require.Len(t, out.Messages, 3)
 }
 
-// A reply to an earlier incarnation's request does not count, even if this incarnation has used the same round
-// number.
+// A reply to an earlier incarnation's request does not count, even if this incarnation has used the
+// same round number.
 func TestRepliesToEarlierIncarnationAreDropped(t *testing.T) {
 	cfg := &paxos.Config{Cluster: 1, Epoch: 1, Size: 3,
 		Seats: []paxos.Seat{{Node: paxos.NodeID{Name: "a", Incarnation: 1}, Since: 1}, {Node: paxos.NodeID{Name: "b", Incarnation: 1}, Since: 1}, {Node: paxos.NodeID{Name: "c", Incarnation: 1}, Since: 1}}}
@@ -170,8 +170,8 @@ func TestRepliesToEarlierIncarnationAreDropped(t *testing.T) {
 	require.Len(t, out.Results, 1)
 }
 
-// An incomplete put over the released entry proves nothing until it is chosen: a later round could find the
-// released entry again.
+// An incomplete put over the released entry proves nothing until it is chosen: a later round could
+// find the released entry again.
 func TestReleaseCompletesUnfinishedPutFirst(t *testing.T) {
 	a, b := paxos.NodeID{Name: "a", Incarnation: 1}, paxos.NodeID{Name: "b", Incarnation: 1}
 	next := &paxos.Entry{Rev: paxos.Ballot{Counter: 2, Proposer: b}, Prev: paxos.Ballot{Counter: 1, Proposer: a}, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: "b", Creation: 1}}}
@@ -230,7 +230,8 @@ func TestParkedOperationReleasesItsPermit(t *testing.T) {
 	require.Equal(t, paxos.PermitDone{Key: key, Op: 1}, out.Messages[0].Body)
 }
 
-// Completed requests are removed from the queues even if requests always overlap, as on a busy node.
+// Completed requests are removed from the queues even if requests always overlap, as on a busy
+// node.
 func TestOverlappingRequestsLeaveNothingBehind(t *testing.T) {
 	ns, cfg, p := proposerOfThree()
 	p.Join(silent{}, paxos.DefaultTiming)
@@ -250,7 +251,8 @@ func TestOverlappingRequestsLeaveNothingBehind(t *testing.T) {
 	require.LessOrEqual(t, p.firstChecks.Cap(), 4*containers.MinCapacity)
 }
 
-// When many puts on one key finish together, neither the operations nor their capacity are retained.
+// When many puts on one key finish together, neither the operations nor their capacity are
+// retained.
 func TestPutsThatEndTogetherLeaveNothingBehind(t *testing.T) {
 	_, cfg, p := proposerOfThree()
 	var out paxos.Output
@@ -275,7 +277,8 @@ func TestOneOperationRunsRoundsOnAKey(t *testing.T) {
 	require.Len(t, out.Messages, len(ns), "two run rounds")
 }
 
-// Suspicions raised at different times are not a quorum: the holder may have relied on each member in between.
+// Suspicions raised at different times are not a quorum: the holder may have relied on each member
+// in between.
 func TestSuspicionsOutsideWindowDoNotCount(t *testing.T) {
 	for late, erased := range map[int64]bool{100: true, paxos.MaxSuspicion + 1: false} {
 		ns, cfg, p := proposerOfThree()

@@ -5,14 +5,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// maxCollecting is the maximum number of concurrent collect operations started by sweeps. Without a limit, ten
-// thousand tombstones would send ten thousand requests to each member at once. The replies would arrive after
-// the operations had timed out, and so would those of every retry.
+// maxCollecting is the maximum number of concurrent collect operations started by sweeps. Without a
+// limit, ten thousand tombstones would send ten thousand requests to each member at once. The
+// replies would arrive after the operations had timed out, and so would those of every retry.
 const maxCollecting = 256
 
-// backgroundOps tracks the operations that have no caller: erasures, tombstone collection, and reads of keys
-// that other keys are tied to. Each kind has its own concurrency limit, so that collects, which need every
-// member, cannot delay an erasure that a client waits for.
+// backgroundOps tracks the operations that have no caller: erasures, tombstone collection, and
+// reads of keys that other keys are tied to. Each kind has its own concurrency limit, so that
+// collects, which need every member, cannot delay an erasure that a client waits for.
 type backgroundOps struct {
 	erasing, collecting, reading backgroundQueue
 	// next is the last ID assigned. Background IDs have the top bit set; callers' IDs do not.
@@ -21,8 +21,8 @@ type backgroundOps struct {
 	retains func(paxos.Key) bool
 }
 
-// FollowRetention sets the function that reports whether the local acceptor stores a tombstone that must not be collected
-// yet.
+// FollowRetention sets the function that reports whether the local acceptor stores a tombstone that
+// must not be collected yet.
 func (p *Proposer) FollowRetention(retains func(paxos.Key) bool) { p.background.retains = retains }
 
 // backgroundQueue deduplicates and counts the background operations of one kind.
@@ -67,9 +67,9 @@ func (c *backgroundQueue) add(r paxos.Request) bool {
 
 func (c *backgroundQueue) remove(r paxos.Request) { c.known.Delete(backgroundKey{r.Key, r.Rev}) }
 
-// collectLater arms a timer to collect a tombstone that a sweep found on this node. Nodes other than the key's
-// coordinator use a longer delay (Attempt 2). They are the fallback for a coordinator that lacks the tombstone,
-// or whose Collect message was lost.
+// collectLater arms a timer to collect a tombstone that a sweep found on this node. Nodes other
+// than the key's coordinator use a longer delay (Attempt 2). They are the fallback for a
+// coordinator that lacks the tombstone, or whose Collect message was lost.
 func (p *Proposer) collectLater(key paxos.Key, out *paxos.Output) {
 	attempt := 1
 	if !p.IsCoordinator(key) {
@@ -80,11 +80,12 @@ func (p *Proposer) collectLater(key paxos.Key, out *paxos.Output) {
 	}
 }
 
-// allConnected reports whether all members are connected. Collection needs every member, so none is started
-// otherwise; sweeps find the tombstones again after the member reconnects.
+// allConnected reports whether all members are connected. Collection needs every member, so none is
+// started otherwise; sweeps find the tombstones again after the member reconnects.
 func (p *Proposer) allConnected() bool { return len(p.up) >= len(p.members) }
 
-// CancelCollect replaces Fire for a TimerCollect whose tombstone another node has already collected.
+// CancelCollect replaces Fire for a TimerCollect whose tombstone another node has already
+// collected.
 func (p *Proposer) CancelCollect(t paxos.Timer) {
 	p.background.collecting.remove(paxos.Request{Key: t.Key})
 }
@@ -107,8 +108,8 @@ func (p *Proposer) collectMore(out *paxos.Output) {
 	}
 }
 
-// Erase starts a background erasure of an entry that this node considers erasable, unless one is already
-// running.
+// Erase starts a background erasure of an entry that this node considers erasable, unless one is
+// already running.
 func (p *Proposer) Erase(r paxos.Request, out *paxos.Output) {
 	if p.background.erasing.add(r) {
 		p.runBackground(r, out)
@@ -134,16 +135,17 @@ func (p *Proposer) endBackground(o *op, out *paxos.Output) {
 	p.collectMore(out)
 }
 
-// ReadTie starts a background read of the key that d refers to, to check whether the entry of d still exists.
+// ReadTie starts a background read of the key that d refers to, to check whether the entry of d
+// still exists.
 func (p *Proposer) ReadTie(d paxos.Tie, out *paxos.Output) {
 	if r := (paxos.Request{Kind: paxos.Get, Key: paxos.Key(d.Subject), Rev: d.Rev}); p.background.reading.add(r) {
 		p.runBackground(r, out)
 	}
 }
 
-// onTieRead marks a tie to a key as gone if ReadTie did not find the key, or found an earlier entry, which means that a
-// rebootstrap has lost the target. If the read found a later entry, the node learns that entry in the usual way, which
-// has the same effect.
+// onTieRead marks a tie to a key as gone if ReadTie did not find the key, or found an earlier
+// entry, which means that a rebootstrap has lost the target. If the read found a later entry, the
+// node learns that entry in the usual way, which has the same effect.
 func (p *Proposer) onTieRead(r *paxos.Request, read paxos.Result) {
 	if r.Kind != paxos.Get {
 		return
@@ -161,8 +163,8 @@ func (p *Proposer) MayReadTie() bool {
 	return p.background.reading.running < maxTieReads && !p.lacksQuorum()
 }
 
-// CollectHeld schedules the collection of the local tombstones that held lists, with at most limit pending.
-// Above a quarter of the limit, it only schedules keys that this node coordinates.
+// CollectHeld schedules the collection of the local tombstones that held lists, with at most limit
+// pending. Above a quarter of the limit, it only schedules keys that this node coordinates.
 func (p *Proposer) CollectHeld(limit int, held func(limit int) []paxos.Key, out *paxos.Output) {
 	known := func() int { return len(p.background.collecting.known.Items) }
 	if known() >= limit || !p.allConnected() {
@@ -175,5 +177,6 @@ func (p *Proposer) CollectHeld(limit int, held func(limit int) []paxos.Key, out 
 	}
 }
 
-// MayErase reports whether another erasure may start: fewer than limit are running, and a quorum is reachable.
+// MayErase reports whether another erasure may start: fewer than limit are running, and a quorum is
+// reachable.
 func (p *Proposer) MayErase(limit int) bool { return p.Erasing() < limit && !p.lacksQuorum() }

@@ -7,9 +7,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// collectQueue tracks the tombstones that this node got chosen, until they are collected. If all members vote
-// for a tombstone at one ballot in one epoch, it can be collected without the query that a tombstone found by a
-// sweep needs. Members whose vote is missing get the Accept once more.
+// collectQueue tracks the tombstones that this node got chosen, until they are collected. If all
+// members vote for a tombstone at one ballot in one epoch, it can be collected without the query
+// that a tombstone found by a sweep needs. Members whose vote is missing get the Accept once more.
 type collectQueue struct {
 	// open indexes the tombstones with missing votes by ballot counter.
 	open  containers.Map[uint64, *pendingCollect]
@@ -31,7 +31,8 @@ type pendingCollect struct {
 // maxCollectsPerStep is the maximum number of tombstones that one call of CollectDue handles.
 const maxCollectsPerStep = 512
 
-// scheduleCollect queues the tombstone that o just got chosen for collection. A retained one is left to the sweeps.
+// scheduleCollect queues the tombstone that o just got chosen for collection. A retained one is
+// left to the sweeps.
 func (p *Proposer) scheduleCollect(o *op) {
 	if p.localMember.IsZero() || !p.allConnected() || o.plan.propose.IsRetained() {
 		return
@@ -68,16 +69,16 @@ func (p *Proposer) onLateVote(b *pendingCollect, env *paxos.Envelope, m paxos.Ac
 // reset drops all pending tombstones, because votes from different epochs must not be combined.
 func (x *collectQueue) reset() { *x = collectQueue{} }
 
-// CollectDue collects the tombstones that this node got chosen and whose delay has expired. promised returns
-// the local acceptor's promise for a key, or zero if it has no record.
+// CollectDue collects the tombstones that this node got chosen and whose delay has expired.
+// promised returns the local acceptor's promise for a key, or zero if it has no record.
 func (p *Proposer) CollectDue(promised func(paxos.Key) paxos.Ballot, out *paxos.Output) {
 	for left := maxCollectsPerStep; left > 0 && p.NextCollect() <= p.monotonic; left-- {
 		b := p.collects.order.Pop()
 		_, runs := p.queues.Items[b.key]
 		switch {
 		case runs || promised(b.key) != b.ballot || slices.Contains(b.missing, p.localMember):
-			// Another round has started, possibly a local one that a persistent local acceptor has not
-			// processed yet. While the local member merges, that cannot be ruled out.
+			// Another round has started, possibly a local one that a persistent local acceptor has
+			// not processed yet. While the local member merges, that cannot be ruled out.
 			p.collects.open.Delete(b.ballot.Counter)
 		case len(b.missing) == 0:
 			p.send(paxos.Collect{Key: b.key, Ballot: b.ballot}, out, p.members...)
@@ -91,8 +92,8 @@ func (p *Proposer) CollectDue(promised func(paxos.Key) paxos.Ballot, out *paxos.
 	}
 }
 
-// NextCollect returns the monotonic time at which CollectDue has work to do, or the maximum int64 if it has
-// none.
+// NextCollect returns the monotonic time at which CollectDue has work to do, or the maximum int64
+// if it has none.
 func (p *Proposer) NextCollect() int64 {
 	if p.collects.order.Empty() {
 		return 1<<63 - 1

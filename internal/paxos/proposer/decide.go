@@ -8,7 +8,8 @@ import (
 
 // decision is what a proposer does with the promises of a quorum.
 type decision struct {
-	// propose is the entry to get accepted in phase 2; nil if the result can be returned without phase 2.
+	// propose is the entry to get accepted in phase 2; nil if the result can be returned without
+	// phase 2.
 	propose *paxos.Entry
 	// result is the operation's result, valid once propose (if any) is known to be chosen.
 	result paxos.Result
@@ -24,18 +25,21 @@ type view struct {
 	erasable bool
 	// suspects is the number of members that suspect a tie of cur.
 	suspects int
-	// collected is the highest ballot of a tombstone that any promiser has collected in the key's slot.
+	// collected is the highest ballot of a tombstone that any promiser has collected in the key's
+	// slot.
 	collected paxos.Ballot
 }
 
-// decide implements the decision table ("Rounds" in docs/protocol.md): it returns what the round at ballot b does for
-// r. Every result is based on an entry that is known to be chosen. If cur is not, it is first re-accepted at b.
+// decide implements the decision table ("Rounds" in docs/protocol.md): it returns what the round at
+// ballot b does for r. Every result is based on an entry that is known to be chosen. If cur is not,
+// it is first re-accepted at b.
 //
-// A release therefore finishes only when a quorum has shown that its entry is erased or replaced; if the round finds
-// an incomplete put that would replace the entry, it re-accepts that put's entry first. A permanent entry cannot be
-// released, because nodes return it from their caches. To an acceptor, a release is the same as a round in which a
-// quorum suspects a tie. So members of release 0.1 take part in it, and the model checker, in which any reply may
-// report any tie state, covers it. That includes a release that stops with its tombstone at a minority.
+// A release therefore finishes only when a quorum has shown that its entry is erased or replaced;
+// if the round finds an incomplete put that would replace the entry, it re-accepts that put's entry
+// first. A permanent entry cannot be released, because nodes return it from their caches. To an
+// acceptor, a release is the same as a round in which a quorum suspects a tie. So members of
+// release 0.1 take part in it, and the model checker, in which any reply may report any tie state,
+// covers it. That includes a release that stops with its tombstone at a minority.
 func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 	v.known = v.known && !isHolderPut(r, v.cur.Entry)
 	if r.Kind == paxos.Settle {
@@ -73,7 +77,8 @@ func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 	}
 }
 
-// finish returns the result directly if cur is known to be chosen, and re-accepts cur first otherwise.
+// finish returns the result directly if cur is known to be chosen, and re-accepts cur first
+// otherwise.
 func (v view) finish(cur *paxos.Entry, answer paxos.Result) decision {
 	if v.known {
 		return decision{result: answer}
@@ -93,8 +98,8 @@ func decideSettle(r *paxos.Request, b paxos.Ballot, v view) decision {
 	return v.finish(v.cur.Entry, done)
 }
 
-// decideEmpty decides for a key that is free for a new entry. A put proposes e, whose Rev, Prev and After are
-// already set.
+// decideEmpty decides for a key that is free for a new entry. A put proposes e, whose Rev, Prev and
+// After are already set.
 func decideEmpty(r *paxos.Request, b paxos.Ballot, e *paxos.Entry) decision {
 	switch r.Kind {
 	case paxos.Put:
@@ -123,8 +128,9 @@ func decideTombstone(r *paxos.Request, b paxos.Ballot, v view) decision {
 	return v.finish(cur, paxos.Result{Kind: paxos.Done})
 }
 
-// decideErasable decides for an erasable entry: a put replaces it with a new entry, and a get with a tombstone.
-// An erasure or release replaces it with a tombstone only if it covers the requested rev.
+// decideErasable decides for an erasable entry: a put replaces it with a new entry, and a get with
+// a tombstone. An erasure or release replaces it with a tombstone only if it covers the requested
+// rev.
 func decideErasable(r *paxos.Request, b paxos.Ballot, v view) decision {
 	cur, tombstone := v.cur.Entry, newTombstone(r, b, v)
 	switch r.Kind {
@@ -148,8 +154,9 @@ func liveResult(r *paxos.Request, cur *paxos.Entry) paxos.Result {
 	return paxos.Result{Kind: paxos.Done}
 }
 
-// unreleased returns the result of a release that names neither the first nor the last rev of the tenure of cur. A rev
-// between those two does not match, because it may be that of an entry in a lost cluster.
+// unreleased returns the result of a release that names neither the first nor the last rev of the
+// tenure of cur. A rev between those two does not match, because it may be that of an entry in a
+// lost cluster.
 func unreleased(r *paxos.Request, cur *paxos.Entry) paxos.Result {
 	if cur.Covers(r.Rev) {
 		return paxos.Result{Kind: paxos.Done, Entry: cur}
@@ -157,14 +164,15 @@ func unreleased(r *paxos.Request, cur *paxos.Entry) paxos.Result {
 	return paxos.Result{Kind: paxos.Done}
 }
 
-// isHolderPut reports whether r has found an entry that shares one of its process or node ties, so that the
-// caller will rely on the entry. cur is then re-accepted even if it is known to be chosen. A member outside
-// this quorum may store the tombstone of an erasure that a partition interrupted, and any later round that
-// included that member would erase the entry immediately.
+// isHolderPut reports whether r has found an entry that shares one of its process or node ties, so
+// that the caller will rely on the entry. cur is then re-accepted even if it is known to be chosen.
+// A member outside this quorum may store the tombstone of an erasure that a partition interrupted,
+// and any later round that included that member would erase the entry immediately.
 //
-// Re-accepting moves the entry above that tombstone, and costs a second round trip. A later erasure then needs the
-// suspicion of a member that voted at the new ballot, and so has received data from the put's node. The notification
-// of holders depends on this rule. Agreement does not, because a round may always re-accept cur.
+// Re-accepting moves the entry above that tombstone, and costs a second round trip. A later erasure
+// then needs the suspicion of a member that voted at the new ballot, and so has received data from
+// the put's node. The notification of holders depends on this rule. Agreement does not, because a
+// round may always re-accept cur.
 func isHolderPut(r *paxos.Request, cur *paxos.Entry) bool {
 	return cur.Live() && slices.ContainsFunc(r.Ties, func(g paxos.Tie) bool { return g.Node != "" && slices.Contains(cur.Ties, g) })
 }

@@ -1,7 +1,8 @@
-// Package proposer implements the Paxos proposer of a node. It runs operations (put, get, erase, release,
-// settle, collect) to completion, with one ballot at a time per key. The function decide is the protocol's
-// decision table: it maps the promises of a quorum to an entry to propose and a result.
+// Package proposer implements the Paxos proposer of a node. It runs operations (put, get, erase,
+// release, settle, collect) to completion, with one ballot at a time per key. The function decide
+// is the protocol's decision table: it maps the promises of a quorum to an entry to propose and a
+// result.
 //
-// The proposer is a deterministic state machine without I/O. Package machine combines it with the other roles,
-// and docs/protocol.md explains its rules.
+// The proposer is a deterministic state machine without I/O. Package machine combines it with the
+// other roles, and docs/protocol.md explains its rules.
 package proposer

@@ -2,26 +2,28 @@ package proposer
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// A fast put takes one round trip. The local acceptor first promises a ballot. The Prepare to the other members then
-// carries the entry that follows from the local state. A member that stores nothing newer votes for it immediately.
-// Q - 1 such votes and the local promise complete phase 1. See "The fast path" in docs/protocol.md.
+// A fast put takes one round trip. The local acceptor first promises a ballot. The Prepare to the
+// other members then carries the entry that follows from the local state. A member that stores
+// nothing newer votes for it immediately. Q - 1 such votes and the local promise complete phase 1.
+// See "The fast path" in docs/protocol.md.
 //
-// If the local acceptor stores a live entry whose ties hold, an ordinary round runs instead. The Prepare carries a
-// successor in the same way if the local acceptor stores the entry that a swap, delete or release names, or an entry
-// with a tie that is gone. If it only suspects the tie, the Prepare has Suspects, and the members that vote must
-// share the suspicion. A quorum has then suspected the entry in one round, and an ordinary round would have reached
-// the same decision from these replies. A member does not vote if the ballot is older, by its own clock, than the
+// If the local acceptor stores a live entry whose ties hold, an ordinary round runs instead. The
+// Prepare carries a successor in the same way if the local acceptor stores the entry that a swap,
+// delete or release names, or an entry with a tie that is gone. If it only suspects the tie, the
+// Prepare has Suspects, and the members that vote must share the suspicion. A quorum has then
+// suspected the entry in one round, and an ordinary round would have reached the same decision from
+// these replies. A member does not vote if the ballot is older, by its own clock, than the
 // suspicion window.
 //
-// The entry is chosen once a fast quorum has voted, of which the local acceptor votes last. With four or more members,
-// the other votes are provisional: see provisional.go.
+// The entry is chosen once a fast quorum has voted, of which the local acceptor votes last. With
+// four or more members, the other votes are provisional: see provisional.go.
 
-// PutFast enables the fast path for the requests that may allows. The node supplies may because it can read its
-// acceptor: a fast put on a key with a live entry would be wasted.
+// PutFast enables the fast path for the requests that may allows. The node supplies may because it
+// can read its acceptor: a fast put on a key with a live entry would be wasted.
 func (p *Proposer) PutFast(may func(*paxos.Request) bool) { p.mayPutFast = may }
 
-// tryFast starts the new round on the fast path, and reports whether that was allowed. An operation sends at
-// most one fast proposal.
+// tryFast starts the new round on the fast path, and reports whether that was allowed. An operation
+// sends at most one fast proposal.
 func (p *Proposer) tryFast(o *op, out *paxos.Output) bool {
 	if o.req.Kind == paxos.Settle {
 		return false
@@ -51,12 +53,12 @@ func (p *Proposer) tryFast(o *op, out *paxos.Output) bool {
 	return true
 }
 
-// sendEntry sends a Prepare with the entry that follows from the local acceptor's promise. If the local state
-// alone justifies no new entry, the round continues as an ordinary one.
+// sendEntry sends a Prepare with the entry that follows from the local acceptor's promise. If the
+// local state alone justifies no new entry, the round continues as an ordinary one.
 func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	v := p.view(o)
-	// One suspicion erases nothing, so the other members vote only if they share it. That is not enough for an
-	// entry with several ties, of which they might suspect a different one.
+	// One suspicion erases nothing, so the other members vote only if they share it. That is not
+	// enough for an entry with several ties, of which they might suspect a different one.
 	suspects := v.suspects > 0 && !v.erasable && o.req.Kind != paxos.Release && len(suspectableTies(v.cur.Entry)) == 1
 	suspects = suspects && p.showsTime(o.ballot)
 	v.erasable = v.erasable || suspects
@@ -89,9 +91,9 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	p.sendRequest(o, fastAccepting, o.ballot.Counter, p.others, m, out)
 }
 
-// showsTime reports whether the counter of a new ballot is close to the clocks of a quorum. A member derives the age of
-// a suspicion from its ballot, so a ballot that is ahead, as after a restart or a restore, would extend the suspicion
-// window by its lead.
+// showsTime reports whether the counter of a new ballot is close to the clocks of a quorum. A
+// member derives the age of a suspicion from its ballot, so a ballot that is ahead, as after a
+// restart or a restore, would extend the suspicion window by its lead.
 func (p *Proposer) showsTime(b paxos.Ballot) bool {
 	return int64(b.Counter/paxos.Micro)-max(p.now-p.ahead, 0) <= p.suspicion/6
 }
@@ -100,8 +102,8 @@ func (p *Proposer) showsTime(b paxos.Ballot) bool {
 func (p *Proposer) onFastNonVote(o *op, out *paxos.Output) {
 	switch {
 	case !o.promises.Answered():
-		// One round trip has passed. The remaining members may still vote, or be unreachable. A member that
-		// does not share a suspicion may do so shortly. So retry after a backoff.
+		// One round trip has passed. The remaining members may still vote, or be unreachable. A
+		// member that does not share a suspicion may do so shortly. So retry after a backoff.
 		out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerBackoff, Attempt: 1, Op: o.id, Round: o.round})
 		return
 	case o.promises.Refused():
@@ -117,8 +119,8 @@ func (p *Proposer) onFastNonVote(o *op, out *paxos.Output) {
 		p.finish(o, o.plan.result, out)
 		return
 	}
-	// A ballot never carries a second entry. Backing off would not help: every member has promised this ballot, so no
-	// earlier round can get another vote.
+	// A ballot never carries a second entry. Backing off would not help: every member has promised
+	// this ballot, so no earlier round can get another vote.
 	p.prepare(o, out)
 }
 
@@ -134,8 +136,8 @@ func (p *Proposer) onFastReply(o *op, out *paxos.Output) {
 	}
 }
 
-// completeFastQuorum requests the one vote that a fast quorum lacks. Phase 1 is now complete, so the local acceptor
-// votes, and members that replied without a vote are sent an Accept.
+// completeFastQuorum requests the one vote that a fast quorum lacks. Phase 1 is now complete, so
+// the local acceptor votes, and members that replied without a vote are sent an Accept.
 func (p *Proposer) completeFastQuorum(o *op, out *paxos.Output) {
 	m := paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: o.plan.propose}
 	o.needsOneVote = true
@@ -145,8 +147,8 @@ func (p *Proposer) completeFastQuorum(o *op, out *paxos.Output) {
 	} else {
 		o.fastVotes.Each(func(n paxos.NodeID, _ *struct{}) { o.accepts.Yes(n, struct{}{}) })
 	}
-	// A member that does not share the suspicion only promises, so it needs an Accept. For tombstones,
-	// CollectDue sends one.
+	// A member that does not share the suspicion only promises, so it needs an Accept. For
+	// tombstones, CollectDue sends one.
 	if q, ok := o.message.(paxos.Prepare); ok && q.Suspects && !m.Entry.Tombstone {
 		p.send(m, out, o.promises.Unanswered()...)
 	}
@@ -164,10 +166,12 @@ func (p *Proposer) completeFastQuorum(o *op, out *paxos.Output) {
 	}
 }
 
-// completesFastQuorum counts a vote in phase 2, provisional or not, and reports whether it completes a fast quorum.
+// completesFastQuorum counts a vote in phase 2, provisional or not, and reports whether it
+// completes a fast quorum.
 //
-// Only the last vote of a fast quorum may be one for an Accept. Fewer provisional votes would leave a quorum for a round
-// between the entry's rev and the ballot of the Accept, and later rounds would prefer the entry of that round.
+// Only the last vote of a fast quorum may be one for an Accept. Fewer provisional votes would leave
+// a quorum for a round between the entry's rev and the ballot of the Accept, and later rounds would
+// prefer the entry of that round.
 func (o *op) completesFastQuorum(by paxos.NodeID) bool {
 	return o.needsOneVote && o.fastVotes.Yes(by, struct{}{})
 }

@@ -2,18 +2,20 @@ package proposer
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// A read-modify-write is several operations: a swap that gets a permit of its own would find its rev outdated. So a node
-// can keep one permit for all its operations on a key, from TakePermit to EndPermit. The coordinator grants permits in order
-// of arrival, which makes contended updates fair among the nodes. It treats a kept permit like any other.
+// A read-modify-write is several operations: a swap that gets a permit of its own would find its
+// rev outdated. So a node can keep one permit for all its operations on a key, from TakePermit to
+// EndPermit. The coordinator grants permits in order of arrival, which makes contended updates fair
+// among the nodes. It treats a kept permit like any other.
 
-// takePermit requests the permit of a TakePermit operation. It finishes in keepPermit, or without a permit on its backoff timer.
+// takePermit requests the permit of a TakePermit operation. It finishes in keepPermit, or without a
+// permit on its backoff timer.
 func (p *Proposer) takePermit(o *op, out *paxos.Output) {
 	o.phase, o.lostRounds = waiting, 1
 	p.requestPermit(o, out)
 }
 
-// keepPermit finishes a TakePermit whose permit was granted. An operation of this node that waits for a later permit continues
-// now, because the following operations would queue behind it.
+// keepPermit finishes a TakePermit whose permit was granted. An operation of this node that waits
+// for a later permit continues now, because the following operations would queue behind it.
 func (p *Proposer) keepPermit(o *op, out *paxos.Output) {
 	key := o.req.Key
 	p.endKeptPermit(key, out)

@@ -23,15 +23,15 @@ const (
 	ended
 )
 
-// op is a running operation. Each request to the members has a round number that no other round uses, so a late
-// reply to an earlier request matches no op.
+// op is a running operation. Each request to the members has a round number that no other round
+// uses, so a late reply to an earlier request matches no op.
 type op struct {
 	id    paxos.OpID
 	req   paxos.Request
 	phase phase
 	round uint64
-	// message is the pending request, which is resent to members that have not replied. since is the monotonic
-	// time at which it was first sent.
+	// message is the pending request, which is resent to members that have not replied. since is
+	// the monotonic time at which it was first sent.
 	message paxos.Body
 	since   int64
 	// resends counts how often message was resent.
@@ -39,42 +39,46 @@ type op struct {
 	// choice is the rttEstimator.choice with which a get or a survey selected a subset of the
 	// members; 0 if it has queried all of them.
 	choice int
-	// differs is set once a member has reported another ballot than the local acceptor, so that a ballot-only
-	// query cannot succeed. A survey sets it when it asks all members.
+	// differs is set once a member has reported another ballot than the local acceptor, so that a
+	// ballot-only query cannot succeed. A survey sets it when it asks all members.
 	differs bool
 	// requeried is set once a get has repeated its query because of a provisional vote.
 	requeried bool
-	// direct is set if the requests must not be relayed. A quorum has then recently received data from this
-	// node and will not suspect it soon, which holders rely on. parked is set while the operation waits for
-	// direct connections outside its key's queue.
+	// direct is set if the requests must not be relayed. A quorum has then recently received data
+	// from this node and will not suspect it soon, which holders rely on. parked is set while the
+	// operation waits for direct connections outside its key's queue.
 	direct, parked bool
 	// lostRounds counts the rounds lost to higher ballots, and restarts when a permit is granted.
 	lostRounds int
-	// missed is set if an entry that the local acceptor lacks was chosen below the current ballot: see Missed.
+	// missed is set if an entry that the local acceptor lacks was chosen below the current ballot:
+	// see Missed.
 	missed bool
-	// ownsKey is set for the one operation of this node that may run rounds on the key. permit is set while it
-	// has requested a permit from the key's coordinator, and granted once it has received it.
+	// ownsKey is set for the one operation of this node that may run rounds on the key. permit is
+	// set while it has requested a permit from the key's coordinator, and granted once it has
+	// received it.
 	ownsKey, permit bool
 	granted         bool
 
 	// triedFast is set once the operation has used the fast path.
 	triedFast bool
-	// fastRev is the rev of the entry that the current round may propose on the fast path. provisional is set if it has
-	// requested provisional votes for that entry.
+	// fastRev is the rev of the entry that the current round may propose on the fast path.
+	// provisional is set if it has requested provisional votes for that entry.
 	fastRev     paxos.Rev
 	provisional paxos.ProvisionalVote
-	// fastVotes has the members that voted for the fast proposal, provisionally or not. needsOneVote is set once any
-	// further vote completes a fast quorum; the Accept then goes only to the members that replied without a vote.
+	// fastVotes has the members that voted for the fast proposal, provisionally or not.
+	// needsOneVote is set once any further vote completes a fast quorum; the Accept then goes only
+	// to the members that replied without a vote.
 	fastVotes    paxos.Tally[struct{}]
 	needsOneVote bool
-	// voted is set if the local acceptor voted through a direct call. The acceptor then reports the entry as
-	// learned when it receives Chosen, in the same input.
+	// voted is set if the local acceptor voted through a direct call. The acceptor then reports the
+	// entry as learned when it receives Chosen, in the same input.
 	voted bool
 
 	// erased is the last ballot at which a release sent the tombstone of its entry.
 	erased paxos.Ballot
 
-	// awaited is set while a get waits in its key's queue until the changes up to that ballot are settled.
+	// awaited is set while a get waits in its key's queue until the changes up to that ballot are
+	// settled.
 	awaited paxos.Ballot
 
 	// queuedAt is the highest ballot counter when the operation joined its key's queue.
@@ -83,11 +87,11 @@ type op struct {
 	ballot paxos.Ballot
 	// proposedAt is the last ballot at which the operation sent an entry.
 	proposedAt paxos.Ballot
-	// opened and openedAt are the start of the round at ballot, in monotonic and wall-clock time. The wall
-	// clock keeps running while the process is suspended.
+	// opened and openedAt are the start of the round at ballot, in monotonic and wall-clock time.
+	// The wall clock keeps running while the process is suspended.
 	opened, openedAt int64
-	// awaitsAllPromises reports that the rounds of an erasure inspect only after all reachable members have replied: see
-	// missedSuspicions.
+	// awaitsAllPromises reports that the rounds of an erasure inspect only after all reachable
+	// members have replied: see missedSuspicions.
 	awaitsAllPromises bool
 	// tie counts the ties inspected so far, for an entry whose ties are inspected one at a time.
 	tie       int
@@ -100,8 +104,8 @@ type op struct {
 	survey *surveyState
 	// collects counts the rounds that a collect has run to bring all members to one ballot.
 	collects int
-	// sentBuf backs req.Sent and queueBuf backs the key's queue, which saves allocations: both rarely have
-	// more than one element.
+	// sentBuf backs req.Sent and queueBuf backs the key's queue, which saves allocations: both
+	// rarely have more than one element.
 	sentBuf  [1]paxos.Rev
 	queueBuf [1]*op
 }
@@ -135,11 +139,11 @@ func (o *op) unanswered() []paxos.NodeID {
 
 // view combines the promises and the inspection replies of a round.
 //
-// If an entry has several ties, each member may suspect a different one. Only suspicions of the same tie count
-// together: see inspectOrDecide.
+// If an entry has several ties, each member may suspect a different one. Only suspicions of the
+// same tie count together: see inspectOrDecide.
 //
-// Suspicions raised at different times are not a quorum, because the holder may have relied on each of those
-// members in between. So a round older than the suspicion window counts no suspicions.
+// Suspicions raised at different times are not a quorum, because the holder may have relied on each
+// of those members in between. So a round older than the suspicion window counts no suspicions.
 func (p *Proposer) view(o *op) view {
 	var v view
 	o.adoptProvisional()
@@ -174,8 +178,8 @@ func (p *Proposer) view(o *op) view {
 	return v
 }
 
-// suspectableTies returns the ties of e that a member can suspect: all except ties to keys. The caller must not
-// modify the result.
+// suspectableTies returns the ties of e that a member can suspect: all except ties to keys. The
+// caller must not modify the result.
 func suspectableTies(e *paxos.Entry) []paxos.Tie {
 	toKey := func(g paxos.Tie) bool { return g.Kind == paxos.TieKey }
 	if !slices.ContainsFunc(e.Ties, toKey) {
@@ -184,12 +188,12 @@ func suspectableTies(e *paxos.Entry) []paxos.Tie {
 	return slices.DeleteFunc(slices.Clone(e.Ties), toKey)
 }
 
-// holdsEntry reports whether v is a vote for the live entry e, so that its tie state refers to e. A rev
-// identifies one entry, at whichever ballot it was accepted.
+// holdsEntry reports whether v is a vote for the live entry e, so that its tie state refers to e. A
+// rev identifies one entry, at whichever ballot it was accepted.
 func holdsEntry(v paxos.Vote, e *paxos.Entry) bool { return v.Entry.Live() && v.Entry.Rev == e.Rev }
 
-// promisersWithout lists the promisers that do not store cur. Their promises have no state for its ties, so
-// they are sent an Inspect.
+// promisersWithout lists the promisers that do not store cur. Their promises have no state for its
+// ties, so they are sent an Inspect.
 func (o *op) promisersWithout(cur *paxos.Entry) []paxos.NodeID {
 	var s []paxos.NodeID
 	o.promises.Each(func(from paxos.NodeID, p *paxos.Promise) {
@@ -200,8 +204,8 @@ func (o *op) promisersWithout(cur *paxos.Entry) []paxos.NodeID {
 	return s
 }
 
-// enqueue appends an operation to its key's queue. Only the head of the queue runs rounds. A background Settle goes
-// right behind the head, because gets wait for it.
+// enqueue appends an operation to its key's queue. Only the head of the queue runs rounds. A
+// background Settle goes right behind the head, because gets wait for it.
 func (p *Proposer) enqueue(o *op, out *paxos.Output) {
 	if o.parked {
 		p.unpark(o)
@@ -227,8 +231,8 @@ func (p *Proposer) enqueue(o *op, out *paxos.Output) {
 	p.countQueued(o, 1)
 }
 
-// park removes an operation from its key's queue while it waits for direct connections, so that it does not
-// block operations that can use relays. A timer enqueues it again.
+// park removes an operation from its key's queue while it waits for direct connections, so that it
+// does not block operations that can use relays. A timer enqueues it again.
 func (p *Proposer) park(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
 	if o.permit {
@@ -301,8 +305,9 @@ func (p *Proposer) sorted() []*op {
 	return slices.SortedFunc(maps.Values(p.ops.Items), func(a, b *op) int { return cmp.Compare(a.id, b.id) })
 }
 
-// lose abandons a round that lost to a higher ballot. The operation retries after a backoff, and requests a
-// permit from the key's coordinator after three losses. Learn and Missed may cut the backoff short.
+// lose abandons a round that lost to a higher ballot. The operation retries after a backoff, and
+// requests a permit from the key's coordinator after three losses. Learn and Missed may cut the
+// backoff short.
 func (p *Proposer) lose(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
 	o.phase = waiting
@@ -323,14 +328,16 @@ func (p *Proposer) lose(o *op, out *paxos.Output) {
 	p.backOff(o, o.lostRounds, out)
 }
 
-// hasNoRival reports whether the other writers of a key wait for o: it has the key's permit or its turn in the
-// queue of a lock, or it releases the entry. A backoff would then leave the key idle. Such an operation loses to a single
-// round of a reader or a waiter, or to a stale ballot: a spare sees no ballots during a backoff, and its clock may be slow.
+// hasNoRival reports whether the other writers of a key wait for o: it has the key's permit or its
+// turn in the queue of a lock, or it releases the entry. A backoff would then leave the key idle.
+// Such an operation loses to a single round of a reader or a waiter, or to a stale ballot: a spare
+// sees no ballots during a backoff, and its clock may be slow.
 func (p *Proposer) hasNoRival(o *op) bool {
 	return o.granted || o.req.Kind == paxos.Release || o.req.Kind == paxos.Put && p.hasLockTurn != nil && p.hasLockTurn(o.req.Key)
 }
 
-// FollowLockTurns sets the function that reports whether a waiter of this node has its turn in the lock queue of a key.
+// FollowLockTurns sets the function that reports whether a waiter of this node has its turn in the
+// lock queue of a key.
 func (p *Proposer) FollowLockTurns(has func(paxos.Key) bool) { p.hasLockTurn = has }
 
 // backOff arms the timer that starts the operation's next round.
@@ -340,9 +347,10 @@ func (p *Proposer) backOff(o *op, attempt int, out *paxos.Output) {
 	out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerBackoff, Attempt: attempt, Op: o.id, Round: o.round})
 }
 
-// Learn handles a notification that an entry was chosen, so that the operations on its key stop competing. A
-// permanent entry is their result. Any other entry may already have been erased, so a write that has lost its
-// round, or will lose it, queries the members. A release is complete if the entry is of a later tenure than its own.
+// Learn handles a notification that an entry was chosen, so that the operations on its key stop
+// competing. A permanent entry is their result. Any other entry may already have been erased, so a
+// write that has lost its round, or will lose it, queries the members. A release is complete if the
+// entry is of a later tenure than its own.
 func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 	o := p.first(x.Key)
 	if o == nil || x.Cluster != p.cfg.Cluster {
@@ -364,8 +372,9 @@ func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 	}
 }
 
-// Missed is Learn for an entry that the local acceptor does not store, usually because it had promised the ballot of
-// this node's own write. That write queries the members instead of backing off: now, or when it loses its round.
+// Missed is Learn for an entry that the local acceptor does not store, usually because it had
+// promised the ballot of this node's own write. That write queries the members instead of backing
+// off: now, or when it loses its round.
 func (p *Proposer) Missed(m paxos.Chosen, out *paxos.Output) {
 	o := p.first(m.Key)
 	if o == nil || !o.ownsKey || !o.req.Writes() || o.phase == querying {
@@ -377,8 +386,8 @@ func (p *Proposer) Missed(m paxos.Chosen, out *paxos.Output) {
 	}
 }
 
-// onRetryQuery handles the query result of a write that lost a round. The write returns the entry that the quorum
-// stores if the decision table allows it, and starts another round otherwise.
+// onRetryQuery handles the query result of a write that lost a round. The write returns the entry
+// that the quorum stores if the decision table allows it, and starts another round otherwise.
 func (p *Proposer) onRetryQuery(o *op, r reading, v paxos.Vote, out *paxos.Output) {
 	if r == readEntry {
 		if d := decide(&o.req, paxos.Ballot{}, view{cur: v, known: true}); d.propose == nil {

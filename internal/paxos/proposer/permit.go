@@ -2,12 +2,13 @@ package proposer
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// Permits resolve contention on a key. An operation that has lost three rounds requests a permit from the key's
-// coordinator, which grants one at a time. The operation and the revs of its ballots stay with its own
-// proposer. Permits only prevent dueling proposers: safety does not depend on them, and an operation that gets no
-// permit continues without one.
+// Permits resolve contention on a key. An operation that has lost three rounds requests a permit
+// from the key's coordinator, which grants one at a time. The operation and the revs of its ballots
+// stay with its own proposer. Permits only prevent dueling proposers: safety does not depend on
+// them, and an operation that gets no permit continues without one.
 
-// permits is the coordinator's queue of permit requests for one key. The first request has the permit.
+// permits is the coordinator's queue of permit requests for one key. The first request has the
+// permit.
 type permits struct {
 	waiting []permit
 	serial  uint64
@@ -19,8 +20,8 @@ type permit struct {
 	op   uint64
 }
 
-// requestPermit requests a permit from the key's coordinator. If there is none, the operation retries without a
-// permit.
+// requestPermit requests a permit from the key's coordinator. If there is none, the operation
+// retries without a permit.
 func (p *Proposer) requestPermit(o *op, out *paxos.Output) {
 	coordinator := paxos.Coordinator(o.req.Key, p.reached)
 	if coordinator.IsZero() {
@@ -35,7 +36,8 @@ func (p *Proposer) requestPermit(o *op, out *paxos.Output) {
 	out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerResend, Attempt: 1, Op: o.id, Round: o.round})
 }
 
-// resendPermit repeats a permit request. After three repetitions the operation continues without a permit.
+// resendPermit repeats a permit request. After three repetitions the operation continues without a
+// permit.
 func (p *Proposer) resendPermit(o *op, t paxos.Timer, out *paxos.Output) {
 	coordinator := paxos.Coordinator(o.req.Key, p.reached)
 	o.resends++
@@ -49,7 +51,8 @@ func (p *Proposer) resendPermit(o *op, t paxos.Timer, out *paxos.Output) {
 	out.Timers = append(out.Timers, t)
 }
 
-// onPermitRequest queues a permit request, unless it is a duplicate, and grants the permit if it is first.
+// onPermitRequest queues a permit request, unless it is a duplicate, and grants the permit if it is
+// first.
 func (p *Proposer) onPermitRequest(from paxos.NodeID, m paxos.PermitRequest, out *paxos.Output) {
 	w := permit{from, m.Op}
 	ts := p.permits[m.Key]
@@ -81,7 +84,8 @@ func (p *Proposer) givePermit(key paxos.Key, ts *permits, out *paxos.Output) {
 	out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerPermit, Attempt: 1, Key: key, Round: ts.serial})
 }
 
-// onPermitGrant starts the round that waited for the permit, or returns a permit that is not needed.
+// onPermitGrant starts the round that waited for the permit, or returns a permit that is not
+// needed.
 func (p *Proposer) onPermitGrant(from paxos.NodeID, m paxos.PermitGrant, out *paxos.Output) {
 	if id, keeps := p.keptPermits.Items[m.Key]; keeps && id == paxos.OpID(m.Op) {
 		return // a duplicate

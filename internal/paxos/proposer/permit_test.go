@@ -9,8 +9,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A spare sees no ballots during a backoff, so with a slow clock its next ballot is stale. If it only backed off again,
-// it would keep losing while it has the permit, and delay every other operation on the key.
+// A spare sees no ballots during a backoff, so with a slow clock its next ballot is stale. If it
+// only backed off again, it would keep losing while it has the permit, and delay every other
+// operation on the key.
 func TestOperationWithPermitRepeatsStaleRoundAtOnce(t *testing.T) {
 	ns, cfg, p := proposerOfThree()
 	var out paxos.Output

@@ -2,9 +2,10 @@ package proposer
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// A fast quorum is larger than a quorum if Q is above 2. Waiting for it pays only if its members are prompt: their replies
-// arrive before an ordinary round would finish. The base RTT shows which members are too far away. The smoothed RTT shows
-// those that have become slow under load, but needs a wider margin, or every stall would disable the fast path.
+// A fast quorum is larger than a quorum if Q is above 2. Waiting for it pays only if its members
+// are prompt: their replies arrive before an ordinary round would finish. The base RTT shows which
+// members are too far away. The smoothed RTT shows those that have become slow under load, but
+// needs a wider margin, or every stall would disable the fast path.
 
 // baseTolerance is the resolution of a base RTT, in microseconds.
 const baseTolerance = paxos.Micro
@@ -21,8 +22,8 @@ func (x *rttEstimator) markPrompt() {
 	}
 }
 
-// promptMembers returns the number of other members that are prompt, without those for which except is true. except may be
-// nil.
+// promptMembers returns the number of other members that are prompt, without those for which except
+// is true. except may be nil.
 func (x *rttEstimator) promptMembers(except func(paxos.NodeID) bool) (n int) {
 	for i := range x.members {
 		if t := &x.members[i]; t.prompt && (except == nil || !except(t.id)) {
@@ -32,8 +33,8 @@ func (x *rttEstimator) promptMembers(except func(paxos.NodeID) bool) (n int) {
 	return n
 }
 
-// markSilent records that a round has waited in vain for the members for which replied is false. Each is not prompt until
-// its next reply.
+// markSilent records that a round has waited in vain for the members for which replied is false.
+// Each is not prompt until its next reply.
 func (x *rttEstimator) markSilent(replied func(paxos.NodeID) bool) {
 	for i := range x.members {
 		t := &x.members[i]

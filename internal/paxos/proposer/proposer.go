@@ -7,13 +7,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Proposer runs the operations of one node to completion. Operations on different keys are independent.
-// Operations on one key run their rounds one at a time, because a node that competes with itself only loses
-// time.
+// Proposer runs the operations of one node to completion. Operations on different keys are
+// independent. Operations on one key run their rounds one at a time, because a node that competes
+// with itself only loses time.
 //
 // The method route matches every reply to its request by cluster, epoch and round number.
 type Proposer struct {
-	// id identifies this incarnation of the node. It is part of every ballot, and replies are addressed to it.
+	// id identifies this incarnation of the node. It is part of every ballot, and replies are
+	// addressed to it.
 	id paxos.NodeID
 	// counter generates unique ballot counters and round numbers.
 	counter *paxos.Counter
@@ -25,33 +26,35 @@ type Proposer struct {
 	monotonic int64
 	rtt       rttEstimator
 	cfg       *paxos.Config
-	// members lists the members of cfg. localMember is this node's entry, or zero on a spare, and others lists
-	// the rest.
+	// members lists the members of cfg. localMember is this node's entry, or zero on a spare, and
+	// others lists the rest.
 	members, others []paxos.NodeID
 	localMember     paxos.NodeID
-	// up lists the directly connected members, among which the coordinator of an erasure is selected. reached
-	// also includes those behind a relay.
+	// up lists the directly connected members, among which the coordinator of an erasure is
+	// selected. reached also includes those behind a relay.
 	up      []paxos.NodeID
 	reached []paxos.NodeID
 	ops     containers.Map[paxos.OpID, *op]
 	round   containers.Map[uint64, *op]
 	// queues has, for each key, the operations that run rounds or wait to do so.
 	queues containers.Map[paxos.Key, []*op]
-	// firstChecks queues the requests whose first timeout has not expired. hopeful queues those that wait briefly for
-	// the cheapest outcome: queries that went to a subset of the members, and proposals that wait for a fast quorum.
+	// firstChecks queues the requests whose first timeout has not expired. hopeful queues those
+	// that wait briefly for the cheapest outcome: queries that went to a subset of the members, and
+	// proposals that wait for a fast quorum.
 	firstChecks, hopeful containers.Queue[pendingRequest]
-	// ended lists the operations that finished in the current input and may still be referenced. spare has
-	// those of earlier inputs, for reuse.
+	// ended lists the operations that finished in the current input and may still be referenced.
+	// spare has those of earlier inputs, for reuse.
 	ended []*op
 	spare containers.FreeList[op]
-	// queued is the number of callers' operations that are parked, or wait behind another operation on their
-	// key.
+	// queued is the number of callers' operations that are parked, or wait behind another operation
+	// on their key.
 	queued      int
 	permits     map[paxos.Key]*permits
 	background  backgroundOps
 	collects    collectQueue
 	settlements settlements
-	// keptPermits has, for each key on which this node keeps a permit, the operation that requested it.
+	// keptPermits has, for each key on which this node keeps a permit, the operation that requested
+	// it.
 	keptPermits containers.Map[paxos.Key, paxos.OpID]
 	delays      paxos.Delays
 	// suspicion is the suspicion window in milliseconds: see paxos.Timing.Suspicion.
@@ -66,15 +69,16 @@ type Proposer struct {
 	local LocalAcceptor
 }
 
-// NewProposer returns the proposer for the node incarnation id. All roles of a node share one counter.
+// NewProposer returns the proposer for the node incarnation id. All roles of a node share one
+// counter.
 func NewProposer(id paxos.NodeID, counter *paxos.Counter) *Proposer {
 	return &Proposer{id: id, counter: counter, cfg: &paxos.Config{}, suspicion: paxos.MaxSuspicion,
 		permits:    make(map[paxos.Key]*permits),
 		background: backgroundOps{next: backgroundOp}}
 }
 
-// Active returns the number of callers' operations that are neither parked nor queued behind another operation
-// on their key.
+// Active returns the number of callers' operations that are neither parked nor queued behind
+// another operation on their key.
 func (p *Proposer) Active() int {
 	b := &p.background
 	return len(p.ops.Items) - b.erasing.running - b.collecting.running - b.reading.running - p.settlements.running - p.queued
@@ -113,8 +117,8 @@ func (p *Proposer) begin(o *op, out *paxos.Output) {
 	}
 }
 
-// IsCoordinator reports whether this node is the key's coordinator. It compares names, because a member ID can
-// differ from the ID of the node's current incarnation.
+// IsCoordinator reports whether this node is the key's coordinator. It compares names, because a
+// member ID can differ from the ID of the node's current incarnation.
 func (p *Proposer) IsCoordinator(key paxos.Key) bool {
 	return paxos.Coordinator(key, p.up).Name == p.id.Name
 }
@@ -142,9 +146,9 @@ func (p *Proposer) Sent(id paxos.OpID) bool {
 	return o != nil && o.sent()
 }
 
-// Adopt switches to a newer configuration. Every running round restarts at a new ballot, because votes from
-// different epochs must not be combined. If the cluster ID changes, puts that have sent an entry end as
-// indeterminate: the new cluster has no record of what the old one chose or erased.
+// Adopt switches to a newer configuration. Every running round restarts at a new ballot, because
+// votes from different epochs must not be combined. If the cluster ID changes, puts that have sent
+// an entry end as indeterminate: the new cluster has no record of what the old one chose or erased.
 func (p *Proposer) Adopt(cfg *paxos.Config, out *paxos.Output) {
 	if cfg.Cluster == p.cfg.Cluster && cfg.Epoch <= p.cfg.Epoch {
 		return
@@ -175,8 +179,8 @@ func (p *Proposer) Adopt(cfg *paxos.Config, out *paxos.Output) {
 	}
 }
 
-// leaveCluster ends the puts that may have taken effect in the cluster that this node leaves. The operations
-// queued behind them start in the next cluster.
+// leaveCluster ends the puts that may have taken effect in the cluster that this node leaves. The
+// operations queued behind them start in the next cluster.
 func (p *Proposer) leaveCluster(out *paxos.Output) {
 	p.dropSettlements(out)
 	for _, o := range p.sorted() {
@@ -207,8 +211,8 @@ func (p *Proposer) follow(cfg *paxos.Config) {
 	p.rtt.connect(p.reached)
 }
 
-// SetUp sets the directly connected members, including this node if it is one. It also resets the reachable
-// members to that list.
+// SetUp sets the directly connected members, including this node if it is one. It also resets the
+// reachable members to that list.
 func (p *Proposer) SetUp(up []paxos.NodeID) {
 	p.up = up
 	p.Reach(up)
@@ -220,8 +224,8 @@ func (p *Proposer) Reach(ns []paxos.NodeID) {
 	p.rtt.connect(ns)
 }
 
-// finish ends an operation with a result and starts the next one on its key. It ignores an operation that has
-// already ended, as one may have through serve.
+// finish ends an operation with a result and starts the next one on its key. It ignores an
+// operation that has already ended, as one may have through serve.
 func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 	if o.phase == ended {
 		return
@@ -254,8 +258,8 @@ func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 	p.startFirst(o.req.Key, out)
 }
 
-// serve completes the callers' queued puts and gets on key with the permanent entry e. No other entry has a
-// vote above the ballot that chose e, so none of those puts can still take effect.
+// serve completes the callers' queued puts and gets on key with the permanent entry e. No other
+// entry has a vote above the ballot that chose e, so none of those puts can still take effect.
 func (p *Proposer) serve(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 	var rest []*op
 	for _, o := range p.queues.Items[key] {
@@ -304,9 +308,9 @@ func (p *Proposer) reuse() {
 	}
 }
 
-// LocalAcceptor is the acceptor on the proposer's node. The proposer calls it directly, which is cheaper than a
-// request and a reply. If the reply must wait for a disk write, or the two roles are in different epochs, a
-// method returns false and the proposer sends a message instead.
+// LocalAcceptor is the acceptor on the proposer's node. The proposer calls it directly, which is
+// cheaper than a request and a reply. If the reply must wait for a disk write, or the two roles are
+// in different epochs, a method returns false and the proposer sends a message instead.
 type LocalAcceptor interface {
 	// Promise, Vote and Read are the equivalents of Prepare, Accept and Query.
 	Promise(key paxos.Key, b paxos.Ballot, out *paxos.Output) (paxos.Promise, bool)
@@ -325,8 +329,8 @@ func (p *Proposer) Join(local LocalAcceptor, t paxos.Timing) {
 	p.rtt.minPatience = t.Delays.Rest
 }
 
-// SetTime starts an input. now is in milliseconds since 1970 UTC, and monotonic in milliseconds on a clock that
-// never jumps.
+// SetTime starts an input. now is in milliseconds since 1970 UTC, and monotonic in milliseconds on
+// a clock that never jumps.
 func (p *Proposer) SetTime(now, monotonic int64) {
 	p.now, p.monotonic = now, monotonic
 	p.reuse()
@@ -341,14 +345,14 @@ func (p *Proposer) ID() paxos.NodeID { return p.id }
 // Config returns the proposer's current configuration.
 func (p *Proposer) Config() *paxos.Config { return p.cfg }
 
-// RecordArrival updates the round-trip estimates with a message from another node. direct is false if the
-// message came through a relay.
+// RecordArrival updates the round-trip estimates with a message from another node. direct is false
+// if the message came through a relay.
 func (p *Proposer) RecordArrival(env *paxos.Envelope, direct bool) {
 	p.rtt.onArrival(p.monotonic, env.From, env.Body, direct, len(p.ops.Items)-p.queued > MaxIdleOps)
 }
 
-// RoundTrip returns the estimated round-trip time to a member in microseconds, or 0 if it has not been
-// measured.
+// RoundTrip returns the estimated round-trip time to a member in microseconds, or 0 if it has not
+// been measured.
 func (p *Proposer) RoundTrip(member string) int64 { return p.rtt.of(member) }
 
 // Erasing returns the number of running background erasures.

@@ -2,15 +2,17 @@ package proposer
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// If Q is above 2, two promises are not a quorum, so the members vote provisionally for the entry in a fast Prepare. The
-// entry's rev is a ballot just below that of the round. The round's own ballot therefore has no entry yet, and the
-// replies are ordinary promises for it. If no fast quorum votes, the round continues from those promises, and has lost no
-// round trip.
+// If Q is above 2, two promises are not a quorum, so the members vote provisionally for the entry
+// in a fast Prepare. The entry's rev is a ballot just below that of the round. The round's own
+// ballot therefore has no entry yet, and the replies are ordinary promises for it. If no fast
+// quorum votes, the round continues from those promises, and has lost no round trip.
 
-// AllowProvisional sets whether every member and connected node is known to support provisional votes.
+// AllowProvisional sets whether every member and connected node is known to support provisional
+// votes.
 func (p *Proposer) AllowProvisional(allowed bool) { p.allowsProvisional = allowed }
 
-// expectsFastQuorum reports whether a fast proposal is likely to be chosen sooner than an ordinary one.
+// expectsFastQuorum reports whether a fast proposal is likely to be chosen sooner than an ordinary
+// one.
 func (p *Proposer) expectsFastQuorum() bool {
 	quorum := p.cfg.Quorum()
 	return quorum == 2 || quorum > 2 && p.allowsProvisional && p.rtt.promptMembers(nil)+1 >= p.cfg.FastQuorum()
@@ -27,9 +29,9 @@ func (p *Proposer) expand(o *op, m *paxos.Promise) {
 	}
 }
 
-// awaitFastQuorum handles a reply that has not completed the fast quorum of a provisional proposal. Once the promises are
-// a quorum, the round waits for about as long as its phase 2 would take, and only if prompt members can still complete the
-// fast quorum.
+// awaitFastQuorum handles a reply that has not completed the fast quorum of a provisional proposal.
+// Once the promises are a quorum, the round waits for about as long as its phase 2 would take, and
+// only if prompt members can still complete the fast quorum.
 func (p *Proposer) awaitFastQuorum(o *op, out *paxos.Output) {
 	switch {
 	case o.fastVotes.Count()+1+p.rtt.promptMembers(o.promises.Replied) < p.cfg.FastQuorum():
@@ -50,7 +52,8 @@ func (p *Proposer) leaveFastPath(o *op, out *paxos.Output) {
 	}
 }
 
-// adoptProvisional replaces each provisional vote in the promises by a copy of a vote, if enough of them report it.
+// adoptProvisional replaces each provisional vote in the promises by a copy of a vote, if enough of
+// them report it.
 func (o *op) adoptProvisional() {
 	o.promises.Each(func(_ paxos.NodeID, m *paxos.Promise) {
 		if v := m.Vote.Provisional; v != nil && o.provisionalVotes(v.Entry.Rev) >= v.Need {
@@ -69,8 +72,9 @@ func (o *op) provisionalVotes(b paxos.Ballot) (n int) {
 	return n
 }
 
-// awaitsCommit reports whether a get should repeat its query, which it does once if a quorum has replied with a
-// provisional vote among them. The Commit is usually in flight, and a round would preempt the writer's next one.
+// awaitsCommit reports whether a get should repeat its query, which it does once if a quorum has
+// replied with a provisional vote among them. The Commit is usually in flight, and a round would
+// preempt the writer's next one.
 func (o *op) awaitsCommit() (awaits bool) {
 	if o.req.Kind != paxos.Get || o.requeried || o.answers.Outcome() != paxos.Reached {
 		return false
@@ -79,8 +83,8 @@ func (o *op) awaitsCommit() (awaits bool) {
 	return awaits
 }
 
-// SettleUncommitted settles the keys on which the local acceptor has an old provisional vote. It settles all ballots so
-// far, so that the round always has a phase 2, which removes that vote.
+// SettleUncommitted settles the keys on which the local acceptor has an old provisional vote. It
+// settles all ballots so far, so that the round always has a phase 2, which removes that vote.
 func (p *Proposer) SettleUncommitted(keys []paxos.Key, out *paxos.Output) {
 	for _, key := range keys {
 		if !p.isUnsettled(key) && !p.lacksQuorum() {

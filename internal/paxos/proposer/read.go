@@ -2,8 +2,8 @@ package proposer
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// query reads the members' votes without requesting a promise. A get starts with the nearest quorum if it can:
-// see firstTargets.
+// query reads the members' votes without requesting a promise. A get starts with the nearest quorum
+// if it can: see firstTargets.
 func (p *Proposer) query(o *op, out *paxos.Output) {
 	o.answers.Start(p.members, p.cfg.Quorum())
 	q, to := paxos.Query{Key: o.req.Key, Round: p.counter.Draw(p.now)}, p.members
@@ -24,8 +24,9 @@ func (p *Proposer) query(o *op, out *paxos.Output) {
 	p.sendRequest(o, querying, q.Round, to, q, out)
 }
 
-// onAnswer counts a reply to a query. A reply that omits its entry refers to the local acceptor's entry if the
-// ballots match. Otherwise the query is repeated with all members, for their full entries.
+// onAnswer counts a reply to a query. A reply that omits its entry refers to the local acceptor's
+// entry if the ballots match. Otherwise the query is repeated with all members, for their full
+// entries.
 func (p *Proposer) onAnswer(o *op, from paxos.NodeID, m *paxos.Answer, out *paxos.Output) {
 	if m.Vote.Omitted {
 		own := o.answers.Of(p.localMember)
@@ -83,9 +84,10 @@ const (
 	readRound         // anything else: a full round is needed
 )
 
-// read evaluates the replies to a query, all of one epoch, and returns the vote that a quorum agrees on, if
-// any. Replies agree only if they are the members' own votes at the same ballot. The same rev at two ballots
-// proves nothing, because another entry may have been chosen between the two.
+// read evaluates the replies to a query, all of one epoch, and returns the vote that a quorum
+// agrees on, if any. Replies agree only if they are the members' own votes at the same ballot. The
+// same rev at two ballots proves nothing, because another entry may have been chosen between the
+// two.
 func read(quorum int, t *paxos.Tally[paxos.Answer]) (reading, paxos.Vote) {
 	groups := make([]paxos.Vote, 0, 4)
 	counts := make([]int, 0, 4)
@@ -134,15 +136,15 @@ func read(quorum int, t *paxos.Tally[paxos.Answer]) (reading, paxos.Vote) {
 	return undecided, paxos.Vote{}
 }
 
-// floorOf returns a ballot at or above that of every tombstone that the replying members have collected for the
-// key.
+// floorOf returns a ballot at or above that of every tombstone that the replying members have
+// collected for the key.
 func floorOf(t *paxos.Tally[paxos.Answer]) (f paxos.Ballot) {
 	t.Each(func(_ paxos.NodeID, a *paxos.Answer) { f = paxos.MaxBallot(f, a.Floor) })
 	return f
 }
 
-// collect sends Collect if every member stores the tombstone at one ballot. If they differ, it first runs a
-// round to re-accept the latest entry.
+// collect sends Collect if every member stores the tombstone at one ballot. If they differ, it
+// first runs a round to re-accept the latest entry.
 func (p *Proposer) collect(o *op, out *paxos.Output) {
 	at, collectable, finish := collecting(&o.answers)
 	switch {
@@ -156,10 +158,11 @@ func (p *Proposer) collect(o *op, out *paxos.Output) {
 	p.finish(o, paxos.Result{Kind: paxos.Done}, out)
 }
 
-// collecting evaluates the replies of all members to a collect's query. collectable means that each member has
-// voted for the tombstone at ballot at and promised nothing higher, or has already collected it. finish means
-// that a round is needed first: a member has a higher promise, the ballots differ, or a put over the tombstone
-// has not reached every member. The collect must run that round, because no client may ever use the key again.
+// collecting evaluates the replies of all members to a collect's query. collectable means that each
+// member has voted for the tombstone at ballot at and promised nothing higher, or has already
+// collected it. finish means that a round is needed first: a member has a higher promise, the
+// ballots differ, or a put over the tombstone has not reached every member. The collect must run
+// that round, because no client may ever use the key again.
 func collecting(t *paxos.Tally[paxos.Answer]) (at paxos.Ballot, collectable, finish bool) {
 	var highest paxos.Vote
 	hasTombstone := false

@@ -6,8 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// sendRequest makes m the operation's pending request with the given round number, sends it, and schedules its
-// timeout.
+// sendRequest makes m the operation's pending request with the given round number, sends it, and
+// schedules its timeout.
 func (p *Proposer) sendRequest(o *op, ph phase, round uint64, to []paxos.NodeID, m paxos.Body, out *paxos.Output) {
 	if o.round != round {
 		p.cancelRequest(o)
@@ -43,8 +43,8 @@ func (p *Proposer) send(m paxos.Body, out *paxos.Output, to ...paxos.NodeID) {
 	}
 }
 
-// startRound starts a round for an operation, immediately if it owns its key and otherwise when it reaches the
-// head of the key's queue.
+// startRound starts a round for an operation, immediately if it owns its key and otherwise when it
+// reaches the head of the key's queue.
 func (p *Proposer) startRound(o *op, out *paxos.Output) {
 	if o.ownsKey {
 		p.prepare(o, out)
@@ -72,16 +72,16 @@ func (p *Proposer) prepare(o *op, out *paxos.Output) {
 	}
 }
 
-// lacksQuorum reports whether this node reaches fewer members than a quorum. It then starts no rounds, because
-// each would leave a record with a promise in the local acceptor.
+// lacksQuorum reports whether this node reaches fewer members than a quorum. It then starts no
+// rounds, because each would leave a record with a promise in the local acceptor.
 func (p *Proposer) lacksQuorum() bool { return len(p.reached) > 0 && len(p.reached) < p.cfg.Quorum() }
 
-// lacksDirectQuorum reports whether o must not be relayed and fewer than a quorum of members are directly
-// connected.
+// lacksDirectQuorum reports whether o must not be relayed and fewer than a quorum of members are
+// directly connected.
 func (p *Proposer) lacksDirectQuorum(o *op) bool { return o.direct && len(p.up) < p.cfg.Quorum() }
 
-// awaitQuorum schedules a retry of an operation that lacks a quorum. An operation that a sweep will start again
-// ends instead.
+// awaitQuorum schedules a retry of an operation that lacks a quorum. An operation that a sweep will
+// start again ends instead.
 func (p *Proposer) awaitQuorum(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
 	o.phase = waiting
@@ -95,8 +95,9 @@ func (p *Proposer) awaitQuorum(o *op, out *paxos.Output) {
 // maxBackoffAttempt is an attempt number that selects the longest backoff.
 const maxBackoffAttempt = 16
 
-// onPromiseQuorum continues a round that has a quorum of promises. Before deciding, it requests the tie states
-// from the promisers that do not store the latest entry, unless that is the operation's own.
+// onPromiseQuorum continues a round that has a quorum of promises. Before deciding, it requests the
+// tie states from the promisers that do not store the latest entry, unless that is the operation's
+// own.
 func (p *Proposer) onPromiseQuorum(o *op, out *paxos.Output) {
 	v := p.view(o)
 	if v.cur.Entry.Live() && len(v.cur.Entry.Ties) > 0 && !v.erasable && v.cur.Entry != o.provisional.Entry {
@@ -114,9 +115,10 @@ func (p *Proposer) onPromiseQuorum(o *op, out *paxos.Output) {
 	p.inspectOrDecide(o, out)
 }
 
-// toInspect returns the promisers whose states of the latest entry's ties the decision needs. A round that has waited for
-// a fast quorum has more promises than a quorum. If those that store the entry and the local member are a quorum, it
-// decides like a round with only these, which saves a round trip.
+// toInspect returns the promisers whose states of the latest entry's ties the decision needs. A
+// round that has waited for a fast quorum has more promises than a quorum. If those that store the
+// entry and the local member are a quorum, it decides like a round with only these, which saves a
+// round trip.
 func (p *Proposer) toInspect(o *op, v view) []paxos.NodeID {
 	without := o.promisersWithout(v.cur.Entry)
 	stored := o.promises.Count() - len(without)
@@ -126,8 +128,8 @@ func (p *Proposer) toInspect(o *op, v view) []paxos.NodeID {
 	return without
 }
 
-// inspectOrDecide applies the decision table. If a quorum suspects an entry with several ties, it first asks
-// the promisers about one tie at a time, because a quorum must suspect the same tie.
+// inspectOrDecide applies the decision table. If a quorum suspects an entry with several ties, it
+// first asks the promisers about one tie at a time, because a quorum must suspect the same tie.
 func (p *Proposer) inspectOrDecide(o *op, out *paxos.Output) {
 	v := p.view(o)
 	if p.missedSuspicions(o, v) {
@@ -202,8 +204,8 @@ func (p *Proposer) onChosen(o *op, out *paxos.Output) {
 	p.finish(o, o.plan.result, out)
 }
 
-// Step handles a message for the proposer. Permit requests are addressed to the member, in any incarnation.
-// Replies addressed to an earlier incarnation of this node are dropped.
+// Step handles a message for the proposer. Permit requests are addressed to the member, in any
+// incarnation. Replies addressed to an earlier incarnation of this node are dropped.
 func (p *Proposer) Step(env paxos.Envelope, out *paxos.Output) {
 	switch m := env.Body.(type) {
 	case paxos.PermitRequest:
@@ -217,8 +219,8 @@ func (p *Proposer) Step(env paxos.Envelope, out *paxos.Output) {
 	}
 }
 
-// route returns the operation that waits for a reply, or nil. The reply must be from the current cluster and
-// epoch, and have the round number of the operation's pending request.
+// route returns the operation that waits for a reply, or nil. The reply must be from the current
+// cluster and epoch, and have the round number of the operation's pending request.
 func (p *Proposer) route(env *paxos.Envelope, round uint64) *op {
 	if env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {
 		return nil
@@ -347,7 +349,8 @@ func (p *Proposer) onNack(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) 
 			p.prepare(o, out) // no contention: the promise was lost, and a member never repeats one
 		}
 	case accepting:
-		// A member rejects a duplicated Prepare because of its own promise. That does not affect its vote.
+		// A member rejects a duplicated Prepare because of its own promise. That does not affect
+		// its vote.
 		if m.Promised == m.Ballot {
 			return
 		}

@@ -8,38 +8,39 @@ import (
 )
 
 const (
-	// maxRTT is the longest round trip that is sampled, in milliseconds. After that the request or its reply
-	// counts as lost.
+	// maxRTT is the longest round trip that is sampled, in milliseconds. After that the request or
+	// its reply counts as lost.
 	maxRTT = 3000
-	// rttTolerance is how much slower a member may be and still count as equally near, in milliseconds. The
-	// first timeout of a request must cover all such members, because the second comes much later.
+	// rttTolerance is how much slower a member may be and still count as equally near, in
+	// milliseconds. The first timeout of a request must cover all such members, because the second
+	// comes much later.
 	rttTolerance = 2
 )
 
-// rttEstimator estimates the round-trip time to each other member, including its disk writes. It samples one
-// request per member at a time. A resent request is not sampled, because its reply is ambiguous (Karn's
-// algorithm) [RFC 6298, section 3].
+// rttEstimator estimates the round-trip time to each other member, including its disk writes. It
+// samples one request per member at a time. A resent request is not sampled, because its reply is
+// ambiguous (Karn's algorithm) [RFC 6298, section 3].
 type rttEstimator struct {
 	members []memberRTT
 	// need is the number of other members in a quorum, which includes this node if it is a member.
 	need int
 	// sampledAt is when startSample last selected requests.
 	sampledAt int64
-	// quorum is the latency of a request that needs a quorum, and all of one that needs every reachable
-	// member.
+	// quorum is the latency of a request that needs a quorum, and all of one that needs every
+	// reachable member.
 	quorum, all latency
 	// minSlack is the minimum margin for a reply, in milliseconds: see paxos.Delays.RelayAfter.
 	minSlack int64
 	// minPatience is the minimum margin of patience, in milliseconds: see paxos.Delays.Rest.
 	minPatience int64
-	// nearest lists the members that a get queries first. choice is the offset at which choose starts, which
-	// breaks ties between equally near members.
+	// nearest lists the members that a get queries first. choice is the offset at which choose
+	// starts, which breaks ties between equally near members.
 	nearest []paxos.NodeID
 	choice  int
 }
 
-// memberRTT is the round-trip estimate for one member. Durations are in microseconds, and points in time in
-// monotonic milliseconds.
+// memberRTT is the round-trip estimate for one member. Durations are in microseconds, and points in
+// time in monotonic milliseconds.
 type memberRTT struct {
 	id paxos.NodeID
 	up bool
@@ -61,7 +62,8 @@ type memberRTT struct {
 // latency is an expected round-trip time and the margin to allow on top of it, in milliseconds.
 type latency struct{ rtt, slack int64 }
 
-// follow switches to the members of a new configuration, and keeps the estimates of those that remain.
+// follow switches to the members of a new configuration, and keeps the estimates of those that
+// remain.
 func (x *rttEstimator) follow(others []paxos.NodeID, need int) {
 	old := x.members
 	x.need = need
@@ -85,8 +87,8 @@ func (x *rttEstimator) connect(up []paxos.NodeID) {
 	x.recompute()
 }
 
-// startSample starts timing a request for each recipient that has no sample in flight, at most once per
-// millisecond.
+// startSample starts timing a request for each recipient that has no sample in flight, at most once
+// per millisecond.
 func (x *rttEstimator) startSample(now int64, round uint64, isAccept bool, to []paxos.NodeID) {
 	if now == x.sampledAt {
 		return
@@ -104,9 +106,10 @@ func (x *rttEstimator) startSample(now int64, round uint64, isAccept bool, to []
 	}
 }
 
-// seemsUnresponsive reports whether the direct connection to n may have failed: a reply has been outstanding
-// for longer than usual, and nothing has arrived except what may have been in flight. After several resends,
-// arrivals are ignored, because the connection may work in only one direction.
+// seemsUnresponsive reports whether the direct connection to n may have failed: a reply has been
+// outstanding for longer than usual, and nothing has arrived except what may have been in flight.
+// After several resends, arrivals are ignored, because the connection may work in only one
+// direction.
 func (x *rttEstimator) seemsUnresponsive(now, since int64, n paxos.NodeID, resends int) bool {
 	i := slices.IndexFunc(x.members, func(t memberRTT) bool { return t.id == n })
 	if i < 0 {
@@ -121,14 +124,14 @@ func (x *rttEstimator) seemsUnresponsive(now, since int64, n paxos.NodeID, resen
 	return now-since >= timeout && (now-x.members[i].lastArrival >= timeout-x.minSlack/3 || resends > 3)
 }
 
-// timeout returns the time within which nearly all replies arrive, in milliseconds, with a margin of at least
-// minSlack. Unanswered requests do not affect it.
+// timeout returns the time within which nearly all replies arrive, in milliseconds, with a margin
+// of at least minSlack. Unanswered requests do not affect it.
 func (t *memberRTT) timeout(minSlack int64) int64 {
 	return t.mean/paxos.Micro + max(minSlack, 4*t.deviation/paxos.Micro)
 }
 
-// onResend discards the samples of a request that is about to be resent, and doubles the timeout of the next
-// request.
+// onResend discards the samples of a request that is about to be resent, and doubles the timeout of
+// the next request.
 func (x *rttEstimator) onResend(now int64, round uint64) {
 	for i := range x.members {
 		if t := &x.members[i]; t.round == round {
@@ -138,8 +141,8 @@ func (x *rttEstimator) onResend(now int64, round uint64) {
 	}
 }
 
-// onArrival records a message from a node. If it is the reply to the sampled request, it updates the estimate
-// [RFC 6298, section 2].
+// onArrival records a message from a node. If it is the reply to the sampled request, it updates
+// the estimate [RFC 6298, section 2].
 func (x *rttEstimator) onArrival(now int64, from paxos.NodeID, m paxos.Body, direct, loaded bool) {
 	round := roundOf(m)
 	for i := range x.members {
@@ -233,11 +236,11 @@ func roundOf(b paxos.Body) uint64 {
 	return 0
 }
 
-// Messages are the main cost of a get. So a get first queries only as many members as a quorum needs, the
-// nearest ones. It queries the rest if the replies disagree or one is late.
+// Messages are the main cost of a get. So a get first queries only as many members as a quorum
+// needs, the nearest ones. It queries the rest if the replies disagree or one is late.
 
-// choose selects the members that a get queries first. To spread the load, each node prefers a different one of
-// the equally near members, and it rotates after a selection has failed.
+// choose selects the members that a get queries first. To spread the load, each node prefers a
+// different one of the equally near members, and it rotates after a selection has failed.
 func (x *rttEstimator) choose() {
 	x.nearest = x.nearest[:0]
 	for len(x.nearest) < x.need {
@@ -258,8 +261,8 @@ func (x *rttEstimator) choose() {
 // distance returns the round-trip time in whole milliseconds. Smaller differences are noise.
 func (t *memberRTT) distance() int64 { return max(t.mean, t.minTimeout) / paxos.Micro }
 
-// firstTargets returns the members that a get queries first: the nearest ones, or all if no smaller set makes a
-// quorum.
+// firstTargets returns the members that a get queries first: the nearest ones, or all if no smaller
+// set makes a quorum.
 func (p *Proposer) firstTargets(o *op, round uint64, all []paxos.NodeID) []paxos.NodeID {
 	some := p.rtt.nearest
 	if len(some) < p.rtt.need || len(some) >= len(all) {
@@ -293,7 +296,8 @@ func (p *Proposer) queryRest(o *op, out *paxos.Output) {
 // replyTimeout returns the first timeout of a request with latency x, in milliseconds.
 func (p *Proposer) replyTimeout(x latency) int64 { return x.rtt + max(p.delays.RelayAfter, x.slack) }
 
-// doubled returns the exponential backoff for an attempt: first, doubled for each further attempt, up to limit.
+// doubled returns the exponential backoff for an attempt: first, doubled for each further attempt,
+// up to limit.
 func doubled(attempt int, first, limit int64) int64 { return min(first<<min(attempt-1, 16), limit) }
 
 // upTo and spread map the random number draw to a delay: from 0 to ms, and within 25 % of ms.
@@ -303,12 +307,14 @@ func spread(ms int64, draw uint64) int64 { return ms*3/4 + upTo(ms/2, draw) }
 // ReplyTimeout returns how long to wait for the replies of all reachable members, in milliseconds.
 func (p *Proposer) ReplyTimeout() int64 { return p.replyTimeout(p.rtt.all) }
 
-// ErasureDelay returns how long to leave an erasure to another node, in milliseconds. draw is a random number.
+// ErasureDelay returns how long to leave an erasure to another node, in milliseconds. draw is a
+// random number.
 func (p *Proposer) ErasureDelay(draw uint64) int64 {
 	return spread(p.delays.Erase, draw) + roundTrips*p.rtt.all.rtt
 }
 
-// TimerDelay returns the delay in milliseconds after which t must be passed to Fire. draw is a random number.
+// TimerDelay returns the delay in milliseconds after which t must be passed to Fire. draw is a
+// random number.
 func (p *Proposer) TimerDelay(t *paxos.Timer, draw uint64) int64 {
 	x, s := p.rtt.all, &p.delays
 	if o := p.round.Items[t.Round]; t.Kind == paxos.TimerBackoff {
@@ -341,17 +347,17 @@ func (p *Proposer) latencyOf(o *op) latency {
 // roundTrips is the number of round trips of an operation that needs a query and a full round.
 const roundTrips = 4
 
-// pendingRequest is a queued reference to a request. at is its timeout in Proposer.firstChecks, and the time at
-// which its wait began in Proposer.hopeful.
+// pendingRequest is a queued reference to a request. at is its timeout in Proposer.firstChecks, and
+// the time at which its wait began in Proposer.hopeful.
 type pendingRequest struct {
 	at    int64
 	op    *op
 	round uint64
 }
 
-// scheduleFirstCheck queues the first timeout of o's request. It returns false if that would break the queue's
-// order; the caller then arms a timer. Most replies arrive long before the timeout, and an entry is cheaper to
-// discard from a FIFO queue than from the timers.
+// scheduleFirstCheck queues the first timeout of o's request. It returns false if that would break
+// the queue's order; the caller then arms a timer. Most replies arrive long before the timeout, and
+// an entry is cheaper to discard from a FIFO queue than from the timers.
 func (p *Proposer) scheduleFirstCheck(o *op) bool {
 	q := pendingRequest{at: p.monotonic + p.replyTimeout(p.latencyOf(o)), op: o, round: o.round}
 	if p.local == nil || oldest(&p.firstChecks) != nil && p.firstChecks.Last().at > q.at {
@@ -361,8 +367,8 @@ func (p *Proposer) scheduleFirstCheck(o *op) bool {
 	return true
 }
 
-// oldest discards completed requests from the head of a queue and returns the first pending one, or nil. It
-// compares round numbers, which are never reused, although op values are.
+// oldest discards completed requests from the head of a queue and returns the first pending one, or
+// nil. It compares round numbers, which are never reused, although op values are.
 func oldest(asked *containers.Queue[pendingRequest]) *pendingRequest {
 	for !asked.Empty() {
 		if q := asked.First(); q.op.round == q.round {
@@ -373,8 +379,8 @@ func oldest(asked *containers.Queue[pendingRequest]) *pendingRequest {
 	return nil
 }
 
-// Overdue returns a resend timer for the next request whose first timeout has expired, or false if there is
-// none.
+// Overdue returns a resend timer for the next request whose first timeout has expired, or false if
+// there is none.
 func (p *Proposer) Overdue() (t paxos.Timer, any bool) {
 	q := oldest(&p.firstChecks)
 	if q == nil || q.at > p.monotonic {
@@ -385,8 +391,8 @@ func (p *Proposer) Overdue() (t paxos.Timer, any bool) {
 	return t, true
 }
 
-// Unanswered returns the members that have not replied to the request of timer t, and those among them whose
-// connection seems to have failed. direct reports that the request must not be relayed.
+// Unanswered returns the members that have not replied to the request of timer t, and those among
+// them whose connection seems to have failed. direct reports that the request must not be relayed.
 func (p *Proposer) Unanswered(t *paxos.Timer) (unanswered, unresponsive []paxos.NodeID, direct bool) {
 	o := p.round.Items[t.Round]
 	if o == nil {
@@ -401,11 +407,12 @@ func (p *Proposer) Unanswered(t *paxos.Timer) (unanswered, unresponsive []paxos.
 	return unanswered, unresponsive, o.direct
 }
 
-// patience returns how long a request in Proposer.hopeful waits, in milliseconds: one round trip to a quorum.
+// patience returns how long a request in Proposer.hopeful waits, in milliseconds: one round trip to
+// a quorum.
 func (x *rttEstimator) patience() int64 { return x.quorum.rtt + max(x.minPatience, x.quorum.slack) }
 
-// FallBack ends the wait of each request in Proposer.hopeful that is late, or of all if now is set. A get then queries the
-// remaining members, and a fast proposal continues as an ordinary round.
+// FallBack ends the wait of each request in Proposer.hopeful that is late, or of all if now is set.
+// A get then queries the remaining members, and a fast proposal continues as an ordinary round.
 func (p *Proposer) FallBack(now bool, out *paxos.Output) {
 	timeout := p.rtt.patience()
 	if now {
@@ -423,8 +430,8 @@ func (p *Proposer) FallBack(now bool, out *paxos.Output) {
 	}
 }
 
-// NextCheck returns the monotonic time at which Overdue or FallBack has work to do, or the maximum int64 if
-// neither has any.
+// NextCheck returns the monotonic time at which Overdue or FallBack has work to do, or the maximum
+// int64 if neither has any.
 func (p *Proposer) NextCheck() int64 {
 	at := int64(1<<63 - 1)
 	if q := oldest(&p.firstChecks); q != nil {

@@ -8,18 +8,20 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// maxSettling is how many Settle operations run at once, apart from those that callers wait for. A partition can leave
-// thousands of indeterminate operations, and their rounds must not delay those of callers when it heals.
+// maxSettling is how many Settle operations run at once, apart from those that callers wait for. A
+// partition can leave thousands of indeterminate operations, and their rounds must not delay those
+// of callers when it heals.
 const maxSettling = 64
 
-// settlements queues the keys on which an operation ended with an unknown outcome. A minority may store its
-// entry or tombstone, and any later round that includes that minority would choose it, possibly hours later. A
-// Settle operation decides the outcome as soon as there is a quorum.
+// settlements queues the keys on which an operation ended with an unknown outcome. A minority may
+// store its entry or tombstone, and any later round that includes that minority would choose it,
+// possibly hours later. A Settle operation decides the outcome as soon as there is a quorum.
 //
-// Until then a quorum may show the key without the change. So a caller's later operation on the key waits for the
-// Settle, and its result includes the final outcome.
+// Until then a quorum may show the key without the change. So a caller's later operation on the key
+// waits for the Settle, and its result includes the final outcome.
 //
-// The queue is in memory, so a node that stops first leaves the outcome open until the next write to the key.
+// The queue is in memory, so a node that stops first leaves the outcome open until the next write
+// to the key.
 type settlements struct {
 	// keys has the unsettled keys.
 	keys containers.Map[paxos.Key, settlement]
@@ -100,14 +102,15 @@ func (p *Proposer) mustAwaitSettle(o *op) bool {
 	return o.id < backgroundOp && p.isUnsettled(o.req.Key)
 }
 
-// isUnsettled reports whether an operation of this node has ended whose change of a key may still take effect.
+// isUnsettled reports whether an operation of this node has ended whose change of a key may still
+// take effect.
 func (p *Proposer) isUnsettled(key paxos.Key) bool {
 	_, unsettled := p.settlements.keys.Items[key]
 	return unsettled
 }
 
-// awaitSettle queues o behind the Settle of its key, which starts now if it was waiting for others. A write then runs
-// its rounds in order. A get leaves the queue again in onSettled.
+// awaitSettle queues o behind the Settle of its key, which starts now if it was waiting for others.
+// A write then runs its rounds in order. A get leaves the queue again in onSettled.
 func (p *Proposer) awaitSettle(o *op, out *paxos.Output) {
 	p.startSettle(o.req.Key, out)
 	if !o.req.ExpectsWrite() {
@@ -116,8 +119,8 @@ func (p *Proposer) awaitSettle(o *op, out *paxos.Output) {
 	p.enqueue(o, out)
 }
 
-// onSettled records that the Settle o, the head of its key's queue, is done. The gets that waited for it then query the
-// members concurrently, instead of running one round each.
+// onSettled records that the Settle o, the head of its key's queue, is done. The gets that waited
+// for it then query the members concurrently, instead of running one round each.
 func (p *Proposer) onSettled(o *op, out *paxos.Output) {
 	key, upTo := o.req.Key, o.req.Rev
 	if !upTo.Less(p.settlements.keys.Items[key].upTo) {
@@ -138,8 +141,8 @@ func (p *Proposer) onSettled(o *op, out *paxos.Output) {
 	}
 }
 
-// Unsettled returns the sorted keys with a prefix on which a change of this node may still take effect, although its
-// operation has ended. The inventories of a quorum may omit them.
+// Unsettled returns the sorted keys with a prefix on which a change of this node may still take
+// effect, although its operation has ended. The inventories of a quorum may omit them.
 func (p *Proposer) Unsettled(prefix paxos.Key) (keys []paxos.Key) {
 	for key := range p.settlements.keys.Items {
 		if strings.HasPrefix(string(key), string(prefix)) {

@@ -6,10 +6,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// decideSwap replaces cur, the entry that a swap or a delete expects: see "Swaps" in docs/protocol.md.
+// decideSwap replaces cur, the entry that a swap or a delete expects: see "Swaps" in
+// docs/protocol.md.
 //
-// Acceptors need no new rule: to them a swap is a release and a put in one round. The successor always has ties, so a
-// swap never creates a permanent entry.
+// Acceptors need no new rule: to them a swap is a release and a put in one round. The successor
+// always has ties, so a swap never creates a permanent entry.
 func decideSwap(r *paxos.Request, b paxos.Ballot, cur *paxos.Entry) decision {
 	e := &paxos.Entry{Rev: b, Prev: cur.Rev, Lineage: lineageAfter(cur)}
 	if r.Kind == paxos.Delete {
@@ -23,8 +24,8 @@ func decideSwap(r *paxos.Request, b paxos.Ballot, cur *paxos.Entry) decision {
 	return decision{propose: e, result: paxos.Result{Kind: paxos.Found, Entry: e, Mine: true}}
 }
 
-// swappedTies returns the ties of an entry after a swap that names some: none keep all, a deadline alone replaces the
-// deadline unless replacesAll is set, and any other tie replaces all.
+// swappedTies returns the ties of an entry after a swap that names some: none keep all, a deadline
+// alone replaces the deadline unless replacesAll is set, and any other tie replaces all.
 func swappedTies(old, named []paxos.Tie, replacesAll bool) []paxos.Tie {
 	switch {
 	case len(named) == 0:
@@ -35,8 +36,8 @@ func swappedTies(old, named []paxos.Tie, replacesAll bool) []paxos.Tie {
 	return append(slices.DeleteFunc(slices.Clone(old), isDeadline), named...)
 }
 
-// noteKeptTie makes a swap direct if the entry that it proposes keeps a tie to this node. Its caller may start to rely on
-// that entry, as after a put, but the request does not show the ties.
+// noteKeptTie makes a swap direct if the entry that it proposes keeps a tie to this node. Its
+// caller may start to rely on that entry, as after a put, but the request does not show the ties.
 func (p *Proposer) noteKeptTie(o *op, out *paxos.Output) {
 	isLocal := func(g paxos.Tie) bool { return g.Node == p.id.Name }
 	if !o.direct && o.req.Kind == paxos.Swap && o.plan.result.Mine && slices.ContainsFunc(o.plan.propose.Ties, isLocal) {
@@ -46,8 +47,9 @@ func (p *Proposer) noteKeptTie(o *op, out *paxos.Output) {
 
 func isDeadline(g paxos.Tie) bool { return g.Kind == paxos.TieTime }
 
-// continuesTenure reports whether the next ties equal the old ones, apart from a deadline that is not earlier. A
-// partitioned holder does not learn of the swap and relies on the old ties, so the entry must not become erasable sooner.
+// continuesTenure reports whether the next ties equal the old ones, apart from a deadline that is
+// not earlier. A partitioned holder does not learn of the swap and relies on the old ties, so the
+// entry must not become erasable sooner.
 func continuesTenure(old, next []paxos.Tie) bool {
 	return includes(old, next) && includes(next, old) && paxos.Deadline(next) >= paxos.Deadline(old)
 }
@@ -57,8 +59,8 @@ func includes(all, some []paxos.Tie) bool {
 	return !slices.ContainsFunc(some, func(g paxos.Tie) bool { return !isDeadline(g) && !slices.Contains(all, g) })
 }
 
-// ancestry returns what e proves about the entries before it: each proposer that created one above the horizon has its
-// last one among the ancestors.
+// ancestry returns what e proves about the entries before it: each proposer that created one above
+// the horizon has its last one among the ancestors.
 func ancestry(e *paxos.Entry) (ancestors []paxos.Rev, horizon paxos.Ballot) {
 	switch {
 	case e.Lineage != nil:
@@ -71,8 +73,8 @@ func ancestry(e *paxos.Entry) (ancestors []paxos.Rev, horizon paxos.Ballot) {
 	return nil, e.After
 }
 
-// lineageAfter returns the lineage of a successor of cur that begins a tenure. One rev per proposer is enough, because a
-// node runs rounds for one operation on a key at a time.
+// lineageAfter returns the lineage of a successor of cur that begins a tenure. One rev per proposer
+// is enough, because a node runs rounds for one operation on a key at a time.
 func lineageAfter(cur *paxos.Entry) *paxos.Lineage {
 	earlier, horizon := ancestry(cur)
 	l := &paxos.Lineage{Ancestors: append(make([]paxos.Rev, 0, min(1+len(earlier), paxos.MaxAncestors)), cur.Rev), Horizon: horizon}
@@ -88,9 +90,10 @@ func lineageAfter(cur *paxos.Entry) *paxos.Lineage {
 	return l
 }
 
-// failOutdated completes the queued swaps and deletes that expect another entry than e, which the swap o has found or
-// created. They would each need a round only to find that out. e was the key's entry at some moment since o drew its
-// ballot, so it is no result for operations that were queued later.
+// failOutdated completes the queued swaps and deletes that expect another entry than e, which the
+// swap o has found or created. They would each need a round only to find that out. e was the key's
+// entry at some moment since o drew its ballot, so it is no result for operations that were queued
+// later.
 func (p *Proposer) failOutdated(o *op, e *paxos.Entry, out *paxos.Output) {
 	rest := slices.DeleteFunc(p.queues.Items[o.req.Key], func(x *op) bool {
 		if x.queuedAt >= o.ballot.Counter || !x.req.Swaps() || x.req.IsRetry() || x.req.Rev == e.Rev {

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A client may start to rely on the entry that its swap returns. If that entry keeps a tie to the client's node, the
-// voters must have just received data from that node, as for a put.
+// A client may start to rely on the entry that its swap returns. If that entry keeps a tie to the
+// client's node, the voters must have just received data from that node, as for a put.
 func TestSwapThatKeepsLocalTieIsNotRelayed(t *testing.T) {
 	accepts := func(tiedTo string, connected int) (direct []bool) {
 		ns, cfg, p := proposerOfThree()

@@ -6,12 +6,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// awaiting has the subscribers that wait for Current. They wait first for a poll round that started after they were
-// added, then for the refreshes that are pending when it completes, and last for the check of the bucket's generation.
+// awaiting has the subscribers that wait for Current. They wait first for a poll round that started
+// after they were added, then for the refreshes that are pending when it completes, and last for
+// the check of the bucket's generation.
 type awaiting struct {
 	subscribers map[*Subscriber]struct{}
-	// minWanted is a lower bound of the rounds that the subscribers wait for. It avoids a scan of all subscribers
-	// for each new one.
+	// minWanted is a lower bound of the rounds that the subscribers wait for. It avoids a scan of
+	// all subscribers for each new one.
 	minWanted uint64
 	// round is the completed round whose refreshes are awaited, or 0. keys are those still pending.
 	round uint64
@@ -30,8 +31,8 @@ func (a *awaiting) add(s *Subscriber) {
 
 func (a *awaiting) drop(s *Subscriber) { delete(a.subscribers, s) }
 
-// advance dismisses the gaps that a completed poll round has ruled out. If a subscriber waits for that round, it
-// starts to wait for the pending refreshes.
+// advance dismisses the gaps that a completed poll round has ruled out. If a subscriber waits for
+// that round, it starts to wait for the pending refreshes.
 func (f *feed) advance() {
 	a := &f.awaiting
 	round := f.completedRound()
@@ -54,9 +55,9 @@ func (f *feed) advance() {
 	a.minWanted = round + 1
 }
 
-// reread refreshes keys for the subscribers that wait for a round, because an entry may have been chosen unnoticed
-// since the last get. For a subscriber to one key it refreshes that key. For a wide subscriber it refreshes every
-// key for which a member stores an unreported rev.
+// reread refreshes keys for the subscribers that wait for a round, because an entry may have been
+// chosen unnoticed since the last get. For a subscriber to one key it refreshes that key. For a
+// wide subscriber it refreshes every key for which a member stores an unreported rev.
 func (f *feed) reread(round uint64) {
 	var latest uint64
 	for s := range f.awaiting.subscribers {
@@ -107,7 +108,8 @@ func (f *feed) onRefreshDone(key paxos.Key) {
 	}
 }
 
-// releaseAwaiting starts the snapshot for the subscribers of the awaited round, once all its refreshes are done.
+// releaseAwaiting starts the snapshot for the subscribers of the awaited round, once all its
+// refreshes are done.
 func (f *feed) releaseAwaiting() {
 	a := &f.awaiting
 	if len(a.keys) > 0 {

@@ -13,42 +13,51 @@ type feed struct {
 	prefix paxos.Key
 	// final looks up a permanent entry, which never changes.
 	final func(paxos.Key) *paxos.Entry
-	// request returns the message that requests an inventory from a member: see machine.View.InventoryRequest.
+	// request returns the message that requests an inventory from a member: see
+	// machine.View.InventoryRequest.
 	request func(member string, q paxos.InventoryRequest, paths paxos.Paths) paxos.Body
 	cfg     *paxos.Config
 
-	// wide are the subscribers to all keys or to a Selection. narrow are the subscribers to one key, by key.
+	// wide are the subscribers to all keys or to a Selection. narrow are the subscribers to one
+	// key, by key.
 	wide   map[*Subscriber]struct{}
 	narrow map[paxos.Key]map[*Subscriber]struct{}
 	paths  pathIndex
-	// dense is the number of wide subscribers without a Selection. While there is one, the feed tracks all keys.
+	// dense is the number of wide subscribers without a Selection. While there is one, the feed
+	// tracks all keys.
 	dense int
 
-	// known has the reported state of the watched keys, by hash slot. Once a wide subscriber's listing is complete,
-	// a watched key that is absent has no value.
+	// known has the reported state of the watched keys, by hash slot. Once a wide subscriber's
+	// listing is complete, a watched key that is absent has no value.
 	known [paxos.Slots]map[paxos.Key]keyState
-	// floor has an inferred tombstone for each slot, which stands for its keys that are not in known.
+	// floor has an inferred tombstone for each slot, which stands for its keys that are not in
+	// known.
 	floor [paxos.Slots]*paxos.Entry
-	// listedFloor is the highest floor of any listing of paths. An entry below it may have been erased.
+	// listedFloor is the highest floor of any listing of paths. An entry below it may have been
+	// erased.
 	listedFloor paxos.Rev
-	// erasedKeys are the erased keys in the order in which they are evicted from known, oldest first.
+	// erasedKeys are the erased keys in the order in which they are evicted from known, oldest
+	// first.
 	erasedKeys []paxos.Key
-	// erasedBytes is the size of erasedKeys. published is the size of the events since the last boundBacklog.
+	// erasedBytes is the size of erasedKeys. published is the size of the events since the last
+	// boundBacklog.
 	erasedBytes, published int
 
 	polling
 	refreshing
 	generations generations
 	gaps        map[paxos.Key][]possibleGap
-	// sentinel is a subscriber that receives no events. It waits for Current after a member has lost its change
-	// history; until then the feed may have missed entries. See lacksHistory.
+	// sentinel is a subscriber that receives no events. It waits for Current after a member has
+	// lost its change history; until then the feed may have missed entries. See lacksHistory.
 	sentinel *Subscriber
-	// woken are the subscribers whose paxos.EventsReady has not been output yet. changed is for Feeds.TakeChanged.
+	// woken are the subscribers whose paxos.EventsReady has not been output yet. changed is for
+	// Feeds.TakeChanged.
 	woken   []*Subscriber
 	changed []paxos.Client
 }
 
-// maxErasedKeys is the number of erased keys whose state a feed keeps, and maxErasedBytes bounds their size.
+// maxErasedKeys is the number of erased keys whose state a feed keeps, and maxErasedBytes bounds
+// their size.
 const maxErasedKeys, maxErasedBytes = 1 << 15, 16 << 20
 
 // newFeed returns a feed for the keys with a prefix. id is the incarnation of the node.
@@ -61,8 +70,8 @@ func newFeed(id paxos.NodeID, prefix paxos.Key, final func(paxos.Key) *paxos.Ent
 		sentinel: &Subscriber{slot: waiting, notified: true}}
 }
 
-// Adopt switches the feed to a newer configuration. Revs of different clusters are not comparable, so a new cluster
-// invalidates everything that was reported.
+// Adopt switches the feed to a newer configuration. Revs of different clusters are not comparable,
+// so a new cluster invalidates everything that was reported.
 func (f *feed) Adopt(cfg *paxos.Config) {
 	if cfg.Cluster == f.cfg.Cluster && cfg.Epoch <= f.cfg.Epoch {
 		return
@@ -118,7 +127,8 @@ func (f *feed) Learn(l paxos.Learned, out *paxos.Output) {
 	}
 }
 
-// OnMissed refreshes a watched key if an entry newer than the reported one was chosen without this node.
+// OnMissed refreshes a watched key if an entry newer than the reported one was chosen without this
+// node.
 func (f *feed) OnMissed(m paxos.Chosen, out *paxos.Output) {
 	if k, _ := f.lookup(m.Key); f.watched(m.Key) && k.rev().Less(m.Ballot) {
 		p := f.refresh(m.Key)
@@ -127,8 +137,8 @@ func (f *feed) OnMissed(m paxos.Chosen, out *paxos.Output) {
 	}
 }
 
-// learn records and publishes a chosen entry, unless it is stale. If it may be stale, the key is refreshed instead.
-// sure means that the entry is known to be current.
+// learn records and publishes a chosen entry, unless it is stale. If it may be stale, the key is
+// refreshed instead. sure means that the entry is known to be current.
 func (f *feed) learn(key paxos.Key, e *paxos.Entry, sure bool) {
 	k, tracked := f.lookup(key)
 	switch {
@@ -159,11 +169,13 @@ func (f *feed) learn(key paxos.Key, e *paxos.Entry, sure bool) {
 	}
 }
 
-// hasGap reports whether an entry between the last reported one and e is known to have been skipped. An unreported
-// predecessor of e counts: it may have been erased before the watch started, but it may also have been put since.
+// hasGap reports whether an entry between the last reported one and e is known to have been
+// skipped. An unreported predecessor of e counts: it may have been erased before the watch started,
+// but it may also have been put since.
 //
-// If e names no predecessor, other entries may have been put and erased, unless no tombstone of its slot was
-// collected since the key was last seen empty. A feed that lacks history cannot determine when that was.
+// If e names no predecessor, other entries may have been put and erased, unless no tombstone of its
+// slot was collected since the key was last seen empty. A feed that lacks history cannot determine
+// when that was.
 func (f *feed) hasGap(key paxos.Key, k keyState, e *paxos.Entry) bool {
 	switch {
 	case e.Prev.IsZero() && !k.live() && (!k.rev().IsZero() || k.floor().Less(e.After) || f.lacksHistoryOf(key) && !e.After.IsZero()):
@@ -174,8 +186,8 @@ func (f *feed) hasGap(key paxos.Key, k keyState, e *paxos.Entry) bool {
 	return true
 }
 
-// onNotFound handles a get that found nothing, not even a tombstone. Entries that were seen in inventories but not
-// reported may have been put and erased, which counts as a gap.
+// onNotFound handles a get that found nothing, not even a tombstone. Entries that were seen in
+// inventories but not reported may have been put and erased, which counts as a gap.
 func (f *feed) onNotFound(key paxos.Key, p *pending, floor paxos.Rev) {
 	k, tracked := f.lookup(key)
 	if k.rev() != p.rev {
@@ -190,8 +202,8 @@ func (f *feed) onNotFound(key paxos.Key, p *pending, floor paxos.Rev) {
 	}
 }
 
-// lookup returns the state of a key, and whether the feed has been tracking it, so that an unreported entry would
-// be a gap.
+// lookup returns the state of a key, and whether the feed has been tracking it, so that an
+// unreported entry would be a gap.
 func (f *feed) lookup(key paxos.Key) (k keyState, tracked bool) {
 	i := paxos.SlotOf(key)
 	if k, ok := f.known[i][key]; ok {
@@ -214,7 +226,8 @@ func (f *feed) set(key paxos.Key, k keyState) {
 	}
 }
 
-// rememberErased records an erased key, and evicts the oldest ones beyond maxErasedKeys and maxErasedBytes.
+// rememberErased records an erased key, and evicts the oldest ones beyond maxErasedKeys and
+// maxErasedBytes.
 func (f *feed) rememberErased(key paxos.Key) {
 	if len(f.erasedKeys) == 0 {
 		f.erasedBytes = 0

@@ -336,8 +336,8 @@ func TestPeerDownSendsBehindAndNewClusterSendsMissed(t *testing.T) {
 	b.takes(s)
 }
 
-// A get that started before the subscriber's wait may miss entries chosen since. The poll round may miss them too,
-// because a member may have reported the entry earlier.
+// A get that started before the subscriber's wait may miss entries chosen since. The poll round may
+// miss them too, because a member may have reported the entry earlier.
 func TestEarlierGetDoesNotMakeSubscriberCurrent(t *testing.T) {
 	for _, key := range []paxos.Key{"", "k"} {
 		b := newBench(t)
@@ -378,8 +378,8 @@ func TestUnwatchedKeyIsForgotten(t *testing.T) {
 	require.False(t, b.f.Unsubscribe(s))
 }
 
-// When a node that held very many keys stops, all their watches are canceled. A scan of all keys for each one would
-// take 25 s.
+// When a node that held very many keys stops, all their watches are canceled. A scan of all keys
+// for each one would take 25 s.
 func TestUnsubscribeTakesConstantTime(t *testing.T) {
 	b := newBench(t)
 	var all []*Subscriber

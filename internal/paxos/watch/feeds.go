@@ -13,8 +13,8 @@ import (
 type Feeds struct {
 	node  *machine.Node
 	feeds []*feed
-	// lastSerial is the highest get serial or poll round of any closed feed. A new feed starts above it, so that it
-	// does not accept late replies to an earlier feed.
+	// lastSerial is the highest get serial or poll round of any closed feed. A new feed starts
+	// above it, so that it does not accept late replies to an earlier feed.
 	lastSerial uint64
 	lastTick   int64
 	// cachedFinal and isGeneration are the arguments of NewFeeds.
@@ -22,8 +22,9 @@ type Feeds struct {
 	isGeneration func(paxos.Tie) bool
 }
 
-// NewFeeds returns the feeds of a node. cachedFinal looks up permanent entries that the local acceptor does not store.
-// isGeneration reports whether a tie is to the generation of a bucket. Both may be nil.
+// NewFeeds returns the feeds of a node. cachedFinal looks up permanent entries that the local
+// acceptor does not store. isGeneration reports whether a tie is to the generation of a bucket.
+// Both may be nil.
 func NewFeeds(n *machine.Node, cachedFinal func(paxos.Key) *paxos.Entry, isGeneration func(paxos.Tie) bool) *Feeds {
 	return &Feeds{node: n, cachedFinal: cachedFinal, isGeneration: isGeneration}
 }
@@ -87,8 +88,8 @@ func (fs *Feeds) Take(s *Subscriber, limit int, out *paxos.Output) []Event {
 	return events
 }
 
-// TakeChanged returns the clients of the state subscribers whose keys have had an event since the last call. A client
-// may occur several times, or have unsubscribed meanwhile.
+// TakeChanged returns the clients of the state subscribers whose keys have had an event since the
+// last call. A client may occur several times, or have unsubscribed meanwhile.
 func (fs *Feeds) TakeChanged() (clients []paxos.Client) {
 	for _, f := range fs.feeds {
 		clients = append(clients, f.changed...)

@@ -26,7 +26,8 @@ func TestPossiblyStaleEntryIsReadBeforeReported(t *testing.T) {
 	require.Empty(t, b.gets())
 }
 
-// An entry at exactly the ballot of a get that found nothing belongs to a later put of the same node.
+// An entry at exactly the ballot of a get that found nothing belongs to a later put of the same
+// node.
 func TestEntryAtFloorIsNotStale(t *testing.T) {
 	b := newBench(t)
 	s := b.watch("k")
@@ -45,8 +46,8 @@ func TestEntryAtFloorIsNotStale(t *testing.T) {
 	b.takes(s, "missed k0", "chosen k15")
 }
 
-// A listing has a floor above an entry that is chosen later, by members with lower promises. If only its erasure is
-// learned, the entry was skipped.
+// A listing has a floor above an entry that is chosen later, by members with lower promises. If
+// only its erasure is learned, the entry was skipped.
 func TestSkippedEntryBelowFloorSendsMissed(t *testing.T) {
 	b := newBench(t)
 	all := b.f.Subscribe("", 10)
@@ -85,7 +86,8 @@ func TestStaleEntryIsDroppedAfterTombstoneEviction(t *testing.T) {
 	b.takes(all, "missed k0", "chosen k7") // no member can report what was at 6 any more
 }
 
-// reborn watches a key that was erased and put again. Whether entries were skipped in between is still undecided.
+// reborn watches a key that was erased and put again. Whether entries were skipped in between is
+// still undecided.
 func reborn(t *testing.T) (*bench, *Subscriber) {
 	b := newBench(t)
 	s := b.watch("k")
@@ -111,8 +113,8 @@ func TestConfirmedGapSendsMissed(t *testing.T) {
 	require.Empty(t, b.gets())
 }
 
-// Other entries can precede the first known one only if a tombstone of the slot was collected since the key was
-// seen empty.
+// Other entries can precede the first known one only if a tombstone of the slot was collected since
+// the key was seen empty.
 func TestGapBeforeFirstEntryNeedsCollection(t *testing.T) {
 	b := newBench(t)
 	s := b.watch("k")
@@ -124,8 +126,8 @@ func TestGapBeforeFirstEntryNeedsCollection(t *testing.T) {
 	b.takes(s, "missed k0", "chosen k9")
 }
 
-// A restarted member cannot report its earlier changes. Possible gaps then count as real, including those that
-// arise before the feed has caught up.
+// A restarted member cannot report its earlier changes. Possible gaps then count as real, including
+// those that arise before the feed has caught up.
 func TestLostHistoryConfirmsPossibleGaps(t *testing.T) {
 	b, s := reborn(t)
 	restarted := func() paxos.Read {
@@ -154,8 +156,8 @@ func TestLostHistoryConfirmsPossibleGaps(t *testing.T) {
 	b.takes(s)
 }
 
-// A restarted member lists its keys again with its current floors, which hide entries that were put and erased
-// meanwhile.
+// A restarted member lists its keys again with its current floors, which hide entries that were put
+// and erased meanwhile.
 func TestLostHistoryConfirmsGapBeforeFirstEntry(t *testing.T) {
 	b := newBench(t)
 	all := b.f.Subscribe("", 10)

@@ -7,17 +7,17 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// possibleGap is recorded for an entry that names no predecessor because the predecessor's tombstone was collected.
-// The predecessor was either the last reported entry, from, or a skipped entry between from and to. The inventories
-// of a quorum decide which.
+// possibleGap is recorded for an entry that names no predecessor because the predecessor's
+// tombstone was collected. The predecessor was either the last reported entry, from, or a skipped
+// entry between from and to. The inventories of a quorum decide which.
 type possibleGap struct {
 	from, to paxos.Rev
 	// round is the poll round whose completion rules out the gap.
 	round uint64
 }
 
-// suspectGap reports whether an entry between two revs must count as skipped. If that is undecided, it records a
-// possible gap.
+// suspectGap reports whether an entry between two revs must count as skipped. If that is undecided,
+// it records a possible gap.
 func (f *feed) suspectGap(key paxos.Key, from, to paxos.Rev) bool {
 	if f.lacksHistoryOf(key) || f.pending[key].between(from, to) {
 		return true
@@ -49,8 +49,8 @@ func (f *feed) reportGap(key paxos.Key) {
 	f.publish(key, true, e)
 }
 
-// onHistoryLost records that a member cannot report its earlier changes. All possible gaps then count as real,
-// including those that arise before the feed has caught up.
+// onHistoryLost records that a member cannot report its earlier changes. All possible gaps then
+// count as real, including those that arise before the feed has caught up.
 func (f *feed) onHistoryLost() {
 	f.sentinel.await(f)
 	for _, key := range slices.Sorted(maps.Keys(f.gaps)) { // outputs must not depend on the order of a map
@@ -64,8 +64,8 @@ func (f *feed) lacksHistory() bool {
 	return waits
 }
 
-// lacksHistoryOf reports whether the feed lacks history now, or did when the pending refresh of a key was
-// requested.
+// lacksHistoryOf reports whether the feed lacks history now, or did when the pending refresh of a
+// key was requested.
 func (f *feed) lacksHistoryOf(key paxos.Key) bool {
 	p := f.pending[key]
 	return f.lacksHistory() || p != nil && p.lackedHistory

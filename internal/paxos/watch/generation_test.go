@@ -54,7 +54,8 @@ func TestCurrentGenerationCostsOneRead(t *testing.T) {
 	b.takes(s, "chosen b/k11", "current 0")
 }
 
-// A queued refresh is usually dropped if the feed learns the entry first. A new subscriber to the key still needs its get.
+// A queued refresh is usually dropped if the feed learns the entry first. A new subscriber to the
+// key still needs its get.
 func TestNewSubscriberToKeyAwaitsGet(t *testing.T) {
 	b := newEmptiableBench(t)
 	b.f.OnMissed(paxos.Chosen{Key: "b/k", Ballot: rev(11)}, &b.out)

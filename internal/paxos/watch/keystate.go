@@ -6,9 +6,10 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 type keyState struct {
 	// entry is the newest known entry, live or a tombstone.
 	entry *paxos.Entry
-	// inferred marks a tombstone that was not chosen but stands for a read that found nothing. Its Prev is the last
-	// known live entry, and an entry below its Rev may be stale. An entry with exactly that rev is not stale: it
-	// belongs to a put at the reader's ballot, or at a ballot that a member had promised at the time of the read.
+	// inferred marks a tombstone that was not chosen but stands for a read that found nothing. Its
+	// Prev is the last known live entry, and an entry below its Rev may be stale. An entry with
+	// exactly that rev is not stale: it belongs to a put at the reader's ballot, or at a ballot
+	// that a member had promised at the time of the read.
 	inferred bool
 }
 
@@ -26,7 +27,8 @@ func (k keyState) rev() paxos.Rev {
 	return k.entry.Rev
 }
 
-// floor returns a bound at or above rev. An entry at or above floor is new; one between rev and floor may be stale.
+// floor returns a bound at or above rev. An entry at or above floor is new; one between rev and
+// floor may be stale.
 func (k keyState) floor() paxos.Rev {
 	if k.entry == nil {
 		return paxos.Rev{}
@@ -34,8 +36,8 @@ func (k keyState) floor() paxos.Rev {
 	return k.entry.Rev
 }
 
-// floorAfterEviction returns the floor that the slot needs when the key's state is evicted, so that its newest
-// entry also counts as stale.
+// floorAfterEviction returns the floor that the slot needs when the key's state is evicted, so that
+// its newest entry also counts as stale.
 func (k keyState) floorAfterEviction() paxos.Rev {
 	if k.inferred {
 		return k.floor()

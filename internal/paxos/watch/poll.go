@@ -10,15 +10,15 @@ import (
 const (
 	// memberPollInterval is long because a member learns most chosen entries at once.
 	memberPollInterval = 1000
-	// sparePollInterval is for spares, which learn nothing by voting. They use long polls, and this interval for
-	// members that reply at once.
+	// sparePollInterval is for spares, which learn nothing by voting. They use long polls, and this
+	// interval for members that reply at once.
 	sparePollInterval = 100
 	// pollTimeout is how long to wait for a reply before the request is sent again.
 	pollTimeout = 1000
 )
 
-// maxNamedKeys is the number of keys that an inventory request may name. If more are watched, it requests all
-// changes of the bucket.
+// maxNamedKeys is the number of keys that an inventory request may name. If more are watched, it
+// requests all changes of the bucket.
 const maxNamedKeys = 16
 
 // polling is the state of a feed's polls of the members' inventories, which run in numbered rounds.
@@ -27,7 +27,8 @@ type polling struct {
 	polled  int64 // when the last round started
 	urgent  bool
 	readers map[paxos.NodeID]*reader
-	// listed reports whether a quorum has listed all keys since the first wide subscriber was added.
+	// listed reports whether a quorum has listed all keys since the first wide subscriber was
+	// added.
 	listed   bool
 	awaiting awaiting
 	// settled is the last completed round for which possible gaps were dismissed.
@@ -37,25 +38,27 @@ type polling struct {
 // reader is the position of a feed in the inventory of one member.
 type reader struct {
 	cursor paxos.Cursor
-	// inFlight is the round of the unanswered request, or 0. longPoll reports whether it has MayWait.
+	// inFlight is the round of the unanswered request, or 0. longPoll reports whether it has
+	// MayWait.
 	inFlight uint64
 	longPoll bool
 	sentAt   int64
 	// complete is the last round in which the inventory was read to its end.
 	complete uint64
-	// unreported has the revs that the member stores and that are newer than the reported ones. If a get found an
-	// older entry, it ran too early or the member's entry was never chosen.
+	// unreported has the revs that the member stores and that are newer than the reported ones. If
+	// a get found an older entry, it ran too early or the member's entry was never chosen.
 	unreported map[paxos.Key]paxos.Rev
-	// unlisted are the paths that the member has yet to list, oldest first. listing has those of the running listing, or is
-	// nil if that covers all keys. See selections.go.
+	// unlisted are the paths that the member has yet to list, oldest first. listing has those of
+	// the running listing, or is nil if that covers all keys. See selections.go.
 	unlisted []unlistedPath
 	listing  paxos.Paths
-	// mayList is set if the changes were read to their end since the last listing, so that new paths cannot starve them.
+	// mayList is set if the changes were read to their end since the last listing, so that new
+	// paths cannot starve them.
 	mayList bool
 }
 
-// Tick starts the polls and refreshes that are due. now is monotonic, in milliseconds. up are the reachable
-// members, including this node if it is one.
+// Tick starts the polls and refreshes that are due. now is monotonic, in milliseconds. up are the
+// reachable members, including this node if it is one.
 func (f *feed) Tick(now int64, up []paxos.NodeID, out *paxos.Output) {
 	f.queue = append(f.queue, f.failed...)
 	f.failed = nil
@@ -93,7 +96,8 @@ func (f *feed) isMember() bool {
 // needsRound reports whether a subscriber or a possible gap waits for a poll round to complete.
 func (f *feed) needsRound() bool { return len(f.awaiting.subscribers)+len(f.gaps) > 0 }
 
-// requestInventory requests the next page of a member's inventory. A spare that has caught up uses a long poll.
+// requestInventory requests the next page of a member's inventory. A spare that has caught up uses
+// a long poll.
 func (f *feed) requestInventory(now int64, n paxos.NodeID, r *reader, out *paxos.Output) {
 	paths := f.nextPaths(r)
 	r.inFlight, r.sentAt = f.round, now
@@ -128,8 +132,8 @@ func (f *feed) OnInventory(now int64, env paxos.Envelope, out *paxos.Output) {
 		f.requestInventory(now, env.From, r, out)
 		return
 	}
-	// A member that supports long polls gets the next request at once. A request for all keys might always find
-	// changes, so it waits for the next round.
+	// A member that supports long polls gets the next request at once. A request for all keys might
+	// always find changes, so it waits for the next round.
 	next := !f.isMember() && !inv.WaitDeclined && (!r.longPoll || len(f.namedKeys()) > 0)
 	r.cursor, r.inFlight, r.mayList = inv.Next, 0, inv.End
 	switch {
@@ -154,8 +158,8 @@ func (f *feed) OnInventory(now int64, env paxos.Envelope, out *paxos.Output) {
 	f.startRefreshes(out)
 }
 
-// startOver handles a member whose change log has restarted, so that changes may have been missed. The member
-// lists the keys of the wide subscribers again. Other watched keys are refreshed.
+// startOver handles a member whose change log has restarted, so that changes may have been missed.
+// The member lists the keys of the wide subscribers again. Other watched keys are refreshed.
 func (f *feed) startOver(r *reader) {
 	f.onHistoryLost()
 	r.unreported, r.unlisted, r.listing = nil, nil, nil
@@ -169,8 +173,8 @@ func (f *feed) startOver(r *reader) {
 	}
 }
 
-// applyInventory applies a page of an inventory. An item without a rev counts only if it is the last one for its
-// key.
+// applyInventory applies a page of an inventory. An item without a rev counts only if it is the
+// last one for its key.
 func (f *feed) applyInventory(r *reader, inv paxos.Inventory) {
 	last := make(map[paxos.Key]int, len(inv.Held))
 	for i, h := range inv.Held {
@@ -190,8 +194,8 @@ func (f *feed) applyInventory(r *reader, inv paxos.Inventory) {
 	}
 }
 
-// applyHint compares a member's rev of a key with the reported one, and refreshes the key if the member's is newer.
-// A zero rev means that the member stores nothing for the key.
+// applyHint compares a member's rev of a key with the reported one, and refreshes the key if the
+// member's is newer. A zero rev means that the member stores nothing for the key.
 func (f *feed) applyHint(r *reader, h paxos.HeldRev) {
 	delete(r.unreported, h.Key)
 	if !f.watched(h.Key) {
@@ -223,8 +227,8 @@ func (f *feed) applyHint(r *reader, h paxos.HeldRev) {
 	}
 }
 
-// refreshUnlisted refreshes the live keys that a page of a full listing covers but omits, because they may have
-// been erased.
+// refreshUnlisted refreshes the live keys that a page of a full listing covers but omits, because
+// they may have been erased.
 func (f *feed) refreshUnlisted(inv paxos.Inventory, held map[paxos.Key]int) {
 	for i := inv.From.Slot; i <= inv.Next.Slot && i < paxos.Slots; i++ {
 		f.raiseFloor(i, inv.Floor)
@@ -242,7 +246,8 @@ func pageCovers(key paxos.Key, slot int, inv paxos.Inventory) bool {
 	return (slot > inv.From.Slot || key > inv.From.After) && (slot < inv.Next.Slot || key <= inv.Next.After)
 }
 
-// adoptReaders restarts the polls in a new epoch, because replies from different epochs do not form a quorum.
+// adoptReaders restarts the polls in a new epoch, because replies from different epochs do not form
+// a quorum.
 func (f *feed) adoptReaders() {
 	for n, r := range f.readers {
 		if !f.cfg.Has(n) {

@@ -18,7 +18,8 @@ type Selection struct {
 	Has func(paxos.Key) bool
 }
 
-// NewSelectionSubscriber is NewSubscriber for the selected keys of a bucket. Other keys cost the subscriber nothing.
+// NewSelectionSubscriber is NewSubscriber for the selected keys of a bucket. Other keys cost the
+// subscriber nothing.
 func NewSelectionSubscriber(client paxos.Client, some Selection, limit int) *Subscriber {
 	return &Subscriber{client: client, wide: true, some: some, maxQueued: limit}
 }
@@ -27,7 +28,8 @@ func NewSelectionSubscriber(client paxos.Client, some Selection, limit int) *Sub
 type pathIndex struct {
 	// pathOf is nil until a subscriber has a selection.
 	pathOf func(paxos.Key) string
-	// subscribers are by the length of their path, and then by the path. Without a selection it is empty.
+	// subscribers are by the length of their path, and then by the path. Without a selection it is
+	// empty.
 	subscribers map[int]map[string]map[*Subscriber]struct{}
 	// keys are the sorted known keys of each slot; nil until a selection needs the slot.
 	keys [paxos.Slots][]indexedKey
@@ -129,7 +131,8 @@ func (x *pathIndex) each(key paxos.Key, do func(*Subscriber)) {
 	}
 }
 
-// selects reports whether a key is within the path of a subscriber, provided that one has a selection.
+// selects reports whether a key is within the path of a subscriber, provided that one has a
+// selection.
 func (x *pathIndex) selects(key paxos.Key) bool { return x.pathOf != nil && x.covers(x.pathOf(key)) }
 
 // isListed reports whether a key is within the path of a selection that a quorum has listed.
@@ -162,7 +165,8 @@ func (x *pathIndex) update(slot int, key paxos.Key, known bool) {
 // maxIndexedPerTake is about how many keys one Take may index, because the node waits meanwhile.
 const maxIndexedPerTake = 4096
 
-// index indexes a slot unless that is done, and returns how many keys it examined. A subscriber must have a selection.
+// index indexes a slot unless that is done, and returns how many keys it examined. A subscriber
+// must have a selection.
 func (f *feed) index(slot int) int {
 	x := &f.paths
 	if x.keys[slot] != nil || len(f.known[slot]) == 0 {
@@ -177,7 +181,8 @@ func (f *feed) index(slot int) int {
 	return len(keys)
 }
 
-// within returns the keys of an indexed slot whose paths begin with path. The result is valid until the next update.
+// within returns the keys of an indexed slot whose paths begin with path. The result is valid until
+// the next update.
 func (x *pathIndex) within(slot int, path string) []indexedKey {
 	keys := x.keys[slot]
 	from, _ := slices.BinarySearchFunc(keys, indexedKey{path: path}, byPath)

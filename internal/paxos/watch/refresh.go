@@ -10,10 +10,12 @@ import (
 // room for refreshBatch of them, so that they can share a survey.
 const maxRefreshes, refreshBatch = 256, 128
 
-// refreshing has the keys that must be read with a get, because they may have changed since they were reported.
+// refreshing has the keys that must be read with a get, because they may have changed since they
+// were reported.
 type refreshing struct {
 	pending map[paxos.Key]*pending
-	// queue are the keys to read next. failed are those whose get failed; they are retried at the next tick.
+	// queue are the keys to read next. failed are those whose get failed; they are retried at the
+	// next tick.
 	queue, failed []paxos.Key
 	running       int
 	serial        uint64
@@ -29,8 +31,8 @@ type pending struct {
 	forced bool
 	// rev is the reported rev at the start of the get.
 	rev paxos.Rev
-	// newest is the highest hinted rev. seenLive are the hinted revs of live entries that are newer than the
-	// reported one.
+	// newest is the highest hinted rev. seenLive are the hinted revs of live entries that are newer
+	// than the reported one.
 	newest   paxos.Rev
 	seenLive []paxos.Rev
 	// lackedHistory is set if the feed lacked history when a refresh was requested.
@@ -81,7 +83,8 @@ func (f *feed) startRefreshes(out *paxos.Output) {
 	}
 }
 
-// OnReadResult handles the result of a get, if the feed has requested it. ok is false if the get failed.
+// OnReadResult handles the result of a get, if the feed has requested it. ok is false if the get
+// failed.
 func (f *feed) OnReadResult(r paxos.Read, res paxos.Result, ok bool, out *paxos.Output) {
 	p := f.pending[r.Key]
 	if p == nil || p.serial != r.Serial {

@@ -8,18 +8,19 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// While no subscriber watches all keys, a feed reads only the selected ones. It has one position in the change log of each
-// member, and requests the changes of all its paths together. For a new path it interrupts those requests for a listing of
-// that path alone, and then continues at the same position. So a new subscriber costs what it selects.
+// While no subscriber watches all keys, a feed reads only the selected ones. It has one position in
+// the change log of each member, and requests the changes of all its paths together. For a new path
+// it interrupts those requests for a listing of that path alone, and then continues at the same
+// position. So a new subscriber costs what it selects.
 
 const (
-	// maxNamedPaths is the number of paths that a request for changes may name. If more are watched, it requests all changes
-	// of the bucket.
+	// maxNamedPaths is the number of paths that a request for changes may name. If more are
+	// watched, it requests all changes of the bucket.
 	maxNamedPaths = 64
 	// maxListedPaths is the number of paths that are listed together.
 	maxListedPaths = 256
-	// maxObsoletePaths is by how many the unlisted paths of a reader may exceed the subscribers. Those of a disconnected
-	// member would otherwise accumulate.
+	// maxObsoletePaths is by how many the unlisted paths of a reader may exceed the subscribers.
+	// Those of a disconnected member would otherwise accumulate.
 	maxObsoletePaths = 1024
 )
 
@@ -30,7 +31,8 @@ type unlistedPath struct {
 	lastRound uint64
 }
 
-// listPath has all members list a path, unless the feed already tracks its keys. Call it before the subscriber is added.
+// listPath has all members list a path, unless the feed already tracks its keys. Call it before the
+// subscriber is added.
 func (f *feed) listPath(path string) {
 	if f.dense > 0 || f.paths.covers(path) {
 		return
@@ -51,8 +53,8 @@ func (f *feed) listAllPaths(r *reader) {
 	r.mayList = true
 }
 
-// nextPaths returns the paths of a reader's next request, or nil for all keys. If a listing of paths is due, it moves the
-// cursor to its start.
+// nextPaths returns the paths of a reader's next request, or nil for all keys. If a listing of
+// paths is due, it moves the cursor to its start.
 func (f *feed) nextPaths(r *reader) paxos.Paths {
 	if r.cursor.Slot < paxos.Slots {
 		return r.listing
@@ -72,7 +74,8 @@ func (f *feed) nextPaths(r *reader) paxos.Paths {
 	return r.listing
 }
 
-// changedPaths returns the paths of a request for changes, or nil if it names keys or covers the whole bucket.
+// changedPaths returns the paths of a request for changes, or nil if it names keys or covers the
+// whole bucket.
 func (f *feed) changedPaths() paxos.Paths {
 	if f.dense > 0 || len(f.wide) == 0 || f.paths.len()+len(f.narrow) > maxNamedPaths {
 		return nil
@@ -84,8 +87,9 @@ func (f *feed) changedPaths() paxos.Paths {
 	return paxos.NewPaths(paths...)
 }
 
-// omitsChanges reports whether a reply with changes may omit some that a subscriber must learn: the request did not name
-// the subscriber's path yet, and the other members have already provided its snapshot.
+// omitsChanges reports whether a reply with changes may omit some that a subscriber must learn: the
+// request did not name the subscriber's path yet, and the other members have already provided its
+// snapshot.
 func (f *feed) omitsChanges(r *reader, inv paxos.Inventory) bool {
 	if inv.From.Slot < paxos.Slots || len(r.unlisted) == 0 {
 		return false
@@ -94,8 +98,8 @@ func (f *feed) omitsChanges(r *reader, inv paxos.Inventory) bool {
 	return slices.ContainsFunc(r.unlisted, func(p unlistedPath) bool { return inv.Round <= p.lastRound && p.lastRound < completed })
 }
 
-// refreshUnlistedPaths is refreshUnlisted for a listing of paths. It leaves the floors of the slots alone, because those
-// also show that an entry of another path may have been skipped.
+// refreshUnlistedPaths is refreshUnlisted for a listing of paths. It leaves the floors of the slots
+// alone, because those also show that an entry of another path may have been skipped.
 func (f *feed) refreshUnlistedPaths(paths paxos.Paths, inv paxos.Inventory, held map[paxos.Key]int) {
 	f.listedFloor = paxos.MaxBallot(f.listedFloor, inv.Floor)
 	for i := inv.From.Slot; i <= inv.Next.Slot && i < paxos.Slots; i++ {
@@ -114,8 +118,8 @@ func (f *feed) refreshUnlistedPaths(paths paxos.Paths, inv paxos.Inventory, held
 	}
 }
 
-// forgetPath releases the state of the keys of a path that are no longer watched. Its cost does not depend on the keys of
-// other paths.
+// forgetPath releases the state of the keys of a path that are no longer watched. Its cost does not
+// depend on the keys of other paths.
 func (f *feed) forgetPath(path string) {
 	if f.paths.covers(path) {
 		return

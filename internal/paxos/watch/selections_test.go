@@ -20,7 +20,8 @@ func (b *bench) selects(prefix string) *Subscriber {
 	return b.f.add(NewSelectionSubscriber(nil, Selection{Path: paxos.PathOf(prefix).String(), Has: has}, 10))
 }
 
-// catchUp lists the stored keys as a member without a filter does, and returns those that the feed reads.
+// catchUp lists the stored keys as a member without a filter does, and returns those that the feed
+// reads.
 func (b *bench) catchUp() (read []paxos.Key) {
 	b.poll(stored...)
 	for range 2 {
@@ -47,7 +48,8 @@ func (b *bench) tracked() (keys []paxos.Key) {
 	return keys
 }
 
-// recordRequests returns the list to which each later request is appended, as its kind and its paths.
+// recordRequests returns the list to which each later request is appended, as its kind and its
+// paths.
 func (b *bench) recordRequests() *[]string {
 	var requests []string
 	b.f.request = func(_ string, q paxos.InventoryRequest, paths paxos.Paths) paxos.Body {
@@ -199,7 +201,8 @@ func TestLateReplyDoesNotCountForListingOfAnotherPath(t *testing.T) {
 	b.takes(second)
 }
 
-// The entries were erased and collected before the subscription, and their notifications arrive late.
+// The entries were erased and collected before the subscription, and their notifications arrive
+// late.
 func TestSelectionReportsNoEntryBelowFloorOfItsListing(t *testing.T) {
 	b := newBench(t)
 	b.selects("a")

@@ -2,8 +2,9 @@ package watch
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// Subscriber watches one key, a Selection or all keys of a bucket. Its events are queued until Take removes them.
-// If the queue overflows, they are dropped, and the subscriber receives Missed and a snapshot of the current state.
+// Subscriber watches one key, a Selection or all keys of a bucket. Its events are queued until Take
+// removes them. If the queue overflows, they are dropped, and the subscriber receives Missed and a
+// snapshot of the current state.
 type Subscriber struct {
 	client paxos.Client
 	// stateOnly is set for a subscriber without a queue: see NewStateSubscriber.
@@ -20,14 +21,17 @@ type Subscriber struct {
 	// listed is set once a quorum has listed the selected keys.
 	listed bool
 
-	// missed is set if the next event is Missed for all keys, which invalidates everything reported so far.
+	// missed is set if the next event is Missed for all keys, which invalidates everything reported
+	// so far.
 	missed bool
 	queue  []Event
 	bytes  int // approximate size of the entries in queue
-	// slot is the next hash slot of the snapshot: waiting before the snapshot starts, and paxos.Slots after it.
-	// Events for this and later slots are dropped, because the snapshot will include their effects.
+	// slot is the next hash slot of the snapshot: waiting before the snapshot starts, and
+	// paxos.Slots after it. Events for this and later slots are dropped, because the snapshot will
+	// include their effects.
 	slot int
-	// wantedRound is the poll round that must complete before Current, or 0 if the subscriber waits for none.
+	// wantedRound is the poll round that must complete before Current, or 0 if the subscriber waits
+	// for none.
 	wantedRound uint64
 	// since is the serial of the feed's last get when that wait started.
 	since uint64
@@ -37,20 +41,21 @@ type Subscriber struct {
 	behind bool
 }
 
-// NewSubscriber returns a subscriber to one key, or to all keys of a bucket if key is empty. At most limit events are
-// queued for it. The client receives paxos.EventsReady.
+// NewSubscriber returns a subscriber to one key, or to all keys of a bucket if key is empty. At
+// most limit events are queued for it. The client receives paxos.EventsReady.
 func NewSubscriber(client paxos.Client, key paxos.Key, limit int) *Subscriber {
 	return &Subscriber{client: client, key: key, wide: key == "", maxQueued: limit}
 }
 
-// NewStateSubscriber returns a subscriber that needs only the latest state of one key. It has no queue and gets no
-// notice: after an event, Feeds.TakeChanged returns its client, which calls Latest.
+// NewStateSubscriber returns a subscriber that needs only the latest state of one key. It has no
+// queue and gets no notice: after an event, Feeds.TakeChanged returns its client, which calls
+// Latest.
 func NewStateSubscriber(client paxos.Client, key paxos.Key) *Subscriber {
 	return &Subscriber{client: client, key: key, stateOnly: true}
 }
 
-// Latest returns the newest known entry of a state subscriber's key, which may be nil or a tombstone. ok is false until
-// the feed has caught up.
+// Latest returns the newest known entry of a state subscriber's key, which may be nil or a
+// tombstone. ok is false until the feed has caught up.
 func (s *Subscriber) Latest() (e *paxos.Entry, ok bool) {
 	k, _ := s.feed.lookup(s.key)
 	return k.entry, s.slot != waiting
@@ -59,7 +64,8 @@ func (s *Subscriber) Latest() (e *paxos.Entry, ok bool) {
 // weight returns the approximate size of the event in bytes.
 func (e Event) weight() int { return len(e.Key) + e.Entry.Weight() }
 
-// maxTakeBytes is the size of the events at which Take stops. The caller keeps what it has taken, however slow it is.
+// maxTakeBytes is the size of the events at which Take stops. The caller keeps what it has taken,
+// however slow it is.
 const maxTakeBytes = 256 << 10
 
 // waiting is the value of Subscriber.slot before the snapshot starts.
@@ -68,7 +74,8 @@ const waiting = -1
 // maxQueueBytes bounds the approximate size of the entries queued for one subscriber.
 const maxQueueBytes = 16 << 20
 
-// add registers a subscriber. Its snapshot starts once the feed has caught up, or at once for a permanent entry.
+// add registers a subscriber. Its snapshot starts once the feed has caught up, or at once for a
+// permanent entry.
 func (f *feed) add(s *Subscriber) *Subscriber {
 	s.feed, s.slot = f, waiting
 	key := s.key
@@ -91,7 +98,8 @@ func (f *feed) add(s *Subscriber) *Subscriber {
 	return s
 }
 
-// addWide registers a wide subscriber, and has the members list its keys if the feed does not track them yet.
+// addWide registers a wide subscriber, and has the members list its keys if the feed does not track
+// them yet.
 func (f *feed) addWide(s *Subscriber) {
 	if s.some.Has == nil {
 		f.widen()
@@ -103,7 +111,8 @@ func (f *feed) addWide(s *Subscriber) {
 	f.paths.add(s)
 }
 
-// removeWide removes a wide subscriber, and releases the state of the keys that only it has watched.
+// removeWide removes a wide subscriber, and releases the state of the keys that only it has
+// watched.
 func (f *feed) removeWide(s *Subscriber) {
 	if _, subscribed := f.wide[s]; !subscribed {
 		return
@@ -137,7 +146,8 @@ func (f *feed) Unsubscribe(s *Subscriber) (left bool) {
 	return len(f.wide)+len(f.narrow) > 0
 }
 
-// widen restarts the polls for a new subscriber to all keys, which needs a full listing, unless the feed tracks them.
+// widen restarts the polls for a new subscriber to all keys, which needs a full listing, unless the
+// feed tracks them.
 func (f *feed) widen() {
 	if f.dense == 0 {
 		f.listed = false
@@ -147,8 +157,8 @@ func (f *feed) widen() {
 	}
 }
 
-// onKeyUnwatched releases the state of a key that has lost its last narrow subscriber. It takes constant time,
-// because very many subscriptions may be canceled at once.
+// onKeyUnwatched releases the state of a key that has lost its last narrow subscriber. It takes
+// constant time, because very many subscriptions may be canceled at once.
 func (f *feed) onKeyUnwatched(key paxos.Key) {
 	if !f.watched(key) {
 		f.forget(paxos.SlotOf(key), key)
@@ -166,7 +176,8 @@ func (f *feed) forget(slot int, key paxos.Key) {
 	f.paths.update(slot, key, false)
 }
 
-// narrowDown releases the state of the keys that are no longer watched, after a wide subscriber was removed.
+// narrowDown releases the state of the keys that are no longer watched, after a wide subscriber was
+// removed.
 func (f *feed) narrowDown() {
 	for slot, keys := range f.known {
 		for key := range keys {
@@ -188,7 +199,8 @@ func (s *Subscriber) await(f *feed) {
 	f.awaiting.add(s)
 }
 
-// beginSnapshot ends that wait. Take then returns the rest of the snapshot, the queued events and Current.
+// beginSnapshot ends that wait. Take then returns the rest of the snapshot, the queued events and
+// Current.
 func (s *Subscriber) beginSnapshot() {
 	s.wantedRound, s.ready, s.behind = 0, true, false
 	s.slot, s.listed = max(s.slot, 0), s.some.Has != nil
@@ -198,7 +210,8 @@ func (s *Subscriber) beginSnapshot() {
 	s.wake()
 }
 
-// restart drops the queued events. The subscriber receives Missed, and a new snapshot once the feed has caught up.
+// restart drops the queued events. The subscriber receives Missed, and a new snapshot once the feed
+// has caught up.
 func (s *Subscriber) restart(f *feed) {
 	s.missed = s.missed || s.slot != waiting
 	s.queue, s.bytes, s.slot = nil, 0, waiting
@@ -215,8 +228,8 @@ func (s *Subscriber) fallBehind(f *feed) {
 	}
 }
 
-// deliver queues an event, preceded by Missed if missed is set, unless the snapshot has yet to reach the key's
-// slot.
+// deliver queues an event, preceded by Missed if missed is set, unless the snapshot has yet to
+// reach the key's slot.
 func (s *Subscriber) deliver(f *feed, slot int, missed bool, e Event) {
 	if !s.wide {
 		slot = 0
@@ -265,7 +278,8 @@ func (f *feed) notifyWoken(out *paxos.Output) {
 	f.woken = f.woken[:0]
 }
 
-// Take removes and returns the next events of a subscriber, up to about limit and maxTakeBytes. It does not wait.
+// Take removes and returns the next events of a subscriber, up to about limit and maxTakeBytes. It
+// does not wait.
 func (f *feed) Take(s *Subscriber, limit int) []Event {
 	var events []Event
 	if s.missed {
@@ -313,7 +327,8 @@ func (f *feed) Take(s *Subscriber, limit int) []Event {
 	return events
 }
 
-// appendSnapshot appends a Chosen event for each live key that the subscriber watches in its current slot.
+// appendSnapshot appends a Chosen event for each live key that the subscriber watches in its
+// current slot.
 func (f *feed) appendSnapshot(s *Subscriber, events []Event) []Event {
 	add := func(key paxos.Key, k keyState) {
 		if k.live() {

@@ -1,8 +1,9 @@
 // Package logqueue keeps a blocked log from blocking a node.
 //
-// A goroutine, which exists only while lines are queued, writes the lines in order. While the log keeps up, a caller
-// waits for its line, so the line is written when the call returns. These waits share a small time budget: a slow or
-// blocked log exhausts it, and callers then return at once. A full queue drops its oldest line.
+// A goroutine, which exists only while lines are queued, writes the lines in order. While the log
+// keeps up, a caller waits for its line, so the line is written when the call returns. These waits
+// share a small time budget: a slow or blocked log exhausts it, and callers then return at once. A
+// full queue drops its oldest line.
 package logqueue
 
 import (
@@ -18,7 +19,8 @@ import (
 const (
 	// maxLines is the capacity of a queue.
 	maxLines = 4096
-	// maxWait is the budget for the waits of callers. It refills at 1/refillRatio of the elapsed time.
+	// maxWait is the budget for the waits of callers. It refills at 1/refillRatio of the elapsed
+	// time.
 	maxWait     = 100 * time.Millisecond
 	refillRatio = 100
 	// flushTimeout bounds Flush.
@@ -30,7 +32,8 @@ var dropped atomic.Uint64
 // Dropped returns how many lines this process has dropped or failed to write.
 func Dropped() uint64 { return dropped.Load() }
 
-// Wrap returns a logger that queues its lines for l. It returns l itself if that is nil or already wrapped.
+// Wrap returns a logger that queues its lines for l. It returns l itself if that is nil or already
+// wrapped.
 func Wrap(l *slog.Logger) *slog.Logger {
 	if l == nil || queueOf(l) != nil {
 		return l
@@ -38,7 +41,8 @@ func Wrap(l *slog.Logger) *slog.Logger {
 	return slog.New(handler{l.Handler(), &queue{notices: l.Handler()}})
 }
 
-// Writer returns a writer that queues each write to w with the lines of l, which must come from Wrap.
+// Writer returns a writer that queues each write to w with the lines of l, which must come from
+// Wrap.
 func Writer(l *slog.Logger, w io.Writer) io.Writer { return writer{w, queueOf(l)} }
 
 // Flush waits until the lines queued for l are written, for at most a second.
@@ -179,7 +183,8 @@ func (q *queue) notify(lost uint64) error {
 	return q.notices.Handle(ctx, r)
 }
 
-// succeeds reports whether write returns nil. A handler that panics loses its line, and does not stop the node.
+// succeeds reports whether write returns nil. A handler that panics loses its line, and does not
+// stop the node.
 func succeeds(write func() error) (ok bool) {
 	defer func() { _ = recover() }()
 	return write() == nil

@@ -14,8 +14,9 @@ import (
 // pushInterval is how often updates are pushed to a browser.
 const pushInterval = 250 * time.Millisecond
 
-// serveEvents streams server-sent events. A "state" event has the cluster state: all fields at first, then the
-// changed ones about once a second. A "keys" event has the keys that were chosen or erased.
+// serveEvents streams server-sent events. A "state" event has the cluster state: all fields at
+// first, then the changed ones about once a second. A "keys" event has the keys that were chosen or
+// erased.
 func (p *page) serveEvents(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
@@ -44,7 +45,8 @@ type viewer struct {
 	err      error // the first write error
 }
 
-// sendState sends the fields that changed since the last event, or a periodic heartbeat if none did.
+// sendState sends the fields that changed since the last event, or a periodic heartbeat if none
+// did.
 func (v *viewer) sendState(fields map[string]json.RawMessage) {
 	changed := make(map[string]json.RawMessage)
 	for name, value := range fields {
@@ -61,11 +63,11 @@ func (v *viewer) sendState(fields map[string]json.RawMessage) {
 	v.send("state", changed)
 }
 
-// sendKeys sends the key changes after the viewer's cursor. The first event is sent even if it is empty, because the
-// browser resets its list on it.
+// sendKeys sends the key changes after the viewer's cursor. The first event is sent even if it is
+// empty, because the browser resets its list on it.
 //
-// The changes come from a member's history, not from a watch. A watch would start by listing all keys, and would
-// record nothing while the page is closed.
+// The changes come from a member's history, not from a watch. A watch would start by listing all
+// keys, and would record nothing while the page is closed.
 func (v *viewer) sendKeys(p *page, first bool) {
 	batch := p.stream.since(v.cursor, p.store)
 	v.cursor = batch.Total

@@ -23,20 +23,23 @@ import (
 type lookupResult struct {
 	Error   string         `json:"error"` // why there is nothing to show
 	Answers []bucketResult `json:"answers"`
-	// AsText reports that the input was no term with an entry, and that Answers describe the text key.
+	// AsText reports that the input was no term with an entry, and that Answers describe the text
+	// key.
 	AsText bool `json:"asText"`
 }
 
 // bucketResult is the state of the key in one bucket.
 type bucketResult struct {
 	Bucket string `json:"bucket"`
-	// Value is empty if the key has no live entry, for example if the members store only a tombstone.
+	// Value is empty if the key has no live entry, for example if the members store only a
+	// tombstone.
 	Value string `json:"value"`
 	// Text is the result of report.FormatText for the value.
 	Text string          `json:"text"`
 	Rev  ballot          `json:"rev"`
 	Ties [][]report.Part `json:"ties"`
-	// Mutable reports that the key was put as mutable. Since is the rev from which swaps have led to Rev, if any.
+	// Mutable reports that the key was put as mutable. Since is the rev from which swaps have led
+	// to Rev, if any.
 	Mutable bool   `json:"mutable"`
 	Since   ballot `json:"since"`
 	// Unsure explains why Value may be stale, or is unknown; "" if it is current.
@@ -55,8 +58,8 @@ type memberState struct {
 	Ties string `json:"ties"`
 }
 
-// ballot is the JSON form of a paxos.Ballot. Counter is a string because JavaScript rounds large integers; "" for the
-// zero ballot.
+// ballot is the JSON form of a paxos.Ballot. Counter is a string because JavaScript rounds large
+// integers; "" for the zero ballot.
 type ballot struct {
 	Counter string `json:"counter"`
 	Node    string `json:"node"`
@@ -132,7 +135,8 @@ func (p *page) lookUpKey(ctx context.Context, k any) lookupResult {
 	return h
 }
 
-// explainAbsence returns the text for a key that no responding member has. err is why a bucket could not be read.
+// explainAbsence returns the text for a key that no responding member has. err is why a bucket
+// could not be read.
 func explainAbsence(key string, err error) string {
 	switch {
 	case err == nil:
@@ -143,8 +147,8 @@ func explainAbsence(key string, err error) string {
 	return "Cannot determine whether the key " + key + " exists: " + err.Error() + "."
 }
 
-// lookUpInBucket returns the state of key in b, or nil if no responding member has a record of it. The error is
-// set if that absence is not confirmed by a quorum.
+// lookUpInBucket returns the state of key in b, or nil if no responding member has a record of it.
+// The error is set if that absence is not confirmed by a quorum.
 func lookUpInBucket(ctx context.Context, b *bucket.Bucket, key any) (*bucketResult, error) {
 	f := &bucketResult{Bucket: b.Name(), Ties: [][]report.Part{}, Members: []memberState{}}
 	d, err := bucket.Describe(ctx, b, key)

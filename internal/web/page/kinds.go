@@ -26,7 +26,8 @@ type host struct {
 	Draining bool   `json:"draining"`
 }
 
-// kindsOf groups the hosts of a report, which are sorted by kind. It also returns the number of hosts that no kind counts.
+// kindsOf groups the hosts of a report, which are sorted by kind. It also returns the number of
+// hosts that no kind counts.
 func kindsOf(r *status.Report) (kinds []kind, moreHosts int) {
 	kinds = []kind{}
 	for i, h := range r.EntityHosts {

@@ -27,8 +27,8 @@ type load struct {
 type series struct {
 	name string
 	read func(at time.Time) sample
-	// samples covers the last rateWindow, oldest first. column is the histogram at the start of the current column,
-	// and past has the completed columns.
+	// samples covers the last rateWindow, oldest first. column is the histogram at the start of the
+	// current column, and past has the completed columns.
 	samples []sample
 	column  status.HistogramCounts
 	past    [][]uint64
@@ -98,8 +98,8 @@ func column(c status.HistogramCounts) []uint64 {
 	return c.Buckets[:n:n]
 }
 
-// rate is the successful and the failed requests per second over rateWindow, with the p50 and p99 latency of both in
-// microseconds.
+// rate is the successful and the failed requests per second over rateWindow, with the p50 and p99
+// latency of both in microseconds.
 type rate struct {
 	Rate   float64 `json:"rate"`
 	Failed float64 `json:"failed"`
@@ -107,7 +107,8 @@ type rate struct {
 	P99    int64   `json:"p99"`
 }
 
-// seriesView is a series as sent to the browser: the current rate, the current column and the completed columns.
+// seriesView is a series as sent to the browser: the current rate, the current column and the
+// completed columns.
 type seriesView struct {
 	name string
 	rate

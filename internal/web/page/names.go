@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// maxNameLength is the length above which a display name loses the leading words that all names share. An IPv4
-// address fits.
+// maxNameLength is the length above which a display name loses the leading words that all names
+// share. An IPv4 address fits.
 const maxNameLength = 15
 
-// Names returns a short, distinct display name for each node: the part before the @ if that is unique, otherwise the
-// host or both parts, without the domain that all hosts share.
+// Names returns a short, distinct display name for each node: the part before the @ if that is
+// unique, otherwise the host or both parts, without the domain that all hosts share.
 func Names(nodes []string) map[string]string {
 	alike := make(map[string]int) // how many nodes have the same part before the @
 	for _, n := range nodes {
@@ -38,7 +38,8 @@ func Names(nodes []string) map[string]string {
 	return names
 }
 
-// domainOf returns the domain suffix that all hosts share, with its leading dot; "" for IP addresses.
+// domainOf returns the domain suffix that all hosts share, with its leading dot; "" for IP
+// addresses.
 func domainOf(nodes []string) string {
 	var end string
 	for i, n := range nodes {
@@ -57,7 +58,8 @@ func domainOf(nodes []string) string {
 	return end[dot:]
 }
 
-// trimCommonWords removes the common first word from all names, repeatedly, while any name is too long.
+// trimCommonWords removes the common first word from all names, repeatedly, while any name is too
+// long.
 func trimCommonWords(names []string) {
 	for slices.ContainsFunc(names, func(n string) bool { return len(n) > maxNameLength }) {
 		word := names[0][:strings.IndexAny(names[0], "-_.:@")+1]

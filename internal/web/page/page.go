@@ -1,8 +1,9 @@
-// Package page serves a node's status page: the cluster state, request latency, recently chosen and erased keys, and
-// each member's record of a key. This package supplies the data; the browser renders it.
+// Package page serves a node's status page: the cluster state, request latency, recently chosen and
+// erased keys, and each member's record of a key. This package supplies the data; the browser
+// renders it.
 //
-// All assets are embedded, and a strict Content-Security-Policy blocks everything else. Keys and values are
-// untrusted: they are sent as JSON, and the scripts insert them only as text nodes.
+// All assets are embedded, and a strict Content-Security-Policy blocks everything else. Keys and
+// values are untrusted: they are sent as JSON, and the scripts insert them only as text nodes.
 package page
 
 import (
@@ -24,12 +25,12 @@ var static embed.FS
 const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// pages maps each store to its page, so that all handlers of a store share one history. Recording starts with the
-// first Handler call.
+// pages maps each store to its page, so that all handlers of a store share one history. Recording
+// starts with the first Handler call.
 var pages sync.Map
 
-// Handler returns the handler for a store's status page. The page uses only relative URLs, so it can be mounted under
-// any path.
+// Handler returns the handler for a store's status page. The page uses only relative URLs, so it
+// can be mounted under any path.
 func Handler(s *bucket.Store) http.Handler {
 	p, known := pages.LoadOrStore(s, newPage(s))
 	if !known {
@@ -79,7 +80,8 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.mux.ServeHTTP(w, r)
 }
 
-// recordHistory records request load and peer disconnections until the store stops, whether or not the page is open.
+// recordHistory records request load and peer disconnections until the store stops, whether or not
+// the page is open.
 func (p *page) recordHistory() {
 	tick := time.NewTicker(columnInterval)
 	defer tick.Stop()

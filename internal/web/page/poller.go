@@ -26,8 +26,8 @@ const (
 	replyTimeout = 3 * time.Second
 	// portProbeInterval is how often the port of a disconnected peer is probed.
 	portProbeInterval = 10 * time.Second
-	// stoppedSpareRetention is how long a disconnected spare stays on the page, unless another node is still
-	// connected to it.
+	// stoppedSpareRetention is how long a disconnected spare stays on the page, unless another node
+	// is still connected to it.
 	stoppedSpareRetention = time.Minute
 	// historyRetention is how long disconnected spares and marks are remembered.
 	historyRetention = 10 * time.Minute
@@ -47,12 +47,12 @@ type peerState struct {
 	connected bool
 	// since is when the connection opened or closed; zero if unknown.
 	since time.Time
-	// inFlight reports that a request is outstanding: a report request, or a port probe if the peer is disconnected.
-	// sentAt is when the latest one was sent.
+	// inFlight reports that a request is outstanding: a report request, or a port probe if the peer
+	// is disconnected. sentAt is when the latest one was sent.
 	inFlight bool
 	sentAt   time.Time
-	// unansweredSince is when the current run of unanswered requests began. A reply or a gap in polling starts a new
-	// run.
+	// unansweredSince is when the current run of unanswered requests began. A reply or a gap in
+	// polling starts a new run.
 	unansweredSince time.Time
 	// repliedAt is when the latest reply on this connection arrived; zero if there is none.
 	repliedAt time.Time
@@ -94,13 +94,14 @@ func (s *peerState) markSent(now time.Time, interval time.Duration) {
 	s.inFlight, s.sentAt = true, now
 }
 
-// interval returns the minimum time between two requests to a peer. It is slightly below a multiple of pollInterval,
-// because the caller ticks at that period and would otherwise skip a tick.
+// interval returns the minimum time between two requests to a peer. It is slightly below a multiple
+// of pollInterval, because the caller ticks at that period and would otherwise skip a tick.
 func (l *poller) interval() time.Duration {
 	return pollInterval*time.Duration(1+len(l.peers)/maxPollsPerInterval) - pollInterval/4
 }
 
-// updateConnections updates the peers from the local node's report, and expires old peers and marks.
+// updateConnections updates the peers from the local node's report, and expires old peers and
+// marks.
 func (l *poller) updateConnections(self status.Report, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -149,8 +150,8 @@ func (l *poller) poll(name string, s *peerState) {
 	}
 }
 
-// probePort checks whether address accepts TCP connections. It sends no handshake, so a node that was deliberately
-// disconnected stays disconnected.
+// probePort checks whether address accepts TCP connections. It sends no handshake, so a node that
+// was deliberately disconnected stays disconnected.
 func (l *poller) probePort(address string, s *peerState) {
 	c, err := net.DialTimeout("tcp", address, replyTimeout)
 	if err == nil {
@@ -176,8 +177,8 @@ func (l *poller) settled(now time.Time) bool {
 // errLost is the cause shown for a disconnected peer if no specific error is known.
 var errLost = errors.New("the connection was lost")
 
-// facts returns the doctor's input. It omits a connected peer until it replies or times out, and a disconnected spare
-// after stoppedSpareRetention.
+// facts returns the doctor's input. It omits a connected peer until it replies or times out, and a
+// disconnected spare after stoppedSpareRetention.
 func (l *poller) facts(self status.Report, now time.Time) (f doctor.Facts) {
 	connectErrs := l.store.Peers().Transport().Trouble()
 	f.Nodes = append(f.Nodes, doctor.Node{Name: self.Node, Asked: true, Reach: doctor.Answers, Report: &self})

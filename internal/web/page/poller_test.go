@@ -45,7 +45,8 @@ func TestPeerIsMuteOnlyAfterReplyTimeout(t *testing.T) {
 	}
 }
 
-// A stopped spare is not a fault. A member stays on the page, as does a spare that another node is connected to.
+// A stopped spare is not a fault. A member stays on the page, as does a spare that another node is
+// connected to.
 func TestStoppedSpareLeavesThePage(t *testing.T) {
 	now := time.Now()
 	l := poller{store: buckettest.Start(t, driver.Options{}).Store, peers: make(map[string]*peerState)}

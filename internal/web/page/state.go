@@ -10,7 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/report"
 )
 
-// state caches the cluster state for all viewers. It is recomputed about once a second while the page is open.
+// state caches the cluster state for all viewers. It is recomputed about once a second while the
+// page is open.
 type state struct {
 	mu     sync.Mutex
 	at     time.Time
@@ -76,21 +77,23 @@ func fieldsOf(v view) (fields map[string]json.RawMessage) {
 	return fields
 }
 
-// findingDebouncer suppresses transient findings, such as those caused by a starting node or an opening connection.
+// findingDebouncer suppresses transient findings, such as those caused by a starting node or an
+// opening connection.
 type findingDebouncer struct{ since map[string]time.Time }
 
 // debounceDelay is how long a finding must persist before it is shown.
 const debounceDelay = 1500 * time.Millisecond
 
-// nameOrFigure matches a node name or an IPv4 address, which it captures, or else a number with its unit.
+// nameOrFigure matches a node name or an IPv4 address, which it captures, or else a number with its
+// unit.
 var nameOrFigure = regexp.MustCompile(`(\S+@\S+|\b\d+(?:\.\d+){3}\b)|\b\d[\d.hmnsµ]*`)
 
-// findingKey identifies a finding across polls. It drops counts and durations, which change while the finding
-// persists, and keeps the names that distinguish one node from another.
+// findingKey identifies a finding across polls. It drops counts and durations, which change while
+// the finding persists, and keeps the names that distinguish one node from another.
 func findingKey(f doctor.Finding) string { return nameOrFigure.ReplaceAllString(f.Text, "$1") }
 
-// filter returns the findings that are critical or have persisted for debounceDelay. On the first call after an idle
-// period there is no history, so new findings are shown at once.
+// filter returns the findings that are critical or have persisted for debounceDelay. On the first
+// call after an idle period there is no history, so new findings are shown at once.
 func (s *findingDebouncer) filter(found []doctor.Finding, now time.Time, first bool) []doctor.Finding {
 	since := make(map[string]time.Time)
 	shown := []doctor.Finding{}

@@ -14,8 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// stream supplies recent key changes. A member learns of all changes. A spare learns only of its own puts, so it
-// fetches the changes from a member.
+// stream supplies recent key changes. A member learns of all changes. A spare learns only of its
+// own puts, so it fetches the changes from a member.
 type stream struct {
 	mu sync.Mutex
 	// source is the node that supplies the changes. If that is a peer, fetched is its latest reply.
@@ -25,8 +25,8 @@ type stream struct {
 	inFlight bool
 }
 
-// changeSource returns the node to read changes from: a connected member if the local node does not vote, otherwise
-// the local node.
+// changeSource returns the node to read changes from: a connected member if the local node does not
+// vote, otherwise the local node.
 func changeSource(self status.Report) string {
 	for _, s := range self.Seats {
 		if !self.Voting && self.Connected(s.Node) {
@@ -43,8 +43,8 @@ func (s *stream) follow(source string) {
 	s.source = source
 }
 
-// since returns the changes that follow position after in the source's history. When the source changes, some may be
-// returned twice.
+// since returns the changes that follow position after in the source's history. When the source
+// changes, some may be returned twice.
 func (s *stream) since(after uint64, on *bucket.Store) report.ChangeBatch {
 	s.mu.Lock()
 	defer s.mu.Unlock()

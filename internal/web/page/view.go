@@ -15,7 +15,8 @@ type view struct {
 	Size    int    `json:"size"`
 	Quorum  bool   `json:"quorum"`
 	Nodes   []node `json:"nodes"`
-	// Clients has the client nodes with the most tied keys. MoreClients is the number of the others.
+	// Clients has the client nodes with the most tied keys. MoreClients is the number of the
+	// others.
 	Clients     []client `json:"clients"`
 	MoreClients int      `json:"moreClients"`
 	// Kinds has the first kinds of entities. MoreHosts is the number of hosts of the others.
@@ -40,8 +41,8 @@ type node struct {
 	Lacks []string `json:"lacks"`
 	// Tied is the number of keys that are tied to the node.
 	Tied int64 `json:"tied"`
-	// Disk reports that the node is persistent. Sync is its median disk write latency in microseconds; 0 without
-	// recent writes.
+	// Disk reports that the node is persistent. Sync is its median disk write latency in
+	// microseconds; 0 without recent writes.
 	Disk bool  `json:"disk"`
 	Sync int64 `json:"sync"`
 	// Since is when the node started or, if it is unreachable, when contact was lost; 0 if unknown.
@@ -54,7 +55,8 @@ const (
 	stateConnecting  = "comes" // Connected, but has not replied yet.
 )
 
-// buildView builds the view from the local report and the facts. since returns when a node became unreachable.
+// buildView builds the view from the local report and the facts. since returns when a node became
+// unreachable.
 func buildView(self status.Report, f doctor.Facts, since func(string) time.Time) view {
 	v := view{Self: self.Node, Cluster: self.Cluster, Epoch: self.Epoch, Size: self.Size, Quorum: self.Quorum,
 		Nodes: []node{}, Findings: doctor.Diagnose(f)}

@@ -11,7 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// reportOf returns the report of a node in the cluster of a@h, b@h and c@h, with the given connections.
+// reportOf returns the report of a node in the cluster of a@h, b@h and c@h, with the given
+// connections.
 func reportOf(name string, peers ...string) *status.Report {
 	r := &status.Report{Node: name, Incarnation: 1, Cluster: "x", Epoch: 1, Size: 3, Wished: 3, Quorum: true, Voting: true,
 		Now: 5_000_000, Up: 1000, Buckets: []string{"B"},

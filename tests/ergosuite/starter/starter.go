@@ -1,5 +1,5 @@
-// Package starter takes the place of package ergo in ergo's own tests. It starts their nodes with the function that an
-// environment variable selects.
+// Package starter takes the place of package ergo in ergo's own tests. It starts their nodes with
+// the function that an environment variable selects.
 package starter
 
 import (

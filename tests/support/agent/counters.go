@@ -12,7 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/entity"
 )
 
-// Counters is the kind of the chaos suite. tests/chaos/testdata/chaos_counter.erl has the same actor in Erlang.
+// Counters is the kind of the chaos suite. tests/chaos/testdata/chaos_counter.erl has the same
+// actor in Erlang.
 var Counters = entity.Kind{Name: "counters", Actor: &counter{}, Remember: true, Shutdown: 3 * time.Second}
 
 // Sequel is what a counter does once it has saved an increment.
@@ -82,8 +83,8 @@ func (*counter) HandleCall(p *gen.ServerProcess, _ gen.ServerFrom, message etf.T
 	return receipt, gen.ServerStatusOK
 }
 
-// Terminate saves an even count again, so that stale instances try to overwrite their successors. Saving every count
-// would only add load.
+// Terminate saves an even count again, so that stale instances try to overwrite their successors.
+// Saving every count would only add load.
 func (*counter) Terminate(p *gen.ServerProcess, _ string) {
 	_, loaded := runningCounters.LoadAndDelete(p.Self())
 	if numbers := *p.State.(*[]int); loaded && len(numbers)%2 == 0 {

@@ -31,7 +31,8 @@ var sentinels = map[string]error{
 	"Canceled":          context.Canceled,
 }
 
-// Error is a node's error in serializable form. errors.Is matches the same sentinels as for the original.
+// Error is a node's error in serializable form. errors.Is matches the same sentinels as for the
+// original.
 type Error struct {
 	Text  string
 	Names []string

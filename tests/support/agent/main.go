@@ -33,7 +33,8 @@ func Main() {
 	}
 }
 
-// Node is the RPC service of a node under test. net/rpc calls each exported method in its own goroutine.
+// Node is the RPC service of a node under test. net/rpc calls each exported method in its own
+// goroutine.
 type Node struct {
 	wire   *dist.Wire
 	node   ergo.Node

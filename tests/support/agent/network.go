@@ -11,8 +11,8 @@ func (n *Node) Disconnect(name string, _ *struct{}) error {
 	return nil
 }
 
-// Creation returns the creation of a peer, or 0 unless the store considers it connected. The store learns of connects
-// and disconnects later than package dist.
+// Creation returns the creation of a peer, or 0 unless the store considers it connected. The store
+// learns of connects and disconnects later than package dist.
 func (n *Node) Creation(name string, creation *uint32) error {
 	if h := bucket.Any(""); h != nil {
 		*creation = h.Creation(name)

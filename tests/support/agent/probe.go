@@ -43,8 +43,8 @@ func (n *Node) End(e End, _ *struct{}) error {
 	if e.Kill {
 		p.Kill()
 	} else if err := p.Send(p.Self(), quit{e.Reason}); err != nil {
-		// The probe exits by itself, because ergo's Exit can find a process that does not trap exits already cleared,
-		// and then crashes the program.
+		// The probe exits by itself, because ergo's Exit can find a process that does not trap
+		// exits already cleared, and then crashes the program.
 		return err
 	}
 	return p.WaitWithTimeout(10 * time.Second)

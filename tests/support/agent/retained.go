@@ -7,7 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// Retained counts the state that a node keeps for keys and their ties. Tests use it to detect leaks.
+// Retained counts the state that a node keeps for keys and their ties. Tests use it to detect
+// leaks.
 type Retained struct {
 	Records      int    // acceptor records with an entry
 	Promises     int    // acceptor records without an entry

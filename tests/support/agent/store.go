@@ -44,7 +44,8 @@ func (o Options) store() *paxoskv.Store {
 	return paxoskv.Default().Bucket(o.Bucket)
 }
 
-// run calls the API with the request's timeout, and records the result and the call's start and end times.
+// run calls the API with the request's timeout, and records the result and the call's start and end
+// times.
 func (r Request) run(reply *Reply, call func(context.Context) (paxoskv.Entry, error)) error {
 	ctx, cancel := context.WithTimeout(context.Background(), r.Timeout)
 	defer cancel()
@@ -87,7 +88,8 @@ func (o Options) getOptions() (opts []paxoskv.GetOption) {
 	return opts
 }
 
-// Cluster is a node's view of its cluster: the result of paxoskv.Cluster, plus internal state for tests.
+// Cluster is a node's view of its cluster: the result of paxoskv.Cluster, plus internal state for
+// tests.
 type Cluster struct {
 	paxoskv.ClusterInfo
 	ID                paxos.ClusterID

@@ -55,8 +55,8 @@ func (n *Node) Empty(o Options, reply *Reply) error {
 	return Request{Options: o}.run(reply, func(ctx context.Context) (paxoskv.Entry, error) { return paxoskv.Entry{}, o.store().Empty(ctx) })
 }
 
-// Account is the value of an account: the number of the write that has stored it, and a balance. The zero value stands for
-// a key without a value.
+// Account is the value of an account: the number of the write that has stored it, and a balance.
+// The zero value stands for a key without a value.
 type Account struct{ Write, Balance int64 }
 
 func (a Account) String() string { return fmt.Sprintf("%d:%d", a.Write, a.Balance) }
@@ -102,7 +102,8 @@ type Observation struct {
 	Options
 }
 
-// Observe returns the values that a listing and stale reads show, and those of a watch until the timeout.
+// Observe returns the values that a listing and stale reads show, and those of a watch until the
+// timeout.
 func (n *Node) Observe(o Observation, values *[]string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), o.Timeout)
 	defer cancel()

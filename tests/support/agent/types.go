@@ -31,7 +31,8 @@ type Config struct {
 	Disk string
 	// Emptiable names the emptiable buckets that the node starts.
 	Emptiable []string
-	// HTTP, unless it is empty, is the address of the HTTP server, whose clients must send WriteToken.
+	// HTTP, unless it is empty, is the address of the HTTP server, whose clients must send
+	// WriteToken.
 	HTTP, WriteToken string
 	// Stock selects ergo's own network stack instead of package dist.
 	Stock bool
@@ -70,7 +71,8 @@ func init() { gob.Register(etf.Atom("")) }
 // End is a request to terminate a process.
 type End struct {
 	PID etf.Pid
-	// Kill selects an untrappable kill, which skips Terminate. Otherwise the process exits with Reason.
+	// Kill selects an untrappable kill, which skips Terminate. Otherwise the process exits with
+	// Reason.
 	Kill   bool
 	Reason string
 }

@@ -54,7 +54,8 @@ type Loss struct {
 	Timeout time.Duration
 }
 
-// LossResult is the cause with which the context of While was canceled, and the time as reported by Now.
+// LossResult is the cause with which the context of While was canceled, and the time as reported by
+// Now.
 type LossResult struct {
 	Err *Error
 	At  int64

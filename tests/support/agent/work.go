@@ -16,7 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
-// Work is a request for a mixed workload that must leave no state behind. Each round uses its own keys.
+// Work is a request for a mixed workload that must leave no state behind. Each round uses its own
+// keys.
 type Work struct {
 	// Prefix is the prefix of all keys.
 	Prefix string
@@ -66,8 +67,8 @@ func (w worker) round(key string, i int) error {
 	return nil
 }
 
-// tiedKey watches a key, puts it tied to a process, repeats the put without effect, kills the process and waits for
-// the erasure.
+// tiedKey watches a key, puts it tied to a process, repeats the put without effect, kills the
+// process and waits for the erasure.
 func (w worker) tiedKey(key string) error {
 	ctx, end := context.WithCancel(w.ctx)
 	defer end()
@@ -118,7 +119,8 @@ func (w worker) campaign(key string) error {
 	return w.kv.Campaign(w.ctx, key+" leader", func(context.Context, uint64) error { return nil })
 }
 
-// canceledPuts retries a put with a doubling timeout, so that the first attempts are canceled in flight.
+// canceledPuts retries a put with a doubling timeout, so that the first attempts are canceled in
+// flight.
 func (w worker) canceledPuts(key string) error {
 	key += " in a hurry"
 	for timeout := 50 * time.Microsecond; ; timeout *= 2 {
@@ -138,8 +140,8 @@ type Usage struct {
 	Goroutines int
 }
 
-// Usage runs the garbage collector and returns the remaining usage. It writes a heap profile to the file profile,
-// unless that is empty.
+// Usage runs the garbage collector and returns the remaining usage. It writes a heap profile to the
+// file profile, unless that is empty.
 func (n *Node) Usage(profile string, u *Usage) error {
 	runtime.GC()
 	runtime.GC() // a sync.Pool releases its objects only in the second cycle

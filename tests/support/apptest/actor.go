@@ -53,7 +53,8 @@ func (a *Actor) Do(t testing.TB, f func(p *gen.ServerProcess) (etf.Term, error))
 	return v
 }
 
-// Ask makes a gen_server call to a local registered process, with the default timeout of 5 s, and returns the reply.
+// Ask makes a gen_server call to a local registered process, with the default timeout of 5 s, and
+// returns the reply.
 func (a *Actor) Ask(t testing.TB, name string, message etf.Term) etf.Term {
 	t.Helper()
 	return a.Do(t, func(p *gen.ServerProcess) (etf.Term, error) { return p.Call(name, message) })

@@ -24,7 +24,8 @@ func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {
 
 func (*application) Start(gen.Process, ...etf.Term) {}
 
-// Supervisor returns a user's one-for-one supervisor, whose children may include a pauseuntil.Child.
+// Supervisor returns a user's one-for-one supervisor, whose children may include a
+// pauseuntil.Child.
 func Supervisor(children ...gen.SupervisorChildSpec) gen.ProcessBehavior {
 	return &supervisor{children: children}
 }

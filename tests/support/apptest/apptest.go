@@ -1,8 +1,8 @@
-// Package apptest starts in-process ergo nodes for tests, with or without the store, and actors that make calls and
-// collect messages.
+// Package apptest starts in-process ergo nodes for tests, with or without the store, and actors
+// that make calls and collect messages.
 //
-// Each node stops when its test finishes. Store and Ready rely on paxoskv.Default, so their tests must not run in
-// parallel. Package paxoskvtest starts clusters, also in parallel tests.
+// Each node stops when its test finishes. Store and Ready rely on paxoskv.Default, so their tests
+// must not run in parallel. Package paxoskvtest starts clusters, also in parallel tests.
 package apptest
 
 import (
@@ -28,8 +28,8 @@ import (
 
 var serial atomic.Int64
 
-// Node starts a node with the given applications on a free loopback port, without EPMD. It stops the node when the
-// test finishes.
+// Node starts a node with the given applications on a free loopback port, without EPMD. It stops
+// the node when the test finishes.
 func Node(t testing.TB, apps ...gen.ApplicationBehavior) node.Node {
 	t.Helper()
 	n, err := TryNode(t, apps...)
@@ -62,7 +62,8 @@ func Store(t testing.TB) node.Node {
 	return n
 }
 
-// Stores starts n stores concurrently, because each may wait for the others. It closes them when the test finishes.
+// Stores starts n stores concurrently, because each may wait for the others. It closes them when
+// the test finishes.
 func Stores(t testing.TB, n int, start func(i int) (*paxoskv.Store, error)) []*paxoskv.Store {
 	t.Helper()
 	stores, errs := make([]*paxoskv.Store, n), make([]error, n)
@@ -112,8 +113,8 @@ func KillAndAwaitRestart(t testing.TB, n node.Node, name string) {
 	})
 }
 
-// WaitNameFree waits until a name can be registered. ergo removes a process before it unregisters the name, so the
-// only check is to try.
+// WaitNameFree waits until a name can be registered. ergo removes a process before it unregisters
+// the name, so the only check is to try.
 func WaitNameFree(t testing.TB, n node.Node, name string) {
 	t.Helper()
 	expect.Eventually(t, name+" is free", func() bool { return n.RegisterName(name, etf.Pid{}) == nil })

@@ -7,8 +7,9 @@ import (
 	ergodist "github.com/ergo-services/ergo/proto/dist"
 )
 
-// ErgoHandshake returns a handshake for ergo.StartNode. ergo draws its one challenge at random, and a node of package
-// dist cannot dial the one in 256 that have its mark. marked selects whether the challenge has it.
+// ErgoHandshake returns a handshake for ergo.StartNode. ergo draws its one challenge at random, and
+// a node of package dist cannot dial the one in 256 that have its mark. marked selects whether the
+// challenge has it.
 func ErgoHandshake(version node.HandshakeVersion, marked bool) node.HandshakeInterface {
 	for {
 		h := ergodist.CreateHandshake(ergodist.HandshakeOptions{Version: version})

@@ -10,7 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
 
-// StartBeside starts an Erlang node without EPMD, and connects nodes of package paxoskvtest to it. flags are passed to erl.
+// StartBeside starts an Erlang node without EPMD, and connects nodes of package paxoskvtest to it.
+// flags are passed to erl.
 func StartBeside(t testing.TB, o OTP, name, cookie string, nodes []node.Node, flags ...string) *Node {
 	t.Helper()
 	free := ports.Free(t, 2) // the second takes the place of EPMD's port, and nothing listens there

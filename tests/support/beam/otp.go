@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// trixieEnv names the Debian 13 chroot. The default is paxoskv-trixie in the temporary directory.
+	// trixieEnv names the Debian 13 chroot. The default is paxoskv-trixie in the temporary
+	// directory.
 	trixieEnv = "PAXOSKV_TRIXIE"
 	// newestEnv names the conda environment with the newest OTP and Elixir. The default is
 	// paxoskv-newest-beam in the temporary directory.
@@ -100,8 +101,8 @@ func AllAtOnce(t *testing.T, f func(t *testing.T, o OTP)) {
 	running.Wait()
 }
 
-// Command returns a command of the installation. Its home and temporary directory is dir, which must come from Dir.
-// It uses UTF-8 and the EPMD on the given port.
+// Command returns a command of the installation. Its home and temporary directory is dir, which
+// must come from Dir. It uses UTF-8 and the EPMD on the given port.
 func (o OTP) Command(dir string, epmdPort uint16, name string, args ...string) *exec.Cmd {
 	if o.root != "" {
 		name, args = "chroot", append([]string{o.root, name}, args...)
@@ -115,8 +116,8 @@ func (o OTP) Command(dir string, epmdPort uint16, name string, args ...string) *
 	return cmd
 }
 
-// Dir creates a temporary directory and copies the given files and directories into it, each under its base name. It
-// returns the directory's path inside the chroot.
+// Dir creates a temporary directory and copies the given files and directories into it, each under
+// its base name. It returns the directory's path inside the chroot.
 func (o OTP) Dir(t testing.TB, paths ...string) string {
 	t.Helper()
 	if o.prefix != "" { // otherwise its commands would be those of the host's installation
@@ -137,8 +138,8 @@ func (o OTP) Dir(t testing.TB, paths ...string) string {
 	return "/" + inside
 }
 
-// BuildClient returns the directory of a compiled copy of the application paxos_kv. Compiling takes seconds, so the
-// result is cached for each installation and content of the sources.
+// BuildClient returns the directory of a compiled copy of the application paxos_kv. Compiling takes
+// seconds, so the result is cached for each installation and content of the sources.
 func (o OTP) BuildClient(t testing.TB, source string) string {
 	t.Helper()
 	dir := o.Dir(t, source) + "/paxos_kv"
@@ -155,7 +156,8 @@ func (o OTP) BuildClient(t testing.TB, source string) string {
 	return dir
 }
 
-// compileClient compiles the application, as its documentation describes for users without a build tool.
+// compileClient compiles the application, as its documentation describes for users without a build
+// tool.
 const compileClient = "mkdir -p ebin && erlc -o ebin src/*.erl && cp src/paxos_kv.app.src ebin/paxos_kv.app"
 
 // clientKey returns the cache key of the application in dir.
@@ -188,7 +190,8 @@ func (o OTP) Read(t testing.TB, path string) string {
 	return string(text)
 }
 
-// copyAll copies a file or a directory tree. It omits build output, which may come from another OTP release.
+// copyAll copies a file or a directory tree. It omits build output, which may come from another OTP
+// release.
 func copyAll(from, to string) error {
 	return filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

@@ -1,5 +1,6 @@
-// Package cache shares builds between test packages, which run as separate processes. Its directory is PAXOSKV_CACHE,
-// or paxoskv in the user's cache directory, and may be removed whenever no test runs.
+// Package cache shares builds between test packages, which run as separate processes. Its directory
+// is PAXOSKV_CACHE, or paxoskv in the user's cache directory, and may be removed whenever no test
+// runs.
 package cache
 
 import (
@@ -17,7 +18,8 @@ func Key(kind string, inputs ...string) string {
 	return fmt.Sprintf("%s-%x", kind, sum[:12])
 }
 
-// Locked calls use with the path of an entry, which may not exist yet. No other caller uses the entry meanwhile.
+// Locked calls use with the path of an entry, which may not exist yet. No other caller uses the
+// entry meanwhile.
 func Locked(key string, use func(path string) error) error {
 	dir := os.Getenv("PAXOSKV_CACHE")
 	if dir == "" {
@@ -47,8 +49,8 @@ func Locked(key string, use func(path string) error) error {
 	}
 }
 
-// Dir returns a directory that callers must not change. If it is missing, fill writes its files into an empty directory,
-// which becomes the entry only if fill succeeds.
+// Dir returns a directory that callers must not change. If it is missing, fill writes its files
+// into an empty directory, which becomes the entry only if fill succeeds.
 func Dir(key string, fill func(dir string) error) (dir string, err error) {
 	err = Locked(key, func(path string) error {
 		dir = path

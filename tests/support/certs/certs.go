@@ -53,8 +53,8 @@ func (a CA) Pool() *x509.CertPool {
 	return pool
 }
 
-// Issue writes a certificate for 127.0.0.1 to dir as cert.pem and key.pem, and the certificate of the trusted CA as
-// ca.pem. It returns dir.
+// Issue writes a certificate for 127.0.0.1 to dir as cert.pem and key.pem, and the certificate of
+// the trusted CA as ca.pem. It returns dir.
 func (a CA) Issue(dir string, trust CA) string {
 	a.t.Helper()
 	return a.IssueFor(dir, trust, "127.0.0.1", time.Now().Add(50*24*time.Hour))

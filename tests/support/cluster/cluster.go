@@ -32,28 +32,29 @@ const (
 	maxNodes = 6
 )
 
-// agentTiming is the Timing of agent nodes. It is shorter than the default, so that tests wait less. Nodes of
-// cmd/node use the default.
+// agentTiming is the Timing of agent nodes. It is shorter than the default, so that tests wait
+// less. Nodes of cmd/node use the default.
 var agentTiming = paxos.Timing{BootstrapDelay: 1000, Replace: 3000, Recover: 500, Round: 500, HelloInterval: 300}
 
 // Setup describes a cluster.
 type Setup struct {
 	// Size is the cluster size; 0 means 3.
 	Size int
-	// EPMD starts an EPMD server for the test. Agent nodes register with it, so that they and Erlang nodes can find
-	// each other. See Cluster.EPMDPort.
+	// EPMD starts an EPMD server for the test. Agent nodes register with it, so that they and
+	// Erlang nodes can find each other. See Cluster.EPMDPort.
 	EPMD bool
-	// Machine returns the host address of a node ("" if the node has no machine) and the Starter for its process. nil
-	// places all nodes on loopback.
+	// Machine returns the host address of a node ("" if the node has no machine) and the Starter
+	// for its process. nil places all nodes on loopback.
 	Machine func(number int) (host string, on spawn.Starter)
 	// EPMDPort is the port of the EPMD servers that the test runs itself, one per machine.
 	EPMDPort uint16
-	// Disk is the parent of the nodes' data directories; empty selects in-memory nodes. See Cluster.Disk.
+	// Disk is the parent of the nodes' data directories; empty selects in-memory nodes. See
+	// Cluster.Disk.
 	Disk string
 	// Silence is the silence timeout of agent nodes; 0 selects the default.
 	Silence time.Duration
-	// Program is the executable of agent nodes; "" selects the test binary. Env returns additional environment
-	// variables for a node.
+	// Program is the executable of agent nodes; "" selects the test binary. Env returns additional
+	// environment variables for a node.
 	Program string
 	Env     func(number int) []string
 }
@@ -136,8 +137,8 @@ func (c *Cluster) At(number int) string {
 	return fmt.Sprintf("%s:%d", c.Name(number), c.ports[number-1])
 }
 
-// cleanup kills all processes. It fails the test if a log shows a panic or a data race, and prints the logs if the
-// test failed.
+// cleanup kills all processes. It fails the test if a log shows a panic or a data race, and prints
+// the logs if the test failed.
 func (c *Cluster) cleanup() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -197,7 +198,8 @@ func (c *Cluster) StartAgent(program string, number int, change ...func(*agent.C
 // Disk returns the data directory of a node.
 func (c *Cluster) Disk(number int) string { return filepath.Join(c.setup.Disk, c.Name(number)) }
 
-// StartShell starts or restarts a node of cmd/node with additional flags, and waits until its shell replies.
+// StartShell starts or restarts a node of cmd/node with additional flags, and waits until its shell
+// replies.
 func (c *Cluster) StartShell(number int, flags ...string) *Shell {
 	c.t.Helper()
 	return c.StartProgram(Program(c.t), number, flags...)
@@ -254,8 +256,8 @@ func (c *Cluster) start(number int, program string, args, env []string) *spawn.P
 	return p
 }
 
-// WaitReady waits until the nodes are fully connected, have a quorum, and fill as many seats as they can with voting
-// members.
+// WaitReady waits until the nodes are fully connected, have a quorum, and fill as many seats as
+// they can with voting members.
 func (c *Cluster) WaitReady(nodes ...*Node) {
 	c.t.Helper()
 	c.WaitSeatsOnAll(len(nodes), min(len(nodes), c.setup.Size), nodes...)
@@ -269,8 +271,8 @@ func (c *Cluster) WaitSeatsOnAll(connected, seats int, nodes ...*Node) {
 	}
 }
 
-// WaitSeats waits until the node reports the given numbers of connected nodes and members, and a quorum. No member
-// may still be merging, including the node itself.
+// WaitSeats waits until the node reports the given numbers of connected nodes and members, and a
+// quorum. No member may still be merging, including the node itself.
 func (n *Node) WaitSeats(nodes, seats int) {
 	t := n.cluster.t
 	t.Helper()

@@ -63,8 +63,8 @@ func Gone(t *testing.T, nodes []*Node, key any) {
 }
 
 // Again requires that an erased key can be put again, with a higher rev, and that all
-// nodes then read the new value. A put at the moment in which the tombstone is collected may have an
-// unknown outcome.
+// nodes then read the new value. A put at the moment in which the tombstone is collected may have
+// an unknown outcome.
 func Again(t *testing.T, nodes []*Node, key any, old Result) {
 	t.Helper()
 	r, tries, err := Settle(nodes[0], key, Atom("again"))

@@ -12,8 +12,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// OnMachines creates a virtual network of machines with an EPMD server on each. The returned Setup places one node on
-// each of the first machines. A cut path drops all packets, and neither end gets an error.
+// OnMachines creates a virtual network of machines with an EPMD server on each. The returned Setup
+// places one node on each of the first machines. A cut path drops all packets, and neither end gets
+// an error.
 func OnMachines(t testing.TB, machines, nodes int, o Setup) (*lan.LAN, Setup) {
 	t.Helper()
 	l, err := lan.New(machines, 1)

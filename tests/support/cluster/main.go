@@ -17,7 +17,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/repo"
 )
 
-// Main implements TestMain for packages that start clusters. The test binary is also the executable of agent nodes.
+// Main implements TestMain for packages that start clusters. The test binary is also the executable
+// of agent nodes.
 func Main(m *testing.M) {
 	agent.Main()
 	status := m.Run()
@@ -50,8 +51,8 @@ func Program(t testing.TB) string {
 	return filepath.Join(built.dir, "node")
 }
 
-// buildProgram builds cmd/node in the cache, where "go build" links it only if it is out of date. It then makes a copy,
-// which no later build changes while the tests run.
+// buildProgram builds cmd/node in the cache, where "go build" links it only if it is out of date.
+// It then makes a copy, which no later build changes while the tests run.
 func buildProgram(to string) error {
 	race := fmt.Sprint("-race=", ergoext.Racing)
 	return cache.Locked(cache.Key("node", repo.Path("."), race), func(path string) error {
@@ -59,8 +60,8 @@ func buildProgram(to string) error {
 		if err != nil {
 			return fmt.Errorf("go build: %w: %s", err, out)
 		}
-		// A separate process copies it. A child that this process forked meanwhile would inherit the open file, and
-		// starting the copy would fail with ETXTBSY.
+		// A separate process copies it. A child that this process forked meanwhile would inherit
+		// the open file, and starting the copy would fail with ETXTBSY.
 		if out, err := exec.Command("cp", path, to).CombinedOutput(); err != nil {
 			return fmt.Errorf("copying cmd/node: %w: %s", err, out)
 		}

@@ -21,8 +21,9 @@ const DefaultTimeout = 30 * time.Second
 // grace is how much later than its timeout a call may return.
 const grace = 30 * time.Second
 
-// Node is an agent node, which a test controls through the Go API. Its methods are safe for concurrent use. Methods
-// that call the API return its errors or spawn.ErrNoReply; all others fail the test on an error.
+// Node is an agent node, which a test controls through the Go API. Its methods are safe for
+// concurrent use. Methods that call the API return its errors or spawn.ErrNoReply; all others fail
+// the test on an error.
 type Node struct {
 	*spawn.Process
 	Name    string
@@ -135,13 +136,15 @@ func (n *Node) Release(key any, rev paxoskv.Rev, opts ...Options) error {
 	return err
 }
 
-// Loss is the cause with which the context of While was canceled, and the time as reported by agent.Now.
+// Loss is the cause with which the context of While was canceled, and the time as reported by
+// agent.Now.
 type Loss struct {
 	Err error
 	At  int64
 }
 
-// Lost calls paxoskv.While on the node. The channel receives the result when that context is canceled.
+// Lost calls paxoskv.While on the node. The channel receives the result when that context is
+// canceled.
 func (n *Node) Lost(key any, rev paxoskv.Rev, timeout time.Duration) <-chan Loss {
 	lost, l := make(chan Loss, 1), agent.Loss{Key: n.encode(key), Rev: rev, Timeout: timeout}
 	go func() {
@@ -208,8 +211,8 @@ func (n *Node) Flood(f agent.Flood) agent.FloodResult {
 // Work runs a mixed workload on the node.
 func (n *Node) Work(w agent.Work) { mustCall[none](n, "Work", w, w.Timeout) }
 
-// Usage returns the resource usage of the node's process after garbage collection. It writes a heap profile to the
-// file profile, unless that is empty.
+// Usage returns the resource usage of the node's process after garbage collection. It writes a heap
+// profile to the file profile, unless that is empty.
 func (n *Node) Usage(profile string) agent.Usage {
 	return mustCall[agent.Usage](n, "Usage", profile, DefaultTimeout)
 }

@@ -28,7 +28,8 @@ func StartShells(t *testing.T, c *Cluster, numbers ...int) []*Shell {
 	return all
 }
 
-// ClusterLine is the reply to the shell command "cluster" when these nodes are connected and have a quorum.
+// ClusterLine is the reply to the shell command "cluster" when these nodes are connected and have a
+// quorum.
 func ClusterLine(size int, numbers ...int) string {
 	var names []string
 	for _, number := range numbers {

@@ -1,4 +1,5 @@
-// Package erlclient connects Erlang and Elixir nodes to a cluster of real nodes, with or without the client paxos_kv.
+// Package erlclient connects Erlang and Elixir nodes to a cluster of real nodes, with or without
+// the client paxos_kv.
 package erlclient
 
 import (

@@ -26,8 +26,8 @@ func Servers(nodes []*cluster.Node) string {
 	return "[" + strings.Join(all, ", ") + "]"
 }
 
-// StartTies starts an Erlang node with the module of tests/testdata/ties.erl. The nodes of the cluster
-// dial it.
+// StartTies starts an Erlang node with the module of tests/testdata/ties.erl. The nodes of the
+// cluster dial it.
 func StartTies(t *testing.T, o beam.OTP, name string, nodes []*cluster.Node, n beam.Network) *beam.Node {
 	t.Helper()
 	n.Passive = true
@@ -84,8 +84,8 @@ func StartCluster(t *testing.T) (*cluster.Cluster, []*cluster.Node, beam.Network
 	return startCluster(t, 0)
 }
 
-// PatientSilence is a silence timeout for tests without partitions. With the default, a VM that gets no CPU time for a second
-// or two on a loaded machine gives up its locks, names and entities.
+// PatientSilence is a silence timeout for tests without partitions. With the default, a VM that
+// gets no CPU time for a second or two on a loaded machine gives up its locks, names and entities.
 const PatientSilence = time.Minute
 
 // StartPatientCluster is StartCluster with PatientSilence.

@@ -6,21 +6,23 @@ import (
 	"time"
 )
 
-// Timeout is how long a test waits for something that must happen. It is far longer than anything takes on a loaded
-// machine, because only a failing test reaches it.
+// Timeout is how long a test waits for something that must happen. It is far longer than anything
+// takes on a loaded machine, because only a failing test reaches it.
 const Timeout = time.Minute
 
-// maxPollInterval is the limit up to which the polling interval doubles, starting from one millisecond.
+// maxPollInterval is the limit up to which the polling interval doubles, starting from one
+// millisecond.
 const maxPollInterval = 10 * time.Millisecond
 
-// Condition reports whether an expected state was reached. The second form also returns the observed state, for the
-// failure message.
+// Condition reports whether an expected state was reached. The second form also returns the
+// observed state, for the failure message.
 type Condition interface {
 	func() bool | func() (ok bool, observed any)
 }
 
-// Eventually polls a condition until it is true, and fails the test after Timeout. Unlike require.Eventually, it calls
-// the condition on the test's goroutine, so the condition may use require.
+// Eventually polls a condition until it is true, and fails the test after Timeout. Unlike
+// require.Eventually, it calls the condition on the test's goroutine, so the condition may use
+// require.
 func Eventually[C Condition](t testing.TB, what string, condition C) {
 	t.Helper()
 	switch condition := any(condition).(type) {

@@ -1,9 +1,10 @@
-// Package lan is a virtual network for fault injection. Each machine is a network namespace with one TUN interface,
-// and this process is the switch between them. It can therefore drop, delay, duplicate or reorder packets, per
-// direction and pair of machines, regardless of the kernel's configuration.
+// Package lan is a virtual network for fault injection. Each machine is a network namespace with
+// one TUN interface, and this process is the switch between them. It can therefore drop, delay,
+// duplicate or reorder packets, per direction and pair of machines, regardless of the kernel's
+// configuration.
 //
-// It needs root and /dev/net/tun. The namespaces are anonymous, so they disappear with their interfaces and processes
-// however this process exits. The host's network is never changed.
+// It needs root and /dev/net/tun. The namespaces are anonymous, so they disappear with their
+// interfaces and processes however this process exits. The host's network is never changed.
 package lan
 
 import (
@@ -19,12 +20,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Path describes the faults in one direction between two machines. The zero Path delivers every packet immediately.
+// Path describes the faults in one direction between two machines. The zero Path delivers every
+// packet immediately.
 type Path struct {
 	Cut bool
 	// Loss and Duplication are probabilities per packet.
 	Loss, Duplication float64
-	// Delay is the minimum delay of a packet. Jitter is the maximum random addition, which reorders packets.
+	// Delay is the minimum delay of a packet. Jitter is the maximum random addition, which reorders
+	// packets.
 	Delay, Jitter time.Duration
 }
 
@@ -116,8 +119,8 @@ func (l *LAN) readLoop(from int) {
 	}
 }
 
-// destination returns the machine that an IPv4 packet is addressed to. The only other packets are multicasts of the
-// kernel.
+// destination returns the machine that an IPv4 packet is addressed to. The only other packets are
+// multicasts of the kernel.
 func (l *LAN) destination(packet []byte) (int, bool) {
 	if len(packet) < 20 || packet[0]>>4 != 4 {
 		return 0, false
@@ -163,8 +166,8 @@ type delayedPacket struct {
 // maxDelayed is the capacity of a delay line, in packets.
 const maxDelayed = 1 << 14
 
-// runDelayLine delivers packets with a fixed delay in FIFO order. A timer per packet would reorder them, which TCP
-// treats as loss, and Go timers fire up to a millisecond late.
+// runDelayLine delivers packets with a fixed delay in FIFO order. A timer per packet would reorder
+// them, which TCP treats as loss, and Go timers fire up to a millisecond late.
 func (l *LAN) runDelayLine(from, to int) {
 	for {
 		select {

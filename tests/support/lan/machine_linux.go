@@ -15,8 +15,8 @@ import (
 // Machine is a network namespace with a thread inside it.
 type Machine struct {
 	Addr netip.Addr
-	// In runs functions in the namespace. Sockets that they open and processes that they start belong to the machine,
-	// and those processes are killed when it closes.
+	// In runs functions in the namespace. Sockets that they open and processes that they start
+	// belong to the machine, and those processes are killed when it closes.
 	In  spawn.Starter
 	tun *os.File
 }
@@ -31,8 +31,8 @@ func newMachine(addr netip.Addr) (*Machine, error) {
 	return m, nil
 }
 
-// run creates the namespace and serves In. Its thread is never unlocked and so exits with the goroutine: no other
-// goroutine may run in this namespace.
+// run creates the namespace and serves In. Its thread is never unlocked and so exits with the
+// goroutine: no other goroutine may run in this namespace.
 func (m *Machine) run(made chan<- error) {
 	runtime.LockOSThread()
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
@@ -63,7 +63,8 @@ func (m *Machine) close() {
 // lanName is the interface's name in each namespace.
 const lanName = "lan"
 
-// openTun creates the interface and returns the file through which this process exchanges its packets.
+// openTun creates the interface and returns the file through which this process exchanges its
+// packets.
 func openTun() (*os.File, error) {
 	const device = "/dev/net/tun"
 	fd, err := unix.Open(device, unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)

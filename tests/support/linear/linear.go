@@ -9,7 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Op is a call on a key with a known effect: it read a value, put one, swapped or deleted one, or found nothing.
+// Op is a call on a key with a known effect: it read a value, put one, swapped or deleted one, or
+// found nothing.
 type Op struct {
 	// Call describes the operation in the report of a violation.
 	Call fmt.Stringer
@@ -19,14 +20,14 @@ type Op struct {
 	Create bool // this call put the value
 	// Over is the value that a successful swap (with Create) or delete (without a Value) replaced.
 	Over paxos.Value
-	// Begin and End are positions in the total order of all invocations and responses; End is Open if there was no
-	// response. BeginAt and EndAt are the corresponding times.
+	// Begin and End are positions in the total order of all invocations and responses; End is Open
+	// if there was no response. BeginAt and EndAt are the corresponding times.
 	Begin, End     uint64
 	BeginAt, EndAt int64
 }
 
-// Open is the End of an operation that may take effect at any time after its invocation. Never is a time that is
-// never reached.
+// Open is the End of an operation that may take effect at any time after its invocation. Never is a
+// time that is never reached.
 const (
 	Open  = math.MaxUint64
 	Never = math.MaxInt64
@@ -40,16 +41,17 @@ type Written struct {
 	Erasable int64
 }
 
-// Check checks in about linear time whether a history is linearizable. It returns a description of the first
-// violation, or "". ops must be sorted by Begin, and values by rev.
+// Check checks in about linear time whether a history is linearizable. It returns a description of
+// the first violation, or "". ops must be sorted by Begin, and values by rev.
 //
-// The revs of a key only grow, so the order of the values is known: value i has position 2i+1, and an operation that
-// found nothing has an even position, between two values. An operation that read or put a value has that value's
-// position. One that found nothing gets the lowest possible position, which constrains later operations least. The
-// history is linearizable if and only if, for each operation, no operation with a higher position returned before its
-// invocation, the puts of all values up to its position were invoked before it returned, and all values below its
-// position were erasable before it returned. A swap or a delete must directly follow the value that it replaced; only
-// Porcupine detects two deletes of one value.
+// The revs of a key only grow, so the order of the values is known: value i has position 2i+1, and
+// an operation that found nothing has an even position, between two values. An operation that read
+// or put a value has that value's position. One that found nothing gets the lowest possible
+// position, which constrains later operations least. The history is linearizable if and only if,
+// for each operation, no operation with a higher position returned before its invocation, the puts
+// of all values up to its position were invoked before it returned, and all values below its
+// position were erasable before it returned. A swap or a delete must directly follow the value that
+// it replaced; only Porcupine detects two deletes of one value.
 func Check(ops []Op, values []Written) string {
 	position := make(map[string]int, len(values))
 	for i, v := range values {

@@ -21,10 +21,11 @@ const (
 
 // Porcupine checks with porcupine whether a history is linearizable. A timeout of 0 means no limit.
 //
-// The model is a compare-and-swap register that is empty or has a value, plus the time of its last step, because a value may be erased
-// only from a certain time on. The erasure is placed at the latest possible moment: the first step that finds the
-// value absent. That step must not precede the time at which the value becomes erasable. The time of each step lies
-// between the invocation and the response of its call.
+// The model is a compare-and-swap register that is empty or has a value, plus the time of its last
+// step, because a value may be erased only from a certain time on. The erasure is placed at the
+// latest possible moment: the first step that finds the value absent. That step must not precede
+// the time at which the value becomes erasable. The time of each step lies between the invocation
+// and the response of its call.
 func Porcupine(ops []Op, values []Written, timeout time.Duration) Verdict {
 	erasable := make(map[paxos.Value]int64, len(values))
 	for _, v := range values {

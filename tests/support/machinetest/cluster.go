@@ -1,6 +1,6 @@
-// Package machinetest runs state machines of package machine as an in-memory cluster: one goroutine, a virtual
-// clock, and one FIFO queue of messages. A test decides which messages arrive and when time advances, so every run is
-// deterministic. For randomized schedules, see package sim.
+// Package machinetest runs state machines of package machine as an in-memory cluster: one
+// goroutine, a virtual clock, and one FIFO queue of messages. A test decides which messages arrive
+// and when time advances, so every run is deterministic. For randomized schedules, see package sim.
 //
 // The package does not import machine, so that the internal tests of machine can use it.
 package machinetest
@@ -40,11 +40,14 @@ type Cluster[N Node] struct {
 	// LastOp is the ID of the operation that Begin started last.
 	LastOp paxos.OpID
 
-	// OnOutput, if set, receives each output after its messages were queued. It may call Input, and must not retain out.
+	// OnOutput, if set, receives each output after its messages were queued. It may call Input, and
+	// must not retain out.
 	OnOutput func(n N, out *paxos.Output)
-	// Creation, if set, returns the creation that the handshake reports for a node. The default is 0, unknown.
+	// Creation, if set, returns the creation that the handshake reports for a node. The default is
+	// 0, unknown.
 	Creation func(n N) uint32
-	// Route, if set, reports whether a message arrives. It replaces the check of Reachable in Deliver.
+	// Route, if set, reports whether a message arrives. It replaces the check of Reachable in
+	// Deliver.
 	Route func(e paxos.Envelope) bool
 
 	sorted             []N
@@ -97,8 +100,8 @@ func (c *Cluster[N]) Stop(name string) {
 	}
 }
 
-// Input runs f, which gives an input to n, and handles the output as a driver would: it queues the messages and
-// records the results.
+// Input runs f, which gives an input to n, and handles the output as a driver would: it queues the
+// messages and records the results.
 func (c *Cluster[N]) Input(n N, f func(out *paxos.Output)) {
 	if len(c.outputs) == 0 {
 		c.outputs = append(c.outputs, new(paxos.Output))
@@ -137,8 +140,8 @@ func (c *Cluster[N]) TickAll() {
 	}
 }
 
-// Run advances the time by ms. In each step it delivers all messages and then ticks all nodes, so the messages of the
-// last tick remain queued.
+// Run advances the time by ms. In each step it delivers all messages and then ticks all nodes, so
+// the messages of the last tick remain queued.
 func (c *Cluster[N]) Run(ms int64) { c.RunDropping(ms, func(paxos.Envelope) bool { return false }) }
 
 // RunDropping is Run, but drops the messages for which drop returns true.

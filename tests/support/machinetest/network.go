@@ -14,7 +14,8 @@ func (c *Cluster[N]) Connect(a, b N) {
 	c.peerUp(b, a)
 }
 
-// Partition drops all messages between two nodes until Connect, and reports the lost connection to both.
+// Partition drops all messages between two nodes until Connect, and reports the lost connection to
+// both.
 func (c *Cluster[N]) Partition(a, b N) {
 	c.partitioned[between(a.Name(), b.Name())] = true
 	c.peerDown(a, b.Name())
@@ -47,7 +48,8 @@ func (c *Cluster[N]) peerDown(n N, peer string) {
 	c.Input(n, func(out *paxos.Output) { n.PeerDown(c.Time(n), peer, out) })
 }
 
-// Pending is an iterator that dequeues messages until the queue is empty, including those that are queued meanwhile.
+// Pending is an iterator that dequeues messages until the queue is empty, including those that are
+// queued meanwhile.
 func (c *Cluster[N]) Pending(yield func(paxos.Envelope) bool) {
 	for len(c.Queue) > 0 {
 		e := c.Queue[0]
@@ -58,7 +60,8 @@ func (c *Cluster[N]) Pending(yield func(paxos.Envelope) bool) {
 	}
 }
 
-// Deliver gives a message to its destination. It drops the message if that node is not running or not reachable.
+// Deliver gives a message to its destination. It drops the message if that node is not running or
+// not reachable.
 func (c *Cluster[N]) Deliver(e paxos.Envelope) {
 	arrives := c.Reachable(e.From.Name, e.To.Name)
 	if c.Route != nil {
@@ -69,8 +72,8 @@ func (c *Cluster[N]) Deliver(e paxos.Envelope) {
 	}
 }
 
-// DeliverAll delivers messages until the queue is empty, without advancing the time. Unlike a loop over Pending, it
-// reuses the memory of the queue.
+// DeliverAll delivers messages until the queue is empty, without advancing the time. Unlike a loop
+// over Pending, it reuses the memory of the queue.
 func (c *Cluster[N]) DeliverAll() {
 	for i := 0; i < len(c.Queue); i++ {
 		c.Deliver(c.Queue[i])

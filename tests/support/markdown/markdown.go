@@ -1,4 +1,5 @@
-// Package markdown reads the tables and the code of a page, for tests that check the manual against the product.
+// Package markdown reads the tables and the code of a page, for tests that check the manual against
+// the product.
 package markdown
 
 import (

@@ -15,11 +15,12 @@ import (
 // SelectEnv is the environment variable that selects one of the mutants in a combined program.
 const SelectEnv = "PAXOSKV_MUTANT"
 
-// Combine returns edits that put many mutants into one program, so that they are compiled once (mutant schemata). Each
-// function that a mutant changes is copied, and its name goes to a function that calls the copy of the mutant whose name
-// is in SelectEnv, or else the original.
+// Combine returns edits that put many mutants into one program, so that they are compiled once
+// (mutant schemata). Each function that a mutant changes is copied, and its name goes to a function
+// that calls the copy of the mutant whose name is in SelectEnv, or else the original.
 //
-// A mutant that changes anything but function bodies cannot be combined. included has the names of the others.
+// A mutant that changes anything but function bodies cannot be combined. included has the names of
+// the others.
 func Combine(dir string, mutants map[string][]Edit) (combined []Edit, included map[string]bool, err error) {
 	files, included := map[string]*sourceFile{}, map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(mutants)) {
@@ -37,7 +38,8 @@ func Combine(dir string, mutants map[string][]Edit) (combined []Edit, included m
 	return combined, included, nil
 }
 
-// include adds the functions that a mutant changes to files, and reports whether the mutant can be combined.
+// include adds the functions that a mutant changes to files, and reports whether the mutant can be
+// combined.
 func include(files map[string]*sourceFile, dir, name string, edits []Edit) (bool, error) {
 	if slices.ContainsFunc(edits, func(e Edit) bool { return e.Old == "" }) {
 		return false, nil
@@ -118,7 +120,8 @@ func (f *sourceFile) between(from, to token.Pos) string {
 	return f.text[from-f.syntax.FileStart : to-f.syntax.FileStart]
 }
 
-// combined returns the file with the mutants. The original functions are only renamed, so they keep their line numbers.
+// combined returns the file with the mutants. The original functions are only renamed, so they keep
+// their line numbers.
 func (f *sourceFile) combined() string {
 	var originals, added strings.Builder
 	from := f.syntax.FileStart

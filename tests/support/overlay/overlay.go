@@ -1,5 +1,5 @@
-// Package overlay applies source edits to a single build (go build -overlay), so that mutation tests need no switches
-// in production code.
+// Package overlay applies source edits to a single build (go build -overlay), so that mutation
+// tests need no switches in production code.
 package overlay
 
 import (
@@ -15,12 +15,12 @@ import (
 // file.
 type Edit = struct{ File, Old, New string }
 
-// GoRoot is the path prefix for files of the Go distribution. Other relative paths start at the directory passed
-// to Write.
+// GoRoot is the path prefix for files of the Go distribution. Other relative paths start at the
+// directory passed to Write.
 const GoRoot = "GOROOT/"
 
-// Write applies edits to copies of files in dir. It stores the copies in temp and returns the file to pass to
-// -overlay.
+// Write applies edits to copies of files in dir. It stores the copies in temp and returns the file
+// to pass to -overlay.
 func Write(temp, dir string, edits []Edit) (list string, err error) {
 	edited, err := apply(dir, edits)
 	if err != nil {
@@ -119,8 +119,8 @@ func Compile(temp, dir string, edits []Edit) error {
 	return nil
 }
 
-// BuildTest builds the tests of a package of dir with the edits applied. It returns the program, which it stores in
-// temp.
+// BuildTest builds the tests of a package of dir with the edits applied. It returns the program,
+// which it stores in temp.
 func BuildTest(temp, dir, pkg string, edits []Edit) (program string, err error) {
 	list, err := Write(temp, dir, edits)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package parts skips optional tests and logs the reason: tests that need more than Go unless PAXOSKV_REQUIRE selects
-// them, and slow tests in "make test".
+// Package parts skips optional tests and logs the reason: tests that need more than Go unless
+// PAXOSKV_REQUIRE selects them, and slow tests in "make test".
 package parts
 
 import (
@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// requireEnv lists the parts that must run; "all" selects every part. A selected test fails if a prerequisite is
-	// missing.
+	// requireEnv lists the parts that must run; "all" selects every part. A selected test fails if
+	// a prerequisite is missing.
 	requireEnv = "PAXOSKV_REQUIRE"
 	// quickEnv is set by "make test". Without it, go test runs all tests of a package.
 	quickEnv = "PAXOSKV_QUICK"
@@ -51,8 +51,8 @@ func Required(p Part) bool {
 	return slices.Contains(asked, string(p)) || slices.Contains(asked, "all")
 }
 
-// Environ returns the environment without the PAXOSKV_ variables, because cmd/node would report those of the tests as
-// unknown.
+// Environ returns the environment without the PAXOSKV_ variables, because cmd/node would report
+// those of the tests as unknown.
 func Environ() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PAXOSKV_") })
 }

@@ -21,8 +21,9 @@ const hostAddress = "127.0.0.1"
 // Max is the maximum number of ports per reservation.
 const Max = groupPorts
 
-// Each reservation takes one group of ports. The groups lie above the ports of "node local" and below the ephemeral
-// range: otherwise a node that dials a dead peer could get that peer's port as its source port.
+// Each reservation takes one group of ports. The groups lie above the ports of "node local" and
+// below the ephemeral range: otherwise a node that dials a dead peer could get that peer's port as
+// its source port.
 const (
 	firstPort  = 30000
 	groupPorts = 8
@@ -31,8 +32,8 @@ const (
 
 var errNoPorts = errors.New("all groups of ports are in use")
 
-// nextGroup is where the next search starts. It rotates, because a recently released port may still have closing
-// connections.
+// nextGroup is where the next search starts. It rotates, because a recently released port may still
+// have closing connections.
 var nextGroup struct {
 	sync.Mutex
 	number int
@@ -44,8 +45,8 @@ func One(t testing.TB) uint16 {
 	return uint16(Free(t, 1)[0])
 }
 
-// Free reserves count unused loopback ports, at most Max, until the test finishes. A lock file per group excludes
-// other processes, and the kernel releases the lock if this process dies.
+// Free reserves count unused loopback ports, at most Max, until the test finishes. A lock file per
+// group excludes other processes, and the kernel releases the lock if this process dies.
 func Free(t testing.TB, count int) []int {
 	t.Helper()
 	require.LessOrEqual(t, count, Max)

@@ -1,6 +1,6 @@
-// Command reachable lists the fields and methods of internal types that a program can reach through the public
-// API of the module in the current directory, one access path per line. apidiff skips internal packages, so
-// .ci/api compares these lists.
+// Command reachable lists the fields and methods of internal types that a program can reach through
+// the public API of the module in the current directory, one access path per line. apidiff skips
+// internal packages, so .ci/api compares these lists.
 package main
 
 import (
@@ -53,8 +53,8 @@ func main() {
 	}
 }
 
-// walk prints the members of internal types that are reachable from a value of type t. outer has the named types
-// on the path, and ends cycles.
+// walk prints the members of internal types that are reachable from a value of type t. outer has
+// the named types on the path, and ends cycles.
 func walk(path string, t types.Type, outer []*types.Named) {
 	switch t := types.Unalias(t).(type) {
 	case interface{ Elem() types.Type }:
@@ -93,7 +93,8 @@ func members(t *types.Named) (all []types.Object) {
 	return slices.DeleteFunc(all, func(o types.Object) bool { return !o.Exported() || !ours(o) })
 }
 
-// describe returns a type without the names that a program cannot depend on: those of parameters and of internal types.
+// describe returns a type without the names that a program cannot depend on: those of parameters
+// and of internal types.
 func describe(t types.Type) string {
 	s, ok := t.(*types.Signature)
 	if !ok {

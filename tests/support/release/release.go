@@ -1,4 +1,5 @@
-// Package release builds the released versions of PaxosKV from the history of the repository, and runs tests with them.
+// Package release builds the released versions of PaxosKV from the history of the repository, and
+// runs tests with them.
 package release
 
 import (
@@ -152,7 +153,8 @@ func EachWithoutSwaps(t *testing.T, test func(t *testing.T, r Release)) {
 	EachOf(t, slices.DeleteFunc(slices.Clone(All), Version.HasSwaps), test)
 }
 
-// EachSince02 runs a parallel subtest for each release that has locks, names and singletons in its clients.
+// EachSince02 runs a parallel subtest for each release that has locks, names and singletons in its
+// clients.
 func EachSince02(t *testing.T, test func(t *testing.T, r Release)) {
 	t.Helper()
 	EachOf(t, All[slices.Index(All, V02):], test)

@@ -10,7 +10,8 @@ import (
 // Path returns the absolute path of a file, which is given relative to the root of the repository.
 func Path(file string) string { return filepath.Join(root(), file) }
 
-// root searches upwards from the working directory, because -trimpath removes the paths of the sources from a binary.
+// root searches upwards from the working directory, because -trimpath removes the paths of the
+// sources from a binary.
 var root = sync.OnceValue(func() string {
 	dir, err := os.Getwd()
 	if err != nil {

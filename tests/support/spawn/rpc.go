@@ -14,8 +14,8 @@ import (
 // service is the name under which Serve registers its receiver.
 const service = "Node"
 
-// ErrNoReply reports that a child process did not reply because it has exited, is paused or hangs. The store never
-// returns it.
+// ErrNoReply reports that a child process did not reply because it has exited, is paused or hangs.
+// The store never returns it.
 var ErrNoReply = errors.New("no reply from the child process")
 
 // stdio combines two standard streams into one connection.
@@ -24,9 +24,10 @@ type stdio struct {
 	io.WriteCloser
 }
 
-// Serve turns this process into a remote-controlled child if the environment variable env is set, and otherwise returns
-// false at once. It decodes the variable as JSON, passes it to start, and serves the methods of the returned receiver
-// with net/rpc on the standard streams. It returns true when the parent closes standard input.
+// Serve turns this process into a remote-controlled child if the environment variable env is set,
+// and otherwise returns false at once. It decodes the variable as JSON, passes it to start, and
+// serves the methods of the returned receiver with net/rpc on the standard streams. It returns true
+// when the parent closes standard input.
 func Serve[Config any](env string, start func(Config) (receiver any, err error)) bool {
 	text := os.Getenv(env)
 	if text == "" {
@@ -61,7 +62,8 @@ type Client struct {
 // NewClient returns a client that uses the standard streams of p.
 func NewClient(p *Process) Client { return Client{p, rpc.NewClient(stdio{p.Out, p.In})} }
 
-// Call calls a method and waits for its reply. It returns ErrNoReply after the timeout, or once the process has exited.
+// Call calls a method and waits for its reply. It returns ErrNoReply after the timeout, or once the
+// process has exited.
 func (c Client) Call(method string, args, reply any, timeout time.Duration) error {
 	call := c.rpc.Go(service+"."+method, args, reply, make(chan *rpc.Call, 1))
 	timer := time.NewTimer(timeout)

@@ -1,5 +1,5 @@
-// Package spawn starts child processes that never outlive their parent, captures their logs, and controls them by
-// RPC.
+// Package spawn starts child processes that never outlive their parent, captures their logs, and
+// controls them by RPC.
 package spawn
 
 import (
@@ -28,8 +28,9 @@ type Process struct {
 	Exited chan struct{}
 }
 
-// Starter runs functions on one OS thread, which must live as long as the processes that it starts. The kernel sends
-// the parent-death signal when the starting thread exits, and Go may terminate an unlocked thread at any time.
+// Starter runs functions on one OS thread, which must live as long as the processes that it starts.
+// The kernel sends the parent-death signal when the starting thread exits, and Go may terminate an
+// unlocked thread at any time.
 type Starter chan func()
 
 // Main is a Starter that lives as long as the program.
@@ -57,7 +58,8 @@ func On[T any](s Starter, f func() (T, error)) (v T, err error) {
 	return v, err
 }
 
-// Run runs a command on the thread and returns its output and exit status. It kills the command after one minute.
+// Run runs a command on the thread and returns its output and exit status. It kills the command
+// after one minute.
 func (s Starter) Run(cmd *exec.Cmd) (out, errs string, status int, err error) {
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
@@ -110,8 +112,9 @@ func (p *Process) Kill() {
 // Signal sends a signal to the process, like the function Signal.
 func (p *Process) Signal(s syscall.Signal) error { return Signal(p.Cmd.Process, s) }
 
-// Signal sends a signal to a child. After SIGSTOP it waits until the child has stopped: its threads run until one of
-// them has handled the signal, and on a loaded machine they can serve a request meanwhile.
+// Signal sends a signal to a child. After SIGSTOP it waits until the child has stopped: its threads
+// run until one of them has handled the signal, and on a loaded machine they can serve a request
+// meanwhile.
 func Signal(child *os.Process, s syscall.Signal) error {
 	if err := child.Signal(s); err != nil || s != syscall.SIGSTOP {
 		return err
@@ -129,7 +132,8 @@ func (p *Process) Running() bool {
 	}
 }
 
-// Log returns the contents of the process's Logs, including output of earlier processes that shared them.
+// Log returns the contents of the process's Logs, including output of earlier processes that shared
+// them.
 func (p *Process) Log() string { return p.Logs.String() }
 
 // Logs is a log buffer that is safe for concurrent use. Successive processes of one node share it.
@@ -214,8 +218,8 @@ const (
 // access matches the first line of an access in a race report, and captures its function.
 var access = regexp.MustCompile(`(?m)^\s*(?:Previous )?(?:[Aa]tomic )?(?:[Rr]ead|[Ww]rite) at .*\n\s*(\S+)`)
 
-// raceOfErgo reports whether both accesses of a race are inside ergo, which clears the fields of an exiting process
-// while others read them.
+// raceOfErgo reports whether both accesses of a race are inside ergo, which clears the fields of an
+// exiting process while others read them.
 func raceOfErgo(report string) bool {
 	found := access.FindAllStringSubmatch(report, -1)
 	for _, f := range found {

@@ -1,4 +1,5 @@
-// Package storetest has the fixtures that the tests of the Go API share with those of the gen_server requests.
+// Package storetest has the fixtures that the tests of the Go API share with those of the
+// gen_server requests.
 package storetest
 
 import (
@@ -62,7 +63,8 @@ func AwaitName(t *testing.T, kv *paxoskv.Store, name any, want etf.Pid, opts ...
 	})
 }
 
-// HoldAndExit registers a name for a process on a node, as soon as it is free, and kills that process.
+// HoldAndExit registers a name for a process on a node, as soon as it is free, and kills that
+// process.
 func HoldAndExit(t *testing.T, c *paxoskvtest.Cluster, on int, name any) {
 	t.Helper()
 	AwaitName(t, c.Store(on), name, etf.Pid{})

@@ -20,7 +20,8 @@ type Zone struct {
 	queries int
 }
 
-// Start serves the records at a UDP address in the network namespace of on, until the test finishes.
+// Start serves the records at a UDP address in the network namespace of on, until the test
+// finishes.
 func Start(t testing.TB, on spawn.Starter, address string, records ...string) *Zone {
 	t.Helper()
 	socket, err := spawn.On(on, func() (net.PacketConn, error) { return net.ListenPacket("udp", address) })

@@ -170,8 +170,8 @@ handle_call(quorum, _, #cluster{quorum = Quorum} = S) -> {reply, Quorum, S};
 handle_call(nodes, _, #cluster{nodes = Nodes} = S) -> {reply, Nodes, S};
 handle_call(ping, _, #cluster{} = S) -> {reply, pong, S}.
 
-%% Puts a key that is tied to processes, and subscribes the first one to its loss. An entry whose process
-%% has exited is erased first, because its DOWN may still be in the mailbox.
+%% Puts a key that is tied to processes, and subscribes the first one to its loss. An entry whose
+%% process has exited is erased first, because its DOWN may still be in the mailbox.
 claim(Key, Value, [Holder | _] = Pids, From, #store{keys = Keys, watchers = Watchers} = S) ->
     Live = case Keys of
         #{Key := {{Pid, _}, _, _}} when node(Pid) =:= node() -> maps:without([Key || not is_process_alive(Pid)], Keys);

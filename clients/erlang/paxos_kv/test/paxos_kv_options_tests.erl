@@ -74,7 +74,8 @@ invalid_options_are_rejected_test_() ->
         {read, [{timeout, 5} | more], <<"options are a list or a map, not more">>}
     ]].
 
-%% The watcher registers nothing by this name, but asks a server of that name and ten characters more.
+%% The watcher registers nothing by this name, but asks a server of that name and ten characters
+%% more.
 overlong_bucket_name_is_rejected_test() ->
     [?assertMatch({error, {bad_request, _}}, paxos_kv_options:read(watch, [{bucket, Name}]))
      || Name <- [lists:duplicate(246, $b), binary:copy(<<"b">>, 246), list_to_atom(lists:duplicate(246, $b))]].

@@ -365,8 +365,8 @@ t_names_are_registered_and_resolved(_) ->
     paxos_kv_fake:await(fun() -> supervisor:count_children(paxos_kv_registrations) =:=
         [{specs, 1}, {active, 0}, {supervisors, 0}, {workers, 0}] end).
 
-%% The registration decides whether the name is free, and returns its holder. Starts look their names
-%% up first only while they find them taken.
+%% The registration decides whether the name is free, and returns its holder. Starts look their
+%% names up first only while they find them taken.
 t_start_under_a_name_is_one_request(_) ->
     Name = {via, paxos_kv_names, name},
     Store = whereis(?MODULE),
@@ -643,8 +643,8 @@ t_timeouts_above_32_bits_are_accepted(_) ->
     ?assertEqual(ok, paxos_kv:wait_for_quorum(Long)),
     ?assertEqual(ok, paxos_kv_names:register(name, self(), Long)).
 
-%% The nodes take nothing any more, not even what is sent to them: calls end in time, and an owner learns
-%% that its key may be lost.
+%% The nodes take nothing any more, not even what is sent to them: calls end in time, and an owner
+%% learns that its key may be lost.
 t_hung_nodes_cause_timeouts_and_loss_notice(Peers) ->
     ?assertEqual(ok, paxos_kv:wait_for_quorum()),
     {ok, v, Rev} = paxos_kv:put(k, v, [rev, {pid, self()}]),

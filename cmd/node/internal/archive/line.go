@@ -12,8 +12,9 @@
 // each with value_sha256 instead of a value. Releases up to 0.4 ignore them, and skip the tied
 // keys.
 //
-// Files of release 0.2 have no bucket, kind or key_revs. Its restore ignores these fields and rejects a
-// line of the first form, so it reads a backup of one bucket, and cannot mix the keys of several.
+// Files of release 0.2 have no bucket, kind or key_revs. Its restore ignores these fields and
+// rejects a line of the first form, so it reads a backup of one bucket, and cannot mix the keys of
+// several.
 package archive
 
 import (

@@ -36,12 +36,12 @@ func (p *Part) link() {
 	}
 }
 
-// refersTo reports whether a tie of r refers to the entry in target rather than to an earlier entry of that key. Both
-// are possible, because a backup reads the two keys at different times.
+// refersTo reports whether a tie of r refers to the entry in target rather than to an earlier entry
+// of that key. Both are possible, because a backup reads the two keys at different times.
 //
-// If the file lacks the rev of the tie, a target that is newer than r counts as a successor. Tokens of different
-// proposers are ordered only as well as their clocks, so in that case the entry that target replaced must also be newer
-// than r.
+// If the file lacks the rev of the tie, a target that is newer than r counts as a successor. Tokens
+// of different proposers are ordered only as well as their clocks, so in that case the entry that
+// target replaced must also be newer than r.
 func (r *Record) refersTo(tie keyTie, target *Record) bool {
 	switch {
 	case tie.rev.Token != 0:
@@ -62,9 +62,9 @@ func (r *Record) dependencies() []*Record {
 	return r.Targets
 }
 
-// Waves yields the records in topological order, in groups that can be restored concurrently. Each record comes after
-// its Targets and its Previous, which may be Outside. Records that depend on a cycle of ties are
-// not yielded. The time is linear in records and ties.
+// Waves yields the records in topological order, in groups that can be restored concurrently. Each
+// record comes after its Targets and its Previous, which may be Outside. Records that depend on a
+// cycle of ties are not yielded. The time is linear in records and ties.
 func (p *Part) Waves() iter.Seq[[]*Record] {
 	return func(yield func([]*Record) bool) {
 		var wave []*Record

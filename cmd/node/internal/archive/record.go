@@ -29,8 +29,8 @@ type Record struct {
 	Orphan bool
 	// Outside is set if the key is outside the prefix of the backup or of the restore, or omitted.
 	Outside bool
-	// Version is the number of a permanent version of a paxoskv.Config, or 0. Previous is the next lower
-	// version in the backup.
+	// Version is the number of a permanent version of a paxoskv.Config, or 0. Previous is the next
+	// lower version in the backup.
 	Version  int64
 	Previous *Record
 
@@ -209,8 +209,8 @@ func (a *Archive) parseValue(r *Record, text string) error {
 	return err
 }
 
-// parseTerm parses a term of a backup, which a user may have edited. It also accepts exactly what term.Format prints,
-// which is the form in the backups of releases 0.2 and 0.3.
+// parseTerm parses a term of a backup, which a user may have edited. It also accepts exactly what
+// term.Format prints, which is the form in the backups of releases 0.2 and 0.3.
 func parseTerm(text string) (any, error) {
 	v, err := term.ParseStrict(text)
 	if err == nil {

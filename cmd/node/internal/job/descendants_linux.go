@@ -11,12 +11,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// adoptOrphans makes this process a child subreaper. Orphans then remain its descendants, and their zombies do not keep
-// the process group alive in a container whose init process does not reap them.
+// adoptOrphans makes this process a child subreaper. Orphans then remain its descendants, and their
+// zombies do not keep the process group alive in a container whose init process does not reap them.
 func adoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) } // without it, init adopts them
 
-// descendantGroups returns the process groups of the running descendants of this process. A program such as timeout(1)
-// creates its own group. Daemons, which have started another session, are excluded.
+// descendantGroups returns the process groups of the running descendants of this process. A program
+// such as timeout(1) creates its own group. Daemons, which have started another session, are
+// excluded.
 func descendantGroups() (groups []int) {
 	if errors.Is(unix.Waitid(unix.P_ALL, 0, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil), unix.ECHILD) {
 		return nil

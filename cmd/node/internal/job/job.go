@@ -2,12 +2,15 @@
 //
 // On Unix there are three parties:
 //
-//   - The wrapper is the process that the user started. It forwards signals to the keeper, and returns its status.
-//   - The keeper is a second process of this program. It holds the lock, and is the parent of the command.
+//   - The wrapper is the process that the user started. It forwards signals to the keeper, and
+//     returns its status.
+//   - The keeper is a second process of this program. It holds the lock, and is the parent of the
+//     command.
 //   - The job is the command and its descendants, in a process group of their own.
 //
-// The wrapper and the keeper are in different process groups, and each stops the job if the other is killed.
-// The keeper also keeps the lock alive while Ctrl-Z has suspended the wrapper and the job.
+// The wrapper and the keeper are in different process groups, and each stops the job if the other
+// is killed. The keeper also keeps the lock alive while Ctrl-Z has suspended the wrapper and the
+// job.
 //
 // On other systems the wrapper is its own keeper, and the job is the command alone.
 package job
@@ -55,8 +58,9 @@ const keeperEnv = "PAXOSKV_LOCK_KEEPER"
 
 var keeperSocket, environ = takeEnvironment()
 
-// takeEnvironment removes keeperEnv from the environment, and returns its value and a copy of the rest. It runs before
-// flags are parsed, because parsing removes their variables from the environment.
+// takeEnvironment removes keeperEnv from the environment, and returns its value and a copy of the
+// rest. It runs before flags are parsed, because parsing removes their variables from the
+// environment.
 func takeEnvironment() (socket string, env []string) {
 	socket = os.Getenv(keeperEnv)
 	_ = os.Unsetenv(keeperEnv) // fails only for an invalid name
@@ -66,7 +70,8 @@ func takeEnvironment() (socket string, env []string) {
 // IsChild reports whether this process is a keeper that a wrapper has started.
 func IsChild() bool { return keeperSocket != "" }
 
-// command prepares a command with the standard streams and the original environment of this process.
+// command prepares a command with the standard streams and the original environment of this
+// process.
 func command(args, env []string) *exec.Cmd {
 	c := exec.Command(args[0], args[1:]...)
 	if errors.Is(c.Err, exec.ErrDot) { // the user's PATH names the working directory

@@ -15,7 +15,8 @@ func Delegate(context.Context) (delegated bool, status int, err error) { return 
 // Keeper runs a job.
 type Keeper struct{}
 
-// NewKeeper returns the keeper, and a context that is canceled when a signal interrupts the wait for the lock.
+// NewKeeper returns the keeper, and a context that is canceled when a signal interrupts the wait
+// for the lock.
 func NewKeeper(ctx context.Context) (*Keeper, context.Context, error) { return &Keeper{}, ctx, nil }
 
 // WrapperPID returns the ID of the process that the user started.
@@ -24,7 +25,8 @@ func (*Keeper) WrapperPID() int { return os.Getpid() }
 // Interrupted returns the exit status after the context of NewKeeper was canceled.
 func (*Keeper) Interrupted() int { return StatusSignal + int(syscall.SIGINT) }
 
-// Run runs the command until it exits. This system cannot send SIGTERM, so Spec.Stop kills the command at once.
+// Run runs the command until it exits. This system cannot send SIGTERM, so Spec.Stop kills the
+// command at once.
 func (*Keeper) Run(spec Spec) (r Result, err error) {
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM) // the console sends these to the command too
 	c := command(spec.Command, spec.Env)

@@ -21,8 +21,8 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/local"
 )
 
-// pollInterval is how often the keeper checks for processes that outlive the command. It must poll, because not all of
-// them are its children.
+// pollInterval is how often the keeper checks for processes that outlive the command. It must poll,
+// because not all of them are its children.
 const pollInterval = 100 * time.Millisecond
 
 // Keeper runs and supervises the job, in the process that holds the lock.
@@ -32,14 +32,15 @@ type Keeper struct {
 	wrapperGone           chan struct{}
 	signals               chan os.Signal
 
-	// starting is closed by Run. The goroutine that waits for an interruption then sets interruption, and closes
-	// waited.
+	// starting is closed by Run. The goroutine that waits for an interruption then sets
+	// interruption, and closes waited.
 	starting, waited chan struct{}
 	interruption     syscall.Signal
 
 	terminal terminal
-	// interactive is set if the job gets the terminal whenever the wrapper is in the foreground. Otherwise the wrapper
-	// shares its group with a script or a pipeline, and the job gets the terminal only when it first uses it.
+	// interactive is set if the job gets the terminal whenever the wrapper is in the foreground.
+	// Otherwise the wrapper shares its group with a script or a pipeline, and the job gets the
+	// terminal only when it first uses it.
 	interactive bool
 	// group is the process group of the job, and the ID of the command.
 	group int
@@ -47,8 +48,8 @@ type Keeper struct {
 	suspending, interrupting bool
 }
 
-// NewKeeper returns the keeper, and a context that is canceled when a signal interrupts the wait for the lock.
-// ctx reports the signals that arrived before the call.
+// NewKeeper returns the keeper, and a context that is canceled when a signal interrupts the wait
+// for the lock. ctx reports the signals that arrived before the call.
 func NewKeeper(ctx context.Context) (*Keeper, context.Context, error) {
 	fd, err := strconv.Atoi(keeperSocket)
 	if err != nil {
@@ -76,7 +77,8 @@ func NewKeeper(ctx context.Context) (*Keeper, context.Context, error) {
 	return k, waiting, nil
 }
 
-// awaitInterruption returns the signal that cancels the wait for the lock, or 0 when the job starts.
+// awaitInterruption returns the signal that cancels the wait for the lock, or 0 when the job
+// starts.
 func (k *Keeper) awaitInterruption() syscall.Signal {
 	for {
 		select {
@@ -160,8 +162,8 @@ func (k *Keeper) start(spec Spec) error {
 	return nil
 }
 
-// supervise forwards signals until all processes of the job have exited. It returns the status of the command, and
-// whether Spec.Stop fired.
+// supervise forwards signals until all processes of the job have exited. It returns the status of
+// the command, and whether Spec.Stop fired.
 func (k *Keeper) supervise(spec Spec, children <-chan os.Signal) (status syscall.WaitStatus, stopped bool) {
 	var poll, kill <-chan time.Time
 	var killAt time.Time
@@ -202,7 +204,8 @@ func (k *Keeper) supervise(spec Spec, children <-chan os.Signal) (status syscall
 	}
 }
 
-// reap handles the children that have exited or stopped. It returns the status of the command if that has exited.
+// reap handles the children that have exited or stopped. It returns the status of the command if
+// that has exited.
 func (k *Keeper) reap() (status syscall.WaitStatus, exited bool) {
 	for {
 		var w syscall.WaitStatus
@@ -275,7 +278,8 @@ func (k *Keeper) onStop(s syscall.Signal) {
 	k.suspending = false
 }
 
-// reclaimTerminal returns the terminal to the wrapper if the foreground group has exited, and reports whether it did.
+// reclaimTerminal returns the terminal to the wrapper if the foreground group has exited, and
+// reports whether it did.
 func (k *Keeper) reclaimTerminal() bool {
 	group := k.terminal.foreground()
 	return group != 0 && !groupExists(group) && k.terminal.pass(group, k.wrapperGroup)

@@ -29,14 +29,14 @@ func (t terminal) foreground() int {
 	return group
 }
 
-// pass makes to the foreground process group if from is the current one, and reports whether it did. A caller in the
-// background must ignore SIGTTOU.
+// pass makes to the foreground process group if from is the current one, and reports whether it
+// did. A caller in the background must ignore SIGTTOU.
 func (t terminal) pass(from, to int) bool {
 	return from != 0 && t.foreground() == from && unix.IoctlSetPointerInt(int(t), unix.TIOCSPGRP, to) == nil
 }
 
-// hasJobControl reports whether a shell can resume a process group of this session. The group of the session leader has
-// no parent shell, as with "ssh -t HOST COMMAND" or in a service.
+// hasJobControl reports whether a shell can resume a process group of this session. The group of
+// the session leader has no parent shell, as with "ssh -t HOST COMMAND" or in a service.
 func hasJobControl(group int) bool {
 	session, err := unix.Getsid(0)
 	return err == nil && session != group

@@ -13,7 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The keeper sends the wrapper one number per line: the process group of the job when it starts, and then one of these.
+// The keeper sends the wrapper one number per line: the process group of the job when it starts,
+// and then one of these.
 const (
 	// jobGone means that all processes of the job have exited.
 	jobGone = 0
@@ -21,12 +22,12 @@ const (
 	jobInterrupted = -1
 )
 
-// ignored has the signals that this program inherited as ignored, as under nohup. The Go runtime reveals that only
-// for these two, and only until they are handled.
+// ignored has the signals that this program inherited as ignored, as under nohup. The Go runtime
+// reveals that only for these two, and only until they are handled.
 var ignored = map[os.Signal]bool{unix.SIGHUP: signal.Ignored(unix.SIGHUP), unix.SIGINT: signal.Ignored(unix.SIGINT)}
 
-// notifyForwarded returns a channel of the signals to forward to the job. An ignored signal stays ignored, also in the
-// job.
+// notifyForwarded returns a channel of the signals to forward to the job. An ignored signal stays
+// ignored, also in the job.
 func notifyForwarded() chan os.Signal {
 	signals := make(chan os.Signal, 16)
 	for _, s := range []os.Signal{unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGALRM, unix.SIGWINCH, unix.SIGCONT} {
@@ -47,8 +48,8 @@ func exitStatus(w syscall.WaitStatus) int {
 	return w.ExitStatus()
 }
 
-// Delegate runs this program again as the keeper, and returns its exit status. In the keeper it returns false at once.
-// ctx reports the signals that arrived before the call.
+// Delegate runs this program again as the keeper, and returns its exit status. In the keeper it
+// returns false at once. ctx reports the signals that arrived before the call.
 func Delegate(ctx context.Context) (delegated bool, status int, err error) {
 	if IsChild() {
 		return false, 0, nil
@@ -90,8 +91,8 @@ func Delegate(ctx context.Context) (delegated bool, status int, err error) {
 	}
 }
 
-// startKeeper starts the keeper. The socket is inherited under its own number, because exec.Cmd.ExtraFiles would
-// replace a descriptor 3 that the user passes to the job.
+// startKeeper starts the keeper. The socket is inherited under its own number, because
+// exec.Cmd.ExtraFiles would replace a descriptor 3 that the user passes to the job.
 func startKeeper() (*os.Process, *os.File, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -138,8 +139,8 @@ func finish(keeper *os.Process, last int, sawInterrupt bool) (status int, err er
 	return status, nil
 }
 
-// dieOfInterrupt sends SIGINT to this process or its group. After Ctrl-C a shell aborts a loop or a script only if
-// the command died of the signal; an exit status of 130 is not enough.
+// dieOfInterrupt sends SIGINT to this process or its group. After Ctrl-C a shell aborts a loop or a
+// script only if the command died of the signal; an exit status of 130 is not enough.
 func dieOfInterrupt(target int) {
 	signal.Reset(unix.SIGINT)
 	if unix.Kill(target, unix.SIGINT) == nil {

@@ -16,8 +16,8 @@ type Bucket struct {
 	Kind string
 	// Nodes are the nodes that can serve it.
 	Nodes []string
-	// Reported is set if the bucket was found in the reports of nodes up to release 0.2, which serve only the buckets
-	// that they run.
+	// Reported is set if the bucket was found in the reports of nodes up to release 0.2, which
+	// serve only the buckets that they run.
 	Reported bool
 }
 
@@ -40,8 +40,8 @@ func (c *Cluster) Buckets(ctx context.Context) (map[string]Bucket, error) {
 	return all, nil
 }
 
-// reportedBuckets collects the buckets from the reports of all nodes. It replaces the request buckets for nodes up to
-// release 0.2.
+// reportedBuckets collects the buckets from the reports of all nodes. It replaces the request
+// buckets for nodes up to release 0.2.
 func (c *Cluster) reportedBuckets(ctx context.Context) (map[string]Bucket, error) {
 	nodes, err := c.Survey(ctx)
 	if err != nil {
@@ -62,7 +62,8 @@ func (c *Cluster) reportedBuckets(ctx context.Context) (map[string]Bucket, error
 	return all, nil
 }
 
-// Survey returns the reachable nodes of the cluster with their reports, and gives the client their addresses.
+// Survey returns the reachable nodes of the cluster with their reports, and gives the client their
+// addresses.
 func (c *Cluster) Survey(ctx context.Context) ([]doctor.Node, error) {
 	options, err := c.Options()
 	if err != nil {
@@ -89,7 +90,8 @@ func (c *Cluster) Survey(ctx context.Context) ([]doctor.Node, error) {
 	return nodes, nil
 }
 
-// ResolveBucket resolves a bucket name as the nodes do: Elixir.Name means Name unless a bucket has the full name.
+// ResolveBucket resolves a bucket name as the nodes do: Elixir.Name means Name unless a bucket has
+// the full name.
 func ResolveBucket(name string, all map[string]Bucket) string {
 	if _, exists := all[name]; exists {
 		return name

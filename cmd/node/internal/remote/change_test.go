@@ -15,7 +15,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// After an attempt without a reply, changed and not_found are reported only if a node has fenced that attempt.
+// After an attempt without a reply, changed and not_found are reported only if a node has fenced
+// that attempt.
 func TestRetriedSwapIsDefiniteOnlyWhenFenced(t *testing.T) {
 	parts.Long(t)
 	rev := etf.Tuple{1, []byte("n"), 1}

@@ -1,8 +1,9 @@
-// Package remote makes the requests of package request succeed against a cluster whose nodes may fail, or run an older
-// release. It selects a node, retries where that is safe, continues listings and watches, and holds locks.
+// Package remote makes the requests of package request succeed against a cluster whose nodes may
+// fail, or run an older release. It selects a node, retries where that is safe, continues listings
+// and watches, and holds locks.
 //
-// An error reply is a *request.Failure. The package also returns those when it finds the same condition itself, so
-// request.ReasonOf classifies its errors.
+// An error reply is a *request.Failure. The package also returns those when it finds the same
+// condition itself, so request.ReasonOf classifies its errors.
 package remote
 
 import (
@@ -31,8 +32,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Cluster sends requests to the nodes of a cluster. Its methods may be called concurrently, except for those that
-// change its fields: AddNodes, Buckets, List, Neighbors and the methods of a Lock.
+// Cluster sends requests to the nodes of a cluster. Its methods may be called concurrently, except
+// for those that change its fields: AddNodes, Buckets, List, Neighbors and the methods of a Lock.
 type Cluster struct {
 	*client.Client
 	// Nodes are tried in this order. Ports has the ports of the nodes that EPMD need not know.
@@ -40,7 +41,8 @@ type Cluster struct {
 	Ports map[string]int
 	// Bucket is the bucket of the requests.
 	Bucket string
-	// Timeout limits each step of the methods that say so. The others need a context with a deadline.
+	// Timeout limits each step of the methods that say so. The others need a context with a
+	// deadline.
 	Timeout time.Duration
 	// FailFast makes a request fail after one pass over the nodes if none has a quorum.
 	FailFast bool
@@ -62,8 +64,8 @@ type Cluster struct {
 const (
 	// RetryDelay is the delay before a request is retried, for example while there is no quorum.
 	RetryDelay = 100 * time.Millisecond
-	// RestartGrace is how long a node or EPMD may be unreachable before that is reported. If the node that served EPMD
-	// stops, another node takes over within this time.
+	// RestartGrace is how long a node or EPMD may be unreachable before that is reported. If the
+	// node that served EPMD stops, another node takes over within this time.
 	RestartGrace = 300 * time.Millisecond
 	// minAttemptTime is the shortest timeout of an attempt when several nodes share the time.
 	minAttemptTime = 500 * time.Millisecond
@@ -103,13 +105,14 @@ func Unexpected(reply etf.Term) error {
 	return fmt.Errorf("%w %s: use the same version of this program as the node", request.ErrUnexpectedReply, status.OneLine(term.Format(reply)))
 }
 
-// attemptOptions returns the options that only the attempt on one node has. ctx expires with that attempt. An error
-// means that nothing is sent.
+// attemptOptions returns the options that only the attempt on one node has. ctx expires with that
+// attempt. An error means that nothing is sent.
 type attemptOptions func(ctx context.Context, node string) ([]request.Option, error)
 
-// tryNodes sends a request to each node in turn until one with a quorum replies. It moves on only from a node that has
-// changed nothing; if a node does not reply, it returns ErrNoReply. With failover, each node gets half of the remaining
-// time, so that the caller can still try another one. options may be nil.
+// tryNodes sends a request to each node in turn until one with a quorum replies. It moves on only
+// from a node that has changed nothing; if a node does not reply, it returns ErrNoReply. With
+// failover, each node gets half of the remaining time, so that the caller can still try another
+// one. options may be nil.
 func (c *Cluster) tryNodes(ctx context.Context, call request.Call, failover bool, options attemptOptions) (none request.Reply, _ error) {
 	noQuorum := make(map[string]bool) // nodes that had no quorum
 	lastReply := time.Now()
@@ -143,7 +146,8 @@ func (c *Cluster) tryNodes(ctx context.Context, call request.Call, failover bool
 				return reply, err
 			}
 		}
-		// Do not retry just before the deadline: a request that expires in flight has an unknown outcome.
+		// Do not retry just before the deadline: a request that expires in flight has an unknown
+		// outcome.
 		wait := HasTime(ctx) && !c.FailFast
 		switch allDown := len(unreachable)+stopping == len(c.Nodes); {
 		case allDown && wait && mayBeRestarting(unreachable, lastReply):
@@ -160,14 +164,15 @@ func (c *Cluster) tryNodes(ctx context.Context, call request.Call, failover bool
 	}
 }
 
-// isBare reports whether err is the reply {error, reason}. With a text it is the result of a resize, which handles it.
+// isBare reports whether err is the reply {error, reason}. With a text it is the result of a
+// resize, which handles it.
 func isBare(err error, reason etf.Atom) bool {
 	f, ok := errors.AsType[*request.Failure](err)
 	return ok && f.Reason == reason && f.Text == ""
 }
 
-// mayBeRestarting reports whether since is less than RestartGrace ago, and all nodes failed in a way that a restart
-// explains.
+// mayBeRestarting reports whether since is less than RestartGrace ago, and all nodes failed in a
+// way that a restart explains.
 func mayBeRestarting(nodes []doctor.Node, since time.Time) bool {
 	passing := []doctor.Reach{doctor.Unregistered, doctor.Unmapped, doctor.Refused, doctor.HungUp}
 	return time.Since(since) < RestartGrace &&
@@ -231,8 +236,8 @@ func (c *Cluster) tryNode(ctx context.Context, node string, call request.Call, f
 	return reply, err
 }
 
-// server returns the server of a request. That of the default bucket runs on every node, so it is preferred: a missing
-// server sends no reply.
+// server returns the server of a request. That of the default bucket runs on every node, so it is
+// preferred: a missing server sends no reply.
 func (c *Cluster) server(call request.Call) string {
 	if call.TakesBucket() {
 		return call.Server(bucket.DefaultBucket)
@@ -245,7 +250,8 @@ func (c *Cluster) exchange(ctx context.Context, node string, call request.Call, 
 	return c.Call(ctx, node, c.server(call), call.Term(first...))
 }
 
-// read opens a reply. It drops the text of a failed change, unless only the text identifies the cause.
+// read opens a reply. It drops the text of a failed change, unless only the text identifies the
+// cause.
 func (c *Cluster) read(call request.Call, message etf.Term) (request.Reply, error) {
 	reply, err := call.Read(c.server(call), message)
 	f, failed := errors.AsType[*request.Failure](err)
@@ -274,8 +280,8 @@ func (c *Cluster) hasQuorum(ctx context.Context, node string) bool {
 	return quorum
 }
 
-// Reach connects to node unless it is already connected. candidates is the number of nodes still to try, including
-// this one; each gets an equal share of the remaining time.
+// Reach connects to node unless it is already connected. candidates is the number of nodes still to
+// try, including this one; each gets an equal share of the remaining time.
 func (c *Cluster) Reach(ctx context.Context, node string, candidates int) error {
 	deadline, _ := ctx.Deadline()
 	ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(candidates))

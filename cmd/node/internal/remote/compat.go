@@ -14,10 +14,11 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// This file has the fallbacks for nodes of older releases, except those of locks and of the list of buckets.
+// This file has the fallbacks for nodes of older releases, except those of locks and of the list of
+// buckets.
 
-// withDeadline calls send with options. If a node up to release 0.3 rejects their TTL, it calls send again with the
-// time that the TTL means on the clocks that this node reports.
+// withDeadline calls send with options. If a node up to release 0.3 rejects their TTL, it calls
+// send again with the time that the TTL means on the clocks that this node reports.
 func (c *Cluster) withDeadline(ctx context.Context, options []request.Option, send func([]request.Option) (request.Entry, error)) (request.Entry, error) {
 	e, err := send(options)
 	if !slices.ContainsFunc(options, request.Option.IsTTL) || !request.LacksTTL(err) {
@@ -63,8 +64,8 @@ func (c *Cluster) explainUnsupported(err error) error {
 		Text: fmt.Sprintf("refused: the version of %s cannot change or delete keys; upgrade all nodes first", c.lastNode())}
 }
 
-// emptyUnconditionally empties the bucket through a node of release 0.2, which knows no generations. It sends the
-// request once. Such a node does not report that it has sent a change.
+// emptyUnconditionally empties the bucket through a node of release 0.2, which knows no
+// generations. It sends the request once. Such a node does not report that it has sent a change.
 func (c *Cluster) emptyUnconditionally(ctx context.Context) error {
 	sent := false
 	_, err := c.tryNodes(ctx, request.EmptyCall(), false, func(context.Context, string) ([]request.Option, error) {
@@ -77,15 +78,15 @@ func (c *Cluster) emptyUnconditionally(ctx context.Context) error {
 	return err
 }
 
-// maxLargeEntries is how many entries of the maximum size fit into a message. A node of release 0.2 may put more into a
-// page, and then cannot send it.
+// maxLargeEntries is how many entries of the maximum size fit into a message. A node of release 0.2
+// may put more into a page, and then cannot send it.
 const maxLargeEntries = 3
 
 // errSnapshotComplete stops the watch of listByWatch.
 var errSnapshotComplete = errors.New("all keys were received")
 
-// listWithoutPaging continues List when all remaining nodes run release 0.1. A watch cannot resume at
-// a cursor, so the listing fails if it has begun.
+// listWithoutPaging continues List when all remaining nodes run release 0.1. A watch cannot resume
+// at a cursor, so the listing fails if it has begun.
 func (c *Cluster) listWithoutPaging(ctx context.Context, begun bool, yield func([]request.Entry) error) error {
 	if begun {
 		return errors.New("the list of keys is incomplete: the remaining nodes run release 0.1, which cannot continue it; repeat the command")
@@ -93,8 +94,8 @@ func (c *Cluster) listWithoutPaging(ctx context.Context, begun bool, yield func(
 	return c.listByWatch(ctx, yield)
 }
 
-// listByWatch watches the whole bucket, and passes all keys to yield at once when the watch is current. It returns
-// no_quorum if no event arrives within the timeout.
+// listByWatch watches the whole bucket, and passes all keys to yield at once when the watch is
+// current. It returns no_quorum if no event arrives within the timeout.
 func (c *Cluster) listByWatch(ctx context.Context, yield func([]request.Entry) error) error {
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
@@ -132,8 +133,8 @@ func (c *Cluster) listByWatch(ctx context.Context, yield func([]request.Entry) e
 	return request.Failed("no_quorum")
 }
 
-// resizeWithoutOptions resizes through a node of release 0.1. Such a node accepts no timeout, and works on a resize for
-// only a few seconds, so the request is repeated until ctx expires.
+// resizeWithoutOptions resizes through a node of release 0.1. Such a node accepts no timeout, and
+// works on a resize for only a few seconds, so the request is repeated until ctx expires.
 func (c *Cluster) resizeWithoutOptions(ctx context.Context, size int) error {
 	for {
 		err := c.sendResize(ctx, request.PlainResizeCall(size))

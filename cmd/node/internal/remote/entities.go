@@ -97,7 +97,8 @@ type EntityHost struct {
 	State etf.Atom
 }
 
-// EntityHosts returns the hosts whose keys have a prefix. c.Timeout applies to each page of the listing.
+// EntityHosts returns the hosts whose keys have a prefix. c.Timeout applies to each page of the
+// listing.
 func (c *Cluster) EntityHosts(ctx context.Context, prefix etf.Term) (hosts []EntityHost, _ error) {
 	hasPrefix, err := term.Prefix(prefix) // an older node lists all keys
 	if err != nil {

@@ -18,36 +18,40 @@ import (
 )
 
 const (
-	// leaseTime is how long a member's reply confirms the lock, counted from when the request was sent. The member does
-	// not suspect this process for 2/3 of the silence timeout (3.3 s) after the request. That exceeds leaseTime plus
-	// paxos.MaxSuspicion, so members that disconnect one after another cannot erase the key unnoticed.
+	// leaseTime is how long a member's reply confirms the lock, counted from when the request was
+	// sent. The member does not suspect this process for 2/3 of the silence timeout (3.3 s) after
+	// the request. That exceeds leaseTime plus paxos.MaxSuspicion, so members that disconnect one
+	// after another cannot erase the key unnoticed.
 	leaseTime = 1500 * time.Millisecond
-	// DefaultGrace is how long a holder may take to stop after a loss. It has then stopped before the members can erase
-	// the key, because leaseTime plus DefaultGrace is less than 2/3 of the default silence timeout.
+	// DefaultGrace is how long a holder may take to stop after a loss. It has then stopped before
+	// the members can erase the key, because leaseTime plus DefaultGrace is less than 2/3 of the
+	// default silence timeout.
 	DefaultGrace = 1500 * time.Millisecond
 	// memberPingInterval is the delay between two pings of a member.
 	memberPingInterval = 300 * time.Millisecond
-	// sparePingInterval is the delay between two pings of a spare, which must be connected by the time it becomes a
-	// member.
+	// sparePingInterval is the delay between two pings of a spare, which must be connected by the
+	// time it becomes a member.
 	sparePingInterval = time.Second
 )
 
-// lease computes until when the lock is guaranteed to be held. The key is erased only when a quorum has lost its
-// connection to this process, so the lock is safe while enough members reply to rule out such a quorum. See
-// docs/protocol.md, "Confirmations".
+// lease computes until when the lock is guaranteed to be held. The key is erased only when a quorum
+// has lost its connection to this process, so the lock is safe while enough members reply to rule
+// out such a quorum. See docs/protocol.md, "Confirmations".
 type lease struct {
-	// view is the latest report of a node with a quorum, or of the member of a cluster of one that has grown.
+	// view is the latest report of a node with a quorum, or of the member of a cluster of one that
+	// has grown.
 	view status.Report
 	// pinged has, for each node, the send time of the latest ping that it replied to.
 	pinged map[string]time.Time
-	// grown is set if view is of the epoch in which a cluster of one has grown. soleExpiry is the expiry from before that
-	// growth. It stays valid, because the new members withhold their suspicions for longer.
+	// grown is set if view is of the epoch in which a cluster of one has grown. soleExpiry is the
+	// expiry from before that growth. It stays valid, because the new members withhold their
+	// suspicions for longer.
 	grown      bool
 	soleExpiry time.Time
 }
 
-// record applies the reply of a node. While a cluster grows from one, no node has a quorum, so the replies of that epoch
-// count without one.
+// record applies the reply of a node. While a cluster grows from one, no node has a quorum, so the
+// replies of that epoch count without one.
 func (l *lease) record(p pong) {
 	if p.report != nil && l.trusts(p.node, *p.report) {
 		l.observe(*p.report)
@@ -84,7 +88,8 @@ func (l *lease) observe(r status.Report) {
 	}
 }
 
-// reportsGrowth reports whether the view is of a cluster of one, whose member is part of a larger cluster in r.
+// reportsGrowth reports whether the view is of a cluster of one, whose member is part of a larger
+// cluster in r.
 func (l *lease) reportsGrowth(r status.Report) bool {
 	if l.view.Size != 1 || r.Size <= 1 || r.Cluster != l.view.Cluster {
 		return false
@@ -120,14 +125,14 @@ func (l *lease) responds(node string, now time.Time) bool {
 	return now.Sub(l.pinged[node]) < 2*memberPingInterval
 }
 
-// degraded reports whether a seat is vacant or a member does not respond, so that a spare may become a member at any
-// time.
+// degraded reports whether a seat is vacant or a member does not respond, so that a spare may
+// become a member at any time.
 func (l *lease) degraded(now time.Time) bool {
 	return len(l.view.Seats) < l.view.Size || slices.ContainsFunc(l.view.Seats, func(s status.Seat) bool { return !l.responds(s.Node, now) })
 }
 
-// Guard renews the lease of a lock. It pings each node of the cluster independently, and reports when the lock may be
-// lost.
+// Guard renews the lease of a lock. It pings each node of the cluster independently, and reports
+// when the lock may be lost.
 type Guard struct {
 	lock   *Lock
 	cancel context.CancelFunc
@@ -140,7 +145,8 @@ type Guard struct {
 
 	// confirmed is closed when enough members have replied for the first time.
 	confirmed chan struct{}
-	// done is closed when the guard has stopped, or the lock may be lost. Only then may the fields below be read.
+	// done is closed when the guard has stopped, or the lock may be lost. Only then may the fields
+	// below be read.
 	done   chan struct{}
 	lease  lease
 	loss   error
@@ -155,8 +161,8 @@ type pong struct {
 	report *status.Report // nil unless the members may have changed
 }
 
-// startGuard starts a guard for a key that was just put, and returns when the members have confirmed the lock. ctx
-// limits only that wait, which is at most leaseTime.
+// startGuard starts a guard for a key that was just put, and returns when the members have
+// confirmed the lock. ctx limits only that wait, which is at most leaseTime.
 func (l *Lock) startGuard(ctx context.Context, r status.Report) (*Guard, error) {
 	guarding, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	g := &Guard{lock: l, cancel: cancel, pongs: make(chan pong), erased: make(chan struct{}, 1), confirmed: make(chan struct{}),
@@ -179,8 +185,8 @@ func (g *Guard) Stop() {
 	g.probes.Wait()
 }
 
-// Wait waits until the lock may be lost, and returns since when and why. The error is nil if the guard was stopped
-// first.
+// Wait waits until the lock may be lost, and returns since when and why. The error is nil if the
+// guard was stopped first.
 func (g *Guard) Wait() (lostAt time.Time, loss error) {
 	<-g.done
 	return g.lostAt, g.loss
@@ -271,7 +277,8 @@ func (g *Guard) probe(ctx context.Context, node string) {
 			continue
 		}
 		p.quorum = quorum
-		// A report makes the node count its keys, so request one only when the membership may have changed.
+		// A report makes the node count its keys, so request one only when the membership may have
+		// changed.
 		if g.isMember(node) || alone && quorum {
 			nodes, _ := request.ValueOf[any](g.ask(ctx, node, request.NodesAndSizeCall()))
 			if !quorum || !SameTerm(nodes, known) || g.degraded.Load() && time.Since(reported) > sparePingInterval {
@@ -292,8 +299,9 @@ func (g *Guard) probe(ctx context.Context, node string) {
 	}
 }
 
-// awaitErasure keeps a {lost, ...} subscription open on a member, and signals g.erased if the key is erased. The
-// reasons no_quorum and closed concern only that member, so it subscribes again after them and after a reconnection.
+// awaitErasure keeps a {lost, ...} subscription open on a member, and signals g.erased if the key
+// is erased. The reasons no_quorum and closed concern only that member, so it subscribes again
+// after them and after a reconnection.
 func (g *Guard) awaitErasure(ctx context.Context, node string) {
 	l := g.lock
 	pid, messages, err := l.Listen(ctx)

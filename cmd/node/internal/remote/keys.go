@@ -17,8 +17,8 @@ func (c *Cluster) Get(ctx context.Context, call request.Call, options ...request
 	return request.EntryOf(c.Send(ctx, call.With(request.OptNoWait).With(options...)))
 }
 
-// Put puts a key, and returns the entry that it has then. Its reason is indeterminate if an attempt may still take
-// effect.
+// Put puts a key, and returns the entry that it has then. Its reason is indeterminate if an attempt
+// may still take effect.
 func (c *Cluster) Put(ctx context.Context, key, value any, options ...request.Option) (request.Entry, error) {
 	harmless := c.harmlessPut(value, options)
 	return c.withDeadline(ctx, options, func(options []request.Option) (request.Entry, error) {
@@ -26,8 +26,9 @@ func (c *Cluster) Put(ctx context.Context, key, value any, options ...request.Op
 	})
 }
 
-// PutOrFind is Put that also reports whether the key certainly had its entry before. A retry does not ask for that, because a
-// node fails the request if an earlier attempt may have created the entry.
+// PutOrFind is Put that also reports whether the key certainly had its entry before. A retry does
+// not ask for that, because a node fails the request if an earlier attempt may have created the
+// entry.
 func (c *Cluster) PutOrFind(ctx context.Context, key, value any, options ...request.Option) (e request.Entry, existed bool, err error) {
 	harmless := c.harmlessPut(value, options)
 	var reply request.Reply
@@ -39,8 +40,9 @@ func (c *Cluster) PutOrFind(ctx context.Context, key, value any, options ...requ
 	return e, err == nil && reply.Has(request.OptCreated) && !e.Created, err
 }
 
-// harmlessPut returns the argument harmless of sendFenced for a put. A late attempt cannot change a permanent key that has its
-// value. With any other option the key has ties, or the caller needs to know which attempt has created it.
+// harmlessPut returns the argument harmless of sendFenced for a put. A late attempt cannot change a
+// permanent key that has its value. With any other option the key has ties, or the caller needs to
+// know which attempt has created it.
 func (c *Cluster) harmlessPut(value any, options []request.Option) func(request.Reply) bool {
 	matters := func(o request.Option) bool { return !o.Is(request.OptRev, request.OptTies, request.OptUnstarted) }
 	if c.Bucket != bucket.DefaultBucket || slices.ContainsFunc(options, matters) {
@@ -57,7 +59,8 @@ func change(call request.Call, options ...request.Option) request.Call {
 	return call.With(request.OptNoWait, request.OptWhy).With(options...)
 }
 
-// Swap replaces the entry with that rev. It returns the new entry, or the current one with the reason changed.
+// Swap replaces the entry with that rev. It returns the new entry, or the current one with the
+// reason changed.
 func (c *Cluster) Swap(ctx context.Context, key any, rev etf.Term, value any, options ...request.Option) (request.Entry, error) {
 	e, err := c.withDeadline(ctx, options, func(options []request.Option) (request.Entry, error) {
 		return request.EntryOf(c.sendFenced(ctx, change(request.SwapCall(key, rev, value), options...), nil))
@@ -65,8 +68,8 @@ func (c *Cluster) Swap(ctx context.Context, key any, rev etf.Term, value any, op
 	return e, c.explainUnsupported(err)
 }
 
-// Delete erases the entry with that rev, or any entry if rev is nil. With the reason changed it returns the current
-// entry.
+// Delete erases the entry with that rev, or any entry if rev is nil. With the reason changed it
+// returns the current entry.
 func (c *Cluster) Delete(ctx context.Context, key any, rev etf.Term) (current request.Entry, err error) {
 	if rev != nil {
 		reply, err := c.sendFenced(ctx, change(request.DeleteCall(key, rev), request.OptSince), nil)
@@ -121,8 +124,8 @@ func (c *Cluster) sendUnfenced(ctx context.Context, call request.Call) (request.
 	return reply, c.explainUnsupported(changeError(err))
 }
 
-// Renew moves the deadline of a tenure. A TTL counts from when a node serves it, so a delayed attempt would extend the
-// deadline again, and is fenced like that of a swap.
+// Renew moves the deadline of a tenure. A TTL counts from when a node serves it, so a delayed
+// attempt would extend the deadline again, and is fenced like that of a swap.
 func (c *Cluster) Renew(ctx context.Context, key any, rev etf.Term, deadline request.Option) (request.Entry, error) {
 	e, err := c.withDeadline(ctx, []request.Option{deadline}, func(resolved []request.Option) (request.Entry, error) {
 		call := change(request.RenewCall(key, rev, resolved[0]), request.OptSince)
@@ -134,8 +137,8 @@ func (c *Cluster) Renew(ctx context.Context, key any, rev etf.Term, deadline req
 	return e, c.explainUnsupported(err)
 }
 
-// Empty reads the current generation of the bucket and erases exactly that generation, so that a delayed attempt cannot
-// erase keys that are put afterwards.
+// Empty reads the current generation of the bucket and erases exactly that generation, so that a
+// delayed attempt cannot erase keys that are put afterwards.
 func (c *Cluster) Empty(ctx context.Context) error {
 	generation, err := request.RevOf(c.Send(ctx, request.GenerationCall()))
 	if err == nil && !generation.IsZero() {

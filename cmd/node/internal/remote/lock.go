@@ -18,7 +18,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Lock is a lock that this process holds or waits for: a key that is tied to one of its ergo processes.
+// Lock is a lock that this process holds or waits for: a key that is tied to one of its ergo
+// processes.
 type Lock struct {
 	*Cluster
 	dialer dialer
@@ -56,8 +57,8 @@ func (l *Lock) Key() any { return l.key }
 // Token returns the fencing token of an acquired lock.
 func (l *Lock) Token() uint64 { return l.rev.Counter }
 
-// Acquire repeats its attempts until the members confirm that this process holds the key. With once it returns
-// ErrLocked instead of waiting for another holder. The caller must stop the guard.
+// Acquire repeats its attempts until the members confirm that this process holds the key. With once
+// it returns ErrLocked instead of waiting for another holder. The caller must stop the guard.
 func (l *Lock) Acquire(ctx context.Context, once bool) (*Guard, error) {
 	for began := time.Now(); ; {
 		g, err := l.attempt(ctx, once)
@@ -79,8 +80,8 @@ func (l *Lock) Acquire(ctx context.Context, once bool) (*Guard, error) {
 	}
 }
 
-// renewProcess replaces the process that the key is tied to. The exit of the old one cancels its request, and erases
-// what that request has acquired or still will.
+// renewProcess replaces the process that the key is tied to. The exit of the old one cancels its
+// request, and erases what that request has acquired or still will.
 func (l *Lock) renewProcess() (err error) {
 	l.exit()
 	var running context.Context
@@ -125,8 +126,8 @@ func (l *Lock) held(call request.Call) request.Call {
 	return call.With(request.OptNoWait, request.OptPID(l.pid), request.OptValue(l.value), request.OptResume)
 }
 
-// tryLock returns the rev of the lock, or ErrLocked. The request is fenced like a put, so an attempt on a paused member
-// cannot take effect after either result.
+// tryLock returns the rev of the lock, or ErrLocked. The request is fenced like a put, so an
+// attempt on a paused member cannot take effect after either result.
 func (l *Lock) tryLock(ctx context.Context) (rev paxos.Rev, err error) {
 	rev, err = request.RevOf(l.sendFenced(ctx, l.held(request.TryLockCall(l.key)), nil))
 	if reason := request.ReasonOf(err); reason == "locked" || reason == "never_free" {
@@ -135,8 +136,8 @@ func (l *Lock) tryLock(ctx context.Context) (rev paxos.Rev, err error) {
 	return rev, err
 }
 
-// waitInQueue waits for the lock on the node that has sent the report r, and returns its rev. It returns ErrNoReply as
-// soon as that node stops responding.
+// waitInQueue waits for the lock on the node that has sent the report r, and returns its rev. It
+// returns ErrNoReply as soon as that node stops responding.
 func (l *Lock) waitInQueue(ctx context.Context, r status.Report) (rev paxos.Rev, err error) {
 	node, began := l.lastNode(), time.Now()
 	waiting, stop := context.WithCancel(ctx)
@@ -177,8 +178,8 @@ func (l *Lock) responds(ctx context.Context, node string) bool {
 	return l.hasQuorum(ctx, node)
 }
 
-// connectMembers connects to all members concurrently, because a key can only be tied to a process that a quorum is
-// connected to. Once a quorum is connected, it waits only briefly for the rest.
+// connectMembers connects to all members concurrently, because a key can only be tied to a process
+// that a quorum is connected to. Once a quorum is connected, it waits only briefly for the rest.
 func (l *Lock) connectMembers(ctx context.Context, r status.Report) error {
 	results := make(chan error, len(r.Seats))
 	d := l.dialer
@@ -207,15 +208,16 @@ func (l *Lock) connectMembers(ctx context.Context, r status.Report) error {
 	return nil
 }
 
-// dialer connects to nodes. It copies the settings that it needs, because an attempt may outlive the command's use of
-// the client.
+// dialer connects to nodes. It copies the settings that it needs, because an attempt may outlive
+// the command's use of the client.
 type dialer struct {
 	client  *client.Client
 	timeout time.Duration
 	ports   map[string]int
 }
 
-// dial connects to node at its configured address or, failing that, at the address that another node reported for it.
+// dial connects to node at its configured address or, failing that, at the address that another
+// node reported for it.
 func (d dialer) dial(ctx context.Context, node, reported string) error {
 	c := d.client
 	connect := func() error {
@@ -250,7 +252,8 @@ func (l *Lock) prefer(responds func(node string) bool) {
 	l.Nodes = slices.Concat(first, last)
 }
 
-// Unlock releases the key and stops its process, and returns when another process can acquire it. g must have stopped.
+// Unlock releases the key and stops its process, and returns when another process can acquire it. g
+// must have stopped.
 func (l *Lock) Unlock(g *Guard) {
 	l.prefer(func(node string) bool { return g.lease.responds(l.Wire.Called(node), time.Now()) })
 	_, err := l.Request(context.Background(), request.UnlockCall(l.key, request.RevTerm(l.rev)).With(request.OptNoWait))

@@ -12,13 +12,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/request"
 )
 
-// Nodes of releases 0.1 and 0.2 have no lock requests. With them a Lock puts the key each time it becomes free.
+// Nodes of releases 0.1 and 0.2 have no lock requests. With them a Lock puts the key each time it
+// becomes free.
 
 // errFree ends the wait for an erasure.
 var errFree = errors.New("the key is free")
 
-// putLock puts the key, and returns its rev if this process holds it. Otherwise it returns ErrLocked or, unless once is
-// set, waits until the key is free and returns errFree.
+// putLock puts the key, and returns its rev if this process holds it. Otherwise it returns
+// ErrLocked or, unless once is set, waits until the key is free and returns errFree.
 func (l *Lock) putLock(ctx context.Context, once bool) (rev paxos.Rev, err error) {
 	rev, err = l.putKey(ctx)
 	if !errors.Is(err, ErrLocked) || once {
@@ -48,8 +49,9 @@ func (l *Lock) putKey(ctx context.Context) (rev paxos.Rev, err error) {
 	return e.Rev, err
 }
 
-// untilFree returns a watch handler that returns errFree when the key has no value. It also does so when an
-// indeterminate put of this process has acquired the key, because the process would otherwise wait for itself.
+// untilFree returns a watch handler that returns errFree when the key has no value. It also does so
+// when an indeterminate put of this process has acquired the key, because the process would
+// otherwise wait for itself.
 func (l *Lock) untilFree() func(event request.Notification) error {
 	taken := false
 	return func(event request.Notification) error {
@@ -70,7 +72,8 @@ func (l *Lock) untilFree() func(event request.Notification) error {
 	}
 }
 
-// awaitRelease waits until the key is no longer tied to this process, so that the next command acquires it at once.
+// awaitRelease waits until the key is no longer tied to this process, so that the next command
+// acquires it at once.
 func (l *Lock) awaitRelease() {
 	ctx, cancel := context.WithTimeout(context.Background(), l.Timeout)
 	defer cancel()

@@ -12,8 +12,8 @@ func (c *Cluster) Report(ctx context.Context) (status.Report, error) {
 	return request.ReportOf(c.Request(ctx, request.ReportCall()))
 }
 
-// Resize changes the number of members, and returns when that has finished or failed. The node works on it until
-// shortly before the deadline of ctx. After ErrNoReply the size may still change.
+// Resize changes the number of members, and returns when that has finished or failed. The node
+// works on it until shortly before the deadline of ctx. After ErrNoReply the size may still change.
 func (c *Cluster) Resize(ctx context.Context, size int) error {
 	err := c.sendResize(ctx, request.ResizeCall(size).With(request.OptNoWait, request.OptWhy))
 	if request.ReasonOf(err) == "bad_request" {
@@ -22,8 +22,8 @@ func (c *Cluster) Resize(ctx context.Context, size int) error {
 	return changeError(err)
 }
 
-// sendResize moves on to the next node only if one replies that it has no quorum. A node that does not reply may
-// resume, and could then undo a later resize.
+// sendResize moves on to the next node only if one replies that it has no quorum. A node that does
+// not reply may resume, and could then undo a later resize.
 func (c *Cluster) sendResize(ctx context.Context, call request.Call) error {
 	for untried := len(c.Nodes) - 1; ; untried-- {
 		_, err := c.SendOnce(ctx, call)

@@ -8,8 +8,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/request"
 )
 
-// List passes the keys of the bucket to yield page by page. If a node fails, another one continues from the same
-// cursor. c.Timeout applies to each page. extensions are options that are omitted for nodes that do not support them.
+// List passes the keys of the bucket to yield page by page. If a node fails, another one continues
+// from the same cursor. c.Timeout applies to each page. extensions are options that are omitted for
+// nodes that do not support them.
 func (c *Cluster) List(ctx context.Context, withValues bool, yield func([]request.Entry) error, extensions ...request.Option) error {
 	all := c.Nodes
 	defer func() { c.Nodes = all }()

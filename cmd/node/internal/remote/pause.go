@@ -15,8 +15,8 @@ import (
 var ErrPauseLost = errors.New("transactions have continued, so it might contain a part of one; " +
 	"repeat it; they wait only " + txn.PausePatience.String() + " for a backup that makes no progress")
 
-// WithCommitsPaused calls list while the bucket's transactions with several writes wait. list must call progress regularly.
-// The error is ErrPauseLost if the pause has not lasted throughout.
+// WithCommitsPaused calls list while the bucket's transactions with several writes wait. list must
+// call progress regularly. The error is ErrPauseLost if the pause has not lasted throughout.
 func (c *Cluster) WithCommitsPaused(ctx context.Context, list func(progress func() error) error) error {
 	id := []byte(rand.Text())
 	since, err := c.pauseCommits(ctx, id)
@@ -47,7 +47,8 @@ func (c *Cluster) WithCommitsPaused(ctx context.Context, list func(progress func
 	return renew()
 }
 
-// pauseCommits returns the first rev of the pause, or zero if the cluster has no transactions because of its older nodes.
+// pauseCommits returns the first rev of the pause, or zero if the cluster has no transactions
+// because of its older nodes.
 func (c *Cluster) pauseCommits(ctx context.Context, id []byte) (paxos.Rev, error) {
 	since, err := request.RevOf(c.requestOfCurrentNode(ctx, request.PauseCommitsCall(id)))
 	if request.Unsupported(err) || request.ReasonOf(err) == "refused" {

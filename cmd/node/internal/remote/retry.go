@@ -15,8 +15,8 @@ import (
 
 // This file has one way to send a request for each degree to which it is safe to repeat.
 
-// SendOnce sends a request that must not be executed twice. The node that accepts it may use all the time that ctx has
-// left.
+// SendOnce sends a request that must not be executed twice. The node that accepts it may use all
+// the time that ctx has left.
 func (c *Cluster) SendOnce(ctx context.Context, call request.Call) (request.Reply, error) {
 	return c.tryNodes(ctx, call, false, nil)
 }
@@ -80,7 +80,8 @@ func changeError(err error) error {
 	return err
 }
 
-// sendIdempotent sends a change that is safe to repeat, and retries it while its outcome is unknown.
+// sendIdempotent sends a change that is safe to repeat, and retries it while its outcome is
+// unknown.
 func (c *Cluster) sendIdempotent(ctx context.Context, call request.Call) (request.Reply, error) {
 	for uncertain := false; ; uncertain = true {
 		reply, err := c.tryNodes(ctx, call, true, nil)
@@ -94,16 +95,18 @@ func (c *Cluster) sendIdempotent(ctx context.Context, call request.Call) (reques
 	}
 }
 
-// sendFenced sends a change, and retries it while its outcome is unknown. Each attempt has a ballot window and fences
-// the earlier attempts, so none of them takes effect after a definite result.
+// sendFenced sends a change, and retries it while its outcome is unknown. Each attempt has a ballot
+// window and fences the earlier attempts, so none of them takes effect after a definite result.
 //
-// Nodes of releases 0.1 and 0.2 do not support windows. With them the change is retried only if harmless is set, which
-// reports whether a reply shows that the earlier attempts can change nothing.
+// Nodes of releases 0.1 and 0.2 do not support windows. With them the change is retried only if
+// harmless is set, which reports whether a reply shows that the earlier attempts can change
+// nothing.
 func (c *Cluster) sendFenced(ctx context.Context, call request.Call, harmless func(request.Reply) bool) (request.Reply, error) {
 	return c.sendFencedThen(ctx, call, call, harmless)
 }
 
-// sendFencedThen is sendFenced that sends retry instead of call once the outcome of an attempt is unknown.
+// sendFencedThen is sendFenced that sends retry instead of call once the outcome of an attempt is
+// unknown.
 func (c *Cluster) sendFencedThen(ctx context.Context, call, retry request.Call, harmless func(request.Reply) bool) (none request.Reply, _ error) {
 	var window, earlier paxos.Window
 	uncertain, unfenced := false, false
@@ -151,8 +154,9 @@ func (c *Cluster) sendFencedThen(ctx context.Context, call, retry request.Call, 
 	}
 }
 
-// isDecision reports whether err is a state of the key that a round has found, rather than a failure of the attempt. A
-// node replies with one only if the earlier attempts that it has fenced took no effect.
+// isDecision reports whether err is a state of the key that a round has found, rather than a
+// failure of the attempt. A node replies with one only if the earlier attempts that it has fenced
+// took no effect.
 func isDecision(err error) bool {
 	return slices.Contains([]etf.Atom{"locked", "changed", "not_found", "erased"}, request.ReasonOf(err))
 }
@@ -160,8 +164,8 @@ func isDecision(err error) bool {
 // maxWriteAttempts is the number of attempts of RetryUnchanged.
 const maxWriteAttempts = 5
 
-// RetryUnchanged repeats a write that fails with busy or timeout. It repeats only a write that has changed nothing,
-// because only the attempts within one write are fenced.
+// RetryUnchanged repeats a write that fails with busy or timeout. It repeats only a write that has
+// changed nothing, because only the attempts within one write are fenced.
 func RetryUnchanged(ctx context.Context, write func() (request.Entry, error)) (request.Entry, error) {
 	for attempt := 1; ; attempt++ {
 		e, err := write()

@@ -21,8 +21,8 @@ func clusterOfFakes(t *testing.T, replies ...etf.Term) *Cluster {
 	return c
 }
 
-// If a node stops without replying, the put is retried on another node, unless it could then take effect twice, or the
-// result would hide that the first attempt may still take effect.
+// If a node stops without replying, the put is retried on another node, unless it could then take
+// effect twice, or the result would hide that the first attempt may still take effect.
 func TestPutFailsOverOnlyWhenSafe(t *testing.T) {
 	rev := etf.Tuple{1, []byte("n"), 1}
 	ok := func(value string, created bool) etf.Term { return etf.Tuple{etf.Atom("ok"), value, rev, created} }

@@ -24,7 +24,8 @@ func (c *Cluster) Watch(ctx context.Context, keys etf.List, handle func(request.
 	return c.watch(ctx, func(pid etf.Pid) request.Call { return request.WatchCall(pid, keys...) }, handle)
 }
 
-// WatchPrefix is Watch for the keys with a prefix. A node of release 0.3 or earlier passes the events of all keys.
+// WatchPrefix is Watch for the keys with a prefix. A node of release 0.3 or earlier passes the
+// events of all keys.
 func (c *Cluster) WatchPrefix(ctx context.Context, prefix any, handle func(request.Notification) error) error {
 	err := c.watch(ctx, func(pid etf.Pid) request.Call { return request.WatchPrefixCall(pid, prefix) }, handle)
 	if request.LacksPrefixWatch(err) {
@@ -106,8 +107,8 @@ func (c *Cluster) preferNodeWithQuorum(ctx context.Context) bool {
 	return false
 }
 
-// lacksBucket reports whether a node replies that it does not run the bucket. A watch cannot find that out, because it
-// addresses the bucket's own learner, and a missing server sends no reply.
+// lacksBucket reports whether a node replies that it does not run the bucket. A watch cannot find
+// that out, because it addresses the bucket's own learner, and a missing server sends no reply.
 func (c *Cluster) lacksBucket(ctx context.Context) bool {
 	if c.Bucket == bucket.DefaultBucket {
 		return false
@@ -116,7 +117,8 @@ func (c *Cluster) lacksBucket(ctx context.Context) bool {
 	return request.ReasonOf(err) == "unknown_bucket"
 }
 
-// readNotification reads a message of a listener. It decodes the message first, as a client does with a reply.
+// readNotification reads a message of a listener. It decodes the message first, as a client does
+// with a reply.
 func readNotification(message etf.Term) (request.Notification, bool) {
 	if raw, encoded := message.(term.Raw); encoded {
 		message, _ = ergoext.DecodeReply(raw)

@@ -1,4 +1,5 @@
-// Request rates and latency heat maps: one column per 10 seconds, one row per histogram bucket, shaded by count.
+// Request rates and latency heat maps: one column per 10 seconds, one row per histogram bucket,
+// shaded by count.
 
 import {$, h, put, text, changed} from './dom.js';
 import {number, duration, since, minute, sentence} from './words.js';
@@ -54,7 +55,8 @@ function label(age, words) {
   return label;
 }
 
-// rowsOf returns the first and last bucket to draw: all nonempty buckets, and at least 100 µs to 10 ms.
+// rowsOf returns the first and last bucket to draw: all nonempty buckets, and at least 100 µs to
+// 10 ms.
 function rowsOf(columns, bounds) {
   let first = bounds.indexOf(1e2) - 1, last = bounds.indexOf(1e4);
   for (const column of columns) {

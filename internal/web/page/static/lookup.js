@@ -71,7 +71,8 @@ function draw(found) {
     h('p', {class: 'more soft'}, 'A value is chosen when a majority has accepted it in the same round.'));
 }
 
-// ballot formats a ballot. It omits the leading digits of a long counter, which the ballots of one key share.
+// ballot formats a ballot. It omits the leading digits of a long counter, which the ballots of one
+// key share.
 function ballot({counter, node}) {
   const short = counter.length > 9 ? '…' + counter.slice(-6) : counter;
   return counter ? h('code', {title: `${counter}.${node}`}, `${short}.`, spelled(node)) : '–';

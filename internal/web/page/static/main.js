@@ -95,8 +95,8 @@ function onState(event) {
   if (first) lookAtAddress();
 }
 
-// EventSource reconnects automatically, except after an error response from the node or a proxy. The timer below
-// covers that case.
+// EventSource reconnects automatically, except after an error response from the node or a proxy.
+// The timer below covers that case.
 let source;
 function connect() {
   let fresh = true;

@@ -36,7 +36,8 @@ export function drawNodes(next) {
 
 const isDot = n => state.nodes.length > many && !n.seat && n.name !== state.self;
 
-// stand arranges boxes in a ring, starting at the top. A row has at most two, so that the names fit.
+// stand arranges boxes in a ring, starting at the top. A row has at most two, so that the names
+// fit.
 function stand(boxes, rx, ry) {
   const all = boxes.length, odd = all % 2, last = Math.ceil(all / 2) - 1;
   boxes.forEach((n, i) => {
@@ -80,8 +81,8 @@ function caption(half, dots) {
   return 'PaxosKV has no leader. Any node can propose a value for a key, and the first value that a majority accepts is chosen.';
 }
 
-// drawLines draws each connection as its two ends report it, and returns whether any pair disagrees. If only one end
-// responds, its report is used.
+// drawLines draws each connection as its two ends report it, and returns whether any pair
+// disagrees. If only one end responds, its report is used.
 function drawLines(into) {
   let half = false;
   state.nodes.forEach((a, i) => state.nodes.slice(i + 1).forEach(b => {

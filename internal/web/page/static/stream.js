@@ -65,7 +65,8 @@ function line(change, recent) {
 
 const value = change => h('span', {title: change.valueText || change.value}, datum(cut(change.value), cut(change.valueText || '')));
 
-// cut truncates a value to leave room for the text after it. The tooltip and the key lookup show more.
+// cut truncates a value to leave room for the text after it. The tooltip and the key lookup show
+// more.
 const cut = value => value.length > 80 ? [...value].slice(0, 80).join('') + '…' : value;
 
 const moreLine = change => h('li', {class: 'more'}, h('time', {class: 'soft'}, clock(change.at)),

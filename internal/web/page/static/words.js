@@ -41,7 +41,8 @@ export function sentence(words) {
   return words.replace(/(\d) (?=(s|ms|µs|min|%)\b)/g, '$1\u00a0') + '.';
 }
 
-// datum renders a key or a value: as text if the node has sent that form, and otherwise as an Erlang term.
+// datum renders a key or a value: as text if the node has sent that form, and otherwise as an
+// Erlang term.
 export const datum = (term, text) => h('code', {class: text ? 'text' : null}, text || term);
 
 // parts renders the fragments of a description: terms, nodes, times and plain text.

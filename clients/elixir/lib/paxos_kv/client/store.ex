@@ -330,7 +330,8 @@ defmodule PaxosKV.Client.Store do
     Node.disconnect(state.node)
   end
 
-  # The application controller may be waiting for this process to stop. It then serves the call later.
+  # The application controller may be waiting for this process to stop. It then serves the call
+  # later.
   defp restore_nodes(nodes) do
     Application.put_env(:paxos_kv, :nodes, nodes, timeout: 100)
   catch

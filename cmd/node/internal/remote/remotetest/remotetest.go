@@ -76,9 +76,9 @@ func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message 
 	return reply, gen.ServerStatusOK
 }
 
-// Start starts one fake node per reply, and returns a client that knows their addresses, and their names. A reply is a
-// term, a function from the request to a term, a Windowed, an Unresponsive, a Stopping or a
-// Minority. If it is nil, a request stops the node.
+// Start starts one fake node per reply, and returns a client that knows their addresses, and their
+// names. A reply is a term, a function from the request to a term, a Windowed, an Unresponsive, a
+// Stopping or a Minority. If it is nil, a request stops the node.
 func Start(t *testing.T, replies ...etf.Term) (c *client.Client, nodes []string) {
 	t.Helper()
 	c, err := client.Start(t.Context(), client.Options{Host: "127.0.0.1", Cookie: "c", Patience: time.Minute})
