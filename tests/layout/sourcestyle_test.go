@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 )
@@ -102,6 +103,38 @@ func onlySetsVariables(s ast.Stmt) bool {
 		}
 	}
 	return true
+}
+
+// A comment on lines of its own fits 100 columns, unless a line has only one word, such as a URL.
+func TestCommentsFitTheirColumns(t *testing.T) {
+	checked := 0
+	for _, file := range sourceFiles(t) {
+		if strings.HasSuffix(file, ".go") {
+			checked++
+			source, err := os.ReadFile(file)
+			require.NoError(t, err)
+			for _, line := range longCommentLines(string(source)) {
+				t.Errorf("%s:%d: wrap this comment at 100 columns; a tab counts as four", file, line)
+			}
+		}
+	}
+	require.Positive(t, checked)
+
+	fitting := "\t// " + strings.Repeat("µ ", 46) + "x"
+	require.Equal(t, []int{2}, longCommentLines(fitting+"\n"+fitting+"x\n// "+strings.Repeat("x", 100)))
+}
+
+// longCommentLines returns the numbers of the lines that are a comment and too long.
+func longCommentLines(source string) (numbers []int) {
+	for i, line := range strings.Split(source, "\n") {
+		text, isComment := strings.CutPrefix(strings.TrimLeft(line, "\t"), "//")
+		isDirective := strings.HasPrefix(text, "go:") || strings.HasPrefix(text, "lint:")
+		columns := utf8.RuneCountInString(strings.ReplaceAll(line, "\t", "    "))
+		if isComment && !isDirective && columns > 100 && len(strings.Fields(text)) > 1 {
+			numbers = append(numbers, i+1)
+		}
+	}
+	return numbers
 }
 
 // A hash has no order, so the source and the manual use the names of the releases. One table maps
