@@ -8,19 +8,20 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
-// inGo are the values of the expressions in the column for Go.
-var inGo = map[string]any{
-	`[]byte("x")`:       []byte("x"),
-	`[]byte("é")`:       []byte("é"),
-	`"x"`:               "x",
-	`etf.Charlist("é")`: etf.Charlist("é"),
-	`etf.Atom("x")`:     etf.Atom("x"),
+// inGo has the values of the expressions in each cell of the column for Go.
+var inGo = map[string][]any{
+	`"x" with Text, or []byte("x")`: {termfmt.Text{Value: "x"}, []byte("x")},
+	`"é" with Text, or []byte("é")`: {termfmt.Text{Value: "é"}, []byte("é")},
+	`"x" without Text`:              {"x"},
+	`etf.Charlist("é")`:             {etf.Charlist("é")},
+	`etf.Atom("x")`:                 {etf.Atom("x")},
 }
 
 // Each row of the table in the recipes is the same key in all languages.
@@ -33,7 +34,7 @@ func TestKeysAreEqualAcrossLanguages(t *testing.T) {
 	require.Len(t, rows, len(inGo))
 	for _, r := range rows {
 		for column, cell := range r {
-			r[column] = strings.Trim(cell, "`")
+			r[column] = strings.ReplaceAll(cell, "`", "")
 		}
 	}
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
@@ -41,8 +42,13 @@ func TestKeysAreEqualAcrossLanguages(t *testing.T) {
 		iex := beam.StartElixir(t, o, "iex"+o.Release+"@127.0.0.1", network)
 		for _, r := range rows {
 			require.Contains(t, inGo, r["Go"])
-			key, err := term.Key(inGo[r["Go"]])
+			key, err := term.Key(inGo[r["Go"]][0])
 			require.NoError(t, err)
+			for _, alternative := range inGo[r["Go"]][1:] {
+				same, err := term.Key(alternative)
+				require.NoError(t, err)
+				require.Equal(t, key, same, r)
+			}
 			text := base64.StdEncoding.EncodeToString(key)
 			require.Equal(t, "true", erl.Eval(`binary_to_term(base64:decode("%s")) =:= %s`, text, r["Erlang"]), r)
 			require.Equal(t, "true", iex.Eval(`:erlang.binary_to_term(Base.decode64!("%s")) === %s`, text, r["Elixir"]), r)
