@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/web"
 	"github.com/paxoskv/paxoskv/tests/support/certs"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 func keyPairIn(dir string) web.KeyPair {
@@ -40,7 +41,11 @@ func TestOwnCertificateEncryptsEveryAddressAndIsReloaded(t *testing.T) {
 	require.Regexp(t, "^https://", local)
 	require.Equal(t, http.StatusOK, read(t, trusting(first), local, plainly))
 	second.Issue(dir, second)
-	require.Equal(t, http.StatusOK, read(t, trusting(second), local, plainly))
+	// A handshake uses the previous content while the monitor is reading the files.
+	expect.Eventually(t, "the new certificate", func() (bool, any) {
+		response, err := trusting(second).Get(local)
+		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK, err
+	})
 	require.NoError(t, os.WriteFile(keyPairIn(dir).Key, []byte("mistyped"), 0o600))
 	require.Equal(t, http.StatusOK, read(t, trusting(second), local, plainly), "the last valid files stay in use")
 }
