@@ -143,7 +143,8 @@ func (o lockOptions) run(ctx context.Context, l *remote.Lock, keeper *job.Keeper
 		}
 	}()
 	var check sync.WaitGroup // it must not delay the command, because the lock may be lost meanwhile
-	check.Go(func() { warnOfOtherForms(context.WithoutCancel(ctx), l) })
+	cluster := l.Clone()     // Unlock reorders the nodes of l
+	check.Go(func() { warnOfOtherForms(context.WithoutCancel(ctx), cluster, l.Key()) })
 	token := fmt.Sprintf("%s=%d", config.EnvOf("lock-token"), l.Token())
 	result, err := keeper.Run(job.Spec{Command: command, Env: []string{token}, Stop: kill, Grace: o.grace})
 	g.Stop()
@@ -161,12 +162,12 @@ func (o lockOptions) run(ctx context.Context, l *remote.Lock, keeper *job.Keeper
 
 // warnOfOtherForms prints a warning for each key that has the text of the lock's key, and a holder
 // or a deadline. Its holder probably means the same lock.
-func warnOfOtherForms(ctx context.Context, l *remote.Lock) {
-	ctx, cancel := context.WithTimeout(ctx, l.Timeout)
+func warnOfOtherForms(ctx context.Context, c *remote.Cluster, key any) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	isHolder := func(o request.Option) bool { return o.IsTie() && !o.Is(request.OptMutable) }
-	for _, other := range otherForms(l.Key()) {
-		e, err := l.Get(ctx, request.GetCall(other.key), request.OptRev, request.OptTies)
+	for _, other := range otherForms(key) {
+		e, err := c.Get(ctx, request.GetCall(other.key), request.OptRev, request.OptTies)
 		if err != nil && request.ReasonOf(err) != "not_found" {
 			return // the guard reports a failure that affects the lock
 		}
@@ -178,6 +179,6 @@ func warnOfOtherForms(ctx context.Context, l *remote.Lock) {
 			advice = "to share that lock, as with /v1/locks of HTTP, use --text-key"
 		}
 		fmt.Fprintf(os.Stderr, "node: warning: the lock %s does not exclude the current holder of another key, %s; %s\n",
-			term.FormatStrict(l.Key()), other, advice)
+			term.FormatStrict(key), other, advice)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -59,6 +60,16 @@ type Cluster struct {
 	slow atomic.Value
 	// samples has a ballotSample for each node name.
 	samples sync.Map
+}
+
+// Clone returns a Cluster with the same client and settings, whose methods may run while the fields
+// of c change.
+func (c *Cluster) Clone() *Cluster {
+	clone := &Cluster{Client: c.Client, Nodes: slices.Clone(c.Nodes), Ports: c.Ports, Bucket: c.Bucket, Timeout: c.Timeout,
+		FailFast: c.FailFast, BeforeConnect: c.BeforeConnect, Options: c.Options, addresses: maps.Clone(c.addresses)}
+	slow, _ := c.slow.Load().(string)
+	clone.slow.Store(slow)
+	return clone
 }
 
 const (
