@@ -10,7 +10,6 @@ PLANNEDFLAGS ?=
 FUZZTIME ?= 60s
 VERSION ?= $(shell git describe --tags --match "v*" --always --dirty)
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
-GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
 # The tests on real nodes.
 SUITES = ./tests/clients ./tests/nodes ./tests/command ./tests/releases ./tests/entities
@@ -93,7 +92,7 @@ api: ## the first part of that: whether programs still compile
 	./.ci/api
 
 vuln: ## known vulnerabilities; needs the vulnerability database
-	$(GO) run $(GOVULNCHECK) ./...
+	$(GO) tool -modfile=.ci/linters/go.mod govulncheck ./...
 
 mutants: ## all mutants of the core, of which CI runs a sample
 	PAXOSKV_SAMPLE= $(GO) test -count=1 -vet=off -timeout 60m ./tests/mutants
