@@ -179,7 +179,7 @@ func TestErlangMonitorsAndDisconnectsGoNode(t *testing.T) {
 		require.Equal(t, "pong", e.Eval("net_adm:ping('%s')", g.name))
 		require.Equal(t, up, nodeEvent(e))
 		e.Eval("monitor_node('%s', true)", g.name)
-		require.Equal(t, "true", e.Eval("erlang:disconnect_node('%s')", g.name))
+		beam.Disconnect(t, e, g.name)
 		require.ElementsMatch(t, []string{down, "{nodedown,'g@127.0.0.1'}"}, []string{nodeEvent(e), nodeEvent(e)})
 		expect.Eventually(t, "the Go node to be alone", g.alone)
 		require.Equal(t, "pong", e.Eval("net_adm:ping('%s')", g.name))
@@ -192,13 +192,14 @@ func TestErlangMonitorsAndDisconnectsGoNode(t *testing.T) {
 		// Connect was called on the Go node, so it reconnects.
 		g.do(nil, "connect", e.Name)
 		require.Equal(t, up, nodeEvent(e))
-		require.Equal(t, "true", e.Eval("erlang:disconnect_node('%s')", g.name))
+		beam.Disconnect(t, e, g.name)
 		require.Equal(t, down, nodeEvent(e))
 		require.Equal(t, up, nodeEvent(e))
 		require.Equal(t, "x", e.Eval("gen_server:call({agent, '%s'}, x)", g.name))
 		g.Kill()
 		require.Equal(t, down, nodeEvent(e))
 		require.Equal(t, "pang", e.Eval("net_adm:ping('%s')", g.name))
+		require.Equal(t, "none", e.Eval("receive {nodeup, _, _} -> nodeup after 0 -> none end"), "another connection was lost")
 	})
 }
 
@@ -260,7 +261,7 @@ func TestErlangMeshSurvivesLossOfGoConnection(t *testing.T) {
 		for _, e := range mesh {
 			e.Eval("net_kernel:monitor_nodes(true)")
 		}
-		require.Equal(t, "true", mesh[0].Eval("erlang:disconnect_node('%s')", g.name))
+		beam.Disconnect(t, mesh[0], g.name)
 		expect.Eventually(t, "the Go node to be apart from one", func() bool { return !hasPeer(g, "a@127.0.0.1") })
 		require.Equal(t, "yes", mesh[0].Eval("global:register_name(still, self())"))
 		whole()
@@ -275,7 +276,7 @@ func TestErlangMeshSurvivesLossOfGoConnection(t *testing.T) {
 		}
 		// Check that global is active: losing a connection between two Erlang nodes closes others.
 		e := mesh[2]
-		require.Equal(t, "true", mesh[0].Eval("erlang:disconnect_node('b@127.0.0.1')"))
+		beam.Disconnect(t, mesh[0], mesh[1].Name)
 		require.NotEqual(t, "none", e.Eval("receive {nodedown, Y} -> Y after 10000 -> none end"))
 	})
 }

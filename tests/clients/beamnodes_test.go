@@ -161,7 +161,7 @@ func TestMembersDialTheNodeOfATie(t *testing.T) {
 		held[e] = r
 		linked(t, nodes, e.Name, true)
 		// If the connection is lost while a key is tied to the node, it is made again.
-		require.Equal(t, "true", e.Eval("erlang:disconnect_node('%s')", nodes[0].Name))
+		beam.Disconnect(t, e, nodes[0].Name)
 		linked(t, nodes, e.Name, true)
 	}
 	swept(t, nodes)

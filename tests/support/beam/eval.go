@@ -24,3 +24,10 @@ func AwaitEval(t *testing.T, e *Node, expression, want string) {
 		return got == want, got
 	})
 }
+
+// Disconnect closes the connection of e to a node. The VM reports a connection before net_kernel
+// has marked it as up, and until then erlang:disconnect_node does nothing and returns false.
+func Disconnect(t *testing.T, e *Node, node string) {
+	t.Helper()
+	AwaitEval(t, e, "erlang:disconnect_node('"+node+"')", "true")
+}
