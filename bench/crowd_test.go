@@ -41,8 +41,8 @@ func BenchmarkNews(b *testing.B) {
 	}
 }
 
-// BenchmarkIdleWatchers counts what members and others tell each other in a second while every node
-// without a seat watches a key, or all keys, and nothing changes.
+// BenchmarkIdleWatchers measures the traffic per second between members and spares while every
+// spare watches a key, or all keys, and nothing changes.
 func BenchmarkIdleWatchers(b *testing.B) {
 	for _, count := range []int{10, 100, 1000} {
 		for what, key := range map[string]paxos.Key{"key": "b/1", "all": ""} {

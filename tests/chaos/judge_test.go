@@ -282,9 +282,9 @@ func (r *record) mayLoseLock(at int, from, to int64) bool {
 	return r.apart(at, all, from, to) != never || failed >= paxos.Quorum(r.size)
 }
 
-// undisturbed says whether the nodes that nothing parted from each other, with the one of the call,
-// were a quorum whoever had the seats. Calls of others are left out: their own connection may be
-// disturbed.
+// undisturbed reports whether the node of a call and the nodes that stayed connected to it and to
+// each other were a quorum for any choice of members. It is false for a call from another node,
+// because that connection may have had a fault.
 func (r *record) undisturbed(c *call) bool {
 	if c.from != c.at || r.apart(c.at, c.at, c.begin, c.end) != never {
 		return false

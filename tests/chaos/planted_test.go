@@ -120,8 +120,7 @@ var planted = map[string]struct {
 
 var powerCuts = []string{"-disk", "-faults=crash crash crash outage oneway"}
 
-// Every planted fault is found within a limited number of seeds. The same run without it finds
-// nothing.
+// Every mutant is detected within a limited number of seeds. The same run without it finds nothing.
 func TestChaosDetectsMutants(t *testing.T) {
 	parts.Need(t, parts.Network)
 	if *plantedSeeds == 0 {

@@ -83,8 +83,7 @@ func TestErlangNameIsTiedToRemoteProcess(t *testing.T) {
 	require.Equal(t, "{error,not_started}", b.Eval("paxos_kv_names:register(far, self())"))
 }
 
-// The same holds for a process of a node without the client, and whoever wants to can free its
-// name.
+// A name is also tied to a process of a node without the client, and any client can unregister it.
 func TestErlangNameIsTiedToProcessWithoutClient(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()

@@ -160,7 +160,7 @@ func (x *witness) supersedes(key paxos.Key, by, rev paxos.Rev) bool {
 	return rev.Less(x.since(key, by))
 }
 
-// checkSwap checks that a client has requested e in place of old, and records what that does to the
+// checkSwap checks that a client has requested e in place of old, and records the resulting
 // tenure.
 func (x *witness) checkSwap(key paxos.Key, e, old *paxos.Entry) {
 	w := x.w
