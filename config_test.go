@@ -1,12 +1,14 @@
 package paxoskv_test
 
 import (
+	"sync"
 	"testing"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/storetest"
@@ -80,4 +82,61 @@ func TestConfigFollowsEmptiedBucket(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "after", latestValue(openConfig(t, kv, "k")))
 	expect.Eventually(t, "the reader starts again", func() bool { return latestValue(reader) == "after" })
+}
+
+// Readers get all versions in order, and later readers get the latest.
+func TestConfigLosesNoUpdate(t *testing.T) {
+	ctx, stores := apptest.Context(t), startThree(t)
+	reader, err := stores[0].Config(ctx, "count")
+	require.NoError(t, err)
+	latest, changed := reader.Latest()
+	require.Zero(t, latest)
+	var wait sync.WaitGroup
+	for i := range 4 {
+		wait.Go(func() {
+			c, err := stores[i%3].Config(ctx, "count")
+			for i := 0; i < 10 && err == nil; i++ {
+				_, err = c.Update(ctx, func(latest paxoskv.Entry) (any, error) {
+					n, _ := latest.Value.(int)
+					return n + 1, nil
+				})
+			}
+			if err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	for last := 0; last < 40; {
+		expect.Receive(t, "a change", changed)
+		latest, changed = reader.Latest()
+		require.Greater(t, latest.Value, last)
+		last = latest.Value.(int)
+	}
+	wait.Wait()
+	_, err = reader.Set(ctx, "done")
+	require.NoError(t, err)
+	late, err := stores[1].Config(ctx, "count")
+	require.NoError(t, err)
+	latest, _ = late.Latest()
+	require.Equal(t, "done", latest.Value)
+}
+
+func TestConfigFindsLatestVersionWithFewReads(t *testing.T) {
+	n := apptest.Store(t)
+	ctx := apptest.Context(t)
+	reads := &bucket.Any(n.Name()).Stats.Gets
+	for version := range 130 {
+		before := reads.Load()
+		c, err := paxoskv.Default().Config(ctx, "versions")
+		require.NoError(t, err)
+		require.Less(t, int(reads.Load()-before), 17, "versions: %d", version)
+		latest, _ := c.Latest()
+		if version > 0 {
+			require.Equal(t, version, latest.Value)
+		} else {
+			require.Zero(t, latest.Rev)
+		}
+		_, err = c.Set(ctx, version+1)
+		require.NoError(t, err)
+	}
 }

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -113,4 +116,117 @@ func BenchmarkManyWaiters(b *testing.B) {
 		first.Unlock()
 		all.Wait()
 	}
+}
+
+func TestLockReturnsErrNeverFreeImmediately(t *testing.T) {
+	n := apptest.Store(t)
+	ctx, kv := apptest.Context(t), paxoskv.Default()
+	_, err := kv.Put(ctx, "forever", 1)
+	require.NoError(t, err)
+	_, err = kv.Put(ctx, "as long as that", 2, paxoskv.TiedToKey("forever"))
+	require.NoError(t, err)
+	for _, key := range []string{"forever", "as long as that"} {
+		_, err = kv.Lock(ctx, key)
+		require.ErrorIs(t, err, paxoskv.ErrNeverFree)
+		require.ErrorContains(t, err, key)
+		require.ErrorIs(t, kv.Campaign(ctx, key, nil), paxoskv.ErrNeverFree)
+	}
+
+	// A key tied to this node outlasts the caller's wait, so Lock does not wait for it.
+	_, err = kv.Put(ctx, "node", 3, paxoskv.TiedToNode(n.Name()))
+	require.NoError(t, err)
+	_, err = kv.Lock(ctx, "node")
+	require.ErrorIs(t, err, paxoskv.ErrNeverFree)
+
+	l, err := kv.Lock(ctx, "mine")
+	require.NoError(t, err)
+	_, err = kv.Put(ctx, "beside mine", 4, paxoskv.TiedToKey("mine"))
+	require.NoError(t, err)
+	_, err = kv.Lock(l.Context(), "beside mine")
+	require.ErrorIs(t, err, paxoskv.ErrNeverFree)
+	mine, cancel := context.WithCancel(l.Context())
+	defer cancel()
+	_, err = kv.Lock(mine, "mine")
+	require.ErrorIs(t, err, paxoskv.ErrNeverFree)
+	other, err := kv.Lock(mine, "another")
+	require.NoError(t, err)
+	_, err = kv.Lock(other.Context(), "mine")
+	require.ErrorIs(t, err, paxoskv.ErrNeverFree)
+	require.NoError(t, other.UnlockContext(ctx))
+
+	// Lock does wait for a key with a deadline or a tie to a process.
+	shortLived(t, ctx, "soon", 500*time.Millisecond, paxoskv.TiedToPID(apptest.Spawn(t, n).Self()))
+	later, err := kv.Lock(ctx, "soon")
+	require.NoError(t, err)
+	later.Unlock()
+	l.Unlock()
+	free, err := kv.Lock(mine, "beside mine")
+	require.ErrorIs(t, err, context.Canceled, "%v", free)
+	free, err = kv.Lock(context.WithoutCancel(mine), "beside mine")
+	require.NoError(t, err, "the lock is not held any more")
+	free.Unlock()
+}
+
+// TryLock's error has the holder's value, as set with WithValue. Each lock is released
+// independently.
+func TestTryLockReportsHolder(t *testing.T) {
+	apptest.Store(t)
+	ctx, kv := apptest.Context(t), paxoskv.Default()
+	first, err := kv.WithValue("10.0.0.1:9000").TryLock(ctx, "first")
+	require.NoError(t, err)
+	second, err := kv.WithValue(nil).TryLock(ctx, "second")
+	require.NoError(t, err)
+	_, err = kv.TryLock(ctx, "first")
+	require.ErrorIs(t, err, paxoskv.ErrLocked)
+	require.ErrorContains(t, err, `"first" has the value "10.0.0.1:9000"`)
+	_, err = kv.TryLock(first.Context(), "first")
+	require.ErrorIs(t, err, paxoskv.ErrNeverFree)
+	first.Unlock()
+	require.NoError(t, second.Context().Err())
+	e, err := kv.Get(ctx, "second")
+	require.NoError(t, err)
+	require.Equal(t, etf.List{}, e.Value)
+	again, err := kv.TryLock(ctx, "first")
+	require.NoError(t, err)
+	require.Greater(t, again.Token, first.Token)
+}
+
+func TestLockIsExclusiveWithIncreasingTokens(t *testing.T) {
+	apptest.Store(t)
+	ctx, kv := apptest.Context(t), paxoskv.Default()
+	var (
+		wait    sync.WaitGroup
+		holders atomic.Int32
+		last    uint64 // the lock guards it
+	)
+	for range 8 {
+		wait.Go(func() {
+			for range 5 {
+				l, err := kv.Lock(ctx, "lock")
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				if n := holders.Add(1); n != 1 || l.Token <= last || l.Context().Err() != nil {
+					t.Errorf("%d holders, token %d after %d: %v", n, l.Token, last, context.Cause(l.Context()))
+				}
+				last = l.Token
+				holders.Add(-1)
+				l.Unlock()
+				<-l.Context().Done()
+			}
+		})
+	}
+	wait.Wait()
+
+	l, err := kv.Lock(ctx, "lock")
+	require.NoError(t, err)
+	defer l.Unlock()
+	gone, cancel := context.WithCancel(ctx)
+	cancel()
+	_, err = kv.Lock(gone, "lock")
+	require.ErrorIs(t, err, context.Canceled)
+	_, err = kv.Lock(ctx, make(chan int))
+	require.ErrorIs(t, err, paxoskv.ErrBadTerm)
+	require.NoError(t, l.Context().Err())
 }
