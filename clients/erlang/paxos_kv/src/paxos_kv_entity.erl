@@ -128,6 +128,8 @@
     too_large |
     %% The entity's host does not support the request: release 0.4 has no delete.
     bad_request |
+    %% The entity's host has no handler for the cast.
+    unknown_request |
     %% This node has started no host of the kind, or it has stopped and no node has one.
     not_started.
 

@@ -28,7 +28,7 @@
 -define(DEFAULT_TIMEOUT, 4500).
 
 -define(IS_OP(Op),
-        (Op =:= call orelse Op =:= cast orelse Op =:= start orelse
+        (Op =:= call orelse Op =:= cast orelse Op =:= start orelse Op =:= adopt orelse
          Op =:= delete orelse Op =:= stop orelse Op =:= fire)).
 -define(IS_TIMEOUT(Ms), (is_integer(Ms) andalso Ms >= 0)).
 
@@ -96,7 +96,7 @@ init(Kind) ->
     {reply, term(), #state{}} | {noreply, #state{}}.
 handle_call({deliver, Op, Id, Payload, Timeout} = Deliver, From, S)
   when ?IS_OP(Op), is_binary(Id), is_binary(Payload), ?IS_TIMEOUT(Timeout) ->
-    {noreply, deliver(Id, Deliver, From, note_request(S))};
+    {noreply, deliver(Deliver, From, note_request(S))};
 handle_call({call, Id, Request, Timeout}, From, S) when is_binary(Id), ?IS_TIMEOUT(Timeout) ->
     {noreply, route(From, call, Id, Request, Timeout, note_request(S))};
 handle_call({Op, Id, Payload}, From, S) when Op =:= call orelse Op =:= cast, is_binary(Id) ->
@@ -229,33 +229,52 @@ unlock_if_lost(S) ->
 
 %% Requests
 
-deliver(Id, Deliver, From, #state{kind = #{table := Table}, hold = {held, Rev}} = S) ->
-    {deliver, _, _, Payload, _} = Deliver,
-    Size = paxos_kv_entity_route:check_size(Id, byte_size(Payload)),
-    case {paxos_kv_entity_table:slot(Table, Id), Size} of
-        {none, ok} when S#state.status =:= serving ->
-            Slot = start_slot(binary:copy(Id), Rev, S#state.kind),
+deliver({deliver, Op, Id, Payload, _} = Deliver, From, S) ->
+    case find_slot(Op, Id, check_size(Op, Id, Payload), S) of
+        {ok, Slot, Next} ->
             ok = paxos_kv_entity_slot:forward(Slot, From, Deliver),
-            S#state{slots = S#state.slots + 1};
-        {none, ok} ->
-            reply(From, {error, unavailable}, S);
-        {_, {error, _} = Error} ->
-            reply(From, Error, S);
-        {Slot, ok} ->
-            ok = paxos_kv_entity_slot:forward(Slot, From, Deliver),
-            S
-    end;
-deliver(_, _, From, S) ->
-    reply(From, {error, unavailable}, S).
+            Next;
+        Error ->
+            reply(From, Error, S)
+    end.
 
-start_slot(Id, {Token, _, _}, #{name := Name, table := Table, version := Version} = Kind) ->
-    Placement =
-        case paxos_kv_entity_table:place(Table, Id, Version) =:= self() of
-            true ->
-                here;
-            false ->
-                elsewhere
-        end,
+%% Adopted casts have been acknowledged, and their list is larger than the largest of them.
+check_size(adopt, Id, _) ->
+    paxos_kv_entity_route:check_size(Id, 0);
+check_size(_, Id, Payload) ->
+    paxos_kv_entity_route:check_size(Id, byte_size(Payload)).
+
+find_slot(_, _, {error, _} = TooLarge, _) ->
+    TooLarge;
+find_slot(adopt, _, ok, #state{status = draining}) ->
+    {error, unavailable};
+find_slot(Op, Id, ok, #state{kind = #{table := Table} = Kind, hold = {held, _}} = S) ->
+    case paxos_kv_entity_table:slot(Table, Id) of
+        none ->
+            add_slot(Op, Id, placement(Id, Kind), S);
+        Slot ->
+            {ok, Slot, S}
+    end;
+find_slot(_, _, ok, _) ->
+    {error, unavailable}.
+
+placement(Id, #{table := Table, version := Version}) ->
+    case paxos_kv_entity_table:place(Table, Id, Version) =:= self() of
+        true ->
+            here;
+        false ->
+            elsewhere
+    end.
+
+add_slot(adopt, _, elsewhere, _) ->
+    {error, unavailable};
+add_slot(_, Id, Placement, #state{status = serving, hold = {held, Rev}, slots = Slots} = S) ->
+    Slot = start_slot(binary:copy(Id), Placement, Rev, S#state.kind),
+    {ok, Slot, S#state{slots = Slots + 1}};
+add_slot(_, _, _, _) ->
+    {error, unavailable}.
+
+start_slot(Id, Placement, {Token, _, _}, #{name := Name, table := Table} = Kind) ->
     Tenure = (maps:with([table, version, remember], Kind))#{kind => Name, owner => {self(), Token}},
     Slot = paxos_kv_entity_slot:start_link(Kind, Tenure, Id, Placement),
     ok = paxos_kv_entity_table:add_slot(Table, Id, Slot),

@@ -4,17 +4,20 @@
 
 -export([request/5,
          command/5,
+         adopt/5,
          check_size/2]).
 
 -export_type([op/0]).
 
--type op() :: call | cast | start | delete | stop | fire.
+-type op() :: call | cast | start | delete | stop | fire | adopt.
 
 -record(request, {
     name :: atom(),
     op :: op(),
     id :: binary(),
     payload :: binary(),
+    %% For adopt: the version of the entity's state.
+    version = 0 :: non_neg_integer(),
     %% The deadline of the hosts and of retries, and how much longer the caller waits for a reply.
     deadline :: paxos_kv_retry:deadline(),
     margin :: non_neg_integer(),
@@ -53,12 +56,21 @@ request(Name, Op, Id, Message, Timeout) ->
 -spec command(atom(), cast | delete | stop, binary(), term(), timeout()) ->
     ok | {error, paxos_kv_entity:reason()}.
 command(Name, Op, Id, Message, Timeout) ->
-    case request(Name, Op, Id, Message, Timeout) of
-        {ok, _} ->
-            ok;
-        Error ->
-            Error
-    end.
+    without_value(request(Name, Op, Id, Message, Timeout)).
+
+%% @doc Hands encoded casts over to the other host on which a state of this version belongs. It
+%% returns unavailable as soon as there is no such host.
+-spec adopt(atom(), binary(), Version :: non_neg_integer(), Casts :: [binary()], timeout()) ->
+    ok | {error, paxos_kv_entity:reason()}.
+adopt(Name, Id, Version, Casts, Timeout) ->
+    {Deadline, Margin} = split_timeout(Timeout),
+    without_value(locate(#request{name = Name, op = adopt, id = Id, payload = term_to_binary(Casts),
+                                  version = Version, deadline = Deadline, margin = Margin})).
+
+without_value({ok, _}) ->
+    ok;
+without_value(Error) ->
+    Error.
 
 %% No attempt begins within the margin, where its refusal could be late and become indeterminate.
 split_timeout(infinity) ->
@@ -79,6 +91,13 @@ check_size(Id, PayloadBytes) when byte_size(Id) =< ?MAX_ID, PayloadBytes =< ?MAX
 check_size(_, _) ->
     {error, too_large}.
 
+locate(#request{op = adopt, name = Name, id = Id, version = Version} = R) ->
+    case paxos_kv_entity_table:successor(Name, Id, Version) of
+        none ->
+            {error, unavailable};
+        Host ->
+            attempt(Host, R)
+    end;
 locate(#request{name = Name, id = Id} = R) ->
     on_located(paxos_kv_entity_table:locate(Name, Id), R).
 
@@ -112,6 +131,9 @@ place(Members, Id) ->
 
 attempt(To, R) ->
     case send(To, R) of
+        %% The owner is the sender.
+        {moved, _} when R#request.op =:= adopt ->
+            retry(none, R);
         {moved, Owner} when is_pid(Owner) ->
             retry(Owner, R);
         {error, unavailable} ->
@@ -119,7 +141,8 @@ attempt(To, R) ->
         {ok, Encoded} ->
             decode(Encoded);
         {error, Reason} when Reason =:= busy; Reason =:= ignore; Reason =:= too_large;
-                             Reason =:= bad_request; element(1, Reason) =:= start_failed ->
+                             Reason =:= bad_request; Reason =:= unknown_request;
+                             element(1, Reason) =:= start_failed ->
             {error, Reason};
         _ ->
             {error, indeterminate}

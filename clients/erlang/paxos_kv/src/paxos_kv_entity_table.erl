@@ -8,6 +8,7 @@
 
 -export([new/1,
          locate/2,
+         successor/3,
          nodes/1]).
 
 -export([set_hosts/2,
@@ -70,12 +71,20 @@ locate_in(Table, Id) ->
             stopped
     end.
 
+%% @doc Returns the serving host of another node that gets an entity with a state of this version.
+-spec successor(atom(), binary(), Version :: non_neg_integer()) -> pid() | none.
+successor(Name, Id, Version) ->
+    Hosts = with_version(Version, serving(Name)),
+    highest([Host || {_, _, Pid, _} = Host <- Hosts, node(Pid) =/= node()], Id).
+
 %% @doc Returns the nodes of the serving hosts.
 -spec nodes(atom()) -> [node()].
 nodes(Name) ->
-    try ets:lookup_element(persistent_term:get({?MODULE, Name}), hosts, 2) of
-        Hosts ->
-            lists:usort([node(Pid) || {_, _, Pid, _} <- Hosts])
+    lists:usort([node(Pid) || {_, _, Pid, _} <- serving(Name)]).
+
+serving(Name) ->
+    try
+        ets:lookup_element(persistent_term:get({?MODULE, Name}), hosts, 2)
     catch
         error:badarg ->
             []
@@ -101,11 +110,13 @@ place(Table, Id) ->
 
 %% @doc Like place/2, among the hosts that have at least this version.
 -spec place(table(), binary(), non_neg_integer()) -> pid() | none.
-place(Table, Id, 0) ->
-    place(Table, Id);
 place(Table, Id, Required) ->
-    Hosts = ets:lookup_element(Table, hosts, 2),
-    highest([Host || {_, _, _, V} = Host <- Hosts, V =/= unknown, V >= Required], Id).
+    highest(with_version(Required, ets:lookup_element(Table, hosts, 2)), Id).
+
+with_version(0, Hosts) ->
+    Hosts;
+with_version(Required, Hosts) ->
+    [Host || {_, _, _, V} = Host <- Hosts, V =/= unknown, V >= Required].
 
 %% @doc Like place/2, for hosts that are not in a table.
 -spec place_among(Serving :: [paxos_kv_entity_record:owner()], binary()) -> pid() | none.

@@ -85,6 +85,7 @@ defmodule PaxosKV.Client.Entity do
     * `{:start_failed, text}`, `:ignore` - the last start failed, or `init/1` returned `:ignore`
     * `:too_large` - the id or the request is too large
     * `:bad_request` - the entity's host does not support the request: release 0.4 has no delete
+    * `:unknown_request` - the entity's host has no handler for the cast
     * `:not_started` - this node has started no host of the kind, or it has stopped and no node
       has one
   """
