@@ -1,6 +1,7 @@
 package term
 
 import (
+	"encoding"
 	"fmt"
 	"math/big"
 	"reflect"
@@ -20,7 +21,8 @@ import (
 //     to a []byte;
 //   - a list or a tuple to a slice, or to an array of the same length;
 //   - a map to a map, or to a struct by the field names that Encode uses: keys without a field are
-//     ignored, and fields without a key keep their values;
+//     ignored, and fields without a key keep their values. A key is an atom, a binary or a string,
+//     in that order of precedence, and its case must match;
 //   - a binary to an etf.Unmarshaler, or to a struct that implements encoding.TextUnmarshaler, such
 //     as time.Time;
 //   - [] to a nil pointer, or to a nil interface with methods, such as error;
@@ -295,15 +297,26 @@ func comparableOf(t any) reflect.Value {
 	return pointer
 }
 
+// isOpaque reports whether the struct v can be set only from text, as a time.Time can.
+func isOpaque(v reflect.Value) bool {
+	if _, hasText := reflect.TypeAssert[encoding.TextUnmarshaler](v.Addr()); !hasText {
+		return false
+	}
+	for f := range v.Type().Fields() {
+		if f.IsExported() {
+			return false
+		}
+	}
+	return true
+}
+
 func (c converter) intoStruct(v reflect.Value, m Map) error {
+	if len(m) > 0 && isOpaque(v) {
+		return fmt.Errorf("%w: the type has no exported fields; send its text as a binary", misfit(v, m))
+	}
 	given := make(map[string]any, len(m))
 	for _, pair := range m {
-		switch name := pair.Key.(type) {
-		case etf.Atom:
-			given[string(name)] = pair.Value
-		case bool:
-			given[strconv.FormatBool(name)] = pair.Value
-		}
+		given[termfmt.FieldName(pair.Key)] = pair.Value
 	}
 	for i := range v.NumField() {
 		f := v.Type().Field(i)

@@ -6,6 +6,9 @@ import "reflect"
 // and whatever the names of their types.
 type Text struct{ Value any }
 
+// OldText is Text as release 0.4 encodes it: a byte slice of a named type is a list.
+type OldText struct{ Value any }
+
 // IsNamedBytes reports whether v has a named type whose underlying type is []byte.
 func IsNamedBytes(v reflect.Value) bool {
 	return v.Kind() == reflect.Slice && v.Type().Elem() == reflect.TypeFor[byte]() && v.Type().Name() != ""
