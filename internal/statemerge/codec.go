@@ -146,7 +146,7 @@ func (c *Codec) merge(change Change) (result term.Raw, loss string) {
 	if c.origin == own || change.Stored == nil || change.State == nil || len(c.loaded) == 0 {
 		return change.Encoded, ""
 	}
-	m := &merger{mode: c.Mode, dropUnknown: change.DropUnknown}
+	m := &merger{mode: c.Mode, dropUnknown: change.DropUnknown, moves: newMoves()}
 	result, err := c.mergeWith(m, change)
 	if err != nil {
 		return change.Encoded, err.Error()
@@ -172,7 +172,9 @@ func (c *Codec) mergeWith(m *merger, change Change) (term.Raw, error) {
 	}
 	root := newPosition(next.Type(), c.loaded)
 	m.survey(root, stored)
-	return term.Encode(m.value(root, previous{stored, old}, next))
+	result := m.value(root, previous{stored, old}, next)
+	m.reportMoves()
+	return term.Encode(result)
 }
 
 // checkReplaceable returns an error if the stored term has a field that neither the loaded types

@@ -4,8 +4,9 @@
 //
 // A save decodes the stored term into the type of the new state, and walks the term and both values
 // together. The result loads as the new state, whatever was stored. The time is linear in the size
-// of the state; an element of nested lists is encoded for comparison once for each of those lists.
+// of the state, except that a part may be compared once for each list or struct that contains it.
 //
-// [Codec] decides whether to merge. merge.go has the walk, list.go finds the predecessors of list
-// elements, and position.go has what is known about each part of the state's type.
+// [Codec] decides whether to merge. merge.go and structure.go have the walk, list.go finds the
+// predecessors of list elements, moves.go reports the structs that have moved without their unknown
+// fields, and position.go has what is known about each part of the state's type.
 package statemerge

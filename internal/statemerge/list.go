@@ -3,7 +3,6 @@ package statemerge
 import (
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/ergo-services/ergo/etf"
 )
@@ -40,13 +39,6 @@ func (m *merger) predecessors(p *position, stored []etf.Term, old, next reflect.
 	}
 	if l.isOpen() {
 		l.matchInPlace()
-	}
-	if l.isOpen() {
-		for i, isSettled := range l.isSettled {
-			if !isSettled && l.hasUnknown(i) {
-				m.lose("an element of a %v has changed, and no field ID identifies it", p.goType)
-			}
-		}
 	}
 	return from
 }
@@ -102,24 +94,25 @@ func (l *matching) keyOf(fields ...int) func(reflect.Value) string {
 	}
 }
 
-// idField returns the index of the elements' field whose name or tag is ID, in any case, or none.
-func (l *matching) idField() int {
-	p := l.element.target()
-	for i, name := range p.names {
-		if strings.EqualFold(name, "id") || strings.EqualFold(p.goType.Field(i).Name, "id") {
-			return i
-		}
+// id returns the encoding of an element's ID, or "" if it has none or that is zero.
+func (l *matching) id(element reflect.Value) string {
+	v := reflect.Indirect(element)
+	if !v.IsValid() {
+		return ""
 	}
-	return none
+	id, err := v.FieldByIndexErr(l.element.target().id)
+	if err != nil || id.IsZero() {
+		return ""
+	}
+	return l.encoding(id)
 }
 
 // matchIDs pairs the structs with the same unique ID, wherever they are.
 func (l *matching) matchIDs() {
-	id := l.idField()
-	if id == none {
+	if l.element.target().id == nil {
 		return
 	}
-	for _, g := range l.groupBy(l.keyOf(id)) {
+	for _, g := range l.groupBy(l.id) {
 		if g.isUnique() {
 			l.match(g.old[0], g.next[0])
 		} else if len(g.next) == 0 {
@@ -209,8 +202,8 @@ func (l *matching) leadingFields() (fields []int) {
 	if !hasString {
 		fields = fields[:min(1, len(fields))]
 	}
-	if id := l.idField(); id != none {
-		fields = append(fields, id)
+	if id := p.id; id != nil {
+		fields = append(fields, id[0])
 	}
 	return fields
 }

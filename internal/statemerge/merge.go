@@ -18,6 +18,9 @@ type merger struct {
 	strings forms
 	// loss describes the first cause for which unknown fields are not kept.
 	loss string
+	// inReplacement is set inside a struct that has another ID than the stored one in its place.
+	inReplacement bool
+	moves
 }
 
 // previous is a part of the stored term, and the Go value that it loads as. It is zero for a part
@@ -27,9 +30,9 @@ type previous struct {
 	value  reflect.Value
 }
 
-func (m *merger) lose(format string, t reflect.Type) {
+func (m *merger) lose(format string, args ...any) {
 	if m.loss == "" {
-		m.loss = fmt.Sprintf(format, t)
+		m.loss = fmt.Sprintf(format, args...)
 	}
 }
 
@@ -67,6 +70,9 @@ func (m *merger) value(p *position, old previous, next reflect.Value) any {
 			return termfmt.Text{Value: next.Interface()}
 		}
 	}
+	if next.Kind() == reflect.Interface && !next.IsNil() && len(m.sources) > 0 {
+		m.value(newPosition(next.Elem().Type(), nil), previous{}, next.Elem()) // tracks the structs in it
+	}
 	return m.mode.Wrap(next.Interface())
 }
 
@@ -81,34 +87,12 @@ func (m *merger) isUnchanged(old previous, next reflect.Value) bool {
 	return old.value.IsZero() == next.IsZero() && m.encoding(old.value) == m.encoding(next)
 }
 
-// structure writes every field of next, also an unchanged one that is not stored: the next load may
-// have another default for it.
-func (m *merger) structure(p *position, stored term.Map, old, next reflect.Value) term.Map {
-	result := make(term.Map, 0, max(len(stored), len(p.names)))
-	fields := make([]previous, len(p.names))
-	for _, pair := range stored {
-		name := atomName(pair.Key)
-		switch i, isField := p.indexes[name]; {
-		case isField:
-			fields[i] = previous{pair.Value, old.Field(i)}
-		case m.keeps(p, name):
-			result = append(result, pair)
-		case !m.dropUnknown && p.hasUntypedLoad():
-			m.lose("a %v was also loaded into a type that accepts every field", p.goType)
-		}
-	}
-	for i, name := range p.names {
-		result = append(result, term.Pair{Key: etf.Atom(name), Value: m.value(p.field(i), fields[i], next.Field(i))})
-	}
-	return result
-}
-
 // mapping matches the entries by the encodings of their Go keys, because several terms load as one
 // key, and a key may contain a pointer.
 func (m *merger) mapping(p *position, stored term.Map, old, next reflect.Value) term.Map {
 	pairs, values := make(map[string]term.Pair, len(stored)), make(map[string]reflect.Value, len(stored))
 	for _, pair := range stored {
-		pairs[m.encodingAs(p.goType.Key(), pair.Key)] = pair
+		pairs[m.encoding(m.loadAs(p.goType.Key(), pair.Key))] = pair
 	}
 	if len(stored) > 0 && len(pairs) == len(stored) {
 		for key, value := range old.Seq2() {
@@ -121,6 +105,8 @@ func (m *merger) mapping(p *position, stored term.Map, old, next reflect.Value) 
 		pair, isStored := pairs[encoded]
 		if !isStored || !values[encoded].IsValid() {
 			pair = term.Pair{Key: m.value(p.key(), previous{}, key)}
+		} else if merged := m.value(p.key(), previous{pair.Key, key}, key); m.inReplacement {
+			pair.Key = merged // otherwise a stored key stays exactly as it is
 		}
 		pair.Value = m.value(p.element(), previous{pair.Value, values[encoded]}, value)
 		result = append(result, pair)
@@ -128,14 +114,12 @@ func (m *merger) mapping(p *position, stored term.Map, old, next reflect.Value) 
 	return result
 }
 
-// encodingAs returns the encoding of the t that a stored term loads as, or "".
-func (m *merger) encodingAs(t reflect.Type, stored any) string {
+// loadAs returns the t that a part of the stored term loads as.
+func (m *merger) loadAs(t reflect.Type, stored any) reflect.Value {
 	v := reflect.New(t)
-	raw, err := term.Encode(stored)
-	if err != nil || m.mode.Decode(raw, v.Interface()) != nil {
-		return ""
-	}
-	return m.encoding(v.Elem())
+	raw, _ := term.Encode(stored)         // it was decoded
+	_ = m.mode.Decode(raw, v.Interface()) // the whole term has loaded
+	return v.Elem()
 }
 
 func (m *merger) sequence(p *position, old previous, next reflect.Value) any {

@@ -85,6 +85,18 @@ func TestSaveKeepsUnknownFields(t *testing.T) {
 	checkSave(t, `[[#{n=>1,x=>1}]]`, [][]count{{{1}, {2}}}, `[[#{n=>1,x=>1},#{n=>2}]]`, lossless)
 }
 
+func TestFieldsKeepTheirKeys(t *testing.T) {
+	checkSave(t, `#{<<"n">>=>1,<<"x">>=>1}`, count{2}, `#{<<"n">>=>2,<<"x">>=>1}`, lossless)
+	checkSave(t, `#{"n"=>1}`, count{2}, `#{"n"=>2}`, lossless)
+	checkSave(t, `#{<<"x">>=>1}`, count{2}, `#{n=>2,<<"x">>=>1}`, lossless)
+	checkSave(t, `[#{<<"s">>=><<"a">>}]`, []line{{"a", 1}, {"b", 2}},
+		`[#{<<"s">>=><<"a">>,<<"n">>=>1},#{<<"s">>=><<"b">>,<<"n">>=>2}]`, lossless)
+
+	in := open(t, `#{n=>1,<<"n">>=>[a],<<"s">>=>"a",<<"x">>=>1}`)
+	in.dropUnknown = true
+	in.check(load[line](in), `#{n=>1,<<"s">>=>"a"}`, lossless)
+}
+
 func TestSaveKeepsForms(t *testing.T) {
 	checkSave(t, `[a,<<"b">>,"c",[8364]]`, []string{"a", "x", "y", "€"}, `[a,<<"x">>,"y",[8364]]`, lossless)
 	checkSave(t, `#{<<"a">>=>"b"}`, map[string]string{"c": "d"}, `#{<<"c">>=>"d"}`, lossless)
@@ -127,7 +139,7 @@ func TestListElementsKeepOnlyTheirOwnFields(t *testing.T) {
 		ID int `etf:"k"`
 	}
 	checkSave(t, `[#{k=>1,n=>1,x=>1},#{k=>2,n=>2,x=>2}]`, []*identified{{1, 3}, nil, {9, 2}},
-		`[#{k=>3,n=>1},[],#{k=>2,n=>9,x=>2}]`, lossless)
+		`[#{k=>3,n=>1},[],#{k=>2,n=>9,x=>2}]`, lossy)
 	checkSave(t, `[#{'Sort'=>"a",'Name'=>"b",x=>1}]`, []struct{ Sort, Name string }{{"a", "c"}},
 		`[#{'Sort'=>"a",'Name'=>"c"}]`, lossy)
 }

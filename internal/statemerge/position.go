@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -72,13 +73,17 @@ type position struct {
 	class  class
 	// others has the types of the same part in the other variables that the code has loaded.
 	others []reflect.Type
-	// forms are those that the stored term has here.
-	forms forms
+	// forms are those that the stored term has here. For a struct they are those of its fields'
+	// keys, and hasAtomKeys completes them.
+	forms       forms
+	hasAtomKeys bool
 
 	// names has the keys of a struct's fields, and indexes is its inverse.
 	names   []string
 	indexes map[string]int
 	fields  []*position
+	// id is the index sequence of a struct's ID, or nil.
+	id []int
 	// keys is for a map, and elements for a map, list or pointer.
 	keys, elements *position
 }
@@ -99,8 +104,21 @@ func newPosition(t reflect.Type, others []reflect.Type) *position {
 			p.names = append(p.names, fieldName(t.Field(i)))
 			p.indexes[p.names[i]] = i
 		}
+		p.id = idField(t)
 	}
 	return p
+}
+
+// idField returns the index sequence of the outermost field, which may be promoted, whose name or
+// tag is ID in any case.
+func idField(t reflect.Type) (index []int) {
+	for _, f := range reflect.VisibleFields(t) {
+		isID := f.IsExported() && (strings.EqualFold(fieldName(f), "id") || strings.EqualFold(f.Name, "id"))
+		if isID && (index == nil || len(f.Index) < len(index)) {
+			index = f.Index
+		}
+	}
+	return index
 }
 
 func fieldName(f reflect.StructField) string { return cmp.Or(f.Tag.Get("etf"), f.Name) }

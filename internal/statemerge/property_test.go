@@ -113,6 +113,8 @@ func (g generator) foreign(t any) any {
 			t[i] = term.Pair{Key: g.foreign(pair.Key), Value: g.foreign(pair.Value)}
 		}
 		if len(t) > 0 && atomName(t[0].Key) != "" {
+			name := atomName(t[0].Key)
+			t[0].Key = pick[any](g, t[0].Key, []byte(name), name)
 			return append(t, term.Pair{Key: pick[etf.Atom](g, "x", structKey), Value: g.IntN(3)})
 		}
 	case string:
@@ -147,7 +149,7 @@ func TestMergedStateLoadsAsThePlainEncoding(t *testing.T) {
 		for range 3 {
 			g.change(reflect.ValueOf(state).Elem(), 0)
 			in.dropUnknown = g.IntN(10) == 0
-			require.Regexp(t, "^$|^an element", in.save(state), "seed %d", seed)
+			require.Regexp(t, "^$|has been moved", in.save(state), "seed %d", seed)
 			var want tree
 			require.NoError(t, mode.Decode(encode(mode, state), &want))
 			require.Equal(t, &want, load[tree](in), "seed %d", seed)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -34,23 +35,36 @@ func (m *merger) survey(p *position, stored any) (hasUnknown bool) {
 			visit(p.element(), pair.Value)
 		}
 	case structure:
-		for _, pair := range pairs {
-			name := atomName(pair.Key)
-			m.strings.binary = m.strings.binary || name == structKey
-			if i, isField := p.indexes[name]; isField {
-				visit(p.field(i), pair.Value)
-			} else if m.keeps(p, name) {
-				hasUnknown = true
-			}
+		return m.surveyStruct(p, pairs)
+	}
+	return hasUnknown
+}
+
+func (m *merger) surveyStruct(p *position, stored term.Map) (hasUnknown bool) {
+	fields, unknown := p.split(stored)
+	for i, pair := range fields {
+		if pair.Key != nil {
+			p.forms.add(pair.Key)
+			p.hasAtomKeys = p.hasAtomKeys || atomName(pair.Key) != ""
+			hasUnknown = m.survey(p.field(i), pair.Value) || hasUnknown
 		}
+	}
+	for _, pair := range stored {
+		m.strings.binary = m.strings.binary || atomName(pair.Key) == structKey
+	}
+	for _, pair := range unknown {
+		hasUnknown = hasUnknown || m.keeps(p, pair.Key)
+	}
+	if hasUnknown {
+		m.addSource(p, stored)
 	}
 	return hasUnknown
 }
 
 // keeps reports whether a save keeps a stored field that the struct at p lacks. Code that has
 // loaded the field into another variable knows it, and drops it on purpose.
-func (m *merger) keeps(p *position, name string) bool {
-	return name == structKey || !m.dropUnknown && len(p.othersAt(name)) == 0
+func (m *merger) keeps(p *position, key any) bool {
+	return atomName(key) == structKey || !m.dropUnknown && len(p.othersAt(termfmt.FieldName(key))) == 0
 }
 
 // add records the form of a stored term. [] has none, because it is also the term of nil.
