@@ -25,24 +25,34 @@ request({_, Node} = To, Request, Timeout) ->
     %% Only an existing connection is used: a failure to connect would look like a lost connection.
     case is_connected(Node) of
         true ->
-            {Pid, Ref} =
-                spawn_monitor(
-                  fun() ->
-                      exit({?MODULE,
-                            call(To, Request, {erlang:monitor(process, To), none}, infinity)})
-                  end),
-            receive
-                {'DOWN', Ref, process, Pid, {?MODULE, Outcome}} ->
+            Deadline = paxos_kv_retry:deadline(Timeout),
+            Exchange = fun() -> exchange(To, Request, paxos_kv_retry:left(Deadline)) end,
+            case paxos_kv_spawn:attempt(Exchange, Deadline) of
+                {ok, Outcome} ->
                     Outcome;
-                {'DOWN', Ref, process, Pid, _} ->
-                    unknown
-            after Timeout ->
-                true = erlang:demonitor(Ref, [flush]),
-                true = exit(Pid, kill),
-                unknown
+                {error, busy} = Refusal ->
+                    {reply, Refusal}
             end;
         false ->
             unsent
+    end.
+
+%% With the spawn in the same function, the receive skips the caller's earlier messages.
+exchange(To, Request, Timeout) ->
+    {Pid, Ref} =
+        spawn_monitor(
+          fun() ->
+              exit({?MODULE, call(To, Request, {erlang:monitor(process, To), none}, infinity)})
+          end),
+    receive
+        {'DOWN', Ref, process, Pid, {?MODULE, Outcome}} ->
+            Outcome;
+        {'DOWN', Ref, process, Pid, _} ->
+            unknown
+    after Timeout ->
+        true = erlang:demonitor(Ref, [flush]),
+        true = exit(Pid, kill),
+        unknown
     end.
 
 -spec is_connected(node()) -> boolean().

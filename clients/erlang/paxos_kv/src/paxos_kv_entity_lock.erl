@@ -28,7 +28,7 @@
 %% @doc Starts the process without waiting for it, which would scan the parent's mailbox.
 -spec start_link(paxos_kv:key(), value()) -> pid().
 start_link(Key, Value) ->
-    proc_lib:spawn_link(?MODULE, init, [{self(), Key, Value}]).
+    paxos_kv_spawn:await(fun() -> proc_lib:spawn_link(?MODULE, init, [{self(), Key, Value}]) end).
 
 %% @doc Stops the process, which erases its key and voids any attempt without a reply.
 -spec stop(pid() | undefined) -> ok.

@@ -4,12 +4,22 @@
 -module(paxos_kv_job).
 
 -export([start_link/3,
+         try_start_link/3,
          stop/1,
          run/3]).
 
+%% @doc Starts a job. At the VM's process limit, it waits for a free process.
 -spec start_link(module(), atom(), [term()]) -> pid().
 start_link(Module, Function, Arguments) ->
-    spawn_link(?MODULE, run, [Module, Function, Arguments]).
+    paxos_kv_spawn:await(spawner(Module, Function, Arguments)).
+
+%% @doc Like start_link/3, but does not wait.
+-spec try_start_link(module(), atom(), [term()]) -> {ok, pid()} | {error, busy}.
+try_start_link(Module, Function, Arguments) ->
+    paxos_kv_spawn:attempt(spawner(Module, Function, Arguments)).
+
+spawner(Module, Function, Arguments) ->
+    fun() -> spawn_link(?MODULE, run, [Module, Function, Arguments]) end.
 
 -spec stop(pid()) -> ok.
 stop(Job) ->

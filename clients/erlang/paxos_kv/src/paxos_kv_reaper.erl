@@ -31,6 +31,9 @@
 %% How long the rest of a tree has to exit after its root, in milliseconds. It is the default
 %% shutdown time of a supervisor's worker.
 -define(ORPHAN_TIMEOUT, 5000).
+%% How long a tree may run while the VM has no process for its reaper, in milliseconds. Together
+%% with LOSS_TIMEOUT, it is below those 0.7 s.
+-define(SPAWN_TIMEOUT, 100).
 
 -record(state, {
     root :: pid(),
@@ -50,8 +53,33 @@
 %% is an earlier list of the members. The caller gets `{overdue, Ms}' if any have to be killed.
 -spec start_monitor(Roots :: [pid(), ...], Former :: [pid()], signal()) -> pid().
 start_monitor(Roots, Former, Signal) ->
-    {Reaper, _} = proc_lib:spawn_opt(?MODULE, enter, [self(), Roots, Former, Signal], [monitor]),
+    {Reaper, _} = start(self(), Roots, Former, Signal, [monitor]),
     Reaper.
+
+start(Owner, Roots, Former, Signal, Options) ->
+    case paxos_kv_spawn:attempt(spawner([Owner, Roots, Former, Signal], Options)) of
+        {ok, Started} ->
+            Started;
+        {error, busy} ->
+            Members = paxos_kv_tree:members(Roots) ++ paxos_kv_tree:survivors(Former),
+            signal(hd(Roots), Signal),
+            start_at_limit(spawner([Owner, Roots, Members, none], Options), Owner, Members)
+    end.
+
+spawner(Arguments, Options) ->
+    fun() -> proc_lib:spawn_opt(?MODULE, enter, Arguments, Options) end.
+
+%% The exit of the root usually frees a process. The caller cannot notice the loss of its key while
+%% it waits, so the tree must not outlast a long wait.
+start_at_limit(Spawn, Owner, Members) ->
+    case paxos_kv_spawn:attempt(Spawn, paxos_kv_retry:deadline(?SPAWN_TIMEOUT)) of
+        {ok, Started} ->
+            Started;
+        {error, busy} ->
+            _ = paxos_kv_tree:kill(Members),
+            _ = [Owner ! {overdue, ?SPAWN_TIMEOUT} || is_pid(Owner)],
+            paxos_kv_spawn:await(Spawn)
+    end.
 
 %% @doc Adds members to the tree.
 -spec add(pid(), [pid()]) -> ok.
@@ -75,7 +103,7 @@ shut_down(Root, Reason) ->
 %% @doc Sends a process an exit signal, and kills what remains of its tree after Timeout.
 -spec shut_down(pid(), Reason :: term(), pos_integer()) -> ok.
 shut_down(Root, Reason, Timeout) ->
-    abort(proc_lib:spawn(?MODULE, enter, [none, [Root], [], {exit, Reason}]), Timeout).
+    abort(start(none, [Root], [], {exit, Reason}, []), Timeout).
 
 %% @doc Kills the tree of a process that is linked to Lock, if it outlasts the loss of that lock.
 -spec guard(pid(), Lock :: pid()) -> ok.
@@ -107,8 +135,9 @@ leave_application() ->
 signal(Root, {exit, Reason}) ->
     true = exit(Root, Reason),
     ok;
+%% Like sys:terminate/2, but does not wait. The reply is sent to a reference, which drops it.
 signal(Root, terminate) ->
-    _ = spawn(gen_server, stop, [Root, shutdown, infinity]),
+    Root ! {system, {make_ref(), ignored}, {terminate, shutdown}},
     ok;
 signal(_, none) ->
     ok.

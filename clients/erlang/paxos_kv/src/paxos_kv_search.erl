@@ -44,7 +44,8 @@
 %% cluster service is down or the node refuses requests because it is stopping.
 -spec start(node() | undefined, Backoff :: pos_integer()) -> pid().
 start(Lost, Backoff) ->
-    proc_lib:spawn_link(?MODULE, init, [{self(), Lost, Backoff}]).
+    Arguments = [{self(), Lost, Backoff}],
+    paxos_kv_spawn:await(fun() -> proc_lib:spawn_link(?MODULE, init, Arguments) end).
 
 %% Waits for a quorum for Backoff milliseconds, and then listens as long as it lasts. The node
 %% monitors this process.
@@ -87,7 +88,7 @@ handle_info({'DOWN', _, process, {?SERVICE, Node}, Reason}, #state{node = Node} 
     {stop, {shutdown, Reason}, S};
 handle_info(timeout, #state{node = Node} = S) ->
     %% A separate process, so that notifications are not delayed.
-    _ = spawn(fun() -> connect_to_peers(Node) end),
+    _ = paxos_kv_spawn:attempt(fun() -> spawn(fun() -> connect_to_peers(Node) end) end),
     case S#state.quorum of
         true ->
             listen(S#state{timeout = ?CONNECT_INTERVAL});
@@ -154,8 +155,11 @@ request_each(Request, Nodes, Lost) ->
           [{Ref, Node}
            || Node <- lists:usort(Nodes),
               Node =/= node(),
-              {_, Ref} <- [spawn_monitor(fun() -> exit(request(Node, Request)) end)]]),
+              {_, Ref} <- [start_request(Node, Request)]]),
     collect(Pending, Lost, paxos_kv_retry:deadline(?STEP_TIMEOUT)).
+
+start_request(Node, Request) ->
+    paxos_kv_spawn:await(fun() -> spawn_monitor(fun() -> exit(request(Node, Request)) end) end).
 
 request(Node, Request) ->
     Connected = connect(Node, infinity),

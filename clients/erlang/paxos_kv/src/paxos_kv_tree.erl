@@ -40,7 +40,8 @@ orphans(Pids) ->
 kill(Roots) ->
     Killed = walk([{Pid, root} || Pid <- Roots], kill),
     %% The walk may still be waiting for an unresponsive node.
-    _ = [spawn(erlang, exit, [Pid, kill]) || Pid <- Roots, node(Pid) =/= node()],
+    _ = [paxos_kv_spawn:attempt(fun() -> spawn(erlang, exit, [Pid, kill]) end)
+         || Pid <- Roots, node(Pid) =/= node()],
     lists:usort(Roots ++ Killed).
 
 %% Even a signal to an unresponsive node can block, so a worker continues on other nodes.
@@ -58,7 +59,11 @@ walk_remote(Candidates, Action) ->
                act(Action, Seen),
                maps:keys(Seen)
            end,
-    {_, Ref} = paxos_kv_reload:start_worker(Walk),
+    await_walk(paxos_kv_spawn:attempt(fun() -> paxos_kv_reload:start_worker(Walk) end)).
+
+await_walk({error, busy}) ->
+    [];
+await_walk({ok, {_, Ref}}) ->
     receive
         {'DOWN', Ref, process, _, {done, Members}} ->
             Members

@@ -23,7 +23,8 @@
 %% stopping, and the caller then repeats it.
 -spec send_request(Exited :: [pid()]) -> gen_server:request_id().
 send_request(Exited) ->
-    _ = gen_server:start({local, ?MODULE}, ?MODULE, [], []),
+    _ = is_pid(whereis(?MODULE)) orelse
+            paxos_kv_spawn:await(fun() -> gen_server:start({local, ?MODULE}, ?MODULE, [], []) end),
     gen_server:send_request(?MODULE, Exited).
 
 -spec init([]) -> {ok, state(), timeout()}.

@@ -19,14 +19,16 @@
 -spec start(watch | lost, paxos_kv_holder:what(), paxos_kv:options()) ->
     {ok, pid()} | {error, paxos_kv:reason()}.
 start(Kind, What, Options) ->
-    case paxos_kv_options:with(Kind, Options,
-                               fun(Call) ->
-                                   gen_server:start(?MODULE, {self(), What, Call}, [])
-                               end) of
-        {error, {shutdown, Reason}} ->
+    paxos_kv_options:with(Kind, Options, fun(Call) -> start_server(What, Call) end).
+
+start_server(What, Call) ->
+    case paxos_kv_spawn:attempt(fun() -> gen_server:start(?MODULE, {self(), What, Call}, []) end) of
+        {ok, {error, {shutdown, Reason}}} ->
             {error, Reason};
-        Result ->
-            Result
+        {ok, Result} ->
+            Result;
+        {error, busy} = Refusal ->
+            Refusal
     end.
 
 %% @doc Stops a watch, even during a failover, and flushes its messages from the caller's mailbox.
