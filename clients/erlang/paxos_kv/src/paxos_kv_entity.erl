@@ -43,10 +43,11 @@
 %%
 %% == Stopping ==
 %%
-%% An instance that moves or is idle first handles its casts, and replies to the calls that it has
-%% begun. Its `terminate/2' then runs with the reason `shutdown', even if it does not trap exits,
-%% and may save. A host that its supervisor stops moves all its entities in this way, within the
-%% option `shutdown'. Other moves have no deadline. The kind stays callable from that node.
+%% An instance that moves or is idle serves until it has no callback, cast or unanswered call in
+%% progress. Its `terminate/2' then runs with the reason `shutdown', even if it does not trap exits,
+%% and may save. A host that its supervisor stops moves all its entities within the option
+%% `shutdown', and hands the casts that are left to their next hosts. Other moves have no deadline.
+%% The kind stays callable from that node.
 %%
 %% The pid in the `From' of `handle_call/3' is that of a local process, not of the caller.
 -module(paxos_kv_entity).
@@ -120,7 +121,7 @@
     indeterminate |
     %% No host accepted the request in time.
     unavailable |
-    %% The entity could not handle the request in time, or too many requests are waiting.
+    %% The entity is overloaded, too many requests are waiting, or the VM is near its process limit.
     busy |
     %% The last start failed, or init/1 returned ignore.
     {start_failed, binary()} | ignore |
@@ -220,8 +221,8 @@ cast(Name, Id, Message) ->
 
 %% @doc Like call/4, but sends a gen_server cast. It returns when the entity's host has queued the
 %% message. The instance or its successor handles the casts of one process once and in order, unless
-%% that host fails or its drain runs out of time. It waits while the entity's backlog would take
-%% more than half of the option `shutdown'.
+%% that host fails, or stops with a backlog that no other host can adopt. It waits for room only
+%% while the entity's queue is almost full.
 -spec cast(atom(), id(), term(), timeout()) -> ok | {error, reason()}.
 cast(Name, Id, Message, Timeout) when is_binary(Id) ->
     paxos_kv_entity_route:command(Name, cast, Id, Message, Timeout).

@@ -41,14 +41,11 @@
     %% After a loss, the lock stays until the last slot has retired.
     hold = none :: none | {held, paxos_kv:rev()} | {lost, Reason :: term()},
     slots = 0 :: non_neg_integer(),
-    %% The jobs that route the requests of callers without this client.
-    routing = #{} ::
-        #{pid() => {gen_server:from() | none, paxos_kv_entity_route:op(), Bytes :: integer()}},
-    %% Their own budget: a routed request may also wait on this host, and must not count twice.
-    budget :: paxos_kv_entity_budget:budget(),
+    router :: paxos_kv_entity_router:router(),
     %% In monotonic milliseconds.
     requested_at :: integer() | undefined,
-    logged :: term()
+    logged :: term(),
+    has_logged_limit = false :: boolean()
 }).
 
 -spec start_link(paxos_kv_entity_sup:kind()) -> {ok, pid()} | {error, term()} | ignore.
@@ -88,9 +85,9 @@ activity(Host) ->
     gen_server:call(Host, {drainer, activity}, infinity).
 
 -spec init(paxos_kv_entity_sup:kind()) -> {ok, #state{}}.
-init(Kind) ->
+init(#{name := Name} = Kind) ->
     process_flag(trap_exit, true),
-    {ok, prepare_lock(#state{kind = Kind, budget = paxos_kv_entity_budget:new()})}.
+    {ok, prepare_lock(#state{kind = Kind, router = paxos_kv_entity_router:new(Name)})}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) ->
     {reply, term(), #state{}} | {noreply, #state{}}.
@@ -98,11 +95,11 @@ handle_call({deliver, Op, Id, Payload, Timeout} = Deliver, From, S)
   when ?IS_OP(Op), is_binary(Id), is_binary(Payload), ?IS_TIMEOUT(Timeout) ->
     {noreply, deliver(Deliver, From, note_request(S))};
 handle_call({call, Id, Request, Timeout}, From, S) when is_binary(Id), ?IS_TIMEOUT(Timeout) ->
-    {noreply, route(From, call, Id, Request, Timeout, note_request(S))};
+    {noreply, route(From, {call, Id, Request, Timeout}, note_request(S))};
 handle_call({Op, Id, Payload}, From, S) when Op =:= call orelse Op =:= cast, is_binary(Id) ->
-    {noreply, route(From, Op, Id, Payload, ?DEFAULT_TIMEOUT, note_request(S))};
+    {noreply, route(From, {Op, Id, Payload, ?DEFAULT_TIMEOUT}, note_request(S))};
 handle_call({Op, Id}, From, S) when Op =:= start orelse Op =:= delete, is_binary(Id) ->
-    {noreply, route(From, Op, Id, [], ?DEFAULT_TIMEOUT, note_request(S))};
+    {noreply, route(From, {Op, Id, [], ?DEFAULT_TIMEOUT}, note_request(S))};
 handle_call({drainer, Step}, {Pid, _}, S) when node(Pid) =:= node() ->
     on_drainer(Step, S);
 handle_call(table, _, #state{kind = #{table := Table}} = S) ->
@@ -131,10 +128,13 @@ on_drainer(abandon, S) ->
 on_drainer(unlock, #state{hold = {held, _}} = S) ->
     {reply, Result, Unlocked} = on_drainer(unlock, S#state{hold = none}),
     {reply, Result, note_request(Unlocked)};
-on_drainer(unlock, #state{lock = Lock} = S) ->
-    {reply, paxos_kv_entity_lock:stop(Lock), S#state{status = closed, lock = undefined}};
-on_drainer(activity, #state{slots = Slots, routing = Routing} = S) ->
-    {reply, #{slots => Slots, routing => map_size(Routing), quiet_for => quiet_for(S)}, S}.
+on_drainer(unlock, #state{lock = Lock, router = Router} = S) ->
+    {reply,
+     paxos_kv_entity_lock:stop(Lock),
+     S#state{status = closed, lock = undefined, router = paxos_kv_entity_router:close(Router)}};
+on_drainer(activity, #state{slots = Slots, router = Router} = S) ->
+    Routing = paxos_kv_entity_router:pending(Router),
+    {reply, #{slots => Slots, routing => Routing, quiet_for => quiet_for(S)}, S}.
 
 note_request(S) ->
     S#state{requested_at = erlang:monotonic_time(millisecond)}.
@@ -145,16 +145,14 @@ quiet_for(#state{requested_at = RequestedAt}) ->
     erlang:monotonic_time(millisecond) - RequestedAt.
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
-handle_cast({cast, Id, Message}, S) when is_binary(Id) ->
-    {noreply, route(none, cast, Id, Message, ?DEFAULT_TIMEOUT, S)};
 handle_cast({retire, Slot, Id, Wanted}, #state{kind = #{table := Table}, slots = Slots} = S) ->
     ok = paxos_kv_entity_table:remove_slot(Table, Id),
     true = unlink(Slot),
     ok = paxos_kv_entity_slot:dismiss(Slot),
     _ = Wanted andalso paxos_kv_entity_balancer:restart(S#state.kind, Id),
     {noreply, unlock_if_lost(S#state{slots = Slots - 1})};
-handle_cast(_, S) ->
-    {noreply, S}.
+handle_cast(Cast, #state{router = Router} = S) ->
+    {noreply, S#state{router = paxos_kv_entity_router:cast(Cast, Router)}}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, term(), #state{}}.
 handle_info({Lock, {held, Rev}}, #state{lock = Lock} = S) ->
@@ -167,29 +165,41 @@ handle_info({'EXIT', Lock, Reason}, #state{lock = Lock} = S) ->
     {noreply, on_loss(Reason, S)};
 handle_info(lock, #state{lock = undefined} = S) ->
     {noreply, prepare_lock(S)};
-handle_info({'EXIT', Job, Reason}, #state{routing = Routing} = S) when is_map_key(Job, Routing) ->
-    {noreply, on_routed(Job, Reason, S)};
+handle_info(Message, #state{router = Router} = S) ->
+    case paxos_kv_entity_router:handle(Message, Router) of
+        {ok, Next} ->
+            {noreply, S#state{router = Next}};
+        unknown ->
+            stop_if_slot_exited(Message, S)
+    end.
+
 %% Only a slot knows whether its record is released, so the host key has to free the record.
-handle_info({'EXIT', Pid, Reason}, #state{kind = #{table := Table}} = S) ->
+stop_if_slot_exited({'EXIT', Pid, Reason}, #state{kind = #{table := Table}} = S) ->
     case lists:keymember(Pid, 2, paxos_kv_entity_table:slots(Table)) of
         true ->
             {stop, {slot_exited, Reason}, S};
         false ->
             {noreply, S}
     end;
-handle_info(_, S) ->
+stop_if_slot_exited(_, S) ->
     {noreply, S}.
 
 -spec terminate(term(), #state{}) -> ok.
-terminate(_, #state{lock = Lock}) ->
-    paxos_kv_entity_lock:stop(Lock).
+terminate(_, #state{lock = Lock, router = Router}) ->
+    ok = paxos_kv_entity_lock:stop(Lock),
+    paxos_kv_entity_router:stop(Router).
 
 %% The host key
 
 prepare_lock(#state{kind = #{module := Module} = Kind, status = serving} = S)
   when Module =/= undefined ->
     Arguments = [Kind, self(), not S#state.has_locked],
-    S#state{lock = paxos_kv_job:start_link(paxos_kv_entity_join, prepare, Arguments)};
+    case paxos_kv_job:try_start_link(paxos_kv_entity_join, prepare, Arguments) of
+        {ok, Job} ->
+            S#state{lock = Job};
+        {error, busy} ->
+            on_loss(system_limit, S)
+    end;
 prepare_lock(S) ->
     S.
 
@@ -234,6 +244,8 @@ deliver({deliver, Op, Id, Payload, _} = Deliver, From, S) ->
         {ok, Slot, Next} ->
             ok = paxos_kv_entity_slot:forward(Slot, From, Deliver),
             Next;
+        {error, busy} = Error ->
+            reply(From, Error, log_process_limit(S));
         Error ->
             reply(From, Error, S)
     end.
@@ -268,11 +280,30 @@ placement(Id, #{table := Table, version := Version}) ->
 
 add_slot(adopt, _, elsewhere, _) ->
     {error, unavailable};
-add_slot(_, Id, Placement, #state{status = serving, hold = {held, Rev}, slots = Slots} = S) ->
-    Slot = start_slot(binary:copy(Id), Placement, Rev, S#state.kind),
-    {ok, Slot, S#state{slots = Slots + 1}};
+add_slot(Op, Id, Placement, #state{status = serving, hold = {held, Rev}, slots = Slots} = S) ->
+    Start = fun() -> start_slot(binary:copy(Id), Placement, Rev, S#state.kind) end,
+    case has_room(Op, Placement) andalso paxos_kv_spawn:attempt(Start) of
+        {ok, Slot} ->
+            {ok, Slot, S#state{slots = Slots + 1}};
+        _ ->
+            {error, busy}
+    end;
 add_slot(_, _, _, _) ->
     {error, unavailable}.
+
+%% The reserve also covers acknowledged casts, and the slots that start no instance.
+has_room(Op, Placement) when Op =:= adopt; Op =:= delete; Op =:= stop; Placement =:= elsewhere ->
+    paxos_kv_spawn:has_room(request);
+has_room(_, here) ->
+    paxos_kv_spawn:has_room(entity).
+
+log_process_limit(#state{has_logged_limit = true} = S) ->
+    S;
+log_process_limit(#state{kind = #{name := Name}} = S) ->
+    ?LOG_WARNING("paxos_kv: further entities of ~0tp get busy, because this node is near its limit "
+                 "of ~b processes; set the option idle, add hosts, or raise the limit with +P",
+                 [Name, erlang:system_info(process_limit)]),
+    S#state{has_logged_limit = true}.
 
 start_slot(Id, Placement, {Token, _, _}, #{name := Name, table := Table} = Kind) ->
     Tenure = (maps:with([table, version, remember], Kind))#{kind => Name, owner => {self(), Token}},
@@ -280,46 +311,9 @@ start_slot(Id, Placement, {Token, _, _}, #{name := Name, table := Table} = Kind)
     ok = paxos_kv_entity_table:add_slot(Table, Id, Slot),
     Slot.
 
-route(From, _, _, _, _, #state{status = closed} = S) ->
-    reply(From, {error, unavailable}, S);
-route(From, Op, Id, Payload, Timeout, #state{kind = #{name := Name}, budget = Budget} = S) ->
-    Bytes = erlang:external_size(Payload),
-    case admit(Id, Bytes, Budget) of
-        ok ->
-            Arguments = [Name, Op, Id, Payload, Timeout],
-            Job = paxos_kv_job:start_link(paxos_kv_entity_route, request, Arguments),
-            S#state{routing = maps:put(Job, {From, Op, Bytes}, S#state.routing)};
-        busy ->
-            reply(From, {error, busy}, S);
-        Error ->
-            reply(From, Error, S)
-    end.
+route(From, Request, #state{router = Router} = S) ->
+    S#state{router = paxos_kv_entity_router:request(From, Request, Router)}.
 
-%% A request that can never fit is not busy, which would make its caller retry.
-admit(Id, Bytes, Budget) ->
-    case paxos_kv_entity_route:check_size(Id, Bytes) of
-        ok ->
-            paxos_kv_entity_budget:reserve(Bytes, Budget);
-        Error ->
-            Error
-    end.
-
-on_routed(Job, Reason, #state{budget = Budget} = S) ->
-    {{From, Op, Bytes}, Routing} = maps:take(Job, S#state.routing),
-    ok = paxos_kv_entity_budget:refund(Bytes, Budget),
-    Reply =
-        case Reason of
-            {done, {ok, _}} when Op =:= cast; Op =:= delete ->
-                ok;
-            {done, Result} ->
-                Result;
-            _ ->
-                {error, indeterminate}
-        end,
-    reply(From, Reply, S#state{routing = Routing}).
-
-reply(none, _, S) ->
-    S;
 reply(From, Reply, S) ->
     ok = paxos_kv_entity_reply:send(From, Reply),
     S.

@@ -51,6 +51,7 @@ start_link(Kind) ->
 %% @doc Reports a complete copy of the host keys. The table must have its hosts already.
 -spec set_members(paxos_kv_entity_table:table(), paxos_kv_entity_members:members()) -> ok.
 set_members(Table, Members) ->
+    ok = paxos_kv_entity_table:set_last_hosts(Table, paxos_kv_entity_members:last_hosts(Members)),
     gen_server:cast(paxos_kv_entity_table:server(Table, indexer), {members, Members}).
 
 %% @doc Runs paxos_kv_entity_hint:discard/4 in the background.

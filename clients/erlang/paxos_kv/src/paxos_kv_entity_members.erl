@@ -11,6 +11,7 @@
 
 -export([serving/1,
          owners/1,
+         last_hosts/1,
          versions/1,
          indexing/1,
          without_info/1,
@@ -154,6 +155,11 @@ serving(#members{keys = Keys}) ->
 -spec owners(members()) -> [paxos_kv_entity_record:owner()].
 owners(#members{keys = Keys}) ->
     [{Pid, Token} || {Pid, {Token, _}} <- maps:to_list(Keys)].
+
+%% @doc Returns the draining hosts if no host serves, and otherwise none.
+-spec last_hosts(members()) -> [paxos_kv_entity_record:owner()].
+last_hosts(M) ->
+    [Owner || serving(M) =:= [], Owner <- owners(M)].
 
 %% @doc Returns the serving hosts with their versions. That of a host without info is unknown.
 -spec versions(members()) -> versions().

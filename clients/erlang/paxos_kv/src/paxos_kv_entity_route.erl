@@ -3,16 +3,20 @@
 -module(paxos_kv_entity_route).
 
 -export([request/5,
+         request_for/6,
          command/5,
+         casts/3,
          adopt/5,
          check_size/2]).
 
 -export_type([op/0]).
 
--type op() :: call | cast | start | delete | stop | fire | adopt.
+-type op() :: call | cast | start | delete | stop | fire | adopt | casts.
 
 -record(request, {
     name :: atom(),
+    %% A gen_server cast does not name its sender.
+    sender = unknown :: pid() | unknown,
     op :: op(),
     id :: binary(),
     payload :: binary(),
@@ -30,6 +34,10 @@
 -define(MAX_PAYLOAD, 64 * 1024 * 1024).
 %% The most by which a host times out before the caller, so that its reply arrives, in milliseconds.
 -define(REPLY_MARGIN, 100).
+%% The timeout of gen_server casts, and the margin for the reply, in milliseconds. No caller waits,
+%% and after a late refusal they could not be repeated.
+-define(CASTS_TIMEOUT, 4500).
+-define(CASTS_MARGIN, 30000).
 %% How long one attempt waits for a connection, in milliseconds. The entity may move meanwhile.
 -define(CONNECT_TIMEOUT, 1000).
 %% The attempts that follow each other without a delay. A move takes up to three.
@@ -42,11 +50,17 @@
 -spec request(atom(), op(), binary(), term(), timeout()) ->
     {ok, term()} | {error, paxos_kv_entity:reason()}.
 request(Name, Op, Id, Message, Timeout) ->
+    request_for(self(), Name, Op, Id, Message, Timeout).
+
+%% @doc Like request/5, on behalf of another process.
+-spec request_for(Sender :: pid(), atom(), op(), binary(), term(), timeout()) ->
+    {ok, term()} | {error, paxos_kv_entity:reason()}.
+request_for(Sender, Name, Op, Id, Message, Timeout) ->
     {Deadline, Margin} = split_timeout(Timeout),
     Payload = encode(Op, Message),
     case check_size(Id, byte_size(Payload)) of
         ok ->
-            locate(#request{name = Name, op = Op, id = Id, payload = Payload,
+            locate(#request{name = Name, sender = Sender, op = Op, id = Id, payload = Payload,
                             deadline = Deadline, margin = Margin});
         Error ->
             Error
@@ -57,6 +71,19 @@ request(Name, Op, Id, Message, Timeout) ->
     ok | {error, paxos_kv_entity:reason()}.
 command(Name, Op, Id, Message, Timeout) ->
     without_value(request(Name, Op, Id, Message, Timeout)).
+
+%% @doc Sends encoded gen_server casts, of which the entity's host accepts all or none.
+-spec casts(atom(), binary(), [binary(), ...]) -> ok | {error, paxos_kv_entity:reason()}.
+casts(Name, Id, Casts) ->
+    {Op, Payload} = encode_casts(Casts),
+    without_value(locate(#request{name = Name, op = Op, id = Id, payload = Payload,
+                                  deadline = paxos_kv_retry:deadline(?CASTS_TIMEOUT),
+                                  margin = ?CASTS_MARGIN})).
+
+encode_casts([Cast]) ->
+    {cast, Cast};
+encode_casts(Casts) ->
+    {casts, term_to_binary(Casts)}.
 
 %% @doc Hands encoded casts over to the other host on which a state of this version belongs. It
 %% returns unavailable as soon as there is no such host.
@@ -107,8 +134,29 @@ on_located(stopped, R) ->
     on_located(locate_in_store(R), R);
 on_located(none, R) ->
     retry(none, R);
+%% The instances need each other to finish their work. Other callers would add to a backlog that no
+%% host can adopt. A gen_server cast may be from an instance, and would otherwise be lost anyway.
+on_located({draining, To}, #request{sender = Sender} = R) ->
+    case Sender =:= unknown orelse descends_from_slot(Sender) of
+        true ->
+            attempt(To, R);
+        false ->
+            retry(none, R)
+    end;
 on_located(To, R) ->
     attempt(To, R).
+
+descends_from_slot(Pid) when is_pid(Pid), node(Pid) =:= node() ->
+    case {proc_lib:translate_initial_call(Pid), process_info(Pid, parent)} of
+        {{paxos_kv_entity_slot, _, _}, _} ->
+            true;
+        {_, {parent, Parent}} ->
+            descends_from_slot(Parent);
+        {_, undefined} ->
+            false
+    end;
+descends_from_slot(_) ->
+    false.
 
 %% A supervisor stops its children one by one, and the later ones may still call this kind.
 locate_in_store(#request{name = Name, id = Id, deadline = Deadline}) ->
@@ -122,11 +170,13 @@ locate_in_store(#request{name = Name, id = Id, deadline = Deadline}) ->
     end.
 
 place(Members, Id) ->
-    case paxos_kv_entity_members:owners(Members) of
-        [] ->
+    case {paxos_kv_entity_members:serving(Members), paxos_kv_entity_members:owners(Members)} of
+        {[], []} ->
             not_started;
-        _ ->
-            paxos_kv_entity_table:place_among(paxos_kv_entity_members:serving(Members), Id)
+        {[], Draining} ->
+            {draining, paxos_kv_entity_table:place_among(Draining, Id)};
+        {Serving, _} ->
+            paxos_kv_entity_table:place_among(Serving, Id)
     end.
 
 attempt(To, R) ->

@@ -12,6 +12,7 @@
          nodes/1]).
 
 -export([set_hosts/2,
+         set_last_hosts/2,
          without_info/1,
          place/2,
          place/3,
@@ -44,12 +45,13 @@
 new(Name) ->
     Table = ets:new(?MODULE, [public, {read_concurrency, true}]),
     ok = set_hosts(Table, []),
+    ok = set_last_hosts(Table, []),
     ok = persistent_term:put({?MODULE, Name}, Table),
     Table.
 
 %% @doc Returns the process that gets the requests for an entity: its local slot, or else the host
-%% that it belongs on. stopped: this node's host has exited.
--spec locate(atom(), binary()) -> pid() | none | not_started | stopped.
+%% that it belongs on. draining: no host serves. stopped: this node's host has exited.
+-spec locate(atom(), binary()) -> pid() | {draining, pid()} | none | not_started | stopped.
 locate(Name, Id) ->
     case persistent_term:get({?MODULE, Name}, undefined) of
         undefined ->
@@ -60,11 +62,15 @@ locate(Name, Id) ->
 
 locate_in(Table, Id) ->
     try
-        case slot(Table, Id) of
-            none ->
+        case {slot(Table, Id), ets:lookup_element(Table, last_hosts, 2)} of
+            {none, []} ->
                 place(Table, Id);
-            Slot ->
-                Slot
+            {Slot, []} ->
+                Slot;
+            {none, Draining} ->
+                {draining, place_among(Draining, Id)};
+            {Slot, _} ->
+                {draining, Slot}
         end
     catch
         error:badarg ->
@@ -93,6 +99,12 @@ serving(Name) ->
 -spec set_hosts(table(), Serving :: paxos_kv_entity_members:versions()) -> ok.
 set_hosts(Table, Serving) ->
     true = ets:insert(Table, {hosts, with_names(Serving)}),
+    ok.
+
+%% @doc Notes the result of paxos_kv_entity_members:last_hosts/1.
+-spec set_last_hosts(table(), [paxos_kv_entity_record:owner()]) -> ok.
+set_last_hosts(Table, Draining) ->
+    true = ets:insert(Table, {last_hosts, Draining}),
     ok.
 
 with_names(Serving) ->

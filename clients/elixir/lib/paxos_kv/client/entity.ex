@@ -60,10 +60,11 @@ defmodule PaxosKV.Client.Entity do
 
   ## Stopping
 
-  An instance that moves or is idle first handles its casts, and replies to the calls that it has
-  begun. Its `terminate/2` then runs with the reason `:shutdown`, even if it does not trap exits,
-  and may save. A host that its supervisor stops moves all its entities in this way, within the
-  option `:shutdown`. Other moves have no deadline. The kind stays callable from that node.
+  An instance that moves or is idle serves until it has no callback, cast or unanswered call in
+  progress. Its `terminate/2` then runs with the reason `:shutdown`, even if it does not trap exits,
+  and may save. A host that its supervisor stops moves all its entities within the option
+  `:shutdown`, and hands the casts that are left to their next hosts. Other moves have no deadline.
+  The kind stays callable from that node.
 
   The pid in the `from` of `handle_call/3` is that of a local process, not of the caller.
   """
@@ -81,7 +82,8 @@ defmodule PaxosKV.Client.Entity do
 
     * `:indeterminate` - the instance or its host exited, a save failed, or the time ran out
     * `:unavailable` - no host accepted the request in time
-    * `:busy` - the entity could not handle the request in time, or too many requests are waiting
+    * `:busy` - the entity is overloaded, too many requests are waiting, or the VM is near its
+      process limit
     * `{:start_failed, text}`, `:ignore` - the last start failed, or `init/1` returned `:ignore`
     * `:too_large` - the id or the request is too large
     * `:bad_request` - the entity's host does not support the request: release 0.4 has no delete
@@ -145,8 +147,8 @@ defmodule PaxosKV.Client.Entity do
   @doc """
   Like `call/4`, but sends a cast. It returns when the entity's host has queued the message. The
   instance or its successor handles the casts of one process once and in order, unless that host
-  fails or its drain runs out of time. It waits while the entity's backlog would take more than half
-  of the option `:shutdown`.
+  fails, or stops with a backlog that no other host can adopt. It waits for room only while the
+  entity's queue is almost full.
   """
   @spec cast(atom, id, term, timeout) :: :ok | {:error, reason}
   defdelegate cast(name, id, message, timeout \\ 5000), to: :paxos_kv_entity
