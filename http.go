@@ -1,7 +1,9 @@
 package paxoskv
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"sync"
 
@@ -68,7 +70,7 @@ func (s *Store) Handler() http.Handler { return s.WritableHandler("") }
 // WritableHandler is [Store.Handler] with writes and /v1/watch, for clients that send the access
 // token as a bearer token. A blank token leaves them off. Reads are not authenticated: add your own
 // check if others can reach the handler, and let it pass the Authorization header on. docs/http.md
-// describes the requests.
+// describes the requests. Give the server [HTTPConnContext].
 func (s *Store) WritableHandler(token string) http.Handler {
 	var mu sync.Mutex
 	var last *bucket.Store
@@ -88,4 +90,14 @@ func (s *Store) WritableHandler(token string) http.Handler {
 		}
 		web.WriteError(w, r, fmt.Errorf("%w: %s", ErrClosed, s.describeMissing()))
 	})
+}
+
+// HTTPConnContext is for the field ConnContext of an http.Server that serves [Store.Handler] or
+// [Store.WritableHandler]. It sets TCP options that close a connection whose client has not
+// responded for 30 s, as on the server of [HTTP], and returns ctx. A handler cannot set them, and
+// without them Linux keeps the watches of a client that has lost its network for about 15 minutes.
+// On other systems the options end only connections without data in flight.
+func HTTPConnContext(ctx context.Context, c net.Conn) context.Context {
+	web.DetectVanishedClient(c)
+	return ctx
 }

@@ -106,6 +106,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	limitUnsent(c)
+	DetectVanishedClient(c)
 	return &connection{Conn: c, listener: l, header: claim{budget: l.headers, client: anonymous(l.tokens)}}, nil
 }
 

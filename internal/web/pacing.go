@@ -9,8 +9,8 @@ import (
 // chunkBytes is how much of a response a client must read within stallTimeout.
 const chunkBytes = 64 << 10
 
-// stallTimeout is how long a write to a client may block before the response ends. Tests shorten
-// it.
+// stallTimeout is how long a write to a client may block or stay unacknowledged before the
+// response ends. Tests shorten it.
 var stallTimeout = 30 * time.Second
 
 // pacedWriter ends the response to a client that stops reading, which would otherwise keep its
