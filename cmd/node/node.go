@@ -45,7 +45,7 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 		Store: driver.Options{Size: cfg.Size, Limits: cfg.Limits, Logger: log, IgnoreRefusals: cfg.IgnoreRefusals,
 			NoBootstrap: cfg.NoBootstrap, HandoverTimeout: cfg.HandoverTimeout},
 		HTTP: cfg.Web.Addr, Token: cfg.Web.Token, WriteToken: cfg.Web.WriteToken, AccessFile: cfg.Web.AccessFile,
-		Certificate: web.KeyPair{Cert: cfg.Web.Cert, Key: cfg.Web.Key}, Pprof: cfg.Web.Pprof})
+		Certificate: web.KeyPair{Cert: cfg.Web.Cert, Key: cfg.Web.Key}, Profiles: profileHandler(cfg.Web)})
 	if errors.Is(err, dist.ErrNameTaken) {
 		return nil, fmt.Errorf("%w: %s; nodes on one machine need different names before the @", errNameTaken, cfg.Name)
 	} else if err != nil {

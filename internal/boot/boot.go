@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 
@@ -43,7 +44,8 @@ type Options struct {
 	AccessFile string
 	// Certificate, if set, is the HTTP server's own.
 	Certificate web.KeyPair
-	Pprof       bool
+	// Profiles, if set, serves /debug/pprof/ on the HTTP server.
+	Profiles http.Handler
 }
 
 // Node starts a node. It does not wait for peers, but may wait until DNS resolves its own host
@@ -67,7 +69,7 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 	}
 	guard.store.Store(s)
 	s.OnStop(httpServer.Close)
-	httpServer.ServeStore(s, web.Options{Profiles: o.Pprof, WriteToken: o.WriteToken})
+	httpServer.ServeStore(s, web.Options{Profiles: o.Profiles, WriteToken: o.WriteToken})
 	if httpServer != nil {
 		s.Logger().Info("see this node at " + httpServer.URL())
 	}

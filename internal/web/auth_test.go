@@ -77,7 +77,7 @@ func startWithTokens(t *testing.T, readToken string, limits driver.Limits, right
 	s, err := web.Listen("localhost:0", web.Access{Token: readToken, WriteToken: writeToken, File: n.file})
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
-	s.ServeStore(n.store, web.Options{WriteToken: writeToken, Profiles: true})
+	s.ServeStore(n.store, web.Options{WriteToken: writeToken, Profiles: http.DefaultServeMux})
 	n.server, n.url = s, s.URL()
 	return n
 }

@@ -77,7 +77,7 @@ func (p *patterns) Handle(pattern string, _ http.Handler) { *p = append(*p, patt
 // Patterns returns the pattern of every route.
 func Patterns(store *bucket.Store) []string {
 	var all patterns
-	(&service{resources: resourcesOf(store)}).serveAll(&all, Options{Profiles: true})
+	(&service{resources: resourcesOf(store)}).serveAll(&all, Options{Profiles: http.DefaultServeMux})
 	return all
 }
 

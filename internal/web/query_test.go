@@ -17,7 +17,7 @@ import (
 
 func TestEveryRouteRejectsUnknownAndMalformedParameters(t *testing.T) {
 	_, b := newSingleAPI(t, driver.Limits{})
-	h := web.Handler(b.Store(), web.Options{WriteToken: writeToken, Profiles: true})
+	h := web.Handler(b.Store(), web.Options{WriteToken: writeToken, Profiles: http.DefaultServeMux})
 	code := func(line string) int {
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, newRequest(line, nil))

@@ -5,7 +5,6 @@ package web
 
 import (
 	"net/http"
-	"net/http/pprof"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,9 +16,9 @@ import (
 
 // Options selects the optional routes of a Handler.
 type Options struct {
-	// Profiles serves Go profiles at /debug/pprof/. Profiling slows the node down and exposes its
-	// command line.
-	Profiles bool
+	// Profiles is nil, or serves the routes of net/http/pprof. Only the command may import that
+	// package, because it also registers them with http.DefaultServeMux.
+	Profiles http.Handler
 	// WriteToken, unless it is blank, enables writes and /v1/watch for clients that send it as a
 	// bearer token.
 	WriteToken string
@@ -74,8 +73,8 @@ func (s *service) serveAll(m router, o Options) {
 	s.serveAPI(m)
 	s.serveWrites(m)
 	s.serveText(m)
-	if o.Profiles {
-		s.serveProfiles(m)
+	if o.Profiles != nil {
+		s.serveProfiles(m, o.Profiles)
 	}
 }
 
@@ -84,12 +83,12 @@ func (s *service) reporting(h http.Handler) http.Handler {
 	return s.costing(s.memory.reports, reportBytes, h)
 }
 
-func (s *service) serveProfiles(all router) {
+func (s *service) serveProfiles(all router, profiles http.Handler) {
 	m := http.NewServeMux()
 	all.Handle("GET /debug/pprof/", s.showingKeys(m))
-	m.Handle("GET /debug/pprof/", accepting(s.reporting(http.HandlerFunc(pprof.Index)), "debug", "gc", "seconds"))
-	m.Handle("GET /debug/pprof/cmdline", accepting(http.HandlerFunc(pprof.Cmdline)))
-	m.Handle("GET /debug/pprof/profile", accepting(http.HandlerFunc(pprof.Profile), "debug", "seconds"))
-	m.Handle("GET /debug/pprof/symbol", s.reporting(http.HandlerFunc(pprof.Symbol))) // its query is a list of addresses
-	m.Handle("GET /debug/pprof/trace", accepting(http.HandlerFunc(pprof.Trace), "debug", "seconds"))
+	m.Handle("GET /debug/pprof/", accepting(s.reporting(profiles), "debug", "gc", "seconds"))
+	m.Handle("GET /debug/pprof/cmdline", accepting(profiles))
+	m.Handle("GET /debug/pprof/profile", accepting(profiles, "debug", "seconds"))
+	m.Handle("GET /debug/pprof/symbol", s.reporting(profiles)) // its query is a list of addresses
+	m.Handle("GET /debug/pprof/trace", accepting(profiles, "debug", "seconds"))
 }

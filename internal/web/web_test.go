@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	_ "net/http/pprof" // as in the command
 	"net/url"
 	"strings"
 	"testing"
@@ -115,8 +116,11 @@ func TestPprofIsOptIn(t *testing.T) {
 	n := apptest.Store(t)
 	code, _ := serve(t, n).get("/debug/pprof/cmdline")
 	require.Equal(t, http.StatusNotFound, code)
-	code, _ = site{t, web.Handler(bucket.Any(n.Name()), web.Options{Profiles: true})}.get("/debug/pprof/cmdline")
+	profiled := site{t, web.Handler(bucket.Any(n.Name()), web.Options{Profiles: http.DefaultServeMux})}
+	code, _ = profiled.get("/debug/pprof/cmdline")
 	require.Equal(t, http.StatusOK, code)
+	code, _ = profiled.get("/debug/vars")
+	require.Equal(t, http.StatusNotFound, code, "the other routes of the default mux")
 }
 
 func TestKeyEndpointReturnsTermsAsText(t *testing.T) {

@@ -1,0 +1,17 @@
+package main
+
+import (
+	"net/http"
+	_ "net/http/pprof" // registers /debug/pprof/ with http.DefaultServeMux
+
+	"github.com/paxoskv/paxoskv/cmd/node/config"
+)
+
+// profileHandler returns the handler for the requests below /debug/pprof/, or nil without --pprof.
+// Profiling slows the node down and exposes its command line.
+func profileHandler(cfg config.Web) http.Handler {
+	if !cfg.Pprof {
+		return nil
+	}
+	return http.DefaultServeMux
+}
