@@ -29,6 +29,7 @@ func serveOpenSession(w http.ResponseWriter, r *http.Request, p *params) error {
 		return coord.OpenSession(ctx, b, p.owner(), ttl)
 	})
 	if err == nil {
+		p.setLocation(w, "/v1/sessions/"+s.ID)
 		writeJSON(w, http.StatusCreated, stateOf(s))
 	}
 	return err

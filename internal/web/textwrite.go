@@ -43,7 +43,7 @@ func serveTextSet(w http.ResponseWriter, r *http.Request, p *params) error {
 	if err != nil {
 		return explainSet(preconditionError(w, a, err), text)
 	}
-	writeTextEntry(w, statusOfWrite(replaced), text, &a.Entry, p.Has("ttl") || p.Has("session"))
+	writeTextEntry(w, p.statusOfWrite(w, replaced), text, &a.Entry, p.Has("ttl") || p.Has("session"))
 	return nil
 }
 

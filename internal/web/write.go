@@ -36,6 +36,7 @@ func writeEntry(w http.ResponseWriter, p *params, code int, key term.Raw, a buck
 	text, err := p.account.formatEntry(key, &a.Entry)
 	if err != nil {
 		w.Header().Del("ETag")
+		w.Header().Del("Location")
 		return status.Indeterminate(err) // a 503 would mean that nothing was changed
 	}
 	writeJSON(w, code, written{Bucket: p.bucketName(), Key: text.Key, Rev: text.Rev, Since: text.Since, Ties: text.Ties})
@@ -60,10 +61,12 @@ func preconditionError(w http.ResponseWriter, a bucket.Answer, err error) error 
 	return err
 }
 
-func statusOfWrite(replaced bool) int {
+// statusOfWrite returns the status of a PUT that has succeeded, and sets the Location of a new key.
+func (p *params) statusOfWrite(w http.ResponseWriter, replaced bool) int {
 	if replaced {
 		return http.StatusOK
 	}
+	p.setLocation(w, p.request.URL.EscapedPath())
 	return http.StatusCreated
 }
 
@@ -96,7 +99,7 @@ func servePut(w http.ResponseWriter, r *http.Request, p *params) error {
 	if isRaw { // RFC 9110, 9.3.4: only if a GET returns the bytes that were sent
 		setETag(w, a.Rev)
 	}
-	return writeEntry(w, p, statusOfWrite(replaced), key, a)
+	return writeEntry(w, p, p.statusOfWrite(w, replaced), key, a)
 }
 
 func serveDelete(w http.ResponseWriter, r *http.Request, p *params) error {
