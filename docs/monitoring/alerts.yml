@@ -78,8 +78,8 @@ groups:
           description: "Lost connections cannot be reopened. Renew it: security.md, Certificate rotation. Restart no node until then, because it could not reconnect. A certificate whose name begins with HTTPS affects only HTTP clients."
 
       - alert: PaxosKVCertificateEnds
-        expr: 0 < paxoskv_certificate_expiry_timestamp_seconds - time() < 14 * 86400
-        for: 1h
+        expr: 0 < paxoskv_certificate_expiry_timestamp_seconds - time() < 14 * 86400 unless paxoskv_certificate_warning_timestamp_seconds > time()
+        for: 5m
         labels: {severity: warning}
         annotations:
           summary: "the certificate {{ $labels.certificate }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"

@@ -128,3 +128,17 @@ tests:
           - {labels: '{alertname="PaxosKVHTTPBudgetFull", instance="a", budget="watches", token="shop"}', value: 1}
           - {labels: '{alertname="PaxosKVHTTPBudgetRefuses", instance="a", budget="watches", token="shop"}', value: 1}
           - {labels: '{alertname="PaxosKVHTTPRequestsFail", instance="a", token="shop"}', value: 1}
+
+  - name: a certificate of one hour, and one on a node that reports no warning time
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_certificate_expiry_timestamp_seconds{instance="a", certificate="c"}', values: 3600x60}
+      - {series: 'paxoskv_certificate_warning_timestamp_seconds{instance="a", certificate="c"}', values: 2700x60}
+      - {series: 'paxoskv_certificate_expiry_timestamp_seconds{instance="b", certificate="c"}', values: 864000x60}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PaxosKVCertificateEnds"})
+        eval_time: 44m
+        exp_samples: [{labels: '{instance="b"}', value: 1}]
+      - expr: count by (instance) (ALERTS{alertname="PaxosKVCertificateEnds", alertstate="firing"})
+        eval_time: 51m
+        exp_samples: [{labels: '{instance="a"}', value: 1}, {labels: '{instance="b"}', value: 1}]

@@ -8,9 +8,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// expiryWarningPeriod is how long before a certificate expires the doctor starts to warn.
-const expiryWarningPeriod = 14 * 24 * time.Hour
-
 // checkCertificates reports certificates that have expired or will expire soon. A node cannot open
 // new connections with an expired certificate.
 func checkCertificates(d *diagnosis) {
@@ -18,7 +15,8 @@ func checkCertificates(d *diagnosis) {
 	var order []status.Certificate
 	for _, n := range d.reporting {
 		for _, c := range n.Report.Certificates {
-			if left := timeToExpiry(n.Report, c); left < expiryWarningPeriod {
+			if time.UnixMicro(n.Report.Now).After(status.ExpiryWarningTime(c)) {
+				c.From = 0 // as older nodes report the same certificate
 				if users[c] == nil {
 					order = append(order, c)
 				}
@@ -31,7 +29,7 @@ func checkCertificates(d *diagnosis) {
 		left := timeToExpiry(d.Node(users[c][0]).Report, c)
 		if left > 0 {
 			d.addLasting(Warning, "Renew it before then; see \"Certificate rotation\" in docs/security.md",
-				"the certificate %s of %s expires in %s, at %s", c.Name, nodes, formatDays(left), until)
+				"the certificate %s of %s expires in %s, at %s", c.Name, nodes, formatTimeLeft(left), until)
 			continue
 		}
 		if strings.HasPrefix(c.Name, status.HTTPSPrefix) {
@@ -49,7 +47,10 @@ func timeToExpiry(r *status.Report, c status.Certificate) time.Duration {
 	return time.Unix(c.Until, 0).Sub(time.UnixMicro(r.Now))
 }
 
-func formatDays(d time.Duration) string {
+func formatTimeLeft(d time.Duration) string {
+	if d < time.Hour {
+		return fmt.Sprintf("%d min", int(d.Minutes()))
+	}
 	if d < 24*time.Hour {
 		return fmt.Sprintf("%d h", int(d.Hours()))
 	}

@@ -200,6 +200,13 @@ var cases = map[string]struct {
 	}, []string{"critical: the certificate cert.pem of node2@h expired at 2029-12-31 23:00 UTC | Restart no node until then",
 		"warning: the certificate ca.pem of node1@h, node2@h and node3@h expires in 9 days | Renew it",
 		"warning: the certificate cert.pem of node3@h expires in 5 h"}},
+	"short-lived certificates": {3, 3, func(f *doctor.Facts) {
+		const minute, day = 60, 24 * 60 * 60
+		now := node(f, 1).Report.Now / 1e6
+		node(f, 1).Report.Certificates = []status.Certificate{{Name: "new", From: now, Until: now + 6*day},
+			{Name: "due for renewal", From: now - 4*day, Until: now + 2*day},
+			{Name: "overdue", From: now - 50*minute, Until: now + 10*minute + 1}}
+	}, []string{"warning: the certificate overdue of node1@h expires in 10 min"}},
 	"an HTTPS certificate": {3, 3, func(f *doctor.Facts) {
 		r := node(f, 1).Report
 		r.Certificates = []status.Certificate{{Name: status.HTTPSPrefix + "kv.example", Until: r.Now/1e6 - 1}}

@@ -15,7 +15,7 @@ import (
 func full() status.Report {
 	return status.Report{
 		Withheld: "c@h refuses", Loss: "2 of 3", Twins: []status.Twin{{Node: "b@h", Addresses: []string{"h:1", "h:2"}}},
-		Certificates: []status.Certificate{{Name: "cert.pem", Until: 1_800_000_000}},
+		Certificates: []status.Certificate{{Name: "cert.pem", From: 1_600_000_000, Until: 1_800_000_000}},
 		Node:         "node1@127.0.0.1", Incarnation: math.MaxUint64, Creation: math.MaxUint32, Version: "v1.2.3", Wire: 1,
 		Now: 1_700_000_000_000_000, Up: -1, Port: 4000, Mapper: 4369, Disk: true, Failed: "full", Cluster: "a1", Former: "b2", Epoch: 7, Size: 3, Wished: 5,
 		Target: 4, Seats: []status.Seat{{Node: "node1@127.0.0.1", Incarnation: 1 << 60}, {Node: "node2@127.0.0.1"}},

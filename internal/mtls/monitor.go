@@ -20,8 +20,6 @@ const (
 	// certRefreshInterval is how often certificates are inspected even if no file changed, because
 	// callbacks may return new ones.
 	certRefreshInterval = time.Minute
-	// certExpiryWarning is how long before a certificate expires the warnings start.
-	certExpiryWarning = 14 * 24 * time.Hour
 	// certWarningInterval is how often a certificate warning is repeated.
 	certWarningInterval = 24 * time.Hour
 )
@@ -80,11 +78,11 @@ func (m *Monitor) Run(ctx context.Context, c *tls.Config, own string, log *slog.
 	}
 }
 
-// expiries returns the name and expiry time of each distinct certificate in use.
+// expiries returns the name and validity period of each distinct certificate in use.
 func expiries(use Use) (out []status.Certificate) {
 	add := func(kind string, certificates []*x509.Certificate) {
 		for _, c := range certificates {
-			one := status.Certificate{Name: kind + nameOf(c), Until: c.NotAfter.Unix()}
+			one := status.Certificate{Name: kind + nameOf(c), From: c.NotBefore.Unix(), Until: c.NotAfter.Unix()}
 			if !slices.Contains(out, one) {
 				out = append(out, one)
 			}
@@ -143,7 +141,7 @@ func certWarnings(certificates []status.Certificate, use Use, now time.Time) (al
 		switch {
 		case !now.Before(until):
 			w.level, w.message = slog.LevelError, "certificate has expired; new connections that use it fail"
-		case until.Sub(now) < certExpiryWarning:
+		case now.After(status.ExpiryWarningTime(c)):
 			w.level, w.message = slog.LevelWarn, "certificate expires soon"
 		default:
 			continue

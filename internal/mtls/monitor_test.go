@@ -1,6 +1,7 @@
 package mtls
 
 import (
+	"crypto/x509"
 	"errors"
 	"log/slog"
 	"testing"
@@ -32,4 +33,14 @@ func TestCertificateWarningsRepeatDaily(t *testing.T) {
 	require.Empty(t, said.due(certWarnings(nil, Use{Err: bad}, end), end))
 	require.Empty(t, said.due(nil, end))
 	require.Len(t, said.due(certWarnings(nil, Use{Err: bad}, end), end), 1, "it has come back")
+}
+
+func TestExpiryWarningScalesWithLifetime(t *testing.T) {
+	const day = 24 * time.Hour
+	end := time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC)
+	for lifetime, period := range map[time.Duration]time.Duration{time.Hour: 15 * time.Minute, 6 * day: 36 * time.Hour, 90 * day: 14 * day} {
+		use := Use{Shown: []*x509.Certificate{{NotBefore: end.Add(-lifetime), NotAfter: end}}}
+		require.Empty(t, certWarnings(expiries(use), use, end.Add(-period)), lifetime)
+		require.Len(t, certWarnings(expiries(use), use, end.Add(time.Second-period)), 1, lifetime)
+	}
 }

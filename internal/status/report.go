@@ -167,12 +167,6 @@ type Twin struct {
 	Addresses []string `etf:"addresses" json:"addresses"`
 }
 
-// Certificate is the name and the expiry time, in Unix seconds, of a certificate that a node uses.
-type Certificate struct {
-	Name  string `etf:"name" json:"name"`
-	Until int64  `etf:"until" json:"until"`
-}
-
 // EntityHost is a node's host of a kind of entities. State is "serving" or "draining".
 type EntityHost struct {
 	Kind  string `etf:"kind" json:"kind"`

@@ -143,7 +143,9 @@ func (o output) report(r *status.Report) {
 	o.gauge("records", "Records that this node stores as a member: live keys, tombstones, and promises without an entry.", float64(r.Count("records")+r.Count("promises")))
 	o.gauge("ties", "Processes, nodes, keys and deadlines that keys on this node are tied to.", float64(r.Count("ties")))
 	o.gauges("usage_ratio", "Usage of a limit, from 0 to 1: the fullest mailbox, the fullest outbox, in-flight requests or the disk queue.", "limit", maxUsage(r.Fills))
-	o.gauges("certificate_expiry_timestamp_seconds", "Expiry time of a certificate that this node presents or trusts, in Unix seconds.", "certificate", expiryTimes(r.Certificates))
+	expiries, warnings := certificateTimes(r.Certificates)
+	o.gauges("certificate_expiry_timestamp_seconds", "Expiry time of a certificate that this node presents or trusts, in Unix seconds.", "certificate", expiries)
+	o.gauges("certificate_warning_timestamp_seconds", "Time after which the renewal of a certificate is overdue, in Unix seconds.", "certificate", warnings)
 	o.gauges("file_rejected", "Whether this node has rejected a file that it reloads, and uses an earlier content: 1 or 0. The file is access, allow, https or tls.", "file", rejectedFiles(r.Files))
 	o.gauges("http_sessions", "Live HTTP sessions that this node stores as a member, on whichever node they were opened.", "token", valuesOf(r.Sessions))
 	o.gauges("build_info", "Always 1; the label is the software version.", "version", values{r.Version: 1})
@@ -187,16 +189,17 @@ func boolValue(holds bool) float64 {
 
 func seconds(micros int64) float64 { return float64(micros) / 1e6 }
 
-// expiryTimes returns the expiry time of each certificate name; the earliest if several
-// certificates share a name.
-func expiryTimes(cs []status.Certificate) values {
-	expiries := make(values)
+// certificateTimes returns the expiry time and the start of the warnings for each certificate name.
+// Of several certificates with one name, it uses the one that expires first.
+func certificateTimes(cs []status.Certificate) (expiries, warnings values) {
+	expiries, warnings = make(values), make(values)
 	for _, c := range cs {
 		if until, known := expiries[c.Name]; !known || float64(c.Until) < until {
 			expiries[c.Name] = float64(c.Until)
+			warnings[c.Name] = float64(status.ExpiryWarningTime(c).Unix())
 		}
 	}
-	return expiries
+	return expiries, warnings
 }
 
 // rejectedFiles returns 1 for each kind of file that is rejected, and 0 for the others.

@@ -40,7 +40,7 @@ func read(t *testing.T, r status.Report) map[string]float64 {
 // Only members appear as label values.
 func TestMetricsExposeReportedFaults(t *testing.T) {
 	r := status.Report{Node: "a@h", Withheld: "d@h refuses", Loss: "2 of 3", Twins: []status.Twin{{Node: "b@h"}},
-		Certificates: []status.Certificate{{Name: "cert.pem", Until: 1_900_000_000}, {Name: "ca\xff.pem", Until: 1_800_000_000},
+		Certificates: []status.Certificate{{Name: "cert.pem", From: 1_899_996_000, Until: 1_900_000_000}, {Name: "ca\xff.pem", Until: 1_800_000_000},
 			{Name: "ca\xfe.pem", Until: 1_700_000_000}},
 		Seats: []status.Seat{{Node: "a@h"}, {Node: "b@h"}, {Node: "c@h"}, {Node: "d@h"}, {Node: "e@h"}},
 		Peers: []status.Peer{{Node: "b@h", Connected: true, RoundTrip: 300, Ahead: -2_500_000, Doubt: 150},
@@ -50,6 +50,8 @@ func TestMetricsExposeReportedFaults(t *testing.T) {
 	for name, want := range map[string]float64{
 		"founding_withheld": 1, "has_lost_keys": 1, "twin_names": 1,
 		"certificate_expiry_timestamp_seconds cert.pem": 1.9e9, "certificate_expiry_timestamp_seconds ca?.pem": 1.7e9,
+		"certificate_warning_timestamp_seconds cert.pem": 1.9e9 - 1000,
+
 		"member_round_trip_seconds b@h": 0.0003, "member_clock_offset_seconds b@h": -2.5,
 		"members_away absent": 0, "members_away silent": 1, "members_away refused": 1, "members_away unknown": 1,
 	} {

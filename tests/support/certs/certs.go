@@ -69,7 +69,7 @@ func (a CA) IssueFor(dir string, trust CA, host string, until time.Time) string 
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(time.Now().UnixNano()),
 		Subject:      pkix.Name{CommonName: host},
-		NotBefore:    time.Now().Add(-2 * time.Hour),
+		NotBefore:    time.Now().AddDate(0, 0, -100), // early enough for the longest expiry warning
 		NotAfter:     until,
 		DNSNames:     []string{host},
 		KeyUsage:     x509.KeyUsageDigitalSignature,
