@@ -132,6 +132,9 @@ const MinBackoff, MaxBackoff = time.Millisecond, time.Second
 // Deliver sends a message to a local process. While its mailbox is full, Deliver retries until the
 // process exits.
 func Deliver(p gen.Process, message etf.Term) {
+	if notify, ok := p.Context().Value(notifierKey{}).(Notifier); ok && notify(p.Self(), message) {
+		return
+	}
 	for backoff := MinBackoff; p.IsAlive() && p.Send(p.Self(), message) != nil; backoff = min(2*backoff, MaxBackoff) {
 		select {
 		case <-time.After(backoff):
