@@ -63,7 +63,12 @@ func (in *instance[S]) handle(request any) (result term.Raw, stop bool, err erro
 		return nil, false, ErrUnknownRequest
 	}
 	stop, err = in.atomically(false, func(c *Context) error {
-		value, err := h(in.state, c, argument)
+		run, err := h(argument)
+		if err != nil {
+			in.env.Logger().Warn("request does not fit the type of its handler", "request", name, "err", err)
+			return ErrBadRequest
+		}
+		value, err := run(in.state, c)
 		if err != nil {
 			return err
 		}

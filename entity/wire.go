@@ -47,6 +47,17 @@ type requestError struct{ error }
 
 func (e requestError) Unwrap() error { return e.error }
 
+// castError makes the refusal of a cast match the error that a call would get.
+func castError(err error) error {
+	switch {
+	case errors.Is(err, hosting.ErrUnknownRequest):
+		return requestError{fmt.Errorf("%w: %w", ErrUnknownRequest, err)}
+	case errors.Is(err, hosting.ErrBadRequest):
+		return requestError{fmt.Errorf("%w: %w", ErrBadRequest, err)}
+	}
+	return err
+}
+
 // splitTagged parses {Name, Argument}, or Name for {Name, nil}. Any other term has the name "".
 func splitTagged(t any) (name etf.Atom, argument any) {
 	argument = etf.Atom("nil")

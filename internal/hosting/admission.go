@@ -1,96 +1,78 @@
 package hosting
 
 import (
-	"slices"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/hosting/lifecycle"
 )
 
-// An entity handles one request at a time. Without admission by deadline, its queue grows under
-// overload until each request begins just before its caller gives up. The methods of this file are
-// called with the host's mutex held.
-
-// minSamples and maxSamples bound the number of service times on which an estimate rests.
-const minSamples, maxSamples = 4, 32
-
-// serviceTimes has the durations of an entity's latest callbacks.
-type serviceTimes struct {
-	samples []time.Duration
-	oldest  int
-	sum     time.Duration
-}
-
-func (t *serviceTimes) add(took time.Duration) {
-	t.sum += took
-	if len(t.samples) < maxSamples {
-		t.samples = append(t.samples, took)
-		return
-	}
-	t.sum -= t.samples[t.oldest]
-	t.samples[t.oldest] = took
-	t.oldest = (t.oldest + 1) % maxSamples
-}
-
-// estimate returns the time for a number of requests, or 0 if it is unknown. It omits the longest
-// sample, so that one stall, as in a failover, causes no refusals.
-func (t *serviceTimes) estimate(requests int) time.Duration {
-	n := len(t.samples)
-	if requests == 0 || n < minSamples {
-		return 0
-	}
-	mean := (t.sum - slices.Max(t.samples)) / time.Duration(n-1)
-	return time.Duration(requests) * mean
-}
+// This file decides which requests an entity refuses or delays. It predicts nothing, because the
+// cost of one request is unrelated to that of the next. Its methods are called with the host's
+// mutex held.
 
 // queued returns the number of requests that no instance has begun.
 func (s *slot) queued() int {
 	n := s.waiting.len() + s.casts.len() + len(s.dismissals)
 	if s.instance != nil {
-		n += s.instance.inbox.len()
+		n += s.instance.inbox.len() + s.instance.skipped.len()
 	}
 	return n
 }
 
-// admits reports whether an attempt stays within the limits, and can finish in time. An instance
-// without a backlog admits one even if other entities have used up the limits of the host.
+// admits reports whether an attempt stays within the limits. An instance without a backlog admits
+// one even if other entities have used up the limits of the host.
 func (s *slot) admits(a *attempt) bool {
-	h, queued := s.tenure.host, s.queued()
+	queued := s.queued()
 	if queued == 0 && s.machine.State() == lifecycle.Serving {
 		return true
 	}
-	if queued >= maxEntityRequests || !h.waiting.admits(&a.Request) {
-		return false
-	}
-	// The last quarter is for the running request, this one, and the error of the estimate.
-	allowed := max(time.Until(a.deadline), 0) / 4 * 3
-	switch a.Op {
-	case Call:
-		return s.times.estimate(queued) <= allowed
-	case Cast:
-		return s.times.estimate(queued)-h.castBacklog() <= allowed
-	}
-	return true
+	return queued < maxEntityRequests && s.tenure.host.waiting.admits(&a.Request)
 }
 
-// castBacklog returns the work that may be ahead of an acknowledged cast. A drain must finish it.
-func (h *Host) castBacklog() time.Duration { return h.Shutdown / 2 }
+// maxCastDelay is how long casts wait for room while the instance begins no request. Its callback
+// may be waiting for their sender.
+const maxCastDelay = time.Second
 
-// hasRoomForCast reports whether a cast may be acknowledged. Otherwise it waits, which slows its
-// sender down.
-func (in *Instance) hasRoomForCast() bool {
-	ahead := in.slot.times.estimate(in.inbox.len())
-	return ahead == 0 || ahead <= in.host.castBacklog() && in.host.active.Err() == nil
+// castDelay returns how much longer a cast may wait for room in the inbox. Near a limit, that slows
+// a sender down to the pace of the entity, instead of refusing its casts.
+func (in *Instance) castDelay() time.Duration {
+	queued, host := in.inbox.len(), in.host.waiting
+	isNear := func(n, limit int) bool { return n >= limit-limit/16 }
+	isHostFull := isNear(host.requests, maxHostRequests) || isNear(host.bytes, maxHostBytes)
+	if isNear(queued, maxEntityRequests) || queued > 0 && isHostFull {
+		return maxCastDelay - time.Since(in.begunAt)
+	}
+	return 0
 }
 
-// refusal returns the reply to a queued attempt that must not begin now, or "". A call that has not
-// waited always begins, so an outdated estimate is corrected.
+// overloadTimeouts is the longest duration of an overload, in timeouts of the call that showed it.
+// Callers that repeat their refused calls could otherwise prolong it forever.
+const overloadTimeouts = 2
+
+// overload detects that a queue is so long that calls begin too late to finish. Without refusals,
+// the entity would then work only for callers that time out.
+type overload struct{ until time.Time }
+
+// admits reports whether a call may begin, and marks it as late after half of its timeout.
+func (o *overload) admits(a *attempt, now time.Time) bool {
+	a.isLate = now.Sub(a.arrivedAt) > a.deadline.Sub(now)
+	return !a.isLate || !now.Before(o.until)
+}
+
+// onEnded observes the end of a call that has begun.
+func (o *overload) onEnded(a *attempt, now time.Time) {
+	if a.isLate && !now.Before(a.deadline) {
+		o.until = now.Add(overloadTimeouts * a.deadline.Sub(a.arrivedAt))
+	}
+}
+
+// refusal returns the reply to a queued attempt that must not begin now, or "".
 func (s *slot) refusal(a *attempt, now time.Time) verdict {
 	switch {
 	case a.answered:
 	case now.After(a.deadline): // its timer may be late
 		return unavailable
-	case a.Op == Call && a.hasWaited && a.deadline.Sub(now) < s.times.estimate(1):
+	case a.Op == Call && !s.overload.admits(a, now):
 		s.tenure.host.stats.Refusals.Add(1)
 		return busy
 	}

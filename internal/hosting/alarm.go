@@ -42,6 +42,10 @@ type alarmWait struct {
 	isAlarmActive bool
 	// firing is the alarm whose callback is running, or zero.
 	firing entitykey.Alarm
+	// hasSetAlarm is set by the first change of the alarm. postponedTo is its time, if that change
+	// has postponed the saved alarm before any request.
+	hasSetAlarm bool
+	postponedTo int64
 }
 
 // now returns the estimated time of the quorum.
@@ -91,14 +95,36 @@ func (in *Instance) commit(state term.Raw, alarm *time.Time) error {
 	if alarm == nil {
 		return in.record.save(state, keepAlarm)
 	}
+	before := in.record.meta().Alarm
 	change, err := in.changeTo(*alarm)
 	if err == nil {
 		err = in.record.save(state, change)
 	}
 	in.host.mu.Lock()
 	defer in.host.unlock()
+	isInInit := !in.hasSetAlarm && !in.slot.progressed
+	if at := in.record.meta().Alarm.At; isInInit && before.IsSet() && at > before.At {
+		in.postponedTo = at
+	}
+	in.hasSetAlarm = true
 	in.arm()
 	return err
+}
+
+// hasAlarmOfInit reports whether Init has postponed the alarm that is saved now. The instance must
+// then not stop as idle, because each successor would postpone it again. Like logAlarmOfInit, it is
+// called with the host's mutex held.
+func (in *Instance) hasAlarmOfInit() bool {
+	a := in.record.meta().Alarm
+	return a.IsSet() && a.At == in.postponedTo
+}
+
+// logAlarmOfInit logs that once for a host, whose instances all have the same Init.
+func (in *Instance) logAlarmOfInit() {
+	in.host.alarmOfInitLog.Do(func() {
+		in.Logger().Warn("init has postponed the alarm, so the instance keeps running until it fires",
+			"hint", "set the alarm in Init only if entity.Alarm returns the zero time")
+	})
 }
 
 // changeTo returns the change that sets or cancels the alarm, if the instance may do so.

@@ -53,6 +53,7 @@ func (b *behavior) ProcessInit(p gen.Process, args ...etf.Term) (state gen.Proce
 		}
 	}()
 	b.process = p
+	b.instance.pid = p.Self()
 	b.instance.tree.SetRoot(p)
 	state, b.initErr = b.inner.ProcessInit(&selfView{Process: p, behavior: b.inner, instance: b.instance}, args...)
 	if b.initErr != nil && !errors.Is(b.initErr, ErrIgnore) {

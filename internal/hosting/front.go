@@ -89,9 +89,8 @@ func (*front) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.
 // HandleCast routes {cast, Id, Message}.
 func (*front) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	h := p.State.(*Host)
-	r, deadline, ok := parsePlain(message)
-	if ok && r.Op == Cast && !h.singleton {
-		h.routeAsync(h.alive, r, deadline, func(outcome) {})
+	if !h.singleton {
+		h.castPlain(message)
 	}
 	return gen.ServerStatusOK
 }
@@ -114,7 +113,7 @@ func parsePlain(message any) (r Request, deadline time.Time, ok bool) {
 	r, ok = parseTarget(parts[0], parts[1])
 	deadline = time.Now().Add(DefaultTimeout)
 	switch {
-	case !ok, r.Op == Stop, r.Op == Fire:
+	case !ok, r.Op == Stop, r.Op == Fire, r.Op.isBatch():
 		return r, deadline, false
 	case !r.Op.HasPayload():
 		return r, deadline, len(parts) == 2

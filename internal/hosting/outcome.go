@@ -13,34 +13,38 @@ import (
 
 // The errors that package entity adds to those of the store.
 var (
-	ErrUnavailable = errors.New("no host accepted the request")
-	ErrStartFailed = errors.New("the entity failed to start")
-	ErrIgnore      = errors.New("the entity declined to start")
+	ErrUnavailable    = errors.New("no host accepted the request")
+	ErrStartFailed    = errors.New("the entity failed to start")
+	ErrIgnore         = errors.New("the entity declined to start")
+	ErrBadRequest     = errors.New("the entity's host cannot decode the request, or its release lacks the operation")
+	ErrUnknownRequest = errors.New("the entity's host has no handler for the cast; repeat it after the deploy")
 )
 
 // verdict is the atom that identifies a reply of a host.
 type verdict etf.Atom
 
 const (
-	succeeded     verdict = "ok"
-	moved         verdict = "moved"
-	unavailable   verdict = "unavailable"
-	indeterminate verdict = "indeterminate"
-	busy          verdict = "busy"
-	tooLarge      verdict = "too_large"
-	badRequest    verdict = "bad_request"
-	ignored       verdict = "ignore"
-	startFailed   verdict = "start_failed"
+	succeeded      verdict = "ok"
+	moved          verdict = "moved"
+	unavailable    verdict = "unavailable"
+	indeterminate  verdict = "indeterminate"
+	busy           verdict = "busy"
+	tooLarge       verdict = "too_large"
+	badRequest     verdict = "bad_request"
+	unknownRequest verdict = "unknown_request"
+	ignored        verdict = "ignore"
+	startFailed    verdict = "start_failed"
 )
 
 // errorOf has the error of each verdict that is a reason without details.
 var errorOf = map[verdict]error{
-	unavailable:   ErrUnavailable,
-	ignored:       ErrIgnore,
-	indeterminate: fmt.Errorf("%w: no reply; the entity may have handled the request", status.ErrIndeterminate),
-	busy:          fmt.Errorf("%w: too many requests wait for the entity or its host, so this one would not finish in time; retry later", status.ErrBusy),
-	tooLarge:      fmt.Errorf("%w: an id is limited to %d bytes, and a request to %d", status.ErrTooLarge, entitykey.MaxIDBytes, maxPayloadBytes),
-	badRequest:    errors.New("the entity's host cannot decode the request, or its release lacks the operation"),
+	unavailable:    ErrUnavailable,
+	ignored:        ErrIgnore,
+	indeterminate:  fmt.Errorf("%w: no reply; the entity may have handled the request", status.ErrIndeterminate),
+	busy:           fmt.Errorf("%w: too many requests wait for the entity or its host; retry later", status.ErrBusy),
+	tooLarge:       fmt.Errorf("%w: an id is limited to %d bytes, and a request to %d", status.ErrTooLarge, entitykey.MaxIDBytes, maxPayloadBytes),
+	badRequest:     ErrBadRequest,
+	unknownRequest: ErrUnknownRequest,
 }
 
 // outcome is the reply of a host.

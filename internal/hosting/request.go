@@ -38,6 +38,9 @@ const (
 	Delete Op = "delete"
 	// Fire handles the alarm before its time.
 	Fire Op = "fire"
+	// castBatch is several casts. adopt is a batch that the entity's previous host has acknowledged.
+	castBatch Op = "casts"
+	adopt     Op = "adopt"
 	// dueAlarm is queued by the instance itself.
 	dueAlarm Op = "alarm"
 )
@@ -49,8 +52,14 @@ func (op Op) HasPayload() bool { return op == Call || op == Cast }
 type Request struct {
 	Op Op
 	ID string
-	// Payload is empty unless Op.HasPayload.
+	// Payload is empty unless Op.HasPayload, or the request is a batch.
 	Payload term.Raw
+	// IsFromInstance is set if an instance of any kind is the sender.
+	IsFromInstance bool
+	// batch has the casts in the Payload of a batch.
+	batch []term.Raw
+	// version is that of the entity's state, if the sender has run the entity.
+	version uint64
 	// scanned is the entity's record, if a pass over the index has just read it.
 	scanned *paxos.Entry
 }
@@ -65,7 +74,7 @@ func (r *Request) size() int { return len(r.ID) + len(r.Payload) }
 func parseTarget(op, id any) (r Request, ok bool) {
 	binary, ok := as[[]byte](id)
 	r = Request{Op: Op(atom(op)), ID: string(binary)}
-	return r, ok && (r.Op.HasPayload() || r.Op.isDismissal() || r.Op == Start || r.Op == Fire)
+	return r, ok && (r.Op.HasPayload() || r.Op.isBatch() || r.Op.isDismissal() || r.Op == Start || r.Op == Fire)
 }
 
 // parseDeadline converts the timeout in a message, in milliseconds.
@@ -78,11 +87,13 @@ func parseDeadline(timeout any) (deadline time.Time, ok bool) {
 // reply.
 type attempt struct {
 	Request
-	deadline time.Time
+	arrivedAt, deadline time.Time
 	// respond is called once, without the host's mutex. It does not block.
 	respond func(outcome)
-	// hasWaited is set if the instance had other requests when it took this one.
-	hasWaited bool
+	// isLate is set if a call has waited for more than half of its timeout before its turn.
+	isLate bool
+	// fault is the reply to a cast that this host's actor could not handle, or "".
+	fault verdict
 	// reached, for dueAlarm, is a time that the quorum has reached, in Unix milliseconds.
 	reached int64
 
@@ -135,6 +146,15 @@ func (q *queue) first() *attempt {
 		return e.Value.(*attempt)
 	}
 	return nil
+}
+
+// all iterates over the attempts, from the oldest.
+func (q *queue) all(yield func(*attempt) bool) {
+	for e := q.attempts.Front(); e != nil; e = e.Next() {
+		if !yield(e.Value.(*attempt)) {
+			return
+		}
+	}
 }
 
 // pop removes and returns the oldest attempt, or nil.

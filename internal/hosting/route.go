@@ -8,6 +8,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/hosting/lifecycle"
 	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -90,8 +91,12 @@ func (h *Host) routeAsync(ctx context.Context, r Request, deadline time.Time, do
 		return
 	}
 	h.routing.add(&r)
+	awaitCasts := h.behindPlainCasts(r.ID, deadline)
 	go func() {
-		o := h.admitAndRoute(ctx, r, deadline)
+		o := outcome{verdict: unavailable}
+		if awaitCasts() {
+			o = h.admitAndRoute(ctx, r, deadline)
+		}
 		h.mu.Lock()
 		h.routing.remove(&r)
 		h.unlock()
@@ -102,13 +107,26 @@ func (h *Host) routeAsync(ctx context.Context, r Request, deadline time.Time, do
 // admitAndRoute is route for the request of a client, which a clean stop of the host or its node
 // either finishes or refuses.
 func (h *Host) admitAndRoute(ctx context.Context, r Request, deadline time.Time) outcome {
-	h.routed.Add(1) // before the check, so that retire cannot miss the request
-	defer h.routed.Add(-1)
-	if h.isRetired.Load() || h.store.Gate.Enter() != nil {
+	if !h.enter() {
 		return outcome{verdict: unavailable}
 	}
-	defer h.store.Gate.Leave()
+	defer h.leave()
 	return h.route(ctx, r, deadline)
+}
+
+// enter reports whether the request of a client is admitted. It must then call leave.
+func (h *Host) enter() bool {
+	h.routed.Add(1) // before the check, so that retire cannot miss the request
+	if h.isRetired.Load() || h.store.Gate.Enter() != nil {
+		h.routed.Add(-1)
+		return false
+	}
+	return true
+}
+
+func (h *Host) leave() {
+	h.store.Gate.Leave()
+	h.routed.Add(-1)
 }
 
 // route repeats a request only after a reply that it was not delivered.
@@ -121,9 +139,9 @@ func (h *Host) route(ctx context.Context, r Request, deadline time.Time) outcome
 	for attempts := 1; ctx.Err() == nil && h.alive.Err() == nil; attempts++ {
 		to := o.owner
 		if o.verdict != moved {
-			to = h.members.Load().place(r.ID, anyVersion)
+			to = h.locate(&r)
 		}
-		if to == (etf.Pid{}) && h.store.Gate.Err() != nil {
+		if to == (etf.Pid{}) && (h.store.Gate.Err() != nil || r.Op == adopt) {
 			break // as when all nodes stop; waiting for a host would only delay the stop
 		}
 		o = h.try(ctx, to, r, deadline, cutoff)
@@ -140,6 +158,32 @@ func (h *Host) route(ctx context.Context, r Request, deadline time.Time) outcome
 		}
 	}
 	return outcome{verdict: unavailable}
+}
+
+// locate returns the host that should get a request, or zero. If no host is serving, a draining one
+// still gets the requests of instances, which need them to finish. Other callers could keep up a
+// backlog that no host would adopt.
+func (h *Host) locate(r *Request) etf.Pid {
+	if r.IsFromInstance && h.active.Err() != nil && h.isServing(r.ID) {
+		return h.self
+	}
+	members := h.members.Load()
+	to := members.place(r.ID, r.version)
+	if to == (etf.Pid{}) && r.IsFromInstance {
+		return members.placeDraining(r.ID)
+	}
+	return to
+}
+
+// isServing reports whether an entity has a serving instance on this host.
+func (h *Host) isServing(id string) bool {
+	h.mu.Lock()
+	defer h.unlock()
+	if h.tenure == nil {
+		return false
+	}
+	s := h.tenure.slots[id]
+	return s != nil && s.machine.State() == lifecycle.Serving
 }
 
 // try makes one attempt at one host, which may be zero.

@@ -1,6 +1,8 @@
 package hosting
 
 import (
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -50,10 +52,20 @@ func parseDeliver(message any) (r Request, deadline time.Time, ok bool) {
 	payload, isBinary := as[[]byte](parts[3])
 	deadline, isTimeout := parseDeadline(parts[4])
 	r.Payload = payload
-	// A cast is acknowledged before the instance decodes it. A BEAM node can send a term that Go
-	// cannot decode, such as one that is nested too deeply.
-	isDecodable := r.Op != Cast || term.Valid(payload) == nil
-	return r, deadline, isTarget && isBinary && isTimeout && isDecodable
+	if r.Op.isBatch() {
+		r.batch = parseBatch(payload)
+	}
+	return r, deadline, isTarget && isBinary && isTimeout && r.hasValidCasts()
+}
+
+// hasValidCasts reports whether the casts of a request, if any, may be acknowledged. A BEAM node can
+// send a term that Go cannot decode, such as one that is nested too deeply.
+func (r *Request) hasValidCasts() bool {
+	if r.Op.isBatch() && len(r.batch) == 0 {
+		return false
+	}
+	isInvalid := func(cast term.Raw) bool { return term.Valid(cast) != nil }
+	return r.Op == adopt || !slices.ContainsFunc(r.casts(), isInvalid)
 }
 
 // HandleInfo receives replies, and the exits of other hosts.
@@ -113,12 +125,30 @@ func (h *Host) onReply(message etf.Term) {
 
 // accept passes an attempt to its entity, which starts if it belongs on this host.
 func (h *Host) accept(a *attempt) {
+	a.arrivedAt, a.fault = time.Now(), h.faultOf(&a.Request)
 	h.mu.Lock()
 	defer h.unlock()
-	h.lastArrival = time.Now()
+	h.lastArrival = a.arrivedAt
 	if h.tenure == nil {
 		h.answer(a, outcome{verdict: unavailable})
 	} else {
 		h.tenure.accept(a)
 	}
+}
+
+// faultOf returns why the actor could not handle one of the new casts in a request, or "".
+func (h *Host) faultOf(r *Request) verdict {
+	if h.CheckCast == nil || r.Op == adopt {
+		return ""
+	}
+	for _, cast := range r.casts() {
+		switch err := h.CheckCast(cast); {
+		case errors.Is(err, ErrUnknownRequest):
+			return unknownRequest
+		case err != nil:
+			h.log().Warn("request does not fit the type of its handler", "id", r.ID, "err", err)
+			return badRequest
+		}
+	}
+	return ""
 }

@@ -50,7 +50,7 @@ func (t *tenure) serveSingleton() (cause lifecycle.Event, reason string) {
 	case <-s.removed:
 		return s.machine.Cause(), s.reason
 	case <-h.active.Done():
-		s.hurry()
+		s.report(lifecycle.Evicted)
 		<-s.removed
 		return lifecycle.Evicted, ""
 	}

@@ -3,76 +3,71 @@ package entities
 import (
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
-// admissionScenarios overload an entity, or crash it. A slow machine only raises the estimate of
-// the service time, so they rely on its lower bound.
+// admissionScenarios give an entity a backlog, overload it, or crash it.
 var admissionScenarios = []scenario{
-	{"admission: busy", hopelessCallIsRefused},
-	{"admission: busy after waiting", lateCallIsRefused},
+	{"admission: cheap requests", cheapRequestsFollowSlowOnes},
+	{"admission: overload", overloadRefusesLateCalls},
 	{"admission: expired", expiredCallIsNotBegun},
-	{"admission: one stall", oneStallCausesNoRefusal},
-	{"admission: casts", castsGetBackpressure},
+	{"admission: own casts", ownCastsAreQueuedAtOnce},
+	{"admission: plain casts", plainCastsWaitInOrder},
 	{"admission: crashing caller", goodCallsBesideCrashes},
 }
 
-const (
-	busy = "{error,busy}"
-	// serviceTime is the least estimate of an entity from slowEntity.
-	serviceTime = 100 * time.Millisecond
-	// minSamples is the number of requests from which a host has an estimate.
-	minSamples = 4
-)
+const busy = "{error,busy}"
 
+// slowEntity returns an entity on a whose requests so far have taken 0.2 s each.
 func (s *scene) slowEntity() (id string) {
 	s.Helper()
 	id = s.id(s.a)
-	slow := s.request(opCall, id, fmt.Sprintf("{sleep,%d}", serviceTime.Milliseconds()))
-	s.repeat(s.caller, minSamples, slow).returns("{ok,ok}")
+	s.repeat(s.caller, 5, s.request(opCall, id, "{sleep,200}")).returns("{ok,ok}")
 	return id
 }
 
-// queueBumps blocks an entity on a, and queues n casts for it.
-func (s *scene) queueBumps(id string, n int) {
-	s.Helper()
-	s.castBehindHold(id)
-	s.repeat(s.a, n, s.request(opCast, id, "bump")).returns("ok")
-}
-
-// The queue would take 50 s of the call's 60 s. A call with more time is accepted.
-func hopelessCallIsRefused(s *scene) {
-	s.begin(options{shutdown: time.Hour}, s.a)
-	id := s.slowEntity()
-	s.queueBumps(id, 500)
-	s.call(id, "add").returns(busy)
-	r := s.request(opCall, id, "add")
-	r.timeout = time.Hour
-	patient := s.send(s.caller, r)
-	s.call(s.id(s.a), "add").returns("{ok,1}")
-	s.a.set(held, id, false)
-	patient.returns("{ok,501}")
-	s.call(id, "get").returns("{ok,501}")
-}
-
-// The queue is empty, but less than one service time remains when the running request ends. A call
-// may instead expire, or arrive between two requests, so each attempt saves its own number.
-func lateCallIsRefused(s *scene) {
+// At the pace of the earlier requests, the backlog would outlast both a drain and the call.
+func cheapRequestsFollowSlowOnes(s *scene) {
 	s.begin(options{}, s.a)
-	id, attempt := s.id(s.a), 0
-	slow := s.repeat(s.a, math.MaxInt32, s.request(opCall, id, "{held,{sleep,600}}"))
-	s.awaitPasses(s.a, held, id, minSamples+1)
-	await(s, "the result", busy, func() string {
-		attempt++
-		r := s.request(opCall, id, fmt.Sprintf("{each,[{save,%d},{sleep,600}]}", attempt))
-		r.timeout = 600 * time.Millisecond
-		return s.send(s.caller, r).result()
+	id := s.slowEntity()
+	s.castBehindHold(id)
+	s.repeat(s.a, 500, s.request(opCast, id, "bump")).returns("ok")
+	queued := s.call(id, "get")
+	s.start(id).result() // the call has most likely arrived by now
+	s.a.set(held, id, false)
+	queued.returns("{ok,500}")
+}
+
+// In each wave, a call that begins late misses its deadline. Those behind it have waited for most
+// of their time by then. A slow machine may let all of them expire instead, and takes more waves.
+func overloadRefusesLateCalls(s *scene) {
+	s.begin(options{}, s.a)
+	id := s.id(s.a)
+	await(s, "a refusal", true, func() (isRefused bool) {
+		before := s.call(id, "get").number()
+		var wave []pending
+		for i := range 10 {
+			r := s.request(opCall, id, "{each,[{sleep,400},bump]}")
+			r.timeout = time.Second + time.Duration(i)*80*time.Millisecond
+			wave = append(wave, s.send(s.caller, r))
+		}
+		var mayHaveBegun uint64
+		for _, call := range wave {
+			switch call.result() {
+			case busy:
+				isRefused = true
+			case unavailable:
+			default:
+				mayHaveBegun++
+			}
+		}
+		require.LessOrEqual(s, s.call(id, "get").number(), before+mayHaveBegun)
+		return isRefused
 	})
-	s.a.set(enough, id, true)
-	slow.returns("{ok,ok}")
-	require.NotEqual(s, fmt.Sprintf("{ok,%d}", attempt), s.call(id, "load").result())
 }
 
 func expiredCallIsNotBegun(s *scene) {
@@ -87,43 +82,27 @@ func expiredCallIsNotBegun(s *scene) {
 	s.call(id, "get").returns("{ok,0}")
 }
 
-// With the stall in the mean, the queue would take all of the call's time.
-func oneStallCausesNoRefusal(s *scene) {
-	s.begin(options{shutdown: time.Hour}, s.a)
-	id := s.id(s.a)
-	s.repeat(s.caller, minSamples, s.request(opCall, id, "get")).returns("{ok,0}")
-	s.call(id, "{sleep,3000}").returns("{ok,ok}")
-	s.queueBumps(id, 100)
-	queued := s.call(id, "get")
-	s.start(id).result() // the call has most likely arrived by now
-	s.a.set(held, id, false)
-	queued.returns("{ok,100}")
+func ownCastsAreQueuedAtOnce(s *scene) {
+	s.begin(options{shutdown: time.Second}, s.a)
+	id := s.slowEntity()
+	casts := slices.Repeat([]string{s.nested(opCast, id, "bump")}, 55)
+	s.call(id, "{each,["+strings.Join(casts, ",")+"]}").returns("{ok,ok}")
+	s.call(id, "get").returns("{ok,55}")
 }
 
-// A host acknowledges no more casts than a drain could finish. A sender with enough time is only
-// slowed down.
-func castsGetBackpressure(s *scene) {
-	const room, casts = 10, 50
-	s.begin(options{shutdown: 2 * room * serviceTime}, s.a)
-	id := s.slowEntity()
-	s.castBehindHold(id)
-	r := s.request(opCast, id, "bump")
-	hurried := r
-	hurried.timeout = time.Second
-	result, sent := s.repeat(s.a, casts, hurried).wait()
-	require.Contains(s, []string{unavailable, busy, indeterminate}, result)
-	acknowledged, uncertain := sent-1, 0
-	if result == indeterminate {
-		uncertain = 1
+// The sender of a gen_server cast cannot repeat it, so the host does.
+func plainCastsWaitInOrder(s *scene) {
+	const casts = 30
+	s.begin(options{}, s.a)
+	id := s.id(s.a)
+	s.a.set(initFails, id, true)
+	for n := 1; n <= casts; n++ {
+		cast := fmt.Sprintf("{cast,<<%q>>,{next,%d}}", id, n)
+		s.send(s.caller, s.request(opPlainCast, s.caller.name(), cast)).returns("ok")
 	}
-	require.LessOrEqual(s, acknowledged, room+1)
-
-	patient := s.repeat(s.caller, casts, r)
-	s.call(s.id(s.a), "add").returns("{ok,1}")
-	s.a.set(held, id, false)
-	patient.returns("ok")
-	handled := int(s.call(id, "get").number())
-	require.Contains(s, []int{acknowledged, acknowledged + uncertain}, handled-casts)
+	s.awaitPasses(s.a, inInit, id, 2)
+	s.a.set(initFails, id, false)
+	s.awaitCount(id, casts)
 }
 
 func goodCallsBesideCrashes(s *scene) {

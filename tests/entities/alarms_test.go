@@ -18,6 +18,7 @@ var alarmScenarios = []scenario{
 	{"alarm: cancel and erase", canceledAlarm},
 	{"alarm: changed while queued", alarmChangedWhileQueued},
 	{"alarm: set in callback", alarmSetInCallback},
+	{"alarm: set in init", alarmSetInInit},
 	{"alarm: error", alarmRepeatsAfter(alarmFails)},
 	{"alarm: crash", alarmRepeatsAfter(alarmCrashes)},
 	{"alarm: failing init", alarmRepeatsAfter(initFails)},
@@ -62,6 +63,19 @@ func postponedAlarm(s *scene) {
 	require.Equal(s, nextHour, s.record(distant).Alarm.Wake)
 	s.call(distant, "stop").returns("{ok,ok}")
 	s.awaitHints(nextDay)
+}
+
+// Each start for the alarm postpones it, so an instance that stopped as idle would never see it.
+func alarmSetInInit(s *scene) {
+	s.begin(options{alarms: true, idle: brief}, s.a)
+	await(s, "the warning", true, func() bool { // a stalled host may miss the idle time
+		id := s.id(s.a)
+		s.setAlarmThen(id, after(initAlarmDelay), "stop").returns("{ok,ok}")
+		s.a.set(initSetsAlarm, id, true)
+		s.awaitPasses(s.a, inAlarm, id, 1)
+		s.awaitRecord(id, "{idle,1}")
+		return s.a.hasLogged("postponed the alarm")
+	})
 }
 
 // The second instance deletes a hint that it has not put.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // counter is the actor that driver describes.
@@ -61,6 +62,8 @@ func (c *counter) Init(p *gen.ServerProcess, args ...etf.Term) error {
 		return errors.New("no_database")
 	case c.isOn(place{initIgnores, s.id}):
 		return entity.ErrIgnore
+	case c.isOn(place{initSetsAlarm, s.id}):
+		return entity.SaveWithAlarm(p, s.n, entity.Now(p).Add(initAlarmDelay))
 	}
 	return err
 }
@@ -126,12 +129,45 @@ func (c *counter) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, request 
 		return ok, err
 	case "each":
 		return c.handleEach(p, from, argument.(etf.List))
+	case "call", "cast":
+		return sendToEntity(p, name, argument.(etf.Tuple)), gen.ServerStatusOK
+	case "step":
+		if !c.isOn(place{enough, s.id}) {
+			defer sendToEntity(p, "cast", etf.Tuple{argument, []byte(s.id), request})
+		}
+		time.Sleep(stepTime)
+		return c.HandleCall(p, from, etf.Atom("add"))
+	case "next":
+		if term.Format(argument) != term.Format(s.n+1) {
+			return s.n, gen.ServerStatusOK
+		}
+		return c.HandleCall(p, from, etf.Atom("bump"))
 	case "alarm":
 		return handleAlarmRequest(p, argument)
 	case "now":
 		return entity.Now(p).UnixMilli(), gen.ServerStatusOK
 	}
 	return request, gen.ServerStatusOK
+}
+
+// stepTime is the duration of a step, which keeps a chain of them from using a whole CPU.
+const stepTime = 20 * time.Millisecond
+
+// sendToEntity sends a call or a cast, which is given as {Kind, Id, Request}.
+func sendToEntity(p *gen.ServerProcess, op etf.Atom, target etf.Tuple) etf.Atom {
+	ctx, cancel := context.WithTimeout(p.Context(), expect.Timeout)
+	defer cancel()
+	kind, id := entity.Kind{Name: string(target[0].(etf.Atom))}, string(target[1].([]byte))
+	var err error
+	if op == "call" {
+		err = kind.Call(ctx, p, id, target[2], nil)
+	} else {
+		err = kind.Cast(ctx, p, id, target[2])
+	}
+	if err != nil {
+		return "failed"
+	}
+	return ok
 }
 
 func (c *counter) handleEach(p *gen.ServerProcess, from gen.ServerFrom, requests etf.List) (etf.Term, gen.ServerStatus) {

@@ -21,6 +21,10 @@ import "time"
 //	{later, R}     returns R from another process, which first passes the point later
 //	{sleep, Ms}    returns ok after that time
 //	{each, Rs}     handles a list of requests in one callback, and returns the last result
+//	{call, {Kind, Id, R}}, {cast, {Kind, Id, R}}
+//	               sends R to an entity, and returns ok or failed
+//	{step, Kind}   is add, and then casts itself to its own entity unless the switch enough is on
+//	{next, N}      is bump if that makes the count N, so the count shows the order of requests
 //	{alarm, At}    saves the count with an alarm, in Unix ms or cancel; returns ok or old_hosts
 //	alarm, now     return the time of the alarm or none, and that of the quorum
 //
@@ -38,6 +42,8 @@ type driver interface {
 	hasStopped(name string) bool
 	// hasLoggedLoss reports whether a drain of the kind has logged that it lost so many casts.
 	hasLoggedLoss(kind string, casts int) bool
+	// hasLogged reports whether the log has a text.
+	hasLogged(text string) bool
 	// hosts returns the number of known hosts, and running that of the instances on this node.
 	hosts(kind string) int
 	running(kind string) int
@@ -91,9 +97,14 @@ const (
 	// initFails and initIgnores select the result of init.
 	initFails   point = "fail"
 	initIgnores point = "ignore"
+	// initSetsAlarm makes init set the alarm to initAlarmDelay from now.
+	initSetsAlarm point = "init_alarm"
 	// enough ends a repeated request.
 	enough point = "enough"
 )
+
+// initAlarmDelay is long enough for an instance to stop as idle before its alarm.
+const initAlarmDelay = 3 * time.Second
 
 // operation is the way in which a request is sent.
 type operation string

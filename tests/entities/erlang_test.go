@@ -125,7 +125,10 @@ func (e *erlangDriver) hasStopped(name string) bool {
 }
 
 func (e *erlangDriver) hasLoggedLoss(kind string, casts int) bool {
-	text := fmt.Sprintf(" %d acknowledged casts to entities of %s are lost", casts, kind)
+	return e.hasLogged(fmt.Sprintf(" %d acknowledged casts to entities of %s are lost", casts, kind))
+}
+
+func (e *erlangDriver) hasLogged(text string) bool {
 	return e.Eval("binary:match(counter:logged(), <<%q>>)", text) != "nomatch"
 }
 

@@ -90,6 +90,8 @@ func (g *goDriver) hasLoggedLoss(kind string, casts int) bool {
 	return regexp.MustCompile(fmt.Sprintf(`casts are lost.* kind=%s .*casts=%d `, kind, casts)).MatchString(g.log.String())
 }
 
+func (g *goDriver) hasLogged(text string) bool { return strings.Contains(g.log.String(), text) }
+
 func (g *goDriver) hosts(kind string) int { return len(entity.Kind{Name: kind}.Hosts(g.node)) }
 
 func (g *goDriver) running(kind string) int {

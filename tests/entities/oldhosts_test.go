@@ -16,6 +16,7 @@ var oldHostScenarios = []scenario{
 	{"old host: version waits", versionWaitsForOldHost},
 	{"old host: joins later", oldHostJoinsLater},
 	{"old host: downgrade", downgradeAndUpgrade},
+	{"old host: casts", oldHostGetsCastsOneByOne},
 }
 
 // joinOld starts the host on a, without the options that its release lacks.
@@ -123,4 +124,27 @@ func killedOldHost(s *scene) {
 		s.call(id, "get").returns("{ok,2}")
 	}
 	s.awaitIndex(entitykey.Complete)
+}
+
+// An old host can neither adopt casts nor take a batch of them.
+func oldHostGetsCastsOneByOne(s *scene) {
+	s.begin(options{shutdown: handoverShutdown})
+	s.joinOld()
+	s.join(s.b)
+	moving, plain := s.id(s.b), s.id(s.a)
+	s.a.set(inInit, plain, true)
+	s.b.set(held, moving, true)
+	s.cast(moving, "{held,stop}").returns("ok")
+	for _, message := range []string{"add", "erase", "add", "add", "add"} {
+		s.cast(moving, message).returns("ok")
+		cast := fmt.Sprintf("{cast,<<%q>>,%s}", plain, message)
+		s.send(s.b, s.request(opPlainCast, s.b.name(), cast)).returns("ok")
+	}
+	s.a.set(inInit, plain, false)
+	s.awaitCount(plain, 3)
+
+	s.b.set(initFails, moving, true)
+	s.b.set(held, moving, false)
+	s.drain(s.b)
+	s.awaitCount(moving, 3)
 }

@@ -103,6 +103,7 @@ init({singleton, Id}) ->
 init(Id) ->
     Count = paxos_kv_entity:load(0),
     pass({init, Id}),
+    is_on({init_alarm, Id}) andalso paxos_kv_entity:save(Count, #{alarm => paxos_kv_entity:now() + 3000}),
     case {is_on({fail, Id}), is_on({ignore, Id})} of
         {true, _} -> {stop, no_database};
         {_, true} -> ignore;
@@ -135,6 +136,15 @@ handle_call({each, [Last]}, From, S) -> handle_call(Last, From, S);
 handle_call({each, [First | Rest]}, From, S) ->
     {reply, _, Next} = handle_call(First, From, S),
     handle_call({each, Rest}, From, Next);
+handle_call({Op, {Kind, Id, Request}}, _, S) when Op =:= call; Op =:= cast ->
+    case request(Op, Kind, Id, Request, 60000) of
+        {error, _} -> {reply, failed, S};
+        _ -> {reply, ok, S}
+    end;
+handle_call({step, Kind} = Step, From, {Id, _, _} = S) ->
+    Next = [{cast, {Kind, Id, Step}} || not is_on({enough, Id})],
+    handle_call({each, [{sleep, 20}, add | Next]}, From, S);
+handle_call({next, N}, From, {_, _, Count} = S) when N =:= Count + 1 -> handle_call(bump, From, S);
 handle_call({alarm, At}, _, {_, _, Count} = S) ->
     case paxos_kv_entity:save(Count, #{alarm => At}) of
         ok -> {reply, ok, S};

@@ -52,7 +52,14 @@ func TestTable(t *testing.T) {
 			{Misplaced, None, Serving, Deliver}, {Crashed, ReleaseWanted, Releasing, Queue}, leave}},
 		"exit with casts": {Machine{HasCasts: true, Progressed: true}, []step{claim, start, serve, {Exited, Claim, Claiming, Queue}, start, serve}},
 		"exit with casts during a move": {Machine{HasCasts: true, Progressed: true}, []step{claim, start, serve,
-			{Evicted, Stop, Stopping, Queue}, {Exited, Claim, Claiming, Queue}, start, {Started, Stop, Stopping, Queue}}},
+			{Evicted, Stop, Stopping, Queue}, {Exited, Claim, Claiming, Queue}, start, serve, {Quiet, Stop, Stopping, Queue}}},
+		"join during init": {Machine{}, []step{claim, start, {Misplaced, None, Starting, Queue}, serve, {Quiet, Stop, Stopping, Queue}}},
+		"handover": {Machine{HasCasts: true, HandsOver: true}, []step{claim, start, serve,
+			{Misplaced, None, Serving, Deliver}, {Quiet, Stop, Stopping, Queue}, {Crashed, ReleaseIdle, Releasing, Queue}, leave}},
+		"handover during the backoff": {Machine{HasCasts: true, HandsOver: true}, []step{claim, start,
+			{StartFailed, Wait, BackingOff, ReplyStartFailed}, {Misplaced, ReleaseIdle, Releasing, Queue}, leave}},
+		"adoption": {Machine{HasCasts: true}, []step{claim,
+			{OwnedElsewhere, Wait, BackingOff, Queue}, {Waited, Claim, Claiming, Queue}, start, serve}},
 		"casts without progress": {Machine{HasCasts: true}, []step{claim, start, serve,
 			{Crashed, Wait, BackingOff, Queue}, {Evicted, None, BackingOff, Queue}, {Waited, Claim, Claiming, Queue}}},
 		"crash": {Machine{}, []step{claim, start, serve, {Crashed, ReleaseIdle, Releasing, Queue},
@@ -141,30 +148,33 @@ func (w world) after(t *testing.T, e Event) world {
 		w.started, w.HasCasts = true, false
 	case KeyLost:
 		w.lost = true
-	case OwnedElsewhere, Ignored:
+	case OwnedElsewhere:
+		w.pending, w.owns = None, false
+	case Ignored:
 		w.pending, w.HasCasts = None, false
-		w.owns = w.owns && e == Ignored
 	case StartFailed, Exited, Crashed, Waited:
 		w.started, w.pending = false, None
 	}
 	hasCasts := w.HasCasts
-	if e == Dismissed && w.state == BackingOff {
-		w.pending = None // the next action stops the timer
+	a := w.Step(e, 0)
+	if a != None && w.pending == Wait {
+		w.pending = None // the action stops the timer
 	}
-	mustLeave := (w.evicted || e == Evicted) && !hasCasts
-	switch a := w.Step(e, 0); a {
+	handsOver := w.evicted && w.HandsOver
+	mustLeave := w.evicted && (!hasCasts || handsOver)
+	switch a {
 	case Dismiss:
 		require.True(t, w.pending == None && w.owns && !w.lost, "a dismissal without the record: %+v", w)
-		require.False(t, hasCasts && w.Progressed, "a dismissal before the casts: %+v", w)
+		require.False(t, hasCasts && w.Progressed && !handsOver, "a dismissal before the casts: %+v", w)
 		w.pending, w.HasCasts = a, false
 	case Claim, Start, ReleaseIdle, ReleaseWanted, Wait:
 		require.Equal(t, None, w.pending, "two actions at a time: %+v", w)
 		require.False(t, w.lost, "an action without the host key: %+v", w)
 		releases := a == ReleaseIdle || a == ReleaseWanted
 		require.False(t, mustLeave && !releases, "it stays after its eviction: %+v", w)
-		require.False(t, hasCasts && releases, "a release with casts: %+v", w)
+		require.False(t, hasCasts && releases && !handsOver, "a release with casts: %+v", w)
 		require.False(t, a == Start && !w.owns, "a start without a claim: %+v", w)
-		w.pending = a
+		w.pending, w.HasCasts = a, hasCasts && !releases
 	case Remove:
 		require.NotEqual(t, Start, w.pending, "the instance remains: %+v", w)
 		require.True(t, w.lost || !w.owns, "the record is not released: %+v", w)
@@ -180,7 +190,7 @@ func (w world) after(t *testing.T, e Event) world {
 
 func TestInvariantsHoldInEveryOrderOfEvents(t *testing.T) {
 	var queue []world
-	for _, m := range []Machine{{}, {Remember: true}, {Once: true}, {Progressed: true}, {Remember: true, Progressed: true}} {
+	for _, m := range []Machine{{}, {Remember: true}, {Once: true}, {Progressed: true}, {Remember: true, Progressed: true}, {HandsOver: true}} {
 		queue = append(queue, world{Machine: m}.after(t, Requested), world{Machine: m}.after(t, Misrouted), world{Machine: m}.after(t, Dismissed))
 	}
 	seen, states := make(map[world]bool), make(map[State]bool)
@@ -193,6 +203,10 @@ func TestInvariantsHoldInEveryOrderOfEvents(t *testing.T) {
 		seen[w] = true
 		for _, e := range w.events() {
 			queue = append(queue, w.after(t, e))
+		}
+		if adopter := w; w.CanAdopt() && w.pending != Start && !w.Once {
+			adopter.HasCasts, adopter.Progressed = true, false
+			queue = append(queue, adopter.after(t, Requested))
 		}
 		if w.started && !w.Once { // the instance may leave casts
 			w.HasCasts = true
