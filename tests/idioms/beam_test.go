@@ -1,0 +1,106 @@
+package idioms
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/beam"
+	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+)
+
+// beamSuites are the tables in testdata, each in the module with the suffix _idioms.
+var beamSuites = []string{"gen_server", "backlog", "gen_statem", "sys", "agent"}
+
+func TestBEAM(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	_, members, network := erlclient.StartPatientCluster(t)
+	beam.Each(t, func(t *testing.T, o beam.OTP) {
+		t.Parallel()
+		caller := erlclient.StartPatient(t, o, "caller"+o.Release+"@127.0.0.1", network, members...)
+		other := erlclient.StartPatient(t, o, "other"+o.Release+"@127.0.0.1", network, members...)
+		loadModules(t, caller, other)
+
+		var all []expectation
+		for _, suite := range beamSuites {
+			idioms := listIdioms(t, caller, suite)
+			for _, i := range idioms {
+				all = append(all, i.expectation)
+			}
+			t.Run(suite, func(t *testing.T) {
+				if suite == "agent" {
+					loadElixir(t, o, caller, other)
+				}
+				for _, i := range idioms {
+					t.Run(i.name, func(t *testing.T) { i.check(t, caller, other) })
+				}
+			})
+		}
+		t.Run("manual", func(t *testing.T) { requireListed(t, "Erlang and Elixir", all) })
+	})
+}
+
+// beamIdiom is a row of a table in testdata.
+type beamIdiom struct {
+	suite, name string
+	expectation
+}
+
+func listIdioms(t *testing.T, n *beam.Node, suite string) (idioms []beamIdiom) {
+	for _, row := range parseRows(t, n.Eval("idiom_runner:list(%s_idioms)", suite)) {
+		i := beamIdiom{suite, row[0], expectation{want: row[1]}}
+		if len(row) > 2 {
+			i.differs = &difference{scope(row[2]), row[3], row[4]}
+		}
+		idioms = append(idioms, i)
+	}
+	require.NotEmpty(t, idioms)
+	return idioms
+}
+
+// check runs the idiom in all modes.
+func (i beamIdiom) check(t *testing.T, caller, other *beam.Node) {
+	results := make(map[mode]string)
+	for _, row := range parseRows(t, caller.Eval("idiom_runner:run(%s_idioms, %q, '%s')", i.suite, i.name, other.Name)) {
+		results[mode(row[0])] = row[1]
+	}
+	for _, m := range modes {
+		if results[m] != i.in(m) {
+			t.Errorf("%s: got %s, want %s", m, results[m], i.in(m))
+		}
+	}
+}
+
+// parseRows parses lists of ASCII strings, which Erlang prints as JSON does.
+func parseRows(t *testing.T, text string) (rows [][]string) {
+	require.NoError(t, json.Unmarshal([]byte(text), &rows), text)
+	return rows
+}
+
+func loadModules(t *testing.T, nodes ...*beam.Node) {
+	files, err := filepath.Glob("testdata/*.erl")
+	require.NoError(t, err)
+	for _, file := range files {
+		if suite, isTable := strings.CutSuffix(filepath.Base(file), "_idioms.erl"); isTable {
+			assert.Contains(t, beamSuites, suite)
+		}
+		for _, n := range nodes {
+			n.LoadErlang(file)
+		}
+	}
+}
+
+// loadElixir adds Elixir's standard library to Erlang nodes, which saves two further VMs.
+func loadElixir(t *testing.T, o beam.OTP, nodes ...*beam.Node) {
+	beam.Need(t, beam.Elixir)
+	dir, err := o.Command(o.Dir(t), 0, "elixir", "-e", "IO.write(:code.lib_dir(:elixir))").Output()
+	require.NoError(t, err)
+	for _, n := range nodes {
+		n.Eval("true = code:add_path(%q)", string(dir)+"/ebin")
+	}
+}

@@ -1,0 +1,83 @@
+package idioms
+
+import (
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/markdown"
+	"github.com/paxoskv/paxoskv/tests/support/repo"
+)
+
+func TestMain(m *testing.M) {
+	// On a loaded machine, a VM whose schedulers spin and yield takes a minute to start.
+	_ = os.Setenv("ERL_FLAGS", "+S 2 +sbwt none +sbwtdcpu none +sbwtdio none") // the name is valid
+	cluster.Main(m)
+}
+
+// mode is a way to run an idiom. The caller's own host never stops.
+type mode string
+
+const (
+	// plain is a process without the store.
+	plain mode = "plain"
+	// settled is an entity that stays on the caller's node.
+	settled mode = "entity"
+	// move is an entity on the caller's node, which moves to a host that joins.
+	move mode = "move"
+	// cleanStop is an entity on another node, whose host stops.
+	cleanStop mode = "stop"
+)
+
+var modes = []mode{plain, settled, move, cleanStop}
+
+func (m mode) moves() bool { return m == move || m == cleanStop }
+
+// scope selects the modes in which a difference appears. It is the column "When" of the manual.
+type scope string
+
+const (
+	always scope = "always"
+	moving scope = "moving"
+)
+
+// difference is a row of the manual, with the result that it causes in one idiom.
+type difference struct {
+	scope scope
+	topic string
+	want  string
+}
+
+// expectation has the results of an idiom, as text.
+type expectation struct {
+	// want is the result of a plain process.
+	want    string
+	differs *difference
+}
+
+// in returns the expected result in a mode.
+func (e expectation) in(m mode) string {
+	if d := e.differs; d != nil && (m.moves() || m == settled && d.scope == always) {
+		return d.want
+	}
+	return e.want
+}
+
+// requireListed checks that a section of the manual has one row for each declared difference, and
+// no other.
+func requireListed(t *testing.T, section string, all []expectation) {
+	type row struct{ topic, when string }
+	declared, listed := make(map[row]int), make(map[row]int)
+	for _, e := range all {
+		if d := e.differs; d != nil {
+			require.NotEqual(t, e.want, d.want, "%q is no difference", d.topic)
+			declared[row{d.topic, string(d.scope)}] = 1
+		}
+	}
+	for _, r := range markdown.Read(t, repo.Path("docs/entity-differences.md")).Table(section) {
+		listed[row{r["Topic"], r["When"]}]++
+	}
+	require.Equal(t, declared, listed)
+}
