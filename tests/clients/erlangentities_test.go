@@ -63,7 +63,8 @@ func TestErlangEntityLifecycle(t *testing.T) {
 		e := startTally(t, o, "host", network, nodes...)
 		for _, check := range []func(*testing.T, *beam.Node){
 			checkPrefixWatch, checkRequests, checkPlainRequests, checkCrash, checkFailedStart, checkChangedRecord,
-			checkWaitingRequests, checkStop, checkAbandonedDrain, checkLostHostKey, checkAlarms, checkLargeTerms,
+			checkWaitingRequests, checkStop, checkAbandonedDrain, checkLostHostKey, checkAlarms,
+			checkBatches, checkDirectCalls, checkFlushedAlarm, checkLargeTerms,
 		} {
 			check(t, e)
 		}
@@ -162,7 +163,7 @@ func checkChangedRecord(t *testing.T, e *beam.Node) {
 
 // Requests wait for a slow start up to a limit. One whose time has run out is not delivered.
 func checkWaitingRequests(t *testing.T, e *beam.Node) {
-	hostOn(t, "slow", "#{shutdown => 3600000}", e) // so that no cast waits for its acknowledgment
+	hostOn(t, "slow", "#{}", e)
 	beam.Evals(t, e, [][2]string{
 		// The watch may report the host key before the host has its reply, and deliver is not
 		// retried.
@@ -188,10 +189,10 @@ func checkStop(t *testing.T, e *beam.Node) {
 	e.Eval(`{ok, 1} = Call(drained, <<"a">>, add_in_memory),
 		Deferred = Async(fun() -> Call(drained, <<"a">>, {later, Block}) end), Replier = Blocked(),
 		Drain = Async(fun() -> tally:unhost(drained) end), ok`)
-	beam.AwaitEval(t, e, "length(tally:seen({[entity, move], #{kind => drained}}))", "1")
 	beam.AwaitEval(t, e, "paxos_kv:get({paxos_kv_entity_host, drained, whereis(drained)}, [], 60000)", "{ok,draining}")
 	beam.Evals(t, e, [][2]string{
 		{`Replier ! go, {Await(Deferred), Await(Drain), Record(drained, <<"a">>)}`, "{{ok,unblocked},ok,{ok,{wanted,1}}}"},
+		{"length(tally:seen({[entity, move], #{kind => drained}}))", "1"},
 		{"tally:host(drained, #{remember => true})", "ok"},
 	})
 	beam.AwaitEval(t, e, "tally:local(drained)", "1")

@@ -9,9 +9,11 @@
 
 -export([new/1,
          update/2,
+         begin_init/1,
+         end_init/1,
          serve/2,
          close/1,
-         advance/3,
+         advance/2,
          handle/2]).
 
 -export([after_exit/2,
@@ -23,6 +25,7 @@
 
 -export([is_due/1,
          is_near/1,
+         is_postponed_by_init/1,
          is_quiet/1]).
 
 -export_type([alarm/0,
@@ -55,8 +58,11 @@
     open = false :: boolean(),
     timer :: {reference(), tag()} | undefined,
     %% The position of a due alarm in the queue.
-    position = infinity :: paxos_kv_entity_requests:position(),
-    attempt :: #attempt{} | undefined
+    position = infinity :: paxos_kv_entity_inbox:position(),
+    attempt :: #attempt{} | undefined,
+    %% running: the instance has neither changed its alarm nor begun a request or an alarm.
+    %% postponed: its first change, in that time, has postponed the alarm that is still pending.
+    init = over :: running | postponed | over
 }).
 
 -opaque alarm() :: #alarm{}.
@@ -67,6 +73,8 @@
 -define(LATE, 1000).
 %% How long the reply may follow the return of the callback, in milliseconds.
 -define(REPLY_TIMEOUT, 60000).
+%% The interval at which a step of an attempt is checked, in milliseconds.
+-define(STEP_CHECK, 1000).
 
 -spec new(paxos_kv_entity_report:subject()) -> alarm().
 new(Subject) ->
@@ -74,14 +82,33 @@ new(Subject) ->
 
 %% @doc Notes the record after a claim or a save.
 -spec update(paxos_kv_entity_record:claim(), alarm()) -> alarm().
-update(Record, #alarm{subject = {#{alarms := true}, _}, pending = Pending} = A) ->
+update(Record, #alarm{subject = {#{alarms := true}, _}, pending = Pending, init = Init} = A) ->
     case paxos_kv_entity_record:alarm(Record) of
         Pending ->
             A;
         Changed ->
-            schedule(A#alarm{pending = Changed})
+            schedule(A#alarm{pending = Changed, init = after_change(Pending, Changed, Init)})
     end;
 update(_, A) ->
+    A.
+
+after_change(#{at := At}, #{at := At}, Init) ->
+    Init;
+after_change(#{at := Before}, #{at := After}, running) when After > Before ->
+    postponed;
+after_change(_, _, _) ->
+    over.
+
+%% @doc Notes the start of an instance.
+-spec begin_init(alarm()) -> alarm().
+begin_init(A) ->
+    A#alarm{init = running}.
+
+%% @doc Notes that the instance has begun a request or an alarm.
+-spec end_init(alarm()) -> alarm().
+end_init(#alarm{init = running} = A) ->
+    A#alarm{init = over};
+end_init(A) ->
     A.
 
 %% @doc Allows attempts in the process Server.
@@ -100,30 +127,29 @@ schedule(#alarm{attempt = #attempt{}} = A) ->
 schedule(#alarm{open = true, pending = #{wake := Wake}, position = Position} = A) ->
     case paxos_kv_clock:time_until(Wake) of
         0 ->
-            cancel_timer(A#alarm{position = min(Position, paxos_kv_entity_requests:position())});
+            cancel_timer(A#alarm{position = min(Position, paxos_kv_entity_request:position())});
         Ms ->
             set_timer(Ms, A#alarm{position = infinity})
     end;
 schedule(A) ->
     cancel_timer(A#alarm{position = infinity}).
 
-%% @doc Sends Server whatever is next: requests, the due alarm, or the alarm for a request fire.
--spec advance(Server :: pid(), paxos_kv_entity_requests:requests(), alarm()) ->
-    {paxos_kv_entity_requests:requests(), alarm()}.
-advance(Server, Requests, #alarm{attempt = undefined, position = Position} = A) ->
-    Advanced = paxos_kv_entity_requests:advance(Server, Position, Requests),
-    case paxos_kv_entity_requests:take_turn(Position, Advanced) of
+%% @doc Sends the instance whatever is next: requests, the due alarm, or that for a request fire.
+-spec advance(paxos_kv_entity_inbox:inbox(), alarm()) -> {paxos_kv_entity_inbox:inbox(), alarm()}.
+advance(Inbox, #alarm{attempt = undefined, position = Position} = A) ->
+    Advanced = paxos_kv_entity_inbox:advance(Position, Inbox),
+    case paxos_kv_entity_inbox:take_turn(Position, Advanced) of
         none ->
             {Advanced, A};
         alarm ->
             {Advanced, offer(A#alarm.pending, none, A)};
         {fire, From, Rest} ->
-            advance(Server, Rest, fire(From, A))
+            advance(Rest, fire(From, A))
     end;
-advance(Server, Requests, #alarm{attempt = #attempt{phase = deferred}} = A) ->
-    {paxos_kv_entity_requests:advance(Server, infinity, Requests), A};
-advance(_, Requests, A) ->
-    {Requests, A}.
+advance(Inbox, #alarm{attempt = #attempt{phase = deferred}} = A) ->
+    {paxos_kv_entity_inbox:advance(infinity, Inbox), A};
+advance(Inbox, A) ->
+    {Inbox, A}.
 
 fire(From, #alarm{subject = {#{alarms := true}, _}} = A) ->
     offer(any, From, A);
@@ -134,14 +160,22 @@ fire(From, A) ->
 offer(Expected, From, #alarm{server = Server} = A) ->
     Tag = {alarm, make_ref()},
     ok = paxos_kv_entity_firing:offer(Server, Tag, Expected),
-    cancel_timer(A#alarm{position = infinity, attempt = #attempt{tag = Tag, from = From}}).
+    set_timer(?STEP_CHECK,
+              A#alarm{position = infinity, attempt = #attempt{tag = Tag, from = From}}).
 
 %% @doc Handles a timer, a notification of paxos_kv_entity_firing, or the reply of the callback.
 -spec handle({tag(), term()}, alarm()) -> alarm().
 handle({Tag, timeout}, #alarm{timer = {_, Tag}, attempt = undefined} = A) ->
     schedule(A);
-handle({Tag, timeout}, #alarm{timer = {_, Tag}} = A) ->
+handle({Tag, timeout}, #alarm{timer = {_, Tag}, attempt = #attempt{phase = deferred}} = A) ->
     conclude(failure({alarm, no_reply}, A), A);
+%% The message rested follows all that the instance has sent before it came to rest.
+handle({Tag, timeout}, #alarm{timer = {_, Tag}, server = Server, attempt = T} = A) ->
+    _ = [self() ! {T#attempt.tag, {?MODULE, rested, T#attempt.phase}}
+         || paxos_kv_entity_process:is_at_rest(Server)],
+    set_timer(?STEP_CHECK, A);
+handle({Tag, {?MODULE, rested, Phase}}, #alarm{attempt = #attempt{tag = Tag} = T} = A) ->
+    repeat_step(Phase, T, A);
 handle({Tag, {paxos_kv_entity_firing, Step}}, #alarm{attempt = #attempt{tag = Tag} = T} = A) ->
     on_step(Step, T, A);
 handle({Tag, Reply}, #alarm{attempt = #attempt{tag = Tag, phase = Phase}} = A)
@@ -155,9 +189,17 @@ handle({Tag, Reply}, #alarm{attempt = #attempt{tag = Tag, phase = Phase}} = A)
 handle(_, A) ->
     A.
 
+%% A receive in a callback has taken the messages of a step, or sys:no_debug/1 its debug function.
+repeat_step(offered, #attempt{phase = offered}, A) ->
+    end_attempt(indeterminate, A);
+repeat_step(writing, #attempt{phase = writing, result = Result}, A) ->
+    conclude(Result, A);
+repeat_step(_, _, A) ->
+    A.
+
 on_step({began, Fired}, #attempt{phase = offered} = T, #alarm{subject = Subject} = A) ->
     report_attempt(Subject, Fired),
-    A#alarm{attempt = T#attempt{phase = running, fired = Fired}};
+    end_init(A#alarm{attempt = T#attempt{phase = running, fired = Fired}});
 on_step(returned, #attempt{phase = running} = T, A) ->
     set_timer(?REPLY_TIMEOUT, A#alarm{attempt = T#attempt{phase = deferred}});
 on_step(done, #attempt{result = Result}, A) ->
@@ -186,7 +228,7 @@ failure(Reason, #alarm{subject = Subject}) ->
 
 conclude(Result, #alarm{server = Server, attempt = T} = A) ->
     ok = paxos_kv_entity_firing:conclude(Server, Result =:= ok),
-    cancel_timer(A#alarm{attempt = T#attempt{phase = writing, result = Result}}).
+    set_timer(?STEP_CHECK, A#alarm{attempt = T#attempt{phase = writing, result = Result}}).
 
 end_attempt(Result, #alarm{attempt = #attempt{from = From}} = A) ->
     reply(From, Result),
@@ -277,6 +319,11 @@ is_near(#alarm{pending = none}) ->
 is_near(#alarm{pending = #{wake := Wake}}) ->
     Now = paxos_kv_clock:estimate(),
     is_integer(Now) andalso Wake - Now < ?NEAR.
+
+%% @doc Whether an idle stop would prevent the alarm, because the next init would postpone it again.
+-spec is_postponed_by_init(alarm()) -> boolean().
+is_postponed_by_init(#alarm{init = Init}) ->
+    Init =:= postponed.
 
 %% @doc Whether no attempt is in progress.
 -spec is_quiet(alarm()) -> boolean().

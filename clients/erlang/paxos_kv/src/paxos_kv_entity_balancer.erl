@@ -165,18 +165,13 @@ advance(#state{to_move = [Slot | ToMove], moving = Moving} = S)
         true ->
             Monitor = erlang:monitor(process, Slot),
             Timer = erlang:send_after(?SLOW_MOVE, self(), {slow_move, Monitor}),
-            ok = paxos_kv_entity_slot:move(Slot, urgency(S)),
+            ok = paxos_kv_entity_slot:move(Slot, misplaced),
             advance(S#state{to_move = ToMove, moving = Moving#{Monitor => Timer}});
         false ->
             S
     end;
 advance(S) ->
     S.
-
-urgency(#state{draining = true}) ->
-    move;
-urgency(#state{draining = false}) ->
-    misplaced.
 
 forget_move(Monitor, #state{moving = Moving} = S) ->
     case maps:take(Monitor, Moving) of

@@ -4,7 +4,7 @@
 
 -export([new/0,
          drain/1,
-         is_draining/1,
+         is_nearly_spent/1,
          reserve/2,
          charge/2,
          refund/2]).
@@ -29,9 +29,11 @@ new() ->
 drain(Budget) ->
     atomics:put(Budget, ?DRAINING, 1).
 
--spec is_draining(budget()) -> boolean().
-is_draining(Budget) ->
-    atomics:get(Budget, ?DRAINING) =:= 1.
+%% @doc Whether the last sixteenth of a limit has been reached.
+-spec is_nearly_spent(budget()) -> boolean().
+is_nearly_spent(Budget) ->
+    atomics:get(Budget, 1) >= ?MAX_PER_HOST * 15 div 16 orelse
+        atomics:get(Budget, 2) >= ?MAX_BYTES_PER_HOST * 15 div 16.
 
 %% @doc Counts a waiting request against the budget, until refund/2.
 -spec reserve(Bytes :: non_neg_integer(), budget() | none) -> ok | busy.

@@ -41,7 +41,7 @@ entity_spec(#{start := {Module, Function, Arguments}} = Spec, Id) ->
     Spec#{id => Id, start := {Module, Function, Arguments ++ [Id]}}.
 
 %% @doc Starts the instance without waiting for it. The slot gets `{built, Instance, Child}' with
-%% the argument for the next start, and then `{started, Instance, Row, Tree}'.
+%% the argument for the next start, and then `{started, Instance, Row, Traits, Tree}'.
 -spec start_link(paxos_kv_entity_report:subject(), child(), argument(),
                  paxos_kv_entity_instance:context()) -> pid().
 start_link(Subject, Child, Argument, Context) ->
@@ -58,8 +58,15 @@ init({Subject, {Given, _} = Child, Argument, #{slot := Slot} = Context}) ->
     Pid = started(paxos_kv_entity_instance:run_start(Start, Context)),
     true = link(Pid),
     Tree = tree(Subject, Pid),
-    Slot ! {started, self(), {Id, Pid, maps:get(type, Spec), maps:get(modules, Spec)}, Tree},
+    Row = {Id, Pid, maps:get(type, Spec), maps:get(modules, Spec)},
+    Slot ! {started, self(), Row, traits(Subject, Pid), Tree},
     gen_server:enter_loop(?MODULE, [], {Pid, Spec, Subject}, self(), hibernate).
+
+%% The slot of a singleton sends its child nothing.
+traits({singleton, _}, _) ->
+    #{module => undefined, loop => plain, takes_requests => false};
+traits(_, Pid) ->
+    paxos_kv_entity_process:traits(Pid).
 
 %% An entity without descendants has an empty tree, which saves the search for orphans at its exit.
 tree({singleton, _}, Pid) ->

@@ -1,134 +1,141 @@
-%% @private Sends a call or a batch of casts to an instance, and follows its progress there.
+%% @private The debug function of sys by which a slot follows the callbacks of its instance. An
+%% instance is the user's own process, so no other code of this client runs around them.
 %%
-%% An instance is the user's own process, so no code of this client runs around its callbacks.
-%% Each request is therefore preceded by a debug function of sys, which removes itself afterwards.
-%% It records that the callback has begun, which the slot can still read after the instance has
-%% exited. After the last request it sends `{handled, Tag}' to the slot, unless the callback has
-%% returned a reply. It also measures the service time, from the send to the return, which thus
-%% includes the work that the previous request has left to handle_continue/2.
-%%
-%% The instance sends each further cast of a batch to itself. Its mailbox thus has one request at a
-%% time, and the signal to stop does not wait behind the others.
+%% The slot gets `{mailbox, {began, Receipt}}' before each callback, and `{mailbox, returned}' after
+%% it. If the slot has asked for a check, the instance then calls it with `{check, running}', and
+%% removes the messages in the reply from its mailbox. A check adds no message to that mailbox, so
+%% it affects neither a timeout nor the hibernation of a gen_server.
 -module(paxos_kv_entity_delivery).
 
--export([new/1,
-         probe/1,
-         install/4,
-         is_receipt/2,
-         call/4,
-         casts/4,
-         begun/1,
-         handled/1,
-         on_event/3]).
+-export([new/0,
+         follow/2,
+         set_mode/2,
+         receipts/1,
+         receipt/1]).
 
--export_type([progress/0]).
+-export([install/4,
+         is_call/2,
+         on_event/3,
+         before_exit/1]).
 
-%% The counters of one instance: see begun/1 and handled/1.
--opaque progress() :: {atomics:atomics_ref(), paxos_kv_entity_admission:samples()}.
+-export_type([control/0,
+              receipt/0]).
 
--type awaited() :: {call, Tag :: term()} | {cast, term()}.
--type delivery() :: {Slot :: pid(), Tag :: reference(), progress()}.
-%% SentAt is in monotonic microseconds.
--type trace() ::
-    {sent, awaited(), Rest :: [term()], SentAt :: integer(), delivery()} |
-    {begun, SentAt :: integer(), delivery()}.
+%% What a slot shares with one instance: the mode, and the number of receipts.
+-opaque control() :: atomics:atomics_ref().
 
-%% The key under which an instance keeps the rest of a batch, which a message would copy.
--define(REST, {?MODULE, rest}).
-%% The indexes of the counters.
--define(BEGUN, 1).
--define(HANDLED, 2).
-%% After a cast that takes this long, the slot gets `progressed' although the batch continues, so
-%% that it can acknowledge a waiting cast. In microseconds.
--define(SLOW_CAST, 1000).
+%% A cast has no tag, and a hash saves copying it.
+-type receipt() :: {call, Tag :: term()} | {cast, Hash :: non_neg_integer()} | other.
+-type trace() :: {between | running, Slot :: pid(), control()}.
 
--spec new(paxos_kv_entity_admission:samples()) -> progress().
-new(Samples) ->
-    {atomics:new(2, []), Samples}.
+%% The indexes of a control.
+-define(MODE, 1).
+-define(RECEIPTS, 2).
+%% The modes.
+-define(OFF, 0).
+-define(REPORT, 1).
+-define(CHECK, 2).
 
-%% @doc Requests the behaviour of a process, as sys:get_status/1 does. The caller gets
-%% `{probed, Status}' if the process handles system messages.
--spec probe(pid()) -> ok.
-probe(Server) ->
-    Server ! {system, {self(), probed}, get_status},
-    ok.
+-spec new() -> control().
+new() ->
+    atomics:new(2, []).
 
-%% @doc Sends a call, whose reply is `{Tag, Reply}'.
--spec call(pid(), term(), Tag :: reference(), progress()) -> ok.
-call(Server, Request, Tag, Progress) ->
-    trace(Server, {call, Tag}, [], {self(), Tag, Progress}),
-    Server ! {'$gen_call', {self(), Tag}, Request},
-    ok.
+%% @doc Installs the debug function for the calling slot, unless Server has it.
+-spec follow(Server :: pid(), control()) -> ok.
+follow(Server, Control) ->
+    _ = atomics:compare_exchange(Control, ?MODE, ?OFF, ?REPORT),
+    install(Server, ?MODULE, fun ?MODULE:on_event/3, {between, self(), Control}).
 
--spec casts(pid(), [term(), ...], Tag :: reference(), progress()) -> ok.
-casts(Server, [Message | Rest], Tag, Progress) ->
-    cast(Server, Message, Rest, {self(), Tag, Progress}).
+%% @doc With off, the debug function removes itself.
+-spec set_mode(off | report | check, control()) -> ok.
+set_mode(off, Control) ->
+    atomics:put(Control, ?MODE, ?OFF);
+set_mode(report, Control) ->
+    atomics:put(Control, ?MODE, ?REPORT);
+set_mode(check, Control) ->
+    atomics:put(Control, ?MODE, ?CHECK).
 
-cast(Server, Message, Rest, Delivery) ->
-    trace(Server, {cast, Message}, Rest, Delivery),
-    gen_server:cast(Server, Message).
+%% @doc Returns the number of messages began, including those that the slot has not read yet.
+-spec receipts(control()) -> non_neg_integer().
+receipts(Control) ->
+    atomics:get(Control, ?RECEIPTS).
 
-trace(Server, Awaited, Rest, {_, Tag, _} = Delivery) ->
-    SentAt = erlang:monotonic_time(microsecond),
-    install(Server, Tag, fun ?MODULE:on_event/3, {sent, Awaited, Rest, SentAt, Delivery}).
+-spec receipt(Message :: term()) -> receipt().
+receipt({'$gen_call', {_, Tag}, _}) ->
+    {call, Tag};
+receipt({'$gen_cast', Message}) ->
+    {cast, erlang:phash2(Message, 1 bsl 32)};
+receipt(_) ->
+    other.
 
-%% @doc Like sys:install/2, but does not wait. The reply is sent to a reference, which drops it.
+%% @doc Like sys:install/2, but does not wait.
 -spec install(pid(), Id :: term(), fun((State, term(), term()) -> State | done), State) -> ok.
 install(Server, Id, Fun, State) ->
-    Server ! {system, {make_ref(), ignored}, {debug, {install, {Id, Fun, State}}}},
-    ok.
+    paxos_kv_entity_process:send_system(Server, {debug, {install, {Id, Fun, State}}}).
 
-%% @doc Returns the number of requests that the instance has begun.
--spec begun(progress()) -> non_neg_integer().
-begun({Counters, _}) ->
-    atomics:get(Counters, ?BEGUN).
+%% @doc Whether a debug event is the receipt of the call with this tag.
+-spec is_call(Event :: term(), Tag :: term()) -> boolean().
+is_call(Event, Tag) ->
+    classify(Event, between) =:= {began, {call, Tag}}.
 
-%% @doc Returns that number as of the last message `handled', which the slot may not have read yet.
--spec handled(progress()) -> non_neg_integer().
-handled({Counters, _}) ->
-    atomics:get(Counters, ?HANDLED).
-
-%% @doc The debug function, which runs in the instance. Other processes may send to the instance
-%% too. The first event after the receipt of a request follows the return of its callback.
+%% @doc The debug function, which runs in the instance.
 -spec on_event(trace(), Event :: term(), Name :: term()) -> trace() | done.
-on_event({sent, Awaited, Rest, SentAt, {_, _, {Counters, _}} = Delivery} = Trace, Event, _) ->
-    case is_receipt(Event, Awaited) of
-        true ->
-            ok = atomics:add(Counters, ?BEGUN, 1),
-            _ = [put(?REST, Rest) || Rest =/= []],
-            {begun, SentAt, Delivery};
-        false ->
-            Trace
-    end;
-on_event({begun, SentAt, {_, _, {_, Samples}} = Delivery}, Event, _) ->
-    Duration = erlang:monotonic_time(microsecond) - SentAt,
-    ok = paxos_kv_entity_admission:add_sample(Duration, Samples),
-    case Event of
-        {out, _Reply, _To, _State} ->
-            ok;
+on_event({Phase, _, Control} = Trace, Event, _) ->
+    case atomics:get(Control, ?MODE) of
+        ?OFF ->
+            done;
         _ ->
-            continue(erase(?REST), Duration, Delivery)
-    end,
-    done.
+            report(classify(Event, Phase), Trace)
+    end.
 
-continue([Message | Rest], Duration, {Slot, _, _} = Delivery) ->
-    _ = put(?REST, Rest),
-    _ = [Slot ! progressed || Duration >= ?SLOW_CAST],
-    cast(self(), Message, [], Delivery);
-continue(_, _, {Slot, Tag, {Counters, _} = Progress}) ->
-    ok = atomics:put(Counters, ?HANDLED, begun(Progress)),
-    Slot ! {handled, Tag},
-    ok.
+%% The events of a gen_server come first. A gen_statem also logs the events that a callback inserts.
+classify({in, Message}, _) ->
+    {began, receipt(Message)};
+classify({noreply, _State}, _) ->
+    returned;
+classify({out, _Reply, _To, _State}, _) ->
+    returned;
+classify({in, {{call, From}, Request}, _State}, between) ->
+    {began, receipt({'$gen_call', From, Request})};
+classify({in, {cast, Message}, _State}, between) ->
+    {began, receipt({'$gen_cast', Message})};
+classify({in, _Event, _State}, between) ->
+    {began, other};
+classify({Outcome, _Event, _State, _Next}, _) when Outcome =:= consume; Outcome =:= postpone ->
+    returned;
+classify(_, _) ->
+    none.
 
-%% @doc Whether a debug event of a gen_server or a gen_statem is the receipt of a request.
--spec is_receipt(Event :: term(), awaited()) -> boolean().
-is_receipt({in, {'$gen_call', {_, Tag}, _}}, {call, Tag}) ->
-    true;
-is_receipt({in, {'$gen_cast', Message}}, {cast, Message}) ->
-    true;
-is_receipt({in, {{call, {_, Tag}}, _}, _State}, {call, Tag}) ->
-    true;
-is_receipt({in, {cast, Message}, _State}, {cast, Message}) ->
-    true;
-is_receipt(_, _) ->
-    false.
+report({began, _} = Event, {_, Slot, Control}) ->
+    ok = atomics:add(Control, ?RECEIPTS, 1),
+    Slot ! {mailbox, Event},
+    {running, Slot, Control};
+%% The mode is read after the send. So if a check is missed, the slot already has the message.
+report(returned, {_, Slot, Control}) ->
+    Slot ! {mailbox, returned},
+    _ = atomics:get(Control, ?MODE) =:= ?CHECK andalso check(Slot, running),
+    {between, Slot, Control};
+report(none, Trace) ->
+    Trace.
+
+%% @doc Lets the slot read the mailbox of the calling instance, which runs no further callback.
+-spec before_exit(Slot :: pid()) -> ok.
+before_exit(Slot) ->
+    check(Slot, exiting).
+
+check(Slot, Status) ->
+    try gen_server:call(Slot, {check, Status}, infinity) of
+        Withdrawn ->
+            lists:foreach(fun remove/1, Withdrawn)
+    catch
+        exit:_ ->
+            ok % the exit signal of the slot follows
+    end.
+
+remove(Message) ->
+    receive
+        Message ->
+            ok
+    after 0 ->
+        ok
+    end.

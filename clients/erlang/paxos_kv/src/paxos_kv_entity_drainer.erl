@@ -70,8 +70,9 @@ drain(#{name := Name, table := Table, shutdown := Shutdown} = Kind, Host) ->
     announce(paxos_kv_entity_host:drain(Host), paxos_kv_entity_store:host_key(Name, Host),
              min(Deadline, paxos_kv_retry:deadline(?ANNOUNCE_TIMEOUT))),
     ok = paxos_kv_entity_balancer:drain(Table),
-    _ = await(fun is_empty/1, Host, Deadline - Shutdown div 4) orelse
-        hurry(Host, Deadline) orelse
+    _ = await(fun is_empty/1, Host, Deadline - Shutdown * 2 div 3) orelse
+        escalate(finish, Host, Deadline - Shutdown div 4) orelse
+        escalate(hurry, Host, Deadline) orelse
         abandon(Kind, Host),
     log_lost_casts(paxos_kv_entity_table:lost_casts(Table), Kind),
     ok = paxos_kv_entity_host:unlock(Host),
@@ -85,9 +86,10 @@ announce({held, Rev}, Key, Deadline) ->
 announce(none, _, _) ->
     ok.
 
-%% In the last quarter of the time, the chance to save matters more than the remaining requests.
-hurry(Host, Deadline) ->
-    _ = [paxos_kv_entity_slot:move(Slot, hurry)
+%% Overlapping calls would never end, so after a third of the time no further one begins. In the
+%% last quarter, the chance to save matters more than the remaining requests.
+escalate(Urgency, Host, Deadline) ->
+    _ = [paxos_kv_entity_slot:move(Slot, Urgency)
          || {_, Slot, _} <- paxos_kv_entity_host:slots(Host)],
     await(fun is_empty/1, Host, Deadline).
 
@@ -95,7 +97,8 @@ log_lost_casts(0, _) ->
     ok;
 log_lost_casts(Casts, #{name := Name, shutdown := Shutdown}) ->
     ?LOG_WARNING("paxos_kv: ~b acknowledged casts to entities of ~0tp are lost, because the drain "
-                 "had no time for them within ~b ms; raise the option shutdown",
+                 "had no time for them within ~b ms, and no other host has adopted them; "
+                 "raise the option shutdown",
                  [Casts, Name, Shutdown]).
 
 abandon(#{name := Name, shutdown := Shutdown}, Host) ->

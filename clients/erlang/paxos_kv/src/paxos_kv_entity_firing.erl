@@ -40,10 +40,9 @@ offer(Server, Tag, Expected) ->
 conclude(Server, HasSucceeded) ->
     send_step(Server, {conclude, HasSucceeded}).
 
-%% This is the message of sys:replace_state/2. Its reply would copy the state, so it is addressed to
-%% a reference, which drops it. The step is sent apart, because a purge invalidates a closure.
+%% The step is sent apart, because a purge invalidates a closure.
 send_step(Server, Step) ->
-    Server ! {system, {make_ref(), ignored}, {replace_state, fun ?MODULE:run/1}},
+    ok = paxos_kv_entity_process:send_system(Server, {replace_state, fun ?MODULE:run/1}),
     Server ! {?MODULE, Step},
     ok.
 
@@ -125,7 +124,7 @@ withdraw(#firing{from = From}) ->
 %% @doc The debug function that follows the call, as in paxos_kv_entity_delivery.
 -spec on_event(trace(), Event :: term(), Name :: term()) -> trace() | done.
 on_event({sent, {_, Tag} = From} = Trace, Event, _) ->
-    case {get(?MODULE), paxos_kv_entity_delivery:is_receipt(Event, {call, Tag})} of
+    case {get(?MODULE), paxos_kv_entity_delivery:is_call(Event, Tag)} of
         {#firing{from = From, alarm = Alarm}, true} ->
             notify(From, {began, Alarm}),
             {began, From};

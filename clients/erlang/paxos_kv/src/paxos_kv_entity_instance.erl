@@ -10,6 +10,7 @@
 
 -export([start_link/2,
          init/2,
+         enter_loop/1,
          run_start/2,
          offer/1,
          simulate/2,
@@ -39,13 +40,16 @@
 
 %% The key under which a parent keeps the context of its child.
 -define(OFFER, {?MODULE, offer}).
+%% The key of the arguments of enter_loop.
+-define(ARGUMENTS, {?MODULE, arguments}).
 %% The behaviours whose modules need a start function.
 -define(OTHER_BEHAVIOURS,
         [supervisor, supervisor_bridge, gen_event,
          'Elixir.Supervisor', 'Elixir.DynamicSupervisor']).
 
-%% @doc Starts an instance without waiting for it. The slot gets `{started, Instance, Row, Tree}'
-%% after init/1, with a row of supervisor:which_children/1 and the descendants of the instance.
+%% @doc Starts an instance without waiting for it. After init/1, the slot gets
+%% `{started, Instance, Row, Traits, Tree}', with a row of supervisor:which_children/1 and the
+%% descendants of the instance.
 -spec start_link(module(), context()) -> pid().
 start_link(Module, Context) ->
     proc_lib:spawn_link(?MODULE, init, [Module, Context]).
@@ -106,8 +110,26 @@ declared_behaviour(Module) ->
 -spec serve(gen_server | gen_statem, module(), [term()], context()) -> no_return().
 serve(Behaviour, Module, Arguments, #{slot := Slot, id := Id}) ->
     Tree = paxos_kv_tree:members([self()]) -- [self()],
-    Slot ! {started, self(), {Id, self(), worker, [Module]}, Tree},
-    apply(Behaviour, enter_loop, [Module, [] | Arguments]).
+    Traits = paxos_kv_entity_process:traits(Module),
+    Slot ! {started, self(), {Id, self(), worker, [Module]}, Traits, Tree},
+    enter_loop(Behaviour, [Module, [] | Arguments], Slot).
+
+%% Runs `try Behaviour:enter_loop(...) after before_exit(Slot) end'. The try is interpreted, because
+%% two reloads of this client would kill a process that has its code on the stack. The arguments are
+%% passed in the process dictionary, so that the try does not retain the first state.
+enter_loop(Behaviour, Arguments, Slot) ->
+    _ = put(?ARGUMENTS, Arguments),
+    Line = erl_anno:new(0),
+    Call = fun(Module, Function, Forms) ->
+               {call, Line, {remote, Line, {atom, Line, Module}, {atom, Line, Function}}, Forms}
+           end,
+    Loop = Call(?MODULE, enter_loop, [{atom, Line, Behaviour}]),
+    After = Call(paxos_kv_entity_delivery, before_exit, [{var, Line, 'Slot'}]),
+    erl_eval:expr({'try', Line, [Loop], [], [], [After]}, #{'Slot' => Slot}).
+
+-spec enter_loop(gen_server | gen_statem) -> no_return().
+enter_loop(Behaviour) ->
+    apply(Behaviour, enter_loop, erase(?ARGUMENTS)).
 
 %% @doc Runs the user's code of a start. As in OTP, a thrown term is its result. After an exit, the
 %% slot gets `{raised, Instance, Stack}' for its log.
@@ -300,5 +322,6 @@ keep({error, Reason}, _) ->
 fail_save(Reason) ->
     #{slot := Slot} = context(),
     Slot ! {save_failed, Reason},
+    ok = paxos_kv_entity_delivery:before_exit(Slot),
     true = exit(self(), kill),
     exit(killed).

@@ -10,10 +10,12 @@
          phase/1,
          awaits_quiet/1,
          takes_orders/1,
+         adopts/1,
          requests/1]).
 
 -export_type([life/0,
               mode/0,
+              casts/0,
               event/0,
               action/0,
               policy/0]).
@@ -32,6 +34,11 @@
 %% The requests that end an entity's run. Each slot replies to all of its orders together.
 -type order() :: stop | delete.
 
+%% The acknowledged casts that no instance has begun. kept: the host keeps the record and starts a
+%% successor. adopted: likewise, but their previous host may not have released the record yet.
+%% movable: a drain has no more time for them, so they are handed over.
+-type casts() :: none | kept | adopted | movable.
+
 -type event() ::
     %% The results of a claim. unclaimed: it was not attempted.
     claimed | unclaimed | {owned, pid()} | {refused, Reason :: term()} |
@@ -41,12 +48,11 @@
     %% restart without a delay cannot loop. awaited: requests wait for its successor.
     progressed | awaited | alarm_near |
     {order, order()} |
-    %% move: the entity has to leave now, as in a drain. misplaced: it belongs on a host that has
-    %% joined, and leaves once its instance is quiet, with no callback, cast or call in progress.
+    %% move: the entity has to leave now, as after a restore. misplaced: it belongs on another host,
+    %% and leaves once its instance is quiet: see paxos_kv_entity_dispatcher.
     move | misplaced | quiet |
-    %% Whether earlier instances have left acknowledged casts. Those cannot move, because newer
-    %% requests could overtake them, so the host keeps the record and starts a successor.
-    {has_casts, boolean()} |
+    %% This precedes each other event.
+    {casts, casts()} |
     released | backoff_over | request | idle | {lost, Reason :: term()}.
 
 -type action() ::
@@ -55,6 +61,8 @@
     %% stop lets the instance finish its requests, and abort does not.
     stop | abort |
     {release, idle | wanted} | delete | {back_off, Ms :: pos_integer()} |
+    %% Passes the casts to the next host, and then releases the record, if the slot has it.
+    {hand_over, {release, idle | wanted} | none} |
     {answer_orders, {ok, ok} | {moved, pid()} | {error, term()}} |
     {report, failed | crashed | stopped | ignored | moved | delete_failed, Reason :: term()} |
     %% Wanted: another host has to start the entity.
@@ -71,7 +79,7 @@
     leaving = false :: boolean(),
     %% A move waits for the event quiet.
     misplaced = false :: boolean(),
-    has_casts = false :: boolean(),
+    casts = none :: casts(),
     %% After the last release, the entity has to start without a request.
     wanted = false :: boolean(),
     %% A request has arrived since the last instance ended.
@@ -114,6 +122,11 @@ awaits_quiet(#life{phase = Phase, misplaced = Misplaced}) ->
 takes_orders(#life{phase = Phase}) ->
     ?HAS_INSTANCE(Phase) orelse Phase =:= claiming orelse Phase =:= backoff.
 
+%% @doc Whether the slot can take the casts of another host.
+-spec adopts(life()) -> boolean().
+adopts(#life{phase = Phase, leaving = Leaving}) ->
+    not Leaving andalso lists:member(Phase, [claiming, starting, serving, backoff]).
+
 -spec requests(life()) -> policy().
 requests(#life{phase = serving}) ->
     deliver;
@@ -141,8 +154,8 @@ next({lost, Reason}, #life{phase = Phase} = L) when ?HAS_INSTANCE(Phase) ->
     {[abort], L#life{phase = lost, cause = {lost, Reason}}};
 next({lost, Reason}, #life{phase = Phase} = L) when Phase =/= lost ->
     after_loss(L#life{cause = {lost, Reason}});
-next({has_casts, HasCasts}, L) ->
-    {[], L#life{has_casts = HasCasts}};
+next({casts, Casts}, L) ->
+    {[], L#life{casts = Casts}};
 next(progressed, L) ->
     {[], L#life{progressed = true}};
 next(awaited, L) ->
@@ -166,16 +179,22 @@ next(request, #life{phase = Phase} = L) when Phase =:= releasing; Phase =:= back
 next(Event, #life{phase = Phase} = L) ->
     in_phase(Phase, Event, L).
 
-in_phase(claiming, claimed, #life{order = Order, has_casts = false} = L) when Order =/= none ->
+in_phase(claiming, claimed, #life{order = Order, casts = none} = L) when Order =/= none ->
     release(ordered, L);
-in_phase(claiming, claimed, #life{leaving = true, has_casts = false} = L) ->
+in_phase(claiming, claimed, #life{leaving = true, casts = none} = L) ->
     release(moved, L);
+in_phase(claiming, claimed, #life{casts = movable} = L) ->
+    hand_over(release(moved, L));
 in_phase(claiming, claimed, L) ->
     {[start], L#life{phase = starting, restarted = false}};
-in_phase(claiming, unclaimed, #life{has_casts = false} = L) ->
+in_phase(claiming, unclaimed, #life{casts = none} = L) ->
     retire(L);
 in_phase(claiming, unclaimed, L) ->
     back_off(L);
+in_phase(claiming, {owned, _}, #life{leaving = true, casts = Casts} = L) when Casts =/= none ->
+    hand_over_unclaimed(L);
+in_phase(claiming, {owned, _}, #life{casts = adopted} = L) ->
+    {[{back_off, ?MIN_BACKOFF}], L#life{phase = backoff}};
 in_phase(claiming, {owned, _} = Cause, L) ->
     retire(L#life{cause = Cause, wanted = false});
 in_phase(claiming, {refused, Reason}, L) ->
@@ -184,8 +203,7 @@ in_phase(claiming, {refused, Reason}, L) ->
 in_phase(starting, started, #life{order = Order} = L) when Order =/= none ->
     {[serve, stop], L#life{phase = stopping, cause = ordered}};
 in_phase(starting, started, #life{leaving = true} = L) ->
-    {Actions, Stopping} = leave(L#life{phase = serving}),
-    {[serve | Actions], Stopping};
+    {[serve], L#life{phase = serving, misplaced = true}};
 in_phase(starting, started, L) ->
     {[serve], L#life{phase = serving}};
 in_phase(starting, {exited, {shutdown, ignore}}, L) ->
@@ -224,7 +242,7 @@ in_phase(releasing, released, #life{mode = Mode, cause = Cause} = L)
 in_phase(releasing, released, L) ->
     retire(L);
 in_phase(backoff, backoff_over,
-         #life{mode = on_demand, requested = false, has_casts = false} = L) ->
+         #life{mode = on_demand, requested = false, casts = none} = L) ->
     retire(L#life{cause = none});
 in_phase(backoff, backoff_over, L) ->
     claim(L);
@@ -250,8 +268,10 @@ answer_orders(Reply, {Actions, L}) ->
 %% A claim, a start or a release in progress is completed first.
 leave(#life{phase = serving} = L) ->
     report(moved, moved, {[stop], L#life{phase = stopping, cause = moved}});
-leave(#life{phase = backoff, has_casts = false} = L) ->
+leave(#life{phase = backoff, casts = none} = L) ->
     retire(L);
+leave(#life{phase = backoff, casts = movable} = L) ->
+    claim(L);
 leave(L) ->
     {[], L}.
 
@@ -260,8 +280,10 @@ after_instance(Cause, #life{misplaced = true, leaving = false} = L) ->
 after_instance(crashed, #life{progressed = true, leaving = false} = L)
   when L#life.requested; L#life.mode =:= remembered ->
     claim(L);
-after_instance(Cause, #life{has_casts = false} = L) ->
+after_instance(Cause, #life{casts = none} = L) ->
     release(Cause, L);
+after_instance(Cause, #life{casts = movable} = L) ->
+    hand_over(release(Cause, L));
 after_instance(_, #life{progressed = true} = L) ->
     claim(L);
 %% Casts that no instance begins must not prevent a delete or a stop.
@@ -306,7 +328,18 @@ release(moved, #life{alarm_near = true} = L) ->
 release(Cause, L) ->
     {[{release, idle}], L#life{phase = releasing, cause = Cause, wanted = false}}.
 
-back_off(#life{leaving = true, has_casts = false} = L) ->
+hand_over({[{release, _} = Release], L}) ->
+    {[{hand_over, Release}], L};
+hand_over({[delete], _} = Delete) ->
+    Delete.
+
+hand_over_unclaimed(L) ->
+    answer_orders({error, unavailable},
+                  {[{hand_over, none}], L#life{phase = releasing, cause = moved}}).
+
+back_off(#life{casts = movable} = L) ->
+    hand_over_unclaimed(L);
+back_off(#life{leaving = true, casts = none} = L) ->
     retire(L);
 back_off(#life{delay = Delay} = L) ->
     {[{back_off, Delay}], L#life{phase = backoff, delay = min(2 * Delay, ?MAX_BACKOFF)}}.

@@ -130,6 +130,21 @@ log(Subject, lost_casts, Casts) ->
     ?LOG_WARNING("paxos_kv: ~b acknowledged casts to ~ts are lost, "
                  "because the host has lost its key, or no instance has started for them",
                  [Casts, name(Subject)]);
+log(Subject, uncertain_casts, Casts) ->
+    ?LOG_WARNING("paxos_kv: up to ~b acknowledged casts to ~ts are lost, because it has exited "
+                 "after its own receive may have taken them; batch with the timeout 0 instead",
+                 [Casts, name(Subject)]);
+log(Subject, unordered_casts, Casts) ->
+    ?LOG_WARNING("paxos_kv: newer requests may have overtaken ~b acknowledged casts to ~ts, "
+                 "because its next host has release 0.5 or earlier; upgrade that host",
+                 [Casts, name(Subject)]);
+log({#{table := Table}, _} = Subject, postponed_by_init, _) ->
+    _ = ets:insert_new(Table, {{logged, postponed_by_init}}) andalso
+            ?LOG_WARNING("paxos_kv: ~ts is idle, but init has postponed the alarm, so the instance "
+                         "keeps running until it fires; "
+                         "set the alarm in init only if none is saved",
+                         [name(Subject)]),
+    ok;
 log({singleton, _} = Subject, ignored, _) ->
     ?LOG_NOTICE("paxos_kv: ~ts returned ignore on this node; other nodes may start it",
                 [name(Subject)]);

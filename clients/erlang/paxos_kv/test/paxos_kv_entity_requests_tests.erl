@@ -1,240 +1,284 @@
-%% The queue of a slot. The test process is the slot, and this module is the instance.
+%% Requests from their arrival until their callback. The test process is both the slot and the
+%% caller, and this module is the instance.
 -module(paxos_kv_entity_requests_tests).
 
 -include_lib("eunit/include/eunit.hrl").
 
--export([init/1, handle_call/3, handle_cast/2]).
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -define(LIMIT, 4096).
-%% A time that no backlog of these tests exceeds, in milliseconds.
--define(FOREVER, 16#ffffffff).
+%% In milliseconds.
+-define(PATIENT, 60000).
+
+-record(slot, {server, budget, requests, alarm, dispatcher, goal = stay, reached = false}).
 
 init(Test) ->
     {ok, Test}.
 
-handle_call(_, _, Test) ->
+handle_call(Message, _, Test) ->
+    _ = handle_cast(Message, Test),
     {reply, ok, Test}.
 
-handle_cast(exit, Test) ->
-    {stop, normal, Test};
-handle_cast(block, Test) ->
-    Test ! {blocked, self()},
-    receive proceed -> {noreply, Test} end;
-handle_cast({sleep, Ms}, Test) ->
-    ok = timer:sleep(Ms),
+handle_cast({block, Then}, Test) ->
+    Test ! blocked,
+    receive proceed -> Then() end,
     {noreply, Test};
 handle_cast(N, Test) ->
     Test ! {got, N},
     {noreply, Test}.
 
-%% A slot that has many senders accepts many casts before it learns that one is handled.
-many_senders_do_not_overflow_a_fast_instance_test_() ->
-    with_instance(fun(Server, New) ->
-        Round = fun(I, R) -> turn(Server, accept(lists:seq(I * 64, I * 64 + 63), R)) end,
-        _ = finish(Server, lists:foldl(Round, New, lists:seq(0, 99))),
-        ?assertEqual(lists:seq(0, 6399), received())
-    end).
+handle_info(Message, Test) ->
+    handle_cast(Message, Test).
 
-%% The message handled can be behind thousands of casts in the mailbox of the slot.
-next_batch_does_not_wait_for_the_message_handled_test_() ->
-    with_instance(fun(Server, New) ->
-        Sent = send([1], Server, New),
-        receive {handled, _} -> ok end,
-        _ = paxos_kv_entity_requests:advance(Server, infinity, accept([2], Sent)),
-        _ = sys:get_state(Server),
-        ?assertEqual([1, 2], received())
-    end).
+requests_test_() ->
+    Tests = [fun unread_receipts_do_not_count_against_limit/1,
+             fun successor_gets_requests_that_have_not_begun/1,
+             fun killed_taker_gets_no_request_twice/1,
+             fun hurry_does_not_wait_for_backlog/1,
+             fun finish_handles_only_casts/1,
+             fun instance_becomes_quiet_without_debug_function/1,
+             fun pause_survives_flush_of_mailbox/1,
+             fun pause_keeps_suspension_by_user/1,
+             fun expired_call_does_not_begin/1,
+             fun late_call_is_refused_only_in_overload/1,
+             fun cast_waits_near_limit_unless_instance_stalls/1,
+             fun host_limits_bytes_and_requests/1,
+             fun adopted_casts_precede_waiting_requests/1,
+             fun malformed_batch_is_refused_whole/1,
+             fun alarm_divides_casts/1],
+    [{atom_to_list(element(2, erlang:fun_info(Test, name))),
+      {spawn, {timeout, 60, fun() -> run(Test) end}}}
+     || Test <- Tests].
 
-successor_gets_the_casts_that_were_not_begun_test_() ->
-    with_instance(fun(Server, New) ->
-        Monitor = monitor(process, Server),
-        Sent = send([1, 2, exit, 3, 4], Server, New),
-        receive {'DOWN', Monitor, _, _, normal} -> ok end,
-        Left = paxos_kv_entity_requests:after_exit(accept([5], Sent)),
-        ?assertEqual([1, 2], received()),
-        ?assert(paxos_kv_entity_requests:has_casts(Left)),
-        ?assert(paxos_kv_entity_requests:has_progressed(Left)),
-        {ok, Successor} = gen_server:start(?MODULE, self(), []),
-        _ = finish(Successor, Left),
-        ok = gen_server:stop(Successor),
-        ?assertEqual([3, 4, 5], received())
-    end).
+%% Each test also shows that all requests return their budget.
+run(Test) ->
+    Budget = paxos_kv_entity_budget:new(),
+    Subject = {#{name => kind, budget => Budget}, <<"id">>},
+    New = #slot{budget = Budget, requests = paxos_kv_entity_requests:new(Subject),
+                alarm = paxos_kv_entity_alarm:new(Subject)},
+    Ended = kill(Test(start(false, New))),
+    _ = paxos_kv_entity_inbox:take_casts(inbox(Ended)),
+    _ = paxos_kv_entity_requests:settle({reply, {error, ignore}}, Ended#slot.requests),
+    ?assertEqual([ok, busy], [paxos_kv_entity_budget:reserve(N, Budget) || N <- [64 bsl 20, 1]]).
 
-stop_does_not_wait_for_the_rest_of_a_batch_test_() ->
-    with_instance(fun(Server, New) ->
-        Monitor = monitor(process, Server),
-        Sent = send([block, 1, 2, 3], Server, New),
-        receive {blocked, Server} -> ok end,
-        Server ! {system, {self(), stopped}, {terminate, shutdown}},
-        Server ! proceed,
-        receive {'DOWN', Monitor, _, _, shutdown} -> ok end,
-        ?assertEqual([], received()),
-        Left = paxos_kv_entity_requests:after_exit(Sent),
-        ?assertMatch({3, _}, paxos_kv_entity_requests:drop_casts(Left))
-    end).
+unread_receipts_do_not_count_against_limit(#slot{server = Server} = S) ->
+    Round = fun(_, Acc) ->
+                Sent = casts(lists:seq(1, 1000), Acc),
+                _ = sys:get_state(Server),
+                Sent
+            end,
+    Done = lists:foldl(Round, S, lists:seq(1, 5)),
+    ?assertEqual(5000, length(received())),
+    Done.
 
-batch_survives_the_removal_of_debug_functions_test_() ->
-    with_instance(fun(Server, New) ->
-        Sent = send([block, 1, 2], Server, New),
-        receive {blocked, Server} -> ok end,
-        Server ! {system, {self(), removed}, {debug, no_debug}},
-        Server ! proceed,
-        _ = finish(Server, Sent),
-        ?assertEqual([1, 2], received())
-    end).
+successor_gets_requests_that_have_not_begun(S) ->
+    Queued = casts(lists:seq(3, 100), call(2, ?PATIENT, casts([1], block(S)))),
+    Done = reach(quiet, start(false, kill(Queued))),
+    ?assertEqual(lists:seq(1, 100), received()),
+    Done.
 
-limit_counts_the_casts_of_a_batch_test_() ->
-    with_instance(fun(Server, New) ->
-        Sent = send([block, 1, 2, 3], Server, New),
-        receive {blocked, Server} -> ok end,
-        Full = accept(lists:seq(4, ?LIMIT), Sent),
-        ?assertMatch({{error, busy}, _}, add(0, Full))
-    end).
+killed_taker_gets_no_request_twice(S) ->
+    Queued = call(2, ?PATIENT, casts([1], block(start(true, kill(S))))),
+    Done = reach(quiet, start(false, kill(Queued))),
+    ?assertEqual([], received()),
+    expect(2, {error, indeterminate}, Done).
 
-host_limits_the_bytes_of_all_inboxes_test() ->
-    New = new(paxos_kv_entity_budget:new()),
-    Large = <<0:(1 bsl 20)/unit:8>>,
-    Full = accept(lists:duplicate(63, Large), New),
-    ?assertMatch({{error, busy}, _}, add(Large, Full)),
-    %% The first request for another entity does not wait.
-    ?assertMatch({{error, busy}, _}, add(0, accept([Large], New))).
+hurry_does_not_wait_for_backlog(S) ->
+    Done = reach(hurry, proceed(aim(hurry, casts([1, 2, 3], block(S))))),
+    ?assertEqual([], received()),
+    ?assertEqual(3, paxos_kv_entity_inbox:count(inbox(Done))),
+    Done.
 
-host_limits_the_requests_of_all_inboxes_test_() ->
-    {timeout, 60, fun() ->
-        New = new(paxos_kv_entity_budget:new()),
-        [Half | _] = [accept(lists:seq(1, 2048), New) || _ <- lists:seq(1, 32)],
-        ?assertMatch({{error, busy}, _}, add(0, Half))
-    end}.
+finish_handles_only_casts(S) ->
+    Finishing = aim(finish, casts([2], call(1, ?PATIENT, block(S)))),
+    Done = reach(finish, proceed(casts([4], call(3, ?PATIENT, Finishing)))),
+    ?assertEqual([2, 4], received()),
+    Done.
 
-every_request_returns_its_budget_test_() ->
-    with_instance(fun(Server, _) ->
-        Budget = paxos_kv_entity_budget:new(),
-        Monitor = monitor(process, Server),
-        Sent = send([1, exit, 2, 3], Server, new(Budget)),
-        receive {'DOWN', Monitor, _, _, normal} -> ok end,
-        Queued = add_call(60000, add_call(0, accept([4], Sent))),
-        Expired = receive {timeout, Timer, {request, N}} -> paxos_kv_entity_requests:expire(Timer, N, Queued) end,
-        {3, Dropped} = paxos_kv_entity_requests:drop_casts(paxos_kv_entity_requests:after_exit(Expired)),
-        Resent = paxos_kv_entity_requests:advance(Server, infinity, paxos_kv_entity_requests:settle(deliver, Server, Dropped)),
-        _ = paxos_kv_entity_requests:settle({reply, {error, ignore}}, undefined, paxos_kv_entity_requests:after_exit(Resent)),
-        ?assertEqual([ok, busy], [paxos_kv_entity_budget:reserve(Bytes, Budget) || Bytes <- [64 bsl 20, 1]])
-    end).
+instance_becomes_quiet_without_debug_function(#slot{server = Server} = S) ->
+    ok = sys:suspend(Server),
+    Queued = casts([1, 2], S),
+    ok = sys:no_debug(Server),
+    ok = sys:resume(Server),
+    Done = reach(quiet, start(false, kill(reach(quiet, Queued)))),
+    ?assertEqual([1, 2], received()),
+    Done.
 
-estimate_omits_the_longest_of_the_last_samples_test() ->
-    Estimate = fun(Durations) ->
-        Samples = paxos_kv_entity_admission:new(),
-        [paxos_kv_entity_admission:add_sample(Duration, Samples) || Duration <- Durations],
-        paxos_kv_entity_admission:estimate(Samples)
-    end,
-    ?assertEqual(0, Estimate([10, 10, 10])),
-    ?assertEqual(20, Estimate([10, 9000, 20, 30])),
-    ?assertEqual(5, Estimate([9000, 9000 | lists:duplicate(31, 5)])).
+pause_survives_flush_of_mailbox(#slot{server = Server} = S) ->
+    Server ! {block, fun() -> receive {system, _, suspend} -> ok end end},
+    reach(finish, proceed(S)).
 
-%% The backlog takes at least 10 s, and the estimate survives the instance.
-call_behind_a_long_backlog_is_refused_test_() ->
-    with_instance(fun(Server, New) ->
-        Slow = paxos_kv_entity_requests:after_exit(slow_down(Server, New)),
-        Queued = add_call(?FOREVER, accept(lists:seq(1, 1000), Slow)),
-        ?assertEqual([], replies()),
-        _ = add_call(13000, Queued),
-        ?assertEqual([{error, busy}], replies())
-    end).
+pause_keeps_suspension_by_user(#slot{server = Server} = S) ->
+    ok = sys:suspend(Server),
+    Server ! direct,
+    Done = reach(finish, S),
+    ?assertEqual([], received()),
+    Done.
 
-%% It is refused, or it has expired if the machine is slow.
-call_with_too_little_time_at_its_turn_is_not_sent_test_() ->
-    with_instance(fun(Server, New) ->
-        Sent = send([block], Server, slow_down(Server, New)),
-        receive {blocked, Server} -> ok end,
-        Queued = add_call(5, Sent),
-        Server ! proceed,
-        Ready = receive {handled, Tag} -> paxos_kv_entity_requests:handled(Tag, Queued) end,
-        _ = paxos_kv_entity_requests:advance(Server, infinity, Ready),
-        ?assertMatch([{error, _}], replies())
-    end).
+expired_call_does_not_begin(S) ->
+    Expired = expect(1, {error, unavailable}, casts([2], call(1, 20, block(S)))),
+    Done = await(fun is_idle/1, proceed(Expired)),
+    ?assertEqual([2], received()),
+    Done.
 
-cast_waits_until_the_backlog_fits_the_shutdown_time_test_() ->
-    with_instance(fun(Server, _) ->
-        check_backpressure(Server, slow_down(Server, new(paxos_kv_entity_budget:new(), 10)))
-    end).
+%% On a slow machine a call expires instead, and the test is repeated with longer times.
+late_call_is_refused_only_in_overload(S) ->
+    overload(100, S).
 
-cast_waits_for_an_empty_queue_in_a_drain_test_() ->
-    with_instance(fun(Server, _) ->
-        Budget = paxos_kv_entity_budget:new(),
-        ok = paxos_kv_entity_budget:drain(Budget),
-        check_backpressure(Server, new(Budget))
-    end).
-
-check_backpressure(Server, R) ->
-    Cast = {{self(), make_ref()}, cast, term_to_binary(2), paxos_kv_retry:deadline(?FOREVER)},
-    Waiting = paxos_kv_entity_requests:add(Cast, deliver, Server, accept([1], R)),
-    ?assertEqual({none, []}, {paxos_kv_entity_requests:promote(Waiting), replies()}),
-    {ok, Promoted} = paxos_kv_entity_requests:promote(finish(Server, Waiting)),
-    ?assertMatch([{ok, _}], replies()),
-    _ = finish(Server, Promoted),
-    ?assertEqual([1, 2], received()).
-
-alarm_divides_a_batch_test_() ->
-    with_instance(fun(Server, New) ->
-        Before = accept([1], slow_down(Server, New)),
-        Alarm = paxos_kv_entity_requests:position(),
-        Sent = paxos_kv_entity_requests:advance(Server, Alarm, accept([2], Before)),
-        ?assertEqual(none, paxos_kv_entity_requests:take_turn(Alarm, Sent)),
-        receive {handled, _} -> ok end,
-        Stopped = paxos_kv_entity_requests:advance(Server, Alarm, Sent),
-        ?assertEqual({alarm, [1]}, {paxos_kv_entity_requests:take_turn(Alarm, Stopped), received()})
-    end).
-
-%% Raises the estimate to at least 10 ms.
-slow_down(Server, R) ->
-    finish(Server, accept(lists:duplicate(4, {sleep, 10}), R)).
-
-replies() ->
-    receive {Ref, Reply} when is_reference(Ref) -> [Reply | replies()] after 0 -> [] end.
-
-new(Budget) ->
-    new(Budget, ?FOREVER).
-
-new(Budget, Shutdown) ->
-    paxos_kv_entity_requests:new({#{name => kind, budget => Budget, shutdown => Shutdown}, <<"id">>}).
-
-add_call(Timeout, R) ->
-    Request = {{self(), make_ref()}, call, term_to_binary(call), paxos_kv_retry:deadline(Timeout)},
-    paxos_kv_entity_requests:add(Request, deliver, undefined, R).
-
-with_instance(Test) ->
-    {spawn, {timeout, 60, fun() ->
-        {ok, Server} = gen_server:start(?MODULE, self(), []),
-        try
-            Test(Server, new(paxos_kv_entity_budget:new()))
-        after
-            exit(Server, kill)
-        end
-    end}}.
-
-add(Message, R) ->
-    Ref = make_ref(),
-    Request = {{self(), Ref}, cast, term_to_binary(Message), paxos_kv_retry:deadline(60000)},
-    Next = paxos_kv_entity_requests:add(Request, deliver, undefined, R),
-    receive {Ref, Reply} -> {Reply, Next} end.
-
-accept(Messages, R) ->
-    lists:foldl(fun(Message, Acc) -> {{ok, _}, Next} = add(Message, Acc), Next end, R, Messages).
-
-%% Sends the messages as one batch. Batches grow with the requests that an instance has handled.
-send(Messages, Server, R) ->
-    Warm = finish(Server, accept([0 || _ <- Messages], R)),
-    _ = received(),
-    paxos_kv_entity_requests:advance(Server, infinity, accept(Messages, Warm)).
-
-turn(Server, R) ->
-    Sent = paxos_kv_entity_requests:advance(Server, infinity, R),
-    receive {handled, Tag} -> paxos_kv_entity_requests:handled(Tag, Sent) end.
-
-finish(Server, R) ->
-    case paxos_kv_entity_requests:is_quiet(R) of
-        true -> R;
-        false -> finish(Server, turn(Server, R))
+overload(Unit, S) ->
+    Slow = {block, fun() -> ok end},
+    Queued = call(fresh, ?PATIENT, call(late, 7 * Unit, call(Slow, 4 * Unit, block(S)))),
+    ok = timer:sleep(2 * Unit + 2),
+    {First, Missed} = reply(Slow, proceed(Queued)),
+    {Second, Refused} = reply(late, proceed(Missed)),
+    {{ok, _}, Done} = reply(fresh, Refused),
+    ?assertNotEqual({error, busy}, First),
+    case {First, Second, received()} of
+        {{error, indeterminate}, {error, busy}, [fresh]} ->
+            Done;
+        _ ->
+            receive blocked -> ok after 0 -> ok end,
+            overload(2 * Unit, start(false, kill(Done)))
     end.
+
+cast_waits_near_limit_unless_instance_stalls(S) ->
+    Waiting = add(cast, last, ?PATIENT, casts(lists:seq(1, 3840), block(S))),
+    {{ok, _}, Accepted} = reply(last, Waiting),
+    ?assert(paxos_kv_entity_inbox:stalled_for(inbox(Accepted)) >= 1000),
+    expect(0, {error, busy}, add(cast, 0, ?PATIENT, casts(lists:seq(3842, ?LIMIT), Accepted))).
+
+%% The other entities of the host have used its budget. An instance without a backlog accepts one.
+host_limits_bytes_and_requests(#slot{budget = Budget} = S) ->
+    Check = fun(Others, Acc) ->
+                [ok = paxos_kv_entity_budget:reserve(Bytes, Budget) || Bytes <- Others],
+                Full = expect(2, {error, busy}, call(2, ?PATIENT, casts([1], block(Acc)))),
+                [paxos_kv_entity_budget:refund(Bytes, Budget) || Bytes <- Others],
+                await(fun is_idle/1, proceed(Full))
+            end,
+    lists:foldl(Check, S, [[64 bsl 20], lists:duplicate(65536, 0)]).
+
+adopted_casts_precede_waiting_requests(S) ->
+    #slot{requests = Requests} = Absent = kill(S),
+    Waiting = paxos_kv_entity_requests:add(request(cast, 5001, ?PATIENT), wait, Requests),
+    Chunks = [request(adopt, lists:map(fun erlang:term_to_binary/1, Chunk), ?PATIENT)
+              || Chunk <- [lists:seq(1, 4500), lists:seq(4501, 5000)]],
+    Adopted = lists:foldl(fun paxos_kv_entity_requests:adopt/2, Waiting, Chunks),
+    Done = reach(quiet, start(false, Absent#slot{requests = Adopted})),
+    ?assertEqual(lists:seq(1, 5001), received()),
+    Done.
+
+malformed_batch_is_refused_whole(S) ->
+    Refuse = fun(Bad, Acc) -> expect(Bad, {error, bad_request}, add(casts, Bad, ?PATIENT, Acc)) end,
+    Refused = lists:foldl(Refuse, S, [no_list, [term_to_binary(0), <<"no term">>]]),
+    Done = reach(quiet, add(casts, [term_to_binary(N) || N <- [1, 2]], ?PATIENT, Refused)),
+    ?assertEqual([1, 2], received()),
+    Done.
+
+alarm_divides_casts(#slot{server = Server, requests = Requests} = S) ->
+    Before = paxos_kv_entity_requests:add(request(cast, 1, ?PATIENT), deliver, Requests),
+    Alarm = paxos_kv_entity_request:position(),
+    After = paxos_kv_entity_requests:add(request(cast, 2, ?PATIENT), deliver, Before),
+    Sent = paxos_kv_entity_inbox:advance(Alarm, paxos_kv_entity_requests:inbox(After)),
+    ?assertEqual(none, paxos_kv_entity_inbox:take_turn(Alarm, Sent)),
+    _ = sys:get_state(Server),
+    Done = read_reports(S#slot{requests = paxos_kv_entity_requests:set_inbox(Sent, After)}),
+    ?assertEqual({alarm, [1]}, {paxos_kv_entity_inbox:take_turn(Alarm, inbox(Done)), received()}),
+    Done.
+
+%% The slot
+
+start(TakesRequests, #slot{requests = Requests} = S) ->
+    {ok, Server} = gen_server:start(?MODULE, self(), []),
+    Traits = #{module => ?MODULE, loop => behaviour, takes_requests => TakesRequests},
+    aim(stay, S#slot{server = Server,
+                     requests = paxos_kv_entity_requests:serve(Server, Traits, Requests),
+                     dispatcher = paxos_kv_entity_dispatcher:new(Server, Traits)}).
+
+kill(#slot{server = Server} = S) ->
+    ok = paxos_kv_fake:stop(Server),
+    S#slot{requests = paxos_kv_entity_requests:after_exit((read_reports(S))#slot.requests)}.
+
+read_reports(S) ->
+    receive
+        {mailbox, _} = Report -> read_reports(handle(Report, S))
+    after 0 ->
+        S
+    end.
+
+aim(Goal, #slot{requests = R, alarm = A, dispatcher = D} = S) ->
+    {Reached, Requests, _, Dispatcher} = paxos_kv_entity_dispatcher:advance(Goal, deliver, R, A, D),
+    S#slot{goal = Goal, reached = Reached, requests = Requests, dispatcher = Dispatcher}.
+
+reach(Goal, S) ->
+    await(fun(#slot{reached = Reached}) -> Reached end, aim(Goal, S)).
+
+await(IsDone, S) ->
+    case IsDone(S) of
+        true -> S;
+        false -> await(IsDone, step(S))
+    end.
+
+step(#slot{goal = Goal, dispatcher = D} = S) ->
+    receive
+        {{pause, _}, _} = Message ->
+            aim(Goal, S#slot{dispatcher = paxos_kv_entity_dispatcher:handle(Message, D)});
+        {'$gen_call', From, {check, Status}} ->
+            aim(Goal, handle({check, From, Status}, S));
+        {Tag, _} = Message when Tag =:= mailbox; Tag =:= expired; element(1, Tag) =:= request ->
+            aim(Goal, handle(Message, S));
+        tick ->
+            aim(Goal, handle(tick, S))
+    end.
+
+handle(Message, #slot{requests = Requests} = S) ->
+    S#slot{requests = paxos_kv_entity_requests:handle(Message, Requests)}.
+
+inbox(#slot{requests = Requests}) ->
+    paxos_kv_entity_requests:inbox(Requests).
+
+is_idle(S) ->
+    paxos_kv_entity_inbox:is_idle(inbox(S)).
+
+%% The caller
+
+request(Op, Message, Timeout) ->
+    paxos_kv_entity_request:new({self(), {reply, Message}}, Op, term_to_binary(Message), Timeout).
+
+add(Op, Message, Timeout, #slot{goal = Goal, requests = Requests} = S) ->
+    Added = paxos_kv_entity_requests:add(request(Op, Message, Timeout), deliver, Requests),
+    aim(Goal, S#slot{requests = Added}).
+
+call(Message, Timeout, S) ->
+    add(call, Message, Timeout, S).
+
+%% Each cast must be acknowledged at once.
+casts(Messages, S) ->
+    Cast = fun(Message, Acc) ->
+               Next = add(cast, Message, ?PATIENT, Acc),
+               receive {{reply, Message}, {ok, _}} -> Next after 0 -> error({waits, Message}) end
+           end,
+    lists:foldl(Cast, S, Messages).
+
+block(S) ->
+    Sent = casts([{block, fun() -> ok end}], S),
+    Begun = await(fun(Next) -> paxos_kv_entity_inbox:count(inbox(Next)) =:= 0 end, Sent),
+    receive blocked -> read_reports(Begun) end.
+
+proceed(#slot{server = Server} = S) ->
+    Server ! proceed,
+    S.
+
+reply(Message, S) ->
+    receive
+        {{reply, Message}, Reply} -> {Reply, S}
+    after 0 ->
+        reply(Message, step(S))
+    end.
+
+expect(Message, Expected, S) ->
+    {Reply, Next} = reply(Message, S),
+    ?assertEqual(Expected, Reply),
+    Next.
 
 received() ->
     receive {got, N} -> [N | received()] after 0 -> [] end.

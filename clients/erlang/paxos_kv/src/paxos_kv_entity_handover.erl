@@ -1,0 +1,137 @@
+%% @private Passes the casts that an instance has left to the entity's next host. They precede the
+%% release of the record, so no newer request can overtake them.
+-module(paxos_kv_entity_handover).
+
+-export([new/0,
+         adopted/1,
+         classify/3,
+         is_possible/1,
+         start_link/4,
+         remaining/1,
+         run/4]).
+
+-export_type([handover/0]).
+
+%% The number of casts that the next host has not confirmed. The slot can read it after a kill.
+-type progress() :: atomics:atomics_ref().
+%% After an adopt, the slot waits until a deadline for the previous host to release the record.
+-opaque handover() :: none | {adopted, paxos_kv_retry:deadline()} | {sending, progress()}.
+
+-type subject() :: {paxos_kv_entity_sup:kind(), Id :: binary()}.
+%% The arguments of paxos_kv_entity_jobs:run/5, or none if the slot has no record.
+-type release() :: [term()] | none.
+
+%% The size at which a chunk ends, in bytes.
+-define(CHUNK_SIZE, 1024 * 1024).
+%% The delay before a cast is sent again, in milliseconds.
+-define(RETRY_DELAY, 20).
+%% How much longer than the shutdown time the previous host may take, in milliseconds.
+-define(RELEASE_MARGIN, 5000).
+
+-spec new() -> handover().
+new() ->
+    none.
+
+%% @doc Returns the state of a slot that has just adopted casts.
+-spec adopted(subject()) -> handover().
+adopted({#{shutdown := Shutdown}, _}) ->
+    {adopted, paxos_kv_retry:deadline(Shutdown + ?RELEASE_MARGIN)}.
+
+%% @doc Returns what happens to the casts that a slot has without an instance.
+-spec classify(subject(), Urgency :: none | finish | hurry, handover()) ->
+    paxos_kv_entity_lifecycle:casts().
+classify(Subject, Urgency, Handover) ->
+    IsMovable = Urgency =:= hurry orelse (Urgency =:= finish andalso is_possible(Subject)),
+    Now = erlang:monotonic_time(millisecond),
+    case Handover of
+        _ when IsMovable ->
+            movable;
+        {adopted, Deadline} when Now < Deadline ->
+            adopted;
+        _ ->
+            kept
+    end.
+
+%% @doc Whether another serving host may load the entity's state.
+-spec is_possible(subject()) -> boolean().
+is_possible({#{name := Name}, Id} = Subject) ->
+    paxos_kv_entity_table:successor(Name, Id, version(Subject)) =/= none.
+
+version({#{table := Table, version := Own}, Id}) ->
+    paxos_kv_entity_table:version(Table, Id, Own).
+
+%% @doc Starts a paxos_kv_job that also releases the record.
+-spec start_link(subject(), [paxos_kv_entity_request:request()], release(), handover()) ->
+    {pid(), handover()}.
+start_link(Subject, Casts, Release, Handover) ->
+    Progress = atomics:new(1, []),
+    ok = atomics:put(Progress, 1, length(Casts) + remaining(Handover)),
+    Payloads = lists:map(fun paxos_kv_entity_request:payload/1, Casts),
+    Job = paxos_kv_job:start_link(?MODULE, run, [Subject, Payloads, Release, Progress]),
+    {Job, {sending, Progress}}.
+
+%% @doc Returns the number of casts that are lost if the job has ended.
+-spec remaining(handover()) -> non_neg_integer().
+remaining({sending, Progress}) ->
+    atomics:get(Progress, 1);
+remaining(_) ->
+    0.
+
+-spec run(subject(), [binary()], release(), progress()) -> released.
+run({#{shutdown := Shutdown}, _} = Subject, Casts, Release, Progress) ->
+    Target = {Subject, version(Subject), paxos_kv_retry:deadline(Shutdown)},
+    Unsupported = send_chunks(Casts, Target, Progress),
+    _ = Release =:= none orelse apply(paxos_kv_entity_jobs, run, Release),
+    _ = Unsupported =:= [] orelse
+            paxos_kv_entity_report:log(Subject, unordered_casts, length(Unsupported)),
+    send_each(Unsupported, Target, Progress),
+    released.
+
+%% Returns the casts for a host of release 0.5 or earlier, which cannot adopt them.
+send_chunks([], _, _) ->
+    [];
+send_chunks(Casts, {{#{name := Name}, Id}, Version, Deadline} = Target, Progress) ->
+    {Chunk, Rest} = split(Casts, ?CHUNK_SIZE, []),
+    case paxos_kv_entity_route:adopt(Name, Id, Version, Chunk, paxos_kv_retry:left(Deadline)) of
+        ok ->
+            ok = atomics:sub(Progress, 1, length(Chunk)),
+            send_chunks(Rest, Target, Progress);
+        {error, bad_request} ->
+            Casts;
+        {error, _} ->
+            []
+    end.
+
+split([Cast | Rest], Room, Chunk) when byte_size(Cast) =< Room; Chunk =:= [] ->
+    split(Rest, Room - byte_size(Cast), [Cast | Chunk]);
+split(Rest, _, Chunk) ->
+    {lists:reverse(Chunk), Rest}.
+
+send_each([], _, _) ->
+    ok;
+send_each([Cast | Rest], Target, Progress) ->
+    case send(Cast, Target) of
+        {ok, _} ->
+            ok = atomics:sub(Progress, 1, 1),
+            send_each(Rest, Target, Progress);
+        {error, Reason} when Reason =:= bad_request; Reason =:= unknown_request ->
+            send_each(Rest, Target, Progress);
+        _ ->
+            ok
+    end.
+
+send(Cast, {{#{name := Name}, Id}, Version, Deadline} = Target) ->
+    Host = paxos_kv_entity_table:successor(Name, Id, Version),
+    Result = deliver(Host, {deliver, cast, Id, Cast, paxos_kv_retry:left(Deadline)}),
+    IsRefused = lists:member(Result, [{error, busy}, {error, unavailable}]),
+    case IsRefused andalso paxos_kv_retry:pause(?RETRY_DELAY, Deadline) of
+        true ->
+            send(Cast, Target);
+        false ->
+            Result
+    end.
+
+deliver(none, _) ->
+    {error, no_host};
+deliver(Host, Deliver) ->
+    gen_server:call(Host, Deliver, infinity).

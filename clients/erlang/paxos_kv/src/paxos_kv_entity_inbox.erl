@@ -1,0 +1,313 @@
+%% @private The requests that a slot has accepted: acknowledged casts until they begin, and calls
+%% until their reply. It sends them to the instance, and takes back those that have not begun when
+%% the instance stops or exits. A request counts against the budget of the host until it begins.
+%%
+%% It also observes overload, and then refuses late calls: see "Overload" in docs/entities.md.
+-module(paxos_kv_entity_inbox).
+
+-export([new/2,
+         serve/3,
+         push/2,
+         set_flow/2,
+         advance/2,
+         take_turn/2,
+         handle/2]).
+
+-export([fail_calls/1,
+         after_exit/1,
+         take_calls/1,
+         take_casts/1]).
+
+-export([count/1,
+         unanswered/1,
+         last_cast/1,
+         stalled_for/1,
+         has_progressed/1,
+         is_idle/1]).
+
+-export_type([flow/0,
+              inbox/0,
+              position/0]).
+
+%% Which requests the instance gets. With sparing, a call that no cast follows waits until the
+%% mailbox is idle, so that an instance can become quiet between two calls.
+-type flow() :: all | sparing | casts | none.
+%% A position in the order of arrival. infinity follows all requests.
+-type position() :: pos_integer() | infinity.
+-type request() :: paxos_kv_entity_request:request().
+
+-record(inbox, {
+    subject :: paxos_kv_entity_report:subject(),
+    budget :: paxos_kv_entity_budget:budget() | none,
+    %% The requests that are not in the mailbox. The request fire is queued like a call.
+    calls = paxos_kv_entity_queue:new() :: paxos_kv_entity_queue:queue(),
+    casts = paxos_kv_entity_queue:new() :: paxos_kv_entity_queue:queue(),
+    mailbox = paxos_kv_entity_mailbox:closed() :: paxos_kv_entity_mailbox:mailbox(),
+    %% The calls that have begun.
+    unanswered = #{} :: #{paxos_kv_entity_request:key() => request()},
+    flow = none :: flow(),
+    %% The maximum number of requests in the mailbox.
+    window :: pos_integer(),
+    %% The replies of the instance no longer count.
+    failed = false :: boolean(),
+    %% The current or the last instance has begun a request.
+    progressed = false :: boolean(),
+    %% In monotonic milliseconds.
+    began_at = 0 :: integer(),
+    overloaded_until = none :: integer() | none
+}).
+
+-opaque inbox() :: #inbox{}.
+
+%% After an exit, the window grows from its minimum by one for each request that begins. That keeps
+%% the copying of a backlog linear if each instance exits early.
+-define(MIN_WINDOW, 32).
+-define(MAX_WINDOW, 4096).
+
+-spec new(paxos_kv_entity_report:subject(), paxos_kv_entity_budget:budget() | none) -> inbox().
+new(Subject, Budget) ->
+    #inbox{subject = Subject, budget = Budget, window = ?MAX_WINDOW}.
+
+-spec serve(Server :: pid(), TakesRequests :: boolean(), inbox()) -> inbox().
+serve(Server, Takes, I) ->
+    I#inbox{mailbox = paxos_kv_entity_mailbox:open(Server, Takes), failed = false,
+            progressed = false, began_at = erlang:monotonic_time(millisecond)}.
+
+%% @doc Adds a decoded request, which the caller has charged to the budget.
+-spec push(request(), inbox()) -> inbox().
+push(Request, #inbox{calls = Calls, casts = Casts} = I) ->
+    case paxos_kv_entity_request:type(Request) of
+        cast ->
+            I#inbox{casts = paxos_kv_entity_queue:put(Request, Casts)};
+        _ ->
+            I#inbox{calls = paxos_kv_entity_queue:put(Request, Calls)}
+    end.
+
+remove(Request, #inbox{calls = Calls, casts = Casts} = I) ->
+    I#inbox{calls = paxos_kv_entity_queue:remove(Request, Calls),
+            casts = paxos_kv_entity_queue:remove(Request, Casts)}.
+
+%% @doc Applies a flow, also to the requests that are in the mailbox already.
+-spec set_flow(flow(), inbox()) -> inbox().
+set_flow(Flow, #inbox{flow = Flow} = I) ->
+    I;
+set_flow(Flow, #inbox{mailbox = Mailbox} = I) ->
+    I#inbox{flow = Flow, mailbox = paxos_kv_entity_mailbox:recall(Mailbox)}.
+
+%% @doc Sends requests to the instance. It stops at the position of a due alarm and at a request
+%% fire: see take_turn/2.
+-spec advance(Alarm :: position(), inbox()) -> inbox().
+advance(Alarm, I) ->
+    case [Request || Request <- next(Alarm, I), may_send(Request, I)] of
+        [] ->
+            end_overload_if_empty(I);
+        [Next] ->
+            advance(Alarm, unless_refused(fun send/2, Next, remove(Next, I)))
+    end.
+
+%% An alarm that cannot begin must not delay the casts.
+next(Alarm, #inbox{flow = Flow} = I) ->
+    [Request || {{Position, _}, Request} <- [first(I)], Position < Alarm orelse Flow =:= casts].
+
+first(#inbox{flow = none}) ->
+    none;
+first(#inbox{flow = casts, casts = Casts}) ->
+    paxos_kv_entity_queue:first(Casts);
+first(#inbox{calls = Calls, casts = Casts}) ->
+    paxos_kv_entity_queue:next(Calls, Casts).
+
+may_send(Request, #inbox{mailbox = Mailbox, flow = Flow} = I) ->
+    paxos_kv_entity_request:type(Request) =/= fire andalso
+        paxos_kv_entity_mailbox:is_open(Mailbox) andalso
+        paxos_kv_entity_mailbox:count(Mailbox) < I#inbox.window andalso
+        (Flow =/= sparing orelse last_cast(I) =/= none orelse is_idle(I)).
+
+send(Request, #inbox{mailbox = Mailbox} = I) ->
+    _ = is_overloaded(I) andalso paxos_kv_entity_mailbox:request_check(Mailbox),
+    I#inbox{mailbox = paxos_kv_entity_mailbox:send(Request, Mailbox)}.
+
+%% @doc Returns what advance/2 has stopped at, once the instance has handled all earlier requests.
+-spec take_turn(Alarm :: position(), inbox()) -> none | alarm | {fire, gen_server:from(), inbox()}.
+take_turn(Alarm, #inbox{flow = Flow, mailbox = Mailbox} = I) when Flow =:= all; Flow =:= sparing ->
+    case is_idle(I) andalso paxos_kv_entity_mailbox:is_open(Mailbox) andalso next(Alarm, I) of
+        [Fire] ->
+            {fire, paxos_kv_entity_request:from(Fire), finish(none, Fire, remove(Fire, I))};
+        [] when Alarm =/= infinity ->
+            alarm;
+        _ ->
+            none
+    end;
+take_turn(_, _) ->
+    none.
+
+%% @doc Handles a message of the instance or of a timer.
+-spec handle(term(), inbox()) -> inbox().
+handle({mailbox, Event}, #inbox{mailbox = Mailbox} = I) ->
+    note_begun(paxos_kv_entity_mailbox:handle(Event, Mailbox), I);
+handle({{request, Key}, Reply}, #inbox{mailbox = Mailbox} = I) ->
+    end_call(Key, {ok, Reply}, note_begun(paxos_kv_entity_mailbox:replied(Key, Mailbox), I));
+handle({check, From, Status}, #inbox{mailbox = Mailbox} = I) ->
+    {Taken, Withdrawn, Checked} = paxos_kv_entity_mailbox:check(From, Status, filter(I), Mailbox),
+    take_back(Withdrawn, note_begun({Taken, Checked}, I));
+handle({expired, Key}, #inbox{unanswered = Unanswered} = I) when is_map_key(Key, Unanswered) ->
+    end_call(Key, {error, indeterminate}, note_miss(maps:get(Key, Unanswered), I));
+handle({expired, Key}, #inbox{calls = Calls, mailbox = Mailbox} = I) ->
+    case paxos_kv_entity_queue:take(Key, Calls) of
+        {Call, Others} ->
+            finish({error, unavailable}, Call, I#inbox{calls = Others});
+        error ->
+            I#inbox{mailbox = paxos_kv_entity_mailbox:expire(Key, Mailbox)}
+    end;
+handle(tick, #inbox{mailbox = Mailbox} = I) ->
+    I#inbox{mailbox = paxos_kv_entity_mailbox:tick(Mailbox)}.
+
+note_begun({[], Mailbox}, I) ->
+    I#inbox{mailbox = Mailbox};
+note_begun({Requests, Mailbox}, #inbox{window = Window} = I) ->
+    Begun = I#inbox{mailbox = Mailbox, progressed = true,
+                    began_at = erlang:monotonic_time(millisecond),
+                    window = min(Window + length(Requests), ?MAX_WINDOW)},
+    lists:foldl(fun await_reply/2, Begun, Requests).
+
+%% The timer of a call may have fired just before the slot has read its receipt.
+await_reply(Request, #inbox{unanswered = Unanswered, failed = Failed} = I) ->
+    IsOver = Failed orelse paxos_kv_entity_request:from(Request) =:= answered orelse
+        paxos_kv_entity_request:lateness(Request) =:= expired,
+    case IsOver of
+        true ->
+            finish({error, indeterminate}, Request, I);
+        false ->
+            refund(Request, I),
+            Key = paxos_kv_entity_request:key(Request),
+            I#inbox{unanswered = Unanswered#{Key => paxos_kv_entity_request:begun(Request)}}
+    end.
+
+end_call(Key, Reply, #inbox{unanswered = Unanswered} = I) ->
+    _ = [paxos_kv_entity_request:answer(Reply, Call) || #{Key := Call} <- [Unanswered]],
+    I#inbox{unanswered = maps:remove(Key, Unanswered)}.
+
+take_back(Requests, I) ->
+    lists:foldl(fun(Request, Acc) -> unless_refused(fun push/2, Request, Acc) end, I, Requests).
+
+finish(Reply, Request, I) ->
+    refund(Request, I),
+    _ = paxos_kv_entity_request:answer(Reply, Request),
+    I.
+
+refund(Request, #inbox{budget = Budget}) ->
+    paxos_kv_entity_budget:refund(paxos_kv_entity_request:bytes(Request), Budget).
+
+%% Overload
+
+note_miss(Call, #inbox{mailbox = Mailbox} = I) ->
+    case paxos_kv_entity_request:lateness(Call) of
+        late ->
+            ok = paxos_kv_entity_mailbox:request_check(Mailbox),
+            Now = erlang:monotonic_time(millisecond),
+            I#inbox{overloaded_until = Now + 2 * paxos_kv_entity_request:timeout(Call)};
+        _ ->
+            I
+    end.
+
+end_overload_if_empty(#inbox{overloaded_until = Until} = I) ->
+    case Until =/= none andalso count(I) of
+        0 ->
+            I#inbox{overloaded_until = none};
+        _ ->
+            I
+    end.
+
+is_overloaded(#inbox{overloaded_until = Until}) ->
+    Until =/= none andalso erlang:monotonic_time(millisecond) < Until.
+
+filter(I) ->
+    case is_overloaded(I) of
+        true ->
+            fun(Request) -> lateness(Request) =/= in_time end;
+        false ->
+            none
+    end.
+
+unless_refused(Continue, Request, #inbox{subject = Subject} = I) ->
+    case {lateness(Request), is_overloaded(I)} of
+        {expired, _} ->
+            finish({error, unavailable}, Request, I);
+        {late, true} ->
+            paxos_kv_entity_report:event(Subject, refused, deadline),
+            finish({error, busy}, Request, I);
+        _ ->
+            Continue(Request, I)
+    end.
+
+lateness(Request) ->
+    case paxos_kv_entity_request:type(Request) of
+        cast ->
+            in_time;
+        _ ->
+            paxos_kv_entity_request:lateness(Request)
+    end.
+
+%% The end of an instance
+
+%% @doc Ends the calls that the instance has begun or still begins, and recalls its other requests.
+-spec fail_calls(inbox()) -> inbox().
+fail_calls(#inbox{unanswered = Unanswered} = I) ->
+    Fail = fun(Key, Acc) -> end_call(Key, {error, indeterminate}, Acc) end,
+    lists:foldl(Fail, set_flow(none, I#inbox{failed = true}), maps:keys(Unanswered)).
+
+%% @doc Keeps the requests that an instance has not begun before its exit, and ends its other calls.
+-spec after_exit(inbox()) -> inbox().
+after_exit(#inbox{subject = Subject, mailbox = Mailbox} = I) ->
+    {Uncertain, Left} = paxos_kv_entity_mailbox:after_exit(Mailbox),
+    Casts = length([Cast || Cast <- Uncertain, paxos_kv_entity_request:type(Cast) =:= cast]),
+    _ = Casts > 0 andalso paxos_kv_entity_report:log(Subject, uncertain_casts, Casts),
+    Closed = note_begun({Uncertain, paxos_kv_entity_mailbox:closed()}, fail_calls(I)),
+    take_back(Left, Closed#inbox{window = ?MIN_WINDOW}).
+
+%% @doc Removes the calls that are not in the mailbox. They still count against the budget.
+-spec take_calls(inbox()) -> {[request()], inbox()}.
+take_calls(#inbox{calls = Calls} = I) ->
+    {paxos_kv_entity_queue:to_list(Calls), I#inbox{calls = paxos_kv_entity_queue:new()}}.
+
+%% @doc Removes the casts that are not in the mailbox.
+-spec take_casts(inbox()) -> {[request()], inbox()}.
+take_casts(#inbox{casts = Casts} = I) ->
+    Taken = paxos_kv_entity_queue:to_list(Casts),
+    _ = [refund(Cast, I) || Cast <- Taken],
+    {Taken, I#inbox{casts = paxos_kv_entity_queue:new()}}.
+
+%% Queries
+
+%% @doc Returns the number of requests that have not begun.
+-spec count(inbox()) -> non_neg_integer().
+count(#inbox{calls = Calls, casts = Casts, mailbox = Mailbox}) ->
+    paxos_kv_entity_queue:count(Calls) + paxos_kv_entity_queue:count(Casts) +
+        paxos_kv_entity_mailbox:count(Mailbox).
+
+-spec unanswered(inbox()) -> non_neg_integer().
+unanswered(#inbox{unanswered = Unanswered}) ->
+    map_size(Unanswered).
+
+%% @doc Returns the position of the last cast that is not in the mailbox.
+-spec last_cast(inbox()) -> integer() | none.
+last_cast(#inbox{casts = Casts}) ->
+    case paxos_kv_entity_queue:last(Casts) of
+        {{Position, _}, _} ->
+            Position;
+        none ->
+            none
+    end.
+
+%% @doc Returns the milliseconds for which the instance has begun no request.
+-spec stalled_for(inbox()) -> integer().
+stalled_for(#inbox{began_at = BeganAt}) ->
+    erlang:monotonic_time(millisecond) - BeganAt.
+
+-spec has_progressed(inbox()) -> boolean().
+has_progressed(#inbox{progressed = Progressed}) ->
+    Progressed.
+
+%% @doc Whether the instance has handled all requests that it was sent.
+-spec is_idle(inbox()) -> boolean().
+is_idle(#inbox{mailbox = Mailbox}) ->
+    paxos_kv_entity_mailbox:is_idle(Mailbox).

@@ -1,0 +1,137 @@
+%% @private Inspects the user's process without a message, which would restart the timeout of a
+%% gen_server or end its hibernation.
+-module(paxos_kv_entity_process).
+
+-export([traits/1,
+         handles_casts/1,
+         is_at_rest/1,
+         is_suspended/1,
+         has_messages/1,
+         send_system/2,
+         send_system/3]).
+
+-export_type([loop/0,
+              traits/0]).
+
+%% special: a loop of the user's that handles system messages. It never appears to be at rest.
+-type loop() :: behaviour | special | plain.
+-type traits() :: #{
+    %% The callback module, if it is known.
+    module := module() | undefined,
+    loop := loop(),
+    %% Its code may take requests from the mailbox with a receive of its own.
+    takes_requests := boolean()
+}.
+
+%% @doc Describes a server of a module, or a child that has just started. It may read a file.
+-spec traits(module() | pid()) -> traits().
+traits(Module) when is_atom(Module) ->
+    #{module => Module, loop => behaviour, takes_requests => takes_requests(Module)};
+traits(Pid) ->
+    {Module, Function, _} = proc_lib:translate_initial_call(Pid),
+    IsServer = erlang:function_exported(Module, handle_call, 3) orelse handles_casts(Module),
+    case {Function, loop(Pid, Module)} of
+        {init, behaviour} when IsServer ->
+            traits(Module);
+        {_, Loop} ->
+            #{module => undefined, loop => Loop, takes_requests => false}
+    end.
+
+loop(Pid, Module) ->
+    case {erlang:function_exported(Module, system_continue, 3), runs_behaviour(Pid, Module)} of
+        {_, true} ->
+            behaviour;
+        {true, false} ->
+            special;
+        {false, false} ->
+            plain
+    end.
+
+%% A hibernating process has no stack. Without proc_lib, the initial call is proc_lib:init_p/5.
+runs_behaviour(Pid, Module) ->
+    case process_info(Pid, [current_function, backtrace]) of
+        [{_, {erlang, hibernate, _}}, _] ->
+            Module =/= proc_lib;
+        [_, {_, Backtrace}] ->
+            Calls = [<<"(gen_server:">>, <<"(gen_statem:">>, <<"(gen_event:">>],
+            binary:match(Backtrace, Calls) =/= nomatch;
+        undefined ->
+            false
+    end.
+
+%% A module cannot match a request without these atoms. The result is kept for each version of it.
+takes_requests(Module) ->
+    Key = {?MODULE, Module, Module:module_info(md5)},
+    case persistent_term:get(Key, unknown) of
+        unknown ->
+            Atoms = atoms(code:get_object_code(Module)),
+            Takes = lists:member('$gen_call', Atoms) orelse lists:member('$gen_cast', Atoms),
+            ok = persistent_term:put(Key, Takes),
+            Takes;
+        Takes ->
+            Takes
+    end.
+
+atoms({_, Code, _}) ->
+    [Atom || {ok, {_, [{atoms, Atoms}]}} <- [beam_lib:chunks(Code, [atoms])], {_, Atom} <- Atoms];
+atoms(error) ->
+    [].
+
+%% @doc Whether the current code of a gen_server or a gen_statem may have a handler for casts.
+-spec handles_casts(module() | undefined) -> boolean().
+handles_casts(undefined) ->
+    true;
+handles_casts(Module) ->
+    erlang:function_exported(Module, handle_cast, 2) orelse
+        erlang:function_exported(Module, callback_mode, 0).
+
+%% @doc Whether a process waits in the loop of its behaviour, with an empty mailbox.
+-spec is_at_rest(pid()) -> boolean().
+is_at_rest(Pid) ->
+    case process_info(Pid, [message_queue_len, current_function]) of
+        [{_, 0}, {_, Function}] ->
+            is_loop(Function) andalso process_info(Pid, status) =:= {status, waiting};
+        _ ->
+            false
+    end.
+
+is_loop({Module, Function, _}) when Module =:= gen_server; Module =:= gen_statem ->
+    lists:prefix("loop", atom_to_list(Function));
+is_loop({Module, Function, _}) ->
+    lists:member({Module, Function},
+                 [{erlang, hibernate}, {gen_event, fetch_msg}, {sys, suspend_loop}]);
+is_loop(undefined) ->
+    false.
+
+%% @doc Whether a process is suspended, and has no system message that may resume it. The second
+%% look is needed because it may have been receiving such a message.
+-spec is_suspended(pid()) -> boolean().
+is_suspended(Pid) ->
+    waits_for_resume(Pid) andalso
+        [] =:= [Message || {messages, Messages} <- [process_info(Pid, messages)],
+                           {system, _, _} = Message <- Messages] andalso
+        waits_for_resume(Pid).
+
+waits_for_resume(Pid) ->
+    case process_info(Pid, current_function) of
+        {_, {sys, suspend_loop, _}} ->
+            true;
+        _ ->
+            false
+    end.
+
+-spec has_messages(pid()) -> boolean().
+has_messages(Pid) ->
+    process_info(Pid, message_queue_len) > {message_queue_len, 0}.
+
+%% @doc Sends a request of sys without waiting. The reply is sent to a reference, which drops it.
+-spec send_system(pid(), Request :: term()) -> ok.
+send_system(Pid, Request) ->
+    Pid ! {system, {make_ref(), ignored}, Request},
+    ok.
+
+%% @doc Like send_system/2, but the caller gets `{Tag, Reply}'.
+-spec send_system(pid(), Request :: term(), Tag :: term()) -> ok.
+send_system(Pid, Request, Tag) ->
+    Pid ! {system, {self(), Tag}, Request},
+    ok.

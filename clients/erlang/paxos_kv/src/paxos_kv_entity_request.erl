@@ -1,0 +1,164 @@
+%% @private One request in a slot. Until it has a reply, it has a timer, which sends the slot
+%% `{expired, Key}'. An instance replies to a call with `{{request, Key}, Reply}'.
+-module(paxos_kv_entity_request).
+
+-export([position/0,
+         new/4,
+         start_timer/1,
+         decode/1,
+         to_front/1,
+         begun/1,
+         answer/2]).
+
+-export([key/1,
+         type/1,
+         from/1,
+         bytes/1,
+         timeout/1,
+         message/1,
+         payload/1,
+         lateness/1]).
+
+-export_type([key/0,
+              op/0,
+              request/0]).
+
+%% The position in the order of arrival, and in a list of casts. An adopted cast may have a negative
+%% position.
+-type key() :: {integer(), non_neg_integer()}.
+%% lookup is a start with the reply that paxos_kv_singleton:child/1 expects.
+-type op() :: call | cast | casts | adopt | start | fire | lookup.
+
+-record(request, {
+    key :: key(),
+    op :: op(),
+    from :: gen_server:from() | answered,
+    body :: {encoded, binary()} | {decoded, term()} | {begun, in_time | late},
+    bytes :: non_neg_integer(),
+    %% In milliseconds. The time is monotonic.
+    arrived_at :: integer(),
+    timeout :: non_neg_integer(),
+    timer :: reference() | undefined
+}).
+
+-opaque request() :: #request{}.
+
+%% More than any position.
+-define(FRONT, (1 bsl 64)).
+
+%% @doc Returns a position after all requests so far.
+-spec position() -> pos_integer().
+position() ->
+    erlang:unique_integer([monotonic, positive]).
+
+-spec new(gen_server:from(), op(), Payload :: binary(), Timeout :: non_neg_integer()) -> request().
+new(From, Op, Payload, Timeout) ->
+    #request{key = {position(), 0}, op = Op, from = From,
+             body = {encoded, Payload}, bytes = byte_size(Payload),
+             arrived_at = erlang:monotonic_time(millisecond), timeout = Timeout}.
+
+%% @doc Starts the timer of a request that gets no reply at once.
+-spec start_timer(request()) -> request().
+start_timer(#request{timer = undefined, from = From, key = Key} = Q) when From =/= answered ->
+    Left = paxos_kv_retry:left(Q#request.arrived_at + Q#request.timeout),
+    Q#request{timer = erlang:send_after(Left + 1, self(), {expired, Key})};
+start_timer(Q) ->
+    Q.
+
+%% @doc Returns the requests for the inbox: the call itself, or each cast without its sender.
+-spec decode(request()) -> {ok, [request()]} | {error, bad_request}.
+decode(Q) ->
+    try
+        {ok, unpack(Q)}
+    catch
+        error:_ ->
+            {error, bad_request}
+    end.
+
+unpack(#request{op = call, body = {encoded, Payload}} = Q) ->
+    [Q#request{body = {decoded, binary_to_term(Payload)}}];
+unpack(#request{op = cast, body = {encoded, Payload}} = Q) ->
+    unpack_casts([Payload], Q);
+unpack(#request{op = Op, body = {encoded, Payload}} = Q) when Op =:= casts; Op =:= adopt ->
+    unpack_casts(binary_to_term(Payload), Q);
+unpack(Q) ->
+    [Q].
+
+unpack_casts(Payloads, #request{key = {Position, _}} = Q) ->
+    [Q#request{key = {Position, Index}, op = cast, from = answered, timer = undefined,
+               body = {decoded, binary_to_term(Payload)}, bytes = byte_size(Payload)}
+     || {Index, Payload} <- lists:enumerate(Payloads)].
+
+%% @doc Places a request before all those that have kept their position.
+-spec to_front(request()) -> request().
+to_front(#request{key = {Position, Index}} = Q) ->
+    Q#request{key = {Position - ?FRONT, Index}}.
+
+%% @doc Frees the message of a request that has begun, and fixes its lateness.
+-spec begun(request()) -> request().
+begun(Q) ->
+    case lateness(Q) of
+        in_time ->
+            Q#request{body = {begun, in_time}};
+        _ ->
+            Q#request{body = {begun, late}}
+    end.
+
+%% @doc Sends the reply, unless the request has one. With none, another module will send it.
+-spec answer({ok | moved | error, term()} | none, request()) -> request().
+answer(_, #request{from = answered} = Q) ->
+    Q;
+answer(Reply, #request{from = From, op = Op, timer = Timer} = Q) ->
+    _ = Reply =:= none orelse paxos_kv_entity_reply:send(From, Op, Reply),
+    _ = is_reference(Timer) andalso erlang:cancel_timer(Timer, [{async, true}, {info, false}]),
+    Q#request{from = answered, timer = undefined}.
+
+-spec key(request()) -> key().
+key(#request{key = Key}) ->
+    Key.
+
+-spec type(request()) -> call | cast | fire | lookup.
+type(#request{op = Op}) when Op =:= casts; Op =:= adopt ->
+    cast;
+type(#request{op = start}) ->
+    lookup;
+type(#request{op = Op}) ->
+    Op.
+
+-spec from(request()) -> gen_server:from() | answered.
+from(#request{from = From}) ->
+    From.
+
+-spec bytes(request()) -> non_neg_integer().
+bytes(#request{bytes = Bytes}) ->
+    Bytes.
+
+-spec timeout(request()) -> non_neg_integer().
+timeout(#request{timeout = Timeout}) ->
+    Timeout.
+
+%% @doc Returns the message that the calling slot sends its instance for a decoded call or cast.
+-spec message(request()) -> tuple().
+message(#request{op = call, key = Key, body = {decoded, Term}}) ->
+    {'$gen_call', {self(), {request, Key}}, Term};
+message(#request{op = cast, body = {decoded, Term}}) ->
+    {'$gen_cast', Term}.
+
+%% @doc Encodes a decoded cast for another host.
+-spec payload(request()) -> binary().
+payload(#request{body = {decoded, Term}}) ->
+    term_to_binary(Term).
+
+%% @doc late: the request has waited for more than half of its timeout.
+-spec lateness(request()) -> in_time | late | expired.
+lateness(#request{body = {begun, Lateness}}) ->
+    Lateness;
+lateness(#request{arrived_at = ArrivedAt, timeout = Timeout}) ->
+    case erlang:monotonic_time(millisecond) - ArrivedAt of
+        Waited when Waited > Timeout ->
+            expired;
+        Waited when 2 * Waited > Timeout ->
+            late;
+        _ ->
+            in_time
+    end.
