@@ -64,7 +64,7 @@ func TestErlangEntityLifecycle(t *testing.T) {
 		for _, check := range []func(*testing.T, *beam.Node){
 			checkPrefixWatch, checkRequests, checkPlainRequests, checkCrash, checkFailedStart, checkChangedRecord,
 			checkWaitingRequests, checkStop, checkAbandonedDrain, checkLostHostKey, checkAlarms,
-			checkBatches, checkDirectCalls, checkFlushedAlarm, checkLargeTerms,
+			checkBatches, checkDirectCalls, checkFlushedAlarm, checkPostponedCasts, checkLargeTerms,
 		} {
 			check(t, e)
 		}

@@ -26,6 +26,7 @@ func TestErlangHostSurvivesProcessLimit(t *testing.T) {
 		e.Eval(`Survivors = [Instance(crowded, <<"a">>) | [whereis(N) || N <- [crowded, paxos_kv_finder, paxos_kv_clock]]]`)
 
 		checkVMFilledByApplication(t, e)
+		checkRemoteCallerOfFullVM(t, e, beam.StartErlang(t, o, "caller@127.0.0.1", network, "-hidden"))
 		checkVMFilledByEntities(t, e)
 	})
 }
@@ -49,6 +50,19 @@ func checkVMFilledByApplication(t *testing.T, e *beam.Node) {
 		  end)`, "stopped"},
 	})
 	beam.AwaitEval(t, e, `[Call(crowded, Id, count) || Id <- [<<"a">>, <<"b">>, <<"new">>]]`, "[{ok,1},{ok,0},{ok,0}]")
+}
+
+// The host and the slot have no process for their replies.
+func checkRemoteCallerOfFullVM(t *testing.T, e, caller *beam.Node) {
+	beam.AwaitEval(t, e, "net_kernel:connect_node('"+caller.Name+"')", "true")
+	e.Eval(`Remote = spawn('%s', fun() -> receive go ->
+		Me ! {remote, [gen_server:call({crowded, node(Me)}, {deliver, call, Id, term_to_binary(count), 60000}, 60000)
+			|| Id <- [<<"absent">>, <<"a">>]]} end end)`, caller.Name)
+	beam.Evals(t, e, [][2]string{
+		{`crowd:with_full_vm(fun() ->
+			Remote ! go, receive {remote, [Refused, {ok, Count}]} -> {Refused, binary_to_term(Count)} after 60000 -> no_reply end
+		  end)`, "{{error,busy},1}"},
+	})
 }
 
 // The running entities stay callable, and have the processes to save and to drain.

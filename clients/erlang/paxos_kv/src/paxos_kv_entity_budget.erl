@@ -3,7 +3,6 @@
 -module(paxos_kv_entity_budget).
 
 -export([new/0,
-         drain/1,
          is_nearly_spent/1,
          reserve/2,
          charge/2,
@@ -11,23 +10,16 @@
 
 -export_type([budget/0]).
 
-%% The number and the bytes of the requests that wait on one host, and whether it drains.
+%% The number and the bytes of the requests that wait on one host.
 -opaque budget() :: atomics:atomics_ref().
 
 %% The maximum number of requests that wait on one host, and their maximum size in bytes.
 -define(MAX_PER_HOST, 65536).
 -define(MAX_BYTES_PER_HOST, 64 * 1024 * 1024).
-%% The index of a budget's flag for the drain.
--define(DRAINING, 3).
 
 -spec new() -> budget().
 new() ->
-    atomics:new(3, []).
-
-%% @doc Notes that the host drains. Its slots then acknowledge a cast only if no request is queued.
--spec drain(budget()) -> ok.
-drain(Budget) ->
-    atomics:put(Budget, ?DRAINING, 1).
+    atomics:new(2, []).
 
 %% @doc Whether the last sixteenth of a limit has been reached.
 -spec is_nearly_spent(budget()) -> boolean().
@@ -50,7 +42,7 @@ reserve(Bytes, Budget) ->
             busy
     end.
 
-%% @doc Counts an accepted request even beyond the limit: it is the next one, or it is returning.
+%% @doc Counts an accepted request even beyond the limit.
 -spec charge(non_neg_integer(), budget() | none) -> ok.
 charge(_, none) ->
     ok;

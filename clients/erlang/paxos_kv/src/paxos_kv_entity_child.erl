@@ -45,7 +45,8 @@ entity_spec(#{start := {Module, Function, Arguments}} = Spec, Id) ->
 -spec start_link(paxos_kv_entity_report:subject(), child(), argument(),
                  paxos_kv_entity_instance:context()) -> pid().
 start_link(Subject, Child, Argument, Context) ->
-    proc_lib:spawn_link(?MODULE, init, [{Subject, Child, Argument, Context}]).
+    Arguments = [{Subject, Child, Argument, Context}],
+    paxos_kv_spawn:await(fun() -> proc_lib:spawn_link(?MODULE, init, Arguments) end).
 
 -spec init({paxos_kv_entity_report:subject(), child(), argument(),
             paxos_kv_entity_instance:context()}) -> no_return().

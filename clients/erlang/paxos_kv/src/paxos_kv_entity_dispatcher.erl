@@ -7,6 +7,7 @@
          policy/2,
          advance/5,
          handle/2,
+         postponed_casts/1,
          is_probing/1,
          is_quiet/2]).
 
@@ -37,7 +38,7 @@
 -opaque dispatcher() :: #dispatcher{}.
 
 -spec new(Server :: pid(), paxos_kv_entity_process:traits()) -> dispatcher().
-new(Server, #{module := Module, loop := Loop}) ->
+new(Server, #{module := Module} = Traits) ->
     Probe =
         case Module of
             undefined ->
@@ -45,7 +46,7 @@ new(Server, #{module := Module, loop := Loop}) ->
             _ ->
                 passed
         end,
-    #dispatcher{server = Server, pause = paxos_kv_entity_pause:new(Server, Loop), probe = Probe}.
+    #dispatcher{server = Server, pause = paxos_kv_entity_pause:new(Server, Traits), probe = Probe}.
 
 %% @doc Restricts the policy of the lifecycle to what the instance can do.
 -spec policy(paxos_kv_entity_lifecycle:policy(), dispatcher() | undefined) ->
@@ -161,6 +162,10 @@ handle({expired, _}, #dispatcher{probe = sent, server = Server} = D) ->
     end;
 handle(_, D) ->
     D.
+
+-spec postponed_casts(dispatcher()) -> non_neg_integer().
+postponed_casts(#dispatcher{pause = Pause}) ->
+    paxos_kv_entity_pause:postponed_casts(Pause).
 
 -spec is_probing(dispatcher() | undefined) -> boolean().
 is_probing(D) ->

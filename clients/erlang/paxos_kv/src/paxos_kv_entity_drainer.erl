@@ -36,9 +36,9 @@ start_link(Kind) ->
     gen_server:start_link(?MODULE, Kind, []).
 
 %% @doc Starts a job that announces the slow stop of the calling singleton, as that of a host.
--spec announce_singleton() -> pid().
+-spec announce_singleton() -> {ok, pid()} | {error, busy}.
 announce_singleton() ->
-    paxos_kv_job:start_link(?MODULE, announce_singleton, [self()]).
+    paxos_kv_job:try_start_link(?MODULE, announce_singleton, [self()]).
 
 -spec announce_singleton(Keeper :: pid()) -> paxos_kv:answer(term()).
 announce_singleton(Keeper) ->

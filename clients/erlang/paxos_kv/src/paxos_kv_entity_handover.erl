@@ -23,7 +23,7 @@
 
 %% The size at which a chunk ends, in bytes.
 -define(CHUNK_SIZE, 1024 * 1024).
-%% The delay before a cast is sent again, in milliseconds.
+%% The delay after the reply busy, in milliseconds.
 -define(RETRY_DELAY, 20).
 %% How much longer than the shutdown time the previous host may take, in milliseconds.
 -define(RELEASE_MARGIN, 5000).
@@ -90,9 +90,9 @@ run({#{shutdown := Shutdown}, _} = Subject, Casts, Release, Progress) ->
 %% Returns the casts for a host of release 0.5 or earlier, which cannot adopt them.
 send_chunks([], _, _) ->
     [];
-send_chunks(Casts, {{#{name := Name}, Id}, Version, Deadline} = Target, Progress) ->
+send_chunks(Casts, Target, Progress) ->
     {Chunk, Rest} = split(Casts, ?CHUNK_SIZE, []),
-    case paxos_kv_entity_route:adopt(Name, Id, Version, Chunk, paxos_kv_retry:left(Deadline)) of
+    case send(adopt, term_to_binary(Chunk), Target) of
         ok ->
             ok = atomics:sub(Progress, 1, length(Chunk)),
             send_chunks(Rest, Target, Progress);
@@ -110,8 +110,8 @@ split(Rest, _, Chunk) ->
 send_each([], _, _) ->
     ok;
 send_each([Cast | Rest], Target, Progress) ->
-    case send(Cast, Target) of
-        {ok, _} ->
+    case send(cast, Cast, Target) of
+        ok ->
             ok = atomics:sub(Progress, 1, 1),
             send_each(Rest, Target, Progress);
         {error, Reason} when Reason =:= bad_request; Reason =:= unknown_request ->
@@ -120,18 +120,12 @@ send_each([Cast | Rest], Target, Progress) ->
             ok
     end.
 
-send(Cast, {{#{name := Name}, Id}, Version, Deadline} = Target) ->
-    Host = paxos_kv_entity_table:successor(Name, Id, Version),
-    Result = deliver(Host, {deliver, cast, Id, Cast, paxos_kv_retry:left(Deadline)}),
-    IsRefused = lists:member(Result, [{error, busy}, {error, unavailable}]),
-    case IsRefused andalso paxos_kv_retry:pause(?RETRY_DELAY, Deadline) of
+send(Op, Payload, {{#{name := Name}, Id}, Version, Deadline} = Target) ->
+    Timeout = paxos_kv_retry:left(Deadline),
+    Result = paxos_kv_entity_route:hand_over(Name, Op, Id, Version, Payload, Timeout),
+    case Result =:= {error, busy} andalso paxos_kv_retry:pause(?RETRY_DELAY, Deadline) of
         true ->
-            send(Cast, Target);
+            send(Op, Payload, Target);
         false ->
             Result
     end.
-
-deliver(none, _) ->
-    {error, no_host};
-deliver(Host, Deliver) ->
-    gen_server:call(Host, Deliver, infinity).

@@ -29,7 +29,7 @@
 
 -define(IS_OP(Op),
         (Op =:= call orelse Op =:= cast orelse Op =:= start orelse Op =:= adopt orelse
-         Op =:= delete orelse Op =:= stop orelse Op =:= fire)).
+         Op =:= delete orelse Op =:= stop orelse Op =:= fire orelse Op =:= casts)).
 -define(IS_TIMEOUT(Ms), (is_integer(Ms) andalso Ms >= 0)).
 
 -record(state, {
@@ -117,8 +117,7 @@ children(#state{kind = #{table := Table, row := {Type, Modules}}}) ->
     [{Id, Instance, Type, Modules}
      || {Id, _, Instance} <- paxos_kv_entity_table:slots(Table), is_pid(Instance)].
 
-on_drainer(drain, #state{kind = #{budget := Budget}, hold = {held, _} = Hold} = S) ->
-    ok = paxos_kv_entity_budget:drain(Budget),
+on_drainer(drain, #state{hold = {held, _} = Hold} = S) ->
     {reply, Hold, S#state{status = draining}};
 on_drainer(drain, S) ->
     {reply, none, S#state{status = draining}};

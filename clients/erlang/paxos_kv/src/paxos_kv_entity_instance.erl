@@ -52,7 +52,7 @@
 %% descendants of the instance.
 -spec start_link(module(), context()) -> pid().
 start_link(Module, Context) ->
-    proc_lib:spawn_link(?MODULE, init, [Module, Context]).
+    paxos_kv_spawn:await(fun() -> proc_lib:spawn_link(?MODULE, init, [Module, Context]) end).
 
 %% The process becomes a server of Module itself, so sys and code upgrades work as usual, and no
 %% code of this module stays on its stack.

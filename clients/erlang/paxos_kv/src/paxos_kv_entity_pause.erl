@@ -16,6 +16,7 @@
 -export([new/2,
          advance/3,
          handle/2,
+         postponed_casts/1,
          is_holding/1,
          is_complete/1]).
 
@@ -31,6 +32,8 @@
 -record(pause, {
     server :: pid(),
     loop :: paxos_kv_entity_process:loop(),
+    is_statem :: boolean(),
+    postponed_casts = 0 :: non_neg_integer(),
     %% All times are in monotonic milliseconds. Requests have waited since began_at.
     began_at = none :: integer() | none,
     step = none ::
@@ -54,9 +57,10 @@
 %% The longest delay between two looks at the instance, in milliseconds.
 -define(MAX_POLL, 50).
 
--spec new(Server :: pid(), paxos_kv_entity_process:loop()) -> pause().
-new(Server, Loop) ->
-    #pause{server = Server, loop = Loop}.
+-spec new(Server :: pid(), paxos_kv_entity_process:traits()) -> pause().
+new(Server, #{module := Module, loop := Loop}) ->
+    #pause{server = Server, loop = Loop,
+           is_statem = erlang:function_exported(Module, callback_mode, 0)}.
 
 -spec advance(demand(), paxos_kv_entity_requests:requests(), pause()) -> pause().
 advance(_, _, #pause{step = complete} = P) ->
@@ -137,6 +141,7 @@ suspend(IsAtRest, #pause{server = Server} = P) ->
             P#pause{step = complete};
         false ->
             Tag = {pause, make_ref()},
+            _ = [paxos_kv_entity_process:send_system(Server, get_status, Tag) || P#pause.is_statem],
             ok = paxos_kv_entity_process:send_system(Server, suspend, Tag),
             P#pause{step = {suspending, Tag, IsAtRest}}
     end.
@@ -151,10 +156,20 @@ resume(P) ->
 -spec handle({tag(), term()}, pause()) -> pause().
 handle({Tag, _}, #pause{timer = Tag} = P) ->
     P#pause{timer = undefined};
-handle({Tag, _}, #pause{step = {suspending, Tag, WasAtRest}} = P) ->
+handle({Tag, {status, _, _, [_, _, _, _, Items]}}, #pause{step = {suspending, Tag, _}} = P) ->
+    Casts = [Cast || {data, Data} <- Items, is_list(Data),
+                     {"Postponed", Events} <- Data, is_list(Events),
+                     {cast, Cast} <- Events],
+    P#pause{postponed_casts = length(Casts)};
+handle({Tag, ok}, #pause{step = {suspending, Tag, WasAtRest}} = P) ->
     P#pause{step = {suspended, WasAtRest}};
 handle(_, P) ->
     P.
+
+%% @doc Returns the number of casts that a suspended gen_statem has postponed.
+-spec postponed_casts(pause()) -> non_neg_integer().
+postponed_casts(#pause{postponed_casts = Casts}) ->
+    Casts.
 
 %% @doc Whether requests have to wait for the pause.
 -spec is_holding(pause()) -> boolean().

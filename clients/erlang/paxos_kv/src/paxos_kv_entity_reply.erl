@@ -9,12 +9,27 @@
 
 %% @doc Replies without blocking. A send to a node that has stopped reading suspends the sender,
 %% which then could not handle the loss of the host key.
--spec send(gen_server:from(), term()) -> ok.
+-spec send(gen_server:from() | term(), term()) -> ok.
 send({Pid, _} = From, Reply) when node(Pid) =:= node() ->
     gen_server:reply(From, Reply);
-send(From, Reply) ->
-    _ = spawn(gen_server, reply, [From, Reply]),
+send({Pid, Tag} = From, Reply) when is_pid(Pid) ->
+    case paxos_kv_spawn:attempt(fun() -> spawn(gen_server, reply, [From, Reply]) end) of
+        {ok, _} ->
+            ok;
+        {error, busy} ->
+            _ = erlang:send(address(From), {Tag, Reply}, [nosuspend, noconnect]),
+            ok
+    end;
+send(_, _) ->
     ok.
+
+%% As in gen_server:reply/2, an alias drops the reply if its caller has given up.
+address({_, [alias | Alias]}) when is_reference(Alias) ->
+    Alias;
+address({_, [[alias | Alias] | _]}) when is_reference(Alias) ->
+    Alias;
+address({Pid, _}) ->
+    Pid.
 
 %% @doc Like send/2, but gives a result the form that the caller of an operation expects.
 -spec send(gen_server:from(), paxos_kv_entity_route:op() | lookup, {ok | moved | error, term()}) ->

@@ -134,6 +134,10 @@ log(Subject, uncertain_casts, Casts) ->
     ?LOG_WARNING("paxos_kv: up to ~b acknowledged casts to ~ts are lost, because it has exited "
                  "after its own receive may have taken them; batch with the timeout 0 instead",
                  [Casts, name(Subject)]);
+log(Subject, postponed_casts, Casts) when Casts > 0 ->
+    ?LOG_WARNING("paxos_kv: ~b casts to ~ts are lost, because it stops while it has postponed "
+                 "them; save such casts in its state instead",
+                 [Casts, name(Subject)]);
 log(Subject, unordered_casts, Casts) ->
     ?LOG_WARNING("paxos_kv: newer requests may have overtaken ~b acknowledged casts to ~ts, "
                  "because its next host has release 0.5 or earlier; upgrade that host",

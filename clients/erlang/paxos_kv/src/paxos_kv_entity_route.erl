@@ -6,7 +6,7 @@
          request_for/6,
          command/5,
          casts/3,
-         adopt/5,
+         hand_over/6,
          check_size/2]).
 
 -export_type([op/0]).
@@ -20,8 +20,8 @@
     op :: op(),
     id :: binary(),
     payload :: binary(),
-    %% For adopt: the version of the entity's state.
-    version = 0 :: non_neg_integer(),
+    %% Only in a handover: the version of the entity's state.
+    version :: non_neg_integer() | undefined,
     %% The deadline of the hosts and of retries, and how much longer the caller waits for a reply.
     deadline :: paxos_kv_retry:deadline(),
     margin :: non_neg_integer(),
@@ -85,13 +85,13 @@ encode_casts([Cast]) ->
 encode_casts(Casts) ->
     {casts, term_to_binary(Casts)}.
 
-%% @doc Hands encoded casts over to the other host on which a state of this version belongs. It
-%% returns unavailable as soon as there is no such host.
--spec adopt(atom(), binary(), Version :: non_neg_integer(), Casts :: [binary()], timeout()) ->
-    ok | {error, paxos_kv_entity:reason()}.
-adopt(Name, Id, Version, Casts, Timeout) ->
+%% @doc Sends encoded casts to the other host on which a state of this version belongs, although the
+%% entity has a local slot. It returns unavailable as soon as there is no such host.
+-spec hand_over(atom(), adopt | cast, binary(), Version :: non_neg_integer(), Payload :: binary(),
+                timeout()) -> ok | {error, paxos_kv_entity:reason()}.
+hand_over(Name, Op, Id, Version, Payload, Timeout) ->
     {Deadline, Margin} = split_timeout(Timeout),
-    without_value(locate(#request{name = Name, op = adopt, id = Id, payload = term_to_binary(Casts),
+    without_value(locate(#request{name = Name, op = Op, id = Id, payload = Payload,
                                   version = Version, deadline = Deadline, margin = Margin})).
 
 without_value({ok, _}) ->
@@ -118,7 +118,7 @@ check_size(Id, PayloadBytes) when byte_size(Id) =< ?MAX_ID, PayloadBytes =< ?MAX
 check_size(_, _) ->
     {error, too_large}.
 
-locate(#request{op = adopt, name = Name, id = Id, version = Version} = R) ->
+locate(#request{name = Name, id = Id, version = Version} = R) when is_integer(Version) ->
     case paxos_kv_entity_table:successor(Name, Id, Version) of
         none ->
             {error, unavailable};

@@ -1,0 +1,9 @@
+%% An entity that postpones every cast.
+-module(postponer).
+-export([init/1, callback_mode/0, closed/3]).
+
+init(_) -> {ok, closed, none}.
+
+callback_mode() -> state_functions.
+
+closed(cast, _, _) -> {keep_state_and_data, [postpone, hibernate]}.
