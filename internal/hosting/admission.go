@@ -6,9 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/hosting/lifecycle"
 )
 
-// This file decides which requests an entity refuses or delays. It predicts nothing, because the
-// cost of one request is unrelated to that of the next. Its methods are called with the host's
-// mutex held.
+// This file decides which requests an entity refuses. It predicts nothing, because one request may
+// cost far less than the last. Its methods are called with the host's mutex held.
 
 // queued returns the number of requests that no instance has begun.
 func (s *slot) queued() int {
@@ -27,22 +26,6 @@ func (s *slot) admits(a *attempt) bool {
 		return true
 	}
 	return queued < maxEntityRequests && s.tenure.host.waiting.admits(&a.Request)
-}
-
-// maxCastDelay is how long casts wait for room while the instance begins no request. Its callback
-// may be waiting for their sender.
-const maxCastDelay = time.Second
-
-// castDelay returns how much longer a cast may wait for room in the inbox. Near a limit, that slows
-// a sender down to the pace of the entity, instead of refusing its casts.
-func (in *Instance) castDelay() time.Duration {
-	queued, host := in.inbox.len(), in.host.waiting
-	isNear := func(n, limit int) bool { return n >= limit-limit/16 }
-	isHostFull := isNear(host.requests, maxHostRequests) || isNear(host.bytes, maxHostBytes)
-	if isNear(queued, maxEntityRequests) || queued > 0 && isHostFull {
-		return maxCastDelay - time.Since(in.begunAt)
-	}
-	return 0
 }
 
 // overloadTimeouts is the longest duration of an overload, in timeouts of the call that showed it.

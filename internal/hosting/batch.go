@@ -59,10 +59,8 @@ func (r *Request) casts() []term.Raw {
 	return r.batch
 }
 
-// acknowledge answers a cast or a batch, and passes each of its casts to keep. It is called with mu
-// held.
-func (h *Host) acknowledge(a *attempt, keep func(*attempt)) {
-	h.answer(a, acknowledged)
+// eachCast passes each cast of an acknowledged cast or batch to keep.
+func (a *attempt) eachCast(keep func(*attempt)) {
 	if a.Op == Cast {
 		keep(a)
 	}

@@ -66,10 +66,11 @@ func (t *tenure) adopt(a *attempt) {
 	if s == nil {
 		s = t.newSlot(a.ID)
 	}
+	h.answer(a, acknowledged)
 	if s.instance != nil {
-		h.acknowledge(a, s.instance.queueCast)
+		a.eachCast(s.instance.queueCast)
 	} else {
-		h.acknowledge(a, s.casts.push)
+		a.eachCast(s.casts.push)
 	}
 	s.releaseDeadline = time.Now().Add(h.Shutdown + DefaultTimeout)
 	s.step(lifecycle.Requested)

@@ -119,6 +119,7 @@ func (h *Host) sendPersistently(id string, casts []term.Raw, onStall func()) ver
 	if len(casts) > 1 {
 		r = newBatch(castBatch, id, casts)
 	}
+	r.replyGrace = maxPlainStall // a refusal that is late would otherwise end the casts as indeterminate
 	for began := time.Now(); ; sleep.Jittered(h.alive, lifecycle.MinDelay) {
 		v := h.route(h.alive, r, time.Now().Add(DefaultTimeout)).verdict
 		isStopping := h.isRetired.Load() || h.store.Gate.Err() != nil || h.alive.Err() != nil

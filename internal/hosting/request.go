@@ -60,6 +60,8 @@ type Request struct {
 	batch []term.Raw
 	// version is that of the entity's state, if the sender has run the entity.
 	version uint64
+	// replyGrace is how long after the deadline the reply of another host is still awaited.
+	replyGrace time.Duration
 	// scanned is the entity's record, if a pass over the index has just read it.
 	scanned *paxos.Entry
 }

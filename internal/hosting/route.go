@@ -111,7 +111,9 @@ func (h *Host) admitAndRoute(ctx context.Context, r Request, deadline time.Time)
 		return outcome{verdict: unavailable}
 	}
 	defer h.leave()
-	return h.route(ctx, r, deadline)
+	o := h.route(ctx, r, deadline)
+	delaySender(ctx, &r, o, deadline)
+	return o
 }
 
 // enter reports whether the request of a client is admitted. It must then call leave.
@@ -194,6 +196,7 @@ func (h *Host) try(ctx context.Context, to etf.Pid, r Request, deadline, cutoff 
 	case to == h.self:
 		h.accept(a)
 	case to != etf.Pid{} && h.reach(ctx, to, cutoff):
+		a.deadline = deadline.Add(r.replyGrace)
 		h.forward(to, a, cutoff)
 	default:
 		return outcome{verdict: unavailable}

@@ -16,6 +16,7 @@ var drainScenarios = []scenario{
 	{"drain: own cast after exit", successorInDrainAcceptsOwnCast},
 	{"drain: endless job", endlessJobMoves},
 	{"drain: long backlog", backlogMovesInOrder},
+	{"drain: paced sender", lastHostFinishesCastsOfFastSender},
 	{"drain: failing init", castsLeaveFailingHost},
 	{"drain: overlapping replies", drainEndsOverlappingCalls},
 }
@@ -154,4 +155,14 @@ func drainEndsOverlappingCalls(s *scene) {
 	s.caller.set(enough, id, true)
 	result, count := patient.wait()
 	require.Equal(s, fmt.Sprintf("{ok,%d}", count), result)
+}
+
+// The casts take longer than a drain, and no host could adopt them.
+func lastHostFinishesCastsOfFastSender(s *scene) {
+	const casts = 50
+	s.begin(options{shutdown: handoverShutdown}, s.a)
+	id := s.slowEntity()
+	s.repeat(s.caller, casts, s.request(opCast, id, "{each,[{sleep,200},bump]}")).returns("ok")
+	s.drain(s.a)
+	s.awaitRecord(id, fmt.Sprintf("{idle,%d}", casts))
 }

@@ -1,0 +1,48 @@
+package hosting
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestEstimateIgnoresOneStall(t *testing.T) {
+	var times serviceTimes
+	times.add(time.Minute)
+	for range minSamples - 1 {
+		require.Zero(t, times.estimate(10))
+		times.add(time.Millisecond)
+	}
+	require.Equal(t, 10*time.Millisecond, times.estimate(10))
+	for range maxSamples {
+		times.add(time.Second)
+	}
+	require.Equal(t, 10*time.Second, times.estimate(10))
+}
+
+func TestSenderIsDelayedByExcessOfBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in := &Instance{host: &Host{spec: spec{Options: Options{Shutdown: 10 * time.Second}}}, slot: new(slot)}
+		in.inbox.load = new(load)
+		for range minSamples {
+			in.slot.times.add(100 * time.Millisecond)
+		}
+		delay := func(backlog int, r Request, timeout time.Duration) time.Duration {
+			for in.inbox.len() < backlog {
+				in.inbox.push(new(attempt))
+			}
+			in.begunAt = time.Now()
+			delaySender(t.Context(), &r, in.acknowledgement(), time.Now().Add(timeout))
+			return time.Since(in.begunAt)
+		}
+		cast := Request{Op: Cast}
+		require.Zero(t, delay(50, cast, time.Hour))
+		require.Equal(t, 200*time.Millisecond, delay(52, cast, time.Hour))
+		require.Zero(t, delay(1000, Request{Op: Cast, IsFromInstance: true}, time.Hour))
+		require.Zero(t, delay(1000, cast, senderReserve))
+		require.Equal(t, maxSenderDelay, delay(1000, cast, time.Hour))
+		require.Equal(t, acknowledged, in.acknowledgement(), "the instance has stalled during that delay")
+	})
+}
