@@ -3,10 +3,8 @@ package idioms
 import (
 	"encoding/json"
 	"path/filepath"
-	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
@@ -24,7 +22,7 @@ func TestBEAM(t *testing.T) {
 		t.Parallel()
 		caller := erlclient.StartPatient(t, o, "caller"+o.Release+"@127.0.0.1", network, members...)
 		other := erlclient.StartPatient(t, o, "other"+o.Release+"@127.0.0.1", network, members...)
-		loadModules(t, caller, other)
+		loadModules(t, o, caller, other)
 
 		var all []expectation
 		for _, suite := range beamSuites {
@@ -82,16 +80,16 @@ func parseRows(t *testing.T, text string) (rows [][]string) {
 	return rows
 }
 
-func loadModules(t *testing.T, nodes ...*beam.Node) {
-	files, err := filepath.Glob("testdata/*.erl")
+// loadModules compiles testdata once, for all nodes.
+func loadModules(t *testing.T, o beam.OTP, nodes ...*beam.Node) {
+	tables, err := filepath.Glob("testdata/*_idioms.erl")
 	require.NoError(t, err)
-	for _, file := range files {
-		if suite, isTable := strings.CutSuffix(filepath.Base(file), "_idioms.erl"); isTable {
-			assert.Contains(t, beamSuites, suite)
-		}
-		for _, n := range nodes {
-			n.LoadErlang(file)
-		}
+	require.Len(t, tables, len(beamSuites), "beamSuites must list each table")
+
+	dir := o.Dir(t, "testdata")
+	nodes[0].Eval(`[{ok, _} = compile:file(File, [report, {outdir, %q}]) || File <- filelib:wildcard("%[1]s/testdata/*.erl")]`, dir)
+	for _, n := range nodes {
+		n.Eval("true = code:add_patha(%q)", dir)
 	}
 }
 

@@ -117,8 +117,8 @@ hold(S) ->
     paused = reported().
 
 -spec release(subject()) -> release.
-release(#{pid := Pid}) ->
-    Pid ! release.
+release(S) ->
+    pid(S) ! release. % the lookup follows all earlier requests
 
 %% Sends a term to the idiom, which receives it with reported/0.
 -spec report(subject(), term()) -> ok.
