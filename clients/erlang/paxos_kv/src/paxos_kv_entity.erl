@@ -221,8 +221,8 @@ cast(Name, Id, Message) ->
 
 %% @doc Like call/4, but sends a gen_server cast. It returns when the entity's host has queued the
 %% message. The instance or its successor handles the casts of one process once and in order, unless
-%% that host fails, or stops with a backlog that no other host can adopt. It waits for room only
-%% while the entity's queue is almost full.
+%% that host fails, or stops with a backlog that no other host can adopt. It slows a fast sender
+%% down while the entity's queue is almost full, or would take over half of the option `shutdown'.
 -spec cast(atom(), id(), term(), timeout()) -> ok | {error, reason()}.
 cast(Name, Id, Message, Timeout) when is_binary(Id) ->
     paxos_kv_entity_route:command(Name, cast, Id, Message, Timeout).
@@ -274,7 +274,7 @@ hosts(Name) ->
 %% the start returns `ignore', and exits with `{paxos_kv, Reason}' after any other error of start/2.
 %%
 %% Messages to that process bypass the entity's queue. They are not refused in an overload, and are
-%% lost if the instance crashes or moves before it handles them. Prefer call/4 where it applies.
+%% lost if the instance crashes first, or is already stopping. Prefer call/4 where it applies.
 -spec whereis_name({Name :: atom(), id()}) -> pid() | undefined.
 whereis_name({Name, Id}) ->
     %% During the start, a request by the entity or its start function would wait for itself.

@@ -21,7 +21,7 @@
 -export([count/1,
          unanswered/1,
          last_cast/1,
-         stalled_for/1,
+         pacing/1,
          has_progressed/1,
          is_idle/1]).
 
@@ -52,8 +52,8 @@
     failed = false :: boolean(),
     %% The current or the last instance has begun a request.
     progressed = false :: boolean(),
+    pacing = paxos_kv_entity_pacing:new() :: paxos_kv_entity_pacing:pacing(),
     %% In monotonic milliseconds.
-    began_at = 0 :: integer(),
     overloaded_until = none :: integer() | none
 }).
 
@@ -71,7 +71,7 @@ new(Subject, Budget) ->
 -spec serve(Server :: pid(), TakesRequests :: boolean(), inbox()) -> inbox().
 serve(Server, Takes, I) ->
     I#inbox{mailbox = paxos_kv_entity_mailbox:open(Server, Takes), failed = false,
-            progressed = false, began_at = erlang:monotonic_time(millisecond)}.
+            progressed = false, pacing = paxos_kv_entity_pacing:serve(I#inbox.pacing)}.
 
 %% @doc Adds a decoded request, which the caller has charged to the budget.
 -spec push(request(), inbox()) -> inbox().
@@ -91,6 +91,11 @@ remove(Request, #inbox{calls = Calls, casts = Casts} = I) ->
 -spec set_flow(flow(), inbox()) -> inbox().
 set_flow(Flow, #inbox{flow = Flow} = I) ->
     I;
+set_flow(all, I) ->
+    I#inbox{flow = all};
+set_flow(sparing, #inbox{mailbox = Mailbox} = I) ->
+    ok = paxos_kv_entity_mailbox:request_check(Mailbox),
+    I#inbox{flow = sparing};
 set_flow(Flow, #inbox{mailbox = Mailbox} = I) ->
     I#inbox{flow = Flow, mailbox = paxos_kv_entity_mailbox:recall(Mailbox)}.
 
@@ -100,9 +105,17 @@ set_flow(Flow, #inbox{mailbox = Mailbox} = I) ->
 advance(Alarm, I) ->
     case [Request || Request <- next(Alarm, I), may_send(Request, I)] of
         [] ->
-            end_overload_if_empty(I);
+            end_overload_if_empty(end_sample_if_idle(I));
         [Next] ->
             advance(Alarm, unless_refused(fun send/2, Next, remove(Next, I)))
+    end.
+
+end_sample_if_idle(#inbox{pacing = Pacing} = I) ->
+    case is_idle(I) of
+        true ->
+            I#inbox{pacing = paxos_kv_entity_pacing:ended(Pacing)};
+        false ->
+            I
     end.
 
 %% An alarm that cannot begin must not delay the casts.
@@ -146,7 +159,8 @@ handle({mailbox, Event}, #inbox{mailbox = Mailbox} = I) ->
     note_begun(paxos_kv_entity_mailbox:handle(Event, Mailbox), I);
 handle({{request, Key}, Reply}, #inbox{mailbox = Mailbox} = I) ->
     end_call(Key, {ok, Reply}, note_begun(paxos_kv_entity_mailbox:replied(Key, Mailbox), I));
-handle({check, From, Status}, #inbox{mailbox = Mailbox} = I) ->
+handle({check, From, Status}, I) ->
+    Mailbox = recall_if_quiet(I),
     {Taken, Withdrawn, Checked} = paxos_kv_entity_mailbox:check(From, Status, filter(I), Mailbox),
     take_back(Withdrawn, note_begun({Taken, Checked}, I));
 handle({expired, Key}, #inbox{unanswered = Unanswered} = I) when is_map_key(Key, Unanswered) ->
@@ -161,11 +175,21 @@ handle({expired, Key}, #inbox{calls = Calls, mailbox = Mailbox} = I) ->
 handle(tick, #inbox{mailbox = Mailbox} = I) ->
     I#inbox{mailbox = paxos_kv_entity_mailbox:tick(Mailbox)}.
 
+%% An earlier recall would change the order of requests and other messages, and divide a batch.
+recall_if_quiet(#inbox{flow = Flow, mailbox = Mailbox} = I) ->
+    IsQuiet = Flow =:= sparing andalso unanswered(I) =:= 0 andalso last_cast(I) =:= none,
+    case IsQuiet andalso paxos_kv_entity_mailbox:only_calls_follow_request(Mailbox) of
+        true ->
+            paxos_kv_entity_mailbox:recall(Mailbox);
+        false ->
+            Mailbox
+    end.
+
 note_begun({[], Mailbox}, I) ->
     I#inbox{mailbox = Mailbox};
 note_begun({Requests, Mailbox}, #inbox{window = Window} = I) ->
     Begun = I#inbox{mailbox = Mailbox, progressed = true,
-                    began_at = erlang:monotonic_time(millisecond),
+                    pacing = paxos_kv_entity_pacing:began(I#inbox.pacing),
                     window = min(Window + length(Requests), ?MAX_WINDOW)},
     lists:foldl(fun await_reply/2, Begun, Requests).
 
@@ -224,6 +248,9 @@ filter(I) ->
     case is_overloaded(I) of
         true ->
             fun(Request) -> lateness(Request) =/= in_time end;
+        %% The checks continue for recall_if_quiet/1.
+        false when I#inbox.flow =:= sparing ->
+            fun(_) -> false end;
         false ->
             none
     end.
@@ -298,10 +325,9 @@ last_cast(#inbox{casts = Casts}) ->
             none
     end.
 
-%% @doc Returns the milliseconds for which the instance has begun no request.
--spec stalled_for(inbox()) -> integer().
-stalled_for(#inbox{began_at = BeganAt}) ->
-    erlang:monotonic_time(millisecond) - BeganAt.
+-spec pacing(inbox()) -> paxos_kv_entity_pacing:pacing().
+pacing(#inbox{pacing = Pacing}) ->
+    Pacing.
 
 -spec has_progressed(inbox()) -> boolean().
 has_progressed(#inbox{progressed = Progressed}) ->

@@ -25,6 +25,7 @@
          after_exit/1]).
 
 -export([count/1,
+         only_calls_follow_request/1,
          is_open/1,
          is_idle/1]).
 
@@ -44,6 +45,9 @@
     %% The numbers of all requests so far, and of the receipts that the slot has read.
     sends = 0 :: non_neg_integer(),
     receipts = 0 :: non_neg_integer(),
+    last_cast = none :: key() | none,
+    %% The last callback was for a request, and not for another message.
+    after_request = false :: boolean(),
     in_callback = false :: boolean(),
     %% The debug function is believed to be installed.
     followed = false :: boolean(),
@@ -71,7 +75,15 @@ open(Server, Takes) ->
 send(Request, #mailbox{server = Server, sent = Sent, sends = Sends} = M) ->
     _ = M#mailbox.followed orelse paxos_kv_entity_delivery:follow(Server, M#mailbox.control),
     Server ! paxos_kv_entity_request:message(Request),
-    M#mailbox{sent = paxos_kv_entity_queue:put(Request, Sent), sends = Sends + 1, followed = true}.
+    LastCast =
+        case paxos_kv_entity_request:type(Request) of
+            cast ->
+                paxos_kv_entity_request:key(Request);
+            _ ->
+                M#mailbox.last_cast
+        end,
+    M#mailbox{sent = paxos_kv_entity_queue:put(Request, Sent), sends = Sends + 1,
+              last_cast = LastCast, followed = true}.
 
 %% @doc Returns the requests that have begun.
 -spec handle(Event :: term(), mailbox()) -> {[request()], mailbox()}.
@@ -105,9 +117,9 @@ on_receipt(Receipt, #mailbox{sent = Sent} = M) ->
         {[], {call, {request, Key}}} ->
             replied(Key, M);
         {[], _} ->
-            {[], M};
+            {[], M#mailbox{after_request = false}};
         _ ->
-            {Begun, remove(Begun, M#mailbox{advanced = true})}
+            {Begun, remove(Begun, M#mailbox{advanced = true, after_request = true})}
     end.
 
 %% Between two callbacks, the instance may begin its first request before the next check.
@@ -203,7 +215,8 @@ check({Server, _} = From, exiting, _, #mailbox{server = Server} = M) ->
     ok = gen_server:reply(From, []),
     {Taken, Rest, closed()};
 check({Server, _} = From, running, IsRefused, #mailbox{server = Server, status = Status} = M) ->
-    NeedsAudit = M#mailbox.needs_audit orelse M#mailbox.takes orelse Status =:= recalling,
+    NeedsAudit = M#mailbox.needs_audit orelse Status =:= recalling orelse
+        (M#mailbox.takes andalso select(IsRefused, M) =/= []),
     Taken = [Request || NeedsAudit, Request <- audit(M)],
     Audited = note_taken(Taken, M),
     Withdrawn = select(IsRefused, Audited),
@@ -266,6 +279,12 @@ after_exit(#mailbox{sent = Sent}) ->
 count(#mailbox{sent = Sent, receipts = Receipts, control = Control}) ->
     Unread = paxos_kv_entity_delivery:receipts(Control) - Receipts,
     max(0, paxos_kv_entity_queue:count(Sent) - Unread).
+
+%% @doc Whether a request was handled last, and no cast is left. A recall after any other callback
+%% would starve the calls of an instance that keeps sending to itself.
+-spec only_calls_follow_request(mailbox()) -> boolean().
+only_calls_follow_request(#mailbox{sent = Sent, last_cast = Last, after_request = AfterRequest}) ->
+    AfterRequest andalso (Last =:= none orelse paxos_kv_entity_queue:take(Last, Sent) =:= error).
 
 -spec is_open(mailbox()) -> boolean().
 is_open(#mailbox{status = Status}) ->

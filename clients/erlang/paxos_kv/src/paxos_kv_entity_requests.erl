@@ -48,9 +48,6 @@
 -define(MAX_PER_ENTITY, 4096).
 %% The size of an inbox from which casts wait for room.
 -define(NEARLY_FULL, (?MAX_PER_ENTITY * 15 div 16)).
-%% No cast waits for an instance that has begun no request for this long, in milliseconds. The
-%% instance may be waiting for the sender.
--define(STALL, 1000).
 %% The interval at which an instance with requests is checked, in milliseconds.
 -define(TICK, 100).
 
@@ -116,7 +113,7 @@ has_room(Request, #requests{inbox = Inbox, budget = Budget}) ->
     Count = paxos_kv_entity_inbox:count(Inbox),
     paxos_kv_entity_request:type(Request) =/= cast orelse Count =:= 0 orelse
         (Count < ?NEARLY_FULL andalso not paxos_kv_entity_budget:is_nearly_spent(Budget)) orelse
-        paxos_kv_entity_inbox:stalled_for(Inbox) >= ?STALL.
+        paxos_kv_entity_pacing:is_stalled(paxos_kv_entity_inbox:pacing(Inbox)).
 
 accept(Request, #requests{module = Module} = R) ->
     refund(Request, R),
@@ -134,12 +131,16 @@ accept(Request, #requests{module = Module} = R) ->
 decode_and_push(Request, R) ->
     case {paxos_kv_entity_request:decode(Request), paxos_kv_entity_request:type(Request)} of
         {{ok, Casts}, cast} ->
-            answer({ok, ok}, Request, lists:foldl(fun push/2, R, Casts));
+            answer({ok, acknowledgement(R)}, Request, lists:foldl(fun push/2, R, Casts));
         {{ok, [Call]}, _} ->
             push(paxos_kv_entity_request:start_timer(Call), R);
         {Error, _} ->
             answer(Error, Request, R)
     end.
+
+acknowledgement(#requests{subject = {#{shutdown := Shutdown}, _}, inbox = Inbox}) ->
+    paxos_kv_entity_pacing:acknowledgement(paxos_kv_entity_inbox:count(Inbox), Shutdown,
+                                           paxos_kv_entity_inbox:pacing(Inbox)).
 
 push(Request, #requests{inbox = Inbox, budget = Budget} = R) ->
     ok = paxos_kv_entity_budget:charge(paxos_kv_entity_request:bytes(Request), Budget),

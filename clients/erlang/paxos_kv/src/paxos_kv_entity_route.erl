@@ -37,7 +37,7 @@
 %% The timeout of gen_server casts, and the margin for the reply, in milliseconds. No caller waits,
 %% and after a late refusal they could not be repeated.
 -define(CASTS_TIMEOUT, 4500).
--define(CASTS_MARGIN, 30000).
+-define(CASTS_MARGIN, 60000).
 %% How long one attempt waits for a connection, in milliseconds. The entity may move meanwhile.
 -define(CONNECT_TIMEOUT, 1000).
 %% The attempts that follow each other without a delay. A move takes up to three.
@@ -189,7 +189,7 @@ attempt(To, R) ->
         {error, unavailable} ->
             retry(none, R);
         {ok, Encoded} ->
-            decode(Encoded);
+            pace(decode(Encoded), R);
         {error, Reason} when Reason =:= busy; Reason =:= ignore; Reason =:= too_large;
                              Reason =:= bad_request; Reason =:= unknown_request;
                              element(1, Reason) =:= start_failed ->
@@ -197,6 +197,15 @@ attempt(To, R) ->
         _ ->
             {error, indeterminate}
     end.
+
+%% An instance does not wait, because the backlog may depend on its progress.
+pace({ok, Ms}, #request{op = cast, sender = Sender, deadline = Deadline})
+  when is_integer(Ms), is_pid(Sender) ->
+    _ = descends_from_slot(Sender) orelse
+            timer:sleep(paxos_kv_entity_pacing:delay(Ms, paxos_kv_retry:left(Deadline))),
+    {ok, ok};
+pace(Result, _) ->
+    Result.
 
 decode(Encoded) ->
     try

@@ -35,6 +35,7 @@ requests_test_() ->
              fun successor_gets_requests_that_have_not_begun/1,
              fun killed_taker_gets_no_request_twice/1,
              fun hurry_does_not_wait_for_backlog/1,
+             fun move_leaves_calls_behind_last_cast/1,
              fun finish_handles_only_casts/1,
              fun instance_becomes_quiet_without_debug_function/1,
              fun pause_survives_flush_of_mailbox/1,
@@ -53,7 +54,7 @@ requests_test_() ->
 %% Each test also shows that all requests return their budget.
 run(Test) ->
     Budget = paxos_kv_entity_budget:new(),
-    Subject = {#{name => kind, budget => Budget}, <<"id">>},
+    Subject = {#{name => kind, budget => Budget, shutdown => 10}, <<"id">>},
     New = #slot{budget = Budget, requests = paxos_kv_entity_requests:new(Subject),
                 alarm = paxos_kv_entity_alarm:new(Subject)},
     Ended = kill(Test(start(false, New))),
@@ -87,6 +88,13 @@ hurry_does_not_wait_for_backlog(S) ->
     Done = reach(hurry, proceed(aim(hurry, casts([1, 2, 3], block(S))))),
     ?assertEqual([], received()),
     ?assertEqual(3, paxos_kv_entity_inbox:count(inbox(Done))),
+    Done.
+
+move_leaves_calls_behind_last_cast(#slot{server = Server} = S) ->
+    Queued = casts([2], call(1, ?PATIENT, block(S))),
+    Server ! direct,
+    Done = reach(quiet, proceed(aim(quiet, call(3, ?PATIENT, Queued)))),
+    ?assertEqual([1, 2, direct], received()),
     Done.
 
 finish_handles_only_casts(S) ->
@@ -144,7 +152,7 @@ overload(Unit, S) ->
 cast_waits_near_limit_unless_instance_stalls(S) ->
     Waiting = add(cast, last, ?PATIENT, casts(lists:seq(1, 3840), block(S))),
     {{ok, _}, Accepted} = reply(last, Waiting),
-    ?assert(paxos_kv_entity_inbox:stalled_for(inbox(Accepted)) >= 1000),
+    ?assert(paxos_kv_entity_pacing:is_stalled(paxos_kv_entity_inbox:pacing(inbox(Accepted)))),
     expect(0, {error, busy}, add(cast, 0, ?PATIENT, casts(lists:seq(3842, ?LIMIT), Accepted))).
 
 %% The other entities of the host have used its budget. An instance without a backlog accepts one.
@@ -184,6 +192,10 @@ alarm_divides_casts(#slot{server = Server, requests = Requests} = S) ->
     Done = read_reports(S#slot{requests = paxos_kv_entity_requests:set_inbox(Sent, After)}),
     ?assertEqual({alarm, [1]}, {paxos_kv_entity_inbox:take_turn(Alarm, inbox(Done)), received()}),
     Done.
+
+sender_delay_is_bounded_test() ->
+    Cases = [{20, 5000}, {9000, infinity}, {9000, 1500}, {20, 900}, {-1, 5000}],
+    ?assertEqual([20, 3000, 500, 0, 0], [paxos_kv_entity_pacing:delay(Ms, T) || {Ms, T} <- Cases]).
 
 %% The slot
 

@@ -147,8 +147,8 @@ defmodule PaxosKV.Client.Entity do
   @doc """
   Like `call/4`, but sends a cast. It returns when the entity's host has queued the message. The
   instance or its successor handles the casts of one process once and in order, unless that host
-  fails, or stops with a backlog that no other host can adopt. It waits for room only while the
-  entity's queue is almost full.
+  fails, or stops with a backlog that no other host can adopt. It slows a fast sender down while the
+  entity's queue is almost full, or would take over half of the option `:shutdown`.
   """
   @spec cast(atom, id, term, timeout) :: :ok | {:error, reason}
   defdelegate cast(name, id, message, timeout \\ 5000), to: :paxos_kv_entity
@@ -182,7 +182,7 @@ defmodule PaxosKV.Client.Entity do
   start returns `:ignore`, and exits with `{:paxos_kv, reason}` after any other error of `start/3`.
 
   Messages to that process bypass the entity's queue. They are not refused in an overload, and are
-  lost if the instance crashes or moves before it handles them. Prefer `call/4` where it applies.
+  lost if the instance crashes first, or is already stopping. Prefer `call/4` where it applies.
   """
   @spec whereis_name({atom, id}) :: pid | :undefined
   defdelegate whereis_name(entity), to: :paxos_kv_entity
