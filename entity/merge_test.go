@@ -59,6 +59,14 @@ func TestHandlerKeepsUnknownFieldsUntilVersionRises(t *testing.T) {
 	}
 }
 
+func TestStateWithBinaryKeysLoadsAndKeepsThem(t *testing.T) {
+	n := startNotes(t, 0)
+	n.plantState(`#{<<"text">>=><<"json">>,<<"refund">>=>1}`)
+	require.Equal(t, "json", n.text())
+	require.NoError(t, n.do(writeNote("typed", time.Time{})))
+	n.checkState(`#{<<"text">>=><<"typed">>,<<"next">>=>nil,<<"extra">>=>nil,<<"refund">>=>1}`)
+}
+
 func TestUnmergedSaveSucceedsAndIsReported(t *testing.T) {
 	n, half := startNotes(t, 0), strings.Repeat("x", noteLimit/2)
 	for range 2 {
