@@ -127,6 +127,11 @@ func (s *Store) Info(ctx context.Context, key any) (KeyInfo, error) {
 	if err = cmp.Or(err, d.Err()); err != nil {
 		return KeyInfo{}, err
 	}
+	if forms := s.formsOf(key); forms != nil && !d.Found {
+		if list, err := bucket.Describe(ctx, b, forms.list); err == nil && list.Found {
+			d = list
+		}
+	}
 	info := KeyInfo{Entry: Entry{Key: key, Stale: d.NoQuorum}}
 	if d.Found {
 		info.Entry, err = s.entryOf(key, d.Answer, nil)

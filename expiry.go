@@ -55,7 +55,7 @@ func (c call) subjectOf(key any) lossSubject {
 // is sent.
 func (s Servers) timeLeft(e Entry) Request[time.Duration] {
 	k, err := s.encode("key", e.Key)
-	return Request[time.Duration]{s.fixed(request.TimeLeftCall(k, e.Rev.term()), err), request.TimeLeftOf}
+	return Request[time.Duration]{call: s.fixed(request.TimeLeftCall(k, e.Rev.term()), err), read: request.TimeLeftOf}
 }
 
 // startLossRelay starts the relay of the request c for the actor p, and stops the one that it

@@ -41,6 +41,11 @@ func (s *Store) list(ctx context.Context, list func(context.Context, *bucket.Buc
 			return
 		}
 		defer leave(b)
+		some, err = s.withListForm(ctx, b, some)
+		if err != nil {
+			yield(Entry{}, explain(b.Store(), err))
+			return
+		}
 		for c, err := range list(ctx, b, some) {
 			if err != nil {
 				yield(Entry{}, explain(b.Store(), err))

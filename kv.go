@@ -23,6 +23,14 @@ func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (Ent
 		return Entry{}, err
 	}
 	defer leave(b)
+	q, err = s.storedTies(ctx, b, q, opts)
+	if err != nil {
+		return Entry{}, explain(b.Store(), err)
+	}
+	if forms := s.formsOf(key); forms != nil {
+		e, err := s.putEither(ctx, b, key, forms, q)
+		return e, explain(b.Store(), err)
+	}
 	a, err := bucket.Propose(ctx, b, q)
 	if err != nil {
 		return Entry{}, explain(b.Store(), err)
@@ -56,6 +64,9 @@ func (s *Store) Get(ctx context.Context, key any, opts ...GetOption) (e Entry, e
 	if err != nil {
 		return Entry{}, err
 	}
+	if forms := s.formsOf(key); forms != nil {
+		return s.getEither(ctx, b, key, forms, q)
+	}
 	a, err := bucket.Read(ctx, b, q)
 	switch {
 	case err == nil:
@@ -84,7 +95,11 @@ func (s *Store) Release(ctx context.Context, e Entry) error {
 	if t := e.Ties; len(t.PIDs)+len(t.Nodes)+len(t.Keys) == 0 && t.Until.IsZero() && !t.Mutable {
 		return fmt.Errorf("%w: cannot release %s: the key is permanent; only tied keys can be released", ErrRefused, term.FormatStrict(e.Key))
 	}
-	return explain(b.Store(), b.Release(ctx, s.toTerm(e.Key), e.tenure(), driver.Retry))
+	key, err := s.storedKey(ctx, b, e.Key, driver.Retry)
+	if err != nil {
+		return explain(b.Store(), err)
+	}
+	return explain(b.Store(), b.Release(ctx, key, e.tenure(), driver.Retry))
 }
 
 // notFound is ErrNotFound for a specific key. Most callers only test for it, so the message is
@@ -116,7 +131,7 @@ func explain(on *bucket.Store, err error) error {
 // [Store.WithPrefix] cannot restrict Empty. On such a handle it first lists the bucket, and returns
 // ErrRefused if it finds a key outside the prefix. Use [Store.DeletePrefix] there.
 func (s *Store) Empty(ctx context.Context) error {
-	scope, err := s.selection()
+	scope, err := s.scope()
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // Lock is a distributed lock that this program holds.
@@ -26,6 +27,7 @@ type Lock struct {
 	rev     Rev
 	session *Session
 	hold    *coord.Hold
+	list    *listLock   // nil unless the key has two forms, and both are held
 	held    *cancelable // a pointer, so that Lock stays comparable
 }
 
@@ -82,9 +84,13 @@ func (s *Store) tryLock(ctx context.Context, key any, wait bool, acquire lockFun
 	}
 	b, err := s.admit(ctx)
 	var hold *coord.Hold
+	var list *listLock
 	claim := s.claim(ctx, session, key, wait)
 	if err == nil {
-		hold, err = acquire(ctx, b, claim)
+		list, err = s.lockListForm(ctx, b, key, claim)
+		if err == nil {
+			hold, err = acquire(ctx, b, claim)
+		}
 		leave(b)
 	}
 	if err = cmp.Or(err, context.Cause(session.ctx)); err != nil {
@@ -94,7 +100,10 @@ func (s *Store) tryLock(ctx context.Context, key any, wait bool, acquire lockFun
 	held := new(cancelable)
 	held.ctx, held.cancel = context.WithCancelCause(claim.Lifetime)
 	hold.OnLoss(held.cancel)
-	return &Lock{Token: hold.Rev.Counter, store: s, key: claim.Key, rev: revOf(hold.Rev), session: session, hold: hold, held: held}, nil
+	if list != nil {
+		list.hold.OnLoss(held.cancel)
+	}
+	return &Lock{Token: hold.Rev.Counter, store: s, key: claim.Key, rev: revOf(hold.Rev), session: session, hold: hold, list: list, held: held}, nil
 }
 
 // claim returns the request for a lock that is tied to session.
@@ -142,6 +151,10 @@ func (l *Lock) Set(ctx context.Context, value any) error {
 	}
 	defer leave(b)
 	_, err = bucket.SetValue(ctx, b, bucket.Query{Key: l.key, Value: l.store.toTerm(value)}, l.rev.internal())
+	if err == nil && l.list != nil {
+		_, err = bucket.SetValue(ctx, b, bucket.Query{Key: l.list.key, Value: l.store.toTerm(value)}, l.list.hold.Rev)
+		err = status.Indeterminate(err)
+	}
 	return explain(b.Store(), err)
 }
 
@@ -172,6 +185,9 @@ func (l *Lock) release(ctx context.Context) bool {
 		defer gate.Leave()
 	}
 	l.held.cancel(nil) // a concurrent loss may not have done that yet
+	if l.list != nil && l.list.hold.Release(ctx, driver.Return) != nil {
+		return false
+	}
 	return l.hold.Release(ctx, driver.Return) == nil
 }
 

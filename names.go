@@ -93,7 +93,7 @@ func (s Servers) HoldName(name any, onLoss OnLoss) Request[Rev] {
 	action, actionErr := choose(onLoss, request.OptNotifyOnLoss, request.OptStopOnLoss)
 	c := s.forActor(func(actor etf.Pid) request.Call { return request.RegisterCall(n, actor).With(action) }, nameErr, actionErr)
 	c.subscribes = true
-	return converted(c, request.RevOf, revOf)
+	return s.ifNameFree(name, converted(c, request.RevOf, revOf))
 }
 
 func (s *Store) register(ctx context.Context, name any, pid etf.Pid, onLoss coord.OnLoss) (Rev, error) {
@@ -106,6 +106,11 @@ func (s *Store) register(ctx context.Context, name any, pid etf.Pid, onLoss coor
 	p, err := coord.LocalProcess(on, pid)
 	if err != nil {
 		return Rev{}, err
+	}
+	if forms := s.formsOf(name); forms != nil {
+		if err := s.locator(ctx, b, driver.Retry).checkNameFree(forms); err != nil {
+			return Rev{}, explain(on, err)
+		}
 	}
 	r, err := coord.Register(ctx, b, s.toTerm(name), pid, coord.NameOptions{
 		Policy: driver.Retry,
@@ -144,6 +149,9 @@ func (s *Store) Unregister(ctx context.Context, name any) error {
 		return err
 	}
 	defer leave(b)
+	if forms := s.formsOf(name); forms != nil {
+		return explain(b.Store(), forms.eraseBoth(func(form any) error { return coord.Unregister(ctx, b, form, driver.Retry) }))
+	}
 	return explain(b.Store(), coord.Unregister(ctx, b, s.toTerm(name), driver.Retry))
 }
 
@@ -177,5 +185,8 @@ func (s *Store) WhereisSingleton(ctx context.Context, name any) (etf.Pid, error)
 	}
 	defer leave(b)
 	pid, err := coord.FindSingleton(ctx, b, s.toTerm(name))
+	if forms := s.formsOf(name); forms != nil && errors.Is(err, ErrNotFound) {
+		pid, err = coord.FindSingleton(ctx, b, forms.list)
+	}
 	return pid, explain(b.Store(), err)
 }

@@ -30,7 +30,11 @@ func (s *Store) Once(ctx context.Context, key any, do func(ctx context.Context) 
 		return e, err
 	}
 	lockUnlessStored := func(ctx context.Context, b *bucket.Bucket, c coord.Claim) (*coord.Hold, error) {
-		return coord.LockUnless(ctx, b, c, s.toTerm(key))
+		result, err := s.storedKey(ctx, b, key, c.Policy)
+		if err != nil {
+			return nil, err
+		}
+		return coord.LockUnless(ctx, b, c, result)
 	}
 	l, err := s.lock(ctx, etf.Tuple{etf.Atom("once"), key}, true, lockUnlessStored)
 	if found := new(coord.FoundError); errors.As(err, &found) {

@@ -51,9 +51,11 @@ func TiedToNode(name string) PutOption {
 
 // TiedToKey ties the key to the current entry of another key in the bucket: the key is erased when
 // the tenure of that entry ends.
-func TiedToKey(key any) PutOption {
-	return putOption(func(q *bucket.Query) { q.Tie(bucket.TieToKey((&view{text: q.Text}).toTerm(key))) })
-}
+func TiedToKey(key any) PutOption { return keyTie{key} }
+
+type keyTie struct{ key any }
+
+func (t keyTie) put(q *bucket.Query) { q.Tie(bucket.TieToKey((&view{text: q.Text}).toTerm(t.key))) }
 
 // TTL ties the key to a deadline: the key is erased d after the store serves the call, with
 // millisecond precision. d counts from the time of a quorum, so a wrong clock on this node has no

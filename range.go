@@ -6,6 +6,7 @@ import (
 	"iter"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
@@ -56,20 +57,23 @@ func rangeOptionsOf(opts []RangeOption) (o rangeOptions) {
 // Fewer entries than the limit mean that no key follows. The next page may be read on any node.
 func (s *Store) Range(ctx context.Context, opts ...RangeOption) iter.Seq2[Entry, error] {
 	o := rangeOptionsOf(opts)
-	if o.after != nil {
-		o.after = new(s.toTerm(*o.after))
-	}
-	return s.list(ctx, o.list)
+	return s.list(ctx, func(ctx context.Context, b *bucket.Bucket, some *bucket.Selection) iter.Seq2[watch.Event, error] {
+		after, err := s.rangeStart(ctx, b, o)
+		if err != nil {
+			return func(yield func(watch.Event, error) bool) { yield(watch.Event{}, err) }
+		}
+		return bucket.Range(ctx, b, some, after, o.limit)
+	})
 }
 
-func (o rangeOptions) list(ctx context.Context, b *bucket.Bucket, some *bucket.Selection) iter.Seq2[watch.Event, error] {
-	var after paxos.Key
-	err := o.err
-	if err == nil && o.after != nil {
-		after, err = b.Key(*o.after)
+// rangeStart returns the key after which a range starts, or "".
+func (v *view) rangeStart(ctx context.Context, b *bucket.Bucket, o rangeOptions) (paxos.Key, error) {
+	if o.err != nil || o.after == nil {
+		return "", o.err
 	}
+	after, err := v.storedKey(ctx, b, *o.after, driver.Retry)
 	if err != nil {
-		return func(yield func(watch.Event, error) bool) { yield(watch.Event{}, err) }
+		return "", err
 	}
-	return bucket.Range(ctx, b, some, after, o.limit)
+	return b.Key(after)
 }

@@ -32,11 +32,16 @@ type Request[T any] struct {
 	call
 	// read converts the reply to the result.
 	read func(request.Reply, error) (T, error)
+	// steps, if set, replaces the other fields: see inSteps.
+	steps func(*exchange) (T, error)
 }
 
 // Call sends the request for the actor p, and waits for the result. p handles no messages
 // meanwhile. Unlike ergo's Call it also works in Init.
 func (r Request[T]) Call(p gen.Process) (none T, _ error) {
+	if r.steps != nil {
+		return r.steps(&exchange{actor: p})
+	}
 	pending, relay, err := r.start(p)
 	if err != nil {
 		return none, err
@@ -51,6 +56,10 @@ func (r Request[T]) Call(p gen.Process) (none T, _ error) {
 // which may be any value. Requests that are in flight at the same time may take effect in any
 // order.
 func (r Request[T]) Send(p gen.Process, tag any) {
+	if r.steps != nil {
+		go r.sendSteps(p, tag)
+		return
+	}
 	pending, relay, err := r.start(p)
 	if err != nil {
 		go ergoext.Deliver(p, MessageReply[T]{Tag: tag, Err: err})
@@ -94,7 +103,7 @@ func (c call) checkCapability(p gen.Process) error {
 	if needed == "" {
 		return nil
 	}
-	ask := Request[[]etf.Atom]{c.to.fixed(request.CapabilitiesCall()), request.ValueOf[[]etf.Atom]}
+	ask := Request[[]etf.Atom]{call: c.to.fixed(request.CapabilitiesCall()), read: request.ValueOf[[]etf.Atom]}
 	names, err := ask.Call(p)
 	if err != nil || slices.Contains(names, etf.Atom(needed)) {
 		return nil

@@ -19,13 +19,21 @@ import (
 // the actor: send Unlock before the next Lock. Only the node of a request can cancel it, so send
 // that Unlock there too before you use another.
 func (s Servers) Lock(key, value any) Request[Rev] {
+	if forms := s.view().formsOf(key); forms != nil {
+		return s.lockBoth(forms, s.Lock(forms.list, value), s.Lock(forms.binary, value))
+	}
 	r := s.lock(request.LockCall, key, value)
 	r.unlimited = s.Timeout == 0
 	return r
 }
 
 // TryLock is like Lock, but fails with ErrLocked instead of waiting for another holder.
-func (s Servers) TryLock(key, value any) Request[Rev] { return s.lock(request.TryLockCall, key, value) }
+func (s Servers) TryLock(key, value any) Request[Rev] {
+	if forms := s.view().formsOf(key); forms != nil {
+		return s.lockBoth(forms, s.TryLock(forms.list, value), s.TryLock(forms.binary, value))
+	}
+	return s.lock(request.TryLockCall, key, value)
+}
 
 func (s Servers) lock(newCall func(key any) request.Call, key, value any) Request[Rev] {
 	k, keyErr := s.encode("key", key)
@@ -47,6 +55,9 @@ func (s Servers) lock(newCall func(key any) request.Call, key, value any) Reques
 // Unlock returns the request that releases the lock with this rev. With a zero rev it cancels the
 // actor's waiting Lock request, which then fails, and releases the lock if the actor holds it.
 func (s Servers) Unlock(key any, rev Rev) Request[struct{}] {
+	if forms := s.view().formsOf(key); forms != nil {
+		return both(s.Unlock(forms.list, Rev{}), s.Unlock(forms.binary, rev))
+	}
 	k, err := s.encode("key", key)
 	which := rev.term()
 	if rev == (Rev{}) {
@@ -62,17 +73,21 @@ func (s Servers) Unlock(key any, rev Rev) Request[struct{}] {
 // partition, pid receives a [MessageNameConflict]: see [Store.Register].
 func (s Servers) Register(name any, pid etf.Pid) Request[Rev] {
 	n, err := s.encode("name", name)
-	return converted(s.fixed(request.RegisterCall(n, pid), err), request.RevOf, revOf)
+	return s.ifNameFree(name, converted(s.fixed(request.RegisterCall(n, pid), err), request.RevOf, revOf))
 }
 
 // Unregister returns the request that frees a name. The named process keeps running.
 func (s Servers) Unregister(name any) Request[struct{}] {
-	n, err := s.encode("name", name)
-	return acknowledged(s.fixed(request.UnregisterCall(n), err))
+	return s.onBothForms(name, func(name any) Request[struct{}] {
+		n, err := s.encode("name", name)
+		return acknowledged(s.fixed(request.UnregisterCall(n), err))
+	})
 }
 
 // Whereis returns the request for the process that is registered under a name. It fails with
 // ErrNotFound if there is none.
 func (s Servers) Whereis(name any) Request[etf.Pid] {
-	return Request[etf.Pid]{s.Get(coord.NameKey(name)).call, request.RegisteredOf}
+	return onStoredKey(s, coord.NameKey(name), func(key any) Request[etf.Pid] {
+		return Request[etf.Pid]{call: s.Get(key).call, read: request.RegisteredOf}
+	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -49,18 +50,48 @@ func (s Servers) subscribe(build func(actor etf.Pid) request.Call) Request[struc
 
 // acknowledged returns a request whose reply is ok.
 func acknowledged(c call) Request[struct{}] {
-	return Request[struct{}]{c, func(_ request.Reply, err error) (struct{}, error) { return struct{}{}, err }}
+	return Request[struct{}]{call: c, read: func(_ request.Reply, err error) (struct{}, error) { return struct{}{}, err }}
 }
 
 // converted returns a request whose result is that of read, converted to a type of the API.
 func converted[R, T any](c call, read func(request.Reply, error) (R, error), convert func(R) T) Request[T] {
-	return Request[T]{c, func(reply request.Reply, err error) (none T, _ error) {
+	return Request[T]{call: c, read: func(reply request.Reply, err error) (none T, _ error) {
 		result, err := read(reply, err)
 		if err != nil && request.ReasonOf(err) != "changed" {
 			return none, err
 		}
 		return convert(result), err
 	}}
+}
+
+// write returns the request of a put, swap or set, which build returns for the encoded query.
+// onList is as for writeEither.
+func (s Servers) write(key, value any, opts []PutOption, build func(bucket.Query) request.Call, onList listWrite) Request[Entry] {
+	q := s.view().write(key, value, opts)
+	var keyErr, valueErr error
+	q.Key, keyErr = encodePart("key", q.Key)
+	q.Value, valueErr = encodePart("value", q.Value)
+	c := s.fixed(build(q), keyErr, valueErr, q.Err, bucket.CheckTTL(q.Ties...))
+	if forms, ties := s.view().formsOf(key), s.view().tieForms(opts); c.err == nil && (forms != nil || ties != nil) {
+		return s.writeEither(key, q, forms, ties, build, onList)
+	}
+	return s.withEntry(c, key)
+}
+
+func putCall(q bucket.Query) request.Call {
+	return request.PutCall(q.Key, q.Value).With(request.Options(q)...).With(request.OptTies)
+}
+
+func swapCall(q bucket.Query, old Rev) request.Call {
+	return request.SwapCall(q.Key, old.term(), q.Value).With(request.Options(q)...).With(request.OptTies, request.OptWhy)
+}
+
+func setCall(q bucket.Query) request.Call {
+	set := request.SetCall(q.Key, q.Value).With(request.Options(q)...).With(request.OptTies, request.OptWhy)
+	if q.Text {
+		set = set.With(request.OptText)
+	}
+	return set
 }
 
 // withEntry returns a request whose result is the entry of key.

@@ -2,6 +2,7 @@ package paxoskv
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -55,15 +56,16 @@ func (s Servers) bucket() string { return cmp.Or(s.Bucket, bucket.DefaultBucket)
 
 // Put returns the request for [Store.Put].
 func (s Servers) Put(key, value any, opts ...PutOption) Request[Entry] {
-	q := s.view().write(key, value, opts)
-	k, keyErr := encodePart("key", q.Key)
-	v, valueErr := encodePart("value", q.Value)
-	put := request.PutCall(k, v).With(request.Options(q)...).With(request.OptTies)
-	return s.withEntry(s.fixed(put, keyErr, valueErr, q.Err, bucket.CheckTTL(q.Ties...)), key)
+	return s.write(key, value, opts, putCall, func(_ *exchange, _ bucket.Query, current Entry) (Entry, error) {
+		return current, nil
+	})
 }
 
 // Get returns the request for [Store.Get].
 func (s Servers) Get(key any, opts ...GetOption) Request[Entry] {
+	if forms := s.view().formsOf(key); forms != nil {
+		return s.getEither(key, forms, opts)
+	}
 	k, err := s.encode("key", key)
 	get := request.GetCall(k).With(request.Options(withGet(bucket.Query{}, opts))...).With(request.OptTies)
 	return s.withEntry(s.fixed(get, err), key)
@@ -72,24 +74,17 @@ func (s Servers) Get(key any, opts ...GetOption) Request[Entry] {
 // Swap returns the request for [Store.Swap]. With ErrChanged the result is the current entry, so an
 // update is a loop around Swap.
 func (s Servers) Swap(old Entry, value any, opts ...PutOption) Request[Entry] {
-	q := s.view().write(old.Key, value, opts)
-	k, keyErr := encodePart("key", q.Key)
-	v, valueErr := encodePart("value", q.Value)
-	swap := request.SwapCall(k, old.Rev.term(), v).With(request.Options(q)...).With(request.OptTies, request.OptWhy)
-	return s.withEntry(s.fixed(swap, keyErr, valueErr, q.Err, bucket.CheckTTL(q.Ties...)), old.Key)
+	key, rev := old.Key, old.Rev
+	swap := func(q bucket.Query) request.Call { return swapCall(q, rev) }
+	return s.write(key, value, opts, swap, func(x *exchange, q bucket.Query, _ Entry) (Entry, error) {
+		return s.withEntry(s.fixed(swap(q)), key).within(x)
+	})
 }
 
 // Set returns the request for [Store.Set], except that Created is always false. Nodes of
 // release 0.3 and earlier fail with errors.ErrUnsupported.
 func (s Servers) Set(key, value any, opts ...PutOption) Request[Entry] {
-	q := s.view().write(key, value, opts)
-	k, keyErr := encodePart("key", q.Key)
-	v, valueErr := encodePart("value", q.Value)
-	set := request.SetCall(k, v).With(request.Options(q)...).With(request.OptTies, request.OptWhy)
-	if q.Text {
-		set = set.With(request.OptText)
-	}
-	return s.withEntry(s.fixed(set, keyErr, valueErr, q.Err, bucket.CheckTTL(q.Ties...)), key)
+	return s.write(key, value, opts, setCall, s.setBySwap)
 }
 
 // Renew returns the request for [Store.Renew].
@@ -104,20 +99,29 @@ func (s Servers) RenewFor(e Entry, ttl time.Duration) Request[Entry] {
 }
 
 func (s Servers) renew(e Entry, deadline request.Option, deadlineErr error) Request[Entry] {
-	k, keyErr := s.encode("key", e.Key)
-	renew := request.RenewCall(k, e.Rev.term(), deadline).With(request.OptTies, request.OptWhy)
-	return s.withEntry(s.fixed(renew, keyErr, deadlineErr), e.Key)
+	return onStoredKey(s, e.Key, func(key any) Request[Entry] {
+		k, keyErr := s.encode("key", key)
+		renew := request.RenewCall(k, e.Rev.term(), deadline).With(request.OptTies, request.OptWhy)
+		return s.withEntry(s.fixed(renew, keyErr, deadlineErr), e.Key)
+	})
 }
 
 // Delete returns the request for [Store.Delete].
 func (s Servers) Delete(old Entry) Request[struct{}] {
-	k, err := s.encode("key", old.Key)
-	return acknowledged(s.fixed(request.DeleteCall(k, old.Rev.term()).With(request.OptWhy), err))
+	return onStoredKey(s, old.Key, func(key any) Request[struct{}] {
+		k, err := s.encode("key", key)
+		return acknowledged(s.fixed(request.DeleteCall(k, old.Rev.term()).With(request.OptWhy), err))
+	})
 }
 
 // DeleteKey returns the request for [Store.DeleteKey]. Nodes of release 0.4 and earlier fail with
 // errors.ErrUnsupported.
 func (s Servers) DeleteKey(key any) Request[struct{}] {
+	if forms := s.view().formsOf(key); forms != nil {
+		return inSteps(func(x *exchange) (struct{}, error) {
+			return struct{}{}, forms.eraseBoth(func(form any) error { return s.DeleteKey(form).errorWithin(x) })
+		})
+	}
 	k, err := s.encode("key", key)
 	return acknowledged(s.fixed(request.DeleteKeyCall(k).With(request.OptWhy), err))
 }
@@ -132,6 +136,11 @@ type Deletion struct {
 // DeletePrefix returns the request for [Store.DeletePrefix]. Nodes of release 0.3 and earlier fail
 // with errors.ErrUnsupported.
 func (s Servers) DeletePrefix(prefix any) Request[Deletion] {
+	if forms := s.view().formsOf(prefix); forms != nil {
+		return inSteps(func(x *exchange) (Deletion, error) {
+			return forms.deleteBoth(func(form term.Raw) (Deletion, error) { return s.DeletePrefix(form).within(x) })
+		})
+	}
 	p, err := s.encode("prefix", prefix)
 	return converted(s.fixed(request.DeletePrefixCall(p).With(request.OptWhy), err), request.DeletionOf,
 		func(count bucket.Deletion) Deletion { return Deletion(count) })
@@ -139,8 +148,10 @@ func (s Servers) DeletePrefix(prefix any) Request[Deletion] {
 
 // Release returns the request for [Store.Release].
 func (s Servers) Release(e Entry) Request[struct{}] {
-	k, err := s.encode("key", e.Key)
-	return acknowledged(s.fixed(request.ReleaseCall(k, request.RevTerm(e.tenure())), err))
+	return onStoredKey(s, e.Key, func(key any) Request[struct{}] {
+		k, err := s.encode("key", key)
+		return acknowledged(s.fixed(request.ReleaseCall(k, request.RevTerm(e.tenure())), err))
+	})
 }
 
 // Empty returns the request for [Store.Empty].
@@ -159,6 +170,9 @@ type Page struct {
 // [Store.WithPrefix]. A nil prefix selects all keys. after is nil for the first page, and otherwise
 // the Next of the previous one.
 func (s Servers) Keys(prefix any, after []byte) Request[Page] {
+	if forms := s.view().formsOf(prefix); forms != nil {
+		return s.keysOfBoth(forms, after)
+	}
 	keys := request.KeysCall().With(request.OptEntries, request.OptSince, request.OptPage(after))
 	if prefix != nil {
 		keys = keys.With(request.OptPrefix(s.view().toTerm(prefix)))
@@ -173,6 +187,14 @@ func (s Servers) Keys(prefix any, after []byte) Request[Page] {
 // ErrTooLarge, and nodes of release 0.3 and earlier with errors.ErrUnsupported.
 func (s Servers) Range(prefix any, opts ...RangeOption) Request[[]Entry] {
 	o := rangeOptionsOf(opts)
+	if forms := s.view().formsOf(prefix); forms != nil {
+		return s.rangeOfBoth(forms, o.limit, opts)
+	}
+	if o.after != nil && s.view().formsOf(*o.after) != nil {
+		return onStoredKey(s, *o.after, func(after any) Request[[]Entry] {
+			return s.Range(prefix, append(slices.Clip(opts), StartAfter(after))...)
+		})
+	}
 	keys := request.KeysCall().With(request.OptEntries, request.OptSince, request.OptSorted)
 	var prefixErr, afterErr error
 	if prefix != nil {
@@ -200,6 +222,9 @@ func (s Servers) entries(page request.Page) (entries []Entry) {
 // Info returns the request for each member's state for a key, as in [KeyInfo] but without Promised
 // and Accepted.
 func (s Servers) Info(key any) Request[[]MemberInfo] {
+	if forms := s.view().formsOf(key); forms != nil {
+		return s.infoEither(forms)
+	}
 	k, err := s.encode("key", key)
 	return converted(s.fixed(request.InfoCall(k), err), request.MembersOf, func(read []request.Member) (members []MemberInfo) {
 		for _, m := range read {
@@ -218,7 +243,9 @@ func (s Servers) Info(key any) Request[[]MemberInfo] {
 // ergo's own network stack may reorder the messages from a remote server, unless its NumHandlers is
 // 1 on both nodes. Package dist keeps their order.
 func (s Servers) Watch(key any) Request[struct{}] {
-	return s.subscribe(func(actor etf.Pid) request.Call { return request.WatchCall(actor, s.view().toTerm(key)) })
+	return s.watchForms(key, s.usesListKey, func(key any) Request[struct{}] {
+		return s.subscribe(func(actor etf.Pid) request.Call { return request.WatchCall(actor, s.view().toTerm(key)) })
+	})
 }
 
 // WatchAll is like Watch for all keys of the bucket.
@@ -229,25 +256,33 @@ func (s Servers) WatchAll() Request[struct{}] {
 // WatchPrefix is like Watch for the keys that start with prefix, as in [Store.WithPrefix]. Nodes of
 // release 0.3 and earlier fail with errors.ErrUnsupported.
 func (s Servers) WatchPrefix(prefix any) Request[struct{}] {
-	return s.subscribe(func(actor etf.Pid) request.Call { return request.WatchPrefixCall(actor, s.view().toTerm(prefix)) })
+	return s.watchForms(prefix, s.usesListPrefix, func(prefix any) Request[struct{}] {
+		return s.subscribe(func(actor etf.Pid) request.Call { return request.WatchPrefixCall(actor, s.view().toTerm(prefix)) })
+	})
 }
 
 // WatchLoss returns the request for one [MessageLost] when the actor can no longer rely on e; see
 // [Store.While]. A [MessageDisconnected] from the servers' node also means that it cannot. If
 // e.Ties has a deadline, the message arrives by then even if the servers' node is unreachable.
 func (s Servers) WatchLoss(e Entry) Request[struct{}] {
-	r := s.subscribe(func(actor etf.Pid) request.Call { return request.LostCall(actor, s.view().toTerm(e.Key), e.Rev.term()) })
-	if !e.Ties.Until.IsZero() {
-		r.expiring = &e
-	}
-	return r
+	return onStoredKey(s, e.Key, func(key any) Request[struct{}] {
+		e := e
+		e.Key = key
+		r := s.subscribe(func(actor etf.Pid) request.Call { return request.LostCall(actor, s.view().toTerm(e.Key), e.Rev.term()) })
+		if !e.Ties.Until.IsZero() {
+			r.expiring = &e
+		}
+		return r
+	})
 }
 
 // Unwatch returns the request that cancels the actor's Watch and WatchLoss of a key.
 func (s Servers) Unwatch(key any) Request[struct{}] {
-	r := acknowledged(s.forActor(func(actor etf.Pid) request.Call { return request.UnwatchCall(actor, s.view().toTerm(key)) }))
-	r.unwatches = new(r.subjectOf(key))
-	return r
+	return s.onBothForms(key, func(key any) Request[struct{}] {
+		r := acknowledged(s.forActor(func(actor etf.Pid) request.Call { return request.UnwatchCall(actor, s.view().toTerm(key)) }))
+		r.unwatches = new(r.subjectOf(key))
+		return r
+	})
 }
 
 // UnwatchAll returns the request that cancels the actor's WatchAll. Watches of single keys
@@ -258,7 +293,9 @@ func (s Servers) UnwatchAll() Request[struct{}] {
 
 // UnwatchPrefix returns the request that cancels the actor's WatchPrefix of the same prefix.
 func (s Servers) UnwatchPrefix(prefix any) Request[struct{}] {
-	return acknowledged(s.forActor(func(actor etf.Pid) request.Call { return request.UnwatchPrefixCall(actor, s.view().toTerm(prefix)) }))
+	return s.onBothForms(prefix, func(prefix any) Request[struct{}] {
+		return acknowledged(s.forActor(func(actor etf.Pid) request.Call { return request.UnwatchPrefixCall(actor, s.view().toTerm(prefix)) }))
+	})
 }
 
 // Subscribe returns the request that subscribes the actor to the quorum of the servers' node. The

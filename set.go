@@ -24,8 +24,18 @@ func (s *Store) Set(ctx context.Context, key, value any, opts ...PutOption) (Ent
 		return Entry{}, err
 	}
 	defer leave(b)
-	a, replaced, err := bucket.Set(ctx, b, s.write(key, value, opts), bucket.Condition{})
-	a.Created = !replaced
+	q, err := s.storedTies(ctx, b, s.write(key, value, opts), opts)
+	if err != nil {
+		return Entry{}, explain(b.Store(), err)
+	}
+	a, err := s.writeEither(ctx, b, key, q, func(q bucket.Query, mustExist bool) (bucket.Answer, error) {
+		if mustExist {
+			return setExisting(ctx, b, q)
+		}
+		a, replaced, err := bucket.Set(ctx, b, q, bucket.Condition{})
+		a.Created = !replaced
+		return a, err
+	})
 	return s.changeResult(b, key, value, a, err)
 }
 
@@ -40,9 +50,14 @@ func (s *Store) DeleteKey(ctx context.Context, key any) error {
 		return err
 	}
 	defer leave(b)
-	key = s.toTerm(key)
-	_, err = bucket.DeleteIf(ctx, b, bucket.Query{Key: key}, bucket.Condition{})
-	return changeError(b, key, err)
+	erase := func(key any) error {
+		_, err := bucket.DeleteIf(ctx, b, bucket.Query{Key: key}, bucket.Condition{})
+		return changeError(b, key, err)
+	}
+	if forms := s.formsOf(key); forms != nil {
+		return forms.eraseBoth(erase)
+	}
+	return erase(s.toTerm(key))
 }
 
 // DeletePrefix erases the mutable keys that start with prefix, as [Store.WithPrefix] defines it,
@@ -66,6 +81,14 @@ func (s *Store) DeletePrefix(ctx context.Context, prefix any) (deleted, kept int
 		return 0, 0, err
 	}
 	defer leave(b)
+	// A handle whose own prefix has one form may exclude the list form.
+	if forms := s.formsOf(prefix); forms != nil && s.checkWithinPrefix(forms.list) == nil {
+		count, err := forms.deleteBoth(func(form term.Raw) (Deletion, error) {
+			count, err := bucket.DeletePrefix(ctx, b, form)
+			return Deletion(count), err
+		})
+		return count.Deleted, count.Kept, explain(b.Store(), err)
+	}
 	count, err := bucket.DeletePrefix(ctx, b, s.toTerm(prefix))
 	return count.Deleted, count.Kept, explain(b.Store(), err)
 }
@@ -74,7 +97,7 @@ func (s *Store) DeletePrefix(ctx context.Context, prefix any) (deleted, kept int
 // Erasing only the keys that match both would hide the mistake of a caller who means a relative
 // prefix: it would erase no key, or all keys of the handle.
 func (v *view) checkWithinPrefix(prefix any) error {
-	scope, err := v.selection()
+	scope, err := v.scope()
 	if err != nil {
 		return err
 	}

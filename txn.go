@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
@@ -23,25 +24,38 @@ type Txn struct {
 	view  view
 	steps []bucket.Step
 	// keys has the key of each step as the caller gave it.
-	keys   []any
-	commit func(context.Context, []bucket.Step) error
+	keys []any
+	// forms has the steps whose keys or ties have two forms.
+	forms  []stepForms
+	commit func(context.Context, Txn) error
 }
 
 // Txn returns an empty transaction. This one writes a key only while the caller still leads:
 //
 //	err := kv.Txn().IfHeld("leader", token).Set("state", v).Commit(ctx)
 func (s *Store) Txn() *Txn {
-	return &Txn{view: s.view, commit: func(ctx context.Context, steps []bucket.Step) error {
+	return &Txn{view: s.view, commit: func(ctx context.Context, t Txn) error {
 		b, err := s.admit(ctx)
 		if err != nil {
 			return err
 		}
 		defer leave(b)
-		return explain(b.Store(), bucket.Commit(ctx, b, steps, driver.Retry))
+		for {
+			steps, err := s.locator(ctx, b, driver.Retry).locateSteps(t.steps, t.forms, nil)
+			if err == nil {
+				err = t.withKey(bucket.Commit(ctx, b, steps, driver.Retry))
+			}
+			if !errors.Is(err, errListFormErased) {
+				return explain(b.Store(), err)
+			}
+		}
 	}}
 }
 
-func (t *Txn) add(key any, step bucket.Step) *Txn {
+func (t *Txn) add(key any, step bucket.Step, opts ...PutOption) *Txn {
+	if forms, ties := t.view.formsOf(key), t.view.tieForms(opts); forms != nil || ties != nil {
+		t.forms = append(t.forms, stepForms{len(t.steps), forms, ties})
+	}
 	step.Key = t.view.toTerm(key)
 	t.steps, t.keys = append(t.steps, step), append(t.keys, key)
 	return t
@@ -71,7 +85,7 @@ func (t *Txn) Set(key, value any) *Txn {
 // Create is IfAbsent and Set. The new key has the ties that the options name, or else is [Mutable].
 // It can be tied only to a key that exists before the transaction.
 func (t *Txn) Create(key, value any, opts ...PutOption) *Txn {
-	return t.add(key, bucket.Step{Kind: txn.Create, Query: t.view.write(key, value, opts)})
+	return t.add(key, bucket.Step{Kind: txn.Create, Query: t.view.write(key, value, opts)}, opts...)
 }
 
 // Delete erases a key if it has a value, even if another client holds it.
@@ -91,7 +105,7 @@ func (t *Txn) Commit(ctx context.Context) error {
 	if t.commit == nil {
 		return fmt.Errorf("%w: only a transaction from the method Txn can be committed; Transact commits its own", ErrInvalidValue)
 	}
-	return t.withKey(t.commit(ctx, t.steps))
+	return t.commit(ctx, *t)
 }
 
 // ConditionError is the first false condition of a transaction. It wraps ErrErased, ErrChanged or
@@ -112,9 +126,18 @@ func (e *ConditionError) Unwrap() error { return e.Err }
 // withKey converts the error of a false condition, and returns any other unchanged.
 func (t *Txn) withKey(err error) error {
 	if e, ok := errors.AsType[*txn.ConditionError](err); ok {
-		return &ConditionError{Key: t.keys[e.Step], Err: e.Err}
+		return conditionError(t.keys, e.Step, e.Err)
 	}
 	return err
+}
+
+// conditionError returns the error for a false step. keys are those of the caller's steps, and
+// locateSteps has added any others.
+func conditionError(keys []any, step int, cause error) error {
+	if step >= len(keys) {
+		return errListFormErased
+	}
+	return &ConditionError{Key: keys[step], Err: cause}
 }
 
 // Transact reads keys, calls change with their entries in the same order, and commits the steps
@@ -135,20 +158,35 @@ func (s *Store) Transact(ctx context.Context, keys []any, change func(tx *Txn, e
 		return err
 	}
 	defer leave(b)
-	terms := make([]any, len(keys))
-	for i, key := range keys {
-		terms[i] = s.toTerm(key)
+	for {
+		if err := s.transact(ctx, b, keys, change); !errors.Is(err, errListFormErased) {
+			return err
+		}
+	}
+}
+
+func (s *Store) transact(ctx context.Context, b *bucket.Bucket, keys []any, change func(*Txn, []Entry) error) error {
+	get := s.locator(ctx, b, driver.Retry)
+	terms, read, lists, err := s.locateReads(get, keys)
+	if err != nil {
+		return explain(b.Store(), err)
 	}
 	tx := new(Txn)
 	var rejected error // the last error of change
 	err = bucket.Transact(ctx, b, terms, func(found []*paxos.Entry) ([]bucket.Step, error) {
+		if slices.ContainsFunc(lists, func(i int) bool { return found[i] == nil }) {
+			return nil, errListFormErased
+		}
 		entries, err := s.entriesOf(keys, found)
 		if err != nil {
 			return nil, err
 		}
 		tx = &Txn{view: s.view}
 		rejected = change(tx, entries)
-		return tx.steps, rejected
+		if rejected != nil {
+			return nil, rejected
+		}
+		return get.locateSteps(tx.steps, tx.forms, read)
 	})
 	if rejected != nil && errors.Is(err, rejected) {
 		return err

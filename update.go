@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
@@ -37,6 +38,13 @@ func (s *Store) Swap(ctx context.Context, old Entry, value any, opts ...PutOptio
 		return Entry{}, err
 	}
 	defer leave(b)
+	q, err = s.storedTies(ctx, b, q, opts)
+	if err == nil && s.formsOf(old.Key) != nil {
+		q.Key, err = s.storedKey(ctx, b, old.Key, q.Policy)
+	}
+	if err != nil {
+		return Entry{}, explain(b.Store(), err)
+	}
 	a, err := bucket.Swap(ctx, b, q, old.Rev.internal())
 	return s.changeResult(b, old.Key, value, a, err)
 }
@@ -53,8 +61,12 @@ func (s *Store) Delete(ctx context.Context, old Entry) error {
 		return err
 	}
 	defer leave(b)
-	_, err = bucket.Delete(ctx, b, bucket.Query{Key: s.toTerm(old.Key)}, old.Rev.internal())
-	return changeError(b, s.toTerm(old.Key), err)
+	key, err := s.storedKey(ctx, b, old.Key, driver.Retry)
+	if err != nil {
+		return explain(b.Store(), err)
+	}
+	_, err = bucket.Delete(ctx, b, bucket.Query{Key: key}, old.Rev.internal())
+	return changeError(b, key, err)
 }
 
 // Update atomically replaces the value of key with the result of change, and returns the new entry.
@@ -74,16 +86,22 @@ func (s *Store) Update(ctx context.Context, key any, change func(Entry) (any, er
 	}
 	defer leave(b)
 	var rejected error // the last error of change
-	a, err := bucket.Update(ctx, b, bucket.Query{Key: s.toTerm(key)}, func(cur *bucket.Answer) (value any, _ error) {
-		e := Entry{Key: key}
-		if rejected = nil; cur != nil {
-			e, rejected = s.entryOf(key, *cur, nil)
-		}
-		if rejected == nil {
-			value, rejected = change(e)
-		}
-		return s.toTerm(value), rejected
-	})
+	update := func(q bucket.Query, mustExist bool) (bucket.Answer, error) {
+		return bucket.Update(ctx, b, q, func(cur *bucket.Answer) (value any, _ error) {
+			if mustExist && cur == nil {
+				return nil, errListFormErased
+			}
+			e := Entry{Key: key}
+			if rejected = nil; cur != nil {
+				e, rejected = s.entryOf(key, *cur, nil)
+			}
+			if rejected == nil {
+				value, rejected = change(e)
+			}
+			return s.toTerm(value), rejected
+		})
+	}
+	a, err := s.writeEither(ctx, b, key, bucket.Query{Key: s.toTerm(key)}, update)
 	if rejected != nil && errors.Is(err, rejected) {
 		return Entry{}, err
 	}
@@ -114,7 +132,11 @@ func (s *Store) renew(ctx context.Context, e Entry, deadline paxos.Tie) (Entry, 
 		return Entry{}, err
 	}
 	defer leave(b)
-	a, err := bucket.Extend(ctx, b, bucket.Query{Key: s.toTerm(e.Key)}, e.Rev.internal(), deadline)
+	key, err := s.storedKey(ctx, b, e.Key, driver.Retry)
+	if err != nil {
+		return Entry{}, explain(b.Store(), err)
+	}
+	a, err := bucket.Extend(ctx, b, bucket.Query{Key: key}, e.Rev.internal(), deadline)
 	return s.changeResult(b, e.Key, nil, a, err)
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
@@ -52,6 +51,9 @@ type Event struct {
 //
 // Errors: ErrBadTerm, ErrUnknownBucket, ErrClosed.
 func (s *Store) Watch(ctx context.Context, key any) (<-chan Event, error) {
+	if forms := s.formsOf(key); forms != nil {
+		return s.watchBoth(ctx, forms)
+	}
 	return s.follow(ctx, func(b *bucket.Bucket) (*bucket.Subscription, error) { return bucket.Subscribe(b, s.toTerm(key)) })
 }
 
@@ -60,10 +62,14 @@ func (s *Store) Watch(ctx context.Context, key any) (<-chan Event, error) {
 // restricts the watch to a key prefix.
 func (s *Store) WatchAll(ctx context.Context) (<-chan Event, error) {
 	return s.follow(ctx, func(b *bucket.Bucket) (*bucket.Subscription, error) {
-		if s.prefix != nil {
-			return bucket.SubscribePrefix(b, s.toTerm(*s.prefix))
+		if s.prefix == nil {
+			return bucket.SubscribeAll(b), nil
 		}
-		return bucket.SubscribeAll(b), nil
+		some, err := s.scope()
+		if err != nil {
+			return nil, err
+		}
+		return bucket.SubscribeSome(b, some), nil
 	})
 }
 
@@ -138,17 +144,16 @@ func (v *view) fillFrom(e *Entry, c *watch.Event) {
 // Other callers can use While to wait until the key may be free.
 func (s *Store) While(ctx context.Context, e Entry) (context.Context, context.CancelFunc) {
 	holds, end := context.WithCancelCause(ctx)
-	key, rev := s.toTerm(e.Key), e.Rev.internal()
 	if b := s.scoped(ctx).last.Load(); b != nil && b.Up() {
-		bucket.Rely(holds, b, key, driver.Holder{Rev: rev}, end)
+		s.rely(holds, b, e, end)
 	} else {
-		go func() { // the bucket may be restarting
+		go func(e Entry) { // the bucket may be restarting
 			if b, err := s.findBucket(holds); err != nil {
 				end(err)
 			} else {
-				bucket.Rely(holds, b, key, driver.Holder{Rev: rev}, end)
+				s.rely(holds, b, e, end)
 			}
-		}()
+		}(e)
 	}
 	return holds, func() { end(nil) }
 }
