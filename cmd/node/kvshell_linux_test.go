@@ -22,7 +22,7 @@ func TestKVCommandsAtTerminal(t *testing.T) {
 		{"kv get app/mode", ""},
 		{"kv delete app/mode", "ok"},
 		{"kv get app/mode", "not found: the key has no value"},
-		{"get app/mode", `app/mode is not an Erlang term: for a string, write "app/mode"; for plain text, use kv`},
+		{"get app/mode", `app/mode is not an Erlang term: for text as in kv and HTTP, write <<"app/mode">>; for a string, write "app/mode"`},
 		{"kv set id 1 --permanent", "ok"},
 	} {
 		pty.Type(step[0] + "\r")

@@ -21,7 +21,7 @@ type prefixFlag struct {
 
 func (f *prefixFlag) addTo(c *cobra.Command) {
 	f.command = c
-	c.Flags().StringVar(&f.text, "prefix", "", `only the keys that begin with this term, such as '"app/"' or '{worker}'`)
+	c.Flags().StringVar(&f.text, "prefix", "", `only the keys that begin with this term, such as '<<"app/">>' for text keys, or '{worker}'`)
 }
 
 // A keyPrefix selects keys. Its zero value selects all.
@@ -31,7 +31,7 @@ type keyPrefix struct {
 }
 
 // prefixAdvice follows the message that a prefix matches no key.
-const prefixAdvice = `check --bucket, and the type of the prefix: the keys of HTTP and "./node kv" are binaries, such as <<"app/">>`
+const prefixAdvice = `check --bucket, and the type of the prefix: the keys of HTTP and "./node kv" are binaries, such as '<<"app/">>'`
 
 // parse returns the prefix that the flag names.
 func (f *prefixFlag) parse(s *session) (keyPrefix, error) {
@@ -47,8 +47,8 @@ func (f *prefixFlag) parse(s *session) (keyPrefix, error) {
 		return keyPrefix{}, err
 	}
 	if !termfmt.IsSequence(canonical) {
-		return keyPrefix{}, fmt.Errorf("%w: --prefix %s would match only itself; give a string, binary, tuple or list, such as %s",
-			config.ErrUsage, shorten(f.text), s.quoted(shorten(f.text)))
+		return keyPrefix{}, fmt.Errorf("%w: --prefix %s would match only itself, because it is no binary, string, tuple or list: %s",
+			config.ErrUsage, shorten(f.text), s.textAdvice(f.text))
 	}
 	begins, err := term.Prefix(terms[0])
 	return keyPrefix{terms[0], begins}, err

@@ -114,7 +114,7 @@ func TestUnquotedTextErrorSuggestsQuoting(t *testing.T) {
 	s := newSession()
 	for _, text := range []string{"user:1", "Bob", "10.0.0.1:80", "/config/db", "my-key", "a@b.c"} {
 		_, err := s.parseTerms([]string{text})
-		require.EqualError(t, err, "usage: "+text+" is not an Erlang term: for a string, write \""+text+"\"; for plain text, use kv")
+		require.EqualError(t, err, "usage: "+text+` is not an Erlang term: for text as in kv and HTTP, write <<"`+text+`">>; for a string, write "`+text+`"`)
 	}
 	_, err := s.parseTerms([]string{"{a b}"})
 	require.ErrorContains(t, err, "column 4")

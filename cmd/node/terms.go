@@ -27,12 +27,11 @@ func (s *session) explainSyntax(arg string, cause error) error {
 	_, erlangErr := term.Parse(arg)
 	switch isText := looksLikeText(arg); {
 	case erlangErr == nil && isText:
-		return fmt.Errorf("%s would be changed by Erlang's syntax: %w; for a string, write %s", quote(arg), cause, s.quoted(shorten(arg)))
+		return fmt.Errorf("%s would be changed by Erlang's syntax: %w; %s", quote(arg), cause, s.textAdvice(arg))
 	case erlangErr == nil:
 		return fmt.Errorf("%s would be changed by Erlang's syntax: %w", quote(arg), cause)
 	case isText:
-		return fmt.Errorf("%s is not an Erlang term: for a string, write %s; for plain text, use %s",
-			shorten(arg), s.quoted(shorten(arg)), s.invocation("kv"))
+		return fmt.Errorf("%s is not an Erlang term: %s", shorten(arg), s.textAdvice(arg))
 	}
 	return fmt.Errorf("%s is not an Erlang term: %w", quote(arg), cause)
 }
@@ -52,11 +51,23 @@ func (s *session) invocation(command string) string {
 	return programName + " " + command
 }
 
-// quoted returns text as the user must type it to get an Erlang string. A POSIX shell strips one
-// pair of quotes.
-func (s *session) quoted(text string) string {
-	if s.shell {
-		return `"` + text + `"`
+// maxAdvisedBytes is the size of the longest text that advice repeats. A shortened text would name
+// another key.
+const maxAdvisedBytes = 200
+
+// textAdvice returns the two terms that a user may mean by text, which are different keys.
+func (s *session) textAdvice(text string) string {
+	if len(text) > maxAdvisedBytes || !looksLikeText(text) {
+		text = "TEXT"
 	}
-	return `'"` + text + `"'`
+	return fmt.Sprintf("for text as in %s and HTTP, write %s; for a string, write %s",
+		s.invocation("kv"), s.quoted([]byte(text)), s.quoted(text))
+}
+
+// quoted returns a term as the user must type it. A POSIX shell strips one pair of quotes.
+func (s *session) quoted(v any) string {
+	if s.shell {
+		return term.FormatStrict(v)
+	}
+	return "'" + term.FormatStrict(v) + "'"
 }

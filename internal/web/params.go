@@ -123,7 +123,8 @@ func (p *params) parseTerm(name, text string) term.Raw {
 	encoded, err := p.account.parse(text)
 	p.err = err
 	if errors.Is(err, term.ErrSyntax) {
-		p.err = badRequest("%s is not an Erlang term: %v; put text in quotes, as in %%22a/b%%22", name, err)
+		p.err = badRequest("%s is not an Erlang term: %v; put text in quotes, as in %%22a/b%%22, "+
+			"or for a key of /v1/kv, as in %%3C%%3C%%22a/b%%22%%3E%%3E", name, err)
 	}
 	return encoded
 }
