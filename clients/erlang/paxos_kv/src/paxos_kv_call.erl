@@ -7,14 +7,16 @@
 -module(paxos_kv_call).
 
 -export([request/3,
+         probe/2,
          call/4,
          send/3,
          is_connected/1]).
 
 -export_type([outcome/0]).
 
-%% unsent: no server received the request. unknown: a server may have received it.
--type outcome() :: {reply, term()} | unsent | unknown.
+%% unsent: the request did not leave this node, because the connection is missing or full.
+%% noproc: the monitored process did not exist. unknown: a server may have received the request.
+-type outcome() :: {reply, term()} | unsent | noproc | unknown.
 
 %% The maximum request size in bytes: twice what the highest limits of a store allow. A node closes
 %% the connection on a message above 128 MiB, and this node would lose its locks and names.
@@ -55,6 +57,11 @@ exchange(To, Request, Timeout) ->
         unknown
     end.
 
+%% @doc Sends a request without an effect, to find out whether a server exists.
+-spec probe({atom(), node()}, timeout()) -> outcome().
+probe(To, Timeout) ->
+    request(To, {ballot_clock, []}, Timeout).
+
 -spec is_connected(node()) -> boolean().
 is_connected(Node) ->
     Node =:= node() orelse lists:member(Node, nodes(connected)).
@@ -72,7 +79,7 @@ call(To, Request, {Ref, Owner}, Timeout) ->
                 {Ref, Reply} ->
                     {reply, Reply};
                 {'DOWN', Ref, process, _, Why} when Why =:= noproc; Why =:= {shutdown, noproc} ->
-                    unsent;
+                    noproc;
                 {'DOWN', Ref, process, _, _} ->
                     unknown;
                 {'DOWN', Owner, process, _, _} ->

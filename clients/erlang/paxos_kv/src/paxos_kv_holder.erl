@@ -145,7 +145,7 @@ on_outcome(Outcome, To, Request, Lease, Call) ->
     case paxos_kv_compat:fall_back(Outcome, To, Request) of
         {reply, {ok, Rev}} ->
             held({lost, element(2, Request), Rev}, To, Lease, none, Call);
-        unsent ->
+        noproc ->
             %% noproc may be about the process of the lease, not the server.
             not_held(unknown, Lease);
         Other ->
@@ -185,16 +185,29 @@ subscribe(Subscriber, What, #{wire := Wire, deadline := Deadline} = Call, Renewe
                Try = fun(Lease) ->
                          send_subscription(Subscriber, To, What, Timeout, Lease, Call)
                      end,
-               Outcome = with_lease(To, element(1, What), Timeout, Call, Try),
-               case Outcome =:= unsent andalso paxos_kv_call:is_connected(Node) of
-                   true ->
-                       {unsent, unknown_bucket};
-                   false ->
+               AttemptDeadline = paxos_kv_retry:deadline(Timeout),
+               case with_lease(To, element(1, What), Timeout, Call, Try) of
+                   Failure when Failure =:= unsent; Failure =:= noproc ->
+                       explain_unsent(To, paxos_kv_retry:left(AttemptDeadline));
+                   Outcome ->
                        Outcome
                end
            end,
     paxos_kv_retry:run(read, subscribe,
                        Call#{deadline := min(Deadline, Expiry), no_quorum := retry, send => Send}).
+
+%% A subscription also fails if the connection is full, or if its lease is late or has exited. So
+%% the bucket is unknown only if the node reports that its learner is missing. A node without the
+%% learner of the default bucket does not run the store.
+explain_unsent({Learner, _} = To, Timeout) ->
+    case Learner =/= learner([]) andalso paxos_kv_call:probe(To, Timeout) of
+        noproc ->
+            {unsent, unknown_bucket};
+        unknown ->
+            {unsent, timeout};
+        _ ->
+            unsent
+    end.
 
 send_subscription(Subscriber, To, What, Timeout, {Ref, _} = Lease, Call) ->
     Relay = paxos_kv_relay:start(Subscriber),

@@ -205,10 +205,10 @@ send(Node, Fence, #run{kind = Kind, request = Request, call = #{wire := Wire} = 
 
 %% A server that starts between the monitor and the request receives the request, although the
 %% monitor reports noproc. So a change is unsent only if the server is still missing.
-confirm_unsent(unsent, Node, #run{kind = Kind} = R)
+confirm_unsent(noproc, Node, #run{kind = Kind} = R)
   when Kind =:= put; Kind =:= renew; Kind =:= unrepeatable; ?IS_CHANGE(Kind); ?HAS_NO_REV(Kind) ->
-    case paxos_kv_call:request({server(Kind), Node}, {ballot_clock, []}, attempt_timeout(R)) of
-        unsent ->
+    case paxos_kv_call:probe({server(Kind), Node}, attempt_timeout(R)) of
+        Missing when Missing =:= noproc; Missing =:= unsent ->
             unsent;
         _ ->
             unknown
@@ -244,7 +244,7 @@ on_outcome({reply, Reply}, Node, R) ->
     on_reply(Reply, Node, R);
 on_outcome({pending, Attempt}, Node, #run{call = Call} = R) ->
     {pending, Attempt, {Node, R#run{call = maps:remove(send, Call)}}};
-on_outcome(unsent, Node, R) ->
+on_outcome(Outcome, Node, R) when Outcome =:= unsent; Outcome =:= noproc ->
     retry(no_node, avoid(Node, R));
 on_outcome({unsent, Reason}, Node, R) ->
     retry(Reason, avoid(Node, R));

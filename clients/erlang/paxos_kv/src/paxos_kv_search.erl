@@ -164,8 +164,10 @@ start_request(Node, Request) ->
 request(Node, Request) ->
     Connected = connect(Node, infinity),
     case paxos_kv_call:request({?SERVICE, Node}, Request, ?STEP_TIMEOUT) of
-        unsent when Connected ->
+        noproc ->
             {failed, "is connected but does not run the store"};
+        unsent when Connected ->
+            {failed, "has a connection that is overloaded or has just closed"};
         unsent ->
             {failed, why_not_connected(Node)};
         Outcome ->

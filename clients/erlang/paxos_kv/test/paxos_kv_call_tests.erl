@@ -10,8 +10,8 @@ reply_is_returned_test() ->
     ?assertEqual([question], paxos_kv_fake:asked(Pid)),
     paxos_kv_fake:stop(Pid).
 
-request_to_missing_server_is_unsent_test() ->
-    ?assertEqual(unsent, paxos_kv_call:request(?SERVER, question, 5000)).
+request_to_missing_server_returns_noproc_test() ->
+    ?assertEqual(noproc, paxos_kv_call:request(?SERVER, question, 5000)).
 
 server_exit_makes_outcome_unknown_test() ->
     Pid = paxos_kv_fake:start(?MODULE, [die]),
