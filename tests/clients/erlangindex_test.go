@@ -129,16 +129,18 @@ func checkObsoleteHints(t *testing.T, e *beam.Node) {
 	beam.AwaitEval(t, e, "{Hints(swept), tally:local(swept)}", "{1,0}")
 }
 
-// Remember needs neither sorted listings nor the quorum's time. Alarms wait for an upgrade.
+// Remember needs neither sorted listings nor the quorum's time. Alarms need release 0.5.
 func TestErlangHostRemembersOnReleasedNode(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
-	release.EachOf(t, release.Between(release.V03, release.V04), func(t *testing.T, r release.Release) {
+	release.EachOf(t, release.Since(release.V03), func(t *testing.T, r release.Release) {
 		nodes, network, _ := release.StartNode(t, r)
 		e := startTally(t, beam.All()[0], "upgraded", network, nodes...)
 		e.Eval(indexFunctions)
 		checkRestoredEntities(t, e)
-		hostOn(t, "waiting", "#{alarms => true}", e)
-		beam.AwaitEval(t, e, `length(tally:seen("the alarms of entities wait"))`, "1")
+		if r.Version == release.V03 || r.Version == release.V04 {
+			hostOn(t, "waiting", "#{alarms => true}", e)
+			beam.AwaitEval(t, e, `length(tally:seen("the alarms of entities wait"))`, "1")
+		}
 	})
 }

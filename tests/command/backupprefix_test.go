@@ -55,10 +55,10 @@ func TestRestoreOfPrefixLeavesOtherKeys(t *testing.T) {
 }
 
 // Nodes of earlier releases serve a backup of a prefix. Its ties to other keys are restored in
-// another cluster once that has those keys. The release's own command skips the tied keys.
+// another cluster once that has those keys. Until then, both commands skip the tied keys.
 func TestBackupOfPrefixWithReleases(t *testing.T) {
 	parts.Long(t)
-	release.EachOf(t, release.Between(release.V03, release.V04), func(t *testing.T, r release.Release) {
+	release.EachOf(t, release.Since(release.V03), func(t *testing.T, r release.Release) {
 		old, _ := startTeams(t, r.Program)
 		shop := cluster.OnFirst(t, old, 0, "", "backup", "--prefix", "{shop}")
 		billing := cluster.OnFirst(t, old, 0, "", "backup", "--prefix", "{billing}")

@@ -25,7 +25,7 @@ func TestRestoreSkipsSessions(t *testing.T) {
 
 func TestRestoreSkipsSessionsOfReleasedBackup(t *testing.T) {
 	parts.Long(t)
-	release.EachOf(t, []release.Version{release.V04}, func(t *testing.T, r release.Release) { checkRestoreSkipsSessions(t, r.Program) })
+	release.EachOf(t, release.Since(release.V04), func(t *testing.T, r release.Release) { checkRestoreSkipsSessions(t, r.Program) })
 }
 
 // checkRestoreSkipsSessions closes a session after program has saved it.

@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// releasedDriver is a Go node of release 0.4, in a child process. That runs the goDriver and the
+// releasedDriver is a Go node of a release, in a child process. That runs the goDriver and the
 // counter of the release, with testdata/serve_test.go.
 type releasedDriver struct {
 	// driver is nil. It stands for the methods that no scenario uses with an old node.

@@ -129,6 +129,8 @@ func TestEntitiesOnReleasedStore(t *testing.T) {
 			{"rolling deploy", rollingDeploy}, {"erased host key", erasedHostKey}, {"handover", singletonHandover}})
 		if slices.Contains(release.Between(release.V03, release.V04), r.Version) {
 			play(t, nodes, []scenario{{"alarms", alarmsOnOldStore}})
+		} else {
+			play(t, nodes, []scenario{{"alarms", alarmAfterIdleStop}})
 		}
 	})
 }

@@ -21,37 +21,49 @@ import (
 )
 
 // The hosts are two of the store's three members.
-func TestGoHostsUpgradeFrom04(t *testing.T) {
-	t.Parallel()
-	u := startUpgrade(t)
+func TestGoHostsUpgrade(t *testing.T) { release.EachOf(t, release.Since(release.V04), upgradeGoHosts) }
+
+func upgradeGoHosts(t *testing.T, r release.Release) {
+	u := startUpgrade(t, r)
 	u.beginOnOldHosts(u.old[0], u.old[1])
 	u.replaceHost(&u.a, func() driver { return u.replaceMember(0) })
-	u.requireAlarmRefused()
+	if u.lacksIndex() {
+		u.requireAlarmRefused()
+	}
 	u.replaceHost(&u.b, func() driver { return u.replaceMember(1) })
 	u.replaceMember(2)
 	u.finish()
-	u.playWithOldHost(startReleased(t, u.release, u.config("late@127.0.0.1"), u.logs))
+	if u.lacksIndex() {
+		u.playWithOldHost(startReleased(t, u.release, u.config("late@127.0.0.1"), u.logs))
+	}
 }
 
 // The hosts are clients of the first member. It is upgraded before them, and the others after them.
-func TestErlangHostsUpgradeFrom04(t *testing.T) {
+func TestErlangHostsUpgrade(t *testing.T) {
 	beam.Need(t, beam.Erlang)
-	t.Parallel()
-	u := startUpgrade(t)
+	release.EachOf(t, release.Since(release.V04), upgradeErlangHosts)
+}
+
+func upgradeErlangHosts(t *testing.T, r release.Release) {
+	u := startUpgrade(t, r)
 	source := u.release.Source + "/clients/erlang/paxos_kv"
 	a, b := u.startErlang(source, "a"), u.startErlang(source, "b")
 	u.beginOnOldHosts(a, b)
 	u.replaceMember(0)
 	u.replaceHost(&u.a, func() driver { return u.replaceErlang(a) })
-	u.requireAlarmRefused()
+	if u.lacksIndex() {
+		u.requireAlarmRefused()
+	}
 	u.replaceHost(&u.b, func() driver { return u.replaceErlang(b) })
 	u.replaceMember(1)
 	u.replaceMember(2)
 	u.finish()
-	u.playWithOldHost(u.startErlang(source, "late"))
+	if u.lacksIndex() {
+		u.playWithOldHost(u.startErlang(source, "late"))
+	}
 }
 
-// upgrade is a scene whose nodes begin with release 0.4, except for the caller. Each node calls
+// upgrade is a scene whose nodes begin with a release, except for the caller. Each node calls
 // entities all the time, until just before its own stop.
 type upgrade struct {
 	scene
@@ -69,9 +81,9 @@ type upgrade struct {
 	calls  map[driver]map[string]pending
 }
 
-func startUpgrade(t *testing.T) *upgrade {
+func startUpgrade(t *testing.T, r release.Release) *upgrade {
 	c := cluster.New(t, cluster.Setup{EPMD: true})
-	u := &upgrade{scene: scene{T: t, kind: "upgraded"}, release: release.Build(t, release.V04),
+	u := &upgrade{scene: scene{T: t, kind: "upgraded"}, release: r,
 		network: beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}, logs: new(spawn.Logs),
 		calls: make(map[driver]map[string]pending)}
 	t.Cleanup(func() {
@@ -89,6 +101,9 @@ func startUpgrade(t *testing.T) *upgrade {
 	u.caller, u.store, u.current = caller, caller.store(), []*goDriver{caller}
 	return u
 }
+
+// lacksIndex reports whether the old hosts have no index, and so no alarms.
+func (u *upgrade) lacksIndex() bool { return u.release.Version == release.V04 }
 
 func (u *upgrade) config(name string) memberConfig {
 	peers := []string{cluster.Name(1), cluster.Name(2), cluster.Name(3)}
@@ -138,7 +153,9 @@ func (u *upgrade) beginOnOldHosts(a, b driver) {
 	for _, d := range []driver{a, b, u.caller} {
 		u.startCalls(d)
 	}
-	u.awaitHints() // release 0.4 puts none
+	if u.lacksIndex() {
+		u.awaitHints() // there are none
+	}
 	u.options.alarms = true
 }
 

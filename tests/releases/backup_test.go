@@ -18,10 +18,10 @@ import (
 
 var savedValue = regexp.MustCompile(`"key":"\d+","value":"(\d+)"`)
 
-// The current node follows the change log of an older member, and the other combinations pause
-// transactions throughout.
+// The current node follows the change log of an older member. A command or node of release 0.4
+// pauses transactions throughout.
 func TestBackupOfMixedClusterHasWholeTransactions(t *testing.T) {
-	release.EachOf(t, []release.Version{release.V04}, func(t *testing.T, r release.Release) {
+	release.EachOf(t, release.Since(release.V04), func(t *testing.T, r release.Release) {
 		c, today := cluster.New(t, cluster.Setup{}), cluster.Program(t)
 		nodes := []*cluster.Shell{c.StartProgram(today, 1), c.StartProgram(r.Program, 2), c.StartProgram(r.Program, 3)}
 		for _, s := range nodes {

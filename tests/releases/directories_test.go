@@ -19,10 +19,10 @@ import (
 )
 
 // The nodes of release 0.4 that wrote the fixture were killed while four clients each set a left
-// and a right key to the same number. Current nodes finish those transactions, and release 0.4
+// and a right key to the same number. Current nodes finish those transactions, and the release
 // then opens their directories again.
 func TestUpgradeAndDowngradeKeepInterruptedTransactionsWhole(t *testing.T) {
-	release.EachOf(t, []release.Version{release.V04}, func(t *testing.T, r release.Release) {
+	release.EachOf(t, release.Since(release.V04), func(t *testing.T, r release.Release) {
 		dir := t.TempDir()
 		out, err := exec.Command("tar", "-xzf", repo.Path("internal/disk/testdata/format6.tar.gz"), "-C", dir).CombinedOutput()
 		require.NoError(t, err, "%s", out)

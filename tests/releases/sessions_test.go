@@ -18,7 +18,7 @@ import (
 
 // A new spare needs nothing new of its members to list, count and queue sessions.
 func TestSessionsWorkWithReleasedMembers(t *testing.T) {
-	release.EachOf(t, release.Between(release.V03, release.V04), func(t *testing.T, r release.Release) {
+	release.EachOf(t, release.Since(release.V03), func(t *testing.T, r release.Release) {
 		c := cluster.New(t, cluster.Setup{Size: 1})
 		c.StartProgram(r.Program, 1).Expect("put ready v", "{ok,v}")
 		name := "sessions-" + string(r.Version) + "@127.0.0.1" // no other test's store has it

@@ -69,10 +69,10 @@ func TestTransactionsAndOlderNodes(t *testing.T) {
 	})
 }
 
-// Release 0.4 has no read locks. Its nodes must resolve one to the old value, and their write must
-// make the transaction read again.
+// Released nodes must resolve a read lock to the old value, although release 0.4 has none, and
+// their write must make the transaction read again.
 func TestReleasedNodesResolveReadLocks(t *testing.T) {
-	release.EachOf(t, []release.Version{release.V04}, func(t *testing.T, r release.Release) {
+	release.EachOf(t, release.Since(release.V04), func(t *testing.T, r release.Release) {
 		c := cluster.New(t, cluster.Setup{})
 		nodes := []*cluster.Shell{c.StartProgram(r.Program, 1), c.StartProgram(r.Program, 2), c.StartProgram(r.Program, 3)}
 		for _, s := range nodes {

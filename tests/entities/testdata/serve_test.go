@@ -9,7 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// TestServe is added to this package in release 0.4, and serves its goDriver to a releasedDriver.
+// TestServe is added to this package in a release, and serves its goDriver to a releasedDriver.
 func TestServe(t *testing.T) {
 	spawn.Serve(memberEnv, func(c memberConfig) (any, error) {
 		g := startMember(t, c, os.Stderr)

@@ -43,6 +43,9 @@ func Between(first, last Version) []Version {
 	return All[slices.Index(All, first) : slices.Index(All, last)+1]
 }
 
+// Since returns a release and all later ones.
+func Since(first Version) []Version { return All[slices.Index(All, first):] }
+
 // HasSwaps reports whether a release can store changed values.
 func (v Version) HasSwaps() bool { return v != V01 && v != V02 }
 
@@ -158,7 +161,7 @@ func EachWithoutSwaps(t *testing.T, test func(t *testing.T, r Release)) {
 // clients.
 func EachSince02(t *testing.T, test func(t *testing.T, r Release)) {
 	t.Helper()
-	EachOf(t, All[slices.Index(All, V02):], test)
+	EachOf(t, Since(V02), test)
 }
 
 // EachOf runs a parallel subtest for each of the given releases.
