@@ -145,6 +145,7 @@ func TestErlangStartsBucketsAndConnects(t *testing.T) {
 	_, nodes, network := erlclient.StartCluster(t)
 	e := erlclient.Start(t, beam.All()[0], "starts@127.0.0.1", network, nodes[0])
 	beam.AwaitEval(t, e, "paxos_kv:wait_for_bucket(jobs, 100)", "{error,unknown_bucket}") // on a busy machine it may be a timeout
+	beam.AwaitEval(t, e, "paxos_kv:watch(k, [{bucket, jobs}, {timeout, 200}])", "{error,unknown_bucket}")
 	beam.Evals(t, e, [][2]string{
 		{"paxos_kv:wait_for_bucket(1)", "{error,{bad_request,<<\"option bucket takes the name of a bucket, not 1\">>}}"},
 		{"Me = self(), spawn(fun() -> Me ! paxos_kv:wait_for_bucket(jobs, infinity) end), paxos_kv:start_bucket(jobs)", "ok"},
