@@ -35,7 +35,7 @@ func TestBEAM(t *testing.T) {
 					loadElixir(t, o, caller, other)
 				}
 				for _, i := range idioms {
-					t.Run(i.name, func(t *testing.T) { i.check(t, caller, other) })
+					t.Run(i.name, func(t *testing.T) { i.run(t, caller, other) })
 				}
 			})
 		}
@@ -61,16 +61,14 @@ func listIdioms(t *testing.T, n *beam.Node, suite string) (idioms []beamIdiom) {
 	return idioms
 }
 
-// check runs the idiom in all modes.
-func (i beamIdiom) check(t *testing.T, caller, other *beam.Node) {
+// run runs the idiom in all modes.
+func (i beamIdiom) run(t *testing.T, caller, other *beam.Node) {
 	results := make(map[mode]string)
 	for _, row := range parseRows(t, caller.Eval("idiom_runner:run(%s_idioms, %q, '%s')", i.suite, i.name, other.Name)) {
 		results[mode(row[0])] = row[1]
 	}
 	for _, m := range modes {
-		if results[m] != i.in(m) {
-			t.Errorf("%s: got %s, want %s", m, results[m], i.in(m))
-		}
+		i.check(t, m, results[m])
 	}
 }
 

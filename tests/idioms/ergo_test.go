@@ -7,8 +7,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
@@ -45,7 +43,7 @@ func TestErgo(t *testing.T) {
 }
 
 func (i idiom) check(s *subject) {
-	require.Equal(s.t, i.expectation().in(s.mode), fmt.Sprint(i.run(s)))
+	i.expectation().check(s.t, s.mode, fmt.Sprint(i.run(s)))
 	s.awaitMove() // fails if the idiom has not begun the move, or has blocked it
 }
 

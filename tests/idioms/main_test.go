@@ -2,6 +2,8 @@ package idioms
 
 import (
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -41,6 +43,8 @@ type scope string
 const (
 	always scope = "always"
 	moving scope = "moving"
+	// sometimes depends on scheduling, so an entity may have either result.
+	sometimes scope = "sometimes"
 )
 
 // difference is a row of the manual, with the result that it causes in one idiom.
@@ -57,12 +61,24 @@ type expectation struct {
 	differs *difference
 }
 
-// in returns the expected result in a mode.
-func (e expectation) in(m mode) string {
-	if d := e.differs; d != nil && (m.moves() || m == settled && d.scope == always) {
-		return d.want
+// in returns the results that are right in a mode.
+func (e expectation) in(m mode) []string {
+	switch d := e.differs; {
+	case d == nil, m == plain, m == settled && d.scope == moving:
+		return []string{e.want}
+	case d.scope == sometimes:
+		return []string{e.want, d.want}
+	default:
+		return []string{d.want}
 	}
-	return e.want
+}
+
+// check compares the result of a mode.
+func (e expectation) check(t *testing.T, m mode, result string) {
+	t.Helper()
+	if !slices.Contains(e.in(m), result) {
+		t.Errorf("%s: got %s, want %s", m, result, strings.Join(e.in(m), " or "))
+	}
 }
 
 // requireListed checks that a section of the manual has one row for each declared difference, and

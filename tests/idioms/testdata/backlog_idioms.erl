@@ -35,6 +35,7 @@ order() ->
        end},
      #{name => "send_request keeps its order",
        want => {?STEPS, in_order},
+       differs => {sometimes, "Order of `send_request`", {?STEPS, reordered}},
        run => fun(S) ->
            idiom:while_moving(S, fun() ->
                Requests = [idiom:send_request(S, N) || N <- lists:seq(1, ?STEPS)],

@@ -14,7 +14,7 @@
     %% The result of run for a plain process, and for an entity unless it differs.
     want := term(),
     %% The columns When and Topic of docs/entity-differences.md, and the result for an entity.
-    differs => {always | moving, string(), term()},
+    differs => {always | sometimes | moving, string(), term()},
     run := fun((subject()) -> term())
 }.
 
