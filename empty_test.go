@@ -154,7 +154,7 @@ func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 	require.NoError(t, last.Exit("shutdown"))
 	left()
 	expect.Eventually(t, "the bucket is empty", func() bool {
-		return !holdsAny(t, bucket.Any(nodes[0]).Own(), bucket.OwnKey("ending"))
+		return !holdsAny(t, bucket.Any(nodes[0]).Own(), bucket.OwnKey("generation"))
 	})
 	_, kv = startBucket(t, nodes[1], "jobs", sup.BucketOptions{EndsWithLast: true})
 	puts(t, kv, "k")

@@ -11,6 +11,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/readcache"
@@ -34,10 +36,15 @@ type Bucket struct {
 	// kind is permanent unless the bucket was declared; the cluster then decides it. kindTie is the
 	// tie to the internal key that records the decision.
 	kind        atomic.Int32
-	starts      atomic.Uint64
 	declaration atomic.Pointer[Declaration]
 	kindTie     atomic.Pointer[paxos.Tie]
 	stopped     atomic.Bool
+	// kindResets counts the calls of resetKind. kindMu protects it, and orders the changes of kind
+	// and declaration.
+	kindResets uint64
+	kindMu     sync.Mutex
+	// registering is held while a supervisor with EndsWithLast joins or leaves the bucket.
+	registering *semaphore.Weighted
 	// proposerExited is when the proposer actor last exited, in milliseconds of status.Monotonic.
 	proposerExited atomic.Int64
 	// proposer is the lifetime of the latest proposer actor; nil if there has been none.
@@ -143,7 +150,7 @@ func (s *Store) bucketNamed(name string) *Bucket {
 }
 
 func (s *Store) newBucket(name string) *Bucket {
-	b := &Bucket{store: s, name: name, prefix: string(makeKey(name, nil))}
+	b := &Bucket{store: s, name: name, prefix: string(makeKey(name, nil)), registering: semaphore.NewWeighted(1)}
 	b.pauseKey = b.ownKey(pauseKey)
 	b.scope = driver.Scope{Check: b.errIfGone, Cache: func(l paxos.Learned) { b.cache.Add(l) }}
 	b.cache.MaxBytes = func() int { return s.Limits().Learned }
@@ -194,6 +201,10 @@ func (b *Bucket) errIfGone() error {
 	if !b.isGone() {
 		return nil
 	}
+	return b.errStopped()
+}
+
+func (b *Bucket) errStopped() error {
 	return fmt.Errorf("%w: %q was stopped", status.ErrUnknownBucket, b.name)
 }
 

@@ -2,11 +2,13 @@ package bucket
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket/roster"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/term"
@@ -45,10 +47,14 @@ func Kinds(ctx context.Context, s *Store) (etf.List, error) {
 }
 
 // DeclareEmptiable makes a bucket emptiable unless the cluster has decided its kind, and reports
-// whether it is emptiable.
+// whether it is emptiable. A restore begins with it, so it also finishes an interrupted ending,
+// which would otherwise erase the restored keys when the next supervisor starts.
 func DeclareEmptiable(ctx context.Context, b *Bucket) (bool, error) {
 	if b.Name() == DefaultBucket {
 		return false, nil
+	}
+	if err := roster.FinishEnding(ctx, rosterKeys{b}); err != nil && !errors.Is(err, roster.ErrLocked) {
+		return false, err
 	}
 	return b.Store().Unstarted(b.Name(), Declaration{Unused: Unused}).Decide(ctx)
 }

@@ -104,8 +104,14 @@ func (b *Bucket) lookUp(k any) (cacheLookup, error) {
 
 // setCluster clears the cache and forgets the bucket's kind if the cluster ID has changed.
 func (b *Bucket) setCluster(c paxos.ClusterID) {
-	if b.cache.SetCluster(c) && b.declaration.Load() != nil {
-		b.kind.Store(undecided)
+	b.kindMu.Lock()
+	changed := b.cache.SetCluster(c)
+	if changed {
+		b.resetKind()
+	}
+	b.kindMu.Unlock()
+	if changed {
+		b.store.NotifyChange()
 	}
 }
 

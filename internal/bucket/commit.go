@@ -118,6 +118,9 @@ func (k txnKeys) transact(ctx context.Context, reads []paxos.Key, plan txn.Plan)
 	if err := s.require(ctx, transactions, k.policy); err != nil {
 		return err
 	}
+	if err := k.bucket.awaitRegistration(ctx, k.policy); err != nil {
+		return err
+	}
 	err = s.txns.Run(ctx, k, reads, plan)
 	if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
 		return s.explainTimeout(err)

@@ -1,7 +1,9 @@
 package bucket_test
 
 import (
-	"sync"
+	"context"
+	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -10,69 +12,219 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/internal/bucket/roster"
 	"github.com/paxoskv/paxoskv/internal/codec"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/txn"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // inUse starts the bucket "jobs", which ends with its last supervisor, and puts a key.
-func inUse(t *testing.T, s *bucket.Store, key string) (b *bucket.Bucket, leave func()) {
+func inUse(t *testing.T, s *bucket.Store, key string) (b *bucket.Bucket, leave func(context.Context) error) {
 	leave = bucket.DeclareEndsWithLast(s, "jobs")
 	b = buckettest.Open(s, "jobs")
-	_, err := bucket.Propose(t.Context(), b, bucket.Query{Key: key, Value: 1})
-	require.NoError(t, err)
+	putJob(t, b, key)
 	return b, leave
 }
 
-// The node of the last supervisor is partitioned just before it empties the bucket. The keys of a
+func putJob(t *testing.T, b *bucket.Bucket, key string) {
+	t.Helper()
+	_, err := bucket.Propose(t.Context(), b, bucket.Query{Key: key, Value: 1, Ties: []paxos.Tie{paxos.Mutable}})
+	require.NoError(t, err)
+}
+
+// hasJob reports whether the bucket "jobs" has a key, whether or not it runs.
+func hasJob(t *testing.T, s *bucket.Store, key string) bool {
+	t.Helper()
+	_, err := bucket.Read(t.Context(), s.Unstarted("jobs", bucket.Declaration{}), bucket.Query{Key: key})
+	if !errors.Is(err, status.ErrNotFound) {
+		require.NoError(t, err)
+	}
+	return err == nil
+}
+
+// partitionedService is a cluster service that loses all frames from the one that releases the
+// generation of "jobs" until isHealed is set.
+type partitionedService struct {
+	*drivertest.Life[*bucket.Store]
+	generation            paxos.Key
+	hasReleased, isHealed atomic.Bool
+}
+
+func (p *partitionedService) Send(to any, message etf.Term) error {
+	frame, _ := message.([]byte)
+	_, _, envelopes, _ := new(codec.Decoder).Decode(frame) // other messages have no envelopes
+	if slices.ContainsFunc(envelopes, p.releasesGeneration) {
+		p.hasReleased.Store(true)
+	}
+	if p.hasReleased.Load() && !p.isHealed.Load() {
+		return nil
+	}
+	return p.Life.Send(to, message)
+}
+
+func (p *partitionedService) releasesGeneration(env paxos.Envelope) bool {
+	switch m := env.Body.(type) {
+	case paxos.Prepare:
+		return m.Key == p.generation && m.Entry != nil && m.Entry.Tombstone
+	case paxos.Accept:
+		return m.Key == p.generation && m.Entry.Tombstone
+	}
+	return false
+}
+
+// releaseScene is a cluster of three. The node last is partitioned when it releases the generation.
+type releaseScene struct {
+	net               *drivertest.Net[*bucket.Store]
+	service           *partitionedService
+	last, next, third *bucket.Store
+}
+
+func newReleaseScene(t *testing.T) *releaseScene {
+	c := new(releaseScene)
+	net, stores := drivertest.NewCluster(t, 3, 3, func(p *drivertest.Life[*bucket.Store]) *bucket.Store {
+		s, service := bucket.Of(&p.Node, p), &partitionedService{Life: p}
+		if c.service == nil {
+			c.service, service.generation = service, bucket.GenerationKey(s, "jobs")
+		}
+		require.NoError(t, s.Attach(service, driver.Options{Size: 3}, nil))
+		return s
+	})
+	c.net, c.last, c.next, c.third = net, stores[0], stores[1], stores[2]
+	return c
+}
+
+func (c *releaseScene) isolateLast(cut bool) {
+	c.net.SetCut(c.last, c.next, cut)
+	c.net.SetCut(c.last, c.third, cut)
+}
+
+// partitionDuring runs release up to the partition, and returns the channel of its result.
+func (c *releaseScene) partitionDuring(ctx context.Context, t *testing.T, release func(context.Context) error) <-chan error {
+	result := make(chan error, 1)
+	go func() { result <- release(ctx) }()
+	expect.Eventually(t, "the release of the generation", c.service.hasReleased.Load)
+	c.isolateLast(true)
+	return result
+}
+
+func (c *releaseScene) heal() {
+	c.service.isHealed.Store(true)
+	c.isolateLast(false)
+}
+
+// The node of the last supervisor is partitioned just as it empties the bucket. The keys of a
 // supervisor that starts in the meantime must survive.
 func TestPartitionedLastSupervisorKeepsNewKeys(t *testing.T) {
-	n, bs := buckettest.NewNet(t, 3, 3, nil)
-	own := bs[0].Store().Own()
-	generation, err := own.Key(bucket.OwnKey(etf.Atom("generation"), "jobs"))
-	require.NoError(t, err)
-	mine, err := own.Key(bucket.OwnKey(bucket.SupervisorKey, "jobs", bs[0].Store().Name()))
-	require.NoError(t, err)
-	last, leave := inUse(t, bs[0].Store(), "old")
+	c := newReleaseScene(t)
+	_, leave := inUse(t, c.last, "old")
+	left := c.partitionDuring(t.Context(), t, leave)
+	inUse(t, c.next, "new")
+	c.heal()
+	require.NoError(t, expect.Receive(t, "the end of the supervisor", left))
+	require.True(t, hasJob(t, c.last, "new"))
+	require.False(t, hasJob(t, c.last, "old"))
+}
 
-	var released atomic.Bool
-	cut := make(chan struct{})
-	isCut := sync.OnceFunc(func() {
-		n.Cut(bs[0], bs[1], true)
-		n.Cut(bs[0], bs[2], true)
-		close(cut)
-	})
-	n.SetLeaves(func(from *drivertest.Life[*bucket.Store], frame []byte) {
-		var d codec.Decoder
-		_, _, envs, err := d.Decode(frame)
-		if err != nil || from.Node.Called != bs[0].Store().Name() {
-			return
-		}
-		for _, env := range envs {
-			switch m := env.Body.(type) {
-			case paxos.Prepare:
-				if m.Key == mine && m.Entry != nil && m.Entry.Tombstone {
-					released.Store(true)
-				}
-			case paxos.Query:
-				if m.Key == generation && released.Load() {
-					isCut()
-				}
-			}
-		}
-	})
-	last.MarkStopped()
-	left := make(chan struct{})
-	go func() {
-		defer close(left)
-		leave()
-	}()
-	expect.Receive(t, "the cut", cut)
-	next, _ := inUse(t, bs[1].Store(), "new")
-	n.Cut(bs[0], bs[1], false)
-	n.Cut(bs[0], bs[2], false)
-	expect.Receive(t, "the end of the supervisor", left)
-	_, err = bucket.Read(t.Context(), next, bucket.Query{Key: "new"})
+func TestPartitionedLastSupervisorKeepsRestoredKeys(t *testing.T) {
+	c := newReleaseScene(t)
+	_, leave := inUse(t, c.last, "old")
+	left := c.partitionDuring(t.Context(), t, leave)
+	target := c.next.Unstarted("jobs", bucket.Declaration{})
+	_, err := bucket.DeclareEmptiable(t.Context(), target)
 	require.NoError(t, err)
+	putJob(t, target, "restored")
+	c.heal()
+	require.NoError(t, expect.Receive(t, "the end of the supervisor", left))
+	inUse(t, c.next, "new")
+	require.True(t, hasJob(t, c.last, "restored"))
+}
+
+// A supervisor of release 0.5 cancels its release when it notices the partition, but its node may
+// have voted for the tombstone.
+func TestJoinVoidsCanceledReleaseOfOlderSupervisor(t *testing.T) {
+	c := newReleaseScene(t)
+	c.isolateLast(true) // a node that lacks the generation cannot use the fast path, and votes first
+	putJob(t, c.third.Unstarted("jobs", bucket.Declaration{Unused: bucket.Unused}), "old")
+	generation, err := c.third.Unstarted("jobs", bucket.Declaration{}).Generation(t.Context())
+	require.NoError(t, err)
+	c.isolateLast(false)
+	locked, loseLock := context.WithCancel(t.Context())
+	left := c.partitionDuring(locked, t, func(ctx context.Context) error {
+		return c.last.Unstarted("jobs", bucket.Declaration{}).EndGeneration(ctx, generation)
+	})
+	loseLock()
+	require.ErrorIs(t, expect.Receive(t, "the cancellation", left), status.ErrIndeterminate)
+	inUse(t, c.next, "new")
+	c.heal()
+	require.True(t, hasJob(t, c.last, "new"))
+}
+
+func registrationsOf(t *testing.T, b *bucket.Bucket) []roster.Entry {
+	t.Helper()
+	all, err := bucket.RosterKeysOf(b).Registrations(t.Context())
+	require.NoError(t, err)
+	return all
+}
+
+func TestLateReleaseKeepsRegistrationOfNextRun(t *testing.T) {
+	s := buckettest.Alone(t, driver.Options{}).Store
+	b, _ := inUse(t, s, "old")
+	first := registrationsOf(t, b)[0]
+	inUse(t, s, "new")
+	require.NoError(t, bucket.RosterKeysOf(b).Release(t.Context(), first))
+	remaining := registrationsOf(t, b)
+	require.Len(t, remaining, 1)
+	require.Equal(t, first.Key, remaining[0].Key, "older releases deregister only this key")
+	require.True(t, hasJob(t, s, "old"))
+}
+
+func TestTransactionWaitsForRegistration(t *testing.T) {
+	s := buckettest.Alone(t, driver.Options{}).Store
+	unsupervised := s.Unstarted("jobs", bucket.Declaration{Unused: bucket.Unused})
+	var steps []bucket.Step
+	for _, key := range []string{"a", "b"} {
+		putJob(t, unsupervised, key)
+		steps = append(steps, bucket.Step{Kind: txn.Set, Query: bucket.Query{Key: key, Value: 2}})
+	}
+	bucket.DeclareEndsWithLast(s, "jobs")
+	b := buckettest.Open(s, "jobs")
+	require.NoError(t, bucket.Commit(t.Context(), b, steps, driver.Retry))
+	require.Len(t, registrationsOf(t, b), 1)
+}
+
+func TestUndecidedLastSupervisorEmptiesBucket(t *testing.T) {
+	s := buckettest.Alone(t, driver.Options{}).Store
+	b, _ := inUse(t, s, "old")
+	leave := bucket.DeclareEndsWithLast(s, "jobs")
+	require.NoError(t, leave(t.Context()))
+	require.False(t, hasJob(t, s, "old"))
+
+	_, err := b.Decide(t.Context())
+	require.ErrorIs(t, err, status.ErrUnknownBucket)
+	require.Empty(t, registrationsOf(t, b), "a delayed request registers no supervisor")
+}
+
+// The stop is the only event that the supervisor's goroutine can observe.
+func TestSupervisorThatNeverOpensEmptiesBucket(t *testing.T) {
+	t.Parallel()
+	s := buckettest.Alone(t, driver.Options{}).Store
+	putJob(t, s.Unstarted("jobs", bucket.Declaration{Unused: bucket.Unused}), "old")
+	onExit := bucket.Supervise(s, "jobs", bucket.Options{EndsWithLast: true})
+	onExit(true)
+	expect.Eventually(t, "an empty bucket", func() bool { return !hasJob(t, s, "old") })
+}
+
+func TestIdleSupervisorRegistersInNewCluster(t *testing.T) {
+	s := buckettest.Alone(t, driver.Options{}).Store
+	t.Cleanup(s.Close)
+	bucket.Supervise(s, "jobs", bucket.Options{EndsWithLast: true})
+	b := buckettest.Open(s, "jobs")
+	putJob(t, b, "old")
+	require.NoError(t, bucket.RosterKeysOf(b).Release(t.Context(), registrationsOf(t, b)[0]))
+	bucket.SetCluster(b, 1)
+	expect.Eventually(t, "the registration", func() bool { return len(registrationsOf(t, b)) == 1 })
 }

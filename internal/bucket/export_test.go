@@ -5,6 +5,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/paxoskv/paxoskv/internal/bucket/roster"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/readcache"
@@ -19,7 +20,6 @@ const (
 	InspectTimeout       = inspectTimeout
 	MaxHistoryValueBytes = maxHistoryValueBytes
 	MaxHistoryPerSecond  = maxHistoryPerSecond
-	SupervisorKey        = supervisorKey
 )
 
 var (
@@ -27,6 +27,7 @@ var (
 	CountNoVotes   = countNoVotes
 	ErasureCause   = (*Store).erasureCause
 	Deregister     = (*Store).deregister
+	SetCluster     = (*Bucket).setCluster
 	Gone           = (*Bucket).isGone
 )
 
@@ -43,14 +44,22 @@ func WaitingKeys(o *PutOrder) int { return len(o.last) }
 // restart.
 func BackdateProposerExit(b *Bucket) { b.proposerExited.Store(-maxRestartWait.Milliseconds()) }
 
-// DeclareEndsWithLast declares a bucket with EndsWithLast. leave does what follows a clean stop of
-// its supervisor.
-func DeclareEndsWithLast(s *Store, name string) (leave func()) {
-	b := s.Declare(name, Declaration{Unused: Unused, Join: register})
-	r := &bucketRun{bucket: b, start: b.Starts(), decided: make(chan struct{})}
-	close(r.decided)
-	return r.leave
+// Declare records a start of a bucket without a supervisor.
+func (s *Store) Declare(name string, d Declaration) { s.bucketNamed(name).declare(&d) }
+
+// DeclareEndsWithLast declares a bucket with EndsWithLast, which registers only with its first
+// write. leave stops its supervisor cleanly, and leaves the bucket at once.
+func DeclareEndsWithLast(s *Store, name string) (leave func(context.Context) error) {
+	r := declareRun(s, name, Options{EndsWithLast: true})
+	return func(ctx context.Context) error {
+		r.stop()
+		return r.leave(ctx)
+	}
 }
+
+func GenerationKey(s *Store, name string) paxos.Key { return s.newBucket(name).ownKey(generation) }
+
+func RosterKeysOf(b *Bucket) roster.Store { return rosterKeys{b} }
 
 // CommitThrough is Commit, except that the owner calls before ahead of each of its operations.
 func CommitThrough(ctx context.Context, b *Bucket, steps []Step, before func(paxos.Request)) error {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket/roster"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -47,12 +48,12 @@ func OwnKey(what etf.Atom, names ...string) etf.Term {
 
 // The types of the internal keys that record a bucket's kind and its current generation.
 const (
-	Emptiable  = etf.Atom("emptiable")
-	generation = etf.Atom("generation")
+	Emptiable  = etf.Atom(roster.Kind)
+	generation = etf.Atom(roster.Generation)
 )
 
-func (b *Bucket) ownKey(what etf.Atom) paxos.Key {
-	canonical, err := term.Key(OwnKey(what, b.name))
+func (b *Bucket) ownKey(what etf.Atom, names ...string) paxos.Key {
+	canonical, err := term.Key(OwnKey(what, append([]string{b.name}, names...)...))
 	if err != nil {
 		panic(err) // an atom and a binary always encode
 	}
@@ -64,27 +65,31 @@ type Declaration struct {
 	// Unused is set if the bucket should be emptiable. It reports whether the bucket has no keys;
 	// only then can it become emptiable, because permanent keys are never erased.
 	Unused func(context.Context, *Bucket) (bool, error)
-	// Join, if set, is called before this node's first put into an emptiable bucket.
-	Join func(context.Context, *Bucket) error
+	// Join, if set, is called before this node's first write to an emptiable bucket.
+	Join func(context.Context) error
 }
 
-// Declare records a start of a bucket, and makes its kind subject to the cluster's decision. The
+// declare records a start of a bucket, and makes its kind subject to the cluster's decision. The
 // first put decides it permanently. The default bucket is always permanent.
-func (s *Store) Declare(name string, d Declaration) *Bucket {
-	b := s.bucketNamed(name)
+func (b *Bucket) declare(d *Declaration) {
 	b.starting.Lock()
 	defer b.starting.Unlock()
-	b.starts.Add(1)
-	b.stopped.Store(false)
-	if name != DefaultBucket {
-		b.declaration.Store(&d)
-		b.kind.Store(undecided)
-	}
-	return b
+	b.kindMu.Lock()
+	b.declaration.Store(d)
+	b.resetKind()
+	b.kindMu.Unlock()
+	b.stopped.Store(false) // only now, so that no write relies on the previous run's registration
+	b.store.NotifyChange()
 }
 
-// Starts returns how many times the bucket was declared on this node.
-func (b *Bucket) Starts() uint64 { return b.starts.Load() }
+// resetKind makes a declared bucket undecided, and invalidates the calls of decide in flight. The
+// caller holds kindMu.
+func (b *Bucket) resetKind() {
+	if b.declaration.Load() != nil && b.name != DefaultBucket {
+		b.kindResets++
+		b.kind.Store(undecided)
+	}
+}
 
 // MarkStopped records that the bucket was stopped cleanly. It clears the cache, and cancels the
 // calls in flight, the watches and the holders.
@@ -109,62 +114,78 @@ func (b *Bucket) IsEmptiable(ctx context.Context) (bool, error) {
 }
 
 // decide implements Decide. If uses is false and this node did not declare the bucket emptiable, it
-// proposes nothing.
+// proposes nothing. A decision is valid only for one run and one cluster, so decide starts again
+// if either changes meanwhile.
 func (b *Bucket) decide(ctx context.Context, p driver.WithoutQuorum, uses bool) (bool, error) {
-	if k := b.kind.Load(); k != undecided {
-		return k == emptiable, nil
+	for {
+		if k := b.kind.Load(); k != undecided {
+			return k == emptiable, nil
+		}
+		b.kindMu.Lock()
+		d, resets := b.declaration.Load(), b.kindResets
+		b.kindMu.Unlock()
+		k, tie, err := b.agreeOnKind(ctx, d, p, uses)
+		if b.recordKind(k, tie, resets) {
+			return k == emptiable, err
+		}
 	}
+}
+
+// recordKind stores a result of agreeOnKind. It reports false if resetKind has invalidated that.
+func (b *Bucket) recordKind(k kind, tie *paxos.Tie, resets uint64) bool {
+	b.kindMu.Lock()
+	defer b.kindMu.Unlock()
+	if b.kindResets != resets {
+		return false
+	}
+	if k != undecided {
+		b.kindTie.Store(tie)
+		b.kind.Store(k)
+	}
+	return true
+}
+
+// agreeOnKind is one attempt of decide. It returns the kind, and the tie to the key that records
+// it.
+func (b *Bucket) agreeOnKind(ctx context.Context, d *Declaration, p driver.WithoutQuorum, uses bool) (kind, *paxos.Tie, error) {
 	if p != driver.Retry && !b.store.Serves() {
-		return false, status.ErrNoQuorum
+		return undecided, nil, status.ErrNoQuorum
 	}
-	d, cluster := b.declaration.Load(), b.store.clusterID()
 	tie := paxos.Tie{Kind: paxos.TieKey, Subject: string(b.ownKey(Emptiable))}
 	known, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: paxos.Key(tie.Subject)}, p)
 	if err != nil {
-		return false, err
+		return undecided, nil, err
 	}
 	e := known.Entry
 	if known.Kind != paxos.Found {
 		if !uses && d.Unused == nil {
-			return false, nil
+			return undecided, nil, nil
 		}
 		yes := false
 		if d.Unused != nil {
 			if yes, err = d.Unused(ctx, b); err != nil {
-				return false, err
+				return undecided, nil, err
 			}
 		}
 		if e, err = b.store.own.putInternal(ctx, paxos.Request{Kind: paxos.Put, Key: paxos.Key(tie.Subject), Value: encodeBool(yes)}, p); err != nil {
-			return false, err
+			return undecided, nil, err
 		}
 	}
 	tie.Rev = e.Rev
-	b.kindTie.Store(&tie)
-	k := permanent
-	if e.Value == encodeBool(true) {
-		k = emptiable
-		if d.Join != nil {
-			if err := d.Join(ctx, b); err != nil {
-				return false, err
-			}
+	if e.Value != encodeBool(true) {
+		return permanent, &tie, nil
+	}
+	if d.Join != nil {
+		if err := d.Join(ctx); err != nil {
+			return undecided, nil, err
 		}
 	}
-	if b.declaration.Load() == d && b.store.clusterID() == cluster { // the decision is valid only in the cluster that made it
-		b.kind.Store(k)
-	}
-	return k == emptiable, nil
+	return emptiable, &tie, nil
 }
 
 func encodeBool(yes bool) paxos.Value {
 	b, _ := term.Encode(yes) // both have a form
 	return paxos.Value(b)
-}
-
-func (s *Store) clusterID() paxos.ClusterID {
-	if cfg, _, _ := s.Membership(); cfg != nil {
-		return cfg.Cluster
-	}
-	return 0
 }
 
 // putInternal puts an internal key and returns its entry, retrying after an indeterminate outcome.

@@ -2,8 +2,8 @@ package bucket
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
-	"sync/atomic"
 	"time"
 )
 
@@ -23,55 +23,73 @@ type Spec struct {
 // bucketRun is one run of a bucket's supervisor on this node.
 type bucketRun struct {
 	bucket *Bucket
-	start  uint64
-	// decided is closed once the cluster has decided whether the bucket is emptiable and this
-	// supervisor is registered, or when decideEmptiable is abandoned.
-	decided chan struct{}
-	// stopped reports that the supervisor was shut down cleanly.
-	stopped atomic.Bool
+	// declaration is the bucket's declaration until the next run starts.
+	declaration Declaration
+	// id identifies the run in the cluster.
+	id string
+	// isLeaving keeps a delayed request from registering the run again. Bucket.registering protects
+	// it.
+	isLeaving bool
 }
 
 // Supervise declares a bucket when its supervisor starts, before the actors do. The supervisor must
 // call onExit after they have exited.
 func Supervise(s *Store, name string, o Options) (onExit func(orderly bool)) {
-	var d Declaration
-	if o.Emptiable || o.EndsWithLast {
-		d.Unused = Unused
-	}
-	if o.EndsWithLast {
-		d.Join = register
-	}
-	b := s.Declare(name, d)
-	r := &bucketRun{bucket: b, start: b.Starts(), decided: make(chan struct{})}
-	if d.Unused != nil {
+	r := declareRun(s, name, o)
+	switch {
+	case o.EndsWithLast:
+		go r.stayRegistered()
+	case o.Emptiable:
 		go r.decideEmptiable()
 	}
 	return func(orderly bool) {
-		if orderly && b.stopRun(r.start) && o.EndsWithLast {
-			r.stopped.Store(true)
-			go r.leave()
+		if orderly {
+			r.stop()
 		}
 	}
 }
 
-// stopRun marks the bucket as stopped and reports true, unless it has been started again since that
-// start. A supervisor may be restarted before its predecessor has exited.
-func (b *Bucket) stopRun(start uint64) bool {
-	b.starting.Lock()
-	defer b.starting.Unlock()
-	if b.Starts() != start {
-		return false
+// declareRun starts a run, which supersedes the previous one.
+func declareRun(s *Store, name string, o Options) *bucketRun {
+	r := &bucketRun{bucket: s.bucketNamed(name), id: rand.Text()}
+	if o.Emptiable || o.EndsWithLast {
+		r.declaration.Unused = Unused
 	}
-	b.MarkStopped()
-	return true
+	if o.EndsWithLast {
+		r.declaration.Join = r.join
+	}
+	r.bucket.declare(&r.declaration)
+	return r
 }
+
+// stop marks the bucket as stopped, unless it has been started again. A supervisor may be restarted
+// before its predecessor has exited.
+func (r *bucketRun) stop() {
+	r.bucket.starting.Lock()
+	defer r.bucket.starting.Unlock()
+	if !r.isSuperseded() {
+		r.bucket.MarkStopped()
+	}
+}
+
+// isSuperseded reports whether the bucket has been started again on this node.
+func (r *bucketRun) isSuperseded() bool { return r.bucket.declaration.Load() != &r.declaration }
 
 // storeRunning reports whether the store has not stopped. Its cluster service may still be starting
 // or restarting.
 func (r *bucketRun) storeRunning() bool { return !r.bucket.Store().IsStopped() }
 
 // isCurrent reports whether the store is running and this is the bucket's latest run on this node.
-func (r *bucketRun) isCurrent() bool { return r.storeRunning() && r.bucket.Starts() == r.start }
+func (r *bucketRun) isCurrent() bool { return r.storeRunning() && !r.isSuperseded() }
+
+// isOver reports whether the run was stopped cleanly, or is no longer current.
+func (r *bucketRun) isOver() bool { return r.bucket.stopped.Load() || !r.isCurrent() }
+
+// await waits until condition is true or the run is over.
+func (r *bucketRun) await(condition func() bool) {
+	// Await fails only if the store has stopped, and then the run is over.
+	_ = Await(context.Background(), r.bucket.Store, func(*Store) bool { return condition() || r.isOver() })
+}
 
 // retryDelay is the delay between attempts to record something in the cluster.
 const retryDelay = 50 * time.Millisecond
@@ -86,16 +104,11 @@ func (r *bucketRun) retryWhile(while func() bool, try func(context.Context) erro
 // decideEmptiable has the cluster decide whether the bucket is emptiable, without waiting for its
 // first use.
 func (r *bucketRun) decideEmptiable() {
-	defer close(r.decided)
-	s := r.bucket.Store()
-	up := func(*Store) bool { return r.bucket.Up() || r.stopped.Load() || !r.isCurrent() }
-	if Await(context.Background(), func() *Store { return s }, up) != nil {
-		return
-	}
+	r.await(r.bucket.Up)
 	r.retryWhile(r.isCurrent, func(ctx context.Context) error {
 		yes, err := r.bucket.Decide(ctx)
 		if err == nil && !yes {
-			s.Logger().Error(fmt.Sprintf("the bucket %q cannot be emptied: it was first used on a node that "+
+			r.bucket.store.Logger().Error(fmt.Sprintf("the bucket %q cannot be emptied: it was first used on a node that "+
 				"started it without Emptiable; use a different bucket name", r.bucket.Name()))
 		}
 		return err

@@ -90,7 +90,7 @@ func TestChecksPassWithoutSelectedMutant(t *testing.T) {
 
 func faults() []fault {
 	return slices.Concat(rounds, attempts, swaps, tokens, epochs, relays, stalled, garbage, leaves, growths, provisional, prefixes, freshReads, remembering, names, conditionals, entities, transactions,
-		surveyVotes, backups)
+		surveyVotes, backups, rosters)
 }
 
 // all returns every mutant.
