@@ -228,3 +228,39 @@ func TestIdleSupervisorRegistersInNewCluster(t *testing.T) {
 	bucket.SetCluster(b, 1)
 	expect.Eventually(t, "the registration", func() bool { return len(registrationsOf(t, b)) == 1 })
 }
+
+// Several nodes finish the same endings, on a network that loses messages.
+func TestConcurrentSupervisorsKeepTheirKeys(t *testing.T) {
+	n, bs := buckettest.NewNet(t, 3, 3, nil)
+	n.Loses.Store(true)
+	var nodes []func()
+	for _, b := range bs {
+		nodes = append(nodes, func() {
+			for range 3 {
+				_, leave := inUse(t, b.Store(), b.Store().Name())
+				require.True(t, hasJob(t, b.Store(), b.Store().Name()))
+				require.NoError(t, leave(t.Context()))
+			}
+		})
+	}
+	expect.Together(nodes...)
+	for _, b := range bs {
+		require.False(t, hasJob(t, b.Store(), b.Store().Name()))
+	}
+}
+
+// A node may put its decision after another one has released the ending.
+func TestLateDecisionIsErased(t *testing.T) {
+	_, bs := buckettest.NewNet(t, 3, 3, nil)
+	b, _ := inUse(t, bs[0].Store(), "k")
+	keys, ctx := bucket.RosterKeysOf(b), t.Context()
+	ending, err := keys.Put(ctx, roster.Key{Type: roster.Ending}, "", registrationsOf(t, b)[0])
+	require.NoError(t, err)
+	require.NoError(t, keys.Release(ctx, ending))
+	decision, err := keys.Put(ctx, roster.Key{Type: roster.Decision, ID: ending.Rev.String()}, "", ending)
+	require.NoError(t, err)
+	expect.Eventually(t, "the erasure", func() bool {
+		e, err := keys.Get(ctx, decision.Key)
+		return err == nil && !e.Exists()
+	})
+}
