@@ -131,5 +131,9 @@ func (p *selfView) Send(to any, message etf.Term) error {
 		h.onReply(message)
 		return nil
 	}
-	return p.Process.Send(to, message)
+	err := p.Process.Send(to, message)
+	if pid, ok := to.(etf.Pid); ok && pid == p.instance.pid {
+		p.instance.hasOwnMessage.Store(true)
+	}
+	return err
 }

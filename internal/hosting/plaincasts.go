@@ -25,7 +25,8 @@ const (
 // plainQueue has the plain casts of one entity, until they are acknowledged.
 type plainQueue struct {
 	queue
-	// lastDone is closed when the newest cast has left the queue, and stalled when an attempt fails.
+	// lastDone is closed when the newest cast has left the queue, and stalled when an attempt
+	// fails.
 	lastDone, stalled chan struct{}
 }
 
@@ -60,7 +61,8 @@ func (h *Host) castPlain(message any) {
 }
 
 // behindPlainCasts returns a function that waits for the plain casts that an entity has now. It
-// does not wait for stalled ones, so that a delete works while Init fails. It is called with mu held.
+// does not wait for stalled ones, so that a delete works while Init fails. It is called with mu
+// held.
 func (h *Host) behindPlainCasts(id string, deadline time.Time) (await func() (isInTime bool)) {
 	q := h.plainCasts[id]
 	if q == nil {

@@ -38,7 +38,8 @@ const (
 	Delete Op = "delete"
 	// Fire handles the alarm before its time.
 	Fire Op = "fire"
-	// castBatch is several casts. adopt is a batch that the entity's previous host has acknowledged.
+	// castBatch is several casts. adopt is a batch that the entity's previous host has
+	// acknowledged.
 	castBatch Op = "casts"
 	adopt     Op = "adopt"
 	// dueAlarm is queued by the instance itself.

@@ -58,8 +58,8 @@ func parseDeliver(message any) (r Request, deadline time.Time, ok bool) {
 	return r, deadline, isTarget && isBinary && isTimeout && r.hasValidCasts()
 }
 
-// hasValidCasts reports whether the casts of a request, if any, may be acknowledged. A BEAM node can
-// send a term that Go cannot decode, such as one that is nested too deeply.
+// hasValidCasts reports whether the casts of a request, if any, may be acknowledged. A BEAM node
+// can send a term that Go cannot decode, such as one that is nested too deeply.
 func (r *Request) hasValidCasts() bool {
 	if r.Op.isBatch() && len(r.batch) == 0 {
 		return false

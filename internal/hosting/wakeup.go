@@ -30,6 +30,8 @@ type waker struct {
 	notices []etf.Term
 	// isInCallback is set during any callback, also for a message that is not from the host.
 	isInCallback atomic.Bool
+	// hasOwnMessage is set if the process has sent itself a message that is behind the wakeup.
+	hasOwnMessage atomic.Bool
 }
 
 // wake sends a wakeup if the process has something to do, and none is on its way. It is called with
@@ -40,6 +42,7 @@ func (in *Instance) wake() {
 		return
 	}
 	in.isWoken = true
+	in.hasOwnMessage.Store(false)
 	repeatAfter := ergoext.MinBackoff
 	if in.sendWakeup() {
 		repeatAfter = lostWakeupAge
@@ -51,7 +54,8 @@ func (in *Instance) hasWork() bool {
 	return in.inbox.len() > 0 || len(in.notices) > 0 || in.mustExit() || in.canMove()
 }
 
-// sendWakeup reports whether the mailbox has taken a wakeup. ergo logs or diverts what does not fit.
+// sendWakeup reports whether the mailbox has taken a wakeup. ergo logs or diverts what does not
+// fit.
 func (in *Instance) sendWakeup() bool {
 	mailbox := in.process.ProcessChannels().Mailbox
 	return len(mailbox) < cap(mailbox) && in.process.Send(in.process.Self(), wakeupMessage) == nil
