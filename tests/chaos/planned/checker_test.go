@@ -82,6 +82,8 @@ func (c *checker) missingProgress(activities map[string][]string, since int) str
 	return query(c, func(h *history) string { return h.missingProgress(activities, since) })
 }
 
+func (c *checker) missingAlarm() string { return query(c, (*history).missingAlarm) }
+
 func (c *checker) runningJob() string { return query(c, (*history).runningJob) }
 
 func (c *checker) writtenCounters() map[string]int {
@@ -90,7 +92,9 @@ func (c *checker) writtenCounters() map[string]int {
 
 func (c *checker) summary() string {
 	return query(c, func(h *history) string {
-		return fmt.Sprintf("%d stops of nodes, %d writes of counters, %d turns with the lock, %d calls and casts, %d instances",
-			h.counts[Exited], h.counts[Wrote], h.counts[Locked], h.counts[Acknowledged], h.counts[Started])
+		return fmt.Sprintf("%d stops of nodes, %d writes of counters, %d turns with the lock, %d calls and casts, %d instances, "+
+			"%d casts refused and %d handled in a deploy, %d calls by a via name, %d alarms set by init",
+			h.counts[Exited], h.counts[Wrote], h.counts[Locked], h.counts[Acknowledged], h.counts[Started],
+			h.counts[Refused], h.counts[Received], h.counts[Returned], h.counts[Fired])
 	})
 }

@@ -40,6 +40,9 @@ type entityHistory struct {
 	// node runs the current instance, if there is one.
 	node    string
 	handled int
+	// enteredOn is the node of a callback that has not returned.
+	enteredOn string
+	isArmed   bool
 	// last has the number of each sender's last handled message.
 	last map[string]int
 }
@@ -78,6 +81,15 @@ func (h *history) add(e Event) {
 		h.onTurn(e)
 	case Started, Stopped, Handled:
 		h.onInstance(e)
+	case Received:
+		h.onHandled(e, h.entity(e.Subject))
+	case Refused: // only counted
+	case Entered:
+		h.onEntered(e)
+	case Returned:
+		h.entity(e.Subject).enteredOn = ""
+	case Armed, Fired:
+		h.entity(e.Subject).isArmed = e.Type == Armed
 	case Acknowledged:
 		h.onAcknowledged(e)
 	default:
@@ -87,6 +99,10 @@ func (h *history) add(e Event) {
 
 func (h *history) onExit(e Event) {
 	for name, entity := range h.entities {
+		if entity.enteredOn == e.Subject {
+			h.violate(e, "a callback was interrupted: %s has exited before %s has returned", e.Subject, name)
+			entity.enteredOn = ""
+		}
 		if entity.node == e.Subject {
 			h.violate(e, "state is lost: %s has exited before %s has saved", e.Subject, name)
 			entity.node = ""
@@ -127,12 +143,23 @@ func (h *history) onTurn(e Event) {
 	}
 }
 
-func (h *history) onInstance(e Event) {
-	entity := h.entities[e.Subject]
-	if entity == nil {
-		entity = &entityHistory{last: make(map[string]int)}
-		h.entities[e.Subject] = entity
+func (h *history) entity(name string) *entityHistory {
+	if h.entities[name] == nil {
+		h.entities[name] = &entityHistory{last: make(map[string]int)}
 	}
+	return h.entities[name]
+}
+
+func (h *history) onEntered(e Event) {
+	entity := h.entity(e.Subject)
+	if entity.enteredOn != "" {
+		h.violate(e, "a callback was interrupted: %s has not returned on %s", e.Subject, entity.enteredOn)
+	}
+	entity.enteredOn = e.Node
+}
+
+func (h *history) onInstance(e Event) {
+	entity := h.entity(e.Subject)
 	switch {
 	case e.Type == Started && entity.node != "":
 		h.violate(e, "two instances overlap: %s has not stopped on %s", e.Subject, entity.node)
@@ -214,6 +241,16 @@ func (h *history) missingProgress(activities map[string][]string, since int) str
 		return "no progress: the singleton does not run"
 	}
 	return h.missingMessage(since)
+}
+
+// missingAlarm describes an alarm of an init that has not fired, or returns "".
+func (h *history) missingAlarm() string {
+	for name, entity := range h.entities {
+		if entity.isArmed {
+			return "an alarm that init sets has not fired: " + name
+		}
+	}
+	return ""
 }
 
 // runningJob describes a job that has an instance, or returns "".

@@ -43,6 +43,16 @@ const (
 	// Handled and Acknowledged concern the message Number of the sender in Detail.
 	Handled      EventType = "handled"
 	Acknowledged EventType = "acknowledged"
+	// Received is Handled for an entity that does not record its instances. Refused: its host has
+	// no handler for a cast.
+	Received EventType = "received"
+	Refused  EventType = "refused"
+	// Entered and Returned enclose a callback that a via name has reached.
+	Entered  EventType = "entered"
+	Returned EventType = "returned"
+	// Armed: an entity whose init sets an alarm is about to start. Fired: that alarm has fired.
+	Armed EventType = "armed"
+	Fired EventType = "fired"
 )
 
 // The events of the operator.
@@ -93,7 +103,12 @@ const (
 	JournalFile = "journal"
 	// OutageFile exists while all nodes stop. It names the node whose instances are slow to stop.
 	OutageFile = "outage"
+	// ChainsFile exists while the endless chains of casts continue.
+	ChainsFile = "chains"
 )
+
+// LacksHandlerEnv is "true" for an application whose host of the kind notes has no handler.
+const LacksHandlerEnv = "PLANNED_LACKS_HANDLER"
 
 // The text keys that all clients use.
 const (

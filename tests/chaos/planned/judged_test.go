@@ -19,6 +19,13 @@ func TestHistoryReportsEachViolation(t *testing.T) {
 		served + ", c acknowledged e 2 s":                              "a cast is lost",
 		served + ", c acknowledged e 2 s, a handled e 3 s":             "a cast is lost",
 		served + ", a handled e 2 s, c acknowledged e 2 s":             "",
+		"c acknowledged e 1 s, a received e 1 s, c refused e 0 -":      "",
+		"c acknowledged e 1 s, a received e 2 s":                       "a cast is lost",
+		"a entered e 0 -, a returned e 0 -, b entered e 0 -":           "",
+		"a entered e 0 -, b entered e 0 -":                             "a callback was interrupted",
+		"a entered e 0 -, o exited a 0 -":                              "a callback was interrupted",
+		"c armed e 0 -":                                                "has not fired",
+		"c armed e 0 -, a fired e 0 -":                                 "",
 		"a failed locks 0 x":                                           "a call has failed",
 		"o outage_began - 0 -, a failed locks 0 x":                     "",
 		"o outage_began - 0 -, a wrote k 1 -, a read k 0 -":            "a write is lost",
@@ -34,7 +41,7 @@ func TestHistoryReportsEachViolation(t *testing.T) {
 			require.NoError(t, err)
 			h.add(e)
 		}
-		found := strings.Join(h.violations, "") + h.missingMessage(h.position)
+		found := strings.Join(h.violations, "") + h.missingMessage(h.position) + h.missingAlarm()
 		require.Contains(t, found, want, events)
 		require.Equal(t, want == "", found == "", "%s: %s", events, found)
 	}

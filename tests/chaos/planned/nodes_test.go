@@ -71,14 +71,16 @@ func (n *node) successor() *node { return &node{identity: n.identity, joins: n.j
 // launch starts the process of a node, and returns the node.
 func (w *world) launch(n *node) *node {
 	program, args, env := w.programs.app, []string(nil), w.environment()
+	launch := w.launches[n.role]
+	w.launches[n.role]++
+	env = append(env, fmt.Sprint(LacksHandlerEnv, "=", launch%2 == 1))
 	n.clockOffset = w.nextClockOffset(n.role)
 	switch n.role {
 	case standalone:
 		program, args = w.programs.node, append(w.storeFlags(n), "--no-shell", n.name)
 		env = append(env, "NOTIFY_SOCKET="+w.listenForReadiness(n))
 	case embedded:
-		way := []string{"close", "hosts", "store"}[w.applications%3]
-		w.applications++
+		way := []string{"close", "hosts", "store"}[launch%3]
 		args = append(w.storeFlags(n), "--run", w.dir, "--stop", way, fmt.Sprint("--late=", n.late), n.name)
 		env = append(env, w.clockVariable(n))
 	case erlang:

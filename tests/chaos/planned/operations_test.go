@@ -49,7 +49,7 @@ func (w *world) deploy() {
 }
 
 // scale adds an application in each language, whose hosts join while the jobs are busy. It then
-// removes any one of each.
+// removes any one of each, while other jobs run chains of casts that outlast those stops.
 func (w *world) scale() {
 	sender := w.withRole(embedded)[0]
 	added := []*node{w.newNode(embedded), w.newNode(erlang)}
@@ -66,8 +66,12 @@ func (w *world) scale() {
 	w.awaitStep(sender, "jobs", since)
 	w.await(w.checker.runningJob) // a drain would not have the time for them
 
+	w.write(ChainsFile, "")
+	w.tell([]*node{sender}, "endless")
 	w.retire(w.withRole(embedded)[0])
 	w.retire(w.withRole(erlang)[0])
+	require.NoError(w.t, os.Remove(filepath.Join(w.dir, ChainsFile)))
+	w.await(w.checker.runningJob)
 }
 
 // resize changes between three and five members, and back.

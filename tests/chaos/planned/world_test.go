@@ -42,8 +42,9 @@ type world struct {
 	freePorts []int
 	// size is the current number of members, and named that of the node names so far.
 	size, named int
-	// applications counts the launches of the Go application, which takes turns in how it stops.
-	applications int
+	// launches counts the processes so far. The applications take turns in whether they lack a
+	// handler, and that in Go also in how it stops.
+	launches map[role]int
 	// wrongClocks counts the launches with a wrong clock.
 	wrongClocks map[role]int
 	alarms      *alarms.Run
@@ -68,7 +69,8 @@ type world struct {
 
 // newWorld starts the nodes and the clients, and returns when all clients have made progress.
 func newWorld(t *testing.T, random *rand.Rand) *world {
-	w := &world{t: t, random: random, dir: runDirectory(t), size: *size, wrongClocks: make(map[role]int)}
+	w := &world{t: t, random: random, dir: runDirectory(t), size: *size,
+		launches: make(map[role]int), wrongClocks: make(map[role]int)}
 	w.programs = build(t, mutants[*plant].edits)
 	w.freePorts = ports.Free(t, ports.Max)
 	var err error
@@ -109,6 +111,7 @@ func (w *world) serveEPMD() {
 func (w *world) perform(o operation) {
 	began := time.Now()
 	w.journal.Note(Began, o.name)
+	w.tell(w.withRole(embedded)[:1], "sleepers")
 	o.perform(w)
 	w.awaitProgress()
 	w.requireNoFinding(w.alarms.WrongFirings())
@@ -136,9 +139,7 @@ func (w *world) await(missing func() string) {
 func (w *world) awaitProgress() {
 	activities := map[string][]string{httpClient: httpActivities, commandClient: commandActivities}
 	for _, n := range w.running() {
-		if n.role != standalone {
-			activities[n.name] = applicationActivities
-		}
+		activities[n.name] = applicationActivities[n.role]
 		if n.role != erlang {
 			activities[httpClient] = append(slices.Clip(activities[httpClient]), "watch on "+n.name)
 		}
@@ -148,13 +149,17 @@ func (w *world) awaitProgress() {
 	w.await(func() string { return w.checker.missingProgress(activities, since) })
 }
 
-var applicationActivities = []string{"transactions", "sessions", "locks", "singleton", "calls", "casts", "watch"}
+var applicationActivities = map[role][]string{
+	embedded: {"transactions", "sessions", "locks", "singleton", "calls", "casts", "chains", "notes", "watch", "floods"},
+	erlang:   {"transactions", "sessions", "locks", "singleton", "calls", "casts", "chains", "notes", "watch", "agents"},
+}
 
 // finish stops all nodes, and checks that no acknowledged message or alarm was left.
 func (w *world) finish() {
 	w.ended.Store(true)
 	w.cancelStreams()
 	w.requireNoFinding(w.alarms.Finish(expect.Timeout))
+	w.await(w.checker.missingAlarm)
 	w.clients.Wait()
 	w.beginOutage()
 	w.stop(w.running()...)

@@ -39,6 +39,7 @@ type clients struct {
 
 func (c *clients) start() {
 	caller, caster := newSender(), newSender()
+	chainSender, noteSender, floodSender := newSender(), newSender(), newSender()
 	c.repeat("transactions", c.increment)
 	c.repeat("sessions", c.useSession)
 	c.repeat("locks", c.takeTurn)
@@ -47,6 +48,13 @@ func (c *clients) start() {
 		return caller.call(ctx, c.node, anyID("front"), message{Work: 20})
 	})
 	c.repeat("casts", func(ctx context.Context) error { return c.castSeveral(ctx, caster) })
+	c.repeat("chains", func(ctx context.Context) error {
+		return chainSender.call(ctx, c.node, anyID("inbox"), message{Work: 40, Steps: 3})
+	})
+	c.repeat("notes", func(ctx context.Context) error { return c.castNote(ctx, noteSender) })
+	c.repeat("floods", func(ctx context.Context) error {
+		return floodSender.call(ctx, c.node, anyID("inbox"), message{Work: 20, Flood: true})
+	})
 	c.untilStop("watch", c.watch)
 	c.untilStop("holder", c.hold)
 	c.untilStop("waiter", c.wait)

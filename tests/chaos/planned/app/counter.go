@@ -17,7 +17,8 @@ import (
 )
 
 // The kinds. The entities front-N of left and right call back-N of the other kind, so calls go in
-// both directions without a cycle. Jobs get work that takes longer than their shutdown time.
+// both directions without a cycle. The callee casts back before it replies. Jobs get work that
+// takes longer than their shutdown time.
 var (
 	left  = entity.Kind{Name: "left", Actor: &counter{}, Remember: true}
 	right = entity.Kind{Name: "right", Actor: &counter{}, Remember: true}
@@ -48,6 +49,14 @@ type message struct {
 	Work int `etf:"work"`
 	// Exit makes the instance exit normally after a cast.
 	Exit bool `etf:"exit"`
+	// CastBack is the id of an entity that gets a cast during the callback.
+	CastBack string `etf:"cast_back"`
+	// Steps is the number of casts to itself with which the entity continues, one after the other.
+	// With Endless, it continues while planned.ChainsFile exists.
+	Steps   int  `etf:"steps"`
+	Endless bool `etf:"endless"`
+	// Flood makes an instance in Go call a process that floods it.
+	Flood bool `etf:"flood"`
 }
 
 // sender numbers the messages of one goroutine, and records their acknowledgments.
@@ -106,6 +115,8 @@ func (*counter) Init(p *gen.ServerProcess, args ...etf.Term) error {
 }
 
 func (*counter) HandleCall(p *gen.ServerProcess, _ gen.ServerFrom, request etf.Term) (etf.Term, gen.ServerStatus) {
+	in := p.State.(*instance)
+	in.callOtherKind(p, message{Work: 100, CastBack: in.id})
 	return etf.Atom("ok"), handle(p, request)
 }
 
@@ -113,10 +124,13 @@ func (*counter) HandleCast(p *gen.ServerProcess, request etf.Term) gen.ServerSta
 	return handle(p, request)
 }
 
-func (*counter) HandleInfo(p *gen.ServerProcess, tick etf.Term) gen.ServerStatus {
+func (*counter) HandleInfo(p *gen.ServerProcess, info etf.Term) gen.ServerStatus {
+	if info == noise {
+		return gen.ServerStatusOK
+	}
 	in := p.State.(*instance)
 	in.record(message{Sender: in.sender.name, Number: in.count + 1})
-	p.SendAfter(p.Self(), tick, tickInterval)
+	p.SendAfter(p.Self(), info, tickInterval)
 	return gen.ServerStatusOK
 }
 
@@ -125,7 +139,7 @@ func (*counter) Terminate(p *gen.ServerProcess, _ string) {
 	if !started {
 		return
 	}
-	in.callOtherKind(p)
+	in.callOtherKind(p, message{})
 	if slowNode, _ := outage(); slowNode == journal.Node && kindOf(in.id) == &left {
 		time.Sleep(slowStopTime)
 	}
@@ -148,7 +162,13 @@ func handle(p *gen.ServerProcess, request etf.Term) gen.ServerStatus {
 	}
 	in := p.State.(*instance)
 	time.Sleep(time.Duration(m.Work) * time.Millisecond)
-	in.callOtherKind(p)
+	if m.CastBack != "" {
+		in.cast(p, "cast back", m.CastBack, message{})
+	}
+	if m.Flood {
+		in.callFlooder(p)
+	}
+	in.castNextStep(p, m)
 	in.record(m)
 	if m.Exit {
 		return gen.ServerStatusStop
@@ -161,9 +181,15 @@ func (in *instance) record(m message) {
 	journal.Add(planned.Handled, in.id, m.Number, m.Sender)
 }
 
+func (in *instance) cast(p gen.Process, activity, id string, m message) {
+	if err := in.sender.cast(context.Background(), p, id, m); err != nil {
+		journal.Report(activity+" from "+in.id, err)
+	}
+}
+
 // callOtherKind makes the call of a front entity. Not even a refusal is acceptable, because the
 // instance cannot turn to another node.
-func (in *instance) callOtherKind(p gen.Process) {
+func (in *instance) callOtherKind(p gen.Process, m message) {
 	kind, number, isFront := strings.Cut(in.id, "/front-")
 	if _, allStop := outage(); !isFront || allStop { // no host would take the call
 		return
@@ -172,7 +198,7 @@ func (in *instance) callOtherKind(p gen.Process) {
 	if kind == left.Name {
 		other = right
 	}
-	if err := in.sender.call(context.Background(), p, other.Name+"/back-"+number, message{}); err != nil {
+	if err := in.sender.call(context.Background(), p, other.Name+"/back-"+number, m); err != nil {
 		journal.Report("call between kinds from "+in.id, err)
 	}
 }

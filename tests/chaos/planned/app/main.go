@@ -1,6 +1,6 @@
 // Command app is the Go application of the planned run. It embeds a store node, hosts entities and
-// a singleton, and uses the store until SIGTERM has stopped it. It reads the commands "join",
-// "burst" and "timer" from standard input. ../testdata has the same application in Erlang.
+// a singleton, and uses the store until SIGTERM has stopped it. It reads the commands of obey from
+// standard input. ../testdata has the same application in Erlang.
 package main
 
 import (
@@ -87,7 +87,7 @@ func main() {
 		hostJobs(n)
 	}
 	must(kv.WaitForQuorum(context.Background()))
-	for _, kind := range []entity.Kind{left, right, alarms.Timers, alarms.RestoredTimers} {
+	for _, kind := range []entity.Kind{left, right, notes.Kind, sleepers, alarms.Timers, alarms.RestoredTimers} {
 		awaitHost(n, kind)
 	}
 
@@ -153,6 +153,12 @@ func obey(c *clients) {
 			journal.Note(planned.Completed, "join")
 		case "burst":
 			c.burst()
+		case "endless":
+			c.startEndlessChains()
+			journal.Note(planned.Completed, command)
+		case "sleepers":
+			c.startSleepers()
+			journal.Note(planned.Completed, command)
 		case "timer":
 			go c.callTimer(argument)
 		default:
@@ -191,7 +197,7 @@ func (*supervisor) Init(...etf.Term) (gen.SupervisorSpec, error) {
 		return gen.SupervisorChildSpec{Child: &counter{}, Args: []etf.Term{singletonID}}
 	})
 	return gen.SupervisorSpec{
-		Children: []gen.SupervisorChildSpec{left.Host(), right.Host(), clock,
+		Children: []gen.SupervisorChildSpec{left.Host(), right.Host(), clock, notesHost(), sleepers.Host(),
 			alarms.Timers.Host(), alarms.RestoredTimers.Host()},
 		Strategy: gen.SupervisorStrategy{Type: gen.SupervisorStrategyOneForOne,
 			Intensity: 10, Period: 1, Restart: gen.SupervisorStrategyRestartTemporary},

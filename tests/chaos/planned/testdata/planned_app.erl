@@ -21,8 +21,10 @@ main() ->
               ok = application:load({application, planned, Keys}),
               {ok, _} = application:ensure_all_started(planned, permanent),
               _ = init:get_argument(late) =:= error andalso host_jobs(),
+              host_small_kinds(),
               ok = paxos_kv:wait_for_quorum(60000),
-              lists:foreach(fun await_host/1, [left, right, timers, restored_timers]),
+              lists:foreach(fun await_host/1,
+                            [left, right, timers, restored_timers, agents, notes, sleepers]),
               persistent_term:put(planned_clients, planned_clients:start()),
               planned_journal:note(completed, "start"),
               obey()
@@ -55,6 +57,16 @@ run("certificates", []) ->
 host_jobs() ->
     {ok, _} = supervisor:start_child(?MODULE, host(jobs, #{idle => 500, shutdown => 2000})).
 
+host_small_kinds() ->
+    Kinds = [[agents, {planned_agent, start_link, []}, #{idle => 200}],
+             [notes, planned_notes:module(), #{}],
+             [sleepers, planned_sleeper, #{idle => 200, alarms => true}]],
+    Spec = #{id => small_kinds,
+             start => {supervisor, start_link, [?MODULE, small_kinds]},
+             type => supervisor},
+    {ok, Supervisor} = supervisor:start_child(?MODULE, Spec),
+    [{ok, _} = supervisor:start_child(Supervisor, Arguments) || Arguments <- Kinds].
+
 host(Kind, Options) ->
     paxos_kv_entity:child_spec(Kind, planned_counter, Options#{remember => true}).
 
@@ -81,7 +93,11 @@ prep_stop(State) ->
 stop(_) ->
     lists:foreach(fun(Pid) -> exit(Pid, kill) end, persistent_term:get(planned_clients, [])).
 
--spec init([]) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
+-spec init([] | small_kinds) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
+%% This strategy stops all children at once, which keeps the run short.
+init(small_kinds) ->
+    Host = #{id => host, start => {paxos_kv_entity, start_link, []}, type => supervisor},
+    {ok, {#{strategy => simple_one_for_one, intensity => 0}, [Host]}};
 init([]) ->
     Clock = #{id => clock, start => {gen_server, start_link, [planned_counter, clock, []]}},
     Children = [host(left, #{}), host(right, #{}), paxos_kv_singleton:child_spec(clock, Clock)],

@@ -17,6 +17,9 @@ start() ->
                   {"singleton", fun find_singleton/0},
                   {"calls", fun() -> send(call, any_id("front"), #{work => 20}) end},
                   {"casts", fun cast_several/0},
+                  {"chains", fun() -> send(call, any_id("inbox"), #{work => 40, steps => 3}) end},
+                  {"notes", fun cast_note/0},
+                  {"agents", fun update_agent/0},
                   {"watch", fun watch/0},
                   {"holder", fun hold/0},
                   {"waiter", fun wait/0}],
@@ -88,8 +91,19 @@ cast_several() ->
     First = #{work => 30, exit => rand:uniform(4) =:= 1},
     lists:foreach(fun(Options) -> send(cast, Id, Options) end, [First, #{}, #{}]).
 
+cast_note() ->
+    Id = numbered(["notes/"]),
+    check(Id, planned_notes:cast(Id, ?TIMEOUT)).
+
+update_agent() ->
+    Id = numbered(["agents/"]),
+    check(Id, planned_agent:update(Id, ?TIMEOUT)).
+
 send(Operation, Id, Options) ->
-    case {planned_counter:send(Operation, Id, Options, ?TIMEOUT), planned_app:is_stopping()} of
+    check(Id, planned_counter:send(Operation, Id, Options, ?TIMEOUT)).
+
+check(Id, Result) ->
+    case {Result, planned_app:is_stopping()} of
         {ok, _} ->
             ok;
         {{error, Reason}, true} when Reason =:= not_started; Reason =:= unavailable ->
@@ -100,7 +114,10 @@ send(Operation, Id, Options) ->
 
 any_id(Role) ->
     Kind = element(rand:uniform(2), {left, right}),
-    list_to_binary(lists:concat([Kind, "/", Role, "-", rand:uniform(?ID_COUNT) - 1])).
+    numbered([Kind, "/", Role, "-"]).
+
+numbered(Prefix) ->
+    list_to_binary(lists:concat(Prefix ++ [rand:uniform(?ID_COUNT) - 1])).
 
 watch() ->
     {ok, Watch} = paxos_kv:watch(<<"beat">>, ?OPTIONS),

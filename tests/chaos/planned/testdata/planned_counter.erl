@@ -3,7 +3,8 @@
 
 -behaviour(gen_server).
 
--export([send/4]).
+-export([send/4,
+         message/1]).
 
 -export([init/1,
          handle_call/3,
@@ -16,7 +17,7 @@
 
 -record(state, {id :: binary(), count :: non_neg_integer()}).
 
-%% Sends a call or a cast, and records its acknowledgment. Options has the fields work and exit.
+%% Sends a call or a cast, and records its acknowledgment. Options has fields of the message.
 -spec send(call | cast, binary(), map(), timeout()) -> ok | {error, term()}.
 send(Operation, Id, Options, Timeout) ->
     [Kind, _] = binary:split(Id, <<"/">>),
@@ -28,10 +29,11 @@ send(Operation, Id, Options, Timeout) ->
             planned_journal:add(acknowledged, Id, Number, Sender)
     end.
 
+-spec message(map()) -> map().
 message(Options) ->
     Sender = lists:concat([node(), "/", pid_to_list(self()), "/", os:getpid()]),
     Number = erlang:unique_integer([positive, monotonic]),
-    maps:merge(#{sender => Sender, number => Number, work => 0, exit => false}, Options).
+    maps:merge(#{work => 0}, Options#{sender => Sender, number => Number}).
 
 -spec init(binary() | clock) -> {ok, #state{}}.
 init(clock) ->
@@ -44,7 +46,8 @@ init(Id) ->
     {ok, #state{id = Id, count = Count}}.
 
 -spec handle_call(map(), gen_server:from(), #state{}) -> {reply, ok, #state{}}.
-handle_call(Message, _From, S) ->
+handle_call(Message, _From, #state{id = Id} = S) ->
+    call_other_kind(Id, #{work => 100, cast_back => binary_to_list(Id)}),
     {reply, ok, handle(Message, S)}.
 
 -spec handle_cast(map(), #state{}) -> {noreply, #state{}} | {stop, normal, #state{}}.
@@ -60,7 +63,7 @@ handle_info(tick, S) ->
 
 -spec terminate(term(), #state{}) -> ok.
 terminate(_Reason, #state{id = Id, count = Count}) ->
-    call_other_kind(Id),
+    call_other_kind(Id, #{}),
     Node = atom_to_binary(node()),
     case {outage(), Id} of
         {{ok, Node}, <<"left/", _/binary>>} ->
@@ -71,22 +74,44 @@ terminate(_Reason, #state{id = Id, count = Count}) ->
     ok = paxos_kv_entity:save(Count),
     planned_journal:note(stopped, Id).
 
-handle(#{sender := Sender, number := Number, work := Work}, #state{id = Id} = S) ->
+handle(#{sender := Sender, number := Number, work := Work} = Message, #state{id = Id} = S) ->
     timer:sleep(Work),
-    call_other_kind(Id),
+    cast_back(Id, Message),
+    cast_next_step(Id, Message),
     planned_journal:add(handled, Id, Number, Sender),
     S#state{count = S#state.count + 1}.
 
-call_other_kind(<<"left/front-", Number/binary>> = Id) ->
-    call_from(Id, <<"right/back-", Number/binary>>);
-call_other_kind(<<"right/front-", Number/binary>> = Id) ->
-    call_from(Id, <<"left/back-", Number/binary>>);
-call_other_kind(_) ->
+cast_back(Id, #{cast_back := [_ | _] = Caller}) ->
+    cast_from(Id, "cast back", list_to_binary(Caller), #{});
+cast_back(_, _) ->
+    ok.
+
+cast_next_step(Id, #{steps := Steps} = Message) when Steps > 0 ->
+    cast_from(Id, "cast of the next step", Id, Message#{steps := Steps - 1});
+cast_next_step(Id, #{endless := true} = Message) ->
+    filelib:is_file(planned_journal:path("chains")) andalso
+        cast_from(Id, "cast of the next step", Id, Message);
+cast_next_step(_, _) ->
+    ok.
+
+cast_from(Id, Activity, To, Options) ->
+    case send(cast, To, Options, 4500) of
+        ok ->
+            ok;
+        {error, Reason} ->
+            planned_journal:fail([Activity, " from ", Id], Reason)
+    end.
+
+call_other_kind(<<"left/front-", Number/binary>> = Id, Options) ->
+    call_from(Id, <<"right/back-", Number/binary>>, Options);
+call_other_kind(<<"right/front-", Number/binary>> = Id, Options) ->
+    call_from(Id, <<"left/back-", Number/binary>>, Options);
+call_other_kind(_, _) ->
     ok.
 
 %% While all nodes stop, no host would take the call.
-call_from(Id, Other) ->
-    case outage() =:= {error, enoent} andalso send(call, Other, #{}, 4500) of
+call_from(Id, Other, Options) ->
+    case outage() =:= {error, enoent} andalso send(call, Other, Options, 4500) of
         {error, Reason} ->
             planned_journal:fail(["call between kinds from ", Id], Reason);
         _ ->
