@@ -73,7 +73,7 @@ var mutants = map[string]mutant{
 		"restart", "has not sent READY=1"},
 	"a move that drops a backlog": {
 		[]overlay.Edit{evictAtOnce, edit("internal/hosting/instance.go", slowStopLog,
-			"		in.after(h.Shutdown/2, func() {\n			in.slot.hurried = true\n			in.hurry()\n		})\n")},
+			"		in.after(h.Shutdown/2, func() {\n			for in.inbox.pop() != nil {\n			}\n			in.hurry()\n		})\n")},
 		"scale", "a cast is lost"},
 	"a normal exit that drops casts": {
 		[]overlay.Edit{edit("internal/hosting/delivery.go", "in.slot.casts.push(in.inbox.pop())", "in.inbox.pop()")},
@@ -105,16 +105,17 @@ var mutants = map[string]mutant{
 	"an Erlang move that drops a backlog": {
 		[]overlay.Edit{editErlang("entity_slot", "handle_cast(Event, S) when Event =:= misplaced; Event =:= move ->",
 			"handle_cast(misplaced, S) ->\n    {ok, _} = timer:apply_after(1000, gen_server, cast, [self(), hurry]),\n"+
-				"    handle_cast(move, S);\nhandle_cast(move = Event, S) ->")},
+				"    handle_cast(move, S);\nhandle_cast(move = Event, S) ->"),
+			editErlang("entity_slot", "start_link(Subject, Casts, ", "start_link(Subject, lists:sublist(Casts, 1), ")},
 		"scale", "a cast is lost"},
 	"an Erlang exit that drops casts": {
-		[]overlay.Edit{editErlang("entity_requests", "    fail_calls(take_back(",
-			"    (fun(Left) -> fail_calls(element(2, drop_casts(Left))) end)(take_back(")},
+		[]overlay.Edit{editErlang("entity_requests", "paxos_kv_entity_inbox:after_exit(Inbox)",
+			"element(2, paxos_kv_entity_inbox:take_casts(paxos_kv_entity_inbox:after_exit(Inbox)))")},
 		"token", "a cast is lost"},
 	"an Erlang move that ends a callback": {
-		[]overlay.Edit{editErlang("entity_balancer", "    misplaced.", "    move."),
-			editErlang("entity_slot", "    report(slow_stop, After, S);",
-				"    _ = [exit(Pid, kill) || {_, Pid, _, _} <- children(S)],\n    report(overdue, After, S);")},
+		[]overlay.Edit{editErlang("entity_balancer", "move(Slot, misplaced)", "move(Slot, move)"),
+			editErlang("entity_slot", "report(slow_stop, After, S)",
+				"_ = [exit(Pid, kill) || {_, Pid, _, _} <- children(S)],\n    report(overdue, After, S)")},
 		"scale", "two instances overlap|a call has failed: burst"},
 	"an Erlang alarm without a hint": {
 		[]overlay.Edit{editErlang("entity_record", "renew_hint(New, ", "renew_hint(none, ")},
