@@ -39,8 +39,9 @@ var orderIdioms = []idiom{
 		},
 	},
 	{
-		name: "a direct message follows earlier casts",
-		want: "[1 2 3 direct]",
+		name:    "a direct message follows earlier casts",
+		want:    "[1 2 3 direct]",
+		differs: &difference{always, "Order of direct messages", "[direct 1 2 3]"},
 		run: func(s *subject) any {
 			s.queue(func() {
 				s.cast(1, 2, 3)
@@ -50,11 +51,26 @@ var orderIdioms = []idiom{
 		},
 	},
 	{
-		name: "casts are batched with a message to itself",
-		want: "[1 2 3 4 flush]",
+		name:    "casts are batched with a message to itself",
+		want:    "[1 2 3 4 flush]",
+		differs: &difference{always, "Order of direct messages", "[1 flush 2 3 4]"},
 		run: func(s *subject) any {
 			first := func(p process) gen.ServerStatus {
 				s.check(p.Send(p.Self(), "flush"))
+				s.report("scheduled")
+				return p.note(1)
+			}
+			s.queue(func() { s.cast(first, 2, 3, 4) })
+			s.reported()
+			return s.notes()
+		},
+	},
+	{
+		name: "casts are batched with a cast to its own server",
+		want: "[1 2 3 4 flush]",
+		run: func(s *subject) any {
+			first := func(p process) gen.ServerStatus {
+				s.cast("flush")
 				s.report("scheduled")
 				return p.note(1)
 			}
