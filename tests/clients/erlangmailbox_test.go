@@ -41,7 +41,7 @@ func checkDirectCalls(t *testing.T, e *beam.Node) {
 			Child = Blocked(),
 			fun() -> Child ! go, [gen_server:receive_response(D, 60000) || D <- Direct] end
 		end,
-		tally:host(brief, {batcher, start_link, []}, #{idle => 500}),
+		tally:host(brief, {batcher, start_link, []}, #{idle => 2000}),
 		tally:host(direct, {batcher, start_link, []}, #{shutdown => 600000}),
 		Releases = lists:map(Occupy, [brief, direct]),
 		[Instance(Kind, <<"unused">>) || Kind <- [brief, direct]],
