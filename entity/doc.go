@@ -44,8 +44,9 @@
 // unchanged values. So two versions of a program, or Go and Elixir, can share a state. The first
 // save with a higher Kind.Version drops those fields, except for Elixir's __struct__.
 //
-// Unknown fields stay with their struct field or map key, whatever struct is assigned to it. An
-// element of a slice keeps them if:
+// Unknown fields stay with their struct field or map key, unless the struct there gets another ID.
+// They do not follow a struct that moves, so raise the Version if they must not be lost. An element
+// of a slice keeps them if:
 //
 //   - it has a field named ID, whose value is unique and unchanged; or
 //   - it is unchanged, and cannot be confused with an equal element; or
@@ -54,7 +55,7 @@
 //
 // Otherwise, or if the result would exceed the limit of a value, the save succeeds without them,
 // which the host logs and counts. Without an ID, an element that takes over all values of another
-// one counts as that one. So give the elements of a slice an ID, or use a map.
+// one counts as that one. So give the elements of a slice an ID.
 //
 // A struct that Go adds has no __struct__, unless it has an etf.Atom with that tag.
 //
