@@ -41,6 +41,8 @@ var evictAtOnce = edit("internal/hosting/moves.go", "lifecycle.Misplaced", "life
 const (
 	slowStopLog = "		in.after(h.Shutdown, in.logSlowStop)\n"
 	lostState   = "state is lost|loses its unsaved state|another node may start them"
+	// blockedCast can come first if an instance stops before it is quiet.
+	blockedCast = "a call has failed: (cast (back|of the next step|during a flood)|call between kinds)"
 )
 
 var mutants = map[string]mutant{
@@ -74,13 +76,13 @@ var mutants = map[string]mutant{
 	"a move that drops a backlog": {
 		[]overlay.Edit{evictAtOnce, edit("internal/hosting/instance.go", slowStopLog,
 			"		in.after(h.Shutdown/2, func() {\n			for in.inbox.pop() != nil {\n			}\n			in.hurry()\n		})\n")},
-		"scale", "a cast is lost"},
+		"scale", "a cast is lost|" + blockedCast},
 	"a normal exit that drops casts": {
 		[]overlay.Edit{edit("internal/hosting/delivery.go", "in.slot.casts.push(in.inbox.pop())", "in.inbox.pop()")},
 		"token", "a cast is lost"},
 	"a move that ends a callback": {
 		[]overlay.Edit{evictAtOnce, edit("internal/hosting/instance.go", slowStopLog, "		in.abandonAfter(h.Shutdown)\n")},
-		"scale", "two instances overlap|a call has failed: burst"},
+		"scale", "two instances overlap|a call has failed: burst|" + blockedCast},
 	"an alarm that fires by the local clock": {
 		[]overlay.Edit{edit("internal/hosting/alarm.go", "now, _ := h.store.Clocks.QuorumTime()", "now := time.Now()"),
 			edit("internal/hosting/alarm.go", "reached, _, err := h.store.Clocks.Bounds(in.ctx)", "reached, err := time.Now(), in.ctx.Err()")},
@@ -107,7 +109,7 @@ var mutants = map[string]mutant{
 			"handle_cast(misplaced, S) ->\n    {ok, _} = timer:apply_after(1000, gen_server, cast, [self(), hurry]),\n"+
 				"    handle_cast(move, S);\nhandle_cast(move = Event, S) ->"),
 			editErlang("entity_slot", "start_link(Subject, Casts, ", "start_link(Subject, lists:sublist(Casts, 1), ")},
-		"scale", "a cast is lost"},
+		"scale", "a cast is lost|" + blockedCast},
 	"an Erlang exit that drops casts": {
 		[]overlay.Edit{editErlang("entity_requests", "paxos_kv_entity_inbox:after_exit(Inbox)",
 			"element(2, paxos_kv_entity_inbox:take_casts(paxos_kv_entity_inbox:after_exit(Inbox)))")},
@@ -116,7 +118,7 @@ var mutants = map[string]mutant{
 		[]overlay.Edit{editErlang("entity_balancer", "move(Slot, misplaced)", "move(Slot, move)"),
 			editErlang("entity_slot", "report(slow_stop, After, S)",
 				"_ = [exit(Pid, kill) || {_, Pid, _, _} <- children(S)],\n    report(overdue, After, S)")},
-		"scale", "two instances overlap|a call has failed: burst"},
+		"scale", "two instances overlap|a call has failed: burst|" + blockedCast},
 	"an Erlang alarm without a hint": {
 		[]overlay.Edit{editErlang("entity_record", "renew_hint(New, ", "renew_hint(none, ")},
 		"token", alarms.Lost},
