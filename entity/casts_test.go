@@ -88,10 +88,11 @@ func TestStalledPlainCastsBlockNoDeleteAndAreLoggedAtStop(t *testing.T) {
 	t.Parallel()
 	f := start(t, 1, entity.Kind{Actor: &counter{init: func(*gen.ServerProcess, string) error { return errors.New("no database") }}})
 	f.castPlain(0, "a", bump, bump)
+	f.castPlain(0, "b", bump, bump, bump)
 	require.Equal(t, etf.Atom("ok"), f.callPlain(0, etf.Atom("delete"), []byte("a")))
 	require.NoError(t, f.Store(0).Close())
-	f.log.await(t, "are dropped")
-	require.Contains(t, f.log.String(), "casts=2 ")
+	f.log.await(t, "casts=2 reason=")
+	f.log.await(t, "casts=3 reason=")
 }
 
 // The sender exceeds the limit of 4,096 waiting requests unless the host slows it down.

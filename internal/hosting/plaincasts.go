@@ -110,6 +110,15 @@ func (h *Host) sendPlainCasts(id string, q *plainQueue) {
 		}
 	}
 	delete(h.plainCasts, id)
+	if len(h.plainCasts) == 0 && h.stopsRouting() { // the program may exit before the timers expire
+		for cause := range h.dropped {
+			h.logDropped(cause)
+		}
+	}
+}
+
+func (h *Host) stopsRouting() bool {
+	return h.isRetired.Load() || h.store.Gate.Err() != nil || h.alive.Err() != nil
 }
 
 // isTransient reports whether a request was not delivered, and may succeed later.
@@ -124,8 +133,7 @@ func (h *Host) sendPersistently(id string, casts []term.Raw, onStall func()) ver
 	r.replyGrace = maxPlainStall // a refusal that is late would otherwise end the casts as indeterminate
 	for began := time.Now(); ; sleep.Jittered(h.alive, lifecycle.MinDelay) {
 		v := h.route(h.alive, r, time.Now().Add(DefaultTimeout)).verdict
-		isStopping := h.isRetired.Load() || h.store.Gate.Err() != nil || h.alive.Err() != nil
-		if !v.isTransient() || isStopping || time.Since(began) > maxPlainStall {
+		if !v.isTransient() || h.stopsRouting() || time.Since(began) > maxPlainStall {
 			return v
 		}
 		onStall()
