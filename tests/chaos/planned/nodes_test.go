@@ -36,7 +36,9 @@ type node struct {
 	identity
 	// joins forbids a bootstrap. A late application hosts the jobs only after the command join.
 	joins, late bool
-	process     *spawn.Process
+	// crowded makes an Erlang node run planned_crowd, with the lowest process limit.
+	crowded bool
+	process *spawn.Process
 	// clockOffset is how far its clock is ahead.
 	clockOffset time.Duration
 	// launchedAt is the position of the launch in the journal.
@@ -125,7 +127,11 @@ func (w *world) erlangFlags(n *node) []string {
 		"-name", n.name, "-setcookie", w.clientCookie, "-start_epmd", "false",
 		"-proto_dist", "inet_tls", "-ssl_dist_optfile", filepath.Join(w.dir, erlangTLSFile),
 		"-kernel", "inet_dist_use_interface", "{127,0,0,1}",
-		"-pa", w.programs.ebin, "-paxos_kv", "nodes", "[" + strings.Join(seeds, ",") + "]", "-s", "planned_app", "main"}
+		"-pa", w.programs.ebin, "-paxos_kv", "nodes", "[" + strings.Join(seeds, ",") + "]"}
+	if n.crowded {
+		return append(flags, "+P", "1024", "-s", "planned_crowd", "main")
+	}
+	flags = append(flags, "-s", "planned_app", "main")
 	if n.late {
 		flags = append(flags, "-late")
 	}

@@ -25,6 +25,7 @@ var operations = []operation{
 	{name: "deploy", perform: (*world).deploy},
 	{name: "scale", perform: (*world).scale},
 	{name: "resize", perform: (*world).resize},
+	{name: "process-limit", perform: (*world).fillErlangHost},
 	{name: "token", perform: (*world).rotateToken},
 	{name: "cookie", perform: (*world).rotateCookie},
 	{name: "certificates", perform: (*world).rotateCertificates},
@@ -72,6 +73,17 @@ func (w *world) scale() {
 	w.retire(w.withRole(erlang)[0])
 	require.NoError(w.t, os.Remove(filepath.Join(w.dir, ChainsFile)))
 	w.await(w.checker.runningJob)
+}
+
+// fillErlangHost adds an Erlang host that starts entities until its VM is full. They must keep
+// running through the restart of a member.
+func (w *world) fillErlangHost() {
+	n := w.newNode(erlang)
+	n.crowded = true
+	w.awaitReady(w.launch(n))
+	w.restart(w.withRole(standalone)[:1])
+	w.tell([]*node{n}, "check")
+	w.retire(n)
 }
 
 // resize changes between three and five members, and back.
