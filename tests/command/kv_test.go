@@ -36,7 +36,7 @@ func TestKVCommandsUseTextKeys(t *testing.T) {
 		{line: `get "app/a"`, status: 3, errs: `<<"app/a">> (a binary`},
 		{line: `delete 'app/a'`, status: 3, errs: `<<"app/a">> (a binary`},
 		{line: `pid 'app/a'`, status: 3, errs: `<<"app/a">> (a binary`},
-		{line: "get app/a", status: 2, errs: "use ./node kv"},
+		{line: "get app/a", status: 2, errs: `./node kv and HTTP, write '<<"app/a">>'`},
 		{line: "kv list -o json", status: 2, errs: "only plain text"},
 		{line: `put <<"app/a">> 1`, status: 6, out: `<<"50%\n\xFF">>` + "\n", errs: "already had a value"},
 		{line: `put <<"app/term">> {a,1} --mutable`, out: "{a,1}\n"},
