@@ -147,6 +147,8 @@ func (f *feed) learn(key paxos.Key, e *paxos.Entry, sure bool) {
 	case e.IsIntent():
 		f.holdBack(key, e)
 		return
+	case f.repeatsReported(key, k, e):
+		return
 	case !sure && e.Rev.Less(paxos.MaxBallot(k.floor(), f.listedFloor)) && (e.Prev.IsZero() || e.Prev != k.rev()):
 		f.refresh(key).forced = true
 		return

@@ -173,13 +173,14 @@ func TestLostHistoryConfirmsGapBeforeFirstEntry(t *testing.T) {
 }
 
 // A get that finds an intent instead of a read lock returns the old value with the lock's rev.
+// The watch reports that if it has missed the value.
 func TestRevsIncreaseAfterGetReturnsRevOfReadLock(t *testing.T) {
 	b := newBench(t)
 	s := b.watch("k")
-	b.learn("k", live(5, 0))
+	b.learn("k", live(4, 0))
 	b.learn("k", swapped(intent(6, 5)))
 	b.learn("k", swapped(intent(7, 6)))
 	b.found(b.get("k"), swapped(live(6, 0)))
 	b.learn("k", swapped(stone(8, 7)))
-	b.takes(s, "chosen k5", "missed k0", "chosen k6", "erased k6")
+	b.takes(s, "chosen k4", "missed k0", "chosen k6", "erased k6")
 }

@@ -23,6 +23,17 @@ func (f *feed) holdBack(key paxos.Key, e *paxos.Entry) {
 	p.intent, p.newest = e, paxos.MaxBallot(p.newest, e.Rev)
 }
 
+// repeatsReported reports whether e, which has a later rev than the reported entry k, is the value
+// of k behind a read lock. A get returns that if it finds the lock's successor. Only read locks lie
+// between a held-back intent and its inherited predecessor.
+func (f *feed) repeatsReported(key paxos.Key, k keyState, e *paxos.Entry) bool {
+	p := f.pending[key]
+	if p == nil || p.intent == nil || p.intent.Prev.IsZero() {
+		return false
+	}
+	return !k.rev().Less(p.intent.Prev) && e.Rev.Less(p.intent.Rev)
+}
+
 // resolvedIntent returns the held-back intent that e resolves, or nil. An erasure resolves none: it
 // may hide a committed value, which is a gap.
 func (f *feed) resolvedIntent(key paxos.Key, e *paxos.Entry) *paxos.Entry {

@@ -47,3 +47,44 @@ func TestIntentRefreshesKey(t *testing.T) {
 	b.found(b.get("k"), swapped(live(7, 6)))
 	b.takes(s, "chosen k7")
 }
+
+// A get that waits for one transaction can find the intent of the next. It then returns the old
+// value with the rev of the read lock that this intent has replaced, and without a predecessor.
+func TestValueBehindReadLock(t *testing.T) {
+	for name, c := range map[string]struct {
+		learned []*paxos.Entry
+		want    []string
+	}{
+		"reported before": {
+			[]*paxos.Entry{live(5, 4), intent(7, 5), intent(8, 7)},
+			[]string{"chosen k5", "chosen k9"},
+		},
+		"behind two read locks": {
+			[]*paxos.Entry{live(5, 4), intent(6, 5), intent(7, 6), intent(8, 7)},
+			[]string{"chosen k5", "chosen k9"},
+		},
+		"not reported before": {
+			[]*paxos.Entry{intent(7, 5), intent(8, 7)},
+			[]string{"missed k0", "chosen k7", "chosen k9"},
+		},
+		"read lock not learned": {
+			[]*paxos.Entry{live(5, 4), intent(8, 7)},
+			[]string{"chosen k5", "missed k0", "chosen k7", "chosen k9"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBench(t)
+			s := b.watch("k")
+			b.learn("k", live(3, 0))
+			b.takes(s, "chosen k3")
+			b.learn("k", intent(4, 3))
+			get := b.get("k")
+			for _, e := range c.learned {
+				b.learn("k", swapped(e))
+			}
+			b.found(get, swapped(live(7, 0)))
+			b.learn("k", swapped(live(9, 8)))
+			b.takes(s, c.want...)
+		})
+	}
+}
