@@ -195,6 +195,12 @@ func untilLocated[T any](write func() (T, error)) (T, error) {
 	}
 }
 
+// commitUntilLocated is untilLocated for a transaction, which has no result.
+func commitUntilLocated(commit func() error) error {
+	_, err := untilLocated(func() (struct{}, error) { return struct{}{}, commit() })
+	return err
+}
+
 // stepForms has the keys with two forms in one step of a transaction.
 type stepForms struct {
 	step int

@@ -40,15 +40,14 @@ func (s *Store) Txn() *Txn {
 			return err
 		}
 		defer leave(b)
-		for {
+		err = commitUntilLocated(func() error {
 			steps, err := s.locator(ctx, b, driver.Retry).locateSteps(t.steps, t.forms, nil)
-			if err == nil {
-				err = t.withKey(bucket.Commit(ctx, b, steps, driver.Retry))
+			if err != nil {
+				return err
 			}
-			if !errors.Is(err, errListFormErased) {
-				return explain(b.Store(), err)
-			}
-		}
+			return t.withKey(bucket.Commit(ctx, b, steps, driver.Retry))
+		})
+		return explain(b.Store(), err)
 	}}
 }
 
@@ -158,11 +157,7 @@ func (s *Store) Transact(ctx context.Context, keys []any, change func(tx *Txn, e
 		return err
 	}
 	defer leave(b)
-	for {
-		if err := s.transact(ctx, b, keys, change); !errors.Is(err, errListFormErased) {
-			return err
-		}
-	}
+	return commitUntilLocated(func() error { return s.transact(ctx, b, keys, change) })
 }
 
 func (s *Store) transact(ctx context.Context, b *bucket.Bucket, keys []any, change func(*Txn, []Entry) error) error {
