@@ -137,6 +137,9 @@ func (c *counter) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, request 
 		}
 		time.Sleep(stepTime)
 		return c.HandleCall(p, from, etf.Atom("add"))
+	case "spin":
+		time.Sleep(stepTime)
+		return ok, p.Cast(p.Self(), request)
 	case "next":
 		if term.Format(argument) != term.Format(s.n+1) {
 			return s.n, gen.ServerStatusOK

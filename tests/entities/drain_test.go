@@ -15,6 +15,7 @@ var drainScenarios = []scenario{
 	{"drain: own cast on last host", lastHostAcceptsOwnCast},
 	{"drain: own cast after exit", successorInDrainAcceptsOwnCast},
 	{"drain: endless job", endlessJobMoves},
+	{"drain: endless direct job", interruptedJobIsLogged},
 	{"drain: long backlog", backlogMovesInOrder},
 	{"drain: paced sender", lastHostFinishesCastsOfFastSender},
 	{"drain: failing init", castsLeaveFailingHost},
@@ -101,6 +102,16 @@ func endlessJobMoves(s *scene) {
 	s.awaitPasses(s.b, inInit, id, 1)
 	moved := s.call(id, "get").number()
 	await(s, "further steps", true, func() bool { return s.call(id, "get").number() > moved+2 })
+}
+
+// Messages to the pid cannot be handed over.
+func interruptedJobIsLogged(s *scene) {
+	s.begin(options{shutdown: 2 * handoverShutdown}, s.a, s.b)
+	id := s.id(s.a)
+	s.call(id, "spin").returns("{ok,ok}")
+	s.drain(s.a)
+	await(s, "the warning", true, func() bool { return s.a.hasLogged("messages to its pid are lost") })
+	s.awaitNode(id, s.b)
 }
 
 // The sender keeps a backlog until the successor has started, so its casts race with the handover.

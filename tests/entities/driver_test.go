@@ -24,6 +24,7 @@ import "time"
 //	{call, {Kind, Id, R}}, {cast, {Kind, Id, R}}
 //	               sends R to an entity, and returns ok or failed
 //	{step, Kind}   is add, and then casts itself to its own entity unless the switch enough is on
+//	spin           casts itself to its own pid, and so never ends
 //	{next, N}      is bump if that makes the count N, so the count shows the order of requests
 //	{alarm, At}    saves the count with an alarm, in Unix ms or cancel; returns ok or old_hosts
 //	alarm, now     return the time of the alarm or none, and that of the quorum

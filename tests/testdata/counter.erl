@@ -144,6 +144,9 @@ handle_call({Op, {Kind, Id, Request}}, _, S) when Op =:= call; Op =:= cast ->
 handle_call({step, Kind} = Step, From, {Id, _, _} = S) ->
     Next = [{cast, {Kind, Id, Step}} || not is_on({enough, Id})],
     handle_call({each, [{sleep, 20}, add | Next]}, From, S);
+handle_call(spin, _, S) ->
+    timer:sleep(20),
+    {reply, gen_server:cast(self(), spin), S};
 handle_call({next, N}, From, {_, _, Count} = S) when N =:= Count + 1 -> handle_call(bump, From, S);
 handle_call({alarm, At}, _, {_, _, Count} = S) ->
     case paxos_kv_entity:save(Count, #{alarm => At}) of

@@ -7,7 +7,7 @@
          policy/2,
          advance/5,
          handle/2,
-         postponed_casts/1,
+         losses/1,
          is_probing/1,
          is_quiet/2]).
 
@@ -163,9 +163,9 @@ handle({expired, _}, #dispatcher{probe = sent, server = Server} = D) ->
 handle(_, D) ->
     D.
 
--spec postponed_casts(dispatcher()) -> non_neg_integer().
-postponed_casts(#dispatcher{pause = Pause}) ->
-    paxos_kv_entity_pause:postponed_casts(Pause).
+-spec losses(dispatcher()) -> [paxos_kv_entity_pause:loss()].
+losses(#dispatcher{pause = Pause}) ->
+    paxos_kv_entity_pause:losses(Pause).
 
 -spec is_probing(dispatcher() | undefined) -> boolean().
 is_probing(D) ->

@@ -16,17 +16,19 @@
 -export([new/2,
          advance/3,
          handle/2,
-         postponed_casts/1,
+         losses/1,
          is_holding/1,
          is_complete/1]).
 
 -export_type([demand/0,
+              loss/0,
               pause/0]).
 
 %% later: the instance has requests again, and the pause continues after them. at_rest: only an
 %% instance at rest is suspended, however long that takes. soon: the rounds are limited. now: only
 %% step 3, once.
 -type demand() :: never | later | at_rest | soon | now.
+-type loss() :: {postponed_casts, non_neg_integer()} | {direct_messages, boolean()}.
 -type tag() :: {pause, reference()}.
 
 -record(pause, {
@@ -34,6 +36,7 @@
     loop :: paxos_kv_entity_process:loop(),
     is_statem :: boolean(),
     postponed_casts = 0 :: non_neg_integer(),
+    has_direct_messages = false :: boolean(),
     %% All times are in monotonic milliseconds. Requests have waited since began_at.
     began_at = none :: integer() | none,
     step = none ::
@@ -129,8 +132,9 @@ step(Demand, _, #pause{step = {suspended, WasAtRest}, rounds = Rounds} = P)
         false ->
             (resume(P))#pause{rounds = Rounds + 1}
     end;
-step(_, _, #pause{step = {suspended, _}} = P) ->
-    P#pause{step = complete};
+%% The slot has sent no request after the one to suspend, so any message is a direct one.
+step(_, _, #pause{step = {suspended, _}, server = Server} = P) ->
+    P#pause{step = complete, has_direct_messages = paxos_kv_entity_process:has_messages(Server)};
 step(_, _, P) ->
     P.
 
@@ -166,10 +170,11 @@ handle({Tag, ok}, #pause{step = {suspending, Tag, WasAtRest}} = P) ->
 handle(_, P) ->
     P.
 
-%% @doc Returns the number of casts that a suspended gen_statem has postponed.
--spec postponed_casts(pause()) -> non_neg_integer().
-postponed_casts(#pause{postponed_casts = Casts}) ->
-    Casts.
+%% @doc Returns what the suspended instance loses when it stops: the casts that a gen_statem has
+%% postponed, and the messages to its pid.
+-spec losses(pause()) -> [loss()].
+losses(#pause{postponed_casts = Casts, has_direct_messages = HasMessages}) ->
+    [{postponed_casts, Casts}, {direct_messages, HasMessages}].
 
 %% @doc Whether requests have to wait for the pause.
 -spec is_holding(pause()) -> boolean().

@@ -138,6 +138,10 @@ log(Subject, postponed_casts, Casts) when Casts > 0 ->
     ?LOG_WARNING("paxos_kv: ~b casts to ~ts are lost, because it stops while it has postponed "
                  "them; save such casts in its state instead",
                  [Casts, name(Subject)]);
+log(Subject, direct_messages, true) ->
+    ?LOG_WARNING("paxos_kv: ~ts has to stop, so messages to its pid are lost; "
+                 "send them with paxos_kv_entity:cast/3, which survives a move",
+                 [name(Subject)]);
 log(Subject, unordered_casts, Casts) ->
     ?LOG_WARNING("paxos_kv: newer requests may have overtaken ~b acknowledged casts to ~ts, "
                  "because its next host has release 0.5 or earlier; upgrade that host",
