@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"crypto/md5"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -103,9 +102,7 @@ func TestServiceSurvivesKillsAndDeployOfNewField(t *testing.T) {
 	parts.Long(t)
 	const hour = 3600
 	network := beam.Network{Cookie: "secret", EPMDPort: cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort()}
-	current, err := os.Executable()
-	require.NoError(t, err)
-	next, application := buildGo(t, edit(t, "lot.go", nextGo)), buildElixir(t, network)
+	current, next, application := buildGo(t, nil), buildGo(t, nextGo), buildElixir(t, network)
 	s := &service{t: t,
 		a:      startGo(t, network, current, nodeA),
 		b:      startGo(t, network, current, nodeB),

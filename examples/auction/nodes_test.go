@@ -17,19 +17,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
+	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// runEnv makes the test binary run the program instead of the tests, which saves a build.
-const runEnv = "AUCTION_TEST_RUN"
-
-func TestMain(m *testing.M) {
-	if os.Getenv(runEnv) != "" {
-		main()
-		return
-	}
-	os.Exit(m.Run())
+// patientStart sets a long silence timeout. With the default, a node that lacks CPU time for 2 s
+// loses its entities, and the test depends on where they run.
+var patientStart = map[string]string{
+	`n, err := dist.StartNode(name, "secret",`: "_, n, err := dist.Start(context.Background(), name,",
+	"true},\n\t})": fmt.Sprintf(`true}}, dist.Options{Cookie: "secret", DropIn: true, Silence: %d})`,
+		erlclient.PatientSilence),
 }
 
 // edit writes a copy of a source file with replacements, and returns its path.
@@ -46,11 +44,12 @@ func edit(t *testing.T, file string, replacements map[string]string) string {
 	return path
 }
 
-// buildGo builds the program with another lot.go, and returns its path.
-func buildGo(t *testing.T, lotFile string) string {
+// buildGo builds the program with replacements in lot.go, and returns its path.
+func buildGo(t *testing.T, lotEdits map[string]string) string {
 	dir := t.TempDir()
 	overlay, program := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "auction")
-	content, err := json.Marshal(map[string]any{"Replace": map[string]string{"lot.go": lotFile}})
+	files := map[string]string{"lot.go": edit(t, "lot.go", lotEdits), "main.go": edit(t, "main.go", patientStart)}
+	content, err := json.Marshal(map[string]any{"Replace": files})
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(overlay, content, 0o600))
 	out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-overlay", overlay, "-o", program, ".").CombinedOutput()
@@ -66,7 +65,7 @@ type goNode struct {
 }
 
 func startGo(t *testing.T, network beam.Network, program, name string, env ...string) *goNode {
-	env = append(env, runEnv+"=1", fmt.Sprint("ERL_EPMD_PORT=", network.EPMDPort))
+	env = append(env, fmt.Sprint("ERL_EPMD_PORT=", network.EPMDPort))
 	p, err := spawn.Start(spawn.Main(), &spawn.Logs{}, program, []string{name}, env)
 	require.NoError(t, err)
 	t.Cleanup(func() {
@@ -124,6 +123,7 @@ func startElixir(t *testing.T, network beam.Network, dir, name string, files ...
 	for _, file := range files {
 		n.Eval("Code.put_compiler_option(:ignore_module_conflict, true); Code.compile_file(%q); :ok", file)
 	}
+	n.Eval("Application.put_env(:paxos_kv, :silence, %d, persistent: true)", erlclient.PatientSilence.Milliseconds())
 	n.Eval("{:ok, _} = Application.ensure_all_started(:auction)")
 	return n
 }
