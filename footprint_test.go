@@ -41,7 +41,7 @@ func BenchmarkFootprint(b *testing.B) {
 		{"bucket", 100, (*footprint).buckets},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			f := &footprint{TB: b, Cluster: paxoskvtest.StartWith(b, footprintMembers, paxoskvtest.Options{Silence: time.Minute})}
+			f := &footprint{TB: b, Cluster: apptest.Cluster(b, footprintMembers)}
 			bytes := f.bytesPerItem(c.count, c.setUp(f))
 			b.ReportMetric(bytes, "B/cluster")
 			b.ReportMetric(bytes/footprintMembers, "B/member")

@@ -9,6 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -19,7 +20,7 @@ func TestDeletesOfAbsentKeysLeaveNoRecords(t *testing.T) {
 	for name, dir := range map[string]string{"in memory": "", "persistent": t.TempDir()} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Store: app.Options{DataDir: dir}})
+			c := apptest.ClusterWith(t, 3, paxoskvtest.Options{Store: app.Options{DataDir: dir}})
 			kv := c.Store(0)
 			live := succeeding(t)(kv.Update(t.Context(), "live", increment))
 			for key := range 200 {

@@ -93,7 +93,7 @@ func TestHeldNameIsReportedBeforeSuccessorRegisters(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
 	eachHoldName(t, func(t *testing.T, hold holdName) {
-		c := paxoskvtest.Start(t, 3)
+		c := apptest.Cluster(t, 3)
 		stopped, kept := apptest.Spawn(t, c.Node(0)), apptest.Spawn(t, c.Node(0))
 		stoppedRev, err := hold(t, c.Store(0), stopped, "stopped", paxoskv.StopOnLoss)
 		require.NoError(t, err)
@@ -118,7 +118,7 @@ func TestHeldNameIsReportedBeforeSuccessorRegisters(t *testing.T) {
 func TestHeldNameOnRemoteServers(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	c := paxoskvtest.Start(t, 3)
+	c := apptest.Cluster(t, 3)
 	a, hold := apptest.Spawn(t, c.Node(0)), holdByServers(c.Node(1).Name())
 	_, err := hold(t, nil, a, "cart", paxoskv.StopOnLoss)
 	require.ErrorIs(t, err, paxoskv.ErrInvalidValue)

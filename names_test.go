@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
@@ -26,7 +25,7 @@ func (*selfNaming) Init(p *gen.ServerProcess, args ...etf.Term) error {
 func TestNameBelongsToOneProcessUntilItIsFreed(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	c, ctx, name := paxoskvtest.Start(t, 3), apptest.Context(t), etf.Tuple{"worker", 7}
+	c, ctx, name := apptest.Cluster(t, 3), apptest.Context(t), etf.Tuple{"worker", 7}
 	first, err := c.Node(0).Spawn("", gen.ProcessOptions{}, &selfNaming{}, name)
 	require.NoError(t, err)
 	second := apptest.Spawn(t, c.Node(1))
@@ -53,7 +52,7 @@ func TestNameBelongsToOneProcessUntilItIsFreed(t *testing.T) {
 func TestNameIsRegisteredAgainAfterPartition(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
+	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	kept, loser, winner := apptest.Spawn(t, c.Node(0)), apptest.Spawn(t, c.Node(0)), apptest.Spawn(t, c.Node(1))
 	require.NoError(t, c.Store(0).Register(ctx, "kept", kept.Self()))
 	require.NoError(t, c.Store(0).Register(ctx, "contested", loser.Self()))
@@ -75,7 +74,7 @@ func TestNameIsRegisteredAgainAfterPartition(t *testing.T) {
 func TestManyNamesReturnAfterPartition(t *testing.T) {
 	parts.Long(t)
 	const names, callers = 2000, 50
-	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
+	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	pid := apptest.Spawn(t, c.Node(0)).Self()
 	var all errgroup.Group
 	all.SetLimit(callers)

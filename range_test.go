@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/storetest"
@@ -27,7 +26,7 @@ func keysIn(t *testing.T, entries iter.Seq2[paxoskv.Entry, error]) (keys []strin
 // Each page is read on another node, of which one has restarted without its index.
 func TestRangeReturnsPagesInKeyOrder(t *testing.T) {
 	t.Parallel()
-	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
+	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	want := []string{"user/", "user/1", "user/10", "user/2", "user/a", "user/ab", "user/b"}
 	for i, key := range append([]string{"user", "users/1", "a", "user/erased"}, want...) {
 		e, err := c.Store(i%3).Put(ctx, key, i, paxoskv.Mutable())
@@ -55,7 +54,7 @@ func TestRangeReturnsPagesInKeyOrder(t *testing.T) {
 func TestPrefixCostsWhatItReturns(t *testing.T) {
 	t.Parallel()
 	const others, maxBytes = 5000, 20_000
-	c := paxoskvtest.Start(t, 3)
+	c := apptest.Cluster(t, 3)
 	storetest.Fill(t, c.Store(0), 0, others)
 	service := storetest.PutService(t, c.Store(0))
 	for name, read := range map[string]func(context.Context) int{
@@ -83,7 +82,7 @@ func TestPrefixCostsWhatItReturns(t *testing.T) {
 
 func TestRangeOmitsKeysWhoseTiesHaveEnded(t *testing.T) {
 	t.Parallel()
-	kv, ctx := paxoskvtest.Start(t, 3).Store(0), apptest.Context(t)
+	kv, ctx := apptest.Cluster(t, 3).Store(0), apptest.Context(t)
 	session, err := kv.NewSession(ctx)
 	require.NoError(t, err)
 	for i := range 4 {

@@ -24,7 +24,7 @@ import (
 func TestNameDoesNotReturnAfterAnotherProcessHadIt(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
+	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	first := apptest.Spawn(t, c.Node(0))
 	first.Do(t, func(p *gen.ServerProcess) (etf.Term, error) { p.SetTrapExit(true); return nil, nil })
 	require.NoError(t, c.Store(0).Register(ctx, "cart", first.Self()))
@@ -41,7 +41,7 @@ func TestNameDoesNotReturnAfterAnotherProcessHadIt(t *testing.T) {
 func TestNameReturnsAfterBucketIsEmptied(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	c := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Buckets: map[string]sup.BucketOptions{"jobs": {Emptiable: true}}})
+	c := apptest.ClusterWith(t, 3, paxoskvtest.Options{Buckets: map[string]sup.BucketOptions{"jobs": {Emptiable: true}}})
 	jobs, ctx, p := c.Store(0).Bucket("jobs"), apptest.Context(t), apptest.Spawn(t, c.Node(0))
 	require.NoError(t, jobs.Register(ctx, "name", p.Self()))
 	require.NoError(t, jobs.Empty(ctx))

@@ -11,14 +11,13 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 func TestServersCommit(t *testing.T) {
-	cluster := paxoskvtest.Start(t, 2)
+	cluster := apptest.Cluster(t, 2)
 	kv, ctx, actor := cluster.Store(0), apptest.Context(t), apptest.Spawn(t, cluster.Node(1))
 	servers := paxoskv.Servers{Node: cluster.Node(0).Name(), Timeout: expect.Timeout}
 	commit := func(tx *paxoskv.Txn) error {

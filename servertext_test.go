@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
@@ -22,7 +21,7 @@ type textActor struct {
 }
 
 func startTextActor(t *testing.T) textActor {
-	cluster := paxoskvtest.Start(t, 2)
+	cluster := apptest.Cluster(t, 2)
 	servers := paxoskv.Servers{Node: cluster.Node(0).Name(), Timeout: expect.Timeout}
 	return textActor{apptest.Spawn(t, cluster.Node(1)), servers.Text(), cluster.Store(0)}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
@@ -139,7 +138,7 @@ func memoryOfSessions(t testing.TB, count int) (heap, stack, sys float64) {
 // the entry.
 func TestClosedSessionFreesItsKeysWithFiveMembers(t *testing.T) {
 	t.Parallel()
-	c, ctx := paxoskvtest.Start(t, 5), apptest.Context(t)
+	c, ctx := apptest.Cluster(t, 5), apptest.Context(t)
 	for key := range 100 {
 		kv, other := c.Store(key%5), c.Store((key+1)%5)
 		session, err := kv.NewSession(ctx)

@@ -14,7 +14,6 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/storetest"
@@ -167,7 +166,7 @@ func TestTransactReturnsErrorsOfItsFunction(t *testing.T) {
 // node.
 func TestContendedWritesShareTheKey(t *testing.T) {
 	parts.Long(t)
-	c := paxoskvtest.Start(t, 3)
+	c := apptest.Cluster(t, 3)
 	writes := map[string]func(context.Context, *paxoskv.Store) error{
 		"update": func(ctx context.Context, kv *paxoskv.Store) error {
 			_, err := kv.Update(ctx, "hot", increment)

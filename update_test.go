@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/sup"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
@@ -47,7 +48,7 @@ func requireErasedSoon(t *testing.T, kv *paxoskv.Store, key any) {
 
 func TestChanges(t *testing.T) {
 	parts.Long(t)
-	c := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Buckets: map[string]sup.BucketOptions{"emptiable": {Emptiable: true}}})
+	c := apptest.ClusterWith(t, 3, paxoskvtest.Options{Buckets: map[string]sup.BucketOptions{"emptiable": {Emptiable: true}}})
 	for _, bucket := range []string{"PaxosKV", "emptiable"} {
 		for name, test := range map[string]func(t *testing.T, a, b *paxoskv.Store){
 			"swap and delete": testSwapAndDelete, "permanent key": testPermanentKeyCannotChange, "renewal": testRenewalKeepsTenure,
@@ -189,7 +190,7 @@ func testUpdate(t *testing.T, a, b *paxoskv.Store) {
 func TestContendedUpdatesAreExactAndFair(t *testing.T) {
 	parts.Long(t)
 	const nodes, updates = 3, 4500
-	c := paxoskvtest.Start(t, nodes)
+	c := apptest.Cluster(t, nodes)
 	for _, clients := range []int{1, 20} {
 		var shares [nodes]atomic.Int64
 		var all errgroup.Group
@@ -237,7 +238,7 @@ func TestSwappedEntrySurvivesRestart(t *testing.T) {
 	parts.Long(t)
 	o := paxoskvtest.Options{}
 	o.Store.DataDir = t.TempDir()
-	c := paxoskvtest.StartWith(t, 3, o)
+	c := apptest.ClusterWith(t, 3, o)
 	ctx, ok := t.Context(), succeeding(t)
 	first := ok(c.Store(0).Update(ctx, "counter", increment))
 	ok(c.Store(0).Put(ctx, "tied", 1, paxoskv.TiedToKey("counter")))
@@ -252,7 +253,7 @@ func TestSwappedEntrySurvivesRestart(t *testing.T) {
 
 func TestLockSetKeepsLock(t *testing.T) {
 	parts.Long(t)
-	c := paxoskvtest.Start(t, 3)
+	c := apptest.Cluster(t, 3)
 	ctx, ok, a, b := t.Context(), succeeding(t), c.Store(0), c.Store(1)
 	l, err := a.Lock(ctx, "lock")
 	require.NoError(t, err)

@@ -119,7 +119,7 @@ func TestJoinFailoverAndPollsReadNoSleepingEntity(t *testing.T) {
 		fired <- struct{}{}
 		return nil
 	}}
-	f := startWith(t, 3, entity.Kind{Actor: actor, Remember: true}, paxoskvtest.Options{Silence: time.Minute})
+	f := startWith(t, 3, entity.Kind{Actor: actor, Remember: true}, paxoskvtest.Options{})
 	f.host(0, f.Kind)
 	f.awaitIndex()
 	for i := range sleeping {

@@ -219,7 +219,7 @@ func startWith(t *testing.T, nodes int, kind entity.Kind, o paxoskvtest.Options)
 			t.Log(f.log)
 		}
 	})
-	f.Cluster = paxoskvtest.StartWith(t, nodes, o)
+	f.Cluster = apptest.ClusterWith(t, nodes, o)
 	return f
 }
 

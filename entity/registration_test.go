@@ -14,14 +14,14 @@ import (
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // A monitor fails between the handshake and ergo's registration of the connection. A host must not
 // take that for the exit of another. The test is not parallel, because it delays all connections.
 func TestNewConnectionMakesNoEntityCallIndeterminate(t *testing.T) {
-	c := paxoskvtest.Start(t, 3)
+	c := apptest.Cluster(t, 3)
 	kind := entity.Kind{Name: "idle"}
 	for i, actor := range []gen.ServerBehavior{nil, &struct{ gen.Server }{}} {
 		host := entity.Kind{Name: kind.Name, Actor: actor}.Host()

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/entity"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -42,7 +41,7 @@ func TestSingletonSavesInTerminateBeforeItsSuccessorStarts(t *testing.T) {
 	for _, nested := range []bool{false, true} {
 		t.Run(fmt.Sprint("below a supervisor: ", nested), func(t *testing.T) {
 			t.Parallel()
-			c, loaded := paxoskvtest.Start(t, 3), make(chan int, 10)
+			c, loaded := apptest.Cluster(t, 3), make(chan int, 10)
 			child := sup.Singleton("solo", func(uint64) gen.SupervisorChildSpec {
 				spec := gen.SupervisorChildSpec{Child: &heir{loaded: loaded}}
 				if nested {
@@ -130,7 +129,7 @@ func TestSingletonThatFailsToStartLetsOthersTry(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, s := paxoskvtest.Start(t, 2), newStage(nil)
+			c, s := apptest.Cluster(t, 2), newStage(nil)
 			var attempts atomic.Int64
 			child := sup.Singleton("solo", func(uint64) gen.SupervisorChildSpec {
 				attempts.Add(1)
@@ -162,7 +161,7 @@ func (a *tally) Terminate(*gen.ServerProcess, string) { a.running.Add(-1) }
 func TestManySingletonsStartTogether(t *testing.T) {
 	parts.Long(t)
 	const singletons = 2000
-	c, actor := paxoskvtest.Start(t, 3), new(tally)
+	c, actor := apptest.Cluster(t, 3), new(tally)
 	for i := range 3 {
 		for name := range singletons {
 			child := sup.Singleton(name, func(uint64) gen.SupervisorChildSpec { return gen.SupervisorChildSpec{Child: actor} })

@@ -122,7 +122,7 @@ func awaitFound(t *testing.T, kv *paxoskv.Store, e lifeEvent) {
 
 func TestSingletonMovesWithoutOverlap(t *testing.T) {
 	t.Parallel()
-	c, s := paxoskvtest.Start(t, 3), newStage(nil)
+	c, s := apptest.Cluster(t, 3), newStage(nil)
 	_, err := c.Store(0).WhereisSingleton(apptest.Context(t), "solo")
 	require.ErrorIs(t, err, paxoskv.ErrNotFound)
 	var supervisors []gen.Process
@@ -153,7 +153,7 @@ func TestSingletonMovesWithoutOverlap(t *testing.T) {
 
 func TestSingletonRunsOnlyWithQuorum(t *testing.T) {
 	t.Parallel()
-	c, s := paxoskvtest.Start(t, 3), newStage(func(p *gen.ServerProcess) error {
+	c, s := apptest.Cluster(t, 3), newStage(func(p *gen.ServerProcess) error {
 		p.SetTrapExit(true) // and it ignores the signal, so it has to be killed
 		return nil
 	})
@@ -228,7 +228,7 @@ func (s *troupe) Init(args ...etf.Term) (gen.SupervisorSpec, error) {
 
 func TestSingletonSupervisorStopsItsChildren(t *testing.T) {
 	t.Parallel()
-	c, s := paxoskvtest.Start(t, 3), newStage(nil)
+	c, s := apptest.Cluster(t, 3), newStage(nil)
 	child := sup.Singleton("solo", func(token uint64) gen.SupervisorChildSpec {
 		return gen.SupervisorChildSpec{Child: &troupe{*s}, Args: []etf.Term{token}}
 	})

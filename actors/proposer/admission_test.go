@@ -27,7 +27,7 @@ const admitted = 15
 
 func startLimited(t *testing.T, nodes int) *paxoskvtest.Cluster {
 	limits := paxoskv.Limits{Key: 1 << 10, Value: 1 << 10, Ties: 4, UnderWay: (admitted + 1) * 4 << 10}
-	return paxoskvtest.StartWith(t, nodes, paxoskvtest.Options{Store: app.Options{Limits: limits},
+	return apptest.ClusterWith(t, nodes, paxoskvtest.Options{Store: app.Options{Limits: limits},
 		Buckets: map[string]sup.BucketOptions{"jobs": {Emptiable: true}}})
 }
 

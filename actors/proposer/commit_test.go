@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/txn"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -16,7 +15,7 @@ import (
 func step(name etf.Atom, args ...etf.Term) etf.Term { return append(etf.Tuple{name}, args...) }
 
 func TestCommitRequests(t *testing.T) {
-	cluster := paxoskvtest.Start(t, 2)
+	cluster := apptest.Cluster(t, 2)
 	c, ctx, kv := newLockClient(t, cluster.Node(1), cluster.Node(0)), apptest.Context(t), cluster.Store(0)
 	commit := func(steps ...etf.Term) string { return c.call("commit", append(etf.List{}, steps...), flags("why")) }
 	require.Equal(t, "ok", commit())

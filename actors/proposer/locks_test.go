@@ -14,7 +14,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -227,7 +226,7 @@ func TestWaiterFailsWhenItsNodeLosesTheQuorum(t *testing.T) {
 // knowledge.
 func TestIndeterminateLockIsReleased(t *testing.T) {
 	parts.Long(t)
-	c := paxoskvtest.Start(t, 3)
+	c := apptest.Cluster(t, 3)
 	client, unknown := newLockClient(t, c.Node(0), c.Node(0)), 0
 	for key := 0; unknown < 5; key++ {
 		require.Less(t, key, 100_000, "no request was canceled during its put")

@@ -10,7 +10,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -21,7 +20,7 @@ import (
 func TestReclaimRequests(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	c, ctx := paxoskvtest.Start(t, 2), apptest.Context(t)
+	c, ctx := apptest.Cluster(t, 2), apptest.Context(t)
 	a, keeper := newLockClient(t, c.Node(0), c.Node(0)), apptest.Spawn(t, c.Node(0))
 	first := etf.List{option("registration", keeper.Self())}
 	again := append(etf.List{etf.Atom("reclaim")}, first...)

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/adapters/certmagickv"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 )
 
@@ -36,7 +35,7 @@ func observe(ctx context.Context, s certmagic.Storage, name string) map[string]a
 }
 
 func TestFilesBehaveLikeFileStorage(t *testing.T) {
-	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
+	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	disk, writer, reader := &certmagic.FileStorage{Path: t.TempDir()}, certmagickv.New(c.Store(0)), certmagickv.New(c.Store(1))
 	require.NoError(t, writer.Lock(ctx, "a"), "a lock is not a file")
 	step := func(change func(certmagic.Storage) error) {
@@ -77,7 +76,7 @@ func TestFilesBehaveLikeFileStorage(t *testing.T) {
 }
 
 func TestConcurrentStoresLeaveOneWholeFile(t *testing.T) {
-	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
+	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	var servers sync.WaitGroup
 	for i := range 3 {
 		s := certmagickv.New(c.Store(i))

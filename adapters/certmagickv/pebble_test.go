@@ -138,7 +138,7 @@ func (p pebble) servedSerial(t *testing.T, server *certmagic.Config) string {
 // restart of the cluster.
 func TestThreeServersShareOneCertificate(t *testing.T) {
 	parts.Need(t, parts.Pebble)
-	c, ctx := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Store: app.Options{DataDir: t.TempDir()}}), apptest.Context(t)
+	c, ctx := apptest.ClusterWith(t, 3, paxoskvtest.Options{Store: app.Options{DataDir: t.TempDir()}}), apptest.Context(t)
 	challenges := httptest.NewUnstartedServer(nil)
 	defer challenges.Close()
 	p := startPebble(t, challenges.Listener.Addr().(*net.TCPAddr).Port)

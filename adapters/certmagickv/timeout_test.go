@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/adapters/certmagickv"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
@@ -40,7 +41,7 @@ func start(f func() error) <-chan error {
 func TestHandshakeServesCachedCertificateWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	const name = "kv.example.com"
-	c, from := paxoskvtest.Start(t, 3), &issuer{}
+	c, from := apptest.Cluster(t, 3), &issuer{}
 	var server *certmagic.Config
 	cache := certmagic.NewCache(certmagic.CacheOptions{Logger: zap.NewNop(),
 		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return server, nil }})
@@ -65,7 +66,7 @@ func TestHandshakeServesCachedCertificateWithoutQuorum(t *testing.T) {
 
 func TestEveryCallReturnsWithoutQuorum(t *testing.T) {
 	t.Parallel()
-	c, ctx := paxoskvtest.Start(t, 3), context.Background()
+	c, ctx := apptest.Cluster(t, 3), context.Background()
 	s := certmagickv.New(c.Store(0))
 	require.NoError(t, s.Store(ctx, "dir/file", []byte("x")))
 	require.NoError(t, s.Lock(ctx, "held here"))
@@ -104,7 +105,7 @@ func TestEveryCallReturnsWithoutQuorum(t *testing.T) {
 
 func TestLockWaitsForHolderBeyondTheTimeout(t *testing.T) {
 	t.Parallel()
-	c, ctx := paxoskvtest.Start(t, 3), t.Context()
+	c, ctx := apptest.Cluster(t, 3), t.Context()
 	here, there := certmagickv.New(c.Store(0)), certmagickv.New(c.Store(1))
 	require.NoError(t, here.Lock(ctx, "x"))
 	var waiters sync.WaitGroup

@@ -47,7 +47,7 @@ func bytesReceived(t *testing.T, kv *paxoskv.Store) float64 {
 }
 
 func TestWorkPerCertificateDoesNotGrowWithTheirNumber(t *testing.T) {
-	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
+	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	valid, expired := certificateUntil(t, time.Now().Add(time.Hour)), certificateUntil(t, time.Now().Add(-time.Hour))
 	writer, keys := certmagickv.New(c.Store(0)), certmagic.StorageKeys
 	// bytesPerSite stores that many sites, and measures a cleaning in which every second

@@ -17,14 +17,13 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/adapters/cronkv"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // stores starts three nodes of a cluster.
 func stores(t *testing.T) []*paxoskv.Store {
-	c := paxoskvtest.Start(t, 3)
+	c := apptest.Cluster(t, 3)
 	return []*paxoskv.Store{c.Store(0), c.Store(1), c.Store(2)}
 }
 

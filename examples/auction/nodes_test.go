@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
-	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
@@ -27,7 +26,7 @@ import (
 var patientStart = map[string]string{
 	`n, err := dist.StartNode(name, "secret",`: "_, n, err := dist.Start(context.Background(), name,",
 	"true},\n\t})": fmt.Sprintf(`true}}, dist.Options{Cookie: "secret", DropIn: true, Silence: %d})`,
-		erlclient.PatientSilence),
+		expect.Silence),
 }
 
 // edit writes a copy of a source file with replacements, and returns its path.
@@ -123,7 +122,7 @@ func startElixir(t *testing.T, network beam.Network, dir, name string, files ...
 	for _, file := range files {
 		n.Eval("Code.put_compiler_option(:ignore_module_conflict, true); Code.compile_file(%q); :ok", file)
 	}
-	n.Eval("Application.put_env(:paxos_kv, :silence, %d, persistent: true)", erlclient.PatientSilence.Milliseconds())
+	n.Eval("Application.put_env(:paxos_kv, :silence, %d, persistent: true)", expect.Silence.Milliseconds())
 	n.Eval("{:ok, _} = Application.ensure_all_started(:auction)")
 	return n
 }

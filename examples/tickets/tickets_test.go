@@ -16,7 +16,7 @@ import (
 
 // start starts three nodes that run the application beside the store.
 func start(t *testing.T) *paxoskvtest.Cluster {
-	return paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Node: func(_ int, o *node.Options) {
+	return apptest.ClusterWith(t, 3, paxoskvtest.Options{Node: func(_ int, o *node.Options) {
 		o.Applications = append(o.Applications, &tickets{})
 	}})
 }

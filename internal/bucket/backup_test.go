@@ -12,7 +12,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/txn"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 )
@@ -59,7 +58,7 @@ func (c *backupClient) finish() (err error) {
 
 // startBuckets returns the default bucket on each member of a new cluster.
 func startBuckets(t *testing.T, size int) (buckets []*bucket.Bucket) {
-	c := paxoskvtest.Start(t, size)
+	c := apptest.Cluster(t, size)
 	for node := range size {
 		buckets = append(buckets, defaultBucketOf(c, node))
 	}
@@ -126,7 +125,7 @@ func TestBackupCursorIsValidOnceOnItsNode(t *testing.T) {
 }
 
 func TestBackupIsInterruptedByNewEpoch(t *testing.T) {
-	nodes := paxoskvtest.Start(t, 3)
+	nodes := apptest.Cluster(t, 3)
 	nodes.Stop(2) // so the backup loses no member of its quorum
 	b := defaultBucketOf(nodes, 0)
 	setLargeKeys(t, b)

@@ -127,7 +127,7 @@ func TestNoReaderSeesUncommittedValue(t *testing.T) {
 		for name, read := range readers {
 			t.Run(name+" on "+role, func(t *testing.T) {
 				t.Parallel()
-				c := paxoskvtest.StartWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3}})
+				c := apptest.ClusterWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3}})
 				_, err := c.Store(0).Set(t.Context(), "a", "old")
 				require.NoError(t, err)
 				resume := holdCommit(t, defaultBucketOf(c, 0), beforeDecision, setSteps("new", "a", "b"))
@@ -140,7 +140,7 @@ func TestNoReaderSeesUncommittedValue(t *testing.T) {
 }
 
 func TestDiagnosticsShowNoIntent(t *testing.T) {
-	c := paxoskvtest.Start(t, 3)
+	c := apptest.Cluster(t, 3)
 	b := defaultBucketOf(c, 0)
 	old, err := bucket.Update(t.Context(), b, bucket.Query{Key: "a"}, func(*bucket.Answer) (any, error) { return "old", nil })
 	require.NoError(t, err)
@@ -161,7 +161,7 @@ func TestDiagnosticsShowNoIntent(t *testing.T) {
 }
 
 func TestWatchReportsOnlyOutcomes(t *testing.T) {
-	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
+	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	kv := c.Store(0)
 	before, err := kv.Set(ctx, "a", 0)
 	require.NoError(t, err)
@@ -197,7 +197,7 @@ func storedIntents(c *paxoskvtest.Cluster, nodes ...int) (n int) {
 // One member also misses the resolutions, and all restart with the intents on their disks.
 func TestSweepsRemoveWhatFailedOwnersLeave(t *testing.T) {
 	t.Parallel()
-	c := paxoskvtest.StartWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3, DataDir: t.TempDir()}})
+	c := apptest.ClusterWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3, DataDir: t.TempDir()}})
 	owner := defaultBucketOf(c, 3)
 	require.NoError(t, bucket.Commit(t.Context(), owner, setSteps("old", "a", "b", "c"), driver.Retry))
 	missed := holdCommit(t, owner, afterDecision, setSteps("missed", "x", "y"))
@@ -227,7 +227,7 @@ func TestTransactionsContinueAfterRestartWithoutOneMember(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			c := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Store: app.Options{DataDir: dir}})
+			c := apptest.ClusterWith(t, 3, paxoskvtest.Options{Store: app.Options{DataDir: dir}})
 			commit := func() error { return c.Store(0).Txn().Set("a", 1).Set("b", 1).Commit(apptest.Context(t)) }
 			if test.committed {
 				require.NoError(t, commit())
@@ -266,7 +266,7 @@ func TestTransactionsContinueAfterRestartWithoutOneMember(t *testing.T) {
 }
 
 func TestEmptyAbortsTransactionBeforeItsValidation(t *testing.T) {
-	c := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Buckets: map[string]sup.BucketOptions{"jobs": {Emptiable: true}}})
+	c := apptest.ClusterWith(t, 3, paxoskvtest.Options{Buckets: map[string]sup.BucketOptions{"jobs": {Emptiable: true}}})
 	kv, ctx := c.Store(0).Bucket("jobs"), apptest.Context(t)
 	b := bucket.OfNode(c.Node(0)).Bucket("jobs")
 	require.NoError(t, kv.Txn().Create("a", "old").Create("b", "old").Commit(ctx))
@@ -286,7 +286,7 @@ func TestEmptyAbortsTransactionBeforeItsValidation(t *testing.T) {
 }
 
 func TestHolderKeepsItsKeyThroughAbortAndCommit(t *testing.T) {
-	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
+	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	kv := c.Store(1)
 	lock, err := c.Store(0).Lock(ctx, "lock")
 	require.NoError(t, err)
@@ -307,7 +307,7 @@ func TestHolderKeepsItsKeyThroughAbortAndCommit(t *testing.T) {
 // A client that has lost the reply to a commit learns or decides its outcome with a put of a key
 // that the commit creates.
 func TestPutOfReceiptDecidesTransaction(t *testing.T) {
-	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
+	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	for want, stage := range map[string]func(paxos.Request) bool{"no": beforeDecision, "yes": afterDecision} {
 		receipt := bucket.Step{Kind: txn.Create, Query: bucket.Query{Key: "receipt " + want, Value: "yes"}}
 		resume := holdCommit(t, defaultBucketOf(c, 0), stage, append(setSteps(want, "a"), receipt))
@@ -321,7 +321,7 @@ func TestPutOfReceiptDecidesTransaction(t *testing.T) {
 // A client's retry on another node has a window, and the earlier attempt's window may contain the
 // rev of the intent.
 func TestRetriedPutWaitsForIntent(t *testing.T) {
-	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
+	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	b := defaultBucketOf(c, 1)
 	for key, stage := range map[string]func(paxos.Request) bool{"aborted": beforeDecision, "committed": afterDecision} {
 		from := b.Store().Counter()

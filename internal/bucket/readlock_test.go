@@ -33,7 +33,7 @@ func transactWithReadLocks(t *testing.T, kv, rival *paxoskv.Store, keys []any, c
 }
 
 func TestReadLocksKeepTiesAndGeneration(t *testing.T) {
-	c := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Buckets: map[string]sup.BucketOptions{"jobs": {Emptiable: true}}})
+	c := apptest.ClusterWith(t, 3, paxoskvtest.Options{Buckets: map[string]sup.BucketOptions{"jobs": {Emptiable: true}}})
 	kv, ctx := c.Store(0).Bucket("jobs"), apptest.Context(t)
 	permanent, err := kv.Put(ctx, "permanent", 1)
 	require.NoError(t, err)

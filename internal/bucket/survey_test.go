@@ -19,6 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
@@ -46,7 +47,7 @@ func putMutable(t *testing.T, b *bucket.Bucket, prefix string, n int, value any)
 
 // memberAndSpare starts three members and a spare, and returns the default bucket on one of each.
 func memberAndSpare(t *testing.T) (member, spare *bucket.Bucket) {
-	c := paxoskvtest.StartWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3}, Silence: time.Minute})
+	c := apptest.ClusterWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3}})
 	for i := range 4 {
 		b := defaultBucketOf(c, i)
 		if cfg, _, _ := b.Store().Membership(); cfg.Has(b.Store().Self()) {

@@ -35,7 +35,7 @@ type members struct {
 func start(t *testing.T, handover time.Duration) members {
 	log := new(spawn.Logs)
 	o := app.Options{DataDir: t.TempDir(), HandoverTimeout: handover, Logger: slog.New(slog.NewTextHandler(log, nil))}
-	return members{paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Store: o}), t, log}
+	return members{apptest.ClusterWith(t, 3, paxoskvtest.Options{Store: o}), t, log}
 }
 
 // close starts the clean stop of nodes. The result waits for its end.

@@ -259,7 +259,7 @@ func TestSessionsAndWaitersAreLimited(t *testing.T) {
 
 func TestTextRoutesFailWithoutQuorum(t *testing.T) {
 	parts.Long(t)
-	c := paxoskvtest.Start(t, 3)
+	c := apptest.Cluster(t, 3)
 	a := clusterAPIs(t, c, 1)[0]
 	id := a.openSession("1h")
 	a.expect(201, "PUT /v1/kv/k", "1")

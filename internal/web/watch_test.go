@@ -20,6 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/web"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -186,7 +187,7 @@ func TestWatchesAreLimited(t *testing.T) {
 func TestWatchEndsOnlyOnTheNodeWithoutQuorum(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	c := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Silence: 2 * time.Second})
+	c := apptest.ClusterWith(t, 3, paxoskvtest.Options{Silence: 2 * time.Second})
 	nodes := clusterAPIs(t, c, 2)
 	isolated := []*events{nodes[0].watch(""), nodes[0].stream("GET /v1/events?key=k", "TextEvent")}
 	connected := nodes[1].stream("GET /v1/events?key=k", "TextEvent")

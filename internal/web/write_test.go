@@ -23,7 +23,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/web"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -259,7 +259,7 @@ func TestWriteTokenIsCheckedAtStart(t *testing.T) {
 func TestConcurrentWritersLoseNoUpdate(t *testing.T) {
 	parts.Long(t)
 	const clients, increments = 6, 20
-	c := paxoskvtest.Start(t, 3)
+	c := apptest.Cluster(t, 3)
 	const url = " /v1/key?key=n&raw"
 	var apis []api
 	for i := range 3 {

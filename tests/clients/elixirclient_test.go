@@ -14,7 +14,7 @@ import (
 func TestElixirClientSuitePasses(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
-	_, nodes, network := erlclient.StartCluster(t)
+	_, nodes, network := erlclient.StartPatientCluster(t)
 	for _, o := range beam.All() {
 		dir := o.Dir(t, "../../clients/erlang", "../../clients/elixir")
 		mix := func(env []string, args ...string) string { return erlclient.Mix(t, o, dir, network, env, args...) }

@@ -63,7 +63,7 @@ func TestGoAndReleasedErlangClientShareNamesAndSingletons(t *testing.T) {
 
 // startBesideErgo runs the client in source beside a cluster of ergo nodes.
 func startBesideErgo(t *testing.T, o beam.OTP, source string) (*paxoskvtest.Cluster, *beam.Node) {
-	c := paxoskvtest.Start(t, 3)
+	c := apptest.Cluster(t, 3)
 	e := beam.StartBeside(t, o, "client@127.0.0.1", c.Cookie(), []node.Node{c.Node(0), c.Node(1), c.Node(2)},
 		"-pa", o.BuildClient(t, source)+"/ebin", "-paxos_kv", "nodes", "['node0@127.0.0.1']", "-kernel", "logger_level", "none")
 	require.Equal(t, "{ok,[paxos_kv]}", e.Eval("application:ensure_all_started(paxos_kv)"))

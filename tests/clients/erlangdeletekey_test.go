@@ -18,7 +18,7 @@ func TestErlangDeleteKeyErasesWithoutARev(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := erlclient.StartPatientCluster(t)
-	e := erlclient.StartPatient(t, beam.All()[0], "deletes@127.0.0.1", network, nodes...)
+	e := erlclient.Start(t, beam.All()[0], "deletes@127.0.0.1", network, nodes...)
 	beam.AwaitEval(t, e, "{paxos_kv:has_quorum(), length(nodes(connected))}", "{true,3}")
 	e.Eval("T = [{timeout, 60000}], ok = paxos_kv:start_bucket(jobs, T), Jobs = [{bucket, jobs} | T], ok")
 	beam.Evals(t, e, [][2]string{

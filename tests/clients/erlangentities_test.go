@@ -9,6 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
@@ -29,7 +30,8 @@ const entityFunctions = `
 // lines.
 func startTally(t *testing.T, o beam.OTP, name string, network beam.Network, nodes ...*cluster.Node) *beam.Node {
 	t.Helper()
-	e := erlclient.StartPatient(t, o, name+"@127.0.0.1", network, nodes...)
+	network.Silence = expect.Silence // also with a released store
+	e := erlclient.Start(t, o, name+"@127.0.0.1", network, nodes...)
 	e.LoadErlang(erlclient.Source + "/test/telemetry.erl")
 	e.LoadErlang("../testdata/tally.erl")
 	e.Eval("ok = tally:observe(), %s", entityFunctions)

@@ -13,7 +13,7 @@ func TestErlangHeldNameReportsEveryLoss(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := erlclient.StartPatientCluster(t)
-	e := erlclient.StartPatient(t, beam.All()[0], "holds@127.0.0.1", network, nodes[0])
+	e := erlclient.Start(t, beam.All()[0], "holds@127.0.0.1", network, nodes[0])
 	e.LoadErlang("../testdata/held.erl")
 	e.Eval("Rev = fun(N) -> element(3, paxos_kv:get({paxos_kv_names, N}, [rev])) end, " +
 		"Erase = fun(N) -> ok = paxos_kv:delete({paxos_kv_names, N}, Rev(N)) end, ok = paxos_kv:wait_for_quorum(30000)")

@@ -57,7 +57,7 @@ func TestErlangHoldersSurviveFailover(t *testing.T) {
 func TestErlangLockIsFair(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartCluster(t)
+	_, nodes, network := erlclient.StartPatientCluster(t)
 	e := erlclient.Start(t, beam.All()[0], "fair@127.0.0.1", network, nodes[0])
 	e.Eval("%s", waiterEval)
 	e.Eval("{ok, Lock} = paxos_kv:lock(l), ok")
@@ -110,7 +110,7 @@ func TestReleasedErlangClientSharesLocksAndNames(t *testing.T) {
 
 func sharesWithReleasedClient(t *testing.T, r release.Release) {
 	source, o := r.Source+"/clients/erlang/paxos_kv", beam.All()[0]
-	_, nodes, network := erlclient.StartCluster(t)
+	_, nodes, network := erlclient.StartPatientCluster(t)
 	old := beam.StartErlang(t, o, "old@127.0.0.1", network, "-pa", o.BuildClient(t, source)+"/ebin", "-paxos_kv", "nodes", erlclient.List(nodes[1:2]))
 	old.Eval("{ok, _} = application:ensure_all_started(paxos_kv), ok")
 	sharesLocksAndNames(t, old, erlclient.Start(t, o, "new@127.0.0.1", network, nodes[0]))
@@ -147,7 +147,7 @@ func usesReleasedNode(t *testing.T, r release.Release) {
 func TestErlangClientAcceptsKeysPutByGo(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartCluster(t)
+	_, nodes, network := erlclient.StartPatientCluster(t)
 	e := erlclient.Start(t, beam.All()[0], "mixed@127.0.0.1", network, nodes[0])
 	actor := nodes[1].Spawn()
 	for i, value := range []any{etf.Atom(nodes[1].Name), etf.Tuple{1, 2}, actor} {

@@ -18,7 +18,7 @@ import (
 // registered.
 func namingNodes(t *testing.T) (a, b *beam.Node) {
 	t.Helper()
-	_, nodes, network := erlclient.StartCluster(t)
+	_, nodes, network := erlclient.StartPatientCluster(t)
 	return erlclient.StartNaming(t, nodes, network)
 }
 
@@ -87,7 +87,7 @@ func TestErlangNameIsTiedToRemoteProcess(t *testing.T) {
 func TestErlangNameIsTiedToProcessWithoutClient(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartCluster(t)
+	_, nodes, network := erlclient.StartPatientCluster(t)
 	a, b := erlclient.StartNaming(t, nodes, network)
 	for _, o := range beam.Ends() {
 		plain := beam.StartErlang(t, o, "plain"+o.Release+"@127.0.0.1", network)
@@ -115,7 +115,7 @@ func TestErlangNameIsTiedToProcessWithoutClient(t *testing.T) {
 func TestErlangNameIsTiedToGoProcess(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartCluster(t)
+	_, nodes, network := erlclient.StartPatientCluster(t)
 	a, b := erlclient.StartNaming(t, nodes, network)
 	pid := nodes[1].Spawn()
 	cluster.Put(t, nodes[1], cluster.Atom("pid"), pid)

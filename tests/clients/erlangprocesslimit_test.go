@@ -16,8 +16,7 @@ func TestErlangHostSurvivesProcessLimit(t *testing.T) {
 		_, nodes, network := erlclient.StartPatientCluster(t)
 		e := beam.StartErlang(t, o, "host@127.0.0.1", network, "+P", "1024",
 			"-pa", erlclient.Build(t, o)+"/ebin", "-paxos_kv", "nodes", erlclient.List(nodes))
-		e.Eval("{ok, _} = application:ensure_all_started(paxos_kv), application:set_env(paxos_kv, silence, %d)",
-			erlclient.PatientSilence.Milliseconds())
+		e.Eval("{ok, _} = application:ensure_all_started(paxos_kv)")
 		e.LoadErlang(erlclient.Source + "/test/telemetry.erl")
 		e.LoadErlang("../testdata/tally.erl")
 		e.LoadErlang("../testdata/crowd.erl")

@@ -14,7 +14,7 @@ import (
 func TestErlangSingletonRunsInOTPRelease(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartCluster(t)
+	_, nodes, network := erlclient.StartPatientCluster(t)
 	o := beam.All()[0] // the other has no make
 	dir := o.Dir(t, erlclient.Source, "../testdata/my_app.erl")
 	out, err := o.Command(dir, 0, "env", "--chdir="+dir, "sh", "-c", "make -C paxos_kv && mkdir -p my/ebin && erlc -o my/ebin my_app.erl && "+

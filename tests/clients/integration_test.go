@@ -100,13 +100,11 @@ func startIntegrated(t *testing.T, o beam.OTP, name string, page integrationPage
 		{:module, _} = :code.load_binary(backend, ~c"page", code)
 
 		Application.load(:paxos_kv)
-		Application.put_env(:paxos_kv, :silence, %d)
 		Application.put_env(:paxos_kv, :nodes, Enum.map(String.split(%q, ","), &String.to_atom/1))
 		:ok = backend.init()
 		:ok = PaxosKV.Client.wait_for_quorum(60_000)
 		Probe.start()`,
-		erlclient.Build(t, o)+"/ebin", buildIntegrationSupport(t, o), dir,
-		erlclient.PatientSilence.Milliseconds(), erlclient.NodeNames(nodes))
+		erlclient.Build(t, o)+"/ebin", buildIntegrationSupport(t, o), dir, erlclient.NodeNames(nodes))
 	e.Eval("%s", page.functions)
 	e.Eval(`{:ok, [], meta} = MyApp.Registry.child_spec(Bank, [])
 		Probe.supervise([{DynamicSupervisor, name: Aggregates}])

@@ -22,7 +22,7 @@ func TestErlangClientSurvivesCodeReloads(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := erlclient.StartPatientCluster(t)
-	e := erlclient.StartPatient(t, beam.All()[0], "reloads@127.0.0.1", network, nodes...)
+	e := erlclient.Start(t, beam.All()[0], "reloads@127.0.0.1", network, nodes...)
 	for _, module := range []string{"reload", "named", "held"} {
 		e.LoadErlang("../testdata/" + module + ".erl")
 	}
@@ -103,7 +103,6 @@ func TestElixirClientSurvivesRecompiles(t *testing.T) {
 	t.Parallel()
 	_, nodes, network := erlclient.StartPatientCluster(t)
 	e := startElixirClient(t, beam.All()[0], "recompiles@127.0.0.1", network, nodes...)
-	e.Eval("Application.put_env(:paxos_kv, :silence, %d)", erlclient.PatientSilence.Milliseconds())
 	e.Eval("Code.put_compiler_option(:ignore_module_conflict, true); "+elixirCart, 0)
 	e.Eval(`me = self(); lock = PaxosKV.Client.lock!(:l)
 		{:ok, cart} = GenServer.start(Cart, me, name: {:via, PaxosKV.Client.Names, :cart})

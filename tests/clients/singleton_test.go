@@ -52,7 +52,7 @@ func runs(t *testing.T, all []*beam.Node) (one *beam.Node, others []*beam.Node) 
 func TestSingletonFailsOver(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartCluster(t)
+	_, nodes, network := erlclient.StartPatientCluster(t)
 	all := supervised(t, nodes, network, "one", "two", "three")
 	const found = "gen_server:call({via, paxos_kv_singleton, single}, rev)"
 	before := "{0,<<>>,0}"

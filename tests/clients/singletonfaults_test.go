@@ -146,7 +146,7 @@ func TestFirstErlangClientCompetesForSingleton(t *testing.T) {
 	_, nodes, network := erlclient.StartPatientCluster(t)
 	old := beam.StartErlang(t, o, "old@127.0.0.1", network, "-pa", o.BuildClient(t, source)+"/ebin", "-paxos_kv", "nodes", erlclient.List(nodes))
 	old.Eval("{ok, _} = application:ensure_all_started(paxos_kv), ok")
-	both := []*beam.Node{old, erlclient.StartPatient(t, o, "new@127.0.0.1", network, nodes...)}
+	both := []*beam.Node{old, erlclient.Start(t, o, "new@127.0.0.1", network, nodes...)}
 	for _, e := range both {
 		e.LoadErlang("../testdata/single.erl")
 	}

@@ -95,7 +95,7 @@ func startGoHost(t *testing.T, c *cluster.Cluster) *goHost {
 	options := node.Options{System: node.System{DisableAnonMetrics: true},
 		Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 3, Logger: quiet})}}
 	wire, n, err := dist.Start(context.Background(), c.Name(4), options,
-		dist.Options{Cookie: c.Cookie(), EPMD: dist.EPMD{Off: true}, Listen: address(4), Log: quiet})
+		dist.Options{Cookie: c.Cookie(), EPMD: dist.EPMD{Off: true}, Listen: address(4), Silence: c.Silence(), Log: quiet})
 	require.NoError(t, err)
 	t.Cleanup(n.Stop)
 	for number := 1; number <= 3; number++ {
@@ -143,7 +143,7 @@ type erlangHost struct {
 }
 
 func startErlangHost(t *testing.T, c *cluster.Cluster, nodes []*cluster.Node) erlangHost {
-	e := erlclient.Start(t, beam.All()[0], "host@127.0.0.1", beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}, nodes...)
+	e := erlclient.Start(t, beam.All()[0], "host@127.0.0.1", erlclient.Network(c), nodes...)
 	e.LoadErlang("../testdata/tally.erl")
 	e.LoadErlang("testdata/alarm_tally.erl")
 	for _, kind := range []string{remembered, onDemand} {
@@ -203,7 +203,7 @@ func entityState(t *testing.T, c *cluster.Cluster, kind, id string) string {
 // were a day ahead of the clock.
 func TestEntitiesStartAgainAfterRestore(t *testing.T) {
 	eachHost(t, func(t *testing.T, startHost hostStarter) {
-		old, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
+		old, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: expect.Silence})
 		ahead := uint64(time.Now().Add(24 * time.Hour).UnixMicro())
 		cluster.OnFirst(t, old, 0, cluster.BackupOf(fmt.Sprintf(`{"key":"k","value":"1","rev":"%d.n@h#1"}`, ahead)), "restore")
 		h := startHost(t, old, nodes)
@@ -227,7 +227,7 @@ func TestEntitiesStartAgainAfterRestore(t *testing.T) {
 			require.NoError(t, g.kv.Close())
 		}
 
-		c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
+		c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: expect.Silence})
 		h = startHost(t, c, nodes)
 		require.Contains(t, cluster.OnFirst(t, c, 0, backup, "restore"), "restored: 5, holding something else: 0,")
 		require.True(t, expect.Within(2*time.Minute, func() bool { return h.running(remembered) >= 2 }), "remembered entities start")
@@ -257,7 +257,7 @@ func TestEntitiesStartAgainAfterRestore(t *testing.T) {
 func TestEntityCommand(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 3, cluster.Setup{})
+	c, nodes := cluster.Start(t, 3, cluster.Setup{Silence: expect.Silence})
 	run := func(status int, args ...string) string {
 		t.Helper()
 		return cluster.OnFirst(t, c, status, "", append([]string{"entity"}, args...)...)

@@ -41,9 +41,10 @@ func (e *erlangDriver) Eval(format string, args ...any) string {
 // startErlang starts a node with the client in a source directory, and connects it to a store node.
 // flags are passed to erl.
 func startErlang(t *testing.T, o beam.OTP, source, name string, network beam.Network, storeNode string, flags ...string) *erlangDriver {
+	network.Silence = expect.Silence // also with a released store
 	e := &erlangDriver{t: t}
 	flags = append(flags, "-pa", o.BuildClient(t, source)+"/ebin", "-kernel", "logger_level", "none",
-		"-paxos_kv", "nodes", "['"+storeNode+"']", "silence", patientSilence)
+		"-paxos_kv", "nodes", "['"+storeNode+"']")
 	e.Node = beam.StartErlang(t, o, name+"@127.0.0.1", network, flags...)
 	e.LoadErlang("../testdata/counter.erl")
 	e.Eval("{ok, _} = application:ensure_all_started(paxos_kv), counter:setup(), counter:capture_log()")
@@ -51,7 +52,7 @@ func startErlang(t *testing.T, o beam.OTP, source, name string, network beam.Net
 }
 
 // patientSilence is the client's parameter silence, in milliseconds.
-var patientSilence = fmt.Sprint(erlclient.PatientSilence.Milliseconds())
+var patientSilence = fmt.Sprint(expect.Silence.Milliseconds())
 
 // startErlang starts an Erlang node beside the store. The members use no EPMD, so they dial it.
 func (s store) startErlang(t *testing.T, o beam.OTP, source, name string, flags ...string) *erlangDriver {

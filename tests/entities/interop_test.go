@@ -45,7 +45,7 @@ func TestGoAndElixirCallEachOther(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
 	_, nodes, network := erlclient.StartPatientCluster(t)
-	g, iex := startSpare(t, "go", nodes, network, erlclient.PatientSilence), startElixir(t, nodes, network)
+	g, iex := startSpare(t, "go", nodes, network, expect.Silence), startElixir(t, nodes, network)
 	iex.Eval("%s", elixirAccount)
 	iex.Eval("{:ok, _} = Supervisor.start_link([{PaxosKV.Client.Entity, name: :accounts, module: Account}, " +
 		"{PaxosKV.Client.Entity, name: :counters}], strategy: :one_for_one)")
@@ -98,7 +98,7 @@ func startElixir(t *testing.T, members []*cluster.Node, network beam.Network) *b
 	iex := beam.StartElixir(t, otp25, "iex@127.0.0.1", network)
 	iex.Eval("true = Code.append_path(%q)", erlclient.Build(t, otp25)+"/ebin")
 	iex.Eval("Code.require_file(%q); :ok", repo.Path("clients/elixir/lib/paxos_kv/client/entity.ex"))
-	iex.Eval("Application.put_all_env([paxos_kv: [nodes: [:%q], silence: %s]], persistent: true)", members[0].Name, patientSilence)
+	iex.Eval("Application.put_all_env([paxos_kv: [nodes: [:%q]]], persistent: true)", members[0].Name)
 	iex.Eval("{:ok, _} = Application.ensure_all_started(:paxos_kv)")
 	return iex
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/sup"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
@@ -95,8 +96,8 @@ func startStore(t *testing.T) store { return startStoreIn(t, "") }
 func startStoreIn(t *testing.T, dir string) store {
 	log := new(spawn.Logs)
 	o := paxoskvtest.Options{Store: app.Options{Logger: slog.New(slog.NewTextHandler(log, nil)), Limits: storeLimits, DataDir: dir},
-		Buckets: map[string]sup.BucketOptions{emptiable: {Emptiable: true}}, Silence: erlclient.PatientSilence}
-	return store{paxoskvtest.StartWith(t, members, o), cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort(), log}
+		Buckets: map[string]sup.BucketOptions{emptiable: {Emptiable: true}}}
+	return store{apptest.ClusterWith(t, members, o), cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort(), log}
 }
 
 func (s store) goMember(t *testing.T, index int) *goDriver {

@@ -20,8 +20,8 @@ func TestBEAM(t *testing.T) {
 	_, members, network := erlclient.StartPatientCluster(t)
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
-		caller := erlclient.StartPatient(t, o, "caller"+o.Release+"@127.0.0.1", network, members...)
-		other := erlclient.StartPatient(t, o, "other"+o.Release+"@127.0.0.1", network, members...)
+		caller := erlclient.Start(t, o, "caller"+o.Release+"@127.0.0.1", network, members...)
+		other := erlclient.Start(t, o, "other"+o.Release+"@127.0.0.1", network, members...)
 		loadModules(t, o, caller, other)
 
 		var all []expectation

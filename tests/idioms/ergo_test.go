@@ -9,7 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
-	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 )
 
 // idiom is a use of ergo's gen.Server. want and differs have its result as fmt.Sprint formats it.
@@ -28,7 +28,7 @@ func TestErgo(t *testing.T) {
 	t.Parallel()
 	// Some idioms make the hosts log errors.
 	quiet := app.Options{Logger: slog.New(slog.DiscardHandler)}
-	c := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Store: quiet, Silence: erlclient.PatientSilence})
+	c := apptest.ClusterWith(t, 3, paxoskvtest.Options{Store: quiet})
 	for _, i := range ergoIdioms {
 		t.Run(i.name, func(t *testing.T) {
 			var running sync.WaitGroup

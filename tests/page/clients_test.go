@@ -14,7 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/dist"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -24,7 +24,7 @@ import (
 func TestStatusPageShowsClientsMutableKeysAndFailedPuts(t *testing.T) {
 	parts.Need(t, parts.Chromium)
 	t.Parallel()
-	c, ctx := paxoskvtest.Start(t, 3), t.Context()
+	c, ctx := apptest.Cluster(t, 3), t.Context()
 	kv := c.Store(0)
 	const client = "shop@127.0.0.1"
 	wire, shop, err := dist.Start(context.Background(), client, node.Options{System: node.System{DisableAnonMetrics: true}},

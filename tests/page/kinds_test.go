@@ -33,7 +33,7 @@ func TestStatusPageShowsHostsOfEntities(t *testing.T) {
 	parts.Need(t, parts.Chromium)
 	t.Parallel()
 	const markup = "<img src=x onerror=pwned=1>"
-	c := paxoskvtest.StartWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3}})
+	c := apptest.ClusterWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3}})
 	actor := &lingering{release: make(chan struct{})}
 	t.Cleanup(func() { close(actor.release) })
 	host := func(kind entity.Kind, nodes ...int) (last gen.Process) {

@@ -2,7 +2,7 @@
 //
 //   - expect: waits for a condition or a channel value
 //   - machinetest: a deterministic in-memory cluster of state machines
-//   - apptest: an ergo node in the test's process, with or without the store
+//   - apptest: ergo nodes in the test's process, with or without the store, and clusters of them
 //   - storetest: fixtures on clusters of package paxoskvtest
 //   - cluster, agent: store nodes as OS processes
 //   - beam: Erlang and Elixir nodes that evaluate expressions

@@ -2,7 +2,7 @@
 // that make calls and collect messages.
 //
 // Each node stops when its test finishes. Store and Ready rely on paxoskv.Default, so their tests
-// must not run in parallel. Package paxoskvtest starts clusters, also in parallel tests.
+// must not run in parallel. Cluster also works in parallel tests.
 package apptest
 
 import (

@@ -38,6 +38,9 @@ type Network struct {
 	EPMDPort uint16
 	// Passive nodes only accept connections.
 	Passive bool
+	// Silence is the silence timeout of the store's nodes, which the client paxos_kv has to know.
+	// 0 selects the default.
+	Silence time.Duration
 	// On starts the process; nil selects the caller's thread.
 	On spawn.Starter
 }
@@ -54,6 +57,9 @@ func (n Network) flags() []string {
 	flags := []string{"-start_epmd", "false", "-connect_all", "false"}
 	if n.Passive {
 		flags = append(flags, "-kernel", "dist_auto_connect", "never")
+	}
+	if n.Silence != 0 {
+		flags = append(flags, "-paxos_kv", "silence", fmt.Sprint(n.Silence.Milliseconds()))
 	}
 	return flags
 }

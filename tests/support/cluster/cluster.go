@@ -195,6 +195,9 @@ func (c *Cluster) StartAgent(program string, number int, change ...func(*agent.C
 	return n
 }
 
+// Silence returns Setup.Silence.
+func (c *Cluster) Silence() time.Duration { return c.setup.Silence }
+
 // Disk returns the data directory of a node.
 func (c *Cluster) Disk(number int) string { return filepath.Join(c.setup.Disk, c.Name(number)) }
 

@@ -52,14 +52,6 @@ func Start(t *testing.T, o beam.OTP, name string, n beam.Network, nodes ...*clus
 	return e
 }
 
-// StartPatient is Start with PatientSilence.
-func StartPatient(t *testing.T, o beam.OTP, name string, n beam.Network, nodes ...*cluster.Node) *beam.Node {
-	t.Helper()
-	e := Start(t, o, name, n, nodes...)
-	e.Eval("application:set_env(paxos_kv, silence, %d)", PatientSilence.Milliseconds())
-	return e
-}
-
 // List is the list of the names of nodes.
 func List(nodes []*cluster.Node) string {
 	var names []string

@@ -84,20 +84,21 @@ func StartCluster(t *testing.T) (*cluster.Cluster, []*cluster.Node, beam.Network
 	return startCluster(t, 0)
 }
 
-// PatientSilence is a silence timeout for tests without partitions. With the default, a VM that
-// gets no CPU time for a second or two on a loaded machine gives up its locks, names and entities.
-const PatientSilence = time.Minute
-
-// StartPatientCluster is StartCluster with PatientSilence.
+// StartPatientCluster is StartCluster with expect.Silence, also for the clients on its network.
 func StartPatientCluster(t *testing.T) (*cluster.Cluster, []*cluster.Node, beam.Network) {
 	t.Helper()
-	return startCluster(t, PatientSilence)
+	return startCluster(t, expect.Silence)
 }
 
 func startCluster(t *testing.T, silence time.Duration) (*cluster.Cluster, []*cluster.Node, beam.Network) {
 	t.Helper()
 	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: silence})
-	return c, nodes, beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}
+	return c, nodes, Network(c)
+}
+
+// Network returns the configuration for Erlang and Elixir nodes beside a cluster.
+func Network(c *cluster.Cluster) beam.Network {
+	return beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort(), Silence: c.Silence()}
 }
 
 // Link makes a node dial an Erlang node.

@@ -10,6 +10,11 @@ import (
 // takes on a loaded machine, because only a failing test reaches it.
 const Timeout = time.Minute
 
+// Silence is the silence timeout for tests that are not about failure detection. With the default,
+// a node that gets no CPU time for a second or two on a loaded machine gives up its locks, names
+// and entities.
+const Silence = time.Minute
+
 // maxPollInterval is the limit up to which the polling interval doubles, starting from one
 // millisecond.
 const maxPollInterval = 10 * time.Millisecond

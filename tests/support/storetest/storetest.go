@@ -21,7 +21,7 @@ import (
 // WithSpare starts three members and a spare.
 func WithSpare(t *testing.T) *paxoskvtest.Cluster {
 	parts.Long(t)
-	return paxoskvtest.StartWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3}})
+	return apptest.ClusterWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3}})
 }
 
 // WaitersOn returns the number of clients that are queued on the given nodes.
