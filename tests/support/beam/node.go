@@ -83,16 +83,10 @@ func StartErlang(t testing.TB, o OTP, name string, n Network, flags ...string) *
 	driver := o.writeDriver(t, dir, "driver.erl")
 	args := append([]string{"+pc", "unicode", "-noshell", "-name", name, "-setcookie", n.Cookie}, n.flags()...)
 	args = append(args, flags...)
-	args = append(args, "-eval", load(driver)+", driver:start()")
+	args = append(args, "-eval", o.loader(t, driver)+", driver:start()")
 	e := start(t, o, dir, name, n, o.Command(dir, n.EPMDPort, "erl", args...))
 	require.Equal(t, fmt.Sprintf("%q", o.Release), e.Eval("erlang:system_info(otp_release)"))
 	return e
-}
-
-// load returns an expression that compiles and loads an Erlang module.
-func load(file string) string {
-	return fmt.Sprintf("(fun(File) -> {ok, Module, Binary} = compile:file(File, [binary, report]), "+
-		"{module, Module} = code:load_binary(Module, File, Binary) end)(%q)", file)
 }
 
 // StartElixir starts a node that evaluates Elixir expressions.
@@ -197,5 +191,5 @@ func (n *Node) LoadErlang(file string) {
 	n.t.Helper()
 	to := path.Join(n.dir, filepath.Base(file)) // where the node finds it
 	require.NoError(n.t, copyAll(file, filepath.Join(n.o.root, to)))
-	n.Eval("%s", load(to))
+	n.Eval("%s", n.o.loader(n.t, to))
 }

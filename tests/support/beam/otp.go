@@ -14,7 +14,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/tests/support/cache"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
@@ -136,44 +135,6 @@ func (o OTP) Dir(t testing.TB, paths ...string) string {
 	inside, err := filepath.Rel("/"+o.root, dir)
 	require.NoError(t, err)
 	return "/" + inside
-}
-
-// BuildClient returns the directory of a compiled copy of the application paxos_kv. Compiling takes
-// seconds, so the result is cached for each installation and content of the sources.
-func (o OTP) BuildClient(t testing.TB, source string) string {
-	t.Helper()
-	dir := o.Dir(t, source) + "/paxos_kv"
-	ebin := filepath.Join(o.root, dir, "ebin")
-	cached, err := cache.Dir(o.clientKey(t, dir), func(to string) error {
-		if out, err := o.Command(dir, 0, "env", "--chdir="+dir, "sh", "-c", compileClient).CombinedOutput(); err != nil {
-			return fmt.Errorf("compiling the client: %w: %s", err, out)
-		}
-		return os.CopyFS(to, os.DirFS(ebin))
-	})
-	require.NoError(t, err)
-	require.NoError(t, os.RemoveAll(ebin))
-	require.NoError(t, os.CopyFS(ebin, os.DirFS(cached)))
-	return dir
-}
-
-// compileClient compiles the application, as its documentation describes for users without a build
-// tool.
-const compileClient = "mkdir -p ebin && erlc -o ebin src/*.erl && cp src/paxos_kv.app.src ebin/paxos_kv.app"
-
-// clientKey returns the cache key of the application in dir.
-func (o OTP) clientKey(t testing.TB, dir string) string {
-	t.Helper()
-	inputs := []string{o.Release, o.root, o.prefix, compileClient}
-	for _, folder := range []string{"src", "include"} {
-		files, err := filepath.Glob(filepath.Join(o.root, dir, folder, "*"))
-		require.NoError(t, err)
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			require.NoError(t, err)
-			inputs = append(inputs, filepath.Base(file), string(text))
-		}
-	}
-	return cache.Key("ebin", inputs...)
 }
 
 // Write writes a file. path is a path inside the chroot.
