@@ -3,6 +3,7 @@ package entity_test
 import (
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/term"
@@ -95,22 +97,51 @@ func TestStalledPlainCastsBlockNoDeleteAndAreLoggedAtStop(t *testing.T) {
 	f.log.await(t, "casts=3 reason=")
 }
 
-// The sender exceeds the limit of 4,096 waiting requests unless the host slows it down.
+// The sender exceeds the limit of 4,096 waiting requests unless the host slows it down. The host
+// ends that during a stall, which a loaded machine can cause too.
 func TestFastSenderIsSlowedDownNearLimit(t *testing.T) {
 	t.Parallel()
 	var isSent atomic.Bool
+	var callbacks gapMeter
 	f := start(t, 1, entity.Kind{Actor: &counter{custom: func(p *gen.ServerProcess, _ gen.ServerFrom) (etf.Term, gen.ServerStatus) {
+		callbacks.mark()
 		if !isSent.Load() {
 			time.Sleep(time.Millisecond)
 		}
 		p.State.(*count).n++
 		return nil, gen.ServerStatusOK
 	}}})
-	const casts = 4500
-	ctx := apptest.Context(t)
-	for range casts {
-		require.NoError(t, f.Cast(ctx, f.Node(0), "a", custom))
+	ctx, casts := apptest.Context(t), 0
+	callbacks.mark()
+	for ; casts < 4500; casts++ {
+		if err := f.Cast(ctx, f.Node(0), "a", custom); err != nil {
+			require.ErrorIs(t, err, paxoskv.ErrBusy)
+			require.Greater(t, callbacks.mark(), time.Second/2, "a cast is refused without a stall")
+			break
+		}
 	}
 	isSent.Store(true)
-	require.Equal(t, casts, f.call(0, "a", get))
+	expect.Eventually(t, "each acknowledged cast is handled", func() (bool, any) {
+		n, err := f.try(0, "a", get)
+		return n == casts, []any{n, err}
+	})
+}
+
+// gapMeter measures the longest interval between events.
+type gapMeter struct {
+	mu      sync.Mutex
+	last    time.Time
+	longest time.Duration
+}
+
+// mark records an event, and returns the longest interval so far.
+func (m *gapMeter) mark() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := time.Now()
+	if !m.last.IsZero() {
+		m.longest = max(m.longest, now.Sub(m.last))
+	}
+	m.last = now
+	return m.longest
 }

@@ -46,3 +46,25 @@ func TestSenderIsDelayedByExcessOfBacklog(t *testing.T) {
 		require.Equal(t, acknowledged, in.acknowledgement(), "the instance has stalled during that delay")
 	})
 }
+
+// On a loaded node, a burst can reach the limit before the process has handled its first wakeup.
+func TestIdleTimeIsNoStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in := &Instance{host: new(Host), slot: new(slot), record: new(record)}
+		in.inbox.load, in.begunAt = new(load), time.Now()
+		waiting := queue{load: new(load)}
+		cast := func(n int) {
+			for range n {
+				waiting.push(&attempt{Request: Request{Op: Cast}})
+			}
+			in.take(&waiting)
+		}
+		time.Sleep(time.Hour)
+		cast(1)
+		time.Sleep(maxCastDelay / 4)
+		cast(maxEntityRequests - 1)
+		require.Equal(t, maxEntityRequests/16, waiting.len())
+		require.Equal(t, maxCastDelay*3/4, in.castDelay(), "a stall counts from the first cast")
+		in.roomTimer.Stop()
+	})
+}

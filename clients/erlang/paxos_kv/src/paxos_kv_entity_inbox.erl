@@ -71,11 +71,19 @@ new(Subject, Budget) ->
 -spec serve(Server :: pid(), TakesRequests :: boolean(), inbox()) -> inbox().
 serve(Server, Takes, I) ->
     I#inbox{mailbox = paxos_kv_entity_mailbox:open(Server, Takes), failed = false,
-            progressed = false, pacing = paxos_kv_entity_pacing:serve(I#inbox.pacing)}.
+            progressed = false, pacing = paxos_kv_entity_pacing:resume(I#inbox.pacing)}.
 
 %% @doc Adds a decoded request, which the caller has charged to the budget.
 -spec push(request(), inbox()) -> inbox().
-push(Request, #inbox{calls = Calls, casts = Casts} = I) ->
+push(Request, #inbox{pacing = Pacing} = I) ->
+    case is_idle(I) andalso count(I) =:= 0 of
+        true ->
+            enqueue(Request, I#inbox{pacing = paxos_kv_entity_pacing:resume(Pacing)});
+        false ->
+            enqueue(Request, I)
+    end.
+
+enqueue(Request, #inbox{calls = Calls, casts = Casts} = I) ->
     case paxos_kv_entity_request:type(Request) of
         cast ->
             I#inbox{casts = paxos_kv_entity_queue:put(Request, Casts)};
@@ -211,7 +219,7 @@ end_call(Key, Reply, #inbox{unanswered = Unanswered} = I) ->
     I#inbox{unanswered = maps:remove(Key, Unanswered)}.
 
 take_back(Requests, I) ->
-    lists:foldl(fun(Request, Acc) -> unless_refused(fun push/2, Request, Acc) end, I, Requests).
+    lists:foldl(fun(Request, Acc) -> unless_refused(fun enqueue/2, Request, Acc) end, I, Requests).
 
 finish(Reply, Request, I) ->
     refund(Request, I),

@@ -5,7 +5,7 @@
 -module(paxos_kv_entity_pacing).
 
 -export([new/0,
-         serve/1,
+         resume/1,
          began/1,
          ended/1,
          is_stalled/1,
@@ -18,7 +18,7 @@
 -record(pacing, {
     %% The latest service times, the newest first.
     samples = [] :: [non_neg_integer()],
-    %% The monotonic time at which the last request, or else the instance, has begun.
+    %% The monotonic time at which the last request has begun, or of a later resume/1.
     began_at = 0 :: integer(),
     is_measuring = false :: boolean()
 }).
@@ -38,9 +38,10 @@
 new() ->
     #pacing{}.
 
-%% @doc Notes a new instance. The samples stay.
--spec serve(pacing()) -> pacing().
-serve(P) ->
+%% @doc Notes a new instance or the end of idle time, so that the time before is no stall. The
+%% samples stay.
+-spec resume(pacing()) -> pacing().
+resume(P) ->
     P#pacing{began_at = erlang:monotonic_time(microsecond), is_measuring = false}.
 
 %% @doc Notes the start of a request, which ends the service time of the previous one.

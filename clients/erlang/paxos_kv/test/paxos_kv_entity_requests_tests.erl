@@ -9,6 +9,7 @@
 -define(LIMIT, 4096).
 %% In milliseconds.
 -define(PATIENT, 60000).
+-define(STALL, 1000).
 
 -record(slot, {server, budget, requests, alarm, dispatcher, goal = stay, reached = false}).
 
@@ -43,6 +44,7 @@ requests_test_() ->
              fun expired_call_does_not_begin/1,
              fun late_call_is_refused_only_in_overload/1,
              fun cast_waits_near_limit_unless_instance_stalls/1,
+             fun idle_time_is_no_stall/1,
              fun host_limits_bytes_and_requests/1,
              fun adopted_casts_precede_waiting_requests/1,
              fun malformed_batch_is_refused_whole/1,
@@ -152,8 +154,20 @@ overload(Unit, S) ->
 cast_waits_near_limit_unless_instance_stalls(S) ->
     Waiting = add(cast, last, ?PATIENT, casts(lists:seq(1, 3840), block(S))),
     {{ok, _}, Accepted} = reply(last, Waiting),
-    ?assert(paxos_kv_entity_pacing:is_stalled(paxos_kv_entity_inbox:pacing(inbox(Accepted)))),
+    ?assert(is_stalled(Accepted)),
     expect(0, {error, busy}, add(cast, 0, ?PATIENT, casts(lists:seq(3842, ?LIMIT), Accepted))).
+
+%% The suspended instance stands for one that a loaded node has not scheduled yet.
+idle_time_is_no_stall(#slot{server = Server} = S) ->
+    ok = sys:suspend(Server),
+    ok = timer:sleep(?STALL),
+    Before = erlang:monotonic_time(millisecond),
+    Queued = casts([1], S),
+    ?assert(not is_stalled(Queued) orelse erlang:monotonic_time(millisecond) - Before >= ?STALL),
+    ok = timer:sleep(?STALL),
+    Stalled = casts([2], Queued),
+    ?assert(is_stalled(Stalled)),
+    Stalled.
 
 %% The other entities of the host have used its budget. An instance without a backlog accepts one.
 host_limits_bytes_and_requests(#slot{budget = Budget} = S) ->
@@ -250,6 +264,9 @@ inbox(#slot{requests = Requests}) ->
 
 is_idle(S) ->
     paxos_kv_entity_inbox:is_idle(inbox(S)).
+
+is_stalled(S) ->
+    paxos_kv_entity_pacing:is_stalled(paxos_kv_entity_inbox:pacing(inbox(S))).
 
 %% The caller
 
