@@ -51,14 +51,17 @@ func TestWarmCallUsesNoStoreOperationAndSaveOneSwap(t *testing.T) {
 		}
 		return puts, gets
 	}
-	puts, gets := operations()
-	for range 20 {
-		f.call(0, id, get)
-		f.call(0, id, add)
-	}
-	putsAfter, getsAfter := operations()
-	require.Equal(t, puts+20, putsAfter)
-	require.Equal(t, gets, getsAfter)
+	// A host that has just started may still repeat the put of its info key.
+	expect.Eventually(t, "20 reads and 20 saves take 20 puts and no get", func() (bool, any) {
+		puts, gets := operations()
+		for range 20 {
+			f.call(0, id, get)
+			f.call(0, id, add)
+		}
+		putsAfter, getsAfter := operations()
+		used := [2]uint64{putsAfter - puts, getsAfter - gets}
+		return used == [2]uint64{20, 0}, used
+	})
 }
 
 func TestRequestsAreConvertedToTerms(t *testing.T) {

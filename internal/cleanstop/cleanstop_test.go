@@ -1,7 +1,6 @@
 package cleanstop_test
 
 import (
-	"context"
 	"log/slog"
 	"strings"
 	"sync"
@@ -190,13 +189,13 @@ func TestEntitiesSaveWhenAllNodesStop(t *testing.T) {
 
 func TestHostsMayDrainIfTheirFirstListingFails(t *testing.T) {
 	t.Parallel()
-	store := bucket.OfNode(start(t, 0).Node(0))
+	c := apptest.Cluster(t, 4)
+	store := bucket.OfNode(c.Node(0))
 	expect.Eventually(t, "a listing finds no host", func() bool {
 		return !cleanstop.HostsMayDrain(apptest.Context(t), store)
 	})
-	canceled, cancel := context.WithCancel(t.Context())
-	cancel()
-	require.True(t, cleanstop.HostsMayDrain(canceled, store))
+	c.Stop(2, 3) // the node still has a peer, but no quorum
+	require.True(t, cleanstop.HostsMayDrain(apptest.Context(t), store))
 }
 
 func TestHandoverTimeoutBoundsTheWaitForAnotherNode(t *testing.T) {

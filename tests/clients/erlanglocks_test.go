@@ -75,9 +75,10 @@ func TestErlangLockHasOneHolder(t *testing.T) {
 	require.Equal(t, "ok", a.Eval("receive {go, Unlocked} -> Unlocked after 30000 -> nothing end"))
 
 	// The holder's node goes, and then the store does.
-	a.Eval("{Waiting, Ref} = spawn_monitor(fun() -> {ok, L} = paxos_kv:lock(l, #{timeout => infinity}), true = link(L), receive after infinity -> ok end end), ok")
+	a.Eval("{Waiting, Ref} = spawn_monitor(fun() -> {ok, L} = paxos_kv:lock(l, #{timeout => infinity}), true = link(L), " +
+		"Before ! linked, receive after infinity -> ok end end), ok")
 	b.Kill()
-	beam.AwaitEval(t, a, "paxos_kv:get(l)", "{ok,'"+a.Name+"'}")
+	require.Equal(t, "{ok,'"+a.Name+"'}", a.Eval("receive linked -> paxos_kv:get(l) after 30000 -> nothing end"))
 	for _, n := range nodes[:2] {
 		n.Kill()
 	}
