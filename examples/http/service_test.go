@@ -18,7 +18,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/paxoskvtest"
-	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -106,7 +105,8 @@ func (w freezable) FlushError() error {
 }
 
 func startSite(t *testing.T) *site {
-	s := &site{Cluster: apptest.Cluster(t, 3)}
+	// The watches of a partitioned node end after the silence timeout, so it keeps its default.
+	s := &site{Cluster: paxoskvtest.Start(t, 3)}
 	for i := range 3 {
 		handler := s.Store(i).WritableHandler(token)
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

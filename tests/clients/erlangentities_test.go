@@ -9,7 +9,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
-	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
@@ -30,8 +29,7 @@ const entityFunctions = `
 // lines.
 func startTally(t *testing.T, o beam.OTP, name string, network beam.Network, nodes ...*cluster.Node) *beam.Node {
 	t.Helper()
-	network.Silence = expect.Silence // also with a released store
-	e := erlclient.Start(t, o, name+"@127.0.0.1", network, nodes...)
+	e := erlclient.StartPatient(t, o, name+"@127.0.0.1", network, nodes...)
 	e.LoadErlang(erlclient.Source + "/test/telemetry.erl")
 	e.LoadErlang("../testdata/tally.erl")
 	e.Eval("ok = tally:observe(), %s", entityFunctions)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
-	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
@@ -71,7 +70,7 @@ func TestErlangWatchPrefixSendsOnlyItsKeys(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := erlclient.StartPatientCluster(t)
-	e := erlclient.Start(t, beam.All()[0], "prefix@127.0.0.1", network, nodes...)
+	e := erlclient.StartPatient(t, beam.All()[0], "prefix@127.0.0.1", network, nodes...)
 	beam.AwaitEval(t, e, "{paxos_kv:has_quorum(), length(nodes(connected))}", "{true,3}")
 	checkPrefixWatches(t, e)
 
@@ -98,7 +97,6 @@ func TestErlangWatchPrefixWorksOnReleasedNodes(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	release.EachOf(t, release.Between(release.V01, release.V03), func(t *testing.T, r release.Release) {
 		nodes, network, _ := release.StartNode(t, r)
-		network.Silence = expect.Silence
-		checkPrefixWatches(t, erlclient.Start(t, beam.All()[0], "prefix@127.0.0.1", network, nodes...))
+		checkPrefixWatches(t, erlclient.StartPatient(t, beam.All()[0], "prefix@127.0.0.1", network, nodes...))
 	})
 }

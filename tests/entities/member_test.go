@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
@@ -34,7 +35,7 @@ func startMember(t *testing.T, c memberConfig, logs io.Writer) *goDriver {
 	o := node.Options{Applications: []gen.ApplicationBehavior{app.New(app.Options{Logger: log})}}
 	o.System.DisableAnonMetrics = true
 	_, n, err := dist.Start(t.Context(), c.Name, o, dist.Options{Cookie: c.Cookie, Connect: c.Peers,
-		EPMD: dist.EPMD{Port: c.EPMD, NoServe: true}, Silence: expect.Silence, Log: log})
+		EPMD: dist.EPMD{Port: c.EPMD, NoServe: true}, Silence: erlclient.PatientSilence, Log: log})
 	require.NoError(t, err)
 	t.Cleanup(n.Stop)
 	return newGoDriver(t, n)

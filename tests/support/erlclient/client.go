@@ -52,6 +52,13 @@ func Start(t *testing.T, o beam.OTP, name string, n beam.Network, nodes ...*clus
 	return e
 }
 
+// StartPatient is Start with PatientSilence, even if the store has the default timeout.
+func StartPatient(t *testing.T, o beam.OTP, name string, n beam.Network, nodes ...*cluster.Node) *beam.Node {
+	t.Helper()
+	n.Silence = PatientSilence
+	return Start(t, o, name, n, nodes...)
+}
+
 // List is the list of the names of nodes.
 func List(nodes []*cluster.Node) string {
 	var names []string

@@ -84,6 +84,9 @@ func StartCluster(t *testing.T) (*cluster.Cluster, []*cluster.Node, beam.Network
 	return startCluster(t, 0)
 }
 
+// PatientSilence is expect.Silence, for tests that are also compiled with a release.
+const PatientSilence = expect.Silence
+
 // StartPatientCluster is StartCluster with expect.Silence, also for the clients on its network.
 func StartPatientCluster(t *testing.T) (*cluster.Cluster, []*cluster.Node, beam.Network) {
 	t.Helper()
