@@ -1,4 +1,4 @@
-package docs_test
+package manual_test
 
 import (
 	"context"
@@ -42,7 +42,7 @@ func TestReadmeExamplesAreTested(t *testing.T) {
 		}
 	}
 	require.Len(t, examples, 3)
-	for i, file := range []string{"docs/readme_test.go", "docs/readme_test.go", "entity/example_test.go"} {
+	for i, file := range []string{"tests/manual/readme_test.go", "tests/manual/readme_test.go", "entity/example_test.go"} {
 		source, err := os.ReadFile(filepath.Join(root, file))
 		require.NoError(t, err)
 		require.Contains(t, unindented(string(source)), unindented(examples[i]))

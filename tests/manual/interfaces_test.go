@@ -1,4 +1,4 @@
-package docs_test
+package manual_test
 
 import (
 	"maps"
@@ -24,7 +24,7 @@ func TestOperationsTableMatchesInterfaces(t *testing.T) {
 		// beamVariants return a part of the result of a function in the table.
 		beamVariants = "pid node ping nodes_and_cluster_size "
 	)
-	rows := markdown.Read(t, "interfaces.md").Table("Operations")
+	rows := markdown.Read(t, root+"/docs/interfaces.md").Table("Operations")
 	for name, c := range map[string]struct {
 		column  string
 		offered []string
@@ -54,7 +54,7 @@ func TestOperationsTableMatchesInterfaces(t *testing.T) {
 
 // The operations with which the manual begins exist everywhere.
 func TestBasicOperationsHaveNoGaps(t *testing.T) {
-	rows := markdown.Read(t, "interfaces.md").Table("Operations")
+	rows := markdown.Read(t, root+"/docs/interfaces.md").Table("Operations")
 	basic := slices.IndexFunc(rows, func(row markdown.Row) bool { return row["Operation"] == "compare and delete" })
 	require.Greater(t, basic, 10)
 	for _, row := range rows[:basic+1] {
@@ -110,7 +110,7 @@ func routes(t *testing.T) (all []string) {
 
 // commands returns the commands in the table of cli.md, which is generated from the program.
 func commands(t *testing.T) (names []string) {
-	for _, row := range markdown.Read(t, "cli.md").Table("Commands") {
+	for _, row := range markdown.Read(t, root+"/docs/cli.md").Table("Commands") {
 		names = append(names, matches(row["Command"], "^`(?:\\./node )?((?:kv )?[a-z]+)")...)
 	}
 	return names

@@ -1,4 +1,4 @@
-package docs_test
+package manual_test
 
 import (
 	"encoding/json"
@@ -19,7 +19,7 @@ type jsonObject = map[string]any
 // docs/http.md has the routes, parameters and error statuses of the OpenAPI description, and its
 // samples have only fields of that. Package web checks the description against the server.
 func TestHTTPPageMatchesOpenAPI(t *testing.T) {
-	api, page := readOpenAPI(t), markdown.Read(t, "http.md")
+	api, page := readOpenAPI(t), markdown.Read(t, root+"/docs/http.md")
 
 	routes, statuses := map[string][]string{"GET /v1/openapi.json": nil}, make(map[string]bool)
 	for path := range api.at(api, "paths") {

@@ -1,7 +1,7 @@
-// Package docs_test checks the manual against the product: links resolve, Go examples compile,
+// Package manual_test checks the manual against the product: links resolve, Go examples compile,
 // commands exist, and console sessions print what the pages show. To have an example
 // checked, put it in a fenced block with the language go, sh or console.
-package docs_test
+package manual_test
 
 import (
 	"cmp"
@@ -20,7 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
-const root = ".."
+const root = "../.."
 
 // pages returns the text of every Markdown file in the repository, by its path from the root.
 func pages(t *testing.T) map[string]string {
@@ -160,7 +160,7 @@ func anchors(text string) (names []string) {
 
 // make bench rewrites both pages, and no edit may make them disagree.
 func TestReadmeFiguresComeFromPerformancePage(t *testing.T) {
-	page := markdown.Read(t, "performance.md")
+	page := markdown.Read(t, root+"/docs/performance.md")
 	measured := make(map[string]markdown.Row)
 	for _, row := range slices.Concat(page.Table("Latency and throughput"), page.Table("Node failure"), page.Table("Clients in three regions")) {
 		maps.Copy(row, measured[row["Store"]])

@@ -1,4 +1,4 @@
-package docs_test
+package manual_test
 
 import (
 	"os"
@@ -17,7 +17,7 @@ import (
 // The picture in docs/ergo.md shows the processes of a running application, in the order of their
 // start.
 func TestSupervisionTreeMatchesRunningNode(t *testing.T) {
-	picture := markdown.Read(t, "ergo.md").Block("text")
+	picture := markdown.Read(t, root+"/docs/ergo.md").Block("text")
 	var drawn, running []string
 	for _, m := range regexp.MustCompile(`(?m)^(.*)── (\S+)`).FindAllStringSubmatch(picture, -1) {
 		if nested := len([]rune(m[1])) > 1; nested {

@@ -1,4 +1,4 @@
-package docs_test
+package manual_test
 
 import (
 	"testing"
@@ -9,11 +9,11 @@ import (
 // textTasks returns the table of basic operations in the recipes.
 func textTasks(t *testing.T) []markdown.Row {
 	t.Helper()
-	return markdown.Read(t, "recipes.md").Table("Basic operations")
+	return markdown.Read(t, root+"/docs/recipes.md").Table("Basic operations")
 }
 
 // termTasks returns their table of operations on terms.
 func termTasks(t *testing.T) []markdown.Row {
 	t.Helper()
-	return markdown.Read(t, "recipes.md").Table("Write-once keys and terms")
+	return markdown.Read(t, root+"/docs/recipes.md").Table("Write-once keys and terms")
 }

@@ -1,4 +1,4 @@
-package docs_test
+package manual_test
 
 import (
 	"errors"
@@ -35,7 +35,7 @@ func TestLifeOfOneKey(t *testing.T) {
 	}
 	source, err := os.ReadFile("concepts_test.go")
 	require.NoError(t, err)
-	rows := markdown.Read(t, "concepts.md").Table("The life of one key")
+	rows := markdown.Read(t, root+"/docs/concepts.md").Table("The life of one key")
 	require.Len(t, rows, len(calls))
 
 	var revs []paxoskv.Rev

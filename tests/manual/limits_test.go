@@ -1,4 +1,4 @@
-package docs_test
+package manual_test
 
 import (
 	"go/ast"
@@ -26,7 +26,7 @@ import (
 // and the fields of sup.Options.
 func TestOptionsTableMatchesCode(t *testing.T) {
 	var flags, options, fields []string
-	for _, row := range markdown.Read(t, "limits.md").Table("Options") {
+	for _, row := range markdown.Read(t, root+"/docs/limits.md").Table("Options") {
 		var variables []string
 		for _, flag := range markdown.Code(row["Flag"]) {
 			flags, variables = append(flags, flag), append(variables, config.EnvOf(strings.TrimPrefix(flag, "--")))
@@ -84,7 +84,7 @@ func startOptions(t *testing.T) (names []string) {
 
 // The first rows of the table of limits have the configurable limits, with their defaults.
 func TestLimitsTableMatchesDefaults(t *testing.T) {
-	rows, defaults := markdown.Read(t, "limits.md").Table("Limits"), reflect.ValueOf(driver.DefaultLimits)
+	rows, defaults := markdown.Read(t, root+"/docs/limits.md").Table("Limits"), reflect.ValueOf(driver.DefaultLimits)
 	for i, f := range reflect.VisibleFields(defaults.Type()) {
 		require.Equal(t, strings.ToLower(f.Name), strings.ReplaceAll(markdown.Code(rows[i]["Limit"])[0], "-", ""))
 		size, err := typed.Size(rows[i]["Default"])
