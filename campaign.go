@@ -65,7 +65,7 @@ func (s *Store) Campaign(ctx context.Context, key any, lead func(ctx context.Con
 			wait = minCampaignBackoff
 		}
 		last = err
-		l.session.on.Logger().Warn("leader function failed; campaigning again after a backoff",
+		l.session.on.Driver.Logger().Warn("leader function failed; campaigning again after a backoff",
 			"key", coord.FormatName(key), "token", l.Token, "pause", wait, "err", err)
 		sleep.Jittered(ctx, wait)
 		wait = min(2*wait, maxCampaignBackoff)

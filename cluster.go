@@ -47,7 +47,7 @@ func (s *Store) WatchCluster(ctx context.Context) (<-chan ClusterInfo, error) {
 	go func() {
 		defer close(infos)
 		for sent := (ClusterInfo{}); ; {
-			changed := on.Changed()
+			changed := on.Driver.Changed()
 			now, to := infoOf(on), infos
 			if reflect.DeepEqual(now, sent) {
 				to = nil
@@ -56,7 +56,7 @@ func (s *Store) WatchCluster(ctx context.Context) (<-chan ClusterInfo, error) {
 			case to <- now:
 				sent = now
 			case <-changed:
-			case <-on.Ended():
+			case <-on.Driver.Ended():
 				return
 			case <-ctx.Done():
 				return
@@ -84,7 +84,7 @@ func (s *Store) Resize(ctx context.Context, size int) error {
 	}
 	defer on.Gate.Leave()
 	done := make(chan error, 1)
-	on.Resize(ctx, size, func(err error) { done <- err })
+	on.Driver.Resize(ctx, size, func(err error) { done <- err })
 	return <-done
 }
 

@@ -124,7 +124,7 @@ func TestConfigLosesNoUpdate(t *testing.T) {
 func TestConfigFindsLatestVersionWithFewReads(t *testing.T) {
 	n := apptest.Store(t)
 	ctx := apptest.Context(t)
-	reads := &bucket.Any(n.Name()).Stats.Gets
+	reads := &bucket.Any(n.Name()).Driver.Stats.Gets
 	for version := range 130 {
 		before := reads.Load()
 		c, err := paxoskv.Default().Config(ctx, "versions")

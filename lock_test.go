@@ -34,10 +34,10 @@ func waiters(t testing.TB, ctx context.Context, kv *paxoskv.Store, earlier, many
 }
 
 // queued returns the number of waiters on a node.
-func queued(node string) int { return bucket.Any(node).Waiters() }
+func queued(node string) int { return bucket.Any(node).Driver.Waiters() }
 
 // putsBegun returns the number of puts started on the first node of startThree.
-func putsBegun() uint64 { return bucket.Any("a@127.0.0.1").Stats.Puts.Load() }
+func putsBegun() uint64 { return bucket.Any("a@127.0.0.1").Driver.Stats.Puts.Load() }
 
 // useAndUnlock checks that a lock is held, and unlocks it.
 func useAndUnlock(t testing.TB, kv *paxoskv.Store) func(*paxoskv.Lock, error) {

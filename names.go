@@ -131,10 +131,10 @@ func (s *Store) register(ctx context.Context, name any, pid etf.Pid, onLoss coor
 // the name is free.
 func terminateOnConflict(on *bucket.Store, p gen.Process, name any, other etf.Pid) {
 	if other == (etf.Pid{}) {
-		on.Logger().Warn("terminating a process, because its name was erased and another process may have had it since",
+		on.Driver.Logger().Warn("terminating a process, because its name was erased and another process may have had it since",
 			"name", coord.FormatName(name), "pid", term.Format(p.Self()))
 	} else {
-		on.Logger().Warn("terminating a process, because its name was lost in a partition and another process has registered it",
+		on.Driver.Logger().Warn("terminating a process, because its name was lost in a partition and another process has registered it",
 			"name", coord.FormatName(name), "pid", term.Format(p.Self()), "other", term.Format(other))
 	}
 	go ergoext.Shutdown(p, "name_conflict", conflictShutdownTimeout)

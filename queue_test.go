@@ -30,7 +30,7 @@ import (
 func TestLockIsFairAcrossNodes(t *testing.T) {
 	const rounds = 20
 	c := storetest.WithSpare(t)
-	stall := bucket.OfNode(c.Node(0)).Silence() / 20 // half of the timeout of a turn
+	stall := bucket.OfNode(c.Node(0)).Driver.Silence() / 20 // half of the timeout of a turn
 	for _, perNode := range [][]int{{1, 1, 1, 1}, {4, 1, 1, 1}, {1, 0, 0, 3}} {
 		key, clients := fmt.Sprint(perNode), perNode[0]+perNode[1]+perNode[2]+perNode[3]
 		ctx, cancel := context.WithCancel(apptest.Context(t))

@@ -31,7 +31,7 @@ type Session struct {
 // NewSession waits until this node is directly connected to a quorum, and starts a session. ctx
 // bounds only the wait; canceling it later does not close the session.
 func (s *Store) NewSession(ctx context.Context) (*Session, error) {
-	if err := s.waitForQuorum(ctx, (*bucket.Store).Quorum); err != nil {
+	if err := s.waitForQuorum(ctx, bucket.HasQuorum); err != nil {
 		return nil, err
 	}
 	b, err := s.findBucket(ctx)
@@ -60,7 +60,7 @@ func (s *Session) exitCause(cut error) error {
 	switch {
 	case cut != nil:
 		return cut
-	case s.on.IsStopped():
+	case s.on.Driver.IsStopped():
 		return ErrClosed
 	}
 	return fmt.Errorf("%w: the session process has exited", ErrErased)

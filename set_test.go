@@ -93,7 +93,7 @@ func TestDeletePrefixErasesOnlyMutableKeys(t *testing.T) {
 func TestSetOfUnknownKeyNeedsNoRead(t *testing.T) {
 	c, ctx, ok := storetest.WithSpare(t), apptest.Context(t), succeeding(t)
 	for _, node := range []int{0, 3} {
-		reads := &bucket.OfNode(c.Node(node)).Stats.Gets
+		reads := &bucket.OfNode(c.Node(node)).Driver.Stats.Gets
 		before := reads.Load()
 		require.Equal(t, node == 0, ok(c.Store(node).Set(ctx, "k", node)).Created)
 		require.Equal(t, before, reads.Load())

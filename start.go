@@ -117,6 +117,6 @@ func (s *Store) waitReady(ctx context.Context, buckets []string) error {
 		if ctx.Err() != nil {
 			return fmt.Errorf("%w: %s (%w)", ErrNoQuorum, missing, context.Cause(ctx))
 		}
-		s.on.Logger().Warn("still waiting for a quorum", "cause", missing)
+		s.on.Driver.Logger().Warn("still waiting for a quorum", "cause", missing)
 	}
 }

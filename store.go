@@ -105,7 +105,7 @@ func (s *Store) WaitForBucket(ctx context.Context) error {
 // WaitForQuorum waits until a quorum is reachable, directly or through a relay. It returns
 // ErrNoQuorum if ctx is canceled first, and ErrClosed if the store has stopped.
 func (s *Store) WaitForQuorum(ctx context.Context) error {
-	return s.waitForQuorum(ctx, (*bucket.Store).Serves)
+	return s.waitForQuorum(ctx, bucket.Serves)
 }
 
 func (s *Store) waitForQuorum(ctx context.Context, holds func(*bucket.Store) bool) error {
@@ -134,7 +134,7 @@ func (s *Store) wait(ctx context.Context, missing error, holds func(*bucket.Stor
 // keeps running; see package sup.
 func (s *Store) Done() <-chan struct{} {
 	if on := s.resolve(); on != nil {
-		return on.Ended()
+		return on.Driver.Ended()
 	}
 	done := make(chan struct{})
 	close(done)
@@ -190,10 +190,10 @@ func (s *Store) scoped(ctx context.Context) *Store {
 func (s *Store) running() (*bucket.Store, error) {
 	on := s.resolve()
 	switch {
-	case on != nil && on.Running():
+	case on != nil && on.Driver.Running():
 		return on, nil
-	case on != nil && on.Err() != nil:
-		return nil, on.Err()
+	case on != nil && on.Driver.Err() != nil:
+		return nil, on.Driver.Err()
 	}
 	return nil, fmt.Errorf("%w: %s", ErrClosed, s.describeMissing())
 }
@@ -240,7 +240,7 @@ func (s *Store) findBucket(ctx context.Context) (*bucket.Bucket, error) {
 		return nil, err
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
-	case !on.Attached():
+	case !on.Driver.Attached():
 		return nil, fmt.Errorf("%w: the cluster service of %s has exited", ErrClosed, on.Name())
 	}
 	return nil, s.errUnknownBucket()

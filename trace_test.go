@@ -154,7 +154,7 @@ func TestConflictIsNoFailure(t *testing.T) {
 		"delete applied=false", "swap error applied=false"} {
 		require.Equal(t, want, expect.Receive(t, "a span", spans.ended))
 	}
-	results := &bucket.Any(name).Stats.PutResults
+	results := &bucket.Any(name).Driver.Stats.PutResults
 	require.Equal(t, []uint64{2, 1}, []uint64{results.Succeeded.Load(), results.Failed.Load()})
 }
 

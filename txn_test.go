@@ -52,7 +52,7 @@ func TestTxnAppliesAllWritesOrNone(t *testing.T) {
 		lock.Unlock()
 		requireErasedSoon(t, kv, "to")
 	}
-	stats := &bucket.OfNode(c.Node(0)).Stats.Txns
+	stats := &bucket.OfNode(c.Node(0)).Driver.Stats.Txns
 	require.Equal(t, []uint64{2, 6}, []uint64{stats.Commits.Load(), stats.Conflicts.Load()})
 }
 

@@ -93,7 +93,7 @@ func (s *Store) follow(ctx context.Context, subscribe func(*bucket.Bucket) (*buc
 			}
 			select {
 			case events <- s.event(c):
-			case <-b.Store().Ended():
+			case <-b.Store().Driver.Ended():
 				return
 			case <-ctx.Done():
 				return

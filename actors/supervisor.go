@@ -85,7 +85,7 @@ func (s *supervisor) ProcessInit(p gen.Process, args ...etf.Term) (gen.ProcessSt
 		return gen.ProcessState{}, err
 	}
 	if r.store != nil {
-		r.store.Logger().Error(err.Error())
+		r.store.Driver.Logger().Error(err.Error())
 	}
 	refused := refusal{reason: reason}
 	if now := time.Now().UnixNano(); r.dynamic && now-s.refusedAt.Swap(now) < int64(2*refusalInterval) {
@@ -159,7 +159,7 @@ func (r *run) prepare() (reason string, err error) {
 	case r.needsName:
 		return "already_started", fmt.Errorf("cannot register the supervisor of the %s as %q: %w; choose another SupervisorName", r.description, r.name, lib.ErrTaken)
 	default:
-		r.store.Logger().Warn("the supervisor of a bucket is not registered under the bucket's name, which another process has; "+
+		r.store.Driver.Logger().Warn("the supervisor of a bucket is not registered under the bucket's name, which another process has; "+
 			"set SupervisorName or Unregistered in the bucket's options", "bucket", r.name)
 		r.name = ""
 	}
@@ -174,8 +174,8 @@ func (r *run) prepare() (reason string, err error) {
 func (r *run) handleNext() (reason string) {
 	from := r.p.ProcessChannels()
 	var storeEnded <-chan struct{}
-	if r.runsStore && !r.store.OwnsNode() { // a node that stops anyway reports the cause until then
-		storeEnded = r.store.Ended()
+	if r.runsStore && !r.store.Driver.OwnsNode() { // a node that stops anyway reports the cause until then
+		storeEnded = r.store.Driver.Ended()
 	}
 	select {
 	case x := <-from.GracefulExit:
@@ -284,7 +284,7 @@ func (r *run) restartChildren() (reason string) {
 func (r *run) followStore() (reason string) {
 	r.storeMade = bucket.Made()
 	current, err := bucket.OfProcess(r.p)
-	if err != nil || current == r.store || current.IsStopped() {
+	if err != nil || current == r.store || current.Driver.IsStopped() {
 		return ""
 	}
 	r.stopChildren("shutdown", false)
@@ -320,14 +320,14 @@ func (r *run) terminate(reason string) {
 	r.stopChildren(reason, orderly)
 	cause := fmt.Errorf("the supervisor of the %s exited with the reason %s", r.description, reason)
 	switch {
-	case r.supervised || r.store.IsStopped():
+	case r.supervised || r.store.Driver.IsStopped():
 	case orderly && r.runsStore:
-		r.store.Shutdown(cause)
+		r.store.Driver.Shutdown(cause)
 	case orderly:
-	case r.runsStore || r.store.OwnsNode():
-		r.store.Fail(cause)
+	case r.runsStore || r.store.Driver.OwnsNode():
+		r.store.Driver.Fail(cause)
 	default:
-		r.store.Logger().Error("a bucket has stopped; start it again, or run it under a supervisor", "err", cause)
+		r.store.Driver.Logger().Error("a bucket has stopped; start it again, or run it under a supervisor", "err", cause)
 	}
 	if r.name != "" {
 		ergoext.Unregister(r.p, r.name, reason)

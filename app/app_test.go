@@ -67,7 +67,7 @@ func TestProposerExitFailsOnlyProcessRequests(t *testing.T) {
 	} {
 		go func() { replies[server] <- callers[server].Ask(t, server, message) }()
 	}
-	stats := &bucket.Any("").Stats
+	stats := &bucket.Any("").Driver.Stats
 	expect.Eventually(t, "all are in flight", func() bool { return stats.Puts.Load() == 2 && stats.Gets.Load() == 1 })
 	end := func(name string) {
 		_, _ = n.ProcessByName("PaxosKV.Sup").Children() // returns once the supervisor has finished the last restart

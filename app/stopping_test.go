@@ -164,7 +164,7 @@ func TestStoppingDefaultBucketFailsCallsInFlight(t *testing.T) {
 		_, err := paxoskv.Put(context.Background(), "k", 1)
 		ended <- err
 	}()
-	expect.Eventually(t, "both are in flight", func() bool { return bucket.OfNode(n).Stats.Puts.Load() == 2 })
+	expect.Eventually(t, "both are in flight", func() bool { return bucket.OfNode(n).Driver.Stats.Puts.Load() == 2 })
 	require.NoError(t, n.ProcessByName("PaxosKV").Exit("shutdown"))
 	require.ErrorIs(t, expect.Receive(t, "the Go caller", ended), paxoskv.ErrUnknownBucket)
 	require.Error(t, await[paxoskv.MessageReply[paxoskv.Entry]](t, c).Err)

@@ -58,7 +58,7 @@ func buildIndexes(b *testing.B, c *paxoskvtest.Cluster) {
 	}
 	for member := range 3 {
 		expect.Eventually(b, "the index", func() (complete bool) {
-			bucket.OfNode(c.Node(member)).View(func(v machine.View) { complete = v.Indexed() > 0 })
+			bucket.OfNode(c.Node(member)).Driver.View(func(v machine.View) { complete = v.Indexed() > 0 })
 			return complete
 		})
 	}

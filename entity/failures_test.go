@@ -79,7 +79,7 @@ func (a *faulty) Terminate(*gen.ServerProcess, string) { _ = a.failIn("Terminate
 func (f *fixture) requireLoggedOnce(a *faulty, id string) {
 	t := f.t
 	expect.Eventually(t, "the next instance starts", a.restarted.Load)
-	bucket.OfNode(f.Node(0)).Logger().Warn("end of the test")
+	bucket.OfNode(f.Node(0)).Driver.Logger().Warn("end of the test")
 	f.log.await(t, "end of the test")
 	log := f.log.String()
 	require.Equal(t, 1, strings.Count(log, "level=ERROR"))

@@ -288,7 +288,7 @@ func (f *fixture) awaitRecord(i int, id string, value any) {
 	})
 }
 
-func (f *fixture) stats(i int) *status.Stats { return &bucket.OfNode(f.Node(i)).Stats }
+func (f *fixture) stats(i int) *status.Stats { return &bucket.OfNode(f.Node(i)).Driver.Stats }
 
 func ids(n int) (all []string) {
 	for i := range n {

@@ -38,7 +38,7 @@ func TestNewConnectionMakesNoEntityCallIndeterminate(t *testing.T) {
 	defer ergoext.GlobalMu.Unlock()
 	healing.Go(c.Heal)
 	expect.Eventually(t, "the handshake is complete", func() bool {
-		_, serial := bucket.OfNode(caller).Peers().Transport().Link(c.Node(1).Name())
+		_, serial := bucket.OfNode(caller).Driver.Peers().Transport().Link(c.Node(1).Name())
 		return serial != 0
 	})
 

@@ -116,7 +116,7 @@ func (n *incarnation) connectedTo(peer *incarnation) bool {
 // every seat that can be filled, and votes if it has a seat itself.
 func (n *incarnation) checkMembership() error {
 	info := n.handle.Cluster()
-	config, up, voting := n.store.Membership()
+	config, up, voting := n.store.Driver.Membership()
 	if config == nil || !info.Quorum || len(up) < min(info.Size, len(info.Nodes)) ||
 		!voting && slices.Contains(paxos.Names(config.Members()), n.node.Name()) {
 		return fmt.Errorf("%s is waiting for the members of its cluster: %+v", n.node.Name(), info)

@@ -121,7 +121,7 @@ func serve(ctx context.Context, b *bucket.Bucket, r request.ToAcceptor) (etf.Ter
 	case request.RaiseTokens:
 		return etf.Atom("ok"), bucket.RaiseTokens(ctx, b.Store(), r.Token)
 	case request.PromiseTokens:
-		cfg, err := b.Store().PromiseTokens(ctx, r.Token)
+		cfg, err := b.Store().Driver.PromiseTokens(ctx, r.Token)
 		return request.OK(bucket.ConfigurationID(cfg)), err
 	default:
 		return nil, request.Unserved(r)

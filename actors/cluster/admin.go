@@ -30,7 +30,7 @@ const maxQueuedStarts = 4096
 // startBucket queues a start_bucket request.
 func (st *state) startBucket(caller request.Caller, r request.StartBucket) {
 	if len(st.starts) >= maxQueuedStarts {
-		caller.Reply(request.Error(st.store.Busy()))
+		caller.Reply(request.Error(st.store.Driver.Busy()))
 		return
 	}
 	st.starts = append(st.starts, bucketStart{caller, r.Name})
@@ -75,14 +75,14 @@ func spawnBucket(s *bucket.Store, name string, newBucket func(string) gen.Superv
 // connect makes one attempt to connect to a node, which need not run the store, and replies. It
 // starts a goroutine only for a request that was admitted.
 func connect(s *bucket.Store, caller request.Caller, r request.Connect) {
-	ctx, reservation, err := s.Reserve(context.Background(), 0)
+	ctx, reservation, err := s.Driver.Reserve(context.Background(), 0)
 	if err != nil {
 		caller.Reply(request.Error(err))
 		return
 	}
 	go func() {
 		var reply etf.Term = etf.Atom("ok")
-		if s.Reach(ctx, r.Node, 0) == 0 {
+		if s.Driver.Reach(ctx, r.Node, 0) == 0 {
 			reply = etf.Tuple{etf.Atom("error"), etf.Atom("no_connection")}
 		}
 		reservation.End()
@@ -95,7 +95,7 @@ var errCallerExited = errors.New("the caller has exited")
 // resize starts a resize. It is canceled when its timeout expires or its caller exits, because no
 // process would learn of a later change.
 func (st *state) resize(caller request.Caller, r request.Resize) {
-	if r.Policy != driver.Retry && !st.store.Quorum() {
+	if r.Policy != driver.Retry && !st.store.Driver.Quorum() {
 		caller.Reply(request.Error(status.ErrNoQuorum))
 		return
 	}
@@ -103,7 +103,7 @@ func (st *state) resize(caller request.Caller, r request.Resize) {
 	timed, stop := context.WithTimeout(ctx, r.Timeout)
 	monitor, inbox := st.process.MonitorProcess(caller.PID()), st.inbox
 	st.resizes[monitor] = cancel
-	st.store.Resize(timed, r.Size, func(err error) {
+	st.store.Driver.Resize(timed, r.Size, func(err error) {
 		stop()
 		inbox.Post(resizeFinished{monitor})
 		caller.Reply(r.Reply(err))

@@ -101,7 +101,7 @@ func (s *Service) Init(p *gen.ServerProcess, args ...etf.Term) error {
 		subscribers: h.QuorumSubscribers(), subscriberMonitors: make(map[etf.Pid]etf.Ref),
 		stopMonitors: make(map[etf.Pid]etf.Ref)}
 	p.State = st
-	if err := h.Attach(p, o, st.subscribers.Refresh); err != nil {
+	if err := h.Driver.Attach(p, o, st.subscribers.Refresh); err != nil {
 		inbox.Close()
 		return fmt.Errorf("cluster service of node %s: %w", h.Name(), err)
 	}
@@ -120,7 +120,7 @@ func (s *Service) Terminate(p *gen.ServerProcess, reason string) {
 		return
 	}
 	st.inbox.Close()
-	st.store.Detach(p)
+	st.store.Driver.Detach(p)
 	if st.ticks != nil { // Init did not fail before
 		st.ticks.Stop()
 		st.sweeps.Stop()
@@ -141,15 +141,15 @@ func (st *state) rest(yes bool) {
 }
 
 func (st *state) tick() {
-	st.store.Tick()
-	st.rest(st.store.Idle())
+	st.store.Driver.Tick()
+	st.rest(st.store.Driver.Idle())
 }
 
 // onNodeUp handles a new connection. Network events can be reordered and carry no creation, so the
 // store compares all connections instead of relying on the event. It then greets the node and
 // monitors its processes again. Every tick repeats the comparison, which repairs a lost event.
 func (st *state) onNodeUp() {
-	st.store.Network()
+	st.store.Driver.Network()
 	st.rest(false) // the node may be given a seat
 }
 
@@ -157,7 +157,7 @@ func (st *state) onNodeUp() {
 // marks the ties to the node and to its processes as suspect, which leads to the erasure of their
 // keys.
 func (st *state) onNodeDown() {
-	st.store.Network()
+	st.store.Driver.Network()
 	st.rest(false) // the node may have to be replaced
 }
 
@@ -184,7 +184,7 @@ func (s *Service) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerS
 	st.drainInbox()
 	switch m := message.(type) {
 	case []byte:
-		st.store.Receive(m)
+		st.store.Driver.Receive(m)
 		st.rest(false)
 	case tick:
 		st.tick()
@@ -243,11 +243,11 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	case request.Quorum:
 		reply = st.view(func(m machine.View) etf.Term { return m.Quorum() && st.store.Gate.Err() == nil })
 	case request.StopStatus:
-		reply = r.Reply(st.store.StopPhase(), st.store.HoldersDependOn(r.Nodes))
+		reply = r.Reply(st.store.StopPhase(), st.store.Driver.HoldersDependOn(r.Nodes))
 	case request.NotifyStop:
 		st.notifyStop(r.PID)
 	case request.StoreStopped:
-		st.store.OnStoreStopped(string(caller.PID().Node))
+		st.store.Driver.OnStoreStopped(string(caller.PID().Node))
 		st.rest(false) // the node may have to be replaced
 	case request.Ping:
 		reply = etf.Atom("pong")
@@ -258,7 +258,7 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	case request.Report:
 		reply = report.Of(st.store)
 	case request.Clock:
-		reply = st.store.Clocks.Reading()
+		reply = st.store.Driver.Clocks.Reading()
 	case request.Changes:
 		reply = report.ChangesSince(st.store, r.After)
 	case request.Subscribe:
@@ -301,7 +301,7 @@ func (st *state) SystemState() etf.Map {
 // view returns the reply that read computes from this node's view of the cluster, or nil if the
 // store has stopped.
 func (st *state) view(read func(m machine.View) etf.Term) (reply etf.Term) {
-	st.store.View(func(m machine.View) { reply = read(m) })
+	st.store.Driver.View(func(m machine.View) { reply = read(m) })
 	return reply
 }
 

@@ -31,7 +31,7 @@ type tickless struct {
 func (s *tickless) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	switch message.(type) {
 	case tick, sweep:
-		if p.State.(*state).store.Quorum() {
+		if p.State.(*state).store.Driver.Quorum() {
 			s.stopped.Store(true)
 			return gen.ServerStatusOK
 		}
@@ -67,7 +67,7 @@ func TestNodeDownErasesTiedKeyWithoutTicks(t *testing.T) {
 
 	wire.SetAddress(peerName, fmt.Sprint("127.0.0.1:", peerWire.Port()))
 	require.NoError(t, wire.Connect(peerName))
-	require.Eventually(t, func() bool { return s.Creation(peerName) != 0 }, timeout, time.Millisecond, "node up")
+	require.Eventually(t, func() bool { return s.Driver.Creation(peerName) != 0 }, timeout, time.Millisecond, "node up")
 	b, q := s.Started(bucket.DefaultBucket), bucket.Query{Key: "k", Value: 1, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: peerName}}}
 	_, err = bucket.Propose(t.Context(), b, q)
 	require.NoError(t, err)

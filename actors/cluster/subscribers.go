@@ -8,7 +8,7 @@ import "github.com/ergo-services/ergo/etf"
 // disconnected.
 func (st *state) adoptSubscribers() {
 	for _, pid := range st.subscribers.Attach(st.store) {
-		if st.store.Linked(string(pid.Node)) {
+		if st.store.Driver.Linked(string(pid.Node)) {
 			st.subscriberMonitors[pid] = st.process.MonitorProcess(pid)
 		} else {
 			st.subscribers.Remove(pid)
@@ -17,7 +17,7 @@ func (st *state) adoptSubscribers() {
 }
 
 func (st *state) subscribe(pid etf.Pid) {
-	st.store.OnPeerMessage(string(pid.Node))
+	st.store.Driver.OnPeerMessage(string(pid.Node))
 	if _, known := st.subscriberMonitors[pid]; !known {
 		st.subscriberMonitors[pid] = st.process.MonitorProcess(pid)
 	}
@@ -33,8 +33,8 @@ func (st *state) unsubscribe(pid etf.Pid) {
 
 // notifyStop subscribes a process to the stop of this node, until it exits.
 func (st *state) notifyStop(pid etf.Pid) {
-	st.store.OnPeerMessage(string(pid.Node))
-	if _, known := st.stopMonitors[pid]; !known && st.store.Linked(string(pid.Node)) {
+	st.store.Driver.OnPeerMessage(string(pid.Node))
+	if _, known := st.stopMonitors[pid]; !known && st.store.Driver.Linked(string(pid.Node)) {
 		st.stopMonitors[pid] = st.process.MonitorProcess(pid)
 		st.store.NotifyStop(pid)
 	}

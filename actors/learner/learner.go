@@ -86,7 +86,7 @@ func (*Learner) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerSta
 		st.reportOverload(err, r.PID, r.Message(st.bucket.Name(), status.ErrClosed))
 	}
 	if err != nil {
-		st.bucket.Store().Logger().Warn("cannot serve a cast to a learner", "bucket", st.bucket.Name(), "err", err)
+		st.bucket.Store().Driver.Logger().Warn("cannot serve a cast to a learner", "bucket", st.bucket.Name(), "err", err)
 	}
 	return gen.ServerStatusOK
 }
@@ -96,15 +96,15 @@ func (*Learner) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerSta
 // that is lacking.
 func (st *state) reportOverload(err error, pid etf.Pid, last etf.Term) {
 	if errors.Is(err, status.ErrBusy) {
-		st.bucket.Store().Deliver(pid, last, 0)
+		st.bucket.Store().Driver.Deliver(pid, last, 0)
 	}
 }
 
 // plainEncoding returns the encoding for a process that is subscribed by a cast. The cast may
 // precede the node-up event.
 func (st *state) plainEncoding(pid etf.Pid) request.Encoding {
-	st.bucket.Store().OnPeerMessage(string(pid.Node))
-	return request.Encoding{Raw: st.bucket.Store().TakesEncoded(string(pid.Node))}
+	st.bucket.Store().Driver.OnPeerMessage(string(pid.Node))
+	return request.Encoding{Raw: st.bucket.Store().Driver.TakesEncoded(string(pid.Node))}
 }
 
 func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.ServerStatus) {

@@ -107,7 +107,7 @@ func (s *subscription) deliver(ctx context.Context, message etf.Term, size int) 
 	message = s.encoding.Seal(message)
 	for backoff := ergoext.MinBackoff; ; backoff = min(2*backoff, ergoext.MaxBackoff) {
 		var sent <-chan error
-		if !s.unlessCanceled(func() { sent = s.bucket.Store().Deliver(s.pid, message, size) }) {
+		if !s.unlessCanceled(func() { sent = s.bucket.Store().Driver.Deliver(s.pid, message, size) }) {
 			return false
 		}
 		select {

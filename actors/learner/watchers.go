@@ -115,12 +115,12 @@ func (st *state) newSubscription(r request.Watch, encoding request.Encoding, rev
 	if err != nil {
 		return nil, err
 	}
-	if !st.bucket.Store().Linked(string(r.PID.Node)) {
+	if !st.bucket.Store().Driver.Linked(string(r.PID.Node)) {
 		return nil, fmt.Errorf("%w: the node of %s is not connected", status.ErrInvalidValue, term.Format(r.PID))
 	}
 	s := &subscription{bucket: st.bucket, pid: r.PID, encoding: encoding, subject: about, rev: rev}
-	if !st.budget.add(s, st.bucket.Store().Limits().Subscriptions) {
-		return nil, st.bucket.Store().Busy()
+	if !st.budget.add(s, st.bucket.Store().Driver.Limits().Subscriptions) {
+		return nil, st.bucket.Store().Driver.Busy()
 	}
 	return s, nil
 }

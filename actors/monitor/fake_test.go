@@ -41,8 +41,8 @@ func newWorld(t *testing.T) *world {
 	w.Node.Called = drivertest.NodeName(t)
 	p := &fakeProcess{drivertest.Process{On: w.Node.Called}, w}
 	w.store = bucket.Of(w, p)
-	require.NoError(t, w.store.Attach(p, driver.Options{Size: 1}, nil))
-	w.store.SetTransport(w)
+	require.NoError(t, w.store.Driver.Attach(p, driver.Options{Size: 1}, nil))
+	w.store.Driver.SetTransport(w)
 	w.s = newState(w.store, &gen.ServerProcess{ProcessState: gen.ProcessState{Process: p}}, w)
 	w.client = client{w.s.inbox, &w.s.bursts}
 	t.Cleanup(func() { w.link("", 0) })
@@ -52,7 +52,7 @@ func newWorld(t *testing.T) *world {
 // link connects the node to one with a creation, and to no other; 0 disconnects that, too.
 func (w *world) link(name string, creation uint32) {
 	w.Set(name, creation, uint64(creation))
-	w.Connect(w.store, name)
+	w.Connect(w.store.Driver, name)
 }
 
 func (w *world) ProcessByPid(pid etf.Pid) gen.Process {
@@ -107,7 +107,7 @@ func (w *world) watch(pid etf.Pid, off bool) {
 	w.s.drainInbox()
 }
 
-func (w *world) downs() int { return int(w.store.Stats.Downs.Load()) }
+func (w *world) downs() int { return int(w.store.Driver.Stats.Downs.Load()) }
 
 // fakeProcess is the cluster service and the watcher.
 type fakeProcess struct {

@@ -73,11 +73,11 @@ func (w *Watcher) Init(p *gen.ServerProcess, args ...etf.Term) error {
 		return errors.New("this release of ergo has no monitors with references of one's own")
 	}
 	s := newState(h, p, core)
-	if h.Peers().Transport().Features().Blocks {
-		s.monitors.queueRequests(p, h.Peers())
+	if h.Driver.Peers().Transport().Features().Blocks {
+		s.monitors.queueRequests(p, h.Driver.Peers())
 	}
 	p.State = s
-	h.SetMonitor(client{s.inbox, &s.bursts})
+	h.Driver.SetMonitor(client{s.inbox, &s.bursts})
 	s.sweeps = ergoext.NewTicker(p, sweepEvery, sweep{})
 	return nil
 }
@@ -85,7 +85,7 @@ func (w *Watcher) Init(p *gen.ServerProcess, args ...etf.Term) error {
 // Terminate stops the sweeps.
 func (w *Watcher) Terminate(p *gen.ServerProcess, reason string) {
 	if s, ok := p.State.(*state); ok {
-		s.store.SetMonitor(nil)
+		s.store.Driver.SetMonitor(nil)
 		s.sweeps.Stop()
 		s.inbox.Close()
 	}
@@ -101,7 +101,7 @@ func (w *Watcher) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerS
 	case sweep:
 		s.drainInbox()
 		s.sweep()
-		s.store.Stats.Sweeps.Add(1)
+		s.store.Driver.Stats.Sweeps.Add(1)
 	case gen.MessageDown:
 		s.monitors.down(m)
 		if len(s.exits) >= maxExitBatch {
@@ -116,8 +116,8 @@ func (w *Watcher) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerS
 			}
 		}
 	}
-	s.store.Stats.Watched.Store(uint64(len(s.pids)))
-	s.store.Stats.Monitors.Store(uint64(len(s.monitors.onDown)))
+	s.store.Driver.Stats.Watched.Store(uint64(len(s.pids)))
+	s.store.Driver.Stats.Monitors.Store(uint64(len(s.monitors.onDown)))
 	return gen.ServerStatusOK
 }
 

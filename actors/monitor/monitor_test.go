@@ -267,7 +267,7 @@ func TestSessionReportsOwnExit(t *testing.T) {
 	w.alive[here] = true
 	end := make(chan struct{})
 	session := &ergoext.Idle{End: end, Ended: func(etf.Pid) { w.store.ProcessEnded(here) }}
-	w.store.SetMonitor(w.client)
+	w.store.Driver.SetMonitor(w.client)
 	w.does = session
 	w.watch(here, false)
 	require.Empty(t, w.asked)

@@ -47,7 +47,7 @@ func (s *state) unwatch(g paxos.Tie) {
 // Otherwise nothing may be sent to it: ergo's own network stack would dial in this goroutine, which
 // must not block.
 func (s *state) connected(pid etf.Pid) bool {
-	return s.store.Creation(string(pid.Node)) == pid.Creation
+	return s.store.Driver.Creation(string(pid.Node)) == pid.Creation
 }
 
 // monitor monitors a process, again if it is monitored already. The old monitor is
@@ -99,7 +99,7 @@ func (s *state) recordExit(w *watchedPID) {
 func (s *state) reportExits() {
 	if gs := s.exits; len(gs) > 0 {
 		s.exits = nil
-		s.store.Gone(gs...)
+		s.store.Driver.Gone(gs...)
 	}
 }
 
@@ -127,7 +127,7 @@ func (s *state) whenFree(pid etf.Pid, free func()) {
 	if err != nil {
 		return
 	}
-	s.store.Observe(tie)
+	s.store.Driver.Observe(tie)
 	s.inbox.Post(awaitUntied{pid, free}) // behind the changeWatches that Observe has caused
 }
 

@@ -44,7 +44,7 @@ type peerQuery struct {
 func (s *state) queryPeer(node string, answer func(bool), what etf.Atom, about ...etf.Term) {
 	s.polls.serial++
 	s.polls.open[s.polls.serial] = peerQuery{time.Now(), answer}
-	s.store.Send(node, gen.ProcessID{Name: driver.MonitorName, Node: node},
+	s.store.Driver.Send(node, gen.ProcessID{Name: driver.MonitorName, Node: node},
 		append(etf.Tuple{what, s.p.Self(), s.polls.serial}, about...))
 }
 
@@ -61,9 +61,9 @@ func (s *state) onPeerMessage(m etf.Tuple) {
 		number, _ := request.Integer(m[4])
 		creation := uint32(number)
 		reply := func() {
-			s.store.Send(string(asker.Node), asker, etf.Tuple{answerSeen, m[2], s.store.Creation(string(name)) == creation})
+			s.store.Driver.Send(string(asker.Node), asker, etf.Tuple{answerSeen, m[2], s.store.Driver.Creation(string(name)) == creation})
 		}
-		if dialed := s.store.Dial(string(name), creation); dialed != nil {
+		if dialed := s.store.Driver.Dial(string(name), creation); dialed != nil {
 			go func() { <-dialed; reply() }()
 		} else {
 			reply()
@@ -72,7 +72,7 @@ func (s *state) onPeerMessage(m etf.Tuple) {
 		asker, ok := m[1].(etf.Pid)
 		pid, known := m[3].(etf.Pid)
 		if ok && known {
-			s.whenFree(pid, func() { s.store.Send(string(asker.Node), asker, etf.Tuple{answerSeen, m[2], true}) })
+			s.whenFree(pid, func() { s.store.Driver.Send(string(asker.Node), asker, etf.Tuple{answerSeen, m[2], true}) })
 		}
 	case len(m) == 3 && m[0] == answerSeen:
 		serial, _ := request.Integer(m[1])
@@ -130,7 +130,7 @@ func (s *state) sendAliveChecks() {
 				end()
 			}
 		}
-		if s.store.Peers().KeepsOrder(string(node)) {
+		if s.store.Driver.Peers().KeepsOrder(string(node)) {
 			s.fence(node, all)
 		} else { // a second round trip leaves time for a DOWN that the first fence has overtaken
 			s.fence(node, func() { s.fence(node, all) })

@@ -19,7 +19,7 @@ func (s *state) sweep() {
 			continue
 		}
 		if _, known := away[name]; !known {
-			away[name] = s.store.Creation(name) == 0
+			away[name] = s.store.Driver.Creation(name) == 0
 		}
 		if !away[name] {
 			s.monitor(pid, w)

@@ -33,7 +33,7 @@ func (st *state) claim(c call, t request.Target, claim coord.Claim, acquire clai
 		return nil, err
 	}
 	value, _ := claim.Value.(term.Raw) // only a long value is still encoded
-	limit := c.bucket.Store().Limits().Value
+	limit := c.bucket.Store().Driver.Limits().Value
 	if len(value) > limit { // busy would invite a retry
 		return nil, driver.TooLarge("value", len(value), limit)
 	}
@@ -60,7 +60,7 @@ func (st *state) claim(c call, t request.Target, claim coord.Claim, acquire clai
 func (j *claimJob) run(ctx context.Context, replaced *pendingClaim, acquire claimFunc) {
 	caller, s := j.caller, j.bucket.Store()
 	if err := replaced.await(ctx); err != nil {
-		caller.Reply(request.Error(s.CanceledPutError(err)))
+		caller.Reply(request.Error(s.Driver.CanceledPutError(err)))
 		<-replaced.done // so that the next request waits for both
 		return
 	}
@@ -101,7 +101,7 @@ func (c call) notifyLoss(lost request.Lost, why error) {
 	if enc.Sealed && c.caller.PID() != lost.PID {
 		// The caller passes the reply on to the holder. If the notice overtakes that, the caller
 		// repeats it.
-		s.Deliver(c.caller.PID(), enc.Seal(message), 0)
+		s.Driver.Deliver(c.caller.PID(), enc.Seal(message), 0)
 	}
 	deliver(s, lost.PID, enc, message)
 }

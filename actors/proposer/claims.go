@@ -132,7 +132,7 @@ func (cs *claims) updateMonitors() {
 				delete(cs.monitored, c.monitor)
 				cs.actor.DemonitorProcess(c.monitor)
 			}
-		case !cs.store.Linked(string(c.holder.Node)): // a monitor would dial that node, and block the actor
+		case !cs.store.Driver.Linked(string(c.holder.Node)): // a monitor would dial that node, and block the actor
 			c.cancel(status.ErrCanceled)
 		default:
 			c.monitor = cs.actor.MonitorProcess(c.holder)
@@ -177,7 +177,7 @@ func (cs *claims) unsubscribe(id holdID, only *coord.Hold) *coord.Hold {
 // full.
 func deliver(s *bucket.Store, to etf.Pid, enc request.Encoding, message etf.Term) {
 	message = enc.Seal(message)
-	for backoff := ergoext.MinBackoff; errors.Is(<-s.Deliver(to, message, 0), status.ErrBusy); backoff = min(2*backoff, ergoext.MaxBackoff) {
+	for backoff := ergoext.MinBackoff; errors.Is(<-s.Driver.Deliver(to, message, 0), status.ErrBusy); backoff = min(2*backoff, ergoext.MaxBackoff) {
 		time.Sleep(backoff)
 	}
 }

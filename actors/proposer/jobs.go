@@ -91,8 +91,8 @@ type waiterBudget struct{ driver.Budget }
 func (c call) admitWaiter(bytes int) (refund func(), err error) {
 	s, charged := c.bucket.Store(), waiterBytes+bytes
 	budget := bucket.Shared[waiterBudget](s)
-	if !budget.Charge(charged, s.Limits().UnderWay) {
-		return nil, s.Busy()
+	if !budget.Charge(charged, s.Driver.Limits().UnderWay) {
+		return nil, s.Driver.Busy()
 	}
 	return func() { budget.Refund(charged) }, nil
 }

@@ -79,7 +79,7 @@ func (st *state) unlock(c call, r request.Unlock) (job, error) {
 // what it holds.
 func (st *state) unlockAny(c call, key paxos.Key, r request.Unlock) (job, error) {
 	b, holder, policy := c.bucket, cmp.Or(r.Holder, c.caller.PID()), r.Query.Policy
-	ctx, reservation, err := b.Store().Reserve(context.Background(), len(key))
+	ctx, reservation, err := b.Store().Driver.Reserve(context.Background(), len(key))
 	if err != nil {
 		return nil, err
 	}

@@ -71,7 +71,7 @@ func granted(t *testing.T, replies <-chan etf.Term) etf.Term {
 func (c lockClient) awaitWaiters(n int) {
 	c.t.Helper()
 	expect.Eventually(c.t, "the length of the queue", func() (bool, any) {
-		got := bucket.OfNode(c.to).Waiters()
+		got := bucket.OfNode(c.to).Driver.Waiters()
 		return got == n, got
 	})
 }

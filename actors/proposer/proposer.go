@@ -153,7 +153,7 @@ func (st *state) admit(c call, r request.ToProposer) (job, error) {
 		return nil, nil
 	case request.QuorumTime:
 		return c.reserve(r.Target, noKey, func(ctx context.Context) etf.Term {
-			return r.Reply(b.Store().Clocks.Bounds(ctx))
+			return r.Reply(b.Store().Driver.Clocks.Bounds(ctx))
 		})
 	case request.Config:
 		return admitConfig(c, r)

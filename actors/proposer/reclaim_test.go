@@ -54,7 +54,7 @@ func TestNamesOfSpareReturnOnlyIfUndisputed(t *testing.T) {
 	c, none := storetest.WithSpare(t), etf.List{}
 	spare, member := 0, 0
 	for i := range 4 {
-		bucket.OfNode(c.Node(i)).View(func(v machine.View) {
+		bucket.OfNode(c.Node(i)).Driver.View(func(v machine.View) {
 			if v.Config().Has(v.Self()) {
 				member = i
 			} else {

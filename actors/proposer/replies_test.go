@@ -18,7 +18,7 @@ import (
 // lock that was granted, and count as overload.
 func TestLostSmallReplyIsNotReplaced(t *testing.T) {
 	n := paxoskvtest.Start(t, 1).Node(0)
-	stats := &bucket.OfNode(n).Stats
+	stats := &bucket.OfNode(n).Driver.Stats
 	sender, err := n.Spawn("", ergoext.IdleOptions, &ergoext.Idle{})
 	require.NoError(t, err)
 	exited := sender.Self()

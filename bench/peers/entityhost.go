@@ -206,7 +206,7 @@ func (h *entityHost) follow(ctx context.Context, o entityOrder, a *answer) (err 
 	case o.StopProfile:
 		h.stopProfile()
 	}
-	stats := &bucket.OfNode(h.node).Stats
+	stats := &bucket.OfNode(h.node).Driver.Stats
 	a.Entities.StoreOperations = int(stats.Puts.Load() + stats.Gets.Load())
 	a.Entities.StoreReads = int(stats.Gets.Load() + stats.ListedKeys.Load())
 	a.Entities.Hosts = len(h.kind.Hosts(h.node))

@@ -93,7 +93,7 @@ func serveHTTP(address string, logger *slog.Logger) error {
 func full(ctx context.Context, size int) error {
 	for {
 		c := paxoskv.Cluster()
-		if _, _, voting := bucket.Any("").Membership(); c.Quorum && voting && len(c.Members) == size {
+		if _, _, voting := bucket.Any("").Driver.Membership(); c.Quorum && voting && len(c.Members) == size {
 			return nil
 		}
 		if ctx.Err() != nil {

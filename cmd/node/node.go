@@ -60,7 +60,7 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 		return nil, err
 	}
 	if !cfg.NoEPMD && !cfg.Routed {
-		announce(on.Name(), wire.Port(), on.Ended())
+		announce(on.Name(), wire.Port(), on.Driver.Ended())
 	}
 	return &node{on, wire}, nil
 }

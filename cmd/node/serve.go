@@ -127,8 +127,8 @@ func serveNode(ctx context.Context, cfg config.Config, number int, log nodeLog) 
 	defer end(nil)
 	go func() {
 		select {
-		case <-n.Ended():
-			end(fmt.Errorf("%w: %w", errNodeFailed, n.Err()))
+		case <-n.Driver.Ended():
+			end(fmt.Errorf("%w: %w", errNodeFailed, n.Driver.Err()))
 		case <-ctx.Done():
 		}
 	}()

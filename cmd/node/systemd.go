@@ -37,6 +37,6 @@ func notifyWhenReady(ctx context.Context, n *node) {
 // notifySystemd sends a state to the service manager, if one has started the program.
 func notifySystemd(n *node, state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
-		n.Logger().Warn("cannot notify systemd; check NOTIFY_SOCKET", "err", err)
+		n.Driver.Logger().Warn("cannot notify systemd; check NOTIFY_SOCKET", "err", err)
 	}
 }

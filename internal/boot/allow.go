@@ -23,7 +23,7 @@ func (g *quorumGuard) check(allows func(node string) bool) error {
 	if s == nil {
 		return nil
 	}
-	cfg, up, _ := s.Membership()
+	cfg, up, _ := s.Driver.Membership()
 	omitted := slices.DeleteFunc(paxos.Names(up), func(name string) bool { return name == s.Name() || allows(name) })
 	if len(omitted) == 0 || len(up)-len(omitted) >= cfg.Quorum() {
 		return nil

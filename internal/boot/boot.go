@@ -68,10 +68,10 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 		return nil, nil, err
 	}
 	guard.store.Store(s)
-	s.OnStop(httpServer.Close)
+	s.Driver.OnStop(httpServer.Close)
 	httpServer.ServeStore(s, web.Options{Profiles: o.Profiles, WriteToken: o.WriteToken})
 	if httpServer != nil {
-		s.Logger().Info("see this node at " + httpServer.URL())
+		s.Driver.Logger().Info("see this node at " + httpServer.URL())
 	}
 	if err := connect(s, wire, seeds, o.Discover, peersKnown); err != nil {
 		s.Stop()
@@ -125,7 +125,7 @@ func connect(s *bucket.Store, links discover.Links, seeds *seeds, d discover.Dis
 	if d == nil {
 		o.markPeersKnown()
 	}
-	go discover.Follow(s.Ended(), o, s.Name(), links, s.Logger())
+	go discover.Follow(s.Driver.Ended(), o, s.Name(), links, s.Driver.Logger())
 	return nil
 }
 
@@ -152,7 +152,7 @@ func (o *peerDiscoverer) Discover(ctx context.Context) (nodes []discover.Node, e
 		o.seeds.update(nodes, err)
 	}
 	var members []string
-	o.store.View(func(m machine.View) { members = paxos.Names(m.Config().Members()) })
+	o.store.Driver.View(func(m machine.View) { members = paxos.Names(m.Config().Members()) })
 	for _, name := range slices.Concat(o.seeds.join, members) {
 		if !slices.ContainsFunc(nodes, func(n discover.Node) bool { return n.Name == name }) {
 			nodes = append(nodes, discover.Node{Name: name})

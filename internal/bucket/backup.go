@@ -83,7 +83,7 @@ func (all *backups) start(b *Bucket, some *Selection) (*runningBackup, error) {
 		return nil, fmt.Errorf("%w: the node runs %d backups; repeat the request when one has ended", status.ErrBusy, maxBackups)
 	}
 	all.count++
-	ctx, cancel := context.WithCancel(b.store.Context())
+	ctx, cancel := context.WithCancel(b.store.Driver.Context())
 	r := &runningBackup{bucket: b, pages: newPageQueue(), cancel: cancel}
 	go func() { r.pages.close(runBackup(ctx, b, some, r.pages)) }()
 	return r, nil

@@ -131,7 +131,7 @@ func TestBackupIsInterruptedByNewEpoch(t *testing.T) {
 	setLargeKeys(t, b)
 	c := startBackup(t, b, nil)
 	resized := make(chan error, 1)
-	b.Store().Resize(apptest.Context(t), 2, func(err error) { resized <- err })
+	b.Store().Driver.Resize(apptest.Context(t), 2, func(err error) { resized <- err })
 	require.NoError(t, <-resized)
 	require.ErrorIs(t, c.finish(), txn.ErrBackupInterrupted)
 }

@@ -128,12 +128,12 @@ func (s *Store) Open(name string, r Role) *Bucket {
 	}
 	b.presenceMu.Lock()
 	if l := b.presence.Load(); r == Proposer && (l == nil || l.Err() != nil) {
-		b.presence.Store(driver.NewLifetime(s.Context()))
+		b.presence.Store(driver.NewLifetime(s.Driver.Context()))
 	}
 	b.open[r].Store(true)
 	b.presenceMu.Unlock()
 	s.propagateCluster()
-	s.NotifyChange()
+	s.Driver.NotifyChange()
 	return b
 }
 
@@ -153,7 +153,7 @@ func (s *Store) newBucket(name string) *Bucket {
 	b := &Bucket{store: s, name: name, prefix: string(makeKey(name, nil)), registering: semaphore.NewWeighted(1)}
 	b.pauseKey = b.ownKey(pauseKey)
 	b.scope = driver.Scope{Check: b.errIfGone, Cache: func(l paxos.Learned) { b.cache.Add(l) }}
-	b.cache.MaxBytes = func() int { return s.Limits().Learned }
+	b.cache.MaxBytes = func() int { return s.Driver.Limits().Learned }
 	return b
 }
 
@@ -180,7 +180,7 @@ func (b *Bucket) Context() context.Context {
 	if l := b.presence.Load(); l != nil {
 		return l
 	}
-	return b.store.Context()
+	return b.store.Driver.Context()
 }
 
 // cancelCallsIfGone cancels the bucket's Context and all calls in flight if the bucket is gone.
@@ -192,7 +192,7 @@ func (b *Bucket) cancelCallsIfGone() {
 	}
 	b.presenceMu.Unlock()
 	if err != nil {
-		b.store.CancelCalls(&b.scope, err)
+		b.store.Driver.CancelCalls(&b.scope, err)
 	}
 }
 
@@ -212,7 +212,7 @@ func (b *Bucket) errStopped() error {
 func (b *Bucket) Close(r Role) {
 	if r == Proposer {
 		b.proposerExited.Store(status.Monotonic().Milliseconds())
-		if !b.store.IsStopped() { // otherwise the store cancels the calls, and the timer would keep it in memory
+		if !b.store.Driver.IsStopped() { // otherwise the store cancels the calls, and the timer would keep it in memory
 			time.AfterFunc(maxRestartWait, b.cancelCallsIfGone)
 		}
 	}
@@ -220,12 +220,12 @@ func (b *Bucket) Close(r Role) {
 	if r == Proposer {
 		b.proposer.Load().End(status.ErrClosed)
 	}
-	b.store.InterruptWatches(b.Prefix())
-	b.store.NotifyChange()
+	b.store.Driver.InterruptWatches(b.Prefix())
+	b.store.Driver.NotifyChange()
 }
 
 // Up reports whether the bucket accepts requests.
-func (b *Bucket) Up() bool { return b.store.Attached() && b.Ready() }
+func (b *Bucket) Up() bool { return b.store.Driver.Attached() && b.Ready() }
 
 // maxRestartWait is how long Go callers wait for an actor that has exited. Its supervisor usually
 // restarts it within milliseconds.
@@ -294,7 +294,7 @@ var keyBuffers = sync.Pool{New: func() any { return new([]byte) }}
 // writeKey writes the key of a term into buf, which is empty after an error.
 func (b *Bucket) writeKey(buf *[]byte, k any) (err error) {
 	*buf, err = term.AppendKey(append((*buf)[:0], b.prefix...), k)
-	switch limit := b.store.Limits().Key; {
+	switch limit := b.store.Driver.Limits().Key; {
 	case err != nil:
 		err = fmt.Errorf("key: %w", err)
 	case len(*buf)-len(b.prefix) > limit:

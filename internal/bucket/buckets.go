@@ -81,7 +81,7 @@ func (s *Store) LocalBuckets() []string {
 		}
 	}
 	for slot := range paxos.Slots { // the lock is released between slots
-		s.View(func(v machine.View) { v.EachLive(slot, add) })
+		s.Driver.View(func(v machine.View) { v.EachLive(slot, add) })
 	}
 	return slices.Collect(maps.Keys(names))
 }

@@ -28,14 +28,14 @@ func (b *Bucket) final(key paxos.Key) *paxos.Entry {
 
 // known is Known, with or without the entry that the acceptor remembers.
 func (b *Bucket) known(key paxos.Key, withRemembered bool) (e *paxos.Entry, final bool) {
-	if b.store.Err() != nil {
+	if b.store.Driver.Err() != nil {
 		return nil, false
 	}
 	if e, final = b.cache.Get(key); final { // first, so that an entry that moves to the acceptor is not missed
 		return e, true
 	}
 	x := paxos.Learned{Key: key}
-	b.store.View(func(v machine.View) {
+	b.store.Driver.View(func(v machine.View) {
 		x.Entry, x.Cluster = v.Final(key), v.Config().Cluster
 		if x.Entry == nil && withRemembered && !b.stopped.Load() {
 			e = later(e, v.Remembered(key))
@@ -58,7 +58,7 @@ func later(x, y *paxos.Entry) *paxos.Entry {
 
 // cachedFinal is final without the node's lock. It misses an entry that has not been read yet.
 func (b *Bucket) cachedFinal(key paxos.Key) *paxos.Entry {
-	if e, final := b.cache.Get(key); final && b.store.Err() == nil {
+	if e, final := b.cache.Get(key); final && b.store.Driver.Err() == nil {
 		return e
 	}
 	return nil
@@ -87,7 +87,7 @@ type cacheLookup struct {
 // lookUp is cachedFinal and cachedWeight for a key that is not encoded yet. It allocates no key for
 // a final entry. Once the store has stopped it returns the store's error.
 func (b *Bucket) lookUp(k any) (cacheLookup, error) {
-	if err := b.store.Err(); err != nil {
+	if err := b.store.Driver.Err(); err != nil {
 		return cacheLookup{}, err
 	}
 	buf := keyBuffers.Get().(*[]byte)
@@ -111,7 +111,7 @@ func (b *Bucket) setCluster(c paxos.ClusterID) {
 	}
 	b.kindMu.Unlock()
 	if changed {
-		b.store.NotifyChange()
+		b.store.Driver.NotifyChange()
 	}
 }
 
@@ -119,7 +119,7 @@ func (b *Bucket) setCluster(c paxos.ClusterID) {
 // the cache, so that a long listing does not evict frequently read keys.
 func (b *Bucket) Finals(keys []paxos.Key) []*paxos.Entry {
 	entries := make([]*paxos.Entry, len(keys))
-	b.store.View(func(v machine.View) {
+	b.store.Driver.View(func(v machine.View) {
 		for i, key := range keys {
 			entries[i] = v.Final(key)
 		}
@@ -141,7 +141,7 @@ func (b *Bucket) Replica(k any) (e *paxos.Entry) {
 	if err != nil {
 		return nil
 	}
-	b.store.View(func(v machine.View) { e = v.Entry(key) })
+	b.store.Driver.View(func(v machine.View) { e = v.Entry(key) })
 	if !e.Live() || e.IsIntent() {
 		return nil
 	}

@@ -55,7 +55,7 @@ func TestMemberStoresMutableEntryOnce(t *testing.T) {
 func TestKnownIsTheLaterOfCacheAndAcceptor(t *testing.T) {
 	t.Parallel()
 	host := buckettest.Alone(t, driver.Options{})
-	cfg, _, _ := host.Membership()
+	cfg, _, _ := host.Driver.Membership()
 	key, e := putMutableKey(t, host.Bucket)
 	earlier, later := *e, *e
 	earlier.Rev.Counter--

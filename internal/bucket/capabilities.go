@@ -46,7 +46,7 @@ type support struct {
 }
 
 func (s *Store) support(c paxos.Capability) (x support) {
-	s.View(func(v machine.View) {
+	s.Driver.View(func(v machine.View) {
 		x.lacking, x.awaited = v.Lacking(c)
 		x.unknown, x.unknownConnected = v.UnknownMember(c)
 		x.initialized = v.Config().Epoch > 0
@@ -72,14 +72,14 @@ func (s *Store) require(ctx context.Context, f feature, p driver.WithoutQuorum) 
 			return fmt.Errorf("%w: the version of %s cannot %s; upgrade or remove that node", status.ErrRefused, x.lacking, f.ability)
 		case x.initialized && x.unknown == "" && (!x.awaited || waited >= capabilitiesGrace):
 			return nil
-		case s.Err() != nil:
-			return s.Err()
+		case s.Driver.Err() != nil:
+			return s.Driver.Err()
 		case ctx.Err() != nil:
-			return s.CancellationError(context.Cause(ctx), false)
-		case !s.Serves() && p != driver.Retry:
+			return s.Driver.CancellationError(context.Cause(ctx), false)
+		case !s.Driver.Serves() && p != driver.Retry:
 			return status.ErrNoQuorum
-		case !s.Serves():
-			_ = Await(ctx, func() *Store { return s }, (*Store).Serves) // the cases above report its errors
+		case !s.Driver.Serves():
+			_ = Await(ctx, func() *Store { return s }, Serves) // the cases above report its errors
 			waited, asked = 0, ""
 		case x.unknown != "" && x.unknown != asked:
 			s.askAboutMember(ctx, x.unknown, f.capability)
@@ -104,7 +104,7 @@ func (s *Store) require(ctx context.Context, f feature, p driver.WithoutQuorum) 
 // until ctx is done.
 func (s *Store) askAboutMember(ctx context.Context, member string, c paxos.Capability) {
 	ask := func() (any, error) {
-		s.AskAboutMember(member, c)
+		s.Driver.AskAboutMember(member, c)
 		return nil, nil
 	}
 	select {

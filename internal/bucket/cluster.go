@@ -20,11 +20,11 @@ type ClusterInfo struct {
 
 // ClusterInfo returns this node's view of the cluster.
 func (s *Store) ClusterInfo() (i ClusterInfo) {
-	s.View(func(m machine.View) {
+	s.Driver.View(func(m machine.View) {
 		i = ClusterInfo{Size: m.Size(), Nodes: paxos.Names(m.Nodes()), Members: paxos.Names(m.Up()),
 			Seats: paxos.Names(m.Config().Members()), Quorum: m.Quorum()}
 	})
 	slices.Sort(i.Nodes)
-	i.DiskStalled = s.DiskStalled()
+	i.DiskStalled = s.Driver.DiskStalled()
 	return i
 }

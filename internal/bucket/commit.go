@@ -45,7 +45,7 @@ func BeginCommit(b *Bucket, steps []Step, p driver.WithoutQuorum) *PendingCommit
 	var bytes int
 	c.steps, bytes, c.err = c.keys.encodeSteps(steps)
 	if c.err == nil {
-		_, c.reservation, c.err = b.store.Reserve(context.Background(), bytes)
+		_, c.reservation, c.err = b.store.Driver.Reserve(context.Background(), bytes)
 	}
 	return c
 }
@@ -75,7 +75,7 @@ func Transact(ctx context.Context, b *Bucket, keys []any, plan func([]*paxos.Ent
 	if err != nil {
 		return err
 	}
-	ctx, reservation, err := b.store.Reserve(ctx, bytes)
+	ctx, reservation, err := b.store.Driver.Reserve(ctx, bytes)
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func Transact(ctx context.Context, b *Bucket, keys []any, plan func([]*paxos.Ent
 			return nil, err
 		}
 		// Together the two reservations stay within the size that an idle node admits.
-		_, r, err := b.store.Reserve(ctx, min(plannedBytes, b.store.Limits().Value-bytes))
+		_, r, err := b.store.Driver.Reserve(ctx, min(plannedBytes, b.store.Driver.Limits().Value-bytes))
 		if err == nil {
 			planned = &r
 		}
@@ -135,7 +135,7 @@ func (k txnKeys) Begin(ctx context.Context, r paxos.Request) txn.Pending {
 	if b.kind.Load() != permanent || r.Kind == paxos.Settle {
 		return txn.Go(ctx, k, r)
 	}
-	return b.store.Begin(ctx, &b.scope, &r, k.policy)
+	return b.store.Driver.Begin(ctx, &b.scope, &r, k.policy)
 }
 
 // AwaitQueue continues during a clean stop, which finishes the admitted requests. If the bucket
@@ -144,9 +144,9 @@ func (k txnKeys) AwaitQueue(ctx context.Context, ready <-chan struct{}) error {
 	for s := k.bucket.store; ; {
 		var changed <-chan struct{}
 		if k.policy != driver.Retry { // the attempt before this one may wait for a quorum
-			changed = s.Changed()
-			if s.Err() == nil && !s.Serves() {
-				s.Stats.NoQuorum.Add(1)
+			changed = s.Driver.Changed()
+			if s.Driver.Err() == nil && !s.Driver.Serves() {
+				s.Driver.Stats.NoQuorum.Add(1)
 				return status.ErrNoQuorum
 			}
 		}
@@ -183,7 +183,7 @@ func (k txnKeys) encodeSteps(steps []Step) (encoded []txn.Step, charged int, err
 		}
 		encoded, charged = append(encoded, s), charged+size+k.bucket.cachedWeight(s.Key)+stepBytes
 	}
-	return encoded, min(charged, k.bucket.store.Limits().Value), nil
+	return encoded, min(charged, k.bucket.store.Driver.Limits().Value), nil
 }
 
 // stepBytes approximates the memory of the goroutine and the operation of a step.

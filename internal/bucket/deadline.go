@@ -67,21 +67,21 @@ func resolveTTL(ctx context.Context, s *Store, tie paxos.Tie, policy driver.With
 // outage does not use up a TTL.
 func (s *Store) quorumNow(ctx context.Context, policy driver.WithoutQuorum) (now time.Time, err error) {
 	for now.IsZero() && err == nil {
-		if policy != driver.Retry && s.Err() == nil && !s.Serves() {
-			s.Stats.NoQuorum.Add(1)
+		if policy != driver.Retry && s.Driver.Err() == nil && !s.Driver.Serves() {
+			s.Driver.Stats.NoQuorum.Add(1)
 			return now, status.ErrNoQuorum
 		}
-		err = Await(ctx, func() *Store { return s }, (*Store).Serves)
+		err = Await(ctx, func() *Store { return s }, Serves)
 		if err != nil {
 			break
 		}
 		attempt, cancel := context.WithTimeout(ctx, clocks.ReadTimeout) // so that a lost quorum is noticed
-		now, _ = s.Clocks.Now(attempt)
+		now, _ = s.Driver.Clocks.Now(attempt)
 		cancel()
 		err = context.Cause(ctx)
 	}
 	if ctx.Err() != nil {
-		err = s.CancellationError(context.Cause(ctx), false)
+		err = s.Driver.CancellationError(context.Cause(ctx), false)
 	}
 	return now, err
 }
@@ -145,12 +145,12 @@ func TimeLeft(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (left time
 // awaitClocks waits until the clocks of a quorum are known, for at most clocks.ReadTimeout, or
 // until ctx is done. Before that, this node would use its own clock, which may be wrong.
 func awaitClocks(ctx context.Context, s *Store) {
-	if s.Clocks.KnowsQuorum() {
+	if s.Driver.Clocks.KnowsQuorum() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, clocks.ReadTimeout)
 	defer cancel()
-	_ = Await(ctx, func() *Store { return s }, func(*Store) bool { return s.Clocks.KnowsQuorum() })
+	_ = Await(ctx, func() *Store { return s }, func(*Store) bool { return s.Driver.Clocks.KnowsQuorum() })
 }
 
 // checkDeadline rejects a deadline that has passed on the clocks of a quorum, at least grace ago.
@@ -158,11 +158,11 @@ func awaitClocks(ctx context.Context, s *Store) {
 // deadline.
 func checkDeadline(s *Store, deadline int64, grace time.Duration) error {
 	until := time.UnixMilli(deadline)
-	switch quorum, _ := s.Clocks.QuorumTime(); {
+	switch quorum, _ := s.Driver.Clocks.QuorumTime(); {
 	case quorum.Add(-grace).Before(until):
 		return nil
-	case s.Clocks.DescribeSkew() != "":
-		return invalid("the deadline %s has passed: %s; give a TTL instead", until.Format(time.RFC3339Nano), s.Clocks.DescribeSkew())
+	case s.Driver.Clocks.DescribeSkew() != "":
+		return invalid("the deadline %s has passed: %s; give a TTL instead", until.Format(time.RFC3339Nano), s.Driver.Clocks.DescribeSkew())
 	}
 	return invalid("the deadline %s has passed", until.Format(time.RFC3339Nano))
 }

@@ -17,7 +17,7 @@ import (
 // setClocks makes the clocks of the other nodes appear ahead to the first one.
 func setClocks(all []*bucket.Bucket, ahead time.Duration) {
 	for _, other := range all[1:] {
-		all[0].Store().Clocks.Record(other.Store().Name(), time.Now(), ahead, time.Microsecond)
+		all[0].Store().Driver.Clocks.Record(other.Store().Name(), time.Now(), ahead, time.Microsecond)
 	}
 }
 

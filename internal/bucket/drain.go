@@ -41,7 +41,7 @@ func (s *Store) Drain() {
 	for _, done := range s.drains.begin() {
 		select {
 		case <-done:
-		case <-s.Ended():
+		case <-s.Driver.Ended():
 		}
 	}
 }

@@ -61,7 +61,7 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 			return err
 		}
 		replied := make(replies, sizes.blocking)
-		monitor.Connected(members, s.Name(), s.Creation(s.Name()), func(bool) { replied.add() })
+		monitor.Connected(members, s.Name(), s.Driver.Creation(s.Name()), func(bool) { replied.add() })
 		got, err := s.awaitReplies(ctx, replied, replyTimeout)
 		if err != nil {
 			return err
@@ -76,10 +76,10 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 // runningMonitor returns this node's monitor, or an error if it is restarting or the store has
 // stopped.
 func (s *Store) runningMonitor() (driver.Monitor, error) {
-	monitor := s.Monitor()
+	monitor := s.Driver.Monitor()
 	switch {
-	case s.Err() != nil:
-		return nil, s.Err()
+	case s.Driver.Err() != nil:
+		return nil, s.Driver.Err()
 	case monitor == nil:
 		return nil, fmt.Errorf("%w: the monitor of this node is starting", status.ErrBusy)
 	}
@@ -91,8 +91,8 @@ func (s *Store) runningMonitor() (driver.Monitor, error) {
 type quorumSizes struct{ quorum, blocking int }
 
 func (s *Store) connectedMembers() (names []string, n quorumSizes, err error) {
-	cfg, up, _ := s.Membership()
-	if cfg == nil || !s.Quorum() {
+	cfg, up, _ := s.Driver.Membership()
+	if cfg == nil || !s.Driver.Quorum() {
 		return nil, n, status.ErrNoQuorum
 	}
 	return paxos.Names(up), quorumSizes{cfg.Quorum(), cfg.Size - cfg.Quorum() + 1}, nil
@@ -121,9 +121,9 @@ func (s *Store) awaitReplies(ctx context.Context, r replies, timeout time.Durati
 		case <-timer.C:
 			return min(got+len(r), cap(r)), nil
 		case <-ctx.Done():
-			return got, s.CancellationError(context.Cause(ctx), true)
-		case <-s.Ended():
-			return got, s.Err()
+			return got, s.Driver.CancellationError(context.Cause(ctx), true)
+		case <-s.Driver.Ended():
+			return got, s.Driver.Err()
 		}
 	}
 	return got, nil
@@ -132,7 +132,7 @@ func (s *Store) awaitReplies(ctx context.Context, r replies, timeout time.Durati
 // ProcessEnded is called by a local process that is about to exit, so that it needs no monitor on
 // this node.
 func (s *Store) ProcessEnded(pid etf.Pid) {
-	if monitor := s.Monitor(); monitor != nil { // otherwise the next monitor detects the exit
+	if monitor := s.Driver.Monitor(); monitor != nil { // otherwise the next monitor detects the exit
 		monitor.Ended(pid)
 	}
 }

@@ -28,22 +28,22 @@ func TestEndProcessWithMembersThatDoNotReportFreeKeys(t *testing.T) {
 	ends := 0
 	end := func() { ends++ }
 	now := &drivertest.Monitor{}
-	host.SetMonitor(now)
+	host.Driver.SetMonitor(now)
 	require.NoError(t, host.EndProcess(t.Context(), etf.Pid{}, end))
 	require.Empty(t, now.Asked)
 	require.Positive(t, ends)
 
 	old := oldMonitor{&drivertest.Monitor{Votes: []bool{true}}}
-	host.SetMonitor(old)
+	host.Driver.SetMonitor(old)
 	require.NoError(t, host.EndProcess(t.Context(), etf.Pid{}, end))
 	require.Equal(t, [][]string{{host.Name()}, {host.Name()}}, old.Asked)
 
 	silent := oldMonitor{&drivertest.Monitor{}}
-	host.SetMonitor(silent)
+	host.Driver.SetMonitor(silent)
 	short, cancel := context.WithTimeoutCause(t.Context(), 100*time.Millisecond, errors.New("too late"))
 	defer cancel()
 	require.ErrorContains(t, host.EndProcess(short, etf.Pid{}, end), "too late")
-	host.SetMonitor(nil)
+	host.Driver.SetMonitor(nil)
 	ends = 0
 	require.ErrorIs(t, host.EndProcess(t.Context(), etf.Pid{}, end), status.ErrBusy)
 	require.Equal(t, 1, ends, "the process is terminated anyway")
@@ -77,10 +77,10 @@ func TestEndProcessSurvivesMonitorRestart(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
 	for _, done := range []bool{false, true} {
 		m, ended := exitingMonitor{confirmsEnd: done, asked: make(chan struct{}, 1)}, make(chan error, 1)
-		host.SetMonitor(m)
+		host.Driver.SetMonitor(m)
 		go func() { ended <- host.EndProcess(t.Context(), etf.Pid{}, func() {}) }()
 		expect.Receive(t, "the question", m.asked)
-		host.SetMonitor(&drivertest.Monitor{Votes: []bool{true}})
+		host.Driver.SetMonitor(&drivertest.Monitor{Votes: []bool{true}})
 		require.NoError(t, expect.Receive(t, "the end", ended))
 	}
 }

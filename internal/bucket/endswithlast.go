@@ -29,7 +29,7 @@ func (r *bucketRun) stayRegistered() {
 		}
 	}
 	// The cluster service is not attached if the whole store was stopped.
-	if sleep.For(b.store.Context(), leaveDelay) && r.isCurrent() && b.store.Attached() {
+	if sleep.For(b.store.Driver.Context(), leaveDelay) && r.isCurrent() && b.store.Driver.Attached() {
 		r.retryWhile(r.storeRunning, r.leave)
 	}
 }
@@ -70,7 +70,7 @@ func (r *bucketRun) leave(ctx context.Context) error {
 func (r *bucketRun) withRoster(ctx context.Context, f func(context.Context, roster.Supervisor) error) error {
 	b := r.bucket
 	if b.registering.Acquire(ctx, 1) != nil {
-		return b.store.CancellationError(context.Cause(ctx), false)
+		return b.store.Driver.CancellationError(context.Cause(ctx), false)
 	}
 	defer b.registering.Release(1)
 	return f(ctx, roster.Supervisor{Store: rosterKeys{b}, Node: b.store.Name(), ID: r.id, IsSuperseded: r.isSuperseded})

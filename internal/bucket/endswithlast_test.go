@@ -49,7 +49,7 @@ func hasJob(t *testing.T, s *bucket.Store, key string) bool {
 // partitionedService is a cluster service that loses all frames from the one that releases the
 // generation of "jobs" until isHealed is set.
 type partitionedService struct {
-	*drivertest.Life[*bucket.Store]
+	*drivertest.Life[buckettest.Peer]
 	generation            paxos.Key
 	hasReleased, isHealed atomic.Bool
 }
@@ -78,28 +78,28 @@ func (p *partitionedService) releasesGeneration(env paxos.Envelope) bool {
 
 // releaseScene is a cluster of three. The node last is partitioned when it releases the generation.
 type releaseScene struct {
-	net               *drivertest.Net[*bucket.Store]
+	net               *drivertest.Net[buckettest.Peer]
 	service           *partitionedService
 	last, next, third *bucket.Store
 }
 
 func newReleaseScene(t *testing.T) *releaseScene {
 	c := new(releaseScene)
-	net, stores := drivertest.NewCluster(t, 3, 3, func(p *drivertest.Life[*bucket.Store]) *bucket.Store {
+	net, nodes := drivertest.NewCluster(t, 3, 3, func(p *drivertest.Life[buckettest.Peer]) buckettest.Peer {
 		s, service := bucket.Of(&p.Node, p), &partitionedService{Life: p}
 		if c.service == nil {
 			c.service, service.generation = service, bucket.GenerationKey(s, "jobs")
 		}
-		require.NoError(t, s.Attach(service, driver.Options{Size: 3}, nil))
-		return s
+		require.NoError(t, s.Driver.Attach(service, driver.Options{Size: 3}, nil))
+		return buckettest.PeerOf(s)
 	})
-	c.net, c.last, c.next, c.third = net, stores[0], stores[1], stores[2]
+	c.net, c.last, c.next, c.third = net, nodes[0].Store, nodes[1].Store, nodes[2].Store
 	return c
 }
 
 func (c *releaseScene) isolateLast(cut bool) {
-	c.net.SetCut(c.last, c.next, cut)
-	c.net.SetCut(c.last, c.third, cut)
+	c.net.SetCut(buckettest.PeerOf(c.last), buckettest.PeerOf(c.next), cut)
+	c.net.SetCut(buckettest.PeerOf(c.last), buckettest.PeerOf(c.third), cut)
 }
 
 // partitionDuring runs release up to the partition, and returns the channel of its result.
@@ -220,7 +220,7 @@ func TestSupervisorThatNeverOpensEmptiesBucket(t *testing.T) {
 
 func TestIdleSupervisorRegistersInNewCluster(t *testing.T) {
 	s := buckettest.Alone(t, driver.Options{}).Store
-	t.Cleanup(s.Close)
+	t.Cleanup(s.Driver.Close)
 	bucket.Supervise(s, "jobs", bucket.Options{EndsWithLast: true})
 	b := buckettest.Open(s, "jobs")
 	putJob(t, b, "old")

@@ -44,10 +44,10 @@ func TestRenewalSurvivesWrongEstimateOfQuorumTime(t *testing.T) {
 	b := buckettest.Alone(t, driver.Options{Traces: hook}).Bucket
 	put, err := bucket.Propose(t.Context(), b, withTTL(time.Hour))
 	require.NoError(t, err)
-	hook.call = func() { b.Store().Clocks.Record(b.Store().Name(), time.Now(), 3*time.Hour, time.Microsecond) }
+	hook.call = func() { b.Store().Driver.Clocks.Record(b.Store().Name(), time.Now(), 3*time.Hour, time.Microsecond) }
 	renewed, err := bucket.Extend(t.Context(), b, bucket.Query{Key: "lease"}, put.Rev, bucket.After(2*time.Hour))
 	require.NoError(t, err)
 	require.Equal(t, put.Rev, renewed.Since())
-	estimate, _ := b.Store().Clocks.QuorumTime()
+	estimate, _ := b.Store().Driver.Clocks.QuorumTime()
 	require.Greater(t, estimate.UnixMilli(), paxos.Deadline(renewed.Ties))
 }

@@ -79,7 +79,7 @@ func (b *Bucket) declare(d *Declaration) {
 	b.resetKind()
 	b.kindMu.Unlock()
 	b.stopped.Store(false) // only now, so that no write relies on the previous run's registration
-	b.store.NotifyChange()
+	b.store.Driver.NotifyChange()
 }
 
 // resetKind makes a declared bucket undecided, and invalidates the calls of decide in flight. The
@@ -97,7 +97,7 @@ func (b *Bucket) MarkStopped() {
 	b.stopped.Store(true)
 	b.cache.SetCluster(0)
 	b.cancelCallsIfGone()
-	b.store.NotifyChange()
+	b.store.Driver.NotifyChange()
 }
 
 // Own returns the bucket of the internal keys. It has no name and no actors.
@@ -148,7 +148,7 @@ func (b *Bucket) recordKind(k kind, tie *paxos.Tie, resets uint64) bool {
 // agreeOnKind is one attempt of decide. It returns the kind, and the tie to the key that records
 // it.
 func (b *Bucket) agreeOnKind(ctx context.Context, d *Declaration, p driver.WithoutQuorum, uses bool) (kind, *paxos.Tie, error) {
-	if p != driver.Retry && !b.store.Serves() {
+	if p != driver.Retry && !b.store.Driver.Serves() {
 		return undecided, nil, status.ErrNoQuorum
 	}
 	tie := paxos.Tie{Kind: paxos.TieKey, Subject: string(b.ownKey(Emptiable))}
@@ -197,7 +197,7 @@ func (b *Bucket) putInternal(ctx context.Context, r paxos.Request, p driver.With
 		case err == nil && found.Kind == paxos.Found && !found.Replaced:
 			return found.Entry, nil
 		case err == nil:
-		case ctx.Err() != nil, errors.Is(err, status.ErrNoQuorum), !errors.Is(err, status.ErrIndeterminate), b.store.Err() != nil:
+		case ctx.Err() != nil, errors.Is(err, status.ErrNoQuorum), !errors.Is(err, status.ErrIndeterminate), b.store.Driver.Err() != nil:
 			return nil, b.store.WithoutIndeterminate(err)
 		}
 	}

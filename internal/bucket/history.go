@@ -114,10 +114,10 @@ func (s *Store) erasureCause(ties []paxos.Tie) (tie paxos.Tie, lost bool) {
 		switch {
 		case tie == paxos.Mutable:
 		case tie.Kind == paxos.TieTime:
-			if s.Clocks.LatestTime().UnixMilli() >= tie.Deadline {
+			if s.Driver.Clocks.LatestTime().UnixMilli() >= tie.Deadline {
 				return tie, false
 			}
-		case tie.Node != "" && s.Creation(tie.Node) != tie.Creation:
+		case tie.Node != "" && s.Driver.Creation(tie.Node) != tie.Creation:
 			return tie, true
 		default:
 			rest = append(rest, tie)

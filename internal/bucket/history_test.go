@@ -63,7 +63,7 @@ func TestHistoryIsRateLimited(t *testing.T) {
 
 func TestErasureCauseIsInferredFromTies(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
-	pid := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: host.Name(), Creation: host.Creation(host.Name())}
+	pid := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: host.Name(), Creation: host.Driver.Creation(host.Name())}
 	away := paxos.Tie{Kind: paxos.TieNode, Node: "away@h", Creation: 1}
 	late, over := paxos.Tie{Kind: paxos.TieTime, Deadline: 1 << 60}, paxos.Tie{Kind: paxos.TieTime, Deadline: 1}
 	for what, c := range map[string]struct {

@@ -27,11 +27,11 @@ func cancelOnceSent(t *testing.T, n buckettest.Net, bs []*bucket.Bucket, change 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var once sync.Once
-	n.SetLeaves(func(from *drivertest.Life[*bucket.Store], frame []byte) {
+	n.SetLeaves(func(from *drivertest.Life[buckettest.Peer], frame []byte) {
 		_, _, envs, _ := new(codec.Decoder).Decode(frame)
 		for _, e := range envs {
 			p, fast := e.Body.(paxos.Prepare)
-			if _, accept := e.Body.(paxos.Accept); from.Store == bs[0].Store() && (accept || fast && p.Entry != nil) {
+			if _, accept := e.Body.(paxos.Accept); from.Store == buckettest.PeerOf(bs[0].Store()) && (accept || fast && p.Entry != nil) {
 				once.Do(func() {
 					n.Mute(bs[0], bs[1], true)
 					n.Mute(bs[0], bs[2], true)
@@ -160,7 +160,7 @@ func TestReadsAwaitOutcomeOfIndeterminateChange(t *testing.T) {
 }
 
 func unsettled(b *bucket.Bucket, prefix paxos.Key) (keys []paxos.Key) {
-	b.Store().View(func(v machine.View) { keys = v.Unsettled(prefix) })
+	b.Store().Driver.View(func(v machine.View) { keys = v.Unsettled(prefix) })
 	return keys
 }
 

@@ -26,11 +26,11 @@ func Inspect(ctx context.Context, b *Bucket, key any) ([]MemberVote, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg, _, _ := b.store.Membership()
+	cfg, _, _ := b.store.Driver.Membership()
 	if cfg == nil {
 		return nil, nil // there are no members before the first configuration
 	}
-	members, query := cfg.Members(), b.store.QueryMembers(cfg)
+	members, query := cfg.Members(), b.store.Driver.QueryMembers(cfg)
 	defer query.Close()
 	queried := query.Inspect(k)
 	votes := make([]MemberVote, len(members))

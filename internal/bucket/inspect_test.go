@@ -111,14 +111,14 @@ func TestDescribeMembersShowsProvisionalVote(t *testing.T) {
 		name++
 		key, err := bs[1].Key(name)
 		require.NoError(t, err)
-		rev := paxos.Ballot{Counter: uint64(time.Now().Add(time.Second).UnixMilli()) * paxos.Micro, Proposer: proposer.Self()}
+		rev := paxos.Ballot{Counter: uint64(time.Now().Add(time.Second).UnixMilli()) * paxos.Micro, Proposer: proposer.Driver.Self()}
 		prepare := paxos.Prepare{Key: key, Ballot: paxos.Ballot{Counter: rev.Counter + 1, Proposer: rev.Proposer},
 			Entry: &paxos.Entry{Rev: rev, Value: "\x83j"}, Provisional: true}
 		cfg, _ := voter.Reached()
-		frame, err := codec.AppendFrame(nil, rev.Proposer, voter.Self(),
-			[]paxos.Envelope{{From: rev.Proposer, To: voter.Self(), Cluster: cfg.Cluster, Epoch: cfg.Epoch, Body: prepare}})
+		frame, err := codec.AppendFrame(nil, rev.Proposer, voter.Driver.Self(),
+			[]paxos.Envelope{{From: rev.Proposer, To: voter.Driver.Self(), Cluster: cfg.Cluster, Epoch: cfg.Epoch, Body: prepare}})
 		require.NoError(t, err)
-		voter.Receive(frame)
+		voter.Driver.Receive(frame)
 
 		members, err := bucket.DescribeMembers(t.Context(), bs[1], name)
 		require.NoError(t, err)

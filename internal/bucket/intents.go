@@ -31,7 +31,7 @@ func (s *Store) explainTimeout(err error) error {
 	if err == nil || errors.Is(err, status.ErrNoQuorum) || errors.Is(err, status.ErrIndeterminate) {
 		return err
 	}
-	return s.CancellationError(err, false)
+	return s.Driver.CancellationError(err, false)
 }
 
 // Sweep starts the periodic removal of erasable entries, tombstones, and what failed transactions
@@ -40,7 +40,7 @@ func (s *Store) Sweep() {
 	s.pauses.noteRunning(time.Now())
 	s.Driver.Sweep()
 	var intents map[paxos.Key]*paxos.Entry
-	s.View(func(v machine.View) { intents = v.Intents() })
+	s.Driver.View(func(v machine.View) { intents = v.Intents() })
 	s.txns.Sweep(txnKeys{s.own, driver.Return}, intents)
 }
 
@@ -80,7 +80,7 @@ func (k txnKeys) Known(key paxos.Key) *paxos.Entry {
 	if e == nil || final {
 		return e
 	}
-	b.store.View(func(v machine.View) { e = v.Holds(key, e.Rev) })
+	b.store.Driver.View(func(v machine.View) { e = v.Holds(key, e.Rev) })
 	return e
 }
 
@@ -115,4 +115,4 @@ func (k txnKeys) NewRecordKey() paxos.Key {
 }
 
 // MaxBytes also applies the limit on values, because an intent is one value.
-func (k txnKeys) MaxBytes() int { return min(txn.MaxBytes, k.bucket.store.Limits().Value) }
+func (k txnKeys) MaxBytes() int { return min(txn.MaxBytes, k.bucket.store.Driver.Limits().Value) }

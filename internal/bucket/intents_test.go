@@ -189,7 +189,7 @@ func TestWatchReportsOnlyOutcomes(t *testing.T) {
 
 func storedIntents(c *paxoskvtest.Cluster, nodes ...int) (n int) {
 	for _, node := range nodes {
-		bucket.OfNode(c.Node(node)).View(func(v machine.View) { n += len(v.Intents()) })
+		bucket.OfNode(c.Node(node)).Driver.View(func(v machine.View) { n += len(v.Intents()) })
 	}
 	return n
 }
@@ -236,7 +236,7 @@ func TestTransactionsContinueAfterRestartWithoutOneMember(t *testing.T) {
 				var marks paxos.SavedMarks
 				var unknown string
 				_, err := c.Store(0).Set(t.Context(), "k", 1)
-				bucket.OfNode(c.Node(0)).View(func(v machine.View) {
+				bucket.OfNode(c.Node(0)).Driver.View(func(v machine.View) {
 					marks = v.SavedMarks()
 					unknown, _ = v.UnknownMember(paxos.CapTxn)
 				})

@@ -31,7 +31,7 @@ const (
 // done.
 func (q *inventoryReader) readQuorum(ctx context.Context, from paxos.Cursor) ([]paxos.Inventory, error) {
 	for {
-		if err := q.bucket.Store().Err(); err != nil {
+		if err := q.bucket.Store().Driver.Err(); err != nil {
 			return nil, err
 		}
 		cfg, up := q.bucket.Store().Reached()
@@ -42,7 +42,7 @@ func (q *inventoryReader) readQuorum(ctx context.Context, from paxos.Cursor) ([]
 		}
 		select {
 		case <-ctx.Done():
-			return nil, q.bucket.Store().CancellationError(context.Cause(ctx), false)
+			return nil, q.bucket.Store().Driver.CancellationError(context.Cause(ctx), false)
 		case <-time.After(quorumRetryDelay):
 		}
 	}
@@ -53,7 +53,7 @@ func (q *inventoryReader) readQuorum(ctx context.Context, from paxos.Cursor) ([]
 func (q *inventoryReader) tryQuorum(ctx context.Context, cfg *paxos.Config, up []paxos.NodeID, from paxos.Cursor) (answers []paxos.Inventory) {
 	s, paths := q.bucket.Store(), q.some.paths()
 	if paths != nil {
-		filtering, others := s.ByPrefixSupport(up)
+		filtering, others := s.Driver.ByPrefixSupport(up)
 		up = append(filtering, others...)
 	}
 	if len(up) < cfg.Quorum() {
@@ -86,10 +86,10 @@ func (q *inventoryReader) tryQuorum(ctx context.Context, cfg *paxos.Config, up [
 // is among them. counts, unless it is nil, reports whether a reply is usable.
 func askQuorum(ctx context.Context, s *Store, cfg *paxos.Config, up []paxos.NodeID,
 	send func(*driver.MemberQuery, paxos.NodeID), counts func(*driver.MemberQuery, paxos.Envelope) bool) []paxos.Body {
-	if i := slices.Index(up, s.Self()); i > 0 {
+	if i := slices.Index(up, s.Driver.Self()); i > 0 {
 		up[0], up[i] = up[i], up[0]
 	}
-	query := s.QueryMembers(cfg)
+	query := s.Driver.QueryMembers(cfg)
 	defer query.Close()
 	request := func(members []paxos.NodeID) {
 		for _, m := range members {
@@ -112,7 +112,7 @@ func askQuorum(ctx context.Context, s *Store, cfg *paxos.Config, up []paxos.Node
 				answers[env.From] = env.Body
 			}
 		case <-slow.C:
-			now, _, _ := s.Membership()
+			now, _, _ := s.Driver.Membership()
 			waits++
 			if waits == maxWaits || now == nil || now.Epoch != cfg.Epoch || now.Cluster != cfg.Cluster {
 				return nil

@@ -13,12 +13,12 @@ const defaultSilence = 5 * time.Second
 // false if ctx is done or the store stops first. A shorter loss is usually a restart or a resize.
 func (s *Store) AwaitIsolation(ctx context.Context) bool {
 	self := func() *Store { return s }
-	for Await(ctx, self, func(s *Store) bool { return !s.Serves() }) == nil {
-		recovering, cancel := context.WithTimeout(ctx, cmp.Or(s.Silence(), defaultSilence))
-		err := Await(recovering, self, (*Store).Serves)
+	for Await(ctx, self, func(s *Store) bool { return !s.Driver.Serves() }) == nil {
+		recovering, cancel := context.WithTimeout(ctx, cmp.Or(s.Driver.Silence(), defaultSilence))
+		err := Await(recovering, self, Serves)
 		cancel()
 		if err != nil {
-			return ctx.Err() == nil && s.Err() == nil
+			return ctx.Err() == nil && s.Driver.Err() == nil
 		}
 	}
 	return false

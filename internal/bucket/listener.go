@@ -40,7 +40,7 @@ func (b *Bucket) learn(l paxos.Learned) {
 		return
 	}
 	if b.cache.Add(l) && l.Entry.Tombstone && !l.Entry.IsVoid() && !l.Collected {
-		b.store.Stats.Erased.Add(1)
+		b.store.Driver.Stats.Erased.Add(1)
 	}
 }
 
@@ -49,7 +49,7 @@ func (x listener) Adopted() { x.store.propagateCluster() }
 // propagateCluster passes the ID of the current cluster to every bucket.
 func (s *Store) propagateCluster() {
 	var cfg *paxos.Config
-	s.View(func(v machine.View) { cfg = v.Config() })
+	s.Driver.View(func(v machine.View) { cfg = v.Config() })
 	if cfg == nil || cfg.Epoch == 0 {
 		return
 	}

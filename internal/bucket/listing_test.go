@@ -69,7 +69,7 @@ func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
 	}
 	var member *bucket.Bucket // a member that serves no page, to be stopped
 	for _, b := range bs[1:] {
-		if _, _, voting := b.Store().Membership(); voting {
+		if _, _, voting := b.Store().Driver.Membership(); voting {
 			member = b
 		}
 	}
@@ -181,7 +181,7 @@ func TestScanDoesNotFillCache(t *testing.T) {
 			}
 			return n
 		}
-		if _, _, voting := b.Store().Membership(); voting { // the notifications of the last puts may be in flight
+		if _, _, voting := b.Store().Driver.Membership(); voting { // the notifications of the last puts may be in flight
 			require.Eventually(t, func() bool { return known() == 100 }, expect.Timeout, time.Millisecond)
 		}
 		before, seen := known(), 0

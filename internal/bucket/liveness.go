@@ -23,8 +23,8 @@ const connectedTimeout = driver.DialTimeout + 300*time.Millisecond
 func (s *Store) Unconnected(ctx context.Context, node string, creation uint32) (without, need, of int) {
 	var cfg *paxos.Config
 	var quorum bool
-	s.View(func(v machine.View) { cfg, quorum = v.Config(), v.Quorum() })
-	monitor := s.Monitor()
+	s.Driver.View(func(v machine.View) { cfg, quorum = v.Config(), v.Quorum() })
+	monitor := s.Driver.Monitor()
 	if monitor == nil || !quorum {
 		return 0, 0, 0
 	}
@@ -43,12 +43,12 @@ func (s *Store) pollMembers(monitor driver.Monitor, cfg *paxos.Config, node stri
 	votes := make(chan bool, len(cfg.Seats))
 	var others []string
 	for _, n := range cfg.Members() {
-		if n != s.Self() {
+		if n != s.Driver.Self() {
 			others = append(others, n.Name)
 		}
 	}
 	if len(others) < len(cfg.Seats) {
-		votes <- s.Creation(node) == creation
+		votes <- s.Driver.Creation(node) == creation
 	}
 	monitor.Connected(others, node, creation, func(connected bool) { votes <- connected })
 	return countNoVotes(votes, cfg.Quorum(), len(cfg.Seats), time.After(connectedTimeout))
@@ -82,7 +82,7 @@ func (s *Store) Alive(ctx context.Context, pid etf.Pid) bool {
 	if string(pid.Node) == s.Name() {
 		return s.node.ProcessByPid(pid) != nil
 	}
-	monitor := s.Monitor()
+	monitor := s.Driver.Monitor()
 	if monitor == nil {
 		return true
 	}

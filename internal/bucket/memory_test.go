@@ -54,9 +54,9 @@ type peerOfMember struct {
 func memory(b *testing.B, ties func(int) []paxos.Tie, each func(*peerOfMember, testing.TB, []paxos.Envelope)) {
 	host := buckettest.Start(b, driver.Options{Size: 3})
 	m := &peerOfMember{store: host.Store, bucket: host.Bucket, self: paxos.NodeID{Name: "b@host", Incarnation: 1}}
-	host.Node.Connect(host, m.self.Name)
+	host.Node.Connect(host.Driver, m.self.Name)
 	m.cfg = &paxos.Config{Cluster: 1, Epoch: 1, Size: 3,
-		Seats: []paxos.Seat{{Node: host.Self(), Since: 1}, {Node: m.self, Since: 1}}}
+		Seats: []paxos.Seat{{Node: host.Driver.Self(), Since: 1}, {Node: m.self, Since: 1}}}
 	m.send(b, paxos.Envelope{Body: paxos.ConfigChosen{Config: m.cfg}})
 	const batch = 64
 	before := heap()
@@ -90,16 +90,16 @@ func heap() float64 {
 }
 
 func (m *peerOfMember) env(b paxos.Body) paxos.Envelope {
-	return paxos.Envelope{From: m.self, To: m.store.Self(), Cluster: m.cfg.Cluster, Epoch: m.cfg.Epoch, Body: b}
+	return paxos.Envelope{From: m.self, To: m.store.Driver.Self(), Cluster: m.cfg.Cluster, Epoch: m.cfg.Epoch, Body: b}
 }
 
 func (m *peerOfMember) send(tb testing.TB, envs ...paxos.Envelope) {
 	for i := range envs {
-		envs[i].From, envs[i].To = m.self, m.store.Self()
+		envs[i].From, envs[i].To = m.self, m.store.Driver.Self()
 	}
-	frame, err := codec.AppendFrame(nil, m.self, m.store.Self(), envs)
+	frame, err := codec.AppendFrame(nil, m.self, m.store.Driver.Self(), envs)
 	require.NoError(tb, err)
-	m.store.Receive(frame)
+	m.store.Driver.Receive(frame)
 }
 
 // put makes the store's acceptor vote for entries, and learn that they were chosen.
@@ -115,7 +115,7 @@ func (m *peerOfMember) put(tb testing.TB, accepts []paxos.Envelope) {
 
 // learn makes the store's node learn entries as if it had read them.
 func (m *peerOfMember) learn(tb testing.TB, accepts []paxos.Envelope) {
-	frame, err := codec.AppendFrame(nil, m.self, m.store.Self(), accepts)
+	frame, err := codec.AppendFrame(nil, m.self, m.store.Driver.Self(), accepts)
 	require.NoError(tb, err)
 	_, _, envs, err := m.dec.Decode(frame)
 	require.NoError(tb, err)

@@ -38,7 +38,7 @@ func (b *Bucket) runOnce(ctx context.Context, r paxos.Request, p driver.WithoutQ
 
 // run is runOnce without the handling of generations.
 func (b *Bucket) run(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
-	return b.store.Begin(ctx, &b.scope, &r, p).Wait(ctx)
+	return b.store.Driver.Begin(ctx, &b.scope, &r, p).Wait(ctx)
 }
 
 // Release erases the entry of a key, even though its ties hold, if rev is the first or the current
@@ -71,7 +71,7 @@ func (b *Bucket) begin(ctx context.Context, r *paxos.Request, p driver.WithoutQu
 		request := *r
 		return operation{deferred: func(ctx context.Context) (paxos.Result, error) { return b.Run(ctx, request, p) }}
 	}
-	return operation{submitted: b.store.Begin(ctx, &b.scope, r, p)}
+	return operation{submitted: b.store.Driver.Begin(ctx, &b.scope, r, p)}
 }
 
 // begun reports whether o is a result of begin rather than the zero value.
@@ -96,13 +96,13 @@ func (s *Store) WithoutIndeterminate(err error) error {
 	case errors.Is(e.Reason, status.ErrNoQuorum):
 		return e.Reason
 	}
-	return s.CancellationError(e.Reason, false)
+	return s.Driver.CancellationError(e.Reason, false)
 }
 
 // startSpan starts the span of an operation, and returns the context for its children. The span is
 // nil if tracing is off.
 func (b *Bucket) startSpan(ctx context.Context, op tracing.Operation, k any) (context.Context, *tracing.Span) {
-	tracer := b.store.Tracer()
+	tracer := b.store.Driver.Tracer()
 	if tracer == nil {
 		return ctx, nil
 	}

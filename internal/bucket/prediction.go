@@ -27,11 +27,11 @@ func (p prediction) isZero() bool { return p.made.IsZero() }
 // A deadline never moves back, so the prediction must be within a TTL of the current one: samples
 // from before the clocks were set back would otherwise keep the entry for as long as their error.
 func predictDeadline(s *Store, requested paxos.Tie, cur *paxos.Entry) prediction {
-	if !IsTTL(requested) || CheckTTL(requested) != nil || !s.Serves() {
+	if !IsTTL(requested) || CheckTTL(requested) != nil || !s.Driver.Serves() {
 		return prediction{}
 	}
 	made := time.Now()
-	now, ok := s.Clocks.Predict()
+	now, ok := s.Driver.Clocks.Predict()
 	old, next := paxos.Deadline(cur.Ties), now.Add(predictionMargin).UnixMilli()+requested.Deadline
 	if !ok || now.UnixMilli() >= old || next <= old {
 		return prediction{}

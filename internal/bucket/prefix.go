@@ -66,6 +66,6 @@ func SubscribeSome(b *Bucket, some *Selection) *Subscription {
 	skip := len(b.Prefix())
 	has := func(k paxos.Key) bool { return some.has(string(k[skip:])) }
 	s := newSubscription(b)
-	s.subscriber = s.store.SubscribeSome(b.Prefix(), watch.Selection{Path: some.path, Has: has}, MaxQueuedEvents)
+	s.subscriber = s.store.Driver.SubscribeSome(b.Prefix(), watch.Selection{Path: some.path, Has: has}, MaxQueuedEvents)
 	return s
 }

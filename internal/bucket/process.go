@@ -18,7 +18,7 @@ func OfProcess(p gen.Process) (*Store, error) {
 		return nil, errors.New("the process has no node in its environment")
 	}
 	s := Of(n, p)
-	s.UseTransportOf(p)
+	s.Driver.UseTransportOf(p)
 	return s, nil
 }
 
@@ -36,7 +36,7 @@ func OpenRole(p gen.Process, role Role, args []etf.Term) (*Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	ergoext.LimitArrivals(p, func() int { return s.Limits().UnderWay })
+	ergoext.LimitArrivals(p, func() int { return s.Driver.Limits().UnderWay })
 	return s.Open(name, role), nil
 }
 
@@ -44,10 +44,10 @@ func OpenRole(p gen.Process, role Role, args []etf.Term) (*Bucket, error) {
 // until that store's data directory is closed.
 func ReplaceStopped(p gen.Process) (*Store, error) {
 	s, err := OfProcess(p)
-	if err != nil || s.Err() == nil {
+	if err != nil || s.Driver.Err() == nil {
 		return s, err
 	}
-	s.Close()
+	s.Driver.Close()
 	s.deregister()
 	return OfProcess(p)
 }

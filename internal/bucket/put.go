@@ -71,7 +71,7 @@ func (p *PendingPut) Done() bool { return p.err != nil || p.known != nil }
 // Wait returns the result of the put. ctx is the context that BeginPut was given.
 func (p *PendingPut) Wait(ctx context.Context) (_ Answer, err error) {
 	if p.known == nil {
-		defer func() { p.bucket.store.Stats.PutResults.Count(err == nil) }()
+		defer func() { p.bucket.store.Driver.Stats.PutResults.Count(err == nil) }()
 	}
 	if p.Done() {
 		return PutOutcome(&p.request, paxos.Result{Kind: paxos.Found, Entry: p.known}, p.err)
@@ -107,7 +107,7 @@ func (p *PendingPut) submit(ctx context.Context) (err error) {
 // no ties and the key has a final entry in the cache, admit returns that entry as known. An
 // overloaded node also checks its acceptor for one before it rejects the put.
 func admit(ctx context.Context, b *Bucket, q *Query) (r paxos.Request, known *paxos.Entry, a driver.Admission, err error) {
-	stats := &b.Store().Stats
+	stats := &b.Store().Driver.Stats
 	stats.Puts.Add(1)
 	r = paxos.Request{Kind: paxos.Put, Reclaim: q.Reclaim, Follows: q.Follows, Window: q.Window, Earlier: q.Earlier}
 	size, err := encodeWrite(b, q, &r)
@@ -116,7 +116,7 @@ func admit(ctx context.Context, b *Bucket, q *Query) (r paxos.Request, known *pa
 	}
 	e := b.cachedFinal(r.Key)
 	if e == nil || len(q.Ties) > 0 {
-		a, err = b.Store().AdmitStep(ctx, &stats.PutTime, size)
+		a, err = b.Store().Driver.AdmitStep(ctx, &stats.PutTime, size)
 		if err == nil || len(q.Ties) > 0 {
 			return r, nil, a, err
 		}
@@ -152,7 +152,7 @@ func encodeWrite(b *Bucket, q *Query, r *paxos.Request) (size int, err error) {
 // AcceptsValue reports whether v can be encoded, and is within the limit on values.
 func (b *Bucket) AcceptsValue(v any) bool {
 	value, err := encode(v)
-	return err == nil && len(value) <= b.store.Limits().Value
+	return err == nil && len(value) <= b.store.Driver.Limits().Value
 }
 
 func encode(v any) (paxos.Value, error) {
@@ -174,7 +174,7 @@ const maxPooledBytes = 64 << 10
 // checkLimits returns the size of a put in bytes, without its key, or ErrTooLarge if it exceeds a
 // limit.
 func checkLimits(b *Bucket, q *Query, value paxos.Value) (int, error) {
-	l, ties := b.Store().Limits(), q.Ties
+	l, ties := b.Store().Driver.Limits(), q.Ties
 	switch n := len(ties); {
 	case len(value) > l.Value && len(value)-overheadBytes(q.Key, value) > l.Value:
 		return 0, driver.TooLarge("value", len(value), l.Value)

@@ -44,24 +44,24 @@ func TestOnlyUncachedRequestsAreTimed(t *testing.T) {
 	}{{bucket.Propose, "k", 1, 0}, {bucket.Read, "k", 1, 0}, {bucket.Propose, "k", 1, 0}, {bucket.Read, "other", 1, 1}} {
 		_, err := request.do(context.Background(), host.Bucket, bucket.Query{Key: request.key, Value: 1})
 		require.True(t, err == nil || errors.Is(err, status.ErrNotFound))
-		require.Equal(t, request.puts, host.Stats.PutTime.Read().Total())
-		require.Equal(t, request.gets, host.Stats.GetTime.Read().Total())
+		require.Equal(t, request.puts, host.Driver.Stats.PutTime.Read().Total())
+		require.Equal(t, request.gets, host.Driver.Stats.GetTime.Read().Total())
 	}
 }
 
 func TestRequestsOverLimitGetErrBusy(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
-	all, err := host.Admit(&host.Stats.PutTime, driver.DefaultLimits.UnderWay-4<<10)
+	all, err := host.Driver.Admit(&host.Driver.Stats.PutTime, driver.DefaultLimits.UnderWay-4<<10)
 	require.NoError(t, err)
 	_, err = bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "k", Value: 1})
 	require.ErrorIs(t, err, status.ErrBusy)
 	_, err = bucket.Read(t.Context(), host.Bucket, bucket.Query{Key: "k"})
 	require.ErrorIs(t, err, status.ErrBusy)
-	require.EqualValues(t, 2, host.Stats.Busy.Load())
+	require.EqualValues(t, 2, host.Driver.Stats.Busy.Load())
 	all.End()
 	_, err = bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "k", Value: 1})
 	require.NoError(t, err)
-	again, err := host.Admit(&host.Stats.PutTime, driver.DefaultLimits.UnderWay-4<<10)
+	again, err := host.Driver.Admit(&host.Driver.Stats.PutTime, driver.DefaultLimits.UnderWay-4<<10)
 	require.NoError(t, err, "every request has ended")
 	again.End()
 }
@@ -84,8 +84,8 @@ func TestPutOfPermanentKeyNeedsNoQuorum(t *testing.T) {
 	require.Equal(t, first.Rev, again.Rev)
 	_, err = bucket.Propose(t.Context(), bs[0], bucket.Query{Key: "known", Value: 3})
 	require.NoError(t, err)
-	require.NotZero(t, bs[0].Store().Stats.PutsKnown.Load())
-	require.Zero(t, bs[0].Store().Stats.GetsKnown.Load(), "it counts as a put")
+	require.NotZero(t, bs[0].Store().Driver.Stats.PutsKnown.Load())
+	require.Zero(t, bs[0].Store().Driver.Stats.GetsKnown.Load(), "it counts as a put")
 }
 
 // The overhead of a binary, as a key and as a value.

@@ -53,7 +53,7 @@ func BeginRead(ctx context.Context, b *Bucket, q Query) *PendingRead {
 // Otherwise it admits the read, with the size of the cached entry as an estimate of the result, and
 // begins its operation.
 func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
-	stats := &b.Store().Stats
+	stats := &b.Store().Driver.Stats
 	stats.Gets.Add(1)
 	r.results = &stats.GetResults
 	cached, err := b.lookUp(q.Key)
@@ -74,7 +74,7 @@ func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
 		stats.GetsKnown.Add(1)
 		return
 	}
-	r.admission, r.err = b.Store().AdmitStep(ctx, &stats.GetTime, len(key)+cached.weight)
+	r.admission, r.err = b.Store().Driver.AdmitStep(ctx, &stats.GetTime, len(key)+cached.weight)
 	if r.err == nil {
 		r.bucket, r.key, r.policy = b, key, q.Policy
 		r.op = b.begin(ctx, &paxos.Request{Kind: paxos.Get, Key: key}, q.Policy)

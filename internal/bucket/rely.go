@@ -21,9 +21,9 @@ func Rely(ctx context.Context, b *Bucket, key any, holder driver.Holder, onLoss 
 		return
 	}
 	holder.Prefix = b.Prefix()
-	b.Store().RelyDuring(b.Context(), ctx, &holder, onLoss)
+	b.Store().Driver.RelyDuring(b.Context(), ctx, &holder, onLoss)
 }
 
 // NextCut returns the next moment at which this node can no longer confirm the entries tied to it
 // or to its processes. The caller must call Leave on the result.
-func NextCut(b *Bucket) *driver.Cut { return b.Store().NextCut() }
+func NextCut(b *Bucket) *driver.Cut { return b.Store().Driver.NextCut() }

@@ -83,7 +83,7 @@ func (s *Store) CancelNotifyStop(pid etf.Pid) { s.stop.listeners.Delete(pid) }
 func (s *Store) AnnounceStop() {
 	for pid := range s.stop.listeners.Range {
 		if _, isFirst := s.stop.listeners.LoadAndDelete(pid); isFirst {
-			s.Deliver(pid.(etf.Pid), etf.Atom("stopping"), 0)
+			s.Driver.Deliver(pid.(etf.Pid), etf.Atom("stopping"), 0)
 		}
 	}
 }

@@ -20,8 +20,9 @@ import (
 // Store is one node's store: its driver and its buckets. It exists as long as the node, whatever
 // happens to its actors.
 type Store struct {
-	*driver.Driver
-	node driver.Core
+	// Driver runs the state machine.
+	Driver *driver.Driver
+	node   driver.Core
 	// created is when the store was created, by status.Monotonic.
 	created time.Duration
 	// own is the bucket of the store's internal keys. It is always open, and is not in buckets.
@@ -78,11 +79,11 @@ func Of(n driver.Core, p gen.Process) *Store {
 	s := &Store{node: n, created: status.Monotonic(), buckets: make(map[string]*Bucket)}
 	s.Gate.closed = make(chan struct{})
 	s.Driver = driver.New(n, p.NodeName(), listener{s})
-	s.txns = txn.NewNode(s.Context(), &s.Stats.Txns)
+	s.txns = txn.NewNode(s.Driver.Context(), &s.Driver.Stats.Txns)
 	s.own = s.newBucket("")
 	s.own.open[Proposer].Store(true)
 	if !n.IsAlive() {
-		s.Close()
+		s.Driver.Close()
 		return s
 	}
 	registry.stores[n] = s
@@ -134,7 +135,7 @@ func Any(name string) (found *Store) {
 
 // preferredTo reports whether Any prefers s to o.
 func (s *Store) preferredTo(o *Store) bool {
-	if runs := s.Running(); runs != o.Running() {
+	if runs := s.Driver.Running(); runs != o.Driver.Running() {
 		return runs
 	}
 	return s.created < o.created
@@ -145,7 +146,7 @@ func Names() (names []string) {
 	registry.Lock()
 	defer registry.Unlock()
 	for _, s := range registry.stores {
-		if s.Running() {
+		if s.Driver.Running() {
 			names = append(names, s.Name())
 		}
 	}
@@ -167,8 +168,8 @@ func Await(ctx context.Context, find func() *Store, condition func(*Store) bool)
 		changed := Made()
 		var ended <-chan struct{}
 		if s := find(); s != nil {
-			changed, ended = s.Changed(), s.Ended()
-			if err := s.Err(); err != nil {
+			changed, ended = s.Driver.Changed(), s.Driver.Ended()
+			if err := s.Driver.Err(); err != nil {
 				return err
 			}
 			if condition(s) {
@@ -184,21 +185,30 @@ func Await(ctx context.Context, find func() *Store, condition func(*Store) bool)
 	}
 }
 
+// HasQuorum is Driver.Quorum as a condition of Await.
+func HasQuorum(s *Store) bool { return s.Driver.Quorum() }
+
+// Serves is Driver.Serves as a condition of Await.
+func Serves(s *Store) bool { return s.Driver.Serves() }
+
 // AwaitMachine waits until the state machine exists, because a bucket can start before the cluster
 // service.
 func (s *Store) AwaitMachine(ctx context.Context, policy driver.WithoutQuorum) error {
 	switch {
-	case s.Quorum() || s.HasMachine(): // Quorum does not wait for a running step
+	case s.Driver.Quorum() || s.Driver.HasMachine(): // Quorum does not wait for a running step
 		return nil
 	case policy != driver.Retry:
-		return cmp.Or(s.Err(), status.ErrNoQuorum)
+		return cmp.Or(s.Driver.Err(), status.ErrNoQuorum)
 	}
-	err := Await(ctx, func() *Store { return s }, (*Store).HasMachine)
+	err := Await(ctx, func() *Store { return s }, func(s *Store) bool { return s.Driver.HasMachine() })
 	if err != nil && ctx.Err() != nil {
-		return s.CancellationError(context.Cause(ctx), true)
+		return s.Driver.CancellationError(context.Cause(ctx), true)
 	}
 	return err
 }
+
+// Name returns the name of the node.
+func (s *Store) Name() string { return s.Driver.Name() }
 
 // Node returns the ergo node on which the store runs.
 func (s *Store) Node() node.Node {
@@ -212,9 +222,9 @@ func (b *Bucket) Store() *Store { return b.store }
 // Stop stops the store's node, and returns when its data directory is closed.
 func (s *Store) Stop() {
 	s.Node().Stop()
-	s.Close()
-	s.Peers().Transport().Stop()
-	logqueue.Flush(s.Logger())
+	s.Driver.Close()
+	s.Driver.Peers().Transport().Stop()
+	logqueue.Flush(s.Driver.Logger())
 }
 
 // ProcessByName returns the process that is registered under a name on this node, or nil.
@@ -224,7 +234,7 @@ func (s *Store) ProcessByName(name string) gen.Process { return s.node.ProcessBy
 func (s *Store) closeWith(n driver.Core) {
 	if n, ok := n.(interface{ Wait() }); ok {
 		n.Wait()
-		s.Close()
+		s.Driver.Close()
 		s.deregister()
 	}
 }
@@ -232,7 +242,7 @@ func (s *Store) closeWith(n driver.Core) {
 // deregister frees the resources of a stopped store and removes it from the registry, because the
 // program may go on to start other nodes.
 func (s *Store) deregister() {
-	s.Peers().Close()
+	s.Driver.Peers().Close()
 	for _, b := range s.Buckets() {
 		b.cache.SetCluster(0)
 	}

@@ -21,14 +21,14 @@ import (
 // A program that starts one node after another keeps none of their stores.
 func TestStoreOfStoppedNodeIsReleased(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
-	host.Node.Connect(host, "other@host")
-	require.True(t, host.Linked("other@host"))
-	cfg, _, _ := host.Membership()
+	host.Node.Connect(host.Driver, "other@host")
+	require.True(t, host.Driver.Linked("other@host"))
+	cfg, _, _ := host.Driver.Membership()
 	require.True(t, bucket.CacheOf(host.Bucket).Add(paxos.Learned{Cluster: cfg.Cluster, Key: "k", Entry: &paxos.Entry{Value: "v"}}))
 
-	host.Close()
+	host.Driver.Close()
 	bucket.Deregister(host.Store)
-	require.Empty(t, host.Peers().Connections())
+	require.Empty(t, host.Driver.Peers().Connections())
 	cached, _ := bucket.CacheOf(host.Bucket).Get("k")
 	require.Nil(t, cached)
 	require.Nil(t, bucket.Any(host.Name()))
@@ -41,7 +41,7 @@ func TestUnattachedStoreIsReleased(t *testing.T) {
 		p := &drivertest.Process{On: drivertest.NodeName(t)}
 		host := bucket.Of(&drivertest.Node{Called: p.On}, p)
 		runtime.AddCleanup(host, func(c chan struct{}) { close(c) }, forgotten)
-		host.Close()
+		host.Driver.Close()
 		bucket.Deregister(host)
 	}()
 	require.Eventually(t, func() bool {
@@ -59,11 +59,11 @@ func TestUnattachedStoreIsReleased(t *testing.T) {
 // new one.
 func TestEntryOfFormerClusterIsNotCached(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
-	cfg, _, _ := host.Membership()
+	cfg, _, _ := host.Driver.Membership()
 	key, err := host.Bucket.Key("k")
 	require.NoError(t, err)
 	bucket.CacheOf(host.Bucket).SetCluster(cfg.Cluster + 2)
-	entry := &paxos.Entry{Rev: paxos.Ballot{Counter: 9, Proposer: host.Self()}, Value: "\x83a\x01"}
+	entry := &paxos.Entry{Rev: paxos.Ballot{Counter: 9, Proposer: host.Driver.Self()}, Value: "\x83a\x01"}
 	bucket.ListenerOf(host.Store).Learned([]paxos.Learned{{Cluster: cfg.Cluster, Key: key, Entry: entry}})
 	_, final := host.Bucket.Known(key)
 	require.False(t, final)

@@ -64,7 +64,7 @@ func (q *QuorumSubscribers) Refresh() {
 }
 
 func (q *QuorumSubscribers) refresh() {
-	if quorum := q.store != nil && q.store.Quorum(); quorum != q.quorum {
+	if quorum := q.store != nil && q.store.Driver.Quorum(); quorum != q.quorum {
 		q.quorum = quorum
 		for pid, s := range q.all {
 			q.enqueue(pid, s)
@@ -105,9 +105,9 @@ func (q *QuorumSubscribers) enqueue(pid etf.Pid, s *quorumSubscriber) {
 // send starts to send a subscriber's first pending state.
 func (q *QuorumSubscribers) send(pid etf.Pid, s *quorumSubscriber) <-chan error {
 	if s.pending[0] {
-		return q.store.Deliver(pid, etf.Atom("quorum_reached"), 0)
+		return q.store.Driver.Deliver(pid, etf.Atom("quorum_reached"), 0)
 	}
-	return q.store.Deliver(pid, etf.Atom("quorum_lost"), 0)
+	return q.store.Driver.Deliver(pid, etf.Atom("quorum_lost"), 0)
 }
 
 // deliver waits for the result of a send, repeats it while the mailbox is full, and then sends the

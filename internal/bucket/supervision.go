@@ -77,7 +77,7 @@ func (r *bucketRun) isSuperseded() bool { return r.bucket.declaration.Load() != 
 
 // storeRunning reports whether the store has not stopped. Its cluster service may still be starting
 // or restarting.
-func (r *bucketRun) storeRunning() bool { return !r.bucket.Store().IsStopped() }
+func (r *bucketRun) storeRunning() bool { return !r.bucket.Store().Driver.IsStopped() }
 
 // isCurrent reports whether the store is running and this is the bucket's latest run on this node.
 func (r *bucketRun) isCurrent() bool { return r.storeRunning() && !r.isSuperseded() }
@@ -96,7 +96,7 @@ const retryDelay = 50 * time.Millisecond
 
 // retryWhile calls try until it succeeds or while returns false.
 func (r *bucketRun) retryWhile(while func() bool, try func(context.Context) error) {
-	for while() && try(r.bucket.Store().Context()) != nil {
+	for while() && try(r.bucket.Store().Driver.Context()) != nil {
 		time.Sleep(retryDelay)
 	}
 }
@@ -108,7 +108,7 @@ func (r *bucketRun) decideEmptiable() {
 	r.retryWhile(r.isCurrent, func(ctx context.Context) error {
 		yes, err := r.bucket.Decide(ctx)
 		if err == nil && !yes {
-			r.bucket.store.Logger().Error(fmt.Sprintf("the bucket %q cannot be emptied: it was first used on a node that "+
+			r.bucket.store.Driver.Logger().Error(fmt.Sprintf("the bucket %q cannot be emptied: it was first used on a node that "+
 				"started it without Emptiable; use a different bucket name", r.bucket.Name()))
 		}
 		return err

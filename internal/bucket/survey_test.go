@@ -25,9 +25,9 @@ import (
 
 // sentBy returns the number of messages that a node sends while f runs.
 func sentBy(b *bucket.Bucket, f func()) int {
-	before := b.Store().Stats.MessagesOut.Load()
+	before := b.Store().Driver.Stats.MessagesOut.Load()
 	f()
-	return int(b.Store().Stats.MessagesOut.Load() - before)
+	return int(b.Store().Driver.Stats.MessagesOut.Load() - before)
 }
 
 // putMutable puts n mutable keys with a prefix, in groups of ten.
@@ -50,7 +50,7 @@ func memberAndSpare(t *testing.T) (member, spare *bucket.Bucket) {
 	c := apptest.ClusterWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3}})
 	for i := range 4 {
 		b := defaultBucketOf(c, i)
-		if cfg, _, _ := b.Store().Membership(); cfg.Has(b.Store().Self()) {
+		if cfg, _, _ := b.Store().Driver.Membership(); cfg.Has(b.Store().Driver.Self()) {
 			member = b
 		} else {
 			spare = b

@@ -61,11 +61,11 @@ func BeginDelete(b *Bucket, q Query, rev paxos.Rev) *PendingSwap {
 func (p *PendingSwap) begin(ctx context.Context, b *Bucket, q *Query, kind paxos.Kind, rev paxos.Rev) {
 	p.bucket, p.policy, p.checkTies = b, q.Policy, len(q.Ties) > 0 && !q.TiesChecked
 	p.request = paxos.Request{Kind: kind, Rev: rev, Ties: q.Ties, ReplacesTies: q.replacesTies, Window: q.Window, Earlier: q.Earlier}
-	b.store.Stats.Puts.Add(1)
+	b.store.Driver.Stats.Puts.Add(1)
 	var size int
 	size, p.err = encodeWrite(b, q, &p.request)
 	if p.err == nil {
-		p.admission, p.err = b.store.AdmitStep(ctx, &b.store.Stats.PutTime, size)
+		p.admission, p.err = b.store.Driver.AdmitStep(ctx, &b.store.Driver.Stats.PutTime, size)
 	}
 }
 
@@ -76,7 +76,7 @@ func (p *PendingSwap) Done() bool { return p.err != nil }
 func (p *PendingSwap) Wait(ctx context.Context) (_ Answer, err error) {
 	defer func() {
 		if !status.IsConflict(err) { // neither throughput nor a failure of the store
-			p.bucket.store.Stats.PutResults.Count(err == nil)
+			p.bucket.store.Driver.Stats.PutResults.Count(err == nil)
 		}
 	}()
 	if p.Done() {

@@ -26,7 +26,7 @@ func onlyLocalProcess(s *Store, named []paxos.Tie) bool {
 		return false
 	}
 	p, ok := term.PID(named[0].Subject)
-	return ok && s.IsLocalProcessAlive(p)
+	return ok && s.Driver.IsLocalProcessAlive(p)
 }
 
 // resolveTies checks the ties of a put concurrently, and returns them with the creations of nodes,
@@ -47,7 +47,7 @@ func resolveTies(ctx context.Context, b *Bucket, named []paxos.Tie, policy drive
 		err = checks.Wait()
 	}
 	if ctx.Err() != nil { // the checks were canceled
-		return nil, b.Store().CanceledPutError(context.Cause(ctx))
+		return nil, b.Store().Driver.CanceledPutError(context.Cause(ctx))
 	}
 	return ties, err
 }
@@ -100,7 +100,7 @@ func resolveKey(ctx context.Context, b *Bucket, tie *paxos.Tie, policy driver.Wi
 
 // resolveNode fills in the current creation of a tie to a node.
 func resolveNode(ctx context.Context, s *Store, tie *paxos.Tie) error {
-	tie.Creation = s.Reach(ctx, tie.Node, 0)
+	tie.Creation = s.Driver.Reach(ctx, tie.Node, 0)
 	if tie.Creation == 0 {
 		return invalid("cannot tie the key to %s: the node is not connected", tie.Node)
 	}
@@ -128,7 +128,7 @@ func awaitUnique(ctx context.Context, creation uint32) {
 func checkProcess(ctx context.Context, s *Store, tie paxos.Tie) error {
 	pid, _ := term.PID(tie.Subject)
 	awaitUnique(ctx, tie.Creation)
-	switch creation := s.Reach(ctx, tie.Node, tie.Creation); {
+	switch creation := s.Driver.Reach(ctx, tie.Node, tie.Creation); {
 	case creation == 0:
 		return invalid("cannot tie the key to %s: its node is not connected", term.Format(pid))
 	case creation != tie.Creation:

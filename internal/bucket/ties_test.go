@@ -20,8 +20,8 @@ import (
 // linked is a store with a distribution that reports creations, and a monitor.
 func linked(t *testing.T) (*buckettest.Host, *drivertest.Links, *drivertest.Monitor) {
 	host, l, m := buckettest.Alone(t, driver.Options{}), &drivertest.Links{}, &drivertest.Monitor{}
-	host.SetTransport(l)
-	host.SetMonitor(m)
+	host.Driver.SetTransport(l)
+	host.Driver.SetMonitor(m)
 	return host, l, m
 }
 
@@ -48,10 +48,10 @@ func TestInvalidTiesAreRejected(t *testing.T) {
 	another.Rev.Counter--
 	refused([]paxos.Tie{another}, "its rev is")
 	l.Set("e@host", 8, 1)
-	host.Node.Connect(host, "e@host")
+	host.Node.Connect(host.Driver, "e@host")
 	refused([]paxos.Tie{process}, "another incarnation")
 	l.Set("e@host", 7, 2)
-	host.Node.Connect(host, "e@host")
+	host.Node.Connect(host.Driver, "e@host")
 	m.Dead = true
 	refused([]paxos.Tie{process}, "not alive")
 	m.Dead = false

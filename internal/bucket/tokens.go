@@ -19,7 +19,7 @@ import (
 // deadline.
 func RaiseTokens(ctx context.Context, s *Store, token uint64) error {
 	for {
-		if cfg, _, _ := s.Membership(); cfg != nil {
+		if cfg, _, _ := s.Driver.Membership(); cfg != nil {
 			promised, unable := collectPromises(ctx, s, cfg, token)
 			if promised >= cfg.Quorum() {
 				return nil
@@ -31,7 +31,7 @@ func RaiseTokens(ctx context.Context, s *Store, token uint64) error {
 		}
 		select {
 		case <-ctx.Done():
-			return s.CancellationError(context.Cause(ctx), true)
+			return s.Driver.CancellationError(context.Cause(ctx), true)
 		case <-time.After(quorumRetryDelay):
 		}
 	}
@@ -56,9 +56,9 @@ func collectPromises(ctx context.Context, s *Store, cfg *paxos.Config, token uin
 	request := etf.Tuple{etf.Atom("promise_tokens"), token, etf.List{etf.Tuple{etf.Atom("timeout"), promiseTimeout.Milliseconds()}}}
 	for _, member := range members {
 		go func() { // it outlasts the quorum, so that slower members promise too
-			ctx, cancel := context.WithTimeout(s.Context(), promiseTimeout)
+			ctx, cancel := context.WithTimeout(s.Driver.Context(), promiseTimeout)
 			defer cancel()
-			a, _ := s.Ask(ctx, member, ActorName(DefaultBucket, Acceptor), request) // a failure counts as no promise
+			a, _ := s.Driver.Ask(ctx, member, ActorName(DefaultBucket, Acceptor), request) // a failure counts as no promise
 			t, _ := a.Term.(etf.Tuple)
 			replies <- t
 		}()

@@ -69,7 +69,7 @@ func (b *Bucket) Reserve(ctx context.Context, key any, size int) (context.Contex
 	if err != nil {
 		return ctx, driver.Reservation{}, err
 	}
-	return b.store.Reserve(ctx, len(k)+max(size, b.cachedWeight(k)))
+	return b.store.Driver.Reserve(ctx, len(k)+max(size, b.cachedWeight(k)))
 }
 
 // checkTenure returns an error unless cur, which may be nil, belongs to the tenure of rev and can

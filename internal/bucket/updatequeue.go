@@ -83,7 +83,7 @@ func (b *Bucket) enqueueUpdate(ctx context.Context, key paxos.Key) (*updateQueue
 		q.leave()
 	default:
 	}
-	return nil, b.store.CancellationError(context.Cause(ctx), false)
+	return nil, b.store.Driver.CancellationError(context.Cause(ctx), false)
 }
 
 // leave ends the running update, and starts the next one.
@@ -155,6 +155,6 @@ func (q *updateQueue) takePermit(ctx context.Context, p driver.WithoutQuorum) er
 func (q *updateQueue) endPermit() {
 	s := q.bucket.store
 	q.hasPermit = false
-	op := s.Begin(context.Background(), &s.own.scope, &paxos.Request{Kind: paxos.EndPermit, Key: q.key}, driver.Retry)
+	op := s.Driver.Begin(context.Background(), &s.own.scope, &paxos.Request{Kind: paxos.EndPermit, Key: q.key}, driver.Retry)
 	go op.Wait(context.Background()) // it may be queued behind calls that wait for a quorum
 }

@@ -39,7 +39,7 @@ func SubscribeAll(b *Bucket) *Subscription { return subscribe(b, "") }
 
 func subscribe(b *Bucket, key paxos.Key) *Subscription {
 	s := newSubscription(b)
-	s.subscriber = s.store.Subscribe(b.Prefix(), key, MaxQueuedEvents)
+	s.subscriber = s.store.Driver.Subscribe(b.Prefix(), key, MaxQueuedEvents)
 	return s
 }
 
@@ -54,7 +54,7 @@ func (s *Subscription) OutlastRequests() { s.stopping = nil }
 // Close cancels the subscription.
 func (s *Subscription) Close() {
 	if s.subscriber != nil {
-		s.store.Unsubscribe(s.subscriber)
+		s.store.Driver.Unsubscribe(s.subscriber)
 	}
 }
 
@@ -68,7 +68,7 @@ func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 		if s.stopping != nil && s.store.Gate.Err() != nil { // a busy watch never reaches the select
 			return watch.Event{}, ErrStopping
 		}
-		s.events = s.store.TakeEvents(s.subscriber, 64)
+		s.events = s.store.Driver.TakeEvents(s.subscriber, 64)
 		if len(s.events) > 0 {
 			break
 		}

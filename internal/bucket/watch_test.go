@@ -227,6 +227,6 @@ func TestWatchIsInterruptedWhenActorExits(t *testing.T) {
 
 // watches reports whether a node has any watch.
 func watches(b *bucket.Bucket) (yes bool) {
-	b.Store().View(func(v machine.View) { yes = !v.WatchesIdle() })
+	b.Store().Driver.View(func(v machine.View) { yes = !v.WatchesIdle() })
 	return yes
 }

@@ -53,10 +53,10 @@ func (st *stop) run() {
 	s.SetStopPhase(bucket.Stopping)
 	s.Drain()
 
-	handover, cancel := context.WithTimeout(s.Context(), s.HandoverTimeout())
+	handover, cancel := context.WithTimeout(s.Driver.Context(), s.Driver.HandoverTimeout())
 	defer cancel()
 	st.handover = handover
-	s.Leave(handover, func() { s.SetStopPhase(bucket.HandingOver) })
+	s.Driver.Leave(handover, func() { s.SetStopPhase(bucket.HandingOver) })
 	s.SetStopPhase(bucket.Stopping)
 	st.waitWhile(st.reasonToServe)
 
@@ -74,9 +74,9 @@ func (st *stop) run() {
 // are only in the driver's count, which keeps those from memory free of shared writes.
 func (st *stop) finishRequests() {
 	s := st.store
-	ctx, cancel := context.WithTimeout(s.Context(), finishTimeout)
+	ctx, cancel := context.WithTimeout(s.Driver.Context(), finishTimeout)
 	defer cancel()
-	for s.Serves() && (!s.Gate.IsEmpty() || s.HasRequests()) {
+	for s.Driver.Serves() && (!s.Gate.IsEmpty() || s.Driver.HasRequests()) {
 		if !sleep.For(ctx, pollInterval) {
 			st.warn("stopping although requests are still running; their results are indeterminate",
 				"timeout", finishTimeout)
@@ -88,7 +88,7 @@ func (st *stop) finishRequests() {
 // disconnectClients waits until the clients have their replies and use other nodes.
 func (st *stop) disconnectClients(closedAt time.Duration) {
 	s := st.store
-	ctx, cancel := context.WithTimeout(s.Context(), disconnectTimeout)
+	ctx, cancel := context.WithTimeout(s.Driver.Context(), disconnectTimeout)
 	defer cancel()
 	var lastNotice time.Duration
 	if st.hasClients() {
@@ -97,7 +97,7 @@ func (st *stop) disconnectClients(closedAt time.Duration) {
 	s.ShutdownHTTP(ctx)
 	for sleep.For(ctx, pollInterval) {
 		last := max(lastNotice, s.LastRefusal())
-		if (last == 0 || status.Monotonic()-last >= quietTime) && !s.HasUnsentReplies() {
+		if (last == 0 || status.Monotonic()-last >= quietTime) && !s.Driver.HasUnsentReplies() {
 			return
 		}
 	}
@@ -106,7 +106,7 @@ func (st *stop) disconnectClients(closedAt time.Duration) {
 // hasClients reports whether a node without a store is connected.
 func (st *stop) hasClients() bool {
 	stores := st.store.ClusterInfo().Nodes
-	for name := range st.store.Peers().Connections() {
+	for name := range st.store.Driver.Peers().Connections() {
 		if !slices.Contains(stores, name) {
 			return true
 		}
@@ -116,7 +116,7 @@ func (st *stop) hasClients() bool {
 
 // warn logs that a wait has timed out, unless the store has stopped.
 func (st *stop) warn(message string, attributes ...any) {
-	if !st.store.IsStopped() {
-		st.store.Logger().Warn(message, attributes...)
+	if !st.store.Driver.IsStopped() {
+		st.store.Driver.Logger().Warn(message, attributes...)
 	}
 }

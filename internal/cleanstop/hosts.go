@@ -47,7 +47,7 @@ func (a *hostActivity) mayDrain(ctx context.Context, s *bucket.Store) bool {
 // countHosts counts the keys of hosts and singletons, and reports whether one of them is draining.
 func countHosts(ctx context.Context, s *bucket.Store) (keys int, draining bool, _ error) {
 	b := s.Bucket(bucket.DefaultBucket)
-	if b == nil || len(s.Peers().Connections()) == 0 {
+	if b == nil || len(s.Driver.Peers().Connections()) == 0 {
 		return 0, false, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)

@@ -35,21 +35,21 @@ func (st *stop) waitWhile(reason func(survey) string) {
 			return
 		}
 		if why != logged && time.Since(began) >= logDelay {
-			s.Logger().Info("waiting to stop", "reason", why)
+			s.Driver.Logger().Info("waiting to stop", "reason", why)
 			logged = why
 		}
 		sleep.For(st.handover, surveyInterval)
 	}
 	if why != "" {
 		st.warn("the handover timed out, so this member stops although it is needed", "reason", why,
-			"timeout", s.HandoverTimeout(), "hint", "raise the handover timeout")
+			"timeout", s.Driver.HandoverTimeout(), "hint", "raise the handover timeout")
 	}
 }
 
 // canHelp reports whether this node is a member, has a quorum and can vote.
 func (st *stop) canHelp() bool {
 	s := st.store
-	return slices.Contains(s.ClusterInfo().Members, s.Name()) && s.Serves() && !s.LacksFiles()
+	return slices.Contains(s.ClusterInfo().Members, s.Name()) && s.Driver.Serves() && !s.Driver.LacksFiles()
 }
 
 // reasonToServe returns why this member must still accept requests. Hosts on the BEAM have no store

@@ -41,7 +41,7 @@ func (st *stop) survey() (v survey) {
 	stopping := []string{s.Name()}
 	for named := 0; named < len(stopping); {
 		named = len(stopping)
-		v = survey{holdersDepend: s.HoldersDependOn(stopping)}
+		v = survey{holdersDepend: s.Driver.HoldersDependOn(stopping)}
 		for name, p := range st.queryPeers(request.StopStatus{Nodes: stopping}) {
 			if p.phase != bucket.NotStopping && !slices.Contains(stopping, name) {
 				stopping = append(stopping, name)
@@ -51,7 +51,7 @@ func (st *stop) survey() (v survey) {
 			v.holdersDepend = v.holdersDepend || p.holdersDepend
 		}
 	}
-	if config, up, _ := s.Membership(); config != nil {
+	if config, up, _ := s.Driver.Membership(); config != nil {
 		stops := func(m paxos.NodeID) bool { return slices.Contains(stopping, m.Name) }
 		v.quorumStays = len(slices.DeleteFunc(up, stops)) >= config.Quorum()
 	}
@@ -89,7 +89,7 @@ func (st *stop) query(name string, r request.StopStatus) peerStatus {
 		for sleep.For(ctx, surveyInterval) && runsStore() {
 		}
 	}()
-	reply, err := st.store.Ask(ctx, name, driver.ClusterName, r.Term())
+	reply, err := st.store.Driver.Ask(ctx, name, driver.ClusterName, r.Term())
 	switch {
 	case err == nil:
 		phase, holdersDepend := r.Read(reply.Term)

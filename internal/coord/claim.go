@@ -170,7 +170,7 @@ func (c *claim) obtain(ctx context.Context) (*paxos.Entry, error) {
 	e, err := c.putUntilOwn(ctx)
 	if err != nil {
 		if c.waitEnd != nil && c.waiter != nil {
-			c.ticket = c.bucket.Store().TicketOf(c.waiter)
+			c.ticket = c.bucket.Store().Driver.TicketOf(c.waiter)
 		}
 		c.leaveQueue(paxos.Rev{})
 		return nil, err

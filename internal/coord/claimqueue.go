@@ -29,7 +29,7 @@ func (c *claim) awaitTurn(ctx context.Context, seen paxos.Rev) error {
 	if c.waiter == nil {
 		c.join(seen)
 	} else {
-		c.bucket.Store().Requeue(c.waiter, seen)
+		c.bucket.Store().Driver.Requeue(c.waiter, seen)
 	}
 	if err := c.waitInQueue(ctx, seen); !errors.Is(err, errPutNow) {
 		return err
@@ -55,7 +55,7 @@ func (c *claim) waitInQueue(ctx context.Context, seen paxos.Rev) error {
 	for s, running := c.bucket.Store(), c.bucket.Context(); ; {
 		var changed <-chan struct{}
 		if c.Policy != driver.Retry { // the coordinator may still have a quorum, and give no turn
-			if changed = s.Changed(); !s.Quorum() {
+			if changed = s.Driver.Changed(); !s.Driver.Quorum() {
 				return status.ErrNoQuorum
 			}
 		}
@@ -64,7 +64,7 @@ func (c *claim) waitInQueue(ctx context.Context, seen paxos.Rev) error {
 			return nil
 		case <-changed:
 		case <-ctx.Done():
-			return s.CancellationError(context.Cause(ctx), true)
+			return s.Driver.CancellationError(context.Cause(ctx), true)
 		case <-running.Done():
 			return context.Cause(running)
 		case <-s.Gate.Closed():
@@ -98,7 +98,7 @@ func (c *claim) join(seen paxos.Rev) {
 		default:
 		}
 	}}
-	c.bucket.Store().AddWaiter(c.waiter, seen)
+	c.bucket.Store().Driver.AddWaiter(c.waiter, seen)
 }
 
 // leaveQueue removes the claim from the queue, if it has joined it. acquired is the entry that it
@@ -108,7 +108,7 @@ func (c *claim) leaveQueue(acquired paxos.Rev) {
 		c.checkAt.Stop()
 	}
 	if c.waiter != nil {
-		c.bucket.Store().RemoveWaiter(c.waiter, acquired)
+		c.bucket.Store().Driver.RemoveWaiter(c.waiter, acquired)
 	}
 	c.waiter, c.checkAt = nil, nil
 }

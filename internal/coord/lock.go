@@ -95,13 +95,13 @@ func (c *claim) outlastsWait(ctx context.Context, e *paxos.Entry) bool {
 // until the outcome is certain or the bucket stops. since is the store's Counter before that Lock:
 // an older entry, or one that another node has put, belongs to another request.
 func Abandon(b *bucket.Bucket, key paxos.Key, holder etf.Pid, since uint64) {
-	for ctx := b.Store().Context(); ; {
+	for ctx := b.Store().Driver.Context(); ; {
 		var rev paxos.Rev
 		err := b.Settle(ctx, key, driver.Retry)
 		if err == nil {
 			rev, err = bucket.HeldBy(ctx, b, key, holder, driver.Retry)
 		}
-		if rev.Counter > since && rev.Proposer == b.Store().ProposerID() {
+		if rev.Counter > since && rev.Proposer == b.Store().Driver.ProposerID() {
 			_, err = b.Run(ctx, paxos.Request{Kind: paxos.Release, Key: key, Rev: rev}, driver.Retry)
 		}
 		if err == nil || errors.Is(err, status.ErrUnknownBucket) || !sleep.For(ctx, retryDelay) {

@@ -282,14 +282,14 @@ func stopRegistration(ctx context.Context, s *bucket.Store, registration etf.Pid
 	node := string(registration.Node)
 	terminate := etf.Tuple{etf.Atom("system"), etf.Tuple{registration, etf.Atom("paxos_kv")}, etf.Tuple{etf.Atom("terminate"), etf.Atom("shutdown")}}
 	for delay := 100 * time.Microsecond; ; delay = min(2*delay, retryDelay) {
-		switch s.Reach(ctx, node, registration.Creation) {
+		switch s.Driver.Reach(ctx, node, registration.Creation) {
 		case 0:
 			return fmt.Errorf("%w: cannot stop the registration of the name, because %s is not connected", status.ErrNodeDown, node)
 		case registration.Creation:
 		default:
 			return nil // its node has restarted
 		}
-		s.Send(node, registration, terminate)
+		s.Driver.Send(node, registration, terminate)
 		if !s.Alive(ctx, registration) {
 			return nil
 		}

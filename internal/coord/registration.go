@@ -90,7 +90,7 @@ func Register(ctx context.Context, b *bucket.Bucket, name any, pid etf.Pid, o Na
 		}
 		r.process = p
 	}
-	r.ctx, r.stop = context.WithCancel(s.Context())
+	r.ctx, r.stop = context.WithCancel(s.Driver.Context())
 	process, err := s.Node().Spawn("", ergoext.IdleOptions, &ergoext.Idle{End: r.ctx.Done(), Terminable: true, Ended: func(self etf.Pid) {
 		r.stop()
 		s.ProcessEnded(self)
@@ -157,7 +157,7 @@ func (r *Registration) reportLoss(why error) {
 	case r.OnLoss == NotifyOnLoss:
 		r.Lost(why)
 	case r.OnLoss == StopOnLoss && r.process.IsAlive():
-		go r.bucket.Store().Logger().Warn("terminating a process, because it may have lost its name",
+		go r.bucket.Store().Driver.Logger().Warn("terminating a process, because it may have lost its name",
 			"name", FormatName(r.name), "pid", term.Format(r.pid), "cause", why)
 		ergoext.Shutdown(r.process, "name_lost", lossShutdownTimeout)
 		ergoext.AwaitGone(r.process) // the registration's exit would free a name that is still live, during Terminate
@@ -189,7 +189,7 @@ func (r *Registration) reclaim() {
 			r.stop()
 		case errors.Is(err, status.ErrUnregistered), errors.Is(err, status.ErrUnknownBucket):
 			r.stop()
-		case r.bucket.Store().Creation(string(r.pid.Node)) != 0:
+		case r.bucket.Store().Driver.Creation(string(r.pid.Node)) != 0:
 			reached = time.Now()
 		}
 		sleep.For(r.ctx, reclaimDelay(time.Since(reached)))
@@ -200,7 +200,7 @@ func (r *Registration) reclaim() {
 // hasExited reports whether the named process is known to have exited.
 func (r *Registration) hasExited() bool {
 	s := r.bucket.Store()
-	creation := s.Creation(string(r.pid.Node))
+	creation := s.Driver.Creation(string(r.pid.Node))
 	return creation != 0 && (creation != r.pid.Creation || !s.Alive(r.ctx, r.pid))
 }
 
@@ -208,6 +208,6 @@ func (r *Registration) hasExited() bool {
 func (r *Registration) abandon() {
 	r.stop()
 	if r.self.Node != r.pid.Node {
-		_ = DropRegistration(r.bucket.Store().Context(), r.bucket, r.name, r.self, driver.Retry) // it fails only if the bucket has stopped
+		_ = DropRegistration(r.bucket.Store().Driver.Context(), r.bucket, r.name, r.self, driver.Retry) // it fails only if the bucket has stopped
 	}
 }

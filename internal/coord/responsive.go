@@ -38,7 +38,7 @@ type nodeCheck struct {
 // returns false once in the second half of responsiveFor, so that one claim repeats the check
 // instead of all that are in flight at the expiry.
 func (r *responsive) has(s *bucket.Store, tie paxos.Tie, now time.Duration) bool {
-	return r.isRecent(tie, now) && s.Creation(tie.Node) == tie.Creation
+	return r.isRecent(tie, now) && s.Driver.Creation(tie.Node) == tie.Creation
 }
 
 func (r *responsive) isRecent(tie paxos.Tie, now time.Duration) bool {

@@ -76,7 +76,7 @@ func (l SessionLock) Request(ctx context.Context, arrived time.Time, wait time.D
 
 // localState returns the state of the lock in the local acceptor.
 func (r *LockRequest) localState() (latest paxos.Ballot) {
-	r.lock.Bucket.Store().View(func(v machine.View) { latest = v.Latest(r.key) })
+	r.lock.Bucket.Store().Driver.View(func(v machine.View) { latest = v.Latest(r.key) })
 	return latest
 }
 

@@ -41,7 +41,7 @@ func TestFreeLockAndUnlockReadEachKeyOnce(t *testing.T) {
 	b, s := lockedBySession(t)
 	foreign := coord.SessionLock{Bucket: b, Session: s.ID, Owner: "another owner", Key: "k"}
 	require.ErrorIs(t, foreign.Unlock(t.Context(), 0), coord.ErrForeignSession)
-	stats := &b.Store().Stats
+	stats := &b.Store().Driver.Stats
 	quorumReads := func() uint64 { return stats.Gets.Load() - stats.GetsKnown.Load() }
 	before := quorumReads()
 	_, err := acquire(t, lockOf(b, s, "free"), 0)
@@ -59,7 +59,7 @@ func TestSessionThatEndsWhileItWaitsGetsNoLock(t *testing.T) {
 		_, err := acquire(t, lockOf(b, waiter, "k"), time.Minute)
 		result <- err
 	}()
-	expect.Eventually(t, "the session is queued", func() bool { return b.Store().Waiters() == 1 })
+	expect.Eventually(t, "the session is queued", func() bool { return b.Store().Driver.Waiters() == 1 })
 	require.NoError(t, waiter.Close(t.Context()))
 	require.NoError(t, lockOf(b, holder, "k").Unlock(t.Context(), 0))
 	require.ErrorIs(t, expect.Receive(t, "the result", result), status.ErrErased)

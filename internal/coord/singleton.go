@@ -79,7 +79,7 @@ func callPid(ctx context.Context, s *bucket.Store, server, request etf.Term) (et
 		return nil, nil
 	}
 	if string(pid.Node) != s.Name() {
-		s.Reach(ctx, string(pid.Node), pid.Creation)
+		s.Driver.Reach(ctx, string(pid.Node), pid.Creation)
 	}
 	call, err := ergoext.Monitor(s.Node(), pid, request)
 	if err != nil {

@@ -23,7 +23,7 @@ func TestQueuedRequestDoesNotAcquireAfterUnlock(t *testing.T) {
 			results <- err
 		}()
 	}
-	expect.Eventually(t, "both requests are queued", func() bool { return b.Store().Waiters() == 2 })
+	expect.Eventually(t, "both requests are queued", func() bool { return b.Store().Driver.Waiters() == 2 })
 	require.NoError(t, lockOf(b, holder, "k").Unlock(t.Context(), 0))
 	require.NoError(t, expect.Receive(t, "the first result", results))
 	require.NoError(t, lock.Unlock(t.Context(), 0))

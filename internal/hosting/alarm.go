@@ -50,7 +50,7 @@ type alarmWait struct {
 
 // now returns the estimated time of the quorum.
 func (h *Host) now() time.Time {
-	now, _ := h.store.Clocks.QuorumTime()
+	now, _ := h.store.Driver.Clocks.QuorumTime()
 	return now.Round(0)
 }
 
@@ -180,7 +180,7 @@ func (in *Instance) checkAlarm() {
 	if !in.activateAlarm() {
 		return
 	}
-	reached, _, err := h.store.Clocks.Bounds(in.ctx)
+	reached, _, err := h.store.Driver.Clocks.Bounds(in.ctx)
 	h.mu.Lock()
 	defer h.unlock()
 	in.isAlarmActive = false

@@ -135,7 +135,7 @@ func (h *Host) plainReply(op Op, o outcome, caller etf.Pid) etf.Term {
 		return o.term()
 	case op == Cast, op == Delete:
 		return etf.Atom(succeeded)
-	case caller.Node != h.self.Node && h.store.Peers().Transport().IsErgo(string(caller.Node)):
+	case caller.Node != h.self.Node && h.store.Driver.Peers().Transport().IsErgo(string(caller.Node)):
 		return etf.Tuple{etf.Atom(succeeded), peers.ForErgo(o.value)}
 	case caller.Node != h.self.Node:
 		return etf.Tuple{etf.Atom(succeeded), o.value}

@@ -218,7 +218,7 @@ func (h *Host) reach(ctx context.Context, peer etf.Pid, deadline time.Time) bool
 	}
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	dialed := h.store.Dial(string(peer.Node), peer.Creation)
+	dialed := h.store.Driver.Dial(string(peer.Node), peer.Creation)
 	if dialed == nil {
 		return false
 	}
@@ -237,7 +237,7 @@ func (h *Host) isConnected(p etf.Pid) bool {
 	if p.Node == h.self.Node {
 		return p.Creation == h.self.Creation
 	}
-	creation, serial := h.store.Peers().Transport().Link(string(p.Node))
+	creation, serial := h.store.Driver.Peers().Transport().Link(string(p.Node))
 	return serial != 0 && creation == p.Creation
 }
 
@@ -283,7 +283,7 @@ func (h *Host) forward(to etf.Pid, a *attempt, cutoff time.Time) {
 
 // transmit calls send, in a new goroutine if the network stack may block it.
 func (h *Host) transmit(send func()) {
-	if h.store.Peers().Transport().Features().Blocks {
+	if h.store.Driver.Peers().Transport().Features().Blocks {
 		go send()
 	} else {
 		send()

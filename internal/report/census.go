@@ -24,7 +24,7 @@ const (
 type acceptorMark uint64
 
 func markOf(s *bucket.Store) (m acceptorMark) {
-	s.View(func(v machine.View) { m = acceptorMark(v.Applied()) })
+	s.Driver.View(func(v machine.View) { m = acceptorMark(v.Applied()) })
 	return m
 }
 
@@ -61,7 +61,7 @@ var censuses sync.Map
 func censusOf(s *bucket.Store) *census {
 	c, existed := censuses.LoadOrStore(s, new(census))
 	if !existed {
-		s.OnStop(func() { censuses.Delete(s) })
+		s.Driver.OnStop(func() { censuses.Delete(s) })
 	}
 	return c.(*census)
 }
@@ -106,7 +106,7 @@ func (c *census) run(s *bucket.Store) {
 		}
 	}
 	for slot := range paxos.Slots { // requests run between slots, because there may be a million keys
-		s.View(func(v machine.View) {
+		s.Driver.View(func(v machine.View) {
 			v.EachLive(slot, func(key paxos.Key, ties []paxos.Tie) { count(v, key, ties) })
 		})
 	}
@@ -115,7 +115,7 @@ func (c *census) run(s *bucket.Store) {
 	c.running, c.finishedAt = false, time.Now()
 	c.result.keys, c.result.tied, c.result.sessions = sortedNumbers(keys), sortedNumbers(tied), sortedNumbers(sessions)
 	c.result.hosts, c.result.moreHosts = hosts.first()
-	syncs := s.Stats.SyncTime.Read()
+	syncs := s.Driver.Stats.SyncTime.Read()
 	if recent := syncs.Since(c.syncs); recent.Total() > 0 {
 		c.syncs, c.result.syncTime = syncs, recent.Quantile(0.5)
 	}

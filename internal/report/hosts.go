@@ -56,7 +56,7 @@ func (all hostKeys) current(s *bucket.Store) (hosts []status.EntityHost) {
 		return nil
 	}
 	entries := make([]*paxos.Entry, len(all))
-	s.View(func(v machine.View) {
+	s.Driver.View(func(v machine.View) {
 		for i, h := range all {
 			entries[i] = v.Entry(h.key)
 		}

@@ -19,31 +19,31 @@ import (
 
 // Of returns the current status of a node.
 func Of(s *bucket.Store) status.Report {
-	d := s.Diagnostics()
-	r := status.Report{Node: s.Name(), Incarnation: s.Self().Incarnation, Version: version(), Wire: codec.Version,
+	d := s.Driver.Diagnostics()
+	r := status.Report{Node: s.Name(), Incarnation: s.Driver.Self().Incarnation, Version: version(), Wire: codec.Version,
 		Now: time.Now().UnixMicro(), Up: d.Uptime, Wished: d.Size, Withheld: d.BootstrapBlocked,
 		Disk: d.Persistent, DiskStalled: d.DiskStalled, DiskWait: d.DiskWait, DiskMissing: d.DiskMissing}
-	if err := s.Err(); err != nil {
+	if err := s.Driver.Err(); err != nil {
 		r.Failed = err.Error()
 	}
-	s.View(func(v machine.View) {
+	s.Driver.View(func(v machine.View) {
 		addMembership(&r, v)
 		if r.Disk {
 			addFill(&r, "queue to the disk", v.Backlog(), machine.MaxBacklog)
 		}
-		r.Settings = settings(d.Timing, s.Limits())
+		r.Settings = settings(d.Timing, s.Driver.Limits())
 	})
-	addConnections(&r, s.Peers().Transport())
+	addConnections(&r, s.Driver.Peers().Transport())
 	addClocks(&r, d.Clocks)
 	addFromSources(&r, s) // after addConnections, which sets the certificates
-	r.Files, r.OlderSeeds = append(r.Files, s.Peers().Transport().Files()...), d.OlderSeeds
+	r.Files, r.OlderSeeds = append(r.Files, s.Driver.Peers().Transport().Files()...), d.OlderSeeds
 	for _, b := range s.Buckets() {
 		r.Buckets = append(r.Buckets, b.Name())
 		if !b.Ready() {
 			r.Down = append(r.Down, b.Name())
 		}
 	}
-	addFill(&r, "requests under way", int(d.UnderWay), s.Limits().UnderWay)
+	addFill(&r, "requests under way", int(d.UnderWay), s.Driver.Limits().UnderWay)
 	addQueues(&r, s)
 	slices.SortFunc(r.Fills, func(a, b status.Fill) int { return strings.Compare(a.Name, b.Name) })
 	addCounters(&r, s)
@@ -175,8 +175,8 @@ func addQueues(r *status.Report, s *bucket.Store) {
 			})
 		}
 	}
-	for peer, bytes := range s.Peers().QueuedBytes() {
-		addFill(r, "outbox to "+peer, bytes, s.Limits().Outbox)
+	for peer, bytes := range s.Driver.Peers().QueuedBytes() {
+		addFill(r, "outbox to "+peer, bytes, s.Driver.Limits().Outbox)
 	}
 }
 
@@ -191,8 +191,8 @@ func addCounters(r *status.Report, s *bucket.Store) {
 	promises, _ := s.Overhead()
 	add("promises", uint64(promises))
 	add("ties", uint64(ties))
-	add("waiters", uint64(s.Waiters()))
-	stats := &s.Stats
+	add("waiters", uint64(s.Driver.Waiters()))
+	stats := &s.Driver.Stats
 	add("puts", stats.Puts.Load())
 	add("gets", stats.Gets.Load())
 	add("no quorum", stats.NoQuorum.Load())

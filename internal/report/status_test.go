@@ -42,12 +42,12 @@ func TestReportDescribesSingleMemberCluster(t *testing.T) {
 	h := buckettest.Alone(t, driver.Options{})
 	r := Of(h.Store)
 	require.Equal(t, h.Name(), r.Node)
-	require.Equal(t, h.Self().Incarnation, r.Incarnation)
+	require.Equal(t, h.Driver.Self().Incarnation, r.Incarnation)
 	require.Equal(t, uint32(7), r.Creation)
 	require.True(t, r.Quorum)
 	require.True(t, r.Voting)
 	require.NotEmpty(t, r.Cluster)
-	require.Equal(t, []status.Seat{{Node: h.Name(), Incarnation: h.Self().Incarnation}}, r.Seats)
+	require.Equal(t, []status.Seat{{Node: h.Name(), Incarnation: h.Driver.Self().Incarnation}}, r.Seats)
 	require.Equal(t, []int{1, 1, 0}, []int{r.Size, r.Wished, r.Target})
 	require.Equal(t, []string{"B"}, r.Buckets)
 	require.Empty(t, r.Peers)
@@ -64,8 +64,8 @@ func TestReportDescribesSingleMemberCluster(t *testing.T) {
 // A node that has disconnected without sending a Hello is not listed.
 func TestReportListsConnectedAndUnreachablePeers(t *testing.T) {
 	h := buckettest.Start(t, driver.Options{Size: 3})
-	h.SetTransport(&diagnosticTransport{trouble: map[string]error{"c@h": errors.New("refused"), "b@h": errors.New("old news")}})
-	h.Node.Connect(h, "b@h")
+	h.Driver.SetTransport(&diagnosticTransport{trouble: map[string]error{"c@h": errors.New("refused"), "b@h": errors.New("old news")}})
+	h.Node.Connect(h.Driver, "b@h")
 	r := Of(h.Store)
 	require.Equal(t, []int{4000, 4369}, []int{r.Port, r.Mapper})
 	require.Equal(t, []status.Certificate{{Name: "h", Until: 7}}, r.Certificates)
@@ -79,7 +79,7 @@ func TestReportListsConnectedAndUnreachablePeers(t *testing.T) {
 	require.False(t, r.Quorum)
 	require.Contains(t, r.Fills, status.Fill{Name: "outbox to b@h", Most: int64(driver.DefaultLimits.Outbox),
 		Used: fill(&r, "outbox to b@h")})
-	h.Node.Connect(h)
+	h.Node.Connect(h.Driver)
 	r = Of(h.Store)
 	require.Equal(t, []status.Peer{{Node: "c@h", Address: "address of c@h", Trouble: "refused", Cause: status.Refused}}, r.Peers)
 }
@@ -114,7 +114,7 @@ func TestCensusCountsKeysByBucketAndTiedNode(t *testing.T) {
 	require.Equal(t, []status.Number{{Name: "B", Value: 2}}, r.Keys)
 	require.Equal(t, []status.Number{{Name: h.Name(), Value: 1}}, r.Tied)
 
-	h.Close()
+	h.Driver.Close()
 	_, kept := censuses.Load(h.Store)
 	require.False(t, kept, "the census must not keep a closed store in memory")
 }

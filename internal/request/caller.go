@@ -33,9 +33,9 @@ type Caller struct {
 // would be dropped.
 func Serve(s *bucket.Store, server gen.Process, from gen.ServerFrom, message etf.Term,
 	serve func(Caller, etf.Term) (etf.Term, gen.ServerStatus)) (etf.Term, gen.ServerStatus) {
-	s.OnPeerMessage(string(from.Pid.Node))
+	s.Driver.OnPeerMessage(string(from.Pid.Node))
 	if name, shed := shedRequest(message); shed {
-		return Encoding{Sealed: name == Tag}.Seal(Error(s.Busy())), gen.ServerStatusOK
+		return Encoding{Sealed: name == Tag}.Seal(Error(s.Driver.Busy())), gen.ServerStatusOK
 	}
 	content, sealed := Unseal(message)
 	if sealed {
@@ -90,7 +90,7 @@ var shedPrefix = termfmt.AppendAtom(termfmt.AppendTupleHeader([]byte{termfmt.Tag
 
 // EncodingFor returns the form of the messages that the request causes to be sent to a process.
 func (c Caller) EncodingFor(pid etf.Pid) Encoding {
-	return Encoding{Raw: c.sealed || c.store.TakesEncoded(string(pid.Node)), Sealed: c.sealed}
+	return Encoding{Raw: c.sealed || c.store.Driver.TakesEncoded(string(pid.Node)), Sealed: c.sealed}
 }
 
 // PID returns the caller's pid.
@@ -100,7 +100,7 @@ func (c Caller) PID() etf.Pid { return c.from.Pid }
 // queue to the caller's node has no room for a large reply, the caller gets ErrBusy.
 func (c Caller) Reply(reply etf.Term) {
 	if c.sendOr(reply, status.ErrBusy) {
-		c.store.Stats.Busy.Add(1)
+		c.store.Driver.Stats.Busy.Add(1)
 	}
 }
 
@@ -125,13 +125,13 @@ func (c Caller) send(reply etf.Term) (size int, sent bool) {
 	if c.from.ReplyByAlias {
 		to, message[0] = etf.Alias(c.from.Ref), etf.ListImproper{etf.Atom("alias"), c.from.Ref}
 	}
-	if c.store.Attached() {
+	if c.store.Driver.Attached() {
 		size = weight(message)
-		return size, c.store.SendLong(string(c.from.Pid.Node), to, message, size)
+		return size, c.store.Driver.SendLong(string(c.from.Pid.Node), to, message, size)
 	}
 	err := c.server.Send(to, message)
 	if err != nil {
-		c.store.Stats.Dropped.Add(1)
+		c.store.Driver.Stats.Dropped.Add(1)
 	}
 	return 0, err == nil
 }
@@ -187,7 +187,7 @@ func weightOfAll(elements []etf.Term) (size int) {
 // be dropped without a reply.
 func Accept[R Request](c Caller, own *bucket.Bucket, message any) (r R, b *bucket.Bucket, err error) {
 	if mailbox := c.server.ProcessChannels().Mailbox; len(mailbox) > cap(mailbox)/4*3 {
-		return r, nil, c.store.Busy()
+		return r, nil, c.store.Driver.Busy()
 	}
 	parsed, err := Parse(message, c.EncodingFor(c.from.Pid).Raw)
 	if err != nil {

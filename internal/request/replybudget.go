@@ -17,7 +17,7 @@ type replyBudget struct{ driver.Budget }
 // no room to build it, the caller gets ErrBusy.
 func (c Caller) ReplyWith(bytes int, build func() etf.Term) {
 	if !c.withRoom(bytes, func() { c.Reply(build()) }) {
-		c.Reply(Error(c.store.Busy()))
+		c.Reply(Error(c.store.Driver.Busy()))
 	}
 }
 
@@ -36,7 +36,7 @@ func (c Caller) withRoom(bytes int, reply func()) bool {
 		reply()
 		return true
 	}
-	budget, limit := bucket.Shared[replyBudget](c.store), c.store.Limits().UnderWay
+	budget, limit := bucket.Shared[replyBudget](c.store), c.store.Driver.Limits().UnderWay
 	bytes = min(bytes, limit)
 	if !budget.Charge(bytes, limit) {
 		return false

@@ -12,7 +12,7 @@ import (
 
 func TestLargeRepliesAreBuiltWithinBudget(t *testing.T) {
 	c := Caller{store: buckettest.Alone(t, driver.Options{}).Store}
-	limit := c.store.Limits().UnderWay
+	limit := c.store.Driver.Limits().UnderWay
 	fits := func(bytes int) bool { return c.withRoom(bytes, func() {}) }
 
 	require.True(t, c.withRoom(limit/2, func() {

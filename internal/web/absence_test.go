@@ -27,7 +27,7 @@ func TestOnlyAQuorumReportsAbsence(t *testing.T) {
 
 	net.Cut(buckets[0], buckets[1], true)
 	net.Cut(buckets[0], buckets[2], true)
-	expect.Eventually(t, "the loss of the quorum", func() bool { return !buckets[0].Store().Serves() })
+	expect.Eventually(t, "the loss of the quorum", func() bool { return !buckets[0].Store().Driver.Serves() })
 	connected.expect(201, "PUT"+url+"&timeout=1m", "1", create)
 	require.Equal(t, "no_quorum", cutOff.expect(503, "GET"+url, "").fields["reason"])
 	cutOff.expect(503, "GET"+url+"&raw", "")

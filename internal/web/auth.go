@@ -77,7 +77,7 @@ func (s *service) reject(r *http.Request, err error) error {
 	if t := tokenOf(r); t != nil {
 		name = t.Name
 	}
-	logRejection(s.store.Logger(), &s.rejections, r, name, err)
+	logRejection(s.store.Driver.Logger(), &s.rejections, r, name, err)
 	return err
 }
 

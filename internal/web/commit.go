@@ -22,7 +22,7 @@ func serveCommit(w http.ResponseWriter, r *http.Request, p *params) error {
 	if p.err != nil {
 		return p.err
 	}
-	body, _, err := p.account.readBody(w, r, p.store.Limits().Value)
+	body, _, err := p.account.readBody(w, r, p.store.Driver.Limits().Value)
 	if err != nil {
 		return err
 	}

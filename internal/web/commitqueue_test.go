@@ -32,7 +32,7 @@ func TestCommitBehindStalledOne(t *testing.T) {
 	n.release(true)
 	first := begin()
 	expect.Eventually(t, "the first commit to lock the key", func() (isLocked bool) {
-		nodes[1].View(func(v machine.View) { isLocked = v.Entry(key).IsIntent() })
+		nodes[1].Driver.View(func(v machine.View) { isLocked = v.Entry(key).IsIntent() })
 		return isLocked
 	})
 	second := begin()
@@ -47,7 +47,7 @@ func TestCommitBehindStalledOne(t *testing.T) {
 	}
 	require.Equal(t, status.ErrNoQuorum, expect.Receive(t, "the commit that waits for no quorum", impatient))
 
-	n.Gate.Close() // a clean stop finishes the admitted requests
+	n.Store.Gate.Close() // a clean stop finishes the admitted requests
 	n.release(false)
 	for _, other := range nodes[1:] {
 		net.SetCut(n, other, false)

@@ -145,7 +145,7 @@ func TestUnknownErrorOfChangeIsIndeterminate(t *testing.T) {
 	parts.Long(t)
 	net, buckets := buckettest.NewNet(t, 2, 2, nil)
 	net.Cut(buckets[0], buckets[1], true)
-	expect.Eventually(t, "the loss of the quorum", func() bool { return !buckets[0].Store().Serves() })
+	expect.Eventually(t, "the loss of the quorum", func() bool { return !buckets[0].Store().Driver.Serves() })
 	a := newAPI(t, buckets[0].Store())
 	put := func(cause error) response {
 		ctx, cancel := context.WithCancelCause(t.Context())
@@ -177,6 +177,6 @@ func TestBucketThatIsDownIsUnavailableAndNotUnknown(t *testing.T) {
 		require.Equal(t, "closed", a.expect(503, line, "").fields["reason"])
 	}
 	a.expect(404, "GET /v1/kv/k?bucket=other", "")
-	b.Store().Close()
+	b.Store().Driver.Close()
 	a.expect(503, "GET /v1/kv/k?bucket=other", "")
 }

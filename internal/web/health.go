@@ -128,9 +128,9 @@ func checkDeploy(v machine.View, phase bucket.StopPhase) check {
 // checkReadiness runs all checks of /readyz. It first waits for the result of a disk probe, which
 // liveness does not depend on.
 func checkReadiness(ctx context.Context, s *bucket.Store) []check {
-	s.CheckDisk(ctx)
+	s.Driver.CheckDisk(ctx)
 	checks := readinessChecks(report.Of(s))
-	s.View(func(v machine.View) { checks = append(checks, checkDeploy(v, s.StopPhase())) })
+	s.Driver.View(func(v machine.View) { checks = append(checks, checkDeploy(v, s.StopPhase())) })
 	return checks
 }
 

@@ -154,14 +154,14 @@ func (a *account) reserveKey(b *bucket.Bucket, key any, writes int) (*claim, err
 
 // reserveListing claims the memory for a page of a listing, which may end with the largest value.
 func (a *account) reserveListing(b *bucket.Bucket) (*claim, error) {
-	return a.reserve(a.entries, b.Store().Limits().Value)
+	return a.reserve(a.entries, b.Store().Driver.Limits().Value)
 }
 
 // replyBytes estimates the memory for the replies to an operation on a key. Each member may reply
 // with the key's entry, whose size is taken from the read cache.
 func replyBytes(b *bucket.Bucket, key any) int {
 	members := 1
-	if cfg, _, _ := b.Store().Membership(); cfg != nil {
+	if cfg, _, _ := b.Store().Driver.Membership(); cfg != nil {
 		members = len(cfg.Members())
 	}
 	return replyFactor * members * b.EntryWeight(key)

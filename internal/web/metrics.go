@@ -51,7 +51,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	o, s := output{metrics: ch}, c.store.Load()
 	r := report.Of(s)
 	o.report(&r)
-	o.stats(&s.Stats)
+	o.stats(&s.Driver.Stats)
 	o.http(resourcesOf(s))
 }
 

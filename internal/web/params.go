@@ -60,7 +60,7 @@ func (p *params) explainMissingBucket(err error) error {
 	if !errors.Is(err, status.ErrUnknownBucket) || errors.Is(err, status.ErrIndeterminate) {
 		return err
 	}
-	if p.store.Attached() && p.store.Started(p.bucketName()) == nil {
+	if p.store.Driver.Attached() && p.store.Started(p.bucketName()) == nil {
 		return err
 	}
 	return fmt.Errorf("%w: the bucket %.300q is down on this node; retry, or use another node", status.ErrClosed, p.bucketName())

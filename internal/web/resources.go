@@ -31,7 +31,7 @@ func resourcesOf(store *bucket.Store) *resources {
 	r := bucket.Shared[resources](store)
 	r.once.Do(func() {
 		r.store, r.requests = store, newRequestMetrics()
-		r.memory = newMemory(store.Limits().UnderWay, r.add)
+		r.memory = newMemory(store.Driver.Limits().UnderWay, r.add)
 		r.watches = r.add(&budget{name: "watches", limit: maxWatches, isCount: true, advice: "watch a prefix instead of single keys"})
 		r.waiters = r.add(&budget{name: "waiters", limit: maxWaiters, isCount: true})
 		r.pages = r.add(&budget{name: "pages", limit: maxViewers, isCount: true, advice: "close a status page"})
@@ -68,7 +68,7 @@ func (r *resources) addTo(to *status.Report) {
 func (r *resources) logRefusal(refused refusal) {
 	b := refused.budget
 	if omitted, ok := r.refusals.admit(b.Name+" "+refused.token, time.Now()); ok {
-		r.store.Logger().Warn("HTTP budget exhausted", "budget", b.Name, "token", refused.token,
+		r.store.Driver.Logger().Warn("HTTP budget exhausted", "budget", b.Name, "token", refused.token,
 			"largest_user", b.Token, "its_percent", status.Percent(b.TokenUsed, b.Limit), "omitted", omitted)
 	}
 }

@@ -24,7 +24,7 @@ const step = 20 * time.Millisecond
 
 // A steppedNode is a member whose incoming frames and clock readings a test can hold back.
 type steppedNode struct {
-	*bucket.Store
+	buckettest.Peer
 	api    api
 	bucket *bucket.Bucket
 	// othersAhead is the offset that the other members' clocks report.
@@ -41,8 +41,8 @@ func startSteppedNodes(t *testing.T, othersAhead time.Duration) (*drivertest.Net
 	return drivertest.NewCluster(t, 3, 3, func(p *drivertest.Life[*steppedNode]) *steppedNode {
 		n := &steppedNode{othersAhead: othersAhead}
 		othersAhead = 0
-		n.Store = bucket.Of(&drivertest.CallingNode{Node: &p.Node, Serve: n.reply}, p)
-		require.NoError(t, n.Attach(p, driver.Options{Size: 3}, nil))
+		n.Peer = buckettest.PeerOf(bucket.Of(&drivertest.CallingNode{Node: &p.Node, Serve: n.reply}, p))
+		require.NoError(t, n.Driver.Attach(p, driver.Options{Size: 3}, nil))
 		n.api, n.bucket = newAPI(t, n.Store), buckettest.Open(n.Store, bucket.DefaultBucket)
 		return n
 	})
@@ -62,15 +62,15 @@ func (n *steppedNode) reply(member string, request etf.Term, send func(etf.Term)
 
 // setOldSamples leaves the node with the samples of a client that renews every ten seconds.
 func (n *steppedNode) setOldSamples(ahead time.Duration) {
-	cfg, _, _ := n.Membership()
+	cfg, _, _ := n.Driver.Membership()
 	for _, member := range paxos.Names(cfg.Members()) {
 		if member != n.Name() {
-			n.Clocks.Record(member, time.Now().Add(-10*time.Second), ahead, step)
+			n.Driver.Clocks.Record(member, time.Now().Add(-10*time.Second), ahead, step)
 		}
 	}
 }
 
-func (n *steppedNode) Receive(frame []byte) { n.deliver(func() { n.Store.Receive(frame) }) }
+func (n *steppedNode) Receive(frame []byte) { n.deliver(func() { n.Store.Driver.Receive(frame) }) }
 
 func (n *steppedNode) deliver(arrive func()) {
 	n.mu.Lock()

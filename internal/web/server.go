@@ -150,7 +150,7 @@ func (s *Server) ServeStore(store *bucket.Store, o Options) {
 	s.runs = func(name string) bool { return store.Started(name) != nil }
 	report.AddSource(store, s.addTo)
 	store.SetHTTPShutdown(s.Shutdown)
-	s.Serve(service, store.Logger())
+	s.Serve(service, store.Driver.Logger())
 }
 
 // addTo adds the server's files and its own certificate to a status report.

@@ -83,8 +83,8 @@ func (c *sessionCount) forget(bucketName string, ids ...string) {
 
 // recountPeriodically keeps the metrics current, until no session is left or the store stops.
 func (c *sessionCount) recountPeriodically() {
-	for isNeeded := true; isNeeded && sleep.For(c.store.Context(), recountInterval); {
-		ctx, cancel := context.WithTimeout(c.store.Context(), defaultTimeout)
+	for isNeeded := true; isNeeded && sleep.For(c.store.Driver.Context(), recountInterval); {
+		ctx, cancel := context.WithTimeout(c.store.Driver.Context(), defaultTimeout)
 		c.recount(ctx)
 		cancel()
 		c.mu.Lock()

@@ -46,7 +46,7 @@ func requireCode(t *testing.T, want int, pending <-chan *httptest.ResponseRecord
 
 func awaitWaiters(t *testing.T, s *bucket.Store, n int) {
 	t.Helper()
-	expect.Eventually(t, "the length of the queue", func() (bool, any) { return s.Waiters() == n, s.Waiters() })
+	expect.Eventually(t, "the length of the queue", func() (bool, any) { return s.Driver.Waiters() == n, s.Driver.Waiters() })
 }
 
 // clusterAPIs returns the API of each node of a cluster.

@@ -41,7 +41,7 @@ func (s *service) viewing(h endpoint) endpoint {
 // value on each member. It formats only short values.
 func (s *service) lookingUp(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		n := replyFactor*s.store.Limits().Value + 2*conversionFactor*len(r.URL.RawQuery) // it also builds the Go value
+		n := replyFactor*s.store.Driver.Limits().Value + 2*conversionFactor*len(r.URL.RawQuery) // it also builds the Go value
 		s.costing(s.memory.entries, n, h).ServeHTTP(w, r)
 	})
 }

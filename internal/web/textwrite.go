@@ -58,7 +58,7 @@ func explainSet(err error, key string) error {
 
 // readTextValue returns the body as a binary, and claims the memory for writing it to a key.
 func (p *params) readTextValue(w http.ResponseWriter, b *bucket.Bucket, key any) (term.Raw, error) {
-	value, err := p.account.readValue(w, p.request, true, p.store.Limits().Value)
+	value, err := p.account.readValue(w, p.request, true, p.store.Driver.Limits().Value)
 	if err == nil {
 		_, err = p.account.reserveKey(b, key, len(value))
 	}

@@ -82,7 +82,7 @@ func servePut(w http.ResponseWriter, r *http.Request, p *params) error {
 	if err != nil {
 		return err
 	}
-	value, err := p.account.readValue(w, r, isRaw, p.store.Limits().Value)
+	value, err := p.account.readValue(w, r, isRaw, p.store.Driver.Limits().Value)
 	if err != nil {
 		return err
 	}

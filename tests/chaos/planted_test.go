@@ -110,8 +110,8 @@ var planted = map[string]struct {
 		[]overlay.Edit{{File: "internal/hosting/hints.go", Old: "rs.put(hint.Key(rs.kind), entitykey.HintValue)", New: "bucket.Answer{}, nil"}},
 		[]string{"-entities", "-faults=slow", "-time=8s"}, alarms.Lost},
 	"an alarm that fires by the local clock": {
-		[]overlay.Edit{{File: "internal/hosting/alarm.go", Old: "now, _ := h.store.Clocks.QuorumTime()", New: "now := time.Now()"},
-			{File: "internal/hosting/alarm.go", Old: "reached, _, err := h.store.Clocks.Bounds(in.ctx)", New: "reached, err := time.Now(), in.ctx.Err()"}},
+		[]overlay.Edit{{File: "internal/hosting/alarm.go", Old: "now, _ := h.store.Driver.Clocks.QuorumTime()", New: "now := time.Now()"},
+			{File: "internal/hosting/alarm.go", Old: "reached, _, err := h.store.Driver.Clocks.Bounds(in.ctx)", New: "reached, err := time.Now(), in.ctx.Err()"}},
 		[]string{"-entities", "-faults=clock", "-every=2s"}, alarms.Early},
 	"a cancellation that keeps the alarm": {
 		[]overlay.Edit{{File: "internal/hosting/alarm.go", Old: "return cancelAlarm, nil", New: "return keepAlarm, nil"}},

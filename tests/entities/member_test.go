@@ -46,7 +46,7 @@ func awaitMembers(g *goDriver) {
 	expect.Eventually(g.t, g.name()+" has joined", func() (bool, any) {
 		store := bucket.OfNode(g.node)
 		c := store.ClusterInfo()
-		_, _, voting := store.Membership()
+		_, _, voting := store.Driver.Membership()
 		return c.Quorum && len(c.Members) == members && (voting || !slices.Contains(c.Seats, g.name())), c
 	})
 }

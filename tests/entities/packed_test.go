@@ -34,7 +34,7 @@ func (s *scene) awaitPackable(name etf.Term) {
 		current, err := s.store.Get(apptest.Context(s), name) // repairs a member that has missed a change
 		require.NoError(s, err)
 		var e *paxos.Entry
-		store.View(func(v machine.View) { e = v.Remembered(key) })
+		store.Driver.View(func(v machine.View) { e = v.Remembered(key) })
 		return paxos.PacksMutable(key, e) && e.Value == paxos.Value(current.Raw), e
 	})
 }

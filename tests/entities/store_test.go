@@ -68,7 +68,7 @@ func overloadedStore(s *scene) {
 	}
 	refusals := func() (n uint64) {
 		for _, store := range stores {
-			n += store.Stats.Busy.Load()
+			n += store.Driver.Stats.Busy.Load()
 		}
 		return n
 	}
@@ -93,7 +93,7 @@ func fill(s *scene, store *bucket.Store) (end func()) {
 	var admission nodedriver.Admission
 	expect.Eventually(s, "the node has no request in flight", func() bool {
 		var err error
-		admission, err = store.Admit(new(status.Histogram), storeLimits.UnderWay-6<<10) // a request counts as 4 KiB more
+		admission, err = store.Driver.Admit(new(status.Histogram), storeLimits.UnderWay-6<<10) // a request counts as 4 KiB more
 		return err == nil
 	})
 	return admission.End

@@ -121,7 +121,7 @@ func (u *upgrade) startErlang(source, name string) *erlangDriver {
 func (u *upgrade) replaceMember(i int) driver {
 	for _, g := range u.current {
 		expect.Eventually(u, "no holder on "+g.name()+" depends on the member", func() bool {
-			return !bucket.OfNode(g.node).HoldersDependOn([]string{u.old[i].name()})
+			return !bucket.OfNode(g.node).Driver.HoldersDependOn([]string{u.old[i].name()})
 		})
 	}
 	u.old[i].close()

@@ -47,7 +47,7 @@ func TestSessionsWorkWithReleasedMembers(t *testing.T) {
 				send("POST", lock+session+"&wait=50s")
 				granted <- session
 			}()
-			expect.Eventually(t, "the queue", func() bool { return store.Waiters() == i+1 })
+			expect.Eventually(t, "the queue", func() bool { return store.Driver.Waiters() == i+1 })
 		}
 		require.Equal(t, 423, send("POST", lock+open()+"&wait=300ms").Code) // the first puts have ended
 		require.Equal(t, 204, send("DELETE", "/v1/sessions/"+holder+"?force&timeout=1m").Code)

@@ -119,7 +119,7 @@ func (p *Program) Exchange(x Exchange, _ *struct{}) error {
 
 // IsReady reports whether all three members are connected, and this one votes.
 func (p *Program) IsReady(_ struct{}, ready *bool) error {
-	_, _, voting := bucket.OfNode(p.node).Membership()
+	_, _, voting := bucket.OfNode(p.node).Driver.Membership()
 	*ready = voting && len(p.kv.Cluster().Members) == 3
 	return nil
 }

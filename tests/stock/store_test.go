@@ -216,14 +216,14 @@ func TestMembersReconnectAfterPartition(t *testing.T) {
 		}()
 		store, large := bucket.OfNode(all[0].Node), make([]byte, 1<<20)
 		for range 32 { // fills the socket
-			store.Send(c, process.Self(), large)
+			store.Driver.Send(c, process.Self(), large)
 		}
 		for i := range 20_000 {
-			store.Send(c, process.Self(), i)
+			store.Driver.Send(c, process.Self(), i)
 		}
 		put(t, all[0], "during", 1)
-		sweeps := store.Stats.Sweeps.Load() // each renews the monitor on the isolated process
-		expect.Eventually(t, "a sweep of the monitor", func() bool { return store.Stats.Sweeps.Load() > sweeps })
+		sweeps := store.Driver.Stats.Sweeps.Load() // each renews the monitor on the isolated process
+		expect.Eventually(t, "a sweep of the monitor", func() bool { return store.Driver.Stats.Sweeps.Load() > sweeps })
 		sender, sent := apptest.Spawn(t, all[0]), make(chan error)
 		go func() { sent <- sender.Send(process.Self(), "hello") }()
 		expect.Receive(t, "the send of an actor to return", sent)

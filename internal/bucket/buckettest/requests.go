@@ -25,7 +25,7 @@ func Put(ctx context.Context, b *bucket.Bucket, q bucket.Query) (bucket.Answer, 
 	for i := range r.Ties {
 		switch tie := &r.Ties[i]; tie.Kind {
 		case paxos.TieNode:
-			tie.Creation = b.Store().Creation(tie.Node)
+			tie.Creation = b.Store().Driver.Creation(tie.Node)
 		case paxos.TieKey:
 			subject, err := b.Key(term.Raw(tie.Subject))
 			if err != nil {

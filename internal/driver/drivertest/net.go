@@ -15,7 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// Store is what a Net needs of a driver, or of a store that embeds one.
+// Store is what a Net needs of a driver, or of a type that embeds one.
 type Store interface {
 	Name() string
 	Network()

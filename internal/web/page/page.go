@@ -61,7 +61,7 @@ type page struct {
 func newPage(s *bucket.Store) *page {
 	p := &page{store: s, mux: http.NewServeMux()}
 	p.poller = poller{store: s, peers: make(map[string]*peerState)}
-	p.load = *newLoad(&s.Stats)
+	p.load = *newLoad(&s.Driver.Stats)
 	files, err := fs.Sub(static, "static")
 	if err != nil {
 		panic(err) // unreachable: the path is a valid constant
@@ -86,13 +86,13 @@ func (p *page) recordHistory() {
 	tick := time.NewTicker(columnInterval)
 	defer tick.Stop()
 	for {
-		changed := p.store.Changed()
+		changed := p.store.Driver.Changed()
 		p.poller.updateConnections(report.Of(p.store), time.Now())
 		select {
 		case <-changed:
 		case <-tick.C:
 			p.load.nextColumn()
-		case <-p.store.Ended():
+		case <-p.store.Driver.Ended():
 			return
 		}
 	}

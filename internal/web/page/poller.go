@@ -138,7 +138,7 @@ func (l *poller) poll(name string, s *peerState) {
 	ctx, cancel := context.WithTimeout(context.Background(), replyTimeout)
 	defer cancel()
 	n := doctor.Node{Name: name}
-	a, err := l.store.Ask(ctx, name, driver.ClusterName, etf.Atom("report"))
+	a, err := l.store.Driver.Ask(ctx, name, driver.ClusterName, etf.Atom("report"))
 	if err == nil {
 		n.Take(a)
 	}
@@ -180,7 +180,7 @@ var errLost = errors.New("the connection was lost")
 // facts returns the doctor's input. It omits a connected peer until it replies or times out, and a
 // disconnected spare after stoppedSpareRetention.
 func (l *poller) facts(self status.Report, now time.Time) (f doctor.Facts) {
-	connectErrs := l.store.Peers().Transport().Trouble()
+	connectErrs := l.store.Driver.Peers().Transport().Trouble()
 	f.Nodes = append(f.Nodes, doctor.Node{Name: self.Node, Asked: true, Reach: doctor.Answers, Report: &self})
 	l.mu.Lock()
 	defer l.mu.Unlock()

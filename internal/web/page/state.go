@@ -29,7 +29,7 @@ func (p *page) currentState() map[string]json.RawMessage {
 	if !s.due() {
 		return s.fields
 	}
-	s.changed = p.store.Changed()
+	s.changed = p.store.Driver.Changed()
 	self := report.Of(p.store)
 	first := time.Since(s.at) > replyTimeout
 	p.poller.pollDue(self, time.Now())

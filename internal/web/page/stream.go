@@ -65,7 +65,7 @@ func (s *stream) since(after uint64, on *bucket.Store) report.ChangeBatch {
 func (s *stream) fetch(on *bucket.Store, source string) {
 	ctx, cancel := context.WithTimeout(context.Background(), replyTimeout)
 	defer cancel()
-	a, err := on.Ask(ctx, source, driver.ClusterName, etf.Tuple{etf.Atom("changes"), 0})
+	a, err := on.Driver.Ask(ctx, source, driver.ClusterName, etf.Tuple{etf.Atom("changes"), 0})
 	var batch report.ChangeBatch
 	if err == nil {
 		var raw []byte

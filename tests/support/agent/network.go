@@ -15,7 +15,7 @@ func (n *Node) Disconnect(name string, _ *struct{}) error {
 // learns of connects and disconnects later than package dist.
 func (n *Node) Creation(name string, creation *uint32) error {
 	if h := bucket.Any(""); h != nil {
-		*creation = h.Creation(name)
+		*creation = h.Driver.Creation(name)
 	}
 	return nil
 }

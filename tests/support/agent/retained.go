@@ -30,10 +30,10 @@ func (n *Node) Retained(_ struct{}, held *Retained) error {
 		return errors.New("the store does not run")
 	}
 	s := n.node.Stats()
-	*held = Retained{Watched: h.Stats.Watched.Load(), Monitors: h.Stats.Monitors.Load(),
-		ErgoMonitors: s.MonitorsByPid + s.MonitorsByName, Downs: h.Stats.Downs.Load(), Sweeps: h.Stats.Sweeps.Load()}
+	*held = Retained{Watched: h.Driver.Stats.Watched.Load(), Monitors: h.Driver.Stats.Monitors.Load(),
+		ErgoMonitors: s.MonitorsByPid + s.MonitorsByName, Downs: h.Driver.Stats.Downs.Load(), Sweeps: h.Driver.Stats.Sweeps.Load()}
 	held.Records, held.Tombstones, held.Ties = h.Held()
 	held.Promises, held.Changes = h.Overhead()
-	h.View(func(v machine.View) { held.Intents = len(v.Intents()) })
+	h.Driver.View(func(v machine.View) { held.Intents = len(v.Intents()) })
 	return nil
 }

@@ -103,7 +103,7 @@ type Cluster struct {
 func (n *Node) Cluster(_ struct{}, c *Cluster) error {
 	if h := bucket.Any(""); h != nil {
 		c.ClusterInfo, c.Target = paxoskv.Cluster(), report.Of(h).Target
-		h.View(func(m machine.View) {
+		h.Driver.View(func(m machine.View) {
 			c.ID, c.Epoch, c.Voting = m.Config().Cluster, m.Config().Epoch, m.Voting()
 			c.Missing, c.Unmerged = m.Missing(), paxos.Names(m.Unmerged())
 		})

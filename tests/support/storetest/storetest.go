@@ -27,7 +27,7 @@ func WithSpare(t *testing.T) *paxoskvtest.Cluster {
 // WaitersOn returns the number of clients that are queued on the given nodes.
 func WaitersOn(c *paxoskvtest.Cluster, nodes ...int) (n int) {
 	for _, i := range nodes {
-		n += bucket.OfNode(c.Node(i)).Waiters()
+		n += bucket.OfNode(c.Node(i)).Driver.Waiters()
 	}
 	return n
 }
@@ -37,7 +37,7 @@ func AwaitTombstones(t *testing.T, c *paxoskvtest.Cluster, member, want int) {
 	t.Helper()
 	expect.Eventually(t, "the number of tombstones", func() (bool, any) {
 		var got int
-		bucket.OfNode(c.Node(member)).View(func(v machine.View) { _, got, _ = v.Held() })
+		bucket.OfNode(c.Node(member)).Driver.View(func(v machine.View) { _, got, _ = v.Held() })
 		return got == want, got
 	})
 }
