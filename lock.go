@@ -181,7 +181,7 @@ func (l *Lock) UnlockContext(ctx context.Context) error {
 // succeeded. It closes the session in either case, so that the members erase the key if it has not.
 func (l *Lock) release(ctx context.Context) bool {
 	defer l.session.end(nil)
-	if gate := &l.session.on.Gate; gate.Enter() == nil { // a stopping node still releases
+	if gate := l.session.on.Gate; gate.Enter() == nil { // a stopping node still releases
 		defer gate.Leave()
 	}
 	l.held.cancel(nil) // a concurrent loss may not have done that yet

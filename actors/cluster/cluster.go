@@ -243,7 +243,7 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	case request.Quorum:
 		reply = st.view(func(m machine.View) etf.Term { return m.Quorum() && st.store.Gate.Err() == nil })
 	case request.StopStatus:
-		reply = r.Reply(st.store.StopPhase(), st.store.Driver.HoldersDependOn(r.Nodes))
+		reply = r.Reply(st.store.StopState.Phase(), st.store.Driver.HoldersDependOn(r.Nodes))
 	case request.NotifyStop:
 		st.notifyStop(r.PID)
 	case request.StoreStopped:

@@ -36,7 +36,7 @@ func (st *state) notifyStop(pid etf.Pid) {
 	st.store.Driver.OnPeerMessage(string(pid.Node))
 	if _, known := st.stopMonitors[pid]; !known && st.store.Driver.Linked(string(pid.Node)) {
 		st.stopMonitors[pid] = st.process.MonitorProcess(pid)
-		st.store.NotifyStop(pid)
+		st.store.StopState.Notify(pid)
 	}
 }
 
@@ -44,7 +44,7 @@ func (st *state) notifyStop(pid etf.Pid) {
 func (st *state) onSubscriberDown(pid etf.Pid, monitor etf.Ref) {
 	if st.stopMonitors[pid] == monitor {
 		delete(st.stopMonitors, pid)
-		st.store.CancelNotifyStop(pid)
+		st.store.StopState.CancelNotify(pid)
 	}
 	if st.subscriberMonitors[pid] == monitor {
 		delete(st.subscriberMonitors, pid)

@@ -37,7 +37,7 @@ func (s *Store) explainTimeout(err error) error {
 // Sweep starts the periodic removal of erasable entries, tombstones, and what failed transactions
 // have left.
 func (s *Store) Sweep() {
-	s.pauses.noteRunning(time.Now())
+	s.pauses.NoteRunning(time.Now())
 	s.Driver.Sweep()
 	var intents map[paxos.Key]*paxos.Entry
 	s.Driver.View(func(v machine.View) { intents = v.Intents() })

@@ -11,9 +11,11 @@ import (
 	"github.com/ergo-services/ergo/node"
 	"golang.org/x/sync/singleflight"
 
+	"github.com/paxoskv/paxoskv/internal/clocks"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
+	"github.com/paxoskv/paxoskv/internal/stopstate"
 	"github.com/paxoskv/paxoskv/internal/txn"
 )
 
@@ -35,11 +37,11 @@ type Store struct {
 
 	txns    *txn.Node
 	history history
-	drains  drains
-	pauses  pauseDetector
+	pauses  clocks.PauseDetector
 	// Gate admits the requests of clients until the node stops.
-	Gate Gate
-	stop stopState
+	Gate *stopstate.Gate
+	// StopState is the progress of a clean stop.
+	StopState *stopstate.State
 	// polls deduplicates concurrent calls of Unconnected.
 	polls singleflight.Group
 	// memberQueries deduplicates concurrent calls of askAboutMember.
@@ -77,8 +79,9 @@ func Of(n driver.Core, p gen.Process) *Store {
 		return s
 	}
 	s := &Store{node: n, created: status.Monotonic(), buckets: make(map[string]*Bucket)}
-	s.Gate.closed = make(chan struct{})
+	s.Gate = stopstate.NewGate()
 	s.Driver = driver.New(n, p.NodeName(), listener{s})
+	s.StopState = stopstate.New(s.Driver, s.Gate)
 	s.txns = txn.NewNode(s.Driver.Context(), &s.Driver.Stats.Txns)
 	s.own = s.newBucket("")
 	s.own.open[Proposer].Store(true)
@@ -215,6 +218,10 @@ func (s *Store) Node() node.Node {
 	n, _ := s.node.(node.Node)
 	return n
 }
+
+// RecentPause returns the pause from which the node has just resumed, or the zero Pause. A request
+// that the node reads now may have been in its socket since then.
+func (s *Store) RecentPause() clocks.Pause { return s.pauses.NoteRunning(time.Now()) }
 
 // Store returns the store that the bucket belongs to.
 func (b *Bucket) Store() *Store { return b.store }

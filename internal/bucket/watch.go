@@ -7,6 +7,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/stopstate"
 )
 
 // MaxQueuedEvents is the number of events that a subscription buffers before it drops them.
@@ -66,7 +67,7 @@ func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 			return watch.Event{}, status.ErrClosed
 		}
 		if s.stopping != nil && s.store.Gate.Err() != nil { // a busy watch never reaches the select
-			return watch.Event{}, ErrStopping
+			return watch.Event{}, stopstate.ErrStopping
 		}
 		s.events = s.store.Driver.TakeEvents(s.subscriber, 64)
 		if len(s.events) > 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/stopstate"
 )
 
 const (
@@ -50,21 +51,21 @@ func Prepare(s *bucket.Store) {
 
 func (st *stop) run() {
 	s := st.store
-	s.SetStopPhase(bucket.Stopping)
-	s.Drain()
+	s.StopState.SetPhase(stopstate.Stopping)
+	s.StopState.Drain()
 
 	handover, cancel := context.WithTimeout(s.Driver.Context(), s.Driver.HandoverTimeout())
 	defer cancel()
 	st.handover = handover
-	s.Driver.Leave(handover, func() { s.SetStopPhase(bucket.HandingOver) })
-	s.SetStopPhase(bucket.Stopping)
+	s.Driver.Leave(handover, func() { s.StopState.SetPhase(stopstate.HandingOver) })
+	s.StopState.SetPhase(stopstate.Stopping)
 	st.waitWhile(st.reasonToServe)
 
 	s.Gate.Close()
 	closedAt := status.Monotonic()
-	s.AnnounceStop()
+	s.StopState.Announce()
 	st.finishRequests()
-	s.SetStopPhase(bucket.Finished)
+	s.StopState.SetPhase(stopstate.Finished)
 
 	st.waitWhile(st.reasonToVote)
 	st.disconnectClients(closedAt)
@@ -94,9 +95,9 @@ func (st *stop) disconnectClients(closedAt time.Duration) {
 	if st.hasClients() {
 		lastNotice = closedAt
 	}
-	s.ShutdownHTTP(ctx)
+	s.StopState.ShutdownHTTP(ctx)
 	for sleep.For(ctx, pollInterval) {
-		last := max(lastNotice, s.LastRefusal())
+		last := max(lastNotice, s.StopState.LastRefusal())
 		if (last == 0 || status.Monotonic()-last >= quietTime) && !s.Driver.HasUnsentReplies() {
 			return
 		}

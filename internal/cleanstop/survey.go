@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/stopstate"
 )
 
 // replyTimeout is how long a survey waits for a connected node.
@@ -30,7 +30,7 @@ type survey struct {
 
 // peerStatus is the reply of one node to stop_status.
 type peerStatus struct {
-	phase         bucket.StopPhase
+	phase         stopstate.Phase
 	holdersDepend bool
 }
 
@@ -43,11 +43,11 @@ func (st *stop) survey() (v survey) {
 		named = len(stopping)
 		v = survey{holdersDepend: s.Driver.HoldersDependOn(stopping)}
 		for name, p := range st.queryPeers(request.StopStatus{Nodes: stopping}) {
-			if p.phase != bucket.NotStopping && !slices.Contains(stopping, name) {
+			if p.phase != stopstate.NotStopping && !slices.Contains(stopping, name) {
 				stopping = append(stopping, name)
 			}
-			v.anyUnfinished = v.anyUnfinished || p.phase == bucket.Stopping
-			v.anyHandingOver = v.anyHandingOver || p.phase == bucket.HandingOver
+			v.anyUnfinished = v.anyUnfinished || p.phase == stopstate.Stopping
+			v.anyHandingOver = v.anyHandingOver || p.phase == stopstate.HandingOver
 			v.holdersDepend = v.holdersDepend || p.holdersDepend
 		}
 	}
@@ -95,7 +95,7 @@ func (st *stop) query(name string, r request.StopStatus) peerStatus {
 		phase, holdersDepend := r.Read(reply.Term)
 		return peerStatus{phase, holdersDepend}
 	case runsStore():
-		return peerStatus{phase: bucket.Stopping}
+		return peerStatus{phase: stopstate.Stopping}
 	}
-	return peerStatus{phase: bucket.Finished}
+	return peerStatus{phase: stopstate.Finished}
 }

@@ -1,6 +1,6 @@
 // Package clocks estimates the offsets of the members' clocks. The estimates decide no erasure:
 // they only determine when a node asks the members about a deadline, when a holder must stop, and
-// from which time a TTL counts.
+// from which time a TTL counts. It also detects the pauses of this node.
 package clocks
 
 import (

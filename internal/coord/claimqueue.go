@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/stopstate"
 )
 
 // errPutNow ends the wait of a claim whose put cannot overtake a waiter: it is invalid, or it
@@ -68,7 +68,7 @@ func (c *claim) waitInQueue(ctx context.Context, seen paxos.Rev) error {
 		case <-running.Done():
 			return context.Cause(running)
 		case <-s.Gate.Closed():
-			return bucket.ErrStopping
+			return stopstate.ErrStopping
 		case <-c.waitEnd:
 			c.Queue = false
 			return cmp.Or(c.check(ctx), errOthersFirst)

@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/stopstate"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -139,7 +140,7 @@ func (r *LockRequest) Acquire(ctx context.Context, value any) (paxos.Rev, error)
 		return paxos.Rev{}, s.errEnded()
 	case c.uncertain:
 		return paxos.Rev{}, status.Indeterminate(err)
-	case c.ticket != 0 && (errors.Is(err, status.ErrLocked) || errors.Is(err, bucket.ErrStopping)):
+	case c.ticket != 0 && (errors.Is(err, status.ErrLocked) || errors.Is(err, stopstate.ErrStopping)):
 		r.keepPlace(ctx, c.ticket)
 	}
 	return paxos.Rev{}, err

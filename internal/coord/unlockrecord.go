@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/clocks"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
@@ -58,7 +59,7 @@ type unlockCheck struct {
 	record bucket.Query
 	// arrived is when the node read the request, and pause is the node's pause just before that.
 	arrived time.Time
-	pause   bucket.Pause
+	pause   clocks.Pause
 	// first is the rev that the first read has found, once isRead is set.
 	first  paxos.Rev
 	isRead bool
@@ -94,7 +95,7 @@ func (c *unlockCheck) mayOutlastRecord() bool {
 // then shows whether the unlock has preceded the request.
 func (c *unlockCheck) compareTimes(ctx context.Context, record bucket.Answer) error {
 	wasSlow := time.Since(c.arrived) > clockSlack
-	wasPaused := c.pause != (bucket.Pause{}) && record.Rev.Proposer.Name != c.store.Name()
+	wasPaused := c.pause != (clocks.Pause{}) && record.Rev.Proposer.Name != c.store.Name()
 	if !wasSlow && !wasPaused {
 		return nil
 	}

@@ -60,7 +60,7 @@ func ServeAdmitted(s *bucket.Store, server gen.Process, from gen.ServerFrom, mes
 // stopping. Unless serve returns the reply, it must send exactly one to the Caller that it gets.
 func (c Caller) Admit(serve func(Caller) (etf.Term, gen.ServerStatus)) (etf.Term, gen.ServerStatus) {
 	if err := c.store.Gate.Enter(); err != nil {
-		c.store.NoteRefusal(string(c.from.Pid.Node))
+		c.store.StopState.NoteRefusal(string(c.from.Pid.Node))
 		return Error(err), gen.ServerStatusOK
 	}
 	c.admitted = true

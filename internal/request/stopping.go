@@ -5,7 +5,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/stopstate"
 )
 
 // The requests to the cluster service that concern clean stops.
@@ -16,10 +16,10 @@ type (
 	StopStatus struct{ Nodes []string }
 )
 
-// stopPhases has the atom of each bucket.StopPhase.
+// stopPhases has the atom of each stopstate.Phase.
 var stopPhases = []etf.Atom{
-	bucket.NotStopping: "running", bucket.Stopping: "stopping",
-	bucket.HandingOver: "handing_over", bucket.Finished: "finished",
+	stopstate.NotStopping: "running", stopstate.Stopping: "stopping",
+	stopstate.HandingOver: "handing_over", stopstate.Finished: "finished",
 }
 
 // Term returns the request.
@@ -49,18 +49,18 @@ func parseStopStatus(arg any) any {
 }
 
 // Reply returns {ok, Phase, HoldersDepend}.
-func (StopStatus) Reply(phase bucket.StopPhase, holdersDepend bool) etf.Term {
+func (StopStatus) Reply(phase stopstate.Phase, holdersDepend bool) etf.Term {
 	return etf.Tuple{etf.Atom("ok"), stopPhases[phase], holdersDepend}
 }
 
 // Read is the inverse of Reply. A node of release 0.4 or earlier rejects the request, and counts as
 // running.
-func (StopStatus) Read(reply any) (phase bucket.StopPhase, holdersDepend bool) {
+func (StopStatus) Read(reply any) (phase stopstate.Phase, holdersDepend bool) {
 	parts, _ := reply.(etf.Tuple)
 	if len(parts) != 3 {
-		return bucket.NotStopping, false
+		return stopstate.NotStopping, false
 	}
 	name, _ := parts[1].(etf.Atom)
 	holdersDepend = parts[2] == etf.Term(true) || parts[2] == etf.Term(etf.Atom("true"))
-	return bucket.StopPhase(max(slices.Index(stopPhases, name), 0)), holdersDepend
+	return stopstate.Phase(max(slices.Index(stopPhases, name), 0)), holdersDepend
 }

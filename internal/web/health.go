@@ -10,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/stopstate"
 )
 
 // check is the result of one health check.
@@ -109,10 +110,10 @@ func checkMerged(r status.Report) check {
 
 // checkDeploy paces a rolling deploy, which stops an old node as soon as a new one is ready. It
 // fails until a new spare has seen all members available, and while the node is stopping.
-func checkDeploy(v machine.View, phase bucket.StopPhase) check {
+func checkDeploy(v machine.View, phase stopstate.Phase) check {
 	unavailable := strings.Join(v.Unavailable(), ", ")
 	switch {
-	case phase != bucket.NotStopping:
+	case phase != stopstate.NotStopping:
 		return check{"deploy", false, "this node is stopping"}
 	case v.Config().Epoch == 0:
 		return check{"deploy", true, "there is no cluster yet"} // checkSeat fails
@@ -130,7 +131,7 @@ func checkDeploy(v machine.View, phase bucket.StopPhase) check {
 func checkReadiness(ctx context.Context, s *bucket.Store) []check {
 	s.Driver.CheckDisk(ctx)
 	checks := readinessChecks(report.Of(s))
-	s.Driver.View(func(v machine.View) { checks = append(checks, checkDeploy(v, s.StopPhase())) })
+	s.Driver.View(func(v machine.View) { checks = append(checks, checkDeploy(v, s.StopState.Phase())) })
 	return checks
 }
 

@@ -149,7 +149,7 @@ func (s *Server) ServeStore(store *bucket.Store, o Options) {
 	s.refuse = service.refuse
 	s.runs = func(name string) bool { return store.Started(name) != nil }
 	report.AddSource(store, s.addTo)
-	store.SetHTTPShutdown(s.Shutdown)
+	store.StopState.SetHTTPShutdown(s.Shutdown)
 	s.Serve(service, store.Driver.Logger())
 }
 

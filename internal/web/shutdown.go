@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/stopstate"
 )
 
 // http.Server.Shutdown closes the listener and the idle connections at once. A request that is in
@@ -93,7 +93,7 @@ func dismiss(conn net.Conn) {
 
 // stoppingResponse returns the response of a stopping node in the format of HTTP/1.1.
 func stoppingResponse() []byte {
-	code, stopping := failureOf(bucket.ErrStopping, false)
+	code, stopping := failureOf(stopstate.ErrStopping, false)
 	body, _ := json.Marshal(stopping) // strings always encode
 	response := http.Response{StatusCode: code, ProtoMajor: 1, ProtoMinor: 1, Close: true,
 		Header:        http.Header{"Content-Type": {"application/json"}},

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/stopstate"
 )
 
 // Options selects the optional routes of a Handler.
@@ -45,7 +46,7 @@ func newService(store *bucket.Store, o Options) *service {
 
 func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff") // keys and values may be any text
-	if s.store.StopPhase() != bucket.NotStopping {
+	if s.store.StopState.Phase() != stopstate.NotStopping {
 		w.Header().Set("Connection", "close") // a load balancer then selects another node
 	}
 	literal, err := withLiteralKey(r)

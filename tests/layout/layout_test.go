@@ -36,7 +36,7 @@ var layers = []string{
 	"internal/request",
 	"internal/report",
 	"internal/coord",
-	"internal/bucket", "internal/bucket/roster", "internal/txn", "internal/readcache", "internal/entitykey",
+	"internal/bucket", "internal/bucket/roster", "internal/txn", "internal/readcache", "internal/entitykey", "internal/stopstate",
 	"internal/driver", "internal/clocks", "internal/tracing",
 	"internal/peers",
 	"internal/disk", "internal/codec",

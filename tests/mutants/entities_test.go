@@ -22,7 +22,7 @@ var entities = []fault{
 		one("internal/hosting/outcome.go", "o.verdict == moved || ", "o.verdict == moved || o.verdict == indeterminate || "),
 		ofEntities("TestIndeterminateCallIsNotRepeated"), "the call was delivered twice"},
 	{"a close without a drain",
-		one("internal/cleanstop/cleanstop.go", "	s.Drain()\n", ""),
+		one("internal/cleanstop/cleanstop.go", "	s.StopState.Drain()\n", ""),
 		ofEntities("TestCloseWaitsForSaveInTerminate"), "the increment was lost"},
 	{"a claim from a live host",
 		one("internal/hosting/records.go", "gone || previous == (owner{})", "gone || true || previous == (owner{})"),

@@ -50,7 +50,7 @@ var mutants = map[string]mutant{
 		[]overlay.Edit{edit("internal/cleanstop/cleanstop.go", "	s.Gate.Close()\n", "	if true {\n		return\n	}\n")},
 		"restart", "a call has failed: .*(no response|status 504|indeterminate)"},
 	"a stopping node that stays ready": {
-		[]overlay.Edit{edit("internal/web/health.go", "case phase != bucket.NotStopping:", "case false:")},
+		[]overlay.Edit{edit("internal/web/health.go", "case phase != stopstate.NotStopping:", "case false:")},
 		"restart", "passes /readyz while it stops"},
 	"waiters that stay on a stopping node": {
 		[]overlay.Edit{edit("internal/coord/claimqueue.go", "<-s.Gate.Closed()", "<-make(chan struct{})")},
@@ -84,8 +84,8 @@ var mutants = map[string]mutant{
 		[]overlay.Edit{evictAtOnce, edit("internal/hosting/instance.go", slowStopLog, "		in.abandonAfter(h.Shutdown)\n")},
 		"scale", "two instances overlap|a call has failed: burst|" + blockedCast},
 	"an alarm that fires by the local clock": {
-		[]overlay.Edit{edit("internal/hosting/alarm.go", "now, _ := h.store.Clocks.QuorumTime()", "now := time.Now()"),
-			edit("internal/hosting/alarm.go", "reached, _, err := h.store.Clocks.Bounds(in.ctx)", "reached, err := time.Now(), in.ctx.Err()")},
+		[]overlay.Edit{edit("internal/hosting/alarm.go", "now, _ := h.store.Driver.Clocks.QuorumTime()", "now := time.Now()"),
+			edit("internal/hosting/alarm.go", "reached, _, err := h.store.Driver.Clocks.Bounds(in.ctx)", "reached, err := time.Now(), in.ctx.Err()")},
 		"token", alarms.Early},
 	"a postponed alarm that fires at the time of its hint": {
 		[]overlay.Edit{edit("internal/hosting/alarm.go", "{At: ms, Wake: saved.Wake,", "{At: saved.At, Wake: saved.Wake,")},

@@ -19,6 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/stopstate"
 )
 
 // fakeServer is a gen_server of a fake node.
@@ -47,7 +48,7 @@ func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message 
 	message, _ = request.Opened(message)
 	if t, _ := message.(etf.Tuple); len(t) > 0 && t[0] == etf.Atom("ballot_clock") {
 		if _, ok := reply.(Stopping); ok {
-			return request.Error(bucket.ErrStopping), gen.ServerStatusOK
+			return request.Error(stopstate.ErrStopping), gen.ServerStatusOK
 		}
 		if _, ok := reply.(Windowed); !ok {
 			return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("bad_request"), []byte("expected")}}, gen.ServerStatusOK

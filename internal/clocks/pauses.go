@@ -1,4 +1,4 @@
-package bucket
+package clocks
 
 import (
 	"sync"
@@ -18,18 +18,16 @@ const (
 // also advances while a machine is suspended.
 type Pause struct{ From, To time.Time }
 
-type pauseDetector struct {
+// A PauseDetector finds the pauses of a node, which calls NoteRunning with each sweep.
+type PauseDetector struct {
 	mu      sync.Mutex
 	lastRun time.Time
 	last    Pause
 }
 
-// RecentPause returns the pause from which the node has just resumed, or the zero Pause. A request
-// that the node reads now may have been in its socket since then.
-func (s *Store) RecentPause() Pause { return s.pauses.noteRunning(time.Now()) }
-
-// noteRunning records that the node runs, and returns the result of RecentPause.
-func (d *pauseDetector) noteRunning(now time.Time) Pause {
+// NoteRunning records that the node runs, and returns the pause from which it has just resumed, or
+// the zero Pause.
+func (d *PauseDetector) NoteRunning(now time.Time) Pause {
 	now = now.Round(0)
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,4 +1,4 @@
-package bucket
+package stopstate
 
 import (
 	"fmt"
@@ -18,6 +18,9 @@ type Gate struct {
 	isClosed atomic.Bool
 	closed   chan struct{}
 }
+
+// NewGate returns an open gate.
+func NewGate() *Gate { return &Gate{closed: make(chan struct{})} }
 
 // Enter admits a request, which must call Leave, or returns ErrStopping.
 func (g *Gate) Enter() error {

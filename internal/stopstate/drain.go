@@ -1,4 +1,4 @@
-package bucket
+package stopstate
 
 import "sync"
 
@@ -17,7 +17,7 @@ type drain struct {
 
 // OnDrain makes Drain call begin and wait for done, until remove is called. begin must not block,
 // and the host must bound its drain.
-func (s *Store) OnDrain(begin func(), done <-chan struct{}) (remove func()) {
+func (s *State) OnDrain(begin func(), done <-chan struct{}) (remove func()) {
 	d, all := &drain{begin, done}, &s.drains
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -37,11 +37,11 @@ func (s *Store) OnDrain(begin func(), done <-chan struct{}) (remove func()) {
 
 // Drain drains all hosts of this node concurrently, and waits for them. A host that starts later
 // takes no entities.
-func (s *Store) Drain() {
+func (s *State) Drain() {
 	for _, done := range s.drains.begin() {
 		select {
 		case <-done:
-		case <-s.Driver.Ended():
+		case <-s.node.Ended():
 		}
 	}
 }
