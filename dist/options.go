@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
@@ -109,7 +110,6 @@ type EPMD struct {
 }
 
 const (
-	defaultSilence   = 5 * time.Second
 	minSilence       = time.Second
 	defaultHandshake = 3 * time.Second
 	defaultRedialMax = time.Second
@@ -126,7 +126,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.DropIn && o.Plain != nil {
 		return o, fmt.Errorf("%w: Plain has no effect with DropIn, which decodes every message; set only one of them", ErrOptions)
 	}
-	o.Silence = cmp.Or(o.Silence, defaultSilence)
+	o.Silence = cmp.Or(o.Silence, ergoext.DefaultSilence)
 	o.HandshakeTimeout = cmp.Or(o.HandshakeTimeout, defaultHandshake)
 	o.RedialMax = cmp.Or(o.RedialMax, defaultRedialMax)
 	o.QueueBytes = cmp.Or(o.QueueBytes, defaultQueue)

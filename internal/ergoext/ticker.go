@@ -12,6 +12,9 @@ import (
 // multiples of it, including, by default, the connection checks.
 const TickInterval = time.Second
 
+// DefaultSilence is the silence timeout of those checks, unless an option sets another.
+const DefaultSilence = 5 * time.Second
+
 // NextTick returns the delay from now to the first multiple of d in Unix time that is at least d/2
 // away. This aligns periodic work within a node and across the cluster; a wakeup costs more than
 // most of that work.

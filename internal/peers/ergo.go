@@ -21,7 +21,7 @@ const (
 	// assumedSilence is the silence timeout from which a node on ergo's own network stack derives
 	// the timing of its holders. ergo disconnects a silent peer only after a minute, but members on
 	// package dist do so after their default.
-	assumedSilence = 5 * time.Second
+	assumedSilence = ergoext.DefaultSilence
 	// dialStagger is the mean time for which the node with the greater name delays an attempt to
 	// connect. If two nodes dial each other at once, ergo can close both connections, and the
 	// nodes' ticks are aligned.
