@@ -23,6 +23,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/tests/support/agent"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 func TestMain(m *testing.M) { cluster.Main(m) }
@@ -42,7 +43,7 @@ func BenchmarkIdle(b *testing.B) {
 		all            bool
 	}{{3, 3, true}, {3, 10, true}, {3, 60, true}, {5, 10, false}, {5, 100, false}, {5, 300, false}} {
 		b.Run(fmt.Sprintf("nodes=%d/all=%v", c.count, c.all), func(b *testing.B) {
-			x := &rest{b: b, cluster: cluster.New(b, cluster.Setup{Size: c.members}), addresses: make(map[string]string)}
+			x := &rest{b: b, cluster: cluster.New(b, cluster.Setup{Size: c.members, Silence: expect.ProductSilence}), addresses: make(map[string]string)}
 			for i := range c.members {
 				x.members = append(x.members, x.cluster.StartNode(i+1, func(a *agent.Config) { a.Timing = paxos.Timing{} }))
 				name, port, _ := strings.Cut(x.cluster.At(i+1), ":")

@@ -82,7 +82,7 @@ func repeat(b *testing.B, times int, f func() time.Duration) {
 
 // BenchmarkProcessExit: the process and the watch are on different nodes.
 func BenchmarkProcessExit(b *testing.B) {
-	_, l := start(b, cluster.Setup{})
+	_, l := start(b, cluster.Setup{Silence: expect.ProductSilence})
 	repeat(b, 40, func() time.Duration {
 		pid := l.nodes[1].Spawn()
 		key, _ := l.put(l.nodes[2], cluster.Options{PIDs: []etf.Pid{pid}})
@@ -95,7 +95,7 @@ func BenchmarkProcessExit(b *testing.B) {
 // BenchmarkNodeKill: the node's process is killed with SIGKILL, and started again after
 // each round.
 func BenchmarkNodeKill(b *testing.B) {
-	_, l := start(b, cluster.Setup{})
+	_, l := start(b, cluster.Setup{Silence: expect.ProductSilence})
 	repeat(b, 2, func() time.Duration {
 		n := l.nodes[2]
 		key, _ := l.put(l.nodes[1], cluster.Options{Nodes: []string{n.Name}})
@@ -112,7 +112,7 @@ func BenchmarkNodeKill(b *testing.B) {
 
 // BenchmarkDeadline: the time that passes after the deadline.
 func BenchmarkDeadline(b *testing.B) {
-	_, l := start(b, cluster.Setup{})
+	_, l := start(b, cluster.Setup{Silence: expect.ProductSilence})
 	l.put(l.nodes[1], cluster.Options{Until: time.Now().Add(time.Minute)}) // it waits until the clocks are read
 	repeat(b, 10, func() time.Duration {
 		now, wall := agent.Now(), time.Now()
@@ -125,7 +125,7 @@ func BenchmarkDeadline(b *testing.B) {
 // BenchmarkGuardingKey: a process ends, so a key that is tied to it is erased, and so is
 // the measured key, which is tied to that key.
 func BenchmarkGuardingKey(b *testing.B) {
-	_, l := start(b, cluster.Setup{})
+	_, l := start(b, cluster.Setup{Silence: expect.ProductSilence})
 	repeat(b, 20, func() time.Duration {
 		pid := l.nodes[1].Spawn()
 		tie, _ := l.put(l.nodes[2], cluster.Options{PIDs: []etf.Pid{pid}})

@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/tests/support/agent"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
@@ -27,7 +28,7 @@ func TestConcurrentStartsFormOneCluster(t *testing.T) {
 	t.Parallel()
 	for i := range *startsCount {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
-			c, r := cluster.New(t, cluster.Setup{}), rand.New(rand.NewPCG(uint64(i), 0))
+			c, r := cluster.New(t, cluster.Setup{Silence: expect.ProductSilence}), rand.New(rand.NewPCG(uint64(i), 0))
 			var nodes [3]*cluster.Node
 			var starts sync.WaitGroup
 			for _, j := range r.Perm(3) {

@@ -95,7 +95,7 @@ func newWorld(t *testing.T, o *options) *world {
 		workload: newWorkload(o.seed), record: record{nodes: nodes, size: o.size, wallAtZero: time.Now().UnixNano() - now()}}
 	w.alarmJournal = filepath.Join(dir, "alarms")
 	build(t, dir, planted[o.plant].edits, "./cmd/agent")
-	s := cluster.Setup{Size: o.size, Program: filepath.Join(dir, "agent"),
+	s := cluster.Setup{Size: o.size, Program: filepath.Join(dir, "agent"), Silence: expect.ProductSilence,
 		Env: func(number int) []string {
 			return []string{hooks.ClockEnv + "=" + clockFile(dir, number-1), hooks.JournalEnv + "=1",
 				alarms.JournalEnv + "=" + w.alarmJournal}

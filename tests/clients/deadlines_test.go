@@ -46,7 +46,7 @@ func TestErlangHolderIsNotifiedAtDeadlineWithoutReplies(t *testing.T) {
 func TestRemoteActorIsNotifiedAtDeadlineWithoutReplies(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 3, cluster.Setup{})
+	c, nodes := cluster.Start(t, 3, cluster.Setup{Silence: expect.ProductSilence})
 	spare := cluster.JoinAsSpare(t, c)
 	require.NoError(t, spare.WaitForQuorum(t.Context()))
 	actor, servers := apptest.Spawn(t, bucket.Any(c.Name(4)).Node()), paxoskv.Servers{Node: c.Name(1), Timeout: expect.Timeout}

@@ -135,7 +135,7 @@ func awaitExit(t *testing.T, pid string) {
 func TestElixirReleaseIncludesStoreNode(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 2, cluster.Setup{EPMD: true, Size: 3})
+	c, nodes := cluster.Start(t, 2, cluster.Setup{EPMD: true, Size: 3, Silence: expect.ProductSilence})
 	o, g := beam.All()[0], readGuide(t, "../../clients/elixir/README.md")
 	dir := o.Dir(t)
 	client, err := filepath.Abs("../../clients/elixir")

@@ -20,6 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 func TestErlangClientCommits(t *testing.T) {
@@ -111,7 +112,7 @@ func startSpare(t *testing.T, c *cluster.Cluster) *bucket.Bucket {
 func TestRetriedErlangPutWaitsForIntent(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	c := cluster.New(t, cluster.Setup{EPMD: true})
+	c := cluster.New(t, cluster.Setup{EPMD: true, Silence: expect.ProductSilence})
 	e, _ := retryingClientOf(t, c)
 	b := startSpare(t, c)
 	// Start(Key, Arrives) runs a put whose first attempt times out when Finish is called.

@@ -37,7 +37,7 @@ func TestErlangConfigFollowsReplacedCluster(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	c, nodes := cluster.Start(t, 1, cluster.Setup{EPMD: true, Size: 1})
-	e := erlclient.Start(t, beam.All()[0], "across@127.0.0.1", beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}, nodes[0])
+	e := erlclient.Start(t, beam.All()[0], "across@127.0.0.1", erlclient.Network(c), nodes[0])
 	beam.Evals(t, e, [][2]string{
 		{"[{ok, Setter}, {ok, Reader}] = [paxos_kv_config:start_link(limits) || _ <- [1, 2]], ok", "ok"},
 		{"[{ok, _} = paxos_kv_config:set(Setter, V) || V <- [monday, tuesday, wednesday]], ok", "ok"},

@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/agent"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
@@ -26,7 +27,7 @@ func TestRequestsPageMatchesCluster(t *testing.T) {
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
-		c := cluster.New(t, cluster.Setup{EPMD: true})
+		c := cluster.New(t, cluster.Setup{EPMD: true, Silence: expect.ProductSilence})
 		var nodes []*cluster.Node
 		for number := 1; number <= 3; number++ {
 			nodes = append(nodes, c.StartNode(number, func(c *agent.Config) { c.Emptiable = []string{"jobs"} }))

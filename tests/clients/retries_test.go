@@ -7,6 +7,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // retryingClient starts three nodes with the emptiable bucket jobs, and an Erlang client that is
@@ -14,7 +15,7 @@ import (
 // Erlang variable Asked has its name.
 func retryingClient(t *testing.T) (e *beam.Node, asked *cluster.Node) {
 	t.Helper()
-	return retryingClientOf(t, cluster.New(t, cluster.Setup{EPMD: true}))
+	return retryingClientOf(t, cluster.New(t, cluster.Setup{EPMD: true, Silence: expect.ProductSilence}))
 }
 
 // retryingClientOf is retryingClient for a cluster with EPMD that has no nodes yet.

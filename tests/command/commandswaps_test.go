@@ -65,7 +65,7 @@ func pausingProxy(t *testing.T, c *cluster.Cluster, n *cluster.Node, marker stri
 func TestRetriedSwapDoesNotReportItsOwnChange(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 3, cluster.Setup{})
+	c, nodes := cluster.Start(t, 3, cluster.Setup{Silence: expect.ProductSilence})
 	ctx, kv := t.Context(), cluster.JoinAsSpare(t, c)
 	expect.Eventually(t, "a swap whose reply is lost", func() (bool, any) { // on a busy machine the first node may be skipped
 		e, err := kv.Update(ctx, etf.Atom("k"), func(paxoskv.Entry) (any, error) { return 1, nil })

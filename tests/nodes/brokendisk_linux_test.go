@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
@@ -29,7 +30,7 @@ func TestNodeExitsOnDiskErrorAndRejoins(t *testing.T) {
 	for call, why := range map[string]syscall.Errno{"pwrite64": syscall.ENOSPC, "fdatasync": syscall.EIO} {
 		t.Run(call, func(t *testing.T) {
 			t.Parallel()
-			c := cluster.New(t, cluster.Setup{Disk: t.TempDir()})
+			c := cluster.New(t, cluster.Setup{Disk: t.TempDir(), Silence: expect.ProductSilence})
 			one, two, third := c.StartNode(1), c.StartNode(2), c.StartShell(3)
 			c.WaitSeatsOnAll(3, 3, one, two)
 			before := one.Cluster()

@@ -37,7 +37,7 @@ func TestHungDiskIsReportedAndBypassed(t *testing.T) {
 		parts.Need(t, parts.Strace)
 	}
 	t.Parallel()
-	c := cluster.New(t, cluster.Setup{Size: 5, Disk: t.TempDir()})
+	c := cluster.New(t, cluster.Setup{Size: 5, Disk: t.TempDir(), Silence: expect.ProductSilence})
 	address := fmt.Sprintf("localhost:%d", ports.Free(t, 1)[0])
 	nodes := []*cluster.Node{c.StartNode(1), c.StartNode(2), c.StartNode(3), c.StartNode(4)}
 	program, shell, web := nodes[0], c.StartShell(5, "--http", address), cluster.NewSite(t, "http://"+address)

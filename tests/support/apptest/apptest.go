@@ -28,8 +28,8 @@ import (
 
 var serial atomic.Int64
 
-// Node starts a node with the given applications on a free loopback port, without EPMD. It stops
-// the node when the test finishes.
+// Node starts a node with the given applications on a free loopback port, without EPMD and with the
+// silence timeout expect.Silence. It stops the node when the test finishes.
 func Node(t testing.TB, apps ...gen.ApplicationBehavior) node.Node {
 	t.Helper()
 	n, err := TryNode(t, apps...)
@@ -42,7 +42,7 @@ func TryNode(t testing.TB, apps ...gen.ApplicationBehavior) (node.Node, error) {
 	t.Helper()
 	wire, n, err := dist.Start(context.Background(), fmt.Sprintf("test%d@127.0.0.1", serial.Add(1)),
 		node.Options{Applications: apps, System: node.System{DisableAnonMetrics: true}},
-		dist.Options{Cookie: "apptest", EPMD: dist.EPMD{Off: true},
+		dist.Options{Cookie: "apptest", EPMD: dist.EPMD{Off: true}, Silence: expect.Silence,
 			Log: slog.New(slog.NewTextHandler(io.Discard, nil))})
 	if err != nil {
 		return nil, err

@@ -51,7 +51,8 @@ type Setup struct {
 	// Disk is the parent of the nodes' data directories; empty selects in-memory nodes. See
 	// Cluster.Disk.
 	Disk string
-	// Silence is the silence timeout of agent nodes; 0 selects the default.
+	// Silence is the silence timeout of agent nodes; 0 selects expect.Silence. Nodes of cmd/node
+	// and of JoinAs always have expect.ProductSilence.
 	Silence time.Duration
 	// Program is the executable of agent nodes; "" selects the test binary. Env returns additional
 	// environment variables for a node.
@@ -77,6 +78,7 @@ func New(t testing.TB, o Setup) *Cluster {
 	if o.Size == 0 {
 		o.Size = 3
 	}
+	o.Silence = cmp.Or(o.Silence, expect.Silence)
 	free := ports.Free(t, maxNodes)
 	c := &Cluster{t: t, setup: o, cookie: fmt.Sprintf("c%x", rand.Uint64()), ports: free,
 		running: make(map[int]*spawn.Process), logs: make(map[int]*spawn.Logs)}
@@ -195,7 +197,7 @@ func (c *Cluster) StartAgent(program string, number int, change ...func(*agent.C
 	return n
 }
 
-// Silence returns Setup.Silence.
+// Silence returns the silence timeout of agent nodes.
 func (c *Cluster) Silence() time.Duration { return c.setup.Silence }
 
 // Disk returns the data directory of a node.

@@ -81,7 +81,7 @@ var (
 // StartCluster starts a cluster that Erlang and Elixir nodes can find.
 func StartCluster(t *testing.T) (*cluster.Cluster, []*cluster.Node, beam.Network) {
 	t.Helper()
-	return startCluster(t, 0)
+	return startCluster(t, expect.ProductSilence)
 }
 
 // PatientSilence is expect.Silence, for tests that are also compiled with a release.

@@ -15,6 +15,11 @@ const Timeout = time.Minute
 // and entities.
 const Silence = time.Minute
 
+// ProductSilence is the silence timeout of a node that sets none. The fixtures default to Silence,
+// so a test asks for this one if it needs failure detection, or if its nodes have to match those of
+// cmd/node or paxoskv.Start, which have no setting.
+const ProductSilence = 5 * time.Second
+
 // maxPollInterval is the limit up to which the polling interval doubles, starting from one
 // millisecond.
 const maxPollInterval = 10 * time.Millisecond
