@@ -1,5 +1,5 @@
-// Package page_test looks at the status page of real nodes in a browser. It is a package of its
-// own for the sake of "make test", which would have to build all that a browser is told.
+// Package page_test tests the status page of real nodes in Chromium. It is a separate module, so
+// that users of the store do not depend on chromedp.
 package page_test
 
 import (
