@@ -8,6 +8,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/hosting/fenced"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -72,7 +73,7 @@ func (in *Instance) Now() time.Time {
 
 // Alarm returns the time of the saved alarm, or zero.
 func (in *Instance) Alarm() time.Time {
-	if a := in.record.meta().Alarm; a.IsSet() {
+	if a := in.record.Meta().Alarm; a.IsSet() {
 		return time.UnixMilli(a.At)
 	}
 	return time.Time{}
@@ -93,17 +94,17 @@ func AlarmTime(at time.Time) (int64, error) {
 // time cancels it. A nil state removes both.
 func (in *Instance) commit(state term.Raw, alarm *time.Time) error {
 	if alarm == nil {
-		return in.record.save(state, keepAlarm)
+		return in.record.Save(state, fenced.KeepAlarm)
 	}
-	before := in.record.meta().Alarm
+	before := in.record.Meta().Alarm
 	change, err := in.changeTo(*alarm)
 	if err == nil {
-		err = in.record.save(state, change)
+		err = in.record.Save(state, change)
 	}
 	in.host.mu.Lock()
 	defer in.host.unlock()
 	isInInit := !in.hasSetAlarm && !in.slot.progressed
-	if at := in.record.meta().Alarm.At; isInInit && before.IsSet() && at > before.At {
+	if at := in.record.Meta().Alarm.At; isInInit && before.IsSet() && at > before.At {
 		in.postponedTo = at
 	}
 	in.hasSetAlarm = true
@@ -115,7 +116,7 @@ func (in *Instance) commit(state term.Raw, alarm *time.Time) error {
 // then not stop as idle, because each successor would postpone it again. Like logAlarmOfInit, it is
 // called with the host's mutex held.
 func (in *Instance) hasAlarmOfInit() bool {
-	a := in.record.meta().Alarm
+	a := in.record.Meta().Alarm
 	return a.IsSet() && a.At == in.postponedTo
 }
 
@@ -128,15 +129,15 @@ func (in *Instance) logAlarmOfInit() {
 }
 
 // changeTo returns the change that sets or cancels the alarm, if the instance may do so.
-func (in *Instance) changeTo(at time.Time) (alarmChange, error) {
+func (in *Instance) changeTo(at time.Time) (fenced.AlarmChange, error) {
 	h := in.host
 	if at.IsZero() {
-		return cancelAlarm, nil
+		return fenced.CancelAlarm, nil
 	}
 	if !h.alarms {
 		return nil, fmt.Errorf("%w: nothing would handle it; set Type.Alarm, or give the entity's actor a HandleAlarm", ErrBadAlarm)
 	}
-	if old := h.members.Load().oldServingNode(); old != "" && in.record.meta() == (entitykey.Meta{}) {
+	if old := h.members.Load().oldServingNode(); old != "" && in.record.Meta() == (entitykey.Meta{}) {
 		return nil, fmt.Errorf("%w; upgrade %s first", ErrOldHosts, old)
 	}
 	ms, err := AlarmTime(at)
@@ -153,7 +154,7 @@ func (in *Instance) changeTo(at time.Time) (alarmChange, error) {
 
 // arm starts the timer for the hint of the saved alarm. It is called with the host's mutex held.
 func (in *Instance) arm() {
-	if a := in.record.meta().Alarm; a.IsSet() && in.host.alarms {
+	if a := in.record.Meta().Alarm; a.IsSet() && in.host.alarms {
 		in.checkAlarmAfter(min(time.UnixMilli(a.Wake).Sub(in.host.now()), maxAlarmWait))
 	}
 }
@@ -184,7 +185,7 @@ func (in *Instance) checkAlarm() {
 	h.mu.Lock()
 	defer h.unlock()
 	in.isAlarmActive = false
-	left := time.UnixMilli(in.record.meta().Alarm.Wake).Sub(reached)
+	left := time.UnixMilli(in.record.Meta().Alarm.Wake).Sub(reached)
 	switch {
 	case err != nil, !in.awaitsAlarm(): // the instance is ending
 	case left > 0:
@@ -201,7 +202,7 @@ func (in *Instance) activateAlarm() bool {
 	h := in.host
 	h.mu.Lock()
 	defer h.unlock()
-	a := in.record.meta().Alarm
+	a := in.record.Meta().Alarm
 	if !in.awaitsAlarm() || !a.IsSet() || a.Wake > h.now().UnixMilli() {
 		in.arm()
 		return false

@@ -124,7 +124,7 @@ func (p *selfView) Behavior() gen.ProcessBehavior {
 // directly, so that the reply precedes the instance's exit.
 func (p *selfView) Send(to any, message etf.Term) error {
 	h := p.instance.host
-	if err := p.instance.record.failure(); err != nil && err != errEnded {
+	if err := p.instance.record.Failure(); err != nil && err != errEnded {
 		return lib.ErrProcessTerminated
 	}
 	if pid, ok := to.(etf.Pid); ok && pid == h.self && !h.singleton {

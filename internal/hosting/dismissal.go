@@ -22,10 +22,10 @@ func (s *slot) dismiss() {
 	go func() {
 		var err error
 		if slices.ContainsFunc(dismissals, func(a *attempt) bool { return a.Op == Delete }) {
-			err = r.delete()
+			err = r.Delete()
 		} else {
 			reschedule()
-			err = r.release(entitykey.Idle)
+			err = r.Release(entitykey.Idle)
 		}
 		o := acknowledged
 		if err != nil {

@@ -36,7 +36,7 @@ func (in *Instance) logPanic(message string, value any) error {
 
 // logError logs the error of a callback, unless it only passes on that of a load or a save.
 func (in *Instance) logError(message string, err error) {
-	if !errors.Is(err, in.record.failure()) {
+	if !errors.Is(err, in.record.Failure()) {
 		in.logFailure(message, "err", err)
 	}
 }

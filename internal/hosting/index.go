@@ -12,6 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/hosting/fenced"
 	"github.com/paxoskv/paxoskv/internal/hosting/lifecycle"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/sleep"
@@ -65,7 +66,7 @@ func repeatPass(ctx context.Context, changed signal, pass func(periodic bool) er
 // usually moves an entity itself, so only a periodic pass includes those.
 func (t *tenure) restartRemembered(ctx context.Context) {
 	repeatPass(ctx, t.host.freed, func(periodic bool) error {
-		return t.visitHints(ctx, 0, firstAlarmTime, func(id string, r *readRecord) error {
+		return t.visitHints(ctx, 0, firstAlarmTime, func(id string, r *fenced.Snapshot) error {
 			if !periodic && r.Owner != t.owner && t.host.isKnownLive(r.Owner) {
 				return nil
 			}
@@ -80,7 +81,7 @@ func (t *tenure) pollAlarms(ctx context.Context) {
 	// A slow Init must not delay the next poll.
 	var hasFailed atomic.Bool
 	inBackground := boundedGo(maxAlarmStarts)
-	start := func(id string, r *readRecord) error {
+	start := func(id string, r *fenced.Snapshot) error {
 		inBackground(func() {
 			if t.startDue(ctx, id, r) != nil {
 				hasFailed.Store(true)
@@ -108,7 +109,7 @@ func (t *tenure) pollAlarms(ctx context.Context) {
 
 // visitHints starts the entities of the hints from one time to before another, or deletes the
 // hints. It reads only those that are this host's task.
-func (t *tenure) visitHints(ctx context.Context, from, to int64, start func(id string, r *readRecord) error) error {
+func (t *tenure) visitHints(ctx context.Context, from, to int64, start func(id string, r *fenced.Snapshot) error) error {
 	h := t.host
 	all, prefixErr := bucket.WithPrefix(entitykey.HintsOf(h.kind))
 	after, afterErr := t.bucket.Key(entitykey.BeforeHints(h.kind, from))
@@ -122,7 +123,7 @@ func (t *tenure) visitHints(ctx context.Context, from, to int64, start func(id s
 	})
 	return forEach(bucket.Between(ctx, t.bucket, own, after, before), func(e watch.Event) error {
 		hint, _ := entitykey.ParseHint(bucket.TermOf(e.Key))
-		r, err := t.records.checkHint(hint, e.Entry.Rev)
+		r, err := t.records.CheckHint(hint, e.Entry.Rev)
 		if r == nil {
 			return err
 		}
@@ -145,19 +146,19 @@ func (t *tenure) mustCheck(hint entitykey.Hint) bool {
 		return false
 	}
 	s.instance.arm() // the estimate of the time may have changed since its timer was started
-	return s.record.meta().Alarm.Hint(hint.ID) != hint
+	return s.record.Meta().Alarm.Hint(hint.ID) != hint
 }
 
 // startDue starts the entity of a record that has just been read. If a restore has replaced the
 // record of a running instance, it stops that instead, and the next poll starts a successor.
-func (t *tenure) startDue(ctx context.Context, id string, r *readRecord) error {
+func (t *tenure) startDue(ctx context.Context, id string, r *fenced.Snapshot) error {
 	h := t.host
 	in := t.instanceOf(id)
 	switch {
-	case in != nil && in.record.precedes(r.entry.Rev):
+	case in != nil && in.record.Precedes(r.Entry.Rev):
 		in.slot.report(lifecycle.Evicted)
 	case in != nil, !h.members.Load().canRun(r.Version):
-	case !h.restart(ctx, id, &r.entry):
+	case !h.restart(ctx, id, &r.Entry):
 		return ErrUnavailable
 	}
 	return nil

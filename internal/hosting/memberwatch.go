@@ -41,7 +41,7 @@ func (h *Host) followMembers() error {
 	}
 	defer events.Close()
 	events.OutlastRequests()
-	w := memberWatch{host: h, store: bucketKeys{b}}
+	w := memberWatch{host: h, bucket: b}
 	w.reset()
 	for {
 		e, err := events.Next(h.alive)
@@ -59,7 +59,7 @@ func (h *Host) followMembers() error {
 // memberWatch has the host keys, the info keys and the index state that a watch has reported.
 type memberWatch struct {
 	host     *Host
-	store    keys
+	bucket   *bucket.Bucket
 	members  map[etf.Pid]member
 	infos    map[etf.Pid]*entitykey.Info
 	index    etf.Atom
@@ -113,10 +113,10 @@ func (w *memberWatch) infoOf(pid etf.Pid) (_ *entitykey.Info, exists bool) {
 	}
 	ctx, cancel := context.WithTimeout(h.alive, infoTimeout)
 	defer cancel()
-	if a, err := w.store.get(ctx, entitykey.InfoKey(h.kind, pid)); err == nil {
+	if a, err := bucket.Read(ctx, w.bucket, bucket.Query{Key: entitykey.InfoKey(h.kind, pid)}); err == nil {
 		return parseInfo(term.Raw(a.Value)), true
 	}
-	_, err := w.store.get(ctx, h.keyOf(pid))
+	_, err := bucket.Read(ctx, w.bucket, bucket.Query{Key: h.keyOf(pid)})
 	return nil, !errors.Is(err, status.ErrNotFound)
 }
 

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/hosting/fenced"
 )
 
 func TestEstimateIgnoresOneStall(t *testing.T) {
@@ -50,7 +52,7 @@ func TestSenderIsDelayedByExcessOfBacklog(t *testing.T) {
 // On a loaded node, a burst can reach the limit before the process has handled its first wakeup.
 func TestIdleTimeIsNoStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		in := &Instance{host: new(Host), slot: new(slot), record: new(record)}
+		in := &Instance{host: new(Host), slot: new(slot), record: new(fenced.Record)}
 		in.inbox.load, in.begunAt = new(load), time.Now()
 		waiting := queue{load: new(load)}
 		cast := func(n int) {

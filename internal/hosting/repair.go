@@ -6,7 +6,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -16,10 +15,10 @@ import (
 // maintainIndex marks the index as stale when necessary, and repairs it if that is this host's
 // task, until ctx is canceled.
 func (t *tenure) maintainIndex(ctx context.Context) {
-	h, key := t.host, entitykey.IndexKey(t.host.kind)
+	h := t.host
 	repeatPass(ctx, h.indexChanged, func(periodic bool) error {
 		if h.mayLackHints.Swap(false) {
-			if _, err := t.records.overwrite(key, entitykey.Stale); err != nil {
+			if err := t.records.MarkIndexStale(); err != nil {
 				h.mayLackHints.Store(true)
 				return err
 			}
@@ -27,12 +26,12 @@ func (t *tenure) maintainIndex(ctx context.Context) {
 		if h.isIndexComplete.Load() || h.members.Load().repairer() != h.self {
 			return nil
 		}
-		a, err := t.records.put(key, entitykey.Stale)
-		state := atom(term.Raw(a.Value))
+		e, err := t.records.IndexState()
+		state := atom(term.Raw(e.Value))
 		if err != nil || state == entitykey.Complete || state == entitykey.Partial && !periodic {
 			return err
 		}
-		return t.repair(ctx, a.Rev)
+		return t.repair(ctx, e.Rev)
 	})
 }
 
@@ -51,7 +50,7 @@ func (t *tenure) repair(ctx context.Context, rev paxos.Rev) error {
 	hadOldHost := h.members.Load().hasOld()
 	all, err := bucket.WithPrefix(entitykey.RecordsOf(h.kind))
 	if err == nil {
-		err = forEach(bucket.Scan(ctx, t.bucket, all), t.records.renewHintsOf)
+		err = forEach(bucket.Scan(ctx, t.bucket, all), t.records.RenewHintsOf)
 	}
 	if err != nil {
 		return err
@@ -60,22 +59,5 @@ func (t *tenure) repair(ctx context.Context, rev paxos.Rev) error {
 	if h.Remember && (hadOldHost || h.members.Load().hasOld()) {
 		state = entitykey.Partial
 	}
-	_, err = t.records.store.swap(ctx, entitykey.IndexKey(h.kind), rev, state)
-	return err
-}
-
-// renewHintsOf renews the hints that a listed record needs.
-func (rs *records) renewHintsOf(e watch.Event) error {
-	_, id, isRecord := entitykey.ParseRecordKey(bucket.TermOf(e.Key))
-	r, err := entitykey.ParseRecord(term.Raw(e.Entry.Value))
-	if !isRecord || err != nil {
-		return nil // this host could not start the entity
-	}
-	if r.Alarm.IsSet() {
-		_, err = rs.renewHint(r.Alarm.Hint(id))
-	}
-	if err == nil && rs.remember && !r.Idle {
-		_, err = rs.renewHint(entitykey.Remembered(id))
-	}
-	return err
+	return t.records.SwapIndexState(ctx, rev, state)
 }

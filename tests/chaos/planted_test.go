@@ -100,21 +100,21 @@ var planted = map[string]struct {
 		[]overlay.Edit{{File: "internal/hosting/outcome.go", Old: "o.verdict == moved || ", New: "o.verdict == moved || o.verdict == indeterminate || "}},
 		[]string{"-entities", "-faults=slow"}, repeatedIncrement + "|" + refusedIncrement},
 	"an entity's save that is not fenced": {
-		[]overlay.Edit{{File: "internal/hosting/record.go", Old: "	if uncertain && errors.Is(err, status.ErrChanged) {\n", New: `	for errors.Is(err, status.ErrChanged) {
-		a, uncertain, err = r.swap(a.Rev, next.Value(r.owner.Term()))
+		[]overlay.Edit{{File: "internal/hosting/fenced/record.go", Old: "	if uncertain && errors.Is(err, status.ErrChanged) {\n", New: `	for errors.Is(err, status.ErrChanged) {
+		a, uncertain, err = r.swap(a.Rev, next.Value(r.records.tenure.Owner.Term()))
 	}
 	if uncertain && errors.Is(err, status.ErrChanged) {
 `}},
 		[]string{"-entities", "-faults=pause", "-time=60s", "-every=2s"}, lostIncrement + "|" + staleToken},
 	"an alarm without a hint": {
-		[]overlay.Edit{{File: "internal/hosting/hints.go", Old: "rs.put(hint.Key(rs.kind), entitykey.HintValue)", New: "bucket.Answer{}, nil"}},
+		[]overlay.Edit{{File: "internal/hosting/fenced/hints.go", Old: "rs.put(hint.Key(rs.tenure.Kind), entitykey.HintValue)", New: "bucket.Answer{}, nil"}},
 		[]string{"-entities", "-faults=slow", "-time=8s"}, alarms.Lost},
 	"an alarm that fires by the local clock": {
 		[]overlay.Edit{{File: "internal/hosting/alarm.go", Old: "now, _ := h.store.Driver.Clocks.QuorumTime()", New: "now := time.Now()"},
 			{File: "internal/hosting/alarm.go", Old: "reached, _, err := h.store.Driver.Clocks.Bounds(in.ctx)", New: "reached, err := time.Now(), in.ctx.Err()"}},
 		[]string{"-entities", "-faults=clock", "-every=2s"}, alarms.Early},
 	"a cancellation that keeps the alarm": {
-		[]overlay.Edit{{File: "internal/hosting/alarm.go", Old: "return cancelAlarm, nil", New: "return keepAlarm, nil"}},
+		[]overlay.Edit{{File: "internal/hosting/alarm.go", Old: "return fenced.CancelAlarm, nil", New: "return fenced.KeepAlarm, nil"}},
 		[]string{"-entities", "-faults=slow", "-time=8s"}, alarms.Canceled},
 }
 

@@ -7,13 +7,13 @@ const entityPackage = "../entity"
 func ofEntities(test string) check { return check{pkg: entityPackage, test: "^" + test + "$"} }
 
 // hintSchedules interleaves the operations on a record and its hints.
-var hintSchedules = check{pkg: "../internal/hosting", test: "^TestHintsSurviveEverySchedule$"}
+var hintSchedules = check{pkg: "../internal/hosting/fenced", test: "^TestHintsSurviveEverySchedule$"}
 
 // entities are mutants of the rules under "Safety" in docs/entities.md, and of the drain.
 var entities = []fault{
 	{"an unfenced save",
-		one("internal/hosting/record.go", "	if uncertain && errors.Is(err, status.ErrChanged) {\n", `	for errors.Is(err, status.ErrChanged) {
-		a, uncertain, err = r.swap(a.Rev, next.Value(r.owner.Term()))
+		one("internal/hosting/fenced/record.go", "	if uncertain && errors.Is(err, status.ErrChanged) {\n", `	for errors.Is(err, status.ErrChanged) {
+		a, uncertain, err = r.swap(a.Rev, next.Value(r.records.tenure.Owner.Term()))
 	}
 	if uncertain && errors.Is(err, status.ErrChanged) {
 `),
@@ -25,18 +25,18 @@ var entities = []fault{
 		one("internal/cleanstop/cleanstop.go", "	s.StopState.Drain()\n", ""),
 		ofEntities("TestCloseWaitsForSaveInTerminate"), "the increment was lost"},
 	{"a claim from a live host",
-		one("internal/hosting/records.go", "gone || previous == (owner{})", "gone || true || previous == (owner{})"),
+		one("internal/hosting/fenced/records.go", "gone || previous == (entitykey.Owner{})", "gone || true || previous == (entitykey.Owner{})"),
 		ofEntities("TestClaimWaitsForLiveOwner"), "the entity was claimed from a live host"},
 	{"a hint that is deleted while its save is in flight",
-		one("internal/hosting/hints.go", "r.entry.Rev.Counter <= hint.Token", "false"),
+		one("internal/hosting/fenced/hints.go", "r.Entry.Rev.Counter <= hint.Token", "false"),
 		hintSchedules, "an alarm has no hint"},
 	{"a hint that a later save puts again",
-		one("internal/hosting/record.go", "next.Alarm.Token = r.rev.Counter", "next.Alarm.Token = 1 << 62"),
+		one("internal/hosting/fenced/record.go", "next.Alarm.Token = r.rev.Counter", "next.Alarm.Token = 1 << 62"),
 		hintSchedules, "an alarm has no hint"},
 	{"a remembered hint that keeps its rev",
-		one("internal/hosting/hints.go", "return rs.overwrite(hint.Key(rs.kind), entitykey.HintValue)", "a, err := rs.putHint(hint)\n	return a.Rev, err"),
+		one("internal/hosting/fenced/hints.go", "return rs.overwrite(hint.Key(rs.tenure.Kind), entitykey.HintValue)", "a, err := rs.putHint(hint)\n	return a.Rev, err"),
 		hintSchedules, "a remembered entity has no hint"},
 	{"an alarm that fires without a read of its record",
-		one("internal/hosting/record.go", "err == nil && a.Rev != r.rev", "false && a.Rev != r.rev"),
+		one("internal/hosting/fenced/record.go", "err == nil && a.Rev != r.rev", "false && a.Rev != r.rev"),
 		ofEntities("TestStaleInstanceDoesNotFireCanceledAlarm"), "a canceled alarm has fired"},
 }

@@ -1,4 +1,4 @@
-package hosting
+package fenced
 
 import (
 	"errors"
@@ -15,42 +15,42 @@ import (
 // known before the record proved it obsolete. docs/entities.md has the safety argument.
 
 // putHint creates a hint, unless it exists.
-func (rs *records) putHint(hint entitykey.Hint) (bucket.Answer, error) {
-	return rs.put(hint.Key(rs.kind), entitykey.HintValue)
+func (rs *Records) putHint(hint entitykey.Hint) (bucket.Answer, error) {
+	return rs.put(hint.Key(rs.tenure.Kind), entitykey.HintValue)
 }
 
 // renewHint creates a hint or gives it a new rev, so that each delete that was decided earlier
 // fails.
-func (rs *records) renewHint(hint entitykey.Hint) (paxos.Rev, error) {
-	return rs.overwrite(hint.Key(rs.kind), entitykey.HintValue)
+func (rs *Records) renewHint(hint entitykey.Hint) (paxos.Rev, error) {
+	return rs.overwrite(hint.Key(rs.tenure.Kind), entitykey.HintValue)
 }
 
 // deleteHint deletes one rev of a hint. After a failure the hint stays until it is due.
-func (rs *records) deleteHint(hint entitykey.Hint, rev paxos.Rev) {
-	_, _ = rs.store.swap(rs.ctx, hint.Key(rs.kind), rev, nil)
+func (rs *Records) deleteHint(hint entitykey.Hint, rev paxos.Rev) {
+	_, _ = rs.store.swap(rs.ctx, hint.Key(rs.tenure.Kind), rev, nil)
 }
 
 // discardHint deletes, in the background, a hint that a swap of the record has made obsolete. rev
 // is one that the hint had before that swap, or zero.
-func (rs *records) discardHint(hint entitykey.Hint, rev paxos.Rev) {
+func (rs *Records) discardHint(hint entitykey.Hint, rev paxos.Rev) {
 	rs.inBackground(func() {
 		if !rev.IsZero() {
 			rs.deleteHint(hint, rev)
-		} else if a, err := rs.get(hint.Key(rs.kind)); err == nil {
-			_, _ = rs.checkHint(hint, a.Rev) // see deleteHint
+		} else if a, err := rs.get(hint.Key(rs.tenure.Kind)); err == nil {
+			_, _ = rs.CheckHint(hint, a.Rev) // see deleteHint
 		}
 	})
 }
 
-// readRecord is an entry of a record, with its parsed value.
-type readRecord struct {
-	entry paxos.Entry
+// Snapshot is an entry of a record, with its parsed value.
+type Snapshot struct {
+	Entry paxos.Entry
 	entitykey.Record
 }
 
-// checkHint reads the record of a hint whose rev the caller has read. It returns the record if the
+// CheckHint reads the record of a hint whose rev the caller has read. It returns the record if the
 // entity has to start, and deletes the hint if that is obsolete.
-func (rs *records) checkHint(hint entitykey.Hint, rev paxos.Rev) (*readRecord, error) {
+func (rs *Records) CheckHint(hint entitykey.Hint, rev paxos.Rev) (*Snapshot, error) {
 	a, err := rs.get(rs.key(hint.ID))
 	if errors.Is(err, status.ErrNotFound) {
 		rs.deleteHint(hint, rev)
@@ -62,7 +62,7 @@ func (rs *records) checkHint(hint entitykey.Hint, rev paxos.Rev) (*readRecord, e
 	if err != nil {
 		return nil, nil // a later release may need the hint
 	}
-	r := &readRecord{a.Entry, value}
+	r := &Snapshot{a.Entry, value}
 	if !r.mayNeed(hint) {
 		rs.deleteHint(hint, rev)
 		return nil, nil
@@ -71,10 +71,10 @@ func (rs *records) checkHint(hint entitykey.Hint, rev paxos.Rev) (*readRecord, e
 }
 
 // mayNeed reports whether the record needs a hint, or may after a save that is in flight.
-func (r *readRecord) mayNeed(hint entitykey.Hint) bool {
+func (r *Snapshot) mayNeed(hint entitykey.Hint) bool {
 	if !hint.IsAlarm() {
 		return !r.Idle
 	}
-	isSavePossible := r.entry.Rev.Counter <= hint.Token
+	isSavePossible := r.Entry.Rev.Counter <= hint.Token
 	return isSavePossible || r.Alarm.Hint(hint.ID) == hint
 }

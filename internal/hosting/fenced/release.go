@@ -1,4 +1,4 @@
-package hosting
+package fenced
 
 import (
 	"errors"
@@ -10,37 +10,37 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// release replaces the owner of a record that the instance has claimed. It waits for a save in
+// Release replaces the owner of a record that the instance has claimed. It waits for a save in
 // progress.
-func (r *record) release(to etf.Atom) error {
+func (r *Record) Release(to etf.Atom) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.rev.IsZero() {
 		return nil
 	}
-	return r.throttled(func() error { return r.replaceOwner(to, true) })
+	return r.records.throttled(func() error { return r.replaceOwner(to, true) })
 }
 
-// delete deletes a record that the instance has claimed, and then its hints.
-func (r *record) delete() error {
+// Delete deletes a record that the instance has claimed, and then its hints.
+func (r *Record) Delete() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	err := r.throttled(func() error { return r.replaceOwner(entitykey.Idle, false) })
+	err := r.records.throttled(func() error { return r.replaceOwner(entitykey.Idle, false) })
 	if err == nil {
 		r.discardAlarmHint(r.saved.Alarm)
 	}
 	return err
 }
 
-// disown releases a record that names the tenure although the entity is absent, as after a restore.
-func (r *record) disown(to etf.Atom) {
-	_ = r.throttled(func() error { // see replaceOwner
-		a, err := r.get(r.key(r.id))
+// Disown releases a record that names the tenure although the entity is absent, as after a restore.
+func (r *Record) Disown(to etf.Atom) {
+	_ = r.records.throttled(func() error { // see replaceOwner
+		a, err := r.records.get(r.records.key(r.id))
 		if err != nil {
 			return err
 		}
 		current, err := entitykey.ParseRecord(term.Raw(a.Value))
-		if err != nil || current.Owner != r.owner {
+		if err != nil || current.Owner != r.records.tenure.Owner {
 			return err
 		}
 		r.setSaved(a.Rev, current.Content)
@@ -51,7 +51,7 @@ func (r *record) disown(to etf.Atom) {
 // replaceOwner swaps the owner, and deletes an idle record without state. keep selects whether the
 // content stays, including one that an operator has restored. After an error the record has another
 // owner, is freed with the host key, or is disowned by its next request.
-func (r *record) replaceOwner(to etf.Atom, keep bool) error {
+func (r *Record) replaceOwner(to etf.Atom, keep bool) error {
 	for rev, content := r.rev, r.saved; ; {
 		value := content.Value(to)
 		if !keep || to == entitykey.Idle && content.State == nil {
@@ -64,13 +64,13 @@ func (r *record) replaceOwner(to etf.Atom, keep bool) error {
 			return err
 		}
 		current, parseErr := entitykey.ParseRecord(term.Raw(a.Value))
-		if parseErr != nil || current.Owner != r.owner {
+		if parseErr != nil || current.Owner != r.records.tenure.Owner {
 			return err
 		}
 		rev, content = a.Rev, current.Content
 	}
-	if to == entitykey.Idle && r.remember {
-		r.discardHint(entitykey.Remembered(r.id), r.rememberedHint)
+	if to == entitykey.Idle && r.records.tenure.Remember {
+		r.records.discardHint(entitykey.Remembered(r.id), r.rememberedHint)
 	}
 	return nil
 }

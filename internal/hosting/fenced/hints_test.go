@@ -1,4 +1,4 @@
-package hosting
+package fenced
 
 import (
 	"context"
@@ -78,44 +78,44 @@ func (s *schedule) swap(ctx context.Context, key etf.Term, rev paxos.Rev, value 
 }
 
 // staleTenure returns a tenure whose key is erased, so that its instances overlap with others.
-func (s *schedule) staleTenure(t *testing.T) *records {
+func (s *schedule) staleTenure(t *testing.T) *Records {
 	rs := s.tenure(t, false)
 	s.erase(rs)
-	rs.store, rs.remember, rs.inBackground = s, true, s.spawn
+	rs.store, rs.tenure.Remember, rs.inBackground = s, true, s.spawn
 	return rs
 }
 
 // runInstance changes the alarm a few times, and then releases the record or crashes.
-func (s *schedule) runInstance(r *record) {
+func (s *schedule) runInstance(r *Record) {
 	for range s.random.IntN(4) {
 		at := s.random.Int64N(3) // few times, so that they repeat; 0 cancels
-		if r.save(encoded(at), setAlarm(at)) != nil {
+		if r.Save(encoded(at), setAlarm(at)) != nil {
 			return
 		}
 	}
 	switch s.random.IntN(5) { // an error means that another instance has the record
 	case 0, 1:
-		_ = r.release(entitykey.Idle)
+		_ = r.Release(entitykey.Idle)
 	case 2:
-		_ = r.release(entitykey.Wanted)
+		_ = r.Release(entitykey.Wanted)
 	case 3:
-		_ = r.delete()
+		_ = r.Delete()
 	}
 }
 
 // poll checks the hints as a host does.
-func (s *schedule) poll(rs *records) {
+func (s *schedule) poll(rs *Records) {
 	for range 6 {
 		s.pause()
 		for _, hint := range s.hints {
-			if a, err := rs.get(hint.Key(rs.kind)); err == nil {
-				_, _ = rs.checkHint(hint, a.Rev)
+			if a, err := rs.get(hint.Key(rs.tenure.Kind)); err == nil {
+				_, _ = rs.CheckHint(hint, a.Rev)
 			}
 		}
 	}
 }
 
-func setAlarm(at int64) alarmChange {
+func setAlarm(at int64) AlarmChange {
 	return func(entitykey.Alarm) entitykey.Alarm { return entitykey.Alarm{At: at, Wake: at} }
 }
 
@@ -123,12 +123,12 @@ func setAlarm(at int64) alarmChange {
 // polls. It returns a violation, or "".
 func lostHint(t *testing.T, seed uint64) (violation string) {
 	s := &schedule{memoryKeys: newKeys(), random: rand.New(rand.NewPCG(seed, 0))}
-	hasStarted := make(map[owner]bool)
+	hasStarted := make(map[entitykey.Owner]bool)
 	for range 2 {
 		s.spawn(func() {
 			for range 3 {
-				if r := s.staleTenure(t).open("id"); r.claim(nil) == nil {
-					hasStarted[r.owner] = true
+				if r := s.staleTenure(t).Open("id"); r.Claim(nil) == nil {
+					hasStarted[r.records.tenure.Owner] = true
 					s.runInstance(r)
 				}
 			}
@@ -136,7 +136,7 @@ func lostHint(t *testing.T, seed uint64) (violation string) {
 	}
 	rs := s.staleTenure(t)
 	s.spawn(func() { s.poll(rs) })
-	lacks := func(hint entitykey.Hint) bool { return s.replica(hint.Key(rs.kind)) == nil }
+	lacks := func(hint entitykey.Hint) bool { return s.replica(hint.Key(rs.tenure.Kind)) == nil }
 	s.run(func() {
 		e := s.replica(rs.key("id"))
 		if e == nil {
@@ -165,32 +165,32 @@ func TestHintsSurviveEverySchedule(t *testing.T) {
 func TestObsoleteHintsAreDeleted(t *testing.T) {
 	m := newKeys()
 	rs := m.tenure(t, false)
-	rs.remember = true
+	rs.tenure.Remember = true
 	r := claimed(t, rs)
-	require.NoError(t, r.save(encoded(1), setAlarm(5)))
-	require.NoError(t, r.save(encoded(1), setAlarm(4)))
+	require.NoError(t, r.Save(encoded(1), setAlarm(5)))
+	require.NoError(t, r.Save(encoded(1), setAlarm(4)))
 	require.Len(t, m.entries, 4, "the host key, the record and two hints")
-	require.NoError(t, r.release(entitykey.Wanted))
+	require.NoError(t, r.Release(entitykey.Wanted))
 
 	swaps := m.swaps
 	r = claimed(t, rs)
 	require.Equal(t, swaps+1, m.swaps, "a move writes no hint")
-	require.NoError(t, r.delete())
+	require.NoError(t, r.Delete())
 	require.Len(t, m.entries, 1)
 }
 
 func TestChangeOfAlarmKeepsVersion(t *testing.T) {
 	m := newKeys()
 	older, newer := m.tenure(t, false), m.tenure(t, false)
-	older.version, newer.version = 1, 2
+	older.tenure.Version, newer.tenure.Version = 1, 2
 	r := claimed(t, older)
-	require.NoError(t, r.save(encoded(1), setAlarm(5)))
-	require.NoError(t, r.release(entitykey.Idle))
+	require.NoError(t, r.Save(encoded(1), setAlarm(5)))
+	require.NoError(t, r.Release(entitykey.Idle))
 
 	r = claimed(t, newer)
-	require.NoError(t, r.replaceAlarm(r.meta().Alarm, entitykey.Alarm{}))
-	require.Equal(t, entitykey.Meta{Version: 1}, r.meta())
-	require.NoError(t, r.save(encoded(2), keepAlarm))
-	require.NoError(t, r.release(entitykey.Idle))
-	require.Equal(t, versionError{stored: 2, own: 1}, older.open("id").claim(nil))
+	require.NoError(t, r.ReplaceAlarm(r.Meta().Alarm, entitykey.Alarm{}))
+	require.Equal(t, entitykey.Meta{Version: 1}, r.Meta())
+	require.NoError(t, r.Save(encoded(2), KeepAlarm))
+	require.NoError(t, r.Release(entitykey.Idle))
+	require.Equal(t, VersionError{Stored: 2, own: 1}, older.Open("id").Claim(nil))
 }

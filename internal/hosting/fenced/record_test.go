@@ -1,4 +1,4 @@
-package hosting
+package fenced
 
 import (
 	"context"
@@ -80,26 +80,37 @@ func (m *memoryKeys) set(key, value etf.Term) bucket.Answer {
 	return bucket.Answer{Entry: e, Created: true}
 }
 
-func encoded(v any) term.Raw { return success(v).value }
+func encoded(v any) term.Raw {
+	raw, err := term.Encode(v)
+	if err != nil {
+		panic(err)
+	}
+	return raw
+}
 
 func newKeys() *memoryKeys { return &memoryKeys{entries: make(map[string]paxos.Entry)} }
 
 // tenure puts the key of a new host, which knows no other hosts.
-func (m *memoryKeys) tenure(t *testing.T, singleton bool) *records {
-	rs := &records{ctx: t.Context(), store: m, kind: etf.Atom("kind"), singleton: singleton, inFlight: make(chan struct{}, 1),
-		isLive: func(owner) bool { return false }, inBackground: func(f func()) { f() }}
-	rs.hostKey = (&Host{spec: spec{kind: rs.kind, singleton: singleton}}).keyOf
-	rs.owner.Pid = etf.Pid{Node: "n@h", ID: m.counter + 1, Creation: 1}
-	rs.owner.Token = m.set(rs.hostKey(rs.owner.Pid), entitykey.Serving).Rev.Counter
+func (m *memoryKeys) tenure(t *testing.T, singleton bool) *Records {
+	rs := &Records{ctx: t.Context(), store: m, inFlight: make(chan struct{}, 1), inBackground: func(f func()) { f() }}
+	rs.tenure = Tenure{Kind: etf.Atom("kind"), Singleton: singleton, IsLive: func(entitykey.Owner) bool { return false }}
+	rs.tenure.HostKey = func(host etf.Pid) etf.Term {
+		if singleton {
+			return "lock"
+		}
+		return host
+	}
+	rs.tenure.Owner.Pid = etf.Pid{Node: "n@h", ID: m.counter + 1, Creation: 1}
+	rs.tenure.Owner.Token = m.set(rs.tenure.HostKey(rs.tenure.Owner.Pid), entitykey.Serving).Rev.Counter
 	return rs
 }
 
 // erase erases the key of a host, which does not notice that.
-func (m *memoryKeys) erase(rs *records) { m.set(rs.hostKey(rs.owner.Pid), nil) }
+func (m *memoryKeys) erase(rs *Records) { m.set(rs.tenure.HostKey(rs.tenure.Owner.Pid), nil) }
 
-func claimed(t *testing.T, rs *records) *record {
-	r := rs.open("id")
-	require.NoError(t, r.claim(nil))
+func claimed(t *testing.T, rs *Records) *Record {
+	r := rs.Open("id")
+	require.NoError(t, r.Claim(nil))
 	return r
 }
 
@@ -107,15 +118,15 @@ func TestClaimFencesPreviousOwner(t *testing.T) {
 	m := newKeys()
 	first, second := m.tenure(t, false), m.tenure(t, false)
 	stale := claimed(t, first)
-	require.NoError(t, stale.save(encoded(1), keepAlarm))
-	require.Equal(t, ownedError{first.owner}, second.open("id").claim(nil))
+	require.NoError(t, stale.Save(encoded(1), KeepAlarm))
+	require.Equal(t, OwnedError{first.tenure.Owner}, second.Open("id").Claim(nil))
 
 	m.erase(first)
 	successor := claimed(t, second)
 	require.Equal(t, encoded(1), successor.saved.State)
-	require.ErrorIs(t, stale.save(encoded(2), keepAlarm), status.ErrChanged)
-	stale.release(entitykey.Idle)
-	require.NoError(t, successor.save(encoded(3), keepAlarm), "the stale instance has changed nothing")
+	require.ErrorIs(t, stale.Save(encoded(2), KeepAlarm), status.ErrChanged)
+	stale.Release(entitykey.Idle)
+	require.NoError(t, successor.Save(encoded(3), KeepAlarm), "the stale instance has changed nothing")
 }
 
 func TestClaimOfReleasedRecordIsOneSwap(t *testing.T) {
@@ -131,12 +142,12 @@ func TestOutdatedReplicaDoesNotMisleadClaim(t *testing.T) {
 	m := newKeys()
 	first, second := m.tenure(t, false), m.tenure(t, false)
 	key := first.key("id")
-	owned := m.set(key, etf.Tuple{first.owner.Term(), encoded(1)}).Entry
+	owned := m.set(key, etf.Tuple{first.tenure.Owner.Term(), encoded(1)}).Entry
 	released := m.set(key, etf.Tuple{entitykey.Idle, encoded(2)}).Entry
 	for _, m.outdated = range []*paxos.Entry{&owned, &released} {
 		m.set(key, etf.Tuple{entitykey.Idle, encoded(3)})
 		require.Equal(t, encoded(3), claimed(t, second).saved.State)
-		require.Equal(t, ownedError{second.owner}, first.open("id").claim(nil))
+		require.Equal(t, OwnedError{second.tenure.Owner}, first.Open("id").Claim(nil))
 		m.set(key, nil)
 		require.Nil(t, claimed(t, second).saved.State)
 	}
@@ -151,9 +162,9 @@ func TestIndeterminateSaveTakesEffectOnce(t *testing.T) {
 			m := newKeys()
 			r := claimed(t, m.tenure(t, false))
 			m.lose = lose
-			require.NoError(t, r.save(encoded(1), keepAlarm))
+			require.NoError(t, r.Save(encoded(1), KeepAlarm))
 			require.Equal(t, 1, m.swaps)
-			require.NoError(t, r.save(encoded(2), keepAlarm), "it has learned the new rev")
+			require.NoError(t, r.Save(encoded(2), KeepAlarm), "it has learned the new rev")
 		})
 	}
 }
@@ -165,15 +176,15 @@ func TestIndeterminateSaveIsNotConfirmedByAnotherWrite(t *testing.T) {
 		r := claimed(t, first)
 		m.lose = func(func()) {
 			m.erase(first)
-			require.NoError(t, claimed(t, second).save(encoded(1), keepAlarm))
+			require.NoError(t, claimed(t, second).Save(encoded(1), KeepAlarm))
 		}
-		require.ErrorIs(t, r.save(encoded(1), keepAlarm), status.ErrIndeterminate)
+		require.ErrorIs(t, r.Save(encoded(1), KeepAlarm), status.ErrIndeterminate)
 	})
 	t.Run("same owner", func(t *testing.T) {
 		m := newKeys()
 		r := claimed(t, m.tenure(t, false))
-		m.lose = func(func()) { m.set(r.key(r.id), etf.Tuple{r.owner.Term(), encoded(9)}) }
-		require.ErrorIs(t, r.save(encoded(1), keepAlarm), status.ErrIndeterminate)
+		m.lose = func(func()) { m.set(r.records.key(r.id), etf.Tuple{r.records.tenure.Owner.Term(), encoded(9)}) }
+		require.ErrorIs(t, r.Save(encoded(1), KeepAlarm), status.ErrIndeterminate)
 	})
 }
 
@@ -184,27 +195,27 @@ func TestIndeterminateClaimAndReleaseKeepState(t *testing.T) {
 	m.lose = func(apply func()) { apply() }
 	r := claimed(t, rs)
 	m.lose = func(apply func()) { apply() }
-	r.release(entitykey.Wanted)
+	r.Release(entitykey.Wanted)
 	require.Equal(t, encoded(5), claimed(t, m.tenure(t, false)).saved.State)
 }
 
 func TestReleaseKeepsRestoredState(t *testing.T) {
 	m := newKeys()
 	r := claimed(t, m.tenure(t, false))
-	m.set(r.key(r.id), etf.Tuple{r.owner.Term(), encoded(9)})
-	r.release(entitykey.Idle)
+	m.set(r.records.key(r.id), etf.Tuple{r.records.tenure.Owner.Term(), encoded(9)})
+	r.Release(entitykey.Idle)
 	require.Equal(t, encoded(9), claimed(t, m.tenure(t, false)).saved.State)
 }
 
 func TestStaleSingletonCannotClaimLate(t *testing.T) {
 	m := newKeys()
-	stale := m.tenure(t, true).open("")
-	successor := m.tenure(t, true).open("")
-	require.NoError(t, successor.save(encoded(1), keepAlarm))
-	successor.release(entitykey.Idle)
-	require.ErrorIs(t, stale.save(encoded(2), keepAlarm), status.ErrErased)
+	stale := m.tenure(t, true).Open("")
+	successor := m.tenure(t, true).Open("")
+	require.NoError(t, successor.Save(encoded(1), KeepAlarm))
+	successor.Release(entitykey.Idle)
+	require.ErrorIs(t, stale.Save(encoded(2), KeepAlarm), status.ErrErased)
 
-	state, err := m.tenure(t, true).open("").load()
+	state, err := m.tenure(t, true).Open("").Load()
 	require.NoError(t, err)
 	require.Equal(t, encoded(1), state)
 }
@@ -214,7 +225,7 @@ func TestForeignValueIsNotOverwritten(t *testing.T) {
 		m := newKeys()
 		rs := m.tenure(t, false)
 		m.set(rs.key("id"), value)
-		require.ErrorIs(t, rs.open("id").claim(nil), entitykey.ErrForeignRecord)
+		require.ErrorIs(t, rs.Open("id").Claim(nil), entitykey.ErrForeignRecord)
 		require.Zero(t, m.swaps)
 	}
 }
@@ -232,8 +243,8 @@ func (f failingSwaps) swap(context.Context, etf.Term, paxos.Rev, etf.Term) (buck
 func TestUnknownErrorOfSaveIsIndeterminate(t *testing.T) {
 	for cause, want := range map[error]bool{errors.New("new cause"): true, status.ErrTooLarge: false, status.ErrChanged: false} {
 		r := claimed(t, newKeys().tenure(t, false))
-		r.store = failingSwaps{r.store, cause}
-		err := r.save(encoded(1), keepAlarm)
+		r.records.store = failingSwaps{r.records.store, cause}
+		err := r.Save(encoded(1), KeepAlarm)
 		require.ErrorIs(t, err, cause)
 		require.Equal(t, want, errors.Is(err, status.ErrIndeterminate), cause)
 	}
