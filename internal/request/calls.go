@@ -29,8 +29,6 @@ type Call struct {
 	plain etf.Term
 	// untagged reports that a successful reply does not start with ok.
 	untagged bool
-	// isAboutCommits reports that commitFailure reads an error reply.
-	isAboutCommits bool
 }
 
 // With returns c with more options.

@@ -47,9 +47,6 @@ func (Backup) toProposer() {}
 // maxBackupIDBytes is the maximum size of the ID of a backup, in bytes.
 const maxBackupIDBytes = 64
 
-// stepArities are the tuple sizes of the steps.
-var stepArities = map[etf.Atom]int{"if_held": 3, "if_rev": 3, "if_absent": 2, "set": 3, "create": 4, "delete": 2}
-
 // conditionErrors are the reasons of false conditions. In the reply to a commit, their detail is
 // always a key.
 var conditionErrors = map[etf.Atom]error{"erased": status.ErrErased, "changed": status.ErrChanged, "not_found": status.ErrNotFound}
@@ -105,9 +102,9 @@ func parseSteps(v any, isText bool) ([]bucket.Step, error) {
 func parseStep(v any) (s bucket.Step, err error) {
 	t, _ := tuple(v)
 	name, _ := at(t, 0).(etf.Atom)
-	if t == nil || len(t) != stepArities[name] {
-		return s, bad("expected {if_held, Key, Token}, {if_rev, Key, Rev}, {if_absent, Key}, {set, Key, Value}, "+
-			"{create, Key, Value, Ties} or {delete, Key}, got %s", show(v))
+	row := rowOf(commitSteps, name)
+	if row == nil || len(t) != 1+len(row.args) {
+		return s, errUnknownStep(v)
 	}
 	s.Key = t[1]
 	switch name {
@@ -127,7 +124,7 @@ func parseStep(v any) (s bucket.Step, err error) {
 	case "set":
 		s.Kind, s.Value = txn.Set, t[2]
 	case "create":
-		o := newParsed(&createSignature)
+		o := newParsed(row)
 		if err := o.readOptions(t[3]); err != nil {
 			return s, err
 		}
@@ -174,7 +171,7 @@ func CommitCall(steps []bucket.Step) Call {
 	for i := range steps {
 		list[i], isText = stepTerm(&steps[i]), isText || steps[i].Text
 	}
-	c := aboutCommits(change("commit", list))
+	c := change("commit", list)
 	if isText {
 		return c.With(OptText)
 	}
@@ -184,17 +181,17 @@ func CommitCall(steps []bucket.Step) Call {
 // PauseCommitsCall returns the request that starts or renews the pause of a backup. RevOf reads the
 // reply.
 func PauseCommitsCall(id []byte) Call {
-	return aboutCommits(query(bucket.Proposer, "pause_commits", id))
+	return query(bucket.Proposer, "pause_commits", id)
 }
 
 // ResumeCommitsCall returns the request that ends the pause of a backup.
 func ResumeCommitsCall(id []byte) Call {
-	return aboutCommits(query(bucket.Proposer, "resume_commits", id))
+	return query(bucket.Proposer, "resume_commits", id)
 }
 
-func aboutCommits(c Call) Call {
-	c.isAboutCommits = true
-	return c
+func (c Call) isAboutCommits() bool {
+	s := signatureOf(c.name())
+	return s != nil && s.isAboutCommits
 }
 
 // stepTerm is the inverse of parseStep.

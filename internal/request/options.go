@@ -143,8 +143,11 @@ var options = map[etf.Atom]option{
 	"pid": {"a pid", func(r *parsed, v any) bool {
 		v, _ = Opened(v) // Options leaves it encoded
 		p, ok := v.(etf.Pid)
-		r.Query.Tie(bucket.TieToPID(p))
-		r.claim.holder = p
+		if r.signature.hasHolder {
+			r.claim.holder = p
+		} else {
+			r.Query.Tie(bucket.TieToPID(p))
+		}
 		return ok
 	}},
 	"node": {"the name of a node, an atom", func(r *parsed, v any) bool {

@@ -35,7 +35,7 @@ func (c Call) Read(server string, message etf.Term) (Reply, error) {
 	reply := Reply{call: c, server: server}
 	var failure *Failure
 	switch outcome, rest := r.tagged(message); {
-	case outcome == "error" && c.isAboutCommits:
+	case outcome == "error" && c.isAboutCommits():
 		failure = c.commitFailure(&r, at(rest, 0))
 	case outcome == "error":
 		if reason, entry := r.tagged(at(rest, 0)); reason == "changed" && len(entry) > 1 {

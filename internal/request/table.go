@@ -21,6 +21,10 @@ type signature struct {
 	parse func(*parsed) (Request, error)
 	// mayWaitForever allows the option {timeout, infinity}.
 	mayWaitForever bool
+	// isAboutCommits reports that commitFailure reads an error reply.
+	isAboutCommits bool
+	// hasHolder makes the option pid the holder of a lock, instead of a tie.
+	hasHolder bool
 	// capability is what a node needs to serve the request. Every new request has one; compat.go
 	// recognizes the nodes that lack one of the others.
 	capability paxos.Capability
@@ -57,15 +61,15 @@ var requests = []signature{
 	row("info", "Key", parseInfo, common),
 	row("config", "Key {Number,Rev}|none", parseConfig, common+" wait search latest page"),
 
-	row("lock", "Key", parseLock, locking).waiting(),
-	row("try_lock", "Key", parseTryLock, locking+fencing),
-	row("unlock", "Key Rev|any", parseUnlock, common+" no_quorum pid"),
+	row("lock", "Key", parseLock, locking).waiting().withHolder(),
+	row("try_lock", "Key", parseTryLock, locking+fencing).withHolder(),
+	row("unlock", "Key Rev|any", parseUnlock, common+" no_quorum pid").withHolder(),
 	row("register", "Name Pid", parseRegister, common+fencing+" no_quorum registration reclaim on_loss"),
 	row("unregister", "Name", parseUnregister, common+" no_quorum registration"),
 
-	row("commit", "Steps", parseCommit, common+" no_quorum why text"),
-	row("pause_commits", "Id", parsePauseCommits, common+" why unstarted"),
-	row("resume_commits", "Id", parseResumeCommits, common+" why unstarted"),
+	row("commit", "Steps", parseCommit, common+" no_quorum why text").aboutCommits(),
+	row("pause_commits", "Id", parsePauseCommits, common+" why unstarted").aboutCommits(),
+	row("resume_commits", "Id", parseResumeCommits, common+" why unstarted").aboutCommits(),
 	row("backup", "", parseBackupPage, common+" prefix page unstarted"),
 
 	row("generation", "", parseTarget[Generation], common),
@@ -77,11 +81,18 @@ var requests = []signature{
 	row("promise_tokens", "Token", parsePromiseTokens, common),
 }
 
-// Options also occur in a request to the cluster service, and in a step of a commit.
-var (
-	resizeSignature = row("resize_cluster", "Size", nil, common+" no_quorum why")
-	createSignature = row("create", "Key Value", nil, tying)
-)
+// resizeSignature is the only request to the cluster service that has options.
+var resizeSignature = row("resize_cluster", "Size", nil, common+" no_quorum why")
+
+// commitSteps has the steps of a commit, each of the form {Name, Args...}.
+var commitSteps = []signature{
+	row("if_held", "Key Token", nil, ""),
+	row("if_rev", "Key Rev", nil, ""),
+	row("if_absent", "Key", nil, ""),
+	row("set", "Key Value", nil, ""),
+	row("create", "Key Value Ties", nil, tying),
+	row("delete", "Key", nil, ""),
+}
 
 // row returns a signature. args and options are lists of names, separated by spaces.
 func row(name etf.Atom, args string, parse func(*parsed) (Request, error), options string) signature {
@@ -102,16 +113,28 @@ func (s signature) waiting() signature {
 	return s
 }
 
+func (s signature) aboutCommits() signature {
+	s.isAboutCommits = true
+	return s
+}
+
+func (s signature) withHolder() signature {
+	s.hasHolder = true
+	return s
+}
+
 // String returns the form of the request, such as {get, Key, Opts}.
 func (s *signature) String() string {
 	return fmt.Sprintf("{%s}", strings.Join(slices.Concat([]string{string(s.name)}, s.args, []string{"Opts"}), ", "))
 }
 
 // signatureOf returns the row of requests with a name, or nil.
-func signatureOf(name etf.Atom) *signature {
-	for i := range requests {
-		if requests[i].name == name {
-			return &requests[i]
+func signatureOf(name etf.Atom) *signature { return rowOf(requests, name) }
+
+func rowOf(table []signature, name etf.Atom) *signature {
+	for i := range table {
+		if table[i].name == name {
+			return &table[i]
 		}
 	}
 	return nil
@@ -124,4 +147,14 @@ func errUnknownRequest(message any) error {
 		names[i] = string(s.name)
 	}
 	return bad("unknown request %s; expected a tuple that starts with one of %s", show(message), strings.Join(names, ", "))
+}
+
+// errUnknownStep returns the error for a term that is none of commitSteps.
+func errUnknownStep(step any) error {
+	forms := make([]string, len(commitSteps))
+	for i, s := range commitSteps {
+		forms[i] = fmt.Sprintf("{%s, %s}", s.name, strings.Join(s.args, ", "))
+	}
+	last := len(forms) - 1
+	return bad("expected %s or %s, got %s", strings.Join(forms[:last], ", "), forms[last], show(step))
 }
