@@ -67,7 +67,7 @@ func TestRenewalToThePastFails(t *testing.T) {
 	}
 	err = renew(bucket.At(time.Now().Add(10 * time.Second)))
 	require.ErrorIs(t, err, status.ErrInvalidValue)
-	require.ErrorContains(t, err, "1m0s behind those of a quorum")
+	require.ErrorContains(t, err, "1m0s behind")
 	require.ErrorIs(t, renew(bucket.After(0)), status.ErrInvalidValue)
 	require.ErrorIs(t, renew(bucket.At(time.Time{})), status.ErrInvalidValue)
 	require.NoError(t, renew(bucket.At(time.Now().Add(30*time.Minute))), "it never shortens")

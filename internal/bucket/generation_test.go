@@ -193,10 +193,11 @@ func TestConcurrentEmptyIsLinearizable(t *testing.T) {
 	var wait sync.WaitGroup
 	began := time.Now()
 	for i, b := range bs {
-		for range 4 {
+		for client := range 4 {
+			random := rand.New(rand.NewPCG(uint64(i), uint64(client)))
 			wait.Go(func() {
 				for until.Err() == nil {
-					if key := rand.IntN(3); rand.IntN(2) == 0 {
+					if key := random.IntN(3); random.IntN(2) == 0 {
 						a.put(t.Context(), b, key)
 					} else {
 						a.get(t.Context(), b, key)

@@ -73,6 +73,7 @@ func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
 			member = b
 		}
 	}
+	random := rand.New(rand.NewPCG(1, 0))
 	counts, pages := make(map[any]int), 0
 	for next := []byte{}; next != nil; pages++ {
 		b := bs[pages%len(bs)]
@@ -81,7 +82,7 @@ func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
 		}
 		var entries []watch.Event
 		var err error
-		entries, next, err = bucket.Page(ctx, b, nil, next, 1+rand.IntN(60))
+		entries, next, err = bucket.Page(ctx, b, nil, next, 1+random.IntN(60))
 		require.NoError(t, err)
 		tally(t, counts, entries)
 		_, err = put(bs[0], bucket.Query{Key: fmt.Sprint("comes", pages), Value: 1})

@@ -141,6 +141,7 @@ func TestWatchConvergesOnLossyNetwork(t *testing.T) {
 	var writers sync.WaitGroup
 	stop := make(chan struct{})
 	for w := range 4 {
+		random := rand.New(rand.NewPCG(1, uint64(w)))
 		writers.Go(func() {
 			for n := 0; ; n++ {
 				select {
@@ -149,15 +150,15 @@ func TestWatchConvergesOnLossyNetwork(t *testing.T) {
 				default:
 				}
 				put, end := context.WithTimeout(ctx, time.Second)
-				_, _ = buckettest.Put(put, bs[(w+n)%len(bs)], bucket.Query{Key: rand.IntN(keys), Value: n,
-					Ties: buckettest.Until(time.Now().Add(time.Duration(5+rand.IntN(60)) * time.Millisecond))}) // it may fail
+				_, _ = buckettest.Put(put, bs[(w+n)%len(bs)], bucket.Query{Key: random.IntN(keys), Value: n,
+					Ties: buckettest.Until(time.Now().Add(time.Duration(5+random.IntN(60)) * time.Millisecond))}) // it may fail
 				end()
 			}
 		})
 	}
-	faults := 0
+	faults, random := 0, rand.New(rand.NewPCG(2, 0))
 	expect.Eventually(t, "enough faults, and every kind of event", func() (bool, any) {
-		a, b := bs[rand.IntN(4)], bs[rand.IntN(4)]
+		a, b := bs[random.IntN(4)], bs[random.IntN(4)]
 		net.Cut(a, b, a != b)
 		time.Sleep(80 * time.Millisecond) // a fault lasts a while; nothing is expected by its end
 		net.Cut(a, b, false)

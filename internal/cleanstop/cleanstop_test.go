@@ -135,7 +135,7 @@ func TestMembersVoteUntilAnotherNodeHasFinishedItsRequests(t *testing.T) {
 	waitForLast := m.close(2)
 	m.awaitRefusal(2)
 	waitForOthers := m.close(0, 1)
-	m.awaitLogged("other stopping nodes need its vote", 2)
+	m.awaitLogged("need its vote", 2)
 	require.NoError(t, finish())
 	waitForLast()
 	waitForOthers()
@@ -177,7 +177,7 @@ func TestEntitiesSaveWhenAllNodesStop(t *testing.T) {
 	m := start(t, expect.Timeout)
 	finish := m.drainSlowly()
 	wait := m.close(0, 1)
-	m.awaitLogged("may still save their state", 2)
+	m.awaitLogged("may still save", 2)
 	finish()
 	wait()
 

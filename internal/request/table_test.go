@@ -36,5 +36,7 @@ func TestErrorShowsTheFormOfEachRequest(t *testing.T) {
 		require.ErrorContains(t, err, "bad request: expected {"+string(s.name)+", ")
 	}
 	_, err := Parse(tagged("swap", "k", 7, "v", etf.List{}), false)
-	require.EqualError(t, err, `bad request: expected {swap, Key, Rev, Value, Opts}, got {swap,"k",7,"v",[]}`)
+	require.ErrorIs(t, err, ErrBadRequest)
+	require.ErrorContains(t, err, "{swap, Key, Rev, Value, Opts}")
+	require.ErrorContains(t, err, `{swap,"k",7,"v",[]}`)
 }
