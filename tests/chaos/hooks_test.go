@@ -18,6 +18,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/overlay"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // build builds programs with edits and the hooks, into a folder.
@@ -27,6 +28,12 @@ func build(t *testing.T, dir string, edits []overlay.Edit, programs ...string) {
 	require.NoError(t, err)
 	out, err := exec.Command("go", append([]string{"build", "-ldflags=-w", "-overlay", list, "-o", dir}, programs...)...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
+}
+
+// The hooks change the standard library, so the first build compiles every package again.
+func TestBuildWithHooks(t *testing.T) {
+	parts.Long(t)
+	build(t, t.TempDir(), nil, "./cmd/agent", "../../cmd/node", "./planned/app")
 }
 
 // sector is the unit of a power cut, in bytes.

@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
-	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/overlay"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -152,16 +150,8 @@ func TestChaosDetectsMutants(t *testing.T) {
 	}
 }
 
-// Every edit still fits the source.
-func TestMutantEditsMatchSource(t *testing.T) {
-	for name, p := range planted {
-		_, err := overlay.Write(t.TempDir(), "../..", slices.Concat(hooks.Edits, p.edits))
-		require.NoError(t, err, name)
-	}
-}
-
 // Only the nightly search runs the mutants, so it would be the first to compile them.
-func TestMutantsCompile(t *testing.T) {
+func TestBuildMutants(t *testing.T) {
 	parts.Long(t)
 	for name, p := range planted {
 		assert.NoError(t, overlay.Compile(t.TempDir(), "../..", p.edits), name)

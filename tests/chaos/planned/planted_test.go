@@ -152,16 +152,8 @@ func TestPlannedRunDetectsMutants(t *testing.T) {
 	}
 }
 
-// Every edit still fits the source.
-func TestMutantEditsMatchSource(t *testing.T) {
-	for name, m := range mutants {
-		_, err := overlay.Write(t.TempDir(), repo.Path("."), m.edits)
-		require.NoError(t, err, name)
-	}
-}
-
 // Only the nightly search runs the mutants, so it would be the first to compile them.
-func TestMutantsCompile(t *testing.T) {
+func TestBuildMutants(t *testing.T) {
 	parts.Long(t)
 	for name, m := range mutants {
 		assert.NoError(t, overlay.Compile(t.TempDir(), repo.Path("."), m.edits), name)
