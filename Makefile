@@ -1,6 +1,11 @@
 # The verbs of this project; `make` lists them.
 
 GO ?= go
+GOTEST ?= $(GO) test
+SEED ?= $(shell date +%s)
+BASE ?= main
+COUNT ?= 30
+ONLY ?=
 SEEDS ?= 20000
 SIMFLAGS ?=
 CHAOSTIME ?= 3m
@@ -14,55 +19,75 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 win
 # The tests on real nodes.
 SUITES = ./tests/clients ./tests/nodes ./tests/command ./tests/releases ./tests/entities
 
-.PHONY: help test test-packed check check-rest race race-build lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-http bench-quick bench-erlang bench-parts million idle memory ci
+.PHONY: help test test-packed test-build stress check check-timed check-rest searches mutants-sample race race-build race-quick race-entities race-sim lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-http bench-quick bench-erlang bench-parts million idle memory ci
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 17
 
-# Most of the time goes into compiling and linking. So these are the packages whose tests say
-# most. Those that wait much come first, and eight run at a time: they wait while the others
-# use the CPUs. With GOGC and one thread the compiler takes a quarter less CPU time, and
-# up to half a gigabyte.
-# To keep it quick: tests that start cmd/node belong to "make check"; a test that needs modules of
-# its own, as the browser does, gets its own package below tests; and each package with tests is one
-# more program to link. go test -exec 'time -f "%U %S %C"' shows the CPU time of each package, and
+# The core, the Go API, the disk and entities. Most of the time goes into compiling, and each package
+# is one more program to link. Those that wait much come first: they wait while the others use the
+# CPUs. With GOGC and one thread the compiler takes a quarter less CPU time, and up to half a
+# gigabyte. go test -exec 'time -f "%U %S %C"' shows the CPU time of each package, and
 # -debug-actiongraph=FILE what is built for it.
-QUICK = . ./entity ./internal/hosting/lifecycle ./internal/driver ./internal/bucket ./internal/txn ./internal/coord ./internal/clocks ./internal/readcache ./internal/disk \
-	./actors/... ./internal/paxos/... ./internal/codec ./tests/sim ./tests/layout
+QUICK = . ./entity ./internal/disk ./internal/paxos/...
 test: ## the tests that take less than two minutes together; needs Go alone
-	PAXOSKV_QUICK=1 GOGC=800 $(GO) test -count=1 -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
+	PAXOSKV_QUICK=1 GOGC=800 $(GOTEST) -count=1 -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
 	@echo 'Left out: what takes long (make check), and what needs more than Go (.ci/run). See docs/testing.md.'
 
 test-packed: ## the quick tests of internal/bucket, with every mutable record packed at once
-	PAXOSKV_QUICK=1 GOGC=800 $(GO) test -count=1 -vet=off -ldflags=-w -parallel 8 -timeout 10m ./internal/bucket -packed
+	PAXOSKV_QUICK=1 GOGC=800 $(GOTEST) -count=1 -vet=off -ldflags=-w -parallel 8 -timeout 10m ./internal/bucket -packed
 
-# What takes longest begins first. EXCEPT lists import paths to leave out.
-CHECKED = $(filter-out $(EXCEPT),$(shell $(GO) list -e ./tests/clients ./tests/mutants ./tests/nodes ./docs ./tests/entities ./dist ./tests/explore ./tests/chaos ./...))
+stress: ## the tests that were added or changed since BASE, COUNT times under CPU load; ONLY selects among them
+	PAXOSKV_REQUIRE=$${PAXOSKV_REQUIRE-all} $(GO) run ./tests/internal/stress -base '$(BASE)' -count $(COUNT) -only '$(value ONLY)'
+
+# Tests named TestBuild... fill the caches with the programs and modules that other tests run.
+test-build: # compiles the tests, and what they run
+	$(GO) list -test -export ./... >/dev/null
+	$(GOTEST) -count=1 -vet=off -ldflags=-w -timeout 30m -run '^TestBuild' $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestBuild' ./tests ./examples)))
+
 check: ## every test, also those that take long; PAXOSKV_REQUIRE=all for those that need more than Go
-	@test -n '$(firstword $(CHECKED))' || { echo 'go list found no packages'; exit 1; }
-	$(GO) test -count=1 -vet=off -ldflags=-w -p 3 -timeout 30m $(CHECKED)
+	$(MAKE) --keep-going test-build check-timed searches mutants
+
+# The searches use all the CPU time that they get, so they do not run beside tests with timeouts.
+SEARCHES = ./tests/sim ./tests/explore
+searches: ## the tests of the simulator and of the model checker
+	$(GOTEST) -count=1 -vet=off -ldflags=-w -timeout 90m $(SEARCHES)
+
+# What takes longest begins first. EXCEPT lists directories to leave out.
+directories = $(patsubst github.com/paxoskv/paxoskv%,.%,$(shell $(GO) list -e $1))
+SLOWEST = ./tests/clients ./tests/chaos ./dist ./tests/nodes ./tests/releases ./tests/entities ./tests/manual ./tests/command
+TIMED = $(filter-out $(SEARCHES) ./tests/mutants $(EXCEPT),$(call directories,$(SLOWEST) ./...))
+check-timed: # the tests of "make check" that run in real time
+	@test -n '$(firstword $(TIMED))' || { echo 'go list found no packages'; exit 1; }
+	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 3 -parallel 6 -timeout 30m $(TIMED)
 
 # Only tests/support/parts leaves tests out, so "make test" runs all tests of a package that does
 # not import it.
-check-rest: ## check, without the packages that "make test" runs completely
-	$(MAKE) check EXCEPT="$$(for p in $$($(GO) list $(QUICK)); do $(GO) list -test -deps $$p | grep -q '/tests/support/parts\b' || echo $$p; done | xargs)"
+check-rest: # check-timed, without the packages that "make test" runs completely
+	$(MAKE) check-timed EXCEPT="$$(for p in $(call directories,$(QUICK)); do $(GO) list -test -deps $$p | grep -q '/tests/support/parts\b' || echo $$p; done | xargs)"
 
 # The packages whose goroutines share memory.
 SHARING = ./paxoskvtest ./tests/nodes ./dist ./cmd/node ./internal/driver ./internal/bucket ./internal/cleanstop ./internal/txn ./internal/coord ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./entity ./pauseuntil \
-	./actors/... ./internal/hosting ./dist/epmd ./discover ./cmd/node/... ./internal/disk ./internal/web/page ./internal/web
+	./actors/... ./internal/hosting ./internal/hosting/fenced ./dist/epmd ./discover ./cmd/node/... ./internal/disk ./internal/web/...
 # ergo's package node clears an exiting process while its other goroutines read it: see "Known races
 # in ergo" in docs/testing.md. The flag is in GOFLAGS so that the programs that tests build share
 # the compiled packages.
 ERGO_RACES = -gcflags=github.com/ergo-services/ergo/node=-race=false
-race race-build: export GOFLAGS := $(GOFLAGS) $(ERGO_RACES)
-race race-build: export CGO_ENABLED := 1
-race: ## the quick tests under the race detector
-	PAXOSKV_QUICK=1 $(GO) test -count=1 -race -vet=off -ldflags=-w -p 4 -timeout 20m $(SHARING)
-	$(GO) test -count=1 -race -vet=off -ldflags=-w -timeout 20m ./tests/entities -run 'TestScenarios/^Go$$'
-	$(GO) test -count=1 -race -vet=off -timeout 20m ./tests/sim -run 'TestSeeds$$' -sim.seeds=100
+race: export GOFLAGS := $(GOFLAGS) $(ERGO_RACES)
+race: export CGO_ENABLED := 1
+race: race-build race-quick race-entities race-sim ## the quick tests under the race detector
 
-race-build: # compiles what "make race" runs
+race-build:
 	$(GO) list -race -test -export $(SHARING) ./tests/entities ./tests/sim >/dev/null
+
+race-quick:
+	PAXOSKV_QUICK=1 $(GOTEST) -count=1 -race -vet=off -ldflags=-w -p 4 -parallel 4 -timeout 20m $(SHARING)
+
+race-entities:
+	$(GOTEST) -count=1 -race -vet=off -ldflags=-w -timeout 20m -parallel 6 ./tests/entities -run 'TestScenarios/^Go$$'
+
+race-sim:
+	$(GOTEST) -count=1 -race -vet=off -timeout 20m ./tests/sim -run 'TestSeeds$$' -sim.seeds=100
 
 lint: ## gofmt, go vet and staticcheck, on the code and the tests of all modules
 	./.ci/lint
@@ -70,8 +95,8 @@ lint: ## gofmt, go vet and staticcheck, on the code and the tests of all modules
 dialyzer: ## dialyzer on the Erlang and Elixir clients; installs what is missing
 	./.ci/dialyzer
 
-nested: ## the tests of the adapters and of bench/peers, which are modules of their own
-	./.ci/nested $(GO) test -count=1 ./...
+nested: ## the tests of the adapters, of bench/peers and in the browser, which are modules of their own
+	./.ci/nested $(GOTEST) -count=1 ./...
 
 adapters: ## whether the adapters build with the version of the store that "go get" fetches
 	./.ci/adapters check
@@ -86,7 +111,7 @@ ergosuite: ## ergo's own multi-node tests with each start function; needs networ
 	$(GO) run -ldflags=-w ./tests/ergosuite
 
 released: api ## whether all that used a release works with this tree; needs the history of the repository, and Elixir
-	PAXOSKV_REQUIRE=history,erlang,elixir $(GO) test -count=1 -timeout 20m $(SUITES) -run 'Release|Upgrade'
+	PAXOSKV_REQUIRE=history,erlang,elixir $(GOTEST) -count=1 -timeout 20m $(SUITES) -run 'Release|Upgrade'
 
 api: ## the first part of that: whether programs still compile
 	./.ci/api
@@ -95,28 +120,31 @@ vuln: ## known vulnerabilities; needs the vulnerability database
 	$(GO) tool -modfile=.ci/linters/go.mod govulncheck ./...
 
 mutants: ## all mutants of the core, of which CI runs a sample
-	PAXOSKV_SAMPLE= $(GO) test -count=1 -vet=off -timeout 60m ./tests/mutants
+	PAXOSKV_SAMPLE= $(MAKE) mutants-sample
+
+mutants-sample: # the mutants that PAXOSKV_SAMPLE selects
+	$(GOTEST) -count=1 -vet=off -timeout 60m ./tests/mutants
 
 sim: ## the simulator, over SEEDS seeds
-	$(GO) test -count=1 -timeout 0 -v ./tests/sim -run 'TestSeeds$$' -sim.seeds=$(SEEDS) $(SIMFLAGS)
+	$(GOTEST) -count=1 -timeout 0 -v ./tests/sim -run 'TestSeeds$$' -sim.seeds=$(SEEDS) $(SIMFLAGS)
 
 chaos: ## real nodes under faults for CHAOSTIME; needs root, CHAOSFLAGS=-help lists the options
-	PAXOSKV_REQUIRE=netns,$$PAXOSKV_REQUIRE $(GO) test -count=1 -timeout 0 -v ./tests/chaos -run 'TestClusterIsCorrectUnderFaults$$' -args -time $(CHAOSTIME) -seed $$(date +%s) $(CHAOSFLAGS)
+	PAXOSKV_REQUIRE=netns,$$PAXOSKV_REQUIRE $(GOTEST) -count=1 -timeout 0 -v ./tests/chaos -run 'TestClusterIsCorrectUnderFaults$$' -args -time $(CHAOSTIME) -seed $(SEED) $(CHAOSFLAGS)
 
 chaosfaults: ## mutants of real nodes, each of which a chaos run must detect; needs root
-	PAXOSKV_REQUIRE=netns $(GO) test -count=1 ./tests/chaos -run TestChaosDetectsMutants -planted.seeds 5 -timeout 60m -v
+	PAXOSKV_REQUIRE=netns $(GOTEST) -count=1 ./tests/chaos -run TestChaosDetectsMutants -planted.seeds 5 -timeout 60m -v
 
 planned: ## real nodes through each planned operation, repeated for PLANNEDTIME; needs Erlang, PLANNEDFLAGS=-help lists the options
-	PAXOSKV_REQUIRE=erlang $(GO) test -count=1 -timeout 0 -v ./tests/chaos/planned -run 'TestPlannedOperationsFailNoCall$$' -args -time $(PLANNEDTIME) -seed $$(date +%s) $(PLANNEDFLAGS)
+	PAXOSKV_REQUIRE=erlang $(GOTEST) -count=1 -timeout 0 -v ./tests/chaos/planned -run 'TestPlannedOperationsFailNoCall$$' -args -time $(PLANNEDTIME) -seed $(SEED) $(PLANNEDFLAGS)
 
 plannedfaults: ## mutants of clean stops and moves, each of which a planned run must detect; needs Erlang
-	PAXOSKV_REQUIRE=erlang $(GO) test -count=1 ./tests/chaos/planned -run TestPlannedRunDetectsMutants -planted.seeds 25 -timeout 120m -v
+	PAXOSKV_REQUIRE=erlang $(GOTEST) -count=1 ./tests/chaos/planned -run TestPlannedRunDetectsMutants -planted.seeds 25 -timeout 120m -v
 
 chaosstarts: ## 1,000 starts of three real nodes: each has to be one cluster within 10 s
-	$(GO) test -count=1 ./tests/chaos -run TestConcurrentStartsFormOneCluster -starts.count 1000 -timeout 0 -v
+	$(GOTEST) -count=1 ./tests/chaos -run TestConcurrentStartsFormOneCluster -starts.count 1000 -timeout 0 -v
 
 explore: ## the model checker, with larger bounds than CI's
-	$(GO) test -count=1 -timeout 0 -v ./tests/explore -run TestSearch -explore.ballots=6
+	$(GOTEST) -count=1 -timeout 0 -v ./tests/explore -run TestSearch -explore.ballots=6
 
 fuzz: ## every fuzz target for FUZZTIME
 	./.ci/fuzz $(FUZZTIME)
@@ -147,7 +175,7 @@ idle: ## CPU, memory and traffic of idle clusters of up to 300 nodes
 	$(GO) test -run '^$$' -bench 'Idle|News' -benchtime 1x ./bench
 
 memory: ## the memory of three nodes after each of 20 equal periods of work
-	$(GO) test -count=1 -timeout 0 -v ./tests/nodes -run 'TestMemoryDoesNotGrowWithWork$$' -memory.stretches 20 -memory.rounds 50
+	$(GOTEST) -count=1 -timeout 0 -v ./tests/nodes -run 'TestMemoryDoesNotGrowWithWork$$' -memory.stretches 20 -memory.rounds 50
 
 ci: ## what CI runs, or only STEPS; .ci/run --list names them
 	./.ci/run $(STEPS)

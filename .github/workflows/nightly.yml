@@ -14,8 +14,9 @@ jobs:
       fail-fast: false
       matrix:
         # .ci/run --list-nightly
-        step: [mutants, explore, sim, chaos, chaosfaults, planned, plannedfaults, fuzz]
+        step: [mutants, explore, sim, chaos, chaosfaults, planned, plannedfaults, fuzz, latest-otp]
     uses: ./.github/workflows/step.yml
     with:
       step: ${{ matrix.step }}
       minutes: 300
+      seed: ${{ github.run_id }}

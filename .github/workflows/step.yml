@@ -9,6 +9,9 @@ on:
       minutes:
         type: number
         required: true
+      seed: # derived from the commit if empty
+        type: string
+        default: ""
 
 permissions:
   contents: read
@@ -30,16 +33,18 @@ jobs:
       - name: Trust the checkout, which belongs to another user
         run: git config --system --add safe.directory '*'
       - name: Install bzip2, which unpacks micromamba
-        if: inputs.step == 'check'
+        if: contains(fromJSON('["build", "check", "latest-otp"]'), inputs.step)
         run: apt-get update -qq && apt-get install -y -qq bzip2
       - uses: mamba-org/setup-micromamba@v2 # for .ci/tools and the newest OTP
-        if: inputs.step == 'check'
+        if: contains(fromJSON('["build", "check", "latest-otp"]'), inputs.step)
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: .ci/run "$STEP"
+      - run: .ci/run ${FIRST:+"$FIRST"} "$STEP"
         env:
+          FIRST: ${{ inputs.step == 'check' && 'build' || '' }} # jobs share no build cache
           STEP: ${{ inputs.step }}
+          SEED: ${{ inputs.seed }}
       - name: Keep the inputs that fuzzing found
         if: failure() && inputs.step == 'fuzz'
         uses: actions/upload-artifact@v4

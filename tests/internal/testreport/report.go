@@ -1,0 +1,73 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// maxLines limits the output of one test in the report. The console has all of it.
+const maxLines = 120
+
+// nodeLog matches the lines that a test copies from the logs of its nodes.
+var nodeLog = regexp.MustCompile(`^ +(time=|--- process )|: log of `)
+
+// excerpt shortens long output: first by the logs of the nodes, and then by its middle.
+func excerpt(output string) string {
+	lines := slices.Collect(strings.Lines(output))
+	total := len(lines)
+	if total <= maxLines {
+		return output
+	}
+	lines = slices.DeleteFunc(lines, nodeLog.MatchString)
+	if len(lines) > maxLines {
+		lines = slices.Replace(lines, maxLines/2, len(lines)-maxLines/2, "[...]\n")
+	}
+	return strings.Join(lines, "") + fmt.Sprintf("[an excerpt; the output of the step has all %d lines]\n", total)
+}
+
+// settings has the environment variables that determine how tests are built and what they run.
+var settings = []string{"GOFLAGS", "CGO_ENABLED", "PAXOSKV_REQUIRE", "PAXOSKV_QUICK", "PAXOSKV_SAMPLE", "PAXOSKV_NEWEST_BEAM", "MUTANTS_CHANGED"}
+
+// repeatCommand returns the shell command that runs only the failed test, with the settings and
+// flags of this run. dir is the working directory, relative to the root of the repository.
+func repeatCommand(dir string, args []string, f failure) string {
+	var words []string
+	for _, name := range settings {
+		if value := os.Getenv(name); value != "" {
+			words = append(words, name+"="+quote(value))
+		}
+	}
+	words = append(words, "go", "test")
+	if dir != "" {
+		words = append(words, "-C", quote(dir))
+	}
+	words = append(words, f.pkg)
+	if f.test != "" {
+		words = append(words, "-run", quote("^"+f.test+"$"))
+	}
+	for i := 0; i < len(args); i++ {
+		switch arg := args[i]; {
+		case arg == "-run" && f.test != "":
+			i++
+		case arg != "." && !strings.HasPrefix(arg, "./"):
+			words = append(words, quote(arg))
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+var plainWord = regexp.MustCompile(`^[\w./=,:+-]+$`)
+
+// quote returns text as one word of a shell command.
+func quote(text string) string {
+	switch {
+	case plainWord.MatchString(text):
+		return text
+	case !strings.ContainsAny(text, "\"$`\\!"):
+		return `"` + text + `"`
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
