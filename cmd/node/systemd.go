@@ -9,7 +9,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/paxoskv/paxoskv/internal/sleep"
-	"github.com/paxoskv/paxoskv/internal/web"
+	"github.com/paxoskv/paxoskv/internal/web/health"
 )
 
 // readinessPollInterval is the delay between two readiness checks for systemd.
@@ -22,7 +22,7 @@ func notifyWhenReady(ctx context.Context, n *node) {
 		return
 	}
 	for last := ""; ctx.Err() == nil; sleep.For(ctx, readinessPollInterval) {
-		failed := strings.Join(web.FailedReadinessChecks(ctx, n.Store), "; ")
+		failed := strings.Join(health.FailedReadinessChecks(ctx, n.Store), "; ")
 		if failed == "" {
 			notifySystemd(n, daemon.SdNotifyReady+"\nSTATUS=")
 			return

@@ -13,6 +13,8 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/stopstate"
+	"github.com/paxoskv/paxoskv/internal/web/health"
+	"github.com/paxoskv/paxoskv/internal/web/metrics"
 )
 
 // Options selects the optional routes of a Handler.
@@ -68,8 +70,8 @@ func (s *service) serveAll(m router, o Options) {
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(Collector(s.store), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.Handle("GET /metrics", accepting(s.reporting(promhttp.HandlerFor(metrics, promhttp.HandlerOpts{})), "name[]"))
-	m.Handle("GET /livez", accepting(healthHandler(s.store, checkLiveness), "verbose"))
-	m.Handle("GET /readyz", accepting(healthHandler(s.store, checkReadiness), "verbose"))
+	m.Handle("GET /livez", accepting(health.Liveness(s.store), "verbose"))
+	m.Handle("GET /readyz", accepting(health.Readiness(s.store), "verbose"))
 	s.servePage(m)
 	s.serveAPI(m)
 	s.serveWrites(m)

@@ -50,7 +50,7 @@ var mutants = map[string]mutant{
 		[]overlay.Edit{edit("internal/cleanstop/cleanstop.go", "	s.Gate.Close()\n", "	if true {\n		return\n	}\n")},
 		"restart", "a call has failed: .*(no response|status 504|indeterminate)"},
 	"a stopping node that stays ready": {
-		[]overlay.Edit{edit("internal/web/health.go", "case phase != stopstate.NotStopping:", "case false:")},
+		[]overlay.Edit{edit("internal/web/health/checks.go", "case phase != stopstate.NotStopping:", "case false:")},
 		"restart", "passes /readyz while it stops"},
 	"waiters that stay on a stopping node": {
 		[]overlay.Edit{edit("internal/coord/claimqueue.go", "<-s.Gate.Closed()", "<-make(chan struct{})")},

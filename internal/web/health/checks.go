@@ -1,14 +1,10 @@
-package web
+package health
 
 import (
-	"context"
 	"fmt"
-	"net/http"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/stopstate"
 )
@@ -124,54 +120,4 @@ func checkDeploy(v machine.View, phase stopstate.Phase) check {
 	}
 	return check{"deploy", false, "this node has just started, and delays its readiness, because it reaches a member " +
 		"only through a relay, or because members of a version without handover must stop one at a time"}
-}
-
-// checkReadiness runs all checks of /readyz. It first waits for the result of a disk probe, which
-// liveness does not depend on.
-func checkReadiness(ctx context.Context, s *bucket.Store) []check {
-	s.Driver.CheckDisk(ctx)
-	checks := readinessChecks(report.Of(s))
-	s.Driver.View(func(v machine.View) { checks = append(checks, checkDeploy(v, s.StopState.Phase())) })
-	return checks
-}
-
-// FailedReadinessChecks returns why /readyz fails, or nil if the node is ready.
-func FailedReadinessChecks(ctx context.Context, s *bucket.Store) (failed []string) {
-	for _, c := range checkReadiness(ctx, s) {
-		if !c.ok {
-			failed = append(failed, status.OneLine(c.text))
-		}
-	}
-	return failed
-}
-
-// checkLiveness runs all checks of /livez.
-func checkLiveness(_ context.Context, s *bucket.Store) []check { return livenessChecks(report.Of(s)) }
-
-// healthHandler responds with 200 if all checks pass, and otherwise with 503 and the names of the
-// failed checks. That response needs no token, so the explanations appear only with ?verbose.
-func healthHandler(s *bucket.Store, checks func(context.Context, *bucket.Store) []check) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var details strings.Builder
-		var failed []string
-		for _, c := range checks(r.Context(), s) {
-			if !c.ok {
-				failed = append(failed, c.name)
-			}
-			fmt.Fprintln(&details, c)
-		}
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		w.Header().Set("Cache-Control", "no-store")
-		if failed != nil {
-			w.WriteHeader(http.StatusServiceUnavailable)
-		}
-		switch {
-		case r.URL.Query().Has("verbose"):
-			fmt.Fprint(w, details.String())
-		case failed != nil:
-			fmt.Fprintf(w, "failed: %s; add ?verbose for details\n", strings.Join(failed, ", "))
-		default:
-			fmt.Fprintln(w, "ok")
-		}
-	})
 }
