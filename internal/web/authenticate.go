@@ -26,7 +26,7 @@ func (s *Server) guard(h http.Handler) http.Handler {
 			defer context.AfterFunc(by.token.Valid, func() { cancel(access.ErrRevoked) })()
 		}
 		w, r = paced(w), r.WithContext(ctx)
-		release, err := s.listener.admit(w, r, by)
+		release, err := s.listener.admit(w, r, by.Client)
 		defer release()
 		if err = cmp.Or(s.authenticate(r, by), err); err != nil {
 			s.refuse(w, r, err)
@@ -39,7 +39,7 @@ func (s *Server) guard(h http.Handler) http.Handler {
 // authenticate applies the rules that Access describes.
 func (s *Server) authenticate(r *http.Request, by client) error {
 	switch secret := secretOf(r); {
-	case by.name != otherClient, isToken(secret, s.access.Token):
+	case by.Name != otherClient, isToken(secret, s.access.Token):
 	case r.TLS != nil && len(r.TLS.VerifiedChains) > 0, s.access.takesTokens() && isHealthProbe(r):
 	case s.access.takesTokens():
 		if secret != "" { // a browser first sends none

@@ -14,6 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/web/budget"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -35,7 +36,7 @@ func (a *account) readValue(w http.ResponseWriter, r *http.Request, isRaw bool, 
 	if len(value) > limit {
 		return nil, driver.TooLarge("value", len(value), limit)
 	}
-	held.settle(len(value))
+	held.Settle(len(value))
 	return value, err
 }
 
@@ -66,7 +67,7 @@ func checkCharset(h http.Header, content []byte) error {
 }
 
 // readBody returns the body of r, which may have at most limit bytes, and its claim.
-func (a *account) readBody(w http.ResponseWriter, r *http.Request, limit int) ([]byte, *claim, error) {
+func (a *account) readBody(w http.ResponseWriter, r *http.Request, limit int) ([]byte, *budget.Claim, error) {
 	isEncoded := func(encoding string) bool { return encoding != "" && !strings.EqualFold(encoding, "identity") }
 	switch {
 	case r.ContentLength > int64(limit):
@@ -77,7 +78,7 @@ func (a *account) readBody(w http.ResponseWriter, r *http.Request, limit int) ([
 	case r.Header.Get("Content-Range") != "":
 		return nil, nil, badRequest("the request has a Content-Range: send the whole value")
 	case r.ContentLength == 0: // the server already waits for a disconnection, and a read deadline would look like one
-		return []byte{}, &claim{budget: a.bodies, client: a.client}, nil
+		return []byte{}, a.bodies.NewClaim(a.client), nil
 	}
 	control := http.NewResponseController(w)
 	_ = control.SetReadDeadline(time.Now().Add(a.patience + bodyTimeout)) // not every ResponseWriter supports deadlines
@@ -97,7 +98,7 @@ func (a *account) readBody(w http.ResponseWriter, r *http.Request, limit int) ([
 // readClaimed reads up to limit+1 bytes. It claims all of them in advance, because uploads that
 // each have a part of the budget could all fail. A body of unknown length claims the limit, unless
 // it is short.
-func (a *account) readClaimed(r *http.Request, limit int) (content []byte, held *claim, err error) {
+func (a *account) readClaimed(r *http.Request, limit int) (content []byte, held *budget.Claim, err error) {
 	if r.ContentLength > 0 {
 		held, err = a.reserve(a.bodies, int(r.ContentLength))
 		if err == nil {
@@ -107,14 +108,14 @@ func (a *account) readClaimed(r *http.Request, limit int) (content []byte, held 
 		return content, held, err
 	}
 	body := io.LimitReader(r.Body, int64(limit)+1)
-	start, err := io.ReadAll(io.LimitReader(body, freeBytes))
-	if err != nil || len(start) < freeBytes {
-		return start, &claim{budget: a.bodies, client: a.client}, err
+	start, err := io.ReadAll(io.LimitReader(body, budget.FreeBytes))
+	if err != nil || len(start) < budget.FreeBytes {
+		return start, a.bodies.NewClaim(a.client), err
 	}
 	held, err = a.reserve(a.bodies, limit)
 	if err == nil {
 		content, err = io.ReadAll(io.MultiReader(bytes.NewReader(start), body))
-		held.settle(len(content))
+		held.Settle(len(content))
 	}
 	return content, held, err
 }

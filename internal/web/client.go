@@ -5,6 +5,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/access"
 	"github.com/paxoskv/paxoskv/internal/coord"
+	"github.com/paxoskv/paxoskv/internal/web/budget"
 )
 
 // The names of the clients without a token of the access file, whose names have no parentheses.
@@ -15,11 +16,9 @@ const (
 	otherClient = "(other)"
 )
 
-// A client is all requests with one token name. The budgets and the metrics count by client.
+// A client is the sender of a request. The budgets and the metrics count by its name.
 type client struct {
-	name string
-	// clients is the number of clients that the node can have, among which each budget is divided.
-	clients int
+	budget.Client
 	// token is nil unless the request has a token of the access file.
 	token *access.Token
 }
@@ -29,28 +28,27 @@ type clientKey struct{}
 
 // identify returns the client of a request. tokens may be nil.
 func identify(r *http.Request, tokens *access.File, writeToken string) client {
-	c := anonymous(tokens)
-	c.token = tokens.Find(secretOf(r))
+	c := client{Client: anonymous(tokens), token: tokens.Find(secretOf(r))}
 	switch {
 	case c.token != nil:
-		c.name = c.token.Name
+		c.Name = c.token.Name
 	case isToken(bearerToken(r), writeToken):
-		c.name = writeClient
+		c.Name = writeClient
 	}
 	return c
 }
 
 // anonymous returns otherClient.
-func anonymous(tokens *access.File) client {
-	return client{name: otherClient, clients: tokens.Names() + len([]string{writeClient, otherClient})}
+func anonymous(tokens *access.File) budget.Client {
+	return budget.Client{Name: otherClient, Clients: tokens.Names() + len([]string{writeClient, otherClient})}
 }
 
 // clientOf returns the client of a request, which need not have passed a Server.
-func (s *service) clientOf(r *http.Request) client {
+func (s *service) clientOf(r *http.Request) budget.Client {
 	if c, ok := r.Context().Value(clientKey{}).(client); ok {
-		return c
+		return c.Client
 	}
-	return identify(r, nil, s.writeToken)
+	return identify(r, nil, s.writeToken).Client
 }
 
 // tokenOf returns the token of the access file with which a request was authenticated, or nil.

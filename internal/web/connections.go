@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/access"
+	"github.com/paxoskv/paxoskv/internal/web/budget"
 )
 
 const (
@@ -48,7 +49,7 @@ type limitedListener struct {
 	net.Listener
 	// slots and http2Slots have one element for each open connection.
 	slots, http2Slots chan struct{}
-	headers, served   *budget
+	headers, served   *budget.Budget
 	// isFull is set while a client may be waiting for a slot.
 	isFull atomic.Bool
 	// tokens is nil without an access file.
@@ -80,8 +81,8 @@ func (u unusedState) closableFrom() time.Time {
 func limitConnections(l net.Listener, server *http.Server, tokens *access.File) *limitedListener {
 	limited := &limitedListener{Listener: l, slots: make(chan struct{}, maxConnections),
 		http2Slots: make(chan struct{}, maxHTTP2Connections), tokens: tokens,
-		headers: &budget{name: "headers", limit: headersBytes},
-		served:  &budget{name: "connections", limit: maxServedConnections, isCount: true}}
+		headers: budget.OfBytes("headers", headersBytes),
+		served:  budget.OfCount("connections", maxServedConnections, "")}
 	limited.closed, limited.setClosed = context.WithCancel(context.Background())
 	limited.unused = make(map[net.Conn]unusedState)
 	server.ConnState = func(conn net.Conn, state http.ConnState) {
@@ -107,7 +108,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 	}
 	limitUnsent(c)
 	DetectVanishedClient(c)
-	return &connection{Conn: c, listener: l, header: claim{budget: l.headers, client: anonymous(l.tokens)}}, nil
+	return &connection{Conn: c, listener: l, header: l.headers.NewClaim(anonymous(l.tokens))}, nil
 }
 
 // takeSlot makes room while it waits, so that idle connections cannot lock out a health probe.
@@ -158,8 +159,8 @@ func (l *limitedListener) Close() error {
 
 // admit claims the memory of a request's URL and header, and its connection, and bounds the time
 // for its body. The caller must call release, also after an error.
-func (l *limitedListener) admit(w http.ResponseWriter, r *http.Request, by client) (release func(), err error) {
-	header, err := l.headers.try(by, headerBytes(r))
+func (l *limitedListener) admit(w http.ResponseWriter, r *http.Request, by budget.Client) (release func(), err error) {
+	header, err := l.headers.Try(by, headerBytes(r))
 	if err != nil {
 		panic(http.ErrAbortHandler) // a response could block, and would keep the header in memory
 	}
@@ -171,16 +172,16 @@ func (l *limitedListener) admit(w http.ResponseWriter, r *http.Request, by clien
 		w.Header().Set("Connection", "close")
 	}
 	if r.ProtoMajor > 1 || isHealthProbe(r) { // an orchestrator restarts a node that fails a probe
-		return header.release, nil
+		return header.Release, nil
 	}
-	conn, err := l.served.reserve(r.Context(), connectionWait, by, 1)
+	conn, err := l.served.Reserve(r.Context(), connectionWait, by, 1)
 	if err != nil {
 		w.Header().Set("Connection", "close")
 		_ = control.SetReadDeadline(time.Now().Add(connectionWait))
 	}
 	return func() {
-		conn.release()
-		header.release()
+		conn.Release()
+		header.Release()
 	}, err
 }
 
@@ -206,7 +207,7 @@ type connection struct {
 	// since that response.
 	serving bool
 	read    int
-	header  claim
+	header  *budget.Claim
 	isHTTP2 bool
 	closed  bool
 }
@@ -220,7 +221,7 @@ func (c *connection) Read(p []byte) (int, error) {
 		return n, err
 	}
 	c.read += n
-	if busy := c.header.grow(headerFactor * (c.read - freeHeaderBytes)); busy != nil {
+	if busy := c.header.Grow(headerFactor * (c.read - freeHeaderBytes)); busy != nil {
 		return 0, &net.OpError{Op: "read", Net: "tcp", Addr: c.RemoteAddr(), Err: busy}
 	}
 	return n, err
@@ -236,7 +237,7 @@ func (c *connection) Close() error {
 	defer c.mu.Unlock()
 	if !c.closed {
 		c.closed = true
-		c.header.release()
+		c.header.Release()
 		<-c.listener.slots
 		if c.isHTTP2 {
 			<-c.listener.http2Slots
@@ -252,7 +253,7 @@ func onConnState(conn net.Conn, state http.ConnState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.serving, c.read = state == http.StateActive, 0
-	c.header.release()
+	c.header.Release()
 }
 
 // underlying returns the result of Accept for a connection of the server.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/web/budget"
 )
 
 // MaxWatches is the number of concurrent watches of a handler.
@@ -36,34 +37,37 @@ const MaxWaiters = maxWaiters
 
 // BudgetNames returns the name of each budget of a store.
 func BudgetNames(store *bucket.Store) (names []string) {
-	for _, b := range resourcesOf(store).allBudgets() {
-		names = append(names, b.name)
+	for _, b := range resourcesOf(store).budgets.All() {
+		names = append(names, b.Name())
 	}
 	return names
 }
 
-func budgetOf(store *bucket.Store, name string) *budget {
-	return resourcesOf(store).allBudgets()[slices.Index(BudgetNames(store), name)]
+func budgetOf(store *bucket.Store, name string) *budget.Budget {
+	return resourcesOf(store).budgets.All()[slices.Index(BudgetNames(store), name)]
 }
 
 // BudgetState reports whether a token has made a claim on a budget, and whether the budget has
 // refused or delayed one.
 func BudgetState(store *bucket.Store, name, token string) (hasClaimed, isExhausted bool) {
 	b := budgetOf(store, name)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.users[token] != nil, len(b.waiting) > 0 || b.lastRefusals().Refusals > 0
+	usages := b.Usages()
+	_, hasClaimed = usages[token]
+	for _, u := range usages {
+		isExhausted = isExhausted || u.Refusals > 0
+	}
+	return hasClaimed, isExhausted || b.Waiting() > 0
 }
 
 // Occupy claims a budget for a token until it is refused, and releases it at the end of the test.
 func Occupy(t testing.TB, store *bucket.Store, name, token string) {
 	b := budgetOf(store, name)
 	for {
-		c, err := b.try(client{name: token, clients: 2}, b.limit/8)
+		c, err := b.Try(budget.Client{Name: token, Clients: 2}, b.Limit()/8)
 		if err != nil {
 			return
 		}
-		t.Cleanup(c.release)
+		t.Cleanup(c.Release)
 	}
 }
 

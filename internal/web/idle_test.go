@@ -26,7 +26,7 @@ func TestFullServerClosesOnlyConnectionsThatStayUnused(t *testing.T) {
 		open := func(state http.ConnState) *connection {
 			require.NoError(t, l.takeSlot())
 			end, _ := net.Pipe()
-			c := &connection{Conn: end, listener: l, header: claim{budget: l.headers}}
+			c := &connection{Conn: end, listener: l, header: l.headers.NewClaim(anonymous(nil))}
 			server.ConnState(c, state)
 			return c
 		}

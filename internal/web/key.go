@@ -56,11 +56,11 @@ func serveKey(w http.ResponseWriter, r *http.Request, p *params) error {
 		if err != nil {
 			return err
 		}
-		held.settle(a.Weight())
+		held.Settle(a.Weight())
 		return p.serveBytes(w, &a.Entry, c, rawBytes, nil) // as JSON, a client would take it for a keyState
 	}
 	state, entry, err := describe(ctx, b, key)
-	held.settle(entry.Weight())
+	held.Settle(entry.Weight())
 	switch {
 	case err != nil:
 		return err

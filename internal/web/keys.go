@@ -45,7 +45,7 @@ func serveKeys(w http.ResponseWriter, r *http.Request, p *params) error {
 		return err
 	}
 	weight := weightOf(entries)
-	held.settle(weight)
+	held.Settle(weight)
 	page := keyPage{Bucket: b.Name(), Keys: make([]keyEntry, len(entries)), Next: base64.RawURLEncoding.EncodeToString(next)}
 	err = p.account.format(weight, func() (size int) {
 		for i, e := range entries {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/web/budget"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -36,33 +37,33 @@ const reportBytes = 2 << 20
 // cycle.
 type memory struct {
 	// bodies is for the bodies of requests, from their first byte.
-	bodies *budget
+	bodies *budget.Budget
 	// entries is for the entries that requests write and read, until their responses are sent.
-	entries *budget
+	entries *budget.Budget
 	// events is for the entries that watches are sending.
-	events *budget
+	events *budget.Budget
 	// texts is for formatted terms, until they are sent.
-	texts *budget
+	texts *budget.Budget
 	// conversions is for terms while they are parsed or formatted. No claim on it waits for a
 	// client.
-	conversions *budget
+	conversions *budget.Budget
 	// reports is separate, so that an overloaded node can be monitored.
-	reports *budget
+	reports *budget.Budget
 
 	mu sync.Mutex
 	// shared has the entries that are being sent.
 	shared map[entryID]*sharedEntry
 }
 
-// newMemory derives the budgets from the limit for requests in flight, and passes each through add.
-func newMemory(underWay int, add func(*budget) *budget) *memory {
+// newMemory derives the budgets from the limit for requests in flight, and adds them to a set.
+func newMemory(underWay int, all *budget.Set) *memory {
 	return &memory{
-		bodies:      add(&budget{name: "bodies", limit: underWay / 4}),
-		entries:     add(&budget{name: "entries", limit: underWay / 8 * 3}),
-		events:      add(&budget{name: "events", limit: underWay / 8}),
-		texts:       add(&budget{name: "responses", limit: underWay / 4}),
-		conversions: add(&budget{name: "conversions", limit: underWay / 4}),
-		reports:     add(&budget{name: "reports", limit: 8 * reportBytes}),
+		bodies:      all.Add(budget.OfBytes("bodies", underWay/4)),
+		entries:     all.Add(budget.OfBytes("entries", underWay/8*3)),
+		events:      all.Add(budget.OfBytes("events", underWay/8)),
+		texts:       all.Add(budget.OfBytes("responses", underWay/4)),
+		conversions: all.Add(budget.OfBytes("conversions", underWay/4)),
+		reports:     all.Add(budget.OfBytes("reports", 8*reportBytes)),
 		shared:      make(map[entryID]*sharedEntry),
 	}
 }
@@ -71,24 +72,24 @@ func newMemory(underWay int, add func(*budget) *budget) *memory {
 type account struct {
 	*memory
 	ctx    context.Context
-	client client
+	client budget.Client
 	// patience bounds each wait for a budget.
 	patience time.Duration
 	// claims has at most one claim per budget.
-	claims []*claim
+	claims []*budget.Claim
 	// releases end the uses of shared entries.
 	releases []func()
 }
 
 // open returns an account, which the caller must close.
-func (m *memory) open(ctx context.Context, c client) *account {
+func (m *memory) open(ctx context.Context, c budget.Client) *account {
 	return &account{memory: m, ctx: ctx, client: c, patience: defaultTimeout}
 }
 
 // close releases all claims.
 func (a *account) close() {
 	for _, c := range a.claims {
-		c.release()
+		c.Release()
 	}
 	for _, release := range a.releases {
 		release()
@@ -97,15 +98,15 @@ func (a *account) close() {
 }
 
 // wait claims n bytes of b, which the caller must release.
-func (a *account) wait(b *budget, n int) (*claim, error) {
-	return b.reserve(a.ctx, a.patience, a.client, n)
+func (a *account) wait(b *budget.Budget, n int) (*budget.Claim, error) {
+	return b.Reserve(a.ctx, a.patience, a.client, n)
 }
 
 // reserve claims n bytes of b until the account is closed. It first releases an earlier claim on b,
 // so n must be all that the request needs of b.
-func (a *account) reserve(b *budget, n int) (*claim, error) {
-	if i := slices.IndexFunc(a.claims, func(c *claim) bool { return c.budget == b }); i >= 0 {
-		a.claims[i].release()
+func (a *account) reserve(b *budget.Budget, n int) (*budget.Claim, error) {
+	if i := slices.IndexFunc(a.claims, func(c *budget.Claim) bool { return c.Budget() == b }); i >= 0 {
+		a.claims[i].Release()
 		a.claims = slices.Delete(a.claims, i, i+1)
 	}
 	c, err := a.wait(b, n)
@@ -114,8 +115,8 @@ func (a *account) reserve(b *budget, n int) (*claim, error) {
 }
 
 // count claims one unit of b until the account is closed, or returns ErrBusy at once.
-func (a *account) count(b *budget) error {
-	c, err := b.try(a.client, 1)
+func (a *account) count(b *budget.Budget) error {
+	c, err := b.Try(a.client, 1)
 	a.claims = append(a.claims, c)
 	return err
 }
@@ -123,7 +124,7 @@ func (a *account) count(b *budget) error {
 // convert runs a function that parses or formats terms of n bytes.
 func (a *account) convert(n int, run func()) error {
 	c, err := a.wait(a.conversions, conversionFactor*n)
-	defer c.release()
+	defer c.Release()
 	if err == nil {
 		run()
 	}
@@ -144,16 +145,16 @@ func (a *account) format(n int, run func() int) error {
 	if err != nil {
 		return err
 	}
-	return a.convert(n, func() { c.settle(run()) })
+	return a.convert(n, func() { c.Settle(run()) })
 }
 
 // reserveKey claims the memory for an operation on a key that writes the given number of bytes.
-func (a *account) reserveKey(b *bucket.Bucket, key any, writes int) (*claim, error) {
+func (a *account) reserveKey(b *bucket.Bucket, key any, writes int) (*budget.Claim, error) {
 	return a.reserve(a.entries, writeFactor*writes+replyBytes(b, key))
 }
 
 // reserveListing claims the memory for a page of a listing, which may end with the largest value.
-func (a *account) reserveListing(b *bucket.Bucket) (*claim, error) {
+func (a *account) reserveListing(b *bucket.Bucket) (*budget.Claim, error) {
 	return a.reserve(a.entries, b.Store().Driver.Limits().Value)
 }
 
@@ -168,7 +169,7 @@ func replyBytes(b *bucket.Bucket, key any) int {
 }
 
 // costing returns h with a claim of n bytes of b for each request.
-func (s *service) costing(b *budget, n int, h http.Handler) endpoint {
+func (s *service) costing(b *budget.Budget, n int, h http.Handler) endpoint {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		a := s.memory.open(r.Context(), s.clientOf(r))
 		defer a.close()

@@ -79,7 +79,7 @@ func servePageList(w http.ResponseWriter, r *http.Request, p *params) error {
 	if err != nil {
 		return err
 	}
-	held.settle(weightOf(entries))
+	held.Settle(weightOf(entries))
 	var list pageList
 	if next != nil {
 		list.Next = base64.RawURLEncoding.EncodeToString(bucket.TermOf(entries[len(entries)-1].Key))

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/web/budget"
 )
 
 // unknownRoute is the label of the requests that have no route. Their paths would be unbounded.
@@ -49,7 +50,7 @@ type meteredWriter struct {
 
 // meter returns w for a request whose route is not known yet. The caller must call finish.
 func (s *service) meter(w http.ResponseWriter, r *http.Request) *meteredWriter {
-	return &meteredWriter{ResponseWriter: w, metrics: s.requests, route: unknownRoute, token: s.clientOf(r).name, began: status.Monotonic()}
+	return &meteredWriter{ResponseWriter: w, metrics: s.requests, route: unknownRoute, token: s.clientOf(r).Name, began: status.Monotonic()}
 }
 
 // Unwrap serves http.ResponseController.
@@ -118,10 +119,10 @@ func (o output) http(r *resources) {
 	} else {
 		r.requests.total.Collect(o.metrics)
 		r.requests.latency.Collect(o.metrics)
-		for _, b := range r.allBudgets() {
-			for token, u := range b.usages() {
-				o.metrics <- prometheus.MustNewConstMetric(ratio, prometheus.GaugeValue, float64(u.used)/float64(b.limit), b.name, token)
-				o.metrics <- prometheus.MustNewConstMetric(refusals, prometheus.CounterValue, float64(u.refusals), b.name, token)
+		for _, b := range r.budgets.All() {
+			for token, u := range b.Usages() {
+				o.metrics <- prometheus.MustNewConstMetric(ratio, prometheus.GaugeValue, float64(u.Used)/float64(b.Limit()), b.Name(), token)
+				o.metrics <- prometheus.MustNewConstMetric(refusals, prometheus.CounterValue, float64(u.Refusals), b.Name(), token)
 			}
 		}
 		watches, waiters = usedByToken(r.watches), usedByToken(r.waiters)
@@ -130,10 +131,10 @@ func (o output) http(r *resources) {
 	o.gauges("http_lock_waiters", "HTTP requests that wait for a lock on this node.", "token", waiters)
 }
 
-func usedByToken(b *budget) values {
+func usedByToken(b *budget.Budget) values {
 	used := make(values)
-	for token, u := range b.usages() {
-		used[token] = float64(u.used)
+	for token, u := range b.Usages() {
+		used[token] = float64(u.Used)
 	}
 	return used
 }

@@ -1,13 +1,13 @@
 package web
 
 import (
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/web/budget"
 )
 
 // resources has the budgets and the metrics that all handlers of a store share.
@@ -16,14 +16,14 @@ type resources struct {
 	store *bucket.Store
 
 	memory                  *memory
-	watches, waiters, pages *budget
+	watches, waiters, pages *budget.Budget
 	sessions                *sessionCount
 	requests                *requestMetrics
 	refusals                logLimit
 
-	mu sync.Mutex
-	// budgets has all of them, including those of the store's Server.
-	budgets []*budget
+	// budgets has all of them, including those of the store's Server. That makes them visible
+	// in the metrics, the status report and the log.
+	budgets budget.Set
 }
 
 // resourcesOf returns the resources of a store.
@@ -31,44 +31,20 @@ func resourcesOf(store *bucket.Store) *resources {
 	r := bucket.Shared[resources](store)
 	r.once.Do(func() {
 		r.store, r.requests = store, newRequestMetrics()
-		r.memory = newMemory(store.Driver.Limits().UnderWay, r.add)
-		r.watches = r.add(&budget{name: "watches", limit: maxWatches, isCount: true, advice: "watch a prefix instead of single keys"})
-		r.waiters = r.add(&budget{name: "waiters", limit: maxWaiters, isCount: true})
-		r.pages = r.add(&budget{name: "pages", limit: maxViewers, isCount: true, advice: "close a status page"})
-		r.sessions = newSessionCount(store, r.add(&budget{name: "sessions", limit: maxSessions, isCount: true, advice: "close some"}))
-		report.AddSource(store, r.addTo)
+		r.budgets.OnRefusal = r.logRefusal
+		r.memory = newMemory(store.Driver.Limits().UnderWay, &r.budgets)
+		r.watches = r.budgets.Add(budget.OfCount("watches", maxWatches, "watch a prefix instead of single keys"))
+		r.waiters = r.budgets.Add(budget.OfCount("waiters", maxWaiters, ""))
+		r.pages = r.budgets.Add(budget.OfCount("pages", maxViewers, "close a status page"))
+		r.sessions = newSessionCount(store, r.budgets.Add(budget.OfCount("sessions", maxSessions, "close some")))
+		report.AddSource(store, r.budgets.Report)
 	})
 	return r
 }
 
-// add makes a new budget visible in the metrics, the status report and the log, and returns it.
-func (r *resources) add(b *budget) *budget {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	b.onRefusal = r.logRefusal
-	r.budgets = append(r.budgets, b)
-	return b
-}
-
-func (r *resources) allBudgets() []*budget {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.budgets)
-}
-
-// addTo adds the budgets that are in use to a status report.
-func (r *resources) addTo(to *status.Report) {
-	for _, b := range r.allBudgets() {
-		if state := b.report(); state.Used > 0 {
-			to.Budgets = append(to.Budgets, state)
-		}
-	}
-}
-
-func (r *resources) logRefusal(refused refusal) {
-	b := refused.budget
-	if omitted, ok := r.refusals.admit(b.Name+" "+refused.token, time.Now()); ok {
-		r.store.Driver.Logger().Warn("HTTP budget exhausted", "budget", b.Name, "token", refused.token,
+func (r *resources) logRefusal(token string, b status.Budget) {
+	if omitted, ok := r.refusals.admit(b.Name+" "+token, time.Now()); ok {
+		r.store.Driver.Logger().Warn("HTTP budget exhausted", "budget", b.Name, "token", token,
 			"largest_user", b.Token, "its_percent", status.Percent(b.TokenUsed, b.Limit), "omitted", omitted)
 	}
 }

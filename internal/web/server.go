@@ -144,8 +144,8 @@ func (s *Server) ServeStore(store *bucket.Store, o Options) {
 		return
 	}
 	service := newService(store, o)
-	service.add(s.listener.headers)
-	service.add(s.listener.served)
+	service.budgets.Add(s.listener.headers)
+	service.budgets.Add(s.listener.served)
 	s.refuse = service.refuse
 	s.runs = func(name string) bool { return store.Started(name) != nil }
 	report.AddSource(store, s.addTo)

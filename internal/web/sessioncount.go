@@ -8,6 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/web/budget"
 )
 
 // maxSessions is the budget for the live sessions that a node has opened. Tests lower it.
@@ -26,10 +27,10 @@ const (
 // ended.
 type sessionCount struct {
 	store  *bucket.Store
-	budget *budget
+	budget *budget.Budget
 
 	mu     sync.Mutex
-	claims map[sessionID]*claim
+	claims map[sessionID]*budget.Claim
 	// isRecounting is set while the goroutine of recountPeriodically runs.
 	isRecounting bool
 
@@ -41,22 +42,22 @@ type sessionCount struct {
 
 type sessionID struct{ bucket, id string }
 
-func newSessionCount(store *bucket.Store, b *budget) *sessionCount {
-	return &sessionCount{store: store, budget: b, claims: make(map[sessionID]*claim), locked: make(chan struct{}, 1)}
+func newSessionCount(store *bucket.Store, b *budget.Budget) *sessionCount {
+	return &sessionCount{store: store, budget: b, claims: make(map[sessionID]*budget.Claim), locked: make(chan struct{}, 1)}
 }
 
 // open calls start if the budget admits another session, and counts the one that it returns.
-func (c *sessionCount) open(ctx context.Context, by client, b *bucket.Bucket, start func() (*coord.Session, error)) (*coord.Session, error) {
-	held := &claim{budget: c.budget, client: by}
-	if !held.tryGrow(1) {
+func (c *sessionCount) open(ctx context.Context, by budget.Client, b *bucket.Bucket, start func() (*coord.Session, error)) (*coord.Session, error) {
+	held := c.budget.NewClaim(by)
+	if !held.TryGrow(1) {
 		c.recount(ctx)
 	}
-	if err := held.grow(1); err != nil {
+	if err := held.Grow(1); err != nil {
 		return nil, err
 	}
 	s, err := start()
 	if err != nil {
-		held.release()
+		held.Release()
 		return nil, err
 	}
 	c.mu.Lock()
@@ -75,7 +76,7 @@ func (c *sessionCount) forget(bucketName string, ids ...string) {
 	defer c.mu.Unlock()
 	for _, id := range ids {
 		if held := c.claims[sessionID{bucketName, id}]; held != nil {
-			held.release()
+			held.Release()
 			delete(c.claims, sessionID{bucketName, id})
 		}
 	}

@@ -58,7 +58,7 @@ func serveListSessions(w http.ResponseWriter, r *http.Request, p *params) error 
 			keyBytes += len(key)
 		}
 	}
-	held.settle(keyBytes + len(sessions)*paxos.MinWeight)
+	held.Settle(keyBytes + len(sessions)*paxos.MinWeight)
 	err = p.account.format(keyBytes, func() int {
 		for i, s := range sessions {
 			page.Sessions[i] = listedSessionOf(b, s, withKeys)

@@ -73,7 +73,7 @@ func (p *params) endSession(w http.ResponseWriter, id string) error {
 		return err
 	}
 	p.sessions.forget(b.Name(), id)
-	p.store.Driver.Logger().Info("HTTP session ended by force", "session", id, "bucket", b.Name(), "token", p.account.client.name)
+	p.store.Driver.Logger().Info("HTTP session ended by force", "session", id, "bucket", b.Name(), "token", p.account.client.Name)
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }

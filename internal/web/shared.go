@@ -6,6 +6,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/web/budget"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -24,7 +25,7 @@ type sharedEntry struct {
 	// users and event are guarded by memory.mu. event counts the entry itself, once a watch sends
 	// it.
 	users int
-	event claim
+	event *budget.Claim
 	// lock protects the fields below. It is a channel, so that a request can stop waiting for it.
 	lock    chan struct{}
 	text    *keyEntry
@@ -34,12 +35,12 @@ type sharedEntry struct {
 // share returns the shared state of a live entry, which lasts until the accounts of all its users
 // are closed.
 func (a *account) share(b *bucket.Bucket, key term.Raw, e *paxos.Entry) *sharedEntry {
-	id := entryID{client: a.client.name, bucket: b.Name(), key: string(key), rev: e.Rev}
+	id := entryID{client: a.client.Name, bucket: b.Name(), key: string(key), rev: e.Rev}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s := a.shared[id]
 	if s == nil {
-		s = &sharedEntry{key: key, entry: e, event: claim{budget: a.events, client: a.client}, lock: make(chan struct{}, 1)}
+		s = &sharedEntry{key: key, entry: e, event: a.events.NewClaim(a.client), lock: make(chan struct{}, 1)}
 		a.shared[id] = s
 	}
 	s.users++
@@ -53,7 +54,7 @@ func (m *memory) unshare(id entryID, s *sharedEntry) {
 	s.users--
 	if s.users == 0 {
 		delete(m.shared, id)
-		s.event.release()
+		s.event.Release()
 		s.account.close()
 	}
 }
@@ -71,10 +72,10 @@ func (a *account) formatShared(b *bucket.Bucket, key term.Raw, e *paxos.Entry) (
 func (a *account) shareEvent(b *bucket.Bucket, key term.Raw, e *paxos.Entry) (*sharedEntry, error) {
 	s := a.share(b, key, e)
 	a.mu.Lock()
-	isCounted := s.event.tryGrow(len(key) + e.Weight())
+	isCounted := s.event.TryGrow(len(key) + e.Weight())
 	a.mu.Unlock()
 	if !isCounted {
-		return s, a.events.refuse(a.client)
+		return s, a.events.Refuse(a.client)
 	}
 	return s, nil
 }
@@ -96,7 +97,7 @@ func (a *account) textOfShared(s *sharedEntry) (keyEntry, error) {
 	case s.lock <- struct{}{}:
 		defer func() { <-s.lock }()
 	case <-expired.C:
-		return keyEntry{}, a.texts.refuse(a.client)
+		return keyEntry{}, a.texts.Refuse(a.client)
 	case <-a.ctx.Done():
 		return keyEntry{}, context.Cause(a.ctx)
 	}

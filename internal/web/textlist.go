@@ -50,7 +50,7 @@ func serveTextList(w http.ResponseWriter, r *http.Request, p *params) error {
 	if err != nil {
 		return err
 	}
-	held.settle(weightOf(entries))
+	held.Settle(weightOf(entries))
 	var page textPage
 	page.Keys, err = p.account.formatTextPage(entries, withValues, withTies)
 	if err != nil {

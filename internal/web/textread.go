@@ -53,7 +53,7 @@ func serveTextGet(w http.ResponseWriter, r *http.Request, p *params) error {
 	if err != nil {
 		return explainAbsence(err, text)
 	}
-	held.settle(a.Weight())
+	held.Settle(a.Weight())
 	if !termfmt.IsBinary(a.Value) && !isHeldOnNode(&a.Entry) {
 		return errNotBinary
 	}

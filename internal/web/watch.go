@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/web/budget"
 )
 
 // maxWatches is the budget for open watches.
@@ -129,7 +130,7 @@ type eventStream struct {
 	w            http.ResponseWriter
 	control      *http.ResponseController
 	memory       *memory
-	client       client
+	client       budget.Client
 	bucket       *bucket.Bucket
 	format       eventFormat
 	subscribe    func() (*bucket.Subscription, error)

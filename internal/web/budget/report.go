@@ -1,4 +1,4 @@
-package web
+package budget
 
 import (
 	"cmp"
@@ -19,34 +19,28 @@ type recentRefusals struct {
 	at    time.Time
 }
 
-// A refusal is a claim that a budget has not admitted.
-type refusal struct {
-	token  string
-	budget status.Budget
-}
-
-// refuse records a refusal, and returns its error. That names no other client.
-func (b *budget) refuse(c client) error {
+// Refuse records a refusal, and returns its error. That names no other client.
+func (b *Budget) Refuse(c Client) error {
 	b.mu.Lock()
 	u := b.usageOf(c)
-	u.refusals++
-	held, state := u.used, b.current()
+	u.Refusals++
+	held, state := u.Used, b.current()
 	state.Refusals = b.lastRefusals().Refusals + 1
 	b.recent = recentRefusals{state, time.Now()}
 	b.mu.Unlock()
 	if b.onRefusal != nil {
-		b.onRefusal(refusal{c.name, state})
+		b.onRefusal(c.Name, state)
 	}
 	return fmt.Errorf("%w: the node's budget for %s is exhausted, and the token %s has %d %% of it, with a share of %d %%; %s, or use another node",
-		status.ErrBusy, b.name, c.name, status.Percent(held, b.limit), status.Percent(b.share(c), b.limit), cmp.Or(b.advice, "retry later"))
+		status.ErrBusy, b.name, c.Name, status.Percent(held, b.limit), status.Percent(b.share(c), b.limit), cmp.Or(b.advice, "retry later"))
 }
 
 // current returns the usage and the largest user. The caller holds mu.
-func (b *budget) current() status.Budget {
+func (b *Budget) current() status.Budget {
 	state := status.Budget{Name: b.name, Used: b.used, Limit: b.limit}
 	for name, u := range b.users {
-		if u.used > state.TokenUsed || u.used == state.TokenUsed && name < state.Token {
-			state.Token, state.TokenUsed = name, u.used
+		if u.Used > state.TokenUsed || u.Used == state.TokenUsed && name < state.Token {
+			state.Token, state.TokenUsed = name, u.Used
 		}
 	}
 	return state
@@ -54,7 +48,7 @@ func (b *budget) current() status.Budget {
 
 // lastRefusals returns the state at the last refusal if that is recent, and otherwise the zero
 // value. The caller holds mu.
-func (b *budget) lastRefusals() status.Budget {
+func (b *Budget) lastRefusals() status.Budget {
 	if time.Since(b.recent.at) > refusalMemory {
 		return status.Budget{}
 	}
@@ -62,19 +56,26 @@ func (b *budget) lastRefusals() status.Budget {
 }
 
 // report returns the state of the budget for a status report.
-func (b *budget) report() status.Budget {
+func (b *Budget) report() status.Budget {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return cmp.Or(b.lastRefusals(), b.current())
 }
 
-// usages returns a copy of the usage of each client that has made a claim.
-func (b *budget) usages() map[string]usage {
+// Usages returns a copy of the usage of each client that has made a claim.
+func (b *Budget) Usages() map[string]Usage {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	all := make(map[string]usage, len(b.users))
+	all := make(map[string]Usage, len(b.users))
 	for name, u := range b.users {
 		all[name] = *u
 	}
 	return all
+}
+
+// Waiting returns the number of claims that wait in Reserve.
+func (b *Budget) Waiting() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.waiting)
 }

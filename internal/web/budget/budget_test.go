@@ -1,4 +1,4 @@
-package web
+package budget
 
 import (
 	"fmt"
@@ -14,34 +14,30 @@ import (
 
 func TestBudgetAdmitsWhatFits(t *testing.T) {
 	const mib = 1 << 20
-	b := &budget{limit: 8 * mib}
-	only := client{name: "only", clients: 2}
-	oversized, err := b.reserve(t.Context(), 0, only, 100*mib)
+	b := OfBytes("bodies", 8*mib)
+	only := Client{Name: "only", Clients: 2}
+	oversized, err := b.Reserve(t.Context(), 0, only, 100*mib)
 	require.NoError(t, err, "a claim above the limit is possible")
-	_, err = b.reserve(t.Context(), 0, only, 100*mib)
+	_, err = b.Reserve(t.Context(), 0, only, 100*mib)
 	require.ErrorIs(t, err, status.ErrBusy, "but only one at a time")
 
-	granted := make(chan *claim)
+	granted := make(chan *Claim)
 	go func() {
-		c, _ := b.reserve(t.Context(), expect.Timeout, only, 4*mib)
+		c, _ := b.Reserve(t.Context(), expect.Timeout, only, 4*mib)
 		granted <- c
 	}()
-	expect.Eventually(t, "the wait", func() bool {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		return len(b.waiting) == 1
-	})
-	small, err := b.try(only, 2*mib)
+	expect.Eventually(t, "the wait", func() bool { return b.Waiting() == 1 })
+	small, err := b.Try(only, 2*mib)
 	require.NoError(t, err, "it overtakes the claim that waits")
-	require.ErrorIs(t, small.grow(2*mib+1), status.ErrBusy)
-	_, err = b.try(only, freeBytes)
+	require.ErrorIs(t, small.Grow(2*mib+1), status.ErrBusy)
+	_, err = b.Try(only, FreeBytes)
 	require.NoError(t, err)
 
-	oversized.settle(2 * mib)
+	oversized.Settle(2 * mib)
 	waited := expect.Receive(t, "the grant", granted)
 	require.Equal(t, 8*mib, b.used)
-	for _, c := range []*claim{oversized, small, waited, waited} {
-		c.release()
+	for _, c := range []*Claim{oversized, small, waited, waited} {
+		c.Release()
 	}
 	require.Zero(t, b.used)
 }
@@ -49,27 +45,27 @@ func TestBudgetAdmitsWhatFits(t *testing.T) {
 func TestShareIsGuaranteedAndTotalIsBounded(t *testing.T) {
 	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		b, clients := &budget{limit: 96 << 20, isCount: seed%2 == 0}, 2+r.IntN(30)
+		b, clients := &Budget{limit: 96 << 20, isCount: seed%2 == 0}, 2+r.IntN(30)
 		size, bound := func() int { return 1 << (15 + r.IntN(13)) }, 3
 		if b.isCount {
 			b.limit, size, bound = 16, func() int { return 1 }, 2
 		}
-		var held []*claim
+		var held []*Claim
 		for range 1000 {
 			if len(held) > 0 && r.IntN(4) == 0 {
 				i := r.IntN(len(held))
-				held[i].release()
+				held[i].Release()
 				held = slices.Delete(held, i, i+1)
 			}
-			by, n := client{name: fmt.Sprint(r.IntN(1 + r.IntN(clients))), clients: clients}, size()
-			fits := b.usages()[by.name].used+b.charge(n) <= b.limit/clients || b.used+b.charge(n) <= b.limit
-			c, err := b.try(by, n)
+			by, n := Client{Name: fmt.Sprint(r.IntN(1 + r.IntN(clients))), Clients: clients}, size()
+			fits := b.Usages()[by.Name].Used+b.charge(n) <= b.limit/clients || b.used+b.charge(n) <= b.limit
+			c, err := b.Try(by, n)
 			require.True(t, err == nil || !fits, "seed %d: %v", seed, err)
 			require.LessOrEqual(t, b.used, bound*b.limit, "seed %d", seed)
 			held = append(held, c)
 		}
 		for _, c := range held {
-			c.release()
+			c.Release()
 		}
 		require.Zero(t, b.used)
 	}
