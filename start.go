@@ -18,6 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 	"github.com/paxoskv/paxoskv/internal/web"
+	"github.com/paxoskv/paxoskv/internal/web/metrics"
 )
 
 // Start starts a node and its store, and returns once a quorum is reachable. name has the form
@@ -82,7 +83,7 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 		return nil, err
 	}
 	if o.registry != nil {
-		err = web.Register(o.registry, on)
+		err = metrics.Register(o.registry, web.MetricsOf(on))
 	}
 	s := &Store{on: on, bucket: bucket.DefaultBucket}
 	if err == nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/web/budget"
+	"github.com/paxoskv/paxoskv/internal/web/metrics"
 )
 
 // resources has the budgets and the metrics that all handlers of a store share.
@@ -18,7 +19,7 @@ type resources struct {
 	memory                  *memory
 	watches, waiters, pages *budget.Budget
 	sessions                *sessionCount
-	requests                *requestMetrics
+	requests                *metrics.Requests
 	refusals                logLimit
 
 	// budgets has all of them, including those of the store's Server. That makes them visible
@@ -30,7 +31,7 @@ type resources struct {
 func resourcesOf(store *bucket.Store) *resources {
 	r := bucket.Shared[resources](store)
 	r.once.Do(func() {
-		r.store, r.requests = store, newRequestMetrics()
+		r.store, r.requests = store, metrics.NewRequests()
 		r.budgets.OnRefusal = r.logRefusal
 		r.memory = newMemory(store.Driver.Limits().UnderWay, &r.budgets)
 		r.watches = r.budgets.Add(budget.OfCount("watches", maxWatches, "watch a prefix instead of single keys"))
@@ -40,6 +41,13 @@ func resourcesOf(store *bucket.Store) *resources {
 		report.AddSource(store, r.budgets.Report)
 	})
 	return r
+}
+
+// MetricsOf returns the source of a store's metrics, including those of all its handlers.
+func MetricsOf(store *bucket.Store) metrics.Source {
+	r := resourcesOf(store)
+	return metrics.Source{Store: store,
+		HTTP: metrics.HTTP{Requests: r.requests, Budgets: &r.budgets, Watches: r.watches, Waiters: r.waiters}}
 }
 
 func (r *resources) logRefusal(token string, b status.Budget) {

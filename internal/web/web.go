@@ -7,10 +7,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/stopstate"
 	"github.com/paxoskv/paxoskv/internal/web/health"
@@ -67,9 +63,7 @@ type router interface {
 }
 
 func (s *service) serveAll(m router, o Options) {
-	metrics := prometheus.NewRegistry()
-	metrics.MustRegister(Collector(s.store), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	m.Handle("GET /metrics", accepting(s.reporting(promhttp.HandlerFor(metrics, promhttp.HandlerOpts{})), "name[]"))
+	m.Handle("GET /metrics", accepting(s.reporting(metrics.Handler(MetricsOf(s.store))), "name[]"))
 	m.Handle("GET /livez", accepting(health.Liveness(s.store), "verbose"))
 	m.Handle("GET /readyz", accepting(health.Readiness(s.store), "verbose"))
 	s.servePage(m)

@@ -20,6 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/web"
+	"github.com/paxoskv/paxoskv/internal/web/metrics"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 )
@@ -104,7 +105,7 @@ func TestEndpointsReportHealthyNode(t *testing.T) {
 func TestMetricsPassLintAndRegister(t *testing.T) {
 	n := apptest.Store(t)
 	r := prometheus.NewPedanticRegistry()
-	require.NoError(t, r.Register(web.Collector(bucket.Any(n.Name()))))
+	require.NoError(t, metrics.Register(r, web.MetricsOf(bucket.Any(n.Name()))))
 	families, err := r.Gather()
 	require.NoError(t, err)
 	problems, err := promlint.NewWithMetricFamilies(families).Lint()

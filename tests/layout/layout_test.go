@@ -31,7 +31,7 @@ var layers = []string{
 	"actors", "actors/cluster", "actors/proposer", "actors/acceptor", "actors/learner", "actors/monitor",
 	"internal/boot", "internal/cleanstop",
 	"internal/hosting", "internal/hosting/fenced", "internal/hosting/lifecycle", "internal/statemerge", "internal/handlerenv",
-	"internal/web", "internal/web/page", "internal/web/budget", "internal/web/health", "internal/access",
+	"internal/web", "internal/web/page", "internal/web/metrics", "internal/web/budget", "internal/web/health", "internal/access",
 	"internal/doctor",
 	"internal/request",
 	"internal/report",

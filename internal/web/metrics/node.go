@@ -1,125 +1,14 @@
-package web
+package metrics
 
 import (
 	"cmp"
-	"errors"
 	"strings"
-	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
-
-// Collector returns a Prometheus collector for a store. Members, files and token names may be label
-// values. Keys, processes and other nodes may not, because their cardinality is unbounded.
-func Collector(s *bucket.Store) prometheus.Collector {
-	c := &collector{}
-	c.store.Store(s)
-	return c
-}
-
-// Register adds a store's metrics to a registry. They replace those of an earlier store with the
-// same labels, because a program may restart its node.
-func Register(r prometheus.Registerer, s *bucket.Store) error {
-	err := r.Register(Collector(s))
-	var already prometheus.AlreadyRegisteredError
-	if errors.As(err, &already) {
-		if earlier, ours := already.ExistingCollector.(*collector); ours {
-			earlier.store.Store(s)
-			return nil
-		}
-	}
-	return err
-}
-
-type collector struct{ store atomic.Pointer[bucket.Store] }
-
-// Describe implements prometheus.Collector.
-func (*collector) Describe(ch chan<- *prometheus.Desc) {
-	o := output{descriptions: ch}
-	o.report(&status.Report{})
-	o.stats(&status.Stats{})
-	o.http(nil)
-}
-
-// Collect implements prometheus.Collector.
-func (c *collector) Collect(ch chan<- prometheus.Metric) {
-	o, s := output{metrics: ch}, c.store.Load()
-	r := report.Of(s)
-	o.report(&r)
-	o.stats(&s.Driver.Stats)
-	o.http(resourcesOf(s))
-}
-
-// output emits either the descriptions or the values of metrics, so that Describe and Collect share
-// one list.
-type output struct {
-	descriptions chan<- *prometheus.Desc
-	metrics      chan<- prometheus.Metric
-}
-
-// values maps the label values of one metric to samples. A metric without a label has the single
-// key "".
-type values map[string]float64
-
-func (o output) gauge(name, help string, value float64) { o.gauges(name, help, "", values{"": value}) }
-
-func (o output) gauges(name, help, label string, vs values) {
-	o.put(prometheus.GaugeValue, name, help, label, vs)
-}
-
-func (o output) counter(name, help string, c *atomic.Uint64) {
-	o.counters(name, help, "", counts{"": c})
-}
-
-type counts map[string]*atomic.Uint64
-
-func (o output) counters(name, help, label string, cs counts) {
-	vs := make(values)
-	for text, c := range cs {
-		vs[text] = float64(c.Load())
-	}
-	o.put(prometheus.CounterValue, name, help, label, vs)
-}
-
-func (o output) put(kind prometheus.ValueType, name, help, label string, vs values) {
-	labels := []string{label}
-	if label == "" {
-		labels = nil
-	}
-	d := prometheus.NewDesc("paxoskv_"+name, help, labels, nil)
-	if o.descriptions != nil {
-		o.descriptions <- d
-		return
-	}
-	valid := make(values) // an invalid or duplicate label value would fail the whole scrape
-	for text, value := range vs {
-		text = strings.ToValidUTF8(text, "?")
-		if other, twice := valid[text]; !twice || value < other {
-			valid[text] = value
-		}
-	}
-	for text, value := range valid {
-		o.metrics <- prometheus.MustNewConstMetric(d, kind, value, []string{text}[:len(labels)]...)
-	}
-}
-
-func (o output) histogram(name, help string, h *status.Histogram) {
-	d, c := prometheus.NewDesc("paxoskv_"+name, help, nil, nil), h.Read()
-	if o.descriptions != nil {
-		o.descriptions <- d
-		return
-	}
-	buckets := make(map[float64]uint64, len(status.LatencyBounds))
-	for _, bound := range status.LatencyBounds {
-		buckets[bound.Seconds()] = c.UpTo(bound)
-	}
-	o.metrics <- prometheus.MustNewConstHistogram(d, c.Total(), c.Sum.Seconds(), buckets)
-}
 
 func (o output) report(r *status.Report) {
 	o.gauge("has_quorum", "Whether this node has a quorum: 1 or 0. Without one, no value can be chosen.", boolValue(r.Quorum))

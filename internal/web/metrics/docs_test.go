@@ -1,4 +1,4 @@
-package web_test
+package metrics
 
 import (
 	"encoding/json"
@@ -11,13 +11,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
-
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/web"
-	"github.com/paxoskv/paxoskv/tests/support/apptest"
 )
 
-const docs = "../../docs/monitoring"
+const docs = "../../../docs/monitoring"
 
 // metric matches a metric name, with any histogram suffix.
 var metric = regexp.MustCompile(`paxoskv_[a-z_]+`)
@@ -26,7 +22,7 @@ var metric = regexp.MustCompile(`paxoskv_[a-z_]+`)
 // one.
 func TestDocsMatchMetricNames(t *testing.T) {
 	descriptions := make(chan *prometheus.Desc, 1000)
-	web.Collector(bucket.Any(apptest.Store(t).Name())).Describe(descriptions)
+	newCollector(Source{}).Describe(descriptions)
 	close(descriptions)
 	real := make(map[string]bool)
 	for d := range descriptions {

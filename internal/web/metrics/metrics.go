@@ -1,0 +1,71 @@
+// Package metrics exposes the state of a node to Prometheus.
+package metrics
+
+import (
+	"errors"
+	"net/http"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/report"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/web/budget"
+)
+
+// A Source has what the metrics of a node are read from.
+type Source struct {
+	Store *bucket.Store
+	HTTP  HTTP
+}
+
+// Handler returns the handler of /metrics, which adds the metrics of Go and of the process.
+func Handler(s Source) http.Handler {
+	r := prometheus.NewRegistry()
+	r.MustRegister(newCollector(s), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return promhttp.HandlerFor(r, promhttp.HandlerOpts{})
+}
+
+// newCollector returns the collector for a store. Members, files and token names may be label
+// values. Keys, processes and other nodes may not, because their cardinality is unbounded.
+func newCollector(s Source) prometheus.Collector {
+	c := &collector{}
+	c.source.Store(&s)
+	return c
+}
+
+// Register adds a store's metrics to a registry. They replace those of an earlier store with the
+// same labels, because a program may restart its node.
+func Register(r prometheus.Registerer, s Source) error {
+	err := r.Register(newCollector(s))
+	var already prometheus.AlreadyRegisteredError
+	if errors.As(err, &already) {
+		if earlier, ours := already.ExistingCollector.(*collector); ours {
+			earlier.source.Store(&s)
+			return nil
+		}
+	}
+	return err
+}
+
+type collector struct{ source atomic.Pointer[Source] }
+
+// Describe implements prometheus.Collector.
+func (*collector) Describe(ch chan<- *prometheus.Desc) {
+	o := output{descriptions: ch}
+	o.report(&status.Report{})
+	o.stats(&status.Stats{})
+	o.http(HTTP{Requests: NewRequests(), Budgets: new(budget.Set), Watches: new(budget.Budget), Waiters: new(budget.Budget)})
+}
+
+// Collect implements prometheus.Collector.
+func (c *collector) Collect(ch chan<- prometheus.Metric) {
+	o, s := output{metrics: ch}, c.source.Load()
+	r := report.Of(s.Store)
+	o.report(&r)
+	o.stats(&s.Store.Driver.Stats)
+	o.http(s.HTTP)
+}
