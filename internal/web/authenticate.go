@@ -26,7 +26,7 @@ func (s *Server) guard(h http.Handler) http.Handler {
 			defer context.AfterFunc(by.token.Valid, func() { cancel(access.ErrRevoked) })()
 		}
 		w, r = paced(w), r.WithContext(ctx)
-		release, err := s.listener.admit(w, r, by.Client)
+		release, err := s.listener.Admit(w, r, by.Client)
 		defer release()
 		if err = cmp.Or(s.authenticate(r, by), err); err != nil {
 			s.refuse(w, r, err)

@@ -21,9 +21,8 @@ func SetWatchTimes(t testing.TB, heartbeat, stall time.Duration) {
 	t.Cleanup(func() { heartbeatInterval, stallTimeout = oldHeartbeat, oldStall })
 }
 
-// MaxConnections is the number of open connections of a Server, and MaxHTTP2Connections of those
-// with HTTP/2.
-const MaxConnections, MaxHTTP2Connections = maxConnections, maxHTTP2Connections
+// MaxConnections is the number of open connections of a Server.
+const MaxConnections = maxConnections
 
 // SetMaxSessions lowers the limit on sessions for a test that is not parallel.
 func SetMaxSessions(t testing.TB, n int) {

@@ -20,6 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/neterr"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/web/connections"
 )
 
 // Access configures authentication. The zero value allows loopback clients only.
@@ -44,7 +45,7 @@ var ErrUnprotected = errors.New("other machines can reach this address: set a to
 
 // Server serves a Handler on one address. A nil Server does nothing.
 type Server struct {
-	listener *limitedListener
+	listener *connections.Listener
 	server   http.Server
 	access   Access
 	loopback bool
@@ -76,13 +77,11 @@ func Listen(addr string, a Access) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("serve HTTP at %s: %w", addr, err)
 	}
-	var config net.ListenConfig
-	config.SetMultipathTCP(false) // such a socket takes no filter: see stopNewClients
-	l, err := config.Listen(context.Background(), "tcp", addr)
+	l, err := bind(addr, tokens)
 	if err != nil {
 		return nil, fmt.Errorf("serve HTTP: %w", err)
 	}
-	s := &Server{access: a, loopback: l.Addr().(*net.TCPAddr).IP.IsLoopback(), tokens: tokens,
+	s := &Server{listener: l, access: a, loopback: l.Addr().(*net.TCPAddr).IP.IsLoopback(), tokens: tokens,
 		refuse: WriteError, runs: func(string) bool { return true }}
 	if !s.loopback {
 		s.access.Token = cmp.Or(a.Token, a.WriteToken) // without a read token, the write token protects reads
@@ -98,7 +97,7 @@ func Listen(addr string, a Access) (*Server, error) {
 		return nil, errors.Join(fmt.Errorf("serve HTTP at %s: %w", addr, err), l.Close())
 	}
 	s.isEncrypted = s.server.TLSConfig != nil
-	s.listener = limitConnections(l, &s.server, tokens)
+	l.Attach(&s.server)
 	return s, nil
 }
 
@@ -144,8 +143,7 @@ func (s *Server) ServeStore(store *bucket.Store, o Options) {
 		return
 	}
 	service := newService(store, o)
-	service.budgets.Add(s.listener.headers)
-	service.budgets.Add(s.listener.served)
+	s.listener.AddBudgetsTo(&service.budgets)
 	s.refuse = service.refuse
 	s.runs = func(name string) bool { return store.Started(name) != nil }
 	report.AddSource(store, s.addTo)
@@ -170,10 +168,10 @@ func (s *Server) Serve(h http.Handler, logger *slog.Logger) {
 	}
 	s.logger = logger
 	if s.tokens != nil {
-		go s.tokens.Follow(s.listener.closed, s.runs, logger)
+		go s.tokens.Follow(s.listener.Context(), s.runs, logger)
 	}
 	if s.certificate != nil {
-		go s.monitor.Run(s.listener.closed, s.certificate, "", logger.With("use", "HTTPS"))
+		go s.monitor.Run(s.listener.Context(), s.certificate, "", logger.With("use", "HTTPS"))
 	}
 	if s.ignoresTLS {
 		logger.Info("HTTP is not encrypted, because the cluster's certificate does not apply to a loopback address",
@@ -200,6 +198,13 @@ func (errorLog) Write(text []byte) (int, error) {
 		log.Print(line)
 	}
 	return len(text), nil
+}
+
+// Shutdown closes the listener, and waits until the clients have disconnected or ctx is done. The
+// handler must refuse requests by then. Close must follow.
+func (s *Server) Shutdown(ctx context.Context) {
+	s.listener.Drain(ctx)
+	_ = s.server.Shutdown(ctx) // in HTTP/2, GOAWAY shows which requests were not executed
 }
 
 // Close closes the listener and all connections.

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package web
+package connections
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package web
+package connections
 
 import (
 	"net"
@@ -20,13 +20,13 @@ func (unusedListener) Close() error { return nil }
 func TestFullServerClosesOnlyConnectionsThatStayUnused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var server http.Server
-		l := limitConnections(unusedListener{}, &server, nil)
+		l := newListener(unusedListener{}, withMaxOpen(3))
 		defer l.Close()
-		l.slots = make(chan struct{}, 3)
+		l.Attach(&server)
 		open := func(state http.ConnState) *connection {
 			require.NoError(t, l.takeSlot())
 			end, _ := net.Pipe()
-			c := &connection{Conn: end, listener: l, header: l.headers.NewClaim(anonymous(nil))}
+			c := &connection{Conn: end, listener: l, header: l.headers.NewClaim(anonymous)}
 			server.ConnState(c, state)
 			return c
 		}
@@ -36,7 +36,7 @@ func TestFullServerClosesOnlyConnectionsThatStayUnused(t *testing.T) {
 		go func() {
 			time.Sleep(minIdleTime / 4)
 			w := httptest.NewRecorder()
-			release, _ := l.admit(w, httptest.NewRequest(http.MethodGet, "/", nil), anonymous(nil))
+			release, _ := l.Admit(w, httptest.NewRequest(http.MethodGet, "/", nil), anonymous)
 			release()
 			if w.Header().Get("Connection") != "close" {
 				t.Error("a full server keeps the connection of a request")

@@ -1,8 +1,9 @@
-package web
+package connections
 
 import (
 	"crypto/tls"
 	"net"
+	"time"
 )
 
 // keepAliveProbes is how many TCP keepalive probes fill the second half of stallTimeout. The loss
@@ -13,7 +14,7 @@ const keepAliveProbes = 5
 // stallTimeout, which cancels its requests. A write deadline misses such a client, because the
 // heartbeats of a watch fit the send buffer. Keepalive alone does too, because it pauses while data
 // is in flight.
-func DetectVanishedClient(c net.Conn) {
+func DetectVanishedClient(c net.Conn, stallTimeout time.Duration) {
 	if encrypted, ok := c.(*tls.Conn); ok {
 		c = encrypted.NetConn()
 	}

@@ -1,17 +1,13 @@
-package web
+package connections
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
-	"encoding/json"
-	"io"
 	"net"
 	"net/http"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/sleep"
-	"github.com/paxoskv/paxoskv/internal/stopstate"
 )
 
 // http.Server.Shutdown closes the listener and the idle connections at once. A request that is in
@@ -28,20 +24,18 @@ const (
 	firstRequestTime = 500 * time.Millisecond
 )
 
-// Shutdown closes the listener, and waits until the clients have disconnected or ctx is done. The
-// handler must refuse requests by then. Close must follow.
-func (s *Server) Shutdown(ctx context.Context) {
-	l := s.listener
+// Drain closes the listener, and waits until the HTTP/1 clients have disconnected or ctx is done.
+// The handler must refuse requests by then.
+func (l *Listener) Drain(ctx context.Context) {
 	stopNewClients(ctx, l.Listener)
 	_ = l.Close() // fails only if it is closed
 	l.dismissUnused()
 	for len(l.slots) > len(l.http2Slots) && sleep.For(ctx, shutdownPollInterval) {
 	}
-	_ = s.server.Shutdown(ctx) // in HTTP/2, GOAWAY shows which requests were not executed
 }
 
 // track records the state of a connection. It dismisses one without a request during a shutdown.
-func (l *limitedListener) track(conn net.Conn, state http.ConnState) {
+func (l *Listener) track(conn net.Conn, state http.ConnState) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	unused := unusedState{since: time.Now(), isNew: state == http.StateNew}
@@ -56,7 +50,7 @@ func (l *limitedListener) track(conn net.Conn, state http.ConnState) {
 }
 
 // dismissUnused dismisses each connection as soon as it has no request.
-func (l *limitedListener) dismissUnused() {
+func (l *Listener) dismissUnused() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.dismissing = true
@@ -86,19 +80,7 @@ func dismiss(conn net.Conn) {
 		return
 	}
 	_ = conn.SetWriteDeadline(time.Now().Add(dismissTimeout))
-	_, _ = conn.Write(stoppingResponse()) // the client may have disconnected
+	_, _ = conn.Write(c.listener.options.StoppingResponse) // the client may have disconnected
 	_ = conn.(interface{ CloseWrite() error }).CloseWrite()
 	time.AfterFunc(dismissTimeout, func() { _ = conn.Close() })
-}
-
-// stoppingResponse returns the response of a stopping node in the format of HTTP/1.1.
-func stoppingResponse() []byte {
-	code, stopping := failureOf(stopstate.ErrStopping, false)
-	body, _ := json.Marshal(stopping) // strings always encode
-	response := http.Response{StatusCode: code, ProtoMajor: 1, ProtoMinor: 1, Close: true,
-		Header:        http.Header{"Content-Type": {"application/json"}},
-		ContentLength: int64(len(body)), Body: io.NopCloser(bytes.NewReader(body))}
-	var wire bytes.Buffer
-	_ = response.Write(&wire) // a buffer does not fail
-	return wire.Bytes()
 }
