@@ -68,7 +68,8 @@ func clusterOf(r status.Report) cluster {
 }
 
 // statusBody omits the fields that the schema of release 0.4 lacks, because that schema forbids
-// added fields. Over HTTP, the metrics and /readyz?verbose have their content.
+// added fields. Over HTTP, the metrics and /readyz?verbose have their content, except for
+// UnknownBuckets, which only the log and the doctor show.
 func statusBody(r status.Report) status.Report {
 	r.Files, r.OlderSeeds, r.DeclinesBootstrap = nil, nil, false
 	r.Budgets, r.Sessions, r.UnknownBuckets = nil, nil, nil

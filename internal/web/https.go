@@ -11,6 +11,10 @@ import (
 // A KeyPair names the PEM files of a certificate, with its intermediates, and of its private key.
 type KeyPair struct{ Cert, Key string }
 
+// isEncrypted reports whether the server uses HTTPS. Its TLSConfig does not show that, because
+// net/http also sets it when it serves plain HTTP.
+func (s *Server) isEncrypted() bool { return s.access.TLS != nil || s.certificate != nil }
+
 // setUpTLS sets the server's TLS configuration, unless it serves plain HTTP.
 func (s *Server) setUpTLS() error {
 	if s.access.TLS != nil {

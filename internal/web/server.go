@@ -49,8 +49,8 @@ type Server struct {
 	server   http.Server
 	access   Access
 	loopback bool
-	// isEncrypted is set for HTTPS. ignoresTLS is set for plain HTTP in a cluster with TLS.
-	isEncrypted, ignoresTLS bool
+	// ignoresTLS is set for plain HTTP in a cluster with TLS.
+	ignoresTLS bool
 	// certificate is nil without Access.Certificate.
 	certificate *tls.Config
 	monitor     mtls.Monitor
@@ -96,7 +96,6 @@ func Listen(addr string, a Access) (*Server, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("serve HTTP at %s: %w", addr, err), l.Close())
 	}
-	s.isEncrypted = s.server.TLSConfig != nil
 	l.Attach(&s.server)
 	return s, nil
 }
@@ -130,7 +129,7 @@ func (a *Access) trimTokens() error {
 // URL returns the server's base URL.
 func (s *Server) URL() string {
 	scheme := "http"
-	if s.isEncrypted {
+	if s.isEncrypted() {
 		scheme = "https"
 	}
 	return scheme + "://" + s.listener.Addr().String()
@@ -180,7 +179,7 @@ func (s *Server) Serve(h http.Handler, logger *slog.Logger) {
 	s.server.Handler = s.guard(h)
 	s.server.ReadHeaderTimeout, s.server.IdleTimeout, s.server.ErrorLog = 10*time.Second, 2*time.Minute, log.New(errorLog{}, "", 0)
 	go func() {
-		if s.isEncrypted {
+		if s.isEncrypted() {
 			_ = s.server.ServeTLS(s.listener, "", "") // returns on Close
 		} else {
 			_ = s.server.Serve(s.listener)

@@ -52,8 +52,7 @@ func serveCloseSession(w http.ResponseWriter, r *http.Request, p *params) error 
 	return p.inSession(coord.FindSession, r.PathValue("id"), func(ctx context.Context, s *coord.Session) error {
 		err := s.Close(ctx)
 		if err == nil {
-			p.sessions.forget(p.bucketName(), s.ID)
-			w.WriteHeader(http.StatusNoContent)
+			p.onSessionClosed(w, s.ID)
 		}
 		return err
 	})
@@ -72,10 +71,15 @@ func (p *params) endSession(w http.ResponseWriter, id string) error {
 	if err := coord.EndSession(ctx, b, id); err != nil {
 		return err
 	}
-	p.sessions.forget(b.Name(), id)
 	p.store.Driver.Logger().Info("HTTP session ended by force", "session", id, "bucket", b.Name(), "token", p.account.client.Name)
-	w.WriteHeader(http.StatusNoContent)
+	p.onSessionClosed(w, id)
 	return nil
+}
+
+// onSessionClosed releases the claim of a session that the request has closed, and responds.
+func (p *params) onSessionClosed(w http.ResponseWriter, id string) {
+	p.sessions.forget(p.bucketName(), id)
+	w.WriteHeader(http.StatusNoContent)
 }
 
 // A sessionFinder is coord.FindSession or coord.RecallSession.

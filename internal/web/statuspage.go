@@ -28,11 +28,11 @@ func (s *service) servePage(m router) {
 // viewing returns h with the claim for an open status page.
 func (s *service) viewing(h endpoint) endpoint {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		held, err := s.pages.Try(s.clientOf(r), 1)
-		if err != nil {
+		a := s.memory.open(r.Context(), s.clientOf(r))
+		defer a.close()
+		if err := a.count(s.pages); err != nil {
 			return err
 		}
-		defer held.Release()
 		return h(w, r)
 	}
 }
