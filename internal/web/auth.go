@@ -73,11 +73,7 @@ func (s *service) require(r *http.Request, needed access.Right) error {
 
 // reject logs why the token of a request is not allowed, and returns that error.
 func (s *service) reject(r *http.Request, err error) error {
-	name := "the write token"
-	if t := tokenOf(r); t != nil {
-		name = t.Name
-	}
-	logRejection(s.store.Driver.Logger(), &s.rejections, r, name, err)
+	logRejection(s.store.Driver.Logger(), &s.rejections, r, s.clientOf(r).Name, err)
 	return err
 }
 

@@ -209,6 +209,7 @@ func TestSessionServesOnlyItsToken(t *testing.T) {
 		}
 		require.Less(t, n.code("a-write", fmt.Sprintf(line, id)), 300, line)
 	}
+	require.Positive(t, n.logged("token=(write)"), "the log names the write token as the metrics do")
 }
 
 func TestRevocationEndsWatchesAndIsLogged(t *testing.T) {
