@@ -11,19 +11,7 @@ import (
 // checkCertificates reports certificates that have expired or will expire soon. A node cannot open
 // new connections with an expired certificate.
 func checkCertificates(d *diagnosis) {
-	users := make(map[status.Certificate][]string)
-	var order []status.Certificate
-	for _, n := range d.reporting {
-		for _, c := range n.Report.Certificates {
-			if time.UnixMicro(n.Report.Now).After(status.ExpiryWarningTime(c)) {
-				c.From = 0 // as older nodes report the same certificate
-				if users[c] == nil {
-					order = append(order, c)
-				}
-				users[c] = append(users[c], n.Name)
-			}
-		}
-	}
+	order, users := groupNodes(d.reporting, overdueCertificates)
 	for _, c := range order {
 		nodes, until := list(users[c]), time.Unix(c.Until, 0).UTC().Format("2006-01-02 15:04 UTC")
 		left := timeToExpiry(d.Node(users[c][0]).Report, c)
@@ -40,6 +28,17 @@ func checkCertificates(d *diagnosis) {
 		d.add(Critical, "Renew it now; see \"Certificate rotation\" in docs/security.md. Restart no node until then, because it could not reconnect",
 			"the certificate %s of %s expired at %s: lost connections cannot be reopened", c.Name, nodes, until)
 	}
+}
+
+// overdueCertificates returns the certificates of a report that should have been renewed.
+func overdueCertificates(r *status.Report) (overdue []status.Certificate) {
+	for _, c := range r.Certificates {
+		if time.UnixMicro(r.Now).After(status.ExpiryWarningTime(c)) {
+			c.From = 0 // as older nodes report the same certificate
+			overdue = append(overdue, c)
+		}
+	}
+	return overdue
 }
 
 // timeToExpiry returns how long c stays valid, by the clock of the node that reported it.

@@ -146,3 +146,18 @@ func inflect(n int, one, several string) string {
 }
 
 func quorumOf(size int) int { return size/2 + 1 }
+
+// groupNodes returns the distinct items of the nodes' reports, in the order of their first
+// occurrence, and the names of the nodes that report each.
+func groupNodes[T comparable](nodes []*Node, itemsOf func(*status.Report) []T) (order []T, names map[T][]string) {
+	names = make(map[T][]string)
+	for _, n := range nodes {
+		for _, item := range itemsOf(n.Report) {
+			if names[item] == nil {
+				order = append(order, item)
+			}
+			names[item] = append(names[item], n.Name)
+		}
+	}
+	return order, names
+}

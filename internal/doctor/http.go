@@ -30,16 +30,7 @@ func checkBudgets(d *diagnosis) {
 
 // checkRights reports the rights of access files that name a bucket which their node does not run.
 func checkRights(d *diagnosis) {
-	nodes := make(map[status.UnknownBucket][]string)
-	var order []status.UnknownBucket
-	for _, n := range d.reporting {
-		for _, u := range n.Report.UnknownBuckets {
-			if nodes[u] == nil {
-				order = append(order, u)
-			}
-			nodes[u] = append(nodes[u], n.Name)
-		}
-	}
+	order, nodes := groupNodes(d.reporting, func(r *status.Report) []status.UnknownBucket { return r.UnknownBuckets })
 	for _, u := range order {
 		d.addLasting(Warning, fmt.Sprintf("Start the bucket. If a prefix of keys was meant, put its bucket first, as in write:PaxosKV/%.100s/*", u.Bucket),
 			"the token %s has a right to the bucket %.100q, which does not run on %s", u.Token, u.Bucket, list(nodes[u]))

@@ -16,9 +16,9 @@ const usageWarningPercent = 75
 func checkQueueUsage(d *diagnosis) {
 	for _, n := range d.reporting {
 		for _, f := range n.Report.Fills {
-			if f.Most > 0 && f.Used*100 >= f.Most*usageWarningPercent {
+			if percent := status.Percent(int(f.Used), int(f.Most)); f.Most > 0 && percent >= usageWarningPercent {
 				d.add(Warning, "The node is overloaded: reduce the load, or find the bottleneck, such as a slow peer, a slow disk or a busy CPU",
-					"%s: the %s is %d %% full (%d of %d)", n.Name, f.Name, f.Used*100/f.Most, f.Used, f.Most)
+					"%s: the %s is %d %% full (%d of %d)", n.Name, f.Name, percent, f.Used, f.Most)
 			}
 		}
 	}
@@ -78,18 +78,12 @@ func (d *diagnosis) settingNames() (out []string) {
 // checkUniform adds a finding if value differs between nodes. It skips nodes for which value
 // returns "", because another version may lack the setting.
 func (d *diagnosis) checkUniform(l Level, advice, what string, value func(*status.Report) string) {
-	var values []string
-	nodes := make(map[string][]string)
-	for _, n := range d.reporting {
-		v := value(n.Report)
-		if v == "" {
-			continue
+	values, nodes := groupNodes(d.reporting, func(r *status.Report) []string {
+		if v := value(r); v != "" {
+			return []string{v}
 		}
-		if nodes[v] == nil {
-			values = append(values, v)
-		}
-		nodes[v] = append(nodes[v], n.Name)
-	}
+		return nil
+	})
 	if len(values) < 2 {
 		return
 	}
