@@ -24,6 +24,10 @@ import (
 // MinSessionTTL and MaxSessionTTL bound the TTL of a session.
 const MinSessionTTL, MaxSessionTTL = time.Second, time.Hour
 
+// sessionIDLength is the number of characters of an ID, by which all nodes recognize the key of a
+// session. rand.Text returns at least as many, and may return more in a later version of Go.
+const sessionIDLength = 26
+
 // ErrForeignSession is returned for a session that another owner has opened.
 var ErrForeignSession = errors.New("the session belongs to another access token")
 
@@ -64,7 +68,7 @@ func OpenSession(ctx context.Context, b *bucket.Bucket, owner string, ttl time.D
 	if err := b.Store().RequireSwaps(ctx, driver.Retry); err != nil { // it could not be renewed
 		return nil, err
 	}
-	s := &Session{ID: rand.Text(), TTL: ttl, bucket: b}
+	s := &Session{ID: rand.Text()[:sessionIDLength], TTL: ttl, bucket: b}
 	q := bucket.Query{Key: SessionKey(s.ID), Value: sessionValue{[]byte(owner), ttl.Milliseconds()}}
 	q.Expire(bucket.After(ttl))
 	a, err := bucket.Propose(ctx, b, q)

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -29,9 +30,6 @@ type SessionInfo struct {
 	TokenName string
 	TTL       time.Duration
 }
-
-// sessionIDLength is the length of the result of rand.Text.
-const sessionIDLength = 26
 
 var (
 	// sessionKeyStart is the encoding of a session's key, up to the characters of its ID.
@@ -96,6 +94,9 @@ func ListSessions(ctx context.Context, b *bucket.Bucket, tokenName, after string
 	if err != nil {
 		return nil, false, err
 	}
+	// One instant is converted from the quorum's time, and each deadline by its distance from that.
+	reference := time.Now().UnixMilli()
+	localReference := sync.OnceValues(func() (time.Time, error) { return b.Store().LocalTime(ctx, reference) })
 	for e, err := range bucket.Range(ctx, b, some, from, 0) {
 		if err != nil {
 			return nil, false, err
@@ -108,10 +109,11 @@ func ListSessions(ctx context.Context, b *bucket.Bucket, tokenName, after string
 		if len(sessions) == limit {
 			return sessions, true, nil
 		}
-		expiry, err := b.Store().LocalTime(ctx, paxos.Deadline(e.Entry.Ties))
+		local, err := localReference()
 		if err != nil {
 			return nil, false, err
 		}
+		expiry := local.Add(time.UnixMilli(paxos.Deadline(e.Entry.Ties)).Sub(time.UnixMilli(reference)))
 		s.Remaining = max(time.Until(expiry), 0)
 		sessions = append(sessions, s)
 	}
