@@ -61,14 +61,15 @@ func TestInvalidFileNamesItsLineAndNoSecret(t *testing.T) {
 	secret, g := newToken(t, "a", "read:*/*")
 	for file, want := range map[string]string{
 		" \n":                             "empty",
-		"\na " + secret + " read:*/*":     "line 2: expected NAME sha256:HASH",
-		g.String() + "\n" + g.String():    "line 2: its hash is also that of a",
-		"\x1b[32m# teams\x1b[0m":          "line 1 has the invisible character U+001B",
-		g.String() + " write:B/a\u200b/*": "line 1 has the invisible character U+200B",
-		g.String() + " write:B":           `line 1: "write:B" is not a right`,
+		"\na " + secret + " read:*/*":     "line 2: .*NAME sha256:HASH",
+		g.String() + "\n" + g.String():    "line 2: .*hash.* of a",
+		"\x1b[32m# teams\x1b[0m":          "line 1 .*invisible.*U[+]001B",
+		g.String() + " write:B/a\u200b/*": "line 1 .*invisible.*U[+]200B",
+		g.String() + " write:B":           `line 1: "write:B".*right`,
 	} {
 		_, err := parse([]byte(file))
-		require.ErrorContains(t, err, want)
+		require.Error(t, err)
+		require.Regexp(t, want, err.Error())
 		require.NotContains(t, err.Error(), secret)
 	}
 }

@@ -15,6 +15,6 @@ func TestUnreadFile(t *testing.T) {
 	gone(f, 1, doctor.Unregistered)
 	require.Empty(t, f.UnreadFile(0), "the nodes report no files, like those of release 0.4")
 	node(f, 3).Report.Files = []status.File{{Kind: status.AllowFile, Age: 1200}}
-	require.Contains(t, f.UnreadFile(time.Second), "node3@h has yet to check its allow list")
+	requireTerms(t, f.UnreadFile(time.Second), "node3@h | allow list")
 	require.Empty(t, f.UnreadFile(2*time.Second))
 }

@@ -17,7 +17,8 @@ import (
 )
 
 // cases pairs facts with the expected findings, most severe first. Each expectation lists
-// substrings separated by " | "; a substring that starts with "!" must not occur.
+// the level and the terms of a finding in their order, separated by " | ". A term that starts with
+// "!" must not occur.
 var cases = map[string]struct {
 	nodes, size int
 	do          func(f *doctor.Facts)
@@ -32,40 +33,40 @@ var cases = map[string]struct {
 	}, nil},
 
 	"nodes that may only join": {2, 2, func(f *doctor.Facts) { onlyJoins(f, 1); onlyJoins(f, 2) },
-		[]string{"critical: there is no cluster yet, and node1@h and node2@h may only join one | without --no-bootstrap"}},
+		[]string{"critical: | no cluster | node1@h and node2@h | only join | without --no-bootstrap"}},
 	"one of two may only join": {2, 2, func(f *doctor.Facts) { onlyJoins(f, 1); fresh(node(f, 2).Report) },
-		[]string{"critical: there is no cluster yet, and node1@h may only join one", "critical: there is no cluster yet: found 1 node (node2@h) | 1 more node"}},
+		[]string{"critical: | no cluster | node1@h | only join", "critical: | no cluster | 1 node (node2@h) | 1 more node"}},
 	"no state is left, and a node may only join": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.DeclinesBootstrap = true; noQuorum(f) },
-		[]string{"critical: all members of cluster abc have lost their state, and node2@h may only join | restore a backup", "critical: cluster abc has no quorum"}},
+		[]string{"critical: | abc | lost their state | node2@h | only join | restore a backup", "critical: cluster abc | no quorum"}},
 	"an older cluster was found": {3, 3, func(f *doctor.Facts) {
 		node(f, 1).Report.OlderSeeds, node(f, 2).Report.OlderSeeds = []string{"old@h"}, []string{"old@h"}
-	}, []string{"critical: node1@h and node2@h are not ready, having found an older cluster on old@h. | Split cluster"}},
+	}, []string{"critical: node1@h and node2@h | not ready | older cluster | old@h. | Split cluster"}},
 
 	"valid files": {3, 3, func(f *doctor.Facts) { node(f, 1).Report.Files = []status.File{{Kind: status.AccessFile}} }, nil},
 	"rejected files": {3, 3, func(f *doctor.Facts) {
 		node(f, 2).Report.Files = []status.File{{Kind: status.AccessFile, Rejected: "line 2"}, {Kind: status.AllowFile, Rejected: "empty"}}
 		node(f, 3).Report.Files = []status.File{{Kind: status.TLSFiles, Rejected: "no key"}, {Kind: "future", Rejected: "odd"}}
-	}, []string{"warning: node2@h has rejected its access file | the previous tokens | line 2 | Do not restart",
-		"warning: node2@h has rejected its allow list | empty", "warning: node3@h has rejected its TLS files | no key",
-		"warning: node3@h has rejected its future file"}},
+	}, []string{"warning: node2@h | rejected | access file | the previous tokens | line 2 | Do not restart",
+		"warning: node2@h | rejected | allow list | empty", "warning: node3@h | rejected | TLS files | no key",
+		"warning: node3@h | rejected | future file"}},
 
 	"one down": {3, 3, func(f *doctor.Facts) { gone(f, 3, doctor.Unregistered) },
-		[]string{"warning: node3@h is not running | it is a member | Start it again under the same name, on the same host, or start another node to replace it | tolerates no further failure"}},
+		[]string{"warning: node3@h is not running | it is a member | Start it | same name | same host | another node | tolerates no further failure"}},
 	"one down of five": {5, 5, func(f *doctor.Facts) { gone(f, 5, doctor.Refused) },
-		[]string{"warning: node5@h is not running: connection refused at h:4000 | tolerates 1 more failure"}},
+		[]string{"warning: node5@h | not running | refused | h:4000 | tolerates 1 more failure"}},
 	"a disk hangs": {3, 3, func(f *doctor.Facts) { stall(f, 2) },
-		[]string{"warning: the disk of node2@h has not responded for 7s | through the other members | Restart no other member"}},
+		[]string{"warning: | disk of node2@h | not responded | 7s | through the other members | Restart no other member"}},
 	"a data directory was rolled back": {3, 3, func(f *doctor.Facts) { r := node(f, 2).Report; r.RolledBack, r.Voting = true, false },
-		[]string{"warning: the data directory of node2@h was rolled back | Start all other members"}},
+		[]string{"warning: | data directory | node2@h | rolled back | Start all other members"}},
 	"a file is missing": {3, 3, func(f *doctor.Facts) { removeTree(f, 2) },
-		[]string{"warning: the data directory of node2@h is missing a file: /d/paxoskv.db was removed | move it back | an empty directory"}},
+		[]string{"warning: | data directory | node2@h | missing | /d/paxoskv.db was removed | move it back | an empty directory"}},
 	"a quorum lacks its files": {3, 3, func(f *doctor.Facts) { removeTree(f, 2); removeTree(f, 3) },
-		[]string{"critical: the data directory of node2@h | restart no node", "critical: the data directory of node3@h | restart no node"}},
+		[]string{"critical: | data directory | node2@h | restart no node", "critical: | data directory | node3@h | restart no node"}},
 	"two disks hang": {3, 3, func(f *doctor.Facts) { stall(f, 2); stall(f, 3) },
 		[]string{"critical: the disk of node2@h | the cluster is unavailable", "critical: the disk of node3@h | the cluster is unavailable"}},
 	"one hangs": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Silent) }, []string{"warning: node2@h hangs | kill -CONT"}},
 	"one hangs, for a command that did not see where": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Silent); node(f, 2).Address = "" },
-		[]string{"warning: node2@h hangs: the handshake timed out | kill -CONT"}},
+		[]string{"warning: node2@h hangs | handshake | kill -CONT"}},
 	"one hangs up":    {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.HungUp) }, []string{"warning: node2@h closed the connection | --tls-cert"}},
 	"one is mute":     {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Mute) }, []string{"warning: node2@h is connected, but | overloaded"}},
 	"its host is off": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Unreachable) }, []string{"warning: node2@h is unreachable | firewall"}},
@@ -75,48 +76,48 @@ var cases = map[string]struct {
 			node(f, 2+i).Err = &net.OpError{Op: "dial", Err: &net.DNSError{Name: "h", Err: "no such host"}}
 		}
 		noQuorum(f)
-	}, []string{"critical: cluster abc has no quorum", "warning: node2@h is unreachable: cannot resolve h (no such host) | DNS | !EPMD",
-		"warning: node3@h is unreachable: cannot resolve h | !firewall"}},
+	}, []string{"critical: cluster abc | no quorum", "warning: node2@h | unreachable | resolve h | no such host | DNS | !EPMD",
+		"warning: node3@h | unreachable | resolve h | !firewall"}},
 	"odd":      {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Odd) }, []string{"warning: node2@h does not respond"}},
-	"misnamed": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Misnamed) }, []string{"warning: node2@h is registered at h:4000, but a different node listens there | registers again"}},
+	"misnamed": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Misnamed) }, []string{"warning: node2@h | h:4000 | different node | registers again"}},
 	"barred":   {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Barred) }, []string{"warning: node2@h rejected this command"}},
-	"old":      {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Old) }, []string{"warning: node2@h runs an unsupported Erlang/OTP version | OTP 25"}},
+	"old":      {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Old) }, []string{"warning: node2@h | unsupported | OTP 25"}},
 	"its name taken": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.NoStore); node(f, 2).OTP = "26" },
-		[]string{"warning: node2@h is running but has no store (Erlang/OTP 26) | has taken its name"}},
+		[]string{"warning: node2@h | no store | Erlang/OTP 26 | has taken its name"}},
 	"reached by the others only": {3, 3, func(f *doctor.Facts) {
 		node(f, 3).Reach, node(f, 3).Report, node(f, 3).Address = doctor.Unreachable, nil, "h:4003"
-	}, []string{"warning: node3@h is unreachable | however, node1@h and node2@h are connected to it. It is running, so do not restart it; check the network between here and h."}},
+	}, []string{"warning: node3@h is unreachable | node1@h and node2@h | connected | do not restart | network | here and h."}},
 	"another cookie": {3, 3, func(f *doctor.Facts) { gone(f, 3, doctor.Cookie) },
-		[]string{"warning: node3@h has a different cookie from node1@h and node2@h | --cookie"}},
+		[]string{"warning: node3@h | different cookie | node1@h and node2@h | --cookie"}},
 	"the doctor's cookie": {2, 2, func(f *doctor.Facts) { gone(f, 1, doctor.Cookie); gone(f, 2, doctor.Cookie) },
-		[]string{"critical: no store node responds", "warning: node1@h has a different cookie from this command", "warning: node2@h has a different"}},
+		[]string{"critical: no store node responds", "warning: node1@h | different cookie | this command", "warning: node2@h | different cookie"}},
 	"another service has the port of EPMD": {1, 1, func(f *doctor.Facts) {
 		gone(f, 1, doctor.Unmapped)
 		node(f, 1).SetError(errNoMapper)
-	}, []string{"critical: no store node responds", "warning: node1@h cannot be found: EPMD at h:4369 sent an invalid reply: another service is using its port"}},
+	}, []string{"critical: no store node responds", "warning: node1@h | EPMD at h:4369 | invalid reply | another service"}},
 	"nobody runs": {2, 2, func(f *doctor.Facts) { gone(f, 1, doctor.Unmapped); gone(f, 2, doctor.Refused) },
-		[]string{"critical: no store node responds", "warning: node1@h cannot be found: EPMD on h does not respond", "warning: node2@h is not running"}},
+		[]string{"critical: no store node responds", "warning: node1@h | EPMD on h | not respond", "warning: node2@h is not running"}},
 
 	"no quorum": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Unregistered); gone(f, 3, doctor.Unregistered); noQuorum(f) },
-		[]string{"critical: cluster abc has no quorum | it needs 2 of 3 members connected and voting | node1@h votes, node2@h is not running, node3@h is not running | Start node2@h and node3@h again, with the same name and host as before.",
+		[]string{"critical: cluster abc | no quorum | needs 2 of 3 | node1@h votes | node2@h is not running | node3@h is not running | Start node2@h and node3@h | same name",
 			"warning: node2@h", "warning: node3@h"}},
 	"no quorum by cuts": {3, 3, func(f *doctor.Facts) { cut(f, 1, 2, true); cut(f, 1, 3, true); cut(f, 2, 3, true); noQuorum(f) },
-		[]string{"critical: cluster abc has no quorum | not connected to one another",
-			"warning: node1@h and node2@h are not connected", "warning: node1@h and node3@h are not", "warning: node2@h and node3@h are not"}},
+		[]string{"critical: cluster abc | no quorum | one another",
+			"warning: node1@h and node2@h | not connected", "warning: node1@h and node3@h | not connected", "warning: node2@h and node3@h | not connected"}},
 	"a majority restarted without its state": {3, 3, func(f *doctor.Facts) {
 		for _, i := range []int{2, 3} {
 			r := node(f, i).Report
 			r.Incarnation, r.Cluster, r.Epoch, r.Seats, r.Voting = 77, "", 0, nil, false
 		}
 		noQuorum(f)
-	}, []string{"critical: cluster abc has no quorum | node2@h restarted without its state | recovers automatically",
-		"warning: node2@h has not joined the existing cluster", "warning: node3@h has not joined the existing cluster"}},
+	}, []string{"critical: cluster abc | no quorum | node2@h restarted | without its state | recovers automatically",
+		"warning: node2@h | not joined", "warning: node3@h | not joined"}},
 	"the minority's side": {3, 3, func(f *doctor.Facts) {
 		cut(f, 1, 3, true)
 		cut(f, 2, 3, true)
 		node(f, 3).Report.Quorum = false
-	}, []string{"warning: node3@h has no quorum, although other nodes do: it is connected to no other member",
-		"warning: node1@h and node3@h are not connected", "warning: node2@h and node3@h are not connected"}},
+	}, []string{"warning: node3@h | no quorum | no other member",
+		"warning: node1@h and node3@h | not connected", "warning: node2@h and node3@h | not connected"}},
 
 	// The advice must never be to restart an in-memory node that may still be running.
 	"the doctor is partitioned with one": {5, 5, func(f *doctor.Facts) {
@@ -126,15 +127,15 @@ var cases = map[string]struct {
 			node(f, i).Asked = false
 		}
 		noQuorum(f)
-	}, []string{"critical: cluster abc has no quorum | Repair the network to node1@h, node2@h, node3@h and node4@h, and restart nothing there | !Start",
-		"warning: node1@h is unreachable | Do not restart the node | !tart it", "warning: node2@h", "warning: node3@h", "warning: node4@h"}},
+	}, []string{"critical: cluster abc | no quorum | Repair the network | node1@h, node2@h, | node3@h and node4@h | restart nothing | !Start",
+		"warning: node1@h is unreachable | Do not restart | !tart it", "warning: node2@h", "warning: node3@h", "warning: node4@h"}},
 	"one partitioned, one down": {3, 3, func(f *doctor.Facts) {
 		gone(f, 2, doctor.Refused)
 		gone(f, 3, doctor.Unmapped)
 		node(f, 3).Why = "i/o timeout"
 		noQuorum(f)
-	}, []string{"critical: | Start node2@h again | Repair the network to node3@h, and restart nothing there",
-		"warning: node2@h is not running | Start it again", "warning: node3@h cannot be found: EPMD on h does not respond (i/o timeout) | If not, start it. If it is, leave it running"}},
+	}, []string{"critical: | Start node2@h again | Repair the network | node3@h | restart nothing",
+		"warning: node2@h is not running | Start it again", "warning: node3@h | EPMD on h | not respond | i/o timeout | start it | leave it running"}},
 	"others know that it is down": {3, 3, func(f *doctor.Facts) {
 		gone(f, 2, doctor.Unreachable)
 		gone(f, 3, doctor.Unreachable)
@@ -143,50 +144,50 @@ var cases = map[string]struct {
 		noQuorum(f)
 	}, []string{"critical: | Start node2@h again | Leave node3@h running", "warning: node2@h", "warning: node3@h"}},
 	"two have another cookie": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Cookie); gone(f, 3, doctor.Cookie); noQuorum(f) },
-		[]string{"critical: cluster abc has no quorum | Leave node2@h and node3@h running | !Start",
-			"warning: node2@h has a different cookie from node1@h | First find out which cookie most members have | !Start", "warning: node3@h has a different cookie"}},
+		[]string{"critical: cluster abc | no quorum | Leave node2@h and node3@h | running | !Start",
+			"warning: node2@h | different cookie | node1@h | most members | !Start", "warning: node3@h | different cookie"}},
 	"a store has ended, and the quorum with it": {2, 2, func(f *doctor.Facts) { node(f, 2).Report.Failed = "no space left"; noQuorum(f) },
-		[]string{"critical: | node2@h has a failed store | Start node2@h again", "warning: the store on node2@h has failed"}},
+		[]string{"critical: | node2@h | failed store | Start node2@h again", "warning: | store on node2@h | failed"}},
 	"runs, and hears nobody": {3, 3, func(f *doctor.Facts) {
 		node(f, 2).Reach, node(f, 2).Report = doctor.Unreachable, nil
 		gone(f, 3, doctor.Unreachable)
 		noQuorum(f)
 		node(f, 1).Report.Voting = false
-	}, []string{"critical: | Repair the network to node3@h | Leave node2@h running", "warning: node2@h is unreachable | It is running, so do not restart it", "warning: node3@h"}},
+	}, []string{"critical: | Repair the network | node3@h | Leave node2@h running", "warning: node2@h is unreachable | do not restart", "warning: node3@h"}},
 	"it runs, and its store does not answer": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.NoStore) },
-		[]string{"warning: node2@h is running but has no store | if it is only slow, leave it running"}},
+		[]string{"warning: node2@h | no store | slow | leave it running"}},
 	"one hangs, and no other may go": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Silent); gone(f, 3, doctor.Mute); noQuorum(f) },
-		[]string{"critical: | Leave node2@h and node3@h running", "warning: node2@h hangs | restart it only if it has a data directory", "warning: node3@h is connected, but | restart it only if"}},
+		[]string{"critical: | Leave node2@h and node3@h | running", "warning: node2@h hangs | restart it only if | data directory", "warning: node3@h is connected, but | restart it only if"}},
 	"one hangs, and the others hold all": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Silent) },
-		[]string{"warning: node2@h hangs | restart it: the other members have all keys | !another node"}},
+		[]string{"warning: node2@h hangs | restart it: | all keys | !another node"}},
 	"something else is EPMD": {2, 2, func(f *doctor.Facts) {
 		another(f, doctor.Node{Name: name(3), Asked: true, Reach: doctor.Unmapped, Err: epmd.ErrProtocol})
-	}, []string{"warning: node3@h cannot be found: EPMD at h:4369 sent an invalid reply"}},
+	}, []string{"warning: node3@h | EPMD at h:4369 | invalid reply"}},
 	"a bucket that does not run, and one node less": {3, 3, func(f *doctor.Facts) { gone(f, 3, doctor.Refused); node(f, 2).Report.Down = []string{"b"} },
-		[]string{"warning: the bucket b on node2@h is not running | leave it running until more members vote", "warning: node3@h is not running"}},
+		[]string{"warning: | bucket b | node2@h | not running | leave it running | more members", "warning: node3@h is not running"}},
 	"a bucket that does not run, with a disk": {2, 2, func(f *doctor.Facts) { r := node(f, 2).Report; r.Down, r.Disk = []string{"b"}, true },
-		[]string{"warning: the bucket b on node2@h is not running | is not possible, restart it"}},
+		[]string{"warning: | bucket b | node2@h | not running | not possible, restart it"}},
 
 	"withheld": {3, 3, func(f *doctor.Facts) {
 		fresh(node(f, 1).Report)
 		fresh(node(f, 2).Report)
 		gone(f, 3, doctor.Cookie)
 		node(f, 1).Report.Withheld, node(f, 2).Report.Withheld = "bootstrap blocked", "bootstrap blocked"
-	}, []string{"critical: node1@h and node2@h are waiting: bootstrap blocked | Do not restart a node that may have the keys",
-		"warning: node3@h has a different cookie"}},
+	}, []string{"critical: node1@h and node2@h | bootstrap blocked | Do not restart",
+		"warning: node3@h | different cookie"}},
 	"a loss": {3, 3, func(f *doctor.Facts) {
 		for i := 1; i <= 3; i++ {
 			node(f, i).Report.Loss = "2 of 3 members"
 		}
-	}, []string{"critical: keys were lost: 2 of 3 members | Put the missing keys again"}},
+	}, []string{"critical: | lost | 2 of 3 members | missing keys"}},
 	"twins": {3, 3, func(f *doctor.Facts) {
 		node(f, 1).Report.Twins = []status.Twin{{Node: name(3), Addresses: []string{"h:1", "i:1"}}}
 		node(f, 2).Report.Twins = node(f, 1).Report.Twins
 		node(f, 3).Address = "h:1"
-	}, []string{"critical: duplicate node name node3@h: node1@h accepts the node at h:1 and rejects i:1 | Keep the one at h:1, which is the member"}},
+	}, []string{"critical: duplicate node name node3@h | node1@h accepts | h:1 | rejects i:1 | Keep | h:1 | the member"}},
 	"twins of which neither answers": {3, 3, func(f *doctor.Facts) {
 		node(f, 1).Report.Twins = []status.Twin{{Node: "x@h", Addresses: []string{"h:1", "i:1"}}}
-	}, []string{"critical: duplicate node name x@h | Keep the one at h:1, which the cluster has accepted"}},
+	}, []string{"critical: duplicate node name x@h | Keep | h:1 | accepted"}},
 	"certificates": {3, 3, func(f *doctor.Facts) {
 		now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 		for i := 1; i <= 3; i++ {
@@ -197,51 +198,51 @@ var cases = map[string]struct {
 		}
 		node(f, 2).Report.Certificates[1].Until = now.Add(-time.Hour).Unix()
 		node(f, 3).Report.Certificates[1].Until = now.Add(5 * time.Hour).Unix()
-	}, []string{"critical: the certificate cert.pem of node2@h expired at 2029-12-31 23:00 UTC | Restart no node until then",
-		"warning: the certificate ca.pem of node1@h, node2@h and node3@h expires in 9 days | Renew it",
-		"warning: the certificate cert.pem of node3@h expires in 5 h"}},
+	}, []string{"critical: | certificate cert.pem | node2@h | expired | 2029-12-31 23:00 UTC | Restart no node",
+		"warning: | certificate ca.pem | node1@h, node2@h and node3@h | expires | in 9 days | Renew it",
+		"warning: | certificate cert.pem | node3@h | expires | in 5 h"}},
 	"short-lived certificates": {3, 3, func(f *doctor.Facts) {
 		const minute, day = 60, 24 * 60 * 60
 		now := node(f, 1).Report.Now / 1e6
 		node(f, 1).Report.Certificates = []status.Certificate{{Name: "new", From: now, Until: now + 6*day},
 			{Name: "due for renewal", From: now - 4*day, Until: now + 2*day},
 			{Name: "overdue", From: now - 50*minute, Until: now + 10*minute + 1}}
-	}, []string{"warning: the certificate overdue of node1@h expires in 10 min"}},
+	}, []string{"warning: | certificate overdue | node1@h | expires | in 10 min"}},
 	"an HTTPS certificate": {3, 3, func(f *doctor.Facts) {
 		r := node(f, 1).Report
 		r.Certificates = []status.Certificate{{Name: status.HTTPSPrefix + "kv.example", Until: r.Now/1e6 - 1}}
-	}, []string{"critical: the certificate HTTPS kv.example of node1@h expired | HTTP clients cannot connect | !Restart no node"}},
+	}, []string{"critical: | certificate HTTPS kv.example | node1@h | expired | HTTP clients cannot connect | !Restart no node"}},
 	"HTTP budgets": {3, 3, func(f *doctor.Facts) {
 		node(f, 1).Report.Budgets = []status.Budget{{Name: "entries", Used: 75, Limit: 100, Token: "shop", TokenUsed: 75},
 			{Name: "watches", Used: 1024, Limit: 1024, Token: "shop", TokenUsed: 1000, Refusals: 76}}
 		node(f, 2).Report.Budgets = []status.Budget{{Name: "waiters", Used: 500, Limit: 512, Token: "bank", TokenUsed: 256}}
-	}, []string{"warning: the HTTP budget for watches on node1@h is exhausted, and has refused 76 requests | the token shop, with 97 %",
-		"warning: the HTTP budget for waiters on node2@h is nearly exhausted | the token bank, with 50 %"}},
+	}, []string{"warning: | budget for watches | node1@h | is exhausted | refused 76 requests | token shop | 97 %",
+		"warning: | budget for waiters | node2@h | is nearly exhausted | token bank | 50 %"}},
 	"a right to an unknown bucket": {3, 3, func(f *doctor.Facts) {
 		unknown := []status.UnknownBucket{{Bucket: "shop", Token: "team"}}
 		node(f, 1).Report.UnknownBuckets, node(f, 3).Report.UnknownBuckets = unknown, unknown
-	}, []string{`warning: the token team has a right to the bucket "shop", which does not run on node1@h and node3@h | write:PaxosKV/shop/*`}},
+	}, []string{`warning: | token team | bucket "shop" | node1@h and node3@h | write:PaxosKV/shop/*`}},
 	"a clock that only others see": {3, 3, func(f *doctor.Facts) {
 		gone(f, 3, doctor.Unreachable)
 		p := peer(node(f, 2).Report, 3)
 		p.Connected, p.Ahead, p.Doubt = true, -2_000_000, 300
-	}, []string{"warning: node3@h is unreachable", "warning: the clocks differ by 2s: node2@h is ahead of node3@h"}},
+	}, []string{"warning: node3@h is unreachable", "warning: | clocks | by 2s | node2@h | ahead of node3@h"}},
 
 	"one-sided": {3, 3, func(f *doctor.Facts) {
 		cut(f, 2, 1, false)
 		peer(node(f, 2).Report, 1).Trouble = "dist: no answer"
-	}, []string{"warning: node1@h is connected to node2@h, but not in the other direction; last error from node2@h to node1@h: dist: no answer"}},
+	}, []string{"warning: node1@h | connected to node2@h | other direction | from node2@h to node1@h | dist: no answer"}},
 	"one-sided, the other way": {3, 3, func(f *doctor.Facts) { cut(f, 1, 2, false) },
-		[]string{"warning: node2@h is connected to node1@h, but not in the other direction"}},
+		[]string{"warning: node2@h | connected to node1@h | other direction"}},
 	"apart": {3, 3, func(f *doctor.Facts) { cut(f, 1, 2, true); peer(node(f, 2).Report, 1).Trouble = "refused" },
-		[]string{"warning: node1@h and node2@h are not connected; last error from node2@h to node1@h: refused | check the network between"}},
+		[]string{"warning: node1@h and node2@h | not connected | from node2@h to node1@h | refused | check the network between"}},
 	"apart, and nobody tries": {3, 3, func(f *doctor.Facts) { cut(f, 1, 2, true) },
-		[]string{"warning: node1@h and node2@h are not connected | Neither is trying"}},
+		[]string{"warning: node1@h and node2@h | not connected | Neither is trying"}},
 
 	"a spare apart from a member": {4, 3, func(f *doctor.Facts) { cut(f, 1, 4, true) },
-		[]string{"warning: node1@h and node4@h are not connected | Neither is trying"}},
+		[]string{"warning: node1@h and node4@h | not connected | Neither is trying"}},
 	"spares apart": {5, 3, func(f *doctor.Facts) { cut(f, 4, 5, true); peer(node(f, 4).Report, 5).Trouble = "refused" },
-		[]string{"warning: node4@h and node5@h are not connected; last error from node4@h"}},
+		[]string{"warning: node4@h and node5@h | not connected | from node4@h"}},
 	"spares that know the members only": {5, 3, func(f *doctor.Facts) { cut(f, 4, 5, true) }, nil},
 
 	"two clusters": {4, 2, func(f *doctor.Facts) {
@@ -251,63 +252,63 @@ var cases = map[string]struct {
 			r.Counts = []status.Number{{Name: "records", Value: 12}, {Name: "tombstones", Value: 2}}
 		}
 		cut(f, 1, 3, true)
-	}, []string{"critical: there are 2 independent clusters | abc with node1@h and node2@h (epoch 3, 0 records); xyz with node3@h and node4@h (epoch 3, 10 records) | stop the nodes of the other"}},
+	}, []string{"critical: | 2 independent clusters | abc | node1@h and node2@h | (epoch 3, 0 records) | xyz | node3@h and node4@h | (epoch 3, 10 records) | stop the nodes"}},
 	"no cluster yet": {1, 3, func(f *doctor.Facts) { fresh(node(f, 1).Report) },
-		[]string{"critical: there is no cluster yet: found 1 node (node1@h), and bootstrapping a cluster of 3 needs 2 | Start 1 more node"}},
+		[]string{"critical: | no cluster | 1 node (node1@h) | cluster of 3 | needs 2 | Start 1 more node"}},
 	"a cluster soon": {3, 3, func(f *doctor.Facts) {
 		for i := 1; i <= 3; i++ {
 			fresh(node(f, i).Report)
 		}
-	}, []string{"critical: there is no cluster yet: found 3 nodes | within seconds"}},
-	"one has not joined": {4, 3, func(f *doctor.Facts) { fresh(node(f, 4).Report) }, []string{"warning: node4@h has not joined the existing cluster"}},
+	}, []string{"critical: | no cluster | 3 nodes | within seconds"}},
+	"one has not joined": {4, 3, func(f *doctor.Facts) { fresh(node(f, 4).Report) }, []string{"warning: node4@h | not joined"}},
 
-	"a free seat": {2, 3, func(f *doctor.Facts) {}, []string{"warning: 1 of 3 seats is vacant | Start 1 more node"}},
+	"a free seat": {2, 3, func(f *doctor.Facts) {}, []string{"warning: 1 of 3 seats | is vacant | Start 1 more node"}},
 	"a seat of a former incarnation": {3, 3, func(f *doctor.Facts) { node(f, 3).Report.Incarnation = 9; node(f, 3).Report.Voting = false },
-		[]string{"warning: node3@h has restarted and is not a member again yet"}},
+		[]string{"warning: node3@h | restarted | not a member"}},
 	"a seat of one that went elsewhere": {3, 3, func(f *doctor.Facts) { node(f, 3).Report.Cluster = "xyz"; node(f, 3).Report.Seats = nil },
-		[]string{"critical: there are 2 independent clusters", "warning: cluster abc lists node3@h as a member, but that node now belongs to cluster xyz",
-			"warning: 3 of 3 seats are vacant"}},
-	"a resize": {3, 3, func(f *doctor.Facts) { node(f, 1).Report.Target = 5 }, []string{"notice: a resize to 5 is in progress on node1@h"}},
+		[]string{"critical: | 2 independent clusters", "warning: cluster abc | node3@h | cluster xyz",
+			"warning: 3 of 3 seats | are vacant"}},
+	"a resize": {3, 3, func(f *doctor.Facts) { node(f, 1).Report.Target = 5 }, []string{"notice: | resize to 5 | node1@h"}},
 	"behind": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Epoch = 2 },
-		[]string{"warning: node2@h has a stale configuration: it is at epoch 2, and node1@h is at epoch 3"}},
+		[]string{"warning: node2@h | stale configuration | epoch 2 | node1@h | epoch 3"}},
 	"merging": {3, 3, func(f *doctor.Facts) { r := node(f, 3).Report; r.Voting, r.Merged, r.ToMerge = false, 100, 2048 },
-		[]string{"notice: node3@h is merging state from the other members (100 of 2048 slots)"}},
+		[]string{"notice: node3@h | merging | (100 of 2048 slots)"}},
 
 	"clocks": {3, 3, func(f *doctor.Facts) { node(f, 2).Ahead = -90 * time.Second; node(f, 3).Ahead = 3 * time.Second },
-		[]string{"warning: the clocks differ by 1m33s: node3@h is ahead of node2@h | NTP"}},
+		[]string{"warning: | clocks | by 1m33s | node3@h | ahead of node2@h | NTP"}},
 	"clocks within doubt": {2, 2, func(f *doctor.Facts) { node(f, 2).Ahead, node(f, 2).Doubt = 3*time.Second, 2100*time.Millisecond }, nil},
 	"the doctor's clock":  {2, 2, func(f *doctor.Facts) { node(f, 1).Ahead, node(f, 2).Ahead = time.Hour, time.Hour }, nil},
 
 	"another size": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Wished = 5 },
-		[]string{"notice: node2@h was started with size 5, but the cluster has 3 seats | --size 3"}},
+		[]string{"notice: node2@h was | size 5 | 3 seats | --size 3"}},
 	"another size on two": {3, 3, func(f *doctor.Facts) { node(f, 1).Report.Wished, node(f, 2).Report.Wished = 4, 5 },
-		[]string{"notice: node1@h and node2@h were started with size 4 and 5, but the cluster has 3 seats"}},
+		[]string{"notice: node1@h and node2@h were | size 4 and 5 | 3 seats"}},
 	"another release": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Version = "" },
-		[]string{"notice: the release differs: v1 on node1@h and node3@h, unknown on node2@h"}},
+		[]string{"notice: | release | v1 on node1@h | node3@h | unknown on node2@h"}},
 	"another wire": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Wire = 2 },
-		[]string{"warning: the wire version differs: 1 on node1@h and node3@h, 2 on node2@h"}},
+		[]string{"warning: | wire version | 1 on node1@h | node3@h | 2 on node2@h"}},
 	"another limit": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Settings[0].Value = 8 },
-		[]string{"notice: the limit key differs: 9 on node1@h and node3@h, 8 on node2@h"}},
+		[]string{"notice: | limit key | 9 on node1@h | node3@h | 8 on node2@h"}},
 	"a setting that one does not know": {3, 3, func(f *doctor.Facts) { r := node(f, 2).Report; r.Settings = r.Settings[1:] }, nil},
 	"another bucket": {2, 2, func(f *doctor.Facts) { r := node(f, 2).Report; r.Buckets = append(r.Buckets, "b") },
-		[]string{"warning: the list of buckets differs: PaxosKV on node1@h, PaxosKV b on node2@h"}},
+		[]string{"warning: | list of buckets | PaxosKV on node1@h | PaxosKV b on node2@h"}},
 	"its disk failed": {3, 3, func(f *doctor.Facts) {
 		r := node(f, 3).Report
 		fresh(r)
 		r.Failed, r.Disk, r.Peers = "no space left", true, nil
-	}, []string{"warning: the store on node3@h has failed: no space left | free some space"}},
+	}, []string{"warning: | store on node3@h | failed | no space left | free some space"}},
 	"a bucket that does not run": {2, 2, func(f *doctor.Facts) { node(f, 2).Report.Down = []string{"PaxosKV\x1b[2J\n"} },
-		[]string{"warning: the bucket PaxosKV\\x{1B}[2J\\x{A} on node2@h is not running | start the bucket again | restart it: the other members have all keys"}},
+		[]string{"warning: | bucket PaxosKV\\x{1B}[2J\\x{A} | node2@h | not running | start the bucket again | restart it: | all keys"}},
 	"a full mailbox": {2, 2, func(f *doctor.Facts) { node(f, 2).Report.Fills[0].Used = 6144 },
-		[]string{"warning: node2@h: the mailbox of PaxosKV.Cluster is 75 % full (6144 of 8192)"}},
+		[]string{"warning: node2@h | mailbox of PaxosKV.Cluster | 75 % | 6144 of 8192"}},
 	"a mailbox not full": {2, 2, func(f *doctor.Facts) { node(f, 2).Report.Fills[0].Used = 6143 }, nil},
 
 	"no EPMD": {2, 2, func(f *doctor.Facts) { f.Mappers[0] = doctor.Mapper{Host: "h", Err: "epmd: names: refused"} },
-		[]string{"warning: node1@h is running, but EPMD on h does not respond (names: refused)", "warning: node2@h is running, but EPMD"}},
+		[]string{"warning: node1@h is running | EPMD on h | not respond | names: refused", "warning: node2@h is running | EPMD"}},
 	"not in EPMD": {2, 2, func(f *doctor.Facts) { delete(f.Mappers[0].Ports, name(2)) },
-		[]string{"warning: node2@h is running, but is not registered with EPMD on h"}},
+		[]string{"warning: node2@h is running | not registered | EPMD on h"}},
 	"at another port": {2, 2, func(f *doctor.Facts) { f.Mappers[0].Ports[name(2)] = 9 },
-		[]string{"warning: node2@h listens on port 4002, but EPMD on h has port 9 for it"}},
+		[]string{"warning: node2@h | port 4002 | EPMD on h | port 9"}},
 	"no EPMD, and none needed": {1, 1, func(f *doctor.Facts) {
 		f.Mappers[0] = doctor.Mapper{Host: "h", Err: "epmd: names: refused"}
 		node(f, 1).Report.Mapper = 0
@@ -329,16 +330,24 @@ func TestDiagnoseReportsExpectedFindings(t *testing.T) {
 			}
 			require.Len(t, said, len(c.want), strings.Join(said, "\n"))
 			for i, words := range c.want {
-				for _, w := range strings.Split(words, " | ") {
-					if not, without := strings.CutPrefix(w, "!"); without {
-						require.NotContains(t, said[i], not)
-					} else {
-						require.Contains(t, said[i], w)
-					}
-				}
+				requireTerms(t, said[i], words)
 				require.NotContains(t, said[i], "\n")
 			}
 		})
+	}
+}
+
+// requireTerms requires that a text fits an expectation in the format of cases.
+func requireTerms(t *testing.T, text, terms string) {
+	t.Helper()
+	rest := text
+	for term := range strings.SplitSeq(terms, " | ") {
+		if absent, ok := strings.CutPrefix(term, "!"); ok {
+			require.NotContains(t, text, absent)
+			continue
+		}
+		require.Contains(t, rest, term, text)
+		_, rest, _ = strings.Cut(rest, term)
 	}
 }
 

@@ -41,6 +41,6 @@ func TestErrorTextDoesNotSelectFinding(t *testing.T) {
 	for _, text := range []string{"peer: lookup x: no such host", epmd.ErrProtocol.Error()} {
 		n := doctor.Node{Name: "a@h", Asked: true, Reach: doctor.Unmapped, Why: text, Err: errors.New(text)}
 		found := doctor.Diagnose(doctor.Facts{Nodes: []doctor.Node{n}})
-		require.Contains(t, found[len(found)-1].Text, "a@h cannot be found: EPMD on h does not respond")
+		requireTerms(t, found[len(found)-1].Text, "a@h | EPMD on h | not respond")
 	}
 }

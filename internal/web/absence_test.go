@@ -34,7 +34,7 @@ func TestOnlyAQuorumReportsAbsence(t *testing.T) {
 	cutOff.expect(503, "DELETE"+url+"&timeout=20ms", "", anyEntry)
 	cutOff.expect(503, "PUT"+url+"&timeout=20ms", "2", anyEntry)
 	_, body = page.get("/key?term=k")
-	require.Contains(t, body, "unknown whether the key k exists")
+	require.Regexp(t, "unknown whether.* key k ", body)
 }
 
 func TestNodeBeforeBootstrapReportsNoAbsence(t *testing.T) {

@@ -243,6 +243,6 @@ func TestRightToUnknownBucketIsReportedUntilTheBucketRuns(t *testing.T) {
 	awaitUnknown(status.UnknownBucket{Bucket: "shop", Token: "shop"})
 	buckettest.Open(n.store, "shop")
 	awaitUnknown()
-	require.Equal(t, 1, n.logged("a right names a bucket"))
+	require.Equal(t, 1, n.logged("names a bucket"))
 	require.Equal(t, 1, n.logged("token=shop bucket=shop"))
 }

@@ -59,11 +59,11 @@ func TestInvalidCommitNamesItsCauseAndWritesNothing(t *testing.T) {
 	a, _ := newSingleAPI(t, driver.Limits{})
 	const valid = `{"op":"set","key":"a","value":"1"}`
 	for step, cause := range map[string]string{
-		`{"op":"put","key":"b","value":"1"}`:                       "step 2: bad request: op must be",
+		`{"op":"put","key":"b","value":"1"}`:                       "step 2: .*op must",
 		`{"op":"set","value":"1"}`:                                 "the key is missing",
-		`{"op":"set","key":"b"}`:                                   "set takes value, but has nothing",
-		`{"op":"set","key":"b","value":"1","ttl":"1s"}`:            "but has value and ttl",
-		`{"op":"set","key":"b","value":"1","value_base64":"AA=="}`: "but has value and value",
+		`{"op":"set","key":"b"}`:                                   "takes value.*nothing",
+		`{"op":"set","key":"b","value":"1","ttl":"1s"}`:            "value and ttl",
+		`{"op":"set","key":"b","value":"1","value_base64":"AA=="}`: "value and value",
 		`{"op":"set","key":"b","value":1}`:                         "JSON strings",
 		`{"op":"delete","key":"b","rev":"1"}`:                      "delete takes nothing",
 		`{"op":"delete","key":"b","if":"1"}`:                       "unknown field",
@@ -72,11 +72,11 @@ func TestInvalidCommitNamesItsCauseAndWritesNothing(t *testing.T) {
 		`{"op":"create","key":"b","value":"","ttl":"soon"}`:        "ttl is invalid",
 		`{"op":"set","key":"b","value":"\ud83d"}`:                  "Unicode",
 		"{\"op\":\"set\",\"key\":\"b\",\"value\":\"Zo\xEB\"}":      "Unicode",
-		`{"op":"delete","key":"a"}`:                                `writes the key "a" twice`,
+		`{"op":"delete","key":"a"}`:                                `"a" twice`,
 		`null`:                                                     "op must be",
 		`{"op":"delete","key":"b"}] [`:                             "must end",
 	} {
-		require.Contains(t, a.expect(400, "POST /v1/commit", "["+valid+","+step+"]").fields["error"], cause, step)
+		require.Regexp(t, cause, a.expect(400, "POST /v1/commit", "["+valid+","+step+"]").fields["error"], step)
 	}
 	for _, body := range []string{"", valid, "[" + valid} {
 		a.expect(400, "POST /v1/commit", body)

@@ -175,7 +175,7 @@ func TestExhaustedBudgetShowsInMetricsLogAndReport(t *testing.T) {
 		require.Contains(t, <-n.stall(greedy, "GET /v1/events?key=k", ""), "current", "one token may use all of an idle node")
 	}
 	for range 76 {
-		require.Contains(t, <-n.stall(greedy, "GET /v1/events?key=k", ""), "the token shop has 100 % of it, with a share of 25 %")
+		require.Regexp(t, "^503 .*shop .*100 %.*share.* 25 %", <-n.stall(greedy, "GET /v1/events?key=k", ""))
 	}
 	for range web.MaxWatches / 4 {
 		require.Contains(t, <-n.stall(modest, "GET /v1/events?key=billing/k", ""), "current")

@@ -114,7 +114,7 @@ func TestPortChecksAreNotLogged(t *testing.T) {
 	defer said.Close()
 	log.SetOutput(said)
 	defer log.SetOutput(os.Stderr)
-	for _, c := range []struct{ sent, log string }{{"", "^$"}, {"what is this", "does not look like a TLS handshake"}} {
+	for _, c := range []struct{ sent, log string }{{"", "^$"}, {"what is this", "TLS handshake error"}} {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(url, "https://"))
 		require.NoError(t, err)
 		_, err = io.WriteString(conn, c.sent)

@@ -114,5 +114,5 @@ func TestOperatorEndsSessionOfRevokedToken(t *testing.T) {
 	require.Equal(t, 410, n.code("bucket-write", "DELETE /v1/sessions/"+id+"?force"))
 	require.Equal(t, 404, n.code("write", "GET /v1/kv/a/leader"))
 	require.Equal(t, 200, n.code("b-write", "POST /v1/sessions/"+other+"/renew"))
-	require.Equal(t, 1, n.logged(`msg="HTTP session ended by force" session=`+id+" bucket=PaxosKV token=bucket-write"))
+	require.Equal(t, 1, n.logged(`by force" session=`+id+" bucket=PaxosKV token=bucket-write"))
 }

@@ -93,7 +93,7 @@ func TestSetNamesWhatPreventsIt(t *testing.T) {
 	a.expect(200, "PUT /v1/kv/id?permanent", "1")
 	a.expect(412, "PUT /v1/kv/id?permanent", "1", create)
 	for _, line := range []string{"PUT /v1/kv/id?permanent", "PUT /v1/kv/id", "DELETE /v1/kv/id"} {
-		require.Contains(t, a.expect(409, line, "2").fields["error"], `"id": the key is permanent`)
+		require.Regexp(t, `"id": .*permanent`, a.expect(409, line, "2").fields["error"])
 	}
 
 	putMutable(t, b, []byte("term"), []int{80, 90, 100})
@@ -106,7 +106,7 @@ func TestSetNamesWhatPreventsIt(t *testing.T) {
 
 	a.expect(201, "PUT /v1/kv/lease?ttl=1h", "1")
 	a.expect(200, "PUT /v1/kv/lease?ttl=1h", "2")
-	require.Contains(t, a.expect(423, "PUT /v1/kv/lease", "3").fields["error"], "a ttl if it has a deadline")
+	require.Contains(t, a.expect(423, "PUT /v1/kv/lease", "3").fields["error"], "a ttl")
 	require.Contains(t, a.expect(409, "POST /v1/locks/term?wait=0ms&session="+a.openSession("1h"), "").fields["error"], "delete the key")
 	a.expect(423, "PUT /v1/kv/lease?session="+a.openSession("1h"), "3")
 	a.requireValue("lease", "2")

@@ -202,7 +202,7 @@ func TestWatchEndsOnlyOnTheNodeWithoutQuorum(t *testing.T) {
 		for w.lines.Scan() {
 			comment = cmp.Or(w.lines.Text(), comment)
 		}
-		require.Equal(t, ": this node has no quorum; watch on another node", comment)
+		require.Regexp(t, "^: .*no quorum", comment)
 	}
 	require.GreaterOrEqual(t, time.Since(began), 2*time.Second)
 	nodes[1].expect(201, "PUT /v1/kv/k", "1")

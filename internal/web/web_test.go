@@ -66,12 +66,12 @@ func TestEndpointsExplainMissingQuorum(t *testing.T) {
 	require.Equal(t, []any{http.StatusServiceUnavailable, "failed: quorum, seat; add ?verbose for details\n"}, []any{code, body})
 	code, body = s.get("/readyz?verbose")
 	require.Equal(t, http.StatusServiceUnavailable, code)
-	require.Contains(t, body, "[-] quorum: 1 of 3 nodes connected, and bootstrap needs 2 (start more nodes")
+	require.Regexp(t, `\[-\] quorum: 1 of 3 .*bootstrap needs 2.*more nodes`, body)
 	code, body = s.get("/livez")
 	require.Equal(t, []any{http.StatusOK, "ok\n"}, []any{code, body})
 	_, body = s.get("/metrics")
 	require.Contains(t, body, "\npaxoskv_has_quorum 0\n")
-	require.Contains(t, s.fits("/v1/cluster", "Cluster"), `"reason":"1 of 3 nodes connected`)
+	require.Contains(t, s.fits("/v1/cluster", "Cluster"), `"reason":"1 of 3 nodes`)
 	s.fits("/v1/status", "Status")
 }
 

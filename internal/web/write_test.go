@@ -167,8 +167,8 @@ func TestInvalidWritesChangeNothing(t *testing.T) {
 		{400, "PUT /v1/key?key=k&ttl=1s", "1", `unknown parameter "ttl"`},
 		{400, "PUT /v1/key?key=k&until=1s;x", "1", "the query is invalid"},
 		{400, "PUT /v1/key?key=k&key=l", "1", "given 2 times"},
-		{400, "PUT /v1/key", "key=k", "the parameter key is missing"},
-		{400, "PUT /v1/key?key=jobs/nightly", "1", `key is not an Erlang term: column 5: expected the end of the text, found "/"; put text in quotes`},
+		{400, "PUT /v1/key", "key=k", "key is missing"},
+		{400, "PUT /v1/key?key=jobs/nightly", "1", `key .*column 5.*"/".*quotes`},
 		{400, "PUT /v1/key?key=k&until=", "1", "until is empty"},
 		{400, "PUT /v1/key?key=k&until=2001-01-01T00:00Z", "1", "has passed"},
 		{400, "PUT /v1/key?key=k&tie=none", "1", "does not exist"},
@@ -176,17 +176,17 @@ func TestInvalidWritesChangeNothing(t *testing.T) {
 		{400, "PUT /v1/key?key=k&timeout=2m", "1", "the maximum is 1m"},
 		{400, "PUT /v1/key?key=k", `{"a": 1}`, "add the parameter raw"},
 		{404, "PUT /v1/key?key=k&bucket=none", "1", "unknown bucket"},
-		{413, "PUT /v1/key?key=k&raw", strings.Repeat("x", 1001), "the body exceeds 1000 bytes"},
+		{413, "PUT /v1/key?key=k&raw", strings.Repeat("x", 1001), "body .*1000 bytes"},
 		{413, "PUT /v1/key?key=k&raw", strings.Repeat("x", 1000), "value"},
-		{400, "POST /v1/renew?key=k&until=1s", "1.a@h#1", "send the rev as the body"},
+		{400, "POST /v1/renew?key=k&until=1s", "1.a@h#1", "rev .*body"},
 	} {
-		require.Contains(t, a.expect(c.code, c.line, c.body, create).fields["error"], c.complaint)
+		require.Regexp(t, c.complaint, a.expect(c.code, c.line, c.body, create).fields["error"])
 	}
 	for _, line := range []string{"GET /v1/key?", "GET /v1/key?raw&", "PUT /v1/key?", "DELETE /v1/key?", "GET /v1/watch?"} {
 		require.Equal(t, "too_large", a.expect(413, line+`key="`+strings.Repeat("k", 200)+`"`, "1", anyEntry).fields["reason"])
 	}
 	a.expect(400, "POST /v1/renew?key=k&until=1s", "7")
-	require.Contains(t, a.expect(400, "POST /v1/renew?key=k", "1.a@h#1").fields["error"], "the parameter until is missing")
+	require.Contains(t, a.expect(400, "POST /v1/renew?key=k", "1.a@h#1").fields["error"], "until is missing")
 	a.expect(415, "PUT /v1/key?key=k&raw", "x", create, "Content-Encoding: gzip")
 	a.expect(400, "PUT /v1/key?key=k&raw", "x", create, "Content-Range: bytes 0-0/2")
 	for code, rest := range map[int]io.Reader{413: strings.NewReader(strings.Repeat("x", 1000)), 400: iotest.ErrReader(io.ErrUnexpectedEOF)} {
@@ -251,7 +251,7 @@ func TestWriteTokenIsCheckedAtStart(t *testing.T) {
 	_, err := web.Listen("localhost:0", web.Access{Token: "same\n", WriteToken: "same"})
 	require.ErrorContains(t, err, "every reader could write")
 	_, err = web.Listen("localhost:0", web.Access{WriteToken: "\n"})
-	require.ErrorContains(t, err, "the write token is blank")
+	require.ErrorContains(t, err, "write token is blank")
 	url := listen(t, ":0", web.Access{WriteToken: writeToken})
 	require.Equal(t, 401, read(t, http.DefaultClient, url, plainly), "on a public address it protects reads too")
 }

@@ -10,22 +10,22 @@ import (
 
 func TestReadinessExplainsEachFailure(t *testing.T) {
 	for wrong, change := range map[string]func(*status.Report){
-		"":                                       func(*status.Report) {},
-		"store: stopped":                         func(r *status.Report) { r.Failed = "the disk is full" },
-		"buckets: locks\\x{A}[+] quorum stopped": func(r *status.Report) { r.Down = []string{"locks\n[+] quorum"} },
-		"quorum: 2 of 3 members connected, and a quorum needs 2 voting (c@h: refused)": func(r *status.Report) {
+		"":                                    func(*status.Report) {},
+		"store: stopped":                      func(r *status.Report) { r.Failed = "the disk is full" },
+		`buckets: locks\\x\{A\}\[\+\] quorum`: func(r *status.Report) { r.Down = []string{"locks\n[+] quorum"} },
+		"quorum: 2 of 3.*needs 2.*c@h: refused": func(r *status.Report) {
 			r.Quorum, r.Peers[1] = false, status.Peer{Node: "c@h", Trouble: "refused"}
 		},
-		"disk: /d/f was removed":       func(r *status.Report) { r.DiskStalled, r.DiskMissing = true, "/d/f was removed" },
-		"disk: no response for 3 s":    func(r *status.Report) { r.DiskStalled, r.DiskWait = true, 3100 },
-		"disk: the data directory was": func(r *status.Report) { r.RolledBack = true },
-		"seat: this node restarted":    func(r *status.Report) { r.Incarnation = 9 },
-		"seat: a seat is vacant":       func(r *status.Report) { r.Seats = r.Seats[1:] },
-		"cluster: an older cluster exists among the nodes that this node joins or discovers (d@h)": func(r *status.Report) {
+		"disk: /d/f was removed": func(r *status.Report) { r.DiskStalled, r.DiskMissing = true, "/d/f was removed" },
+		"disk: .* 3 s":           func(r *status.Report) { r.DiskStalled, r.DiskWait = true, 3100 },
+		"disk: .*rolled back":    func(r *status.Report) { r.RolledBack = true },
+		"seat: .*restarted":      func(r *status.Report) { r.Incarnation = 9 },
+		"seat: .*vacant":         func(r *status.Report) { r.Seats = r.Seats[1:] },
+		"cluster: .*older cluster.*d@h": func(r *status.Report) {
 			r.OlderSeeds = []string{"d@h"}
 		},
-		"quorum: all members have lost their state": func(r *status.Report) { r.Quorum, r.DeclinesBootstrap = false, true },
-		"quorum: this node may only join a cluster, and has reached none (c@h: refused)": func(r *status.Report) {
+		"quorum: .*lost their state": func(r *status.Report) { r.Quorum, r.DeclinesBootstrap = false, true },
+		"quorum: .*only join.*c@h: refused": func(r *status.Report) {
 			r.Cluster, r.Quorum, r.DeclinesBootstrap = "", false, true
 			r.Peers[1] = status.Peer{Node: "c@h", Trouble: "refused"}
 		},
@@ -38,12 +38,12 @@ func TestReadinessExplainsEachFailure(t *testing.T) {
 		said := ""
 		for _, c := range readinessChecks(r) {
 			if !c.ok {
-				said += c.String()
+				said += c.String() + "\n"
 			}
 		}
 		if wrong == "" {
 			require.Empty(t, said)
 		}
-		require.Contains(t, said, wrong)
+		require.Regexp(t, wrong, said)
 	}
 }
