@@ -14,6 +14,7 @@ import (
 )
 
 func TestOnlyAQuorumReportsAbsence(t *testing.T) {
+	t.Parallel()
 	parts.Long(t)
 	net, buckets := buckettest.NewNet(t, 3, 3, nil)
 	cutOff, connected := newAPI(t, buckets[0].Store()), newAPI(t, buckets[1].Store())
@@ -38,6 +39,7 @@ func TestOnlyAQuorumReportsAbsence(t *testing.T) {
 }
 
 func TestNodeBeforeBootstrapReportsNoAbsence(t *testing.T) {
+	t.Parallel()
 	parts.Long(t) // the listing waits for a quorum
 	n := apptest.Node(t, app.New(app.Options{Size: 3}))
 	for _, path := range []string{"/v1/key?key=k", "/v1/keys"} {

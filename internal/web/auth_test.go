@@ -131,6 +131,7 @@ func (n *guardedNode) openSession(name string) string {
 }
 
 func TestEveryRouteWithEveryKindOfToken(t *testing.T) {
+	t.Parallel()
 	const (
 		bucketWriters = "write all-write bucket-write"
 		aWriters      = bucketWriters + " a-write"
@@ -190,6 +191,7 @@ func TestEveryRouteWithEveryKindOfToken(t *testing.T) {
 }
 
 func TestAccessFileNeedsCredentialsThatNoBrowserForges(t *testing.T) {
+	t.Parallel()
 	n := startGuarded(t, "")
 	require.Equal(t, 401, n.code("none", "GET /v1/kv"), "also on loopback")
 	asPassword := func(r *http.Request) { r.SetBasicAuth("", n.secrets["a-write"]) }
@@ -200,6 +202,7 @@ func TestAccessFileNeedsCredentialsThatNoBrowserForges(t *testing.T) {
 }
 
 func TestSessionServesOnlyItsToken(t *testing.T) {
+	t.Parallel()
 	n := startGuarded(t, "")
 	id := n.openSession("a-write")
 	for _, line := range []string{"POST /v1/sessions/%s/renew", "PUT /v1/kv/a/k?session=%s", "POST /v1/locks/a/l?session=%s",
@@ -213,6 +216,7 @@ func TestSessionServesOnlyItsToken(t *testing.T) {
 }
 
 func TestRevocationEndsWatchesAndIsLogged(t *testing.T) {
+	t.Parallel()
 	n := startGuarded(t, "")
 	require.Equal(t, 403, n.code("a-write", "GET /v1/kv/b/k"))
 	require.Equal(t, 1, n.logged(`msg="HTTP request rejected" token=a-write`))

@@ -15,6 +15,7 @@ import (
 )
 
 func TestCommitOfTextKeys(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	session := a.expect(201, "POST /v1/sessions?ttl=1h", "").fields["id"].(string)
 	token := int64(a.expect(200, "POST /v1/locks/leader?session="+session, "me").fields["token"].(float64))
@@ -47,6 +48,7 @@ func TestCommitOfTextKeys(t *testing.T) {
 }
 
 func TestCommitOfTerms(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	a.expect(204, "POST /v1/commit?terms", `[{"op":"set","key":"{job,1}","value":"[a]"}, {"op":"set","key":"<<\"n\">>","value":"7"}]`)
 	require.Equal(t, "[a]", a.expect(200, "GET /v1/key?key={job,1}", "").fields["value"])
@@ -56,6 +58,7 @@ func TestCommitOfTerms(t *testing.T) {
 }
 
 func TestInvalidCommitNamesItsCauseAndWritesNothing(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	const valid = `{"op":"set","key":"a","value":"1"}`
 	for step, cause := range map[string]string{
@@ -88,6 +91,7 @@ func TestInvalidCommitNamesItsCauseAndWritesNothing(t *testing.T) {
 }
 
 func TestCommitNeedsRightsForEachStep(t *testing.T) {
+	t.Parallel()
 	n := startGuarded(t, "")
 	commit := func(token, steps string) int {
 		return n.code(token, "POST /v1/commit", func(r *http.Request) { r.Body = io.NopCloser(strings.NewReader("[" + steps + "]")) })

@@ -64,6 +64,7 @@ func (v variation) requests() (all []*http.Request) {
 }
 
 func TestSameCauseHasSameStatusOnEveryRoute(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{Key: 200})
 	valid := variation{key: "k", tag: a.expect(201, "PUT /v1/kv/k?permanent", "1").etag, session: a.openSession("1h")}
 	isWrite := func(r *http.Request) bool { return r.Method != "GET" }
@@ -99,6 +100,7 @@ func TestSameCauseHasSameStatusOnEveryRoute(t *testing.T) {
 }
 
 func TestEveryRouteAcceptsTagFromCompressingProxy(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	for i, format := range []string{`W/"%s"`, `"%s-gzip"`, `W/"%s--br"`} {
 		v := variation{only: "TAG"}
@@ -113,6 +115,7 @@ func TestEveryRouteAcceptsTagFromCompressingProxy(t *testing.T) {
 }
 
 func TestRoutingAndAuthenticationErrorsAreJSON(t *testing.T) {
+	t.Parallel()
 	n := startGuarded(t, "r3ad")
 	const toRead, toWrite = `Basic realm="PaxosKV", Bearer realm="PaxosKV"`, `Bearer realm="PaxosKV writes"`
 	for _, c := range []struct{ token, line, want, allow, challenge string }{
@@ -142,6 +145,7 @@ func TestRoutingAndAuthenticationErrorsAreJSON(t *testing.T) {
 
 // Without a quorum, the store returns the cause with which the context was canceled.
 func TestUnknownErrorOfChangeIsIndeterminate(t *testing.T) {
+	t.Parallel()
 	parts.Long(t)
 	net, buckets := buckettest.NewNet(t, 2, 2, nil)
 	net.Cut(buckets[0], buckets[1], true)
@@ -171,6 +175,7 @@ func TestManualHasEveryReason(t *testing.T) {
 }
 
 func TestBucketThatIsDownIsUnavailableAndNotUnknown(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	b.Close(bucket.Learner)
 	for _, line := range []string{"GET /v1/kv/k", "PUT /v1/kv/k", "POST /v1/sessions/ID/renew"} {

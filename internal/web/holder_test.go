@@ -8,13 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 func TestHolderOfLockIsReadAsText(t *testing.T) {
+	t.Parallel()
 	parts.Long(t)
-	kv := paxoskvtest.Start(t, 1).Store(0)
+	kv := apptest.Cluster(t, 1).Store(0)
 	a := api{t, kv.WritableHandler(writeToken)}
 	node := a.expect(200, "GET /v1/status", "").fields["node"].(string)
 	for i, c := range []struct {

@@ -14,6 +14,7 @@ import (
 )
 
 func TestLocationNamesWhatWasCreated(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	buckettest.Open(b.Store(), "jobs")
 	for _, mount := range []string{"", "/store"} {
@@ -44,6 +45,7 @@ func TestLocationNamesWhatWasCreated(t *testing.T) {
 }
 
 func TestLocationIsOmittedForLongKeyAndReplacement(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	require.Empty(t, a.expect(201, "PUT /v1/kv/"+strings.Repeat("a/", 400), "1").Header().Get("Location"))
 	require.NotEmpty(t, a.expect(201, "PUT /v1/kv/k", "1").Header().Get("Location"))

@@ -19,6 +19,7 @@ import (
 var smallLimits = driver.Limits{Key: 1 << 10, Value: 128 << 10, UnderWay: 1 << 20}
 
 func TestStalledUploadsDelayOnlyLargeBodies(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, smallLimits)
 	large := strings.Repeat("x", smallLimits.Value/2)
 	var uploads sync.WaitGroup
@@ -77,6 +78,7 @@ func TestWatchersShareOneFormattedEvent(t *testing.T) {
 }
 
 func TestWatchWithoutMemoryGetsMissedAndTheEntry(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, smallLimits)
 	var watches []*events
 	for key := range 2 {
@@ -100,6 +102,7 @@ func TestWatchWithoutMemoryGetsMissedAndTheEntry(t *testing.T) {
 }
 
 func TestCommitsOnLargeValuesWaitNeitherForThemselvesNorInACycle(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, smallLimits)
 	var conditions, deletes []string
 	for key := range 20 {
@@ -125,6 +128,7 @@ func TestCommitsOnLargeValuesWaitNeitherForThemselvesNorInACycle(t *testing.T) {
 }
 
 func TestTextListingOfLargeTermsDoesNotWaitForItself(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, smallLimits)
 	for key := range 8 {
 		putMutable(t, b, fmt.Append(nil, key), strings.Repeat("\x81", 20<<10))

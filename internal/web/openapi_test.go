@@ -94,17 +94,31 @@ func lookUp(from object, path ...string) object {
 	return lookUp(next, path[1:]...)
 }
 
-func requireFits(t *testing.T, schema object, text string) {
+// compiledSchemas has the results of compile, by the text of the schema. A compilation takes much
+// longer than a request.
+var compiledSchemas sync.Map
+
+func compile(t testing.TB, schema object) *jsonschema.Schema {
 	t.Helper()
+	text := fmt.Sprint(schema)
+	if known, ok := compiledSchemas.Load(text); ok {
+		return known.(*jsonschema.Schema)
+	}
 	c := jsonschema.NewCompiler()
 	schema = maps.Clone(schema)
 	schema["components"] = description()["components"] // for its references
 	require.NoError(t, c.AddResource("schema.json", schema))
 	compiled, err := c.Compile("schema.json")
 	require.NoError(t, err)
+	compiledSchemas.Store(text, compiled)
+	return compiled
+}
+
+func requireFits(t testing.TB, schema object, text string) {
+	t.Helper()
 	value, err := jsonschema.UnmarshalJSON(strings.NewReader(text))
 	require.NoError(t, err)
-	require.NoError(t, compiled.Validate(value), text)
+	require.NoError(t, compile(t, schema).Validate(value), text)
 }
 
 const writeToken = "wr1te"
@@ -198,6 +212,7 @@ func describedPath(path string) string {
 // The routes that exist are the described ones, need the described token, and accept the described
 // parameters.
 func TestOpenAPIDescribesRoutesAndReasons(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	paths := lookUp(description(), "paths")
 	for _, pattern := range web.Patterns(b.Store()) {

@@ -16,6 +16,7 @@ import (
 )
 
 func TestEveryRouteRejectsUnknownAndMalformedParameters(t *testing.T) {
+	t.Parallel()
 	_, b := newSingleAPI(t, driver.Limits{})
 	h := web.Handler(b.Store(), web.Options{WriteToken: writeToken, Profiles: http.DefaultServeMux})
 	code := func(line string) int {
@@ -38,6 +39,7 @@ func TestEveryRouteRejectsUnknownAndMalformedParameters(t *testing.T) {
 
 // curl sends -d as the body, also with -X GET or -X DELETE.
 func TestParametersInBodyAreRejected(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	a.expect(201, "PUT /v1/key?key=k&mutable&_=1", "1", create)
 	a.expect(400, "GET /v1/keys", "prefix=x")
@@ -65,6 +67,7 @@ func listKeys(t *testing.T, a api, query string) (keys []string) {
 }
 
 func TestSortedKeysArePagedInKeyOrder(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	for _, key := range []string{"b", "a/2", "a/10", "a/1"} {
 		_, err := bucket.Propose(t.Context(), b, bucket.Query{Key: key, Value: 1})
@@ -77,6 +80,7 @@ func TestSortedKeysArePagedInKeyOrder(t *testing.T) {
 }
 
 func TestKeysWithPrefixListsOnlyThoseKeys(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	var want []string
 	for i := range 20 {

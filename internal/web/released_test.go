@@ -13,6 +13,7 @@ import (
 // This file has unusual requests for which release 0.3 had the correct result.
 
 func TestBodyWithoutParametersIsIgnored(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	for _, body := range []string{`{"by":"cleanup"}`, "by=cleanup", "reason: old", "timeout=5s",
 		`{"bucket":"PaxosKV","key":"k"}`, `{"audit":{"bucket":"logs"}}`} {
@@ -25,6 +26,7 @@ func TestBodyWithoutParametersIsIgnored(t *testing.T) {
 }
 
 func TestConditionsOnDatesAreIgnored(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	const date = ": Sat, 01 Jan 2000 00:00:00 GMT"
 	for _, name := range []string{"If-Modified-Since", "If-Range", "If-Unmodified-Since"} {
@@ -39,6 +41,7 @@ func TestConditionsOnDatesAreIgnored(t *testing.T) {
 }
 
 func TestValidUTF8IsAcceptedWithAnyLabel(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	send := func(line, body string, headers ...string) int {
 		r := newRequest(line, strings.NewReader(body), headers...)
@@ -52,6 +55,7 @@ func TestValidUTF8IsAcceptedWithAnyLabel(t *testing.T) {
 }
 
 func TestSpacesAroundTermAreIgnored(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	for sent, key := range map[string]string{"%20a": "a", "+b": "b", "c%20": "c", "%2049": "49",
 		"+%7Bd%7D+": "{d}", "+%22e%22+": `"e"`} {

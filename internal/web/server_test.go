@@ -178,6 +178,7 @@ func TestClientCertificateGrantsAccess(t *testing.T) {
 
 // Go's client fails a request whose new connection has a response before the request is written.
 func TestShutdownWaitsForFirstRequestOfConnection(t *testing.T) {
+	t.Parallel()
 	s, err := web.Listen("127.0.0.1:0", web.Access{})
 	require.NoError(t, err)
 	defer s.Close()

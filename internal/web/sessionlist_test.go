@@ -55,6 +55,7 @@ func TestMetricsFollowSessionsOfOtherNodes(t *testing.T) {
 }
 
 func TestSessionsAreListedWithTheirKeys(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	require.Equal(t, object{"sessions": []any{}, "next": ""}, a.expect(200, "GET /v1/sessions", "").fields)
 	ids := []string{a.openSession("1h"), a.openSession("1h"), a.openSession("1h")}

@@ -58,6 +58,7 @@ func clusterAPIs(t *testing.T, c *paxoskvtest.Cluster, nodes int) (all []api) {
 }
 
 func TestRenewalChangesNoKeyOfTheSession(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	id := a.openSession("1h")
 	set := a.expect(201, "PUT /v1/kv/services/a?session="+id, "1")
@@ -84,6 +85,7 @@ func TestRenewalChangesNoKeyOfTheSession(t *testing.T) {
 }
 
 func TestKeysAreErasedOnEveryNodeWhenSessionIsClosed(t *testing.T) {
+	t.Parallel()
 	nodes := clusterAPIs(t, storetest.WithSpare(t), 4)
 	for i := range 32 {
 		opener, closer, reader := nodes[i%4], nodes[i/4%4], nodes[(i+1+i/16)%4]
@@ -97,6 +99,7 @@ func TestKeysAreErasedOnEveryNodeWhenSessionIsClosed(t *testing.T) {
 }
 
 func TestLockIsIdempotentAndBelongsToItsSession(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	mine, other := " /v1/locks/leader?session="+a.openSession("1h"), " /v1/locks/leader?session="+a.openSession("1h")
 	token := a.expect(200, "POST"+mine, "10.0.0.1").fields["token"]
@@ -118,6 +121,7 @@ func TestLockIsIdempotentAndBelongsToItsSession(t *testing.T) {
 }
 
 func TestUnlockReleasesOnlyTheTokenThatItNames(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	lock := " /v1/locks/leader?session=" + a.openSession("1h")
 	acquire := func() (unlock string) {
@@ -134,6 +138,7 @@ func TestUnlockReleasesOnlyTheTokenThatItNames(t *testing.T) {
 }
 
 func TestWaiterLeavesWithItsClientOrItsSession(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	const lock = "POST /v1/locks/k?wait=50s&session="
 	holder, closing := a.openSession("1h"), a.openSession("1h")
@@ -150,6 +155,7 @@ func TestWaiterLeavesWithItsClientOrItsSession(t *testing.T) {
 }
 
 func TestExpiredSessionPassesItsLockOn(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	var expiring string
 	expect.Eventually(t, "a lock before the session expires", func() bool {
@@ -193,6 +199,7 @@ func TestSessionsAndGoShareOneQueue(t *testing.T) {
 }
 
 func TestLocksOfSessionsExcludeEachOtherAcrossNodes(t *testing.T) {
+	t.Parallel()
 	nodes := clusterAPIs(t, storetest.WithSpare(t), 4)
 	var mu sync.Mutex
 	var tokens []float64
@@ -258,6 +265,7 @@ func TestSessionsAndWaitersAreLimited(t *testing.T) {
 }
 
 func TestTextRoutesFailWithoutQuorum(t *testing.T) {
+	t.Parallel()
 	parts.Long(t)
 	c := apptest.Cluster(t, 3)
 	a := clusterAPIs(t, c, 1)[0]

@@ -13,6 +13,7 @@ import (
 )
 
 func TestInputThatWouldChangeIsRefusedWithItsCause(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	for key, cause := range map[string]string{
 		"sale%10": "%25", "%22sale%10%22": "%25", "sale%2510": "comment", "50%": "%25", "%22Zo%EB%22": "not UTF-8",
@@ -43,6 +44,7 @@ func TestInputThatWouldChangeIsRefusedWithItsCause(t *testing.T) {
 }
 
 func TestNonASCIITextComesOutAsItWentIn(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	w := a.watch("")
 	w.expect("current")
@@ -73,6 +75,7 @@ func TestNonASCIITextComesOutAsItWentIn(t *testing.T) {
 }
 
 func TestMangledConditionNamesItsCause(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	lease := a.expect(201, "PUT /v1/key?key=k&until=1h", "1", create)
 	require.Contains(t, a.expect(400, "PUT /v1/key?key=k", "2", `If-None-Match: "*"`).fields["error"], "without quotes")

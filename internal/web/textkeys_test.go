@@ -48,6 +48,7 @@ func fieldOfEach(entries []object, name string) (values []any) {
 }
 
 func TestTextKeyIsSetReadAndDeleted(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	const url = " /v1/kv/app/config"
 	a.expect(404, "GET"+url, "")
@@ -74,6 +75,7 @@ func TestTextKeyIsSetReadAndDeleted(t *testing.T) {
 }
 
 func TestTextConditionAcceptsTagFromCompressingProxy(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	for _, format := range []string{`If-Match: W/"%s"`, `If-Match: "%s-gzip"`, `If-Match: "other", W/"%s--br"`} {
 		first := fmt.Sprintf(format, a.expect(201, "PUT /v1/kv/k", "1").fields["rev"])
@@ -88,6 +90,7 @@ func TestTextConditionAcceptsTagFromCompressingProxy(t *testing.T) {
 }
 
 func TestSetNamesWhatPreventsIt(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	a.expect(201, "PUT /v1/kv/id?permanent", "1")
 	a.expect(200, "PUT /v1/kv/id?permanent", "1")
@@ -116,6 +119,7 @@ func TestSetNamesWhatPreventsIt(t *testing.T) {
 }
 
 func TestKeyInPathIsNeverCleaned(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	keys := []any{".", "..", "/a", "50%", "a+b c", "a/", "a/../b", "a/./b", "a//b", "a/b", "b", "user:1", "é?#"}
 	escape := strings.NewReplacer("%", "%25", " ", "%20", "?", "%3F", "#", "%23").Replace
@@ -138,6 +142,7 @@ func TestKeyInPathIsNeverCleaned(t *testing.T) {
 }
 
 func TestTextListingHasOnlyTextKeys(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	bytes := strings.Repeat("\xff\x00", 5000)
 	for _, pair := range [][2]any{{[]byte(""), []byte("empty")}, {[]byte("p/\x01"), []byte("")}, {[]byte("p/bytes"), []byte(bytes)},
@@ -152,6 +157,7 @@ func TestTextListingHasOnlyTextKeys(t *testing.T) {
 }
 
 func TestPrefixDeleteKeepsHeldAndPermanentKeys(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	for i := range 100 {
 		a.expect(201, fmt.Sprint("PUT /v1/kv/p/", i), "1")
@@ -169,6 +175,7 @@ func TestPrefixDeleteKeepsHeldAndPermanentKeys(t *testing.T) {
 }
 
 func TestTextWatchNeedsOnlyReadAccess(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	first := a.expect(201, "PUT /v1/kv/p/a", "two\nlines").fields
 	first["event"], first["value"] = "chosen", "two\nlines"
@@ -192,6 +199,7 @@ func TestTextWatchNeedsOnlyReadAccess(t *testing.T) {
 }
 
 func TestOnlyARevOverridesTheHolderOfAKey(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	holder, other := a.expect(201, "POST /v1/sessions?ttl=1h", "").fields["id"], a.expect(201, "POST /v1/sessions?ttl=1h", "").fields["id"]
 	a.expect(200, fmt.Sprint("POST /v1/locks/leader?session=", holder), "first")

@@ -11,6 +11,7 @@ import (
 )
 
 func TestTextListingShowsTiesOnRequest(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	var want []any
 	for i, query := range []string{"", "permanent", "ttl=1h", "session=" + a.openSession("1h")} {
@@ -24,6 +25,7 @@ func TestTextListingShowsTiesOnRequest(t *testing.T) {
 }
 
 func TestTextListingOmitsValuesOrOnlyCounts(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	const large = 5 // they fill several pages
 	for i := range large {
@@ -47,6 +49,7 @@ func TestTextListingOmitsValuesOrOnlyCounts(t *testing.T) {
 }
 
 func TestValidJSONHasItsTypeForClientThatPrefersIt(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	const json, bytes, targets = "application/json", "application/octet-stream", ` [{"targets": ["a:1"]}]` + "\r\n"
 	typeOf := func(value, accept string) string {

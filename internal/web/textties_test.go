@@ -15,6 +15,7 @@ import (
 func (r response) ties() string { return r.Header().Get("PaxosKV-Ties") }
 
 func TestTextPutShowsTiesOfKey(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	require.Equal(t, "permanent", a.expect(201, "PUT /v1/kv/p?permanent", "1").ties())
 	mutable := a.expect(200, "PUT /v1/kv/m", "2", "If-Match:"+a.expect(201, "PUT /v1/kv/m", "1").etag)

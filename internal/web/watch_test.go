@@ -90,6 +90,7 @@ func (e *events) expect(want string) (fields object) {
 }
 
 func TestWatchStreamsChangesAndRestartsAfterReconnect(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	const url = " /v1/key?key={job,1}&raw"
 	first := a.expect(201, "PUT"+url+"&mutable", "two\nlines", create).fields
@@ -120,6 +121,7 @@ func TestWatchStreamsChangesAndRestartsAfterReconnect(t *testing.T) {
 }
 
 func TestSlowWatcherGetsMissedAndTheLatestValue(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	w := a.watch("?key=1")
 	w.expect("current")

@@ -1,7 +1,6 @@
 package web_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -13,7 +12,6 @@ import (
 	"github.com/ergo-services/ergo/node"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
-	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
@@ -45,22 +43,13 @@ func (s site) get(path string) (int, string) {
 // fits requires a response to match the OpenAPI schema.
 func (s site) fits(path, schema string) string {
 	s.t.Helper()
-	_, description := s.get("/v1/openapi.json")
-	document, err := jsonschema.UnmarshalJSON(bytes.NewBufferString(description))
-	require.NoError(s.t, err)
-	closeSchemas(document)
-	c := jsonschema.NewCompiler()
-	require.NoError(s.t, c.AddResource("openapi.json", document))
-	compiled, err := c.Compile("openapi.json#/components/schemas/" + schema)
-	require.NoError(s.t, err)
 	_, body := s.get(path)
-	value, err := jsonschema.UnmarshalJSON(bytes.NewBufferString(body))
-	require.NoError(s.t, err)
-	require.NoError(s.t, compiled.Validate(value), body)
+	requireFits(s.t, object{"$ref": "#/components/schemas/" + schema}, body)
 	return body
 }
 
 func TestEndpointsExplainMissingQuorum(t *testing.T) {
+	t.Parallel()
 	s := serve(t, apptest.Node(t, app.New(app.Options{Size: 3})))
 	code, body := s.get("/readyz")
 	require.Equal(t, []any{http.StatusServiceUnavailable, "failed: quorum, seat; add ?verbose for details\n"}, []any{code, body})
@@ -76,6 +65,7 @@ func TestEndpointsExplainMissingQuorum(t *testing.T) {
 }
 
 func TestStatusOfWaitingJoinerFitsReleasedSchema(t *testing.T) {
+	t.Parallel()
 	serve(t, apptest.Node(t, app.New(app.Options{NoBootstrap: true}))).fits("/v1/status", "Status")
 }
 
@@ -89,6 +79,10 @@ func TestEndpointsReportHealthyNode(t *testing.T) {
 	}
 	require.Contains(t, s.fits("/v1/cluster", "Cluster"), `"reason":""`)
 	s.fits("/v1/status", "Status")
+	_, body = s.get("/v1/openapi.json")
+	var served object
+	require.NoError(t, json.Unmarshal([]byte(body), &served))
+	require.Equal(t, readDescription(), served)
 
 	_, err := paxoskv.Put(apptest.Context(t), "k", 1)
 	require.NoError(t, err)

@@ -31,6 +31,7 @@ import (
 const create, anyEntry = "If-None-Match: *", "If-Match: *"
 
 func TestKeyIsCreatedSwappedAndDeleted(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	require.Empty(t, a.expect(200, "GET /v1/key?key=k", "").etag)
 	first := a.expect(201, "PUT /v1/key?key=k&mutable", "{v, 1}", create)
@@ -54,6 +55,7 @@ func TestKeyIsCreatedSwappedAndDeleted(t *testing.T) {
 }
 
 func TestPreconditionsFollowRFC9110(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	// In the headers, TAG is the ETag of the key's entry, and REV its rev. The codes are those of
 	// GET, PUT and DELETE.
@@ -115,6 +117,7 @@ func TestPreconditionsFollowRFC9110(t *testing.T) {
 }
 
 func TestRawValuesAreStoredByteForByte(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	for i, content := range []string{"", `{"key": "é&key=other"}` + "\n", "\x00\xff<script>"} {
 		url := fmt.Sprintf(" /v1/key?key=%d", i)
@@ -133,6 +136,7 @@ func TestRawValuesAreStoredByteForByte(t *testing.T) {
 }
 
 func TestRenewalKeepsTenureAndDeleteNotifiesHolder(t *testing.T) {
+	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
 	lease := a.expect(201, "PUT /v1/key?key=lease&until=+1h", "me", create)
 	a.expect(201, "PUT /v1/key?key=tied&tie=lease", "1", create)
@@ -159,6 +163,7 @@ func TestRenewalKeepsTenureAndDeleteNotifiesHolder(t *testing.T) {
 }
 
 func TestInvalidWritesChangeNothing(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{Key: 200, Value: 1000})
 	for _, c := range []struct {
 		code                  int
@@ -200,6 +205,7 @@ func TestInvalidWritesChangeNothing(t *testing.T) {
 var guarded = []string{"PUT /v1/key?key=k", "DELETE /v1/key?key=k", "POST /v1/renew?key=k&until=1h", "GET /v1/watch"}
 
 func TestWritesAreOffWithoutToken(t *testing.T) {
+	t.Parallel()
 	_, b := newSingleAPI(t, driver.Limits{})
 	for _, token := range []string{"", " \n"} {
 		off := api{t, web.Handler(b.Store(), web.Options{WriteToken: token})}
@@ -210,6 +216,7 @@ func TestWritesAreOffWithoutToken(t *testing.T) {
 }
 
 func TestOnlyTheWriteTokenAsBearerWrites(t *testing.T) {
+	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
 	etag := a.expect(201, "PUT /v1/key?key=k&mutable", "1", create).tag()
 	for _, readToken := range []string{"", "r3ad"} {
@@ -257,6 +264,7 @@ func TestWriteTokenIsCheckedAtStart(t *testing.T) {
 }
 
 func TestConcurrentWritersLoseNoUpdate(t *testing.T) {
+	t.Parallel()
 	parts.Long(t)
 	const clients, increments = 6, 20
 	c := apptest.Cluster(t, 3)
@@ -288,6 +296,7 @@ func TestConcurrentWritersLoseNoUpdate(t *testing.T) {
 // A write that was sent to silent members is indeterminate. One that waits for a quorum has changed
 // nothing.
 func TestIndeterminateDiffersFromNoQuorum(t *testing.T) {
+	t.Parallel()
 	parts.Long(t)
 	net, buckets := buckettest.NewNet(t, 3, 3, nil)
 	a := newAPI(t, buckets[0].Store())
