@@ -135,10 +135,8 @@ leave_application() ->
 signal(Root, {exit, Reason}) ->
     true = exit(Root, Reason),
     ok;
-%% Like sys:terminate/2, but does not wait. The reply is sent to a reference, which drops it.
 signal(Root, terminate) ->
-    Root ! {system, {make_ref(), ignored}, {terminate, shutdown}},
-    ok;
+    paxos_kv_entity_process:send_system(Root, {terminate, shutdown});
 signal(_, none) ->
     ok.
 

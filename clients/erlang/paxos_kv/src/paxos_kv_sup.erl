@@ -61,7 +61,8 @@ stop(Pid, Reason, Timeout) ->
     {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
 init(top) ->
     %% The stop of a holder has no time to wait for the code server.
-    _ = code:ensure_modules_loaded([paxos_kv_reaper, paxos_kv_tree, paxos_kv_tree_scanner]),
+    _ = code:ensure_modules_loaded([paxos_kv_reaper, paxos_kv_tree, paxos_kv_tree_scanner,
+                                    paxos_kv_entity_process]),
     _ = [ets:new(Name, [named_table, public, {read_concurrency, true}])
          || Name <- [paxos_kv_lease, paxos_kv_names, paxos_kv_window, paxos_kv_registration]],
     {ok,
