@@ -108,7 +108,7 @@ var mutants = map[string]mutant{
 		[]overlay.Edit{editErlang("entity_slot", "handle_cast(Event, S) when Event =:= misplaced; Event =:= move ->",
 			"handle_cast(misplaced, S) ->\n    {ok, _} = timer:apply_after(1000, gen_server, cast, [self(), hurry]),\n"+
 				"    handle_cast(move, S);\nhandle_cast(move = Event, S) ->"),
-			editErlang("entity_slot", "start_link(Subject, Casts, ", "start_link(Subject, lists:sublist(Casts, 1), ")},
+			editErlang("entity_ownership", "start_link(Subject, Casts, ", "start_link(Subject, lists:sublist(Casts, 1), ")},
 		"scale", "a cast is lost|" + blockedCast},
 	"an Erlang exit that drops casts": {
 		[]overlay.Edit{editErlang("entity_requests", "paxos_kv_entity_inbox:after_exit(Inbox)",

@@ -3,19 +3,27 @@
 -module(paxos_kv_entity_handover).
 
 -export([new/0,
-         adopted/1,
-         classify/3,
-         is_possible/1,
+         set_urgency/2,
+         adopted/2,
+         classify/2,
+         goal/3,
          start_link/4,
-         remaining/1,
+         report_lost/3,
          run/4]).
 
 -export_type([handover/0]).
 
 %% The number of casts that the next host has not confirmed. The slot can read it after a kill.
 -type progress() :: atomics:atomics_ref().
-%% After an adopt, the slot waits until a deadline for the previous host to release the record.
--opaque handover() :: none | {adopted, paxos_kv_retry:deadline()} | {sending, progress()}.
+
+-record(handover, {
+    %% How far a drain has advanced: see paxos_kv_entity_slot:move/2.
+    urgency = none :: none | finish | hurry,
+    %% After an adopt, the slot waits until a deadline for the previous host to release the record.
+    transfer = none :: none | {adopted, paxos_kv_retry:deadline()} | {sending, progress()}
+}).
+
+-opaque handover() :: #handover{}.
 
 -type subject() :: {paxos_kv_entity_sup:kind(), Id :: binary()}.
 %% The arguments of paxos_kv_entity_jobs:run/5, or none if the slot has no record.
@@ -30,20 +38,23 @@
 
 -spec new() -> handover().
 new() ->
-    none.
+    #handover{}.
 
-%% @doc Returns the state of a slot that has just adopted casts.
--spec adopted(subject()) -> handover().
-adopted({#{shutdown := Shutdown}, _}) ->
-    {adopted, paxos_kv_retry:deadline(Shutdown + ?RELEASE_MARGIN)}.
+-spec set_urgency(finish | hurry, handover()) -> handover().
+set_urgency(Urgency, H) ->
+    H#handover{urgency = Urgency}.
+
+%% @doc Notes that the slot has just adopted casts.
+-spec adopted(subject(), handover()) -> handover().
+adopted({#{shutdown := Shutdown}, _}, H) ->
+    H#handover{transfer = {adopted, paxos_kv_retry:deadline(Shutdown + ?RELEASE_MARGIN)}}.
 
 %% @doc Returns what happens to the casts that a slot has without an instance.
--spec classify(subject(), Urgency :: none | finish | hurry, handover()) ->
-    paxos_kv_entity_lifecycle:casts().
-classify(Subject, Urgency, Handover) ->
+-spec classify(subject(), handover()) -> paxos_kv_entity_lifecycle:casts().
+classify(Subject, #handover{urgency = Urgency, transfer = Transfer}) ->
     IsMovable = Urgency =:= hurry orelse (Urgency =:= finish andalso is_possible(Subject)),
     Now = erlang:monotonic_time(millisecond),
-    case Handover of
+    case Transfer of
         _ when IsMovable ->
             movable;
         {adopted, Deadline} when Now < Deadline ->
@@ -52,8 +63,19 @@ classify(Subject, Urgency, Handover) ->
             kept
     end.
 
-%% @doc Whether another serving host may load the entity's state.
--spec is_possible(subject()) -> boolean().
+%% @doc Returns the goal of an instance that has to stop, which is Default outside a drain.
+-spec goal(Default :: quiet | finish, subject(), handover()) -> paxos_kv_entity_dispatcher:goal().
+goal(Default, _, #handover{urgency = none}) ->
+    Default;
+goal(_, Subject, #handover{urgency = Urgency}) ->
+    case Urgency =:= finish andalso is_possible(Subject) of
+        true ->
+            hand_over;
+        false ->
+            Urgency
+    end.
+
+%% Whether another serving host may load the entity's state.
 is_possible({#{name := Name}, Id} = Subject) ->
     paxos_kv_entity_table:successor(Name, Id, version(Subject)) =/= none.
 
@@ -68,11 +90,22 @@ start_link(Subject, Casts, Release, Handover) ->
     ok = atomics:put(Progress, 1, length(Casts) + remaining(Handover)),
     Payloads = lists:map(fun paxos_kv_entity_request:payload/1, Casts),
     Job = paxos_kv_job:start_link(?MODULE, run, [Subject, Payloads, Release, Progress]),
-    {Job, {sending, Progress}}.
+    {Job, Handover#handover{transfer = {sending, Progress}}}.
 
-%% @doc Returns the number of casts that are lost if the job has ended.
--spec remaining(handover()) -> non_neg_integer().
-remaining({sending, Progress}) ->
+%% @doc Reports the casts that a retiring slot drops, and those that its job has not delivered. A
+%% drain logs the total of its slots.
+-spec report_lost(Dropped :: non_neg_integer(), subject(), handover()) -> ok.
+report_lost(Dropped, {#{table := Table}, _} = Subject, #handover{urgency = Urgency} = H) ->
+    case Dropped + remaining(H) of
+        0 ->
+            ok;
+        Casts when Urgency =/= none ->
+            paxos_kv_entity_table:add_lost_casts(Table, Casts);
+        Casts ->
+            paxos_kv_entity_report:log(Subject, lost_casts, Casts)
+    end.
+
+remaining(#handover{transfer = {sending, Progress}}) ->
     atomics:get(Progress, 1);
 remaining(_) ->
     0.

@@ -21,6 +21,8 @@
          handle_cast/2,
          handle_info/2]).
 
+-export_type([signal/0]).
+
 %% How the root is stopped. terminate runs the terminate/2 of a gen_server, even if that does not
 %% trap exits.
 -type signal() :: {exit, Reason :: term()} | terminate | none.
