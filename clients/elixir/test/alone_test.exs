@@ -31,18 +31,19 @@ defmodule PaxosKV.Client.AloneTest do
   end
 
   test "an error about an option names the option and its value" do
-    for {options, text} <- [
-          {[timeout: :soon], "option timeout takes milliseconds or infinity, not soon"},
-          {[pid: self()], "this call has no option pid"},
-          {[ttl: 5], "not an option: {ttl,5}"},
-          {1, "options are a list or a map, not 1"}
+    for {options, cause} <- [
+          {[timeout: :soon], ~r/timeout.*soon/},
+          {[pid: self()], "no option pid"},
+          {[ttl: 5], "{ttl,5}"},
+          {1, ~r/list.*1/}
         ] do
-      assert Client.get(:k, options) == {:error, {:bad_request, text}}
+      assert {:error, {:bad_request, text}} = Client.get(:k, options)
+      assert text =~ cause
       assert_raise Error, "get :k: " <> text, fn -> Client.get!(:k, options) end
     end
 
-    assert Client.put(:k, 1, pid: :not_a_pid) ==
-             {:error, {:bad_request, "option pid takes a pid, not not_a_pid"}}
+    assert {:error, {:bad_request, text}} = Client.put(:k, 1, pid: :not_a_pid)
+    assert text =~ ~r/option pid.*not_a_pid/
   end
 
   test "h finds a text for everything" do

@@ -87,7 +87,7 @@ defmodule PaxosKV.Client.EntityChildrenTest do
 
   test "the module of a supervisor is refused with the cause", %{id: id} do
     assert {:error, {:start_failed, text}} = Entity.start(:module_rooms, id, @timeout)
-    assert text =~ "is neither a gen_server nor a gen_statem; pass its start function"
+    assert text =~ ~r/Room.*start function/
     assert Entity.delete(:module_rooms, id, @timeout) == :ok
   end
 

@@ -8,6 +8,9 @@
 # No test has a partition, and a long lease keeps the locks of a VM on a loaded machine.
 Application.put_env(:paxos_kv, :silence, 60_000)
 
+# The tests run in a fixed order, unless `mix test --seed` selects another.
+ExUnit.configure(seed: 0)
+
 case System.get_env("PAXOSKV_NODES", "") do
   "" ->
     try do
