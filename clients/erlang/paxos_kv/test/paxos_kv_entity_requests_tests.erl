@@ -13,23 +13,25 @@
 
 -record(slot, {server, budget, requests, alarm, dispatcher, goal = stay, reached = false}).
 
-init(Test) ->
-    {ok, Test}.
+%% The instance logs its messages in a table. In the mailbox of the test, they would slow down each
+%% selective receive.
+init(State) ->
+    {ok, State}.
 
-handle_call(Message, _, Test) ->
-    _ = handle_cast(Message, Test),
-    {reply, ok, Test}.
+handle_call(Message, _, State) ->
+    _ = handle_cast(Message, State),
+    {reply, ok, State}.
 
-handle_cast({block, Then}, Test) ->
+handle_cast({block, Then}, {Test, _} = State) ->
     Test ! blocked,
     receive proceed -> Then() end,
-    {noreply, Test};
-handle_cast(N, Test) ->
-    Test ! {got, N},
-    {noreply, Test}.
+    {noreply, State};
+handle_cast(Message, {_, Log} = State) ->
+    true = ets:insert(Log, {received, Message}),
+    {noreply, State}.
 
-handle_info(Message, Test) ->
-    handle_cast(Message, Test).
+handle_info(Message, State) ->
+    handle_cast(Message, State).
 
 requests_test_() ->
     Tests = [fun unread_receipts_do_not_count_against_limit/1,
@@ -49,12 +51,14 @@ requests_test_() ->
              fun adopted_casts_precede_waiting_requests/1,
              fun malformed_batch_is_refused_whole/1,
              fun alarm_divides_casts/1],
-    [{atom_to_list(element(2, erlang:fun_info(Test, name))),
-      {spawn, {timeout, 60, fun() -> run(Test) end}}}
-     || Test <- Tests].
+    {inparallel,
+     [{atom_to_list(element(2, erlang:fun_info(Test, name))),
+       {spawn, {timeout, 60, fun() -> run(Test) end}}}
+      || Test <- Tests]}.
 
 %% Each test also shows that all requests return their budget.
 run(Test) ->
+    put(log, ets:new(log, [duplicate_bag, public])),
     Budget = paxos_kv_entity_budget:new(),
     Subject = {#{name => kind, budget => Budget, shutdown => 10}, <<"id">>},
     New = #slot{budget = Budget, requests = paxos_kv_entity_requests:new(Subject),
@@ -64,15 +68,22 @@ run(Test) ->
     _ = paxos_kv_entity_requests:settle({reply, {error, ignore}}, Ended#slot.requests),
     ?assertEqual([ok, busy], [paxos_kv_entity_budget:reserve(N, Budget) || N <- [64 bsl 20, 1]]).
 
+%% The acknowledgements go to another process, because each receive here would scan the receipts.
 unread_receipts_do_not_count_against_limit(#slot{server = Server} = S) ->
+    From = {spawn(fun() -> ok end), ignored},
+    Cast = fun(N, Acc) ->
+               Request = paxos_kv_entity_request:new(From, cast, term_to_binary(N), ?PATIENT),
+               Next = add(Request, Acc),
+               ?assertNot(paxos_kv_entity_requests:has_waiting(Next#slot.requests)),
+               Next
+           end,
     Round = fun(_, Acc) ->
-                Sent = casts(lists:seq(1, 1000), Acc),
+                Sent = lists:foldl(Cast, Acc, lists:seq(1, 1000)),
                 _ = sys:get_state(Server),
+                ?assertEqual(1000, length(received())),
                 Sent
             end,
-    Done = lists:foldl(Round, S, lists:seq(1, 5)),
-    ?assertEqual(5000, length(received())),
-    Done.
+    lists:foldl(Round, S, lists:seq(1, 5)).
 
 successor_gets_requests_that_have_not_begun(S) ->
     Queued = casts(lists:seq(3, 100), call(2, ?PATIENT, casts([1], block(S)))),
@@ -214,7 +225,7 @@ sender_delay_is_bounded_test() ->
 %% The slot
 
 start(TakesRequests, #slot{requests = Requests} = S) ->
-    {ok, Server} = gen_server:start(?MODULE, self(), []),
+    {ok, Server} = gen_server:start(?MODULE, {self(), get(log)}, []),
     Traits = #{module => ?MODULE, loop => behaviour, takes_requests => TakesRequests},
     aim(stay, S#slot{server = Server,
                      requests = paxos_kv_entity_requests:serve(Server, Traits, Requests),
@@ -273,9 +284,11 @@ is_stalled(S) ->
 request(Op, Message, Timeout) ->
     paxos_kv_entity_request:new({self(), {reply, Message}}, Op, term_to_binary(Message), Timeout).
 
-add(Op, Message, Timeout, #slot{goal = Goal, requests = Requests} = S) ->
-    Added = paxos_kv_entity_requests:add(request(Op, Message, Timeout), deliver, Requests),
-    aim(Goal, S#slot{requests = Added}).
+add(Op, Message, Timeout, S) ->
+    add(request(Op, Message, Timeout), S).
+
+add(Request, #slot{goal = Goal, requests = Requests} = S) ->
+    aim(Goal, S#slot{requests = paxos_kv_entity_requests:add(Request, deliver, Requests)}).
 
 call(Message, Timeout, S) ->
     add(call, Message, Timeout, S).
@@ -310,4 +323,4 @@ expect(Message, Expected, S) ->
     Next.
 
 received() ->
-    receive {got, N} -> [N | received()] after 0 -> [] end.
+    [Message || {_, Message} <- ets:take(get(log), received)].

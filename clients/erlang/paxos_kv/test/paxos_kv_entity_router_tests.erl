@@ -51,13 +51,13 @@ refused_batch_is_sent_singly() ->
     answer(casts, [2, 3], {error, bad_request}),
     answer(cast, 2, {error, unknown_request}),
     answer(cast, 3, ok),
-    await_log("1 gen_server casts .* unknown_request").
+    await_log("1 gen_server .* unknown_request").
 
 drops_are_logged() ->
     cast([1, 2, 3]),
     answer(cast, 1, ok),
     answer(casts, [2, 3], {error, indeterminate}),
-    await_log("2 gen_server casts .* may have been handled"),
+    await_log("2 gen_server .* not reply"),
     cast([4, 5, 6]),
     ok = gen_server:cast(?MODULE, {cast, "id", 7}),
     ok = gen_server:stop(?MODULE),

@@ -4,7 +4,11 @@
 -behaviour(gen_server).
 
 -export([start/2, stop/1, asked/1, play/2, start_store/0, start_node/1, start_peer/1, await/1]).
+-export([start_vm/0, join/2, leave/1, stop_node/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
+
+%% How long another VM may take to boot or to reply, in milliseconds.
+-define(TIMEOUT, 60000).
 
 %% What a server does with a request; the last step of a script is repeated.
 -type step() :: {reply, term()} | silent | die | windows.
@@ -51,17 +55,49 @@ start_node(Store) ->
     {ok, _} = gen_server:start({local, 'PaxosKV.Cluster'}, ?MODULE, #cluster{nodes = [node()]}, []),
     ok.
 
+%% @doc Stops the distribution of this node, and then the servers that a test has started on it.
+-spec stop_node() -> ok.
+stop_node() ->
+    ok = net_kernel:stop(),
+    await(fun() -> not is_alive() end),
+    Names = ['PaxosKV.Proposer', 'PaxosKV.Learner', 'PaxosKV.Cluster', paxos_kv_registrations],
+    lists:foreach(fun stop/1, [Pid || Pid <- lists:map(fun erlang:whereis/1, Names), is_pid(Pid)]).
+
 %% @doc Starts a node with these servers.
 -spec start_peer(pid()) -> {pid(), node()}.
 start_peer(Store) ->
+    join(start_vm(), Store).
+
+%% @doc Starts a VM without distribution. Tests can share it, which saves the CPU time of a boot.
+-spec start_vm() -> pid().
+start_vm() ->
     true = is_alive() orelse error("these tests need a name: erl -sname, rebar3 eunit --sname"),
-    [_, Host] = string:split(atom_to_list(node()), "@"),
     Paths = [filename:dirname(code:which(M)) || M <- [paxos_kv, ?MODULE]],
-    {ok, Peer, Node} = peer:start(#{name => peer:random_name(), host => Host, connection => standard_io, wait_boot => 60000, args => [
-        "-hidden", "-setcookie", atom_to_list(erlang:get_cookie()), "-pa" | Paths]}),
+    Args = ["-hidden", "-setcookie", atom_to_list(erlang:get_cookie()), "-pa" | Paths],
+    {ok, Peer, _} = peer:start(#{connection => standard_io, wait_boot => ?TIMEOUT, args => Args}),
+    Peer.
+
+%% @doc Makes a VM a connected node of the store, with a new name and new servers.
+-spec join(Peer :: pid(), Store :: pid()) -> {pid(), node()}.
+join(Peer, Store) ->
+    [_, Host] = string:split(atom_to_list(node()), "@"),
+    Node = list_to_atom(peer:random_name() ++ "@" ++ Host),
+    Options = maps:with([name_domain], net_kernel:get_state()),
+    {ok, _} = peer:call(Peer, net_kernel, start, [Node, Options], ?TIMEOUT),
     true = net_kernel:connect_node(Node),
     ok = erpc:call(Node, ?MODULE, start_node, [Store]),
     {Peer, Node}.
+
+%% @doc Undoes join/2, if necessary. To other nodes this looks like the exit of the VM.
+-spec leave(Peer :: pid()) -> ok.
+leave(Peer) ->
+    case peer:call(Peer, erlang, node, [], ?TIMEOUT) of
+        nonode@nohost ->
+            ok;
+        Node ->
+            ok = peer:call(Peer, ?MODULE, stop_node, [], ?TIMEOUT),
+            await(fun() -> not lists:member(Node, nodes(connected)) end)
+    end.
 
 %% @doc Waits until a function returns true.
 -spec await(fun(() -> boolean())) -> ok.

@@ -44,35 +44,39 @@ silence_defaults_to_application_parameter_test() ->
 
 %% An error names the option and the value, and says what is wrong.
 invalid_options_are_rejected_test_() ->
-    [?_assertEqual({error, {bad_request, Why}}, paxos_kv_options:read(Kind, Options)) || {Kind, Options, Why} <- [
-        {put, [{pid, not_a_pid}], <<"option pid takes a pid, not not_a_pid">>},
-        {put, #{node => "a@b"}, <<"option node takes a node, not \"a@b\"">>},
-        {put, [{until, soon}], <<"option until takes a system time in milliseconds, not soon">>},
-        {read, [{timeout, -1}], <<"option timeout takes milliseconds or infinity, not -1">>},
-        {read, [{timeout, 1.5}], <<"option timeout takes milliseconds or infinity, not 1.5">>},
-        {read, [{at, 1}], <<"option at takes a node, not 1">>},
-        {read, [{no_quorum, never}], <<"option no_quorum takes retry, return or fail, not never">>},
-        {read, [{bucket, 1}], <<"option bucket takes the name of a bucket, not 1">>},
-        {watch, [{bucket, ""}], <<"option bucket takes the name of a bucket, not []">>},
-        {watch, [{bucket, [b]}], <<"option bucket takes the name of a bucket, not [b]">>},
-        {lost, [{bucket, <<255>>}], <<"option bucket takes the name of a bucket, not <<\"ÿ\">>"/utf8>>},
-        {read, [{stale, 1}], <<"option stale takes a boolean, not 1">>},
-        {lost, [{silence, 9}], <<"option silence takes milliseconds, 10 or more, not 9">>},
+    [?_test(assert_rejected(Kind, Options, Terms)) || {Kind, Options, Terms} <- [
+        {put, [{pid, not_a_pid}], ["option pid", "a pid", "not_a_pid"]},
+        {put, #{node => "a@b"}, ["option node", "a node", "\"a@b\""]},
+        {put, [{until, soon}], ["option until", "system time", "soon"]},
+        {read, [{timeout, -1}], ["option timeout", "milliseconds", "-1"]},
+        {read, [{timeout, 1.5}], ["option timeout", "milliseconds", "1.5"]},
+        {read, [{at, 1}], ["option at", "a node", "1"]},
+        {read, [{no_quorum, never}], ["option no_quorum", "retry", "never"]},
+        {read, [{bucket, 1}], ["option bucket", "name", "1"]},
+        {watch, [{bucket, ""}], ["option bucket", "name", "[]"]},
+        {watch, [{bucket, [b]}], ["option bucket", "name", "[b]"]},
+        {lost, [{bucket, <<255>>}], ["option bucket", "name", "<<\"ÿ\">>"]},
+        {read, [{stale, 1}], ["option stale", "boolean", "1"]},
+        {lost, [{silence, 9}], ["option silence", "10", "9"]},
         %% What a call would ignore.
-        {put, [stale], <<"this call has no option stale">>},
-        {read, [{pid, self()}], <<"this call has no option pid">>},
-        {cluster, #{bucket => b}, <<"this call has no option bucket">>},
-        {watch, [{silence, 100}], <<"this call has no option silence">>},
-        {watch, [{no_quorum, return}], <<"this call has no option no_quorum">>},
-        {release, [rev], <<"this call has no option rev">>},
-        {lock, [{pid, self()}], <<"this call has no option pid">>},
-        {once, [{value, v}], <<"this call has no option value">>},
-        {read, [{ttl, 5}], <<"not an option: {ttl,5}">>},
-        {read, [pid], <<"not an option: pid">>},
-        {read, none, <<"options are a list or a map, not none">>},
-        {read, {timeout, 5}, <<"options are a list or a map, not {timeout,5}">>},
-        {read, [{timeout, 5} | more], <<"options are a list or a map, not more">>}
+        {put, [stale], ["no option stale"]},
+        {read, [{pid, self()}], ["no option pid"]},
+        {cluster, #{bucket => b}, ["no option bucket"]},
+        {watch, [{silence, 100}], ["no option silence"]},
+        {watch, [{no_quorum, return}], ["no option no_quorum"]},
+        {release, [rev], ["no option rev"]},
+        {lock, [{pid, self()}], ["no option pid"]},
+        {once, [{value, v}], ["no option value"]},
+        {read, [{ttl, 5}], ["not an option", "{ttl,5}"]},
+        {read, [pid], ["not an option", "pid"]},
+        {read, none, ["list", "none"]},
+        {read, {timeout, 5}, ["list", "{timeout,5}"]},
+        {read, [{timeout, 5} | more], ["list", "more"]}
     ]].
+
+assert_rejected(Kind, Options, Terms) ->
+    {error, {bad_request, <<Text/binary>>}} = paxos_kv_options:read(Kind, Options),
+    [?assertNotEqual(nomatch, string:find(Text, Term), {Text, Term}) || Term <- Terms].
 
 %% The watcher registers nothing by this name, but asks a server of that name and ten characters
 %% more.

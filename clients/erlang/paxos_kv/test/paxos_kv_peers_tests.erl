@@ -4,29 +4,36 @@
 
 -include_lib("eunit/include/eunit.hrl").
 
+-compile([export_all, nowarn_export_all]).
+
 peers_test_() ->
-    {foreach, fun start/0, fun stop/1, [
+    {setup, fun start_vms/0, fun stop_vms/1, fun tests/1}.
+
+tests(VMs) ->
+    {foreach, fun() -> start(VMs) end, fun stop/1, [
         fun(Peers) -> {atom_to_list(Name), {timeout, 60, fun() -> ?MODULE:Name(Peers) end}} end
         || {Name, 1} <- ?MODULE:module_info(exports), lists:prefix("t_", atom_to_list(Name))
     ]}.
 
--compile([export_all, nowarn_export_all]).
+%% Tests of failure detection pass a short silence timeout as an option.
+start_vms() ->
+    ok = application:set_env(paxos_kv, silence, 60000),
+    [paxos_kv_fake:start_vm(), paxos_kv_fake:start_vm()].
 
-start() ->
+stop_vms(VMs) ->
+    ok = application:unset_env(paxos_kv, silence),
+    lists:foreach(fun peer:stop/1, VMs).
+
+start(VMs) ->
     Store = paxos_kv_fake:start_store(),
     true = register(?MODULE, Store),
-    Peers = [receive {Starter, Peer} -> Peer end || Starter <- [start_peer(), start_peer()]],
+    Peers = [paxos_kv_fake:join(VM, Store) || VM <- VMs],
     {ok, _} = application:ensure_all_started(paxos_kv),
     Peers.
 
-%% Starts a peer, which is sent with the pid that is returned.
-start_peer() ->
-    Self = self(),
-    spawn_link(fun() -> Self ! {self(), paxos_kv_fake:start_peer(whereis(?MODULE))} end).
-
 stop(Peers) ->
     ok = application:stop(paxos_kv),
-    lists:foreach(fun({Peer, _}) -> try peer:stop(Peer) catch exit:_ -> ok end end, Peers),
+    [paxos_kv_fake:leave(Peer) || {Peer, _} <- Peers],
     paxos_kv_fake:stop(whereis(?MODULE)),
     flush().
 
@@ -94,7 +101,7 @@ waits(Pid) -> process_info(Pid, status) =:= {status, waiting}.
 %% The node that was used ends: the next call goes to the other.
 t_calls_fail_over_when_node_stops(Peers) ->
     {Used, Other} = used(Peers),
-    peer:stop(peer(Used, Peers)),
+    paxos_kv_fake:leave(peer(Used, Peers)),
     ?assertEqual({ok, [Other]}, paxos_kv:nodes()),
     ?assertEqual({Other, Used}, used(Peers)).
 
@@ -118,7 +125,7 @@ t_commit_fails_over_only_if_unsent(Peers) ->
     Test = self(),
     spawn_link(fun() -> Test ! paxos_kv:commit([{set, k, 2}], [{timeout, 30000}]) end),
     paxos_kv_fake:await(fun() -> length(paxos_kv_fake:asked(Second)) =:= 2 end),
-    peer:stop(peer(Other, Peers)),
+    paxos_kv_fake:leave(peer(Other, Peers)),
     ?assertEqual({error, indeterminate}, next()),
     ?assertEqual([], paxos_kv_fake:asked(First)).
 
@@ -157,7 +164,7 @@ t_node_without_quorum_is_last_resort(Peers) ->
 %% Nobody is left: errors, in time, for each way to ask.
 t_calls_fail_in_time_without_nodes(Peers) ->
     {_, _} = used(Peers),
-    [peer:stop(Peer) || {Peer, _} <- Peers],
+    [paxos_kv_fake:leave(Peer) || {Peer, _} <- Peers],
     paxos_kv_fake:await(fun() -> paxos_kv:ping([{no_quorum, return}]) =:= pang end),
     Began = erlang:monotonic_time(millisecond),
     ?assertEqual({error, no_node}, paxos_kv:put(k, v, [], 300)),
@@ -253,17 +260,17 @@ start_deaf(To, Rev) ->
 
 %% A call waits for a node that comes later.
 t_call_waits_for_a_late_node(Peers) ->
-    {_, _} = used(Peers),
-    [peer:stop(Peer) || {Peer, _} <- Peers],
+    {Used, _} = used(Peers),
+    [paxos_kv_fake:leave(Peer) || {Peer, _} <- Peers],
     paxos_kv_fake:await(fun() -> paxos_kv:ping([{no_quorum, return}]) =:= pang end),
     Self = self(),
     spawn_link(fun() -> Self ! paxos_kv:put(k, v, [], infinity) end),
     spawn_link(fun() -> Self ! paxos_kv:put(k, v, [], 30000) end),
     paxos_kv_fake:await(fun() -> length(element(7, sys:get_state(paxos_kv_finder))) =:= 2 end),
-    {Peer, _} = paxos_kv_fake:start_peer(whereis(?MODULE)),
+    {Peer, _} = paxos_kv_fake:join(peer(Used, Peers), whereis(?MODULE)),
     ?assertEqual({ok, v}, next()),
     ?assertEqual({ok, v}, next()),
-    peer:stop(Peer).
+    paxos_kv_fake:leave(Peer).
 
 %% The nodes of the configuration are connected to, and all that those know.
 t_configured_nodes_and_their_peers_are_connected(Peers) ->
@@ -290,16 +297,16 @@ t_subscribers_get_quorum_state_and_changes(Peers) ->
     ok = paxos_kv:subscribe(self()),
     ?assertEqual(quorum_reached, next()),
     {Used, Left} = used(Peers),
-    peer:stop(peer(Used, Peers)),
+    paxos_kv_fake:leave(peer(Used, Peers)),
     paxos_kv_fake:await(fun() -> used(Peers) =:= {Left, Used} end),
     paxos_kv_fake:play({'PaxosKV.Cluster', Left}, {quorum, false}),
     ?assertEqual(quorum_lost, next()),
-    peer:stop(peer(Left, Peers)),
-    {Peer, _} = paxos_kv_fake:start_peer(whereis(?MODULE)),
+    paxos_kv_fake:leave(peer(Left, Peers)),
+    {Peer, _} = paxos_kv_fake:join(peer(Used, Peers), whereis(?MODULE)),
     ?assertEqual(quorum_reached, next()),
     ok = paxos_kv:unsubscribe(),
     ok = paxos_kv:unsubscribe(),
-    peer:stop(Peer),
+    paxos_kv_fake:leave(Peer),
     paxos_kv_fake:await(fun() -> paxos_kv:ping([{no_quorum, return}]) =:= pang end),
     ?assertEqual(nothing, receive Any -> Any after 0 -> nothing end).
 
@@ -486,7 +493,7 @@ t_watch_fails_over(Peers) ->
     ?assertEqual([{behind, k}, {missed, k}, {current, k}], [told(One), told(One), told(One)]),
     ?assertEqual([behind, missed, current], [told(All), told(All), told(All)]),
     ok = erpc:call(Used, ?MODULE, again, ['PaxosKV.Learner', whereis(?MODULE)]),
-    peer:stop(peer(Other, Peers)),
+    paxos_kv_fake:leave(peer(Other, Peers)),
     ?assertEqual([{behind, k}, {missed, k}, {current, k}], [told(One), told(One), told(One)]),
     ok = application:stop(paxos_kv),
     ?assertEqual(closed, told(One)),
@@ -523,7 +530,7 @@ t_unwatch_stops_the_relay(_) ->
 t_unwatch_stops_a_failover(Peers) ->
     {ok, Watch} = paxos_kv:watch(k),
     ?assertEqual({current, k}, told(Watch)),
-    [peer:stop(Peer) || {Peer, _} <- Peers],
+    [paxos_kv_fake:leave(Peer) || {Peer, _} <- Peers],
     ?assertEqual({behind, k}, told(Watch)),
     ok = paxos_kv:unwatch(Watch),
     ?assertNot(is_process_alive(Watch)),
@@ -562,7 +569,7 @@ t_holder_is_notified_of_loss_once(Peers) ->
     ?assertEqual({missed, k}, told(One)),
     ?assertEqual({lost, k, Rev, erased}, lost(One)),
     {ok, Two} = paxos_kv:lost(k, Rev, [{silence, 2000}]),
-    lists:foreach(fun({Peer, _}) -> peer:stop(Peer) end, Peers),
+    lists:foreach(fun({Peer, _}) -> paxos_kv_fake:leave(Peer) end, Peers),
     ?assertEqual({lost, k, Rev, no_node}, lost(Two)),
     ?assertMatch({error, _}, paxos_kv:lost(k, Rev, [{timeout, 100}])),
     ?assertMatch({error, {bad_request, _}}, paxos_kv:lost(k, Rev, [{silence, soon}])),

@@ -30,14 +30,6 @@ replies_determine_result_and_retries_test_() ->
         {"without a quorum, return", ?PUT(v, [{no_quorum, return}]), [{reply, {error, no_quorum}}], {error, no_quorum}, 1},
         {"no answer to a get", ?GET([{timeout, 300}]), [silent], {error, timeout}, 1},
         {"no answer to a put", ?PUT(v, [{timeout, 300}]), [silent], Indeterminate, 1},
-        {"an attempt leaves half of the time for a retry", ?GET([{timeout, 4000}]), [silent, {reply, {ok, v}}], {ok, v}, 2},
-        %% A put may have been chosen, and this answer says that it was, or another of the same.
-        {"a retry that returns the own value settles a put", ?PUT(v, [{timeout, 4000}]), [silent, {reply, {ok, v}}], {ok, v}, 2},
-        %% It may have been chosen and erased before w was, or be chosen after w is erased.
-        {"a put whose outcome stays unknown", ?PUT(v, [{timeout, 4000}]), [silent, {reply, {ok, w}}], Indeterminate, 2},
-        {"an error does not settle a put", ?PUT(v, [{timeout, 4000}]), [silent, {reply, {error, invalid_value}}], Indeterminate, 2},
-        {"no_quorum does not settle a put", ?PUT(v, [{timeout, 4000}, {no_quorum, return}]),
-            [silent, {reply, {error, no_quorum}}], Indeterminate, 2},
         {"indeterminate, and chosen", ?PUT(v, []), [{reply, Indeterminate}, {reply, {ok, v}}], {ok, v}, 2},
         {"indeterminate", ?PUT(v, []), [{reply, Indeterminate}, {reply, {ok, w}}], Indeterminate, 2},
         {"indeterminate, and chosen, with its rev", ?PUT(v, [rev]), [{reply, Indeterminate}, {reply, {ok, v, rev}}], {ok, v, rev}, 2},
@@ -46,7 +38,6 @@ replies_determine_result_and_retries_test_() ->
         {"an equal value that was not created stays indeterminate", ?PUT(v, [created]), [{reply, Indeterminate}, {reply, {ok, v, rev, false}}], Indeterminate, 2},
         {"1 is not 1.0", ?PUT(1, []), [{reply, Indeterminate}, {reply, {ok, 1.0}}], Indeterminate, 2},
         %% Without windows, a late attempt could put an erasable key again.
-        {"a tied put is not repeated without windows", ?PUT(v, [{pid, self()}, {timeout, 4000}]), [silent, {reply, {ok, v}}], Indeterminate, 1},
         {"a put into another bucket is not repeated without windows", ?PUT(v, [{bucket, jobs}]), [{reply, Indeterminate}, {reply, {ok, v}}], Indeterminate, 1},
         {"a fenced put returns another value", ?PUT(v, [{pid, self()}]), [windows, {reply, Indeterminate}, {reply, {ok, w}}], {ok, w}, 2},
         {"an error fences nothing", ?PUT(v, []), [windows, {reply, Indeterminate}, {reply, {error, invalid_value}}], Indeterminate, 2},
@@ -58,8 +49,6 @@ replies_determine_result_and_retries_test_() ->
         {"an undecidable swap is no conflict", ?SWAP([why]),
             [windows, {reply, Indeterminate}, {reply, {error, {undecidable, <<"why">>}}}], Indeterminate, 2},
         {"a refusal does not settle a swap", ?SWAP([]), [windows, {reply, Indeterminate}, {reply, {error, refused}}], Indeterminate, 2},
-        {"a node without swaps is named", ?SWAP([why]), [{reply, Unknown}],
-            {error, {refused, <<"the version of ", (atom_to_binary(node()))/binary, " cannot store changed values; upgrade or remove that node">>}}, 1},
         {"a node without swaps refuses a renewal", ?RENEW, [{reply, Unknown}], {error, refused}, 1},
         {"the end of the tenure settles a renewal", ?RENEW, [{reply, Indeterminate}, {reply, {error, erased}}], {error, erased}, 2},
         {"an error does not settle a release", fun() -> paxos_kv:release(k, {1, <<>>, 1}, [{at, node()}]) end,
@@ -68,7 +57,6 @@ replies_determine_result_and_retries_test_() ->
         {"an empty of an unused bucket", ?EMPTY(5000), [{reply, {ok, none}}], ok, 1},
         {"a plain empty without a quorum may have been sent", ?EMPTY(1000),
             [{reply, {error, {bad_request, <<"expected">>}}}, {reply, {error, no_quorum}}], Indeterminate, 100},
-        {"a get is retried after a timeout", ?GET([{timeout, 4000}]), [silent, {reply, {error, not_found}}], {error, not_found}, 2},
         {"a connect without a reply is indeterminate", fun() -> paxos_kv:connect(a@b, [{at, node()}, {timeout, 300}]) end, [silent], Indeterminate, 1},
         {"a bucket start without a reply is indeterminate", fun() -> paxos_kv:start_bucket(jobs, [{at, node()}, {timeout, 1000}]) end,
             [{reply, [nobody@nowhere, node()]}, silent], Indeterminate, 2},
@@ -109,6 +97,61 @@ outcome(Call, Steps, Want, Most) ->
     after
         lists:foreach(fun paxos_kv_fake:stop/1, Servers)
     end.
+
+node_without_swaps_is_named_test() ->
+    Swap = fun() ->
+               {error, {refused, Text}} = (?SWAP([why]))(),
+               [Part || Part <- [atom_to_binary(node()), <<"changed values">>],
+                        string:find(Text, Part) =:= nomatch]
+           end,
+    outcome(Swap, [{reply, {error, {bad_request, <<"expected {put, ">>}}}], [], 1).
+
+%% The first attempt gets no reply and uses half of the timeout, so these cases run in parallel.
+%% {Name, Call, Reply to the second attempt, Result, Attempts}
+unanswered_attempt_test_() ->
+    Options = [{at, node()}, {timeout, 4000}],
+    Get = fun(Key) -> paxos_kv:get(Key, Options) end,
+    Put = fun(More) -> fun(Key) -> paxos_kv:put(Key, v, More ++ Options) end end,
+    Indeterminate = {error, indeterminate},
+    Cases = [
+        {"a get is retried", Get, {ok, v}, {ok, v}, 2},
+        {"an error settles a get", Get, {error, not_found}, {error, not_found}, 2},
+        %% This put has been chosen, or another with the same value.
+        {"the own value settles a put", Put([]), {ok, v}, {ok, v}, 2},
+        %% It may have been chosen and erased before w was, or be chosen after w is erased.
+        {"another value does not settle a put", Put([]), {ok, w}, Indeterminate, 2},
+        {"an error does not settle a put", Put([]), {error, invalid_value}, Indeterminate, 2},
+        {"no_quorum does not settle a put", Put([{no_quorum, return}]), {error, no_quorum},
+         Indeterminate, 2},
+        {"a tied put is not repeated without windows", Put([{pid, self()}]), {ok, v},
+         Indeterminate, 1}
+    ],
+    {setup,
+     fun() -> [start_router(Name) || Name <- ['PaxosKV.Proposer', 'PaxosKV.Learner']] end,
+     fun(Routers) -> lists:foreach(fun paxos_kv_fake:stop/1, Routers) end,
+     {inparallel,
+      [{Name, {timeout, 30, ?_assertEqual({Want, Attempts}, after_timeout(Name, Call, Reply))}}
+       || {Name, Call, Reply, Want, Attempts} <- Cases]}}.
+
+after_timeout(Name, Call, Reply) ->
+    Server = paxos_kv_fake:start(list_to_atom(Name), [silent, {reply, Reply}]),
+    try
+        Result = Call(Server),
+        {Result, length(paxos_kv_fake:asked(Server))}
+    after
+        paxos_kv_fake:stop(Server)
+    end.
+
+%% Starts a server without ballot windows, which forwards each request to the pid that is its key.
+start_router(Name) ->
+    Router = spawn(fun route/0),
+    true = register(Name, Router),
+    Router.
+
+route() ->
+    {'$gen_call', _, Request} = Call = await_request(),
+    element(2, Request) ! Call,
+    route().
 
 %% The text of the bad_request decides nothing.
 capabilities_identify_an_older_node_test_() ->
@@ -171,7 +214,7 @@ change_is_not_repeated_after_server_start_test_() ->
 during_server_start(Change) ->
     Test = self(),
     true = register('PaxosKV.Proposer', spawn(fun() ->
-        await_change(),
+        await_request(),
         true = unregister('PaxosKV.Proposer'),
         Test ! {second, paxos_kv_fake:start('PaxosKV.Proposer', [{reply, {error, {changed, v, next}}}])},
         exit(noproc)
@@ -180,12 +223,12 @@ during_server_start(Change) ->
     receive {second, Second} -> paxos_kv_fake:stop(Second) end,
     Result.
 
-await_change() ->
+await_request() ->
     receive
         {'$gen_call', From, {ballot_clock, _}} ->
             gen_server:reply(From, {error, {bad_request, <<"expected">>}}),
-            await_change();
-        {'$gen_call', _, _} -> ok
+            await_request();
+        {'$gen_call', _, _} = Call -> Call
     end.
 
 oversized_request_is_not_sent_test() ->

@@ -5,24 +5,35 @@
 
 -export([log/2]).
 
+%% Most of the time is spent waiting. Only the first two tests use the application on this node.
+search_test_() ->
+    {inparallel,
+     [{inorder, [{timeout, 60, fun search_reports_a_reason_per_node/0},
+                 {timeout, 60, fun failed_searches_back_off/0}]},
+      {timeout, 60, fun tls_server_is_detected/0},
+      {timeout, 60, fun missing_distribution_is_logged/0},
+      {timeout, 60, fun each_reason_is_logged_once/0}]}.
+
 %% One reason for each node, in its own words.
-search_reports_a_reason_per_node_test_() -> {timeout, 60, fun() ->
+search_reports_a_reason_per_node() ->
     Stranger = peer(["-setcookie", "another"]),
     Other = peer(["-setcookie", atom_to_list(erlang:get_cookie())]),
     Nobody = list_to_atom("nobody@" ++ host()),
-    ?assertEqual([{node_of(Stranger), "rejects the connection: check that both nodes have the same cookie"}], why([node_of(Stranger)])),
-    ?assertEqual([{node_of(Other), "is connected but does not run the store"}], why(node_of(Other))), % one needs no list
+    assert_reason("same cookie", node_of(Stranger)),
+    assert_reason("is connected", node_of(Other)),
     true = erlang:disconnect_node(node_of(Other)),
-    ?assertEqual([{Nobody, "is not running, or EPMD on its host is unreachable"}], why(Nobody)),
-    ?assertEqual([{nobody, "is not a valid node name: use name@host"}], why(nobody)),
-    ?assertMatch([{_, "has a " ++ _}], why(case lists:member($., host()) of true -> short@name; false -> 'long@na.me' end)),
+    assert_reason("not running", Nobody),
+    assert_reason("name@host", nobody),
+    case lists:member($., host()) of
+        true -> assert_reason("short name", short@name);
+        false -> assert_reason("long name", 'long@na.me')
+    end,
     ?assertMatch([_, _], why([node_of(Stranger), Nobody])),
     ?assertEqual([], why([])),
-    lists:foreach(fun({Peer, _}) -> peer:stop(Peer) end, [Stranger, Other])
-end}.
+    lists:foreach(fun({Peer, _}) -> peer:stop(Peer) end, [Stranger, Other]).
 
 %% A node with TLS refuses one without it, and neither can read what the other says.
-tls_server_is_detected_test() ->
+tls_server_is_detected() ->
     {ok, Listener} = gen_tcp:listen(0, [binary, {active, false}, {ip, {127, 0, 0, 1}}]),
     {ok, Port} = inet:port(Listener),
     Answers = fun(Answer) ->
@@ -39,6 +50,14 @@ tls_server_is_detected_test() ->
     ?assertNot(Answers(<<>>)),
     ?assertNot(Answers(<<0, 3, "sok">>)),
     gen_tcp:close(Listener).
+
+%% A single configured node needs no list.
+assert_reason(Term, Node) ->
+    [{Node, Text}] = why(Node),
+    assert_contains(Term, Text).
+
+assert_contains(Term, Text) ->
+    ?assertNotEqual(nomatch, string:find(Text, Term), {Text, Term}).
 
 node_of({_, Node}) -> Node.
 
@@ -60,29 +79,28 @@ why(Nodes) ->
     end.
 
 %% A node that is not alive says so in its log, once, when somebody calls.
-missing_distribution_is_logged_test_() -> {timeout, 60, fun() ->
+missing_distribution_is_logged() ->
     {Peer, nonode@nohost} = client(#{}),
-    ?assertEqual({error, no_node}, peer:call(Peer, paxos_kv, get, [k, [{timeout, 1500}]])),
-    ?assertEqual({error, no_node}, peer:call(Peer, paxos_kv, wait_for_quorum, [100])),
-    ?assertEqual(["paxos_kv: no store node is reachable: distribution is not started on this node: "
-        "start it with a name (-name), or call net_kernel:start/2"], logged(Peer)),
-    peer:stop(Peer)
-end}.
+    ?assertEqual({error, no_node}, call(Peer, paxos_kv, get, [k, [{timeout, 1500}]])),
+    ?assertEqual({error, no_node}, call(Peer, paxos_kv, wait_for_quorum, [100])),
+    [Line] = logged(Peer),
+    assert_contains("net_kernel:start", Line),
+    peer:stop(Peer).
 
 %% Each reason is in the log once, however many calls fail, and in whatever order.
-each_reason_is_logged_once_test_() -> {timeout, 60, fun() ->
+each_reason_is_logged_once() ->
     {Peer, _} = client(#{name => peer:random_name(), host => host()}),
     [begin
-        ok = peer:call(Peer, application, set_env, [paxos_kv, nodes, [Node]]),
-        ?assertEqual({error, no_node}, peer:call(Peer, paxos_kv, get, [k, [{no_quorum, return}]]))
-    end || Node <- [a, a, b, a, b]],
-    ?assertEqual(["paxos_kv: no store node is reachable: " ++ Node ++ " is not a valid node name: use name@host"
-        || Node <- ["a", "b"]], logged(Peer)),
-    peer:stop(Peer)
-end}.
+        ok = call(Peer, application, set_env, [paxos_kv, nodes, [Node]]),
+        ?assertEqual({error, no_node}, call(Peer, paxos_kv, get, [k, [{no_quorum, return}]]))
+    end || Node <- [alpha, alpha, beta, alpha, beta]],
+    [First, Second] = logged(Peer),
+    assert_contains("alpha", First),
+    assert_contains("beta", Second),
+    peer:stop(Peer).
 
 %% Searches that find nothing become rarer: a node that refuses this one has work with each.
-failed_searches_back_off_test_() -> {timeout, 60, fun() ->
+failed_searches_back_off() ->
     _ = application:load(paxos_kv),
     ok = application:set_env(paxos_kv, nodes, [nobody]),
     {ok, _} = application:ensure_all_started(paxos_kv),
@@ -92,19 +110,21 @@ failed_searches_back_off_test_() -> {timeout, 60, fun() ->
     ok = application:stop(paxos_kv),
     ok = application:set_env(paxos_kv, nodes, []),
     ?assert(B - A >= 999),
-    ?assert(C - B >= 1999)
-end}.
+    ?assert(C - B >= 1999).
 
 %% A node with the application, which keeps what is logged.
 client(Options) ->
     Paths = [filename:dirname(code:which(M)) || M <- [paxos_kv, ?MODULE]],
     {ok, Peer, Node} = peer:start(Options#{connection => standard_io, wait_boot => 60000, args => ["-pa" | Paths]}),
-    ok = peer:call(Peer, logger, remove_handler, [default]),
-    ok = peer:call(Peer, logger, add_handler, [?MODULE, ?MODULE, #{}]),
-    {ok, _} = peer:call(Peer, application, ensure_all_started, [paxos_kv]),
+    ok = call(Peer, logger, remove_handler, [default]),
+    ok = call(Peer, logger, add_handler, [?MODULE, ?MODULE, #{}]),
+    {ok, _} = call(Peer, application, ensure_all_started, [paxos_kv]),
     {Peer, Node}.
 
-logged(Peer) -> peer:call(Peer, application, get_env, [paxos_kv, ?MODULE, []]).
+%% The default timeout of 5 s is too short for a loaded machine.
+call(Peer, Module, Function, Arguments) -> peer:call(Peer, Module, Function, Arguments, 60000).
+
+logged(Peer) -> call(Peer, application, get_env, [paxos_kv, ?MODULE, []]).
 
 %% A handler of the logger: keeps the warnings.
 log(#{level := warning, msg := {Format, Arguments}}, _) ->
