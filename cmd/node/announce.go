@@ -61,14 +61,14 @@ func announcedAddresses() map[string]string {
 // bypassStalledEPMD sets a.announced if a node to query is announced and its EPMD does not respond.
 // If the user has named no nodes, it selects the announced numbered nodes on the configured host.
 func (a *remoteCommand) bypassStalledEPMD(ctx context.Context) {
-	cfg, addresses := a.session.cfg, announcedAddresses()
+	cfg, named, addresses := a.session.cfg, a.Nodes(), announcedAddresses()
 	nodes := slices.DeleteFunc(slices.Sorted(maps.Keys(addresses)), func(name string) bool {
-		if len(a.Nodes) > 0 {
-			return !slices.Contains(a.Nodes, name)
+		if len(named) > 0 {
+			return !slices.Contains(named, name)
 		}
 		return !numberedNode.MatchString(name) || doctor.Host(name) != cfg.Host
 	})
-	if len(nodes) == 0 || len(a.Nodes) > 0 && cfg.Ports[nodes[0]] != 0 {
+	if len(nodes) == 0 || len(named) > 0 && cfg.Ports[nodes[0]] != 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, epmdStallTimeout)
@@ -77,8 +77,8 @@ func (a *remoteCommand) bypassStalledEPMD(ctx context.Context) {
 		return
 	}
 	a.announced = true
-	if len(a.Nodes) == 0 {
-		a.Nodes = nodes
+	if len(named) == 0 {
+		a.SetNodes(nodes)
 	}
 }
 

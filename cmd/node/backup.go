@@ -186,7 +186,8 @@ func (a *remoteCommand) useBucket(name string, b remote.Bucket) error {
 	if len(b.Nodes) == 0 {
 		return fmt.Errorf("no reachable node runs the bucket %q: start it with \"./node bucket\", or name another with --bucket", name)
 	}
-	a.Bucket, a.Nodes = name, b.Nodes
+	a.Bucket = name
+	a.SetNodes(b.Nodes)
 	return nil
 }
 

@@ -143,8 +143,7 @@ func (o lockOptions) run(ctx context.Context, l *remote.Lock, keeper *job.Keeper
 		}
 	}()
 	var check sync.WaitGroup // it must not delay the command, because the lock may be lost meanwhile
-	cluster := l.Clone()     // Unlock reorders the nodes of l
-	check.Go(func() { warnOfOtherForms(context.WithoutCancel(ctx), cluster, l.Key()) })
+	check.Go(func() { warnOfOtherForms(context.WithoutCancel(ctx), l.Cluster, l.Key()) })
 	token := fmt.Sprintf("%s=%d", config.EnvOf("lock-token"), l.Token())
 	result, err := keeper.Run(job.Spec{Command: command, Env: []string{token}, Stop: kill, Grace: o.grace})
 	g.Stop()

@@ -83,21 +83,23 @@ func (a *remoteCommand) withClient(ctx context.Context, do func() error) error {
 
 // startClient determines the nodes to query, and starts or reuses the session's client.
 func (a *remoteCommand) startClient(ctx context.Context) (err error) {
-	a.Nodes, err = parseNodes(a.session.cfg, a.at)
+	nodes, err := parseNodes(a.session.cfg, a.at)
 	if err != nil {
 		return err
 	}
+	a.SetNodes(nodes)
 	if !a.session.shell {
 		if err = loadCookie(a.session.cfg); err != nil {
 			return err
 		}
 		a.bypassStalledEPMD(ctx)
 	}
-	if len(a.Nodes) == 0 {
-		a.Nodes, err = a.session.targets(ctx)
+	if len(a.Nodes()) == 0 {
+		nodes, err = a.session.targets(ctx)
 		if err != nil {
 			return err
 		}
+		a.SetNodes(nodes)
 	}
 	a.Client, err = a.session.connect(ctx, a.Timeout)
 	if err != nil {

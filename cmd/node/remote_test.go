@@ -17,7 +17,9 @@ import (
 func commandWithFakes(t *testing.T, replies ...etf.Term) *remoteCommand {
 	a := &remoteCommand{}
 	a.Bucket = bucket.DefaultBucket
-	a.Client, a.Nodes = remotetest.Start(t, replies...)
+	client, nodes := remotetest.Start(t, replies...)
+	a.Client = client
+	a.SetNodes(nodes)
 	return a
 }
 

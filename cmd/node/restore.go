@@ -198,7 +198,7 @@ func (r *restorer) prepare(ctx context.Context) (map[string]remote.Bucket, error
 		switch b := buckets[p.Bucket]; {
 		case len(b.Nodes) > 0 || len(p.Records) == 0 && p.Kind != archive.Emptiable:
 		case !old && (p.Kind == archive.Emptiable || p.Kind == archive.Permanent):
-			buckets[p.Bucket] = remote.Bucket{Kind: string(archive.Undecided), Nodes: r.Nodes}
+			buckets[p.Bucket] = remote.Bucket{Kind: string(archive.Undecided), Nodes: r.Nodes()}
 		default:
 			return nil, fmt.Errorf("the node does not run the bucket %q: check --bucket, start the bucket there, or name another node with --at", p.Bucket)
 		}

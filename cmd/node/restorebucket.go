@@ -42,7 +42,7 @@ func (r *restorer) ensureBucketRuns(ctx context.Context) (err error) {
 	case len(running) == 0:
 		r.unreadable = append(r.unreadable, r.Bucket)
 	case r.overwrite: // a swap has no option unstarted
-		r.Nodes = running
+		r.SetNodes(running)
 	}
 	return ctx.Err()
 }

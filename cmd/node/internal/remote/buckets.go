@@ -24,7 +24,8 @@ type Bucket struct {
 // undecided is the Kind of a bucket that has none yet, or whose nodes do not report it.
 const undecided = "undecided"
 
-// Buckets returns the buckets of the cluster by name. c.Timeout applies to each request.
+// Buckets returns the buckets of the cluster by name, and selects the default one. c.Timeout
+// applies to each request.
 func (c *Cluster) Buckets(ctx context.Context) (map[string]Bucket, error) {
 	c.Bucket = bucket.DefaultBucket
 	kinds, err := request.BucketsOf(c.Request(ctx, request.BucketsCall()))
@@ -35,7 +36,7 @@ func (c *Cluster) Buckets(ctx context.Context) (map[string]Bucket, error) {
 	}
 	all := make(map[string]Bucket)
 	for name, kind := range kinds {
-		all[name] = Bucket{kind, c.Nodes, false}
+		all[name] = Bucket{kind, c.Nodes(), false}
 	}
 	return all, nil
 }
@@ -58,7 +59,7 @@ func (c *Cluster) reportedBuckets(ctx context.Context) (map[string]Bucket, error
 			all[name] = Bucket{undecided, append(all[name].Nodes, n.Name), true}
 		}
 	}
-	all[bucket.DefaultBucket] = Bucket{undecided, c.Nodes, true}
+	all[bucket.DefaultBucket] = Bucket{undecided, c.Nodes(), true}
 	return all, nil
 }
 
@@ -69,7 +70,7 @@ func (c *Cluster) Survey(ctx context.Context) ([]doctor.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	facts, err := probe.Look(ctx, probe.Options{Options: options, Nodes: c.Nodes, Ports: c.Ports, Addresses: c.addresses})
+	facts, err := probe.Look(ctx, probe.Options{Options: options, Nodes: c.Nodes(), Ports: c.Ports, Addresses: c.learnedAddresses()})
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -34,11 +33,10 @@ import (
 )
 
 // Cluster sends requests to the nodes of a cluster. Its methods may be called concurrently, except
-// for those that change its fields: AddNodes, Buckets, List, Neighbors and the methods of a Lock.
+// for those that select another bucket.
 type Cluster struct {
 	*client.Client
-	// Nodes are tried in this order. Ports has the ports of the nodes that EPMD need not know.
-	Nodes []string
+	// Ports has the ports of the nodes that EPMD need not know.
 	Ports map[string]int
 	// Bucket is the bucket of the requests.
 	Bucket string
@@ -52,6 +50,9 @@ type Cluster struct {
 	// Options returns the options of another client, which Survey starts.
 	Options func() (client.Options, error)
 
+	// mu guards nodes and addresses. Only the methods in nodes.go use the three.
+	mu    sync.Mutex
+	nodes []string
 	// addresses has those that Neighbors has learned.
 	addresses map[string]string
 
@@ -60,16 +61,6 @@ type Cluster struct {
 	slow atomic.Value
 	// samples has a ballotSample for each node name.
 	samples sync.Map
-}
-
-// Clone returns a Cluster with the same client and settings, whose methods may run while the fields
-// of c change.
-func (c *Cluster) Clone() *Cluster {
-	clone := &Cluster{Client: c.Client, Nodes: slices.Clone(c.Nodes), Ports: c.Ports, Bucket: c.Bucket, Timeout: c.Timeout,
-		FailFast: c.FailFast, BeforeConnect: c.BeforeConnect, Options: c.Options, addresses: maps.Clone(c.addresses)}
-	slow, _ := c.slow.Load().(string)
-	clone.slow.Store(slow)
-	return clone
 }
 
 const (
@@ -124,15 +115,15 @@ type attemptOptions func(ctx context.Context, node string) ([]request.Option, er
 // from a node that has changed nothing; if a node does not reply, it returns ErrNoReply. With
 // failover, each node gets half of the remaining time, so that the caller can still try another
 // one. options may be nil.
-func (c *Cluster) tryNodes(ctx context.Context, call request.Call, failover bool, options attemptOptions) (none request.Reply, _ error) {
+func (c *Cluster) tryNodes(ctx context.Context, nodes []string, call request.Call, failover bool, options attemptOptions) (none request.Reply, _ error) {
 	noQuorum := make(map[string]bool) // nodes that had no quorum
 	lastReply := time.Now()
 	for {
 		var unreachable []doctor.Node
 		var closed error
 		stopping := 0
-		for i, node := range c.orderedNodes() {
-			err := c.Reach(ctx, node, len(c.Nodes)-i)
+		for i, node := range c.withSlowLast(nodes) {
+			err := c.Reach(ctx, node, len(nodes)-i)
 			if errors.Is(err, dist.ErrNameTaken) {
 				return none, err
 			} else if err != nil {
@@ -143,7 +134,7 @@ func (c *Cluster) tryNodes(ctx context.Context, call request.Call, failover bool
 			if noQuorum[node] && !c.hasQuorum(ctx, node) {
 				continue // another request would inflate the node's count of failed requests
 			}
-			reply, err := c.tryNode(ctx, node, call, failover, options)
+			reply, err := c.tryNode(ctx, node, call, failover && len(nodes) > 1, options)
 			switch {
 			case errors.Is(err, errUnsent):
 				unreachable = append(unreachable, probe.Unreachable(node, err))
@@ -160,7 +151,7 @@ func (c *Cluster) tryNodes(ctx context.Context, call request.Call, failover bool
 		// Do not retry just before the deadline: a request that expires in flight has an unknown
 		// outcome.
 		wait := HasTime(ctx) && !c.FailFast
-		switch allDown := len(unreachable)+stopping == len(c.Nodes); {
+		switch allDown := len(unreachable)+stopping == len(nodes); {
 		case allDown && wait && mayBeRestarting(unreachable, lastReply):
 		case allDown && closed != nil:
 			return none, closed
@@ -190,13 +181,6 @@ func mayBeRestarting(nodes []doctor.Node, since time.Time) bool {
 		!slices.ContainsFunc(nodes, func(n doctor.Node) bool { return !slices.Contains(passing, n.Reach) })
 }
 
-// orderedNodes returns the nodes in the order in which to try them, with the slow node last.
-func (c *Cluster) orderedNodes() []string {
-	slow, _ := c.slow.Load().(string)
-	next := slices.Index(c.Nodes, slow) + 1
-	return slices.Concat(c.Nodes[next:], c.Nodes[:next])
-}
-
 // lastNode returns the node that replied last, or "".
 func (c *Cluster) lastNode() string {
 	node, _ := c.last.Load().(string)
@@ -206,7 +190,7 @@ func (c *Cluster) lastNode() string {
 // tryNode sends a request to one connected node and returns its reply.
 func (c *Cluster) tryNode(ctx context.Context, node string, call request.Call, failover bool, options attemptOptions) (none request.Reply, _ error) {
 	deadline, _ := ctx.Deadline()
-	shared := failover && len(c.Nodes) > 1 && time.Until(deadline) > 2*minAttemptTime
+	shared := failover && time.Until(deadline) > 2*minAttemptTime
 	if shared {
 		deadline = time.Now().Add(time.Until(deadline) / 2)
 	}

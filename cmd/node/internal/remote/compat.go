@@ -68,7 +68,7 @@ func (c *Cluster) explainUnsupported(err error) error {
 // generations. It sends the request once. Such a node does not report that it has sent a change.
 func (c *Cluster) emptyUnconditionally(ctx context.Context) error {
 	sent := false
-	_, err := c.tryNodes(ctx, request.EmptyCall(), false, func(context.Context, string) ([]request.Option, error) {
+	_, err := c.tryNodes(ctx, c.Nodes(), request.EmptyCall(), false, func(context.Context, string) ([]request.Option, error) {
 		sent = true
 		return nil, nil
 	})

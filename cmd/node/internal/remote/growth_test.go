@@ -71,7 +71,7 @@ func TestGuardOfClusterOfOneRequestsReportsFromSpares(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer g.probes.Wait()
 	defer cancel()
-	g.probes.Go(func() { g.probe(ctx, c.Nodes[0]) })
+	g.probes.Go(func() { g.probe(ctx, c.Nodes()[0]) })
 
 	p := expect.Receive(t, "the reply of the spare", g.pongs)
 	require.NotNil(t, p.report)

@@ -117,7 +117,7 @@ func (c *Cluster) sendUnfenced(ctx context.Context, call request.Call) (request.
 	if c.FailFast {
 		call = call.With(request.OptNoWait)
 	}
-	reply, err := c.tryNodes(ctx, call, false, c.checkCanFinish)
+	reply, err := c.tryNodes(ctx, c.Nodes(), call, false, c.checkCanFinish)
 	if isUnknown(err) {
 		return request.Reply{}, errIndeterminate
 	}

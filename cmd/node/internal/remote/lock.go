@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -19,7 +18,7 @@ import (
 )
 
 // Lock is a lock that this process holds or waits for: a key that is tied to one of its ergo
-// processes.
+// processes. Its own methods must not be called concurrently; those of its Cluster may.
 type Lock struct {
 	*Cluster
 	dialer dialer
@@ -237,19 +236,6 @@ func (d dialer) dial(ctx context.Context, node, reported string) error {
 	}
 	c.Wire.SetAddress(node, Address(d.ports, node)) // after a restart only EPMD may know the port
 	return err
-}
-
-// prefer moves the nodes that respond to the front of the list of nodes to try.
-func (l *Lock) prefer(responds func(node string) bool) {
-	var first, last []string
-	for _, node := range l.Nodes {
-		if responds(node) {
-			first = append(first, node)
-		} else {
-			last = append(last, node)
-		}
-	}
-	l.Nodes = slices.Concat(first, last)
 }
 
 // Unlock releases the key and stops its process, and returns when another process can acquire it. g

@@ -25,7 +25,7 @@ func (c *Cluster) Resize(ctx context.Context, size int) error {
 // sendResize moves on to the next node only if one replies that it has no quorum. A node that does
 // not reply may resume, and could then undo a later resize.
 func (c *Cluster) sendResize(ctx context.Context, call request.Call) error {
-	for untried := len(c.Nodes) - 1; ; untried-- {
+	for untried := len(c.Nodes()) - 1; ; untried-- {
 		_, err := c.SendOnce(ctx, call)
 		if request.ReasonOf(err) != "no_quorum" || untried == 0 || !HasTime(ctx) || c.lastNode() == "" {
 			return err

@@ -23,18 +23,14 @@ func (c *Cluster) Neighbors(ctx context.Context) ([]status.Report, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(c.Timeout, maxNeighborWait))
 	defer cancel()
-	if c.addresses == nil {
-		c.addresses = make(map[string]string)
-	}
 	reports := make([]status.Report, len(own.Peers))
 	var asking sync.WaitGroup
 	for i, peer := range own.Peers {
 		if !peer.Store || !peer.Connected {
 			continue
 		}
-		if peer.Address != "" && !slices.Contains(c.Nodes, peer.Node) && !c.Reaches(peer.Node) {
-			c.Wire.SetAddress(peer.Node, peer.Address)
-			c.addresses[peer.Node] = peer.Address
+		if peer.Address != "" && !slices.Contains(c.Nodes(), peer.Node) && !c.Reaches(peer.Node) {
+			c.learnAddress(peer.Node, peer.Address)
 		}
 		asking.Go(func() {
 			if c.Reach(ctx, peer.Node, 1) == nil {
@@ -45,15 +41,6 @@ func (c *Cluster) Neighbors(ctx context.Context) ([]status.Report, error) {
 	asking.Wait()
 	reports = slices.DeleteFunc(reports, func(r status.Report) bool { return r.Node == "" || r.Cluster != own.Cluster })
 	return append([]status.Report{own}, reports...), nil
-}
-
-// AddNodes lets requests move to the nodes of some reports when the others stop.
-func (c *Cluster) AddNodes(reports []status.Report) {
-	for _, r := range reports {
-		if !slices.Contains(c.Nodes, r.Node) {
-			c.Nodes = append(slices.Clip(c.Nodes), r.Node)
-		}
-	}
 }
 
 // DisksBlockWrites reports whether a result of Neighbors has a member that cannot write to its

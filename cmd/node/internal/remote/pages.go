@@ -12,15 +12,14 @@ import (
 // from the same cursor. c.Timeout applies to each page. extensions are options that are omitted for
 // nodes that do not support them.
 func (c *Cluster) List(ctx context.Context, withValues bool, yield func([]request.Entry) error, extensions ...request.Option) error {
-	all := c.Nodes
-	defer func() { c.Nodes = all }()
+	nodes := c.Nodes()
 	begun, old := false, false
 	for next := []byte{}; next != nil; {
 		call := request.KeysCall().With(request.OptPage(next))
 		if withValues {
 			call = call.With(request.OptEntries)
 		}
-		page, err := request.PageOf(c.Request(ctx, call.With(extensions...)))
+		page, err := request.PageOf(c.requestAmong(ctx, nodes, call.With(extensions...)))
 		switch {
 		case request.Unsupported(err) && slices.ContainsFunc(extensions, isPrefix): // the newest option
 			extensions = slices.DeleteFunc(slices.Clone(extensions), isPrefix)
@@ -28,10 +27,9 @@ func (c *Cluster) List(ctx context.Context, withValues bool, yield func([]reques
 			old, extensions = true, nil
 		case errors.Is(err, ErrNoReply) && old && extensions == nil && ctx.Err() == nil:
 			extensions = []request.Option{request.OptLimit(maxLargeEntries)}
-		case request.LacksPaging(err) && len(c.Nodes) > 1:
-			c.Nodes = c.Nodes[1:] // during a rolling upgrade another node may support paging
+		case request.LacksPaging(err) && len(nodes) > 1:
+			nodes = nodes[1:] // during a rolling upgrade another node may support paging
 		case request.LacksPaging(err):
-			c.Nodes = all
 			return c.listWithoutPaging(ctx, begun, yield)
 		case err != nil:
 			return err

@@ -64,13 +64,12 @@ func (c *Cluster) resumeCommits(ctx context.Context, id []byte) {
 
 // requestOfCurrentNode is Request to the first node whose version knows the request.
 func (c *Cluster) requestOfCurrentNode(ctx context.Context, call request.Call) (request.Reply, error) {
-	all := c.Nodes
-	defer func() { c.Nodes = all }()
+	nodes := c.Nodes()
 	for {
-		reply, err := c.Request(ctx, call.With(request.OptUnstarted))
-		if request.ReasonOf(err) != "bad_request" || len(c.Nodes) <= 1 {
+		reply, err := c.requestAmong(ctx, nodes, call.With(request.OptUnstarted))
+		if request.ReasonOf(err) != "bad_request" || len(nodes) <= 1 {
 			return reply, err
 		}
-		c.Nodes = c.Nodes[1:]
+		nodes = nodes[1:]
 	}
 }

@@ -18,7 +18,7 @@ import (
 // SendOnce sends a request that must not be executed twice. The node that accepts it may use all
 // the time that ctx has left.
 func (c *Cluster) SendOnce(ctx context.Context, call request.Call) (request.Reply, error) {
-	return c.tryNodes(ctx, call, false, nil)
+	return c.tryNodes(ctx, c.Nodes(), call, false, nil)
 }
 
 // checkCanFinish precedes a change that cannot be repeated. A node that is about to exit could
@@ -45,8 +45,13 @@ func (c *Cluster) checkCanFinish(ctx context.Context, node string) ([]request.Op
 
 // Send sends an idempotent request. If a node does not reply, it fails over to the next one.
 func (c *Cluster) Send(ctx context.Context, call request.Call) (request.Reply, error) {
+	return c.sendAmong(ctx, c.Nodes(), call)
+}
+
+// sendAmong is Send to one of nodes.
+func (c *Cluster) sendAmong(ctx context.Context, nodes []string, call request.Call) (request.Reply, error) {
 	for {
-		reply, err := c.tryNodes(ctx, call, true, nil)
+		reply, err := c.tryNodes(ctx, nodes, call, true, nil)
 		if !errors.Is(err, ErrNoReply) || !HasTime(ctx) {
 			return reply, err
 		}
@@ -55,9 +60,14 @@ func (c *Cluster) Send(ctx context.Context, call request.Call) (request.Reply, e
 
 // Request is Send within c.Timeout.
 func (c *Cluster) Request(ctx context.Context, call request.Call) (request.Reply, error) {
+	return c.requestAmong(ctx, c.Nodes(), call)
+}
+
+// requestAmong is Request to one of nodes.
+func (c *Cluster) requestAmong(ctx context.Context, nodes []string, call request.Call) (request.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	return c.Send(ctx, call)
+	return c.sendAmong(ctx, nodes, call)
 }
 
 // errIndeterminate means that an attempt may have taken effect, or may still.
@@ -84,7 +94,7 @@ func changeError(err error) error {
 // unknown.
 func (c *Cluster) sendIdempotent(ctx context.Context, call request.Call) (request.Reply, error) {
 	for uncertain := false; ; uncertain = true {
-		reply, err := c.tryNodes(ctx, call, true, nil)
+		reply, err := c.tryNodes(ctx, c.Nodes(), call, true, nil)
 		switch {
 		case isUnknown(err) && HasTime(ctx):
 		case isUnknown(err) || uncertain && err != nil && request.ReasonOf(err) != "erased":
@@ -126,7 +136,7 @@ func (c *Cluster) sendFencedThen(ctx context.Context, call, retry request.Call, 
 		return []request.Option{request.OptWindow(window), request.OptEarlier(earlier)}, nil
 	}
 	for {
-		reply, err := c.tryNodes(ctx, call, true, fence)
+		reply, err := c.tryNodes(ctx, c.Nodes(), call, true, fence)
 		switch reason := request.ReasonOf(err); {
 		case reason == "expired":
 			c.samples.Clear()

@@ -17,7 +17,7 @@ import (
 // clusterOfFakes returns a Cluster that tries one fake node per reply, in order.
 func clusterOfFakes(t *testing.T, replies ...etf.Term) *Cluster {
 	c := &Cluster{Bucket: bucket.DefaultBucket, Timeout: time.Minute}
-	c.Client, c.Nodes = remotetest.Start(t, replies...)
+	c.Client, c.nodes = remotetest.Start(t, replies...)
 	return c
 }
 

@@ -65,7 +65,7 @@ func (c *Cluster) watch(ctx context.Context, call func(listener etf.Pid) request
 			}
 		case <-check.C:
 			switch {
-			case isCurrent || len(c.Nodes) == 1:
+			case isCurrent || len(c.Nodes()) == 1:
 			case c.findsQuorum(ctx, node):
 				hadQuorum = time.Now()
 			case time.Since(hadQuorum) >= c.Wire.Silence() && c.preferNodeWithQuorum(ctx):
@@ -96,8 +96,9 @@ func (c *Cluster) findsQuorum(ctx context.Context, node string) bool {
 // preferNodeWithQuorum makes the next request start with a node that has a quorum, and reports
 // whether there is one.
 func (c *Cluster) preferNodeWithQuorum(ctx context.Context) bool {
-	previous := c.Nodes[len(c.Nodes)-1]
-	for _, node := range c.Nodes {
+	nodes := c.Nodes()
+	previous := nodes[len(nodes)-1]
+	for _, node := range nodes {
 		if c.findsQuorum(ctx, node) {
 			c.slow.Store(previous) // the order starts after it
 			return true
