@@ -67,13 +67,12 @@ func (a *remoteCommand) showEntity(ctx context.Context, kind etf.Atom, id string
 
 // listEntities prints the entities that have a saved state.
 func (a *remoteCommand) listEntities(ctx context.Context, kind etf.Atom, _ string) error {
-	records := entitykey.RecordsOf(kind)
-	begins, err := term.Prefix(records)
+	records, err := remote.NewPrefix(entitykey.RecordsOf(kind))
 	if err != nil {
 		return err
 	}
 	a.print.list, a.print.columns = true, slices.Concat([]string{"id"}, metaColumns)
-	return a.printListing(ctx, keyPrefix{records, begins}, true, a.printListedEntity)
+	return a.printListing(ctx, records, true, a.printListedEntity)
 }
 
 func (a *remoteCommand) printListedEntity(e request.Entry) error {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/request"
 )
@@ -56,7 +58,7 @@ func keysCommand(s *session) *cobra.Command {
 }
 
 // printKeys prints the keys with a prefix.
-func (a *remoteCommand) printKeys(ctx context.Context, prefix keyPrefix) error {
+func (a *remoteCommand) printKeys(ctx context.Context, prefix remote.Prefix) error {
 	printRow := func(e request.Entry) error {
 		return a.print.row(e.Key, termCell{e.Key}, termCell{e.Value}, revCell(e.Rev), tiesOf(e), sinceCell(e))
 	}
@@ -68,7 +70,7 @@ func (a *remoteCommand) printKeys(ctx context.Context, prefix keyPrefix) error {
 
 // printListing calls printRow for the keys with a prefix: sorted if there are at most
 // maxSortedKeys, otherwise as they arrive.
-func (a *remoteCommand) printListing(ctx context.Context, prefix keyPrefix, withValues bool,
+func (a *remoteCommand) printListing(ctx context.Context, prefix remote.Prefix, withValues bool,
 	printRow func(request.Entry) error, extensions ...request.Option) error {
 	var buffered []request.Entry
 	streaming := false
@@ -80,7 +82,7 @@ func (a *remoteCommand) printListing(ctx context.Context, prefix keyPrefix, with
 		}
 		return a.print.flush()
 	}
-	err := a.listPrefix(ctx, prefix, withValues, func(page []request.Entry) error {
+	err := a.ListPrefix(ctx, prefix, withValues, func(page []request.Entry) error {
 		if page = append(buffered, page...); !streaming && len(page) <= maxSortedKeys {
 			buffered = page
 			return nil
@@ -133,7 +135,7 @@ func infoCommand(s *session) *cobra.Command {
 			for _, m := range members {
 				cells := []any{m.Node, m.State, revCell(m.Rev), nil, nil}
 				if m.State == bucket.Live {
-					cells[3], cells[4] = []string(tiesOf(m.Entry)), m.TieState
+					cells[3], cells[4] = archive.TiesOf(m.Entry), m.TieState
 				}
 				if err := a.print.row(m.Term, cells...); err != nil {
 					return err

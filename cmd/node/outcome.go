@@ -34,6 +34,14 @@ func (o outcome) Error() string { return o.text }
 
 // explain converts the error of a request to an outcome, and returns any other error unchanged.
 func explain(err error) error {
+	if failed, ok := errors.AsType[*remote.StepError](err); ok {
+		o, isOutcome := errors.AsType[outcome](explain(failed.Err))
+		if !isOutcome {
+			return err
+		}
+		o.text = failed.Step + ": " + o.text
+		return o
+	}
 	if unreachable, ok := errors.AsType[*remote.UnreachableError](err); ok {
 		return outcome{status: statusFailed, text: unreachable.Error(), reason: "timeout"}
 	}

@@ -7,9 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 )
 
-func parsePrefixFlag(t *testing.T, text string) (keyPrefix, error) {
+func parsePrefixFlag(t *testing.T, text string) (remote.Prefix, error) {
 	var flag prefixFlag
 	flag.addTo(new(cobra.Command))
 	require.NoError(t, flag.command.Flags().Set("prefix", text))
@@ -26,9 +28,9 @@ func TestAdvisedPrefixesSelectTextKeysAndStrings(t *testing.T) {
 		require.Len(t, advised, 2, err)
 		binary, err := parsePrefixFlag(t, advised[0][1])
 		require.NoError(t, err)
-		require.True(t, binary.selects([]byte(text+"key")), advised[0][1])
+		require.True(t, binary.Selects([]byte(text+"key")), advised[0][1])
 		str, err := parsePrefixFlag(t, advised[1][1])
 		require.NoError(t, err)
-		require.True(t, str.selects(text+"key"), advised[1][1])
+		require.True(t, str.Selects(text+"key"), advised[1][1])
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/spf13/cobra"
 
-	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -116,29 +116,14 @@ type termCell struct{ term any }
 // which are not ties.
 type tiesCell []string
 
-// tiesOf formats each element of the ties of an entry.
-func tiesOf(e request.Entry) tiesCell {
-	texts := tiesCell{}
-	for _, tie := range e.Ties {
-		if tie.Name == "key" {
-			texts = append(texts, "{key,"+term.FormatStrict(tie.Args[0])+"}") // formatted separately, because the key may have the maximum depth
-		} else {
-			texts = append(texts, term.FormatStrict(tie.Term()))
-		}
-	}
-	return texts
-}
-
-func publicRev(r paxos.Rev) paxoskv.Rev {
-	return paxoskv.Rev{Token: r.Counter, Node: r.Proposer.Name, Incarnation: r.Proposer.Incarnation}
-}
+func tiesOf(e request.Entry) tiesCell { return archive.TiesOf(e) }
 
 // revCell returns the cell of a rev, which is empty if the rev is zero.
 func revCell(r paxos.Rev) any {
 	if r.IsZero() {
 		return nil
 	}
-	return publicRev(r)
+	return archive.RevOf(r)
 }
 
 // sinceCell returns the first rev of the tenure of an entry. The cell is empty for a permanent

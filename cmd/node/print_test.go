@@ -9,6 +9,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote/remotetest"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -69,10 +71,10 @@ func TestTableShowsOnlyRealTies(t *testing.T) {
 	} {
 		parsed, err := term.Parse(ties)
 		require.NoError(t, err)
-		reply := etf.Tuple{etf.Atom("ok"), "v", anyRev, false, parsed}
+		reply := etf.Tuple{etf.Atom("ok"), "v", remotetest.AnyRev, false, parsed}
 		e, err := request.EntryOf(request.GetCall("k").With(request.OptTies).Read("", reply))
 		require.NoError(t, err)
 		require.Equal(t, want, cellText(tiesOf(e)))
-		require.Contains(t, tiesOf(e), `{prev,`+rev+`}`, "for JSON and backups")
+		require.Contains(t, archive.TiesOf(e), `{prev,`+rev+`}`, "for JSON and backups")
 	}
 }

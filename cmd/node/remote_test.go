@@ -50,7 +50,7 @@ func TestErrorRepliesSetMessageAndStatus(t *testing.T) {
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		_, err := commandWithFakes(t, c.reply).Swap(ctx, "k", anyRev, "v")
+		_, err := commandWithFakes(t, c.reply).Swap(ctx, "k", remotetest.AnyRev, "v")
 		text, status := describeError(err)
 		require.Equal(t, c.text, text)
 		require.Equal(t, c.status, status, text)

@@ -7,16 +7,14 @@ import (
 	"io"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/restore"
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -75,15 +73,15 @@ func restoreCommand(s *session) *cobra.Command {
 
 // selectPrefix limits a backup to the keys with a prefix. It fails if there is none, because the
 // prefix is then probably mistyped.
-func selectPrefix(file *archive.Archive, prefix keyPrefix) error {
-	if prefix.term == nil {
+func selectPrefix(file *archive.Archive, prefix remote.Prefix) error {
+	if prefix.Term() == nil {
 		return nil
 	}
-	if err := file.Select(prefix.begins); err != nil {
+	if err := file.Select(prefix.SelectsCanonical); err != nil {
 		return err
 	}
 	if len(file.Parts) == 0 {
-		return fmt.Errorf("no key in the backup begins with %s, so nothing was put: %s", term.FormatStrict(prefix.term), prefixAdvice)
+		return fmt.Errorf("no key in the backup begins with %s, so nothing was put: %s", term.FormatStrict(prefix.Term()), prefixAdvice)
 	}
 	return nil
 }
@@ -134,101 +132,30 @@ func assignBuckets(parts []*archive.Part, chosen *string, notices io.Writer) ([]
 	return parts, nil
 }
 
-// restore checks the backup against the cluster, and then puts its keys.
+// restore puts the keys of a backup, and prints the summary.
 func (a *remoteCommand) restore(ctx context.Context, file *archive.Archive, overwrite bool) error {
-	r := &restorer{remoteCommand: a, file: file, overwrite: overwrite}
-	buckets, err := r.prepare(ctx)
+	r, err := restore.Run(ctx, &a.Cluster, file, restore.Options{
+		Overwrite: overwrite,
+		Notify:    printNotice,
+		Warn:      func(err error) { printNotice(explain(err).Error()) },
+	})
 	if err != nil {
-		return withPrefix("nothing was put", err)
-	}
-	total := 0
-	for _, p := range file.Parts {
-		total += len(p.Records)
-		if err := r.restoreAndReindex(ctx, p, buckets[p.Bucket]); err != nil {
-			return withPrefix(fmt.Sprintf("the restore stopped after %d keys; repeat the command to continue", r.restored), err)
-		}
+		return err
 	}
 	fmt.Printf("restored: %d, holding something else: %d, left out since what they were tied to is gone: %d\n",
-		r.restored, r.taken, total-r.restored-r.taken)
+		r.Restored, r.Taken, r.Skipped)
 	if overwrite {
-		fmt.Printf("overwritten: %d of the restored keys\n", r.overwritten)
+		fmt.Printf("overwritten: %d of the restored keys\n", r.Overwritten)
 	}
-	if r.derived > 0 {
-		fmt.Printf("left out since the hosts of entities rebuild them: %d\n", r.derived)
+	if r.Derived > 0 {
+		fmt.Printf("left out since the hosts of entities rebuild them: %d\n", r.Derived)
 	}
-	if len(r.unreadable) > 0 {
+	if len(r.Unreadable) > 0 {
 		return fmt.Errorf("the keys of the buckets %q are stored, but cannot be read until a node runs them: "+
-			"start the nodes with these buckets, and repeat the restore", r.unreadable)
+			"start the nodes with these buckets, and repeat the restore", r.Unreadable)
 	}
-	if r.taken > 0 {
+	if r.Taken > 0 {
 		return exit(statusTaken)
 	}
 	return nil
-}
-
-// prepare checks that the cluster can accept every key, and raises its fencing tokens above those
-// in the backup. It returns the cluster's buckets, including those that the restore will create.
-func (r *restorer) prepare(ctx context.Context) (map[string]remote.Bucket, error) {
-	reports, err := r.Neighbors(ctx)
-	if err != nil {
-		return nil, err
-	}
-	report := reports[0]
-	r.contacted = report
-	r.AddNodes(slices.DeleteFunc(reports, r.lacksBucket))
-	buckets, err := r.Buckets(ctx)
-	if err != nil {
-		return nil, err
-	}
-	limit := func(name string) int {
-		n, _ := report.Setting("limit " + name) // 0 if the node does not report it
-		return int(n)
-	}
-	limits := driver.Limits{Key: limit("key"), Value: limit("value"), Ties: limit("ties")}
-	// Every node admits one put of the maximum size, however low its limit under-way is.
-	r.maxBytes = min(cmp.Or(2*limits.Key+limits.Value, maxRestoreBytes), maxRestoreBytes)
-	old := buckets[bucket.DefaultBucket].Reported
-	for _, p := range r.file.Parts {
-		if p.Kind == "" {
-			p.Bucket = remote.ResolveBucket(p.Bucket, buckets)
-		}
-		if p.Bucket == bucket.DefaultBucket {
-			r.derived += p.OmitDerived()
-		}
-		switch b := buckets[p.Bucket]; {
-		case len(b.Nodes) > 0 || len(p.Records) == 0 && p.Kind != archive.Emptiable:
-		case !old && (p.Kind == archive.Emptiable || p.Kind == archive.Permanent):
-			buckets[p.Bucket] = remote.Bucket{Kind: string(archive.Undecided), Nodes: r.Nodes()}
-		default:
-			return nil, fmt.Errorf("the node does not run the bucket %q: check --bucket, start the bucket there, or name another node with --at", p.Bucket)
-		}
-		for _, record := range p.Records {
-			if err := record.Check(p.Bucket, limits); err != nil && !record.Orphan {
-				return nil, fmt.Errorf("%s: %w", r.file.Describe(record), err)
-			}
-		}
-	}
-	if r.overwrite {
-		if err := r.checkOverwrite(old); err != nil {
-			return nil, err
-		}
-	}
-	return buckets, r.raiseTokens(ctx, r.file.MaxToken, report)
-}
-
-// raiseTokens makes all later fencing tokens higher than token. Nodes up to release 0.2 cannot do
-// so; their tokens start at the wall-clock time, which suffices unless a clock was ahead.
-func (a *remoteCommand) raiseTokens(ctx context.Context, token uint64, node status.Report) error {
-	if token == 0 {
-		return nil
-	}
-	_, err := a.Request(ctx, request.RaiseTokensCall(token))
-	switch {
-	case !request.Unsupported(err) && request.ReasonOf(err) != "refused":
-		return err
-	case int64(token) < node.Now-node.Now%1000:
-		return nil
-	}
-	return fmt.Errorf("the backup has the fencing token %d, which is ahead of the clock of %s, and this version of the nodes cannot raise fencing tokens: "+
-		"upgrade the nodes, or wait until %s", token, node.Node, time.UnixMicro(int64(token)).UTC().Add(time.Second).Format(time.RFC3339))
 }

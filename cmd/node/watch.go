@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/neterr"
 	"github.com/paxoskv/paxoskv/internal/request"
 )
@@ -43,7 +44,7 @@ func watchCommand(s *session) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if prefix.term != nil && len(about) > 0 {
+		if prefix.Term() != nil && len(about) > 0 {
 			return fmt.Errorf("%w: give either KEY or --prefix", config.ErrUsage)
 		}
 		return a.repeatWatch(c, func(ctx context.Context) error { return a.printEvents(ctx, about, prefix) })
@@ -81,12 +82,12 @@ func (a *remoteCommand) repeatWatch(c *cobra.Command, watch func(context.Context
 }
 
 // printEvents prints the events of one watch, on one node.
-func (a *remoteCommand) printEvents(ctx context.Context, about etf.List, prefix keyPrefix) error {
-	if prefix.term == nil {
+func (a *remoteCommand) printEvents(ctx context.Context, about etf.List, prefix remote.Prefix) error {
+	if prefix.Term() == nil {
 		return a.Watch(ctx, about, a.printEvent)
 	}
-	return a.WatchPrefix(ctx, prefix.term, func(n request.Notification) error {
-		if n.Key != nil && !prefix.selects(n.Key) {
+	return a.WatchPrefix(ctx, prefix.Term(), func(n request.Notification) error {
+		if n.Key != nil && !prefix.Selects(n.Key) {
 			return nil
 		}
 		return a.printEvent(n)

@@ -25,7 +25,8 @@ const module = "github.com/paxoskv/paxoskv"
 // layers lists the production packages from top to bottom. A directory that is not listed belongs
 // to the nearest listed directory above it.
 var layers = []string{
-	"cmd/node", "cmd/node/internal/remote", "cmd/node/probe", "cmd/node/client",
+	"cmd/node", "cmd/node/internal/backup", "cmd/node/internal/restore", "cmd/node/internal/archive",
+	"cmd/node/internal/remote", "cmd/node/probe", "cmd/node/client",
 	"app", "sup", "entity",
 	".",
 	"actors", "actors/cluster", "actors/proposer", "actors/acceptor", "actors/learner", "actors/monitor",

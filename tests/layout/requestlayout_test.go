@@ -12,7 +12,8 @@ import (
 
 // Servers and the command leave the form of a request to package request.
 func TestClientsBuildNoRequests(t *testing.T) {
-	clients := []string{".", "cmd/node", "cmd/node/internal/remote", "cmd/node/probe"}
+	clients := []string{".", "cmd/node", "cmd/node/internal/backup", "cmd/node/internal/restore",
+		"cmd/node/internal/remote", "cmd/node/probe"}
 	built := regexp.MustCompile(`etf\.Atom\("(put|get|swap|delete|renew|keys|lock|watch|report|timeout)"\)[,}]|bucket\.ActorName\(`)
 	checked := 0
 	for _, file := range productionFiles(t) {

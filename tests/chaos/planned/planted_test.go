@@ -91,7 +91,7 @@ var mutants = map[string]mutant{
 		[]overlay.Edit{edit("internal/hosting/alarm.go", "{At: ms, Wake: saved.Wake,", "{At: saved.At, Wake: saved.Wake,")},
 		"restart", alarms.Early},
 	"a restore that does not mark the index": {
-		[]overlay.Edit{edit("cmd/node/restoreentities.go", "range kinds {", "range kinds[:0] {")},
+		[]overlay.Edit{edit("cmd/node/internal/restore/entities.go", "range kinds {", "range kinds[:0] {")},
 		"token", alarms.Lost},
 
 	"an Erlang client that stays on a stopping node": {

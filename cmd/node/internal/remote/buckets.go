@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/paxoskv/paxoskv/cmd/node/probe"
@@ -98,4 +99,14 @@ func ResolveBucket(name string, all map[string]Bucket) string {
 		return name
 	}
 	return strings.TrimPrefix(name, "Elixir.")
+}
+
+// UseBucket directs subsequent requests to a bucket and to the nodes that serve it.
+func (c *Cluster) UseBucket(name string, b Bucket) error {
+	if len(b.Nodes) == 0 {
+		return fmt.Errorf("no reachable node runs the bucket %q: start it with \"./node bucket\", or name another with --bucket", name)
+	}
+	c.Bucket = name
+	c.SetNodes(b.Nodes)
+	return nil
 }

@@ -33,7 +33,7 @@ import (
 )
 
 // Cluster sends requests to the nodes of a cluster. Its methods may be called concurrently, except
-// for those that select another bucket.
+// for those that select another bucket: Buckets and UseBucket.
 type Cluster struct {
 	*client.Client
 	// Ports has the ports of the nodes that EPMD need not know.

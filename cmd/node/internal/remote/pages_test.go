@@ -4,11 +4,14 @@ import (
 	"context"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote/remotetest"
 	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // If a node stops or lacks paging, the next one continues from the same cursor.
@@ -46,4 +49,24 @@ func TestListingResumesOnAnotherNode(t *testing.T) {
 	mu.Lock()
 	defer mu.Unlock()
 	require.Equal(t, []etf.Term{[]byte{}, []byte("c1")}, asked)
+}
+
+// A node of release 0.2 cannot send a page of many large values. The listing continues with short
+// pages.
+func TestOversizedPageOfOldNodeIsShortened(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	a := clusterOfFakes(t, func(message etf.Term) etf.Term {
+		switch {
+		case remotetest.HasOption(message, "ties"):
+			return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("bad_request"), []byte("unknown option ties")}}
+		case !remotetest.HasOption(message, "limit"):
+			return remotetest.Unresponsive{}
+		}
+		return etf.Tuple{etf.Atom("ok"), etf.List{etf.Tuple{"k", 1, remotetest.AnyRev, etf.List{}}}, etf.Atom("done")}
+	})
+	a.Timeout = 5 * time.Second
+	found := 0
+	require.NoError(t, a.List(t.Context(), true, func(page []request.Entry) error { found += len(page); return nil }, request.OptTies))
+	require.Equal(t, 1, found)
 }

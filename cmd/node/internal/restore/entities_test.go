@@ -1,4 +1,4 @@
-package main
+package restore
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote/remotetest"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 )
 
@@ -22,17 +23,19 @@ func TestInterruptedRestoreMarksIndexAsStale(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	var marked atomic.Bool
-	a := commandWithFakeMember(t, false, func(r etf.Tuple) etf.Term {
+	member := remotetest.SoleMember(t, false, func(r etf.Tuple) etf.Term {
 		switch {
 		case !remote.SameTerm(r[1], entitykey.IndexKey(etf.Atom("a"))):
 			interrupt()
-			return errorTerm("indeterminate")
+			return remotetest.Error("indeterminate")
 		case r[0] == etf.Atom("get"):
-			return errorTerm("not_found")
+			return remotetest.Error("not_found")
 		}
 		marked.Store(ctx.Err() != nil && remote.SameTerm(r[2], entitykey.Stale))
 		return etf.Tuple{etf.Atom("ok"), entitykey.Stale}
 	})
-	require.ErrorContains(t, a.restore(ctx, file, false), "the restore stopped after 0 keys")
+	o := Options{Notify: func(text string) { t.Error(text) }, Warn: func(err error) { t.Error(err) }}
+	_, err = Run(ctx, clusterOfFakes(t, member), file, o)
+	require.ErrorContains(t, err, "after 0 keys")
 	require.True(t, marked.Load())
 }

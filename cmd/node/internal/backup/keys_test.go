@@ -1,4 +1,4 @@
-package main
+package backup
 
 import (
 	"bytes"
@@ -10,11 +10,13 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote/remotetest"
 )
 
 // savedPage returns the reply to a request backup, with one key.
 func savedPage(key etf.Atom, value, next etf.Term, outdated ...etf.Term) etf.Term {
-	return etf.Tuple{etf.Atom("ok"), etf.List{etf.Tuple{key, value, anyRev, etf.List{}}}, append(etf.List{}, outdated...), next}
+	return etf.Tuple{etf.Atom("ok"), etf.List{etf.Tuple{key, value, remotetest.AnyRev, etf.List{}}}, append(etf.List{}, outdated...), next}
 }
 
 var savedPair = regexp.MustCompile(`"key":"(\w+)","value":"(\w+)"`)
@@ -23,17 +25,17 @@ var savedPair = regexp.MustCompile(`"key":"(\w+)","value":"(\w+)"`)
 // lists listed=0 during a pause. It returns the saved keys as KEY=VALUE, and the last line.
 func backUpPages(t *testing.T, pages ...etf.Term) (saved []string) {
 	var served atomic.Int32
-	a := commandWithFakeNode(t, false, func(r etf.Tuple) etf.Term {
+	c := clusterOfOne(t, false, func(r etf.Tuple) etf.Term {
 		switch r[0] {
 		case etf.Atom("backup"):
 			return pages[served.Add(1)-1]
 		case etf.Atom("keys"):
-			return etf.Tuple{etf.Atom("ok"), etf.List{etf.Tuple{etf.Atom("listed"), 0, anyRev, etf.List{}}}, etf.Atom("done")}
+			return etf.Tuple{etf.Atom("ok"), etf.List{etf.Tuple{etf.Atom("listed"), 0, remotetest.AnyRev, etf.List{}}}, etf.Atom("done")}
 		}
 		return etf.Atom("ok")
 	})
 	var out bytes.Buffer
-	require.NoError(t, a.backup(t.Context(), nil, keyPrefix{}, &out))
+	require.NoError(t, writeAll(t, c, &out))
 	require.EqualValues(t, len(pages), served.Load())
 	for _, pair := range savedPair.FindAllStringSubmatch(out.String(), -1) {
 		saved = append(saved, pair[1]+"="+pair[2])
@@ -53,15 +55,15 @@ func TestBackupKeepsLastStateOfEachKey(t *testing.T) {
 
 func TestInterruptedBackupStartsAgain(t *testing.T) {
 	t.Parallel()
-	saved := backUpPages(t, savedPage("a", 1, morePages), errorTerm("expired"), savedPage("b", 1, lastPage))
+	saved := backUpPages(t, savedPage("a", 1, morePages), remotetest.Error("expired"), savedPage("b", 1, lastPage))
 	require.Equal(t, []string{"b=1", `{"keys":1}`}, saved)
 }
 
 func TestBackupFallsBackToFullPause(t *testing.T) {
 	t.Parallel()
 	listed, first := []string{"listed=0", `{"keys":1}`}, savedPage("a", 1, morePages)
-	require.Equal(t, listed, backUpPages(t, errorTerm("expired"), errorTerm("busy"), first, errorTerm("expired")))
-	require.Equal(t, listed, backUpPages(t, first, errorTerm("refused")))
+	require.Equal(t, listed, backUpPages(t, remotetest.Error("expired"), remotetest.Error("busy"), first, remotetest.Error("expired")))
+	require.Equal(t, listed, backUpPages(t, first, remotetest.Error("refused")))
 }
 
 func TestBackupNeedsNoTemporaryFile(t *testing.T) {

@@ -1,4 +1,4 @@
-package main
+package restore
 
 import (
 	"context"
@@ -43,7 +43,7 @@ func (r *restorer) overwriteKey(ctx context.Context, key term.Raw, rev paxos.Rev
 	current, err := remote.RetryUnchanged(ctx, func() (request.Entry, error) {
 		ctx, cancel := context.WithTimeout(ctx, r.timeoutFor(key, value))
 		defer cancel()
-		return r.Swap(ctx, key, request.RevTerm(rev), value)
+		return r.cluster.Swap(ctx, key, request.RevTerm(rev), value)
 	})
 	switch request.ReasonOf(err) {
 	case "changed":
@@ -56,4 +56,5 @@ func (r *restorer) overwriteKey(ctx context.Context, key term.Raw, rev paxos.Rev
 	return err == nil, err
 }
 
-var errOverwriteIndeterminate = indeterminate("the outcome is unknown: the key may have been overwritten, or may still be")
+var errOverwriteIndeterminate = &request.Failure{Reason: "indeterminate",
+	Text: "the outcome is unknown: the key may have been overwritten, or may still be"}

@@ -1,9 +1,10 @@
-package main
+package backup
 
 import (
 	"context"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -11,7 +12,7 @@ import (
 // tieTargets collects the keys outside the prefix of a backup that its keys in one bucket are tied
 // to, directly or not.
 type tieTargets struct {
-	prefix keyPrefix
+	prefix remote.Prefix
 	seen   map[string]bool
 	unread []any
 }
@@ -19,7 +20,7 @@ type tieTargets struct {
 // add notes the targets of an entry.
 func (t *tieTargets) add(e request.Entry) {
 	for _, tie := range e.Ties {
-		if tie.Name != "key" || t.prefix.selects(tie.Args[0]) {
+		if tie.Name != "key" || t.prefix.Selects(tie.Args[0]) {
 			continue
 		}
 		canonical, _ := term.Key(tie.Args[0]) // it is a stored key

@@ -1,9 +1,8 @@
-package main
+package restore
 
 import (
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
@@ -30,18 +29,17 @@ func TestOverwriteSwapsOnlyTheEntryThatItRead(t *testing.T) {
 		err         error
 	}{
 		"swapped":               {[]etf.Term{swapped}, true, nil},
-		"busy at first":         {[]etf.Term{errorTerm("busy"), swapped}, true, nil},
+		"busy at first":         {[]etf.Term{remotetest.Error("busy"), swapped}, true, nil},
 		"changed meanwhile":     {[]etf.Term{changedTo("newer")}, false, nil},
 		"changed to that value": {[]etf.Term{changedTo("saved")}, true, nil},
-		"deleted meanwhile":     {[]etf.Term{errorTerm("not_found")}, false, nil},
-		"undecidable":           {[]etf.Term{errorTerm("undecidable")}, false, errOverwriteIndeterminate},
+		"deleted meanwhile":     {[]etf.Term{remotetest.Error("not_found")}, false, nil},
+		"undecidable":           {[]etf.Term{remotetest.Error("undecidable")}, false, errOverwriteIndeterminate},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var swaps atomic.Int32
-			r := &restorer{remoteCommand: commandWithFakes(t, remotetest.Windowed{Reply: func(etf.Term) etf.Term {
+			r := &restorer{cluster: clusterOfFakes(t, remotetest.Windowed{Reply: func(etf.Term) etf.Term {
 				return c.replies[min(int(swaps.Add(1)), len(c.replies))-1]
 			}})}
-			r.Timeout = time.Minute
 			overwritten, err := r.overwriteKey(t.Context(), key, read, value)
 			require.Equal(t, c.err, err)
 			require.Equal(t, c.overwritten, overwritten)

@@ -1,11 +1,9 @@
-package main
+package restore
 
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -14,10 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -32,51 +28,21 @@ const (
 	bytesPerTimeout = 2 << 20
 )
 
-// restorer puts the keys of a backup into a cluster.
-type restorer struct {
-	*remoteCommand
-	file     *archive.Archive
-	fallback remote.Fallback
-	// maxBytes bounds the size of the puts in flight. A larger put runs alone.
-	maxBytes int
-	// unstarted is set if requests may go to a node that does not run the current bucket. It is not
-	// set for a bucket of unknown kind, because only a node that runs the bucket may decide its
-	// kind.
-	unstarted bool
-	// overwrite is the flag --overwrite.
-	overwrite bool
-	// contacted is the report of the node that receives the requests.
-	contacted status.Report
-	// others are the reachable nodes of the cluster; nil until a bucket does not run on the
-	// contacted node.
-	others []doctor.Node
-	// unreadable lists the restored buckets that no node runs or can start.
-	unreadable []string
-	// derived counts the omitted keys of the indexes of entities.
-	derived int
-
-	mu                           sync.Mutex
-	restored, overwritten, taken int
-	// revs maps each record whose entry in the cluster equals the backup's to the rev that a tie to
-	// that entry has.
-	revs map[*archive.Record]paxos.Rev
-}
-
 func (r *restorer) restorePart(ctx context.Context, p *archive.Part, target remote.Bucket) error {
 	if len(p.Records) == 0 && p.Kind != archive.Emptiable {
 		return nil
 	}
-	if err := r.useBucket(p.Bucket, target); err != nil {
+	if err := r.cluster.UseBucket(p.Bucket, target); err != nil {
 		return err
 	}
 	r.unstarted = !target.Reported && (archive.Kind(target.Kind) != archive.Undecided || p.Kind == archive.Emptiable || p.Kind == archive.Permanent)
 	r.revs = make(map[*archive.Record]paxos.Rev)
 	if p.Kind == archive.Emptiable && !target.Reported {
-		emptiable, err := request.ValueOf[bool](r.Request(ctx, request.DeclareEmptiableCall()))
+		emptiable, err := request.ValueOf[bool](r.cluster.Request(ctx, request.DeclareEmptiableCall()))
 		if err != nil {
 			return err
 		} else if !emptiable {
-			fmt.Fprintf(os.Stderr, "node: the bucket %q is emptiable in the backup, but not in this cluster\n", p.Bucket)
+			r.notifyf("the bucket %q is emptiable in the backup, but not in this cluster", p.Bucket)
 		}
 	}
 	if r.unstarted && len(p.Records) > 0 {
@@ -95,7 +61,7 @@ func (r *restorer) restorePart(ctx context.Context, p *archive.Part, target remo
 			puts.Go(func() error {
 				defer room.Release(weight)
 				if err := r.restoreKey(ctx, record); err != nil {
-					return withPrefix(r.file.Describe(record), err)
+					return remote.StepFailed(r.file.Describe(record), err)
 				}
 				return nil
 			})
@@ -165,9 +131,9 @@ func (r *restorer) restoreKey(ctx context.Context, record *archive.Record) error
 	replaceable := knowsTies && mayOverwrite(record, result.Ties, ties)
 	conflict, overwritten := "", false
 	switch {
-	case replaceable && r.overwrite && equal:
+	case replaceable && r.Overwrite && equal:
 		identical = true
-	case replaceable && r.overwrite:
+	case replaceable && r.Overwrite:
 		if overwritten, err = r.overwriteKey(ctx, key, result.Rev, value); err != nil {
 			return err
 		}
@@ -179,7 +145,7 @@ func (r *restorer) restoreKey(ctx context.Context, record *archive.Record) error
 		conflict = "was skipped: its configuration was set in this cluster, and keeps its value"
 	case !equal && replaceable:
 		conflict = "already has a different value, which is kept; --overwrite replaces it"
-	case !equal && r.overwrite:
+	case !equal && r.Overwrite:
 		conflict = "already has a different value, which is kept: the key is not mutable, or has other ties than in the backup"
 	case !equal:
 		conflict = "already has a different value, which is kept"
@@ -189,28 +155,28 @@ func (r *restorer) restoreKey(ctx context.Context, record *archive.Record) error
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if conflict != "" {
-		r.taken++
-		r.printNotice(key, conflict)
+		r.result.Taken++
+		r.notifyOfKey(key, conflict)
 		return nil
 	}
 	if overwritten {
-		r.overwritten++
-		r.printNotice(key, "was overwritten")
+		r.result.Overwritten++
+		r.notifyOfKey(key, "was overwritten")
 	}
-	r.restored++
+	r.result.Restored++
 	if identical {
 		r.revs[record] = result.Since // ties refer to that rev, also after a swap
 	}
 	return nil
 }
 
-// printNotice prints what has happened to a key of the current bucket.
-func (r *restorer) printNotice(key term.Raw, what string) {
+// notifyOfKey reports what has happened to a key of the current bucket.
+func (r *restorer) notifyOfKey(key term.Raw, what string) {
 	where := ""
-	if r.Bucket != bucket.DefaultBucket {
-		where = fmt.Sprintf("bucket %q: ", r.Bucket)
+	if r.cluster.Bucket != bucket.DefaultBucket {
+		where = fmt.Sprintf("bucket %q: ", r.cluster.Bucket)
 	}
-	fmt.Fprintf(os.Stderr, "node: %s%s %s\n", where, cellText(termCell{key}), what)
+	r.notifyf("%s%s %s", where, describe(key), what)
 }
 
 // sameTies reports whether an entry has exactly the wanted ties. An entry with the same value and
@@ -267,7 +233,7 @@ func (r *restorer) get(ctx context.Context, key any, extensions ...request.Optio
 		if extended && r.unstarted {
 			get = get.With(request.OptUnstarted)
 		}
-		return request.EntryOf(r.Request(ctx, get))
+		return request.EntryOf(r.cluster.Request(ctx, get))
 	})
 	if request.ReasonOf(err) == "not_found" {
 		err = nil
@@ -294,12 +260,12 @@ func (r *restorer) putKey(ctx context.Context, key, value term.Raw, ties []reque
 		}
 		ctx, cancel := context.WithTimeout(ctx, r.timeoutFor(key, value))
 		defer cancel()
-		return r.Put(ctx, key, value, options...)
+		return r.cluster.Put(ctx, key, value, options...)
 	}
 	return remote.RetryUnchanged(ctx, func() (request.Entry, error) { return r.fallback.Try(send) })
 }
 
 // timeoutFor returns the timeout of a request that carries key and value.
 func (r *restorer) timeoutFor(key, value term.Raw) time.Duration {
-	return r.Timeout * time.Duration(1+(len(key)+len(value))/bytesPerTimeout)
+	return r.cluster.Timeout * time.Duration(1+(len(key)+len(value))/bytesPerTimeout)
 }

@@ -1,4 +1,4 @@
-package main
+package restore
 
 import (
 	"context"
@@ -19,7 +19,7 @@ func (r *restorer) findOutside(ctx context.Context, record *archive.Record, key 
 	if err != nil {
 		return err
 	}
-	if record.HasTenure(publicRev(e.Since)) || hasValue && sameTies(e.Ties, ties) {
+	if record.HasTenure(archive.RevOf(e.Since)) || hasValue && sameTies(e.Ties, ties) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.revs[record] = e.Since

@@ -1,10 +1,9 @@
-package main
+package backup
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
@@ -33,7 +32,7 @@ func (b *backupWriter) saveKeys(ctx context.Context) (*references, error) {
 	}
 	saved, err := b.saveThroughDraft(ctx)
 	if errors.Is(err, archive.ErrNoSpool) {
-		fmt.Fprintf(os.Stderr, "node: transactions with several writes wait until the bucket %q is saved: %v\n", b.Bucket, err)
+		b.notify(fmt.Sprintf("transactions with several writes wait until the bucket %q is saved: %v", b.cluster.Bucket, err))
 		return b.saveDirectly(ctx, b.listDuringPause)
 	}
 	return saved, err
@@ -45,7 +44,7 @@ func (b *backupWriter) saveThroughDraft(ctx context.Context) (*references, error
 	d := &draftWriter{backupWriter: b}
 	d.Reset()
 	defer func() { d.draft.Close() }()
-	err := d.Backup(ctx, b.prefix.term, d)
+	err := b.cluster.Backup(ctx, b.prefix.Term(), d)
 	if errors.Is(err, remote.ErrNeedsFullPause) {
 		d.Reset()
 		err = b.listDuringPause(ctx, func(page []request.Entry) error { return d.Add(request.SavedPage{Entries: page}) })
@@ -54,7 +53,7 @@ func (b *backupWriter) saveThroughDraft(ctx context.Context) (*references, error
 		return nil, err
 	}
 	keys, err := d.draft.WriteLines(b.out)
-	b.keys += keys
+	b.result.Keys += keys
 	return d.saved, errors.Join(err, b.out.Flush())
 }
 
@@ -107,7 +106,7 @@ func (b *backupWriter) saveDirectly(ctx context.Context, list func(context.Conte
 
 // listDuringPause passes the selected keys to save while transactions with several writes wait.
 func (b *backupWriter) listDuringPause(ctx context.Context, save func([]request.Entry) error) error {
-	return b.WithCommitsPaused(ctx, func(progress func() error) error {
+	return b.cluster.WithCommitsPaused(ctx, func(progress func() error) error {
 		return b.list(ctx, func(page []request.Entry) error {
 			if err := save(page); err != nil {
 				return err
@@ -120,7 +119,7 @@ func (b *backupWriter) listDuringPause(ctx context.Context, save func([]request.
 // admit reports whether an entry belongs in the backup, and if so records its references.
 func (b *backupWriter) admit(e request.Entry, saved *references) bool {
 	if b.isDerived(e.Key) {
-		b.omittedDerived = true
+		b.result.OmittedDerived = true
 		return false
 	}
 	saved.targets.add(e)

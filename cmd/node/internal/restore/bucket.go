@@ -1,48 +1,48 @@
-package main
+package restore
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // ensureBucketRuns makes the keys of the current bucket readable. The members store the keys of any
 // bucket, but only a node that runs it serves them. If no node does, it starts the bucket on all;
-// if that fails, it adds the bucket to r.unreadable. The kind of an emptiable bucket must have been
-// declared, because the nodes start it without one.
+// if that fails, it reports the bucket as unreadable. The kind of an emptiable bucket must have
+// been declared, because the nodes start it without one.
 func (r *restorer) ensureBucketRuns(ctx context.Context) (err error) {
-	if runsBucket(&r.contacted, r.Bucket) || slices.Contains(r.unreadable, r.Bucket) {
+	if runsBucket(&r.contacted, r.cluster.Bucket) || slices.Contains(r.result.Unreadable, r.cluster.Bucket) {
 		return nil
 	}
 	if r.others == nil {
-		r.others, err = r.Survey(ctx)
+		r.others, err = r.cluster.Survey(ctx)
 		if err != nil {
 			return err
 		}
 	}
 	var running []string
 	for _, n := range r.others {
-		if runsBucket(n.Report, r.Bucket) {
+		if runsBucket(n.Report, r.cluster.Bucket) {
 			running = append(running, n.Name)
 		}
 	}
 	if len(running) == 0 {
 		running = r.startBucketEverywhere(ctx)
 	} else if !slices.Contains(running, r.contacted.Node) {
-		fmt.Fprintf(os.Stderr, "node: the bucket %q can be read only on %s\n", r.Bucket, strings.Join(running, ", "))
+		r.notifyf("the bucket %q can be read only on %s", r.cluster.Bucket, strings.Join(running, ", "))
 	}
 	switch {
 	case len(running) == 0:
-		r.unreadable = append(r.unreadable, r.Bucket)
-	case r.overwrite: // a swap has no option unstarted
-		r.SetNodes(running)
+		r.result.Unreadable = append(r.result.Unreadable, r.cluster.Bucket)
+	case r.Overwrite: // a swap has no option unstarted
+		r.cluster.SetNodes(running)
 	}
 	return ctx.Err()
 }
@@ -64,30 +64,30 @@ func (r *restorer) lacksBucket(node status.Report) bool {
 func (r *restorer) startBucketEverywhere(ctx context.Context) (started []string) {
 	for _, n := range r.others {
 		if err := r.startBucket(ctx, n.Name); err != nil {
-			fmt.Fprintf(os.Stderr, "node: cannot start the bucket %q on %s: %v\n", r.Bucket, n.Name, explain(err))
+			r.Warn(remote.StepFailed(fmt.Sprintf("cannot start the bucket %q on %s", r.cluster.Bucket, n.Name), err))
 			continue
 		}
-		n.Report.Buckets = append(n.Report.Buckets, r.Bucket)
+		n.Report.Buckets = append(n.Report.Buckets, r.cluster.Bucket)
 		started = append(started, n.Name)
 	}
 	if len(started) > 0 {
-		fmt.Fprintf(os.Stderr, "node: no node ran the bucket %q, so it was started on %s; "+
-			"add it to the nodes' options (--bucket or --emptiable-bucket), or its keys cannot be read after a restart\n",
-			r.Bucket, strings.Join(started, ", "))
+		r.notifyf("no node ran the bucket %q, so it was started on %s; "+
+			"add it to the nodes' options (--bucket or --emptiable-bucket), or its keys cannot be read after a restart",
+			r.cluster.Bucket, strings.Join(started, ", "))
 	}
 	return started
 }
 
 // startBucket starts the current bucket on one node, until that node stops.
 func (r *restorer) startBucket(ctx context.Context, node string) error {
-	if strings.HasPrefix(r.Bucket, "Elixir.") {
+	if strings.HasPrefix(r.cluster.Bucket, "Elixir.") {
 		return errors.New("the request start_bucket would drop the prefix of the name")
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, r.cluster.Timeout)
 	defer cancel()
-	if err := r.Reach(ctx, node, 1); err != nil {
+	if err := r.cluster.Reach(ctx, node, 1); err != nil {
 		return err
 	}
-	_, err := r.Ask(ctx, node, request.StartBucketCall(r.Bucket))
+	_, err := r.cluster.Ask(ctx, node, request.StartBucketCall(r.cluster.Bucket))
 	return err
 }

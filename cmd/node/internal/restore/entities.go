@@ -1,10 +1,8 @@
-package main
+package restore
 
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"os"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -29,15 +27,15 @@ func (r *restorer) restoreAndReindex(ctx context.Context, p *archive.Part, targe
 	restoreErr := r.restorePart(ctx, p, target)
 	indexErr := r.reindex(context.WithoutCancel(ctx), kinds)
 	if restoreErr != nil && indexErr != nil {
-		fmt.Fprintln(os.Stderr, "node: until the restore is repeated, the alarms of restored entities may not fire, and remembered ones may not start")
+		r.Notify("until the restore is repeated, the alarms of restored entities may not fire, and remembered ones may not start")
 	}
 	return cmp.Or(restoreErr, indexErr)
 }
 
 func (r *restorer) reindex(ctx context.Context, kinds []etf.Atom) error {
 	for _, kind := range kinds {
-		if err := r.MarkIndexStale(ctx, kind); err != nil {
-			return withPrefix("cannot mark the index of the kind "+cellText(termCell{kind})+" as stale", err)
+		if err := r.cluster.MarkIndexStale(ctx, kind); err != nil {
+			return remote.StepFailed("cannot mark the index of the kind "+describe(kind)+" as stale", err)
 		}
 	}
 	return nil

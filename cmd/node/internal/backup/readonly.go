@@ -1,4 +1,4 @@
-package main
+package backup
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"crypto/subtle"
 	"errors"
 
+	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -15,7 +16,7 @@ import (
 // reads. It does not rely on the disks staying blocked: if a second listing finds the same revs,
 // the first one has no part of a transaction.
 
-const readOnlyNotice = "node: too few members can write to their disks, so the backup writes nothing to the cluster, " +
+const readOnlyNotice = "too few members can write to their disks, so the backup writes nothing to the cluster, " +
 	"and reads each bucket twice"
 
 var errChangedWithoutPause = errors.New("keys have changed although too few members seemed able to write, so it might " +
@@ -27,7 +28,7 @@ type listingDigest [sha256.Size]byte
 func (d *listingDigest) add(page []request.Entry) {
 	for _, e := range page {
 		key, _ := term.Key(e.Key) // it is a stored key
-		sum := sha256.Sum256(append(key, publicRev(e.Rev).String()...))
+		sum := sha256.Sum256(append(key, archive.RevOf(e.Rev).String()...))
 		subtle.XORBytes(d[:], d[:], sum[:])
 	}
 }
