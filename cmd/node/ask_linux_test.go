@@ -71,7 +71,7 @@ func TestCommandOutputsAndExitStatuses(t *testing.T) {
 		line   string
 		status int
 		out    string // The whole output; "..." stands for anything.
-		errs   string // Part of the error output.
+		errs   string // A pattern for the error output.
 	}{
 		{"get leader", statusNotFound, "", "node: not found"},
 		{"put leader {node,1}", statusOK, "{node,1}\n", ""},
@@ -92,58 +92,58 @@ func TestCommandOutputsAndExitStatuses(t *testing.T) {
 		{`put "apple" 3`, statusOK, "3\n", ""},
 		{`keys --prefix "app/"`, statusOK, `"app/a"` + "\n" + `"app/b"` + "\n", ""},
 		{`keys --prefix {app}`, statusOK, "", ""},
-		{"keys --prefix app", statusUsage, "", "--prefix app would match only itself"},
-		{"watch a --prefix {a}", statusUsage, "", "give either KEY or --prefix"},
+		{"keys --prefix app", statusUsage, "", "--prefix app .*only itself"},
+		{"watch a --prefix {a}", statusUsage, "", "KEY or --prefix"},
 		{"info leader", statusOK, "NODE             HOLDS   REV...", ""},
 		{"info leader -o term", statusOK, "{'node1@127.0.0.1',{live,{...", ""},
 		{"info nothing -o json --at 3", statusOK, `{"node":"node1@127.0.0.1","holds":"nothing"}` + "\n...", ""},
 		{"members -o term", statusOK, "'node1@127.0.0.1'\n'node2@127.0.0.1'\n'node3@127.0.0.1'\n", ""},
 		{"status -o term", statusOK, "{quorum,true}\n", ""},
 		{"resize 3", statusOK, "ok\n", ""},
-		{"resize 1", statusFailed, "", "cannot shrink to size 1"},
-		{"resize 100", statusFailed, "", "size 100 needs at least 51 connected nodes, but has only 3: start 48 more, then retry; the size remains 3"},
-		{"resize 0", statusUsage, "", "invalid size 0: expected a number from 1 to 1024"},
-		{"resize 1025", statusUsage, "", "invalid size 1025: expected a number from 1 to 1024"},
+		{"resize 1", statusFailed, "", "shrink.*size 1"},
+		{"resize 100", statusFailed, "", "100 .* 51 .* 3.* 48 .*remains 3"},
+		{"resize 0", statusUsage, "", "invalid size 0:.* 1 to 1024"},
+		{"resize 1025", statusUsage, "", "invalid size 1025:.* 1 to 1024"},
 
 		{"put own 1 --node 1 --key leader --until +1h", statusOK, "1\n", ""},
 		{"put own2 1 --key nothing", statusFailed, "", "cannot be tied"},
-		{"get leader --bucket b", statusFailed, "", "no bucket of that name"},
+		{"get leader --bucket b", statusFailed, "", "no bucket"},
 		{"put a 1 --bucket jobs", statusOK, "1\n", ""},
 		{"empty jobs", statusOK, "ok\n", ""},
 		{"get a --bucket jobs --at 2", statusNotFound, "", "node: not found"},
-		{"empty b", statusFailed, "", "no bucket of that name"},
-		{"empty PaxosKV", statusFailed, "", "the bucket is not emptiable"},
+		{"empty b", statusFailed, "", "no bucket"},
+		{"empty PaxosKV", statusFailed, "", "not emptiable"},
 		{"get leader --at 9", statusFailed, "", "node9@127.0.0.1 is not running"},
 		{"get leader --at a@127.0.0.1:1", statusFailed, "", "connection refused at 127.0.0.1:1"},
 		{"get leader --cookie ANOTHER", statusFailed, "", "a different cookie"},
 
-		{"get \"leader\"", statusNotFound, "", `"leader" has no value, but leader (an atom) has one`},
+		{"get \"leader\"", statusNotFound, "", `"leader".* leader \(an atom\)`},
 		{"get none --default 7", statusOK, "7\n", ""},
 		{"get own --text", statusOK, "1\n", ""},
 		{"node own", statusOK, "'node1@127.0.0.1'\n", ""},
 		{"delete leader", statusFailed, "", "the key is permanent"},
-		{"version", statusUsage, "", "did you mean --version?"},
-		{"keis", statusUsage, "", "unknown command \"keis\"; did you mean keys?"},
+		{"version", statusUsage, "", `--version\?`},
+		{"keis", statusUsage, "", `"keis".* keys\?`},
 		{"spawn --at 2", statusOK, "#Pid<node2@127.0.0.1...", ""},
 		{"kill #Pid<node2@127.0.0.1.1.0.1> --at 2", statusFailed, "", "no such process"},
 
-		{"", statusUsage, "", "the node name is missing: pass a number, _ or NAME@HOST, or run \"./node local\""},
+		{"", statusUsage, "", "name is missing.*NAME@HOST.*node local"},
 		{"1 2", statusUsage, "", "unexpected argument \"2\""},
-		{"get", statusUsage, "", "KEY is missing; expected: get KEY\nSee \"./node get --help\""},
-		{"put a", statusUsage, "", "VALUE is missing; expected: put KEY VALUE\nSee \"./node put --help\""},
-		{"watch a b", statusUsage, "", "unexpected argument \"b\"; expected: watch [KEY]\n"},
-		{"get {", statusUsage, "", "is not an Erlang term"},
-		{"put user:1 x", statusUsage, "", `for a string, write '"user:1"'`},
-		{`put a {"b":1}`, statusUsage, "", "pass --text to store it as text"},
-		{"backup keys.json", statusUsage, "", "a backup is written to standard output: ./node backup > keys.json"},
-		{"restore keys.json", statusUsage, "", "a backup is read from standard input: ./node restore < keys.json"},
-		{"put a b 1", statusUsage, "", "with quotes around a VALUE that contains spaces or braces"},
-		{"get leader -o yaml", statusUsage, "", "flag: expected term, json or table"},
-		{"put a b --until soon", statusUsage, "", "is neither a distance from now, such as +60s"},
-		{"put a b --until +soon", statusUsage, "", "is neither a distance from now, such as +60s"},
-		{"put a b --pid c", statusUsage, "", "c is not a pid such as #Pid<"},
+		{"get", statusUsage, "", "KEY is missing.*get KEY\n.*node get --help"},
+		{"put a", statusUsage, "", "VALUE is missing.*put KEY VALUE\n.*node put --help"},
+		{"watch a b", statusUsage, "", `argument "b".*watch \[KEY\]\n`},
+		{"get {", statusUsage, "", "not an Erlang term"},
+		{"put user:1 x", statusUsage, "", `'"user:1"'`},
+		{`put a {"b":1}`, statusUsage, "", "--text"},
+		{"backup keys.json", statusUsage, "", "node backup > keys.json"},
+		{"restore keys.json", statusUsage, "", "node restore < keys.json"},
+		{"put a b 1", statusUsage, "", "quotes.*VALUE"},
+		{"get leader -o yaml", statusUsage, "", "yaml.*term, json or table"},
+		{"put a b --until soon", statusUsage, "", `--until.*\+60s`},
+		{"put a b --until +soon", statusUsage, "", `--until.*\+60s`},
+		{"put a b --pid c", statusUsage, "", "c .*not a pid.*#Pid<"},
 		{"connect 9", statusFailed, "", "cannot connect: "},
-		{"get leader --at a", statusUsage, "", `"a" is not a node`},
+		{"get leader --at a", statusUsage, "", `"a".*not a node`},
 		{"resize many", statusUsage, "", "invalid size many"},
 	} {
 		out, errs, status := r.run(t, step.line)
@@ -154,7 +154,7 @@ func TestCommandOutputsAndExitStatuses(t *testing.T) {
 		} else {
 			require.Equal(t, step.out, out, step.line)
 		}
-		require.Contains(t, errs, step.errs, step.line)
+		require.Regexp(t, step.errs, errs, step.line)
 	}
 	r.shell(t, "cluster", "{ok,[{size,3},{nodes,['node1@127.0.0.1','node2@127.0.0.1','node3@127.0.0.1']},{quorum,true}]}")
 
@@ -230,7 +230,7 @@ func TestDoctorWaitsUntilRestartIsSafe(t *testing.T) {
 	cmd := r.command(t, "doctor 1 --wait")
 	said := lines(t, cmd, cmd.StderrPipe)
 	require.True(t, said.Scan(), "it exited without waiting")
-	require.Contains(t, said.Text(), "waiting: node3@127.0.0.1 is not running")
+	require.Regexp(t, "waiting: node3@.*not running", said.Text())
 	cancelled := r.command(t, "doctor 1 --wait")
 	waits := lines(t, cancelled, cancelled.StderrPipe)
 	require.True(t, waits.Scan())

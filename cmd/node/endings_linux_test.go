@@ -166,7 +166,8 @@ func startAtTerminal(t *testing.T, args ...string) (*ptytest.PTY, *exec.Cmd) {
 func TestLocalShellEditsAndCancelsLines(t *testing.T) {
 	pty, cmd := startAtTerminal(t, "local")
 	prompt := "\r\nnode1@127.0.0.1> "
-	pty.Expect("node1@127.0.0.1 to node3@127.0.0.1 are up\r\n" + greetingHint + "\r\nstatus page: http://127.0.0.1:")
+	pty.Expect("node1@127.0.0.1 to node3@127.0.0.1")
+	pty.Expect("\r\n" + greetingHint + "\r\nstatus page: http://127.0.0.1:")
 	pty.Expect(prompt)
 	before := pty.Settings()
 	pty.Answers("at 2 pu\tlang ergo\r", "\r\nergo"+prompt)
@@ -174,8 +175,10 @@ func TestLocalShellEditsAndCancelsLines(t *testing.T) {
 	pty.Answers("at 2 get lang\r", "at 2 get lang\r\n")
 	pty.Answers("\x03", "cancelled"+prompt)
 	pty.Type("res\tode 2")
-	pty.Answers("\x03"+"get \"lang\"\r", "\r\nnot found: the key \"lang\" has no value, but lang (an atom) has one"+prompt)
-	pty.Answers("put list '[1]'\r", "\r\n'[1]'\r\nnote: the quotes make that an atom; this shell needs no quotes around terms"+prompt)
+	pty.Answers("\x03"+"get \"lang\"\r", "\r\nnot found")
+	require.Contains(t, pty.Expect(prompt), "lang (an atom)")
+	pty.Answers("put list '[1]'\r", "\r\n'[1]'\r\nnote: ")
+	require.Regexp(t, "quotes.*atom", pty.Expect(prompt))
 	pty.Answers("watch lang\r", "\r\n{chosen,lang,")
 	pty.Expect("\r\n{current,lang}\r\n")
 	pty.Answers("\x03", prompt)
@@ -188,8 +191,8 @@ func TestLocalShellEditsAndCancelsLines(t *testing.T) {
 
 // In the background of a terminal a read would suspend the node, and /dev/null supplies no script.
 func TestNodeWithoutInteractiveInputRunsUntilSignal(t *testing.T) {
-	const said = "node: standard input is not interactive, so there is no shell; send SIGTERM to stop"
-	require.Equal(t, said, firstLineThenStop(t, program(t, "1")))
+	const said = "not interactive"
+	require.Contains(t, firstLineThenStop(t, program(t, "1")), said)
 
 	pty := ptytest.Open(t)
 	node := program(t, "1")

@@ -17,7 +17,7 @@ func (r *testCluster) with(variables ...string) *testCluster {
 func TestEnvironmentNeverChangesCommandsSilently(t *testing.T) {
 	r := startCluster(t, "--nodes", "1", "--bucket", "jobs")
 	for _, step := range []struct{ variable, line, notice string }{
-		{"PAXOSKV_BUCKET=jobs", "put a 1", `PAXOSKV_BUCKET="jobs" in the environment sets --bucket`},
+		{"PAXOSKV_BUCKET=jobs", "put a 1", `PAXOSKV_BUCKET="jobs".*sets --bucket`},
 		{"PAXOSKV_BUCKET=jobs", "lock l true", "sets --bucket"},
 		{"PAXOSKV_NODE=node1@127.0.0.1", "put b 1", "sets --node"},
 		{"PAXOSKV_KEY=ready", "put c 1", "sets --key"},
@@ -30,7 +30,7 @@ func TestEnvironmentNeverChangesCommandsSilently(t *testing.T) {
 	} {
 		_, errs, status := r.with(step.variable).run(t, step.line)
 		require.Equal(t, statusOK, status, errs)
-		require.Contains(t, errs, step.notice, step)
+		require.Regexp(t, step.notice, errs, step)
 		require.Equal(t, step.notice == "", errs == "", "%v: %s", step, errs)
 	}
 
@@ -41,5 +41,5 @@ func TestEnvironmentNeverChangesCommandsSilently(t *testing.T) {
 
 	_, errs, _ = r.with("PAXOSKV_DELETE=yes").run(t, "entity accounts alice")
 	require.Contains(t, errs, "entity ignores PAXOSKV_DELETE")
-	require.Contains(t, errs, "the entity is not running")
+	require.Regexp(t, "entity.*not running", errs)
 }

@@ -51,7 +51,7 @@ func TestOnlyOneConcurrentLauncherGetsTheNames(t *testing.T) {
 		}
 		require.Error(t, wait(t, l.cmd))
 		require.Equal(t, statusFailed, l.cmd.ProcessState.ExitCode())
-		require.Regexp(t, `^node: a node with this name is already running: node1@127\.0\.0\.1\. Running on this machine: .*`+
+		require.Regexp(t, `^node: .*already running: node1@127\.0\.0\.1.*`+
 			`node1 \(port \d+\).*"./node doctor".* ERL_EPMD_PORT=\d+ ./node local\n$`, l.errs.String())
 	}
 	require.NotNil(t, winner)
@@ -76,7 +76,7 @@ func TestNameTakenOnAnotherAddressIsExplained(t *testing.T) {
 	second.Env = first.Env
 	_, errs, status := runProgram(t, second, "")
 	require.Equal(t, statusFailed, status)
-	require.Contains(t, errs, "already running: store@localhost; nodes on one machine need different names before the @")
+	require.Regexp(t, "already running: store@localhost.*before the @", errs)
 	require.NoError(t, in.Close())
 	require.NoError(t, wait(t, first))
 }

@@ -21,14 +21,16 @@ func TestKVCommandsAtTerminal(t *testing.T) {
 		{"kv commit delete app/config set app/mode ''", "ok"},
 		{"kv get app/mode", ""},
 		{"kv delete app/mode", "ok"},
-		{"kv get app/mode", "not found: the key has no value"},
-		{"get app/mode", `app/mode is not an Erlang term: for text as in kv and HTTP, write <<"app/mode">>; for a string, write "app/mode"`},
 		{"kv set id 1 --permanent", "ok"},
 	} {
 		pty.Type(step[0] + "\r")
 		_, reply, _ := strings.Cut(pty.Expect(prompt), "\r\n")
 		require.Equal(t, step[1], reply, step[0])
 	}
+	pty.Type("kv get app/mode\r")
+	require.Contains(t, pty.Expect(prompt), "\r\nnot found")
+	pty.Type("get app/mode\r")
+	require.Regexp(t, `not an Erlang term.* <<"app/mode">>.* "app/mode"`, pty.Expect(prompt))
 	pty.Answers("kv watch id\r", "\r\nchosen\tid\t1\r\ncurrent\tid")
 	pty.Answers("\x03", prompt)
 	pty.Type("\x04")

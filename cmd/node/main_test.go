@@ -142,7 +142,7 @@ func TestNodeRunsPipedScript(t *testing.T) {
 	out, errs, status := runProgram(t, program(t, "db@127.0.0.1", "--size", "1", "--log-level", "warn"), in)
 	require.Regexp(t, `^{ok,b}\n{ok,b}\n{error,{bad_command,.*\n`+regexp.QuoteMeta("{ok,[{size,1},{nodes,['db@127.0.0.1']},{quorum,true}]}")+
 		`\n{ok,#Pid<db@127\.0\.0\.1\..*>}\n$`, out)
-	require.Equal(t, "shell: line 5 is not a valid command and was skipped; see its output for the cause\n", errs)
+	require.Regexp(t, `^shell: line 5 .*skipped.*\n$`, errs)
 	require.Equal(t, statusOK, status)
 }
 
@@ -151,8 +151,8 @@ func TestStoreFailureExitsWithCause(t *testing.T) {
 	cmd.Env = append(cmd.Env, programEnv+"="+losesStore)
 	_, errs, status := runProgram(t, cmd, "")
 	require.Equal(t, statusFailed, status)
-	require.Contains(t, errs, "level=ERROR msg=\"the store failed, so the node is stopping\"")
-	require.Contains(t, errs, "\nnode: the node failed: closed: the supervisor of the cluster service exited")
+	require.Regexp(t, `level=ERROR .*store failed`, errs)
+	require.Regexp(t, `\nnode: .*closed: .*supervisor.*cluster service`, errs)
 }
 
 func TestWorldReadableCookieFileIsRejected(t *testing.T) {
@@ -163,7 +163,7 @@ func TestWorldReadableCookieFileIsRejected(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(home, ".erlang.cookie"), []byte("SECRET"), 0o600))
 		require.NoError(t, os.Chmod(filepath.Join(home, ".erlang.cookie"), 0o644))
 		_, errs, status := runProgram(t, cmd, "get a\n")
-		require.Contains(t, errs, "must be accessible by its owner only")
+		require.Regexp(t, `\.erlang\.cookie.*owner only`, errs)
 		require.Equal(t, want, status)
 	}
 }
@@ -176,7 +176,7 @@ func TestDoctorFailsWithoutNodes(t *testing.T) {
 	}
 	out, errs, status := doctor()
 	require.Empty(t, out)
-	require.Contains(t, errs, "EPMD on 127.0.0.1 does not respond")
+	require.Regexp(t, `EPMD.*127\.0\.0\.1.*not respond`, errs)
 	require.Equal(t, statusCannotCheck, status)
 	out, _, status = doctor("1", "--json")
 	require.Contains(t, out, `"no store node responds"`)
@@ -191,12 +191,13 @@ func TestUnnumberedNodesAreListedInError(t *testing.T) {
 		t.Log(said.Text())
 	}
 	for command, want := range map[string]string{
-		"doctor": `lists only db@127.0.0.1; specify a node as in "./node doctor NODE"`,
-		"keys":   "lists only db@127.0.0.1; specify a node with --at NODE or PAXOSKV_AT",
+		"doctor": `./node doctor NODE`,
+		"keys":   "--at NODE or PAXOSKV_AT",
 	} {
 		asks := program(t, command)
 		asks.Env = cmd.Env
 		_, errs, _ := runProgram(t, asks, "")
+		require.Contains(t, errs, "db@127.0.0.1")
 		require.Contains(t, errs, want)
 	}
 }
@@ -225,14 +226,14 @@ func TestScriptEncodingsAndStopOnError(t *testing.T) {
 	const wrong = "put a b\n\nptu c d\nget none\nget a\n"
 	out, errs, status := runProgram(t, program(t, "1", "--size", "1", "--log-level", "error"), wrong)
 	require.Len(t, strings.Split(out, "\n"), 5)
-	require.Equal(t, "shell: line 3 is not a valid command and was skipped; see its output for the cause\n", errs)
+	require.Regexp(t, `^shell: line 3 .*skipped.*\n$`, errs)
 	require.Equal(t, statusOK, status)
 	out, errs, status = runProgram(t, program(t, "1", "--size", "1", "--log-level", "error", "--stop-on-error"), wrong)
 	require.Len(t, strings.Split(out, "\n"), 3)
-	require.Contains(t, errs, "the remaining lines were skipped: line 3: {error,{bad_command,")
+	require.Contains(t, errs, "skipped: line 3: {error,{bad_command,")
 	require.Equal(t, statusScript, status)
 	_, errs, status = runProgram(t, program(t, "local", "--nodes", "1", "--stop-on-error"), "get none\nput a b\n")
-	require.Contains(t, errs, "the remaining lines were skipped: line 1: {error,not_found}\n")
+	require.Contains(t, errs, "skipped: line 1: {error,not_found}\n")
 	require.Equal(t, statusScript, status)
 }
 
@@ -244,8 +245,8 @@ func TestEnvironmentWarningsArePrintedOnce(t *testing.T) {
 	out, errs, status := runProgram(t, cmd, "put a b\n")
 	require.Zero(t, status, errs)
 	require.Equal(t, "{ok,b}\n", out)
-	require.Equal(t, 1, strings.Count(errs, `ignoring unknown variable "PAXOSKV_DATADIR"; the closest known one is PAXOSKV_DATA_DIR`), errs)
-	require.Equal(t, 1, strings.Count(errs, "the cookie begins or ends with whitespace"), errs)
+	require.Len(t, regexp.MustCompile(`PAXOSKV_DATADIR.*PAXOSKV_DATA_DIR`).FindAllString(errs, -1), 1, errs)
+	require.Len(t, regexp.MustCompile(`cookie.*whitespace`).FindAllString(errs, -1), 1, errs)
 	require.Equal(t, 2, strings.Count(errs, "node: "), errs)
 }
 

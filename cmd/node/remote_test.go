@@ -38,21 +38,21 @@ func TestErrorRepliesSetMessageAndStatus(t *testing.T) {
 		return etf.Tuple{etf.Atom("error"), etf.Tuple{reason, []byte("the cause")}}
 	}
 	for _, c := range []struct {
-		reply  etf.Term
-		text   string
-		status int
+		reply   etf.Term
+		pattern string
+		status  int
 	}{
-		{explained("not_found"), "not found: the key has no value", statusNotFound},
-		{explained("refused"), "the cause", statusFailed},
-		{explained("bad_request"), "the cause", statusUsage},
-		{errorTerm("novel"), "the outcome is unknown: unexpected reply {error,novel}: use the same version of this program as the node", statusIndeterminate},
-		{etf.Atom("novel"), "the outcome is unknown: unexpected reply novel: use the same version of this program as the node", statusIndeterminate},
+		{explained("not_found"), "^not found", statusNotFound},
+		{explained("refused"), "^the cause$", statusFailed},
+		{explained("bad_request"), "^the cause$", statusUsage},
+		{errorTerm("novel"), "unexpected reply {error,novel}.*version", statusIndeterminate},
+		{etf.Atom("novel"), "unexpected reply novel.*version", statusIndeterminate},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		_, err := commandWithFakes(t, c.reply).Swap(ctx, "k", remotetest.AnyRev, "v")
 		text, status := describeError(err)
-		require.Equal(t, c.text, text)
+		require.Regexp(t, c.pattern, text)
 		require.Equal(t, c.status, status, text)
 	}
 }

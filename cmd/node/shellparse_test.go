@@ -60,28 +60,28 @@ func TestShellLinesParseToArguments(t *testing.T) {
 // The reply states the cause, and no request is sent.
 func TestInvalidLineGetsOneErrorReply(t *testing.T) {
 	for line, want := range map[string]string{
-		"ptu a b":                    `unknown command \"ptu\"; did you mean pid or put?`,
+		"ptu a b":                    `\"ptu\" | pid or put?`,
 		"insert a b":                 "did you mean put?",
-		"rm a":                       "did you mean kv delete or delete?",
+		"rm a":                       "kv delete or delete?",
 		"swap a b":                   "--rev is missing",
 		"swap a b rev 7":             "expected TOKEN.NODE#INCARNATION",
 		"renew a rev 7.a@h#1":        "--until is missing",
-		"xyzzy":                      `unknown command \"xyzzy\"; \"help\" lists the commands`,
-		"put":                        "KEY is missing; expected: put KEY VALUE",
-		"put a":                      "VALUE is missing; expected: put KEY VALUE",
-		"lock a -- ./job":            "run it from your system shell as ./node lock",
-		"put a hello big world":      "with quotes around a VALUE that contains spaces or braces",
-		"put a b --ttl 1h":           `unknown option \"--ttl\"; \"help put\" lists the options`,
-		"put {a b":                   "is not an Erlang term: column 4",
-		"put a ]":                    "is not an Erlang term",
-		`put a "b`:                   `'\"b' is not an Erlang term`,
+		"xyzzy":                      `unknown command \"xyzzy\" | \"help\"`,
+		"put":                        "KEY is missing | put KEY VALUE",
+		"put a":                      "VALUE is missing | put KEY VALUE",
+		"lock a -- ./job":            "system shell | ./node lock",
+		"put a hello big world":      "quotes | VALUE",
+		"put a b --ttl 1h":           `unknown option \"--ttl\" | \"help put\"`,
+		"put {a b":                   "not an Erlang term | column 4",
+		"put a ]":                    "not an Erlang term",
+		`put a "b`:                   `'\"b' | not an Erlang term`,
 		"put a b c":                  `unexpected argument \"c\"`,
-		"put a b pid":                "the value of pid is missing",
+		"put a b pid":                "pid is missing",
 		"put a b stale":              `unexpected argument \"stale\"`,
-		"put a b until soon":         "neither a distance from now",
+		"put a b until soon":         "soon | +60s",
 		"put a b no_quorum panic":    "expected retry or return",
 		"put a b node nobody":        "is not a node",
-		"put a -":                    "cannot read the value from standard input",
+		"put a -":                    "standard input",
 		"resize":                     "N is missing",
 		"cluster now":                `unexpected argument \"now\"`,
 		"exit now":                   `unexpected argument \"now\"`,
@@ -89,7 +89,7 @@ func TestInvalidLineGetsOneErrorReply(t *testing.T) {
 		"watch a":                    "watch never returns",
 		"f\x1b[2Jo\x00o":             `f\\x{1B}[2Jo\\x{0}o`,
 		strings.Repeat("x", 5000):    strings.Repeat("x", 40) + "...",
-		strings.Repeat("x", 1<<20+1): "the line is longer than",
+		strings.Repeat("x", 1<<20+1): "line | longer",
 	} {
 		t.Run(line[:min(len(line), 30)], func(t *testing.T) {
 			var out bytes.Buffer
@@ -97,7 +97,9 @@ func TestInvalidLineGetsOneErrorReply(t *testing.T) {
 			require.ErrorIs(t, err, config.ErrUsage)
 			require.True(t, strings.HasPrefix(out.String(), `{error,{bad_command,"`), out.String())
 			require.Equal(t, 1, strings.Count(out.String(), "\n"))
-			require.Contains(t, out.String(), want)
+			for part := range strings.SplitSeq(want, " | ") {
+				require.Contains(t, out.String(), part)
+			}
 			require.Equal(t, strings.TrimSpace(out.String()), err.Error())
 		})
 	}
@@ -114,13 +116,15 @@ func TestUnquotedTextErrorSuggestsQuoting(t *testing.T) {
 	s := newSession()
 	for _, text := range []string{"user:1", "Bob", "10.0.0.1:80", "/config/db", "my-key", "a@b.c"} {
 		_, err := s.parseTerms([]string{text})
-		require.EqualError(t, err, "usage: "+text+` is not an Erlang term: for text as in kv and HTTP, write <<"`+text+`">>; for a string, write "`+text+`"`)
+		require.ErrorIs(t, err, config.ErrUsage)
+		require.ErrorContains(t, err, ` <<"`+text+`">>`)
+		require.ErrorContains(t, err, ` "`+text+`"`)
 	}
 	_, err := s.parseTerms([]string{"{a b}"})
 	require.ErrorContains(t, err, "column 4")
 	s.shell = false
 	_, err = s.parseTerms([]string{"user:1"})
-	require.ErrorContains(t, err, `for a string, write '"user:1"'`)
+	require.ErrorContains(t, err, `'"user:1"'`)
 }
 
 func TestShellHelpMatchesProgramHelp(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 func TestShellRejectsTextThatErlangWouldChange(t *testing.T) {
 	for line, want := range map[string]string{
 		"get sale%10":               "would start a comment",
-		"put a 50% --mutable":       `for a string, write "50%"`,
+		"put a 50% --mutable":       `write "50%"`,
 		"put a 50 %":                "would start a comment",
 		"put a {b}%c --mutable":     "would start a comment",
 		"put a 01234 % postal code": "a plain number",
@@ -51,20 +51,20 @@ func TestShellLineMayEndWithFullStopAndComment(t *testing.T) {
 
 func TestShellReportsCommentThatMayBeText(t *testing.T) {
 	for line, want := range map[string]string{
-		"put k 50 % off":           `"50 % off" is read as 50 and a comment`,
-		"put k v --key a % b":      `"a % b" is read as a and a comment`,
+		"put k 50 % off":           `"50 % off".* as 50\b`,
+		"put k v --key a % b":      `"a % b".* as a\b`,
 		"put k 50 %% off":          "",
 		"put k 50. % off":          "",
 		"put k {50} % off":         "",
 		`put k "50 % off"`:         "",
 		"put --text k 50 % off":    "",
 		"put k 50 --mutable":       "",
-		"put k 50 % off --mutable": `"50 % off --mutable" is read as 50`,
+		"put k 50 % off --mutable": `"50 % off --mutable".* as 50\b`,
 	} {
 		s, notices := newSession(), &strings.Builder{}
 		s.errs = notices
 		_ = s.run(t.Context(), line, io.Discard) // it fails, because no node runs
-		require.Contains(t, notices.String(), want, line)
+		require.Regexp(t, want, notices.String(), line)
 		require.Equal(t, want != "", strings.Contains(notices.String(), "comment"), line)
 	}
 }

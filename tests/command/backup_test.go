@@ -45,8 +45,8 @@ func TestRestoredBackupHasAllKeysExceptProcessAndNodeTies(t *testing.T) {
 
 	out, said, status := cluster.OnCluster(t, other, backup, "restore")
 	require.Equal(t, 6, status, said)
-	require.Contains(t, said, `"key 7" already has a different value`)
-	require.Contains(t, out, "holding something else: 1, left out since what they were tied to is gone: 1")
+	require.Regexp(t, `"key 7".*different value`, said)
+	require.Contains(t, out, notRestored(1, 1))
 	for i := range many {
 		r, err := fresh[i%3].Get(fmt.Sprint("key ", i))
 		require.NoError(t, err)

@@ -96,10 +96,10 @@ func TestBackupRescuesKeysOfMembersWithoutFiles(t *testing.T) {
 			require.NoError(t, os.RemoveAll(c.Disk(number)))
 		}
 		for _, number := range lost {
-			expect.Logged(t, nodes[number-1], "a file of the data directory is missing")
+			expect.Logged(t, nodes[number-1], "data directory is missing")
 		}
 		said := cluster.OnFirst(t, c, 0, "", "backup")
-		for _, want := range []string{`"key":"precious"`, `"key":"changing"`, `{"keys":2}`, "writes nothing to the cluster"} {
+		for _, want := range []string{`"key":"precious"`, `"key":"changing"`, `{"keys":2}`, "writes nothing"} {
 			require.Contains(t, said, want)
 		}
 		require.Equal(t, "changing\nprecious\n", cluster.OnFirst(t, c, 0, "", "keys"))

@@ -40,7 +40,7 @@ func TestRestoreOfPrefixLeavesOtherKeys(t *testing.T) {
 	for file, args := range map[string][]string{whole: {"restore", "--overwrite", "--prefix", "{shop}"}, shop: {"restore", "--overwrite"}} {
 		swapOnFirst(t, c, "{shop,price}", "bad", "PaxosKV")
 		cluster.Script(t, n, "delete {shop,tied}", "ok")
-		require.Contains(t, cluster.OnFirst(t, c, 0, file, args...), "restored: 3, holding something else: 0, left out since what they were tied to is gone: 0")
+		require.Contains(t, cluster.OnFirst(t, c, 0, file, args...), restoreSummary(3, 0, 0))
 		cluster.Script(t, n, "get {shop,price}", "{ok,good}", "get {shop,tied}", "{ok,good}")
 		require.Equal(t, before, billing())
 	}
@@ -48,10 +48,10 @@ func TestRestoreOfPrefixLeavesOtherKeys(t *testing.T) {
 	cluster.Script(t, n, "delete {billing,plan}", "ok", "put {billing,plan} other --key {billing,root}", "{ok,other}")
 	n.Expect("get {shop,tied}", "{error,not_found}")
 	for _, file := range []string{whole, shop} {
-		require.Contains(t, cluster.OnFirst(t, c, 0, file, "restore", "--prefix", "{shop}"), "restored: 2, holding something else: 0, left out since what they were tied to is gone: 1")
+		require.Contains(t, cluster.OnFirst(t, c, 0, file, "restore", "--prefix", "{shop}"), restoreSummary(2, 0, 1))
 	}
-	require.Contains(t, cluster.OnFirst(t, c, 1, shop, "restore", "--prefix", "{billing}"), "no key in the backup begins with {billing}")
-	require.Contains(t, cluster.OnFirst(t, c, 0, "", "backup", "--prefix", "{typo}"), "no key begins with {typo}")
+	require.Regexp(t, `no key.*{billing}`, cluster.OnFirst(t, c, 1, shop, "restore", "--prefix", "{billing}"))
+	require.Regexp(t, `no key.*{typo}`, cluster.OnFirst(t, c, 0, "", "backup", "--prefix", "{typo}"))
 }
 
 // Nodes of earlier releases serve a backup of a prefix. Its ties to other keys are restored in

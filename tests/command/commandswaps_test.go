@@ -119,7 +119,7 @@ func TestChangeCommandsNameTheReleasedNode(t *testing.T) {
 		rev, _, _ = strings.Cut(rev, `"`)
 		for _, at := range []int{3, 1} {
 			for _, line := range []string{"swap k 2 --rev " + rev, "delete k", "renew k --until +2h --rev " + rev} {
-				require.Regexp(t, "the version of "+c.Name(3)+" cannot .*upgrade", run(at, 1, line))
+				require.Regexp(t, "version.*"+c.Name(3)+".*upgrade", run(at, 1, line))
 			}
 		}
 	})

@@ -33,7 +33,7 @@ func TestCommitCommand(t *testing.T) {
 	}{
 		{line: "commit if-held leader " + rev[2] + " if-rev leader " + rev[1] + " set state 42 create {job,1} [a] ttl 1h", out: "ok\n"},
 		{line: "commit set state 0 if-held leader 1", status: 3, errs: `"leader" is false`},
-		{line: "commit set state 0 if-rev gone " + rev[1], status: 3, errs: `"gone" is false, so no value was changed: the key has no value`},
+		{line: "commit set state 0 if-rev gone " + rev[1], status: 3, errs: `"gone" is false.*has no value`},
 		{line: "commit set state 0 create {job,1} b", status: 6, errs: `"{job,1}" is false`},
 		{line: "commit set state 0 delete state", status: 1, errs: "twice"},
 		{line: "commit set state 0 set other", status: 2, errs: "step 2"},
@@ -48,7 +48,7 @@ func TestCommitCommand(t *testing.T) {
 	} {
 		out, errs, status := run(step.line)
 		require.Equal(t, []any{step.status, step.out}, []any{status, out}, "%.80s: %s", step.line, errs)
-		require.Contains(t, errs, step.errs, step.line)
+		require.Regexp(t, step.errs, errs, step.line)
 	}
 }
 

@@ -50,15 +50,15 @@ func TestDoctorReportsUnreachableMembers(t *testing.T) {
 	parts.Long(t)
 	c, nodes := cluster.Start(t, 3, cluster.Setup{Silence: time.Second})
 	nodes[2].Pause()
-	finds(t, c, cluster.Addresses(c, 1), "warning: node3@127.0.0.1 hangs | it is a member | no further failure")
+	finds(t, c, cluster.Addresses(c, 1), "warning: node3@127.0.0.1 hangs | a member | no further failure")
 	nodes[2].Kill()
-	finds(t, c, cluster.Addresses(c, 1), "warning: node3@127.0.0.1 is not running: connection refused at | it is a member")
+	finds(t, c, cluster.Addresses(c, 1), "warning: node3@127.0.0.1 | not running | connection refused | a member")
 	nodes[1].Kill()
 	cluster.WaitQuorum(t, nodes[0], false)
-	finds(t, c, cluster.Addresses(c, 1), "critical: | has no quorum | node2@127.0.0.1 is not running, node3@127.0.0.1 is not running | Start node2@127.0.0.1 and node3@127.0.0.1",
-		"warning: node2@127.0.0.1 is not running", "warning: node3@127.0.0.1 is not running")
+	finds(t, c, cluster.Addresses(c, 1), "critical: | has no quorum | node2@127.0.0.1 is not running | node3@127.0.0.1 is not running | Start node2@127.0.0.1 and node3@127.0.0.1",
+		"warning: node2@127.0.0.1 | not running", "warning: node3@127.0.0.1 | not running")
 	nodes[0].Kill()
-	finds(t, c, cluster.Addresses(c, 1, 2), "critical: no store node responds", "warning: node1@127.0.0.1 is not running", "warning: node2@127.0.0.1 is not running")
+	finds(t, c, cluster.Addresses(c, 1, 2), "critical: | no store node", "warning: node1@127.0.0.1 | not running", "warning: node2@127.0.0.1 | not running")
 }
 
 // First a node has a different cookie from the others and the doctor, then the doctor has.
@@ -67,12 +67,12 @@ func TestDoctorReportsCookieMismatch(t *testing.T) {
 	parts.Long(t)
 	c, _ := cluster.Start(t, 2, cluster.Setup{Size: 3})
 	c.StartNode(3, func(a *agent.Config) { a.Cookie = "another" })
-	finds(t, c, cluster.Addresses(c, 1, 3), "warning: node3@127.0.0.1 has a different cookie from node1@127.0.0.1 and node2@127.0.0.1 | --cookie",
-		"warning: 1 of 3 seats is vacant")
+	finds(t, c, cluster.Addresses(c, 1, 3), "warning: node3@127.0.0.1 | different cookie | node1@127.0.0.1 and node2@127.0.0.1 | --cookie",
+		"warning: | 1 of 3 | vacant")
 	found, _, status := cluster.Doctor(t, nil, c, "wrong", c.At(1))
 	require.Equal(t, 1, status)
 	require.Len(t, found, 2)
-	require.Contains(t, found[1], "node1@127.0.0.1 has a different cookie from this command")
+	require.Regexp(t, `node1@.*different cookie.*this command`, found[1])
 }
 
 // What is registered with EPMD, and what is missing there.
@@ -82,19 +82,19 @@ func TestDoctorReportsEPMDRegistrations(t *testing.T) {
 	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
 	said, _, status := cluster.Doctor(t, nil, c, c.Cookie())
 	require.Zero(t, status)
-	require.Equal(t, []string{"all is well: 3 nodes, a quorum of 3 seats"}, said)
+	require.Regexp(t, `^all is well.* 3 nodes.* 3 seats$`, strings.Join(said, "\n"))
 	// Its host has two names.
 	other := c.StartNode(4, func(a *agent.Config) { a.Name = "node4@localhost" })
 	c.WaitSeatsOnAll(4, 3, append(nodes, other)...)
 	said, table, status := cluster.Doctor(t, nil, c, c.Cookie())
 	require.Zero(t, status)
-	require.Equal(t, []string{"all is well: 4 nodes, a quorum of 3 seats, 1 spare"}, said)
+	require.Regexp(t, `^all is well.* 4 nodes.* 3 seats.* 1 spare$`, strings.Join(said, "\n"))
 	require.Contains(t, table, "node4@localhost")
 	require.NotContains(t, table, "node4@127.0.0.1")
 	other.Kill() // it would take the seat that becomes free
 	nodes[1].Kill()
 	storesSee(t, []*cluster.Node{nodes[0], nodes[2]}, 2)
-	finds(t, c, nil, "warning: node2@127.0.0.1 is not running")
+	finds(t, c, nil, "warning: node2@127.0.0.1 | not running")
 }
 
 // An Erlang node that is connected to the store is in the table, with its release, and is
@@ -125,8 +125,8 @@ func TestDoctorReportsPartition(t *testing.T) {
 	said, _, status = cluster.Doctor(t, on, n.Cluster, n.Cluster.Cookie(), n.Nodes[0].Name)
 	require.Equal(t, 1, status)
 	require.Len(t, said, 1)
-	require.Contains(t, said[0], n.Nodes[0].Name+" and "+n.Nodes[1].Name+" are not connected; ")
-	require.Contains(t, said[0], "check the network between their hosts")
+	require.Regexp(t, n.Nodes[0].Name+".*"+n.Nodes[1].Name+".*not connected", said[0])
+	require.Contains(t, said[0], "check the network")
 	n.Alone(2, true, 0, 1, 3)
 	storesSee(t, n.Nodes[:2], 1)
 	said, _, _ = cluster.Doctor(t, on, n.Cluster, n.Cluster.Cookie(), n.Nodes[0].Name)
@@ -136,6 +136,6 @@ func TestDoctorReportsPartition(t *testing.T) {
 	// An operator on the isolated side must not start the others again: they run.
 	storesSee(t, n.Nodes[2:], 1)
 	said, _, _ = cluster.Doctor(t, n.Machine(2).In, n.Cluster, n.Cluster.Cookie(), n.Nodes[2].Name)
-	require.Contains(t, said[0], fmt.Sprintf("Repair the network to %s and %s, and restart nothing there", n.Nodes[0].Name, n.Nodes[1].Name))
+	require.Regexp(t, fmt.Sprintf("network.*%s.*%s.*restart nothing", n.Nodes[0].Name, n.Nodes[1].Name), said[0])
 	require.NotContains(t, strings.ToLower(strings.Join(said, "\n")), "start it again")
 }

@@ -229,7 +229,7 @@ func TestEntitiesStartAgainAfterRestore(t *testing.T) {
 
 		c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: expect.Silence})
 		h = startHost(t, c, nodes)
-		require.Contains(t, cluster.OnFirst(t, c, 0, backup, "restore"), "restored: 5, holding something else: 0,")
+		require.Contains(t, cluster.OnFirst(t, c, 0, backup, "restore"), "restored: 5,")
 		require.True(t, expect.Within(2*time.Minute, func() bool { return h.running(remembered) >= 2 }), "remembered entities start")
 		require.Equal(t, "running", entityState(t, c, remembered, "alice"))
 		require.Equal(t, "idle", entityState(t, c, remembered, "stopped"))

@@ -36,7 +36,7 @@ func TestKVCommandsUseTextKeys(t *testing.T) {
 		{line: `get "app/a"`, status: 3, errs: `<<"app/a">> (a binary`},
 		{line: `delete 'app/a'`, status: 3, errs: `<<"app/a">> (a binary`},
 		{line: `pid 'app/a'`, status: 3, errs: `<<"app/a">> (a binary`},
-		{line: "get app/a", status: 2, errs: `./node kv and HTTP, write '<<"app/a">>'`},
+		{line: "get app/a", status: 2, errs: `'<<"app/a">>'`},
 		{line: "kv list -o json", status: 2, errs: "only plain text"},
 		{line: `put <<"app/a">> 1`, status: 6, out: `<<"50%\n\xFF">>` + "\n", errs: "already had a value"},
 		{line: `put <<"app/term">> {a,1} --mutable`, out: "{a,1}\n"},
@@ -141,7 +141,7 @@ func TestTokenCommandCreatesTokenThatNodeAccepts(t *testing.T) {
 	cluster.New(t, cluster.Setup{Size: 1}).StartShell(1, "--http", at, "--http-access-file", file)
 	site := cluster.NewSite(t, "http://user:"+secret+"@"+at)
 	site.Says("/v1/kv?prefix=shop/", 200)
-	site.Says("/v1/kv?prefix=bank/", 403, "the access token shop lacks")
+	site.Says("/v1/kv?prefix=bank/", 403, "token shop lacks")
 
 	for args, want := range map[string]string{"": "NAME is missing", "shop": "no rights", "shop write:PaxosKV/shop/": "final *", "a:b read:*/*": "the name"} {
 		out, errs, status := cluster.Command{}.Run(t, strings.Fields("token "+args)...)

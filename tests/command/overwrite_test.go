@@ -48,14 +48,14 @@ func TestRestoreOverwritesOnlyMutableKeys(t *testing.T) {
 		n.Expect("put "+line, "{ok,bad}")
 	}
 
-	require.Contains(t, cluster.OnFirst(t, c, 6, file, "restore"), "limit already has a different value, which is kept; --overwrite replaces it")
+	require.Regexp(t, `limit .*different value.*--overwrite`, cluster.OnFirst(t, c, 6, file, "restore"))
 	require.Contains(t, cluster.OnFirst(t, c, 1, file+file, "restore", "--overwrite"), "occurs twice")
 	n.Expect("get limit", "{ok,bad}")
 	for _, overwritten := range []int{2, 0} {
 		said := cluster.OnFirst(t, c, 6, file, "restore", "--overwrite")
-		require.Contains(t, said, "restored: 5, holding something else: 3, left out since what they were tied to is gone: 0\n"+
+		require.Contains(t, said, restoreSummary(5, 3, 0)+
 			fmt.Sprintf("overwritten: %d of", overwritten))
-		require.Contains(t, said, "leased already has a different value, which is kept: the key is not mutable")
+		require.Regexp(t, `leased .*different value.*not mutable`, said)
 	}
 	for key, want := range map[string]string{"limit": "good", "child": "good", "grandchild": "good", "deleted": "good", "job --bucket jobs": "good",
 		"leased": "bad", "lease": "bad", "frozen": "bad", "later": "bad"} {
@@ -75,7 +75,7 @@ func TestOverwriteRefusesOldNodes(t *testing.T) {
 	c := cluster.New(t, cluster.Setup{Size: 1})
 	c.StartProgram(old, 1, "--size", "1").Expect("cluster", cluster.ClusterLine(1, 1))
 	said := cluster.OnFirst(t, c, 1, cluster.BackupOf(`{"key":"a","value":"1","ties":["{mutable,true}"]}`), "restore", "--overwrite")
-	require.Regexp(t, "nothing was put: the version of .* cannot change keys", said)
+	require.Regexp(t, "nothing was put.*version.*cannot change keys", said)
 	cluster.OnFirst(t, c, 3, "", "get", "a")
 }
 
@@ -95,18 +95,18 @@ func TestRestoredBucketIsReadable(t *testing.T) {
 	second.Expect("put a 1 --mutable --bucket elsewhere", "{ok,1}")
 
 	for _, args := range [][]string{{"put", "a", "1"}, {"get", "a"}, {"keys"}, {"info", "a"}, {"delete", "a"}, {"backup"}} {
-		require.Contains(t, cluster.OnFirst(t, c, 1, "", append(args, "--bucket", "jobs")...), "no bucket of that name", args)
+		require.Contains(t, cluster.OnFirst(t, c, 1, "", append(args, "--bucket", "jobs")...), "no bucket", args)
 	}
-	require.Contains(t, cluster.OnFirst(t, c, 1, "", "empty", "jobs"), "no bucket of that name")
+	require.Contains(t, cluster.OnFirst(t, c, 1, "", "empty", "jobs"), "no bucket")
 
-	require.Contains(t, cluster.OnFirst(t, c, 0, bucketBackup("jobs", "emptiable", 1), "restore"), `no node ran the bucket "jobs", so it was started`)
+	require.Regexp(t, `"jobs".*was started`, cluster.OnFirst(t, c, 0, bucketBackup("jobs", "emptiable", 1), "restore"))
 	first.Expect("get a --bucket jobs", "{ok,1}")
 	second.Expect("get a --bucket jobs", "{ok,1}")
 	first.Expect("empty jobs", "ok")
 
-	require.Contains(t, cluster.OnFirst(t, c, 0, bucketBackup("elsewhere", "permanent", 2), "restore", "--overwrite"), "can be read only on node2@")
+	require.Contains(t, cluster.OnFirst(t, c, 0, bucketBackup("elsewhere", "permanent", 2), "restore", "--overwrite"), "only on node2@")
 	second.Expect("get a --bucket elsewhere", "{ok,2}")
 	first.Expect("get a --bucket elsewhere", "{error,unknown_bucket}")
 
-	require.Contains(t, cluster.OnFirst(t, c, 1, bucketBackup("Elixir.Cart", "permanent", 1), "restore"), "cannot be read until a node runs them")
+	require.Regexp(t, `"Elixir\.Cart".*cannot be read`, cluster.OnFirst(t, c, 1, bucketBackup("Elixir.Cart", "permanent", 1), "restore"))
 }

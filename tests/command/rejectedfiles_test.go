@@ -52,7 +52,8 @@ func TestRejectedFileBlocksRestartUntilCorrected(t *testing.T) {
 			require.NoError(t, os.WriteFile(path, []byte("mistyped\n"), 0o600))
 			doctor := c.Run([]string{"PAXOSKV_COOKIE=" + c.Cookie(), "HOME=" + t.TempDir(), "ERL_EPMD_PORT=1"},
 				append(tlsFlags(authority.Issue(t.TempDir(), authority)), "doctor", "--wait", c.At(1))...)
-			expect.Logged(t, doctor, "waiting: "+cluster.Name(1)+" has rejected its "+file.finding)
+			expect.Logged(t, doctor, "rejected its "+file.finding)
+			require.Regexp(t, "waiting: "+cluster.Name(1)+".*"+file.finding, doctor.Log())
 			require.Contains(t, doctor.Log(), path)
 			site.Says("/metrics", http.StatusOK, metric+"1")
 			site.Says("/readyz", http.StatusOK)

@@ -45,7 +45,7 @@ func TestDanglingLinkInArchiveFailsRelease(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "deploy", "notes.md"), []byte(page), 0o644))
 		out, err := writeArchivePages(dir)
 		require.Error(t, err, link)
-		require.Equal(t, filepath.Join(dir, "deploy", "notes.md")+" links to gone.md, which does not exist\n", out)
+		require.Regexp(t, `^.*deploy/notes\.md .* gone\.md[^#\n]*\n$`, out)
 	}
 }
 

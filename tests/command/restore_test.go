@@ -15,6 +15,16 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
+// restoreSummary returns the first line that a restore prints. Scripts may parse it.
+func restoreSummary(restored, taken, skipped int) string {
+	return fmt.Sprintf("restored: %d, %s", restored, notRestored(taken, skipped))
+}
+
+// notRestored returns the end of restoreSummary.
+func notRestored(taken, skipped int) string {
+	return fmt.Sprintf("holding something else: %d, left out since what they were tied to is gone: %d\n", taken, skipped)
+}
+
 // After a restore every new entry has a higher token than the backup: also that of a key that was
 // not restored, from a spare, after all members have restarted.
 func TestRestoreRaisesTokens(t *testing.T) {
@@ -61,7 +71,7 @@ func TestRestoreIntoUsedCluster(t *testing.T) {
 		`{"key":"c","value":"1","ties":["{key,b}"]}`, `{"key":"b","value":"1","ties":["{key,a}"]}`, `{"key":"a","value":"1"}`,
 		`{"key":"{config,k,2}","value":"old"}`)
 	for range 2 {
-		require.Contains(t, cluster.OnFirst(t, c, 6, file, "restore"), "restored: 4, holding something else: 1, left out since what they were tied to is gone: 3")
+		require.Contains(t, cluster.OnFirst(t, c, 6, file, "restore"), restoreSummary(4, 1, 3))
 	}
 	for _, key := range []any{cluster.Atom("on_lock"), cluster.Atom("on_lease"), etf.Tuple{cluster.Atom("config"), cluster.Atom("k"), 2}} {
 		cluster.Gone(t, nodes, key)
@@ -87,7 +97,7 @@ func TestBackupCoversCluster(t *testing.T) {
 	spare.Expect("put a 2 --bucket plain", "{ok,2}")
 	spare.Exit()
 	all, one := cluster.OnFirst(t, c, 0, "", "backup"), cluster.OnFirst(t, c, 0, "", "backup", "--bucket", "plain")
-	require.Contains(t, cluster.OnFirst(t, c, 1, "", "backup", "--bucket", "typo"), "no bucket of that name")
+	require.Contains(t, cluster.OnFirst(t, c, 1, "", "backup", "--bucket", "typo"), "no bucket")
 	target, err := nodes[0].Get(cluster.Atom("target"))
 	require.NoError(t, err)
 	require.Contains(t, all, fmt.Sprintf(`"ties":["{key,target}"],"key_revs":["%s"]`, target.Rev))
@@ -97,7 +107,7 @@ func TestBackupCoversCluster(t *testing.T) {
 	require.Contains(t, cluster.OnFirst(t, other, 0, one, "restore"), "restored: 1,")
 	cluster.Gone(t, fresh, cluster.Atom("a"))
 	require.Regexp(t, `(?s)restored: 1,.*only "jobs" is restored`, cluster.OnFirst(t, other, 0, all, "restore", "--bucket", "jobs"))
-	require.Contains(t, cluster.OnFirst(t, other, 2, all, "restore", "--bucket", "typo"), "the backup has the buckets")
+	require.Regexp(t, `buckets.*"jobs".*"typo"`, cluster.OnFirst(t, other, 2, all, "restore", "--bucket", "typo"))
 	require.Contains(t, cluster.OnFirst(t, other, 0, all, "restore"), "restored: 6,")
 	require.Equal(t, term.Format(deep)+"\n", cluster.OnFirst(t, other, 0, "", "get", term.Format(deep)))
 	again := cluster.OnFirst(t, other, 0, "", "backup")

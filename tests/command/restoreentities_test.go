@@ -88,8 +88,8 @@ func TestBackupAndRestoreOmitIndexOfEntities(t *testing.T) {
 	var previous string
 	for _, args := range [][]string{{"restore"}, {"restore"}, {"restore", "--overwrite"}} {
 		out := run(0, args...)
-		require.Contains(t, out, "restored: 2, holding something else: 0, left out since what they were tied to is gone: 0\n")
-		require.Contains(t, out, "left out since the hosts of entities rebuild them: 2\n")
+		require.Contains(t, out, restoreSummary(2, 0, 0))
+		require.Contains(t, out, "rebuild them: 2\n")
 		state := run(0, "get", indexKey("a"), "-o", "json")
 		require.Contains(t, state, `"value":"stale"`)
 		require.NotEqual(t, previous, state, "the rev is new")
@@ -99,7 +99,7 @@ func TestBackupAndRestoreOmitIndexOfEntities(t *testing.T) {
 
 	run(0, "put", hintKey, "0", "--mutable")
 	require.Contains(t, run(0, "backup", "--bucket", "PaxosKV"), `{"keys":2}`)
-	require.Contains(t, run(0, "backup", "--bucket", "PaxosKV", "--prefix", "{paxos_kv_entity_due}"), "belong to the index of entities")
+	require.Contains(t, run(0, "backup", "--bucket", "PaxosKV", "--prefix", "{paxos_kv_entity_due}"), "index of entities")
 }
 
 func TestRestoreMarksIndexInReleasedStores(t *testing.T) {

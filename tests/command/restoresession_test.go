@@ -56,6 +56,6 @@ func checkRestoreSkipsSessions(t *testing.T, program string) {
 	call("DELETE", "/sessions/"+session.ID)
 	keys := func() string { return cluster.OnFirst(t, c, 0, "", "keys") }
 	expect.Eventually(t, "the keys of the session are erased", func() bool { return keys() == "kept\n" })
-	require.Contains(t, cluster.OnFirst(t, c, 0, file, "restore"), "restored: 1, holding something else: 0, left out since what they were tied to is gone: 4")
+	require.Contains(t, cluster.OnFirst(t, c, 0, file, "restore"), restoreSummary(1, 0, 4))
 	require.Equal(t, "kept\n", keys())
 }

@@ -53,7 +53,7 @@ func TestDoctorSeesBudgetsRightsAndHTTPSCertificate(t *testing.T) {
 
 	c, address := cluster.New(t, cluster.Setup{Size: 1}), fmt.Sprintf("127.0.0.1:%d", ports.One(t))
 	node := c.StartShell(1, "--http", address, "--http-access-file", accessFile, "--http-tls-cert", cert, "--http-tls-key", key)
-	expect.Logged(t, node, "see this node at https://"+address)
+	expect.Logged(t, node, "https://"+address)
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: authority.Pool()}}}
 	get := func(path string) *http.Response {
 		got, err := client.Get("https://shop:" + strings.TrimSpace(strings.TrimPrefix(errs, "token of shop: ")) + "@" + address + path)
@@ -63,14 +63,14 @@ func TestDoctorSeesBudgetsRightsAndHTTPSCertificate(t *testing.T) {
 	}
 	for get("/live").StatusCode == http.StatusOK {
 	}
-	expect.Logged(t, node, "a right names a bucket that this node does not run")
+	expect.Logged(t, node, "right names a bucket")
 	findings, _, status := cluster.Doctor(t, spawn.Main(), c, c.Cookie(), c.At(1))
 	require.Equal(t, 1, status)
 	for _, want := range []string{
-		"the HTTP budget for pages on " + cluster.Name(1) + " is exhausted, and has refused 1 request: its largest user is the token shop, with 100 %",
-		`the token shop has a right to the bucket "shop"`, "the certificate HTTPS 127.0.0.1 of " + cluster.Name(1) + " expires in 2 days",
+		"budget for pages.*" + cluster.Name(1) + ".*refused 1 request.*token shop.* 100 %",
+		`token shop.*right.*bucket "shop"`, "certificate HTTPS 127.0.0.1.*" + cluster.Name(1) + ".*expires in 2 days",
 	} {
-		require.Contains(t, strings.Join(findings, "\n"), want)
+		require.Regexp(t, want, strings.Join(findings, "\n"))
 	}
 	_, waiting, status := cluster.Command{Cookie: c.Cookie()}.Run(t, "doctor", "--wait", c.At(1))
 	require.Zero(t, status, "none of them delays a restart: %s", waiting)

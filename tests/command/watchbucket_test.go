@@ -15,5 +15,5 @@ func TestWatchCommandNamesUnknownBucket(t *testing.T) {
 	c, _ := cluster.Start(t, 1, cluster.Setup{Size: 1})
 	_, errs, status := cluster.Command{Cookie: c.Cookie()}.Run(t, "watch", "--bucket", "jobs", "--at", c.At(1), "--timeout", "3s")
 	require.Equal(t, 1, status)
-	require.Contains(t, errs, "no bucket of that name")
+	require.Contains(t, errs, "no bucket")
 }

@@ -122,13 +122,15 @@ func TestDoubtsSuggestsClosestVariable(t *testing.T) {
 		"\ufeffPAXOSKV_HOST=h": "HOST", "PAXOS_KV_PORT=1": "PORT", "PAXOSKV_LOGLEVL=x": "LOG_LEVEL", "PAXOSKV_TLS_CERTIFICATE=x": "TLS_CERT", "PAXOSKV_NDOES=3": "NODES"} {
 		lines := config.Doubts([]string{"PATH=/bin", variable, "PAXOSKV_HOST=h"}, known)
 		require.Len(t, lines, 1, variable)
-		require.Contains(t, lines[0], "the closest known one is PAXOSKV_"+nearest, variable)
+		require.Regexp(t, "closest.* PAXOSKV_"+nearest, lines[0], variable)
 	}
 	require.Empty(t, config.Doubts([]string{"MY_PAXOSKV_X=1", "PAXOSKV_VERSION=1.2", "PAXOSKV_SERVICE_HOST=10.0.0.1", "PAXOSKV_SERVICE_PORT_KV=1",
 		"PAXOSKV_PORT=tcp://10.0.0.1:9100", "PAXOSKV_PORT_9100_TCP_ADDR=10.0.0.1", "PAXOSKV_WEB_PORT=tcp://10.0.0.1:80"}, known))
 
 	t.Setenv("ERL_EPMD_PORT", "43x")
-	require.Equal(t, []string{`"ERL_EPMD_PORT=43x" is not a port, so 4369 is used`}, config.Doubts([]string{"ERL_EPMD_PORT=43x"}, known))
+	lines := config.Doubts([]string{"ERL_EPMD_PORT=43x"}, known)
+	require.Len(t, lines, 1)
+	require.Regexp(t, "ERL_EPMD_PORT=43x.* 4369", lines[0])
 	t.Setenv("ERL_EPMD_PORT", "4370\r")
 	require.Empty(t, config.Doubts([]string{"ERL_EPMD_PORT=4370\r"}, known))
 
@@ -138,11 +140,11 @@ func TestDoubtsSuggestsClosestVariable(t *testing.T) {
 
 func TestInvalidFlagsAreRejected(t *testing.T) {
 	for line, want := range map[string]string{
-		"--size x":                             "not a number from 1 to 99",
-		"--size 0":                             "not a number from 1 to 99",
-		"--size 100":                           "not a number from 1 to 99",
-		"--nodes 10":                           "not a number from 1 to 9",
-		"--port 65536":                         "not a number from 0 to 65535",
+		"--size x":                             "from 1 to 99",
+		"--size 0":                             "from 1 to 99",
+		"--size 100":                           "from 1 to 99",
+		"--nodes 10":                           "from 1 to 9",
+		"--port 65536":                         "from 0 to 65535",
 		"--listen 9100":                        "write :9100",
 		"--listen=":                            "not an address",
 		"--listen :9100 --port 9200":           "different ports",
@@ -152,38 +154,39 @@ func TestInvalidFlagsAreRejected(t *testing.T) {
 		"--host a:1":                           "not a host",
 		"--join=":                              "it is empty",
 		"--allow=,":                            "it is empty",
-		"--join a":                             `"a" is not a node, such as node2@127.0.0.1`,
-		"--join a@b@c":                         `"a@b@c" is not a node`,
-		"--join @h":                            `"@h" is not a node`,
-		"--join a@h:x":                         `"a@h:x" has an invalid port`,
-		"--allow a@h,b":                        `"b" is not a node, such as node2@127.0.0.1 or node*@127.0.0.1`,
-		"--allow a*b@h":                        `"a*b@h" is not a node`,
-		"--allow a@*":                          `"a@*" is not a node`,
-		"--tls-cert c":                         "--tls-cert, --tls-key and --tls-ca must be used together",
-		"--tls-cert c --tls-key k":             "--tls-cert, --tls-key and --tls-ca must be used together",
+		"--join a":                             `"a".*not a node.*node2@`,
+		"--join a@b@c":                         `"a@b@c".*not a node`,
+		"--join @h":                            `"@h".*not a node`,
+		"--join a@h:x":                         `"a@h:x".*invalid port`,
+		"--allow a@h,b":                        `"b".*not a node.*node\*@`,
+		"--allow a*b@h":                        `"a\*b@h".*not a node`,
+		"--allow a@*":                          `"a@\*".*not a node`,
+		"--tls-cert c":                         "--tls-key.*--tls-ca.*together",
+		"--tls-cert c --tls-key k":             "--tls-key.*--tls-ca.*together",
 		"--data-dir=":                          "it is empty",
 		"--bucket=":                            "it is empty",
-		"--bucket " + strings.Repeat("b", 246): "a bucket name must be 1 to 245 characters",
-		"--log-level loud":                     "not one of debug, info, warn and error",
+		"--bucket " + strings.Repeat("b", 246): "bucket name.*1 to 245",
+		"--log-level loud":                     "debug.*info.*warn.*error",
 		"--log-level=":                         "not one of",
 		"--log-level info+1":                   "not one of",
-		"--cookie=":                            "a cookie is 1 to 255 printable ASCII characters",
-		"--cookie caf\u00e9":                   "a cookie is 1 to 255 printable ASCII characters",
+		"--cookie=":                            "1 to 255.*ASCII",
+		"--cookie caf\u00e9":                   "1 to 255.*ASCII",
 		"--limits=":                            "it is empty",
-		"--limits keys=1":                      `"keys=1" is not NAME=SIZE, where NAME is one of key, value, ties, under-way, learned, outbox`,
-		"--limits key":                         `"" is not a size of at least 1`,
-		"--limits key=0":                       `"0" is not a size of at least 1`,
-		"--limits key=-1":                      `"-1" is not a size`,
-		"--limits key=K":                       `"K" is not a size`,
-		"--limits key=1T":                      `"1T" is not a size`,
-		"--limits key=2000G":                   `"2000G" is not a size`,
-		"--limits value=1G,under-way=2G":       "exceeds the maximum message size",
-		"--limits under-way=1":                 "requests in flight is 1 bytes, but one put may need",
-		"--routes a@h:0":                       `"a@h:0" has an invalid port: expected 1 to 65535`,
-		"--routes a:1":                         `"a:1" is not a node`,
+		"--limits keys=1":                      `"keys=1".*NAME=SIZE.*key, value, ties, under-way, learned, outbox`,
+		"--limits key":                         `"".*not a size.*least 1`,
+		"--limits key=0":                       `"0".*not a size.*least 1`,
+		"--limits key=-1":                      `"-1".*not a size`,
+		"--limits key=K":                       `"K".*not a size`,
+		"--limits key=1T":                      `"1T".*not a size`,
+		"--limits key=2000G":                   `"2000G".*not a size`,
+		"--limits value=1G,under-way=2G":       "maximum message size",
+		"--limits under-way=1":                 "in flight.* 1 bytes.*one put",
+		"--routes a@h:0":                       `"a@h:0".*invalid port.*1 to 65535`,
+		"--routes a:1":                         `"a:1".*not a node`,
 	} {
 		_, err := read(line)
-		require.ErrorContains(t, err, want, line)
+		require.Error(t, err, line)
+		require.Regexp(t, want, err.Error(), line)
 	}
 }
 

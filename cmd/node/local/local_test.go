@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"regexp"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -119,7 +118,8 @@ func TestUnexpectedExitIsLogged(t *testing.T) {
 	opts, logs := options(1, "crashing")
 	c := start(t, opts)
 	require.Eventually(t, func() bool { return len(c.Running()) == 0 }, 20*time.Second, time.Millisecond)
-	require.Eventually(t, func() bool { return strings.Contains(logs.String(), "node1| exited unexpectedly: exit status 4\n") },
+	exited := regexp.MustCompile(`node1\| exited unexpectedly.*status 4\n`)
+	require.Eventually(t, func() bool { return exited.MatchString(logs.String()) },
 		20*time.Second, time.Millisecond, logs)
 }
 

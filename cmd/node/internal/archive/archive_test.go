@@ -103,18 +103,19 @@ func TestLargeValuesLeaveMemory(t *testing.T) {
 func TestInvalidBackupsAreRejected(t *testing.T) {
 	lines := strings.SplitAfter(backupOfTwo, "\n")
 	for want, text := range map[string]string{
-		"its last line is missing": lines[0] + lines[1], "truncated": "", "so nothing was put: its last": backupOfTwo + lines[0],
-		"line 2: the count is 2, but 1 keys precede it: if you have edited the file, set it to 1": lines[0] + lines[2],
-		"line 1: key a: its fencing token is 1152921504606846976, and the limit is":               `{"key":"a","value":"1","rev":"1152921504606846976.a@h#1"}`,
-		"line 1: a bucket needs a name":            `{"keys":0,"kind":"emptiable"}`,
-		"line 2: the key or the value is missing":  lines[0] + `{"key":"a"}` + "\n" + lines[2],
-		"line 2: key a: value: column 1: expected": lines[0] + `{"key":"a","value":"]"}` + "\n" + lines[2],
-		"line 2: encoding: invalid UTF-8":          lines[0] + "{\"key\":\"caf\xe9\"",
-		"line 1: unexpected array: a line is":      "[{}]",
-		"line 3: invalid character":                lines[0] + lines[1] + "\u201ckeys\u201d\n",
+		"last line.*missing": lines[0] + lines[1], "truncated": "", "nothing was put.*last line": backupOfTwo + lines[0],
+		"line 2: .*count is 2.* 1 keys.* to 1":                lines[0] + lines[2],
+		"line 1: key a: .*token.* 1152921504606846976.*limit": `{"key":"a","value":"1","rev":"1152921504606846976.a@h#1"}`,
+		"line 1: .*bucket.*name":                              `{"keys":0,"kind":"emptiable"}`,
+		"line 2: .*value.*missing":                            lines[0] + `{"key":"a"}` + "\n" + lines[2],
+		"line 2: key a: value: column 1:":                     lines[0] + `{"key":"a","value":"]"}` + "\n" + lines[2],
+		"line 2: encoding: invalid UTF-8":                     lines[0] + "{\"key\":\"caf\xe9\"",
+		"line 1: unexpected array":                            "[{}]",
+		"line 3: invalid character":                           lines[0] + lines[1] + "\u201ckeys\u201d\n",
 	} {
 		_, err := Read(strings.NewReader(text))
-		require.ErrorContains(t, err, want)
+		require.Error(t, err, want)
+		require.Regexp(t, want, err.Error())
 	}
 }
 
