@@ -20,9 +20,9 @@ import (
 )
 
 // transferBetween moves 1 between two random accounts. An empty account has no key.
-func transferBetween(t *testing.T, kv *paxoskv.Store, accounts int) error {
-	from := rand.IntN(accounts)
-	keys := []any{from, (from + 1 + rand.IntN(accounts-1)) % accounts}
+func transferBetween(t *testing.T, kv *paxoskv.Store, random *rand.Rand, accounts int) error {
+	from := random.IntN(accounts)
+	keys := []any{from, (from + 1 + random.IntN(accounts-1)) % accounts}
 	return kv.Transact(t.Context(), keys, func(tx *paxoskv.Txn, entries []paxoskv.Entry) error {
 		if entries[0].Value == nil {
 			return nil
@@ -60,9 +60,10 @@ func TestTransfersContinueDuringBackup(t *testing.T) {
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	defer isDone.Store(true)
-	for range 4 {
+	for client := range uint64(4) {
+		random := rand.New(rand.NewPCG(1, client))
 		clients.Go(func() {
-			for !isDone.Load() && assert.NoError(t, transferBetween(t, kv, accounts)) {
+			for !isDone.Load() && assert.NoError(t, transferBetween(t, kv, random, accounts)) {
 				transfers.Add(1)
 			}
 		})
