@@ -78,3 +78,21 @@ func TestUnfencedChangeOutlastsBriefLossOfQuorum(t *testing.T) {
 	c.FailFast = true
 	require.Equal(t, errIndeterminate, c.Commit(ctx, nil), "--no-quorum return does not wait")
 }
+
+func TestDeleteWithoutRevSurvivesFailureOfItsNode(t *testing.T) {
+	t.Parallel()
+	stopsOnChange := func(message etf.Term) etf.Term {
+		if message == etf.Atom("quorum") {
+			return true
+		}
+		if message.(etf.Tuple)[0] == etf.Atom("get") {
+			return etf.Tuple{etf.Atom("ok"), "v", remotetest.AnyRev, false}
+		}
+		return nil
+	}
+	c := clusterOfFakes(t, remotetest.Windowed{Reply: stopsOnChange}, remotetest.Windowed{Reply: etf.Atom("ok")})
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err := c.Delete(ctx, "k", nil)
+	require.NoError(t, err)
+}

@@ -70,6 +70,9 @@ func (c *Cluster) Swap(ctx context.Context, key any, rev etf.Term, value any, op
 
 // Delete erases the entry with that rev, or any entry if rev is nil. With the reason changed it
 // returns the current entry.
+//
+// It does not send delete_key, because that request has no window: if its node failed, the outcome
+// would be unknown. A delete with a rev is fenced, and continues on another node.
 func (c *Cluster) Delete(ctx context.Context, key any, rev etf.Term) (current request.Entry, err error) {
 	if rev != nil {
 		reply, err := c.sendFenced(ctx, change(request.DeleteCall(key, rev), request.OptSince), nil)
