@@ -20,6 +20,7 @@ import (
 )
 
 func TestCommandsWorkWhileTheNodeThatServesEPMDIsPaused(t *testing.T) {
+	t.Parallel()
 	parts.Long(t)
 	port := fmt.Sprint(ports.One(t))
 	env := append(program(t).Env, epmd.PortEnv+"="+port, "PAXOSKV_COOKIE=secret")

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // testCluster is a real cluster, started by "node local", for the commands of a test.
@@ -26,6 +27,8 @@ type testCluster struct {
 	pids []int // of the nodes
 }
 
+// startCluster must not be used in a parallel test: launchers do not reserve their ports, so one
+// could take those of another's stopped nodes.
 func startCluster(t *testing.T, args ...string) *testCluster {
 	t.Helper()
 	cmd := program(t, append([]string{"local"}, args...)...)
@@ -54,7 +57,7 @@ func (r *testCluster) shell(t *testing.T, line, want string) {
 
 func (r *testCluster) command(t *testing.T, line string) *exec.Cmd {
 	t.Helper()
-	cmd := program(t, strings.Fields(line)...)
+	cmd := exec.Command(r.cmd.Path, strings.Fields(line)...)
 	cmd.Env = r.env
 	return cmd
 }
@@ -204,10 +207,10 @@ func TestCommandsWithoutQuorumReportTheirEffect(t *testing.T) {
 	require.Regexp(t, "the size remains 3|nothing was changed", errs)
 	r.shell(t, "kill-node 2", "ok")
 	r.shell(t, "kill-node 3", "ok")
-	require.Eventually(t, func() bool { // until then a put may be sent, with an indeterminate outcome
+	expect.Eventually(t, "the loss of the quorum", func() bool { // until then a put may be sent, with an indeterminate outcome
 		_, _, status := r.run(t, "status")
 		return status == statusNoQuorum
-	}, time.Minute, 10*time.Millisecond)
+	})
 	before := r.withoutQuorum(t)
 	for _, line := range []string{"put other 1", "get other"} {
 		_, errs, status := r.run(t, line+" --timeout 5s")
@@ -274,10 +277,10 @@ func TestResizeWaitsForPausedMember(t *testing.T) {
 			break
 		}
 	}
-	require.Eventually(t, func() bool { // the spares take the new seats
+	expect.Eventually(t, "the spares take the new seats", func() bool {
 		names, _, _ = r.run(t, "members -o term")
 		return strings.Count(names, "\n") == 5
-	}, time.Minute, 10*time.Millisecond)
+	})
 }
 
 func TestWatchFailsOverToAnotherNode(t *testing.T) {
@@ -319,7 +322,7 @@ func TestWatchFailsOverToAnotherNode(t *testing.T) {
 }
 
 func TestWatchPrintsOnlyKeysWithPrefix(t *testing.T) {
-	r := startCluster(t)
+	r := startCluster(t, "--nodes", "1")
 	r.shell(t, "put {worker,1} a", "{ok,a}")
 	cmd := r.command(t, "watch --prefix {worker}")
 	events := lines(t, cmd, cmd.StdoutPipe)
@@ -340,7 +343,7 @@ func TestWatchPrintsOnlyKeysWithPrefix(t *testing.T) {
 
 // Clients on different machines can pick the same node name.
 func TestClientsWithSameNameDoNotDisplaceEachOther(t *testing.T) {
-	r := startCluster(t)
+	r := startCluster(t, "--nodes", "1")
 	r.env = append(r.env, programEnv+"="+twoNames)
 	cmd := r.command(t, "watch --at 1")
 	events := lines(t, cmd, cmd.StdoutPipe)
@@ -356,6 +359,7 @@ func TestClientsWithSameNameDoNotDisplaceEachOther(t *testing.T) {
 }
 
 func TestCompletionScriptsAreGenerated(t *testing.T) {
+	t.Parallel()
 	for _, shell := range []string{"bash", "zsh", "fish"} {
 		out, errs, status := runProgram(t, program(t, "completion", shell), "")
 		require.Equal(t, statusOK, status, errs)

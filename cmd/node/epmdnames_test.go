@@ -64,6 +64,7 @@ func TestOnlyOneConcurrentLauncherGetsTheNames(t *testing.T) {
 
 // EPMD knows only the part of a name before the @, so the other node may have another address.
 func TestNameTakenOnAnotherAddressIsExplained(t *testing.T) {
+	t.Parallel()
 	first := program(t, "store@127.0.0.1", "--size", "1")
 	in, err := first.StdinPipe()
 	require.NoError(t, err)

@@ -38,6 +38,7 @@ func TestKVCommandsAtTerminal(t *testing.T) {
 }
 
 func TestKVCommandsInScriptReplyWithOneLine(t *testing.T) {
+	t.Parallel()
 	var script, want strings.Builder
 	for _, step := range [][2]string{
 		{"kv list", "{ok,[]}"},

@@ -10,11 +10,11 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
@@ -102,7 +102,7 @@ func nextPID(t *testing.T, out *bufio.Scanner) int {
 // script runs a line of bash in which $0 is the program.
 func (r *testCluster) script(t *testing.T, line string) (out, errs string, status int) {
 	t.Helper()
-	cmd := exec.Command("bash", "-c", line, program(t).Path)
+	cmd := exec.Command("bash", "-c", line, r.cmd.Path)
 	cmd.Env = r.env
 	return runProgram(t, cmd, "")
 }
@@ -119,7 +119,7 @@ func (r *testCluster) requireNextHolderIsAlone(t *testing.T, pid int) {
 func TestLockOutlastsAllProcessesOfTheJob(t *testing.T) {
 	parts.Long(t)
 	r := startCluster(t, "--nodes", "1")
-	const worker = `sh -c 'echo $$; exec sleep 60'; exit`
+	const worker = `sh -c 'echo $$; exec sleep 600'; exit`
 	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, syscall.SIGUSR2} {
 		cmd, out := r.under(t, "job", "1m", "", worker)
 		pid := nextPID(t, out)
@@ -146,13 +146,13 @@ func TestLockOutlastsAllProcessesOfTheJob(t *testing.T) {
 		pid := nextPID(t, out)
 		require.NoError(t, syscall.Kill(children(t, cmd.Process.Pid)[0], syscall.SIGKILL))
 		require.Error(t, wait(t, cmd))
-		require.Eventually(t, func() bool { return gone(t, pid) }, 20*time.Second, time.Millisecond)
+		expect.Eventually(t, "the worker exits", func() bool { return gone(t, pid) })
 	})
 	t.Run("worker in the background", func(t *testing.T) {
 		cmd, out := r.under(t, "job", "1m", "", "sleep 60 & echo $!; echo $$; exit 9")
 		pid := nextPID(t, out)
 		require.True(t, out.Scan())
-		require.Eventually(t, func() bool { _, err := os.Stat("/proc/" + out.Text()); return err != nil }, 20*time.Second, time.Millisecond)
+		expect.Eventually(t, "the shell exits", func() bool { _, err := os.Stat("/proc/" + out.Text()); return err != nil })
 		_, errs, status := r.run(t, "lock job --try true")
 		require.Equal(t, statusTaken, status, errs)
 		require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
@@ -213,7 +213,7 @@ func TestSignalCancelsTheWaitForALock(t *testing.T) {
 	for s, status := range map[syscall.Signal]int{syscall.SIGTERM: 143, syscall.SIGKILL: -1} {
 		waiter := r.command(t, "lock job echo ran")
 		out := lines(t, waiter, waiter.StdoutPipe)
-		require.Eventually(t, func() bool { return sockets(t, waiter.Process.Pid) >= 3 }, 20*time.Second, time.Millisecond, "it connects")
+		expect.Eventually(t, "the waiter connects", func() bool { return sockets(t, waiter.Process.Pid) >= 3 })
 		require.NoError(t, waiter.Process.Signal(s))
 		require.False(t, out.Scan(), "the keeper exits, and runs nothing")
 		require.Error(t, wait(t, waiter))
@@ -243,7 +243,7 @@ func TestWaitingCommandsRunInOrderOfArrival(t *testing.T) {
 		cmd := program(t, "lock", "job", "--at", strconv.Itoa(node), "--", "bash", "-c", fmt.Sprint("echo -n ", i, " >>", order))
 		cmd.Env = r.env
 		lines(t, cmd, cmd.StdoutPipe)
-		require.Eventually(t, func() bool { return r.waiters(t, node) > before }, 20*time.Second, time.Millisecond)
+		expect.Eventually(t, "the command is queued", func() bool { return r.waiters(t, node) > before })
 		waiters = append(waiters, cmd)
 	}
 	require.NoError(t, holder.Process.Signal(syscall.SIGTERM))
@@ -278,7 +278,7 @@ func TestLostLockKillsJobDespiteBlockedStderr(t *testing.T) {
 	pid := nextPID(t, lines(t, cmd, cmd.StdoutPipe))
 	r.shell(t, "pause-node 2", "ok")
 	r.shell(t, "pause-node 3", "ok")
-	require.Eventually(t, func() bool { return gone(t, pid) }, 20*time.Second, time.Millisecond)
+	expect.Eventually(t, "the job exits", func() bool { return gone(t, pid) })
 }
 
 func TestLockStopsJobWhenKeyIsErased(t *testing.T) {

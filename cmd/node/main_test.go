@@ -116,6 +116,7 @@ func lines(t *testing.T, cmd *exec.Cmd, output func() (io.ReadCloser, error)) *b
 }
 
 func TestHelpAndUsageErrors(t *testing.T) {
+	t.Parallel()
 	out, errs, status := runProgram(t, program(t, "--help"), "")
 	for _, what := range []string{"NAME@HOST", "--data-dir DIR", "local ", "doctor ", "exit status is"} {
 		require.Contains(t, out, what)
@@ -132,12 +133,14 @@ func TestHelpAndUsageErrors(t *testing.T) {
 }
 
 func TestVersionNamesErgoAndGo(t *testing.T) {
+	t.Parallel()
 	out, said, status := runProgram(t, program(t, "--version"), "")
 	require.Zero(t, status, said)
 	require.Regexp(t, `^paxoskv .*, ergo v1\.999\.224, go1\.\S+\n$`, out)
 }
 
 func TestNodeRunsPipedScript(t *testing.T) {
+	t.Parallel()
 	in := "put a b\nget a\n\n% comment\nwrong\ncluster\nspawn\n"
 	out, errs, status := runProgram(t, program(t, "db@127.0.0.1", "--size", "1", "--log-level", "warn"), in)
 	require.Regexp(t, `^{ok,b}\n{ok,b}\n{error,{bad_command,.*\n`+regexp.QuoteMeta("{ok,[{size,1},{nodes,['db@127.0.0.1']},{quorum,true}]}")+
@@ -147,6 +150,7 @@ func TestNodeRunsPipedScript(t *testing.T) {
 }
 
 func TestStoreFailureExitsWithCause(t *testing.T) {
+	t.Parallel()
 	cmd := program(t, "1", "--no-shell", "--routes", "node2@127.0.0.1:1")
 	cmd.Env = append(cmd.Env, programEnv+"="+losesStore)
 	_, errs, status := runProgram(t, cmd, "")
@@ -169,6 +173,7 @@ func TestWorldReadableCookieFileIsRejected(t *testing.T) {
 }
 
 func TestDoctorFailsWithoutNodes(t *testing.T) {
+	t.Parallel()
 	doctor := func(args ...string) (out, errs string, status int) {
 		cmd := program(t, append([]string{"doctor"}, args...)...)
 		cmd.Env = append(cmd.Env, epmd.PortEnv+"=1")
@@ -185,6 +190,7 @@ func TestDoctorFailsWithoutNodes(t *testing.T) {
 
 // Only nodes named nodeN are discovered automatically.
 func TestUnnumberedNodesAreListedInError(t *testing.T) {
+	t.Parallel()
 	cmd := program(t, "db@127.0.0.1", "--size", "1", "--no-shell")
 	said := lines(t, cmd, cmd.StderrPipe)
 	for said.Scan() && !strings.Contains(said.Text(), "[quorum:yes]") {
@@ -252,6 +258,7 @@ func TestEnvironmentWarningsArePrintedOnce(t *testing.T) {
 
 // Service managers send SIGHUP to request a reload.
 func TestServiceIgnoresSIGHUP(t *testing.T) {
+	t.Parallel()
 	cmd := program(t, "1", "--no-shell")
 	said := lines(t, cmd, cmd.StderrPipe)
 	require.True(t, said.Scan())

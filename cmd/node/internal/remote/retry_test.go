@@ -142,6 +142,7 @@ func TestResizeSkipsNodesWithoutQuorum(t *testing.T) {
 
 // While one node stops, the others may lack a quorum for a moment.
 func TestRequestWaitsForQuorumDespiteStoppingNode(t *testing.T) {
+	t.Parallel()
 	c := clusterOfFakes(t, etf.Tuple{etf.Atom("error"), etf.Atom("closed")}, withoutQuorumFor(2*RestartGrace))
 	_, err := c.Request(t.Context(), request.QuorumCall())
 	require.NoError(t, err)
