@@ -27,6 +27,7 @@ func TestRestoredBackupHasAllKeysExceptProcessAndNodeTies(t *testing.T) {
 	cluster.Put(t, nodes[0], "process", 1, cluster.Options{PIDs: cluster.PIDs(nodes[0].Spawn())})
 	cluster.Put(t, nodes[0], "tied", 1, cluster.Options{Keys: []any{"odd"}})
 	cluster.Put(t, nodes[0], "until", 1, cluster.Options{Until: time.Now().Add(time.Hour)})
+	cluster.Program(t) // builds it before the load starts
 	p := cluster.StartPutting(t, nodes...)
 	p.Progress(1)
 	backup, said, status := cluster.OnCluster(t, c, "", "backup")

@@ -55,6 +55,7 @@ func TestTransfersContinueDuringBackup(t *testing.T) {
 		}
 		require.NoError(t, tx.Commit(t.Context()))
 	}
+	cluster.Program(t) // builds it before the load starts
 	var transfers atomic.Int64
 	var isDone atomic.Bool
 	var clients sync.WaitGroup

@@ -60,6 +60,7 @@ func TestBackupContainsNoPartOfTransaction(t *testing.T) {
 	c, _ := cluster.Start(t, 3, cluster.Setup{})
 	kv := cluster.JoinAsSpare(t, c)
 	const keys = 60
+	cluster.Program(t) // builds it before the load starts
 	ctx, stop := context.WithCancel(t.Context())
 	var commits atomic.Int64
 	var writer sync.WaitGroup

@@ -203,7 +203,7 @@ func entityState(t *testing.T, c *cluster.Cluster, kind, id string) string {
 // were a day ahead of the clock.
 func TestEntitiesStartAgainAfterRestore(t *testing.T) {
 	eachHost(t, func(t *testing.T, startHost hostStarter) {
-		old, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: expect.Silence})
+		old, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
 		ahead := uint64(time.Now().Add(24 * time.Hour).UnixMicro())
 		cluster.OnFirst(t, old, 0, cluster.BackupOf(fmt.Sprintf(`{"key":"k","value":"1","rev":"%d.n@h#1"}`, ahead)), "restore")
 		h := startHost(t, old, nodes)
@@ -227,7 +227,7 @@ func TestEntitiesStartAgainAfterRestore(t *testing.T) {
 			require.NoError(t, g.kv.Close())
 		}
 
-		c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: expect.Silence})
+		c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
 		h = startHost(t, c, nodes)
 		require.Contains(t, cluster.OnFirst(t, c, 0, backup, "restore"), "restored: 5,")
 		require.True(t, expect.Within(2*time.Minute, func() bool { return h.running(remembered) >= 2 }), "remembered entities start")
@@ -257,7 +257,7 @@ func TestEntitiesStartAgainAfterRestore(t *testing.T) {
 func TestEntityCommand(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 3, cluster.Setup{Silence: expect.Silence})
+	c, nodes := cluster.Start(t, 3, cluster.Setup{})
 	run := func(status int, args ...string) string {
 		t.Helper()
 		return cluster.OnFirst(t, c, status, "", append([]string{"entity"}, args...)...)

@@ -32,7 +32,7 @@ func awaitValue(t *testing.T, c *cluster.Cluster, key, suffix string) {
 
 func TestRestoredAlarmsFireAndRememberedEntitiesStart(t *testing.T) {
 	eachHost(t, func(t *testing.T, startHost hostStarter) {
-		c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: expect.Silence})
+		c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
 		restore := func(id string, count int, flags ...string) {
 			file := cluster.BackupOf(
 				mutableLine(recordKey(onDemand, id), fmt.Sprintf("{idle,%d,#{alarm => {1000,1000,7}}}", count)),
