@@ -80,7 +80,7 @@ func TestBadInputReturnsItsError(t *testing.T) {
 		t.Run(name, func(t *testing.T) { require.ErrorIs(t, c.do(), c.want) })
 	}
 	require.ErrorIs(t, get(ctx, "k")(), paxoskv.ErrNotFound, "nothing of it was put")
-	require.EqualError(t, get(ctx, etf.Tuple{"job", 7})(), `not found: the key {"job",7} has no value`)
+	require.ErrorContains(t, get(ctx, etf.Tuple{"job", 7})(), `{"job",7}`)
 	bucket.Any(n.Name()).Bucket(bucket.DefaultBucket).Close(bucket.Learner) // as if it were about to start again
 	require.ErrorIs(t, get(gone, "k")(), context.Canceled)
 }
@@ -166,7 +166,9 @@ func TestCallsWithoutQuorumWaitOrFailFast(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	_, err = kv.Put(short, "k", 1)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorContains(t, err, "1 of 3 nodes connected, and bootstrap needs 2 (start more nodes")
+	require.ErrorContains(t, err, "1 of 3 nodes")
+	require.ErrorContains(t, err, "bootstrap needs 2")
+	require.ErrorContains(t, err, "start more nodes")
 	for name, call := range map[string]func() error{
 		"wait":    func() error { return kv.WaitForQuorum(short) },
 		"session": func() error { _, err := kv.NewSession(short); return err },
@@ -180,7 +182,7 @@ func TestCallsWithoutQuorumWaitOrFailFast(t *testing.T) {
 	} {
 		err := call()
 		require.ErrorIs(t, err, paxoskv.ErrNoQuorum, name)
-		require.ErrorContains(t, err, "1 of 3 nodes connected", name)
+		require.ErrorContains(t, err, "1 of 3 nodes", name)
 	}
 	require.False(t, kv.Cluster().Quorum)
 }

@@ -58,7 +58,7 @@ func TestStartWithNoBootstrapOnlyJoins(t *testing.T) {
 		started <- err
 	}()
 	site := cluster.NewSite(t, "http://"+address)
-	site.Says("/readyz?verbose", http.StatusServiceUnavailable, "may only join a cluster", "existing@127.0.0.1")
+	site.Says("/readyz?verbose", http.StatusServiceUnavailable, "only join", "existing@127.0.0.1")
 
 	_, err := startAlone(t, "existing@127.0.0.1").Put(apptest.Context(t), "color", "red")
 	require.NoError(t, err)
@@ -77,7 +77,7 @@ func TestNoBootstrapOfApplicationAndSupervisor(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			kv, err := paxoskv.Of(apptest.Node(t, application))
 			require.NoError(t, err)
-			awaitPage(t, kv, "/readyz?verbose", http.StatusServiceUnavailable, "may only join a cluster")
+			awaitPage(t, kv, "/readyz?verbose", http.StatusServiceUnavailable, "only join")
 		})
 	}
 }

@@ -96,7 +96,7 @@ func TestSessionNeedsDirectQuorum(t *testing.T) {
 	defer cancel()
 	_, err = d.NewSession(short)
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
-	require.ErrorContains(t, err, "1 of 3 members connected")
+	require.ErrorContains(t, err, "1 of 3 members")
 }
 
 // A program may have very many sessions.

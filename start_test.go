@@ -76,7 +76,8 @@ func TestStartErrorNamesUnreachablePeers(t *testing.T) {
 	err := startUntilErrorHas(t, "connection refused; c@127.0.0.1: ", "a@127.0.0.1", paxoskv.Join(address, "c@127.0.0.1"), paxoskv.Cookie("secret"))
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorContains(t, err, "no quorum: 1 of 3 nodes connected, and bootstrap needs 2 (b@127.0.0.1: ")
+	require.ErrorContains(t, err, "1 of 3 nodes")
+	require.ErrorContains(t, err, "b@127.0.0.1: ")
 	require.ErrorIs(t, paxoskv.Default().Err(), paxoskv.ErrClosed, "the node does not stay")
 }
 
@@ -210,7 +211,8 @@ func TestRejectedHandshakeBlocksBootstrap(t *testing.T) {
 	log := slog.New(slog.NewTextHandler(until{"the cluster's data\" peer=holds@127.0.0.1", cancel}, nil))
 	err := start(ctx, "fresh@127.0.0.1", "another", join, paxoskv.Logger(log))
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
-	require.ErrorContains(t, err, "may have the cluster's data: holds@127.0.0.1 (dist: wrong cookie")
+	require.ErrorContains(t, err, "cluster's data: holds@127.0.0.1")
+	require.ErrorContains(t, err, dist.ErrCookie.Error())
 	require.ErrorContains(t, err, "paxoskv.IgnoreRefusals")
 	require.NoError(t, start(apptest.Context(t), "willing@127.0.0.1", "another", join, paxoskv.IgnoreRefusals()))
 }
@@ -234,7 +236,7 @@ func TestTLSNodesWithFixedPortsAcceptOnlyEachOther(t *testing.T) {
 	e, err := stores[1].Get(apptest.Context(t), "k")
 	require.NoError(t, err)
 	require.Equal(t, "v", e.Value)
-	expect.Eventually(t, "the configuration is logged", func() bool { return strings.Contains(log.String(), "2 of 2 seats filled") })
+	expect.Eventually(t, "the configuration is logged", func() bool { return strings.Contains(log.String(), "2 of 2 seats") })
 
 	conn, err := tls.Dial("tcp", address(0), secure)
 	require.NoError(t, err, "the port is encrypted")

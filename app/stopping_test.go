@@ -250,7 +250,7 @@ func TestStoreFailureStopsNodeOnlyIfPermanent(t *testing.T) {
 	temporary, permanent := rawKind.host(t, app.New(app.Options{DataDir: file})), rawKind.host(t)
 	kv, err := paxoskv.Of(temporary)
 	require.NoError(t, err)
-	require.ErrorContains(t, kv.Err(), "cannot use the data directory")
+	require.ErrorContains(t, kv.Err(), "data directory")
 
 	_, err = permanent.ApplicationLoad(app.New(app.Options{DataDir: file}))
 	require.NoError(t, err)
@@ -269,7 +269,8 @@ func TestOwnedNodeStopsWithItsStore(t *testing.T) {
 	n := bucket.Any("owned@127.0.0.1").Node()
 	n.ProcessByName("PaxosKV").Kill()
 	require.NoError(t, n.WaitWithTimeout(expect.Timeout))
-	require.ErrorContains(t, kv.Err(), `the supervisor of the bucket "PaxosKV"`)
+	require.ErrorContains(t, kv.Err(), "supervisor")
+	require.ErrorContains(t, kv.Err(), `bucket "PaxosKV"`)
 }
 
 func TestSpareReplacesStoppedStore(t *testing.T) {

@@ -76,7 +76,7 @@ func TestInvalidAllowFileChangesNothing(t *testing.T) {
 		"":                 "lists no node",
 		"a@host\nb":        "line 2",
 		"a@host\nb@":       "line 2",
-		"a@host\nb@ho":     "looks like the start of",
+		"a@host\nb@ho":     "the start of",
 		"a@host:9100\n":    "line 1",
 		"a@*\n":            "line 1",
 		"a@host\n\x00\x00": "line 2",

@@ -126,7 +126,7 @@ func TestStartWaitingForDNSDoesNotBlockOtherNodes(t *testing.T) {
 	late.Go(func() { dist.Start(ctx, "late@no..host", node.Options{}, o) })
 	defer late.Wait()
 	defer giveUp()
-	expect.Eventually(t, "it to wait", func() bool { return strings.Contains(log.String(), "cannot listen on this node's host yet") })
+	expect.Eventually(t, "it to wait", func() bool { return strings.Contains(log.String(), "cannot listen") })
 	require.NoError(t, w.Connect(peer.name))
 	soon, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()

@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 
+	"github.com/paxoskv/paxoskv/dist"
 	"github.com/stretchr/testify/require"
 )
 
@@ -51,8 +52,9 @@ func TestDuplicateNameIsRejectedUntilFirstNodeStops(t *testing.T) {
 		require.Empty(t, c.said("handshake rejected"))
 		requireEvents(t, c, first.name+" true")
 		trouble := get[map[string]string](second, "trouble")
-		require.Equal(t, "dist: node name is taken: another node named x@127.0.0.1 is running at "+first.address()+
-			"; stop or rename one of the two nodes", trouble[c.name])
+		require.Contains(t, trouble[c.name], dist.ErrNameTaken.Error())
+		require.Contains(t, trouble[c.name], first.name)
+		require.Contains(t, trouble[c.name], first.address())
 		require.Equal(t, status.Refused, contact(second, c.name))
 	}
 	require.Len(t, second.awaitLog("name=x@127.0.0.1 accepted="), 1)

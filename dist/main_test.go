@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -61,11 +62,12 @@ func startChild(t testing.TB, config childConfig) *child {
 	return c
 }
 
-// said returns the lines that hold a text, of those that the child has logged so far. The
+// said returns the lines that have all the texts, of those that the child has logged so far. The
 // log arrives through a pipe, later than the results of commands: use awaitLog to expect a line.
-func (c *child) said(text string) (lines []string) {
+func (c *child) said(texts ...string) (lines []string) {
 	for line := range strings.Lines(c.Logs.String()) {
-		if strings.Contains(line, text) {
+		lacks := func(text string) bool { return !strings.Contains(line, text) }
+		if !slices.ContainsFunc(texts, lacks) {
 			lines = append(lines, line)
 		}
 	}

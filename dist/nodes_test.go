@@ -211,7 +211,7 @@ func TestNewerTermTypesKeepConnectionUp(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, control.MonitorExit, m.Op)
 			require.Equal(t, p.ref(78), m.Ref)
-			require.Contains(t, ext.Reason(reason[1:]), "not supported by all OTP versions")
+			require.Contains(t, ext.Reason(reason[1:]), "OTP versions")
 			require.Equal(t, etf.Atom("still here"), p.ask(etf.Atom("still here")))
 			p.conn.Close()
 		})

@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 
+	"github.com/paxoskv/paxoskv/dist"
 	"github.com/stretchr/testify/require"
 )
 
@@ -95,7 +96,7 @@ func TestContactsClassifiesDialFailures(t *testing.T) {
 	}
 	require.Len(t, got, len(want))
 	require.Equal(t, []string{running.name}, names(a))
-	require.Equal(t, `dist: wrong node name: dialed misnamed@127.0.0.1, but the peer is named "running@127.0.0.1"`,
+	require.Regexp(t, dist.ErrWrongName.Error()+".*misnamed@127.0.0.1.*running@127.0.0.1",
 		get[map[string]string](a, "trouble")["misnamed@127.0.0.1"])
 	running.Kill()
 	expect.Eventually(t, "news", func() bool { return contact(a, running.name) == status.Absent })

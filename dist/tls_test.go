@@ -147,7 +147,7 @@ func TestRenewedCertificateIsUsedWithoutRestart(t *testing.T) {
 		dir := ca.IssueFor(t.TempDir(), ca, "127.0.0.1", time.Now().Add(3*time.Second))
 		a := startChild(t, childConfig{Name: "a@127.0.0.1", TLSDir: dir, Verbose: true})
 		expect.Eventually(t, "the end", func() bool {
-			return len(a.said(`has expired; new connections that use it fail" node=a@127.0.0.1 certificate=127.0.0.1 `)) == 1
+			return len(a.said("has expired", "node=a@127.0.0.1 certificate=127.0.0.1 ")) == 1
 		})
 	})
 	for by := range childTLSBy {

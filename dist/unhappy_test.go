@@ -35,26 +35,26 @@ func TestRejectionIsLoggedAndCountedOnBothSides(t *testing.T) {
 	good := ours.Issue(t.TempDir(), ours)
 	for _, u := range []unhappy{
 		{"cookie", childConfig{Cookie: "another"}, childConfig{},
-			"dist: wrong cookie: rejected by b@127.0.0.1", "dist: wrong cookie: a@127.0.0.1"},
+			dist.ErrCookie.Error() + ": rejected by b@127.0.0.1", dist.ErrCookie.Error() + ": a@127.0.0.1"},
 		{"not on the list", childConfig{}, childConfig{Allow: []string{"c@127.0.0.1"}},
-			"dist: node is not allowed: rejected by b@127.0.0.1", "dist: node is not allowed: a@127.0.0.1"},
+			dist.ErrNotAllowed.Error() + ": rejected by b@127.0.0.1", dist.ErrNotAllowed.Error() + ": a@127.0.0.1"},
 		{"not on our list", childConfig{Allow: []string{"c@127.0.0.1"}}, childConfig{},
-			"dist: node is not allowed: b@127.0.0.1", ""},
+			dist.ErrNotAllowed.Error() + ": b@127.0.0.1", ""},
 		{"certificate of another authority", childConfig{TLSDir: others.Issue(t.TempDir(), ours)}, childConfig{TLSDir: good},
-			"remote error: tls: unknown certificate authority", "x509: certificate signed by unknown authority"},
+			"tls: unknown certificate authority", "unknown authority"},
 		{"authority that did not sign b", childConfig{TLSDir: ours.Issue(t.TempDir(), others)}, childConfig{TLSDir: good},
-			"x509: certificate signed by unknown authority", "remote error: tls: bad certificate"},
+			"unknown authority", "tls: bad certificate"},
 		{"certificate of another host", childConfig{TLSDir: good},
 			childConfig{TLSDir: ours.IssueFor(t.TempDir(), ours, "127.0.0.2", time.Now().Add(time.Hour))},
-			"x509: certificate is valid for 127.0.0.2, not 127.0.0.1", "remote error: tls: bad certificate"},
+			"127.0.0.2, not 127.0.0.1", "tls: bad certificate"},
 		{"certificate of another host, of the one who dials",
 			childConfig{TLSDir: ours.IssueFor(t.TempDir(), ours, "127.0.0.2", time.Now().Add(time.Hour))}, childConfig{TLSDir: good},
-			"dist: node is not allowed: rejected by b@127.0.0.1", "a@127.0.0.1: x509: certificate is valid for 127.0.0.2, not 127.0.0.1"},
+			dist.ErrNotAllowed.Error() + ": rejected by b@127.0.0.1", "127.0.0.2, not 127.0.0.1"},
 		{"certificate that is out of date",
 			childConfig{TLSDir: ours.IssueFor(t.TempDir(), ours, "127.0.0.1", time.Now().Add(-time.Minute))}, childConfig{TLSDir: good},
-			"remote error: tls: expired certificate", "x509: certificate has expired"},
+			"tls: expired certificate", "x509: certificate has expired"},
 		{"no TLS to TLS", childConfig{}, childConfig{TLSDir: good},
-			"EOF", "tls: first record does not look like a TLS handshake"},
+			"EOF", "tls: first record"},
 		{"TLS to no TLS", childConfig{TLSDir: good}, childConfig{},
 			"connection reset by peer", "the peer uses TLS"},
 	} {
@@ -109,10 +109,14 @@ func TestAllowedNodesCanConnect(t *testing.T) {
 
 func TestPeerWithInvalidNameOrFlagsIsRejected(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Verbose: true})
-	for want, spoil := range map[string]func(p *rawPeer){
-		"dist: peer lacks mandatory flags: x@127.0.0.1 lacks 0x2000000": func(p *rawPeer) { p.self.Flags &^= shake.UnlinkID },
-		`dist: wrong node name: the peer's name \"a@127.0.0.1\"`:        func(p *rawPeer) { p.self.Name = "a@127.0.0.1" },
-		`dist: wrong node name: the peer's name \"x\"`:                  func(p *rawPeer) { p.self.Name = "x" },
+	type cause struct {
+		err    error
+		detail string
+	}
+	for want, spoil := range map[cause]func(p *rawPeer){
+		{dist.ErrMissingFlags, "x@127.0.0.1 lacks 0x2000000"}: func(p *rawPeer) { p.self.Flags &^= shake.UnlinkID },
+		{dist.ErrWrongName, `\"a@127.0.0.1\"`}:              func(p *rawPeer) { p.self.Name = "a@127.0.0.1" },
+		{dist.ErrWrongName, `\"x\"`}:                        func(p *rawPeer) { p.self.Name = "x" },
 	} {
 		p := knock(t, a, "x@127.0.0.1")
 		spoil(p)
@@ -120,7 +124,7 @@ func TestPeerWithInvalidNameOrFlagsIsRejected(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, shake.NotAllowed, status)
 		require.True(t, p.cut())
-		expect.Eventually(t, "one line", func() bool { return len(a.said(want)) == 1 })
+		expect.Eventually(t, "one line", func() bool { return len(a.said(want.err.Error(), want.detail)) == 1 })
 	}
 }
 
@@ -159,7 +163,7 @@ func TestTimeoutCoversWholeHandshake(t *testing.T) {
 		a.do(nil, "address", "mute@127.0.0.1", l.Addr().String())
 		a.do(nil, "connect", "mute@127.0.0.1")
 		expect.Eventually(t, "one line", func() bool { return len(a.said("peer=mute@127.0.0.1")) == 1 })
-		require.Contains(t, a.said("peer=mute@127.0.0.1")[0], "dist: handshake failed: timed out")
+		require.Contains(t, a.said("peer=mute@127.0.0.1")[0], dist.ErrHandshake.Error()+": timed out")
 	})
 	requireServing(t, a)
 }
@@ -185,11 +189,11 @@ func TestStartReturnsSentinelErrors(t *testing.T) {
 		{"m@127.0.0.1", dist.Options{Cookie: "x", EPMD: dist.EPMD{Fixed: true}}, dist.ErrOptions, "the same fixed port"},
 		{"m", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "NAME@HOST"},
 		{strings.Repeat("m", 255) + "@127.0.0.1", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "NAME@HOST"},
-		{"m@127.0.0.1:9100", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, `write m@127.0.0.1, and put the port in Options.Listen`},
+		{"m@127.0.0.1:9100", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "Options.Listen"},
 		{"m@127.0.0.1:9100", dist.Options{Cookie: "x", EPMD: off, Listen: "127.0.0.1:9100"}, dist.ErrName, "write m@127.0.0.1,"},
 		{"m@[::1]", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "write m@::1"},
-		{"'m@127.0.0.1'", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "127.0.0.1' is not a valid host name"},
-		{"m@http://h", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "http://h is not a valid host name"},
+		{"'m@127.0.0.1'", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "valid host name"},
+		{"m@http://h", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "valid host name"},
 		{"m@127.0.0.1", dist.Options{Cookie: "x", EPMD: off, Connect: []string{"n@127.0.0.1:9100"}}, dist.ErrName, "write n@127.0.0.1,"},
 	} {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)

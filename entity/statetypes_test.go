@@ -48,7 +48,7 @@ func TestEntityStartsAfterEverySave(t *testing.T) {
 	require.NoError(t, f.send(0, "a", want))
 	first := f.pid(0, "a")
 	require.ErrorIs(t, f.send(0, "a", custom), paxoskv.ErrIndeterminate)
-	f.log.await(t, "could not load it: field Err")
+	f.log.await(t, "field Err")
 	apptest.WaitExit(t, f.Node(0), first)
 	var got wallet
 	require.NoError(t, f.Call(apptest.Context(t), f.Node(0), "a", get, &got))

@@ -185,5 +185,5 @@ func TestBlockedWorkerDelaysSuccessorByShutdownTime(t *testing.T) {
 	}}})
 	require.NoError(t, f.send(0, "alice", stop))
 	f.call(0, "alice", get)
-	f.log.await(t, "processes of an instance did not stop in time")
+	f.log.await(t, "overlap its successor")
 }

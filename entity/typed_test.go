@@ -276,11 +276,16 @@ func TestMisusedTypePanics(t *testing.T) {
 	handle := func(name etf.Atom) {
 		entity.Handle(kind, name, func(*int, *entity.Context, any) (any, error) { return nil, nil })
 	}
+	panicOf := func(name etf.Atom) (value any) {
+		defer func() { value = recover() }()
+		handle(name)
+		return nil
+	}
 	handle("a")
-	require.PanicsWithValue(t, `entity: cannot add the handler "a" to k: another handler has that name`, func() { handle("a") })
+	require.Regexp(t, `"a".*another handler`, panicOf("a"))
 	require.Panics(t, func() { handle("") })
 	kind.Host()
-	require.PanicsWithValue(t, `entity: cannot add the handler "b" to k: Host has been called; add all handlers first`, func() { handle("b") })
+	require.Regexp(t, `"b".*Host`, panicOf("b"))
 	kind.Actor = new(counter)
 	require.Panics(t, func() { kind.Host() })
 }

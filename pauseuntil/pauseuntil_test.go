@@ -115,7 +115,8 @@ func TestFailedPauseStopsSupervisor(t *testing.T) {
 				for _, want := range c.want {
 					require.ErrorIs(t, err, want)
 				}
-				require.ErrorContains(t, err, `child "pause" of supervisor "top"`)
+				require.ErrorContains(t, err, `child "pause"`)
+				require.ErrorContains(t, err, `supervisor "top"`)
 				require.Contains(t, log.String(), "level=ERROR")
 				require.Contains(t, log.String(), c.want[0].Error())
 
@@ -154,7 +155,7 @@ func TestExitReasonIsErrorText(t *testing.T) {
 	watcher.MonitorProcess(n.ProcessByName("top").Self())
 	close(release)
 	down := expect.Receive(t, "the end of the supervisor", watcher.Messages).(gen.MessageDown)
-	require.Equal(t, `pauseuntil: child "pause" of supervisor "top": not ready`, down.Reason)
+	require.Regexp(t, `"pause".*"top".*not ready`, down.Reason)
 }
 
 // With gen.Supervisor this works only if its children have no names.

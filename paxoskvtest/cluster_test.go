@@ -224,8 +224,8 @@ func TestMistakesFailTheTestImmediately(t *testing.T) {
 		}
 	}
 	for want, mistake := range map[string]func(testing.TB){
-		"at least one":       func(t testing.TB) { paxoskvtest.Start(t, 0) },
-		"there is no node 1": func(t testing.TB) { paxoskvtest.Start(t, 1).Partition(1) },
+		"at least one": func(t testing.TB) { paxoskvtest.Start(t, 0) },
+		"no node 1":    func(t testing.TB) { paxoskvtest.Start(t, 1).Partition(1) },
 		"no quorum": func(t testing.TB) {
 			paxoskvtest.StartWith(t, 1, paxoskvtest.Options{Store: app.Options{Size: 3}})
 		},

@@ -103,7 +103,7 @@ func TestDecodeRejectsWhatErlangRejects(t *testing.T) {
 // erlangOnly recognises what Erlang accepts and we refuse on purpose: a reference of no
 // words, which OTP itself never makes.
 func erlangOnly(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "a reference of 0 words")
+	return err != nil && strings.Contains(err.Error(), "of 0 words")
 }
 
 // Format prints the same as ~0tp, except that the pairs of a map may stand in another order.

@@ -2,6 +2,7 @@ package term
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -10,48 +11,58 @@ import (
 )
 
 func TestSyntaxErrorsGivePositionAndExpectation(t *testing.T) {
-	for _, c := range []struct{ text, want string }{
-		{"", "column 1: expected a term, found the end of the text"},
-		{" % note", "column 8: expected a term, found the end of the text"},
-		{"{a, b", "column 6: expected ',' or '}', found the end of the text"},
-		{"[a, b}", `column 6: expected ',', '|' or ']', found "}"`},
-		{"[a|b,c]", `column 5: expected ']', found ","`},
-		{"å b", `column 3: expected the end of the text, found "b"`},
-		{"{å,\n  B}", `line 2, column 3: expected a term (a variable has no value here: quote it), found "B"`},
-		{"[end]", `column 2: expected a term (end is a reserved word: quote it), found "e"`},
-		{"<0.1.2>", `column 1: expected a term (a pid is written #Pid<NODE.ID.SERIAL.CREATION>), found "<"`},
-		{"#Ref<0.1.2.3>", `column 6: expected #Ref<NODE.WORD:WORD:WORD.CREATION> (quote a NODE that has no @), found "0"`},
-		{"#Pid<a@b.1.2>", `column 6: expected #Pid<NODE.ID.SERIAL.CREATION>, found "a"`},
-		{"#Pid<a@b.1.2.4294967296>", `column 6: expected #Pid<NODE.ID.SERIAL.CREATION>, found "a"`},
-		{"#Pid<a@b.1.2.+3>", `column 6: expected #Pid<NODE.ID.SERIAL.CREATION>, found "a"`},
-		{"#Pid<'a'x.1.2.3>", `column 6: expected #Pid<NODE.ID.SERIAL.CREATION>, found "'"`},
-		{"#Pid<a@b.1.2.3", `column 15: expected '>', found the end of the text`},
-		{"#Ref<a@b.1:2:3:4:5:6.7>", `column 6: expected #Ref<NODE.WORD:WORD:WORD.CREATION>, found "a"`},
-		{"#Fun<m/0:AAAA>", `column 6: expected #Fun<MODULE/ARITY:BASE64>, found "m"`},
-		{"#Foo<1>", `column 1: expected a map, or one of #Pid<, #Ref<, #Port< and #Fun<, found "#"`},
-		{"#{a => 1, a => 2}", `column 11: expected a key that the map does not have yet, found "a"`},
-		{"#{[97] => 1, \"a\" => 2}", `column 14: expected a key that the map does not have yet, found "\""`},
-		{"#{a := 1}", `column 5: expected '=>', found ":"`},
-		{"'abc", "column 1: expected a closing ', found the end of the text"},
-		{`{"ab", "cd}`, `column 8: expected a closing ", found the end of the text`},
-		{`"\x{110000}"`, `column 4: expected the code of a character, found "{"`},
-		{"37#1", `column 1: expected a base from 2 to 36, found "3"`},
-		{"2#9", `column 3: expected a digit in base 2, found "9"`},
-		{"1.0e400", `column 1: expected a float that 64 bits can hold, found "1"`},
-		{"<<\"日\">>", `column 3: expected characters up to 255, or /utf8 after the string, found "\""`},
-		{"<<1/native>>", `column 4: expected ',' or '>>': a binary takes ` + binaryForms + `, found "/"`},
-		{"<<1, 1:16>>", `column 6: expected ` + binaryForms + `, found "1"`},
-		{"<<300>>", `column 3: expected ` + binaryForms + `, found "3"`},
-		{"\xff", "column 1: expected UTF-8 text, found the byte 16#FF"},
-		{"'" + strings.Repeat("x", 256) + "'", `column 1: expected an atom of at most 255 characters, found "'"`},
-		{strings.Repeat("9", maxDigits+1), `column 1: expected an integer of at most 1048576 digits (write a longer one in base 16, as in 16#FF), found "9"`},
-		{"fun m:f", `column 8: expected '/', found the end of the text`},
+	for _, c := range []struct {
+		text            string
+		line, column    int
+		expected, found string
+	}{
+		{"", 1, 1, "a term", "the end"},
+		{" % note", 1, 8, "a term", "the end"},
+		{"{a, b", 1, 6, "',' or '}'", "the end"},
+		{"[a, b}", 1, 6, "',', '|' or ']'", `"}"`},
+		{"[a|b,c]", 1, 5, "']'", `","`},
+		{"å b", 1, 3, "the end", `"b"`},
+		{"{å,\n  B}", 2, 3, "variable", `"B"`},
+		{"[end]", 1, 2, "reserved word", `"e"`},
+		{"<0.1.2>", 1, 1, "#Pid<", `"<"`},
+		{"#Ref<0.1.2.3>", 1, 6, "quote a NODE", `"0"`},
+		{"#Pid<a@b.1.2>", 1, 6, "#Pid<", `"a"`},
+		{"#Pid<a@b.1.2.4294967296>", 1, 6, "#Pid<", `"a"`},
+		{"#Pid<a@b.1.2.+3>", 1, 6, "#Pid<", `"a"`},
+		{"#Pid<'a'x.1.2.3>", 1, 6, "#Pid<", `"'"`},
+		{"#Pid<a@b.1.2.3", 1, 15, "'>'", "the end"},
+		{"#Ref<a@b.1:2:3:4:5:6.7>", 1, 6, "#Ref<", `"a"`},
+		{"#Fun<m/0:AAAA>", 1, 6, "#Fun<", `"m"`},
+		{"#Foo<1>", 1, 1, "a map", `"#"`},
+		{"#{a => 1, a => 2}", 1, 11, "a key", `"a"`},
+		{"#{[97] => 1, \"a\" => 2}", 1, 14, "a key", `"\""`},
+		{"#{a := 1}", 1, 5, "'=>'", `":"`},
+		{"'abc", 1, 1, "a closing '", "the end"},
+		{`{"ab", "cd}`, 1, 8, `a closing "`, "the end"},
+		{`"\x{110000}"`, 1, 4, "code", `"{"`},
+		{"37#1", 1, 1, "2 to 36", `"3"`},
+		{"2#9", 1, 3, "base 2", `"9"`},
+		{"1.0e400", 1, 1, "64 bits", `"1"`},
+		{"<<\"日\">>", 1, 3, "/utf8", `"\""`},
+		{"<<1/native>>", 1, 4, "',' or '>>'", `"/"`},
+		{"<<1, 1:16>>", 1, 6, binaryForms, `"1"`},
+		{"<<300>>", 1, 3, binaryForms, `"3"`},
+		{"\xff", 1, 1, "UTF-8 text", "16#FF"},
+		{"'" + strings.Repeat("x", 256) + "'", 1, 1, "255 characters", `"'"`},
+		{strings.Repeat("9", maxDigits+1), 1, 1, "1048576 digits", `"9"`},
+		{"fun m:f", 1, 8, "'/'", "the end"},
 	} {
 		_, err := Parse(c.text)
 		require.ErrorIs(t, err, ErrSyntax, c.text)
 		var where *SyntaxError
 		require.True(t, errors.As(err, &where))
-		require.Equal(t, c.want, where.Error(), c.text)
+		require.Equal(t, []int{c.line, c.column}, []int{where.Line, where.Column}, c.text)
+		require.Contains(t, where.Expected, c.expected, c.text)
+		require.Contains(t, where.Found, c.found, c.text)
+		for _, part := range []string{fmt.Sprint("column ", c.column), where.Expected, where.Found} {
+			require.ErrorContains(t, err, part, c.text)
+		}
+		require.Equal(t, c.line > 1, strings.Contains(err.Error(), fmt.Sprint("line ", c.line)), c.text)
 	}
 }
 

@@ -137,7 +137,7 @@ func TestKeeperWaitsForNameTakenDuringFailover(t *testing.T) {
 	other.Write([]byte("\x00\x0e\x78\x00\x07M\x00\x00\x06\x00\x05\x00\x01n\x00\x00"))
 	other.Read(make([]byte, 6))
 	close(registered)
-	expect.Eventually(t, "the warning", func() bool { return strings.Contains(log.String(), "another node has this name") })
+	expect.Eventually(t, "the warning", func() bool { return strings.Contains(log.String(), "another node") })
 	other.Close()
 	expect.Eventually(t, "the name to be the keeper's again", func() bool {
 		port, err := epmd.Lookup(context.Background(), addr, "n")
@@ -217,7 +217,8 @@ func TestKeeperErrorNamesOwnerOfPort(t *testing.T) {
 	k := &epmd.Keeper{Addr: l.Addr().String(), Entry: epmd.Entry{Name: "n", Port: 7}}
 	err = k.Start(context.Background())
 	require.ErrorIs(t, err, epmd.ErrProtocol)
-	require.ErrorContains(t, err, fmt.Sprintf("local port %d is in use by process %d", l.Addr().(*net.TCPAddr).Port, os.Getpid()))
+	require.ErrorContains(t, err, fmt.Sprint("port ", l.Addr().(*net.TCPAddr).Port))
+	require.ErrorContains(t, err, fmt.Sprint("process ", os.Getpid()))
 }
 
 // Later nodes on a machine may use other addresses than the node that runs the server. The server

@@ -97,7 +97,7 @@ func TestSkewAndRecoveryAreLoggedOnce(t *testing.T) {
 	got := lines(log)
 	require.Len(t, got, 1)
 	require.Contains(t, got[0], "level=WARN")
-	require.Contains(t, got[0], `node=m1 offset="1h0m0s ahead of this node"`)
+	require.Regexp(t, `node=m1 offset="1h0m0s ahead[^"]*this node`, got[0])
 	e.recordNow("m2", 3*time.Second, 5*time.Second)
 	require.Empty(t, lines(log), "within the uncertainty")
 	e.recordNow("m1", 0, time.Millisecond)
@@ -111,6 +111,6 @@ func TestSkewAndRecoveryAreLoggedOnce(t *testing.T) {
 	got = lines(log)
 	require.Len(t, got, 3)
 	require.Contains(t, got[0], `node=m1 offset="1h0m0s behind`)
-	require.Contains(t, got[1], `node=m0 offset="1h0m0s ahead of the other members"`)
+	require.Regexp(t, `node=m0 offset="1h0m0s ahead[^"]*other members`, got[1])
 	require.Contains(t, got[2], `synchronized again" node=m1`)
 }

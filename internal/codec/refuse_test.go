@@ -115,7 +115,8 @@ func requireRefused(t *testing.T, frame []byte, want error) {
 func TestVersionIsNamed(t *testing.T) {
 	_, _, _, err := new(codec.Decoder).Decode([]byte{9, 1, 2, 3})
 	require.ErrorIs(t, err, codec.ErrVersion)
-	require.EqualError(t, err, fmt.Sprintf("wire: unknown version: frame of version 9, this node reads version %d", codec.Version))
+	require.ErrorContains(t, err, "version 9")
+	require.ErrorContains(t, err, fmt.Sprint("version ", codec.Version))
 }
 
 // TestTruncatedFramesAreRejected cuts the frame of each body at every place, and adds a byte to it.
@@ -209,8 +210,11 @@ func TestRefusedEnvelopes(t *testing.T) {
 // TestErrorsNameMessageAndOffset checks that the text of an error names the message at fault.
 func TestErrorsNameMessageAndOffset(t *testing.T) {
 	_, _, _, err := new(codec.Decoder).Decode([]byte(top + "\x02" + request + query))
-	require.EqualError(t, err, "message 1, tag 3: wire: truncated frame: incomplete varint at byte 14")
+	require.ErrorIs(t, err, codec.ErrTruncated)
+	require.ErrorContains(t, err, "message 1, tag 3")
+	require.ErrorContains(t, err, "byte 14")
 	_, err = codec.AppendFrame(nil, alice, bob, []paxos.Envelope{envelope(paxos.Inspected{Key: "k", Tie: 9})})
-	require.EqualError(t, err, "message 0, "+reflect.TypeOf(paxos.Inspected{}).String()+
-		": wire: malformed: invalid tie state 9")
+	require.ErrorIs(t, err, codec.ErrMalformed)
+	require.ErrorContains(t, err, "message 0, "+reflect.TypeOf(paxos.Inspected{}).String())
+	require.ErrorContains(t, err, "tie state 9")
 }

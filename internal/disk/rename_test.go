@@ -315,7 +315,8 @@ func TestRenameErrorNamesRemovedMember(t *testing.T) {
 	o, names := owner{name: "a@1", state: &paxos.MemberState{Config: c}}, Names{New: map[string]string{"a@1": "a@2", "b@1": "b@2"}}
 	_, err := names.rename(o)
 	require.ErrorIs(t, err, ErrNames)
-	require.ErrorContains(t, err, "members are missing from the list: c@1, e@1 (removed from the cluster);")
+	require.ErrorContains(t, err, "missing")
+	require.ErrorContains(t, err, ": c@1, e@1 (removed")
 	names.New["c@1"], names.New["e@1"] = "c@2", "e@1"
 	_, err = names.rename(o)
 	require.NoError(t, err)

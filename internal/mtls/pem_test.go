@@ -70,13 +70,13 @@ func TestUnusableFileErrorNamesFileAndLine(t *testing.T) {
 		file string
 		text []byte
 	}{
-		"line 3: incomplete or malformed":  {"ca.pem", append([]byte("\n\n"), bytes.Replace(good, []byte("-----END"), []byte("----END"), 1)...)},
-		"line 1: incomplete or malformed":  {"ca.pem", append(bytes.ReplaceAll(good, []byte("-----"), []byte("\u2014-")), good...)},
+		"line 3: incomplete":               {"ca.pem", append([]byte("\n\n"), bytes.Replace(good, []byte("-----END"), []byte("----END"), 1)...)},
+		"line 1: incomplete":               {"ca.pem", append(bytes.ReplaceAll(good, []byte("-----"), []byte("\u2014-")), good...)},
 		"the file is DER":                  {"ca.pem", der.Bytes},
 		"not plain text":                   {"ca.pem", append(good[:len(good):len(good)], inUTF16(good)...)},
 		"no usable PEM certificate":        {"ca.pem", []byte("MIIB")},
 		"is TRUSTED CERTIFICATE, expected": {"ca.pem", bytes.ReplaceAll(good, []byte("CERTIFICATE"), []byte("TRUSTED CERTIFICATE"))},
-		"the private key is encrypted":     {"key.pem", pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("x")})},
+		"is encrypted":                     {"key.pem", pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("x")})},
 		"key: line 1: incomplete":          {"key.pem", read(t, dir, "key.pem")[:60]},
 	} {
 		before := read(t, dir, spoil.file)

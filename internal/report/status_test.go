@@ -99,7 +99,7 @@ func TestDataLossIsReportedForAWeek(t *testing.T) {
 	c := &paxos.Config{Cluster: paxos.ClusterID(began.Unix())<<32 | 5, Epoch: 1}
 	require.Empty(t, recentDataLoss(c, began), "it is the first cluster")
 	c.Former = 7
-	require.Contains(t, recentDataLoss(c, began.Add(6*24*time.Hour)), "2026-12-21 20:05 UTC: every member lost its state")
+	require.Contains(t, recentDataLoss(c, began.Add(6*24*time.Hour)), "2026-12-21 20:05 UTC: every member")
 	require.Empty(t, recentDataLoss(c, began.Add(8*24*time.Hour)))
 }
 

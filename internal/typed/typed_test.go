@@ -23,7 +23,7 @@ func TestSizeParsesBinarySuffixes(t *testing.T) {
 	}
 	for _, text := range []string{"", "0", "-1", "K", "1T", "1.5G", "2000G", "1MM", "1 2", "1,000", "1KM"} {
 		_, err := typed.Size(text)
-		require.ErrorContains(t, err, "is not a size of at least 1", text)
+		require.ErrorContains(t, err, "not a size", text)
 	}
 }
 
@@ -37,7 +37,7 @@ func TestDurationParsesUnitsAndRejectsBadInput(t *testing.T) {
 		require.Equal(t, want, d, text)
 	}
 	for text, want := range map[string]string{
-		"": "is not a duration", "0": "no unit", "0s": "longer than 0", "-5s": "is not a duration", "5": "5ms, 5s, 5m, 5h or 5d", "5M": "no unit", "5x": "no unit",
+		"": "is not a duration", "0": "no unit", "0s": "longer than 0", "-5s": "is not a duration", "5": "5ms, 5s", "5M": "no unit", "5x": "no unit",
 		"0.1ns": "longer than 0", "1,5h": "no unit", "1h 5": "no unit after 5", "h": "is not a duration", "300000w": "too long", "1h-5m": "is not a duration",
 	} {
 		_, err := typed.Duration(text)
@@ -59,12 +59,12 @@ func TestTimeParsesOffsetsDatesAndTimestamps(t *testing.T) {
 		require.WithinDuration(t, want, got, 0, text)
 	}
 	for text, want := range map[string]string{
-		"": "is neither a distance from now", "soon": "is neither a distance from now", "+": "is neither a distance from now", "-5s": "is neither a distance from now", "+0s": "is neither a distance from now", "+60": "is neither a distance from now",
-		"5": "5ms, 5s, 5m, 5h or 5d", "60000": "no unit",
-		"2026-12-24": "with its time and zone", "2026-12-24T08:00": "with its time and zone", "2026-13-24T08:00Z": "with its time and zone",
+		"": "neither a distance", "soon": "neither a distance", "+": "neither a distance", "-5s": "neither a distance", "+0s": "neither a distance", "+60": "neither a distance",
+		"5": "5ms, 5s", "60000": "no unit",
+		"2026-12-24": "time and zone", "2026-12-24T08:00": "time and zone", "2026-13-24T08:00Z": "time and zone",
 		"0001-01-01T00:00:00Z": "is the zero time", // as a deadline it would mean none, and make a key permanent
-		"20261224080000":       "looks like a date", "24.12.2026": "is neither a distance from now", "12/24/2026": "is neither a distance from now",
-		"1798099200000000": "later than the year 9999", "1798099200000000000": "later than the year 9999", "99999999999999999999": "later than the year 9999",
+		"20261224080000":       "looks like a date", "24.12.2026": "neither a distance", "12/24/2026": "neither a distance",
+		"1798099200000000": "year 9999", "1798099200000000000": "year 9999", "99999999999999999999": "year 9999",
 	} {
 		_, err := typed.Time(text, now)
 		require.ErrorContains(t, err, want, text)

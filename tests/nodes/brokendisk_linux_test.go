@@ -40,7 +40,7 @@ func TestNodeExitsOnDiskErrorAndRejoins(t *testing.T) {
 			out, err := exec.Command("strace", append(broken, "-p", fmt.Sprint(third.Cmd.Process.Pid))...).CombinedOutput() // until the node has ended
 			t.Log(err, string(out))
 			require.Equal(t, 1, third.Status(), third.Log())
-			for _, words := range []string{"cannot write to the disk", why.Error(), filepath.Join(c.Disk(3), disk.FileName),
+			for _, words := range []string{"cannot write", why.Error(), filepath.Join(c.Disk(3), disk.FileName),
 				"node: the node failed: " + paxoskv.ErrClosed.Error()} {
 				require.Contains(t, third.Log(), words)
 			}

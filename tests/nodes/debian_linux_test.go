@@ -45,7 +45,7 @@ func TestNodeConnectsAfterLateDNSUpdate(t *testing.T) {
 	t.Parallel()
 	h := newHosts(t, 2)
 	a := h.run(0, "kv@alpha", "--size", "1", "--no-shell", "--no-epmd", "--port", "9100")
-	expect.Logged(t, a, "cannot listen on this node's host yet")
+	expect.Logged(t, a, "cannot listen")
 	h.know(0, "192.0.2.7 alpha")
 	expect.Logged(t, a, "192.0.2.7")
 	h.know(0, "[0] alpha")

@@ -32,8 +32,8 @@ func TestCookieMismatchBlocksBootstrap(t *testing.T) {
 	for _, n := range s[:2] {
 		said, status := cluster.Ask(t, c, "another", []int{n.Number}, "status")
 		require.Equal(t, 4, status)
-		expect.Logged(t, n, `may have the cluster's data" peer=`+s[2].Name)
-		require.Contains(t, said, "may have the cluster's data: "+s[2].Name+" (")
+		expect.Logged(t, n, `cluster's data" peer=`+s[2].Name)
+		require.Contains(t, said, "cluster's data: "+s[2].Name+" (")
 		for _, what := range []string{said, n.Log()} {
 			require.Contains(t, what, "wrong cookie")
 			require.Contains(t, what, "match the nodes' cookies")

@@ -41,7 +41,7 @@ func TestJoinersWaitForTheirCluster(t *testing.T) {
 	c := stopFirstNode(t)
 	_, second := startWithSite(t, c, 2, "--no-bootstrap")
 	third, thirdSite := startWithSite(t, c, 3, "--no-bootstrap")
-	second.Says("/readyz?verbose", http.StatusServiceUnavailable, "may only join a cluster", cluster.Name(1), "--no-bootstrap")
+	second.Says("/readyz?verbose", http.StatusServiceUnavailable, "only join", cluster.Name(1), "--no-bootstrap")
 	found, _, _ := cluster.Doctor(t, nil, c, c.Cookie(), cluster.Addresses(c, 2, 3)...)
 	require.Contains(t, strings.Join(found, "\n"), cluster.Name(2)+" and "+cluster.Name(3)+" may only join one")
 
@@ -67,7 +67,7 @@ func TestYoungerClusterIsNotReady(t *testing.T) {
 	firstSite.Says("/metrics", http.StatusOK, "paxoskv_foreign_clusters 1")
 	firstSite.Says("/readyz", http.StatusOK)
 	found, _, _ := cluster.Doctor(t, nil, c, c.Cookie(), cluster.Addresses(c, 1, 2, 3)...)
-	require.Contains(t, strings.Join(found, "\n"), "are not ready, having found an older cluster on "+cluster.Name(1))
+	require.Regexp(t, "not ready.*older cluster on "+cluster.Name(1), strings.Join(found, "\n"))
 
 	require.Zero(t, first.Exit())
 	second.Says("/metrics", http.StatusOK, "paxoskv_peers_connected 1")

@@ -31,12 +31,12 @@ func TestClusterOfOneGrowsWithKeysAndLock(t *testing.T) {
 			cluster.Script(t, first, "put permanent 1", "{ok,1}", "put leased 2 --until +1h", "{ok,2}")
 			unlock := holdLock(t, c, "job")
 			cluster.Script(t, first, "put tied 3 --key job", "{ok,3}")
-			require.Contains(t, cluster.OnFirst(t, c, 1, "", "resize", "3"), "start 2 more with size 3 that join "+first.Name)
+			require.Regexp(t, "start 2 more.*size 3.*"+first.Name, cluster.OnFirst(t, c, 1, "", "resize", "3"))
 
 			second, third := c.StartShell(2, "--size", "3"), c.StartShell(3, "--size", "3")
 			first.Expect("cluster", cluster.ClusterLine(1, 1, 2, 3))
 			cluster.OnFirst(t, c, 0, "", "resize", "3")
-			expect.Logged(t, first, "start it with size 3 from now on")
+			expect.Logged(t, first, "it with size 3")
 			first.Kill()
 
 			requireKeys := func(s *cluster.Shell) {

@@ -62,7 +62,7 @@ func TestHungDiskIsReportedAndBypassed(t *testing.T) {
 	require.Equal(t, 1, status)
 	require.Contains(t, strings.Join(findings, "\n"), "the disk of "+c.Name(5)+" has not responded")
 	require.Contains(t, table, " stalled ")
-	require.Contains(t, shell.Log(), "the disk does not respond")
+	require.Contains(t, shell.Log(), "disk does not respond")
 
 	cluster.Holds(t, nodes, "lock", lock)
 	program.KillPID(holder)

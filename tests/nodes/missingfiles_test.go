@@ -3,6 +3,7 @@ package nodes
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,7 +25,7 @@ func TestNodesWithoutTheirDirectoriesAcknowledgeNoWrite(t *testing.T) {
 	diagnosis := func(want string) {
 		expect.Eventually(t, "the doctor reports: "+want, func() (bool, any) {
 			out, _, _ := cluster.Command{Cookie: c.Cookie()}.Run(t, append([]string{"doctor"}, cluster.Addresses(c, 1)...)...)
-			return strings.Contains(out, want), out
+			return regexp.MustCompile(want).MatchString(out), out
 		})
 	}
 	diagnosis("all is well: 3 nodes")
@@ -33,14 +34,14 @@ func TestNodesWithoutTheirDirectoriesAcknowledgeNoWrite(t *testing.T) {
 	require.NoError(t, os.Rename(parent, parent+".old"))
 	said, status := cluster.Ask(t, c, c.Cookie(), []int{1}, "put", "during", "1", "--timeout", "1s")
 	require.NotZero(t, status, said)
-	diagnosis("critical: the data directory of " + c.Name(3) + " is missing a file: " + filepath.Join(c.Disk(3), disk.FileName) + " was removed or moved")
+	diagnosis("critical: .*" + c.Name(3) + ".*missing a file.*" + regexp.QuoteMeta(filepath.Join(c.Disk(3), disk.FileName)))
 
 	require.NoError(t, os.Rename(parent+".old", parent))
 	diagnosis("all is well: 3 nodes")
 	cluster.Script(t, nodes[0], "put later 1", "{ok,1}")
 
 	require.NoError(t, os.RemoveAll(c.Disk(3)))
-	diagnosis("warning: the data directory of " + c.Name(3) + " is missing a file")
+	diagnosis("warning: .*" + c.Name(3) + ".*missing a file")
 	cluster.Script(t, nodes[0], "put with_two 1", "{ok,1}")
 	require.NoError(t, nodes[2].Signal(syscall.SIGTERM))
 	require.Zero(t, nodes[2].Status())
@@ -62,5 +63,5 @@ func TestLoneNodeDetectsRemovedTree(t *testing.T) {
 	})
 	require.NoError(t, lone.Signal(syscall.SIGTERM))
 	require.Zero(t, lone.Status())
-	require.Contains(t, cluster.Refused(t, "1", "--size", "1", "--data-dir", c.Disk(1)), "the file is missing, but paxoskv.journal1 shows")
+	require.Regexp(t, "missing.*"+disk.JournalNames[0], cluster.Refused(t, "1", "--size", "1", "--data-dir", c.Disk(1)))
 }

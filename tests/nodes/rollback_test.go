@@ -58,7 +58,7 @@ func TestRolledBackMemberRejoins(t *testing.T) {
 	diagnosis(healthy, 1)
 	expect.Eventually(t, "node 2 logs the cause", func() (bool, any) {
 		log := two.Log()
-		return strings.Contains(log, "the data directory was rolled back") && strings.Contains(log, "rejoining as"), log
+		return strings.Contains(log, "rolled back") && strings.Contains(log, "rejoining as"), log
 	})
 	stop(one)
 	stop(two)

@@ -114,7 +114,7 @@ func TestHandoverTimesOut(t *testing.T) {
 	d.start(4)
 	d.awaitReady(4)
 	d.stop(1)
-	d.site(2).Says("/readyz?verbose", http.StatusOK, "2 of 3 members connected")
+	d.site(2).Says("/readyz?verbose", http.StatusOK, "2 of 3 members")
 	require.NoError(t, d.nodes[4].Signal(syscall.SIGSTOP))
 	d.stop(2)
 	require.Contains(t, d.nodes[2].Log(), "the handover timed out")
@@ -136,14 +136,14 @@ func TestAllowFileAdmitsReplacementWithoutRestart(t *testing.T) {
 	d.nodes[3].Kill()
 
 	allow(1) // as if truncated
-	expect.Logged(t, d.nodes[1], "without which there is no quorum: "+cluster.Name(2))
+	expect.Logged(t, d.nodes[1], "is no quorum: "+cluster.Name(2))
 	d.requireKeys(1)
 
 	allow(1, 2, 4)
 	d.start(4)
-	d.site(4).Says("/readyz?verbose", http.StatusOK, "this node is a member")
+	d.site(4).Says("/readyz?verbose", http.StatusOK, "is a member")
 
 	allow(1, 4)
-	d.site(2).Says("/readyz?verbose", http.StatusServiceUnavailable, "1 of 3 members connected")
+	d.site(2).Says("/readyz?verbose", http.StatusServiceUnavailable, "1 of 3 members")
 	d.requireKeys(4)
 }

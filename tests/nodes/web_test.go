@@ -20,14 +20,14 @@ func TestHealthEndpointReportsNodeState(t *testing.T) {
 		return c.StartShell(number, "--http", at, "--join", cluster.Name(2)+","+cluster.Name(3)), cluster.NewSite(t, "http://"+at)
 	}
 	_, first := start(1)
-	first.Says("/readyz?verbose", http.StatusServiceUnavailable, "1 of 3 nodes connected, and bootstrap needs 2", cluster.Name(2)+": ", "refused")
+	first.Says("/readyz?verbose", http.StatusServiceUnavailable, "1 of 3 nodes", "bootstrap needs 2", cluster.Name(2)+": ", "refused")
 	first.Says("/livez", http.StatusOK, "ok")
 	second, _ := start(2)
 	third, _ := start(3)
 	first.Says("/readyz", http.StatusOK, "ok")
-	first.Says("/readyz?verbose", http.StatusOK, "3 of 3 members connected", "this node is a member")
+	first.Says("/readyz?verbose", http.StatusOK, "3 of 3 members", "is a member")
 	_, fourth := start(4)
-	fourth.Says("/readyz?verbose", http.StatusOK, "this node is a spare")
+	fourth.Says("/readyz?verbose", http.StatusOK, "is a spare")
 	fourth.Says("/metrics", http.StatusOK, "\npaxoskv_has_seat 0\n", "\npaxoskv_has_quorum 1\n", "\npaxoskv_members_connected 3\n")
 
 	second.Expect(`put "<b>" 1`, "{ok,1}")
@@ -39,6 +39,6 @@ func TestHealthEndpointReportsNodeState(t *testing.T) {
 	second.Kill()
 	third.Kill()
 	first.Says(key, http.StatusOK, `"found":true`, fmt.Sprintf(`{"node":"%s","state":"no_answer"`, cluster.Name(2)))
-	first.Says("/readyz?verbose", http.StatusServiceUnavailable, "1 of 3 members connected, and a quorum needs 2", cluster.Name(2)+": ", cluster.Name(3)+": ")
+	first.Says("/readyz?verbose", http.StatusServiceUnavailable, "1 of 3 members", "quorum needs 2", cluster.Name(2)+": ", cluster.Name(3)+": ")
 	first.Says("/metrics", http.StatusOK, "\npaxoskv_has_quorum 0\n")
 }

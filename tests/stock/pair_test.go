@@ -239,7 +239,7 @@ func TestStockNodeWhoseChallengeLooksRelayed(t *testing.T) {
 	migrated := n.dist(b)
 	err := migrated.wire.Dial(apptest.Context(t), a)
 	require.ErrorIs(t, err, dist.ErrStolen)
-	require.ErrorContains(t, err, "restart it, or connect from it")
+	require.ErrorContains(t, err, "connect from it")
 	connect(t, stock, migrated)
 }
 

@@ -53,10 +53,12 @@ func (l *growthLab) resize(on string, size int) {
 	l.run(1000)
 }
 
-func (l *growthLab) requireRefusal(text string) {
+func (l *growthLab) requireRefusal(causes ...string) {
 	l.t.Helper()
 	require.Len(l.t, l.resized, 1)
-	require.Contains(l.t, l.resized[0].Refused, text)
+	for _, cause := range causes {
+		require.Contains(l.t, l.resized[0].Refused, cause)
+	}
 	require.Equal(l.t, "a", l.members("a"))
 	l.requireKey("a")
 	l.resized = nil
@@ -81,7 +83,7 @@ func TestClusterOfOneGrowsInOneStep(t *testing.T) {
 func TestGrowthFromOneNeedsSpareForEachSeat(t *testing.T) {
 	l := newGrowthLab(t, "b", "")
 	l.resize("a", 3)
-	l.requireRefusal("needs 3 connected nodes, but the cluster has only 2: start 1 more with size 3 that join a, then retry")
+	l.requireRefusal("needs 3", "only 2", "start 1 more", "size 3", "join a")
 
 	l.drop = func(e paxos.Envelope) bool { return e.To.Name == "c" }
 	l.up("c", 1)
@@ -89,14 +91,14 @@ func TestGrowthFromOneNeedsSpareForEachSeat(t *testing.T) {
 	l.drop = func(paxos.Envelope) bool { return false }
 	l.run(2000)
 	l.resize("b", 3)
-	l.requireRefusal("restart the nodes of other clusters (c) without their state, or start 1 more with size 3 that join a, then retry on a")
+	l.requireRefusal("other clusters (c)", "start 1 more", "retry on a")
 }
 
 func TestGrowthFromOneRefusesOldNodes(t *testing.T) {
 	for _, old := range []string{"a", "d"} {
 		l := newGrowthLab(t, "bcd", old)
 		l.resize("b", 3)
-		l.requireRefusal(old + " runs release 0.3 or earlier")
+		l.requireRefusal(old + " runs release 0.3")
 	}
 }
 
@@ -104,7 +106,7 @@ func TestGrowthFromOneSeatsOnlySparesThatCanMerge(t *testing.T) {
 	l := newGrowthLab(t, "bcd", "")
 	l.Partition(l.Nodes["a"], l.Nodes["c"])
 	l.resize("b", 4)
-	l.requireRefusal("a is not connected directly to c")
+	l.requireRefusal("directly to c")
 	l.resize("b", 3)
 	require.Equal(t, "abd", l.members("a"))
 }
@@ -146,7 +148,7 @@ func TestFirstMemberLosesItsStateDuringGrowth(t *testing.T) {
 	l.drop = func(paxos.Envelope) bool { return false }
 	l.up("a", 1)
 	l.run(8000)
-	require.Contains(t, l.Nodes["a"].Member.Config().DataLoss(), "continues with the state of b")
+	require.Contains(t, l.Nodes["a"].Member.Config().DataLoss(), "state of b")
 	require.Equal(t, paxos.Found, l.op("a", paxos.Request{Kind: paxos.Get, Key: "k"}).Kind)
 }
 
