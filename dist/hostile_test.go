@@ -31,9 +31,7 @@ var rudePeers = []rude{
 	{"closes at once", func(p *rawPeer) {}},
 	{"random bytes", func(p *rawPeer) {
 		b := make([]byte, 4096)
-		for i := range b {
-			b[i] = byte(rand.Int())
-		}
+		rand.NewChaCha8([32]byte{}).Read(b)
 		p.conn.Write(b)
 	}},
 	{"http", func(p *rawPeer) { p.conn.Write([]byte("GET / HTTP/1.0\r\n\r\n")) }},
@@ -76,7 +74,7 @@ func TestMalformedHandshakesAreRejected(t *testing.T) {
 // requireServing does a handshake and a call.
 func requireServing(t testing.TB, c *child) {
 	t.Helper()
-	p := linked(t, c, fmt.Sprintf("good%d@127.0.0.1", rand.Uint32()))
+	p := linked(t, c, newNodeName())
 	require.Equal(t, etf.Atom("hello"), p.ask(etf.Atom("hello")))
 }
 

@@ -3,7 +3,6 @@ package learner
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -23,21 +22,24 @@ func TestCanceledSubscriptionSendsNothing(t *testing.T) {
 	require.Equal(t, 1, stopped)
 }
 
-// A scan of all subscriptions for each unwatch would take minutes here, instead of milliseconds.
+// A scan of all subscriptions for each unwatch would take quadratic time. Each key also has a
+// subscription that is indexed under another subject, where only a scan would find it.
 func TestUnwatchDoesNotScanOtherKeys(t *testing.T) {
-	const keys = 100_000
-	w, stopped := &watcher{subscriptions: make(map[subject]map[paxos.Rev]*subscription)}, 0
-	for i := range keys {
+	const keys = 100
+	misplaced := make(map[paxos.Rev]*subscription)
+	w := &watcher{subscriptions: map[subject]map[paxos.Rev]*subscription{"another": misplaced}}
+	stopped, scanned := 0, 0
+	for i := range uint64(keys) {
+		key := subject(fmt.Sprint(i))
 		for counter := range uint64(2) { // a watch and a loss notification
-			w.add(&subscription{subject: subject(fmt.Sprint(i)), rev: paxos.Rev{Counter: counter}, stop: func() { stopped++ }})
+			w.add(&subscription{subject: key, rev: paxos.Rev{Counter: counter}, stop: func() { stopped++ }})
 		}
+		misplaced[paxos.Rev{Counter: i}] = &subscription{subject: key, stop: func() { scanned++ }}
 	}
-	deadline := time.Now().Add(time.Minute)
 	for i := range keys {
 		w.cancel(subject(fmt.Sprint(i)))
-		if stopped != 2*(i+1) || time.Now().After(deadline) {
-			t.Fatalf("after %d unwatches, %d subscriptions are canceled and %v remain", i+1, stopped, time.Until(deadline))
-		}
+		require.Equal(t, 2*(i+1), stopped)
 	}
-	require.Empty(t, w.subscriptions)
+	require.Zero(t, scanned)
+	require.Len(t, w.subscriptions, 1)
 }

@@ -51,14 +51,15 @@ func (w *workload) loop() {
 			continue
 		}
 		n := w.count.Add(1)
+		r := rand.New(rand.NewPCG(uint64(n), 0))
 		q := proposal{Key: n, Value: n}
 		if w.tied {
-			q.Ties = []paxos.Tie{{Kind: paxos.TieTime, Deadline: now() + 5 + rand.Int64N(40)}}
+			q.Ties = []paxos.Tie{{Kind: paxos.TieTime, Deadline: now() + 5 + r.Int64N(40)}}
 			q.Key = fmt.Sprint(n % 40)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 		done := make(chan struct{})
-		putThen(ps[rand.IntN(len(ps))].Store, ctx, q, func(a *paxos.Entry, err error) {
+		putThen(ps[r.IntN(len(ps))].Store, ctx, q, func(a *paxos.Entry, err error) {
 			if err == nil && !w.tied {
 				w.acked.Store(n, a)
 			}
@@ -194,10 +195,11 @@ func TestRestartsKeepMembersAndAcknowledgedPuts(t *testing.T) {
 			c.Settled(3)
 			before, _, _ := c.Life(names[0]).Store.Membership()
 			w := c.write(false)
+			r := rand.New(rand.NewPCG(uint64(n), 0))
 			for i := range 8 {
 				time.Sleep(30 * time.Millisecond) // lets the incarnations run
 				expect.Eventually(t, "acknowledged puts", func() bool { return w.ackedMoreThan(7 * (i + 1)) })
-				rand.Shuffle(3, func(i, j int) { names[i], names[j] = names[j], names[i] })
+				r.Shuffle(3, func(i, j int) { names[i], names[j] = names[j], names[i] })
 				ids := map[string]paxos.NodeID{}
 				for _, name := range names[:n] {
 					ids[name] = c.Life(name).Store.Self()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -46,7 +45,7 @@ func TestCanceledCallCompletesOnceWithConsistentResult(t *testing.T) {
 				key := fmt.Sprint(w, "/", i)
 				ends.Store(key, e)
 				go func() {
-					for range rand.IntN(200) {
+					for range i % 200 {
 						_ = term.Format(i) // any work: the moment is what counts
 					}
 					cancel(errGone)

@@ -1,6 +1,7 @@
 package paxos_test
 
 import (
+	"math/rand"
 	"slices"
 	"strings"
 	"testing"
@@ -61,7 +62,7 @@ func TestPathsCompareAsTheirBytes(t *testing.T) {
 	require.NoError(t, quick.Check(func(a, b []byte) bool {
 		p, q := paxos.PathOf(termOf(a)), paxos.PathOf(termOf(b))
 		return p.Compare(q) == strings.Compare(p.String(), q.String()) && p.HasPrefix(q) == strings.HasPrefix(p.String(), q.String())
-	}, &quick.Config{MaxCount: 5000}))
+	}, &quick.Config{MaxCount: 5000, Rand: rand.New(rand.NewSource(1))}))
 }
 
 func TestMergedRangesEndWithShortestIncompleteReply(t *testing.T) {

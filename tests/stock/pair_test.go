@@ -2,10 +2,10 @@ package stock
 
 import (
 	"bytes"
-	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"path/filepath"
 	"strconv"
@@ -87,7 +87,7 @@ func requireCalls(t *testing.T, from, to host) {
 	caller, server := apptest.Spawn(t, from), spawnEcho(t, to, "echo")
 	caller.SetCompression(true)
 	random := make([]byte, 300_000) // several fragments, even if compressed
-	rand.Read(random)
+	rand.NewChaCha8([32]byte{}).Read(random)
 	for _, message := range []etf.Term{etf.Atom("hello"), "text", etf.Map{etf.Atom("pid"): caller.Self()}, random,
 		bytes.Repeat([]byte("compressible"), 30_000), append(random, make([]byte, 300_000)...)} {
 		for _, address := range []any{server.Self(), gen.ProcessID{Name: "echo", Node: to.Name()}} {

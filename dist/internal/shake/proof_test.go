@@ -81,8 +81,9 @@ func TestProofsAreErlangDigestsWithErlangPeer(t *testing.T) {
 
 func TestMarkedChallengeWithoutNonceIsStolen(t *testing.T) {
 	listener, chance := ours().listener, 0
+	r := rand.New(rand.NewPCG(1, 2))
 	for range 100000 {
-		random := rand.Uint32()
+		random := r.Uint32()
 		marked := shake.Mark(random)
 		require.Equal(t, random>>8, marked>>8, "what is random stays so")
 

@@ -3,7 +3,6 @@ package watch
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -378,23 +377,30 @@ func TestUnwatchedKeyIsForgotten(t *testing.T) {
 	require.False(t, b.f.Unsubscribe(s))
 }
 
-// When a node that held very many keys stops, all their watches are canceled. A scan of all keys
-// for each one would take 25 s.
-func TestUnsubscribeTakesConstantTime(t *testing.T) {
+// When a node that held very many keys stops, all their watches are canceled, so a scan of the keys
+// for each one would take quadratic time. Each slot gets the state of a key that has no watch. A
+// scan would remove it, which counts the visits.
+func TestUnsubscribeVisitsOnlyItsKey(t *testing.T) {
 	b := newBench(t)
 	var all []*Subscriber
-	for i := range 50_000 {
+	for i := range 100 {
 		key := paxos.Key(fmt.Sprint("b/", i))
 		all = append(all, b.f.Subscribe(key, 10))
 		b.learn(key, live(1, 0))
 	}
-	began := time.Now()
-	for i, s := range all {
-		require.Equal(t, i < len(all)-1, b.f.Unsubscribe(s))
+	for slot := range b.f.known {
+		if b.f.known[slot] == nil {
+			b.f.known[slot] = make(map[paxos.Key]keyState)
+		}
+		b.f.known[slot]["unwatched"] = keyState{}
 	}
-	require.Less(t, time.Since(began), 5*time.Second)
-	for _, keys := range b.f.known {
-		require.Empty(t, keys)
+	for i, s := range all {
+		watched, known := len(all)-1-i, 0
+		require.Equal(t, watched > 0, b.f.Unsubscribe(s))
+		for _, keys := range b.f.known {
+			known += len(keys)
+		}
+		require.Equal(t, watched+len(b.f.known), known)
 	}
 }
 
