@@ -10,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // textActor sends the requests of text servers to another node.
@@ -24,18 +25,6 @@ func startTextActor(t *testing.T) textActor {
 	cluster := apptest.Cluster(t, 2)
 	servers := paxoskv.Servers{Node: cluster.Node(0).Name(), Timeout: expect.Timeout}
 	return textActor{apptest.Spawn(t, cluster.Node(1)), servers.Text(), cluster.Store(0)}
-}
-
-func resultOf[T any](t *testing.T, a textActor, r paxoskv.Request[T]) T {
-	t.Helper()
-	result, err := r.Call(a.Actor)
-	require.NoError(t, err)
-	return result
-}
-
-func errorOf[T any](a textActor, r paxoskv.Request[T]) error {
-	_, err := r.Call(a.Actor)
-	return err
 }
 
 func (a textActor) requireStored(t *testing.T, key, value string) {
@@ -55,54 +44,54 @@ func awaitText[M any](t *testing.T, a textActor) M {
 
 func TestTextServersShareKeysWithOtherInterfaces(t *testing.T) {
 	a := startTextActor(t)
-	e := resultOf(t, a, a.Set("p/a", "1", paxoskv.TTL(time.Hour)))
-	e = resultOf(t, a, a.Swap(e, "2"))
-	e = resultOf(t, a, a.RenewFor(e, 2*time.Hour))
+	e := storetest.ResultOf(t, a.Process, a.Set("p/a", "1", paxoskv.TTL(time.Hour)))
+	e = storetest.ResultOf(t, a.Process, a.Swap(e, "2"))
+	e = storetest.ResultOf(t, a.Process, a.RenewFor(e, 2*time.Hour))
 	require.Equal(t, []any{"p/a", "2"}, []any{e.Key, e.Value})
 	a.requireStored(t, "p/a", "2")
-	tied := resultOf(t, a, a.Put("p/b", "b", paxoskv.TiedToKey("p/a")))
+	tied := storetest.ResultOf(t, a.Process, a.Put("p/b", "b", paxoskv.TiedToKey("p/a")))
 	require.Equal(t, []any{"p/a"}, tied.Ties.Keys)
-	require.Equal(t, "b", resultOf(t, a, a.Get("p/b")).Value)
-	require.Equal(t, tied.Rev, resultOf(t, a, a.Info("p/b"))[0].Rev)
+	require.Equal(t, "b", storetest.ResultOf(t, a.Process, a.Get("p/b")).Value)
+	require.Equal(t, tied.Rev, storetest.ResultOf(t, a.Process, a.Info("p/b"))[0].Rev)
 
-	require.Len(t, resultOf(t, a, a.Keys("p/", nil)).Entries, 2)
-	listed := resultOf(t, a, a.Range("p/", paxoskv.StartAfter("p/a")))
+	require.Len(t, storetest.ResultOf(t, a.Process, a.Keys("p/", nil)).Entries, 2)
+	listed := storetest.ResultOf(t, a.Process, a.Range("p/", paxoskv.StartAfter("p/a")))
 	require.Len(t, listed, 1)
 	require.Equal(t, []any{"p/b", "b"}, []any{listed[0].Key, listed[0].Value})
-	resultOf(t, a, a.Delete(listed[0]))
-	resultOf(t, a, a.Release(e))
-	require.Empty(t, resultOf(t, a, a.Range(nil)))
+	storetest.ResultOf(t, a.Process, a.Delete(listed[0]))
+	storetest.ResultOf(t, a.Process, a.Release(e))
+	require.Empty(t, storetest.ResultOf(t, a.Process, a.Range(nil)))
 
-	resultOf(t, a, a.Commit(a.Txn().Set("p/c", "c").Set("p/d", "d")))
+	storetest.ResultOf(t, a.Process, a.Commit(a.Txn().Set("p/c", "c").Set("p/d", "d")))
 	a.requireStored(t, "p/c", "c")
-	require.Equal(t, &paxoskv.ConditionError{Key: "p/c", Err: paxoskv.ErrChanged}, errorOf(a, a.Commit(a.Txn().IfAbsent("p/c"))))
-	require.ErrorIs(t, errorOf(a, a.Commit(new(paxoskv.Txn).Set("p/c", "x"))), paxoskv.ErrInvalidValue)
-	resultOf(t, a, a.DeleteKey("p/c"))
-	require.ErrorIs(t, errorOf(a, a.DeleteKey("p/c")), paxoskv.ErrNotFound)
-	require.Equal(t, paxoskv.Deletion{Deleted: 1}, resultOf(t, a, a.DeletePrefix("p/")))
+	require.Equal(t, &paxoskv.ConditionError{Key: "p/c", Err: paxoskv.ErrChanged}, storetest.ErrorOf(a.Process, a.Commit(a.Txn().IfAbsent("p/c"))))
+	require.ErrorIs(t, storetest.ErrorOf(a.Process, a.Commit(new(paxoskv.Txn).Set("p/c", "x"))), paxoskv.ErrInvalidValue)
+	storetest.ResultOf(t, a.Process, a.DeleteKey("p/c"))
+	require.ErrorIs(t, storetest.ErrorOf(a.Process, a.DeleteKey("p/c")), paxoskv.ErrNotFound)
+	require.Equal(t, paxoskv.Deletion{Deleted: 1}, storetest.ResultOf(t, a.Process, a.DeletePrefix("p/")))
 
 	succeeding(t)(a.plain.Set(apptest.Context(t), []byte("number"), 1))
-	require.ErrorIs(t, errorOf(a, a.Set("number", "1")), paxoskv.ErrRefused)
+	require.ErrorIs(t, storetest.ErrorOf(a.Process, a.Set("number", "1")), paxoskv.ErrRefused)
 }
 
 func TestTextServersLockAndRegisterTextKeys(t *testing.T) {
 	a, ctx := startTextActor(t), apptest.Context(t)
-	rev := resultOf(t, a, a.Lock("lock", nil))
+	rev := storetest.ResultOf(t, a.Process, a.Lock("lock", nil))
 	a.requireStored(t, "lock", a.NodeName())
-	resultOf(t, a, a.Unlock("lock", rev))
-	rev = resultOf(t, a, a.TryLock("lock", "address"))
+	storetest.ResultOf(t, a.Process, a.Unlock("lock", rev))
+	rev = storetest.ResultOf(t, a.Process, a.TryLock("lock", "address"))
 	a.requireStored(t, "lock", "address")
 	require.NoError(t, a.plain.Text().DeleteKey(ctx, "lock"))
 	require.Equal(t, paxoskv.MessageLost{Bucket: "PaxosKV", Key: "lock", Rev: rev, Err: paxoskv.ErrErased}, awaitText[paxoskv.MessageLost](t, a))
 
-	resultOf(t, a, a.Register("name", a.Self()))
+	storetest.ResultOf(t, a.Process, a.Register("name", a.Self()))
 	pid, err := a.plain.Whereis(ctx, []byte("name"))
 	require.NoError(t, err)
-	require.Equal(t, []etf.Pid{a.Self(), a.Self()}, []etf.Pid{pid, resultOf(t, a, a.Whereis("name"))})
-	resultOf(t, a, a.Unregister("name"))
-	require.ErrorIs(t, errorOf(a, a.Whereis("name")), paxoskv.ErrNotFound)
+	require.Equal(t, []etf.Pid{a.Self(), a.Self()}, []etf.Pid{pid, storetest.ResultOf(t, a.Process, a.Whereis("name"))})
+	storetest.ResultOf(t, a.Process, a.Unregister("name"))
+	require.ErrorIs(t, storetest.ErrorOf(a.Process, a.Whereis("name")), paxoskv.ErrNotFound)
 
-	resultOf(t, a, a.HoldName("held", paxoskv.NotifyOnLoss))
+	storetest.ResultOf(t, a.Process, a.HoldName("held", paxoskv.NotifyOnLoss))
 	require.NoError(t, a.plain.Unregister(ctx, []byte("held")))
 	require.Equal(t, "held", awaitText[paxoskv.MessageNameLost](t, a).Name)
 }
@@ -115,15 +104,15 @@ func TestTextServersWatchTextKeys(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := startTextActor(t)
-			resultOf(t, a, a.Set("p/a", "1"))
-			resultOf(t, a, c.watch(a.Servers, "p/a"))
+			storetest.ResultOf(t, a.Process, a.Set("p/a", "1"))
+			storetest.ResultOf(t, a.Process, c.watch(a.Servers, "p/a"))
 			e := awaitText[paxoskv.MessageEvent](t, a)
 			require.Equal(t, []any{paxoskv.Chosen, "p/a", "1"}, []any{e.Kind, e.Key, e.Value})
 
-			resultOf(t, a, c.unwatch(a.Servers, "p/a"))
-			resultOf(t, a, a.Set("p/a", "unwatched"))
-			resultOf(t, a, a.Set("end", "end"))
-			resultOf(t, a, a.Watch("end"))
+			storetest.ResultOf(t, a.Process, c.unwatch(a.Servers, "p/a"))
+			storetest.ResultOf(t, a.Process, a.Set("p/a", "unwatched"))
+			storetest.ResultOf(t, a.Process, a.Set("end", "end"))
+			storetest.ResultOf(t, a.Process, a.Watch("end"))
 			for e.Value != "end" {
 				e = awaitText[paxoskv.MessageEvent](t, a)
 				require.NotEqual(t, "unwatched", e.Value)
@@ -136,8 +125,8 @@ func TestTextServersWatchTextKeys(t *testing.T) {
 func TestTextServersReportLossOfTextKey(t *testing.T) {
 	a := startTextActor(t)
 	for key, tie := range map[string]paxoskv.PutOption{"held": paxoskv.TiedToPID(a.Self()), "leased": paxoskv.TTL(time.Hour)} {
-		resultOf(t, a, a.WatchLoss(resultOf(t, a, a.Put(key, "v", tie))))
-		resultOf(t, a, a.DeleteKey(key))
+		storetest.ResultOf(t, a.Process, a.WatchLoss(storetest.ResultOf(t, a.Process, a.Put(key, "v", tie))))
+		storetest.ResultOf(t, a.Process, a.DeleteKey(key))
 		lost := awaitText[paxoskv.MessageLost](t, a)
 		require.Equal(t, key, lost.Key)
 		require.ErrorIs(t, lost.Err, paxoskv.ErrErased)

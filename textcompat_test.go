@@ -75,11 +75,11 @@ func TestKeyFormsHaveOneWriteOnceValue(t *testing.T) {
 		require.Equal(t, want, awaitText[paxoskv.MessageReply[paxoskv.Entry]](t, f.textActor).Value)
 		info, err := f.text.Info(f.ctx, lease(1))
 		require.Equal(t, want, f.ok(info.Entry, err))
-		require.Equal(t, want.Rev, resultOf(t, f.textActor, f.Info(lease(1)))[0].Rev)
+		require.Equal(t, want.Rev, storetest.ResultOf(t, f.Process, f.Info(lease(1)))[0].Rev)
 
 		_, err = f.text.Set(f.ctx, lease(1), 2)
 		require.ErrorIs(t, err, paxoskv.ErrRefused)
-		require.ErrorIs(t, errorOf(f.textActor, f.Set(lease(1), 2)), paxoskv.ErrRefused)
+		require.ErrorIs(t, storetest.ErrorOf(f.Process, f.Set(lease(1), 2)), paxoskv.ErrRefused)
 		require.ErrorIs(t, f.text.DeleteKey(f.ctx, lease(1)), paxoskv.ErrRefused)
 		_, err = f.text.Put(f.ctx, lease(1), make(chan int))
 		require.ErrorIs(t, err, paxoskv.ErrBadTerm)
@@ -130,26 +130,26 @@ func TestKeyFormsAreChangedByServers(t *testing.T) {
 	eachKeyForm(t, func(t *testing.T, f keyForms) {
 		a, hour := f.textActor, paxoskv.TTL(time.Hour)
 		f.plant(1, hour)
-		require.ErrorIs(t, errorOf(a, a.Set(lease(1), 2)), paxoskv.ErrLocked)
-		require.ErrorIs(t, errorOf(a, a.Set(lease(1), "text", hour)), paxoskv.ErrRefused)
-		e := resultOf(t, a, a.Set(lease(1), 2, hour))
-		e = resultOf(t, a, a.Swap(e, 3))
-		e = resultOf(t, a, a.RenewFor(e, 2*time.Hour))
+		require.ErrorIs(t, storetest.ErrorOf(a.Process, a.Set(lease(1), 2)), paxoskv.ErrLocked)
+		require.ErrorIs(t, storetest.ErrorOf(a.Process, a.Set(lease(1), "text", hour)), paxoskv.ErrRefused)
+		e := storetest.ResultOf(t, a.Process, a.Set(lease(1), 2, hour))
+		e = storetest.ResultOf(t, a.Process, a.Swap(e, 3))
+		e = storetest.ResultOf(t, a.Process, a.RenewFor(e, 2*time.Hour))
 		require.Equal(t, []any{lease(1), 3}, []any{e.Key, f.value(1)})
-		resultOf(t, a, a.Put("put", 1, paxoskv.TiedToKey(lease(1))))
-		resultOf(t, a, a.Watch(lease(1)))
+		storetest.ResultOf(t, a.Process, a.Put("put", 1, paxoskv.TiedToKey(lease(1))))
+		storetest.ResultOf(t, a.Process, a.Watch(lease(1)))
 		for awaitText[paxoskv.MessageEvent](t, a).Rev != e.Rev {
 		}
-		resultOf(t, a, a.Unwatch(lease(1)))
-		resultOf(t, a, a.WatchLoss(e))
-		resultOf(t, a, a.Release(e))
+		storetest.ResultOf(t, a.Process, a.Unwatch(lease(1)))
+		storetest.ResultOf(t, a.Process, a.WatchLoss(e))
+		storetest.ResultOf(t, a.Process, a.Release(e))
 		lost := awaitText[paxoskv.MessageLost](t, a)
 
-		require.Equal(t, f.plant(1, hour).Rev, resultOf(t, a, a.Get(lost.Key)).Rev)
-		resultOf(t, a, a.Delete(resultOf(t, a, a.Get(lease(1)))))
+		require.Equal(t, f.plant(1, hour).Rev, storetest.ResultOf(t, a.Process, a.Get(lost.Key)).Rev)
+		storetest.ResultOf(t, a.Process, a.Delete(storetest.ResultOf(t, a.Process, a.Get(lease(1)))))
 		require.True(t, f.plant(1, hour).Created)
-		resultOf(t, a, a.DeleteKey(lease(1)))
-		require.ErrorIs(t, errorOf(a, a.Get(lease(1))), paxoskv.ErrNotFound)
+		storetest.ResultOf(t, a.Process, a.DeleteKey(lease(1)))
+		require.ErrorIs(t, storetest.ErrorOf(a.Process, a.Get(lease(1))), paxoskv.ErrNotFound)
 	})
 }
 
@@ -157,7 +157,7 @@ func TestKeyFormsInTransactions(t *testing.T) {
 	eachKeyForm(t, func(t *testing.T, f keyForms) {
 		for n, commit := range []func(*paxoskv.Txn) error{
 			func(tx *paxoskv.Txn) error { return tx.Commit(f.ctx) },
-			func(tx *paxoskv.Txn) error { return errorOf(f.textActor, f.Commit(tx)) },
+			func(tx *paxoskv.Txn) error { return storetest.ErrorOf(f.Process, f.Commit(tx)) },
 		} {
 			token := f.plant(n, paxoskv.Mutable()).Since.Token
 			require.Equal(t, &paxoskv.ConditionError{Key: lease(n), Err: paxoskv.ErrChanged}, commit(f.text.Txn().Create(lease(n), 2)))
@@ -183,7 +183,7 @@ func TestKeyFormsHaveOneLockHolder(t *testing.T) {
 		require.NoError(t, err)
 		_, err = f.text.TryLock(f.ctx, lease())
 		require.ErrorIs(t, err, paxoskv.ErrLocked)
-		require.ErrorIs(t, errorOf(a, a.TryLock(lease(), nil)), paxoskv.ErrLocked)
+		require.ErrorIs(t, storetest.ErrorOf(a.Process, a.TryLock(lease(), nil)), paxoskv.ErrLocked)
 		leaders, err := f.text.Leader(f.ctx, lease())
 		require.NoError(t, err)
 		require.Equal(t, old.Token, expect.Receive(t, "the leader", leaders).Rev.Token)
@@ -193,7 +193,7 @@ func TestKeyFormsHaveOneLockHolder(t *testing.T) {
 		reply := awaitText[paxoskv.MessageReply[paxoskv.Rev]](t, a)
 		require.NoError(t, reply.Err)
 		require.Error(t, old.Context().Err())
-		resultOf(t, a, a.Unlock(lease(), reply.Value))
+		storetest.ResultOf(t, a.Process, a.Unlock(lease(), reply.Value))
 		require.Zero(t, f.count(t))
 
 		old, err = f.plain.Lock(f.ctx, f.stored())
@@ -215,15 +215,15 @@ func TestKeyFormsOfNames(t *testing.T) {
 		a := f.textActor
 		for _, unregister := range []func() error{
 			func() error { return f.text.Unregister(f.ctx, lease()) },
-			func() error { return errorOf(a, a.Servers.Unregister(lease())) },
+			func() error { return storetest.ErrorOf(a.Process, a.Servers.Unregister(lease())) },
 		} {
 			session, err := f.plain.NewSession(f.ctx)
 			require.NoError(t, err)
 			require.NoError(t, f.plain.Register(f.ctx, f.stored(), session.PID()))
 			require.ErrorIs(t, f.text.Register(f.ctx, lease(), a.Self()), paxoskv.ErrNameTaken)
-			require.ErrorIs(t, errorOf(a, a.Register(lease(), a.Self())), paxoskv.ErrNameTaken)
-			require.ErrorIs(t, errorOf(a, a.HoldName(lease(), paxoskv.NotifyOnLoss)), paxoskv.ErrNameTaken)
-			require.Equal(t, session.PID(), resultOf(t, a, a.Whereis(lease())))
+			require.ErrorIs(t, storetest.ErrorOf(a.Process, a.Register(lease(), a.Self())), paxoskv.ErrNameTaken)
+			require.ErrorIs(t, storetest.ErrorOf(a.Process, a.HoldName(lease(), paxoskv.NotifyOnLoss)), paxoskv.ErrNameTaken)
+			require.Equal(t, session.PID(), storetest.ResultOf(t, a.Process, a.Whereis(lease())))
 			require.NoError(t, unregister())
 			_, err = f.text.Whereis(f.ctx, lease())
 			require.ErrorIs(t, err, paxoskv.ErrNotFound)
@@ -242,14 +242,14 @@ func TestKeyFormsOfPrefixes(t *testing.T) {
 	fill()
 	require.Equal(t, 3, storetest.Count(t, some.Keys(f.ctx)))
 	require.Equal(t, 2, storetest.Count(t, some.Range(f.ctx, paxoskv.StartAfter(lease(0)))))
-	require.Len(t, resultOf(t, a, a.Keys(lease(), nil)).Entries, 3)
-	require.Len(t, resultOf(t, a, a.Range(lease(), paxoskv.StartAfter(lease(0)))), 2)
-	first := resultOf(t, a, a.Range(lease(), paxoskv.Limit(1)))
+	require.Len(t, storetest.ResultOf(t, a.Process, a.Keys(lease(), nil)).Entries, 3)
+	require.Len(t, storetest.ResultOf(t, a.Process, a.Range(lease(), paxoskv.StartAfter(lease(0)))), 2)
+	first := storetest.ResultOf(t, a.Process, a.Range(lease(), paxoskv.Limit(1)))
 	require.Equal(t, []any{1, 0}, []any{len(first), first[0].Value})
 
 	events, err := some.WatchAll(f.ctx)
 	require.NoError(t, err)
-	resultOf(t, a, a.WatchPrefix(lease()))
+	storetest.ResultOf(t, a.Process, a.WatchPrefix(lease()))
 	for range 3 {
 		require.Equal(t, paxoskv.Chosen, expect.Receive(t, "an entry", events).Kind)
 		for awaitText[paxoskv.MessageEvent](t, a).Kind != paxoskv.Chosen {
@@ -261,7 +261,7 @@ func TestKeyFormsOfPrefixes(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 3, deleted)
 	fill()
-	require.Equal(t, 3, resultOf(t, a, a.DeletePrefix(lease())).Deleted)
+	require.Equal(t, 3, storetest.ResultOf(t, a.Process, a.DeletePrefix(lease())).Deleted)
 }
 
 func TestKeyFormsInPages(t *testing.T) {
@@ -270,10 +270,10 @@ func TestKeyFormsInPages(t *testing.T) {
 		f.ok(f.plain.Put(f.ctx, lease(n), make([]byte, 600<<10)))
 		f.ok(f.plain.Put(f.ctx, binaryLease(n), make([]byte, 600<<10)))
 	}
-	page := resultOf(t, f.textActor, f.Keys(lease(), nil))
+	page := storetest.ResultOf(t, f.Process, f.Keys(lease(), nil))
 	count := len(page.Entries)
 	for page.Next != nil {
-		page = resultOf(t, f.textActor, f.Keys(lease(), page.Next))
+		page = storetest.ResultOf(t, f.Process, f.Keys(lease(), page.Next))
 		count += len(page.Entries)
 	}
 	require.Equal(t, 6, count)
@@ -309,8 +309,8 @@ func TestKeyFormsWhileTheListFormIsErased(t *testing.T) {
 		func(key any) error {
 			return f.text.Transact(f.ctx, []any{key}, func(tx *paxoskv.Txn, _ []paxoskv.Entry) error { tx.Set(key, 2); return nil })
 		},
-		func(key any) error { return errorOf(f.textActor, f.Set(key, 2)) },
-		func(key any) error { return errorOf(f.textActor, f.Commit(f.Txn().Set(key, 2))) },
+		func(key any) error { return storetest.ErrorOf(f.Process, f.Set(key, 2)) },
+		func(key any) error { return storetest.ErrorOf(f.Process, f.Commit(f.Txn().Set(key, 2))) },
 	}
 	for n := range 10 * len(writes) {
 		f.plant(n, paxoskv.Mutable())

@@ -23,6 +23,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // client is an actor, the servers that it uses, and their node and store.
@@ -61,19 +62,6 @@ func onEveryRoute(t *testing.T, test func(*testing.T, client)) {
 	})
 }
 
-// result calls a request, which must succeed.
-func result[T any](t *testing.T, c client, r paxoskv.Request[T]) T {
-	t.Helper()
-	v, err := r.Call(c.Process)
-	require.NoError(t, err)
-	return v
-}
-
-func failure[T any](c client, r paxoskv.Request[T]) error {
-	_, err := r.Call(c.Process)
-	return err
-}
-
 // next returns the actor's next message, decoded.
 func (c client) next(t *testing.T) etf.Term {
 	t.Helper()
@@ -95,18 +83,18 @@ func awkward() []any {
 
 func TestRequestsAndEventsKeepKeysAndValues(t *testing.T) {
 	onEveryRoute(t, func(t *testing.T, c client) {
-		result(t, c, c.WatchAll())
+		storetest.ResultOf(t, c.Process, c.WatchAll())
 		require.Equal(t, paxoskv.MessageEvent{Bucket: "PaxosKV", Event: paxoskv.Event{Kind: paxoskv.Current}}, c.next(t))
 		for _, value := range awkward() {
 			key := value
 			if _, long := value.(string); long {
 				key = "long"
 			}
-			put := result(t, c, c.Put(key, value))
+			put := storetest.ResultOf(t, c.Process, c.Put(key, value))
 			want, err := c.kv.Get(apptest.Context(t), key)
 			require.NoError(t, err)
 			require.Equal(t, value, want.Value)
-			require.Equal(t, want, result(t, c, c.Get(key)))
+			require.Equal(t, want, storetest.ResultOf(t, c.Process, c.Get(key)))
 			require.Equal(t, paxoskv.MessageEvent{Bucket: "PaxosKV", Event: paxoskv.Event{Kind: paxoskv.Chosen, Entry: want}}, c.next(t))
 			want.Created = true
 			require.Equal(t, want, put)
@@ -116,11 +104,11 @@ func TestRequestsAndEventsKeepKeysAndValues(t *testing.T) {
 			require.NoError(t, err)
 			all = append(all, e)
 		}
-		page := result(t, c, c.Keys(nil, nil))
+		page := storetest.ResultOf(t, c.Process, c.Keys(nil, nil))
 		require.ElementsMatch(t, all, page.Entries)
 		require.Nil(t, page.Next)
-		require.Len(t, result(t, c, c.Keys("lo", nil)).Entries, 1)
-		result(t, c, c.UnwatchAll())
+		require.Len(t, storetest.ResultOf(t, c.Process, c.Keys("lo", nil)).Entries, 1)
+		storetest.ResultOf(t, c.Process, c.UnwatchAll())
 		swapsAndDeletes(t, c)
 		setsAndDeletesPrefix(t, c)
 	})
@@ -134,18 +122,18 @@ func TestRequestsListAndWatchPrefixes(t *testing.T) {
 			require.Equal(t, kind, e.Kind)
 			require.Equal(t, key, cmp.Or(e.Key, ""))
 		}
-		result(t, c, c.WatchPrefix("a/"))
+		storetest.ResultOf(t, c.Process, c.WatchPrefix("a/"))
 		event(paxoskv.Current, "")
 		for _, key := range []string{"a/2", "b/1", "a/10", "a/1"} {
-			result(t, c, c.Put(key, 0))
+			storetest.ResultOf(t, c.Process, c.Put(key, 0))
 			if key != "b/1" {
 				event(paxoskv.Chosen, key)
 			}
 		}
-		result(t, c, c.UnwatchPrefix("a/"))
+		storetest.ResultOf(t, c.Process, c.UnwatchPrefix("a/"))
 
 		keys := func(prefix any, opts ...paxoskv.RangeOption) (keys []any) {
-			for _, e := range result(t, c, c.Range(prefix, opts...)) {
+			for _, e := range storetest.ResultOf(t, c.Process, c.Range(prefix, opts...)) {
 				keys = append(keys, e.Key)
 			}
 			return keys
@@ -153,28 +141,28 @@ func TestRequestsListAndWatchPrefixes(t *testing.T) {
 		require.Equal(t, []any{"a/1", "a/10", "a/2"}, keys("a/"))
 		require.Equal(t, []any{"a/10"}, keys("a/", paxoskv.StartAfter("a/1"), paxoskv.Limit(1)))
 		require.Equal(t, []any{"a/2", "b/1"}, keys(nil, paxoskv.StartAfter("a/11")))
-		require.ErrorIs(t, failure(c, c.Range(nil, paxoskv.Limit(0))), paxoskv.ErrInvalidValue)
+		require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Range(nil, paxoskv.Limit(0))), paxoskv.ErrInvalidValue)
 	})
 }
 
 func setsAndDeletesPrefix(t *testing.T, c client) {
-	first := result(t, c, c.Set("set/a", 1))
+	first := storetest.ResultOf(t, c.Process, c.Set("set/a", 1))
 	require.Equal(t, paxoskv.Ties{Mutable: true}, first.Ties)
-	second := result(t, c, c.Set("set/a", awkward()[0]))
+	second := storetest.ResultOf(t, c.Process, c.Set("set/a", awkward()[0]))
 	require.Equal(t, []any{awkward()[0], first.Rev}, []any{second.Value, second.Since})
-	require.Equal(t, result(t, c, c.Get("set/a")), second)
+	require.Equal(t, storetest.ResultOf(t, c.Process, c.Get("set/a")), second)
 
-	result(t, c, c.Set("set/held", 1, paxoskv.TiedToPID(c.Process.Self())))
-	result(t, c, c.Set("set/held", 2, paxoskv.TiedToPID(c.Process.Self())))
-	err := failure(c, c.Set("set/held", 3))
+	storetest.ResultOf(t, c.Process, c.Set("set/held", 1, paxoskv.TiedToPID(c.Process.Self())))
+	storetest.ResultOf(t, c.Process, c.Set("set/held", 2, paxoskv.TiedToPID(c.Process.Self())))
+	err := storetest.ErrorOf(c.Process, c.Set("set/held", 3))
 	require.ErrorIs(t, err, paxoskv.ErrLocked)
 	require.ErrorContains(t, err, "give the same ties")
-	result(t, c, c.Put("set/permanent", 1))
-	require.ErrorIs(t, failure(c, c.Set("set/permanent", 2)), paxoskv.ErrRefused)
+	storetest.ResultOf(t, c.Process, c.Put("set/permanent", 1))
+	require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Set("set/permanent", 2)), paxoskv.ErrRefused)
 
-	require.ErrorIs(t, failure(c, c.DeletePrefix("")), paxoskv.ErrInvalidValue)
-	require.Equal(t, paxoskv.Deletion{Deleted: 1, Kept: 2}, result(t, c, c.DeletePrefix("set/")))
-	require.ErrorIs(t, failure(c, c.Get("set/a")), paxoskv.ErrNotFound)
+	require.ErrorIs(t, storetest.ErrorOf(c.Process, c.DeletePrefix("")), paxoskv.ErrInvalidValue)
+	require.Equal(t, paxoskv.Deletion{Deleted: 1, Kept: 2}, storetest.ResultOf(t, c.Process, c.DeletePrefix("set/")))
+	require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Get("set/a")), paxoskv.ErrNotFound)
 }
 
 func swapsAndDeletes(t *testing.T, c client) {
@@ -183,22 +171,22 @@ func swapsAndDeletes(t *testing.T, c client) {
 		require.NoError(t, err)
 		return e
 	}
-	old := result(t, c, c.Put("mutable", 1, paxoskv.Mutable()))
+	old := storetest.ResultOf(t, c.Process, c.Put("mutable", 1, paxoskv.Mutable()))
 	require.Equal(t, paxoskv.Ties{Mutable: true}, old.Ties)
-	swapped := result(t, c, c.Swap(old, awkward()[0]))
+	swapped := storetest.ResultOf(t, c.Process, c.Swap(old, awkward()[0]))
 	require.Equal(t, awkward()[0], swapped.Value)
 	require.Equal(t, stored("mutable"), swapped)
 	current, err := c.Swap(old, 3).Call(c.Process)
 	require.ErrorIs(t, err, paxoskv.ErrChanged)
 	require.Equal(t, swapped, current)
-	require.ErrorIs(t, failure(c, c.Delete(old)), paxoskv.ErrChanged)
-	result(t, c, c.Delete(swapped))
-	require.ErrorIs(t, failure(c, c.Swap(swapped, 4)), paxoskv.ErrNotFound)
-	require.ErrorIs(t, failure(c, c.Swap(stored("long"), 4)), paxoskv.ErrRefused)
+	require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Delete(old)), paxoskv.ErrChanged)
+	storetest.ResultOf(t, c.Process, c.Delete(swapped))
+	require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Swap(swapped, 4)), paxoskv.ErrNotFound)
+	require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Swap(stored("long"), 4)), paxoskv.ErrRefused)
 
 	until := time.UnixMilli(time.Now().Add(time.Hour).UnixMilli())
-	lease := result(t, c, c.Put("lease", 1, paxoskv.Until(until)))
-	renewed := result(t, c, c.Renew(lease, until.Add(time.Hour)))
+	lease := storetest.ResultOf(t, c.Process, c.Put("lease", 1, paxoskv.Until(until)))
+	renewed := storetest.ResultOf(t, c.Process, c.Renew(lease, until.Add(time.Hour)))
 	require.Equal(t, until.Add(time.Hour), renewed.Ties.Until)
 	require.Equal(t, lease.Rev, renewed.Since)
 	require.Equal(t, stored("lease"), renewed)
@@ -207,27 +195,27 @@ func swapsAndDeletes(t *testing.T, c client) {
 func TestRequestsTieWatchAndRelease(t *testing.T) {
 	onEveryRoute(t, func(t *testing.T, c client) {
 		owner, until := apptest.Spawn(t, c.server), time.UnixMilli(time.Now().Add(time.Hour).UnixMilli())
-		result(t, c, c.Put("anchor", 1, paxoskv.TiedToPID(owner.Self())))
-		e := result(t, c, c.Put("k", "v", paxoskv.TiedToPID(owner.Self()), paxoskv.TiedToNode(c.server.Name()),
+		storetest.ResultOf(t, c.Process, c.Put("anchor", 1, paxoskv.TiedToPID(owner.Self())))
+		e := storetest.ResultOf(t, c.Process, c.Put("k", "v", paxoskv.TiedToPID(owner.Self()), paxoskv.TiedToNode(c.server.Name()),
 			paxoskv.TiedToKey("anchor"), paxoskv.Until(until), paxoskv.FailFast()))
 		require.Equal(t, paxoskv.Ties{PIDs: []etf.Pid{owner.Self()}, Nodes: []string{c.server.Name()}, Keys: []any{"anchor"}, Until: until}, e.Ties)
-		require.False(t, result(t, c, c.Put("k", "w")).Created)
-		require.Equal(t, e.Ties, result(t, c, c.Get("k", paxoskv.Stale())).Ties)
-		require.Equal(t, []paxoskv.MemberInfo{{Node: c.server.Name(), Answered: true, Rev: e.Rev, Ties: "holds"}}, result(t, c, c.Info("k")))
+		require.False(t, storetest.ResultOf(t, c.Process, c.Put("k", "w")).Created)
+		require.Equal(t, e.Ties, storetest.ResultOf(t, c.Process, c.Get("k", paxoskv.Stale())).Ties)
+		require.Equal(t, []paxoskv.MemberInfo{{Node: c.server.Name(), Answered: true, Rev: e.Rev, Ties: "holds"}}, storetest.ResultOf(t, c.Process, c.Info("k")))
 
-		result(t, c, c.Watch("k"))
+		storetest.ResultOf(t, c.Process, c.Watch("k"))
 		e.Created = false
 		require.ElementsMatch(t, []any{ // ergo's network may reorder them
 			paxoskv.MessageEvent{Bucket: "PaxosKV", Event: paxoskv.Event{Kind: paxoskv.Chosen, Entry: e}},
 			paxoskv.MessageEvent{Bucket: "PaxosKV", Event: paxoskv.Event{Kind: paxoskv.Current, Entry: paxoskv.Entry{Key: "k"}}},
 		}, []any{c.next(t), c.next(t)})
-		result(t, c, c.WatchLoss(e))
-		result(t, c, c.Release(e))
+		storetest.ResultOf(t, c.Process, c.WatchLoss(e))
+		storetest.ResultOf(t, c.Process, c.Release(e))
 		require.ElementsMatch(t, []any{
 			paxoskv.MessageEvent{Bucket: "PaxosKV", Event: paxoskv.Event{Kind: paxoskv.Erased, Entry: paxoskv.Entry{Key: "k", Rev: e.Rev}}},
 			paxoskv.MessageLost{Bucket: "PaxosKV", Key: "k", Rev: e.Rev, Err: paxoskv.ErrErased},
 		}, []any{c.next(t), c.next(t)})
-		result(t, c, c.Unwatch("k"))
+		storetest.ResultOf(t, c.Process, c.Unwatch("k"))
 
 		c.Get("k").Send(c.Process, "tag")
 		require.Equal(t, paxoskv.MessageReply[paxoskv.Entry]{Tag: "tag", Err: paxoskv.ErrNotFound}, c.next(t))
@@ -236,54 +224,54 @@ func TestRequestsTieWatchAndRelease(t *testing.T) {
 
 func TestRequestsOfClusterAndBuckets(t *testing.T) {
 	onEveryRoute(t, func(t *testing.T, c client) {
-		require.Equal(t, c.kv.Cluster(), result(t, c, c.Cluster()))
-		result(t, c, c.Resize(1))
-		require.ErrorIs(t, failure(c, c.Resize(3)), paxoskv.ErrRefused)
-		require.ErrorContains(t, failure(c, c.Resize(0)), "bad request")
-		require.ErrorContains(t, failure(c, c.Connect("no name")), "no_connection")
-		result(t, c, c.Subscribe())
+		require.Equal(t, c.kv.Cluster(), storetest.ResultOf(t, c.Process, c.Cluster()))
+		storetest.ResultOf(t, c.Process, c.Resize(1))
+		require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Resize(3)), paxoskv.ErrRefused)
+		require.ErrorContains(t, storetest.ErrorOf(c.Process, c.Resize(0)), "bad request")
+		require.ErrorContains(t, storetest.ErrorOf(c.Process, c.Connect("no name")), "no_connection")
+		storetest.ResultOf(t, c.Process, c.Subscribe())
 		require.Equal(t, paxoskv.MessageQuorum{Reached: true}, c.next(t))
-		result(t, c, c.Unsubscribe())
+		storetest.ResultOf(t, c.Process, c.Unsubscribe())
 
-		require.ErrorIs(t, failure(c, c.Empty()), paxoskv.ErrRefused)
-		require.ErrorIs(t, failure(c, c.Put("k", make(chan int))), paxoskv.ErrBadTerm)
-		require.ErrorIs(t, failure(c, c.Put("k", 1, paxoskv.TiedToKey("none"))), paxoskv.ErrInvalidValue)
+		require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Empty()), paxoskv.ErrRefused)
+		require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Put("k", make(chan int))), paxoskv.ErrBadTerm)
+		require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Put("k", 1, paxoskv.TiedToKey("none"))), paxoskv.ErrInvalidValue)
 		c.Bucket = "jobs"
-		result(t, c, c.Put("k", 1))
-		result(t, c, c.Empty())
-		require.ErrorIs(t, failure(c, c.Get("k")), paxoskv.ErrNotFound)
+		storetest.ResultOf(t, c.Process, c.Put("k", 1))
+		storetest.ResultOf(t, c.Process, c.Empty())
+		require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Get("k")), paxoskv.ErrNotFound)
 
 		c.Bucket = "later"
 		if c.Node == "" { // on ergo's network the DOWN message of a missing remote server can be lost
-			require.ErrorIs(t, failure(c, c.Get("k")), paxoskv.ErrUnknownBucket)
+			require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Get("k")), paxoskv.ErrUnknownBucket)
 		}
-		result(t, c, c.StartBucket())
-		result(t, c, c.Put("k", 1))
+		storetest.ResultOf(t, c.Process, c.StartBucket())
+		storetest.ResultOf(t, c.Process, c.Put("k", 1))
 	})
 }
 
 func TestRequestsLockAndRegister(t *testing.T) {
 	onEveryRoute(t, func(t *testing.T, c client) {
-		first := result(t, c, c.Lock("lock", "mine"))
-		require.Equal(t, "mine", result(t, c, c.Get("lock")).Value)
+		first := storetest.ResultOf(t, c.Process, c.Lock("lock", "mine"))
+		require.Equal(t, "mine", storetest.ResultOf(t, c.Process, c.Get("lock")).Value)
 		next := client{Actor: apptest.Spawn(t, c.server)}
-		require.ErrorIs(t, failure(next, next.TryLock("lock", nil)), paxoskv.ErrLocked)
+		require.ErrorIs(t, storetest.ErrorOf(next.Process, next.TryLock("lock", nil)), paxoskv.ErrLocked)
 		next.Lock("lock", nil).Send(next.Process, nil)
-		result(t, c, c.Unlock("lock", first))
+		storetest.ResultOf(t, c.Process, c.Unlock("lock", first))
 		granted := next.next(t).(paxoskv.MessageReply[paxoskv.Rev])
 		require.NoError(t, granted.Err)
 		require.Greater(t, granted.Value.Token, first.Token)
-		result(t, next, next.Unlock("lock", paxoskv.Rev{}))
+		storetest.ResultOf(t, next.Process, next.Unlock("lock", paxoskv.Rev{}))
 
-		held := result(t, c, c.TryLock("lock", nil))
-		result(t, next, next.Release(paxoskv.Entry{Key: "lock", Rev: held}))
+		held := storetest.ResultOf(t, c.Process, c.TryLock("lock", nil))
+		storetest.ResultOf(t, next.Process, next.Release(paxoskv.Entry{Key: "lock", Rev: held}))
 		require.Equal(t, paxoskv.MessageLost{Bucket: "PaxosKV", Key: "lock", Rev: held, Err: paxoskv.ErrErased}, c.next(t))
 
-		result(t, c, c.Register("name", c.Self()))
-		require.Equal(t, c.Self(), result(t, c, c.Whereis("name")))
-		require.ErrorIs(t, failure(c, c.Register("name", next.Self())), status.ErrTaken)
-		result(t, c, c.Unregister("name"))
-		require.ErrorIs(t, failure(c, c.Whereis("name")), paxoskv.ErrNotFound)
+		storetest.ResultOf(t, c.Process, c.Register("name", c.Self()))
+		require.Equal(t, c.Self(), storetest.ResultOf(t, c.Process, c.Whereis("name")))
+		require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Register("name", next.Self())), status.ErrTaken)
+		storetest.ResultOf(t, c.Process, c.Unregister("name"))
+		require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Whereis("name")), paxoskv.ErrNotFound)
 		require.Equal(t, paxoskv.MessageNameConflict{Bucket: "PaxosKV", Name: "name", Other: c.Self()},
 			paxoskv.DecodeMessage(told(tuple{atom("name_conflict"), "name", c.Self()})))
 	})
@@ -344,7 +332,7 @@ func TestRequestWithoutProperReplyFails(t *testing.T) {
 	put := func(bucket string, timeout time.Duration, s *scripted) error {
 		_, err := h.Spawn(bucket+".Proposer", gen.ProcessOptions{}, s)
 		require.NoError(t, err)
-		return failure(c, paxoskv.Servers{Bucket: bucket, Timeout: timeout}.Put("k", 1))
+		return storetest.ErrorOf(c.Process, paxoskv.Servers{Bucket: bucket, Timeout: timeout}.Put("k", 1))
 	}
 	require.ErrorIs(t, put("old", 0, &scripted{reply: failed(tuple{atom("bad_request"), []byte("?")})}), errors.ErrUnsupported)
 	err := put("silent", time.Millisecond, &scripted{status: gen.ServerStatusIgnore})
@@ -352,10 +340,10 @@ func TestRequestWithoutProperReplyFails(t *testing.T) {
 	require.ErrorIs(t, err, paxoskv.ErrIndeterminate)
 	require.ErrorIs(t, put("exiting", 0, &scripted{status: gen.ServerStatusStop}), paxoskv.ErrIndeterminate)
 
-	err = failure(c, paxoskv.Servers{Node: "nobody@127.0.0.1"}.Put("k", 1))
+	err = storetest.ErrorOf(c.Process, paxoskv.Servers{Node: "nobody@127.0.0.1"}.Put("k", 1))
 	require.ErrorIs(t, err, paxoskv.ErrClosed)
 	require.NotErrorIs(t, err, paxoskv.ErrIndeterminate)
-	require.Error(t, failure(c, paxoskv.Request[int]{}))
+	require.Error(t, storetest.ErrorOf(c.Process, paxoskv.Request[int]{}))
 }
 
 // initializer runs a function in Init, and collects its messages.
@@ -404,7 +392,7 @@ func TestRemoteSubscriberLearnsOfDisconnection(t *testing.T) {
 		caller.connect(t, server)
 		c := client{Actor: apptest.Spawn(t, caller), Servers: paxoskv.Servers{Node: server.Name()}}
 		for range 2 {
-			result(t, c, c.Subscribe())
+			storetest.ResultOf(t, c.Process, c.Subscribe())
 			require.Equal(t, paxoskv.MessageQuorum{Reached: true}, c.next(t))
 		}
 		require.NoError(t, server.Disconnect(caller.Name()))

@@ -26,6 +26,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // userTree is a user's supervisor with transient children.
@@ -113,10 +114,10 @@ func TestStoppingBucketStopsOnlyThatBucket(t *testing.T) {
 			t.Log(name)
 			ctx, stop, b := apptest.Context(t), start(sup.Bucket(name)), kv.Bucket(name)
 			c := client{Actor: apptest.Spawn(t, h), Servers: paxoskv.Servers{Bucket: name}}
-			e := result(t, c, c.Put("k", 1, paxoskv.TiedToPID(c.Self())))
-			result(t, c, c.Watch("k"))
+			e := storetest.ResultOf(t, c.Process, c.Put("k", 1, paxoskv.TiedToPID(c.Self())))
+			storetest.ResultOf(t, c.Process, c.Watch("k"))
 			holder := client{Actor: apptest.Spawn(t, h)}
-			result(t, holder, c.WatchLoss(e))
+			storetest.ResultOf(t, holder.Process, c.WatchLoss(e))
 			events, err := b.Watch(context.Background(), "k")
 			require.NoError(t, err)
 			held, cancel := b.While(ctx, e)
@@ -177,26 +178,26 @@ func TestApplicationStopsAndStartsOnRunningNode(t *testing.T) {
 		running := h.loadAndStart(t, app.New(app.Options{Size: 1, DataDir: t.TempDir()}))
 		h.spawn(t, "", treeOf(sup.Bucket("mine")))
 		kv, c := h.store(t), client{Actor: apptest.Spawn(t, h), Servers: paxoskv.Servers{Bucket: "mine", Timeout: expect.Timeout}}
-		e := result(t, c, c.Put("k", 1, paxoskv.TiedToPID(c.Self())))
+		e := storetest.ResultOf(t, c.Process, c.Put("k", 1, paxoskv.TiedToPID(c.Self())))
 		lock, err := kv.Lock(ctx, "lock")
 		require.NoError(t, err)
-		result(t, c, c.Subscribe())
+		storetest.ResultOf(t, c.Process, c.Subscribe())
 		require.True(t, await[paxoskv.MessageQuorum](t, c).Reached)
 		watcher := client{Actor: apptest.Spawn(t, h)}
-		result(t, watcher, watcher.WatchAll())
+		storetest.ResultOf(t, watcher.Process, watcher.WatchAll())
 
 		stopApp(t, running)
 		expect.Receive(t, "the stop of the store", kv.Done())
 		expect.Receive(t, "the loss of the lock", lock.Context().Done())
 		await[paxoskv.MessageClosed](t, watcher)
 		require.False(t, await[paxoskv.MessageQuorum](t, c).Reached)
-		require.ErrorIs(t, failure(c, c.Put("other", 1)), paxoskv.ErrClosed)
+		require.ErrorIs(t, storetest.ErrorOf(c.Process, c.Put("other", 1)), paxoskv.ErrClosed)
 
 		running = h.startApp(t, app.Name)
 		require.True(t, await[paxoskv.MessageQuorum](t, c).Reached, "the subscription continues")
 		kv = h.store(t)
 		require.NoError(t, kv.Bucket("mine").WaitForBucket(ctx))
-		require.Equal(t, e.Rev, result(t, c, c.Get("k")).Rev)
+		require.Equal(t, e.Rev, storetest.ResultOf(t, c.Process, c.Get("k")).Rev)
 		_, err = kv.Lock(ctx, "lock")
 		require.NoError(t, err, "the lock of the stopped store is free")
 		stopApp(t, running) // it closes the data directory
@@ -227,7 +228,7 @@ func TestMembersContinueWithoutStoppedStore(t *testing.T) {
 		members(2)
 		require.Contains(t, a.Nodes(), last.Name(), "the nodes stay connected")
 		c := client{Actor: owner, Servers: paxoskv.Servers{Node: a.Name(), Timeout: expect.Timeout}}
-		result(t, c, c.Put("meanwhile", 2))
+		storetest.ResultOf(t, c.Process, c.Put("meanwhile", 2))
 		owner.Kill()
 		expect.Eventually(t, "the key of the process is erased", func() bool {
 			_, err := kv.Get(ctx, "tied")

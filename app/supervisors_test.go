@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 func TestBucketSupervisorIsRegistered(t *testing.T) {
@@ -94,7 +95,7 @@ func TestQuorumSubscribersSurviveRestartOfService(t *testing.T) {
 			}
 		}
 		for _, c := range subscribers {
-			result(t, c, c.Subscribe())
+			storetest.ResultOf(t, c.Process, c.Subscribe())
 		}
 		allReceive(false)
 		apptest.KillAndAwaitRestart(t, a, "PaxosKV.Cluster")
@@ -114,10 +115,10 @@ func TestLastMessagesWaitForFullMailbox(t *testing.T) {
 	p, err := n.Spawn("", gen.ProcessOptions{MailboxSize: 1}, s)
 	require.NoError(t, err)
 	c := client{Actor: &apptest.Actor{Process: p, Messages: s.got}}
-	result(t, c, c.WatchAll())
+	storetest.ResultOf(t, c.Process, c.WatchAll())
 	await[paxoskv.MessageEvent](t, c)
 	require.NoError(t, p.Send(p.Self(), "fills the mailbox"))
-	result(t, c, c.Subscribe())
+	storetest.ResultOf(t, c.Process, c.Subscribe())
 	apptest.KillAndAwaitRestart(t, n, toLearner)
 	close(s.wake)
 	for closed, quorum := false, false; !closed || !quorum; {
