@@ -78,6 +78,7 @@ func (p *patient) damage(tree []byte, what ...any) {
 
 // The truncated part is missing, except at the end, which bbolt allocates in advance.
 func TestTruncatedTreeIsDetected(t *testing.T) {
+	parts.Long(t)
 	p := newPatient(t, drawTransactions(t, 6)[5])
 	for n := range len(p.files.tree) {
 		if n%sectorSize < 20 || n%101 == 0 {

@@ -12,14 +12,23 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // A node that is killed at any moment finds all that was written: in the tree, in the journal
 // in use, and in the one that was being folded.
 func TestStateSurvivesKillAtAnyMoment(t *testing.T) {
+	t.Run("first seeds", func(t *testing.T) { killAtAnyMoment(t, 0, 3) })
+	t.Run("further seeds", func(t *testing.T) {
+		parts.Long(t)
+		killAtAnyMoment(t, 3, 17)
+	})
+}
+
+func killAtAnyMoment(t *testing.T, firstSeed, seeds int) {
 	turns, whole := 0, 0
-	for seed := range uint64(20) {
-		r := rand.New(rand.NewPCG(seed, 5))
+	for seed := firstSeed; seed < firstSeed+seeds; seed++ {
+		r := rand.New(rand.NewPCG(uint64(seed), 5))
 		dir, other, model := memoryDir(t), memoryDir(t), newModel()
 		check := func(f files, when string) {
 			t.Helper()
@@ -59,8 +68,8 @@ func TestStateSurvivesKillAtAnyMoment(t *testing.T) {
 		}
 	}
 	t.Logf("%d turns, %d transactions of their own", turns, whole)
-	require.Greater(t, turns, 100)
-	require.Greater(t, whole, 20)
+	require.Greater(t, turns, 5*seeds)
+	require.Greater(t, whole, seeds)
 }
 
 // While a journal is being folded, Append goes on in the other one. When that is full too, it

@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // A node restarts, and a key is tied to its new incarnation while an acceptor is still connected to
@@ -58,6 +59,7 @@ func TestFastPutOfNewMemberGetsNoVoteAboveCollected(t *testing.T) {
 
 // The maps of a member shrink again after a flood of keys that are tied to processes.
 func TestTieMapsShrinkAfterFlood(t *testing.T) {
+	parts.Long(t)
 	a, out := NewAcceptor(paxos.NodeID{Name: "a", Incarnation: 1}), &paxos.Output{}
 	ties := []paxos.Tie{{Kind: paxos.TieKey, Subject: "other"}}
 	change := func(key paxos.Key, e *paxos.Entry) {

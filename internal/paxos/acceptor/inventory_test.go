@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // shelf is an acceptor whose inventory is read.
@@ -15,6 +16,8 @@ type shelf struct {
 	t *testing.T
 	a *Acceptor
 	n uint64
+	// out is reused, because some tests make very many changes.
+	out paxos.Output
 }
 
 func newShelf(t *testing.T) *shelf {
@@ -32,9 +35,11 @@ func (s *shelf) erase(key paxos.Key) paxos.Rev { return s.accept(key, true) }
 func (s *shelf) accept(key paxos.Key, tombstone bool) paxos.Rev {
 	s.n++
 	b := paxos.Ballot{Counter: s.n, Proposer: paxos.NodeID{Name: "a", Incarnation: 1}}
-	var out paxos.Output
-	s.a.Step(0, shelfConfig, paxos.NodeID{Name: "a", Incarnation: 1}, paxos.Accept{Key: key, Ballot: b, Entry: &paxos.Entry{Rev: b, Tombstone: tombstone}}, &out)
-	require.IsType(s.t, paxos.Accepted{}, out.Messages[0].Body)
+	s.out.Reset()
+	s.a.Step(0, shelfConfig, paxos.NodeID{Name: "a", Incarnation: 1}, paxos.Accept{Key: key, Ballot: b, Entry: &paxos.Entry{Rev: b, Tombstone: tombstone}}, &s.out)
+	if _, accepted := s.out.Messages[0].Body.(paxos.Accepted); !accepted {
+		s.t.Fatalf("the reply to an accept is %+v", s.out.Messages[0].Body)
+	}
 	return b
 }
 
@@ -102,6 +107,7 @@ func TestInventoryListsKeysThenChanges(t *testing.T) {
 
 // A slot with more keys than fit into an answer is read in parts.
 func TestInventorySplitsLargeSlot(t *testing.T) {
+	parts.Long(t)
 	s := newShelf(t)
 	for i := range 3000 {
 		s.put(inSlot(fmt.Sprint(i, "/"), paxos.Slots-1))
@@ -114,6 +120,7 @@ func TestInventorySplitsLargeSlot(t *testing.T) {
 
 // A reader starts again if it is too far behind, or if its cursor is of another sequence.
 func TestInventoryRestartsForStaleCursor(t *testing.T) {
+	parts.Long(t)
 	s := newShelf(t)
 	_, c, _ := s.read("", paxos.Cursor{})
 	for s.a.changes.first() == c.Seq {

@@ -4,18 +4,20 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // inSlot returns a key of a slot that begins with a text.
 func inSlot(text string, slot int) paxos.Key {
 	for i := 0; ; i++ {
-		if key := paxos.Key(fmt.Sprint(text, i, "/")); paxos.SlotOf(key) == slot {
+		if key := paxos.Key(text + strconv.Itoa(i) + "/"); paxos.SlotOf(key) == slot {
 			return key
 		}
 	}
@@ -31,6 +33,7 @@ func (s *shelf) released(q paxos.InventoryRequest) paxos.Inventory {
 // Keys are listed in order and once each, whichever versions the members run. Memory stays bounded
 // however long the keys are.
 func TestOrderedListsEachKeyOnceInOrder(t *testing.T) {
+	parts.Long(t)
 	const most = 64 << 10
 	a, b, want := newShelf(t), newShelf(t), make(map[paxos.Key]bool)
 	prefix := inSlot("x", 0) // so the first question looks like one for the rest of a slot

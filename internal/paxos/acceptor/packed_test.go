@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // drawBallot draws a ballot whose counter has any magnitude. One in four is zero.
@@ -92,6 +93,7 @@ func pageBytes(a *Acceptor) (n int) {
 }
 
 func TestChangesLeaveFewObsoleteRows(t *testing.T) {
+	parts.Long(t)
 	const keys = 20_000
 	m, full := newMember(0), 0
 	for pass := range uint64(6) {
