@@ -18,6 +18,7 @@ import (
 
 // Either side may dial. A rejecting node logs one line, however often it is dialed.
 func TestCookieRotationConnectsNodesAtEveryStage(t *testing.T) {
+	t.Parallel()
 	before := childConfig{Cookie: "old", Verbose: true}
 	between := childConfig{Cookie: "new", Former: []string{"older", "old"}, Verbose: true}
 	after := childConfig{Cookie: "new", Verbose: true}
@@ -61,6 +62,7 @@ func TestCookieRotationConnectsNodesAtEveryStage(t *testing.T) {
 
 // An impostor sees a proof for the next cookie only after it closes the connection.
 func TestDialerTriesOneCookiePerConnection(t *testing.T) {
+	t.Parallel()
 	port := mapper(t)
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", EPMD: port, Cookie: "new", Former: []string{"old"}})
 	i := startImpostor(t, port, "e")
@@ -158,6 +160,7 @@ func (i *impostor) relay(victim, target *child, claim string) (answered, satisfi
 // A victim dials an impostor, which forwards the challenge of a target: the victim itself, or
 // another node. Both have two cookies, and the victim tries each.
 func TestRelayedChallengeIsNotAnswered(t *testing.T) {
+	t.Parallel()
 	port := mapper(t)
 	one := startChild(t, childConfig{Name: "node1@127.0.0.1", EPMD: port, Former: []string{"old"}})
 	three := startChild(t, childConfig{Name: "node3@127.0.0.1", EPMD: port, Former: []string{"old"}})
@@ -189,6 +192,7 @@ func TestRelayedChallengeIsNotAnswered(t *testing.T) {
 // Two impostors are dialed, and the victim's challenge to one is forwarded to the node that dials
 // the other.
 func TestDialerChallengeCannotBeRelayed(t *testing.T) {
+	t.Parallel()
 	port := mapper(t)
 	a := startChild(t, childConfig{Name: "node1@127.0.0.1", EPMD: port})
 	b := startChild(t, childConfig{Name: "node3@127.0.0.1", EPMD: port})
@@ -216,6 +220,7 @@ func TestDialerChallengeCannotBeRelayed(t *testing.T) {
 }
 
 func TestErlangChallengeThatLooksMarkedIsRetried(t *testing.T) {
+	t.Parallel()
 	port := mapper(t)
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", EPMD: port})
 	e := startImpostor(t, port, "e")

@@ -1,6 +1,7 @@
 package dist_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -17,14 +18,15 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // childConfig is what a child is started with.
 type childConfig struct {
 	Name    string
 	Cookie  string
-	Former  []string // further cookies
-	Silence time.Duration
+	Former  []string      // further cookies
+	Silence time.Duration // 0 selects expect.Silence
 	Listen  string
 	EPMD    uint16 // EPMD port; 0 disables EPMD
 	Fixed   bool   // EPMD.Fixed
@@ -75,7 +77,7 @@ func (c *childNode) start() error {
 	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level})).With("node", config.Name)
 	o := dist.Options{
 		Cookie:     config.Cookie,
-		Silence:    config.Silence,
+		Silence:    cmp.Or(config.Silence, expect.Silence),
 		Listen:     config.Listen,
 		EPMD:       dist.EPMD{Off: config.EPMD == 0, Port: config.EPMD, Fixed: config.Fixed},
 		QueueBytes: config.Queue,
@@ -95,7 +97,7 @@ func (c *childNode) start() error {
 		o.TLS = childTLSBy[config.TLSBy](config.TLSDir)
 	}
 	var err error
-	c.wire, c.node, err = dist.Start(context.Background(), config.Name, node.Options{}, o)
+	c.wire, c.node, err = dist.Start(context.Background(), config.Name, node.Options{System: node.System{DisableAnonMetrics: true}}, o)
 	if err != nil {
 		return err
 	}

@@ -32,6 +32,7 @@ func two(t testing.TB, a, b childConfig) (*child, *child) {
 }
 
 func TestSendDoesNotDialUnrequestedNode(t *testing.T) {
+	t.Parallel()
 	a, b := two(t, childConfig{}, childConfig{})
 	require.Equal(t, 1000, get[int](a, "burst", b.name, "agent", 1000, 10))
 	require.False(t, hasPeer(a, b.name))
@@ -39,6 +40,7 @@ func TestSendDoesNotDialUnrequestedNode(t *testing.T) {
 
 // The peer is suspended during the send, so the handshake cannot finish before the send returns.
 func TestAllowDialsOnDemand(t *testing.T) {
+	t.Parallel()
 	a, b := two(t, childConfig{Shake: patience}, childConfig{})
 	a.do(nil, "allow", b.name)
 	require.False(t, hasPeer(a, b.name), "Allow alone does not dial")
@@ -52,6 +54,7 @@ func TestAllowDialsOnDemand(t *testing.T) {
 }
 
 func TestDisconnectClosesConnectionOnBothSides(t *testing.T) {
+	t.Parallel()
 	a, b := two(t, childConfig{}, childConfig{})
 	for range 20 {
 		a.connect(b.name)
@@ -62,6 +65,7 @@ func TestDisconnectClosesConnectionOnBothSides(t *testing.T) {
 }
 
 func TestExitDuringMonitorOrLinkIsReported(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, childConfig{})
 	a.do(nil, "trap", "agent")
 	const n = 300
@@ -112,6 +116,7 @@ func TestStopLeavesNothingBehind(t *testing.T) {
 
 // The other nodes run in the same process.
 func TestStartWaitingForDNSDoesNotBlockOtherNodes(t *testing.T) {
+	t.Parallel()
 	peer := startChild(t, childConfig{Name: "b@127.0.0.1"})
 	o := dist.Options{Cookie: "secret", EPMD: dist.EPMD{Off: true}, Log: slog.New(slog.DiscardHandler),
 		Addresses: map[string]string{peer.name: peer.address()}}
@@ -134,6 +139,7 @@ func TestStartWaitingForDNSDoesNotBlockOtherNodes(t *testing.T) {
 }
 
 func TestDialConnectsRightAfterForget(t *testing.T) {
+	t.Parallel()
 	peer := startChild(t, childConfig{Name: "b@127.0.0.1"})
 	w, n, err := dist.Start(context.Background(), "here@127.0.0.1", node.Options{}, dist.Options{Cookie: "secret", EPMD: dist.EPMD{Off: true},
 		Addresses: map[string]string{peer.name: peer.address()}, Log: slog.New(slog.DiscardHandler)})
@@ -167,6 +173,7 @@ func TestRegistrarGivesErgoNoAddress(t *testing.T) {
 }
 
 func TestDialConnectsOrReturnsCause(t *testing.T) {
+	t.Parallel()
 	a, b := two(t, childConfig{}, childConfig{})
 	a.do(nil, "dial", b.name)
 	a.do(nil, "wait", b.name)
@@ -193,6 +200,7 @@ func TestDialConnectsOrReturnsCause(t *testing.T) {
 }
 
 func TestGiveWayKeepsConnectionOfSameName(t *testing.T) {
+	t.Parallel()
 	first, b := pair(t, childConfig{})
 	second := startChild(t, childConfig{Name: first.name, Polite: true})
 	second.do(nil, "address", b.name, b.address())
@@ -204,6 +212,7 @@ func TestGiveWayKeepsConnectionOfSameName(t *testing.T) {
 }
 
 func TestDialDoesNotReconnect(t *testing.T) {
+	t.Parallel()
 	a, b := two(t, childConfig{}, childConfig{})
 	a.do(nil, "dial", b.name)
 	a.do(nil, "wait", b.name)
@@ -219,6 +228,7 @@ func TestDialDoesNotReconnect(t *testing.T) {
 
 // The methods are called through the process environment.
 func TestLinkDistinguishesIncarnations(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, childConfig{})
 	var before, after, none linkTo
 	a.do(&before, "link to", b.name)

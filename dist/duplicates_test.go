@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
@@ -93,8 +92,8 @@ func TestNewIncarnationReplacesUnresponsiveOne(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: time.Minute})
-			first := startChild(t, childConfig{Name: "x@127.0.0.1", Silence: time.Minute})
+			a := startChild(t, childConfig{Name: "a@127.0.0.1"})
+			first := startChild(t, childConfig{Name: "x@127.0.0.1"})
 			p := startProxy(t, a.address())
 			first.do(nil, "address", a.name, p.address())
 			first.connect(a.name)
@@ -112,6 +111,7 @@ func TestNewIncarnationReplacesUnresponsiveOne(t *testing.T) {
 // The peers send no start time and do not implement the rule, so the node decides alone and never
 // accepts both.
 func TestDuplicatesWithoutStartTimeAreResolved(t *testing.T) {
+	t.Parallel()
 	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	first := linked(t, a, "x@127.0.0.1") // its creation is 7
 	go first.answerProbes()
@@ -145,6 +145,7 @@ func TestDuplicatesWithoutStartTimeAreResolved(t *testing.T) {
 // Erlang accepts the latest connection, so the node that a Go peer rejected as a duplicate has to
 // back off.
 func TestDuplicateGivesWayAtErlangNode(t *testing.T) {
+	t.Parallel()
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		port := mapper(t)
 		e := beam.StartErlang(t, o, "e@127.0.0.1", network(port))
@@ -169,6 +170,7 @@ func TestDuplicateGivesWayAtErlangNode(t *testing.T) {
 
 // The two Erlang nodes run on hosts that are unaware of each other, and connect in either order.
 func TestOneOfTwoDuplicateErlangNodesIsKept(t *testing.T) {
+	t.Parallel()
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		g := startChild(t, childConfig{Name: "g@127.0.0.1", EPMD: mapper(t)})
 		var nodes []*beam.Node

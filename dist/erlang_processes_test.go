@@ -12,6 +12,7 @@ import (
 
 // It also sends to aliases and to names with Elixir's prefix.
 func TestErlangCallsInEveryFormGetReplies(t *testing.T) {
+	t.Parallel()
 	besideErlang(t, childConfig{}, func(t *testing.T, g *child, e *beam.Node) {
 		for call, want := range map[string]string{
 			"gen_server:call(A, x, infinity)":                                   "x",
@@ -52,6 +53,7 @@ func wish(e *beam.Node, g *child, key, wish, with string) string {
 // Erlang uses a link and two monitors. Arbitrary reasons must not become atoms, which Erlang never
 // frees.
 func TestErlangSeesExitOfGoProcess(t *testing.T) {
+	t.Parallel()
 	long := strings.Repeat("long ", 100)
 	goAndErlang(t, func(t *testing.T, g *child, e *beam.Node) {
 		e.Eval("process_flag(trap_exit, true)")
@@ -86,6 +88,7 @@ func TestErlangSeesExitOfGoProcess(t *testing.T) {
 }
 
 func TestGoSeesExitOfErlangProcess(t *testing.T) {
+	t.Parallel()
 	goAndErlang(t, func(t *testing.T, g *child, e *beam.Node) {
 		e.Eval("S = fun() -> spawn(fun() -> receive {stop, R} -> exit(R) end end) end")
 		want := 0
@@ -114,6 +117,7 @@ func TestGoSeesExitOfErlangProcess(t *testing.T) {
 
 // The monitoring process has a mailbox capacity of ten.
 func TestMassExitLosesNoDown(t *testing.T) {
+	t.Parallel()
 	goAndErlang(t, func(t *testing.T, g *child, e *beam.Node) {
 		const n = 10000
 		g.do(nil, "spawn", "small", "small", 10)
@@ -140,6 +144,7 @@ func count(log []string, start string) (n int) {
 }
 
 func TestLinksWithErlangPropagateExits(t *testing.T) {
+	t.Parallel()
 	goAndErlang(t, func(t *testing.T, g *child, e *beam.Node) {
 		g.do(nil, "trap", "agent")
 		e.Eval("S = fun() -> spawn(fun() -> process_flag(trap_exit, true), receive {'EXIT', _, R} -> exit(R); {stop, R} -> exit(R) end end) end")
@@ -168,6 +173,7 @@ func TestLinksWithErlangPropagateExits(t *testing.T) {
 }
 
 func TestGoCallsErlang(t *testing.T) {
+	t.Parallel()
 	goAndErlang(t, func(t *testing.T, g *child, e *beam.Node) {
 		e.Eval("Server = spawn(fun() -> receive {'$gen_call', {P, T} = F, {question, N}} -> gen_server:reply(F, [N | {P, T}]) end end)")
 		require.Contains(t, wish(e, g, "agent", "call", "Server"), "[1|{<")

@@ -92,6 +92,7 @@ var erlangTerms = []string{
 }
 
 func TestErlangTermsPassUnaltered(t *testing.T) {
+	t.Parallel()
 	require.Greater(t, len(erlangTerms), 60)
 	goAndErlang(t, func(t *testing.T, g *child, e *beam.Node) {
 		for _, text := range erlangTerms {
@@ -107,8 +108,10 @@ func TestErlangTermsPassUnaltered(t *testing.T) {
 // The idle time exceeds both timeouts. One peer disconnects after 2.5 s without traffic, and the
 // other sends nothing for 15 s unless probed.
 func TestIdleErlangConnectionStaysUp(t *testing.T) {
+	t.Parallel()
 	for _, ticktime := range []string{"2", "60"} {
 		t.Run("ticktime"+ticktime, func(t *testing.T) {
+			t.Parallel()
 			besideErlang(t, childConfig{Silence: 3 * time.Second}, func(t *testing.T, g *child, e *beam.Node) {
 				g.connect(e.Name)
 				expect.Eventually(t, "the link to have stood for some time", func() bool {
@@ -123,6 +126,7 @@ func TestIdleErlangConnectionStaysUp(t *testing.T) {
 
 // The message takes longer than the peer's timeout, and Erlang counts whole frames, not bytes.
 func TestSlowMessageKeepsErlangConnectionUp(t *testing.T) {
+	t.Parallel()
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
 		port := mapper(t)
@@ -141,6 +145,7 @@ func TestSlowMessageKeepsErlangConnectionUp(t *testing.T) {
 
 // Each side has the greater name in turn.
 func TestSimultaneousConnectWithErlangSucceeds(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"a@127.0.0.1", "g@127.0.0.1"} {
 		besideErlang(t, childConfig{Name: name}, func(t *testing.T, g *child, e *beam.Node) {
 			for range 20 {
@@ -171,6 +176,7 @@ func nodeEvent(e *beam.Node) string {
 }
 
 func TestErlangMonitorsAndDisconnectsGoNode(t *testing.T) {
+	t.Parallel()
 	besideErlang(t, childConfig{}, func(t *testing.T, g *child, e *beam.Node) {
 		up, down := "{nodeup,'g@127.0.0.1',hidden}", "{nodedown,'g@127.0.0.1',hidden}"
 		e.Eval("net_kernel:monitor_nodes(true, [{node_type, all}])")
@@ -206,6 +212,7 @@ func TestErlangMonitorsAndDisconnectsGoNode(t *testing.T) {
 // The Go node restarts before Erlang notices that it stopped, and Erlang must drop the old
 // connection immediately.
 func TestRestartReplacesStaleErlangConnection(t *testing.T) {
+	t.Parallel()
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		port := mapper(t)
 		e := beam.StartErlang(t, o, "e@127.0.0.1", network(port))
@@ -239,6 +246,7 @@ func TestRestartReplacesStaleErlangConnection(t *testing.T) {
 // One loses its connection to a Go node, which must not disconnect the Erlang nodes from each
 // other.
 func TestErlangMeshSurvivesLossOfGoConnection(t *testing.T) {
+	t.Parallel()
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		port := mapper(t)
 		g := startChild(t, childConfig{Name: "g@127.0.0.1", EPMD: port})

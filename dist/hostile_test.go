@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/internal/control"
@@ -55,6 +54,7 @@ var rudePeers = []rude{
 }
 
 func TestMalformedHandshakesAreRejected(t *testing.T) {
+	t.Parallel()
 	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	for _, r := range rudePeers {
 		t.Run(r.name, func(t *testing.T) {
@@ -79,6 +79,7 @@ func requireServing(t testing.TB, c *child) {
 }
 
 func TestReplayedDigestIsRejected(t *testing.T) {
+	t.Parallel()
 	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	p := knock(t, a, "x@127.0.0.1")
 	_, err := p.hello()
@@ -99,6 +100,7 @@ func TestReplayedDigestIsRejected(t *testing.T) {
 
 // The idle clients outnumber maxInboundHandshakes, and their timeout is longer than the test waits.
 func TestIdleClientsDoNotDelayHandshakes(t *testing.T) {
+	t.Parallel()
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Verbose: true, Shake: 10 * patience})
 	for range 400 {
 		conn, err := net.Dial("tcp", a.address())
@@ -195,7 +197,8 @@ var cruelPeers = []cruel{
 }
 
 func TestMalformedFramesAffectOnlyTheirConnection(t *testing.T) {
-	a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: time.Minute})
+	t.Parallel()
+	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	other := linked(t, a, "other@127.0.0.1")
 	for i, c := range cruelPeers {
 		t.Run(c.name, func(t *testing.T) {
@@ -219,7 +222,8 @@ func TestMalformedFramesAffectOnlyTheirConnection(t *testing.T) {
 }
 
 func TestFloodingPeerThatNeverReadsIsDisconnected(t *testing.T) {
-	a := startChild(t, childConfig{Name: "a@127.0.0.1", Queue: 4 << 20, Silence: 60 * time.Second})
+	t.Parallel()
+	a := startChild(t, childConfig{Name: "a@127.0.0.1", Queue: 4 << 20})
 	p := linked(t, a, "flood@127.0.0.1")
 	nobody := control.Message{Op: control.Monitor, From: control.Who{Pid: p.pid(9)}, To: control.Who{Name: "nobody"}, Ref: p.ref(1)}
 	frame, err := nobody.Append([]byte{112, 131})
@@ -231,7 +235,8 @@ func TestFloodingPeerThatNeverReadsIsDisconnected(t *testing.T) {
 
 // Its monitors are cleaned up promptly.
 func TestPeerWithManyMonitorsCanReconnect(t *testing.T) {
-	a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: time.Minute})
+	t.Parallel()
+	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	p := linked(t, a, "many@127.0.0.1")
 	var monitors [][]byte
 	for n := range uint32(100_000) {

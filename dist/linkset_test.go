@@ -15,6 +15,7 @@ var linkedPair = linkset.Pair{Local: etf.Pid{Node: "a", ID: 1}, Remote: etf.Pid{
 // Two sets communicate over ordered channels with random delays, and must agree once everything is
 // delivered.
 func TestLinkSetsConverge(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(2000) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		w := newLinkWorld()

@@ -89,6 +89,7 @@ func TestDisconnectAppliesToAllAliases(t *testing.T) {
 
 // Erlang does not resolve aliases when it dials.
 func TestAliasOfErlangNodeConnects(t *testing.T) {
+	t.Parallel()
 	besideErlang(t, childConfig{Name: "g@LOCALHOST"}, func(t *testing.T, g *child, e *beam.Node) {
 		require.Equal(t, "pang", e.Eval("net_adm:ping('g@127.0.0.1')"))
 		g.connect("e@localhost")
@@ -105,6 +106,7 @@ func known(port uint16, name string) bool {
 
 // A node on a different port needs a static address.
 func TestFixedPortNeedsNoEPMD(t *testing.T) {
+	t.Parallel()
 	free := ports.Free(t, 2)
 	at := func(port int) string { return fmt.Sprintf(":%d", port) }
 	a := startChild(t, childConfig{Name: "a@127.0.0.2", Listen: at(free[0]), Fixed: true})
@@ -118,6 +120,7 @@ func TestFixedPortNeedsNoEPMD(t *testing.T) {
 }
 
 func TestEmbeddedEPMDFailsOver(t *testing.T) {
+	t.Parallel()
 	port := ports.One(t)
 	nodes := map[string]*child{}
 	for _, name := range []string{"n1", "n2", "n3"} {

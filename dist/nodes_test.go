@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/internal/control"
@@ -29,6 +28,7 @@ func pair(t testing.TB, config childConfig) (a, b *child) {
 }
 
 func TestPeersAndEventsDescribeConnection(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, childConfig{})
 	there, here := get[[]dist.Peer](a, "peers"), get[[]dist.Peer](b, "peers")
 	require.Len(t, there, 1)
@@ -54,6 +54,7 @@ func requireEvents(t testing.TB, c *child, want ...string) {
 }
 
 func TestOrderIsKeptWhenMailboxOverflows(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, childConfig{})
 	b.do(nil, "spawn", "small", "small", 50)
 	const n = 20000
@@ -68,6 +69,7 @@ func TestOrderIsKeptWhenMailboxOverflows(t *testing.T) {
 
 // Messages wait for room in the mailbox, however the process is addressed.
 func TestOrderIsKeptAcrossPidNameAndAlias(t *testing.T) {
+	t.Parallel()
 	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	p := linked(t, a, "p@127.0.0.1")
 	pid := get[etf.Pid](a, "spawn", "small", "small", 10)
@@ -87,6 +89,7 @@ func TestOrderIsKeptAcrossPidNameAndAlias(t *testing.T) {
 
 // This includes names from RegisterName, which ergo itself cannot monitor.
 func TestMonitorWorksByPidAndName(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, childConfig{})
 	a.do(nil, "watch", "agent", get[etf.Pid](b, "spawn", "x", "worker", 0))
 	b.do(nil, "register", "x", "registered")
@@ -104,6 +107,7 @@ func TestMonitorWorksByPidAndName(t *testing.T) {
 }
 
 func TestLinksPropagateExitsUntilUnlinked(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, childConfig{})
 	a.do(nil, "trap", "agent")
 	var pids [4]etf.Pid
@@ -145,7 +149,8 @@ func requireClean(t testing.TB, c *child) {
 
 // The peer announces neither SEND_SENDER nor EXIT_PAYLOAD.
 func TestOlderPeerGetsLegacyOperations(t *testing.T) {
-	a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: time.Minute})
+	t.Parallel()
+	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	p := knock(t, a, "old@127.0.0.1")
 	p.self.Flags &^= shake.SendSender | shake.ExitPayload
 	_, err := p.hello()
@@ -177,7 +182,8 @@ var laterTerms = map[string]string{
 
 // The peer sends them in signals, messages and calls, none of which may be lost silently.
 func TestNewerTermTypesKeepConnectionUp(t *testing.T) {
-	a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: time.Minute})
+	t.Parallel()
+	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	a.do(nil, "trap", "agent")
 	n := 0
 	for name, later := range laterTerms {

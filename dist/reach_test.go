@@ -106,6 +106,7 @@ func TestContactsClassifiesDialFailures(t *testing.T) {
 
 // The Go node reports a rejection whichever side dials.
 func TestContactsReportsErlangCookieMismatch(t *testing.T) {
+	t.Parallel()
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		port := mapper(t)
 		e := beam.StartErlang(t, o, "e@127.0.0.1", network(port))

@@ -136,7 +136,8 @@ func TestStalledGoPeerIsDisconnectedBeforeErlangPeer(t *testing.T) {
 }
 
 func TestSecondHandshakeForConnectedNameGetsAlive(t *testing.T) {
-	a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: time.Minute})
+	t.Parallel()
+	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	old := linked(t, a, "x@127.0.0.1")
 	serial := func() uint64 {
 		peers := get[[]dist.Peer](a, "peers")
@@ -171,6 +172,7 @@ func TestSecondHandshakeForConnectedNameGetsAlive(t *testing.T) {
 }
 
 func TestSimultaneousConnectsYieldOneConnection(t *testing.T) {
+	t.Parallel()
 	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	b := startChild(t, childConfig{Name: "b@127.0.0.1"})
 	a.do(nil, "address", b.name, b.address())
@@ -196,9 +198,10 @@ func TestSimultaneousConnectsYieldOneConnection(t *testing.T) {
 // process linked to two processes of one node. The peers are raw sockets, to keep the test fast.
 func TestConcurrentDisconnectsDoNotCrashErgo(t *testing.T) {
 	parts.Long(t)
+	t.Parallel()
 	for _, c := range []struct{ falls, width int }{{200, 3}, {5, 200}} {
 		t.Run(fmt.Sprintf("%d times %d", c.falls, c.width), func(t *testing.T) {
-			a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: time.Minute})
+			a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 			a.do(nil, "trap", "agent")
 			for range c.falls {
 				fallOfSockets(t, a, c.width)

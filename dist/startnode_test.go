@@ -39,6 +39,7 @@ func init() {
 }
 
 func TestActorsReceiveWhatErgoDelivers(t *testing.T) {
+	t.Parallel()
 	huge := new(big.Int).Lsh(big.NewInt(0x123456), 100)
 	eachPair(t, func(t *testing.T, startA, startB startFunc) {
 		a, b := actors(t, startA, startB)
@@ -171,6 +172,7 @@ func TestUnlinkDoesNotDial(t *testing.T) {
 }
 
 func TestMonitorNodeConnectsAndReportsDown(t *testing.T) {
+	t.Parallel()
 	eachPair(t, func(t *testing.T, startA, startB startFunc) {
 		a, b := actors(t, startA, startB)
 		ref := a.MonitorNode(b.NodeName())
@@ -201,6 +203,7 @@ func TestConcurrentMonitorsOnUnreachableNodes(t *testing.T) {
 }
 
 func TestExitsAndMonitorsFollowErgo(t *testing.T) {
+	t.Parallel()
 	eachPair(t, func(t *testing.T, startA, startB startFunc) {
 		a, b := actors(t, startA, startB)
 		for _, reason := range []string{"normal", "kill", "disk is full"} {
@@ -238,6 +241,7 @@ func (signals trapper) ProcessLoop(p gen.ProcessState, started chan<- bool) stri
 }
 
 func TestOtherBehaviorsTrapRemoteExitsAsOnErgo(t *testing.T) {
+	t.Parallel()
 	eachPair(t, func(t *testing.T, startA, startB startFunc) {
 		a, b := actors(t, startA, startB)
 		signals := make(trapper, 1)
@@ -251,6 +255,7 @@ func TestOtherBehaviorsTrapRemoteExitsAsOnErgo(t *testing.T) {
 }
 
 func TestRemoteSpawnFollowsErgo(t *testing.T) {
+	t.Parallel()
 	eachPair(t, func(t *testing.T, startA, startB startFunc) {
 		a, b := actors(t, startA, startB)
 		require.NoError(t, b.node.ProvideRemoteSpawn("actor", &actorBehavior{messages: b.messages}))
@@ -278,6 +283,7 @@ func TestRemoteSpawnFollowsErgo(t *testing.T) {
 }
 
 func TestCompressionFollowsErgo(t *testing.T) {
+	t.Parallel()
 	eachPair(t, func(t *testing.T, startA, startB startFunc) {
 		a, b := actors(t, startA, startB)
 		a.SetCompression(true)

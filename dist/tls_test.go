@@ -20,6 +20,7 @@ import (
 
 // Certificates come from files or from callbacks.
 func TestTLSRequiresClientCertificateAndVersion13(t *testing.T) {
+	t.Parallel()
 	ca := certs.New(t)
 	dir := ca.Issue(t.TempDir(), ca)
 	for by := range childTLSBy {
@@ -70,6 +71,7 @@ func TestNewRejectsInsecureTLSOptions(t *testing.T) {
 
 // A node in a chroot reads its certificate there.
 func TestMutualTLSWorksWithErlang(t *testing.T) {
+	t.Parallel()
 	ca := certs.New(t)
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		for _, dialer := range []string{"go", "erlang"} {
@@ -79,8 +81,9 @@ func TestMutualTLSWorksWithErlang(t *testing.T) {
 				o.Write(t, path.Join(inside, "dist.conf"), fmt.Sprintf(tlsConf, inside))
 				port := mapper(t)
 				e := beam.StartErlang(t, o, "e@127.0.0.1", network(port), "-proto_dist", "inet_tls",
-					"-ssl_dist_optfile", path.Join(inside, "dist.conf"))
-				g := startChild(t, childConfig{Name: "g@127.0.0.1", EPMD: port, TLSDir: outside})
+					"-ssl_dist_optfile", path.Join(inside, "dist.conf"), "-kernel", "net_setuptime", "60")
+				// Erlang loads its TLS modules during the handshake, which is slow under load.
+				g := startChild(t, childConfig{Name: "g@127.0.0.1", EPMD: port, TLSDir: outside, Shake: expect.Timeout})
 				if dialer == "go" {
 					g.connect(e.Name)
 				}
@@ -141,6 +144,7 @@ var childTLSBy = map[string]func(dir string) *tls.Config{
 
 // The node warns before the old certificate expires.
 func TestRenewedCertificateIsUsedWithoutRestart(t *testing.T) {
+	t.Parallel()
 	ca := certs.New(t)
 	t.Run("too late", func(t *testing.T) {
 		t.Parallel()

@@ -96,6 +96,7 @@ func TestRejectionIsLoggedAndCountedOnBothSides(t *testing.T) {
 }
 
 func TestAllowedNodesCanConnect(t *testing.T) {
+	t.Parallel()
 	a, b := two(t, childConfig{Allow: []string{"b@127.0.0.1"}}, childConfig{Allow: []string{"c@127.0.0.1", "a@127.0.0.1"}})
 	join(t, a, b)
 	c := startChild(t, childConfig{Name: "c@127.0.0.1", Allow: []string{"d@127.0.0.1", "worker*@127.0.0.1"}, Verbose: true})
@@ -108,6 +109,7 @@ func TestAllowedNodesCanConnect(t *testing.T) {
 }
 
 func TestPeerWithInvalidNameOrFlagsIsRejected(t *testing.T) {
+	t.Parallel()
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Verbose: true})
 	type cause struct {
 		err    error
@@ -115,8 +117,8 @@ func TestPeerWithInvalidNameOrFlagsIsRejected(t *testing.T) {
 	}
 	for want, spoil := range map[cause]func(p *rawPeer){
 		{dist.ErrMissingFlags, "x@127.0.0.1 lacks 0x2000000"}: func(p *rawPeer) { p.self.Flags &^= shake.UnlinkID },
-		{dist.ErrWrongName, `\"a@127.0.0.1\"`}:              func(p *rawPeer) { p.self.Name = "a@127.0.0.1" },
-		{dist.ErrWrongName, `\"x\"`}:                        func(p *rawPeer) { p.self.Name = "x" },
+		{dist.ErrWrongName, `\"a@127.0.0.1\"`}:                func(p *rawPeer) { p.self.Name = "a@127.0.0.1" },
+		{dist.ErrWrongName, `\"x\"`}:                          func(p *rawPeer) { p.self.Name = "x" },
 	} {
 		p := knock(t, a, "x@127.0.0.1")
 		spoil(p)
@@ -170,6 +172,7 @@ func TestTimeoutCoversWholeHandshake(t *testing.T) {
 
 // ergo itself preserves only their text.
 func TestStartReturnsSentinelErrors(t *testing.T) {
+	t.Parallel()
 	port := ports.One(t)
 	first := startChild(t, childConfig{Name: "n@127.0.0.1", EPMD: port})
 	mapped, off := dist.EPMD{Port: port}, dist.EPMD{Off: true}
@@ -206,6 +209,7 @@ func TestStartReturnsSentinelErrors(t *testing.T) {
 }
 
 func TestOversizedMessageFailsButKeepsConnection(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, childConfig{Frame: 100000})
 	failed := get[int](a, "burst", b.name, "agent", 3, 100000)
 	require.Equal(t, 3, failed)

@@ -101,6 +101,7 @@ func TestNamesListsRegisteredNodes(t *testing.T) {
 }
 
 func TestClientFailsOnMalformedOrMissingReply(t *testing.T) {
+	t.Parallel()
 	for _, rude := range []string{"", "w", "w\x00", "w\x00\x01", "v", "x\x00", "w\x00" + strings.Repeat("x", 5000), "silent"} {
 		t.Run(fmt.Sprintf("%.4q", rude), func(t *testing.T) {
 			l, err := net.Listen("tcp", "127.0.0.1:0")

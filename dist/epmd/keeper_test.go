@@ -157,6 +157,7 @@ func TestKeeperStartFailsWithoutServer(t *testing.T) {
 // A suspended process owns the port. The keeper logs that process, and registers when it resumes or
 // exits.
 func TestKeeperStartsDespiteHungEPMD(t *testing.T) {
+	t.Parallel()
 	for _, goesOn := range []bool{true, false} {
 		t.Run(fmt.Sprint("it goes on: ", goesOn), func(t *testing.T) {
 			t.Parallel()

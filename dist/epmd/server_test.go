@@ -17,6 +17,7 @@ import (
 
 // This covers only the embedded server: OTP's EPMD obeys the kill request, "k".
 func TestServerSurvivesMalformedRequests(t *testing.T) {
+	t.Parallel()
 	addr := server(t, plain)
 	for _, rude := range []string{"", "\x00", "\x00\x00", "\xff\xff", "\x00\x01\x78", "\x00\x0d\x78\x00\x01Mx\x00\x06\x00\x06\xff\xffn", "\x00\x01k", "GET / HTTP/1.0\r\n\r\n"} {
 		conn, err := net.Dial("tcp", addr)
@@ -40,6 +41,7 @@ func (c patientConn) SetDeadline(at time.Time) error {
 
 // It waits about as long as an Erlang node waits for a reply.
 func TestServerWaitsForSlowClient(t *testing.T) {
+	t.Parallel()
 	waits := make(chan time.Duration, 10)
 	addr := server(t, func(conn net.Conn) net.Conn { return patientConn{conn, waits} })
 	conn, err := net.Dial("tcp", addr)

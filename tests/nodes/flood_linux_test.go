@@ -36,7 +36,8 @@ func peak(t *testing.T, n *cluster.Node) uint64 {
 	return kilobytes << 10
 }
 
-// serves checks that every node can put and get, and is connected to the others.
+// serves checks that every node can put and get, and is connected to the others. The nodes need
+// expect.ProductSilence, because that timeout is what disconnects a peer that stops reading.
 func serves(t *testing.T, nodes []*cluster.Node, when string) {
 	t.Helper()
 	for i, n := range nodes {
@@ -60,7 +61,7 @@ func TestFloodIsShedWithBoundedMemory(t *testing.T) {
 		"long":  {driver.Limits{UnderWay: 32 << 20, Outbox: 8 << 20}, agent.Flood{Requests: 200, Value: 1<<20 - 100}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cl := cluster.New(t, cluster.Setup{})
+			cl := cluster.New(t, cluster.Setup{Silence: expect.ProductSilence})
 			var nodes []*cluster.Node
 			for i := range 3 {
 				nodes = append(nodes, cl.StartNode(i+1, func(a *agent.Config) { a.Limits = c.limits }))
@@ -82,8 +83,8 @@ func TestFloodIsShedWithBoundedMemory(t *testing.T) {
 func TestFloodOfErlangCallsGetsAllReplies(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartCluster(t)
-	o := beam.All()[0]
+	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: expect.ProductSilence})
+	o, network := beam.All()[0], erlclient.Network(c)
 	network.Passive = true
 	e := beam.StartErlang(t, o, "flood@127.0.0.1", network)
 	e.LoadErlang("../testdata/flood.erl")

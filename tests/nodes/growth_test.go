@@ -84,7 +84,7 @@ func holdLock(t *testing.T, c *cluster.Cluster, key string) (unlock func()) {
 func TestGoHolderIsNotNotifiedOfGrowthFromOne(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
-	c, nodes := cluster.Start(t, 1, cluster.Setup{Size: 1})
+	c, nodes := cluster.Start(t, 1, cluster.Setup{Size: 1, Silence: expect.ProductSilence})
 	first, key := nodes[0], cluster.Atom("leader")
 	entry := cluster.Put(t, first, key, 1, cluster.Options{PIDs: cluster.PIDs(first.Spawn())})
 	lost := first.Lost(key, entry.Rev, time.Minute)
@@ -95,7 +95,7 @@ func TestGoHolderIsNotNotifiedOfGrowthFromOne(t *testing.T) {
 	select {
 	case loss := <-lost:
 		require.Fail(t, "the holder was notified", "%+v", loss)
-	case <-time.After(3 * time.Second):
+	case <-time.After(3 * time.Second): // longer than a confirmation counts
 	}
 	cluster.Holds(t, nodes, key, entry)
 	require.NoError(t, nodes[1].Release(key, entry.Rev))

@@ -70,6 +70,7 @@ func (d *deployment) requireKeys(number int) {
 
 func TestDeployWithNewNamesKeepsQuorum(t *testing.T) {
 	parts.Long(t)
+	t.Parallel()
 	for name, deploy := range map[string]func(*deployment){
 		"one at a time": func(d *deployment) {
 			for old := 1; old <= 3; old++ {

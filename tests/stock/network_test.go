@@ -105,7 +105,7 @@ func (n *network) dist(name string, change ...func(*node.Options, *dist.Options)
 	n.t.Helper()
 	o := node.Options{System: node.System{DisableAnonMetrics: true}}
 	links := dist.Options{Cookie: cookie, DropIn: true, Listen: n.address(name), EPMD: dist.EPMD{Off: true},
-		Addresses: make(map[string]string), Log: slog.New(slog.DiscardHandler)}
+		Addresses: make(map[string]string), Silence: expect.Silence, Log: slog.New(slog.DiscardHandler)}
 	for _, to := range names {
 		links.Addresses[to] = n.relays[[2]string{name, to}].Addr().String()
 	}

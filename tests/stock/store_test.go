@@ -47,7 +47,10 @@ func (n *network) members(kinds string, change ...func(*node.Options)) (all []me
 		if kind == "stock" {
 			m.host = n.stock(names[i], append(change, withStore)...)
 		} else {
-			m.host = n.dist(names[i], func(o *node.Options, _ *dist.Options) { withStore(o) })
+			m.host = n.dist(names[i], func(o *node.Options, links *dist.Options) {
+				withStore(o)
+				links.Silence = expect.ProductSilence // as on the stock members
+			})
 		}
 		var err error
 		m.kv, err = paxoskv.Of(m.Node)
