@@ -22,6 +22,7 @@ func (w blockedWriter) Write(p []byte) (int, error) {
 }
 
 func TestNodeServesWithBlockedLogger(t *testing.T) {
+	t.Parallel()
 	blocked := make(blockedWriter)
 	defer close(blocked)
 	address := fmt.Sprintf("127.0.0.1:%d", ports.Free(t, 1)[0])

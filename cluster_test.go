@@ -11,17 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// startThree starts the nodes of a cluster in this program.
-func startThree(t testing.TB, opts ...paxoskv.StartOption) []*paxoskv.Store {
-	t.Helper()
-	names := []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"}
-	opts = append(opts, paxoskv.Join(names...), paxoskv.Cookie("secret"))
-	return apptest.Stores(t, 3, func(i int) (*paxoskv.Store, error) {
-		return paxoskv.Start(apptest.Context(t), names[i], opts...)
-	})
-}
-
 func TestNewLeaderElectedWhenNodeStops(t *testing.T) {
+	t.Parallel()
 	stores := startThree(t)
 	ctx := apptest.Context(t)
 	terms := make(chan int, len(stores))
@@ -37,11 +28,16 @@ func TestNewLeaderElectedWhenNodeStops(t *testing.T) {
 	require.NotEqual(t, first, expect.Receive(t, "another leader", terms))
 }
 
-// WatchCluster reports the loss and return of the quorum, and other changes of the cluster.
-func TestWatchClusterReportsQuorumChanges(t *testing.T) {
+func TestWatchClusterNeedsRunningStore(t *testing.T) {
 	_, err := paxoskv.Default().WatchCluster(t.Context())
 	require.ErrorIs(t, err, paxoskv.ErrClosed)
-	stores := startThree(t)
+}
+
+// WatchCluster reports the loss and return of the quorum, and other changes of the cluster.
+func TestWatchClusterReportsQuorumChanges(t *testing.T) {
+	t.Parallel()
+	nodes := newNetwork(t)
+	stores := nodes.startMembers()
 	ctx, stop := context.WithCancel(apptest.Context(t))
 	infos, err := stores[0].WatchCluster(ctx)
 	require.NoError(t, err)
@@ -57,9 +53,7 @@ func TestWatchClusterReportsQuorumChanges(t *testing.T) {
 	until("the new size", func(i paxoskv.ClusterInfo) bool { return i.Size == 2 && len(i.Seats) == 2 })
 	require.NoError(t, stores[1].Close())
 	until("the loss of the quorum", func(i paxoskv.ClusterInfo) bool { return !i.Quorum })
-	b, err := paxoskv.Start(ctx, "b@127.0.0.1", paxoskv.Join("a@127.0.0.1"), paxoskv.Cookie("secret"))
-	require.NoError(t, err)
-	defer b.Close()
+	nodes.start(1)
 	until("the next quorum", func(i paxoskv.ClusterInfo) bool { return i.Quorum })
 	stop()
 	for range infos { // it is closed

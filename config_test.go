@@ -29,8 +29,8 @@ func latestValue(c *paxoskv.Config) any {
 // With gaps in its versions, a Config has the highest one, and a Set is not replaced by an older
 // value.
 func TestConfigUsesHighestVersionDespiteGaps(t *testing.T) {
-	apptest.Store(t)
-	ctx, kv := apptest.Context(t), paxoskv.Default()
+	t.Parallel()
+	ctx, kv := apptest.Context(t), apptest.Handle(t, apptest.Store(t))
 	for key, versions := range map[string][]int{"one gap": {1, 3}, "no first": {2}, "wide": {1, 2, 7, 100}} {
 		t.Run(key, func(t *testing.T) {
 			setter, reader := openConfig(t, kv, key), openConfig(t, kv, key)
@@ -49,8 +49,8 @@ func TestConfigUsesHighestVersionDespiteGaps(t *testing.T) {
 
 // A gap that is too wide to fill costs no put for each missing version.
 func TestConfigDoesNotFillHugeGap(t *testing.T) {
-	apptest.Store(t)
-	ctx, kv := apptest.Context(t), paxoskv.Default()
+	t.Parallel()
+	ctx, kv := apptest.Context(t), apptest.Handle(t, apptest.Store(t))
 	storetest.PutVersions(t, kv, "k", 1, 1<<30)
 	c := openConfig(t, kv, "k")
 	require.EqualValues(t, 1<<30, latestValue(c))
@@ -63,8 +63,10 @@ func TestConfigDoesNotFillHugeGap(t *testing.T) {
 
 // A running Config agrees with a new one after the store has lost versions.
 func TestConfigFollowsEmptiedBucket(t *testing.T) {
+	t.Parallel()
 	ctx := apptest.Context(t)
-	all, err := paxoskv.Start(ctx, "a@127.0.0.1", paxoskv.Cookie("secret"), paxoskv.Size(1), paxoskv.EmptiableBuckets("jobs"))
+	all, err := paxoskv.Start(ctx, "a@127.0.0.1", paxoskv.Cookie("secret"), paxoskv.Size(1), paxoskv.EmptiableBuckets("jobs"),
+		paxoskv.NoEPMD(), listenOnFreePort(t))
 	require.NoError(t, err)
 	defer all.Close()
 	kv := all.Bucket("jobs")
@@ -86,6 +88,7 @@ func TestConfigFollowsEmptiedBucket(t *testing.T) {
 
 // Readers get all versions in order, and later readers get the latest.
 func TestConfigLosesNoUpdate(t *testing.T) {
+	t.Parallel()
 	ctx, stores := apptest.Context(t), startThree(t)
 	reader, err := stores[0].Config(ctx, "count")
 	require.NoError(t, err)
@@ -122,12 +125,14 @@ func TestConfigLosesNoUpdate(t *testing.T) {
 }
 
 func TestConfigFindsLatestVersionWithFewReads(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
+	kv := apptest.Handle(t, n)
 	ctx := apptest.Context(t)
 	reads := &bucket.Any(n.Name()).Driver.Stats.Gets
 	for version := range 130 {
 		before := reads.Load()
-		c, err := paxoskv.Default().Config(ctx, "versions")
+		c, err := kv.Config(ctx, "versions")
 		require.NoError(t, err)
 		require.Less(t, int(reads.Load()-before), 17, "versions: %d", version)
 		latest, _ := c.Latest()

@@ -18,9 +18,10 @@ import (
 )
 
 func TestCampaignRegistersNameAgainAfterLoss(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
 	ctx, cancel := context.WithCancel(apptest.Context(t))
-	kv, name, ended := paxoskv.Default(), etf.Tuple{"worker", 7}, make(chan error, 1)
+	kv, name, ended := apptest.Handle(t, n), etf.Tuple{"worker", 7}, make(chan error, 1)
 	leaders, err := kv.Leader(ctx, name)
 	require.NoError(t, err)
 	go func() { ended <- kv.WithValue("10.0.0.7:9000").Campaign(ctx, name, nil) }()
@@ -39,9 +40,10 @@ func TestCampaignRegistersNameAgainAfterLoss(t *testing.T) {
 
 // The errors of lead are logged, the backoff grows, and the result wraps the last error.
 func TestCampaignBacksOffAfterErrors(t *testing.T) {
+	t.Parallel()
 	var log spawn.Logs
-	apptest.Node(t, app.New(app.Options{Size: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}))
-	apptest.Ready(t)
+	n := apptest.Node(t, app.New(app.Options{Size: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}))
+	kv := apptest.Handle(t, n)
 	ctx, cancel := context.WithCancel(apptest.Context(t))
 	defer cancel()
 	terms, failed := 0, errors.New("not today")
@@ -49,7 +51,7 @@ func TestCampaignBacksOffAfterErrors(t *testing.T) {
 		expect.Within(expect.Timeout, func() bool { return strings.Count(log.String(), "not today") >= 3 })
 		cancel()
 	}()
-	err := paxoskv.Default().Campaign(ctx, "leader", func(context.Context, uint64) error {
+	err := kv.Campaign(ctx, "leader", func(context.Context, uint64) error {
 		terms++
 		return failed
 	})
@@ -63,8 +65,9 @@ func TestCampaignBacksOffAfterErrors(t *testing.T) {
 
 // A candidate campaigns again after an error, and stops after nil.
 func TestCampaignElectsOneLeaderAtATime(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
-	ctx, kv := apptest.Context(t), paxoskv.Default()
+	ctx, kv := apptest.Context(t), apptest.Handle(t, n)
 	leaders, err := kv.Leader(ctx, "leader")
 	require.NoError(t, err)
 	require.Zero(t, expect.Receive(t, "that nobody leads", leaders).Rev)

@@ -18,15 +18,13 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// startBucket starts a bucket on the node with a name.
-func startBucket(t *testing.T, node, name string, o sup.BucketOptions) (gen.Process, *paxoskv.Store) {
+// startBucket starts a bucket on the node of a store.
+func startBucket(t *testing.T, on *paxoskv.Store, name string, o sup.BucketOptions) (gen.Process, *paxoskv.Store) {
 	t.Helper()
-	n := bucket.Any(node).Node()
+	n := paxoskv.Internals(on).Node()
 	p, err := n.Spawn("", gen.ProcessOptions{}, sup.BucketWith(name, o))
 	require.NoError(t, err)
-	kv, err := paxoskv.Of(n)
-	require.NoError(t, err)
-	kv = kv.Bucket(name)
+	kv := on.Bucket(name)
 	require.NoError(t, kv.WaitForBucket(apptest.Context(t)))
 	return p, kv
 }
@@ -50,10 +48,10 @@ func listKeys(t *testing.T, kv *paxoskv.Store) (keys []any) {
 // The first use of a bucket determines for all nodes whether it is emptiable, regardless of their
 // own options. A bucket that already had keys stays as it is.
 func TestFirstUseDeterminesWhetherBucketIsEmptiable(t *testing.T) {
+	t.Parallel()
 	stores, ctx := startThree(t), apptest.Context(t)
-	nodes := []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"}
 	var jobs []*paxoskv.Store
-	for i, n := range nodes {
+	for i, n := range stores {
 		_, kv := startBucket(t, n, "jobs", sup.BucketOptions{Emptiable: i == 0})
 		if i == 0 {
 			puts(t, kv, "first")
@@ -75,14 +73,14 @@ func TestFirstUseDeterminesWhetherBucketIsEmptiable(t *testing.T) {
 	require.Equal(t, paxoskv.Chosen, expect.Receive(t, "the put", watched).Kind)
 	require.Equal(t, paxoskv.Erased, expect.Receive(t, "its end", watched).Kind)
 
-	_, old := startBucket(t, nodes[1], "old", sup.BucketOptions{})
+	_, old := startBucket(t, stores[1], "old", sup.BucketOptions{})
 	puts(t, old, "k")
-	_, same := startBucket(t, nodes[0], "old", sup.BucketOptions{Emptiable: true})
+	_, same := startBucket(t, stores[0], "old", sup.BucketOptions{Emptiable: true})
 	for _, kv := range []*paxoskv.Store{same, old, stores[0]} {
 		require.ErrorIs(t, kv.Empty(ctx), paxoskv.ErrRefused)
 	}
 	require.Len(t, listKeys(t, same), 1)
-	_, err = bucket.Any(nodes[0]).Node().Spawn("", gen.ProcessOptions{}, sup.BucketWith("PaxosKV", sup.BucketOptions{Emptiable: true}))
+	_, err = paxoskv.Internals(stores[0]).Node().Spawn("", gen.ProcessOptions{}, sup.BucketWith("PaxosKV", sup.BucketOptions{Emptiable: true}))
 	require.ErrorIs(t, err, paxoskv.ErrRefused)
 	over, cancel := context.WithCancel(ctx)
 	cancel()
@@ -92,10 +90,11 @@ func TestFirstUseDeterminesWhetherBucketIsEmptiable(t *testing.T) {
 // A node persists a bucket's entries and that it was emptied, even if it stops before the erased
 // keys are collected.
 func TestEmptySurvivesRestart(t *testing.T) {
+	t.Parallel()
 	dir, ctx := t.TempDir(), apptest.Context(t)
 	start := func() *paxoskv.Store {
 		kv, err := paxoskv.Start(ctx, "d@127.0.0.1", paxoskv.Size(1), paxoskv.DataDir(dir), paxoskv.Cookie("secret"),
-			paxoskv.EmptiableBuckets("jobs"))
+			paxoskv.EmptiableBuckets("jobs"), paxoskv.NoEPMD(), listenOnFreePort(t))
 		require.NoError(t, err)
 		t.Cleanup(func() { kv.Close() })
 		return kv
@@ -113,7 +112,7 @@ func TestEmptySurvivesRestart(t *testing.T) {
 	require.Empty(t, listKeys(t, kv.Bucket("jobs")))
 	puts(t, kv.Bucket("jobs"), 1)
 	expect.Eventually(t, "the others are forgotten", func() bool {
-		records, _, _ := bucket.Any("d@127.0.0.1").Held()
+		records, _, _ := paxoskv.Internals(kv).Held()
 		return records < 10
 	})
 	require.Len(t, listKeys(t, kv.Bucket("jobs")), 1)
@@ -122,12 +121,13 @@ func TestEmptySurvivesRestart(t *testing.T) {
 // A bucket is emptied with its last supervisor if each one shut down cleanly. A node that stops
 // does not count, because it is expected to return.
 func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
-	stores := startThree(t)
-	nodes := []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"}
+	t.Parallel()
+	cluster, nodes := newNetwork(t), nodeNames[:3]
+	stores := cluster.startMembers()
 	supervisors := make([]gen.Process, 3)
 	var kv *paxoskv.Store
 	for i := range nodes {
-		supervisors[i], kv = startBucket(t, nodes[i], "jobs", sup.BucketOptions{EndsWithLast: true})
+		supervisors[i], kv = startBucket(t, stores[i], "jobs", sup.BucketOptions{EndsWithLast: true})
 		e, err := kv.Put(apptest.Context(t), "k", "v")
 		require.NoError(t, err)
 		require.Equal(t, i == 0, e.Created)
@@ -135,7 +135,7 @@ func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 	left := func(nodes ...string) {
 		t.Helper()
 		expect.Eventually(t, fmt.Sprint("these are left: ", nodes), func() bool {
-			return slices.Equal(nodes, supervisorsIn(t, bucket.Any("a@127.0.0.1").Own()))
+			return slices.Equal(nodes, supervisorsIn(t, paxoskv.Internals(stores[0]).Own()))
 		})
 	}
 	left(nodes...)
@@ -146,17 +146,15 @@ func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 	left(nodes[2])
 	require.NoError(t, stores[0].Err(), "the node goes on")
 
-	again, err := paxoskv.Start(apptest.Context(t), nodes[2], paxoskv.Join(nodes[:2]...), paxoskv.Cookie("secret"))
-	require.NoError(t, err)
-	t.Cleanup(func() { again.Close() })
-	last, kv := startBucket(t, nodes[2], "jobs", sup.BucketOptions{EndsWithLast: true})
+	stores[2] = cluster.start(2)
+	last, kv := startBucket(t, stores[2], "jobs", sup.BucketOptions{EndsWithLast: true})
 	require.Len(t, listKeys(t, kv), 1, "it has not ended")
 	require.NoError(t, last.Exit("shutdown"))
 	left()
 	expect.Eventually(t, "the bucket is empty", func() bool {
-		return !holdsAny(t, bucket.Any(nodes[0]).Own(), bucket.OwnKey("generation"))
+		return !holdsAny(t, paxoskv.Internals(stores[0]).Own(), bucket.OwnKey("generation"))
 	})
-	_, kv = startBucket(t, nodes[1], "jobs", sup.BucketOptions{EndsWithLast: true})
+	_, kv = startBucket(t, stores[1], "jobs", sup.BucketOptions{EndsWithLast: true})
 	puts(t, kv, "k")
 	require.Len(t, listKeys(t, kv), 1)
 }

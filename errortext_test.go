@@ -11,13 +11,13 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 )
 
 // An error prints a Go string as the commands do, and not as Latin-1.
 func TestErrorsPrintKeysThatCanBePassedBack(t *testing.T) {
-	kv, ctx := paxoskvtest.Start(t, 1).Store(0), apptest.Context(t)
+	t.Parallel()
+	kv, ctx := apptest.Cluster(t, 1).Store(0), apptest.Context(t)
 	const key, printed = "Zoë", `"Zo\xC3\xAB"`
 	_, err := kv.Get(ctx, key)
 	require.ErrorContains(t, err, printed)

@@ -23,13 +23,15 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
 
 // startAlone starts a node of size 1.
 func startAlone(t *testing.T, name string, opts ...paxoskv.StartOption) *paxoskv.Store {
 	t.Helper()
-	opts = append(opts, paxoskv.Cookie("secret"), paxoskv.Size(1), paxoskv.Logger(slog.New(slog.DiscardHandler)))
+	opts = append(opts, paxoskv.Cookie("secret"), paxoskv.Size(1), paxoskv.Silence(expect.Silence),
+		paxoskv.Logger(slog.New(slog.DiscardHandler)))
 	kv, err := paxoskv.Start(apptest.Context(t), name, opts...)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = kv.Close() })
@@ -69,6 +71,7 @@ func TestStartWithNoBootstrapOnlyJoins(t *testing.T) {
 }
 
 func TestNoBootstrapOfApplicationAndSupervisor(t *testing.T) {
+	t.Parallel()
 	o := sup.Options{Size: 1, NoBootstrap: true}
 	for name, application := range map[string]gen.ApplicationBehavior{
 		"app": app.New(o),
@@ -96,6 +99,7 @@ func (d *lateDiscoverer) Discover(ctx context.Context) ([]discover.Node, error) 
 
 // An older cluster that only connects to a node has no effect on its readiness.
 func TestOnlyOwnSeedsInOlderClusterFailReadiness(t *testing.T) {
+	parts.Long(t)
 	var ofOlder, ofYounger lateDiscoverer
 	older := startAlone(t, "older@127.0.0.1", paxoskv.Discover(&ofOlder))
 	bootstrapped := time.Now().Unix()
@@ -103,7 +107,7 @@ func TestOnlyOwnSeedsInOlderClusterFailReadiness(t *testing.T) {
 	wire, n, err := dist.Start(t.Context(), "embedded@127.0.0.1", node.Options{
 		System:       node.System{DisableAnonMetrics: true},
 		Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 1})},
-	}, dist.Options{Cookie: "secret"})
+	}, dist.Options{Cookie: "secret", Silence: expect.Silence})
 	require.NoError(t, err)
 	t.Cleanup(func() { n.Stop(); wire.Stop() })
 	embedded, err := paxoskv.Of(n)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/coord"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
@@ -59,7 +58,7 @@ func eraseName(t *testing.T, kv *paxoskv.Store, name any) paxoskv.Rev {
 func TestHeldNameReportsEveryLoss(t *testing.T) {
 	t.Parallel()
 	eachHoldName(t, func(t *testing.T, hold holdName) {
-		c, name := paxoskvtest.Start(t, 1), etf.Atom("cart")
+		c, name := apptest.Cluster(t, 1), etf.Atom("cart")
 		kv, first, second := c.Store(0), apptest.Spawn(t, c.Node(0)), apptest.Spawn(t, c.Node(0))
 		rev, err := hold(t, kv, first, name, paxoskv.NotifyOnLoss)
 		require.NoError(t, err)

@@ -97,6 +97,7 @@ func next(t *testing.T, from *bufio.Scanner) (name string, data string) {
 // A browser gets the page with its assets, the cluster state, key changes, and the state of a
 // single key.
 func TestStatusPageServesAssetsStateAndKeys(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
 	site := httptest.NewServer(page.Handler(bucket.Any(n.Name())))
 	defer site.Close()

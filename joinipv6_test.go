@@ -8,10 +8,13 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
 
 func TestJoinAcceptsIPv6Addresses(t *testing.T) {
+	parts.Long(t)
 	port := ports.One(t)
 	options := []paxoskv.StartOption{
 		paxoskv.Listen(fmt.Sprintf("[::1]:%d", port)),
@@ -19,7 +22,8 @@ func TestJoinAcceptsIPv6Addresses(t *testing.T) {
 		paxoskv.Join("n1@::1"),
 	}
 	stores := apptest.Stores(t, 3, func(i int) (*paxoskv.Store, error) {
-		return paxoskv.Start(apptest.Context(t), fmt.Sprintf("n%d@::1", i), options[i], paxoskv.Cookie("secret"))
+		return paxoskv.Start(apptest.Context(t), fmt.Sprintf("n%d@::1", i), options[i], paxoskv.Cookie("secret"),
+			paxoskv.Silence(expect.Silence))
 	})
 	_, err := stores[1].Put(apptest.Context(t), "key", "value", paxoskv.TiedToNode("n0@::1"))
 	require.NoError(t, err)

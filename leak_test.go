@@ -31,7 +31,7 @@ func (s *starter) start(ctx context.Context, name string, opts ...paxoskv.StartO
 	log := slog.New(slog.NewTextHandler(io.Discard, nil))
 	s.loggers = append(s.loggers, weak.Make(log))
 	return paxoskv.Start(ctx, name, append([]paxoskv.StartOption{paxoskv.Cookie("secret"), paxoskv.Logger(log),
-		paxoskv.HTTP("127.0.0.1:0"), paxoskv.EmptiableBuckets("jobs")}, opts...)...)
+		paxoskv.HTTP("127.0.0.1:0"), paxoskv.EmptiableBuckets("jobs"), paxoskv.Silence(expect.Silence)}, opts...)...)
 }
 
 // leavesNothing checks that the nodes that f starts release everything.

@@ -14,30 +14,29 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// waiters starts many Lock calls on the first node of startThree, and returns when all are queued
-// behind the earlier ones. got is called with each result.
+// waiters starts many Lock calls on a node, and returns when all are queued behind the earlier
+// ones. got is called with each result.
 func waiters(t testing.TB, ctx context.Context, kv *paxoskv.Store, earlier, many int, got func(*paxoskv.Lock, error)) *sync.WaitGroup {
 	t.Helper()
 	// The holder leaves the queue in the background.
-	expect.Eventually(t, "only the earlier calls are queued", func() bool { return queued("a@127.0.0.1") == earlier })
+	expect.Eventually(t, "only the earlier calls are queued", func() bool { return queued(kv) == earlier })
 	all := new(sync.WaitGroup)
 	for range many {
 		all.Go(func() { got(kv.Lock(ctx, "lock")) })
 	}
-	expect.Eventually(t, "all are queued", func() bool { return queued("a@127.0.0.1") == earlier+many })
+	expect.Eventually(t, "all are queued", func() bool { return queued(kv) == earlier+many })
 	return all
 }
 
 // queued returns the number of waiters on a node.
-func queued(node string) int { return bucket.Any(node).Driver.Waiters() }
+func queued(kv *paxoskv.Store) int { return paxoskv.Internals(kv).Driver.Waiters() }
 
-// putsBegun returns the number of puts started on the first node of startThree.
-func putsBegun() uint64 { return bucket.Any("a@127.0.0.1").Driver.Stats.Puts.Load() }
+// putsBegun returns the number of puts started on a node.
+func putsBegun(kv *paxoskv.Store) uint64 { return paxoskv.Internals(kv).Driver.Stats.Puts.Load() }
 
 // useAndUnlock checks that a lock is held, and unlocks it.
 func useAndUnlock(t testing.TB, kv *paxoskv.Store) func(*paxoskv.Lock, error) {
@@ -51,20 +50,22 @@ func useAndUnlock(t testing.TB, kv *paxoskv.Store) func(*paxoskv.Lock, error) {
 }
 
 func TestUnlockWakesOneWaiter(t *testing.T) {
+	t.Parallel()
 	const many = 100
 	ctx, kv := apptest.Context(t), startThree(t)[0]
 	first, err := kv.Lock(ctx, "lock")
 	require.NoError(t, err)
 	all := waiters(t, ctx, kv, 0, many, useAndUnlock(t, kv))
-	before := putsBegun()
+	before := putsBegun(kv)
 	first.Unlock()
 	all.Wait()
-	require.Less(t, putsBegun()-before, uint64(3*many))
+	require.Less(t, putsBegun(kv)-before, uint64(3*many))
 }
 
 // A canceled waiter blocks no other, whether or not it is at the head of the queue. A long queue
 // does not prevent the detection of a self-deadlock.
 func TestWaitQueueSkipsCanceledWaiters(t *testing.T) {
+	t.Parallel()
 	ctx, kv := apptest.Context(t), startThree(t)[0]
 	first, err := kv.Lock(ctx, "lock")
 	require.NoError(t, err)
@@ -119,8 +120,9 @@ func BenchmarkManyWaiters(b *testing.B) {
 }
 
 func TestLockReturnsErrNeverFreeImmediately(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
-	ctx, kv := apptest.Context(t), paxoskv.Default()
+	ctx, kv := apptest.Context(t), apptest.Handle(t, n)
 	_, err := kv.Put(ctx, "forever", 1)
 	require.NoError(t, err)
 	_, err = kv.Put(ctx, "as long as that", 2, paxoskv.TiedToKey("forever"))
@@ -155,7 +157,7 @@ func TestLockReturnsErrNeverFreeImmediately(t *testing.T) {
 	require.NoError(t, other.UnlockContext(ctx))
 
 	// Lock does wait for a key with a deadline or a tie to a process.
-	shortLived(t, ctx, "soon", 500*time.Millisecond, paxoskv.TiedToPID(apptest.Spawn(t, n).Self()))
+	shortLived(t, ctx, kv, "soon", 500*time.Millisecond, paxoskv.TiedToPID(apptest.Spawn(t, n).Self()))
 	later, err := kv.Lock(ctx, "soon")
 	require.NoError(t, err)
 	later.Unlock()
@@ -170,8 +172,8 @@ func TestLockReturnsErrNeverFreeImmediately(t *testing.T) {
 // TryLock's error has the holder's value, as set with WithValue. Each lock is released
 // independently.
 func TestTryLockReportsHolder(t *testing.T) {
-	apptest.Store(t)
-	ctx, kv := apptest.Context(t), paxoskv.Default()
+	t.Parallel()
+	ctx, kv := apptest.Context(t), apptest.Handle(t, apptest.Store(t))
 	first, err := kv.WithValue("10.0.0.1:9000").TryLock(ctx, "first")
 	require.NoError(t, err)
 	second, err := kv.WithValue(nil).TryLock(ctx, "second")
@@ -193,8 +195,9 @@ func TestTryLockReportsHolder(t *testing.T) {
 }
 
 func TestLockIsExclusiveWithIncreasingTokens(t *testing.T) {
-	apptest.Store(t)
-	ctx, kv := apptest.Context(t), paxoskv.Default()
+	t.Parallel()
+	n := apptest.Store(t)
+	ctx, kv := apptest.Context(t), apptest.Handle(t, n)
 	var (
 		wait    sync.WaitGroup
 		holders atomic.Int32

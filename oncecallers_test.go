@@ -16,6 +16,7 @@ import (
 
 // After an error, the next caller tries.
 func TestOnceGivesAllCallersOneResult(t *testing.T) {
+	t.Parallel()
 	ctx, stores := apptest.Context(t), startThree(t)
 	failed := errors.New("not today")
 	_, err := stores[0].Once(ctx, "schema", func(context.Context) (any, error) { return nil, failed })

@@ -14,8 +14,8 @@ import (
 )
 
 func TestDeletePrefixStaysWithinPrefixOfHandle(t *testing.T) {
-	apptest.Store(t)
-	kv, ctx, ok := paxoskv.Default(), apptest.Context(t), succeeding(t)
+	t.Parallel()
+	kv, ctx, ok := apptest.Handle(t, apptest.Store(t)), apptest.Context(t), succeeding(t)
 	for _, c := range []struct {
 		handle          *paxoskv.Store
 		inside, outside any
@@ -40,8 +40,9 @@ func TestDeletePrefixStaysWithinPrefixOfHandle(t *testing.T) {
 }
 
 func TestEmptyKeepsKeysOutsidePrefixOfHandle(t *testing.T) {
-	apptest.Node(t, app.NewWith(app.Options{Size: 1}, map[string]sup.BucketOptions{"jobs": {Emptiable: true}}))
-	kv, ctx, ok := paxoskv.Default().Bucket("jobs").Text(), apptest.Context(t), succeeding(t)
+	t.Parallel()
+	n := apptest.Node(t, app.NewWith(app.Options{Size: 1}, map[string]sup.BucketOptions{"jobs": {Emptiable: true}}))
+	kv, ctx, ok := apptest.Handle(t, n).Bucket("jobs").Text(), apptest.Context(t), succeeding(t)
 	require.NoError(t, kv.WaitForBucket(ctx))
 	ok(kv.Put(ctx, "tenant/a", 1))
 	other := ok(kv.Set(ctx, "other", 1))

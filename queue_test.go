@@ -3,7 +3,6 @@ package paxoskv_test
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -79,9 +78,7 @@ func TestLockIsFairAcrossNodes(t *testing.T) {
 // awaitQueued waits until a cluster of four nodes has n waiters, and their order is settled, or
 // until ctx ends.
 func awaitQueued(ctx context.Context, t *testing.T, c *paxoskvtest.Cluster, n int) {
-	for ctx.Err() == nil && storetest.WaitersOn(c, 0, 1, 2, 3) < n {
-		runtime.Gosched()
-	}
+	expect.Within(expect.Timeout, func() bool { return ctx.Err() != nil || storetest.WaitersOn(c, 0, 1, 2, 3) >= n })
 	queuedAt := time.Now().UnixMilli()
 	// Info queries every member, and connections keep the order of messages. So the first pass
 	// follows the reports to the coordinator, and the second follows its replies. Tickets from
@@ -97,6 +94,7 @@ func awaitQueued(ctx context.Context, t *testing.T, c *paxoskvtest.Cluster, n in
 
 // Some of the keys have the stopped node as their coordinator, and each has a waiter on it.
 func TestQueueContinuesWhenNodeStops(t *testing.T) {
+	t.Parallel()
 	c, ctx := storetest.WithSpare(t), apptest.Context(t)
 	stopped := 0
 	for !slices.Contains(c.Store(0).Cluster().Seats, c.Node(stopped).Name()) {
@@ -129,6 +127,7 @@ func TestQueueContinuesWhenNodeStops(t *testing.T) {
 // A waiter that has never put, because it found a queue, still detects a key that has become
 // permanent.
 func TestWaitersDetectPermanentKey(t *testing.T) {
+	t.Parallel()
 	c, ctx := storetest.WithSpare(t), apptest.Context(t)
 	first, err := c.Store(0).Lock(ctx, "lock")
 	require.NoError(t, err)

@@ -57,7 +57,8 @@ func TestConflictWithoutHolderHasZeroPidInEnvelope(t *testing.T) {
 }
 
 func TestCoreRecognizesKeysOfNames(t *testing.T) {
-	b := bucket.OfNode(paxoskvtest.Start(t, 1).Node(0)).Bucket(bucket.DefaultBucket)
+	t.Parallel()
+	b := bucket.OfNode(apptest.Cluster(t, 1).Node(0)).Bucket(bucket.DefaultBucket)
 	for _, c := range []struct {
 		key    any
 		isName bool

@@ -11,19 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
-	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
-
-// startFour starts three members and then a spare.
-func startFour(t testing.TB) []*paxoskv.Store {
-	t.Helper()
-	stores := startThree(t)
-	d, err := paxoskv.Start(apptest.Context(t), "d@127.0.0.1", paxoskv.Join("a@127.0.0.1"), paxoskv.Cookie("secret"))
-	require.NoError(t, err)
-	t.Cleanup(func() { d.Close() })
-	expect.Eventually(t, "it is connected to all members", func() bool { return len(d.Cluster().Members) == 3 })
-	return append(stores, d)
-}
 
 // putTied puts a key that is tied to the session. The key was just erased, and its tombstone may be
 // collected during the put, which can make the outcome indeterminate.
@@ -41,6 +29,7 @@ func putTied(t *testing.T, by *paxoskv.Store, key string, value int, session *pa
 // After a session is closed or a lock is released, the next put finds the key free on any node,
 // regardless of which nodes held and put it.
 func TestKeyIsFreeOnAllNodesAfterRelease(t *testing.T) {
+	t.Parallel()
 	ctx, stores := apptest.Context(t), startFour(t)
 	for i := range 5 * len(stores) * len(stores) {
 		home, other := stores[i%len(stores)], stores[i/len(stores)%len(stores)]
@@ -101,6 +90,7 @@ func BenchmarkNextHolder(b *testing.B) {
 
 // The session's other keys remain, and another holder's entry is never erased.
 func TestReleaseErasesOnlyTheGivenEntry(t *testing.T) {
+	t.Parallel()
 	ctx, stores := apptest.Context(t), startThree(t)
 	session, err := stores[0].NewSession(ctx)
 	require.NoError(t, err)

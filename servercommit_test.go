@@ -17,6 +17,7 @@ import (
 )
 
 func TestServersCommit(t *testing.T) {
+	t.Parallel()
 	cluster := apptest.Cluster(t, 2)
 	kv, ctx, actor := cluster.Store(0), apptest.Context(t), apptest.Spawn(t, cluster.Node(1))
 	servers := paxoskv.Servers{Node: cluster.Node(0).Name(), Timeout: expect.Timeout}
@@ -101,6 +102,7 @@ func (s *scriptedProposer) HandleCall(*gen.ServerProcess, gen.ServerFrom, etf.Te
 }
 
 func TestServersCommitIsSentOnce(t *testing.T) {
+	t.Parallel()
 	unknown, err := request.Seal(etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("bad_request"), []byte("expected {put, Key, Value, Opts}")}})
 	require.NoError(t, err)
 	n := apptest.Node(t)

@@ -26,6 +26,7 @@ func (s *fixedReply) HandleCall(*gen.ServerProcess, gen.ServerFrom, etf.Term) (e
 }
 
 func TestUnknownReplyToChangeIsIndeterminate(t *testing.T) {
+	t.Parallel()
 	n := apptest.Node(t)
 	p := apptest.Spawn(t, n)
 	errorOf := func(_ any, err error) error { return err }

@@ -43,6 +43,7 @@ func awaitText[M any](t *testing.T, a textActor) M {
 }
 
 func TestTextServersShareKeysWithOtherInterfaces(t *testing.T) {
+	t.Parallel()
 	a := startTextActor(t)
 	e := storetest.ResultOf(t, a.Process, a.Set("p/a", "1", paxoskv.TTL(time.Hour)))
 	e = storetest.ResultOf(t, a.Process, a.Swap(e, "2"))
@@ -75,6 +76,7 @@ func TestTextServersShareKeysWithOtherInterfaces(t *testing.T) {
 }
 
 func TestTextServersLockAndRegisterTextKeys(t *testing.T) {
+	t.Parallel()
 	a, ctx := startTextActor(t), apptest.Context(t)
 	rev := storetest.ResultOf(t, a.Process, a.Lock("lock", nil))
 	a.requireStored(t, "lock", a.NodeName())
@@ -97,6 +99,7 @@ func TestTextServersLockAndRegisterTextKeys(t *testing.T) {
 }
 
 func TestTextServersWatchTextKeys(t *testing.T) {
+	t.Parallel()
 	type subscribe = func(paxoskv.Servers, any) paxoskv.Request[struct{}]
 	for name, c := range map[string]struct{ watch, unwatch subscribe }{
 		"key":    {paxoskv.Servers.Watch, paxoskv.Servers.Unwatch},
@@ -123,6 +126,7 @@ func TestTextServersWatchTextKeys(t *testing.T) {
 
 // The second case is served by a relay on the actor's node.
 func TestTextServersReportLossOfTextKey(t *testing.T) {
+	t.Parallel()
 	a := startTextActor(t)
 	for key, tie := range map[string]paxoskv.PutOption{"held": paxoskv.TiedToPID(a.Self()), "leased": paxoskv.TTL(time.Hour)} {
 		storetest.ResultOf(t, a.Process, a.WatchLoss(storetest.ResultOf(t, a.Process, a.Put(key, "v", tie))))

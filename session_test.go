@@ -82,15 +82,14 @@ func TestKillInFailedInitErasesKey(t *testing.T) {
 // A session depends on its own node's connections. A node connected to one of three members cannot
 // start one, although it can put and get through that member.
 func TestSessionNeedsDirectQuorum(t *testing.T) {
-	names := []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"}
+	t.Parallel()
+	nodes, names := newNetwork(t), nodeNames[:3]
 	allowed := [][]string{{"*@127.0.0.1"}, names, names}
 	apptest.Stores(t, 3, func(i int) (*paxoskv.Store, error) {
-		return paxoskv.Start(apptest.Context(t), names[i], paxoskv.Join(names...), paxoskv.Cookie("secret"), paxoskv.Allow(allowed[i]...))
+		return nodes.tryStart(i, paxoskv.Allow(allowed[i]...))
 	})
-	d, err := paxoskv.Start(apptest.Context(t), "d@127.0.0.1", paxoskv.Join(names...), paxoskv.Cookie("secret"))
-	require.NoError(t, err)
-	defer d.Close()
-	_, err = d.Put(apptest.Context(t), "k", 1)
+	d := nodes.start(3)
+	_, err := d.Put(apptest.Context(t), "k", 1)
 	require.NoError(t, err)
 	short, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()

@@ -27,7 +27,8 @@ func lockAndUnlock(t *testing.T, l coord.SessionLock) {
 }
 
 // The request stalls between its check and its put, on each member and on a spare.
-func TestStalledRequestFailsOnlyAfterUnsessionLockItsSession(t *testing.T) {
+func TestStalledRequestFailsOnlyAfterUnlockByItsSession(t *testing.T) {
+	t.Parallel()
 	cluster, nodes := storetest.WithSpare(t), make([]*bucket.Bucket, 4)
 	for i := range nodes {
 		nodes[i] = bucket.OfNode(cluster.Node(i)).Bucket(bucket.DefaultBucket)

@@ -16,6 +16,7 @@ import (
 )
 
 func TestSetCreatesOrReplacesOnAnyNode(t *testing.T) {
+	t.Parallel()
 	c, ctx, ok := storetest.WithSpare(t), apptest.Context(t), succeeding(t)
 	for i := range 8 {
 		e := ok(c.Store(i%4).Set(ctx, "k", i))
@@ -28,8 +29,9 @@ func TestSetCreatesOrReplacesOnAnyNode(t *testing.T) {
 }
 
 func TestSetTakesNoKeyFromItsHolder(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
-	kv, ctx, ok := paxoskv.Default(), apptest.Context(t), succeeding(t)
+	kv, ctx, ok := apptest.Handle(t, n), apptest.Context(t), succeeding(t)
 	ok(kv.Put(ctx, "permanent", 1))
 	_, err := kv.Set(ctx, "permanent", 2)
 	require.ErrorIs(t, err, paxoskv.ErrRefused)
@@ -49,6 +51,7 @@ func TestSetTakesNoKeyFromItsHolder(t *testing.T) {
 }
 
 func TestDeleteKeyErasesAnyEntryOnAnyNode(t *testing.T) {
+	t.Parallel()
 	c, ctx, ok := storetest.WithSpare(t), apptest.Context(t), succeeding(t)
 	for i := range 4 {
 		ok(c.Store(i).Set(ctx, "k", 1))
@@ -70,8 +73,8 @@ func TestDeleteKeyErasesAnyEntryOnAnyNode(t *testing.T) {
 }
 
 func TestDeletePrefixErasesOnlyMutableKeys(t *testing.T) {
-	apptest.Store(t)
-	kv, ctx, ok := paxoskv.Default(), apptest.Context(t), succeeding(t)
+	t.Parallel()
+	kv, ctx, ok := apptest.Handle(t, apptest.Store(t)), apptest.Context(t), succeeding(t)
 	for i := range 200 {
 		ok(kv.Set(ctx, etf.Tuple{"job", i}, i))
 	}
@@ -91,6 +94,7 @@ func TestDeletePrefixErasesOnlyMutableKeys(t *testing.T) {
 
 // The spare has not learned the entry, so its put finds it.
 func TestSetOfUnknownKeyNeedsNoRead(t *testing.T) {
+	t.Parallel()
 	c, ctx, ok := storetest.WithSpare(t), apptest.Context(t), succeeding(t)
 	for _, node := range []int{0, 3} {
 		reads := &bucket.OfNode(c.Node(node)).Driver.Stats.Gets

@@ -109,6 +109,7 @@ func TestInvalidOptionsFailImmediately(t *testing.T) {
 
 // The error has the context's cause, and the next start can open the data directory.
 func TestStartCanBeCanceledAtAnyPoint(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for d := time.Duration(0); ; d += 25 * time.Millisecond {
 		ctx, cancel := context.WithTimeout(context.Background(), d)
@@ -218,6 +219,7 @@ func TestRejectedHandshakeBlocksBootstrap(t *testing.T) {
 }
 
 func TestTLSNodesWithFixedPortsAcceptOnlyEachOther(t *testing.T) {
+	t.Parallel()
 	authority := certs.New(t)
 	dir := authority.Issue(t.TempDir(), authority)
 	secure, err := dist.LoadTLS(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), filepath.Join(dir, "ca.pem"))
@@ -227,6 +229,7 @@ func TestTLSNodesWithFixedPortsAcceptOnlyEachOther(t *testing.T) {
 	all := discover.Static{{Name: "tls1@127.0.0.1", Address: address(0)}, {Name: "tls2@127.0.0.1", Address: address(1)}}
 	log := new(spawn.Logs)
 	options := []paxoskv.StartOption{paxoskv.Size(2), paxoskv.Cookie("secret"), paxoskv.Discover(all), paxoskv.TLS(secure),
+		paxoskv.NoEPMD(), paxoskv.Silence(expect.Silence),
 		paxoskv.Allow("tls*@127.0.0.1, tls*@127.0.0.2\n"), paxoskv.Logger(slog.New(slog.NewTextHandler(log, nil)))}
 	stores := apptest.Stores(t, 2, func(i int) (*paxoskv.Store, error) {
 		return paxoskv.Start(apptest.Context(t), all[i].Name, append(options[:len(options):len(options)], paxoskv.Listen(all[i].Address))...)
@@ -242,6 +245,6 @@ func TestTLSNodesWithFixedPortsAcceptOnlyEachOther(t *testing.T) {
 	require.NoError(t, err, "the port is encrypted")
 	require.NoError(t, conn.Close())
 
-	err = startUntilErrorHas(t, "tls1@127.0.0.1: ", "other@127.0.0.1", append(options[:4:4], paxoskv.Allow("*"), paxoskv.Listen("127.0.0.1:0"))...)
+	err = startUntilErrorHas(t, "tls1@127.0.0.1: ", "other@127.0.0.1", append(options[:6:6], paxoskv.Allow("*"), listenOnFreePort(t))...)
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
 }

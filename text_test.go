@@ -17,8 +17,8 @@ import (
 )
 
 func TestTextHandleStoresStringsAsBinaries(t *testing.T) {
-	apptest.Store(t)
-	plain, ctx, ok := paxoskv.Default(), apptest.Context(t), succeeding(t)
+	t.Parallel()
+	plain, ctx, ok := apptest.Handle(t, apptest.Store(t)), apptest.Context(t), succeeding(t)
 	text := plain.Text()
 	type server struct {
 		Host  string
@@ -39,8 +39,9 @@ func TestTextHandleStoresStringsAsBinaries(t *testing.T) {
 
 // Each call would miss the key, or return bytes, if it did not convert.
 func TestEveryCallOfATextHandleConverts(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
-	plain, ctx, ok := paxoskv.Default(), apptest.Context(t), succeeding(t)
+	plain, ctx, ok := apptest.Handle(t, n), apptest.Context(t), succeeding(t)
 	text := plain.WithPrefix("p/").Text().Bucket("PaxosKV").WithValue("address")
 	requireStored := func(key string, want any) {
 		t.Helper()
@@ -95,14 +96,16 @@ func TestEveryCallOfATextHandleConverts(t *testing.T) {
 }
 
 func TestNamedBytesAndStringsAreText(t *testing.T) {
+	t.Parallel()
 	type name string
 	t.Run("bytes", testNamedText[json.RawMessage])
 	t.Run("string", testNamedText[name])
 }
 
 func testNamedText[T ~string | ~[]byte](t *testing.T) {
-	apptest.Store(t)
-	text, ctx, ok := paxoskv.Default().Text(), apptest.Context(t), succeeding(t)
+	n := apptest.Store(t)
+	kv := apptest.Handle(t, n)
+	text, ctx, ok := kv.Text(), apptest.Context(t), succeeding(t)
 	const value = "é\xff"
 	ok(text.Set(ctx, T("p/set"), T(value)))
 	ok(text.Put(ctx, T("tied"), new(T(value)), paxoskv.TiedToKey(T("p/set"))))
@@ -110,7 +113,7 @@ func testNamedText[T ~string | ~[]byte](t *testing.T) {
 	_, err := text.WithValue(T(value)).Lock(ctx, T("lock"))
 	require.NoError(t, err)
 	for _, key := range []string{"p/set", "tied", "p/txn", "lock"} {
-		require.Equal(t, []byte(value), ok(paxoskv.Get(ctx, []byte(key))).Value)
+		require.Equal(t, []byte(value), ok(kv.Get(ctx, []byte(key))).Value)
 		got, err := paxoskv.As[T](text.Get(ctx, T(key)))
 		require.NoError(t, err)
 		require.Equal(t, T(value), got)
@@ -123,8 +126,8 @@ func testNamedText[T ~string | ~[]byte](t *testing.T) {
 
 // A text handle of release 0.4 stores named bytes as a list, as a plain handle does.
 func TestNamedBytesReadAndReplaceTheirList(t *testing.T) {
-	apptest.Store(t)
-	plain, ctx, ok := paxoskv.Default(), apptest.Context(t), succeeding(t)
+	t.Parallel()
+	plain, ctx, ok := apptest.Handle(t, apptest.Store(t)), apptest.Context(t), succeeding(t)
 	text, value := plain.Text(), json.RawMessage(`"é"`)
 	for key, replace := range map[string]func(){
 		"set": func() { ok(text.Set(ctx, "set", value)) },

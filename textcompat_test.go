@@ -38,7 +38,8 @@ type keyForms struct {
 }
 
 func startKeyForms(t *testing.T) keyForms {
-	actor, plain := apptest.Spawn(t, apptest.Store(t)), paxoskv.Default()
+	n := apptest.Store(t)
+	actor, plain := apptest.Spawn(t, n), apptest.Handle(t, n)
 	a := textActor{actor, paxoskv.Servers{Timeout: expect.Timeout}.Text(), plain}
 	return keyForms{a, apptest.Context(t), plain.Text(), succeeding(t), lease}
 }
@@ -63,6 +64,7 @@ func (f keyForms) value(n int) any { return f.ok(f.plain.Get(f.ctx, f.stored(n))
 func (f keyForms) count(t *testing.T) int { return storetest.Count(t, f.plain.Keys(f.ctx)) }
 
 func TestKeyFormsHaveOneWriteOnceValue(t *testing.T) {
+	t.Parallel()
 	eachKeyForm(t, func(t *testing.T, f keyForms) {
 		want := f.plant(1)
 		want.Key, want.Created = lease(1), false
@@ -88,6 +90,7 @@ func TestKeyFormsHaveOneWriteOnceValue(t *testing.T) {
 }
 
 func TestKeyFormsAreFoundAtAnyDepth(t *testing.T) {
+	t.Parallel()
 	f, ip := startKeyForms(t), net.IP{10, 0, 0, 7}
 	for i, key := range []any{ip, []net.IP{ip}, &net.IPNet{IP: ip}, map[int]any{1: &ip}, etf.Tuple{net.IP(nil)}} {
 		f.ok(f.plain.Put(f.ctx, key, i))
@@ -100,6 +103,7 @@ func TestKeyFormsAreFoundAtAnyDepth(t *testing.T) {
 }
 
 func TestKeyFormsAreChangedInPlace(t *testing.T) {
+	t.Parallel()
 	eachKeyForm(t, func(t *testing.T, f keyForms) {
 		ctx, text, hour := f.ctx, f.text, paxoskv.TTL(time.Hour)
 		f.plant(1, hour)
@@ -127,6 +131,7 @@ func TestKeyFormsAreChangedInPlace(t *testing.T) {
 }
 
 func TestKeyFormsAreChangedByServers(t *testing.T) {
+	t.Parallel()
 	eachKeyForm(t, func(t *testing.T, f keyForms) {
 		a, hour := f.textActor, paxoskv.TTL(time.Hour)
 		f.plant(1, hour)
@@ -154,6 +159,7 @@ func TestKeyFormsAreChangedByServers(t *testing.T) {
 }
 
 func TestKeyFormsInTransactions(t *testing.T) {
+	t.Parallel()
 	eachKeyForm(t, func(t *testing.T, f keyForms) {
 		for n, commit := range []func(*paxoskv.Txn) error{
 			func(tx *paxoskv.Txn) error { return tx.Commit(f.ctx) },
@@ -177,6 +183,7 @@ func TestKeyFormsInTransactions(t *testing.T) {
 }
 
 func TestKeyFormsHaveOneLockHolder(t *testing.T) {
+	t.Parallel()
 	eachKeyForm(t, func(t *testing.T, f keyForms) {
 		a := f.textActor
 		old, err := f.plain.Lock(f.ctx, f.stored())
@@ -211,6 +218,7 @@ func TestKeyFormsHaveOneLockHolder(t *testing.T) {
 }
 
 func TestKeyFormsOfNames(t *testing.T) {
+	t.Parallel()
 	eachKeyForm(t, func(t *testing.T, f keyForms) {
 		a := f.textActor
 		for _, unregister := range []func() error{
@@ -232,6 +240,7 @@ func TestKeyFormsOfNames(t *testing.T) {
 }
 
 func TestKeyFormsOfPrefixes(t *testing.T) {
+	t.Parallel()
 	f := startKeyForms(t)
 	a, some := f.textActor, f.text.WithPrefix(lease())
 	fill := func() {
@@ -265,6 +274,7 @@ func TestKeyFormsOfPrefixes(t *testing.T) {
 }
 
 func TestKeyFormsInPages(t *testing.T) {
+	t.Parallel()
 	f := startKeyForms(t)
 	for n := range 3 { // two of these values fill a page
 		f.ok(f.plain.Put(f.ctx, lease(n), make([]byte, 600<<10)))
@@ -280,6 +290,7 @@ func TestKeyFormsInPages(t *testing.T) {
 }
 
 func TestKeyFormsWithTwoEntries(t *testing.T) {
+	t.Parallel()
 	f := startKeyForms(t)
 	f.plant(1, paxoskv.Mutable())
 	f.ok(f.plain.Set(f.ctx, binaryLease(1), 2))
@@ -297,6 +308,7 @@ func TestKeyFormsWithTwoEntries(t *testing.T) {
 
 // A write that created the list form again could succeed beside one that creates the binary form.
 func TestKeyFormsWhileTheListFormIsErased(t *testing.T) {
+	t.Parallel()
 	f := startKeyForms(t)
 	writes := []func(key any) error{
 		func(key any) error { _, err := f.text.Set(f.ctx, key, 2); return err },

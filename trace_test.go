@@ -100,6 +100,7 @@ func (s *pathSpan) SetAttributes(all ...attribute.KeyValue) {
 
 func TestEachChangeHasSpan(t *testing.T) {
 	parts.Long(t)
+	t.Parallel()
 	spans := pathProvider{ended: make(chan string, 1000)}
 	kv := startThree(t, paxoskv.Traces(spans))[0]
 	ctx, ok := apptest.Context(t), succeeding(t)

@@ -20,6 +20,7 @@ import (
 )
 
 func TestTxnAppliesAllWritesOrNone(t *testing.T) {
+	t.Parallel()
 	c, ctx, ok := storetest.WithSpare(t), apptest.Context(t), succeeding(t)
 	for node := range 4 {
 		kv, other := c.Store(node), c.Store((node+1)%4)
@@ -57,8 +58,9 @@ func TestTxnAppliesAllWritesOrNone(t *testing.T) {
 }
 
 func TestTxnIsRefusedBeforeAnythingIsWritten(t *testing.T) {
-	apptest.Store(t)
-	kv, ctx, ok := paxoskv.Default(), apptest.Context(t), succeeding(t)
+	t.Parallel()
+	n := apptest.Store(t)
+	kv, ctx, ok := apptest.Handle(t, n), apptest.Context(t), succeeding(t)
 	fixed, before := ok(kv.Put(ctx, "fixed", 1)), ok(kv.Set(ctx, "a", 1))
 	ok(kv.Set(ctx, "large", make([]byte, 1500<<10)))
 	withSteps := func(n int) *paxoskv.Txn {
@@ -91,8 +93,8 @@ func TestTxnIsRefusedBeforeAnythingIsWritten(t *testing.T) {
 }
 
 func TestTextTxnUsesBinaries(t *testing.T) {
-	apptest.Store(t)
-	kv, ctx, ok := paxoskv.Default(), apptest.Context(t), succeeding(t)
+	t.Parallel()
+	kv, ctx, ok := apptest.Handle(t, apptest.Store(t)), apptest.Context(t), succeeding(t)
 	require.NoError(t, kv.Text().Transact(ctx, []any{"a"}, func(tx *paxoskv.Txn, _ []paxoskv.Entry) error {
 		tx.Set("a", "x").Set("number", 1)
 		return nil
@@ -147,8 +149,8 @@ func TestConcurrentTransfersLoseNothing(t *testing.T) {
 }
 
 func TestTransactReturnsErrorsOfItsFunction(t *testing.T) {
-	apptest.Store(t)
-	kv, ctx := paxoskv.Default(), apptest.Context(t)
+	t.Parallel()
+	kv, ctx := apptest.Handle(t, apptest.Store(t)), apptest.Context(t)
 	errOwn := errors.New("insufficient funds")
 	require.Equal(t, errOwn, kv.Transact(ctx, []any{"a", "b"}, func(tx *paxoskv.Txn, _ []paxoskv.Entry) error {
 		require.ErrorIs(t, tx.Set("a", 1).Commit(ctx), paxoskv.ErrInvalidValue)

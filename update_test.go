@@ -48,6 +48,7 @@ func requireErasedSoon(t *testing.T, kv *paxoskv.Store, key any) {
 
 func TestChanges(t *testing.T) {
 	parts.Long(t)
+	t.Parallel()
 	c := apptest.ClusterWith(t, 3, paxoskvtest.Options{Buckets: map[string]sup.BucketOptions{"emptiable": {Emptiable: true}}})
 	for _, bucket := range []string{"PaxosKV", "emptiable"} {
 		for name, test := range map[string]func(t *testing.T, a, b *paxoskv.Store){
@@ -218,7 +219,7 @@ func TestContendedUpdatesAreExactAndFair(t *testing.T) {
 
 func TestUpdatesKeepMemoryLevel(t *testing.T) {
 	parts.Long(t)
-	kv := paxoskvtest.Start(t, 1).Store(0) // make bench measures three nodes
+	kv := apptest.Cluster(t, 1).Store(0) // make bench measures three nodes
 	heapAfter := func(updates int) int64 {
 		for range updates {
 			succeeding(t)(kv.Update(t.Context(), "counter", increment))
@@ -236,6 +237,7 @@ func TestUpdatesKeepMemoryLevel(t *testing.T) {
 
 func TestSwappedEntrySurvivesRestart(t *testing.T) {
 	parts.Long(t)
+	t.Parallel()
 	o := paxoskvtest.Options{}
 	o.Store.DataDir = t.TempDir()
 	c := apptest.ClusterWith(t, 3, o)
@@ -253,6 +255,7 @@ func TestSwappedEntrySurvivesRestart(t *testing.T) {
 
 func TestLockSetKeepsLock(t *testing.T) {
 	parts.Long(t)
+	t.Parallel()
 	c := apptest.Cluster(t, 3)
 	ctx, ok, a, b := t.Context(), succeeding(t), c.Store(0), c.Store(1)
 	l, err := a.Lock(ctx, "lock")

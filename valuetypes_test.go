@@ -13,8 +13,9 @@ import (
 )
 
 func TestEveryWriteReadsBackAsItsType(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
-	kv, ctx, ok := paxoskv.Default(), apptest.Context(t), succeeding(t)
+	kv, ctx, ok := apptest.Handle(t, n), apptest.Context(t), succeeding(t)
 	type wallet struct {
 		Balance big.Int
 		Err     error

@@ -16,12 +16,14 @@ import (
 
 // Both Watch and WatchAll report the entries of a key, with all their options.
 func TestWatchReportsEntriesWithTheirTies(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
+	kv := apptest.Handle(t, n)
 	ctx := apptest.Context(t)
 	key := etf.Tuple{etf.Atom("lock"), 1}
-	one, err := paxoskv.Watch(ctx, key)
+	one, err := kv.Watch(ctx, key)
 	require.NoError(t, err)
-	all, err := paxoskv.Default().WatchAll(ctx)
+	all, err := kv.WatchAll(ctx)
 	require.NoError(t, err)
 	both := func(what string) paxoskv.Event {
 		e := expect.Receive(t, what, one)
@@ -30,12 +32,12 @@ func TestWatchReportsEntriesWithTheirTies(t *testing.T) {
 	}
 	require.Equal(t, paxoskv.Event{Kind: paxoskv.Current}, both("nothing is there"))
 
-	_, err = paxoskv.Put(ctx, "other", 0)
+	_, err = kv.Put(ctx, "other", 0)
 	require.NoError(t, err)
 	require.Equal(t, "other", expect.Receive(t, "another key", all).Key)
 	owner := apptest.Spawn(t, n)
 	until := time.UnixMilli(time.Now().Add(time.Hour).UnixMilli())
-	first, err := paxoskv.Put(ctx, key, etf.Map{"a": 1}, paxoskv.TiedToPID(owner.Self()), paxoskv.TiedToNode(n.Name()),
+	first, err := kv.Put(ctx, key, etf.Map{"a": 1}, paxoskv.TiedToPID(owner.Self()), paxoskv.TiedToNode(n.Name()),
 		paxoskv.TiedToKey("other"), paxoskv.Until(until))
 	require.NoError(t, err)
 	require.Equal(t, paxoskv.Event{Kind: paxoskv.Chosen, Entry: paxoskv.Entry{Key: key, Rev: first.Rev, Since: first.Rev, Value: first.Value, Raw: first.Raw,
@@ -44,14 +46,14 @@ func TestWatchReportsEntriesWithTheirTies(t *testing.T) {
 
 	owner.Kill()
 	require.Equal(t, paxoskv.Event{Kind: paxoskv.Erased, Entry: paxoskv.Entry{Key: key, Rev: first.Rev}}, both("it is erased"))
-	second, err := paxoskv.Put(ctx, key, 2)
+	second, err := kv.Put(ctx, key, 2)
 	require.NoError(t, err)
 	e := both("it is chosen again")
 	require.Equal(t, second.Rev, e.Rev)
 	require.True(t, first.Rev.Compare(second.Rev) < 0)
 
 	// A later watch first gets the current entry.
-	late, err := paxoskv.Watch(ctx, key)
+	late, err := kv.Watch(ctx, key)
 	require.NoError(t, err)
 	require.Equal(t, e, expect.Receive(t, "what holds", late))
 	require.Equal(t, paxoskv.Current, expect.Receive(t, "the end of it", late).Kind)
@@ -73,14 +75,16 @@ func TestWatchClosesWithContextOrNode(t *testing.T) {
 
 // A receiver that does not read delays no other caller.
 func TestSlowWatcherGetsMissed(t *testing.T) {
-	apptest.Store(t)
+	t.Parallel()
+	n := apptest.Store(t)
+	kv := apptest.Handle(t, n)
 	ctx := apptest.Context(t)
-	all, err := paxoskv.Default().WatchAll(ctx)
+	all, err := kv.WatchAll(ctx)
 	require.NoError(t, err)
 	require.Equal(t, paxoskv.Current, expect.Receive(t, "nothing is there", all).Kind)
 	const keys = 5000
 	for i := range keys {
-		_, err := paxoskv.Put(ctx, i, i)
+		_, err := kv.Put(ctx, i, i)
 		require.NoError(t, err)
 	}
 	missed, told := 0, make(map[any]bool)
@@ -119,7 +123,7 @@ func TestWhileCanceledOnErasureOrClose(t *testing.T) {
 	owner.Kill()
 	require.ErrorIs(t, expect.Receive(t, "the loss", over), paxoskv.ErrErased)
 
-	until := shortLived(t, ctx, "u", 20*time.Millisecond)
+	until := shortLived(t, ctx, paxoskv.Default(), "u", 20*time.Millisecond)
 	require.ErrorIs(t, expect.Receive(t, "the loss", lost(ctx, paxoskv.Default(), until)), paxoskv.ErrErased)
 
 	short, cancel := context.WithCancelCause(ctx)
@@ -138,16 +142,18 @@ func TestWhileCanceledOnErasureOrClose(t *testing.T) {
 // A process that repeats its put finds that it already holds the key, and is notified of the later
 // erasure.
 func TestWhileWorksAfterRepeatedPut(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
+	kv := apptest.Handle(t, n)
 	ctx := apptest.Context(t)
 	owner, other := apptest.Spawn(t, n), apptest.Spawn(t, n).Self()
-	first, err := paxoskv.Put(ctx, "k", 1, paxoskv.TiedToPID(owner.Self()))
+	first, err := kv.Put(ctx, "k", 1, paxoskv.TiedToPID(owner.Self()))
 	require.NoError(t, err)
 	require.True(t, first.Created)
-	again, err := paxoskv.Put(ctx, "k", 1, paxoskv.TiedToPID(owner.Self()))
+	again, err := kv.Put(ctx, "k", 1, paxoskv.TiedToPID(owner.Self()))
 	require.NoError(t, err)
 	require.False(t, again.Created)
-	got, err := paxoskv.Get(ctx, "k")
+	got, err := kv.Get(ctx, "k")
 	require.NoError(t, err)
 	for _, r := range []paxoskv.Entry{first, again, got} {
 		require.Equal(t, first.Rev, r.Rev)
@@ -155,16 +161,16 @@ func TestWhileWorksAfterRepeatedPut(t *testing.T) {
 		require.True(t, r.HeldBy(owner.Self()))
 		require.False(t, r.HeldBy(other))
 	}
-	over := lost(ctx, paxoskv.Default(), again)
+	over := lost(ctx, kv, again)
 	owner.Kill()
 	require.ErrorIs(t, expect.Receive(t, "the loss", over), paxoskv.ErrErased)
 }
 
 // shortLived puts a key with a deadline after d, or later if the put takes that long.
-func shortLived(t *testing.T, ctx context.Context, key any, d time.Duration, opts ...paxoskv.PutOption) paxoskv.Entry {
+func shortLived(t *testing.T, ctx context.Context, kv *paxoskv.Store, key any, d time.Duration, opts ...paxoskv.PutOption) paxoskv.Entry {
 	t.Helper()
 	for ; ; d *= 2 {
-		res, err := paxoskv.Put(ctx, key, 1, append(opts, paxoskv.Until(time.Now().Add(d)))...)
+		res, err := kv.Put(ctx, key, 1, append(opts, paxoskv.Until(time.Now().Add(d)))...)
 		if errors.Is(err, paxoskv.ErrInvalidValue) && d < expect.Timeout {
 			continue
 		}

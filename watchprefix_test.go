@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // keysUntilCurrent returns the keys that a watch reports before Current.
@@ -27,8 +28,8 @@ func keysUntilCurrent(t *testing.T, events <-chan paxoskv.Event) (keys []string)
 }
 
 func TestPrefixWatchSelectsTheKeysOfTermPrefix(t *testing.T) {
-	apptest.Store(t)
-	ctx, kv := apptest.Context(t), paxoskv.Default()
+	t.Parallel()
+	ctx, kv := apptest.Context(t), apptest.Handle(t, apptest.Store(t))
 	var keys []any
 	for text := range strings.FieldsSeq(`a ab 1 [] "a" "ab" "b" [97,1000] [97,a] [97|a] [97,98|c] {} {a} {a,1} {ab} <<>> <<"a">> <<"ab">>`) {
 		key, err := term.Parse(text)
@@ -67,6 +68,7 @@ func TestPrefixWatchSelectsTheKeysOfTermPrefix(t *testing.T) {
 
 // Each of n watchers has one key at the start, and gets one more.
 func TestPrefixWatchersDoNotPayForOtherKeys(t *testing.T) {
+	parts.Long(t)
 	apptest.Store(t)
 	kv := paxoskv.Default()
 	allocated := func(n int) uint64 {

@@ -26,6 +26,7 @@ func (*exchanger) HandleCall(p *gen.ServerProcess, _ gen.ServerFrom, request etf
 }
 
 func TestEntitiesWorkOnEveryKindOfNode(t *testing.T) {
+	t.Parallel()
 	onEveryKind(t, func(t *testing.T, k kind) {
 		exchangers := entity.Kind{Name: "exchangers", Actor: new(exchanger)}
 		var nodes []host

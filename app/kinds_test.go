@@ -44,7 +44,7 @@ var (
 	}}
 	rawKind = kind{"dist.Start", func(name string, port uint16, o node.Options) (node.Node, error) {
 		_, n, err := dist.Start(context.Background(), name, o, dist.Options{Cookie: cookie, EPMD: dist.EPMD{Off: true},
-			Listen: fmt.Sprint("127.0.0.1:", port), Log: slog.New(slog.DiscardHandler)})
+			Listen: fmt.Sprint("127.0.0.1:", port), Silence: expect.Silence, Log: slog.New(slog.DiscardHandler)})
 		return n, err
 	}}
 	dropInKind = kind{"dist.StartNode", func(name string, port uint16, o node.Options) (node.Node, error) {

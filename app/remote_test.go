@@ -25,6 +25,7 @@ func (*server) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, m etf.Term) (e
 }
 
 func TestRemoteCallWorksOutsideActors(t *testing.T) {
+	t.Parallel()
 	n := apptest.Node(t)
 	_, err := n.Spawn("s", gen.ProcessOptions{}, &server{})
 	require.NoError(t, err)

@@ -40,7 +40,9 @@ func failed(reason any) etf.Term { return tuple{atom("error"), reason} }
 func withoutQuorum(t *testing.T) node.Node {
 	t.Helper()
 	n := apptest.Node(t, app.New(app.Options{Size: 3}))
-	require.NoError(t, paxoskv.Default().WaitForBucket(apptest.Context(t)))
+	kv, err := paxoskv.Of(n)
+	require.NoError(t, err)
+	require.NoError(t, kv.WaitForBucket(apptest.Context(t)))
 	return n
 }
 
@@ -59,6 +61,7 @@ func requireBadRequest(t *testing.T, reply etf.Term) {
 
 // Every server replies to a malformed request with bad_request.
 func TestMalformedCallsGetBadRequest(t *testing.T) {
+	t.Parallel()
 	a := apptest.Spawn(t, apptest.Store(t))
 	for server, requests := range map[string]map[string]any{
 		toProposer: requesttest.Bucket(), toLearner: requesttest.Bucket(), driver.ClusterName: requesttest.Cluster(),
@@ -143,6 +146,7 @@ func TestEachRequestGetsItsReply(t *testing.T) {
 }
 
 func TestNoQuorumReplyPrecedesCallerTimeout(t *testing.T) {
+	t.Parallel()
 	a := apptest.Spawn(t, withoutQuorum(t))
 	for name, opts := range map[string]list{
 		"return": {tuple{atom("no_quorum"), atom("return")}},
@@ -191,6 +195,7 @@ func TestBucketRepliesWithoutClusterService(t *testing.T) {
 }
 
 func TestActorListsKeysAndQueriesMemberState(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
 	a := apptest.Spawn(t, n)
 	keys := func(opts ...etf.Term) tuple {

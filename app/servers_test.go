@@ -82,6 +82,7 @@ func awkward() []any {
 }
 
 func TestRequestsAndEventsKeepKeysAndValues(t *testing.T) {
+	t.Parallel()
 	onEveryRoute(t, func(t *testing.T, c client) {
 		storetest.ResultOf(t, c.Process, c.WatchAll())
 		require.Equal(t, paxoskv.MessageEvent{Bucket: "PaxosKV", Event: paxoskv.Event{Kind: paxoskv.Current}}, c.next(t))
@@ -115,6 +116,7 @@ func TestRequestsAndEventsKeepKeysAndValues(t *testing.T) {
 }
 
 func TestRequestsListAndWatchPrefixes(t *testing.T) {
+	t.Parallel()
 	onEveryRoute(t, func(t *testing.T, c client) {
 		event := func(kind paxoskv.EventKind, key string) {
 			t.Helper()
@@ -193,6 +195,7 @@ func swapsAndDeletes(t *testing.T, c client) {
 }
 
 func TestRequestsTieWatchAndRelease(t *testing.T) {
+	t.Parallel()
 	onEveryRoute(t, func(t *testing.T, c client) {
 		owner, until := apptest.Spawn(t, c.server), time.UnixMilli(time.Now().Add(time.Hour).UnixMilli())
 		storetest.ResultOf(t, c.Process, c.Put("anchor", 1, paxoskv.TiedToPID(owner.Self())))
@@ -223,6 +226,7 @@ func TestRequestsTieWatchAndRelease(t *testing.T) {
 }
 
 func TestRequestsOfClusterAndBuckets(t *testing.T) {
+	t.Parallel()
 	onEveryRoute(t, func(t *testing.T, c client) {
 		require.Equal(t, c.kv.Cluster(), storetest.ResultOf(t, c.Process, c.Cluster()))
 		storetest.ResultOf(t, c.Process, c.Resize(1))
@@ -251,6 +255,7 @@ func TestRequestsOfClusterAndBuckets(t *testing.T) {
 }
 
 func TestRequestsLockAndRegister(t *testing.T) {
+	t.Parallel()
 	onEveryRoute(t, func(t *testing.T, c client) {
 		first := storetest.ResultOf(t, c.Process, c.Lock("lock", "mine"))
 		require.Equal(t, "mine", storetest.ResultOf(t, c.Process, c.Get("lock")).Value)
@@ -327,6 +332,7 @@ func (s *scripted) HandleCall(*gen.ServerProcess, gen.ServerFrom, etf.Term) (etf
 
 func TestRequestWithoutProperReplyFails(t *testing.T) {
 	parts.Long(t)
+	t.Parallel()
 	h := rawKind.host(t)
 	c := client{Actor: apptest.Spawn(t, h)}
 	put := func(bucket string, timeout time.Duration, s *scripted) error {
@@ -361,6 +367,7 @@ func (i *initializer) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.Ser
 }
 
 func TestSubscribingWorksInInit(t *testing.T) {
+	t.Parallel()
 	onEveryRoute(t, func(t *testing.T, c client) {
 		for _, subscribe := range []func(*gen.ServerProcess) error{
 			func(p *gen.ServerProcess) error {
@@ -386,6 +393,7 @@ func TestSubscribingWorksInInit(t *testing.T) {
 }
 
 func TestRemoteSubscriberLearnsOfDisconnection(t *testing.T) {
+	t.Parallel()
 	onEveryKind(t, func(t *testing.T, k kind) {
 		server, caller := k.host(t, app.New(app.Options{Size: 1})), k.host(t)
 		server.store(t)

@@ -21,6 +21,7 @@ import (
 
 func TestStoreKeepsExactTermsOnStartNode(t *testing.T) {
 	parts.Long(t)
+	t.Parallel()
 	start := func(name string, apps ...gen.ApplicationBehavior) node.Node {
 		n, err := dist.StartNode(name+"@127.0.0.1", "secret", node.Options{StaticRoutesOnly: true, Applications: apps})
 		require.NoError(t, err)

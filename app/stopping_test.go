@@ -92,6 +92,7 @@ func await[M any](t *testing.T, c client) M {
 }
 
 func TestStoppingBucketStopsOnlyThatBucket(t *testing.T) {
+	t.Parallel()
 	exit := func(p gen.Process, reason string) func() { return func() { _ = p.Exit(reason) } }
 	inApp := func(t *testing.T, h host, child gen.ProcessBehavior) func() {
 		p := h.loadAndStart(t, apptest.Application("user", child))
@@ -173,6 +174,7 @@ func TestStoppingDefaultBucketFailsCallsInFlight(t *testing.T) {
 }
 
 func TestApplicationStopsAndStartsOnRunningNode(t *testing.T) {
+	t.Parallel()
 	onEveryKind(t, func(t *testing.T, k kind) {
 		h, ctx := k.host(t), apptest.Context(t)
 		running := h.loadAndStart(t, app.New(app.Options{Size: 1, DataDir: t.TempDir()}))
@@ -205,6 +207,7 @@ func TestApplicationStopsAndStartsOnRunningNode(t *testing.T) {
 }
 
 func TestMembersContinueWithoutStoppedStore(t *testing.T) {
+	t.Parallel()
 	onEveryKind(t, func(t *testing.T, k kind) {
 		ctx, last := apptest.Context(t), k.host(t)
 		running := last.loadAndStart(t, app.New(app.Options{}))
@@ -246,6 +249,7 @@ func TestMembersContinueWithoutStoppedStore(t *testing.T) {
 // As in OTP, only a permanent application takes its node with it.
 func TestStoreFailureStopsNodeOnlyIfPermanent(t *testing.T) {
 	parts.Long(t)
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	temporary, permanent := rawKind.host(t, app.New(app.Options{DataDir: file})), rawKind.host(t)
@@ -276,6 +280,7 @@ func TestOwnedNodeStopsWithItsStore(t *testing.T) {
 
 func TestSpareReplacesStoppedStore(t *testing.T) {
 	parts.Long(t)
+	t.Parallel()
 	timing := paxos.DefaultTiming
 	timing.Replace = 200
 	store := func() gen.ApplicationBehavior {
@@ -304,6 +309,7 @@ func TestSpareReplacesStoppedStore(t *testing.T) {
 
 // A member of a released version learns of the stop only from a closed connection.
 func TestStoppedStoreDisconnectsOldMember(t *testing.T) {
+	t.Parallel()
 	h, old := rawKind.host(t), rawKind.host(t)
 	running := h.loadAndStart(t, app.New(app.Options{}))
 	old.spawn(t, driver.ClusterName, &scripted{reply: failed(tuple{atom("bad_request"), []byte("?")})})

@@ -18,6 +18,7 @@ import (
 )
 
 func TestBucketSupervisorIsRegistered(t *testing.T) {
+	t.Parallel()
 	onEveryKind(t, func(t *testing.T, k kind) {
 		h := k.host(t, app.NewWith(app.Options{Size: 1}, map[string]sup.BucketOptions{"jobs": {SupervisorName: "my.jobs"}}))
 		has := func(p gen.Process, name string) bool { return h.ProcessByName(name) == p }
@@ -51,6 +52,7 @@ func TestBucketSupervisorIsRegistered(t *testing.T) {
 }
 
 func TestBucketsStartUnderSimpleOneForOne(t *testing.T) {
+	t.Parallel()
 	onEveryKind(t, func(t *testing.T, k kind) {
 		h, ctx := k.host(t, app.New(app.Options{Size: 1})), apptest.Context(t)
 		tree := &userTree{strategy: gen.SupervisorStrategySimpleOneForOne, children: []gen.SupervisorChildSpec{{Name: "bucket", Child: sup.Bucket("")}}}
@@ -84,6 +86,7 @@ func TestBucketsStartUnderSimpleOneForOne(t *testing.T) {
 }
 
 func TestQuorumSubscribersSurviveRestartOfService(t *testing.T) {
+	t.Parallel()
 	onEveryKind(t, func(t *testing.T, k kind) {
 		a, b, caller := k.host(t, app.New(app.Options{Size: 2})), k.host(t, app.New(app.Options{Size: 2})), k.host(t)
 		caller.connect(t, a)
@@ -110,6 +113,7 @@ func TestQuorumSubscribersSurviveRestartOfService(t *testing.T) {
 // A process that is busy when the quorum changes or its watch closes still receives the message.
 func TestLastMessagesWaitForFullMailbox(t *testing.T) {
 	parts.Long(t)
+	t.Parallel()
 	n := apptest.Store(t)
 	s := &sleeper{wake: make(chan struct{}), got: make(chan etf.Term, 100)}
 	p, err := n.Spawn("", gen.ProcessOptions{MailboxSize: 1}, s)

@@ -33,6 +33,7 @@ var orderedStockKind = kind{stockKind.name, func(name string, port uint16, o nod
 }}
 
 func TestErlangInspectsServersAndSupervisors(t *testing.T) {
+	t.Parallel()
 	beam.Need(t, beam.Erlang)
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		for _, k := range []kind{orderedStockKind, rawKind, dropInKind} {
@@ -84,6 +85,7 @@ func inspect(e *beam.Node) {
 
 func TestSystemMessageStopsServer(t *testing.T) {
 	parts.Long(t)
+	t.Parallel()
 	n := apptest.Store(t)
 	a, server := apptest.Spawn(t, n), n.ProcessByName(toProposer)
 	ref := a.MakeRef()

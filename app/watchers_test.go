@@ -26,7 +26,9 @@ func revOf(e paxoskv.Entry) etf.Term {
 
 // A process can watch one key or all keys.
 func TestWatcherGetsEventsUntilUnsubscribed(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
+	kv := apptest.Handle(t, n)
 	ctx := apptest.Context(t)
 	a, b, owner := apptest.Spawn(t, n), apptest.Spawn(t, n), apptest.Spawn(t, n)
 	ask := func(request ...etf.Term) {
@@ -42,7 +44,7 @@ func TestWatcherGetsEventsUntilUnsubscribed(t *testing.T) {
 	hears(a, tuple{atom("current"), atom("k")})
 	hears(b, atom("current"))
 
-	r, err := paxoskv.Put(ctx, atom("k"), atom("v"), paxoskv.TiedToPID(owner.Self()))
+	r, err := kv.Put(ctx, atom("k"), atom("v"), paxoskv.TiedToPID(owner.Self()))
 	require.NoError(t, err)
 	chosen := tuple{atom("chosen"), atom("k"), revOf(r), atom("v"), list{tuple{atom("pid"), owner.Self()}}}
 	hears(a, chosen)
@@ -60,7 +62,7 @@ func TestWatcherGetsEventsUntilUnsubscribed(t *testing.T) {
 	ask(atom("unwatch"), a.Self(), atom("k"))
 	ask(atom("unwatch"), b.Self())
 	expect.Eventually(t, "they are forgotten", func() bool { return len(service()) == 0 })
-	_, err = paxoskv.Put(ctx, atom("k"), atom("w"))
+	_, err = kv.Put(ctx, atom("k"), atom("w"))
 	require.NoError(t, err)
 	a.RequireNoMessage(t)
 	b.RequireNoMessage(t)
@@ -71,6 +73,7 @@ func TestWatcherGetsEventsUntilUnsubscribed(t *testing.T) {
 
 // A watcher that exits is removed. When the learner exits, the watchers are notified.
 func TestWatchStopsWhenWatcherOrLearnerExits(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
 	a, b := apptest.Spawn(t, n), apptest.Spawn(t, n)
 	for _, x := range []*apptest.Actor{a, b} {
@@ -112,9 +115,11 @@ func (s *sleeper) HandleDirect(*gen.ServerProcess, etf.Ref, any) (any, gen.Direc
 // A watcher with a full mailbox delays no other process. It gets missed, and then the current
 // state.
 func TestWatcherWithFullMailboxGetsMissed(t *testing.T) {
+	t.Parallel()
 	log.SetOutput(io.Discard) // the ergo runtime logs each message that finds the mailbox full
 	t.Cleanup(func() { log.SetOutput(os.Stderr) })
 	n := apptest.Store(t)
+	kv := apptest.Handle(t, n)
 	ctx := apptest.Context(t)
 	s := &sleeper{wake: make(chan struct{}), got: make(chan etf.Term, 1<<16)}
 	p, err := n.Spawn("", gen.ProcessOptions{MailboxSize: 10}, s)
@@ -125,7 +130,7 @@ func TestWatcherWithFullMailboxGetsMissed(t *testing.T) {
 	require.Equal(t, atom("current"), expect.Receive(t, "a message", s.got).(tuple)[2])
 	const keys = 3000
 	for i := range keys {
-		_, err := paxoskv.Put(ctx, i, i)
+		_, err := kv.Put(ctx, i, i)
 		require.NoError(t, err)
 	}
 	close(s.wake)
@@ -154,11 +159,13 @@ func TestWatcherWithFullMailboxGetsMissed(t *testing.T) {
 // A holder gets one message when its entry is erased or the learner exits, unless it has
 // unsubscribed.
 func TestHolderNotifiedOnceOfLoss(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
+	kv := apptest.Handle(t, n)
 	ctx := apptest.Context(t)
 	a, owner := apptest.Spawn(t, n), apptest.Spawn(t, n)
 	put := func(key any) etf.Term {
-		r, err := paxoskv.Put(ctx, key, 1, paxoskv.TiedToPID(owner.Self()))
+		r, err := kv.Put(ctx, key, 1, paxoskv.TiedToPID(owner.Self()))
 		require.NoError(t, err)
 		return revOf(r)
 	}

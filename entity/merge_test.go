@@ -38,6 +38,7 @@ func (*erasingKeeper) HandleCast(p *gen.ServerProcess, _ etf.Term) gen.ServerSta
 }
 
 func TestSaveKeepsUnknownFieldsUntilErase(t *testing.T) {
+	t.Parallel()
 	f := start(t, 1, entity.Kind{Actor: new(erasingKeeper)})
 	f.plantState(`#{'Balance'=>5,refund=>1}`)
 	for range 2 {
@@ -50,6 +51,7 @@ func TestSaveKeepsUnknownFieldsUntilErase(t *testing.T) {
 }
 
 func TestHandlerKeepsUnknownFieldsUntilVersionRises(t *testing.T) {
+	t.Parallel()
 	for version, kept := range []string{",refund=>1", ""} {
 		n := startNotes(t, uint64(version))
 		n.plantState(`#{'__struct__'=>m,text=>"plain",next=>[],extra=>[],refund=>1}`)
@@ -60,6 +62,7 @@ func TestHandlerKeepsUnknownFieldsUntilVersionRises(t *testing.T) {
 }
 
 func TestStateWithBinaryKeysLoadsAndKeepsThem(t *testing.T) {
+	t.Parallel()
 	n := startNotes(t, 0)
 	n.plantState(`#{<<"text">>=><<"json">>,<<"refund">>=>1}`)
 	require.Equal(t, "json", n.text())
@@ -68,6 +71,7 @@ func TestStateWithBinaryKeysLoadsAndKeepsThem(t *testing.T) {
 }
 
 func TestUnmergedSaveSucceedsAndIsReported(t *testing.T) {
+	t.Parallel()
 	n, half := startNotes(t, 0), strings.Repeat("x", noteLimit/2)
 	for range 2 {
 		n.plantState(`#{unknown=>"` + half + `"}`)

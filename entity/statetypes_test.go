@@ -43,6 +43,7 @@ func (*keeper[T]) HandleCall(p *gen.ServerProcess, _ gen.ServerFrom, request etf
 }
 
 func TestEntityStartsAfterEverySave(t *testing.T) {
+	t.Parallel()
 	f := start(t, 1, entity.Kind{Actor: new(keeper[wallet])})
 	want := wallet{Balance: *big.NewInt(7)}
 	require.NoError(t, f.send(0, "a", want))
@@ -56,6 +57,7 @@ func TestEntityStartsAfterEverySave(t *testing.T) {
 }
 
 func TestStateMayBeLoadedAsAnotherType(t *testing.T) {
+	t.Parallel()
 	type concrete struct{ Err declined }
 	f := start(t, 1, entity.Kind{Actor: new(keeper[concrete])})
 	require.NoError(t, f.send(0, "a", custom))
@@ -66,6 +68,7 @@ func TestStateMayBeLoadedAsAnotherType(t *testing.T) {
 
 // A claim replaces the owner in the record, and the new one may be longer.
 func TestEntityWithLargestStateStartsOnAnyHost(t *testing.T) {
+	t.Parallel()
 	const limit = 4096
 	var o paxoskvtest.Options
 	o.Store.Limits.Value = limit

@@ -82,6 +82,7 @@ func (f *fixture) awaitSingleton(name string) (p gen.Process) {
 }
 
 func TestSuccessorWaitsForTreeOfEntity(t *testing.T) {
+	t.Parallel()
 	for name, spawn := range shapes {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -117,6 +117,7 @@ func writeNote(text string, alarm time.Time) script {
 }
 
 func TestFailedHandlerChangesNothing(t *testing.T) {
+	t.Parallel()
 	n := startNotes(t, 0)
 	require.NoError(t, n.do(writeNote("saved", time.Now().Add(time.Hour))))
 	pid, before := n.pid(0, "a"), n.storedEntry("a").Rev
@@ -152,6 +153,7 @@ func TestFailedHandlerChangesNothing(t *testing.T) {
 }
 
 func TestHandlerWithoutChangeWritesNothing(t *testing.T) {
+	t.Parallel()
 	n := startNotes(t, 0)
 	require.Empty(t, n.text())
 	require.Nil(t, n.storedRecord("a").State)
@@ -165,6 +167,7 @@ func TestHandlerWithoutChangeWritesNothing(t *testing.T) {
 }
 
 func TestHandlerOfStaleInstanceIsIndeterminate(t *testing.T) {
+	t.Parallel()
 	n := startNotes(t, 0)
 	require.Empty(t, n.text())
 	_, err := n.Store(0).Set(n.ctx, n.key("a"), etf.Tuple{entitykey.Idle, note{Text: "restored"}})
@@ -174,6 +177,7 @@ func TestHandlerOfStaleInstanceIsIndeterminate(t *testing.T) {
 }
 
 func TestTypedEntityUsesElixirTerms(t *testing.T) {
+	t.Parallel()
 	n := startNotes(t, 0)
 	n.script.Store(func(*note, *entity.Context) error { return errors.New("text") })
 	for request, want := range map[string]string{
@@ -190,6 +194,7 @@ func TestTypedEntityUsesElixirTerms(t *testing.T) {
 }
 
 func TestTypedCastIsHandledAndItsErrorLogged(t *testing.T) {
+	t.Parallel()
 	n := startNotes(t, 0)
 	n.script.Store(func(s *note, _ *entity.Context) error { s.Text = "undone"; return errSoldOut })
 	require.NoError(t, n.replace.Cast(n.ctx, n.Node(0), "a", &note{Text: "cast"}))
@@ -199,6 +204,7 @@ func TestTypedCastIsHandledAndItsErrorLogged(t *testing.T) {
 }
 
 func TestTypedAlarmRepeatsUntilItSucceeds(t *testing.T) {
+	t.Parallel()
 	n := startNotes(t, 0)
 	fire := func(s script) error {
 		n.script.Store(s)
@@ -227,6 +233,7 @@ func TestTypedAlarmRepeatsUntilItSucceeds(t *testing.T) {
 }
 
 func TestHandlerStopsAndDeletesItsEntity(t *testing.T) {
+	t.Parallel()
 	n := startNotes(t, 0)
 	var tokens [2]uint64
 	var deadline time.Time
@@ -251,6 +258,7 @@ func TestHandlerStopsAndDeletesItsEntity(t *testing.T) {
 
 // The host is a plain actor that replies with the argument, as one in Elixir could.
 func TestRouterCallsForeignHost(t *testing.T) {
+	t.Parallel()
 	f := startWith(t, 2, entity.Kind{}, paxoskvtest.Options{})
 	kind := &entity.Type[int]{Kind: f.Kind}
 	call := entity.Handle(kind, "echo", func(*int, *entity.Context, term.Raw) (int, error) { panic("a router ran a handler") })
@@ -291,6 +299,7 @@ func TestMisusedTypePanics(t *testing.T) {
 }
 
 func TestCastsBehindAStoppingHandlerAreHandled(t *testing.T) {
+	t.Parallel()
 	n, g := startNotes(t, 0), newGate(t)
 	n.script.Store(func(s *note, c *entity.Context) error {
 		g.pass()

@@ -38,6 +38,7 @@ func (h *heir) Terminate(p *gen.ServerProcess, _ string) {
 }
 
 func TestSingletonSavesInTerminateBeforeItsSuccessorStarts(t *testing.T) {
+	t.Parallel()
 	for _, nested := range []bool{false, true} {
 		t.Run(fmt.Sprint("below a supervisor: ", nested), func(t *testing.T) {
 			t.Parallel()
@@ -87,6 +88,7 @@ func (b *busy) Terminate(_ *gen.ServerProcess, reason string) { b.reason <- reas
 // After the callback, gen.Server selects at random between the signal and the canceled context. So
 // the test stops many singletons.
 func TestBusySingletonTerminatesWithShutdown(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
 	actor := &busy{entered: make(chan struct{}, 1), reason: make(chan string, 1)}
 	for name := range 20 {
@@ -115,6 +117,7 @@ func (s *brokenTroupe) Init(...etf.Term) (gen.SupervisorSpec, error) {
 }
 
 func TestSingletonThatFailsToStartLetsOthersTry(t *testing.T) {
+	t.Parallel()
 	failing := func(err error) gen.SupervisorChildSpec {
 		return gen.SupervisorChildSpec{Child: &soloist{init: func(*gen.ServerProcess) error { return err }}}
 	}

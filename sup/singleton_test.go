@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -174,7 +173,7 @@ func TestSingletonExitsWithReasonOfInstance(t *testing.T) {
 	leaks.Check(t, func() {
 		t.Run("cluster", func(t *testing.T) {
 			var failures atomic.Int64
-			n := paxoskvtest.Start(t, 1).Node(0)
+			n := apptest.Cluster(t, 1).Node(0)
 			release := make(chan struct{})
 			s := newStage(func(*gen.ServerProcess) error {
 				<-release
@@ -207,7 +206,7 @@ func TestSingletonExitsWithReasonOfInstance(t *testing.T) {
 
 func TestForeignValueIsNoSingleton(t *testing.T) {
 	t.Parallel()
-	kv, ctx := paxoskvtest.Start(t, 1).Store(0), apptest.Context(t)
+	kv, ctx := apptest.Cluster(t, 1).Store(0), apptest.Context(t)
 	gone := etf.Pid{Node: "absent@127.0.0.1", ID: 5, Creation: 1}
 	for name, value := range []any{etf.Atom("node"), etf.Tuple{1, 2}, etf.Tuple{gone, gone}} {
 		_, err := kv.Put(ctx, etf.Tuple{etf.Atom("paxos_kv_singleton"), name}, value)

@@ -15,6 +15,7 @@ import (
 func step(name etf.Atom, args ...etf.Term) etf.Term { return append(etf.Tuple{name}, args...) }
 
 func TestCommitRequests(t *testing.T) {
+	t.Parallel()
 	cluster := apptest.Cluster(t, 2)
 	c, ctx, kv := newLockClient(t, cluster.Node(1), cluster.Node(0)), apptest.Context(t), cluster.Store(0)
 	commit := func(steps ...etf.Term) string { return c.call("commit", append(etf.List{}, steps...), flags("why")) }
@@ -58,6 +59,7 @@ func TestCommitRequests(t *testing.T) {
 }
 
 func TestPauseRequests(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
 	c, id := newLockClient(t, n, n), []byte("backup")
 	since := c.succeed("pause_commits", id, flags())

@@ -19,7 +19,9 @@ import (
 )
 
 func TestLockUnlessEndsWhenResultIsStored(t *testing.T) {
-	n, kv := apptest.Store(t), paxoskv.Default()
+	t.Parallel()
+	n := apptest.Store(t)
+	kv := apptest.Handle(t, n)
 	holder, waiter := newLockClient(t, n, n), newLockClient(t, n, n)
 	key, unless := etf.Atom("l"), option("unless", etf.Atom("result"))
 	held := granted(t, holder.send("lock", key, holder.as(unless)))
@@ -38,7 +40,9 @@ func TestLockUnlessEndsWhenResultIsStored(t *testing.T) {
 }
 
 func TestConfigRequestReturnsNextVersion(t *testing.T) {
-	n, kv := apptest.Store(t), paxoskv.Default()
+	t.Parallel()
+	n := apptest.Store(t)
+	kv := apptest.Handle(t, n)
 	c, none := newLockClient(t, n, n), etf.Atom("none")
 	next := func(known etf.Term, options ...etf.Term) etf.Tuple {
 		return expect.Receive(t, "the reply", c.send("config", "k", known, append(etf.List{}, options...))).(etf.Tuple)
@@ -95,7 +99,9 @@ func (c *countingContext) Err() error {
 
 // A search that is interrupted again and again finishes through its cursors.
 func TestConfigSearchResumesAtCursor(t *testing.T) {
-	n, kv := apptest.Store(t), paxoskv.Default()
+	t.Parallel()
+	n := apptest.Store(t)
+	kv := apptest.Handle(t, n)
 	const highest = 400
 	storetest.PutVersions(t, kv, "k", 1, highest)
 	b := bucket.OfNode(n).Bucket(bucket.DefaultBucket)

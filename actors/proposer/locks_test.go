@@ -133,6 +133,7 @@ func TestLockRequests(t *testing.T) {
 }
 
 func TestMalformedLockRequestsAreRejected(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
 	c := newLockClient(t, n, n)
 	window := option("window", etf.Tuple{1, 2})
@@ -156,6 +157,7 @@ func TestMalformedLockRequestsAreRejected(t *testing.T) {
 
 // The holders run on another node than the one that serves them, as Erlang processes do.
 func TestRemoteLockHolders(t *testing.T) {
+	t.Parallel()
 	c := storetest.WithSpare(t)
 	for served := range 4 {
 		from := (served + 1) % 4
@@ -177,6 +179,7 @@ func TestRemoteLockHolders(t *testing.T) {
 // A caller that has no reply repeats its request on another node. Both requests are queued when one
 // of them acquires the key, so the other has to detect that the entry is its holder's.
 func TestResumedLockDoesNotWaitForItsOwnEntry(t *testing.T) {
+	t.Parallel()
 	c := storetest.WithSpare(t)
 	var held []*paxoskv.Lock
 	var clients []lockClient
@@ -206,6 +209,7 @@ func TestResumedLockDoesNotWaitForItsOwnEntry(t *testing.T) {
 // The waiter is the second of its node, so it gets no turn. The first may be putting when the
 // partition begins, and its outcome is then indeterminate.
 func TestWaiterFailsWhenItsNodeLosesTheQuorum(t *testing.T) {
+	t.Parallel()
 	c := storetest.WithSpare(t)
 	_, err := c.Store(1).Lock(apptest.Context(t), "k")
 	require.NoError(t, err)
@@ -258,7 +262,9 @@ func registered(t *testing.T, kv *paxoskv.Store, name any) (pids [2]etf.Pid) {
 }
 
 func TestRegisterRequests(t *testing.T) {
-	n, kv, none := apptest.Store(t), paxoskv.Default(), etf.List{}
+	t.Parallel()
+	n := apptest.Store(t)
+	kv, none := apptest.Handle(t, n), etf.List{}
 	a, b, keeper := newLockClient(t, n, n), newLockClient(t, n, n), newLockClient(t, n, n)
 	granted(t, a.send("register", "name", a.Self(), none))
 	require.Equal(t, "{error,{taken,"+term.Format(a.Self())+"}}", b.call("register", "name", b.Self(), none))
@@ -288,6 +294,7 @@ func TestRegisterRequests(t *testing.T) {
 }
 
 func TestNamesSurvivePartitionsAndRegistrars(t *testing.T) {
+	t.Parallel()
 	c, none := storetest.WithSpare(t), etf.List{}
 	local, remote := newLockClient(t, c.Node(0), c.Node(0)), newLockClient(t, c.Node(1), c.Node(2))
 	for _, name := range []string{"kept", "lost"} {

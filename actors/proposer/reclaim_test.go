@@ -51,6 +51,7 @@ func TestReclaimRequests(t *testing.T) {
 // While a spare is partitioned, the members collect tombstones. Its process registers some names on
 // its own node, and the others through a member.
 func TestNamesOfSpareReturnOnlyIfUndisputed(t *testing.T) {
+	t.Parallel()
 	c, none := storetest.WithSpare(t), etf.List{}
 	spare, member := 0, 0
 	for i := range 4 {

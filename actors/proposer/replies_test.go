@@ -10,14 +10,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 )
 
 // A reply that is lost for another reason than its size is not replaced by busy. That would deny a
 // lock that was granted, and count as overload.
 func TestLostSmallReplyIsNotReplaced(t *testing.T) {
-	n := paxoskvtest.Start(t, 1).Node(0)
+	t.Parallel()
+	n := apptest.Cluster(t, 1).Node(0)
 	stats := &bucket.OfNode(n).Driver.Stats
 	sender, err := n.Spawn("", ergoext.IdleOptions, &ergoext.Idle{})
 	require.NoError(t, err)

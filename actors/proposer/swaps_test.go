@@ -30,7 +30,9 @@ func flags(names ...etf.Atom) (options etf.List) {
 }
 
 func TestSwapRequests(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
+	kv := apptest.Handle(t, n)
 	c := newLockClient(t, n, n)
 	put := c.succeed("put", "k", 1, flags("mutable", "ties"))
 	first := put[1]
@@ -55,7 +57,7 @@ func TestSwapRequests(t *testing.T) {
 	require.Equal(t, term.Format(etf.List{option("until", until+1), option("prev", first), option("since", first)}), term.Format(renewed[2]))
 	require.Equal(t, renewed[:2], c.succeed("renew", "k", first, until+1, flags()), "a repeated renewal changes nothing")
 	require.Equal(t, "ok", c.call("release", "k", renewed[1], flags()))
-	_, err := paxoskv.Get(t.Context(), "k")
+	_, err := kv.Get(t.Context(), "k")
 	require.ErrorIs(t, err, paxoskv.ErrNotFound)
 
 	permanent := c.succeed("put", "k", 5, flags("rev"))[1]
@@ -71,6 +73,7 @@ func TestSwapRequests(t *testing.T) {
 
 // A client loses the reply to a swap or delete, and repeats the request.
 func TestRepeatedChangeIsNotDenied(t *testing.T) {
+	t.Parallel()
 	n := apptest.Store(t)
 	c := newLockClient(t, n, n)
 	// attempts returns the options of two attempts, in consecutive windows.

@@ -21,6 +21,7 @@ func afterNextBatch(d *Driver, f func()) {
 // The combining goroutine runs the callbacks of other goroutines, which may call the function that
 // it is in.
 func TestNextCutIsReentrantFromCallback(t *testing.T) {
+	t.Parallel()
 	d := singleNode(t)
 	stopTicks(d)
 	done := make(chan struct{}, 3)
@@ -42,6 +43,7 @@ func TestNextCutIsReentrantFromCallback(t *testing.T) {
 }
 
 func TestResizeIsReentrantFromCallback(t *testing.T) {
+	t.Parallel()
 	d := singleNode(t)
 	stopTicks(d)
 	ends := make(chan error, 2)
@@ -55,6 +57,7 @@ func TestResizeIsReentrantFromCallback(t *testing.T) {
 
 // A Cut must reach the state machine before any later input, or it could miss a partition.
 func TestConcurrentCutsBothSeePartition(t *testing.T) {
+	t.Parallel()
 	_, nodes := newCluster(t, 3, 3)
 	d := nodes[0]
 	release := sync.OnceFunc(holdCombiner(d))

@@ -106,6 +106,7 @@ func (c *diskCluster) voters() (n int) {
 
 // This covers promises, votes, replies, chosen entries, merged state and votes on configurations.
 func TestNoMessageIsSentBeforeItsWritesAreDurable(t *testing.T) {
+	t.Parallel()
 	c := newDiskCluster(t)
 	var names []string
 	for range 4 {
@@ -148,6 +149,7 @@ func TestNoMessageIsSentBeforeItsWritesAreDurable(t *testing.T) {
 
 // The node has since been given an empty disk, which the check must not use.
 func TestFrameCheckUsesDiskOfSendingIncarnation(t *testing.T) {
+	t.Parallel()
 	c := newDiskCluster(t)
 	one := c.add(1)
 	var frame atomic.Pointer[[]byte]
@@ -168,6 +170,7 @@ func TestFrameCheckUsesDiskOfSendingIncarnation(t *testing.T) {
 }
 
 func TestFrameCheckDetectsSkippedSync(t *testing.T) {
+	t.Parallel()
 	c := newDiskCluster(t)
 	for range 3 {
 		c.add(3)
@@ -185,6 +188,7 @@ func TestFrameCheckDetectsSkippedSync(t *testing.T) {
 
 // One, two or all nodes restart at arbitrary moments.
 func TestRestartsKeepMembersAndAcknowledgedPuts(t *testing.T) {
+	t.Parallel()
 	for _, n := range []int{1, 2, 3} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			c := newDiskCluster(t)
@@ -221,6 +225,7 @@ func TestRestartsKeepMembersAndAcknowledgedPuts(t *testing.T) {
 }
 
 func TestGroupCommitBatchesWritesAndDelaysResults(t *testing.T) {
+	t.Parallel()
 	open := make(chan struct{})
 	close(open)
 	gate := atomic.Pointer[chan struct{}]{}
@@ -270,6 +275,7 @@ func TestGroupCommitBatchesWritesAndDelaysResults(t *testing.T) {
 }
 
 func TestPersistentNodeConfiguresWatches(t *testing.T) {
+	t.Parallel()
 	c := newDiskCluster(t)
 	d := c.add(1).Store
 	require.NotZero(t, d.observer)
@@ -282,6 +288,7 @@ var errDisk = errors.New("input/output error")
 // The node's callers get the error, the other nodes continue, and the node rejoins once its disk
 // works.
 func TestDiskFailureStopsOnlyItsNode(t *testing.T) {
+	t.Parallel()
 	c := newDiskCluster(t)
 	var ps []*netNode
 	for range 3 {
@@ -339,6 +346,7 @@ type unreadableDisk struct{ disk.Store }
 func (unreadableDisk) Load(func(paxos.Write)) error { return disk.ErrDamaged }
 
 func TestUnusableStorageStopsDriver(t *testing.T) {
+	t.Parallel()
 	attach := func(s disk.Store, name string) error {
 		p := &drivertest.Process{On: name}
 		d := unattached(&drivertest.Node{Called: name})
@@ -368,6 +376,7 @@ func TestUnusableStorageStopsDriver(t *testing.T) {
 // A put that was submitted before the disk was read completes, and a monitor that was set before
 // gets the stored ties.
 func TestCallsAndMonitorMayPrecedeAttach(t *testing.T) {
+	t.Parallel()
 	p := &fakeDisk{name: drivertest.NodeName(t)}
 	s := p.open()
 	tie := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: "b@h", Creation: 1}
@@ -413,6 +422,7 @@ func (b brokenDisk) Close() error {
 
 // Attach must return, and the disk must be closed.
 func TestPanicWhileLoadingStopsDriver(t *testing.T) {
+	t.Parallel()
 	n := &drivertest.Node{Called: drivertest.NodeName(t)}
 	p := &drivertest.Process{On: n.Called}
 	d := unattached(n)

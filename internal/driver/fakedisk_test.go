@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,12 +40,11 @@ type fakeDiskStore struct {
 	p *fakeDisk
 }
 
-var incarnations uint64 = 1 << 20
+var incarnations atomic.Uint64
 
 // open opens the disk for a new incarnation.
 func (p *fakeDisk) open() disk.Store {
-	incarnations++
-	s := p.memory.Open(p.name, incarnations)
+	s := p.memory.Open(p.name, 1<<20+incarnations.Add(1))
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.durable == nil {

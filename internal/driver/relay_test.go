@@ -18,6 +18,7 @@ import (
 // Only the first of five nodes is connected to all. An entry tied to another one would be erased by
 // a quorum that is not connected to it, so such a put has no quorum.
 func TestStarTopologyServesOnlyRelayablePuts(t *testing.T) {
+	t.Parallel()
 	net, nodes := newCluster(t, 5, 5)
 	cut := func(yes bool) {
 		for i, a := range nodes[1:] {
@@ -54,6 +55,7 @@ func TestStarTopologyServesOnlyRelayablePuts(t *testing.T) {
 // The request of a swap does not show that it keeps a tie to its own node, and so needs a direct
 // quorum.
 func TestSwapThatKeepsLocalTieFailsAtOnceWithoutDirectQuorum(t *testing.T) {
+	t.Parallel()
 	net, nodes := newCluster(t, 4, 4)
 	d := nodes[1]
 	e, err := put(d, proposal{Key: "k", Value: 1, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: d.Name()}}})
@@ -72,6 +74,7 @@ func TestSwapThatKeepsLocalTieFailsAtOnceWithoutDirectQuorum(t *testing.T) {
 // On ergo's own network stack the relay of a message is unknown, so replies cannot be routed back
 // to a spare.
 func TestSpareUsesNoRelaysWithoutLinksFeature(t *testing.T) {
+	t.Parallel()
 	net, nodes := newCluster(t, 5, 6)
 	i := slices.IndexFunc(nodes, func(d *Driver) bool { _, _, voting := d.Membership(); return !voting })
 	spare, others := nodes[i], slices.Delete(slices.Clone(nodes), i, i+1)
@@ -84,6 +87,7 @@ func TestSpareUsesNoRelaysWithoutLinksFeature(t *testing.T) {
 
 // The entry would be erased immediately, so the put must not succeed.
 func TestPutTiedToNodeWithoutDirectQuorumFails(t *testing.T) {
+	t.Parallel()
 	net, nodes := newCluster(t, 5, 5)
 	for i, a := range nodes[1:] {
 		for _, b := range nodes[1:][:i] {

@@ -26,6 +26,7 @@ func unmerged(d *Driver) (names []string) {
 }
 
 func TestResizeReturnsIfNodeStopsConcurrently(t *testing.T) {
+	t.Parallel()
 	for range 200 {
 		d, _, _ := newDriver(t, 3)
 		ended := make(chan error, 1)
@@ -38,6 +39,7 @@ func TestResizeReturnsIfNodeStopsConcurrently(t *testing.T) {
 
 // The members vote again only after they have merged.
 func TestResizeReturnsWithQuorumRestored(t *testing.T) {
+	t.Parallel()
 	_, nodes := newCluster(t, 3, 5)
 	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
@@ -50,6 +52,7 @@ func TestResizeReturnsWithQuorumRestored(t *testing.T) {
 // The resize waits while that member is connected, and is refused otherwise. Both errors name the
 // member.
 func TestUnmergedMemberBlocksResize(t *testing.T) {
+	t.Parallel()
 	net, nodes := newCluster(t, 4, 4)
 	silent := nodes[3]
 	for _, d := range nodes[:3] {
@@ -86,6 +89,7 @@ func TestUnmergedMemberBlocksResize(t *testing.T) {
 
 // The members stop responding without disconnecting, and resume after the timeout.
 func TestTimedOutResizeHasNoLaterEffect(t *testing.T) {
+	t.Parallel()
 	net, nodes := newCluster(t, 3, 3)
 	mute := func(yes bool) {
 		net.SetMute(nodes[0], nodes[1], yes)
@@ -113,6 +117,7 @@ func TestTimedOutResizeHasNoLaterEffect(t *testing.T) {
 
 // The caller that cancels gets ErrIndeterminate, because the resize continues.
 func TestSharedResizeSurvivesOneCancellation(t *testing.T) {
+	t.Parallel()
 	net, nodes := newCluster(t, 3, 3)
 	net.SetMute(nodes[0], nodes[1], true)
 	net.SetMute(nodes[0], nodes[2], true)
@@ -134,6 +139,7 @@ func TestSharedResizeSurvivesOneCancellation(t *testing.T) {
 }
 
 func TestResizeSupersedesPendingResize(t *testing.T) {
+	t.Parallel()
 	net, nodes := newCluster(t, 3, 3)
 	mute := func(yes bool) {
 		net.SetMute(nodes[0], nodes[1], yes)

@@ -1,8 +1,8 @@
 // Package apptest starts in-process ergo nodes for tests, with or without the store, and actors
 // that make calls and collect messages.
 //
-// Each node stops when its test finishes. Store and Ready rely on paxoskv.Default, so their tests
-// must not run in parallel. Cluster also works in parallel tests.
+// Each node stops when its test finishes. A test that uses Ready or paxoskv.Default must not run in
+// parallel. Parallel tests get their store from Handle or Cluster.
 package apptest
 
 import (
@@ -58,8 +58,17 @@ func TryNode(t testing.TB, apps ...gen.ApplicationBehavior) (node.Node, error) {
 func Store(t testing.TB) node.Node {
 	t.Helper()
 	n := Node(t, app.New(app.Options{Size: 1}))
-	Ready(t)
+	Handle(t, n)
 	return n
+}
+
+// Handle waits until a node has a quorum and the default bucket, and returns its store.
+func Handle(t testing.TB, n node.Node) *paxoskv.Store {
+	t.Helper()
+	kv, err := paxoskv.Of(n)
+	require.NoError(t, err)
+	awaitReady(t, kv)
+	return kv
 }
 
 // Stores starts n stores concurrently, because each may wait for the others. It closes them when
@@ -84,9 +93,14 @@ func Stores(t testing.TB, n int, start func(i int) (*paxoskv.Store, error)) []*p
 // Ready waits for a quorum and the default bucket.
 func Ready(t testing.TB) {
 	t.Helper()
+	awaitReady(t, paxoskv.Default())
+}
+
+func awaitReady(t testing.TB, kv *paxoskv.Store) {
+	t.Helper()
 	ctx := Context(t)
-	require.NoError(t, paxoskv.Default().WaitForBucket(ctx))
-	require.NoError(t, paxoskv.Default().WaitForQuorum(ctx))
+	require.NoError(t, kv.WaitForBucket(ctx))
+	require.NoError(t, kv.WaitForQuorum(ctx))
 }
 
 // Context returns a context that is canceled after expect.Timeout or when the test finishes.

@@ -1,0 +1,15 @@
+package paxoskv
+
+import (
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+)
+
+// Silence sets the silence timeout, for which Start has no public option.
+func Silence(timeout time.Duration) StartOption {
+	return startOption(func(o *startOptions) { o.node.Links.Silence = timeout })
+}
+
+// Internals returns the node's store behind a handle from Start or Of.
+func Internals(s *Store) *bucket.Store { return s.on }
