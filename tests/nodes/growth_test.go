@@ -47,11 +47,18 @@ func TestClusterOfOneGrowsWithKeysAndLock(t *testing.T) {
 			requireKeys(second)
 			cluster.Script(t, third, "put later 4", "{ok,4}")
 
+			// Without its state, the first node can bootstrap an empty cluster before it finds the
+			// others. A holder that reconnects meanwhile does not find its lock there.
+			if disk == "" {
+				unlock()
+			}
 			first = first.Restart()
 			first.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
-			cluster.Script(t, first, "get later", "{ok,4}")
-			requireKeys(first)
-			unlock()
+			cluster.Script(t, first, "get permanent", "{ok,1}", "get leased", "{ok,2}", "get later", "{ok,4}")
+			if disk != "" {
+				requireKeys(first)
+				unlock()
+			}
 			third.Expect("get tied", "{error,not_found}")
 		})
 	}
