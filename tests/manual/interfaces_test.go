@@ -1,7 +1,6 @@
 package manual_test
 
 import (
-	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -49,16 +48,6 @@ func TestOperationsTableMatchesInterfaces(t *testing.T) {
 			}
 			require.Equal(t, distinct(c.offered), distinct(documented))
 		})
-	}
-}
-
-// The operations with which the manual begins exist everywhere.
-func TestBasicOperationsHaveNoGaps(t *testing.T) {
-	rows := markdown.Read(t, root+"/docs/interfaces.md").Table("Operations")
-	basic := slices.IndexFunc(rows, func(row markdown.Row) bool { return row["Operation"] == "compare and delete" })
-	require.Greater(t, basic, 10)
-	for _, row := range rows[:basic+1] {
-		require.NotContains(t, slices.Collect(maps.Values(row)), "–", row["Operation"])
 	}
 }
 

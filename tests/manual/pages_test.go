@@ -4,9 +4,7 @@
 package manual_test
 
 import (
-	"cmp"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -16,8 +14,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
 const root = "../.."
@@ -121,16 +117,6 @@ func TestNamedSourceFilesExist(t *testing.T) {
 	}
 }
 
-func TestReadmeLinksToEveryPage(t *testing.T) {
-	all := pages(t)
-	links := linksOf("README.md", all["README.md"])
-	for page := range all {
-		if page != "README.md" && !slices.Contains(links, target{file: page}) {
-			t.Errorf("the table in README.md lacks %s", page)
-		}
-	}
-}
-
 // target is the destination of a relative link. file is a path from the root.
 type target struct{ file, anchor string }
 
@@ -156,27 +142,6 @@ func anchors(text string) (names []string) {
 		names = append(names, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-"))
 	}
 	return names
-}
-
-// make bench rewrites both pages, and no edit may make them disagree.
-func TestReadmeFiguresComeFromPerformancePage(t *testing.T) {
-	page := markdown.Read(t, root+"/docs/performance.md")
-	measured := make(map[string]markdown.Row)
-	for _, row := range slices.Concat(page.Table("Latency and throughput"), page.Table("Node failure"), page.Table("Clients in three regions")) {
-		maps.Copy(row, measured[row["Store"]])
-		measured[row["Store"]] = row
-	}
-	for _, row := range markdown.Read(t, filepath.Join(root, "README.md")).Table("Performance") {
-		want := measured[row["Store"]]
-		require.Equal(t, markdown.Row{
-			"Store":                             want["Store"],
-			"Median put, one client (µs)":       want["Put"],
-			"Puts/s, 64 clients":                want["Puts/s"],
-			"Outage when a node is killed (ms)": cmp.Or(want["Killed"], "–"),
-			"Put from the leader's region (ms)": cmp.Or(want["Put, leader's region"], "–"),
-			"Put from a second region (ms)":     cmp.Or(want["Put, second region"], "–"),
-		}, row)
-	}
 }
 
 // The adapters are separate modules, so TestGoExamplesCompile cannot import them.

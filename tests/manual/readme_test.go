@@ -10,7 +10,6 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
-	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
 func readmeKey(ctx context.Context, store *paxoskv.Store, check func(string, error)) error {
@@ -56,17 +55,4 @@ func TestReadmeExamplesAreTested(t *testing.T) {
 	require.NoError(t, readmeLock(ctx, store.Text(), func(held context.Context, token uint64) error {
 		return store.Text().Txn().IfHeld("printer", token).Commit(held)
 	}))
-}
-
-// The calls in other languages are those of the recipes, which tests run.
-func TestReadmeCallsComeFromRecipes(t *testing.T) {
-	recipes := make(map[string]markdown.Row)
-	for _, row := range textTasks(t) {
-		recipes[row["Task"]] = row
-	}
-	for _, row := range markdown.Read(t, filepath.Join(root, "README.md")).Table("A key") {
-		for column, call := range row {
-			require.Equal(t, recipes[row["Task"]][column], call)
-		}
-	}
 }

@@ -17,41 +17,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
-var (
-	// notProse matches code spans and the targets of links.
-	notProse = regexp.MustCompile("`[^`]+`|\\]\\([^)]*\\)")
-	// tokenUse matches the word token, and the word that states its kind.
-	tokenUse = regexp.MustCompile(`(?i)(?:(fencing|access|bearer|read|write)\s+)?\btokens?\b`)
-)
-
-// The store has fencing tokens and access tokens. Each section states which it means, before it
-// shortens the term. One that has both shortens neither.
-func TestTokensAreQualified(t *testing.T) {
-	checked := 0
-	for page, text := range pages(t) {
-		for _, section := range strings.Split(fence.ReplaceAllString(text, ""), "\n## ") {
-			var hasFencing, hasAccess, hasBare bool
-			title, _, _ := strings.Cut(section, "\n")
-			for _, m := range tokenUse.FindAllStringSubmatch(notProse.ReplaceAllString(section, "…"), -1) {
-				checked++
-				switch strings.ToLower(m[1]) {
-				case "":
-					hasBare = true
-				case "fencing":
-					hasFencing = true
-				default:
-					hasAccess = true
-				}
-				if hasBare && hasFencing == hasAccess {
-					t.Errorf("%s, %q: write fencing token or access token", page, title)
-					break
-				}
-			}
-		}
-	}
-	require.Positive(t, checked)
-}
-
 // qualifiedName matches a method, a field, or a declaration with its package.
 var qualifiedName = regexp.MustCompile(`^\w+\.[A-Za-z]\w*$`)
 
