@@ -1,10 +1,12 @@
 package manual_test
 
 import (
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,6 +47,7 @@ var indented = regexp.MustCompile(`(?m)^    (\./node|node|go|make) .*$`)
 
 // The commands on the pages are those that there are.
 func TestDocumentedCommandsExist(t *testing.T) {
+	t.Parallel()
 	program, tools := cluster.Program(t), t.TempDir()
 	make, err := exec.LookPath("make")
 	require.NoError(t, err)
@@ -71,16 +74,18 @@ func TestDocumentedCommandsExist(t *testing.T) {
 // command is one in a sentence. Words in capitals stand for others, as in the help.
 var command = regexp.MustCompile("`((?:(?:\\./)?node|make|go run|go test) [^`]+)`")
 
+// inline returns each distinct command in a sentence, with the first page that has it.
 func inline(t *testing.T) (all []block) {
-	for page, text := range pages(t) {
+	texts := pages(t)
+	for _, page := range slices.Sorted(maps.Keys(texts)) {
 		if strings.HasPrefix(page, "clients/") {
 			continue
 		}
-		for _, m := range command.FindAllStringSubmatch(fence.ReplaceAllString(text, ""), -1) {
-			all = append(all, block{page, m[1]})
+		for _, m := range command.FindAllStringSubmatch(fence.ReplaceAllString(texts[page], ""), -1) {
+			if !slices.ContainsFunc(all, func(b block) bool { return b.code == m[1] }) {
+				all = append(all, block{page, m[1]})
+			}
 		}
 	}
 	return all
 }
-
-func TestMain(m *testing.M) { cluster.Main(m) }

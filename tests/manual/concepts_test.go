@@ -11,13 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
 // After each call in the table of docs/concepts.md, the key has the state that the row shows.
 func TestLifeOfOneKey(t *testing.T) {
-	ctx, kv := t.Context(), paxoskvtest.Start(t, 1).Store(0).Text()
+	ctx, kv := t.Context(), apptest.Cluster(t, 1).Store(0).Text()
 	session, err := kv.NewSession(ctx)
 	require.NoError(t, err)
 	var e paxoskv.Entry

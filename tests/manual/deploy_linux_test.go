@@ -17,6 +17,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/lan"
+	"github.com/paxoskv/paxoskv/tests/support/markdown"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
@@ -71,9 +72,11 @@ func TestAlertsPassPromtool(t *testing.T) {
 func TestDeployment(t *testing.T) {
 	parts.Need(t, parts.Deploy, parts.Network)
 	i := buildImage(t)
+	embedding := withProgram(t, i, markdown.Read(t, root+"/docs/kubernetes.md").Block("go"))
+	t.Parallel() // after the builds, which would delay the nodes of other tests
 	t.Run("image", func(t *testing.T) { testImage(t, i) })
 	t.Run("systemd", func(t *testing.T) { testSystemdUnit(t, i) })
-	t.Run("kubernetes", func(t *testing.T) { testKubernetesRecipes(t, i) })
+	t.Run("kubernetes", func(t *testing.T) { testKubernetesRecipes(t, i, embedding) })
 }
 
 // image is a container image, or a container's copy of one.
@@ -191,6 +194,7 @@ func newLAN(t *testing.T, machines int) *lan.LAN {
 }
 
 func testImage(t *testing.T, i image) {
+	t.Parallel()
 	require.NotZero(t, i.uid)
 	program, err := elf.Open(i.root + i.entrypoint[0])
 	require.NoError(t, err)
@@ -210,6 +214,7 @@ func testImage(t *testing.T, i image) {
 }
 
 func testSystemdUnit(t *testing.T, i image) {
+	t.Parallel()
 	const program, state = "/opt/paxoskv/node", "/var/lib/paxoskv"
 	unit, file := read(t, "deploy/systemd/paxoskv.service"), filepath.Join(t.TempDir(), "paxoskv.service")
 	write(t, file, strings.ReplaceAll(unit, program, i.root+"/node"), 0o644)

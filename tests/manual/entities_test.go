@@ -32,6 +32,7 @@ func TestErgoGuideEntitySurvivesItsNode(t *testing.T) {
 	out, err := compile.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 
+	t.Parallel() // after the build, which would delay the nodes of other tests
 	mapper := fmt.Sprint("ERL_EPMD_PORT=", ports.One(t))
 	nodes, lines := make(map[string]*spawn.Process), make(chan string, 10_000)
 	for _, name := range []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"} {

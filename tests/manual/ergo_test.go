@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/app"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
@@ -26,7 +26,7 @@ func TestSupervisionTreeMatchesRunningNode(t *testing.T) {
 		drawn = append(drawn, m[2])
 	}
 
-	n := paxoskvtest.Start(t, 1).Node(0)
+	n := apptest.Cluster(t, 1).Node(0)
 	info, err := n.ApplicationInfo(app.Name)
 	require.NoError(t, err)
 	supervisors, err := n.ProcessByPid(info.PID).Children()

@@ -75,6 +75,8 @@ var declares = regexp.MustCompile(`(?m)^(func|type) `)
 // The Go on the pages compiles.
 func TestGoExamplesCompile(t *testing.T) {
 	imports := repo.Exports(t, ".", "./app", "./discover", "./dist", "./entity", "./entity/entitytest", "./paxoskvtest", "./sup", "os/signal")
+	files := token.NewFileSet()
+	packages := importer.ForCompiler(files, "gc", imports)
 	all := blocks(t, "go")
 	for _, task := range append(textTasks(t), termTasks(t)...) {
 		all = append(all, block{"docs/recipes.md", strings.Join(markdown.Code(task["Go"]), "\n")})
@@ -89,10 +91,9 @@ func TestGoExamplesCompile(t *testing.T) {
 		} else if declares.MatchString(b.code) {
 			code = around + b.code
 		}
-		files := token.NewFileSet()
 		f, err := parser.ParseFile(files, b.page, code, 0)
 		require.NoError(t, err, "%s:\n%s", b.page, b.code)
-		config := types.Config{Importer: importer.ForCompiler(files, "gc", imports), Error: func(err error) {
+		config := types.Config{Importer: packages, Error: func(err error) {
 			if fault := new(types.Error); !errors.As(err, fault) || !fault.Soft {
 				t.Errorf("%s: %v, in\n%s", b.page, err, b.code)
 			}

@@ -18,7 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
@@ -98,7 +98,7 @@ func TestCurlRecipeElectsLeader(t *testing.T) {
 
 // The HTTP requests of the recipes work in their order, and do what the commands beside them do.
 func TestTasksWorkOverHTTP(t *testing.T) {
-	kv := paxoskvtest.Start(t, 1).Store(0)
+	kv := apptest.Cluster(t, 1).Store(0)
 	server := httptest.NewServer(kv.WritableHandler("s3cret"))
 	defer server.Close()
 	for _, task := range textTasks(t) {

@@ -36,15 +36,18 @@ const (
 	maxPods   = 5
 	// stepTimeout bounds one step of a recipe on a loaded machine.
 	stepTimeout = 4 * time.Minute
+	// pollInterval is the pause between two listings of the pods, with a probe of each.
+	pollInterval = 200 * time.Millisecond
 )
 
 // kubernetes is a real API server and StatefulSet controller, on the loopback interface of machine
 // 0. It simulates the scheduler, the kubelet and the cluster's DNS, and runs pod N on machine N+1.
 type kubernetes struct {
-	t      *testing.T
-	lan    *lan.LAN
-	dns    *zone.Zone
-	client *http.Client
+	t   *testing.T
+	lan *lan.LAN
+	dns *zone.Zone
+	// api reuses its connections, and probes opens one for each request.
+	api, probes *http.Transport
 	// dir is the working directory of scripts. It also has the volumes, and the "kubectl exec" of
 	// each pod.
 	dir    string
@@ -112,12 +115,14 @@ func startKubernetes(t *testing.T, images map[string]image) *kubernetes {
 	k := &kubernetes{t: t, lan: newLAN(t, 1+maxPods), dir: t.TempDir(), tools: tool(t, ""), images: images, containers: map[string]*container{}}
 	control := k.lan.Machine(0)
 	k.dns = zone.Start(t, control.In, control.Addr.String()+":53")
-	k.client = &http.Client{Transport: &http.Transport{
-		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true}, // as in the kubelet's probes
-		DisableKeepAlives: true,
+	k.api = &http.Transport{
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // as in the kubelet's probes
 		DialContext: func(_ context.Context, network, address string) (net.Conn, error) {
 			return spawn.On(control.In, func() (net.Conn, error) { return net.DialTimeout(network, address, time.Second) })
-		}}}
+		}}
+	t.Cleanup(k.api.CloseIdleConnections)
+	k.probes = k.api.Clone()
+	k.probes.DisableKeepAlives = true
 	ca := certs.New(t)
 	keys := ca.Issue(t.TempDir(), ca)
 	write(t, keys+"/tokens", apiToken+",admin,1,system:masters\n", 0o600)
@@ -130,7 +135,7 @@ contexts: [{name: test, context: {cluster: test, user: test, namespace: default}
 current-context: test`, apiServer, keys+"/ca.pem", apiToken), 0o600)
 	serve := func(name string, args ...string) {
 		cmd := exec.Command(filepath.Join(k.tools, name), args...)
-		cmd.Env = []string{"ETCD_UNSUPPORTED_ARCH=arm64"}
+		cmd.Env = []string{"ETCD_UNSUPPORTED_ARCH=arm64", "GOGC=400"}
 		start(t, control, cmd)
 	}
 	serve("etcd", "--data-dir="+t.TempDir(), "--listen-client-urls=http://127.0.0.1:2379", "--advertise-client-urls=http://127.0.0.1:2379",
@@ -159,7 +164,7 @@ func (k *kubernetes) request(method, path, body string, reply any) bool {
 	if method == "PATCH" {
 		r.Header.Set("Content-Type", "application/merge-patch+json")
 	}
-	response, err := k.client.Do(r)
+	response, err := k.api.RoundTrip(r)
 	if err != nil {
 		return false
 	}
@@ -181,7 +186,7 @@ func (k *kubernetes) secret(name string) map[string][]byte {
 
 func (k *kubernetes) poll(what string, done func() bool) {
 	k.t.Helper()
-	for deadline := time.Now().Add(stepTimeout); !done(); time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(stepTimeout); !done(); time.Sleep(pollInterval) {
 		require.True(k.t, time.Now().Before(deadline), "timed out waiting until %s", what)
 	}
 }
@@ -204,7 +209,7 @@ func (k *kubernetes) await(what string, done func() bool) {
 func (k *kubernetes) run(script string) string {
 	k.t.Helper()
 	cmd := exec.Command("bash", "-ec", `kubectl() { if [ "$1" = exec ]; then "exec/$2" "${@:4}"; else command kubectl "$@"; fi; }`+"\n"+script)
-	cmd.Dir, cmd.Env = k.dir, []string{"PATH=" + k.tools + ":" + os.Getenv("PATH"), "HOME=" + k.dir, "KUBECONFIG=" + k.dir + "/kubeconfig"}
+	cmd.Dir, cmd.Env = k.dir, []string{"PATH=" + k.tools + ":" + os.Getenv("PATH"), "HOME=" + k.dir, "GOGC=400", "KUBECONFIG=" + k.dir + "/kubeconfig"}
 	p := start(k.t, k.lan.Machine(0), cmd)
 	k.await("the script exits", func() bool { return !p.running() })
 	return p.succeeds(k.t)
@@ -248,7 +253,7 @@ func (k *kubernetes) syncPod(p pod) {
 func (k *kubernetes) passes(c *container, p probe) bool {
 	for _, port := range c.spec.Ports {
 		if port.Name == p.HTTPGet.Port {
-			client := http.Client{Transport: k.client.Transport, Timeout: time.Duration(p.TimeoutSeconds) * time.Second}
+			client := http.Client{Transport: k.probes, Timeout: time.Duration(p.TimeoutSeconds) * time.Second}
 			r, err := client.Get(fmt.Sprintf("%s://%s:%d%s", strings.ToLower(p.HTTPGet.Scheme), c.machine.Addr, port.ContainerPort, p.HTTPGet.Path))
 			return err == nil && r.Body.Close() == nil && r.StatusCode == http.StatusOK
 		}

@@ -18,7 +18,8 @@ import (
 
 // testKubernetesRecipes runs all code of docs/kubernetes.md against one cluster, which must keep
 // its keys.
-func testKubernetesRecipes(t *testing.T, i image) {
+func testKubernetesRecipes(t *testing.T, i, embedding image) {
+	t.Parallel()
 	var recipes []string
 	for _, m := range fence.FindAllStringSubmatch(read(t, "docs/kubernetes.md"), -1) {
 		recipes = append(recipes, m[2])
@@ -31,8 +32,8 @@ func testKubernetesRecipes(t *testing.T, i image) {
 		return recipe
 	}
 	take("docker build -f deploy/Dockerfile -t registry.example/paxoskv:v1 .") // buildImage
-	const embedded = "registry.example/program:v1"
-	k := startKubernetes(t, map[string]image{"registry.example/paxoskv:v1": i, embedded: withProgram(t, i, take("paxoskv.Start"))})
+	take("paxoskv.Start")                                                      // withProgram
+	k := startKubernetes(t, map[string]image{"registry.example/paxoskv:v1": i, "registry.example/program:v1": embedding})
 	require.NoError(t, os.CopyFS(k.dir+"/deploy", os.DirFS(root+"/deploy")))
 
 	steps := 0

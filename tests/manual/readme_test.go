@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 )
 
 func readmeKey(ctx context.Context, store *paxoskv.Store, check func(string, error)) error {
@@ -47,7 +47,7 @@ func TestReadmeExamplesAreTested(t *testing.T) {
 		require.Contains(t, unindented(string(source)), unindented(examples[i]))
 	}
 
-	ctx, store := t.Context(), paxoskvtest.Start(t, 1).Store(0)
+	ctx, store := t.Context(), apptest.Cluster(t, 1).Store(0)
 	require.NoError(t, readmeKey(ctx, store, func(mode string, err error) {
 		require.NoError(t, err)
 		require.Equal(t, "fast", mode)

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
@@ -103,7 +103,7 @@ func (s uncertainStore) RenewFor(ctx context.Context, e paxoskv.Entry, ttl time.
 }
 
 func TestJSONRecipeStoresText(t *testing.T) {
-	kv := paxoskvtest.Start(t, 1).Store(0).Text()
+	kv := apptest.Cluster(t, 1).Store(0).Text()
 	require.NoError(t, jsonRecipe(t.Context(), kv))
 	e, err := kv.Get(t.Context(), "jobs/7")
 	require.NoError(t, err)
@@ -111,7 +111,7 @@ func TestJSONRecipeStoresText(t *testing.T) {
 }
 
 func TestClaimRecipeRunsJobOnce(t *testing.T) {
-	kv, runs := paxoskvtest.Start(t, 1).Store(0).Text(), 0
+	kv, runs := apptest.Cluster(t, 1).Store(0).Text(), 0
 	job := func(context.Context) error {
 		runs++
 		return nil
@@ -125,7 +125,7 @@ func TestClaimRecipeRunsJobOnce(t *testing.T) {
 }
 
 func TestLeaseRecipeLeadsUntilLeaseIsLost(t *testing.T) {
-	ctx, kv := t.Context(), paxoskvtest.Start(t, 1).Store(0).Text()
+	ctx, kv := t.Context(), apptest.Cluster(t, 1).Store(0).Text()
 	tokens, result := make(chan uint64, 2), make(chan error, 1)
 	lead := func(_ context.Context, token uint64) { tokens <- token }
 	go func() { result <- leaseRecipe(ctx, uncertainStore{Store: kv}, lead) }()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/ptytest"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
@@ -23,9 +24,11 @@ import (
 // "$ COMMAND" is run, and what follows "node1@127.0.0.1> " is typed at the terminal of the
 // nodes. "..." stands for anything, and a pid for any pid, the same from there on.
 func TestConsoleSessionsMatchOutput(t *testing.T) {
+	t.Parallel()
 	program := cluster.Program(t)
 	for _, b := range blocks(t, "console") {
 		t.Run(b.page, func(t *testing.T) {
+			t.Parallel()
 			lines := strings.Split(strings.TrimSpace(b.code), "\n")
 			require.Regexp(t, `^\$ (go run \./cmd/|\./)?node local$`, lines[0])
 			w := startWorld(t, program)
@@ -66,8 +69,8 @@ func startWorld(t *testing.T, program string) *world {
 	cmd.Env, cmd.Dir, cmd.Stderr = w.env, dir, os.Stderr
 	cmd.Stdin, cmd.Stdout = w.pty.Terminal, w.pty.Terminal
 	require.NoError(t, cmd.Start())
-	stuck := time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() })
 	t.Cleanup(func() {
+		stuck := time.AfterFunc(expect.Timeout, func() { _ = cmd.Process.Kill() })
 		w.pty.Type("\x03exit\r") // unless the shell has ended
 		_ = cmd.Wait()
 		stuck.Stop()
@@ -83,10 +86,11 @@ func (w *world) run(t *testing.T, line string, shown []string) {
 	}
 	var got string
 	if typed, ok := strings.CutPrefix(line, prompt); ok {
-		got = w.enter(t, typed)
-		for patience := time.Now().Add(10 * time.Second); slices.Contains(shown, gone) && got != gone && time.Now().Before(patience); {
-			got = w.enter(t, typed) // the key goes a moment after the process that it is tied to
-		}
+		// A key is erased a moment after the exit of the process that it is tied to.
+		expect.Eventually(t, line, func() (bool, any) {
+			got = w.enter(t, typed)
+			return isNotFound(got) || !slices.ContainsFunc(shown, isNotFound), got
+		})
 		if typed == "exit" {
 			return
 		}
@@ -99,7 +103,7 @@ func (w *world) run(t *testing.T, line string, shown []string) {
 	w.compare(t, line, strings.Join(shown, "\n"), got)
 }
 
-const gone = "not found: the key has no value"
+func isNotFound(reply string) bool { return strings.HasPrefix(reply, "not found:") }
 
 // enter gives a command to the shell, and returns the answer.
 func (w *world) enter(t *testing.T, typed string) string {

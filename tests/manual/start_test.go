@@ -44,6 +44,7 @@ func TestGoTutorialElectsLeader(t *testing.T) {
 	out, err := compile.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 
+	t.Parallel() // after the build, which would delay the nodes of other tests
 	mapper := fmt.Sprint("ERL_EPMD_PORT=", ports.One(t))
 	nodes, lines := make(map[string]*spawn.Process), make(chan string, 1000)
 	start := func(names ...string) {

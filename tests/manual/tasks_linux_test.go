@@ -16,6 +16,7 @@ import (
 
 // The commands of the basic operations print the documented output, in a script and in the shell.
 func TestTasksGiveSameResultsInShellAndScript(t *testing.T) {
+	t.Parallel()
 	script, shell := startWorld(t, cluster.Program(t)), startWorld(t, cluster.Program(t))
 	for _, task := range append(textTasks(t), termTasks(t)...) {
 		line, output := strings.Trim(task["Command"], "`"), strings.Join(markdown.Code(task["Output"]), "\n")

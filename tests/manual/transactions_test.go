@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 )
 
 func guardedExample(ctx context.Context, kv *paxoskv.Store) error {
@@ -64,7 +64,7 @@ func TestTransactionExamples(t *testing.T) {
 		require.Contains(t, pages(t)["docs/transactions.md"], "```go"+strings.ReplaceAll(m[1], "\n\t", "\n")+"```")
 	}
 
-	kv, ctx := paxoskvtest.Start(t, 1).Store(0), t.Context()
+	kv, ctx := apptest.Cluster(t, 1).Store(0), t.Context()
 	require.NoError(t, kv.Txn().Set("alice", 15).Set("bob", 0).Commit(ctx))
 	require.NoError(t, guardedExample(ctx, kv))
 	require.NoError(t, transferExample(ctx, kv))
