@@ -20,7 +20,6 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/adapters/certmagickv"
-	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
@@ -73,7 +72,7 @@ func TestWorkPerCertificateDoesNotGrowWithTheirNumber(t *testing.T) {
 
 // A server that reloads its configuration creates a storage each time.
 func TestUnusedStorageEndsItsWatch(t *testing.T) {
-	kv, ctx := paxoskvtest.Start(t, 1).Store(0), apptest.Context(t)
+	kv, ctx := apptest.Cluster(t, 1).Store(0), apptest.Context(t)
 	const storages = 100
 	before := runtime.NumGoroutine()
 	for range storages {

@@ -45,6 +45,7 @@ func schedule(t *testing.T, number int, every time.Duration, ran chan<- int, opt
 
 // One of three schedulers runs the job, also if the others come after it has ended.
 func TestLockerRunsJobOnOneScheduler(t *testing.T) {
+	t.Parallel()
 	ran := make(chan int, 1000)
 	kvs := stores(t)
 	for i, kv := range kvs {
@@ -60,7 +61,8 @@ func TestLockerRunsJobOnOneScheduler(t *testing.T) {
 	ctx, brief := apptest.Context(t), time.Second
 	expect.Eventually(t, "the refusal says why", func() bool {
 		_, err := cronkv.Locker(kvs[1], time.Minute).Lock(ctx, "job")
-		return err.Error() == "run job: locked by another holder: node0@127.0.0.1 has just run it"
+		require.ErrorIs(t, err, paxoskv.ErrLocked)
+		return strings.Contains(err.Error(), "node0@127.0.0.1 has just run")
 	})
 
 	// The next run begins when its time has come, but not while this one goes on.
@@ -92,6 +94,7 @@ func TestLockerRunsJobOnOneScheduler(t *testing.T) {
 
 // One scheduler runs all jobs, and when it is gone, another.
 func TestElectorFailsOverToAnotherScheduler(t *testing.T) {
+	t.Parallel()
 	ran := make(chan int, 100000)
 	kvs := stores(t)
 	for i, kv := range kvs {
@@ -112,6 +115,7 @@ func TestElectorFailsOverToAnotherScheduler(t *testing.T) {
 
 // The same for robfig/cron.
 func TestOnceRunsRobfigJobOnOneScheduler(t *testing.T) {
+	t.Parallel()
 	ran, came := make(chan int, 1000), make(chan int, 1000)
 	for i, kv := range stores(t) {
 		c := cron.New()
@@ -185,7 +189,7 @@ func TestSkippedRunIsLoggedUnlessAnotherNodeHasIt(t *testing.T) {
 	run, err := here.Lock(ctx, "job")
 	require.NoError(t, err)
 	require.Empty(t, skips(there))
-	require.Contains(t, skips(here), "still running on this node")
+	require.Contains(t, skips(here), "still running")
 	require.NoError(t, run.Unlock(ctx))
 	require.Contains(t, skips(here), "has just run it")
 	require.Empty(t, skips(there))

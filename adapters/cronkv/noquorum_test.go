@@ -13,6 +13,7 @@ import (
 
 // gocron passes contexts without a deadline, and robfig/cron has none.
 func TestEveryCallReturnsWithoutQuorum(t *testing.T) {
+	t.Parallel()
 	kvs, ctx := stores(t), context.Background()
 	run, err := cronkv.Locker(kvs[0], time.Minute).Lock(ctx, "running")
 	require.NoError(t, err)
