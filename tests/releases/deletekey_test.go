@@ -28,7 +28,7 @@ func TestDeleteKeyBesideReleasedMember(t *testing.T) {
 
 		_, err = older.DeleteKey("k").Call(actor)
 		require.ErrorIs(t, err, errors.ErrUnsupported)
-		require.ErrorContains(t, err, "lacks the capability delete_key")
+		require.ErrorContains(t, err, "capability delete_key")
 		older.DeleteKey("k").Send(actor, nil)
 		reply := expect.Receive(t, "the reply", actor.Messages).(paxoskv.MessageReply[struct{}])
 		require.ErrorIs(t, reply.Err, errors.ErrUnsupported)

@@ -24,9 +24,10 @@ func TestGoEntitiesAreRefusedUntilUpgrade(t *testing.T) {
 		for _, s := range nodes {
 			s.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
 		}
-		kv := cluster.JoinAsSpare(t, c)
+		const host = "host@127.0.0.1" // no other test has a store of this name
+		kv := cluster.JoinAs(t, c, host)
 		expect.Eventually(t, "connections to all members", func() (bool, any) { return len(kv.Cluster().Members) == 3, kv.Cluster() })
-		n, kind := bucket.Any(c.Name(4)).Node(), entity.Kind{Name: "kind", Actor: new(gen.Server)}
+		n, kind := bucket.Any(host).Node(), entity.Kind{Name: "kind", Actor: new(gen.Server)}
 		singleton := sup.Singleton("solo", func(uint64) gen.SupervisorChildSpec { return gen.SupervisorChildSpec{Child: new(gen.Server)} })
 		_, err := n.Spawn("", gen.ProcessOptions{}, apptest.Supervisor(kind.Host(), singleton))
 		require.NoError(t, err)

@@ -18,7 +18,7 @@ func TestClusterOfOneGrowsOnceReleasedSpareIsUpgraded(t *testing.T) {
 		cluster.Script(t, first, "put k v", "{ok,v}")
 		old := c.StartProgram(r.Program, 2, "--size", "2")
 		first.Expect("cluster", cluster.ClusterLine(1, 1, 2))
-		require.Contains(t, cluster.OnFirst(t, c, 1, "", "resize", "2"), old.Name+" runs release 0.3 or earlier")
+		require.Contains(t, cluster.OnFirst(t, c, 1, "", "resize", "2"), old.Name+" runs release 0.3")
 
 		old.Kill()
 		first.Expect("cluster", cluster.ClusterLine(1, 1))

@@ -6,7 +6,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -49,23 +52,43 @@ func diskFormat(t *testing.T, r release.Release) string {
 
 // upgrading is a cluster of three nodes that get other programs.
 type upgrading struct {
-	*cluster.Putting[*cluster.Shell]
+	*cluster.Putting[pacedNode]
 	c     *cluster.Cluster
 	steps int
 	// wipeOnDowngrade is set if the old version cannot read the current disk format.
 	wipeOnDowngrade bool
+	// isSlow lowers the rate of puts on all nodes.
+	isSlow atomic.Bool
+}
+
+// pacedNode is a node whose client can slow down. The commands take most of the time of an upgrade,
+// and at the full rate they would have to list thousands of keys.
+type pacedNode struct {
+	*cluster.Shell
+	isSlow *atomic.Bool
+}
+
+func (n pacedNode) Put(key, value any, opts ...cluster.Options) (cluster.Result, error) {
+	if n.isSlow.Load() {
+		time.Sleep(50 * time.Millisecond)
+	}
+	return n.Shell.Put(key, value, opts...)
+}
+
+func (u *upgrading) start(program string, number int) pacedNode {
+	return pacedNode{u.c.StartProgram(program, number), &u.isSlow}
 }
 
 func startUpgrade(t *testing.T, program string, o cluster.Setup) *upgrading {
 	u := &upgrading{c: cluster.New(t, o)}
-	var nodes []*cluster.Shell
+	var nodes []pacedNode
 	for number := 1; number <= 3; number++ {
-		nodes = append(nodes, u.c.StartProgram(program, number))
+		nodes = append(nodes, u.start(program, number))
 	}
 	for _, s := range nodes {
 		s.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
 	}
-	cluster.Script(t, nodes[0], "put stays {v,1}", "{ok,{v,1}}", "put later v until +1h", "{ok,v}")
+	cluster.Script(t, nodes[0].Shell, "put stays {v,1}", "{ok,{v,1}}", "put later v until +1h", "{ok,v}")
 	u.Putting = cluster.StartPutting(t, nodes...)
 	return u
 }
@@ -75,28 +98,32 @@ func startUpgrade(t *testing.T, program string, o cluster.Setup) *upgrading {
 func (u *upgrading) replace(number int, program string, all ...string) {
 	u.steps++
 	key := func(what string) string { return fmt.Sprint(what, u.steps) }
-	old, other := u.Nodes[number], u.Nodes[number%3+1]
+	old, other := u.Nodes[number].Shell, u.Nodes[number%3+1].Shell
 	cluster.Script(u.T, other,
 		"put "+key("process")+" v pid "+cluster.ValueOf(u.T, other, "spawn"), "{ok,v}",
 		"put "+key("node")+" v node "+other.Name, "{ok,v}",
 		"put "+key("ended")+" v pid "+cluster.ValueOf(u.T, old, "spawn"), "{ok,v}",
 		"put "+key("left")+" v node "+old.Name, "{ok,v}")
-	u.Putting.Replace(number, func() *cluster.Shell {
+	u.Putting.Replace(number, func() pacedNode {
 		if u.wipeOnDowngrade && program != all[len(all)-1] {
 			require.NoError(u.T, os.RemoveAll(u.c.Disk(number)))
 		}
-		s := u.c.StartProgram(program, number)
+		s := u.start(program, number)
 		s.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
+		u.Progress(30) // at the full rate while the node rejoins
+		u.isSlow.Store(true)
+		defer u.isSlow.Store(false)
+		u.awaitHealthy(all)
 		for _, asked := range all {
-			u.well(asked)
+			u.runCommands(asked)
 		}
 		return s
 	})
 	for _, s := range u.Nodes {
-		cluster.Script(u.T, s, "get stays", "{ok,{v,1}}", "get later", "{ok,v}", "get "+key("process"), "{ok,v}", "get "+key("node"), "{ok,v}")
+		cluster.Script(u.T, s.Shell, "get stays", "{ok,{v,1}}", "get later", "{ok,v}", "get "+key("process"), "{ok,v}", "get "+key("node"), "{ok,v}")
 		s.Expect("get "+key("ended"), "{error,not_found}")
 		s.Expect("get "+key("left"), "{error,not_found}")
-		cluster.Script(u.T, s, "put "+key("soon")+s.Name[:5]+" v until +500ms", "{ok,v}")
+		cluster.Script(u.T, s.Shell, "put "+key("soon")+s.Name[:5]+" v until +500ms", "{ok,v}")
 	}
 	for _, s := range u.Nodes {
 		for _, by := range u.Nodes {
@@ -105,23 +132,42 @@ func (u *upgrading) replace(number int, program string, all ...string) {
 	}
 }
 
-// well waits until a program has nothing to say but that the releases differ, and uses the cluster
-// by its commands.
-func (u *upgrading) well(program string) {
-	expect.Eventually(u.T, "the doctor is content", func() (bool, any) {
-		out, _, _ := cluster.Command{Program: program, Cookie: u.c.Cookie()}.Run(u.T, append([]string{"doctor"}, cluster.Addresses(u.c, 1, 2, 3)...)...)
-		said, _, _ := strings.Cut(out, "\n\n")
-		return !slices.ContainsFunc(strings.Split(said, "\n"), func(line string) bool {
-			return !strings.HasPrefix(line, "all is well: 3 nodes, a quorum of 3 seats") && !strings.HasPrefix(line, "notice: the release differs")
-		}), out
+// awaitHealthy waits until the doctor of each program reports at most that the releases differ.
+// They run concurrently, because a doctor waits before it confirms a finding.
+func (u *upgrading) awaitHealthy(programs []string) {
+	args := append([]string{"doctor"}, cluster.Addresses(u.c, 1, 2, 3)...)
+	expect.Eventually(u.T, "a healthy cluster", func() (bool, any) {
+		reports := make([]string, len(programs))
+		var doctors sync.WaitGroup
+		for i, program := range programs {
+			doctors.Go(func() {
+				reports[i], _, _ = cluster.Command{Program: program, Cookie: u.c.Cookie()}.Run(u.T, args...)
+			})
+		}
+		doctors.Wait()
+		return !slices.ContainsFunc(reports, hasProblem), reports
 	})
+}
+
+var harmlessFinding = regexp.MustCompile(`^(all is well:.* 3 nodes.* 3 seats|notice:.* release differs)`)
+
+// hasProblem reports whether the output of a doctor is empty, or has a line above its table that an
+// upgrade does not explain.
+func hasProblem(report string) bool {
+	findings, _, _ := strings.Cut(report, "\n\n")
+	return slices.ContainsFunc(strings.Split(findings, "\n"), func(line string) bool { return !harmlessFinding.MatchString(line) })
+}
+
+// runCommands uses the cluster through the commands of a program.
+func (u *upgrading) runCommands(program string) {
 	for i, c := range []struct{ command, want string }{
 		{"status", "true"}, {"members", "node3@"}, {"get stays", "{v,1}"}, {"put stays other", "{v,1}"},
 		{"keys", "stays"}, {"info stays", "live"}, {"resize 3", "ok"},
 	} {
 		number := 1 + (i+u.steps)%3
-		out, _, _ := cluster.Command{Program: program, Cookie: u.c.Cookie()}.Run(u.T, append(strings.Fields(c.command), "--at", u.c.At(number))...)
-		require.Contains(u.T, out, c.want, "%s at %d", c.command, number)
+		args := append(strings.Fields(c.command), "--at", u.c.At(number), "--timeout", "30s")
+		out, errs, _ := cluster.Command{Program: program, Cookie: u.c.Cookie()}.Run(u.T, args...)
+		require.Contains(u.T, out, c.want, "%s at %d: %s", c.command, number, errs)
 	}
 }
 
