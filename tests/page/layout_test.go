@@ -4,8 +4,10 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -60,29 +62,40 @@ const misplaced = `(() => {
 	return wrong.join('\n');
 })()`
 
+// screens has each size in one colour scheme, which does not affect the layout. The largest is not
+// the last, because all later rendering has the last size.
+var screens = []struct {
+	name          string
+	width, height int64
+	colours       string
+}{
+	{"wall", 3840, 2160, "dark"},
+	{"phone", 390, 844, "dark"},
+	{"laptop", 1280, 800, "light"},
+}
+
 // The page on a phone, a laptop and a wall, with names of nodes and keys as there are in
 // production.
 func TestStatusPageFitsAllScreenSizes(t *testing.T) {
 	parts.Need(t, parts.Chromium)
 	t.Parallel()
 	b := openBrowser(t, "about:blank")
-	for name, nodes := range map[string][]string{
+	clusters := map[string][]string{
 		"kubernetes": numbered(5, "kv@kv-%d.kv.production.svc.cluster.local"),
 		"addresses":  numbered(5, "kv@192.168.100.11%d"),
 		"nine":       numbered(9, "shop_production@ip-10-0-103-%d.eu-central-1.compute.internal"),
 		"many":       numbered(20, "kv@10.0.103.%d"),
-	} {
-		require.NoError(t, chromedp.Do(b.ctx, chromedp.Navigate(serve(t, nodes, hard...))))
+	}
+	for _, name := range slices.Sorted(maps.Keys(clusters)) {
+		require.NoError(t, chromedp.Do(b.ctx, chromedp.Navigate(serve(t, clusters[name], hard...))))
 		b.shows("#answer dl", "rev")
-		for screen, size := range map[string][2]int64{"phone": {390, 844}, "laptop": {1280, 800}, "wall": {3840, 2160}} {
-			for _, colours := range []string{"light", "dark"} {
-				require.NoError(t, chromedp.Do(b.ctx, chromedp.EmulateViewport(size[0], size[1]), prefer(colours)))
-				b.is("new Promise(done => requestAnimationFrame(() => requestAnimationFrame(() => done(true))))") // it is drawn
-				wrong, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](misplaced))
-				require.NoError(t, err)
-				require.Empty(t, wrong, "%s on a %s", name, screen)
-				b.picture(fmt.Sprintf("%s-%s-%s.png", name, screen, colours))
-			}
+		for _, s := range screens {
+			require.NoError(t, chromedp.Do(b.ctx, chromedp.EmulateViewport(s.width, s.height), prefer(s.colours)))
+			b.awaitFrame()
+			wrong, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](misplaced))
+			require.NoError(t, err)
+			require.Empty(t, wrong, "%s on a %s", name, s.name)
+			b.picture(fmt.Sprintf("%s-%s-%s.png", name, s.name, s.colours))
 		}
 		if name == "many" {
 			b.click("#show-list")
@@ -97,6 +110,13 @@ func TestStatusPageFitsAllScreenSizes(t *testing.T) {
 		}
 	}
 	require.Empty(t, b.console())
+}
+
+// awaitFrame waits until the page has rendered a frame, and so has handled a change of its size.
+func (b *browser) awaitFrame() {
+	b.t.Helper()
+	b.is("window.isDrawn = false, requestAnimationFrame(() => requestAnimationFrame(() => isDrawn = true))")
+	b.is("isDrawn")
 }
 
 // accents requires that those of a key leave the rows beside it alone.
@@ -126,11 +146,12 @@ func (b *browser) picture(name string) {
 	require.NoError(b.t, os.WriteFile(filepath.Join(*pictures, name), shot, 0o600))
 }
 
-// prefer sets the colours that the browser asks for.
+// prefer sets the colour scheme. It also turns off the animations, which are expensive on a large
+// screen, and which the other tests run.
 func prefer(colours string) chromedp.Action[chromedp.Void] {
 	return chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
 		_, err := cdp.Call(ctx, t, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
-			Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: colours}}})
+			Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: colours}, {Name: "prefers-reduced-motion", Value: "reduce"}}})
 		return err
 	})
 }

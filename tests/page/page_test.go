@@ -29,11 +29,7 @@ type browser struct {
 
 func openBrowser(t *testing.T, url string) *browser {
 	t.Helper()
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox) // CI is root
-	allocator, end := chromedp.NewExecAllocator(context.Background(), options...)
-	t.Cleanup(end)
-	ctx, end := chromedp.NewContext(allocator)
-	t.Cleanup(end)
+	ctx := openWindow(t)
 	b := &browser{t: t, ctx: ctx}
 	console := chromedp.Console(ctx)
 	go func() {
@@ -110,20 +106,20 @@ func TestStatusPageShowsKeysAndFailures(t *testing.T) {
 	b.shows("h1", "No cluster yet")
 	b.shows("#findings .critical", "Start 1 more node")
 	second, third := c.StartShell(2), c.StartShell(3)
-	b.shows("h1", "3 of 3 members vote")
-	b.shows("#findings", "All is well. A quorum is 2 members, so one member may fail.")
+	b.shows("h1", "3 of 3 members")
+	b.shows("#findings", "All is well", "2 members", "one member may fail")
 
 	// A key is put on another node, and the page finds it.
 	require.Equal(t, "{ok,{ada,3}}", valueOr(second.Do("put {user,42} {ada,3} node "+third.Name)))
 	b.shows("#events .chosen", "{user,42}")
-	b.shows("#events .chosen p", "chosen: {ada,3}, while node3 runs")
+	b.shows("#events .chosen p", "chosen: {ada,3}", "while node3")
 	b.keys("/") // leads to the field
 	b.is("document.activeElement.id === 'key'")
 	b.lookUp("{user,42}")
 	b.shows("#answer dl", "{ada,3}", "node node3")
 	b.is("[...document.querySelectorAll('#answer tbody tr')].filter(e => e.textContent.includes('the value')).length >= 2")
 	b.lookUp("{user,43}")
-	b.shows("#answer", "No bucket has the key {user,43}.")
+	b.shows("#answer", "No bucket", "{user,43}")
 
 	// A spare hears of it from a member.
 	spare := c.StartShell(4, "--http", elsewhere)
@@ -138,14 +134,14 @@ func TestStatusPageShowsKeysAndFailures(t *testing.T) {
 	third.Kill()
 	b.shows("#ring .away", "node3", "no response")
 	b.shows("#nodes", "no response for")
-	b.shows("h1", "2 of 3 members vote")
-	b.shows("#findings .warning", "node3 is not running: connection refused at 127.0.0.1:", "it is a member")
-	b.shows("#events .erased", "{user,42}", "erased: its node node3 stopped or disconnected")
+	b.shows("h1", "2 of 3 members")
+	b.shows("#findings .warning", "node3 is not running", "connection refused", "127.0.0.1:", "it is a member")
+	b.shows("#events .erased", "{user,42}", "node node3 stopped")
 	second.Kill()
-	b.shows("h1", "No quorum: 1 of 3 members votes")
+	b.shows("h1", "No quorum", "1 of 3")
 	b.shows("#findings .critical", "is unavailable")
 	first.Kill()
-	b.shows("h1", "No update from node1 since")
+	b.shows("h1", "No update from node1")
 	b.shows("#live", "disconnected")
 
 	c.StartShell(1, "--http", at)

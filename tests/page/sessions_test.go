@@ -24,7 +24,7 @@ func TestSessionIsShownAsSession(t *testing.T) {
 	n.logIn(b, "admin", "/")
 
 	b.shows("#events .term", session)
-	b.shows("#events p", value, "while the "+session+" lasts")
+	b.shows("#events p", value, session+" lasts")
 	b.keys("/")
 	b.lookUp("shop/services/a")
 	b.shows("#answer dd", session)

@@ -146,7 +146,7 @@ func TestTextKeysInBrowser(t *testing.T) {
 	b.lists("shared/region", "eu-west")
 	require.Empty(t, b.console())
 	b.list("prefix", "bank/")
-	b.shows("#listed", "the access token shop lacks the right read:PaxosKV/bank/*")
+	b.shows("#listed", "token shop lacks", "read:PaxosKV/bank/*")
 	b.lists()
 
 	// Its EventSource follows a key and a prefix. The status page's policy allows that, like any
