@@ -5,16 +5,7 @@ package page_test
 import (
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
-	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 func TestMain(m *testing.M) { cluster.Main(m) }
-
-// TestBuildNode fills the cache before the tests with real nodes run.
-func TestBuildNode(t *testing.T) {
-	parts.Need(t, parts.Chromium)
-	require.FileExists(t, cluster.Program(t))
-}
