@@ -57,26 +57,26 @@ type upgrading struct {
 	steps int
 	// wipeOnDowngrade is set if the old version cannot read the current disk format.
 	wipeOnDowngrade bool
-	// isSlow lowers the rate of puts on all nodes.
-	isSlow atomic.Bool
+	// isFast selects the full rate of puts, while a node is killed and rejoins.
+	isFast atomic.Bool
 }
 
-// pacedNode is a node whose client can slow down. The commands take most of the time of an upgrade,
-// and at the full rate they would have to list thousands of keys.
+// pacedNode is a node whose client pauses before a put unless isFast is set. The checks take most
+// of the time of an upgrade, and at the full rate they would have to list thousands of keys.
 type pacedNode struct {
 	*cluster.Shell
-	isSlow *atomic.Bool
+	isFast *atomic.Bool
 }
 
 func (n pacedNode) Put(key, value any, opts ...cluster.Options) (cluster.Result, error) {
-	if n.isSlow.Load() {
+	if !n.isFast.Load() {
 		time.Sleep(50 * time.Millisecond)
 	}
 	return n.Shell.Put(key, value, opts...)
 }
 
 func (u *upgrading) start(program string, number int) pacedNode {
-	return pacedNode{u.c.StartProgram(program, number), &u.isSlow}
+	return pacedNode{u.c.StartProgram(program, number), &u.isFast}
 }
 
 func startUpgrade(t *testing.T, program string, o cluster.Setup) *upgrading {
@@ -104,15 +104,16 @@ func (u *upgrading) replace(number int, program string, all ...string) {
 		"put "+key("node")+" v node "+other.Name, "{ok,v}",
 		"put "+key("ended")+" v pid "+cluster.ValueOf(u.T, old, "spawn"), "{ok,v}",
 		"put "+key("left")+" v node "+old.Name, "{ok,v}")
+	u.isFast.Store(true)
+	u.Progress(10)
 	u.Putting.Replace(number, func() pacedNode {
 		if u.wipeOnDowngrade && program != all[len(all)-1] {
 			require.NoError(u.T, os.RemoveAll(u.c.Disk(number)))
 		}
 		s := u.start(program, number)
 		s.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
-		u.Progress(30) // at the full rate while the node rejoins
-		u.isSlow.Store(true)
-		defer u.isSlow.Store(false)
+		u.Progress(10)
+		u.isFast.Store(false)
 		u.awaitHealthy(all)
 		for _, asked := range all {
 			u.runCommands(asked)
