@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
+	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
@@ -104,10 +105,8 @@ var otp = beam.All()[0]
 func buildElixir(t *testing.T, network beam.Network) string {
 	root := otp.Dir(t, "../../clients", "../../examples")
 	dir := root + "/examples/auction/elixir"
-	// Mix skips the Erlang modules that are already compiled, which saves seconds.
-	compiled := otp.BuildClient(t, "../../clients/erlang/paxos_kv") + "/ebin"
-	require.NoError(t, os.CopyFS(dir+"/_build/test/lib/paxos_kv/ebin", os.DirFS(compiled)))
-	mix := otp.Command(root, network.EPMDPort, "mix", "do", "format", "--check-formatted,", "compile", "--warnings-as-errors,", "test")
+	otp.Install(t, erlclient.MixLibs, dir+"/_build/test/lib")
+	mix := otp.Command(root, network.EPMDPort, "nice", "mix", "do", "format", "--check-formatted,", "compile", "--warnings-as-errors,", "test")
 	mix.Dir, mix.Env = dir, append(mix.Env, "MIX_ENV=test")
 	out, err := mix.CombinedOutput()
 	require.NoError(t, err, "%s", out)

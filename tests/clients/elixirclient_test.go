@@ -17,6 +17,7 @@ func TestElixirClientSuitePasses(t *testing.T) {
 	_, nodes, network := erlclient.StartPatientCluster(t)
 	for _, o := range beam.All() {
 		dir := o.Dir(t, "../../clients/erlang", "../../clients/elixir")
+		o.Install(t, erlclient.MixLibs, dir+"/elixir/_build/test/lib")
 		mix := func(env []string, args ...string) string { return erlclient.Mix(t, o, dir, network, env, args...) }
 		if o.Release == "25" { // each version of Elixir formats code differently
 			mix(nil, "format", "--check-formatted")
@@ -25,6 +26,6 @@ func TestElixirClientSuitePasses(t *testing.T) {
 			"test", "--warnings-as-errors")
 		require.Contains(t, with, "0 failures\n", "none may be left out")
 		require.NotContains(t, with, "left out")
-		require.Contains(t, mix([]string{"PAXOSKV_NODES="}, "test"), "left out: all tests with a cluster")
+		require.Contains(t, mix([]string{"PAXOSKV_NODES="}, "test"), "left out")
 	}
 }

@@ -27,6 +27,7 @@ func TestElixirGuideStepsWork(t *testing.T) {
 		// The clone is already there, beside the project, and called clients.
 		made := run("", strings.Replace(g.take("mix new"), "git clone "+repository+"\n", "", 1))
 		require.NoError(t, made.cmd.Wait(), "%s", made.printed())
+		o.Install(t, erlclient.MixLibs, dir+"/tick/_build/dev/lib")
 		edit := func(file, pattern, text string) {
 			before := o.Read(t, dir+"/tick/"+file)
 			after := regexp.MustCompile(pattern).ReplaceAllLiteralString(before, text)
@@ -44,7 +45,7 @@ func TestElixirGuideStepsWork(t *testing.T) {
 
 		// iex would compile too, which can exceed the wait for its prompt on a busy machine.
 		compile := func() {
-			compiled := run("tick", "mix compile")
+			compiled := run("tick", "nice mix compile")
 			require.NoError(t, compiled.cmd.Wait(), "%s", compiled.printed())
 		}
 		iex := func(folder, line string) *terminal {
@@ -106,7 +107,8 @@ func TestElixirGuideStepsWork(t *testing.T) {
 
 		if depend := g.take("git:"); o.Release == "25" { // the other has no git
 			edit("mix.exs", deps, "  defp deps do\n["+strings.Replace(depend, repository, clientsByGit(t), 1)+"]\n  end\n")
-			got := run("tick", "mix do deps.get, compile")
+			// Here Mix builds both clients from scratch.
+			got := run("tick", "rm -r _build && nice mix do deps.get, compile")
 			require.NoError(t, got.cmd.Wait(), "%s", got.printed())
 			require.Contains(t, got.printed(), "Generated tick app")
 		}

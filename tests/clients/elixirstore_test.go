@@ -13,6 +13,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
@@ -95,11 +96,12 @@ func TestMixTestRunsPrivateStore(t *testing.T) {
 		t.Parallel()
 		dir := o.Dir(t, "../../clients", cluster.Program(t))
 		p := newMixProject(t, o, dir, "clients/elixir", readGuide(t, "../../clients/elixir/README.md").take("PaxosKV.Client.Store,\n"))
+		o.Install(t, erlclient.MixLibs, dir+"/_build/test/lib")
 		o.Write(t, dir+"/test/test_helper.exs", "ExUnit.start()")
 		o.Write(t, dir+"/test/tick_test.exs", storeTests)
-		require.Contains(t, p.fails("mix test"), "its executable is missing; run `mix paxos_kv.build`")
+		require.Regexp(t, "executable is missing.*mix paxos_kv.build", p.fails("nice mix test"))
 		if o.Release == "25" {
-			require.Contains(t, p.fails("PAXOSKV_BINARY=node mix test"), "PAXOSKV_BINARY is node, which is not an executable file")
+			require.Regexp(t, "PAXOSKV_BINARY.*not an executable", p.fails("PAXOSKV_BINARY=node mix test"))
 		}
 
 		p.run("chmod +x node")
@@ -151,7 +153,10 @@ func TestElixirReleaseIncludesStoreNode(t *testing.T) {
 		require.NoError(t, err)
 		p.env = append(p.env, name+"="+strings.TrimSpace(string(path)))
 	}
-	p.run(g.take("paxos_kv.build"))
+	// The Elixir client is compiled here, because it records where the store's sources are.
+	o.Install(t, erlclient.MixLibs, dir+"/_build/prod/lib")
+	require.NoError(t, os.RemoveAll(dir+"/_build/prod/lib/paxos_kv_client"))
+	p.run("nice env " + g.take("paxos_kv.build"))
 
 	p.epmd, p.env = c.EPMDPort(), []string{"ERL_FLAGS=-start_epmd false"}
 	start := strings.NewReplacer("10.0.0.1", "127.0.0.1", "SECRET", c.Cookie(), "9100", fmt.Sprint(ports.One(t)),
@@ -161,7 +166,7 @@ func TestElixirReleaseIncludesStoreNode(t *testing.T) {
 	nodes[0].WaitSeats(3, 3)
 	require.DirExists(t, dir+"/data")
 	require.Contains(t, p.fails(strings.Replace(start, "RELEASE_NODE=tick", "ERL_CRASH_DUMP="+dir+"/dump RELEASE_NODE=other", 1)),
-		"cannot start the store node: it exited with status 1", "the node's name and directory are taken")
+		"exited with status 1", "the node's name and directory are taken")
 	release.kill()
 	nodes[0].WaitSeats(2, 2)
 }

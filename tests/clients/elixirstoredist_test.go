@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/certs"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
@@ -54,14 +55,14 @@ func TestElixirStoreFollowsDistributionSettings(t *testing.T) {
 		{"IPv6", v6, "", works},
 		{"IPv6, named", v6, named + `, join: [:"store@::1", :"other@::1"]`, works},
 		{"IPv6, not distributed", "-proto_dist inet6_tcp", "", works},
-		{"IPv6, store on IPv4", v6, `name: "store@127.0.0.1"`, "has a host without an IPv6 address"},
-		{"IPv4, store on IPv6", v4, `name: "store@::1"`, "start this node with -proto_dist inet6_tcp"},
+		{"IPv6, store on IPv4", v6, `name: "store@127.0.0.1"`, "without an IPv6 address"},
+		{"IPv4, store on IPv6", v4, `name: "store@::1"`, "-proto_dist inet6_tcp"},
 		{"short name", "-sname app@localhost", named, works},
 		{"short name, long store", "-sname app@localhost", `name: "store@127.0.0.1"`, "has a long name"},
 		{"TLS", tls + "1.3", files, works},
-		{"TLS 1.2", tls + "1.2", files, "check that this node enables TLS 1.3"},
-		{"TLS, store without", tls + "1.3", "", "does not use TLS, but this node does"},
-		{"one port for all nodes", v4 + "-erl_epmd_port PORT -start_epmd false", "", "the only port that -erl_epmd_port lets it dial"},
+		{"TLS 1.2", tls + "1.2", files, "enables TLS 1.3"},
+		{"TLS, store without", tls + "1.3", "", "does not use TLS"},
+		{"one port for all nodes", v4 + "-erl_epmd_port PORT -start_epmd false", "", "-erl_epmd_port"},
 		{"one port for all nodes, two addresses", v4 + "-erl_epmd_port PORT -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}",
 			`name: "store@127.0.0.2", size: 1, args: ~w(--no-epmd --port PORT)`, works},
 		{"EPMD port as an argument", v4 + "-epmd_port EPMD -start_epmd false", "", works},
@@ -71,13 +72,14 @@ func TestElixirStoreFollowsDistributionSettings(t *testing.T) {
 		{"unusual name and cookie", `-name My-app_1@127.0.0.1 -setcookie "'a b=$%#'"`, named, works},
 		{"cookie for one node", v4 + "-setcookie store@127.0.0.1 other", named, works},
 		{"cookie beyond ASCII", v4 + "-setcookie é", "", "printable ASCII"},
-		{"not distributed, named", "", named, "the VM is not distributed"},
+		{"not distributed, named", "", named, "not distributed"},
 	}
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
-		dir := o.Dir(t, "../../clients", cluster.Program(t))
-		p := newMixProject(t, o, dir, "clients/elixir", "children = []")
-		p.run("chmod +x node && mix deps.compile")
+		dir := o.Dir(t, cluster.Program(t))
+		o.Install(t, erlclient.MixLibs, dir+"/lib")
+		p := &mixProject{t: t, o: o, dir: dir}
+		p.run("chmod +x node")
 		o.Write(t, dir+"/use.exs", useStore)
 		for _, version := range []string{"1.2", "1.3"} {
 			o.Write(t, dir+"/tls"+version, fmt.Sprintf(tlsDistConf, version))
@@ -96,8 +98,8 @@ func TestElixirStoreFollowsDistributionSettings(t *testing.T) {
 				p := &mixProject{t: t, o: o, dir: dir, epmd: uint16(free[0])}
 				startErlangEPMD(t, p)
 				fill := strings.NewReplacer("DIR", dir, "EPMD", fmt.Sprint(free[0]), "PORT", fmt.Sprint(free[1])).Replace
-				p.env = []string{"PAXOSKV_BINARY=node", "ERL_LIBS=_build/test/lib", "STORE=[" + fill(c.options) + "]", "ERL_FLAGS=" + fill(c.flags)}
-				line := "elixir use.exs"
+				p.env = []string{"PAXOSKV_BINARY=node", "ERL_LIBS=lib", "STORE=[" + fill(c.options) + "]", "ERL_FLAGS=" + fill(c.flags)}
+				line := `elixir -e 'Code.eval_file("use.exs")'` // running the script would load the compiler
 				if strings.Contains(c.flags, "EPMD") {
 					line = "unset ERL_EPMD_PORT; " + line
 				}

@@ -23,11 +23,9 @@ const recipesPage = "../../docs/recipes.md"
 // startElixirClient starts an Elixir node with the client, configured with nodes of the cluster.
 func startElixirClient(t *testing.T, o beam.OTP, name string, n beam.Network, nodes ...*cluster.Node) *beam.Node {
 	t.Helper()
-	dir := o.Dir(t, "../../clients/erlang", "../../clients/elixir")
-	out, err := o.Command(dir, 0, "env", "--chdir="+dir+"/elixir", "mix", "compile").CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	libs := o.Output(t, erlclient.MixLibs)
 	e := beam.StartElixir(t, o, name, n)
-	e.Eval("for path <- Path.wildcard(%q), do: Code.append_path(path)", dir+"/elixir/_build/dev/lib/*/ebin")
+	e.Eval("for path <- Path.wildcard(%q), do: Code.append_path(path)", libs+"/*/ebin")
 	require.Equal(t, ":ignore", e.Eval("PaxosKV.Client.start_link(nodes: %s, wait: 30_000)", strings.ReplaceAll(erlclient.List(nodes), "'node", ":'node")))
 	return e
 }

@@ -118,17 +118,10 @@ func TestErlangClientReportsCookieMismatch(t *testing.T) {
 	})
 }
 
-// The shipped build files tolerate warnings, so that a new OTP breaks no user's build. This test
-// does not.
-func TestErlangClientCompilesWithoutWarnings(t *testing.T) {
-	beam.Need(t, beam.Erlang)
-	t.Parallel()
-	beam.Each(t, func(t *testing.T, o beam.OTP) {
-		dir := o.Dir(t, erlclient.Source) + "/paxos_kv"
-		out, err := o.Command(dir, 0, "env", "--chdir="+dir, "sh", "-c",
-			"erlc -Werror +warn_missing_spec +strong_validation src/*.erl").CombinedOutput()
-		require.NoError(t, err, "%s", out)
-	})
+// erlangUnitTests is the build of the client's EUnit modules.
+var erlangUnitTests = beam.Build{
+	Sources: []string{erlclient.Source + "/test"},
+	Script:  "erlc -Werror -o out test/*.erl",
 }
 
 // The unit tests of the client.
@@ -138,9 +131,10 @@ func TestErlangClientUnitTestsPass(t *testing.T) {
 	mapper := cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort()
 	beam.AllAtOnce(t, func(t *testing.T, o beam.OTP) {
 		dir := erlclient.Build(t, o)
-		out, err := o.Command(dir, mapper, "env", "--chdir="+dir, "sh", "-c", "mkdir -p ebin/test && erlc -Werror -o ebin/test test/*.erl && "+
+		o.Install(t, erlangUnitTests, dir+"/ebin/test")
+		out, err := o.Command(dir, mapper, "env", "--chdir="+dir, "sh", "-c",
 			"erl -noshell -name units"+o.Release+"@127.0.0.1 -setcookie units -start_epmd false -kernel logger_level none -pa ebin ebin/test "+
-			`-eval 'halt(case eunit:test({dir, "ebin/test"}) of ok -> 0; _ -> 1 end).'`).CombinedOutput()
+				`-eval 'halt(case eunit:test({dir, "ebin/test"}) of ok -> 0; _ -> 1 end).'`).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		require.Regexp(t, `All [0-9]+ tests passed`, string(out))
 	})

@@ -26,8 +26,9 @@ func TestErlangGuideStepsWork(t *testing.T) {
 			return open(t, o.Command(dir, network.EPMDPort, "env", "--chdir="+dir, "sh", "-c", line))
 		}
 		if build := strings.TrimPrefix(g.take("make\n"), "cd paxoskv/clients/erlang/paxos_kv\n"); o.Release == "25" { // the other has no make
-			b := run(build)
+			b := run("rm -r ebin && nice " + build)
 			require.NoError(t, b.cmd.Wait(), "%s", b.printed())
+			showsDocumentation(t, o, dir)
 		}
 		o.Write(t, dir+"/tick.erl", g.take("-module(tick)"))
 
@@ -65,6 +66,16 @@ func TestErlangGuideStepsWork(t *testing.T) {
 	})
 }
 
+// showsDocumentation checks that h shows the documentation of the client that make has built.
+func showsDocumentation(t *testing.T, o beam.OTP, dir string) {
+	t.Helper()
+	out, err := o.Command(dir, 0, "erl", "-noshell", "-pa", dir+"/ebin",
+		"-eval", "c:h(paxos_kv_singleton), c:h(paxos_kv, put, 3), halt().").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Contains(t, string(out), "Runs one instance")
+	require.Contains(t, string(out), "Stores Value under Key")
+}
+
 // runsErlang enters expressions into an Erlang shell, and checks that none of them fails.
 func (s *terminal) runsErlang(lines string) {
 	s.t.Helper()
@@ -83,7 +94,7 @@ func dependErlang(t *testing.T, o beam.OTP, project, config string) {
 	o.Write(t, dir+"/sys.config", config)
 	require.NoError(t, os.Mkdir(dir+"/src", 0o755))
 	o.Write(t, dir+"/src/my.app.src", `{application, my, [{description, "a program"}, {vsn, "1"}, {applications, [kernel, stdlib, paxos_kv]}]}.`)
-	out, err := o.Command(dir, 0, "env", "--chdir="+dir, "sh", "-c", "rebar3 compile && exec erl -noshell -config sys -pa $(find _build -name ebin) -eval "+
+	out, err := o.Command(dir, 0, "env", "--chdir="+dir, "sh", "-c", "nice rebar3 compile && exec erl -noshell -config sys -pa $(find _build -name ebin) -eval "+
 		`'{ok, Started} = application:ensure_all_started(my), {ok, Docs} = code:get_doc(paxos_kv), io:format("~p ~p ~p~n", [Started, application:get_env(paxos_kv, nodes), element(1, Docs)]), halt().'`).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "[paxos_kv,my] {ok,['node1@127.0.0.1','node2@127.0.0.1']} docs_v1")

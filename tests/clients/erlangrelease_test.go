@@ -17,8 +17,11 @@ func TestErlangSingletonRunsInOTPRelease(t *testing.T) {
 	_, nodes, network := erlclient.StartPatientCluster(t)
 	o := beam.All()[0] // the other has no make
 	dir := o.Dir(t, erlclient.Source, "../testdata/my_app.erl")
-	out, err := o.Command(dir, 0, "env", "--chdir="+dir, "sh", "-c", "make -C paxos_kv && mkdir -p my/ebin && erlc -o my/ebin my_app.erl && "+
-		"erl -noshell -pa my/ebin paxos_kv/ebin -eval 'ok = my_app:release(), halt().'").CombinedOutput()
+	// The modules are compiled already, so make only writes the application file that lists them.
+	o.Install(t, beam.Client(erlclient.Source), dir)
+	out, err := o.Command(dir, 0, "env", "--chdir="+dir, "nice", "sh", "-c",
+		"make -C paxos_kv ERLC=true ESCRIPT=true && mkdir -p my/ebin && erlc -o my/ebin my_app.erl && "+
+			"erl -noshell -pa my/ebin paxos_kv/ebin -eval 'ok = my_app:release(), halt().'").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 
 	e := beam.StartErlang(t, o, "released@127.0.0.1", network, "-boot", dir+"/my", "-mode", "embedded",

@@ -2,7 +2,6 @@ package clients
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"strconv"
 	"testing"
@@ -10,10 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
-	"github.com/paxoskv/paxoskv/tests/support/cache"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
-	"github.com/paxoskv/paxoskv/tests/support/repo"
 )
 
 // The recipes of docs/integration.md work as written, between the oldest and the newest Elixir.
@@ -88,7 +85,7 @@ func startIntegrated(t *testing.T, o beam.OTP, name string, page integrationPage
 	o.Write(t, dir+"/rabbit_paxos_kv.erl", page.backend)
 	o.Write(t, dir+"/advanced.config", page.config)
 	e := beam.StartElixir(t, o, name+"@127.0.0.1", network)
-	e.Eval(`Code.prepend_path(%q); Code.prepend_path(%q); File.cd!(%q)
+	e.Eval(`Enum.each(Path.wildcard(%q), &Code.prepend_path/1); File.cd!(%q)
 		:logger.set_primary_config(:level, :none)
 		{:ok, _, warnings} = Kernel.ParallelCompiler.require(["page.ex"], return_diagnostics: true)
 		true = warnings in [[], %%{compile_warnings: [], runtime_warnings: []}]
@@ -104,7 +101,7 @@ func startIntegrated(t *testing.T, o beam.OTP, name string, page integrationPage
 		:ok = backend.init()
 		:ok = PaxosKV.Client.wait_for_quorum(60_000)
 		Probe.start()`,
-		erlclient.Build(t, o)+"/ebin", buildIntegrationSupport(t, o), dir, erlclient.NodeNames(nodes))
+		o.Output(t, integrationSupport)+"/*/ebin", dir, erlclient.NodeNames(nodes))
 	e.Eval("%s", page.functions)
 	e.Eval(`{:ok, [], meta} = MyApp.Registry.child_spec(Bank, [])
 		Probe.supervise([{DynamicSupervisor, name: Aggregates}])
@@ -115,29 +112,12 @@ func startIntegrated(t *testing.T, o beam.OTP, name string, page integrationPage
 	return e
 }
 
-// buildIntegrationSupport returns a directory with the compiled stand-ins, and the modules of the
-// Elixir client that the page uses. Compiling takes seconds, so the result is cached.
-func buildIntegrationSupport(t *testing.T, o beam.OTP) string {
-	files := []string{repo.Path("tests/testdata/integration.exs")}
-	for _, name := range []string{"", "/cached", "/error", "/names", "/singleton"} {
-		files = append(files, repo.Path("clients/elixir/lib/paxos_kv/client"+name+".ex"))
-	}
-	inputs := []string{fmt.Sprint(o)}
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		require.NoError(t, err)
-		inputs = append(inputs, string(text))
-	}
-	home := o.Dir(t)
-	dir, err := cache.Dir(cache.Key("integration", inputs...), func(to string) error {
-		args := append([]string{"-o", to}, files...)
-		if out, err := o.Command(home, 0, "elixirc", args...).CombinedOutput(); err != nil {
-			return fmt.Errorf("compiling the Elixir client: %w: %s", err, out)
-		}
-		return nil
-	})
-	require.NoError(t, err)
-	return dir
+// integrationSupport is the build of both clients, and of the stand-ins for the software that the
+// page integrates.
+var integrationSupport = beam.Build{
+	Base:    &erlclient.MixLibs,
+	Sources: []string{"../testdata/integration.exs"},
+	Script:  "ERL_LIBS=out elixirc -o out/support/ebin integration.exs",
 }
 
 // holds requires that each Elixir expression is true.

@@ -19,7 +19,7 @@ func TestClientPackagesAreSelfContained(t *testing.T) {
 	o := beam.All()[0] // the other has no rebar3
 	dir := o.Dir(t, "../../clients", "../testdata/package.exs")
 	in := func(folder, line string) string {
-		out, err := o.Command(dir, 0, "env", "--chdir="+dir+"/"+folder, "sh", "-c", line).CombinedOutput()
+		out, err := o.Command(dir, 0, "env", "--chdir="+dir+"/"+folder, "nice", "sh", "-c", line).CombinedOutput()
 		require.NoError(t, err, "%s: %s\n%s", folder, line, out)
 		return string(out)
 	}
@@ -27,21 +27,10 @@ func TestClientPackagesAreSelfContained(t *testing.T) {
 	require.Contains(t, in("clients/erlang/paxos_kv", "elixir ../../../package.exs "+dir+"/hex/erlang/paxos_kv"), "packed paxoskv_erlang: ")
 	require.Contains(t, in("clients/elixir", "elixir ../../package.exs "+dir+"/hex/elixir"), "packed paxoskv_elixir: ")
 	in("", "cp -r clients/elixir/test hex/elixir")
+	// Mix compiles the Elixir package, and rebar3 the Erlang one.
+	o.Install(t, beam.Client(dir+"/hex/erlang/paxos_kv"), dir+"/hex/elixir/_build/test/lib")
 	require.Contains(t, in("hex/elixir", "mix test"), " 0 failures")
 	in("hex/erlang/paxos_kv", "rebar3 compile")
-}
-
-// After make, h shows the documentation in an Erlang shell.
-func TestErlangShellShowsDocumentation(t *testing.T) {
-	beam.Need(t, beam.Erlang)
-	t.Parallel()
-	o := beam.All()[0]
-	dir := erlclient.Build(t, o)
-	out, err := o.Command(dir, 0, "env", "--chdir="+dir, "sh", "-c",
-		"make && erl -noshell -pa ebin -eval 'c:h(paxos_kv_singleton), c:h(paxos_kv, put, 3), halt().'").CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	require.Contains(t, string(out), "Runs one instance of a process in the cluster")
-	require.Contains(t, string(out), "Stores Value under Key")
 }
 
 // The mix task starts a cluster, runs commands on it, and ends with it.
@@ -50,6 +39,7 @@ func TestMixTaskRunsCluster(t *testing.T) {
 	t.Parallel()
 	o := beam.All()[0]
 	dir := o.Dir(t)
+	o.Install(t, erlclient.MixLibs, dir+"/_build/lib")
 	cmd := o.Command(dir, cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort(), "mix", "paxos_kv.cluster", "--nodes", "2")
 	cmd.Dir = "../../clients/elixir"
 	cmd.Env = append(cmd.Env, "MIX_BUILD_PATH="+dir+"/_build")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/repo"
 )
 
 // queued returns the expression that is true when the store monitors the lock process of a waiter,
@@ -14,6 +15,15 @@ import (
 func queued(waiter string) string {
 	return "[queued || {_, Ms} <- [process_info(" + waiter + ", monitors)], {process, L} <- Ms, " +
 		"P <- element(2, process_info(L, monitored_by)), node(P) =/= node()] =:= [queued]"
+}
+
+// reloadedClient is the build of other versions of the client's modules. Its output is the file
+// versions, with the result of reload:compile/1.
+var reloadedClient = beam.Build{
+	Sources: []string{erlclient.Source + "/src", "../testdata/reload.erl"},
+	Script: `erlc reload.erl
+erl -noshell -eval 'Versions = reload:compile(filelib:wildcard("src/*.erl")),
+	ok = file:write_file("out/versions", term_to_binary(Versions)), halt().'`,
 }
 
 // The client and the user's modules are replaced twice while everything that the client offers is
@@ -26,7 +36,9 @@ func TestErlangClientSurvivesCodeReloads(t *testing.T) {
 	for _, module := range []string{"reload", "named", "held"} {
 		e.LoadErlang("../testdata/" + module + ".erl")
 	}
-	e.Eval("Versions = reload:compile(reload:client_sources() ++ [code:which(M) || M <- [named, held]]), " +
+	e.Eval("{ok, Compiled} = file:read_file(%q), ok", beam.All()[0].Output(t, reloadedClient)+"/versions")
+	e.Eval("Versions = binary_to_term(Compiled) ++ reload:compile([code:which(M) || M <- [named, held]]), " +
+		"[] = reload:unchanged(Versions), " +
 		"Me = self(), Next = fun(Tag) -> receive {Tag, Value} -> Value after 30000 -> nothing end end, " +
 		"Chosen = fun(W, Value) -> receive {paxos_kv, W, {chosen, _, _, Value, _}} -> ok after 30000 -> nothing end end, " +
 		"ok = paxos_kv:wait_for_quorum(30000)")
@@ -107,8 +119,9 @@ func TestElixirClientSurvivesRecompiles(t *testing.T) {
 	e.Eval(`me = self(); lock = PaxosKV.Client.lock!(:l)
 		{:ok, cart} = GenServer.start(Cart, me, name: {:via, PaxosKV.Client.Names, :cart})
 		waiter = spawn(fn -> send(me, {:locked, is_pid(PaxosKV.Client.lock!(:l, timeout: :infinity))}) end)
-		sources = for m <- [PaxosKV.Client, PaxosKV.Client.Names], do: {m, File.read!(m.module_info(:compile)[:source])}
-		next = fn -> receive do message -> message after 30_000 -> :nothing end end; :ok`)
+		sources = [{PaxosKV.Client, File.read!("%[1]s.ex")}, {PaxosKV.Client.Names, File.read!("%[1]s/names.ex")}]
+		next = fn -> receive do message -> message after 30_000 -> :nothing end end; :ok`,
+		repo.Path("clients/elixir/lib/paxos_kv/client"))
 	beam.AwaitEval(t, e, "Process.info(waiter, :monitors) != {:monitors, []} and Process.info(waiter, :status) == {:status, :waiting}", "true")
 	for version := 1; version <= 2; version++ {
 		e.Eval(elixirCart, version)

@@ -1,10 +1,7 @@
 %% Replaces modules as a recompilation or a release upgrade does, and reports the processes that it
 %% kills.
 -module(reload).
--export([client_sources/0, compile/1, twice/1, monitor_all/0, casualties/0, parse_transform/2]).
-
-client_sources() ->
-    filelib:wildcard(filename:join([filename:dirname(code:which(paxos_kv)), "..", "src", "*.erl"])).
+-export([compile/1, unchanged/1, twice/1, monitor_all/0, casualties/0, parse_transform/2]).
 
 %% Returns new versions of modules. They differ from the loaded ones, whose funs a purge therefore
 %% invalidates.
@@ -12,9 +9,14 @@ compile(Sources) ->
     Options = [binary, report_errors, no_ssa_opt, {parse_transform, ?MODULE}],
     [begin
          {ok, Module, Binary} = compile:file(Source, Options),
-         true = beam_lib:md5(Binary) =/= {ok, {Module, Module:module_info(md5)}},
          {Module, Source, Binary}
      end || Source <- Sources].
+
+%% Returns the modules whose new version equals the loaded one.
+-spec unchanged([{module(), file:filename(), binary()}]) -> [module()].
+unchanged(Versions) ->
+    [Module || {Module, _, Binary} <- Versions,
+               beam_lib:md5(Binary) =:= {ok, {Module, Module:module_info(md5)}}].
 
 %% Adds an exported function with a new result.
 parse_transform([File, Module | Forms], _) ->

@@ -1,6 +1,7 @@
 package beam
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"path"
@@ -12,42 +13,58 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/cache"
 )
 
-// BuildClient returns the directory of a compiled copy of the application paxos_kv. Compiling takes
-// seconds, so the result is cached for each installation and content of the sources.
-func (o OTP) BuildClient(t testing.TB, source string) string {
+// Build describes a compilation. Compiling takes seconds, so its output is cached for each
+// installation, script and content of the sources.
+type Build struct {
+	// Sources are the files and directories that Script finds under their base names.
+	Sources []string
+	// Script is a shell script that writes into the directory out. It stops at the first error.
+	Script string
+	// Base is an optional build whose output is in out when Script starts.
+	Base *Build
+}
+
+// Output returns a directory from Dir with the output of a build.
+func (o OTP) Output(t testing.TB, b Build) string {
 	t.Helper()
-	dir := o.Dir(t, source) + "/paxos_kv"
-	ebin := filepath.Join(o.root, dir, "ebin")
-	cached, err := cache.Dir(o.clientKey(t, dir), func(to string) error {
-		if out, err := o.Command(dir, 0, "env", "--chdir="+dir, "sh", "-c", compileClient).CombinedOutput(); err != nil {
-			return fmt.Errorf("compiling the client: %w: %s", err, out)
-		}
-		return os.CopyFS(to, os.DirFS(ebin))
-	})
-	require.NoError(t, err)
-	require.NoError(t, os.RemoveAll(ebin))
-	require.NoError(t, os.CopyFS(ebin, os.DirFS(cached)))
+	dir := o.Dir(t)
+	o.Install(t, b, dir)
 	return dir
 }
 
-// compileClient compiles the application, as its documentation describes for users without a build
-// tool.
-const compileClient = "mkdir -p ebin && erlc -o ebin src/*.erl && cp src/paxos_kv.app.src ebin/paxos_kv.app"
-
-// clientKey returns the cache key of the application in dir.
-func (o OTP) clientKey(t testing.TB, dir string) string {
+// Install copies the output of a build into dir, which is a path inside the chroot and may be
+// missing. A build that is not cached runs at a low priority, because other tests have timeouts.
+func (o OTP) Install(t testing.TB, b Build, dir string) {
 	t.Helper()
-	inputs := []string{o.Release, o.root, o.prefix, compileClient}
-	for _, folder := range []string{"src", "include"} {
-		files, err := filepath.Glob(filepath.Join(o.root, dir, folder, "*"))
-		require.NoError(t, err)
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			require.NoError(t, err)
-			inputs = append(inputs, filepath.Base(file), string(text))
+	cached, err := cache.Dir(o.buildKey(t, b), func(to string) error {
+		work := o.Dir(t, b.Sources...)
+		if b.Base != nil {
+			o.Install(t, *b.Base, work+"/out")
 		}
+		cmd := o.Command(work, 0, "env", "--chdir="+work, "nice", "sh", "-ec", "mkdir -p out\n"+b.Script)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("building %v on OTP %s: %w: %s", b.Sources, o.Release, err, out)
+		}
+		return os.CopyFS(to, os.DirFS(filepath.Join(o.root, work, "out")))
+	})
+	require.NoError(t, err)
+	require.NoError(t, os.CopyFS(filepath.Join(o.root, dir), os.DirFS(cached)))
+}
+
+// buildKey returns the cache key of a build. It does not depend on where the sources are.
+func (o OTP) buildKey(t testing.TB, b Build) string {
+	t.Helper()
+	inputs := []string{o.Release, o.root, o.prefix, b.Script}
+	if b.Base != nil {
+		inputs = append(inputs, o.buildKey(t, *b.Base))
 	}
-	return cache.Key("ebin", inputs...)
+	for _, source := range b.Sources {
+		require.NoError(t, walkSources(source, func(name string, text []byte) error {
+			inputs = append(inputs, filepath.Base(source), name, fmt.Sprintf("%x", sha256.Sum256(text)))
+			return nil
+		}))
+	}
+	return cache.Key("beam", inputs...)
 }
 
 // compileModule compiles a source file, and writes the module's name and code to another file.
@@ -63,7 +80,7 @@ func (o OTP) loader(t testing.TB, file string) string {
 	require.NotContains(t, source, "-include(", "the cache would miss a change of the header of %s", file)
 	key := cache.Key("module", o.Release, o.root, o.prefix, compileModule, path.Base(file), source)
 	cached, err := cache.Dir(key, func(to string) error {
-		cmd := o.Command(path.Dir(file), 0, "erl", "-noshell", "-eval", fmt.Sprintf(compileModule, file, compiled))
+		cmd := o.Command(path.Dir(file), 0, "nice", "erl", "-noshell", "-eval", fmt.Sprintf(compileModule, file, compiled))
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("compiling %s: %w: %s", path.Base(file), err, out)
 		}

@@ -151,9 +151,20 @@ func (o OTP) Read(t testing.TB, path string) string {
 	return string(text)
 }
 
-// copyAll copies a file or a directory tree. It omits build output, which may come from another OTP
-// release.
+// copyAll copies a file or a directory tree, without build output.
 func copyAll(from, to string) error {
+	return walkSources(from, func(name string, text []byte) error {
+		target := filepath.Join(to, name)
+		if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
+			return err
+		}
+		return os.WriteFile(target, text, 0o644)
+	})
+}
+
+// walkSources visits a file or the files of a directory tree, with their names relative to from. It
+// omits build output, which may come from another OTP release.
+func walkSources(from string, visit func(name string, text []byte) error) error {
 	return filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -162,17 +173,16 @@ func copyAll(from, to string) error {
 		if err != nil {
 			return err
 		}
-		target := filepath.Join(to, rest)
 		if d.IsDir() && (d.Name() == "_build" || d.Name() == "ebin") {
 			return filepath.SkipDir
 		}
 		if d.IsDir() {
-			return os.MkdirAll(target, 0o755)
+			return nil
 		}
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return err
 		}
-		return os.WriteFile(target, text, 0o644)
+		return visit(rest, text)
 	})
 }

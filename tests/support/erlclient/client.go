@@ -33,20 +33,11 @@ func NodeNames(nodes []*cluster.Node) string {
 	return strings.Join(names, ",")
 }
 
-// Source is the directory of the application paxos_kv.
-var Source = repo.Path("clients/erlang/paxos_kv")
-
-// Build compiles a copy of the application, and returns its directory.
-func Build(t *testing.T, o beam.OTP) string {
-	t.Helper()
-	return o.BuildClient(t, Source)
-}
-
 // Start starts a node with the application, configured with some nodes of the
 // cluster.
 func Start(t *testing.T, o beam.OTP, name string, n beam.Network, nodes ...*cluster.Node) *beam.Node {
 	t.Helper()
-	e := beam.StartErlang(t, o, name, n, "-pa", Build(t, o)+"/ebin", "-paxos_kv", "nodes", List(nodes),
+	e := beam.StartErlang(t, o, name, n, "-pa", o.Output(t, erlangClient)+"/paxos_kv/ebin", "-paxos_kv", "nodes", List(nodes),
 		"-kernel", "logger_level", "none")
 	require.Equal(t, "{ok,[paxos_kv]}", e.Eval("application:ensure_all_started(paxos_kv)"))
 	return e
