@@ -196,10 +196,10 @@ func TestTiedPutNeedsQuorumConnectedToItsNode(t *testing.T) {
 		}
 		_, err := nodes[0].Put(k, 1, cluster.Options{Nodes: []string{e.Name}})
 		require.ErrorIs(t, err, paxoskv.ErrInvalidValue)
-		require.ErrorContains(t, err, e.Name+": it is not connected to 2 of 3 members")
+		require.Regexp(t, e.Name+".* 2 of 3 members", err)
 		_, err = nodes[1].Put(k, 1, cluster.Options{Nodes: []string{e.Name}})
 		require.ErrorIs(t, err, paxoskv.ErrInvalidValue)
-		require.ErrorContains(t, err, e.Name+": the node is not connected")
+		require.Regexp(t, e.Name+".*node is not connected", err)
 		cluster.Gone(t, nodes, k)
 
 		erlclient.Introduce(t, nodes[1], e)

@@ -58,7 +58,7 @@ func checkFailedAlarm(t *testing.T, e *beam.Node) {
 		{`Set(<<"d">>, Far, {run, fun() -> exit(jammed) end}), Fire(<<"d">>)`, "{error,indeterminate}"},
 		{`[{maps:get(reason, hd(Events(alarm_failed, Id))), is_map_key(failures, Meta)}
 			|| Id <- [<<"c">>, <<"d">>], {ok, {_, _, Meta}} <- [Record(timed, Id)]]`, "[{{reply,0},true},{jammed,true}]"},
-		{`tally:seen("is repeated after a backoff: jammed") =/= []`, "true"},
+		{`tally:seen("backoff.*jammed") =/= []`, "true"},
 	})
 }
 

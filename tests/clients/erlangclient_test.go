@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,6 +10,15 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 )
+
+// matchesError returns an expression that is true if a call returns {error, {Reason, Text}}, and
+// Text matches the regular expression cause. Otherwise it has the result of the call.
+func matchesError(call, reason, cause string) string {
+	return fmt.Sprintf(`(fun
+		({error, {%s, <<Text/binary>>}} = Error) -> re:run(Text, %q) =/= nomatch orelse Error;
+		(Other) -> {unexpected, Other}
+	end)(%s)`, reason, cause, call)
+}
 
 // Every function of the client, on a node that knows one node of three.
 func TestErlangClientWorksWithOneKnownNode(t *testing.T) {
@@ -110,11 +120,9 @@ func TestErlangClientReportsCookieMismatch(t *testing.T) {
 	network.Cookie = "another"
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		e := erlclient.Start(t, o, "stranger"+o.Release+"@127.0.0.1", network, nodes[0])
-		beam.Evals(t, e, [][2]string{
-			{"paxos_kv:wait_for_quorum(1000)", "{error,no_node}"},
-			{"erpc:call(node(), paxos_kv_search, search, [undefined], 30000)",
-				"{none,[{'" + nodes[0].Name + `',"rejects the connection: check that both nodes have the same cookie"}]}`},
-		})
+		require.Equal(t, "{error,no_node}", e.Eval("paxos_kv:wait_for_quorum(1000)"))
+		require.Regexp(t, `^{none,\[{'`+nodes[0].Name+`',"[^"]*same cookie[^"]*"}\]}$`,
+			e.Eval("erpc:call(node(), paxos_kv_search, search, [undefined], 30000)"))
 	})
 }
 

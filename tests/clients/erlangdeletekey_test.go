@@ -30,7 +30,7 @@ func TestErlangDeleteKeyErasesWithoutARev(t *testing.T) {
 		{"{ok, 1, Rev} = paxos_kv:put(tied, 1, [rev, {pid, self()} | T]), {ok, W} = paxos_kv:lost(tied, Rev, T), " +
 			"paxos_kv:delete_key(tied, #{no_quorum => return, timeout => 60000})", "ok"},
 		{"receive {paxos_kv, W, {lost, tied, Rev, Reason}} -> Reason after 30000 -> nothing end", "erased"},
-		{"paxos_kv:delete_key(k, [since])", `{error,{bad_request,<<"this call has no option since">>}}`},
+		{matchesError("paxos_kv:delete_key(k, [since])", "bad_request", "no option since"), "true"},
 	})
 }
 
@@ -40,11 +40,10 @@ func TestErlangDeleteKeyIsRefusedByReleasedNode(t *testing.T) {
 	release.EachOf(t, []release.Version{release.V02, release.V04}, func(t *testing.T, r release.Release) {
 		nodes, network, _ := release.StartNode(t, r)
 		e := erlclient.Start(t, beam.All()[0], "deletes@127.0.0.1", network, nodes...)
-		e.Eval(`T = [{timeout, 60000}], {ok, 1} = paxos_kv:put(k, 1, [{pid, self()} | T]),
-			Text = <<"the version of %s has no delete_key; upgrade that node">>, ok`, nodes[0].Name)
+		e.Eval(`T = [{timeout, 60000}], {ok, 1} = paxos_kv:put(k, 1, [{pid, self()} | T]), ok`)
 		beam.Evals(t, e, [][2]string{
 			{"paxos_kv:delete_key(k, T)", "{error,refused}"},
-			{"paxos_kv:delete_key(k, [why | T]) =:= {error, {refused, Text}}", "true"},
+			{matchesError("paxos_kv:delete_key(k, [why | T])", "refused", nodes[0].Name+".*delete_key"), "true"},
 			{"paxos_kv:get(k, T)", "{ok,1}"},
 		})
 	})

@@ -126,7 +126,7 @@ func checkCrash(t *testing.T, e *beam.Node) {
 	})
 	beam.AwaitEval(t, e, "{length(tally:seen({[entity, start], #{kind => kept}})), tally:local(kept)}", "{2,1}")
 	beam.Evals(t, e, [][2]string{
-		{`length(tally:seen("of kept has exited on this node: oops"))`, "1"},
+		{`length(tally:seen("kept has exited.*oops"))`, "1"},
 		{`Call(kept, <<"a">>, {stop, normal})`, "{ok,stopping}"},
 	})
 	beam.AwaitEval(t, e, `{Record(kept, <<"a">>), tally:local(kept)}`, "{{ok,{idle,1}},0}")
@@ -140,12 +140,13 @@ func checkFailedStart(t *testing.T, e *beam.Node) {
 		{`persistent_term:put({tally, <<"db">>}, fun(_) -> {stop, no_database} end), Call(failing, <<"db">>, add)`,
 			`{error,{start_failed,<<"no_database">>}}`},
 		{`{ok, _} = paxos_kv:put({paxos_kv_entity, failing, <<"foreign">>}, 7, [mutable], 60000),
-			{error, {start_failed, <<"its key has a value", _/binary>>}} = Call(failing, <<"foreign">>, add), ok`, "ok"},
+			{error, {start_failed, Foreign}} = Call(failing, <<"foreign">>, add),
+			{_, _} = binary:match(Foreign, <<"not the record">>), ok`, "ok"},
 	})
 	beam.AwaitEval(t, e, `length(tally:seen({[entity, start_failed], #{id => <<"db">>, reason => no_database}})) > 1`, "true")
 	e.Eval(`persistent_term:erase({tally, <<"db">>})`)
 	beam.AwaitEval(t, e, "tally:local(failing)", "1")
-	beam.Evals(t, e, [][2]string{{`length(tally:seen("failed to start on this node: no_database"))`, "1"}})
+	beam.Evals(t, e, [][2]string{{`length(tally:seen("failed to start.*no_database"))`, "1"}})
 }
 
 // A save that fails kills the instance, although it catches exceptions. The next instance loads the
@@ -204,7 +205,7 @@ func checkAbandonedDrain(t *testing.T, e *beam.Node) {
 	beam.Evals(t, e, [][2]string{
 		{`Hanging = [Async(fun() -> Call(hanging, Id, {run, Block}) end) || Id <- tally:ids(129)], Hung = [Blocked() || _ <- Hanging],
 			ok = tally:unhost(hanging), lists:usort(lists:map(Await, Hanging))`, "[{error,indeterminate}]"},
-		{`length(tally:seen("entities of hanging, such as"))`, "1"},
+		{`length(tally:seen("abandoning.* hanging"))`, "1"},
 	})
 	beam.AwaitEval(t, e, "lists:any(fun erlang:is_process_alive/1, Hung)", "false")
 }
@@ -219,7 +220,7 @@ func checkLostHostKey(t *testing.T, e *beam.Node) {
 			HostKey = {paxos_kv_entity_host, lost, whereis(lost)}, {ok, serving, HostRev} = paxos_kv:get(HostKey, [rev], 60000),
 			ok = paxos_kv:delete(HostKey, HostRev, [{timeout, 60000}]), Await(Interrupted)`, "{error,indeterminate}"},
 		{`Call(lost, <<"a">>, {run, fun() -> is_process_alive(Deaf) end})`, "{ok,false}"},
-		{`{Call(lost, <<"a">>, add), length(tally:seen("stopping the entities of lost"))}`, "{{ok,2},1}"},
+		{`{Call(lost, <<"a">>, add), length(tally:seen("stopping.* of lost"))}`, "{{ok,2},1}"},
 		{`length(tally:seen({terminate, #{pid => Responsive}}))`, "1"},
 	})
 }
@@ -297,7 +298,7 @@ func TestStaleErlangInstanceCannotOverwriteSuccessor(t *testing.T) {
 	beam.Evals(t, a, [][2]string{
 		{`Call(fenced, <<"x">>, count)`, "{ok,1}"},
 		{`{Call(fenced, <<"x">>, add), is_process_alive(Stale)}`, "{{error,indeterminate},false}"},
-		{`length(tally:seen("cannot save its state: a later instance"))`, "1"},
+		{`length(tally:seen("cannot save.*later instance"))`, "1"},
 		{`{ok, {{Owner, _}, Count}} = Record(fenced, <<"x">>), {node(Owner), Count}`, "{'b@127.0.0.1',3}"},
 		{`ok = sys:resume(fenced), Call(fenced, <<"x">>, add)`, "{ok,4}"},
 	})
@@ -332,10 +333,11 @@ func TestErlangEntitiesOnReleasedNode(t *testing.T) {
 	release.Each(t, func(t *testing.T, r release.Release) {
 		nodes, network, _ := release.StartNode(t, r)
 		e := startTally(t, beam.All()[0], "upgraded", network, nodes...)
-		want := fmt.Sprintf(`{error, {start_failed, <<"the version of %s cannot store changed values; upgrade or remove that node">>}}`, nodes[0].Name)
+		e.Eval(`tally:host(old, #{}), Result = Call(old, <<"a">>, add)`)
 		if r.Version.HasSwaps() {
-			want = "{ok, 1}"
+			require.Equal(t, "{ok,1}", e.Eval("Result"))
+		} else {
+			holds(t, e, matchesError("Result", "start_failed", nodes[0].Name+".*changed values"))
 		}
-		require.Equal(t, e.Eval("%s", want), e.Eval(`tally:host(old, #{}), Call(old, <<"a">>, add)`))
 	})
 }

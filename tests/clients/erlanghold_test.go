@@ -47,7 +47,7 @@ func TestErlangHeldNameReportsEveryLoss(t *testing.T) {
 		{"{ok, Own} = paxos_kv_names:hold(own), Erase(own), held:next(own, 30000)", "{lost,erased}"},
 		{"{reclaimed, _} = held:next(own, 30000), ok = paxos_kv_names:unregister_name(own), held:next(own, 0)", "nothing"},
 		{"{ok, C} = held:start(c, [{on_loss, stop}]), paxos_kv_names:hold(c) =:= {error, {taken, C}}", "true"},
-		{"paxos_kv_names:hold(d, [{on_loss, ignore}])", `{error,{bad_request,<<"option on_loss takes notify or stop, not ignore">>}}`},
+		{matchesError("paxos_kv_names:hold(d, [{on_loss, ignore}])", "bad_request", "on_loss.*ignore"), "true"},
 	})
 
 	// A failover to another store node is no loss.

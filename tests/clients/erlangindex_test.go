@@ -111,7 +111,7 @@ func checkOldHost(t *testing.T, e *beam.Node) {
 			[paxos_kv:put({paxos_kv_entity_host, Kind, Old}, serving, [rev, {pid, Old}], 60000) || Kind <- [mixed, versioned]],
 		tally:host(versioned, #{version => 1})`)
 	awaitIndex(t, e, "mixed", "partial")
-	beam.AwaitEval(t, e, `length(tally:seen("runs no entities of versioned yet"))`, "1")
+	beam.AwaitEval(t, e, `length(tally:seen("no entities of versioned"))`, "1")
 	beam.Evals(t, e, [][2]string{
 		{"paxos_kv:get({paxos_kv_entity_host, versioned, whereis(versioned)}, [], 60000)", "{error,not_found}"},
 		{`{ok, _} = paxos_kv:put({paxos_kv_entity, mixed, <<"a">>}, {{Old, OldToken}, 1}, [mutable], 60000), exit(Old, kill)`, "true"},
@@ -140,7 +140,7 @@ func TestErlangHostRemembersOnReleasedNode(t *testing.T) {
 		checkRestoredEntities(t, e)
 		if r.Version == release.V03 || r.Version == release.V04 {
 			hostOn(t, "waiting", "#{alarms => true}", e)
-			beam.AwaitEval(t, e, `length(tally:seen("the alarms of entities wait"))`, "1")
+			beam.AwaitEval(t, e, `length(tally:seen("alarms.* wait"))`, "1")
 		}
 	})
 }

@@ -148,7 +148,7 @@ func TestErlangStartsBucketsAndConnects(t *testing.T) {
 	beam.AwaitEval(t, e, "paxos_kv:wait_for_bucket(jobs, 100)", "{error,unknown_bucket}") // on a busy machine it may be a timeout
 	beam.AwaitEval(t, e, "paxos_kv:watch(k, [{bucket, jobs}, {timeout, 200}])", "{error,unknown_bucket}")
 	beam.Evals(t, e, [][2]string{
-		{"paxos_kv:wait_for_bucket(1)", "{error,{bad_request,<<\"option bucket takes the name of a bucket, not 1\">>}}"},
+		{matchesError("paxos_kv:wait_for_bucket(1)", "bad_request", "option bucket.* 1"), "true"},
 		{"Me = self(), spawn(fun() -> Me ! paxos_kv:wait_for_bucket(jobs, infinity) end), paxos_kv:start_bucket(jobs)", "ok"},
 		{"receive Up -> Up after 30000 -> nothing end", "ok"},
 		{"[paxos_kv:put(k, 1, [{bucket, 'Elixir.jobs'}, {at, N}]) || N <- " + erlclient.List(nodes) + "]", "[{ok,1},{ok,1},{ok,1}]"},

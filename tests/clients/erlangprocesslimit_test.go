@@ -68,7 +68,7 @@ func checkRemoteCallerOfFullVM(t *testing.T, e, caller *beam.Node) {
 func checkVMFilledByEntities(t *testing.T, e *beam.Node) {
 	beam.Evals(t, e, [][2]string{
 		{"lists:usort(lists:map(Await, [Async(fun() -> crowd:start_entities(crowded) end) || _ <- lists:seq(1, 16)]))", "[{error,busy}]"},
-		{`length(tally:seen("further entities of crowded get busy"))`, "1"},
+		{`length(tally:seen("crowded.*busy"))`, "1"},
 		{`gen_server:call(crowded, {call, <<"a">>, add, 60000}, infinity)`, "{ok,2}"},
 		{"lists:all(fun erlang:is_process_alive/1, Survivors)", "true"},
 		{`Call(crowded, <<"a">>, add_in_memory), tally:unhost(crowded), Record(crowded, <<"a">>)`, "{ok,{idle,3}}"},

@@ -147,14 +147,15 @@ func TestErlangChangesAreRefusedByReleasedNode(t *testing.T) {
 	t.Parallel()
 	nodes, network, _ := release.StartNode(t, release.Build(t, release.V02))
 	e := erlclient.Start(t, beam.All()[0], "upgraded@127.0.0.1", network, nodes...)
-	e.Eval(`{ok, 1, Rev} = paxos_kv:put(k, 1, [rev, {pid, self()}, {timeout, 60000}]), {ok, Lock} = paxos_kv:lock(l),
-		Text = <<"the version of %s cannot store changed values; upgrade or remove that node">>, ok`, nodes[0].Name)
+	e.Eval(`{ok, 1, Rev} = paxos_kv:put(k, 1, [rev, {pid, self()}, {timeout, 60000}]), {ok, Lock} = paxos_kv:lock(l), ok`)
+	cause := nodes[0].Name + ".*changed values"
 	beam.Evals(t, e, [][2]string{
 		{"[paxos_kv:swap(k, Rev, 2), paxos_kv:delete(k, Rev), paxos_kv:renew(k, Rev, 1), paxos_kv:set_lock(Lock, 2)]",
 			"[{error,refused},{error,refused},{error,refused},{error,refused}]"},
-		{"[R || R <- [paxos_kv:swap(k, Rev, 2, [why]), paxos_kv:update(k, fun(_) -> 2 end, [why])], R =/= {error, {refused, Text}}]", "[]"},
+		{matchesError("paxos_kv:swap(k, Rev, 2, [why])", "refused", cause), "true"},
+		{matchesError("paxos_kv:update(k, fun(_) -> 2 end, [why])", "refused", cause), "true"},
 		{"paxos_kv:commit([{set, c, 1}])", "{error,refused}"},
 		{`{error, {refused, Why}} = paxos_kv:commit([{set, c, 1}], [why]), string:find(Why, "has no transactions") =/= nomatch`, "true"},
-		{"paxos_kv:put(m, 1, [mutable]) =:= {error, {bad_request, Text}}", "true"},
+		{matchesError("paxos_kv:put(m, 1, [mutable])", "bad_request", cause), "true"},
 	})
 }

@@ -25,7 +25,7 @@ func TestErlangHolderStopsWithItsTree(t *testing.T) {
 			{[once], [{linked, lose}, {starting, lose}]},
 			{[singleton], [{supervisor, stop_and_lose}]},
 			{[entity], [{linked, stop}, {starting, stop}]}])`))
-		require.Equal(t, "{14,[]}", e.Eval(`{length(tally:seen("tree has not stopped within 500 ms")),
+		require.Equal(t, "{14,[]}", e.Eval(`{length(tally:seen("process tree.* 500 ms")),
 			tally:seen("within 5000 ms")}`))
 
 		// The key is still held, so these trees get more time.

@@ -120,7 +120,7 @@ var integrationSupport = beam.Build{
 	Script:  "ERL_LIBS=out elixirc -o out/support/ebin integration.exs",
 }
 
-// holds requires that each Elixir expression is true.
+// holds requires that each expression is true.
 func holds(t *testing.T, e *beam.Node, expressions ...string) {
 	t.Helper()
 	for _, expression := range expressions {

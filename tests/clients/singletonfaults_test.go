@@ -81,7 +81,7 @@ func checkFailingSingleton(t *testing.T, a, b *beam.Node) {
 	a.Eval("Ask(db, {stop, connection_lost})")
 	for _, e := range both {
 		beam.AwaitEval(t, e, "length(tally:seen({[singleton, start_failed], #{name => db, reason => no_database}})) >= 3", "true")
-		require.Equal(t, "1", e.Eval(`length(tally:seen("singleton db failed to start on this node: no_database"))`))
+		require.Equal(t, "1", e.Eval(`length(tally:seen("singleton db failed.*no_database"))`))
 		require.Equal(t, "true", e.Eval("supervisor:which_children(Application) =:= Children"))
 	}
 	b.Eval("persistent_term:erase({tally, db})")
@@ -134,7 +134,7 @@ func checkStaleChildFunction(t *testing.T, a, b *beam.Node) {
 
 	// A node that has never called the function can only leave the singleton to others.
 	b.Eval("%s, Recompile(2), Recompile(3), Reader = Supervise(reader, Stale), ok", recompile)
-	beam.AwaitEval(t, b, `{length(tally:seen("child function has been recompiled")), is_process_alive(Reader)}`, "{1,true}")
+	beam.AwaitEval(t, b, `{length(tally:seen("child function.*recompiled")), is_process_alive(Reader)}`, "{1,true}")
 }
 
 // The client of release 0.1 has singletons, but no locks.

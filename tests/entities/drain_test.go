@@ -110,7 +110,7 @@ func interruptedJobIsLogged(s *scene) {
 	id := s.id(s.a)
 	s.call(id, "spin").returns("{ok,ok}")
 	s.drain(s.a)
-	await(s, "the warning", true, func() bool { return s.a.hasLogged("messages to its pid are lost") })
+	await(s, "the warning", true, func() bool { return s.a.hasLogged("messages to its pid") })
 	s.awaitNode(id, s.b)
 }
 

@@ -43,7 +43,7 @@ func (e *erlangDriver) Eval(format string, args ...any) string {
 func startErlang(t *testing.T, o beam.OTP, source, name string, network beam.Network, storeNode string, flags ...string) *erlangDriver {
 	network.Silence = expect.Silence // also with a released store
 	e := &erlangDriver{t: t}
-	flags = append(flags, "-pa", o.BuildClient(t, source)+"/ebin", "-kernel", "logger_level", "none",
+	flags = append(flags, "-pa", o.Output(t, beam.Client(source))+"/paxos_kv/ebin", "-kernel", "logger_level", "none",
 		"-paxos_kv", "nodes", "['"+storeNode+"']")
 	e.Node = beam.StartErlang(t, o, name+"@127.0.0.1", network, flags...)
 	e.LoadErlang("../testdata/counter.erl")
@@ -126,7 +126,7 @@ func (e *erlangDriver) hasStopped(name string) bool {
 }
 
 func (e *erlangDriver) hasLoggedLoss(kind string, casts int) bool {
-	return e.hasLogged(fmt.Sprintf(" %d acknowledged casts to entities of %s are lost", casts, kind))
+	return e.Eval(`re:run(counter:logged(), " %d acknowledged casts.* %s .*drain")`, casts, kind) != "nomatch"
 }
 
 func (e *erlangDriver) hasLogged(text string) bool {

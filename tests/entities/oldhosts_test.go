@@ -19,7 +19,7 @@ var oldHostScenarios = []scenario{
 	{"old host: casts", oldHostGetsCastsOneByOne},
 }
 
-// joinOld starts the host on a, without the options that its release lacks.
+// joinOld starts the host on a, without the options that lacks.
 func (s *scene) joinOld() {
 	s.Helper()
 	current := s.options
@@ -39,7 +39,7 @@ func refusalsBesideOldHost(s *scene) {
 	require.Zero(s, s.record(id).Content)
 	s.awaitHints()
 	s.call(onOld, "add").returns("{ok,1}")
-	require.Contains(s, s.do(opDelete, onOld).result(), "its release lacks the operation")
+	require.Contains(s, s.do(opDelete, onOld).result(), "lacks the operation")
 	s.call(onOld, "get").returns("{ok,1}")
 
 	s.drain(s.a)

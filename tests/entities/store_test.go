@@ -143,7 +143,7 @@ func alarmsOnOldStore(s *scene) {
 	s.setAlarm(id, at)
 	expect.Eventually(s, "a warning about alarms", func() (bool, any) {
 		log := s.b.(*erlangDriver).Eval("counter:logged()")
-		return strings.Contains(log, "the alarms of entities wait"), log
+		return strings.Contains(log, "alarms of entities wait"), log
 	})
 	s.join(s.a)
 	s.awaitFired(s.a, id, at, 1)
@@ -154,7 +154,7 @@ func storeCannotSwap(s *scene) {
 	s.begin(options{}, s.a, s.b)
 	for _, d := range []driver{s.a, s.b} {
 		id := s.id(d)
-		require.Regexp(s, `^{error,{start_failed,.*node1@127.0.0.1.* cannot store changed values.*upgrade`, s.call(id, "add").result())
+		require.Regexp(s, `^{error,{start_failed,.*node1@127.0.0.1.* changed values.*upgrade`, s.call(id, "add").result())
 		require.Zero(s, d.passes(inInit, id))
 		s.awaitRecord(id, "none")
 	}

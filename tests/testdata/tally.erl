@@ -58,11 +58,13 @@ observe() ->
 log(#{msg := {"paxos_kv: " ++ Format, Arguments}}, _) -> ets:insert(?MODULE, {log, io_lib:format(Format, Arguments)});
 log(_, _) -> ok.
 
-%% Returns the log lines with a text, or the events of a name that have the given metadata.
+%% Returns the log lines that match a regular expression, or the events of a name that have the
+%% given metadata.
 seen({Event, Metadata}) ->
     [All || {_, All} <- ets:lookup(?MODULE, Event), maps:with(maps:keys(Metadata), All) =:= Metadata];
-seen(Text) ->
-    [Line || {log, Line} <- ets:lookup(?MODULE, log), string:find(Line, Text) =/= nomatch].
+seen(Pattern) ->
+    [Line || {log, Line} <- ets:lookup(?MODULE, log),
+             re:run(Line, Pattern, [unicode]) =/= nomatch].
 
 init([Child]) -> {ok, {#{}, [Child]}};
 init(Id) ->
