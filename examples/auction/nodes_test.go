@@ -4,11 +4,11 @@ package main
 
 import (
 	"bufio"
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,15 +19,16 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/overlay"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
 // patientStart sets a long silence timeout. With the default, a node that lacks CPU time for 2 s
 // loses its entities, and the test depends on where they run.
-var patientStart = map[string]string{
-	`n, err := dist.StartNode(name, "secret",`: "_, n, err := dist.Start(context.Background(), name,",
-	"true},\n\t})": fmt.Sprintf(`true}}, dist.Options{Cookie: "secret", DropIn: true, Silence: %d})`,
-		expect.Silence),
+var patientStart = []overlay.Edit{
+	{File: "main.go", Old: `n, err := dist.StartNode(name, "secret",`, New: "_, n, err := dist.Start(context.Background(), name,"},
+	{File: "main.go", Old: "true},\n\t})",
+		New: fmt.Sprintf(`true}}, dist.Options{Cookie: "secret", DropIn: true, Silence: %d})`, expect.Silence)},
 }
 
 // edit writes a copy of a source file with replacements, and returns its path.
@@ -47,12 +48,13 @@ func edit(t *testing.T, file string, replacements map[string]string) string {
 // buildGo builds the program with replacements in lot.go, and returns its path.
 func buildGo(t *testing.T, lotEdits map[string]string) string {
 	dir := t.TempDir()
-	overlay, program := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "auction")
-	files := map[string]string{"lot.go": edit(t, "lot.go", lotEdits), "main.go": edit(t, "main.go", patientStart)}
-	content, err := json.Marshal(map[string]any{"Replace": files})
+	program, edits := filepath.Join(dir, "auction"), slices.Clone(patientStart)
+	for old, replacement := range lotEdits {
+		edits = append(edits, overlay.Edit{File: "lot.go", Old: old, New: replacement})
+	}
+	list, err := overlay.Write(dir, ".", edits)
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(overlay, content, 0o600))
-	out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-overlay", overlay, "-o", program, ".").CombinedOutput()
+	out, err := exec.Command("nice", "go", "build", "-buildvcs=false", "-ldflags=-w", "-overlay", list, "-o", program, ".").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return program
 }

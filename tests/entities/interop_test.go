@@ -22,7 +22,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/release"
-	"github.com/paxoskv/paxoskv/tests/support/repo"
 )
 
 const elixirAccount = `
@@ -93,11 +92,10 @@ func startSpare(t *testing.T, name string, members []*cluster.Node, network beam
 	return newGoDriver(t, n)
 }
 
-// startElixir starts a node with the Erlang client, and the Elixir module for entities.
+// startElixir starts a node with both clients.
 func startElixir(t *testing.T, members []*cluster.Node, network beam.Network) *beam.Node {
 	iex := beam.StartElixir(t, otp25, "iex@127.0.0.1", network)
-	iex.Eval("true = Code.append_path(%q)", erlclient.Build(t, otp25)+"/ebin")
-	iex.Eval("Code.require_file(%q); :ok", repo.Path("clients/elixir/lib/paxos_kv/client/entity.ex"))
+	iex.Eval("Enum.each(Path.wildcard(%q), &Code.append_path/1)", otp25.Output(t, erlclient.MixLibs)+"/*/ebin")
 	iex.Eval("Application.put_all_env([paxos_kv: [nodes: [:%q]]], persistent: true)", members[0].Name)
 	iex.Eval("{:ok, _} = Application.ensure_all_started(:paxos_kv)")
 	return iex

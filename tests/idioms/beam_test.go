@@ -78,14 +78,13 @@ func parseRows(t *testing.T, text string) (rows [][]string) {
 	return rows
 }
 
-// loadModules compiles testdata once, for all nodes.
+// loadModules adds the modules of testdata to the code path of nodes.
 func loadModules(t *testing.T, o beam.OTP, nodes ...*beam.Node) {
 	tables, err := filepath.Glob("testdata/*_idioms.erl")
 	require.NoError(t, err)
 	require.Len(t, tables, len(beamSuites), "beamSuites must list each table")
 
-	dir := o.Dir(t, "testdata")
-	nodes[0].Eval(`[{ok, _} = compile:file(File, [report, {outdir, %q}]) || File <- filelib:wildcard("%[1]s/testdata/*.erl")]`, dir)
+	dir := o.Output(t, beam.Build{Sources: []string{"testdata"}, Script: "erlc -o out testdata/*.erl"})
 	for _, n := range nodes {
 		n.Eval("true = code:add_patha(%q)", dir)
 	}
