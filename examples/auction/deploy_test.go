@@ -14,6 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -101,7 +102,8 @@ func TestServiceSurvivesKillsAndDeployOfNewField(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	parts.Long(t)
 	const hour = 3600
-	network := beam.Network{Cookie: "secret", EPMDPort: cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort()}
+	network := erlclient.Network(cluster.New(t, cluster.Setup{EPMD: true}))
+	network.Cookie = "secret" // as in the programs
 	current, next, application := buildGo(t, nil), buildGo(t, nextGo), buildElixir(t, network)
 	s := &service{t: t,
 		a:      startGo(t, network, current, nodeA),

@@ -123,7 +123,6 @@ func startElixir(t *testing.T, network beam.Network, dir, name string, files ...
 	for _, file := range files {
 		n.Eval("Code.put_compiler_option(:ignore_module_conflict, true); Code.compile_file(%q); :ok", file)
 	}
-	n.Eval("Application.put_env(:paxos_kv, :silence, %d, persistent: true)", expect.Silence.Milliseconds())
 	n.Eval("{:ok, _} = Application.ensure_all_started(:auction)")
 	return n
 }

@@ -29,7 +29,9 @@ func TestBuildElixirClient(t *testing.T) {
 	beam.AllAtOnce(t, func(t *testing.T, o beam.OTP) {
 		require.Empty(t, o.Read(t, o.Output(t, erlclient.MixLibs)+"/paxos_kv_client/warnings"))
 	})
-	beam.Each(t, func(t *testing.T, o beam.OTP) { o.Output(t, integrationSupport) })
+	for _, o := range beam.Ends() {
+		o.Output(t, integrationSupport)
+	}
 }
 
 func TestBuildReloadedClient(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 func TestElixirClientSuitePasses(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	for _, o := range beam.All() {
 		dir := o.Dir(t, "../../clients/erlang", "../../clients/elixir")
 		o.Install(t, erlclient.MixLibs, dir+"/elixir/_build/test/lib")

@@ -21,7 +21,7 @@ func TestElixirGuideStepsWork(t *testing.T) {
 		g := readGuide(t, "../../clients/elixir/README.md")
 		dir := o.Dir(t, "../../clients", "../testdata/libcluster")
 		run := func(folder, line string) *terminal {
-			return open(t, o.Command(dir, network.EPMDPort, "env", "--chdir="+dir+"/"+folder, "sh", "-c", line))
+			return open(t, o.Command(dir, network.EPMDPort, "env", "--chdir="+dir+"/"+folder, silenceEnv(network), "sh", "-c", line))
 		}
 
 		// The clone is already there, beside the project, and called clients.

@@ -34,8 +34,8 @@ func startElixirClient(t *testing.T, o beam.OTP, name string, n beam.Network, no
 func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: expect.ProductSilence})
-	e := startElixirClient(t, beam.All()[0], "tasks@127.0.0.1", beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}, nodes...)
+	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: expect.ProductSilence}) // as cmd/node
+	e := startElixirClient(t, beam.All()[0], "tasks@127.0.0.1", erlclient.Network(c), nodes...)
 	e.Eval(`defmodule MyApp.Leader do
 		use Agent
 		def start_link(_), do: Agent.start_link(fn -> 0 end)

@@ -67,7 +67,6 @@ func startBesideErgo(t *testing.T, o beam.OTP, source string) (*paxoskvtest.Clus
 	e := beam.StartBeside(t, o, "client@127.0.0.1", c.Cookie(), []node.Node{c.Node(0), c.Node(1), c.Node(2)},
 		"-pa", o.BuildClient(t, source)+"/ebin", "-paxos_kv", "nodes", "['node0@127.0.0.1']", "-kernel", "logger_level", "none")
 	require.Equal(t, "{ok,[paxos_kv]}", e.Eval("application:ensure_all_started(paxos_kv)"))
-	e.Eval("application:set_env(paxos_kv, silence, %d)", erlclient.PatientSilence.Milliseconds())
 	e.LoadErlang("../testdata/named.erl")
 	e.LoadErlang("../testdata/single.erl")
 	return c, e

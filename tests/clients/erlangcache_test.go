@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // cacheEval defines Cached(Name), which looks a name up and returns whether that needed no request
@@ -21,7 +22,7 @@ Cached = fun(Name) -> Before = Reads(), is_pid(paxos_kv_cached:whereis_name(Name
 func TestErlangCacheDropsStaleNames(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartCluster(t)
+	_, nodes, network := erlclient.StartClusterWith(t, expect.ProductSilence)
 	a, b := erlclient.StartNaming(t, nodes, network)
 	b.Eval("{ok, up} = paxos_kv:put(up, up), %s", cacheEval)
 	a.LoadErlang("../testdata/single.erl")

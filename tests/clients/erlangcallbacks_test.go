@@ -11,7 +11,7 @@ import (
 func TestErlangCallbackFailuresAreLoggedWithIDAndStack(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	e := startTally(t, beam.All()[0], "faulty", network, nodes...)
 	e.LoadErlang("../testdata/faulty.erl")
 	e.Eval(`tally:host(kind, faulty, #{}),

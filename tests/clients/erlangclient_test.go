@@ -24,7 +24,7 @@ func matchesError(call, reason, cause string) string {
 func TestErlangClientWorksWithOneKnownNode(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		e := erlclient.Start(t, o, "client"+o.Release+"@127.0.0.1", network, nodes[0])
 		all := erlclient.List(nodes)

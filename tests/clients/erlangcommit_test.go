@@ -26,7 +26,7 @@ import (
 func TestErlangClientCommits(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	e, asked := retryingClient(t)
+	e, asked := failoverClient(t)
 	beam.Evals(t, e, [][2]string{
 		{"{ok, Lock, {Token, _, _}} = paxos_kv:lock(l, [rev]), " +
 			"paxos_kv:commit([{if_held, l, Token}, {if_absent, a}, {set, a, 1}, {create, b, 2, [{pid, self()}, {ttl_ms, 600000}]}])", "ok"},
@@ -112,7 +112,7 @@ func startSpare(t *testing.T, c *cluster.Cluster) *bucket.Bucket {
 func TestRetriedErlangPutWaitsForIntent(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	c := cluster.New(t, cluster.Setup{EPMD: true, Silence: expect.ProductSilence})
+	c := cluster.New(t, cluster.Setup{EPMD: true, Silence: expect.ProductSilence}) // as the spare
 	e, _ := retryingClientOf(t, c)
 	b := startSpare(t, c)
 	// Start(Key, Arrives) runs a put whose first attempt times out when Finish is called.

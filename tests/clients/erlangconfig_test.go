@@ -16,7 +16,7 @@ import (
 func TestErlangConfigReturnsHighestVersionDespiteGaps(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	e := erlclient.Start(t, beam.All()[0], "gaps@127.0.0.1", network, nodes[0])
 	beam.Evals(t, e, [][2]string{
 		{"[{ok, Setter}, {ok, Reader}] = [paxos_kv_config:start_link(running) || _ <- [1, 2]], ok", "ok"},

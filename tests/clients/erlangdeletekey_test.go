@@ -17,7 +17,7 @@ import (
 func TestErlangDeleteKeyErasesWithoutARev(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	e := erlclient.Start(t, beam.All()[0], "deletes@127.0.0.1", network, nodes...)
 	beam.AwaitEval(t, e, "{paxos_kv:has_quorum(), length(nodes(connected))}", "{true,3}")
 	e.Eval("T = [{timeout, 60000}], ok = paxos_kv:start_bucket(jobs, T), Jobs = [{bucket, jobs} | T], ok")
@@ -67,7 +67,7 @@ func TestErlangDeleteKeyUsesTheUpgradedNode(t *testing.T) {
 	for _, s := range shells {
 		s.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
 	}
-	network := beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}
+	network := erlclient.Network(c)
 	e := erlclient.Start(t, beam.All()[0], "deletes@127.0.0.1", network, &cluster.Node{Name: c.Name(1)})
 	e.Eval("T = [{timeout, 60000}], Old = ['%s', '%s'], {ok, 1, _} = paxos_kv:set(k, 1, T), ok", c.Name(1), c.Name(2))
 	// Each search avoids the selected node, until it selects an old one.

@@ -59,7 +59,7 @@ func TestErlangEntityLifecycle(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
-		_, nodes, network := erlclient.StartPatientCluster(t)
+		_, nodes, network := erlclient.StartCluster(t)
 		e := startTally(t, o, "host", network, nodes...)
 		for _, check := range []func(*testing.T, *beam.Node){
 			checkPrefixWatch, checkRequests, checkPlainRequests, checkCrash, checkFailedStart, checkChangedRecord,
@@ -246,7 +246,7 @@ func TestErlangEntitiesMoveBetweenHosts(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	a, b := startTally(t, beam.All()[0], "a", network, nodes...), startTally(t, beam.All()[1], "b", network, nodes...)
 	caller := startTally(t, beam.All()[0], "caller", network, nodes...)
 	const options = "#{remember => true, shutdown => 60000}"
@@ -286,7 +286,7 @@ func TestStaleErlangInstanceCannotOverwriteSuccessor(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	a, b := startTally(t, beam.All()[1], "a", network, nodes...), startTally(t, beam.All()[0], "b", network, nodes...)
 	hostOn(t, "fenced", "#{}", a)
 	a.Eval(`{ok, 1} = Call(fenced, <<"x">>, add), Stale = Instance(fenced, <<"x">>), ok = sys:suspend(fenced),
@@ -310,7 +310,7 @@ func TestErlangEntitiesSurviveFailoverOfStoreNode(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	a, b := startTally(t, beam.All()[0], "a", network, nodes...), startTally(t, beam.All()[1], "b", network, nodes...)
 	hostOn(t, "steady", "#{}", a)
 	beam.AwaitEval(t, a, "length([N || N <- nodes(connected), lists:member(N, "+erlclient.List(nodes)+")])", "3")

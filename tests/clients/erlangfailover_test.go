@@ -17,7 +17,7 @@ func TestErlangClientFailsOver(t *testing.T) {
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
-		_, nodes, network := erlclient.StartCluster(t)
+		_, nodes, network := erlclient.StartClusterWith(t, expect.ProductSilence)
 		e := erlclient.Start(t, o, "moves@127.0.0.1", network, nodes[0])
 		beam.AwaitEval(t, e, "length(nodes(connected))", "3")
 		e.LoadErlang("../testdata/stream.erl")
@@ -43,7 +43,7 @@ func TestErlangClientFailsInTimeWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
-		_, nodes, network := erlclient.StartCluster(t)
+		_, nodes, network := erlclient.StartClusterWith(t, expect.ProductSilence)
 		e := erlclient.Start(t, o, "alone@127.0.0.1", network, nodes...)
 		e.LoadErlang("../testdata/named.erl")
 		e.Eval(`Within = fun(Ms, Call) -> {Micro, Result} = timer:tc(Call), case Micro < 1000 * (Ms + 2000) of true -> Result; false -> {late, Micro, Result} end end,

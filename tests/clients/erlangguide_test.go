@@ -23,7 +23,7 @@ func TestErlangGuideStepsWork(t *testing.T) {
 
 		dir := erlclient.Build(t, o)
 		run := func(line string) *terminal {
-			return open(t, o.Command(dir, network.EPMDPort, "env", "--chdir="+dir, "sh", "-c", line))
+			return open(t, o.Command(dir, network.EPMDPort, "env", "--chdir="+dir, silenceEnv(network), "sh", "-c", line))
 		}
 		if build := strings.TrimPrefix(g.take("make\n"), "cd paxoskv/clients/erlang/paxos_kv\n"); o.Release == "25" { // the other has no make
 			b := run("rm -r ebin && nice " + build)

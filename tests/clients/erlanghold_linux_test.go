@@ -21,14 +21,14 @@ func TestPartitionedErlangNameIsReportedBeforeSuccessor(t *testing.T) {
 	n := cluster.StartNetwork(t, 5, 8*time.Second)
 	start := func(machine int) *beam.Node {
 		m := n.Machine(machine)
-		network := beam.Network{Cookie: n.Cluster.Cookie(), EPMDPort: n.Cluster.EPMDPort(), On: m.In}
+		network := networkOn(n, m.In)
 		e := erlclient.Start(t, beam.All()[0], "client@"+m.Addr.String(), network, n.Nodes...)
 		e.LoadErlang("../testdata/held.erl")
 		beam.AwaitEval(t, e, "length(nodes(connected))", "3")
 		return e
 	}
 	first, second := start(3), start(4)
-	first.Eval("Start = fun(N, OnLoss) -> {ok, P} = held:start(N, [{on_loss, OnLoss}, {silence, 8000}]), held:token(P) end, " +
+	first.Eval("Start = fun(N, OnLoss) -> {ok, P} = held:start(N, [{on_loss, OnLoss}]), held:token(P) end, " +
 		"[Stopped, Taken, Kept] = [Start(stopped, stop), Start(taken, notify), Start(kept, notify)], ok")
 
 	n.Alone(3, true, 0, 1, 2)
@@ -53,7 +53,7 @@ func TestNameMaintainedByMemberIsReportedBeforeMembersSuspect(t *testing.T) {
 	t.Parallel()
 	n := cluster.StartNetwork(t, 4, 12*time.Second) // the notification is 4 s earlier than the first timeout
 	m := n.Machine(3)
-	network := beam.Network{Cookie: n.Cluster.Cookie(), EPMDPort: n.Cluster.EPMDPort(), On: m.In}
+	network := networkOn(n, m.In)
 	e := erlclient.StartTies(t, beam.All()[0], "named@"+m.Addr.String(), n.Nodes, network)
 	e.Eval("{ok, _} = gen_server:call(%s, {register, cart, self(), [{on_loss, notify}, {timeout, 30000}]}, infinity)", erlclient.Server(n.Nodes[0]))
 

@@ -12,7 +12,7 @@ import (
 func TestErlangHeldNameReportsEveryLoss(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	e := erlclient.Start(t, beam.All()[0], "holds@127.0.0.1", network, nodes[0])
 	e.LoadErlang("../testdata/held.erl")
 	e.Eval("Rev = fun(N) -> element(3, paxos_kv:get({paxos_kv_names, N}, [rev])) end, " +

@@ -9,6 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
@@ -26,7 +27,7 @@ func TestErlangHoldersSurviveFailover(t *testing.T) {
 	for i, strike := range []string{"kill", "pause"} {
 		t.Run(strike, func(t *testing.T) {
 			t.Parallel()
-			_, nodes, network := erlclient.StartCluster(t)
+			_, nodes, network := erlclient.StartClusterWith(t, expect.ProductSilence)
 			e := erlclient.Start(t, beam.All()[i], "holds@127.0.0.1", network, nodes[0])
 			e.LoadErlang("../testdata/single.erl")
 			beam.AwaitEval(t, e, "length(nodes(connected))", "3")
@@ -57,7 +58,7 @@ func TestErlangHoldersSurviveFailover(t *testing.T) {
 func TestErlangLockIsFair(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	e := erlclient.Start(t, beam.All()[0], "fair@127.0.0.1", network, nodes[0])
 	e.Eval("%s", waiterEval)
 	e.Eval("{ok, Lock} = paxos_kv:lock(l), ok")
@@ -110,7 +111,7 @@ func TestReleasedErlangClientSharesLocksAndNames(t *testing.T) {
 
 func sharesWithReleasedClient(t *testing.T, r release.Release) {
 	source, o := r.Source+"/clients/erlang/paxos_kv", beam.All()[0]
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	old := beam.StartErlang(t, o, "old@127.0.0.1", network, "-pa", o.BuildClient(t, source)+"/ebin", "-paxos_kv", "nodes", erlclient.List(nodes[1:2]))
 	old.Eval("{ok, _} = application:ensure_all_started(paxos_kv), ok")
 	sharesLocksAndNames(t, old, erlclient.Start(t, o, "new@127.0.0.1", network, nodes[0]))
@@ -124,6 +125,7 @@ func TestErlangClientUsesReleasedNode(t *testing.T) {
 
 func usesReleasedNode(t *testing.T, r release.Release) {
 	nodes, network, _ := release.StartNode(t, r)
+	network.Silence = expect.Silence // the released node has the default
 	a, b := erlclient.StartNaming(t, nodes, network)
 	sharesLocksAndNames(t, a, b)
 	beam.AwaitEval(t, a, "is_pid(paxos_kv_cached:whereis_name(0))", "true")
@@ -147,7 +149,7 @@ func usesReleasedNode(t *testing.T, r release.Release) {
 func TestErlangClientAcceptsKeysPutByGo(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	e := erlclient.Start(t, beam.All()[0], "mixed@127.0.0.1", network, nodes[0])
 	actor := nodes[1].Spawn()
 	for i, value := range []any{etf.Atom(nodes[1].Name), etf.Tuple{1, 2}, actor} {

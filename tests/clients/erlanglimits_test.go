@@ -13,7 +13,7 @@ import (
 func TestErlangClientMeetsTheLimitsOfTheStore(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	e := startTally(t, beam.All()[0], "limits", network, nodes...)
 	hostOn(t, "kind", "#{}", e)
 	e.Eval(`Long = [{timeout, 60000}], MiB = fun(N) -> <<0:(N bsl 20)/unit:8>> end,

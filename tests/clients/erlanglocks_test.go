@@ -16,7 +16,7 @@ import (
 // lockingNodes are nodes of two OTP releases, with the client.
 func lockingNodes(t *testing.T) (nodes []*cluster.Node, a, b *beam.Node) {
 	t.Helper()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	both := make([]*beam.Node, 0, 2)
 	for _, o := range beam.All()[:2] {
 		both = append(both, erlclient.Start(t, o, "locks"+o.Release+"@127.0.0.1", network, nodes[0]))

@@ -3,7 +3,6 @@ package clients
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -18,7 +17,7 @@ import (
 // registered.
 func namingNodes(t *testing.T) (a, b *beam.Node) {
 	t.Helper()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	return erlclient.StartNaming(t, nodes, network)
 }
 
@@ -87,7 +86,7 @@ func TestErlangNameIsTiedToRemoteProcess(t *testing.T) {
 func TestErlangNameIsTiedToProcessWithoutClient(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	a, b := erlclient.StartNaming(t, nodes, network)
 	for _, o := range beam.Ends() {
 		plain := beam.StartErlang(t, o, "plain"+o.Release+"@127.0.0.1", network)
@@ -115,7 +114,7 @@ func TestErlangNameIsTiedToProcessWithoutClient(t *testing.T) {
 func TestErlangNameIsTiedToGoProcess(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	a, b := erlclient.StartNaming(t, nodes, network)
 	pid := nodes[1].Spawn()
 	cluster.Put(t, nodes[1], cluster.Atom("pid"), pid)
@@ -220,8 +219,8 @@ func TestErlangNamesAreRegisteredAgainAfterReconnect(t *testing.T) {
 func TestErlangProcessExitsAfterLosingNameInPause(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: time.Second})
-	a, b := erlclient.StartNaming(t, nodes, beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()})
+	nodes, network := startSuspectingCluster(t)
+	a, b := erlclient.StartNaming(t, nodes, network)
 	for _, two := range [][]*beam.Node{{a, b}, {b, a}} {
 		first, second := two[0], two[1]
 		first.Eval("{ok, Single} = named:start(single), Ref = monitor(process, Single), ok")

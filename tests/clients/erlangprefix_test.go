@@ -69,7 +69,7 @@ func checkPrefixWatches(t *testing.T, e *beam.Node) {
 func TestErlangWatchPrefixSendsOnlyItsKeys(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	e := erlclient.StartPatient(t, beam.All()[0], "prefix@127.0.0.1", network, nodes...)
 	beam.AwaitEval(t, e, "{paxos_kv:has_quorum(), length(nodes(connected))}", "{true,3}")
 	checkPrefixWatches(t, e)

@@ -13,7 +13,7 @@ func TestErlangHostSurvivesProcessLimit(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
-		_, nodes, network := erlclient.StartPatientCluster(t)
+		_, nodes, network := erlclient.StartCluster(t)
 		e := beam.StartErlang(t, o, "host@127.0.0.1", network, "+P", "1024",
 			"-pa", erlclient.Build(t, o)+"/ebin", "-paxos_kv", "nodes", erlclient.List(nodes))
 		e.Eval("{ok, _} = application:ensure_all_started(paxos_kv)")

@@ -9,18 +9,28 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // exitReason is the expression that waits for the exit of the process with the monitor Ref.
 const exitReason = "receive {'DOWN', Ref, process, _, Reason} -> Reason after 30000 -> running end"
 
+// startSuspectingCluster starts a cluster that suspects a client after one second. The clients keep
+// their default timeout, because a lease that matches the cluster's would expire under load.
+func startSuspectingCluster(t *testing.T) ([]*cluster.Node, beam.Network) {
+	t.Helper()
+	_, nodes, network := erlclient.StartClusterWith(t, time.Second)
+	network.Silence = expect.ProductSilence
+	return nodes, network
+}
+
 // While a client is paused, another process has one of its names, and exits.
 func TestErlangNameReturnsOnlyIfUndisputed(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: time.Second})
-	a, b := erlclient.StartNaming(t, nodes, beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()})
+	nodes, network := startSuspectingCluster(t)
+	a, b := erlclient.StartNaming(t, nodes, network)
 	a.Eval("{ok, Kept} = named:start(kept), {ok, Cart} = named:start(cart), Ref = monitor(process, Cart), ok")
 	a.Pause()
 	beam.AwaitEval(t, b, "element(1, named:start(cart))", "ok")
@@ -37,8 +47,8 @@ func TestErlangNameReturnsOnlyIfUndisputed(t *testing.T) {
 func TestErlangNameOfProcessWithoutClientReturns(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: time.Second})
-	o, network := beam.All()[0], beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}
+	nodes, network := startSuspectingCluster(t)
+	o := beam.All()[0]
 	a := erlclient.Start(t, o, "registrar@127.0.0.1", network, nodes[0])
 	plain := beam.StartErlang(t, o, "plain@127.0.0.1", network)
 	plain.Eval("register(far, spawn(timer, sleep, [infinity]))")

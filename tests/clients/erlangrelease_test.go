@@ -14,7 +14,7 @@ import (
 func TestErlangSingletonRunsInOTPRelease(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	o := beam.All()[0] // the other has no make
 	dir := o.Dir(t, erlclient.Source, "../testdata/my_app.erl")
 	// The modules are compiled already, so make only writes the application file that lists them.

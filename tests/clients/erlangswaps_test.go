@@ -93,7 +93,7 @@ func TestErlangHoldersSurviveChangesUntilDeleted(t *testing.T) {
 func TestAbandonedErlangSwapTakesEffectOnce(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	e, asked := retryingClient(t)
+	e, asked := failoverClient(t)
 	e.Eval("{ok, 0, Rev} = paxos_kv:put(k, 0, [mutable, rev]), ok")
 	asked.Pause()
 	e.Eval("{ok, 1, Next} = paxos_kv:swap(k, Rev, 1, [{timeout, 8000}]), ok")
@@ -119,7 +119,7 @@ func TestErlangSetIsNotRepeatedWithoutAReply(t *testing.T) {
 func TestRetriedErlangChangeIsNoConflictAfterTakingEffect(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	e, asked := retryingClient(t)
+	e, asked := failoverClient(t)
 	// Start(Kind, Request) runs a call whose first reply is withheld until it gets the message go.
 	e.Eval(`Me = self(), Start = fun(Kind, Request) -> spawn(fun() ->
 		Send = fun(To, Built, Ms) ->

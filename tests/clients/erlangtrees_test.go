@@ -15,7 +15,7 @@ func TestErlangHolderStopsWithItsTree(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	beam.AllAtOnce(t, func(t *testing.T, o beam.OTP) {
-		_, nodes, network := erlclient.StartPatientCluster(t)
+		_, nodes, network := erlclient.StartCluster(t)
 		e := startTally(t, o, "trees", network, nodes...)
 		e.LoadErlang("../testdata/trees.erl")
 		e.Eval("ok = paxos_kv:wait_for_quorum(60000)")
@@ -39,7 +39,7 @@ func TestErlangHolderStopsWithItsTree(t *testing.T) {
 func TestErlangSingletonAcceptsChildrenOfSupervisors(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	e := startTally(t, beam.All()[0], "keeper", network, nodes...)
 	far := beam.StartErlang(t, beam.All()[0], "far@127.0.0.1", network)
 	e.LoadErlang("../testdata/trees.erl")

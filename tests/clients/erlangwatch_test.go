@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // watcherEval starts an Erlang process that watches a bucket with the client, and keeps
@@ -33,7 +34,7 @@ func TestErlangWatchFailsOver(t *testing.T) {
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
-		_, nodes, network := erlclient.StartCluster(t)
+		_, nodes, network := erlclient.StartClusterWith(t, expect.ProductSilence)
 		e := erlclient.Start(t, o, "watches@127.0.0.1", network, nodes[0])
 		beam.AwaitEval(t, e, "length(nodes(connected))", "3")
 		require.Equal(t, "ok", e.Eval("%s", watcherEval))
@@ -61,7 +62,8 @@ func TestErlangClientNotifiesHolders(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
-		_, nodes, network := erlclient.StartCluster(t)
+		t.Parallel()
+		_, nodes, network := erlclient.StartClusterWith(t, expect.ProductSilence)
 		e := erlclient.Start(t, o, "owner"+o.Release+"@127.0.0.1", network, nodes[0])
 		beam.AwaitEval(t, e, "length(nodes(connected))", "3")
 		e.Eval("Other = spawn(fun() -> receive stop -> ok end end), " +

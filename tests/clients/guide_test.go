@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
@@ -81,6 +83,12 @@ func clientsByGit(t testing.TB) string {
 		require.NoError(t, err, "%v: %s", args, out)
 	}
 	return "file://" + dir
+}
+
+// silenceEnv returns an environment variable that gives a client the silence timeout of a network,
+// so that the commands of a guide run unchanged.
+func silenceEnv(n beam.Network) string {
+	return fmt.Sprint("ERL_FLAGS=-paxos_kv silence ", n.Silence.Milliseconds())
 }
 
 // terminal is a program that a reader of the guide uses.

@@ -18,7 +18,7 @@ import (
 func TestIntegrationRecipes(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	page := readIntegrationPage(t)
 	a := startIntegrated(t, beam.Ends()[0], "a", page, network, nodes)
 	b := startIntegrated(t, beam.Ends()[1], "b", page, network, nodes)

@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
 // An Erlang node is disconnected from the members one by one. The member that still reaches it
@@ -21,7 +22,7 @@ func TestPartitionedErlangHolderIsNotified(t *testing.T) {
 	t.Parallel()
 	n := cluster.StartNetwork(t, 4, 2*time.Second)
 	m := n.Machine(3)
-	e := erlclient.StartTies(t, beam.All()[0], "owner@"+m.Addr.String(), n.Nodes, beam.Network{Cookie: n.Cluster.Cookie(), EPMDPort: n.Cluster.EPMDPort(), On: m.In})
+	e := erlclient.StartTies(t, beam.All()[0], "owner@"+m.Addr.String(), n.Nodes, networkOn(n, m.In))
 	e.Eval("{ok, v, R} = gen_server:call({'PaxosKV.Proposer', '%s'}, {put, k, v, [rev, {pid, self()}]}), ok", n.Nodes[0].Name)
 	require.Equal(t, "ok", e.Eval("gen_server:call({'PaxosKV.Learner', '%s'}, {lost, self(), k, R})", n.Nodes[0].Name))
 	n.Alone(3, true, 1)
@@ -42,7 +43,7 @@ func TestErlangHolderNotifiedBeforeMembersSuspect(t *testing.T) {
 	t.Parallel()
 	n := cluster.StartNetwork(t, 4, 12*time.Second) // the notification is 4 s earlier than the first timeout
 	m := n.Machine(3)
-	e := erlclient.StartTies(t, beam.All()[0], "holder@"+m.Addr.String(), n.Nodes, beam.Network{Cookie: n.Cluster.Cookie(), EPMDPort: n.Cluster.EPMDPort(), On: m.In})
+	e := erlclient.StartTies(t, beam.All()[0], "holder@"+m.Addr.String(), n.Nodes, networkOn(n, m.In))
 	lost := "gen_server:call({'PaxosKV.Learner', '" + n.Nodes[0].Name + "'}, {lost, self(), k, R}, infinity)"
 	e.Eval("{ok, v, R} = gen_server:call({'PaxosKV.Proposer', '%s'}, {put, k, v, [rev, {pid, self()}]}), ok", n.Nodes[0].Name)
 	require.Equal(t, "ok", e.Eval("%s", lost))
@@ -59,4 +60,11 @@ func TestErlangHolderNotifiedBeforeMembersSuspect(t *testing.T) {
 	require.NotZero(t, n.Nodes[2].Creation(e.Name))
 	require.Equal(t, "ok", e.Eval("%s", lost))
 	require.NotEqual(t, "nothing", e.Eval(reason, 0))
+}
+
+// networkOn returns the configuration for an Erlang node on a machine of a network.
+func networkOn(n *cluster.Network, machine spawn.Starter) beam.Network {
+	network := erlclient.Network(n.Cluster)
+	network.On = machine
+	return network
 }

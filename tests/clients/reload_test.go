@@ -31,7 +31,7 @@ erl -noshell -eval 'Versions = reload:compile(filelib:wildcard("src/*.erl")),
 func TestErlangClientSurvivesCodeReloads(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	e := erlclient.Start(t, beam.All()[0], "reloads@127.0.0.1", network, nodes...)
 	for _, module := range []string{"reload", "named", "held"} {
 		e.LoadErlang("../testdata/" + module + ".erl")
@@ -113,7 +113,7 @@ end; :ok`
 func TestElixirClientSurvivesRecompiles(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	e := startElixirClient(t, beam.All()[0], "recompiles@127.0.0.1", network, nodes...)
 	e.Eval("Code.put_compiler_option(:ignore_module_conflict, true); "+elixirCart, 0)
 	e.Eval(`me = self(); lock = PaxosKV.Client.lock!(:l)

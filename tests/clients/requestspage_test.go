@@ -12,7 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/agent"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
-	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
@@ -27,14 +27,14 @@ func TestRequestsPageMatchesCluster(t *testing.T) {
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
-		c := cluster.New(t, cluster.Setup{EPMD: true, Silence: expect.ProductSilence})
+		c := cluster.New(t, cluster.Setup{EPMD: true})
 		var nodes []*cluster.Node
 		for number := 1; number <= 3; number++ {
 			nodes = append(nodes, c.StartNode(number, func(c *agent.Config) { c.Emptiable = []string{"jobs"} }))
 		}
 		c.WaitReady(nodes...)
 		p := requestsPage{Page: markdown.Read(t, "../../docs/requests.md"), t: t, requests: make(map[string]documentedRequest),
-			erlang: beam.StartErlang(t, o, "caller@127.0.0.1", beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()})}
+			erlang: beam.StartErlang(t, o, "caller@127.0.0.1", erlclient.Network(c))}
 		p.erlang.Eval(requestHelpers, nodes[0].Name)
 		p.erlang.Eval("%s, Leader = self()", strings.TrimSuffix(p.Block("erlang"), ".\n"))
 		p.checkRequests()

@@ -15,6 +15,12 @@ import (
 // Erlang variable Asked has its name.
 func retryingClient(t *testing.T) (e *beam.Node, asked *cluster.Node) {
 	t.Helper()
+	return retryingClientOf(t, cluster.New(t, cluster.Setup{EPMD: true}))
+}
+
+// failoverClient is retryingClient with the default silence timeout, for tests that pause a node.
+func failoverClient(t *testing.T) (e *beam.Node, asked *cluster.Node) {
+	t.Helper()
 	return retryingClientOf(t, cluster.New(t, cluster.Setup{EPMD: true, Silence: expect.ProductSilence}))
 }
 
@@ -26,7 +32,7 @@ func retryingClientOf(t *testing.T, c *cluster.Cluster) (e *beam.Node, asked *cl
 		nodes = append(nodes, c.StartNode(number, func(a *agent.Config) { a.Emptiable = []string{"jobs"} }))
 	}
 	c.WaitReady(nodes...)
-	e = erlclient.Start(t, beam.All()[0], "retrying@127.0.0.1", beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}, nodes...)
+	e = erlclient.Start(t, beam.All()[0], "retrying@127.0.0.1", erlclient.Network(c), nodes...)
 	beam.Evals(t, e, [][2]string{{"paxos_kv:put(first, 1, [{bucket, jobs}, {timeout, 60000}])", "{ok,1}"}})
 	beam.AwaitEval(t, e, "lists:sort(nodes(connected))", erlclient.List(nodes))
 	asked = erlclient.Used(t, e, nodes)
@@ -42,7 +48,7 @@ func retryingClientOf(t *testing.T, c *cluster.Cluster) (e *beam.Node, asked *cl
 func TestAbandonedEmptyKeepsLaterKeys(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	e, asked := retryingClient(t)
+	e, asked := failoverClient(t)
 	asked.Pause()
 	beam.Evals(t, e, [][2]string{
 		{"Succeeds(fun() -> paxos_kv:empty(jobs, [{timeout, 2000}]) end)", "ok"},
@@ -61,7 +67,7 @@ func TestAbandonedEmptyKeepsLaterKeys(t *testing.T) {
 func TestAbandonedPutLeavesReleasedKeyFree(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	e, asked := retryingClient(t)
+	e, asked := failoverClient(t)
 	asked.Pause()
 	beam.Evals(t, e, [][2]string{
 		{"{ok, mine, Rev} = Succeeds(fun() -> paxos_kv:put(job, mine, [rev, {pid, self()}, {timeout, 2000}]) end), ok", "ok"},
@@ -78,7 +84,7 @@ func TestAbandonedPutLeavesReleasedKeyFree(t *testing.T) {
 func TestAbandonedLockRequestsHaveNoEffect(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	e, asked := retryingClient(t)
+	e, asked := failoverClient(t)
 	e.Eval(`Lock = fun(Key) -> Succeeds(fun() -> paxos_kv:lock(Key, [rev, {silence, 4000}]) end) end,
 		{ok, First, Old} = Lock(again), Me = self(), ok`)
 	asked.Pause()

@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
@@ -29,7 +30,7 @@ func TestKeysAreEqualAcrossLanguages(t *testing.T) {
 	beam.Need(t, beam.Erlang, beam.Elixir)
 	t.Parallel()
 	c := cluster.New(t, cluster.Setup{EPMD: true})
-	network := beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}
+	network := erlclient.Network(c)
 	rows := markdown.Read(t, recipesPage).Table("Keys across languages")
 	require.Len(t, rows, len(inGo))
 	for _, r := range rows {

@@ -2,7 +2,6 @@ package clients
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -52,7 +51,7 @@ func runs(t *testing.T, all []*beam.Node) (one *beam.Node, others []*beam.Node) 
 func TestSingletonFailsOver(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	all := supervised(t, nodes, network, "one", "two", "three")
 	const found = "gen_server:call({via, paxos_kv_singleton, single}, rev)"
 	before := "{0,<<>>,0}"
@@ -80,8 +79,8 @@ func TestSingletonFailsOver(t *testing.T) {
 func TestSingletonStopsAfterTakeoverInPause(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: time.Second})
-	all := supervised(t, nodes, beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}, "one", "two")
+	nodes, network := startSuspectingCluster(t)
+	all := supervised(t, nodes, network, "one", "two")
 	one, others := runs(t, all)
 	one.Pause()
 	second, _ := runs(t, others)
@@ -95,7 +94,7 @@ func TestSingletonStopsAfterTakeoverInPause(t *testing.T) {
 func TestSingletonRunsOnlyWithQuorum(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, nodes, network := erlclient.StartCluster(t)
+	_, nodes, network := erlclient.StartClusterWith(t, expect.ProductSilence)
 	all := supervised(t, nodes, network, "one", "two")
 	runs(t, all)
 	nodes[1].Kill()

@@ -32,7 +32,7 @@ func TestErlangSingletonFaults(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	a, b := startTally(t, beam.All()[0], "a", network, nodes...), startTally(t, beam.All()[1], "b", network, nodes...)
 	a.Eval("%s", singletonFunctions)
 	b.Eval("%s", singletonFunctions)
@@ -143,7 +143,7 @@ func TestFirstErlangClientCompetesForSingleton(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	source, o := release.Build(t, release.V01).Source+"/clients/erlang/paxos_kv", beam.All()[0]
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	old := beam.StartErlang(t, o, "old@127.0.0.1", network, "-pa", o.BuildClient(t, source)+"/ebin", "-paxos_kv", "nodes", erlclient.List(nodes))
 	old.Eval("{ok, _} = application:ensure_all_started(paxos_kv), ok")
 	both := []*beam.Node{old, erlclient.Start(t, o, "new@127.0.0.1", network, nodes...)}
@@ -166,7 +166,7 @@ func TestManyErlangSingletonsStartTogether(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	e := startTally(t, beam.All()[0], "many", network, nodes...)
 	// The handler runs at the end of an attempt, and keeps its turn until the test lets it
 	// continue.

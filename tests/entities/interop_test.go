@@ -43,7 +43,7 @@ func TestGoAndElixirCallEachOther(t *testing.T) {
 	beam.Need(t, beam.Erlang, beam.Elixir)
 	parts.Long(t)
 	t.Parallel()
-	_, nodes, network := erlclient.StartPatientCluster(t)
+	_, nodes, network := erlclient.StartCluster(t)
 	g, iex := startSpare(t, "go", nodes, network, expect.Silence), startElixir(t, nodes, network)
 	iex.Eval("%s", elixirAccount)
 	iex.Eval("{:ok, _} = Supervisor.start_link([{PaxosKV.Client.Entity, name: :accounts, module: Account}, " +

@@ -84,7 +84,7 @@ type upgrade struct {
 func startUpgrade(t *testing.T, r release.Release) *upgrade {
 	c := cluster.New(t, cluster.Setup{EPMD: true})
 	u := &upgrade{scene: scene{T: t, kind: "upgraded"}, release: r,
-		network: beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}, logs: new(spawn.Logs),
+		network: erlclient.Network(c), logs: new(spawn.Logs),
 		calls: make(map[driver]map[string]pending)}
 	t.Cleanup(func() {
 		if t.Failed() {

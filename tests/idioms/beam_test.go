@@ -17,7 +17,7 @@ var beamSuites = []string{"gen_server", "backlog", "gen_statem", "sys", "agent"}
 func TestBEAM(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	_, members, network := erlclient.StartPatientCluster(t)
+	_, members, network := erlclient.StartCluster(t)
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
 		caller := erlclient.Start(t, o, "caller"+o.Release+"@127.0.0.1", network, members...)

@@ -18,7 +18,7 @@ func Build(t *testing.T, o beam.OTP) string {
 
 // MixLibs is the build of both clients as dependencies of a Mix project. Its output is a directory
 // for ERL_LIBS. If a project has it as _build/ENV/lib, and it is newer than the project's copy of
-// the clients, Mix does not compile them again.
+// the clients, Mix does not compile the Erlang client again.
 var MixLibs = beam.Build{
 	Base:    &erlangClient,
 	Sources: []string{Source, repo.Path("clients/elixir/mix.exs"), repo.Path("clients/elixir/lib")},

@@ -78,22 +78,24 @@ var (
 	Learner  = bucket.ActorName(bucket.DefaultBucket, bucket.Learner)
 )
 
-// StartCluster starts a cluster that Erlang and Elixir nodes can find.
+// StartCluster starts a cluster that Erlang and Elixir nodes can find. Its nodes, and the clients
+// on its network, have the silence timeout expect.Silence.
 func StartCluster(t *testing.T) (*cluster.Cluster, []*cluster.Node, beam.Network) {
 	t.Helper()
-	return startCluster(t, expect.ProductSilence)
+	return StartClusterWith(t, expect.Silence)
 }
 
 // PatientSilence is expect.Silence, for tests that are also compiled with a release.
 const PatientSilence = expect.Silence
 
-// StartPatientCluster is StartCluster with expect.Silence, also for the clients on its network.
+// StartPatientCluster is a released name of StartCluster.
 func StartPatientCluster(t *testing.T) (*cluster.Cluster, []*cluster.Node, beam.Network) {
 	t.Helper()
-	return startCluster(t, expect.Silence)
+	return StartCluster(t)
 }
 
-func startCluster(t *testing.T, silence time.Duration) (*cluster.Cluster, []*cluster.Node, beam.Network) {
+// StartClusterWith is StartCluster with another silence timeout, for tests of failure detection.
+func StartClusterWith(t *testing.T, silence time.Duration) (*cluster.Cluster, []*cluster.Node, beam.Network) {
 	t.Helper()
 	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: silence})
 	return c, nodes, Network(c)
