@@ -6,7 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
+	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // The tests named TestBuild fill the cache for the other tests. CI runs them first, so that their
@@ -32,6 +34,21 @@ func TestBuildElixirClient(t *testing.T) {
 	for _, o := range beam.Ends() {
 		o.Output(t, integrationSupport)
 	}
+}
+
+func TestBuildReleasedClients(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	release.EachSince02(t, func(t *testing.T, r release.Release) {
+		for _, o := range beam.Ends() {
+			o.Output(t, beam.Client(r.Source+"/clients/erlang/paxos_kv"))
+		}
+	})
+}
+
+func TestBuildStoreProgram(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	cluster.Program(t)
 }
 
 func TestBuildReloadedClient(t *testing.T) {
