@@ -22,10 +22,13 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
+// supervisorReleases are a release without swaps and one with them.
+var supervisorReleases = []release.Version{release.V02, release.V05}
+
 // An older member and a current spare supervise one bucket. Either keeps the keys for the other,
-// and empties the bucket if it is the last. Release 0.2 has no swaps.
+// and empties the bucket if it is the last.
 func TestEndsWithLastBesideReleasedSupervisor(t *testing.T) {
-	release.EachOf(t, []release.Version{release.V02, release.V05}, func(t *testing.T, r release.Release) {
+	release.EachOf(t, supervisorReleases, func(t *testing.T, r release.Release) {
 		older, kv, store := startBesideReleasedSupervisor(t, r)
 		command := func(line string) {
 			_, err := fmt.Fprintln(older.In, line)
@@ -55,7 +58,7 @@ func TestEndsWithLastBesideReleasedSupervisor(t *testing.T) {
 
 // startBesideReleasedSupervisor starts the program in testdata, and a spare in this program.
 func startBesideReleasedSupervisor(t *testing.T, r release.Release) (older *spawn.Process, jobs *paxoskv.Store, spare *bucket.Store) {
-	program := r.BuildTests(t, "sup", "../tests/releases/testdata/releasedsupervisor_test.go")
+	program := buildSupervisor(t, r)
 	c := cluster.New(t, cluster.Setup{Size: 1})
 	_, address, _ := strings.Cut(c.At(1), "@")
 	older, err := spawn.Start(spawn.Main(), new(spawn.Logs), program, []string{"-test.run=^TestReleasedSupervisor$"},

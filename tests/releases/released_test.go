@@ -115,8 +115,10 @@ func TestReleasedClientsPassTheirTests(t *testing.T) {
 		_, nodes, network := erlclient.StartCluster(t)
 		o := beam.All()[0]
 		dir := o.Dir(t, r.Source+"/clients/erlang", r.Source+"/clients/elixir")
-		said := erlclient.Mix(t, o, dir, network, []string{"PAXOSKV_COOKIE=" + network.Cookie, "PAXOSKV_NODES=" + erlclient.NodeNames(nodes[1:])}, "test")
-		require.Contains(t, said, "0 failures\n")
+		o.Install(t, clientLibs(r), dir+"/elixir/_build/test/lib")
+		env := []string{"PAXOSKV_COOKIE=" + network.Cookie, "PAXOSKV_NODES=" + erlclient.NodeNames(nodes[1:])}
+		said := erlclient.Mix(t, o, dir, network, env, "test", "--no-compile", "--no-deps-check")
+		require.Regexp(t, `[1-9]\d* tests, 0 failures\n`, said)
 		require.NotContains(t, said, "left out")
 	})
 }

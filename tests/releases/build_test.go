@@ -1,0 +1,59 @@
+package releases
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/beam"
+	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/release"
+)
+
+// The tests in this file fill the cache. They are not parallel, so they finish before the other
+// tests start their nodes.
+
+func TestBuildNode(t *testing.T) {
+	require.FileExists(t, cluster.Program(t))
+}
+
+func TestBuildReleasedNodes(t *testing.T) {
+	for _, v := range release.All {
+		require.FileExists(t, release.Build(t, v).Program)
+	}
+}
+
+func TestBuildReleasedSupervisors(t *testing.T) {
+	for _, v := range supervisorReleases {
+		require.FileExists(t, buildSupervisor(t, release.Build(t, v)))
+	}
+}
+
+func TestBuildReleasedClients(t *testing.T) {
+	beam.Need(t, beam.Elixir)
+	for _, v := range release.All {
+		libs := beam.All()[0].Output(t, clientLibs(release.Build(t, v)))
+		require.FileExists(t, libs+"/paxos_kv/ebin/paxos_kv.beam")
+		require.FileExists(t, libs+"/paxos_kv_client/ebin/Elixir.PaxosKV.Client.beam")
+	}
+}
+
+// buildSupervisor returns the program in testdata, compiled with a release.
+func buildSupervisor(t *testing.T, r release.Release) string {
+	t.Helper()
+	return r.BuildTests(t, "sup", "../tests/releases/testdata/releasedsupervisor_test.go")
+}
+
+// clientLibs is the build of both clients of a release, as Mix has them in _build/test/lib. It
+// starts from the Erlang client that other suites use too.
+func clientLibs(r release.Release) beam.Build {
+	erlang := beam.Client(r.Source + "/clients/erlang/paxos_kv")
+	return beam.Build{
+		Base:    &erlang,
+		Sources: []string{r.Source + "/clients/erlang", r.Source + "/clients/elixir"},
+		Script: `mkdir -p elixir/_build/test
+mv out elixir/_build/test/lib
+env --chdir=elixir MIX_ENV=test mix compile
+mv elixir/_build/test/lib out`,
+	}
+}
