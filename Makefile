@@ -63,8 +63,8 @@ check-timed: # the tests of "make check" that run in real time
 
 # Only tests/support/parts leaves tests out, so "make test" runs all tests of a package that does
 # not import it.
-check-rest: # check-timed, without the packages that "make test" runs completely
-	$(MAKE) check-timed EXCEPT="$$(for p in $(call directories,$(QUICK)); do $(GO) list -test -deps $$p | grep -q '/tests/support/parts\b' || echo $$p; done | xargs)"
+check-rest: # check-timed, without the packages that "make test" or "make lint" runs completely
+	$(MAKE) check-timed EXCEPT="./tests/layout $$(for p in $(call directories,$(QUICK)); do $(GO) list -test -deps $$p | grep -q '/tests/support/parts\b' || echo $$p; done | xargs)"
 
 # The packages whose goroutines share memory.
 SHARING = ./paxoskvtest ./tests/nodes ./dist ./cmd/node ./internal/driver ./internal/bucket ./internal/cleanstop ./internal/txn ./internal/coord ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./entity ./pauseuntil \
@@ -89,7 +89,7 @@ race-entities:
 race-sim:
 	$(GOTEST) -count=1 -race -vet=off -timeout 20m ./tests/sim -run 'TestSeeds$$' -sim.seeds=100
 
-lint: ## gofmt, go vet and staticcheck, on the code and the tests of all modules
+lint: ## gofmt, go vet, staticcheck and the rules of tests/layout, on the code and the tests of all modules
 	./.ci/lint
 
 dialyzer: ## dialyzer on the Erlang and Elixir clients; installs what is missing
