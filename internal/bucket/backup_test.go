@@ -81,6 +81,7 @@ func mustCommit(t *testing.T, b *bucket.Bucket, steps ...bucket.Step) {
 
 // Five members cast provisional votes. The client is slow, and delays no transaction.
 func TestBackupHasChangesMadeDuringItsListing(t *testing.T) {
+	t.Parallel()
 	bs := startBuckets(t, 5)
 	setLargeKeys(t, bs[0])
 	c := startBackup(t, bs[1], nil)
@@ -100,6 +101,7 @@ func TestBackupHasChangesMadeDuringItsListing(t *testing.T) {
 }
 
 func TestBackupOfPrefixOmitsOtherChanges(t *testing.T) {
+	t.Parallel()
 	bs := startBuckets(t, 3)
 	mustCommit(t, bs[0], setSteps("1", "app/a", "other", "app/b")...)
 	some, err := bucket.WithPrefix("app/")
@@ -111,6 +113,7 @@ func TestBackupOfPrefixOmitsOtherChanges(t *testing.T) {
 }
 
 func TestBackupCursorIsValidOnceOnItsNode(t *testing.T) {
+	t.Parallel()
 	bs := startBuckets(t, 3)
 	setLargeKeys(t, bs[0])
 	c := startBackup(t, bs[0], nil)
@@ -125,6 +128,7 @@ func TestBackupCursorIsValidOnceOnItsNode(t *testing.T) {
 }
 
 func TestBackupIsInterruptedByNewEpoch(t *testing.T) {
+	t.Parallel()
 	nodes := apptest.Cluster(t, 3)
 	nodes.Stop(2) // so the backup loses no member of its quorum
 	b := defaultBucketOf(nodes, 0)
@@ -137,6 +141,7 @@ func TestBackupIsInterruptedByNewEpoch(t *testing.T) {
 }
 
 func TestAbandonedBackupsAreLimitedAndExpire(t *testing.T) {
+	t.Parallel()
 	bs := startBuckets(t, 1)
 	setLargeKeys(t, bs[0])
 	for range bucket.MaxBackups {
@@ -155,6 +160,7 @@ func TestAbandonedBackupsAreLimitedAndExpire(t *testing.T) {
 // backup has all of those writes or none. None is possible because the backup may finish first:
 // erased keys add no page, so it does not wait for the client.
 func TestBackupKeepsTransactionWholeAfterEmpty(t *testing.T) {
+	t.Parallel()
 	bs := emptiable("E", startBuckets(t, 3)...)
 	setLargeKeys(t, bs[0])
 	c := startBackup(t, bs[1], nil)

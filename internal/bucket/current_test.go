@@ -43,6 +43,7 @@ var newWatches = map[string]func(*bucket.Bucket) (*bucket.Subscription, error){
 
 // Each node already watches the bucket. The last one is a spare.
 func TestWatchAfterEmptyHasNoEmptiedKey(t *testing.T) {
+	t.Parallel()
 	for name, subscribe := range newWatches {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -63,6 +64,7 @@ func TestWatchAfterEmptyHasNoEmptiedKey(t *testing.T) {
 }
 
 func TestWatchAfterChangeHasItsResult(t *testing.T) {
+	t.Parallel()
 	_, bs := buckettest.NewNet(t, 3, 4, nil)
 	atCurrent := func(b *bucket.Bucket, name string) (values []paxos.Value) {
 		s, err := newWatches[name](b)

@@ -28,6 +28,7 @@ func withTTL(ttl time.Duration) bucket.Query {
 }
 
 func TestTTLCountsFromQuorumTime(t *testing.T) {
+	t.Parallel()
 	for _, ahead := range []time.Duration{time.Minute, -time.Minute} {
 		_, all := buckettest.NewNet(t, 3, 3, nil)
 		setClocks(all, ahead)
@@ -57,6 +58,7 @@ func TestSwapWithSameTTLKeepsTenure(t *testing.T) {
 }
 
 func TestRenewalToThePastFails(t *testing.T) {
+	t.Parallel()
 	_, all := buckettest.NewNet(t, 3, 3, nil)
 	setClocks(all, time.Minute)
 	put, err := bucket.Propose(t.Context(), all[0], withTTL(time.Hour))

@@ -24,6 +24,7 @@ func (oldMonitor) Free([]string, etf.Pid, func()) {}
 // With members of release 0.1, EndProcess returns after enough members have replied twice.
 // Otherwise it returns the cause.
 func TestEndProcessWithMembersThatDoNotReportFreeKeys(t *testing.T) {
+	t.Parallel()
 	host := buckettest.Alone(t, driver.Options{})
 	ends := 0
 	end := func() { ends++ }
@@ -74,6 +75,7 @@ func (m exitingMonitor) take() {
 }
 
 func TestEndProcessSurvivesMonitorRestart(t *testing.T) {
+	t.Parallel()
 	host := buckettest.Alone(t, driver.Options{})
 	for _, done := range []bool{false, true} {
 		m, ended := exitingMonitor{confirmsEnd: done, asked: make(chan struct{}, 1)}, make(chan error, 1)

@@ -119,6 +119,7 @@ func (c *releaseScene) heal() {
 // The node of the last supervisor is partitioned just as it empties the bucket. The keys of a
 // supervisor that starts in the meantime must survive.
 func TestPartitionedLastSupervisorKeepsNewKeys(t *testing.T) {
+	t.Parallel()
 	c := newReleaseScene(t)
 	_, leave := inUse(t, c.last, "old")
 	left := c.partitionDuring(t.Context(), t, leave)
@@ -130,6 +131,7 @@ func TestPartitionedLastSupervisorKeepsNewKeys(t *testing.T) {
 }
 
 func TestPartitionedLastSupervisorKeepsRestoredKeys(t *testing.T) {
+	t.Parallel()
 	c := newReleaseScene(t)
 	_, leave := inUse(t, c.last, "old")
 	left := c.partitionDuring(t.Context(), t, leave)
@@ -146,6 +148,7 @@ func TestPartitionedLastSupervisorKeepsRestoredKeys(t *testing.T) {
 // A supervisor of release 0.5 cancels its release when it notices the partition, but its node may
 // have voted for the tombstone.
 func TestJoinVoidsCanceledReleaseOfOlderSupervisor(t *testing.T) {
+	t.Parallel()
 	c := newReleaseScene(t)
 	c.isolateLast(true) // a node that lacks the generation cannot use the fast path, and votes first
 	putJob(t, c.third.Unstarted("jobs", bucket.Declaration{Unused: bucket.Unused}), "old")
@@ -231,6 +234,7 @@ func TestIdleSupervisorRegistersInNewCluster(t *testing.T) {
 
 // Several nodes finish the same endings, on a network that loses messages.
 func TestConcurrentSupervisorsKeepTheirKeys(t *testing.T) {
+	t.Parallel()
 	n, bs := buckettest.NewNet(t, 3, 3, nil)
 	n.Loses.Store(true)
 	var nodes []func()
@@ -251,6 +255,7 @@ func TestConcurrentSupervisorsKeepTheirKeys(t *testing.T) {
 
 // A node may put its decision after another one has released the ending.
 func TestLateDecisionIsErased(t *testing.T) {
+	t.Parallel()
 	_, bs := buckettest.NewNet(t, 3, 3, nil)
 	b, _ := inUse(t, bs[0].Store(), "k")
 	keys, ctx := bucket.RosterKeysOf(b), t.Context()

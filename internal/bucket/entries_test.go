@@ -12,6 +12,7 @@ import (
 
 // A page exceeds its size by at most one entry, even after small values have increased the step.
 func TestPageOfLargeValuesIsBounded(t *testing.T) {
+	t.Parallel()
 	b := buckettest.Alone(t, driver.Options{}).Bucket
 	const small, large = 300, 12
 	fill(t, b, 0, small)

@@ -46,6 +46,7 @@ func mustPut(t testing.TB, b *bucket.Bucket, key, value any) bucket.Answer {
 // After a member or a spare empties a bucket, its keys are absent on every node at once. Other
 // buckets are unchanged.
 func TestEmptyErasesOnlyItsBucketOnAllNodes(t *testing.T) {
+	t.Parallel()
 	_, others := buckettest.NewNet(t, 3, 4, nil)
 	bs := emptiable("jobs", others...)
 	mustPut(t, others[0], "k", "stays")
@@ -75,6 +76,7 @@ func TestEmptyErasesOnlyItsBucketOnAllNodes(t *testing.T) {
 
 // Only the first use decides the kind of a bucket that no node has declared emptiable.
 func TestEmptyLeavesUndeclaredBucketUndecided(t *testing.T) {
+	t.Parallel()
 	_, others := buckettest.NewNet(t, 2, 2, nil)
 	others[0].Store().Declare("jobs", bucket.Declaration{})
 	plain := buckettest.Open(others[0].Store(), "jobs")
@@ -184,6 +186,7 @@ func (a *acts) check(t *testing.T) {
 // Several nodes empty a bucket concurrently with puts and gets, while messages are lost. No value
 // survives a later Empty, and none reappears.
 func TestConcurrentEmptyIsLinearizable(t *testing.T) {
+	t.Parallel()
 	n, others := buckettest.NewNet(t, 3, 4, nil)
 	bs := emptiable("jobs", others...)
 	n.Loses.Store(true)
@@ -232,6 +235,7 @@ func TestConcurrentEmptyIsLinearizable(t *testing.T) {
 // A node that was partitioned while its bucket was emptied finds no old key afterwards, and a put
 // that it began during the partition gets the new generation.
 func TestPartitionedNodeSeesBucketEmptied(t *testing.T) {
+	t.Parallel()
 	n, others := buckettest.NewNet(t, 3, 3, nil)
 	bs := emptiable("jobs", others...)
 	mustPut(t, bs[2], "k", 1)

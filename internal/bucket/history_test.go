@@ -16,6 +16,7 @@ import (
 )
 
 func TestHistoryRecordsChanges(t *testing.T) {
+	t.Parallel()
 	host := buckettest.Alone(t, driver.Options{})
 	b := host.Bucket
 	long := make([]byte, bucket.MaxHistoryValueBytes)

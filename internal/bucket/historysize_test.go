@@ -12,6 +12,7 @@ import (
 )
 
 func TestHistoryOfLargeKeysIsBoundedInSize(t *testing.T) {
+	t.Parallel()
 	host := buckettest.Alone(t, driver.Options{})
 	const puts = 12
 	for i := range puts {

@@ -47,6 +47,7 @@ func cancelOnceSent(t *testing.T, n buckettest.Net, bs []*bucket.Bucket, change 
 // One peer has accepted the entry of a cancelled put. No client touches the key again, and yet
 // the outcome is decided: a quorum accepts an entry at one ballot.
 func TestCancelledPutIsSettled(t *testing.T) {
+	t.Parallel()
 	n, bs := buckettest.NewNet(t, 3, 3, nil)
 	err := cancelOnceSent(t, n, bs, func(ctx context.Context) error {
 		_, err := buckettest.Put(ctx, bs[0], bucket.Query{Key: "k", Value: 1})
@@ -71,6 +72,7 @@ func voided(t *testing.T, b *bucket.Bucket, key any) bool {
 }
 
 func TestCancelledReleaseIsIndeterminate(t *testing.T) {
+	t.Parallel()
 	n, bs := buckettest.NewNet(t, 3, 3, nil)
 	held, err := buckettest.Put(t.Context(), bs[0], bucket.Query{Key: "k", Value: 1, Ties: buckettest.Until(time.Now().Add(time.Hour))})
 	require.NoError(t, err)
@@ -80,6 +82,7 @@ func TestCancelledReleaseIsIndeterminate(t *testing.T) {
 }
 
 func TestCancelledEmptyIsIndeterminate(t *testing.T) {
+	t.Parallel()
 	n, others := buckettest.NewNet(t, 3, 3, nil)
 	bs := emptiable("jobs", others...)
 	mustPut(t, bs[0], "k", 1)
@@ -92,6 +95,7 @@ func TestCancelledEmptyIsIndeterminate(t *testing.T) {
 }
 
 func TestRepeatedEndGenerationKeepsLaterKeys(t *testing.T) {
+	t.Parallel()
 	_, others := buckettest.NewNet(t, 3, 3, nil)
 	bs := emptiable("jobs", others...)
 	mustPut(t, bs[0], "old", 1)
@@ -108,6 +112,7 @@ func TestRepeatedEndGenerationKeepsLaterKeys(t *testing.T) {
 
 // A read on the node of an indeterminate change returns only when the outcome is final.
 func TestReadsAwaitOutcomeOfIndeterminateChange(t *testing.T) {
+	t.Parallel()
 	changes := map[string]func(context.Context, *bucket.Bucket) error{
 		"put": func(ctx context.Context, b *bucket.Bucket) error {
 			_, err := buckettest.Put(ctx, b, bucket.Query{Key: "k0", Value: 1})

@@ -36,6 +36,7 @@ func infoOf(t *testing.T, b *bucket.Bucket, key any) map[string]bucket.MemberVot
 
 // Both a member and a spare report each member's state for a key.
 func TestInspectReportsEveryMember(t *testing.T) {
+	t.Parallel()
 	net, bs := buckettest.NewNet(t, 3, 4, nil)
 	_, err := put(bs[0], bucket.Query{Key: "k", Value: "v"})
 	require.NoError(t, err)
@@ -75,6 +76,7 @@ func TestInspectReportsEveryMember(t *testing.T) {
 
 // Each JSON read over HTTP inspects the members, so a failed member must not delay it.
 func TestInspectDoesNotWaitForDisconnectedMember(t *testing.T) {
+	t.Parallel()
 	net, bs := buckettest.NewNet(t, 3, 3, nil)
 	net.Cut(bs[0], bs[2], true)
 	expect.Eventually(t, "a result before the timeout", func() bool {
@@ -105,6 +107,7 @@ func TestEntriesFailsWithoutQuorum(t *testing.T) {
 
 // A sweep settles the vote after a while, so each attempt casts another.
 func TestDescribeMembersShowsProvisionalVote(t *testing.T) {
+	t.Parallel()
 	_, bs := buckettest.NewNet(t, 5, 5, nil)
 	proposer, voter, name := bs[0].Store(), bs[1].Store(), 0
 	expect.Eventually(t, "the voter reports its provisional vote", func() bool {

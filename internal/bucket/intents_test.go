@@ -100,6 +100,7 @@ func snapshot(t *testing.T, kv *paxoskv.Store) (all []string) {
 }
 
 func TestNoReaderSeesUncommittedValue(t *testing.T) {
+	t.Parallel()
 	readers := map[string]func(*testing.T, *paxoskv.Store){
 		"listing": func(t *testing.T, kv *paxoskv.Store) { require.Equal(t, []string{"a=old"}, listed(t, kv)) },
 		"watch":   func(t *testing.T, kv *paxoskv.Store) { require.Equal(t, []string{"a=old"}, snapshot(t, kv)) },
@@ -140,6 +141,7 @@ func TestNoReaderSeesUncommittedValue(t *testing.T) {
 }
 
 func TestDiagnosticsShowNoIntent(t *testing.T) {
+	t.Parallel()
 	c := apptest.Cluster(t, 3)
 	b := defaultBucketOf(c, 0)
 	old, err := bucket.Update(t.Context(), b, bucket.Query{Key: "a"}, func(*bucket.Answer) (any, error) { return "old", nil })
@@ -161,6 +163,7 @@ func TestDiagnosticsShowNoIntent(t *testing.T) {
 }
 
 func TestWatchReportsOnlyOutcomes(t *testing.T) {
+	t.Parallel()
 	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	kv := c.Store(0)
 	before, err := kv.Set(ctx, "a", 0)
@@ -266,6 +269,7 @@ func TestTransactionsContinueAfterRestartWithoutOneMember(t *testing.T) {
 }
 
 func TestEmptyAbortsTransactionBeforeItsValidation(t *testing.T) {
+	t.Parallel()
 	c := apptest.ClusterWith(t, 3, paxoskvtest.Options{Buckets: map[string]sup.BucketOptions{"jobs": {Emptiable: true}}})
 	kv, ctx := c.Store(0).Bucket("jobs"), apptest.Context(t)
 	b := bucket.OfNode(c.Node(0)).Bucket("jobs")
@@ -286,6 +290,7 @@ func TestEmptyAbortsTransactionBeforeItsValidation(t *testing.T) {
 }
 
 func TestHolderKeepsItsKeyThroughAbortAndCommit(t *testing.T) {
+	t.Parallel()
 	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	kv := c.Store(1)
 	lock, err := c.Store(0).Lock(ctx, "lock")
@@ -307,6 +312,7 @@ func TestHolderKeepsItsKeyThroughAbortAndCommit(t *testing.T) {
 // A client that has lost the reply to a commit learns or decides its outcome with a put of a key
 // that the commit creates.
 func TestPutOfReceiptDecidesTransaction(t *testing.T) {
+	t.Parallel()
 	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	for want, stage := range map[string]func(paxos.Request) bool{"no": beforeDecision, "yes": afterDecision} {
 		receipt := bucket.Step{Kind: txn.Create, Query: bucket.Query{Key: "receipt " + want, Value: "yes"}}
@@ -321,6 +327,7 @@ func TestPutOfReceiptDecidesTransaction(t *testing.T) {
 // A client's retry on another node has a window, and the earlier attempt's window may contain the
 // rev of the intent.
 func TestRetriedPutWaitsForIntent(t *testing.T) {
+	t.Parallel()
 	c, ctx := apptest.Cluster(t, 3), apptest.Context(t)
 	b := defaultBucketOf(c, 1)
 	for key, stage := range map[string]func(paxos.Request) bool{"aborted": beforeDecision, "committed": afterDecision} {

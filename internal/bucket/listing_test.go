@@ -57,6 +57,7 @@ func tally(t *testing.T, counts map[any]int, entries []watch.Event) {
 // Pages are read from different nodes while a member stops. A key that exists throughout is listed
 // exactly once, and one that is created or erased meanwhile at most once.
 func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
+	t.Parallel()
 	net, bs := buckettest.NewNet(t, 3, 4, nil)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -107,6 +108,7 @@ func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
 // Entries are sorted on every node, whatever the length of their keys. A key that exists throughout
 // is listed exactly once, one that changes meanwhile at most once, and an erased key never.
 func TestEntriesAreSortedAndListedOnce(t *testing.T) {
+	t.Parallel()
 	_, bs := buckettest.NewNet(t, 3, 4, nil)
 	_, err := put(bs[0], bucket.Query{Key: "gone", Value: 1, Ties: buckettest.Until(time.Now().Add(50 * time.Millisecond))})
 	require.NoError(t, err)
@@ -146,6 +148,7 @@ func TestEntriesAreSortedAndListedOnce(t *testing.T) {
 }
 
 func TestPagesOfLargeValuesAreShort(t *testing.T) {
+	t.Parallel()
 	b := buckettest.Alone(t, driver.Options{}).Bucket
 	long := strings.Repeat("x", bucket.PageBytes/4)
 	for n := range 20 {
@@ -166,6 +169,7 @@ func TestPagesOfLargeValuesAreShort(t *testing.T) {
 
 // A listing adds nothing to the cache, and its work stops when the caller stops iterating.
 func TestScanDoesNotFillCache(t *testing.T) {
+	t.Parallel()
 	_, bs := buckettest.NewNet(t, 3, 4, nil)
 	for n := range 100 {
 		_, err := put(bs[0], bucket.Query{Key: n, Value: -n, Ties: buckettest.Until(time.Now().Add(time.Hour))})

@@ -15,6 +15,7 @@ import (
 // Package observer tests when a holder is notified. This test checks that the driver passes the
 // notification on.
 func TestIsolatedHolderGetsErrNoQuorum(t *testing.T) {
+	t.Parallel()
 	net, bs := buckettest.NewNet(t, 3, 3, nil)
 	a, err := put(bs[0], bucket.Query{Key: "k", Value: 1, Ties: buckettest.Nodes(bs[0].Store().Name())})
 	require.NoError(t, err)

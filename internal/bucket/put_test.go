@@ -69,6 +69,7 @@ func TestRequestsOverLimitGetErrBusy(t *testing.T) {
 // A put of a key with a final entry returns immediately, even while hundreds of other puts wait for
 // a quorum.
 func TestPutOfPermanentKeyNeedsNoQuorum(t *testing.T) {
+	t.Parallel()
 	n, bs := buckettest.NewNet(t, 3, 3, nil)
 	first, err := bucket.Propose(context.Background(), bs[0], bucket.Query{Key: "known", Value: 1})
 	require.NoError(t, err)

@@ -33,6 +33,7 @@ func transactWithReadLocks(t *testing.T, kv, rival *paxoskv.Store, keys []any, c
 }
 
 func TestReadLocksKeepTiesAndGeneration(t *testing.T) {
+	t.Parallel()
 	c := apptest.ClusterWith(t, 3, paxoskvtest.Options{Buckets: map[string]sup.BucketOptions{"jobs": {Emptiable: true}}})
 	kv, ctx := c.Store(0).Bucket("jobs"), apptest.Context(t)
 	permanent, err := kv.Put(ctx, "permanent", 1)
@@ -55,6 +56,7 @@ func TestReadLocksKeepTiesAndGeneration(t *testing.T) {
 }
 
 func TestWatchReportsNoGapForReadLock(t *testing.T) {
+	t.Parallel()
 	c, ctx := paxoskvtest.Start(t, 1), apptest.Context(t)
 	kv := c.Store(0)
 	_, err := kv.Set(ctx, "a", 0)

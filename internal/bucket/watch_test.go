@@ -118,6 +118,7 @@ func countEvents(followers []*follower) map[watch.Kind]int {
 // Members and a spare lose messages and are partitioned repeatedly. The watches deliver events in
 // order, and eventually the last state of each key.
 func TestWatchConvergesOnLossyNetwork(t *testing.T) {
+	t.Parallel()
 	const keys = 12
 	net, bs := buckettest.NewNet(t, 3, 4, nil)
 	ctx, cancel := context.WithCancel(context.Background())
