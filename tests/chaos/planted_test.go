@@ -31,7 +31,7 @@ var planted = map[string]struct {
 		[]overlay.Edit{{File: "internal/driver/disk.go", Old: "uint64(time.Now().UnixMilli())<<16 | uint64(rand.Uint32N(1<<16))", New: "1 | uint64(time.Now().UnixMilli()*0)"}},
 		[]string{"-faults=kill kill kill oneway slow"}, "not linearizable|one put took effect twice"},
 	"the end of a process that nobody notices": {
-		[]overlay.Edit{{File: "actors/monitor/processes.go", Old: "		s.store.Gone(gs...)\n"}},
+		[]overlay.Edit{{File: "actors/monitor/processes.go", Old: "		s.store.Driver.Gone(gs...)\n"}},
 		[]string{"-faults=slow"}, "a key outlives what it is tied to"},
 	"an fsync left out": {
 		[]overlay.Edit{{File: "internal/disk/journal.go", Old: "syncData(j.file)", New: "error(nil)"}},
