@@ -24,12 +24,13 @@ parse_transform([File, Module | Forms], _) ->
     [File, Module, {attribute, 0, export, [{version, 0}]} | lists:droplast(Forms)] ++ [Version, lists:last(Forms)].
 
 twice(Versions) ->
-    [begin
-         code:purge(Module),
-         {module, Module} = code:load_binary(Module, Source, Binary)
-     end || _ <- [1, 2], {Module, Source, Binary} <- Versions],
-    [code:purge(Module) || {Module, _, _} <- Versions],
-    ok.
+    once(Versions),
+    once(Versions).
+
+%% One load for all modules, because each waits for all schedulers, which is slow on a busy machine.
+once(Versions) ->
+    ok = code:atomic_load(Versions),
+    lists:foreach(fun({Module, _, _}) -> code:purge(Module) end, Versions).
 
 %% Monitors every process of proc_lib. The client starts only its replaceable workers without it.
 monitor_all() ->

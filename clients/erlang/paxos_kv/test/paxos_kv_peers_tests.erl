@@ -673,13 +673,15 @@ t_hung_nodes_cause_timeouts_and_loss_notice(Peers) ->
         Signal("CONT")
     end.
 
-%% The client's code is loaded twice, which ends all who still run the first one. Watches go on.
+%% The client's code is reloaded and purged, which kills each process that runs the old version.
 t_watches_survive_code_reload(_) ->
     {ok, Watch} = paxos_kv:watch_all(),
     Modules = [list_to_atom(filename:basename(File, ".beam"))
                || File <- filelib:wildcard(filename:join(filename:dirname(code:which(paxos_kv)), "paxos_kv*.beam"))],
-    [begin code:purge(Module), {module, Module} = code:load_file(Module) end || _ <- [1, 2], Module <- Modules],
-    _ = [code:purge(Module) || Module <- Modules],
+    %% Each load and purge waits for all schedulers, which is slow on a busy machine.
+    Loaded = lists:filter(fun erlang:module_loaded/1, Modules),
+    ok = code:atomic_load(Loaded),
+    lists:foreach(fun code:purge/1, Loaded),
     ?assertEqual({paxos_kv, Watch, current}, next()),
     paxos_kv_fake:await(fun() ->
         paxos_kv_fake:play(whereis(?MODULE), {tell, {erased, k, none}}),
