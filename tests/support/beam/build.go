@@ -54,7 +54,7 @@ func (o OTP) Install(t testing.TB, b Build, dir string) {
 // buildKey returns the cache key of a build. It does not depend on where the sources are.
 func (o OTP) buildKey(t testing.TB, b Build) string {
 	t.Helper()
-	inputs := []string{o.Release, o.root, o.prefix, b.Script}
+	inputs := []string{o.identity(), b.Script}
 	if b.Base != nil {
 		inputs = append(inputs, o.buildKey(t, *b.Base))
 	}
@@ -65,6 +65,16 @@ func (o OTP) buildKey(t testing.TB, b Build) string {
 		}))
 	}
 	return cache.Key("beam", inputs...)
+}
+
+// identity distinguishes installations in cache keys. A conda environment keeps its directory when
+// CI pins other versions, but has a file with the version of each package in its name.
+func (o OTP) identity() string {
+	var packages []string
+	if o.prefix != "" {
+		packages, _ = filepath.Glob(filepath.Join(o.prefix, "conda-meta/*.json"))
+	}
+	return fmt.Sprintln(o.Release, o.root, packages)
 }
 
 // compileModule compiles a source file, and writes the module's name and code to another file.
@@ -78,9 +88,9 @@ func (o OTP) loader(t testing.TB, file string) string {
 	t.Helper()
 	source, compiled := o.Read(t, file), file+".compiled"
 	require.NotContains(t, source, "-include(", "the cache would miss a change of the header of %s", file)
-	key := cache.Key("module", o.Release, o.root, o.prefix, compileModule, path.Base(file), source)
+	key := cache.Key("module", o.identity(), compileModule, path.Base(file), source)
 	cached, err := cache.Dir(key, func(to string) error {
-		cmd := o.Command(path.Dir(file), 0, "nice", "erl", "-noshell", "-eval", fmt.Sprintf(compileModule, file, compiled))
+		cmd := o.Command(path.Dir(file), 0, "erl", "-noshell", "-eval", fmt.Sprintf(compileModule, file, compiled))
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("compiling %s: %w: %s", path.Base(file), err, out)
 		}
