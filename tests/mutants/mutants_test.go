@@ -3,11 +3,6 @@ package mutants
 import (
 	"cmp"
 	"fmt"
-	"go/ast"
-	"go/importer"
-	"go/parser"
-	"go/token"
-	"go/types"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,7 +14,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/overlay"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/repo"
 )
 
 // root is the folder of the module, and core has those of the core in it.
@@ -135,43 +129,11 @@ func (c check) run(t *testing.T, edits []edit) (passed bool, out string) {
 // TestEditsFitTheSource finds in seconds an edit that does not fit any more, or does not compile;
 // the long tests would find it much later.
 func TestEditsFitTheSource(t *testing.T) {
-	files := token.NewFileSet()
-	others := importer.ForCompiler(files, "gc", repo.Exports(t, "./entity", "./tests/sim"))
 	for _, f := range all() {
 		t.Run(f.name, func(t *testing.T) {
 			edits, err := located(f.edits)
 			require.NoError(t, err)
-			list, err := overlay.Write(t.TempDir(), root, edits)
-			require.NoError(t, err)
-			edited, err := overlay.Read(list)
-			require.NoError(t, err)
-			for _, e := range edits {
-				require.NoError(t, compiles(files, others, filepath.Join(root, filepath.Dir(e.File)), edited))
-			}
+			require.NoError(t, overlay.Compile(t.TempDir(), root, edits))
 		})
 	}
-}
-
-// compiles checks the types of a package, with some files edited.
-func compiles(files *token.FileSet, others types.Importer, dir string, edited map[string]string) error {
-	names, err := filepath.Glob(filepath.Join(dir, "*.go"))
-	if err != nil {
-		return err
-	}
-	var parsed []*ast.File
-	for _, name := range names {
-		if strings.HasSuffix(name, "_test.go") {
-			continue
-		}
-		if name, err = filepath.Abs(name); err != nil {
-			return err
-		}
-		f, err := parser.ParseFile(files, cmp.Or(edited[name], name), nil, parser.SkipObjectResolution)
-		if err != nil {
-			return err
-		}
-		parsed = append(parsed, f)
-	}
-	_, err = (&types.Config{Importer: others}).Check(dir, files, parsed, nil)
-	return err
 }

@@ -95,30 +95,6 @@ func Read(list string) (edited map[string]string, err error) {
 	return o.Replace, err
 }
 
-// Compile applies edits, and compiles the packages of dir whose Go files they change. It links no
-// program.
-func Compile(temp, dir string, edits []Edit) error {
-	list, err := Write(temp, dir, edits)
-	if err != nil {
-		return err
-	}
-	var packages []string
-	for _, e := range edits {
-		if filepath.Ext(e.File) == ".go" && !strings.HasPrefix(e.File, GoRoot) {
-			packages = append(packages, "./"+filepath.Dir(e.File))
-		}
-	}
-	if len(packages) == 0 {
-		return nil
-	}
-	cmd := exec.Command("go", append([]string{"list", "-export", "-overlay", list}, packages...)...)
-	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("compiling the edited packages: %w: %s", err, out)
-	}
-	return nil
-}
-
 // BuildTest builds the tests of a package of dir with the edits applied. It returns the program,
 // which it stores in temp.
 func BuildTest(temp, dir, pkg string, edits []Edit) (program string, err error) {

@@ -1,6 +1,7 @@
 package repo
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -13,14 +14,23 @@ import (
 // Exports compiles packages and their dependencies, and returns the lookup of their export data
 // for go/importer.
 func Exports(t *testing.T, patterns ...string) func(path string) (io.ReadCloser, error) {
-	cmd := exec.Command("go", append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, patterns...)...)
-	cmd.Dir = root()
-	out, err := cmd.Output()
+	lookup, err := ExportsIn(root(), patterns...)
 	require.NoError(t, err)
+	return lookup
+}
+
+// ExportsIn is Exports for the module in dir.
+func ExportsIn(dir string, patterns ...string) (func(path string) (io.ReadCloser, error), error) {
+	cmd := exec.Command("go", append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, patterns...)...)
+	cmd.Dir, cmd.Stderr = dir, os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("compiling %v: %w", patterns, err)
+	}
 	files := make(map[string]string)
 	for line := range strings.Lines(string(out)) {
 		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
 		files[path] = file
 	}
-	return func(path string) (io.ReadCloser, error) { return os.Open(files[path]) }
+	return func(path string) (io.ReadCloser, error) { return os.Open(files[path]) }, nil
 }
