@@ -19,7 +19,7 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 win
 # The tests on real nodes.
 SUITES = ./tests/clients ./tests/nodes ./tests/command ./tests/releases ./tests/entities
 
-.PHONY: help test test-packed test-build stress check check-timed check-rest searches mutants-sample race race-build race-quick race-entities race-sim lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-http bench-quick bench-erlang bench-parts million idle memory ci
+.PHONY: help test test-packed test-build stress check check-timed check-busy check-waiting check-rest searches mutants-sample race race-build race-quick race-entities race-sim lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-http bench-quick bench-erlang bench-parts million idle memory ci
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 17
@@ -40,10 +40,14 @@ test-packed: ## the quick tests of internal/bucket, with every mutable record pa
 stress: ## the tests that were added or changed since BASE, COUNT times under CPU load; ONLY selects among them
 	PAXOSKV_REQUIRE=$${PAXOSKV_REQUIRE-all} $(GO) run ./tests/internal/stress -base '$(BASE)' -count $(COUNT) -only '$(value ONLY)'
 
-# Tests named TestBuild... fill the caches with the programs and modules that other tests run.
+# The directories of the packages that match some patterns.
+directories = $(patsubst github.com/paxoskv/paxoskv%,.%,$(shell $(GO) list -e $1))
+
+# Tests named TestBuild... mostly compile, and fill the caches with what other tests run.
+BUILDERS = $(sort $(dir $(shell grep -ls '^func TestBuild' $(addsuffix /*_test.go,$(call directories,./...)))))
 test-build: # compiles the tests, and what they run
 	$(GO) list -test -export ./... >/dev/null
-	$(GOTEST) -count=1 -vet=off -ldflags=-w -timeout 30m -run '^TestBuild' $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestBuild' ./tests ./examples)))
+	$(GOTEST) -count=1 -vet=off -ldflags=-w -timeout 30m -run '^TestBuild' $(BUILDERS)
 
 check: ## every test, also those that take long; PAXOSKV_REQUIRE=all for those that need more than Go
 	$(MAKE) --keep-going test-build check-timed searches mutants
@@ -53,22 +57,30 @@ SEARCHES = ./tests/sim ./tests/explore
 searches: ## the tests of the simulator and of the model checker
 	$(GOTEST) -count=1 -vet=off -ldflags=-w -timeout 90m $(SEARCHES)
 
-# What takes longest begins first. EXCEPT lists directories to leave out.
-directories = $(patsubst github.com/paxoskv/paxoskv%,.%,$(shell $(GO) list -e $1))
-SLOWEST = ./tests/clients ./tests/chaos ./dist ./tests/nodes ./tests/releases ./tests/entities ./tests/manual ./tests/command
-TIMED = $(filter-out $(SEARCHES) ./tests/mutants $(EXCEPT),$(call directories,$(SLOWEST) ./...))
-check-timed: # the tests of "make check" that run in real time
-	@test -n '$(firstword $(TIMED))' || { echo 'go list found no packages'; exit 1; }
-	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 3 -parallel 6 -timeout 30m $(TIMED)
+# The tests that run in real time. EXCEPT lists directories to leave out, and SKIP matches tests.
+check-timed: check-waiting check-busy
+SKIP = ^TestBuild
+
+# These start many processes. Eight such tests keep two CPUs busy, and more would only starve each
+# other. What takes longest begins first.
+BUSY = ./tests/clients ./tests/nodes ./tests/releases ./tests/entities ./tests/chaos ./tests/manual ./dist ./tests/command ./tests/idioms
+check-busy:
+	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 2 -parallel 4 -timeout 30m -skip '$(SKIP)' $(BUSY)
+
+WAITING = $(filter-out $(BUSY) $(SEARCHES) ./tests/mutants $(EXCEPT),$(call directories,./cmd/node . ./internal/web ./tests/stock ./...))
+check-waiting:
+	@test -n '$(firstword $(WAITING))' || { echo 'go list found no packages'; exit 1; }
+	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 5 -parallel 6 -timeout 30m -skip '$(SKIP)' $(WAITING)
 
 # Only tests/support/parts leaves tests out, so "make test" runs all tests of a package that does
 # not import it.
-check-rest: # check-timed, without the packages that "make test" or "make lint" runs completely
-	$(MAKE) check-timed EXCEPT="./tests/layout $$(for p in $(call directories,$(QUICK)); do $(GO) list -test -deps $$p | grep -q '/tests/support/parts\b' || echo $$p; done | xargs)"
+check-rest: # check-timed, without what the steps vet, test and chaos-short of CI run
+	$(MAKE) check-timed SKIP='$(SKIP)|^TestPersistentClusterIsCorrectUnderFaults' \
+		EXCEPT="./tests/layout $$(for p in $(call directories,$(QUICK)); do $(GO) list -test -deps $$p | grep -q '/tests/support/parts\b' || echo $$p; done | xargs)"
 
 # The packages whose goroutines share memory.
-SHARING = ./paxoskvtest ./tests/nodes ./dist ./cmd/node ./internal/driver ./internal/bucket ./internal/cleanstop ./internal/txn ./internal/coord ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./entity ./pauseuntil \
-	./actors/... ./internal/hosting ./internal/hosting/fenced ./dist/epmd ./discover ./cmd/node/... ./internal/disk ./internal/web/...
+SHARING = ./cmd/node ./internal/bucket ./internal/disk ./paxoskvtest ./tests/nodes ./dist ./internal/driver ./internal/cleanstop ./internal/txn ./internal/coord ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./entity ./pauseuntil \
+	./actors/... ./internal/hosting ./internal/hosting/fenced ./dist/epmd ./discover ./cmd/node/... ./internal/web/...
 # ergo's package node clears an exiting process while its other goroutines read it: see "Known races
 # in ergo" in docs/testing.md. The flag is in GOFLAGS so that the programs that tests build share
 # the compiled packages.

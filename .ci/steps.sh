@@ -12,21 +12,28 @@ run() {
 	for step; do
 		printf '\n== %s\n' "$step"
 		local -x TEST_REPORT=$scratch/$step.failures
-		{ time (set -e; "step_$step") 2>&1 | tee "$scratch/$step.log"; status=${PIPESTATUS[0]}; } 2>"$scratch/$step.time"
+		( # without a subshell, time would also count the background steps
+			time (set -e; "step_$step") 2>&1 | tee "$scratch/$step.log"
+			exit "${PIPESTATUS[0]}"
+		) 2>"$scratch/$step.time"
+		status=$?
 		echo "$status $(tail -1 "$scratch/$step.time")" >"$scratch/$step.result"
 		echo "== $(result_of "$step")"
 	done
 }
 
 # start_background STEP... runs steps in a process group of their own. Any other process preempts
-# one with the policy SCHED_IDLE, so they do not delay the tests.
+# one with the policy SCHED_IDLE, so they do not delay the tests. Each prints its output at its end.
 start_background() {
 	set -m
 	(
 		set +m
 		chrt --idle --pid 0 $BASHPID
-		run "$@"
-	) </dev/null >"$scratch/background" 2>&1 &
+		for step; do
+			run "$step" >"$scratch/background"
+			cat "$scratch/background"
+		done
+	) </dev/null &
 	background=$!
 	set +m
 }
@@ -34,7 +41,6 @@ start_background() {
 await_background() {
 	wait "$background" || true # the summary reports the steps without a result
 	background=''
-	cat "$scratch/background"
 }
 
 stop_background() { [ -z "${background:-}" ] || kill -- "-$background" 2>/dev/null || true; }

@@ -13,13 +13,13 @@ import (
 
 // The packages of both clients are complete: built only from their own files, they pass
 // the tests that need no cluster, and rebar3 builds the Erlang one as well.
-func TestClientPackagesAreSelfContained(t *testing.T) {
+func TestBuildClientsFromTheirPackages(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
 	o := beam.All()[0] // the other has no rebar3
 	dir := o.Dir(t, "../../clients", "../testdata/package.exs")
 	in := func(folder, line string) string {
-		out, err := o.Command(dir, 0, "env", "--chdir="+dir+"/"+folder, "nice", "sh", "-c", line).CombinedOutput()
+		out, err := o.Command(dir, 0, "env", "--chdir="+dir+"/"+folder, "sh", "-c", line).CombinedOutput()
 		require.NoError(t, err, "%s: %s\n%s", folder, line, out)
 		return string(out)
 	}

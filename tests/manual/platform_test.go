@@ -19,7 +19,7 @@ import (
 
 // A 32-bit program refuses to start a node with a clear error, which requires that it compiles.
 // Checking the types from source takes a fraction of the time of a build.
-func TestProgramsCompileFor32BitSystems(t *testing.T) {
+func TestBuildFor32BitSystems(t *testing.T) {
 	parts.Long(t)
 	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,Module", "./cmd/node", ".", "./app", "./sup")
 	list.Dir, list.Env = root, append(os.Environ(), "GOOS=linux", "GOARCH=386", "CGO_ENABLED=0")

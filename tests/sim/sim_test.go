@@ -127,8 +127,9 @@ func TestSeed(t *testing.T) {
 
 func TestSameSeedProducesSameTrace(t *testing.T) {
 	parts.Long(t)
+	from, count := parts.CurrentSample(t).Seeds(20, rangeShares)
 	for _, p := range Profiles {
-		for seed := uint64(1); seed <= 20; seed++ {
+		for seed := from; seed < from+count; seed++ {
 			var first, second strings.Builder
 			o := Draw(p, seed)
 			inBubble(t, o, func() { Run(o, &first) })
