@@ -69,7 +69,7 @@ func productionFiles(t *testing.T) (files []string) {
 			if strings.HasSuffix(file, ".go") && !strings.HasSuffix(file, "_test.go") {
 				files = append(files, filepath.ToSlash(file))
 			}
-		case slices.Contains([]string{"adapters", "tests", "bench", "examples"}, file), strings.HasSuffix(file, "test"),
+		case slices.Contains([]string{"adapters", "tests", "bench", "docs", "examples"}, file), strings.HasSuffix(file, "test"),
 			strings.HasPrefix(file, ".") && file != ".":
 			return fs.SkipDir
 		}
