@@ -69,7 +69,14 @@ func TestErlangClientSurvivesCodeReloads(t *testing.T) {
 	const entries = "{Who(), [paxos_kv:get(K, [rev]) || K <- [l, {paxos_kv_names, plain}, {paxos_kv_names, held}, {paxos_kv_singleton, one}]]}"
 	before := e.Eval(entries)
 
-	require.Equal(t, "[]", e.Eval("reload:monitor_all(), reload:twice(Versions), reload:casualties()"))
+	reloadTwice := func() {
+		for range 2 { // on a busy machine, both together take most of the timeout of one Eval
+			e.Eval("reload:once(Versions)")
+		}
+	}
+	e.Eval("reload:monitor_all()")
+	reloadTwice()
+	require.Equal(t, "[]", e.Eval("reload:casualties()"))
 	require.Equal(t, before, e.Eval(entries))
 	beam.AwaitEval(t, e, cached, "1") // the cache has a short lease of its own, and exits normally when that expires
 	beam.Evals(t, e, [][2]string{
@@ -89,7 +96,8 @@ func TestErlangClientSurvivesCodeReloads(t *testing.T) {
 	e.Eval("{ok, Brief} = held:start(brief, [{silence, 5000}]), ok")
 	e.Eval("Cookie = erlang:get_cookie(), erlang:set_cookie(another), [erlang:disconnect_node(N) || N <- nodes(connected)]")
 	require.Equal(t, "lost", e.Eval("element(1, held:next(brief, 30000))"))
-	e.Eval("reload:twice(Versions), erlang:set_cookie(Cookie)")
+	reloadTwice()
+	e.Eval("erlang:set_cookie(Cookie)")
 	beam.Evals(t, e, [][2]string{
 		{"element(1, held:next(brief, 30000))", "reclaimed"},
 		{"{ok, 2, _} = paxos_kv:update(w, fun(_) -> 2 end), Chosen(Watch, 2)", "ok"},

@@ -1,7 +1,7 @@
 %% Replaces modules as a recompilation or a release upgrade does, and reports the processes that it
 %% kills.
 -module(reload).
--export([compile/1, unchanged/1, twice/1, monitor_all/0, casualties/0, parse_transform/2]).
+-export([compile/1, unchanged/1, once/1, monitor_all/0, casualties/0, parse_transform/2]).
 
 %% Returns new versions of modules. They differ from the loaded ones, whose funs a purge therefore
 %% invalidates.
@@ -22,10 +22,6 @@ unchanged(Versions) ->
 parse_transform([File, Module | Forms], _) ->
     Version = {function, 0, version, 0, [{clause, 0, [], [], [{integer, 0, erlang:unique_integer([positive])}]}]},
     [File, Module, {attribute, 0, export, [{version, 0}]} | lists:droplast(Forms)] ++ [Version, lists:last(Forms)].
-
-twice(Versions) ->
-    once(Versions),
-    once(Versions).
 
 %% One load for all modules, because each waits for all schedulers, which is slow on a busy machine.
 once(Versions) ->
