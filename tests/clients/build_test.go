@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
-	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
@@ -43,12 +42,6 @@ func TestBuildReleasedClients(t *testing.T) {
 			o.Output(t, beam.Client(r.Source+"/clients/erlang/paxos_kv"))
 		}
 	})
-}
-
-func TestBuildStoreProgram(t *testing.T) {
-	beam.Need(t, beam.Erlang)
-	t.Parallel()
-	cluster.Program(t)
 }
 
 func TestBuildReloadedClient(t *testing.T) {

@@ -58,7 +58,7 @@ func Compile(temp, dir string, edits []Edit) error {
 	return nil
 }
 
-// checkTypes checks the package in a directory, with the edited copies in place of its files.
+// checkTypes checks the package in a directory, using the edited copies of its files.
 func checkTypes(dir string, edited map[string]string, imports types.Importer) error {
 	p, err := build.ImportDir(dir, 0)
 	if err != nil {
