@@ -53,7 +53,10 @@ func (w *Wire) register(ctx context.Context, name string, o node.RegisterOptions
 		w.closeAll()
 		return err
 	}
-	context.AfterFunc(w.ctx, w.closeAll)
+	w.work.Go(func() {
+		<-w.ctx.Done()
+		w.closeAll()
+	})
 	w.work.Add(1)
 	for _, e := range w.endpoints {
 		for _, l := range e.sockets {
@@ -108,11 +111,19 @@ func (w *Wire) registerName(o node.RegisterOptions) error {
 
 // closeAll closes the listeners and every connection when the Wire or the node stops.
 func (w *Wire) closeAll() {
-	for _, e := range w.endpoints {
-		e.sockets.Close()
-	}
+	w.closeListeners()
 	for _, c := range w.table.connections() {
 		c.close(ErrStopped)
+	}
+}
+
+// closeListeners returns when the ports are free. It needs the mutex because only the first of
+// several concurrent calls of a listener's Close waits for that.
+func (w *Wire) closeListeners() {
+	w.closing.Lock()
+	defer w.closing.Unlock()
+	for _, e := range w.endpoints {
+		e.sockets.Close()
 	}
 }
 

@@ -53,6 +53,7 @@ type Wire struct {
 	listener multiListener // of the first endpoint
 	port     uint16
 	work     sync.WaitGroup
+	closing  sync.Mutex // see closeListeners
 
 	given          node.Options // as passed to Plug
 	givenTLS       *tls.Config  // Options.TLS, before it was cloned

@@ -69,11 +69,11 @@ func (s *Server) Addr() string { return s.listeners[0].Addr().String() }
 
 // Close stops the server and drops all registrations.
 func (s *Server) Close() {
+	s.mu.Lock() // first, so that a concurrent call also waits until the ports are free
+	s.closed = true
 	for _, l := range s.listeners {
 		l.Close()
 	}
-	s.mu.Lock()
-	s.closed = true
 	for _, l := range s.extra {
 		l.Close()
 	}
