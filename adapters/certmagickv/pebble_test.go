@@ -28,6 +28,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/certs"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
 
 const domain = "www.paxoskv.test"
@@ -42,10 +43,7 @@ type pebble struct {
 }
 
 func unusedAddress(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().String()
+	return fmt.Sprint("127.0.0.1:", ports.One(t))
 }
 
 // serve runs a program until the test ends, waits until it listens on the addresses, and returns

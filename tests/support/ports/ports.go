@@ -4,7 +4,7 @@ package ports
 import (
 	"errors"
 	"fmt"
-	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -109,12 +109,26 @@ func lock(path string) (*os.File, error) {
 func listenable(group, count int) (free []int) {
 	for i := range count {
 		port := firstPort + group*groupPorts + i
-		l, err := net.Listen("tcp", net.JoinHostPort(hostAddress, strconv.Itoa(port)))
-		if err != nil {
+		if probe(port) != nil {
 			return nil
 		}
-		_ = l.Close()
 		free = append(free, port)
 	}
 	return free
+}
+
+// probe binds a port as net.Listen does, and frees it. It excludes forks meanwhile, because the
+// child process of a parallel test would keep the socket open until its exec.
+func probe(port int) error {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return err
+	}
+	defer syscall.Close(socket)
+	if err := syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err != nil {
+		return err
+	}
+	return syscall.Bind(socket, &syscall.SockaddrInet4{Addr: netip.MustParseAddr(hostAddress).As4(), Port: port})
 }

@@ -1,14 +1,18 @@
 package ports
 
 import (
+	"fmt"
+	"net"
+	"os/exec"
 	"path/filepath"
+	"sync"
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// While one has its ports, nobody else is given them.
 func TestReservationsAreExclusive(t *testing.T) {
 	given := map[int]bool{}
 	for range 20 {
@@ -29,4 +33,30 @@ func TestReservationsAreExclusive(t *testing.T) {
 	file, err = lock(path)
 	require.NoError(t, err)
 	require.NoError(t, file.Close())
+}
+
+func TestPortWithListenerIsNotReserved(t *testing.T) {
+	port := int(One(t))
+	l, err := net.Listen("tcp", fmt.Sprint(hostAddress, ":", port))
+	require.NoError(t, err)
+	defer l.Close()
+	require.Nil(t, listenable((port-firstPort)/groupPorts, 1))
+}
+
+func TestReservedPortIsFreeWhileOtherTestsStartProcesses(t *testing.T) {
+	var starter sync.WaitGroup
+	t.Cleanup(starter.Wait)
+	starter.Go(func() {
+		for t.Context().Err() == nil {
+			assert.NoError(t, exec.Command("true").Run())
+		}
+	})
+	for range 500 {
+		port, release, err := Reserve()
+		require.NoError(t, err)
+		l, err := net.Listen("tcp", fmt.Sprint(hostAddress, ":", port))
+		require.NoError(t, err)
+		require.NoError(t, l.Close())
+		require.NoError(t, release())
+	}
 }
