@@ -28,12 +28,21 @@ const (
 // index has the keys of one bucket that have a record, in paxos.KeyOrder.
 type index struct {
 	prefix paxos.Key
-	items  *btree.BTreeG[item]
+	items  sortedItems
 	// nextSlot is the first slot whose existing records have not been added, or paxos.Slots if the
 	// index is complete.
 	nextSlot int
 	// lastUsed is the number of the sweep in which the index was last requested.
 	lastUsed uint32
+}
+
+// sortedItems is a B-tree. With the generic type in its place, every package that uses the store
+// would compile all methods of the tree again.
+type sortedItems interface {
+	Set(item) (previous item, replaced bool)
+	Delete(item) (previous item, deleted bool)
+	Ascend(from item, yield func(item) bool)
+	Len() int
 }
 
 // item is termMark and the term of a key. A search may also start at pathMark and a path, which
