@@ -86,13 +86,17 @@ func Build(t *testing.T, v Version) Release {
 	return Release{v, filepath.Join(dir, "source"), filepath.Join(dir, "node-released")}
 }
 
+// withoutInlining saves a third of the compile time. .ci/api has the same flag, and reuses the
+// compiled packages.
+const withoutInlining = "-gcflags=github.com/paxoskv/paxoskv/...=-dwarf=false -l"
+
 func build(dir, commit string) error {
 	source, archive := filepath.Join(dir, "source"), filepath.Join(dir, "source.tar")
 	for _, c := range [][]string{
 		{"mkdir", source},
 		{"git", "-C", repo.Path("."), "archive", "-o", archive, commit}, // if it fails: git fetch --unshallow
 		{"tar", "-xf", archive, "-C", source},
-		{"go", "build", "-C", source, "-buildvcs=false", "-ldflags=-w", "-o", "../node-released", "./cmd/node"},
+		{"go", "build", "-C", source, "-buildvcs=false", withoutInlining, "-ldflags=-w", "-o", "../node-released", "./cmd/node"},
 	} {
 		if err := run(c...); err != nil {
 			return err
@@ -132,7 +136,7 @@ func (r Release) compile(t *testing.T, args []string, added []overlay.Edit) stri
 		if err != nil {
 			return err
 		}
-		return run(slices.Concat([]string{"go"}, args, []string{"-ldflags=-w", "-overlay", list, "-o", filepath.Join(dir, "program")})...)
+		return run(slices.Concat([]string{"go"}, args, []string{withoutInlining, "-ldflags=-w", "-overlay", list, "-o", filepath.Join(dir, "program")})...)
 	})
 	require.NoError(t, err)
 	return filepath.Join(dir, "program")
