@@ -85,8 +85,8 @@ SHARING = ./cmd/node ./internal/bucket ./internal/disk ./paxoskvtest ./tests/nod
 # in ergo" in docs/testing.md. The flag is in GOFLAGS so that the programs that tests build share
 # the compiled packages.
 ERGO_RACES = -gcflags=github.com/ergo-services/ergo/node=-race=false
-race: export GOFLAGS := $(GOFLAGS) $(ERGO_RACES)
-race: export CGO_ENABLED := 1
+race-%: export GOFLAGS := $(GOFLAGS) $(ERGO_RACES)
+race-%: export CGO_ENABLED := 1
 race: race-build race-quick race-entities race-sim ## the quick tests under the race detector
 
 race-build:
@@ -187,7 +187,7 @@ idle: ## CPU, memory and traffic of idle clusters of up to 300 nodes
 	$(GO) test -run '^$$' -bench 'Idle|News' -benchtime 1x ./bench
 
 memory: ## the memory of three nodes after each of 20 equal periods of work
-	$(GOTEST) -count=1 -timeout 0 -v ./tests/nodes -run 'TestMemoryDoesNotGrowWithWork$$' -memory.stretches 20 -memory.rounds 50
+	$(GOTEST) -count=1 -timeout 0 -v ./tests/nodes -run 'TestMemoryDoesNotGrowWithWork$$' -memory.stretches 20 -memory.rounds 50 -memory.each
 
 ci: ## what CI runs, or only STEPS; .ci/run --list names them
 	./.ci/run $(STEPS)

@@ -3,6 +3,7 @@
 #   NAME.log       its output
 #   NAME.result    its exit status, and its wall, user and system time in seconds
 #   NAME.failures  the failed tests, which the step appends to the file $TEST_REPORT
+#   NAME.omitted   the reason, if the step has succeeded without running its check
 
 # run STEP... runs steps one after the other, also after a failure. It must not be called as a
 # condition, because bash would then ignore set -e within the steps.
@@ -50,6 +51,7 @@ has_passed() { grep -qs '^0 ' "$scratch/$1.result"; }
 result_of() { # result_of STEP prints one line
 	local status wall user system verdict=passed
 	[ -e "$scratch/$1.result" ] || { printf '%-14s NOT RUN\n' "$1"; return; }
+	[ ! -e "$scratch/$1.omitted" ] || { printf '%-14s NOT RUN: %s\n' "$1" "$(<"$scratch/$1.omitted")"; return; }
 	read -r status wall user system <"$scratch/$1.result"
 	[ "$status" = 0 ] || verdict=FAILED
 	printf '%-14s %s %5d s, CPU %5d s\n' "$1" $verdict "$wall" $((user + system))

@@ -27,7 +27,8 @@ import (
 var (
 	memoryStretches = flag.Int("memory.stretches", 5, "how many equal stretches of work TestMemoryDoesNotGrowWithWork measures")
 	memoryRounds    = flag.Int("memory.rounds", 8, "how many rounds of work each has, on each node and in each lane")
-	memoryProfiles  = flag.String("memory.profiles", "", "a directory for a heap profile of each node after each stretch")
+	memoryEach      = flag.Bool("memory.each", false, "measure after each stretch, not only after the first and the last")
+	memoryProfiles  = flag.String("memory.profiles", "", "a directory for a heap profile of each node at each measurement")
 )
 
 // lanes is how many rounds of work a node does at a time.
@@ -115,7 +116,7 @@ func TestMemoryDoesNotGrowWithWork(t *testing.T) {
 	first := make([]agent.Usage, len(nodes))
 	for s.number < *memoryStretches {
 		s.work(t)
-		if s.number == 1 || s.number == *memoryStretches || testing.Verbose() {
+		if s.number == 1 || s.number == *memoryStretches || *memoryEach {
 			cluster.NothingLeft(t, nodes)
 			for i, n := range nodes {
 				if u := s.use(t, n); s.number == 1 {

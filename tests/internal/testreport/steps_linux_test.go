@@ -15,6 +15,7 @@ const sampleSteps = `set -euo pipefail
 scratch=$1
 step_good() { echo noise; }
 step_idle() { chrt --pid $BASHPID | grep SCHED_IDLE; }
+step_offline() { echo unreachable >"$scratch/offline.omitted"; }
 step_script() { echo cause; false; echo noise; }
 step_tests() { echo noise; echo TestBroken >>"$TEST_REPORT"; exit 2; }
 `
@@ -40,4 +41,10 @@ func TestSummaryFailsUnlessEveryStepHasPassed(t *testing.T) {
 	require.NoError(t, err)
 	_, err = summaryOf(t, "run good; summarize good idle")
 	require.Error(t, err)
+}
+
+func TestOmittedStepIsNotReportedAsPassed(t *testing.T) {
+	summary, err := summaryOf(t, "run offline; summarize offline")
+	require.NoError(t, err)
+	require.Regexp(t, `offline +NOT RUN: unreachable\n$`, summary)
 }
