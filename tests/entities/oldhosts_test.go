@@ -19,7 +19,7 @@ var oldHostScenarios = []scenario{
 	{"old host: casts", oldHostGetsCastsOneByOne},
 }
 
-// joinOld starts the host on a, without the options that lacks.
+// joinOld starts the host on a, without the options that its release lacks.
 func (s *scene) joinOld() {
 	s.Helper()
 	current := s.options
