@@ -74,7 +74,7 @@ func TestErlangEntityLifecycle(t *testing.T) {
 // A host watches the host keys without getting every save of the bucket.
 func checkPrefixWatch(t *testing.T, e *beam.Node) {
 	beam.Evals(t, e, [][2]string{
-		{`{ok, Watch} = paxos_kv_entity_members:watch(watched), receive {paxos_kv, Watch, current} -> ok after 60000 -> nothing end`, "ok"},
+		{`{ok, Watch} = paxos_kv_entity_members:watch(watched, none), receive {paxos_kv, Watch, current} -> ok after 60000 -> nothing end`, "ok"},
 		{`[{ok, 1} = paxos_kv:put(K, 1, [], 60000) || K <- [other, {paxos_kv_entity_host, other, 1}, {paxos_kv_entity_host, watched, 1}]],
 			receive {paxos_kv, Watch, {chosen, First, _, _, _}} -> paxos_kv:unwatch(Watch), First after 60000 -> nothing end`,
 			"{paxos_kv_entity_host,watched,1}"},

@@ -60,7 +60,7 @@ func TestErlangClientSurvivesCodeReloads(t *testing.T) {
 		Keepers = [element(2, paxos_kv_singleton:start_link(one, Child)) || _ <- [1, 2]],
 		{ok, _} = paxos_kv_entity:start_link(kind, named, #{remember => true}),
 		Who = fun() -> {catch gen_server:call({via, paxos_kv_singleton, one}, who), paxos_kv_entity:call(kind, <<"id">>, who, 30000)} end, ok`)
-	const bothRun = "case Who() of {{one, _}, {ok, _}} -> true; _ -> false end"
+	const bothRun = "(fun({{one, _}, {ok, _}}) -> true; (Other) -> Other end)(Who())"
 	beam.AwaitEval(t, e, bothRun, "true")
 	// The holder of a lock answers system messages once it waits in the queue.
 	e.Eval("[sys:get_state(Pid, 30000) || Keeper <- Keepers, Pid <- element(2, process_info(Keeper, links)), Pid =/= self()], ok")
@@ -106,6 +106,38 @@ func TestErlangClientSurvivesCodeReloads(t *testing.T) {
 	beam.AwaitEval(t, e, "[paxos_kv_names:whereis_name(N) || N <- [plain, held, brief]] =:= [Named, Held, Brief]", "true")
 	beam.AwaitEval(t, e, bothRun, "true")
 	require.Equal(t, "true", e.Eval("is_process_alive(Standby)"))
+}
+
+// A host of entities and the monitor of a held name wait for the start of a watch, which takes
+// seconds without a store.
+func TestErlangServersSurviveReloadWhileStartingWatch(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	o := beam.All()[0]
+	_, nodes, network := erlclient.StartCluster(t)
+	e := erlclient.Start(t, o, "subscribes@127.0.0.1", network, nodes...)
+	for _, module := range []string{"reload", "named", "held"} {
+		e.LoadErlang("../testdata/" + module + ".erl")
+	}
+	e.Eval("{ok, Compiled} = file:read_file(%q), ok = paxos_kv:wait_for_quorum(30000)", o.Output(t, reloadedClient)+"/versions")
+	beam.AwaitEval(t, e, "length(nodes(connected))", "3")
+	e.Eval(`{ok, _} = held:start(held, [{silence, 5000}]), {ok, _, Rev} = paxos_kv:get({paxos_kv_names, held}, [rev], 30000),
+		Cookie = erlang:get_cookie(), erlang:set_cookie(another)`)
+	beam.AwaitEval(t, e, "[erlang:disconnect_node(N) || N <- nodes(connected)]", "[]")
+	require.Equal(t, "lost", e.Eval("element(1, held:next(held, 30000))"))
+
+	// The message is the confirmation of a claim that has succeeded just before a disconnection.
+	e.Eval(`{ok, _} = paxos_kv_entity:start_link(kind, named, #{}),
+		[Balancer, Monitor] = [Pid || Module <- [paxos_kv_entity_balancer, paxos_kv_name_monitor], Pid <- processes(),
+			proc_lib:translate_initial_call(Pid) =:= {Module, init, 1}],
+		Monitor ! {paxos_kv_registration, self(), Rev}, ok`)
+	// In this order, paxos_kv_watcher is purged before any module whose purge would end the wait.
+	e.Eval("reload:once(lists:reverse(lists:sort(binary_to_term(Compiled))))")
+	require.Equal(t, "[true,true]", e.Eval("[is_process_alive(Pid) || Pid <- [Balancer, Monitor]]"))
+
+	e.Eval("erlang:set_cookie(Cookie)")
+	require.Equal(t, "reclaimed", e.Eval("element(1, held:next(held, 30000))"))
+	require.Equal(t, "ok", e.Eval(`element(1, paxos_kv_entity:call(kind, <<"id">>, who, 30000))`))
 }
 
 // elixirCart is a version of a user's server that holds its via name, and forwards its messages.

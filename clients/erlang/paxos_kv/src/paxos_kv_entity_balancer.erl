@@ -7,7 +7,8 @@
 -export([start_link/1,
          restart/2,
          restart_by/2,
-         drain/1]).
+         drain/1,
+         on_watch/3]).
 
 -export([init/1,
          handle_call/3,
@@ -84,14 +85,14 @@ handle_cast(_, S) ->
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
 handle_info(watch, S) ->
-    {noreply, watch(S)};
+    watch(S);
 handle_info(check_node, S) ->
     _ = erlang:send_after(?NODE_CHECK_INTERVAL, self(), check_node),
-    {noreply, follow_node(paxos_kv_finder:selected(), S)};
+    follow_node(paxos_kv_finder:selected(), S);
 %% All keys follow in any case, and a new watch may reach an upgraded node that selects them.
 handle_info({paxos_kv, Watch, missed}, #state{watch = Watch} = S) ->
     ok = paxos_kv_watcher:stop(Watch),
-    {noreply, watch(S)};
+    watch(S);
 handle_info({paxos_kv, Watch, Event}, #state{watch = Watch} = S) ->
     case paxos_kv_entity_members:update(Event, S#state.members) of
         {changed, Members} ->
@@ -112,17 +113,18 @@ handle_info(_, S) ->
 
 %% Hosts
 
+%% It must be a tail call of handle_info/2, or a code reload could kill this process.
 watch(#state{kind = #{name := Name}} = S) ->
-    Node = paxos_kv_finder:selected(),
-    case paxos_kv_entity_members:watch(Name) of
-        {ok, Watch} ->
-            _ = erlang:monitor(process, Watch),
-            S#state{watch = Watch,
-                    watched_node = Node,
-                    members = paxos_kv_entity_members:new(Name)};
-        {error, _} ->
-            watch_later(S) % the host logs why the store is unreachable
-    end.
+    paxos_kv_entity_members:watch(Name, {?MODULE, on_watch, [paxos_kv_finder:selected(), S]}).
+
+%% @private Continues watch/1.
+-spec on_watch({ok, pid()} | {error, term()}, node() | undefined, #state{}) -> {noreply, #state{}}.
+on_watch({ok, Watch}, Node, #state{kind = #{name := Name}} = S) ->
+    _ = erlang:monitor(process, Watch),
+    Members = paxos_kv_entity_members:new(Name),
+    {noreply, S#state{watch = Watch, watched_node = Node, members = Members}};
+on_watch({error, _}, _, S) ->
+    {noreply, watch_later(S)}. % the host logs why the store is unreachable
 
 %% A watch stays on a connected node that has lost its quorum, and then gets no events.
 follow_node(Node, #state{watch = Watch, watched_node = Watched, draining = false} = S)
@@ -130,7 +132,7 @@ follow_node(Node, #state{watch = Watch, watched_node = Watched, draining = false
     ok = paxos_kv_watcher:stop(Watch),
     watch(S);
 follow_node(_, S) ->
-    S.
+    {noreply, S}.
 
 watch_later(S) ->
     _ = erlang:send_after(paxos_kv_jitter:apply_to(?RETRY_DELAY), self(), watch),

@@ -2,7 +2,7 @@
 %% from the events of a watch. The safety of a record never depends on it.
 -module(paxos_kv_entity_members).
 
--export([watch/1,
+-export([watch/2,
          read/1,
          read/2,
          is_any_old/2,
@@ -39,10 +39,10 @@
 
 -opaque members() :: #members{}.
 
-%% @doc Watches the host keys for the calling process.
--spec watch(atom()) -> {ok, pid()} | {error, paxos_kv:reason()}.
-watch(Kind) ->
-    paxos_kv_watcher:start(watch, {watch_prefix, {paxos_kv_entity_host, Kind}}, []).
+%% @doc Watches the host keys for the calling process: see paxos_kv_watcher:start/4.
+-spec watch(atom(), Next :: paxos_kv_reload:callback() | none) -> term().
+watch(Kind, Next) ->
+    paxos_kv_watcher:start(watch, {watch_prefix, {paxos_kv_entity_host, Kind}}, [], Next).
 
 -spec read(atom()) -> {ok, members()} | {error, paxos_kv:reason()}.
 read(Kind) ->

@@ -10,7 +10,8 @@
 -include_lib("kernel/include/logger.hrl").
 
 -export([hold/2,
-         cancel/1]).
+         cancel/1,
+         on_watch/3]).
 
 -export([init/1,
          handle_call/3,
@@ -133,20 +134,22 @@ handle_info({'DOWN', _, process, Registration, _}, #state{registration = Registr
 handle_info(_, S) ->
     {noreply, S}.
 
-%% The process may rely on an entry once a watch has started without a loss notice.
+%% It must be a tail call of handle_info/2, or a code reload could kill this process.
 watch(Rev, #state{name = Name, silence = Silence} = S) ->
     What = {lost, paxos_kv_names:key(Name), Rev},
-    case paxos_kv_watcher:start(lost, What, [{silence, Silence}]) of
-        {ok, Watch} ->
-            receive
-                {paxos_kv, Watch, _} ->
-                    retry(S)
-            after 0 ->
-                on_confirmed(Rev, S#state{watch = {Watch, erlang:monitor(process, Watch)}})
-            end;
-        {error, _} ->
+    paxos_kv_watcher:start(lost, What, [{silence, Silence}], {?MODULE, on_watch, [Rev, S]}).
+
+%% @private The process may rely on an entry once a watch has started without a loss notice.
+-spec on_watch({ok, pid()} | {error, term()}, paxos_kv:rev(), #state{}) -> {noreply, #state{}}.
+on_watch({ok, Watch}, Rev, S) ->
+    receive
+        {paxos_kv, Watch, _} ->
             retry(S)
-    end.
+    after 0 ->
+        on_confirmed(Rev, S#state{watch = {Watch, erlang:monitor(process, Watch)}})
+    end;
+on_watch({error, _}, _, S) ->
+    retry(S).
 
 on_confirmed(Rev, #state{caller = undefined} = S) ->
     S#state.pid ! {paxos_kv_names, S#state.name, {reclaimed, Rev}},

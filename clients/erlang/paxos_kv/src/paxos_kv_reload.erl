@@ -13,7 +13,8 @@
          attempt/1,
          exit_quietly/1]).
 
--export_type([worker/0]).
+-export_type([worker/0,
+              callback/0]).
 
 -dialyzer({no_return, start_worker/1}). % a worker exits with its result
 

@@ -6,30 +6,56 @@
 -behaviour(gen_server).
 
 -export([start/3,
-         stop/1]).
+         start/4,
+         stop/1,
+         on_response/2]).
 
 -export([init/1,
          handle_call/3,
          handle_cast/2,
          handle_info/2]).
 
--type state() :: {Owner :: pid(), paxos_kv_holder:hold()}.
+-type state() ::
+    {new, Owner :: pid(), paxos_kv_holder:what(), paxos_kv_options:call()} |
+    {Owner :: pid(), paxos_kv_holder:hold()}.
 
 %% @doc Starts a watch for the caller.
 -spec start(watch | lost, paxos_kv_holder:what(), paxos_kv:options()) ->
     {ok, pid()} | {error, paxos_kv:reason()}.
 start(Kind, What, Options) ->
-    paxos_kv_options:with(Kind, Options, fun(Call) -> start_server(What, Call) end).
+    start(Kind, What, Options, none).
+
+%% @doc Like start/3, and passes the result to Next. As a tail call it survives code reloads, so the
+%% client's own servers must use it: without a store, the start lasts until its timeout.
+-spec start(watch | lost, paxos_kv_holder:what(), paxos_kv:options(),
+            Next :: paxos_kv_reload:callback() | none) -> term().
+start(Kind, What, Options, Next) ->
+    case paxos_kv_options:with(Kind, Options, fun(Call) -> start_server(What, Call) end) of
+        {ok, {ok, Watch}} ->
+            paxos_kv_reload:call(Watch, subscribe, {?MODULE, on_response, [Next]});
+        {ok, Error} ->
+            pass_on(Error, Next);
+        Error ->
+            pass_on(Error, Next)
+    end.
 
 start_server(What, Call) ->
-    case paxos_kv_spawn:attempt(fun() -> gen_server:start(?MODULE, {self(), What, Call}, []) end) of
-        {ok, {error, {shutdown, Reason}}} ->
-            {error, Reason};
-        {ok, Result} ->
-            Result;
-        {error, busy} = Refusal ->
-            Refusal
-    end.
+    paxos_kv_spawn:attempt(fun() -> gen_server:start(?MODULE, {self(), What, Call}, []) end).
+
+%% @private Continues start/4. A purge kills a watch that still waits for a node.
+-spec on_response({reply, term()} | {error, {term(), pid()}}, paxos_kv_reload:callback() | none) ->
+    term().
+on_response({reply, Result}, Next) ->
+    pass_on(Result, Next);
+on_response({error, {killed, _}}, Next) ->
+    pass_on({error, no_node}, Next);
+on_response({error, {Reason, _}}, Next) ->
+    pass_on({error, Reason}, Next).
+
+pass_on(Result, none) ->
+    Result;
+pass_on(Result, {Module, Function, Arguments}) ->
+    apply(Module, Function, [Result | Arguments]).
 
 %% @doc Stops a watch, even during a failover, and flushes its messages from the caller's mailbox.
 -spec stop(pid()) -> ok.
@@ -47,16 +73,17 @@ flush(Pid) ->
         ok
     end.
 
--spec init({pid(), paxos_kv_holder:what(), paxos_kv_options:call()}) ->
-    {ok, state(), timeout()} | {stop, {shutdown, term()}}.
+-spec init({pid(), paxos_kv_holder:what(), paxos_kv_options:call()}) -> {ok, state()}.
 init({Owner, What, Call}) ->
-    case paxos_kv_holder:subscribe(What, Call#{owner => erlang:monitor(process, Owner)},
-                                   paxos_kv_retry:deadline(0)) of
+    {ok, {new, Owner, What, Call#{owner => erlang:monitor(process, Owner)}}}.
+
+subscribe({new, Owner, What, Call} = New) ->
+    case paxos_kv_holder:subscribe(What, Call, paxos_kv_retry:deadline(0)) of
         {ok, Hold} ->
-            S = {Owner, confirm(Owner, Hold, Call)},
-            {ok, S, time_left(S)};
-        {error, Reason} ->
-            {stop, {shutdown, Reason}}
+            S = {Owner, confirm(Owner, Hold, maps:remove(owner, Call))},
+            {reply, {ok, self()}, S, time_left(S)};
+        Error ->
+            {stop, normal, Error, New}
     end.
 
 %% Adds the expiry to the subscription to a loss. If the entry cannot be confirmed, the notice is
@@ -99,12 +126,17 @@ loss_reason({error, Reason}) when Reason =:= erased; Reason =:= no_quorum ->
 loss_reason({error, _}) ->
     {lost, no_node}.
 
+time_left({new, _, _, _}) ->
+    infinity;
 time_left({_, #{notified := true}}) ->
     0;
 time_left({_, Hold}) ->
     paxos_kv_retry:left(maps:get(expiry, Hold, infinity)).
 
--spec handle_call(term(), gen_server:from(), state()) -> {reply, term(), state(), timeout()}.
+-spec handle_call(term(), gen_server:from(), state()) ->
+    {reply, term(), state(), timeout()} | {stop, normal, term(), state()}.
+handle_call(subscribe, _, {new, _, _, _} = S) ->
+    subscribe(S);
 handle_call(_, _, S) ->
     {reply, {error, bad_request}, S, time_left(S)}.
 
@@ -113,6 +145,10 @@ handle_cast(_, S) ->
     continue(S).
 
 -spec handle_info(term(), state()) -> {noreply, state(), timeout()} | {stop, normal, state()}.
+handle_info({'DOWN', _, process, Owner, _}, {new, Owner, _, _} = S) ->
+    {stop, normal, S};
+handle_info(_, {new, _, _, _} = S) ->
+    continue(S);
 handle_info(_, {_, #{notified := true}} = S) ->
     {stop, normal, S};
 handle_info({'DOWN', _, process, Owner, _}, {Owner, _} = S) ->
