@@ -121,13 +121,16 @@ func (w *Wire) Dial(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	linked := false
+	var c *connection
 	err = w.table.wait(ctx, name, func(s *peerState) bool {
-		linked = s.connection != nil || w.table.aliased(s) != nil
-		return linked || refused || s.dialer == nil
+		c = cmp.Or(s.connection, w.table.aliased(s))
+		return c != nil || refused || s.dialer == nil
 	})
-	if err != nil || linked {
+	if err != nil {
 		return err
+	}
+	if c != nil {
+		return w.awaitRegistration(ctx, c)
 	}
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
@@ -135,6 +138,21 @@ func (w *Wire) Dial(ctx context.Context, name string) error {
 		return fmt.Errorf("%w: %s: %w", ErrNoLink, name, asked.failed)
 	}
 	return fmt.Errorf("%w: %s", ErrNoLink, name)
+}
+
+// awaitRegistration waits until ergo has registered c, or a connection that has replaced it. It
+// fails if c closes first.
+func (w *Wire) awaitRegistration(ctx context.Context, c *connection) error {
+	registered := false
+	err := w.table.wait(ctx, c.peer.Name, func(s *peerState) bool {
+		registered = c.up || s.isUp()
+		replacing := s.inbound > 0 || s.dialing != nil
+		return registered || s.connection == nil && !replacing
+	})
+	if err != nil || registered {
+		return err
+	}
+	return fmt.Errorf("%w: %s: %w", ErrNoLink, c.peer.Name, context.Cause(c.ctx))
 }
 
 // dialOnDemand starts a background attempt if Allow was called for the node. It runs when ergo

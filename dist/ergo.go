@@ -25,8 +25,14 @@ func handoffListener() node.Listener {
 	return node.Listener{Hostname: handoffHost, ListenBegin: 61000 + rand.N[uint16](3000), ListenEnd: 65534}
 }
 
-// handoffTimeout bounds each step of a handoff, all of which are local.
+// handoffTimeout bounds a wait for a local step of ergo.
 const handoffTimeout = 2 * time.Second
+
+// registrationTimeout bounds each step of a handoff until ergo serves the connection. A stall of
+// this process that a handshake would survive must not close the connection right after it.
+func (w *Wire) registrationTimeout() time.Duration {
+	return max(handoffTimeout, w.opts.HandshakeTimeout)
+}
 
 // handoff passes authenticated connections to the ergo runtime. ergo runs inbound handshakes
 // serially and dials in the sender's goroutine, so one unresponsive peer would block others.
@@ -45,7 +51,7 @@ type handoff struct {
 // handOver passes a connection to ergo. It returns once the placeholder is connected, possibly
 // before ergo accepts it.
 func (w *Wire) handOver(c *connection) error {
-	conn, err := w.handoff.dial(w.ctx, c)
+	conn, err := w.handoff.dial(w.ctx, c, w.registrationTimeout())
 	if err != nil {
 		c.close(err)
 		c.markGone()
@@ -57,10 +63,10 @@ func (w *Wire) handOver(c *connection) error {
 
 // dial opens a placeholder for c. It holds the mutex until the local address is recorded, because
 // ergo's Accept may run before the dial returns.
-func (h *handoff) dial(ctx context.Context, c *connection) (net.Conn, error) {
+func (h *handoff) dial(ctx context.Context, c *connection, timeout time.Duration) (net.Conn, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	d := net.Dialer{Timeout: handoffTimeout}
+	d := net.Dialer{Timeout: timeout}
 	conn, err := d.DialContext(ctx, "tcp", h.address)
 	if err != nil {
 		return nil, err
@@ -96,7 +102,7 @@ func (h *handoff) abandon(local string, c *connection) (accepted bool) {
 // name if ergo never claims or never serves the connection.
 func (w *Wire) watchPlaceholder(conn net.Conn, c *connection) {
 	defer conn.Close()
-	timer := time.AfterFunc(handoffTimeout, func() {
+	timer := time.AfterFunc(w.registrationTimeout(), func() {
 		if !c.serving.Load() {
 			conn.Close()
 		}

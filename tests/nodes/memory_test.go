@@ -2,7 +2,6 @@ package nodes
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -84,7 +83,7 @@ func visit(ctx context.Context, c *cluster.Cluster, n *cluster.Node, name string
 	}
 	defer wire.Stop()
 	defer visitor.Stop()
-	if err := errors.Join(wire.Dial(ctx, n.Name), wire.Wait(ctx, n.Name)); err != nil {
+	if err := wire.Dial(ctx, n.Name); err != nil {
 		return nil, err
 	}
 	a, err := ergoext.Call(ctx, visitor, gen.ProcessID{Name: driver.ClusterName, Node: n.Name}, request)

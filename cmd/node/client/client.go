@@ -100,10 +100,7 @@ func (c *Client) Connect(ctx context.Context, node string) error {
 	if c.Reaches(node) {
 		return nil
 	}
-	if err := c.Wire.Dial(ctx, node); err != nil {
-		return err
-	}
-	return c.Wire.Wait(ctx, node)
+	return c.Wire.Dial(ctx, node)
 }
 
 // ErrLost is returned if the connection to a node closes before the reply arrives.
