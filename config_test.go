@@ -125,7 +125,6 @@ func TestConfigLosesNoUpdate(t *testing.T) {
 }
 
 func TestConfigFindsLatestVersionWithFewReads(t *testing.T) {
-	t.Parallel()
 	n := apptest.Store(t)
 	kv := apptest.Handle(t, n)
 	ctx := apptest.Context(t)

@@ -29,7 +29,6 @@ func putTied(t *testing.T, by *paxoskv.Store, key string, value int, session *pa
 // After a session is closed or a lock is released, the next put finds the key free on any node,
 // regardless of which nodes held and put it.
 func TestKeyIsFreeOnAllNodesAfterRelease(t *testing.T) {
-	t.Parallel()
 	ctx, stores := apptest.Context(t), startFour(t)
 	for i := range 5 * len(stores) * len(stores) {
 		home, other := stores[i%len(stores)], stores[i/len(stores)%len(stores)]

@@ -136,7 +136,6 @@ func memoryOfSessions(t testing.TB, count int) (heap, stack, sys float64) {
 // The session ends right after its put, while the other members may have only provisional votes for
 // the entry.
 func TestClosedSessionFreesItsKeysWithFiveMembers(t *testing.T) {
-	t.Parallel()
 	c, ctx := apptest.Cluster(t, 5), apptest.Context(t)
 	for key := range 100 {
 		kv, other := c.Store(key%5), c.Store((key+1)%5)

@@ -235,7 +235,6 @@ func TestFloodingPeerThatNeverReadsIsDisconnected(t *testing.T) {
 
 // Its monitors are cleaned up promptly.
 func TestPeerWithManyMonitorsCanReconnect(t *testing.T) {
-	t.Parallel()
 	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	p := linked(t, a, "many@127.0.0.1")
 	var monitors [][]byte

@@ -100,7 +100,6 @@ func TestStalledPlainCastsBlockNoDeleteAndAreLoggedAtStop(t *testing.T) {
 // The sender exceeds the limit of 4,096 waiting requests unless the host slows it down. The host
 // ends that during a stall, which a loaded machine can cause too.
 func TestFastSenderIsSlowedDownNearLimit(t *testing.T) {
-	t.Parallel()
 	var isSent atomic.Bool
 	var callbacks gapMeter
 	f := start(t, 1, entity.Kind{Actor: &counter{custom: func(p *gen.ServerProcess, _ gen.ServerFrom) (etf.Term, gen.ServerStatus) {

@@ -21,7 +21,6 @@ import (
 // A monitor fails between the handshake and ergo's registration of the connection. A host must not
 // take that for the exit of another. The test is not parallel, because it delays all connections.
 func TestNewConnectionMakesNoEntityCallIndeterminate(t *testing.T) {
-	t.Parallel()
 	c := apptest.Cluster(t, 3)
 	kind := entity.Kind{Name: "idle"}
 	for i, actor := range []gen.ServerBehavior{nil, &struct{ gen.Server }{}} {

@@ -81,7 +81,6 @@ func mustCommit(t *testing.T, b *bucket.Bucket, steps ...bucket.Step) {
 
 // Five members cast provisional votes. The client is slow, and delays no transaction.
 func TestBackupHasChangesMadeDuringItsListing(t *testing.T) {
-	t.Parallel()
 	bs := startBuckets(t, 5)
 	setLargeKeys(t, bs[0])
 	c := startBackup(t, bs[1], nil)

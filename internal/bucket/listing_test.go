@@ -108,7 +108,6 @@ func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
 // Entries are sorted on every node, whatever the length of their keys. A key that exists throughout
 // is listed exactly once, one that changes meanwhile at most once, and an erased key never.
 func TestEntriesAreSortedAndListedOnce(t *testing.T) {
-	t.Parallel()
 	_, bs := buckettest.NewNet(t, 3, 4, nil)
 	_, err := put(bs[0], bucket.Query{Key: "gone", Value: 1, Ties: buckettest.Until(time.Now().Add(50 * time.Millisecond))})
 	require.NoError(t, err)

@@ -106,7 +106,6 @@ func (c *diskCluster) voters() (n int) {
 
 // This covers promises, votes, replies, chosen entries, merged state and votes on configurations.
 func TestNoMessageIsSentBeforeItsWritesAreDurable(t *testing.T) {
-	t.Parallel()
 	c := newDiskCluster(t)
 	var names []string
 	for range 4 {
@@ -188,7 +187,6 @@ func TestFrameCheckDetectsSkippedSync(t *testing.T) {
 
 // One, two or all nodes restart at arbitrary moments.
 func TestRestartsKeepMembersAndAcknowledgedPuts(t *testing.T) {
-	t.Parallel()
 	for _, n := range []int{1, 2, 3} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			c := newDiskCluster(t)

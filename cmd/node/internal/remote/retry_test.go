@@ -86,8 +86,8 @@ func TestUnresponsiveNodeLeavesTimeForTheNext(t *testing.T) {
 	require.NoError(t, err)
 }
 
+// The test is not parallel: under the race detector, its value stalls the process for seconds.
 func TestOversizedPutIsRefusedBeforeItIsSent(t *testing.T) {
-	t.Parallel()
 	a := clusterOfFakes(t, nil)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -88,7 +88,7 @@ func Start(t *testing.T, replies ...etf.Term) (c *client.Client, nodes []string)
 	for i, reply := range replies {
 		name := fmt.Sprintf("fake%d@127.0.0.1", i)
 		wire, n, err := dist.Start(context.Background(), name, ergo.Options{System: ergo.System{DisableAnonMetrics: true}},
-			dist.Options{Cookie: "c", Listen: "127.0.0.1:0", EPMD: dist.EPMD{Off: true}})
+			dist.Options{Cookie: "c", Listen: "127.0.0.1:0", EPMD: dist.EPMD{Off: true}, HandshakeTimeout: time.Minute})
 		require.NoError(t, err)
 		t.Cleanup(n.Stop)
 		t.Cleanup(wire.Stop)
