@@ -20,31 +20,28 @@ import (
 )
 
 // workload puts keys through the running nodes until it is stopped, and records the acknowledged
-// puts.
+// puts. They have no deadline, because on a loaded machine nearly all would miss a short one.
 type workload struct {
 	cluster *diskCluster
 	tied    bool
-	stop    chan struct{}
+	stop    context.CancelFunc
 	wg      sync.WaitGroup
 	count   atomic.Int64
 	acked   sync.Map // key -> Answer
 }
 
 func (c *diskCluster) write(tied bool) *workload {
-	w := &workload{cluster: c, tied: tied, stop: make(chan struct{})}
+	ctx, stop := context.WithCancel(context.Background())
+	w := &workload{cluster: c, tied: tied, stop: stop}
 	for range 8 {
-		w.wg.Go(w.loop)
+		w.wg.Go(func() { w.loop(ctx) })
 	}
+	c.t.Cleanup(w.finish)
 	return w
 }
 
-func (w *workload) loop() {
-	for {
-		select {
-		case <-w.stop:
-			return
-		default:
-		}
+func (w *workload) loop(ctx context.Context) {
+	for ctx.Err() == nil {
 		ps := w.cluster.All()
 		if len(ps) == 0 {
 			time.Sleep(time.Millisecond)
@@ -57,7 +54,6 @@ func (w *workload) loop() {
 			q.Ties = []paxos.Tie{{Kind: paxos.TieTime, Deadline: now() + 5 + r.Int64N(40)}}
 			q.Key = fmt.Sprint(n % 40)
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 		done := make(chan struct{})
 		putThen(ps[r.IntN(len(ps))].Store, ctx, q, func(a *paxos.Entry, err error) {
 			if err == nil && !w.tied {
@@ -66,7 +62,6 @@ func (w *workload) loop() {
 			close(done)
 		})
 		<-done
-		cancel()
 	}
 }
 
@@ -77,7 +72,7 @@ func (w *workload) ackedMoreThan(n int) bool {
 }
 
 func (w *workload) finish() {
-	close(w.stop)
+	w.stop()
 	w.wg.Wait()
 }
 
