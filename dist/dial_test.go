@@ -141,11 +141,7 @@ func TestStartWaitingForDNSDoesNotBlockOtherNodes(t *testing.T) {
 func TestDialConnectsRightAfterForget(t *testing.T) {
 	t.Parallel()
 	peer := startChild(t, childConfig{Name: "b@127.0.0.1"})
-	w, n, err := dist.Start(context.Background(), "here@127.0.0.1", node.Options{}, dist.Options{Cookie: "secret", EPMD: dist.EPMD{Off: true},
-		Addresses: map[string]string{peer.name: peer.address()}, Log: slog.New(slog.DiscardHandler)})
-	require.NoError(t, err)
-	defer w.Stop()
-	defer n.Stop()
+	w, _ := startDialerOf(t, peer)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	for range 50 {
@@ -256,4 +252,14 @@ func TestLinkDistinguishesIncarnations(t *testing.T) {
 	a.do(nil, "watch", "agent", pid)
 	require.Equal(t, []string{"DOWN pid incarnation"}, waitLog(t, a, "agent", 1))
 	requireClean(t, a)
+}
+
+// startDialerOf starts a node in this process that has the address of peer.
+func startDialerOf(t *testing.T, peer *child) (*dist.Wire, node.Node) {
+	w, n, err := dist.Start(t.Context(), "here@127.0.0.1", node.Options{System: node.System{DisableAnonMetrics: true}},
+		dist.Options{Cookie: "secret", EPMD: dist.EPMD{Off: true}, HandshakeTimeout: patience,
+			Addresses: map[string]string{peer.name: peer.address()}, Log: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	t.Cleanup(n.Stop)
+	return w, n
 }

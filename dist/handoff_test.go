@@ -1,7 +1,6 @@
 package dist_test
 
 import (
-	"log/slog"
 	"sync"
 	"testing"
 	"time"
@@ -26,11 +25,7 @@ type stalledDial struct {
 
 func startStalledDial(t *testing.T) stalledDial {
 	peer := startChild(t, childConfig{Name: "b@127.0.0.1"})
-	w, n, err := dist.Start(t.Context(), "here@127.0.0.1", node.Options{System: node.System{DisableAnonMetrics: true}},
-		dist.Options{Cookie: "secret", EPMD: dist.EPMD{Off: true}, HandshakeTimeout: patience,
-			Addresses: map[string]string{peer.name: peer.address()}, Log: slog.New(slog.DiscardHandler)})
-	require.NoError(t, err)
-	t.Cleanup(n.Stop)
+	w, n := startDialerOf(t, peer)
 
 	ergoext.GlobalMu.Lock()
 	d := stalledDial{wire: w, node: n, peer: peer.name, resume: sync.OnceFunc(ergoext.GlobalMu.Unlock), result: make(chan error, 1)}
