@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"sync"
 	"time"
 
@@ -97,7 +98,8 @@ func (c *Client) Reaches(node string) bool {
 
 // Connect connects to node, if necessary, and waits until the connection is up.
 func (c *Client) Connect(ctx context.Context, node string) error {
-	if c.Reaches(node) {
+	// Reaches is true from the handshake on, but ergo routes only to the nodes that it lists.
+	if node == c.node.Name() || c.Reaches(node) && slices.Contains(c.node.Nodes(), node) {
 		return nil
 	}
 	return c.Wire.Dial(ctx, node)

@@ -1,0 +1,48 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"testing"
+
+	"github.com/ergo-services/ergo/node"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/cmd/node/client"
+	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
+)
+
+const serverName = "server@127.0.0.1"
+
+// startServer starts a node that runs until ctx is done, and returns its address.
+func startServer(ctx context.Context, t *testing.T) string {
+	server, _, err := dist.Start(ctx, serverName, node.Options{System: node.System{DisableAnonMetrics: true}},
+		dist.Options{Cookie: "secret", EPMD: dist.EPMD{Off: true}, HandshakeTimeout: expect.Timeout,
+			Log: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	return fmt.Sprintf("127.0.0.1:%d", server.Port())
+}
+
+// A call fails until ergo has registered the connection, which is later than the handshake.
+func TestConnectWaitsForConnectionThatIsNotRegisteredYet(t *testing.T) {
+	c, err := client.Start(t.Context(), client.Options{Host: "127.0.0.1", Cookie: "secret", Patience: expect.Timeout})
+	require.NoError(t, err)
+	defer c.Stop()
+	c.Wire.SetAddress(serverName, startServer(t.Context(), t))
+
+	ergoext.GlobalMu.Lock() // blocks the registration
+	resume := sync.OnceFunc(ergoext.GlobalMu.Unlock)
+	defer resume()
+	require.NoError(t, c.Wire.Connect(serverName))
+	expect.Eventually(t, "the handshake is complete", func() bool { return c.Reaches(serverName) })
+
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.ErrorIs(t, c.Connect(canceled, serverName), context.Canceled)
+	resume()
+	require.NoError(t, c.Connect(t.Context(), serverName))
+}
