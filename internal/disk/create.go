@@ -28,7 +28,7 @@ func create(dir, name string, draw uint64) error {
 	if err := os.Remove(made); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	db, err := openDB(made)
+	db, err := openDB(made, false)
 	if err != nil {
 		return err
 	}
@@ -95,12 +95,12 @@ func (s *disk) makeJournals(dir string, sectors int) (err error) {
 }
 
 // openDB opens a new tree, or one that checkFile has verified.
-func openDB(path string) (db *bbolt.DB, err error) {
+func openDB(path string, readOnly bool) (db *bbolt.DB, err error) {
 	err = recovering(func() error {
 		// Rebuild the freelist from the tree instead of storing it, so that a corrupt freelist
 		// cannot hand out a page that is in use.
 		db, err = bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockTimeout, PageSize: pageSize, NoFreelistSync: true,
-			FreelistType: bbolt.FreelistMapType, NoStatistics: true})
+			FreelistType: bbolt.FreelistMapType, NoStatistics: true, ReadOnly: readOnly})
 		return err
 	})
 	return db, err

@@ -202,10 +202,15 @@ func (s *disk) read() (err error) {
 	if err != nil {
 		return err
 	}
+	return s.readFiles(false)
+}
+
+// readFiles is read for a caller that has excluded other writers.
+func (s *disk) readFiles(readOnly bool) (err error) {
 	if err := checkFile(s.path); err != nil {
 		return err
 	}
-	s.db, err = openDB(s.path)
+	s.db, err = openDB(s.path, readOnly)
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,7 @@
 // replaced.
 //
 // Store is the interface that the node uses, and Open implements it with the files of a data
-// directory.
+// directory. A Reader reads the directory of a stopped node without changing it.
 //
 // # Files
 //

@@ -39,10 +39,14 @@ func makeJournal(path string, id uint64, sectors int) (j journal, err error) {
 	return journal{file: f, id: id}, nil
 }
 
-func openJournal(path string, id uint64) (j journal, err error) {
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
+func openJournal(path string, id uint64, readOnly bool) (j journal, err error) {
+	flag, advice := os.O_RDWR, ", or "+resetAdvice
+	if readOnly {
+		flag, advice = os.O_RDONLY, "" // the directory may be the last copy
+	}
+	f, err := os.OpenFile(path, flag, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%w: its journal %s is missing; put that file back, or %s", ErrDamaged, filepath.Base(path), resetAdvice)
+		err = fmt.Errorf("%w: its journal %s is missing; put that file back%s", ErrDamaged, filepath.Base(path), advice)
 	}
 	return journal{file: f, id: id}, err
 }

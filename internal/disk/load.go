@@ -27,6 +27,11 @@ func (s *disk) load(f func(paxos.Write)) error {
 			return err
 		}
 	}
+	return s.loadTree(f)
+}
+
+// loadTree verifies the values of the tree, and calls f with each. It ignores the journals.
+func (s *disk) loadTree(f func(paxos.Write)) error {
 	return s.view(func(tx *bbolt.Tx) error {
 		if err := s.loadMetadata(tx.Bucket(aboutBucket), f); err != nil {
 			return err
@@ -57,15 +62,23 @@ func (s *disk) loadMetadata(b *bbolt.Bucket, f func(paxos.Write)) error {
 		case string(sumName):
 			continue
 		case string(memberName):
-			m, err := codec.ReadMember(v)
+			w, err := readMember(v)
 			if err != nil {
-				return fmt.Errorf("%w: invalid member state: %w", ErrDamaged, err)
+				return err
 			}
-			f(paxos.Write{Kind: paxos.WriteMember, Member: &m})
+			f(w)
 		}
 		sum.add(sealed)
 	}
 	return sum.compare(s.about, aboutBucket)
+}
+
+func readMember(value []byte) (paxos.Write, error) {
+	m, err := codec.ReadMember(value)
+	if err != nil {
+		return paxos.Write{}, fmt.Errorf("%w: invalid member state: %w", ErrDamaged, err)
+	}
+	return paxos.Write{Kind: paxos.WriteMember, Member: &m}, nil
 }
 
 func (t tally) compare(want tally, bucket []byte) error {

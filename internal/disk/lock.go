@@ -10,12 +10,17 @@ import (
 // process exits. The lock must precede any read, because another process could be writing. create
 // is os.O_CREATE or 0.
 func lockFile(path string, create int) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|create, 0o600)
+	return openLocked(path, os.O_RDWR|create)
+}
+
+// openLocked opens and locks a file. With os.O_RDONLY, the lock is shared with other readers.
+func openLocked(path string, flag int) (*os.File, error) {
+	f, err := os.OpenFile(path, flag, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	for end := time.Now().Add(lockTimeout); ; time.Sleep(10 * time.Millisecond) {
-		err = tryLock(f)
+		err = tryLock(f, flag == os.O_RDONLY)
 		if !errors.Is(err, ErrLocked) || time.Now().After(end) {
 			break
 		}

@@ -10,8 +10,12 @@ import (
 )
 
 // tryLock locks a file, or returns ErrLocked.
-func tryLock(f *os.File) error {
-	err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+func tryLock(f *os.File, isShared bool) error {
+	mode := unix.LOCK_EX
+	if isShared {
+		mode = unix.LOCK_SH
+	}
+	err := unix.Flock(int(f.Fd()), mode|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) || errors.Is(err, unix.EINTR) {
 		return ErrLocked
 	}

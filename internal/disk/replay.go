@@ -47,7 +47,7 @@ func (s *disk) readJournals() (map[uint64]*journalCommit, error) {
 	}
 	for i, name := range JournalNames {
 		var err error
-		s.journals[i], err = openJournal(filepath.Join(filepath.Dir(s.path), name), s.journalID+uint64(i))
+		s.journals[i], err = openJournal(filepath.Join(filepath.Dir(s.path), name), s.journalID+uint64(i), s.db.IsReadOnly())
 		if err != nil {
 			return nil, err
 		}
