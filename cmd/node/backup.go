@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/backup"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/term"
@@ -23,7 +25,14 @@ writes wait only for a moment. Restore it with "./node restore":
 
 If the node stops, the backup continues on another. A backup that fails removes its output from a file.
 A bucket is written once it is complete. Until then, a large one waits in a temporary file in $TMPDIR.
-It omits the index of entities, which their hosts rebuild after a restore.`
+It omits the index of entities, which their hosts rebuild after a restore.
+
+If a majority of the members is permanently lost, stop the other nodes, and save what their data directories have:
+
+  ./node backup --from-dir /data/node1 --from-dir /mnt/node4 > keys.json
+
+That contacts no node, and does not change the directories. Such a backup may lack writes, or parts of
+transactions. The command reports on standard error whether it can rule that out.`
 
 func backupCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("json")
@@ -31,12 +40,16 @@ func backupCommand(s *session) *cobra.Command {
 	c.Args = rejectFileArg("a backup is written to standard output: ./node backup >")
 	var flag prefixFlag
 	flag.addTo(c)
+	dirs := c.Flags().StringArray("from-dir", nil, "read the data directory `DIR` of a stopped node instead of a cluster; repeat it for each node")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		prefix, err := flag.parse(s)
 		if err != nil {
 			return err
 		}
 		o := backup.Options{Bucket: a.bucketFlag(c), Prefix: prefix, Notify: printNotice}
+		if len(*dirs) > 0 {
+			return salvageBackup(c.Context(), *dirs, o)
+		}
 		return a.withClient(c.Context(), func() error { return a.backup(c.Context(), o) })
 	}
 	a.addBucketFlag(c)
@@ -56,10 +69,29 @@ func (a *remoteCommand) bucketFlag(c *cobra.Command) *string {
 // backup writes a backup to standard output.
 func (a *remoteCommand) backup(ctx context.Context, o backup.Options) error {
 	saved, err := backup.Write(ctx, &a.Cluster, os.Stdout, o)
-	if err == nil && saved.Keys == 0 && o.Prefix.Term() != nil {
-		printNotice("the backup is empty, because " + explainEmpty(saved, o.Prefix))
+	if err == nil {
+		noteIfEmpty(saved, o.Prefix)
 	}
 	return err
+}
+
+// salvageBackup writes a backup of data directories to standard output.
+func salvageBackup(ctx context.Context, dirs []string, o backup.Options) error {
+	if slices.Contains(dirs, "") {
+		return fmt.Errorf("%w: --from-dir is empty; pass the data directory of a stopped node", config.ErrUsage)
+	}
+	saved, err := backup.Salvage(ctx, dirs, os.Stdout, o)
+	if err == nil {
+		noteIfEmpty(saved, o.Prefix)
+	}
+	return err
+}
+
+// noteIfEmpty prints a notice if a prefix has selected no key.
+func noteIfEmpty(saved backup.Result, p remote.Prefix) {
+	if saved.Keys == 0 && p.Term() != nil {
+		printNotice("the backup is empty, because " + explainEmpty(saved, p))
+	}
 }
 
 // printNotice prints a line that does not end the command.

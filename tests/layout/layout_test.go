@@ -25,7 +25,7 @@ const module = "github.com/paxoskv/paxoskv"
 // layers lists the production packages from top to bottom. A directory that is not listed belongs
 // to the nearest listed directory above it.
 var layers = []string{
-	"cmd/node", "cmd/node/internal/backup", "cmd/node/internal/restore", "cmd/node/internal/archive",
+	"cmd/node", "cmd/node/internal/backup", "cmd/node/internal/salvage", "cmd/node/internal/restore", "cmd/node/internal/archive",
 	"cmd/node/internal/remote", "cmd/node/probe", "cmd/node/client",
 	"app", "sup", "entity",
 	".",

@@ -1,5 +1,5 @@
-// Package backup reads the keys of a running cluster, with all writes of each transaction or none,
-// and writes them in the format of package archive.
+// Package backup writes keys in the format of package archive. It reads them from a running
+// cluster, with all writes of each transaction or none, or from the directories of stopped nodes.
 package backup
 
 import (
@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 
@@ -19,7 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Options are the options of Write.
+// Options are the options of Write and Salvage.
 type Options struct {
 	// Bucket is the only bucket to save, or nil for all.
 	Bucket *string
@@ -37,47 +36,32 @@ type Result struct {
 	OmittedDerived bool
 }
 
+// A source reads the current bucket of a backupWriter.
+type source interface {
+	// saveKeys writes the selected keys.
+	saveKeys(context.Context) (*references, error)
+	// get reads a key, or fails with the reason not_found.
+	get(ctx context.Context, key any) (request.Entry, error)
+}
+
 // backupWriter writes the lines of a backup and counts its keys.
 type backupWriter struct {
-	cluster *remote.Cluster
-	out     *bufio.Writer
-	notify  func(text string)
-	result  Result
+	out    *bufio.Writer
+	notify func(text string)
+	result Result
+	// bucket is the name of the current bucket.
+	bucket string
 	// prefix selects the keys. targets describes the others that they are tied to.
 	prefix  remote.Prefix
 	targets []archive.Line
-	// readOnly is set if the cluster cannot store a pause of transactions.
-	readOnly bool
-	fallback remote.Fallback
 }
 
-// Write writes a backup. If that fails and to is a regular file, it removes its output, unless the
-// members cannot write to their disks. It changes the bucket and the nodes of c.
-func Write(ctx context.Context, c *remote.Cluster, to io.Writer, o Options) (Result, error) {
-	reports, err := c.Neighbors(ctx)
-	if err != nil {
-		return Result{}, remote.StepFailed("the backup is incomplete", err)
-	}
-	c.AddNodes(reports)
-	output := newBackupOutput(to)
-	b := &backupWriter{cluster: c, out: bufio.NewWriter(output), notify: o.Notify, prefix: o.Prefix,
-		readOnly: remote.DisksBlockWrites(reports)}
-	if b.readOnly {
-		b.notify(readOnlyNotice)
-	}
-	err = b.saveBuckets(ctx, o.Bucket)
-	if err != nil && !b.readOnly { // a part of the last copy is better than nothing
-		output.discard()
-	}
-	return b.result, err
+func newBackupWriter(to *backupOutput, o Options) *backupWriter {
+	return &backupWriter{out: bufio.NewWriter(to), notify: o.Notify, prefix: o.Prefix}
 }
 
 // saveBuckets writes the last line, with the count, only if the backup is complete.
-func (b *backupWriter) saveBuckets(ctx context.Context, only *string) error {
-	all, err := b.cluster.Buckets(ctx)
-	if err != nil {
-		return remote.StepFailed("the backup is incomplete", err)
-	}
+func (b *backupWriter) saveBuckets(ctx context.Context, from source, all map[string]remote.Bucket, only *string) error {
 	names := slices.Sorted(maps.Keys(all))
 	if only != nil {
 		names = []string{remote.ResolveBucket(*only, all)}
@@ -94,7 +78,7 @@ func (b *backupWriter) saveBuckets(ctx context.Context, only *string) error {
 			last.Bucket, last.Kind = name, archive.Kind(all[name].Kind)
 		}
 		if err == nil {
-			err = b.saveBucket(ctx, name, all[name])
+			err = b.saveBucket(ctx, from, name)
 		}
 		if err != nil {
 			return remote.StepFailed(fmt.Sprintf("the backup is incomplete: bucket %q", name), err)
@@ -107,32 +91,25 @@ func (b *backupWriter) saveBuckets(ctx context.Context, only *string) error {
 	return nil
 }
 
-func (b *backupWriter) saveBucket(ctx context.Context, name string, bucket remote.Bucket) error {
-	if err := b.cluster.UseBucket(name, bucket); err != nil {
-		return err
-	}
-	saved, err := b.saveKeys(ctx)
+func (b *backupWriter) saveBucket(ctx context.Context, from source, name string) error {
+	b.bucket = name
+	saved, err := from.saveKeys(ctx)
 	if err != nil {
 		return err
 	}
-	err = b.describeTargets(ctx, &saved.targets)
+	err = b.describeTargets(ctx, from, &saved.targets)
 	for config, numbers := range saved.versions {
 		if err == nil {
-			err = b.saveGaps(ctx, term.Raw(config), numbers)
+			err = b.saveGaps(ctx, from, term.Raw(config), numbers)
 		}
 	}
 	return err
 }
 
-// list passes the keys of the current bucket that have the prefix to yield.
-func (b *backupWriter) list(ctx context.Context, yield func([]request.Entry) error) error {
-	return b.cluster.ListPrefix(ctx, b.prefix, true, yield, request.OptTies, request.OptUnstarted)
-}
-
 // isDerived reports whether a key of the current bucket belongs to an index of entities.
 func (b *backupWriter) isDerived(key any) bool {
 	canonical, _ := term.Key(key) // it is a stored key
-	return b.cluster.Bucket == bucket.DefaultBucket && entitykey.IsDerived(canonical)
+	return b.bucket == bucket.DefaultBucket && entitykey.IsDerived(canonical)
 }
 
 func (b *backupWriter) save(e request.Entry) error {
@@ -148,29 +125,16 @@ func (b *backupWriter) lineWithValue(e request.Entry) archive.Line {
 
 // lineOf returns the line of an entry, without its value.
 func (b *backupWriter) lineOf(e request.Entry) archive.Line {
-	l := archive.Line{Key: new(term.FormatStrict(e.Key)), Ties: archive.TiesOf(e), Rev: new(archive.RevOf(e.Rev)), Bucket: b.cluster.Bucket}
+	l := archive.Line{Key: new(term.FormatStrict(e.Key)), Ties: archive.TiesOf(e), Rev: new(archive.RevOf(e.Rev)), Bucket: b.bucket}
 	for _, rev := range e.KeyRevs {
 		l.KeyRevs = append(l.KeyRevs, archive.RevOf(rev))
 	}
 	return l
 }
 
-// get reads a key of the current bucket.
-func (b *backupWriter) get(ctx context.Context, key any) (request.Entry, error) {
-	e, err := b.fallback.Try(func(extended bool) (request.Entry, error) {
-		get := request.GetCall(key).With(request.OptRev)
-		if extended {
-			get = get.With(request.OptTies, request.OptUnstarted)
-		}
-		return request.EntryOf(b.cluster.Request(ctx, get))
-	})
-	e.Key = key
-	return e, err
-}
-
 // saveGaps saves the versions of a Config that are missing below a saved version. The listing
 // misses a version that is set after the cursor has passed its position.
-func (b *backupWriter) saveGaps(ctx context.Context, config term.Raw, saved []int64) error {
+func (b *backupWriter) saveGaps(ctx context.Context, from source, config term.Raw, saved []int64) error {
 	slices.Sort(saved)
 	below := int64(0)
 	for _, above := range saved {
@@ -179,7 +143,7 @@ func (b *backupWriter) saveGaps(ctx context.Context, config term.Raw, saved []in
 			if !b.prefix.Selects(key) {
 				break
 			}
-			e, err := b.get(ctx, key)
+			e, err := from.get(ctx, key)
 			if request.ReasonOf(err) == "not_found" {
 				break
 			} else if err != nil {

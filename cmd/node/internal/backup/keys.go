@@ -26,7 +26,10 @@ func (b *backupWriter) newReferences() *references {
 }
 
 // saveKeys writes the selected keys of the current bucket.
-func (b *backupWriter) saveKeys(ctx context.Context) (*references, error) {
+func (b *clusterBackup) saveKeys(ctx context.Context) (*references, error) {
+	if err := b.cluster.UseBucket(b.bucket, b.buckets[b.bucket]); err != nil {
+		return nil, err
+	}
 	if b.readOnly {
 		return b.saveDirectly(ctx, b.listTwice)
 	}
@@ -40,8 +43,8 @@ func (b *backupWriter) saveKeys(ctx context.Context) (*references, error) {
 
 // saveThroughDraft writes nothing until the keys are complete, so a slow output delays no
 // transaction.
-func (b *backupWriter) saveThroughDraft(ctx context.Context) (*references, error) {
-	d := &draftWriter{backupWriter: b}
+func (b *clusterBackup) saveThroughDraft(ctx context.Context) (*references, error) {
+	d := &draftWriter{backupWriter: b.backupWriter}
 	d.Reset()
 	defer func() { d.draft.Close() }()
 	err := b.cluster.Backup(ctx, b.prefix.Term(), d)
@@ -89,7 +92,7 @@ func (d *draftWriter) Add(page request.SavedPage) error {
 }
 
 // saveDirectly writes each page of a listing as it arrives.
-func (b *backupWriter) saveDirectly(ctx context.Context, list func(context.Context, func([]request.Entry) error) error) (*references, error) {
+func (b *clusterBackup) saveDirectly(ctx context.Context, list func(context.Context, func([]request.Entry) error) error) (*references, error) {
 	saved := b.newReferences()
 	return saved, list(ctx, func(page []request.Entry) error {
 		for _, e := range page {
@@ -105,7 +108,7 @@ func (b *backupWriter) saveDirectly(ctx context.Context, list func(context.Conte
 }
 
 // listDuringPause passes the selected keys to save while transactions with several writes wait.
-func (b *backupWriter) listDuringPause(ctx context.Context, save func([]request.Entry) error) error {
+func (b *clusterBackup) listDuringPause(ctx context.Context, save func([]request.Entry) error) error {
 	return b.cluster.WithCommitsPaused(ctx, func(progress func() error) error {
 		return b.list(ctx, func(page []request.Entry) error {
 			if err := save(page); err != nil {

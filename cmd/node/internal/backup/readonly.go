@@ -34,7 +34,7 @@ func (d *listingDigest) add(page []request.Entry) {
 }
 
 // listTwice passes the selected keys to save, and then checks that none has changed.
-func (b *backupWriter) listTwice(ctx context.Context, save func([]request.Entry) error) error {
+func (b *clusterBackup) listTwice(ctx context.Context, save func([]request.Entry) error) error {
 	var first, second listingDigest
 	err := b.list(ctx, func(page []request.Entry) error {
 		first.add(page)

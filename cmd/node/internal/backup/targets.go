@@ -32,11 +32,11 @@ func (t *tieTargets) add(e request.Entry) {
 }
 
 // describeTargets reads the targets, so that a restore can recognize them without writing them.
-func (b *backupWriter) describeTargets(ctx context.Context, t *tieTargets) error {
+func (b *backupWriter) describeTargets(ctx context.Context, from source, t *tieTargets) error {
 	for len(t.unread) > 0 {
 		key := t.unread[0]
 		t.unread = t.unread[1:]
-		e, err := b.get(ctx, key)
+		e, err := from.get(ctx, key)
 		if request.ReasonOf(err) == "not_found" {
 			continue
 		} else if err != nil {

@@ -1,0 +1,61 @@
+package backup
+
+import (
+	"context"
+	"io"
+
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/request"
+)
+
+// clusterBackup is a backup whose source is a running cluster.
+type clusterBackup struct {
+	*backupWriter
+	cluster *remote.Cluster
+	buckets map[string]remote.Bucket
+	// readOnly is set if the cluster cannot store a pause of transactions.
+	readOnly bool
+	fallback remote.Fallback
+}
+
+// Write writes a backup. If that fails and to is a regular file, it removes its output, unless the
+// members cannot write to their disks. It changes the bucket and the nodes of c.
+func Write(ctx context.Context, c *remote.Cluster, to io.Writer, o Options) (Result, error) {
+	reports, err := c.Neighbors(ctx)
+	if err != nil {
+		return Result{}, remote.StepFailed("the backup is incomplete", err)
+	}
+	c.AddNodes(reports)
+	output := newBackupOutput(to)
+	b := &clusterBackup{backupWriter: newBackupWriter(output, o), cluster: c, readOnly: remote.DisksBlockWrites(reports)}
+	if b.readOnly {
+		b.notify(readOnlyNotice)
+	}
+	b.buckets, err = c.Buckets(ctx)
+	if err != nil {
+		return Result{}, remote.StepFailed("the backup is incomplete", err)
+	}
+	err = b.saveBuckets(ctx, b, b.buckets, o.Bucket)
+	if err != nil && !b.readOnly { // a part of the last copy is better than nothing
+		output.discard()
+	}
+	return b.result, err
+}
+
+// list passes the keys of the current bucket that have the prefix to yield.
+func (b *clusterBackup) list(ctx context.Context, yield func([]request.Entry) error) error {
+	return b.cluster.ListPrefix(ctx, b.prefix, true, yield, request.OptTies, request.OptUnstarted)
+}
+
+// get reads a key of the current bucket.
+func (b *clusterBackup) get(ctx context.Context, key any) (request.Entry, error) {
+	e, err := b.fallback.Try(func(extended bool) (request.Entry, error) {
+		get := request.GetCall(key).With(request.OptRev)
+		if extended {
+			get = get.With(request.OptTies, request.OptUnstarted)
+		}
+		return request.EntryOf(b.cluster.Request(ctx, get))
+	})
+	e.Key = key
+	return e, err
+}

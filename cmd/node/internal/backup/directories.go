@@ -1,0 +1,117 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/salvage"
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// directoryBackup is a backup whose source is the data directories of stopped nodes.
+type directoryBackup struct {
+	*backupWriter
+	buckets map[string]*salvage.Bucket
+	// doubts counts the keys that were reported as uncertain.
+	doubts int
+}
+
+// Salvage writes a backup from data directories, and passes what it may lack to o.Notify. If it
+// fails and to is a regular file, it removes its output.
+func Salvage(ctx context.Context, dirs []string, to io.Writer, o Options) (Result, error) {
+	survivors, err := salvage.Open(dirs)
+	if err != nil {
+		return Result{}, fmt.Errorf("no backup was written: %w", err)
+	}
+	defer survivors.Close()
+	for _, line := range survivors.Describe() {
+		o.Notify(line)
+	}
+	output := newBackupOutput(to)
+	b := &directoryBackup{backupWriter: newBackupWriter(output, o)}
+	if err := b.saveAll(ctx, survivors, o.Bucket); err != nil {
+		output.discard()
+		return Result{}, err
+	}
+	o.Notify(fmt.Sprintf("keys saved: %d, keys to check: %d", b.result.Keys, b.doubts))
+	for _, line := range survivors.Verdict() {
+		o.Notify(line)
+	}
+	return b.result, nil
+}
+
+func (b *directoryBackup) saveAll(ctx context.Context, survivors *salvage.Survivors, only *string) (err error) {
+	b.buckets, err = survivors.Buckets(ctx)
+	if err != nil {
+		return fmt.Errorf("no backup was written: %w", err)
+	}
+	kinds := make(map[string]remote.Bucket)
+	for name, stored := range b.buckets {
+		kinds[name] = remote.Bucket{Kind: string(stored.Kind)}
+	}
+	if only != nil && b.buckets[remote.ResolveBucket(*only, kinds)] == nil {
+		return fmt.Errorf("no backup was written: the directories have no bucket %q; check --bucket", *only)
+	}
+	return b.saveBuckets(ctx, b, kinds, only)
+}
+
+func (b *directoryBackup) saveKeys(ctx context.Context) (*references, error) {
+	saved := b.newReferences()
+	return saved, b.buckets[b.bucket].EachKey(ctx, func(key term.Raw) error {
+		if !b.prefix.SelectsCanonical(string(key)) {
+			return nil
+		}
+		return b.saveKey(key, saved)
+	})
+}
+
+func (b *directoryBackup) saveKey(key term.Raw, saved *references) error {
+	state, err := b.buckets[b.bucket].Get(key)
+	if err != nil {
+		return err
+	}
+	if state.Doubt != "" && !b.isDerived(key) {
+		b.doubts++
+		b.notify(fmt.Sprintf("check the key %s in the bucket %q: %s", status.OneLine(term.FormatStrict(key)), b.bucket, state.Doubt))
+	}
+	if state.Entry == nil {
+		return nil
+	}
+	e, err := entryOf(state)
+	if err != nil || !b.admit(e, saved) {
+		return err
+	}
+	return b.save(e)
+}
+
+func (b *directoryBackup) get(_ context.Context, key any) (request.Entry, error) {
+	canonical, err := term.Key(key)
+	if err != nil {
+		return request.Entry{}, err
+	}
+	state, err := b.buckets[b.bucket].Get(canonical)
+	if err != nil {
+		return request.Entry{}, err
+	}
+	if state.Entry == nil {
+		return request.Entry{}, request.Failed("not_found")
+	}
+	return entryOf(state)
+}
+
+// entryOf converts a stored entry by way of a node's reply, so both sources yield the same line.
+func entryOf(state salvage.State) (request.Entry, error) {
+	form := request.BackupPage{Keys: request.Keys{Entries: true, Ties: true}}
+	reply := form.Reply(bucket.BackupPage{Entries: []watch.Event{watch.EventOf(state.Key, state.Entry)}})
+	page, err := request.SavedPageOf(request.BackupCall().Read("a data directory", reply))
+	if err != nil {
+		return request.Entry{}, err
+	}
+	return page.Entries[0], nil
+}

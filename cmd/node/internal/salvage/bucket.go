@@ -1,0 +1,154 @@
+package salvage
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/txn"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// A Bucket reads keys as a get does: it resolves intents, and omits the entries of emptied
+// generations. It leaves all other ties to the restore, which has the clocks of a quorum.
+type Bucket struct {
+	Kind archive.Kind
+
+	survivors *Survivors
+	// prefix begins the stored keys. It is empty if there are none.
+	prefix paxos.Key
+	// generation is the latest generation to which an entry is tied.
+	generation paxos.Rev
+}
+
+// Buckets returns the default bucket and those that have a kind or a record, by name.
+func (s *Survivors) Buckets(ctx context.Context) (map[string]*Bucket, error) {
+	isKind, err := term.Prefix(bucket.OwnKey(bucket.Emptiable))
+	if err != nil {
+		return nil, err
+	}
+	all := make(map[string]*Bucket)
+	named := func(name string) *Bucket {
+		if all[name] == nil {
+			all[name] = &Bucket{Kind: archive.Undecided, survivors: s}
+		}
+		return all[name]
+	}
+	named(bucket.DefaultBucket)
+	return all, s.eachKey(ctx, "", func(key paxos.Key) error {
+		if name := bucket.BucketNameOf(key); name != "" {
+			return named(name).noteKey(key)
+		}
+		if !isKind(string(bucket.TermOf(key))) {
+			return nil
+		}
+		var parts [2]string // {emptiable, Name}
+		if err := term.DecodeInto(bucket.TermOf(key), &parts); err != nil {
+			return err
+		}
+		return named(parts[1]).readKind(key)
+	})
+}
+
+// readKind reads the internal key that records the kind.
+func (b *Bucket) readKind(key paxos.Key) error {
+	e, err := b.survivors.latestEntry(key)
+	if !e.Live() {
+		return err
+	}
+	isEmptiable, err := term.Decode([]byte(e.Value))
+	b.Kind = archive.Permanent
+	if isEmptiable == true {
+		b.Kind = archive.Emptiable
+	}
+	return err
+}
+
+// noteKey records what a key shows about its bucket, whose internal keys the nodes may have missed.
+func (b *Bucket) noteKey(key paxos.Key) error {
+	b.prefix = key[:len(key)-len(bucket.TermOf(key))]
+	if b.Kind == archive.Permanent || bucket.BucketNameOf(key) == bucket.DefaultBucket {
+		return nil
+	}
+	e, err := b.survivors.latestEntry(key)
+	if tie, isTied := generationOf(e); isTied {
+		b.Kind, b.generation = archive.Emptiable, paxos.MaxBallot(b.generation, tie.Rev)
+	}
+	return err
+}
+
+// EachKey calls f once with the canonical form of each key that may have an entry, until f fails.
+func (b *Bucket) EachKey(ctx context.Context, f func(term.Raw) error) error {
+	if b.prefix == "" {
+		return nil
+	}
+	return b.survivors.eachKey(ctx, b.prefix, func(key paxos.Key) error { return f(bucket.TermOf(key)) })
+}
+
+// State is the state of a key.
+type State struct {
+	Key paxos.Key
+	// Entry is live, or nil.
+	Entry *paxos.Entry
+	Doubt Doubt
+}
+
+// Get reads the key with a canonical form.
+func (b *Bucket) Get(canonical term.Raw) (State, error) {
+	s, key := b.survivors, b.prefix+paxos.Key(canonical)
+	e, doubt, err := s.latest(key)
+	if !e.Live() {
+		return State{Key: key, Doubt: doubt}, err
+	}
+	isEmptied, bucketDoubt, err := b.checkGeneration(e)
+	if isEmptied || err != nil {
+		return State{Key: key}, err
+	}
+	if e.IsIntent() {
+		var isDecided bool
+		e, isDecided, err = txn.Outcome(key, e, s.latestEntry)
+		if !isDecided && !s.isComplete() {
+			doubt = maybeCommitted
+		}
+	}
+	return State{Key: key, Entry: e, Doubt: cmp.Or(doubt, bucketDoubt)}, err
+}
+
+// checkGeneration reports whether an entry is tied to a generation that has ended.
+func (b *Bucket) checkGeneration(e *paxos.Entry) (isEmptied bool, _ Doubt, _ error) {
+	tie, isTied := generationOf(e)
+	if !isTied {
+		return false, "", nil
+	}
+	s, key := b.survivors, paxos.Key(tie.Subject)
+	current, doubt, err := s.latest(key)
+	mayHaveCollected := func(d *directory) bool { return tie.Rev.Less(d.Collected(key)) }
+	switch {
+	case err != nil:
+		return false, "", err
+	case s.isComplete():
+		return !current.Covers(tie.Rev), "", nil
+	case tie.Rev.Less(b.generation):
+		return true, "", nil
+	case doubt == maybeUnchosen && current.Tombstone:
+		return false, maybeEmptied, nil
+	case current != nil && tie.Rev.Less(current.Rev):
+		return true, "", nil
+	case doubt == maybeDeleted, current == nil && slices.ContainsFunc(s.used, mayHaveCollected):
+		return false, maybeEmptied, nil
+	}
+	return false, "", nil
+}
+
+// generationOf returns the tie of an entry, which may be nil, to a generation.
+func generationOf(e *paxos.Entry) (_ paxos.Tie, isTied bool) {
+	if e != nil {
+		if i := slices.IndexFunc(e.Ties, bucket.IsGeneration); i >= 0 {
+			return e.Ties[i], true
+		}
+	}
+	return paxos.Tie{}, false
+}

@@ -1,0 +1,49 @@
+package salvage
+
+import (
+	"fmt"
+	"slices"
+)
+
+// isComplete reports whether the directories provably have every acknowledged write.
+func (s *Survivors) isComplete() bool { return s.gap == "" }
+
+// isVoter reports whether a directory has the votes of a seat of the newest configuration. Every
+// collection has then waited for its node, so it has no entry whose tombstone was collected.
+func (s *Survivors) isVoter(d *directory) bool {
+	own, wasMember := d.config.Seat(d.Self())
+	seat, isMember := s.newest.Seat(d.Self())
+	return wasMember && isMember && own.Since == seat.Since && (d.hasMerged(d.config) || d.keptSeat(d.config))
+}
+
+// findGap returns why the directories may lack a chosen entry, or "". Together, these conditions
+// rule that out:
+//
+//   - The voters intersect every quorum since the last resize or recovery.
+//   - They have what was chosen before it: one has merged since, or they are enough for that merge.
+//   - None has voted for a later configuration. By the first condition, none was chosen then.
+func (s *Survivors) findGap() string {
+	c := s.newest
+	voters := s.countVoters(func(*directory) bool { return true })
+	merged := s.countVoters(func(d *directory) bool { return d.mergedEpoch() >= c.Reset.Epoch })
+	sources := s.countVoters(func(d *directory) bool { return d.keptSeat(c) })
+	votedForNext := func(d *directory) bool { return d.config.Epoch == c.Epoch && d.Member().Next.Vote.Config != nil }
+	switch need := max(len(c.Seats)-c.Quorum()+1, 1); {
+	case voters < need:
+		return fmt.Sprintf("the directories have the votes of %d of the %d members, and it takes %d to intersect every quorum", voters, len(c.Seats), need)
+	case merged == 0 && sources < c.Reset.Need:
+		return fmt.Sprintf("none of these members has completed the merge of epoch %d", c.Reset.Epoch)
+	case slices.ContainsFunc(s.all, votedForNext):
+		return fmt.Sprintf("the members were deciding epoch %d, and the cluster may have continued without these", c.Epoch+1)
+	}
+	return ""
+}
+
+func (s *Survivors) countVoters(matches func(*directory) bool) (count int) {
+	for _, d := range s.all {
+		if s.isVoter(d) && matches(d) {
+			count++
+		}
+	}
+	return count
+}
