@@ -27,6 +27,20 @@ var derived = map[string]bool{
 	"Promise.Voted":              true,
 	"Vote.Provisional":           true,
 	"KeyRecord.Provisional":      true,
+	"Reset.Since":                true, // see transfer_test.go
+	"MemberState.Incremental":    true,
+}
+
+// makeValid corrects a filled struct that has a constraint across its fields.
+func makeValid(filled any) {
+	switch v := filled.(type) {
+	case *paxos.Reset:
+		if last := len(v.Sources) - 1; last > 0 && v.Sources[last].Name == "" && v.Sources[last].Incarnation != 0 {
+			v.Sources, v.Since = v.Sources[:last], paxos.Epoch(v.Sources[last].Incarnation)
+		}
+	case *paxos.SlotSketch:
+		v.From.Slot, v.Cells = min(v.From.Slot, paxos.Slots-1), v.Cells+"ab"
+	}
 }
 
 // splitRound separates the flags from a round number as it is on the wire.

@@ -126,7 +126,7 @@ func (c *coder) config(g *paxos.Config) {
 	list(c, &g.Seats, minSeatBytes, (*coder).seat)
 	c.uvarint((*uint64)(&g.Former))
 	c.uvarint((*uint64)(&g.Reset.Epoch))
-	list(c, &g.Reset.Sources, minIDBytes, (*coder).id)
+	c.resetSources(&g.Reset)
 	c.within(&g.Reset.Need, math.MaxInt)
 }
 

@@ -28,11 +28,12 @@ type source interface {
 var (
 	typeTops = map[string]uint64{
 		"TieKind": uint64(paxos.TieTime), "TieState": uint64(paxos.Gone), "Standing": uint64(paxos.RolledBack),
-		"VoteKind": uint64(paxos.ErasableVote)}
+		"VoteKind": uint64(paxos.ErasableVote), "Role": uint64(paxos.Seatless)}
 	fieldTops = map[string]uint64{
-		"SlotState.Slot": paxos.Slots - 1, "Cursor.Slot": paxos.Slots, "Place.Slot": paxos.Slots, "MergeRequest.Until": paxos.Slots}
+		"SlotState.Slot": paxos.Slots - 1, "Cursor.Slot": paxos.Slots, "Place.Slot": paxos.Slots, "MergeRequest.Until": paxos.Slots,
+		"SlotSummary.Slot": paxos.Slots - 1}
 	nameFields = map[string]bool{"NodeID.Name": true, "Tie.Node": true}
-	required   = map[string]bool{"Accept.Entry": true, "ConfigChosen.Config": true}
+	required   = map[string]bool{"Accept.Entry": true, "ConfigChosen.Config": true, "ProvisionalVote.Entry": true}
 )
 
 // fill sets everything below v from s. An unknown kind of field fails the test: the codec
@@ -47,6 +48,7 @@ func fill(t testing.TB, s source, v reflect.Value, field string) {
 				fill(t, s, v.Field(i), name)
 			}
 		}
+		makeValid(v.Addr().Interface())
 	case reflect.Pointer:
 		if required[field] || !s.absent() {
 			v.Set(reflect.New(v.Type().Elem()))

@@ -36,8 +36,7 @@ func (c *coder) listingMessage(b paxos.Body) paxos.Body {
 		list(c, &m.Votes, minBriefVoteBytes, (*coder).briefVote)
 		return result(c, &m)
 	}
-	c.untagged(b)
-	return nil
+	return c.transferMessage(b)
 }
 
 func (c *coder) rangeRequest(m *paxos.RangeRequest) {

@@ -63,8 +63,9 @@ func ReadMember(b []byte) (s paxos.MemberState, err error) {
 
 // Flags in the first byte of a MemberState.
 const (
-	hasConfig   = 1 << iota
-	hasReserved // absent before disk format 3
+	hasConfig     = 1 << iota
+	hasReserved   // absent before disk format 3
+	isIncremental // a release that does not know this flag refuses the directory, as it must
 )
 
 func (c *coder) member(s *paxos.MemberState) {
@@ -75,8 +76,12 @@ func (c *coder) member(s *paxos.MemberState) {
 	if s.Reserved != 0 {
 		has |= hasReserved
 	}
+	if s.Incremental {
+		has |= isIncremental
+	}
 	c.byte(&has)
-	if has > hasConfig|hasReserved {
+	c.implied(&s.Incremental, has&isIncremental != 0, "MemberState.Incremental")
+	if has > hasConfig|hasReserved|isIncremental {
 		c.fail(ErrMalformed, "invalid member flags %d", has)
 	}
 	if has&hasConfig != 0 {

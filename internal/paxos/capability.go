@@ -65,6 +65,9 @@ const (
 	CapSurvey Capability = "survey"
 	// CapDeleteKey is the gen_server request delete_key.
 	CapDeleteKey Capability = "delete_key"
+	// CapRepair is the messages of a pass, Holdings, and voting during the merge of an online resize.
+	// It implies CapTxn.
+	CapRepair Capability = "repair"
 )
 
 // supported lists the capabilities of this version.
@@ -87,6 +90,7 @@ var supported = []Capability{
 	CapTxn,
 	CapSurvey,
 	CapDeleteKey,
+	CapRepair,
 }
 
 // Supported returns the capabilities of this version.
@@ -117,6 +121,8 @@ func Requires(b Body) Capability {
 		return CapPrefix
 	case Survey, Surveyed:
 		return CapSurvey
+	case Holdings, SummaryRequest, Summary, DifferenceRequest, Difference, Fetch, Fetched:
+		return CapRepair
 	}
 	if hasIntent(b) {
 		return CapTxn

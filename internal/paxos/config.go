@@ -31,18 +31,20 @@ type Seat struct {
 	Node NodeID
 	// Since is the epoch in which Node took the seat.
 	Since Epoch
-	// Replaced reports that Node replaced another member, so it must merge before it votes. A seat
-	// that was vacant, or was filled at bootstrap, needs no merge.
+	// Replaced reports that Node must merge before it votes, because it replaced another member or
+	// was a standby. Any other seat that was vacant, or was filled at bootstrap, needs no merge.
 	Replaced bool
 }
 
 // Reset is a change after which every member must merge before it votes. Each member reads the
 // state of Need of the Sources, counting itself, after those have adopted Epoch. Votes from earlier
-// epochs then count as copies.
+// epochs then count as copies. resize.go has the exceptions for a resize with Since.
 type Reset struct {
 	Epoch   Epoch
 	Sources []NodeID
 	Need    int
+	// Since, unless it is 0, is an epoch from which no quorum before this resize was larger than Need.
+	Since Epoch
 }
 
 // Seat returns the seat of n.
@@ -73,8 +75,8 @@ func (c *Config) Members() []NodeID {
 	return m
 }
 
-// MergeEpoch returns the epoch after which n must merge before it votes: that in which it replaced
-// a member, or that of the last reset. It returns 0 if n need not merge.
+// MergeEpoch returns the epoch after which n must merge: that in which it replaced a member, or
+// that of the last reset. It returns 0 if n need not merge.
 func (c *Config) MergeEpoch(n NodeID) Epoch {
 	s, ok := c.Seat(n)
 	switch {
@@ -131,7 +133,7 @@ func (c *Config) Add(n NodeID) Config {
 	return d
 }
 
-// Replace gives the seat of old to n, which merges before it votes.
+// Replace gives the seat of old, or a vacant one if old is zero, to n, which merges before it votes.
 func (c *Config) Replace(old, n NodeID) Config {
 	d := c.next()
 	d.unseat(old)

@@ -148,11 +148,16 @@ type Held struct {
 	Ballot Ballot
 	// Entry is shared and immutable.
 	Entry *Entry
-	// Epoch is the epoch in which it was accepted or merged.
+	// Epoch is the epoch in which it was accepted or merged, or Proven.
 	Epoch Epoch
 	// Own is false for a copy from a merge: a copy is not a vote.
 	Own bool
 }
+
+// Proven is the Held.Epoch of an entry that is known to be chosen at its ballot. Such an entry is
+// stored as a vote of an epoch that no cluster reaches, so it counts as a vote after every reset,
+// also for an older release. A quorum of votes at one ballot still proves that it was chosen.
+const Proven Epoch = 1<<28 - 1
 
 // MaxPackedBytes is the limit on the combined length of key and value in a packed record. Longer
 // records are rare.

@@ -22,8 +22,8 @@ type Vote struct {
 	// Omitted reports that Entry is nil although the acceptor stores an entry at Ballot: see
 	// Query.BallotOnly and Promise.Voted.
 	Omitted bool
-	// Own reports that the acceptor cast this vote itself, since the last reset of the
-	// configuration. It is false for a copy from a merge.
+	// Own reports that the acceptor cast this vote itself since Config.VotesSince, or that the entry
+	// is Proven. It is false for a copy.
 	Own bool
 	// Tie is the acceptor's view of the ties of a live Entry.
 	Tie TieState
@@ -115,8 +115,8 @@ type (
 		Unsupported bool
 	}
 	// Answer is the reply to Query. Promised is the promise for the key, and Floor repeats it if
-	// nothing is accepted. Record is false only if the acceptor has no record of the key and cannot
-	// have lost one in a restart; the promise is then the floor of the slot.
+	// nothing is accepted. Record is always set, and is ignored. Without it, a collector that lacks
+	// CapRepair would assume that the acceptor never stores an entry below its floor, as a pass may.
 	Answer struct {
 		Key   Key
 		Round uint64
@@ -171,7 +171,7 @@ type (
 		// Refused lists the running peers with which the handshake of an uninitialized node was
 		// rejected. They may have the data of a cluster, so they block a bootstrap.
 		Refused []string
-		// Done is the highest epoch for which the node has completed its merge.
+		// Done is the node's MemberState.Done.
 		Done Epoch
 		// Reply requests a Hello in return.
 		Reply bool
@@ -217,7 +217,7 @@ type ConfigVote struct {
 	Recovery bool
 }
 
-// Messages between members that transfer state in a merge.
+// Messages of a full merge, which reads the whole state of members that lack CapRepair.
 type (
 	// MergeRequest requests the acceptor state from the position From up to, but excluding, the
 	// slot Until.
@@ -226,7 +226,7 @@ type (
 		Until int
 	}
 	// MergeState is the reply to MergeRequest: one chunk, from From up to, but excluding, Next.
-	// Empty slots are omitted. Voting reports whether the source may vote.
+	// Empty slots are omitted. Voting reports whether the source has merged and may vote.
 	MergeState struct {
 		From, Next Place
 		Voting     bool

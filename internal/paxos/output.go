@@ -145,8 +145,12 @@ const (
 type MemberState struct {
 	// Config is the configuration that was adopted last.
 	Config *Config
-	// Done is the highest epoch in its cluster for which the merge was completed.
+	// Done is the highest epoch in its cluster for which the merge was completed. For a spare that
+	// retains the state of its former seat, it is the last epoch that it adopted in that seat.
 	Done Epoch
+	// Incremental is set during a merge that a release without CapRepair must not continue: the
+	// member votes meanwhile, or has records from before it took its seat.
+	Incremental bool
 	// Next is the acceptor state of the instance that decides the successor of Config. Bootstrap is
 	// that of the instance that bootstraps a cluster.
 	Next, Bootstrap ConfigAcceptor

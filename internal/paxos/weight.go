@@ -60,9 +60,40 @@ func Weight(b Body) int {
 		for i := range b.Held {
 			w += MinWeight + len(b.Held[i].Key)
 		}
+	case Summary, DifferenceRequest, Difference, Fetch, Fetched:
+		w += passWeight(b)
 	}
 	return w
 }
+
+// passWeight returns the weight of the lists in a message of a pass.
+func passWeight(b Body) (w int) {
+	switch b := b.(type) {
+	case Summary:
+		return MinWeight * len(b.Slots)
+	case DifferenceRequest:
+		for _, s := range b.Slots {
+			w += pathWeight + len(s.From.Key) + len(s.Cells)
+		}
+	case Difference:
+		for _, s := range b.Slots {
+			w += MinWeight + len(s.Differing) + len(s.To)
+			for i := range s.Listed {
+				w += s.Listed[i].Weight()
+			}
+		}
+	case Fetch:
+		return keysWeight(b.Keys)
+	case Fetched:
+		for i := range b.Held {
+			w += revWeight + b.Held[i].Entry.Weight()
+		}
+	}
+	return w
+}
+
+// Weight returns the approximate size of the description in bytes.
+func (l *Listed) Weight() int { return revWeight + len(l.Key) + l.Provisional.Proposed().Weight() }
 
 func keysWeight(keys []Key) (w int) {
 	for _, key := range keys {

@@ -43,7 +43,7 @@ var layers = []string{
 	"internal/peers",
 	"internal/disk", "internal/codec",
 	"internal/paxos/observer", "internal/paxos/lockqueue", "internal/paxos/confirm", "internal/paxos/watch",
-	"internal/paxos/machine", "internal/paxos/membership", "internal/paxos/proposer",
+	"internal/paxos/machine", "internal/paxos/membership", "internal/paxos/transfer", "internal/paxos/proposer",
 	"internal/paxos/acceptor", "internal/paxos",
 	"discover", "dist", "pauseuntil",
 	"internal/containers", "internal/cookie", "internal/mtls", "internal/neterr", "internal/sleep", "internal/typed", "internal/status", "internal/ergoext",

@@ -4,7 +4,7 @@ package mutants
 // of a bucket, and for what a restarted node knows about an absent member.
 var freshReads = []fault{
 	{"a get that does not wait for the settling of its key",
-		one("settle.go", "return o.id < backgroundOp && p.isUnsettled(o.req.Key)", "return false"),
+		one("settle.go", "return o.id < backgroundOp && p.IsUnsettled(o.req.Key)", "return false"),
 		seeds("rounds"), "a result before an earlier change was settled"},
 	{"an operation that overtakes a queued settle",
 		one("settle.go", "	p.startSettle(o.req.Key, out)\n", ""),

@@ -65,6 +65,6 @@ var rollbacks = []fault{
 		one("configvotes.go", "	case m.suspended(m.self):\n", ""),
 		own("TestCheckingMemberIgnoresMembershipRequests"), "Error Trace"},
 	{"a rejoin without enough intact members",
-		one("rollback.go", "m.countOthers(m.isIntact) >= m.minIntersecting()", "m.countOthers(m.isIntact) > 0"),
+		one("rollback.go", "m.countOthers(m.isIntact) >= m.cfg.MinIntersecting()", "m.countOthers(m.isIntact) > 0"),
 		own("TestRolledBackMajorityKeepsItsState"), "Error Trace"},
 }

@@ -48,8 +48,11 @@ type Acceptor struct {
 	// indexes serve listings by prefix: see index.go.
 	indexes indexes
 	counter *paxos.Counter
-	// applied is the number of writes that this incarnation has applied.
-	applied uint64
+	// applied and served count the writes and the requests of this incarnation.
+	applied, served uint64
+	// digest is that of all entries, and promiseBound the result of PromiseBound.
+	digest       paxos.Digest
+	promiseBound uint64
 	// reserved is the ballot counter below which a promise needs no write. promisedBelow is the
 	// minimum promise for every key: see PromiseBelow.
 	reserved      uint64
@@ -69,6 +72,7 @@ func NewAcceptor(self paxos.NodeID) *Acceptor {
 // Step handles a message of the epoch of cfg, and outputs the reply. now is in milliseconds since
 // 1970 UTC.
 func (a *Acceptor) Step(now int64, cfg *paxos.Config, from paxos.NodeID, m paxos.Body, out *paxos.Output) {
+	a.served++
 	var reply paxos.Body
 	switch m := m.(type) {
 	case paxos.Prepare:
@@ -191,13 +195,14 @@ func (a *Acceptor) SetSuspicion(ms int64) { a.suspicion = ms }
 // AdoptCollected raises the slot's collected ballot to the one in another acceptor's promise.
 // Otherwise this node's fast puts would get no votes until the next collect in the slot.
 func (a *Acceptor) AdoptCollected(p paxos.Promise, out *paxos.Output) {
-	a.changeSlot(paxos.SlotOf(p.Key), paxos.Ballot{}, p.Collected, out)
+	a.RaiseCollected(paxos.SlotOf(p.Key), p.Collected, out)
 }
 
 // setHeld sets the vote of r to h, and updates the record lists, the change log and the watched
 // ties.
 func (a *Acceptor) setHeld(r *record, h paxos.Held, out *paxos.Output) {
 	key, old := r.key, r.held.Entry
+	a.account(key, r.held, h)
 	a.unlist(r)
 	r.held, r.final = h, r.final && h.Entry != nil && old.Rev == h.Entry.Rev
 	a.enlist(r)
@@ -314,7 +319,7 @@ func (a *Acceptor) change(w paxos.Write, out *paxos.Output) {
 // apply applies a write to the in-memory state.
 func (a *Acceptor) apply(w paxos.Write, out *paxos.Output) {
 	a.applied++
-	a.counter.Observe(w.Record.Promised)
+	a.observePromise(w.Record.Promised)
 	switch w.Kind {
 	case paxos.WritePromise:
 		r := a.modify(w.Record.Key)
@@ -338,7 +343,7 @@ func (a *Acceptor) apply(w paxos.Write, out *paxos.Output) {
 	case paxos.WriteSlot:
 		s := a.slot(w.Slot.Slot)
 		s.floor, s.collected = w.Slot.Floor, w.Slot.Collected
-		a.counter.Observe(w.Slot.Floor)
+		a.observePromise(w.Slot.Floor)
 	case paxos.WriteDemoteVotes:
 		a.demoteVotes()
 	case paxos.WriteWipe:
@@ -346,7 +351,22 @@ func (a *Acceptor) apply(w paxos.Write, out *paxos.Output) {
 	}
 }
 
+// observePromise records a promise for the local proposer and for PromiseBound. A promise without a
+// proposer is a bound itself.
+func (a *Acceptor) observePromise(b paxos.Ballot) {
+	a.counter.Observe(b)
+	if b.Proposer.Incarnation != 0 {
+		b.Counter++
+	}
+	a.promiseBound = max(a.promiseBound, b.Counter)
+}
+
 func (a *Acceptor) demoteVotes() {
+	for _, s := range &a.slots {
+		if s != nil {
+			s.oldest = 0
+		}
+	}
 	a.last = location{} // it may be a copy of a packed record
 	for _, g := range a.records {
 		if g != nil {
@@ -416,13 +436,13 @@ func (a *Acceptor) Reserves(b paxos.Ballot) bool { return b.Counter < a.reserved
 // incarnations of this node, or of a member whose state it merges, may have promised any of them.
 func (a *Acceptor) PromiseBelow(reserved uint64) {
 	a.promisedBelow = paxos.MaxBallot(a.promisedBelow, paxos.Ballot{Counter: reserved})
-	a.counter.Observe(a.promisedBelow)
+	a.observePromise(a.promisedBelow)
 }
 
 // hasUnrecordedPromises reports whether a promise may have no record, because this incarnation
 // dropped it or an earlier one did not write it. The absence of a record then does not prove that
-// this member collected a tombstone, so its replies do not claim that. Otherwise a tombstone that
-// was never chosen could be collected.
+// this member collected a tombstone. An older member would claim that for a floor that it has
+// merged, so it is sent a reservation instead.
 func (a *Acceptor) hasUnrecordedPromises() bool {
 	return a.droppedPromises || !a.promisedBelow.IsZero()
 }

@@ -13,7 +13,7 @@ func (a *Acceptor) assertChange(w *paxos.Write) {
 	case paxos.WritePromise:
 		a.assertPromise(r)
 	case paxos.WriteRecord:
-		if r.Held.Own {
+		if r.Held.Own && r.Held.Epoch != paxos.Proven {
 			a.assertVote(r)
 		}
 		a.assertPromise(r)

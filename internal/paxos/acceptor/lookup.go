@@ -32,6 +32,7 @@ type slot struct {
 	collected paxos.Ballot
 	// early is the latest Chosen that arrived before its Accept.
 	early paxos.Chosen
+	contents
 }
 
 // slot returns the slot with the given index, and allocates it if necessary.
@@ -115,8 +116,10 @@ func (a *Acceptor) drop(key paxos.Key, out *paxos.Output) {
 	}
 	r := a.modify(key) // unpacks it
 	a.unlist(r)
+	a.account(key, r.held, paxos.Held{})
 	e := r.held.Entry
 	if e.Live() {
+		a.intents.Delete(key)
 		a.ties.unwatch(key, e, nil, out)
 	}
 	a.last.in.remove(key, a.last.hash)
@@ -168,7 +171,7 @@ func (a *Acceptor) HasLiveEntry(now int64, key paxos.Key) bool {
 	return r != nil && r.held.Entry.Live() && a.ties.worst(now, r.held.Entry.Ties) == paxos.Holds
 }
 
-// Wipe deletes every record, floor and watched tie. A node that becomes a member must start empty.
+// Wipe deletes every record, floor and watched tie.
 func (a *Acceptor) Wipe(out *paxos.Output) { a.change(paxos.Write{Kind: paxos.WriteWipe}, out) }
 
 func (a *Acceptor) wipe(out *paxos.Output) {
@@ -179,6 +182,7 @@ func (a *Acceptor) wipe(out *paxos.Output) {
 	next.counter, next.suspicion, next.changes = a.counter, a.suspicion, a.changes.restarted()
 	next.maxRecent, next.applied = a.maxRecent, a.applied
 	next.ties.nodes, next.ties.everConnected, next.ties.ahead = a.ties.nodes, a.ties.everConnected, a.ties.ahead
+	next.ties.heard = a.ties.heard // a handover may have begun
 	*a = *next
 }
 

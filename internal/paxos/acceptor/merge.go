@@ -194,6 +194,8 @@ func (a *Acceptor) Restore(s Snapshot) {
 	maps.Copy(a.ties.nodes, s.Nodes)
 	a.slots[s.State.Slot] = &slot{floor: s.State.Floor, collected: s.State.Collected}
 	a.promisedBelow = paxos.Ballot{Counter: s.State.Reserved}
+	a.digest, a.promiseBound = paxos.Digest{}, s.State.Reserved
+	a.observePromise(s.State.Floor)
 	a.records, a.open = [groups]*records{}, openRecords{}
 	for _, kr := range s.State.Records {
 		a.apply(paxos.Write{Kind: paxos.WriteRecord, Record: kr}, &out)

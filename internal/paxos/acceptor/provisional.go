@@ -30,7 +30,7 @@ func (a *Acceptor) commit(cfg *paxos.Config, m paxos.Commit, out *paxos.Output) 
 	if r := a.read(m.Key); r != nil && r.provisional.IsAt(m.Rev) {
 		key, e := r.key, r.provisional.Entry
 		if m.Ballot.Less(a.Promised(key)) {
-			a.storeCopy(cfg.Epoch, key, m.Ballot, e, out)
+			a.StoreCopy(cfg.Epoch, key, m.Ballot, e, out)
 		} else {
 			a.Vote(cfg, key, m.Ballot, e, out)
 			if e.Tombstone {
@@ -40,12 +40,6 @@ func (a *Acceptor) commit(cfg *paxos.Config, m paxos.Commit, out *paxos.Output) 
 	}
 	a.chosen(cfg, m.Chosen(), out)
 	return reply
-}
-
-// storeCopy stores a copy of a vote for e at ballot b, unless the key has a vote at that ballot or
-// a higher one.
-func (a *Acceptor) storeCopy(epoch paxos.Epoch, key paxos.Key, b paxos.Ballot, e *paxos.Entry, out *paxos.Output) {
-	a.mergeRecord(epoch, paxos.KeyRecord{Key: key, Promised: b, Held: paxos.Held{Ballot: b, Entry: e}}, out)
 }
 
 // dropSuperseded removes the provisional vote of a key if the key's vote has reached its ballot.
@@ -73,7 +67,7 @@ func (a *Acceptor) setProvisional(r *record, v *paxos.ProvisionalVote, out *paxo
 		return
 	}
 	a.uncommitted.Delete(r.key)
-	if old != nil && old.Rev != r.held.Entry.Rev {
+	if old != nil && (r.held.Entry == nil || old.Rev != r.held.Entry.Rev) {
 		a.changes.add(r.key, r.held.Entry) // so that watches forget the rev that was never chosen
 		a.ties.unwatch(r.key, old, r, out)
 	}
@@ -152,7 +146,7 @@ func (a *Acceptor) MergeProvisional(epoch paxos.Epoch, st paxos.SlotState, seen 
 			voters++ // after a resize or a recovery, a member is one of its own sources
 		}
 		if voters >= v.Need {
-			a.storeCopy(epoch, key, at.Ballot, v.Entry, out)
+			a.StoreCopy(epoch, key, at.Ballot, v.Entry, out)
 		}
 	}
 }

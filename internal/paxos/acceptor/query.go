@@ -4,8 +4,8 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // This file reports votes, and replies to the queries, which promise nothing.
 
-// report returns the vote of r as it appears in a reply in the epoch of cfg. A vote cast before the
-// configuration's last reset is reported as a copy.
+// report returns the vote of r as it appears in a reply in the epoch of cfg. A vote cast before
+// cfg.VotesSince is reported as a copy.
 func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
 	if r == nil {
 		return paxos.Vote{}
@@ -32,13 +32,15 @@ func (a *Acceptor) vote(now int64, cfg *paxos.Config, key paxos.Key, withEntry b
 	return v
 }
 
-// isOwn reports whether the acceptor has cast a vote since the last reset of cfg.
-func isOwn(cfg *paxos.Config, held paxos.Held) bool { return held.Own && held.Epoch >= cfg.Reset.Epoch }
+// isOwn reports whether an entry counts as a vote in cfg.
+func isOwn(cfg *paxos.Config, held paxos.Held) bool {
+	return held.Own && held.Epoch >= cfg.VotesSince()
+}
 
 // Answer returns the reply to a query: the acceptor's vote for the key, without a new promise.
 func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Answer {
 	ans := paxos.Answer{Key: m.Key, Round: m.Round, BallotOnly: m.BallotOnly, ForCaller: m.ForCaller, Vote: a.vote(now, cfg, m.Key, !m.BallotOnly),
-		Record: a.locate(m.Key).at != 0 || a.hasUnrecordedPromises(), Promised: a.Promised(m.Key)}
+		Record: true, Promised: a.Promised(m.Key)}
 	if isEmpty(&ans.Vote) {
 		ans.Floor = ans.Promised
 	}

@@ -194,10 +194,11 @@ func (s *records) rebuild() {
 	}
 }
 
-// refs yields the refs of the records of a hash slot, in no particular order. The probe sequences
-// of a slot's keys start at every 16th position of the index, so only those sequences are scanned.
-func (s *records) refs(slot int) iter.Seq[ref] {
-	return func(yield func(ref) bool) {
+// refs yields the refs of the records of a hash slot, in no particular order, and the low halves of
+// their keys' hashes. The probe sequences of a slot's keys start at every 16th position of the
+// index, so only those sequences are scanned.
+func (s *records) refs(slot int) iter.Seq2[ref, uint32] {
+	return func(yield func(ref, uint32) bool) {
 		if s == nil || s.live == 0 {
 			return
 		}
@@ -205,7 +206,7 @@ func (s *records) refs(slot int) iter.Seq[ref] {
 		for first := slot / groups & mask; first <= mask; first += paxos.Slots / groups {
 			for i := first; s.index[i] != 0; i = (i + 1) & mask {
 				x := s.index[i]
-				if int(x>>32/groups)&mask == first && ref(x) != removed && int(x>>32%paxos.Slots) == slot && !yield(ref(x)) {
+				if int(x>>32/groups)&mask == first && ref(x) != removed && int(x>>32%paxos.Slots) == slot && !yield(ref(x), uint32(x>>32)) {
 					return
 				}
 			}

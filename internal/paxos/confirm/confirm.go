@@ -322,7 +322,7 @@ func (t *Tracker) OnAdopted(now int64) {
 // have expired.
 func (t *Tracker) effectiveSize(now int64) int {
 	m := t.node.Member
-	if cfg := m.Config(); (m.Voting() || !cfg.Has(t.node.ProposerID())) && now-t.adoptedAt >= t.localValidity {
+	if cfg := m.Config(); (m.IsEstablished() || !cfg.Has(t.node.ProposerID())) && now-t.adoptedAt >= t.localValidity {
 		t.size = cfg.Size
 	} else {
 		t.size = max(t.size, cfg.Size)

@@ -151,7 +151,7 @@ func (p *Responder) Tick(now int64) {
 	case p.merged:
 		p.handoverDue = 0
 		p.node.Acceptor.EndHandover()
-	case p.node.Member.Voting() || p.seat() < 0:
+	case p.node.Member.IsEstablished() || p.seat() < 0:
 		p.handoverDue, p.merged = now+p.earliestTimeout(), true
 	default:
 		p.handoverDue = now + mergePoll

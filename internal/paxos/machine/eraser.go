@@ -91,6 +91,7 @@ func (n *Node) eraseNext(out *paxos.Output) bool {
 		e := n.Acceptor.TiedEntry(key, l.Tie)
 		switch {
 		case e == nil: // already erased or replaced
+		case !n.Member.Config().Has(n.Member.Self()): // the copy of a spare may be outdated
 		case l.Tie.Kind != paxos.TieTime && n.Acceptor.TieState(n.clock.now, l.Tie) == paxos.Holds: // the suspicion has ended
 		case !l.recheck && l.Tie.Kind != paxos.TieTime && n.hasLocalCandidate(key):
 			l.delegated++
@@ -180,7 +181,7 @@ func (n *Node) backgroundDue() int64 {
 // readNext starts a read of the next key that local entries are tied to but whose entry this node
 // does not store. It reports false if there is none, or if no read can start now.
 func (n *Node) readNext(out *paxos.Output) bool {
-	if !n.proposer.MayReadTie() {
+	if !n.Member.Voting() || !n.proposer.MayReadTie() {
 		return false
 	}
 	d, any := n.Acceptor.NextTieToRead()

@@ -222,6 +222,9 @@ func (n *Node) Sweep(now int64, out *paxos.Output) (more bool) {
 func (n *Node) CollectHeld(now int64, limit int, out *paxos.Output) {
 	n.Acceptor.NextSweep()
 	n.forgetReplaced(limit)
+	if !n.Member.HasMerged() { // its records may be outdated, and it keeps its tombstones
+		return
+	}
 	n.stepVolatile(now, out, func(w *paxos.Output) {
 		n.proposer.CollectHeld(limit, n.collectable, w)
 		n.proposer.SettleUncommitted(n.Acceptor.Uncommitted(limit), w)
@@ -287,9 +290,8 @@ func (n *Node) refreshVoters() {
 // replica step, refreshes the voters and drains the resulting local work.
 func (n *Node) stepMembership(now int64, out *paxos.Output, f func(*paxos.Output)) {
 	n.begin(now, out)
-	n.runReplica(out, f)
+	n.runMember(out, f) // before erasures, so that none is delegated to a disconnected coordinator
 	n.idle = false
-	n.refreshVoters() // before erasures, so that none is delegated to a disconnected coordinator
 	n.drain(out)
 }
 
@@ -449,11 +451,10 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 	case paxos.InventoryRequest, paxos.PrefixRequest, paxos.RangeRequest, paxos.Survey, paxos.Heartbeat: // no single key; the voters cannot change
 		n.runReplica(out, step)
 		return
-	case paxos.Hello:
+	case paxos.Hello, paxos.Holdings:
 		n.idle = false
 	}
-	n.runReplica(out, step)
-	n.refreshVoters()
+	n.runMember(out, step)
 }
 
 // learn passes a chosen entry to the acceptor, the proposer and the observer.

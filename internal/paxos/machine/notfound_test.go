@@ -48,10 +48,7 @@ func TestNotFoundBoundsEarlierRevs(t *testing.T) {
 	require.Equal(t, paxos.NotFound, again.Kind)
 	require.Equal(t, stone, again.Entry)
 
-	l.do(l.Nodes["a"], func(out *paxos.Output) {
-		l.Nodes["a"].p.Start(1<<62, paxos.Request{Kind: paxos.CollectTombstone, Key: "k"}, out)
-	})
-	l.Run(1000)
+	l.Run(1000) // until the tombstone is collected
 	for _, n := range l.All() {
 		require.Zero(t, n.r.Acceptor.Len())
 	}

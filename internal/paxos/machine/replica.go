@@ -57,6 +57,10 @@ func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 			r.Acceptor.Ask(m.Config(), env.From, m.ConnectedTo(env.From.Name), request, out)
 		case paxos.PrefixRequest:
 			r.Acceptor.AskPrefixes(m.Config(), env.From, m.ConnectedTo(env.From.Name), request, out)
+		case paxos.Collect:
+			if !m.KeepsTombstone(request.Key) {
+				r.Acceptor.Step(now, m.Config(), env.From, b, out)
+			}
 		default:
 			r.Acceptor.Step(now, m.Config(), env.From, b, out)
 		}

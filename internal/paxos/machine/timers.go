@@ -43,9 +43,11 @@ func (n *Node) Tick(now int64, out *paxos.Output) {
 	n.checkStall(out)
 	if n.clock.monotonic-n.lastMemberTick >= n.memberTickInterval() {
 		n.lastMemberTick = n.clock.monotonic
-		n.runReplica(out, func(w *paxos.Output) { n.Member.Tick(n.clock.monotonic, w) })
+		n.runMember(out, func(w *paxos.Output) { n.Member.Tick(n.clock.monotonic, w) })
 		n.idle = n.Member.Idle()
-		n.refreshVoters()
+		n.drain(out)
+	} else if n.Member.ReplicationDue() <= n.clock.monotonic {
+		n.runMember(out, func(*paxos.Output) {})
 		n.drain(out)
 	}
 	if left, any := n.Acceptor.UntilDeadline(now); any && left == 0 {
@@ -79,7 +81,7 @@ func (n *Node) Tick(now int64, out *paxos.Output) {
 
 // Next returns the number of milliseconds until Tick has work.
 func (n *Node) Next() int64 {
-	at := n.lastMemberTick + n.memberTickInterval()
+	at := min(n.lastMemberTick+n.memberTickInterval(), n.Member.ReplicationDue())
 	if len(n.timers) > 0 {
 		at = min(at, n.timers[0].at)
 	}

@@ -46,7 +46,7 @@ func (v View) Relays() *membership.Relays { return v.node.Member.Relays() }
 // Missing returns the members whose absence prevents a quorum.
 func (v View) Missing() []string { return v.node.Member.Missing() }
 
-// Unmerged returns the members that may not vote yet.
+// Unmerged returns the members that have not merged, or do not vote because of their standing.
 func (v View) Unmerged() []paxos.NodeID { return v.node.Member.Unmerged() }
 
 // Foreign returns the other clusters that this node has encountered.

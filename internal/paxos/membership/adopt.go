@@ -60,8 +60,7 @@ func (m *Member) Foreign() []paxos.ClusterID {
 	return ids
 }
 
-// adopt switches to a chosen configuration. A node that gains or loses a seat discards its records.
-// The survivors of a re-bootstrap keep theirs, because no other member has any.
+// adopt switches to a chosen configuration.
 func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	if c.Cluster == m.cfg.Cluster && c.Cluster != 0 && c.Epoch <= m.cfg.Epoch {
 		paxos.Violated(paxos.EpochRises, "cluster %s, from %d to %d", c.Cluster, m.cfg.Epoch, c.Epoch)
@@ -69,20 +68,14 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	before, was := m.cfg.Seat(m.self)
 	seat, is := c.Seat(m.self)
 	same := was && is && before.Since == seat.Since && m.cfg.Cluster == c.Cluster
-	survivor := c.Cluster != m.cfg.Cluster && slices.Contains(c.Reset.Sources, m.self)
-	switch {
-	case survivor:
-		m.acceptor.DemoteVotes(out) // votes of the former cluster are copies in this one
-	case !same:
-		m.acceptor.Wipe(out)
-	}
 	if !same {
-		m.done = 0
-		m.leaveSeat()
+		m.changeSeat(c, out)
 	}
+	m.replication.restart()
 	newCluster := c.Cluster != m.cfg.Cluster
 	if newCluster {
 		m.bootstrap, m.recoveryBarred, m.former = paxos.ConfigAcceptor{}, 0, m.cfg
+		m.replication.caughtUp = 0
 	}
 	cfg := c.Clone()
 	m.noteConfigChange(m.cfg, &cfg, out)
@@ -97,4 +90,7 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	m.startMerge(out)
 	out.Adopted = m.cfg
 	m.announce(newCluster, out)
+	if newCluster {
+		m.sendHoldings(m.names, out)
+	}
 }

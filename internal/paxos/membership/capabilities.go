@@ -143,6 +143,8 @@ func (m *Member) SetCapabilities(name string, incarnation uint64, names []paxos.
 		m.progress.marks = slices.DeleteFunc(m.progress.marks, isMarkOf(name))
 		m.progress.version++
 	}
+	m.sendHoldings([]string{name}, out)
+	m.onPeerChanged(p)
 	m.sendMarks(p, !p.exchange.received, out)
 	m.decideStanding(out)
 }

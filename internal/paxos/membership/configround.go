@@ -35,6 +35,7 @@ func (m *Member) Tick(now int64, out *paxos.Output) {
 	m.checkResize(out)
 	m.checkArrival(now)
 	m.tickLeave(out)
+	m.releaseRetained(out)
 	s, ok := m.want()
 	if !ok {
 		clear(m.wantedSince)
@@ -240,11 +241,14 @@ func (m *Member) configAfter(now int64, s step, r *configRound) paxos.Config {
 	case stepBootstrap:
 		return paxos.NewConfig(m.clusterID(now), m.size, initialMembers(r))
 	case stepAdd:
+		if m.roleOf(s.new) == paxos.Standby { // a merge lets it keep its copy
+			return m.cfg.Replace(paxos.NodeID{}, s.new)
+		}
 		return m.cfg.Add(s.new)
 	case stepGrow:
-		return m.cfg.Grow()
+		return m.onlineIfSupported(m.cfg.Grow())
 	case stepShrink:
-		return m.cfg.Shrink(s.old)
+		return m.onlineIfSupported(m.cfg.Shrink(s.old))
 	case stepRecover:
 		return m.cfg.Recover(s.kept, s.others, m.recoverySources(s.kept))
 	case stepRebootstrap:

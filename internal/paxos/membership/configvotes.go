@@ -27,8 +27,7 @@ func (m *Member) configAcceptorFor(env paxos.Envelope, recovery bool, former pax
 // spare without a quorum, or if it has itself determined that the cluster can never reach a quorum
 // again.
 func (m *Member) mayLeave() bool {
-	kept, _, missing := m.classifySeats()
-	return !m.cfg.Has(m.self) && !m.Quorum() || len(missing) == 0 && m.quorumLostPermanently(kept)
+	return !m.cfg.Has(m.self) && !m.Quorum() || m.needsRecovery() && !m.awaitsFormerMember()
 }
 
 // onConfigPrepare handles phase 1a. The promise also lists this node's connections, which the

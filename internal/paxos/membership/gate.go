@@ -17,6 +17,9 @@ func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	case paxos.LeaveReply:
 		m.onLeaveReply(env.From, b)
 		return
+	case paxos.Holdings:
+		m.onHoldings(env, b)
+		return
 	}
 	if !m.Admits(&env, out) {
 		return
@@ -38,6 +41,12 @@ func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 		m.onMergeRequest(env.From, b, out)
 	case paxos.MergeState:
 		m.onMergeState(env.From, b, out)
+	case paxos.SummaryRequest, paxos.DifferenceRequest, paxos.Fetch:
+		m.onPassRequest(env.From, b, out)
+	case paxos.Summary, paxos.Difference, paxos.Fetched:
+		if pass := m.replication.pass; pass != nil {
+			pass.OnReply(env.From, b)
+		}
 	}
 }
 

@@ -53,7 +53,7 @@ func (m *Member) wantGrowFromOne() (step, bool) {
 		return step{}, false
 	}
 	unready := func(n paxos.NodeID) bool {
-		return n != m.self && (!m.inSameEpoch(n) || m.Supports(n.Name, paxos.CapGrow) != paxos.IsSupported)
+		return n != m.self && (!m.inSameEpoch(n) || !m.cfg.Has(n) && m.awaitsRole(n) || m.Supports(n.Name, paxos.CapGrow) != paxos.IsSupported)
 	}
 	sole, spares := m.cfg.Seats[0].Node, slices.DeleteFunc(m.spares(), unready)
 	s := step{name: fmt.Sprint("grow from one ", m.cfg.Epoch), kind: stepGrowFromOne, others: spares}
@@ -80,7 +80,7 @@ func (m *Member) chooseNewMembers(r *configRound, out *paxos.Output) *paxos.Conf
 			m.cfg.Seats[0].Node.Name, list(paxos.Names(unconnected)), mergeRequired), out)
 		return nil
 	}
-	c := m.cfg.GrowFromOne(connected[:seats])
+	c := m.onlineIfSupported(m.cfg.GrowFromOne(connected[:seats]))
 	return &c
 }
 
@@ -94,13 +94,19 @@ func (m *Member) awaitsNewMembers() bool {
 // Confirms reports whether this member replies to the requests of holders' nodes. After a resize it
 // does so during its merge, which may outlast every earlier confirmation.
 func (m *Member) Confirms() bool {
-	if m.Voting() {
+	if m.IsEstablished() {
 		return true
 	}
 	if m.merge == nil || m.suspended(m.self) {
 		return false
 	}
 	return m.cfg.GrewFromOne() && !m.AwaitsFirstMember() || m.formerQuorumHasResized()
+}
+
+// IsEstablished reports whether this member votes, and the epochs before its merge epoch can choose
+// nothing more. A quorum of an online resize intersects their quorums, so a later epoch proves that.
+func (m *Member) IsEstablished() bool {
+	return m.Voting() && (m.merge == nil || m.cfg.Reset.Epoch < m.cfg.Epoch || m.formerQuorumHasResized())
 }
 
 // formerQuorumHasResized reports whether this epoch has only added or removed a seat, and a quorum

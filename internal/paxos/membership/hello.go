@@ -45,7 +45,7 @@ func (m *Member) resendHellos(out *paxos.Output) {
 	noQuorum := m.cfg.Epoch > 0 && !m.Quorum()
 	for i, name := range m.names {
 		p := m.peers[name]
-		due := (m.awaitsHello(p) || m.needsLinks(name)) && (p.unanswered < maxFastHellos || m.helloResends%slowHelloFactor == 0)
+		due := (m.awaitsHello(p) || m.awaitsHoldings(p.id) || m.needsLinks(name)) && (p.unanswered < maxFastHellos || m.helloResends%slowHelloFactor == 0)
 		if p.connected && (due || noQuorum && i == m.helloResends%len(m.names)) {
 			p.unanswered++
 			m.send(paxos.NodeID{Name: name}, m.greeting(true), out)
@@ -72,5 +72,5 @@ func (m *Member) awaitsHello(p *peer) bool {
 	c := &p.hello.Config
 	return p.id.IsZero() || c.Cluster != m.cfg.Cluster ||
 		c.Epoch != m.cfg.Epoch && (m.cfg.Has(m.self) || m.cfg.Has(p.id)) ||
-		m.cfg.Has(p.id) && !m.mayVote(p.id) || len(p.hello.Refused) > 0
+		m.cfg.Has(p.id) && !m.isMerged(p.id) || len(p.hello.Refused) > 0
 }

@@ -68,7 +68,7 @@ func (m *Member) onLeave(from paxos.NodeID, q paxos.Leave, out *paxos.Output) {
 	if p == nil || p.hello.Incarnation != q.Incarnation {
 		return
 	}
-	suitable := m.cfg.Has(m.self) || m.persistent || !q.Persistent
+	suitable := m.cfg.Has(m.self) || m.role != paxos.Seatless && (m.persistent || !q.Persistent)
 	stays := m.departure == paxos.Staying && suitable
 	p.leave.leaving, p.leave.promised = true, p.leave.promised || stays
 	m.send(from, paxos.LeaveReply{Leaver: q.Incarnation, Incarnation: m.incarnation.Incarnation, Stays: stays}, out)
@@ -150,7 +150,7 @@ func (m *Member) wantHandover() (step, bool) {
 	}
 	up := m.Up()
 	spare, found := m.stayingSpare()
-	if !found || slices.ContainsFunc(up, func(n paxos.NodeID) bool { return !m.votes(n) }) {
+	if !found || slices.ContainsFunc(up, func(n paxos.NodeID) bool { return !m.votes(n) || !m.isMerged(n) }) {
 		return step{}, false
 	}
 	s := step{kind: stepHandover, old: m.self, new: spare, delay: m.timing.Settle}

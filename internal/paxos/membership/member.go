@@ -31,21 +31,27 @@ type Member struct {
 	// former is the last configuration of the cluster that this node has left. It is sent to nodes
 	// that have an older one, in which they may still be members.
 	former *paxos.Config
-	// seat caches whether this node is a member of the configuration of, and its merge epoch there.
+	// seat caches whether this node is a member of the configuration of, its merge epoch there, and
+	// whether it votes during that merge.
 	seat struct {
 		of         *paxos.Config
 		taken      bool
 		mergeEpoch paxos.Epoch
+		keepsVote  bool
 	}
-	// done is the highest epoch of this cluster for which this node has completed its merge.
+	// done is MemberState.Done.
 	done paxos.Epoch
+	// inherited is set while a member that has not merged has records from before it took its seat.
+	inherited bool
 	// next and bootstrap are this node's acceptors in two Paxos instances: the one that decides the
 	// successor of cfg, and the one that bootstraps a cluster.
 	next, bootstrap paxos.ConfigAcceptor
 	// reserved is MemberState.Reserved.
-	reserved uint64
-	merge    *merge
-	saved    savedCapabilities
+	reserved    uint64
+	merge       *merge
+	saved       savedCapabilities
+	role        paxos.Role
+	replication replication
 
 	peers map[string]*peer
 	// names are the keys of peers, sorted.
@@ -106,6 +112,9 @@ type peer struct {
 	lastCapabilitiesOf paxos.NodeID
 	exchange           exchange
 	leave              peerLeave
+	// holdings are those that it announced last, as a node of holdingsCluster.
+	holdings        paxos.Holdings
+	holdingsCluster paxos.ClusterID
 }
 
 // NewMember returns an uninitialized member. seed must be random, because it determines the IDs of
@@ -129,30 +138,39 @@ func (m *Member) Size() int {
 	return m.size
 }
 
-// Voting reports whether this node has merged and has passed the check of its data directory.
-func (m *Member) Voting() bool { return m.hasMerged() && m.check.standing == paxos.Current }
+// Voting reports whether this node has merged or keeps its vote meanwhile, and has passed the check
+// of its data directory.
+func (m *Member) Voting() bool {
+	return (m.HasMerged() || m.seat.keepsVote) && m.check.standing == paxos.Current
+}
 
-// hasMerged reports whether this node has a seat and does not have to merge.
-func (m *Member) hasMerged() bool {
+// HasMerged reports whether this node has a seat and does not have to merge.
+func (m *Member) HasMerged() bool {
 	if s := &m.seat; s.of != m.cfg { // cached, because every message calls this
 		s.of, s.taken, s.mergeEpoch = m.cfg, m.cfg.Has(m.self), m.cfg.MergeEpoch(m.self)
+		s.keepsVote = m.cfg.KeepsVote(m.self)
 	}
 	return m.seat.taken && m.seat.mergeEpoch <= m.done
 }
 
-// mayVote reports whether n is a member that is known to need no merge. Once true, it stays true
+// isMerged reports whether n is a member that is known to need no merge. Once true, it stays true
 // for the epoch.
-func (m *Member) mayVote(n paxos.NodeID) bool {
+func (m *Member) isMerged(n paxos.NodeID) bool {
+	return m.cfg.Has(n) && m.cfg.MergeEpoch(n) <= m.doneOf(n)
+}
+
+// mayVote reports whether n is a member that has merged, or keeps its vote meanwhile.
+func (m *Member) mayVote(n paxos.NodeID) bool { return m.isMerged(n) || m.cfg.KeepsVote(n) }
+
+// doneOf returns the last known MemberState.Done of a node in this cluster, or 0.
+func (m *Member) doneOf(n paxos.NodeID) paxos.Epoch {
 	if n == m.self {
-		return m.hasMerged()
+		return m.done
 	}
-	if !m.cfg.Has(n) {
-		return false
+	if p := m.peers[n.Name]; p != nil && p.id == n && p.hello.Config.Cluster == m.cfg.Cluster {
+		return p.hello.Done
 	}
-	mergeEpoch := m.cfg.MergeEpoch(n)
-	p := m.peers[n.Name]
-	known := p != nil && p.id == n && p.hello.Config.Cluster == m.cfg.Cluster
-	return mergeEpoch == 0 || known && mergeEpoch <= p.hello.Done
+	return 0
 }
 
 // Connected reports whether the node with exactly this member ID is connected. This node counts as
@@ -254,6 +272,7 @@ func (m *Member) PeerDown(name string, out *paxos.Output) {
 	if p := m.peers[name]; p != nil {
 		p.connected, p.links = false, nil
 		p.capabilities, p.exchange = capabilities{}, exchange{}
+		m.onPeerChanged(p)
 		m.prunePeers(name)
 		m.reroute()
 		m.broadcastLinks(out)
@@ -282,7 +301,7 @@ func (m *Member) OnHello(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bo
 		return false
 	}
 	newIncarnation := p.id != from || p.hello.Incarnation != h.Incarnation
-	if p.id == from && h.Config.Cluster == p.hello.Config.Cluster && h.Done < p.hello.Done {
+	if p.id == from && h.Config.Cluster == p.hello.Config.Cluster && h.Done < p.hello.Done && m.cfg.Has(from) {
 		h.Done = p.hello.Done // a reordered Hello must not undo a completed merge
 	}
 	if newIncarnation {
@@ -292,6 +311,9 @@ func (m *Member) OnHello(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bo
 		m.noteNewName()
 	} else if p.hello.Incarnation != h.Incarnation {
 		p.leave = peerLeave{}
+	}
+	if pass := m.replication.pass; pass != nil && h.Config.Epoch == m.cfg.Epoch && !m.inSameEpoch(from) {
+		pass.OnAdoptedBy(from, out)
 	}
 	p.id, p.hello, p.unanswered = from, h, 0
 	m.adoptIfNewer(from, &h.Config, out)
@@ -304,6 +326,7 @@ func (m *Member) OnHello(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bo
 	older := h.Config.Cluster == m.cfg.Cluster && h.Config.Epoch < m.cfg.Epoch
 	if h.Reply || newIncarnation || older {
 		m.send(from, m.greeting(false), out)
+		m.sendHoldings([]string{from.Name}, out)
 		if m.sentLinks != nil {
 			m.SendLinks(from, out)
 		}

@@ -1,6 +1,10 @@
 package membership
 
-import "github.com/paxoskv/paxoskv/internal/paxos"
+import (
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
 
 // PeerView is the status of a peer, for reports.
 type PeerView struct {
@@ -22,17 +26,24 @@ func (m *Member) Peers() []PeerView {
 	return views
 }
 
-// Merging returns the number of hash slots merged so far and the total, summed over the required
-// sources. Both are 0 if no merge is running.
+// Merging returns the number of hash slots merged so far and the total. A full merge sums them over
+// the sources that it needs. Both are 0 if no merge is running.
 func (m *Member) Merging() (read, slots int) {
-	if m.merge == nil {
+	switch {
+	case m.merge == nil:
 		return 0, 0
+	case m.replication.pass != nil:
+		return paxos.Slots - m.replication.pass.Remaining(), paxos.Slots
 	}
+	var progress []int
 	for _, s := range m.merge.sources {
-		read += s.progress()
+		progress = append(progress, s.progress())
 	}
-	slots = m.merge.need * paxos.Slots
-	return min(read, slots), slots
+	slices.Sort(progress)
+	for _, n := range progress[max(len(progress)-m.merge.need, 0):] {
+		read += n
+	}
+	return read, m.merge.need * paxos.Slots
 }
 
 // Unmerged returns the members that are not known to have merged, or whose standing keeps them from
@@ -40,7 +51,7 @@ func (m *Member) Merging() (read, slots int) {
 func (m *Member) Unmerged() []paxos.NodeID {
 	var ns []paxos.NodeID
 	for _, s := range m.cfg.Seats {
-		if !m.mayVote(s.Node) || m.suspended(s.Node) {
+		if !m.isMerged(s.Node) || m.suspended(s.Node) {
 			ns = append(ns, s.Node)
 		}
 	}

@@ -73,8 +73,11 @@ func (m *Member) runningAs(name string) (paxos.NodeID, bool) {
 func (m *Member) quorumLostPermanently(kept []paxos.NodeID) bool {
 	voters, sources := m.countMerged(kept)
 	need := m.cfg.Quorum()
-	merges := voters >= m.minIntersecting()
-	if m.cfg.Reset.Epoch == m.cfg.Epoch {
+	merges := voters >= m.cfg.MinIntersecting()
+	switch {
+	case m.cfg.Reset.IsOnline():
+		voters, merges = len(kept), m.coversChosen(kept)
+	case m.cfg.Reset.Epoch == m.cfg.Epoch:
 		merges = sources >= m.cfg.Reset.Need // only the sources count, whether they vote or not
 	}
 	if merges {
@@ -93,10 +96,10 @@ func (m *Member) quorumLostPermanently(kept []paxos.NodeID) bool {
 // reset.
 func (m *Member) countMerged(kept []paxos.NodeID) (voters, sources int) {
 	for _, n := range kept {
-		if m.mayVote(n) {
+		if m.isMerged(n) {
 			voters++
 		}
-		if slices.Contains(m.cfg.Reset.Sources, n) {
+		if m.cfg.IsResetSource(n) {
 			sources++
 		}
 	}
@@ -109,11 +112,13 @@ func (m *Member) countMerged(kept []paxos.NodeID) (voters, sources int) {
 // needed as for a merge.
 func (m *Member) coversChosen(kept []paxos.NodeID) bool {
 	voters, sources := m.countMerged(kept)
-	return len(kept) >= m.minIntersecting() && (voters > 0 || sources >= m.cfg.Reset.Need)
+	coversReset := voters > 0 || sources >= m.cfg.Reset.Need
+	if m.cfg.Reset.IsOnline() { // a member may have filled a vacant seat before any other has merged
+		hasMerged := func(n paxos.NodeID) bool { return m.isMerged(n) && m.cfg.MergeEpoch(n) != 0 }
+		coversReset = slices.ContainsFunc(kept, hasMerged) || sources >= m.cfg.Reset.MinIntersecting()
+	}
+	return len(kept) >= m.cfg.MinIntersecting() && coversReset
 }
-
-// minIntersecting returns the smallest number of members that intersects every quorum.
-func (m *Member) minIntersecting() int { return len(m.cfg.Seats) - m.cfg.Quorum() + 1 }
 
 // recoverySources returns how many survivors every member has to merge in a recovery: enough to
 // intersect every quorum, or all of them if some have not merged themselves.
@@ -121,7 +126,14 @@ func (m *Member) recoverySources(kept []paxos.NodeID) int {
 	if voters, _ := m.countMerged(kept); voters < len(kept) {
 		return len(kept)
 	}
-	return m.minIntersecting()
+	return m.cfg.MinIntersecting()
+}
+
+// needsRecovery reports whether a node runs for every seat, and the members can never again form a
+// quorum by themselves.
+func (m *Member) needsRecovery() bool {
+	kept, _, missing := m.classifySeats()
+	return len(missing) == 0 && m.quorumLostPermanently(kept)
 }
 
 // wantRecovery returns a recovery or re-bootstrap step if the quorum is permanently lost and no
@@ -130,7 +142,7 @@ func (m *Member) recoverySources(kept []paxos.NodeID) int {
 func (m *Member) wantRecovery() (step, bool) {
 	kept, others, missing := m.classifySeats()
 	mine := m.cfg.Has(m.self) || len(kept) == 0 && slices.Contains(others, m.self)
-	if !mine || len(missing) > 0 || len(others) == 0 || !m.quorumLostPermanently(kept) {
+	if !mine || len(missing) > 0 || len(others) == 0 || !m.quorumLostPermanently(kept) || m.awaitsFormerMember() {
 		return step{}, false
 	}
 	s := step{kept: kept, others: others, delay: m.timing.Recover}

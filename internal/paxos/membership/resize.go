@@ -92,7 +92,7 @@ func (m *Member) Target() int {
 }
 
 // checkResize finishes a resize that is complete or cannot continue. It is complete when a quorum
-// has merged and votes at the target size.
+// votes at the target size.
 func (m *Member) checkResize(out *paxos.Output) {
 	r := &m.resize
 	if r.target == 0 {
@@ -254,6 +254,16 @@ func areDisconnected(names []string) string {
 
 func list(names []string) string { return strings.Join(names, ", ") }
 
+// onlineIfSupported makes a step of a resize online, unless an older node runs in the cluster. That
+// node would see no quorum until the members have merged, which they do faster without requests.
+func (m *Member) onlineIfSupported(next paxos.Config) paxos.Config {
+	older, _ := m.Lacking(paxos.CapRepair)
+	if older != "" || !slices.ContainsFunc(m.Nodes()[1:], m.canRepair) {
+		return next
+	}
+	return m.cfg.Online(next)
+}
+
 // wantGrow returns a grow step during a resize to a larger size, once all members have merged and a
 // quorum of the next size is connected.
 func (m *Member) wantGrow() (step, bool) {
@@ -268,7 +278,7 @@ func (m *Member) wantShrink() (step, bool) {
 		return step{}, false
 	}
 	leaver, ok := m.memberToRemove()
-	return step{name: fmt.Sprint("shrink ", m.cfg.Epoch), kind: stepShrink, old: leaver}, ok
+	return step{name: fmt.Sprint("shrink ", m.cfg.Epoch), kind: stepShrink, old: leaver}, ok && (leaver.IsZero() || m.mayRemove(leaver))
 }
 
 // memberToRemove returns the member that a shrink removes, or zero if a seat is vacant. It reports

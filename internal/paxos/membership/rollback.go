@@ -88,7 +88,7 @@ func (m *Member) decideStanding(out *paxos.Output) {
 	case !m.cfg.Has(m.self):
 	case m.check.standing == paxos.Checking && m.countOthers(m.hasReported) == len(m.cfg.Seats)-1:
 		m.passCheck(out)
-	case m.check.standing == paxos.RolledBack && m.countOthers(m.isIntact) >= m.minIntersecting():
+	case m.check.standing == paxos.RolledBack && m.countOthers(m.isIntact) >= m.cfg.MinIntersecting():
 		m.rejoin(out)
 	}
 }
@@ -158,7 +158,8 @@ func (m *Member) rejoin(out *paxos.Output) {
 	self := paxos.NodeID{Name: m.self.Name, Incarnation: m.incarnation.Incarnation + 1}
 	m.self, m.incarnation, m.seat.of = self, self, nil
 	m.done, m.next, m.bootstrap, m.merge, m.round = 0, paxos.ConfigAcceptor{}, paxos.ConfigAcceptor{}, nil, nil
-	m.check.standing = paxos.Current
+	m.check.standing, m.inherited = paxos.Current, false
+	m.replication = replication{totals: m.replication.totals}
 	m.acceptor.Rejoin(self, out)
 	m.persist(out)
 	m.adoptMarks(false, m.cfg.Epoch)
@@ -167,8 +168,8 @@ func (m *Member) rejoin(out *paxos.Output) {
 	m.sendHello(m.names, out)
 }
 
-// leaveSeat handles the loss of the seat, which has discarded the state. The next seat may be one
-// that the lost writes belong to, so a member that was rolled back checks again.
+// leaveSeat handles the loss of the seat. A member that was rolled back has discarded its state, but
+// its next seat may be one that the lost writes belong to, so it checks again.
 func (m *Member) leaveSeat() {
 	if m.check.standing == paxos.RolledBack {
 		m.check.standing = paxos.Checking

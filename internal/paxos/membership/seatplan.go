@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -60,18 +61,18 @@ func (m *Member) want() (step, bool) {
 	return step{}, false
 }
 
-// seatCandidates returns the connected non-members that could become members, in order.
+// seatCandidates returns the connected non-members that could become members, standbys first.
 func (m *Member) seatCandidates() []paxos.NodeID {
 	var w []paxos.NodeID
 	for _, n := range m.Nodes() {
-		if m.cfg.Has(n) || m.isLeaving(n) {
+		if m.cfg.Has(n) || m.isLeaving(n) || m.roleOf(n) == paxos.Seatless {
 			continue
 		}
 		if n == m.self || m.compatibleCluster(m.peers[n.Name].hello.Config.Cluster) {
 			w = append(w, n)
 		}
 	}
-	slices.SortFunc(w, paxos.NodeID.Compare)
+	slices.SortFunc(w, func(a, b paxos.NodeID) int { return cmp.Or(m.seatRank(a)-m.seatRank(b), a.Compare(b)) })
 	return w
 }
 
@@ -85,7 +86,7 @@ func (m *Member) compatibleCluster(c paxos.ClusterID) bool { return c == 0 || c 
 func (m *Member) replacementFor(old paxos.NodeID) (paxos.NodeID, bool) {
 	for _, n := range m.seatCandidates() {
 		other := func(s paxos.Seat) bool { return s.Node.Name == n.Name && s.Node != old }
-		if !slices.ContainsFunc(m.cfg.Seats, other) {
+		if !slices.ContainsFunc(m.cfg.Seats, other) && !m.awaitsRole(n) {
 			return n, true
 		}
 	}
@@ -119,7 +120,7 @@ func (m *Member) wantDisconnected() (step, bool) {
 		if m.present(s.Node) {
 			continue
 		}
-		if n, ok := m.replacementFor(s.Node); ok {
+		if n, ok := m.replacementFor(s.Node); ok && m.mayRemove(s.Node) {
 			return step{name: "disconnected " + s.Node.String(), kind: stepDisconnected, old: s.Node, new: n,
 				delay: m.timing.Replace}, true
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
-// merge is a running state transfer, which a member completes before it votes. A new epoch restarts
-// it.
+// merge is a running state transfer. A new epoch restarts it. A pass usually completes it: see
+// replication.go. This file has the full merge, for sources that lack paxos.CapRepair.
 type merge struct {
 	// need is the number of other members whose state must be read completely.
 	need    int
@@ -42,10 +42,12 @@ type stream struct {
 
 // startMerge starts the merge that this node needs in the adopted epoch, if any.
 //
-// In the epoch of a reset it merges Need of the Sources, counting itself. They need not be voters,
-// because their state is from before the reset. After replacing a member, or if a later epoch has
-// superseded the reset, it merges |members| - Q + 1 other voting members of the current
-// configuration. In both cases the sources intersect every quorum.
+// After an online resize it merges enough of the former members to intersect their quorums.
+//
+// In the epoch of another reset it merges Need of the Sources, counting itself. They need not be
+// voters, because their state is from before the reset. After replacing a member, or if a later
+// epoch has superseded the reset, it merges |members| - Q + 1 other members that have merged. In all
+// cases the sources intersect every quorum.
 func (m *Member) startMerge(out *paxos.Output) {
 	mergeEpoch := m.cfg.MergeEpoch(m.self)
 	if mergeEpoch <= m.done {
@@ -53,12 +55,16 @@ func (m *Member) startMerge(out *paxos.Output) {
 	}
 	g := &merge{sightings: acceptor.Sightings{}}
 	sources := m.cfg.Reset.Sources
-	if mergeEpoch == m.cfg.Epoch && mergeEpoch == m.cfg.Reset.Epoch {
+	switch {
+	case m.cfg.KeepsVote(m.self):
+		sources = slices.DeleteFunc(m.cfg.Members(), func(n paxos.NodeID) bool { return !m.cfg.IsResetSource(n) })
+		g.need = m.cfg.Reset.MinIntersecting() - 1
+	case mergeEpoch == m.cfg.Epoch && mergeEpoch == m.cfg.Reset.Epoch:
 		g.need = m.cfg.Reset.Need
 		if slices.Contains(sources, m.self) {
 			g.need--
 		}
-	} else {
+	default:
 		sources = m.cfg.Members()
 		g.need = len(m.cfg.Seats) - m.cfg.Quorum() + 1
 		g.voters = true
@@ -109,7 +115,7 @@ func (m *Member) activeSources() []*source {
 		switch {
 		case s.done():
 			left--
-		case m.Connected(s.node) && m.inSameEpoch(s.node) && (!g.voters || m.mayVote(s.node)):
+		case m.Connected(s.node) && m.inSameEpoch(s.node) && (!g.voters || m.isMerged(s.node)):
 			open = append(open, s)
 		}
 	}
@@ -125,9 +131,20 @@ func (m *Member) inSameEpoch(n paxos.NodeID) bool {
 	return c.Cluster == m.cfg.Cluster && c.Epoch == m.cfg.Epoch
 }
 
+// mergesFully reports whether the merge has to read the whole state of its sources.
+func (m *Member) mergesFully() bool { return m.replication.pass == nil && !m.repairs() }
+
 // requestChunks requests the next chunk of each idle stream, and repeats requests that have timed
 // out. The timeout grows exponentially, because the connection may be slow. now is 0 outside Tick.
 func (m *Member) requestChunks(now int64, out *paxos.Output) {
+	if !m.mergesFully() {
+		return
+	}
+	if m.inherited { // a full merge would keep the keys that were deleted
+		m.inherited = false
+		m.acceptor.Wipe(out)
+		m.persist(out)
+	}
 	for _, s := range m.activeSources() {
 		timeout, again := m.timing.Round<<min(s.tries, 3), false
 		for i := range s.streams {
@@ -160,13 +177,13 @@ func (m *Member) onMergeRequest(from paxos.NodeID, q paxos.MergeRequest, out *pa
 		return
 	}
 	states, next := m.acceptor.Chunk(q.From, q.Until, m.timing.ChunkBytes)
-	m.send(from, paxos.MergeState{From: q.From, Next: next, Voting: m.Voting(), States: states}, out)
+	m.send(from, paxos.MergeState{From: q.From, Next: next, Voting: m.HasMerged(), States: states}, out)
 }
 
 // onMergeState merges a chunk from a source, and requests the next one.
 func (m *Member) onMergeState(from paxos.NodeID, p paxos.MergeState, out *paxos.Output) {
 	g := m.merge
-	if g == nil {
+	if g == nil || m.inherited || !m.mergesFully() {
 		return
 	}
 	s, l := g.streamOf(from, p)
@@ -179,6 +196,8 @@ func (m *Member) onMergeState(from paxos.NodeID, p paxos.MergeState, out *paxos.
 	for _, st := range p.States {
 		m.acceptor.Merge(m.cfg.Epoch, st, out)
 		m.acceptor.MergeProvisional(m.cfg.Epoch, st, g.sightings, out)
+		m.replication.totals.Entries += uint64(len(st.Records))
+		m.replication.totals.Bytes += uint64(st.Weight())
 	}
 	s.tries = 0
 	l.next = p.Next
@@ -214,10 +233,15 @@ func (m *Member) endMerge(out *paxos.Output) bool {
 	if read < m.merge.need {
 		return false
 	}
-	m.done = m.cfg.MergeEpoch(m.self)
+	m.completeMerge(out)
+	return true
+}
+
+// completeMerge records and announces that this member has merged.
+func (m *Member) completeMerge(out *paxos.Output) {
+	m.done, m.inherited, m.replication.hasData = m.cfg.MergeEpoch(m.self), false, true
 	m.reserved = max(m.reserved, m.acceptor.Reservation())
 	m.merge = nil
 	m.persist(out)
 	m.sendHello(m.names, out)
-	return true
 }

@@ -42,7 +42,7 @@ func (m *Member) checkArrival(now int64) {
 	if a.done {
 		return
 	}
-	complete := m.cfg.Epoch > 0 && len(m.cfg.Seats) == m.cfg.Size && len(m.Unavailable()) == 0
+	complete := m.cfg.Epoch > 0 && (len(m.cfg.Seats) == m.cfg.Size || m.role == paxos.Seatless) && len(m.Unavailable()) == 0
 	if complete && !a.complete {
 		a.since = now
 	}
@@ -88,10 +88,10 @@ func (m *Member) noteNewName() {
 func (m *Member) wantSuccession() (step, bool) {
 	for _, s := range m.cfg.Seats {
 		old := s.Node
-		if !m.hasPromised(old) || !m.peers[old.Name].leave.succeeded || m.present(old) {
+		if !m.hasPromised(old) || !m.peers[old.Name].leave.succeeded || m.present(old) || !m.mayRemove(old) {
 			continue
 		}
-		if m.departure == paxos.Staying && !containsName(m.cfg.Members(), m.self.Name) {
+		if m.departure == paxos.Staying && m.role != paxos.Seatless && !containsName(m.cfg.Members(), m.self.Name) {
 			return step{name: "succeed " + old.String(), kind: stepDisconnected, old: old, new: m.self, proposers: m.seatCandidates()}, true
 		}
 	}

@@ -252,7 +252,7 @@ func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 	}
 	if r.Kind == paxos.Found && len(r.Entry.Ties) == 0 {
 		p.serve(o.req.Key, r.Entry, out) // before startFirst, because these need no round
-	} else if r.Kind == paxos.Found && !r.Replaced && o.req.Swaps() && !p.isUnsettled(o.req.Key) {
+	} else if r.Kind == paxos.Found && !r.Replaced && o.req.Swaps() && !p.IsUnsettled(o.req.Key) {
 		p.failOutdated(o, r.Entry, out)
 	}
 	p.startFirst(o.req.Key, out)

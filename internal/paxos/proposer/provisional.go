@@ -87,7 +87,7 @@ func (o *op) awaitsCommit() (awaits bool) {
 // settles all ballots so far, so that the round always has a phase 2, which removes that vote.
 func (p *Proposer) SettleUncommitted(keys []paxos.Key, out *paxos.Output) {
 	for _, key := range keys {
-		if !p.isUnsettled(key) && !p.lacksQuorum() {
+		if !p.IsUnsettled(key) && !p.lacksQuorum() {
 			p.settle(key, paxos.Ballot{Counter: p.counter.Highest()}, out)
 		}
 	}

@@ -159,10 +159,10 @@ func (p *Proposer) collect(o *op, out *paxos.Output) {
 }
 
 // collecting evaluates the replies of all members to a collect's query. collectable means that each
-// member has voted for the tombstone at ballot at and promised nothing higher, or has already
-// collected it. finish means that a round is needed first: a member has a higher promise, the
-// ballots differ, or a put over the tombstone has not reached every member. The collect must run
-// that round, because no client may ever use the key again.
+// member has voted for the tombstone at ballot at and promised nothing higher. finish means that a
+// round is needed first: a member has a higher promise, the ballots differ, or a put over the
+// tombstone has not reached every member. The collect must run that round, because no client may
+// ever use the key again.
 func collecting(t *paxos.Tally[paxos.Answer]) (at paxos.Ballot, collectable, finish bool) {
 	var highest paxos.Vote
 	hasTombstone := false
@@ -181,8 +181,7 @@ func collecting(t *paxos.Tally[paxos.Answer]) (at paxos.Ballot, collectable, fin
 	same := true
 	t.Each(func(_ paxos.NodeID, a *paxos.Answer) {
 		holds := a.Vote.Own && a.Vote.Ballot == highest.Ballot
-		collected := !a.Record && !a.Floor.Less(highest.Ballot)
-		same = same && (holds && !highest.Ballot.Less(a.Promised) || collected)
+		same = same && holds && !highest.Ballot.Less(a.Promised)
 	})
 	return highest.Ballot, same, !same
 }

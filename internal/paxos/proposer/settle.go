@@ -76,6 +76,14 @@ func (p *Proposer) settle(key paxos.Key, upTo paxos.Ballot, out *paxos.Output) {
 	p.settleMore(out)
 }
 
+// SettleAbove gets an entry of each key chosen above its ballot, which updates every member.
+func (p *Proposer) SettleAbove(keys []paxos.Chosen, out *paxos.Output) {
+	for _, k := range keys {
+		p.counter.Observe(k.Ballot)
+		p.settle(k.Key, k.Ballot, out)
+	}
+}
+
 // settleMore starts queued Settle operations, up to maxSettling.
 func (p *Proposer) settleMore(out *paxos.Output) {
 	for s := &p.settlements; s.running < maxSettling && !s.queue.Empty(); {
@@ -99,12 +107,12 @@ func (p *Proposer) startSettle(key paxos.Key, out *paxos.Output) {
 
 // mustAwaitSettle reports whether o is a caller's operation on an unsettled key.
 func (p *Proposer) mustAwaitSettle(o *op) bool {
-	return o.id < backgroundOp && p.isUnsettled(o.req.Key)
+	return o.id < backgroundOp && p.IsUnsettled(o.req.Key)
 }
 
-// isUnsettled reports whether an operation of this node has ended whose change of a key may still
+// IsUnsettled reports whether an operation of this node has ended whose change of a key may still
 // take effect.
-func (p *Proposer) isUnsettled(key paxos.Key) bool {
+func (p *Proposer) IsUnsettled(key paxos.Key) bool {
 	_, unsettled := p.settlements.keys.Items[key]
 	return unsettled
 }

@@ -1,0 +1,37 @@
+package machine
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// SetRole sets the role of the node. Call it before any input.
+func (n *Node) SetRole(r paxos.Role) { n.Member.SetRole(r) }
+
+// runMember runs a step of the member, continues its pass, and refreshes the voters.
+func (n *Node) runMember(out *paxos.Output, f func(*paxos.Output)) {
+	var doubts []paxos.Chosen
+	n.runReplica(out, func(w *paxos.Output) {
+		f(w)
+		doubts = n.Member.Replicate(n.clock.monotonic, n.proposer.IsUnsettled, w)
+	})
+	if n.Member.Config().KeepsVote(n.Member.Self()) {
+		n.followMember() // the handover of suspicions must begin before the next vote
+	}
+	n.refreshVoters()
+	if len(doubts) > 0 {
+		n.runVolatile(out, func(w *paxos.Output) { n.proposer.SettleAbove(doubts, w) })
+	}
+}
+
+// Role returns the role of this node.
+func (v View) Role() paxos.Role { return v.node.Member.Role() }
+
+// HasData reports whether a standby may be ready. See membership.Member.HasData.
+func (v View) HasData() bool { return v.node.Member.HasData() }
+
+// Behind returns the number of hash slots that this member or standby has yet to compare or copy.
+func (v View) Behind() int { return v.node.Member.Behind() }
+
+// Copied returns the number and the approximate size of the entries that this node has copied.
+func (v View) Copied() (entries, bytes uint64) { return v.node.Member.Copied() }
+
+// Retains reports whether this node has no seat, but still has the records of its former one.
+func (v View) Retains() bool { return v.node.Member.Retains() }

@@ -1,0 +1,74 @@
+package transfer
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// requestEntries fetches the next entries from one source, and stores the proof of local ones. It
+// sends a request even without keys, because the exchange paces those writes.
+func (p *Pass) requestEntries(now int64, out *paxos.Output) {
+	q, source, bytes := paxos.Fetch{ID: p.nextID(), Room: 2 * p.pacing.room}, max(p.wanted[0].source, 0), 0
+	var requested, rest []wanted
+	for _, w := range p.wanted {
+		switch {
+		case bytes >= p.pacing.room, w.source != source && w.source != local:
+			rest = append(rest, w)
+			continue
+		case w.source != local:
+			requested, q.Keys = append(requested, w), append(q.Keys, w.key)
+		default:
+			if held := p.keys.Stored(w.key); held.Ballot == w.ballot {
+				p.store(&w, held, out)
+			}
+		}
+		bytes += w.weight
+	}
+	p.wanted, p.pacing.isFull = append(requested, rest...), bytes >= p.pacing.room
+	p.send(now, p.sources[source:source+1], q, p.timeoutFor(bytes), out)
+}
+
+// Fetches reports whether an entry of a key may be in flight to this node. The acceptor must then
+// keep its tombstone, or that entry could revive the key.
+func (p *Pass) Fetches(key paxos.Key) bool {
+	if p.request == nil {
+		return false
+	}
+	q, _ := p.request.body.(paxos.Fetch)
+	return slices.Contains(q.Keys, key)
+}
+
+// storeFetched stores the entries of a reply. The source may have changed since it listed them.
+func (p *Pass) storeFetched(now int64, from paxos.NodeID, reply paxos.Fetched, out *paxos.Output) {
+	p.pacing.observe(from, reply.Served)
+	for i, held := range reply.Held {
+		switch w := &p.wanted[i]; {
+		case !p.keys.Stored(w.key).Ballot.Less(w.ballot): // the node has voted meanwhile
+		case held.Entry == nil || held.Ballot.Less(w.ballot):
+			if p.Purpose == Merge {
+				p.outcome = Abandoned
+			}
+		case held.Ballot != w.ballot && p.Purpose == Repair:
+			p.doubt(now, *w)
+		default:
+			p.store(w, held, out)
+		}
+	}
+	p.wanted = p.wanted[len(reply.Held):]
+}
+
+// store stores an entry, as proven if it is the wanted one and the reports have proven that.
+func (p *Pass) store(w *wanted, held paxos.Held, out *paxos.Output) {
+	key := paxos.Key(strings.Clone(string(w.key))) // a listed key shares its memory with others
+	p.countWork(w)
+	if !w.isProven || held.Ballot != w.ballot {
+		p.keys.StoreCopy(p.Config.Epoch, key, held.Ballot, held.Entry, out)
+		return
+	}
+	if old := p.keys.Entry(key); old != nil && old.Rev != held.Entry.Rev { // stale reads may still return it
+		out.Learned = append(out.Learned, paxos.Learned{Cluster: p.Config.Cluster, Key: key, Entry: held.Entry, Found: true})
+	}
+	p.keys.StoreProven(key, held.Ballot, held.Entry, out)
+}
