@@ -22,6 +22,7 @@
 //     erasable. That covers all kinds of ties.
 //   - Some runs change the configuration (Run.Steps). Its Paxos instance is abstract: the next
 //     configuration is chosen once a quorum of voting members has adopted the current one.
+//   - Some of those have anti-entropy, standbys and online resizes (Run.Passes).
 //
 // The checks in rules.go are independent of the core. They test these invariants of
 // docs/protocol.md:

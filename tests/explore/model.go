@@ -94,6 +94,8 @@ const (
 	stAdopt
 	stMerge
 	stDrop
+	stPass
+	stFetched
 )
 
 type emitter = func(n *state, a action, violation string)

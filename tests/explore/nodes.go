@@ -16,7 +16,7 @@ type nodes struct {
 	real []*machine.Replica // one for each node, whose state is restored for each step
 	slot int
 
-	states   *interned[machine.ReplicaSnapshot]
+	states   *interned[nodeState]
 	configs  *interned[config]
 	promises *interned[paxos.Promise]
 	answers  *interned[paxos.Answer]
@@ -24,6 +24,15 @@ type nodes struct {
 
 	memo    map[uint64]stepped
 	counted map[[2]int]bool
+	begun   map[passInput]int
+	// fetches has the fetch to which each real replica was restored.
+	fetches [maxNodes]*fetch
+}
+
+// nodeState is the state of one node. fetch is nil unless an entry is in flight to its pass.
+type nodeState struct {
+	machine.ReplicaSnapshot
+	fetch *fetch
 }
 
 // config is a configuration with a bit set of its members and its quorum size.
@@ -40,9 +49,9 @@ type stepped struct {
 }
 
 func newNodes(r *Run) *nodes {
-	a := &nodes{run: r, slot: paxos.SlotOf(key), states: newInterned[machine.ReplicaSnapshot](), configs: newInterned[config](),
+	a := &nodes{run: r, slot: paxos.SlotOf(key), states: newInterned[nodeState](), configs: newInterned[config](),
 		promises: newInterned[paxos.Promise](), answers: newInterned[paxos.Answer](), entries: newInterned[*paxos.Entry](),
-		memo: make(map[uint64]stepped), counted: make(map[[2]int]bool)}
+		memo: make(map[uint64]stepped), counted: make(map[[2]int]bool), begun: make(map[passInput]int)}
 	n := 3
 	for _, s := range r.Steps {
 		if strings.ContainsAny(s, "ra") {
@@ -60,6 +69,9 @@ func newNodes(r *Run) *nodes {
 // ties.
 func (a *nodes) initial(i int, first *paxos.Config) int {
 	r := a.real[i]
+	if a.run.Passes != "" {
+		a.introduce(i)
+	}
 	for b := 1; b <= a.run.Ballots; b++ {
 		r.Acceptor.NodeUp(tieNode(b), 1)
 	}
@@ -80,8 +92,11 @@ func (a *nodes) config(c *paxos.Config) int {
 // intern returns the number of node i's state. The state includes the node's index only while it
 // merges, because the sources of a merge depend on it.
 func (a *nodes) intern(i int, r *machine.Replica) int {
-	s := r.Snapshot(a.slot)
+	s := nodeState{r.Snapshot(a.slot), a.runningFetch(i)}
 	var w strings.Builder
+	if s.fetch != nil {
+		fmt.Fprintf(&w, "fetch %s ", s.fetch.identity)
+	}
 	if a.run.Steps != nil {
 		cfg := 0
 		if s.Config.Epoch > 0 {
@@ -91,7 +106,7 @@ func (a *nodes) intern(i int, r *machine.Replica) int {
 		if s.Need == 0 {
 			i = 0
 		}
-		fmt.Fprintf(&w, "%d %d %d %d %v ", i, cfg, s.Done, s.Need, s.Read)
+		fmt.Fprintf(&w, "%d %d %d %d %v %v ", i, cfg, s.Done, s.Need, s.Read, s.Incremental)
 	}
 	if !a.run.usesCollected() {
 		s.Keys.State.Collected = paxos.Ballot{}
@@ -114,7 +129,14 @@ func (a *nodes) entry(e *paxos.Entry) int {
 
 // at restores node i's real replica to the state id, and returns it.
 func (a *nodes) at(i, id int) *machine.Replica {
-	a.real[i].Restore(a.states.at(id))
+	s := a.states.at(id)
+	if s.fetch == nil {
+		a.real[i].Restore(s.ReplicaSnapshot)
+	} else {
+		a.replayPass(s.fetch.start)
+		a.real[i].Acceptor.Restore(s.Keys)
+	}
+	a.fetches[i] = s.fetch
 	return a.real[i]
 }
 
@@ -174,6 +196,7 @@ const (
 	inAdopt
 	inMerge
 	inDrop
+	inFetched
 )
 
 func (a *nodes) prepare(i, id, epoch, b int) stepped {

@@ -46,6 +46,10 @@ func (m *model) describe(s, n *state, act action) string {
 	case stChoose:
 		cfg := m.configs.at(n.config(x))
 		return fmt.Sprintf("epoch %d is chosen: size %d, seats %b", x, cfg.Size, cfg.seats)
+	case stPass:
+		return fmt.Sprintf("%s compares itself with the nodes %b", a, b)
+	case stFetched:
+		return fmt.Sprintf("%s receives the entry that it has fetched", a)
 	case stAdopt:
 		return fmt.Sprintf("%s adopts epoch %d", a, b)
 	}

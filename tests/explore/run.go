@@ -37,6 +37,9 @@ type Run struct {
 	// g(row), s(hrink), and o: grow from one member to two or three. Such a run has up to three
 	// ballots, of puts and gets.
 	Steps []string
+	// Passes gives the nodes paxos.CapRepair, and lists their passes: m(erge), r(epair) and f(ollow).
+	// Resizes are then online. It needs Steps, which may be empty.
+	Passes string
 	// Alone starts the run with one member instead of three.
 	Alone bool
 	// SparesAdopt lets non-members adopt configurations, too.
@@ -52,6 +55,17 @@ func (r *Run) ops(b int) string {
 		return ops
 	}
 	return r.Ops
+}
+
+// allowsPass reports whether the run has the pass that node i would start in a state.
+func (r *Run) allowsPass(i int, s *nodeState) bool {
+	switch {
+	case s.Need > 0:
+		return strings.Contains(r.Passes, "m")
+	case s.Config.Has(nodeID(i)):
+		return strings.Contains(r.Passes, "r")
+	}
+	return strings.Contains(r.Passes, "f") && s.Config.Epoch > 0 && s.Done == 0
 }
 
 // settles reports whether a round of the run may be a settle.
@@ -150,5 +164,5 @@ func Runs() []*Run {
 			Ballots: 2, Steps: []string{"g", "a", "r"}, Ops: "n", MinStates: 2140000},
 		{Name: "any-3", What: "three steps of any kind; two ballots of puts", Long: true,
 			Ballots: 2, Steps: []string{"rgs", "rags", "rags"}, Ops: "n"},
-	}, slices.Concat(swapRuns(), dropRuns(), conditionalRuns())...)
+	}, slices.Concat(swapRuns(), dropRuns(), conditionalRuns(), passRuns())...)
 }

@@ -22,9 +22,14 @@ func (m *model) reconfigure(s *state, emit emitter) emitter {
 	for i := range m.real {
 		at := s.cols[i].replica()
 		for e := int(m.states.at(at).Config.Epoch) + 1; e <= s.last(); e++ {
-			if cfg := s.config(e); m.run.SparesAdopt || m.configs.at(cfg).seats>>i&1 == 1 { // otherwise adopting only stops it from voting
+			retains := m.run.Passes != "" && m.states.at(at).Config.Has(nodeID(i))
+			if cfg := s.config(e); m.run.SparesAdopt || retains || m.configs.at(cfg).seats>>i&1 == 1 { // otherwise adopting only stops it from voting
 				m.emitNodeStep(s, i, m.adopt(i, at, cfg), act(stAdopt, i, e, 0), asked)
 			}
+		}
+		if m.run.Passes != "" {
+			m.passes(s, i, asked)
+			continue
 		}
 		for j := range m.real {
 			if i != j && m.states.at(at).Need > 0 {
@@ -56,6 +61,9 @@ func (m *model) chooseConfig(s *state, emit emitter) {
 		return
 	}
 	for _, next := range m.successors(s, cfg, merging) {
+		if m.run.Passes != "" && next.Size != cfg.Size {
+			next = cfg.Online(next)
+		}
 		n := *s
 		n.choose(e+1, m.config(&next))
 		emit(&n, act(stChoose, e+1, 0, 0), "")

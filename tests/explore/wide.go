@@ -36,6 +36,8 @@ type WideRun struct {
 	// Changes are the configuration changes, of which one happens: r(eplace), g(row), s(hrink) and
 	// v (recovery).
 	Changes string
+	// Passes makes resizes online, and merges use passes.
+	Passes bool
 	// Long and MinStates are as for a Run.
 	Long      bool
 	MinStates int
@@ -54,6 +56,10 @@ func WideRuns() []*WideRun {
 			Members: 5, Rounds: 2, Ops: "p", Changes: "gs", MinStates: 104_000},
 		{Name: "wide-even", What: "four members, with any change or a recovery; two rounds of puts",
 			Members: 4, Rounds: 2, Ops: "p", Changes: "rgsv", MinStates: 23_000},
+		{Name: "wide-online", What: "five members that resize online, or replace one with a pass; two rounds of puts",
+			Members: 5, Rounds: 2, Ops: "p", Changes: "rgs", Passes: true, MinStates: 23_000},
+		{Name: "wide-even-online", What: "four members that resize online, or merge with passes; two rounds of puts",
+			Members: 4, Rounds: 2, Ops: "p", Changes: "rgsv", Passes: true, MinStates: 13_000},
 		{Name: "wide-even-swaps", What: "four members, with any change or a recovery; two rounds of swaps, deletes and puts; collects",
 			Members: 4, Rounds: 2, Ops: "wdp", Live: true, Collect: true, Changes: "rgsv", Long: true, MinStates: 178_000},
 		{Name: "wide-3", What: "five members; three overlapping rounds of puts",

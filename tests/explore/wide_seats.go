@@ -2,9 +2,11 @@ package explore
 
 import (
 	"math/bits"
+	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/transfer"
 )
 
 // change emits the steps in which all members adopt the second configuration. A member that adopts
@@ -17,6 +19,9 @@ func (m *wideModel) change(s *wideState, emit wideEmitter) {
 	}
 	for _, kind := range m.run.Changes {
 		next, keeps := nextWideConfig(cfg, kind)
+		if m.run.Passes && next.Size != cfg.Size {
+			next = cfg.Online(next)
+		}
 		for kept := range subsets(1<<len(cfg.Seats)-1, keeps) {
 			n := *s
 			n.config, n.members, n.pending = m.config(&next), [maxWideMembers]wideMember{}, [len(s.pending)]uint16{}
@@ -30,7 +35,7 @@ func (m *wideModel) change(s *wideState, emit wideEmitter) {
 				if i >= len(members) {
 					n.members[i] = wideMember{isNew: 1, acceptor: m.empty}
 				}
-				if next.MergeEpoch(seat.Node) > 0 {
+				if next.MergeEpoch(seat.Node) > 0 && !next.KeepsVote(seat.Node) {
 					n.members[i].merging = 1
 				}
 			}
@@ -109,15 +114,37 @@ func (m *wideModel) merge(in wideMergeInput) uint16 {
 			r.Acceptor.Restore(m.acceptors.at(int(in.members[in.member].acceptor)))
 		}
 		deliver(self, paxos.ConfigChosen{Config: cfg})
+		var sources []transfer.Source
 		for i, source := range in.members {
-			if source.acceptor != 0 && i != in.member {
+			switch {
+			case source.acceptor == 0 || i == in.member:
+			case m.run.Passes:
+				sources = append(sources, transfer.Source{Node: cfg.Seats[i].Node})
+			default:
 				state := m.acceptors.at(int(source.acceptor)).State
 				deliver(cfg.Seats[i].Node, paxos.MergeState{Next: paxos.Place{Slot: paxos.Slots}, Voting: source.merging == 0, States: []paxos.SlotState{state}})
 			}
+		}
+		if len(sources) > 0 {
+			m.mergeByPass(r, in, sources)
 		}
 		if !r.Member.Voting() {
 			return 0
 		}
 		return m.intern(r.Acceptor)
 	})
+}
+
+// mergeByPass runs a whole pass of the replica r.
+func (m *wideModel) mergeByPass(r *machine.Replica, in wideMergeInput, sources []transfer.Source) {
+	cfg := m.cfg(in.config)
+	fetched := runPass(r, sources, func(e paxos.Envelope) []paxos.Envelope {
+		source := in.members[slices.Index(cfg.Members(), e.To)]
+		m.real.Restore(m.acceptors.at(int(source.acceptor)))
+		e.From, e.To, e.Body = e.To, e.From, transfer.Serve(m.real, cfg, cfg.Epoch-paxos.Epoch(source.merging), e.Body)
+		return []paxos.Envelope{e}
+	})
+	if fetched != nil {
+		deliverToPass(r, *fetched)
+	}
 }
