@@ -1,6 +1,10 @@
 package sim
 
-import "github.com/paxoskv/paxoskv/internal/paxos"
+import (
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
 
 // capabilities returns the capabilities of the host's node in this schedule.
 func (h *host) capabilities() (names []paxos.Capability) {
@@ -28,6 +32,9 @@ func (h *host) capabilities() (names []paxos.Capability) {
 	if h.w.opt.Surveys > 0 && !h.released && (!h.w.opt.NoLongPolls || h.index != 1) {
 		names = append(names, paxos.CapSurvey)
 	}
+	if h.repairs() {
+		names = append(names, paxos.CapRepair)
+	}
 	return names
 }
 
@@ -37,6 +44,10 @@ func (h *host) hasMarks() bool { return h.w.opt.Marks && !h.released }
 // request them.
 func (l *incarnation) learnCapabilities(h *host) {
 	if incarnation, needs := l.n.Member.NeedsCapabilities(h.name); needs && l.capabilities() != nil {
-		l.do(func(out *paxos.Output) { l.n.SetCapabilities(l.clockNow(), h.name, incarnation, h.capabilities(), out) })
+		names := h.capabilities()
+		if !l.repairs() { // it would use what an older release does not know
+			names = slices.DeleteFunc(names, func(c paxos.Capability) bool { return c == paxos.CapRepair })
+		}
+		l.do(func(out *paxos.Output) { l.n.SetCapabilities(l.clockNow(), h.name, incarnation, names, out) })
 	}
 }

@@ -136,7 +136,7 @@ func (h *host) lacksQuorum() bool { return h.running == nil || !h.running.n.Memb
 // whenReady calls f once the node would pass the readiness check.
 func (l *incarnation) whenReady(f func()) {
 	m := l.n.Member
-	if m.Arrived() && m.Quorum() && (m.Voting() || !m.Config().Has(l.id)) {
+	if m.Arrived() && (l.role() != paxos.Standby || m.HasData()) && m.Quorum() && (m.Voting() || !m.Config().Has(l.id)) {
 		l.w.tracef("%s is ready", l.id)
 		l.after(probeDelay, f)
 		return

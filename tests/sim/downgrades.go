@@ -19,13 +19,15 @@ func drawDowngrades(seed uint64, r *rand.Rand) Options {
 }
 
 // drawVersion chooses the version of a node that starts. An earlier release cannot open a disk
-// that has had a provisional vote.
+// that has had a provisional vote, or an incremental merge.
 func (h *host) drawVersion() {
 	if h.w.opt.Downgrades == 0 {
 		return
 	}
-	isProvisional := func(w paxos.Write) bool { return w.Kind == paxos.WriteProvisional }
-	opens := h.disk == nil || !slices.ContainsFunc(h.disk.writes, isProvisional)
+	isNewer := func(w paxos.Write) bool {
+		return w.Kind == paxos.WriteProvisional || w.Member != nil && w.Member.Incremental
+	}
+	opens := h.disk == nil || !slices.ContainsFunc(h.disk.writes, isNewer)
 	h.released = opens && h.starts > 1 && h.w.dsk.Float64() < h.w.opt.Downgrades
 }
 

@@ -75,6 +75,9 @@ func (w *world) injectRandomFault() {
 	}
 	if w.inject(kind) {
 		w.stats.Faults[kind]++
+		if slices.ContainsFunc(w.hosts, (*host).isMerging) {
+			w.stats.Repairs.FaultsInMerges++
+		}
 	}
 }
 

@@ -33,11 +33,11 @@ type host struct {
 // persistent one.
 type identity struct {
 	id paxos.NodeID
-	// For the witness: the index of this member ID, its adopted configuration, and the floors that
-	// it has reported.
+	// For the witness: the index of this member ID, its adopted configuration, and the last merge
+	// that it has announced.
 	member int
 	config *paxos.Config
-	floors map[floorOf]paxos.Ballot
+	merged epochOf
 }
 
 // incarnation is one run of a node: a machine.Node with its simulated driver.
@@ -140,6 +140,7 @@ func (h *host) start(size int) *incarnation {
 	}
 	l.n = machine.NewNode(l.id, l.creation, size, w.flt.Uint64(), w.opt.timing())
 	l.n.Trace = l.trace
+	l.n.SetRole(h.role())
 	if h.joinsOnly {
 		l.n.DisableBootstrap()
 	}
@@ -250,6 +251,7 @@ func (l *incarnation) do(step func(*paxos.Output)) {
 		l.onMonitorChange(x)
 	}
 	l.writes = append(l.writes, out.Writes...)
+	l.checkProven(out.Writes)
 	for _, e := range out.Messages {
 		w.send(l, e)
 	}

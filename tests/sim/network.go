@@ -10,7 +10,7 @@ func (w *world) send(from *incarnation, e paxos.Envelope) {
 	if local || to == nil {
 		return
 	}
-	if to.released && paxos.Requires(e.Body) == paxos.CapProvisional {
+	if needs := paxos.Requires(e.Body); to.released && needs == paxos.CapProvisional || !to.repairs() && needs == paxos.CapRepair {
 		return // as an outbox does
 	}
 	w.stats.Messages++
@@ -61,7 +61,7 @@ func (w *world) travel(from *incarnation, to *host, e paxos.Envelope) {
 			ms = between(w.net, 1, w.opt.Late)
 		}
 	}
-	w.after(ms, func() {
+	w.after(ms+w.copyDelay(e.Body), func() {
 		if w.delivers(from, to) {
 			w.deliver(from, to, e)
 		}

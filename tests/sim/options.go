@@ -80,6 +80,11 @@ const (
 	// Surveys has clients and watches that read with surveys, beside the clients and faults of
 	// another profile.
 	Surveys Profile = "surveys"
+	// Repairs has anti-entropy, standbys and online resizes, with the clients and faults of any other
+	// profile. In half of the schedules, merges outlast the timeouts of the membership.
+	Repairs Profile = "repairs"
+	// OneDisk has persistent nodes, of which one is down at a time, and one loses its disk.
+	OneDisk Profile = "onedisk"
 	// Mixed draws one of the other profiles, most often Main. One schedule in five has watchers.
 	Mixed Profile = "mixed"
 )
@@ -89,7 +94,7 @@ func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 
 // Profiles lists all profiles.
 var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens,
-	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Transactions, Conditional, Surveys, Mixed}
+	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Transactions, Conditional, Surveys, Repairs, OneDisk, Mixed}
 
 // maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
@@ -159,6 +164,13 @@ type Options struct {
 	Provisional, Uncommitted bool
 	// Downgrades is the chance that a node starts with a version that has no capabilities.
 	Downgrades float64
+	// Repairs gives nodes paxos.CapRepair, and Standbys is the share of them with that role.
+	Repairs  bool
+	Standbys float64
+	// SlowCopies is the longest additional delay of each part of a merge or a repair, in milliseconds.
+	SlowCopies int64
+	// Outages is how often a node is down in the profile OneDisk.
+	Outages int
 	// Grows lets a cluster of one grow.
 	Grows bool
 	// NoLongPolls makes members reply to inventory requests at once, like versions without long
@@ -212,6 +224,12 @@ func Draw(p Profile, seed uint64) Options {
 	if p == Surveys {
 		return drawSurveys(seed, rand.New(rand.NewPCG(seed, 0x737276))) // "srv"
 	}
+	if p == Repairs {
+		return drawRepairs(seed, rand.New(rand.NewPCG(seed, 0x726570))) // "rep"
+	}
+	if p == OneDisk {
+		return drawOneDisk(seed, rand.New(rand.NewPCG(seed, 0x6f6e65))) // "one"
+	}
 	if p == Downgrades {
 		return drawDowngrades(seed, r)
 	}
@@ -250,7 +268,7 @@ func Draw(p Profile, seed uint64) Options {
 		Keys: 1 + r.IntN(2)*r.IntN(3), Clients: 2 + r.IntN(4), Calls: 2 + r.IntN(4),
 		Duration: 400 + r.Int64N(900), FaultInterval: 10 + r.Int64N(60),
 		Delay: 2 + r.Int64N(15), Late: 50 + r.Int64N(200), Clock: 1_000_000,
-		Puts: 0.4, Tied: r.Float64(), Watchers: watchers, Marks: marks, Provisional: marks}
+		Puts: 0.4, Tied: r.Float64(), Watchers: watchers, Marks: marks, Provisional: marks, Repairs: marks}
 	if r.IntN(3) > 0 {
 		o.Loss = 0.15 * r.Float64() * r.Float64()
 	}

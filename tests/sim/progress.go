@@ -120,6 +120,9 @@ func (w *world) pendingWork() reason {
 	if r := w.pendingRaise(); r != nil {
 		return r
 	}
+	if r := w.nodeBehind(); r != nil {
+		return r
+	}
 	return w.pendingSettle()
 }
 

@@ -14,11 +14,12 @@ type work struct {
 }
 
 // recordWork records a message, even one that a node sends to itself, unless it belongs to the
-// periodic requests of watches and holders. Their number does not depend on the stored keys.
+// periodic requests of watches, holders and anti-entropy. Their number does not depend on the
+// stored keys.
 func (w *world) recordWork(e paxos.Envelope) {
 	switch e.Body.(type) {
 	case paxos.InventoryRequest, paxos.Inventory, paxos.Heartbeat, paxos.HeartbeatReply, paxos.Confirm, paxos.Confirmed:
-	case paxos.PrefixRequest, paxos.RangeRequest, paxos.Range:
+	case paxos.PrefixRequest, paxos.RangeRequest, paxos.Range, paxos.SummaryRequest, paxos.Summary:
 	default:
 		w.lastWork = work{e, w.now}
 	}

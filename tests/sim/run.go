@@ -41,6 +41,7 @@ type Stats struct {
 	Listings int
 	Surveys  SurveyStats
 	Txns     TxnStats
+	Repairs  RepairStats
 	// WatchEvents counts the events that watchers received, by kind.
 	WatchEvents [watch.Current + 1]int
 	// Healing is the longest time of any schedule from the end of the faults until all liveness
@@ -104,6 +105,7 @@ func (w *world) run() {
 	w.scheduleRaises()
 	w.scheduleFault()
 	w.startStops()
+	w.runOutages()
 	w.runUntil(w.now + w.opt.Duration)
 	if w.violation == nil {
 		w.heal()

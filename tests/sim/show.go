@@ -46,6 +46,9 @@ func showConfig(c *paxos.Config) string {
 	if c.Reset.Epoch == c.Epoch {
 		s += fmt.Sprintf(" reset(%d of %v)", c.Reset.Need, c.Reset.Sources)
 	}
+	if c.Reset.IsOnline() {
+		s += fmt.Sprintf(" online(%d)", c.Reset.Epoch)
+	}
 	return s
 }
 

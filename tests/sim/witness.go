@@ -182,6 +182,9 @@ func (x *witness) adopted(l *incarnation, c *paxos.Config) {
 		}
 	}
 	l.config = c
+	if l.n.Member.State().Incremental {
+		x.w.stats.Repairs.Inherited++
+	}
 	for _, k := range x.w.storedKeys() {
 		delete(x.acceptors, seatOf{l.member, k})
 	}
@@ -203,6 +206,9 @@ func (x *witness) checkConfig(c *paxos.Config) {
 		}
 		if c.GrewFromOne() {
 			x.w.stats.Growths++
+		}
+		if c.Former != 0 && c.Epoch == 1 && x.w.opt.Outages > 0 {
+			x.w.checkNothingLost(c)
 		}
 		if c.Former != 0 {
 			x.w.stats.Rebootstraps++
@@ -294,7 +300,12 @@ func (x *witness) sent(l *incarnation, e paxos.Envelope) {
 		x.checkAnnouncement(l, at, b.Chosen())
 	case paxos.MergeState:
 		x.w.countMergedIntents(b)
+	case paxos.Fetched:
+		if !l.config.Has(l.id) {
+			x.w.stats.Repairs.FromFormer += len(b.Held)
+		}
 	case paxos.Hello:
+		l.merged = epochOf{b.Config.Cluster, b.Done}
 		x.checkConfig(&b.Config)
 	case paxos.ConfigChosen:
 		x.checkConfig(b.Config)

@@ -101,6 +101,9 @@ func (x *witness) checkMerged(l *incarnation, at epochOf, key paxos.Key, v paxos
 	if c == nil || last == nil || !last.entry.Live() || x.w.opt.Faults[faultRollback] > 0 {
 		return
 	}
+	if c.Reset.Since != 0 && l.merged != (epochOf{c.Cluster, c.MergeEpoch(l.id)}) {
+		return // it may vote during its merge
+	}
 	if last.epoch < c.MergeEpoch(l.id) && v.Ballot.Less(last.entry.Rev) {
 		x.w.fail("a merge missed a chosen entry", "%s stores %s for %s, but %s was chosen in epoch %d", l.id, v.Entry, key, last.entry, last.epoch)
 	}

@@ -128,7 +128,7 @@ func (x *witness) loaded(l *incarnation, cfg *paxos.Config) {
 		if e := w.Record.Provisional.Proposed(); e != nil {
 			x.countProvisional(l, x.provisional[keyBallot{w.Record.Key, e.Rev}])
 		}
-		if h := w.Record.Held; h.Own {
+		if h := w.Record.Held; h.Own && h.Epoch != paxos.Proven {
 			k := w.Record.Key
 			x.countVote(l, x.acceptorView(l, k), epochOf{cfg.Cluster, h.Epoch}, keyBallot{k, h.Ballot})
 		}
@@ -142,6 +142,9 @@ func (x *witness) checkOwnVote(l *incarnation, at epochOf, key paxos.Key, b paxo
 	c := x.configs[at]
 	if s != nil {
 		x.countCommitted(l, s, keyBallot{key, b})
+	}
+	if x.w.opt.Repairs && x.countsAsVote(l, at, keyBallot{key, b}) {
+		return
 	}
 	if s == nil || s.accepted != b || s.in.cluster != at.cluster || c != nil && s.in.epoch < c.Reset.Epoch {
 		x.w.fail("a copy passed off as a vote", "%s says that it voted for %s of %s in epoch %d", l.id, b, key, at.epoch)
@@ -202,6 +205,9 @@ func sameEntry(a, b *paxos.Entry) bool {
 // accepted counts a vote.
 func (x *witness) accepted(l *incarnation, at epochOf, b paxos.Accepted) {
 	s := x.raisePromise(l, b.Key, b.Ballot, "accepts")
+	if l.isMerging() {
+		x.w.stats.Repairs.VotesInMerges++
+	}
 	x.countVote(l, s, at, keyBallot{b.Key, b.Ballot})
 }
 
@@ -242,15 +248,11 @@ func (x *witness) fullVote(l *incarnation, b paxos.Answer) paxos.Vote {
 	return b.Vote
 }
 
-// answer checks an Answer, and records whether its sender stores a tombstone or has collected it.
+// answer checks an Answer, and records whether its sender stores a tombstone.
 func (x *witness) answer(l *incarnation, at epochOf, b paxos.Answer) {
 	b.Vote = x.fullVote(l, b)
 	x.checkVote(l, at, b.Key, b.Vote)
 	x.checkPromiseKept(l, x.acceptorView(l, b.Key), b.Key, b.Vote)
-	if !b.Record {
-		l.raiseFloor(floorOf{b.Key, at}, b.Floor)
-		return
-	}
 	if !b.Vote.Own || b.Vote.Entry == nil || !b.Vote.Entry.Tombstone {
 		return
 	}
@@ -264,7 +266,7 @@ func (x *witness) answer(l *incarnation, at epochOf, b paxos.Answer) {
 }
 
 // collect checks that every member has reported in one epoch, by an Answer or a vote, that it
-// stores the tombstone at this ballot or has a floor at or above it.
+// stores the tombstone at this ballot.
 func (x *witness) collect(l *incarnation, at epochOf, b paxos.Collect) {
 	v := voteOf{at, keyBallot{b.Key, b.Ballot}}
 	c, m, votes := x.configs[at], x.complete[v], x.votes[v]
@@ -276,9 +278,7 @@ func (x *witness) collect(l *incarnation, at epochOf, b paxos.Collect) {
 		if n == nil {
 			continue
 		}
-		floor, said := n.floors[floorOf{b.Key, at}]
-		floored := said && !floor.Less(b.Ballot)
-		if !floored && (m == nil || !m.has(n.member)) && (votes == nil || !votes.has(n.member)) {
+		if (m == nil || !m.has(n.member)) && (votes == nil || !votes.has(n.member)) {
 			x.w.fail("collected before all hold it", "%s collects %s of %s, and %s did not say in epoch %d that it holds it",
 				l.id, b.Ballot, b.Key, n.id, at.epoch)
 		}
@@ -290,21 +290,5 @@ func (x *witness) collect(l *incarnation, at epochOf, b paxos.Collect) {
 			x.w.stats.Collected++
 		}
 		x.collected[k][e.Rev] = true
-	}
-}
-
-// floorOf identifies the floor that an acceptor reported in one epoch for a key without a record. A
-// reply from an earlier epoch still counts for a proposer that sent its request in that epoch.
-type floorOf struct {
-	key paxos.Key
-	at  epochOf
-}
-
-func (l *identity) raiseFloor(of floorOf, floor paxos.Ballot) {
-	if l.floors == nil {
-		l.floors = make(map[floorOf]paxos.Ballot)
-	}
-	if is, said := l.floors[of]; !said || is.Less(floor) {
-		l.floors[of] = floor
 	}
 }
