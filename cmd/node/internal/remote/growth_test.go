@@ -77,3 +77,38 @@ func TestGuardOfClusterOfOneRequestsReportsFromSpares(t *testing.T) {
 	require.NotNil(t, p.report)
 	require.Equal(t, grown.Seats, p.report.Seats)
 }
+
+// mergingAt returns the report of a member without a quorum that is connected to all members.
+func mergingAt(node string, r status.Report) *status.Report {
+	r.Node, r.Quorum, r.Peers = node, false, nil
+	for _, s := range r.Seats {
+		r.Peers = append(r.Peers, status.Peer{Node: s.Node, Connected: s.Node != node})
+	}
+	return &r
+}
+
+func TestLeaseOutlastsResizeThatPauses(t *testing.T) {
+	at := func(second int64) time.Time { return time.Unix(second, 0) }
+	five, four, recovered := viewOf(1, 5, "a b c d e"), viewOf(2, 4, "a b c d"), viewOf(3, 4, "a b c d")
+	isolated := mergingAt("b", four)
+	isolated.Peers = nil
+	l := lease{view: five, pinged: map[string]time.Time{"a": at(0), "b": at(0), "c": at(0)}}
+	for i, step := range []struct {
+		what   string
+		report *status.Report
+		from   int64
+	}{
+		{"the first member of the new epoch", mergingAt("a", four), 0},
+		{"the second member", mergingAt("b", four), 0},
+		{"the other three can still erase the key", mergingAt("a", four), 0},
+		{"a former quorum has adopted the epoch", mergingAt("c", four), 0},
+		{"two members confirm", mergingAt("a", four), 4},
+		{"an isolated member", isolated, 4},
+		{"a member in the former epoch", mergingAt("d", five), 4},
+		{"an epoch that is no resize", mergingAt("d", recovered), 4},
+		{"the merge continues", mergingAt("b", four), 5},
+	} {
+		l.record(pong{node: step.report.Node, pinged: at(int64(i + 1)), report: step.report})
+		require.Equal(t, at(step.from).Add(leaseTime), l.expiry(), step.what)
+	}
+}

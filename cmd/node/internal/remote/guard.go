@@ -38,8 +38,7 @@ const (
 // has lost its connection to this process, so the lock is safe while enough members reply to rule
 // out such a quorum. See docs/protocol.md, "Confirmations".
 type lease struct {
-	// view is the latest report of a node with a quorum, or of the member of a cluster of one that
-	// has grown.
+	// view is the latest report of a node with a quorum, or of a member that merges after a resize.
 	view status.Report
 	// pinged has, for each node, the send time of the latest ping that it replied to.
 	pinged map[string]time.Time
@@ -48,17 +47,32 @@ type lease struct {
 	// suspicions for longer.
 	grown      bool
 	soleExpiry time.Time
+	// paused is set if view is of another resize after which the members had no quorum, as happens
+	// beside a member of release 0.5 or earlier.
+	paused bool
+	// adopted has, for each member, the epoch of the last such resize that it has reported.
+	adopted map[string]uint64
 }
 
-// record applies the reply of a node. While a cluster grows from one, no node has a quorum, so the
-// replies of that epoch count without one.
+// record applies the reply of a node.
 func (l *lease) record(p pong) {
 	if p.report != nil && l.trusts(p.node, *p.report) {
 		l.observe(*p.report)
 	}
-	if p.quorum || l.grown && p.report != nil && l.isCurrent(*p.report) {
+	if p.quorum || p.report != nil && l.confirmsWithoutQuorum(*p.report) {
 		l.pinged[p.node] = p.pinged
 	}
+}
+
+// confirmsWithoutQuorum reports whether r is from a member that lacks a quorum because of a resize.
+func (l *lease) confirmsWithoutQuorum(r status.Report) bool {
+	return l.isCurrent(r) && (l.grown || l.paused && awaitsMerges(r))
+}
+
+// awaitsMerges reports whether r is from a member that is connected to enough members for a quorum,
+// of which too few vote. It would learn of a later epoch, like a member with a quorum.
+func awaitsMerges(r status.Report) bool {
+	return !r.Quorum && r.Member() && !r.RolledBack && len(r.Members()) >= paxos.Quorum(r.Size)
 }
 
 // trusts reports whether the report r of a node may change the view. A spare's report counts only
@@ -76,7 +90,7 @@ func (l *lease) isCurrent(r status.Report) bool {
 
 // observe adopts the membership in r, unless r is stale or comes from a node without a quorum. The
 // first member reports a growth from one also without a quorum, and then no longer erases keys by
-// itself.
+// itself. For other resizes, see observePause.
 func (l *lease) observe(r status.Report) {
 	switch {
 	case l.reportsGrowth(r):
@@ -84,7 +98,34 @@ func (l *lease) observe(r status.Report) {
 		l.view, l.grown = r, true
 	case r.Quorum && (r.Cluster != l.view.Cluster || r.Epoch >= l.view.Epoch):
 		l.grown = l.grown && l.isCurrent(r)
+		l.paused = l.paused && l.isCurrent(r)
 		l.view = r
+	case awaitsMerges(r) && l.reportsResizeStep(r):
+		l.observePause(r)
+	}
+}
+
+// reportsResizeStep reports whether r is of a later epoch than the view, with one seat more or
+// less.
+func (l *lease) reportsResizeStep(r status.Report) bool {
+	return r.Cluster == l.view.Cluster && r.Epoch > l.view.Epoch && (r.Size == l.view.Size+1 || r.Size == l.view.Size-1)
+}
+
+// observePause adopts the membership in r once a quorum of the former members has reported its
+// epoch. The former epoch can then erase nothing.
+func (l *lease) observePause(r status.Report) {
+	if l.adopted == nil {
+		l.adopted = make(map[string]uint64)
+	}
+	l.adopted[r.Node] = r.Epoch
+	adopters := 0
+	for _, seat := range l.view.Seats {
+		if l.adopted[seat.Node] == r.Epoch {
+			adopters++
+		}
+	}
+	if adopters >= paxos.Quorum(l.view.Size) {
+		l.view, l.paused, l.grown, l.adopted = r, true, false, nil
 	}
 }
 
@@ -139,9 +180,9 @@ type Guard struct {
 	probes sync.WaitGroup
 	pongs  chan pong
 	erased chan struct{}
-	// view, degraded and grown are copies from the lease, for the probes.
-	view            atomic.Pointer[status.Report]
-	degraded, grown atomic.Bool
+	// view and degraded are copies from the lease, for the probes.
+	view     atomic.Pointer[status.Report]
+	degraded atomic.Bool
 
 	// confirmed is closed when enough members have replied for the first time.
 	confirmed chan struct{}
@@ -202,7 +243,6 @@ func (g *Guard) run(ctx context.Context) {
 		case p := <-g.pongs:
 			g.lease.record(p)
 			if p.report != nil {
-				g.grown.Store(g.lease.grown)
 				g.probeAll(ctx, probes)
 			}
 			g.degraded.Store(g.lease.degraded(time.Now()))
@@ -273,7 +313,7 @@ func (g *Guard) probe(ctx context.Context, node string) {
 		}
 		p := pong{node: node, pinged: time.Now()}
 		quorum, err := request.ValueOf[bool](g.ask(ctx, node, request.QuorumCall()))
-		if err != nil || !quorum && !alone && !g.grown.Load() {
+		if err != nil || !quorum && !g.isMember(node) {
 			continue
 		}
 		p.quorum = quorum
