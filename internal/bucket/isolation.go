@@ -8,7 +8,7 @@ import (
 )
 
 // AwaitIsolation waits until the node has reached no quorum for the silence timeout, and reports
-// false if ctx is done or the store stops first. A shorter loss is usually a restart or a resize.
+// false if ctx is done or the store stops first. A shorter loss is usually a restart or a merge.
 func (s *Store) AwaitIsolation(ctx context.Context) bool {
 	self := func() *Store { return s }
 	for Await(ctx, self, func(s *Store) bool { return !s.Driver.Serves() }) == nil {

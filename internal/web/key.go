@@ -7,7 +7,6 @@ import (
 	"net/http"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
@@ -52,7 +51,7 @@ func serveKey(w http.ResponseWriter, r *http.Request, p *params) error {
 	ctx, cancel := context.WithTimeout(r.Context(), defaultTimeout)
 	defer cancel()
 	if isRaw {
-		a, err := bucket.Read(ctx, b, bucket.Query{Key: key, Policy: driver.Return})
+		a, err := bucket.ReadUnlessIsolated(ctx, b, bucket.Query{Key: key})
 		if err != nil {
 			return err
 		}
@@ -89,6 +88,9 @@ func serveKey(w http.ResponseWriter, r *http.Request, p *params) error {
 // none.
 func describe(ctx context.Context, b *bucket.Bucket, key term.Raw) (keyState, *paxos.Entry, error) {
 	d, err := bucket.Describe(ctx, b, key)
+	if err == nil && d.NoQuorum && b.Store().ReachesMajority() && bucket.Await(ctx, b.Store, bucket.Serves) == nil {
+		d, err = bucket.Describe(ctx, b, key) // the members have merged
+	}
 	if err = cmp.Or(err, d.Err()); err != nil {
 		return keyState{}, nil, err
 	}

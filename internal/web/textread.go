@@ -8,7 +8,6 @@ import (
 	"net/http"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
@@ -38,7 +37,7 @@ func serveTextGet(w http.ResponseWriter, r *http.Request, p *params) error {
 		p.exclude("watch", "stale")
 		return p.watchTextKey(w, b, text)
 	}
-	q := bucket.Query{Key: key, Stale: p.flag("stale"), Policy: driver.Return}
+	q := bucket.Query{Key: key, Stale: p.flag("stale")}
 	c, err := readCondition(r)
 	if err = cmp.Or(p.err, err); err != nil {
 		return err
@@ -49,7 +48,7 @@ func serveTextGet(w http.ResponseWriter, r *http.Request, p *params) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), defaultTimeout)
 	defer cancel()
-	a, err := bucket.Read(ctx, b, q)
+	a, err := bucket.ReadUnlessIsolated(ctx, b, q)
 	if err != nil {
 		return explainAbsence(err, text)
 	}
