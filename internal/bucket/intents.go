@@ -40,7 +40,11 @@ func (s *Store) Sweep() {
 	s.pauses.NoteRunning(time.Now())
 	s.Driver.Sweep()
 	var intents map[paxos.Key]*paxos.Entry
-	s.Driver.View(func(v machine.View) { intents = v.Intents() })
+	s.Driver.View(func(v machine.View) {
+		if v.Voting() { // no round updates the records of a standby or a former member
+			intents = v.Intents()
+		}
+	})
 	s.txns.Sweep(txnKeys{s.own, driver.Return}, intents)
 }
 
