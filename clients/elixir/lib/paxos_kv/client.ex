@@ -564,7 +564,8 @@ defmodule PaxosKV.Client do
 
   The error is `:refused` if the running nodes do not allow the new size: start or stop nodes
   first. With `why: true`, errors are `{:error, {reason, text}}`, where `text` is the store's
-  explanation. After `:indeterminate`, the size may still change.
+  explanation. After `:indeterminate`, the size may still change. Without `:timeout`, the call
+  continues for as long as the merges of the connected members advance.
 
       iex> size = PaxosKV.Client.cluster_size!()
       iex> PaxosKV.Client.resize_cluster(size)

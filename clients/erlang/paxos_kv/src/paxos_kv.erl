@@ -614,9 +614,13 @@ resize_cluster(Size) ->
 
 %% @doc Changes the cluster size, one member at a time. The error is refused if the running nodes do
 %% not allow the new size: start or stop nodes first. The option why adds the store's explanation.
-%% After indeterminate, the size may still change.
+%% After indeterminate, the size may still change. Without the option timeout, the call continues
+%% for as long as the merges of the connected members advance.
 -spec resize_cluster(pos_integer(), options()) -> ok | {error, reason() | {reason(), binary()}}.
 resize_cluster(Size, Options) ->
+    paxos_kv_resize:while_advancing(fun(Attempt) -> request_resize(Size, Attempt) end, Options).
+
+request_resize(Size, Options) ->
     case request(resize, {resize_cluster, Size, []}, Options) of
         {error, {bad_request, _}} ->
             request(resize, {resize_cluster, Size}, Options); % the form of release 0.1
