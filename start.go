@@ -16,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/cookie"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/report"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 	"github.com/paxoskv/paxoskv/internal/web"
 	"github.com/paxoskv/paxoskv/internal/web/metrics"
@@ -25,6 +26,8 @@ import (
 // NAME@HOST, where HOST is the address at which other nodes reach this machine. If ctx is canceled
 // first, Start stops the node and returns an error that lists the unreachable nodes and the causes.
 // After Start has returned, ctx has no effect: call Close to stop the node.
+//
+// With the [Standby] option, Start also waits until the node has the data.
 //
 // The nodes of a cluster authenticate with a shared secret, the cookie. Without the [Cookie] option
 // it is read from the file .erlang.cookie, as in Erlang, so machines with different files cannot
@@ -89,6 +92,9 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 	if err == nil {
 		err = s.waitReady(ctx, buckets)
 	}
+	if err == nil && o.node.Store.Standby {
+		err = s.waitForData(ctx)
+	}
 	if err != nil {
 		on.Stop()
 		return nil, err
@@ -96,8 +102,8 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 	return s, nil
 }
 
-// quorumLogInterval is how often Start logs that it is still waiting for a quorum.
-const quorumLogInterval = 10 * time.Second
+// waitLogInterval is how often Start logs that it is still waiting.
+const waitLogInterval = 10 * time.Second
 
 // waitReady waits until all buckets are running and a quorum is reachable.
 func (s *Store) waitReady(ctx context.Context, buckets []string) error {
@@ -107,7 +113,7 @@ func (s *Store) waitReady(ctx context.Context, buckets []string) error {
 		}
 	}
 	for {
-		short, cancel := context.WithTimeout(ctx, quorumLogInterval)
+		short, cancel := context.WithTimeout(ctx, waitLogInterval)
 		err := s.WaitForQuorum(short)
 		cancel()
 		if !errors.Is(err, ErrNoQuorum) {
@@ -119,5 +125,26 @@ func (s *Store) waitReady(ctx context.Context, buckets []string) error {
 			return fmt.Errorf("%w: %s (%w)", ErrNoQuorum, missing, context.Cause(ctx))
 		}
 		s.on.Driver.Logger().Warn("still waiting for a quorum", "cause", missing)
+	}
+}
+
+// dataPollInterval is how often Start checks whether a standby has the data.
+const dataPollInterval = 50 * time.Millisecond
+
+// waitForData waits until this node, a standby, has the data.
+func (s *Store) waitForData(ctx context.Context) error {
+	logged := time.Now()
+	for {
+		r := report.Of(s.on)
+		if err := s.on.Driver.Err(); err != nil || !r.AwaitsData {
+			return err
+		}
+		if time.Since(logged) >= waitLogInterval {
+			s.on.Driver.Logger().Info("still copying the data", "progress", r.CopyProgress())
+			logged = time.Now()
+		}
+		if !sleep.For(ctx, dataPollInterval) {
+			return fmt.Errorf("this standby does not have the data yet (%s); allow more time: %w", r.CopyProgress(), context.Cause(ctx))
+		}
 	}
 }

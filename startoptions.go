@@ -104,6 +104,22 @@ func NoBootstrap() StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.NoBootstrap = true })
 }
 
+// Standby makes the node keep a copy of the data while it is a spare. It is preferred for a seat,
+// and then merges only what has changed. Set it on all nodes of a deploy that gives them new names.
+//
+// Start returns, and /readyz passes, only once the node has the data. So give Start a context that
+// outlasts the copy.
+func Standby() StartOption {
+	return startOption(func(o *startOptions) { o.node.Store.Standby = true })
+}
+
+// NoSeat keeps the node from becoming a member and from bootstrapping a cluster, so that it needs
+// no memory for the data. It serves requests through the members. A node whose data directory
+// already has a seat keeps it. Together with Standby, Start returns ErrRefused.
+func NoSeat() StartOption {
+	return startOption(func(o *startOptions) { o.node.Store.NoSeat = true })
+}
+
 // HandoverTimeout limits how long [Store.Close] waits while other nodes need this member, for the
 // quorum or for their own clean stops; the default is 20 s. Keep it 10 s below the time after which
 // your platform kills the program. With zero or less, Close does not wait for them.

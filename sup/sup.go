@@ -71,6 +71,11 @@ type Options struct {
 	IgnoreRefusals bool
 	// NoBootstrap lets the node only join an existing cluster (see paxoskv.NoBootstrap).
 	NoBootstrap bool
+	// Standby makes the node keep a copy of the data while it is a spare (see paxoskv.Standby). The
+	// supervisor does not wait for the copy, but /readyz of paxoskv.Store.Handler does.
+	Standby bool
+	// NoSeat keeps the node from becoming a member (see paxoskv.NoSeat). It excludes Standby.
+	NoSeat bool
 	// Limits bounds the size of entries and the node's memory use.
 	Limits paxoskv.Limits
 	// Logger receives the store's log; nil disables logging.
@@ -131,6 +136,6 @@ func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
 // node already runs them.
 func Cluster(o Options) gen.SupervisorBehavior {
 	return actors.Cluster(driver.Options{Size: o.Size, DataDir: o.DataDir, Join: typed.List(o.Join),
-		IgnoreRefusals: o.IgnoreRefusals, NoBootstrap: o.NoBootstrap,
+		IgnoreRefusals: o.IgnoreRefusals, NoBootstrap: o.NoBootstrap, Standby: o.Standby, NoSeat: o.NoSeat,
 		Limits: driver.Limits(o.Limits), Logger: o.Logger, HandoverTimeout: o.HandoverTimeout})
 }

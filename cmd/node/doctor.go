@@ -37,10 +37,11 @@ const doctorHelp = `Diagnoses a cluster without joining it, and prints each prob
 
 The findings come first, the most severe at the top, and then a table of the nodes. LINKS counts a node's connections to
 other store nodes, RECORDS the keys that it stores, and CLOCK is its offset from the clock of this machine. RECORDS may
-differ between healthy members, because a key needs only a quorum.
+differ briefly between healthy members, because a write needs only a quorum.
 
 The exit status is 0 if there are no findings, 1 if there are findings, and 2 if the cluster could not be
-examined. With --wait it is also 0 if no finding blocks a rolling restart; differing versions, for example, do not.`
+examined. With --wait it is also 0 if no finding blocks a rolling restart; differing versions, for example, do not.
+--wait has no time limit, and also waits for members and standbys that are behind.`
 
 func doctorCommand(s *session) *cobra.Command {
 	var d doctorOptions

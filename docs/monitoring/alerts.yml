@@ -115,7 +115,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} reports a vacant seat"
-          description: "Start one more node: any new node fills a vacant seat."
+          description: "Start one more node: any new node fills a vacant seat, unless it has --no-seat."
 
       - alert: PaxosKVNotVoting
         expr: paxoskv_has_seat == 1 and paxoskv_is_voting == 0 unless paxoskv_disk_stalled == 1
@@ -124,6 +124,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is a member but does not vote yet"
           description: "It must first merge the state of a quorum. Restart no other member until it votes. If paxoskv_merge_remaining_slots does not fall, check its connections."
+
+      - alert: PaxosKVBehind
+        expr: paxoskv_slots_behind > 0 and paxoskv_has_quorum == 1 unless paxoskv_has_seat > paxoskv_is_voting
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is behind, so some keys may lack a copy"
+          description: "It catches up automatically. Restart no other member until it has. If paxoskv_copied_bytes_total does not rise, check its connections and its disk."
 
       - alert: PaxosKVBucketDown
         expr: paxoskv_buckets_down > 0

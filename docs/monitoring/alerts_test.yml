@@ -142,3 +142,25 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="PaxosKVCertificateEnds", alertstate="firing"})
         eval_time: 51m
         exp_samples: [{labels: '{instance="a"}', value: 1}, {labels: '{instance="b"}', value: 1}]
+
+  - name: one member stays behind, one catches up, and one does not vote yet
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_slots_behind{instance="a"}', values: 9x20}
+      - {series: 'paxoskv_has_quorum{instance="a"}', values: 1x20}
+      - {series: 'paxoskv_has_seat{instance="a"}', values: 1x20}
+      - {series: 'paxoskv_is_voting{instance="a"}', values: 1x20}
+      - {series: 'paxoskv_slots_behind{instance="b"}', values: 9x10 0x10}
+      - {series: 'paxoskv_has_quorum{instance="b"}', values: 1x20}
+      - {series: 'paxoskv_has_seat{instance="b"}', values: 1x20}
+      - {series: 'paxoskv_is_voting{instance="b"}', values: 1x20}
+      - {series: 'paxoskv_slots_behind{instance="c"}', values: 9x20}
+      - {series: 'paxoskv_has_quorum{instance="c"}', values: 1x20}
+      - {series: 'paxoskv_has_seat{instance="c"}', values: 1x20}
+      - {series: 'paxoskv_is_voting{instance="c"}', values: 0x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="PaxosKVBehind", instance="a"}', value: 1}
+          - {labels: '{alertname="PaxosKVNotVoting", instance="c"}', value: 1}

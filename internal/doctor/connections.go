@@ -71,13 +71,16 @@ func isDialing(r *status.Report, peer string) bool {
 	return p.Trouble != ""
 }
 
+// replacementAdvice is the advice for a seat that its node does not take again.
+const replacementAdvice = "A spare replaces it automatically; start another node if there is no spare, or all have --no-seat"
+
 // checkSeats reports vacant seats, a resize in progress, and seats whose node has restarted or
 // joined another cluster.
 func checkSeats(d *diagnosis) {
 	for _, c := range d.clusters {
 		l := c.latest
 		if free := l.Size - len(l.Seats); free > 0 && c.quorum {
-			d.add(Warning, fmt.Sprintf("Start %s: any new node fills a vacant seat", plural(free, "more node")),
+			d.add(Warning, fmt.Sprintf("Start %s: any new node fills a vacant seat, unless it has --no-seat", plural(free, "more node")),
 				"%d of %s %s vacant", free, plural(l.Size, "seat"), inflect(free, "is", "are"))
 		}
 		if l.Target != 0 && l.Target != l.Size {
@@ -89,9 +92,11 @@ func checkSeats(d *diagnosis) {
 			switch {
 			case !c.quorum || n == nil || n.Report == nil: // another check reports the quorum or the node
 			case n.Report.Cluster != "" && n.Report.Cluster != c.id:
-				d.add(Warning, "A spare replaces it automatically; start another node if there is no spare",
+				d.add(Warning, replacementAdvice,
 					"cluster %s lists %s as a member, but that node now belongs to cluster %s", c.id, s.Node, n.Report.Cluster)
 			case n.Report.Failed != "":
+			case n.Report.Incarnation != s.Incarnation && n.Report.Role == status.RoleSeatless:
+				d.add(Warning, replacementAdvice, "%s has restarted with --no-seat, so its seat is in effect vacant", s.Node)
 			case n.Report.Incarnation != s.Incarnation:
 				d.add(Warning, "It rejoins automatically within seconds of connecting to the other members; check again in 10 s",
 					"%s has restarted and is not a member again yet", s.Node)
@@ -100,7 +105,7 @@ func checkSeats(d *diagnosis) {
 	}
 }
 
-// checkEpochs reports nodes with a stale configuration, and members that are still merging state.
+// checkEpochs reports nodes with a stale configuration.
 func checkEpochs(d *diagnosis) {
 	for _, c := range d.clusters {
 		for _, n := range c.nodes {
@@ -108,10 +113,6 @@ func checkEpochs(d *diagnosis) {
 			if r.Epoch < c.latest.Epoch {
 				d.add(Warning, "It updates automatically once it is connected to an up-to-date member; check the findings about its connections",
 					"%s has a stale configuration: it is at epoch %d, and %s is at epoch %d", n.Name, r.Epoch, c.latest.Node, c.latest.Epoch)
-			}
-			if r.Member() && !r.Voting && !r.RolledBack && c.quorum {
-				d.add(Notice, "Restart no other member until it votes. If the merge makes no progress, check that it is connected to voting members",
-					"%s is merging state from the other members (%d of %d slots) and does not vote yet", n.Name, r.Merged, r.ToMerge)
 			}
 		}
 	}

@@ -16,7 +16,7 @@ func checkDisks(d *diagnosis) {
 				continue
 			}
 			level, effect := Warning, "it cannot vote, and serves requests through the other members"
-			if n.Report.Member() && d.countVoters(c, "") < quorumOf(c.latest.Size) {
+			if n.Report.Member() && d.countVoters(c) < quorumOf(c.latest.Size) {
 				level, effect = Critical, "it cannot vote, and too few other members do, so the cluster is unavailable"
 			}
 			if n.Report.DiskMissing != "" {

@@ -67,7 +67,7 @@ func Diagnose(f Facts) []Finding {
 	for _, rule := range []func(*diagnosis){
 		checkClusterIDs, checkOlderSeeds, checkDeclinedRebootstrap, checkQuorum, checkUninitialized,
 		checkDataLoss, checkDuplicateNames, checkFailedStores, checkDisks, checkUnresponsiveNodes, checkConnections, checkSeats,
-		checkEpochs, checkCertificates, checkFiles, checkClocks, checkQueueUsage, checkBudgets, checkRights,
+		checkEpochs, checkCopies, checkCertificates, checkFiles, checkClocks, checkQueueUsage, checkBudgets, checkRights,
 		checkEPMD, checkSettings, checkOTPVersions,
 	} {
 		rule(d)

@@ -32,6 +32,17 @@ var cases = map[string]struct {
 		another(f, doctor.Node{Name: "e@h", Asked: true, Reach: doctor.NoStore, OTP: "27"})
 	}, nil},
 
+	"a member is behind": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Behind = 7 },
+		[]string{"notice: | node2@h votes | behind | 7 slots | restart no other member"}},
+	"a standby is behind": {4, 3, func(f *doctor.Facts) { node(f, 4).Report.AwaitsData = true },
+		[]string{"notice: | standby node4@h | behind"}},
+	"the other members are behind": {3, 3, func(f *doctor.Facts) { node(f, 1).Report.Down, node(f, 2).Report.Behind = []string{"b"}, 7 },
+		[]string{"warning: | node1@h | leave it running", "notice: | node2@h | behind"}},
+	"a member has restarted without a seat": {3, 3, func(f *doctor.Facts) {
+		r := node(f, 2).Report
+		r.Role, r.Incarnation, r.Voting = status.RoleSeatless, 9, false
+	}, []string{"warning: | node2@h | --no-seat | start another node | !rejoins"}},
+
 	"nodes that may only join": {2, 2, func(f *doctor.Facts) { onlyJoins(f, 1); onlyJoins(f, 2) },
 		[]string{"critical: | no cluster | node1@h and node2@h | only join | without --no-bootstrap"}},
 	"one of two may only join": {2, 2, func(f *doctor.Facts) { onlyJoins(f, 1); fresh(node(f, 2).Report) },

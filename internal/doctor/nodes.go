@@ -163,7 +163,7 @@ func (d *diagnosis) hasQuorum() bool { return len(d.clusters) == 1 && d.clusters
 // faultTolerance describes how many more member failures the cluster tolerates.
 func (d *diagnosis) faultTolerance() string {
 	c := d.clusters[0]
-	if n := d.countVoters(c, "") - quorumOf(c.latest.Size); n > 0 {
+	if n := d.countVoters(c) - quorumOf(c.latest.Size); n > 0 {
 		return plural(n, "more failure")
 	}
 	return "no further failure"

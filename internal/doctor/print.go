@@ -38,20 +38,23 @@ func Print(w io.Writer, f Facts, found []Finding) error {
 
 // healthySummary returns the summary line for a cluster without findings.
 func healthySummary(f Facts) string {
-	nodes, size, spares := 0, 0, 0
+	nodes, size, states := 0, 0, make(map[string]int)
 	for i := range f.Nodes {
 		if r := f.Nodes[i].Report; r != nil {
 			nodes++
 			size = r.Size
-			if _, seated := r.Seat(r.Node); !seated {
-				spares++
-			}
+			states[State(r)]++
 		}
 	}
 	line := fmt.Sprintf("all is well: %s, a quorum of %s", plural(nodes, "node"), plural(size, "seat"))
-	if spares > 0 {
-		line += ", " + plural(spares, "spare")
+	add := func(n int, noun string) {
+		if n > 0 {
+			line += ", " + plural(n, noun)
+		}
 	}
+	add(states["spare"]+states["retaining"], "spare")
+	add(states[status.RoleStandby], "standby")
+	add(states[status.RoleSeatless], "seatless node")
 	return line
 }
 
@@ -90,10 +93,18 @@ func State(r *status.Report) string {
 		return "stalled"
 	case r.Cluster == "":
 		return "alone"
+	case !seated && r.LacksData():
+		return "copying"
+	case !seated && r.Role != "":
+		return status.OneLine(r.Role)
+	case !seated && r.Retains:
+		return "retaining"
 	case !seated:
 		return "spare"
 	case s.Incarnation != r.Incarnation:
 		return "restarted"
+	case r.Voting && r.LacksData():
+		return "behind"
 	case r.Voting:
 		return "member"
 	}

@@ -80,7 +80,7 @@ func (d *diagnosis) addNoQuorum(c *cluster) {
 	}
 	advice := "The cluster recovers automatically once all members are connected to one another. Restart nothing, check the findings about their connections, and check again in 10 s"
 	switch {
-	case d.countVoters(c, "") >= quorumOf(l.Size):
+	case d.countVoters(c) >= quorumOf(l.Size):
 		advice = "Enough members are running, but they are not connected to one another. Restart nothing, and check the findings about their connections"
 	case len(absent) > 0:
 		advice = d.recoveryAdvice(absent)
@@ -109,7 +109,7 @@ func (d *diagnosis) seatState(c *cluster, s status.Seat) (state string, there, v
 	case n.Report.RolledBack:
 		return "has a rolled-back data directory", true, false
 	case !n.Report.Voting:
-		return "is still merging state", true, false
+		return fmt.Sprintf("is still merging state (%s)", n.Report.CopyProgress()), true, false
 	}
 	return "votes", true, true
 }

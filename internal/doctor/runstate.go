@@ -70,27 +70,38 @@ func (d *diagnosis) restartAdvice(name string) string {
 	case d.isRedundant(name):
 		return "restart it: the other members have all keys"
 	case reported:
-		return "leave it running until more members vote: it has no data directory, and a restart would lose the keys that only it has"
+		return "leave it running until more members vote and have caught up: it has no data directory, and a restart would lose the keys that only it has"
 	}
 	return "restart it only if it has a data directory or its keys are not needed: too few other members vote to have all keys"
 }
 
 // isRedundant reports whether the named node can lose its state without loss of keys, which is the
-// case if the other voting members intersect every quorum.
+// case if the other members that vote and have the data intersect every quorum.
 func (d *diagnosis) isRedundant(name string) bool {
 	for _, c := range d.clusters {
 		l := c.latest
-		if _, seated := l.Seat(name); seated && (!c.quorum || d.countVoters(c, name) <= len(l.Seats)-quorumOf(l.Size)) {
+		if _, seated := l.Seat(name); seated && (!c.quorum || d.countCopies(c, name) <= len(l.Seats)-quorumOf(l.Size)) {
 			return false
 		}
 	}
 	return len(d.clusters) > 0
 }
 
-// countVoters returns the number of voting members, excluding the node named without.
-func (d *diagnosis) countVoters(c *cluster, without string) (n int) {
+// countCopies returns the number of members that vote and have the data, excluding the node named
+// without.
+func (d *diagnosis) countCopies(c *cluster, without string) (n int) {
 	for _, s := range c.latest.Seats {
-		if _, _, voting := d.seatState(c, s); voting && s.Node != without {
+		if _, _, voting := d.seatState(c, s); voting && s.Node != without && !d.Node(s.Node).Report.LacksData() {
+			n++
+		}
+	}
+	return n
+}
+
+// countVoters returns the number of voting members.
+func (d *diagnosis) countVoters(c *cluster) (n int) {
+	for _, s := range c.latest.Seats {
+		if _, _, voting := d.seatState(c, s); voting {
 			n++
 		}
 	}

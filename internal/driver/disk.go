@@ -127,6 +127,12 @@ func newMachine(self paxos.NodeID, creation uint32, o Options) *machine.Node {
 	if o.NoBootstrap {
 		n.DisableBootstrap()
 	}
+	switch {
+	case o.Standby:
+		n.SetRole(paxos.Standby)
+	case o.NoSeat:
+		n.SetRole(paxos.Seatless)
+	}
 	return n
 }
 

@@ -134,6 +134,9 @@ type Options struct {
 	IgnoreRefusals bool
 	// NoBootstrap restricts the node to joining a cluster: see membership.Member.DisableBootstrap.
 	NoBootstrap bool
+	// Standby and NoSeat select the role paxos.Standby or paxos.Seatless. Check rejects both
+	// together.
+	Standby, NoSeat bool
 	// Join lists nodes to which the driver stays connected, in addition to the members.
 	Join []string
 	// Seeds returns the nodes that the program was told to join or has discovered, other than those

@@ -32,6 +32,9 @@ func (o *Options) Check() error {
 	if o.Size < 0 {
 		return fmt.Errorf("%w: the cluster size must be at least 1, not %d", status.ErrRefused, o.Size)
 	}
+	if o.Standby && o.NoSeat {
+		return fmt.Errorf("%w: Standby prepares the node for a seat, which NoSeat forbids; use only one of them", status.ErrRefused)
+	}
 	return o.Limits.Check()
 }
 

@@ -28,6 +28,7 @@ func Of(s *bucket.Store) status.Report {
 	}
 	s.Driver.View(func(v machine.View) {
 		addMembership(&r, v)
+		addCopy(&r, v)
 		if r.Disk {
 			addFill(&r, "queue to the disk", v.Backlog(), machine.MaxBacklog)
 		}
@@ -48,8 +49,11 @@ func Of(s *bucket.Store) status.Report {
 	slices.SortFunc(r.Fills, func(a, b status.Fill) int { return strings.Compare(a.Name, b.Name) })
 	addCounters(&r, s)
 	c := censusOf(s).latest(s)
-	r.Keys, r.Tied, r.Sessions, r.Sync = c.keys, c.tied, c.sessions, c.syncTime.Microseconds()
-	r.EntityHosts, r.MoreEntityHosts = c.hosts.current(s), c.moreHosts
+	r.Sync = c.syncTime.Microseconds()
+	if r.Member() { // the records of a standby or a former member may be outdated
+		r.Keys, r.Tied, r.Sessions = c.keys, c.tied, c.sessions
+		r.EntityHosts, r.MoreEntityHosts = c.hosts.current(s), c.moreHosts
+	}
 	return r
 }
 
@@ -79,6 +83,18 @@ func addMembership(r *status.Report, v machine.View) {
 		r.Peers = append(r.Peers, status.Peer{Node: p.Name, Connected: p.Connected, Store: !p.ID.IsZero(),
 			RoundTrip: v.RoundTrip(p.Name)})
 	}
+}
+
+// addCopy adds the node's role, and the state of its copy of the data.
+func addCopy(r *status.Report, v machine.View) {
+	switch v.Role() {
+	case paxos.Standby:
+		r.Role, r.AwaitsData = status.RoleStandby, !v.HasData()
+	case paxos.Seatless:
+		r.Role = status.RoleSeatless
+	}
+	r.Behind, r.Retains = v.Behind(), v.Retains()
+	r.CopiedEntries, r.CopiedBytes = v.Copied()
 }
 
 // dataLossReportPeriod is how long a data loss is reported. A week reaches operators who check only

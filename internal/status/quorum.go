@@ -12,11 +12,11 @@ const Unite = "To keep the keys, match the nodes' cookies, certificates and --al
 
 // AdviceForJoiner is the advice for a node that may only join a cluster, and has reached none.
 const AdviceForJoiner = "Start the members of the existing cluster, or repair the network to them, and check --join. " +
-	"To bootstrap a new, empty cluster instead, start without --no-bootstrap (paxoskv.NoBootstrap)"
+	"To bootstrap a new, empty cluster instead, start without --no-bootstrap and --no-seat (paxoskv.NoBootstrap, paxoskv.NoSeat)"
 
 // AdviceAfterTotalLoss is the advice for a node that may only join, if all members have lost their
 // state.
-const AdviceAfterTotalLoss = "To bootstrap an empty cluster, restart without --no-bootstrap (paxoskv.NoBootstrap), " +
+const AdviceAfterTotalLoss = "To bootstrap an empty cluster, restart without --no-bootstrap and --no-seat (paxoskv.NoBootstrap, paxoskv.NoSeat), " +
 	"and then restore a backup"
 
 // WithoutQuorum explains why the node has no quorum: how many members are connected, and why the
@@ -56,7 +56,7 @@ func (r *Report) WithoutQuorum() string {
 		add(s.Node)
 	}
 	if len(reasons) == 0 {
-		reasons = []string{"restarted members have not merged state yet"}
+		reasons = []string{"members have not merged state yet, after a restart or a resize"}
 	}
 	return fmt.Sprintf("%d of %d members connected, and a quorum needs %d voting (%s)",
 		len(r.Members()), r.Size, r.Size/2+1, strings.Join(reasons, "; "))

@@ -67,6 +67,18 @@ type Report struct {
 	// 0 if the node has nothing to merge.
 	Merged  int `etf:"merged" json:"merged"`
 	ToMerge int `etf:"to_merge" json:"to_merge"`
+	// Role is RoleStandby, RoleSeatless or "". Release 0.5 and earlier report neither it nor the
+	// fields up to Retains.
+	Role string `etf:"role" json:"role,omitempty"`
+	// Behind is the number of hash slots that a member or standby has yet to compare or copy.
+	Behind int `etf:"behind" json:"behind"`
+	// AwaitsData reports that the node has RoleStandby, and has not had the data since its start.
+	AwaitsData bool `etf:"awaits_data" json:"awaits_data,omitempty"`
+	// CopiedEntries and CopiedBytes count what the node has copied from members since its start.
+	CopiedEntries uint64 `etf:"copied_entries" json:"copied_entries"`
+	CopiedBytes   uint64 `etf:"copied_bytes" json:"copied_bytes"`
+	// Retains reports that a former member keeps its records until all members have merged.
+	Retains bool `etf:"retains" json:"retains,omitempty"`
 	// Missing lists the members that are unaccounted for while there is no quorum. Foreign lists
 	// the IDs of other clusters that the node has detected.
 	Missing []string `etf:"missing" json:"missing"`
@@ -101,8 +113,8 @@ type Report struct {
 	Settings []Number `etf:"settings" json:"settings"`
 	Counts   []Number `etf:"counts" json:"counts"`
 	// Keys is the number of live keys by bucket, and Tied the number of keys tied to each node,
-	// both from the local acceptor. Sync is the median latency of recent disk writes, in
-	// microseconds. All three may be a few seconds old.
+	// both from the local acceptor of a member. Sync is the median latency of recent disk writes,
+	// in microseconds. All three may be a few seconds old.
 	Keys []Number `etf:"keys" json:"keys"`
 	Tied []Number `etf:"tied" json:"tied"`
 	Sync int64    `etf:"sync" json:"sync"`

@@ -52,6 +52,10 @@ type Config struct {
 	IgnoreRefusals bool
 	// NoBootstrap lets the node only join an existing cluster.
 	NoBootstrap bool
+	// Standby makes the node keep a copy of the data while it is a spare.
+	Standby bool
+	// NoSeat keeps the node from becoming a member.
+	NoSeat bool
 
 	// HandoverTimeout is how long a stopping member waits while other nodes need it.
 	HandoverTimeout time.Duration

@@ -66,6 +66,8 @@ func TestFlagsSetConfigFields(t *testing.T) {
 		"--join a@h,b@h --connect c@h":        func(c *config.Config) { c.Join = []string{"a@h", "b@h", "c@h"} },
 		"--join a@h:7":                        func(c *config.Config) { c.Join, c.Ports = []string{"a@h"}, map[string]int{"a@h": 7} },
 		"--allow a@h,b*@h,*@i":                func(c *config.Config) { c.Allow = []string{"a@h", "b*@h", "*@i"} },
+		"--standby":                           func(c *config.Config) { c.Standby = true },
+		"--no-seat":                           func(c *config.Config) { c.NoSeat = true },
 		"--tls-cert c --tls-key k --tls-ca a": func(c *config.Config) { c.TLS = config.TLS{Cert: "c", Key: "k", CA: "a"} },
 		"--http :80 --http-token t --pprof":   func(c *config.Config) { c.Web = config.Web{Addr: ":80", Token: "t", Pprof: true} },
 		"--port 2 --routes a@h:1,b@i:2": func(c *config.Config) {
@@ -161,6 +163,7 @@ func TestInvalidFlagsAreRejected(t *testing.T) {
 		"--allow a@h,b":                        `"b".*not a node.*node\*@`,
 		"--allow a*b@h":                        `"a\*b@h".*not a node`,
 		"--allow a@*":                          `"a@\*".*not a node`,
+		"--standby --no-seat":                  "--standby.*--no-seat",
 		"--tls-cert c":                         "--tls-key.*--tls-ca.*together",
 		"--tls-cert c --tls-key k":             "--tls-key.*--tls-ca.*together",
 		"--data-dir=":                          "it is empty",

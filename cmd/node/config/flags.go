@@ -66,6 +66,8 @@ func (c *Config) OneNode(f *pflag.FlagSet) {
 	f.Func("discover", "discover nodes through DNS or EPMD, with a `URL` such as dns://node1@kv.example; see docs/operations.md",
 		func(s string) (err error) { c.Discover, err = discover.Parse(typed.Value(s)); return err })
 	f.BoolVar(&c.NoBootstrap, "no-bootstrap", false, "only join an existing cluster, and never bootstrap one; use it for nodes that you add")
+	f.BoolVar(&c.Standby, "standby", false, "copy the data already as a spare, and be ready only with it; use it for deploys with new names")
+	f.BoolVar(&c.NoSeat, "no-seat", false, "never become a member, and only serve requests through the members")
 	f.BoolVar(&c.IgnoreRefusals, "ignore-refusals", false, "bootstrap an empty cluster even if a running peer rejects this node and may have the keys")
 	f.Func("allow", "accept only these `NODE,...`; node*@HOST matches every name that begins with node (default all)", c.setAllow)
 	f.Func("allow-file", "like --allow, but read the nodes from `FILE`, and reload it when it changes; see docs/security.md",
@@ -93,6 +95,9 @@ func (c *Config) SeveralNodes(f *pflag.FlagSet) {
 func (c *Config) Check() error {
 	if given := (c.TLS != TLS{}); given && (c.TLS.Cert == "" || c.TLS.Key == "" || c.TLS.CA == "") {
 		return fmt.Errorf("%w: --tls-cert, --tls-key and --tls-ca must be used together, each with a file", ErrUsage)
+	}
+	if c.Standby && c.NoSeat {
+		return fmt.Errorf("%w: --standby prepares the node for a seat, which --no-seat forbids; use only one of them", ErrUsage)
 	}
 	if (c.Web.Cert == "") != (c.Web.Key == "") {
 		return fmt.Errorf("%w: --http-tls-cert and --http-tls-key must be used together, each with a file", ErrUsage)

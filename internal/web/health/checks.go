@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/stopstate"
@@ -37,7 +38,11 @@ func livenessChecks(r status.Report) []check {
 // readinessChecks returns the checks for /readyz: whether the node can serve requests.
 // checkReadiness adds checkDeploy.
 func readinessChecks(r status.Report) []check {
-	return append(livenessChecks(r), checkBuckets(r), checkDisk(r), checkCluster(r), checkQuorum(r), checkSeat(r), checkMerged(r))
+	checks := append(livenessChecks(r), checkBuckets(r), checkDisk(r), checkCluster(r), checkQuorum(r), checkSeat(r), checkMerged(r))
+	if r.Role == status.RoleStandby {
+		checks = append(checks, checkData(r))
+	}
+	return checks
 }
 
 func checkBuckets(r status.Report) check {
@@ -88,6 +93,8 @@ func checkSeat(r status.Report) check {
 		return check{"seat", false, "there is no cluster yet"}
 	case named && s.Incarnation == r.Incarnation:
 		return check{"seat", true, "this node is a member"}
+	case r.Role == status.RoleSeatless:
+		return check{"seat", true, "this node takes no seat, and serves requests through the members"}
 	case named:
 		return check{"seat", false, "this node restarted without its state, and is waiting for a quorum to make it a member again"}
 	case len(r.Seats) < r.Size:
@@ -96,12 +103,24 @@ func checkSeat(r status.Report) check {
 	return check{"seat", true, "all seats are filled: this node is a spare, and serves requests through the members"}
 }
 
-// checkMerged fails while the node is a member that is still merging state.
+// checkMerged fails while the node is a member that cannot vote before it has merged state.
 func checkMerged(r status.Report) check {
 	if r.Member() && !r.Voting {
 		return check{"merged", false, fmt.Sprintf("%d of %d slots merged; this node votes when the merge completes", r.Merged, r.ToMerge)}
 	}
+	if r.Member() && r.LacksData() {
+		return check{"merged", true, "this node votes while it catches up: " + r.CopyProgress()}
+	}
 	return check{"merged", true, "nothing is left to merge"}
+}
+
+// checkData fails until a standby has had the data once. A deploy may then stop a member, whose
+// successor has little left to merge.
+func checkData(r status.Report) check {
+	if r.AwaitsData {
+		return check{"data", false, "this standby is ready once it has the data: " + r.CopyProgress()}
+	}
+	return check{"data", true, "this standby does not wait for data"}
 }
 
 // checkDeploy paces a rolling deploy, which stops an old node as soon as a new one is ready. It
@@ -115,6 +134,8 @@ func checkDeploy(v machine.View, phase stopstate.Phase) check {
 		return check{"deploy", true, "there is no cluster yet"} // checkSeat fails
 	case v.Arrived() || v.Voting():
 		return check{"deploy", true, "this node has joined the cluster"}
+	case v.Role() == paxos.Seatless:
+		return check{"deploy", true, "this node replaces no member"}
 	case unavailable != "":
 		return check{"deploy", false, "this node has just started, and waits until these members vote or are replaced: " + unavailable}
 	}

@@ -8,6 +8,27 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
+// readyMember returns a report that passes all checks.
+func readyMember() status.Report {
+	return status.Report{Node: "a@h", Incarnation: 1, Cluster: "x", Size: 3, Quorum: true, Voting: true, Buckets: []string{"locks"},
+		Seats: []status.Seat{{Node: "a@h", Incarnation: 1}, {Node: "b@h"}, {Node: "c@h"}},
+		Peers: []status.Peer{{Node: "b@h", Connected: true}, {Node: "c@h", Connected: true}}}
+}
+
+func TestNodeStaysReady(t *testing.T) {
+	for name, change := range map[string]func(*status.Report){
+		"a voter that merges":               func(r *status.Report) { r.Merged, r.ToMerge, r.Behind = 3, 8, 5 },
+		"a standby that has had the data":   func(r *status.Report) { r.Role, r.Behind = status.RoleStandby, 5 },
+		"a seatless node and a vacant seat": func(r *status.Report) { r.Role, r.Seats = status.RoleSeatless, r.Seats[1:] },
+	} {
+		r := readyMember()
+		change(&r)
+		for _, c := range readinessChecks(r) {
+			require.True(t, c.ok, "%s: %s", name, c)
+		}
+	}
+}
+
 func TestReadinessExplainsEachFailure(t *testing.T) {
 	for wrong, change := range map[string]func(*status.Report){
 		"":                                    func(*status.Report) {},
@@ -29,11 +50,12 @@ func TestReadinessExplainsEachFailure(t *testing.T) {
 			r.Cluster, r.Quorum, r.DeclinesBootstrap = "", false, true
 			r.Peers[1] = status.Peer{Node: "c@h", Trouble: "refused"}
 		},
+		"data: .*7 slots.*2.5 MB": func(r *status.Report) {
+			r.Role, r.AwaitsData, r.Behind, r.CopiedBytes = status.RoleStandby, true, 7, 2_500_000
+		},
 		"merged: 3 of 8": func(r *status.Report) { r.Voting, r.Merged, r.ToMerge = false, 3, 8 },
 	} {
-		r := status.Report{Node: "a@h", Incarnation: 1, Cluster: "x", Size: 3, Quorum: true, Voting: true, Buckets: []string{"locks"},
-			Seats: []status.Seat{{Node: "a@h", Incarnation: 1}, {Node: "b@h"}, {Node: "c@h"}},
-			Peers: []status.Peer{{Node: "b@h", Connected: true}, {Node: "c@h", Connected: true}}}
+		r := readyMember()
 		change(&r)
 		said := ""
 		for _, c := range readinessChecks(r) {

@@ -13,8 +13,15 @@ import (
 func (o output) report(r *status.Report) {
 	o.gauge("has_quorum", "Whether this node has a quorum: 1 or 0. Without one, no value can be chosen.", boolValue(r.Quorum))
 	o.gauge("has_seat", "Whether this node is a member: 1 or 0. A spare serves requests through the members.", boolValue(r.Member()))
-	o.gauge("is_voting", "Whether the vote of this node counts: 1 or 0. A member votes once it has merged the state of the others, while its disk responds.", boolValue(r.Voting && !r.DiskStalled))
-	o.gauge("merge_remaining_slots", "Hash slots that this node still has to merge before it votes.", float64(r.ToMerge-r.Merged))
+	o.gauge("is_voting", "Whether the vote of this node counts: 1 or 0. A replacement first merges the state of the others, and no member votes while its disk does not respond.", boolValue(r.Voting && !r.DiskStalled))
+	o.gauge("merge_remaining_slots", "Hash slots that this node still has to merge.", float64(r.ToMerge-r.Merged))
+	o.gauge("slots_behind", "Hash slots that this member or standby has yet to compare with the members, or to copy.", float64(r.Behind))
+	o.put(prometheus.CounterValue, "copied_entries_total", "Entries that this node has copied from members: in a merge, to catch up, or as a standby.", "",
+		values{"": float64(r.CopiedEntries)})
+	o.put(prometheus.CounterValue, "copied_bytes_total", "Bytes of the entries that this node has copied from members.", "",
+		values{"": float64(r.CopiedBytes)})
+	o.gauges("role", "Always 1; the label is the role that this node was started with: ordinary, standby or seatless.", "role",
+		values{cmp.Or(r.Role, "ordinary"): 1})
 	o.gauge("cluster_size", "Configured number of members.", float64(r.Size))
 	o.gauge("seats_taken", "Members in the current configuration, connected or not.", float64(len(r.Seats)))
 	o.gauge("members_connected", "Members connected to this node, including itself.", float64(len(r.Members())))
@@ -26,10 +33,10 @@ func (o output) report(r *status.Report) {
 	o.gauge("foreign_clusters", "Other clusters that this node has detected. Separate clusters never combine.", float64(len(r.Foreign)))
 	o.gauge("buckets_down", "Buckets that were started on this node and are not running.", float64(len(r.Down)))
 	o.gauge("disk_stalled", "Whether the disk of this node has not responded for 2 s: 1 or 0. The node cannot vote until it does.", boolValue(r.DiskStalled))
-	o.gauge("keys", "Live keys that this node stores as a member.", float64(r.Count("records")-r.Count("tombstones")))
+	o.gauge("keys", "Live keys that this node stores.", float64(r.Count("records")-r.Count("tombstones")))
 	o.gauge("lock_waiters", "Clients that wait for a lock on this node.", float64(r.Count("waiters")))
-	o.gauge("tombstones", "Tombstones that this node stores as a member.", float64(r.Count("tombstones")))
-	o.gauge("records", "Records that this node stores as a member: live keys, tombstones, and promises without an entry.", float64(r.Count("records")+r.Count("promises")))
+	o.gauge("tombstones", "Tombstones that this node stores.", float64(r.Count("tombstones")))
+	o.gauge("records", "Records that this node stores: live keys, tombstones, and promises without an entry.", float64(r.Count("records")+r.Count("promises")))
 	o.gauge("ties", "Processes, nodes, keys and deadlines that keys on this node are tied to.", float64(r.Count("ties")))
 	o.gauges("usage_ratio", "Usage of a limit, from 0 to 1: the fullest mailbox, the fullest outbox, in-flight requests or the disk queue.", "limit", maxUsage(r.Fills))
 	expiries, warnings := certificateTimes(r.Certificates)

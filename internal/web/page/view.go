@@ -35,6 +35,8 @@ type node struct {
 	Seat bool   `json:"seat"`
 	// State is a result of doctor.State, or one of the state constants below.
 	State string `json:"state"`
+	// Behind reports that a member votes although it may lack entries.
+	Behind bool `json:"behind,omitempty"`
 	// Merged is the progress of the state merge, from 0 to 1.
 	Merged float64 `json:"merged"`
 	// Lacks lists the displayed nodes to which this node reports no connection.
@@ -50,7 +52,7 @@ type node struct {
 }
 
 const (
-	stateVoting      = "votes" // A member that has finished merging.
+	stateVoting      = "votes" // A member whose vote counts.
 	stateUnreachable = "away"
 	stateConnecting  = "comes" // Connected, but has not replied yet.
 )
@@ -66,7 +68,7 @@ func buildView(self status.Report, f doctor.Facts, since func(string) time.Time)
 	fullest := &self
 	for i := range f.Nodes {
 		if r := f.Nodes[i].Report; r != nil && r.Cluster == self.Cluster && total(r.Keys) > total(fullest.Keys) {
-			fullest = r // a spare stores no keys
+			fullest = r // a spare reports no keys
 		}
 	}
 	v.Buckets = buckets(self, fullest)
@@ -105,8 +107,8 @@ func nodeOf(f *doctor.Facts, n *doctor.Node, self status.Report, fullest *status
 		return d
 	}
 	d.State, d.Disk, d.Sync = doctor.State(r), r.Disk, r.Sync
-	if d.State == "member" {
-		d.State = stateVoting
+	if d.State == "member" || d.State == "behind" {
+		d.State, d.Behind = stateVoting, r.LacksData()
 	}
 	d.Since = r.Now/1000 - r.Up // by the node's own clock, so that the value is stable
 	if d.State == "merging" && r.ToMerge > 0 {

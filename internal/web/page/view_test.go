@@ -42,6 +42,14 @@ func TestViewShowsEachNodesOwnReport(t *testing.T) {
 	require.Contains(t, v.Findings[0].Text, "c@h is not running")
 }
 
+func TestViewCountsMemberThatIsBehindAsVoter(t *testing.T) {
+	a := reportOf("a@h")
+	a.Behind = 3
+	v := buildView(*a, doctor.Facts{Nodes: []doctor.Node{{Name: "a@h", Report: a}}}, func(string) time.Time { return time.Time{} })
+	require.Equal(t, stateVoting, v.Nodes[0].State)
+	require.True(t, v.Nodes[0].Behind)
+}
+
 func TestViewListsClientsByTiedKeys(t *testing.T) {
 	a, b := reportOf("a@h", "b@h"), reportOf("b@h", "a@h")
 	a.Tied = []status.Number{{Name: "b@h", Value: 9}, {Name: "lost@h", Value: 1}, {Name: "shop@h", Value: 2}}

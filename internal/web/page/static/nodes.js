@@ -6,7 +6,10 @@ import {number, duration, ago, since, brief, spelled} from './words.js';
 const words = {
   votes: 'votes', merging: 'merging', restarted: 'restarted', failed: 'store failed', away: 'no response',
   stalled: 'disk stalled', spare: 'spare', alone: 'no cluster yet', comes: 'connecting',
+  standby: 'standby', copying: 'copying', seatless: 'seatless', retaining: 'former member',
 };
+
+const label = n => n.behind ? 'votes, behind' : words[n.state];
 
 // Above this number of nodes, spares are drawn as dots and the table is collapsed.
 const many = 12;
@@ -26,7 +29,7 @@ let places = {};
 export function drawNodes(next) {
   state = next;
   const ring = $('ring'), dark = matchMedia('(prefers-color-scheme:dark)').matches;
-  const nodes = state.nodes.map(n => [n.name, n.seat, n.state, n.merged, n.lacks]);
+  const nodes = state.nodes.map(n => [n.name, n.seat, n.state, n.behind, n.merged, n.lacks]);
   if (changed('ring', ring.clientWidth, ring.clientHeight, dark, state.self, nodes)) drawRing();
   drawTable();
   drawClients();
@@ -116,7 +119,7 @@ function halfLine(from, to) {
 function drawDot(n) {
   const [x, y] = places[n.name];
   return s('g', {class: `dot ${n.state}`, transform: `translate(${x} ${y})`},
-    s('circle', {r: 5}), s('title', {}, `${n.name}: ${words[n.state]}`));
+    s('circle', {r: 5}), s('title', {}, `${n.name}: ${label(n)}`));
 }
 
 function drawBox(n) {
@@ -132,7 +135,7 @@ function drawBox(n) {
       s('text', {y: y > 0 ? height / 2 + 18 : -height / 2 - 10, class: 'state'}, 'you are here'));
   }
   group.append(s('text', {y: -3, class: 'in'}, brief(n.name)), s('title', {}, n.name),
-    s('text', {y: 12, class: 'state in'}, words[n.state]));
+    s('text', {y: 12, class: 'state in'}, label(n)));
   return group;
 }
 
@@ -158,7 +161,7 @@ $('all').onclick = () => { all = !all; drawTable() };
 
 function drawTable() {
   const away = new Set(state.nodes.filter(n => n.state === 'away').map(n => n.name));
-  const plain = n => isDot(n) && n.state === 'spare' && n.lacks.every(name => away.has(name));
+  const plain = n => isDot(n) && ['spare', 'standby', 'seatless'].includes(n.state) && n.lacks.every(name => away.has(name));
   const folded = all ? [] : state.nodes.filter(plain), shown = all ? state.nodes : state.nodes.filter(n => !plain(n));
   const rows = shown.map(row);
   if (changed('rows', rows, folded.length)) {
