@@ -70,6 +70,9 @@ func (s *Store) WatchCluster(ctx context.Context) (<-chan ClusterInfo, error) {
 // are available for all steps, it changes nothing and returns ErrRefused with the cause and the
 // remedy. A cluster of one grows in a single step, and needs a connected spare for each new seat.
 //
+// Each step waits until all members have merged after the previous one, which takes longer with
+// more data. When Resize returns, new members may still be copying the data.
+//
 // Resize stops when ctx is canceled. The error then states the current size and what blocked the
 // resize. That size is final unless the error is also ErrIndeterminate: members may have voted for
 // the next step, which may still take effect. If another call requests a different size from this

@@ -317,7 +317,8 @@ func (s Servers) Cluster() Request[ClusterInfo] {
 		func(info bucket.ClusterInfo) ClusterInfo { return ClusterInfo(info) })
 }
 
-// Resize returns the request for [Store.Resize].
+// Resize returns the request for [Store.Resize]. Set Timeout to cover the merges between the
+// steps, or repeat the request after a timeout.
 func (s Servers) Resize(size int) Request[struct{}] {
 	return acknowledged(s.fixed(request.ResizeCall(size).With(request.OptWhy)))
 }

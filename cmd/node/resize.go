@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -13,73 +12,51 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
-	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/resize"
 )
+
+const resizeHelp = `Changes the number of voting members, one member at a time. A cluster of one grows in one step, and needs a
+connected spare for each new seat. If too few nodes are connected for all steps, it changes nothing and reports what
+is missing. An error does not undo completed steps: repeat the command to continue. After exit status 5 the size may
+still change by one step.
+
+It prints its progress, and returns when every connected member has the data. --timeout limits the time without
+progress. If it expires after the size is reached, the command warns and succeeds.
+
+` + outcomesHelp
+
+// resizeReplyGrace allows for a reply that is queued behind the traffic of a merge. Without the
+// reply, the resize could not continue.
+const resizeReplyGrace = 3 * time.Second
 
 func resizeCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "size")
-	a.Timeout = time.Minute
-	return clusterCommand(a, "resize N", "change the number of members to N", `
-Changes the number of voting members, one member at a time. A cluster of one grows in one step, and needs a
-connected spare for each new seat. If too few nodes are connected for all steps, it
-changes nothing and reports what is missing. It prints its progress, and returns when the resize is complete. An error
-does not undo completed steps: repeat the command to continue. After exit status 5 the size may still change by one step.`,
-		func(ctx context.Context, args []string) error {
+	a.Timeout, a.ReplyGrace = time.Minute, resizeReplyGrace
+	c := &cobra.Command{
+		Use: "resize N", Short: "change the number of members to N", Long: resizeHelp, GroupID: groupStore, Args: checkArgs,
+		RunE: func(c *cobra.Command, args []string) error {
 			size, err := strconv.Atoi(args[0])
 			if err != nil || size < 1 || size > 1<<10 {
 				return fmt.Errorf("%w: invalid size %s: expected a number from 1 to %d", config.ErrUsage, shorten(args[0]), 1<<10)
 			}
-			if err = a.resize(ctx, size); err != nil {
-				return err
-			}
-			return a.print.printOne(etf.Atom("ok"), size)
-		})
+			connecting, cancel := context.WithTimeout(c.Context(), a.Timeout)
+			defer cancel()
+			return a.withClient(connecting, func() error { return a.resize(c.Context(), size) })
+		},
+	}
+	a.addFlags(c)
+	c.Flags().Lookup("timeout").Usage = "stop after `TIME` without progress"
+	return c
 }
 
-// progressInterval is how often a resize checks its progress, which it prints if it has changed.
-const progressInterval = 2 * time.Second
-
-// resize requests a new cluster size, and prints the progress while it waits.
+// resize changes the size, and prints the progress and the result.
 func (a *remoteCommand) resize(ctx context.Context, size int) error {
-	done := make(chan error, 1)
-	go func() { done <- a.Resize(ctx, size) }()
-	for printed := ""; ; {
-		select {
-		case err := <-done:
-			if errors.Is(err, remote.ErrNoReply) {
-				return indeterminate(fmt.Sprintf("the size may have changed, or may still change: %v; check it with \"./node status\"", err))
-			}
-			return err
-		case <-time.After(progressInterval):
-		}
-		if now := a.resizeProgress(ctx); now != printed && ctx.Err() == nil {
-			fmt.Fprintf(a.session.errs, "node: %s\n", now)
-			printed = now
-		}
+	err := resize.Run(ctx, &a.Cluster, size, a.Timeout, func(line string) { fmt.Fprintf(a.session.errs, "node: %s\n", line) })
+	switch {
+	case errors.Is(err, remote.ErrNoReply):
+		return indeterminate(fmt.Sprintf("the size may have changed, or may still change: %v; check it with \"./node status\"", err))
+	case err != nil:
+		return err
 	}
-}
-
-// resizeProgress describes the current size and what the resize is waiting for. It works even if
-// ctx has expired.
-func (a *remoteCommand) resizeProgress(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-	defer cancel()
-	r, err := a.Report(ctx)
-	if err != nil {
-		return explain(err).Error()
-	}
-	progress := fmt.Sprintf("the size is %d so far", r.Size)
-	if !r.Quorum {
-		return fmt.Sprintf("%s, and there is no quorum without %s", progress, strings.Join(r.Missing, ", "))
-	}
-	for i, s := range r.Seats {
-		if a.Reach(ctx, s.Node, len(r.Seats)-i) != nil {
-			progress += fmt.Sprintf("; %s does not respond", s.Node)
-			continue
-		}
-		if member, err := request.ReportOf(a.Ask(ctx, s.Node, request.ReportCall())); err == nil && !member.Voting {
-			progress += fmt.Sprintf("; %s has merged %d of %d slots", s.Node, member.Merged, member.ToMerge)
-		}
-	}
-	return progress
+	return a.print.printOne(etf.Atom("ok"), size)
 }

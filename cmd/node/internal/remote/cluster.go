@@ -43,6 +43,8 @@ type Cluster struct {
 	// Timeout limits each step of the methods that say so. The others need a context with a
 	// deadline.
 	Timeout time.Duration
+	// ReplyGrace is how long after its deadline a change still waits for the node's reply.
+	ReplyGrace time.Duration
 	// FailFast makes a request fail after one pass over the nodes if none has a quorum.
 	FailFast bool
 	// BeforeConnect may set the address of a node. It is optional.
@@ -212,6 +214,10 @@ func (c *Cluster) tryNode(ctx context.Context, node string, call request.Call, f
 		}
 		first = append(first, more...)
 	}
+	if call.Changes && c.ReplyGrace > 0 {
+		ctx, cancel = withLaterDeadline(ctx, deadline.Add(c.ReplyGrace))
+		defer cancel()
+	}
 	received, err := c.exchange(ctx, node, call, first...)
 	switch {
 	case errors.Is(err, dist.ErrTooLarge):
@@ -229,6 +235,17 @@ func (c *Cluster) tryNode(ctx context.Context, node string, call request.Call, f
 	}
 	c.last.Store(node)
 	return reply, err
+}
+
+// withLaterDeadline returns a context that is canceled with parent, but outlasts its deadline.
+func withLaterDeadline(parent context.Context, deadline time.Time) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithDeadline(context.WithoutCancel(parent), deadline)
+	context.AfterFunc(parent, func() {
+		if errors.Is(parent.Err(), context.Canceled) {
+			cancel()
+		}
+	})
+	return ctx, cancel
 }
 
 // server returns the server of a request. That of the default bucket runs on every node, so it is

@@ -176,3 +176,18 @@ func TestUnknownReplyToChangeIsIndeterminate(t *testing.T) {
 		}
 	}
 }
+
+func TestReplyGraceAcceptsLateReply(t *testing.T) {
+	t.Parallel()
+	expired := make(chan struct{})
+	c := clusterOfFakes(t, func(etf.Term) etf.Term {
+		<-expired
+		return etf.Atom("ok")
+	})
+	c.ReplyGrace = time.Minute
+	require.NoError(t, c.Connect(t.Context(), c.Nodes()[0]))
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	context.AfterFunc(ctx, func() { close(expired) })
+	require.NoError(t, c.Resize(ctx, 3))
+}
