@@ -26,7 +26,7 @@ const module = "github.com/paxoskv/paxoskv"
 // to the nearest listed directory above it.
 var layers = []string{
 	"cmd/node", "cmd/node/internal/backup", "cmd/node/internal/salvage", "cmd/node/internal/restore", "cmd/node/internal/archive",
-	"cmd/node/internal/remote", "cmd/node/probe", "cmd/node/client",
+	"cmd/node/internal/resize", "cmd/node/internal/remote", "cmd/node/probe", "cmd/node/client",
 	"app", "sup", "entity",
 	".",
 	"actors", "actors/cluster", "actors/proposer", "actors/acceptor", "actors/learner", "actors/monitor",
