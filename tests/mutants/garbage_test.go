@@ -12,7 +12,7 @@ var garbage = []fault{
 		search("drop-3"), "VIOLATION: "},
 	{"a dropped promise that counts as a collected tombstone",
 		one("garbage.go", "	a.droppedPromises = true\n", ""),
-		search("drop-3"), "VIOLATION: collect"},
+		own("TestDroppedPromiseIsMerged"), "an older member would claim"},
 	{"a dropped promise that raises the collected ballot",
 		one("garbage.go", "r.promised, paxos.Ballot{}, out)", "r.promised, r.promised, out)"),
 		search("drop-retry"), "VIOLATION: retry"},

@@ -36,7 +36,7 @@ var forgotten = []fault{
 		one("configvotes.go", "	m.persist(out)\n	m.replyConfig(env, paxos.ConfigPromise{", "	m.replyConfig(env, paxos.ConfigPromise{"),
 		seeds("seats"), unwritten},
 	{"a merge whose end is not written",
-		one("statemerge.go", "	m.persist(out)\n", ""),
+		one("statemerge.go", "	m.merge = nil\n	m.persist(out)\n", "	m.merge = nil\n"),
 		seeds("seats"), unwritten},
 }
 
@@ -57,9 +57,9 @@ var restarted = []fault{
 	{"a restart that forgets what was reserved, of keys without a record",
 		one("lookup.go", "	return paxos.MaxBallot(kept, a.promisedBelow)", "	if a.read(key) == nil {\n		return kept\n	}\n	return paxos.MaxBallot(kept, a.promisedBelow)"),
 		seeds("disk"), "a promise fell"},
-	{"a restart that forgets which keys were promised, and counts them as collected",
-		one("internal/paxos/acceptor/query.go", "Record: a.locate(m.Key).at != 0 || a.hasUnrecordedPromises()", "Record: a.locate(m.Key).at != 0"),
-		seeds("fast"), "learned what was not chosen"},
+	{"a floor that is reported to older collectors as a collected tombstone",
+		one("internal/paxos/acceptor/query.go", "Record: true", "Record: a.locate(m.Key).at != 0"),
+		own("TestDroppedPromiseIsMerged"), "the member claims a collection"},
 	{"steps let go before their turn",
 		one("commit.go", "	n := c.writing\n", "	n := len(c.held)\n"),
 		seeds("disk"), "seed "},

@@ -133,7 +133,7 @@ var simulated = []fault{
 		one("resize.go", "		m.round = nil // otherwise late promises would continue it\n", ""),
 		seeds("seats"), "a resize that had ended goes on"},
 	{"a recovery from members that have not merged",
-		one("recovery.go", " && (voters > 0 || sources >= m.cfg.Reset.Need)\n", " && voters+sources >= 0\n"),
+		one("recovery.go", ":= voters > 0 || sources", ":= voters >= 0 || sources"),
 		own("TestRecoveryDuringResizeNeedsMergedSurvivor"), "Error Trace"},
 	{"a vote for a founding in spite of a refusal",
 		one("configvotes.go", "len(q.Vote.Config.Reset.Sources) == 0 && m.blocksBootstrap(q.Vote.Config.Members())", "false"),

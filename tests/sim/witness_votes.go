@@ -256,6 +256,9 @@ func (x *witness) answer(l *incarnation, at epochOf, b paxos.Answer) {
 	if !b.Vote.Own || b.Vote.Entry == nil || !b.Vote.Entry.Tombstone {
 		return
 	}
+	if s := x.acceptorView(l, b.Key); s.reported.Less(b.Vote.Ballot) {
+		s.reported = paxos.Ballot{} // a proven tombstone replaces an entry without a vote
+	}
 	v := voteOf{at, keyBallot{b.Key, b.Vote.Ballot}}
 	m := x.complete[v]
 	if m == nil {

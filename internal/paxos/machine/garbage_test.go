@@ -151,6 +151,7 @@ func TestDroppedPromiseIsMerged(t *testing.T) {
 	answer := c.Acceptor.Answer(l.Now, c.Member.Config(), paxos.Query{Key: "k"})
 	require.False(t, answer.Promised.Less(promised), "a promise fell")
 	require.True(t, answer.Record, "the member claims a collection")
+	require.NotZero(t, c.Acceptor.Reservation(), "an older member would claim a collection for a merged floor")
 }
 
 // Member c misses the put that replaces each of its tombstones.

@@ -1,0 +1,107 @@
+package transfer_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+func TestResizeDelaysNoRequestAndSendsEachValueOncePerMember(t *testing.T) {
+	for _, keys := range []int{300, 3000} {
+		c := newCluster(t, "a", "b", "c")
+		c.put(0, keys, 9000)
+		c.start("d", paxos.Ordinary)
+		c.start("e", paxos.Ordinary)
+		c.pass(100)
+		c.rate = 2500
+		slowest := int64(0)
+		sent := c.bytesOf(func() {
+			c.resize(5)
+			for i := keys; !c.hasMembers("a", "b", "c", "d", "e"); i++ {
+				slowest = max(slowest, c.put(i, i+1, 10))
+			}
+		})
+		t.Logf("%d keys: the slowest put took %d ms, and %d bytes were sent", keys, slowest, sent)
+		require.Less(t, slowest, int64(300), "the slowest put")
+		require.Less(t, sent, keys*9000*5/2, "bytes of the resize")
+		c.rate = 0
+		c.pass(1000)
+		c.requireCheapReads(keys)
+	}
+}
+
+// grown returns a cluster that has grown to four members with some data.
+func grown(t *testing.T, keys int) *cluster {
+	c := newCluster(t, "a", "b", "c")
+	c.start("d", paxos.Ordinary)
+	c.resize(4)
+	c.awaitMembers("a", "b", "c", "d")
+	c.put(0, keys, 9000)
+	c.pass(100)
+	return c
+}
+
+// The quorum falls, so the earlier votes count only once they are proven.
+func TestShrinkProvesVotesWithoutSendingValues(t *testing.T) {
+	c := grown(t, 200)
+	c.Stop("d")
+	sent := c.bytesOf(func() {
+		c.resize(3)
+		c.awaitMembers("a", "b", "c")
+	})
+	require.Less(t, sent, 200*9000/10, "bytes of the shrink")
+	c.requireCheapReads(200)
+}
+
+func TestMembersServeWhileTheirMergeIsStalled(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	c.start("d", paxos.Ordinary)
+	c.start("e", paxos.Ordinary)
+	c.pass(100)
+	c.filter = drop[paxos.Summary]
+	c.resize(5)
+	c.pass(30_000)
+	v := c.Nodes["a"].View()
+	require.Len(t, v.Unmerged(), 3)
+	require.True(t, v.Quorum(), "the resize has a pause")
+	require.Equal(t, 4, v.Size(), "the second step has not waited for the merges")
+	require.True(t, c.Nodes["a"].Member.State().Incremental, "an older release could continue the merge")
+	c.put(0, 10, 10)
+	c.filter = nil
+	c.awaitMembers("a", "b", "c", "d", "e")
+	require.False(t, c.Nodes["a"].Member.State().Incremental)
+}
+
+// Only a and b have the key. The survivors intersect every quorum of the new size, but d is empty.
+func TestLossDuringOnlineResizeIsReported(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	c.filter = drop[paxos.Summary]
+	late := c.suspend("c")
+	c.put(0, 1, 10)
+	c.Join(late)
+	added := c.start("d", paxos.Ordinary)
+	c.pass(100)
+	c.resize(4)
+	c.await("d has a seat", added.hasSeat)
+	c.pass(100)
+	for _, name := range []string{"a", "b"} {
+		c.Stop(name)
+	}
+	c.start("a", paxos.Ordinary)
+	c.start("b", paxos.Ordinary)
+	c.filter = nil
+	c.awaitMembers("a", "b", "c", "d")
+	require.NotEmpty(t, late.View().Config().DataLoss())
+}
+
+func TestResizeBesideOlderNodesIsNotOnline(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	c.isOld = true
+	c.start("d", paxos.Ordinary)
+	c.pass(100)
+	c.resize(4)
+	c.awaitMembers("a", "b", "c", "d")
+	require.False(t, c.Nodes["a"].View().Config().Reset.IsOnline(), "an online resize")
+}
