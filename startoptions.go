@@ -114,8 +114,8 @@ func Standby() StartOption {
 }
 
 // NoSeat keeps the node from becoming a member and from bootstrapping a cluster, so that it needs
-// no memory for the data. It serves requests through the members. A node whose data directory
-// already has a seat keeps it. Together with Standby, Start returns ErrRefused.
+// no memory for the data. It serves requests through the members. A member that restarts with this
+// option keeps its seat. Together with Standby, Start returns ErrRefused.
 func NoSeat() StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.NoSeat = true })
 }

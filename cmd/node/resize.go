@@ -45,7 +45,6 @@ func resizeCommand(s *session) *cobra.Command {
 		},
 	}
 	a.addFlags(c)
-	c.Flags().Lookup("timeout").Usage = "stop after `TIME` without progress"
 	return c
 }
 

@@ -71,9 +71,6 @@ func isDialing(r *status.Report, peer string) bool {
 	return p.Trouble != ""
 }
 
-// replacementAdvice is the advice for a seat that its node does not take again.
-const replacementAdvice = "A spare replaces it automatically; start another node if there is no spare, or all have --no-seat"
-
 // checkSeats reports vacant seats, a resize in progress, and seats whose node has restarted or
 // joined another cluster.
 func checkSeats(d *diagnosis) {
@@ -92,11 +89,9 @@ func checkSeats(d *diagnosis) {
 			switch {
 			case !c.quorum || n == nil || n.Report == nil: // another check reports the quorum or the node
 			case n.Report.Cluster != "" && n.Report.Cluster != c.id:
-				d.add(Warning, replacementAdvice,
+				d.add(Warning, "A spare replaces it automatically; start another node if there is no spare, or all have --no-seat",
 					"cluster %s lists %s as a member, but that node now belongs to cluster %s", c.id, s.Node, n.Report.Cluster)
 			case n.Report.Failed != "":
-			case n.Report.Incarnation != s.Incarnation && n.Report.Role == status.RoleSeatless:
-				d.add(Warning, replacementAdvice, "%s has restarted with --no-seat, so its seat is in effect vacant", s.Node)
 			case n.Report.Incarnation != s.Incarnation:
 				d.add(Warning, "It rejoins automatically within seconds of connecting to the other members; check again in 10 s",
 					"%s has restarted and is not a member again yet", s.Node)

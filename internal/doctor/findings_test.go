@@ -38,10 +38,6 @@ var cases = map[string]struct {
 		[]string{"notice: | standby node4@h | behind"}},
 	"the other members are behind": {3, 3, func(f *doctor.Facts) { node(f, 1).Report.Down, node(f, 2).Report.Behind = []string{"b"}, 7 },
 		[]string{"warning: | node1@h | leave it running", "notice: | node2@h | behind"}},
-	"a member has restarted without a seat": {3, 3, func(f *doctor.Facts) {
-		r := node(f, 2).Report
-		r.Role, r.Incarnation, r.Voting = status.RoleSeatless, 9, false
-	}, []string{"warning: | node2@h | --no-seat | start another node | !rejoins"}},
 
 	"nodes that may only join": {2, 2, func(f *doctor.Facts) { onlyJoins(f, 1); onlyJoins(f, 2) },
 		[]string{"critical: | no cluster | node1@h and node2@h | only join | without --no-bootstrap"}},

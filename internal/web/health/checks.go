@@ -93,7 +93,7 @@ func checkSeat(r status.Report) check {
 		return check{"seat", false, "there is no cluster yet"}
 	case named && s.Incarnation == r.Incarnation:
 		return check{"seat", true, "this node is a member"}
-	case r.Role == status.RoleSeatless:
+	case !named && r.Role == status.RoleSeatless:
 		return check{"seat", true, "this node takes no seat, and serves requests through the members"}
 	case named:
 		return check{"seat", false, "this node restarted without its state, and is waiting for a quorum to make it a member again"}
