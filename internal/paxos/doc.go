@@ -45,4 +45,7 @@
 //     the erasure".
 //  11. Rollback detection: "a healthy member taken for rolled back", "a rolled-back member votes".
 //     The model checker has no disks; machine/rollback_test.go has further cases.
+//  12. A name returns only to its last holder: checkReclaims of the simulator.
+//  13. A proven entry was chosen: checkQueries, "proven without being chosen".
+//  14. One lost disk: "one lost disk loses a key".
 package paxos
