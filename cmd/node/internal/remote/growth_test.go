@@ -112,3 +112,15 @@ func TestLeaseOutlastsResizeThatPauses(t *testing.T) {
 		require.Equal(t, at(step.from).Add(leaseTime), l.expiry(), step.what)
 	}
 }
+
+// The members have a quorum as soon as they adopt the shrink.
+func TestLeaseKeepsTheLargerSizeUntilAFormerQuorumHasShrunk(t *testing.T) {
+	l := lease{view: viewOf(1, 5, "a b c d e"), pinged: map[string]time.Time{}}
+	for _, member := range []string{"a", "b", "c"} {
+		require.Equal(t, 3, l.needed())
+		r := mergingAt(member, viewOf(2, 4, "a b c d"))
+		r.Quorum, r.ToMerge = true, 1024
+		l.record(pong{node: member, quorum: true, report: r})
+	}
+	require.Equal(t, 2, l.needed())
+}

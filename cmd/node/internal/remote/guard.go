@@ -96,6 +96,8 @@ func (l *lease) observe(r status.Report) {
 	case l.reportsGrowth(r):
 		l.soleExpiry = l.expiry()
 		l.view, l.grown = r, true
+	case r.Quorum && r.ToMerge > 0 && r.Size < l.view.Size && l.reportsResizeStep(r):
+		l.observePause(r) // the members vote at once, but the larger size needs more replies
 	case r.Quorum && (r.Cluster != l.view.Cluster || r.Epoch >= l.view.Epoch):
 		l.grown = l.grown && l.isCurrent(r)
 		l.paused = l.paused && l.isCurrent(r)
