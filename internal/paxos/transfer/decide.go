@@ -11,6 +11,7 @@ import (
 // wanted is the entry with the highest ballot among the reports of a key.
 type wanted struct {
 	key    paxos.Key
+	slot   int
 	ballot paxos.Ballot
 	// weight is the approximate size of the key and the entry, in bytes.
 	weight int
@@ -67,7 +68,7 @@ func (p *Pass) mergeProvisional(reports []report, out *paxos.Output) {
 // request, which spreads the load.
 func (p *Pass) highest(reports []report) wanted {
 	top := slices.MaxFunc(reports, func(a, b report) int { return a.Ballot.Compare(b.Ballot) })
-	w := wanted{key: top.Key, ballot: top.Ballot, weight: len(top.Key) + top.EntryWeight, isTombstone: top.Tombstone}
+	w := wanted{key: top.Key, slot: paxos.SlotOf(top.Key), ballot: top.Ballot, weight: len(top.Key) + top.EntryWeight, isTombstone: top.Tombstone}
 	holders, votes := make([]int, 0, 8), 0
 	for _, r := range reports {
 		if r.Ballot != w.ballot {

@@ -42,7 +42,8 @@ type Pass struct {
 	summarized bool
 	slots      []pendingSlot
 	sketches   []sketch
-	// listed has the slots of the last Difference, and wanted their entries that remain to be stored.
+	// listed has the slots of the last Difference, and wanted their entries that remain to be
+	// stored.
 	listed []int
 	wanted []wanted
 	doubts doubts
@@ -109,7 +110,17 @@ func (p *Pass) Remaining() int {
 	if !p.summarized {
 		return paxos.Slots
 	}
-	return max(len(p.slots)+len(p.listed), 1)
+	remaining := len(p.slots)
+	var counted [paxos.Slots]bool
+	for _, list := range [][]wanted{p.wanted, p.doubts.waiting} {
+		for i := range list {
+			if slot := list[i].slot; !counted[slot] {
+				counted[slot] = true
+				remaining++
+			}
+		}
+	}
+	return min(max(remaining, 1), paxos.Slots)
 }
 
 // Scanned returns the number of records in the slots that the pass has listed.

@@ -25,6 +25,15 @@ func TestReturningMemberGetsMissedWrites(t *testing.T) {
 	require.EqualValues(t, 220, entries)
 }
 
+func TestProgressFollowsTheCopiedEntries(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	late := c.suspend("c")
+	c.put(0, 200, 9000)
+	c.Join(late)
+	c.await("half is copied", func() bool { return late.live() >= 100 })
+	require.InDelta(t, 200-late.live(), late.View().Behind(), 20)
+}
+
 func TestPeriodicPassRepairsLostMessages(t *testing.T) {
 	c := newCluster(t, "a", "b", "c")
 	c.filter = func(e *paxos.Envelope) bool { return e.To.Name != "c" }
@@ -109,7 +118,8 @@ func TestRepairYieldsToRequests(t *testing.T) {
 	require.Greater(t, shared, alone*3/2, "the repair does not pause")
 }
 
-// requireCheapReads requires that each node reads the first keys in one round trip, without a write.
+// requireCheapReads requires that each node reads the first keys in one round trip, without a
+// write.
 func (c *cluster) requireCheapReads(keys int) {
 	c.writes = 0
 	for _, n := range c.All() {
