@@ -65,8 +65,8 @@ const (
 	CapSurvey Capability = "survey"
 	// CapDeleteKey is the gen_server request delete_key.
 	CapDeleteKey Capability = "delete_key"
-	// CapRepair is the messages of a pass, Holdings, and voting during the merge of an online resize.
-	// It implies CapTxn.
+	// CapRepair is the messages of a pass, Holdings, and voting during the merge of an online
+	// resize. It implies CapTxn.
 	CapRepair Capability = "repair"
 )
 

@@ -43,7 +43,8 @@ type Reset struct {
 	Epoch   Epoch
 	Sources []NodeID
 	Need    int
-	// Since, unless it is 0, is an epoch from which no quorum before this resize was larger than Need.
+	// Since, unless it is 0, is an epoch from which no quorum before this resize was larger than
+	// Need.
 	Since Epoch
 }
 
@@ -133,7 +134,8 @@ func (c *Config) Add(n NodeID) Config {
 	return d
 }
 
-// Replace gives the seat of old, or a vacant one if old is zero, to n, which merges before it votes.
+// Replace gives the seat of old, or a vacant one if old is zero, to n, which merges before it
+// votes.
 func (c *Config) Replace(old, n NodeID) Config {
 	d := c.next()
 	d.unseat(old)

@@ -22,8 +22,8 @@ type Vote struct {
 	// Omitted reports that Entry is nil although the acceptor stores an entry at Ballot: see
 	// Query.BallotOnly and Promise.Voted.
 	Omitted bool
-	// Own reports that the acceptor cast this vote itself since Config.VotesSince, or that the entry
-	// is Proven. It is false for a copy.
+	// Own reports that the acceptor cast this vote itself since Config.VotesSince, or that the
+	// entry is Proven. It is false for a copy.
 	Own bool
 	// Tie is the acceptor's view of the ties of a live Entry.
 	Tie TieState
@@ -116,7 +116,8 @@ type (
 	}
 	// Answer is the reply to Query. Promised is the promise for the key, and Floor repeats it if
 	// nothing is accepted. Record is always set, and is ignored. Without it, a collector that lacks
-	// CapRepair would assume that the acceptor never stores an entry below its floor, as a pass may.
+	// CapRepair would assume that the acceptor never stores an entry below its floor, as a pass
+	// may.
 	Answer struct {
 		Key   Key
 		Round uint64

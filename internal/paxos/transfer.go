@@ -59,7 +59,8 @@ type (
 		Room  int
 		Merge bool
 	}
-	// Difference is the reply to DifferenceRequest. Slots has an item for at least the first sketch.
+	// Difference is the reply to DifferenceRequest. Slots has an item for at least the first
+	// sketch.
 	Difference struct {
 		ID    ExchangeID
 		Slots []SlotDifference
@@ -102,8 +103,8 @@ type SlotSketch struct {
 
 // SlotDifference is a source's atomic comparison of a slot with a SlotSketch.
 type SlotDifference struct {
-	// Differing has a bit for each cell, which is set if its two bytes differ. Omitted is the digest
-	// of the other cells, with which the receiver verifies that they are equal.
+	// Differing has a bit for each cell, which is set if its two bytes differ. Omitted is the
+	// digest of the other cells, with which the receiver verifies that they are equal.
 	Differing string
 	Omitted   Digest
 	// Listed has the records of the differing cells, and for a merge those with a provisional vote.

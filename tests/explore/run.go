@@ -37,8 +37,8 @@ type Run struct {
 	// g(row), s(hrink), and o: grow from one member to two or three. Such a run has up to three
 	// ballots, of puts and gets.
 	Steps []string
-	// Passes gives the nodes paxos.CapRepair, and lists their passes: m(erge), r(epair) and f(ollow).
-	// Resizes are then online. It needs Steps, which may be empty.
+	// Passes gives the nodes paxos.CapRepair, and lists their passes: m(erge), r(epair) and
+	// f(ollow). Resizes are then online. It needs Steps, which may be empty.
 	Passes string
 	// Alone starts the run with one member instead of three.
 	Alone bool

@@ -80,8 +80,8 @@ const (
 	// Surveys has clients and watches that read with surveys, beside the clients and faults of
 	// another profile.
 	Surveys Profile = "surveys"
-	// Repairs has anti-entropy, standbys and online resizes, with the clients and faults of any other
-	// profile. In half of the schedules, merges outlast the timeouts of the membership.
+	// Repairs has anti-entropy, standbys and online resizes, with the clients and faults of any
+	// other profile. In half of the schedules, merges outlast the timeouts of the membership.
 	Repairs Profile = "repairs"
 	// OneDisk has persistent nodes, of which one is down at a time, and one loses its disk.
 	OneDisk Profile = "onedisk"
@@ -167,7 +167,8 @@ type Options struct {
 	// Repairs gives nodes paxos.CapRepair, and Standbys is the share of them with that role.
 	Repairs  bool
 	Standbys float64
-	// SlowCopies is the longest additional delay of each part of a merge or a repair, in milliseconds.
+	// SlowCopies is the longest additional delay of each part of a merge or a repair, in
+	// milliseconds.
 	SlowCopies int64
 	// Outages is how often a node is down in the profile OneDisk.
 	Outages int

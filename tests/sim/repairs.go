@@ -14,8 +14,8 @@ type RepairStats struct {
 	// Proven counts the entries that were stored as proven, and Inherited the seats that were taken
 	// with earlier records.
 	Proven, Inherited int
-	// VotesInMerges counts the votes of members that had not merged, FaultsInMerges the faults during
-	// a merge, and FromFormer the entries that were fetched from former members.
+	// VotesInMerges counts the votes of members that had not merged, FaultsInMerges the faults
+	// during a merge, and FromFormer the entries that were fetched from former members.
 	VotesInMerges, FaultsInMerges, FromFormer int
 }
 

@@ -11,5 +11,6 @@ func (v View) Departure() paxos.Departure { return v.node.Member.Departure() }
 // Arrived reports whether this node is ready to succeed a member. See membership.Member.Arrived.
 func (v View) Arrived() bool { return v.node.Member.Arrived() }
 
-// Unavailable returns the names of the members that are unreachable, do not vote, or are leaving.
+// Unavailable returns the names of the members that are unreachable, do not vote, merge, or are
+// leaving.
 func (v View) Unavailable() []string { return v.node.Member.Unavailable() }

@@ -104,7 +104,8 @@ func (m *Member) Confirms() bool {
 }
 
 // IsEstablished reports whether this member votes, and the epochs before its merge epoch can choose
-// nothing more. A quorum of an online resize intersects their quorums, so a later epoch proves that.
+// nothing more. A quorum of an online resize intersects their quorums, so a later epoch proves
+// that.
 func (m *Member) IsEstablished() bool {
 	return m.Voting() && (m.merge == nil || m.cfg.Reset.Epoch < m.cfg.Epoch || m.formerQuorumHasResized())
 }

@@ -12,8 +12,8 @@ import (
 // afterwards, and the copy of a standby.
 
 const (
-	// minPassInterval and maxPassInterval bound the time between two passes that no event has caused,
-	// in multiples of Timing.HelloInterval.
+	// minPassInterval and maxPassInterval bound the time between two passes that no event has
+	// caused, in multiples of Timing.HelloInterval.
 	minPassInterval = 5
 	maxPassInterval = 60
 	// scansPerMillisecond limits the mean rate at which a member's periodic passes scan records.
@@ -140,8 +140,8 @@ func (m *Member) completePass(now int64, out *paxos.Output) {
 		interval = min(max(interval, int64(pass.Scanned()/scansPerMillisecond)), maxPassInterval*m.timing.HelloInterval)
 		r.isCurrent, r.hasData, r.caughtUp, r.dueAt = true, true, m.cfg.Epoch, now+interval
 	case transfer.Follow:
-		// The copy lacks the writes during the pass. So passes follow each other at once, until they
-		// are short or stop getting shorter.
+		// The copy lacks the writes during the pass. So passes follow each other at once, until
+		// they are short or stop getting shorter.
 		converged := r.elapsed <= m.timing.Round || r.lastCopy > 0 && 2*r.elapsed > r.lastCopy
 		r.lastCopy = r.elapsed
 		if converged {

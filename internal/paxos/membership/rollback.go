@@ -168,8 +168,8 @@ func (m *Member) rejoin(out *paxos.Output) {
 	m.sendHello(m.names, out)
 }
 
-// leaveSeat handles the loss of the seat. A member that was rolled back has discarded its state, but
-// its next seat may be one that the lost writes belong to, so it checks again.
+// leaveSeat handles the loss of the seat. A member that was rolled back has discarded its state,
+// but its next seat may be one that the lost writes belong to, so it checks again.
 func (m *Member) leaveSeat() {
 	if m.check.standing == paxos.RolledBack {
 		m.check.standing = paxos.Checking

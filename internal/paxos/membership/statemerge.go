@@ -46,8 +46,8 @@ type stream struct {
 //
 // In the epoch of another reset it merges Need of the Sources, counting itself. They need not be
 // voters, because their state is from before the reset. After replacing a member, or if a later
-// epoch has superseded the reset, it merges |members| - Q + 1 other members that have merged. In all
-// cases the sources intersect every quorum.
+// epoch has superseded the reset, it merges |members| - Q + 1 other members that have merged. In
+// all cases the sources intersect every quorum.
 func (m *Member) startMerge(out *paxos.Output) {
 	mergeEpoch := m.cfg.MergeEpoch(m.self)
 	if mergeEpoch <= m.done {

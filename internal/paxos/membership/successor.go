@@ -28,10 +28,12 @@ type arrival struct {
 // stop.
 func (m *Member) Arrived() bool { return m.arrival.done }
 
-// Unavailable returns the names of the members that are unreachable, do not vote, or are leaving.
+// Unavailable returns the names of the members that are unreachable, do not vote, merge, or are
+// leaving.
 func (m *Member) Unavailable() []string {
 	return paxos.Names(slices.DeleteFunc(m.cfg.Members(), func(n paxos.NodeID) bool {
-		return (m.votes(n) || m.findRelay(n, "", nil) != "") && !m.isLeaving(n)
+		merges := m.votes(n) && !m.isMerged(n) // a handover would wait for it
+		return (m.votes(n) || m.findRelay(n, "", nil) != "") && !merges && !m.isLeaving(n)
 	}))
 }
 

@@ -27,7 +27,8 @@ type doubts struct {
 	isFull bool
 	// dueAt is when the newest one may be settled.
 	dueAt int64
-	// settling has those whose rounds began at settlingSince, and untaken is the result of TakeDoubts.
+	// settling has those whose rounds began at settlingSince, and untaken is the result of
+	// TakeDoubts.
 	settling      []wanted
 	settlingSince int64
 	untaken       []paxos.Chosen

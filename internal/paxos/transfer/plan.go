@@ -49,8 +49,8 @@ func (p Plan) Suffice(sources []Source) bool {
 	case c.Reset.Epoch == c.Epoch:
 		return n.original >= c.Reset.Need
 	case seat.Since > c.Reset.Epoch && (n.coversReset || !c.Reset.IsOnline()):
-		// This node has never voted in its seat, so a former member can stand for the seat. That one
-		// may not have merged after an online resize.
+		// This node has never voted in its seat, so a former member can stand for the seat. That
+		// one may not have merged after an online resize.
 		return n.merged+n.former >= c.MinIntersecting()
 	}
 	return n.merged >= c.MinIntersecting()

@@ -69,6 +69,9 @@ func TestMembersServeWhileTheirMergeIsStalled(t *testing.T) {
 	require.Equal(t, 4, v.Size(), "the second step has not waited for the merges")
 	require.True(t, c.Nodes["a"].Member.State().Incremental, "an older release could continue the merge")
 	c.put(0, 10, 10)
+	successor := c.start("f", paxos.Ordinary)
+	c.pass(5000)
+	require.False(t, successor.View().Arrived(), "a deploy would stop a member that cannot hand over")
 	c.filter = nil
 	c.awaitMembers("a", "b", "c", "d", "e")
 	require.False(t, c.Nodes["a"].Member.State().Incremental)

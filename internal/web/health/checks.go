@@ -137,7 +137,7 @@ func checkDeploy(v machine.View, phase stopstate.Phase) check {
 	case v.Role() == paxos.Seatless:
 		return check{"deploy", true, "this node replaces no member"}
 	case unavailable != "":
-		return check{"deploy", false, "this node has just started, and waits until these members vote or are replaced: " + unavailable}
+		return check{"deploy", false, "this node has just started, and waits until these members have merged and vote, or are replaced: " + unavailable}
 	}
 	return check{"deploy", false, "this node has just started, and delays its readiness, because it reaches a member " +
 		"only through a relay, or because members of a version without handover must stop one at a time"}
