@@ -13,7 +13,7 @@ func (s *Survivors) isComplete() bool { return s.gap == "" }
 func (s *Survivors) isVoter(d *directory) bool {
 	own, wasMember := d.config.Seat(d.Self())
 	seat, isMember := s.newest.Seat(d.Self())
-	return wasMember && isMember && own.Since == seat.Since && (d.hasMerged(d.config) || d.keptSeat(d.config))
+	return wasMember && isMember && own.Since == seat.Since && (d.hasMerged(d.config) || d.config.IsResetSource(d.Self()))
 }
 
 // findGap returns why the directories may lack a chosen entry, or "". Together, these conditions
@@ -26,12 +26,16 @@ func (s *Survivors) findGap() string {
 	c := s.newest
 	voters := s.countVoters(func(*directory) bool { return true })
 	merged := s.countVoters(func(d *directory) bool { return d.mergedEpoch() >= c.Reset.Epoch })
-	sources := s.countVoters(func(d *directory) bool { return d.keptSeat(c) })
+	sources := s.countVoters(func(d *directory) bool { return c.IsResetSource(d.Self()) })
+	neededSources := c.Reset.Need
+	if c.Reset.IsOnline() {
+		neededSources = c.Reset.MinIntersecting()
+	}
 	votedForNext := func(d *directory) bool { return d.config.Epoch == c.Epoch && d.Member().Next.Vote.Config != nil }
-	switch need := max(len(c.Seats)-c.Quorum()+1, 1); {
+	switch need := max(c.MinIntersecting(), 1); {
 	case voters < need:
 		return fmt.Sprintf("the directories have the votes of %d of the %d members, and it takes %d to intersect every quorum", voters, len(c.Seats), need)
-	case merged == 0 && sources < c.Reset.Need:
+	case merged == 0 && sources < neededSources:
 		return fmt.Sprintf("none of these members has completed the merge of epoch %d", c.Reset.Epoch)
 	case slices.ContainsFunc(s.all, votedForNext):
 		return fmt.Sprintf("the members were deciding epoch %d, and the cluster may have continued without these", c.Epoch+1)

@@ -3,7 +3,6 @@ package salvage
 import (
 	"cmp"
 	"errors"
-	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -34,12 +33,6 @@ func openDirectory(path string) (*directory, error) {
 
 // hasMerged reports whether the node has completed the merge that c requires of it, if any.
 func (d *directory) hasMerged(c *paxos.Config) bool { return c.MergeEpoch(d.Self()) <= d.Member().Done }
-
-// keptSeat reports whether the node has had its seat in c since before the last resize or recovery.
-func (d *directory) keptSeat(c *paxos.Config) bool {
-	seat, isMember := c.Seat(d.Self())
-	return isMember && seat.Since <= c.Reset.Epoch && slices.Contains(c.Reset.Sources, d.Self())
-}
 
 // mergedEpoch returns an epoch such that the node has learned every entry that was chosen before
 // it, or a successor; 0 if there is none.

@@ -22,6 +22,7 @@ func TestOpenRejectsUnfitDirectories(t *testing.T) {
 
 func TestCompletenessNeedsProof(t *testing.T) {
 	t.Parallel()
+	online := four.Online(four.Grow())
 	voted := in(three, "b")
 	voted.state.Next.Accept(paxos.ConfigVote{Ballot: rev(1), Config: &replaced})
 	for name, c := range map[string]struct {
@@ -35,6 +36,7 @@ func TestCompletenessNeedsProof(t *testing.T) {
 		"two of four":             {[]node{in(four, "a").done(2), in(four, "d")}, ""},
 		"unmerged resize":         {[]node{in(four, "a"), in(four, "d")}, "merge of epoch 2"},
 		"sources of a resize":     {[]node{in(four, "a"), in(three, "b")}, ""},
+		"online resize":           {[]node{in(online, "a").done(2), in(online, "b").done(2)}, ""},
 		"unmerged successor":      {[]node{in(replaced, "a"), in(replaced, "d")}, "1 of the 3"},
 		"merged successor":        {[]node{in(three, "a"), in(replaced, "d").done(2)}, ""},
 		"replaced member":         {[]node{in(three, "c"), in(replaced, "a")}, "1 of the 3"},
