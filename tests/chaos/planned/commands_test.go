@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
@@ -93,12 +94,23 @@ func (w *world) commandWithInput(input string, args ...string) (out string, _ er
 	return out, err
 }
 
-// operate runs a command of the operator, who also is the only one to change the secrets.
+// operate runs a command of the operator, who also is the only one to change the secrets. The
+// command may take as long as a copy advances.
 func (w *world) operate(flags []string, args ...string) {
 	w.journal.Note(Began, strings.Join(args, " "))
-	_, _, err := w.runProgram("", append(args, flags...)...)
-	w.checker.requireNoViolation()
-	require.NoError(w.t, err)
+	cmd, output := w.program(append(args, flags...)...), &spawn.Logs{}
+	cmd.Stdout, cmd.Stderr = output, output
+	require.NoError(w.t, spawn.Main().Do(cmd.Start))
+	defer func() { _ = cmd.Process.Kill() }() // it has exited, unless the run has failed
+	exited := make(chan error, 1)
+	go func() { exited <- cmd.Wait() }()
+	w.await(func() string {
+		if len(exited) == 0 {
+			return fmt.Sprint(args, " has not returned: ", output)
+		}
+		return ""
+	})
+	require.NoError(w.t, <-exited, "%s: %s", args, output)
 }
 
 // awaitDoctor waits until the doctor allows the stop of a node.
@@ -201,7 +213,11 @@ func readBeats(lines *bufio.Scanner) error {
 // before, also those of nodes that are gone, and with an equal copy.
 func (w *world) backUp() error {
 	acknowledged := w.checker.writtenCounters()
-	out, err := w.command("backup")
+	args := []string{"backup"}
+	if w.data.Exists() { // a read would repair the preloaded keys
+		args = append(args, "--bucket", bucket.DefaultBucket)
+	}
+	out, err := w.command(args...)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
@@ -26,7 +27,12 @@ var (
 	only    = flag.String("operations", "", "the operations, such as 'restart deploy' (all of them)")
 	plant   = flag.String("plant", "", "revert a fix, by the name of its mutant")
 	keep    = flag.String("keep", "", "a directory in which the journal and the logs stay")
+	limited = flag.String("limited", "", "the operations during which -bandwidth applies (all of them)")
+
+	dataOptions preload.Options
 )
+
+func init() { dataOptions.DefineFlags() }
 
 func TestPlannedOperationsFailNoCall(t *testing.T) {
 	parts.Need(t, parts.Erlang)
@@ -64,6 +70,10 @@ func selectOperations(t *testing.T) (selected []operation) {
 	require.NotEmpty(t, selected, "an operation is unknown, or needs -disk")
 	if len(names) > 0 {
 		require.Len(t, selected, len(names), "an operation is unknown, or needs -disk")
+	}
+	for name := range strings.FieldsSeq(*limited) {
+		require.True(t, slices.ContainsFunc(selected, func(o operation) bool { return o.name == name }),
+			"-limited has %s, which the run does not perform", name)
 	}
 	return selected
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
@@ -36,6 +37,8 @@ type node struct {
 	identity
 	// joins forbids a bootstrap. A late application hosts the jobs only after the command join.
 	joins, late bool
+	// standby makes a store node copy the data before it is ready.
+	standby bool
 	// crowded makes an Erlang node run planned_crowd, with the lowest process limit.
 	crowded bool
 	process *spawn.Process
@@ -67,12 +70,21 @@ func (w *world) newNode(r role) *node {
 	return n
 }
 
+// newStandby is newNode for a node that will replace another one.
+func (w *world) newStandby(r role) *node {
+	n := w.newNode(r)
+	n.standby = true
+	return n
+}
+
 // successor returns the node that a restart of n launches.
-func (n *node) successor() *node { return &node{identity: n.identity, joins: n.joins} }
+func (n *node) successor() *node {
+	return &node{identity: n.identity, joins: n.joins, standby: n.standby}
+}
 
 // launch starts the process of a node, and returns the node.
 func (w *world) launch(n *node) *node {
-	program, args, env := w.programs.app, []string(nil), w.environment()
+	program, args, env := w.programs.app, []string(nil), append(w.environment(), w.data.Environment()...)
 	launch := w.launches[n.role]
 	w.launches[n.role]++
 	env = append(env, fmt.Sprint(LacksHandlerEnv, "=", launch%2 == 1))
@@ -109,6 +121,12 @@ func (w *world) storeFlags(n *node) []string {
 	}
 	if n.joins {
 		flags = append(flags, "--no-bootstrap")
+	}
+	if n.standby {
+		flags = append(flags, "--standby")
+	}
+	if w.data.Exists() {
+		flags = append(flags, "--bucket", preload.Bucket)
 	}
 	if *disk {
 		flags = append(flags, "--data-dir", w.dataDir(n))
@@ -250,12 +268,14 @@ func (w *world) reap(n *node) {
 	w.nodes = slices.DeleteFunc(w.nodes, func(other *node) bool { return other == n })
 }
 
-// retire stops a node permanently.
-func (w *world) retire(n *node) {
-	w.stop(n)
-	require.NoError(w.t, os.RemoveAll(w.dataDir(n)))
-	if n.role != erlang {
-		w.freePorts = append(w.freePorts, n.httpPort)
+// retire stops nodes at once, and permanently.
+func (w *world) retire(nodes ...*node) {
+	w.stop(nodes...)
+	for _, n := range nodes {
+		require.NoError(w.t, os.RemoveAll(w.dataDir(n)))
+		if n.role != erlang {
+			w.freePorts = append(w.freePorts, n.httpPort)
+		}
 	}
 }
 

@@ -18,13 +18,17 @@ type operation struct {
 	name      string
 	perform   func(*world)
 	needsDisk bool
+	// copies reports that a new node gets all data before the operation ends.
+	copies bool
 }
 
 var operations = []operation{
 	{name: "restart", perform: func(w *world) { w.restart(w.running()) }},
-	{name: "deploy", perform: (*world).deploy},
-	{name: "scale", perform: (*world).scale},
-	{name: "resize", perform: (*world).resize},
+	{name: "deploy", perform: (*world).deploy, copies: true},
+	{name: "surge", perform: (*world).surge, copies: true},
+	{name: "replace", perform: (*world).replace, copies: true},
+	{name: "scale", perform: (*world).scale, copies: true},
+	{name: "resize", perform: (*world).resize, copies: true},
 	{name: "process-limit", perform: (*world).fillErlangHost},
 	{name: "token", perform: (*world).rotateToken},
 	{name: "cookie", perform: (*world).rotateCookie},
@@ -44,16 +48,37 @@ func (w *world) restart(nodes []*node) {
 // deploy replaces each node by one with a new name and an empty directory.
 func (w *world) deploy() {
 	for _, old := range w.shuffled(w.running()) {
-		w.awaitReady(w.launch(w.newNode(old.role)))
+		w.awaitReady(w.launch(w.newStandby(old.role)))
 		w.retire(old)
 	}
+}
+
+// surge starts a new node for each old one at once, and stops all old ones together as soon as the
+// new ones are ready.
+func (w *world) surge() {
+	old := w.running()
+	for _, n := range slices.Concat(w.shuffled(w.stores()), w.withRole(erlang)) {
+		w.launch(w.newStandby(n.role))
+	}
+	w.awaitReady(w.running()...)
+	w.retire(old...)
+}
+
+// replace stops a member beside a plain spare, which gets the data only with the seat.
+func (w *world) replace() {
+	w.await(w.spare) // the node that stops must be a member
+	old := w.shuffled(w.stores())[0]
+	w.awaitReady(w.launch(w.newNode(old.role)))
+	w.retire(old)
+	w.awaitDoctor()
+	w.data.AwaitCopies()
 }
 
 // scale adds an application in each language, whose hosts join while the jobs are busy. It then
 // removes any one of each, while other jobs run chains of casts that outlast those stops.
 func (w *world) scale() {
 	sender := w.withRole(embedded)[0]
-	added := []*node{w.newNode(embedded), w.newNode(erlang)}
+	added := []*node{w.newStandby(embedded), w.newNode(erlang)}
 	for _, n := range added {
 		n.late = true
 		w.launch(n)
@@ -88,6 +113,8 @@ func (w *world) fillErlangHost() {
 
 // resize changes between three and five members, and back.
 func (w *world) resize() {
+	w.resizing.Store(true)
+	defer w.resizing.Store(false)
 	if w.size == 3 {
 		w.grow()
 		w.shrink()
@@ -97,10 +124,15 @@ func (w *world) resize() {
 	w.grow()
 }
 
+// grow adds two plain spares, or every second time two standbys.
 func (w *world) grow() {
-	w.awaitReady(w.launch(w.newNode(embedded)), w.launch(w.newNode(standalone)))
+	newNode := []func(role) *node{w.newNode, w.newStandby}[w.growths%2]
+	w.growths++
+	w.awaitReady(w.launch(newNode(embedded)), w.launch(newNode(standalone)))
 	w.awaitDoctor()
 	w.setSize(w.size + 2)
+	w.awaitDoctor()
+	w.data.AwaitCopies()
 }
 
 func (w *world) shrink() {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/hooks"
@@ -32,9 +33,13 @@ func build(t *testing.T, edits []overlay.Edit) programs {
 	dir := t.TempDir()
 	list, err := overlay.Write(dir, repo.Path("."), edits)
 	require.NoError(t, err)
-	mustRun(t, exec.Command("go", "build", "-ldflags=-w", "-overlay", list, "-o", dir, repo.Path("cmd/node")))
-	withHooks, err := overlay.Write(t.TempDir(), repo.Path("."), slices.Concat(hooks.Edits, edits))
+	withHooks, err := overlay.Write(t.TempDir(), repo.Path("."), slices.Concat(hooks.Edits, preload.Edits(t), edits))
 	require.NoError(t, err)
+	ofNode := list
+	if dataOptions.Megabytes > 0 {
+		ofNode = withHooks
+	}
+	mustRun(t, exec.Command("go", "build", "-ldflags=-w", "-overlay", ofNode, "-o", dir, repo.Path("cmd/node")))
 	mustRun(t, exec.Command("go", "build", "-ldflags=-w", "-overlay", withHooks, "-o", dir, "./app"))
 
 	ebin := beam.All()[0].BuildClient(t, editedClient(t, list)) + "/ebin"

@@ -123,11 +123,13 @@ func (w *world) sendTo(n *node, line, body string, expected ...int) (got respons
 		}
 		return err
 	})
+	if errors.Is(err, errRefused) && w.resizing.Load() && strings.Contains(got.text, `"no_quorum"`) {
+		return got, fmt.Errorf("%s has no quorum for %s during a resize: %s", n.name, line, got.text)
+	}
 	return got, err
 }
 
-// send sends a request to any node, and after a refusal to another. All of them refuse reads while
-// the members merge their state in a resize.
+// send sends a request to any node, and after a refusal to another.
 func (w *world) send(line, body string, expected ...int) (r response, err error) {
 	err = errors.New("no node runs")
 	deadline := time.Now().Add(requestTimeout)

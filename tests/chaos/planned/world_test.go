@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -18,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
@@ -48,11 +50,16 @@ type world struct {
 	// wrongClocks counts the launches with a wrong clock.
 	wrongClocks map[role]int
 	alarms      *alarms.Run
+	data        *preload.Data
+	// growths counts the resizes to five members.
+	growths int
 	secrets
 	http *http.Client
 
 	// outages is odd while all nodes stop and start.
 	outages atomic.Int64
+	// resizing is set during a resize, in which no node may lack a quorum.
+	resizing atomic.Bool
 	// clients are the goroutines of the test that send requests, until ended is set.
 	clients sync.WaitGroup
 	ended   atomic.Bool
@@ -72,7 +79,8 @@ func newWorld(t *testing.T, random *rand.Rand) *world {
 	w := &world{t: t, random: random, dir: runDirectory(t), size: *size,
 		launches: make(map[role]int), wrongClocks: make(map[role]int)}
 	w.programs = build(t, mutants[*plant].edits)
-	w.freePorts = ports.Free(t, ports.Max)
+	w.freePorts = append(ports.Free(t, ports.Max), ports.Free(t, ports.Max)...) // a surge doubles the nodes
+	w.data = preload.New(t, dataOptions, w.dataNodes)
 	var err error
 	w.journal, err = OpenJournal(w.dir, "operator")
 	require.NoError(t, err)
@@ -89,11 +97,15 @@ func newWorld(t *testing.T, random *rand.Rand) *world {
 	first := w.withRole(embedded)[0]
 	w.awaitStep(first, "start", first.launchedAt) // it has put TakenKey
 	w.awaitReady(w.stores()...)
+	w.data.Load()
 	for range erlangNodes {
 		w.launch(w.newNode(erlang))
 	}
 	w.awaitReady(w.running()...)
 	w.startHTTPClients()
+	if w.data.Exists() {
+		w.changeData()
+	}
 	w.startCommands()
 	w.startAlarms()
 	w.awaitProgress()
@@ -112,26 +124,29 @@ func (w *world) perform(o operation) {
 	began := time.Now()
 	w.journal.Note(Began, o.name)
 	w.tell(w.withRole(embedded)[:1], "sleepers")
+	isLimited := *limited == "" || slices.Contains(strings.Fields(*limited), o.name)
+	w.data.LimitBandwidth(isLimited)
+	requireSlowCopy := w.data.ExpectSlowCopy()
 	o.perform(w)
 	w.awaitProgress()
+	if isLimited && o.copies {
+		requireSlowCopy()
+	}
 	w.requireNoFinding(w.alarms.WrongFirings())
 	w.t.Logf("%s took %v", o.name, time.Since(began).Round(100*time.Millisecond))
 }
 
-// await polls until missing returns "". It ends the run at the first violation.
+// await polls until missing returns "". It ends the run at the first violation, and does not time
+// out while a copy advances.
 func (w *world) await(missing func() string) {
 	w.t.Helper()
-	for deadline := time.Now().Add(expect.Timeout); ; time.Sleep(20 * time.Millisecond) {
+	w.data.Await(func() string {
 		w.checker.requireNoViolation()
 		for _, n := range w.running() {
 			require.True(w.t, n.signaled || n.process.Running(), "%s has exited by itself", n.name)
 		}
-		what := missing()
-		if what == "" {
-			return
-		}
-		require.False(w.t, time.Now().After(deadline), "after %v: %s", expect.Timeout, what)
-	}
+		return missing()
+	})
 }
 
 // awaitProgress waits until each activity of each client has completed another round, and all
@@ -154,13 +169,15 @@ var applicationActivities = map[role][]string{
 	erlang:   {"transactions", "sessions", "locks", "singleton", "calls", "casts", "chains", "notes", "watch", "agents"},
 }
 
-// finish stops all nodes, and checks that no acknowledged message or alarm was left.
+// finish checks the preloaded data, stops all nodes, and checks that no acknowledged message or
+// alarm was left.
 func (w *world) finish() {
 	w.ended.Store(true)
 	w.cancelStreams()
 	w.requireNoFinding(w.alarms.Finish(expect.Timeout))
 	w.await(w.checker.missingAlarm)
 	w.clients.Wait()
+	w.data.Verify()
 	w.beginOutage()
 	w.stop(w.running()...)
 	since := w.checker.position()

@@ -39,6 +39,8 @@ var (
 	dataDir      = flag.String("data-dir", "", "")
 	discovery    = flag.String("discover", "", "")
 	noBootstrap  = flag.Bool("no-bootstrap", false, "")
+	standby      = flag.Bool("standby", false, "")
+	bucket       = flag.String("bucket", "", "")
 	cookie       = flag.String("cookie", "", "")
 	formerCookie = flag.String("former-cookie", "", "")
 	tlsCert      = flag.String("tls-cert", "", "")
@@ -120,8 +122,8 @@ func startNode(name string) node.Node {
 	peers, err := discover.Parse(*discovery)
 	must(err)
 	store, _, err := boot.Node(context.Background(), name, boot.Options{
-		Application: actors.Standalone(nil, nil), Links: links, Discover: peers, DataDir: *dataDir,
-		Store: driver.Options{Size: *size, NoBootstrap: *noBootstrap, Logger: logger},
+		Application: actors.Standalone(strings.Fields(*bucket), nil), Links: links, Discover: peers, DataDir: *dataDir,
+		Store: driver.Options{Size: *size, NoBootstrap: *noBootstrap, Standby: *standby, Logger: logger},
 		HTTP:  *httpAddress, AccessFile: *accessFile,
 	})
 	must(err)
