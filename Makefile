@@ -10,6 +10,8 @@ SEEDS ?= 20000
 SIMFLAGS ?=
 CHAOSTIME ?= 3m
 CHAOSFLAGS ?=
+# The preloaded data and the bandwidth limit of "chaos" and "planned". DATA= runs without them.
+DATA ?= -data 48 -bandwidth 16
 PLANNEDTIME ?= 0
 PLANNEDFLAGS ?=
 FUZZTIME ?= 60s
@@ -141,13 +143,13 @@ sim: ## the simulator, over SEEDS seeds
 	$(GOTEST) -count=1 -timeout 0 -v ./tests/sim -run 'TestSeeds$$' -sim.seeds=$(SEEDS) $(SIMFLAGS)
 
 chaos: ## real nodes under faults for CHAOSTIME; needs root, CHAOSFLAGS=-help lists the options
-	PAXOSKV_REQUIRE=netns,$$PAXOSKV_REQUIRE $(GOTEST) -count=1 -timeout 0 -v ./tests/chaos -run 'TestClusterIsCorrectUnderFaults$$' -args -time $(CHAOSTIME) -seed $(SEED) $(CHAOSFLAGS)
+	PAXOSKV_REQUIRE=netns,$$PAXOSKV_REQUIRE $(GOTEST) -count=1 -timeout 0 -v ./tests/chaos -run 'TestClusterIsCorrectUnderFaults$$' -args -time $(CHAOSTIME) -seed $(SEED) $(DATA) $(CHAOSFLAGS)
 
 chaosfaults: ## mutants of real nodes, each of which a chaos run must detect; needs root
 	PAXOSKV_REQUIRE=netns $(GOTEST) -count=1 ./tests/chaos -run TestChaosDetectsMutants -planted.seeds 5 -timeout 60m -v
 
 planned: ## real nodes through each planned operation, repeated for PLANNEDTIME; needs Erlang, PLANNEDFLAGS=-help lists the options
-	PAXOSKV_REQUIRE=erlang $(GOTEST) -count=1 -timeout 0 -v ./tests/chaos/planned -run 'TestPlannedOperationsFailNoCall$$' -args -time $(PLANNEDTIME) -seed $(SEED) $(PLANNEDFLAGS)
+	PAXOSKV_REQUIRE=erlang $(GOTEST) -count=1 -timeout 0 -v ./tests/chaos/planned -run 'TestPlannedOperationsFailNoCall$$' -args -time $(PLANNEDTIME) -seed $(SEED) $(DATA) $(PLANNEDFLAGS)
 
 plannedfaults: ## mutants of clean stops and moves, each of which a planned run must detect; needs Erlang
 	PAXOSKV_REQUIRE=erlang $(GOTEST) -count=1 ./tests/chaos/planned -run TestPlannedRunDetectsMutants -planted.seeds 25 -timeout 120m -v

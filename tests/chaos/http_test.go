@@ -34,11 +34,10 @@ func (w *world) httpAddress(machine int) string {
 	return netip.AddrPortFrom(w.Machine(machine).Addr, httpPort).String()
 }
 
-// newHTTPClient returns a client on the clients' machine, so its connections have that machine's
-// faults.
-func (w *world) newHTTPClient() *http.Client {
+// newHTTPClient returns a client on a machine, so its connections have that machine's faults.
+func (w *world) newHTTPClient(machine int) *http.Client {
 	transport := &http.Transport{DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
-		return spawn.On(w.Machine(w.nodes).In, func() (net.Conn, error) { return net.DialTimeout("tcp4", address, dialTimeout) })
+		return spawn.On(w.Machine(machine).In, func() (net.Conn, error) { return net.DialTimeout("tcp4", address, dialTimeout) })
 	}, MaxIdleConnsPerHost: 2 * sessionClients}
 	w.t.Cleanup(transport.CloseIdleConnections)
 	return &http.Client{Transport: transport}

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
 	"github.com/paxoskv/paxoskv/tests/support/agent"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -126,6 +127,7 @@ func TestListingsAreCurrentBesideReleasedMembers(t *testing.T) {
 	parts.Need(t, parts.Network)
 	o := flags
 	o.size, o.releasedNodes, o.entities, o.time = 5, 2, false, o.time*2/3
+	o.data = preload.Options{}
 	w := newWorld(t, &o)
 	w.measureDelays()
 	w.changeRegisters(nil)

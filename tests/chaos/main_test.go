@@ -10,6 +10,7 @@
 // (locks_test.go). All three run transactions (ledgers_test.go). Listings and new watches read
 // registers too, also beside nodes of release 0.4 (listings_test.go). The nodes and two Erlang
 // nodes host and call entities (counters_test.go), some of which have alarms (alarms_test.go).
+// With -data and -bandwidth, faults also hit slow copies of preloaded keys (data_test.go).
 //
 //	make chaos CHAOSTIME=3m CHAOSFLAGS='-seed 7'
 //
@@ -36,6 +37,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -55,6 +57,7 @@ type options struct {
 	plant        string // the name of a planted fault
 	// releasedNodes is the number of nodes that run release 0.4.
 	releasedNodes int
+	data          preload.Options
 }
 
 var flags options
@@ -71,6 +74,7 @@ func init() {
 	flag.BoolVar(&flags.noLedgers, "no-ledgers", false, "run no transactions, and audit no backups")
 	flag.StringVar(&flags.faults, "faults", "", "the kinds of faults, such as 'kill kill clock' (all of them)")
 	flag.StringVar(&flags.plant, "plant", "", "plant a fault in the nodes, by its name")
+	flags.data.DefineFlags()
 }
 
 // Memory and disks are faults for nodes without disks, and for those with them.
@@ -125,7 +129,14 @@ func pause(r *rand.Rand, mean time.Duration) time.Duration {
 func run(t *testing.T, o options) {
 	parts.Need(t, parts.Network)
 	w := newWorld(t, &o)
+	w.data.Load()
 	w.load()
+	requireSlowCopy := w.data.ExpectSlowCopy()
+	if w.data.Exists() {
+		w.data.LimitBandwidth(true)
+		w.changeData()
+		w.forceCopy()
+	}
 	w.inflict(o.plan(w.Len()))
 	w.recover()
 	w.readAll()
@@ -165,6 +176,8 @@ func run(t *testing.T, o options) {
 	for _, f := range found[:min(len(found), 10)] {
 		t.Error(f)
 	}
+	w.data.Verify()
+	requireSlowCopy()
 	require.Greater(t, len(w.calls), 100)
 	require.Positive(t, erasable)
 	require.True(t, flags.faults != "" || len(w.count) > 3, "most kinds of faults")

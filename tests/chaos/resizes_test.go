@@ -34,7 +34,7 @@ func (w *world) resize(h *host) (over func()) {
 	} else if slices.ContainsFunc(w.hosts, func(h *host) bool { return h.node == nil || h.back != nil }) {
 		return nil // a member that has lost its state and the vacant seat would exceed the tolerated faults
 	}
-	for _, other := range w.hosts { // no member votes until it has merged
+	for _, other := range w.hosts { // the judge knows only the quorums of the first size
 		ends = append(ends, w.disturb(other.index, all, "resize"))
 	}
 	if h.node.Agent.Call("Resize", agent.Resize{Size: target, Timeout: resizeTimeout}, &struct{}{}, expect.Timeout) == nil {

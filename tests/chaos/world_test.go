@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
 	"github.com/paxoskv/paxoskv/tests/support/agent"
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
@@ -54,6 +55,8 @@ type world struct {
 	counters     *counters   // nil until the clients start, and in a run without entities
 	alarms       *alarms.Run // likewise
 	alarmJournal string
+	data         *preload.Data
+	dataNodes    []preload.Node
 
 	mu    sync.Mutex
 	hosts []*host
@@ -94,17 +97,19 @@ func newWorld(t *testing.T, o *options) *world {
 	w := &world{t: t, o: o, random: rand.New(rand.NewPCG(o.seed, 1)), count: make(map[string]int), touches: make(map[int]func(int, int) lan.Path),
 		workload: newWorkload(o.seed), record: record{nodes: nodes, size: o.size, wallAtZero: time.Now().UnixNano() - now()}}
 	w.alarmJournal = filepath.Join(dir, "alarms")
+	w.data = preload.New(t, o.data, func() []preload.Node { return w.dataNodes })
 	build(t, dir, planted[o.plant].edits, "./cmd/agent")
 	s := cluster.Setup{Size: o.size, Program: filepath.Join(dir, "agent"), Silence: expect.ProductSilence,
 		Env: func(number int) []string {
-			return []string{hooks.ClockEnv + "=" + clockFile(dir, number-1), hooks.JournalEnv + "=1",
-				alarms.JournalEnv + "=" + w.alarmJournal}
+			return append(w.data.Environment(), hooks.ClockEnv+"="+clockFile(dir, number-1), hooks.JournalEnv+"=1",
+				alarms.JournalEnv+"="+w.alarmJournal)
 		}}
 	if o.disk {
 		s.Disk = filepath.Join(dir, "disks")
 	}
 	w.LAN, s = cluster.OnMachines(t, machines, nodes, s)
-	w.cluster, w.httpClient = cluster.New(t, s), w.newHTTPClient()
+	w.cluster, w.httpClient = cluster.New(t, s), w.newHTTPClient(nodes)
+	w.dataNodes = w.newDataNodes()
 	for i := range nodes {
 		file, err := os.Create(clockFile(dir, i))
 		require.NoError(t, err)
@@ -126,6 +131,9 @@ func (w *world) startNode(h *host) *cluster.Node {
 	n := w.cluster.StartAgent(h.program, h.index+1, func(c *agent.Config) {
 		c.Emptiable = []string{commandClient, libraryClient, ledgerBucket}
 		c.HTTP, c.WriteToken = w.httpAddress(h.index), writeToken
+		if w.data.Exists() {
+			c.Buckets = []string{preload.Bucket}
+		}
 	})
 	if w.counters != nil {
 		w.tellHost(n, "StartHosts")
@@ -179,6 +187,9 @@ func (w *world) inflict(plan []fault) {
 		f := plan[0]
 		plan = plan[1:]
 		time.Sleep(time.Until(began.Add(f.at)))
+		if w.data.Exists() {
+			w.seeMerges()
+		}
 		over := w.begin(f)
 		if over == nil {
 			w.count["left out"]++
@@ -349,7 +360,8 @@ func votes(n *cluster.Node) bool {
 }
 
 // recover waits until every node serves again after the last heal, and until all seats are taken.
-// That a seat is taken over from a node that was away takes longer.
+// That a seat is taken over from a node that was away takes longer, and a copy of preloaded data
+// may take any time while it advances.
 func (w *world) recover() {
 	w.healed = now()
 	began := time.Now()
@@ -360,6 +372,10 @@ func (w *world) recover() {
 		})
 	}
 	require.Less(w.t, time.Since(began), 5*time.Second+w.allowance(), "no service after the heal")
+	if w.data.Exists() {
+		w.data.AwaitCopies()
+		began = time.Now()
+	}
 	w.waitSeats()
 	w.seeVotes()
 	require.Less(w.t, time.Since(began), 15*time.Second+w.allowance(), "seats not filled after the heal")

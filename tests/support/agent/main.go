@@ -56,6 +56,9 @@ func (n *Node) start() (err error) {
 		o.Join = c.Connect
 	}
 	var buckets []bucket.Spec
+	for _, name := range c.Buckets {
+		buckets = append(buckets, bucket.Spec{Name: name})
+	}
 	for _, name := range c.Emptiable {
 		buckets = append(buckets, bucket.Spec{Name: name, Options: bucket.Options{Emptiable: true}})
 	}

@@ -29,8 +29,8 @@ type Config struct {
 	Silence time.Duration
 	// Disk is the data directory; empty selects an in-memory node.
 	Disk string
-	// Emptiable names the emptiable buckets that the node starts.
-	Emptiable []string
+	// Buckets and Emptiable name the ordinary and the emptiable buckets that the node starts.
+	Buckets, Emptiable []string
 	// HTTP, unless it is empty, is the address of the HTTP server, whose clients must send
 	// WriteToken.
 	HTTP, WriteToken string
