@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 )
 
 // A budget is a performance target for PaxosKV: an absolute value, or a multiple of another result
@@ -108,12 +109,12 @@ var budgets = append([]budget{
 	{"store reads of a host's start, 100,000 finished entities", manyFinished, startReads, nil, 2 * warmEntities, ""},
 	{"idle CPU without garbage collection, a million pending alarms, ms/s", manyPending, idleCPU, &nonePending, 1.5, ours},
 	{"1,000 simultaneous alarms, % within 1 s", alarmBurst, percent, nil, 99, ""},
-}, append(httpBudgets(), transactionBudgets()...)...)
+}, slices.Concat(httpBudgets(), transactionBudgets(), memberBudgets())...)
 
 // stores returns the names of the measured store and of its reference.
 func (b budget) stores() (own, other string) {
-	if b.against == etcdDisk {
-		return oursDisk, etcdDisk
+	if b.against == etcdDisk || b.of.changesMembers() {
+		return oursDisk, b.against
 	}
 	return ours, cmp.Or(b.against, baselineName)
 }
@@ -125,6 +126,8 @@ func (b budget) reference() string {
 		return fmt.Sprintf("the baseline (%v)", *b.base)
 	case b.against == "":
 		return "the baseline"
+	case b.against == oursDisk:
+		return fmt.Sprintf("that of %s: %s", b.base.at, b.base.operation)
 	case b.against != ours:
 		return b.against
 	case b.of.at == ofEntities && b.base.clients == 0:

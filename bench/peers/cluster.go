@@ -29,8 +29,9 @@ type cluster struct {
 	erlang       []*spawn.Process // the Erlang nodes beside the store, if any
 	logs         spawn.Logs
 	dir          string
-	loads        int  // the number of loads so far; each uses distinct keys
-	hasInstances bool // whether the keys for listings have been put
+	loads        int         // the number of loads so far; each uses distinct keys
+	hasInstances bool        // whether the keys for listings have been put
+	membership   *membership // nil except in the membership scenarios
 }
 
 // newCluster starts a cluster, and checks that it works.
@@ -50,6 +51,9 @@ func (o options) newCluster(ctx context.Context, store contender, over network) 
 		return c, err
 	}
 	c.processes, c.answers = make([]*spawn.Process, len(c.hosts)), make([]*json.Decoder, len(c.hosts))
+	if over == memberMachines {
+		return c, c.startMembers(o)
+	}
 	for i := range c.hosts {
 		if err := c.start(i); err != nil {
 			return c, err
@@ -77,12 +81,21 @@ func (c *cluster) connect(over network) (err error) {
 }
 
 // start starts the process of node i.
-func (c *cluster) start(i int) error {
+func (c *cluster) start(i int) error { return c.startAt(c.seatOf(i)) }
+
+func (c *cluster) seatOf(i int) seat {
+	return seat{Number: i, Hosts: c.hosts, Dir: c.dirOf(i), RTT: c.rtt}
+}
+
+func (c *cluster) dirOf(i int) string { return filepath.Join(c.dir, fmt.Sprint(i)) }
+
+func (c *cluster) startAt(s seat) error {
+	i := s.Number
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	r, err := json.Marshal(role{c.store.name, seat{i, c.hosts, filepath.Join(c.dir, fmt.Sprint(i)), c.rtt}})
+	r, err := json.Marshal(role{c.store.name, s})
 	if err != nil {
 		return err
 	}

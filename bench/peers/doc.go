@@ -9,7 +9,7 @@
 // affect all of them. The results are medians over the rounds. Some long scenarios run only once,
 // after the last round.
 //
-//	make bench            # about 50 minutes
+//	make bench            # everything
 //	make bench-entities   # only the entities; keeps the other results on the pages
 //	make bench-http       # likewise, only the requests over HTTP
 //	make bench-quick      # one short round of the loopback scenarios
@@ -18,6 +18,7 @@
 //	go run . -rounds 1 -only 'tied|^20000 '       # only these rows
 //	go run . -stores PaxosKV -only ^Erlang -docs ../../docs -parts Erlang   # rewrites one section
 //	go run . -rounds 1 -only '^50ms|^fault'       # latency, node loss and partitions; as root
+//	go run . -only ^members -large-mb 50 -mbit 100   # membership changes with data; as root
 //
 // Failed scenarios are omitted and listed on the page. An interrupted run resumes when it is
 // restarted. If the program has changed in between, pass its results file with -results FILE.

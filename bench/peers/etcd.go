@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -41,10 +42,17 @@ func startEtcd(ctx context.Context, s seat) (node, error) {
 	config.ListenClientUrls, config.AdvertiseClientUrls = clients, clients
 	var members []string
 	for i := range s.Hosts {
+		if s.Members != nil && !slices.Contains(s.Members, i) {
+			continue
+		}
 		u := at(i, peerPort)
 		members = append(members, fmt.Sprintf("node%d=%s", i, u.String()))
 	}
 	config.Name, config.InitialCluster = fmt.Sprintf("node%d", s.Number), strings.Join(members, ",")
+	if s.Joins {
+		config.ClusterState = embed.ClusterStateFlagExisting
+		ctx = context.WithoutCancel(ctx) // the time depends on the data, so the operator limits it
+	}
 	server, err := embed.StartEtcd(config)
 	if err != nil {
 		return nil, err

@@ -104,16 +104,16 @@ func httpStep(api httpAPI, operation, prefix string) (step, error) {
 			return err
 		}
 	case httpLock:
-		session, err = api.OpenSession()
+		session, err = api.OpenSession(time.Hour)
 		call = func(i int) error { return api.LockAndUnlock(session, key(i)) }
 	case httpDelete:
 		untimed = func(i int) error { return api.Set(key(i), value(i)) }
 		call = func(i int) error { return api.Delete(key(i)) }
 	case httpRenew:
-		session, err = api.OpenSession()
+		session, err = api.OpenSession(time.Hour)
 		call = func(int) error { return api.Renew(session) }
 	case httpTied:
-		session, err = api.OpenSession()
+		session, err = api.OpenSession(time.Hour)
 		call = func(i int) error { return api.SetInSession(session, key(i), value(i)) }
 	default:
 		err = errors.New("unknown operation " + operation)

@@ -10,23 +10,29 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strconv"
+	"time"
 )
 
 // An httpAPI is one client of a store's HTTP interface. Each method sends one request, except for
-// LockAndUnlock.
+// SetAll and LockAndUnlock.
 type httpAPI interface {
 	// Set creates the key or replaces its value.
 	Set(key, value string) error
+	// SetAll sets several keys in the fastest way, which need not be atomic.
+	SetAll(values map[string]string) error
 	// Get is a linearizable read of a key that has a value.
 	Get(key string) (string, error)
 	// Delete fails unless the key has a value.
 	Delete(key string) error
-	// OpenSession returns the ID of a session or a lease that outlasts the scenario.
-	OpenSession() (string, error)
+	// OpenSession returns the ID of a session or a lease.
+	OpenSession(ttl time.Duration) (string, error)
 	// Renew restarts the TTL of a session, and fails if the session has ended.
 	Renew(session string) error
 	// SetInSession is Set of a key that ends with the session.
 	SetInSession(session, key, value string) error
+	// Lock acquires a lock, and returns its grant. The holder gets the same grant again.
+	Lock(session, key string) (grant string, _ error)
 	// LockAndUnlock sends two requests. The first one would wait in the lock's queue if the lock
 	// were held.
 	LockAndUnlock(session, key string) error
@@ -82,17 +88,28 @@ func (c *httpConnection) post(target string, body []byte, result any) error {
 // writeToken is the bearer token that PaxosKV requires. etcd runs without authentication.
 const writeToken = "the-write-token-of-the-benchmarks"
 
+const authorization = "Authorization: Bearer " + writeToken + "\r\n"
+
 // textAPI is a client of PaxosKV's text interface.
 type textAPI struct{ *httpConnection }
 
 func newTextAPI(c *httpConnection) httpAPI {
-	c.header += "Authorization: Bearer " + writeToken + "\r\n"
+	c.header += authorization
 	return textAPI{c}
 }
 
 func (a textAPI) Set(key, value string) error {
 	_, err := a.request(http.MethodPut, "/v1/kv/"+key, []byte(value))
 	return err
+}
+
+func (a textAPI) SetAll(values map[string]string) error {
+	for key, value := range values {
+		if err := a.Set(key, value); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (a textAPI) Get(key string) (string, error) {
@@ -105,9 +122,9 @@ func (a textAPI) Delete(key string) error {
 	return err
 }
 
-func (a textAPI) OpenSession() (string, error) {
+func (a textAPI) OpenSession(ttl time.Duration) (string, error) {
 	var session struct{ ID string }
-	err := a.post("/v1/sessions?ttl=1h", nil, &session)
+	err := a.post("/v1/sessions?ttl="+ttl.String(), nil, &session)
 	return session.ID, err
 }
 
@@ -120,15 +137,19 @@ func (a textAPI) SetInSession(session, key, value string) error {
 	return a.Set(key+"?session="+session, value)
 }
 
+func (a textAPI) Lock(session, key string) (string, error) {
+	var grant struct{ Token uint64 }
+	err := a.post("/v1/locks/"+key+"?session="+session+"&wait=30s", nil, &grant)
+	return strconv.FormatUint(grant.Token, 10), err
+}
+
 // LockAndUnlock fails unless the first request has acquired the lock, because only the holder can
 // unlock.
 func (a textAPI) LockAndUnlock(session, key string) error {
-	target := "/v1/locks/" + key + "?session=" + session
-	var grant struct{ Token uint64 }
-	if err := a.post(target+"&wait=30s", nil, &grant); err != nil {
+	if _, err := a.Lock(session, key); err != nil {
 		return err
 	}
-	_, err := a.request(http.MethodDelete, target, nil)
+	_, err := a.request(http.MethodDelete, "/v1/locks/"+key+"?session="+session, nil)
 	return err
 }
 
@@ -157,6 +178,15 @@ func (a gatewayAPI) SetInSession(lease, key, value string) error {
 	return err
 }
 
+func (a gatewayAPI) SetAll(values map[string]string) error {
+	var puts [][]byte
+	for key, value := range values {
+		puts = append(puts, fmt.Appendf(nil, `{"request_put":%s}`, gatewayFields{Key: []byte(key), Value: []byte(value)}.encode()))
+	}
+	_, err := a.request(http.MethodPost, "/v3/kv/txn", fmt.Appendf(nil, `{"success":[%s]}`, bytes.Join(puts, []byte(","))))
+	return err
+}
+
 func (a gatewayAPI) Delete(key string) error {
 	var done struct{ Deleted string }
 	err := a.post("/v3/kv/deleterange", gatewayFields{Key: []byte(key)}.encode(), &done)
@@ -177,9 +207,9 @@ func (a gatewayAPI) Get(key string) (string, error) {
 	return string(found.KVs[0].Value), nil
 }
 
-func (a gatewayAPI) OpenSession() (string, error) {
+func (a gatewayAPI) OpenSession(ttl time.Duration) (string, error) {
 	var lease struct{ ID string }
-	err := a.post("/v3/lease/grant", []byte(`{"TTL":3600}`), &lease)
+	err := a.post("/v3/lease/grant", fmt.Appendf(nil, `{"TTL":%d}`, ttl/time.Second), &lease)
 	return lease.ID, err
 }
 
@@ -192,11 +222,17 @@ func (a gatewayAPI) Renew(lease string) error {
 	return err
 }
 
-func (a gatewayAPI) LockAndUnlock(lease, key string) error {
+func (a gatewayAPI) Lock(lease, key string) (string, error) {
 	var held gatewayFields
-	if err := a.post("/v3/lock/lock", gatewayFields{Name: []byte(key), Lease: lease}.encode(), &held); err != nil {
+	err := a.post("/v3/lock/lock", gatewayFields{Name: []byte(key), Lease: lease}.encode(), &held)
+	return string(held.Key), err
+}
+
+func (a gatewayAPI) LockAndUnlock(lease, key string) error {
+	held, err := a.Lock(lease, key)
+	if err != nil {
 		return err
 	}
-	_, err := a.request(http.MethodPost, "/v3/lock/unlock", held.encode())
+	_, err = a.request(http.MethodPost, "/v3/lock/unlock", gatewayFields{Key: []byte(held)}.encode())
 	return err
 }

@@ -34,7 +34,15 @@ func main() {
 	flag.StringVar(&o.results, "results", "", "keep what is measured in this file, and measure only what it lacks; "+
 		"without it, only a run of the same program with the same flags goes on where it was interrupted")
 	flag.StringVar(&o.profiles, "profiles", "", "write a CPU profile of each process and scenario into this directory")
+	flag.IntVar(&o.largeMB, "large-mb", 500, "megabytes of large values in the membership scenarios")
+	flag.IntVar(&o.smallKeys, "small-keys", 1_000_000, "number of small keys in the membership scenarios")
+	flag.UintVar(&o.mbit, "mbit", 0, "megabits per second that each node can send in the membership scenarios (default no limit)")
+	flag.DurationVar(&o.stepTimeout, "step-timeout", 10*time.Minute, "timeout of each wait in the membership scenarios")
+	flag.StringVar(&o.program, "node", "", "build of cmd/node for the membership scenarios (default that of this source tree)")
 	flag.Parse()
+	if o.largeMB < 1 || o.smallKeys < 10 {
+		log.Fatal("-large-mb must be at least 1, and -small-keys at least 10")
+	}
 	if o.rounds < 1 || o.each < time.Millisecond || o.listed < instances {
 		log.Fatalf("-rounds must be at least 1, -each at least 1ms, and -listed at least %d", instances)
 	}
@@ -52,10 +60,16 @@ type options struct {
 	memory, disk, docs, stores string
 	only, profiles, results    string
 	parts                      string
+
+	// These apply to the membership scenarios.
+	largeMB, smallKeys int
+	mbit               uint
+	stepTimeout        time.Duration
+	program            string
 }
 
 func (o options) run(ctx context.Context) error {
-	s := summary{Rounds: o.rounds, most: o.most, Each: o.each.String(), Listed: o.listed, Environment: readEnvironment(o.disk)}
+	s := summary{Rounds: o.rounds, most: o.most, Each: o.each.String(), Listed: o.listed, Mbit: o.mbit, Environment: readEnvironment(o.disk)}
 	stores, err := choose(o.stores)
 	if err != nil {
 		return err

@@ -25,7 +25,8 @@ var templates = template.Must(template.ParseFS(templateFiles, "*.tmpl"))
 type summary struct {
 	Rounds      int
 	Each        string
-	Listed      int // the number of keys among which the listings find ten
+	Listed      int  // the number of keys among which the listings find ten
+	Mbit        uint // the bandwidth limit of the membership scenarios; 0 if there is none
 	Environment environment
 	Load        string // the number of busy CPUs before the run
 	Busy        bool

@@ -52,7 +52,18 @@ const (
 	slowestRegion                        // the highest p50 of a region, in milliseconds
 	regionP99                            // the p99 of each region, in milliseconds
 	regionRate      = regionP99 + nodes  // the rate of each region
-	metrics         = regionRate + nodes
+)
+
+// The metrics of the membership scenarios.
+const (
+	dataKeys    = regionRate + nodes + iota // the number of keys in the data set
+	dataMB                                  // the size of its keys and values
+	sentMB                                  // between the nodes, minus controlMB
+	sentPerByte                             // sentMB divided by dataMB
+	writtenMB                               // to the disks of all members
+	controlGap                              // longest, in an equally long period without an operation
+	controlMB                               // sent between the nodes in that period
+	metrics
 )
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
@@ -129,8 +140,9 @@ func (r *results) find(round int, store, scenario string) *row {
 
 // of returns a store's successful rows for a scenario, one per round.
 func (r *results) of(store string, s scenario) (some []row) {
+	name := s.String()
 	for _, is := range r.rows {
-		if is.Store == store && is.Scenario == s.String() && is.Figures != (figures{}) {
+		if is.Store == store && is.Scenario == name && is.Figures != (figures{}) {
 			some = append(some, is)
 		}
 	}

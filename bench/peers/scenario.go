@@ -49,6 +49,8 @@ const (
 
 func (s scenario) String() string {
 	switch {
+	case s.changesMembers():
+		return fmt.Sprintf("members: %s: %s", s.at, s.operation)
 	case s.at == atOnce && s.over == fiveHere:
 		return fmt.Sprintf("%d %s, five members", s.clients, s.operation)
 	case s.at == atOnce:
@@ -98,7 +100,7 @@ func clusters() [][]scenario {
 			all = append(all, []scenario{s})
 		}
 	}
-	return append(all, entityScenarios...)
+	return slices.Concat(all, entityScenarios, memberScenarios())
 }
 
 // scenarios returns the scenarios of some operations with three members on loopback. In a contended
@@ -151,6 +153,9 @@ func (s scenario) clientsOf(node, leader int) int {
 
 // prepare brings the cluster into the state in which a scenario starts.
 func (c *cluster) prepare(s scenario, o options) error {
+	if s.changesMembers() {
+		return c.membership.prepare(s)
+	}
 	err := c.killFollowers(s.over.down)
 	if err == nil && s.operation == listed {
 		err = c.prepareListings(o.listed)
@@ -174,6 +179,8 @@ func (c *cluster) prepare(s scenario, o options) error {
 // measure runs a scenario, and profiles it if a profile directory is set.
 func (c *cluster) measure(s scenario, o options) (figures, error) {
 	switch {
+	case s.changesMembers():
+		return c.membership.measure(s)
 	case s.at == fromErlang:
 		return c.callFromErlang(s, o.each)
 	case s.at == ofEntities:

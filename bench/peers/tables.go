@@ -66,7 +66,8 @@ func (s summary) sections() (all []section) {
 		section{"Wide-area latency", "| RTT | nodes | operation | store | median, ms | p99, ms | ops/s |", slices.Concat(distant...), s.farRow},
 		section{"Node failure", "| fault | store | worst node | node 1 | 2 | 3 |", losses, s.cutRow},
 		section{"Node failure with five members", fiveColumns, fiveLosses, s.cutRow},
-		section{"Partial partitions", fiveColumns, cuts, s.cutRow})
+		section{"Partial partitions", fiveColumns, cuts, s.cutRow},
+		section{"Membership changes", memberColumns, slices.Concat(memberScenarios()...), s.memberRow})
 }
 
 // Tables returns the sections that have results.
@@ -97,8 +98,9 @@ func (s summary) Tables() string {
 
 // onlyFailed reports whether a store has a failed row for a scenario, and no successful one.
 func (r *results) onlyFailed(store string, of scenario) bool {
+	name := of.String()
 	return len(r.of(store, of)) == 0 && slices.ContainsFunc(r.rows, func(is row) bool {
-		return is.Store == store && is.Scenario == of.String() && is.Failed != ""
+		return is.Store == store && is.Scenario == name && is.Failed != ""
 	})
 }
 

@@ -87,7 +87,7 @@ func (t *turn) measure(c *cluster, s scenario) (figures, error) {
 }
 
 // networked describes the scenarios that are skipped without network namespaces.
-const networked = "the scenarios with wide-area latency, node failures and partitions"
+const networked = "the scenarios with wide-area latency, node failures, partitions and membership changes"
 
 // missingNetwork returns why network namespaces are unavailable, or "".
 func missingNetwork() string {
