@@ -27,6 +27,7 @@ type httpAPI interface {
 	Delete(key string) error
 	// OpenSession returns the ID of a session or a lease.
 	OpenSession(ttl time.Duration) (string, error)
+	CloseSession(session string) error
 	// Renew restarts the TTL of a session, and fails if the session has ended.
 	Renew(session string) error
 	// SetInSession is Set of a key that ends with the session.
@@ -128,6 +129,11 @@ func (a textAPI) OpenSession(ttl time.Duration) (string, error) {
 	return session.ID, err
 }
 
+func (a textAPI) CloseSession(session string) error {
+	_, err := a.request(http.MethodDelete, "/v1/sessions/"+session, nil)
+	return err
+}
+
 func (a textAPI) Renew(session string) error {
 	_, err := a.request(http.MethodPost, "/v1/sessions/"+session+"/renew", nil)
 	return err
@@ -211,6 +217,11 @@ func (a gatewayAPI) OpenSession(ttl time.Duration) (string, error) {
 	var lease struct{ ID string }
 	err := a.post("/v3/lease/grant", fmt.Appendf(nil, `{"TTL":%d}`, ttl/time.Second), &lease)
 	return lease.ID, err
+}
+
+func (a gatewayAPI) CloseSession(lease string) error {
+	_, err := a.request(http.MethodPost, "/v3/lease/revoke", []byte(`{"ID":"`+lease+`"}`))
+	return err
 }
 
 func (a gatewayAPI) Renew(lease string) error {

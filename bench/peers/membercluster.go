@@ -208,9 +208,10 @@ func (m *membership) written() (sum int64, _ error) {
 	return sum, nil
 }
 
-// settledWrites returns written, once it has not changed for the duration of the flag -each.
+// settledWrites returns written, once it has not changed for two durations of the flag -each. By
+// default that exceeds the delay before a tombstone is collected.
 func (m *membership) settledWrites() (int64, error) {
-	const maxPeriods = 30
+	const maxPeriods = 15
 	last := int64(-1)
 	for range maxPeriods {
 		now, err := m.written()
@@ -218,7 +219,7 @@ func (m *membership) settledWrites() (int64, error) {
 			return now, err
 		}
 		last = now
-		if err := m.sleep(m.options.each); err != nil {
+		if err := m.sleep(2 * m.options.each); err != nil {
 			return 0, err
 		}
 	}

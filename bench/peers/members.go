@@ -130,7 +130,9 @@ func (m *membership) measureWithTraffic(operation func() error) (figures, error)
 	}
 	control, err := m.withTraffic(func() error { return m.sleep(time.Duration(f[seconds] * float64(time.Second))) })
 	f[controlGap], f[controlMB] = control[longest], control[sentMB]
-	f[sentMB] = max(0, f[sentMB]-control[sentMB])
+	// Clients that the operation has slowed down have caused fewer bytes.
+	callRatio := min(1, f[succeeded]/max(1, control[succeeded]))
+	f[sentMB] = max(0, f[sentMB]-callRatio*control[sentMB])
 	f[failed] += control[failed]
 	f[succeeded] += control[succeeded]
 	return f, err

@@ -57,14 +57,10 @@ func readCall(api httpAPI, i int) error {
 	return err
 }
 
-// holderCall acquires a lock in a new session. The returned call renews the session, and sometimes
+// holderCall acquires a lock in a session. The returned call renews the session, and sometimes
 // checks instead that it still holds the lock.
-func holderCall(api httpAPI) (trafficCall, error) {
+func holderCall(api httpAPI, session string) (trafficCall, error) {
 	const checkEvery = 7 // no cluster size divides it, so the checks reach all nodes
-	session, err := api.OpenSession(sessionTTL)
-	if err != nil {
-		return nil, err
-	}
 	key := "locks/" + session
 	acquired, err := api.Lock(session, key)
 	return func(api httpAPI, i int) error {
@@ -91,14 +87,19 @@ func (m *membership) createTrafficKeys() error {
 
 // withTraffic measures an operation while a writer, a reader and the holder of a lock run.
 func (m *membership) withTraffic(operation func() error) (figures, error) {
+	var session string
 	var holder trafficCall
 	err := m.withConnection(m.running[0], func(conn *httpConnection) (err error) {
-		holder, err = holderCall(m.cluster.store.httpAPI(conn))
+		api := m.cluster.store.httpAPI(conn)
+		if session, err = api.OpenSession(sessionTTL); err == nil {
+			holder, err = holderCall(api, session)
+		}
 		return err
 	})
 	if err != nil {
 		return figures{}, err
 	}
+	defer m.closeSession(session)
 	connected, disconnect := context.WithCancel(m.cluster.ctx)
 	defer disconnect()
 	calling, stop := context.WithCancel(connected)
@@ -116,6 +117,15 @@ func (m *membership) withTraffic(operation func() error) (figures, error) {
 		f[longest] = max(f[longest], client[longest])
 	}
 	return f, err
+}
+
+// closeSession keeps the expiry of a session out of later measurements. It only logs an error,
+// because the calls of a session that has expired have already been counted as failed.
+func (m *membership) closeSession(session string) {
+	err := m.withConnection(m.running[0], func(conn *httpConnection) error { return m.cluster.store.httpAPI(conn).CloseSession(session) })
+	if err != nil {
+		log.Printf("%s: closing the session: %v", m.cluster.store.name, err)
+	}
 }
 
 // balanced returns a client that keeps a connection to each node, until a call on it fails or ctx

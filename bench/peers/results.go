@@ -58,7 +58,7 @@ const (
 const (
 	dataKeys    = regionRate + nodes + iota // the number of keys in the data set
 	dataMB                                  // the size of its keys and values
-	sentMB                                  // between the nodes, minus controlMB
+	sentMB                                  // between the nodes, minus the clients' part
 	sentPerByte                             // sentMB divided by dataMB
 	writtenMB                               // to the disks of all members
 	controlGap                              // longest, in an equally long period without an operation
