@@ -62,7 +62,8 @@ func (c *cluster) startMembers(o options) (err error) {
 	if err := m.runOnAll("ip link set lan mtu 9000 txqueuelen 10000"); err != nil {
 		return err
 	}
-	if m.operator, err = c.store.operator(m); err != nil {
+	m.operator, err = c.store.operator(m)
+	if err != nil {
 		return err
 	}
 	for _, step := range []func(int) error{m.operator.start, m.admit} {

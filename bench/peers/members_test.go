@@ -14,7 +14,7 @@ import (
 )
 
 // The other operations would take too long, because of their fixed waits.
-func TestMembersCatchUpAndResize(t *testing.T) {
+func TestMembersCountAndCatchUp(t *testing.T) {
 	parts.Need(t, parts.Network)
 	stores, err := choose(oursDisk + "," + etcdDisk)
 	require.NoError(t, err)
@@ -23,14 +23,13 @@ func TestMembersCatchUpAndResize(t *testing.T) {
 			t.Parallel()
 			r := &results{file: filepath.Join(t.TempDir(), "results")}
 			o := options{each: 10 * time.Millisecond, disk: t.TempDir(), largeMB: 1, stepTimeout: patience}
-			caughtUp, grown := memberScenario(quietCatchUp, largeData), memberScenario(growBySpares, largeData)
-			some := []scenario{memberScenario(firstCount, largeData), caughtUp, grown}
+			quiet, withClients := memberScenario(quietCatchUp, largeData), memberScenario(catchUp, largeData)
+			some := []scenario{memberScenario(firstCount, largeData), quiet, withClients}
 			_, err := (&turn{options: o, store: store, results: r}).inCluster(t.Context(), some)
 			require.NoError(t, err)
 			require.Empty(t, summary{results: r}.Failures())
-			require.Greater(t, r.value(store.name, caughtUp, sentPerByte), 0.005)
-			require.Greater(t, r.value(store.name, grown, sentPerByte), 1.0)
-			require.Positive(t, r.value(store.name, grown, succeeded))
+			require.Greater(t, r.value(store.name, quiet, sentPerByte), 0.005)
+			require.Positive(t, r.value(store.name, withClients, succeeded))
 		})
 	}
 }
