@@ -15,7 +15,7 @@ func dropRuns() []*Run {
 			Ballots: 3, Ops: "p", OpsAt: map[int]string{2: "pg"}, Collect: true, Drop: true, MinStates: 56000,
 			RetryOf: [maxBallots + 1]int{3: 1}},
 		{Name: "drop-settle", What: "a put, a settle, a put or a get; collects, dropped promises",
-			Ballots: 3, Ops: "pg", OpsAt: map[int]string{1: "p", 2: "s"}, Collect: true, Drop: true, MinStates: 116000},
+			Ballots: 3, Ops: "pg", OpsAt: map[int]string{1: "p", 2: "s"}, Collect: true, Drop: true, MinStates: 107000},
 		{Name: "drop-fast", What: "two ballots of any operation, puts fast or not; queries, collects, dropped promises",
 			Ballots: 2, Ops: "pge", Read: true, Collect: true, Drop: true, MinStates: 53000, Fast: 0b110},
 		{Name: "drop-replace", What: "one replace; two ballots of puts and gets; collects, dropped promises",

@@ -48,6 +48,10 @@ type stepped struct {
 	answer uint16
 }
 
+// timing lets a merge take one chunk, because a single key cannot be split. The time stays at 0, so
+// no request of a pass times out.
+var timing = paxos.Timing{Streams: 1, Round: 1000}
+
 func newNodes(r *Run) *nodes {
 	a := &nodes{run: r, slot: paxos.SlotOf(key), states: newInterned[nodeState](), configs: newInterned[config](),
 		promises: newInterned[paxos.Promise](), answers: newInterned[paxos.Answer](), entries: newInterned[*paxos.Entry](),
@@ -59,8 +63,7 @@ func newNodes(r *Run) *nodes {
 		}
 	}
 	for i := range n {
-		// A merge takes one chunk, because a single key cannot be split.
-		a.real = append(a.real, machine.NewReplica(nodeID(i), 1, 3, 1, paxos.Timing{Streams: 1}))
+		a.real = append(a.real, machine.NewReplica(nodeID(i), 1, 3, 1, timing))
 	}
 	return a
 }

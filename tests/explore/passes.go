@@ -20,12 +20,16 @@ func passRuns() []*Run {
 	return []*Run{
 		{Name: "repair", What: "anti-entropy; three ballots of puts, gets and erasures, collects",
 			Ballots: 3, Steps: []string{}, Passes: "r", Ops: "pg", Collect: true, MinStates: 244000},
-		{Name: "pass-replace", What: "one replace, also from the former member; two ballots of puts",
-			Ballots: 2, Steps: []string{"r"}, Passes: "mr", Ops: "n", MinStates: 35000},
+		{Name: "pass-replace", What: "one replace, also from the former member; two ballots of puts, gets and erasures",
+			Ballots: 2, Steps: []string{"r"}, Passes: "mr", Ops: "pg", MinStates: 65000},
 		{Name: "pass-replace-2", What: "two replaces, also from the former members; one put",
-			Ballots: 1, Steps: []string{"r", "r"}, Passes: "m", Ops: "n", MinStates: 34000},
+			Ballots: 1, Steps: []string{"r", "r"}, Passes: "m", Ops: "n", MinStates: 33000},
 		{Name: "standby", What: "a standby replaces a member; an entry, two gets or erasures, collects",
-			Ballots: 3, Steps: []string{"r"}, Passes: "mf", Ops: "g", Live: true, Collect: true, SparesAdopt: true, MinStates: 331000},
+			Ballots: 3, Steps: []string{"r"}, Passes: "mf", Ops: "g", Live: true, Collect: true, SparesAdopt: true, MinStates: 325000},
+		{Name: "standby-repair", What: "anti-entropy beside a standby that gets no seat; an entry, two gets or erasures, collects",
+			Ballots: 3, Steps: []string{"a"}, Passes: "rf", Ops: "g", Live: true, Collect: true, SparesAdopt: true, MinStates: 98000},
+		{Name: "online-grow-shrink", What: "the quorum rises and falls, with anti-entropy; one put",
+			Ballots: 1, Steps: []string{"g", "s"}, Passes: "mr", Ops: "n", MinStates: 4700},
 		{Name: "online-shrink", What: "an online shrink; a put, two gets or erasures, collects",
 			Ballots: 3, Steps: []string{"s"}, Passes: "m", Ops: "g", OpsAt: putThenGets, Collect: true, MinStates: 1023000},
 		{Name: "online-grow-add", What: "an online grow, then add; two ballots of puts",
@@ -35,7 +39,7 @@ func passRuns() []*Run {
 		{Name: "online-grow-one", What: "a cluster of one grows, then resizes online; two ballots of puts",
 			Ballots: 2, Alone: true, Steps: []string{"o", "gs"}, Passes: "m", Ops: "n", MinStates: 261000},
 		{Name: "online-any-2", What: "an online resize, then a step of any kind; one put",
-			Ballots: 1, Steps: []string{"gs", "rags"}, Passes: "m", Ops: "n"},
+			Ballots: 1, Steps: []string{"gs", "rags"}, Passes: "m", Ops: "n", MinStates: 137000},
 	}
 }
 

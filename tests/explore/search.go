@@ -56,7 +56,8 @@ func hash[S comparable](s *S) [2]uint64 {
 // collision.
 func search[S comparable](m system[S]) (r Result) {
 	began := time.Now()
-	level := []S{m.init()}
+	initial := m.init() // only once, because it takes the real replicas as they are
+	level := []S{initial}
 	before := map[[2]uint64][2]uint64{hash(&level[0]): {}} // the predecessor of each visited state
 	defer func() { r.States, r.Elapsed = len(before), time.Since(began) }()
 	for {
@@ -71,7 +72,7 @@ func search[S comparable](m system[S]) (r Result) {
 				h := hash(n)
 				r.Violation = violation
 				if violation != "" {
-					r.Trace = replay(m, [][2]uint64{h}, at, before)
+					r.Trace = replay(m, initial, [][2]uint64{h}, at, before)
 				} else if _, seen := before[h]; !seen {
 					before[h] = at
 					next = append(next, *n)
@@ -89,13 +90,12 @@ func search[S comparable](m system[S]) (r Result) {
 	}
 }
 
-// replay reconstructs the trace from the initial state through at to the state in path. It replays
+// replay reconstructs the trace from the initial state s through at to the state in path. It replays
 // the steps on non-canonical states, so that each node keeps its name throughout the trace.
-func replay[S comparable](m system[S], path [][2]uint64, at [2]uint64, before map[[2]uint64][2]uint64) (lines []string) {
+func replay[S comparable](m system[S], s S, path [][2]uint64, at [2]uint64, before map[[2]uint64][2]uint64) (lines []string) {
 	for ; before[at] != [2]uint64{}; at = before[at] {
 		path = append(path, at)
 	}
-	s := m.init()
 	for i := len(path) - 1; i >= 0; i-- {
 		found := false
 		var next S

@@ -105,7 +105,7 @@ func (m *wideModel) merge(in wideMergeInput) uint16 {
 	return memoized(m.merged, in, func() uint16 {
 		cfg := m.cfg(in.config)
 		self := cfg.Seats[in.member].Node
-		r := machine.NewReplica(self, 1, m.run.Members, 1, paxos.Timing{Streams: 1})
+		r := machine.NewReplica(self, 1, m.run.Members, 1, timing)
 		deliver := func(from paxos.NodeID, b paxos.Body) {
 			r.Step(0, paxos.Envelope{From: from, To: self, Cluster: cfg.Cluster, Epoch: cfg.Epoch, Body: b}, new(paxos.Output))
 		}

@@ -160,7 +160,6 @@ var both = map[string]struct{ profile, finds string }{
 	"a query that compares revs instead of ballots":                                     {"seats", "learned what was not chosen"},
 	"half of the seats taken for a quorum":                                              {"rounds", "seed "},
 	"a merge that ignores provisional votes":                                            {"wide", "a merge missed a chosen entry"},
-	"a tombstone collected under a later promise":                                       {"churn", "a promise that is not kept"},
 }
 
 // seeds is the simulator's fixed range of seeds for a profile.

@@ -40,7 +40,7 @@ var lateCollect = fault{"a tombstone collected under a later promise",
 	[]edit{{"acceptor.go", " || m.Ballot.Less(a.Promised(m.Key)) {\n", " {\n"},
 		{"acceptor.go", "m.Ballot, m.Ballot, out)\n", "paxos.MaxBallot(r.promised, m.Ballot), m.Ballot, out)\n"},
 		{"read.go", "holds && !highest.Ballot.Less(a.Promised)", "holds"}},
-	search("retry-late"), "VIOLATION: retry"}
+	seeds("churn"), "a promise that is not kept"}
 
 // rounds are the faults that belong to one key and one epoch.
 var rounds = []fault{
