@@ -57,7 +57,7 @@ func (st *stop) run() {
 	handover, cancel := context.WithTimeout(s.Driver.Context(), s.Driver.HandoverTimeout())
 	defer cancel()
 	st.handover = handover
-	s.Driver.Leave(handover, func() { s.StopState.SetPhase(stopstate.HandingOver) })
+	st.handOver()
 	s.StopState.SetPhase(stopstate.Stopping)
 	st.waitWhile(st.reasonToServe)
 

@@ -42,7 +42,7 @@ func (st *stop) survey() (v survey) {
 	for named := 0; named < len(stopping); {
 		named = len(stopping)
 		v = survey{holdersDepend: s.Driver.HoldersDependOn(stopping)}
-		for name, p := range st.queryPeers(request.StopStatus{Nodes: stopping}) {
+		for name, p := range st.queryPeers(st.handover, request.StopStatus{Nodes: stopping}) {
 			if p.phase != stopstate.NotStopping && !slices.Contains(stopping, name) {
 				stopping = append(stopping, name)
 			}
@@ -59,7 +59,7 @@ func (st *stop) survey() (v survey) {
 }
 
 // queryPeers sends a request to all other store nodes concurrently.
-func (st *stop) queryPeers(r request.StopStatus) map[string]peerStatus {
+func (st *stop) queryPeers(ctx context.Context, r request.StopStatus) map[string]peerStatus {
 	var mu sync.Mutex
 	var queries sync.WaitGroup
 	replies := make(map[string]peerStatus)
@@ -68,7 +68,7 @@ func (st *stop) queryPeers(r request.StopStatus) map[string]peerStatus {
 			continue
 		}
 		queries.Go(func() {
-			p := st.query(name, r)
+			p := st.query(ctx, name, r)
 			mu.Lock()
 			defer mu.Unlock()
 			replies[name] = p
@@ -80,8 +80,8 @@ func (st *stop) queryPeers(r request.StopStatus) map[string]peerStatus {
 
 // query returns the status of one node. A node that has stopped meanwhile counts as finished, and
 // one that does not reply as stopping, because it may be.
-func (st *stop) query(name string, r request.StopStatus) peerStatus {
-	ctx, cancel := context.WithTimeout(st.handover, replyTimeout)
+func (st *stop) query(ctx context.Context, name string, r request.StopStatus) peerStatus {
+	ctx, cancel := context.WithTimeout(ctx, replyTimeout)
 	defer cancel()
 	runsStore := func() bool { return slices.Contains(st.store.ClusterInfo().Nodes, name) }
 	go func() {

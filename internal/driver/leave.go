@@ -70,6 +70,12 @@ func (d *Driver) HoldersDependOn(stopping []string) (depends bool) {
 	return depends
 }
 
+// SetDispensable records the epoch in which no holder depends on this member, or 0. See
+// membership.Member.SetDispensable.
+func (d *Driver) SetDispensable(in paxos.Epoch) {
+	d.stepAndWait(func(n *machine.Node, _ *paxos.Output) { n.SetDispensable(in) })
+}
+
 // HasRequests reports whether an admitted request is in flight.
 func (d *Driver) HasRequests() bool { return d.load() > 0 }
 

@@ -5,6 +5,9 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // Leave starts a clean stop. See membership.Member.Leave.
 func (n *Node) Leave(now int64, out *paxos.Output) { n.stepMembership(now, out, n.Member.Leave) }
 
+// SetDispensable paces the handover of this member's seat. See membership.Member.SetDispensable.
+func (n *Node) SetDispensable(in paxos.Epoch) { n.Member.SetDispensable(in) }
+
 // Departure returns the progress of the clean stop.
 func (v View) Departure() paxos.Departure { return v.node.Member.Departure() }
 

@@ -43,6 +43,11 @@ func (m *Member) Leave(out *paxos.Output) {
 	}
 }
 
+// SetDispensable records the epoch in which no holder depends on the confirmations of this member,
+// or 0. In any other epoch it hands its own seat over only after a delay, because a member that has
+// just merged does not count for holders yet. The delay is limited: the quorum matters more.
+func (m *Member) SetDispensable(in paxos.Epoch) { m.dispensable = &in }
+
 // Departure returns the progress of the clean stop.
 func (m *Member) Departure() paxos.Departure { return m.departure }
 
@@ -160,6 +165,8 @@ func (m *Member) wantHandover() (step, bool) {
 		s.kind, s.old = stepDisconnected, absent[0]
 	} else if slices.ContainsFunc(m.cfg.Members(), m.hasPromised) {
 		return step{}, false // that member may stop at any time, and counts on this one's vote
+	} else if m.dispensable != nil && *m.dispensable != m.cfg.Epoch {
+		s.delay = m.timing.Replace / 2
 	}
 	s.name = "hand over " + s.old.String()
 	return s, true

@@ -91,6 +91,8 @@ type Member struct {
 	// and leave.go.
 	arrival   arrival
 	departure paxos.Departure
+	// dispensable is the last argument of SetDispensable, or nil.
+	dispensable *paxos.Epoch
 }
 
 // peer is the state of the current or last incarnation of another node.

@@ -191,3 +191,15 @@ func TestSurgeDeployOfStandbysHandsOverQuickly(t *testing.T) {
 	c.pass(1000)
 	c.requireCheapReads(1500)
 }
+
+func TestHandoverWaitsForHoldersForALimitedTime(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	x, y := c.start("x", paxos.Standby), c.start("y", paxos.Standby)
+	c.pass(1000)
+	for _, n := range c.All()[:3] {
+		n.SetDispensable(n.View().Config().Epoch)
+		c.Input(n, func(out *paxos.Output) { n.Leave(c.Now, out) })
+	}
+	require.Less(t, c.await("the first handover", x.hasSeat), int64(1000))
+	require.InDelta(t, 5500, c.await("the second handover", y.hasSeat), 1000, "the wait for holders")
+}
