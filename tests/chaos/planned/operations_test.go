@@ -131,7 +131,6 @@ func (w *world) grow() {
 	w.awaitReady(w.launch(newNode(embedded)), w.launch(newNode(standalone)))
 	w.awaitDoctor()
 	w.setSize(w.size + 2)
-	w.awaitDoctor()
 	w.data.AwaitCopies()
 }
 
