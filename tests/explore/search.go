@@ -90,8 +90,8 @@ func search[S comparable](m system[S]) (r Result) {
 	}
 }
 
-// replay reconstructs the trace from the initial state s through at to the state in path. It replays
-// the steps on non-canonical states, so that each node keeps its name throughout the trace.
+// replay reconstructs the trace from the initial state s through at to the state in path. It
+// replays the steps on non-canonical states, so that each node keeps its name throughout the trace.
 func replay[S comparable](m system[S], s S, path [][2]uint64, at [2]uint64, before map[[2]uint64][2]uint64) (lines []string) {
 	for ; before[at] != [2]uint64{}; at = before[at] {
 		path = append(path, at)

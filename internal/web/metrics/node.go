@@ -16,9 +16,9 @@ func (o output) report(r *status.Report) {
 	o.gauge("is_voting", "Whether the vote of this node counts: 1 or 0. A replacement first merges the state of the others, and no member votes while its disk does not respond.", boolValue(r.Voting && !r.DiskStalled))
 	o.gauge("merge_remaining_slots", "Hash slots that this node still has to merge.", float64(r.ToMerge-r.Merged))
 	o.gauge("slots_behind", "Hash slots that this member or standby has yet to compare with the members, or to copy.", float64(r.Behind))
-	o.put(prometheus.CounterValue, "copied_entries_total", "Entries that this node has copied from members: in a merge, to catch up, or as a standby.", "",
+	o.put(prometheus.CounterValue, "copied_entries_total", "Entries that this node has copied from members or confirmed with them: in a merge, to catch up, or as a standby.", "",
 		values{"": float64(r.CopiedEntries)})
-	o.put(prometheus.CounterValue, "copied_bytes_total", "Bytes of the entries that this node has copied from members.", "",
+	o.put(prometheus.CounterValue, "copied_bytes_total", "Bytes of the entries that this node has copied from members or confirmed with them.", "",
 		values{"": float64(r.CopiedBytes)})
 	o.gauges("role", "Always 1; the label is the role that this node was started with: ordinary, standby or seatless.", "role",
 		values{cmp.Or(r.Role, "ordinary"): 1})
