@@ -41,7 +41,7 @@ differ briefly between healthy members, because a write needs only a quorum.
 
 The exit status is 0 if there are no findings, 1 if there are findings, and 2 if the cluster could not be
 examined. With --wait it is also 0 if no finding blocks a rolling restart; differing versions, for example, do not.
---wait has no time limit, and also waits for members and standbys that are behind.`
+--wait has no time limit, and also waits until every member and standby has the writes that preceded the command.`
 
 func doctorCommand(s *session) *cobra.Command {
 	var d doctorOptions
@@ -93,8 +93,8 @@ func (d doctorOptions) run(ctx context.Context, cfg config.Config, nodes []strin
 	for printed := ""; err == nil; {
 		waited := time.Since(began)
 		facts, found, err = examine(ctx, cfg, nodes, d.stepTimeout)
-		// A file that was edited just before this command may not have been rejected yet.
-		why := cmp.Or(restartBlocker(found, err), facts.UnreadFile(waited))
+		// A node may not have detected a bad edit or a missed write from just before this command.
+		why := cmp.Or(restartBlocker(found, err), facts.UnreadFile(waited), facts.UncomparedCopy(waited))
 		if !d.wait || why == "" || err != nil && !errors.Is(err, errNoNode) {
 			break
 		}

@@ -1,5 +1,7 @@
 package doctor
 
+import "time"
+
 // checkCopies reports members and standbys that do not have all data yet.
 func checkCopies(d *diagnosis) {
 	const ifStalled = "If it makes no progress, check that it is connected to voting members"
@@ -19,4 +21,16 @@ func checkCopies(d *diagnosis) {
 			}
 		}
 	}
+}
+
+// UncomparedCopy describes a node that has not compared its data with the members' within the given
+// time, or returns "" if there is none. The findings do not cover a write that such a node has
+// missed in that time.
+func (f *Facts) UncomparedCopy(within time.Duration) string {
+	for _, n := range f.Nodes {
+		if r := n.Report; r != nil && r.Failed == "" && r.CopyAge > within.Milliseconds() {
+			return n.Name + " has yet to check that it has all recent writes"
+		}
+	}
+	return ""
 }

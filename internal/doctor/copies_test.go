@@ -3,6 +3,7 @@ package doctor_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -32,4 +33,13 @@ func TestNodeThatIsBehindBlocksRestarts(t *testing.T) {
 		require.False(t, found[0].Lasting)
 		require.Equal(t, state, doctor.State(r))
 	}
+}
+
+func TestComparisonMustBeNewerThanTheWait(t *testing.T) {
+	f := healthy(4, 3)
+	require.Empty(t, f.UncomparedCopy(0), "nodes without anti-entropy")
+	node(f, 2).Report.CopyAge = 3000
+	require.Empty(t, doctor.Diagnose(*f))
+	require.Contains(t, f.UncomparedCopy(2*time.Second), "node2@h")
+	require.Empty(t, f.UncomparedCopy(4*time.Second))
 }

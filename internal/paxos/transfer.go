@@ -1,6 +1,6 @@
 package paxos
 
-// Role determines whether a node without a seat stores the data, and whether it may get a seat.
+// Role determines whether a spare stores the data, and whether it may get a seat.
 type Role uint8
 
 const (

@@ -94,6 +94,7 @@ func addCopy(r *status.Report, v machine.View) {
 		r.Role = status.RoleSeatless
 	}
 	r.Behind, r.Retains = v.Behind(), v.Retains()
+	r.CopyAge = v.CopyAge(time.Now().UnixMilli())
 	r.CopiedEntries, r.CopiedBytes = v.Copied()
 }
 

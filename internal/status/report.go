@@ -72,9 +72,12 @@ type Report struct {
 	Role string `etf:"role" json:"role,omitempty"`
 	// Behind is the number of hash slots that a member or standby has yet to compare or copy.
 	Behind int `etf:"behind" json:"behind"`
+	// CopyAge is the time since the start of the node's last complete comparison with the members,
+	// in milliseconds. It may lack later writes. It is 0 if the node does not compare periodically.
+	CopyAge int64 `etf:"copy_age" json:"copy_age"`
 	// AwaitsData reports that the node has RoleStandby, and has not had the data since its start.
 	AwaitsData bool `etf:"awaits_data" json:"awaits_data,omitempty"`
-	// CopiedEntries and CopiedBytes count what the node has copied from members since its start.
+	// CopiedEntries and CopiedBytes count what the node has copied or confirmed since its start.
 	CopiedEntries uint64 `etf:"copied_entries" json:"copied_entries"`
 	CopiedBytes   uint64 `etf:"copied_bytes" json:"copied_bytes"`
 	// Retains reports that a former member keeps its records until all members have merged.

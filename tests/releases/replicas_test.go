@@ -1,13 +1,11 @@
 package releases
 
 import (
-	"maps"
 	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
@@ -107,11 +105,7 @@ func (d *dataCluster) requireCheapReads() {
 
 	before := d.diskWrites()
 	d.requireData()
-	changed := d.diskWrites()
-	maps.DeleteFunc(changed, func(number, writes int) bool { return writes == before[number] })
-	// A read that writes does so on a quorum. A single member may write meanwhile, when its
-	// periodic anti-entropy finds a change that it has missed.
-	require.Less(d.t, len(changed), paxos.Quorum(len(d.nodes)), "the writes rose from %v to %v", before, changed)
+	require.Equal(d.t, before, d.diskWrites())
 }
 
 // diskWrites returns the number of records that each node has written.

@@ -30,6 +30,13 @@ func (v View) HasData() bool { return v.node.Member.HasData() }
 // Behind returns the number of hash slots that this member or standby has yet to compare or copy.
 func (v View) Behind() int { return v.node.Member.Behind() }
 
+// CopyAge returns how far this node may lag at the wall time now. See membership.Member.CopyAge.
+func (v View) CopyAge(now int64) int64 {
+	c := v.node.clock
+	c.tick(now)
+	return v.node.Member.CopyAge(c.monotonic)
+}
+
 // Copied returns the number and the approximate size of the entries that this node has copied.
 func (v View) Copied() (entries, bytes uint64) { return v.node.Member.Copied() }
 

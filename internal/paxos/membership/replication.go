@@ -32,6 +32,8 @@ type replication struct {
 	// isCurrent is set if a pass has completed since the last event after which entries may be
 	// missing: the start, a new epoch, or a new connection to a member.
 	isCurrent bool
+	// currentAsOf is the start of the last complete pass.
+	currentAsOf int64
 	// caughtUp and hasData are those of paxos.Holdings.
 	caughtUp paxos.Epoch
 	hasData  bool
@@ -133,6 +135,7 @@ func (m *Member) completePass(now int64, out *paxos.Output) {
 	r, before := &m.replication, m.holdings()
 	pass, interval := r.pass, minPassInterval*m.timing.HelloInterval
 	r.pass = nil
+	r.currentAsOf = r.began
 	switch pass.Purpose {
 	case transfer.Merge:
 		m.completeMerge(out)
@@ -224,6 +227,15 @@ func (m *Member) Behind() int {
 		return 0
 	}
 	return paxos.Slots
+}
+
+// CopyAge returns the time since the start of the last complete pass, in milliseconds. The node has
+// every entry that was chosen before then. The result is 0 if the node runs no periodic passes.
+func (m *Member) CopyAge(now int64) int64 {
+	if !m.replication.isCurrent || !m.needsPass() {
+		return 0
+	}
+	return max(now-m.replication.currentAsOf, 1)
 }
 
 // Copied returns the number and the approximate size of the entries that this incarnation has

@@ -44,6 +44,27 @@ func TestPeriodicPassRepairsLostMessages(t *testing.T) {
 	require.Equal(t, 50, c.Nodes["c"].live(), "the member stays behind")
 }
 
+func TestCopyAgeCoversWritesMissedDuringAPass(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	spare, late := c.start("d", paxos.Ordinary), c.Nodes["c"]
+	c.rate = 1000
+	c.filter = func(e *paxos.Envelope) bool {
+		_, isRound := paxos.KeyOf(e.Body)
+		return !isRound || e.To.Name != "c"
+	}
+	for i := range 100 {
+		c.put(i, i+1, 9000)
+	}
+	c.await("a pass copies", func() bool { return late.live() > 0 })
+	c.put(100, 120, 10)
+	require.Less(t, late.live(), 100, "the pass has ended")
+
+	written := c.Now
+	c.await("the copy is newer than the writes", func() bool { return late.View().CopyAge(c.Now) <= c.Now-written })
+	require.Equal(t, 120, late.live(), "the member lacks older writes")
+	require.Zero(t, spare.View().CopyAge(c.Now))
+}
+
 func TestMemberInVacantSeatGetsAllEntries(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	c.put(0, 50, 10)
