@@ -203,6 +203,19 @@ func TestMergeTakesOverCollectedBallots(t *testing.T) {
 	require.Equal(t, source.Collected(slot), fresh.Acceptor.Collected(slot), "the collected ballot")
 }
 
+// A promise changes no digest, so the merge lists no slot for it.
+func TestMergeTakesOverPromises(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	proposer, cfg := c.Nodes["c"].ProposerID(), c.Nodes["c"].View().Config()
+	promised := paxos.Ballot{Counter: 1 << 61, Proposer: proposer}
+	c.Deliver(paxos.Envelope{From: proposer, To: cfg.Seats[0].Node, Cluster: cfg.Cluster, Epoch: cfg.Epoch,
+		Body: paxos.Prepare{Key: key(0), Ballot: promised}})
+	c.Stop("c")
+	successor := c.start("c", paxos.Ordinary)
+	c.await("the successor votes", successor.Member.Voting)
+	require.False(t, successor.Acceptor.Promised(key(0)).Less(promised), "a promise was lost")
+}
+
 func TestLargeSlotIsListedInShortReplies(t *testing.T) {
 	c := newCluster(t, "a", "b", "c")
 	long, keys := paxos.Key(make([]byte, 20_000)), 0

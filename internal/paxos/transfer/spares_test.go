@@ -127,6 +127,25 @@ func TestOutdatedCopyRevivesNoKey(t *testing.T) {
 	}
 }
 
+// A former member that has become a standby may still be taken for a source.
+func TestStandbyIsNoSource(t *testing.T) {
+	c, standby := withStandby(t, 10)
+	cfg, id := standby.View().Config(), paxos.ExchangeID{Incarnation: 99}
+	var replied []string
+	c.filter = func(e *paxos.Envelope) bool {
+		if reply, ok := e.Body.(paxos.Fetched); ok && reply.ID == id {
+			replied = append(replied, e.From.Name)
+		}
+		return true
+	}
+	for _, to := range []*node{c.Nodes["b"], standby} {
+		c.Deliver(paxos.Envelope{From: c.Nodes["a"].Member.Self(), To: to.Member.Self(), Cluster: cfg.Cluster, Epoch: cfg.Epoch,
+			Body: paxos.Fetch{ID: id, Keys: []paxos.Key{key(0)}, Room: 1}})
+	}
+	c.pass(step)
+	require.Equal(t, []string{"b"}, replied, "the nodes that serve a pass")
+}
+
 // The node has missed the epoch in which it filled a vacant seat, so it votes before it merges.
 func TestCopyIsDiscardedInASeatThatVotesAtOnce(t *testing.T) {
 	c, standby := withStandby(t, 10)
