@@ -1,6 +1,7 @@
 package report
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -18,6 +20,9 @@ const (
 	// idleCensusMaxAge replaces it while the acceptor is unchanged. The status page, probes
 	// and scrapes request reports all the time, and must not keep an idle node scanning its keys.
 	idleCensusMaxAge = 30 * time.Minute
+	// A census pauses after at least censusBatch keys, for several times as long as they took.
+	censusBatch       = 500
+	censusPausePerKey = 4 * time.Microsecond
 )
 
 // acceptorMark changes with every write, and with no read: hosts of entities poll all the time.
@@ -83,6 +88,22 @@ func (c *census) isOutdated(current acceptorMark) bool {
 	return age >= idleCensusMaxAge || age >= censusMaxAge && current != c.mark
 }
 
+// scanPaced calls scan for each hash slot until ctx is done. scan returns its number of keys. It
+// holds the lock of the state machine, so without pauses each step of a request would wait for it.
+func scanPaced(ctx context.Context, scan func(slot int) int) {
+	scanned := 0
+	for slot := range paxos.Slots {
+		scanned += scan(slot)
+		if scanned < censusBatch {
+			continue
+		}
+		if !sleep.For(ctx, time.Duration(scanned)*censusPausePerKey) {
+			return
+		}
+		scanned = 0
+	}
+}
+
 // run scans the keys, and stores the result.
 func (c *census) run(s *bucket.Store) {
 	keys, tied, sessions := make(map[string]int64), make(map[string]int64), make(map[string]int64)
@@ -105,11 +126,15 @@ func (c *census) run(s *bucket.Store) {
 			}
 		}
 	}
-	for slot := range paxos.Slots { // requests run between slots, because there may be a million keys
+	scanPaced(s.Driver.Context(), func(slot int) (scanned int) {
 		s.Driver.View(func(v machine.View) {
-			v.EachLive(slot, func(key paxos.Key, ties []paxos.Tie) { count(v, key, ties) })
+			v.EachLive(slot, func(key paxos.Key, ties []paxos.Tie) {
+				count(v, key, ties)
+				scanned++
+			})
 		})
-	}
+		return scanned
+	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.running, c.finishedAt = false, time.Now()
