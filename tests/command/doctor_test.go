@@ -1,6 +1,7 @@
 package command
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/support/agent"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
@@ -42,6 +44,30 @@ func storesSee(t *testing.T, nodes []*cluster.Node, count int) {
 			return len(i.Nodes) == count && i.Quorum == (count > 1), i
 		})
 	}
+}
+
+// A member that has missed a write reports nothing until its next comparison with the others.
+func TestDoctorWaitsForComparisonsAfterItsStart(t *testing.T) {
+	t.Parallel()
+	parts.Long(t)
+	c, _ := cluster.Start(t, 3, cluster.Setup{})
+	oldestCopy := func(flags ...string) (age time.Duration) {
+		out, errs, _ := cluster.Command{Cookie: c.Cookie()}.Run(t, append([]string{"doctor", "--json", c.At(1)}, flags...)...)
+		var facts struct {
+			Nodes []struct{ Report status.Report }
+		}
+		require.NoError(t, json.Unmarshal([]byte(out), &facts), errs)
+		for _, n := range facts.Nodes {
+			age = max(age, time.Duration(n.Report.CopyAge)*time.Millisecond)
+		}
+		return age
+	}
+	expect.Eventually(t, "an old comparison", func() bool { return oldestCopy() > time.Second })
+
+	began := time.Now()
+	age := oldestCopy("--wait")
+	require.Positive(t, age)
+	require.LessOrEqual(t, age, time.Since(began), "a comparison is older than the command")
 }
 
 // One member is killed, one is paused, and there is no quorum.
