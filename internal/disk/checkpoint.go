@@ -3,6 +3,23 @@ package disk
 // A checkpoint applies a full journal to the tree, while Append continues in the other journal. A
 // journal is reused only after its checkpoint has completed.
 
+// Checkpointer is a Store whose Append may have to wait for a checkpoint.
+type Checkpointer interface {
+	// RunningCheckpoint returns a channel that is closed when the running checkpoint ends, or nil
+	// if none is running. Only Append starts one, and must not be called concurrently.
+	RunningCheckpoint() <-chan struct{}
+}
+
+// RunningCheckpoint implements Checkpointer.
+func (s *disk) RunningCheckpoint() <-chan struct{} {
+	select {
+	case <-s.checkpointEnded:
+		return nil
+	default:
+		return s.checkpointEnded
+	}
+}
+
 // rotateJournal switches to the other journal and starts a checkpoint of the full one. It first
 // waits for the previous checkpoint.
 func (s *disk) rotateJournal() error {
@@ -12,9 +29,12 @@ func (s *disk) rotateJournal() error {
 	full, last := s.pending, s.lastCommit
 	s.pending, s.current = make(changes), 1-s.current
 	s.journals[s.current].used = 0
-	ended := make(chan error, 1)
-	s.checkpoint = ended
-	go func() { ended <- s.update(last, full.apply) }()
+	result, ended := make(chan error, 1), make(chan struct{})
+	s.checkpoint, s.checkpointEnded = result, ended
+	go func() {
+		defer close(ended)
+		result <- s.update(last, full.apply)
+	}()
 	return nil
 }
 

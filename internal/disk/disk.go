@@ -95,7 +95,9 @@ type disk struct {
 	pending changes
 	// checkpoint receives the result of the running checkpoint; nil if there is none.
 	checkpoint chan error
-	payload    []byte
+	// checkpointEnded is closed when the latest checkpoint ends; nil before the first.
+	checkpointEnded chan struct{}
+	payload         []byte
 
 	// failed is the first error, after which nothing is written.
 	failed error

@@ -101,6 +101,23 @@ func TestAppendWaitsForCheckpoint(t *testing.T) {
 	require.EqualValues(t, 100, got[len(got)-1].Record.Promised.Counter)
 }
 
+func TestRunningCheckpointIsReported(t *testing.T) {
+	const sectors = 8
+	s := openSmall(t, memoryDir(t), 1, sectors).(*disk)
+	hold, err := s.db.Begin(true) // the checkpoint waits for this transaction
+	require.NoError(t, err)
+	defer hold.Rollback()
+	for i := range uint64(sectors + 1) {
+		require.Nil(t, s.RunningCheckpoint())
+		require.NoError(t, s.Append([]paxos.Write{record("k", 1+i, 10)}))
+	}
+	ended := Checkpointer(s).RunningCheckpoint()
+	require.NotNil(t, ended)
+	require.NoError(t, hold.Rollback())
+	<-ended
+	require.Nil(t, s.RunningCheckpoint())
+}
+
 // A power cut during a commit leaves any of its sectors on the disk. The commit is there if all
 // are, and otherwise it never was. The next one is written over what is left, and another
 // power cut may leave sectors of both.

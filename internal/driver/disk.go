@@ -55,6 +55,8 @@ func (s *storage) Probe() error { return probe(s.Store) }
 
 func (s *storage) CheckPaths() error { return checkPaths(s.Store) }
 
+func (s *storage) RunningCheckpoint() <-chan struct{} { return runningCheckpoint(s.Store) }
+
 // committer writes the state machine's changes to the disk by group commit: the writes of all keys
 // that accumulate during one commit go into the next. The state machine holds back each output
 // until the writes that it depends on are durable.
@@ -65,6 +67,8 @@ type committer struct {
 	wake, stop chan struct{}
 	// probes requests a test of the disk.
 	probes chan struct{}
+	// checkpoint is the last result of runningCheckpoint that the state machine has received.
+	checkpoint <-chan struct{}
 	// closed is closed when the disk is. done is closed then too, or when the disk hangs after the
 	// driver has stopped.
 	closed, done chan struct{}
@@ -194,6 +198,8 @@ func (c *committer) run() {
 			return
 		case <-c.probes:
 			c.probe()
+		case <-c.checkpoint:
+			c.reportCheckpoint()
 		case <-c.wake:
 		}
 		for c.commit() {
@@ -227,6 +233,7 @@ func (c *committer) commit() bool {
 	c.driver.Stats.SyncTime.Since(began)
 	c.driver.Stats.Commits.Add(1)
 	c.driver.Stats.Writes.Add(uint64(len(ws)))
+	c.reportCheckpoint()
 	c.driver.step(func(n *machine.Node, out *paxos.Output) { n.Written(now(), out) })
 	return true
 }

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"math"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -23,6 +24,8 @@ type Totals struct {
 	Last paxos.ExchangeID
 	// Entries and Bytes count what the passes have copied, proven or settled.
 	Entries, Bytes uint64
+
+	checkpoint checkpoint
 }
 
 // Pass is a running pass. Its times are monotonic, in milliseconds.
@@ -78,7 +81,7 @@ func (p *Pass) Advance(now int64, isSettling func(paxos.Key) bool, out *paxos.Ou
 	switch {
 	case len(p.wanted) == 0 && len(p.slots) == 0 && p.doubts.isEmpty():
 		p.outcome = Complete
-	case now < p.pacing.resumeAt:
+	case now < p.pacing.resumeAt, p.awaitsCheckpoint():
 	case len(p.wanted) > 0:
 		p.requestEntries(now, out)
 	case len(p.slots) == 0 || p.doubts.isFull:
@@ -97,10 +100,13 @@ func (p *Pass) finishListed() {
 	p.listed = nil
 }
 
-// Due returns when Advance has work, unless a reply arrives first.
+// Due returns when Advance has work, unless a reply arrives or a checkpoint ends first.
 func (p *Pass) Due() int64 {
-	if p.request != nil {
+	switch {
+	case p.request != nil:
 		return p.request.deadline
+	case p.awaitsCheckpoint():
+		return math.MaxInt64
 	}
 	return p.pacing.resumeAt
 }
