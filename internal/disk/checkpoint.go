@@ -10,13 +10,32 @@ type Checkpointer interface {
 	RunningCheckpoint() <-chan struct{}
 }
 
+type checkpoint struct {
+	// ended is closed once err is set.
+	ended chan struct{}
+	err   error
+}
+
+// startCheckpoint runs apply in the background.
+func startCheckpoint(apply func() error) *checkpoint {
+	c := &checkpoint{ended: make(chan struct{})}
+	go func() {
+		defer close(c.ended)
+		c.err = apply()
+	}()
+	return c
+}
+
 // RunningCheckpoint implements Checkpointer.
 func (s *disk) RunningCheckpoint() <-chan struct{} {
+	if s.checkpoint == nil {
+		return nil
+	}
 	select {
-	case <-s.checkpointEnded:
+	case <-s.checkpoint.ended:
 		return nil
 	default:
-		return s.checkpointEnded
+		return s.checkpoint.ended
 	}
 }
 
@@ -29,12 +48,7 @@ func (s *disk) rotateJournal() error {
 	full, last := s.pending, s.lastCommit
 	s.pending, s.current = make(changes), 1-s.current
 	s.journals[s.current].used = 0
-	result, ended := make(chan error, 1), make(chan struct{})
-	s.checkpoint, s.checkpointEnded = result, ended
-	go func() {
-		defer close(ended)
-		result <- s.update(last, full.apply)
-	}()
+	s.checkpoint = startCheckpoint(func() error { return s.update(last, full.apply) })
 	return nil
 }
 
@@ -43,14 +57,15 @@ func (s *disk) awaitCheckpoint() error {
 	if s.checkpoint == nil {
 		return nil
 	}
-	err := <-s.checkpoint
+	<-s.checkpoint.ended
+	err := s.checkpoint.err
 	s.checkpoint = nil
 	return err
 }
 
 // pollCheckpoint returns the error of a completed checkpoint without blocking.
 func (s *disk) pollCheckpoint() error {
-	if len(s.checkpoint) == 0 {
+	if s.RunningCheckpoint() != nil {
 		return nil
 	}
 	return s.awaitCheckpoint()

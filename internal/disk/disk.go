@@ -93,11 +93,9 @@ type disk struct {
 	lastCommit uint64
 	// pending has the changes that are in the current journal and not yet in the tree.
 	pending changes
-	// checkpoint receives the result of the running checkpoint; nil if there is none.
-	checkpoint chan error
-	// checkpointEnded is closed when the latest checkpoint ends; nil before the first.
-	checkpointEnded chan struct{}
-	payload         []byte
+	// checkpoint is the latest checkpoint; nil once awaitCheckpoint has returned its result.
+	checkpoint *checkpoint
+	payload    []byte
 
 	// failed is the first error, after which nothing is written.
 	failed error

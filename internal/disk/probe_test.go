@@ -27,9 +27,9 @@ func TestProbeKeepsJournal(t *testing.T) {
 
 func TestProbeWaitsForCheckpoint(t *testing.T) {
 	s := open(t, t.TempDir(), 1).(*disk)
-	checkpoint, failure := make(chan error), errors.New("the checkpoint failed")
-	s.checkpoint = checkpoint
-	go func() { checkpoint <- failure }()
+	ended, failure := make(chan struct{}), errors.New("the checkpoint failed")
+	s.checkpoint = &checkpoint{ended, failure}
+	go close(ended)
 	require.ErrorIs(t, s.Probe(), failure)
 	require.ErrorIs(t, s.Append(nil), ErrFailed)
 }
