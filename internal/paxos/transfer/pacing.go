@@ -6,9 +6,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A pass shares its connections, disks and CPUs with requests, and yields to them in two ways. It
-// keeps each exchange short, so that a request waits behind little data. And while the sources
-// serve requests, it pauses after an exchange for as long as that took.
+// A pass shares its connections, disks and CPUs with requests, and yields to them. It keeps each
+// exchange short, so that a request waits behind little data. While the sources serve requests, it
+// pauses after an exchange for as long as that took. checkpoint.go limits its use of the journal.
 //
 // A persistent node sends its next request only when the fetched entries are durable, so a slow
 // disk has the same effect as a slow link.
