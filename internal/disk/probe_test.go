@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -26,10 +27,14 @@ func TestProbeKeepsJournal(t *testing.T) {
 }
 
 func TestProbeWaitsForCheckpoint(t *testing.T) {
-	s := open(t, t.TempDir(), 1).(*disk)
-	ended, failure := make(chan struct{}), errors.New("the checkpoint failed")
-	s.checkpoint = &checkpoint{ended, failure}
-	go close(ended)
-	require.ErrorIs(t, s.Probe(), failure)
-	require.ErrorIs(t, s.Append(nil), ErrFailed)
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, t.TempDir(), 1).(*disk)
+		failure := errors.New("the checkpoint failed")
+		s.checkpoint = startCheckpoint(func() error {
+			synctest.Wait() // until Probe blocks
+			return failure
+		})
+		require.ErrorIs(t, s.Probe(), failure)
+		require.ErrorIs(t, s.Append(nil), ErrFailed)
+	})
 }
