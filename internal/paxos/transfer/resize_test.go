@@ -1,6 +1,7 @@
 package transfer_test
 
 import (
+	"flag"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -8,27 +9,55 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
+var dataPercent = flag.Int("resize.percent", 2, "size of the data in the test of a resize's pause, in percent of the benchmark's")
+
+// resizeRate is 20 Mbit/s, in bytes per millisecond.
+const resizeRate = 2500
+
+// growToFive resizes a cluster of three on slow links, while a client adds to its keys. It returns
+// the duration of the slowest put and the bytes sent.
+func (c *cluster) growToFive(keys int) (slowest int64, sent int) {
+	c.start("d", paxos.Ordinary)
+	c.start("e", paxos.Ordinary)
+	c.pass(100)
+	c.rate = resizeRate
+	defer func() { c.rate = 0 }()
+	sent = c.bytesOf(func() {
+		c.resize(5)
+		for i := keys; !c.hasMembers("a", "b", "c", "d", "e"); i++ {
+			slowest = max(slowest, c.put(i, i+1, 10))
+		}
+	})
+	return slowest, sent
+}
+
 func TestResizeDelaysNoRequestAndSendsEachValueOncePerMember(t *testing.T) {
 	for _, keys := range []int{300, 3000} {
 		c := newCluster(t, "a", "b", "c")
 		c.put(0, keys, 9000)
-		c.start("d", paxos.Ordinary)
-		c.start("e", paxos.Ordinary)
-		c.pass(100)
-		c.rate = 2500
-		slowest := int64(0)
-		sent := c.bytesOf(func() {
-			c.resize(5)
-			for i := keys; !c.hasMembers("a", "b", "c", "d", "e"); i++ {
-				slowest = max(slowest, c.put(i, i+1, 10))
-			}
-		})
-		t.Logf("%d keys: the slowest put took %d ms, and %d bytes were sent", keys, slowest, sent)
+		slowest, sent := c.growToFive(keys)
 		require.Less(t, slowest, int64(300), "the slowest put")
 		require.Less(t, sent, keys*9000*5/2, "bytes of the resize")
-		c.rate = 0
 		c.pass(1000)
 		c.requireCheapReads(keys)
+	}
+}
+
+// A put waits behind at most one reply to each of the two new members, with any amount of data.
+// Virtual time counts the waits for links and for the protocol, but not for CPUs or disks.
+func TestPauseOfResizeIsBoundedByReplySize(t *testing.T) {
+	const twoRoundTrips = 4 * step
+	largestReply := paxos.DefaultTiming.ChunkBytes * paxos.DefaultTiming.Streams
+	limit := int64(2*largestReply/resizeRate + twoRoundTrips)
+	for _, data := range []struct{ keys, valueBytes int }{{55_555, 9000}, {1_000_000, 16}} {
+		whole := data.keys * *dataPercent / 100
+		for _, keys := range []int{whole / 10, whole} {
+			c := newCluster(t, "a", "b", "c")
+			c.put(0, keys, data.valueBytes)
+			slowest, _ := c.growToFive(keys)
+			t.Logf("%d values of %d bytes: the slowest put took %d ms", keys, data.valueBytes, slowest)
+			require.LessOrEqual(t, slowest, limit, "the pause grows with the data")
+		}
 	}
 }
 
