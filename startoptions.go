@@ -209,6 +209,12 @@ type Limits struct {
 	// and separately of its requests lost (default 1 GiB). Each counts as 9 KiB plus three times
 	// its key. Requests over the budget fail with ErrBusy.
 	Subscriptions int
+	// Cache is the memory that a node with a data directory uses for values above 256 bytes
+	// (default 32 MiB). It reads the others from its disk.
+	Cache int
+	// Stored is the quota for the data of a member. Beyond it, writes that grow the data fail with
+	// ErrFull. By default, only the disk and the memory limit the data.
+	Stored int
 }
 
 func (l Limits) start(o *startOptions) { o.node.Store.Limits = driver.Limits(l) }

@@ -4,6 +4,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // derived lists the fields that have no bytes of their own. fill leaves them to withDerived.
 var derived = map[string]bool{
+	"Entry.StubBytes":            true,
 	"Query.BallotOnly":           true,
 	"Answer.BallotOnly":          true,
 	"Vote.Omitted":               true,

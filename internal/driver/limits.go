@@ -12,11 +12,11 @@ import (
 
 // Limits bounds the size of an entry and the memory that a node uses for requests, caches, outboxes
 // and subscriptions. Package paxoskv documents the fields. Zero means the default.
-type Limits struct{ Key, Value, Ties, UnderWay, Learned, Outbox, Subscriptions int }
+type Limits struct{ Key, Value, Ties, UnderWay, Learned, Outbox, Subscriptions, Cache, Stored int }
 
 // DefaultLimits has the default of each limit.
 var DefaultLimits = Limits{Key: 2 << 20, Value: 16 << 20, Ties: 64,
-	UnderWay: 256 << 20, Learned: 512 << 20, Outbox: 64 << 20, Subscriptions: 1 << 30}
+	UnderWay: 256 << 20, Learned: 512 << 20, Outbox: 64 << 20, Subscriptions: 1 << 30, Cache: 32 << 20}
 
 // ErrLimits is wrapped by every error about invalid limits.
 var ErrLimits = errors.New("bad limits")
@@ -43,7 +43,8 @@ func (o *Options) Check() error {
 func (l Limits) withDefaults() (Limits, error) {
 	d := DefaultLimits
 	for _, f := range []struct{ v, d *int }{{&l.Key, &d.Key}, {&l.Value, &d.Value}, {&l.Ties, &d.Ties},
-		{&l.UnderWay, &d.UnderWay}, {&l.Learned, &d.Learned}, {&l.Outbox, &d.Outbox}, {&l.Subscriptions, &d.Subscriptions}} {
+		{&l.UnderWay, &d.UnderWay}, {&l.Learned, &d.Learned}, {&l.Outbox, &d.Outbox}, {&l.Subscriptions, &d.Subscriptions},
+		{&l.Cache, &d.Cache}, {&l.Stored, &d.Stored}} {
 		if *f.v < 0 {
 			return l, fmt.Errorf("%w: %d is negative", ErrLimits, *f.v)
 		}

@@ -52,6 +52,8 @@ type Entry struct {
 	After Ballot
 	// Tombstone marks an erased key. Ties is then empty, and so is Value unless IsRetained.
 	Tombstone bool
+	// StubBytes is the length of the value that a stub lacks, and 0 in any other entry.
+	StubBytes uint32
 	Value     Value
 	// Ties bound the lifetime of a live entry: it is erased when any one of them ends. An entry
 	// without ties is permanent.

@@ -72,6 +72,8 @@ type Request struct {
 	// that it finds, as it does those of a Get.
 	Survey *Survey
 	Learns bool
+	// WithoutValue allows stubs in the result, so that no member reads a value for it.
+	WithoutValue bool
 }
 
 // Swaps reports whether the request is a Swap or a Delete.

@@ -15,6 +15,7 @@ var (
 	ErrUnknownBucket = errors.New("unknown bucket")
 	ErrClosed        = errors.New("closed")
 	ErrBusy          = errors.New("busy")
+	ErrFull          = errors.New("full")
 	ErrTooLarge      = errors.New("too large")
 	ErrRefused       = errors.New("refused")
 	ErrChanged       = errors.New("changed: the key has another entry")

@@ -13,10 +13,10 @@ import (
 // limitOf returns the field of l with the given command-line name, or nil.
 func limitOf(l *driver.Limits, name string) *int {
 	return map[string]*int{"key": &l.Key, "value": &l.Value, "ties": &l.Ties, "under-way": &l.UnderWay,
-		"learned": &l.Learned, "outbox": &l.Outbox, "subscriptions": &l.Subscriptions}[name]
+		"learned": &l.Learned, "outbox": &l.Outbox, "subscriptions": &l.Subscriptions, "cache": &l.Cache, "stored": &l.Stored}[name]
 }
 
-var limitNames = []string{"key", "value", "ties", "under-way", "learned", "outbox", "subscriptions"}
+var limitNames = []string{"key", "value", "ties", "under-way", "learned", "outbox", "subscriptions", "cache", "stored"}
 
 // innerSpaces matches the spaces in "key = 1 MB", which do not separate list items.
 var innerSpaces = regexp.MustCompile(`\s*(=)\s*|(\d)\s+([KMGkmg]i?[Bb]?)\b`)
