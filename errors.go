@@ -35,6 +35,10 @@ var (
 	ErrTooLarge = status.ErrTooLarge
 	// ErrBusy: this node has too many requests in flight. Nothing was proposed. Retry later.
 	ErrBusy = status.ErrBusy
+	// ErrFull: the write would grow the data, and too few members have room for it within their
+	// disk, their memory or Limits.Stored. Nothing was changed. Reads and deletes continue, and
+	// writes resume when there is room again.
+	ErrFull = status.ErrFull
 	// ErrChanged: Swap, Delete or the condition of a transaction found that the key has another
 	// entry than the expected one. Nothing was changed.
 	ErrChanged = status.ErrChanged

@@ -14,7 +14,7 @@ import (
 // Put proposes value for key and returns the chosen entry. If the key already has a value, Put
 // returns the existing entry, with Created false. It waits for a quorum until ctx is canceled.
 //
-// Errors: ErrBadTerm, ErrInvalidValue, ErrNoQuorum, ErrIndeterminate, ErrTooLarge,
+// Errors: ErrBadTerm, ErrInvalidValue, ErrNoQuorum, ErrIndeterminate, ErrTooLarge, ErrFull,
 // ErrUnknownBucket, ErrClosed, ErrBusy, or the context's error.
 func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (Entry, error) {
 	q := s.write(key, value, opts)

@@ -19,6 +19,7 @@ const (
 	statusTaken         = 6
 	statusChanged       = 6
 	statusNotNew        = 7
+	statusFull          = 8
 )
 
 // outcome is an error that carries the exit status of the command and the reason atom for scripts.
@@ -85,6 +86,8 @@ var outcomes = withReasons(map[etf.Atom]outcome{
 	"too_large":      {status: statusFailed, text: "the request exceeds a size limit: see docs/limits.md"},
 	"refused": {status: statusFailed, text: "the cluster rejected the change: it must keep a quorum, and removes a member only after that node has stopped; " +
 		"\"./node members\" lists the members"},
+	"full": {status: statusFull, text: "the cluster is full, and has refused the write: delete keys or add capacity; " +
+		"\"./node doctor\" names the limit, and \"./node usage\" the largest data"},
 	"busy":        {status: statusFailed, text: "the node is overloaded: retry later, or select another node with --at"},
 	"closed":      {status: statusFailed, text: "the store on that node has stopped: check its log, and select another node with --at"},
 	"timeout":     {status: statusFailed, text: "the request timed out: retry with a longer --timeout"},

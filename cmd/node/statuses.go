@@ -9,14 +9,15 @@ const (
 	noQuorumHelp  = "\n  4  no quorum"
 	unchangedHelp = noQuorumHelp + ": nothing was changed"
 	noReplyHelp   = "\n  5  indeterminate: the node did not reply, and may still execute the command"
+	fullHelp      = "\n  8  full: the cluster has no room for the write"
 	noValueHelp   = "\n  3  not found: the key has no value"
 	noTieHelp     = noValueHelp + ", or no such tie" + noQuorumHelp
 	changeHelp    = noValueHelp + unchangedHelp + `
   5  indeterminate: the change may have taken effect, or may still
-  6  changed: the key has another rev than --rev, and its value is printed` + refusedHelp
+  6  changed: the key has another rev than --rev, and its value is printed`
 	commitStatusesHelp = "\n  3  not found: the key of if-rev has no value, or that of if-held has lost its holder" + unchangedHelp + `
   5  indeterminate: the transaction may have committed, or may still
-  6  changed: the key of if-rev, if-absent or create has another entry` + refusedHelp
+  6  changed: the key of if-rev, if-absent or create has another entry` + fullHelp + refusedHelp
 	refusedHelp = "\n\nThe status is 1 if the key is permanent, or while the cluster has a node whose version cannot change keys."
 )
 
@@ -26,7 +27,7 @@ var statusesHelp = map[string]string{
 	"kv get": noValueHelp + noQuorumHelp,
 	"kv set": unchangedHelp + `
   5  indeterminate: the value may have been stored, or may still be
-  6  taken: the key has a holder or a deadline; with --permanent, it has another value or is not permanent` + refusedHelp,
+  6  taken: the key has a holder or a deadline; with --permanent, it has another value or is not permanent` + fullHelp + refusedHelp,
 	"kv delete": "\n  3  not found: KEY has no value; a prefix without keys is a success" + unchangedHelp +
 		"\n  5  indeterminate: the key, or some keys with the prefix, may have been erased, or may still be" + refusedHelp,
 	"kv commit": commitStatusesHelp,
@@ -40,10 +41,10 @@ var statusesHelp = map[string]string{
 	"put": unchangedHelp + `
   5  indeterminate: the value may have been chosen, or may still be
   6  taken: the key has another value, which is printed
-  7  not new: with --new, the key already had a value, which is printed`,
+  7  not new: with --new, the key already had a value, which is printed` + fullHelp,
 	"commit": commitStatusesHelp,
-	"swap":   changeHelp,
-	"delete": changeHelp,
+	"swap":   changeHelp + fullHelp + refusedHelp,
+	"delete": changeHelp + refusedHelp,
 	"renew": "\n  3  not found: the entry was erased, or the key has another holder" + unchangedHelp +
 		"\n  5  indeterminate: the deadline may have moved, or may still" + refusedHelp,
 	"empty":      unchangedHelp + "\n  5  indeterminate: the keys may have been erased, or may still be",
@@ -58,9 +59,10 @@ var statusesHelp = map[string]string{
 	"backup":     noQuorumHelp + ": the backup is incomplete",
 	"restore": noQuorumHelp + `: repeat the restore
   5  indeterminate: a key may have been restored; repeat the restore
-  6  taken: some keys keep other values or ties, and are printed`,
+  6  taken: some keys keep other values or ties, and are printed
+  8  full: only some keys were restored; add capacity, and repeat the restore`,
 	"lock": noQuorumHelp + `, with --try
-  6  the key was not acquired with --try, or within --wait
+  6  the key was not acquired with --try, or within --wait` + fullHelp + `
   126  COMMAND cannot be executed
   127  COMMAND was not found
   128+N  signal N terminated COMMAND, or the wait for the key

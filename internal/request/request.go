@@ -105,6 +105,7 @@ var reasons = []struct {
 	{status.ErrChanged, "changed"},
 	{status.ErrClosed, "closed"},
 	{status.ErrBusy, "busy"},
+	{status.ErrFull, "full"},
 	{status.ErrRefused, "refused"},
 	{status.ErrTooLarge, "too_large"},
 	{status.ErrNeverFree, "never_free"},

@@ -60,6 +60,7 @@ var failures = []struct {
 	{errCharset, http.StatusUnsupportedMediaType, "bad_request"},
 	{status.ErrLocked, http.StatusLocked, "locked"},
 	{errUnconditional, http.StatusPreconditionRequired, "precondition_required"},
+	{status.ErrFull, http.StatusInsufficientStorage, "full"},
 	{status.ErrNoQuorum, http.StatusServiceUnavailable, "no_quorum"},
 	{status.ErrBusy, http.StatusServiceUnavailable, "busy"},
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, "timeout"},

@@ -21,6 +21,7 @@ var sentinels = map[string]error{
 	"ErrClosed":         paxoskv.ErrClosed,
 	"ErrBusy":           paxoskv.ErrBusy,
 	"ErrRefused":        paxoskv.ErrRefused,
+	"ErrFull":           paxoskv.ErrFull,
 	"ErrTooLarge":       paxoskv.ErrTooLarge,
 	"ErrChanged":        paxoskv.ErrChanged,
 	"ErrErased":         paxoskv.ErrErased,
