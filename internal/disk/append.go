@@ -47,6 +47,8 @@ func (s *disk) append(ws []paxos.Write) error {
 	if err := s.journals[s.current].write(s.lastCommit, s.payload); err != nil {
 		return err
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.pending.add(cs)
 	return nil
 }

@@ -46,10 +46,18 @@ func (s *disk) rotateJournal() error {
 		return err
 	}
 	full, last := s.pending, s.lastCommit
-	s.pending, s.current = make(changes), 1-s.current
+	s.restartPending(full)
+	s.current = 1 - s.current
 	s.journals[s.current].used = 0
 	s.checkpoint = startCheckpoint(func() error { return s.update(last, full.apply) })
 	return nil
+}
+
+// restartPending empties the pending changes. applying has those that are not yet in the tree.
+func (s *disk) restartPending(applying changes) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pending, s.applying = make(changes), applying
 }
 
 // awaitCheckpoint waits for the running checkpoint, if any, and returns its error.
@@ -87,7 +95,7 @@ func (s *disk) commit(f func(*transaction) error) error {
 	if err != nil {
 		return err
 	}
-	s.pending = make(changes)
+	s.restartPending(nil)
 	s.journals[s.current].used = 0
 	return nil
 }

@@ -100,7 +100,7 @@ func openDB(path string, readOnly bool) (db *bbolt.DB, err error) {
 		// Rebuild the freelist from the tree instead of storing it, so that a corrupt freelist
 		// cannot hand out a page that is in use.
 		db, err = bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockTimeout, PageSize: pageSize, NoFreelistSync: true,
-			FreelistType: bbolt.FreelistMapType, NoStatistics: true, ReadOnly: readOnly})
+			FreelistType: bbolt.FreelistMapType, ReadOnly: readOnly})
 		return err
 	})
 	return db, err

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -91,8 +93,13 @@ type disk struct {
 	current int
 	// lastCommit is the number of the last commit.
 	lastCommit uint64
-	// pending has the changes that are in the current journal and not yet in the tree.
-	pending changes
+	// pending has the changes that are in the current journal and not yet in the tree, and applying
+	// those of the running checkpoint. They change under mu, which is never held during I/O.
+	pending, applying changes
+	mu                sync.Mutex
+	// snapshot is the tree after its last transaction; nil once the store is closed.
+	snapshot  atomic.Pointer[snapshot]
+	freeBytes atomic.Int64
 	// checkpoint is the latest checkpoint; nil once awaitCheckpoint has returned its result.
 	checkpoint *checkpoint
 	payload    []byte
@@ -218,6 +225,10 @@ func (s *disk) readFiles(readOnly bool) (err error) {
 	if err != nil {
 		return err
 	}
+	disableReadahead(s.tree)
+	if err := s.publishSnapshot(); err != nil {
+		return err
+	}
 	if err := s.readMetadata(); err != nil {
 		return err
 	}
@@ -268,6 +279,7 @@ func (s *disk) fail(err error) error {
 // Close closes the files and releases the lock. The next start replays the journals.
 func (s *disk) Close() error {
 	err := errors.Join(s.awaitCheckpoint(), s.marks.close(), s.capabilities.close())
+	s.snapshot.Store(nil)
 	if s.db != nil {
 		err = errors.Join(err, recovering(s.db.Close))
 	}

@@ -9,20 +9,13 @@ import (
 	"os"
 )
 
-// This file verifies the page structure of a bbolt file (version 2, native byte order; see
-// go.etcd.io/bbolt/internal/common). bbolt follows page references without checks, even in cycles,
-// so it must not open a corrupt tree.
+// This file verifies the page structure of a bbolt file. bbolt follows page references without
+// checks, even in cycles, so it must not open a corrupt tree.
 
 const (
-	pageHeader    = 16 // id 8, flags 2, count 2, overflow 4
-	pageElement   = 16 // of a branch: pos 4, ksize 4, page 8; of a leaf: flags 4, pos 4, ksize 4, vsize 4
-	bucketHeader  = 16 // root page 8, sequence 8
-	branchFlag    = 1
-	leafFlag      = 2
-	metaFlag      = 4
-	bucketElement = 1
-	boltMagic     = 0xED0CDAED
-	boltVersion   = 2
+	metaFlag    = 4
+	boltMagic   = 0xED0CDAED
+	boltVersion = 2
 )
 
 var native = binary.NativeEndian
@@ -36,9 +29,10 @@ type metaPage struct {
 
 // treeChecker is a traversal of a tree that visits each page at most once.
 type treeChecker struct {
-	file *os.File
-	metaPage
+	snapshot
 	seen []bool
+	// path has the nodes from the root of the file to the one that is being checked.
+	path [maxTreeDepth + 1]node
 }
 
 // checkFile verifies the page structure of a tree. It returns ErrForeign or ErrDamaged if that is
@@ -53,7 +47,7 @@ func checkFile(path string) error {
 	if err != nil {
 		return err
 	}
-	p := &treeChecker{file: f}
+	p := &treeChecker{snapshot: snapshot{file: f}}
 	p.metaPage, err = lastMeta(f)
 	if err != nil {
 		return err
@@ -122,135 +116,82 @@ func (b bounds) order(last, key []byte) error {
 	return nil
 }
 
-// maxTreeDepth exceeds the depth of any tree whose branch pages have at least two elements.
-const maxTreeDepth = 64
-
 // tree checks the page id and all pages below it.
 func (p *treeChecker) tree(id uint64, in bounds, depth int) error {
-	page, err := p.page(id)
-	if err != nil {
+	if err := p.path[depth].read(&p.snapshot, id); err != nil {
 		return err
 	}
-	if depth > maxTreeDepth {
-		return fmt.Errorf("%w: the tree is too deep", ErrDamaged)
-	}
-	return p.walk(id, page, in, depth)
+	return p.walk(in, depth)
 }
 
-// walk checks a page and its subtrees. The page may be an inline bucket, which is stored within a
-// value.
-func (p *treeChecker) walk(id uint64, page []byte, in bounds, depth int) error {
-	flags, count := native.Uint16(page[8:]), int(native.Uint16(page[10:]))
-	if pageHeader+count*pageElement > len(page) || flags != branchFlag && flags != leafFlag ||
-		count == 0 && (flags == branchFlag || in.first != nil) {
-		return fmt.Errorf("%w: invalid header of page %d", ErrDamaged, id)
-	}
-	element := p.leaf
-	if flags == branchFlag {
-		element = p.branch
+// walk checks the node at a depth of the path, and its subtrees.
+func (p *treeChecker) walk(in bounds, depth int) error {
+	n := &p.path[depth]
+	switch err := p.reach(n); {
+	case err != nil:
+		return err
+	case depth == maxTreeDepth:
+		return errTooDeep
+	case n.count == 0 && in.first != nil:
+		return fmt.Errorf("%w: page %d is empty", ErrDamaged, n.id)
 	}
 	var last []byte
-	for i := range count {
-		key, err := element(page, i, in, depth)
-		if err == nil {
-			err = in.order(last, key)
+	for i := range n.count {
+		e, err := n.element(i)
+		if err != nil {
+			return err
+		}
+		if err := in.order(last, e.key); err != nil {
+			return fmt.Errorf("%w, on page %d", err, n.id)
+		}
+		if n.isBranch {
+			err = p.branch(e, i, in, depth)
+		} else {
+			err = p.leaf(e, depth)
 		}
 		if err != nil {
-			return fmt.Errorf("%w, on page %d", err, id)
+			return err
 		}
-		last = key
+		last = e.key
 	}
 	return nil
 }
 
-// branch checks the subtree of element i of a branch page. The subtree must start with the
+// branch checks the subtree of e, which is element i of a branch. The subtree must start with the
 // element's key, which bbolt relies on, and end before the next element's key.
-func (p *treeChecker) branch(page []byte, i int, in bounds, depth int) (key []byte, err error) {
-	element := func(i int) (key []byte, id uint64, err error) {
-		at := pageHeader + i*pageElement
-		e := page[at:]
-		key, err = part(page, at, native.Uint32(e), native.Uint32(e[4:]))
-		return key, native.Uint64(e[8:]), err
-	}
-	key, id, err := element(i)
-	if err != nil {
-		return nil, err
-	}
-	below := bounds{first: key, end: in.end}
-	if i+1 < int(native.Uint16(page[10:])) {
-		below.end, _, err = element(i + 1)
+func (p *treeChecker) branch(e element, i int, in bounds, depth int) error {
+	below := bounds{first: e.key, end: in.end}
+	if n := &p.path[depth]; i+1 < n.count {
+		next, err := n.element(i + 1)
 		if err != nil {
-			return nil, err
+			return err
 		}
+		below.end = next.key
 	}
-	return key, p.tree(id, below, depth+1)
+	return p.tree(e.child, below, depth+1)
 }
 
-// leaf checks an element of a leaf page and, if that is a bucket, its tree.
-func (p *treeChecker) leaf(page []byte, i int, _ bounds, depth int) (key []byte, err error) {
-	at := pageHeader + i*pageElement
-	e := page[at:]
-	flags, pos, ksize, vsize := native.Uint32(e), native.Uint32(e[4:]), native.Uint32(e[8:]), native.Uint32(e[12:])
-	both, err := part(page, at, pos, ksize, vsize)
-	if err != nil {
-		return nil, err
+// leaf checks the tree of an element of a leaf, if that is a bucket.
+func (p *treeChecker) leaf(e element, depth int) error {
+	if e.flags == 0 {
+		return nil
 	}
-	key, value := both[:ksize], both[ksize:]
-	if flags == 0 {
-		return key, nil
+	if err := p.path[depth+1].readBucket(&p.path[depth], e); err != nil {
+		return err
 	}
-	if flags != bucketElement || len(value) < bucketHeader {
-		return nil, fmt.Errorf("%w: invalid element %.100q", ErrDamaged, key)
-	}
-	if root := native.Uint64(value); root != 0 {
-		return key, p.tree(root, bounds{}, depth+1)
-	}
-	if inline := value[bucketHeader:]; len(inline) >= pageHeader && native.Uint16(inline[8:]) == leafFlag {
-		return key, p.walk(0, inline, bounds{}, depth+1)
-	}
-	return nil, fmt.Errorf("%w: invalid inline bucket %.100q", ErrDamaged, key)
+	return p.walk(bounds{}, depth+1)
 }
 
-// part returns the bytes to which the element at offset at refers. pos is relative to the element.
-// The first size is that of the key, which must not be empty.
-func part(page []byte, at int, pos uint32, sizes ...uint32) ([]byte, error) {
-	from, to := uint64(at)+uint64(pos), uint64(at)+uint64(pos)
-	for _, n := range sizes {
-		to += uint64(n)
+// reach marks the pages of a node as used.
+func (p *treeChecker) reach(n *node) error {
+	if n.id == 0 { // an inline bucket
+		return nil
 	}
-	if to > uint64(len(page)) || sizes[0] == 0 || pos < pageElement {
-		return nil, fmt.Errorf("%w: an element points outside its page", ErrDamaged)
-	}
-	return page[from:to], nil
-}
-
-// page reads a page and its overflow pages.
-func (p *treeChecker) page(id uint64) ([]byte, error) {
-	header := make([]byte, pageHeader)
-	if err := p.reach(id); err != nil {
-		return nil, err
-	}
-	if _, err := p.file.ReadAt(header, int64(id)*int64(p.pageSize)); err != nil {
-		return nil, err
-	}
-	more := uint64(native.Uint32(header[12:]))
-	if native.Uint64(header) != id || id+more >= p.pages {
-		return nil, fmt.Errorf("%w: page %d has the ID %d and %d overflow pages", ErrDamaged, id, native.Uint64(header), more)
-	}
-	for next := id + 1; next <= id+more; next++ {
-		if err := p.reach(next); err != nil {
-			return nil, err
+	for id := n.id; id < n.id+n.length/uint64(p.pageSize); id++ {
+		if p.seen[id] {
+			return fmt.Errorf("%w: page %d is used twice", ErrDamaged, id)
 		}
+		p.seen[id] = true
 	}
-	page := make([]byte, (1+more)*uint64(p.pageSize))
-	_, err := p.file.ReadAt(page, int64(id)*int64(p.pageSize))
-	return page, err
-}
-
-func (p *treeChecker) reach(id uint64) error {
-	if id >= p.pages || p.seen[id] {
-		return fmt.Errorf("%w: page %d is missing or used twice", ErrDamaged, id)
-	}
-	p.seen[id] = true
 	return nil
 }

@@ -47,10 +47,12 @@ func (s *disk) update(last uint64, f func(*transaction) error) error {
 			return t.putSum()
 		})
 	})
-	if err == nil {
-		s.transaction, s.about, s.keys = uint64(id), t.sums.about, t.sums.keys
+	if err != nil {
+		return err
 	}
-	return err
+	s.transaction, s.about, s.keys = uint64(id), t.sums.about, t.sums.keys
+	s.freeBytes.Store(int64(s.db.Stats().FreeAlloc))
+	return s.publishSnapshot()
 }
 
 func (t *transaction) write(ws []paxos.Write) (err error) {

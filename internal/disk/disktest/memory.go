@@ -19,6 +19,7 @@ type Memory struct {
 	runs         []paxos.Run
 	marks        paxos.SavedMarks
 	capabilities []paxos.MemberCapabilities
+	space        disk.Space
 	open         *memoryStore
 }
 
@@ -109,6 +110,29 @@ func (s *memoryStore) Append(ws []paxos.Write) error {
 	}
 	s.disk.runs[len(s.disk.runs)-1].Commits++
 	return nil
+}
+
+func (s *memoryStore) ReadValues(refs []paxos.ValueRef) ([]paxos.Value, error) {
+	s.disk.mu.Lock()
+	writes, isOpen := s.disk.writes, s.disk.open == s
+	s.disk.mu.Unlock()
+	if !isOpen {
+		return nil, disk.ErrClosed
+	}
+	return ReadValues(writes, refs), nil
+}
+
+// SetSpace sets what the stores return from Space. That is zero at first: an unknown volume.
+func (m *Memory) SetSpace(space disk.Space) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.space = space
+}
+
+func (s *memoryStore) Space() disk.Space {
+	s.disk.mu.Lock()
+	defer s.disk.mu.Unlock()
+	return s.disk.space
 }
 
 func (s *memoryStore) Close() error {

@@ -1,0 +1,76 @@
+package disk
+
+import (
+	"bytes"
+	"fmt"
+)
+
+// finder looks up names in the keys bucket. It keeps the nodes of its last lookup, so adjacent
+// names share their reads.
+type finder struct {
+	// tree is the snapshot to which path belongs; nil after an error.
+	tree *snapshot
+	// buckets is the root of the file, and path leads from the root of the bucket to a leaf.
+	buckets node
+	path    [maxTreeDepth]node
+}
+
+// get returns the sealed value of a name, or nil. It is valid until the next lookup.
+func (f *finder) get(tree *snapshot, name []byte) ([]byte, error) {
+	depth, e, err := f.seek(tree, name)
+	if err != nil {
+		f.reset()
+		return nil, err
+	}
+	if !bytes.Equal(e.key, name) {
+		return nil, nil
+	}
+	return f.path[depth].value(e)
+}
+
+// reset discards the nodes, and keeps their buffers.
+func (f *finder) reset() {
+	f.tree = nil
+	for i := range f.path {
+		f.path[i].tree = nil
+	}
+}
+
+// seek reads the path to the leaf to which a name belongs. It returns the leaf's index in the path,
+// and the result of its search.
+func (f *finder) seek(tree *snapshot, name []byte) (depth int, e element, err error) {
+	if f.tree != tree {
+		if err := f.readRoot(tree); err != nil {
+			return 0, e, err
+		}
+		f.tree = tree
+	}
+	for depth := range maxTreeDepth - 1 {
+		e, _, err = f.path[depth].search(name)
+		if err != nil || !f.path[depth].isBranch {
+			return depth, e, err
+		}
+		if below := &f.path[depth+1]; below.tree != tree || below.id != e.child {
+			if err := below.read(tree, e.child); err != nil {
+				return 0, e, err
+			}
+		}
+	}
+	return 0, e, errTooDeep
+}
+
+// readRoot reads the root of the keys bucket. The root of the file has only two elements, so it is
+// a leaf.
+func (f *finder) readRoot(tree *snapshot) error {
+	if err := f.buckets.read(tree, tree.root); err != nil {
+		return err
+	}
+	e, _, err := f.buckets.search(keysBucket)
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(e.key, keysBucket) {
+		return fmt.Errorf("%w: the file is incomplete", ErrDamaged)
+	}
+	return f.path[0].readBucket(&f.buckets, e)
+}

@@ -1,0 +1,102 @@
+package disk
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+func refOf(w paxos.Write) paxos.ValueRef {
+	return paxos.ValueRef{Key: w.Record.Key, Rev: w.Record.Held.Entry.Rev}
+}
+
+func requireValues(t *testing.T, s Store, ws ...paxos.Write) {
+	t.Helper()
+	var refs []paxos.ValueRef
+	var want []paxos.Value
+	for _, w := range ws {
+		refs, want = append(refs, refOf(w)), append(want, w.Record.Held.Entry.Value)
+	}
+	values, err := s.ReadValues(refs)
+	require.NoError(t, err)
+	require.Equal(t, want, values)
+}
+
+func TestReadValuesSeesEveryAppend(t *testing.T) {
+	s := openSmall(t, memoryDir(t), 1, 32)
+	var all []paxos.Write
+	for i := range 150 {
+		key := fmt.Sprintf("%0*d", 1+i%7*100, i)
+		all = append(all, record(key, 1, []int{1, 300, 4000, 5000, 700, 40_000}[i%6]))
+		require.NoError(t, s.Append(all[i:]))
+		requireValues(t, s, all[max(i-8, 0):]...)
+	}
+	requireValues(t, s, all...)
+
+	require.NoError(t, s.Append([]paxos.Write{record("0", 2, 5), {Kind: paxos.WriteDrop, Record: all[1].Record}}))
+	values, err := s.ReadValues([]paxos.ValueRef{refOf(all[0]), refOf(all[1]), {Key: all[2].Record.Key}, {Key: "absent"}})
+	require.NoError(t, err)
+	require.Equal(t, make([]paxos.Value, 4), values)
+
+	require.NoError(t, s.Close())
+	_, err = s.ReadValues([]paxos.ValueRef{refOf(all[2])})
+	require.ErrorIs(t, err, ErrClosed)
+}
+
+func TestReadValuesDetectsDamage(t *testing.T) {
+	dir := memoryDir(t)
+	s, w := openSmall(t, dir, 1, 2), record("key", 1, 4000)
+	require.NoError(t, s.Append([]paxos.Write{w}))
+	requireValues(t, s, w)
+	path := filepath.Join(dir, FileName)
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(path, bytes.Replace(content, []byte("vvvv"), []byte("vvwv"), 1), 0o600))
+	_, err = s.ReadValues([]paxos.ValueRef{refOf(w)})
+	require.ErrorIs(t, err, ErrDamaged)
+}
+
+// interruptedFile calls a function after each read.
+type interruptedFile struct {
+	io.ReaderAt
+	interrupt func()
+}
+
+func (f interruptedFile) ReadAt(b []byte, at int64) (int, error) {
+	defer f.interrupt()
+	return f.ReaderAt.ReadAt(b, at)
+}
+
+// duringNextRead runs f in the middle of the next lookup in the tree.
+func duringNextRead(s Store, f func()) {
+	tree := *s.(*disk).snapshot.Load()
+	tree.file = interruptedFile{tree.file, sync.OnceFunc(f)}
+	s.(*disk).snapshot.Store(&tree)
+}
+
+func TestHungReadDelaysOnlyItself(t *testing.T) {
+	s, w := openSmall(t, memoryDir(t), 1, 2), record("key", 1, 4000)
+	require.NoError(t, s.Append([]paxos.Write{w}))
+	tree := s.(*disk).snapshot.Load()
+	duringNextRead(s, func() {
+		s.(*disk).snapshot.Store(tree)
+		for i := range 50 { // reuses the pages of the read, and makes bbolt remap the file
+			other := record(fmt.Sprint(i), 1, 3000)
+			require.NoError(t, s.Append([]paxos.Write{other}))
+			requireValues(t, s, other)
+		}
+	})
+	requireValues(t, s, w)
+
+	duringNextRead(s, func() { require.NoError(t, s.Close()) })
+	_, err := s.ReadValues([]paxos.ValueRef{refOf(w)})
+	require.ErrorIs(t, err, ErrClosed)
+}
