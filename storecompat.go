@@ -47,7 +47,7 @@ func (v *view) storedTies(ctx context.Context, b *bucket.Bucket, q bucket.Query,
 func (f *keyForms) learned(b *bucket.Bucket, matches func(*paxos.Entry) bool) term.Raw {
 	for _, form := range []term.Raw{f.binary, f.list} {
 		if key, err := b.Key(form); err == nil {
-			if e, _ := b.Known(key); e != nil && matches(e) {
+			if e := b.KnownOrStub(key); e != nil && matches(e) {
 				return form
 			}
 		}

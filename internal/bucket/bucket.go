@@ -154,6 +154,7 @@ func (s *Store) newBucket(name string) *Bucket {
 	b.pauseKey = b.ownKey(pauseKey)
 	b.scope = driver.Scope{Check: b.errIfGone, Cache: func(l paxos.Learned) { b.cache.Add(l) }}
 	b.cache.MaxBytes = func() int { return s.Driver.Limits().Learned }
+	b.cache.Long = &s.longEntries
 	return b
 }
 

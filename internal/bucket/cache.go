@@ -9,43 +9,74 @@ import (
 )
 
 // A node stores each entry that it has learned in one of two places: in its acceptor if that packs
-// the entry, and otherwise in the bucket's read cache. Only this file and the listener know which.
-// Other code calls Known, or one of the lookups that avoid the node's lock and return no mutable
-// entry.
+// the entry or has its value on the disk, and otherwise in the bucket's read cache. Only this file
+// and the listener know which. Other code calls Known, or one of the lookups that avoid the node's
+// lock and return no mutable entry.
 
 // Known returns the newest live entry of a key that this node has learned, or nil, and whether it
-// is final (can never change). Any other entry may be outdated. It returns nil once the store has
-// stopped.
-func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) { return b.known(key, true) }
+// is final (can never change). Any other entry may be outdated. It returns nil if the value is only
+// on the disk, and once the store has stopped.
+func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) {
+	if k := b.known(key, true); !k.entry.IsStub() {
+		return k.entry, k.isFinal
+	}
+	return nil, false
+}
 
-// final returns the final entry of a key, or nil. Unlike Known, it decodes no mutable entry.
+// KnownOrStub is Known for a caller that needs no value.
+func (b *Bucket) KnownOrStub(key paxos.Key) *paxos.Entry { return b.known(key, true).entry }
+
+// final returns the final entry of a key if it is in memory, or nil. Unlike Known, it decodes no
+// small mutable entry.
 func (b *Bucket) final(key paxos.Key) *paxos.Entry {
-	if e, final := b.known(key, false); final {
-		return e
+	if k := b.known(key, false); k.isFinal && !k.entry.IsStub() {
+		return k.entry
 	}
 	return nil
 }
 
-// known is Known, with or without the entry that the acceptor remembers.
-func (b *Bucket) known(key paxos.Key, withRemembered bool) (e *paxos.Entry, final bool) {
+// knowledge is what this node has of a key.
+type knowledge struct {
+	// entry is the result of KnownOrStub.
+	entry   *paxos.Entry
+	isFinal bool
+	// stubWeight is the weight of the acceptor's entry if its value is on the disk.
+	stubWeight int
+}
+
+// known looks up a key, with or without the entry that the acceptor remembers.
+func (b *Bucket) known(key paxos.Key, withRemembered bool) (k knowledge) {
 	if b.store.Driver.Err() != nil {
-		return nil, false
+		return k
 	}
-	if e, final = b.cache.Get(key); final { // first, so that an entry that moves to the acceptor is not missed
-		return e, true
+	if k.entry, k.isFinal = b.cache.Get(key); k.isFinal { // first, so that an entry that moves to the acceptor is not missed
+		return k
 	}
-	x := paxos.Learned{Key: key}
+	var cluster paxos.ClusterID
 	b.store.Driver.View(func(v machine.View) {
-		x.Entry, x.Cluster = v.Final(key), v.Config().Cluster
-		if x.Entry == nil && withRemembered && !b.stopped.Load() {
-			e = later(e, v.Remembered(key))
+		k.isFinal, k.stubWeight, cluster = v.IsFinal(key), v.StubWeight(key), v.Config().Cluster
+		if k.isFinal {
+			k.entry = v.Entry(key)
+		} else if withRemembered && !b.stopped.Load() {
+			k.entry = later(k.entry, v.Remembered(key))
 		}
 	})
-	if x.Entry == nil {
-		return e, false
+	if k.isFinal { // so that the next read does not need the node's lock
+		b.cache.Add(paxos.Learned{Cluster: cluster, Key: key, Entry: k.entry})
 	}
-	b.cache.Add(x) // so that the next read does not need the node's lock
-	return x.Entry, true
+	return k
+}
+
+// limitLongEntries applies Limits.Cache to the read caches while the disk has their values. A spare
+// has only its caches for reads without a quorum, so Limits.Learned alone applies there.
+func (s *Store) limitLongEntries() {
+	isOnDisk := false
+	s.Driver.View(func(v machine.View) { isOnDisk = v.HasValuesOnDisk() })
+	if s.longEntries.Set(isOnDisk, s.Driver.Limits().ReadCacheBytes()) {
+		for _, b := range s.Buckets() {
+			b.cache.EvictLong()
+		}
+	}
 }
 
 // later returns the entry with the higher rev. Each may be nil.
@@ -64,17 +95,24 @@ func (b *Bucket) cachedFinal(key paxos.Key) *paxos.Entry {
 	return nil
 }
 
-// cachedWeight returns the weight of a key's entry for admission control, without the node's lock.
-// It may return 0 for an entry of up to paxos.MaxPackedBytes, which the charge per request covers.
-func (b *Bucket) cachedWeight(key paxos.Key) int {
-	e, _ := b.cache.Get(key)
-	return e.Weight()
+// cachedWeight returns the weight of a key's entry for admission control. It may return 0 for an
+// entry of up to paxos.MaxPackedBytes, which the charge per request covers. It takes the node's lock
+// only if the value may be on the disk.
+func (b *Bucket) cachedWeight(key paxos.Key) (weight int) {
+	if e, _ := b.cache.Get(key); e != nil || !b.store.longEntries.IsActive() {
+		return e.Weight()
+	}
+	b.store.Driver.View(func(v machine.View) { weight = v.StubWeight(key) })
+	return weight
 }
 
 // EntryWeight is cachedWeight for a key that is not encoded yet. It returns 0 for an invalid key.
 func (b *Bucket) EntryWeight(k any) int {
-	found, _ := b.lookUp(k)
-	return found.weight
+	found, err := b.lookUp(k)
+	if err != nil || found.weight > 0 {
+		return found.weight
+	}
+	return b.cachedWeight(found.key)
 }
 
 // cacheLookup is the result of lookUp: a final entry, or else the encoded key.
@@ -84,8 +122,8 @@ type cacheLookup struct {
 	weight int
 }
 
-// lookUp is cachedFinal and cachedWeight for a key that is not encoded yet. It allocates no key for
-// a final entry. Once the store has stopped it returns the store's error.
+// lookUp searches the read cache for a key that is not encoded yet. It allocates no key for a final
+// entry. Once the store has stopped it returns the store's error.
 func (b *Bucket) lookUp(k any) (cacheLookup, error) {
 	if err := b.store.Driver.Err(); err != nil {
 		return cacheLookup{}, err
@@ -115,8 +153,8 @@ func (b *Bucket) setCluster(c paxos.ClusterID) {
 	}
 }
 
-// Finals returns the final entry of each key, or nil where this node knows none. It does not add to
-// the cache, so that a long listing does not evict frequently read keys.
+// Finals returns the final entry of each key, or nil where this node has none in memory. It does not
+// add to the cache, so that a long listing does not evict frequently read keys.
 func (b *Bucket) Finals(keys []paxos.Key) []*paxos.Entry {
 	entries := make([]*paxos.Entry, len(keys))
 	b.store.Driver.View(func(v machine.View) {
@@ -135,13 +173,18 @@ func (b *Bucket) Finals(keys []paxos.Key) []*paxos.Entry {
 }
 
 // Replica returns the live entry that this node's acceptor has for a key, or nil. It may be
-// outdated, or never be chosen, so it is only a guess of the rev for a swap.
-func (b *Bucket) Replica(k any) (e *paxos.Entry) {
+// outdated, or never be chosen, so it is only a guess of the rev for a swap. It may wait for the
+// disk.
+func (b *Bucket) Replica(ctx context.Context, k any) (e *paxos.Entry) {
 	key, err := b.Key(k)
 	if err != nil {
 		return nil
 	}
 	b.store.Driver.View(func(v machine.View) { e = v.Entry(key) })
+	if e.IsStub() {
+		read, _ := b.run(ctx, paxos.Request{Kind: paxos.ReadLocal, Key: key, Rev: e.Rev}, driver.Retry) // without a guess, the caller reads the key
+		e = read.Entry
+	}
 	if !e.Live() || e.IsIntent() {
 		return nil
 	}

@@ -72,7 +72,7 @@ func (b *Bucket) guessRev(q Query, c Condition) (rev paxos.Rev, ok bool) {
 	if err != nil {
 		return rev, false
 	}
-	e, _ := b.Known(key)
+	e := b.KnownOrStub(key)
 	if e == nil || !c.Holds(e.Rev) || b.store.support(paxos.CapSwap).lacking != "" {
 		return rev, false
 	}

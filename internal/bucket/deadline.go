@@ -100,9 +100,9 @@ const maxClockError = time.Second
 // it replaces if that is only slightly later. An earlier deadline would end the tenure, although
 // the caller has repeated the same TTL.
 func (b *Bucket) keepLaterDeadline(ctx context.Context, r *paxos.Request, ttl int64, p driver.WithoutQuorum) error {
-	cur, _ := b.Known(r.Key)
+	cur := b.KnownOrStub(r.Key)
 	if cur == nil || cur.Rev != r.Rev {
-		found, err := b.run(ctx, paxos.Request{Kind: paxos.Get, Key: r.Key}, p)
+		found, err := b.run(ctx, paxos.Request{Kind: paxos.Get, Key: r.Key, WithoutValue: true}, p)
 		if err != nil || found.Kind != paxos.Found {
 			return err
 		}
@@ -127,7 +127,7 @@ func TimeLeft(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (left time
 	if err != nil {
 		return 0, false, err
 	}
-	if e, _ := b.Known(key); e.Covers(rev) && paxos.Deadline(e.Ties) == paxos.Forever {
+	if e := b.KnownOrStub(key); e.Covers(rev) && paxos.Deadline(e.Ties) == paxos.Forever {
 		return 0, false, nil // a deadline never moves to an earlier time within a tenure
 	}
 	a, err := Read(ctx, b, q)

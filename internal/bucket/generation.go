@@ -245,8 +245,14 @@ func IsGeneration(tie paxos.Tie) bool {
 // the call began, so it observes every Empty that completed earlier. A concurrent Empty may erase
 // the new entry too.
 func (b *Bucket) putEmptiable(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
-	if e := b.final(r.Key); e != nil && len(r.Ties) == 0 {
-		return paxos.Result{Kind: paxos.Found, Entry: e}, nil // even without a quorum
+	if k := b.known(r.Key, false); k.isFinal && len(r.Ties) == 0 { // even without a quorum
+		if !k.entry.IsStub() {
+			return paxos.Result{Kind: paxos.Found, Entry: k.entry}, nil
+		}
+		read, err := b.run(ctx, paxos.Request{Kind: paxos.ReadLocal, Key: r.Key, Rev: k.entry.Rev}, p)
+		if err != nil || read.Kind == paxos.Found {
+			return read, err
+		}
 	}
 	if canEmpty, err := b.decide(ctx, p, true); err != nil {
 		return paxos.Result{}, err

@@ -39,7 +39,8 @@ type Change struct {
 	watch.Event
 	At     time.Time
 	Bucket string
-	// Size is the length of the value in bytes. Entry omits a value above maxHistoryValueBytes.
+	// Size is the length of the value in bytes. Entry omits a value above maxHistoryValueBytes,
+	// and one that was evicted.
 	Size int
 	// Ended is the tie that probably caused an erasure, or zero if that is unknown. Lost reports
 	// that the connection to the tie's node was lost.
@@ -66,7 +67,7 @@ func (s *Store) recordChange(b *Bucket, l paxos.Learned) {
 	if l.Found || l.Collected || l.Entry.IsVoid() || h.thisSecond.Load() > maxHistoryPerSecond {
 		return
 	}
-	p := Change{Event: watch.EventOf(l.Key, l.Entry), At: time.Now(), Bucket: b.name, Size: len(l.Entry.Value),
+	p := Change{Event: watch.EventOf(l.Key, l.Entry), At: time.Now(), Bucket: b.name, Size: l.Entry.ValueBytes(),
 		Requested: l.Entry.Lineage != nil}
 	switch n := h.thisSecond.Add(1); {
 	case n == 1:

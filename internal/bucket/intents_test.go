@@ -154,7 +154,7 @@ func TestDiagnosticsShowNoIntent(t *testing.T) {
 		for _, m := range members {
 			require.True(t, m.Entry == nil || m.Entry.Value == want, "%s: %+v", key, m.Entry)
 		}
-		require.False(t, b.Replica(key).IsIntent())
+		require.False(t, b.Replica(t.Context(), key).IsIntent())
 	}
 	changes, _ := b.Store().History(0)
 	for _, change := range changes {

@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/driver"
@@ -35,7 +36,8 @@ func (b *Bucket) learn(l paxos.Learned) {
 	if b != b.store.own {
 		b.store.recordChange(b, l)
 	}
-	if l.Final || l.Remembered { // the local acceptor stores the entry, and the next read finds it there
+	// The next read finds these in the local acceptor. The history needs the ties of other entries.
+	if l.Final || l.Remembered && !slices.ContainsFunc(l.Entry.Ties, canEnd) {
 		b.cache.Invalidate(l)
 		return
 	}
@@ -44,7 +46,12 @@ func (b *Bucket) learn(l paxos.Learned) {
 	}
 }
 
-func (x listener) Adopted() { x.store.propagateCluster() }
+func canEnd(tie paxos.Tie) bool { return tie != paxos.Mutable }
+
+func (x listener) Adopted() {
+	x.store.propagateCluster()
+	x.store.limitLongEntries()
+}
 
 // propagateCluster passes the ID of the current cluster to every bucket.
 func (s *Store) propagateCluster() {

@@ -39,6 +39,8 @@ type PendingRead struct {
 	bucket *Bucket
 	key    paxos.Key
 	policy driver.WithoutQuorum
+	// isStale is set if op reads the value of the known entry from the disk.
+	isStale bool
 }
 
 // BeginRead is the first half of Read, for an actor. It admits the read without blocking, so that a
@@ -49,36 +51,38 @@ func BeginRead(ctx context.Context, b *Bucket, q Query) *PendingRead {
 	return read
 }
 
-// begin serves a read locally if this node knows a final entry, or any entry for a stale read.
-// Otherwise it admits the read, with the size of the cached entry as an estimate of the result, and
+// begin serves a read from memory if that has a final entry, or any entry for a stale read.
+// Otherwise it admits the read, with the size of the local entry as an estimate of the result, and
 // begins its operation.
 func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
 	stats := &b.Store().Driver.Stats
 	stats.Gets.Add(1)
 	r.results = &stats.GetResults
 	cached, err := b.lookUp(q.Key)
-	key := cached.key
-	switch {
-	case err != nil:
+	key, k := cached.key, knowledge{entry: cached.final, isFinal: cached.final != nil}
+	if err != nil {
 		r.err = err
 		return
-	case cached.final != nil:
-		r.known, r.final = cached.final, true
-	case q.Stale:
-		r.known, r.final = b.Known(key)
-	case cached.weight == 0: // a cached tied entry needs a quorum read anyway
-		r.known = b.final(key)
-		r.final = r.known != nil
 	}
-	if r.known != nil {
+	if !k.isFinal && (q.Stale || cached.weight == 0) { // a cached tied entry needs a quorum read anyway
+		k = b.known(key, q.Stale)
+	}
+	isKnown := k.isFinal || q.Stale && k.entry != nil
+	if isKnown && !k.entry.IsStub() {
+		r.known, r.final = k.entry, k.isFinal
 		stats.GetsKnown.Add(1)
 		return
 	}
-	r.admission, r.err = b.Store().Driver.AdmitStep(ctx, &stats.GetTime, len(key)+cached.weight)
-	if r.err == nil {
-		r.bucket, r.key, r.policy = b, key, q.Policy
-		r.op = b.begin(ctx, &paxos.Request{Kind: paxos.Get, Key: key}, q.Policy)
+	r.admission, r.err = b.Store().Driver.AdmitStep(ctx, &stats.GetTime, len(key)+max(cached.weight, k.stubWeight))
+	if r.err != nil {
+		return
 	}
+	request := paxos.Request{Kind: paxos.Get, Key: key}
+	if r.isStale = isKnown && !k.isFinal; r.isStale {
+		request.Kind, request.Rev = paxos.ReadLocal, k.entry.Rev
+	}
+	r.bucket, r.key, r.policy = b, key, q.Policy
+	r.op = b.begin(ctx, &request, q.Policy)
 }
 
 // Done reports whether the read was rejected or answered from memory, so that Wait does not block.
@@ -95,9 +99,22 @@ func (r *PendingRead) Wait(ctx context.Context) (a Answer, err error) {
 		return a, nil
 	}
 	defer r.admission.End()
-	a, err = Outcome(r.bucket.awaitGet(ctx, r.op, r.key, r.policy))
+	a, err = r.await(ctx)
 	r.results.Count(err == nil || errors.Is(err, status.ErrNotFound))
 	return a, err
+}
+
+// await returns the result of op. A stale read whose value the disk no longer has continues as an
+// ordinary one.
+func (r *PendingRead) await(ctx context.Context) (Answer, error) {
+	result, err := r.bucket.awaitGet(ctx, r.op, r.key, r.policy)
+	switch {
+	case err != nil || !r.isStale:
+		return Outcome(result, err)
+	case result.Kind == paxos.Found:
+		return Answer{Entry: *result.Entry, Stale: true}, nil
+	}
+	return Outcome(r.bucket.Run(ctx, paxos.Request{Kind: paxos.Get, Key: r.key}, r.policy))
 }
 
 // awaitGet returns the result of a get that has begun.
@@ -116,7 +133,7 @@ func HeldBy(ctx context.Context, b *Bucket, key paxos.Key, holder etf.Pid, p dri
 	if err != nil {
 		return paxos.Rev{}, err
 	}
-	r, err := b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: key}, p)
+	r, err := b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: key, WithoutValue: true}, p)
 	if err != nil || r.Kind != paxos.Found || !slices.Contains(r.Entry.Ties, tie) {
 		return paxos.Rev{}, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/clocks"
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/readcache"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 	"github.com/paxoskv/paxoskv/internal/stopstate"
@@ -34,6 +35,9 @@ type Store struct {
 	// the driver.
 	mu      sync.RWMutex
 	buckets map[string]*Bucket
+
+	// longEntries is shared by the read caches. It is active while the values are on the disk.
+	longEntries readcache.Budget
 
 	txns    *txn.Node
 	history history

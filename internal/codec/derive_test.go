@@ -4,7 +4,6 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // derived lists the fields that have no bytes of their own. fill leaves them to withDerived.
 var derived = map[string]bool{
-	"Entry.StubBytes":            true,
 	"Query.BallotOnly":           true,
 	"Answer.BallotOnly":          true,
 	"Vote.Omitted":               true,
@@ -28,6 +27,10 @@ var derived = map[string]bool{
 	"Promise.Voted":              true,
 	"Vote.Provisional":           true,
 	"KeyRecord.Provisional":      true,
+	"Entry.StubBytes":            true, // see stubs_test.go
+	"Prepare.AllowsStub":         true,
+	"Query.AllowsStub":           true,
+	"Survey.AllowsStubs":         true,
 	"Reset.Since":                true, // see transfer_test.go
 	"MemberState.Incremental":    true,
 }

@@ -31,8 +31,8 @@ func (c *coder) cachedEntry(b *paxos.Ballot) *paxos.Entry {
 	// Decode over a copy of the cached entry: text does not allocate a string that is unchanged.
 	e, ties := &c.draft, append(c.ties[:0], last.Ties...)
 	*e = *last
-	e.Ties, e.After, e.Lineage = ties, paxos.Ballot{}, nil
-	c.entry(e)
+	e.Ties, e.After, e.Lineage, e.StubBytes = ties, paxos.Ballot{}, nil, 0
+	c.entryOrStub(e)
 	if !equalEntries(e, last) {
 		last = new(paxos.Entry)
 		*last = *e
@@ -51,5 +51,5 @@ func (c *coder) cachedEntry(b *paxos.Ballot) *paxos.Entry {
 
 func equalEntries(a, b *paxos.Entry) bool {
 	return a.Rev == b.Rev && a.Prev == b.Prev && a.After == b.After && a.Tombstone == b.Tombstone &&
-		a.Value == b.Value && slices.Equal(a.Ties, b.Ties) && a.Lineage.Equal(b.Lineage)
+		a.Value == b.Value && a.StubBytes == b.StubBytes && slices.Equal(a.Ties, b.Ties) && a.Lineage.Equal(b.Lineage)
 }

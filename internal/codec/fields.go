@@ -38,9 +38,18 @@ const (
 	isTombstone = 1 << iota
 	hasAfter    // After follows the entry, even if it is zero
 	hasLineage  // the lineage follows; needs paxos.CapSwap on the wire, and format 4 on disk
+	isStub      // the length replaces the value; needs paxos.CapStubs, and is never on disk
 )
 
+// entry codes an entry that may be stored, so it must have its value.
 func (c *coder) entry(n *paxos.Entry) {
+	c.entryOrStub(n)
+	if n.IsStub() {
+		c.fail(ErrMalformed, "the entry %s lacks its value", n.Rev)
+	}
+}
+
+func (c *coder) entryOrStub(n *paxos.Entry) {
 	c.ballot(&n.Rev)
 	c.ballot(&n.Prev)
 	is := byte(0)
@@ -53,14 +62,21 @@ func (c *coder) entry(n *paxos.Entry) {
 	if n.Lineage != nil {
 		is |= hasLineage
 	}
+	if n.IsStub() {
+		is |= isStub
+	}
 	c.byte(&is)
-	if is > isTombstone|hasAfter|hasLineage {
+	if is > isTombstone|hasAfter|hasLineage|isStub {
 		c.fail(ErrMalformed, "invalid entry flags %d", is)
 	}
 	if c.reading {
 		n.Tombstone = is&isTombstone != 0
 	}
-	c.text((*string)(&n.Value))
+	if is&isStub != 0 {
+		c.stubBytes(n)
+	} else {
+		c.text((*string)(&n.Value))
+	}
 	list(c, &n.Ties, minTieBytes, (*coder).tie)
 	switch {
 	case is&hasAfter != 0:
@@ -70,6 +86,16 @@ func (c *coder) entry(n *paxos.Entry) {
 	}
 	if is&hasLineage != 0 {
 		required(c, &n.Lineage, (*coder).lineage)
+	}
+}
+
+func (c *coder) stubBytes(n *paxos.Entry) {
+	c.uint32(&n.StubBytes)
+	if n.StubBytes == 0 || n.Tombstone {
+		c.fail(ErrMalformed, "the stub %s stands for no value", n.Rev)
+	}
+	if c.reading {
+		n.Value = ""
 	}
 }
 
@@ -112,7 +138,7 @@ func (c *coder) vote(v *paxos.Vote) {
 	if c.reading {
 		v.Entry = c.cachedEntry(&v.Ballot)
 	} else {
-		optional(c, &v.Entry, (*coder).entry)
+		optional(c, &v.Entry, (*coder).entryOrStub)
 	}
 	c.omitted(v)
 	c.ownAndProvisional(&v.Own, &v.Provisional)

@@ -23,7 +23,7 @@ func (c *coder) listingMessage(b paxos.Body) paxos.Body {
 		c.keyRange(&m)
 		return result(c, &m)
 	case paxos.Survey:
-		c.head(123)
+		c.head(tagOf(123, 125, m.AllowsStubs))
 		c.uvarint(&m.Round)
 		list(c, &m.Keys, minKeyBytes, (*coder).transientKey)
 		c.rangeRequest(&m.Range)
@@ -62,5 +62,5 @@ func (c *coder) briefVote(v *paxos.BriefVote) {
 		c.fail(ErrMalformed, "invalid vote kind %d", v.Kind)
 	}
 	c.ballot(&v.Ballot)
-	optional(c, &v.Entry, (*coder).entry)
+	optional(c, &v.Entry, (*coder).entryOrStub)
 }

@@ -31,9 +31,18 @@ var types = [withContext]paxos.Body{
 	80: paxos.Progress{}, paxos.Marks{},
 	88: paxos.Confirm{}, paxos.Confirmed{},
 	96: paxos.Prepare{Provisional: true}, paxos.Promise{Voted: true}, paxos.Commit{},
+	99: paxos.Prepare{AllowsStub: true}, paxos.Prepare{Provisional: true, AllowsStub: true}, paxos.Query{AllowsStub: true},
 	104: paxos.Waiting{}, paxos.Proceed{}, paxos.Contended{},
 	112: paxos.Leave{}, paxos.LeaveReply{},
-	120: paxos.PrefixRequest{}, paxos.RangeRequest{}, paxos.Range{}, paxos.Survey{}, paxos.Surveyed{},
+	120: paxos.PrefixRequest{}, paxos.RangeRequest{}, paxos.Range{}, paxos.Survey{}, paxos.Surveyed{}, paxos.Survey{AllowsStubs: true},
+}
+
+// tagOf returns the tag of a message with a flag that takes no bytes.
+func tagOf(without, with byte, flag bool) byte {
+	if flag {
+		return with
+	}
+	return without
 }
 
 // message encodes b, or decodes and returns a message with the tag of b. It handles the frequent
@@ -45,7 +54,7 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 			c.provisionalPrepare(&m)
 			return result(c, &m)
 		}
-		c.head(1)
+		c.head(tagOf(1, 99, m.AllowsStub))
 		c.key(&m.Key)
 		c.preparedEntry(&m)
 		c.ballot(&m.Over)
@@ -57,7 +66,7 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 		required(c, &m.Entry, (*coder).entry)
 		return result(c, &m)
 	case paxos.Query:
-		c.head(3)
+		c.head(tagOf(3, 101, m.AllowsStub))
 		c.transientKey(&m.Key)
 		c.round(&m.Round, &m.BallotOnly, &m.ForCaller)
 		return result(c, &m)
@@ -84,11 +93,7 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 		c.ballot(&m.Rev)
 		return result(c, &m)
 	case paxos.Promise:
-		if m.Voted {
-			c.head(97)
-		} else {
-			c.head(16)
-		}
+		c.head(tagOf(16, 97, m.Voted))
 		c.key(&m.Key)
 		c.ballot(&m.Ballot)
 		c.vote(&m.Vote)

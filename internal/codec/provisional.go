@@ -10,7 +10,7 @@ import (
 // bytes: they select the tag.
 
 func (c *coder) provisionalPrepare(m *paxos.Prepare) {
-	c.head(96)
+	c.head(tagOf(96, 100, m.AllowsStub))
 	c.key(&m.Key)
 	c.ballot(&m.Ballot)
 	required(c, &m.Entry, (*coder).entry)

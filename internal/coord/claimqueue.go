@@ -120,7 +120,7 @@ func (c *claim) checkCached(ctx context.Context) error {
 	if !b.AcceptsValue(c.Value) {
 		return errPutNow // the put reports the error
 	}
-	if e, _ := b.Known(c.key); e.Live() && !c.canEnd(e) {
+	if e := b.KnownOrStub(c.key); e.Live() && !c.canEnd(e) {
 		return c.check(ctx)
 	}
 	return nil

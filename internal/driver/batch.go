@@ -72,6 +72,9 @@ func (b *batch) dispatch() {
 	for _, l := range out.Losses {
 		l.Client.(*Reliance).onLoss(l.Erased)
 	}
+	for _, r := range out.ValueReads {
+		go d.readValues(r)
+	}
 	if len(out.Reads) > 0 {
 		go b.driver.startWatchReads(slices.Clone(out.Reads))
 	}

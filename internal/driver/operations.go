@@ -39,6 +39,8 @@ type call struct {
 	sent bool
 	// direct records that the request needs a direct quorum.
 	direct bool
+	// isLocal records that an operation with the policy Return needs no quorum.
+	isLocal bool
 	// releases records that the request is a release.
 	releases bool
 	// complete wakes the caller. It is called once, without locks held, and must not block.
@@ -67,14 +69,15 @@ func (d *Driver) start(ctx context.Context, c *call) {
 }
 
 // addCall registers a call, and starts its operation or queues it behind the concurrency limit. A
-// put of a key whose permanent value this node stores bypasses the limit and needs no quorum.
+// local request bypasses the limit and needs no quorum.
 func (b *batch) addCall(c *call) {
 	d := b.driver
 	err := d.Err()
 	if err == nil {
 		err = c.scope.Check()
 	}
-	if c.policy != Retry && !d.serves(c.direct) && !d.hasPermanentValue(&c.request) {
+	c.isLocal = c.policy != Retry && d.isLocal(&c.request)
+	if c.policy != Retry && !d.serves(c.direct) && !c.isLocal {
 		err = status.ErrNoQuorum
 	}
 	if err != nil {
@@ -82,17 +85,18 @@ func (b *batch) addCall(c *call) {
 		return
 	}
 	d.calls.all.Set(c.id, c)
-	if n := d.core; n != nil && (d.calls.queue.Len() == 0 && d.canStart(n) || d.hasPermanentValue(&c.request)) {
+	if n := d.core; n != nil && (d.calls.queue.Len() == 0 && d.canStart(n) || d.isLocal(&c.request)) {
 		b.startCall(n, c)
 	} else {
 		c.queued = d.calls.queue.PushBack(c.id)
 	}
 }
 
-// hasPermanentValue reports whether r is a put without ties of a key whose permanent value this
-// node stores.
-func (d *Driver) hasPermanentValue(r *paxos.Request) bool {
-	return d.core != nil && r.Kind == paxos.Put && len(r.Ties) == 0 && d.core.View().Final(r.Key) != nil
+// isLocal reports whether r is a ReadLocal, or else a get or a put without ties of a key whose
+// permanent value this node stores.
+func (d *Driver) isLocal(r *paxos.Request) bool {
+	returnsFinal := r.Kind == paxos.Get || r.Kind == paxos.Put && len(r.Ties) == 0
+	return d.core != nil && (r.Kind == paxos.ReadLocal || returnsFinal && d.core.View().IsFinal(r.Key))
 }
 
 // startQueued starts queued calls up to the concurrency limit.
@@ -111,7 +115,7 @@ func (b *batch) startCall(n *machine.Node, c *call) {
 	out := &b.out
 	before, key := len(out.Results), c.request.Key
 	n.Start(b.at, c.id, c.request, out)
-	if len(out.Results) > before && !out.Results[before].Mine {
+	if len(out.Results) > before && !out.Results[before].Mine && c.request.Kind != paxos.ReadLocal {
 		if e := out.Results[before].Entry; e != nil && len(e.Ties) == 0 { // later requests can then skip the state machine
 			c.scope.Cache(paxos.Learned{Cluster: n.View().Config().Cluster, Key: key, Entry: e})
 		}
@@ -197,7 +201,7 @@ func (d *Driver) cancelMatching(reason error, match func(*call) bool) {
 // onQuorumLost cancels the calls that do not wait for a quorum. direct means that only the direct
 // quorum was lost, so calls that can use relays continue.
 func (d *Driver) onQuorumLost(direct bool) {
-	d.cancelMatching(status.ErrNoQuorum, func(c *call) bool { return c.policy != Retry && (c.direct || !direct) })
+	d.cancelMatching(status.ErrNoQuorum, func(c *call) bool { return c.policy != Retry && !c.isLocal && (c.direct || !direct) })
 }
 
 // requireDirectQuorum treats the calls in Output.Direct like those whose requests need a direct

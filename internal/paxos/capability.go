@@ -68,6 +68,9 @@ const (
 	// CapRepair is the messages of a pass, Holdings, and voting during the merge of an online
 	// resize. It implies CapTxn.
 	CapRepair Capability = "repair"
+	// CapStubs is the requests that allow stubs, and the replies that have them. It implies
+	// CapSurvey.
+	CapStubs Capability = "stubs"
 )
 
 // supported lists the capabilities of this version.
@@ -91,6 +94,7 @@ var supported = []Capability{
 	CapSurvey,
 	CapDeleteKey,
 	CapRepair,
+	CapStubs,
 }
 
 // Supported returns the capabilities of this version.
@@ -108,6 +112,9 @@ type MemberCapabilities struct {
 // relayed only to a node that is known to have the capability. Otherwise it is lost, as any message
 // may be.
 func Requires(b Body) Capability {
+	if AllowsStubs(b) || HasStubs(b) {
+		return CapStubs
+	}
 	switch b.(type) {
 	case Progress, Marks:
 		return CapMarks

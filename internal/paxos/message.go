@@ -46,6 +46,8 @@ type (
 		// Provisional requests a provisional vote for Entry, whose Rev is then below Ballot.
 		// Otherwise its Rev is Ballot.
 		Provisional bool
+		// AllowsStub allows a stub in the promise, if the member would have to read the value.
+		AllowsStub bool
 	}
 	// Accept requests a vote for Entry at Ballot: phase 2a.
 	Accept struct {
@@ -65,6 +67,8 @@ type (
 		// ForCaller marks a request that the driver sends itself, for an inspection or a listing.
 		// Its Round is from a separate sequence, and the driver takes the reply.
 		ForCaller bool
+		// AllowsStub is as in Prepare.
+		AllowsStub bool
 	}
 	// Inspect requests an acceptor's view of the ties of the entry that a round has found. Round
 	// matches replies to requests. It is a ballot counter that was drawn after the entry was found,

@@ -32,6 +32,8 @@ type Output struct {
 	Missed []Chosen
 	// Reads are the gets that watches need.
 	Reads []Read
+	// ValueReads are to be run concurrently, with each other and with writes.
+	ValueReads []ValueRead
 	// Adopted is the configuration that was adopted last; nil if it did not change.
 	Adopted *Config
 	// Resized are the results of resizes.
@@ -46,7 +48,7 @@ func (o *Output) Reset() {
 	clear(o.Losses)
 	*o = Output{Writes: o.Writes[:0], Messages: o.Messages[:0], Monitors: o.Monitors[:0], Disconnected: o.Disconnected[:0],
 		Losses: o.Losses[:0], Results: o.Results[:0], Timers: o.Timers[:0], Learned: o.Learned[:0], Notes: o.Notes[:0], Missed: o.Missed[:0], Reads: o.Reads[:0],
-		Direct: o.Direct[:0], Notices: o.Notices[:0], Probes: o.Probes[:0]}
+		Direct: o.Direct[:0], Notices: o.Notices[:0], Probes: o.Probes[:0], ValueReads: o.ValueReads[:0]}
 }
 
 // Since returns the effects that were appended after the copy before was taken.
@@ -56,7 +58,7 @@ func (o *Output) Since(before *Output) *Output {
 		Results:  o.Results[len(before.Results):], Timers: o.Timers[len(before.Timers):],
 		Learned: o.Learned[len(before.Learned):], Notes: o.Notes[len(before.Notes):], Missed: o.Missed[len(before.Missed):], Reads: o.Reads[len(before.Reads):], Losses: o.Losses[len(before.Losses):],
 		Resized: o.Resized[len(before.Resized):], Direct: o.Direct[len(before.Direct):], Adopted: o.Adopted,
-		Notices: o.Notices[len(before.Notices):], Probes: o.Probes[len(before.Probes):]}
+		Notices: o.Notices[len(before.Notices):], Probes: o.Probes[len(before.Probes):], ValueReads: o.ValueReads[len(before.ValueReads):]}
 }
 
 // MonitorChange starts or stops the monitor of a process to which entries are tied.
@@ -71,7 +73,8 @@ type Learned struct {
 	// Cluster is the cluster that chose the entry. A successor cluster may have lost it.
 	Cluster ClusterID
 	Key     Key
-	Entry   *Entry
+	// Entry may be a stub.
+	Entry *Entry
 	// Collected reports that Entry is a tombstone that this node has just collected.
 	Collected bool
 	// Final reports that the entry is permanent and stored by the local acceptor: see
@@ -106,6 +109,8 @@ type Note struct {
 type Read struct {
 	Key    Key
 	Serial uint64
+	// WithoutValue allows a stub as the result, because no subscriber waits for the value yet.
+	WithoutValue bool
 }
 
 // Write is one change to the persistent state of a replica: its promises, votes and configuration.

@@ -11,6 +11,8 @@ type (
 		Range RangeRequest
 		// WithEntries requests the entries of the clear votes, up to MaxSurveyBytes.
 		WithEntries bool
+		// AllowsStubs requests stubs instead of the long entries.
+		AllowsStubs bool
 	}
 	// Surveyed is the reply to Survey. Votes has an item for each key of the request, or of Range.
 	Surveyed struct {

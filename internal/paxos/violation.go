@@ -23,6 +23,10 @@ const (
 	ProvisionalVoteStays = "a provisional vote stays until a vote reaches its ballot"
 	CollectedNeverFalls  = "the collected ballot of a slot never falls"
 	EpochRises           = "the epoch of a cluster only rises"
+
+	StubIsNeverStored         = "a stub is never accepted or copied"
+	DiskHasEvictedValue       = "the disk has each evicted value"
+	ParkedInputChangesNothing = "an input that lacks a value changes nothing"
 )
 
 // Violated panics with a Violation. The caller must not have changed any state or output for the

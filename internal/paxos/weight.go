@@ -128,7 +128,7 @@ func (s *SlotState) Weight() int {
 
 // Weight returns the approximate size of the record in bytes.
 func (r *KeyRecord) Weight() int {
-	return MinWeight + len(r.Key) + r.Held.Entry.Weight() + r.Provisional.Proposed().Weight()
+	return MinWeight + len(r.Key) + r.Held.Entry.WholeWeight() + r.Provisional.Proposed().Weight()
 }
 
 // Weight returns the approximate size of the output in bytes. It includes the writes, because only

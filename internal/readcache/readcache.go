@@ -12,6 +12,8 @@ import (
 type Cache struct {
 	// MaxBytes returns the current size limit. It must be set before the first Add.
 	MaxBytes func() int
+	// Long, if set, also limits the long entries.
+	Long *Budget
 
 	mu      sync.RWMutex
 	entries map[paxos.Key]*paxos.Entry
@@ -20,8 +22,17 @@ type Cache struct {
 	cluster paxos.ClusterID
 }
 
-// Add records a chosen entry, and reports whether it is newer than the cached one.
+// Add records a chosen entry, and reports whether it is newer than the cached one. A stub only
+// removes an older entry.
 func (c *Cache) Add(x paxos.Learned) bool {
+	isNewer := c.replace(x)
+	if isNewer && isLong(x.Key, x.Entry) && c.Long.IsActive() {
+		c.Long.add(c, x.Key, x.Entry)
+	}
+	return isNewer
+}
+
+func (c *Cache) replace(x paxos.Learned) bool {
 	if old, _ := c.Get(x.Key); old != nil && old.Rev == x.Entry.Rev || old == nil && x.Collected {
 		return false // the common cases for a read and a collection, which thus take no write lock
 	}
@@ -38,7 +49,7 @@ func (c *Cache) Add(x paxos.Learned) bool {
 		c.entries = make(map[paxos.Key]*paxos.Entry)
 	}
 	c.remove(x.Key, old)
-	if x.Entry.Tombstone {
+	if x.Entry.Tombstone || x.Entry.IsStub() {
 		// A tombstone is not cached. It could only keep a late, older entry out, and that entry has
 		// ties, so it serves only stale reads.
 		return true

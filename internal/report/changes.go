@@ -73,7 +73,7 @@ func changeOf(p bucket.Change) Change {
 	c.Value = FormatValue(bucket.TermOf(p.Key), p.Entry)
 	c.ValueText = FormatText(value)
 	if len(value) < p.Size { // the history omits large values
-		c.Value, c.ValueText = fmt.Sprintf("%d KiB", p.Size>>10), ""
+		c.Value, c.ValueText = fmt.Sprintf("%d KiB", max(p.Size>>10, 1)), ""
 	}
 	c.Why = describeLifetime(p.Entry.Ties, value)
 	if p.Requested {

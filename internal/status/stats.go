@@ -29,8 +29,12 @@ type Stats struct {
 	PutResults, GetResults Results
 	// SyncTime is how long the disk took for each of the Commits.
 	SyncTime Histogram
-	Entities EntityStats
-	Txns     TxnStats
+	// ValueReads counts the values that were read from the disk. ValueReadTime is how long each read
+	// took, which may have had several.
+	ValueReads    atomic.Uint64
+	ValueReadTime Histogram
+	Entities      EntityStats
+	Txns          TxnStats
 }
 
 // TxnStats counts the transactions that a node has run.

@@ -35,6 +35,9 @@ func (h *host) capabilities() (names []paxos.Capability) {
 	if h.repairs() {
 		names = append(names, paxos.CapRepair)
 	}
+	if h.hasStubs() {
+		names = append(names, paxos.CapStubs)
+	}
 	return names
 }
 

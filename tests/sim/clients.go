@@ -257,6 +257,7 @@ func (l *incarnation) onResult(r paxos.Result) {
 	}
 	delete(l.ops, r.Op)
 	c.cluster = l.cluster
+	r.Entry = l.w.wholeResult(c.key, r.Entry, l.w.opt.omitsValue(c.op))
 	c.checkSettledFirst(r)
 	switch r.Kind {
 	case paxos.Found:

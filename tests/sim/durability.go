@@ -12,6 +12,10 @@ import (
 // two states. That detects any change that was made without a write.
 func (l *incarnation) checkWritesReproduceState() {
 	r := machine.NewReplica(l.id, l.creation, 1, 1, timing)
+	if l.disk != nil && l.w.opt.evicts() {
+		r.Acceptor.SetInlineBytes(1)
+		r.Acceptor.KeepValuesOnDisk(1)
+	}
 	for _, w := range l.writes {
 		r.Load(w)
 	}

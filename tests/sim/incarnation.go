@@ -108,6 +108,9 @@ func (o Options) timing() paxos.Timing {
 	t := timing
 	t.Stall = o.Stall
 	t.OpenRecords = o.openRecords()
+	if o.evicts() {
+		t.InlineBytes, t.CacheBytes = 1, o.CacheBytes
+	}
 	if o.Silence > 0 {
 		t.Suspicion = paxos.SuspicionFor(o.Silence)
 		t.Replace = cmp.Or(o.Replace, hour)
@@ -254,6 +257,9 @@ func (l *incarnation) do(step func(*paxos.Output)) {
 	l.checkProven(out.Writes)
 	for _, e := range out.Messages {
 		w.send(l, e)
+	}
+	for _, r := range out.ValueReads {
+		l.readValues(r)
 	}
 	l.checkRemembered(out.Learned)
 	if l.store != nil {

@@ -10,7 +10,8 @@ func (w *world) send(from *incarnation, e paxos.Envelope) {
 	if local || to == nil {
 		return
 	}
-	if needs := paxos.Requires(e.Body); to.released && needs == paxos.CapProvisional || !to.repairs() && needs == paxos.CapRepair {
+	w.checkStubs(to, e)
+	if needs := paxos.Requires(e.Body); to.released && (needs == paxos.CapProvisional || needs == paxos.CapStubs) || !to.repairs() && needs == paxos.CapRepair {
 		return // as an outbox does
 	}
 	w.stats.Messages++

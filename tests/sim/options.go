@@ -85,6 +85,9 @@ const (
 	Repairs Profile = "repairs"
 	// OneDisk has persistent nodes, of which one is down at a time, and one loses its disk.
 	OneDisk Profile = "onedisk"
+	// Evictions has persistent nodes that store every value as a stub, with the clients and faults of
+	// any other profile. Half of the schedules have no value cache.
+	Evictions Profile = "evictions"
 	// Mixed draws one of the other profiles, most often Main. One schedule in five has watchers.
 	Mixed Profile = "mixed"
 )
@@ -94,7 +97,7 @@ func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 
 // Profiles lists all profiles.
 var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens,
-	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Transactions, Conditional, Surveys, Repairs, OneDisk, Mixed}
+	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Transactions, Conditional, Surveys, Repairs, OneDisk, Evictions, Mixed}
 
 // maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
@@ -193,6 +196,8 @@ type Options struct {
 	Sync  int64
 	// Stall is Timing.Stall. If it is set, one write in a hundred also hangs for up to maxHang.
 	Stall int64
+	// CacheBytes is Timing.CacheBytes. If it is set, no value stays in its record.
+	CacheBytes int
 	// Clock is the initial wall clock, in milliseconds since 1970. Before 1970, ballots and request
 	// numbers count from one, so that different incarnations use the same numbers.
 	Clock int64
@@ -230,6 +235,9 @@ func Draw(p Profile, seed uint64) Options {
 	}
 	if p == OneDisk {
 		return drawOneDisk(seed, rand.New(rand.NewPCG(seed, 0x6f6e65))) // "one"
+	}
+	if p == Evictions {
+		return drawEvictions(seed, rand.New(rand.NewPCG(seed, 0x657663))) // "evc"
 	}
 	if p == Downgrades {
 		return drawDowngrades(seed, r)

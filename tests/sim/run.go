@@ -38,10 +38,11 @@ type Stats struct {
 	// Locks counts the acquisitions of the lock, and Waits those that followed a wait for another.
 	Locks, Waits int
 	// Listings counts the complete listings.
-	Listings int
-	Surveys  SurveyStats
-	Txns     TxnStats
-	Repairs  RepairStats
+	Listings  int
+	Surveys   SurveyStats
+	Txns      TxnStats
+	Repairs   RepairStats
+	Evictions EvictionStats
 	// WatchEvents counts the events that watchers received, by kind.
 	WatchEvents [watch.Current + 1]int
 	// Healing is the longest time of any schedule from the end of the faults until all liveness

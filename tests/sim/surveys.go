@@ -27,10 +27,11 @@ type SurveyStats struct{ Found, NotFound, Undecided, Ranges, ForWatches int }
 // survey is a running survey of a client or of the watches. Its results are checked against the
 // chains of the witness.
 type survey struct {
-	on      *incarnation
-	op      paxos.OpID
-	request paxos.Survey
-	began   int64
+	on           *incarnation
+	op           paxos.OpID
+	request      paxos.Survey
+	began        int64
+	withoutValue bool
 	// onFindings, unless it is nil, receives the result.
 	onFindings func(*paxos.Findings)
 }
@@ -65,11 +66,12 @@ func (w *world) drawSurvey() paxos.Survey {
 func (l *incarnation) startSurvey(q paxos.Survey, onFindings func(*paxos.Findings)) {
 	l.nextOp++
 	s := &survey{on: l, op: l.nextOp, request: q, began: l.w.now, onFindings: onFindings}
+	s.withoutValue = onFindings == nil && l.w.opt.omitsValue(s.op)
 	l.w.tracef("%s starts survey %d: %+v", l.id, s.op, q)
 	l.w.surveys = append(l.w.surveys, s)
 	l.releases[s.op] = true
 	l.do(func(out *paxos.Output) {
-		l.n.Start(l.clockNow(), s.op, paxos.Request{Kind: paxos.SurveyKeys, Survey: &s.request, Learns: onFindings != nil}, out)
+		l.n.Start(l.clockNow(), s.op, paxos.Request{Kind: paxos.SurveyKeys, Survey: &s.request, Learns: onFindings != nil, WithoutValue: s.withoutValue}, out)
 	})
 }
 
@@ -104,6 +106,7 @@ func (s *survey) checkFindings(f *paxos.Findings) {
 			w.stats.Surveys.Undecided++
 			continue
 		}
+		r.Entry = w.wholeResult(f.Keys[i], r.Entry, s.withoutValue)
 		s.checkResult(chainOf{f.Cluster, f.Keys[i]}, r)
 		s.checkSettled(chainOf{f.Cluster, f.Keys[i]}, r)
 	}

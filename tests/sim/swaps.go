@@ -111,6 +111,7 @@ func (c *call) writes() bool { return c.put || c.over != nil }
 // request returns the request of the call.
 func (c *call) request() paxos.Request {
 	r := paxos.Request{Kind: paxos.Get, Key: c.key, Value: c.value, Ties: c.ties, Window: c.window, Earlier: c.earlier}
+	r.WithoutValue = c.w.opt.omitsValue(c.op)
 	switch {
 	case c.over != nil && c.put:
 		r.Kind, r.Rev = paxos.Swap, c.over.rev

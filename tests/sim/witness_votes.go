@@ -106,7 +106,7 @@ func (x *witness) checkVote(l *incarnation, at epochOf, key paxos.Key, v paxos.V
 	if v.Entry == nil {
 		return
 	}
-	if known := x.entries[keyBallot{key, v.Ballot}]; known == nil || !sameEntry(known, v.Entry) {
+	if known := x.entries[keyBallot{key, v.Ballot}]; known == nil || !sameEntry(known, x.whole(key, v.Entry)) {
 		x.w.fail("two entries at one ballot", "%s holds %s at %s for %s, proposed was %s", l.id, v.Entry, v.Ballot, key, known)
 	}
 	if v.Own {

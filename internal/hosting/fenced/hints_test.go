@@ -136,9 +136,9 @@ func lostHint(t *testing.T, seed uint64) (violation string) {
 	}
 	rs := s.staleTenure(t)
 	s.spawn(func() { s.poll(rs) })
-	lacks := func(hint entitykey.Hint) bool { return s.replica(hint.Key(rs.tenure.Kind)) == nil }
+	lacks := func(hint entitykey.Hint) bool { return s.replica(rs.ctx, hint.Key(rs.tenure.Kind)) == nil }
 	s.run(func() {
-		e := s.replica(rs.key("id"))
+		e := s.replica(rs.ctx, rs.key("id"))
 		if e == nil {
 			return
 		}

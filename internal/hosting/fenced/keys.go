@@ -17,7 +17,7 @@ type keys interface {
 	// swap deletes the key if value is nil.
 	swap(ctx context.Context, key etf.Term, rev paxos.Rev, value etf.Term) (bucket.Answer, error)
 	// replica is Bucket.Replica.
-	replica(key etf.Term) *paxos.Entry
+	replica(ctx context.Context, key etf.Term) *paxos.Entry
 }
 
 // bucketKeys uses a bucket directly, because the Go API would decode every state.
@@ -45,4 +45,6 @@ func (k bucketKeys) swap(ctx context.Context, key etf.Term, rev paxos.Rev, value
 	return bucket.Swap(ctx, k.bucket, bucket.Query{Key: key, Value: value}, rev)
 }
 
-func (k bucketKeys) replica(key etf.Term) *paxos.Entry { return k.bucket.Replica(key) }
+func (k bucketKeys) replica(ctx context.Context, key etf.Term) *paxos.Entry {
+	return k.bucket.Replica(ctx, key)
+}

@@ -90,7 +90,7 @@ func (r *Record) Token() uint64 { return r.rev.Counter }
 // claim a put. The swap fails if the replica is outdated. One with an owner or a higher version is
 // ignored, because no swap would check it.
 func (r *Record) releasedReplica() *paxos.Entry {
-	e := r.records.store.replica(r.records.key(r.id))
+	e := r.records.store.replica(r.records.ctx, r.records.key(r.id))
 	if e == nil {
 		return nil
 	}

@@ -62,7 +62,7 @@ func (m *memoryKeys) swap(ctx context.Context, key etf.Term, rev paxos.Rev, valu
 	return m.set(key, value), nil
 }
 
-func (m *memoryKeys) replica(key etf.Term) *paxos.Entry {
+func (m *memoryKeys) replica(_ context.Context, key etf.Term) *paxos.Entry {
 	e, ok := m.entries[term.Format(key)]
 	if m.outdated != nil || !ok {
 		return m.outdated

@@ -109,7 +109,7 @@ func isTransient(err error) bool {
 }
 
 // rejections are the errors of retry that prove that its last attempt has changed nothing.
-var rejections = []error{status.ErrChanged, status.ErrNotFound, status.ErrErased, status.ErrTooLarge, status.ErrRefused,
+var rejections = []error{status.ErrChanged, status.ErrNotFound, status.ErrErased, status.ErrTooLarge, status.ErrFull, status.ErrRefused,
 	status.ErrInvalidValue, status.ErrUnknownBucket, term.ErrBadTerm}
 
 func isRejection(err error) bool {
@@ -128,7 +128,7 @@ func (rs *Records) put(key, value etf.Term) (bucket.Answer, error) {
 
 // overwrite gives a key a value and a new rev, whether or not it exists.
 func (rs *Records) overwrite(key, value etf.Term) (paxos.Rev, error) {
-	for known := rs.store.replica(key); ; known = nil {
+	for known := rs.store.replica(rs.ctx, key); ; known = nil {
 		if known == nil {
 			a, err := rs.put(key, value)
 			if err != nil || a.Created {

@@ -20,6 +20,7 @@ type Acceptor struct {
 	records [groups]*records
 	open    openRecords
 	ties    ties
+	stubs   stubs
 	// pendingErasures is drained by TakeErasures.
 	pendingErasures []Erasure
 	// tombstones lists the records whose entry is a tombstone, and promises those without an entry:
@@ -65,7 +66,7 @@ type Acceptor struct {
 
 // NewAcceptor returns an empty acceptor for the member self.
 func NewAcceptor(self paxos.NodeID) *Acceptor {
-	return &Acceptor{self: self, ties: newTies(self.Name), counter: new(paxos.Counter),
+	return &Acceptor{self: self, ties: newTies(self.Name), counter: new(paxos.Counter), stubs: stubs{inlineBytes: paxos.DefaultTiming.InlineBytes},
 		proposers: newProposers(), suspicion: paxos.MaxSuspicion, maxRecent: max(paxos.DefaultTiming.OpenRecords, 0)}
 }
 
@@ -120,14 +121,18 @@ func (a *Acceptor) prepare(now int64, cfg *paxos.Config, m paxos.Prepare, out *p
 		a.Vote(cfg, m.Key, b, m.Entry, out)
 		return paxos.Accepted{Key: m.Key, Ballot: b}
 	}
+	if !m.AllowsStub && !a.RequireValue(m.Key) {
+		return nil
+	}
 	return a.Promise(now, cfg, m.Key, b, out)
 }
 
-// Promise promises ballot b for a key and returns the promise, with the current vote. The caller
-// must have checked that b is above the key's promise.
+// Promise promises ballot b for a key and returns the promise, with the current vote, which has a
+// stub if its value is evicted. The caller must have checked that b is above the key's promise.
 func (a *Acceptor) Promise(now int64, cfg *paxos.Config, key paxos.Key, b paxos.Ballot, out *paxos.Output) paxos.Promise {
 	a.change(paxos.Write{Kind: paxos.WritePromise, Record: paxos.KeyRecord{Key: key, Promised: b}}, out)
 	vote := a.report(now, cfg, a.read(key))
+	vote.Entry = a.WholeOrStub(key, vote.Entry)
 	if vote.Tie == paxos.Suspect {
 		a.recordSuspicions(now, vote.Entry.Ties, vote.Entry.Rev.Counter)
 	}
@@ -202,10 +207,12 @@ func (a *Acceptor) AdoptCollected(p paxos.Promise, out *paxos.Output) {
 // ties.
 func (a *Acceptor) setHeld(r *record, h paxos.Held, out *paxos.Output) {
 	key, old := r.key, r.held.Entry
+	h.Entry = a.stubFor(key, h.Entry)
 	a.account(key, r.held, h)
 	a.unlist(r)
 	r.held, r.final = h, r.final && h.Entry != nil && old.Rev == h.Entry.Rev
 	a.enlist(r)
+	a.evictUnused(r, old)
 	if h.Entry.IsIntent() {
 		a.intents.Set(key, h.Entry)
 	} else if old.IsIntent() {
@@ -252,27 +259,38 @@ func (a *Acceptor) chosen(cfg *paxos.Config, m paxos.Chosen, out *paxos.Output) 
 	if r.held.Ballot != m.Ballot {
 		return
 	}
-	e := r.held.Entry
+	e := a.WholeOrStub(m.Key, r.held.Entry)
 	final := e.Live() && len(e.Ties) == 0
-	if final && !r.final {
-		open := a.modify(m.Key)
-		open.final, open.remembered = true, nil
-	}
 	if final {
-		a.pack(m.Key)
+		a.markFinal(m.Key)
 	}
 	out.Learned = append(out.Learned, paxos.Learned{Cluster: cfg.Cluster, Key: r.key, Entry: e, Final: final})
 }
 
-// Final returns the key's entry if it is permanent and known to be chosen, and nil otherwise.
+// markFinal records that the permanent entry of a key is chosen, and packs it.
+func (a *Acceptor) markFinal(key paxos.Key) {
+	if !a.IsFinal(key) {
+		open := a.modify(key)
+		open.final, open.remembered = true, nil
+	}
+	a.pack(key)
+}
+
+// IsFinal reports whether the key's entry is permanent and known to be chosen.
+func (a *Acceptor) IsFinal(key paxos.Key) bool {
+	if at := a.locate(key); at.isPacked() {
+		return *at.in.flags(at.at - 1)&rowFinal != 0 // without decoding the row
+	}
+	r := a.read(key)
+	return r != nil && r.final
+}
+
+// Final returns the key's entry if it IsFinal and is Resident, and nil otherwise.
 func (a *Acceptor) Final(key paxos.Key) *paxos.Entry {
-	if at := a.locate(key); at.isPacked() && *at.in.flags(at.at - 1)&rowFinal == 0 {
-		return nil // without decoding the row
+	if !a.IsFinal(key) {
+		return nil
 	}
-	if r := a.read(key); r != nil && r.final {
-		return r.held.Entry
-	}
-	return nil
+	return a.Resident(key, a.Entry(key))
 }
 
 // ShareCounter makes the acceptor record the ballots that it observes in c, so that the local
@@ -410,11 +428,12 @@ func (a *Acceptor) Load(w paxos.Write) {
 	a.apply(w, &out)
 	if w.Kind == paxos.WriteRecord {
 		a.pack(w.Record.Key)
+		a.SetDurable(a.applied)
 	}
 }
 
 // Writes yields a sequence of writes that reproduces the current state: each slot's floor, then its
-// records.
+// records, which may have stubs.
 func (a *Acceptor) Writes(yield func(paxos.Write) bool) {
 	for i, s := range a.slots {
 		if s != nil && !a.slotWrites(i, yield) {

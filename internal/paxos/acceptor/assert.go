@@ -13,6 +13,9 @@ func (a *Acceptor) assertChange(w *paxos.Write) {
 	case paxos.WritePromise:
 		a.assertPromise(r)
 	case paxos.WriteRecord:
+		if r.Held.Entry.IsStub() {
+			paxos.Violated(paxos.StubIsNeverStored, "key %.80q, entry %s", r.Key, r.Held.Entry)
+		}
 		if r.Held.Own && r.Held.Epoch != paxos.Proven {
 			a.assertVote(r)
 		}
@@ -46,15 +49,16 @@ func (a *Acceptor) assertVote(r *paxos.KeyRecord) {
 	if _, held := a.ballots(r.Key); held != b || b.IsZero() { // no round has the zero ballot
 		return
 	}
-	if e := a.Entry(r.Key); e != nil && !isSameEntry(e, r.Held.Entry) {
+	if e := a.Entry(r.Key); e != nil && !isSameEntry(a.WholeOrStub(r.Key, e), r.Held.Entry) {
 		paxos.Violated(paxos.OneEntryPerBallot, "key %.80q, ballot %s, first %s, then %s", r.Key, b, e, r.Held.Entry)
 	}
 }
 
 // isSameEntry compares the fields that every release stores and sends. A copy from an older member
-// may lack others.
+// may lack others. If a is a stub, it compares the lengths of the values.
 func isSameEntry(a, b *paxos.Entry) bool {
-	return a.Rev == b.Rev && a.Prev == b.Prev && a.Tombstone == b.Tombstone && (a.Tombstone || a.Value == b.Value)
+	isSameValue := a.Value == b.Value || a.IsStub() && a.ValueBytes() == b.ValueBytes()
+	return a.Rev == b.Rev && a.Prev == b.Prev && a.Tombstone == b.Tombstone && (a.Tombstone || isSameValue)
 }
 
 // assertSuperseded checks that the provisional vote of a key, if any, may be removed.

@@ -53,6 +53,7 @@ func (a *Acceptor) DiscardProvisional(out *paxos.Output) {
 }
 
 func (a *Acceptor) changeUnasserted(w paxos.Write, out *paxos.Output) {
+	a.stubs.discards++
 	a.apply(w, out)
 	out.Writes = append(out.Writes, w)
 }

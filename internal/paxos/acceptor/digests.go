@@ -148,13 +148,16 @@ func (r *Scanned) Listed(cfg *paxos.Config) paxos.Listed {
 	l := paxos.Listed{Key: r.Key(), Ballot: r.held.Ballot, Proof: cfg.Proof(r.held)}
 	if r.at&isOpen == 0 {
 		l.EntryWeight = paxos.MinWeight + len(r.in.encoded(r.at-1)) - len(l.Key)
+		if *r.in.flags(r.at - 1)&rowStub != 0 {
+			l.EntryWeight += r.in.valueBytes(r.at - 1)
+		}
 	} else if e := r.held.Entry; e != nil {
-		l.EntryWeight, l.Tombstone = e.Weight(), e.Tombstone
+		l.EntryWeight, l.Tombstone = e.WholeWeight(), e.Tombstone
 	}
 	return l
 }
 
-// Stored returns the vote or copy of a key, which is zero if there is none.
+// Stored returns the vote or copy of a key, which is zero if there is none, and may have a stub.
 func (a *Acceptor) Stored(key paxos.Key) paxos.Held {
 	if r := a.read(key); r != nil {
 		return r.held

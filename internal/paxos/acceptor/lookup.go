@@ -157,7 +157,7 @@ func (a *Acceptor) shrink() {
 }
 
 // Holds returns the acceptor's entry for key if it is live and has the given rev, and nil
-// otherwise.
+// otherwise. It may be a stub.
 func (a *Acceptor) Holds(key paxos.Key, rev paxos.Rev) *paxos.Entry {
 	if r := a.read(key); r != nil && r.held.Entry.Live() && r.held.Entry.Rev == rev {
 		return r.held.Entry
@@ -183,6 +183,7 @@ func (a *Acceptor) wipe(out *paxos.Output) {
 	next.maxRecent, next.applied = a.maxRecent, a.applied
 	next.ties.nodes, next.ties.everConnected, next.ties.ahead = a.ties.nodes, a.ties.everConnected, a.ties.ahead
 	next.ties.heard = a.ties.heard // a handover may have begun
+	next.stubs = a.stubs.wiped()
 	*a = *next
 }
 
@@ -227,7 +228,19 @@ func (a *Acceptor) EachLive(slot int, f func(paxos.Key, []paxos.Tie)) {
 	}
 }
 
-// Entry returns the entry accepted for key, or nil.
+// EachStored is EachLive with the length of each value, for which it decodes the rows.
+func (a *Acceptor) EachStored(slot int, f func(key paxos.Key, ties []paxos.Tie, valueBytes int)) {
+	g := a.records[slot%groups]
+	for at := range g.refs(slot) {
+		if at&isOpen == 0 {
+			f(g.key(at-1), tiesOf(*g.flags(at - 1)), g.valueBytes(at-1))
+		} else if r := g.open.get(at); r.held.Entry.Live() {
+			f(r.key, r.held.Entry.Ties, r.held.Entry.ValueBytes())
+		}
+	}
+}
+
+// Entry returns the entry accepted for key, which may be a stub, or nil.
 func (a *Acceptor) Entry(key paxos.Key) *paxos.Entry {
 	if r := a.read(key); r != nil {
 		return r.held.Entry

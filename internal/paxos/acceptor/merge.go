@@ -23,6 +23,10 @@ func (a *Acceptor) State(index int) paxos.SlotState {
 func (a *Acceptor) Chunk(from paxos.Place, until, room int) (states []paxos.SlotState, next paxos.Place) {
 	for next = from; next.Slot < until && room > 0; {
 		st := a.part(next, room)
+		for i := range st.Records {
+			r := &st.Records[i]
+			r.Held.Entry = a.Require(r.Key, r.Held.Entry)
+		}
 		if len(st.Records) > 0 || !a.slot(next.Slot).floor.IsZero() || !st.Collected.IsZero() {
 			states = append(states, st)
 			room -= st.Weight()

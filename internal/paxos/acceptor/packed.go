@@ -10,7 +10,7 @@ import (
 // length-prefixed key, a flags byte, and a length-prefixed body. The body has these fields, of
 // which the flags select those in brackets:
 //
-//	rev, [ballot of the vote], epoch, [promise], prev, after, [lineage], value
+//	rev, [ballot of the vote], epoch, [promise], prev, after, [lineage], value or its length
 //
 // The acceptor's own state comes first, so that it can be read without the entry. Ballots are
 // stored relative to the rev. A promise has its proposer's name inline: interning it could add a
@@ -38,6 +38,7 @@ const (
 	rowReaccepted                      // the vote has a higher ballot than the entry's rev
 	rowPromise                         // the promise is above the vote
 	rowLineage                         // the entry has a lineage
+	rowStub                            // the entry is a stub
 )
 
 // mutableTies is shared by all entries that are decoded from mutable rows.
@@ -72,6 +73,9 @@ func flagsOf(r *record) (flags rowFlags) {
 	}
 	if e.Lineage != nil {
 		flags |= rowLineage
+	}
+	if e.IsStub() {
+		flags |= rowStub
 	}
 	return flags
 }
@@ -109,6 +113,9 @@ func (s *rows) appendFields(b []byte, r *record, flags rowFlags) []byte {
 		for _, ancestor := range l.Ancestors {
 			b = s.appendBallot(b, ancestor, base)
 		}
+	}
+	if e.IsStub() {
+		b = binary.AppendUvarint(b, uint64(e.StubBytes))
 	}
 	return b
 }
@@ -301,11 +308,27 @@ func (s *rows) readTo(place uint32, r *record, e *paxos.Entry) (value []byte) {
 	e.Prev = d.ballot()
 	e.After = d.ballot()
 	e.Lineage = d.lineage()
+	if d.flags&rowStub != 0 {
+		e.StubBytes = uint32(d.number())
+	}
 	r.held.Entry, r.final = e, d.flags&rowFinal != 0
 	if d.flags&rowRemembered != 0 {
 		r.remembered = e
 	}
 	return d.rest
+}
+
+// valueBytes returns the ValueBytes of the entry in the row at place.
+func (s *rows) valueBytes(place uint32) int {
+	d := s.reader(place)
+	d.promise(d.held().Ballot)
+	d.ballot() // Prev
+	d.ballot() // After
+	d.lineage()
+	if d.flags&rowStub != 0 {
+		return int(d.number())
+	}
+	return len(d.rest)
 }
 
 // demoteVote turns the vote in the row at place into a copy that is not known to be chosen.

@@ -13,7 +13,10 @@ import (
 
 // voteProvisionally promises the ballot of a fast Prepare, and stores a provisional vote for its
 // entry. The caller must have checked canVoteFast.
-func (a *Acceptor) voteProvisionally(now int64, cfg *paxos.Config, m paxos.Prepare, out *paxos.Output) paxos.Promise {
+func (a *Acceptor) voteProvisionally(now int64, cfg *paxos.Config, m paxos.Prepare, out *paxos.Output) paxos.Body {
+	if _, held := a.ballots(m.Key); held != m.Over && !m.AllowsStub && !a.RequireValue(m.Key) {
+		return nil
+	}
 	p := a.Promise(now, cfg, m.Key, m.Ballot, out)
 	a.changeProvisional(m.Key, &paxos.ProvisionalVote{Entry: m.Entry, Need: cfg.Quorum() - 1}, out)
 	p.Voted = true

@@ -41,6 +41,11 @@ func isOwn(cfg *paxos.Config, held paxos.Held) bool {
 func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Answer {
 	ans := paxos.Answer{Key: m.Key, Round: m.Round, BallotOnly: m.BallotOnly, ForCaller: m.ForCaller, Vote: a.vote(now, cfg, m.Key, !m.BallotOnly),
 		Record: true, Promised: a.Promised(m.Key)}
+	if m.AllowsStub {
+		ans.Vote.Entry = a.WholeOrStub(m.Key, ans.Vote.Entry)
+	} else {
+		ans.Vote.Entry = a.Require(m.Key, ans.Vote.Entry)
+	}
 	if isEmpty(&ans.Vote) {
 		ans.Floor = ans.Promised
 	}
@@ -68,12 +73,22 @@ func (a *Acceptor) Survey(now int64, cfg *paxos.Config, q paxos.Survey) paxos.Su
 			answer.Floor = a.Promised(key)
 		}
 		vote := answer.Brief()
-		if weight := vote.Entry.Weight(); weight <= room {
-			room -= weight
-		} else {
-			vote.Entry = nil
-		}
+		vote.Entry, room = a.surveyed(key, vote.Entry, q.AllowsStubs, room)
 		reply.Votes[i] = vote
 	}
 	return reply
+}
+
+// surveyed returns the entry of a key for a survey, or nil if it exceeds room, and the room left.
+func (a *Acceptor) surveyed(key paxos.Key, e *paxos.Entry, allowsStub bool, room int) (*paxos.Entry, int) {
+	if allowsStub && paxos.NeedsStub(key, e, a.stubs.inlineBytes) {
+		e = e.Stub()
+	}
+	switch {
+	case allowsStub && e.Weight() <= room:
+		return e, room - e.Weight()
+	case e.WholeWeight() <= room:
+		return a.Require(key, e), room - e.WholeWeight()
+	}
+	return nil, room
 }

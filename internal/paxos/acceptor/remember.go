@@ -11,14 +11,22 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 //  3. It is forgotten when the node learns any other later entry, even one that the acceptor
 //     has missed.
 //  4. It is forgotten when the cluster changes: see demoteVotes and wipe.
+//
+// The acceptor also remembers each stub, whatever its ties, so that stale reads outlast an
+// eviction. Once a later vote has replaced the value on the disk, only the cache can have it.
 
 // Remember applies these rules to an entry that the node has learned. It reports whether Remembered
-// now returns that entry or a later one.
+// now returns that entry or a later one. A permanent stub becomes final instead.
 func (a *Acceptor) Remember(cfg *paxos.Config, l *paxos.Learned) bool {
 	if l.Final { // chosen has applied them
 		return false
 	}
 	if l.Cluster != cfg.Cluster || l.Entry.IsIntent() {
+		return false
+	}
+	if e := a.stubOf(l.Key); e != nil && e.Rev == l.Entry.Rev && len(e.Ties) == 0 {
+		a.markFinal(l.Key)
+		l.Final = true
 		return false
 	}
 	switch at := a.locate(l.Key); {
@@ -29,7 +37,9 @@ func (a *Acceptor) Remember(cfg *paxos.Config, l *paxos.Learned) bool {
 		return at.in.remember(at.at-1, l.Entry.Rev)
 	}
 	r := a.read(l.Key)
+	former := r.remembered
 	remembers := r.remember(l.Entry.Rev)
+	a.evictUnused(r, former)
 	a.packLater(r)
 	return remembers
 }
@@ -39,7 +49,7 @@ func (r *record) remember(chosen paxos.Rev) bool {
 	if r.remembered != nil && r.remembered.Rev.Less(chosen) {
 		r.remembered = nil
 	}
-	if e := r.held.Entry; r.remembered == nil && e != nil && e.Rev == chosen && paxos.PacksMutable(r.key, e) {
+	if e := r.held.Entry; r.remembered == nil && e != nil && e.Rev == chosen && (e.IsStub() || paxos.PacksMutable(r.key, e)) {
 		r.remembered = e
 	}
 	return r.remembered != nil
@@ -57,8 +67,8 @@ func (s *rows) remember(place uint32, chosen paxos.Rev) bool {
 	return *flags&rowRemembered != 0
 }
 
-// Remembered returns the last entry of key that is known to be chosen, if it is small and mutable,
-// and nil otherwise.
+// Remembered returns the last entry of key that is known to be chosen, if it is small and mutable
+// or a stub, and nil otherwise.
 func (a *Acceptor) Remembered(key paxos.Key) *paxos.Entry {
 	if r := a.read(key); r != nil {
 		return r.remembered

@@ -10,11 +10,21 @@ func (n *Node) Load(w paxos.Write) { n.Replica.Load(w) }
 // for this node. The reply does not wait for pending writes, so it is for diagnostics only. A node
 // that does not vote does not reply.
 func (n *Node) QueryLocal(now int64, q paxos.Query, out *paxos.Output) {
+	n.begin(now, out)
+	n.queryLocal(q, out)
+	n.drain(out)
+}
+
+func (n *Node) queryLocal(q paxos.Query, out *paxos.Output) {
 	if !n.Member.Voting() {
 		return
 	}
+	if !n.Acceptor.RequireValue(q.Key) {
+		n.parkMessage(n.self.Name, q, n.Acceptor.TakeMissing(), func(out *paxos.Output) { n.queryLocal(q, out) })
+		return
+	}
 	var reply paxos.Output
-	n.Acceptor.Step(now, n.Member.Config(), n.ProposerID(), q, &reply)
+	n.Acceptor.Step(n.clock.now, n.Member.Config(), n.ProposerID(), q, &reply)
 	out.Messages = append(out.Messages, reply.Messages...)
 }
 

@@ -26,6 +26,9 @@ type Node struct {
 	persistent bool
 	commits    Commits
 	stall      stall
+	parking    parking
+	// writing is the result of Acceptor.Applied that the current batch makes durable.
+	writing uint64
 	// reserving is the ballot reservation that takes effect when the current batch is durable.
 	reserving uint64
 	clock     clock
@@ -67,19 +70,24 @@ type Node struct {
 func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing) *Node {
 	t.Delays, t.Suspicion = cmp.Or(t.Delays, paxos.DefaultTiming.Delays), cmp.Or(t.Suspicion, paxos.MaxSuspicion)
 	t.Stall = cmp.Or(t.Stall, paxos.DefaultTiming.Stall)
+	t.InlineBytes = cmp.Or(t.InlineBytes, paxos.DefaultTiming.InlineBytes)
 	n := &Node{Replica: NewReplica(self, creation, size, seed, t), timing: t, random: seed,
 		lastMemberTick: -t.HelloInterval} // so that the first Tick runs Member.Tick
 	n.startProposer(self)
 	n.Acceptor.ShareCounter(&n.counter)
 	n.Acceptor.SetSuspicion(t.Suspicion)
 	n.Acceptor.SetOpenRecords(cmp.Or(t.OpenRecords, paxos.DefaultTiming.OpenRecords))
+	n.Acceptor.SetInlineBytes(t.InlineBytes)
 	n.Acceptor.BeginStartupGrace()
 	return n
 }
 
 // EnablePersistence makes all messages of the replica wait until the writes that they depend on are
-// durable. See Writes.
-func (n *Node) EnablePersistence() { n.persistent = true }
+// durable, and lets the acceptor evict values. See Writes and ValuesRead.
+func (n *Node) EnablePersistence() {
+	n.persistent = true
+	n.Acceptor.KeepValuesOnDisk(cmp.Or(n.timing.CacheBytes, paxos.DefaultTiming.CacheBytes))
+}
 
 // DisableBootstrap restricts the node to joining an existing cluster. Call it before any input.
 func (n *Node) DisableBootstrap() { n.Member.DisableBootstrap() }
@@ -100,6 +108,7 @@ func (n *Node) startProposer(id paxos.NodeID) {
 	n.proposer.SetTime(n.clock.now, n.clock.monotonic)
 	n.proposer.FollowRetention(n.retains)
 	n.proposer.FollowSurveySupport(n.servesSurveys)
+	n.proposer.FollowStubSupport(n.servesStubs)
 	n.proposer.FollowLockTurns(func(key paxos.Key) bool { return n.observer != nil && n.observer.HasTurn(key) })
 	// The fast path needs a quorum. Without one, an ordinary round fails before it proposes
 	// anything, so the caller gets a definite result.
@@ -131,34 +140,10 @@ const MaxIdleOps = proposer.MaxIdleOps
 
 // Active returns the number of running client operations. Those queued behind another one on their
 // key do not count.
-func (n *Node) Active() int { return n.proposer.Active() }
+func (n *Node) Active() int { return n.proposer.Active() + len(n.parking.starts.Items) }
 
 // Erasing returns the number of running erasures.
 func (n *Node) Erasing() int { return n.proposer.Erasing() }
-
-// Start starts an operation. id must be below 1<<63 and not in use.
-func (n *Node) Start(now int64, id paxos.OpID, r paxos.Request, out *paxos.Output) {
-	n.begin(now, out)
-	// An earlier attempt of a tied put may have been chosen and erased before the permanent entry,
-	// so the decision table has to decide its retry.
-	retried := r.IsRetry() && len(r.Ties) > 0
-	if e := n.Acceptor.Final(r.Key); e != nil && !retried && (r.Kind == paxos.Put || r.Kind == paxos.Get) {
-		out.Results = append(out.Results, paxos.Result{Op: id, Kind: paxos.Found, Entry: e})
-		return
-	}
-	n.runVolatile(out, func(w *paxos.Output) { n.proposer.Start(id, r, w) })
-	n.drain(out)
-}
-
-// Cancel aborts an operation without a result, and reports whether it may still take effect.
-func (n *Node) Cancel(now int64, id paxos.OpID, out *paxos.Output) (sent bool) {
-	n.stepVolatile(now, out, func(w *paxos.Output) { sent = n.proposer.Cancel(id, w) })
-	return sent
-}
-
-// Sent reports whether an operation has sent its change, so that it may take effect even if it is
-// canceled.
-func (n *Node) Sent(id paxos.OpID) bool { return n.proposer.Sent(id) }
 
 // Step handles a message from another node.
 func (n *Node) Step(now int64, env paxos.Envelope, out *paxos.Output) {
@@ -187,6 +172,7 @@ func (n *Node) SetUnconnected(now int64, a membership.Unconnected, out *paxos.Ou
 
 // PeerDown records that the connection to a peer is lost.
 func (n *Node) PeerDown(now int64, name string, out *paxos.Output) {
+	n.dropParked(name)
 	n.eraser.reassign = n.eraser.deferred.Len()
 	n.stepMembership(now, out, func(w *paxos.Output) { n.Replica.PeerDown(now, name, w) })
 	n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnPeerDown(name, w) }, out)
@@ -243,6 +229,7 @@ func (n *Node) Writes() []paxos.Write {
 	ws := n.commits.Begin()
 	if ws != nil {
 		n.reserving = n.Member.Reserved()
+		n.writing = n.Acceptor.Applied()
 	}
 	return ws
 }
@@ -257,6 +244,7 @@ func (n *Node) Written(now int64, out *paxos.Output) {
 	n.begin(now, out)
 	n.stall = stall{since: n.clock.monotonic}
 	n.Acceptor.SetReserved(n.reserving)
+	n.Acceptor.SetDurable(n.writing)
 	n.runVolatile(out, n.Member.Committed)
 	for _, held := range n.commits.End() {
 		n.release(&held, out)
@@ -416,6 +404,7 @@ func (n *Node) drain(out *paxos.Output) {
 			n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnMissed(m, w) }, out)
 		default:
 			if !(n.Acceptor.HasTiesToRead() && n.readNext(out)) && !n.eraseNext(out) {
+				n.parking.reads.start(n.clock.monotonic+n.timing.Stall, out)
 				return
 			}
 		}
@@ -438,7 +427,7 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 		n.Member.OnProgress(env, m)
 		return
 	}
-	step := func(w *paxos.Output) { n.Replica.Step(n.clock.now, *env, w) }
+	step := func(w *paxos.Output) { n.stepReplica(env, w) }
 	key, forAcceptor := paxos.KeyOf(env.Body)
 	if forAcceptor && n.stall.active && !n.admitsStalled(env, out) {
 		return
@@ -470,5 +459,9 @@ func (n *Node) learn(l paxos.Learned, out *paxos.Output) {
 	}
 	n.Acceptor.Learn(l.Key, l.Entry)
 	n.runVolatile(out, func(w *paxos.Output) { n.proposer.Learn(l, w) })
-	n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnLearned(l, w) }, out)
+	if !l.Entry.IsStub() {
+		n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnLearned(l, w) }, out)
+	} else if l.Cluster == n.Member.Config().Cluster { // the observer reads the entry if it follows the key
+		n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnMissed(paxos.Chosen{Key: l.Key, Ballot: l.Entry.Rev}, w) }, out)
+	}
 }

@@ -161,6 +161,9 @@ func (n localAcceptor) Read(q paxos.Query) (paxos.Answer, bool) {
 	if !n.canCallLocal() || n.persistent && !n.commits.Durable(paxos.SlotOf(q.Key)) {
 		return paxos.Answer{}, false
 	}
+	if !q.AllowsStub && n.Acceptor.IsEvicted(q.Key) {
+		return paxos.Answer{}, false
+	}
 	m := n.Acceptor.Answer(n.clock.now, n.Member.Config(), q)
 	if n.Trace != nil {
 		n.traceCall(q, m)
@@ -168,7 +171,7 @@ func (n localAcceptor) Read(q paxos.Query) (paxos.Answer, bool) {
 	return m, true
 }
 
-func (n localAcceptor) IsFinal(key paxos.Key) bool { return n.Acceptor.Final(key) != nil }
+func (n localAcceptor) IsFinal(key paxos.Key) bool { return n.Acceptor.IsFinal(key) }
 
 func (n localAcceptor) Gone(g paxos.Tie) { n.Acceptor.MarkGone(g) }
 

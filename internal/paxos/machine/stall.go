@@ -26,6 +26,8 @@ type stall struct {
 	since int64
 	// active reports whether the replica is bypassed.
 	active bool
+	// heldValueBytes is the size of the values that were read for held replies since the last write.
+	heldValueBytes int
 }
 
 // Stalled reports whether outputs have waited for Timing.Stall without a completed write.
@@ -76,7 +78,7 @@ func (n *Node) hold(slot int, w *paxos.Output) (ready bool) {
 
 // sheds reports whether a stalled node drops messages instead of holding them.
 func (n *Node) sheds() bool {
-	return n.Backlog() >= MaxBacklog || n.clock.monotonic-n.stall.since >= shedFactor*n.timing.Stall
+	return n.Backlog()+n.stall.heldValueBytes >= MaxBacklog || n.clock.monotonic-n.stall.since >= shedFactor*n.timing.Stall
 }
 
 // onlyMessages reports whether dropping the output of a step is the same as losing its messages.

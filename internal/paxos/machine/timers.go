@@ -41,6 +41,7 @@ func (n *Node) memberTickInterval() int64 {
 func (n *Node) Tick(now int64, out *paxos.Output) {
 	n.begin(now, out)
 	n.checkStall(out)
+	n.checkParked(out)
 	if n.clock.monotonic-n.lastMemberTick >= n.memberTickInterval() {
 		n.lastMemberTick = n.clock.monotonic
 		n.runMember(out, func(w *paxos.Output) { n.Member.Tick(n.clock.monotonic, w) })
@@ -88,7 +89,7 @@ func (n *Node) Next() int64 {
 	if n.observer != nil {
 		at = min(at, n.observer.Due())
 	}
-	at = min(at, n.backgroundDue(), n.stallDue(), n.proposer.NextCheck()) - n.clock.monotonic
+	at = min(at, n.backgroundDue(), n.stallDue(), n.parking.due(), n.proposer.NextCheck()) - n.clock.monotonic
 	if left, any := n.Acceptor.UntilDeadline(n.clock.now); any {
 		at = min(at, left)
 	}

@@ -113,24 +113,46 @@ func (v View) MarksVersion() uint64 { return v.node.Member.MarksVersion() }
 // Creation returns the Erlang creation of this node or of a connected one, or 0.
 func (v View) Creation(node string) uint32 { return v.node.Acceptor.Creation(node) }
 
-// Final returns the permanent entry of a key if the local acceptor knows that it is chosen, or nil.
+// IsFinal reports whether the local acceptor stores a permanent entry of a key that is known to be
+// chosen.
+func (v View) IsFinal(key paxos.Key) bool { return v.node.Acceptor.IsFinal(key) }
+
+// Final returns the entry of a key if it IsFinal and its value is in memory, and otherwise nil.
 func (v View) Final(key paxos.Key) *paxos.Entry { return v.node.Acceptor.Final(key) }
 
 // Remembered returns the last chosen entry of a key if the local acceptor remembers it, or nil. It
-// may be outdated.
-func (v View) Remembered(key paxos.Key) *paxos.Entry { return v.node.Acceptor.Remembered(key) }
+// may be outdated, and is a stub if its value is evicted.
+func (v View) Remembered(key paxos.Key) *paxos.Entry {
+	return v.node.Acceptor.WholeOrStub(key, v.node.Acceptor.Remembered(key))
+}
+
+// StubWeight returns the weight of a key's entry if its value is on the disk, and otherwise 0.
+func (v View) StubWeight(key paxos.Key) int { return v.node.Acceptor.StubWeight(key) }
+
+// HasValuesOnDisk reports whether this node is a persistent member or standby.
+func (v View) HasValuesOnDisk() bool {
+	return v.node.persistent && (v.Config().Has(v.Self()) || v.Role() == paxos.Standby)
+}
+
+// CachedBytes returns the size of the local acceptor's value cache.
+func (v View) CachedBytes() int { return v.node.Acceptor.CachedBytes() }
+
+// LateReads returns the number of value reads that have been running for Timing.Stall.
+func (v View) LateReads() int { return v.node.parking.reads.late() }
 
 // OpenRecords returns the number of records that the local acceptor has not packed.
 func (v View) OpenRecords() int { return v.node.Acceptor.OpenRecords() }
 
-// Holds returns the entry with a rev if the local acceptor holds it, or nil.
+// Holds returns the entry with a rev if the local acceptor has it in memory, or nil.
 func (v View) Holds(key paxos.Key, rev paxos.Rev) *paxos.Entry {
-	return v.node.Acceptor.Holds(key, rev)
+	return v.node.Acceptor.Resident(key, v.node.Acceptor.Holds(key, rev))
 }
 
 // Entry returns the entry that the local acceptor has accepted for a key, or nil. It may not be
-// chosen.
-func (v View) Entry(key paxos.Key) *paxos.Entry { return v.node.Acceptor.Entry(key) }
+// chosen, and is a stub if its value is evicted.
+func (v View) Entry(key paxos.Key) *paxos.Entry {
+	return v.node.Acceptor.WholeOrStub(key, v.node.Acceptor.Entry(key))
+}
 
 // Latest returns the state of a key in the local acceptor, for paxos.Request.Follows.
 func (v View) Latest(key paxos.Key) paxos.Ballot { return v.node.Acceptor.Latest(key) }
@@ -150,6 +172,11 @@ func (v View) Overhead() (promises, changes int) { return v.node.Acceptor.Overhe
 
 // EachLive calls f for each live entry that the local acceptor holds in a hash slot.
 func (v View) EachLive(slot int, f func(paxos.Key, []paxos.Tie)) { v.node.Acceptor.EachLive(slot, f) }
+
+// EachStored is EachLive with the length of each value.
+func (v View) EachStored(slot int, f func(key paxos.Key, ties []paxos.Tie, valueBytes int)) {
+	v.node.Acceptor.EachStored(slot, f)
+}
 
 // Ties returns the ties of the local acceptor's entries.
 func (v View) Ties() iter.Seq[paxos.Tie] { return v.node.Acceptor.Ties() }

@@ -138,7 +138,7 @@ func (p *Proposer) endBackground(o *op, out *paxos.Output) {
 // ReadTie starts a background read of the key that d refers to, to check whether the entry of d
 // still exists.
 func (p *Proposer) ReadTie(d paxos.Tie, out *paxos.Output) {
-	if r := (paxos.Request{Kind: paxos.Get, Key: paxos.Key(d.Subject), Rev: d.Rev}); p.background.reading.add(r) {
+	if r := (paxos.Request{Kind: paxos.Get, Key: paxos.Key(d.Subject), Rev: d.Rev, WithoutValue: true}); p.background.reading.add(r) {
 		p.runBackground(r, out)
 	}
 }

@@ -25,7 +25,7 @@ func (p *Proposer) PutFast(may func(*paxos.Request) bool) { p.mayPutFast = may }
 // tryFast starts the new round on the fast path, and reports whether that was allowed. An operation
 // sends at most one fast proposal.
 func (p *Proposer) tryFast(o *op, out *paxos.Output) bool {
-	if o.req.Kind == paxos.Settle {
+	if o.req.Kind == paxos.Settle || o.needsValue {
 		return false
 	}
 	if !o.req.ExpectsWrite() || o.req.IsRetry() || o.triedFast || p.localMember.IsZero() || !p.expectsFastQuorum() || p.mayPutFast == nil || !p.mayPutFast(&o.req) {
@@ -48,8 +48,8 @@ func (p *Proposer) tryFast(o *op, out *paxos.Output) bool {
 	p.cancelRequest(o)
 	o.phase, o.round = fastPreparing, o.ballot.Counter
 	p.round.Set(o.round, o)
-	// No timer is needed, because messages to the local acceptor are never lost.
-	p.send(paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out, p.localMember)
+	// No timer is needed, because the local acceptor loses no message that needs no value.
+	p.send(paxos.Prepare{Key: o.req.Key, Ballot: o.ballot, AllowsStub: true}, out, p.localMember)
 	return true
 }
 
@@ -67,7 +67,7 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	switch {
 	case e == nil || e.Rev != o.fastRev, // anything but a new entry needs the promises of a quorum
 		o.promises.Of(p.localMember).Vote.Provisional != nil, !v.cur.Ballot.Less(o.fastRev): // the local acceptor would not vote for it either
-		p.sendRequest(o, preparing, o.ballot.Counter, p.others, paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out)
+		p.sendRequest(o, preparing, o.ballot.Counter, p.others, o.plainPrepare(), out)
 		return
 	case !e.RaisesToken():
 		p.counter.Observe(e.After)
@@ -83,6 +83,7 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	o.noteSent(o.fastRev)
 	o.fastVotes.Start(p.members, 0)
 	m := paxos.Prepare{Key: o.req.Key, Ballot: o.ballot, Entry: e, Over: v.cur.Ballot, Provisional: o.fastRev != o.ballot, Suspects: suspects}
+	m.AllowsStub = v.cur.Entry.ValueBytes() > p.inlineBytes // a member that does not vote probably has the same entry
 	if m.Provisional {
 		o.provisional = paxos.ProvisionalVote{Entry: e, Need: p.cfg.Quorum() - 1}
 	} else {
@@ -115,6 +116,10 @@ func (p *Proposer) onFastNonVote(o *op, out *paxos.Output) {
 	v := p.view(o)
 	v.known = v.known && !p.roundRepairs(o, v.cur.Entry)
 	o.plan = decide(&o.req, o.ballot, v)
+	if o.lacksValue(v.cur.Entry, o.plan) {
+		p.retryWithValue(o, out)
+		return
+	}
 	if o.plan.propose == nil {
 		p.finish(o, o.plan.result, out)
 		return

@@ -59,6 +59,9 @@ type op struct {
 	ownsKey, permit bool
 	granted         bool
 
+	// needsValue is set once a decision has needed the value of a stub.
+	needsValue bool
+
 	// triedFast is set once the operation has used the fast path.
 	triedFast bool
 	// fastRev is the rev of the entry that the current round may propose on the fast path.
@@ -150,6 +153,9 @@ func (p *Proposer) view(o *op) view {
 	o.promises.Each(func(_ paxos.NodeID, p *paxos.Promise) {
 		if v.cur.Ballot.Less(p.Vote.Ballot) {
 			v.cur = p.Vote
+		}
+		if v.cur.Entry.IsStub() && v.cur.Ballot == p.Vote.Ballot { // this one may have the value
+			v.cur.Entry = p.Vote.Entry
 		}
 		v.collected = paxos.MaxBallot(v.collected, p.Collected)
 	})
@@ -390,7 +396,12 @@ func (p *Proposer) Missed(m paxos.Chosen, out *paxos.Output) {
 // that the quorum stores if the decision table allows it, and starts another round otherwise.
 func (p *Proposer) onRetryQuery(o *op, r reading, v paxos.Vote, out *paxos.Output) {
 	if r == readEntry {
-		if d := decide(&o.req, paxos.Ballot{}, view{cur: v, known: true}); d.propose == nil {
+		d := decide(&o.req, paxos.Ballot{}, view{cur: v, known: true})
+		if o.lacksValue(v.Entry, d) {
+			p.retryWithValue(o, out)
+			return
+		}
+		if d.propose == nil {
 			p.finish(o, d.result, out)
 			return
 		}

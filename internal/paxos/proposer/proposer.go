@@ -63,6 +63,9 @@ type Proposer struct {
 	hasLockTurn func(paxos.Key) bool
 	// servesSurveys is set by FollowSurveySupport.
 	servesSurveys func(member string) bool
+	// servesStubs is set by FollowStubSupport. inlineBytes is as in paxos.Timing.
+	servesStubs func(member string) bool
+	inlineBytes int
 	// allowsProvisional is set by AllowProvisional.
 	allowsProvisional bool
 	// local is nil until Join is called.
@@ -263,7 +266,7 @@ func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 func (p *Proposer) serve(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 	var rest []*op
 	for _, o := range p.queues.Items[key] {
-		if o.req.Kind != paxos.Put && o.req.Kind != paxos.Get || o.id >= backgroundOp {
+		if o.req.Kind != paxos.Put && o.req.Kind != paxos.Get || o.id >= backgroundOp || !o.mayReturn(e) {
 			rest = append(rest, o)
 			continue
 		}
@@ -312,7 +315,8 @@ func (p *Proposer) reuse() {
 // cheaper than a request and a reply. If the reply must wait for a disk write, or the two roles are
 // in different epochs, a method returns false and the proposer sends a message instead.
 type LocalAcceptor interface {
-	// Promise, Vote and Read are the equivalents of Prepare, Accept and Query.
+	// Promise, Vote and Read are the equivalents of Prepare, Accept and Query. A promise may have
+	// a stub.
 	Promise(key paxos.Key, b paxos.Ballot, out *paxos.Output) (paxos.Promise, bool)
 	Vote(m paxos.Accept, out *paxos.Output) bool
 	Read(q paxos.Query) (paxos.Answer, bool)
@@ -326,7 +330,7 @@ type LocalAcceptor interface {
 // Join connects the proposer to its node's acceptor and sets its timing.
 func (p *Proposer) Join(local LocalAcceptor, t paxos.Timing) {
 	p.local, p.delays, p.suspicion, p.rtt.minSlack = local, t.Delays, t.Suspicion, t.Delays.RelayAfter
-	p.rtt.minPatience = t.Delays.Rest
+	p.rtt.minPatience, p.inlineBytes = t.Delays.Rest, t.InlineBytes
 }
 
 // SetTime starts an input. now is in milliseconds since 1970 UTC, and monotonic in milliseconds on

@@ -6,7 +6,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // if it can: see firstTargets.
 func (p *Proposer) query(o *op, out *paxos.Output) {
 	o.answers.Start(p.members, p.cfg.Quorum())
-	q, to := paxos.Query{Key: o.req.Key, Round: p.counter.Draw(p.now)}, p.members
+	q, to := paxos.Query{Key: o.req.Key, Round: p.counter.Draw(p.now), AllowsStub: o.allowsStubs()}, p.members
 	few := p.local != nil && p.localMember.IsZero()
 	if p.local != nil {
 		if a, ok := p.local.Read(q); ok {

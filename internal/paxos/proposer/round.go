@@ -32,7 +32,7 @@ func (p *Proposer) cancelRequest(o *op) {
 // sendMessage sends the operation's pending request to the given members.
 func (p *Proposer) sendMessage(o *op, out *paxos.Output, to ...paxos.NodeID) {
 	for _, n := range to {
-		out.Messages = append(out.Messages, paxos.Envelope{From: p.id, To: n, Cluster: p.cfg.Cluster, Epoch: p.cfg.Epoch, Body: o.message, Direct: o.direct})
+		out.Messages = append(out.Messages, paxos.Envelope{From: p.id, To: n, Cluster: p.cfg.Cluster, Epoch: p.cfg.Epoch, Body: p.requestFor(n, o.message), Direct: o.direct})
 	}
 }
 
@@ -68,7 +68,7 @@ func (p *Proposer) prepare(o *op, out *paxos.Output) {
 	o.tie, o.provisional, o.needsOneVote = 0, paxos.ProvisionalVote{}, false
 	o.ballot, o.opened, o.openedAt = paxos.Ballot{Counter: p.counter.Draw(p.now), Proposer: p.id}, p.monotonic, p.now
 	if !p.tryFast(o, out) {
-		p.sendRequest(o, preparing, o.ballot.Counter, p.members, paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out)
+		p.sendRequest(o, preparing, o.ballot.Counter, p.members, o.plainPrepare(), out)
 	}
 }
 
@@ -161,6 +161,9 @@ func (p *Proposer) apply(o *op, v view, out *paxos.Output) {
 	v.known = v.known && !p.roundRepairs(o, v.cur.Entry)
 	o.plan = decide(&o.req, o.ballot, v)
 	switch e := o.plan.propose; {
+	case o.lacksValue(v.cur.Entry, o.plan):
+		p.retryWithValue(o, out)
+		return
 	case e == nil:
 		p.finish(o, o.plan.result, out)
 		return

@@ -51,6 +51,7 @@ func (p *Proposer) survey(o *op, out *paxos.Output) {
 	}
 	q := *o.req.Survey
 	q.Round, q.WithEntries = p.counter.Draw(p.now), true
+	q.AllowsStubs = o.req.WithoutValue
 	o.survey = &surveyState{unsettled: p.Unsettled(q.Range.Prefix)}
 	o.survey.replies.Start(members, p.cfg.Quorum())
 	o.choice = 0

@@ -7,8 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// requestEntries fetches the next entries from one source, and stores the proof of local ones. It
-// sends a request even without keys, because the exchange paces those writes.
+// requestEntries fetches the next entries from one source, and selects the local ones whose proof
+// is stored with the reply. It sends a request even without keys, which paces those writes.
 func (p *Pass) requestEntries(now int64, out *paxos.Output) {
 	q, source, bytes := paxos.Fetch{ID: p.nextID(), Room: 2 * p.pacing.room}, max(p.wanted[0].source, 0), 0
 	var requested, rest []wanted
@@ -20,9 +20,7 @@ func (p *Pass) requestEntries(now int64, out *paxos.Output) {
 		case w.source != local:
 			requested, q.Keys = append(requested, w), append(q.Keys, w.key)
 		default:
-			if held := p.keys.Stored(w.key); held.Ballot == w.ballot {
-				p.store(&w, held, out)
-			}
+			p.proofs = append(p.proofs, w)
 		}
 		bytes += w.weight
 	}
@@ -57,6 +55,30 @@ func (p *Pass) storeFetched(now int64, from paxos.NodeID, reply paxos.Fetched, o
 		}
 	}
 	p.wanted = p.wanted[len(reply.Held):]
+	p.storeProofs(out)
+}
+
+// requireProofValues reports whether the values that storeProofs rewrites are in memory. Otherwise
+// the node reads them, and repeats the reply.
+func (p *Pass) requireProofValues() bool {
+	hasAll := true
+	for _, w := range p.proofs {
+		if p.keys.Stored(w.key).Ballot == w.ballot && !p.keys.RequireValue(w.key) {
+			hasAll = false
+		}
+	}
+	return hasAll
+}
+
+// storeProofs stores the selected local entries as proven, unless they have changed.
+func (p *Pass) storeProofs(out *paxos.Output) {
+	for _, w := range p.proofs {
+		if held := p.keys.Stored(w.key); held.Ballot == w.ballot {
+			held.Entry = p.keys.WholeOrStub(w.key, held.Entry)
+			p.store(&w, held, out)
+		}
+	}
+	p.proofs = nil
 }
 
 // store stores an entry, as proven if it is the wanted one and the reports have proven that.

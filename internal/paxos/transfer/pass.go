@@ -49,6 +49,8 @@ type Pass struct {
 	// stored.
 	listed []int
 	wanted []wanted
+	// proofs has the local entries that the reply to the current Fetch marks as proven.
+	proofs []wanted
 	doubts doubts
 
 	// scanned counts the records in the listed slots. found is set once an entry was missing.
@@ -118,7 +120,7 @@ func (p *Pass) Remaining() int {
 	}
 	remaining := len(p.slots)
 	var counted [paxos.Slots]bool
-	for _, list := range [][]wanted{p.wanted, p.doubts.waiting} {
+	for _, list := range [][]wanted{p.wanted, p.proofs, p.doubts.waiting} {
 		for i := range list {
 			if slot := list[i].slot; !counted[slot] {
 				counted[slot] = true

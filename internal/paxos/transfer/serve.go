@@ -73,8 +73,8 @@ func serveFetch(keys *acceptor.Acceptor, q paxos.Fetch) paxos.Fetched {
 	reply, room := paxos.Fetched{ID: q.ID, Held: make([]paxos.Held, 0, len(q.Keys)), Served: keys.Served()}, q.Room
 	for _, key := range q.Keys {
 		held := keys.Stored(key)
-		reply.Held = append(reply.Held, paxos.Held{Ballot: held.Ballot, Entry: held.Entry})
-		room -= held.Entry.Weight()
+		reply.Held = append(reply.Held, paxos.Held{Ballot: held.Ballot, Entry: keys.Require(key, held.Entry)})
+		room -= held.Entry.WholeWeight()
 		if room <= 0 {
 			break
 		}

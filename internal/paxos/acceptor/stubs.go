@@ -1,0 +1,164 @@
+package acceptor
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// A persistent acceptor stores a long entry as a stub from the vote on, whether or not the value is
+// cached. So code that forgets the value fails without an eviction, too.
+//
+// Invariant: the value of a vote's stub is in the cache, or in the key's durable vote.
+
+// stubs has the values that the records lack.
+type stubs struct {
+	// inlineBytes is as in paxos.Timing. Only an acceptor with isOnDisk stores stubs.
+	inlineBytes int
+	isOnDisk    bool
+	cache       valueCache
+	loan        Loan
+	missing     []Missing
+	// discards counts the wipes and discards. Only those let a key return to an earlier ballot.
+	discards uint64
+}
+
+// Missing is a value that a step has needed, and that is only on the disk.
+type Missing struct {
+	Key  paxos.Key
+	Stub *paxos.Entry
+	// The disk has the value for as long as these two are unchanged.
+	ballot   paxos.Ballot
+	discards uint64
+}
+
+// Ref identifies the value.
+func (m *Missing) Ref() paxos.ValueRef { return paxos.ValueRef{Key: m.Key, Rev: m.Stub.Rev} }
+
+// Loan has the entries that were read for an input, so that it progresses even without a cache.
+type Loan map[paxos.ValueRef]*paxos.Entry
+
+// SetInlineBytes sets the length of the longest value that is never omitted.
+func (a *Acceptor) SetInlineBytes(n int) { a.stubs.inlineBytes = n }
+
+// KeepValuesOnDisk makes the acceptor store stubs, and cache up to cacheBytes of their entries.
+func (a *Acceptor) KeepValuesOnDisk(cacheBytes int) {
+	a.stubs.isOnDisk, a.stubs.cache.maxBytes = true, cacheBytes
+}
+
+// wiped returns the state after all records are deleted.
+func (s *stubs) wiped() stubs {
+	return stubs{inlineBytes: s.inlineBytes, isOnDisk: s.isOnDisk, cache: valueCache{maxBytes: s.cache.maxBytes}, discards: s.discards + 1}
+}
+
+// stubFor returns what the record of a key stores for e, which may be nil. If that is a stub, it
+// pins e until the current write is durable.
+func (a *Acceptor) stubFor(key paxos.Key, e *paxos.Entry) *paxos.Entry {
+	if !a.stubs.isOnDisk || !paxos.NeedsStub(key, e, a.stubs.inlineBytes) {
+		return e
+	}
+	a.stubs.cache.pin(key, e, a.applied)
+	return e.Stub()
+}
+
+// evictUnused removes the value of a former entry of r from the cache, unless r still refers to it.
+func (a *Acceptor) evictUnused(r *record, former *paxos.Entry) {
+	isSame := func(e *paxos.Entry) bool { return e != nil && e.Rev == former.Rev }
+	if former.IsStub() && !isSame(r.held.Entry) && !isSame(r.remembered) {
+		a.stubs.cache.remove(paxos.ValueRef{Key: r.key, Rev: former.Rev})
+	}
+}
+
+// SetDurable records that the writes up to a result of Applied are durable.
+func (a *Acceptor) SetDurable(applied uint64) { a.stubs.cache.unpin(applied) }
+
+// CachedBytes returns the size of the cached entries, including those that wait for the disk.
+func (a *Acceptor) CachedBytes() int {
+	return a.stubs.cache.pinned.bytes + a.stubs.cache.evictable.bytes
+}
+
+// Resident returns an entry of a key with its value, or nil if the value is not in memory.
+func (a *Acceptor) Resident(key paxos.Key, e *paxos.Entry) *paxos.Entry {
+	if e = a.WholeOrStub(key, e); e.IsStub() {
+		return nil
+	}
+	return e
+}
+
+// WholeOrStub is Resident, but returns the stub if the value is not in memory.
+func (a *Acceptor) WholeOrStub(key paxos.Key, e *paxos.Entry) *paxos.Entry {
+	if !e.IsStub() {
+		return e
+	}
+	ref := paxos.ValueRef{Key: key, Rev: e.Rev}
+	if whole := a.stubs.cache.get(ref); whole != nil {
+		return whole
+	}
+	if whole := a.stubs.loan[ref]; whole != nil {
+		return whole
+	}
+	return e
+}
+
+// Require is WholeOrStub for the entry of a key's vote, in a step that needs the value. If the
+// result is a stub, the step must change nothing: see TakeMissing.
+func (a *Acceptor) Require(key paxos.Key, e *paxos.Entry) *paxos.Entry {
+	if e = a.WholeOrStub(key, e); e.IsStub() {
+		_, held := a.ballots(key)
+		a.stubs.missing = append(a.stubs.missing, Missing{Key: key, Stub: e, ballot: held, discards: a.stubs.discards})
+	}
+	return e
+}
+
+// RequireValue calls Require for the vote of a key, and reports whether the step may continue.
+func (a *Acceptor) RequireValue(key paxos.Key) bool { return !a.Require(key, a.stubOf(key)).IsStub() }
+
+// IsEvicted reports whether the value of a key's vote is only on the disk.
+func (a *Acceptor) IsEvicted(key paxos.Key) bool { return a.WholeOrStub(key, a.stubOf(key)).IsStub() }
+
+// StubWeight returns the WholeWeight of a key's entry if it is stored as a stub, and otherwise 0.
+func (a *Acceptor) StubWeight(key paxos.Key) int { return a.stubOf(key).WholeWeight() }
+
+// stubOf returns the entry of a key's vote if that is a stub, and nil otherwise. It decodes no
+// other row.
+func (a *Acceptor) stubOf(key paxos.Key) *paxos.Entry {
+	if !a.stubs.isOnDisk {
+		return nil
+	}
+	if at := a.locate(key); at.isPacked() && *at.in.flags(at.at - 1)&rowStub == 0 {
+		return nil
+	}
+	if e := a.Entry(key); e.IsStub() {
+		return e
+	}
+	return nil
+}
+
+// TakeMissing returns the values that the last step has lacked. If there are any, the caller must
+// discard the step's output, and may repeat the step with their Loan.
+func (a *Acceptor) TakeMissing() []Missing {
+	missing := a.stubs.missing
+	a.stubs.missing = nil
+	return missing
+}
+
+// Complete combines missing values with what the disk has returned for them. A value may be absent
+// only if its vote has changed meanwhile. caches adds the entries to the cache.
+func (a *Acceptor) Complete(missing []Missing, values []paxos.Value, caches bool) Loan {
+	loan := make(Loan, len(missing))
+	for i, m := range missing {
+		_, held := a.ballots(m.Key)
+		isCurrent := held == m.ballot && a.stubs.discards == m.discards
+		if len(values[i]) != m.Stub.ValueBytes() {
+			if isCurrent {
+				paxos.Violated(paxos.DiskHasEvictedValue, "key %.80q, entry %s", m.Key, m.Stub)
+			}
+			continue
+		}
+		whole := m.Stub.WithValue(values[i])
+		loan[m.Ref()] = whole
+		if caches && isCurrent {
+			a.stubs.cache.add(a.read(m.Key).key, whole) // the key of a message shares its memory with others
+		}
+	}
+	return loan
+}
+
+// Lend makes the entries of a loan resident until the next call.
+func (a *Acceptor) Lend(l Loan) { a.stubs.loan = l }

@@ -1,0 +1,126 @@
+package acceptor
+
+import (
+	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// valueCache has the whole entries of some stubs. An entry is pinned until its write is durable,
+// and is then evicted in LRU order.
+type valueCache struct {
+	items containers.Map[paxos.ValueRef, *cachedEntry]
+	// pinned is in the order of the writes, and evictable in that of the last use.
+	pinned, evictable cachedList
+	// maxBytes limits evictable. The backlog of the disk limits pinned.
+	maxBytes int
+}
+
+type cachedEntry struct {
+	key   paxos.Key
+	entry *paxos.Entry
+	// pinnedFor is the number of the write that is not durable yet, or 0.
+	pinnedFor    uint64
+	older, newer *cachedEntry
+}
+
+// cachedOverhead approximates the memory of a cachedEntry, its entry and its map item, in bytes.
+const cachedOverhead = 320
+
+func (x *cachedEntry) bytes() int { return cachedOverhead + len(x.key) + x.entry.Weight() }
+
+func (x *cachedEntry) ref() paxos.ValueRef { return paxos.ValueRef{Key: x.key, Rev: x.entry.Rev} }
+
+// get returns an entry and marks it as used, or returns nil.
+func (c *valueCache) get(ref paxos.ValueRef) *paxos.Entry {
+	x := c.items.Items[ref]
+	if x == nil {
+		return nil
+	}
+	if x.pinnedFor == 0 && x.newer != nil {
+		c.evictable.remove(x)
+		c.evictable.push(x)
+	}
+	return x.entry
+}
+
+// pin stores the entry of the write with the given number.
+func (c *valueCache) pin(key paxos.Key, e *paxos.Entry, write uint64) {
+	x := &cachedEntry{key: key, entry: e, pinnedFor: write}
+	c.remove(x.ref())
+	c.items.Set(x.ref(), x)
+	c.pinned.push(x)
+}
+
+// unpin makes the entries of the writes up to the given number evictable.
+func (c *valueCache) unpin(durable uint64) {
+	for x := c.pinned.oldest; x != nil && x.pinnedFor <= durable; x = c.pinned.oldest {
+		c.pinned.remove(x)
+		x.pinnedFor = 0
+		c.admit(x)
+	}
+}
+
+// add stores an entry that was read from the disk.
+func (c *valueCache) add(key paxos.Key, e *paxos.Entry) {
+	if x := (&cachedEntry{key: key, entry: e}); c.items.Items[x.ref()] == nil {
+		c.items.Set(x.ref(), x)
+		c.admit(x)
+	}
+}
+
+// admit makes room for an item, and makes it evictable. One that exceeds the whole cache evicts
+// only itself.
+func (c *valueCache) admit(x *cachedEntry) {
+	if x.bytes() > c.maxBytes {
+		c.items.Delete(x.ref())
+		return
+	}
+	c.evictable.push(x)
+	for c.evictable.bytes > c.maxBytes {
+		c.remove(c.evictable.oldest.ref())
+	}
+}
+
+func (c *valueCache) remove(ref paxos.ValueRef) {
+	x := c.items.Items[ref]
+	if x == nil {
+		return
+	}
+	c.items.Delete(ref)
+	if x.pinnedFor != 0 {
+		c.pinned.remove(x)
+	} else {
+		c.evictable.remove(x)
+	}
+}
+
+// cachedList is an intrusive doubly linked list, with the total size of its items.
+type cachedList struct {
+	oldest, newest *cachedEntry
+	bytes          int
+}
+
+func (l *cachedList) push(x *cachedEntry) {
+	x.older, x.newer = l.newest, nil
+	if l.newest == nil {
+		l.oldest = x
+	} else {
+		l.newest.newer = x
+	}
+	l.newest = x
+	l.bytes += x.bytes()
+}
+
+func (l *cachedList) remove(x *cachedEntry) {
+	if x.older == nil {
+		l.oldest = x.newer
+	} else {
+		x.older.newer = x.newer
+	}
+	if x.newer == nil {
+		l.newest = x.older
+	} else {
+		x.newer.older = x.older
+	}
+	l.bytes -= x.bytes()
+}

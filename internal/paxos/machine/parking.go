@@ -1,0 +1,212 @@
+package machine
+
+import (
+	"maps"
+	"math"
+
+	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
+)
+
+// An input that needs a value from the disk changes nothing. It is parked, and runs again from its
+// beginning once the value is read. To the protocol it is a message or a request that arrives
+// later, or is lost.
+
+const (
+	// maxParkedBytes bounds the parked inputs. Further messages are dropped, and their senders
+	// resend them.
+	maxParkedBytes = 16 << 20
+	// parkedOverhead approximates the memory of a parked input per missing value, in bytes.
+	parkedOverhead = 384
+	// maxHungInputs is the number of inputs from which a hung read takes no further message, so
+	// that their resends leave room for other keys.
+	maxHungInputs = 16
+	// maxParkings is how often one input is parked. Its values may change during each read.
+	maxParkings = 4
+)
+
+// parked is an input that waits for a read.
+type parked struct {
+	// run repeats the input. It is nil once the input has run or is abandoned.
+	run func(*paxos.Output)
+	// from is the node that has sent the message, if it is one.
+	from string
+	// caches is set for an input about one key. Scans do not displace the values in use.
+	caches bool
+	bytes  int
+	// loan has the results of the input's reads, and parkings counts them.
+	loan     acceptor.Loan
+	parkings int
+}
+
+// parkedStart is an operation that waits for a value before it starts.
+type parkedStart struct {
+	parked
+	id      paxos.OpID
+	request paxos.Request
+	// bypassAt is the monotonic time at which it starts without the value.
+	bypassAt int64
+}
+
+type parking struct {
+	reads valueReads
+	bytes int
+	// starts has the parked operations. bypasses has them, and those that have started since, in
+	// the order of bypassAt.
+	starts   containers.Map[paxos.OpID, *parkedStart]
+	bypasses containers.Queue[*parkedStart]
+	// resumed is the input that runs again, or zero.
+	resumed parked
+}
+
+// park makes an input wait for a read.
+func (k *parking) park(p *parked, r *valueRead) {
+	p.loan, p.parkings = k.resumed.loan, k.resumed.parkings+1
+	p.bytes += parkedOverhead * len(r.missing)
+	k.bytes += p.bytes
+	k.reads.join(r, p)
+}
+
+// isOverloaded reports whether an input should do without r.
+func (k *parking) isOverloaded(r *valueRead) bool {
+	return k.bytes >= maxParkedBytes || k.resumed.parkings >= maxParkings || k.reads.isHung(r) && len(r.inputs) >= maxHungInputs
+}
+
+// stepReplica passes a message to the replica, and parks it if the acceptor lacks values for it. On
+// a persistent node, w has only the output of this step.
+func (n *Node) stepReplica(env *paxos.Envelope, w *paxos.Output) {
+	if paxos.AllowsStubs(env.Body) && !n.servesStubs(env.From.Name) { // the reply would be dropped
+		env.Body = paxos.WithoutStubs(env.Body)
+	}
+	applied := n.Acceptor.Applied()
+	n.Replica.Step(n.clock.now, *env, w)
+	missing := n.Acceptor.TakeMissing()
+	if missing == nil {
+		return
+	}
+	if n.Acceptor.Applied() != applied || len(w.Writes) > 0 {
+		paxos.Violated(paxos.ParkedInputChangesNothing, "key %.80q", missing[0].Key)
+	}
+	w.Reset()
+	again := *env
+	n.parkMessage(env.From.Name, env.Body, missing, func(out *paxos.Output) { n.handle(&again, out) })
+}
+
+// parkMessage parks or drops a message. run handles it.
+func (n *Node) parkMessage(from string, m paxos.Body, missing []acceptor.Missing, run func(*paxos.Output)) {
+	if r := n.parking.reads.readOf(missing); !n.parking.isOverloaded(r) {
+		key, _ := paxos.KeyOf(m)
+		n.parking.park(&parked{run: run, from: from, caches: key != "", bytes: paxos.Weight(m)}, r)
+	}
+}
+
+// dropParked abandons the messages of a node that has disconnected. The acceptor now suspects that
+// node, and a vote would make it assume otherwise.
+func (n *Node) dropParked(from string) {
+	for _, r := range n.parking.reads.byKey.Items {
+		for _, p := range r.inputs {
+			if p.from == from {
+				p.run = nil
+			}
+		}
+	}
+}
+
+// parkStart parks an operation if the local value of its key is evicted, and reports whether it
+// has. An operation does not wait for a hung read if the other members can serve it.
+func (n *Node) parkStart(id paxos.OpID, request *paxos.Request) bool {
+	if n.Acceptor.RequireValue(request.Key) {
+		return false
+	}
+	k := &n.parking
+	r := k.reads.readOf(n.Acceptor.TakeMissing())
+	if k.isOverloaded(r) || k.reads.isHung(r) && n.Member.Serves() {
+		return false
+	}
+	s := &parkedStart{id: id, request: *request, bypassAt: n.clock.monotonic + n.timing.Stall}
+	s.caches = true
+	s.run = func(out *paxos.Output) { n.start(id, k.takeStart(id), out) }
+	k.starts.Set(id, s)
+	k.bypasses.Push(s)
+	k.park(&s.parked, r)
+	return true
+}
+
+// takeStart removes a parked operation and returns its request, or returns nil.
+func (k *parking) takeStart(id paxos.OpID) *paxos.Request {
+	s := k.starts.Items[id]
+	if s == nil {
+		return nil
+	}
+	request := s.request
+	s.run, s.loan, s.request = nil, nil, paxos.Request{}
+	k.starts.Delete(id)
+	for !k.bypasses.Empty() && (*k.bypasses.First()).run == nil {
+		k.bypasses.Pop()
+	}
+	return &request
+}
+
+// ValuesRead passes in the result of a paxos.ValueRead, and runs the inputs that waited for it.
+func (n *Node) ValuesRead(now int64, id uint64, values []paxos.Value, out *paxos.Output) {
+	n.begin(now, out)
+	r := n.parking.reads.finish(id)
+	loan := n.Acceptor.Complete(r.missing, values, r.inputs[0].caches)
+	backlog := n.Backlog()
+	for _, p := range r.inputs {
+		n.parking.bytes -= p.bytes
+		if p.run != nil {
+			n.resume(p, loan, out)
+		}
+	}
+	if n.Backlog() > backlog {
+		n.stall.heldValueBytes += r.bytes
+	}
+	n.drain(out)
+}
+
+// resume runs a parked input. Its loan also serves the messages that it sends to this node.
+func (n *Node) resume(p *parked, loan acceptor.Loan, out *paxos.Output) {
+	if p.loan != nil {
+		loan = maps.Clone(loan)
+		maps.Copy(loan, p.loan)
+	}
+	n.Acceptor.Lend(loan)
+	n.parking.resumed = parked{loan: loan, parkings: p.parkings}
+	p.run(out)
+	n.parking.resumed = parked{}
+	n.drain(out)
+	n.Acceptor.Lend(nil)
+}
+
+// due returns the monotonic time at which checkParked has work.
+func (k *parking) due() int64 { return min(k.reads.due(), k.nextBypass()) }
+
+func (k *parking) nextBypass() int64 {
+	if k.bypasses.Empty() {
+		return math.MaxInt64
+	}
+	return (*k.bypasses.First()).bypassAt
+}
+
+// checkParked starts the operations that have waited for Timing.Stall, so that the other members
+// serve them. Without a quorum they continue to wait.
+func (n *Node) checkParked(out *paxos.Output) {
+	k, now := &n.parking, n.clock.monotonic
+	k.reads.markLate(now)
+	for k.nextBypass() <= now {
+		switch s := k.bypasses.Pop(); {
+		case s.run == nil:
+		case n.Member.Serves():
+			n.startNow(s.id, k.takeStart(s.id), out)
+			n.drain(out)
+		default:
+			s.bypassAt = now + n.timing.Stall
+			k.bypasses.Push(s)
+		}
+	}
+}
+
+// servesStubs reports whether the messages of paxos.CapStubs can be sent to a node.
+func (n *Node) servesStubs(node string) bool { return n.servesDirectly(node, paxos.CapStubs) }
