@@ -15,3 +15,45 @@ func StoredBytes(key Key, e *Entry) int64 {
 	}
 	return int64(size)
 }
+
+// Resource is something that limits the data of a node.
+type Resource uint8
+
+// The resources.
+const (
+	Quota Resource = iota
+	Disk
+	Memory
+	// Resources is their number.
+	Resources
+)
+
+// String returns the name of the resource in reports.
+func (r Resource) String() string { return [...]string{"stored", "disk", "memory"}[r] }
+
+// Gauge is the use of a resource by the data, in bytes of that resource.
+type Gauge struct {
+	// Limit is where the node is full, or 0 if the resource has no limit.
+	Used, Limit int64
+	// Margin is how far Used can exceed Limit without harm.
+	Margin int64
+}
+
+// Space announces how much data a node has, and how much it can store. It belongs to no epoch, and
+// requires CapSpace.
+type Space struct {
+	// Incarnation is the sender's current incarnation, and Serial orders its announcements.
+	Incarnation, Serial uint64
+	Gauges              [Resources]Gauge
+	// Keys is the number of live entries.
+	Keys       int64
+	Persistent bool
+	// Full reports that the sender has no room for more data, and AllowanceSpent that it has none
+	// for more locks and sessions either.
+	Full, AllowanceSpent bool
+}
+
+func (Space) body() {}
+
+// CapSpace is the message Space, and the error full.
+const CapSpace Capability = "space"

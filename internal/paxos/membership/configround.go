@@ -29,6 +29,7 @@ func (m *Member) Tick(now int64, out *paxos.Output) {
 	if now-m.lastHelloResend >= m.timing.HelloInterval {
 		m.lastHelloResend = now
 		m.resendHellos(out)
+		m.repeatSpace(out)
 	}
 	m.tickCheck(now, out)
 	m.broadcastLinks(out)

@@ -44,8 +44,12 @@ func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	case paxos.SummaryRequest, paxos.DifferenceRequest, paxos.Fetch:
 		m.onPassRequest(env.From, b, out)
 	case paxos.Summary, paxos.Difference, paxos.Fetched:
-		if pass := m.replication.pass; pass != nil {
+		switch pass := m.replication.pass; {
+		case pass == nil:
+		case m.hasRoomForReply(b):
 			pass.OnReply(env.From, b)
+		default:
+			m.postponePass()
 		}
 	}
 }

@@ -59,8 +59,11 @@ func (m *Member) roleOf(n paxos.NodeID) paxos.Role {
 	return h.Role
 }
 
-// awaitsRole reports whether a connected node may still turn out to be seatless.
+// awaitsRole reports whether a connected node may still turn out to be seatless, or too small.
 func (m *Member) awaitsRole(n paxos.NodeID) bool {
+	if m.awaitsSpace(n) {
+		return true
+	}
 	_, known := m.holdingsOf(n)
 	return !known && (m.canRepair(n) || m.Supports(n.Name, paxos.CapRepair) == paxos.SupportUnknown && m.repairs())
 }

@@ -74,7 +74,7 @@ func (m *Member) onLeave(from paxos.NodeID, q paxos.Leave, out *paxos.Output) {
 		return
 	}
 	suitable := m.cfg.Has(m.self) || m.role != paxos.Seatless && (m.persistent || !q.Persistent)
-	stays := m.departure == paxos.Staying && suitable
+	stays := m.departure == paxos.Staying && suitable && (m.cfg.Has(m.self) || !m.lacksRoom(m.self))
 	p.leave.leaving, p.leave.promised = true, p.leave.promised || stays
 	m.send(from, paxos.LeaveReply{Leaver: q.Incarnation, Incarnation: m.incarnation.Incarnation, Stays: stays}, out)
 	m.checkDeparture()

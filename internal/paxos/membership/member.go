@@ -6,6 +6,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
 // Member is the membership state of one node, whether it is a voting member or a spare: the adopted
@@ -52,6 +53,7 @@ type Member struct {
 	saved       savedCapabilities
 	role        paxos.Role
 	replication replication
+	space       space
 
 	peers map[string]*peer
 	// names are the keys of peers, sorted.
@@ -117,6 +119,8 @@ type peer struct {
 	// holdings are those that it announced last, as a node of holdingsCluster.
 	holdings        paxos.Holdings
 	holdingsCluster paxos.ClusterID
+	// space is its last announcement on this connection, or nil.
+	space *paxos.Space
 }
 
 // NewMember returns an uninitialized member. seed must be random, because it determines the IDs of
@@ -126,7 +130,7 @@ func NewMember(self paxos.NodeID, creation uint32, size int, seed uint64, t paxo
 	t.StartupGrace, t.Reserve = cmp.Or(t.StartupGrace, paxos.DefaultTiming.StartupGrace), cmp.Or(t.Reserve, paxos.DefaultTiming.Reserve)
 	return &Member{self: self, incarnation: self, creation: creation, size: size, seed: seed, timing: t, acceptor: keys,
 		cfg: &paxos.Config{}, peers: make(map[string]*peer), foreign: make(map[paxos.ClusterID]struct{}),
-		wantedSince: make(map[string]int64)}
+		wantedSince: make(map[string]int64), space: space{announced: capacity.Ample, quorum: capacity.Ample}}
 }
 
 // Config returns the adopted configuration. Its Epoch is 0 on an uninitialized node.
@@ -273,6 +277,7 @@ func (m *Member) PeerUp(name string, out *paxos.Output) {
 func (m *Member) PeerDown(name string, out *paxos.Output) {
 	if p := m.peers[name]; p != nil {
 		p.connected, p.links = false, nil
+		p.space = nil
 		p.capabilities, p.exchange = capabilities{}, exchange{}
 		m.onPeerChanged(p)
 		m.prunePeers(name)
@@ -329,6 +334,7 @@ func (m *Member) OnHello(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bo
 	if h.Reply || newIncarnation || older {
 		m.send(from, m.greeting(false), out)
 		m.sendHoldings([]string{from.Name}, out)
+		m.sendSpace(from.Name, out)
 		if m.sentLinks != nil {
 			m.SendLinks(from, out)
 		}

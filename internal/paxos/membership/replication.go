@@ -108,7 +108,7 @@ func (m *Member) needsPass() bool {
 	case m.cfg.Has(m.self):
 		return m.repairs() && m.Voting() && m.Quorum()
 	}
-	return m.role == paxos.Standby && m.repairs() && !m.Retains()
+	return m.role == paxos.Standby && m.repairs() && !m.Retains() && m.mayCopy()
 }
 
 // plan returns the plan of this node's next pass.

@@ -152,6 +152,8 @@ func (m *Member) refuseResize() string {
 		return invalidSize
 	case m.cfg.Epoch == 0:
 		return "this node is uninitialized: retry once it has joined a cluster"
+	case !r.begun && m.refuseForRoom() != "":
+		return m.refuseForRoom()
 	case size == 1:
 		return m.refuseGrowFromOne()
 	case r.target == 1:

@@ -65,7 +65,7 @@ func (m *Member) want() (step, bool) {
 func (m *Member) seatCandidates() []paxos.NodeID {
 	var w []paxos.NodeID
 	for _, n := range m.Nodes() {
-		if m.cfg.Has(n) || m.isLeaving(n) || m.roleOf(n) == paxos.Seatless {
+		if m.cfg.Has(n) || m.isLeaving(n) || m.roleOf(n) == paxos.Seatless || m.lacksRoom(n) {
 			continue
 		}
 		if n == m.self || m.compatibleCluster(m.peers[n.Name].hello.Config.Cluster) {

@@ -90,7 +90,7 @@ func (m *Member) noteNewName() {
 func (m *Member) wantSuccession() (step, bool) {
 	for _, s := range m.cfg.Seats {
 		old := s.Node
-		if !m.hasPromised(old) || !m.peers[old.Name].leave.succeeded || m.present(old) || !m.mayRemove(old) {
+		if !m.hasPromised(old) || !m.peers[old.Name].leave.succeeded || m.present(old) || !m.mayRemove(old) || m.lacksRoom(m.self) {
 			continue
 		}
 		if m.departure == paxos.Staying && m.role != paxos.Seatless && !containsName(m.cfg.Members(), m.self.Name) {

@@ -1,0 +1,120 @@
+package capacity
+
+import (
+	"math"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// Unlimited is the room of a node without limits. Sums of a few such sizes do not overflow.
+const Unlimited = math.MaxInt64 / 16
+
+// diskFactor is the most bytes that a stored byte takes on the disk, in the journal and the tree.
+const diskFactor = 3
+
+// warningPercent is the part of a limit from which a node is nearly full.
+const warningPercent = 80
+
+// A threshold is a point in the margin of a resource, in quarters of the margin.
+type threshold int64
+
+const (
+	fullAt      threshold = 0
+	lastWriteAt threshold = 1 // the write that makes a node full may end here
+	overfullAt  threshold = 2
+	exhaustedAt threshold = 4
+)
+
+// inStoredBytes converts bytes of a resource to the stored bytes that may take them.
+func inStoredBytes(r paxos.Resource, bytes int64) int64 {
+	if r == paxos.Disk {
+		return bytes / diskFactor
+	}
+	return bytes
+}
+
+// roomIn returns how many more bytes a node can store until one resource reaches a threshold. It is
+// negative beyond that.
+func roomIn(s *paxos.Space, r paxos.Resource, at threshold) int64 {
+	g := &s.Gauges[r]
+	if g.Limit == 0 {
+		return Unlimited
+	}
+	return inStoredBytes(r, g.Limit+g.Margin*int64(at)/4-g.Used)
+}
+
+// physicalRoom is roomIn for the disk and the memory.
+func physicalRoom(s *paxos.Space, at threshold) int64 {
+	return min(roomIn(s, paxos.Disk, at), roomIn(s, paxos.Memory, at))
+}
+
+// room is roomIn for all resources.
+func room(s *paxos.Space, at threshold) int64 {
+	return min(roomIn(s, paxos.Quota, at), physicalRoom(s, at))
+}
+
+// Scarcest returns the resource that leaves a node the least room.
+func Scarcest(s *paxos.Space) (scarcest paxos.Resource) {
+	for r := range paxos.Resources {
+		if roomIn(s, r, fullAt) < roomIn(s, scarcest, fullAt) {
+			scarcest = r
+		}
+	}
+	return scarcest
+}
+
+// Fullest returns the resource of whose limit a node uses the largest part, and that part.
+func Fullest(s *paxos.Space) (fullest paxos.Resource, percent float64) {
+	if s.Full {
+		return Scarcest(s), 100
+	}
+	for r, g := range s.Gauges {
+		if used := 100 * float64(g.Used); g.Limit > 0 && used > percent*float64(g.Limit) {
+			fullest, percent = paxos.Resource(r), used/float64(g.Limit)
+		}
+	}
+	return fullest, percent
+}
+
+// IsNearlyFull reports whether a node uses warningPercent of a limit.
+func IsNearlyFull(s *paxos.Space) bool {
+	_, percent := Fullest(s)
+	return percent >= warningPercent
+}
+
+// Stored returns the stored bytes of a node.
+func Stored(s *paxos.Space) int64 { return s.Gauges[paxos.Quota].Used }
+
+// stubRecordBytes approximates the memory of a key whose value is on the disk, with its index item.
+const stubRecordBytes = 160
+
+// Lacks returns a resource of which a node has too little for the data of a member, if there is
+// one. A node with the member's own limits has enough, so a full member can be replaced.
+func Lacks(node, member *paxos.Space) (_ paxos.Resource, lacks bool) {
+	for r := range paxos.Resources {
+		has, other := node.Gauges[r], member.Gauges[r]
+		if has.Limit == 0 || r == paxos.Quota && other.Limit != 0 && other.Limit <= has.Limit {
+			continue
+		}
+		if needed(node, member, r) > has.Limit+has.Margin {
+			return r, true
+		}
+	}
+	return 0, false
+}
+
+// needed estimates how much of a resource the data of a member would use on a node.
+func needed(node, member *paxos.Space, r paxos.Resource) int64 {
+	used, stored := member.Gauges[r].Used, Stored(member)
+	switch {
+	case r == paxos.Disk && member.Gauges[r].Limit == 0:
+		return stored * diskFactor / 2
+	case r == paxos.Disk:
+		return min(used, stored*diskFactor) // deletions leave sparse pages, which are not copied
+	case r == paxos.Memory && member.Persistent && !node.Persistent:
+		return max(used, stored)
+	case r == paxos.Memory && node.Persistent && !member.Persistent:
+		return min(used, member.Keys*stubRecordBytes)
+	}
+	return used
+}

@@ -1,0 +1,143 @@
+package membership
+
+import (
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
+)
+
+// Nodes with paxos.CapSpace announce their paxos.Space on connecting, after each large change, and
+// with each Hello that was requested. While a member is nearly full, a lost announcement matters.
+// So the member repeats it, and the nodes that know it as nearly full request it.
+
+// minAnnouncedBytes is the smallest change of the stored bytes that is announced for its own sake.
+const minAnnouncedBytes = 16 << 10
+
+// space is the state of this node's capacity.
+type space struct {
+	meter capacity.Meter
+	// serial is that of the last announcement.
+	serial uint64
+	// announced and stored are the headroom and the stored bytes that all peers were last sent.
+	announced capacity.Headroom
+	stored    int64
+	// quorum is the result of Headroom.
+	quorum capacity.Headroom
+}
+
+// Meter returns the meter of this node. The caller must not change it.
+func (m *Member) Meter() *capacity.Meter { return &m.space.meter }
+
+// SetLimits records a measurement of this node's disk and memory.
+func (m *Member) SetLimits(l capacity.Limits, out *paxos.Output) {
+	m.space.meter.SetLimits(l)
+	if m.isSpaceOutdated() {
+		m.AnnounceSpace(out)
+	}
+}
+
+// SetUsage records the usage of the acceptor, and reports whether AnnounceSpace must be called.
+func (m *Member) SetUsage(u *capacity.Usage) (isOutdated bool) {
+	return m.space.meter.SetUsage(u) && m.isSpaceOutdated()
+}
+
+func (m *Member) isSpaceOutdated() bool {
+	return capacity.HeadroomOf(m.space.meter.Space()).Differs(m.space.announced)
+}
+
+// AnnounceSpace sends this node's space to all peers.
+func (m *Member) AnnounceSpace(out *paxos.Output) {
+	own := m.space.meter.Space()
+	m.space.announced, m.space.stored = capacity.HeadroomOf(own), capacity.Stored(own)
+	for _, name := range m.names {
+		m.sendSpace(name, out)
+	}
+	m.RefreshHeadroom()
+}
+
+// repeatSpace announces the space of a member that is nearly full, or whose data has changed by a
+// sixteenth. Spares compare that size with their limits.
+func (m *Member) repeatSpace(out *paxos.Output) {
+	own := m.space.meter.Space()
+	change := capacity.Stored(own) - m.space.stored
+	if m.cfg.Has(m.self) && (capacity.IsNearlyFull(own) || max(change, -change) > max(m.space.stored/16, minAnnouncedBytes)) {
+		m.AnnounceSpace(out)
+	}
+}
+
+// sendSpace sends this node's space to a peer that can decode it.
+func (m *Member) sendSpace(name string, out *paxos.Output) {
+	if m.Supports(name, paxos.CapSpace) != paxos.IsSupported {
+		return
+	}
+	m.space.serial++
+	s := *m.space.meter.Space()
+	s.Incarnation, s.Serial = m.incarnation.Incarnation, m.space.serial
+	m.send(paxos.NodeID{Name: name}, s, out)
+}
+
+// OnSpace records the space of a peer's current incarnation, unless a later one is known.
+func (m *Member) OnSpace(from paxos.NodeID, s paxos.Space) {
+	p := m.peers[from.Name]
+	if p == nil || p.hello.Incarnation != s.Incarnation {
+		return
+	}
+	if known := m.SpaceOf(from.Name); known == nil || known.Serial < s.Serial {
+		p.space = &s
+		m.RefreshHeadroom()
+	}
+}
+
+// SpaceOf returns the space of this node or of a directly connected one, or nil if it is unknown.
+// The caller must not modify it.
+func (m *Member) SpaceOf(name string) *paxos.Space {
+	if name == m.self.Name {
+		return m.space.meter.Space()
+	}
+	if p := m.peers[name]; p != nil && p.connected && p.space != nil && p.space.Incarnation == p.hello.Incarnation {
+		return p.space
+	}
+	return nil
+}
+
+// awaitsSpace reports whether a connected node has yet to announce its space.
+func (m *Member) awaitsSpace(n paxos.NodeID) bool {
+	return m.SpaceOf(n.Name) == nil && m.Supports(n.Name, paxos.CapSpace) == paxos.IsSupported
+}
+
+// pollsSpace reports whether a lost announcement of a peer could block writes, or its seat.
+func (m *Member) pollsSpace(n paxos.NodeID) bool {
+	switch s := m.SpaceOf(n.Name); {
+	case s == nil:
+		return m.awaitsSpace(n)
+	case m.cfg.Has(n):
+		return capacity.IsNearlyFull(s)
+	}
+	return m.cfg.Has(m.self) && len(m.Up()) < m.cfg.Size && m.lacksRoom(n)
+}
+
+// Headroom returns what a quorum of the reachable members can still store.
+func (m *Member) Headroom() capacity.Headroom { return m.space.quorum }
+
+// RefreshHeadroom updates the result of Headroom. Call it whenever the voters may have changed.
+func (m *Member) RefreshHeadroom() {
+	members := make([]capacity.Headroom, 0, 8)
+	for _, seat := range m.cfg.Seats {
+		switch n, s := seat.Node, m.SpaceOf(seat.Node.Name); {
+		case !m.votes(n) && m.findRelay(n, "", nil) == "":
+		case s == nil:
+			members = append(members, capacity.Ample)
+		default:
+			members = append(members, capacity.HeadroomOf(s))
+		}
+	}
+	m.space.quorum = capacity.OfQuorum(members, m.cfg.Quorum())
+}
+
+// Stores reports whether this member has room for a change, or has to vote for it regardless.
+func (m *Member) Stores(c capacity.Change) bool {
+	othersSuffice := m.isQuorum(func(n paxos.NodeID) bool {
+		s := m.SpaceOf(n.Name)
+		return n != m.self && m.votes(n) && (s == nil || capacity.HeadroomOf(s).Bytes >= c.Growth())
+	})
+	return m.space.meter.Stores(c, !othersSuffice)
+}
