@@ -251,6 +251,7 @@ func (d *Driver) Attach(p gen.Process, o Options, onChange func()) error {
 		o.Timing = paxos.DefaultTiming
 	}
 	o.Timing.Suspicion = paxos.SuspicionFor(d.Silence().Milliseconds())
+	o.Timing.CacheBytes = limits.Cache - limits.ReadCacheBytes()
 	if o.Logger != nil {
 		d.log.Store(logqueue.Wrap(o.Logger))
 	}
