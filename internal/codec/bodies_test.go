@@ -32,6 +32,7 @@ var bodies = []paxos.Body{
 	paxos.Leave{}, paxos.LeaveReply{},
 	paxos.PrefixRequest{}, paxos.RangeRequest{}, paxos.Range{},
 	paxos.Survey{}, paxos.Surveyed{},
+	paxos.Space{},
 	paxos.Holdings{}, paxos.SummaryRequest{}, paxos.Summary{}, paxos.DifferenceRequest{}, paxos.Difference{}, paxos.Fetch{}, paxos.Fetched{},
 }
 

@@ -61,6 +61,10 @@ func fill(t testing.TB, s source, v reflect.Value, field string) {
 				fill(t, s, v.Index(i), field)
 			}
 		}
+	case reflect.Array:
+		for i := range v.Len() {
+			fill(t, s, v.Index(i), field)
+		}
 	case reflect.String:
 		top := 100_000
 		if nameFields[field] {

@@ -26,7 +26,7 @@ var types = [withContext]paxos.Body{
 	72: paxos.InventoryRequest{}, paxos.Inventory{},
 
 	// Extensions: see paxos.Requires.
-	56: paxos.Holdings{},
+	56: paxos.Holdings{}, paxos.Space{},
 	66: paxos.SummaryRequest{}, paxos.Summary{}, paxos.DifferenceRequest{}, paxos.Difference{}, paxos.Fetch{}, paxos.Fetched{},
 	80: paxos.Progress{}, paxos.Marks{},
 	88: paxos.Confirm{}, paxos.Confirmed{},

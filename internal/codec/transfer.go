@@ -73,8 +73,7 @@ func (c *coder) transferMessage(b paxos.Body) paxos.Body {
 		c.uvarint(&m.Served)
 		return result(c, &m)
 	}
-	c.untagged(b)
-	return nil
+	return c.spaceMessage(b)
 }
 
 func (c *coder) exchangeID(id *paxos.ExchangeID) {

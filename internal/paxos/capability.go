@@ -71,6 +71,8 @@ const (
 	// CapStubs is the requests that allow stubs, and the replies that have them. It implies
 	// CapSurvey.
 	CapStubs Capability = "stubs"
+	// CapSpace is the message Space, and the error full.
+	CapSpace Capability = "space"
 )
 
 // supported lists the capabilities of this version.
@@ -95,6 +97,7 @@ var supported = []Capability{
 	CapDeleteKey,
 	CapRepair,
 	CapStubs,
+	CapSpace,
 }
 
 // Supported returns the capabilities of this version.
@@ -130,6 +133,8 @@ func Requires(b Body) Capability {
 		return CapSurvey
 	case Holdings, SummaryRequest, Summary, DifferenceRequest, Difference, Fetch, Fetched:
 		return CapRepair
+	case Space:
+		return CapSpace
 	}
 	if hasIntent(b) {
 		return CapTxn

@@ -54,6 +54,3 @@ type Space struct {
 }
 
 func (Space) body() {}
-
-// CapSpace is the message Space, and the error full.
-const CapSpace Capability = "space"

@@ -77,6 +77,8 @@ type Request struct {
 	Learns bool
 	// WithoutValue allows stubs in the result, so that no member reads a value for it.
 	WithoutValue bool
+	// NeedsNoRoom admits a write on a full cluster, because a later step undoes its growth.
+	NeedsNoRoom bool
 }
 
 // Swaps reports whether the request is a Swap or a Delete.
@@ -148,6 +150,8 @@ const (
 	Done
 	// Expired means that the write would have to create its entry at a ballot above its Window.
 	Expired
+	// Full means that no quorum has room for the entry of the write, which was not sent.
+	Full
 )
 
 // TimerKind is the purpose of a timer.

@@ -38,6 +38,9 @@ func (h *host) capabilities() (names []paxos.Capability) {
 	if h.hasStubs() {
 		names = append(names, paxos.CapStubs)
 	}
+	if h.w.opt.Fills {
+		names = append(names, paxos.CapSpace)
+	}
 	return names
 }
 

@@ -287,6 +287,8 @@ func (l *incarnation) onResult(r paxos.Result) {
 			l.w.fail("a get answered indeterminate", "%s", c)
 		}
 		c.close(unknown)
+	case paxos.Full:
+		c.onFull()
 	case paxos.Expired:
 		if c.attempts == 0 {
 			l.w.fail("a put without a window expired", "%s", c)

@@ -88,6 +88,9 @@ const (
 	// Evictions has persistent nodes that store every value as a stub, with the clients and faults of
 	// any other profile. Half of the schedules have no value cache.
 	Evictions Profile = "evictions"
+	// Fills has nodes that run out of room and regain it, with the clients and faults of one of the
+	// first profiles.
+	Fills Profile = "fills"
 	// Mixed draws one of the other profiles, most often Main. One schedule in five has watchers.
 	Mixed Profile = "mixed"
 )
@@ -97,7 +100,7 @@ func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 
 // Profiles lists all profiles.
 var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens,
-	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Transactions, Conditional, Surveys, Repairs, OneDisk, Evictions, Mixed}
+	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Transactions, Conditional, Surveys, Repairs, OneDisk, Evictions, Fills, Mixed}
 
 // maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
@@ -175,6 +178,8 @@ type Options struct {
 	SlowCopies int64
 	// Outages is how often a node is down in the profile OneDisk.
 	Outages int
+	// Fills gives nodes paxos.CapSpace, and limits that change.
+	Fills bool
 	// Grows lets a cluster of one grow.
 	Grows bool
 	// NoLongPolls makes members reply to inventory requests at once, like versions without long
@@ -238,6 +243,9 @@ func Draw(p Profile, seed uint64) Options {
 	}
 	if p == Evictions {
 		return drawEvictions(seed, rand.New(rand.NewPCG(seed, 0x657663))) // "evc"
+	}
+	if p == Fills {
+		return drawFills(seed, rand.New(rand.NewPCG(seed, 0x66696c))) // "fil"
 	}
 	if p == Downgrades {
 		return drawDowngrades(seed, r)

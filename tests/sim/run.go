@@ -22,6 +22,8 @@ type Stats struct {
 	Erasures, Releases, Collected    int
 	Epochs, Recoveries, Rebootstraps int
 	Faults                           faultCounts
+	// Refused counts the writes that ended as paxos.Full.
+	Refused int
 	// Growths counts the clusters of one that have grown.
 	Growths int
 	// FastQuorums counts the ballots that were chosen with provisional votes.
@@ -104,6 +106,7 @@ func (w *world) run() {
 	w.startListers()
 	w.startSurveys()
 	w.scheduleRaises()
+	w.changeLimits()
 	w.scheduleFault()
 	w.startStops()
 	w.runOutages()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
 // Acceptor stores one node's promises and votes for all keys, and tracks the ties of their entries.
@@ -21,6 +22,7 @@ type Acceptor struct {
 	open    openRecords
 	ties    ties
 	stubs   stubs
+	usage   capacity.Usage
 	// pendingErasures is drained by TakeErasures.
 	pendingErasures []Erasure
 	// tombstones lists the records whose entry is a tombstone, and promises those without an entry:

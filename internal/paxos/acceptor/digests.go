@@ -26,8 +26,9 @@ func voteEpoch(h paxos.Held) paxos.Epoch {
 	return 0
 }
 
-// account updates the digests for a key whose vote changes. Either vote may be empty.
+// account updates the usage and the digests for a key whose vote changes. Either may be empty.
 func (a *Acceptor) account(key paxos.Key, before, after paxos.Held) {
+	a.usage.Replace(key, before.Entry, after.Entry)
 	at := a.locate(key)
 	s := &at.slot.contents
 	var change paxos.Digest

@@ -4,7 +4,10 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // Load applies one write of an earlier incarnation. Load all of them in order, and then call
 // Resume.
-func (n *Node) Load(w paxos.Write) { n.Replica.Load(w) }
+func (n *Node) Load(w paxos.Write) {
+	n.Replica.Load(w)
+	n.stored.durable = n.Acceptor.Usage().Stored
+}
 
 // QueryLocal passes a query of the driver to the local acceptor, and outputs the reply as a message
 // for this node. The reply does not wait for pending writes, so it is for diagnostics only. A node

@@ -29,6 +29,7 @@ type Node struct {
 	parking    parking
 	// writing is the result of Acceptor.Applied that the current batch makes durable.
 	writing uint64
+	stored  storedBytes
 	// reserving is the ballot reservation that takes effect when the current batch is durable.
 	reserving uint64
 	clock     clock
@@ -108,12 +109,16 @@ func (n *Node) startProposer(id paxos.NodeID) {
 	n.proposer.SetTime(n.clock.now, n.clock.monotonic)
 	n.proposer.FollowRetention(n.retains)
 	n.proposer.FollowSurveySupport(n.servesSurveys)
+	n.proposer.FollowHeadroom(n.Member.Headroom)
 	n.proposer.FollowStubSupport(n.servesStubs)
 	n.proposer.FollowLockTurns(func(key paxos.Key) bool { return n.observer != nil && n.observer.HasTurn(key) })
 	// The fast path needs a quorum. Without one, an ordinary round fails before it proposes
 	// anything, so the caller gets a definite result.
 	n.proposer.PutFast(func(r *paxos.Request) bool {
 		if n.stall.active { // a fast put waits for the local acceptor
+			return false
+		}
+		if !n.hasRoomFor(r) { // and it needs its vote
 			return false
 		}
 		return n.hasQuorum && (!n.Acceptor.HasLiveEntry(n.clock.now, r.Key) || (r.Kind == paxos.Release || r.Swaps()) && n.Acceptor.Entry(r.Key).Covers(r.Rev))
@@ -230,6 +235,7 @@ func (n *Node) Writes() []paxos.Write {
 	if ws != nil {
 		n.reserving = n.Member.Reserved()
 		n.writing = n.Acceptor.Applied()
+		n.stored.writing = n.Acceptor.Usage().Stored
 	}
 	return ws
 }
@@ -245,6 +251,7 @@ func (n *Node) Written(now int64, out *paxos.Output) {
 	n.stall = stall{since: n.clock.monotonic}
 	n.Acceptor.SetReserved(n.reserving)
 	n.Acceptor.SetDurable(n.writing)
+	n.stored.durable = n.stored.writing
 	n.runVolatile(out, n.Member.Committed)
 	for _, held := range n.commits.End() {
 		n.release(&held, out)
@@ -265,6 +272,7 @@ func (n *Node) begin(now int64, out *paxos.Output) {
 func (n *Node) refreshVoters() {
 	n.voters = n.Member.Voters(n.voters[:0])
 	n.Acceptor.SetVoters(n.voters)
+	n.Member.RefreshHeadroom()
 	up := n.Member.Up()
 	n.proposer.SetUp(up)
 	if len(up) < len(n.Member.Config().Seats) {
@@ -404,6 +412,7 @@ func (n *Node) drain(out *paxos.Output) {
 			n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnMissed(m, w) }, out)
 		default:
 			if !(n.Acceptor.HasTiesToRead() && n.readNext(out)) && !n.eraseNext(out) {
+				n.followUsage(out)
 				n.parking.reads.start(n.clock.monotonic+n.timing.Stall, out)
 				return
 			}
@@ -427,9 +436,17 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 		n.Member.OnProgress(env, m)
 		return
 	}
+	if m, ok := env.Body.(paxos.Space); ok {
+		n.Member.OnSpace(env.From, m)
+		n.idle = n.idle && n.Member.Idle() // a spare may have become eligible
+		return
+	}
 	step := func(w *paxos.Output) { n.stepReplica(env, w) }
 	key, forAcceptor := paxos.KeyOf(env.Body)
 	if forAcceptor && n.stall.active && !n.admitsStalled(env, out) {
+		return
+	}
+	if forAcceptor && n.declines(key, env.Body) {
 		return
 	}
 	switch env.Body.(type) {

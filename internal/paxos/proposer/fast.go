@@ -1,6 +1,9 @@
 package proposer
 
-import "github.com/paxoskv/paxoskv/internal/paxos"
+import (
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
+)
 
 // A fast put takes one round trip. The local acceptor first promises a ballot. The Prepare to the
 // other members then carries the entry that follows from the local state. A member that stores
@@ -66,6 +69,7 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	e := o.plan.propose
 	switch {
 	case e == nil || e.Rev != o.fastRev, // anything but a new entry needs the promises of a quorum
+		p.admit(o, v.cur.Entry) != capacity.Admit,                                           // so does a refusal
 		o.promises.Of(p.localMember).Vote.Provisional != nil, !v.cur.Ballot.Less(o.fastRev): // the local acceptor would not vote for it either
 		p.sendRequest(o, preparing, o.ballot.Counter, p.others, o.plainPrepare(), out)
 		return

@@ -61,6 +61,10 @@ type op struct {
 
 	// needsValue is set once a decision has needed the value of a stub.
 	needsValue bool
+	// queriedFirst is set once a put has begun with a query: see refusesNewKey.
+	queriedFirst bool
+	// growth is by how many bytes the admitted entry of a write grows the data.
+	growth int64
 
 	// triedFast is set once the operation has used the fast path.
 	triedFast bool
@@ -395,6 +399,10 @@ func (p *Proposer) Missed(m paxos.Chosen, out *paxos.Output) {
 // onRetryQuery handles the query result of a write that lost a round. The write returns the entry
 // that the quorum stores if the decision table allows it, and starts another round otherwise.
 func (p *Proposer) onRetryQuery(o *op, r reading, v paxos.Vote, out *paxos.Output) {
+	if r == readNone && p.refusesNewKey(o) {
+		p.finish(o, paxos.Result{Kind: paxos.Full}, out)
+		return
+	}
 	if r == readEntry {
 		d := decide(&o.req, paxos.Ballot{}, view{cur: v, known: true})
 		if o.lacksValue(v.Entry, d) {

@@ -53,6 +53,7 @@ type Proposer struct {
 	background  backgroundOps
 	collects    collectQueue
 	settlements settlements
+	admission   admission
 	// keptPermits has, for each key on which this node keeps a permit, the operation that requested
 	// it.
 	keptPermits containers.Map[paxos.Key, paxos.OpID]
@@ -286,6 +287,7 @@ func (p *Proposer) serve(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 
 // end removes an operation from every table except its key's queue.
 func (p *Proposer) end(o *op, out *paxos.Output) {
+	p.setGrowth(o, 0)
 	p.ops.Delete(o.id)
 	p.cancelRequest(o)
 	if o.parked {

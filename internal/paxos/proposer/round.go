@@ -63,6 +63,11 @@ func (p *Proposer) prepare(o *op, out *paxos.Output) {
 		p.awaitQuorum(o, out)
 		return
 	}
+	if !o.queriedFirst && p.refusesNewKey(o) {
+		o.queriedFirst = true
+		p.query(o, out)
+		return
+	}
 	o.promises.Start(p.members, p.cfg.Quorum())
 	o.inspected.Start(nil, 0)
 	o.tie, o.provisional, o.needsOneVote = 0, paxos.ProvisionalVote{}, false
@@ -169,6 +174,8 @@ func (p *Proposer) apply(o *op, v view, out *paxos.Output) {
 		return
 	case e.Rev == o.ballot && o.req.Window.Expired(o.ballot):
 		p.finish(o, paxos.Result{Kind: paxos.Expired, Sent: o.sent()}, out)
+		return
+	case !p.admitOrAbandon(o, v.cur.Entry, out):
 		return
 	case e.Rev == o.ballot && !e.RaisesToken():
 		p.counter.Observe(e.After)

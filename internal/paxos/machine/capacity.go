@@ -1,0 +1,63 @@
+package machine
+
+import (
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
+)
+
+// storedBytes has the acceptor's stored bytes as of the current batch of writes, and as of the last
+// durable one.
+type storedBytes struct{ writing, durable int64 }
+
+// SetLimits records a measurement of the node's disk and memory. A node starts without limits.
+func (n *Node) SetLimits(now int64, l capacity.Limits, out *paxos.Output) {
+	n.stepVolatile(now, out, func(w *paxos.Output) { n.Member.SetLimits(l, w) })
+}
+
+// followUsage passes the acceptor's usage to the member. An announcement does not wait for the
+// disk, because proposers admit writes until it arrives.
+func (n *Node) followUsage(out *paxos.Output) {
+	if n.Member.SetUsage(n.Acceptor.Usage()) {
+		n.runVolatile(out, n.Member.AnnounceSpace)
+	}
+}
+
+// hasRoomFor reports whether the local acceptor is certain to have room for the entry of a request.
+func (n *Node) hasRoomFor(r *paxos.Request) bool {
+	return n.Member.Meter().HasRoomFor(int64(len(r.Key) + len(r.Value)))
+}
+
+// declines reports whether the acceptor ignores a request, because it has no room for its entry.
+func (n *Node) declines(key paxos.Key, request paxos.Body) bool {
+	c, isNew := capacity.Change{Key: key}, true
+	switch m := request.(type) {
+	case paxos.Prepare:
+		c.After = m.Entry
+	case paxos.Accept:
+		c.After, isNew = m.Entry, m.Entry.Rev == m.Ballot
+	}
+	meter := n.Member.Meter()
+	if c.After == nil || meter.HasRoomFor(paxos.StoredBytes(key, c.After)) {
+		return false
+	}
+	c.Before = n.Acceptor.Entry(key)
+	return isNew && meter.AwaitsCollection(c) || !n.Member.Stores(c) // a collection re-accepts its tombstone
+}
+
+// Space returns the space of this node or of a directly connected one, or nil if it is unknown. The
+// caller must not modify or keep it.
+func (v View) Space(name string) *paxos.Space { return v.node.Member.SpaceOf(name) }
+
+// RefusesGrowth reports whether no quorum of the reachable members has room for more data.
+func (v View) RefusesGrowth() bool { return v.node.Member.Headroom().Bytes == 0 }
+
+// Shortage returns a resource of which this node has too little for the members' data.
+func (v View) Shortage() (_ paxos.Resource, lacks bool) {
+	return v.node.Member.Shortage(v.node.Member.Self())
+}
+
+// HeapBytes estimates the memory that the acceptor's entries occupy.
+func (v View) HeapBytes() int64 { return v.node.Acceptor.HeapBytes() }
+
+// DurableBytes returns the stored bytes as of the last durable write.
+func (v View) DurableBytes() int64 { return v.node.stored.durable }
