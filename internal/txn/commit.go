@@ -49,19 +49,42 @@ func (a *attempt) interrupted(ctx context.Context, outcome error) error {
 // other transaction, so there is no deadlock.
 func (a *attempt) lockAll(ctx context.Context, locked []*keyState) error {
 	open := filter(locked, func(k *keyState) bool { return k.write != nil || k.intent == nil })
+	grows := growthOf(locked) > 0
 	for _, k := range open {
 		in := intent{record: a.record, patience: a.patience, before: valueOf(k.found)}
 		if k.write != nil {
 			in.after = k.write.Value
 		}
-		k.pending = a.bucket.Begin(ctx, in.placement(k.key, k.expected(), k.ties))
+		placement := in.placement(k.key, k.expected(), k.ties)
+		placement.NeedsNoRoom = !grows
+		k.pending = a.bucket.Begin(ctx, placement)
 	}
 	return finishEach(open, func(k *keyState) error { return k.recordLock(k.pending.Wait(ctx)) })
+}
+
+// growthOf returns by how many bytes the commit grows the stored data. An intent has both values of
+// its key, so a full cluster refuses it unless that is not positive. It never refuses a resolution,
+// which is smaller than its intent.
+func growthOf(keys []*keyState) (growth int64) {
+	for _, k := range keys {
+		if k.write == nil {
+			continue
+		}
+		if k.found != nil {
+			growth -= paxos.StoredBytes(k.key, &paxos.Entry{Value: k.found.Value})
+		}
+		if k.write.Value != "" {
+			growth += paxos.StoredBytes(k.key, &paxos.Entry{Value: k.write.Value})
+		}
+	}
+	return growth
 }
 
 // recordLock records the result of a placement, and returns nil if the key is locked.
 func (k *keyState) recordLock(result paxos.Result, err error) error {
 	switch {
+	case errors.Is(err, status.ErrFull):
+		return err
 	case err != nil:
 		k.mayHaveIntent = true
 		return err

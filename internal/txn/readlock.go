@@ -91,7 +91,9 @@ func (a *attempt) readLock(ctx context.Context, k *keyState) error {
 			return nil
 		}
 		lock := intent{patience: a.patience, before: valueOf(k.found), after: a.rank}
-		result, err := a.bucket.Run(ctx, lock.placement(k.key, k.latest, nil))
+		placement := lock.placement(k.key, k.latest, nil)
+		placement.NeedsNoRoom = true
+		result, err := a.bucket.Run(ctx, placement)
 		if err != nil {
 			return err
 		}

@@ -132,6 +132,9 @@ func (t *transaction) attemptWithPermits(ctx context.Context) error {
 		t.node.queues.leave(a.place)
 	}()
 	err := a.run(ctx)
+	if a.usedKnown && errors.Is(err, status.ErrFull) { // it may not grow the current entries
+		return errOutdated
+	}
 	if err == errAborted {
 		return a.checkExpiry(ctx)
 	}
