@@ -1,8 +1,75 @@
 package driver
 
-import "github.com/paxoskv/paxoskv/internal/status"
+import (
+	"fmt"
+	"strings"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
 
 // Capacity returns how much of its room for data the node uses. It does no I/O.
-func (d *Driver) Capacity() status.Capacity {
-	return status.Capacity{Quota: status.Usage{Limit: int64(d.Limits().Stored)}}
+func (d *Driver) Capacity() (c status.Capacity) {
+	d.View(func(v machine.View) {
+		own := v.Space(d.name)
+		c = status.Capacity{Stored: capacity.Stored(own), Quota: usageOf(own, paxos.Quota), Disk: usageOf(own, paxos.Disk),
+			Memory: usageOf(own, paxos.Memory), Refusing: v.RefusesGrowth(), Refusals: d.measuring.refusals}
+		if capacity.IsNearlyFull(own) {
+			cause, _ := capacity.Fullest(own)
+			c.NearlyFull, c.Full, c.Cause = true, own.Full, cause.String()
+		}
+		if cause, lacks := v.Shortage(); lacks && v.Role() != paxos.Seatless {
+			c.NearlyFull, c.Full, c.Cause = true, true, cause.String()
+		}
+		for _, seat := range v.Config().Seats {
+			if s := v.Space(seat.Node.Name); s != nil && s.Full {
+				c.FullMembers = append(c.FullMembers, seat.Node.Name)
+			}
+		}
+	})
+	return c
+}
+
+func usageOf(s *paxos.Space, r paxos.Resource) status.Usage {
+	return status.Usage{Used: s.Gauges[r].Used, Limit: s.Gauges[r].Limit}
+}
+
+// shortages has the name of each resource in an error, and the remedy for its lack.
+var shortages = [paxos.Resources]struct{ name, remedy string }{
+	paxos.Quota:  {"the limit stored", "raise that limit"},
+	paxos.Disk:   {"the disk", "add disk space"},
+	paxos.Memory: {"the memory", "add memory"},
+}
+
+// refuse counts a write that has ended as paxos.Full, and returns its error. It is called with mu
+// held.
+func (d *Driver) refuse() error {
+	d.measuring.refusals++
+	if d.core == nil {
+		return status.ErrFull
+	}
+	members, cause := tightestMembers(d.core.View())
+	return fmt.Errorf("%w: %s of %s leaves no room for this write; delete keys, or %s",
+		status.ErrFull, shortages[cause].name, strings.Join(members, ", "), shortages[cause].remedy)
+}
+
+// tightestMembers returns the members that have the least room, and the resource that they lack.
+func tightestMembers(v machine.View) (names []string, cause paxos.Resource) {
+	least := int64(capacity.Unlimited)
+	for _, seat := range v.Config().Seats {
+		s := v.Space(seat.Node.Name)
+		if s == nil {
+			continue
+		}
+		room := capacity.HeadroomOf(s).Bytes
+		if room < least {
+			least, names, cause = room, nil, capacity.Scarcest(s)
+		}
+		if room == least && capacity.Scarcest(s) == cause {
+			names = append(names, seat.Node.Name)
+		}
+	}
+	return names, cause
 }

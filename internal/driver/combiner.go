@@ -276,7 +276,11 @@ func (b *batch) readClocks() {
 // collectResults moves the calls that have a result from the pending calls to the batch.
 func (b *batch) collectResults() {
 	for _, r := range b.out.Results {
-		if c := b.driver.removeCall(r.Op); c != nil {
+		switch c := b.driver.removeCall(r.Op); {
+		case c == nil:
+		case r.Kind == paxos.Full:
+			b.completions = append(b.completions, completion{call: c, reason: b.driver.refuse()})
+		default:
 			b.completions = append(b.completions, completion{call: c, result: r})
 		}
 	}
@@ -302,6 +306,7 @@ func (b *batch) afterSteps(n *machine.Node) {
 	if d.disk != nil && n.Backlog() > 0 {
 		wakeUp(d.disk.wake)
 	}
+	b.measureIfDue(n.View())
 	b.next = n.Next()
 }
 

@@ -87,6 +87,8 @@ type Driver struct {
 	// Clocks estimates the offsets of the members' clocks.
 	Clocks *clocks.Estimator
 
+	measuring measuring
+
 	dials   dials
 	redials redials
 
@@ -241,7 +243,7 @@ func (d *Driver) Attach(p gen.Process, o Options, onChange func()) error {
 		d.state.Unlock()
 		return status.ErrAlreadyStarted
 	}
-	d.service.Store(&p)
+	isFirst := d.service.Swap(&p) == nil
 	d.onChange = onChange
 	d.state.Unlock()
 	if o.Size == 0 {
@@ -259,7 +261,13 @@ func (d *Driver) Attach(p gen.Process, o Options, onChange func()) error {
 		d.tracer.Store(tracing.New(o.Traces))
 	}
 	d.limits.Store(&limits)
+	if isFirst {
+		d.expectData(&o)
+	}
 	d.startMachine(o, p.Self().Creation)
+	if isFirst { // before any peer can give this node a seat
+		d.measure()
+	}
 	d.Network()
 	d.NotifyChange()
 	return nil

@@ -4,9 +4,11 @@ package status
 type Capacity struct {
 	// Stored is the size of this node's records in bytes: see paxos.StoredBytes.
 	Stored int64
-	// Quota compares Stored with the limit stored. Disk and Memory are in bytes of those resources.
+	// Quota compares Stored with the limit stored. Disk and Memory compare what the data takes of
+	// those resources with what it can take.
 	Quota, Disk, Memory Usage
 	// NearlyFull is set from 80 % of any limit, and Full if this node has no room for more data.
+	// Both are set on a spare that has no room for the data of the members.
 	NearlyFull, Full bool
 	// Cause names the resource that is closest to its limit: "stored", "disk" or "memory". It is
 	// empty unless NearlyFull is set.

@@ -10,7 +10,7 @@ const (
 	// minAllowance and maxAllowance bound the stored bytes that locks and sessions may add to a
 	// full node.
 	minAllowance, maxAllowance = 256 << 10, 32 << 20
-	// maxResumeBytes bounds the room, in stored bytes, that a full node needs to admit writes again.
+	// maxResumeBytes bounds the room, in stored bytes, that a full node needs to resume writes.
 	maxResumeBytes = 1 << 20
 )
 
