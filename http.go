@@ -17,7 +17,8 @@ import (
 // HTTP serves [Store.Handler] at addr, "host:port". The server starts before there is a quorum, so
 // that a missing quorum can be diagnosed. An address that other machines can reach requires a token
 // or [TLS]. With TLS, the server accepts the same certificates as the nodes accept from each other,
-// and also TLS 1.2. A loopback address is encrypted only with [HTTPCertificate].
+// and also TLS 1.2. A loopback address is encrypted only with [HTTPCertificate]. While the node
+// loads its data, every route but /livez responds with 503.
 func HTTP(addr string) StartOption { return startOption(func(o *startOptions) { o.node.HTTP = addr }) }
 
 // HTTPToken sets an access token that HTTP clients must send, as a bearer token or as the
@@ -48,7 +49,8 @@ func HTTPCertificate(certFile, keyFile string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Certificate = web.KeyPair{Cert: certFile, Key: keyFile} })
 }
 
-// Registry registers the store's Prometheus metrics with r.
+// Registry registers the store's Prometheus metrics with r, except those whose labels have
+// prefixes of keys.
 func Registry(r prometheus.Registerer) StartOption {
 	return startOption(func(o *startOptions) { o.registry = r })
 }
@@ -78,7 +80,11 @@ func (s *Store) WritableHandler(token string) http.Handler {
 	find := func() http.Handler { // the Default store may start later, or restart
 		mu.Lock()
 		defer mu.Unlock()
-		if on := s.resolve(); on != nil && on != last {
+		switch on := s.resolve(); {
+		case on == nil || on == last:
+		case on.IsStarting():
+			return http.HandlerFunc(web.ServeStarting)
+		default:
 			last, handler = on, web.Handler(on, web.Options{WriteToken: token})
 		}
 		return handler

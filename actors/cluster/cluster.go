@@ -105,6 +105,7 @@ func (s *Service) Init(p *gen.ServerProcess, args ...etf.Term) error {
 		inbox.Close()
 		return fmt.Errorf("cluster service of node %s: %w", h.Name(), err)
 	}
+	h.MarkLoaded()
 	st.adoptSubscribers()
 	if err := p.MonitorEvent(node.EventNetwork); err != nil {
 		return err

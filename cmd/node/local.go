@@ -83,7 +83,7 @@ func serveLocal(ctx context.Context, cfg config.Config, log nodeLog) (err error)
 			c.Env = cfg.OfLauncher(n).Env()
 			return c
 		},
-		StartTimeout: 30 * time.Second, StopTimeout: 2 * time.Second,
+		StartTimeout: nodeStartTimeout(cfg), StopTimeout: 2 * time.Second,
 	})
 	if err != nil {
 		return err
@@ -96,6 +96,14 @@ func serveLocal(ctx context.Context, cfg config.Config, log nodeLog) (err error)
 		fmt.Fprintln(log, statusPageNotice(cfg))
 	}
 	return s.runShell(ctx, &shell.Shell{Prompt: cfg.NameOf(1) + "> ", Greeting: greeting(cfg) + "\n" + statusPageNotice(cfg), Logs: log.lines})
+}
+
+// nodeStartTimeout returns how long a node may take to start. A persistent one loads its data.
+func nodeStartTimeout(cfg config.Config) time.Duration {
+	if cfg.DataDir != "" {
+		return time.Hour
+	}
+	return 30 * time.Second
 }
 
 const (

@@ -116,7 +116,8 @@ func parseNodeArg(c *cobra.Command, cfg *config.Config, who string) (int, error)
 // serveNode runs one node and its shell.
 func serveNode(ctx context.Context, cfg config.Config, number int, log nodeLog) error {
 	chooseShell(&cfg, log)
-	n, err := startAny(ctx, cfg, number, log.logger)
+	notifySystemd(log.logger, "STATUS=not ready: starting, and loading its data")
+	n, err := awaitStart(ctx, func() (*node, error) { return startAny(ctx, cfg, number, log.logger) })
 	if err != nil && ctx.Err() == nil {
 		return err
 	} else if err != nil {
@@ -143,6 +144,29 @@ func serveNode(ctx context.Context, cfg config.Config, number int, log nodeLog) 
 		return cause
 	}
 	return errors.Join(err, stopNode(n))
+}
+
+// awaitStart returns the result of start, but waits at most stopTimeout after ctx is canceled. Some
+// steps of a load cannot be interrupted, and the data directory tolerates an exit at any time.
+func awaitStart(ctx context.Context, start func() (*node, error)) (*node, error) {
+	var n *node
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		n, err = start()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return n, err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return n, err
+	case <-time.After(stopTimeout):
+		return nil, errStopTimeout
+	}
 }
 
 // startAny starts the node that the command line names, or the one with the lowest free number.
@@ -183,7 +207,7 @@ func chooseShell(cfg *config.Config, log io.Writer) {
 
 // stopNode stops a node cleanly, and waits at most stopTimeout for its exit.
 func stopNode(n *node) error {
-	notifySystemd(n, daemon.SdNotifyStopping)
+	notifySystemd(n.Driver.Logger(), daemon.SdNotifyStopping)
 	cleanstop.Prepare(n.Store)
 	stopped := make(chan struct{})
 	go func() { n.Stop(); close(stopped) }()

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"log/slog"
 	"os"
 	"strings"
 	"time"
@@ -24,19 +25,19 @@ func notifyWhenReady(ctx context.Context, n *node) {
 	for last := ""; ctx.Err() == nil; sleep.For(ctx, readinessPollInterval) {
 		failed := strings.Join(health.FailedReadinessChecks(ctx, n.Store), "; ")
 		if failed == "" {
-			notifySystemd(n, daemon.SdNotifyReady+"\nSTATUS=")
+			notifySystemd(n.Driver.Logger(), daemon.SdNotifyReady+"\nSTATUS=")
 			return
 		}
 		if failed != last {
-			notifySystemd(n, "STATUS=not ready: "+failed)
+			notifySystemd(n.Driver.Logger(), "STATUS=not ready: "+failed)
 			last = failed
 		}
 	}
 }
 
 // notifySystemd sends a state to the service manager, if one has started the program.
-func notifySystemd(n *node, state string) {
+func notifySystemd(log *slog.Logger, state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
-		n.Driver.Logger().Warn("cannot notify systemd; check NOTIFY_SOCKET", "err", err)
+		log.Warn("cannot notify systemd; check NOTIFY_SOCKET", "err", err)
 	}
 }

@@ -78,7 +78,7 @@ func (d *diagnosis) noStoreAdvice(n *Node) string {
 	if n.OTP != "" {
 		return "Another program has taken its name: stop that program, and start the node again"
 	}
-	return "Check its log. If its store has stopped, start it again; if it is only slow, leave it running"
+	return "Check its log. If its store has stopped, start it again; if it is loading its data or is only slow, leave it running"
 }
 
 // otpSuffix formats an Erlang node's OTP version in parentheses; "" for other nodes.

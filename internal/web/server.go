@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/access"
@@ -49,6 +50,8 @@ type Server struct {
 	server   http.Server
 	access   Access
 	loopback bool
+	// handler is nil until Serve is called.
+	handler atomic.Pointer[http.Handler]
 	// ignoresTLS is set for plain HTTP in a cluster with TLS.
 	ignoresTLS bool
 	// certificate is nil without Access.Certificate.
@@ -64,8 +67,8 @@ type Server struct {
 	runs   func(bucket string) bool
 }
 
-// Listen binds addr, or returns a nil Server if addr is empty. Connections wait until Serve is
-// called.
+// Listen binds addr, or returns a nil Server if addr is empty. It responds with ServeStarting
+// until Serve is called.
 func Listen(addr string, a Access) (*Server, error) {
 	if addr == "" {
 		return nil, nil
@@ -97,7 +100,21 @@ func Listen(addr string, a Access) (*Server, error) {
 		return nil, errors.Join(fmt.Errorf("serve HTTP at %s: %w", addr, err), l.Close())
 	}
 	l.Attach(&s.server)
+	s.accept()
 	return s, nil
+}
+
+// accept serves the listener in the background until Close is called.
+func (s *Server) accept() {
+	s.server.Handler = http.HandlerFunc(s.dispatch)
+	s.server.ReadHeaderTimeout, s.server.IdleTimeout, s.server.ErrorLog = 10*time.Second, 2*time.Minute, log.New(errorLog{}, "", 0)
+	go func() {
+		if s.isEncrypted() {
+			_ = s.server.ServeTLS(s.listener, "", "") // returns on Close
+		} else {
+			_ = s.server.Serve(s.listener)
+		}
+	}()
 }
 
 func (a Access) loadFile() (*access.File, error) {
@@ -176,15 +193,7 @@ func (s *Server) Serve(h http.Handler, logger *slog.Logger) {
 		logger.Info("HTTP is not encrypted, because the cluster's certificate does not apply to a loopback address",
 			"hint", "for HTTPS, pass --http-tls-cert and --http-tls-key (paxoskv.HTTPCertificate)")
 	}
-	s.server.Handler = s.guard(h)
-	s.server.ReadHeaderTimeout, s.server.IdleTimeout, s.server.ErrorLog = 10*time.Second, 2*time.Minute, log.New(errorLog{}, "", 0)
-	go func() {
-		if s.isEncrypted() {
-			_ = s.server.ServeTLS(s.listener, "", "") // returns on Close
-		} else {
-			_ = s.server.Serve(s.listener)
-		}
-	}()
+	s.handler.Store(new(s.guard(h)))
 }
 
 // errorLog forwards the HTTP server's errors to the standard logger. It drops those caused by TCP
@@ -212,5 +221,5 @@ func (s *Server) Close() {
 		return
 	}
 	_ = s.server.Close()
-	_ = s.listener.Close() // the server closes it too, but only after Serve
+	_ = s.listener.Close() // the server closes it too, but only once its goroutine runs
 }

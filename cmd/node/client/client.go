@@ -53,6 +53,8 @@ type Client struct {
 	node ergo.Node
 	// borrowed reports that the node belongs to the caller of Of, so Stop must leave it running.
 	borrowed bool
+	// found has a serverOn for each success of Find.
+	found sync.Map
 }
 
 // Of returns a client that sends requests from an existing node, to that node or to others. Stop
@@ -127,6 +129,43 @@ func (c *Client) Call(ctx context.Context, node, server string, request etf.Term
 		}
 	}()
 	return ergoext.Call(ctx, c.node, gen.ProcessID{Name: server, Node: node}, request)
+}
+
+// The errors of Find, besides ErrLost.
+var (
+	ErrNoServer   = errors.New("the server is not running")
+	ErrMuteServer = errors.New("the server did not reply in time")
+)
+
+// serverOn identifies a server, and the connection to its node.
+type serverOn struct {
+	server gen.ProcessID
+	serial uint64
+}
+
+// Find checks, once for each connection, that a connected node runs a gen_server, which may reply
+// anything to ping. A Call of a missing server would wait until its deadline.
+func (c *Client) Find(ctx context.Context, node, server string) error {
+	node = c.Wire.Called(node)
+	_, serial := c.Wire.Link(node)
+	key := serverOn{gen.ProcessID{Name: server, Node: node}, serial}
+	if _, found := c.found.Load(key); found || node == c.node.Name() {
+		return nil
+	}
+	pending, err := ergoext.Monitor(c.node, key.server, etf.Atom("ping"))
+	if err == nil {
+		_, err = pending.Wait(ctx)
+	}
+	switch {
+	case err == nil:
+		c.found.Store(key, nil)
+		return nil
+	case ctx.Err() != nil:
+		return ErrMuteServer
+	case c.Reaches(node):
+		return ErrNoServer
+	}
+	return ErrLost
 }
 
 // Listen spawns a process and returns its pid and a channel of the messages that it receives. The

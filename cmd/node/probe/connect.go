@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/paxoskv/paxoskv/cmd/node/client"
 	"github.com/paxoskv/paxoskv/internal/doctor"
 )
 
@@ -64,5 +65,11 @@ func Unreachable(name string, err error) doctor.Node {
 		n.Address = dial.Addr.String()
 	}
 	n.SetError(err)
+	switch {
+	case errors.Is(err, client.ErrNoServer):
+		n.Reach = doctor.NoStore
+	case errors.Is(err, client.ErrMuteServer):
+		n.Reach = doctor.Mute
+	}
 	return n
 }

@@ -19,6 +19,15 @@ func Liveness(s *bucket.Store) http.Handler { return handler(s, checkLiveness) }
 // Readiness returns the handler of /readyz.
 func Readiness(s *bucket.Store) http.Handler { return handler(s, checkReadiness) }
 
+// The handlers of a node that loads its data. It is live, because a restart would repeat the load.
+var LivenessAtStart, ReadinessAtStart = atStart(true), atStart(false)
+
+func atStart(ok bool) http.Handler {
+	return handler(nil, func(context.Context, *bucket.Store) []check {
+		return []check{{"store", ok, "starting, and loading its data"}}
+	})
+}
+
 // checkReadiness runs all checks of /readyz. It first waits for the result of a disk probe, which
 // liveness does not depend on.
 func checkReadiness(ctx context.Context, s *bucket.Store) []check {

@@ -126,6 +126,9 @@ func (c *Cluster) tryNodes(ctx context.Context, nodes []string, call request.Cal
 		stopping := 0
 		for i, node := range c.withSlowLast(nodes) {
 			err := c.Reach(ctx, node, len(nodes)-i)
+			if err == nil && call.TakesBucket() {
+				err = c.findServer(ctx, node, call, len(nodes)-i)
+			}
 			if errors.Is(err, dist.ErrNameTaken) {
 				return none, err
 			} else if err != nil {
@@ -178,7 +181,7 @@ func isBare(err error, reason etf.Atom) bool {
 // mayBeRestarting reports whether since is less than RestartGrace ago, and all nodes failed in a
 // way that a restart explains.
 func mayBeRestarting(nodes []doctor.Node, since time.Time) bool {
-	passing := []doctor.Reach{doctor.Unregistered, doctor.Unmapped, doctor.Refused, doctor.HungUp}
+	passing := []doctor.Reach{doctor.Unregistered, doctor.Unmapped, doctor.Refused, doctor.HungUp, doctor.NoStore}
 	return time.Since(since) < RestartGrace &&
 		!slices.ContainsFunc(nodes, func(n doctor.Node) bool { return !slices.Contains(passing, n.Reach) })
 }
@@ -295,13 +298,26 @@ func (c *Cluster) hasQuorum(ctx context.Context, node string) bool {
 // Reach connects to node unless it is already connected. candidates is the number of nodes still to
 // try, including this one; each gets an equal share of the remaining time.
 func (c *Cluster) Reach(ctx context.Context, node string, candidates int) error {
-	deadline, _ := ctx.Deadline()
-	ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(candidates))
+	ctx, cancel := withShare(ctx, candidates)
 	defer cancel()
 	if c.BeforeConnect != nil {
 		c.BeforeConnect(node)
 	}
 	return c.Connect(ctx, node)
+}
+
+// findServer is like Reach, and checks that a connected node runs the server of a request. A node
+// that is loading its data does not, and would leave the outcome of a change unknown.
+func (c *Cluster) findServer(ctx context.Context, node string, call request.Call, candidates int) error {
+	ctx, cancel := withShare(ctx, candidates)
+	defer cancel()
+	return c.Find(ctx, node, c.server(call))
+}
+
+// withShare returns a context with an equal share of the remaining time.
+func withShare(ctx context.Context, candidates int) (context.Context, context.CancelFunc) {
+	deadline, _ := ctx.Deadline()
+	return context.WithTimeout(ctx, time.Until(deadline)/time.Duration(candidates))
 }
 
 // Address returns the address of a node that ports lists, or "".

@@ -43,9 +43,15 @@ type Stopping struct{}
 // request waiting for one.
 type Minority struct{}
 
+// Loading is the reply of a fake node that has not started its servers yet.
+type Loading struct{}
+
 func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	reply := m.reply
 	message, _ = request.Opened(message)
+	if message == etf.Atom("ping") {
+		return etf.Atom("pong"), gen.ServerStatusOK
+	}
 	if t, _ := message.(etf.Tuple); len(t) > 0 && t[0] == etf.Atom("ballot_clock") {
 		if _, ok := reply.(Stopping); ok {
 			return request.Error(stopstate.ErrStopping), gen.ServerStatusOK
@@ -79,7 +85,7 @@ func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message 
 
 // Start starts one fake node per reply, and returns a client that knows their addresses, and their
 // names. A reply is a term, a function from the request to a term, a Windowed, an Unresponsive, a
-// Stopping or a Minority. If it is nil, a request stops the node.
+// Stopping, a Minority or a Loading. If it is nil, a request stops the node.
 func Start(t *testing.T, replies ...etf.Term) (c *client.Client, nodes []string) {
 	t.Helper()
 	c, err := client.Start(t.Context(), client.Options{Host: "127.0.0.1", Cookie: "c", Patience: time.Minute})
@@ -94,6 +100,9 @@ func Start(t *testing.T, replies ...etf.Term) (c *client.Client, nodes []string)
 		t.Cleanup(wire.Stop)
 		for _, server := range []string{bucket.ActorName(bucket.DefaultBucket, bucket.Proposer), bucket.ActorName(bucket.DefaultBucket, bucket.Acceptor),
 			bucket.ActorName(bucket.DefaultBucket, bucket.Learner), driver.ClusterName, "PaxosKV.Program"} {
+			if _, ok := reply.(Loading); ok {
+				break
+			}
 			_, err = n.Spawn(server, gen.ProcessOptions{}, &fakeServer{reply: reply, end: wire.Stop})
 			require.NoError(t, err)
 		}

@@ -1,0 +1,62 @@
+package paxoskv_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/actors"
+	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/boot"
+	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/disk/disktest"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/ports"
+)
+
+// slowDisk blocks the load, at its first step.
+type slowDisk struct {
+	disk.Store
+	block func()
+}
+
+func (d slowDisk) Self() paxos.NodeID {
+	d.block()
+	return d.Store.Self()
+}
+
+func TestLoadingNodeIsLiveAndRefusesRequests(t *testing.T) {
+	const name = "loading@127.0.0.1"
+	address := fmt.Sprintf("localhost:%d", ports.One(t))
+	mounted := httptest.NewServer(paxoskv.Default().Handler())
+	defer mounted.Close()
+	codes := func() (all []int) {
+		for _, server := range []string{"http://" + address, mounted.URL} {
+			for _, path := range []string{"/livez", "/readyz", "/metrics", "/v1/kv/k"} {
+				got, err := (&http.Client{Timeout: expect.Timeout}).Get(server + path)
+				if err != nil {
+					return all
+				}
+				_ = got.Body.Close()
+				all = append(all, got.StatusCode)
+			}
+		}
+		return all
+	}
+	var duringLoad []int
+	storage := slowDisk{new(disktest.Memory).Open(name, 1), sync.OnceFunc(func() { duringLoad = codes() })}
+	s, _, err := boot.Node(t.Context(), name, boot.Options{HTTP: address, Application: actors.Standalone(nil, nil),
+		Store: driver.Options{Size: 1, Storage: storage},
+		Links: dist.Options{Cookie: "secret", Listen: "127.0.0.1:0", EPMD: dist.EPMD{Off: true}}})
+	require.NoError(t, err)
+	defer s.Stop()
+	require.Equal(t, []int{200, 503, 503, 503, 200, 503, 503, 503}, duringLoad)
+	expect.Eventually(t, "both servers serve", func() bool { return fmt.Sprint(codes()) == "[200 200 200 404 200 200 200 404]" })
+}
