@@ -69,6 +69,40 @@ groups:
           summary: "the disk of {{ $labels.instance }} does not respond, so the node cannot vote"
           description: "The other members still count it as connected. Restart none of them. Check the device and the kernel log: troubleshooting.md, Hung disk."
 
+      - alert: PaxosKVFull
+        expr: paxoskv_refuses_writes == 1 or increase(paxoskv_refused_writes_total[5m]) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "the cluster is full: {{ $labels.instance }} refuses writes that grow the data"
+          description: "Reads and deletes continue. ./node doctor names the limit, and ./node usage the largest data. Delete keys or add capacity: troubleshooting.md, Full cluster."
+
+      - alert: PaxosKVMemberFull
+        expr: paxoskv_is_full == 1 and paxoskv_has_seat == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "the member {{ $labels.instance }} has no room for more data"
+          description: "Writes that grow the data need a quorum of the other members. ./node doctor names the limit. Raise it, or delete keys: troubleshooting.md, Full cluster."
+
+      - alert: PaxosKVSpareTooSmall
+        expr: paxoskv_is_full == 1 and paxoskv_has_seat == 0 unless ignoring (role) paxoskv_role{role="seatless"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the spare {{ $labels.instance }} has no room for the data, so it cannot replace a member"
+          description: "./node doctor names the limit. Raise it, or start the node with --no-seat."
+
+      - alert: PaxosKVNearlyFull
+        expr: >-
+          paxoskv_capacity_used_bytes / paxoskv_capacity_limit_bytes >= 0.8
+          unless ignoring (resource, role) paxoskv_role{role="seatless"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit {{ $labels.resource }}"
+          description: "At the limit, writes that grow the data are refused. ./node usage shows the largest data. Delete keys or add capacity: troubleshooting.md, Full cluster."
+
       - alert: PaxosKVCertificateEnded
         expr: paxoskv_certificate_expiry_timestamp_seconds <= time()
         for: 1m

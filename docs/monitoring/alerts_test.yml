@@ -164,3 +164,28 @@ tests:
         exp_samples:
           - {labels: '{alertname="PaxosKVBehind", instance="a"}', value: 1}
           - {labels: '{alertname="PaxosKVNotVoting", instance="c"}', value: 1}
+
+  - name: a full member, a small spare, a seatless node, and a node near its quota
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_has_quorum{instance="a"}', values: 1x10}
+      - {series: 'paxoskv_refuses_writes{instance="a"}', values: 1x10}
+      - {series: 'paxoskv_is_full{instance="a"}', values: 1x10}
+      - {series: 'paxoskv_has_seat{instance="a"}', values: 1x10}
+      - {series: 'paxoskv_is_full{instance="b"}', values: 1x10}
+      - {series: 'paxoskv_has_seat{instance="b"}', values: 0x10}
+      - {series: 'paxoskv_is_full{instance="c"}', values: 1x10}
+      - {series: 'paxoskv_has_seat{instance="c"}', values: 0x10}
+      - {series: 'paxoskv_role{instance="c", role="seatless"}', values: 1x10}
+      - {series: 'paxoskv_capacity_used_bytes{instance="d", resource="stored"}', values: 80x10}
+      - {series: 'paxoskv_capacity_limit_bytes{instance="d", resource="stored"}', values: 100x10}
+      - {series: 'paxoskv_capacity_used_bytes{instance="d", resource="disk"}', values: 79x10}
+      - {series: 'paxoskv_capacity_limit_bytes{instance="d", resource="disk"}', values: 100x10}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="PaxosKVFull", instance="a"}', value: 1}
+          - {labels: '{alertname="PaxosKVMemberFull", instance="a"}', value: 1}
+          - {labels: '{alertname="PaxosKVSpareTooSmall", instance="b"}', value: 1}
+          - {labels: '{alertname="PaxosKVNearlyFull", instance="d"}', value: 1}

@@ -15,7 +15,7 @@ type Level int
 const (
 	Notice   Level = iota + 1 // The cluster works; the finding is informational.
 	Warning                   // The cluster works, but tolerates fewer failures than it should.
-	Critical                  // The cluster is unavailable, is split, or has lost keys.
+	Critical                  // The cluster is unavailable, full or split, or has lost keys.
 )
 
 var levelNames = [...]string{"", "notice", "warning", "critical"}
@@ -67,7 +67,7 @@ func Diagnose(f Facts) []Finding {
 	for _, rule := range []func(*diagnosis){
 		checkClusterIDs, checkOlderSeeds, checkDeclinedRebootstrap, checkQuorum, checkUninitialized,
 		checkDataLoss, checkDuplicateNames, checkFailedStores, checkDisks, checkUnresponsiveNodes, checkConnections, checkSeats,
-		checkEpochs, checkCopies, checkCertificates, checkFiles, checkClocks, checkQueueUsage, checkBudgets, checkRights,
+		checkEpochs, checkRoom, checkCopies, checkCertificates, checkFiles, checkClocks, checkQueueUsage, checkBudgets, checkRights,
 		checkEPMD, checkSettings, checkOTPVersions,
 	} {
 		rule(d)

@@ -32,6 +32,16 @@ var cases = map[string]struct {
 		another(f, doctor.Node{Name: "e@h", Asked: true, Reach: doctor.NoStore, OTP: "27"})
 	}, nil},
 
+	"a member is nearly full": {3, 3, func(f *doctor.Facts) { crowd(f, 1, "stored", false) },
+		[]string{"warning: | node1@h | nearly full | 87 % | 900.0 MiB of 1.0 GiB | --limits stored"}},
+	"the cluster is full": {1, 1, func(f *doctor.Facts) { crowd(f, 1, "disk", true).Room.Refusing = true },
+		[]string{"critical: | node1@h refuses | Delete keys", "warning: | member node1@h is full | 99 % | disk | node usage"}},
+	"a spare has no room": {4, 3, func(f *doctor.Facts) { crowd(f, 4, "memory", true) },
+		[]string{"warning: | spare node4@h | no room | 98 % | GOMEMLIMIT"}},
+	"a seatless node needs no room": {4, 3, func(f *doctor.Facts) { crowd(f, 4, "disk", true).Role = status.RoleSeatless }, nil},
+	"a limit of a later version": {3, 3, func(f *doctor.Facts) { crowd(f, 1, "inodes", true) },
+		[]string{"warning: | node1@h is full | inodes | Add capacity"}},
+
 	"a member is behind": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Behind = 7 },
 		[]string{"notice: | node2@h votes | behind | 7 slots | restart no other member"}},
 	"a standby is behind": {4, 3, func(f *doctor.Facts) { node(f, 4).Report.AwaitsData = true },

@@ -32,6 +32,11 @@ func full() status.Report {
 		Sessions: []status.Number{{Name: "shop", Value: 2}}, UnknownBuckets: []status.UnknownBucket{{Bucket: "b", Token: "shop"}},
 
 		EntityHosts: []status.EntityHost{{Kind: "accounts", Node: "node2@127.0.0.1", State: "draining"}}, MoreEntityHosts: 2,
+
+		OwnSettings: []status.Number{{Name: "limit stored", Value: 1 << 40}},
+		Room:        status.Room{Stored: 9, Resources: []status.Fill{{Name: "disk", Used: 8, Most: 7}}, Full: true, Cause: "disk"},
+		Usage: status.Census{Counted: true, Age: 5, Buckets: []status.Group{{Name: "b", Keys: 1, Bytes: 1 << 40}},
+			Prefixes: []status.Group{{Bucket: "b", Name: "Zoë/"}}, Kinds: []status.Group{{Keys: 2}}},
 	}
 }
 
@@ -53,7 +58,8 @@ func normal(r status.Report) status.Report {
 		r.Settings, r.Counts = []status.Number{}, []status.Number{}
 		r.Keys, r.Tied = []status.Number{}, []status.Number{}
 		r.Twins, r.Certificates = []status.Twin{}, []status.Certificate{}
-		r.OlderSeeds = []string{}
+		r.OlderSeeds, r.OwnSettings, r.Room.Resources = []string{}, []status.Number{}, []status.Fill{}
+		r.Usage = status.Census{Buckets: []status.Group{}, Prefixes: []status.Group{}, Kinds: []status.Group{}}
 		r.EntityHosts, r.Files = []status.EntityHost{}, []status.File{}
 		r.Budgets, r.Sessions, r.UnknownBuckets = []status.Budget{}, []status.Number{}, []status.UnknownBucket{}
 	}

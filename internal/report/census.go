@@ -15,11 +15,15 @@ import (
 )
 
 const (
-	// censusMaxAge is the age at which the next report starts a new census.
-	censusMaxAge = 10 * time.Second
-	// idleCensusMaxAge replaces it while the acceptor is unchanged. The status page, probes
+	// A report starts a new census when the last one is censusRestFactor times as old as it took,
+	// or has censusMaxAge.
+	censusRestFactor = 20
+	censusMaxAge     = 10 * time.Second
+	// idleCensusMaxAge replaces them while the acceptor is unchanged. The status page, probes
 	// and scrapes request reports all the time, and must not keep an idle node scanning its keys.
 	idleCensusMaxAge = 30 * time.Minute
+	// maxCensusWait is how long Current waits for a census.
+	maxCensusWait = 250 * time.Millisecond
 	// A census pauses after at least censusBatch keys, for several times as long as they took.
 	censusBatch       = 500
 	censusPausePerKey = 4 * time.Microsecond
@@ -36,12 +40,13 @@ func markOf(s *bucket.Store) (m acceptorMark) {
 // census counts the keys in a node's acceptor. That scans every key, so it runs in the background,
 // and only while reports are requested.
 type census struct {
-	mu         sync.Mutex
-	running    bool
-	finishedAt time.Time
-	result     censusResult
-	// mark is that of the start of the last census.
-	mark acceptorMark
+	mu sync.Mutex
+	// running is nil, or is closed when the running census has finished.
+	running chan struct{}
+	result  censusResult
+	// startedAt and finishedAt are the times of that result, and mark is that of its start.
+	startedAt, finishedAt time.Time
+	mark                  acceptorMark
 	// syncs is the histogram of disk writes as of the last census that saw a write.
 	syncs status.HistogramCounts
 }
@@ -50,6 +55,7 @@ type censusResult struct {
 	// keys is the number of live keys by bucket, and tied the number by the node whose failure
 	// would erase them.
 	keys, tied []status.Number
+	usage      status.Census
 	// sessions is the number of HTTP sessions by token name.
 	sessions []status.Number
 	// hosts are the first host keys of entities, and moreHosts is the number of the others.
@@ -76,16 +82,36 @@ func (c *census) latest(s *bucket.Store) censusResult {
 	mark := markOf(s)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.running && c.isOutdated(mark) {
-		c.running, c.mark = true, mark
-		go c.run(s)
+	if c.running == nil && c.isOutdated(mark) {
+		c.running = make(chan struct{})
+		go c.run(s, mark)
 	}
-	return c.result
+	result := c.result
+	if result.usage.Counted && mark != c.mark {
+		result.usage.Age = time.Since(c.startedAt).Milliseconds() + 1
+	}
+	return result
+}
+
+// refresh starts a census if one is due, and waits for it unless the store is too large for that.
+func (c *census) refresh(s *bucket.Store) {
+	c.latest(s)
+	c.mu.Lock()
+	running, isQuick := c.running, c.finishedAt.Sub(c.startedAt) < maxCensusWait
+	c.mu.Unlock()
+	if running == nil || !isQuick {
+		return
+	}
+	select {
+	case <-running:
+	case <-time.After(maxCensusWait):
+	}
 }
 
 func (c *census) isOutdated(current acceptorMark) bool {
 	age := time.Since(c.finishedAt)
-	return age >= idleCensusMaxAge || age >= censusMaxAge && current != c.mark
+	rest := min(censusRestFactor*c.finishedAt.Sub(c.startedAt), censusMaxAge)
+	return age >= idleCensusMaxAge || age >= rest && current != c.mark
 }
 
 // scanPaced calls scan for each hash slot until ctx is done. scan returns its number of keys. It
@@ -105,12 +131,18 @@ func scanPaced(ctx context.Context, scan func(slot int) int) {
 }
 
 // run scans the keys, and stores the result.
-func (c *census) run(s *bucket.Store) {
+func (c *census) run(s *bucket.Store, mark acceptorMark) {
+	startedAt := time.Now()
 	keys, tied, sessions := make(map[string]int64), make(map[string]int64), make(map[string]int64)
 	var hosts hostKeys
-	count := func(v machine.View, key paxos.Key, ties []paxos.Tie) {
+	var stored usage
+	count := func(v machine.View, key paxos.Key, ties []paxos.Tie, valueBytes int) {
 		name := bucket.BucketNameOf(key)
 		keys[name]++
+		if name != "" { // unlike the store's own keys
+			stub := paxos.Entry{Ties: ties, StubBytes: uint32(valueBytes)}
+			stored.add(name, bucket.TermOf(key), paxos.StoredBytes(key, &stub))
+		}
 		if paxos.Deadline(ties) != paxos.Forever { // every session has one
 			if id, isSession := coord.SessionIDOf(bucket.TermOf(key)); isSession {
 				sessions[coord.DescribeSession(id, v.Entry(key)).TokenName]++
@@ -128,8 +160,8 @@ func (c *census) run(s *bucket.Store) {
 	}
 	scanPaced(s.Driver.Context(), func(slot int) (scanned int) {
 		s.Driver.View(func(v machine.View) {
-			v.EachLive(slot, func(key paxos.Key, ties []paxos.Tie) {
-				count(v, key, ties)
+			v.EachStored(slot, func(key paxos.Key, ties []paxos.Tie, valueBytes int) {
+				count(v, key, ties, valueBytes)
 				scanned++
 			})
 		})
@@ -137,7 +169,9 @@ func (c *census) run(s *bucket.Store) {
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.running, c.finishedAt = false, time.Now()
+	close(c.running)
+	c.running, c.startedAt, c.finishedAt, c.mark = nil, startedAt, time.Now(), mark
+	c.result.usage = stored.result()
 	c.result.keys, c.result.tied, c.result.sessions = sortedNumbers(keys), sortedNumbers(tied), sortedNumbers(sessions)
 	c.result.hosts, c.result.moreHosts = hosts.first()
 	syncs := s.Driver.Stats.SyncTime.Read()

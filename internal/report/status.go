@@ -34,6 +34,7 @@ func Of(s *bucket.Store) status.Report {
 		}
 		r.Settings = settings(d.Timing, s.Driver.Limits())
 	})
+	r.OwnSettings, r.Room = ownSettings(s.Driver.Limits()), status.RoomOf(s.Driver.Capacity())
 	addConnections(&r, s.Driver.Peers().Transport())
 	addClocks(&r, d.Clocks)
 	addFromSources(&r, s) // after addConnections, which sets the certificates
@@ -51,10 +52,17 @@ func Of(s *bucket.Store) status.Report {
 	c := censusOf(s).latest(s)
 	r.Sync = c.syncTime.Microseconds()
 	if r.Member() { // the records of a standby or a former member may be outdated
-		r.Keys, r.Tied, r.Sessions = c.keys, c.tied, c.sessions
+		r.Keys, r.Tied, r.Sessions, r.Usage = c.keys, c.tied, c.sessions, c.usage
 		r.EntityHosts, r.MoreEntityHosts = c.hosts.current(s), c.moreHosts
 	}
 	return r
+}
+
+// Current is Of for a caller that may wait briefly, and whose previous request may be long ago. The
+// counts of a small store are then up to date.
+func Current(s *bucket.Store) status.Report {
+	censusOf(s).refresh(s)
+	return Of(s)
 }
 
 // addMembership adds the configuration, the state of the local member, and the peers that the state
@@ -120,6 +128,11 @@ func settings(t paxos.Timing, l *driver.Limits) []status.Number {
 		"timing round": t.Round, "timing greet": t.HelloInterval, "limit key": int64(l.Key), "limit value": int64(l.Value),
 		"limit ties": int64(l.Ties),
 	})
+}
+
+// ownSettings returns the settings that depend on the node's machine.
+func ownSettings(l *driver.Limits) []status.Number {
+	return sortedNumbers(map[string]int64{"limit cache": int64(l.Cache), "limit stored": int64(l.Stored)})
 }
 
 // sortedNumbers returns the entries of a map, ordered by name.
@@ -208,6 +221,10 @@ func addCounters(r *status.Report, s *bucket.Store) {
 	promises, _ := s.Overhead()
 	add("promises", uint64(promises))
 	add("ties", uint64(ties))
+	s.Driver.View(func(v machine.View) {
+		add("cached bytes", uint64(v.CachedBytes()))
+		add("late reads", uint64(v.LateReads()))
+	})
 	add("waiters", uint64(s.Driver.Waiters()))
 	stats := &s.Driver.Stats
 	add("puts", stats.Puts.Load())

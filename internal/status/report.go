@@ -115,12 +115,18 @@ type Report struct {
 	// Settings should be equal on all nodes. Counts has counters since startup and current gauges.
 	Settings []Number `etf:"settings" json:"settings"`
 	Counts   []Number `etf:"counts" json:"counts"`
+	// OwnSettings may differ between nodes, so they are not in Settings, which every version of the
+	// doctor compares. Release 0.5 and earlier report none.
+	OwnSettings []Number `etf:"own_settings" json:"own_settings,omitempty"`
+	Room        Room     `etf:"room" json:"room"`
 	// Keys is the number of live keys by bucket, and Tied the number of keys tied to each node,
 	// both from the local acceptor of a member. Sync is the median latency of recent disk writes,
 	// in microseconds. All three may be a few seconds old.
 	Keys []Number `etf:"keys" json:"keys"`
 	Tied []Number `etf:"tied" json:"tied"`
 	Sync int64    `etf:"sync" json:"sync"`
+	// Usage is as old as Keys.
+	Usage Census `etf:"usage" json:"usage"`
 	// EntityHosts lists the hosts whose keys the local acceptor stores, by kind and node. A new
 	// host may be missing for a few seconds. MoreEntityHosts is the number that did not fit.
 	EntityHosts     []EntityHost `etf:"entity_hosts" json:"entity_hosts,omitempty"`

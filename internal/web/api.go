@@ -20,7 +20,7 @@ func (s *service) serveAPI(m router) {
 		_, _ = w.Write(openapi) // the client may have disconnected
 	})))
 	m.Handle("GET /v1/status", s.showingKeys(accepting(s.reporting(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, http.StatusOK, statusBody(report.Of(s.store)))
+		writeJSON(w, http.StatusOK, statusBody(report.Current(s.store)))
 	})))))
 	m.Handle("GET /v1/cluster", accepting(s.reporting(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, http.StatusOK, clusterOf(report.Of(s.store)))

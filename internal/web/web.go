@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/paxoskv/paxoskv/internal/access"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/stopstate"
 	"github.com/paxoskv/paxoskv/internal/web/health"
@@ -63,7 +64,7 @@ type router interface {
 }
 
 func (s *service) serveAll(m router, o Options) {
-	m.Handle("GET /metrics", accepting(s.reporting(metrics.Handler(MetricsOf(s.store))), "name[]"))
+	m.Handle("GET /metrics", accepting(s.reporting(s.metricsHandler()), "name[]"))
 	m.Handle("GET /livez", accepting(health.Liveness(s.store), "verbose"))
 	m.Handle("GET /readyz", accepting(health.Readiness(s.store), "verbose"))
 	s.servePage(m)
@@ -73,6 +74,22 @@ func (s *service) serveAll(m router, o Options) {
 	if o.Profiles != nil {
 		s.serveProfiles(m, o.Profiles)
 	}
+}
+
+// metricsHandler returns the handler of /metrics. Only clients that may read all keys get their
+// prefixes.
+func (s *service) metricsHandler() http.Handler {
+	source := MetricsOf(s.store)
+	withoutKeys := metrics.Handler(source)
+	source.ShowsKeys = true
+	withKeys := metrics.Handler(source)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if t := tokenOf(r); t != nil && !t.Rights.Allow(access.Right{Level: access.Read}) {
+			withoutKeys.ServeHTTP(w, r)
+			return
+		}
+		withKeys.ServeHTTP(w, r)
+	})
 }
 
 // reporting returns h with the claim for a report of the node's state.

@@ -42,7 +42,8 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 	f.Func("size", "number `N` of voting members (default 3; with local, the value of --nodes)", number(&c.Size, 1, maxSize))
 	f.Func("bucket", "start these `BUCKET,...` in addition to PaxosKV; use the same list on all nodes", bucketNames(&c.Buckets))
 	f.Func("emptiable-bucket", "start these `BUCKET,...` and allow the empty command on them", bucketNames(&c.Emptiable))
-	f.Func("limits", "set limits as `NAME=SIZE,...`, where NAME is one of "+strings.Join(limitNames, ", ")+"; see docs/limits.md", c.setLimits)
+	f.Func("limits", "set limits as `NAME=SIZE,...`, where NAME is one of "+strings.Join(limitNames, ", ")+
+		"; stored is the quota for the data, and cache the memory for values on disk; see docs/limits.md", c.setLimits)
 	f.Func("data-dir", "store data in `DIR`; see docs/operations.md (default in memory)",
 		func(s string) error { return errors.Join(path(&c.DataDir)(s), errorIf(c.DataDir == "", "it is empty")) })
 	f.Func("log-level", "log `LEVEL`: debug, info, warn or error (default info; with local, warn)", c.setLevel)

@@ -32,7 +32,8 @@ spec:
             - --discover=dns://node1@_kv._tcp.kv.$(NAMESPACE).svc.cluster.local
             - --data-dir=/data
             - --http=:8080
-            - --limits=under-way=48M,subscriptions=64M   # for the memory limit below; raise them together
+            # The first two fit the memory limit below, and the quota the volume; raise them together.
+            - --limits=under-way=48M,subscriptions=64M,stored=600M
             - --no-shell
           env:   # "kubectl exec kv-0 -- /node COMMAND" uses these too
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
@@ -46,8 +47,8 @@ spec:
             - {name: kv, containerPort: 9100}
             - {name: epmd, containerPort: 4369}
             - {name: http, containerPort: 8080}
-          # All keys are in memory: see Sizing in docs/limits.md. There is no CPU limit, because
-          # throttling delays votes.
+          # Keys and short values are in memory: see Sizing in docs/limits.md. There is no CPU limit,
+          # because throttling delays votes.
           resources:
             requests: {cpu: 250m, memory: 1Gi}
             limits: {memory: 1Gi}
@@ -55,8 +56,8 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          # A node may take an hour to load its data, and be unresponsive for a minute. Restarting
-          # busy nodes could cost the quorum.
+          # A node is live while it loads its data. It may take an hour to listen, and be unresponsive
+          # for a minute. Restarting busy nodes could cost the quorum.
           startupProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 2, failureThreshold: 1800}
           livenessProbe: {httpGet: {path: /livez, port: http}, timeoutSeconds: 10, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /readyz, port: http}, timeoutSeconds: 5, periodSeconds: 5}

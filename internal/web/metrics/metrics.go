@@ -20,6 +20,8 @@ import (
 type Source struct {
 	Store *bucket.Store
 	HTTP  HTTP
+	// ShowsKeys adds the metrics whose labels have parts of keys.
+	ShowsKeys bool
 }
 
 // Handler returns the handler of /metrics, which adds the metrics of Go and of the process.
@@ -30,7 +32,8 @@ func Handler(s Source) http.Handler {
 }
 
 // newCollector returns the collector for a store. Members, files and token names may be label
-// values. Keys, processes and other nodes may not, because their cardinality is unbounded.
+// values. Keys, processes and other nodes may not, because their cardinality is unbounded. A report
+// limits the number of prefixes.
 func newCollector(s Source) prometheus.Collector {
 	c := &collector{}
 	c.source.Store(&s)
@@ -57,6 +60,7 @@ type collector struct{ source atomic.Pointer[Source] }
 func (*collector) Describe(ch chan<- *prometheus.Desc) {
 	o := output{descriptions: ch}
 	o.report(&status.Report{})
+	o.usage(status.Census{})
 	o.stats(&status.Stats{})
 	o.http(HTTP{Requests: NewRequests(), Budgets: new(budget.Set), Watches: new(budget.Budget), Waiters: new(budget.Budget)})
 }
@@ -64,8 +68,12 @@ func (*collector) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	o, s := output{metrics: ch}, c.source.Load()
-	r := report.Of(s.Store)
+	r := report.Current(s.Store)
+	if !s.ShowsKeys {
+		r.Usage.Prefixes = nil
+	}
 	o.report(&r)
+	o.usage(r.Usage)
 	o.stats(&s.Store.Driver.Stats)
 	o.http(s.HTTP)
 }

@@ -45,6 +45,9 @@ func (o output) report(r *status.Report) {
 	o.gauges("file_rejected", "Whether this node has rejected a file that it reloads, and uses an earlier content: 1 or 0. The file is access, allow, https or tls.", "file", rejectedFiles(r.Files))
 	o.gauges("http_sessions", "Live HTTP sessions that this node stores as a member, on whichever node they were opened.", "token", valuesOf(r.Sessions))
 	o.gauges("build_info", "Always 1; the label is the software version.", "version", values{r.Version: 1})
+	o.gauge("value_cache_bytes", "Bytes of the long values that this persistent node has in memory.", float64(r.Count("cached bytes")))
+	o.gauge("value_reads_late", "Reads of values from the disk that have been running for more than 250 ms.", float64(r.Count("late reads")))
+	o.room(&r.Room)
 
 	causes, offsets, roundTrips := values{status.Absent: 0, status.Silent: 0, status.Refused: 0, "unknown": 0}, make(values), make(values)
 	for _, s := range r.Seats {
@@ -139,5 +142,7 @@ func (o output) stats(s *status.Stats) {
 	o.histogram("put_duration_seconds", "Latency of puts that contacted the members, including failed ones.", &s.PutTime)
 	o.histogram("get_duration_seconds", "Latency of gets that contacted the members, including failed ones.", &s.GetTime)
 	o.histogram("disk_sync_duration_seconds", "Latency of disk transactions.", &s.SyncTime)
+	o.counter("value_reads_total", "Values read from the disk, because they were not in the cache.", &s.ValueReads)
+	o.histogram("value_read_duration_seconds", "Latency of reads of values from the disk.", &s.ValueReadTime)
 	o.entities(&s.Entities)
 }

@@ -27,6 +27,9 @@ type view struct {
 	Findings []doctor.Finding  `json:"findings"`
 	Buckets  []status.Number   `json:"buckets"`
 	Marks    []mark            `json:"marks"`
+	// Counting reports that Buckets has no counts yet, because the first census is running.
+	Counting bool          `json:"counting"`
+	Usage    status.Census `json:"usage"`
 }
 
 // node is the displayed state of one store node.
@@ -71,7 +74,8 @@ func buildView(self status.Report, f doctor.Facts, since func(string) time.Time)
 			fullest = r // a spare reports no keys
 		}
 	}
-	v.Buckets = buckets(self, fullest)
+	v.Buckets, v.Usage = buckets(self, fullest), usageOf(&f, self)
+	v.Counting = self.Quorum && !v.Usage.Counted && total(fullest.Keys) == 0
 	for i := range f.Nodes {
 		v.Nodes = append(v.Nodes, nodeOf(&f, &f.Nodes[i], self, fullest, since(f.Nodes[i].Name)))
 	}
@@ -134,6 +138,17 @@ func buckets(self status.Report, fullest *status.Report) []status.Number {
 		}
 	}
 	return bs
+}
+
+// usageOf returns the latest census of a voting member, without its age, which always changes.
+func usageOf(f *doctor.Facts, self status.Report) (latest status.Census) {
+	for _, n := range f.Nodes {
+		if r := n.Report; r != nil && r.Cluster == self.Cluster && r.Voting && r.Usage.IsNewerThan(&latest) {
+			latest = r.Usage
+		}
+	}
+	latest.Age = 0
+	return latest
 }
 
 func total(ns []status.Number) (n int64) {

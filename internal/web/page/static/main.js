@@ -4,6 +4,7 @@ import {$, h, put, text, changed} from './dom.js';
 import {number, clock, brief, sentence, setClock, setNames} from './words.js';
 import {drawNodes} from './nodes.js';
 import {drawKinds} from './kinds.js';
+import {drawUsage} from './usage.js';
 import {drawLoad} from './load.js';
 import {drawBuckets, take, flow} from './stream.js';
 import {offerBuckets, showOnlyKeys} from './list.js';
@@ -79,6 +80,7 @@ function draw() {
   if (changed('findings', list)) put('findings', list.slice(0, most).map(finding), rest(list.length - most));
   drawNodes(now);
   drawKinds(now);
+  drawUsage(now);
   drawLoad(now);
   drawBuckets(now);
   offerBuckets(now);

@@ -74,7 +74,7 @@ const moreLine = change => h('li', {class: 'more'}, h('time', {class: 'soft'}, c
 
 // ---- Buckets
 
-export function drawBuckets({buckets}) {
+export function drawBuckets({buckets, counting}) {
   const all = [{name: '', value: buckets.reduce((n, b) => n + b.value, 0)}, ...buckets];
   const names = JSON.stringify(buckets.map(b => b.name)), box = $('buckets');
   if (box.dataset.names !== names) {
@@ -82,7 +82,7 @@ export function drawBuckets({buckets}) {
     box.replaceChildren(...all.map(b =>
       h('button', {'data-bucket': b.name, 'aria-pressed': b.name === only}, (b.name || 'all') + ' ', h('span', {class: 'soft'}))));
   }
-  all.forEach((b, i) => { box.children[i].lastChild.textContent = number(b.value) + (i ? '' : b.value === 1 ? ' key' : ' keys') });
+  all.forEach((b, i) => { box.children[i].lastChild.textContent = (counting ? '…' : number(b.value)) + (i ? '' : b.value === 1 ? ' key' : ' keys') });
 }
 
 $('buckets').onclick = event => {

@@ -7,6 +7,12 @@ export const number = n => Math.round(n).toLocaleString('en');
 export const duration = us =>
   us < 1000 ? number(us) + ' µs' : (us / 1000).toFixed(us < 1e4 ? 1 : 0) + ' ms';
 
+export function size(bytes) {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const power = Math.min(Math.floor(Math.log2(bytes || 1) / 10), units.length - 1);
+  return (bytes / 1024 ** power).toFixed(power ? 1 : 0) + ' ' + units[power];
+}
+
 export function ago(ms) {
   const minutes = ms / 6e4;
   if (minutes < 1) return Math.max(0, Math.round(ms / 1e3)) + ' s';
