@@ -9,7 +9,7 @@ import (
 // Append makes writes durable in the journal, with one sync. A batch that is too long for a
 // journal, or cannot be journaled, goes directly into the tree.
 func (s *disk) Append(ws []paxos.Write) error {
-	if err := s.checkUsable(); err != nil {
+	if err := s.checkWritable(); err != nil {
 		return err
 	}
 	if err := s.append(ws); err != nil {
@@ -23,34 +23,53 @@ func (s *disk) append(ws []paxos.Write) error {
 		return err
 	}
 	cs, whole, err := changesOf(ws)
-	switch needed := formatOf(ws); {
-	case err != nil || len(ws) == 0:
+	if err != nil || len(ws) == 0 {
 		return err
-	case s.format < needed:
-		s.format = needed
-		return s.commit(func(t *transaction) error { return errors.Join(t.putFormat(s.format), t.write(ws)) })
-	case whole:
-		return s.commit(func(t *transaction) error { return t.write(ws) })
 	}
-	s.payload = encode(s.payload[:0], cs)
-	n := sectorsFor(len(s.payload))
+	n := sectorsFor(encodedLength(cs))
+	if err := s.awaitRoom(cs, n <= s.sectors); err != nil {
+		return err
+	}
 	switch {
+	case whole, s.format < formatOf(ws):
+		return s.commitWrites(ws)
 	case n > s.sectors:
-		s.payload = nil // do not keep an unusually large buffer
-		return s.commit(func(t *transaction) error { return t.change(cs...) })
+		// bbolt splits a leaf only at the commit, so unordered insertions take quadratic time.
+		latest := make(changes, len(cs))
+		latest.add(cs)
+		return s.commit(func(t *transaction) error { return t.change(latest.sorted()...) })
 	case n > s.sectors-s.journals[s.current].used:
 		if err := s.rotateJournal(); err != nil {
 			return err
 		}
 	}
+	s.payload = encode(s.payload[:0], cs)
 	s.lastCommit++
-	if err := s.journals[s.current].write(s.lastCommit, s.payload); err != nil {
+	if err := s.retry(func() error { return s.journals[s.current].write(s.lastCommit, s.payload) }); err != nil {
 		return err
 	}
+	s.addPending(cs)
+	return nil
+}
+
+// commitWrites applies a batch directly to the tree, and raises the format if the batch needs that.
+func (s *disk) commitWrites(ws []paxos.Write) error {
+	if lastDemotion(ws) >= 0 {
+		if err := s.demoteStoredVotes(); err != nil {
+			return err
+		}
+	}
+	s.format = max(s.format, formatOf(ws))
+	return s.commit(func(t *transaction) error { return errors.Join(t.putFormat(s.format), t.write(ws)) })
+}
+
+// addPending records changes that are durable in a journal.
+func (s *disk) addPending(cs []change) {
+	total, _ := measure(cs)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pending.add(cs)
-	return nil
+	s.usage.pending += total
 }
 
 // formatOf returns the lowest format that can store the writes.

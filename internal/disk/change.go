@@ -14,6 +14,22 @@ import (
 // deletion.
 type change struct{ name, value []byte }
 
+// size returns the bytes that the change takes in a leaf.
+func (c change) size() int64 {
+	if len(c.value) == 0 {
+		return 0
+	}
+	return int64(pageElement + len(c.name) + len(c.value))
+}
+
+// measure returns the total size of changes, and that of the longest.
+func measure(cs []change) (total, longest int64) {
+	for _, c := range cs {
+		total, longest = total+c.size(), max(longest, c.size())
+	}
+	return total, longest
+}
+
 // changesOf translates writes into changes. whole reports instead that one of the writes cannot be
 // journaled and needs a transaction.
 func changesOf(ws []paxos.Write) (cs []change, whole bool, err error) {
@@ -103,6 +119,17 @@ func encode(b []byte, cs []change) []byte {
 	return b
 }
 
+// encodedLength returns how many bytes encode appends.
+func encodedLength(cs []change) (length int) {
+	var prefix [binary.MaxVarintLen64]byte
+	for _, c := range cs {
+		for _, part := range [][]byte{c.name, c.value} {
+			length += binary.PutUvarint(prefix[:], uint64(len(part))) + len(part)
+		}
+	}
+	return length
+}
+
 // decode is the reverse of encode.
 func decode(b []byte) (cs []change, err error) {
 	next := func() (part []byte) {
@@ -129,12 +156,12 @@ func (all changes) add(cs []change) {
 	}
 }
 
-// apply writes the changes to the tree, in the tree's key order.
-func (all changes) apply(t *transaction) error {
+// sorted returns the changes in the order of the tree.
+func (all changes) sorted() []change {
 	cs := make([]change, 0, len(all))
 	for name, value := range all {
 		cs = append(cs, change{[]byte(name), value})
 	}
 	slices.SortFunc(cs, func(a, b change) int { return bytes.Compare(a.name, b.name) })
-	return t.change(cs...)
+	return cs
 }

@@ -45,19 +45,31 @@ func (s *disk) rotateJournal() error {
 	if err := s.awaitCheckpoint(); err != nil {
 		return err
 	}
-	full, last := s.pending, s.lastCommit
-	s.restartPending(full)
+	full, last := s.beginApplying(), s.lastCommit
 	s.current = 1 - s.current
 	s.journals[s.current].used = 0
-	s.checkpoint = startCheckpoint(func() error { return s.update(last, full.apply) })
+	s.checkpoint = startCheckpoint(func() error { return s.applyJournal(full, last, nil) })
 	return nil
 }
 
-// restartPending empties the pending changes. applying has those that are not yet in the tree.
-func (s *disk) restartPending(applying changes) {
+// beginApplying takes the pending changes. Reads still find them until applyJournal succeeds.
+func (s *disk) beginApplying() changes {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.pending, s.applying = make(changes), applying
+	s.pending, s.applying = make(changes), s.pending
+	s.usage.pending, s.usage.applying = 0, s.usage.pending
+	return s.applying
+}
+
+// applyJournal is apply for the result of beginApplying.
+func (s *disk) applyJournal(all changes, last uint64, finish func(*transaction) error) error {
+	if err := s.apply(all.sorted(), last, finish); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.applying, s.usage.applying = nil, 0
+	return nil
 }
 
 // awaitCheckpoint waits for the running checkpoint, if any, and returns its error.
@@ -79,23 +91,22 @@ func (s *disk) pollCheckpoint() error {
 	return s.awaitCheckpoint()
 }
 
-// commit applies the journaled changes and then f to the tree, in one transaction. It consumes a
-// commit number, so that the journals show a gap if the tree is replaced by an older copy.
+// commit applies the journaled changes to the tree, and then f atomically. It consumes a commit
+// number, so that the journals show a gap if the tree is replaced by an older copy.
 func (s *disk) commit(f func(*transaction) error) error {
 	if err := s.awaitCheckpoint(); err != nil {
 		return err
 	}
 	s.lastCommit++
-	err := s.update(s.lastCommit, func(t *transaction) error {
-		if err := s.pending.apply(t); err != nil {
-			return err
-		}
-		return f(t)
-	})
-	if err != nil {
+	s.journals[s.current].used = 0
+	return s.applyJournal(s.beginApplying(), s.lastCommit, f)
+}
+
+// flush applies the journaled changes to the tree.
+func (s *disk) flush() error {
+	if err := s.awaitCheckpoint(); err != nil || len(s.pending) == 0 {
 		return err
 	}
-	s.restartPending(nil)
 	s.journals[s.current].used = 0
-	return nil
+	return s.applyJournal(s.beginApplying(), s.lastCommit, nil)
 }

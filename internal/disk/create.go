@@ -32,8 +32,7 @@ func create(dir, name string, draw uint64) error {
 	if err != nil {
 		return err
 	}
-	s := &disk{db: db}
-	err = s.update(0, func(t *transaction) error {
+	_, err = transact(db, tallies{}, func(t *transaction) error {
 		first := paxos.NodeID{Name: name, Incarnation: draw}
 		return errors.Join(t.putFormat(formatNoJournals), t.putNode(first, draw-1)) // open then increments it to draw
 	})
@@ -94,7 +93,7 @@ func (s *disk) makeJournals(dir string, sectors int) (err error) {
 	return syncDir(dir)
 }
 
-// openDB opens a new tree, or one that checkFile has verified.
+// openDB opens a new tree, or one whose pages have been verified.
 func openDB(path string, readOnly bool) (db *bbolt.DB, err error) {
 	err = recovering(func() error {
 		// Rebuild the freelist from the tree instead of storing it, so that a corrupt freelist

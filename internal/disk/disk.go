@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -49,6 +50,22 @@ const (
 	lockTimeout = time.Second
 )
 
+// These sizes are multiples of the length of a journal, and so in MiB. Tests have shorter journals,
+// and reach them with little data.
+const (
+	// largeTree is the length of a tree above which a start reads it only once.
+	largeTree = 64
+	// maxRewritten bounds the pages that one transaction of apply rewrites. bbolt keeps them in
+	// memory, and the file needs room for both versions.
+	maxRewritten = 16
+	// minShrinkage is the least gain for which a start copies the tree.
+	minShrinkage = 16
+	// baseReserve is the reserve of an empty store. It suffices to apply both journals.
+	baseReserve = 6
+	// maxReserve bounds the growth of the reserve with the data.
+	maxReserve = 64
+)
+
 // JournalNames are the file names of the two alternating journals.
 var JournalNames = [2]string{"paxoskv.journal1", "paxoskv.journal2"}
 
@@ -65,24 +82,29 @@ var (
 
 // disk is a Store in a data directory: a tree and two write-ahead journals.
 type disk struct {
-	path        string
-	lock        *os.File
+	// path is that of the tree. absolutePath stays valid if the working directory changes.
+	path, absolutePath string
+	lock               *os.File
+	// db is nil until the tree has been verified.
 	db          *bbolt.DB
 	self        paxos.NodeID
 	incarnation uint64
+	// isStarted reports that the incarnation is durable.
+	isStarted     bool
+	isInterrupted atomic.Bool
 	// tree is the file of db, for reads that bypass bbolt. transaction is the ID of the last
 	// transaction in it.
 	tree        *os.File
 	transaction uint64
-	// files are the tree and then the journals. They do not change after open.
+	// files are the tree and then the journals. They do not change after the start.
 	files []openFile
 	// format is the format of the tree.
 	format uint64
 	// runs are the earlier incarnations.
 	runs                []paxos.Run
 	marks, capabilities sideFile
-	// about and keys are the expected tallies of the two buckets. Each transaction updates them.
-	about, keys tally
+	// tallies are what the buckets are expected to have. Each transaction updates them.
+	tallies
 
 	// journalID distinguishes the journals of this tree from all others; 0 if it has none yet.
 	journalID uint64
@@ -91,38 +113,30 @@ type disk struct {
 	journals [2]journal
 	// current is the index of the journal being written.
 	current int
-	// lastCommit is the number of the last commit.
-	lastCommit uint64
+	// lastCommit is the number of the last commit, and lastInTree that of the last one that is
+	// completely in the tree.
+	lastCommit, lastInTree uint64
 	// pending has the changes that are in the current journal and not yet in the tree, and applying
 	// those of the running checkpoint. They change under mu, which is never held during I/O.
 	pending, applying changes
 	mu                sync.Mutex
 	// snapshot is the tree after its last transaction; nil once the store is closed.
-	snapshot  atomic.Pointer[snapshot]
-	freeBytes atomic.Int64
+	snapshot atomic.Pointer[snapshot]
 	// checkpoint is the latest checkpoint; nil once awaitCheckpoint has returned its result.
 	checkpoint *checkpoint
 	payload    []byte
 
+	// usage is guarded by mu.
+	usage usage
+	// resizing is held during whatever changes the end of the tree's file: a transaction, or a
+	// change of the reserve.
+	resizing sync.Mutex
+	// awaitSpace is nil if a write fails on a full disk.
+	awaitSpace SpaceWaiter
+	shrinkage  Shrinkage
+
 	// failed is the first error, after which nothing is written.
 	failed error
-}
-
-// Open opens the data directory of the named node, and creates it if necessary. The new incarnation
-// is draw, or one above the last incarnation if that is higher. Errors wrap the sentinel errors of
-// this package where one applies.
-func Open(dir, name string, draw uint64) (Store, error) {
-	return openWith(dir, name, draw, journalSectors)
-}
-
-// openWith is Open with a given length for new journals, in sectors.
-func openWith(dir, name string, draw uint64, sectors int) (Store, error) {
-	s := newDisk(dir)
-	if err := s.open(dir, name, draw, sectors); err != nil {
-		s.Close()
-		return nil, wrapError(s.path, err)
-	}
-	return s, nil
 }
 
 func newDisk(dir string) *disk {
@@ -145,96 +159,6 @@ func wrapError(path string, err error) error {
 	return fmt.Errorf("%s: %w", path, err)
 }
 
-func (s *disk) open(dir, name string, draw uint64, sectors int) (err error) {
-	if err = os.MkdirAll(dir, 0o700); errors.Is(err, fs.ErrExist) {
-		_, err = os.Stat(dir) // reports the missing target of a symbolic link
-	}
-	if err != nil {
-		return err
-	}
-	s.lock, err = lockFile(filepath.Join(dir, lockName), os.O_CREATE)
-	if err != nil {
-		return err
-	}
-	if _, err := os.Lstat(s.path); errors.Is(err, fs.ErrNotExist) { // Lstat, so that a link to an unmounted disk does not count as missing
-		if err := create(dir, name, draw); err != nil {
-			return err
-		}
-	}
-	if err := s.read(); err != nil {
-		return err
-	}
-	if s.self.Name != name {
-		switch unused, err := s.unused(); {
-		case err != nil:
-			return err
-		case !unused:
-			return fmt.Errorf("%w: it belongs to %s, but this node is %s; start the node under that name or, "+
-				"if the nodes of the cluster were renamed, run \"./node rename\" on each directory", ErrOtherNode, s.self.Name, name)
-		}
-		s.self = paxos.NodeID{Name: name, Incarnation: draw} // for example, the first start had a mistyped name
-	}
-	if s.journalID == 0 {
-		if err := s.makeJournals(dir, sectors); err != nil {
-			return err
-		}
-	}
-	if err := s.identifyFiles(); err != nil {
-		return err
-	}
-	s.incarnation, s.format = max(draw, s.incarnation+1), max(s.format, format)
-	return s.commit(func(t *transaction) error {
-		return errors.Join(t.putFormat(s.format), t.putNode(s.self, s.incarnation), s.putStart(t))
-	})
-}
-
-// unused reports whether the node has never written any state, and so has never been a member,
-// promised or voted.
-func (s *disk) unused() (unused bool, err error) {
-	err = s.view(func(tx *bbolt.Tx) error {
-		unused = len(s.pending) == 0 && s.keys == tally{} && tx.Bucket(aboutBucket).Get(memberName) == nil
-		return nil
-	})
-	return unused, err
-}
-
-// read opens and verifies the files without changing them. It also tests the lock on the tree
-// itself, in case the lock file of a running node was deleted: that node's writes would look like
-// corruption, and an operator might delete the directory.
-func (s *disk) read() (err error) {
-	tree, err := lockFile(s.path, 0)
-	if err == nil {
-		err = tree.Close()
-	}
-	if err != nil {
-		return err
-	}
-	return s.readFiles(false)
-}
-
-// readFiles is read for a caller that has excluded other writers.
-func (s *disk) readFiles(readOnly bool) (err error) {
-	if err := checkFile(s.path); err != nil {
-		return err
-	}
-	s.db, err = openDB(s.path, readOnly)
-	if err != nil {
-		return err
-	}
-	s.tree, err = os.Open(s.path)
-	if err != nil {
-		return err
-	}
-	disableReadahead(s.tree)
-	if err := s.publishSnapshot(); err != nil {
-		return err
-	}
-	if err := s.readMetadata(); err != nil {
-		return err
-	}
-	return s.replay()
-}
-
 // recovering turns a panic of bbolt, or a memory fault in the mapped file, into an error.
 func recovering(f func() error) (err error) {
 	old := debug.SetPanicOnFault(true)
@@ -247,10 +171,6 @@ func recovering(f func() error) (err error) {
 	return f()
 }
 
-func (s *disk) view(f func(*bbolt.Tx) error) error {
-	return recovering(func() error { return s.db.View(f) })
-}
-
 // Self implements Store.
 func (s *disk) Self() paxos.NodeID { return s.self }
 
@@ -260,7 +180,7 @@ func (s *disk) Incarnation() uint64 { return s.incarnation }
 // checkUsable returns an error if the store is closed or has failed.
 func (s *disk) checkUsable() error {
 	switch {
-	case s.db == nil:
+	case s.tree == nil:
 		return ErrClosed
 	case s.failed != nil:
 		return fmt.Errorf("%w: %w", ErrFailed, s.failed)
@@ -268,10 +188,21 @@ func (s *disk) checkUsable() error {
 	return nil
 }
 
+// checkWritable is checkUsable, and completes the start if Load has not.
+func (s *disk) checkWritable() error {
+	if err := s.checkUsable(); err != nil || s.isStarted {
+		return err
+	}
+	return s.fail(s.checkAndStart())
+}
+
+// journalLength returns the bytes of a journal, or of a new one if there is none.
+func (s *disk) journalLength() int64 { return int64(cmp.Or(s.sectors, journalSectors)) * sectorSize }
+
 // fail records a non-nil err as the store's permanent failure, and returns that failure.
 func (s *disk) fail(err error) error {
 	if err != nil {
-		s.failed = wrapError(s.path, err)
+		s.failed = wrapError(s.path, s.adviseOnSpace(err))
 	}
 	return s.failed
 }

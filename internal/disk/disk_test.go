@@ -132,7 +132,7 @@ func TestOpenRecoversFromInterruptedCreation(t *testing.T) {
 func TestFailedWriteStopsStore(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, 1)
-	s.(*disk).db.MaxSize = 1 // as a full disk
+	s.(*disk).db.MaxSize = 1
 	big := paxos.Write{Kind: paxos.WriteRecord, Record: paxos.KeyRecord{Key: "k",
 		Held: paxos.Held{Ballot: paxos.Ballot{Counter: 1}, Entry: &paxos.Entry{Value: paxos.Value(make([]byte, 1<<20))}}}}
 	require.ErrorIs(t, s.Append([]paxos.Write{big}), bolterrors.ErrMaxSizeReached)
@@ -166,7 +166,9 @@ func TestTreesOfManyKeys(t *testing.T) {
 				ws = append(ws, w)
 			}
 			require.NoError(t, s.Append(ws))
-			require.NoError(t, checkFile(filepath.Join(dir, FileName)), "seed %d batch %d", seed, batch)
+			require.NoError(t, s.(*disk).awaitCheckpoint())
+			_, err := s.(*disk).snapshot.Load().check(nil)
+			require.NoError(t, err, "seed %d batch %d", seed, batch)
 		}
 		replica(t, s)
 		require.NoError(t, s.Close())

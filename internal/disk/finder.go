@@ -2,7 +2,7 @@ package disk
 
 import (
 	"bytes"
-	"fmt"
+	"sync"
 )
 
 // finder looks up names in the keys bucket. It keeps the nodes of its last lookup, so adjacent
@@ -13,6 +13,20 @@ type finder struct {
 	// buckets is the root of the file, and path leads from the root of the bucket to a leaf.
 	buckets node
 	path    [maxTreeDepth]node
+	// taken has, for each branch of the path, the index of the element that the path follows.
+	taken [maxTreeDepth]int
+	// bytesRead is the total length of the nodes that have been in the path.
+	bytesRead int64
+}
+
+var finders = sync.Pool{New: func() any { return new(finder) }}
+
+// newFinder returns a finder, which the caller must release.
+func newFinder() *finder { return finders.Get().(*finder) }
+
+func (f *finder) release() {
+	f.reset()
+	finders.Put(f)
 }
 
 // get returns the sealed value of a name, or nil. It is valid until the next lookup.
@@ -30,7 +44,7 @@ func (f *finder) get(tree *snapshot, name []byte) ([]byte, error) {
 
 // reset discards the nodes, and keeps their buffers.
 func (f *finder) reset() {
-	f.tree = nil
+	f.tree, f.bytesRead = nil, 0
 	for i := range f.path {
 		f.path[i].tree = nil
 	}
@@ -46,7 +60,7 @@ func (f *finder) seek(tree *snapshot, name []byte) (depth int, e element, err er
 		f.tree = tree
 	}
 	for depth := range maxTreeDepth - 1 {
-		e, _, err = f.path[depth].search(name)
+		e, f.taken[depth], err = f.path[depth].search(name)
 		if err != nil || !f.path[depth].isBranch {
 			return depth, e, err
 		}
@@ -54,9 +68,26 @@ func (f *finder) seek(tree *snapshot, name []byte) (depth int, e element, err er
 			if err := below.read(tree, e.child); err != nil {
 				return 0, e, err
 			}
+			f.bytesRead += int64(below.length)
 		}
 	}
 	return 0, e, errTooDeep
+}
+
+// seekEnd reads the path to the leaf to which a name belongs, and returns the first name of the
+// next leaf, or nil. It is valid until the next lookup.
+func (f *finder) seekEnd(tree *snapshot, name []byte) ([]byte, error) {
+	leaf, _, err := f.seek(tree, name)
+	if err != nil {
+		return nil, err
+	}
+	for depth := leaf - 1; depth >= 0; depth-- {
+		if next := f.taken[depth] + 1; next < f.path[depth].count {
+			e, err := f.path[depth].element(next)
+			return e.key, err
+		}
+	}
+	return nil, nil
 }
 
 // readRoot reads the root of the keys bucket. The root of the file has only two elements, so it is
@@ -70,7 +101,7 @@ func (f *finder) readRoot(tree *snapshot) error {
 		return err
 	}
 	if !bytes.Equal(e.key, keysBucket) {
-		return fmt.Errorf("%w: the file is incomplete", ErrDamaged)
+		return errIncomplete
 	}
 	return f.path[0].readBucket(&f.buckets, e)
 }

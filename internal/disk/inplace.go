@@ -21,6 +21,7 @@ type openFile struct {
 
 // identifyFiles records which files the store has opened.
 func (s *disk) identifyFiles() error {
+	s.files = nil
 	for _, f := range []*os.File{s.tree, s.journals[0].file, s.journals[1].file} {
 		path, err := filepath.Abs(f.Name())
 		if err != nil {
@@ -78,9 +79,6 @@ func (s *disk) confirm() error {
 // checkTree returns ErrDamaged unless the last transaction in the tree is the last one of this
 // store.
 func (s *disk) checkTree() error {
-	if s.tree == nil { // it is being created
-		return nil
-	}
 	meta, err := lastMeta(s.tree)
 	if err == nil && meta.transaction != s.transaction {
 		return overwritten(s.path)

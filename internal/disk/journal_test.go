@@ -271,8 +271,12 @@ func TestUpgrade(t *testing.T) {
 	require.NoError(t, create(dir, nodeA, 100))
 	s := newDisk(dir)
 	require.NoError(t, s.read())
+	require.NoError(t, s.openForWriting(nil))
 	for range 20 {
 		ws := drawWrites(r)
+		if lastDemotion(ws) >= 0 {
+			require.NoError(t, s.demoteStoredVotes())
+		}
 		require.NoError(t, s.update(0, func(t *transaction) error { return t.write(ws) }))
 		for _, w := range ws {
 			model.Load(w)

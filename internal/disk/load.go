@@ -1,13 +1,22 @@
 package disk
 
 import (
+	"bytes"
 	"fmt"
-
-	"go.etcd.io/bbolt"
 
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
+
+// Interrupter is a Store whose Load can take long.
+type Interrupter interface {
+	// InterruptLoad makes a running or later Load return soon, usually with ErrClosed. It may be
+	// called concurrently with any method.
+	InterruptLoad()
+}
+
+// InterruptLoad implements Interrupter.
+func (s *disk) InterruptLoad() { s.isInterrupted.Store(true) }
 
 // Load calls f with the member state, and then with the records and slots. If it returns an error,
 // the caller must discard what it has received.
@@ -15,65 +24,106 @@ func (s *disk) Load(f func(paxos.Write)) error {
 	if err := s.checkUsable(); err != nil {
 		return err
 	}
-	return s.fail(s.load(f))
-}
-
-func (s *disk) load(f func(paxos.Write)) error {
 	if err := s.awaitCheckpoint(); err != nil {
-		return err
+		return s.fail(err)
 	}
-	if len(s.pending) > 0 {
-		if err := s.commit(func(*transaction) error { return nil }); err != nil {
-			return err
-		}
+	used, err := s.load(f)
+	if err == nil && !s.isStarted {
+		err = s.start(used)
 	}
-	return s.loadTree(f)
+	return s.fail(err)
 }
 
-// loadTree verifies the values of the tree, and calls f with each. It ignores the journals.
-func (s *disk) loadTree(f func(paxos.Write)) error {
-	return s.view(func(tx *bbolt.Tx) error {
-		if err := s.loadMetadata(tx.Bucket(aboutBucket), f); err != nil {
-			return err
-		}
-		var sum tally
-		c := tx.Bucket(keysBucket).Cursor()
-		for name, sealed := c.First(); name != nil; name, sealed = c.Next() {
-			w, err := readKey(name, sealed)
-			if err != nil {
-				return err
-			}
-			sum.add(sealed)
-			f(w)
-		}
-		return sum.compare(s.keys, keysBucket)
-	})
-}
-
-func (s *disk) loadMetadata(b *bbolt.Bucket, f func(paxos.Write)) error {
+// load verifies the pages and the values of the tree in one traversal, and writes nothing. It calls
+// f with the latest value of each name, in the order of the names, and returns the pages in use.
+func (s *disk) load(f func(paxos.Write)) (pageSet, error) {
+	if err := s.loadMetadata(f); err != nil {
+		return nil, err
+	}
 	var sum tally
-	c := b.Cursor()
-	for name, sealed := c.First(); name != nil; name, sealed = c.Next() {
-		v, ok := unseal(name, sealed)
-		if !ok {
-			return fmt.Errorf("%w: checksum mismatch in the value of %q", ErrDamaged, name)
+	journaled, longest := s.pending.sorted(), 0
+	used, err := s.snapshot.Load().check(func(name, sealed []byte) error {
+		if s.isInterrupted.Load() {
+			return ErrClosed
 		}
-		switch string(name) {
-		case string(sumName):
-			continue
-		case string(memberName):
-			w, err := readMember(v)
-			if err != nil {
-				return err
-			}
-			f(w)
+		w, err := readKey(name, sealed)
+		if err != nil {
+			return err
 		}
 		sum.add(sealed)
+		longest = max(longest, len(sealed))
+		n := 0
+		for n < len(journaled) && bytes.Compare(journaled[n].name, name) <= 0 {
+			n++
+		}
+		if err := loadChanges(journaled[:n], f); err != nil {
+			return err
+		}
+		if n == 0 || !bytes.Equal(journaled[n-1].name, name) {
+			f(w)
+		}
+		journaled = journaled[n:]
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := loadChanges(journaled, f); err != nil {
+		return nil, err
+	}
+	s.changeUsage(func(u *usage) { u.longestValue = int64(longest) })
+	return used, sum.compare(s.keys, keysBucket)
+}
+
+// loadChanges calls f with the values that changes put into the keys bucket.
+func loadChanges(cs []change, f func(paxos.Write)) error {
+	for _, c := range cs {
+		if len(c.value) == 0 || bytes.Equal(c.name, memberName) {
+			continue
+		}
+		w, err := readKey(c.name, c.value)
+		if err != nil {
+			return err
+		}
+		f(w)
+	}
+	return nil
+}
+
+// loadMetadata verifies the about bucket, and calls f with the member state, if there is one.
+func (s *disk) loadMetadata(f func(paxos.Write)) error {
+	about, err := s.readAbout()
+	if err != nil {
+		return err
+	}
+	var sum tally
+	for name, sealed := range about {
+		if _, ok := unseal([]byte(name), sealed); !ok {
+			return checksumMismatch([]byte(name))
+		}
+		if name != string(sumName) {
+			sum.add(sealed)
+		}
+	}
+	sealed, isJournaled := s.pending[string(memberName)]
+	if !isJournaled {
+		sealed = about[string(memberName)]
+	}
+	if sealed != nil {
+		w, err := readMember(sealed)
+		if err != nil {
+			return err
+		}
+		f(w)
 	}
 	return sum.compare(s.about, aboutBucket)
 }
 
-func readMember(value []byte) (paxos.Write, error) {
+func readMember(sealed []byte) (paxos.Write, error) {
+	value, ok := unseal(memberName, sealed)
+	if !ok {
+		return paxos.Write{}, checksumMismatch(memberName)
+	}
 	m, err := codec.ReadMember(value)
 	if err != nil {
 		return paxos.Write{}, fmt.Errorf("%w: invalid member state: %w", ErrDamaged, err)
@@ -94,7 +144,7 @@ func (t tally) compare(want tally, bucket []byte) error {
 func readKey(name, sealed []byte) (w paxos.Write, err error) {
 	value, ok := unseal(name, sealed)
 	if !ok {
-		return w, fmt.Errorf("%w: checksum mismatch in the value of %q", ErrDamaged, name)
+		return w, checksumMismatch(name)
 	}
 	if name[0] == kindSlot {
 		return readSlot(name, value)

@@ -1,42 +1,49 @@
 package disk
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
-
-	"go.etcd.io/bbolt"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// readMetadata reads the metadata of the tree: its format, journals, tallies and node.
-func (s *disk) readMetadata() error {
-	return s.view(func(tx *bbolt.Tx) error {
-		about, keys := tx.Bucket(aboutBucket), tx.Bucket(keysBucket)
-		if about == nil && keys == nil {
-			return ErrForeign
-		}
-		if about == nil || keys == nil {
-			return fmt.Errorf("%w: the file is incomplete", ErrDamaged)
-		}
-		if err := s.readLayout(about); err != nil {
-			return err
-		}
-		if err := s.readSum(tx, about); err != nil {
-			return err
-		}
-		v, ok := unseal(nodeName, about.Get(nodeName))
-		if !ok || !s.readNode(v) {
-			return fmt.Errorf("%w: the name of the node is unreadable", ErrDamaged)
-		}
+// metadata has the sealed values of the about bucket.
+type metadata map[string][]byte
+
+// get returns the value of a name, and whether it exists and is intact.
+func (m metadata) get(name []byte) ([]byte, bool) { return unseal(name, m[string(name)]) }
+
+func (s *disk) readAbout() (metadata, error) {
+	about := make(metadata)
+	return about, s.snapshot.Load().scan(aboutBucket, firstName, func(name, sealed []byte) error {
+		about[string(name)] = bytes.Clone(sealed)
 		return nil
 	})
 }
 
+// readMetadata reads the metadata of the tree: its format, journals, tallies and node.
+func (s *disk) readMetadata() error {
+	about, err := s.readAbout()
+	if err != nil {
+		return err
+	}
+	if err := s.readLayout(about); err != nil {
+		return err
+	}
+	if err := s.readSum(about); err != nil {
+		return err
+	}
+	if v, ok := about.get(nodeName); !ok || !s.readNode(v) {
+		return fmt.Errorf("%w: the name of the node is unreadable", ErrDamaged)
+	}
+	return nil
+}
+
 // readLayout reads the format and, if it has journals, their ID and length and the last commit in
 // the tree.
-func (s *disk) readLayout(about *bbolt.Bucket) error {
-	v, ok := unseal(formatName, about.Get(formatName))
+func (s *disk) readLayout(about metadata) error {
+	v, ok := about.get(formatName)
 	f, n := binary.Uvarint(v)
 	s.format = f
 	switch {
@@ -47,25 +54,26 @@ func (s *disk) readLayout(about *bbolt.Bucket) error {
 	case f < formatNoReservations || f > formatIntents:
 		return fmt.Errorf("%w: %d; this version supports %d to %d, so run a later one", ErrFormat, f, formatNoJournals, formatIntents)
 	}
-	if v, ok = unseal(journalsName, about.Get(journalsName)); !ok || len(v) != 3*8 {
+	if v, ok = about.get(journalsName); !ok || len(v) != 3*8 {
 		return fmt.Errorf("%w: the journal metadata is unreadable", ErrDamaged)
 	}
 	s.journalID = binary.BigEndian.Uint64(v)
 	s.sectors = int(binary.BigEndian.Uint64(v[8:]))
 	s.lastCommit = binary.BigEndian.Uint64(v[16:])
+	s.lastInTree = s.lastCommit
 	return nil
 }
 
 // readSum reads the expected tallies of the buckets. Every transaction writes them, so they must
 // come from the last one.
-func (s *disk) readSum(tx *bbolt.Tx, about *bbolt.Bucket) error {
-	v, ok := unseal(sumName, about.Get(sumName))
+func (s *disk) readSum(about metadata) error {
+	v, ok := about.get(sumName)
 	if !ok || len(v) != 5*8 {
 		return fmt.Errorf("%w: the digest is unreadable", ErrDamaged)
 	}
 	word := func(i int) uint64 { return binary.BigEndian.Uint64(v[8*i:]) }
-	if word(0) != uint64(tx.ID()) {
-		return fmt.Errorf("%w: the digest is from transaction %d, but the last transaction is %d", ErrDamaged, word(0), tx.ID())
+	if last := s.snapshot.Load().transaction; word(0) != last {
+		return fmt.Errorf("%w: the digest is from transaction %d, but the last transaction is %d", ErrDamaged, word(0), last)
 	}
 	s.transaction, s.about, s.keys = word(0), tally{word(1), word(2)}, tally{word(3), word(4)}
 	return nil

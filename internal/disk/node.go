@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"sort"
 )
@@ -27,12 +28,31 @@ const (
 	maxWholeNode = 32 << 10
 )
 
-var errTooDeep = fmt.Errorf("%w: the tree is too deep", ErrDamaged)
+var (
+	errTooDeep    = fmt.Errorf("%w: the tree is too deep", ErrDamaged)
+	errIncomplete = fmt.Errorf("%w: the file is incomplete", ErrDamaged)
+)
 
 // snapshot is the tree after one transaction.
 type snapshot struct {
 	file io.ReaderAt
 	metaPage
+}
+
+// readSnapshot returns the last snapshot of a file, or ErrForeign or ErrDamaged.
+func readSnapshot(f *os.File) (*snapshot, error) {
+	m, err := lastMeta(f)
+	if err != nil {
+		return nil, err
+	}
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	if m.pages > uint64(info.Size())/uint64(m.pageSize) || m.pages < 2 {
+		return nil, fmt.Errorf("%w: it has %d bytes, expected %d pages of %d bytes", ErrDamaged, info.Size(), m.pages, m.pageSize)
+	}
+	return &snapshot{f, m}, nil
 }
 
 // node is a branch or a leaf: a page with its overflow pages, or an inline bucket, which is stored

@@ -2,105 +2,87 @@ package disk
 
 import (
 	"bytes"
-	"encoding/binary"
+	"errors"
 	"fmt"
-	"hash/fnv"
-	"io"
+	"math/bits"
 	"os"
+	"slices"
 )
 
-// This file verifies the page structure of a bbolt file. bbolt follows page references without
-// checks, even in cycles, so it must not open a corrupt tree.
+// This file traverses a bbolt file and verifies its page structure. bbolt follows page references
+// without checks, even in cycles, so it must not open a corrupt tree.
 
-const (
-	metaFlag    = 4
-	boltMagic   = 0xED0CDAED
-	boltVersion = 2
-)
+// A visitor receives a value of a bucket. Its arguments are valid only during the call.
+type visitor func(name, sealed []byte) error
 
-var native = binary.NativeEndian
+// errStopScan is returned by a visitor to end a scan without an error.
+var errStopScan = errors.New("the scan is complete")
 
-// metaPage is the content of a bbolt meta page: the root and the page count after a transaction.
-type metaPage struct {
-	pageSize    int
-	root, pages uint64
-	transaction uint64
+// pageSet has a bit for each page.
+type pageSet []uint64
+
+func (s pageSet) has(id uint64) bool { return s[id/64]&(1<<(id%64)) != 0 }
+func (s pageSet) add(id uint64)      { s[id/64] |= 1 << (id % 64) }
+
+func (s pageSet) count() (n int) {
+	for _, word := range s {
+		n += bits.OnesCount64(word)
+	}
+	return n
 }
 
 // treeChecker is a traversal of a tree that visits each page at most once.
 type treeChecker struct {
-	snapshot
-	seen []bool
+	*snapshot
+	seen pageSet
 	// path has the nodes from the root of the file to the one that is being checked.
 	path [maxTreeDepth + 1]node
+	// visit receives the values of bucket, in order, from the name from on. If from is set, the
+	// traversal skips all other subtrees.
+	visit        visitor
+	bucket, from []byte
+	// buckets are the names of the buckets so far. isInBucket reports that the path is in bucket.
+	buckets    []string
+	isInBucket bool
+	// leafLength is the length in bytes that the next leaves are expected to have.
+	leafLength int64
 }
 
-// checkFile verifies the page structure of a tree. It returns ErrForeign or ErrDamaged if that is
-// invalid.
-func checkFile(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	p := &treeChecker{snapshot: snapshot{file: f}}
-	p.metaPage, err = lastMeta(f)
-	if err != nil {
-		return err
-	}
-	if p.pages > uint64(info.Size())/uint64(p.pageSize) || p.pages < 2 {
-		return fmt.Errorf("%w: it has %d bytes, expected %d pages of %d bytes", ErrDamaged, info.Size(), p.pages, p.pageSize)
-	}
-	p.seen = make([]bool, p.pages)
-	p.seen[0], p.seen[1] = true, true
-	return p.tree(p.root, bounds{}, 0)
+// firstName is the lowest possible name.
+var firstName = []byte{0}
+
+// check verifies the structure of the whole tree, and passes the values of the keys bucket to
+// visit, unless that is nil. It returns the pages that are in use.
+func (t *snapshot) check(visit visitor) (pageSet, error) {
+	p := &treeChecker{snapshot: t, bucket: keysBucket, visit: visit}
+	err := p.run()
+	return p.seen, err
 }
 
-// lastMeta returns the newer meta page. The two must be from consecutive transactions.
-func lastMeta(f io.ReaderAt) (metaPage, error) {
-	first, err := readMeta(f, 0, 0)
-	if err != nil {
-		return first, err
+// scan passes the values of a bucket to visit, from a name on, until visit fails.
+func (t *snapshot) scan(bucket, from []byte, visit visitor) error {
+	p := &treeChecker{snapshot: t, bucket: bucket, from: from, visit: visit}
+	if err := p.run(); !errors.Is(err, errStopScan) {
+		return err
 	}
-	second, err := readMeta(f, int64(first.pageSize), 1)
+	return nil
+}
+
+func (p *treeChecker) run() error {
+	p.seen, p.leafLength = make(pageSet, p.pages/64+1), int64(p.pageSize)
+	p.seen.add(0)
+	p.seen.add(1)
+	if err := p.tree(p.root, bounds{}, 0); err != nil {
+		return err
+	}
+	hasAbout, hasKeys := slices.Contains(p.buckets, string(aboutBucket)), slices.Contains(p.buckets, string(keysBucket))
 	switch {
-	case err != nil:
-		return second, err
-	case first.pageSize != second.pageSize:
-		return first, fmt.Errorf("%w: the meta pages have different page sizes, %d and %d", ErrDamaged, first.pageSize, second.pageSize)
-	case second.transaction == first.transaction+1:
-		return second, nil
-	case first.transaction == second.transaction+1:
-		return first, nil
+	case !hasAbout && !hasKeys:
+		return ErrForeign
+	case !hasAbout || !hasKeys:
+		return errIncomplete
 	}
-	return first, fmt.Errorf("%w: the meta pages are from transactions %d and %d, which are not consecutive", ErrDamaged, first.transaction, second.transaction)
-}
-
-func readMeta(f io.ReaderAt, at int64, id uint64) (m metaPage, err error) {
-	b := make([]byte, pageHeader+64)
-	if _, err := f.ReadAt(b, at); err != nil {
-		return m, fmt.Errorf("%w: meta page %d: %w", ErrDamaged, id, err)
-	}
-	body := b[pageHeader:]
-	sum := fnv.New64a()
-	sum.Write(body[:56])
-	magic, version := native.Uint32(body) == boltMagic, native.Uint32(body[4:]) == boltVersion
-	switch {
-	case !magic && !version:
-		return m, ErrForeign
-	case !magic, !version, native.Uint64(body[56:]) != sum.Sum64(), native.Uint64(b) != id, native.Uint16(b[8:]) != metaFlag:
-		return m, fmt.Errorf("%w: invalid meta page %d", ErrDamaged, id)
-	}
-	m = metaPage{pageSize: int(native.Uint32(body[8:])), root: native.Uint64(body[16:]),
-		pages: native.Uint64(body[40:]), transaction: native.Uint64(body[48:])}
-	if m.pageSize < 1024 || m.pageSize > 1<<20 {
-		return m, fmt.Errorf("%w: invalid page size %d", ErrDamaged, m.pageSize)
-	}
-	return m, nil
+	return nil
 }
 
 // bounds constrains the keys of a subtree: it starts with first, and all keys are below end. nil
@@ -118,7 +100,7 @@ func (b bounds) order(last, key []byte) error {
 
 // tree checks the page id and all pages below it.
 func (p *treeChecker) tree(id uint64, in bounds, depth int) error {
-	if err := p.path[depth].read(&p.snapshot, id); err != nil {
+	if err := p.path[depth].read(p.snapshot, id); err != nil {
 		return err
 	}
 	return p.walk(in, depth)
@@ -135,6 +117,7 @@ func (p *treeChecker) walk(in bounds, depth int) error {
 	case n.count == 0 && in.first != nil:
 		return fmt.Errorf("%w: page %d is empty", ErrDamaged, n.id)
 	}
+	p.prefetch(n)
 	var last []byte
 	for i := range n.count {
 		e, err := n.element(i)
@@ -168,12 +151,34 @@ func (p *treeChecker) branch(e element, i int, in bounds, depth int) error {
 		}
 		below.end = next.key
 	}
+	if p.isInBucket && below.end != nil && bytes.Compare(below.end, p.from) <= 0 {
+		return nil
+	}
 	return p.tree(e.child, below, depth+1)
 }
 
-// leaf checks the tree of an element of a leaf, if that is a bucket.
+// leaf visits the value of an element of a leaf or, if that is a bucket, checks its tree.
 func (p *treeChecker) leaf(e element, depth int) error {
-	if e.flags == 0 {
+	switch {
+	case e.flags != 0:
+		return p.enterBucket(e, depth)
+	case !p.isInBucket, p.visit == nil, bytes.Compare(e.key, p.from) < 0:
+		return nil
+	}
+	sealed, err := p.path[depth].value(e)
+	if err != nil {
+		return err
+	}
+	return p.visit(e.key, sealed)
+}
+
+func (p *treeChecker) enterBucket(e element, depth int) error {
+	if p.isInBucket {
+		return fmt.Errorf("%w: invalid element %.100q", ErrDamaged, e.key)
+	}
+	p.buckets, p.isInBucket = append(p.buckets, string(e.key)), bytes.Equal(e.key, p.bucket)
+	defer func() { p.isInBucket = false }()
+	if !p.isInBucket && p.from != nil {
 		return nil
 	}
 	if err := p.path[depth+1].readBucket(&p.path[depth], e); err != nil {
@@ -182,16 +187,38 @@ func (p *treeChecker) leaf(e element, depth int) error {
 	return p.walk(bounds{}, depth+1)
 }
 
+// prefetch starts to read the children of a branch. They are scattered over the file, so reading
+// them one by one would pay the latency of the device for each. A child's length is unknown, and is
+// estimated from the longest recent leaves.
+func (p *treeChecker) prefetch(n *node) {
+	file, isFile := p.file.(*os.File)
+	if !n.isBranch || !isFile {
+		p.leafLength = max(int64(min(n.length, maxWholeNode)), p.leafLength-p.leafLength/64)
+		return
+	}
+	var start, end int64
+	for i := range n.count {
+		e, _ := n.element(i) // walk reports the error
+		at := int64(e.child) * int64(p.pageSize)
+		if at < start || at > end {
+			startReading(file, start, end-start)
+			start = at
+		}
+		end = at + p.leafLength
+	}
+	startReading(file, start, end-start)
+}
+
 // reach marks the pages of a node as used.
 func (p *treeChecker) reach(n *node) error {
 	if n.id == 0 { // an inline bucket
 		return nil
 	}
 	for id := n.id; id < n.id+n.length/uint64(p.pageSize); id++ {
-		if p.seen[id] {
+		if p.seen.has(id) {
 			return fmt.Errorf("%w: page %d is used twice", ErrDamaged, id)
 		}
-		p.seen[id] = true
+		p.seen.add(id)
 	}
 	return nil
 }

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
@@ -19,9 +17,8 @@ import (
 // journals are in memory. No node can start on the directory until Close. A Reader is not safe for
 // concurrent use.
 type Reader struct {
-	disk *disk
-	tx   *bbolt.Tx
-	keys *bbolt.Bucket
+	disk   *disk
+	finder finder
 	// journaled has the sorted names that the journals have changed.
 	journaled []string
 	member    paxos.MemberState
@@ -49,38 +46,9 @@ func (r *Reader) open() (err error) {
 	if err := s.readFiles(true); err != nil {
 		return err
 	}
-	if err := s.loadTree(r.keepMetadata); err != nil {
-		return err
-	}
-	if err := r.loadJournals(); err != nil {
-		return err
-	}
-	r.tx, err = s.db.Begin(false)
-	if err == nil {
-		r.keys = r.tx.Bucket(keysBucket)
-	}
+	r.journaled = slices.Sorted(maps.Keys(s.pending))
+	_, err = s.load(r.keepMetadata)
 	return err
-}
-
-// loadJournals verifies the journaled values, and keeps their metadata.
-func (r *Reader) loadJournals() (err error) {
-	r.journaled = slices.Sorted(maps.Keys(r.disk.pending))
-	for name, sealed := range r.disk.pending {
-		if len(sealed) == 0 {
-			continue
-		}
-		var w paxos.Write
-		if value, isIntact := unseal([]byte(name), sealed); isIntact && name == string(memberName) {
-			w, err = readMember(value)
-		} else {
-			w, err = readKey([]byte(name), sealed)
-		}
-		if err != nil {
-			return err
-		}
-		r.keepMetadata(w)
-	}
-	return nil
 }
 
 func (r *Reader) keepMetadata(w paxos.Write) {
@@ -102,82 +70,67 @@ func (r *Reader) Member() paxos.MemberState { return r.member }
 func (r *Reader) Collected(key paxos.Key) paxos.Ballot { return r.collected[paxos.SlotOf(key)] }
 
 // Has reports whether a key has an accepted entry or a provisional vote.
-func (r *Reader) Has(key paxos.Key) (has bool, err error) {
-	err = recovering(func() error {
-		has = r.hasPart(key, partHeld) || r.hasPart(key, partProvisional)
-		return nil
-	})
-	return has, err
+func (r *Reader) Has(key paxos.Key) (bool, error) {
+	if has, err := r.hasPart(key, partHeld); has || err != nil {
+		return has, err
+	}
+	return r.hasPart(key, partProvisional)
 }
 
 // Record returns the accepted entry and the provisional vote of a key, without its promise.
-func (r *Reader) Record(key paxos.Key) (record paxos.KeyRecord, err error) {
-	err = recovering(func() error {
-		accepted, err := r.readPart(key, partHeld)
-		if err != nil {
-			return err
-		}
-		voted, err := r.readPart(key, partProvisional)
-		record = paxos.KeyRecord{Key: key, Held: accepted.Held, Provisional: voted.Provisional}
-		return err
-	})
-	return record, err
-}
-
-func (r *Reader) hasPart(key paxos.Key, part byte) bool {
-	_, sealed := r.findPart(key, part)
-	return len(sealed) > 0
-}
-
-func (r *Reader) readPart(key paxos.Key, part byte) (paxos.KeyRecord, error) {
-	name, sealed := r.findPart(key, part)
-	if len(sealed) == 0 {
-		return paxos.KeyRecord{}, nil
+func (r *Reader) Record(key paxos.Key) (paxos.KeyRecord, error) {
+	accepted, err := r.disk.readPart(&r.finder, key, partHeld)
+	if err != nil {
+		return paxos.KeyRecord{}, err
 	}
-	w, err := readKey(name, sealed)
-	return w.Record, err
+	voted, err := r.disk.readPart(&r.finder, key, partProvisional)
+	return paxos.KeyRecord{Key: key, Held: accepted.Held, Provisional: voted.Provisional}, err
 }
 
-// findPart returns the name of a part of a record, and its value, which is empty if there is none.
-func (r *Reader) findPart(key paxos.Key, part byte) (name, sealed []byte) {
-	name, _ = recordName(key, part)
-	if sealed, isJournaled := r.disk.pending[string(name)]; isJournaled {
-		return name, sealed
-	}
-	return name, r.keys.Get(name)
+func (r *Reader) hasPart(key paxos.Key, part byte) (bool, error) {
+	name, _ := recordName(key, part)
+	sealed, err := r.disk.readSealed(&r.finder, name)
+	return sealed != nil, err
 }
 
 // EachKey calls f once for each key with a prefix for which Has is true, until f fails. Most keys
 // are in the order of the tree, so looking them up in any directory reads its pages in sequence.
 func (r *Reader) EachKey(prefix paxos.Key, f func(paxos.Key) error) error {
 	visit := func(name, sealed []byte) error {
-		key, part, _, err := splitRecord(name, sealed[sealLength:])
-		if err != nil || !strings.HasPrefix(string(key), string(prefix)) {
+		value, isIntact := unseal(name, sealed)
+		if !isIntact {
+			return checksumMismatch(name)
+		}
+		key, part, _, err := splitRecord(name, value)
+		if err != nil || part == partPromise || !strings.HasPrefix(string(key), string(prefix)) {
 			return err
 		}
-		if part == partHeld || part == partProvisional && !r.hasPart(key, partHeld) {
-			return f(key)
+		if part == partProvisional {
+			if isVisited, err := r.hasPart(key, partHeld); isVisited || err != nil {
+				return err
+			}
 		}
-		return nil
+		return f(key)
 	}
-	return recovering(func() error {
-		if err := r.eachValue(append([]byte{kindKey}, prefix...), visit); err != nil {
-			return err
-		}
-		return r.eachValue([]byte{kindLong}, visit)
-	})
+	if err := r.eachValue(append([]byte{kindKey}, prefix...), visit); err != nil {
+		return err
+	}
+	return r.eachValue([]byte{kindLong}, visit)
 }
 
 // eachValue calls f with the latest value of each name with a prefix.
-func (r *Reader) eachValue(prefix []byte, f func(name, sealed []byte) error) error {
-	c := r.keys.Cursor()
-	for name, sealed := c.Seek(prefix); bytes.HasPrefix(name, prefix); name, sealed = c.Next() {
+func (r *Reader) eachValue(prefix []byte, f visitor) error {
+	err := r.disk.snapshot.Load().scan(keysBucket, prefix, func(name, sealed []byte) error {
+		if !bytes.HasPrefix(name, prefix) {
+			return errStopScan
+		}
 		if _, isJournaled := r.disk.pending[string(name)]; isJournaled {
-			continue
+			return nil
 		}
-		if err := f(name, sealed); err != nil {
-			return err
-		}
+		return f(name, sealed)
+	})
+	if err != nil {
+		return err
 	}
 	for _, name := range r.journaled {
 		if !strings.HasPrefix(name, string(prefix)) || len(r.disk.pending[name]) == 0 {
@@ -191,9 +144,4 @@ func (r *Reader) eachValue(prefix []byte, f func(name, sealed []byte) error) err
 }
 
 // Close closes the files and releases the lock. Nothing was written, so it ignores errors.
-func (r *Reader) Close() {
-	if r.tx != nil {
-		_ = r.tx.Rollback()
-	}
-	_ = r.disk.Close()
-}
+func (r *Reader) Close() { _ = r.disk.Close() }

@@ -1,45 +1,38 @@
 package disk
 
-import (
-	"sync"
-
-	"github.com/paxoskv/paxoskv/internal/paxos"
-)
+import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // A read of the tree is optimistic: it holds no lock and no transaction of bbolt, so a slow one
 // delays nothing else and pins no pages. A transaction overwrites only pages that the last snapshot
 // does not use. So a lookup is valid if its snapshot is still the last one afterwards. Otherwise it
 // is repeated, and then finds its pages in the page cache.
 
-var finders = sync.Pool{New: func() any { return new(finder) }}
-
 // ReadValues implements Store.
 func (s *disk) ReadValues(refs []paxos.ValueRef) ([]paxos.Value, error) {
-	f := finders.Get().(*finder)
-	defer finders.Put(f)
-	defer f.reset()
+	f := newFinder()
+	defer f.release()
 	values := make([]paxos.Value, len(refs))
 	for i, ref := range refs {
-		e, err := s.readEntry(f, ref.Key)
+		record, err := s.readPart(f, ref.Key, partHeld)
 		if err != nil {
 			return nil, wrapError(s.path, err)
 		}
-		if e.Live() && e.Rev == ref.Rev {
+		if e := record.Held.Entry; e.Live() && e.Rev == ref.Rev {
 			values[i] = e.Value
 		}
 	}
 	return values, nil
 }
 
-// readEntry returns the accepted entry of a key, or nil.
-func (s *disk) readEntry(f *finder, key paxos.Key) (*paxos.Entry, error) {
-	name, _ := recordName(key, partHeld)
+// readPart returns a record that has only one part of that of a key; zero if that part is absent.
+func (s *disk) readPart(f *finder, key paxos.Key, part byte) (paxos.KeyRecord, error) {
+	name, _ := recordName(key, part)
 	sealed, err := s.readSealed(f, name)
 	if err != nil || sealed == nil {
-		return nil, err
+		return paxos.KeyRecord{}, err
 	}
 	w, err := readKey(name, sealed)
-	return w.Record.Held.Entry, err
+	return w.Record, err
 }
 
 // readSealed returns the latest durable value of a name, or nil.
@@ -74,12 +67,9 @@ func (s *disk) locate(name []byte) (sealed []byte, isJournaled bool, tree *snaps
 
 // publishSnapshot directs reads to the last transaction. It must precede the next transaction.
 func (s *disk) publishSnapshot() error {
-	if s.tree == nil { // it is being created
-		return nil
-	}
-	meta, err := lastMeta(s.tree)
+	tree, err := readSnapshot(s.tree)
 	if err == nil {
-		s.snapshot.Store(&snapshot{s.tree, meta})
+		s.snapshot.Store(tree)
 	}
 	return err
 }

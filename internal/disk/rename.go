@@ -1,14 +1,13 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-
-	"go.etcd.io/bbolt"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -31,13 +30,16 @@ type Renamed struct {
 // in only one of these clusters, so at most one of them has a quorum.
 //
 // Ballots keep the names of their proposers, because only their uniqueness and order matter.
+//
+// If megabytes of entries are tied to the nodes, only the first expire atomically with the renaming.
+// An interrupted Rename must then be repeated.
 func Rename(dir string, n Names) (r Renamed, err error) {
 	s := newDisk(dir)
 	if err = n.check(); err == nil {
 		r, err = s.rename(n)
 	}
 	if err = errors.Join(err, s.Close()); err != nil {
-		err = wrapError(s.path, err)
+		err = wrapError(s.path, s.adviseOnSpace(err))
 	}
 	return r, err
 }
@@ -53,7 +55,7 @@ func (s *disk) rename(n Names) (r Renamed, err error) {
 	if err := s.read(); err != nil {
 		return r, err
 	}
-	old, ended, err := s.owner(n)
+	old, used, err := s.owner()
 	if err != nil {
 		return r, err
 	}
@@ -74,54 +76,59 @@ func (s *disk) rename(n Names) (r Renamed, err error) {
 		}
 	}
 	s.self.Name = now.name
-	return r, s.commit(func(t *transaction) error {
-		return errors.Join(t.putAbout(beforeName, before), t.putNode(s.self, s.incarnation), t.write(state), t.change(ended...))
+	if err := s.openForWriting(used); err != nil {
+		return r, err
+	}
+	return r, s.commitRenaming(n, func(t *transaction) error {
+		return errors.Join(t.putAbout(beforeName, before), t.putNode(s.self, s.incarnation), t.write(state))
 	})
 }
 
-// owner returns the member that owned the directory when its node last ran. It also returns changes
-// that give an expired deadline to the entries tied to a renamed node or its processes. Those ties
-// have ended, but no node with the old name will connect to reveal that.
-func (s *disk) owner(n Names) (o owner, ended []change, err error) {
+// commitRenaming commits putNames, and gives an expired deadline to the entries tied to a renamed
+// node or its processes. Those ties have ended, but no node with the old name will connect to reveal
+// that. No entry expires before the commit, because the old cluster may still be running.
+func (s *disk) commitRenaming(n Names, putNames func(*transaction) error) error {
+	if err := s.flush(); err != nil {
+		return err
+	}
+	ended, next, err := s.nextEdits(firstName, n.endTies)
+	if err != nil {
+		return err
+	}
+	if err := s.commit(func(t *transaction) error { return errors.Join(putNames(t), t.change(ended...)) }); err != nil {
+		return err
+	}
+	return s.editRecords(next, n.endTies)
+}
+
+// owner verifies the tree, and returns the member that owned the directory when its node last ran,
+// and the pages in use.
+func (s *disk) owner() (o owner, used pageSet, err error) {
 	o.name = s.self.Name
-	var failed error
-	err = s.load(func(w paxos.Write) {
-		var err error
-		switch w.Kind {
-		case paxos.WriteMember:
+	used, err = s.load(func(w paxos.Write) {
+		if w.Kind == paxos.WriteMember {
 			o.state = w.Member
-		case paxos.WriteRecord:
-			if n.endTies(w.Record.Held.Entry) {
-				ended, err = appendHeld(ended, &w.Record)
-			}
-		case paxos.WriteProvisional:
-			if n.endTies(w.Record.Provisional.Entry) {
-				ended, err = appendProvisional(ended, &w.Record)
-			}
 		}
-		failed = errors.Join(failed, err)
 	})
-	if err = errors.Join(err, failed); err != nil {
+	if err != nil {
 		return o, nil, err
 	}
-	var before []byte
-	err = s.view(func(tx *bbolt.Tx) error {
-		before, _ = unseal(beforeName, slices.Clone(tx.Bucket(aboutBucket).Get(beforeName)))
-		return nil
-	})
-	if err != nil || before == nil {
-		return o, ended, err
+	about, err := s.readAbout()
+	before, wasRenamed := about.get(beforeName)
+	if err != nil || !wasRenamed {
+		return o, used, err
 	}
 	if was, incarnation, err := decodeOwner(before); err != nil || incarnation == s.incarnation {
-		return was, ended, err
+		return was, used, err
 	}
-	return o, ended, nil
+	return o, used, nil
 }
 
-// endTies replaces the ties of an entry by an expired deadline if one of them names a renamed node,
-// and reports whether it did. The entry must not be shared.
-func (n Names) endTies(e *paxos.Entry) bool {
-	if !slices.ContainsFunc(e.Ties, func(g paxos.Tie) bool { return n.New[g.Node] != "" }) {
+// endTies is an editor. It replaces the ties of an entry by an expired deadline if one of them names
+// a renamed node.
+func (n Names) endTies(w *paxos.Write) bool {
+	e := cmp.Or(w.Record.Held.Entry, w.Record.Provisional.Proposed())
+	if e == nil || !slices.ContainsFunc(e.Ties, func(g paxos.Tie) bool { return n.New[g.Node] != "" }) {
 		return false
 	}
 	e.Ties = []paxos.Tie{{Kind: paxos.TieTime, Deadline: 1}}

@@ -14,10 +14,10 @@ type journalCommit struct {
 // replay reads the journaled commits that are not in the tree. They must follow the last commit in
 // the tree without a gap. A torn last commit is ignored, because it was never reported as durable.
 //
-// The next transaction of the tree takes the number of a torn commit (see commit). No later commit
+// The commit of the start takes the number of a torn commit (see commit). No later commit
 // in a journal has that number, so sectors of two commits are never combined.
-func (s *disk) replay() error {
-	all, err := s.readJournals()
+func (s *disk) replay(readOnly bool) error {
+	all, err := s.readJournals(readOnly)
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (s *disk) replay() error {
 			if err != nil {
 				return err
 			}
-			s.pending.add(cs)
+			s.addPending(cs)
 			s.lastCommit = next
 		case !ok || next < last:
 			return fmt.Errorf("%w: commit %d is missing from the journals, but a later one exists", ErrDamaged, next)
@@ -40,14 +40,14 @@ func (s *disk) replay() error {
 }
 
 // readJournals returns the commits after the last one of the tree, by their numbers.
-func (s *disk) readJournals() (map[uint64]*journalCommit, error) {
+func (s *disk) readJournals(readOnly bool) (map[uint64]*journalCommit, error) {
 	all := make(map[uint64]*journalCommit)
 	if s.sectors == 0 {
 		return all, nil
 	}
 	for i, name := range JournalNames {
 		var err error
-		s.journals[i], err = openJournal(filepath.Join(filepath.Dir(s.path), name), s.journalID+uint64(i), s.db.IsReadOnly())
+		s.journals[i], err = openJournal(filepath.Join(filepath.Dir(s.path), name), s.journalID+uint64(i), readOnly)
 		if err != nil {
 			return nil, err
 		}

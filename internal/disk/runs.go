@@ -30,6 +30,7 @@ func (s *disk) putStart(t *transaction) error {
 		starts = append(starts, v[max(len(v)-paxos.MaxRuns*startBytes, 0):]...)
 	}
 	starts = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(starts, s.incarnation), s.lastCommit)
+	s.runs = nil // the transaction may be a retry
 	for v := starts; len(v) > startBytes; v = v[startBytes:] {
 		first, next := binary.BigEndian.Uint64(v[8:]), binary.BigEndian.Uint64(v[startBytes+8:])
 		s.runs = append(s.runs, paxos.Run{Incarnation: binary.BigEndian.Uint64(v), Commits: next - first - 1})

@@ -12,10 +12,10 @@ type Store interface {
 	// Self returns the node's member ID.
 	Self() paxos.NodeID
 	// Incarnation returns the node's current incarnation. It is higher than all earlier ones and
-	// already durable, so it is never reused.
+	// durable once Load has returned, so it is never reused.
 	Incarnation() uint64
 	// Runs returns the earlier incarnations that the store records, oldest first: the latest
-	// paxos.MaxRuns. Their batches are the calls of Append.
+	// paxos.MaxRuns. Their batches are the calls of Append. It is valid once Load has returned.
 	Runs() []paxos.Run
 	// HadIntents reports whether the store has ever had the intent of a transaction.
 	HadIntents() bool
@@ -66,6 +66,8 @@ var (
 	ErrLocked = errors.New("storage: in use")
 	// ErrNotWritable means that the directory or a file in it is not writable.
 	ErrNotWritable = errors.New("storage: not writable")
+	// ErrNoSpace means that the disk or a quota is full, and that the reserve does not suffice.
+	ErrNoSpace = errors.New("storage: disk full")
 	// ErrFailed means that an earlier write failed, so the content of the files is unknown. The
 	// node must restart.
 	ErrFailed = errors.New("storage: failed")

@@ -3,7 +3,6 @@ package disk
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 
 	"go.etcd.io/bbolt"
 
@@ -14,20 +13,19 @@ import (
 type transaction struct {
 	tx          *bbolt.Tx
 	about, keys *bbolt.Bucket
-	sums        struct{ about, keys tally }
+	sums        tallies
 }
 
-// update runs f in a transaction and then writes the tallies. last is the number of the last commit
-// that the tree then contains.
-func (s *disk) update(last uint64, f func(*transaction) error) error {
-	if err := s.checkTree(); err != nil {
-		return err
-	}
-	t, id := &transaction{}, 0
+// tallies are those of the two buckets.
+type tallies struct{ about, keys tally }
+
+// transact runs f in a transaction of a tree whose buckets have the given tallies, and then writes
+// the new tallies.
+func transact(db *bbolt.DB, sums tallies, f func(*transaction) error) (tallies, error) {
+	t := &transaction{sums: sums}
 	err := recovering(func() error {
-		return s.db.Update(func(tx *bbolt.Tx) (err error) {
-			id = tx.ID()
-			t.tx, t.sums.about, t.sums.keys = tx, s.about, s.keys
+		return db.Update(func(tx *bbolt.Tx) (err error) {
+			t.tx = tx
 			t.about, err = tx.CreateBucketIfNotExists(aboutBucket)
 			if err != nil {
 				return err
@@ -39,34 +37,29 @@ func (s *disk) update(last uint64, f func(*transaction) error) error {
 			if err := f(t); err != nil {
 				return err
 			}
-			if s.journalID != 0 {
-				if err := t.putJournals(s.journalID, s.sectors, last); err != nil {
-					return err
-				}
-			}
 			return t.putSum()
 		})
 	})
-	if err != nil {
-		return err
-	}
-	s.transaction, s.about, s.keys = uint64(id), t.sums.about, t.sums.keys
-	s.freeBytes.Store(int64(s.db.Stats().FreeAlloc))
-	return s.publishSnapshot()
+	return t.sums, err
 }
 
+// write applies a batch. For a WriteDemoteVotes, it demotes only the earlier votes of the batch:
+// see demoteStoredVotes.
 func (t *transaction) write(ws []paxos.Write) (err error) {
-	for i := range ws {
-		switch ws[i].Kind {
+	demotion := lastDemotion(ws)
+	for i, w := range ws {
+		if i < demotion {
+			demote(&w)
+		}
+		switch w.Kind {
 		case paxos.WriteDemoteVotes:
-			err = t.demoteVotes()
 		case paxos.WriteWipe:
 			err = t.wipe()
 		case paxos.WriteSelf: // later incarnations have to be above the new ID
-			err = t.putNode(*ws[i].Self, ws[i].Self.Incarnation)
+			err = t.putNode(*w.Self, w.Self.Incarnation)
 		default:
 			var cs []change
-			if cs, err = appendChanges(nil, &ws[i]); err == nil {
+			if cs, err = appendChanges(nil, &w); err == nil {
 				err = t.change(cs...)
 			}
 		}
@@ -127,29 +120,10 @@ func subtractValue(c *bbolt.Cursor, sum *tally, name []byte) (found bool, _ erro
 		return false, nil
 	}
 	if _, ok := unseal(name, old); !ok {
-		return true, fmt.Errorf("%w: checksum mismatch in the value of %q", ErrDamaged, name)
+		return true, checksumMismatch(name)
 	}
 	sum.remove(old)
 	return true, nil
-}
-
-// demoteVotes turns all stored votes into copies.
-func (t *transaction) demoteVotes() error {
-	var cs []change
-	c := t.keys.Cursor()
-	for name, sealed := c.First(); name != nil; name, sealed = c.Next() {
-		w, err := readKey(name, sealed)
-		if err != nil {
-			return err
-		}
-		if w.Kind == paxos.WriteRecord && w.Record.Held.Own {
-			w.Record.Held.Own = false
-			if cs, err = appendHeld(cs, &w.Record); err != nil {
-				return err
-			}
-		}
-	}
-	return t.change(cs...)
 }
 
 func (t *transaction) wipe() (err error) {

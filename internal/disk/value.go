@@ -33,6 +33,10 @@ func unseal(key, sealed []byte) (value []byte, ok bool) {
 	return value, binary.BigEndian.Uint32(sealed) == crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 }
 
+func checksumMismatch(name []byte) error {
+	return fmt.Errorf("%w: checksum mismatch in the value of %q", ErrDamaged, name)
+}
+
 // tally summarizes a bucket: the number of values, and an order-independent digest of their
 // checksums and lengths.
 type tally struct{ count, digest uint64 }

@@ -1,10 +1,6 @@
 package disk
 
-import (
-	"os"
-
-	"golang.org/x/sys/unix"
-)
+import "golang.org/x/sys/unix"
 
 // volumeSpace returns the size of the file system that has a file, and the bytes that are available
 // to an unprivileged user; zeros if they are unknown.
@@ -14,9 +10,4 @@ func volumeSpace(path string) (size, available int64) {
 		return 0, 0
 	}
 	return int64(fs.Blocks * uint64(fs.Frsize)), int64(fs.Bavail * uint64(fs.Frsize))
-}
-
-// disableReadahead makes reads through f fetch only the pages that they request.
-func disableReadahead(f *os.File) {
-	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_RANDOM) // only advice
 }

@@ -1,9 +1,6 @@
-//go:build !linux
+//go:build !linux && !darwin && !windows
 
 package disk
 
-import "os"
-
+// volumeSpace reports that the size of the file system is unknown.
 func volumeSpace(string) (size, available int64) { return 0, 0 }
-
-func disableReadahead(*os.File) {}
