@@ -31,6 +31,9 @@ type Diagnostics struct {
 	DiskWait    int64
 	// DiskMissing describes the missing file for which a stalled disk waits; it is usually empty.
 	DiskMissing string
+	// DiskNoSpace is the error of the write for which a stalled disk lacks space; it is usually
+	// empty.
+	DiskNoSpace string
 }
 
 // Diagnostics returns the current snapshot. It starts a probe of an idle disk, but does not wait
@@ -44,6 +47,7 @@ func (d *Driver) Diagnostics() Diagnostics {
 		diag.Persistent = d.disk != nil
 		if diag.Persistent {
 			diag.DiskStalled, diag.DiskWait, diag.DiskMissing = d.disk.condition()
+			diag.DiskNoSpace = d.disk.lackOfSpace()
 		}
 	})
 	return diag

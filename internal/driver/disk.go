@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/observer"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -51,6 +52,14 @@ type storage struct {
 
 func (s *storage) Close() error { return s.close() }
 
+// unwrap returns the store that has the optional interfaces of s.
+func unwrap(s disk.Store) disk.Store {
+	if wrapped, ok := s.(*storage); ok {
+		return wrapped.Store
+	}
+	return s
+}
+
 func (s *storage) Probe() error { return probe(s.Store) }
 
 func (s *storage) CheckPaths() error { return checkPaths(s.Store) }
@@ -65,8 +74,8 @@ type committer struct {
 	disk   disk.Store
 	// wake signals pending writes. stop is closed when the driver stops.
 	wake, stop chan struct{}
-	// probes requests a test of the disk.
-	probes chan struct{}
+	// probes requests a test of the disk, and reclaims a call of reclaim.
+	probes, reclaims chan struct{}
 	// checkpoint is the last result of runningCheckpoint that the state machine has received.
 	checkpoint <-chan struct{}
 	// closed is closed when the disk is. done is closed then too, or when the disk hangs after the
@@ -113,10 +122,10 @@ func (d *Driver) createMachine(o Options, creation uint32, out *paxos.Output) er
 	d.startedAt.Store(monotonic())
 	if o.Storage != nil {
 		d.disk = &committer{driver: d, disk: o.Storage, wake: make(chan struct{}, 1), stop: make(chan struct{}),
-			probes: make(chan struct{}, 1), closed: make(chan struct{}), done: make(chan struct{})}
+			probes: make(chan struct{}, 1), reclaims: make(chan struct{}, 1),
+			closed: make(chan struct{}), done: make(chan struct{})}
 		context.AfterFunc(d.ctx, d.disk.awaitClose)
 		go d.disk.run() // it closes the disk at shutdown, even if loading fails
-		go d.disk.watchPaths()
 		return d.loadMachine(o, creation, out)
 	}
 	d.core = newMachine(d.Self(), creation, o)
@@ -148,9 +157,11 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 	}
 	n := newMachine(self, creation, o)
 	n.EnablePersistence()
-	if err := o.Storage.Load(n.Load); err != nil {
+	if err := d.loadWhileAlive(o.Storage, n); err != nil {
 		return err
 	}
+	d.disk.keepSpace()
+	go d.disk.watchFiles()
 	n.LoadCapabilities(o.Storage.Capabilities())
 	if o.Storage.HadIntents() {
 		n.LoadHadIntents()
@@ -165,6 +176,25 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 	n.Resume(now(), proposerID, o.Storage.Runs(), o.Storage.Marks(), out)
 	d.syncUnconnected(n, out)
 	return nil
+}
+
+// aliveCheckInterval is the time between two checks whether a loading node has stopped.
+const aliveCheckInterval = 100 * time.Millisecond
+
+// loadWhileAlive loads the stored state, unless the node stops first. A large one takes minutes.
+func (d *Driver) loadWhileAlive(s disk.Store, n *machine.Node) error {
+	if interrupter, ok := unwrap(s).(disk.Interrupter); ok {
+		loading, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		go func() {
+			for sleep.For(loading, aliveCheckInterval) {
+				if !d.node.IsAlive() {
+					interrupter.InterruptLoad()
+				}
+			}
+		}()
+	}
+	return s.Load(n.Load)
 }
 
 // checkCreation returns ErrSameCreation if the loaded records are tied to an earlier run of the
@@ -198,11 +228,17 @@ func (c *committer) run() {
 			return
 		case <-c.probes:
 			c.probe()
+		case <-c.reclaims:
+			c.reclaim()
 		case <-c.checkpoint:
 			c.reportCheckpoint()
 		case <-c.wake:
 		}
 		for c.commit() {
+			if len(c.reclaims) > 0 { // steady writes must not postpone it
+				wakeUp(c.wake)
+				break
+			}
 		}
 	}
 }

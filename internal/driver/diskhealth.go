@@ -29,11 +29,19 @@ type diskHealth struct {
 	// missing is the text of the disk.ErrMissing for which the operation waits; "" if there is
 	// none. It implies stalled.
 	missing string
+	// spaceWaiters is the number of writes that wait for space, and noSpace the error of the latest.
+	// One may belong to a checkpoint, and so to no operation.
+	spaceWaiters int
+	noSpace      string
 	// watchdog fires when the operation has taken status.DiskStallTimeout.
 	watchdog *time.Timer
 	// known is closed when the next operation returns or stalls; nil if no caller waits for that.
 	known chan struct{}
 }
+
+// isStalled reports whether writes wait for the disk, for a file or for space. It is called with mu
+// held.
+func (h *diskHealth) isStalled() bool { return h.stalled || h.spaceWaiters > 0 }
 
 // notifyWaiters wakes the callers that wait for the state of the disk. It is called with mu held.
 func (h *diskHealth) notifyWaiters() {
@@ -88,7 +96,7 @@ func (c *committer) timed(operation func() error) error {
 func (c *committer) onWatchdog() {
 	h := &c.health
 	h.mu.Lock()
-	stalls := !h.stalled && h.inFlight() >= status.DiskStallTimeout // the timer may be that of an earlier operation
+	stalls := !h.isStalled() && h.inFlight() >= status.DiskStallTimeout // the timer may be that of an earlier operation
 	if stalls {
 		h.stalled = true
 		c.driver.Logger().Error("the disk does not respond, so this node cannot vote; check the device, and restart no other member",
@@ -105,7 +113,7 @@ func (c *committer) onWatchdog() {
 // channel that is closed when the state is known. It is called with the health's mu held.
 func (c *committer) check() <-chan struct{} {
 	h := &c.health
-	if h.stalled || h.completed != 0 && status.Monotonic()-h.completed < diskProofAge {
+	if h.isStalled() || h.completed != 0 && status.Monotonic()-h.completed < diskProofAge {
 		return nil
 	}
 	if h.known == nil {
@@ -136,7 +144,7 @@ func probe(s disk.Store) error {
 func (c *committer) condition() (stalled bool, waited int64, missing string) {
 	c.health.mu.Lock()
 	defer c.health.mu.Unlock()
-	if stalled = c.health.stalled; c.check() != nil || stalled {
+	if stalled = c.health.isStalled(); c.check() != nil || stalled {
 		waited = max(c.health.inFlight().Milliseconds(), 1)
 	}
 	return stalled, waited, c.health.missing
@@ -150,7 +158,7 @@ func (c *committer) awaitClose() {
 	for {
 		c.health.mu.Lock()
 		waited := c.health.inFlight()
-		if c.health.missing != "" { // that wait ends with the driver, so the disk gets the whole timeout
+		if c.health.missing != "" || c.health.spaceWaiters > 0 { // that wait ends with the driver, so the disk gets the whole timeout
 			waited = min(status.Monotonic()-began, waited)
 		}
 		c.health.mu.Unlock()
@@ -175,7 +183,7 @@ func (d *Driver) committer() *committer {
 }
 
 // DiskStalled reports whether an operation on the disk has been in flight for
-// status.DiskStallTimeout, or waits for a missing file.
+// status.DiskStallTimeout, or waits for a missing file or for space.
 func (d *Driver) DiskStalled() bool {
 	c := d.committer()
 	if c == nil {
@@ -183,7 +191,7 @@ func (d *Driver) DiskStalled() bool {
 	}
 	c.health.mu.Lock()
 	defer c.health.mu.Unlock()
-	return c.health.stalled
+	return c.health.isStalled()
 }
 
 // CheckDisk waits until the disk is known to work or to be stalled, at most about

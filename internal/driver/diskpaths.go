@@ -14,13 +14,15 @@ import (
 // pathCheckInterval is the time between two checks of the files by a node that does not write.
 const pathCheckInterval = time.Second
 
-// watchPaths requests a probe whenever a file is not in place, until the driver stops. It runs
-// beside the committer, so that a hung file system does not block the committer outside the
-// watchdog.
-func (c *committer) watchPaths() {
+// watchFiles requests a probe whenever a file is not in place, and a reclaim whenever that is
+// useful, until the driver stops. It runs beside the committer, so that a hung file system does not
+// block the committer outside the watchdog.
+func (c *committer) watchFiles() {
 	for c.awaitPathCheck() {
 		if checkPaths(c.disk) != nil {
 			wakeUp(c.probes)
+		} else if c.needsReclaim() {
+			wakeUp(c.reclaims)
 		}
 	}
 }

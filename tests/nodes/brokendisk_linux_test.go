@@ -18,7 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// A disk is full, or fails to sync: strace makes the kernel return that error. The node ends with
+// A disk fails to write or to sync: strace makes the kernel return that error. The node ends with
 // an exit status and the reason, also when it is started again, and the others go on. With a disk
 // that works it is the same member as before: the configuration has not changed, its vote counts,
 // and all that was acknowledged is there.
@@ -27,7 +27,7 @@ func TestNodeExitsOnDiskErrorAndRejoins(t *testing.T) {
 		parts.Need(t, parts.Strace)
 	}
 	t.Parallel()
-	for call, why := range map[string]syscall.Errno{"pwrite64": syscall.ENOSPC, "fdatasync": syscall.EIO} {
+	for call, why := range map[string]syscall.Errno{"pwrite64": syscall.EIO, "fdatasync": syscall.EIO} {
 		t.Run(call, func(t *testing.T) {
 			t.Parallel()
 			c := cluster.New(t, cluster.Setup{Disk: t.TempDir(), Silence: expect.ProductSilence})

@@ -1,0 +1,76 @@
+package driver
+
+import (
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/disk/disktest"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+)
+
+// exhaustedDisk is a disk whose writes wait until hasSpace is set.
+type exhaustedDisk struct {
+	disk.Store
+	await                           disk.SpaceWaiter
+	hasSpace, isReclaimed, isClosed atomic.Bool
+}
+
+func (d *exhaustedDisk) SetSpaceWaiter(w disk.SpaceWaiter) { d.await = w }
+func (d *exhaustedDisk) NeedsReclaim() bool                { return !d.isReclaimed.Load() }
+func (d *exhaustedDisk) Shrinkage() disk.Shrinkage         { return disk.Shrinkage{} }
+
+func (d *exhaustedDisk) Reclaim() error {
+	d.isReclaimed.Store(true)
+	return nil
+}
+
+func (d *exhaustedDisk) Append(ws []paxos.Write) error {
+	attempt := func() error {
+		if !d.hasSpace.Load() {
+			return disk.ErrNoSpace
+		}
+		return d.Store.Append(ws)
+	}
+	if err := attempt(); err != nil {
+		return d.await(err, attempt)
+	}
+	return nil
+}
+
+func (d *exhaustedDisk) Close() error {
+	d.isClosed.Store(true)
+	return d.Store.Close()
+}
+
+// exhaustedStore returns a store whose first write waits for space.
+func exhaustedStore(t *testing.T) (*Driver, *exhaustedDisk) {
+	t.Parallel()
+	name := drivertest.NodeName(t)
+	full := &exhaustedDisk{Store: new(disktest.Memory).Open(name, 1)}
+	d := drivertest.NewNet[*Driver](t).Start(name, withOptions(t, Options{Size: 1, Storage: full, Timing: fastTiming})).Store
+	expect.Eventually(t, "the lack of space", func() bool { return d.Diagnostics().DiskNoSpace != "" })
+	require.True(t, d.DiskStalled())
+	return d, full
+}
+
+func TestNodeWaitsForSpaceAndResumes(t *testing.T) {
+	parts.Long(t)
+	d, full := exhaustedStore(t)
+	full.hasSpace.Store(true)
+	expect.Eventually(t, "a working disk", func() bool { return d.Quorum() && !d.DiskStalled() })
+	require.Empty(t, d.Diagnostics().DiskNoSpace)
+	expect.Eventually(t, "a reclaim", full.isReclaimed.Load)
+	require.NoError(t, d.Err())
+}
+
+func TestCloseEndsWaitForSpace(t *testing.T) {
+	d, full := exhaustedStore(t)
+	d.Close()
+	expect.Eventually(t, "a closed disk", full.isClosed.Load)
+}
