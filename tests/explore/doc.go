@@ -20,6 +20,7 @@
 //   - In some runs an acceptor may drop a promise without an entry at any time (Run.Drop).
 //   - Each reply may report a tie as holds, suspect or gone, so any round may find any entry
 //     erasable. That covers all kinds of ties.
+//   - In some runs, any promise may have a stub instead of its entry (Run.Stubs).
 //   - Some runs change the configuration (Run.Steps). Its Paxos instance is abstract: the next
 //     configuration is chosen once a quorum of voting members has adopted the current one.
 //   - Some of those have anti-entropy, standbys and online resizes (Run.Passes).

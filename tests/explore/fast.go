@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -92,7 +93,7 @@ func (m *model) fastProposal(t history) int {
 		return 0
 	}
 	e := m.nodes.entry(p.Entry)
-	c := &class{entry: e, over: number(p.Over), suspects: p.Suspects, bad: checkSwap(t, p.Entry), histories: []history{t}}
+	c := &class{entry: e, over: number(p.Over), suspects: p.Suspects, bad: cmp.Or(checkSwap(t, p.Entry), m.checkStubs(t)), histories: []history{t}}
 	if cur := current(t.inputs); cur.Tie == paxos.Suspect && !c.suspects && p.Entry.Lineage == nil {
 		c.bad = fmt.Sprintf("tie: P%d alone suspects %s, and asks for votes on %s", t.b, m.fact(m.nodes.entry(cur.Entry)).name, m.fact(e).name)
 	}

@@ -40,6 +40,9 @@ func (c *outcomeSet) inspect(t history, ask paxos.Inspect, asked int) {
 
 // record checks and adds the reaction of the proposer d to a history.
 func (c *outcomeSet) record(t history, d *driver) {
+	if bad := c.m.checkStubs(t); bad != "" {
+		c.outcome(bad, outcome{prop: ended, violation: bad})
+	}
 	if a, _, ok := last[paxos.Accept](d); ok {
 		entry := c.m.nodes.entry(a.Entry)
 		o := outcome{violation: c.m.checkProposal(t, a)}

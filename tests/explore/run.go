@@ -31,6 +31,8 @@ type Run struct {
 	Conditional int
 	// Read adds queries, and Collect adds tombstone collection.
 	Read, Collect bool
+	// Stubs repeats each decision with stubs in the promises.
+	Stubs bool
 	// Drop lets an acceptor drop a promise without an entry at any time.
 	Drop bool
 	// Steps lists, for each epoch, the configuration changes that may follow it: r(eplace), a(dd),
@@ -164,5 +166,5 @@ func Runs() []*Run {
 			Ballots: 2, Steps: []string{"g", "a", "r"}, Ops: "n", MinStates: 2140000},
 		{Name: "any-3", What: "three steps of any kind; two ballots of puts", Long: true,
 			Ballots: 2, Steps: []string{"rgs", "rags", "rags"}, Ops: "n"},
-	}, slices.Concat(swapRuns(), dropRuns(), conditionalRuns(), passRuns())...)
+	}, slices.Concat(swapRuns(), dropRuns(), conditionalRuns(), passRuns(), stubRuns())...)
 }

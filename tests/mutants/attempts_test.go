@@ -29,7 +29,7 @@ var abandoned = []fault{
 		one("proposer.go", "	p.counter.Observe(paxos.Ballot{Counter: max(r.Window.From, r.Earlier.To)})\n", ""),
 		seeds("rounds"), "took effect"},
 	{"a later attempt that returns a permanent entry from memory",
-		one("node.go", "retried := r.IsRetry() && len(r.Ties) > 0", "retried := false"),
+		one("start.go", "retried := r.IsRetry() && len(r.Ties) > 0", "retried := false"),
 		own("TestRetryOfTiedPutIsNotServedFromMemory"), "Not equal"},
 	{"a release that does not record its tombstone",
 		one("settle.go", "		o.erased = b\n", ""),

@@ -57,7 +57,7 @@ func (l *incarnation) readValues(r paxos.ValueRead) {
 }
 
 // checkStubs checks that a message has stubs only where the codec allows them, and only for a node
-// that can decode them.
+// that can decode them. to may be a relay that was selected while the message waited for the disk.
 func (w *world) checkStubs(to *host, e paxos.Envelope) {
 	var entries []*paxos.Entry
 	switch m := e.Body.(type) {
@@ -84,7 +84,7 @@ func (w *world) checkStubs(to *host, e paxos.Envelope) {
 	if paxos.HasStubs(e.Body) {
 		w.stats.Evictions.StubReplies++
 	}
-	if paxos.Requires(e.Body) == paxos.CapStubs && !to.hasStubs() && w.opt.Downgrades == 0 {
+	if paxos.Requires(e.Body) == paxos.CapStubs && !to.hasStubs() && to.name == e.To.Name && w.opt.Downgrades == 0 {
 		w.fail("stubs for an older node", "%s sends %s to %s", e.From, showBody(w, e), to.name)
 	}
 }

@@ -11,7 +11,7 @@ func (w *world) send(from *incarnation, e paxos.Envelope) {
 		return
 	}
 	w.checkStubs(to, e)
-	if needs := paxos.Requires(e.Body); to.released && (needs == paxos.CapProvisional || needs == paxos.CapStubs) || !to.repairs() && needs == paxos.CapRepair {
+	if needs := paxos.Requires(e.Body); to.released && needs == paxos.CapProvisional || !to.hasStubs() && needs == paxos.CapStubs || !to.repairs() && needs == paxos.CapRepair {
 		return // as an outbox does
 	}
 	w.stats.Messages++

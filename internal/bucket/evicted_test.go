@@ -1,0 +1,195 @@
+package bucket_test
+
+import (
+	"bytes"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/disk/disktest"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
+)
+
+// evictingNet has persistent stores without a value cache.
+type evictingNet struct {
+	buckettest.Net
+	t       *testing.T
+	limits  driver.Limits
+	buckets []*bucket.Bucket
+	disks   map[string]*disktest.Memory
+	// onRead has a function for some nodes, which runs before each read of values and may fail it.
+	onRead sync.Map
+}
+
+type hookedStorage struct {
+	disk.Store
+	net *evictingNet
+}
+
+func (s hookedStorage) ReadValues(refs []paxos.ValueRef) ([]paxos.Value, error) {
+	if hook, ok := s.net.onRead.Load(s.Self().Name); ok {
+		if err := hook.(func() error)(); err != nil {
+			return nil, err
+		}
+	}
+	return s.Store.ReadValues(refs)
+}
+
+func newEvictingNet(t *testing.T, limits driver.Limits) *evictingNet {
+	limits.Cache = 1
+	n := &evictingNet{t: t, limits: limits, disks: map[string]*disktest.Memory{}}
+	n.Net.Net, _ = drivertest.NewCluster(t, 3, 3, n.start)
+	return n
+}
+
+func (n *evictingNet) start(p *drivertest.Life[buckettest.Peer]) buckettest.Peer {
+	name, s := p.NodeName(), bucket.Of(&p.Node, p)
+	if n.disks[name] == nil {
+		n.disks[name] = new(disktest.Memory)
+	}
+	o := driver.Options{Size: 3, Limits: n.limits, Storage: hookedStorage{n.disks[name].Open(name, 1), n}}
+	require.NoError(n.t, s.Driver.Attach(p, o, nil))
+	n.t.Cleanup(func() { s.Driver.Fail(status.ErrClosed) })
+	n.buckets = append(n.buckets, buckettest.Open(s, "B"))
+	return buckettest.PeerOf(s)
+}
+
+// put stores a value of 100,000 bytes, and waits until all members have evicted it.
+func (n *evictingNet) put(key string, ties ...paxos.Tie) bucket.Answer {
+	a, err := buckettest.Put(n.t.Context(), n.buckets[0], bucket.Query{Key: key, Value: bytes.Repeat([]byte(key[:1]), 100_000), Ties: ties})
+	require.NoError(n.t, err)
+	for _, b := range n.buckets {
+		n.learn(b, key)
+	}
+	return a
+}
+
+// learn reads a key until a node has learned its entry and, if it has the value on its disk, has
+// evicted it.
+func (n *evictingNet) learn(b *bucket.Bucket, key string) {
+	expect.Eventually(n.t, "a learned entry", func() (isLearned bool) {
+		_, err := bucket.Read(n.t.Context(), b, bucket.Query{Key: key})
+		require.NoError(n.t, err)
+		e := b.KnownOrStub(mustKey(n.t, b, key))
+		b.Store().Driver.View(func(v machine.View) { isLearned = e != nil && e.IsStub() == v.HasValuesOnDisk() })
+		return isLearned
+	})
+}
+
+// isolate partitions a node from all others.
+func (n *evictingNet) isolate(b *bucket.Bucket) {
+	for _, other := range n.buckets {
+		n.Cut(b, other, true)
+	}
+	expect.Eventually(n.t, "no quorum", func() bool { return !b.Store().Driver.Serves() })
+}
+
+func TestEvictedValuesAreServedWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	for _, node := range []string{"member", "restarted member", "spare"} {
+		t.Run(node, func(t *testing.T) {
+			t.Parallel()
+			n := newEvictingNet(t, driver.Limits{})
+			stored := map[string]bucket.Answer{"permanent": n.put("permanent"), "mutable": n.put("mutable", paxos.Mutable),
+				"tied": n.put("tied", buckettest.Until(time.Now().Add(time.Hour))...)}
+			b := n.buckets[1]
+			if node != "member" {
+				name := drivertest.NodeName(t)
+				if node == "restarted member" {
+					name = b.Store().Driver.Name()
+					n.Kill(n.Life(name))
+				}
+				n.Start(name, n.start)
+				n.Settled(3)
+				b = n.buckets[3]
+				for key := range stored {
+					n.learn(b, key)
+				}
+			}
+			n.isolate(b)
+
+			before := b.Store().Driver.Stats.ValueReads.Load()
+			for key, want := range stored {
+				isStale := key != "permanent"
+				got, err := bucket.Read(t.Context(), b, bucket.Query{Key: key, Stale: isStale, Policy: driver.Return})
+				require.NoError(t, err, key)
+				require.True(t, got.Value == want.Value && got.Stale == isStale, key)
+			}
+			again, err := bucket.Propose(t.Context(), b, bucket.Query{Key: "permanent", Value: 2, Policy: driver.Return})
+			require.NoError(t, err)
+			require.True(t, again.Value == stored["permanent"].Value)
+			require.Equal(t, node != "spare", b.Store().Driver.Stats.ValueReads.Load() >= before+4, "a member has no value in memory")
+			_, err = bucket.Read(t.Context(), b, bucket.Query{Key: "mutable", Policy: driver.Return})
+			require.ErrorIs(t, err, status.ErrNoQuorum)
+		})
+	}
+}
+
+func TestReadOfEvictedValueIsChargedItsSize(t *testing.T) {
+	t.Parallel()
+	n := newEvictingNet(t, driver.Limits{Key: 100, Value: 110_000, UnderWay: 150_000})
+	b, want := n.buckets[1], n.put("k", paxos.Mutable)
+	require.Equal(t, want.Weight(), b.EntryWeight("k"))
+	first := bucket.BeginRead(t.Context(), b, bucket.Query{Key: "k"})
+	_, err := bucket.Read(t.Context(), b, bucket.Query{Key: "k"})
+	require.ErrorIs(t, err, status.ErrBusy)
+	_, err = first.Wait(t.Context())
+	require.NoError(t, err)
+}
+
+func TestReplicaReadsEvictedValue(t *testing.T) {
+	t.Parallel()
+	n := newEvictingNet(t, driver.Limits{})
+	want := n.put("k", paxos.Mutable)
+	n.isolate(n.buckets[1])
+	require.True(t, n.buckets[1].Replica(t.Context(), "k").Value == want.Value)
+}
+
+func TestStaleReadOfReplacedValueReadsTheCurrentOne(t *testing.T) {
+	t.Parallel()
+	n := newEvictingNet(t, driver.Limits{})
+	old, replaced := n.put("k", paxos.Mutable), make(chan struct{})
+	n.onRead.Store(n.buckets[1].Store().Driver.Name(), func() error { <-replaced; return nil })
+	read := bucket.BeginRead(t.Context(), n.buckets[1], bucket.Query{Key: "k", Stale: true})
+	_, err := n.buckets[1].Run(t.Context(), paxos.Request{Kind: paxos.Release, Key: mustKey(t, n.buckets[1], "k"), Rev: old.Rev}, driver.Retry)
+	require.NoError(t, err)
+	expect.Eventually(t, "a durable tombstone", func() (isDurable bool) {
+		n.buckets[1].Store().Driver.View(func(v machine.View) { isDurable = v.Backlog() == 0 })
+		return isDurable
+	})
+	close(replaced)
+	_, err = read.Wait(t.Context())
+	require.ErrorIs(t, err, status.ErrNotFound)
+}
+
+func TestDamagedValueStopsTheStore(t *testing.T) {
+	t.Parallel()
+	n := newEvictingNet(t, driver.Limits{})
+	want := n.put("k", paxos.Mutable)
+	n.onRead.Store(n.buckets[1].Store().Driver.Name(), func() error { return disk.ErrDamaged })
+	got, err := bucket.Read(t.Context(), n.buckets[1], bucket.Query{Key: "k"})
+	require.True(t, errors.Is(err, status.ErrClosed) || got.Value == want.Value, "the other members may serve it first")
+	expect.Eventually(t, "the stop", n.buckets[1].Store().Driver.IsStopped)
+	require.ErrorIs(t, n.buckets[1].Store().Driver.Err(), disk.ErrDamaged)
+
+	got, err = bucket.Read(t.Context(), n.buckets[0], bucket.Query{Key: "k"})
+	require.NoError(t, err)
+	require.True(t, got.Value == want.Value)
+}
+
+func mustKey(t *testing.T, b *bucket.Bucket, k any) paxos.Key {
+	key, err := b.Key(k)
+	require.NoError(t, err)
+	return key
+}
