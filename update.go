@@ -65,7 +65,7 @@ func (s *Store) Delete(ctx context.Context, old Entry) error {
 	if err != nil {
 		return explain(b.Store(), err)
 	}
-	_, err = bucket.Delete(ctx, b, bucket.Query{Key: key}, old.Rev.internal())
+	_, err = bucket.Delete(ctx, b, bucket.Query{Key: key, WithoutValue: true}, old.Rev.internal())
 	return changeError(b, key, err)
 }
 

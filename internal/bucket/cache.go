@@ -193,9 +193,9 @@ func (b *Bucket) Replica(ctx context.Context, k any) (e *paxos.Entry) {
 
 // GetUncached reads the entry of a key and leaves it out of the cache, unless the key was cached
 // before.
-func (b *Bucket) GetUncached(ctx context.Context, key paxos.Key) (paxos.Result, error) {
+func (b *Bucket) GetUncached(ctx context.Context, key paxos.Key, withoutValue bool) (paxos.Result, error) {
 	before, _ := b.cache.Get(key)
-	r, err := b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: key}, driver.Retry)
+	r, err := b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: key, WithoutValue: withoutValue}, driver.Retry)
 	if before == nil {
 		b.cache.Evict(key, r.Entry)
 	}

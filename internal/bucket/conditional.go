@@ -57,8 +57,10 @@ func WriteIf(ctx context.Context, b *Bucket, q Query, c Condition) (a Answer, re
 	return a, replaced, err
 }
 
-// DeleteIf atomically checks c and erases the entry of q.Key. Its errors are those of WriteIf.
+// DeleteIf atomically checks c and erases the entry of q.Key. Its errors are those of WriteIf, but
+// the current entry may be a stub.
 func DeleteIf(ctx context.Context, b *Bucket, q Query, c Condition) (Answer, error) {
+	q.WithoutValue = true
 	if c.In == nil {
 		c.In = &RevSet{All: true}
 	}

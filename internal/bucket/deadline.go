@@ -130,6 +130,7 @@ func TimeLeft(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (left time
 	if e := b.KnownOrStub(key); e.Covers(rev) && paxos.Deadline(e.Ties) == paxos.Forever {
 		return 0, false, nil // a deadline never moves to an earlier time within a tenure
 	}
+	q.WithoutValue = true
 	a, err := Read(ctx, b, q)
 	switch {
 	case errors.Is(err, status.ErrNotFound), err == nil && !a.Covers(rev):

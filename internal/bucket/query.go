@@ -38,6 +38,8 @@ type Query struct {
 	Text bool
 	// Stale allows a get to return the entry that this node learned last.
 	Stale bool
+	// WithoutValue allows a stub as the result of a get or a delete, so that no value is read.
+	WithoutValue bool
 	// Policy selects what the request does while there is no quorum.
 	Policy driver.WithoutQuorum
 	// Window and Earlier are as in paxos.Request, for a put that a client may retry on another

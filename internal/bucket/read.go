@@ -77,7 +77,7 @@ func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
 	if r.err != nil {
 		return
 	}
-	request := paxos.Request{Kind: paxos.Get, Key: key}
+	request := paxos.Request{Kind: paxos.Get, Key: key, WithoutValue: q.WithoutValue}
 	if r.isStale = isKnown && !k.isFinal; r.isStale {
 		request.Kind, request.Rev = paxos.ReadLocal, k.entry.Rev
 	}

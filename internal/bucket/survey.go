@@ -128,7 +128,7 @@ func (r *reading) complete(ctx context.Context, b *Bucket, surveyed bool) error 
 	var gets errgroup.Group
 	for _, i := range positions {
 		gets.Go(func() error {
-			result, err := b.GetUncached(ctx, r.keys[i])
+			result, err := b.GetUncached(ctx, r.keys[i], false)
 			if err == nil {
 				r.results[i] = result
 			}

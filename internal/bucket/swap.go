@@ -60,7 +60,8 @@ func BeginDelete(b *Bucket, q Query, rev paxos.Rev) *PendingSwap {
 
 func (p *PendingSwap) begin(ctx context.Context, b *Bucket, q *Query, kind paxos.Kind, rev paxos.Rev) {
 	p.bucket, p.policy, p.checkTies = b, q.Policy, len(q.Ties) > 0 && !q.TiesChecked
-	p.request = paxos.Request{Kind: kind, Rev: rev, Ties: q.Ties, ReplacesTies: q.replacesTies, Window: q.Window, Earlier: q.Earlier}
+	p.request = paxos.Request{Kind: kind, Rev: rev, Ties: q.Ties, ReplacesTies: q.replacesTies, Window: q.Window, Earlier: q.Earlier,
+		WithoutValue: q.WithoutValue}
 	b.store.Driver.Stats.Puts.Add(1)
 	var size int
 	size, p.err = encodeWrite(b, q, &p.request)
@@ -151,9 +152,10 @@ func (b *Bucket) swapEmptiable(ctx context.Context, r paxos.Request, p driver.Wi
 	} else if !canEmpty {
 		return b.run(ctx, r, p)
 	}
-	found, err := b.getEmptiable(ctx, paxos.Request{Kind: paxos.Get, Key: r.Key}, p)
+	found, err := b.getEmptiable(ctx, paxos.Request{Kind: paxos.Get, Key: r.Key, WithoutValue: r.Kind == paxos.Delete}, p)
+	lacksValue := found.Entry.IsStub() && !r.WithoutValue // the delete returns it with the conflict
 	expected := found.Kind == paxos.Found && found.Entry.Rev == r.Rev
-	if err != nil || expected && isPermanent(found.Entry) || !expected && r.Earlier.IsZero() {
+	if err != nil || expected && isPermanent(found.Entry) || !expected && r.Earlier.IsZero() && !lacksValue {
 		return found, err // but only the decision table can deny that an earlier attempt took effect
 	}
 	replacesAll := r.ReplacesTies || slices.ContainsFunc(r.Ties, func(g paxos.Tie) bool { return g.Kind != paxos.TieTime })

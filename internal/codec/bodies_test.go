@@ -33,6 +33,7 @@ var bodies = []paxos.Body{
 	paxos.PrefixRequest{}, paxos.RangeRequest{}, paxos.Range{},
 	paxos.Survey{}, paxos.Surveyed{},
 	paxos.Space{},
+	paxos.CountRequest{}, paxos.Counted{},
 	paxos.Holdings{}, paxos.SummaryRequest{}, paxos.Summary{}, paxos.DifferenceRequest{}, paxos.Difference{}, paxos.Fetch{}, paxos.Fetched{},
 }
 

@@ -31,7 +31,8 @@ var (
 		"VoteKind": uint64(paxos.ErasableVote), "Role": uint64(paxos.Seatless)}
 	fieldTops = map[string]uint64{
 		"SlotState.Slot": paxos.Slots - 1, "Cursor.Slot": paxos.Slots, "Place.Slot": paxos.Slots, "MergeRequest.Until": paxos.Slots,
-		"SlotSummary.Slot": paxos.Slots - 1}
+		"SlotSummary.Slot": paxos.Slots - 1, "CountRequest.From": paxos.Slots, "CountRequest.End": paxos.Slots, "Counted.End": paxos.Slots,
+		"CountRequest.Listed": paxos.Slots*paxos.PartsPerSlot - 1, "PartSummary.Part": paxos.Slots*paxos.PartsPerSlot - 1}
 	nameFields = map[string]bool{"NodeID.Name": true, "Tie.Node": true}
 	required   = map[string]bool{"Accept.Entry": true, "ConfigChosen.Config": true, "ProvisionalVote.Entry": true}
 )

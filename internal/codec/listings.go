@@ -36,7 +36,7 @@ func (c *coder) listingMessage(b paxos.Body) paxos.Body {
 		list(c, &m.Votes, minBriefVoteBytes, (*coder).briefVote)
 		return result(c, &m)
 	}
-	return c.transferMessage(b)
+	return c.countMessage(b)
 }
 
 func (c *coder) rangeRequest(m *paxos.RangeRequest) {
@@ -57,10 +57,7 @@ func (c *coder) keyRange(m *paxos.Range) {
 const minBriefVoteBytes = 1 + minBallotBytes + 1
 
 func (c *coder) briefVote(v *paxos.BriefVote) {
-	c.byte((*byte)(&v.Kind))
-	if v.Kind > paxos.ErasableVote {
-		c.fail(ErrMalformed, "invalid vote kind %d", v.Kind)
-	}
+	c.voteKind(&v.Kind)
 	c.ballot(&v.Ballot)
 	optional(c, &v.Entry, (*coder).entryOrStub)
 }

@@ -60,6 +60,12 @@ func (q *MemberQuery) RequestRange(member paxos.NodeID, request paxos.RangeReque
 	q.driver.post([]paxos.Envelope{q.envelope(member, request)})
 }
 
+// RequestCount sends a request to a member that serves counts. The reply is of type paxos.Counted.
+func (q *MemberQuery) RequestCount(member paxos.NodeID, request paxos.CountRequest) {
+	request.Round = q.round
+	q.driver.post([]paxos.Envelope{q.envelope(member, request)})
+}
+
 // ByPrefixSupport separates the members that serve the messages of paxos.CapPrefix from the others.
 func (d *Driver) ByPrefixSupport(members []paxos.NodeID) (serving, others []paxos.NodeID) {
 	d.View(func(v machine.View) {
@@ -115,6 +121,8 @@ func (r *replyRouter) route(env *paxos.Envelope) bool {
 	case paxos.Inventory:
 		round = m.Round
 	case paxos.Range:
+		round = m.Round
+	case paxos.Counted:
 		round = m.Round
 	case paxos.Answer:
 		round = m.Round

@@ -71,6 +71,8 @@ const (
 	// CapStubs is the requests that allow stubs, and the replies that have them. It implies
 	// CapSurvey.
 	CapStubs Capability = "stubs"
+	// CapCount is the messages CountRequest and Counted.
+	CapCount Capability = "count"
 	// CapSpace is the message Space, and the error full.
 	CapSpace Capability = "space"
 )
@@ -97,6 +99,7 @@ var supported = []Capability{
 	CapDeleteKey,
 	CapRepair,
 	CapStubs,
+	CapCount,
 	CapSpace,
 }
 
@@ -131,6 +134,8 @@ func Requires(b Body) Capability {
 		return CapPrefix
 	case Survey, Surveyed:
 		return CapSurvey
+	case CountRequest, Counted:
+		return CapCount
 	case Holdings, SummaryRequest, Summary, DifferenceRequest, Difference, Fetch, Fetched:
 		return CapRepair
 	case Space:

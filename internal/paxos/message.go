@@ -327,7 +327,9 @@ func KeyOf(b Body) (Key, bool) {
 		return b.Request.Prefix, true
 	case RangeRequest:
 		return b.Prefix, true
-	case Range, Survey:
+	case CountRequest:
+		return b.Prefix, true
+	case Range, Survey, Counted:
 		return "", true
 	}
 	return ForProposer(b)

@@ -2,8 +2,10 @@ package paxos
 
 import (
 	"cmp"
+	"encoding/binary"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // The canonical encoding of a tuple, list or binary begins with its length, so the terms that begin
@@ -137,6 +139,19 @@ func (p Path) HasPrefix(q Path) bool {
 		return strings.HasPrefix(p.content, q.content)
 	}
 	return p.shared(q) == q.len()
+}
+
+// IsText reports whether p is the path of a binary in UTF-8.
+func (p Path) IsText() bool { return p.kind == '<' && utf8.ValidString(p.content) }
+
+// BucketPrefix returns the part of a key that precedes its term: the name of its bucket, with the
+// length. ok is false if the key is malformed.
+func BucketPrefix(key Key) (prefix Key, ok bool) {
+	n, used := binary.Uvarint([]byte(key[:min(len(key), binary.MaxVarintLen64)]))
+	if used <= 0 || n > uint64(len(key)-used) {
+		return "", false
+	}
+	return key[:used+int(n)], true
 }
 
 // KeyOrder returns the comparison of the keys of the bucket with this prefix. Only improper lists

@@ -49,6 +49,10 @@ func Weight(b Body) int {
 		w += len(b.Path) + len(b.After)
 	case Range:
 		w += keysWeight(b.Keys)
+	case CountRequest:
+		w += b.weight()
+	case Counted:
+		w += b.weight()
 	case Survey:
 		w += keysWeight(b.Keys) + len(b.Range.Prefix) + len(b.Range.Path) + len(b.Range.After)
 	case Surveyed:

@@ -44,9 +44,10 @@ var layers = []string{
 	"internal/disk", "internal/codec",
 	"internal/paxos/observer", "internal/paxos/lockqueue", "internal/paxos/confirm", "internal/paxos/watch",
 	"internal/paxos/machine", "internal/paxos/membership", "internal/paxos/transfer", "internal/paxos/proposer",
-	"internal/paxos/acceptor", "internal/paxos",
+	"internal/paxos/acceptor", "internal/paxos/capacity", "internal/paxos",
 	"discover", "dist", "pauseuntil",
-	"internal/containers", "internal/cookie", "internal/mtls", "internal/neterr", "internal/sleep", "internal/typed", "internal/status", "internal/ergoext",
+	"internal/containers", "internal/cookie", "internal/memory", "internal/mtls", "internal/neterr", "internal/sleep",
+	"internal/typed", "internal/status", "internal/ergoext",
 	"term",
 	"internal/termfmt",
 }
@@ -93,10 +94,9 @@ func TestImportsPointDown(t *testing.T) {
 }
 
 // pure lists the other packages that the core may import. It has no clock (time), randomness,
-// concurrency (sync, context) or I/O (log, os). fmt is for String methods and notes. The B-tree is
-// used without its lock.
+// concurrency (sync, context) or I/O (log, os). fmt is for String methods and notes.
 var pure = []string{"cmp", "container/heap", "encoding/binary", "fmt", "hash/fnv", "iter", "maps", "math", "slices", "strconv", "strings",
-	"github.com/tidwall/btree"}
+	"unicode/utf8"}
 
 func TestCoreIsPure(t *testing.T) {
 	core := regexp.MustCompile(`^internal/(paxos|containers)(/|$)`)
@@ -331,6 +331,9 @@ func (c *checker) check(dir string, files []*ast.File) *types.Package {
 	}
 	use := func(at ast.Node, o types.Object, member string) {
 		if o == nil || o.Pkg() == nil || !strings.HasPrefix(o.Pkg().Path(), module+"/internal/paxos/") {
+			return
+		}
+		if o.Pkg().Name() == "capacity" && dir == driverDir { // it has only arithmetic on sizes
 			return
 		}
 		name := o.Pkg().Name() + "." + o.Name()

@@ -27,7 +27,7 @@ func (h *host) capabilities() (names []paxos.Capability) {
 		names = append(names, paxos.CapGrow)
 	}
 	if h.w.opt.Listers > 0 && (!h.w.opt.NoLongPolls || h.index%2 == 0) {
-		names = append(names, paxos.CapPrefix)
+		names = append(names, paxos.CapPrefix, paxos.CapCount)
 	}
 	if h.w.opt.Surveys > 0 && !h.released && (!h.w.opt.NoLongPolls || h.index != 1) {
 		names = append(names, paxos.CapSurvey)

@@ -33,6 +33,9 @@ type lister struct {
 	// pageSize is 0 for an inventory.
 	pageSize int
 	keys     []paxos.Key
+	// counts makes it a count instead: see counters.go. count is the result of its first request.
+	counts bool
+	count  *paxos.Count
 
 	// cfg, round and replies belong to the current request. logs has the IDs of the members' change
 	// logs.
@@ -59,7 +62,8 @@ func (l *incarnation) startLister() {
 	path := pathOf(w.keys[w.wch.IntN(len(w.keys))])
 	c := &lister{on: l, cluster: l.n.Member.Config().Cluster, began: w.now, path: path[:1+w.wch.IntN(min(len(path), 2))],
 		pageSize: w.wch.IntN(3), logs: make(map[string]uint64)}
-	w.tracef("%s: a client lists %q in pages of %d", l.id, c.path, c.pageSize)
+	c.counts = w.now%4 == 0
+	w.tracef("%s: a client lists %q in pages of %d; count: %t", l.id, c.path, c.pageSize, c.counts)
 	c.request()
 }
 
@@ -89,6 +93,10 @@ func (c *lister) ask(member paxos.NodeID) {
 	l := c.on
 	e := paxos.Envelope{From: l.n.ProposerID(), To: member, Cluster: c.cfg.Cluster, Epoch: c.cfg.Epoch}
 	switch view := l.n.View(); {
+	case c.counts && !view.ServesCounts(member.Name):
+		return
+	case c.counts:
+		e.Body = c.countRequest()
 	case c.pageSize == 0:
 		q := paxos.InventoryRequest{Round: c.round, ForCaller: true, Prefix: bucketPrefix, From: paxos.Cursor{Log: c.logs[member.Name]}}
 		e.Body = view.InventoryRequest(member.Name, q, paxos.NewPaths(c.path))
@@ -120,6 +128,8 @@ func (l *incarnation) passToLister(e paxos.Envelope) bool {
 		round = m.Round
 	case paxos.Range:
 		round = m.Round
+	case paxos.Counted:
+		round = m.Round
 	}
 	l.after(0, func() {
 		if c := l.w.listers[round]; c != nil && c.on == l && e.Cluster == c.cfg.Cluster && e.Epoch == c.cfg.Epoch {
@@ -143,6 +153,10 @@ func (c *lister) onReply(e paxos.Envelope) {
 		return
 	}
 	delete(c.on.w.listers, c.round)
+	if c.counts {
+		c.takeCounts()
+		return
+	}
 	var ranges []paxos.Range
 	for _, name := range slices.Sorted(maps.Keys(c.replies)) {
 		switch m := c.replies[name].(type) {

@@ -19,7 +19,7 @@ type work struct {
 func (w *world) recordWork(e paxos.Envelope) {
 	switch e.Body.(type) {
 	case paxos.InventoryRequest, paxos.Inventory, paxos.Heartbeat, paxos.HeartbeatReply, paxos.Confirm, paxos.Confirmed:
-	case paxos.PrefixRequest, paxos.RangeRequest, paxos.Range, paxos.SummaryRequest, paxos.Summary:
+	case paxos.PrefixRequest, paxos.RangeRequest, paxos.Range, paxos.CountRequest, paxos.Counted, paxos.SummaryRequest, paxos.Summary:
 	default:
 		w.lastWork = work{e, w.now}
 	}

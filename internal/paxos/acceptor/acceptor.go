@@ -91,6 +91,8 @@ func (a *Acceptor) Step(now int64, cfg *paxos.Config, from paxos.NodeID, m paxos
 		reply = paxos.HeartbeatReply{ID: m.ID, Tie: a.ties.worst(now, m.Ties)}
 	case paxos.RangeRequest:
 		reply = a.Range(m)
+	case paxos.CountRequest:
+		reply = a.Count(now, cfg, m)
 	case paxos.Survey:
 		reply = a.Survey(now, cfg, m)
 	case paxos.Collect:

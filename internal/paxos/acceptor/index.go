@@ -2,88 +2,43 @@ package acceptor
 
 import (
 	"cmp"
-	"iter"
 	"slices"
-	"strings"
 
-	"github.com/tidwall/btree"
-
+	"github.com/paxoskv/paxoskv/internal/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A member keeps an ordered index of a bucket only while nodes request its keys by prefix or in key
-// order. The first such request creates an empty index, which from then on follows the records that
-// are created and deleted. Background steps add the existing records, slot by slot. An index is not
-// read before it is complete, and is never written to disk.
+// An index has the keys of a bucket in key order, and is never written to disk. A persistent member
+// indexes each bucket from its first record on, so no listing waits, not even after a restart.
+//
+// That would slow the much faster puts of an in-memory member. There, the first request by prefix
+// or in key order creates the index, and background steps add the existing records, slot by slot.
+// An index is not read before it is complete.
 
 const (
-	// indexStepRecords and indexStepSlots bound a step of building an index, because all requests
-	// of the node wait for it. A step ends with a whole slot.
-	indexStepRecords, indexStepSlots = 256, 64
-	// maxIdleSweeps is the number of sweeps without a request after which an index is dropped:
-	// about an hour.
+	// indexStepWork and indexStepSlots bound a step of building an index, because all requests of
+	// the node wait for it. The work is the number of records that it examines or sorts. A step
+	// ends with a whole slot.
+	indexStepWork, indexStepSlots = 4096, 64
+	// maxIdleSweeps is the number of sweeps without a request after which an empty index is
+	// dropped: about an hour.
 	maxIdleSweeps = 3600
 )
 
-// index has the keys of one bucket that have a record, in paxos.KeyOrder.
+// index has the keys of one bucket that have a record.
 type index struct {
-	prefix paxos.Key
-	items  sortedItems
-	// nextSlot is the first slot whose existing records have not been added, or paxos.Slots if the
-	// index is complete.
+	keyOrder
+	// nextSlot is the first slot whose records have not been added, or paxos.Slots if the index is
+	// complete.
 	nextSlot int
 	// lastUsed is the number of the sweep in which the index was last requested.
 	lastUsed uint32
 }
 
-// sortedItems is a B-tree. With the generic type in its place, every package that uses the store
-// would compile all methods of the tree again.
-type sortedItems interface {
-	Set(item) (previous item, replaced bool)
-	Delete(item) (previous item, deleted bool)
-	Ascend(from item, yield func(item) bool)
-	Len() int
-}
-
-// item is termMark and the term of a key. A search may also start at pathMark and a path, which
-// precedes all terms with that path.
-type item string
-
-const pathMark, termMark = "p", "t"
-
-func (i item) path() paxos.Path {
-	if i[0] == pathMark[0] {
-		return paxos.ParsePath(i.text())
-	}
-	return paxos.PathOf(i.text())
-}
-
-func (i item) text() string { return string(i[1:]) }
-
-func (i item) less(other item) bool {
-	if order := i.path().Compare(other.path()); order != 0 {
-		return order < 0
-	}
-	return i < other
-}
-
-func (x *index) itemOf(key paxos.Key) item {
-	return item(termMark + strings.TrimPrefix(string(key), string(x.prefix)))
-}
-
 func (x *index) isComplete() bool { return x.nextSlot == paxos.Slots }
 
-// terms yields the terms whose paths begin with path. They follow the key after, unless that is
-// empty.
-func (x *index) terms(path string, after paxos.Key) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		start, begins := item(pathMark+path), paxos.ParsePath(path)
-		if after != "" && start.less(x.itemOf(after)) {
-			start = x.itemOf(after)
-		}
-		x.items.Ascend(start, func(i item) bool { return i == start || i.path().HasPrefix(begins) && yield(i.text()) })
-	}
-}
+// covers reports whether the index, which may be nil, has the records in the slot of a hash.
+func (x *index) covers(hash uint64) bool { return x != nil && int(hash%paxos.Slots) < x.nextSlot }
 
 // indexes has the indexes of an acceptor.
 type indexes struct {
@@ -91,6 +46,11 @@ type indexes struct {
 	all []*index
 	// incomplete are built in turns, so that a large one does not delay the others.
 	incomplete []*index
+	// hasOmitted is set once a record was not added to the index of its bucket. Until then, a
+	// bucket without an index has no records.
+	hasOmitted bool
+	// memory has the copies of the keys that requests read.
+	memory containers.StringArena
 }
 
 // search returns the position of the first index whose prefix is not below key, and whether it
@@ -110,33 +70,54 @@ func (s *indexes) of(key paxos.Key) *index {
 	return nil
 }
 
-// add adds the key of a new record to the index of its bucket, if there is one.
-func (s *indexes) add(key paxos.Key) {
-	if x := s.of(key); x != nil {
-		x.items.Set(x.itemOf(key))
+// openIndex returns the index of a bucket, and creates it if necessary. It returns nil if the
+// prefix overlaps another: it is then not that of a bucket, and a key can be in only one index.
+func (a *Acceptor) openIndex(prefix paxos.Key) *index {
+	s := &a.indexes
+	i, found := s.search(prefix)
+	switch {
+	case found:
+		return s.all[i]
+	case s.of(prefix) != nil, i < len(s.all) && hasPrefix(s.all[i].prefix, prefix):
+		return nil
+	}
+	x := &index{keyOrder: newKeyOrder(prefix, &a.records), nextSlot: paxos.Slots}
+	s.all = slices.Insert(s.all, i, x)
+	if s.hasOmitted {
+		x.nextSlot, s.incomplete = 0, append(s.incomplete, x)
+	}
+	return x
+}
+
+// addToIndex adds the key of a new record to the index of its bucket.
+func (a *Acceptor) addToIndex(key paxos.Key, hash uint64) {
+	x := a.indexes.of(key)
+	if x == nil && a.stubs.isOnDisk {
+		if prefix, ok := paxos.BucketPrefix(key); ok {
+			x = a.openIndex(prefix)
+		}
+	}
+	if x.covers(hash) {
+		x.add(key, uint32(hash))
+	} else {
+		a.indexes.hasOmitted = true
 	}
 }
 
-// remove removes the key of a deleted record.
-func (s *indexes) remove(key paxos.Key) {
-	if x := s.of(key); x != nil {
-		x.items.Delete(x.itemOf(key))
+// removeFromIndex removes the key of a deleted record.
+func (a *Acceptor) removeFromIndex(key paxos.Key, hash uint64) {
+	if x := a.indexes.of(key); x.covers(hash) {
+		x.remove(key, uint32(hash))
 	}
 }
 
 // useIndex returns the index of a bucket if it is complete. Otherwise it returns nil, and ensures
 // that it is being built.
 func (a *Acceptor) useIndex(prefix paxos.Key) *index {
-	s := &a.indexes
-	i, found := s.search(prefix)
-	if !found {
-		if s.of(prefix) != nil || i < len(s.all) && hasPrefix(s.all[i].prefix, prefix) {
-			return nil // the prefix is not that of a bucket, and a key can be in only one index
-		}
-		x := &index{prefix: prefix, items: btree.NewBTreeGOptions(item.less, btree.Options{NoLocks: true})}
-		s.all, s.incomplete = slices.Insert(s.all, i, x), append(s.incomplete, x)
+	x := a.openIndex(prefix)
+	if x == nil {
+		return nil
 	}
-	x := s.all[i]
 	x.lastUsed = a.sweeps
 	if !x.isComplete() {
 		return nil
@@ -154,9 +135,10 @@ func (a *Acceptor) BuildIndex() {
 	}
 	s := &a.indexes
 	x := s.incomplete[0]
-	end := min(x.nextSlot+indexStepSlots, paxos.Slots)
-	for seen := 0; x.nextSlot < end && seen < indexStepRecords; x.nextSlot++ {
-		seen += x.addSlot(a.records[x.nextSlot%groups])
+	end, candidates := min(x.nextSlot+indexStepSlots, paxos.Slots), a.allRecords()
+	var memory containers.StringArena
+	for work := 0; x.nextSlot < end && work < indexStepWork; x.nextSlot++ {
+		work += x.addAll(a.records[x.nextSlot%groups], candidates(x.nextSlot), &memory)
 	}
 	s.incomplete = slices.Delete(s.incomplete, 0, 1)
 	if !x.isComplete() {
@@ -164,25 +146,10 @@ func (a *Acceptor) BuildIndex() {
 	}
 }
 
-// addSlot adds the bucket's records in nextSlot, which belongs to the group g. It returns the
-// number of records in the slot.
-func (x *index) addSlot(g *records) (seen int) {
-	for at := range g.refs(x.nextSlot) {
-		seen++
-		if at&isOpen == 0 {
-			if key := g.text(at - 1); hasPrefix(key, x.prefix) {
-				x.items.Set(item(termMark + string(key[len(x.prefix):])))
-			}
-		} else if key := g.open.get(at).key; hasPrefix(key, x.prefix) {
-			x.items.Set(x.itemOf(key))
-		}
-	}
-	return seen
-}
-
-// dropIdleIndexes drops the complete indexes that have not been requested for maxIdleSweeps.
+// dropIdleIndexes drops the empty indexes that have not been requested for maxIdleSweeps. Any other
+// takes little memory beside its records.
 func (a *Acceptor) dropIdleIndexes() {
-	isIdle := func(x *index) bool { return x.isComplete() && a.sweeps-x.lastUsed > maxIdleSweeps }
+	isIdle := func(x *index) bool { return x.isComplete() && x.len == 0 && a.sweeps-x.lastUsed > maxIdleSweeps }
 	a.indexes.all = slices.DeleteFunc(a.indexes.all, isIdle)
 }
 
@@ -190,7 +157,7 @@ func (a *Acceptor) dropIdleIndexes() {
 func (a *Acceptor) Indexed() (keys int) {
 	for _, x := range a.indexes.all {
 		if x.isComplete() {
-			keys += x.items.Len()
+			keys += x.len
 		}
 	}
 	return keys

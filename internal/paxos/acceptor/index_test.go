@@ -68,10 +68,9 @@ func TestPrefixListingVisitsOnlyItsKeys(t *testing.T) {
 		require.Equal(t, scanned, held)
 		require.Equal(t, 1, requests)
 
-		read, visited := s.a.slotsOf(selection{"x/", pathOf("m")}), 0
+		read, visited := s.a.candidatesOf(selection{"x/", pathOf("m")}), 0
 		for slot := range paxos.Slots {
-			_, seen := read(slot, "")
-			visited += seen
+			visited += len(read(slot))
 		}
 		require.Equal(t, 10, visited)
 
@@ -108,16 +107,25 @@ func TestIndexIsBuiltInShortStepsAndNotReadBefore(t *testing.T) {
 	s.load("x/a", 20_000)
 	require.False(t, s.a.Range(paxos.RangeRequest{Prefix: "x/"}).Indexed)
 	x, added := s.a.indexes.all[0], 0
-	require.Zero(t, x.items.Len(), "the request itself adds nothing")
+	require.Zero(t, x.len, "the request itself adds nothing")
 	for ; s.a.HasIncompleteIndex(); added++ {
 		require.False(t, s.a.Range(paxos.RangeRequest{Prefix: "x/"}).Indexed)
 		s.put(paxos.Key(fmt.Sprint("x/new", added))) // in slots before and after the position of the build
-		before := x.items.Len()
+		before := x.len
 		s.a.BuildIndex()
-		require.Less(t, x.items.Len()-before, 2*indexStepRecords)
+		require.Less(t, x.len-before, 2*indexStepWork)
 	}
 	require.Len(t, s.pages("new", 10), added)
 	require.Equal(t, 20_000+added, s.a.Indexed())
+}
+
+func TestIndexCountsRecords(t *testing.T) {
+	s := newShelf(t)
+	s.buildIndex()
+	s.put("x/m")
+	require.Equal(t, 1, s.a.Indexed())
+	s.a.drop("x/m", &paxos.Output{})
+	require.Zero(t, s.a.Indexed())
 }
 
 func TestIndexFollowsRecords(t *testing.T) {
@@ -150,15 +158,35 @@ func TestOnlyRequestedBucketsHaveAnIndex(t *testing.T) {
 	require.Nil(t, s.a.useIndex("x"))
 	require.Nil(t, s.a.useIndex("x/1"))
 	require.False(t, s.a.HasIncompleteIndex(), "those prefixes overlap the bucket")
-	for range 2 {
-		s.pages("1", 1)
-		for range maxIdleSweeps {
-			s.a.NextSweep()
-		}
-		require.Equal(t, 5, s.a.Indexed())
+}
+
+func TestOnlyEmptyIndexIsDroppedWhenIdle(t *testing.T) {
+	s := newShelf(t)
+	s.load("x/", 5)
+	s.a.useIndex("y/")
+	s.buildIndex()
+	for range maxIdleSweeps {
+		s.a.NextSweep()
 	}
+	require.Len(t, s.a.indexes.all, 2)
 	s.a.NextSweep()
-	require.Empty(t, s.a.indexes.all)
+	require.Len(t, s.a.indexes.all, 1)
+	require.Len(t, s.pages("", 10), 5)
+}
+
+func TestPersistentMemberNeverWaitsForIndex(t *testing.T) {
+	s := newShelf(t)
+	s.a.KeepValuesOnDisk(0)
+	for range 2 {
+		s.load("\x01a", 3000)
+		s.put("\x01bkey")
+		for prefix, want := range map[paxos.Key][]paxos.Key{"\x01a": {"\x01a0", "\x01a1"}, "\x01b": {"\x01bkey"}, "\x01c": nil} {
+			ans := s.a.Range(paxos.RangeRequest{Prefix: prefix, Limit: 2})
+			require.True(t, ans.Indexed)
+			require.Equal(t, want, ans.Keys)
+		}
+		s.a.Wipe(&paxos.Output{})
+	}
 }
 
 func TestRangeOfLongKeysIsBounded(t *testing.T) {
@@ -201,7 +229,7 @@ func BenchmarkBuildIndex(b *testing.B) {
 	}
 	before := heap()
 	for b.Loop() {
-		s.a.indexes = indexes{}
+		s.a.indexes = indexes{hasOmitted: true}
 		s.buildIndex()
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/keys, "ns/key")

@@ -63,14 +63,14 @@ func (r *changeLog) since(q paxos.InventoryRequest, some selection, ans *paxos.I
 
 // list adds the keys after the cursor to ans, slot by slot.
 func (a *Acceptor) list(ans *paxos.Inventory, some selection) {
-	next, read := &ans.Next, a.slotsOf(some)
+	next, read := &ans.Next, a.candidatesOf(some)
 	for bytes, scanned := 0, 0; next.Slot < paxos.Slots && bytes < inventoryBytes && scanned < inventoryScan; {
 		if !ans.ForCaller || some.paths == nil { // only watches need the floor, and it would dominate a short listing
 			ans.Floor = paxos.MaxBallot(ans.Floor, a.slot(next.Slot).collected)
 		}
-		held, seen := read(next.Slot, next.After)
-		scanned += seen
-		for _, h := range held {
+		candidates := read(next.Slot)
+		scanned += len(candidates)
+		for _, h := range a.records[next.Slot%groups].after(candidates, some, next.After) {
 			if bytes >= inventoryBytes {
 				return
 			}
@@ -82,22 +82,19 @@ func (a *Acceptor) list(ans *paxos.Inventory, some selection) {
 	}
 }
 
-// after returns the sorted keys and revs of a slot that are selected and sort after last. seen is
-// the number of records in the slot.
-func (a *Acceptor) after(slot int, some selection, last paxos.Key) (held []paxos.HeldRev, seen int) {
-	g := a.records[slot%groups]
-	for at := range g.refs(slot) {
-		seen++
-		if at&isOpen == 0 { // most records are packed; skip decoding their values
-			if key := g.text(at - 1); string(key) > string(last) && selects(some, key) {
-				held = append(held, g.heldRev(at, paxos.Key(key)))
+// after returns the sorted keys and revs of the candidates that are selected and sort after last.
+func (s *records) after(candidates []hashedRef, some selection, last paxos.Key) (held []paxos.HeldRev) {
+	for _, x := range candidates {
+		if x.at&isOpen == 0 { // most records are packed; skip decoding their values
+			if key := s.text(x.at - 1); string(key) > string(last) && selects(some, key) {
+				held = append(held, s.heldRev(x.at, paxos.Key(key)))
 			}
-		} else if r := g.open.get(at); r.key > last && selects(some, r.key) {
-			held = append(held, g.heldRev(at, r.key))
+		} else if r := s.open.get(x.at); r.key > last && selects(some, r.key) {
+			held = append(held, s.heldRev(x.at, r.key))
 		}
 	}
 	slices.SortFunc(held, func(x, y paxos.HeldRev) int { return cmp.Compare(x.Key, y.Key) })
-	return held, seen
+	return held
 }
 
 // heldRev returns the item with which an inventory lists the record of key.

@@ -28,10 +28,11 @@ const (
 func (a *Acceptor) listOrdered(ans *paxos.Inventory, some selection) {
 	requests := uint64(min(a.Len()/orderedScan+1, groups)) // how many requests cover all groups
 	f, group := firstKeys{maxBytes: int(min(ans.From.Bytes/requests, maxOrderedReplyBytes))}, ans.From.Slot%groups
-	if keys, ok := a.lookUp(some); ok {
+	if found, ok := a.lookUp(some); ok {
 		f.maxBytes, group = int(min(ans.From.Bytes, maxOrderedReplyBytes)), groups
-		for _, key := range keys {
-			if between(key, ans.From.After, f.until) {
+		for _, x := range found {
+			key := a.records[x.hash%groups].keyOf(x.at, &a.indexes.memory)
+			if between(key, ans.From.After, f.until) && selects(some, key) {
 				f.add(key)
 			}
 		}

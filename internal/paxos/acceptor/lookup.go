@@ -102,7 +102,7 @@ func (a *Acceptor) modify(key paxos.Key) *record {
 		at.record = a.spare.Take()
 		*at.record = record{key: key, promised: at.slot.floor}
 		at.at = at.in.add(at.record, at.hash)
-		a.indexes.add(key)
+		a.addToIndex(key, at.hash)
 	case at.at&isOpen == 0:
 		at.at = at.in.unpack(r, at.hash)
 	}
@@ -123,7 +123,7 @@ func (a *Acceptor) drop(key paxos.Key, out *paxos.Output) {
 		a.ties.unwatch(key, e, nil, out)
 	}
 	a.last.in.remove(key, a.last.hash)
-	a.indexes.remove(key)
+	a.removeFromIndex(key, a.last.hash)
 	a.shrink()
 	a.spare.Keep(r)
 	a.last = location{}

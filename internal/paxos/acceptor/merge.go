@@ -200,7 +200,7 @@ func (a *Acceptor) Restore(s Snapshot) {
 	a.promisedBelow = paxos.Ballot{Counter: s.State.Reserved}
 	a.digest, a.promiseBound = paxos.Digest{}, s.State.Reserved
 	a.observePromise(s.State.Floor)
-	a.records, a.open = [groups]*records{}, openRecords{}
+	a.records, a.open, a.indexes = [groups]*records{}, openRecords{}, indexes{}
 	for _, kr := range s.State.Records {
 		a.apply(paxos.Write{Kind: paxos.WriteRecord, Record: kr}, &out)
 		a.apply(paxos.Write{Kind: paxos.WriteProvisional, Record: kr}, &out)

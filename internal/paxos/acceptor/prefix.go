@@ -1,8 +1,8 @@
 package acceptor
 
 import (
+	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -22,10 +22,19 @@ func selects[T paxos.Key | []byte](s selection, key T) bool {
 	return hasPrefix(key, s.prefix) && (s.paths == nil || s.paths.Select(string(key[len(s.prefix):])))
 }
 
-// lookUp returns the keys of a selection that have a record, from the index of its bucket. ok is
-// false if the member has to scan its records instead: the selection is the whole bucket, the index
-// is incomplete, or the keys are more than one reply may examine.
-func (a *Acceptor) lookUp(s selection) (keys []paxos.Key, ok bool) {
+// hashedRef is a record with the low half of its key's hash.
+type hashedRef struct {
+	at   ref
+	hash uint32
+}
+
+func (x hashedRef) slot() int { return int(x.hash % paxos.Slots) }
+
+// lookUp returns the records of a selection from the index of its bucket, ordered by slot. They
+// include any others with the same hashes. ok is false if the member has to scan its records
+// instead: the selection is the whole bucket, the index is incomplete, or the keys are more than
+// one reply may examine.
+func (a *Acceptor) lookUp(s selection) (found []hashedRef, ok bool) {
 	if s.paths == nil {
 		return nil, false
 	}
@@ -33,46 +42,53 @@ func (a *Acceptor) lookUp(s selection) (keys []paxos.Key, ok bool) {
 	if x == nil {
 		return nil, false
 	}
-	var terms []string
-	bytes := 0
+	var hashes []uint32
 	for _, path := range s.paths {
-		for term := range x.terms(path, "") {
-			bytes += len(term)
-			if len(terms) == inventoryScan || bytes > maxLookUpBytes {
-				return nil, false
-			}
-			terms = append(terms, term)
+		hashes, ok = x.appendHashes(hashes, path, inventoryScan, &a.indexes.memory)
+		if !ok {
+			return nil, false
 		}
 	}
-	return keysOf(s.prefix, terms), true
+	slices.SortFunc(hashes, func(x, y uint32) int { return cmp.Or(cmp.Compare(x%paxos.Slots, y%paxos.Slots), cmp.Compare(x, y)) })
+	for _, hash := range slices.Compact(hashes) {
+		for at := range a.records[hash%groups].withHash(hash) {
+			found = append(found, hashedRef{at, hash})
+		}
+	}
+	return found, true
 }
 
-// maxLookUpBytes bounds the keys that lookUp copies for one reply.
-const maxLookUpBytes = 4 << 20
+// slotReader returns records of a slot. The result is valid until the next call, whose slot must be
+// higher.
+type slotReader func(slot int) []hashedRef
 
-// slotReader returns the sorted keys and revs of a slot that sort after last, and how many records
-// it has examined. The slots must ascend from call to call.
-type slotReader func(slot int, last paxos.Key) (held []paxos.HeldRev, seen int)
-
-// slotsOf returns the reader of the keys of a selection.
-func (a *Acceptor) slotsOf(s selection) slotReader {
-	keys, ok := a.lookUp(s)
-	if !ok {
-		return func(slot int, last paxos.Key) ([]paxos.HeldRev, int) { return a.after(slot, s, last) }
-	}
-	places := make([]paxos.Place, len(keys))
-	for i, key := range keys {
-		places[i] = paxos.Place{Slot: paxos.SlotOf(key), Key: key}
-	}
-	slices.SortFunc(places, paxos.Place.Compare)
-	return func(slot int, last paxos.Key) (held []paxos.HeldRev, seen int) {
-		for ; len(places) > 0 && places[0].Slot <= slot; places = places[1:] {
-			if p := places[0]; p.Slot == slot && p.Key > last {
-				at := a.locate(p.Key)
-				held = append(held, at.in.heldRev(at.at, p.Key))
-			}
+// allRecords returns the reader of all records.
+func (a *Acceptor) allRecords() slotReader {
+	var found []hashedRef
+	return func(slot int) []hashedRef {
+		found = found[:0]
+		for at, hash := range a.records[slot%groups].refs(slot) {
+			found = append(found, hashedRef{at, hash})
 		}
-		return held, len(held)
+		return found
+	}
+}
+
+// candidatesOf returns a reader of at least the records of a selection.
+func (a *Acceptor) candidatesOf(s selection) slotReader {
+	rest, ok := a.lookUp(s)
+	if !ok {
+		return a.allRecords()
+	}
+	return func(slot int) []hashedRef {
+		for len(rest) > 0 && rest[0].slot() < slot {
+			rest = rest[1:]
+		}
+		n := 0
+		for n < len(rest) && rest[n].slot() == slot {
+			n++
+		}
+		return rest[:n]
 	}
 }
 
@@ -84,32 +100,13 @@ func (a *Acceptor) Range(q paxos.RangeRequest) paxos.Range {
 		return ans
 	}
 	ans.Indexed = true
-	terms, bytes := make([]string, 0, 32), 0
-	for term := range x.terms(q.Path, q.After) {
-		if len(terms) >= max(q.Limit, 1) || bytes >= maxRangeBytes {
+	bytes := 0
+	for key := range x.keys(q.Path, q.After, &a.indexes.memory) {
+		if len(ans.Keys) >= max(q.Limit, 1) || bytes >= maxRangeBytes {
 			ans.More = true
 			break
 		}
-		terms, bytes = append(terms, term), bytes+sizeOf(q.Prefix)+len(term)
+		ans.Keys, bytes = append(ans.Keys, key), bytes+sizeOf(key)
 	}
-	ans.Keys = keysOf(q.Prefix, terms)
 	return ans
-}
-
-// keysOf returns the keys of some terms in a bucket. They share one allocation.
-func keysOf(prefix paxos.Key, terms []string) (keys []paxos.Key) {
-	length := len(terms) * len(prefix)
-	for _, term := range terms {
-		length += len(term)
-	}
-	var text strings.Builder
-	text.Grow(length)
-	keys = slices.Grow(keys, len(terms))
-	for _, term := range terms {
-		from := text.Len()
-		text.WriteString(string(prefix))
-		text.WriteString(term)
-		keys = append(keys, paxos.Key(text.String()[from:]))
-	}
-	return keys
 }

@@ -10,7 +10,7 @@ func (a *Acceptor) Usage() *capacity.Usage { return &a.usage }
 func (a *Acceptor) HeapBytes() int64 {
 	records, indexed := int64(max(a.Len(), 1)), int64(0)
 	for _, x := range a.indexes.all {
-		indexed += int64(x.items.Len())
+		indexed += int64(x.len)
 	}
 	return a.usage.Heap - a.usage.Index/records*(records-indexed)
 }

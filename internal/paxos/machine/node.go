@@ -454,7 +454,8 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 		n.runReplicaForKey(key, out, step)
 		n.notifyCandidates(key, out)
 		return
-	case paxos.InventoryRequest, paxos.PrefixRequest, paxos.RangeRequest, paxos.Survey, paxos.Heartbeat: // no single key; the voters cannot change
+	case paxos.InventoryRequest, paxos.PrefixRequest, paxos.RangeRequest, paxos.Survey, paxos.CountRequest,
+		paxos.Heartbeat: // no single key; the voters cannot change
 		n.runReplica(out, step)
 		return
 	case paxos.Hello, paxos.Holdings:

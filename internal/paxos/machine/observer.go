@@ -56,7 +56,7 @@ func ForCaller(b paxos.Body) bool {
 		return m.ForCaller
 	case paxos.Answer:
 		return m.ForCaller
-	case paxos.Range:
+	case paxos.Range, paxos.Counted:
 		return true
 	}
 	return false

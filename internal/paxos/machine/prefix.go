@@ -8,6 +8,9 @@ func (v View) ServesPrefixes(member string) bool {
 	return v.node.servesDirectly(member, paxos.CapPrefix)
 }
 
+// ServesCounts is ServesPrefixes for paxos.CapCount.
+func (v View) ServesCounts(member string) bool { return v.node.servesDirectly(member, paxos.CapCount) }
+
 // servesSurveys is View.ServesPrefixes for paxos.CapSurvey.
 func (n *Node) servesSurveys(member string) bool { return n.servesDirectly(member, paxos.CapSurvey) }
 

@@ -47,7 +47,7 @@ func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 		if m.Admits(&env, out) && env.Epoch != 0 && m.Confirms() {
 			r.Acceptor.Step(now, m.Config(), env.From, b, out)
 		}
-	case paxos.InventoryRequest, paxos.PrefixRequest, paxos.RangeRequest, paxos.Survey,
+	case paxos.InventoryRequest, paxos.PrefixRequest, paxos.RangeRequest, paxos.Survey, paxos.CountRequest,
 		paxos.Prepare, paxos.Accept, paxos.Query, paxos.Inspect, paxos.Collect, paxos.Chosen, paxos.Commit:
 		if !m.Admits(&env, out) || env.Epoch == 0 || !m.Voting() {
 			return // a member does not promise, vote or reply before it has merged

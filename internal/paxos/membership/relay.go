@@ -75,7 +75,8 @@ func relayable(b paxos.Body) bool {
 		return false
 	case paxos.Links, paxos.Progress, paxos.Marks, paxos.Leave, paxos.LeaveReply:
 		return false
-	case paxos.PrefixRequest, paxos.RangeRequest, paxos.Range, paxos.Survey, paxos.Surveyed: // a relay may lack their capability
+	case paxos.PrefixRequest, paxos.RangeRequest, paxos.Range, paxos.Survey, paxos.Surveyed,
+		paxos.CountRequest, paxos.Counted: // a relay may lack their capability
 		return false
 	case paxos.Holdings, paxos.SummaryRequest, paxos.Summary, paxos.DifferenceRequest, paxos.Difference, paxos.Fetch, paxos.Fetched:
 		return false
