@@ -39,13 +39,17 @@ type Timing struct {
 	// InlineBytes is the length of the longest value that is never omitted from its entry, and
 	// CacheBytes the memory of a persistent acceptor for the others. 0 means the default.
 	InlineBytes, CacheBytes int
+	// BatchWrites is the number of writes from which further steps go into the next batch; 0 means
+	// the default.
+	BatchWrites int
 	// Delays configures the proposer; zero means the default.
 	Delays Delays
 }
 
 // DefaultTiming suits a local network.
 var DefaultTiming = Timing{BootstrapDelay: 2000, Settle: 200, Replace: 10000, Recover: 2000, Round: 1000, StartupGrace: 10000, Reserve: 10000, HelloInterval: 1000,
-	Stall: 250, Suspicion: MaxSuspicion, ChunkBytes: 64 << 10, Streams: 4, OpenRecords: 4096, InlineBytes: MaxInlineBytes, CacheBytes: 24 << 20, Delays: defaultDelays}
+	Stall: 250, Suspicion: MaxSuspicion, ChunkBytes: 64 << 10, Streams: 4, OpenRecords: 4096,
+	BatchWrites: 2048, InlineBytes: MaxInlineBytes, CacheBytes: 24 << 20, Delays: defaultDelays}
 
 // Delays holds the base delays of the proposer's timers, in milliseconds. The proposer adds the
 // measured round-trip time.

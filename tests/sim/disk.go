@@ -74,10 +74,15 @@ func (l *incarnation) commit() {
 	})
 }
 
-// interruptBatch randomly completes or discards the batch in flight, at a crash.
+// interruptBatch randomly completes or discards the batch in flight, at a crash. A demotion
+// precedes its batch, and may complete alone.
 func (d *disk) interruptBatch(chance *rand.Rand) {
 	if d.inFlight != nil && chance.IntN(2) == 0 {
 		d.completeBatch()
+	}
+	demotion := paxos.Write{Kind: paxos.WriteDemoteVotes}
+	if slices.Contains(d.inFlight, demotion) && chance.IntN(2) == 0 {
+		d.writes = append(d.writes, demotion)
 	}
 	d.inFlight = nil
 }

@@ -110,6 +110,7 @@ func (o Options) timing() paxos.Timing {
 	t.OpenRecords = o.openRecords()
 	if o.evicts() {
 		t.InlineBytes, t.CacheBytes = 1, o.CacheBytes
+		t.BatchWrites = [...]int{0, 0, 3, 6}[o.Seed%4]
 	}
 	if o.Silence > 0 {
 		t.Suspicion = paxos.SuspicionFor(o.Silence)

@@ -3,6 +3,7 @@ package machine
 import (
 	"slices"
 
+	"github.com/paxoskv/paxoskv/internal/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
@@ -24,6 +25,35 @@ type Commits struct {
 	// with a write that belongs to no slot.
 	released  uint64
 	lastWrite [paxos.Slots + 1]uint64
+	// cuts are the ends of the full batches that wait. openWrites and openBytes are the size of the
+	// batch after them.
+	cuts                  containers.Queue[cut]
+	openWrites, openBytes int
+}
+
+// maxBatchBytes is the weight at which a batch is full, like one with Timing.BatchWrites. The disk
+// needs several times its size in memory, so it must not get a whole backlog at once.
+const maxBatchBytes = 4 << 20
+
+// cut is the end of a batch, with the state that the batch makes durable.
+type cut struct {
+	// step is the sequence number of its last step.
+	step uint64
+	// reserved is the ballot reservation, and applied the result of Acceptor.Applied.
+	reserved, applied uint64
+	storedBytes       int64
+}
+
+// isFull reports whether the newest batch has reached its limit.
+func (c *Commits) isFull(maxWrites int) bool {
+	return c.openWrites >= maxWrites || c.openBytes >= maxBatchBytes
+}
+
+// cutAt ends the newest batch after the last step.
+func (c *Commits) cutAt(end cut) {
+	end.step = c.released + uint64(len(c.held))
+	c.cuts.Push(end)
+	c.openWrites, c.openBytes = 0, 0
 }
 
 // Durable reports whether all writes that affect a hash slot are durable. For Slots it covers all
@@ -48,23 +78,31 @@ func (c *Commits) Add(slot int, out *paxos.Output) bool {
 	for i := range held.Writes {
 		c.lastWrite[slotOfWrite(&held.Writes[i])] = c.released + uint64(len(c.held))
 	}
-	c.weight += held.Weight()
+	weight := held.Weight()
+	c.weight += weight
+	if len(held.Writes) > 0 {
+		c.openWrites += len(held.Writes)
+		c.openBytes += weight
+	}
 	*out = paxos.Output{Monitors: out.Monitors}
 	return false
 }
 
 // Begin returns the next batch of writes, which the caller must make durable atomically. It returns
-// nil if nothing is pending or a batch is in progress.
-func (c *Commits) Begin() []paxos.Write {
-	if c.writing > 0 {
-		return nil
+// nil if nothing is pending or a batch is in progress. current is the state after the last step.
+func (c *Commits) Begin(current cut) (ws []paxos.Write, end cut) {
+	if c.writing > 0 || len(c.held) == 0 {
+		return nil, end
 	}
-	c.writing = len(c.held)
-	var ws []paxos.Write
-	for i := range c.held {
+	if c.cuts.Empty() {
+		c.cutAt(current)
+	}
+	end = c.cuts.Pop()
+	c.writing = int(end.step - c.released)
+	for i := range c.writing {
 		ws = append(ws, c.held[i].Writes...)
 	}
-	return ws
+	return ws, end
 }
 
 // End records that the batch from Begin is durable, and returns the outputs that may be carried out

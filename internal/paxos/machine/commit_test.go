@@ -16,12 +16,14 @@ func TestRepliesOfOneSlotKeepTheirOrder(t *testing.T) {
 		return c.Add(paxos.SlotOf(key), &paxos.Output{Writes: []paxos.Write{{Kind: paxos.WriteRecord, Record: paxos.KeyRecord{Key: key}}}})
 	}
 	require.False(t, write("a"))
-	require.Len(t, c.Begin(), 1)
+	batch, _ := c.Begin(cut{})
+	require.Len(t, batch, 1)
 	require.False(t, write("b"))
 	require.False(t, c.Add(paxos.SlotOf("a"), &paxos.Output{}), "it may speak of the first write")
 	require.Len(t, c.End(), 1)
 	require.False(t, c.Add(paxos.SlotOf("a"), &paxos.Output{}), "the one before it still waits")
-	require.Len(t, c.Begin(), 1)
+	batch, _ = c.Begin(cut{})
+	require.Len(t, batch, 1)
 	require.Len(t, c.End(), 3)
 	require.True(t, c.Add(paxos.SlotOf("a"), &paxos.Output{}))
 }

@@ -27,12 +27,10 @@ type Node struct {
 	commits    Commits
 	stall      stall
 	parking    parking
-	// writing is the result of Acceptor.Applied that the current batch makes durable.
-	writing uint64
+	// writing is the end of the batch that is being written.
+	writing cut
 	stored  storedBytes
-	// reserving is the ballot reservation that takes effect when the current batch is durable.
-	reserving uint64
-	clock     clock
+	clock   clock
 	// clocks are the clock offsets of the members, as of the last Tick.
 	clocks Clocks
 	// Trace, if set, receives the output of each component when it is released. It is for checkers
@@ -72,6 +70,7 @@ func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.
 	t.Delays, t.Suspicion = cmp.Or(t.Delays, paxos.DefaultTiming.Delays), cmp.Or(t.Suspicion, paxos.MaxSuspicion)
 	t.Stall = cmp.Or(t.Stall, paxos.DefaultTiming.Stall)
 	t.InlineBytes = cmp.Or(t.InlineBytes, paxos.DefaultTiming.InlineBytes)
+	t.BatchWrites = cmp.Or(t.BatchWrites, paxos.DefaultTiming.BatchWrites)
 	n := &Node{Replica: NewReplica(self, creation, size, seed, t), timing: t, random: seed,
 		lastMemberTick: -t.HelloInterval} // so that the first Tick runs Member.Tick
 	n.startProposer(self)
@@ -231,13 +230,16 @@ func (n *Node) Resize(now int64, size int, out *paxos.Output) (number uint64) {
 // Writes returns the next batch of writes, which the caller must make durable atomically and then
 // report with Written. It returns nil if nothing is pending or a batch is in progress.
 func (n *Node) Writes() []paxos.Write {
-	ws := n.commits.Begin()
+	ws, end := n.commits.Begin(n.currentCut())
 	if ws != nil {
-		n.reserving = n.Member.Reserved()
-		n.writing = n.Acceptor.Applied()
-		n.stored.writing = n.Acceptor.Usage().Stored
+		n.writing, n.stored.writing = end, end.storedBytes
 	}
 	return ws
+}
+
+// currentCut returns the state that is durable once all writes so far are.
+func (n *Node) currentCut() cut {
+	return cut{reserved: n.Member.Reserved(), applied: n.Acceptor.Applied(), storedBytes: n.Acceptor.Usage().Stored}
 }
 
 // Backlog returns the approximate size in bytes of the pending writes and of the outputs that wait
@@ -249,8 +251,8 @@ func (n *Node) Backlog() int { return n.commits.weight }
 func (n *Node) Written(now int64, out *paxos.Output) {
 	n.begin(now, out)
 	n.stall = stall{since: n.clock.monotonic}
-	n.Acceptor.SetReserved(n.reserving)
-	n.Acceptor.SetDurable(n.writing)
+	n.Acceptor.SetReserved(n.writing.reserved)
+	n.Acceptor.SetDurable(n.writing.applied)
 	n.stored.durable = n.stored.writing
 	n.runVolatile(out, n.Member.Committed)
 	for _, held := range n.commits.End() {
@@ -325,6 +327,8 @@ func (n *Node) runReplicaForKey(key paxos.Key, out *paxos.Output, f func(*paxos.
 	}
 	if n.hold(slot, w) {
 		n.release(w, out)
+	} else if n.commits.isFull(n.timing.BatchWrites) {
+		n.commits.cutAt(n.currentCut())
 	}
 }
 

@@ -264,3 +264,31 @@ func TestOutdatedMemberReturnsEvictedValueOfTheOthers(t *testing.T) {
 	l.Now++
 	require.Equal(t, longValue("new"), l.atOnce("c", paxos.Request{Kind: paxos.Delete, Key: "k", Rev: rev}).Entry.Value)
 }
+
+func TestBacklogIsWrittenInBoundedBatches(t *testing.T) {
+	for valueBytes, puts := range map[int]int{300: 5000, 1 << 20: 20} {
+		l := newValueLab(t, noCache, 3, "a", "b", "c")
+		c, value := l.Nodes["c"], paxos.Value(strings.Repeat("v", valueBytes))
+		l.OnOutput = func(n *labNode, out *paxos.Output) {
+			if n != c {
+				l.drive(n, out)
+			}
+		}
+		for i := range puts {
+			l.Begin(l.Nodes["a"], paxos.Request{Kind: paxos.Put, Key: paxos.Key(fmt.Sprint(i)), Value: value})
+			l.DeliverAll()
+		}
+		for ws := c.Writes(); ws != nil; ws = c.Writes() {
+			require.LessOrEqual(t, len(ws), min(paxos.DefaultTiming.BatchWrites, maxBatchBytes/valueBytes)+1)
+			for _, w := range ws {
+				if w.Kind == paxos.WriteRecord {
+					require.False(t, c.Acceptor.IsEvicted(w.Record.Key), "a value stays until its own batch is durable")
+					puts--
+				}
+			}
+			l.Input(c, func(out *paxos.Output) { c.Written(l.Now, out) })
+		}
+		require.Zero(t, puts)
+		require.Zero(t, c.View().CachedBytes())
+	}
+}
