@@ -85,8 +85,8 @@ func IsNearlyFull(s *paxos.Space) bool {
 // Stored returns the stored bytes of a node.
 func Stored(s *paxos.Space) int64 { return s.Gauges[paxos.Quota].Used }
 
-// stubRecordBytes approximates the memory of a key whose value is on the disk, with its index item.
-const stubRecordBytes = 160
+// stubRecordBytes approximates the memory of a key whose value is on the disk.
+const stubRecordBytes = 128
 
 // Lacks returns a resource of which a node has too little for the data of a member, if there is
 // one. A node with the member's own limits has enough, so a full member can be replaced.

@@ -93,6 +93,12 @@ func (m *Meter) allowance() int64 { return min(max(m.margin()/8, minAllowance), 
 // HasRoomFor reports whether the node can store more bytes without being overfull.
 func (m *Meter) HasRoomFor(growth int64) bool { return growth <= room(&m.space, overfullAt) }
 
+// CanCopy reports whether a repair may store entries of the given size. They may replace others, so
+// only the disk and the memory must have room for all of them.
+func (m *Meter) CanCopy(bytes int64) bool {
+	return m.HasRoomFor(0) && bytes <= physicalRoom(&m.space, overfullAt)
+}
+
 // CanSurvive reports whether the disk and the memory suffice for more bytes. If another program has
 // taken their margins, a few bytes still fit into the reserves, which reads and transactions need.
 func (m *Meter) CanSurvive(growth int64) bool {

@@ -5,10 +5,9 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // The approximate sizes of a record in memory, in bytes, without its key and value. They only have
 // to predict the heap from one measurement to the next.
 const (
-	packedRecordBytes = 56
+	packedRecordBytes = 64
 	tombstoneBytes    = 384
 	openRecordBytes   = 512
-	indexItemBytes    = 40
 )
 
 // Usage is the size of an acceptor's entries.
@@ -18,8 +17,8 @@ type Usage struct {
 	// Coordination is the part of Stored that locks, sessions and similar keys have.
 	Coordination int64
 	// Heap estimates the memory of the entries in bytes. Tombstones is the part that a collection
-	// frees. Index is the part for the key index, which a deletion by prefix may have to build.
-	Heap, Tombstones, Index int64
+	// frees.
+	Heap, Tombstones int64
 }
 
 // Replace accounts for a key whose entry changes. Either entry may be nil.
@@ -32,9 +31,8 @@ func (u *Usage) add(key paxos.Key, e *paxos.Entry, sign int64) {
 	if e == nil {
 		return
 	}
-	record, index := sign*recordBytes(key, e), sign*int64(indexItemBytes+len(key))
-	u.Heap += record + index
-	u.Index += index
+	record := sign * recordBytes(key, e)
+	u.Heap += record
 	if e.Tombstone {
 		u.Tombstones += record
 		return

@@ -27,7 +27,7 @@ func (n *Node) hasRoomFor(r *paxos.Request) bool {
 	return n.Member.Meter().HasRoomFor(int64(len(r.Key) + len(r.Value)))
 }
 
-// declines reports whether the acceptor ignores a request, because it has no room for its entry.
+// declines decides whether the acceptor ignores a request, because it has no room for its entry.
 func (n *Node) declines(key paxos.Key, request paxos.Body) bool {
 	c, isNew := capacity.Change{Key: key}, true
 	switch m := request.(type) {
@@ -41,7 +41,12 @@ func (n *Node) declines(key paxos.Key, request paxos.Body) bool {
 		return false
 	}
 	c.Before = n.Acceptor.Entry(key)
-	return isNew && meter.AwaitsCollection(c) || !n.Member.Stores(c) // a collection re-accepts its tombstone
+	waits := isNew && meter.AwaitsCollection(c) // a collection re-accepts its tombstone
+	if !waits && n.Member.Stores(c) {
+		return false
+	}
+	n.Member.OnDeclined()
+	return true
 }
 
 // Space returns the space of this node or of a directly connected one, or nil if it is unknown. The
@@ -57,7 +62,7 @@ func (v View) Shortage() (_ paxos.Resource, lacks bool) {
 }
 
 // HeapBytes estimates the memory that the acceptor's entries occupy.
-func (v View) HeapBytes() int64 { return v.node.Acceptor.HeapBytes() }
+func (v View) HeapBytes() int64 { return v.node.Acceptor.Usage().Heap }
 
 // DurableBytes returns the stored bytes as of the last durable write.
 func (v View) DurableBytes() int64 { return v.node.stored.durable }

@@ -66,7 +66,16 @@ func (m *Member) hasRoomForReply(reply paxos.Body) bool {
 		growth += paxos.StoredBytes("", held.Entry)
 	}
 	meter := m.Meter()
-	return growth == 0 || meter.CanSurvive(growth) && (m.merge != nil || meter.HasRoomFor(0))
+	return growth == 0 || meter.CanCopy(growth) || m.merge != nil && meter.CanSurvive(growth)
+}
+
+// OnDeclined records that the acceptor has ignored an entry for lack of room. A repair must not
+// complete then, because it assumes that the member stores the entries that it settles.
+func (m *Member) OnDeclined() {
+	m.replication.isCurrent = false
+	if m.replication.pass != nil && m.merge == nil {
+		m.postponePass()
+	}
 }
 
 // postponePass abandons the running pass for lack of room. The next one keeps what it has copied.

@@ -1,0 +1,66 @@
+package memory
+
+import (
+	"math"
+	"runtime"
+	"runtime/debug"
+	"testing"
+	"testing/fstest"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestTotalIsTheLowestLimit(t *testing.T) {
+	const groups, mount = "proc/self/cgroup", "sys/fs/cgroup/"
+	for name, c := range map[string]struct {
+		files map[string]string
+		want  int64
+	}{
+		"no limit":               {map[string]string{groups: "0::/\n", mount + "memory.max": "max\n"}, 8192},
+		"container":              {map[string]string{groups: "0::/\n", mount + "memory.max": "500\n"}, 500},
+		"limit of an ancestor":   {map[string]string{groups: "0::/a/b\n", mount + "a/b/memory.max": "700\n", mount + "a/memory.max": "600\n"}, 600},
+		"version 1, host's path": {map[string]string{groups: "5:cpu:/x\n4:memory:/docker/1\n", mount + "memory/memory.limit_in_bytes": "400\n"}, 400},
+		"version 1, no limit":    {map[string]string{groups: "4:memory:/\n", mount + "memory/memory.limit_in_bytes": "9223372036854771712\n"}, 8192},
+	} {
+		root := fstest.MapFS{"proc/meminfo": {Data: []byte("MemTotal:       8 kB\nMemFree:  1 kB\n")}}
+		for file, text := range c.files {
+			root[file] = &fstest.MapFile{Data: []byte(text)}
+		}
+		require.Equal(t, c.want, totalOf(root), name)
+	}
+	require.Zero(t, totalOf(fstest.MapFS{}))
+}
+
+func TestMaxLiveLeavesRoomForGarbage(t *testing.T) {
+	require.EqualValues(t, 475, Heap{SoftLimit: math.MaxInt64, GCPercent: 100}.MaxLive(1000))
+	require.EqualValues(t, 750, Heap{SoftLimit: 10, GCPercent: 100}.MaxLive(1000), "a soft limit is no limit")
+}
+
+func TestShareExcludesTheRestOfTheHeap(t *testing.T) {
+	s := Share{total: 1600}
+	require.EqualValues(t, 1000, s.update(Heap{Live: 500, Collections: 1}, 300))
+	require.EqualValues(t, 1000, s.update(Heap{Live: 500, Collections: 1}, 0), "Live is outdated until the next collection")
+	require.EqualValues(t, 100, s.update(Heap{Live: 1500, Collections: 2}, 10), "a small store keeps working")
+}
+
+func TestLimitGarbageKeepsExistingSettings(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(math.MaxInt64))
+	t.Setenv("GOMEMLIMIT", "off")
+	LimitGarbage(100e9)
+	require.Equal(t, int64(math.MaxInt64), ReadHeap().SoftLimit)
+	t.Setenv("GOMEMLIMIT", "")
+	LimitGarbage(100e9)
+	LimitGarbage(50e9)
+	require.Equal(t, int64(85e9), ReadHeap().SoftLimit)
+}
+
+func TestRefreshFindsFreedMemory(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	data := make([]byte, 32<<20)
+	runtime.GC()
+	runtime.KeepAlive(data)
+	before := ReadHeap()
+	require.Negative(t, before.GCPercent)
+	new(Share).Refresh()
+	require.Less(t, ReadHeap().Live, before.Live-30<<20)
+}
