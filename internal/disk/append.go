@@ -1,10 +1,6 @@
 package disk
 
-import (
-	"errors"
-
-	"github.com/paxoskv/paxoskv/internal/paxos"
-)
+import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // Append makes writes durable in the journal, with one sync. A batch that is too long for a
 // journal, or cannot be journaled, goes directly into the tree.
@@ -30,8 +26,11 @@ func (s *disk) append(ws []paxos.Write) error {
 	if err := s.awaitRoom(cs, n <= s.sectors); err != nil {
 		return err
 	}
+	if err := s.raiseFormat(formatOf(ws)); err != nil {
+		return err
+	}
 	switch {
-	case whole, s.format < formatOf(ws):
+	case whole:
 		return s.commitWrites(ws)
 	case n > s.sectors:
 		// bbolt splits a leaf only at the commit, so unordered insertions take quadratic time.
@@ -52,15 +51,26 @@ func (s *disk) append(ws []paxos.Write) error {
 	return nil
 }
 
-// commitWrites applies a batch directly to the tree, and raises the format if the batch needs that.
+// raiseFormat makes a format durable before the first write that needs it.
+func (s *disk) raiseFormat(needed uint64) error {
+	if needed <= s.format {
+		return nil
+	}
+	if err := s.awaitCheckpoint(); err != nil {
+		return err
+	}
+	s.format = needed
+	return s.apply(nil, s.lastInTree, func(t *transaction) error { return t.putFormat(needed) })
+}
+
+// commitWrites applies a batch directly to the tree.
 func (s *disk) commitWrites(ws []paxos.Write) error {
 	if lastDemotion(ws) >= 0 {
 		if err := s.demoteStoredVotes(); err != nil {
 			return err
 		}
 	}
-	s.format = max(s.format, formatOf(ws))
-	return s.commit(func(t *transaction) error { return errors.Join(t.putFormat(s.format), t.write(ws)) })
+	return s.commit(func(t *transaction) error { return t.write(ws) })
 }
 
 // addPending records changes that are durable in a journal.

@@ -74,3 +74,15 @@ func TestRenameEndsMoreTiesThanFitTransaction(t *testing.T) {
 	}
 	require.Equal(t, all, loaded(t, open(t, dir, 1)))
 }
+
+func TestAscendingKeysFillPagesDensely(t *testing.T) {
+	s, all := openSmall(t, memoryDir(t), 1, 256).(*disk), votes(4000, 100)
+	for batch := range slices.Chunk(all, 100) {
+		require.NoError(t, s.Append(batch))
+	}
+	require.NoError(t, s.flush())
+	cs, _, err := changesOf(all)
+	require.NoError(t, err)
+	size, _ := measure(cs)
+	require.Less(t, s.Space().Used, size*3/2)
+}

@@ -89,9 +89,11 @@ func appendRecord(cs []change, r *paxos.KeyRecord) (_ []change, err error) {
 }
 
 func appendHeld(cs []change, r *paxos.KeyRecord) ([]change, error) {
-	name, value := recordName(r.Key, partHeld)
-	value, err := codec.AppendHeld(value, r.Held)
-	return append(cs, change{name, seal(name, value)}), err
+	const usualOverhead = 160 // bytes of an entry beside its value
+	name, prefix := recordName(r.Key, partHeld)
+	sealed := make([]byte, sealLength, sealLength+len(prefix)+r.Held.Entry.ValueBytes()+usualOverhead)
+	sealed, err := codec.AppendHeld(append(sealed, prefix...), r.Held)
+	return append(cs, change{name, sealInPlace(name, sealed)}), err
 }
 
 func appendProvisional(cs []change, r *paxos.KeyRecord) ([]change, error) {

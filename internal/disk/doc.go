@@ -10,8 +10,8 @@
 // A B+tree stores the whole state, but each of its transactions syncs twice and writes whole pages.
 // So a batch is first appended to a write-ahead journal, as one commit with one sync. Two journals
 // alternate. When one is full, writing continues in the other, while a checkpoint applies the last
-// value of each changed name to the tree in one transaction. A batch that is too long for a
-// journal, or that affects all records, goes directly into the tree, in one transaction with the
+// value of each changed name to the tree, in transactions of bounded size (apply.go). A batch that
+// is too long for a journal, or that affects all records, goes directly into the tree, after the
 // contents of the journals.
 //
 // Two side files have what the node knows about the other members: their marks (marks.go) and their
@@ -49,6 +49,18 @@
 // At startup the later commits are replayed into the tree (replay.go). A crash may leave any subset
 // of the sectors of the last commit. Such a torn commit is dropped, because it was never reported
 // as durable.
+//
+// # Reads
+//
+// Only writes go through bbolt. Reads parse its pages themselves (node.go): ReadValues looks up
+// single values beside the commits (readvalues.go), and a start verifies and loads the tree in one
+// traversal (load.go), from which bbolt also gets its free pages (freelist.go).
+//
+// # Space
+//
+// The tree's file has a reserve of allocated blocks, so a store works and starts on a full disk
+// (reserve.go). Space reports how much the data can grow without it. If the reserve is exhausted,
+// writes wait for space (nospace.go). A start shrinks a file that is mostly free (shrink.go).
 //
 // # Corruption
 //

@@ -52,7 +52,7 @@ func (s *disk) nextEdits(from []byte, edit editor) (cs []change, next []byte, er
 	if err != nil {
 		return nil, nil, err
 	}
-	n, err := s.countFitting(cs)
+	n, _, err := s.countFitting(cs)
 	if n < len(cs) {
 		next = cs[n].name
 	}
@@ -63,9 +63,9 @@ func (s *disk) nextEdits(from []byte, edit editor) (cs []change, next []byte, er
 // committed.
 //
 // That batch also has the configuration of the new cluster, so no vote of the former cluster counts
-// in the new one. A crash midway leaves the former configuration, with copies instead of some votes.
-// That state is valid in every release: a copy has the ballot and the entry of the vote, so rounds
-// and merges find the same. It only does not prove that the entry was chosen, so a read or a
+// in the new one. A crash midway leaves the former configuration, with copies instead of some
+// votes. That state is valid in every release: a copy has the ballot and the entry of the vote, so
+// rounds and merges find the same. It only does not prove that the entry was chosen, so a read or a
 // collection takes a round. When the node adopts the configuration again, it skips the copies.
 func (s *disk) demoteStoredVotes() error {
 	if err := s.flush(); err != nil {

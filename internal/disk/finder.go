@@ -29,17 +29,18 @@ func (f *finder) release() {
 	finders.Put(f)
 }
 
-// get returns the sealed value of a name, or nil. It is valid until the next lookup.
-func (f *finder) get(tree *snapshot, name []byte) ([]byte, error) {
+// find returns the leaf and the element of a name, which are valid until the next lookup. The leaf
+// is nil if the name is absent.
+func (f *finder) find(tree *snapshot, name []byte) (*node, element, error) {
 	depth, e, err := f.seek(tree, name)
 	if err != nil {
 		f.reset()
-		return nil, err
+		return nil, e, err
 	}
 	if !bytes.Equal(e.key, name) {
-		return nil, nil
+		return nil, e, nil
 	}
-	return f.path[depth].value(e)
+	return &f.path[depth], e, nil
 }
 
 // reset discards the nodes, and keeps their buffers.

@@ -9,8 +9,8 @@ const freelistFlag = 0x10
 
 // writeFreelist stores the list of the pages that are not in use, as bbolt would without
 // NoFreelistSync. Without one, bbolt reads the whole tree again when it opens the file, and keeps a
-// map of all pages meanwhile. Its first transaction discards the list. On a full disk, writeFreelist
-// leaves the tree unchanged.
+// map of all pages meanwhile. Its first transaction discards the list. On a full disk,
+// writeFreelist leaves the tree unchanged.
 //
 // The list is written after the last page, and is durable before the meta page refers to it. The
 // meta page changes within one sector. So a crash leaves a valid file, with or without the list.

@@ -8,6 +8,8 @@ import (
 	"os"
 	"slices"
 	"sort"
+
+	"go.etcd.io/bbolt"
 )
 
 // This file parses the pages of a bbolt file (version 2, native byte order; see
@@ -100,7 +102,7 @@ func (n *node) read(tree *snapshot, id uint64) error {
 
 // readBucket replaces n by the root of the bucket that is the value of an element of a leaf.
 func (n *node) readBucket(leaf *node, e element) error {
-	if e.flags != bucketElement || e.valueLength < bucketHeader {
+	if e.flags != bucketElement || e.valueLength < bucketHeader || e.valueLength > uint64(leaf.tree.pageSize) {
 		return fmt.Errorf("%w: invalid element %.100q", ErrDamaged, e.key)
 	}
 	value, err := leaf.value(e)
@@ -166,7 +168,7 @@ func (n *node) element(i int) (e element, err error) {
 	}
 	pos, keyLength := uint64(native.Uint32(b)), uint64(native.Uint32(b[4:]))
 	e.valueAt = at + pos + keyLength
-	if e.valueAt+e.valueLength > n.length || keyLength == 0 || pos < pageElement {
+	if e.valueAt+e.valueLength > n.length || keyLength == 0 || keyLength > bbolt.MaxKeySize || pos < pageElement {
 		return e, fmt.Errorf("%w: an element points outside page %d", ErrDamaged, n.id)
 	}
 	e.key, err = n.part(at+pos, keyLength)

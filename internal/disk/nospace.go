@@ -81,7 +81,10 @@ func (s *disk) retry(attempt func() error) error { return s.retryAfter(attempt()
 // retryAfter is retry after a first attempt that has returned err.
 func (s *disk) retryAfter(err error, attempt func() error) error {
 	if lacksSpace(err) && s.releaseReserve() == nil {
-		err = attempt()
+		if err = attempt(); lacksSpace(err) { // take it back before another program takes it
+			s.changeUsage(func(u *usage) { u.isReleased = false })
+			s.restoreReserve()
+		}
 	}
 	return s.waitAfter(err, attempt)
 }

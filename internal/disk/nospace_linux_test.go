@@ -42,14 +42,14 @@ func onSmallVolume(t *testing.T, test func(dir string)) {
 
 // fillVolume takes all available space, as another program would. It returns the path of its file.
 func fillVolume(t *testing.T, dir string) string {
-	f, err := os.OpenFile(filepath.Join(dir, "other"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	require.NoError(t, err)
-	defer f.Close()
+	path := filepath.Join(dir, "other")
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	defer func() { f.Close() }() // f is nil if even its creation lacks space
 	for block := make([]byte, 4096); err == nil; {
 		_, err = f.Write(block)
 	}
 	require.ErrorIs(t, err, syscall.ENOSPC)
-	return f.Name()
+	return path
 }
 
 func shuffled(ws []paxos.Write) []paxos.Write {
@@ -117,6 +117,28 @@ func TestStoreStartsAndDeletesAfterExhaustingReserve(t *testing.T) {
 		require.NoError(t, s.(*disk).flush())
 		require.False(t, s.Space().ReserveSpent)
 		appendInBatches(t, s, all[stored:stored+1000])
+	})
+}
+
+// Long values cannot use the free pages between short ones.
+func TestRoomEndsBeforeReserveInFragmentedFile(t *testing.T) {
+	onSmallVolume(t, func(dir string) {
+		s, all := open(t, dir, 1).(*disk), votes(6000, 4000)
+		appendInBatches(t, s, all)
+		for run := range slices.Chunk(all, 16) {
+			require.NoError(t, s.Append(drops(run[:8], 1)))
+		}
+		require.NoError(t, s.flush())
+		fillVolume(t, dir)
+		require.Positive(t, s.Space().Room)
+		long := votes(200, 200_000)
+		for i := 0; s.Space().Room > 0; i++ {
+			long[i].Record.Key = "long" + long[i].Record.Key
+			require.NoError(t, s.Append(long[i:i+1]))
+		}
+		appendInBatches(t, s, drops(all, 1))
+		require.NoError(t, s.flush())
+		require.Greater(t, s.Space().Room, int64(15<<20))
 	})
 }
 

@@ -14,8 +14,8 @@ import (
 // is draw, or one above the last incarnation if that is higher. Errors wrap the sentinel errors of
 // this package where one applies.
 //
-// Of a large tree, Open verifies only the metadata and the journals. Load verifies the rest while it
-// reads the values, and then completes the start.
+// Of a large tree, Open verifies only the metadata and the journals. Load verifies the rest while
+// it reads the values, and then completes the start.
 func Open(dir, name string, draw uint64) (Store, error) {
 	return openWith(dir, name, draw, journalSectors)
 }

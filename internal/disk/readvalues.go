@@ -6,6 +6,9 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // delays nothing else and pins no pages. A transaction overwrites only pages that the last snapshot
 // does not use. So a lookup is valid if its snapshot is still the last one afterwards. Otherwise it
 // is repeated, and then finds its pages in the page cache.
+//
+// Reading a long value can outlast every snapshot. So only the search must be valid in that sense,
+// and the checksum shows whether the value was overwritten afterwards.
 
 // ReadValues implements Store.
 func (s *disk) ReadValues(refs []paxos.ValueRef) ([]paxos.Value, error) {
@@ -47,8 +50,19 @@ func (s *disk) readSealed(f *finder, name []byte) ([]byte, error) {
 		case isJournaled:
 			return sealed, nil
 		}
-		if sealed, err := f.get(tree, name); s.snapshot.Load() == tree {
+		leaf, e, err := f.find(tree, name)
+		switch {
+		case s.snapshot.Load() != tree:
+			continue
+		case leaf == nil:
+			return nil, err
+		}
+		sealed, err = leaf.value(e)
+		if s.snapshot.Load() == tree {
 			return sealed, err
+		}
+		if _, isIntact := unseal(name, sealed); isIntact && err == nil {
+			return sealed, nil
 		}
 	}
 }

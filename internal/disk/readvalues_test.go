@@ -100,3 +100,32 @@ func TestHungReadDelaysOnlyItself(t *testing.T) {
 	_, err := s.ReadValues([]paxos.ValueRef{refOf(w)})
 	require.ErrorIs(t, err, ErrClosed)
 }
+
+// slowValueFile calls a function before each read of a long value.
+type slowValueFile struct {
+	io.ReaderAt
+	delay func()
+}
+
+func (f slowValueFile) ReadAt(b []byte, at int64) (int, error) {
+	if len(b) > maxWholeNode {
+		f.delay()
+	}
+	return f.ReaderAt.ReadAt(b, at)
+}
+
+func TestReadOfLongValueIsRepeatedOnlyIfOverwritten(t *testing.T) {
+	for transactions, wantReads := range map[int]int{1: 1, 6: 2} {
+		s, w, reads := openSmall(t, memoryDir(t), 1, 2).(*disk), record("key", 1, 100_000), 0
+		require.NoError(t, s.Append([]paxos.Write{w}))
+		s.snapshot.Load().file = slowValueFile{s.tree, func() {
+			reads++
+			for i := range transactions { // each moves the value
+				require.NoError(t, s.Append([]paxos.Write{record("a", uint64(1+i), 1100+i)}))
+			}
+			s.snapshot.Load().file = slowValueFile{s.tree, func() { reads++ }}
+		}}
+		requireValues(t, s, w)
+		require.Equal(t, wantReads, reads)
+	}
+}

@@ -31,8 +31,8 @@ type Renamed struct {
 //
 // Ballots keep the names of their proposers, because only their uniqueness and order matter.
 //
-// If megabytes of entries are tied to the nodes, only the first expire atomically with the renaming.
-// An interrupted Rename must then be repeated.
+// If megabytes of entries are tied to the nodes, only the first expire atomically with the
+// renaming. An interrupted Rename must then be repeated.
 func Rename(dir string, n Names) (r Renamed, err error) {
 	s := newDisk(dir)
 	if err = n.check(); err == nil {
@@ -85,8 +85,8 @@ func (s *disk) rename(n Names) (r Renamed, err error) {
 }
 
 // commitRenaming commits putNames, and gives an expired deadline to the entries tied to a renamed
-// node or its processes. Those ties have ended, but no node with the old name will connect to reveal
-// that. No entry expires before the commit, because the old cluster may still be running.
+// node or its processes. Those ties have ended, but no node with the old name will connect to
+// reveal that. No entry expires before the commit, because the old cluster may still be running.
 func (s *disk) commitRenaming(n Names, putNames func(*transaction) error) error {
 	if err := s.flush(); err != nil {
 		return err
@@ -124,8 +124,8 @@ func (s *disk) owner() (o owner, used pageSet, err error) {
 	return o, used, nil
 }
 
-// endTies is an editor. It replaces the ties of an entry by an expired deadline if one of them names
-// a renamed node.
+// endTies is an editor. It replaces the ties of an entry by an expired deadline if one of them
+// names a renamed node.
 func (n Names) endTies(w *paxos.Write) bool {
 	e := cmp.Or(w.Record.Held.Entry, w.Record.Provisional.Proposed())
 	if e == nil || !slices.ContainsFunc(e.Ties, func(g paxos.Tie) bool { return n.New[g.Node] != "" }) {

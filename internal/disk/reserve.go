@@ -48,18 +48,25 @@ func (s *disk) restoreReserve() {
 	}
 }
 
-// allocate adds blocks to the file, as many of the given bytes as it can get. It must not be called
-// concurrently with a checkpoint.
+// allocate adds blocks to the file, as many of the given bytes as it can get.
 func (s *disk) allocate(bytes int64) (err error) {
 	s.resizing.Lock()
 	defer s.resizing.Unlock()
+	if bytes > 0 {
+		if err := s.checkTree(); err != nil { // after a failed transaction, the end of the tree is unknown
+			return err
+		}
+	}
 	for step := bytes; bytes > 0; {
 		step = min(step, bytes)
 		err = allocateRange(s.tree, s.currentUsage().allocated, step)
 		if err == nil {
 			bytes -= step
 			s.changeUsage(func(u *usage) { u.allocated += step })
-		} else if step /= 2; step < minRoom {
+			continue
+		}
+		step /= 2
+		if step < minRoom {
 			break
 		}
 	}
@@ -85,13 +92,13 @@ func allocateRange(f *os.File, at, length int64) error {
 func (s *disk) releaseReserve() error {
 	s.resizing.Lock()
 	defer s.resizing.Unlock()
-	m, err := lastMeta(s.tree) // the usage may not yet reflect the last transaction
-	if err != nil {
+	if err := s.checkTree(); err != nil {
 		return err
 	}
-	if err := s.tree.Truncate(m.length()); err != nil {
+	end := s.currentUsage().end
+	if err := s.tree.Truncate(end); err != nil {
 		return err
 	}
-	s.changeUsage(func(u *usage) { u.allocated, u.isReleased, u.isRefused = m.length(), true, false })
+	s.changeUsage(func(u *usage) { u.allocated, u.isReleased, u.isRefused = end, true, false })
 	return s.tree.Sync() // the blocks may not be available before
 }

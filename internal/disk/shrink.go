@@ -15,13 +15,8 @@ import (
 // including the journals' ID, the last commit and the incarnations. A crash may therefore leave
 // either, and rollbacks are detected as before.
 
-const (
-	// copySuffix is appended to the path of the tree to name the copy.
-	copySuffix = ".shrinking"
-	// copyFill is how full the pages of the copy are. Full ones would each split at their first
-	// insertion.
-	copyFill = 0.8
-)
+// copySuffix is appended to the path of the tree to name the copy.
+const copySuffix = ".shrinking"
 
 // Shrinkage is the result of an attempt to shrink the tree's file; zero if none was due.
 type Shrinkage struct {
@@ -48,13 +43,15 @@ func (s *disk) shrink() error {
 		return nil
 	}
 	s.shrinkage = Shrinkage{Before: u.end, After: u.end}
-	if s.shrinkage.Err = s.writeCopy(made); s.shrinkage.Err != nil {
+	s.shrinkage.Err = s.writeCopy(made)
+	if s.shrinkage.Err != nil {
 		return nil
 	}
 	if err := errors.Join(recovering(s.db.Close), s.tree.Close()); err != nil { // Windows cannot replace an open file
 		return err
 	}
-	if s.shrinkage.Err = os.Rename(made, target); s.shrinkage.Err == nil {
+	s.shrinkage.Err = os.Rename(made, target)
+	if s.shrinkage.Err == nil {
 		if err := syncDir(filepath.Dir(target)); err != nil {
 			return err
 		}
@@ -139,7 +136,7 @@ func (s *disk) copyKeys(t *transaction, from []byte) (next []byte, err error) {
 	if s.isInterrupted.Load() {
 		return nil, ErrClosed
 	}
-	t.keys.FillPercent = copyFill
+	t.keys.FillPercent = denseFill
 	budget, cursor := maxRewritten*s.journalLength()/4, t.keys.Cursor()
 	err = s.snapshot.Load().scan(keysBucket, from, func(name, sealed []byte) error {
 		if budget <= 0 {

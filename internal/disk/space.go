@@ -20,8 +20,8 @@ type Space struct {
 type SpaceKeeper interface {
 	// SetSpaceWaiter makes writes wait on a full disk instead of failing. It must precede Append.
 	SetSpaceWaiter(SpaceWaiter)
-	// NeedsReclaim reports whether Reclaim may raise a low Space.Room. It may be called concurrently
-	// with any method.
+	// NeedsReclaim reports whether Reclaim may raise a low Space.Room. It may be called
+	// concurrently with any method.
 	NeedsReclaim() bool
 	// Reclaim restores the reserve, and starts a checkpoint, which frees the pages of deleted
 	// values.

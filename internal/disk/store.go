@@ -34,10 +34,10 @@ type Store interface {
 	// on disk, and the store rejects further writes. ErrMissing is the exception: the writes are in
 	// the open files, and count as durable once a Probe succeeds.
 	Append(ws []paxos.Write) error
-	// ReadValues returns, for each ref, the value of the key's accepted entry if that is live and has
-	// the rev, and otherwise "". It sees the writes of every Append that has returned, and returns
-	// ErrDamaged instead of a corrupt value. It may be called concurrently with any method, and
-	// delays none.
+	// ReadValues returns, for each ref, the value of the key's accepted entry if that is live and
+	// has the rev, and otherwise "". It sees the writes of every Append that has returned, and
+	// returns ErrDamaged instead of a corrupt value. It may be called concurrently with any method,
+	// and delays none.
 	ReadValues(refs []paxos.ValueRef) ([]paxos.Value, error)
 	// Space returns the use of the disk. It may be called concurrently with any method. It queries
 	// the file system, so it can block if that hangs.

@@ -20,8 +20,13 @@ const sealLength = 4
 
 // seal prefixes a value with a checksum of its key and content.
 func seal(key, value []byte) []byte {
-	sum := crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
-	return append(binary.BigEndian.AppendUint32(make([]byte, 0, sealLength+len(value)), sum), value...)
+	return sealInPlace(key, append(make([]byte, sealLength, sealLength+len(value)), value...))
+}
+
+// sealInPlace is seal for a value that is preceded by room for its checksum.
+func sealInPlace(key, sealed []byte) []byte {
+	binary.BigEndian.PutUint32(sealed, crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, sealed[sealLength:]))
+	return sealed
 }
 
 // unseal strips the checksum and reports whether it matches.

@@ -29,8 +29,8 @@ type diskHealth struct {
 	// missing is the text of the disk.ErrMissing for which the operation waits; "" if there is
 	// none. It implies stalled.
 	missing string
-	// spaceWaiters is the number of writes that wait for space, and noSpace the error of the latest.
-	// One may belong to a checkpoint, and so to no operation.
+	// spaceWaiters is the number of writes that wait for space, and noSpace the error of the
+	// latest. One may belong to a checkpoint, and so to no operation.
 	spaceWaiters int
 	noSpace      string
 	// watchdog fires when the operation has taken status.DiskStallTimeout.

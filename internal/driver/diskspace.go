@@ -19,7 +19,8 @@ func spaceKeeperOf(s disk.Store) disk.SpaceKeeper {
 	return keeper
 }
 
-// keepSpace makes the writes of a loaded store wait for space, and logs how its start has shrunk it.
+// keepSpace makes the writes of a loaded store wait for space, and logs how its start has shrunk
+// it.
 func (c *committer) keepSpace() {
 	keeper := spaceKeeperOf(c.disk)
 	if keeper == nil {
