@@ -20,7 +20,8 @@ import (
 const root = "../.."
 
 var core = []string{"internal/paxos", "internal/paxos/machine", "internal/paxos/acceptor", "internal/paxos/proposer", "internal/paxos/membership",
-	"internal/paxos/watch", "internal/paxos/confirm", "internal/paxos/lockqueue", "internal/paxos/observer", "internal/paxos/transfer"}
+	"internal/paxos/watch", "internal/paxos/confirm", "internal/paxos/lockqueue", "internal/paxos/observer", "internal/paxos/transfer",
+	"internal/paxos/capacity"}
 
 // where is the folder of the core that has a file which holds some text.
 func where(files, text string) (folder string, err error) {
@@ -84,7 +85,7 @@ func TestChecksPassWithoutSelectedMutant(t *testing.T) {
 
 func faults() []fault {
 	return slices.Concat(rounds, attempts, swaps, tokens, epochs, relays, stalled, garbage, leaves, growths, provisional, prefixes, freshReads, remembering, stubs, names, conditionals, entities, transactions,
-		surveyVotes, backups, rosters, passes, onlineResizes, spareCopies)
+		surveyVotes, backups, rosters, passes, onlineResizes, spareCopies, fullNodes)
 }
 
 // all returns every mutant.

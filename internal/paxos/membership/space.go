@@ -115,8 +115,9 @@ func (m *Member) pollsSpace(n paxos.NodeID) bool {
 	return m.cfg.Has(m.self) && len(m.Up()) < m.cfg.Size && m.lacksRoom(n)
 }
 
-// Headroom returns what a quorum of the reachable members can still store.
-func (m *Member) Headroom() capacity.Headroom { return m.space.quorum }
+// Headroom returns what a quorum of the reachable members can still store. The member keeps the
+// result current, and the caller must not modify it.
+func (m *Member) Headroom() *capacity.Headroom { return &m.space.quorum }
 
 // RefreshHeadroom updates the result of Headroom. Call it whenever the voters may have changed.
 func (m *Member) RefreshHeadroom() {

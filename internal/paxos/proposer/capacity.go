@@ -14,13 +14,13 @@ const delayAttempt = 3
 // admission is the state of those checks.
 type admission struct {
 	// headroom is nil until FollowHeadroom is called.
-	headroom func() capacity.Headroom
+	headroom *capacity.Headroom
 	// inFlight is the sum of op.growth.
 	inFlight int64
 }
 
-// FollowHeadroom sets the function that returns what a quorum can still store.
-func (p *Proposer) FollowHeadroom(headroom func() capacity.Headroom) { p.admission.headroom = headroom }
+// FollowHeadroom sets where the proposer reads what a quorum can still store.
+func (p *Proposer) FollowHeadroom(headroom *capacity.Headroom) { p.admission.headroom = headroom }
 
 // checkRoom decides whether o may propose a change. A retry always may, because its earlier entry
 // can still be chosen.
@@ -28,7 +28,7 @@ func (p *Proposer) checkRoom(o *op, c capacity.Change) capacity.Verdict {
 	if p.admission.headroom == nil || o.req.IsRetry() || o.req.NeedsNoRoom {
 		return capacity.Admit
 	}
-	return p.admission.headroom().Check(c, p.admission.inFlight-o.growth)
+	return p.admission.headroom.Check(c, p.admission.inFlight-o.growth)
 }
 
 // admit is checkRoom for the plan of o, which replaces cur. It counts an admitted growth as in
