@@ -46,7 +46,7 @@ func (s *Store) list(ctx context.Context, list func(context.Context, *bucket.Buc
 			yield(Entry{}, explain(b.Store(), err))
 			return
 		}
-		for c, err := range list(ctx, b, some) {
+		for c, err := range list(ctx, b, some.For(ctx)) {
 			if err != nil {
 				yield(Entry{}, explain(b.Store(), err))
 				return

@@ -25,7 +25,7 @@ func (b *Bucket) EmptyWithin(ctx context.Context, scope *Selection) error {
 	if scope == nil {
 		return b.Empty(ctx)
 	}
-	for e, err := range Scan(ctx, b, Where(func(key string) bool { return !scope.Has(key) })) {
+	for e, err := range Scan(ctx, b, Where(func(key string) bool { return !scope.Has(key) }).WithoutValues()) {
 		if err != nil {
 			return err
 		}

@@ -45,7 +45,7 @@ func iterate(ctx context.Context, some *Selection, limit int, list func() *Listi
 
 // Unused reports whether a bucket has no keys.
 func Unused(ctx context.Context, b *Bucket) (bool, error) {
-	for _, err := range Scan(ctx, b, nil) {
+	for _, err := range Scan(ctx, b, allKeys.WithoutValues()) {
 		return false, err
 	}
 	return true, nil
@@ -61,7 +61,7 @@ const pageBytes = 1 << 20
 func Page(ctx context.Context, b *Bucket, some *Selection, after []byte, limit int) (entries []watch.Event, next []byte, err error) {
 	from, ok := b.Place(after)
 	if !ok {
-		return nil, nil, fmt.Errorf("%w: invalid cursor; pass the cursor that the previous page returned", ErrBadRequest)
+		return nil, nil, errInvalidCursor
 	}
 	return List(b, from).page(ctx, some, cmp.Or(limit, MaxPageSize))
 }
@@ -69,8 +69,8 @@ func Page(ctx context.Context, b *Bucket, some *Selection, after []byte, limit i
 // page implements Page for a new listing.
 func (l *Listing) page(ctx context.Context, some *Selection, limit int) (entries []watch.Event, next []byte, err error) {
 	b, from, bytes := l.bucket, l.At(), 0
+	l.step = 1 // values that are read and do not fit are read again for the next page
 	l.Select(some)
-	l.step = 1 // entries that are read and do not fit are read again for the next page
 	for !l.Done() && len(entries) < limit && bytes < pageBytes {
 		l.step = min(l.step, limit-len(entries))
 		found, err := l.Next(ctx)
@@ -83,6 +83,9 @@ func (l *Listing) page(ctx context.Context, some *Selection, limit int) (entries
 			entries = append(entries, c)
 			// One step may find more large values than fit into a message.
 			bytes += len(c.Key) + c.Entry.Weight()
+			if some.OmitsValues() {
+				bytes -= len(c.Entry.Value)
+			}
 			if bytes >= pageBytes && i+1 < len(found) {
 				return entries, b.Cursor(l.placeOf(c.Key)), nil
 			}
@@ -99,6 +102,8 @@ const MaxPageSize = 4000
 
 // ErrBadRequest is wrapped by every error about the form of a request.
 var ErrBadRequest = errors.New("bad request")
+
+var errInvalidCursor = fmt.Errorf("%w: invalid cursor; pass the cursor that the previous page returned", ErrBadRequest)
 
 // slotBytes is the size of the slot in a cursor.
 const slotBytes = 2

@@ -112,9 +112,8 @@ func askQuorum(ctx context.Context, s *Store, cfg *paxos.Config, up []paxos.Node
 				answers[env.From] = env.Body
 			}
 		case <-slow.C:
-			now, _, _ := s.Driver.Membership()
 			waits++
-			if waits == maxWaits || now == nil || now.Epoch != cfg.Epoch || now.Cluster != cfg.Cluster {
+			if waits == maxWaits || !s.isCurrent(cfg) {
 				return nil
 			}
 			if waits == 1 {
@@ -125,4 +124,10 @@ func askQuorum(ctx context.Context, s *Store, cfg *paxos.Config, up []paxos.Node
 		}
 	}
 	return slices.Collect(maps.Values(answers))
+}
+
+// isCurrent reports whether this node still has a configuration.
+func (s *Store) isCurrent(cfg *paxos.Config) bool {
+	now, _, _ := s.Driver.Membership()
+	return now != nil && now.Epoch == cfg.Epoch && now.Cluster == cfg.Cluster
 }

@@ -1,6 +1,8 @@
 package bucket
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -16,7 +18,11 @@ type Selection struct {
 	filter paxos.Paths
 	// has reports whether the key with an encoded term is selected. Members may list others too.
 	has func(term string) bool
+	// withoutValues is set by WithoutValues.
+	withoutValues bool
 }
+
+var allKeys = Where(func(string) bool { return true })
 
 // WithPrefix selects the keys that begin with a term, as term.Prefix defines it.
 func WithPrefix(prefix any) (*Selection, error) {
@@ -38,7 +44,42 @@ func Where(wanted func(term string) bool) *Selection { return &Selection{has: wa
 
 // Where restricts s to the keys for whose encoded terms wanted returns true.
 func (s *Selection) Where(wanted func(term string) bool) *Selection {
-	return &Selection{path: s.path, filter: s.filter, has: func(term string) bool { return s.has(term) && wanted(term) }}
+	some := *s
+	some.has = func(term string) bool { return s.has(term) && wanted(term) }
+	return &some
+}
+
+// TextKeys selects the binaries in UTF-8 that begin with a text.
+func TextKeys(prefix string) *Selection {
+	some, _ := WithPrefix([]byte(prefix)) // every binary is a prefix
+	return some.Where(func(term string) bool { return paxos.PathOf(term).IsText() })
+}
+
+// WithoutValues selects the keys of s, and makes a listing return each long entry as a stub. No
+// member then reads a value from its disk.
+func (s *Selection) WithoutValues() *Selection {
+	some := *cmp.Or(s, allKeys)
+	some.withoutValues = true
+	return &some
+}
+
+// OmitsValues reports whether s is a result of WithoutValues.
+func (s *Selection) OmitsValues() bool { return s != nil && s.withoutValues }
+
+type withoutValuesKey struct{}
+
+// ListWithoutValues returns a context that applies WithoutValues to a listing of package paxoskv,
+// which has no option for that. The Raw of a long entry is then empty.
+func ListWithoutValues(ctx context.Context) context.Context {
+	return context.WithValue(ctx, withoutValuesKey{}, true)
+}
+
+// For returns s, or s.WithoutValues if ctx is from ListWithoutValues.
+func (s *Selection) For(ctx context.Context) *Selection {
+	if ctx.Value(withoutValuesKey{}) != nil {
+		return s.WithoutValues()
+	}
+	return s
 }
 
 // Has reports whether the key with an encoded term is selected.

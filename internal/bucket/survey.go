@@ -4,27 +4,23 @@ import (
 	"context"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// This file reads many keys at once. A survey decides most of them, and gets decide the others. In
-// a slice of results, the zero value marks a key that is still undecided.
-
 // maxSurveyKeyBytes bounds the keys that one survey names.
 const maxSurveyKeyBytes = 256 << 10
 
-// survey runs a survey, and returns nil if that fails. The gets that replace it report the cause.
-// learns is as for paxos.Request.
-func (b *Bucket) survey(ctx context.Context, q paxos.Survey, learns bool) *paxos.Findings {
-	r, _ := b.run(ctx, paxos.Request{Kind: paxos.SurveyKeys, Survey: &q, Learns: learns}, driver.Retry)
+// runSurvey runs the survey of a request, and returns nil if that fails. The gets that replace it
+// report the cause.
+func (b *Bucket) runSurvey(ctx context.Context, request paxos.Request) *paxos.Findings {
+	request.Kind = paxos.SurveyKeys
+	r, _ := b.run(ctx, request, driver.Retry)
 	if r.Findings == nil {
 		return nil
 	}
 	b.discardEmptied(ctx, r.Findings.Results)
-	if !learns {
+	if !request.Learns {
 		b.refreshCached(r.Findings)
 	}
 	return r.Findings
@@ -65,86 +61,21 @@ func (b *Bucket) refreshCached(f *paxos.Findings) {
 	}
 }
 
-// surveyKeys returns the result for each key.
-func (b *Bucket) surveyKeys(ctx context.Context, keys []paxos.Key, learns bool) []paxos.Result {
+// surveyAll returns the result for each key, or zero if it needs a get. request has the options of
+// the surveys.
+func (b *Bucket) surveyAll(ctx context.Context, keys []paxos.Key, request paxos.Request) []paxos.Result {
 	results := make([]paxos.Result, len(keys))
 	for from := 0; from < len(keys); {
 		to, bytes := from, 0
 		for ; to < len(keys) && bytes < maxSurveyKeyBytes; to++ {
 			bytes += len(keys[to])
 		}
-		f := b.survey(ctx, paxos.Survey{Keys: keys[from:to]}, learns)
+		request.Survey = &paxos.Survey{Keys: keys[from:to]}
+		f := b.runSurvey(ctx, request)
 		if f == nil {
 			break
 		}
 		from += copy(results[from:], f.Results)
-	}
-	return results
-}
-
-// A reading has the results for some keys, as far as they are decided.
-type reading struct {
-	keys    []paxos.Key
-	results []paxos.Result
-}
-
-// undecided returns the positions of the keys without a result.
-func (r *reading) undecided() (positions []int) {
-	for i := range r.results {
-		if r.results[i].Kind == 0 {
-			positions = append(positions, i)
-		}
-	}
-	return positions
-}
-
-// decideWith passes the undecided keys to read, and takes its results, if there are at least that
-// many.
-func (r *reading) decideWith(least int, read func([]paxos.Key) []paxos.Result) {
-	positions := r.undecided()
-	if len(positions) < least {
-		return
-	}
-	keys := make([]paxos.Key, len(positions))
-	for n, i := range positions {
-		keys[n] = r.keys[i]
-	}
-	for n, result := range read(keys) {
-		r.results[positions[n]] = result
-	}
-}
-
-// complete decides all keys: from memory, by a survey unless there has been one, and by concurrent
-// gets.
-func (r *reading) complete(ctx context.Context, b *Bucket, surveyed bool) error {
-	r.decideWith(1, b.finalResults)
-	if !surveyed {
-		r.decideWith(2, func(keys []paxos.Key) []paxos.Result { return b.surveyKeys(ctx, keys, false) })
-	}
-	positions := r.undecided()
-	if len(positions) == 0 {
-		return nil
-	}
-	var gets errgroup.Group
-	for _, i := range positions {
-		gets.Go(func() error {
-			result, err := b.GetUncached(ctx, r.keys[i], false)
-			if err == nil {
-				r.results[i] = result
-			}
-			return err
-		})
-	}
-	return gets.Wait()
-}
-
-// finalResults returns a result for each key whose final entry this node knows.
-func (b *Bucket) finalResults(keys []paxos.Key) []paxos.Result {
-	results := make([]paxos.Result, len(keys))
-	for i, e := range b.Finals(keys) {
-		if e != nil {
-			results[i] = paxos.Result{Kind: paxos.Found, Entry: e}
-		}
 	}
 	return results
 }
@@ -159,7 +90,7 @@ func (x listener) Survey(keys []paxos.Key) (results []paxos.Result) {
 		if n == 1 {
 			results = append(results, paxos.Result{})
 		} else {
-			results = append(results, b.surveyKeys(context.Background(), keys[:n], true)...)
+			results = append(results, b.surveyAll(context.Background(), keys[:n], paxos.Request{Learns: true})...)
 		}
 		keys = keys[n:]
 	}

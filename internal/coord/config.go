@@ -183,7 +183,7 @@ func (s *ConfigSearch) list(ctx context.Context, b *bucket.Bucket, key any) erro
 			s.addKey(term.Raw(k))
 		}
 		return erasable && matches(k)
-	}))
+	}).WithoutValues())
 	for ; !l.Done(); s.at = l.At() {
 		entries, err := l.Next(ctx)
 		if err != nil {

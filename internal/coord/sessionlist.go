@@ -14,6 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -56,7 +57,7 @@ const maxSessionValueBytes = 256
 // DescribeSession returns the session that has an ID and a live entry.
 func DescribeSession(id string, e *paxos.Entry) SessionInfo {
 	var value sessionValue
-	if len(e.Value) > maxSessionValueBytes || term.DecodeInto(term.Raw(e.Value), &value) != nil {
+	if e.ValueBytes() > maxSessionValueBytes || term.DecodeInto(term.Raw(e.Value), &value) != nil {
 		return SessionInfo{ID: id, TokenName: "?"}
 	}
 	return SessionInfo{id, cmp.Or(string(value.Owner), WriteTokenName), time.Duration(value.TTL) * time.Millisecond}
@@ -97,7 +98,7 @@ func ListSessions(ctx context.Context, b *bucket.Bucket, tokenName, after string
 	// One instant is converted from the quorum's time, and each deadline by its distance from that.
 	reference := time.Now().UnixMilli()
 	localReference := sync.OnceValues(func() (time.Time, error) { return b.Store().LocalTime(ctx, reference) })
-	for e, err := range bucket.Range(ctx, b, some, from, 0) {
+	for e, err := range bucket.Range(ctx, b, some.WithoutValues(), from, 0) {
 		if err != nil {
 			return nil, false, err
 		}
@@ -123,7 +124,7 @@ func ListSessions(ctx context.Context, b *bucket.Bucket, tokenName, after string
 // FindSessionKeys keeps up to maxListedKeys keys of each session, and maxListedKeyBytes of all.
 const maxListedKeys, maxListedKeyBytes = 100, 2 << 20
 
-// FindSessionKeys adds their keys to sessions. No index has them, so it scans the bucket.
+// FindSessionKeys adds their keys to sessions. The members scan their records for them.
 func FindSessionKeys(ctx context.Context, b *bucket.Bucket, sessions []ListedSession) error {
 	if len(sessions) == 0 {
 		return nil
@@ -134,10 +135,7 @@ func FindSessionKeys(ctx context.Context, b *bucket.Bucket, sessions []ListedSes
 		byKey[string(key)] = &sessions[i]
 	}
 	room := maxListedKeyBytes
-	for e, err := range bucket.Scan(ctx, b, nil) {
-		if err != nil {
-			return err
-		}
+	err := bucket.VisitTied(ctx, b, sessionKeyStart, func(e watch.Event) {
 		for _, tie := range e.Entry.Ties {
 			s := byKey[tie.Subject]
 			if tie.Kind != paxos.TieKey || s == nil {
@@ -149,9 +147,9 @@ func FindSessionKeys(ctx context.Context, b *bucket.Bucket, sessions []ListedSes
 				room -= len(e.Key)
 			}
 		}
-	}
+	})
 	for _, s := range sessions {
 		slices.SortFunc(s.Keys, paxos.KeyOrder(b.Prefix()))
 	}
-	return nil
+	return err
 }

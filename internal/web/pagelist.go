@@ -113,7 +113,7 @@ func (p *params) pageSelection() *bucket.Selection {
 	switch {
 	case p.Has("prefix"):
 		p.exclude("prefix", "term")
-		return textKeys(p.Get("prefix"))
+		return bucket.TextKeys(p.Get("prefix"))
 	case p.Has("term"):
 		prefix := p.parseTerm("the prefix", p.Get("term"))
 		if p.err != nil {

@@ -86,4 +86,4 @@ func listedSessionOf(b *bucket.Bucket, s coord.ListedSession, withKeys bool) lis
 	return listed
 }
 
-var allTextKeys = textKeys("")
+var allTextKeys = bucket.TextKeys("")

@@ -35,13 +35,7 @@ func (t textEntry) size() int {
 	return len(t.Term)
 }
 
-// textKeys selects the text keys with a prefix.
-func textKeys(prefix string) *bucket.Selection {
-	some, _ := bucket.WithPrefix([]byte(prefix)) // every binary is a prefix
-	return some.Where(func(encoded string) bool { return utf8.ValidString(encoded[sequenceHeaderBytes:]) })
-}
-
-// textOfKey returns the content of a key that textKeys selects.
+// textOfKey returns the content of a key that bucket.TextKeys selects.
 func textOfKey(k paxos.Key) string { return string(bucket.TermOf(k)[sequenceHeaderBytes:]) }
 
 // withoutValue returns the textEntry of a live entry, without its value.

@@ -23,7 +23,7 @@ type textPage struct {
 // rejects that field.
 func serveTextList(w http.ResponseWriter, r *http.Request, p *params) error {
 	prefix := p.text("prefix")
-	b, some, limit := p.bucketWith(prefix), textKeys(prefix), p.limit()
+	b, some, limit := p.bucketWith(prefix), bucket.TextKeys(prefix), p.limit()
 	withValues, withTies := p.flagUnlessOff("values"), p.flag("ties")
 	if p.flag("watch") {
 		p.exclude("watch", "limit", "after", "values", "ties", "count", "timeout")
@@ -31,7 +31,10 @@ func serveTextList(w http.ResponseWriter, r *http.Request, p *params) error {
 	}
 	if p.flag("count") {
 		p.exclude("count", "limit", "after", "values", "ties")
-		return p.countKeys(w, b, some)
+		return p.countKeys(w, b, prefix)
+	}
+	if !withValues {
+		some = some.WithoutValues()
 	}
 	var after paxos.Key
 	if text := p.Get("after"); text != "" && p.err == nil {
@@ -81,7 +84,7 @@ func (a *account) formatTextPage(entries []watch.Event, withValues, withTies boo
 
 // countKeys responds with the number of all selected keys, so that no client takes that of a page
 // for it.
-func (p *params) countKeys(w http.ResponseWriter, b *bucket.Bucket, some *bucket.Selection) error {
+func (p *params) countKeys(w http.ResponseWriter, b *bucket.Bucket, prefix string) error {
 	if p.err != nil {
 		return p.err
 	}
@@ -90,12 +93,9 @@ func (p *params) countKeys(w http.ResponseWriter, b *bucket.Bucket, some *bucket
 	}
 	ctx, cancel := context.WithTimeout(p.request.Context(), p.timeout())
 	defer cancel()
-	count := 0
-	for _, err := range bucket.Scan(ctx, b, some) {
-		if err != nil {
-			return explainTimeout(err, "cannot count all keys", "raise timeout")
-		}
-		count++
+	count, err := bucket.CountText(ctx, b, prefix)
+	if err != nil {
+		return explainTimeout(err, "cannot count all keys", "raise timeout")
 	}
 	writeJSON(w, http.StatusOK, textPage{Count: &count})
 	return nil

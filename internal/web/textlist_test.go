@@ -27,7 +27,7 @@ func TestTextListingShowsTiesOnRequest(t *testing.T) {
 func TestTextListingOmitsValuesOrOnlyCounts(t *testing.T) {
 	t.Parallel()
 	a, b := newSingleAPI(t, driver.Limits{})
-	const large = 5 // they fill several pages
+	const large = 5 // their values would fill several pages
 	for i := range large {
 		a.expect(201, fmt.Sprint("PUT /v1/kv/app/", i), strings.Repeat("\xff", 600<<10))
 	}
@@ -37,6 +37,7 @@ func TestTextListingOmitsValuesOrOnlyCounts(t *testing.T) {
 
 	entries := a.listText("prefix=app/&values=false")
 	require.Len(t, entries, large+1)
+	require.Empty(t, a.expect(200, "GET /v1/kv?prefix=app/&values=false", "").fields["next"])
 	for _, e := range entries {
 		require.Len(t, e, 3, "key, rev and token")
 	}

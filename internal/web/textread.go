@@ -69,7 +69,7 @@ func serveTextEvents(w http.ResponseWriter, _ *http.Request, p *params) error {
 		return p.watchTextKey(w, p.bucketWith(key), key)
 	}
 	prefix := p.text("prefix")
-	return p.watchTextKeys(w, p.bucketWith(prefix), textKeys(prefix))
+	return p.watchTextKeys(w, p.bucketWith(prefix), bucket.TextKeys(prefix))
 }
 
 func (p *params) watchTextKey(w http.ResponseWriter, b *bucket.Bucket, key string) error {

@@ -1,0 +1,88 @@
+package bucket_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/app"
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
+)
+
+// evicting starts one persistent member that caches no value, and a spare. With a second member,
+// repairs would read values too.
+func evicting(t *testing.T) (member, spare *bucket.Bucket, valueReads func() uint64) {
+	store := app.Options{Size: 1, DataDir: t.TempDir(), Limits: paxoskv.Limits{Cache: 1}}
+	c := apptest.ClusterWith(t, 2, paxoskvtest.Options{Store: store})
+	member, spare = defaultBucketOf(c, 0), defaultBucketOf(c, 1)
+	if cfg, _, _ := spare.Store().Driver.Membership(); cfg.Has(spare.Store().Driver.Self()) {
+		member, spare = spare, member
+	}
+	return member, spare, member.Store().Driver.Stats.ValueReads.Load
+}
+
+func TestListingsAndDeletesWithoutValuesReadNone(t *testing.T) {
+	t.Parallel()
+	const keys, length = 150, 8 << 10 // more than a survey or a page of values
+	member, spare, valueReads := evicting(t)
+	ctx, some, others := t.Context(), bucket.TextKeys("app/").WithoutValues(), emptiable("E", member, spare)
+	for b, writer := range map[*bucket.Bucket]*bucket.Bucket{member: member, spare: member, others[1]: others[0]} {
+		setText(t, writer, "app/", keys, make([]byte, length))
+		before := valueReads()
+
+		require.Equal(t, keys, countText(t, b, "app/"))
+		require.Equal(t, keys, countEntries(t, bucket.Scan(ctx, b, some)))
+		require.Equal(t, keys, countEntries(t, bucket.Entries(ctx, b, some)))
+		page, next, err := bucket.RangePage(ctx, b, some, "", nil, 0)
+		require.NoError(t, err)
+		require.Len(t, page, keys)
+		require.Nil(t, next)
+		require.Empty(t, bucket.Absent(ctx, b, []paxos.Key{page[0].Key}))
+		_, err = bucket.DeleteIf(ctx, b, bucket.Query{Key: bucket.TermOf(page[0].Key)}, bucket.Condition{})
+		require.NoError(t, err)
+		_, err = bucket.Delete(ctx, b, bucket.Query{Key: bucket.TermOf(page[1].Key)}, page[1].Rev)
+		require.NoError(t, err)
+		require.Equal(t, before, valueReads())
+
+		conflict, err := bucket.Delete(ctx, b, bucket.Query{Key: bucket.TermOf(page[2].Key)}, page[1].Rev)
+		require.ErrorIs(t, err, status.ErrChanged)
+		require.Greater(t, len(conflict.Value), length)
+		stale, err := bucket.Read(ctx, b, bucket.Query{Key: bucket.TermOf(page[3].Key), Stale: true})
+		require.NoError(t, err)
+		require.Greater(t, len(stale.Value), length)
+		require.Greater(t, valueReads(), before)
+
+		before = valueReads()
+		deletion, err := bucket.DeletePrefix(ctx, b, []byte("app/"))
+		require.NoError(t, err)
+		require.Equal(t, bucket.Deletion{Deleted: keys - 2}, deletion)
+		require.Equal(t, before, valueReads())
+	}
+}
+
+func TestListingReadsLongValuesOnceAndFewAtATime(t *testing.T) {
+	t.Parallel()
+	const keys, length = 6, 1500 << 10
+	member, spare, valueReads := evicting(t)
+	setText(t, member, "app/", keys, make([]byte, length))
+	for b, some := range map[*bucket.Bucket]*bucket.Selection{member: nil, spare: bucket.TextKeys("app/")} {
+		l, listed, before := bucket.List(b, paxos.Place{}), 0, valueReads()
+		l.Select(some)
+		for !l.Done() {
+			entries, err := l.Next(t.Context())
+			require.NoError(t, err)
+			require.LessOrEqual(t, len(entries), 2)
+			for _, e := range entries {
+				require.Greater(t, len(e.Entry.Value), length)
+			}
+			listed += len(entries)
+		}
+		require.Equal(t, keys, listed)
+		require.Less(t, valueReads()-before, uint64(2*keys), "a slow get is resent")
+	}
+}
