@@ -124,6 +124,9 @@ func (st *state) admit(c call, r request.ToProposer) (job, error) {
 		})
 	case request.DeletePrefix:
 		return c.reserve(r.Target, r.Query.Key, func(ctx context.Context) etf.Term {
+			if r.Paged {
+				return r.Page(bucket.DeletePrefixPage(ctx, b, r.Query.Key, r.After))
+			}
 			return r.Reply(bucket.DeletePrefix(ctx, b, r.Query.Key))
 		})
 	case request.Commit:

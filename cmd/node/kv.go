@@ -169,35 +169,3 @@ func explainSet(err error) error {
 	}
 	return err
 }
-
-const kvDeleteHelp = `
-Erases KEY, even if it has a holder. With --prefix it erases the mutable keys that begin with that text, one by
-one, and prints their number. It keeps those that are permanent, or have a holder or a deadline.`
-
-func kvDeleteCommand(s *session) *cobra.Command {
-	a := s.newRemoteCommand("term")
-	var flag textPrefixFlag
-	c := textCommand(a, "delete [KEY]", "erase a key, or the keys with a prefix", kvDeleteHelp, func(ctx context.Context, args []string) error {
-		key, err := flag.keyOrPrefix(args)
-		switch {
-		case err != nil:
-			return err
-		case key != nil:
-			_, err = a.Delete(ctx, key, nil)
-			return s.confirm(explainSet(a.explainNotFound(ctx, key, err)))
-		case flag.prefix == nil:
-			return fmt.Errorf("%w: give either KEY or --prefix", config.ErrUsage)
-		}
-		count, err := a.DeletePrefix(ctx, flag.prefix)
-		if err != nil {
-			return explainSet(err)
-		}
-		if count.Kept > 0 {
-			fmt.Fprintf(s.errs, "node: kept %d keys that are permanent, or have a holder or a deadline\n", count.Kept)
-		}
-		return s.printResult(s.out, count.Deleted, fmt.Sprint(count.Deleted))
-	})
-	c.SuggestFor = []string{"del", "remove", "rm", "erase"}
-	flag.addTo(c)
-	return c
-}

@@ -128,8 +128,12 @@ func kvListCommand(s *session) *cobra.Command {
 		if s.reply != nil {
 			s.reply.list = !onlyCount
 		}
+		options := []request.Option{request.OptSorted, request.OptPrefix(flag.term())}
+		if withTies && !withValues {
+			options = append(options, request.OptNoValue)
+		}
 		return a.withClient(c.Context(), func() error {
-			err := a.List(c.Context(), withValues || withTies, printPage, request.OptSorted, request.OptPrefix(flag.term()))
+			err := a.List(c.Context(), withValues || withTies, printPage, options...)
 			if err == nil && onlyCount {
 				err = s.printResult(s.out, count, strconv.Itoa(count))
 			}

@@ -47,6 +47,7 @@ var (
 	OptSince   = opt("since")
 	OptTies    = opt("ties")
 	OptEntries = opt("entries")
+	OptNoValue = opt("no_value")
 	OptWhy     = opt("why")
 )
 

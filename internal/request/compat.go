@@ -39,6 +39,10 @@ func Unsupported(err error) bool { return rejectedWith(err, "unknown option", "e
 // LacksPaging reports whether err is the reply of a node of release 0.1 to OptPage.
 func LacksPaging(err error) bool { return rejectedWith(err, "unknown option {page,") }
 
+// LacksPagedDeletion reports whether err is the reply of a node of release 0.4 or 0.5 to a
+// DeletePrefixCall with OptPage.
+func LacksPagedDeletion(err error) bool { return rejectedWith(err, "delete_prefix has no option page") }
+
 // LacksPrefixWatch reports whether err is the reply of a node up to release 0.3 to a
 // WatchPrefixCall.
 func LacksPrefixWatch(err error) bool {

@@ -196,6 +196,7 @@ var options = map[etf.Atom]option{
 	"since":     flag(func(r *parsed) *bool { return &r.Since }),
 	"created":   flag(func(r *parsed) *bool { return &r.Created }),
 	"entries":   flag(func(r *parsed) *bool { return &r.Entries }),
+	"no_value":  flag(func(r *parsed) *bool { return &r.Query.WithoutValue }),
 	"ties":      flag(func(r *parsed) *bool { return &r.Ties }),
 	"unstarted": flag(func(r *parsed) *bool { return &r.Unstarted }),
 	"wait":      flag(func(r *parsed) *bool { return &r.config.wait }),

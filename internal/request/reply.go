@@ -25,8 +25,8 @@ func (r Put) Reply(a bucket.Answer, err error) etf.Term {
 	if r.Created && a.Ambiguous {
 		err = status.ErrUndecidable
 	}
-	var v any
-	if err == nil {
+	var v any = omittedValue
+	if err == nil && !r.Query.WithoutValue {
 		v, err = r.Encoding.decode([]byte(a.Value))
 	}
 	switch {
@@ -121,10 +121,24 @@ func (r Keys) Reply(entries []watch.Event) etf.Term { return OK(r.list(entries))
 // Page is the reply to {keys, Opts} with the option page: {ok, List, Next}. Next is the cursor of
 // the next page, or done.
 func (r Keys) Page(entries []watch.Event, next []byte) etf.Term {
+	return etf.Tuple{etf.Atom("ok"), r.list(entries), cursorOrDone(next)}
+}
+
+func cursorOrDone(next []byte) etf.Term {
 	if next == nil {
-		return etf.Tuple{etf.Atom("ok"), r.list(entries), etf.Atom("done")}
+		return etf.Atom("done")
 	}
-	return etf.Tuple{etf.Atom("ok"), r.list(entries), next}
+	return next
+}
+
+// omittedValue replaces each value in the reply to a request with the option no_value.
+const omittedValue = etf.Atom("undefined")
+
+func (r Keys) valueOf(e *paxos.Entry) etf.Term {
+	if r.Some.OmitsValues() {
+		return omittedValue
+	}
+	return r.Encoding.term([]byte(e.Value))
 }
 
 func (r Keys) list(entries []watch.Event) etf.List {
@@ -137,7 +151,7 @@ func (r Keys) list(entries []watch.Event) etf.List {
 	for i, c := range entries {
 		list[i] = r.Encoding.term(bucket.TermOf(c.Key))
 		if r.Entries {
-			list[i] = etf.Tuple{list[i], r.Encoding.term([]byte(c.Entry.Value)), rev(c.Rev), tiesOf(c.Entry)}
+			list[i] = etf.Tuple{list[i], r.valueOf(c.Entry), rev(c.Rev), tiesOf(c.Entry)}
 		}
 	}
 	return list

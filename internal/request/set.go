@@ -17,7 +17,12 @@ type (
 	// DeleteKey is {delete_key, Key, Opts}. Its reply is that of a delete.
 	DeleteKey struct{ Change }
 	// DeletePrefix is {delete_prefix, Prefix, Opts}. Query.Key is the prefix.
-	DeletePrefix struct{ Change }
+	DeletePrefix struct {
+		Change
+		// Paged requests one page, starting at the cursor After.
+		Paged bool
+		After []byte
+	}
 )
 
 func parseSet(p *parsed) (Request, error) {
@@ -25,8 +30,11 @@ func parseSet(p *parsed) (Request, error) {
 	return Set{p.change()}, nil
 }
 
-func parseDeleteKey(p *parsed) (Request, error)    { return DeleteKey{p.change()}, nil }
-func parseDeletePrefix(p *parsed) (Request, error) { return DeletePrefix{p.change()}, nil }
+func parseDeleteKey(p *parsed) (Request, error) { return DeleteKey{p.change()}, nil }
+
+func parseDeletePrefix(p *parsed) (Request, error) {
+	return DeletePrefix{p.change(), p.Paged, p.After}, nil
+}
 
 // Reply returns the reply to a set with this result. locked has no text, because {locked, Value} is
 // the reply to a lock.
@@ -47,7 +55,26 @@ func (r DeletePrefix) Reply(count bucket.Deletion, err error) etf.Term {
 
 // DeletionOf reads the reply to a DeletePrefixCall.
 func DeletionOf(reply Reply, err error) (bucket.Deletion, error) {
-	return result(reply, err, func(r *reader, f []etf.Term) bucket.Deletion {
-		return bucket.Deletion{Deleted: as[int](r, at(f, 0)), Kept: as[int](r, at(f, 1))}
+	return result(reply, err, (*reader).deletion)
+}
+
+func (r *reader) deletion(f []etf.Term) bucket.Deletion {
+	return bucket.Deletion{Deleted: as[int](r, at(f, 0)), Kept: as[int](r, at(f, 1))}
+}
+
+// Page returns {ok, Deleted, Kept, Next}, or the error. Next is a cursor, or done.
+func (r DeletePrefix) Page(page bucket.DeletedPage, err error) etf.Term {
+	if err != nil {
+		return r.Reply(page.Deletion, err)
+	}
+	return etf.Tuple{etf.Atom("ok"), page.Deleted, page.Kept, cursorOrDone(page.Next)}
+}
+
+// DeletedPageOf reads the reply to a DeletePrefixCall with OptPage.
+func DeletedPageOf(reply Reply, err error) (bucket.DeletedPage, error) {
+	return result(reply, err, func(r *reader, f []etf.Term) (page bucket.DeletedPage) {
+		page.Deletion = r.deletion(f)
+		page.Next, _ = as[any](r, at(f, 2)).([]byte)
+		return page
 	})
 }

@@ -49,15 +49,15 @@ var requests = []signature{
 	row("renew", "Key Rev UntilMs", parseRenew, changing+fencing+" ties"),
 	row("delete", "Key Rev", parseDelete, changing+fencing),
 	row("delete_key", "Key", parseDeleteKey, common+" no_quorum why").needing(paxos.CapDeleteKey),
-	row("delete_prefix", "Prefix", parseDeletePrefix, common+" why"),
+	row("delete_prefix", "Prefix", parseDeletePrefix, common+" why page"),
 	row("release", "Key Rev", parseRelease, common+" no_quorum"),
 	row("empty", "", parseEmpty, common+" generation"),
 
-	row("get", "Key", parseRead(ValueField), reading),
+	row("get", "Key", parseRead(ValueField), reading+" no_value"),
 	row("pid", "Key", parseRead(PIDField), reading),
 	row("node", "Key", parseRead(NodeField), reading),
 	row("time_left", "Key Rev", parseTimeLeft, common+" no_quorum"),
-	row("keys", "", parseKeys, common+" prefix sorted start_after page limit entries since ties unstarted"),
+	row("keys", "", parseKeys, common+" prefix sorted start_after page limit entries no_value since ties unstarted"),
 	row("info", "Key", parseInfo, common),
 	row("config", "Key {Number,Rev}|none", parseConfig, common+" wait search latest page"),
 

@@ -81,7 +81,10 @@ func (c *Cluster) Delete(ctx context.Context, key any, rev etf.Term) (current re
 		}
 		return request.EntryOf(reply, c.explainUnsupported(err))
 	}
-	current, err = c.Get(ctx, request.GetCall(key), request.OptRev)
+	current, err = c.Get(ctx, request.GetCall(key), request.OptRev, request.OptNoValue)
+	if request.Unsupported(err) { // up to release 0.5
+		current, err = c.Get(ctx, request.GetCall(key), request.OptRev)
+	}
 	if err != nil {
 		return current, err
 	}
@@ -101,11 +104,6 @@ func (c *Cluster) Set(ctx context.Context, key, value any, options ...request.Op
 	return err
 }
 
-// DeletePrefix erases the mutable keys with a prefix.
-func (c *Cluster) DeletePrefix(ctx context.Context, prefix any) (bucket.Deletion, error) {
-	return request.DeletionOf(c.sendUnfenced(ctx, request.DeletePrefixCall(prefix)))
-}
-
 // Commit runs a transaction.
 func (c *Cluster) Commit(ctx context.Context, steps []bucket.Step) error {
 	_, err := c.sendUnfenced(ctx, request.CommitCall(steps))
@@ -116,6 +114,12 @@ func (c *Cluster) Commit(ctx context.Context, steps []bucket.Step) error {
 // could undo a later write. The node therefore waits for a quorum: if it canceled the change during
 // the brief loss of a quorum in a resize, the outcome would be unknown.
 func (c *Cluster) sendUnfenced(ctx context.Context, call request.Call) (request.Reply, error) {
+	reply, err := c.tryUnfenced(ctx, call)
+	return reply, c.explainUnsupported(err)
+}
+
+// tryUnfenced is sendUnfenced for a caller that has an alternative for older nodes.
+func (c *Cluster) tryUnfenced(ctx context.Context, call request.Call) (request.Reply, error) {
 	call = call.With(request.OptWhy)
 	if c.FailFast {
 		call = call.With(request.OptNoWait)
@@ -124,7 +128,7 @@ func (c *Cluster) sendUnfenced(ctx context.Context, call request.Call) (request.
 	if isUnknown(err) {
 		return request.Reply{}, errIndeterminate
 	}
-	return reply, c.explainUnsupported(changeError(err))
+	return reply, changeError(err)
 }
 
 // Renew moves the deadline of a tenure. A TTL counts from when a node serves it, so a delayed

@@ -21,7 +21,9 @@ func (c *Cluster) List(ctx context.Context, withValues bool, yield func([]reques
 		}
 		page, err := request.PageOf(c.requestAmong(ctx, nodes, call.With(extensions...)))
 		switch {
-		case request.Unsupported(err) && slices.ContainsFunc(extensions, isPrefix): // the newest option
+		case request.Unsupported(err) && slices.ContainsFunc(extensions, isNoValue): // the newest option
+			extensions = slices.DeleteFunc(slices.Clone(extensions), isNoValue)
+		case request.Unsupported(err) && slices.ContainsFunc(extensions, isPrefix):
 			extensions = slices.DeleteFunc(slices.Clone(extensions), isPrefix)
 		case request.Unsupported(err) && !old:
 			old, extensions = true, nil
@@ -44,3 +46,5 @@ func (c *Cluster) List(ctx context.Context, withValues bool, yield func([]reques
 }
 
 func isPrefix(o request.Option) bool { return o.Is(request.OptPrefix(nil)) }
+
+func isNoValue(o request.Option) bool { return o.Is(request.OptNoValue) }
