@@ -22,6 +22,9 @@ func TestDeletionContinuesFromCursorUntilEndOrFailure(t *testing.T) {
 	} {
 		pages := map[string]etf.Term{"": etf.Tuple{ok, 5, 1, []byte("a")}, "a": etf.Tuple{ok, 0, 3, []byte("b")}, "b": test.last}
 		c := clusterOfFakes(t, func(message etf.Term) etf.Term {
+			if message == etf.Atom("quorum") {
+				return true
+			}
 			for _, o := range message.(etf.Tuple)[2].(etf.List) {
 				if pair, isPair := o.(etf.Tuple); isPair && pair[0] == etf.Atom("page") {
 					return pages[string(pair[1].([]byte))]
