@@ -62,7 +62,8 @@
 // # Errors
 //
 // After an [Error], a typed entity is unchanged, but the requests that its handler has sent may
-// have taken effect. The other errors are those of the delivery.
+// have taken effect. The same holds for any entity after paxoskv.ErrFull, which means that the
+// cluster has no room for its state. The other errors are those of the delivery.
 //
 // After paxoskv.ErrIndeterminate, one instance may have handled the request, and after
 // term.ErrMisfit one has. After any other error none has, so it is safe to repeat the request:

@@ -155,7 +155,7 @@ func (in *Instance) changeTo(at time.Time) (fenced.AlarmChange, error) {
 // arm starts the timer for the hint of the saved alarm. It is called with the host's mutex held.
 func (in *Instance) arm() {
 	if a := in.record.Meta().Alarm; a.IsSet() && in.host.alarms {
-		in.checkAlarmAfter(min(time.UnixMilli(a.Wake).Sub(in.host.now()), maxAlarmWait))
+		in.checkAlarmAfter(min(time.UnixMilli(in.slot.alarmDelay.wakeOf(a)).Sub(in.host.now()), maxAlarmWait))
 	}
 }
 
@@ -203,7 +203,7 @@ func (in *Instance) activateAlarm() bool {
 	h.mu.Lock()
 	defer h.unlock()
 	a := in.record.Meta().Alarm
-	if !in.awaitsAlarm() || !a.IsSet() || a.Wake > h.now().UnixMilli() {
+	if !in.awaitsAlarm() || !a.IsSet() || in.slot.alarmDelay.wakeOf(a) > h.now().UnixMilli() {
 		in.arm()
 		return false
 	}

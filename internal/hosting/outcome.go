@@ -29,6 +29,7 @@ const (
 	unavailable    verdict = "unavailable"
 	indeterminate  verdict = "indeterminate"
 	busy           verdict = "busy"
+	full           verdict = "full"
 	tooLarge       verdict = "too_large"
 	badRequest     verdict = "bad_request"
 	unknownRequest verdict = "unknown_request"
@@ -43,6 +44,7 @@ var errorOf = map[verdict]error{
 	indeterminate:  fmt.Errorf("%w: no reply; the entity may have handled the request", status.ErrIndeterminate),
 	busy:           fmt.Errorf("%w: too many requests wait for the entity or its host; retry later", status.ErrBusy),
 	tooLarge:       fmt.Errorf("%w: an id is limited to %d bytes, and a request to %d", status.ErrTooLarge, entitykey.MaxIDBytes, maxPayloadBytes),
+	full:           fmt.Errorf("%w: the cluster has no room for the entity's state, which is unchanged; delete data or add capacity", status.ErrFull),
 	badRequest:     ErrBadRequest,
 	unknownRequest: ErrUnknownRequest,
 }

@@ -121,8 +121,10 @@ func (h *Host) stopsRouting() bool {
 	return h.isRetired.Load() || h.store.Gate.Err() != nil || h.alive.Err() != nil
 }
 
-// isTransient reports whether a request was not delivered, and may succeed later.
-func (v verdict) isTransient() bool { return v == unavailable || v == busy || v == startFailed }
+// isTransient reports whether a cast was not delivered, and may succeed later.
+func (v verdict) isTransient() bool {
+	return v == unavailable || v == busy || v == startFailed || v == full
+}
 
 // sendPersistently repeats a request with some casts for maxPlainStall, or until the host stops.
 func (h *Host) sendPersistently(id string, casts []term.Raw, onStall func()) verdict {

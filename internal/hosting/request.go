@@ -99,6 +99,8 @@ type attempt struct {
 	fault verdict
 	// reached, for dueAlarm, is a time that the quorum has reached, in Unix milliseconds.
 	reached int64
+	// earlierSaves is the number of saves that the instance had made when it began the call.
+	earlierSaves uint64
 
 	answered bool
 	outcome  outcome

@@ -19,12 +19,14 @@ func (in *Instance) Typed() handlerenv.Host {
 
 type typedInstance struct{ *Instance }
 
-// Commit is like Save, but an invalid or oversized state does not kill the instance, because the
-// caller undoes its changes.
+// Commit is like Save, but an invalid state or one without room does not kill the instance, because
+// the caller undoes its changes.
 func (in typedInstance) Commit(state any, encoded term.Raw, alarm *time.Time) error {
+	in.loaded.mu.Lock()
+	defer in.loaded.mu.Unlock()
 	err := in.mergeAndCommit(state, encoded, alarm)
-	isInvalid := errors.Is(err, status.ErrTooLarge) || errors.Is(err, term.ErrBadTerm)
-	if !isInvalid || errors.Is(err, status.ErrIndeterminate) {
+	isRejected := errors.Is(err, status.ErrTooLarge) || errors.Is(err, status.ErrFull) || errors.Is(err, term.ErrBadTerm)
+	if !isRejected || errors.Is(err, status.ErrIndeterminate) {
 		return in.afterSave(err)
 	}
 	in.host.stats.FailedSaves.Add(1)

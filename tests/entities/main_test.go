@@ -93,9 +93,11 @@ func startStore(t *testing.T) store { return startStoreIn(t, "") }
 
 // startStoreIn starts a store with a data directory. It does not print the log, because the
 // scenarios make hosts log errors.
-func startStoreIn(t *testing.T, dir string) store {
+func startStoreIn(t *testing.T, dir string) store { return startStoreWith(t, dir, storeLimits) }
+
+func startStoreWith(t *testing.T, dir string, limits paxoskv.Limits) store {
 	log := new(spawn.Logs)
-	o := paxoskvtest.Options{Store: app.Options{Logger: slog.New(slog.NewTextHandler(log, nil)), Limits: storeLimits, DataDir: dir},
+	o := paxoskvtest.Options{Store: app.Options{Logger: slog.New(slog.NewTextHandler(log, nil)), Limits: limits, DataDir: dir},
 		Buckets: map[string]sup.BucketOptions{emptiable: {Emptiable: true}}}
 	return store{apptest.ClusterWith(t, members, o), cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort(), log}
 }

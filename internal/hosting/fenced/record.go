@@ -106,7 +106,9 @@ func (r *Record) tryClaim(known *paxos.Entry) (current *paxos.Entry, err error) 
 	var a bucket.Answer
 	if known == nil {
 		a, err = r.records.put(r.records.key(r.id), entitykey.Content{}.Value(r.records.tenure.Owner.Term()))
-		if err != nil {
+		if IsFull(err) {
+			return nil, ErrNoRoomForRecord
+		} else if err != nil {
 			return nil, err
 		}
 		known = &a.Entry
@@ -125,7 +127,7 @@ func (r *Record) tryClaim(known *paxos.Entry) (current *paxos.Entry, err error) 
 	case err == nil:
 		r.setSaved(a.Rev, previous.Content)
 		if r.records.tenure.Remember && !previous.IsWanted() { // a wanted entity has its hint
-			r.rememberedHint, err = r.records.renewHint(entitykey.Remembered(r.id))
+			err = r.remember()
 		}
 	case errors.Is(err, status.ErrChanged):
 		current = &a.Entry
@@ -235,6 +237,9 @@ func (r *Record) write(next entitykey.Content) error {
 	}
 	old := r.saved.Alarm
 	if err := r.swapContent(next); err != nil {
+		if IsFull(err) && hint.Created {
+			r.records.withdrawHint(next.Alarm.Hint(r.id), hint.Rev)
+		}
 		return err
 	}
 	if old.Hint(r.id) != next.Alarm.Hint(r.id) {

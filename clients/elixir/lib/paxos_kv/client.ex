@@ -61,6 +61,7 @@ defmodule PaxosKV.Client do
       effect twice: see `docs/guarantees.md#after-an-indeterminate-change`.
     * `:timeout` - the call timed out; nothing was stored
     * `:too_large` - the key, the value or its ties exceed a limit of the store
+    * `:full` - the cluster has no room for a write that grows the data; nothing was stored
     * `:unknown_bucket` - the store has no such bucket
     * `:busy`, `:closed` - the store is overloaded or stopping; retry later
     * `:refused` - the store rejects a change, a resize, a release or an empty; see those functions
@@ -200,6 +201,7 @@ defmodule PaxosKV.Client do
           | :busy
           | :refused
           | :too_large
+          | :full
           | :locked
           | :never_free
           | :erased

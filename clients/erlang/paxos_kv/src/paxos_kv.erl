@@ -277,6 +277,7 @@
     busy |
     refused |
     too_large |
+    full |
     not_started |
     locked |
     never_free |

@@ -115,10 +115,12 @@
     shutdown => pos_integer()
 }.
 
-%% Only after indeterminate may an instance have received the request.
+%% Only after indeterminate or full may an instance have received the request.
 -type reason() ::
     %% The instance or its host exited, a save failed, or the time ran out.
     indeterminate |
+    %% The cluster has no room for the state. The request has not changed the saved state.
+    full |
     %% No host accepted the request in time.
     unavailable |
     %% The entity is overloaded, too many requests are waiting, or the VM is near its process limit.
@@ -331,7 +333,8 @@ load(Default) ->
 
 %% @doc Replaces the state of the calling entity, with one swap. It also works in `init/1' and
 %% `terminate/2'. If the save fails, the instance is killed before it can reply, because its memory
-%% may differ from the store. The host logs the cause. The entity keeps its alarm.
+%% may differ from the store. The host logs the cause. The entity keeps its alarm. If a full
+%% cluster refuses the save, a call during which nothing was saved returns `{error, full}'.
 -spec save(State :: term()) -> ok.
 save(State) ->
     ok = paxos_kv_entity_instance:save({ok, State}, keep).

@@ -42,6 +42,8 @@
     %% offered: the instance checks its record. deferred: the callback has returned without a reply.
     %% writing: the instance writes the outcome.
     phase = offered :: offered | running | deferred | writing | exited,
+    %% The pending alarm at the start of the attempt.
+    offered = none :: paxos_kv_entity_record:alarm() | none,
     %% The alarm whose callback has begun.
     fired = none :: paxos_kv_entity_record:alarm() | none,
     %% The caller of the request fire, and its reply.
@@ -53,6 +55,10 @@
     subject :: paxos_kv_entity_report:subject(),
     %% The alarm in the record. It is always none on a host without the option alarms.
     pending = none :: paxos_kv_entity_record:alarm() | none,
+    %% The attempts that have left it unchanged, and the time in Unix milliseconds before which no
+    %% further one begins. They replace the backoff that a full cluster has refused to store.
+    repeats = 0 :: non_neg_integer(),
+    not_before = 0 :: integer(),
     server :: pid() | undefined,
     %% An attempt may begin, because the instance is serving.
     open = false :: boolean(),
@@ -87,7 +93,8 @@ update(Record, #alarm{subject = {#{alarms := true}, _}, pending = Pending, init 
         Pending ->
             A;
         Changed ->
-            schedule(A#alarm{pending = Changed, init = after_change(Pending, Changed, Init)})
+            schedule(A#alarm{pending = Changed, repeats = 0, not_before = 0,
+                             init = after_change(Pending, Changed, Init)})
     end;
 update(_, A) ->
     A.
@@ -125,7 +132,7 @@ close(A) ->
 schedule(#alarm{attempt = #attempt{}} = A) ->
     A;
 schedule(#alarm{open = true, pending = #{wake := Wake}, position = Position} = A) ->
-    case paxos_kv_clock:time_until(Wake) of
+    case paxos_kv_clock:time_until(max(Wake, A#alarm.not_before)) of
         0 ->
             cancel_timer(A#alarm{position = min(Position, paxos_kv_entity_request:position())});
         Ms ->
@@ -160,8 +167,8 @@ fire(From, A) ->
 offer(Expected, From, #alarm{server = Server} = A) ->
     Tag = {alarm, make_ref()},
     ok = paxos_kv_entity_firing:offer(Server, Tag, Expected),
-    set_timer(?STEP_CHECK,
-              A#alarm{position = infinity, attempt = #attempt{tag = Tag, from = From}}).
+    Attempt = #attempt{tag = Tag, offered = A#alarm.pending, from = From},
+    set_timer(?STEP_CHECK, A#alarm{position = infinity, attempt = Attempt}).
 
 %% @doc Handles a timer, a notification of paxos_kv_entity_firing, or the reply of the callback.
 -spec handle({tag(), term()}, alarm()) -> alarm().
@@ -203,7 +210,7 @@ on_step({began, Fired}, #attempt{phase = offered} = T, #alarm{subject = Subject}
 on_step(returned, #attempt{phase = running} = T, A) ->
     set_timer(?REPLY_TIMEOUT, A#alarm{attempt = T#attempt{phase = deferred}});
 on_step(done, #attempt{result = Result}, A) ->
-    end_attempt(Result, A);
+    end_attempt(Result, delay_if_unchanged(A));
 on_step(_, _, A) ->
     A.
 
@@ -229,6 +236,21 @@ failure(Reason, #alarm{subject = Subject}) ->
 conclude(Result, #alarm{server = Server, attempt = T} = A) ->
     ok = paxos_kv_entity_firing:conclude(Server, Result =:= ok),
     set_timer(?STEP_CHECK, A#alarm{attempt = T#attempt{phase = writing, result = Result}}).
+
+%% A postponed alarm still fires on time. If the outcome was written, update/2 ends the delay.
+delay_if_unchanged(#alarm{pending = #{at := At, failures := Failures} = Pending, repeats = Repeats,
+                          attempt = #attempt{offered = Pending, fired = Fired}} = A) ->
+    Delay = paxos_kv_entity_record:alarm_backoff(Failures + Repeats),
+    case paxos_kv_clock:estimate() of
+        unknown ->
+            A;
+        Now when Fired =:= none ->
+            A#alarm{repeats = Repeats + 1, not_before = min(Now + Delay, At)};
+        Now ->
+            A#alarm{repeats = Repeats + 1, not_before = Now + Delay}
+    end;
+delay_if_unchanged(A) ->
+    A.
 
 end_attempt(Result, #alarm{attempt = #attempt{from = From}} = A) ->
     reply(From, Result),
@@ -297,7 +319,7 @@ latest({error, _}, Record) ->
 %% @doc Ends the attempt of an exited instance, after write/2.
 -spec written(alarm()) -> alarm().
 written(#alarm{attempt = #attempt{result = Result}} = A) ->
-    end_attempt(Result, A);
+    end_attempt(Result, delay_if_unchanged(A));
 written(A) ->
     A.
 

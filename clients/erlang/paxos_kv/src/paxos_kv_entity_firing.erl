@@ -68,28 +68,38 @@ receive_step() ->
 step({offer, From, Expected}) ->
     case paxos_kv_entity_instance:alarm() of
         #{at := At, wake := Wake} = Expected when At > Wake ->
-            ok = paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:move_alarm/1),
-            notify(From, done);
+            move_hint(From, Expected);
         #{} = Alarm when Expected =:= Alarm; Expected =:= any ->
-            %% A stale instance must not fire an alarm that its successor has canceled.
-            ok = paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:confirm/1),
             call_self(From, Alarm);
         _ ->
             notify(From, done)
     end;
 step({conclude, HasSucceeded}) ->
     #firing{from = From, alarm = Fired} = erase(?MODULE),
-    case paxos_kv_entity_instance:alarm() of
-        Fired when not HasSucceeded ->
-            ok = paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:fail_alarm/1);
-        Fired ->
-            ok = paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:end_alarm/1);
-        _ ->
-            ok
-    end,
+    %% After full, the slot finds the alarm unchanged, and delays it.
+    _ = case paxos_kv_entity_instance:alarm() of
+            Fired when not HasSucceeded ->
+                paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:fail_alarm/1);
+            Fired ->
+                paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:end_alarm/1);
+            _ ->
+                ok
+        end,
     notify(From, done).
 
+%% Without room for a new hint, the alarm fires with its old one.
+move_hint(From, #{at := At} = Alarm) ->
+    Result = paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:move_alarm/1),
+    case Result =:= full andalso paxos_kv_clock:time_until(At) =:= 0 of
+        true ->
+            call_self(From, Alarm);
+        false ->
+            notify(From, done)
+    end.
+
 call_self(From, Alarm) ->
+    %% A stale instance must not fire an alarm that its successor has canceled.
+    ok = paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:confirm/1),
     _ = put(?MODULE, #firing{from = From, alarm = Alarm}),
     ok = paxos_kv_entity_delivery:install(self(), From, fun ?MODULE:on_event/3, {sent, From}),
     self() ! {'$gen_call', From, {paxos_kv, alarm}},

@@ -7,11 +7,13 @@
 %% <li>The hint of a remembered entity gets a new rev after each claim. A wanted record is
 %% exempt, because it has not been idle since such a claim.</li>
 %% <li>A hint is deleted by a rev that was known before the read or swap of the record that proves
-%% it obsolete.</li>
+%% it obsolete, or by the save that has created it and was refused.</li>
 %% </ol>
 -module(paxos_kv_entity_hint).
 
 -export([of_alarm/1,
+         create/3,
+         withdraw/4,
          renew/4,
          check/4,
          discard/4]).
@@ -37,6 +39,25 @@ of_alarm(#{alarm := {_, Wake, Token}}) ->
     {Wake, Token};
 of_alarm(#{}) ->
     none.
+
+%% @doc Like renew/4, but also returns whether the hint was absent.
+-spec create(atom(), binary(), hint()) -> {created | ok, paxos_kv:rev()} | {error, term()}.
+create(Kind, Id, Hint) ->
+    case paxos_kv:put(key(Kind, Id, Hint), 0, [mutable, created]) of
+        {ok, _, Rev, true} ->
+            {created, Rev};
+        {ok, _, Rev, false} ->
+            renew(Kind, Id, Hint, Rev);
+        Error ->
+            Error
+    end.
+
+%% @doc Deletes a hint that was created for a refused save. On a full cluster, such hints would use
+%% up the room for locks.
+-spec withdraw(atom(), binary(), hint(), paxos_kv:rev()) -> ok.
+withdraw(Kind, Id, Hint, Rev) ->
+    _ = paxos_kv:delete(key(Kind, Id, Hint), Rev),
+    ok.
 
 %% @doc Creates a hint, or gives it a new rev. Its last known rev saves a request.
 -spec renew(atom(), binary(), hint(), paxos_kv:rev() | unknown) ->

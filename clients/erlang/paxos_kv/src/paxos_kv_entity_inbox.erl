@@ -45,6 +45,8 @@
     mailbox = paxos_kv_entity_mailbox:closed() :: paxos_kv_entity_mailbox:mailbox(),
     %% The calls that have begun.
     unanswered = #{} :: #{paxos_kv_entity_request:key() => request()},
+    %% Those of them that have begun after the last save.
+    unsaved = #{} :: #{paxos_kv_entity_request:key() => true},
     flow = none :: flow(),
     %% The maximum number of requests in the mailbox.
     window :: pos_integer(),
@@ -163,8 +165,8 @@ take_turn(_, _) ->
 
 %% @doc Handles a message of the instance or of a timer.
 -spec handle(term(), inbox()) -> inbox().
-handle({mailbox, Event}, #inbox{mailbox = Mailbox} = I) ->
-    note_begun(paxos_kv_entity_mailbox:handle(Event, Mailbox), I);
+handle({mailbox, Event}, #inbox{mailbox = Mailbox, unanswered = Earlier} = I) ->
+    note_unsaved(Event, Earlier, note_begun(paxos_kv_entity_mailbox:handle(Event, Mailbox), I));
 handle({{request, Key}, Reply}, #inbox{mailbox = Mailbox} = I) ->
     end_call(Key, {ok, Reply}, note_begun(paxos_kv_entity_mailbox:replied(Key, Mailbox), I));
 handle({check, From, Status}, I) ->
@@ -180,6 +182,11 @@ handle({expired, Key}, #inbox{calls = Calls, mailbox = Mailbox} = I) ->
         error ->
             I#inbox{mailbox = paxos_kv_entity_mailbox:expire(Key, Mailbox)}
     end;
+handle(saved, I) ->
+    I#inbox{unsaved = #{}};
+%% A full cluster has refused a save, so the instance exits, and these calls have left no state.
+handle(full, #inbox{unsaved = Unsaved} = I) ->
+    lists:foldl(fun(Key, Acc) -> end_call(Key, {error, full}, Acc) end, I, maps:keys(Unsaved));
 handle(tick, #inbox{mailbox = Mailbox} = I) ->
     I#inbox{mailbox = paxos_kv_entity_mailbox:tick(Mailbox)}.
 
@@ -192,6 +199,13 @@ recall_if_quiet(#inbox{flow = Flow, mailbox = Mailbox} = I) ->
         false ->
             Mailbox
     end.
+
+%% Only its own receipt shows when a call has begun. A receive in a callback is noticed later.
+note_unsaved({began, {call, {request, Key}}}, Earlier, #inbox{unsaved = Unsaved} = I)
+  when is_map_key(Key, I#inbox.unanswered), not is_map_key(Key, Earlier) ->
+    I#inbox{unsaved = Unsaved#{Key => true}};
+note_unsaved(_, _, I) ->
+    I.
 
 note_begun({[], Mailbox}, I) ->
     I#inbox{mailbox = Mailbox};
@@ -216,7 +230,7 @@ await_reply(Request, #inbox{unanswered = Unanswered, failed = Failed} = I) ->
 
 end_call(Key, Reply, #inbox{unanswered = Unanswered} = I) ->
     _ = [paxos_kv_entity_request:answer(Reply, Call) || #{Key := Call} <- [Unanswered]],
-    I#inbox{unanswered = maps:remove(Key, Unanswered)}.
+    I#inbox{unanswered = maps:remove(Key, Unanswered), unsaved = maps:remove(Key, I#inbox.unsaved)}.
 
 take_back(Requests, I) ->
     lists:foldl(fun(Request, Acc) -> unless_refused(fun enqueue/2, Request, Acc) end, I, Requests).

@@ -267,13 +267,19 @@ token() ->
             Token
     end.
 
-%% @doc Applies a function of paxos_kv_entity_record to the record. It fails like a save.
--spec with_record(fun((Claim) -> {ok, Claim} | {error, term()})) -> ok
+%% @doc Applies a function of paxos_kv_entity_record to the record. It fails like a save, except on
+%% a full cluster: the function must not change the state, so the instance's memory stays valid.
+-spec with_record(fun((Claim) -> {ok, Claim} | {error, term()})) -> ok | full
     when Claim :: paxos_kv_entity_record:claim().
 with_record(Change) ->
     Context = context(),
-    _ = keep(Change(record(Context)), Context),
-    ok.
+    case Change(record(Context)) of
+        {error, full} ->
+            full;
+        Result ->
+            _ = keep(Result, Context),
+            ok
+    end.
 
 context() ->
     case find_context() of

@@ -244,6 +244,11 @@ in_phase(releasing, released, L) ->
 in_phase(backoff, backoff_over,
          #life{mode = on_demand, requested = false, casts = none} = L) ->
     retire(L#life{cause = none});
+%% An entity that could not be created is not remembered.
+in_phase(backoff, backoff_over,
+         #life{cause = {failed, {store, no_room_for_record}}, requested = false,
+               casts = none} = L) ->
+    retire(L#life{cause = none});
 in_phase(backoff, backoff_over, L) ->
     claim(L);
 in_phase(_, _, L) ->

@@ -16,7 +16,8 @@
 -export([end_alarm/1,
          move_alarm/1,
          fail_alarm/1,
-         fail_alarm/2]).
+         fail_alarm/2,
+         alarm_backoff/1]).
 
 -export([confirm/1,
          state/1,
@@ -79,7 +80,7 @@
 claim(Tenure, Id) ->
     case paxos_kv_entity_store:retry(fun() -> acquire(Tenure, Id, prefetched(Tenure, Id)) end) of
         {ok, Previous, Record} when map_get(remember, Tenure), Previous =/= wanted ->
-            renew_hint(remembered, publish(Record));
+            remember(publish(Record));
         {ok, _, Record} ->
             {ok, publish(Record)};
         {error, Reason} when Reason =:= not_found; element(1, Reason) =:= changed ->
@@ -100,6 +101,8 @@ acquire(#{kind := Kind, owner := Owner} = Tenure, Id, none) ->
             {ok, idle, #record{tenure = Tenure, id = Id, rev = Rev, state = none, meta = #{}}};
         {ok, Value, Rev, _} ->
             take_over(decode(Tenure, Id, Value, Rev));
+        {error, full} ->
+            {error, no_room_for_record};
         Error ->
             Error
     end;
@@ -273,8 +276,7 @@ with_moved_hint(#record{meta = Meta}) ->
 -spec fail_alarm(claim()) -> result().
 fail_alarm(#record{meta = #{alarm := {At, _, _}} = Meta} = Record) ->
     Failures = maps:get(failures, Meta, 0),
-    Delay = min(?MIN_ALARM_BACKOFF bsl min(Failures, 16), ?MAX_ALARM_BACKOFF),
-    Alarm = with_new_hint(At, max(At, paxos_kv_clock:now() + Delay), Record),
+    Alarm = with_new_hint(At, max(At, paxos_kv_clock:now() + alarm_backoff(Failures)), Record),
     change_meta(Meta#{alarm := Alarm, failures => Failures + 1}, Record);
 fail_alarm(Record) ->
     {ok, Record}.
@@ -291,6 +293,11 @@ fail_alarm(Alarm, Record) ->
                end
            end,
     while_owned(Fail, Record).
+
+%% @doc Returns the delay in milliseconds after a failure that follows a number of others.
+-spec alarm_backoff(non_neg_integer()) -> pos_integer().
+alarm_backoff(Earlier) ->
+    min(?MIN_ALARM_BACKOFF bsl min(Earlier, 16), ?MAX_ALARM_BACKOFF).
 
 change_meta(Meta, #record{meta = Meta} = Record) ->
     {ok, Record};
@@ -319,9 +326,14 @@ release_to(idle, #record{state = none} = Record) ->
     erase_record(Record);
 %% The hint of a postponed alarm would start the entity too early.
 release_to(idle, Record) ->
-    case write(idle, with_moved_hint(Record), Record) of
+    release_idle(with_moved_hint(Record), Record).
+
+release_idle(Meta, Record) ->
+    case write(idle, Meta, Record) of
         {ok, Released} ->
             forget(Released);
+        {error, full} when Meta =/= Record#record.meta ->
+            release_idle(Record#record.meta, Record);
         Error ->
             Error
     end.
@@ -420,18 +432,29 @@ write(Owner, Meta, #record{meta = Before} = Record) ->
             swap_once(Owner, Record#record{meta = Meta}, false);
         {Old, New} ->
             ok = publish([Old, New], Record),
-            swap_and_discard(Owner, Old, renew_hint(New, Record#record{meta = Meta}))
+            replace_hint(Owner, Old, New, Record#record{meta = Meta})
     end.
 
-swap_and_discard(Owner, Hint, {ok, Record}) ->
+replace_hint(Owner, Old, none, Record) ->
+    swap_and_discard(Owner, Old, Record);
+replace_hint(Owner, Old, New, #record{tenure = #{kind := Kind}, id = Id} = Record) ->
+    case paxos_kv_entity_store:retry(fun() -> paxos_kv_entity_hint:create(Kind, Id, New) end) of
+        {error, _} = Error ->
+            Error;
+        {How, Rev} ->
+            Result = swap_and_discard(Owner, Old, note_hint(New, Rev, Record)),
+            _ = {How, Result} =:= {created, {error, full}} andalso
+                    paxos_kv_entity_hint:withdraw(Kind, Id, New, Rev),
+            Result
+    end.
+
+swap_and_discard(Owner, Hint, Record) ->
     case swap_once(Owner, Record, false) of
         {ok, Swapped} ->
             {ok, discard_hint(Hint, Swapped)};
         Error ->
             Error
-    end;
-swap_and_discard(_, _, Error) ->
-    Error.
+    end.
 
 %% An indeterminate swap is repeated with the same rev, so it takes effect at most once. If the
 %% record then has this value, it has.
@@ -443,6 +466,8 @@ swap_once(Owner, Record, IsUncertain) ->
             {ok, Record#record{rev = Rev}};
         {{error, {changed, _, _}}, _} ->
             {error, changed};
+        {{error, full}, _} when IsUncertain ->
+            {error, indeterminate};
         {{error, Reason}, true} ->
             paxos_kv_entity_store:pause(),
             swap_once(Owner, Record, IsUncertain orelse Reason =:= indeterminate);
@@ -458,16 +483,22 @@ swap(Owner, #record{rev = Rev} = Record) ->
             Error
     end.
 
-renew_hint(none, Record) ->
-    {ok, Record};
-renew_hint(Hint, #record{tenure = #{kind := Kind}, id = Id, hint_revs = HintRevs} = Record) ->
-    Renew = fun() -> paxos_kv_entity_hint:renew(Kind, Id, Hint, hint_rev(Hint, Record)) end,
+%% Without room for the hint, the record becomes idle, because a wanted one must have its hint.
+remember(#record{tenure = #{kind := Kind}, id = Id} = Record) ->
+    Known = hint_rev(remembered, Record),
+    Renew = fun() -> paxos_kv_entity_hint:renew(Kind, Id, remembered, Known) end,
     case paxos_kv_entity_store:retry(Renew) of
         {ok, Rev} ->
-            {ok, Record#record{hint_revs = HintRevs#{Hint => Rev}}};
+            {ok, note_hint(remembered, Rev, Record)};
+        {error, full} = Error ->
+            ok = release(idle, Record),
+            Error;
         Error ->
             Error
     end.
+
+note_hint(Hint, Rev, #record{hint_revs = HintRevs} = Record) ->
+    Record#record{hint_revs = HintRevs#{Hint => Rev}}.
 
 %% The indexer does it, so that a save does not wait, and the instance's tree gets no process.
 discard_hint(none, Record) ->

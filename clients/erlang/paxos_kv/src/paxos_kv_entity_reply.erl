@@ -43,6 +43,11 @@ format(lookup, _) ->
     undefined;
 format(_, {ok, Reply}) ->
     encode(term_to_binary(Reply));
+%% An entity without a record has nothing to stop or delete.
+format(Op, {error, {start_failed, {store, no_room_for_record}}}) when Op =:= delete; Op =:= stop ->
+    format(Op, {ok, ok});
+format(_, {error, {start_failed, {store, Why}}}) when Why =:= full; Why =:= no_room_for_record ->
+    {error, full};
 format(_, {error, {start_failed, Reason}}) ->
     {error, {start_failed, paxos_kv_entity_report:describe(Reason)}};
 format(_, Reply) ->

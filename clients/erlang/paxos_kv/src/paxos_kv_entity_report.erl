@@ -191,6 +191,8 @@ describe({store, {bad_request, Text}}) ->
 describe({store, refused}) ->
     <<"the store refuses to change its record: the key is permanent, "
       "or a member is older than release 0.3; upgrade the members">>;
+describe({store, Reason}) when Reason =:= full; Reason =:= no_room_for_record ->
+    <<"the cluster is full; delete data or add capacity">>;
 describe({store, changed}) ->
     <<"a later instance or another client has changed its record">>;
 describe({store, not_a_record}) ->

@@ -192,7 +192,7 @@ attempt(To, R) ->
             pace(decode(Encoded), R);
         {error, Reason} when Reason =:= busy; Reason =:= ignore; Reason =:= too_large;
                              Reason =:= bad_request; Reason =:= unknown_request;
-                             element(1, Reason) =:= start_failed ->
+                             Reason =:= full; element(1, Reason) =:= start_failed ->
             {error, Reason};
         _ ->
             {error, indeterminate}

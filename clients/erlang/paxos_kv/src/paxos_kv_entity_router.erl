@@ -207,7 +207,8 @@ on_sent({error, Reason}, Id, [_, _ | _], Outbox, R)
   when Reason =:= bad_request; Reason =:= unknown_request ->
     send_next(Id, paxos_kv_entity_outbox:unbatch(Outbox), R);
 on_sent({error, Reason}, Id, _, Outbox, R)
-  when Reason =:= unavailable; Reason =:= busy; element(1, Reason) =:= start_failed ->
+  when Reason =:= unavailable; Reason =:= busy; Reason =:= full;
+       element(1, Reason) =:= start_failed ->
     case paxos_kv_entity_outbox:fail(erlang:monotonic_time(millisecond), Outbox) of
         {retry, Delay, Failed} when Reason =:= busy; not R#router.closed ->
             _ = erlang:send_after(paxos_kv_jitter:apply_to(Delay), self(), {?MODULE, {retry, Id}}),

@@ -19,6 +19,7 @@
          server/1,
          reaper/1,
          children/1,
+         lacks_room/1,
          has_child_spec/1]).
 
 -export_type([supervision/0]).
@@ -32,7 +33,7 @@
 
 -type event() ::
     {started, row(), paxos_kv_entity_process:traits()} | {saved, paxos_kv_entity_record:claim()} |
-    {exited, outcome(), Reason :: term()} | reaped | none.
+    {exited, outcome(), Reason :: term()} | full | reaped | none.
 
 -record(supervision, {
     subject :: paxos_kv_entity_report:subject(),
@@ -49,6 +50,8 @@
     exited :: {exited, Reason :: term()} | undefined,
     %% In monotonic milliseconds.
     started_at = 0 :: integer(),
+    %% A full cluster has refused a save of the instance.
+    lacks_room = false :: boolean(),
     %% Why the lock was lost.
     loss :: term(),
     origin = none :: paxos_kv_entity_report:origin(),
@@ -81,7 +84,7 @@ start(Rev, Context, #supervision{subject = Subject, child = Child} = S) ->
             {_, Id} ->
                 paxos_kv_entity_child:start_link(Subject, Child, Id, Context)
         end,
-    S#supervision{instance = Instance}.
+    S#supervision{instance = Instance, lacks_room = false}.
 
 %% @doc Makes the process of the event started the server.
 -spec accept(row(), supervision()) -> supervision().
@@ -115,6 +118,8 @@ handle({built, Instance, Child}, #supervision{instance = Instance} = S) ->
 %% A singleton's record is not kept: its next child claims it again.
 handle({saved, Instance, Record}, #supervision{subject = {#{}, _}, instance = Instance} = S) ->
     {{saved, Record}, S};
+handle({save_failed, full}, S) ->
+    {full, report(save_failed, full, S#supervision{lacks_room = true})};
 handle({What, Reason}, S) when What =:= save_failed; What =:= overdue ->
     {none, report(What, Reason, S)};
 handle({'EXIT', Instance, Exit}, #supervision{instance = Instance} = S) ->
@@ -124,6 +129,8 @@ handle({'DOWN', _, process, Reaper, _}, #supervision{reaper = Reaper} = S) ->
 handle(_, _) ->
     unknown.
 
+exit_reason(_, #supervision{subject = {#{}, _}, row = undefined, lacks_room = true}) ->
+    {store, full};
 %% The restart type of a child spec has no effect on an entity.
 exit_reason({shutdown, {Restart, Reason}}, #supervision{subject = {#{}, _}, child = Child})
   when Child =/= undefined, Restart =/= init ->
@@ -237,6 +244,11 @@ forget_origin(S) ->
     S#supervision{origin = none}.
 
 %% Queries
+
+%% @doc Whether a full cluster has refused a save of the current or the last instance.
+-spec lacks_room(supervision()) -> boolean().
+lacks_room(#supervision{lacks_room = LacksRoom}) ->
+    LacksRoom.
 
 -spec instance(supervision()) -> pid() | undefined.
 instance(#supervision{instance = Instance}) ->

@@ -78,9 +78,10 @@ defmodule PaxosKV.Client.Entity do
   @type time :: integer
 
   @typedoc """
-  Only after `:indeterminate` may an instance have received the request.
+  Only after `:indeterminate` or `:full` may an instance have received the request.
 
     * `:indeterminate` - the instance or its host exited, a save failed, or the time ran out
+    * `:full` - the cluster has no room for the state; the request has not changed the saved state
     * `:unavailable` - no host accepted the request in time
     * `:busy` - the entity is overloaded, too many requests are waiting, or the VM is near its
       process limit

@@ -1,0 +1,79 @@
+package hosting
+
+import (
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/hosting/fenced"
+)
+
+// This file handles the writes that a full cluster refuses: see "A full cluster" in
+// docs/entities.md.
+
+// noteSave counts a save or reports its refusal to the callers, and returns its error. The caller
+// holds loaded.mu until it has fenced the instance or undone the change, so no later save can have
+// an effect of those calls.
+func (in *Instance) noteSave(err error) error {
+	if !fenced.IsFull(err) {
+		in.saves.Add(1)
+		return err
+	}
+	in.host.mu.Lock()
+	defer in.host.unlock()
+	for a := range in.calls {
+		if a.Op == Call && a.earlierSaves == in.saves.Load() { // otherwise a part of its work may be saved
+			in.host.answer(a, outcome{verdict: full})
+		}
+	}
+	return err
+}
+
+// failedStart returns the reply after a failed claim or start.
+func (s *slot) failedStart(reason string) outcome {
+	if s.lacksRoom {
+		return outcome{verdict: full}
+	}
+	return outcome{verdict: startFailed, text: reason}
+}
+
+// alarmDelay is the backoff of an alarm whose next time a full cluster has refused to store. The
+// record shows that alarm as due, so the entity stays on its host, where only the slot has the
+// delay.
+type alarmDelay struct {
+	alarm entitykey.Alarm
+	// until is the time of the next attempt, in Unix milliseconds.
+	until    int64
+	refusals uint64
+}
+
+// wakeOf returns when an alarm is next checked, in Unix milliseconds.
+func (d alarmDelay) wakeOf(a entitykey.Alarm) int64 {
+	if a == d.alarm {
+		return max(a.Wake, d.until)
+	}
+	return a.Wake
+}
+
+// delayAlarm starts or extends the alarmDelay. It takes the mutex.
+func (s *slot) delayAlarm(a entitykey.Alarm) {
+	h, d := s.tenure.host, &s.alarmDelay
+	h.mu.Lock()
+	defer h.unlock()
+	if d.alarm != a {
+		*d = alarmDelay{alarm: a}
+	}
+	now := h.now()
+	d.until = now.Add(alarmBackoff(a.Failures + d.refusals)).UnixMilli()
+	if a.At > now.UnixMilli() { // a postponed alarm still fires on time
+		d.until = min(d.until, a.At)
+	}
+	d.refusals++
+}
+
+// afterAlarmChange is afterSave for a write that only moves or ends an alarm. Its refusal leaves
+// the instance's memory valid.
+func (in *Instance) afterAlarmChange(a entitykey.Alarm, err error) error {
+	if fenced.IsFull(err) {
+		in.slot.delayAlarm(a)
+		return nil
+	}
+	return in.afterSave(err)
+}

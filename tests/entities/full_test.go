@@ -1,0 +1,118 @@
+package entities
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
+	"github.com/paxoskv/paxoskv/tests/support/beam"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+)
+
+const full = "{error,full}"
+
+// The values are on disk, and none is cached.
+func TestFullCluster(t *testing.T) {
+	t.Parallel()
+	for name, assigned := range map[string]struct{ host, caller runtime }{
+		"Go":           {golang, golang},
+		"Go to Erlang": {golang, erlang},
+		"Erlang to Go": {erlang, golang},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if name != "Go" {
+				beam.Need(t, beam.Erlang)
+			}
+			parts.Long(t)
+			t.Parallel()
+			s := startStoreWith(t, t.TempDir(), paxoskv.Limits{Stored: apptest.Quota, Cache: 1})
+			nodes := scene{store: s.Store(0), cluster: s.Cluster, caller: assigned.caller(t, s, "caller", 0), a: assigned.host(t, s, "a", 1)}
+			play(t, nodes, []scenario{{"saves", savesOnFullCluster}, {"alarms", alarmsOnFullCluster}})
+		})
+	}
+}
+
+// fillQuota makes all members refuse writes, until the function is called.
+func (s *scene) fillQuota() (free func()) {
+	awaitRefusing := func(want bool) {
+		for i := range members {
+			await(s, "a member refuses writes", want, func() bool { return bucket.OfNode(s.cluster.Node(i)).Driver.Capacity().Refusing })
+		}
+	}
+	deleteKeys := apptest.Fill(s, s.store)
+	awaitRefusing(true)
+	return func() {
+		deleteKeys()
+		awaitRefusing(false)
+	}
+}
+
+func savesOnFullCluster(s *scene) {
+	s.begin(options{alarms: true, remember: true}, s.a)
+	grow := "{save," + binaryOf(1000) + "}"
+	s.call("running", "add").returns("{ok,1}")
+	for _, id := range []string{"stopped", "init"} {
+		s.call(id, "{each,[add,stop]}").returns("{ok,ok}")
+		s.awaitRecord(id, "{idle,1}")
+	}
+	s.call("long", grow).returns("{ok,ok}")
+	s.do(opStop, "long").returns("ok")
+	free := s.fillQuota()
+
+	s.call("running", "{each,[bump,"+grow+"]}").returns(full)
+	s.call("running", "get").returns("{ok,1}")
+	s.call("running", "{each,[add,"+grow+"]}").returns(indeterminate)
+	s.cast("running", grow).returns("ok")
+	s.call("running", fmt.Sprintf("{alarm,%d}", after(time.Hour))).returns(full)
+	s.call("running", "add").returns("{ok,3}")
+	s.call("stopped", "get").returns("{ok,1}")
+	s.call("new", "get").returns(full)
+	s.a.set(initSetsAlarm, "init", true)
+	s.call("init", "get").returns(full)
+	for _, id := range []string{"stopped", "init", "long", "new", "unknown"} {
+		s.do(opDelete, id).returns("ok")
+		s.awaitRecord(id, "none")
+	}
+
+	free()
+	s.call("running", grow).returns("{ok,ok}")
+	s.do(opDelete, "running").returns("ok")
+	s.awaitHints() // the refused alarm and entities have left none
+}
+
+// Neither the alarm whose save is refused nor the one that fails can store its backoff.
+func alarmsOnFullCluster(s *scene) {
+	s.begin(options{alarms: true}, s.a)
+	const count = 255 // the next one has a longer encoding
+	ids, at := []string{"grows", "fails"}, after(0)
+	s.a.set(alarmFails, "fails", true)
+	for _, id := range ids {
+		s.call(id, fmt.Sprintf("{each,[{save,%d},stop]}", count)).returns("{ok,ok}")
+		s.awaitRecord(id, fmt.Sprintf("{idle,%d}", count))
+		s.a.set(inAlarm, id, true)
+		s.setAlarm(id, at)
+		s.awaitPasses(s.a, inAlarm, id, 1)
+	}
+	free, began := s.fillQuota(), after(0)
+	for _, id := range ids {
+		s.a.set(inAlarm, id, false)
+	}
+	for _, id := range ids {
+		s.awaitPasses(s.a, inAlarm, id, 3)
+		require.Greater(s, slices.Sorted(slices.Values(s.a.firings(id)))[2]-began, int64(2500), "the backoffs of %s are 1 s and 2 s", id)
+		s.call(id, "get").returns(fmt.Sprintf("{ok,%d}", count))
+	}
+	require.Equal(s, 2, s.a.passes(inInit, "fails"), "an instance whose memory is valid keeps running")
+
+	free()
+	s.a.set(alarmFails, "fails", false)
+	for _, id := range ids {
+		s.awaitFired(s.a, id, at, count+1)
+	}
+}
