@@ -46,6 +46,9 @@ type cancelable struct {
 // key is permanent or mutable, or is tied only to this node and to locks that the caller holds.
 // Lock detects those locks if ctx is derived from their [Lock.Context].
 //
+// If a full cluster has no room even for a lock, Lock waits for room. Its error then also matches
+// ErrFull.
+//
 // A later holder always has a higher Token, so a resource that checks tokens accepts no write from
 // an earlier holder after one from a later holder. An earlier holder is not guaranteed to know that
 // it has lost the lock: if a program is paused or its connections break, two programs may briefly
@@ -61,6 +64,10 @@ func (s *Store) TryLock(ctx context.Context, key any) (*Lock, error) {
 	return s.lock(ctx, key, false, coord.Lock)
 }
 
+// fullRetryDelay is the delay after a full cluster has refused a lock, before jitter. The call does
+// not return, because elections treat each of its errors as final.
+const fullRetryDelay = time.Second
+
 // lockFunc is coord.Lock, or a variant of it.
 type lockFunc func(context.Context, *bucket.Bucket, coord.Claim) (*coord.Hold, error)
 
@@ -73,7 +80,11 @@ func (s *Store) lock(ctx context.Context, key any, wait bool, acquire lockFunc) 
 		if err == nil || isPermanentError(ctx, err) {
 			return l, err
 		}
-		sleepBeforeRetry(ctx)
+		if !errors.Is(err, ErrFull) {
+			sleepBeforeRetry(ctx)
+		} else if !sleep.Jittered(ctx, fullRetryDelay) {
+			return nil, fmt.Errorf("%w (%w)", err, context.Cause(ctx))
+		}
 	}
 }
 
