@@ -67,7 +67,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the disk of {{ $labels.instance }} does not respond, so the node cannot vote"
-          description: "The other members still count it as connected. Restart none of them. Check the device and the kernel log: troubleshooting.md, Hung disk."
+          description: "The other members still count it as connected. Restart none of them. Check its free space, the device and the kernel log: troubleshooting.md, Hung disk."
 
       - alert: PaxosKVFull
         expr: paxoskv_refuses_writes == 1 or increase(paxoskv_refused_writes_total[5m]) > 0

@@ -6,9 +6,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
@@ -83,6 +85,7 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 // startNode starts the ergo node and its store, without connecting to peers.
 func startNode(ctx context.Context, name string, o Options) (_ *bucket.Store, _ *dist.Wire, err error) {
 	if o.DataDir != "" {
+		defer logSlowStart(o.Store.Logger, o.DataDir).Stop()
 		o.Store.Storage, err = driver.OpenStorage(o.DataDir, name)
 		if err != nil {
 			return nil, nil, err
@@ -107,6 +110,19 @@ func startNode(ctx context.Context, name string, o Options) (_ *bucket.Store, _ 
 		err = errors.Join(err, o.Store.Storage.Close())
 	}
 	return s, wire, err
+}
+
+// slowStartTime is the duration from which a start is logged.
+const slowStartTime = 5 * time.Second
+
+// logSlowStart explains why a persistent node is silent, unless the timer is stopped in time. log
+// may be nil.
+func logSlowStart(log *slog.Logger, dir string) *time.Timer {
+	return time.AfterFunc(slowStartTime, func() {
+		if log != nil {
+			log.Info("still starting; this node serves no requests until it has loaded its data", "dir", dir)
+		}
+	})
 }
 
 // connect dials seeds.join. While the store runs, it also dials every member and the nodes that d

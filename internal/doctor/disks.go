@@ -24,6 +24,11 @@ func checkDisks(d *diagnosis) {
 					n.Name, n.Report.DiskMissing, effect)
 				continue
 			}
+			if n.Report.DiskNoSpace != "" {
+				d.add(level, "Free space on the volume or enlarge it; the node then continues. See \"Full disk\" in docs/operations.md",
+					"the disk of %s has no space left (%s): %s", n.Name, n.Report.DiskNoSpace, effect)
+				continue
+			}
 			d.add(level, "Restart no other member. Check the device and the kernel log on its host; the node recovers when the disk does. "+
 				"If the disk is lost, stop the node while a quorum of the others votes, and start it with an empty directory on another disk",
 				"the disk of %s has not responded for %v: %s", n.Name,

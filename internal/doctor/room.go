@@ -38,7 +38,7 @@ func (d *diagnosis) checkRoomOf(n *Node) {
 	const orDelete = ", or delete keys; ./node usage shows the largest data"
 	r := n.Report
 	remedy := cmp.Or(resources[r.Room.Cause].remedy, "Add capacity")
-	switch usage := describeRoom(&r.Room); {
+	switch usage := describeRoom(r); {
 	case !r.Member() && r.Role == status.RoleSeatless: // it stores nothing
 	case r.Room.Full && !r.Member():
 		d.addLasting(Warning, remedy+", or start it with --no-seat", "the spare %s has no room for the data, so it cannot replace a member: %s", n.Name, usage)
@@ -50,11 +50,14 @@ func (d *diagnosis) checkRoomOf(n *Node) {
 }
 
 // describeRoom describes the use of the resource that is closest to its limit.
-func describeRoom(r *status.Room) string {
-	noun := cmp.Or(resources[r.Cause].noun, r.Cause) // a later version may have others
-	f, found := r.Scarcest()
-	if !found {
+func describeRoom(r *status.Report) string {
+	noun := cmp.Or(resources[r.Room.Cause].noun, r.Room.Cause) // a later version may have others
+	f, found := r.Room.Scarcest()
+	switch {
+	case !found:
 		return "it is limited by " + noun
+	case r.Room.Full && !r.Member(): // it may use nothing yet
+		return noun + " is only " + status.FormatBytes(f.Most)
 	}
 	return fmt.Sprintf("it uses %d %% of %s (%s of %s)", 100*f.Used/max(f.Most, 1), noun, status.FormatBytes(f.Used), status.FormatBytes(f.Most))
 }

@@ -22,7 +22,7 @@ func Of(s *bucket.Store) status.Report {
 	d := s.Driver.Diagnostics()
 	r := status.Report{Node: s.Name(), Incarnation: s.Driver.Self().Incarnation, Version: version(), Wire: codec.Version,
 		Now: time.Now().UnixMicro(), Up: d.Uptime, Wished: d.Size, Withheld: d.BootstrapBlocked,
-		Disk: d.Persistent, DiskStalled: d.DiskStalled, DiskWait: d.DiskWait, DiskMissing: d.DiskMissing}
+		Disk: d.Persistent, DiskStalled: d.DiskStalled, DiskWait: d.DiskWait, DiskMissing: d.DiskMissing, DiskNoSpace: d.DiskNoSpace}
 	if err := s.Driver.Err(); err != nil {
 		r.Failed = err.Error()
 	}

@@ -40,6 +40,9 @@ type Report struct {
 	// DiskMissing names a file of the data directory that was removed, moved or replaced while the
 	// node was running; "" if there is none. DiskStalled is then set too.
 	DiskMissing string `etf:"disk_missing" json:"disk_missing,omitempty"`
+	// DiskNoSpace is the error of a write that waits for space on the disk; "" if there is none.
+	// DiskStalled is then set too.
+	DiskNoSpace string `etf:"disk_no_space" json:"disk_no_space,omitempty"`
 	// RolledBack reports that the data directory lacks writes that the member had made. It cannot
 	// vote until it has rejoined.
 	RolledBack bool `etf:"rolled_back" json:"rolled_back"`

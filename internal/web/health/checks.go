@@ -56,6 +56,8 @@ func checkDisk(r status.Report) check {
 	switch {
 	case r.DiskMissing != "":
 		return check{"disk", false, r.DiskMissing + ", so this node cannot vote: move it back, or run ./node doctor before restarting any node"}
+	case r.DiskNoSpace != "":
+		return check{"disk", false, "this node cannot vote: " + r.DiskNoSpace}
 	case r.DiskStalled:
 		return check{"disk", false, fmt.Sprintf("no response for %d s, so this node cannot vote: check the device, and restart no other member", r.DiskWait/1000)}
 	case r.RolledBack:

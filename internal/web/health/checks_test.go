@@ -37,11 +37,12 @@ func TestReadinessExplainsEachFailure(t *testing.T) {
 		"quorum: 2 of 3.*needs 2.*c@h: refused": func(r *status.Report) {
 			r.Quorum, r.Peers[1] = false, status.Peer{Node: "c@h", Trouble: "refused"}
 		},
-		"disk: /d/f was removed": func(r *status.Report) { r.DiskStalled, r.DiskMissing = true, "/d/f was removed" },
-		"disk: .* 3 s":           func(r *status.Report) { r.DiskStalled, r.DiskWait = true, 3100 },
-		"disk: .*rolled back":    func(r *status.Report) { r.RolledBack = true },
-		"seat: .*restarted":      func(r *status.Report) { r.Incarnation = 9 },
-		"seat: .*vacant":         func(r *status.Report) { r.Seats = r.Seats[1:] },
+		"disk: this node cannot vote: disk full": func(r *status.Report) { r.DiskStalled, r.DiskNoSpace = true, "disk full" },
+		"disk: /d/f was removed":                 func(r *status.Report) { r.DiskStalled, r.DiskMissing = true, "/d/f was removed" },
+		"disk: .* 3 s":                           func(r *status.Report) { r.DiskStalled, r.DiskWait = true, 3100 },
+		"disk: .*rolled back":                    func(r *status.Report) { r.RolledBack = true },
+		"seat: .*restarted":                      func(r *status.Report) { r.Incarnation = 9 },
+		"seat: .*vacant":                         func(r *status.Report) { r.Seats = r.Seats[1:] },
 		"cluster: .*older cluster.*d@h": func(r *status.Report) {
 			r.OlderSeeds = []string{"d@h"}
 		},
