@@ -30,7 +30,7 @@ func TestReencodedBackupIsRead(t *testing.T) {
 	} {
 		all, err := Read(strings.NewReader(text))
 		require.NoError(t, err, name)
-		records := all.Parts[0].Records
+		records := all.Parts[0].records
 		require.Len(t, records, 2, name)
 		key, _ := all.Key(records[1])
 		value, _ := all.Value(records[0])
@@ -65,7 +65,7 @@ func TestTieToEarlierEntryIsOrphaned(t *testing.T) {
 		`"rev":"30.a@h#1"`:                         false, `"rev":"19.a@h#1"`: true, `"rev":"19.b@h#1"`: false, `"rev":"12.b@h#1"`: true,
 	} {
 		a := readLines(t, `{"key":"k","value":"1","ties":["{key,lease}"],`+fields+`}`, target)
-		require.Equal(t, orphan, a.Parts[0].Records[0].Orphan, fields)
+		require.Equal(t, orphan, a.Parts[0].records[0].Orphan, fields)
 	}
 }
 
@@ -77,11 +77,13 @@ func TestChainIsYieldedOnceInOrder(t *testing.T) {
 		lines = append(lines, fmt.Sprintf(`{"key":"%d","value":"1","ties":["{key,%d}"]}`, i, i-1))
 	}
 	line := length
-	for wave := range readLines(t, append(lines, `{"key":"0","value":"1"}`)...).Parts[0].Waves() {
+	err := readLines(t, append(lines, `{"key":"0","value":"1"}`)...).Parts[0].EachWave(func(wave []*Record) error {
 		require.Len(t, wave, 1)
 		require.Equal(t, line, wave[0].Line)
 		line--
-	}
+		return nil
+	})
+	require.NoError(t, err)
 	require.Zero(t, line)
 }
 
@@ -91,13 +93,13 @@ func TestLargeValuesLeaveMemory(t *testing.T) {
 	a := readLines(t, `{"key":"a","value":"<<\"`+long+`\">>"}`, `{"key":"b","value":"2"}`)
 	require.Less(t, len(a.spool.memory), 100)
 	for i, want := range []any{[]byte(long), 2} {
-		raw, err := a.Value(a.Parts[0].Records[i])
+		raw, err := a.Value(a.Parts[0].records[i])
 		require.NoError(t, err)
 		got, err := term.Decode(raw)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
-	require.ErrorContains(t, a.Parts[0].Records[0].Check("b", driver.Limits{Value: 1000}), "the limit is 1000")
+	require.ErrorContains(t, a.Parts[0].records[0].Check("b", driver.Limits{Value: 1000}), "the limit is 1000")
 }
 
 func TestInvalidBackupsAreRejected(t *testing.T) {
@@ -131,7 +133,7 @@ func TestOwnerOfEntityDoesNotCountAgainstLimit(t *testing.T) {
 	a := readLines(t,
 		`{"key":"{paxos_kv_entity,kind,<<1>>}","value":"{wanted,1}"}`,
 		`{"key":"{other,kind,<<1>>}","value":"{wanted,1}"}`)
-	record, other := a.Parts[0].Records[0], a.Parts[0].Records[1]
+	record, other := a.Parts[0].records[0], a.Parts[0].records[1]
 	withoutOwner := len("\x83h\x02a\x01")
 	require.NoError(t, record.Check("b", driver.Limits{Value: withoutOwner}))
 	require.Error(t, record.Check("b", driver.Limits{Value: withoutOwner - 1}))

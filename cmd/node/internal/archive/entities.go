@@ -11,29 +11,27 @@ import (
 
 // OmitDerived removes the keys of the indexes of entities, which a backup by release 0.4 or earlier
 // includes. It returns their number.
-func (p *Part) OmitDerived() int {
-	before := len(p.Records)
-	for _, r := range p.Records {
-		r.Outside = r.isDerived
-	}
-	p.Records = slices.DeleteFunc(p.Records, func(r *Record) bool { return r.Outside })
-	return before - len(p.Records)
+func (p *Part) OmitDerived() (int, error) {
+	before := p.Len()
+	err := p.omit(func(r *Record) bool { return r.isDerived })
+	return before - p.Len(), err
 }
 
 // EntityKinds returns the sorted kinds of the entities in a part.
 func (a *Archive) EntityKinds(p *Part) ([]etf.Atom, error) {
 	kinds := make(map[etf.Atom]bool)
-	for _, r := range p.Records {
+	err := p.Each(func(r *Record) error {
 		if !r.isEntity {
-			continue
+			return nil
 		}
 		key, err := a.Key(r)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if kind, _, ok := entitykey.ParseRecordKey(key); ok {
 			kinds[kind] = true
 		}
-	}
-	return slices.Sorted(maps.Keys(kinds)), nil
+		return nil
+	})
+	return slices.Sorted(maps.Keys(kinds)), err
 }

@@ -2,13 +2,15 @@ package archive
 
 import (
 	"cmp"
-	"iter"
 	"slices"
 )
 
 // link resolves the ties of the records, and chains the versions of each Config.
-func (p *Part) link() {
-	all := slices.Concat(p.Records, p.targets)
+func (p *Part) link() error {
+	if err := p.loadTargets(); err != nil {
+		return err
+	}
+	all := slices.Concat(p.records, p.targets)
 	byKey, configs := make(map[digest]*Record, len(all)), make(map[digest][]*Record)
 	for _, r := range all {
 		if byKey[r.id] != nil {
@@ -22,7 +24,7 @@ func (p *Part) link() {
 	for _, r := range all {
 		for _, tie := range r.ties {
 			if target := byKey[tie.id]; target != nil && r.refersTo(tie, target) {
-				r.Targets = append(r.Targets, target)
+				r.Targets, target.HasDependents = append(r.Targets, target), true
 			} else {
 				r.Orphan = true
 			}
@@ -31,9 +33,31 @@ func (p *Part) link() {
 	for _, versions := range configs {
 		slices.SortFunc(versions, func(a, b *Record) int { return cmp.Compare(a.Version, b.Version) })
 		for i, r := range versions[1:] {
-			r.Previous = versions[i]
+			r.Previous, versions[i].HasDependents = versions[i], true
 		}
 	}
+	return nil
+}
+
+// loadTargets moves the records that others are tied to from the chunks into memory.
+func (p *Part) loadTargets() error {
+	isTarget := make(map[digest]bool)
+	for _, r := range slices.Concat(p.records, p.targets) {
+		for _, tie := range r.ties {
+			isTarget[tie.id] = true
+		}
+	}
+	if len(isTarget) == 0 {
+		return nil
+	}
+	err := p.deleteFromChunks(func(r *Record) bool {
+		if isTarget[r.id] {
+			p.records = append(p.records, r)
+		}
+		return isTarget[r.id]
+	})
+	slices.SortFunc(p.records, func(a, b *Record) int { return cmp.Compare(a.key.offset, b.key.offset) }) // as in the file
+	return err
 }
 
 // refersTo reports whether a tie of r refers to the entry in target rather than to an earlier entry
@@ -62,34 +86,40 @@ func (r *Record) dependencies() []*Record {
 	return r.Targets
 }
 
-// Waves yields the records in topological order, in groups that can be restored concurrently. Each
-// record comes after its Targets and its Previous, which may be Outside. Records that depend on a
-// cycle of ties are not yielded. The time is linear in records and ties.
-func (p *Part) Waves() iter.Seq[[]*Record] {
-	return func(yield func([]*Record) bool) {
-		var wave []*Record
-		waiting, dependents := make(map[*Record]int), make(map[*Record][]*Record)
-		for _, r := range p.withDependencies() {
-			before := r.dependencies()
-			for _, b := range before {
-				waiting[r]++
-				dependents[b] = append(dependents[b], r)
-			}
-			if len(before) == 0 {
-				wave = append(wave, r)
-			}
+// EachWave passes the records to visit in topological order, in groups that can be restored
+// concurrently, until visit fails. Each record comes after its Targets and its Previous, which may
+// be Outside. Records that depend on a cycle of ties are omitted. The time is linear in records and
+// ties.
+func (p *Part) EachWave(visit func([]*Record) error) error {
+	if err := p.eachChunk(visit); err != nil {
+		return err
+	}
+	var wave []*Record
+	waiting, dependents := make(map[*Record]int), make(map[*Record][]*Record)
+	for _, r := range p.withDependencies() {
+		before := r.dependencies()
+		for _, b := range before {
+			waiting[r]++
+			dependents[b] = append(dependents[b], r)
 		}
-		for len(wave) > 0 && yield(wave) {
-			var next []*Record
-			for _, r := range wave {
-				for _, d := range dependents[r] {
-					waiting[d]--
-					if waiting[d] == 0 {
-						next = append(next, d)
-					}
-				}
-			}
-			wave = next
+		if len(before) == 0 {
+			wave = append(wave, r)
 		}
 	}
+	for len(wave) > 0 {
+		if err := visit(wave); err != nil {
+			return err
+		}
+		var next []*Record
+		for _, r := range wave {
+			for _, d := range dependents[r] {
+				waiting[d]--
+				if waiting[d] == 0 {
+					next = append(next, d)
+				}
+			}
+		}
+		wave = next
+	}
+	return nil
 }

@@ -17,22 +17,23 @@ import (
 // have such keys.
 func (a *Archive) Select(selects func(key string) bool) error {
 	for _, p := range a.Parts {
-		for _, r := range p.Records {
+		var keyErr error
+		err := p.omit(func(r *Record) bool {
 			key, err := a.Key(r)
-			if err != nil {
-				return err
-			}
-			r.Outside = !selects(string(key))
+			keyErr = cmp.Or(keyErr, err)
+			return err == nil && !selects(string(key))
+		})
+		if err := cmp.Or(keyErr, err); err != nil {
+			return err
 		}
-		p.Records = slices.DeleteFunc(p.Records, func(r *Record) bool { return r.Outside })
 	}
-	a.Parts = slices.DeleteFunc(a.Parts, func(p *Part) bool { return len(p.Records) == 0 })
+	a.Parts = slices.DeleteFunc(a.Parts, func(p *Part) bool { return p.Len() == 0 })
 	return nil
 }
 
-// withDependencies returns the records of the part, and the outside ones that they depend on.
+// withDependencies returns the records in memory, and the outside ones that they depend on.
 func (p *Part) withDependencies() []*Record {
-	all, added := slices.Clone(p.Records), make(map[*Record]bool)
+	all, added := slices.Clone(p.records), make(map[*Record]bool)
 	for i := 0; i < len(all); i++ {
 		for _, r := range all[i].dependencies() {
 			if r.Outside && !added[r] {

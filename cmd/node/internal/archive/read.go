@@ -27,8 +27,13 @@ type Part struct {
 	// Bucket and Kind are empty if the file does not record them.
 	Bucket string
 	Kind   Kind
-	// Records are the keys to restore.
-	Records []*Record
+
+	spool *spool
+	// chunks and records have the keys to restore.
+	chunks  []chunk
+	records []*Record
+	// dependent is the number of leading records that append has found to depend on others.
+	dependent int
 	// targets are the records of Line.Targets.
 	targets []*Record
 }
@@ -41,7 +46,10 @@ func Read(r io.Reader) (*Archive, error) {
 		return nil, err
 	}
 	for _, p := range a.Parts {
-		p.link()
+		if err := p.link(); err != nil {
+			a.Close()
+			return nil, err
+		}
 	}
 	return a, nil
 }
@@ -60,7 +68,7 @@ func (a *Archive) read(r io.Reader) error {
 			}
 		}
 		if parts[name] == nil {
-			parts[name] = &Part{Bucket: name}
+			parts[name] = &Part{Bucket: name, spool: &a.spool}
 			a.Parts = append(a.Parts, parts[name])
 		}
 		return parts[name], nil

@@ -2,8 +2,10 @@ package archive
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ergo-services/ergo/etf"
@@ -33,6 +35,8 @@ type Record struct {
 	// lower version in the backup.
 	Version  int64
 	Previous *Record
+	// HasDependents is set if the record is a target or the Previous of another.
+	HasDependents bool
 
 	key, value span
 	id, config digest      // of the key, and of the name of the Config
@@ -78,22 +82,59 @@ func (a *Archive) Describe(r *Record) string {
 }
 
 // Repeated returns a record whose key occurs earlier in the same bucket, or nil.
-func (a *Archive) Repeated() *Record {
+func (a *Archive) Repeated() (repeated *Record, _ error) {
 	type place struct {
 		bucket string
 		key    digest
 	}
+	suspects, err := a.repeatedHashes()
+	if err != nil || len(suspects) == 0 {
+		return nil, err
+	}
 	seen := make(map[place]bool)
 	for _, p := range a.Parts {
-		for _, r := range p.Records {
+		err := p.Each(func(r *Record) error {
+			if repeated != nil || !suspects[r.hash()] {
+				return nil
+			}
 			if seen[place{p.Bucket, r.id}] {
-				return r
+				repeated = r
 			}
 			seen[place{p.Bucket, r.id}] = true
+			return nil
+		})
+		if err != nil || repeated != nil {
+			return repeated, err
 		}
 	}
-	return nil
+	return nil, nil
 }
+
+// repeatedHashes returns the hashes that several records have. It takes eight bytes per record.
+func (a *Archive) repeatedHashes() (map[uint64]bool, error) {
+	var hashes []uint64
+	for _, p := range a.Parts {
+		hashes = slices.Grow(hashes, p.Len())
+		err := p.Each(func(r *Record) error {
+			hashes = append(hashes, r.hash())
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	slices.Sort(hashes)
+	repeated := make(map[uint64]bool)
+	for i := 1; i < len(hashes); i++ {
+		if hashes[i] == hashes[i-1] {
+			repeated[hashes[i]] = true
+		}
+	}
+	return repeated, nil
+}
+
+// hash returns a short digest of the key.
+func (r *Record) hash() uint64 { return binary.BigEndian.Uint64(r.id[:]) }
 
 func abbreviate(text string) string {
 	short := fmt.Sprintf("%.80s", text)
@@ -141,8 +182,7 @@ func (a *Archive) add(p *Part, l *Line, number int) error {
 	if err != nil {
 		return fmt.Errorf("key %s: %w", abbreviate(*l.Key), err)
 	}
-	p.Records = append(p.Records, r)
-	return nil
+	return p.append(r)
 }
 
 // addTarget is add for an element of Line.Targets.

@@ -23,7 +23,7 @@ func TestTermsOfOlderBackupsAreRead(t *testing.T) {
 		text, err := json.Marshal(term.Format(want))
 		require.NoError(t, err)
 		a := readLines(t, `{"key":"a","value":`+string(text)+`}`)
-		raw, err := a.Value(a.Parts[0].Records[0])
+		raw, err := a.Value(a.Parts[0].records[0])
 		require.NoError(t, err)
 		got, err := term.Decode(raw)
 		require.NoError(t, err)

@@ -29,7 +29,7 @@ const (
 )
 
 func (r *restorer) restorePart(ctx context.Context, p *archive.Part, target remote.Bucket) error {
-	if len(p.Records) == 0 && p.Kind != archive.Emptiable {
+	if p.Len() == 0 && p.Kind != archive.Emptiable {
 		return nil
 	}
 	if err := r.cluster.UseBucket(p.Bucket, target); err != nil {
@@ -45,13 +45,13 @@ func (r *restorer) restorePart(ctx context.Context, p *archive.Part, target remo
 			r.notifyf("the bucket %q is emptiable in the backup, but not in this cluster", p.Bucket)
 		}
 	}
-	if r.unstarted && len(p.Records) > 0 {
+	if r.unstarted && p.Len() > 0 {
 		if err := r.ensureBucketRuns(ctx); err != nil {
 			return err
 		}
 	}
 	room := semaphore.NewWeighted(int64(r.maxBytes))
-	for wave := range p.Waves() {
+	return p.EachWave(func(wave []*archive.Record) error {
 		puts, running := errgroup.WithContext(ctx)
 		for _, record := range wave {
 			weight := int64(min(max(record.Size(), r.maxBytes/maxRestorePuts, 1), r.maxBytes))
@@ -68,11 +68,9 @@ func (r *restorer) restorePart(ctx context.Context, p *archive.Part, target remo
 		}
 		if err := puts.Wait(); err != nil {
 			return err
-		} else if ctx.Err() != nil {
-			return ctx.Err()
 		}
-	}
-	return nil
+		return ctx.Err()
+	})
 }
 
 // rev returns the rev of a restored record in the cluster, or zero.
@@ -164,7 +162,7 @@ func (r *restorer) restoreKey(ctx context.Context, record *archive.Record) error
 		r.notifyOfKey(key, "was overwritten")
 	}
 	r.result.Restored++
-	if identical {
+	if identical && record.HasDependents {
 		r.revs[record] = result.Since // ties refer to that rev, also after a swap
 	}
 	return nil

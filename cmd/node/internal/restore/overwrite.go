@@ -17,10 +17,11 @@ func (r *restorer) checkOverwrite(old bool) error {
 	if old {
 		return fmt.Errorf("the version of %s cannot change keys: upgrade all nodes first, or omit --overwrite", r.contacted.Node)
 	}
-	if record := r.file.Repeated(); record != nil {
+	record, err := r.file.Repeated()
+	if record != nil {
 		return fmt.Errorf("%s occurs twice, so --overwrite has no single value for it: restore one backup at a time", r.file.Describe(record))
 	}
-	return nil
+	return err
 }
 
 // mayOverwrite reports whether the value of record may replace that of an entry with the ties has.

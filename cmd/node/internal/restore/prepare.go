@@ -42,19 +42,21 @@ func (r *restorer) prepare(ctx context.Context) (map[string]remote.Bucket, error
 			p.Bucket = remote.ResolveBucket(p.Bucket, buckets)
 		}
 		if p.Bucket == bucket.DefaultBucket {
-			r.result.Derived += p.OmitDerived()
+			omitted, err := p.OmitDerived()
+			if err != nil {
+				return nil, err
+			}
+			r.result.Derived += omitted
 		}
 		switch b := buckets[p.Bucket]; {
-		case len(b.Nodes) > 0 || len(p.Records) == 0 && p.Kind != archive.Emptiable:
+		case len(b.Nodes) > 0 || p.Len() == 0 && p.Kind != archive.Emptiable:
 		case !old && (p.Kind == archive.Emptiable || p.Kind == archive.Permanent):
 			buckets[p.Bucket] = remote.Bucket{Kind: string(archive.Undecided), Nodes: r.cluster.Nodes()}
 		default:
 			return nil, fmt.Errorf("the node does not run the bucket %q: check --bucket, start the bucket there, or name another node with --at", p.Bucket)
 		}
-		for _, record := range p.Records {
-			if err := record.Check(p.Bucket, limits); err != nil && !record.Orphan {
-				return nil, fmt.Errorf("%s: %w", r.file.Describe(record), err)
-			}
+		if err := r.checkLimits(p, limits); err != nil {
+			return nil, err
 		}
 	}
 	if r.Overwrite {
@@ -63,6 +65,16 @@ func (r *restorer) prepare(ctx context.Context) (map[string]remote.Bucket, error
 		}
 	}
 	return buckets, r.raiseTokens(ctx, r.file.MaxToken, report)
+}
+
+// checkLimits returns an error if a node would reject a key of a part.
+func (r *restorer) checkLimits(p *archive.Part, limits driver.Limits) error {
+	return p.Each(func(record *archive.Record) error {
+		if err := record.Check(p.Bucket, limits); err != nil && !record.Orphan {
+			return fmt.Errorf("%s: %w", r.file.Describe(record), err)
+		}
+		return nil
+	})
 }
 
 // raiseTokens makes all later fencing tokens higher than token. Nodes up to release 0.2 cannot do

@@ -63,7 +63,7 @@ type restorer struct {
 	mu     sync.Mutex
 	result Result
 	// revs maps each record whose entry in the cluster equals the backup's to the rev that a tie to
-	// that entry has.
+	// that entry has, if other records depend on it.
 	revs map[*archive.Record]paxos.Rev
 }
 
@@ -77,7 +77,7 @@ func Run(ctx context.Context, c *remote.Cluster, file *archive.Archive, o Option
 	}
 	total := 0
 	for _, p := range file.Parts {
-		total += len(p.Records)
+		total += p.Len()
 		if err := r.restoreAndReindex(ctx, p, buckets[p.Bucket]); err != nil {
 			step := fmt.Sprintf("the restore stopped after %d keys; repeat the command to continue", r.result.Restored)
 			return Result{}, remote.StepFailed(step, err)
