@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -101,4 +102,22 @@ func (s *Subscription) Each(ctx context.Context, visit func(watch.Event) error) 
 			return err
 		}
 	}
+}
+
+// SurveyFirst surveys the leading keys that belong to one bucket.
+func (x listener) SurveyFirst(keys []paxos.Key, withoutValues bool) []paxos.Result {
+	b, n := x.store.BucketOf(keys[0]), 1
+	for bytes := len(keys[0]); b != nil && n < len(keys) && bytes < maxSurveyKeyBytes; n++ {
+		if !strings.HasPrefix(string(keys[n]), b.prefix) {
+			break
+		}
+		bytes += len(keys[n])
+	}
+	if n > 1 {
+		request := paxos.Request{Survey: &paxos.Survey{Keys: keys[:n]}, Learns: true, WithoutValue: withoutValues}
+		if f := b.runSurvey(context.Background(), request); f != nil {
+			return f.Results
+		}
+	}
+	return make([]paxos.Result, n)
 }

@@ -20,12 +20,12 @@ import (
 // generation.
 type noBuckets struct{}
 
-func (noBuckets) Learned([]paxos.Learned)                     {}
-func (noBuckets) Adopted()                                    {}
-func (noBuckets) Recall(paxos.Key) *paxos.Entry               { return nil }
-func (noBuckets) Read(paxos.Key) func() (paxos.Result, error) { return nil }
-func (noBuckets) Survey(keys []paxos.Key) []paxos.Result      { return make([]paxos.Result, len(keys)) }
-func (noBuckets) IsGeneration(tie paxos.Tie) bool             { return tie.Kind == paxos.TieKey }
+func (noBuckets) Learned([]paxos.Learned)                      {}
+func (noBuckets) Adopted()                                     {}
+func (noBuckets) Recall(paxos.Key) *paxos.Entry                { return nil }
+func (noBuckets) Read(paxos.Key) func() (paxos.Result, error)  { return nil }
+func (noBuckets) SurveyFirst([]paxos.Key, bool) []paxos.Result { return make([]paxos.Result, 1) }
+func (noBuckets) IsGeneration(tie paxos.Tie) bool              { return tie.Kind == paxos.TieKey }
 
 // openScope accepts every call.
 var openScope = &Scope{Check: func() error { return nil }, Cache: func(paxos.Learned) {}}

@@ -17,9 +17,10 @@ type Listener interface {
 	// Read begins a get on behalf of the watches, and returns a function that waits for the result.
 	// It returns nil if the key's bucket was never started on this node.
 	Read(paxos.Key) (wait func() (paxos.Result, error))
-	// Survey reads keys on behalf of the watches, with few messages. It returns for each key the
-	// result that Read would have, or zero if the key needs a get.
-	Survey([]paxos.Key) []paxos.Result
+	// SurveyFirst reads the first of some keys, or more, on behalf of the watches, with one survey.
+	// It returns for each of those the result that Read would have, or zero if the key needs a get.
+	// withoutValues allows stubs.
+	SurveyFirst(keys []paxos.Key, withoutValues bool) []paxos.Result
 	// IsGeneration reports whether a tie binds an entry to the generation of its bucket. It must
 	// not call the driver.
 	IsGeneration(paxos.Tie) bool

@@ -67,23 +67,26 @@ func (d *Driver) InterruptWatches(bucket paxos.Key) {
 func (d *Driver) startWatchReads(rs []paxos.Read) {
 	single, shared := observer.SplitReads(rs)
 	d.startWatchGets(single)
-	if len(shared) > 0 {
-		d.startWatchGets(d.surveyWatchReads(shared))
+	for len(shared) > 0 {
+		shared = d.surveyWatchReads(shared)
 	}
 }
 
-// surveyWatchReads completes the reads that a survey decides, all in one step, and returns the
-// others.
-func (d *Driver) surveyWatchReads(rs []paxos.Read) (undecided []paxos.Read) {
-	keys := make([]paxos.Key, len(rs))
+// surveyWatchReads runs one survey, and returns the reads that it has not reached, so that only the
+// values of one reply are in memory. It completes the decided reads in one step, and starts gets
+// for the others.
+func (d *Driver) surveyWatchReads(rs []paxos.Read) (rest []paxos.Read) {
+	keys, withoutValues := make([]paxos.Key, len(rs)), true
 	for i, r := range rs {
-		keys[i] = r.Key
+		keys[i], withoutValues = r.Key, withoutValues && r.WithoutValue
 	}
-	results := d.listener.Survey(keys)
+	results := d.listener.SurveyFirst(keys, withoutValues)
+	var undecided []paxos.Read
 	d.stepAndWait(func(_ *machine.Node, out *paxos.Output) {
-		undecided = d.observer.OnSurveyResults(now(), rs, results, out)
+		undecided = d.observer.OnSurveyResults(now(), rs[:len(results)], results, out)
 	})
-	return undecided
+	d.startWatchGets(undecided)
+	return rs[len(results):]
 }
 
 func (d *Driver) startWatchGets(rs []paxos.Read) {

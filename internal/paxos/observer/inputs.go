@@ -21,6 +21,8 @@ type Options struct {
 	CachedFinal func(paxos.Key) *paxos.Entry
 	// IsGeneration reports whether a tie is to the generation of a bucket. It may be nil.
 	IsGeneration func(paxos.Tie) bool
+	// EvictValues is watch.Options.EvictValues.
+	EvictValues bool
 }
 
 // Inputs is the driver's only access to the observer of a node. Each method with an Output runs as
@@ -32,7 +34,7 @@ type Inputs struct{ o *observer }
 func Attach(n *machine.Node, elapsed int64, opt Options) Inputs {
 	validity := cmp.Or(opt.Validity, confirm.DefaultValidity)
 	o := &observer{node: n, now: elapsed}
-	o.feeds = watch.NewFeeds(n, opt.CachedFinal, opt.IsGeneration)
+	o.feeds = watch.NewFeeds(n, watch.Options{CachedFinal: opt.CachedFinal, IsGeneration: opt.IsGeneration, EvictValues: opt.EvictValues})
 	o.tracker = confirm.NewTracker(n, o.feeds, validity, opt.IsGeneration)
 	o.responder = confirm.NewResponder(n, validity)
 	o.responder.CanProbe = opt.CanProbe

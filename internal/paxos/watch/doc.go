@@ -8,6 +8,8 @@
 // newer rev than was reported, the feed refreshes the key with a get, which returns only chosen
 // entries.
 //
+// A feed keeps no long value: see values.go and deferred.go.
+//
 // Each subscriber has these guarantees:
 //
 //  1. It receives only entries that are known to be chosen. The revs of a key only increase, even

@@ -11,8 +11,9 @@ type feed struct {
 	// id is the identity with which the feed polls the members.
 	id     paxos.NodeID
 	prefix paxos.Key
-	// final looks up a permanent entry, which never changes.
-	final func(paxos.Key) *paxos.Entry
+	// final looks up a permanent entry, which never changes. It may return a stub.
+	final  func(paxos.Key) *paxos.Entry
+	values *values
 	// request returns the message that requests an inventory from a member: see
 	// machine.View.InventoryRequest.
 	request func(member string, q paxos.InventoryRequest, paths paxos.Paths) paxos.Body
@@ -61,8 +62,8 @@ type feed struct {
 const maxErasedKeys, maxErasedBytes = 1 << 15, 16 << 20
 
 // newFeed returns a feed for the keys with a prefix. id is the incarnation of the node.
-func newFeed(id paxos.NodeID, prefix paxos.Key, final func(paxos.Key) *paxos.Entry) *feed {
-	return &feed{id: id, prefix: prefix, final: final, cfg: &paxos.Config{},
+func newFeed(id paxos.NodeID, prefix paxos.Key, final func(paxos.Key) *paxos.Entry, v *values) *feed {
+	return &feed{id: id, prefix: prefix, final: final, values: v, cfg: &paxos.Config{},
 		request: func(_ string, q paxos.InventoryRequest, _ paxos.Paths) paxos.Body { return q },
 		wide:    make(map[*Subscriber]struct{}), narrow: make(map[paxos.Key]map[*Subscriber]struct{}),
 		polling:    polling{readers: make(map[paxos.NodeID]*reader)},
@@ -111,6 +112,14 @@ func (f *feed) each(do func(*Subscriber)) {
 		for s := range subs {
 			do(s)
 		}
+	}
+}
+
+// eachOf calls do for every subscriber of a key.
+func (f *feed) eachOf(key paxos.Key, do func(*Subscriber)) {
+	f.paths.each(key, do)
+	for s := range f.narrow[key] {
+		do(s)
 	}
 }
 
@@ -198,7 +207,7 @@ func (f *feed) onNotFound(key paxos.Key, p *pending, floor paxos.Rev) {
 	f.set(key, keyState{inferred: true,
 		entry: &paxos.Entry{Tombstone: true, Prev: k.rev(), Rev: paxos.MaxBallot(k.floor(), floor)}})
 	came := slices.ContainsFunc(p.seenLive, func(r paxos.Rev) bool { return k.rev().Less(r) })
-	missed := tracked && (came || k.live() && p.forced)
+	missed := tracked && (came || k.live() && (p.forced || p.needsValue))
 	if k.live() || missed {
 		f.publish(key, missed, Event{Kind: Erased, Key: key, Rev: k.rev()})
 	}
@@ -220,6 +229,7 @@ func (f *feed) set(key paxos.Key, k keyState) {
 	if f.known[i] == nil {
 		f.known[i] = make(map[paxos.Key]keyState)
 	}
+	k.entry = f.values.keep(key, k.entry)
 	f.known[i][key] = k
 	f.paths.update(i, key, true)
 	f.generations.note(k.entry)
@@ -265,8 +275,5 @@ func (f *feed) raiseFloor(slot int, floor paxos.Rev) {
 func (f *feed) publish(key paxos.Key, missed bool, e Event) {
 	f.boundBacklog(e)
 	slot := paxos.SlotOf(key)
-	f.paths.each(key, func(s *Subscriber) { s.deliver(f, slot, missed, e) })
-	for s := range f.narrow[key] {
-		s.deliver(f, slot, missed, e)
-	}
+	f.eachOf(key, func(s *Subscriber) { s.deliver(f, slot, missed, e) })
 }

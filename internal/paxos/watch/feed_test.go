@@ -40,11 +40,14 @@ type bench struct {
 	seq uint64
 	// final are the entries without ties.
 	final map[paxos.Key]*paxos.Entry
+	// stored are the entries in the memory of the local acceptor.
+	stored map[paxos.Key]*paxos.Entry
 }
 
 func newBench(t *testing.T) *bench {
 	b := &bench{t: t, final: map[paxos.Key]*paxos.Entry{}}
-	b.f = newFeed(me, "b/", func(k paxos.Key) *paxos.Entry { return b.final[k] })
+	v := &values{stored: func(key paxos.Key, _ paxos.Rev) *paxos.Entry { return b.stored[key] }}
+	b.f = newFeed(me, "b/", func(k paxos.Key) *paxos.Entry { return b.final[k] }, v)
 	b.f.Adopt(alone)
 	return b
 }
@@ -279,7 +282,7 @@ func TestSubscriberQueueIsBoundedInBytes(t *testing.T) {
 	}
 	b.takes(s, "missed 0")
 	b.poll()
-	b.found(b.get("k"), live(9, 8))
+	b.found(b.get("k"), live(9, 8).WithValue(long))
 	b.takes(s, "chosen k9", "current 0")
 	require.Zero(t, s.bytes)
 }
@@ -299,7 +302,7 @@ func TestNewSubscriberGetsCurrentAfterNewPoll(t *testing.T) {
 
 	// An entry without ties needs no quorum.
 	b.final["final"] = live(3, 0)
-	f := newFeed(me, "b/", func(k paxos.Key) *paxos.Entry { return b.final[k] })
+	f := newFeed(me, "b/", func(k paxos.Key) *paxos.Entry { return b.final[k] }, b.f.values)
 	final := f.Subscribe("final", 10)
 	b.f = f
 	b.takes(final, "chosen final3", "current 0")

@@ -17,23 +17,33 @@ type Feeds struct {
 	// above it, so that it does not accept late replies to an earlier feed.
 	lastSerial uint64
 	lastTick   int64
-	// cachedFinal and isGeneration are the arguments of NewFeeds.
-	cachedFinal  func(paxos.Key) *paxos.Entry
-	isGeneration func(paxos.Tie) bool
+	options    Options
+	values     values
 }
 
-// NewFeeds returns the feeds of a node. cachedFinal looks up permanent entries that the local
-// acceptor does not store. isGeneration reports whether a tie is to the generation of a bucket.
-// Both may be nil.
-func NewFeeds(n *machine.Node, cachedFinal func(paxos.Key) *paxos.Entry, isGeneration func(paxos.Tie) bool) *Feeds {
-	return &Feeds{node: n, cachedFinal: cachedFinal, isGeneration: isGeneration}
+// Options configures the feeds of a node. The functions may be nil.
+type Options struct {
+	// CachedFinal looks up permanent entries that the local acceptor does not store.
+	CachedFinal func(paxos.Key) *paxos.Entry
+	// IsGeneration reports whether a tie is to the generation of a bucket.
+	IsGeneration func(paxos.Tie) bool
+	// EvictValues makes snapshots read every value again. It is for the simulator.
+	EvictValues bool
 }
 
-// final returns the permanent entry of a key if this node has it, or nil.
+// NewFeeds returns the feeds of a node.
+func NewFeeds(n *machine.Node, o Options) *Feeds {
+	return &Feeds{node: n, options: o, values: values{stored: n.View().Holds, evictsAll: o.EvictValues}}
+}
+
+// final returns the permanent entry of a key or its stub if this node has it, or nil.
 func (fs *Feeds) final(key paxos.Key) *paxos.Entry {
 	e := fs.node.Acceptor.Final(key)
-	if e == nil && fs.cachedFinal != nil {
-		e = fs.cachedFinal(key)
+	if e == nil && fs.options.CachedFinal != nil {
+		e = fs.options.CachedFinal(key)
+	}
+	if e == nil && fs.node.Acceptor.IsFinal(key) {
+		e = fs.node.Acceptor.Entry(key)
 	}
 	return e
 }
@@ -52,9 +62,9 @@ func (fs *Feeds) feedOf(key paxos.Key) *feed {
 func (fs *Feeds) Subscribe(now int64, prefix paxos.Key, s *Subscriber, out *paxos.Output) {
 	f := fs.feedOf(prefix)
 	if f == nil {
-		f = newFeed(fs.node.ProposerID(), prefix, fs.final)
+		f = newFeed(fs.node.ProposerID(), prefix, fs.final, &fs.values)
 		f.serial, f.round = fs.lastSerial, fs.lastSerial
-		f.generations.isGeneration, f.request = fs.isGeneration, fs.node.View().InventoryRequest
+		f.generations.isGeneration, f.request = fs.options.IsGeneration, fs.node.View().InventoryRequest
 		f.Adopt(fs.node.Member.Config())
 		fs.feeds = append(fs.feeds, f)
 	}
@@ -78,12 +88,16 @@ func (fs *Feeds) Unsubscribe(s *Subscriber) {
 		fs.lastSerial = max(fs.lastSerial, f.serial, f.round)
 		fs.feeds = slices.DeleteFunc(fs.feeds, func(o *feed) bool { return o == f })
 	}
+	if fs.IsIdle() {
+		fs.values.clear()
+	}
 }
 
 // Take removes and returns the next events of a subscription, up to about limit. It does not wait.
 func (fs *Feeds) Take(s *Subscriber, limit int, out *paxos.Output) []Event {
 	s.notified = false
 	events := s.feed.Take(s, limit)
+	s.feed.startRefreshes(out)
 	s.feed.notifyWoken(out)
 	return events
 }

@@ -42,7 +42,7 @@ func (f *feed) reportGap(key paxos.Key) {
 	delete(f.gaps, key)
 	e := Event{Kind: Erased, Key: key}
 	if k, _ := f.lookup(key); k.live() {
-		e.Kind, e.Rev, e.Entry = Chosen, k.rev(), k.entry
+		e.Kind, e.Rev, e.Entry = Chosen, k.rev(), f.values.complete(key, k.entry)
 	} else {
 		e.Rev = k.rev()
 	}

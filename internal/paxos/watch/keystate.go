@@ -4,7 +4,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // keyState is the last reported state of a key.
 type keyState struct {
-	// entry is the newest known entry, live or a tombstone.
+	// entry is the newest known entry, live or a tombstone. It is a stub if its value is long.
 	entry *paxos.Entry
 	// inferred marks a tombstone that was not chosen but stands for a read that found nothing. Its
 	// Prev is the last known live entry, and an entry below its Rev may be stale. An entry with

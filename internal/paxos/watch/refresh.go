@@ -29,6 +29,8 @@ type pending struct {
 	again bool
 	// forced is set if the get must run even if the newest hinted entry is learned first.
 	forced bool
+	// needsValue is set while a deferred event waits for the value.
+	needsValue bool
 	// rev is the reported rev at the start of the get.
 	rev paxos.Rev
 	// newest is the highest hinted rev. seenLive are the hinted revs of live entries that are newer
@@ -70,8 +72,8 @@ func (f *feed) startRefreshes(out *paxos.Output) {
 		key := f.queue[0]
 		f.queue = f.queue[1:]
 		p := f.pending[key]
-		k, _ := f.lookup(key)
-		if !p.forced && !k.rev().Less(p.newest) { // learned meanwhile
+		k, tracked := f.lookup(key)
+		if !p.forced && !p.needsValue && !k.rev().Less(p.newest) { // learned meanwhile
 			delete(f.pending, key)
 			f.onRefreshDone(key)
 			continue
@@ -79,7 +81,8 @@ func (f *feed) startRefreshes(out *paxos.Output) {
 		f.running++
 		f.serial++
 		p.serial, p.again, p.rev = f.serial, false, k.rev()
-		out.Reads = append(out.Reads, paxos.Read{Key: key, Serial: p.serial})
+		isListing := !tracked && len(f.narrow[key]) == 0 // no snapshot with the key has started
+		out.Reads = append(out.Reads, paxos.Read{Key: key, Serial: p.serial, WithoutValue: isListing})
 	}
 }
 
@@ -102,10 +105,14 @@ func (f *feed) OnReadResult(r paxos.Read, res paxos.Result, ok bool, out *paxos.
 	case f.watched(r.Key):
 		f.applyReadResult(r.Key, p, res)
 	}
+	f.supplyValue(r.Key, p, res.Entry)
 	p.forced = p.again
-	if p.again {
+	switch {
+	case p.again:
 		f.queue = append(f.queue, r.Key)
-	} else {
+	case p.needsValue:
+		f.failed = append(f.failed, r.Key)
+	default:
 		delete(f.pending, r.Key)
 		f.onRefreshDone(r.Key)
 	}

@@ -24,8 +24,10 @@ type Subscriber struct {
 	// missed is set if the next event is Missed for all keys, which invalidates everything reported
 	// so far.
 	missed bool
-	queue  []Event
-	bytes  int // approximate size of the entries in queue
+	queue  []queuedEvent
+	bytes  int // approximate size of the entries in queue that were not deferred
+	// deferred is nil until an event lacks its value.
+	deferred *deferredEvents
 	// slot is the next hash slot of the snapshot: waiting before the snapshot starts, and
 	// paxos.Slots after it. Events for this and later slots are dropped, because the snapshot will
 	// include their effects.
@@ -41,6 +43,11 @@ type Subscriber struct {
 	behind bool
 }
 
+type queuedEvent struct {
+	Event
+	wasDeferred bool
+}
+
 // NewSubscriber returns a subscriber to one key, or to all keys of a bucket if key is empty. At
 // most limit events are queued for it. The client receives paxos.EventsReady.
 func NewSubscriber(client paxos.Client, key paxos.Key, limit int) *Subscriber {
@@ -54,7 +61,7 @@ func NewStateSubscriber(client paxos.Client, key paxos.Key) *Subscriber {
 	return &Subscriber{client: client, key: key, stateOnly: true}
 }
 
-// Latest returns the newest known entry of a state subscriber's key, which may be nil or a
+// Latest returns the newest known entry of a state subscriber's key, which may be nil, a stub or a
 // tombstone. ok is false until the feed has caught up.
 func (s *Subscriber) Latest() (e *paxos.Entry, ok bool) {
 	k, _ := s.feed.lookup(s.key)
@@ -173,6 +180,7 @@ func (f *feed) onKeyUnwatched(key paxos.Key) {
 // forget removes the state of a key.
 func (f *feed) forget(slot int, key paxos.Key) {
 	delete(f.known[slot], key)
+	f.values.drop(key)
 	f.paths.update(slot, key, false)
 }
 
@@ -214,7 +222,7 @@ func (s *Subscriber) beginSnapshot() {
 // has caught up.
 func (s *Subscriber) restart(f *feed) {
 	s.missed = s.missed || s.slot != waiting
-	s.queue, s.bytes, s.slot = nil, 0, waiting
+	s.queue, s.bytes, s.deferred, s.slot = nil, 0, nil, waiting
 	s.await(f)
 	s.wake()
 }
@@ -234,9 +242,20 @@ func (s *Subscriber) deliver(f *feed, slot int, missed bool, e Event) {
 	if !s.wide {
 		slot = 0
 	}
-	if s.slot <= slot {
-		return
+	switch old, isDeferred := s.deferred.get(e.Key); {
+	case s.slot <= slot:
+	case isDeferred:
+		s.replaceDeferred(f, old, e)
+	case e.Entry.IsStub() && !s.stateOnly:
+		s.deferEvent(e.Key, deferredEvent{missed: missed})
+		s.wake() // Take requests the value
+	default:
+		s.pushChange(f, missed, e)
 	}
+}
+
+// pushChange queues the event of a key, preceded by Missed if missed is set.
+func (s *Subscriber) pushChange(f *feed, missed bool, e Event) {
 	if missed {
 		s.push(f, Event{Kind: Missed, Key: e.Key})
 	}
@@ -249,13 +268,21 @@ func (s *Subscriber) push(f *feed, e Event) {
 	case s.stateOnly:
 		s.wake()
 	case s.slot == waiting: // its queue has just overflowed
-	case len(s.queue) >= s.maxQueued, s.bytes > maxQueueBytes:
+	case s.isQueueFull():
 		s.restart(f)
 	default:
-		s.queue = append(s.queue, e)
+		s.queue = append(s.queue, queuedEvent{Event: e})
 		s.bytes += e.weight()
 		s.wake()
 	}
+}
+
+func (s *Subscriber) isQueueFull() bool {
+	queued := len(s.queue)
+	if s.deferred != nil {
+		queued -= s.deferred.queued
+	}
+	return queued >= s.maxQueued || s.bytes > maxQueueBytes
 }
 
 // wake records that the subscriber may have events.
@@ -288,6 +315,9 @@ func (f *feed) Take(s *Subscriber, limit int) []Event {
 	}
 	bytes := 0
 	for indexed := 0; s.slot != waiting && s.slot < paxos.Slots && len(events) < limit; s.slot++ {
+		if s.deferred.len() >= maxDeferredKeys {
+			break
+		}
 		if indexed > maxIndexedPerTake || bytes > maxTakeBytes {
 			s.wake() // the next Take continues
 			break
@@ -301,24 +331,13 @@ func (f *feed) Take(s *Subscriber, limit int) []Event {
 			bytes += e.weight()
 		}
 	}
-	if s.slot < paxos.Slots {
+	if s.slot < paxos.Slots && s.deferred == nil {
 		return events
 	}
-	n := min(len(s.queue), max(0, limit-len(events)))
-	for i, e := range s.queue[:n] {
-		bytes += e.weight()
-		if bytes > maxTakeBytes && len(events) > 0 {
-			n = i
-			s.wake() // the next Take continues
-			break
-		}
-		events = append(events, e)
-		s.bytes -= e.weight()
-	}
-	clear(s.queue[:n]) // the array would keep their entries
-	s.queue = s.queue[n:]
-	if len(s.queue) == 0 {
-		s.queue = nil
+	events = s.appendQueued(events, limit, bytes)
+	f.requestValues(s)
+	if s.slot == paxos.Slots && len(s.queue)+s.deferred.len() == 0 {
+		s.queue, s.deferred = nil, nil
 		if s.ready {
 			s.ready = false
 			events = append(events, Event{Kind: Current})
@@ -327,12 +346,38 @@ func (f *feed) Take(s *Subscriber, limit int) []Event {
 	return events
 }
 
+// appendQueued moves queued events to events, whose size is bytes, up to limit and maxTakeBytes.
+func (s *Subscriber) appendQueued(events []Event, limit, bytes int) []Event {
+	n := min(len(s.queue), max(0, limit-len(events)))
+	for i, e := range s.queue[:n] {
+		bytes += e.weight()
+		if bytes > maxTakeBytes && len(events) > 0 {
+			n = i
+			s.wake() // the next Take continues
+			break
+		}
+		events = append(events, e.Event)
+		if e.wasDeferred {
+			s.deferred.queued--
+			s.deferred.windowBytes -= e.weight()
+		} else {
+			s.bytes -= e.weight()
+		}
+	}
+	clear(s.queue[:n]) // the array would keep their entries
+	s.queue = s.queue[n:]
+	return events
+}
+
 // appendSnapshot appends a Chosen event for each live key that the subscriber watches in its
-// current slot.
+// current slot, or defers it.
 func (f *feed) appendSnapshot(s *Subscriber, events []Event) []Event {
 	add := func(key paxos.Key, k keyState) {
-		if k.live() {
-			events = append(events, Event{Kind: Chosen, Key: key, Rev: k.rev(), Entry: k.entry})
+		switch e := f.values.complete(key, k.entry); {
+		case e.IsStub():
+			s.deferEvent(key, deferredEvent{inSnapshot: true})
+		case e.Live():
+			events = append(events, EventOf(key, e))
 		}
 	}
 	if !s.wide {
