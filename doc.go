@@ -39,8 +39,8 @@
 // # Limits
 //
 //   - Progress requires a quorum: more than half of the cluster's size.
-//   - All keys must fit in memory. They survive as long as a quorum of members keeps running, and
-//     with [DataDir] they survive any restart.
+//   - All keys must fit in memory, and without [DataDir] so must their values. They survive as long
+//     as a quorum of members keeps running, and with DataDir they survive any restart.
 //   - After a key is erased, its previous holder may briefly believe that it still holds the key.
 //     Pass the fencing token to the protected resource, which must reject any that is lower than
 //     the highest it has seen.
