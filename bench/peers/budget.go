@@ -69,6 +69,7 @@ var budgets = append([]budget{
 	{"heap per new mutable key, B", manyMutable, newKeyBytes, &manyMutable, 1, etcdName},
 	{"heap per changed mutable key, B", manyMutable, changedKeyBytes, &manyMutable, 1, etcdName},
 	{"put on disk, 1 client, median µs", onePut, p50, &onePut, 1, etcdDisk},
+	{"puts/s of 4 KiB on disk, 64 clients", manyLargePuts, rate, &manyLargePuts, 2, etcdDisk},
 	{"merging a million keys after a restart, s", aMillion, seconds, nil, 10, ""},
 	{"longest put during that merge, ms", aMillion, longest, nil, 50, ""},
 	{"put at 50 ms RTT, 1 client, median ms", farPut, p50ms, nil, 55, ""},
@@ -109,11 +110,11 @@ var budgets = append([]budget{
 	{"store reads of a host's start, 100,000 finished entities", manyFinished, startReads, nil, 2 * warmEntities, ""},
 	{"idle CPU without garbage collection, a million pending alarms, ms/s", manyPending, idleCPU, &nonePending, 1.5, ours},
 	{"1,000 simultaneous alarms, % within 1 s", alarmBurst, percent, nil, 99, ""},
-}, slices.Concat(httpBudgets(), transactionBudgets(), memberBudgets())...)
+}, slices.Concat(httpBudgets(), transactionBudgets(), memberBudgets(), storageBudgets)...)
 
 // stores returns the names of the measured store and of its reference.
 func (b budget) stores() (own, other string) {
-	if b.against == etcdDisk || b.of.changesMembers() {
+	if b.against == etcdDisk || b.of.changesMembers() || b.of.at == ofStorage {
 		return oursDisk, b.against
 	}
 	return ours, cmp.Or(b.against, baselineName)

@@ -25,13 +25,14 @@ type cluster struct {
 	hosts        []string
 	rtt          time.Duration
 	processes    []*spawn.Process // nil after kill
+	pids         sync.Map         // of the processes that take orders, by node
 	answers      []*json.Decoder
 	erlang       []*spawn.Process // the Erlang nodes beside the store, if any
 	logs         spawn.Logs
 	dir          string
 	loads        int         // the number of loads so far; each uses distinct keys
 	hasInstances bool        // whether the keys for listings have been put
-	membership   *membership // nil except in the membership scenarios
+	membership   *membership // nil except in the membership and storage scenarios
 }
 
 // newCluster starts a cluster, and checks that it works.
@@ -51,8 +52,8 @@ func (o options) newCluster(ctx context.Context, store contender, over network) 
 		return c, err
 	}
 	c.processes, c.answers = make([]*spawn.Process, len(c.hosts)), make([]*json.Decoder, len(c.hosts))
-	if over == memberMachines {
-		return c, c.startMembers(o)
+	if over == memberMachines || over.storage {
+		return c, c.startMembers(o, over)
 	}
 	for i := range c.hosts {
 		if err := c.start(i); err != nil {
@@ -99,16 +100,21 @@ func (c *cluster) startAt(s seat) error {
 	if err != nil {
 		return err
 	}
-	on := spawn.Main()
-	if c.machines != nil {
-		on = c.machines.Machine(i).In
-	}
-	p, err := spawn.Start(on, &c.logs, self, nil, []string{processEnv + "=" + string(r)})
+	p, err := spawn.Start(c.machineOf(i), &c.logs, self, nil, []string{processEnv + "=" + string(r)})
 	if err != nil {
 		return err
 	}
 	c.processes[i], c.answers[i] = p, json.NewDecoder(p.Out)
+	c.pids.Store(i, p.Cmd.Process.Pid)
 	return nil
+}
+
+// machineOf returns the thread that is in the network namespace of node i.
+func (c *cluster) machineOf(i int) spawn.Starter {
+	if c.machines == nil {
+		return spawn.Main()
+	}
+	return c.machines.Machine(i).In
 }
 
 // hosts returns n loopback addresses that only this program uses, so that its ports are free. Linux
@@ -142,6 +148,7 @@ func (c *cluster) kill(i int) {
 	if p := c.processes[i]; p != nil {
 		p.Kill()
 		c.processes[i] = nil
+		c.pids.Delete(i)
 	}
 }
 

@@ -12,6 +12,8 @@
 //	make bench            # everything
 //	make bench-entities   # only the entities; keeps the other results on the pages
 //	make bench-http       # likewise, only the requests over HTTP
+//	make bench-storage    # likewise, only the values on disk
+//	make capacity MB=200  # verifies idle entities under a memory limit; writes no page
 //	make bench-quick      # one short round of the loopback scenarios
 //
 //	go run . -rounds 1 -stores baseline,PaxosKV   # in this directory: only these

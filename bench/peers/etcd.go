@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -36,13 +35,14 @@ func startEtcd(ctx context.Context, s seat) (node, error) {
 	config.Dir, config.LogLevel = s.Dir, "error"
 	config.EnableGRPCGateway = true       // as in the etcd command
 	config.CompactionBatchLimit = 100_000 // only Rewrite compacts, and nothing is timed meanwhile
+	config.QuotaBackendBytes = 8 << 30    // the storage scenarios come close to the default
 	at := func(i int, port string) url.URL { return url.URL{Scheme: "http", Host: s.Hosts[i] + port} }
 	peers, clients := []url.URL{at(s.Number, peerPort)}, []url.URL{at(s.Number, requestPort)}
 	config.ListenPeerUrls, config.AdvertisePeerUrls = peers, peers
 	config.ListenClientUrls, config.AdvertiseClientUrls = clients, clients
 	var members []string
 	for i := range s.Hosts {
-		if s.Members != nil && !slices.Contains(s.Members, i) {
+		if !s.hasNode(i) {
 			continue
 		}
 		u := at(i, peerPort)
@@ -51,7 +51,6 @@ func startEtcd(ctx context.Context, s seat) (node, error) {
 	config.Name, config.InitialCluster = fmt.Sprintf("node%d", s.Number), strings.Join(members, ",")
 	if s.Joins {
 		config.ClusterState = embed.ClusterStateFlagExisting
-		ctx = context.WithoutCancel(ctx) // the time depends on the data, so the operator limits it
 	}
 	server, err := embed.StartEtcd(config)
 	if err != nil {

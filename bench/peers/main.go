@@ -33,15 +33,18 @@ func main() {
 	flag.StringVar(&o.only, "only", "", "a regular expression for the scenarios to run, such as '^put, 64'")
 	flag.StringVar(&o.results, "results", "", "keep what is measured in this file, and measure only what it lacks; "+
 		"without it, only a run of the same program with the same flags goes on where it was interrupted")
-	flag.StringVar(&o.profiles, "profiles", "", "write a CPU profile of each process and scenario into this directory")
+	flag.StringVar(&o.profiles, "profiles", "", "write a CPU profile of each process and scenario into this directory; with -capacity-mb, heap profiles")
 	flag.IntVar(&o.largeMB, "large-mb", 500, "megabytes of large values in the membership scenarios")
 	flag.IntVar(&o.smallKeys, "small-keys", 1_000_000, "number of small keys in the membership scenarios")
 	flag.UintVar(&o.mbit, "mbit", 0, "megabits per second that each node can send in the membership scenarios (default no limit)")
-	flag.DurationVar(&o.stepTimeout, "step-timeout", 10*time.Minute, "timeout of each wait in the membership scenarios")
+	flag.DurationVar(&o.stepTimeout, "step-timeout", 10*time.Minute, "timeout of each wait in the membership and storage scenarios, and of -capacity-mb")
 	flag.StringVar(&o.program, "node", "", "build of cmd/node for the membership scenarios (default that of this source tree)")
+	flag.IntVar(&o.storedMB, "stored-mb", 1000, "megabytes of values in the storage scenarios")
+	flag.IntVar(&o.capacityMB, "capacity-mb", 0, "instead of the scenarios, verify so many megabytes of entities through a restart, a replacement and a backup")
+	flag.Int64Var(&o.capacityLimitMiB, "capacity-limit-mib", 1024, "mebibytes of anonymous memory at which a process fails the run of -capacity-mb")
 	flag.Parse()
-	if o.largeMB < 1 || o.smallKeys < 10 {
-		log.Fatal("-large-mb must be at least 1, and -small-keys at least 10")
+	if o.largeMB < 1 || o.storedMB < 1 || o.smallKeys < 10 {
+		log.Fatal("-large-mb and -stored-mb must be at least 1, and -small-keys at least 10")
 	}
 	if o.rounds < 1 || o.each < time.Millisecond || o.listed < instances {
 		log.Fatalf("-rounds must be at least 1, -each at least 1ms, and -listed at least %d", instances)
@@ -66,9 +69,15 @@ type options struct {
 	mbit               uint
 	stepTimeout        time.Duration
 	program            string
+
+	storedMB, capacityMB int
+	capacityLimitMiB     int64
 }
 
 func (o options) run(ctx context.Context) error {
+	if o.capacityMB > 0 {
+		return o.runCapacity(ctx, os.Stdout)
+	}
 	s := summary{Rounds: o.rounds, most: o.most, Each: o.each.String(), Listed: o.listed, Mbit: o.mbit, Environment: readEnvironment(o.disk)}
 	stores, err := choose(o.stores)
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -45,22 +44,24 @@ type membership struct {
 	data     dataSet
 	balancer balancer
 	sent     atomic.Int64 // the bytes of all IP packets between nodes
+	// isEmbedded is set if the nodes of every store are processes of this program, which take orders.
+	isEmbedded bool
 
 	running    []int // in the order of their starts
 	used       int   // the number of machines that have had a node
-	absent     int   // the member that missWrites has stopped
+	absent     int   // the member that stopFollower has stopped
 	isDeployed bool
+	hasReadAll bool
 }
 
 // startMembers starts three members on the first machines.
-func (c *cluster) startMembers(o options) (err error) {
-	m := &membership{cluster: c, options: o, running: []int{0, 1, 2}, used: nodes}
+func (c *cluster) startMembers(o options, over network) (err error) {
+	m := &membership{cluster: c, options: o, running: []int{0, 1, 2}, used: nodes, isEmbedded: over.storage}
 	c.membership = m
-	c.machines.SetTap(func(_, _ int, packet []byte) { m.sent.Add(int64(len(packet))) })
-	// The switch shares the CPUs with the nodes. Jumbo frames reduce its work, and with a long
-	// queue it loses no packets while it waits for a CPU.
-	if err := m.runOnAll("ip link set lan mtu 9000 txqueuelen 10000"); err != nil {
-		return err
+	if !over.shared {
+		if err := m.setUpSwitch(); err != nil {
+			return err
+		}
 	}
 	m.operator, err = c.store.operator(m)
 	if err != nil {
@@ -74,6 +75,20 @@ func (c *cluster) startMembers(o options) (err error) {
 		}
 	}
 	return m.operator.awaitData()
+}
+
+func (m *membership) setUpSwitch() error {
+	m.cluster.machines.SetTap(func(_, _ int, packet []byte) { m.sent.Add(int64(len(packet))) })
+	// The switch shares the CPUs with the nodes. Jumbo frames reduce its work, and with a long
+	// queue it loses no packets while it waits for a CPU.
+	return m.runOnAll("ip link set lan mtu 9000 txqueuelen 10000")
+}
+
+// startEmbedded starts a node as a process of this program.
+func (m *membership) startEmbedded(node int) error {
+	s := m.cluster.seatOf(node)
+	s.Members, s.Joins = m.running, m.data.keys > 0
+	return m.cluster.startAt(s)
 }
 
 // limitBandwidth applies the flag -mbit to what each machine sends.
@@ -142,7 +157,7 @@ func without(all []int, node int) []int {
 
 // dial returns an HTTP connection to a node, which closes when ctx is done.
 func (m *membership) dial(ctx context.Context, node int) (*httpConnection, error) {
-	return spawn.On(m.cluster.machines.Machine(node).In, func() (*httpConnection, error) {
+	return spawn.On(m.cluster.machineOf(node), func() (*httpConnection, error) {
 		return dialHTTP(ctx, m.cluster.hosts[node]+requestPort)
 	})
 }
@@ -194,15 +209,9 @@ func (m *membership) sleep(d time.Duration) error {
 // written returns the bytes that the running nodes have written to their disks.
 func (m *membership) written() (sum int64, _ error) {
 	for _, node := range m.running {
-		file := fmt.Sprintf("/proc/%d/io", m.cluster.processes[node].Cmd.Process.Pid)
-		text, err := os.ReadFile(file)
+		bytes, err := procField(m.cluster.processes[node].Cmd.Process.Pid, "io", "write_bytes")
 		if err != nil {
 			return 0, err
-		}
-		_, field, _ := strings.Cut(string(text), "\nwrite_bytes:")
-		var bytes int64
-		if _, err := fmt.Sscan(field, &bytes); err != nil {
-			return 0, fmt.Errorf("write_bytes in %s: %w", file, err)
 		}
 		sum += bytes
 	}

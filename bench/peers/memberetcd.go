@@ -46,11 +46,7 @@ func (e etcdOperator) changeMember(target, field string, node int) error {
 	return e.change(target, jsonObject{field: status.Header.ID})
 }
 
-func (e etcdOperator) start(node int) error {
-	s := e.cluster.seatOf(node)
-	s.Members, s.Joins = e.running, e.data.keys > 0
-	return e.cluster.startAt(s)
-}
+func (e etcdOperator) start(node int) error { return e.startEmbedded(node) }
 
 // join adds a learner, and promotes it when it has the data.
 func (e etcdOperator) join(node int, _ bool) error {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -23,15 +24,24 @@ type paxosOperator struct {
 }
 
 func newPaxosOperator(m *membership) (operator, error) {
+	if m.isEmbedded {
+		return embeddedOperator{paxosOperator{membership: m}}, nil
+	}
+	program, err := m.nodeProgram()
+	return paxosOperator{m, program}, err
+}
+
+// nodeProgram builds cmd/node, unless the flag -node names a build.
+func (m *membership) nodeProgram() (string, error) {
 	if m.options.program != "" {
-		return paxosOperator{m, m.options.program}, nil
+		return m.options.program, nil
 	}
 	program := filepath.Join(m.cluster.dir, "node")
 	output, err := exec.CommandContext(m.cluster.ctx, "go", "build", "-C", repo.Path("."), "-o", program, "./cmd/node").CombinedOutput()
 	if err != nil {
-		return nil, fmt.Errorf("building cmd/node: %w: %s", err, output)
+		return "", fmt.Errorf("building cmd/node: %w: %s", err, output)
 	}
-	return paxosOperator{m, program}, nil
+	return program, nil
 }
 
 func (p paxosOperator) name(node int) string { return nodeName(seat{Hosts: p.cluster.hosts}, node) }
@@ -144,4 +154,25 @@ func (p paxosOperator) count(node int, prefix string) (int, error) {
 		err = json.Unmarshal(body, &page)
 	}
 	return page.Count, err
+}
+
+// An embeddedOperator is a paxosOperator for nodes that take orders. It does not resize.
+type embeddedOperator struct{ paxosOperator }
+
+func (e embeddedOperator) start(node int) error { return e.startEmbedded(node) }
+
+func (e embeddedOperator) join(node int, _ bool) error { return e.startEmbedded(node) }
+
+func (e embeddedOperator) stop(node int) error {
+	defer e.cluster.kill(node)
+	_, err := e.cluster.ask(node, order{Entities: &entityOrder{Close: true}}, e.options.stepTimeout)
+	return err
+}
+
+// retire also deletes the directory, so that a replacement needs no further disk space.
+func (e embeddedOperator) retire(node int) error {
+	if err := e.stop(node); err != nil {
+		return err
+	}
+	return os.RemoveAll(e.cluster.dirOf(node))
 }

@@ -148,18 +148,22 @@ func (m *membership) count() error {
 
 // missWrites stops a member, and writes 1 % of the keys. Half of those are new, so that the
 // member's number of keys shows whether it has caught up.
-func (m *membership) missWrites() (err error) {
-	m.absent, err = m.operator.follower()
-	if err == nil {
-		err = m.withdraw(m.absent, m.operator.stop)
-	}
-	if err != nil {
+func (m *membership) missWrites() error {
+	if err := m.stopFollower(); err != nil {
 		return err
 	}
 	half := max(1, m.data.keys/200)
 	m.data.keys += half
 	m.data.version++
 	return m.write(m.data.keys-2*half, 1)
+}
+
+func (m *membership) stopFollower() (err error) {
+	m.absent, err = m.operator.follower()
+	if err != nil {
+		return err
+	}
+	return m.withdraw(m.absent, m.operator.stop)
 }
 
 func (m *membership) catchUp() error {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,7 +55,7 @@ const cookie = "peers"
 func nodeName(s seat, i int) string { return fmt.Sprintf("node%d@%s", i, s.Hosts[i]) }
 
 func startOurs(ctx context.Context, s seat, options driver.Options) (node, error) {
-	options.Size = len(s.Hosts)
+	options.Size = cmp.Or(len(s.Members), len(s.Hosts))
 	o := dist.Options{Cookie: cookie, EPMD: dist.EPMD{Off: true}, Addresses: make(map[string]string),
 		Listen: s.Hosts[s.Number] + peerPort, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
 	for i, host := range s.Hosts {
@@ -67,7 +68,7 @@ func startOurs(ctx context.Context, s seat, options driver.Options) (node, error
 		return nil, err
 	}
 	for i := range s.Hosts {
-		if i == s.Number {
+		if i == s.Number || !s.hasNode(i) {
 			continue
 		}
 		if err := wire.Connect(nodeName(s, i)); err != nil {
@@ -77,7 +78,7 @@ func startOurs(ctx context.Context, s seat, options driver.Options) (node, error
 	if err := serveHTTP(s.Hosts[s.Number]+requestPort, o.Log); err != nil {
 		return nil, err
 	}
-	return &paxosNode{ergo: n, entities: newEntityHost(n), held: make(map[string]holding)}, full(ctx, len(s.Hosts))
+	return &paxosNode{ergo: n, entities: newEntityHost(n), held: make(map[string]holding)}, full(ctx, options.Size)
 }
 
 // serveHTTP starts the server of the flag --http.

@@ -38,6 +38,8 @@ type order struct {
 	// Lead makes the node wait until it is elected, and Resign makes it step down.
 	Lead, Resign bool
 	Entities     *entityOrder
+	Data         *dataOrder
+	Documents    *documentOrder
 	Call         string // the name of a method of node, or "Heap"
 	Key          string
 	With         string // its value
@@ -70,6 +72,9 @@ func serveOrders(spec string, in io.Reader, out io.Writer) error {
 		return err
 	}
 	starting, cancel := context.WithTimeout(context.Background(), patience)
+	if r.Seat.Joins {
+		starting = context.Background() // the time depends on the data, so the operator limits it
+	}
 	n, err := stores[0].start(starting, r.Seat)
 	cancel()
 	if err != nil {
@@ -112,6 +117,10 @@ func (o order) follow(n node, number int) (a answer) {
 		a.Acks = putOn(n, number, o.Puts)
 	case o.Entities != nil:
 		err = n.(*paxosNode).entities.follow(ctx, *o.Entities, &a)
+	case o.Data != nil:
+		a.Measured, err = o.Data.run(ctx, n.(bytesNode))
+	case o.Documents != nil:
+		err = o.Documents.follow(ctx, n.(*paxosNode).ergo)
 	case o.Lead:
 		a.At, err = n.(leadingNode).Lead(ctx)
 	case o.Resign:

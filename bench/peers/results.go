@@ -63,6 +63,16 @@ const (
 	writtenMB                               // to the disks of all members
 	controlGap                              // longest, in an equally long period without an operation
 	controlMB                               // sent between the nodes in that period
+)
+
+// The metrics of the storage scenarios. Those of memory and disk space are for the largest member.
+const (
+	anonymousMB    = controlMB + 1 + iota // resident anonymous memory after an operation
+	peakMB                                // its peak during the operation
+	diskMB                                // the size of a data directory
+	readMB                                // from the device, by a member that starts
+	writtenPerByte                        // to the disk of a member, per byte of the values
+	roundTrips                            // p50 divided by the RTT
 	metrics
 )
 

@@ -28,6 +28,8 @@ type network struct {
 	// down is the number of members that are killed before a scenario. The leader is not among
 	// them.
 	down int
+	// storage is set for the clusters of the storage scenarios, which start with three members.
+	storage bool
 }
 
 // size describes the number of members, and how many are down.
@@ -51,6 +53,8 @@ func (s scenario) String() string {
 	switch {
 	case s.changesMembers():
 		return fmt.Sprintf("members: %s: %s", s.at, s.operation)
+	case s.at == ofStorage:
+		return "storage: " + s.operation
 	case s.at == atOnce && s.over == fiveHere:
 		return fmt.Sprintf("%d %s, five members", s.clients, s.operation)
 	case s.at == atOnce:
@@ -100,7 +104,7 @@ func clusters() [][]scenario {
 			all = append(all, []scenario{s})
 		}
 	}
-	return slices.Concat(all, entityScenarios, memberScenarios())
+	return slices.Concat(all, entityScenarios, memberScenarios(), storageScenarios)
 }
 
 // scenarios returns the scenarios of some operations with three members on loopback. In a contended
@@ -156,6 +160,9 @@ func (c *cluster) prepare(s scenario, o options) error {
 	if s.changesMembers() {
 		return c.membership.prepare(s)
 	}
+	if s.at == ofStorage {
+		return c.membership.prepareStorage(s)
+	}
 	err := c.killFollowers(s.over.down)
 	if err == nil && s.operation == listed {
 		err = c.prepareListings(o.listed)
@@ -181,6 +188,8 @@ func (c *cluster) measure(s scenario, o options) (figures, error) {
 	switch {
 	case s.changesMembers():
 		return c.membership.measure(s)
+	case s.at == ofStorage:
+		return c.membership.measureStorage(s)
 	case s.at == fromErlang:
 		return c.callFromErlang(s, o.each)
 	case s.at == ofEntities:

@@ -67,7 +67,8 @@ func (s summary) sections() (all []section) {
 		section{"Node failure", "| fault | store | worst node | node 1 | 2 | 3 |", losses, s.cutRow},
 		section{"Node failure with five members", fiveColumns, fiveLosses, s.cutRow},
 		section{"Partial partitions", fiveColumns, cuts, s.cutRow},
-		section{"Membership changes", memberColumns, slices.Concat(memberScenarios()...), s.memberRow})
+		section{"Membership changes", memberColumns, slices.Concat(memberScenarios()...), s.memberRow},
+		section{"Values on disk", storageColumns, slices.Concat(storageScenarios...), s.storageRow})
 }
 
 // Tables returns the sections that have results.

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+)
+
+var storageBudgets = []budget{
+	{"storage: anonymous memory after reads and writes, MB", overwrites, anonymousMB, nil, 250, ""},
+	{"storage: that memory beside etcd, MB", overwrites, anonymousMB, &overwrites, 1, etcdDisk},
+	{"storage: its peak during a replacement, MB", storedReplacement, peakMB, nil, 300, ""},
+	{"storage: median cold get, in round-trip times", farColdGet, roundTrips, nil, 1.1, ""},
+	{"storage: cold gets/s", coldGets, rate, &coldGets, 2, etcdDisk},
+	{"storage: puts/s of 4 KiB", storedPuts, rate, &storedPuts, 2, etcdDisk},
+	{"storage: restart, s", storedRestart, seconds, &storedRestart, 1, etcdDisk},
+}
+
+const storageColumns = "| operation | store | data, MB | duration, s | ops/s | round trips | memory afterwards, MB | its peak, MB " +
+	"| written per byte | read, MB | on disk, MB |"
+
+func (s summary) storageRow(b *strings.Builder, of scenario, c contender) {
+	if len(s.results.of(c.name, of)) == 0 {
+		return // not measured
+	}
+	fmt.Fprintf(b, "| %s | %s |", of.operation, c.name)
+	for _, metric := range []int{dataMB, seconds, rate, roundTrips, anonymousMB, peakMB, writtenPerByte, readMB, diskMB} {
+		if value := s.results.value(c.name, of, metric); value > 0 {
+			fmt.Fprintf(b, " %s", short(value))
+		}
+		b.WriteString(" |")
+	}
+	b.WriteString("\n")
+}
