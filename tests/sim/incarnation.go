@@ -148,7 +148,8 @@ func (h *host) start(size int) *incarnation {
 	if h.joinsOnly {
 		l.n.DisableBootstrap()
 	}
-	l.watches = observer.Attach(l.n, w.now, observer.Options{Validity: cmp.Or(w.opt.Silence, 400) / 2, CanProbe: w.opt.Probes})
+	l.watches = observer.Attach(l.n, w.now, observer.Options{Validity: cmp.Or(w.opt.Silence, 400) / 2, CanProbe: w.opt.Probes,
+		EvictValues: w.opt.evicts()})
 	if h.disk != nil {
 		l.n.EnablePersistence()
 	}

@@ -66,7 +66,7 @@ func (w *world) drawSurvey() paxos.Survey {
 func (l *incarnation) startSurvey(q paxos.Survey, onFindings func(*paxos.Findings)) {
 	l.nextOp++
 	s := &survey{on: l, op: l.nextOp, request: q, began: l.w.now, onFindings: onFindings}
-	s.withoutValue = onFindings == nil && l.w.opt.omitsValue(s.op)
+	s.withoutValue = l.w.opt.omitsValue(s.op) // a feed accepts a stub from any survey
 	l.w.tracef("%s starts survey %d: %+v", l.id, s.op, q)
 	l.w.surveys = append(l.w.surveys, s)
 	l.releases[s.op] = true

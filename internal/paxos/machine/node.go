@@ -481,9 +481,5 @@ func (n *Node) learn(l paxos.Learned, out *paxos.Output) {
 	}
 	n.Acceptor.Learn(l.Key, l.Entry)
 	n.runVolatile(out, func(w *paxos.Output) { n.proposer.Learn(l, w) })
-	if !l.Entry.IsStub() {
-		n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnLearned(l, w) }, out)
-	} else if l.Cluster == n.Member.Config().Cluster { // the observer reads the entry if it follows the key
-		n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnMissed(paxos.Chosen{Key: l.Key, Ballot: l.Entry.Rev}, w) }, out)
-	}
+	n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnLearned(l, w) }, out)
 }
