@@ -15,22 +15,26 @@ func drawFills(seed uint64, r *rand.Rand) Options {
 	o := Draw(bases[r.IntN(len(bases))], seed)
 	o.Fills, o.Repairs, o.Standbys = true, r.IntN(4) > 0, 0.3
 	o.Provisional = r.IntN(2) == 0
+	o.Tied, o.Swaps = 1, max(o.Swaps, 0.3) // so that keys are created again and again
 	return o
 }
 
 // changeLimits repeatedly gives one node or all nodes new limits, and removes the limits when the
 // faults end.
 func (w *world) changeLimits() {
-	if !w.opt.Fills {
-		return
+	if w.opt.Fills {
+		w.changeLimitsUntil(w.now + w.opt.Duration)
 	}
+}
+
+func (w *world) changeLimitsUntil(end int64) {
 	limits, hosts := capacity.Limits{}, w.hosts
-	if w.faulty {
+	if w.now < end {
 		limits = w.drawLimits()
 		if i := w.dsk.IntN(2 * len(hosts)); i < len(hosts) {
 			hosts = hosts[i : i+1]
 		}
-		w.after(between(w.dsk, 1, 80), w.changeLimits)
+		w.after(min(between(w.dsk, 1, 40), end-w.now), func() { w.changeLimitsUntil(end) })
 	}
 	for _, h := range hosts {
 		if l := h.running; l != nil {
@@ -42,7 +46,7 @@ func (w *world) changeLimits() {
 // drawLimits returns no limits, or room for up to three entries.
 func (w *world) drawLimits() capacity.Limits {
 	bytes := between(w.dsk, 1, 4*paxos.RecordOverhead)
-	return [...]capacity.Limits{{}, {Quota: bytes}, {Disk: 3 * bytes}, {Memory: 2 * bytes}}[w.dsk.IntN(4)]
+	return [...]capacity.Limits{{}, {Quota: 1}, {Quota: bytes}, {Disk: 3 * bytes}, {Memory: 2 * bytes}}[w.dsk.IntN(5)]
 }
 
 // setLimits passes limits to the node, and checks its count of the stored bytes.
