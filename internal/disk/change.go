@@ -89,9 +89,9 @@ func appendRecord(cs []change, r *paxos.KeyRecord) (_ []change, err error) {
 }
 
 func appendHeld(cs []change, r *paxos.KeyRecord) ([]change, error) {
-	const usualOverhead = 160 // bytes of an entry beside its value
+	overhead := 5 * (len(r.Held.Ballot.Proposer.Name) + 24) // an estimate: up to five ballots
 	name, prefix := recordName(r.Key, partHeld)
-	sealed := make([]byte, sealLength, sealLength+len(prefix)+r.Held.Entry.ValueBytes()+usualOverhead)
+	sealed := make([]byte, sealLength, sealLength+len(prefix)+r.Held.Entry.ValueBytes()+overhead)
 	sealed, err := codec.AppendHeld(append(sealed, prefix...), r.Held)
 	return append(cs, change{name, sealInPlace(name, sealed)}), err
 }

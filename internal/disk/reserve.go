@@ -40,11 +40,13 @@ func (s *disk) findReserve() {
 func (s *disk) restoreReserve() {
 	volume, available := volumeSpace(s.absolutePath)
 	s.changeUsage(func(u *usage) {
-		u.reserve, u.isRefused = s.reserveSize(*u, volume), false
+		u.reserve = s.reserveSize(*u, volume)
 		u.isReleased = u.isReleased && volume > 0 && available < 2*u.reserve
 	})
 	if u := s.currentUsage(); !u.isReleased {
 		_ = s.allocate(u.end + u.reserve - u.allocated) // the store works without a reserve
+	} else {
+		s.changeUsage(func(u *usage) { u.isRefused = false }) // no allocation would clear it
 	}
 }
 
