@@ -131,7 +131,7 @@ func (c *Client) Call(ctx context.Context, node, server string, request etf.Term
 	return ergoext.Call(ctx, c.node, gen.ProcessID{Name: server, Node: node}, request)
 }
 
-// The errors of Find, besides ErrLost.
+// The errors of Find, besides ErrLost and context.Canceled.
 var (
 	ErrNoServer   = errors.New("the server is not running")
 	ErrMuteServer = errors.New("the server did not reply in time")
@@ -160,6 +160,8 @@ func (c *Client) Find(ctx context.Context, node, server string) error {
 	case err == nil:
 		c.found.Store(key, nil)
 		return nil
+	case errors.Is(ctx.Err(), context.Canceled):
+		return ctx.Err()
 	case ctx.Err() != nil:
 		return ErrMuteServer
 	case c.Reaches(node):

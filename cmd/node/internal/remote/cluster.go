@@ -129,7 +129,7 @@ func (c *Cluster) tryNodes(ctx context.Context, nodes []string, call request.Cal
 			if err == nil && call.TakesBucket() {
 				err = c.findServer(ctx, node, call, len(nodes)-i)
 			}
-			if errors.Is(err, dist.ErrNameTaken) {
+			if errors.Is(err, dist.ErrNameTaken) || errors.Is(err, context.Canceled) {
 				return none, err
 			} else if err != nil {
 				c.slow.Store(node)
