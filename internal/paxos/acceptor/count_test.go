@@ -41,19 +41,22 @@ func TestCountClassifiesVotes(t *testing.T) {
 	q := paxos.CountRequest{Prefix: "x/", End: paxos.Slots, GenerationKey: "generation", Generation: rev, TiedTo: "x/session"}
 	for name, test := range map[string]struct {
 		tie    paxos.Tie
+		value  paxos.Value
 		isCopy bool
 		kind   paxos.VoteKind
 		keys   []paxos.Key
 	}{
 		"mutable":            {tie: paxos.Mutable, kind: paxos.ClearVote},
 		"a copy":             {tie: paxos.Mutable, isCopy: true, kind: paxos.UnclearVote},
+		"an intent":          {tie: paxos.Mutable, value: paxos.Value([]byte{paxos.IntentTag}), kind: paxos.UnclearVote},
 		"expired":            {tie: paxos.Tie{Kind: paxos.TieTime, Deadline: 5}, kind: paxos.ErasableVote},
 		"current generation": {tie: paxos.Tie{Kind: paxos.TieKey, Subject: "generation", Rev: rev}, kind: paxos.ClearVote},
 		"other generation":   {tie: paxos.Tie{Kind: paxos.TieKey, Subject: "generation"}, kind: paxos.UnclearVote},
 		"of a session":       {tie: paxos.Tie{Kind: paxos.TieKey, Subject: "x/session1"}, kind: paxos.ClearVote, keys: []paxos.Key{"x/k"}},
 	} {
 		a := newShelf(t).a
-		held := paxos.Held{Ballot: rev, Entry: &paxos.Entry{Rev: rev, Ties: []paxos.Tie{test.tie}}, Epoch: shelfConfig.Epoch, Own: !test.isCopy}
+		e := &paxos.Entry{Rev: rev, Value: test.value, Ties: []paxos.Tie{test.tie}}
+		held := paxos.Held{Ballot: rev, Entry: e, Epoch: shelfConfig.Epoch, Own: !test.isCopy}
 		a.Load(paxos.Write{Kind: paxos.WriteRecord, Record: paxos.KeyRecord{Key: "x/k", Promised: rev, Held: held}})
 		reply := a.Count(10, shelfConfig, q)
 		require.Equal(t, test.kind, reply.Parts[0].Kind, name)

@@ -21,6 +21,8 @@ type keyOrder struct {
 	// leaves is sorted. The first one begins at the zero position, and only that may be empty.
 	leaves []*leaf
 	len    int
+	// sorted counts the keys that were sorted, so that callers can bound their work.
+	sorted int
 }
 
 // leaf has the keys from first up to the first of the next leaf.
@@ -168,6 +170,7 @@ func (o *keyOrder) sortedKeys(i int) []*leafKey {
 // sort replaces leaf i with sorted leaves of similar sizes. Keys with one hash get separate leaves.
 func (o *keyOrder) sort(i int) {
 	old := o.leaves[i]
+	o.sorted += len(old.hashes)
 	bytes := old.bytes / max(old.bytes/sortedLeafBytes, 1)
 	l := &leaf{first: old.first, isSorted: true}
 	leaves := []*leaf{l}

@@ -90,3 +90,20 @@ func TestLeavesAreShortAndEndWithTheirKeys(t *testing.T) {
 	require.Len(t, x.leaves, 1)
 	require.Zero(t, x.leaves[0].bytes)
 }
+
+// The first read of each path sorts a leaf.
+func TestLookUpOfManyPathsSortsInShortSteps(t *testing.T) {
+	s, some := newShelf(t), selection{prefix: "x/"}
+	s.load("x/", 2*inventoryScan)
+	s.buildIndex()
+	for i := 100; i < 1000; i++ {
+		some.paths = append(some.paths, pathOf(fmt.Sprint(i, "/"))...)
+	}
+	x := s.a.useIndex("x/")
+	for ok := false; !ok; {
+		before := x.sorted
+		_, ok = s.a.lookUp(some)
+		require.Less(t, x.sorted-before, inventoryScan*5/4)
+		require.True(t, ok || x.sorted > before)
+	}
+}

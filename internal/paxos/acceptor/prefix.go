@@ -33,7 +33,7 @@ func (x hashedRef) slot() int { return int(x.hash % paxos.Slots) }
 // lookUp returns the records of a selection from the index of its bucket, ordered by slot. They
 // include any others with the same hashes. ok is false if the member has to scan its records
 // instead: the selection is the whole bucket, the index is incomplete, or the keys are more than
-// one reply may examine.
+// one reply may examine or sort.
 func (a *Acceptor) lookUp(s selection) (found []hashedRef, ok bool) {
 	if s.paths == nil {
 		return nil, false
@@ -43,9 +43,10 @@ func (a *Acceptor) lookUp(s selection) (found []hashedRef, ok bool) {
 		return nil, false
 	}
 	var hashes []uint32
+	sorted := x.sorted
 	for _, path := range s.paths {
 		hashes, ok = x.appendHashes(hashes, path, inventoryScan, &a.indexes.memory)
-		if !ok {
+		if !ok || x.sorted-sorted > inventoryScan {
 			return nil, false
 		}
 	}
