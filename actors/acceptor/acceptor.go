@@ -140,13 +140,13 @@ func listKeys(ctx context.Context, b *bucket.Bucket, r request.Keys) (entries []
 	var all iter.Seq2[watch.Event, error]
 	switch {
 	case r.Paged && r.Sorted:
-		return bucket.RangePage(ctx, b, r.Some, after, r.After, r.Limit)
+		return bucket.RangePage(ctx, b, r.Selection(), after, r.After, r.Limit)
 	case r.Paged:
-		return bucket.Page(ctx, b, r.Some, r.After, r.Limit)
+		return bucket.Page(ctx, b, r.Selection(), r.After, r.Limit)
 	case r.Sorted:
-		all = bucket.Range(ctx, b, r.Some, after, r.Limit)
+		all = bucket.Range(ctx, b, r.Selection(), after, r.Limit)
 	default:
-		all = bucket.Entries(ctx, b, r.Some)
+		all = bucket.Entries(ctx, b, r.Selection())
 	}
 	size := 0
 	for e, err := range all {

@@ -83,7 +83,7 @@ func (l *Listing) page(ctx context.Context, some *Selection, limit int) (entries
 			entries = append(entries, c)
 			// One step may find more large values than fit into a message.
 			bytes += len(c.Key) + c.Entry.Weight()
-			if some.OmitsValues() {
+			if some.omitsValues() {
 				bytes -= len(c.Entry.Value)
 			}
 			if bytes >= pageBytes && i+1 < len(found) {

@@ -63,8 +63,8 @@ func (s *Selection) WithoutValues() *Selection {
 	return &some
 }
 
-// OmitsValues reports whether s is a result of WithoutValues.
-func (s *Selection) OmitsValues() bool { return s != nil && s.withoutValues }
+// omitsValues reports whether s is a result of WithoutValues.
+func (s *Selection) omitsValues() bool { return s != nil && s.withoutValues }
 
 type withoutValuesKey struct{}
 

@@ -30,12 +30,9 @@ func parseTimeLeft(p *parsed) (Request, error) {
 }
 
 func parseKeys(p *parsed) (Request, error) {
-	if !p.Entries || p.Query.WithoutValue {
-		p.Some = p.Some.WithoutValues()
-	}
 	return Keys{Target: p.Target, Some: p.Some, Sorted: p.Sorted, StartAfter: p.StartAfter,
 		Paged: p.Paged, After: p.After, Limit: p.Limit,
-		Entries: p.Entries, Ties: p.Ties, Since: p.Since, Encoding: p.encoding}, nil
+		Entries: p.Entries, NoValue: p.Query.WithoutValue, Ties: p.Ties, Since: p.Since, Encoding: p.encoding}, nil
 }
 
 func parseEmpty(p *parsed) (Request, error) { return Empty{p.Target, p.Generation}, nil }

@@ -135,7 +135,7 @@ func cursorOrDone(next []byte) etf.Term {
 const omittedValue = etf.Atom("undefined")
 
 func (r Keys) valueOf(e *paxos.Entry) etf.Term {
-	if r.Some.OmitsValues() {
+	if r.NoValue {
 		return omittedValue
 	}
 	return r.Encoding.term([]byte(e.Value))

@@ -149,7 +149,17 @@ type Keys struct {
 	// Entries adds each key's value, rev and ties to the reply. Ties adds the revs to ties to keys.
 	// Ties and Since add {since, Rev} to the ties of an entry that continues a tenure.
 	Entries, Ties, Since bool
-	Encoding             Encoding
+	// NoValue omits the values that Entries adds.
+	NoValue  bool
+	Encoding Encoding
+}
+
+// Selection returns Some, without values unless the reply has them.
+func (r Keys) Selection() *bucket.Selection {
+	if r.Entries && !r.NoValue {
+		return r.Some
+	}
+	return r.Some.WithoutValues()
 }
 
 // Info is {info, Key} or {info, Key, Opts}.
