@@ -25,8 +25,8 @@ func (r Put) Reply(a bucket.Answer, err error) etf.Term {
 	if r.Created && a.Ambiguous {
 		err = status.ErrUndecidable
 	}
-	var v any = omittedValue
-	if err == nil && !r.Query.WithoutValue {
+	var v any
+	if err == nil {
 		v, err = r.Encoding.decode([]byte(a.Value))
 	}
 	switch {
@@ -46,8 +46,8 @@ func (r Put) Reply(a bucket.Answer, err error) etf.Term {
 
 // Reply returns the reply to a read with this result.
 func (r Get) Reply(a bucket.Answer, err error) etf.Term {
-	var v any
-	if err == nil {
+	var v any = omittedValue
+	if err == nil && !r.Query.WithoutValue {
 		v, err = r.field(a)
 	}
 	switch {
