@@ -113,7 +113,7 @@ func (r *reading) reopenStubs() {
 // survey surveys the undecided keys, if they are several.
 func (r *reading) survey(ctx context.Context, b *Bucket, withoutValues bool) {
 	r.decideWith(2, func(keys []paxos.Key) []paxos.Result {
-		return b.surveyAll(ctx, keys, paxos.Request{WithoutValue: withoutValues})
+		return b.surveyAll(ctx, keys, withoutValues)
 	})
 }
 

@@ -2,7 +2,6 @@ package bucket
 
 import (
 	"context"
-	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -61,38 +60,19 @@ func (b *Bucket) refreshCached(f *paxos.Findings) {
 	}
 }
 
-// surveyAll returns the result for each key, or zero if it needs a get. request has the options of
-// the surveys.
-func (b *Bucket) surveyAll(ctx context.Context, keys []paxos.Key, request paxos.Request) []paxos.Result {
+// surveyAll returns the result for each key, or zero if it needs a get.
+func (b *Bucket) surveyAll(ctx context.Context, keys []paxos.Key, withoutValues bool) []paxos.Result {
 	results := make([]paxos.Result, len(keys))
 	for from := 0; from < len(keys); {
 		to, bytes := from, 0
 		for ; to < len(keys) && bytes < maxSurveyKeyBytes; to++ {
 			bytes += len(keys[to])
 		}
-		request.Survey = &paxos.Survey{Keys: keys[from:to]}
-		f := b.runSurvey(ctx, request)
+		f := b.runSurvey(ctx, paxos.Request{Survey: &paxos.Survey{Keys: keys[from:to]}, WithoutValue: withoutValues})
 		if f == nil {
 			break
 		}
 		from += copy(results[from:], f.Results)
-	}
-	return results
-}
-
-// Survey runs one survey for each sequence of keys that belong to one bucket.
-func (x listener) Survey(keys []paxos.Key) (results []paxos.Result) {
-	for len(keys) > 0 {
-		b, n := x.store.BucketOf(keys[0]), 1
-		for b != nil && n < len(keys) && strings.HasPrefix(string(keys[n]), b.prefix) {
-			n++
-		}
-		if n == 1 {
-			results = append(results, paxos.Result{})
-		} else {
-			results = append(results, b.surveyAll(context.Background(), keys[:n], paxos.Request{Learns: true})...)
-		}
-		keys = keys[n:]
 	}
 	return results
 }
