@@ -18,6 +18,10 @@ const (
 	maxHeapPercent = 95
 )
 
+// minHeadroom is the least memory beside the live heap, in bytes. The changes of a checkpoint and
+// the runtime need about as much in a small process as in a large one.
+const minHeadroom = 48 << 20
+
 // Heap is the state of the garbage collector.
 type Heap struct {
 	// Live is the size in bytes of the stacks, and of the objects that the last collection kept.
@@ -41,7 +45,7 @@ func ReadHeap() Heap {
 // does not bound it, because the runtime exceeds that limit if it has to. But without one, the heap
 // grows by GCPercent between two collections.
 func (h Heap) MaxLive(total int64) int64 {
-	live := total / 100 * maxLivePercent
+	live := min(total/100*maxLivePercent, total-minHeadroom)
 	if h.SoftLimit <= total || h.GCPercent < 0 {
 		return live
 	}

@@ -32,15 +32,16 @@ func TestTotalIsTheLowestLimit(t *testing.T) {
 }
 
 func TestMaxLiveLeavesRoomForGarbage(t *testing.T) {
-	require.EqualValues(t, 475, Heap{SoftLimit: math.MaxInt64, GCPercent: 100}.MaxLive(1000))
-	require.EqualValues(t, 750, Heap{SoftLimit: 10, GCPercent: 100}.MaxLive(1000), "a soft limit is no limit")
+	require.EqualValues(t, 475e6, Heap{SoftLimit: math.MaxInt64, GCPercent: 100}.MaxLive(1000e6))
+	require.EqualValues(t, 750e6, Heap{SoftLimit: 10, GCPercent: 100}.MaxLive(1000e6), "a soft limit is no limit")
+	require.EqualValues(t, 16<<20, Heap{}.MaxLive(64<<20))
 }
 
 func TestShareExcludesTheRestOfTheHeap(t *testing.T) {
-	s := Share{total: 1600}
-	require.EqualValues(t, 1000, s.update(Heap{Live: 500, Collections: 1}, 300))
-	require.EqualValues(t, 1000, s.update(Heap{Live: 500, Collections: 1}, 0), "Live is outdated until the next collection")
-	require.EqualValues(t, 100, s.update(Heap{Live: 1500, Collections: 2}, 10), "a small store keeps working")
+	s := Share{total: 1600e6}
+	require.EqualValues(t, 1000e6, s.update(Heap{Live: 500e6, Collections: 1}, 300e6))
+	require.EqualValues(t, 1000e6, s.update(Heap{Live: 500e6, Collections: 1}, 0), "Live is outdated until the next collection")
+	require.EqualValues(t, 100e6, s.update(Heap{Live: 1500e6, Collections: 2}, 10e6), "a small store keeps working")
 }
 
 func TestLimitGarbageKeepsExistingSettings(t *testing.T) {
