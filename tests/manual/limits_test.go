@@ -87,6 +87,10 @@ func TestLimitsTableMatchesDefaults(t *testing.T) {
 	rows, defaults := markdown.Read(t, root+"/docs/limits.md").Table("Limits"), reflect.ValueOf(driver.DefaultLimits)
 	for i, f := range reflect.VisibleFields(defaults.Type()) {
 		require.Equal(t, strings.ToLower(f.Name), strings.ReplaceAll(markdown.Code(rows[i]["Limit"])[0], "-", ""))
+		if defaults.Field(i).IsZero() {
+			require.Equal(t, "none", rows[i]["Default"], f.Name)
+			continue
+		}
 		size, err := typed.Size(rows[i]["Default"])
 		require.NoError(t, err)
 		require.EqualValues(t, defaults.Field(i).Int(), size, f.Name)
