@@ -49,7 +49,8 @@ func (b *Bucket) known(key paxos.Key, withRemembered bool) (k knowledge) {
 	if b.store.Driver.Err() != nil {
 		return k
 	}
-	if k.entry, k.isFinal = b.cache.Get(key); k.isFinal { // first, so that an entry that moves to the acceptor is not missed
+	k.entry, k.isFinal = b.cache.Get(key) // first, so that an entry that moves to the acceptor is not missed
+	if k.isFinal {
 		return k
 	}
 	var cluster paxos.ClusterID
@@ -96,8 +97,8 @@ func (b *Bucket) cachedFinal(key paxos.Key) *paxos.Entry {
 }
 
 // cachedWeight returns the weight of a key's entry for admission control. It may return 0 for an
-// entry of up to paxos.MaxPackedBytes, which the charge per request covers. It takes the node's lock
-// only if the value may be on the disk.
+// entry of up to paxos.MaxPackedBytes, which the charge per request covers. It takes the node's
+// lock only if the value may be on the disk.
 func (b *Bucket) cachedWeight(key paxos.Key) (weight int) {
 	if e, _ := b.cache.Get(key); e != nil || !b.store.longEntries.IsActive() {
 		return e.Weight()
@@ -153,8 +154,8 @@ func (b *Bucket) setCluster(c paxos.ClusterID) {
 	}
 }
 
-// Finals returns the final entry of each key, or nil where this node has none in memory. It does not
-// add to the cache, so that a long listing does not evict frequently read keys.
+// Finals returns the final entry of each key, or nil where this node has none in memory. It does
+// not add to the cache, so that a long listing does not evict frequently read keys.
 func (b *Bucket) Finals(keys []paxos.Key) []*paxos.Entry {
 	entries := make([]*paxos.Entry, len(keys))
 	b.store.Driver.View(func(v machine.View) {

@@ -78,7 +78,8 @@ func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
 		return
 	}
 	request := paxos.Request{Kind: paxos.Get, Key: key, WithoutValue: q.WithoutValue}
-	if r.isStale = isKnown && !k.isFinal; r.isStale {
+	r.isStale = isKnown && !k.isFinal
+	if r.isStale {
 		request.Kind, request.Rev = paxos.ReadLocal, k.entry.Rev
 	}
 	r.bucket, r.key, r.policy = b, key, q.Policy

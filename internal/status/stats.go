@@ -29,8 +29,8 @@ type Stats struct {
 	PutResults, GetResults Results
 	// SyncTime is how long the disk took for each of the Commits.
 	SyncTime Histogram
-	// ValueReads counts the values that were read from the disk. ValueReadTime is how long each read
-	// took, which may have had several.
+	// ValueReads counts the values that were read from the disk. ValueReadTime is how long each
+	// read took, which may have had several.
 	ValueReads    atomic.Uint64
 	ValueReadTime Histogram
 	Entities      EntityStats

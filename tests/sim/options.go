@@ -85,8 +85,8 @@ const (
 	Repairs Profile = "repairs"
 	// OneDisk has persistent nodes, of which one is down at a time, and one loses its disk.
 	OneDisk Profile = "onedisk"
-	// Evictions has persistent nodes that store every value as a stub, with the clients and faults of
-	// any other profile. Half of the schedules have no value cache.
+	// Evictions has persistent nodes that store every value as a stub, with the clients and faults
+	// of any other profile. Half of the schedules have no value cache.
 	Evictions Profile = "evictions"
 	// Fills has nodes that run out of room and regain it, with the clients and faults of one of the
 	// first profiles.

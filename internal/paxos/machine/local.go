@@ -23,7 +23,7 @@ func (n *Node) queryLocal(q paxos.Query, out *paxos.Output) {
 		return
 	}
 	if !n.Acceptor.RequireValue(q.Key) {
-		n.parkMessage(n.self.Name, q, n.Acceptor.TakeMissing(), func(out *paxos.Output) { n.queryLocal(q, out) })
+		n.parkMessage(queryInput, paxos.Envelope{Body: q}, n.Acceptor.TakeMissing())
 		return
 	}
 	var reply paxos.Output

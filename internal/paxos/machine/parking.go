@@ -26,44 +26,59 @@ const (
 	maxParkings = 4
 )
 
+// inputKind is the kind of a parked input.
+type inputKind uint8
+
+const (
+	endedInput   inputKind = iota // it has run, or is abandoned
+	messageInput                  // a message for the replica
+	queryInput                    // the query of QueryLocal
+	startInput                    // the start of an operation
+)
+
 // parked is an input that waits for a read.
 type parked struct {
-	// run repeats the input. It is nil once the input has run or is abandoned.
-	run func(*paxos.Output)
-	// from is the node that has sent the message, if it is one.
-	from string
-	// caches is set for an input about one key. Scans do not displace the values in use.
-	caches bool
-	bytes  int
-	// loan has the results of the input's reads, and parkings counts them.
+	kind inputKind
+	// message is that of a messageInput or a queryInput.
+	message paxos.Envelope
+	// op and request are those of a startInput. bypassAt is the monotonic time at which it starts
+	// without the value.
+	op       paxos.OpID
+	request  *paxos.Request
+	bypassAt int64
+
+	bytes int
+	attempts
+}
+
+// attempts is what an input keeps when it is parked again.
+type attempts struct {
+	// loan has the results of its reads, and parkings counts them.
 	loan     acceptor.Loan
 	parkings int
 }
 
-// parkedStart is an operation that waits for a value before it starts.
-type parkedStart struct {
-	parked
-	id      paxos.OpID
-	request paxos.Request
-	// bypassAt is the monotonic time at which it starts without the value.
-	bypassAt int64
+// isScan reports whether the input concerns many keys. Their values must not displace those in use.
+func (p *parked) isScan() bool {
+	key, _ := paxos.KeyOf(p.message.Body)
+	return p.message.Body != nil && key == ""
 }
 
 type parking struct {
 	reads valueReads
 	bytes int
-	// starts has the parked operations. bypasses has them, and those that have started since, in
-	// the order of bypassAt.
-	starts   containers.Map[paxos.OpID, *parkedStart]
-	bypasses containers.Queue[*parkedStart]
-	// resumed is the input that runs again, or zero.
-	resumed parked
+	// starts has the parked operations. bypasses has them, and some that have started since, in the
+	// order of bypassAt.
+	starts   containers.Map[paxos.OpID, *parked]
+	bypasses containers.Queue[*parked]
+	// resumed is that of the input that runs again, or zero.
+	resumed attempts
 }
 
 // park makes an input wait for a read.
 func (k *parking) park(p *parked, r *valueRead) {
-	p.loan, p.parkings = k.resumed.loan, k.resumed.parkings+1
-	p.bytes += parkedOverhead * len(r.missing)
+	p.attempts = attempts{k.resumed.loan, k.resumed.parkings + 1}
+	p.bytes = paxos.Weight(p.message.Body) + parkedOverhead*len(r.missing)
 	k.bytes += p.bytes
 	k.reads.join(r, p)
 }
@@ -89,15 +104,13 @@ func (n *Node) stepReplica(env *paxos.Envelope, w *paxos.Output) {
 		paxos.Violated(paxos.ParkedInputChangesNothing, "key %.80q", missing[0].Key)
 	}
 	w.Reset()
-	again := *env
-	n.parkMessage(env.From.Name, env.Body, missing, func(out *paxos.Output) { n.handle(&again, out) })
+	n.parkMessage(messageInput, *env, missing)
 }
 
-// parkMessage parks or drops a message. run handles it.
-func (n *Node) parkMessage(from string, m paxos.Body, missing []acceptor.Missing, run func(*paxos.Output)) {
+// parkMessage parks or drops a message.
+func (n *Node) parkMessage(kind inputKind, env paxos.Envelope, missing []acceptor.Missing) {
 	if r := n.parking.reads.readOf(missing); !n.parking.isOverloaded(r) {
-		key, _ := paxos.KeyOf(m)
-		n.parking.park(&parked{run: run, from: from, caches: key != "", bytes: paxos.Weight(m)}, r)
+		n.parking.park(&parked{kind: kind, message: env}, r)
 	}
 }
 
@@ -106,8 +119,8 @@ func (n *Node) parkMessage(from string, m paxos.Body, missing []acceptor.Missing
 func (n *Node) dropParked(from string) {
 	for _, r := range n.parking.reads.byKey.Items {
 		for _, p := range r.inputs {
-			if p.from == from {
-				p.run = nil
+			if p.message.From.Name == from {
+				p.kind = endedInput
 			}
 		}
 	}
@@ -124,12 +137,10 @@ func (n *Node) parkStart(id paxos.OpID, request *paxos.Request) bool {
 	if k.isOverloaded(r) || k.reads.isHung(r) && n.Member.Serves() {
 		return false
 	}
-	s := &parkedStart{id: id, request: *request, bypassAt: n.clock.monotonic + n.timing.Stall}
-	s.caches = true
-	s.run = func(out *paxos.Output) { n.start(id, k.takeStart(id), out) }
+	s := &parked{kind: startInput, op: id, request: new(*request), bypassAt: n.clock.monotonic + n.timing.Stall}
 	k.starts.Set(id, s)
 	k.bypasses.Push(s)
-	k.park(&s.parked, r)
+	k.park(s, r)
 	return true
 }
 
@@ -140,23 +151,23 @@ func (k *parking) takeStart(id paxos.OpID) *paxos.Request {
 		return nil
 	}
 	request := s.request
-	s.run, s.loan, s.request = nil, nil, paxos.Request{}
+	s.kind, s.loan, s.request = endedInput, nil, nil
 	k.starts.Delete(id)
-	for !k.bypasses.Empty() && (*k.bypasses.First()).run == nil {
+	for !k.bypasses.Empty() && (*k.bypasses.First()).kind == endedInput {
 		k.bypasses.Pop()
 	}
-	return &request
+	return request
 }
 
 // ValuesRead passes in the result of a paxos.ValueRead, and runs the inputs that waited for it.
 func (n *Node) ValuesRead(now int64, id uint64, values []paxos.Value, out *paxos.Output) {
 	n.begin(now, out)
 	r := n.parking.reads.finish(id)
-	loan := n.Acceptor.Complete(r.missing, values, r.inputs[0].caches)
+	loan := n.Acceptor.Complete(r.missing, values, !r.inputs[0].isScan())
 	backlog := n.Backlog()
 	for _, p := range r.inputs {
 		n.parking.bytes -= p.bytes
-		if p.run != nil {
+		if p.kind != endedInput {
 			n.resume(p, loan, out)
 		}
 	}
@@ -173,9 +184,16 @@ func (n *Node) resume(p *parked, loan acceptor.Loan, out *paxos.Output) {
 		maps.Copy(loan, p.loan)
 	}
 	n.Acceptor.Lend(loan)
-	n.parking.resumed = parked{loan: loan, parkings: p.parkings}
-	p.run(out)
-	n.parking.resumed = parked{}
+	n.parking.resumed = attempts{loan, p.parkings}
+	switch p.kind {
+	case messageInput:
+		n.handle(&p.message, out)
+	case queryInput:
+		n.queryLocal(p.message.Body.(paxos.Query), out)
+	case startInput:
+		n.start(p.op, n.parking.takeStart(p.op), out)
+	}
+	n.parking.resumed = attempts{}
 	n.drain(out)
 	n.Acceptor.Lend(nil)
 }
@@ -197,9 +215,9 @@ func (n *Node) checkParked(out *paxos.Output) {
 	k.reads.markLate(now)
 	for k.nextBypass() <= now {
 		switch s := k.bypasses.Pop(); {
-		case s.run == nil:
+		case s.kind == endedInput:
 		case n.Member.Serves():
-			n.startNow(s.id, k.takeStart(s.id), out)
+			n.startNow(s.op, k.takeStart(s.op), out)
 			n.drain(out)
 		default:
 			s.bypassAt = now + n.timing.Stall

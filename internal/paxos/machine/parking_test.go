@@ -292,3 +292,11 @@ func TestBacklogIsWrittenInBoundedBatches(t *testing.T) {
 		require.Zero(t, c.View().CachedBytes())
 	}
 }
+
+func TestLocalQueryReturnsEvictedValue(t *testing.T) {
+	l := newValueLab(t, noCache, 3, "a", "b", "c")
+	l.store("k", paxos.Mutable)
+	l.Input(l.Nodes["a"], func(out *paxos.Output) { l.Nodes["a"].QueryLocal(l.Now, paxos.Query{Key: "k", ForCaller: true}, out) })
+	require.Len(t, l.Queue, 1)
+	require.Equal(t, longValue("k"), l.Queue[0].Body.(paxos.Answer).Vote.Entry.Value)
+}

@@ -26,7 +26,8 @@ type stall struct {
 	since int64
 	// active reports whether the replica is bypassed.
 	active bool
-	// heldValueBytes is the size of the values that were read for held replies since the last write.
+	// heldValueBytes is the size of the values that were read for held replies since the last
+	// write.
 	heldValueBytes int
 }
 
