@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -32,9 +33,13 @@ func VisitTied(ctx context.Context, b *Bucket, start []byte, visit func(watch.Ev
 	return c.run(ctx)
 }
 
-// countStreams is the number of requests that a long count has in flight, so that it does not wait
-// for each round trip.
-const countStreams = 4
+const (
+	// countStreams is the number of requests that a long count has in flight, so that it does not
+	// wait for each round trip.
+	countStreams = 4
+	// lateCountWaits is the number of hedge delays after which a count asks all members.
+	lateCountWaits = 5
+)
 
 // counter runs a paxos.Count over all slots.
 type counter struct {
@@ -42,6 +47,8 @@ type counter struct {
 	// request and some select the same keys.
 	request paxos.CountRequest
 	some    *Selection
+	// asksAll is set once a minimal quorum was late, or has disagreed on many keys.
+	asksAll atomic.Bool
 
 	mu sync.Mutex
 	// agreed is the number of entries that the members have counted. visit receives those that this
@@ -119,6 +126,7 @@ func (c *counter) members() (*paxos.Config, []paxos.NodeID) {
 	if cfg == nil || len(up) < cfg.Quorum() {
 		return nil, nil
 	}
+	c.bucket.store.moveSelfFirst(up)
 	return cfg, up
 }
 
@@ -149,13 +157,17 @@ func (c *counter) ask(ctx context.Context, cfg *paxos.Config, members []paxos.No
 	suffice func([]paxos.Counted) bool) (replies []paxos.Counted) {
 	query := c.bucket.store.Driver.QueryMembers(cfg)
 	defer query.Close()
-	for _, member := range members {
-		query.RequestCount(member, request)
+	asked := 0
+	send := func() {
+		for ; asked < cfg.Quorum() || asked < len(members) && c.asksAll.Load(); asked++ {
+			query.RequestCount(members[asked], request)
+		}
 	}
 	slow := time.NewTicker(hedgeDelay)
 	defer slow.Stop()
 	received := make(map[paxos.NodeID]paxos.Counted)
 	for waits := 0; len(received) < len(members); {
+		send()
 		select {
 		case env := <-query.Replies:
 			if reply, ok := env.Body.(paxos.Counted); ok && env.Epoch == cfg.Epoch && env.Cluster == cfg.Cluster {
@@ -168,9 +180,13 @@ func (c *counter) ask(ctx context.Context, cfg *paxos.Config, members []paxos.No
 			if suffice(replies) {
 				return replies
 			}
+			c.asksAll.Store(true)
 			slow.Reset(hedgeDelay)
 		case <-slow.C:
 			waits++
+			if waits == lateCountWaits {
+				c.asksAll.Store(true)
+			}
 			if replies != nil || waits == maxWaits || !c.bucket.store.isCurrent(cfg) {
 				return replies
 			}

@@ -86,9 +86,7 @@ func (q *inventoryReader) tryQuorum(ctx context.Context, cfg *paxos.Config, up [
 // is among them. counts, unless it is nil, reports whether a reply is usable.
 func askQuorum(ctx context.Context, s *Store, cfg *paxos.Config, up []paxos.NodeID,
 	send func(*driver.MemberQuery, paxos.NodeID), counts func(*driver.MemberQuery, paxos.Envelope) bool) []paxos.Body {
-	if i := slices.Index(up, s.Driver.Self()); i > 0 {
-		up[0], up[i] = up[i], up[0]
-	}
+	s.moveSelfFirst(up)
 	query := s.Driver.QueryMembers(cfg)
 	defer query.Close()
 	request := func(members []paxos.NodeID) {
@@ -130,4 +128,11 @@ func askQuorum(ctx context.Context, s *Store, cfg *paxos.Config, up []paxos.Node
 func (s *Store) isCurrent(cfg *paxos.Config) bool {
 	now, _, _ := s.Driver.Membership()
 	return now != nil && now.Epoch == cfg.Epoch && now.Cluster == cfg.Cluster
+}
+
+// moveSelfFirst moves this node to the beginning of up, if it is among them.
+func (s *Store) moveSelfFirst(up []paxos.NodeID) {
+	if i := slices.Index(up, s.Driver.Self()); i > 0 {
+		up[0], up[i] = up[i], up[0]
+	}
 }

@@ -2,7 +2,6 @@ package acceptor
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -58,19 +57,21 @@ func (c *counting) wantsSlot(slot int) bool {
 
 // addSlot adds records of one slot, which belongs to the group g.
 func (c *counting) addSlot(g *records, candidates []hashedRef) {
+	lists := len(c.request.Listed) > 0
+	if lists {
+		candidates = slices.DeleteFunc(candidates, c.isUnlisted)
+	}
 	var parts [paxos.PartsPerSlot]paxos.PartSummary
-	for _, x := range candidates {
-		part := paxos.PartOf(x.hash)
-		_, isListed := slices.BinarySearch(c.request.Listed, part)
-		if !isListed && len(c.request.Listed) > 0 || !c.selects(g, x.at) {
+	for _, x := range g.withPrefix(candidates, c.request.Prefix) {
+		if !c.selects(g, x.at) {
 			continue
 		}
-		if isListed || c.isTied(g, x.at) {
+		if lists || c.isTied(g, x.at) {
 			key := g.keyOf(x.at, &c.memory)
 			c.reply.Keys, c.keyBytes = append(c.reply.Keys, key), c.keyBytes+sizeOf(key)
 		}
-		if !isListed {
-			c.addVote(&parts[part%paxos.PartsPerSlot], g, x)
+		if !lists {
+			c.addVote(&parts[paxos.PartOf(x.hash)%paxos.PartsPerSlot], g, x)
 		}
 	}
 	for _, s := range parts {
@@ -80,15 +81,19 @@ func (c *counting) addSlot(g *records, candidates []hashedRef) {
 	}
 }
 
-// selects reports whether the request concerns the key of a record.
+func (c *counting) isUnlisted(x hashedRef) bool {
+	_, found := slices.BinarySearch(c.request.Listed, paxos.PartOf(x.hash))
+	return !found
+}
+
+// selects reports whether the request concerns a record of its bucket.
 func (c *counting) selects(g *records, at ref) bool {
 	q := &c.request
-	if at&isOpen == 0 && q.Path == "" && !q.OnlyText { // saves the copy of the key
-		return hasPrefix(g.text(at-1), q.Prefix)
+	if q.Path == "" && !q.OnlyText {
+		return true
 	}
-	term, inBucket := strings.CutPrefix(string(g.keyOf(at, &c.memory)), string(q.Prefix))
-	path := paxos.PathOf(term)
-	return inBucket && path.HasPrefix(c.path) && (!q.OnlyText || path.IsText())
+	path := paxos.PathOf(string(g.keyOf(at, &c.memory)[len(q.Prefix):]))
+	return path.HasPrefix(c.path) && (!q.OnlyText || path.IsText())
 }
 
 // isTied reports whether the entry of a record has a tie that the request asks for.

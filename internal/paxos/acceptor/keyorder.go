@@ -85,11 +85,9 @@ func (o *keyOrder) add(key paxos.Key, hash uint32) {
 // even one that has not been added yet.
 func (o *keyOrder) addAll(g *records, slot []hashedRef, memory *containers.StringArena) (work int) {
 	var long []int
-	for _, x := range slot {
-		if key := g.keyOf(x.at, memory); hasPrefix(key, o.prefix) {
-			if i := o.append(key, x.hash); o.leaves[i].bytes > maxLeafBytes {
-				long = append(long, i)
-			}
+	for _, x := range g.withPrefix(slot, o.prefix) {
+		if i := o.append(g.keyOf(x.at, memory), x.hash); o.leaves[i].bytes > maxLeafBytes {
+			long = append(long, i)
 		}
 	}
 	slices.Sort(long)

@@ -60,7 +60,7 @@ func (a *Acceptor) lookUp(s selection) (found []hashedRef, ok bool) {
 }
 
 // slotReader returns records of a slot. The result is valid until the next call, whose slot must be
-// higher.
+// higher. The caller may modify it.
 type slotReader func(slot int) []hashedRef
 
 // allRecords returns the reader of all records.
@@ -89,8 +89,23 @@ func (a *Acceptor) candidatesOf(s selection) slotReader {
 		for n < len(rest) && rest[n].slot() == slot {
 			n++
 		}
-		return rest[:n]
+		found := rest[:n]
+		rest = rest[n:]
+		return found
 	}
+}
+
+// withPrefix removes the candidates whose keys lack a prefix. Each record is a cache miss, and in
+// this short loop the CPU overlaps them.
+func (s *records) withPrefix(candidates []hashedRef, prefix paxos.Key) []hashedRef {
+	kept := candidates[:0]
+	for _, x := range candidates {
+		isPacked := x.at&isOpen == 0
+		if isPacked && hasPrefix(s.text(x.at-1), prefix) || !isPacked && hasPrefix(s.open.get(x.at).key, prefix) {
+			kept = append(kept, x)
+		}
+	}
+	return kept
 }
 
 // Range returns the reply to a request for keys in key order.
