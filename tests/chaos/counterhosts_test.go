@@ -212,7 +212,7 @@ func (e *erlangHost) collect(expression string) {
 		case "":
 			i.outcome, i.receipt, i.err = found, result.Receipt, nil
 		case "indeterminate":
-		case "unavailable", "start_failed", "busy", "not_started":
+		case "unavailable", "start_failed", "busy", "full", "not_started":
 			i.outcome = refused
 		default:
 			assert.Fail(e.w.t, "a call of an entity has an undocumented result", "%s", i)

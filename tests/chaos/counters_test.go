@@ -117,7 +117,7 @@ func (w *world) incrementInGo(n *cluster.Node, i *increment) {
 		err = reply.Err
 	}
 	i.end, i.err = now(), err
-	undelivered := []error{entity.ErrUnavailable, entity.ErrStartFailed, paxoskv.ErrBusy, paxoskv.ErrClosed}
+	undelivered := []error{entity.ErrUnavailable, entity.ErrStartFailed, paxoskv.ErrBusy, paxoskv.ErrFull, paxoskv.ErrClosed}
 	switch {
 	case err == nil:
 		i.outcome, i.receipt = found, reply.Receipt

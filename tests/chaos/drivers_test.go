@@ -118,6 +118,7 @@ const (
 	statusNoQuorum = 4
 	statusUnknown  = 5
 	statusTaken    = 6 // also of a swap or a delete that found another entry
+	statusFull     = 8
 )
 
 // commandLine returns the arguments of the command for a call, without those that select a node.
@@ -180,7 +181,7 @@ func (c command) do(r *rand.Rand, o *operation) answer {
 		if status == statusTaken && o.kind != putOp {
 			a.outcome = changed
 		}
-	case status == statusFailed || status == statusNoQuorum:
+	case status == statusFailed || status == statusNoQuorum || status == statusFull && w.o.fill:
 		a.outcome = refused
 	default:
 		assert.Equal(w.t, statusUnknown, status, "%v: %s", args, errs)

@@ -42,9 +42,9 @@ const sector = 512
 
 // powerCut undoes the writes to the files of a folder that were not synced, after the
 // node was killed. It returns the number of sectors that it changed.
-func powerCut(dir string, r *rand.Rand) (sectors int, err error) {
+func powerCut(dir, journals string, r *rand.Rand) (sectors int, err error) {
 	all := r.IntN(2) == 0
-	err = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+	err = filepath.WalkDir(journals, func(path string, _ fs.DirEntry, err error) error {
 		file, ok := strings.CutSuffix(path, hooks.JournalSuffix)
 		if err != nil || !ok {
 			return err
@@ -53,7 +53,7 @@ func powerCut(dir string, r *rand.Rand) (sectors int, err error) {
 		if err != nil {
 			return err
 		}
-		n, err := takeBack(file, journal, func() bool { return all || r.IntN(2) == 0 })
+		n, err := takeBack(filepath.Join(dir, filepath.Base(file)), journal, func() bool { return all || r.IntN(2) == 0 })
 		sectors += n
 		if errors.Is(err, fs.ErrNotExist) { // it was renamed, which is done after all of it was synced
 			err = nil

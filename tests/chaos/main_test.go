@@ -11,6 +11,7 @@
 // registers too, also beside nodes of release 0.4 (listings_test.go). The nodes and two Erlang
 // nodes host and call entities (counters_test.go), some of which have alarms (alarms_test.go).
 // With -data and -bandwidth, faults also hit slow copies of preloaded keys (data_test.go).
+// With -evict no value stays in memory, and with -fill the disks fill up (capacity_test.go).
 //
 //	make chaos CHAOSTIME=3m CHAOSFLAGS='-seed 7'
 //
@@ -51,6 +52,7 @@ type options struct {
 	every        time.Duration // the mean pause between two
 	size, spares int
 	disk, resize bool
+	evict, fill  bool
 	entities     bool
 	noLedgers    bool
 	faults       string // their kinds, each as often as it is likely
@@ -69,6 +71,8 @@ func init() {
 	flag.IntVar(&flags.size, "size", 3, "the cluster size")
 	flag.IntVar(&flags.spares, "spares", 0, "further nodes")
 	flag.BoolVar(&flags.disk, "disk", false, "nodes with disks, and faults of these")
+	flag.BoolVar(&flags.evict, "evict", false, "keep no value in memory; implies -disk")
+	flag.BoolVar(&flags.fill, "fill", false, "give the nodes small disks, and fill them repeatedly; implies -disk")
 	flag.BoolVar(&flags.resize, "resize", false, "also grow the cluster by one member and shrink it again; needs a spare")
 	flag.BoolVar(&flags.entities, "entities", true, "host and call entities")
 	flag.BoolVar(&flags.noLedgers, "no-ledgers", false, "run no transactions, and audit no backups")
@@ -130,7 +134,13 @@ func run(t *testing.T, o options) {
 	parts.Need(t, parts.Network)
 	w := newWorld(t, &o)
 	w.data.Load()
+	if o.hasFiller() {
+		w.fillOnce()
+	}
 	w.load()
+	if o.hasFiller() {
+		w.startFiller()
+	}
 	requireSlowCopy := w.data.ExpectSlowCopy()
 	if w.data.Exists() {
 		w.data.LimitBandwidth(true)
@@ -177,6 +187,7 @@ func run(t *testing.T, o options) {
 		t.Error(f)
 	}
 	w.data.Verify()
+	w.requireValueReads()
 	requireSlowCopy()
 	require.Greater(t, len(w.calls), 100)
 	require.Positive(t, erasable)

@@ -51,7 +51,7 @@ func main() {
 `), 0o600))
 	build(t, dir, nil, source)
 	cmd := exec.Command(filepath.Join(dir, "main"), path)
-	cmd.Env = append(os.Environ(), hooks.JournalEnv+"=1")
+	cmd.Env = append(os.Environ(), hooks.JournalEnv+"="+disk)
 	out, err := cmd.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, cmd.Start())
@@ -65,7 +65,7 @@ func main() {
 	for seed := range uint64(9) {
 		after := t.TempDir()
 		require.NoError(t, os.CopyFS(after, os.DirFS(disk)))
-		n, err := powerCut(after, rand.New(rand.NewPCG(seed, 0)))
+		n, err := powerCut(after, after, rand.New(rand.NewPCG(seed, 0)))
 		require.NoError(t, err)
 		got, err := os.ReadFile(filepath.Join(after, "file"))
 		require.NoError(t, err)

@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
 	"github.com/paxoskv/paxoskv/tests/support/agent"
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
@@ -57,6 +59,7 @@ type world struct {
 	alarmJournal string
 	data         *preload.Data
 	dataNodes    []preload.Node
+	filler       filler
 
 	mu    sync.Mutex
 	hosts []*host
@@ -74,6 +77,9 @@ type world struct {
 type host struct {
 	index int
 	clock *os.File
+	// dataDir is the data directory as its node sees it, and disk as the run does.
+	dataDir, disk string
+	journals      string // the directory of hooks.JournalEnv
 	// program is that of its nodes, or empty for the working tree's.
 	program string
 	node    *cluster.Node // nil while none runs
@@ -84,6 +90,7 @@ type host struct {
 
 // newWorld starts the nodes and waits until the cluster is complete.
 func newWorld(t *testing.T, o *options) *world {
+	o.disk = o.disk || o.evict || o.fill
 	if o.faults == "" {
 		o.faults = map[bool]string{false: memory, true: disks}[o.disk]
 	}
@@ -101,12 +108,9 @@ func newWorld(t *testing.T, o *options) *world {
 	build(t, dir, planted[o.plant].edits, "./cmd/agent")
 	s := cluster.Setup{Size: o.size, Program: filepath.Join(dir, "agent"), Silence: expect.ProductSilence,
 		Env: func(number int) []string {
-			return append(w.data.Environment(), hooks.ClockEnv+"="+clockFile(dir, number-1), hooks.JournalEnv+"=1",
+			return append(w.data.Environment(), hooks.ClockEnv+"="+clockFile(dir, number-1), hooks.JournalEnv+"="+w.hosts[number-1].journals,
 				alarms.JournalEnv+"="+w.alarmJournal)
 		}}
-	if o.disk {
-		s.Disk = filepath.Join(dir, "disks")
-	}
 	w.LAN, s = cluster.OnMachines(t, machines, nodes, s)
 	w.cluster, w.httpClient = cluster.New(t, s), w.newHTTPClient(nodes)
 	w.dataNodes = w.newDataNodes()
@@ -114,7 +118,10 @@ func newWorld(t *testing.T, o *options) *world {
 		file, err := os.Create(clockFile(dir, i))
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = file.Close() })
-		h := &host{index: i, clock: file}
+		h := &host{index: i, clock: file, journals: t.TempDir()}
+		if o.disk {
+			w.addDisk(h)
+		}
 		if i < o.releasedNodes {
 			h.program = release.Build(t, release.V04).BuildProgram(t, "tests/chaos/cmd/agent", "tests/support/agent/listing.go")
 		}
@@ -131,6 +138,10 @@ func (w *world) startNode(h *host) *cluster.Node {
 	n := w.cluster.StartAgent(h.program, h.index+1, func(c *agent.Config) {
 		c.Emptiable = []string{commandClient, libraryClient, ledgerBucket}
 		c.HTTP, c.WriteToken = w.httpAddress(h.index), writeToken
+		c.Disk = h.dataDir
+		if w.o.evict {
+			c.Limits.Cache, c.Timing.InlineBytes = 1, 1 // also the short values of the checkers
+		}
 		if w.data.Exists() {
 			c.Buckets = []string{preload.Bucket}
 		}
@@ -304,11 +315,11 @@ func (w *world) kill(kind string, hosts []*host) (over func()) {
 		n.Kill()
 	}
 	for _, h := range hosts {
-		switch disk := w.cluster.Disk(h.index + 1); kind {
+		switch kind {
 		case "wipe":
-			require.NoError(w.t, os.RemoveAll(disk))
+			require.NoError(w.t, errors.Join(os.RemoveAll(h.disk), os.RemoveAll(h.journals), os.Mkdir(h.journals, 0o700)))
 		case "crash", "outage":
-			sectors, err := powerCut(disk, w.random)
+			sectors, err := powerCut(h.disk, h.journals, w.random)
 			require.NoError(w.t, err)
 			w.count["sectors taken back"] += sectors
 		}
@@ -368,10 +379,14 @@ func (w *world) recover() {
 	for _, h := range w.hosts {
 		expect.Eventually(w.t, h.node.Name+" serves", func() (bool, any) {
 			_, err := h.node.Put(fmt.Sprint("alive", now()), 1, cluster.Options{Timeout: time.Second})
-			return err == nil, err
+			return err == nil || w.o.fill && errors.Is(err, paxoskv.ErrFull), err
 		})
 	}
 	require.Less(w.t, time.Since(began), 5*time.Second+w.allowance(), "no service after the heal")
+	if w.o.hasFiller() { // a copy may need the room
+		w.finishFiller()
+		began = time.Now()
+	}
 	if w.data.Exists() {
 		w.data.AwaitCopies()
 		began = time.Now()

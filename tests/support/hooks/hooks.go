@@ -18,7 +18,7 @@ const goRoot = overlay.GoRoot
 // the clock, the monotonic part of a time stays the same.
 //
 // A killed process loses nothing that it has written, because the kernel has it. A power cut loses
-// what was not synced to the disk. So nodes keep a journal beside each file that they write at an
+// what was not synced to the disk. So nodes keep a journal for each file that they write at an
 // offset, as a database does. The journal has the old content of each place that was written, and
 // is emptied by each successful sync. After the node was killed, the run can undo what a power cut
 // would have lost: all of it, or random sectors. Creating, renaming and extending a file are
@@ -66,8 +66,8 @@ import (
 )
 
 var (
-	_, journals = Getenv(%q)
-	journalMu   sync.Mutex
+	journalDir, journals = Getenv(%q)
+	journalMu            sync.Mutex
 )
 
 // journal names that of an open file.
@@ -77,7 +77,11 @@ func journal(fd int) string {
 	if err != nil {
 		panic(err)
 	}
-	return string(path[:n]) + %q
+	name := n - 1
+	for name > 0 && path[name] != '/' {
+		name--
+	}
+	return journalDir + string(path[name:n]) + %q
 }
 
 // journalled notes what is where p is to be written, and writes p.
@@ -137,7 +141,8 @@ func synced(fd int, err *error) func() {
 const (
 	// ClockEnv names the file from which a node reads how far off its clock is.
 	ClockEnv = "CHAOS_CLOCK"
-	// JournalEnv, if set, makes a node keep journals.
+	// JournalEnv, if set, names the directory in which a node keeps journals. They would have no
+	// room on a full disk.
 	JournalEnv = "CHAOS_JOURNAL"
 	// JournalSuffix turns the name of a file into that of its journal.
 	JournalSuffix = ".unsynced"

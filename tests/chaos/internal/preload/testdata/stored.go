@@ -12,16 +12,27 @@ import (
 // serveStored returns the checksum of each text key's encoded value in one bucket of this node's
 // acceptor. It sends no message, and so repairs nothing.
 func (s *service) serveStored(w http.ResponseWriter, r *http.Request) {
-	checksums := make(map[string]uint32)
+	name := r.PathValue("bucket")
+	var keys [][]byte
 	for slot := range paxos.Slots {
 		s.store.Driver.View(func(v machine.View) {
 			v.EachLive(slot, func(key paxos.Key, _ []paxos.Tie) {
-				text, isText := bucket.DecodeKey(key).([]byte)
-				if isText && bucket.BucketNameOf(key) == r.PathValue("bucket") {
-					checksums[string(text)] = crc32.ChecksumIEEE([]byte(v.Entry(key).Value))
+				if text, isText := bucket.DecodeKey(key).([]byte); isText && bucket.BucketNameOf(key) == name {
+					keys = append(keys, text)
 				}
 			})
 		})
+	}
+	b := s.store.Bucket(name)
+	if b == nil {
+		http.Error(w, "the bucket has not started", http.StatusServiceUnavailable)
+		return
+	}
+	checksums := make(map[string]uint32)
+	for _, key := range keys {
+		if e := b.Replica(r.Context(), key); e != nil {
+			checksums[string(key)] = crc32.ChecksumIEEE([]byte(e.Value))
+		}
 	}
 	writeJSON(w, http.StatusOK, checksums)
 }
