@@ -11,6 +11,8 @@ import (
 const (
 	resumeQuietTime  = 5_000
 	warningQuietTime = 60_000
+	// relapseQuietTime applies to a condition that has returned within that time.
+	relapseQuietTime = 120_000
 )
 
 // capacityLog logs the changes of a node's capacity.
@@ -22,13 +24,19 @@ type capacityLog struct {
 
 // condition is a state that begins at once, and ends only after a quiet time.
 type condition struct {
-	isActive bool
-	seenAt   int64
+	isActive, wasSeen, isRelapse bool
+	seenAt                       int64
 }
 
 func (c *condition) update(now int64, holds bool, quietTime int64) (began, ended bool) {
+	if !c.isActive {
+		c.isRelapse = c.wasSeen && now-c.seenAt < relapseQuietTime
+	}
+	if c.isRelapse {
+		quietTime = relapseQuietTime
+	}
 	if holds {
-		c.seenAt = now
+		c.wasSeen, c.seenAt = true, now
 	}
 	wasActive := c.isActive
 	c.isActive = holds || wasActive && now-c.seenAt < quietTime

@@ -16,12 +16,12 @@ func TestCapacityLogDoesNotFlap(t *testing.T) {
 	log := slog.New(slog.NewTextHandler(&text, nil))
 	for second := range int64(400) {
 		isOdd := second%2 == 1
-		isFull := isOdd && 100 < second && second < 200
+		isFull := second%20 == 1 && 100 < second && second < 200
 		l.update(log, 1000*second, &status.Capacity{NearlyFull: isOdd && second < 300, Full: isFull, Refusing: isFull})
 	}
 	lines := strings.Split(strings.TrimSpace(text.String()), "\n")
-	require.Len(t, lines, 5)
-	for i, part := range []string{"has used 80 %", "no room", "refusing", "resumed", "below 80 %"} {
+	require.Len(t, lines, 7)
+	for i, part := range []string{"has used 80 %", "no room", "refusing", "resumed", "refusing", "resumed", "below 80 %"} {
 		require.Contains(t, lines[i], part)
 	}
 }
