@@ -135,6 +135,10 @@ var letters = map[rune]byte{
 func (pr printer) appendQuoted(dst []byte, runes []rune, quote rune) []byte {
 	dst = utf8.AppendRune(dst, quote)
 	for i, r := range runes {
+		if r >= ' ' && r <= '~' && r != quote && r != '\\' { // most characters need no lookup
+			dst = append(dst, byte(r))
+			continue
+		}
 		letter, ok := letters[r]
 		switch {
 		case pr.escapeHigh && r >= utf8.RuneSelf, pr.strict && ok && i == len("C:") && resemblesPath(runes):
