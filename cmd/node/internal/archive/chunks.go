@@ -150,7 +150,8 @@ func (p *Part) deleteFromChunks(test func(*Record) bool) error {
 			return err
 		}
 		if kept := slices.DeleteFunc(records, test); len(kept) < c.records {
-			if p.chunks[i], err = p.spool.addChunk(kept); err != nil {
+			p.chunks[i], err = p.spool.addChunk(kept)
+			if err != nil {
 				return err
 			}
 		}

@@ -1,6 +1,6 @@
 // Package archive is the file format of "node backup": it writes and validates the lines, and
-// orders the keys for a restore. Keys and values wait in a temporary file, so memory grows only with
-// the number of keys that depend on each other.
+// orders the keys for a restore. Keys and values wait in a temporary file, so memory grows only
+// with the number of keys that depend on each other.
 //
 //	{"bucket":"jobs","kind":"emptiable"}       starts each bucket, in a backup of several
 //	{"key":…,"value":…,"rev":…,"ties":[…],"key_revs":[…],"bucket":…}
