@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// The capacity run stores idle entities on three persistent members, and fails if a state is lost or
-// a process exceeds a limit on its anonymous memory. It is no part of the report.
+// The capacity run stores idle entities on three persistent members, and fails if a state is lost
+// or a process exceeds a limit on its anonymous memory. It is no part of the report.
 
 // progressInterval is the time between two lines about a running phase.
 const progressInterval = 20 * time.Second
@@ -23,7 +23,7 @@ type capacityRun struct {
 	*membership
 	// program is a build of cmd/node.
 	program string
-	// done counts the entities that the running phase has handled, if it can tell.
+	// done counts the entities that the running phase has handled, if it counts them.
 	done atomic.Int64
 	// commandPeak is the anonymous memory of the command that writes the backup.
 	commandPeak atomic.Int64
@@ -74,7 +74,7 @@ func (r *capacityRun) runPhases(rows io.Writer) (highest int64, _ error) {
 		{"restart of all members", r.restartAll},
 		{"replacement", r.replaceHost},
 		{"backup and its verification", r.verifyBackup},
-		{"verification of all states", func() error { return r.tell(r.newest(), documentOrder{Scan: r.data.keys}) }},
+		{"verification of all states", func() error { return r.send(r.newest(), documentOrder{Scan: r.data.keys}) }},
 		{"calls of 1 % of the entities", r.callSample},
 	} {
 		peak, err := r.runPhase(phase.name, phase.run, rows)
@@ -120,7 +120,7 @@ func (r *capacityRun) largestHeap(phase string) (largest int64, _ error) {
 	for _, node := range r.running {
 		a, err := r.cluster.ask(node, order{Call: "Heap"}, r.options.stepTimeout)
 		if dir := r.options.profiles; err == nil && dir != "" {
-			err = r.tell(node, documentOrder{HeapProfile: filepath.Join(dir, fmt.Sprintf("heap after %s, node %d.pprof", phase, node))})
+			err = r.send(node, documentOrder{HeapProfile: filepath.Join(dir, fmt.Sprintf("heap after %s, node %d.pprof", phase, node))})
 		}
 		if err != nil {
 			return 0, err
@@ -130,18 +130,18 @@ func (r *capacityRun) largestHeap(phase string) (largest int64, _ error) {
 	return largest, nil
 }
 
-func (r *capacityRun) tell(node int, o documentOrder) error {
+func (r *capacityRun) send(node int, o documentOrder) error {
 	_, err := r.cluster.ask(node, order{Documents: &o}, r.options.stepTimeout)
 	return err
 }
 
-// newest returns the member that has started last. Its listings return its own copies of the values.
+// newest returns the member that has started last. Its listings return its own values.
 func (r *capacityRun) newest() int { return r.running[len(r.running)-1] }
 
 func (r *capacityRun) startHosts(on ...int) error {
 	var all errgroup.Group
 	for _, node := range on {
-		all.Go(func() error { return r.tell(node, documentOrder{Host: true}) })
+		all.Go(func() error { return r.send(node, documentOrder{Host: true}) })
 	}
 	return all.Wait()
 }
@@ -152,7 +152,7 @@ func (r *capacityRun) create() error {
 	err := shareAmong(nodes, (r.data.keys+batch-1)/batch, func(member, i int) error {
 		ids := idRange{i * batch, min((i+1)*batch, r.data.keys)}
 		defer r.done.Add(int64(ids.To - ids.From))
-		return r.tell(r.running[member], documentOrder{Write: ids})
+		return r.send(r.running[member], documentOrder{Write: ids})
 	})
 	if err != nil {
 		return err
@@ -186,5 +186,5 @@ func (r *capacityRun) replaceHost() error {
 // callSample starts entities again. Each start rewrites the state twice, so starting all of them
 // would take as long as their creation.
 func (r *capacityRun) callSample() error {
-	return r.tell(r.newest(), documentOrder{Read: idRange{0, max(r.data.keys/100, 1)}})
+	return r.send(r.newest(), documentOrder{Read: idRange{0, max(r.data.keys/100, 1)}})
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/paxoskv/paxoskv/tests/support/lan"
@@ -46,7 +47,9 @@ func (o options) newCluster(ctx context.Context, store contender, over network) 
 	if err != nil || store.start == nil {
 		return c, err
 	}
-	if over.shared {
+	if over == storageHere {
+		c.hosts = freshHosts(over.members)
+	} else if over.shared {
 		c.hosts = hosts(over.members)
 	} else if err = c.connect(over); err != nil {
 		return c, err
@@ -122,6 +125,19 @@ func (c *cluster) machineOf(i int) spawn.Starter {
 func hosts(n int) (all []string) {
 	for i := range n {
 		all = append(all, host(1+i))
+	}
+	return all
+}
+
+// usedHosts counts the addresses that freshHosts has returned.
+var usedHosts atomic.Int64
+
+// freshHosts is like hosts, but consecutive calls return different addresses, so that tests can run
+// several clusters at a time.
+func freshHosts(n int) (all []string) {
+	const first, count = 100, 150 // other clusters and the Erlang nodes have lower ones
+	for range n {
+		all = append(all, host(first+int(usedHosts.Add(1)%count)))
 	}
 	return all
 }

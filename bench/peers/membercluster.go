@@ -44,7 +44,7 @@ type membership struct {
 	data     dataSet
 	balancer balancer
 	sent     atomic.Int64 // the bytes of all IP packets between nodes
-	// isEmbedded is set if the nodes of every store are processes of this program, which take orders.
+	// isEmbedded is set if all nodes are processes of this program, which take orders.
 	isEmbedded bool
 
 	running    []int // in the order of their starts

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/lan"
 )
 
-// The storage scenarios measure three persistent members whose values exceed their caches. The nodes
-// are embedded, so that no HTTP gateway affects the rates. Any selection of them can run.
+// The storage scenarios measure three persistent members whose values exceed their caches. The
+// nodes are embedded, so that no HTTP gateway affects the rates. Any selection of them can run.
 
 const ofStorage = "storage"
 
@@ -86,7 +86,7 @@ func (m *membership) runStorage(s scenario) (figures, error) {
 	case storedRestart:
 		return m.restart()
 	case storedReplacement:
-		return m.withTraffic(m.replace)
+		return m.withTraffic(m.replace) // without clients, a learner of etcd does not become ready
 	}
 	return m.countRoundTrips()
 }
