@@ -1,8 +1,10 @@
 package entity_test
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
@@ -30,11 +32,27 @@ func TestListReadsNoStateFromDisk(t *testing.T) {
 		return err == nil && reads.Load() > 0
 	})
 	before := reads.Load()
-	var listed []string
-	for id, err := range f.List(t.Context(), f.Store(0)) {
+	require.Equal(t, []string{"long"}, f.listedIDs())
+	require.Equal(t, before, reads.Load())
+}
+
+func TestListOmitsStatelessRecordWithLongNodeName(t *testing.T) {
+	t.Parallel()
+	f := startWith(t, 1, entity.Kind{}, paxoskvtest.Options{})
+	owner := etf.Tuple{etf.Pid{Node: etf.Atom("n@" + strings.Repeat("h", 253)), ID: 1, Creation: 1}, 1 << 60}
+	short, err := term.Encode(1)
+	require.NoError(t, err)
+	for id, state := range map[string]term.Raw{"saved": short, "stateless": nil} {
+		_, err = f.Store(0).Set(t.Context(), f.key(id), entitykey.Content{State: state}.Value(owner))
 		require.NoError(t, err)
+	}
+	require.Equal(t, []string{"saved"}, f.listedIDs())
+}
+
+func (f *fixture) listedIDs() (listed []string) {
+	for id, err := range f.List(f.t.Context(), f.Store(0)) {
+		require.NoError(f.t, err)
 		listed = append(listed, id)
 	}
-	require.Equal(t, []string{"long"}, listed)
-	require.Equal(t, before, reads.Load())
+	return listed
 }

@@ -18,8 +18,9 @@ type Selection struct {
 	filter paxos.Paths
 	// has reports whether the key with an encoded term is selected. Members may list others too.
 	has func(term string) bool
-	// withoutValues is set by WithoutValues.
+	// withoutValues and keptBytes are as in a reading.
 	withoutValues bool
+	keptBytes     int
 }
 
 var allKeys = Where(func(string) bool { return true })
@@ -66,18 +67,19 @@ func (s *Selection) WithoutValues() *Selection {
 // omitsValues reports whether s is a result of WithoutValues.
 func (s *Selection) omitsValues() bool { return s != nil && s.withoutValues }
 
-type withoutValuesKey struct{}
+type keptBytesKey struct{}
 
-// ListWithoutValues returns a context that applies WithoutValues to a listing of package paxoskv,
-// which has no option for that. The Raw of a long entry is then empty.
-func ListWithoutValues(ctx context.Context) context.Context {
-	return context.WithValue(ctx, withoutValuesKey{}, true)
+// ListShortValues returns a context with which a listing of package paxoskv, which has no option
+// for that, reads only values of up to maxBytes. The Raw of a longer entry may be empty.
+func ListShortValues(ctx context.Context, maxBytes int) context.Context {
+	return context.WithValue(ctx, keptBytesKey{}, maxBytes)
 }
 
-// For returns s, or s.WithoutValues if ctx is from ListWithoutValues.
+// For returns s, with the limit of ListShortValues if ctx has one.
 func (s *Selection) For(ctx context.Context) *Selection {
-	if ctx.Value(withoutValuesKey{}) != nil {
-		return s.WithoutValues()
+	if maxBytes, ok := ctx.Value(keptBytesKey{}).(int); ok {
+		s = s.WithoutValues()
+		s.keptBytes = maxBytes
 	}
 	return s
 }

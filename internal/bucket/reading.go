@@ -24,8 +24,10 @@ const (
 type reading struct {
 	keys    []paxos.Key
 	results []paxos.Result
-	// withoutValues makes it return long entries as stubs.
+	// withoutValues makes it return long entries as stubs, except those whose values have up to
+	// keptBytes.
 	withoutValues bool
+	keptBytes     int
 }
 
 // Absent returns the positions of the keys that have no entry. It reads them in batches, and omits
@@ -64,7 +66,7 @@ func (r *reading) entries(ctx context.Context, b *Bucket) ([]watch.Event, error)
 // trimmed returns the entry of key i without a long value that the caller does not need. Caches,
 // gets and older members return those anyway.
 func (r *reading) trimmed(i int, e *paxos.Entry) *paxos.Entry {
-	if r.withoutValues && paxos.NeedsStub(r.keys[i], e, paxos.DefaultTiming.InlineBytes) {
+	if r.withoutValues && paxos.NeedsStub(r.keys[i], e, max(paxos.DefaultTiming.InlineBytes, r.keptBytes)) {
 		return e.Stub()
 	}
 	return e
@@ -81,7 +83,7 @@ func (r *reading) complete(ctx context.Context, b *Bucket) error {
 		r.survey(ctx, b, r.withoutValues)
 	}
 	if r.withoutValues {
-		return r.get(ctx, b, true)
+		return r.completeWithoutValues(ctx, b)
 	}
 	if len(r.undecided()) > maxUnsizedGets { // their values may not have fitted into the reply
 		r.survey(ctx, b, true)
@@ -90,6 +92,20 @@ func (r *reading) complete(ctx context.Context, b *Bucket) error {
 		}
 	}
 	r.reopenStubs()
+	return r.get(ctx, b, false)
+}
+
+// completeWithoutValues decides the remaining keys, and then reads the values up to keptBytes.
+func (r *reading) completeWithoutValues(ctx context.Context, b *Bucket) error {
+	if err := r.get(ctx, b, true); err != nil {
+		return err
+	}
+	for i := range r.results {
+		if e := r.results[i].Entry; e.IsStub() && e.ValueBytes() <= r.keptBytes {
+			r.results[i] = paxos.Result{}
+		}
+	}
+	r.survey(ctx, b, false)
 	return r.get(ctx, b, false)
 }
 
