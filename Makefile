@@ -173,7 +173,7 @@ bench-http: ## the requests over HTTP beside etcd's JSON gateway; rewrites their
 	cd bench/peers && $(GO) run . -only '^HTTP' -rounds 7 -repeat 1s -docs ../../docs -parts HTTP
 
 bench-storage: ## 1 GB of values on disk beside etcd; rewrites that table, and keeps the other results; 10 minutes, as root
-	cd bench/peers && $(GO) run . -only '^storage' -docs ../../docs -parts Values
+	cd bench/peers && $(GO) run . -stores 'PaxosKV on disk,etcd on disk' -only '^storage' -docs ../../docs -parts Values
 
 MB ?= 10000
 capacity: ## MB (default 10000) of idle entities on members below 1 GiB, through a restart, a replacement and a backup; needs 6 times MB on disk

@@ -71,7 +71,7 @@ const (
 	peakMB                                // its peak during the operation
 	diskMB                                // the size of a data directory
 	readMB                                // from the device, by a member that starts
-	writtenPerByte                        // to the disk of a member, per byte of the values
+	writtenPerByte                        // by a member without clients, per byte of the values
 	roundTrips                            // p50 divided by the RTT
 	metrics
 )

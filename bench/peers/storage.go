@@ -127,7 +127,13 @@ func (m *membership) runOnLeader(o dataOrder) (figures, error) {
 
 // writeOnLeader is runOnLeader for writes. It waits until all members have the keys.
 func (m *membership) writeOnLeader(o dataOrder) (figures, error) {
-	before, err := m.written()
+	follower, err := m.operator.follower()
+	if err != nil {
+		return figures{}, err
+	}
+	// The field write_bytes would count a whole folio of the page cache for each scattered write.
+	written := func() (int64, error) { return procField(m.cluster.processes[follower].Cmd.Process.Pid, "io", "wchar") }
+	before, err := written()
 	if err != nil {
 		return figures{}, err
 	}
@@ -138,8 +144,8 @@ func (m *membership) writeOnLeader(o dataOrder) (figures, error) {
 	if err != nil {
 		return f, err
 	}
-	after, err := m.written()
-	f[writtenPerByte] = float64(after-before) / float64(nodes*o.Count*largeValue)
+	after, err := written()
+	f[writtenPerByte] = float64(after-before) / float64(o.Count*largeValue)
 	return f, err
 }
 
