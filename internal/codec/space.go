@@ -18,6 +18,7 @@ func (c *coder) spaceMessage(b paxos.Body) paxos.Body {
 		c.varint(&g.Limit)
 		c.varint(&g.Margin)
 	}
+	c.varint(&m.MaxWrite)
 	c.varint(&m.Keys)
 	c.bool(&m.Persistent)
 	c.bool(&m.Full)

@@ -125,12 +125,14 @@ func TestRoomEndsBeforeReserveInFragmentedFile(t *testing.T) {
 	onSmallVolume(t, func(dir string) {
 		s, all := open(t, dir, 1).(*disk), votes(6000, 4000)
 		appendInBatches(t, s, all)
+		require.Zero(t, s.Space().MaxWrite)
 		for run := range slices.Chunk(all, 16) {
 			require.NoError(t, s.Append(drops(run[:8], 1)))
 		}
 		require.NoError(t, s.flush())
 		fillVolume(t, dir)
-		require.Positive(t, s.Space().Room)
+		require.Greater(t, s.Space().Room, int64(5<<20))
+		require.InDelta(t, 300_000, s.Space().MaxWrite, 100_000, "a sixteenth of the reserve")
 		long := votes(200, 200_000)
 		for i := 0; s.Space().Room > 0; i++ {
 			long[i].Record.Key = "long" + long[i].Record.Key

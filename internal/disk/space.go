@@ -9,6 +9,9 @@ type Space struct {
 	// Room is how much Used can still grow: the available bytes of the file system and the reusable
 	// pages of the tree, less the reserve. It is never negative.
 	Room int64
+	// MaxWrite, unless it is 0, is the size of the largest record that should be admitted. It is set
+	// while most of Room is free pages, which may be too scattered for a long value.
+	MaxWrite int64
 	// Volume is the size of the file system. It is 0 if that is unknown, and Room is then
 	// meaningless.
 	Volume int64
@@ -55,6 +58,21 @@ type usage struct {
 // owned returns by how much the tree can grow within its file, after the journals are applied.
 func (u usage) owned() int64 {
 	return u.allocated - u.end + u.free - u.fragmented - treeOverhead*(u.pending+u.applying)
+}
+
+// tailPerWrite is the ratio of the space after the last page to Space.MaxWrite. That space must
+// take the writes that several proposers have in flight, each of which rewrites a leaf of up to four
+// values.
+const tailPerWrite = 16
+
+// maxWrite returns Space.MaxWrite. Values like the stored ones stay admissible, because they fit
+// where others were deleted.
+func (u usage) maxWrite(available int64) int64 {
+	tail := available + u.allocated - u.end
+	if u.free <= tail {
+		return 0
+	}
+	return max(tail/tailPerWrite, u.longestValue+pageSize)
 }
 
 func (s *disk) currentUsage() usage {
@@ -105,6 +123,7 @@ func (s *disk) Space() Space {
 		Files:        u.allocated + 2*s.journalLength(),
 		Used:         u.end - u.free,
 		Room:         max(room, 0),
+		MaxWrite:     u.maxWrite(available),
 		Volume:       size,
 		ReserveSpent: size > 0 && room < 0,
 	}

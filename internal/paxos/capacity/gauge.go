@@ -1,6 +1,7 @@
 package capacity
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -51,6 +52,11 @@ func physicalRoom(s *paxos.Space, at threshold) int64 {
 // room is roomIn for all resources.
 func room(s *paxos.Space, at threshold) int64 {
 	return min(roomIn(s, paxos.Quota, at), physicalRoom(s, at))
+}
+
+// roomForWrite is room for a single write.
+func roomForWrite(s *paxos.Space, at threshold) int64 {
+	return min(room(s, at), cmp.Or(s.MaxWrite, Unlimited))
 }
 
 // Scarcest returns the resource that leaves a node the least room.

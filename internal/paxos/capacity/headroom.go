@@ -26,7 +26,7 @@ func HeadroomOf(s *paxos.Space) Headroom {
 	if s.Full {
 		return Headroom{HasAllowance: !s.AllowanceSpent}
 	}
-	return Headroom{Bytes: room(s, lastWriteAt), HasAllowance: true}
+	return Headroom{Bytes: roomForWrite(s, lastWriteAt), HasAllowance: true}
 }
 
 // OfQuorum returns the headroom of the best quorum among the members. Without a quorum it is Ample,

@@ -22,7 +22,9 @@ type Limits struct {
 	Disk, Memory int64
 	// DiskUsed is the part of Disk that was in use when Durable stored bytes had been written.
 	DiskUsed, Durable int64
-	Persistent        bool
+	// MaxWrite is that of paxos.Space.
+	MaxWrite   int64
+	Persistent bool
 }
 
 // Meter compares the usage of a node with its limits. The zero value has no limits.
@@ -38,7 +40,7 @@ type Meter struct {
 
 // SetLimits records a measurement.
 func (m *Meter) SetLimits(l Limits) {
-	m.limits, m.space.Persistent = l, l.Persistent
+	m.limits, m.space.Persistent, m.space.MaxWrite = l, l.Persistent, l.MaxWrite
 	quota, diskMargin := min(l.Quota, Unlimited), min(l.Disk/marginDivisor, maxDiskMargin)
 	m.space.Gauges = [paxos.Resources]paxos.Gauge{
 		paxos.Quota:  {Limit: quota, Margin: quota / marginDivisor},
@@ -91,7 +93,7 @@ func (m *Meter) margin() int64 {
 func (m *Meter) allowance() int64 { return min(max(m.margin()/8, minAllowance), maxAllowance) }
 
 // HasRoomFor reports whether the node can store more bytes without being overfull.
-func (m *Meter) HasRoomFor(growth int64) bool { return growth <= room(&m.space, overfullAt) }
+func (m *Meter) HasRoomFor(growth int64) bool { return growth <= roomForWrite(&m.space, overfullAt) }
 
 // CanCopy reports whether a repair may store entries of the given size. They may replace others, so
 // only the disk and the memory must have room for all of them.
