@@ -9,8 +9,8 @@ type Space struct {
 	// Room is how much Used can still grow: the available bytes of the file system and the reusable
 	// pages of the tree, less the reserve. It is never negative.
 	Room int64
-	// MaxWrite, unless it is 0, is the size of the largest record that should be admitted. It is set
-	// while most of Room is free pages, which may be too scattered for a long value.
+	// MaxWrite, unless it is 0, is the size of the largest record that should be admitted. It is
+	// set while most of Room is free pages, which may be too scattered for a long value.
 	MaxWrite int64
 	// Volume is the size of the file system. It is 0 if that is unknown, and Room is then
 	// meaningless.
@@ -61,8 +61,8 @@ func (u usage) owned() int64 {
 }
 
 // tailPerWrite is the ratio of the space after the last page to Space.MaxWrite. That space must
-// take the writes that several proposers have in flight, each of which rewrites a leaf of up to four
-// values.
+// take the writes that several proposers have in flight, each of which rewrites a leaf of up to
+// four values.
 const tailPerWrite = 16
 
 // maxWrite returns Space.MaxWrite. Values like the stored ones stay admissible, because they fit
