@@ -54,8 +54,7 @@ func (s *disk) apply(cs []change, last uint64, finish func(*transaction) error) 
 // there is any. It reads their pages, which bbolt then finds in the page cache, and returns about
 // how many bytes those have.
 func (s *disk) countFitting(cs []change) (n int, rewritten int64, err error) {
-	f, tree, budget := newFinder(), s.snapshot.Load(), s.transactionBudget()
-	defer f.release()
+	f, tree, budget := new(finder), s.snapshot.Load(), s.transactionBudget()
 	leafEnd, added := firstName, int64(0)
 	for i, c := range cs {
 		if leafEnd != nil && bytes.Compare(c.name, leafEnd) >= 0 {

@@ -8,8 +8,6 @@ import (
 // finder looks up names in the keys bucket. It keeps the nodes of its last lookup, so adjacent
 // names share their reads.
 type finder struct {
-	// tree is the snapshot to which path belongs; nil after an error.
-	tree *snapshot
 	// buckets is the root of the file, and path leads from the root of the bucket to a leaf.
 	buckets node
 	path    [maxTreeDepth]node
@@ -24,8 +22,13 @@ var finders = sync.Pool{New: func() any { return new(finder) }}
 // newFinder returns a finder, which the caller must release.
 func newFinder() *finder { return finders.Get().(*finder) }
 
+// release keeps the branches, because the next lookup in the same snapshot shares the upper ones.
 func (f *finder) release() {
-	f.reset()
+	for i := range f.path {
+		if !f.path[i].isBranch {
+			f.path[i].tree = nil
+		}
+	}
 	finders.Put(f)
 }
 
@@ -45,7 +48,6 @@ func (f *finder) find(tree *snapshot, name []byte) (*node, element, error) {
 
 // reset discards the nodes, and keeps their buffers.
 func (f *finder) reset() {
-	f.tree, f.bytesRead = nil, 0
 	for i := range f.path {
 		f.path[i].tree = nil
 	}
@@ -54,11 +56,10 @@ func (f *finder) reset() {
 // seek reads the path to the leaf to which a name belongs. It returns the leaf's index in the path,
 // and the result of its search.
 func (f *finder) seek(tree *snapshot, name []byte) (depth int, e element, err error) {
-	if f.tree != tree {
+	if f.path[0].tree != tree {
 		if err := f.readRoot(tree); err != nil {
 			return 0, e, err
 		}
-		f.tree = tree
 	}
 	for depth := range maxTreeDepth - 1 {
 		e, f.taken[depth], err = f.path[depth].search(name)
