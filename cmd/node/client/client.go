@@ -53,14 +53,14 @@ type Client struct {
 	node ergo.Node
 	// borrowed reports that the node belongs to the caller of Of, so Stop must leave it running.
 	borrowed bool
-	// found has a serverOn for each success of Find.
-	found sync.Map
+	// found has a serverOn for each success of Find. The pointer keeps Client comparable.
+	found *sync.Map
 }
 
 // Of returns a client that sends requests from an existing node, to that node or to others. Stop
 // leaves the node running.
 func Of(wire *dist.Wire, node ergo.Node) *Client {
-	return &Client{Wire: wire, node: node, borrowed: true}
+	return &Client{Wire: wire, node: node, borrowed: true, found: new(sync.Map)}
 }
 
 // disableErgoWarnings turns off ergo's warnings. A client's process exits on its reply, and if
@@ -81,7 +81,7 @@ func Start(ctx context.Context, o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{Wire: wire, node: n}, nil
+	return &Client{Wire: wire, node: n, found: new(sync.Map)}, nil
 }
 
 // Stop stops the node that Start created. It does nothing for a client from Of.
