@@ -52,7 +52,7 @@ var planted = map[string]struct {
 		[]overlay.Edit{{File: "internal/bucket/put.go", Old: ", Window: q.Window, Earlier: q.Earlier}", New: "}"}},
 		[]string{"-faults=pause"}, lateAttempt},
 	"a retried swap that ignores its earlier attempts": {
-		[]overlay.Edit{{File: "internal/bucket/swap.go", Old: ", Earlier: q.Earlier}", New: "}"}},
+		[]overlay.Edit{{File: "internal/bucket/swap.go", Old: ", Earlier: q.Earlier,", New: ","}},
 		[]string{"-faults=oneway"}, deniedWrite},
 	"an update that is repeated after an indeterminate swap": {
 		[]overlay.Edit{{File: "internal/bucket/update.go", Old: "		a, err := b.replace(ctx, cur, next)\n", New: `		attempt, cancel := context.WithTimeout(ctx, maxPermitTime/2) // 100 ms

@@ -120,10 +120,11 @@ var mutants = map[string]mutant{
 				"_ = [exit(Pid, kill) || {_, Pid, _, _} <- children(S)],\n    report(overdue, After, S)")},
 		"scale", "two instances overlap|a call has failed: burst|" + blockedCast},
 	"an Erlang alarm without a hint": {
-		[]overlay.Edit{editErlang("entity_record", "renew_hint(New, ", "renew_hint(none, ")},
+		[]overlay.Edit{editErlang("entity_record", "replace_hint(Owner, Old, New, Record", "replace_hint(Owner, Old, none, Record")},
 		"token", alarms.Lost},
 	"an Erlang alarm that fires by the local clock": {
-		[]overlay.Edit{editErlang("entity_alarm", "paxos_kv_clock:time_until(Wake)", "max(0, Wake - erlang:system_time(millisecond))")},
+		[]overlay.Edit{editErlang("entity_alarm", "paxos_kv_clock:time_until(max(Wake, A#alarm.not_before))",
+			"max(0, max(Wake, A#alarm.not_before) - erlang:system_time(millisecond))")},
 		"token", alarms.Early},
 	"an Erlang cancellation that keeps the alarm": {
 		[]overlay.Edit{editErlang("entity_record", "change(State, stamp(Record), Record);", "save(State, keep, Record);")},
