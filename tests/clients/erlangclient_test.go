@@ -81,8 +81,8 @@ func TestErlangClientWorksWithOneKnownNode(t *testing.T) {
 			{"Numbers(paxos_kv:fold_keys(fun(X, A) -> [X | A] end, [], [{start_after, In(1)}, {limit, 2} | Sorted]))", "[4,3,2]"},
 			{"{ok, Entries} = paxos_kv:keys([entries, {bucket, other}]), [{V, Ties} || {Key, V, _, Ties} <- Entries, Key =:= K(b)]", "[{1,[]}]"},
 			{"[paxos_kv:put(K({long, I}), binary:copy(<<0>>, 200000), [{bucket, other}]) || I <- lists:seq(1, 12)], " +
-				"{ok, _, Next} = paxos_kv:keys_after(<<>>, #{bucket => other}), is_binary(Next)", "true"},
-			{"{ok, Folded} = paxos_kv:fold_keys(fun(X, A) -> [X | A] end, [], [{bucket, other}]), {ok, AtOnce} = paxos_kv:keys([{bucket, other}]), " +
+				"{ok, _, Next} = paxos_kv:keys_after(<<>>, #{bucket => other, entries => true}), is_binary(Next)", "true"},
+			{"{ok, Folded} = paxos_kv:fold_keys(fun(X, A) -> [element(1, X) | A] end, [], [entries, {bucket, other}]), {ok, AtOnce} = paxos_kv:keys([{bucket, other}]), " +
 				"length(AtOnce) > 12 andalso lists:sort(Folded) =:= lists:sort(AtOnce)", "true"},
 			{"{ok, Held} = paxos_kv:info(K(k)), lists:member({live, Rev, [], holds}, [H || {_, H} <- Held])", "true"},
 			{"[N || {N, _} <- Held]", all},
