@@ -75,13 +75,12 @@ func (s *Store) LocalBuckets() []string {
 	for _, b := range s.Buckets() {
 		names[b.name] = true
 	}
-	add := func(key paxos.Key, _ []paxos.Tie) {
-		if name, _, _ := splitKey(key); name != "" {
+	var stored []paxos.Key
+	s.Driver.View(func(v machine.View) { stored = v.Buckets() })
+	for _, prefix := range stored {
+		if name := BucketNameOf(prefix); name != "" {
 			names[name] = true
 		}
-	}
-	for slot := range paxos.Slots { // the lock is released between slots
-		s.Driver.View(func(v machine.View) { v.EachLive(slot, add) })
 	}
 	return slices.Collect(maps.Keys(names))
 }

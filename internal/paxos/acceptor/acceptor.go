@@ -23,6 +23,8 @@ type Acceptor struct {
 	ties    ties
 	stubs   stubs
 	usage   capacity.Usage
+	// liveKeys has the number of live entries of each bucket that has any, by its prefix.
+	liveKeys containers.Map[paxos.Key, *int]
 	// pendingErasures is drained by TakeErasures.
 	pendingErasures []Erasure
 	// tombstones lists the records whose entry is a tombstone, and promises those without an entry:

@@ -28,7 +28,7 @@ func voteEpoch(h paxos.Held) paxos.Epoch {
 
 // account updates the usage and the digests for a key whose vote changes. Either may be empty.
 func (a *Acceptor) account(key paxos.Key, before, after paxos.Held) {
-	a.usage.Replace(key, before.Entry, after.Entry)
+	a.accountUsage(key, before.Entry, after.Entry)
 	at := a.locate(key)
 	s := &at.slot.contents
 	var change paxos.Digest

@@ -216,23 +216,11 @@ func (a *Acceptor) Overhead() (promises, changes int) {
 	return len(a.promises.all), changes
 }
 
-// EachLive calls f with the key and ties of each live entry in a hash slot.
-func (a *Acceptor) EachLive(slot int, f func(paxos.Key, []paxos.Tie)) {
-	g := a.records[slot%groups]
-	for at := range g.refs(slot) {
-		if at&isOpen == 0 { // a packed entry is live
-			f(g.key(at-1), tiesOf(*g.flags(at - 1)))
-		} else if r := g.open.get(at); r.held.Entry.Live() {
-			f(r.key, r.held.Entry.Ties)
-		}
-	}
-}
-
-// EachStored is EachLive with the length of each value, for which it decodes the rows.
+// EachStored calls f for each live entry in a hash slot, with the length of its value.
 func (a *Acceptor) EachStored(slot int, f func(key paxos.Key, ties []paxos.Tie, valueBytes int)) {
 	g := a.records[slot%groups]
 	for at := range g.refs(slot) {
-		if at&isOpen == 0 {
+		if at&isOpen == 0 { // a packed entry is live
 			f(g.key(at-1), tiesOf(*g.flags(at - 1)), g.valueBytes(at-1))
 		} else if r := g.open.get(at); r.held.Entry.Live() {
 			f(r.key, r.held.Entry.Ties, r.held.Entry.ValueBytes())

@@ -150,7 +150,7 @@ func TestPackedMutableEntryIsListedWithItsTie(t *testing.T) {
 	require.Zero(t, m.OpenRecords())
 	require.Nil(t, m.Final(m.key))
 	var listed []paxos.Tie
-	m.EachLive(paxos.SlotOf(m.key), func(_ paxos.Key, ties []paxos.Tie) { listed = ties })
+	m.EachStored(paxos.SlotOf(m.key), func(_ paxos.Key, ties []paxos.Tie, _ int) { listed = ties })
 	require.Equal(t, []paxos.Tie{paxos.Mutable}, listed)
 }
 

@@ -170,10 +170,10 @@ func (v View) Applied() uint64 { return v.node.Acceptor.Applied() }
 // in bytes.
 func (v View) Overhead() (promises, changes int) { return v.node.Acceptor.Overhead() }
 
-// EachLive calls f for each live entry that the local acceptor holds in a hash slot.
-func (v View) EachLive(slot int, f func(paxos.Key, []paxos.Tie)) { v.node.Acceptor.EachLive(slot, f) }
+// Buckets returns the prefixes of the buckets of which the local acceptor holds a live entry.
+func (v View) Buckets() []paxos.Key { return v.node.Acceptor.Buckets() }
 
-// EachStored is EachLive with the length of each value.
+// EachStored calls f for each live entry that the local acceptor holds in a hash slot.
 func (v View) EachStored(slot int, f func(key paxos.Key, ties []paxos.Tie, valueBytes int)) {
 	v.node.Acceptor.EachStored(slot, f)
 }

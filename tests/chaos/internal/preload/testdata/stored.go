@@ -16,7 +16,7 @@ func (s *service) serveStored(w http.ResponseWriter, r *http.Request) {
 	var keys [][]byte
 	for slot := range paxos.Slots {
 		s.store.Driver.View(func(v machine.View) {
-			v.EachLive(slot, func(key paxos.Key, _ []paxos.Tie) {
+			v.EachStored(slot, func(key paxos.Key, _ []paxos.Tie, _ int) {
 				if text, isText := bucket.DecodeKey(key).([]byte); isText && bucket.BucketNameOf(key) == name {
 					keys = append(keys, text)
 				}
