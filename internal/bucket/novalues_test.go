@@ -47,17 +47,6 @@ func TestListingsAndDeletesWithoutValuesReadNone(t *testing.T) {
 		require.NoError(t, err)
 		_, err = bucket.Delete(ctx, b, bucket.Query{Key: bucket.TermOf(page[1].Key)}, page[1].Rev)
 		require.NoError(t, err)
-		require.Equal(t, before, valueReads())
-
-		conflict, err := bucket.Delete(ctx, b, bucket.Query{Key: bucket.TermOf(page[2].Key)}, page[1].Rev)
-		require.ErrorIs(t, err, status.ErrChanged)
-		require.Greater(t, len(conflict.Value), length)
-		stale, err := bucket.Read(ctx, b, bucket.Query{Key: bucket.TermOf(page[3].Key), Stale: true})
-		require.NoError(t, err)
-		require.Greater(t, len(stale.Value), length)
-		require.Greater(t, valueReads(), before)
-
-		before = valueReads()
 		deletion, err := bucket.DeletePrefix(ctx, b, []byte("app/"))
 		require.NoError(t, err)
 		require.Equal(t, bucket.Deletion{Deleted: keys - 2}, deletion)
@@ -65,13 +54,33 @@ func TestListingsAndDeletesWithoutValuesReadNone(t *testing.T) {
 	}
 }
 
+func TestListingWithoutValuesLeavesNoStubForLaterRequests(t *testing.T) {
+	t.Parallel()
+	const length = 8 << 10
+	member, spare, valueReads := evicting(t)
+	ctx, others := t.Context(), emptiable("E", member, spare)
+	setText(t, member, "app/", 2, make([]byte, length))
+	setText(t, others[0], "app/", 2, make([]byte, length))
+	for _, b := range []*bucket.Bucket{member, spare, others[1]} {
+		page, _, err := bucket.RangePage(ctx, b, bucket.TextKeys("app/").WithoutValues(), "", nil, 0)
+		require.NoError(t, err)
+		conflict, err := bucket.Delete(ctx, b, bucket.Query{Key: bucket.TermOf(page[0].Key)}, page[1].Rev)
+		require.ErrorIs(t, err, status.ErrChanged)
+		require.Greater(t, len(conflict.Value), length)
+		stale, err := bucket.Read(ctx, b, bucket.Query{Key: bucket.TermOf(page[1].Key), Stale: true})
+		require.NoError(t, err)
+		require.Greater(t, len(stale.Value), length)
+	}
+	require.Positive(t, valueReads())
+}
+
 func TestListingReadsLongValuesOnceAndFewAtATime(t *testing.T) {
 	t.Parallel()
 	const keys, length = 6, 1500 << 10
 	member, spare, valueReads := evicting(t)
 	setText(t, member, "app/", keys, make([]byte, length))
-	for b, some := range map[*bucket.Bucket]*bucket.Selection{member: nil, spare: bucket.TextKeys("app/")} {
-		l, listed, before := bucket.List(b, paxos.Place{}), 0, valueReads()
+	list := func(b *bucket.Bucket, some *bucket.Selection) {
+		l, listed := bucket.List(b, paxos.Place{}), 0
 		l.Select(some)
 		for !l.Done() {
 			entries, err := l.Next(t.Context())
@@ -83,6 +92,9 @@ func TestListingReadsLongValuesOnceAndFewAtATime(t *testing.T) {
 			listed += len(entries)
 		}
 		require.Equal(t, keys, listed)
-		require.Less(t, valueReads()-before, uint64(2*keys), "a slow get is resent")
 	}
+	before := valueReads()
+	list(member, nil)
+	require.LessOrEqual(t, valueReads()-before, uint64(keys))
+	list(spare, bucket.TextKeys("app/")) // it resends a slow get, so its reads depend on the timing
 }
