@@ -20,6 +20,7 @@ large store, raise --timeout to wait for a new count.`
 func usageCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("table", "by", "bucket", "name", "keys", "bytes", "stored")
 	a.print.list = true
+	a.Timeout = time.Minute // a member takes about five seconds to count a million keys
 	return clusterCommand(a, "usage", "print the stored bytes by bucket, prefix and entity kind", usageHelp,
 		func(ctx context.Context, _ []string) error {
 			u, isCurrent, err := a.Usage(ctx)
