@@ -1,6 +1,10 @@
 package disk
 
-import "github.com/paxoskv/paxoskv/internal/paxos"
+import (
+	"golang.org/x/sync/errgroup"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
 
 // A read of the tree is optimistic: it holds no lock and no transaction of bbolt, so a slow one
 // delays nothing else and pins no pages. A transaction overwrites only pages that the last snapshot
@@ -10,21 +14,39 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // Reading a long value can outlast every snapshot. So only the search must be valid in that sense,
 // and the checksum shows whether the value was overwritten afterwards.
 
+// A batch is divided among up to maxReaders goroutines, with at least minReaderValues each. The
+// keys of a listing or a copy are scattered over the file, so each costs the latency of the device.
+const maxReaders, minReaderValues = 8, 8
+
 // ReadValues implements Store.
 func (s *disk) ReadValues(refs []paxos.ValueRef) ([]paxos.Value, error) {
+	values := make([]paxos.Value, len(refs))
+	n := min(len(refs)/minReaderValues, maxReaders)
+	if n <= 1 {
+		return values, s.readInto(values, refs)
+	}
+	var readers errgroup.Group
+	for i := range n {
+		from, to := i*len(refs)/n, (i+1)*len(refs)/n
+		readers.Go(func() error { return s.readInto(values[from:to], refs[from:to]) })
+	}
+	return values, readers.Wait()
+}
+
+// readInto reads values one after the other.
+func (s *disk) readInto(values []paxos.Value, refs []paxos.ValueRef) error {
 	f := newFinder()
 	defer f.release()
-	values := make([]paxos.Value, len(refs))
 	for i, ref := range refs {
 		record, err := s.readPart(f, ref.Key, partHeld)
 		if err != nil {
-			return nil, wrapError(s.path, err)
+			return wrapError(s.path, err)
 		}
 		if e := record.Held.Entry; e.Live() && e.Rev == ref.Rev {
 			values[i] = e.Value
 		}
 	}
-	return values, nil
+	return nil
 }
 
 // readPart returns a record that has only one part of that of a key; zero if that part is absent.

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -99,6 +101,21 @@ func TestHungReadDelaysOnlyItself(t *testing.T) {
 	duringNextRead(s, func() { require.NoError(t, s.Close()) })
 	_, err := s.ReadValues([]paxos.ValueRef{refOf(w)})
 	require.ErrorIs(t, err, ErrClosed)
+}
+
+func TestReadsOfBatchOverlap(t *testing.T) {
+	s, all := openSmall(t, memoryDir(t), 1, 2).(*disk), make([]paxos.Write, 128)
+	for i := range all {
+		all[i] = record(fmt.Sprint(i*37%len(all)), 1, 4000)
+	}
+	require.NoError(t, s.Append(all))
+	const latency = time.Millisecond
+	s.snapshot.Load().file = interruptedFile{s.tree, func() { time.Sleep(latency) }}
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		requireValues(t, s, all...)
+		require.InDelta(t, 2*len(all)/maxReaders, int(time.Since(began)/latency), 4, "a leaf takes two reads")
+	})
 }
 
 // slowValueFile calls a function before each read of a long value.
