@@ -36,6 +36,7 @@ func TestViolationChangesNothing(t *testing.T) {
 		"vote below promise":     {paxos.VoteNotBelowPromise, func() { a.Vote(cfg, promised, at(8), entry("v"), &out) }},
 		"vote below reservation": {paxos.VoteNotBelowPromise, func() { a.Vote(cfg, absent, at(3), entry("v"), &out) }},
 		"second entry":           {paxos.OneEntryPerBallot, func() { a.Vote(cfg, voted, at(5), entry("other"), &out) }},
+		"vote for a stub":        {paxos.StubIsNeverStored, func() { a.Vote(cfg, voted, at(6), entry("v").Stub(), &out) }},
 		"dropped entry":          {paxos.LiveEntryStays, func() { drop(voted) }},
 		"lower collected":        {paxos.CollectedNeverFalls, func() { setSlot(3, 2) }},
 		"older copy": {paxos.VoteNeverFalls, func() {

@@ -255,6 +255,19 @@ func TestReplacementCopiesEvictedValuesInSmallParts(t *testing.T) {
 	require.Zero(t, l.Nodes["d"].View().CachedBytes())
 }
 
+// The quorum falls, so the members rewrite their votes as proven.
+func TestShrinkKeepsEvictedValues(t *testing.T) {
+	l := newValueLab(t, noCache, 4, "a", "b", "c", "d")
+	a, keys := l.Nodes["a"], l.storeMany("k", 50)
+	l.Stop("d")
+	l.Input(a, func(out *paxos.Output) { a.Resize(l.Now, 3, out) })
+	l.Run(5000)
+	for _, key := range keys {
+		require.Equal(t, paxos.Proven, a.Acceptor.Stored(key).Epoch)
+		require.Equal(t, longValue(key), l.votes["a"][key].Value)
+	}
+}
+
 func TestOutdatedMemberReturnsEvictedValueOfTheOthers(t *testing.T) {
 	l := newValueLab(t, noCache, 3, "a", "b", "c")
 	rev := l.store("k", paxos.Mutable)
