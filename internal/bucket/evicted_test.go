@@ -3,6 +3,7 @@ package bucket_test
 import (
 	"bytes"
 	"errors"
+	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -27,9 +28,12 @@ type evictingNet struct {
 	t       *testing.T
 	limits  driver.Limits
 	buckets []*bucket.Bucket
-	disks   map[string]*disktest.Memory
+	// open opens the storage of a node.
+	open func(name string) disk.Store
 	// onRead has a function for some nodes, which runs before each read of values and may fail it.
 	onRead sync.Map
+	// onAppend has a function for some nodes, which gets each write when it is durable.
+	onAppend sync.Map
 }
 
 type hookedStorage struct {
@@ -46,21 +50,38 @@ func (s hookedStorage) ReadValues(refs []paxos.ValueRef) ([]paxos.Value, error) 
 	return s.Store.ReadValues(refs)
 }
 
+func (s hookedStorage) Append(ws []paxos.Write) error {
+	err := s.Store.Append(ws)
+	if hook, ok := s.net.onAppend.Load(s.Self().Name); ok {
+		for _, w := range ws {
+			hook.(func(paxos.Write))(w)
+		}
+	}
+	return err
+}
+
 func newEvictingNet(t *testing.T, limits driver.Limits) *evictingNet {
+	disks := make(map[string]*disktest.Memory)
+	return newEvictingNetOn(t, limits, func(name string) disk.Store {
+		if disks[name] == nil {
+			disks[name] = new(disktest.Memory)
+		}
+		return disks[name].Open(name, 1)
+	})
+}
+
+func newEvictingNetOn(t *testing.T, limits driver.Limits, open func(name string) disk.Store) *evictingNet {
 	limits.Cache = 1
-	n := &evictingNet{t: t, limits: limits, disks: map[string]*disktest.Memory{}}
+	n := &evictingNet{t: t, limits: limits, open: open}
 	n.Net.Net, _ = drivertest.NewCluster(t, 3, 3, n.start)
 	return n
 }
 
 func (n *evictingNet) start(p *drivertest.Life[buckettest.Peer]) buckettest.Peer {
-	name, s := p.NodeName(), bucket.Of(&p.Node, p)
-	if n.disks[name] == nil {
-		n.disks[name] = new(disktest.Memory)
-	}
-	o := driver.Options{Size: 3, Limits: n.limits, Storage: hookedStorage{n.disks[name].Open(name, 1), n}}
+	s := bucket.Of(&p.Node, p)
+	o := driver.Options{Size: 3, Limits: n.limits, Storage: hookedStorage{n.open(p.NodeName()), n}}
 	require.NoError(n.t, s.Driver.Attach(p, o, nil))
-	n.t.Cleanup(func() { s.Driver.Fail(status.ErrClosed) })
+	n.t.Cleanup(func() { s.Driver.Shutdown(status.ErrClosed) })
 	n.buckets = append(n.buckets, buckettest.Open(s, "B"))
 	return buckettest.PeerOf(s)
 }
@@ -134,6 +155,37 @@ func TestEvictedValuesAreServedWithoutQuorum(t *testing.T) {
 			require.ErrorIs(t, err, status.ErrNoQuorum)
 		})
 	}
+}
+
+func TestStaleReadNeedsNoQuorumAfterUndecidedWrite(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	n := newEvictingNetOn(t, driver.Limits{}, func(name string) disk.Store {
+		s, err := disk.Open(filepath.Join(dir, name), name, 1)
+		require.NoError(t, err)
+		return s
+	})
+	writer, reader, want := n.buckets[0], n.buckets[1], n.put("k", paxos.Mutable)
+	voted := make(chan struct{})
+	loseReply := sync.OnceFunc(func() {
+		n.Mute(reader, writer, true)
+		close(voted)
+	})
+	n.onAppend.Store(reader.Store().Driver.Name(), func(w paxos.Write) {
+		if e := w.Record.Held.Entry; e != nil && e.Rev != want.Rev {
+			loseReply()
+		}
+	})
+	n.Mute(reader, n.buckets[2], true)
+	n.Mute(writer, n.buckets[2], true)
+	release := paxos.Request{Kind: paxos.Release, Key: mustKey(t, writer, "k"), Rev: want.Rev}
+	go func() { _, _ = writer.Run(t.Context(), release, driver.Retry) }() // it never gets a quorum
+	expect.Receive(t, "the vote", voted)
+	n.isolate(reader)
+
+	got, err := bucket.Read(t.Context(), reader, bucket.Query{Key: "k", Stale: true, Policy: driver.Return})
+	require.NoError(t, err)
+	require.True(t, got.Value == want.Value && got.Stale)
 }
 
 func TestReadOfEvictedValueIsChargedItsSize(t *testing.T) {

@@ -78,7 +78,10 @@ func (s *disk) addPending(cs []change) {
 	total, _ := measure(cs)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.pending.add(cs)
+	for _, c := range cs {
+		s.keepReplaced(c.name, s.pending[string(c.name)])
+		s.pending[string(c.name)] = c.value
+	}
 	s.usage.pending += total
 }
 

@@ -88,6 +88,7 @@ func (s *disk) update(last uint64, f func(*transaction) error) error {
 	s.resizing.Lock()
 	defer s.resizing.Unlock()
 	sums, err := transact(s.db, s.tallies, func(t *transaction) error {
+		t.onReplace = s.keepReplaced
 		if err := f(t); err != nil || s.journalID == 0 {
 			return err
 		}

@@ -54,7 +54,8 @@
 //
 // Only writes go through bbolt. Reads parse its pages themselves (node.go): ReadValues looks up
 // single values beside the commits (readvalues.go), and a start verifies and loads the tree in one
-// traversal (load.go), from which bbolt also gets its free pages (freelist.go).
+// traversal (load.go), from which bbolt also gets its free pages (freelist.go). The long values
+// that were overwritten last stay readable (replaced.go).
 //
 // # Space
 //

@@ -38,15 +38,47 @@ func (s *disk) readInto(values []paxos.Value, refs []paxos.ValueRef) error {
 	f := newFinder()
 	defer f.release()
 	for i, ref := range refs {
-		record, err := s.readPart(f, ref.Key, partHeld)
+		value, err := s.readValue(f, ref)
 		if err != nil {
 			return wrapError(s.path, err)
 		}
-		if e := record.Held.Entry; e.Live() && e.Rev == ref.Rev {
-			values[i] = e.Value
-		}
+		values[i] = value
 	}
 	return nil
+}
+
+// readValue searches the journals, the tree and the replaced values. A value moves only in that
+// direction, and arrives before it leaves, so a concurrent write cannot hide it.
+func (s *disk) readValue(f *finder, ref paxos.ValueRef) (paxos.Value, error) {
+	name, _ := recordName(ref.Key, partHeld)
+	if value, err := valueWithRev(ref.Rev, name, s.journaled(name)...); value != "" || err != nil {
+		return value, err
+	}
+	sealed, err := s.readFromTree(f, name)
+	if err != nil {
+		return "", err
+	}
+	if value, err := valueWithRev(ref.Rev, name, sealed); value != "" || err != nil {
+		return value, err
+	}
+	return valueWithRev(ref.Rev, name, s.replaced.of(name)...)
+}
+
+// valueWithRev returns the value of the live entry with a rev among some versions of a name, or "".
+func valueWithRev(rev paxos.Rev, name []byte, versions ...[]byte) (paxos.Value, error) {
+	for _, sealed := range versions {
+		if len(sealed) == 0 {
+			continue
+		}
+		w, err := readKey(name, sealed)
+		if err != nil {
+			return "", err
+		}
+		if e := w.Record.Held.Entry; e.Live() && e.Rev == rev {
+			return e.Value, nil
+		}
+	}
+	return "", nil
 }
 
 // readPart returns a record that has only one part of that of a key; zero if that part is absent.
@@ -62,15 +94,22 @@ func (s *disk) readPart(f *finder, key paxos.Key, part byte) (paxos.KeyRecord, e
 
 // readSealed returns the latest durable value of a name, or nil.
 func (s *disk) readSealed(f *finder, name []byte) ([]byte, error) {
+	switch versions := s.journaled(name); {
+	case len(versions) == 0:
+		return s.readFromTree(f, name)
+	case len(versions[0]) == 0:
+		return nil, nil
+	default:
+		return versions[0], nil
+	}
+}
+
+// readFromTree returns the value that the tree has for a name, or nil.
+func (s *disk) readFromTree(f *finder, name []byte) ([]byte, error) {
 	for {
-		sealed, isJournaled, tree := s.locate(name)
-		switch {
-		case tree == nil:
+		tree := s.snapshot.Load()
+		if tree == nil {
 			return nil, ErrClosed
-		case isJournaled && len(sealed) == 0:
-			return nil, nil
-		case isJournaled:
-			return sealed, nil
 		}
 		leaf, e, err := f.find(tree, name)
 		switch {
@@ -79,7 +118,7 @@ func (s *disk) readSealed(f *finder, name []byte) ([]byte, error) {
 		case leaf == nil:
 			return nil, err
 		}
-		sealed, err = leaf.value(e)
+		sealed, err := leaf.value(e)
 		if s.snapshot.Load() == tree {
 			return sealed, err
 		}
@@ -89,16 +128,17 @@ func (s *disk) readSealed(f *finder, name []byte) ([]byte, error) {
 	}
 }
 
-// locate returns the value that the journals have for a name, and the snapshot that has all changes
-// that are no longer in the journals.
-func (s *disk) locate(name []byte) (sealed []byte, isJournaled bool, tree *snapshot) {
+// journaled returns the last value that each journal has for a name, newest first. An empty one is
+// a deletion. Every later snapshot has the changes that are no longer in the journals.
+func (s *disk) journaled(name []byte) (versions [][]byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	sealed, isJournaled = s.pending[string(name)]
-	if !isJournaled {
-		sealed, isJournaled = s.applying[string(name)]
+	for _, journal := range []changes{s.pending, s.applying} {
+		if sealed, ok := journal[string(name)]; ok {
+			versions = append(versions, sealed)
+		}
 	}
-	return sealed, isJournaled, s.snapshot.Load()
+	return versions
 }
 
 // publishSnapshot directs reads to the last transaction. It must precede the next transaction.

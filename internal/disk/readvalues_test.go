@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"sync"
@@ -23,7 +24,7 @@ func refOf(w paxos.Write) paxos.ValueRef {
 func requireValues(t *testing.T, s Store, ws ...paxos.Write) {
 	t.Helper()
 	var refs []paxos.ValueRef
-	var want []paxos.Value
+	want := []paxos.Value{}
 	for _, w := range ws {
 		refs, want = append(refs, refOf(w)), append(want, w.Record.Held.Entry.Value)
 	}
@@ -43,14 +44,41 @@ func TestReadValuesSeesEveryAppend(t *testing.T) {
 	}
 	requireValues(t, s, all...)
 
-	require.NoError(t, s.Append([]paxos.Write{record("0", 2, 5), {Kind: paxos.WriteDrop, Record: all[1].Record}}))
-	values, err := s.ReadValues([]paxos.ValueRef{refOf(all[0]), refOf(all[1]), {Key: all[2].Record.Key}, {Key: "absent"}})
+	require.NoError(t, s.Append([]paxos.Write{record("0", 2, 5), {Kind: paxos.WriteDrop, Record: all[42].Record}}))
+	require.NoError(t, s.(*disk).flush())
+	values, err := s.ReadValues([]paxos.ValueRef{refOf(all[0]), refOf(all[42]), {Key: all[2].Record.Key}, {Key: "absent"}})
 	require.NoError(t, err)
 	require.Equal(t, make([]paxos.Value, 4), values)
 
 	require.NoError(t, s.Close())
 	_, err = s.ReadValues([]paxos.ValueRef{refOf(all[2])})
 	require.ErrorIs(t, err, ErrClosed)
+}
+
+func TestRecentlyReplacedValuesStayReadable(t *testing.T) {
+	const sectors, length = 32, 1000
+	s, chance := openSmall(t, memoryDir(t), 1, sectors).(*disk), rand.New(rand.NewPCG(1, 1))
+	current := make(map[string]paxos.Write)
+	var replaced []paxos.Write
+	for i := range uint64(600) {
+		key := fmt.Sprint(chance.IntN(1 + chance.IntN(60))) // some keys change within one journal
+		w := record(key, 1+i, length+int(i%50))
+		if old, ok := current[key]; ok {
+			replaced = append(replaced, old)
+		}
+		current[key] = w
+		if i%5 == 0 {
+			w = paxos.Write{Kind: paxos.WriteDrop, Record: w.Record}
+			delete(current, key)
+		}
+		require.NoError(t, s.Append([]paxos.Write{w}))
+		requireValues(t, s, replaced[max(len(replaced)-sectors/2, 0):]...)
+	}
+	require.NoError(t, s.flush())
+	require.InDelta(t, maxReplaced*sectors*sectorSize-length, s.replaced.bytes, length)
+	values, err := s.ReadValues([]paxos.ValueRef{refOf(replaced[0])})
+	require.NoError(t, err)
+	require.Empty(t, values[0])
 }
 
 func TestReadValuesDetectsDamage(t *testing.T) {

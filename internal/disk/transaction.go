@@ -14,6 +14,8 @@ type transaction struct {
 	tx          *bbolt.Tx
 	about, keys *bbolt.Bucket
 	sums        tallies
+	// onReplace gets the former value of each name that change writes to the keys bucket, or nil.
+	onReplace func(name, sealed []byte)
 }
 
 // tallies are those of the two buckets.
@@ -75,17 +77,31 @@ func (t *transaction) write(ws []paxos.Write) (err error) {
 func (t *transaction) change(cs ...change) (err error) {
 	keys := t.keys.Cursor() // each Get of the bucket would allocate one
 	for _, c := range cs {
-		switch {
-		case len(c.value) == 0:
-			err = remove(keys, &t.sums.keys, c.name)
-		case bytes.Equal(c.name, memberName):
+		if bytes.Equal(c.name, memberName) {
 			err = put(t.about.Cursor(), &t.sums.about, c.name, c.value)
-		default:
-			err = put(keys, &t.sums.keys, c.name, c.value)
+		} else {
+			err = t.changeKey(keys, c)
 		}
 		if err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// changeKey applies a change to the keys bucket, and updates its tally.
+func (t *transaction) changeKey(keys *bbolt.Cursor, c change) error {
+	old, err := subtractValue(keys, &t.sums.keys, c.name)
+	if err != nil {
+		return err
+	}
+	t.onReplace(c.name, old)
+	switch {
+	case len(c.value) > 0:
+		t.sums.keys.add(c.value)
+		return t.keys.Put(c.name, c.value)
+	case old != nil:
+		return keys.Delete()
 	}
 	return nil
 }
@@ -103,27 +119,18 @@ func (t *transaction) putAbout(name, value []byte) error {
 	return put(t.about.Cursor(), &t.sums.about, name, seal(name, value))
 }
 
-// remove deletes a name from the bucket of a cursor, and updates the bucket's tally.
-func remove(c *bbolt.Cursor, sum *tally, name []byte) error {
-	found, err := subtractValue(c, sum, name)
-	if !found || err != nil {
-		return err
-	}
-	return c.Delete()
-}
-
-// subtractValue moves the cursor to a name, and subtracts its value from the tally. It returns
-// ErrDamaged if that value is corrupt.
-func subtractValue(c *bbolt.Cursor, sum *tally, name []byte) (found bool, _ error) {
+// subtractValue moves the cursor to a name, and subtracts its value from the tally. It returns that
+// value or nil, and ErrDamaged if it is corrupt.
+func subtractValue(c *bbolt.Cursor, sum *tally, name []byte) (sealed []byte, _ error) {
 	at, old := c.Seek(name)
 	if !bytes.Equal(at, name) {
-		return false, nil
+		return nil, nil
 	}
 	if _, ok := unseal(name, old); !ok {
-		return true, checksumMismatch(name)
+		return nil, checksumMismatch(name)
 	}
 	sum.remove(old)
-	return true, nil
+	return old, nil
 }
 
 func (t *transaction) wipe() (err error) {

@@ -31,8 +31,9 @@ const (
 	EndPermit
 	// SurveyKeys reads many keys with one query, as far as a quorum agrees on them: see Findings.
 	SurveyKeys
-	// ReadLocal returns the local acceptor's entry with a given rev, including its value. It needs
-	// no quorum. Its result is Done if the acceptor has another entry, or the disk is slow.
+	// ReadLocal returns the entry with a given rev that the local acceptor holds or remembers, with
+	// its value. It needs no quorum. Its result is Done if there is none, or the disk is slow or no
+	// longer has the value.
 	ReadLocal
 )
 

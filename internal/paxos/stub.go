@@ -27,7 +27,7 @@ type ValueRef struct {
 }
 
 // ValueRead requests values from the disk. The caller passes them to Node.ValuesRead in the same
-// order, with "" for a key whose durable vote has another rev.
+// order. A value may be "" if the key's durable vote has another rev.
 type ValueRead struct {
 	ID   uint64
 	Refs []ValueRef

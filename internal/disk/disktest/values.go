@@ -6,7 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// ReadValues returns what disk.Store.ReadValues returns after the given writes.
+// ReadValues returns what disk.Store.ReadValues returns after the given writes, if the store keeps
+// no replaced value.
 func ReadValues(writes []paxos.Write, refs []paxos.ValueRef) []paxos.Value {
 	values := make([]paxos.Value, len(refs))
 	for i, ref := range refs {

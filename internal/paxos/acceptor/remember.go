@@ -13,7 +13,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 //  4. It is forgotten when the cluster changes: see demoteVotes and wipe.
 //
 // The acceptor also remembers each stub, whatever its ties, so that stale reads outlast an
-// eviction. Once a later vote has replaced the value on the disk, only the cache can have it.
+// eviction. Once a later vote has replaced the value, the disk keeps it only for a while.
 
 // Remember applies these rules to an entry that the node has learned. It reports whether Remembered
 // now returns that entry or a later one. A permanent stub becomes final instead.
@@ -74,4 +74,12 @@ func (a *Acceptor) Remembered(key paxos.Key) *paxos.Entry {
 		return r.remembered
 	}
 	return nil
+}
+
+// HeldOrRemembered is Holds, but also finds the remembered entry.
+func (a *Acceptor) HeldOrRemembered(key paxos.Key, rev paxos.Rev) *paxos.Entry {
+	if e := a.Remembered(key); e != nil && e.Rev == rev {
+		return e
+	}
+	return a.Holds(key, rev)
 }

@@ -23,7 +23,7 @@ type stubs struct {
 type Missing struct {
 	Key  paxos.Key
 	Stub *paxos.Entry
-	// The disk has the value for as long as these two are unchanged.
+	// The disk has the value of a vote for as long as these two are unchanged.
 	ballot   paxos.Ballot
 	discards uint64
 }
@@ -96,8 +96,8 @@ func (a *Acceptor) WholeOrStub(key paxos.Key, e *paxos.Entry) *paxos.Entry {
 	return e
 }
 
-// Require is WholeOrStub for the entry of a key's vote, in a step that needs the value. If the
-// result is a stub, the step must change nothing: see TakeMissing.
+// Require is WholeOrStub in a step that needs the value. If the result is a stub, the step must
+// change nothing: see TakeMissing.
 func (a *Acceptor) Require(key paxos.Key, e *paxos.Entry) *paxos.Entry {
 	if e = a.WholeOrStub(key, e); e.IsStub() {
 		_, held := a.ballots(key)
@@ -139,12 +139,12 @@ func (a *Acceptor) TakeMissing() []Missing {
 }
 
 // Complete combines missing values with what the disk has returned for them. A value may be absent
-// only if its vote has changed meanwhile. caches adds the entries to the cache.
+// only if a later vote has replaced it. caches adds the entries to the cache.
 func (a *Acceptor) Complete(missing []Missing, values []paxos.Value, caches bool) Loan {
 	loan := make(Loan, len(missing))
 	for i, m := range missing {
 		_, held := a.ballots(m.Key)
-		isCurrent := held == m.ballot && a.stubs.discards == m.discards
+		isCurrent := held == m.ballot && a.stubs.discards == m.discards && a.Holds(m.Key, m.Stub.Rev) != nil
 		if len(values[i]) != m.Stub.ValueBytes() {
 			if isCurrent {
 				paxos.Violated(paxos.DiskHasEvictedValue, "key %.80q, entry %s", m.Key, m.Stub)

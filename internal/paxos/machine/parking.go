@@ -129,7 +129,7 @@ func (n *Node) dropParked(from string) {
 // parkStart parks an operation if the local value of its key is evicted, and reports whether it
 // has. An operation does not wait for a hung read if the other members can serve it.
 func (n *Node) parkStart(id paxos.OpID, request *paxos.Request) bool {
-	if n.Acceptor.RequireValue(request.Key) {
+	if n.requireLocalValue(request) {
 		return false
 	}
 	k := &n.parking

@@ -230,6 +230,22 @@ func TestSlowReadOfPermanentValueNeedsNoQuorum(t *testing.T) {
 	require.Equal(t, longValue("k"), l.Results[get].Entry.Value)
 }
 
+func TestLocalReadReturnsReplacedValueWhileTheDiskHasIt(t *testing.T) {
+	l := newValueLab(t, noCache, 3, "a", "b", "c")
+	rev := l.store("k", paxos.Mutable)
+	l.Run(100)
+	replaced := l.votes["b"]["k"]
+	l.Route = func(e paxos.Envelope) bool { return e.From.Name == "a" } // the replies are lost
+	l.Begin(l.Nodes["a"], paxos.Request{Kind: paxos.Swap, Key: "k", Rev: rev, Value: longValue("next")})
+	l.Run(100)
+	require.NotEqual(t, rev, l.Nodes["b"].View().Entry("k").Rev)
+
+	read := paxos.Request{Kind: paxos.ReadLocal, Key: "k", Rev: rev}
+	require.Equal(t, paxos.Done, l.atOnce("b", read).Kind)
+	l.votes["b"]["k"] = replaced
+	require.Equal(t, replaced, l.atOnce("b", read).Entry)
+}
+
 func TestValueThatTheDiskHasLostStopsTheNode(t *testing.T) {
 	l := newValueLab(t, noCache, 3, "a", "b", "c")
 	l.store("k", paxos.Mutable)

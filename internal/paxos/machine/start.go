@@ -23,6 +23,14 @@ func (n *Node) usesLocalValue(r *paxos.Request) bool {
 	return !r.WithoutValue && (n.isLocal(r) || r.Kind == paxos.Get && n.hasQuorum)
 }
 
+// requireLocalValue reports whether the local value that r uses is in memory: see Acceptor.Require.
+func (n *Node) requireLocalValue(r *paxos.Request) bool {
+	if r.Kind == paxos.ReadLocal {
+		return !n.Acceptor.Require(r.Key, n.Acceptor.HeldOrRemembered(r.Key, r.Rev)).IsStub()
+	}
+	return n.Acceptor.RequireValue(r.Key)
+}
+
 // isLocal reports whether the local acceptor alone decides r.
 func (n *Node) isLocal(r *paxos.Request) bool {
 	// An earlier attempt of a tied put may have been chosen and erased before the permanent entry,
@@ -49,7 +57,7 @@ func (n *Node) localResult(r *paxos.Request) *paxos.Entry {
 	case !n.isLocal(r):
 		return nil
 	case r.Kind == paxos.ReadLocal:
-		return n.View().Holds(r.Key, r.Rev)
+		return n.Acceptor.Resident(r.Key, n.Acceptor.HeldOrRemembered(r.Key, r.Rev))
 	case r.WithoutValue:
 		return n.View().Entry(r.Key)
 	}
