@@ -27,6 +27,11 @@ func (r *Reset) MinIntersecting() int { return len(r.Sources) - r.Need + 1 }
 // MinIntersecting returns the smallest number of members that intersects every quorum.
 func (c *Config) MinIntersecting() int { return len(c.Seats) - c.Quorum() + 1 }
 
+// IncludesFormerQuorums reports whether the seats that remain of each quorum from before the last
+// resize are a quorum of c. A growth to an odd size keeps the quorum, and a shrink to an odd size
+// lowers it by the seat that it removes.
+func (c *Config) IncludesFormerQuorums() bool { return c.Size%2 == 1 }
+
 // IsResetSource reports whether n is a source of the last reset, and has kept its seat since.
 func (c *Config) IsResetSource(n NodeID) bool {
 	s, ok := c.Seat(n)

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -27,10 +28,10 @@ func newModel(r *Run) *model {
 }
 
 func (m *model) init() (s state) {
-	first := initialConfig(3)
-	if m.run.Alone {
-		first = initialConfig(1)
+	if len(m.run.Steps) >= maxEpochs {
+		panic("the run has more epochs than a state can store")
 	}
+	first := initialConfig(cmp.Or(m.run.Members, 3))
 	s.choose(1, m.config(first))
 	for i := range m.real {
 		s.cols[i].setReplica(m.initial(i, first))

@@ -36,8 +36,10 @@ func passRuns() []*Run {
 			Ballots: 2, Steps: []string{"g", "a"}, Passes: "m", Ops: "n", Long: true, MinStates: 2760000},
 		{Name: "online-any-3", What: "an online resize, then two steps of any kind; one put",
 			Ballots: 1, Steps: []string{"gs", "rags", "rags"}, Passes: "m", Ops: "n", Long: true, MinStates: 3792000},
+		{Name: "online-grow-two", What: "two members grow online, then add and replace, also from the former member; two ballots of puts",
+			Ballots: 2, Members: 2, Steps: []string{"g", "a", "r"}, Passes: "m", Ops: "n", MinStates: 174000},
 		{Name: "online-grow-one", What: "a cluster of one grows, then resizes online; two ballots of puts",
-			Ballots: 2, Alone: true, Steps: []string{"o", "gs"}, Passes: "m", Ops: "n", MinStates: 261000},
+			Ballots: 2, Members: 1, Steps: []string{"o", "gs"}, Passes: "m", Ops: "n", MinStates: 261000},
 		{Name: "online-any-2", What: "an online resize, then a step of any kind; one put",
 			Ballots: 1, Steps: []string{"gs", "rags"}, Passes: "m", Ops: "n", MinStates: 137000},
 	}

@@ -42,8 +42,8 @@ type Run struct {
 	// Passes gives the nodes paxos.CapRepair, and lists their passes: m(erge), r(epair) and
 	// f(ollow). Resizes are then online. It needs Steps, which may be empty.
 	Passes string
-	// Alone starts the run with one member instead of three.
-	Alone bool
+	// Members is the initial number of members, or 0 for three.
+	Members int
 	// SparesAdopt lets non-members adopt configurations, too.
 	SparesAdopt bool
 	// CI includes a run in the searches for every change, and Long excludes it. MinStates is a
@@ -157,9 +157,9 @@ func Runs() []*Run {
 		{Name: "shrink-grow-add", What: "shrink, grow, add; two ballots of puts",
 			Ballots: 2, Steps: []string{"s", "g", "a"}, Ops: "n", MinStates: 19000},
 		{Name: "grow-one", What: "a cluster of one grows; two ballots of puts, gets and erasures, collects",
-			Ballots: 2, Alone: true, Steps: []string{"o"}, Ops: "pg", Collect: true, MinStates: 3000},
+			Ballots: 2, Members: 1, Steps: []string{"o"}, Ops: "pg", Collect: true, MinStates: 3000},
 		{Name: "grow-one-any", What: "a cluster of one grows, then a step of any kind; two ballots of puts",
-			Ballots: 2, Alone: true, Steps: []string{"o", "rgs"}, Ops: "n", MinStates: 116000},
+			Ballots: 2, Members: 1, Steps: []string{"o", "rgs"}, Ops: "n", MinStates: 116000},
 		{Name: "erase-replace", What: "one replace; three ballots of puts, gets and erasures, collects",
 			Ballots: 3, Steps: []string{"r"}, Ops: "pg", Collect: true, MinStates: 1136000},
 		{Name: "grow-add-replace", What: "grow, add, replace; two ballots of puts", Long: true,

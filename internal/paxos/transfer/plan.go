@@ -48,9 +48,9 @@ func (p Plan) Suffice(sources []Source) bool {
 		return n.coversReset || n.original+n.former >= c.Reset.MinIntersecting()
 	case c.Reset.Epoch == c.Epoch:
 		return n.original >= c.Reset.Need
-	case seat.Since > c.Reset.Epoch && (n.coversReset || !c.Reset.IsOnline()):
+	case seat.Since > c.Reset.Epoch && (n.coversReset || !c.Reset.IsOnline() || c.IncludesFormerQuorums()):
 		// This node has never voted in its seat, so a former member can stand for the seat. That
-		// one may not have merged after an online resize.
+		// one may not have merged after an online resize, so the earlier entries need other proof.
 		return n.merged+n.former >= c.MinIntersecting()
 	}
 	return n.merged >= c.MinIntersecting()

@@ -49,6 +49,33 @@ func TestSuccessorMergesFormerMemberAfterADiskIsLost(t *testing.T) {
 	}
 }
 
+// c has only filled the vacant seat, so after the loss of a, no member has merged since the growth.
+func TestSuccessorMergesFormerMemberAfterAGrowthFromTwo(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	c.Stop("c")
+	c.resize(2)
+	c.awaitMembers("a", "b")
+	c.put(0, 20, 10)
+	c.filter = drop[paxos.Difference]
+	c.resize(3)
+	added := c.start("c", paxos.Ordinary)
+	c.await("c has a seat", added.hasSeat)
+	c.pass(5000)
+	former := c.suspend("b")
+	c.await("d has a seat", c.start("d", paxos.Ordinary).hasSeat)
+	c.Join(former)
+	c.pass(5000)
+	require.Zero(t, added.live())
+
+	c.Stop("a")
+	c.start("a", paxos.Ordinary)
+	c.pass(20_000) // far longer than a recovery would wait
+	c.filter = nil
+	c.awaitMembers("a", "c", "d")
+	require.Equal(t, 20, added.live(), "keys are lost")
+	require.Empty(t, added.View().Config().DataLoss())
+}
+
 // After a second replacement, c could not be a source any more.
 func TestSecondReplacementWaitsUntilAQuorumHasCaughtUp(t *testing.T) {
 	c, former := replacedEarly(t, 20)
