@@ -2,6 +2,7 @@ package paxoskvtest
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/sup"
 )
 
@@ -142,7 +144,7 @@ func (c *Cluster) start(nodes []int) {
 	c.t.Helper()
 	next := slices.Clone(c.nodes)
 	for _, i := range nodes {
-		n, err := startNode(i, c.cookie, c.options)
+		n, err := startNode(c.startContext(i, nodes), i, c.cookie, c.options)
 		c.check(err)
 		c.started = append(c.started, n)
 		next[i] = n
@@ -160,6 +162,22 @@ func (c *Cluster) start(nodes []int) {
 	c.nodes = next
 	c.mu.Unlock()
 	c.awaitStores()
+}
+
+// startContext returns the context of node i, which is among the starting nodes. With spares, the
+// nodes may form two disjoint quorums, and on a slow machine each would bootstrap a cluster. So the
+// node waits for all stores that it can reach.
+func (c *Cluster) startContext(i int, starting []int) context.Context {
+	if len(c.nodes) <= c.options.Store.Size {
+		return context.Background()
+	}
+	stores := 0
+	for j, n := range c.nodes {
+		if c.sides[j] == c.sides[i] && (slices.Contains(starting, j) || n.running() && n.handle.Err() == nil) {
+			stores++
+		}
+	}
+	return driver.WithExpectedStores(context.Background(), stores)
 }
 
 // detectionLead is how much earlier than the other nodes the isolated nodes detect a partition.

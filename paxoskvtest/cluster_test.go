@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -186,6 +187,35 @@ func TestApplicationsStartWithEachIncarnation(t *testing.T) {
 		return p.Call(gen.ProcessID{Name: "echo", Node: c.Node(0).Name()}, etf.Map{etf.Atom("k"): 1})
 	})
 	require.Equal(t, etf.Tuple{"etf.Map", etf.Map{etf.Atom("k"): 1}}, reply, "messages arrive as on ergo's own network")
+}
+
+// Each node is a quorum, so it could bootstrap a cluster of its own.
+func TestClusterWithSpareDelaysBootstrapForSlowStore(t *testing.T) {
+	t.Parallel()
+	const delay = time.Second // several times that of a bootstrap
+	var earlyPut error
+	attempted := make(chan struct{})
+	pause := func(f func(context.Context) error) gen.ApplicationBehavior {
+		return apptest.Application("pause", apptest.Supervisor(pauseuntil.Child("", expect.Timeout, f)))
+	}
+	putEarly := pause(func(ctx context.Context) error {
+		defer close(attempted)
+		ctx, cancel := context.WithTimeout(ctx, delay)
+		defer cancel()
+		_, earlyPut = paxoskv.Put(ctx, "early", 1)
+		return nil
+	})
+	awaitAttempt := pause(func(context.Context) error {
+		<-attempted
+		return nil
+	})
+	c := paxoskvtest.StartWith(t, 2, paxoskvtest.Options{Store: app.Options{Size: 1}, Node: func(i int, o *node.Options) {
+		store := o.Applications[0]
+		o.Applications = [][]gen.ApplicationBehavior{{store, putEarly}, {awaitAttempt, store}}[i]
+	}})
+	require.ErrorIs(t, earlyPut, context.DeadlineExceeded)
+	put(t, c.Store(0), "k", 1)
+	requireValue(t, c.Store(1), "k", 1)
 }
 
 func TestClusterLeavesNothingBehind(t *testing.T) {

@@ -47,7 +47,7 @@ type incarnation struct {
 }
 
 // startNode starts node i without its applications.
-func startNode(i int, cookie string, o Options) (*incarnation, error) {
+func startNode(ctx context.Context, i int, cookie string, o Options) (*incarnation, error) {
 	name := nodeName(i)
 	o.Store.Logger = o.Store.Logger.With("node", name)
 	if o.Store.DataDir != "" {
@@ -60,7 +60,7 @@ func startNode(i int, cookie string, o Options) (*incarnation, error) {
 	n := &incarnation{applications: options.Applications, creation: rand.Uint32() | 1} // 0 is not a creation
 	options.Applications, options.System.DisableAnonMetrics = nil, true
 	var err error
-	ctx := bucket.WithNode(context.Background(), func() node.Node { return n.node })
+	ctx = bucket.WithNode(ctx, func() node.Node { return n.node })
 	n.wire, n.node, err = dist.Start(ctx, name, options, dist.Options{
 		DropIn: true, Cookie: cookie, Creation: n.creation, Listen: "127.0.0.1:0", EPMD: dist.EPMD{Off: true},
 		RedialMax: redialInterval, Silence: o.Silence, Log: o.Store.Logger})

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -19,6 +20,10 @@ func (d *Driver) syncUnconnected(n *machine.Node, out *paxos.Output) {
 	a := membership.Unconnected{}
 	if !n.View().Quorum() { // otherwise bootstrap is over
 		a = d.findUnconnected()
+		// Connection attempts and discovery have their own timeouts. Should one hang, the node
+		// still bootstraps after the startup grace period.
+		grace := cmp.Or(d.opts.Timing.StartupGrace, paxos.DefaultTiming.StartupGrace)
+		a.Untried = (a.Untried || d.awaitsStores(n.View())) && d.uptime() < grace
 	}
 	if a.Untried != d.unconnected.Untried || !slices.Equal(a.Refused, d.unconnected.Refused) {
 		n.SetUnconnected(now(), a, out)
@@ -54,11 +59,21 @@ func (d *Driver) findUnconnected() (a membership.Unconnected) {
 		}
 	}
 	slices.Sort(a.Refused)
-	// Connection attempts and discovery have their own timeouts. Should one hang, the node still
-	// bootstraps after the startup grace period.
-	grace := cmp.Or(d.opts.Timing.StartupGrace, paxos.DefaultTiming.StartupGrace)
-	a.Untried = a.Untried && d.uptime() < grace
 	return a
+}
+
+type expectedStoresKey struct{}
+
+// WithExpectedStores returns a context with which to start a node whose peers are known to run the
+// store. The node delays a bootstrap until it is connected to count stores, including its own.
+func WithExpectedStores(ctx context.Context, count int) context.Context {
+	return context.WithValue(ctx, expectedStoresKey{}, count)
+}
+
+// awaitsStores reports whether WithExpectedStores delays the bootstrap.
+func (d *Driver) awaitsStores(v machine.View) bool {
+	expected, ok := d.clusterService().Context().Value(expectedStoresKey{}).(int)
+	return ok && v.Config().Epoch == 0 && len(v.Nodes()) < expected
 }
 
 // bootstrapBlocked starts the log line and the report about a blocked bootstrap.
