@@ -60,6 +60,12 @@ func (s hookedStorage) Append(ws []paxos.Write) error {
 	return err
 }
 
+func (s hookedStorage) OnReplace(f func([]disk.Replaced)) {
+	if replacer, ok := s.Store.(disk.Replacer); ok {
+		replacer.OnReplace(f)
+	}
+}
+
 func newEvictingNet(t *testing.T, limits driver.Limits) *evictingNet {
 	disks := make(map[string]*disktest.Memory)
 	return newEvictingNetOn(t, limits, func(name string) disk.Store {

@@ -75,13 +75,15 @@ func (s *disk) commitWrites(ws []paxos.Write) error {
 
 // addPending records changes that are durable in a journal.
 func (s *disk) addPending(cs []change) {
+	var replaced []Replaced
+	for _, c := range cs {
+		replaced = appendReplaced(replaced, c.name, s.pending[string(c.name)])
+	}
+	s.offerReplaced(replaced)
 	total, _ := measure(cs)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, c := range cs {
-		s.keepReplaced(c.name, s.pending[string(c.name)])
-		s.pending[string(c.name)] = c.value
-	}
+	s.pending.add(cs)
 	s.usage.pending += total
 }
 

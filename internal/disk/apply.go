@@ -88,10 +88,10 @@ func (s *disk) update(last uint64, f func(*transaction) error) error {
 	s.resizing.Lock()
 	defer s.resizing.Unlock()
 	sums, err := transact(s.db, s.tallies, func(t *transaction) error {
-		t.onReplace = s.keepReplaced
 		if err := f(t); err != nil || s.journalID == 0 {
 			return err
 		}
+		s.offerReplaced(t.replaced)
 		return t.putJournals(s.journalID, s.sectors, last)
 	})
 	if lacksSpace(err) {

@@ -58,8 +58,6 @@ const (
 	// maxRewritten bounds the pages that one transaction of apply rewrites. bbolt keeps them in
 	// memory, and the file needs room for both versions.
 	maxRewritten = 16
-	// maxReplaced bounds the overwritten values that the store keeps in memory.
-	maxReplaced = 4
 	// minShrinkage is the least gain for which a start copies the tree.
 	minShrinkage = 16
 	// baseReserve is the reserve of an empty store. It suffices to apply both journals.
@@ -122,7 +120,8 @@ type disk struct {
 	// those of the running checkpoint. They change under mu, which is never held during I/O.
 	pending, applying changes
 	mu                sync.Mutex
-	replaced          replacedValues
+	// onReplace is the function of OnReplace, or nil.
+	onReplace func([]Replaced)
 	// snapshot is the tree after its last transaction; nil once the store is closed.
 	snapshot atomic.Pointer[snapshot]
 	// checkpoint is the latest checkpoint; nil once awaitCheckpoint has returned its result.

@@ -54,8 +54,8 @@
 //
 // Only writes go through bbolt. Reads parse its pages themselves (node.go): ReadValues looks up
 // single values beside the commits (readvalues.go), and a start verifies and loads the tree in one
-// traversal (load.go), from which bbolt also gets its free pages (freelist.go). The long values
-// that were overwritten last stay readable (replaced.go).
+// traversal (load.go), from which bbolt also gets its free pages (freelist.go). The node can keep
+// a long value that is about to be overwritten (replaced.go).
 //
 // # Space
 //

@@ -47,8 +47,8 @@ func (s *disk) readInto(values []paxos.Value, refs []paxos.ValueRef) error {
 	return nil
 }
 
-// readValue searches the journals, the tree and the replaced values. A value moves only in that
-// direction, and arrives before it leaves, so a concurrent write cannot hide it.
+// readValue searches the journals, and then the tree. A value moves only in that direction, and
+// arrives before it leaves, so a concurrent checkpoint cannot hide it.
 func (s *disk) readValue(f *finder, ref paxos.ValueRef) (paxos.Value, error) {
 	name, _ := recordName(ref.Key, partHeld)
 	if value, err := valueWithRev(ref.Rev, name, s.journaled(name)...); value != "" || err != nil {
@@ -58,10 +58,7 @@ func (s *disk) readValue(f *finder, ref paxos.ValueRef) (paxos.Value, error) {
 	if err != nil {
 		return "", err
 	}
-	if value, err := valueWithRev(ref.Rev, name, sealed); value != "" || err != nil {
-		return value, err
-	}
-	return valueWithRev(ref.Rev, name, s.replaced.of(name)...)
+	return valueWithRev(ref.Rev, name, sealed)
 }
 
 // valueWithRev returns the value of the live entry with a rev among some versions of a name, or "".

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -50,19 +51,39 @@ func TestReadValuesSeesEveryAppend(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, make([]paxos.Value, 4), values)
 
+	brief := record("only in the journal", 1, 300)
+	require.NoError(t, s.Append([]paxos.Write{brief, {Kind: paxos.WriteDrop, Record: brief.Record}}))
+	values, err = s.ReadValues([]paxos.ValueRef{refOf(brief)})
+	require.NoError(t, err)
+	require.Empty(t, values[0])
+
 	require.NoError(t, s.Close())
 	_, err = s.ReadValues([]paxos.ValueRef{refOf(all[2])})
 	require.ErrorIs(t, err, ErrClosed)
 }
 
-func TestRecentlyReplacedValuesStayReadable(t *testing.T) {
+func TestReplacedValueIsReadableUntilItIsOffered(t *testing.T) {
 	const sectors, length = 32, 1000
 	s, chance := openSmall(t, memoryDir(t), 1, sectors).(*disk), rand.New(rand.NewPCG(1, 1))
+	var offered sync.Map
+	s.OnReplace(func(all []Replaced) {
+		for _, r := range all {
+			ref := paxos.ValueRef{Key: r.Key, Rev: r.Entry().Rev}
+			values, err := s.ReadValues([]paxos.ValueRef{ref})
+			assert.NoError(t, err)
+			assert.Equal(t, []paxos.Value{r.Entry().Value}, values)
+			offered.Store(ref, r.Entry().Value)
+		}
+	})
 	current := make(map[string]paxos.Write)
 	var replaced []paxos.Write
 	for i := range uint64(600) {
-		key := fmt.Sprint(chance.IntN(1 + chance.IntN(60))) // some keys change within one journal
+		number := chance.IntN(1 + chance.IntN(60)) // some keys change within one journal
+		key := fmt.Sprintf("%0*d", 1+number%3*400, number)
 		w := record(key, 1+i, length+int(i%50))
+		if i%97 == 0 { // it bypasses the journals
+			w = record(key, 1+i, 2*sectors*sectorSize)
+		}
 		if old, ok := current[key]; ok {
 			replaced = append(replaced, old)
 		}
@@ -72,10 +93,12 @@ func TestRecentlyReplacedValuesStayReadable(t *testing.T) {
 			delete(current, key)
 		}
 		require.NoError(t, s.Append([]paxos.Write{w}))
-		requireValues(t, s, replaced[max(len(replaced)-sectors/2, 0):]...)
 	}
 	require.NoError(t, s.flush())
-	require.InDelta(t, maxReplaced*sectors*sectorSize-length, s.replaced.bytes, length)
+	for _, w := range replaced {
+		value, _ := offered.Load(refOf(w))
+		require.Equal(t, w.Record.Held.Entry.Value, value)
+	}
 	values, err := s.ReadValues([]paxos.ValueRef{refOf(replaced[0])})
 	require.NoError(t, err)
 	require.Empty(t, values[0])

@@ -1,51 +1,51 @@
 package disk
 
-import (
-	"bytes"
-	"slices"
-	"sync"
-
-	"github.com/paxoskv/paxoskv/internal/paxos"
-)
+import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // A vote replaces the value of a key before the node learns its outcome. If a partition begins in
-// between, stale reads need the earlier value. So the store keeps the long values that it has
-// overwritten last, which normally include those of all writes in flight.
+// between, stale reads need the earlier value. So the store offers each long value to the node
+// before it overwrites that value.
 
-// replacedValues has those values, oldest first. Its methods may be called concurrently.
-type replacedValues struct {
-	mu    sync.Mutex
-	all   []change
-	bytes int64
+// A Replacer is a Store that offers the values that it overwrites.
+type Replacer interface {
+	// OnReplace sets the function that gets long values while ReadValues still finds them. It may
+	// run on several goroutines, and must not keep its argument. Call OnReplace before Append.
+	OnReplace(func([]Replaced))
 }
 
-// keepReplaced copies the value of a name that is about to be overwritten or deleted. sealed may be
-// empty.
-func (s *disk) keepReplaced(name, sealed []byte) {
-	maxBytes, size := maxReplaced*s.journalLength(), change{name, sealed}.size()
-	if len(sealed) <= paxos.MaxInlineBytes || name[len(name)-1] != partHeld || size > maxBytes {
-		return
-	}
-	kept := change{bytes.Clone(name), bytes.Clone(sealed)}
-	r := &s.replaced
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.all, r.bytes = append(r.all, kept), r.bytes+size
-	for r.bytes > maxBytes {
-		r.bytes -= r.all[0].size()
-		r.all[0] = change{} // the array would keep the value
-		r.all = r.all[1:]
-	}
+// Replaced is a vote that is about to be overwritten or deleted.
+type Replaced struct {
+	Key    paxos.Key
+	stored change
 }
 
-// of returns the values of a name, newest first.
-func (r *replacedValues) of(name []byte) (sealed [][]byte) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, c := range slices.Backward(r.all) {
-		if bytes.Equal(c.name, name) {
-			sealed = append(sealed, c.value)
-		}
+// Entry returns a copy of the entry, or nil if it is damaged.
+func (r Replaced) Entry() *paxos.Entry {
+	w, err := readKey(r.stored.name, r.stored.value)
+	if err != nil {
+		return nil
 	}
-	return sealed
+	return w.Record.Held.Entry
+}
+
+// OnReplace implements Replacer.
+func (s *disk) OnReplace(f func([]Replaced)) { s.onReplace = f }
+
+// appendReplaced adds the former value of a name if it is a long vote. sealed may be empty.
+func appendReplaced(all []Replaced, name, sealed []byte) []Replaced {
+	if len(sealed) <= paxos.MaxInlineBytes || name[len(name)-1] != partHeld {
+		return all
+	}
+	key, _, _, err := splitRecord(name, sealed[sealLength:])
+	if err != nil { // the name is not that of a record
+		return all
+	}
+	return append(all, Replaced{key, change{name, sealed}})
+}
+
+// offerReplaced calls the function of OnReplace.
+func (s *disk) offerReplaced(all []Replaced) {
+	if len(all) > 0 && s.onReplace != nil {
+		s.onReplace(all)
+	}
 }

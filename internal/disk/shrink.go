@@ -114,7 +114,8 @@ func (s *disk) copyValues(db *bbolt.DB) error {
 	delete(about, string(sumName))
 	sums, err := transact(db, tallies{}, func(t *transaction) (err error) {
 		for name, sealed := range about {
-			err = errors.Join(err, put(t.about.Cursor(), &t.sums.about, []byte(name), sealed))
+			_, failure := put(t.about.Cursor(), &t.sums.about, change{[]byte(name), sealed})
+			err = errors.Join(err, failure)
 		}
 		return err
 	})
@@ -147,7 +148,8 @@ func (s *disk) copyKeys(t *transaction, from []byte) (next []byte, err error) {
 			return checksumMismatch(name)
 		}
 		budget -= change{name, sealed}.size()
-		return put(cursor, &t.sums.keys, bytes.Clone(name), bytes.Clone(sealed))
+		_, err := put(cursor, &t.sums.keys, change{bytes.Clone(name), bytes.Clone(sealed)})
+		return err
 	})
 	return next, err
 }

@@ -35,8 +35,8 @@ type Store interface {
 	// the open files, and count as durable once a Probe succeeds.
 	Append(ws []paxos.Write) error
 	// ReadValues returns, for each ref, the value of the key's accepted entry if that is live and
-	// has the rev. Otherwise it returns the value of a recently replaced entry with that rev, or
-	// "". It sees the writes of every Append that has returned, and returns ErrDamaged instead of a
+	// has the rev. Otherwise it returns "", or a replaced value that it has not overwritten yet. It
+	// sees the writes of every Append that has returned, and returns ErrDamaged instead of a
 	// corrupt value. It may be called concurrently with any method, and delays none.
 	ReadValues(refs []paxos.ValueRef) ([]paxos.Value, error)
 	// Space returns the use of the disk. It may be called concurrently with any method. It queries

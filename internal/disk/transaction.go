@@ -14,8 +14,9 @@ type transaction struct {
 	tx          *bbolt.Tx
 	about, keys *bbolt.Bucket
 	sums        tallies
-	// onReplace gets the former value of each name that change writes to the keys bucket, or nil.
-	onReplace func(name, sealed []byte)
+	// replaced has the long votes that change has overwritten. They alias bbolt's pages, which are
+	// valid until the commit.
+	replaced []Replaced
 }
 
 // tallies are those of the two buckets.
@@ -78,7 +79,7 @@ func (t *transaction) change(cs ...change) (err error) {
 	keys := t.keys.Cursor() // each Get of the bucket would allocate one
 	for _, c := range cs {
 		if bytes.Equal(c.name, memberName) {
-			err = put(t.about.Cursor(), &t.sums.about, c.name, c.value)
+			_, err = put(t.about.Cursor(), &t.sums.about, c)
 		} else {
 			err = t.changeKey(keys, c)
 		}
@@ -89,34 +90,32 @@ func (t *transaction) change(cs ...change) (err error) {
 	return nil
 }
 
-// changeKey applies a change to the keys bucket, and updates its tally.
+// changeKey applies a change to the keys bucket.
 func (t *transaction) changeKey(keys *bbolt.Cursor, c change) error {
-	old, err := subtractValue(keys, &t.sums.keys, c.name)
-	if err != nil {
-		return err
-	}
-	t.onReplace(c.name, old)
-	switch {
-	case len(c.value) > 0:
-		t.sums.keys.add(c.value)
-		return t.keys.Put(c.name, c.value)
-	case old != nil:
-		return keys.Delete()
-	}
-	return nil
+	old, err := put(keys, &t.sums.keys, c)
+	t.replaced = appendReplaced(t.replaced, c.name, old)
+	return err
 }
 
-// put stores a sealed value in the bucket of a cursor, and updates the bucket's tally.
-func put(c *bbolt.Cursor, sum *tally, name, sealed []byte) error {
-	if _, err := subtractValue(c, sum, name); err != nil {
-		return err
+// put applies a change to the bucket of a cursor, and updates the bucket's tally. It returns the
+// former value, or nil.
+func put(cursor *bbolt.Cursor, sum *tally, c change) (old []byte, err error) {
+	old, err = subtractValue(cursor, sum, c.name)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(c.value) > 0:
+		sum.add(c.value)
+		return old, cursor.Bucket().Put(c.name, c.value)
+	case old != nil:
+		return old, cursor.Delete()
 	}
-	sum.add(sealed)
-	return c.Bucket().Put(name, sealed)
+	return nil, nil
 }
 
 func (t *transaction) putAbout(name, value []byte) error {
-	return put(t.about.Cursor(), &t.sums.about, name, seal(name, value))
+	_, err := put(t.about.Cursor(), &t.sums.about, change{name, seal(name, value)})
+	return err
 }
 
 // subtractValue moves the cursor to a name, and subtracts its value from the tally. It returns that

@@ -161,6 +161,9 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 		return err
 	}
 	d.disk.keepSpace()
+	if replacer, ok := unwrap(o.Storage).(disk.Replacer); ok {
+		replacer.OnReplace(d.keepReplaced)
+	}
 	go d.disk.watchFiles()
 	n.LoadCapabilities(o.Storage.Capabilities())
 	if o.Storage.HadIntents() {

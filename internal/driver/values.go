@@ -2,7 +2,9 @@ package driver
 
 import (
 	"fmt"
+	"slices"
 
+	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -25,4 +27,30 @@ func (d *Driver) readValues(r paxos.ValueRead) {
 	d.Stats.ValueReadTime.Since(began)
 	d.Stats.ValueReads.Add(uint64(len(values)))
 	d.step(func(n *machine.Node, out *paxos.Output) { n.ValuesRead(now(), r.ID, values, out) })
+}
+
+// maxReplacedLookups is the number of keys that keepReplaced looks up before it releases mu.
+const maxReplacedLookups = 256
+
+// keepReplaced passes the values that stale reads need to the state machine, before the disk
+// overwrites them. It bypasses the combiner, whose callbacks may wait for the disk.
+func (d *Driver) keepReplaced(all []disk.Replaced) {
+	var needed []disk.Replaced
+	for some := range slices.Chunk(all, maxReplacedLookups) {
+		d.View(func(v machine.View) {
+			for _, r := range some {
+				if v.LacksReplaced(r.Key) {
+					needed = append(needed, r)
+				}
+			}
+		})
+	}
+	for _, r := range needed {
+		e := r.Entry()
+		d.mu.Lock()
+		if d.core != nil && e != nil {
+			d.core.KeepReplaced(r.Key, e)
+		}
+		d.mu.Unlock()
+	}
 }

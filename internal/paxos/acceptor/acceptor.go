@@ -213,12 +213,12 @@ func (a *Acceptor) AdoptCollected(p paxos.Promise, out *paxos.Output) {
 // ties.
 func (a *Acceptor) setHeld(r *record, h paxos.Held, out *paxos.Output) {
 	key, old := r.key, r.held.Entry
+	a.retireValue(r, h.Entry)
 	h.Entry = a.stubFor(key, h.Entry)
 	a.account(key, r.held, h)
 	a.unlist(r)
 	r.held, r.final = h, r.final && h.Entry != nil && old.Rev == h.Entry.Rev
 	a.enlist(r)
-	a.evictUnused(r, old)
 	if h.Entry.IsIntent() {
 		a.intents.Set(key, h.Entry)
 	} else if old.IsIntent() {
@@ -277,7 +277,8 @@ func (a *Acceptor) chosen(cfg *paxos.Config, m paxos.Chosen, out *paxos.Output) 
 func (a *Acceptor) markFinal(key paxos.Key) {
 	if !a.IsFinal(key) {
 		open := a.modify(key)
-		open.final, open.remembered = true, nil
+		open.final = true
+		a.forget(open)
 	}
 	a.pack(key)
 }
@@ -392,6 +393,7 @@ func (a *Acceptor) demoteVotes() {
 		}
 	}
 	a.last = location{} // it may be a copy of a packed record
+	a.stubs.replaced = valueCache{maxBytes: a.stubs.replaced.maxBytes}
 	for _, g := range a.records {
 		if g != nil {
 			g.demoteVotes()

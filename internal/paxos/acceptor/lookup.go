@@ -115,6 +115,8 @@ func (a *Acceptor) drop(key paxos.Key, out *paxos.Output) {
 		return
 	}
 	r := a.modify(key) // unpacks it
+	a.forget(r)
+	a.retireValue(r, nil)
 	a.unlist(r)
 	a.account(key, r.held, paxos.Held{})
 	e := r.held.Entry

@@ -13,7 +13,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 //  4. It is forgotten when the cluster changes: see demoteVotes and wipe.
 //
 // The acceptor also remembers each stub, whatever its ties, so that stale reads outlast an
-// eviction. Once a later vote has replaced the value, the disk keeps it only for a while.
+// eviction. See replaced.go for its value after a later vote.
 
 // Remember applies these rules to an entry that the node has learned. It reports whether Remembered
 // now returns that entry or a later one. A permanent stub becomes final instead.
@@ -37,23 +37,32 @@ func (a *Acceptor) Remember(cfg *paxos.Config, l *paxos.Learned) bool {
 		return at.in.remember(at.at-1, l.Entry.Rev)
 	}
 	r := a.read(l.Key)
-	former := r.remembered
-	remembers := r.remember(l.Entry.Rev)
-	a.evictUnused(r, former)
+	remembers := a.remember(r, l.Entry.Rev)
 	a.packLater(r)
 	return remembers
 }
 
 // remember is Remember for an open record.
-func (r *record) remember(chosen paxos.Rev) bool {
+func (a *Acceptor) remember(r *record, chosen paxos.Rev) bool {
 	if r.remembered != nil && r.remembered.Rev.Less(chosen) {
-		r.remembered = nil
+		a.forget(r)
 	}
 	if e := r.held.Entry; r.remembered == nil && e != nil && e.Rev == chosen && (e.IsStub() || paxos.PacksMutable(r.key, e)) {
 		r.remembered = e
 	}
 	return r.remembered != nil
 }
+
+// forget removes the remembered entry of an open record.
+func (a *Acceptor) forget(r *record) {
+	if r.remembered.IsStub() {
+		a.stubs.replaced.remove(r.key)
+	}
+	r.remembered = nil
+}
+
+// remembers reports whether the remembered entry has a rev.
+func (r *record) remembers(rev paxos.Rev) bool { return r.remembered != nil && r.remembered.Rev == rev }
 
 // remember is Remember for the row at place.
 func (s *rows) remember(place uint32, chosen paxos.Rev) bool {

@@ -1,6 +1,10 @@
 package acceptor
 
-import "github.com/paxoskv/paxoskv/internal/paxos"
+import (
+	"cmp"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
 
 // A persistent acceptor stores a long entry as a stub from the vote on, whether or not the value is
 // cached. So code that forgets the value fails without an eviction, too.
@@ -12,9 +16,10 @@ type stubs struct {
 	// inlineBytes is as in paxos.Timing. Only an acceptor with isOnDisk stores stubs.
 	inlineBytes int
 	isOnDisk    bool
-	cache       valueCache
-	loan        Loan
-	missing     []Missing
+	// cache has the values of votes, and replaced those of replaced.go.
+	cache, replaced valueCache
+	loan            Loan
+	missing         []Missing
 	// discards counts the wipes and discards. Only those let a key return to an earlier ballot.
 	discards uint64
 }
@@ -40,11 +45,13 @@ func (a *Acceptor) SetInlineBytes(n int) { a.stubs.inlineBytes = n }
 // KeepValuesOnDisk makes the acceptor store stubs, and cache up to cacheBytes of their entries.
 func (a *Acceptor) KeepValuesOnDisk(cacheBytes int) {
 	a.stubs.isOnDisk, a.stubs.cache.maxBytes = true, cacheBytes
+	a.stubs.replaced.maxBytes = max(cacheBytes, minReplacedBytes)
 }
 
 // wiped returns the state after all records are deleted.
 func (s *stubs) wiped() stubs {
-	return stubs{inlineBytes: s.inlineBytes, isOnDisk: s.isOnDisk, cache: valueCache{maxBytes: s.cache.maxBytes}, discards: s.discards + 1}
+	return stubs{inlineBytes: s.inlineBytes, isOnDisk: s.isOnDisk, discards: s.discards + 1,
+		cache: valueCache{maxBytes: s.cache.maxBytes}, replaced: valueCache{maxBytes: s.replaced.maxBytes}}
 }
 
 // stubFor returns what the record of a key stores for e, which may be nil. If that is a stub, it
@@ -57,21 +64,11 @@ func (a *Acceptor) stubFor(key paxos.Key, e *paxos.Entry) *paxos.Entry {
 	return e.Stub()
 }
 
-// evictUnused removes the value of a former entry of r from the cache, unless r still refers to it.
-func (a *Acceptor) evictUnused(r *record, former *paxos.Entry) {
-	isSame := func(e *paxos.Entry) bool { return e != nil && e.Rev == former.Rev }
-	if former.IsStub() && !isSame(r.held.Entry) && !isSame(r.remembered) {
-		a.stubs.cache.remove(paxos.ValueRef{Key: r.key, Rev: former.Rev})
-	}
-}
-
 // SetDurable records that the writes up to a result of Applied are durable.
 func (a *Acceptor) SetDurable(applied uint64) { a.stubs.cache.unpin(applied) }
 
 // CachedBytes returns the size of the cached entries, including those that wait for the disk.
-func (a *Acceptor) CachedBytes() int {
-	return a.stubs.cache.pinned.bytes + a.stubs.cache.evictable.bytes
-}
+func (a *Acceptor) CachedBytes() int { return a.stubs.cache.bytes() + a.stubs.replaced.bytes() }
 
 // Resident returns an entry of a key with its value, or nil if the value is not in memory.
 func (a *Acceptor) Resident(key paxos.Key, e *paxos.Entry) *paxos.Entry {
@@ -86,14 +83,15 @@ func (a *Acceptor) WholeOrStub(key paxos.Key, e *paxos.Entry) *paxos.Entry {
 	if !e.IsStub() {
 		return e
 	}
-	ref := paxos.ValueRef{Key: key, Rev: e.Rev}
-	if whole := a.stubs.cache.get(ref); whole != nil {
+	return a.stubs.find(key, e)
+}
+
+// find is WholeOrStub for a stub.
+func (s *stubs) find(key paxos.Key, stub *paxos.Entry) *paxos.Entry {
+	if whole := s.cache.get(key, stub.Rev); whole != nil {
 		return whole
 	}
-	if whole := a.stubs.loan[ref]; whole != nil {
-		return whole
-	}
-	return e
+	return cmp.Or(s.loan[paxos.ValueRef{Key: key, Rev: stub.Rev}], s.replaced.get(key, stub.Rev), stub)
 }
 
 // Require is WholeOrStub in a step that needs the value. If the result is a stub, the step must

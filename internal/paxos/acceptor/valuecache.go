@@ -5,10 +5,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// valueCache has the whole entries of some stubs. An entry is pinned until its write is durable,
-// and is then evicted in LRU order.
+// valueCache has the whole entries of some stubs, at most one per key. An entry is pinned until its
+// write is durable, and is then evicted in LRU order.
 type valueCache struct {
-	items containers.Map[paxos.ValueRef, *cachedEntry]
+	items containers.Map[paxos.Key, *cachedEntry]
 	// pinned is in the order of the writes, and evictable in that of the last use.
 	pinned, evictable cachedList
 	// maxBytes limits evictable. The backlog of the disk limits pinned.
@@ -28,12 +28,13 @@ const cachedOverhead = 320
 
 func (x *cachedEntry) bytes() int { return cachedOverhead + len(x.key) + x.entry.Weight() }
 
-func (x *cachedEntry) ref() paxos.ValueRef { return paxos.ValueRef{Key: x.key, Rev: x.entry.Rev} }
+// bytes returns the size of all entries.
+func (c *valueCache) bytes() int { return c.pinned.bytes + c.evictable.bytes }
 
 // get returns an entry and marks it as used, or returns nil.
-func (c *valueCache) get(ref paxos.ValueRef) *paxos.Entry {
-	x := c.items.Items[ref]
-	if x == nil {
+func (c *valueCache) get(key paxos.Key, rev paxos.Rev) *paxos.Entry {
+	x := c.items.Items[key]
+	if x == nil || x.entry.Rev != rev {
 		return nil
 	}
 	if x.pinnedFor == 0 && x.newer != nil {
@@ -46,8 +47,8 @@ func (c *valueCache) get(ref paxos.ValueRef) *paxos.Entry {
 // pin stores the entry of the write with the given number.
 func (c *valueCache) pin(key paxos.Key, e *paxos.Entry, write uint64) {
 	x := &cachedEntry{key: key, entry: e, pinnedFor: write}
-	c.remove(x.ref())
-	c.items.Set(x.ref(), x)
+	c.remove(key)
+	c.items.Set(key, x)
 	c.pinned.push(x)
 }
 
@@ -60,33 +61,36 @@ func (c *valueCache) unpin(durable uint64) {
 	}
 }
 
-// add stores an entry that was read from the disk.
+// add stores an evictable entry, unless the cache has it.
 func (c *valueCache) add(key paxos.Key, e *paxos.Entry) {
-	if x := (&cachedEntry{key: key, entry: e}); c.items.Items[x.ref()] == nil {
-		c.items.Set(x.ref(), x)
-		c.admit(x)
+	if c.get(key, e.Rev) != nil {
+		return
 	}
+	x := &cachedEntry{key: key, entry: e}
+	c.remove(key)
+	c.items.Set(key, x)
+	c.admit(x)
 }
 
 // admit makes room for an item, and makes it evictable. One that exceeds the whole cache evicts
 // only itself.
 func (c *valueCache) admit(x *cachedEntry) {
 	if x.bytes() > c.maxBytes {
-		c.items.Delete(x.ref())
+		c.items.Delete(x.key)
 		return
 	}
 	c.evictable.push(x)
 	for c.evictable.bytes > c.maxBytes {
-		c.remove(c.evictable.oldest.ref())
+		c.remove(c.evictable.oldest.key)
 	}
 }
 
-func (c *valueCache) remove(ref paxos.ValueRef) {
-	x := c.items.Items[ref]
+func (c *valueCache) remove(key paxos.Key) {
+	x := c.items.Items[key]
 	if x == nil {
 		return
 	}
-	c.items.Delete(ref)
+	c.items.Delete(key)
 	if x.pinnedFor != 0 {
 		c.pinned.remove(x)
 	} else {

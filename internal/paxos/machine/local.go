@@ -9,6 +9,9 @@ func (n *Node) Load(w paxos.Write) {
 	n.stored.durable = n.Acceptor.Usage().Stored
 }
 
+// KeepReplaced offers an entry that the disk is about to overwrite. It has no output.
+func (n *Node) KeepReplaced(key paxos.Key, e *paxos.Entry) { n.Acceptor.KeepReplaced(key, e) }
+
 // QueryLocal passes a query of the driver to the local acceptor, and outputs the reply as a message
 // for this node. The reply does not wait for pending writes, so it is for diagnostics only. A node
 // that does not vote does not reply.

@@ -246,6 +246,32 @@ func TestLocalReadReturnsReplacedValueWhileTheDiskHasIt(t *testing.T) {
 	require.Equal(t, replaced, l.atOnce("b", read).Entry)
 }
 
+func TestReplacedValueStaysInMemoryUntilTheOutcomeIsLearned(t *testing.T) {
+	for _, cacheBytes := range []int{noCache, 20_000} {
+		l := newValueLab(t, cacheBytes, 3, "a", "b", "c")
+		b, rev := l.Nodes["b"], l.store("k", paxos.Mutable)
+		replaced := l.votes["b"]["k"]
+		require.False(t, b.View().LacksReplaced("k"))
+		l.Route = func(e paxos.Envelope) bool {
+			key, _ := paxos.KeyOf(e.Body)
+			return key != "k" || e.From.Name == "a" // the replies are lost
+		}
+		l.Begin(l.Nodes["a"], paxos.Request{Kind: paxos.Delete, Key: "k", Rev: rev})
+		l.storeMany("other", 20)
+
+		require.Equal(t, cacheBytes == noCache, b.View().LacksReplaced("k"))
+		b.KeepReplaced("k", replaced)
+		require.Equal(t, replaced, b.View().Remembered("k"))
+
+		before := b.View().CachedBytes()
+		l.Route = nil
+		l.Run(500)
+		b.KeepReplaced("k", replaced)
+		require.Nil(t, b.View().Remembered("k"))
+		require.Less(t, b.View().CachedBytes(), before-len(replaced.Value))
+	}
+}
+
 func TestValueThatTheDiskHasLostStopsTheNode(t *testing.T) {
 	l := newValueLab(t, noCache, 3, "a", "b", "c")
 	l.store("k", paxos.Mutable)

@@ -126,6 +126,10 @@ func (v View) Remembered(key paxos.Key) *paxos.Entry {
 	return v.node.Acceptor.WholeOrStub(key, v.node.Acceptor.Remembered(key))
 }
 
+// LacksReplaced reports whether stale reads of a key need a value that the disk will overwrite: see
+// Node.KeepReplaced.
+func (v View) LacksReplaced(key paxos.Key) bool { return v.node.Acceptor.LacksReplaced(key) }
+
 // StubWeight returns the weight of a key's entry if its value is on the disk, and otherwise 0.
 func (v View) StubWeight(key paxos.Key) int { return v.node.Acceptor.StubWeight(key) }
 
