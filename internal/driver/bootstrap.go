@@ -20,10 +20,7 @@ func (d *Driver) syncUnconnected(n *machine.Node, out *paxos.Output) {
 	a := membership.Unconnected{}
 	if !n.View().Quorum() { // otherwise bootstrap is over
 		a = d.findUnconnected()
-		// Connection attempts and discovery have their own timeouts. Should one hang, the node
-		// still bootstraps after the startup grace period.
-		grace := cmp.Or(d.opts.Timing.StartupGrace, paxos.DefaultTiming.StartupGrace)
-		a.Untried = (a.Untried || d.awaitsStores(n.View())) && d.uptime() < grace
+		a.Untried = a.Untried || d.awaitsStores(n.View())
 	}
 	if a.Untried != d.unconnected.Untried || !slices.Equal(a.Refused, d.unconnected.Refused) {
 		n.SetUnconnected(now(), a, out)
@@ -59,7 +56,14 @@ func (d *Driver) findUnconnected() (a membership.Unconnected) {
 		}
 	}
 	slices.Sort(a.Refused)
+	// Connection attempts and discovery have their own timeouts. Should one hang, the node still
+	// bootstraps after the startup grace period.
+	a.Untried = a.Untried && d.inStartupGrace()
 	return a
+}
+
+func (d *Driver) inStartupGrace() bool {
+	return d.uptime() < cmp.Or(d.opts.Timing.StartupGrace, paxos.DefaultTiming.StartupGrace)
 }
 
 type expectedStoresKey struct{}
@@ -73,7 +77,7 @@ func WithExpectedStores(ctx context.Context, count int) context.Context {
 // awaitsStores reports whether WithExpectedStores delays the bootstrap.
 func (d *Driver) awaitsStores(v machine.View) bool {
 	expected, ok := d.clusterService().Context().Value(expectedStoresKey{}).(int)
-	return ok && v.Config().Epoch == 0 && len(v.Nodes()) < expected
+	return ok && v.Config().Epoch == 0 && len(v.Nodes()) < expected && d.inStartupGrace()
 }
 
 // bootstrapBlocked starts the log line and the report about a blocked bootstrap.
