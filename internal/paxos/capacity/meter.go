@@ -12,6 +12,8 @@ const (
 	minAllowance, maxAllowance = 256 << 10, 32 << 20
 	// maxResumeBytes bounds the room, in stored bytes, that a full node needs to resume writes.
 	maxResumeBytes = 1 << 20
+	// slackDivisor is the ratio of the room to the change of the usage that needs an evaluation.
+	slackDivisor = 256
 )
 
 // Limits is a measurement of what a node has for its data, in bytes. Zero means no limit.
@@ -36,6 +38,8 @@ type Meter struct {
 	coordinationBefore int64
 	// storedBefore is the lowest Usage.Stored since the disk or the memory became overfull.
 	storedBefore int64
+	// slack is by how many more bytes the usage may change before the next evaluation.
+	slack int64
 }
 
 // SetLimits records a measurement.
@@ -50,12 +54,19 @@ func (m *Meter) SetLimits(l Limits) {
 	m.evaluate()
 }
 
-// SetUsage records the usage, and reports whether it has changed.
+// SetUsage records the usage, and reports whether the room may have changed noticeably.
 func (m *Meter) SetUsage(u *Usage) (changed bool) {
-	if u.Stored == m.usage.Stored && u.Heap == m.usage.Heap {
+	stored, heap := u.Stored-m.usage.Stored, u.Heap-m.usage.Heap
+	if stored == 0 && heap == 0 {
 		return false
 	}
 	m.usage = *u
+	m.slack -= max(stored, -stored, heap, -heap)
+	if m.slack > 0 {
+		m.updateGauges()
+		m.storedBefore = u.Stored
+		return false
+	}
 	m.evaluate()
 	return true
 }
@@ -63,14 +74,20 @@ func (m *Meter) SetUsage(u *Usage) (changed bool) {
 // Space returns the current state, without Incarnation and Serial. The caller must not modify it.
 func (m *Meter) Space() *paxos.Space { return &m.space }
 
-// evaluate updates the state. Until the disk is measured again, it assumes the worst of the writes
-// since the last measurement.
-func (m *Meter) evaluate() {
+// updateGauges sets the use of each resource. Until the disk is measured again, it assumes the
+// worst of the writes since the last measurement.
+func (m *Meter) updateGauges() {
 	s, u := &m.space, &m.usage
 	s.Keys, s.Gauges[paxos.Quota].Used, s.Gauges[paxos.Memory].Used = u.Keys, u.Stored, u.Heap
 	if m.limits.Disk != 0 {
 		s.Gauges[paxos.Disk].Used = m.limits.DiskUsed + diskFactor*max(u.Stored-m.limits.Durable, 0)
 	}
+}
+
+// evaluate updates the state.
+func (m *Meter) evaluate() {
+	m.updateGauges()
+	s, u := &m.space, &m.usage
 	minRoom := int64(paxos.RecordOverhead)
 	if s.Full { // otherwise each lock could change the state twice
 		minRoom += min(m.margin()/16, maxResumeBytes)
@@ -78,6 +95,7 @@ func (m *Meter) evaluate() {
 		m.coordinationBefore = u.Coordination
 	}
 	s.Full = room(s, fullAt) < minRoom
+	m.slack = (roomForWrite(s, fullAt) - minRoom) / slackDivisor // not positive if the node is full
 	s.AllowanceSpent = s.Full && u.Coordination-m.coordinationBefore >= m.allowance()
 	if !s.Full || physicalRoom(s, overfullAt) >= 0 || u.Stored < m.storedBefore {
 		m.storedBefore = u.Stored
@@ -93,7 +111,9 @@ func (m *Meter) margin() int64 {
 func (m *Meter) allowance() int64 { return min(max(m.margin()/8, minAllowance), maxAllowance) }
 
 // HasRoomFor reports whether the node can store more bytes without being overfull.
-func (m *Meter) HasRoomFor(growth int64) bool { return growth <= roomForWrite(&m.space, overfullAt) }
+func (m *Meter) HasRoomFor(growth int64) bool {
+	return m.slack > max(growth, 0) || growth <= roomForWrite(&m.space, overfullAt)
+}
 
 // CanCopy reports whether a repair may store entries of the given size. They may replace others, so
 // only the disk and the memory must have room for all of them.
