@@ -77,7 +77,9 @@ func (s *disk) commitWrites(ws []paxos.Write) error {
 func (s *disk) addPending(cs []change) {
 	var replaced []Replaced
 	for _, c := range cs {
-		replaced = appendReplaced(replaced, c.name, s.pending[string(c.name)])
+		if isVote(c.name) {
+			replaced = appendReplaced(replaced, c.name, s.pending[string(c.name)])
+		}
 	}
 	s.offerReplaced(replaced)
 	total, _ := measure(cs)

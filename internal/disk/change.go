@@ -158,11 +158,19 @@ func (all changes) add(cs []change) {
 	}
 }
 
+// namesPerAllocation is about how many names of sorted share their memory.
+const namesPerAllocation = 512
+
 // sorted returns the changes in the order of the tree.
 func (all changes) sorted() []change {
 	cs := make([]change, 0, len(all))
+	var names []byte // one allocation has many, and keeps them close together for the sort
 	for name, value := range all {
-		cs = append(cs, change{[]byte(name), value})
+		if len(name) > cap(names)-len(names) {
+			names = make([]byte, 0, len(name)*min(len(all)-len(cs), namesPerAllocation))
+		}
+		names = append(names, name...)
+		cs = append(cs, change{slices.Clip(names[len(names)-len(name):]), value})
 	}
 	slices.SortFunc(cs, func(a, b change) int { return bytes.Compare(a.name, b.name) })
 	return cs

@@ -56,7 +56,7 @@ func (s *disk) rotateJournal() error {
 func (s *disk) beginApplying() changes {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.pending, s.applying = make(changes), s.pending
+	s.pending, s.applying = make(changes, len(s.pending)), s.pending
 	s.usage.pending, s.usage.applying = 0, s.usage.pending
 	return s.applying
 }

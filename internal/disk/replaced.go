@@ -33,7 +33,7 @@ func (s *disk) OnReplace(f func([]Replaced)) { s.onReplace = f }
 
 // appendReplaced adds the former value of a name if it is a long vote. sealed may be empty.
 func appendReplaced(all []Replaced, name, sealed []byte) []Replaced {
-	if len(sealed) <= paxos.MaxInlineBytes || name[len(name)-1] != partHeld {
+	if len(sealed) <= paxos.MaxInlineBytes || !isVote(name) {
 		return all
 	}
 	key, _, _, err := splitRecord(name, sealed[sealLength:])
@@ -42,6 +42,9 @@ func appendReplaced(all []Replaced, name, sealed []byte) []Replaced {
 	}
 	return append(all, Replaced{key, change{name, sealed}})
 }
+
+// isVote reports whether a name may be that of a vote.
+func isVote(name []byte) bool { return name[len(name)-1] == partHeld }
 
 // offerReplaced calls the function of OnReplace.
 func (s *disk) offerReplaced(all []Replaced) {
