@@ -118,10 +118,25 @@ type MemberCapabilities struct {
 // relayed only to a node that is known to have the capability. Otherwise it is lost, as any message
 // may be.
 func Requires(b Body) Capability {
-	if AllowsStubs(b) || HasStubs(b) {
-		return CapStubs
-	}
-	switch b.(type) {
+	switch m := b.(type) {
+	case Prepare:
+		needs := needsOf(m.Entry)
+		needs.stubs, needs.provisional = m.AllowsStub, m.Provisional
+		return needs.newest()
+	case Accept:
+		return needsOf(m.Entry).newest()
+	case Query:
+		return needs{stubs: m.AllowsStub}.newest()
+	case Promise:
+		needs := m.Vote.needs()
+		needs.provisional = needs.provisional || m.Voted
+		return needs.newest()
+	case Answer:
+		return m.Vote.needs().newest()
+	case Commit:
+		return CapProvisional
+	case MergeState:
+		return m.needs().newest()
 	case Progress, Marks:
 		return CapMarks
 	case Confirm, Confirmed:
@@ -133,6 +148,9 @@ func Requires(b Body) Capability {
 	case PrefixRequest, RangeRequest, Range:
 		return CapPrefix
 	case Survey, Surveyed:
+		if AllowsStubs(b) || HasStubs(b) {
+			return CapStubs
+		}
 		return CapSurvey
 	case CountRequest, Counted:
 		return CapCount
@@ -141,13 +159,43 @@ func Requires(b Body) Capability {
 	case Space:
 		return CapSpace
 	}
-	if hasIntent(b) {
+	return ""
+}
+
+// needs has the extensions that a message about keys uses.
+type needs struct{ stubs, intents, provisional, lineages bool }
+
+// needsOf returns the needs of an entry, which may be nil.
+func needsOf(e *Entry) needs {
+	return needs{stubs: e.IsStub(), intents: e.IsIntent(), lineages: e != nil && e.Lineage != nil}
+}
+
+func (v *Vote) needs() needs {
+	n := needsOf(v.Entry)
+	n.provisional = v.Provisional != nil
+	n.intents = n.intents || v.Provisional.Proposed().IsIntent()
+	return n
+}
+
+func (m *MergeState) needs() (n needs) {
+	for _, s := range m.States {
+		n.intents = n.intents || slices.ContainsFunc(s.Records, KeyRecord.HasIntent)
+		n.provisional = n.provisional || slices.ContainsFunc(s.Records, KeyRecord.HasProvisional)
+		n.lineages = n.lineages || slices.ContainsFunc(s.Records, KeyRecord.HasLineage)
+	}
+	return n
+}
+
+// newest returns the capability of the newest extension. A node that has it has the others too.
+func (n needs) newest() Capability {
+	switch {
+	case n.stubs:
+		return CapStubs
+	case n.intents:
 		return CapTxn
-	}
-	if isProvisional(b) {
+	case n.provisional:
 		return CapProvisional
-	}
-	if hasLineage(b) {
+	case n.lineages:
 		return CapSwap
 	}
 	return ""

@@ -1,7 +1,5 @@
 package paxos
 
-import "slices"
-
 // IntentTag begins the values that a transaction writes before it is decided: the intents that lock
 // its keys, and its record. No encoded term begins with it. Rounds treat them like any other value;
 // package txn interprets them.
@@ -16,22 +14,4 @@ func (e *Entry) IsIntent() bool {
 // on disk.
 func (r KeyRecord) HasIntent() bool {
 	return r.Held.Entry.IsIntent() || r.Provisional.Proposed().IsIntent()
-}
-
-// hasIntent reports whether a message carries an intent.
-func hasIntent(b Body) bool {
-	inVote := func(v *Vote) bool { return v.Entry.IsIntent() || v.Provisional.Proposed().IsIntent() }
-	switch b := b.(type) {
-	case Prepare:
-		return b.Entry.IsIntent()
-	case Accept:
-		return b.Entry.IsIntent()
-	case Promise:
-		return inVote(&b.Vote)
-	case Answer:
-		return inVote(&b.Vote)
-	case MergeState:
-		return slices.ContainsFunc(b.States, func(s SlotState) bool { return slices.ContainsFunc(s.Records, KeyRecord.HasIntent) })
-	}
-	return false
 }

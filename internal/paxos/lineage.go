@@ -49,6 +49,12 @@ const Forever = 253402300799001
 // encoded as a deadline, so that nodes of every version store it.
 var Mutable = Tie{Kind: TieTime, Deadline: Forever}
 
+// MutableTies is shared by the entries whose only tie is Mutable. It must not be modified.
+var MutableTies = []Tie{Mutable}
+
+// IsMutable reports whether t is Mutable. A deadline has no other fields to compare.
+func (t *Tie) IsMutable() bool { return t.Kind == TieTime && t.Deadline == Forever }
+
 // Deadline returns the earliest deadline among ties, or Forever if there is none before that.
 func Deadline(ties []Tie) int64 {
 	until := int64(Forever)
@@ -58,24 +64,6 @@ func Deadline(ties []Tie) int64 {
 		}
 	}
 	return until
-}
-
-// hasLineage reports whether a message carries an entry with a lineage.
-func hasLineage(b Body) bool {
-	var e *Entry
-	switch b := b.(type) {
-	case Prepare:
-		e = b.Entry
-	case Accept:
-		e = b.Entry
-	case Promise:
-		e = b.Vote.Entry
-	case Answer:
-		e = b.Vote.Entry
-	case MergeState:
-		return slices.ContainsFunc(b.States, func(s SlotState) bool { return slices.ContainsFunc(s.Records, KeyRecord.HasLineage) })
-	}
-	return e != nil && e.Lineage != nil
 }
 
 // HasLineage reports whether the record has an entry with a lineage, which needs CapSwap on the

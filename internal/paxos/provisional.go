@@ -1,9 +1,6 @@
 package paxos
 
-import (
-	"fmt"
-	"slices"
-)
+import "fmt"
 
 // ProvisionalVote is what a member stores next to its vote for the entry in a fast Prepare, if two
 // promises are not a quorum. It proves that this member and the proposer's have promised Entry.Rev,
@@ -56,23 +53,6 @@ func (m Commit) Chosen() Chosen { return Chosen{Key: m.Key, Ballot: m.Ballot} }
 // FastQuorum returns how many members must vote for a fast proposal so that it is chosen. A round,
 // query or merge misses at most Q - 1 members, so it includes Q - 1 of these.
 func (c *Config) FastQuorum() int { return 2*c.Quorum() - 2 }
-
-// isProvisional reports whether a message requests, reports or commits a provisional vote.
-func isProvisional(b Body) bool {
-	switch b := b.(type) {
-	case Prepare:
-		return b.Provisional
-	case Promise:
-		return b.Voted || b.Vote.Provisional != nil
-	case Commit:
-		return true
-	case Answer:
-		return b.Vote.Provisional != nil
-	case MergeState:
-		return slices.ContainsFunc(b.States, func(s SlotState) bool { return slices.ContainsFunc(s.Records, KeyRecord.HasProvisional) })
-	}
-	return false
-}
 
 // HasProvisional reports whether the record has a provisional vote, which needs CapProvisional on
 // the wire and format 5 on disk.
