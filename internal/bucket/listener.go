@@ -46,7 +46,7 @@ func (b *Bucket) learn(l paxos.Learned) {
 	}
 }
 
-func canEnd(tie paxos.Tie) bool { return tie != paxos.Mutable }
+func canEnd(tie paxos.Tie) bool { return !tie.IsMutable() }
 
 func (x listener) Adopted() {
 	x.store.propagateCluster()

@@ -122,8 +122,8 @@ func milliseconds(t time.Time) int64 {
 // TiedTo decodes the ties of an entry for users. It omits the tie to the bucket's generation, which
 // is internal, and paxos.Mutable: see IsMutable.
 func TiedTo(ties []paxos.Tie) (pids []etf.Pid, nodes []string, keys []any, until time.Time) {
-	for _, tie := range ties {
-		switch tie.Kind {
+	for i := range ties {
+		switch tie := &ties[i]; tie.Kind {
 		case paxos.TiePID:
 			if p, ok := term.PID(tie.Subject); ok {
 				pids = append(pids, p)
@@ -131,14 +131,14 @@ func TiedTo(ties []paxos.Tie) (pids []etf.Pid, nodes []string, keys []any, until
 		case paxos.TieNode:
 			nodes = append(nodes, tie.Node)
 		case paxos.TieKey:
-			if IsGeneration(tie) {
+			if IsGeneration(*tie) {
 				continue
 			}
 			if k, err := term.Decode(TermOf(paxos.Key(tie.Subject))); err == nil {
 				keys = append(keys, k)
 			}
 		case paxos.TieTime:
-			if tie != paxos.Mutable {
+			if !tie.IsMutable() {
 				until = time.UnixMilli(tie.Deadline)
 			}
 		}

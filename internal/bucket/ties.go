@@ -36,6 +36,9 @@ func resolveTies(ctx context.Context, b *Bucket, named []paxos.Tie, policy drive
 	if err := b.Store().AwaitMachine(ctx, policy); err != nil { // until then, no node counts as connected
 		return nil, err
 	}
+	if len(named) == 1 && named[0].IsMutable() && ctx.Err() == nil {
+		return paxos.MutableTies, nil
+	}
 	ties := slices.Clone(named)
 	if len(ties) == 1 {
 		err = resolveTie(ctx, b, &ties[0], policy)

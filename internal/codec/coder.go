@@ -40,6 +40,8 @@ type coder struct {
 	// draft and ties are scratch space for cachedEntry.
 	draft paxos.Entry
 	ties  []paxos.Tie
+	// onlyTie is scratch space for readEntry.
+	onlyTie [1]paxos.Tie
 }
 
 // coders pools coders, so that their tables of IDs and names are reused.

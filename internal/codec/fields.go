@@ -43,10 +43,28 @@ const (
 
 // entry codes an entry that may be stored, so it must have its value.
 func (c *coder) entry(n *paxos.Entry) {
-	c.entryOrStub(n)
+	if c.reading {
+		c.readEntry(n)
+	} else {
+		c.entryOrStub(n)
+	}
 	if n.IsStub() {
 		c.fail(ErrMalformed, "the entry %s lacks its value", n.Rev)
 	}
+}
+
+// readEntry decodes an entry. It allocates no ties for one that is only mutable.
+func (c *coder) readEntry(n *paxos.Entry) {
+	n.Ties = c.onlyTie[:]
+	c.entryOrStub(n)
+	if len(n.Ties) != 1 { // list has not used onlyTie
+		return
+	}
+	n.Ties = paxos.MutableTies
+	if c.onlyTie[0] != paxos.Mutable {
+		n.Ties = []paxos.Tie{c.onlyTie[0]}
+	}
+	c.onlyTie[0] = paxos.Tie{}
 }
 
 func (c *coder) entryOrStub(n *paxos.Entry) {

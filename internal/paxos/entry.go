@@ -174,7 +174,7 @@ func Packs(key Key, e *Entry) bool {
 // PacksMutable reports whether e, which may be nil, is small, has only the tie Mutable, and is not
 // an intent.
 func PacksMutable(key Key, e *Entry) bool {
-	return e != nil && len(e.Ties) == 1 && e.Ties[0] == Mutable && !e.IsIntent() && isSmall(key, e)
+	return e != nil && len(e.Ties) == 1 && e.Ties[0].IsMutable() && !e.IsIntent() && isSmall(key, e)
 }
 
 func isSmall(key Key, e *Entry) bool { return len(key)+len(e.Value) <= MaxPackedBytes }
@@ -189,7 +189,9 @@ func (r *KeyRecord) Detach() {
 	if e := r.Held.Entry; e != nil {
 		e.Value = Value(strings.Clone(string(e.Value)))
 		for i := range e.Ties {
-			e.Ties[i].Subject = strings.Clone(e.Ties[i].Subject)
+			if tie := &e.Ties[i]; tie.Subject != "" { // MutableTies is shared
+				tie.Subject = strings.Clone(tie.Subject)
+			}
 		}
 	}
 }

@@ -286,7 +286,7 @@ func (a *Acceptor) markFinal(key paxos.Key) {
 // IsFinal reports whether the key's entry is permanent and known to be chosen.
 func (a *Acceptor) IsFinal(key paxos.Key) bool {
 	if at := a.locate(key); at.isPacked() {
-		return *at.in.flags(at.at - 1)&rowFinal != 0 // without decoding the row
+		return at.has(rowFinal) // without decoding the row
 	}
 	r := a.read(key)
 	return r != nil && r.final
@@ -297,7 +297,7 @@ func (a *Acceptor) Final(key paxos.Key) *paxos.Entry {
 	if !a.IsFinal(key) {
 		return nil
 	}
-	return a.Resident(key, a.Entry(key))
+	return a.Resident(key, a.WholeEntry(key))
 }
 
 // ShareCounter makes the acceptor record the ballots that it observes in c, so that the local

@@ -19,10 +19,15 @@ type location struct {
 	// record is nil if there is none, or if it has not been read yet. For a packed record it is a
 	// copy.
 	record *record
+	// flags points into the row of a packed record.
+	flags *rowFlags
 }
 
 // isPacked reports whether the key has a packed record.
 func (l *location) isPacked() bool { return l.at != 0 && l.at&isOpen == 0 }
+
+// has reports whether a packed record has a flag.
+func (l *location) has(flag rowFlags) bool { return *l.flags&flag != 0 }
 
 // slot is the state shared by all keys of a hash slot.
 type slot struct {
@@ -61,9 +66,15 @@ func (a *Acceptor) locate(key paxos.Key) *location {
 		if x := a.last.in.find(key, h); x != nil {
 			a.last.at = ref(*x)
 		}
+		if a.last.isPacked() {
+			a.last.flags = a.last.in.flags(a.last.at - 1)
+		}
 	}
 	return &a.last
 }
+
+// SlotOf is paxos.SlotOf for a key that the current step looks up anyway.
+func (a *Acceptor) SlotOf(key paxos.Key) int { return int(a.locate(key).hash % paxos.Slots) }
 
 // Promised returns the promise for a key: lower ballots are rejected.
 func (a *Acceptor) Promised(key paxos.Key) paxos.Ballot {

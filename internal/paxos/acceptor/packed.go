@@ -41,12 +41,9 @@ const (
 	rowStub                            // the entry is a stub
 )
 
-// mutableTies is shared by all entries that are decoded from mutable rows.
-var mutableTies = []paxos.Tie{paxos.Mutable}
-
 func tiesOf(flags rowFlags) []paxos.Tie {
 	if flags&rowMutable != 0 {
-		return mutableTies
+		return paxos.MutableTies
 	}
 	return nil
 }

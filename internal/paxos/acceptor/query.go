@@ -18,18 +18,28 @@ func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
 	return v
 }
 
-// vote is report for a key. Unless withEntry is set, a live entry is omitted, and a packed one is
-// not decoded.
-func (a *Acceptor) vote(now int64, cfg *paxos.Config, key paxos.Key, withEntry bool) paxos.Vote {
-	if at := a.locate(key); at.isPacked() { // no tie of its entry can end
-		held := at.in.held(at.at-1, withEntry)
-		return paxos.Vote{Ballot: held.Ballot, Entry: held.Entry, Omitted: !withEntry, Own: isOwn(cfg, held)}
+// vote is report for a key, and also returns the result of Promised. Unless withEntry is set, a
+// live entry is omitted, and a packed one is not decoded.
+func (a *Acceptor) vote(now int64, cfg *paxos.Config, key paxos.Key, withEntry bool) (v paxos.Vote, promised paxos.Ballot) {
+	at := a.locate(key)
+	if !at.isPacked() {
+		v = a.report(now, cfg, a.read(key))
+		if !withEntry && v.Entry.Live() {
+			v.Entry, v.Omitted = nil, true
+		}
+		return v, a.Promised(key)
 	}
-	v := a.report(now, cfg, a.read(key))
-	if !withEntry && v.Entry.Live() {
-		v.Entry, v.Omitted = nil, true
+	row := at.in.reader(at.at - 1)
+	held := row.held()
+	v.Ballot, v.Own, v.Omitted = held.Ballot, isOwn(cfg, held), !withEntry // no tie of its entry can end
+	switch {
+	case !withEntry:
+	case at.has(rowStub):
+		v.Entry = a.WholeEntry(key)
+	default:
+		v.Entry = at.in.held(at.at-1, true).Entry
 	}
-	return v
+	return v, paxos.MaxBallot(row.promise(held.Ballot), a.promisedBelow)
 }
 
 // isOwn reports whether an entry counts as a vote in cfg.
@@ -38,9 +48,9 @@ func isOwn(cfg *paxos.Config, held paxos.Held) bool {
 }
 
 // Answer returns the reply to a query: the acceptor's vote for the key, without a new promise.
-func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Answer {
-	ans := paxos.Answer{Key: m.Key, Round: m.Round, BallotOnly: m.BallotOnly, ForCaller: m.ForCaller, Vote: a.vote(now, cfg, m.Key, !m.BallotOnly),
-		Record: true, Promised: a.Promised(m.Key)}
+func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) (ans paxos.Answer) {
+	ans.Key, ans.Round, ans.BallotOnly, ans.ForCaller, ans.Record = m.Key, m.Round, m.BallotOnly, m.ForCaller, true
+	ans.Vote, ans.Promised = a.vote(now, cfg, m.Key, !m.BallotOnly)
 	if m.AllowsStub {
 		ans.Vote.Entry = a.WholeOrStub(m.Key, ans.Vote.Entry)
 	} else {
@@ -68,9 +78,10 @@ func (a *Acceptor) Survey(now int64, cfg *paxos.Config, q paxos.Survey) paxos.Su
 	}
 	reply.Votes = make([]paxos.BriefVote, len(keys))
 	for i, key := range keys {
-		answer := paxos.Answer{Vote: a.vote(now, cfg, key, room > 0)} // only what Brief reads
+		var answer paxos.Answer // only what Brief reads
+		answer.Vote, answer.Promised = a.vote(now, cfg, key, room > 0)
 		if isEmpty(&answer.Vote) {
-			answer.Floor = a.Promised(key)
+			answer.Floor = answer.Promised
 		}
 		vote := answer.Brief()
 		vote.Entry, room = a.surveyed(key, vote.Entry, q.AllowsStubs, room)

@@ -21,10 +21,13 @@ func (a *Acceptor) Remember(cfg *paxos.Config, l *paxos.Learned) bool {
 	if l.Final { // chosen has applied them
 		return false
 	}
+	if l.Found && l.Cluster == cfg.Cluster && a.remembers(l.Key, l.Entry.Rev) { // as after most reads
+		return true
+	}
 	if l.Cluster != cfg.Cluster || l.Entry.IsIntent() {
 		return false
 	}
-	if e := a.stubOf(l.Key); e != nil && e.Rev == l.Entry.Rev && len(e.Ties) == 0 {
+	if len(l.Entry.Ties) == 0 && a.hasStub(l.Key) && a.Holds(l.Key, l.Entry.Rev) != nil {
 		a.markFinal(l.Key)
 		l.Final = true
 		return false
@@ -61,6 +64,15 @@ func (a *Acceptor) forget(r *record) {
 	r.remembered = nil
 }
 
+// remembers reports whether the remembered entry of a key has a rev. It decodes no entry.
+func (a *Acceptor) remembers(key paxos.Key, rev paxos.Rev) bool {
+	if at := a.locate(key); at.isPacked() {
+		return at.has(rowRemembered) && at.in.rev(at.at-1) == rev
+	}
+	r := a.read(key)
+	return r != nil && r.remembers(rev)
+}
+
 // remembers reports whether the remembered entry has a rev.
 func (r *record) remembers(rev paxos.Rev) bool { return r.remembered != nil && r.remembered.Rev == rev }
 
@@ -83,6 +95,14 @@ func (a *Acceptor) Remembered(key paxos.Key) *paxos.Entry {
 		return r.remembered
 	}
 	return nil
+}
+
+// WholeRemembered is WholeOrStub for the result of Remembered.
+func (a *Acceptor) WholeRemembered(key paxos.Key) *paxos.Entry {
+	if at := a.locate(key); at.isPacked() && at.has(rowRemembered) {
+		return a.WholeEntry(key)
+	}
+	return a.WholeOrStub(key, a.Remembered(key))
 }
 
 // HeldOrRemembered is Holds, but also finds the remembered entry.

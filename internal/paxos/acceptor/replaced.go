@@ -16,7 +16,7 @@ func (a *Acceptor) retireValue(r *record, next *paxos.Entry) {
 	if !old.IsStub() || next != nil && next.Rev == old.Rev {
 		return
 	}
-	if whole := a.stubs.cache.get(r.key, old.Rev); whole != nil && r.remembers(old.Rev) {
+	if whole := a.stubs.cache.get(r.key); whole != nil && r.remembers(old.Rev) {
 		a.stubs.replaced.add(r.key, whole)
 	}
 	a.stubs.cache.remove(r.key)
@@ -34,7 +34,7 @@ func (a *Acceptor) LacksReplaced(key paxos.Key) bool {
 
 // KeepReplaced takes an entry that the disk is about to overwrite, if LacksReplaced refers to it.
 func (a *Acceptor) KeepReplaced(key paxos.Key, e *paxos.Entry) {
-	if a.LacksReplaced(key) && a.read(key).remembers(e.Rev) {
+	if a.LacksReplaced(key) && a.remembers(key, e.Rev) {
 		a.stubs.replaced.add(key, e)
 	}
 }

@@ -9,7 +9,8 @@ import (
 // A persistent acceptor stores a long entry as a stub from the vote on, whether or not the value is
 // cached. So code that forgets the value fails without an eviction, too.
 //
-// Invariant: the value of a vote's stub is in the cache, or in the key's durable vote.
+// Invariants: the value of a vote's stub is in the cache, or in the key's durable vote. The cache
+// has only the entries of current votes, so a hit spares the decoding of a row.
 
 // stubs has the values that the records lack.
 type stubs struct {
@@ -88,10 +89,10 @@ func (a *Acceptor) WholeOrStub(key paxos.Key, e *paxos.Entry) *paxos.Entry {
 
 // find is WholeOrStub for a stub.
 func (s *stubs) find(key paxos.Key, stub *paxos.Entry) *paxos.Entry {
-	if whole := s.cache.get(key, stub.Rev); whole != nil {
+	if whole := s.cache.getRev(key, stub.Rev); whole != nil {
 		return whole
 	}
-	return cmp.Or(s.loan[paxos.ValueRef{Key: key, Rev: stub.Rev}], s.replaced.get(key, stub.Rev), stub)
+	return cmp.Or(s.loan[paxos.ValueRef{Key: key, Rev: stub.Rev}], s.replaced.getRev(key, stub.Rev), stub)
 }
 
 // Require is WholeOrStub in a step that needs the value. If the result is a stub, the step must
@@ -105,27 +106,40 @@ func (a *Acceptor) Require(key paxos.Key, e *paxos.Entry) *paxos.Entry {
 }
 
 // RequireValue calls Require for the vote of a key, and reports whether the step may continue.
-func (a *Acceptor) RequireValue(key paxos.Key) bool { return !a.Require(key, a.stubOf(key)).IsStub() }
+func (a *Acceptor) RequireValue(key paxos.Key) bool {
+	return !a.hasStub(key) || !a.Require(key, a.WholeEntry(key)).IsStub()
+}
 
 // IsEvicted reports whether the value of a key's vote is only on the disk.
-func (a *Acceptor) IsEvicted(key paxos.Key) bool { return a.WholeOrStub(key, a.stubOf(key)).IsStub() }
+func (a *Acceptor) IsEvicted(key paxos.Key) bool { return a.hasStub(key) && a.WholeEntry(key).IsStub() }
 
 // StubWeight returns the WholeWeight of a key's entry if it is stored as a stub, and otherwise 0.
-func (a *Acceptor) StubWeight(key paxos.Key) int { return a.stubOf(key).WholeWeight() }
+func (a *Acceptor) StubWeight(key paxos.Key) int {
+	if !a.hasStub(key) {
+		return 0
+	}
+	return a.WholeEntry(key).WholeWeight()
+}
 
-// stubOf returns the entry of a key's vote if that is a stub, and nil otherwise. It decodes no
-// other row.
-func (a *Acceptor) stubOf(key paxos.Key) *paxos.Entry {
+// WholeEntry is WholeOrStub for the entry of a key's vote.
+func (a *Acceptor) WholeEntry(key paxos.Key) *paxos.Entry {
+	if a.hasStub(key) {
+		if whole := a.stubs.cache.get(key); whole != nil {
+			return whole
+		}
+	}
+	return a.WholeOrStub(key, a.Entry(key))
+}
+
+// hasStub reports whether the entry of a key's vote is a stub. It decodes no row.
+func (a *Acceptor) hasStub(key paxos.Key) bool {
 	if !a.stubs.isOnDisk {
-		return nil
+		return false
 	}
-	if at := a.locate(key); at.isPacked() && *at.in.flags(at.at - 1)&rowStub == 0 {
-		return nil
+	if at := a.locate(key); at.isPacked() {
+		return at.has(rowStub)
 	}
-	if e := a.Entry(key); e.IsStub() {
-		return e
-	}
-	return nil
+	return a.Entry(key).IsStub()
 }
 
 // TakeMissing returns the values that the last step has lacked. If there are any, the caller must

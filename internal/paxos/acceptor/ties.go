@@ -129,7 +129,7 @@ func (g *ties) delegatesMonitor(e *paxos.Entry, d paxos.Tie) bool {
 // watch starts watching the ties of an entry of key.
 func (g *ties) watch(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 	for _, d := range e.Ties {
-		if d == paxos.Mutable {
+		if d.IsMutable() {
 			continue // it never ends
 		}
 		w := g.watched.get(d)
@@ -151,6 +151,9 @@ func (g *ties) watch(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 // stores now. r may be nil.
 func (g *ties) unwatch(key paxos.Key, old *paxos.Entry, r *record, out *paxos.Output) {
 	for _, d := range old.Ties {
+		if d.IsMutable() {
+			continue
+		}
 		w := g.watched.get(d)
 		if w == nil || r != nil && r.tiedTo(d) != nil {
 			continue

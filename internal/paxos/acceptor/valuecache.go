@@ -6,20 +6,30 @@ import (
 )
 
 // valueCache has the whole entries of some stubs, at most one per key. An entry is pinned until its
-// write is durable, and is then evicted in LRU order.
+// write is durable, and is then evicted in approximate LRU order.
 type valueCache struct {
 	items containers.Map[paxos.Key, *cachedEntry]
-	// pinned is in the order of the writes, and evictable in that of the last use.
+	// pinned is in the order of the writes, and evictable in that of eviction.
 	pinned, evictable cachedList
 	// maxBytes limits evictable. The backlog of the disk limits pinned.
 	maxBytes int
+	// admitted is the total size of the entries that have ever become evictable.
+	admitted int64
+	// last is the latest hit or nil, because a step looks up its key several times.
+	last *cachedEntry
 }
+
+// promotionDivisor is the ratio of the cache to the admissions after which a hit moves its entry
+// again. Moving it with every hit would cost several misses of the CPU's cache.
+const promotionDivisor = 8
 
 type cachedEntry struct {
 	key   paxos.Key
 	entry *paxos.Entry
 	// pinnedFor is the number of the write that is not durable yet, or 0.
-	pinnedFor    uint64
+	pinnedFor uint64
+	// queuedAt is valueCache.admitted when the entry last became the newest.
+	queuedAt     int64
 	older, newer *cachedEntry
 }
 
@@ -31,17 +41,29 @@ func (x *cachedEntry) bytes() int { return cachedOverhead + len(x.key) + x.entry
 // bytes returns the size of all entries.
 func (c *valueCache) bytes() int { return c.pinned.bytes + c.evictable.bytes }
 
-// get returns an entry and marks it as used, or returns nil.
-func (c *valueCache) get(key paxos.Key, rev paxos.Rev) *paxos.Entry {
-	x := c.items.Items[key]
-	if x == nil || x.entry.Rev != rev {
+// get returns the entry of a key and marks it as used, or returns nil.
+func (c *valueCache) get(key paxos.Key) *paxos.Entry {
+	if c.last == nil || c.last.key != key {
+		c.last = c.items.Items[key]
+	}
+	x := c.last
+	if x == nil {
 		return nil
 	}
-	if x.pinnedFor == 0 && x.newer != nil {
+	if x.pinnedFor == 0 && c.admitted-x.queuedAt > int64(c.maxBytes/promotionDivisor) {
+		x.queuedAt = c.admitted
 		c.evictable.remove(x)
 		c.evictable.push(x)
 	}
 	return x.entry
+}
+
+// getRev is get for an entry with a rev.
+func (c *valueCache) getRev(key paxos.Key, rev paxos.Rev) *paxos.Entry {
+	if e := c.get(key); e != nil && e.Rev == rev {
+		return e
+	}
+	return nil
 }
 
 // pin stores the entry of the write with the given number.
@@ -63,7 +85,7 @@ func (c *valueCache) unpin(durable uint64) {
 
 // add stores an evictable entry, unless the cache has it.
 func (c *valueCache) add(key paxos.Key, e *paxos.Entry) {
-	if c.get(key, e.Rev) != nil {
+	if c.getRev(key, e.Rev) != nil {
 		return
 	}
 	x := &cachedEntry{key: key, entry: e}
@@ -76,9 +98,11 @@ func (c *valueCache) add(key paxos.Key, e *paxos.Entry) {
 // only itself.
 func (c *valueCache) admit(x *cachedEntry) {
 	if x.bytes() > c.maxBytes {
-		c.items.Delete(x.key)
+		c.deleteItem(x.key)
 		return
 	}
+	c.admitted += int64(x.bytes())
+	x.queuedAt = c.admitted
 	c.evictable.push(x)
 	for c.evictable.bytes > c.maxBytes {
 		c.remove(c.evictable.oldest.key)
@@ -90,12 +114,17 @@ func (c *valueCache) remove(key paxos.Key) {
 	if x == nil {
 		return
 	}
-	c.items.Delete(key)
+	c.deleteItem(key)
 	if x.pinnedFor != 0 {
 		c.pinned.remove(x)
 	} else {
 		c.evictable.remove(x)
 	}
+}
+
+func (c *valueCache) deleteItem(key paxos.Key) {
+	c.items.Delete(key)
+	c.last = nil
 }
 
 // cachedList is an intrusive doubly linked list, with the total size of its items.

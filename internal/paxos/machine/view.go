@@ -122,9 +122,7 @@ func (v View) Final(key paxos.Key) *paxos.Entry { return v.node.Acceptor.Final(k
 
 // Remembered returns the last chosen entry of a key if the local acceptor remembers it, or nil. It
 // may be outdated, and is a stub if its value is evicted.
-func (v View) Remembered(key paxos.Key) *paxos.Entry {
-	return v.node.Acceptor.WholeOrStub(key, v.node.Acceptor.Remembered(key))
-}
+func (v View) Remembered(key paxos.Key) *paxos.Entry { return v.node.Acceptor.WholeRemembered(key) }
 
 // LacksReplaced reports whether stale reads of a key need a value that the disk will overwrite: see
 // Node.KeepReplaced.
@@ -154,9 +152,7 @@ func (v View) Holds(key paxos.Key, rev paxos.Rev) *paxos.Entry {
 
 // Entry returns the entry that the local acceptor has accepted for a key, or nil. It may not be
 // chosen, and is a stub if its value is evicted.
-func (v View) Entry(key paxos.Key) *paxos.Entry {
-	return v.node.Acceptor.WholeOrStub(key, v.node.Acceptor.Entry(key))
-}
+func (v View) Entry(key paxos.Key) *paxos.Entry { return v.node.Acceptor.WholeEntry(key) }
 
 // Latest returns the state of a key in the local acceptor, for paxos.Request.Follows.
 func (v View) Latest(key paxos.Key) paxos.Ballot { return v.node.Acceptor.Latest(key) }
