@@ -46,9 +46,12 @@ type Output struct {
 func (o *Output) Reset() {
 	clear(o.Notices) // the arrays would keep the clients
 	clear(o.Losses)
-	*o = Output{Writes: o.Writes[:0], Messages: o.Messages[:0], Monitors: o.Monitors[:0], Disconnected: o.Disconnected[:0],
-		Losses: o.Losses[:0], Results: o.Results[:0], Timers: o.Timers[:0], Learned: o.Learned[:0], Notes: o.Notes[:0], Missed: o.Missed[:0], Reads: o.Reads[:0],
-		Direct: o.Direct[:0], Notices: o.Notices[:0], Probes: o.Probes[:0], ValueReads: o.ValueReads[:0]}
+	o.Writes, o.Messages, o.Monitors = o.Writes[:0], o.Messages[:0], o.Monitors[:0]
+	o.Disconnected, o.Losses, o.Results = o.Disconnected[:0], o.Losses[:0], o.Results[:0]
+	o.Timers, o.Learned, o.Notes = o.Timers[:0], o.Learned[:0], o.Notes[:0]
+	o.Missed, o.Reads, o.ValueReads = o.Missed[:0], o.Reads[:0], o.ValueReads[:0]
+	o.Direct, o.Notices, o.Probes = o.Direct[:0], o.Notices[:0], o.Probes[:0]
+	o.Adopted, o.Resized = nil, nil
 }
 
 // Since returns the effects that were appended after the copy before was taken.

@@ -64,7 +64,7 @@ var restarted = []fault{
 		one("commit.go", "	n := c.writing\n", "	n := len(c.held)\n"),
 		seeds("disk"), "seed "},
 	{"an own answer before the write behind it is durable",
-		one("replica.go", " || n.persistent && !n.commits.Durable(paxos.SlotOf(q.Key))", ""),
+		one("replica.go", " || n.persistent && !n.commits.Durable(n.Acceptor.SlotOf(q.Key))", ""),
 		seeds("disk"), "seed "},
 	{"ballots used again after a restart",
 		one("round.go", "Proposer: p.id}", "Proposer: paxos.NodeID{Name: p.id.Name, Incarnation: 1}}"),

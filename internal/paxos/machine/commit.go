@@ -35,6 +35,9 @@ type Commits struct {
 // needs several times its size in memory, so it must not get a whole backlog at once.
 const maxBatchBytes = 4 << 20
 
+// maxPresizedSteps bounds the room for outputs that an idle node keeps.
+const maxPresizedSteps = 256
+
 // cut is the end of a batch, with the state that the batch makes durable.
 type cut struct {
 	// step is the sequence number of its last step.
@@ -69,9 +72,9 @@ func (c *Commits) Add(slot int, out *paxos.Output) bool {
 	if len(out.Writes) == 0 && c.Durable(slot) {
 		return true
 	}
-	held := *out
+	c.held = append(c.held, *out)
+	held := &c.held[len(c.held)-1]
 	held.Monitors = nil
-	c.held = append(c.held, held)
 	if slot != paxos.Slots { // later replies for the slot must not overtake this one
 		c.lastWrite[slot] = c.released + uint64(len(c.held))
 	}
@@ -99,6 +102,7 @@ func (c *Commits) Begin(current cut) (ws []paxos.Write, end cut) {
 	}
 	end = c.cuts.Pop()
 	c.writing = int(end.step - c.released)
+	ws = slices.Grow(ws, c.writing) // most steps have one write
 	for i := range c.writing {
 		ws = append(ws, c.held[i].Writes...)
 	}
@@ -116,7 +120,9 @@ func (c *Commits) End() []paxos.Output {
 	for i := range out {
 		c.weight -= out[i].Weight()
 	}
-	c.held, c.writing, c.released = slices.Clone(c.held[n:]), 0, c.released+uint64(n)
+	// The next batch is probably as long as this one, and outputs are expensive to move.
+	c.held = append(make([]paxos.Output, 0, len(c.held)-n+min(n, maxPresizedSteps)), c.held[n:]...)
+	c.writing, c.released = 0, c.released+uint64(n)
 	return out
 }
 

@@ -255,8 +255,9 @@ func (n *Node) Written(now int64, out *paxos.Output) {
 	n.Acceptor.SetDurable(n.writing.applied)
 	n.stored.durable = n.stored.writing
 	n.runVolatile(out, n.Member.Committed)
-	for _, held := range n.commits.End() {
-		n.release(&held, out)
+	held := n.commits.End()
+	for i := range held {
+		n.release(&held[i], out)
 	}
 	n.drain(out)
 }
@@ -312,6 +313,10 @@ func (n *Node) runReplicaForKey(key paxos.Key, out *paxos.Output, f func(*paxos.
 		n.runVolatile(out, f)
 		return
 	}
+	slot := paxos.Slots
+	if key != "" {
+		slot = n.Acceptor.SlotOf(key)
+	}
 	w := &n.scratch
 	w.Reset()
 	f(w)
@@ -321,10 +326,6 @@ func (n *Node) runReplicaForKey(key paxos.Key, out *paxos.Output, f func(*paxos.
 	out.Monitors = append(out.Monitors, w.Monitors...)
 	out.Disconnected = append(out.Disconnected, w.Disconnected...)
 	out.Writes = append(out.Writes, w.Writes...)
-	slot := paxos.Slots
-	if key != "" {
-		slot = paxos.SlotOf(key)
-	}
 	if n.hold(slot, w) {
 		n.release(w, out)
 	} else if n.commits.isFull(n.timing.BatchWrites) {
@@ -356,6 +357,9 @@ func (n *Node) runVolatile(out *paxos.Output, f func(*paxos.Output)) {
 func (n *Node) release(w, out *paxos.Output) {
 	n.runVolatile(out, func(out *paxos.Output) {
 		out.Messages = append(out.Messages, w.Messages...)
+		if onlyMessages(w) {
+			return
+		}
 		out.Timers = append(out.Timers, w.Timers...)
 		out.Learned = append(out.Learned, w.Learned...)
 		out.Missed = append(out.Missed, w.Missed...)
@@ -417,55 +421,13 @@ func (n *Node) drain(out *paxos.Output) {
 		default:
 			if !(n.Acceptor.HasTiesToRead() && n.readNext(out)) && !n.eraseNext(out) {
 				n.followUsage(out)
-				n.parking.reads.start(n.clock.monotonic+n.timing.Stall, out)
+				if n.persistent {
+					n.parking.reads.start(n.clock.monotonic+n.timing.Stall, out)
+				}
 				return
 			}
 		}
 	}
-}
-
-// handle dispatches a message to the observer, the proposer or the replica.
-func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
-	if n.routeToObserver(env, out) {
-		return
-	}
-	if m, ok := env.Body.(paxos.Promise); ok && !m.Collected.IsZero() && env.Epoch == n.Member.Config().Epoch && n.Member.Voting() {
-		n.runReplica(out, func(w *paxos.Output) { n.Acceptor.AdoptCollected(m, w) })
-	}
-	if _, ok := paxos.ForProposer(env.Body); ok {
-		n.runVolatile(out, func(w *paxos.Output) { n.proposer.Step(*env, w) })
-		return
-	}
-	if m, ok := env.Body.(paxos.Progress); ok { // sent for every batch of every member, so it must not wait for writes
-		n.Member.OnProgress(env, m)
-		return
-	}
-	if m, ok := env.Body.(paxos.Space); ok {
-		n.Member.OnSpace(env.From, m)
-		n.idle = n.idle && n.Member.Idle() // a spare may have become eligible
-		return
-	}
-	step := func(w *paxos.Output) { n.stepReplica(env, w) }
-	key, forAcceptor := paxos.KeyOf(env.Body)
-	if forAcceptor && n.stall.active && !n.admitsStalled(env, out) {
-		return
-	}
-	if forAcceptor && n.declines(key, env.Body) {
-		return
-	}
-	switch env.Body.(type) {
-	case paxos.Prepare, paxos.Accept, paxos.Query, paxos.Inspect, paxos.Collect, paxos.Chosen, paxos.Commit: // one key; the voters cannot change
-		n.runReplicaForKey(key, out, step)
-		n.notifyCandidates(key, out)
-		return
-	case paxos.InventoryRequest, paxos.PrefixRequest, paxos.RangeRequest, paxos.Survey, paxos.CountRequest,
-		paxos.Heartbeat: // no single key; the voters cannot change
-		n.runReplica(out, step)
-		return
-	case paxos.Hello, paxos.Holdings:
-		n.idle = false
-	}
-	n.runMember(out, step)
 }
 
 // learn passes a chosen entry to the acceptor, the proposer and the observer.

@@ -95,7 +95,7 @@ func (n *Node) stepReplica(env *paxos.Envelope, w *paxos.Output) {
 		env.Body = paxos.WithoutStubs(env.Body)
 	}
 	applied := n.Acceptor.Applied()
-	n.Replica.Step(n.clock.now, *env, w)
+	n.Replica.step(n.clock.now, env, w)
 	missing := n.Acceptor.TakeMissing()
 	if missing == nil {
 		return

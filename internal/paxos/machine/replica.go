@@ -28,10 +28,13 @@ func NewReplica(self paxos.NodeID, creation uint32, size int, seed uint64, t pax
 
 // Step handles a message for the member or the acceptor; see paxos.ForProposer for the others. now
 // is in milliseconds since 1970 UTC.
-func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
+func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) { r.step(now, &env, out) }
+
+// step is Step without a copy of the envelope.
+func (r *Replica) step(now int64, env *paxos.Envelope, out *paxos.Output) {
 	m := r.Member
 	if marks, ok := env.Body.(paxos.Marks); ok { // addressed to the incarnation, not to the member
-		m.OnMarks(&env, marks, out)
+		m.OnMarks(env, marks, out)
 		return
 	}
 	if env.To.Name != r.self.Name || env.To.Incarnation != 0 && env.To != m.Self() {
@@ -44,12 +47,12 @@ func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 			r.Acceptor.NodeUp(env.From.Name, b.Creation)
 		}
 	case paxos.Heartbeat:
-		if m.Admits(&env, out) && env.Epoch != 0 && m.Confirms() {
+		if m.Admits(env, out) && env.Epoch != 0 && m.Confirms() {
 			r.Acceptor.Step(now, m.Config(), env.From, b, out)
 		}
 	case paxos.InventoryRequest, paxos.PrefixRequest, paxos.RangeRequest, paxos.Survey, paxos.CountRequest,
 		paxos.Prepare, paxos.Accept, paxos.Query, paxos.Inspect, paxos.Collect, paxos.Chosen, paxos.Commit:
-		if !m.Admits(&env, out) || env.Epoch == 0 || !m.Voting() {
+		if !m.Admits(env, out) || env.Epoch == 0 || !m.Voting() {
 			return // a member does not promise, vote or reply before it has merged
 		}
 		switch request := b.(type) {
@@ -65,7 +68,7 @@ func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 			r.Acceptor.Step(now, m.Config(), env.From, b, out)
 		}
 	default:
-		m.Step(now, env, out)
+		m.Step(now, *env, out)
 	}
 }
 
@@ -136,7 +139,7 @@ func (n localAcceptor) Promise(key paxos.Key, b paxos.Ballot, out *paxos.Output)
 	if !n.canCallLocal() || !n.Acceptor.Promised(key).Less(b) {
 		return paxos.Promise{}, false
 	}
-	if n.persistent && !(n.commits.Durable(paxos.SlotOf(key)) && n.Acceptor.Reserves(b)) {
+	if n.persistent && !(n.commits.Durable(n.Acceptor.SlotOf(key)) && n.Acceptor.Reserves(b)) {
 		return paxos.Promise{}, false
 	}
 	m := n.Acceptor.Promise(n.clock.now, n.Member.Config(), key, b, out)
@@ -158,7 +161,7 @@ func (n localAcceptor) Vote(m paxos.Accept, out *paxos.Output) bool {
 }
 
 func (n localAcceptor) Read(q paxos.Query) (paxos.Answer, bool) {
-	if !n.canCallLocal() || n.persistent && !n.commits.Durable(paxos.SlotOf(q.Key)) {
+	if !n.canCallLocal() || n.persistent && !n.commits.Durable(n.Acceptor.SlotOf(q.Key)) {
 		return paxos.Answer{}, false
 	}
 	if !q.AllowsStub && n.Acceptor.IsEvicted(q.Key) {

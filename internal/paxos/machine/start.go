@@ -20,7 +20,7 @@ func (n *Node) start(id paxos.OpID, r *paxos.Request, out *paxos.Output) {
 // usesLocalValue reports whether the local value is the result of r, or spares the other members
 // their reads: see paxos.Query.BallotOnly.
 func (n *Node) usesLocalValue(r *paxos.Request) bool {
-	return !r.WithoutValue && (n.isLocal(r) || r.Kind == paxos.Get && n.hasQuorum)
+	return !r.WithoutValue && (r.Kind == paxos.Get && n.hasQuorum || n.isLocal(r))
 }
 
 // requireLocalValue reports whether the local value that r uses is in memory: see Acceptor.Require.

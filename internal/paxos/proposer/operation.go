@@ -124,7 +124,9 @@ func (o *op) clear() {
 	o.inspected.Start(nil, 0)
 	o.accepts.Start(nil, 0)
 	o.fastVotes.Start(nil, 0)
-	*o = op{answers: o.answers, promises: o.promises, inspected: o.inspected, accepts: o.accepts, fastVotes: o.fastVotes}
+	answers, promises, inspected, accepts, fastVotes := o.answers, o.promises, o.inspected, o.accepts, o.fastVotes
+	*o = op{} // a literal with the tallies would be built on the stack, and copied
+	o.answers, o.promises, o.inspected, o.accepts, o.fastVotes = answers, promises, inspected, accepts, fastVotes
 }
 
 // unanswered lists the members that have not replied to the pending request.
