@@ -16,7 +16,7 @@ import (
 //
 // Errors: ErrBadTerm, ErrInvalidValue, ErrNoQuorum, ErrIndeterminate, ErrTooLarge, ErrFull,
 // ErrUnknownBucket, ErrClosed, ErrBusy, or the context's error.
-func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (Entry, error) {
+func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (e Entry, err error) {
 	q := s.write(key, value, opts)
 	b, err := s.admit(ctx)
 	if err != nil {
@@ -35,7 +35,9 @@ func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (Ent
 	if err != nil {
 		return Entry{}, explain(b.Store(), err)
 	}
-	return s.entryOf(key, a, value)
+	err = e.fill(key, &a, value)
+	s.convert(&e)
+	return e, err
 }
 
 // write returns the query of a put, swap or set.

@@ -14,7 +14,7 @@ import (
 type PutOption interface{ put(*bucket.Query) }
 
 // GetOption is an option of Get.
-type GetOption interface{ get(*bucket.Query) }
+type GetOption interface{ get() readOptions }
 
 // CallOption is an option of both Put and Get.
 type CallOption interface {
@@ -22,16 +22,20 @@ type CallOption interface {
 	GetOption
 }
 
-type (
-	putOption  func(*bucket.Query)
-	getOption  func(*bucket.Query)
-	callOption func(*bucket.Query)
-)
+type putOption func(*bucket.Query)
 
-func (f putOption) put(q *bucket.Query)  { f(q) }
-func (f getOption) get(q *bucket.Query)  { f(q) }
-func (f callOption) put(q *bucket.Query) { f(q) }
-func (f callOption) get(q *bucket.Query) { f(q) }
+func (f putOption) put(q *bucket.Query) { f(q) }
+
+// readOptions are values, because a query that is passed to an option escapes to the heap.
+type readOptions struct{ isStale, failsFast bool }
+
+func (o readOptions) get() readOptions { return o }
+
+// failFast is the option FailFast.
+type failFast struct{}
+
+func (failFast) put(q *bucket.Query) { q.Policy = driver.Return }
+func (failFast) get() readOptions    { return readOptions{failsFast: true} }
 
 // TiedToPID ties the key to a process on any Go or Erlang node: the key is erased when the process
 // exits. A quorum of members must be connected to the process's node, or be able to dial it;
@@ -72,11 +76,11 @@ func Until(t time.Time) PutOption { return putOption(func(q *bucket.Query) { q.U
 // Stale lets Get return the last entry that this node learned, marked Stale, without contacting
 // other members. If the node has learned none, Get queries the cluster. Permanent keys do not need
 // this option: once learned, they are read from memory.
-func Stale() GetOption { return getOption(func(q *bucket.Query) { q.Stale = true }) }
+func Stale() GetOption { return readOptions{isStale: true} }
 
 // FailFast makes a call return ErrNoQuorum as soon as there is no quorum, instead of waiting for
 // one until the context is canceled.
-func FailFast() CallOption { return callOption(func(q *bucket.Query) { q.Policy = driver.Return }) }
+func FailFast() CallOption { return failFast{} }
 
 // withPut applies opts to a copy of q. A query passed to an option escapes to the heap, so this is
 // a separate function: calls without options do not allocate one.
@@ -89,7 +93,11 @@ func withPut(q bucket.Query, opts []PutOption) bucket.Query {
 
 func withGet(q bucket.Query, opts []GetOption) bucket.Query {
 	for _, o := range opts {
-		o.get(&q)
+		read := o.get()
+		q.Stale = q.Stale || read.isStale
+		if read.failsFast {
+			q.Policy = driver.Return
+		}
 	}
 	return q
 }

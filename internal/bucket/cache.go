@@ -40,7 +40,7 @@ type knowledge struct {
 	// entry is the result of KnownOrStub.
 	entry   *paxos.Entry
 	isFinal bool
-	// stubWeight is the weight of the acceptor's entry if its value is on the disk.
+	// stubWeight is set if entry is nil, and the acceptor has a value on the disk.
 	stubWeight int
 }
 
@@ -49,17 +49,27 @@ func (b *Bucket) known(key paxos.Key, withRemembered bool) (k knowledge) {
 	if b.store.Driver.Err() != nil {
 		return k
 	}
-	k.entry, k.isFinal = b.cache.Get(key) // first, so that an entry that moves to the acceptor is not missed
+	k.entry, k.isFinal = b.cache.Get(key)
 	if k.isFinal {
 		return k
 	}
+	return b.knownBeyond(key, k.entry, withRemembered)
+}
+
+// knownBeyond is known for a key whose cached entry is nil or not final. The cache is searched
+// first, so that an entry that moves to the acceptor is not missed.
+func (b *Bucket) knownBeyond(key paxos.Key, cached *paxos.Entry, withRemembered bool) knowledge {
+	k := knowledge{entry: cached}
 	var cluster paxos.ClusterID
 	b.store.Driver.View(func(v machine.View) {
-		k.isFinal, k.stubWeight, cluster = v.IsFinal(key), v.StubWeight(key), v.Config().Cluster
+		k.isFinal = v.IsFinal(key)
 		if k.isFinal {
-			k.entry = v.Entry(key)
+			k.entry, cluster = v.Entry(key), v.Config().Cluster
 		} else if withRemembered && !b.stopped.Load() {
 			k.entry = later(k.entry, v.Remembered(key))
+		}
+		if k.entry == nil {
+			k.stubWeight = v.StubWeight(key)
 		}
 	})
 	if k.isFinal { // so that the next read does not need the node's lock
@@ -110,17 +120,17 @@ func (b *Bucket) cachedWeight(key paxos.Key) (weight int) {
 // EntryWeight is cachedWeight for a key that is not encoded yet. It returns 0 for an invalid key.
 func (b *Bucket) EntryWeight(k any) int {
 	found, err := b.lookUp(k)
-	if err != nil || found.weight > 0 {
-		return found.weight
+	if err != nil || found.entry != nil {
+		return found.entry.Weight()
 	}
 	return b.cachedWeight(found.key)
 }
 
-// cacheLookup is the result of lookUp: a final entry, or else the encoded key.
+// cacheLookup is the result of lookUp. It has the encoded key unless the entry is final.
 type cacheLookup struct {
-	final  *paxos.Entry
-	key    paxos.Key
-	weight int
+	entry   *paxos.Entry
+	isFinal bool
+	key     paxos.Key
 }
 
 // lookUp searches the read cache for a key that is not encoded yet. It allocates no key for a final
@@ -136,9 +146,9 @@ func (b *Bucket) lookUp(k any) (cacheLookup, error) {
 	}
 	e, final := b.cache.GetBytes(*buf)
 	if final {
-		return cacheLookup{final: e, weight: e.Weight()}, nil
+		return cacheLookup{entry: e, isFinal: true}, nil
 	}
-	return cacheLookup{key: paxos.Key(*buf), weight: e.Weight()}, nil
+	return cacheLookup{entry: e, key: paxos.Key(*buf)}, nil
 }
 
 // setCluster clears the cache and forgets the bucket's kind if the cluster ID has changed.

@@ -52,7 +52,7 @@ func BeginPut(ctx context.Context, b *Bucket, q Query, from Sender) *PendingPut 
 
 func (p *PendingPut) begin(ctx context.Context, b *Bucket, q *Query, from Sender) {
 	p.bucket, p.policy = b, q.Policy
-	p.request, p.known, p.admission, p.err = admit(ctx, b, q)
+	p.known, p.admission, p.err = admit(ctx, b, q, &p.request)
 	if p.Done() {
 		return
 	}
@@ -103,30 +103,30 @@ func (p *PendingPut) submit(ctx context.Context) (err error) {
 	return nil
 }
 
-// admit encodes a put, checks it against the limits, and applies admission control. If the put has
-// no ties and the key has a final entry in the cache, admit returns that entry as known. An
+// admit encodes a put into r, checks it against the limits, and applies admission control. If the
+// put has no ties and the key has a final entry in the cache, admit returns that entry as known. An
 // overloaded node also checks its acceptor for one before it rejects the put.
-func admit(ctx context.Context, b *Bucket, q *Query) (r paxos.Request, known *paxos.Entry, a driver.Admission, err error) {
+func admit(ctx context.Context, b *Bucket, q *Query, r *paxos.Request) (known *paxos.Entry, a driver.Admission, err error) {
 	stats := &b.Store().Driver.Stats
 	stats.Puts.Add(1)
-	r = paxos.Request{Kind: paxos.Put, Reclaim: q.Reclaim, Follows: q.Follows, Window: q.Window, Earlier: q.Earlier}
-	size, err := encodeWrite(b, q, &r)
+	*r = paxos.Request{Kind: paxos.Put, Reclaim: q.Reclaim, Follows: q.Follows, Window: q.Window, Earlier: q.Earlier}
+	size, err := encodeWrite(b, q, r)
 	if err != nil {
-		return r, nil, a, err
+		return nil, a, err
 	}
 	e := b.cachedFinal(r.Key)
 	if e == nil || len(q.Ties) > 0 {
 		a, err = b.Store().Driver.AdmitStep(ctx, &stats.PutTime, size)
 		if err == nil || len(q.Ties) > 0 {
-			return r, nil, a, err
+			return nil, a, err
 		}
 		e = b.final(r.Key)
 		if e == nil {
-			return r, nil, a, err
+			return nil, a, err
 		}
 	}
 	stats.PutsKnown.Add(1)
-	return r, e, a, nil
+	return e, a, nil
 }
 
 // encodeWrite sets the key and the value of a put, swap or delete, and checks them and the ties

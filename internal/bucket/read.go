@@ -17,8 +17,8 @@ import (
 func Read(ctx context.Context, b *Bucket, q Query) (a Answer, err error) {
 	var read PendingRead
 	read.begin(ctx, b, &q)
-	if read.final { // Wait would copy the entry twice
-		a.Entry = *read.known
+	if read.known != nil { // Wait would copy the entry twice
+		a.Entry, a.Stale = *read.known, !read.final
 		return a, nil
 	}
 	return read.Wait(ctx)
@@ -59,13 +59,13 @@ func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
 	stats.Gets.Add(1)
 	r.results = &stats.GetResults
 	cached, err := b.lookUp(q.Key)
-	key, k := cached.key, knowledge{entry: cached.final, isFinal: cached.final != nil}
+	key, k := cached.key, knowledge{entry: cached.entry, isFinal: cached.isFinal}
 	if err != nil {
 		r.err = err
 		return
 	}
-	if !k.isFinal && (q.Stale || cached.weight == 0) { // a cached tied entry needs a quorum read anyway
-		k = b.known(key, q.Stale)
+	if !k.isFinal && (q.Stale || k.entry == nil) { // a cached tied entry needs a quorum read anyway
+		k = b.knownBeyond(key, k.entry, q.Stale)
 	}
 	isKnown := k.isFinal || q.Stale && k.entry != nil
 	if isKnown && !k.entry.IsStub() {
@@ -73,7 +73,7 @@ func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
 		stats.GetsKnown.Add(1)
 		return
 	}
-	r.admission, r.err = b.Store().Driver.AdmitStep(ctx, &stats.GetTime, len(key)+max(cached.weight, k.stubWeight))
+	r.admission, r.err = b.Store().Driver.AdmitStep(ctx, &stats.GetTime, len(key)+max(k.entry.WholeWeight(), k.stubWeight))
 	if r.err != nil {
 		return
 	}
@@ -100,18 +100,22 @@ func (r *PendingRead) Wait(ctx context.Context) (a Answer, err error) {
 		return a, nil
 	}
 	defer r.admission.End()
-	a, err = r.await(ctx)
+	if r.isStale {
+		a, err = r.awaitStale(ctx)
+	} else {
+		a, err = Outcome(r.bucket.awaitGet(ctx, r.op, r.key, r.policy))
+	}
 	r.results.Count(err == nil || errors.Is(err, status.ErrNotFound))
 	return a, err
 }
 
-// await returns the result of op. A stale read whose value the disk no longer has continues as an
-// ordinary one.
-func (r *PendingRead) await(ctx context.Context) (Answer, error) {
+// awaitStale returns the result of a stale read from the disk. If the disk no longer has the value,
+// the read continues as an ordinary one.
+func (r *PendingRead) awaitStale(ctx context.Context) (Answer, error) {
 	result, err := r.bucket.awaitGet(ctx, r.op, r.key, r.policy)
 	switch {
-	case err != nil || !r.isStale:
-		return Outcome(result, err)
+	case err != nil:
+		return Answer{}, err
 	case result.Kind == paxos.Found:
 		return Answer{Entry: *result.Entry, Stale: true}, nil
 	}
