@@ -60,11 +60,10 @@ func (b *Bucket) known(key paxos.Key, withRemembered bool) (k knowledge) {
 // first, so that an entry that moves to the acceptor is not missed.
 func (b *Bucket) knownBeyond(key paxos.Key, cached *paxos.Entry, withRemembered bool) knowledge {
 	k := knowledge{entry: cached}
-	var cluster paxos.ClusterID
 	b.store.Driver.View(func(v machine.View) {
 		k.isFinal = v.IsFinal(key)
 		if k.isFinal {
-			k.entry, cluster = v.Entry(key), v.Config().Cluster
+			k.entry = b.cacheFinal(v, key)
 		} else if withRemembered && !b.stopped.Load() {
 			k.entry = later(k.entry, v.Remembered(key))
 		}
@@ -72,10 +71,19 @@ func (b *Bucket) knownBeyond(key paxos.Key, cached *paxos.Entry, withRemembered 
 			k.stubWeight = v.StubWeight(key)
 		}
 	})
-	if k.isFinal { // so that the next read does not need the node's lock
-		b.cache.Add(paxos.Learned{Cluster: cluster, Key: key, Entry: k.entry})
-	}
 	return k
+}
+
+// cacheFinal returns the acceptor's final entry of a key, and caches it so that the next read does
+// not need the node's lock. Under that lock, no eviction can precede the addition.
+func (b *Bucket) cacheFinal(v machine.View, key paxos.Key) *paxos.Entry {
+	x := paxos.Learned{Cluster: v.Config().Cluster, Key: key, Entry: v.Entry(key)}
+	if v.Share(key) {
+		b.cache.AddShared(x)
+	} else {
+		b.cache.Add(x)
+	}
+	return x.Entry
 }
 
 // limitLongEntries applies Limits.Cache to the read caches while the disk has their values. A spare

@@ -77,7 +77,7 @@ func newEvictingNet(t *testing.T, limits driver.Limits) *evictingNet {
 }
 
 func newEvictingNetOn(t *testing.T, limits driver.Limits, open func(name string) disk.Store) *evictingNet {
-	limits.Cache = 1
+	limits.Cache = max(limits.Cache, 1)
 	n := &evictingNet{t: t, limits: limits, open: open}
 	n.Net.Net, _ = drivertest.NewCluster(t, 3, 3, n.start)
 	return n
@@ -192,6 +192,34 @@ func TestStaleReadNeedsNoQuorumAfterUndecidedWrite(t *testing.T) {
 	got, err := bucket.Read(t.Context(), reader, bucket.Query{Key: "k", Stale: true, Policy: driver.Return})
 	require.NoError(t, err)
 	require.True(t, got.Value == want.Value && got.Stale)
+}
+
+func TestReadCacheSharesPermanentValuesUntilTheirEviction(t *testing.T) {
+	t.Parallel()
+	const length, fitting = 100_000, 6 // the acceptor has room for seven, and the read cache for two
+	b := newEvictingNet(t, driver.Limits{Cache: 10 * length}).buckets[0]
+	var keys []paxos.Key
+	cached := func() (count int) {
+		for _, key := range keys {
+			if b.HasCachedFinal(key) {
+				count++
+			}
+		}
+		return count
+	}
+	for i := range 5 * fitting {
+		_, err := buckettest.Put(t.Context(), b, bucket.Query{Key: i, Value: make([]byte, length)})
+		require.NoError(t, err)
+		keys = append(keys, mustKey(t, b, i))
+		expect.Eventually(t, "the newest values in the read cache", func() bool {
+			for key := max(len(keys)-fitting, 0); key <= i; key++ {
+				_, err := bucket.Read(t.Context(), b, bucket.Query{Key: key})
+				require.NoError(t, err)
+			}
+			return cached() >= min(len(keys), fitting)
+		})
+	}
+	expect.Eventually(t, "a read cache within the limit", func() bool { return cached() < 10 })
 }
 
 func TestReadOfEvictedValueIsChargedItsSize(t *testing.T) {

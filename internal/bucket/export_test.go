@@ -84,3 +84,6 @@ func (k *hookedKeys) Run(ctx context.Context, r paxos.Request) (paxos.Result, er
 func (k *hookedKeys) Begin(ctx context.Context, r paxos.Request) txn.Pending {
 	return txn.Go(ctx, k, r)
 }
+
+// HasCachedFinal reports whether a read of a key needs no lock of the node.
+func (b *Bucket) HasCachedFinal(key paxos.Key) bool { return b.cachedFinal(key) != nil }

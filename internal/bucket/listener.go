@@ -48,6 +48,12 @@ func (b *Bucket) learn(l paxos.Learned) {
 
 func canEnd(tie paxos.Tie) bool { return !tie.IsMutable() }
 
+func (x listener) Unshared(ref paxos.ValueRef) {
+	if b := x.store.BucketOf(ref.Key); b != nil {
+		b.cache.Unshare(ref)
+	}
+}
+
 func (x listener) Adopted() {
 	x.store.propagateCluster()
 	x.store.limitLongEntries()

@@ -69,6 +69,9 @@ func (b *batch) dispatch() {
 	if len(out.Learned) > 0 {
 		d.listener.Learned(out.Learned)
 	}
+	for _, ref := range out.Unshared {
+		d.listener.Unshared(ref)
+	}
 	for _, l := range out.Losses {
 		l.Client.(*Reliance).onLoss(l.Erased)
 	}

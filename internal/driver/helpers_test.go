@@ -21,6 +21,7 @@ import (
 type noBuckets struct{}
 
 func (noBuckets) Learned([]paxos.Learned)                      {}
+func (noBuckets) Unshared(paxos.ValueRef)                      {}
 func (noBuckets) Adopted()                                     {}
 func (noBuckets) Recall(paxos.Key) *paxos.Entry                { return nil }
 func (noBuckets) Read(paxos.Key) func() (paxos.Result, error)  { return nil }

@@ -8,6 +8,8 @@ type Listener interface {
 	// Learned is called with the entries that a batch of inputs has shown to be chosen, before
 	// their callers are woken. The slice is valid only during the call.
 	Learned([]paxos.Learned)
+	// Unshared is called for each entry of paxos.Output.Unshared.
+	Unshared(paxos.ValueRef)
 	// Adopted is called when the node has adopted a configuration. Two batches may finish out of
 	// order, so it is also called on every Tick, and must read the current configuration itself.
 	Adopted()

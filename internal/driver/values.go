@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// ReadCacheBytes returns the part of Limits.Cache for the long entries in the buckets' read caches,
-// which serve reads without the lock of the state machine. The acceptor has the rest.
+// ReadCacheBytes returns the part of Limits.Cache for the long entries that only the buckets' read
+// caches have. The acceptor has the rest.
 func (l *Limits) ReadCacheBytes() int { return l.Cache / 4 }
 
 // readValues runs a read of the state machine, which limits their number. It holds no lock of the

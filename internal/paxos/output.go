@@ -34,6 +34,8 @@ type Output struct {
 	Reads []Read
 	// ValueReads are to be run concurrently, with each other and with writes.
 	ValueReads []ValueRead
+	// Unshared are the entries of View.Share that have left the value cache.
+	Unshared []ValueRef
 	// Adopted is the configuration that was adopted last; nil if it did not change.
 	Adopted *Config
 	// Resized are the results of resizes.
@@ -51,7 +53,7 @@ func (o *Output) Reset() {
 	o.Timers, o.Learned, o.Notes = o.Timers[:0], o.Learned[:0], o.Notes[:0]
 	o.Missed, o.Reads, o.ValueReads = o.Missed[:0], o.Reads[:0], o.ValueReads[:0]
 	o.Direct, o.Notices, o.Probes = o.Direct[:0], o.Notices[:0], o.Probes[:0]
-	o.Adopted, o.Resized = nil, nil
+	o.Adopted, o.Resized, o.Unshared = nil, nil, nil
 }
 
 // Since returns the effects that were appended after the copy before was taken.
@@ -61,7 +63,8 @@ func (o *Output) Since(before *Output) *Output {
 		Results:  o.Results[len(before.Results):], Timers: o.Timers[len(before.Timers):],
 		Learned: o.Learned[len(before.Learned):], Notes: o.Notes[len(before.Notes):], Missed: o.Missed[len(before.Missed):], Reads: o.Reads[len(before.Reads):], Losses: o.Losses[len(before.Losses):],
 		Resized: o.Resized[len(before.Resized):], Direct: o.Direct[len(before.Direct):], Adopted: o.Adopted,
-		Notices: o.Notices[len(before.Notices):], Probes: o.Probes[len(before.Probes):], ValueReads: o.ValueReads[len(before.ValueReads):]}
+		Notices: o.Notices[len(before.Notices):], Probes: o.Probes[len(before.Probes):], ValueReads: o.ValueReads[len(before.ValueReads):],
+		Unshared: o.Unshared[len(before.Unshared):]}
 }
 
 // MonitorChange starts or stops the monitor of a process to which entries are tied.

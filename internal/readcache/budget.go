@@ -64,6 +64,17 @@ func (x *charge) evict() {
 
 func isLong(key paxos.Key, e *paxos.Entry) bool { return paxos.NeedsStub(key, e, paxos.MaxInlineBytes) }
 
+// AddShared is Add for an entry that another cache keeps in memory. The Budget does not count it
+// until Unshare.
+func (c *Cache) AddShared(x paxos.Learned) { c.replace(x) }
+
+// Unshare charges an entry of AddShared to the Budget, if it is still cached.
+func (c *Cache) Unshare(ref paxos.ValueRef) {
+	if e, _ := c.Get(ref.Key); e != nil && e.Rev == ref.Rev && c.Long.IsActive() {
+		c.Long.add(c, ref.Key, e)
+	}
+}
+
 // EvictLong removes the entries to which a Budget applies.
 func (c *Cache) EvictLong() {
 	c.mu.Lock()

@@ -393,7 +393,7 @@ func (a *Acceptor) demoteVotes() {
 		}
 	}
 	a.last = location{} // it may be a copy of a packed record
-	a.stubs.replaced = valueCache{maxBytes: a.stubs.replaced.maxBytes}
+	a.stubs.replaced.clear()
 	for _, g := range a.records {
 		if g != nil {
 			g.demoteVotes()

@@ -196,7 +196,8 @@ func (a *Acceptor) wipe(out *paxos.Output) {
 	next.maxRecent, next.applied = a.maxRecent, a.applied
 	next.ties.nodes, next.ties.everConnected, next.ties.ahead = a.ties.nodes, a.ties.everConnected, a.ties.ahead
 	next.ties.heard = a.ties.heard // a handover may have begun
-	next.stubs = a.stubs.wiped()
+	a.stubs.wipe()
+	next.stubs = a.stubs
 	*a = *next
 }
 

@@ -49,10 +49,12 @@ func (a *Acceptor) KeepValuesOnDisk(cacheBytes int) {
 	a.stubs.replaced.maxBytes = max(cacheBytes, minReplacedBytes)
 }
 
-// wiped returns the state after all records are deleted.
-func (s *stubs) wiped() stubs {
-	return stubs{inlineBytes: s.inlineBytes, isOnDisk: s.isOnDisk, discards: s.discards + 1,
-		cache: valueCache{maxBytes: s.cache.maxBytes}, replaced: valueCache{maxBytes: s.replaced.maxBytes}}
+// wipe removes all values.
+func (s *stubs) wipe() {
+	s.cache.clear()
+	s.replaced.clear()
+	s.loan, s.missing = nil, nil
+	s.discards++
 }
 
 // stubFor returns what the record of a key stores for e, which may be nil. If that is a stub, it
@@ -70,6 +72,23 @@ func (a *Acceptor) SetDurable(applied uint64) { a.stubs.cache.unpin(applied) }
 
 // CachedBytes returns the size of the cached entries, including those that wait for the disk.
 func (a *Acceptor) CachedBytes() int { return a.stubs.cache.bytes() + a.stubs.replaced.bytes() }
+
+// Share reports whether the entry of a key's vote is cached. If so, the caller can keep it at no
+// cost in memory until ReportUnshared outputs it.
+func (a *Acceptor) Share(key paxos.Key) bool {
+	x := a.stubs.cache.items.Items[key]
+	if x != nil {
+		x.isShared = true
+	}
+	return x != nil
+}
+
+// ReportUnshared outputs the shared entries that have left the cache since the last call.
+func (a *Acceptor) ReportUnshared(out *paxos.Output) {
+	if c := &a.stubs.cache; c.unshared != nil {
+		out.Unshared, c.unshared = append(out.Unshared, c.unshared...), nil
+	}
+}
 
 // Resident returns an entry of a key with its value, or nil if the value is not in memory.
 func (a *Acceptor) Resident(key paxos.Key, e *paxos.Entry) *paxos.Entry {

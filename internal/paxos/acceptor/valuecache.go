@@ -17,6 +17,8 @@ type valueCache struct {
 	admitted int64
 	// last is the latest hit or nil, because a step looks up its key several times.
 	last *cachedEntry
+	// unshared has the shared entries that have left the cache: see Acceptor.Share.
+	unshared []paxos.ValueRef
 }
 
 // promotionDivisor is the ratio of the cache to the admissions after which a hit moves its entry
@@ -28,6 +30,7 @@ type cachedEntry struct {
 	entry *paxos.Entry
 	// pinnedFor is the number of the write that is not durable yet, or 0.
 	pinnedFor uint64
+	isShared  bool
 	// queuedAt is valueCache.admitted when the entry last became the newest.
 	queuedAt     int64
 	older, newer *cachedEntry
@@ -98,7 +101,7 @@ func (c *valueCache) add(key paxos.Key, e *paxos.Entry) {
 // only itself.
 func (c *valueCache) admit(x *cachedEntry) {
 	if x.bytes() > c.maxBytes {
-		c.deleteItem(x.key)
+		c.deleteItem(x)
 		return
 	}
 	c.admitted += int64(x.bytes())
@@ -114,7 +117,7 @@ func (c *valueCache) remove(key paxos.Key) {
 	if x == nil {
 		return
 	}
-	c.deleteItem(key)
+	c.deleteItem(x)
 	if x.pinnedFor != 0 {
 		c.pinned.remove(x)
 	} else {
@@ -122,9 +125,22 @@ func (c *valueCache) remove(key paxos.Key) {
 	}
 }
 
-func (c *valueCache) deleteItem(key paxos.Key) {
-	c.items.Delete(key)
+// deleteItem removes an item from the map.
+func (c *valueCache) deleteItem(x *cachedEntry) {
+	c.items.Delete(x.key)
 	c.last = nil
+	if x.isShared {
+		c.unshared = append(c.unshared, paxos.ValueRef{Key: x.key, Rev: x.entry.Rev})
+	}
+}
+
+// clear removes all entries.
+func (c *valueCache) clear() {
+	for _, list := range []*cachedList{&c.pinned, &c.evictable} {
+		for list.oldest != nil {
+			c.remove(list.oldest.key)
+		}
+	}
 }
 
 // cachedList is an intrusive doubly linked list, with the total size of its items.

@@ -423,6 +423,7 @@ func (n *Node) drain(out *paxos.Output) {
 				n.followUsage(out)
 				if n.persistent {
 					n.parking.reads.start(n.clock.monotonic+n.timing.Stall, out)
+					n.Acceptor.ReportUnshared(out)
 				}
 				return
 			}

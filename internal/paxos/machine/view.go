@@ -124,6 +124,10 @@ func (v View) Final(key paxos.Key) *paxos.Entry { return v.node.Acceptor.Final(k
 // may be outdated, and is a stub if its value is evicted.
 func (v View) Remembered(key paxos.Key) *paxos.Entry { return v.node.Acceptor.WholeRemembered(key) }
 
+// Share reports whether the result of Entry is in the value cache. If so, Output.Unshared will have
+// it when it leaves that cache. Like every hit, this changes only the cache's bookkeeping.
+func (v View) Share(key paxos.Key) bool { return v.node.Acceptor.Share(key) }
+
 // LacksReplaced reports whether stale reads of a key need a value that the disk will overwrite: see
 // Node.KeepReplaced.
 func (v View) LacksReplaced(key paxos.Key) bool { return v.node.Acceptor.LacksReplaced(key) }
