@@ -49,7 +49,7 @@ func isOwn(cfg *paxos.Config, held paxos.Held) bool {
 
 // Answer returns the reply to a query: the acceptor's vote for the key, without a new promise.
 func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) (ans paxos.Answer) {
-	ans.Key, ans.Round, ans.BallotOnly, ans.ForCaller, ans.Record = m.Key, m.Round, m.BallotOnly, m.ForCaller, true
+	ans = paxos.Answer{Key: m.Key, Round: m.Round, BallotOnly: m.BallotOnly, ForCaller: m.ForCaller, Record: true}
 	ans.Vote, ans.Promised = a.vote(now, cfg, m.Key, !m.BallotOnly)
 	if m.AllowsStub {
 		ans.Vote.Entry = a.WholeOrStub(m.Key, ans.Vote.Entry)
