@@ -4,7 +4,7 @@
 -behaviour(gen_server).
 
 -export([start/2, stop/1, asked/1, play/2, start_store/0, start_node/1, start_peer/1, await/1]).
--export([start_vm/0, join/2, leave/1, stop_node/0]).
+-export([start_vm/0, join/2, leave/1, stop_node/0, pause/1, resume/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 %% How long another VM may take to boot or to reply, in milliseconds.
@@ -98,6 +98,25 @@ leave(Peer) ->
             ok = peer:call(Peer, ?MODULE, stop_node, [], ?TIMEOUT),
             await(fun() -> not lists:member(Node, nodes(connected)) end)
     end.
+
+%% @doc Suspends the VM of a node, and returns its OS pid. SIGSTOP is asynchronous: on a busy
+%% machine, threads still reply after kill has returned. So it waits for those that /proc lists.
+-spec pause(node()) -> OsPid :: string().
+pause(Node) ->
+    OsPid = erpc:call(Node, os, getpid, []),
+    "" = os:cmd("kill -STOP " ++ OsPid),
+    Threads = filelib:wildcard("/proc/" ++ OsPid ++ "/task/*/status"),
+    await(fun() -> lists:all(fun is_stopped/1, Threads) end),
+    OsPid.
+
+is_stopped(StatusFile) ->
+    {ok, Status} = file:read_file(StatusFile),
+    string:find(Status, "State:\tT") =/= nomatch.
+
+-spec resume(OsPid :: string()) -> ok.
+resume(OsPid) ->
+    "" = os:cmd("kill -CONT " ++ OsPid),
+    ok.
 
 %% @doc Waits until a function returns true.
 -spec await(fun(() -> boolean())) -> ok.

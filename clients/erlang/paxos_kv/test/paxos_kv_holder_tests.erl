@@ -24,7 +24,7 @@ late_lease_is_no_unknown_bucket() ->
     FailoverTimeout = paxos_kv_lease:duration(maps:from_list(Options)) div 2,
     {ok, _} = paxos_kv_lease:join({'jobs.Learner', node()}, FailoverTimeout, infinity),
     %% Like a lease that is still starting, it has no row and does not reply.
-    [{_, Lease, _}] = ets:tab2list(paxos_kv_lease),
+    [Lease] = [Pid || {{{'jobs.Learner', _}, _}, Pid, _} <- ets:tab2list(paxos_kv_lease)],
     true = ets:delete_all_objects(paxos_kv_lease),
     ok = sys:suspend(Lease),
     Result = paxos_kv:lost(k, ?REV, [{timeout, 100} | Options]),
@@ -37,8 +37,7 @@ full_connection_is_no_node() ->
     Options = [{at, Node}, {silence, 600000}],
     {ok, _} = paxos_kv:lost(k, ?REV, Options), % these two start the leases
     {ok, _} = paxos_kv:lock(first, Options),
-    OsPid = erpc:call(Node, os, getpid, []),
-    "" = os:cmd("kill -STOP " ++ OsPid),
+    OsPid = paxos_kv_fake:pause(Node),
     try
         %% It exceeds all buffers, so the connection stays full.
         _ = spawn(fun() -> {nobody, Node} ! <<0:(64 bsl 20)/unit:8>> end),
@@ -50,7 +49,7 @@ full_connection_is_no_node() ->
               {Subscribed, paxos_kv:lock(k, Short)} =:= {{error, no_node}, {error, no_node}}
           end)
     after
-        _ = os:cmd("kill -CONT " ++ OsPid),
+        paxos_kv_fake:resume(OsPid),
         peer:stop(Peer),
         paxos_kv_fake:stop(Store)
     end.

@@ -540,7 +540,8 @@ t_unwatch_stops_a_failover(Peers) ->
 t_killed_lease_is_replaced(Peers) ->
     At = [{at, element(1, used(Peers))}],
     ok = paxos_kv:unlock(element(2, paxos_kv:lock(first, At))),
-    [{_, Lease, _}] = ets:tab2list(paxos_kv_lease),
+    %% The failover of an earlier test's watch may have started the lease on a learner.
+    [Lease] = [Pid || {{{'PaxosKV.Proposer', _}, _}, Pid, _} <- ets:tab2list(paxos_kv_lease)],
     ok = paxos_kv_sup:stop(Lease, kill, 10000),
     ?assertMatch({ok, _}, paxos_kv:lock(second, At)).
 
@@ -633,14 +634,13 @@ t_once_error_after_loss_during_put_is_indeterminate(_) ->
 %% The paused node of the process has the request, and runs it when it resumes.
 t_registration_on_paused_node_is_indeterminate([{_, Node} | _]) ->
     Pid = erpc:call(Node, erlang, whereis, [init]),
-    OsPid = erpc:call(Node, os, getpid, []),
-    _ = os:cmd("kill -STOP " ++ OsPid),
+    OsPid = paxos_kv_fake:pause(Node),
     try
         Self = self(),
         spawn(fun() -> Self ! paxos_kv_names:register(name, Pid, 100) end),
         ?assertEqual({error, indeterminate}, next())
     after
-        os:cmd("kill -CONT " ++ OsPid)
+        paxos_kv_fake:resume(OsPid)
     end.
 
 %% A receive takes no longer timeout than 32 bits have, and a call does.
@@ -658,9 +658,7 @@ t_hung_nodes_cause_timeouts_and_loss_notice(Peers) ->
     {ok, Watch} = paxos_kv:lost(k, Rev, [{silence, 2000}]),
     {ok, Lock} = paxos_kv:lock(l, [{silence, 2000}]),
     Ref = monitor(process, Lock),
-    Signal = fun(Name) -> [os:cmd("kill -" ++ Name ++ " " ++ Pid) || Pid <- get(os)] end,
-    put(os, [erpc:call(Node, os, getpid, []) || {_, Node} <- Peers]),
-    _ = Signal("STOP"),
+    OsPids = [paxos_kv_fake:pause(Node) || {_, Node} <- Peers],
     try
         Big = binary:copy(<<0>>, 5000000),
         Self = self(),
@@ -670,7 +668,7 @@ t_hung_nodes_cause_timeouts_and_loss_notice(Peers) ->
         ?assertMatch({lost, k, Rev, no_node}, receive {paxos_kv, Watch, Lost} -> Lost after 10000 -> hangs end),
         ?assertMatch({lost, l, _, no_node}, receive {'DOWN', Ref, _, _, Reason} -> Reason after 10000 -> hangs end)
     after
-        Signal("CONT")
+        lists:foreach(fun paxos_kv_fake:resume/1, OsPids)
     end.
 
 %% The client's code is reloaded and purged, which kills each process that runs the old version.
