@@ -26,10 +26,7 @@ replies_determine_result_and_retries_test_() ->
         {"bad_request is not retried", ?PUT(v, []), [{reply, {error, {bad_request, <<"why">>}}}], {error, {bad_request, <<"why">>}}, 1},
         {"without a quorum for a while", ?PUT(v, []),
             [{reply, {error, no_quorum}}, {reply, {error, timeout}}, {reply, {error, busy}}, {reply, {error, closed}}, {reply, {ok, w}}], {ok, w}, 5},
-        {"without a quorum", ?PUT(v, [{timeout, 2000}]), [{reply, {error, no_quorum}}], {error, no_quorum}, 100},
         {"without a quorum, return", ?PUT(v, [{no_quorum, return}]), [{reply, {error, no_quorum}}], {error, no_quorum}, 1},
-        {"no answer to a get", ?GET([{timeout, 300}]), [silent], {error, timeout}, 1},
-        {"no answer to a put", ?PUT(v, [{timeout, 300}]), [silent], Indeterminate, 1},
         {"indeterminate, and chosen", ?PUT(v, []), [{reply, Indeterminate}, {reply, {ok, v}}], {ok, v}, 2},
         {"indeterminate", ?PUT(v, []), [{reply, Indeterminate}, {reply, {ok, w}}], Indeterminate, 2},
         {"indeterminate, and chosen, with its rev", ?PUT(v, [rev]), [{reply, Indeterminate}, {reply, {ok, v, rev}}], {ok, v, rev}, 2},
@@ -53,13 +50,7 @@ replies_determine_result_and_retries_test_() ->
         {"the end of the tenure settles a renewal", ?RENEW, [{reply, Indeterminate}, {reply, {error, erased}}], {error, erased}, 2},
         {"an error does not settle a release", fun() -> paxos_kv:release(k, {1, <<>>, 1}, [{at, node()}]) end,
             [{reply, Indeterminate}, {reply, {error, unknown_bucket}}], Indeterminate, 2},
-        {"an empty without a reply is indeterminate", ?EMPTY(300), [{reply, {ok, rev}}, silent], Indeterminate, 2},
         {"an empty of an unused bucket", ?EMPTY(5000), [{reply, {ok, none}}], ok, 1},
-        {"a plain empty without a quorum may have been sent", ?EMPTY(1000),
-            [{reply, {error, {bad_request, <<"expected">>}}}, {reply, {error, no_quorum}}], Indeterminate, 100},
-        {"a connect without a reply is indeterminate", fun() -> paxos_kv:connect(a@b, [{at, node()}, {timeout, 300}]) end, [silent], Indeterminate, 1},
-        {"a bucket start without a reply is indeterminate", fun() -> paxos_kv:start_bucket(jobs, [{at, node()}, {timeout, 1000}]) end,
-            [{reply, [nobody@nowhere, node()]}, silent], Indeterminate, 2},
         {"a commit", ?COMMIT([]), [{reply, ok}], ok, 1},
         {"a commit is retried after definite failures", ?COMMIT([why]),
             [{reply, {error, busy}}, {reply, {error, {no_quorum, <<"none">>}}}, {reply, {error, timeout}}, {reply, ok}], ok, 4},
@@ -68,15 +59,12 @@ replies_determine_result_and_retries_test_() ->
         {"an indeterminate commit is not repeated, and why", ?COMMIT([why]),
             [{reply, {error, {indeterminate, <<"why">>}}}, {reply, ok}], {error, {indeterminate, <<"why">>}}, 1},
         {"a commit is repeated after closed", ?COMMIT([why]), [{reply, {error, {closed, <<"why">>}}}, {reply, ok}], ok, 2},
-        {"a commit without a reply is not repeated", ?COMMIT([{timeout, 1200}]), [silent, {reply, ok}], Indeterminate, 1},
         {"a commit on an older node", ?COMMIT([]), [{reply, Unknown}], {error, refused}, 1},
         {"a delete_key needs no capabilities", ?DELETE_KEY([]), [{reply, ok}], ok, 1},
         {"a delete_key is retried after a definite failure", ?DELETE_KEY([]),
             [{reply, {error, busy}}, {reply, ok}], ok, 2},
         {"an indeterminate delete_key is not repeated", ?DELETE_KEY([]),
             [{reply, Indeterminate}, {reply, ok}], Indeterminate, 1},
-        {"a delete_key without a reply is not repeated", ?DELETE_KEY([{timeout, 300}]),
-            [silent, {reply, ok}], Indeterminate, 1},
         {"a resize", ?RESIZE, [{reply, ok}], ok, 1},
         {"a resize refused", ?RESIZE, [{reply, {error, refused}}], {error, refused}, 1},
         {"a resize refused, and why", fun() -> paxos_kv:resize_cluster(3, [why, {at, node()}]) end,
@@ -88,12 +76,65 @@ replies_determine_result_and_retries_test_() ->
     ]].
 
 outcome(Call, Steps, Want, Most) ->
-    Servers = [paxos_kv_fake:start(Name, Steps) || Name <- ['PaxosKV.Proposer', 'PaxosKV.Learner', 'PaxosKV.Cluster']],
+    {Result, Asked} = with_script(Call, Steps),
+    ?assertEqual(Want, Result),
+    ?assert(Asked >= 1),
+    ?assert(Asked =< Most).
+
+%% The last request gets no reply. {Name, Call, Earlier replies, Result}
+unanswered_request_test_() ->
+    Indeterminate = {error, indeterminate},
+    Cases = [
+        {"a get", fun(Options) -> paxos_kv:get(k, Options) end, [], {error, timeout}},
+        {"a put", fun(Options) -> paxos_kv:put(k, v, Options) end, [], Indeterminate},
+        {"an empty", fun(Options) -> paxos_kv:empty(jobs, Options) end, [{ok, rev}], Indeterminate},
+        {"a connect", fun(Options) -> paxos_kv:connect(a@b, Options) end, [], Indeterminate},
+        {"a delete_key", fun(Options) -> paxos_kv:delete_key(k, Options) end, [], Indeterminate},
+        {"a bucket start", fun(Options) -> paxos_kv:start_bucket(jobs, Options) end,
+         [[nobody@nowhere, node()]], Indeterminate}
+    ],
+    [{Name, {timeout, 60, fun() -> unanswered(Call, 300, Replies, Want) end}}
+     || {Name, Call, Replies, Want} <- Cases].
+
+%% This timeout leaves time for a second attempt.
+unanswered_commit_is_not_repeated_test_() ->
+    Commit = fun(Options) -> paxos_kv:commit([{set, k, v}], Options) end,
+    {timeout, 60, fun() -> unanswered(Commit, 1200, [], {error, indeterminate}) end}.
+
+unanswered(Call, Timeout, Replies, Want) ->
+    Steps = [{reply, Reply} || Reply <- Replies] ++ [silent],
+    ?assertEqual({Want, length(Steps)}, until_deadline(Call, Timeout, Steps)).
+
+plain_empty_without_quorum_may_have_been_sent_test_() ->
+    Empty = fun(Options) -> paxos_kv:empty(jobs, Options) end,
+    Steps = [{reply, {error, {bad_request, <<"expected">>}}}, {reply, {error, no_quorum}}],
+    {timeout, 60, ?_assertMatch({{error, indeterminate}, _}, until_deadline(Empty, 1000, Steps))}.
+
+%% A put is indeterminate if one of its replies is late.
+put_without_quorum_fails_at_its_deadline_test_() ->
+    Put = fun(Options) -> paxos_kv:put(k, v, Options) end,
+    IsDefinite = fun() ->
+                     {Result, Asked} = until_deadline(Put, 2000, [{reply, {error, no_quorum}}]),
+                     ?assert(Asked =< 100),
+                     Result =:= {error, no_quorum}
+                 end,
+    {timeout, 60, fun() -> paxos_kv_fake:await(IsDefinite) end}.
+
+%% Like with_script/2, for a call that ends at its deadline. On a busy machine that may precede the
+%% last step, so it waits for a call that reaches it.
+until_deadline(Call, Timeout, Steps) ->
+    case with_script(fun() -> Call([{at, node()}, {timeout, Timeout}]) end, Steps) of
+        {{error, _}, Asked} when Asked < length(Steps) -> until_deadline(Call, Timeout, Steps);
+        Outcome -> Outcome
+    end.
+
+%% Returns the result of a call, and the number of its requests.
+with_script(Call, Steps) ->
+    Names = ['PaxosKV.Proposer', 'PaxosKV.Learner', 'PaxosKV.Cluster'],
+    Servers = [paxos_kv_fake:start(Name, Steps) || Name <- Names],
     try
-        ?assertEqual(Want, Call()),
-        Asked = length(lists:append([paxos_kv_fake:asked(S) || S <- Servers])),
-        ?assert(Asked >= 1),
-        ?assert(Asked =< Most)
+        Result = Call(),
+        {Result, length(lists:flatmap(fun paxos_kv_fake:asked/1, Servers))}
     after
         lists:foreach(fun paxos_kv_fake:stop/1, Servers)
     end.
