@@ -97,11 +97,15 @@ with_host(Test) ->
     {ok, Host} = paxos_kv_entity_host:start_link(Kind),
     ok = logger:set_module_level(paxos_kv_entity_drops, warning),
     ok = logger:add_handler(?MODULE, ?MODULE, #{config => self()}),
+    %% On the console, the expected warnings would separate a failure from the summary.
+    {ok, #{level := ConsoleLevel}} = logger:get_handler_config(default),
+    ok = logger:set_handler_config(default, level, error),
     try
         Test()
     after
         logger:remove_handler(?MODULE),
         logger:unset_module_level(paxos_kv_entity_drops),
+        logger:set_handler_config(default, level, ConsoleLevel),
         unlink(Host),
         paxos_kv_fake:stop(Host)
     end.
