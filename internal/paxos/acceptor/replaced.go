@@ -16,10 +16,9 @@ func (a *Acceptor) retireValue(r *record, next *paxos.Entry) {
 	if !old.IsStub() || next != nil && next.Rev == old.Rev {
 		return
 	}
-	if whole := a.stubs.cache.get(r.key); whole != nil && r.remembers(old.Rev) {
+	if whole := a.stubs.cache.remove(r.key); whole != nil && r.remembers(old.Rev) {
 		a.stubs.replaced.add(r.key, whole)
 	}
-	a.stubs.cache.remove(r.key)
 }
 
 // LacksReplaced reports whether a vote has replaced the remembered entry of a key, and the value of

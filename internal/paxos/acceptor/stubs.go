@@ -76,7 +76,7 @@ func (a *Acceptor) CachedBytes() int { return a.stubs.cache.bytes() + a.stubs.re
 // Share reports whether the entry of a key's vote is cached. If so, the caller can keep it at no
 // cost in memory until ReportUnshared outputs it.
 func (a *Acceptor) Share(key paxos.Key) bool {
-	x := a.stubs.cache.items.Items[key]
+	x := a.stubs.cache.find(key)
 	if x != nil {
 		x.isShared = true
 	}

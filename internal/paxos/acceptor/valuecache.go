@@ -44,12 +44,17 @@ func (x *cachedEntry) bytes() int { return cachedOverhead + len(x.key) + x.entry
 // bytes returns the size of all entries.
 func (c *valueCache) bytes() int { return c.pinned.bytes + c.evictable.bytes }
 
-// get returns the entry of a key and marks it as used, or returns nil.
-func (c *valueCache) get(key paxos.Key) *paxos.Entry {
+// find returns the item of a key, or nil.
+func (c *valueCache) find(key paxos.Key) *cachedEntry {
 	if c.last == nil || c.last.key != key {
 		c.last = c.items.Items[key]
 	}
-	x := c.last
+	return c.last
+}
+
+// get returns the entry of a key and marks it as used, or returns nil.
+func (c *valueCache) get(key paxos.Key) *paxos.Entry {
+	x := c.find(key)
 	if x == nil {
 		return nil
 	}
@@ -112,10 +117,11 @@ func (c *valueCache) admit(x *cachedEntry) {
 	}
 }
 
-func (c *valueCache) remove(key paxos.Key) {
-	x := c.items.Items[key]
+// remove removes the entry of a key and returns it, or nil.
+func (c *valueCache) remove(key paxos.Key) *paxos.Entry {
+	x := c.find(key)
 	if x == nil {
-		return
+		return nil
 	}
 	c.deleteItem(x)
 	if x.pinnedFor != 0 {
@@ -123,6 +129,7 @@ func (c *valueCache) remove(key paxos.Key) {
 	} else {
 		c.evictable.remove(x)
 	}
+	return x.entry
 }
 
 // deleteItem removes an item from the map.
