@@ -207,7 +207,7 @@ func (s Servers) repeatsTies(given []paxos.Tie, stored Ties) bool {
 	lacksPID := func(pid etf.Pid) bool { return lacks(bucket.TieToPID(pid)) }
 	lacksNode := func(node string) bool { return lacks(paxos.Tie{Kind: paxos.TieNode, Node: node}, nil) }
 	lacksKey := func(key any) bool { return lacks(bucket.TieToKey(s.view().toTerm(key))) }
-	isDeadline := func(tie paxos.Tie) bool { return tie.Kind == paxos.TieTime && tie != paxos.Mutable }
+	isDeadline := func(tie paxos.Tie) bool { return tie.Kind == paxos.TieTime && !tie.IsMutable() }
 	return !slices.ContainsFunc(stored.PIDs, lacksPID) &&
 		!slices.ContainsFunc(stored.Nodes, lacksNode) &&
 		!slices.ContainsFunc(stored.Keys, lacksKey) &&

@@ -113,7 +113,7 @@ func (s *Store) erasureCause(ties []paxos.Tie) (tie paxos.Tie, lost bool) {
 	var rest []paxos.Tie
 	for _, tie := range ties {
 		switch {
-		case tie == paxos.Mutable:
+		case tie.IsMutable():
 		case tie.Kind == paxos.TieTime:
 			if s.Driver.Clocks.LatestTime().UnixMilli() >= tie.Deadline {
 				return tie, false

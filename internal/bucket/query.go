@@ -79,7 +79,7 @@ func Outcome(r paxos.Result, err error) (Answer, error) {
 // Tie adds a tie to a put. It accepts the results of TieToPID and TieToKey directly. The put fills
 // in the creation of a node and the rev of a key (resolveTies).
 func (q *Query) Tie(tie paxos.Tie, err error) {
-	if len(q.Ties) == 1 && q.Ties[0] == paxos.Mutable {
+	if len(q.Ties) == 1 && q.Ties[0].IsMutable() {
 		q.Ties = nil
 	}
 	q.Ties, q.Err = append(q.Ties, tie), errors.Join(q.Err, err)
@@ -106,7 +106,7 @@ func TieToKey(k any) (paxos.Tie, error) {
 
 // Until replaces the deadline of a put. A zero t removes it.
 func (q *Query) Until(t time.Time) {
-	q.Ties = slices.DeleteFunc(q.Ties, func(tie paxos.Tie) bool { return tie.Kind == paxos.TieTime && (tie != paxos.Mutable || !t.IsZero()) })
+	q.Ties = slices.DeleteFunc(q.Ties, func(tie paxos.Tie) bool { return tie.Kind == paxos.TieTime && (!tie.IsMutable() || !t.IsZero()) })
 	if !t.IsZero() {
 		q.Ties = append(q.Ties, paxos.Tie{Kind: paxos.TieTime, Deadline: milliseconds(t)})
 	}

@@ -100,7 +100,7 @@ func checkText(key paxos.Key, cur *paxos.Entry, next paxos.Value) error {
 
 // isHolder reports whether a tie can end its entry. Some client then relies on the entry until that
 // happens.
-func isHolder(tie paxos.Tie) bool { return tie != paxos.Mutable && !IsGeneration(tie) }
+func isHolder(tie paxos.Tie) bool { return !tie.IsMutable() && !IsGeneration(tie) }
 
 // namesTie reports whether one of the unresolved ties of q has the subject of a stored tie. Any
 // deadline names a deadline.
@@ -112,7 +112,7 @@ func (b *Bucket) namesTie(q *Query, stored paxos.Tie) bool {
 		case named.Kind == paxos.TieKey:
 			return b.prefix+named.Subject == stored.Subject
 		case named.Kind == paxos.TieTime:
-			return named != paxos.Mutable
+			return !named.IsMutable()
 		}
 		return named.Subject == stored.Subject && named.Node == stored.Node
 	})

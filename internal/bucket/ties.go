@@ -73,7 +73,7 @@ func resolveDeadline(ctx context.Context, s *Store, tie *paxos.Tie, policy drive
 	switch {
 	case IsTTL(*tie):
 		*tie, err = resolveTTL(ctx, s, *tie, policy)
-	case *tie != paxos.Mutable:
+	case !tie.IsMutable():
 		awaitClocks(ctx, s)
 		err = checkDeadline(s, tie.Deadline, 0)
 	}

@@ -111,7 +111,7 @@ func Options(q bucket.Query) (options []Option) {
 			options = append(options, OptNode(tie.Node))
 		case tie.Kind == paxos.TieKey:
 			options = append(options, OptKey(term.Raw(tie.Subject)))
-		case tie == paxos.Mutable:
+		case tie.IsMutable():
 			options = append(options, OptMutable)
 		case tie.Kind == paxos.TieTime:
 			options = append(options, OptDeadline(tie))

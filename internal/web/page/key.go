@@ -169,7 +169,7 @@ func lookUpInBucket(ctx context.Context, b *bucket.Bucket, key any) (*bucketResu
 		f.Value = report.FormatValue(encoded, &d.Entry)
 		f.Text = report.FormatText(d.Value)
 		f.Rev, f.Mutable = ballotOf(d.Rev), bucket.IsMutable(d.Ties)
-		f.Ties = report.TiesOf(slices.DeleteFunc(slices.Clone(d.Ties), func(tie paxos.Tie) bool { return tie == paxos.Mutable }))
+		f.Ties = report.TiesOf(slices.DeleteFunc(slices.Clone(d.Ties), func(tie paxos.Tie) bool { return tie.IsMutable() }))
 		if d.Since() != d.Rev {
 			f.Since = ballotOf(d.Since())
 		}
