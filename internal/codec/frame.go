@@ -118,11 +118,12 @@ func (d *Decoder) frame() (from, to paxos.NodeID, err error) {
 		if types[t] == nil {
 			d.fail(ErrMalformed, "unknown tag")
 		}
-		env.Body = d.message(types[t])
+		body := d.message(types[t])
 		if d.err != nil {
 			return from, to, fmt.Errorf("message %d, tag %d: %w", i, t, d.err)
 		}
 		d.envs = append(d.envs, env)
+		d.envs[len(d.envs)-1].Body = body // cheaper than copying env just after a store to it
 	}
 	if d.left() > 0 {
 		return from, to, fmt.Errorf("%w: %d bytes after the last message", ErrMalformed, d.left())

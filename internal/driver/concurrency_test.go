@@ -164,7 +164,7 @@ func TestCongestedOutboxStopsFurtherOperations(t *testing.T) {
 	d.SetTransport(blockedTransport{})
 	d.Network()
 	for peer := range d.peers.Connections() {
-		d.peers.Enqueue(peer, paxos.Envelope{Body: paxos.Accept{Entry: &paxos.Entry{Value: paxos.Value(make([]byte, 2<<20))}}})
+		d.peers.Enqueue(peer, &paxos.Envelope{Body: paxos.Accept{Entry: &paxos.Entry{Value: paxos.Value(make([]byte, 2<<20))}}})
 	}
 	require.Equal(t, [2]int{minConcurrency + 10, 20}, startPuts(d, minConcurrency+10, minConcurrency+30))
 }

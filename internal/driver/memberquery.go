@@ -34,7 +34,7 @@ func (q *MemberQuery) Inspect(key paxos.Key) (queried int) {
 			queried++
 		} else if d.peers.Has(member.Name) {
 			queried++
-			d.peers.Enqueue(member.Name, q.envelope(member, request))
+			d.peers.Enqueue(member.Name, new(q.envelope(member, request)))
 		}
 	}
 	d.step(func(n *machine.Node, out *paxos.Output) { n.QueryLocal(now(), request, out) })

@@ -37,7 +37,7 @@ func (d *Driver) receive(peer string, frame []byte, more bool) {
 			d.step(func(n *machine.Node, out *paxos.Output) { n.OnRelayFailed(now(), from.Name, out) })
 		}
 		for _, env := range envs {
-			d.peers.Enqueue(to.Name, env)
+			d.peers.Enqueue(to.Name, &env)
 		}
 	default:
 		d.recordRoute(from.Name, peer)

@@ -18,7 +18,7 @@ func (d *Driver) post(messages []paxos.Envelope) {
 		if env.To.Name == d.name {
 			own = append(own, env)
 		} else {
-			d.peers.Enqueue(d.nextHop(&env), env)
+			d.peers.Enqueue(d.nextHop(&env), &env)
 		}
 	}
 	d.submit(input{envs: own}, false)
@@ -36,9 +36,9 @@ func (b *batch) enqueueMessages() {
 		case env.To.Name == d.name:
 			d.replies.route(env)
 		case loaded && pacing.isBackup(env):
-			d.peers.EnqueueDelayed(d.nextHop(env), *env)
+			d.peers.EnqueueDelayed(d.nextHop(env), env)
 		default:
-			d.peers.Enqueue(d.nextHop(env), *env)
+			d.peers.Enqueue(d.nextHop(env), env)
 		}
 	}
 	awaited := at < pacing.undelayedUntil || slices.ContainsFunc(b.out.Learned, isErasure)

@@ -58,7 +58,7 @@ func TestDelayedMessagesAreWrittenOnceTheyAreLarge(t *testing.T) {
 	f := newFixture(t, withFrames)
 	half := toRemote(paxos.Prepare{Ballot: paxos.Ballot{Counter: 1}, Entry: &paxos.Entry{Value: paxos.Value(make([]byte, maxDelayedBytes/2))}})
 	for _, frames := range []int{0, 1} {
-		f.set.EnqueueDelayed(remoteID.Name, half)
+		f.set.EnqueueDelayed(remoteID.Name, &half)
 		f.set.Flush()
 		require.Len(t, f.frames, frames)
 	}
@@ -91,7 +91,7 @@ func TestFlushReturnsWhileMessagesKeepArriving(t *testing.T) {
 	f.onFrame = func([]paxos.Envelope) {
 		written++
 		if written < total {
-			f.set.Enqueue(remoteID.Name, urgentMessage(written))
+			f.set.Enqueue(remoteID.Name, new(urgentMessage(written)))
 			return
 		}
 		<-returned
@@ -108,7 +108,7 @@ func TestOutboxReleasesMemoryAfterBurst(t *testing.T) {
 	f := newFixture(t, withFrames)
 	for _, n := range []int{10 * containers.MaxRecycled, 10, 10} {
 		for i := range n {
-			f.set.Enqueue(remoteID.Name, urgentMessage(i))
+			f.set.Enqueue(remoteID.Name, new(urgentMessage(i)))
 		}
 		f.set.Flush()
 	}

@@ -76,7 +76,7 @@ func (f *fixture) connect(c Connection) (connected []string, changed bool) {
 // send enqueues messages for the peer, and flushes them.
 func (f *fixture) send(envs ...paxos.Envelope) {
 	for _, env := range envs {
-		f.set.Enqueue(remoteID.Name, env)
+		f.set.Enqueue(remoteID.Name, &env)
 	}
 	f.set.Flush()
 }

@@ -84,19 +84,19 @@ type frameWriter struct {
 // Enqueue adds a protocol message to the outbox of a peer, for a later Flush. It drops and counts
 // the message if the peer is disconnected, the outbox is full, or the peer lacks the capability to
 // decode it.
-func (s *Set) Enqueue(peer string, env paxos.Envelope) {
+func (s *Set) Enqueue(peer string, env *paxos.Envelope) {
 	switch env.Body.(type) {
 	case paxos.Progress:
-		s.enqueue(peer, &env, priorityMark)
+		s.enqueue(peer, env, priorityMark)
 	case paxos.Chosen:
-		s.enqueue(peer, &env, priorityDelayed)
+		s.enqueue(peer, env, priorityDelayed)
 	default:
-		s.enqueue(peer, &env, priorityUrgent)
+		s.enqueue(peer, env, priorityUrgent)
 	}
 }
 
 // EnqueueDelayed is Enqueue for a message that may wait for a later frame, as a paxos.Chosen does.
-func (s *Set) EnqueueDelayed(peer string, env paxos.Envelope) { s.enqueue(peer, &env, priorityDelayed) }
+func (s *Set) EnqueueDelayed(peer string, env *paxos.Envelope) { s.enqueue(peer, env, priorityDelayed) }
 
 func (s *Set) enqueue(peer string, env *paxos.Envelope, priority int32) {
 	if o := s.outboxes.Load().byPeer[peer]; o == nil || !o.add(env, priority) {

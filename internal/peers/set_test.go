@@ -44,7 +44,7 @@ func TestClosedSetOfStoppedNodeStaysEmpty(t *testing.T) {
 
 func TestMessagesForDisconnectedPeerAreDropped(t *testing.T) {
 	f := newFixture(t, withFrames)
-	f.set.Enqueue("other@host", urgentMessage(1))
+	f.set.Enqueue("other@host", new(urgentMessage(1)))
 	f.set.Send("other@host", etf.Pid{}, etf.Atom("x"), 0)
 	require.EqualValues(t, 2, f.stats.Dropped.Load())
 	require.ErrorIs(t, <-f.set.Deliver(etf.Pid{Node: "other@host"}, etf.Atom("x"), 0), status.ErrClosed)
