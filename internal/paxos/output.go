@@ -44,6 +44,14 @@ type Output struct {
 	Notes []Note
 }
 
+// Send outputs a message of the epoch of cfg. The result is valid until the next message is output.
+func (o *Output) Send(cfg *Config, from, to NodeID, body Body) *Envelope {
+	o.Messages = append(o.Messages, Envelope{})
+	env := &o.Messages[len(o.Messages)-1] // a literal would be built on the stack, and copied
+	env.From, env.To, env.Cluster, env.Epoch, env.Body = from, to, cfg.Cluster, cfg.Epoch, body
+	return env
+}
+
 // Reset empties o but keeps its memory.
 func (o *Output) Reset() {
 	clear(o.Notices) // the arrays would keep the clients

@@ -30,8 +30,8 @@ type reply[T any] struct {
 // Start resets the tally to wait for need of the members. It reuses the tally's memory.
 func (t *Tally[T]) Start(members []NodeID, need int) {
 	clear(t.replies)
-	replies := slices.Grow(t.replies[:0], len(members))[:len(members)]
-	*t = Tally[T]{members: members, need: need, replies: replies}
+	t.replies = slices.Grow(t.replies[:0], len(members))[:len(members)]
+	t.members, t.need, t.yes, t.no = members, need, 0, 0
 }
 
 // Yes records a positive reply, and reports whether it counts.
@@ -40,7 +40,7 @@ func (t *Tally[T]) Yes(from NodeID, answer T) bool {
 	if v == nil {
 		return false
 	}
-	*v = reply[T]{replied: true, yes: true, answer: answer}
+	v.replied, v.yes, v.answer = true, true, answer
 	t.yes++
 	return true
 }

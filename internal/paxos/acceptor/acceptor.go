@@ -110,7 +110,7 @@ func (a *Acceptor) Step(now int64, cfg *paxos.Config, from paxos.NodeID, m paxos
 }
 
 func (a *Acceptor) send(cfg *paxos.Config, to paxos.NodeID, m paxos.Body, out *paxos.Output) {
-	out.Messages = append(out.Messages, paxos.Envelope{From: a.self, To: to, Cluster: cfg.Cluster, Epoch: cfg.Epoch, Body: m})
+	out.Send(cfg, a.self, to, m)
 }
 
 // prepare is phase 1: promise to accept nothing below the ballot, and report what was
@@ -161,8 +161,8 @@ func (a *Acceptor) accept(cfg *paxos.Config, m paxos.Accept, out *paxos.Output) 
 func (a *Acceptor) Vote(cfg *paxos.Config, key paxos.Key, b paxos.Ballot, e *paxos.Entry, out *paxos.Output) {
 	a.change(paxos.Write{Kind: paxos.WriteRecord, Record: paxos.KeyRecord{Key: key, Promised: b,
 		Held: paxos.Held{Ballot: b, Entry: e, Epoch: cfg.Epoch, Own: true}}}, out)
-	if c := (paxos.Chosen{Key: key, Ballot: b}); a.locate(key).slot.early == c {
-		a.chosen(cfg, c, out)
+	if c := a.locate(key).slot.early; c != nil && c.Ballot == b && c.Key == key {
+		a.chosen(cfg, *c, out)
 	}
 }
 
@@ -258,7 +258,7 @@ func (a *Acceptor) chosen(cfg *paxos.Config, m paxos.Chosen, out *paxos.Output) 
 	r := a.read(m.Key)
 	if r == nil || r.held.Ballot.Less(m.Ballot) {
 		m.Key = paxos.Key(strings.Clone(string(m.Key))) // the decoder's copy shares its memory with other keys
-		a.locate(m.Key).slot.early = m
+		a.locate(m.Key).slot.early = new(m)
 		out.Missed = append(out.Missed, m)
 		return
 	}

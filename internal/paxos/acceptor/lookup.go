@@ -33,11 +33,12 @@ func (l *location) has(flag rowFlags) bool { return *l.flags&flag != 0 }
 type slot struct {
 	// floor is the promise of every key without a record.
 	floor paxos.Ballot
+	contents
 	// collected is the highest ballot of a tombstone collected here.
 	collected paxos.Ballot
-	// early is the latest Chosen that arrived before its Accept.
-	early paxos.Chosen
-	contents
+	// early is the latest Chosen that arrived before its Accept, or nil. That is rare, and a smaller
+	// slot takes fewer misses of the CPU's cache.
+	early *paxos.Chosen
 }
 
 // slot returns the slot with the given index, and allocates it if necessary.
@@ -60,17 +61,23 @@ func (a *Acceptor) group(slot int) *records {
 // locate looks up a key. The result is valid until the next lookup.
 func (a *Acceptor) locate(key paxos.Key) *location {
 	if a.last.key != key || key == "" {
-		h := paxos.Hash(key)
-		index := int(h % paxos.Slots)
-		a.last = location{key: key, hash: h, slot: a.slot(index), in: a.group(index)}
-		if x := a.last.in.find(key, h); x != nil {
-			a.last.at = ref(*x)
-		}
-		if a.last.isPacked() {
-			a.last.flags = a.last.in.flags(a.last.at - 1)
-		}
+		a.search(key)
 	}
 	return &a.last
+}
+
+// search sets a.last to the location of a key.
+func (a *Acceptor) search(key paxos.Key) {
+	l, h := &a.last, paxos.Hash(key)
+	index := int(h % paxos.Slots)
+	*l = location{} // a literal with the fields would be built on the stack, and copied
+	l.key, l.hash, l.slot, l.in = key, h, a.slot(index), a.group(index)
+	if x := l.in.find(key, h); x != nil {
+		l.at = ref(*x)
+	}
+	if l.isPacked() {
+		l.flags = l.in.flags(l.at - 1)
+	}
 }
 
 // SlotOf is paxos.SlotOf for a key that the current step looks up anyway.
@@ -111,7 +118,8 @@ func (a *Acceptor) modify(key paxos.Key) *record {
 	switch {
 	case r == nil:
 		at.record = a.spare.Take()
-		*at.record = record{key: key, promised: at.slot.floor}
+		*at.record = record{}
+		at.record.key, at.record.promised = key, at.slot.floor
 		at.at = at.in.add(at.record, at.hash)
 		a.addToIndex(key, at.hash)
 	case at.at&isOpen == 0:

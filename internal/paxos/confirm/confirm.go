@@ -96,7 +96,7 @@ func (t *Tracker) requestConfirmations(g *group, out *paxos.Output) {
 		default:
 			request = paxos.Heartbeat{ID: id, Ties: []paxos.Tie{g.node}}
 		}
-		out.Messages = append(out.Messages, paxos.Envelope{From: me, To: m, Cluster: cfg.Cluster, Epoch: cfg.Epoch, Direct: true, Body: request})
+		out.Send(cfg, me, m, request).Direct = true
 	}
 }
 

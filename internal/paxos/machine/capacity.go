@@ -29,18 +29,19 @@ func (n *Node) hasRoomFor(r *paxos.Request) bool {
 
 // declines decides whether the acceptor ignores a request, because it has no room for its entry.
 func (n *Node) declines(key paxos.Key, request paxos.Body) bool {
-	c, isNew := capacity.Change{Key: key}, true
+	var proposed *paxos.Entry
+	isNew := true
 	switch m := request.(type) {
 	case paxos.Prepare:
-		c.After = m.Entry
+		proposed = m.Entry
 	case paxos.Accept:
-		c.After, isNew = m.Entry, m.Entry.Rev == m.Ballot
+		proposed, isNew = m.Entry, m.Entry.Rev == m.Ballot
 	}
 	meter := n.Member.Meter()
-	if c.After == nil || meter.HasRoomFor(paxos.StoredBytes(key, c.After)) {
+	if proposed == nil || meter.HasRoomFor(paxos.StoredBytes(key, proposed)) {
 		return false
 	}
-	c.Before = n.Acceptor.Entry(key)
+	c := capacity.Change{Key: key, Before: n.Acceptor.Entry(key), After: proposed}
 	waits := isNew && meter.AwaitsCollection(c) // a collection re-accepts its tombstone
 	if !waits && n.Member.Stores(c) {
 		return false

@@ -32,14 +32,14 @@ func (p *Proposer) cancelRequest(o *op) {
 // sendMessage sends the operation's pending request to the given members.
 func (p *Proposer) sendMessage(o *op, out *paxos.Output, to ...paxos.NodeID) {
 	for _, n := range to {
-		out.Messages = append(out.Messages, paxos.Envelope{From: p.id, To: n, Cluster: p.cfg.Cluster, Epoch: p.cfg.Epoch, Body: p.requestFor(n, o.message), Direct: o.direct})
+		out.Send(p.cfg, p.id, n, p.requestFor(n, o.message)).Direct = o.direct
 	}
 }
 
 // send sends a message that is not tracked as a pending request.
 func (p *Proposer) send(m paxos.Body, out *paxos.Output, to ...paxos.NodeID) {
 	for _, n := range to {
-		out.Messages = append(out.Messages, paxos.Envelope{From: p.id, To: n, Cluster: p.cfg.Cluster, Epoch: p.cfg.Epoch, Body: m})
+		out.Send(p.cfg, p.id, n, m)
 	}
 }
 

@@ -44,7 +44,7 @@ func (p *Pass) send(now int64, to []Source, body paxos.Body, timeout int64, out 
 
 func (p *Pass) transmit(to []paxos.NodeID, out *paxos.Output) {
 	for _, n := range to {
-		out.Messages = append(out.Messages, paxos.Envelope{From: p.Self, To: n, Cluster: p.Config.Cluster, Epoch: p.Config.Epoch, Body: p.request.body})
+		out.Send(p.Config, p.Self, n, p.request.body)
 	}
 }
 
