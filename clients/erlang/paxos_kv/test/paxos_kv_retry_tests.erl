@@ -89,7 +89,6 @@ unanswered_request_test_() ->
         {"a put", fun(Options) -> paxos_kv:put(k, v, Options) end, [], Indeterminate},
         {"an empty", fun(Options) -> paxos_kv:empty(jobs, Options) end, [{ok, rev}], Indeterminate},
         {"a connect", fun(Options) -> paxos_kv:connect(a@b, Options) end, [], Indeterminate},
-        {"a delete_key", fun(Options) -> paxos_kv:delete_key(k, Options) end, [], Indeterminate},
         {"a bucket start", fun(Options) -> paxos_kv:start_bucket(jobs, Options) end,
          [[nobody@nowhere, node()]], Indeterminate}
     ],
@@ -97,9 +96,10 @@ unanswered_request_test_() ->
      || {Name, Call, Replies, Want} <- Cases].
 
 %% This timeout leaves time for a second attempt.
-unanswered_commit_is_not_repeated_test_() ->
-    Commit = fun(Options) -> paxos_kv:commit([{set, k, v}], Options) end,
-    {timeout, 60, fun() -> unanswered(Commit, 1200, [], {error, indeterminate}) end}.
+unanswered_change_without_rev_is_not_repeated_test_() ->
+    [{timeout, 60, fun() -> unanswered(Change, 1200, [], {error, indeterminate}) end}
+     || Change <- [fun(Options) -> paxos_kv:commit([{set, k, v}], Options) end,
+                   fun(Options) -> paxos_kv:delete_key(k, Options) end]].
 
 unanswered(Call, Timeout, Replies, Want) ->
     Steps = [{reply, Reply} || Reply <- Replies] ++ [silent],
@@ -108,7 +108,8 @@ unanswered(Call, Timeout, Replies, Want) ->
 plain_empty_without_quorum_may_have_been_sent_test_() ->
     Empty = fun(Options) -> paxos_kv:empty(jobs, Options) end,
     Steps = [{reply, {error, {bad_request, <<"expected">>}}}, {reply, {error, no_quorum}}],
-    {timeout, 60, ?_assertMatch({{error, indeterminate}, _}, until_deadline(Empty, 1000, Steps))}.
+    {timeout, 60, ?_assertMatch({{error, indeterminate}, Asked} when Asked =< 100,
+                                until_deadline(Empty, 1000, Steps))}.
 
 %% A put is indeterminate if one of its replies is late.
 put_without_quorum_fails_at_its_deadline_test_() ->
