@@ -33,8 +33,7 @@ func (s *site) drawTicket() uint64 {
 // send sends a message to a node that is known to have a lock queue. For any other node it is lost.
 func (s *site) send(to paxos.NodeID, m paxos.Body, out *paxos.Output) {
 	if cfg := s.node.Member.Config(); s.node.Member.Supports(to.Name, paxos.CapLocks) == paxos.IsSupported {
-		out.Messages = append(out.Messages,
-			paxos.Envelope{From: s.node.ProposerID(), To: to, Cluster: cfg.Cluster, Epoch: cfg.Epoch, Direct: true, Body: m})
+		out.Send(cfg, s.node.ProposerID(), to, m).Direct = true
 	}
 }
 

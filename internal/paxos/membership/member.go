@@ -296,8 +296,7 @@ func (m *Member) hello(reply bool) paxos.Hello {
 }
 
 func (m *Member) send(to paxos.NodeID, b paxos.Body, out *paxos.Output) {
-	out.Messages = append(out.Messages, paxos.Envelope{From: m.self, To: to,
-		Cluster: m.cfg.Cluster, Epoch: m.cfg.Epoch, Body: b})
+	out.Send(m.cfg, m.self, to, b)
 }
 
 // OnHello handles a Hello. It reports false if it ignored the Hello as one of an earlier

@@ -103,8 +103,7 @@ func (f *feed) requestInventory(now int64, n paxos.NodeID, r *reader, out *paxos
 	r.inFlight, r.sentAt = f.round, now
 	r.longPoll = !f.isMember() && r.cursor.Slot == paxos.Slots && (r.complete == f.round || !f.needsRound())
 	q := paxos.InventoryRequest{Round: r.inFlight, Prefix: f.prefix, Only: f.namedKeys(), From: r.cursor, MayWait: r.longPoll}
-	out.Messages = append(out.Messages, paxos.Envelope{From: f.id, To: n, Cluster: f.cfg.Cluster, Epoch: f.cfg.Epoch,
-		Body: f.request(n.Name, q, paths)})
+	out.Send(f.cfg, f.id, n, f.request(n.Name, q, paths))
 }
 
 // namedKeys returns the watched keys in order, or nil if the request has to cover the whole bucket.
