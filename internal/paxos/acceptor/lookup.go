@@ -36,8 +36,8 @@ type slot struct {
 	contents
 	// collected is the highest ballot of a tombstone collected here.
 	collected paxos.Ballot
-	// early is the latest Chosen that arrived before its Accept, or nil. That is rare, and a smaller
-	// slot takes fewer misses of the CPU's cache.
+	// early is the latest Chosen that arrived before its Accept, or nil. That is rare, and a
+	// smaller slot takes fewer misses of the CPU's cache.
 	early *paxos.Chosen
 }
 
