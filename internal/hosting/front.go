@@ -8,6 +8,7 @@ import (
 	"github.com/ergo-services/ergo/lib"
 
 	"github.com/paxoskv/paxoskv/internal/coord"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/peers"
 	"github.com/paxoskv/paxoskv/internal/sleep"
@@ -77,6 +78,9 @@ func (*front) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.
 		return h.lookUpSingleton(), gen.ServerStatusOK
 	}
 	r, deadline, ok := parsePlain(message)
+	if !ok && !h.singleton && atom(decodeShort(message)) == entitykey.ActivityRequest {
+		return h.plainReply(Call, success(h.stats.Activity()), from.Pid), gen.ServerStatusOK
+	}
 	if h.singleton || !ok {
 		return outcome{verdict: badRequest}.term(), gen.ServerStatusOK
 	}
