@@ -18,7 +18,9 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
@@ -132,6 +134,14 @@ func TestEachChangeHasSpan(t *testing.T) {
 	_, err := kv.Renew(ctx, lease, time.Now())
 	require.ErrorIs(t, err, paxoskv.ErrErased)
 	requireSpans("", "renew error applied=false")
+}
+
+func TestApplicationRecordsSpans(t *testing.T) {
+	t.Parallel()
+	spans := pathProvider{ended: make(chan string, 10)}
+	c := paxoskvtest.StartWith(t, 1, paxoskvtest.Options{Store: app.Options{Traces: spans}})
+	succeeding(t)(c.Store(0).Put(apptest.Context(t), "k", 1))
+	require.Equal(t, "put created=true", expect.Receive(t, "a span", spans.ended))
 }
 
 // A swap that loses a race is no error in its span, and neither throughput nor a failure on the

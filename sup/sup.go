@@ -46,6 +46,7 @@ import (
 	"time"
 
 	"github.com/ergo-services/ergo/gen"
+	"go.opentelemetry.io/otel/trace"
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/actors"
@@ -83,6 +84,8 @@ type Options struct {
 	// HandoverTimeout limits how long a clean stop waits for other nodes (see
 	// paxoskv.HandoverTimeout); 0 means 20 s, and a negative value disables the wait.
 	HandoverTimeout time.Duration
+	// Traces receives OpenTelemetry spans (see paxoskv.Traces); nil disables tracing.
+	Traces trace.TracerProvider
 }
 
 // BucketOptions configures a bucket. Use the same options on all nodes: the first node to use the
@@ -137,5 +140,5 @@ func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
 func Cluster(o Options) gen.SupervisorBehavior {
 	return actors.Cluster(driver.Options{Size: o.Size, DataDir: o.DataDir, Join: typed.List(o.Join),
 		IgnoreRefusals: o.IgnoreRefusals, NoBootstrap: o.NoBootstrap, Standby: o.Standby, NoSeat: o.NoSeat,
-		Limits: driver.Limits(o.Limits), Logger: o.Logger, HandoverTimeout: o.HandoverTimeout})
+		Limits: driver.Limits(o.Limits), Logger: o.Logger, HandoverTimeout: o.HandoverTimeout, Traces: o.Traces})
 }
