@@ -1,8 +1,13 @@
 package metrics
 
 import (
-	"maps"
+	"strconv"
+	"strings"
 	"sync/atomic"
+	"time"
+	"unicode/utf8"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/paxoskv/paxoskv/internal/status"
 )
@@ -33,11 +38,13 @@ var entityCounters = []struct {
 }
 
 func (o output) entities(s *status.EntityStats) {
-	kinds, running := maps.Collect(s.All()), make(values)
-	for kind, k := range kinds {
-		running[kind] = float64(k.Running.Load())
+	kinds := make(map[string]*status.KindStats)
+	for kind, k := range s.All() {
+		kinds[labelValue(kind)] = k
 	}
-	o.gauges("entities", "Instances of entities that run on this node. Singletons have the kind paxos_kv_singleton.", "kind", running)
+	o.entityGauges(kinds)
+	o.entityRequests(kinds)
+	o.deliveryErrors(kinds)
 	for _, counter := range entityCounters {
 		byKind := make(counts)
 		for kind, k := range kinds {
@@ -45,4 +52,57 @@ func (o output) entities(s *status.EntityStats) {
 		}
 		o.counters(counter.name, counter.help, "kind", byKind)
 	}
+}
+
+func (o output) entityGauges(kinds map[string]*status.KindStats) {
+	running, stranded, oldest := make(values), make(values), make(values)
+	for kind, k := range kinds {
+		running[kind] = float64(k.Running.Load())
+		stranded[kind] = float64(k.Stranded.Load())
+		oldest[kind] = 0
+		if c := k.Oldest.Load(); c != nil {
+			oldest[kind] = time.Since(c.Began).Seconds()
+		}
+	}
+	o.gauges("entities", "Instances of entities that run on this node. Singletons have the kind paxos_kv_singleton.", "kind", running)
+	o.gauges("entities_stranded", "Entities that are due to start, and whose version no host has. Each counts on one node.", "kind", stranded)
+	o.gauges("entity_oldest_callback_seconds", "Age of the oldest callback that is running on this node, or 0.", "kind", oldest)
+}
+
+func (o output) entityRequests(kinds map[string]*status.KindStats) {
+	total := o.describe("entity_requests_total", "Calls, casts and alarms that the instances on this node have finished.", "kind", "method", "result")
+	duration := o.describe("entity_request_duration_seconds", "Time from the start of a callback to its reply, including the save.", "kind", "method")
+	for kind, k := range kinds {
+		for name, m := range k.Methods.All() {
+			method := labelValue(name)
+			for result := range m.Results {
+				count := float64(m.Results[result].Load())
+				o.metrics <- prometheus.MustNewConstMetric(total, prometheus.CounterValue, count, kind, method, status.Result(result).String())
+			}
+			o.metrics <- histogramOf(duration, m.Duration.Read(), kind, method)
+		}
+	}
+}
+
+func (o output) deliveryErrors(kinds map[string]*status.KindStats) {
+	total := o.describe("entity_delivery_errors_total", "Requests of callers on this node that got an error instead of a reply of the entity.", "kind", "reason")
+	for kind, k := range kinds {
+		// The usual reasons start at 0, because a rate omits the first sample of a series.
+		byReason := values{"unavailable": 0, "busy": 0, "start_failed": 0, "indeterminate": 0}
+		for reason, count := range k.DeliveryErrors.All() {
+			byReason[labelValue(reason)] = float64(count.Load())
+		}
+		for reason, count := range byReason {
+			o.metrics <- prometheus.MustNewConstMetric(total, prometheus.CounterValue, count, kind, reason)
+		}
+	}
+}
+
+// labelValue quotes text that is not UTF-8, or that could equal such a quotation. An invalid or
+// duplicate label value would fail the whole scrape.
+func labelValue(text string) string {
+	if !utf8.ValidString(text) || strings.HasPrefix(text, `"`) {
+		return strconv.Quote(text)
+	}
+	return text
 }

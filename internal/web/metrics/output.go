@@ -80,13 +80,16 @@ func (o output) put(kind prometheus.ValueType, name, help, label string, vs valu
 }
 
 func (o output) histogram(name, help string, h *status.Histogram) {
-	d, c := o.describe(name, help), h.Read()
-	if o.metrics == nil {
-		return
+	d := o.describe(name, help)
+	if o.metrics != nil {
+		o.metrics <- histogramOf(d, h.Read())
 	}
+}
+
+func histogramOf(d *prometheus.Desc, c status.HistogramCounts, labels ...string) prometheus.Metric {
 	buckets := make(map[float64]uint64, len(status.LatencyBounds))
 	for _, bound := range status.LatencyBounds {
 		buckets[bound.Seconds()] = c.UpTo(bound)
 	}
-	o.metrics <- prometheus.MustNewConstHistogram(d, c.Total(), c.Sum.Seconds(), buckets)
+	return prometheus.MustNewConstHistogram(d, c.Total(), c.Sum.Seconds(), buckets, labels...)
 }
