@@ -21,7 +21,7 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 win
 # The tests on real nodes.
 SUITES = ./tests/clients ./tests/nodes ./tests/command ./tests/releases ./tests/entities
 
-.PHONY: help test test-packed test-build stress check check-timed check-busy check-waiting check-rest searches mutants-sample race race-build race-quick race-entities race-sim lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-http bench-storage capacity bench-quick bench-erlang bench-parts million idle memory ci
+.PHONY: help test test-packed test-build stress check check-timed check-busy check-waiting check-rest searches mutants-sample race race-build race-quick race-entities race-sim lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-typed bench-http bench-storage capacity bench-quick bench-erlang bench-parts million idle memory ci
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 17
@@ -163,11 +163,14 @@ explore: ## the model checker, with larger bounds than CI's
 fuzz: ## every fuzz target for FUZZTIME
 	./.ci/fuzz $(FUZZTIME)
 
-bench: ## compares the store with hashicorp/raft and etcd; writes docs/benchmarks.md, the charts and the tables of docs/performance.md and README.md; 115 minutes, as root
+bench: ## compares the store with hashicorp/raft, etcd and Proto.Actor; writes docs/benchmarks.md, the charts and the tables of docs/performance.md and README.md; 115 minutes, as root
 	cd bench/peers && $(GO) run . -docs ../../docs
 
 bench-entities: ## the entities only; rewrites their tables, and keeps the other results; 11 minutes, 10 GB of memory
 	cd bench/peers && $(GO) run . -stores PaxosKV -only '^entities' -docs ../../docs -parts entity
+
+bench-typed: ## typed entities beside Proto.Actor; rewrites their tables, and keeps the other results; 4 minutes
+	cd bench/peers && $(GO) run . -stores 'PaxosKV,Proto.Actor,PaxosKV on disk' -only '^typed' -each 2s -docs ../../docs -parts Typed
 
 bench-http: ## the requests over HTTP beside etcd's JSON gateway; rewrites their tables, and keeps the other results; 3 minutes
 	cd bench/peers && $(GO) run . -only '^HTTP' -rounds 7 -repeat 1s -docs ../../docs -parts HTTP

@@ -110,10 +110,13 @@ var budgets = append([]budget{
 	{"store reads of a host's start, 100,000 finished entities", manyFinished, startReads, nil, 2 * warmEntities, ""},
 	{"idle CPU without garbage collection, a million pending alarms, ms/s", manyPending, idleCPU, &nonePending, 1.5, ours},
 	{"1,000 simultaneous alarms, % within 1 s", alarmBurst, percent, nil, 99, ""},
-}, slices.Concat(httpBudgets(), transactionBudgets(), memberBudgets(), storageBudgets)...)
+}, slices.Concat(httpBudgets(), transactionBudgets(), memberBudgets(), storageBudgets, typedBudgets())...)
 
 // stores returns the names of the measured store and of its reference.
 func (b budget) stores() (own, other string) {
+	if b.of.at == ofTyped {
+		return typedWorkloadOf(b.of.operation).stores[0], b.against
+	}
 	if b.against == etcdDisk || b.of.changesMembers() || b.of.at == ofStorage {
 		return oursDisk, b.against
 	}
@@ -135,6 +138,8 @@ func (b budget) reference() string {
 		return "that with none"
 	case b.of.at == ofEntities:
 		return fmt.Sprintf("that of %d", b.base.clients)
+	case b.of.at == ofTyped:
+		return "a " + b.base.operation
 	case b.of.at == inPart:
 		return "that of three members"
 	}

@@ -6,8 +6,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"os"
-	"runtime/pprof"
 	"slices"
 	"strconv"
 
@@ -84,11 +82,7 @@ func (o documentOrder) follow(ctx context.Context, n ergo.Node) error {
 	case o.Scan > 0:
 		return scanDocuments(ctx, o.Scan)
 	}
-	file, err := os.Create(o.HeapProfile)
-	if err != nil {
-		return err
-	}
-	return errors.Join(pprof.WriteHeapProfile(file), file.Close())
+	return writeHeapProfile(o.HeapProfile)
 }
 
 func startDocumentHost(n ergo.Node) error {

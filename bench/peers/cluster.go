@@ -44,7 +44,7 @@ func (o options) newCluster(ctx context.Context, store contender, over network) 
 		root = o.disk
 	}
 	c.dir, err = os.MkdirTemp(root, "paxoskv-peers-")
-	if err != nil || store.start == nil {
+	if err != nil || store.start == nil && store.startActors == nil {
 		return c, err
 	}
 	if over == storageHere {

@@ -1,6 +1,7 @@
 // Command peers compares PaxosKV with hashicorp/raft, etcd and a baseline: the cost of the same
-// messages in Go and the kernel, without any protocol. It writes docs/benchmarks.md, the charts,
-// and the marked parts of docs/performance.md and README.md.
+// messages in Go and the kernel, without any protocol. It compares entities with Proto.Actor's
+// cluster. It writes docs/benchmarks.md, the charts, and the marked parts of docs/performance.md
+// and README.md.
 //
 // Each store runs as three or five processes on this machine, with the clients inside them, as in a
 // program that embeds the store; only the clients over HTTP run outside.
@@ -11,6 +12,7 @@
 //
 //	make bench            # everything
 //	make bench-entities   # only the entities; keeps the other results on the pages
+//	make bench-typed      # likewise, only the typed entities beside Proto.Actor
 //	make bench-http       # likewise, only the requests over HTTP
 //	make bench-storage    # likewise, only the values on disk
 //	make capacity MB=200  # verifies idle entities under a memory limit; writes no page

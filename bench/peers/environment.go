@@ -17,6 +17,7 @@ type environment struct {
 	Cores                   int
 	Virtual                 bool
 	Go, Etcd, Raft, OTP     string
+	ProtoActor              string
 }
 
 const unknown = "unknown"
@@ -27,7 +28,8 @@ func readEnvironment(disk string) environment {
 	e := environment{CPU: unknown, Cores: runtime.NumCPU(), Virtual: strings.Contains(string(cpuinfo), " hypervisor"),
 		Kernel: output("uname", "-sr"), FileSystem: output("findmnt", "--noheadings", "--first-only", "--output", "FSTYPE", "--target", disk),
 		Go: strings.TrimPrefix(runtime.Version(), "go"), Etcd: moduleVersion("go.etcd.io/etcd/server/v3"), Raft: moduleVersion("github.com/hashicorp/raft"),
-		OTP: output("erl", "-noshell", "-eval", "io:put_chars(erlang:system_info(otp_release)), halt().")}
+		ProtoActor: moduleVersion("github.com/asynkron/protoactor-go"),
+		OTP:        output("erl", "-noshell", "-eval", "io:put_chars(erlang:system_info(otp_release)), halt().")}
 	if m := regexp.MustCompile(`model name\s*: (.*)`).FindSubmatch(cpuinfo); m != nil {
 		e.CPU = string(m[1])
 	}

@@ -288,6 +288,15 @@ func profile(file string) (stop func(), err error) {
 	return stop, pprof.StartCPUProfile(f)
 }
 
+// writeHeapProfile writes a profile of the last garbage collection.
+func writeHeapProfile(file string) error {
+	f, err := os.Create(file)
+	if err != nil {
+		return err
+	}
+	return errors.Join(pprof.WriteHeapProfile(f), f.Close())
+}
+
 // used returns the CPU time of this process.
 func used() time.Duration {
 	var u syscall.Rusage

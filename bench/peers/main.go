@@ -33,7 +33,7 @@ func main() {
 	flag.StringVar(&o.only, "only", "", "a regular expression for the scenarios to run, such as '^put, 64'")
 	flag.StringVar(&o.results, "results", "", "keep what is measured in this file, and measure only what it lacks; "+
 		"without it, only a run of the same program with the same flags goes on where it was interrupted")
-	flag.StringVar(&o.profiles, "profiles", "", "write a CPU profile of each process and scenario into this directory; with -capacity-mb, heap profiles")
+	flag.StringVar(&o.profiles, "profiles", "", "write a CPU profile of each process and scenario into this directory; with -capacity-mb and for 'typed: memory', heap profiles")
 	flag.IntVar(&o.largeMB, "large-mb", 500, "megabytes of large values in the membership scenarios")
 	flag.IntVar(&o.smallKeys, "small-keys", 1_000_000, "number of small keys in the membership scenarios")
 	flag.UintVar(&o.mbit, "mbit", 0, "megabits per second that each node can send in the membership scenarios (default no limit)")

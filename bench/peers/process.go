@@ -38,6 +38,7 @@ type order struct {
 	// Lead makes the node wait until it is elected, and Resign makes it step down.
 	Lead, Resign bool
 	Entities     *entityOrder
+	Typed        *typedOrder
 	Data         *dataOrder
 	Documents    *documentOrder
 	Call         string // the name of a method of node, or "Heap"
@@ -52,6 +53,7 @@ type answer struct {
 	Unsettled bool // whether Settle timed out
 	Measured  measured
 	Entities  entityCounts
+	Typed     typedUsage      `json:",omitzero"`
 	Figures   figures         `json:",omitzero"` // the result of entityOrder.Run
 	Delays    []time.Duration // the result of entityOrder.Delays
 	Heap      uint64          // the result of liveHeap
@@ -75,7 +77,7 @@ func serveOrders(spec string, in io.Reader, out io.Writer) error {
 	if r.Seat.Joins {
 		starting = context.Background() // the time depends on the data, so the operator limits it
 	}
-	n, err := stores[0].start(starting, r.Seat)
+	follow, err := stores[0].startNode(starting, r.Seat)
 	cancel()
 	if err != nil {
 		return err
@@ -88,10 +90,20 @@ func serveOrders(spec string, in io.Reader, out io.Writer) error {
 		} else if err != nil {
 			return err
 		}
-		if err := answers.Encode(o.follow(n, r.Seat.Number)); err != nil {
+		if err := answers.Encode(follow(o)); err != nil {
 			return err
 		}
 	}
+}
+
+// startNode starts the node of this process, and returns the function that follows its orders.
+func (c contender) startNode(ctx context.Context, s seat) (func(order) answer, error) {
+	if c.startActors != nil {
+		system := c.startActors(s)
+		return func(o order) answer { return o.Typed.follow(system, s.Number) }, nil
+	}
+	n, err := c.start(ctx, s)
+	return func(o order) answer { return o.follow(n, s.Number) }, err
 }
 
 func (o order) follow(n node, number int) (a answer) {
@@ -117,6 +129,8 @@ func (o order) follow(n node, number int) (a answer) {
 		a.Acks = putOn(n, number, o.Puts)
 	case o.Entities != nil:
 		err = n.(*paxosNode).entities.follow(ctx, *o.Entities, &a)
+	case o.Typed != nil:
+		return o.Typed.follow(typedEntities{n.(*paxosNode).ergo}, number)
 	case o.Data != nil:
 		a.Measured, err = o.Data.run(ctx, n.(bytesNode))
 	case o.Documents != nil:

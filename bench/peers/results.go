@@ -73,6 +73,13 @@ const (
 	readMB                                // from the device, by a member that starts
 	writtenPerByte                        // by a member without clients, per byte of the values
 	roundTrips                            // p50 divided by the RTT
+)
+
+// The metrics of the typed scenarios.
+const (
+	syncsPerCall = roundTrips + 1 + iota // on the member with the most
+	liveKB                               // the heaps and stacks of all nodes, per entity
+	residentKB                           // their anonymous memory, per entity
 	metrics
 )
 

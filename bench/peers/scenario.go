@@ -55,6 +55,8 @@ func (s scenario) String() string {
 		return fmt.Sprintf("members: %s: %s", s.at, s.operation)
 	case s.at == ofStorage:
 		return "storage: " + s.operation
+	case s.at == ofTyped:
+		return "typed: " + s.operation
 	case s.at == atOnce && s.over == fiveHere:
 		return fmt.Sprintf("%d %s, five members", s.clients, s.operation)
 	case s.at == atOnce:
@@ -104,7 +106,7 @@ func clusters() [][]scenario {
 			all = append(all, []scenario{s})
 		}
 	}
-	return slices.Concat(all, entityScenarios, memberScenarios(), storageScenarios)
+	return slices.Concat(all, entityScenarios, typedScenarios(), memberScenarios(), storageScenarios)
 }
 
 // scenarios returns the scenarios of some operations with three members on loopback. In a contended
@@ -163,6 +165,9 @@ func (c *cluster) prepare(s scenario, o options) error {
 	if s.at == ofStorage {
 		return c.membership.prepareStorage(s)
 	}
+	if s.at == ofTyped {
+		return c.prepareTyped(o.each)
+	}
 	err := c.killFollowers(s.over.down)
 	if err == nil && s.operation == listed {
 		err = c.prepareListings(o.listed)
@@ -194,6 +199,8 @@ func (c *cluster) measure(s scenario, o options) (figures, error) {
 		return c.callFromErlang(s, o.each)
 	case s.at == ofEntities:
 		return c.measureEntities(s, o)
+	case s.at == ofTyped:
+		return c.measureTyped(s, o)
 	case s.operation == names:
 		return c.registerNames("names:at_once", s.clients, o.most)
 	case s.operation == agents:

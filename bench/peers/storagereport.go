@@ -1,9 +1,6 @@
 package main
 
-import (
-	"fmt"
-	"strings"
-)
+import "strings"
 
 var storageBudgets = []budget{
 	{"storage: anonymous memory after reads and writes, MB", overwrites, anonymousMB, nil, 250, ""},
@@ -19,15 +16,5 @@ const storageColumns = "| operation | store | data, MB | duration, s | ops/s | r
 	"| written per byte | read, MB | on disk, MB |"
 
 func (s summary) storageRow(b *strings.Builder, of scenario, c contender) {
-	if len(s.results.of(c.name, of)) == 0 {
-		return // not measured
-	}
-	fmt.Fprintf(b, "| %s | %s |", of.operation, c.name)
-	for _, metric := range []int{dataMB, seconds, rate, roundTrips, anonymousMB, peakMB, writtenPerByte, readMB, diskMB} {
-		if value := s.results.value(c.name, of, metric); value > 0 {
-			fmt.Fprintf(b, " %s", short(value))
-		}
-		b.WriteString(" |")
-	}
-	b.WriteString("\n")
+	s.sparseRow(b, of, c, dataMB, seconds, rate, roundTrips, anonymousMB, peakMB, writtenPerByte, readMB, diskMB)
 }

@@ -68,7 +68,8 @@ func (s summary) sections() (all []section) {
 		section{"Node failure with five members", fiveColumns, fiveLosses, s.cutRow},
 		section{"Partial partitions", fiveColumns, cuts, s.cutRow},
 		section{"Membership changes", memberColumns, slices.Concat(memberScenarios()...), s.memberRow},
-		section{"Values on disk", storageColumns, slices.Concat(storageScenarios...), s.storageRow})
+		section{"Values on disk", storageColumns, slices.Concat(storageScenarios...), s.storageRow},
+		section{"Typed entities", typedColumns, slices.Concat(typedScenarios()...), s.typedRow})
 }
 
 // Tables returns the sections that have results.
@@ -112,6 +113,21 @@ func (s summary) limitedDuration(seconds float64) string {
 		return "over " + short(s.most.Seconds())
 	}
 	return short(seconds)
+}
+
+// sparseRow writes a row in which the metrics that a scenario lacks are empty.
+func (s summary) sparseRow(b *strings.Builder, of scenario, c contender, columns ...int) {
+	if len(s.results.of(c.name, of)) == 0 {
+		return // not measured
+	}
+	fmt.Fprintf(b, "| %s | %s |", of.operation, c.name)
+	for _, metric := range columns {
+		if value := s.results.value(c.name, of, metric); value > 0 {
+			fmt.Fprintf(b, " %s", short(value))
+		}
+		b.WriteString(" |")
+	}
+	b.WriteString("\n")
 }
 
 func (s summary) crowdRow(b *strings.Builder, of scenario, c contender) {
