@@ -77,8 +77,7 @@ func state(nodes []string) object {
 		"nodes": all, "names": page.Names(nodes), "marks": []object{{"at": ago(4 * time.Minute), "text": lost + " lost"}},
 		"clients": []object{{"name": "shop_production@ip-10-0-103-17.eu-central-1.compute.internal", "connections": 2, "tied": 123456},
 			{"name": "mail@10.0.3.18", "connections": 1, "tied": 0}}, "moreClients": 1234,
-		"kinds": []object{{"name": "Elixir.Shop.Checkout.AbandonedCartReminder", "more": 0, "hosts": []object{{"node": nodes[0]}, {"node": nodes[1], "draining": true}}},
-			{"name": "accounts", "more": 30, "hosts": []object{{"node": "shop_production@ip-10-0-103-17.eu-central-1.compute.internal"}}}}, "moreHosts": 1234,
+		"kinds": kinds(nodes), "moreHosts": 1234,
 		"buckets": []object{{"name": "PaxosKV", "value": 2}, {"name": "a_bucket_with_a_long_name", "value": 1234567}},
 		"findings": []object{{"level": "warning", "text": lost + " is not running: connection refused at 10.0.3.17:9100; it is a member",
 			"advice": "Start " + lost + " again under the same name"}},
@@ -88,6 +87,18 @@ func state(nodes []string) object {
 		s[flow+"Past"] = columns
 	}
 	return s
+}
+
+// kinds has one kind with every problem, and one whose activity is unknown.
+func kinds(nodes []string) []object {
+	large, unknown := object{"value": 1234567, "partial": true}, object{"value": 0, "partial": true}
+	return []object{
+		{"name": "Elixir.Shop.Checkout.AbandonedCartReminder", "hosts": []object{{"node": nodes[0]}, {"node": nodes[1], "draining": true, "unknown": true}},
+			"running": large, "requests": large, "failed": large, "failures": 12345678, "recentFailures": 1234567, "stranded": 12345,
+			"oldest": object{"id": hard[0], "method": "send_the_second_reminder", "node": nodes[0], "ageMs": 35000}},
+		{"name": "accounts", "more": 30, "hosts": []object{{"node": "shop_production@ip-10-0-103-17.eu-central-1.compute.internal", "unknown": true}},
+			"running": unknown, "requests": unknown, "failed": unknown},
+	}
 }
 
 // changes are of these keys, the latest first, and of others before.

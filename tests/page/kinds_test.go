@@ -1,6 +1,7 @@
 package page_test
 
 import (
+	"errors"
 	"net/http/httptest"
 	"slices"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
@@ -38,9 +40,7 @@ func TestStatusPageShowsHostsOfEntities(t *testing.T) {
 	t.Cleanup(func() { close(actor.release) })
 	host := func(kind entity.Kind, nodes ...int) (last gen.Process) {
 		for _, i := range nodes {
-			var err error
-			last, err = c.Node(i).Spawn("", gen.ProcessOptions{}, apptest.Supervisor(kind.Host()))
-			require.NoError(t, err)
+			last = supervise(t, c, i, kind.Host())
 		}
 		expect.Eventually(t, "the hosts serve", func() bool { return len(kind.Hosts(c.Node(nodes[0]))) == len(nodes) })
 		return last
@@ -55,18 +55,58 @@ func TestStatusPageShowsHostsOfEntities(t *testing.T) {
 	for slices.Contains(c.Store(0).Cluster().Seats, c.Node(spare).Name()) {
 		spare++
 	}
-	server := httptest.NewServer(c.Store(spare).Handler())
-	t.Cleanup(server.Close)
-	t.Cleanup(server.CloseClientConnections)
-	b := openBrowser(t, server.URL)
+	b := openPageOf(t, c.Store(spare))
 	require.NoError(t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1280, 800)))
-	b.shows("#kinds tbody tr", "accounts"+"node0, node1, node2", markup+"node1")
+	b.shows("#kinds tbody", "accounts"+"0"+"0"+"0"+"on node0, node1, node2", markup+"1"+"0"+"0"+"on node1")
 
 	supervisor.Kill()
-	b.shows("#kinds tbody tr", markup+"node1 (draining)")
+	b.shows("#kinds tbody:first-of-type .hosts", "on node1 (draining")
 	b.picture("kinds.png")
 	accounts.Kill()
-	b.is("document.querySelector('#kinds tbody tr:last-child td').textContent === 'node0, node1'")
+	b.is("document.querySelector('#kinds tbody:last-child .hosts').textContent === 'on node0, node1'")
 	b.is("typeof pwned === 'undefined' && !document.querySelector('img')")
 	require.Empty(t, b.console())
+}
+
+// broken is an actor that cannot start.
+type broken struct{ gen.Server }
+
+func (*broken) Init(*gen.ServerProcess, ...etf.Term) error { return errors.New("database is down") }
+
+// The page does not report that all is well after failures that preceded it, or while a host does
+// not reply.
+func TestStatusPageShowsEarlierFailuresAndUnknownActivity(t *testing.T) {
+	parts.Need(t, parts.Chromium)
+	t.Parallel()
+	c := apptest.Cluster(t, 1)
+	orders := entity.Kind{Name: "orders", Actor: &broken{}}
+	supervise(t, c, 0, orders.Host())
+	_, err := orders.Start(apptest.Context(t), c.Node(0), "7")
+	require.ErrorIs(t, err, entity.ErrStartFailed)
+
+	b := openPageOf(t, c.Store(0))
+	b.shows("#kinds .hosts", "1 failure since start")
+	b.shows("#findings", "Some entities had failures earlier")
+
+	require.NoError(t, c.Node(0).UnregisterName(orders.Name))
+	b.shows("#kinds tbody", "orders"+"?"+"?"+"?"+"on node0 (activity unknown)")
+	b.shows("#findings", "The activity of some entities is unknown")
+	require.Empty(t, b.console())
+}
+
+// supervise starts a supervisor on a node.
+func supervise(t *testing.T, c *paxoskvtest.Cluster, node int, children ...gen.SupervisorChildSpec) gen.Process {
+	t.Helper()
+	p, err := c.Node(node).Spawn("", gen.ProcessOptions{}, apptest.Supervisor(children...))
+	require.NoError(t, err)
+	return p
+}
+
+// openPageOf opens the status page of a store.
+func openPageOf(t *testing.T, kv *paxoskv.Store) *browser {
+	t.Helper()
+	server := httptest.NewServer(kv.Handler())
+	t.Cleanup(server.Close)
+	t.Cleanup(server.CloseClientConnections)
+	return openBrowser(t, server.URL)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -17,11 +18,47 @@ func TestKindsAreBoundedAndCountAllHosts(t *testing.T) {
 		}
 	}
 	r.EntityHosts[1].State = "draining"
-	kinds, more := kindsOf(&r)
+	var v view
+	v.addKinds(&r, activity{})
+	kinds := v.Kinds
 	require.Len(t, kinds, maxKinds)
-	require.Equal(t, 7+2*(maxKindHosts+3), more)
+	require.Equal(t, 7+2*(maxKindHosts+3), v.MoreHosts)
 	require.Equal(t, `kind\x{A}0`, kinds[0].Name)
-	require.Equal(t, []host{{"n0", false}, {"n1", true}}, kinds[0].Hosts[:2])
+	require.Equal(t, []host{{Node: "n0", Unknown: true}, {Node: "n1", Draining: true, Unknown: true}}, kinds[0].Hosts[:2])
 	require.Len(t, kinds[0].Hosts, maxKindHosts)
 	require.Equal(t, 3, kinds[0].More)
+}
+
+func TestKindsWithProblemsComeFirstAndCauseWarnings(t *testing.T) {
+	var r status.Report
+	for k := range 2 * maxKinds {
+		for _, node := range []string{"a", "b", "b"} {
+			r.EntityHosts = append(r.EntityHosts, status.EntityHost{Kind: fmt.Sprint("k", k), Node: node})
+		}
+	}
+	replied := func(a status.KindActivity) []activitySample { return []activitySample{{KindActivity: a}} }
+	v := view{Findings: []doctor.Finding{{Level: doctor.Critical, Text: "critical"}, {Level: doctor.Notice, Text: "notice"}}}
+	v.addKinds(&r, activity{
+		samples: map[hostID][]activitySample{
+			{"k29", "a"}: replied(status.KindActivity{OldestMs: longCallback.Milliseconds() - 1, Failures: 1}),
+			{"k30", "a"}: replied(status.KindActivity{OldestMs: 9000, OldestID: []byte("\xff\u202e"), OldestMethod: []byte("pay\n")}),
+			{"k30", "b"}: replied(status.KindActivity{OldestMs: 8000}),
+			{"k31", "b"}: replied(status.KindActivity{Stranded: 27}),
+		},
+		recentFailures: map[string]uint64{"k32": 1, "k33": 1, "k34": 1, "k35": 1},
+	})
+	require.Equal(t, &callback{ID: `"\xff\u202e"`, Method: `pay\x{A}`, Node: "a", AgeMs: 9000}, v.Kinds[0].Oldest)
+	require.EqualValues(t, 27, v.Kinds[1].Stranded, "a node with two host keys counts once")
+	require.True(t, v.PartialActivity)
+	var texts []string
+	for _, f := range v.Findings {
+		texts = append(texts, f.Text)
+	}
+	require.Equal(t, []string{
+		"critical",
+		"a long callback blocks an entity of k30",
+		"requests to k32, k33, k34 and others have failed recently",
+		"no host can run some entities of k31",
+		"notice",
+	}, texts)
 }

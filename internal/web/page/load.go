@@ -15,6 +15,8 @@ const (
 	columns = 60
 	// rateWindow is the period over which the current rate and percentiles are computed.
 	rateWindow = 5 * time.Second
+	// minRatePeriod keeps the rate between two nearly simultaneous samples finite.
+	minRatePeriod = 100 * time.Millisecond
 )
 
 // load is the request count and latency history of the last ten minutes.
@@ -131,7 +133,7 @@ func (l *load) view(now time.Time) []seriesView {
 }
 
 func rateBetween(a, b sample) rate {
-	c, seconds := b.counts.Since(a.counts), max(b.at.Sub(a.at).Seconds(), 0.1)
+	c, seconds := b.counts.Since(a.counts), max(b.at.Sub(a.at), minRatePeriod).Seconds()
 	return rate{Rate: float64(b.succeeded-a.succeeded) / seconds, Failed: float64(b.failed-a.failed) / seconds,
 		P50: c.Quantile(0.5).Microseconds(), P99: c.Quantile(0.99).Microseconds()}
 }

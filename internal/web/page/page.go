@@ -16,6 +16,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/report"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 //go:embed static
@@ -50,17 +51,19 @@ func HasFile(urlPath string) bool {
 
 // page is the status page of one store.
 type page struct {
-	store  *bucket.Store
-	mux    *http.ServeMux
-	poller poller
-	load   load
-	stream stream
-	state  state
+	store    *bucket.Store
+	mux      *http.ServeMux
+	poller   poller
+	activity activityPoller
+	load     load
+	stream   stream
+	state    state
 }
 
 func newPage(s *bucket.Store) *page {
 	p := &page{store: s, mux: http.NewServeMux()}
 	p.poller = poller{store: s, peers: make(map[string]*peerState)}
+	p.activity.request = func(id hostID) (status.KindActivity, error) { return requestActivity(s.Driver, id) }
 	p.load = *newLoad(&s.Driver.Stats)
 	files, err := fs.Sub(static, "static")
 	if err != nil {

@@ -94,10 +94,14 @@ func (s *peerState) markSent(now time.Time, interval time.Duration) {
 	s.inFlight, s.sentAt = true, now
 }
 
-// interval returns the minimum time between two requests to a peer. It is slightly below a multiple
-// of pollInterval, because the caller ticks at that period and would otherwise skip a tick.
-func (l *poller) interval() time.Duration {
-	return pollInterval*time.Duration(1+len(l.peers)/maxPollsPerInterval) - pollInterval/4
+// interval returns the minimum time between two requests to a peer.
+func (l *poller) interval() time.Duration { return intervalFor(len(l.peers), maxPollsPerInterval) }
+
+// intervalFor returns the time between two polls of each target that allows for maxPolls per
+// pollInterval. It is slightly below a multiple of pollInterval, because the caller ticks at that
+// period and would otherwise skip a tick.
+func intervalFor(targets, maxPolls int) time.Duration {
+	return pollInterval*time.Duration(1+targets/maxPolls) - pollInterval/4
 }
 
 // updateConnections updates the peers from the local node's report, and expires old peers and

@@ -38,8 +38,12 @@ func (p *page) currentState() map[string]json.RawMessage {
 		time.Sleep(pollInterval / 50) // replies from before the idle period are stale
 	}
 	now := time.Now()
-	v := buildView(self, p.poller.facts(self, now), p.poller.unreachableSince)
+	facts := p.poller.facts(self, now)
+	v := buildView(self, facts, p.poller.unreachableSince)
 	v.Findings = s.findings.filter(v.Findings, now, first)
+	fullest := fullestReport(self, facts)
+	p.activity.pollDue(fullest.EntityHosts, now)
+	v.addKinds(fullest, p.activity.current(now))
 	v.Marks = p.poller.recentMarks()
 	s.fields, s.at = fieldsOf(v), now
 	for _, f := range p.load.view(now) {

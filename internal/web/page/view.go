@@ -22,6 +22,8 @@ type view struct {
 	// Kinds has the first kinds of entities. MoreHosts is the number of hosts of the others.
 	Kinds     []kind `json:"kinds"`
 	MoreHosts int    `json:"moreHosts"`
+	// PartialActivity reports that the failure rate of some host is unknown.
+	PartialActivity bool `json:"partialActivity"`
 	// Names maps node names to display names.
 	Names    map[string]string `json:"names"`
 	Findings []doctor.Finding  `json:"findings"`
@@ -68,12 +70,7 @@ func buildView(self status.Report, f doctor.Facts, since func(string) time.Time)
 	if v.Findings == nil {
 		v.Findings = []doctor.Finding{}
 	}
-	fullest := &self
-	for i := range f.Nodes {
-		if r := f.Nodes[i].Report; r != nil && r.Cluster == self.Cluster && total(r.Keys) > total(fullest.Keys) {
-			fullest = r // a spare reports no keys
-		}
-	}
+	fullest := fullestReport(self, f)
 	v.Buckets, v.Usage = buckets(self, fullest), usageOf(&f, self)
 	v.Counting = self.Quorum && !v.Usage.Counted && total(fullest.Keys) == 0
 	for i := range f.Nodes {
@@ -86,13 +83,23 @@ func buildView(self status.Report, f doctor.Facts, since func(string) time.Time)
 	}
 	clients := clientsOf(&f, v.Nodes, fullest.Tied)
 	v.Clients, v.MoreClients = clients[:min(len(clients), maxClients)], max(0, len(clients)-maxClients)
-	v.Kinds, v.MoreHosts = kindsOf(fullest)
 	names := make([]string, len(v.Nodes))
 	for i, n := range v.Nodes {
 		names[i] = n.Name
 	}
 	v.Names = Names(names)
 	return v
+}
+
+// fullestReport returns the report of this cluster that has the most keys.
+func fullestReport(self status.Report, f doctor.Facts) *status.Report {
+	fullest := &self
+	for i := range f.Nodes {
+		if r := f.Nodes[i].Report; r != nil && r.Cluster == self.Cluster && total(r.Keys) > total(fullest.Keys) {
+			fullest = r // a spare reports no keys
+		}
+	}
+	return fullest
 }
 
 func nodeOf(f *doctor.Facts, n *doctor.Node, self status.Report, fullest *status.Report, since time.Time) node {

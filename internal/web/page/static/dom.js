@@ -19,6 +19,18 @@ export const s = (tag, attributes, ...children) =>
 
 export const put = (id, ...children) => $(id).replaceChildren(...children.flat(Infinity));
 
+// patch gives an element new children, but keeps the nodes that are unchanged. Their text thus
+// stays selected while figures beside it change.
+export function patch(element, children) {
+  while (element.childNodes.length > children.length) element.lastChild.remove();
+  children.forEach((child, i) => {
+    const old = element.childNodes[i];
+    if (!old) element.append(child);
+    else if (old.cloneNode().isEqualNode(child.cloneNode())) patch(old, [...child.childNodes]);
+    else old.replaceWith(child);
+  });
+}
+
 // text sets an element's text only if it differs, so that screen readers do not repeat it.
 export function text(id, value) {
   const element = $(id);

@@ -1,24 +1,65 @@
-// The hosts of each kind of entities.
+// The kinds of entities: their activity, their problems and their hosts.
 
-import {$, h, put, changed} from './dom.js';
-import {number, spelled} from './words.js';
+import {$, h, patch, changed} from './dom.js';
+import {number, perSecond, ago, breakable, spelled} from './words.js';
 
-const host = ({node, draining}, i) =>
-  [i ? ', ' : '', h('bdi', {title: node}, spelled(node)), draining ? h('i', {}, ' (draining)') : ''];
+const columns = [
+  ['running', 'Running entities'],
+  ['requests/s', 'Finished calls, casts and alarms'],
+  ['failed/s', 'Failed requests and starts, without the errors that the application declares'],
+];
 
-const row = kind => h('tr', {},
-  h('th', {scope: 'row'}, h('bdi', {}, kind.name)),
-  h('td', {}, kind.hosts.map(host), kind.more ? ` and ${number(kind.more)} more` : ''));
+const head = () => h('thead', {}, h('tr', {},
+  h('th', {scope: 'col'}, 'entity kind'),
+  columns.map(([name, title]) => h('th', {scope: 'col', class: 'n', title}, name))));
 
-const rest = n => h('tr', {},
-  h('td', {colspan: 2, class: 'soft'}, `and ${number(n)} more hosts: the command "node entity" lists them all`));
+// line is a row with a single cell.
+const line = (type, ...children) =>
+  h('tr', {class: type}, h('td', {colspan: 1 + columns.length}, children));
+
+const compact = new Intl.NumberFormat('en', {notation: 'compact', roundingMode: 'floor'});
+
+// figure renders a sum over hosts. Without the value of some host, it is only a lower bound.
+function figure({value, partial}, format) {
+  const text = value < 1e4 ? format(value) : compact.format(value);
+  if (!partial) return h('td', {class: 'n'}, text);
+  return h('td', {class: 'n', title: 'Unknown for some hosts'}, value ? '≥\u00a0' + text : '?');
+}
+
+const nodeName = node => h('bdi', {title: node}, spelled(node));
+
+function host({node, draining, unknown}, i) {
+  const notes = [draining && 'draining', unknown && 'activity unknown'].filter(Boolean).join(', ');
+  return [i ? ', ' : '', nodeName(node), notes ? h('i', {}, ` (${notes})`) : ''];
+}
+
+const failures = n => `${number(n)} ${n === 1 ? 'failure' : 'failures'}`;
+
+const longCallback = ({id, method, node, ageMs}) => line('problem',
+  h('b', {}, `Blocked for ${ago(ageMs)}`), ' in ', h('code', {}, method), ' on ', nodeName(node),
+  h('span', {class: 'id', title: id}, 'id ', h('code', {}, id)));
+
+function problems({oldest, recentFailures, stranded}) {
+  return [
+    oldest && longCallback(oldest),
+    recentFailures && line('problem', h('b', {}, failures(recentFailures)), ' seen in the last 5\u00a0min'),
+    stranded && line('problem', h('b', {}, `${number(stranded)} stranded`), ': due, but no host has the version'),
+  ].filter(Boolean);
+}
+
+const group = kind => h('tbody', {},
+  h('tr', {},
+    h('th', {scope: 'rowgroup'}, h('bdi', {}, breakable(kind.name))),
+    figure(kind.running, number), figure(kind.requests, perSecond), figure(kind.failed, perSecond)),
+  problems(kind),
+  line('hosts soft', 'on ', kind.hosts.map(host), kind.more ? ` and ${number(kind.more)} more` : '',
+    kind.failures ? `; ${failures(kind.failures)} since start` : ''));
+
+const rest = n => h('tbody', {},
+  line('soft', `and ${number(n)} more hosts: the command "node entity" lists them all`));
 
 export function drawKinds({kinds, moreHosts, names}) {
-  $('kinds').hidden = !kinds.length;
+  $('entities').hidden = !kinds.length;
   if (!changed('kinds', kinds, moreHosts, names)) return;
-  put('kinds',
-    h('thead', {}, h('tr', {},
-      h('th', {scope: 'col'}, 'entity kind'),
-      h('th', {scope: 'col', title: 'The nodes that run entities of this kind'}, 'hosts'))),
-    h('tbody', {}, kinds.map(row), moreHosts ? rest(moreHosts) : ''));
+  patch($('kinds'), [head(), ...kinds.map(group), ...(moreHosts ? [rest(moreHosts)] : [])]);
 }

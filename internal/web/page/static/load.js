@@ -2,7 +2,7 @@
 // shaded by count.
 
 import {$, h, put, text, changed} from './dom.js';
-import {number, duration, since, minute, sentence} from './words.js';
+import {perSecond, duration, since, minute, sentence} from './words.js';
 
 const titles = {puts: 'puts/s', gets: 'gets/s', syncs: 'disk syncs/s'};
 const labels = [100, 1e3, 1e4, 1e5, 1e6]; // the labeled bucket bounds, in microseconds
@@ -12,8 +12,6 @@ for (const name in titles) {
     h('p', {class: 'flow'}, h('b', {id: name + '-rate'}), ` ${titles[name]} `, h('strong', {id: name + '-failed'}), h('span', {class: 'soft', id: name + '-times'})),
     h('canvas', {id: name + '-heat', role: 'img'}));
 }
-
-const perSecond = rate => rate && rate < 10 ? rate.toFixed(1) : number(rate);
 
 export function drawLoad(state) {
   for (const name in titles) {

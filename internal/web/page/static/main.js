@@ -39,19 +39,26 @@ function headline(state, voting, silent) {
   return [state.quorum ? '' : 'No quorum: ', `${voting} of ${state.size} members ${voting === 1 ? 'votes' : 'vote'}`];
 }
 
+// verdict describes a cluster without findings. Failures from before the page was opened cause no
+// finding, although they may be seconds old.
+function verdict(state) {
+  if (state.partialActivity) return 'The activity of some entities is unknown. ';
+  return state.kinds.some(kind => kind.failures) ? 'Some entities had failures earlier. ' : 'All is well. ';
+}
+
 function summary(state, voting, silent) {
   if (silent) return [{text: 'The page shows the last known state and reconnects automatically'}];
   if (state.findings.length) return state.findings;
   const need = (state.size >> 1) + 1, rest = voting - need;
-  if (state.size === 1) return [{text: 'All is well. This node is the only member'}];
+  if (state.size === 1) return [{text: verdict(state) + 'This node is the only member'}];
   const may = rest > 1 ? rest + ' members' : rest ? 'one member' : 'no member';
-  const well = voting === state.size ? 'All is well. ' : ''; // otherwise a finding will follow shortly
+  const well = voting === state.size ? verdict(state) : ''; // otherwise a finding will follow shortly
   return [{text: `${well}A quorum is ${need} members, so ${may} may fail`}];
 }
 
 // Only the first findings are shown. They are the most severe, and often cause the others.
 const most = 5;
-const rest = n => n > 0 ? h('li', {}, `and ${n} more: the command "node doctor" lists them all.`) : [];
+const rest = n => n > 0 ? h('li', {}, `and ${n} more: the command "node doctor" lists all but those of entities.`) : [];
 
 // finding renders one finding. The first shows its advice; the others are collapsed.
 function finding(f, i) {

@@ -4,6 +4,8 @@ import {h} from './dom.js';
 
 export const number = n => Math.round(n).toLocaleString('en');
 
+export const perSecond = rate => rate && rate < 10 ? rate.toFixed(1) : number(rate);
+
 export const duration = us =>
   us < 1000 ? number(us) + ' µs' : (us / 1000).toFixed(us < 1e4 ? 1 : 0) + ' ms';
 
@@ -38,8 +40,10 @@ let short = [];
 export const setNames = names => { short = Object.entries(names).sort(([a], [b]) => b.length - a.length) };
 export const brief = name => short.find(([whole]) => whole === name)?.[1] ?? name;
 
-// spelled returns a node's display name with line break opportunities, for narrow columns.
-export const spelled = name => brief(name).split(/(?<=[-_.@])/).map(word => [h('wbr'), word]);
+// breakable returns a name with line break opportunities, for narrow columns. spelled does so for a
+// node's display name.
+export const breakable = name => name.split(/(?<=[-_.@])/).map(word => [h('wbr'), word]);
+export const spelled = name => breakable(brief(name));
 
 // sentence replaces node names with display names, joins numbers to their units, and adds a period.
 export function sentence(words) {

@@ -1,0 +1,65 @@
+package page
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/paxoskv/paxoskv/internal/doctor"
+)
+
+// maxNamedKinds is the number of kinds that one finding names.
+const maxNamedKinds = 3
+
+// kindProblem is a condition of a kind that causes a warning.
+type kindProblem struct {
+	affects func(kind) bool
+	// format takes the names of the kinds. It has no figure that changes, because a screen reader
+	// announces every change of a finding.
+	format, advice string
+}
+
+var kindProblems = []kindProblem{
+	{
+		affects: func(k kind) bool { return k.Oldest != nil },
+		format:  "a long callback blocks an entity of %s",
+		advice:  "Find what the callback waits for: troubleshooting.md, Stuck callbacks",
+	},
+	{
+		affects: func(k kind) bool { return k.RecentFailures > 0 },
+		format:  "requests to %s have failed recently",
+		advice:  "The logs of the hosts have the ids and causes: troubleshooting.md, Failing handlers",
+	},
+	{
+		affects: func(k kind) bool { return k.Stranded > 0 },
+		format:  "no host can run some entities of %s",
+		advice:  "Start a host with the version of their state: troubleshooting.md, Stranded entities",
+	},
+}
+
+func (k kind) hasProblem() bool {
+	return slices.ContainsFunc(kindProblems, func(p kindProblem) bool { return p.affects(k) })
+}
+
+// withKindFindings adds a warning for each problem that some kind has, in order of severity.
+func withKindFindings(findings []doctor.Finding, kinds []kind) []doctor.Finding {
+	for _, p := range kindProblems {
+		var names []string
+		for _, k := range kinds {
+			if p.affects(k) {
+				names = append(names, k.Name)
+			}
+		}
+		if len(names) == 0 {
+			continue
+		}
+		list := strings.Join(names[:min(len(names), maxNamedKinds)], ", ")
+		if len(names) > maxNamedKinds {
+			list += " and others"
+		}
+		findings = append(findings, doctor.Finding{Level: doctor.Warning, Text: fmt.Sprintf(p.format, list), Advice: p.advice})
+	}
+	slices.SortStableFunc(findings, func(a, b doctor.Finding) int { return cmp.Compare(b.Level, a.Level) })
+	return findings
+}
