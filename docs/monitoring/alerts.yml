@@ -249,6 +249,44 @@ groups:
           summary: "entities of the kind {{ $labels.kind }} keep failing to start or to save on {{ $labels.instance }}"
           description: "The node's log has the id and the cause. Look for an Init that fails, or a state above the limit for values."
 
+      # The ratio is by method, so that frequent reads do not hide a failing write. Alarms have
+      # their own alert.
+      - alert: PaxosKVEntityHandlersFail
+        expr: >-
+          sum without (result) (rate(paxoskv_entity_requests_total{result="failed", method!="alarm"}[5m]))
+          / sum without (result) (rate(paxoskv_entity_requests_total[5m])) > 0.01
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests {{ $labels.method }} to the kind {{ $labels.kind }} fail on {{ $labels.instance }}"
+          description: "The node's log has the ids and the causes. Return an entity.Error for an expected outcome, which does not count: troubleshooting.md, Failing handlers."
+
+      # With ignore, the application has declined an id.
+      - alert: PaxosKVEntityDeliveriesFail
+        expr: rate(paxoskv_entity_delivery_errors_total{reason!="ignore"}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "callers of the kind {{ $labels.kind }} on {{ $labels.instance }} keep getting {{ $labels.reason }}"
+          description: "Check that ./node entity KIND lists a serving host, and that no callback is stuck: troubleshooting.md, Delivery errors."
+
+      - alert: PaxosKVEntityStuck
+        expr: paxoskv_entity_oldest_callback_seconds > 30
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "a callback of the kind {{ $labels.kind }} has been running for {{ $value | humanizeDuration }} on {{ $labels.instance }}"
+          description: "The entity's requests wait for it. The status page and the node's log have its id and method: troubleshooting.md, Stuck callbacks."
+
+      # The sum is by cluster, because another node counts an entity when the hosts change.
+      - alert: PaxosKVEntitiesStranded
+        expr: sum by (job, namespace, cluster, kind) (paxoskv_entities_stranded) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "no host can run {{ $value }} entities of the kind {{ $labels.kind }} that are due"
+          description: "Code with a higher version has saved their states, as before a rollback. Deploy that version or a higher one: troubleshooting.md, Stranded entities."
+
       - alert: PaxosKVAlarmsFail
         expr: rate(paxoskv_entity_alarm_failures_total[5m]) > 0
         for: 10m

@@ -98,6 +98,66 @@ tests:
           - {labels: '{alertname="PaxosKVEntitiesOverloaded", kind="always"}', value: 1}
           - {labels: '{alertname="PaxosKVEntityFieldsDropped", kind="once"}', value: 1}
 
+  - name: one method keeps failing, beside rare failures, rejections, a burst and alarms
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_entity_requests_total{instance="a", kind="orders", method="pay", result="failed"}', values: 0+2x20}
+      - {series: 'paxoskv_entity_requests_total{instance="a", kind="orders", method="pay", result="ok"}', values: 0+20x20}
+      - {series: 'paxoskv_entity_requests_total{instance="a", kind="orders", method="get", result="failed"}', values: 0+2x20}
+      - {series: 'paxoskv_entity_requests_total{instance="a", kind="orders", method="get", result="ok"}', values: 0+9000x20}
+      - {series: 'paxoskv_entity_requests_total{instance="a", kind="orders", method="cancel", result="failed"}', values: 0x20}
+      - {series: 'paxoskv_entity_requests_total{instance="a", kind="orders", method="cancel", result="rejected"}', values: 0+60x20}
+      - {series: 'paxoskv_entity_requests_total{instance="a", kind="orders", method="ship", result="failed"}', values: 0 50x19}
+      - {series: 'paxoskv_entity_requests_total{instance="a", kind="orders", method="alarm", result="failed"}', values: 0+2x20}
+    promql_expr_test:
+      - expr: count by (alertname, method) (ALERTS{kind!="", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname, method) (ALERTS{kind!="", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="PaxosKVEntityHandlersFail", method="pay"}', value: 1}]
+
+  - name: deliveries keep failing, beside one failover and declined ids
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_entity_delivery_errors_total{instance="a", kind="orders", reason="unavailable"}', values: 0+2x20}
+      - {series: 'paxoskv_entity_delivery_errors_total{instance="a", kind="orders", reason="indeterminate"}', values: 0 50x19}
+      - {series: 'paxoskv_entity_delivery_errors_total{instance="a", kind="orders", reason="ignore"}', values: 0+60x20}
+    promql_expr_test:
+      - expr: count by (alertname, reason) (ALERTS{kind!="", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname, reason) (ALERTS{kind!="", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="PaxosKVEntityDeliveriesFail", reason="unavailable"}', value: 1}]
+
+  - name: one callback is stuck and then returns, and others are only slow
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_entity_oldest_callback_seconds{instance="a", kind="stuck"}', values: 0+60x4 0x4}
+      - {series: 'paxoskv_entity_oldest_callback_seconds{instance="a", kind="slow"}', values: 20 20 40 20x5}
+    promql_expr_test:
+      - expr: count by (alertname, kind) (ALERTS{kind!="", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{alertname="PaxosKVEntityStuck", kind="stuck"}', value: 1}]
+      - expr: count by (alertname, kind) (ALERTS{kind!="", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+
+  - name: entities stay stranded while their hosts are replaced, and others only during a restart
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_entities_stranded{instance="a", kind="orders"}', values: 27x2 stale}
+      - {series: 'paxoskv_entities_stranded{instance="b", kind="orders"}', values: 0x2 27x5 0x3}
+      - {series: 'paxoskv_entities_stranded{instance="b", kind="carts"}', values: 0x4 3x2 0x4}
+    promql_expr_test:
+      - expr: count by (alertname, kind) (ALERTS{kind!="", alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="PaxosKVEntitiesStranded", kind="orders"}', value: 1}]
+      - expr: count by (alertname, kind) (ALERTS{kind!="", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+
   - name: a file is rejected, and then corrected
     interval: 1m
     input_series:
