@@ -257,6 +257,9 @@ func (d *decoder) fun() any {
 // The elements may nest a few levels deeper than MaxDepth, so that a message that wraps a term of
 // the full depth can be opened level by level. Decode and Encode check the depth of a Raw.
 func Open(b []byte, maxElements int) (any, error) {
+	if tuple, ok := openPlain(b, maxElements); ok {
+		return tuple, nil
+	}
 	t, err := body(b)
 	if err != nil {
 		return nil, err
@@ -295,6 +298,26 @@ func Open(b []byte, maxElements int) (any, error) {
 	return etf.ListImproper(elements), nil
 }
 
+// openPlain is Open for a plain tuple.
+func openPlain(b []byte, maxElements int) (_ etf.Tuple, ok bool) {
+	const header = 3
+	if len(b) < header || b[0] != termfmt.TagVersion || b[1] != termfmt.TagSmallTuple || int(b[2]) > maxElements {
+		return nil, false
+	}
+	offsets := append(make([]int, 0, 16), header)
+	for i := range b[2] {
+		offsets = append(offsets, skipPlain(b, offsets[i], 1))
+	}
+	if offsets[b[2]] != len(b) {
+		return nil, false
+	}
+	tuple := make(etf.Tuple, b[2])
+	for i := range tuple {
+		tuple[i] = rawOf(b[offsets[i]:offsets[i+1]])
+	}
+	return tuple, true
+}
+
 // maxEnvelopeDepth is how many levels of a message Open allows around a term of MaxDepth.
 const maxEnvelopeDepth = 8
 
@@ -302,6 +325,10 @@ const maxEnvelopeDepth = 8
 func (c *canon) next() Raw {
 	start := c.b
 	c.term(1 - maxEnvelopeDepth)
-	t := start[:len(start)-len(c.b)]
+	return rawOf(start[:len(start)-len(c.b)])
+}
+
+// rawOf returns a copy of an encoded term, with the version byte added.
+func rawOf(t []byte) Raw {
 	return append(append(make(Raw, 0, 1+len(t)), termfmt.TagVersion), t...)
 }

@@ -30,14 +30,14 @@ func (e *encoder) inMode(inside mode, v any, depth int) error {
 	return err
 }
 
-// meansZero reports whether the decoded term t is the zero value of a type.
-func (c converter) meansZero(t any, target reflect.Type) bool {
-	return c.elixir && t == any(elixirNil) &&
-		target != reflect.TypeFor[etf.Atom]() && target != reflect.TypeFor[Raw]()
+// meansZero reports whether t is the zero value of a type.
+func (c *converter) meansZero(t part, target reflect.Type) bool {
+	return c.elixir && c.tag(t) == termfmt.TagSmallUTF8 && c.value(t) == any(elixirNil) &&
+		target != atomType && target != rawType
 }
 
 // keepTerm adjusts v, which has been assigned decoded terms, so that it encodes to them again.
-func (c converter) keepTerm(v reflect.Value) {
+func (c *converter) keepTerm(v reflect.Value) {
 	if !c.elixir {
 		return
 	}

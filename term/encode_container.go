@@ -1,11 +1,10 @@
 package term
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
-	"slices"
+	"reflect"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -14,12 +13,16 @@ import (
 
 // checkDepth rejects a container that is nested inside MaxDepth others. This also stops the
 // recursion on a cyclic value.
-func checkDepth(v any, depth int) error {
+func checkDepth[T any](_ T, depth int) error {
 	if depth < MaxDepth {
 		return nil
 	}
+	return tooDeep(reflect.TypeFor[T]())
+}
+
+func tooDeep(t reflect.Type) error {
 	return &termError{
-		goType: fmt.Sprintf("%T", v),
+		goType: t.String(),
 		why:    fmt.Sprintf("nested deeper than %d levels, or cyclic", MaxDepth),
 		cause:  ErrTooDeep,
 	}
@@ -42,28 +45,32 @@ func (e *encoder) tuple(t etf.Tuple, depth int) error {
 	return e.elements(t, depth)
 }
 
-// list appends a proper list, as a STRING_EXT if it has at most 65,535 elements and all are
-// bytes.
 func (e *encoder) list(l etf.List, depth int) error {
-	if len(l) == 0 {
+	if err := checkDepth(l, depth); err != nil && len(l) > 0 {
+		return err
+	}
+	return e.sequence(len(l), func(i int) error { return e.value(l[i], depth+1) })
+}
+
+// sequence appends a proper list of n elements, as a STRING_EXT if n is at most 65,535 and all are
+// bytes.
+func (e *encoder) sequence(n int, appendElement func(i int) error) error {
+	if n == 0 {
 		e.b = append(e.b, termfmt.TagNil)
 		return nil
 	}
-	if err := checkDepth(l, depth); err != nil {
-		return err
-	}
 	start, allBytes := len(e.b), true
-	e.b = termfmt.AppendListHeader(e.b, len(l))
-	for i, item := range l {
+	e.b = termfmt.AppendListHeader(e.b, n)
+	for i := range n {
 		at := len(e.b)
-		if err := e.value(item, depth+1); err != nil {
+		if err := appendElement(i); err != nil {
 			return within(err, "[%d]", i)
 		}
 		allBytes = allBytes && e.b[at] == termfmt.TagSmallInt
 	}
 	e.b = append(e.b, termfmt.TagNil)
-	if allBytes && len(l) <= termfmt.MaxStringLen {
-		e.b = packList(e.b, start, len(l))
+	if allBytes && n <= termfmt.MaxStringLen {
+		e.b = packList(e.b, start, n)
 	}
 	return nil
 }
@@ -114,6 +121,10 @@ func (e *encoder) canonicalFrom(v any, start int) error {
 
 // raw validates and appends a term that is already encoded.
 func (e *encoder) raw(r Raw, depth int) error {
+	if isPlainAt(r, depth) {
+		e.b = append(e.b, r[1:]...)
+		return nil
+	}
 	b, err := body(r)
 	if err == nil {
 		err = validBody(b, depth)
@@ -189,85 +200,4 @@ func (e *encoder) fun(f Fun, depth int) error {
 	}
 	binary.BigEndian.PutUint32(e.b[start:], uint32(len(e.b)-start))
 	return nil
-}
-
-// keyed is a map pair with its key in two encodings: canon for sorting and comparing, and enc for
-// output.
-type keyed struct {
-	canon, enc []byte
-	pair       Pair
-}
-
-func byCanon(a, b keyed) int { return bytes.Compare(a.canon, b.canon) }
-
-// pairs appends a map in the order of the canonical forms of its keys, so that the same
-// map always gives the same bytes and duplicate keys are found.
-func (e *encoder) pairs(m Map, depth int) error {
-	if err := checkDepth(m, depth); err != nil {
-		return err
-	}
-	if len(m) == 1 {
-		return e.onePair(m[0], depth)
-	}
-	items := make([]keyed, len(m))
-	for i, p := range m {
-		var err error
-		items[i], err = e.key(p, depth+1)
-		if err != nil {
-			return within(err, "[key]")
-		}
-	}
-	slices.SortFunc(items, byCanon)
-	e.b = termfmt.AppendMapHeader(e.b, len(items))
-	for i, it := range items {
-		if i > 0 && bytes.Equal(items[i-1].canon, it.canon) {
-			return within(refuseCause(m, ErrDuplicateKey), "[%s]", abbreviateKey(it.canon))
-		}
-		e.b = append(e.b, it.enc...)
-		if err := e.value(it.pair.Value, depth+1); err != nil {
-			return within(err, "[%s]", abbreviateKey(it.canon))
-		}
-	}
-	return nil
-}
-
-// onePair appends a map of one pair. There is nothing to sort, so the key is written in place.
-func (e *encoder) onePair(p Pair, depth int) error {
-	e.b = termfmt.AppendMapHeader(e.b, 1)
-	if err := e.value(p.Key, depth+1); err != nil {
-		return within(err, "[key]")
-	}
-	if err := e.value(p.Value, depth+1); err != nil {
-		canon, _ := Key(p.Key)
-		return within(err, "[%s]", abbreviateKey(canon))
-	}
-	return nil
-}
-
-// key encodes the key of a pair, and separately its canonical form if that may differ.
-func (e *encoder) key(p Pair, depth int) (keyed, error) {
-	k := e.nested(e.canon)
-	if err := k.value(p.Key, depth); err != nil {
-		return keyed{}, err
-	}
-	canon := k.b
-	if !k.canon && !k.plain {
-		c := e.nested(true)
-		if err := c.value(p.Key, depth); err != nil {
-			return keyed{}, err
-		}
-		canon = c.b
-	}
-	e.plain = e.plain && k.plain
-	return keyed{canon: canon, enc: k.b[1:], pair: p}, nil
-}
-
-// abbreviateKey formats a canonical key for an error message, truncated to 40 characters.
-func abbreviateKey(canon []byte) string {
-	const maxRunes = 40
-	s := []rune(Format(Raw(canon)))
-	if len(s) > maxRunes {
-		return string(s[:maxRunes]) + "..."
-	}
-	return string(s)
 }

@@ -1,11 +1,12 @@
 package term
 
 import (
-	"encoding"
+	"bytes"
 	"fmt"
 	"math/big"
 	"reflect"
 	"strconv"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/ergo-services/ergo/etf"
@@ -43,93 +44,124 @@ import (
 //
 // If the term does not fit, DecodeInto returns ErrMisfit, and v may be partly filled.
 func DecodeInto(b []byte, v any) error {
-	var c converter
-	if wrapped, ok := v.(termfmt.Elixir); ok {
-		c.elixir, v = true, wrapped.Value
+	wrapped, isElixir := v.(termfmt.Elixir)
+	if isElixir {
+		v = wrapped.Value
 	}
 	to := reflect.ValueOf(v)
 	if to.Kind() != reflect.Pointer || to.IsNil() {
 		return fmt.Errorf("%w: DecodeInto takes a pointer, got %T", ErrMisfit, v)
 	}
-	t, err := Decode(b)
-	if err != nil {
-		return err
+	if !isPlain(b) {
+		t, err := body(b)
+		if err == nil {
+			b, err = lossless(t)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return c.into(to.Elem(), t)
+	c := converters.Get().(*converter)
+	defer c.release()
+	c.b, c.elixir = b[1:], isElixir
+	c.add(0, 1)
+	return c.into(to.Elem(), planOf(to.Type().Elem()), wholeTerm)
 }
 
-// converter assigns decoded terms to Go variables.
+// converter assigns the parts of a term to Go variables.
 type converter struct {
+	outline
 	elixir bool // Follow the rules of termfmt.Elixir.
 }
 
-// into assigns the decoded term t to v, converting it as DecodeInto describes.
-func (c converter) into(v reflect.Value, t any) error { return c.intoAs(v, v.Type(), t) }
+var converters = sync.Pool{New: func() any { return new(converter) }}
+
+// maxPooledParts is the size of the largest outline that is returned to the pool.
+const maxPooledParts = 16 << 10
+
+func (c *converter) release() {
+	if len(c.parts) <= maxPooledParts {
+		c.b, c.parts = nil, c.parts[:0]
+		converters.Put(c)
+	}
+}
+
+// into assigns t to v, whose type has the plan p, converting it as DecodeInto describes.
+func (c *converter) into(v reflect.Value, p *plan, t part) error { return c.intoAs(v, p, p, t) }
 
 // intoAs is into for a v that may be the target of a pointer: see unmarshalerOf.
-func (c converter) intoAs(v reflect.Value, encodedAs reflect.Type, t any) error {
-	if c.meansZero(t, v.Type()) {
+func (c *converter) intoAs(v reflect.Value, p, encodedAs *plan, t part) error {
+	if c.meansZero(t, p.goType) {
 		v.SetZero()
 		return nil
 	}
-	b, isBinary := t.([]byte)
-	if isBinary {
-		if unmarshal := unmarshalerOf(v, encodedAs); unmarshal != nil {
-			return intoUnmarshaler(v, b, unmarshal)
+	tag := c.tag(t)
+	if p.unmarshals && tag == termfmt.TagBinary {
+		if unmarshal := unmarshalerOf(v, encodedAs.goType); unmarshal != nil {
+			b, _ := c.content(t)
+			return intoUnmarshaler(v, bytes.Clone(b), unmarshal)
 		}
 	}
-	if intoSpecial(v, t) {
-		c.keepTerm(v)
-		return nil
-	}
-	if from := reflect.ValueOf(t); from.Type().AssignableTo(v.Type()) {
-		v.Set(from)
+	if p.takesDecoded && assignDecoded(v, c.value(t)) {
 		c.keepTerm(v)
 		return nil
 	}
 	ok := false
 	switch v.Kind() {
 	case reflect.Pointer:
-		if isNil(t) {
+		if tag == termfmt.TagNil {
 			v.SetZero()
 			return nil
 		}
-		v.Set(reflect.New(v.Type().Elem()))
-		return c.intoAs(v.Elem(), v.Type(), t)
+		v.Set(reflect.New(p.element.goType))
+		return c.intoAs(v.Elem(), p.element, p, t)
 	case reflect.Interface:
-		if isNil(t) {
+		if tag == termfmt.TagNil {
 			v.SetZero()
 			return nil
 		}
-		return fmt.Errorf("%w: a term has no Go type; use a concrete type instead of the interface", misfit(v, t))
+		return fmt.Errorf("%w: a term has no Go type; use a concrete type instead of the interface", misfit(v, c.value(t)))
 	case reflect.Struct:
-		if m, isMap := t.(Map); isMap {
-			return c.intoStruct(v, m)
+		if tag == termfmt.TagMap {
+			return c.intoStruct(v, p, t)
 		}
-		if isBinary {
-			return fmt.Errorf("%w: the type needs a method UnmarshalText or UnmarshalETF", misfit(v, t))
+		if tag == termfmt.TagBinary {
+			return fmt.Errorf("%w: the type needs a method UnmarshalText or UnmarshalETF", misfit(v, c.value(t)))
 		}
 	case reflect.Map:
-		if m, isMap := t.(Map); isMap {
-			return c.intoMap(v, m)
+		if tag == termfmt.TagMap {
+			return c.intoMap(v, p, t)
 		}
 	case reflect.Slice, reflect.Array:
-		return c.intoList(v, t)
+		if c.isSequence(t) {
+			return c.intoList(v, p, t)
+		}
 	case reflect.String:
-		var s string
-		s, ok = text(t)
-		v.SetString(s)
+		ok = c.intoString(v, t)
 	case reflect.Bool:
 		var b bool
-		b, ok = t.(bool)
+		b, ok = c.value(t).(bool)
 		v.SetBool(b)
 	default:
-		ok = intoNumber(v, t)
+		ok = c.intoNumber(v, t)
 	}
 	if !ok {
-		return misfit(v, t)
+		return misfit(v, c.value(t))
 	}
 	return nil
+}
+
+// assignDecoded assigns the decoded term t to v as a whole, and reports whether v's type allows it.
+func assignDecoded(v reflect.Value, t any) bool {
+	if intoSpecial(v, t) {
+		return true
+	}
+	from := reflect.ValueOf(t)
+	if !from.Type().AssignableTo(v.Type()) {
+		return false
+	}
+	v.Set(from)
+	return true
 }
 
 // isNil reports whether t is [], the term of nil.
@@ -147,17 +179,31 @@ func misfit(v reflect.Value, t any) error {
 	return fmt.Errorf("%w: %s, for a %s", ErrMisfit, s, v.Type())
 }
 
-func intoNumber(v reflect.Value, t any) bool {
-	n, isInt := integer(t)
-	f, isFloat := t.(float64)
+func (c *converter) intoNumber(v reflect.Value, t part) bool {
+	n, isSmall := c.smallInteger(t)
+	f, isFloat := c.float(t)
 	switch {
-	case v.CanInt() && isInt && n.IsInt64() && !v.OverflowInt(n.Int64()):
-		v.SetInt(n.Int64())
-	case v.CanUint() && isInt && n.IsUint64() && !v.OverflowUint(n.Uint64()):
-		v.SetUint(n.Uint64())
-	case v.CanFloat() && isFloat && !v.OverflowFloat(f):
+	case isSmall && v.CanInt() && !v.OverflowInt(n):
+		v.SetInt(n)
+	case isSmall && v.CanUint() && n >= 0 && !v.OverflowUint(uint64(n)):
+		v.SetUint(uint64(n))
+	case isFloat && v.CanFloat() && !v.OverflowFloat(f):
 		v.SetFloat(f)
-	case v.CanFloat() && isInt:
+	default:
+		large, isInteger := integer(c.value(t))
+		return isInteger && assignInteger(v, large)
+	}
+	return true
+}
+
+// assignInteger assigns an integer of any size to v, and reports whether it fits.
+func assignInteger(v reflect.Value, n *big.Int) bool {
+	switch {
+	case v.CanInt() && n.IsInt64() && !v.OverflowInt(n.Int64()):
+		v.SetInt(n.Int64())
+	case v.CanUint() && n.IsUint64() && !v.OverflowUint(n.Uint64()):
+		v.SetUint(n.Uint64())
+	case v.CanFloat():
 		f, _ := new(big.Float).SetInt(n).Float64()
 		v.SetFloat(f)
 	default:
@@ -181,13 +227,21 @@ func integer(t any) (*big.Int, bool) {
 	return nil, false
 }
 
-// text converts a decoded binary, atom or list of characters to a string.
+func (c *converter) intoString(v reflect.Value, t part) bool {
+	if b, ok := c.content(t); ok {
+		v.SetString(string(b))
+		return true
+	}
+	s, ok := text(c.value(t))
+	v.SetString(s)
+	return ok
+}
+
+// text converts a decoded atom or list of characters to a string.
 func text(t any) (string, bool) {
 	switch s := t.(type) {
 	case string:
 		return s, true
-	case []byte:
-		return string(s), true
 	case bool:
 		return strconv.FormatBool(s), true
 	case etf.Atom:
@@ -213,120 +267,4 @@ func listOf(s string) etf.List {
 		list[i] = int(s[i])
 	}
 	return list
-}
-
-func (c converter) intoList(v reflect.Value, t any) error {
-	var elements []etf.Term
-	switch l := t.(type) {
-	case etf.List:
-		elements = l
-	case etf.Tuple:
-		elements = l
-	case string:
-		elements = listOf(l)
-	default:
-		return misfit(v, t)
-	}
-	if v.Kind() == reflect.Slice {
-		v.Set(reflect.MakeSlice(v.Type(), len(elements), len(elements)))
-	} else if v.Len() != len(elements) {
-		return misfit(v, t)
-	}
-	for i, e := range elements {
-		if err := c.into(v.Index(i), e); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (c converter) intoMap(v reflect.Value, m Map) error {
-	v.Set(reflect.MakeMapWithSize(v.Type(), len(m)))
-	for _, pair := range m {
-		key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
-		if err := c.into(key, pair.Key); err != nil {
-			return err
-		}
-		makeComparable(key)
-		if !key.Comparable() {
-			return misfit(key, pair.Key)
-		}
-		if v.MapIndex(key).IsValid() {
-			return fmt.Errorf("%w: another key of the map has the same Go value", misfit(key, pair.Key))
-		}
-		if err := c.into(value, pair.Value); err != nil {
-			return err
-		}
-		v.SetMapIndex(key, value)
-	}
-	return nil
-}
-
-// makeComparable replaces the values in the interfaces of a map key that Go cannot compare. The
-// key keeps its term.
-func makeComparable(key reflect.Value) {
-	if key.Comparable() || !key.CanSet() {
-		return
-	}
-	switch key.Kind() {
-	case reflect.Array:
-		for i := range key.Len() {
-			makeComparable(key.Index(i))
-		}
-	case reflect.Struct:
-		for i := range key.NumField() {
-			makeComparable(key.Field(i))
-		}
-	case reflect.Interface:
-		if key.NumMethod() == 0 {
-			key.Set(comparableOf(key.Interface()))
-		}
-	}
-}
-
-// comparableOf returns a comparable value with the term t.
-func comparableOf(t any) reflect.Value {
-	if b, isBinary := t.([]byte); isBinary {
-		return reflect.ValueOf(etf.String(b))
-	}
-	if isNil(t) {
-		return reflect.ValueOf("")
-	}
-	pointer := reflect.New(reflect.TypeOf(t))
-	pointer.Elem().Set(reflect.ValueOf(t))
-	return pointer
-}
-
-// isOpaque reports whether the struct v can be set only from text, as a time.Time can.
-func isOpaque(v reflect.Value) bool {
-	if _, hasText := reflect.TypeAssert[encoding.TextUnmarshaler](v.Addr()); !hasText {
-		return false
-	}
-	for f := range v.Type().Fields() {
-		if f.IsExported() {
-			return false
-		}
-	}
-	return true
-}
-
-func (c converter) intoStruct(v reflect.Value, m Map) error {
-	if len(m) > 0 && isOpaque(v) {
-		return fmt.Errorf("%w: the type has no exported fields; send its text as a binary", misfit(v, m))
-	}
-	given := make(map[string]any, len(m))
-	for _, pair := range m {
-		given[termfmt.FieldName(pair.Key)] = pair.Value
-	}
-	for i := range v.NumField() {
-		f := v.Type().Field(i)
-		value, found := given[fieldName(f)]
-		if !found || !f.IsExported() {
-			continue
-		}
-		if err := c.into(v.Field(i), value); err != nil {
-			return fmt.Errorf("field %s: %w", f.Name, err)
-		}
-	}
-	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -146,83 +145,4 @@ func splitSequence(key string) (kind byte, count uint32, content string) {
 		return termfmt.TagBinary, at(2), key[6:]
 	}
 	return 0, 0, ""
-}
-
-// Limits on the tuples and elements that isPlain examines. They also bound the depth.
-const (
-	maxPlainTuples   = 16
-	maxPlainElements = 64
-)
-
-// isPlain is a fast path that reports whether b is certainly one term in canonical form. It
-// recognizes only the most common forms: small integers, short atoms, binaries, strings, empty
-// lists, new pids, and small tuples of those. False means that the full check is needed.
-func isPlain(b []byte) bool {
-	if len(b) == 0 || b[0] != termfmt.TagVersion {
-		return false
-	}
-	b = b[1:]
-	tuples, elements := 0, 0
-	for left := 1; left > 0; left-- {
-		if len(b) == 0 {
-			return false
-		}
-		if b[0] == termfmt.TagSmallTuple && len(b) > 1 {
-			tuples++
-			elements += int(b[1])
-			if tuples > maxPlainTuples || elements > maxPlainElements {
-				return false
-			}
-			left += int(b[1])
-			b = b[2:]
-			continue
-		}
-		n := plainLeaf(b)
-		if n <= 0 || n > len(b) {
-			return false
-		}
-		b = b[n:]
-	}
-	return len(b) == 0
-}
-
-// plainLeaf returns the length of the canonical leaf at the start of the non-empty b, or 0 if it
-// does not recognize one. The length may exceed len(b).
-func plainLeaf(b []byte) int {
-	switch b[0] {
-	case termfmt.TagSmallInt:
-		return 2
-	case termfmt.TagInt:
-		if len(b) >= 5 && (b[1]|b[2]|b[3]) != 0 {
-			return 5
-		}
-	case termfmt.TagNil:
-		return 1
-	case termfmt.TagSmallUTF8:
-		return plainAtom(b)
-	case termfmt.TagString:
-		if len(b) >= 3 && (b[1]|b[2]) != 0 {
-			return 3 + int(binary.BigEndian.Uint16(b[1:]))
-		}
-	case termfmt.TagBinary:
-		if len(b) >= 5 {
-			if n := binary.BigEndian.Uint32(b[1:]); uint64(n) <= uint64(len(b)) {
-				return 5 + int(n)
-			}
-		}
-	case termfmt.TagNewPid:
-		if len(b) > 1 && b[1] == termfmt.TagSmallUTF8 {
-			if n := plainAtom(b[1:]); n > 0 {
-				return 1 + n + 12
-			}
-		}
-	}
-	return 0
-}
-
-func plainAtom(b []byte) int {
-	if len(b) < 2 || len(b) < 2+int(b[1]) || !utf8.Valid(b[2:2+int(b[1])]) {
-		return 0
-	}
-	return 2 + int(b[1])
 }

@@ -7,6 +7,8 @@ import (
 	"reflect"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // appendMarshaled appends the result of v's marshal method as a binary.
@@ -33,7 +35,7 @@ func omittedField[M any](v reflect.Value, b []byte, marshal func(M) ([]byte, err
 	// Reflection does not distinguish a promoted method from one that the struct declares, whose
 	// inverse may compute the other fields.
 	decoded := reflect.New(v.Type()).Elem()
-	if (converter{}).into(decoded, bytes.Clone(b)) != nil {
+	if DecodeInto(termfmt.AppendBinary([]byte{termfmt.TagVersion}, b), decoded.Addr().Interface()) != nil {
 		return ""
 	}
 	for i := range fields.NumField() {
