@@ -121,26 +121,6 @@ func isTooLarge(err error) bool {
 	return errors.Is(err, status.ErrTooLarge) && !errors.Is(err, status.ErrIndeterminate)
 }
 
-// checkLoadable returns ErrBadTerm if the state has the type of a load, and does not decode into
-// that type. It ignores the other types, which may be those of older versions of the state.
-func (c *Codec) checkLoadable(change Change) error {
-	for _, t := range c.attempted {
-		if !hasType(change.State, t) {
-			continue
-		}
-		if err := c.Decode(change.Encoded, reflect.New(t).Interface()); err != nil {
-			return fmt.Errorf("%w: %T: the next instance could not load it: %w", term.ErrBadTerm, change.State, err)
-		}
-	}
-	return nil
-}
-
-// hasType reports whether v is assignable to t, or differs from t by one pointer.
-func hasType(v any, t reflect.Type) bool {
-	actual := reflect.TypeOf(v)
-	return actual != nil && (actual.AssignableTo(t) || actual == reflect.PointerTo(t) || reflect.PointerTo(actual) == t)
-}
-
 // merge returns the term to store. It cannot fail, because it can always return change.Encoded.
 func (c *Codec) merge(change Change) (result term.Raw, loss string) {
 	if c.origin == own || change.Stored == nil || change.State == nil || len(c.loaded) == 0 {

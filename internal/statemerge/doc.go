@@ -8,5 +8,6 @@
 //
 // [Codec] decides whether to merge. merge.go and structure.go have the walk, list.go finds the
 // predecessors of list elements, moves.go reports the structs that have moved without their unknown
-// fields, and position.go has what is known about each part of the state's type.
+// fields, and position.go has what is known about each part of the state's type. loadable.go
+// refuses a state that the next instance could not load.
 package statemerge
