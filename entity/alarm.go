@@ -23,7 +23,7 @@ type AlarmHandler interface {
 	//
 	// nil ends the alarm, unless the callback has set another. gen.ServerStatusStop also stops the
 	// instance. After any other error or a crash, the call is repeated with a delay that doubles
-	// from 1 s to 1 min.
+	// from about 1 s to at most 1 min.
 	HandleAlarm(p *gen.ServerProcess) error
 }
 

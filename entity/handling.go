@@ -3,9 +3,12 @@ package entity
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"time"
+
+	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/handlerenv"
 	"github.com/paxoskv/paxoskv/internal/hosting"
@@ -19,123 +22,176 @@ type instance[S any] struct {
 	env handlerenv.Env
 	// state is nil after a failure, which the next handler undoes by loading the saved state.
 	state *S
-	// saved is the encoding of state after the last load or save.
+	// saved is the encoding of state after the last load or save. It is nil until a handler may
+	// change the state.
 	saved term.Raw
 }
+
+// errChangedByRead is the failure of a handler that HandleRead has added.
+var errChangedByRead = errors.New("a read-only handler has changed its entity; add it with Handle instead of HandleRead")
 
 func (t *Type[S]) start(env handlerenv.Env) (handlerenv.Instance, error) {
 	in := &instance[S]{of: t, env: env}
 	return in, in.load()
 }
 
+// load decodes the saved state, unless the instance has it.
 func (in *instance[S]) load() error {
+	if in.state != nil {
+		return nil
+	}
 	state := new(S)
 	if err := in.env.Load(state); err != nil {
 		return err
 	}
-	in.state = state
-	in.saved, _ = statemerge.Elixir.Encode(state) // commit returns the error if it persists
+	in.state, in.saved = state, nil
 	return nil
 }
 
-func (in *instance[S]) HandleCall(request any) (reply any, stop bool) {
-	result, stop, err := in.handle(request)
-	return replyOf(result, err), stop
-}
-
-func (in *instance[S]) HandleCast(request any) (stop bool) {
-	_, stop, err := in.handle(request)
-	if err != nil {
-		name, _ := splitTagged(request)
-		in.env.Logger().Warn("cast failed, and its changes are undone", "request", name, "err", err)
+func (in *instance[S]) HandleCall(scope handlerenv.Scope, request any) handlerenv.Result {
+	r := in.handle(scope, request)
+	if r.Err != nil {
+		r.Reply = errorReply(r.Err)
 	}
-	return stop
+	return r
 }
 
-func (in *instance[S]) HandleAlarm() (stop bool, err error) {
-	return in.atomically(true, func(c *Context) error { return in.of.Alarm(in.state, c) })
+func (in *instance[S]) HandleCast(scope handlerenv.Scope, request any) handlerenv.Result {
+	r := in.HandleCall(in.withKindDeadline(scope), request)
+	if r.Err != nil {
+		name, _ := splitTagged(request)
+		in.env.Logger().Warn("cast failed, and its changes are undone", "request", name, "err", r.Err)
+	}
+	return r
 }
 
-func (in *instance[S]) handle(request any) (result term.Raw, stop bool, err error) {
+func (in *instance[S]) HandleAlarm(scope handlerenv.Scope) handlerenv.Result {
+	return in.run(in.withKindDeadline(scope), func(c *Context) error {
+		c.isAlarm = true
+		c.SetAlarm(time.Time{})
+		return in.atomically(c, func() error { return in.of.Alarm(in.state, c) })
+	})
+}
+
+func (in *instance[S]) withKindDeadline(scope handlerenv.Scope) handlerenv.Scope {
+	if in.of.Deadline > 0 {
+		scope.Deadline = time.Now().Add(in.of.Deadline)
+	}
+	return scope
+}
+
+func (in *instance[S]) handle(scope handlerenv.Scope, request any) handlerenv.Result {
 	name, argument := splitTagged(request)
 	h := in.of.handlers[name]
 	if h == nil {
-		return nil, false, ErrUnknownRequest
+		return handlerenv.Result{Err: ErrUnknownRequest}
 	}
-	stop, err = in.atomically(false, func(c *Context) error {
-		run, err := h(argument)
+	var reply term.Raw
+	r := in.run(scope, func(c *Context) error {
+		bound, err := h.bind(argument)
 		if err != nil {
 			in.env.Logger().Warn("request does not fit the type of its handler", "request", name, "err", err)
 			return ErrBadRequest
 		}
-		value, err := run(in.state, c)
-		if err != nil {
+		call := func() error {
+			value, err := bound(in.state, c)
+			if err == nil {
+				reply, err = okReply(value)
+			}
 			return err
 		}
-		if result, err = statemerge.Elixir.Encode(value); err != nil {
-			return fmt.Errorf("cannot encode the reply: %w", err)
+		if h.isReadOnly {
+			return in.readOnly(c, name, call)
 		}
-		return nil
+		return in.atomically(c, call)
 	})
-	return result, stop, err
+	r.Reply = reply
+	return r
+}
+
+// run calls handle with a loaded state and a new Context, and converts a panic into an error.
+func (in *instance[S]) run(scope handlerenv.Scope, handle func(*Context) error) (r handlerenv.Result) {
+	c := &Context{Local: scope.Local, ID: in.env.ID, kind: in.of.Name, env: &in.env}
+	var cancel context.CancelFunc
+	if scope.Deadline.IsZero() {
+		c.Context, cancel = context.WithCancel(scope.Context)
+	} else {
+		c.Context, cancel = context.WithDeadline(scope.Context, scope.Deadline)
+	}
+	defer cancel()
+	defer func() {
+		if value := recover(); value != nil {
+			in.state, r.Err = nil, fmt.Errorf("panic: %v", value)
+			in.env.Logger().Error("handler panicked, and its changes are undone", "err", r.Err, "stack", string(debug.Stack()))
+		}
+		r.Stops, r.Confirms = c.stops && r.Err == nil, c.confirms
+	}()
+	if r.Err = in.load(); r.Err == nil {
+		r.Err = handle(c)
+	}
+	return r
+}
+
+// readOnly calls a handler that must change nothing. Only a test compares the states.
+func (in *instance[S]) readOnly(c *Context, name etf.Atom, call func() error) error {
+	report := in.env.ReportChangedByRead
+	if report != nil {
+		in.rememberSaved()
+	}
+	err := call()
+	if c.alarm == nil && !c.deletes && (report == nil || in.isUnchanged()) {
+		return err
+	}
+	if report != nil {
+		report(fmt.Errorf("%s: %w", name, errChangedByRead))
+	}
+	in.state = nil
+	return errChangedByRead
+}
+
+func (in *instance[S]) isUnchanged() bool {
+	encoded, _ := statemerge.Elixir.Encode(in.state) // nil after an error, as in rememberSaved
+	return bytes.Equal(encoded, in.saved)
+}
+
+// rememberSaved precedes a handler whose changes must be detected.
+func (in *instance[S]) rememberSaved() {
+	if in.saved == nil {
+		in.saved, _ = statemerge.Elixir.Encode(in.state) // commit returns the error if it persists
+	}
 }
 
 // atomically calls a handler, and then saves or discards its changes.
-func (in *instance[S]) atomically(isAlarm bool, handle func(*Context) error) (stop bool, err error) {
-	c, cancel := in.newContext(isAlarm)
-	defer cancel()
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("panic: %v", r)
-			in.env.Logger().Error("handler panicked, and its changes are undone", "err", err, "stack", string(debug.Stack()))
-		}
-		if err != nil {
-			in.state = nil
-		}
-	}()
-	if in.state == nil {
-		err = in.load()
-	}
+func (in *instance[S]) atomically(c *Context, call func() error) error {
+	in.rememberSaved()
+	err := call()
 	if err == nil {
-		err = handle(c)
+		err = in.commit(c)
 	}
-	if err == nil {
-		err = in.commit(c, isAlarm)
+	if err != nil {
+		in.state = nil
 	}
-	return c.stops && err == nil, err
-}
-
-func (in *instance[S]) newContext(isAlarm bool) (c *Context, cancel context.CancelFunc) {
-	c = &Context{Local: in.env.Local, ID: in.env.ID, kind: in.of.Name, env: &in.env}
-	if isAlarm {
-		c.SetAlarm(time.Time{})
-	}
-	if deadline := in.env.Deadline(); isAlarm || deadline.IsZero() {
-		c.Context, cancel = context.WithCancel(in.env.Context)
-	} else {
-		c.Context, cancel = context.WithDeadline(in.env.Context, deadline)
-	}
-	return c, cancel
+	return err
 }
 
 // commit saves the changes of a handler, if there are any.
-func (in *instance[S]) commit(c *Context, isAlarm bool) error {
+func (in *instance[S]) commit(c *Context) error {
 	if c.deletes {
-		return in.env.Erase()
+		return c.afterSave(in.env.Erase())
 	}
 	encoded, err := statemerge.Elixir.Encode(in.state)
 	if err != nil {
 		return fmt.Errorf("cannot encode the state: %w", err)
 	}
 	alarm := c.alarm
-	if alarm != nil && !isAlarm && isSameAlarm(*alarm, in.env.Alarm()) { // a firing one must be replaced
+	if alarm != nil && !c.isAlarm && isSameAlarm(*alarm, in.env.Alarm()) { // a firing one must be replaced
 		alarm = nil
 	}
 	if alarm == nil && bytes.Equal(encoded, in.saved) {
 		return nil
 	}
 	in.saved = encoded
-	return in.env.Commit(in.state, encoded, alarm)
+	return c.afterSave(in.env.Commit(in.state, encoded, alarm))
 }
 
 func isSameAlarm(at, saved time.Time) bool {

@@ -3,7 +3,6 @@ package entity_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"strings"
 	"sync/atomic"
@@ -38,23 +37,43 @@ type note struct {
 
 type script = func(*note, *entity.Context) error
 
-// notes is a Type on one node. Its request run and its alarm call the script that was set last.
+// notes is a Type on one node, or in a World, where it has no fixture. Its requests run and read
+// and its alarm call the script that was set last.
 type notes struct {
 	*fixture
-	ctx    context.Context
-	kind   *entity.Type[note]
-	script atomic.Value
-	run    entity.Method[any, any]
+	t         *testing.T
+	ctx       context.Context
+	on        entity.Local
+	kind      *entity.Type[note]
+	script    atomic.Value
+	run, read entity.Method[any, any]
 	// replace sets the state unless its argument is nil, and returns the state.
 	replace entity.Method[*note, note]
+	// badReply changes the state, and returns a value that is no term.
+	badReply entity.Method[any, float64]
 }
 
 func startNotes(t *testing.T, version uint64) *notes {
+	n := newNotes(t)
+	n.kind.Version = version
+	n.startCluster()
+	return n
+}
+
+// startCluster hosts the notes on a new node.
+func (n *notes) startCluster() {
 	var o paxoskvtest.Options
 	o.Store.Limits.Value = noteLimit
-	n := &notes{fixture: startWith(t, 1, entity.Kind{Version: version}, o), ctx: apptest.Context(t)}
+	n.fixture = startWith(n.t, 1, n.kind.Kind, o)
+	n.on = n.Node(0)
+	n.supervise(0, n.kind.Host())
+}
+
+func newNotes(t *testing.T) *notes {
+	n := &notes{t: t, ctx: apptest.Context(t)}
 	play := func(s *note, c *entity.Context) error { return n.script.Load().(script)(s, c) }
-	n.kind = &entity.Type[note]{Kind: n.Kind, Alarm: play}
+	n.kind = &entity.Type[note]{Kind: entity.Kind{Name: "counters"}, Alarm: play}
+	n.read = entity.HandleRead(n.kind, "read", func(s *note, c *entity.Context, _ any) (any, error) { return nil, play(s, c) })
 	n.run = entity.Handle(n.kind, "run", func(s *note, c *entity.Context, _ any) (any, error) { return nil, play(s, c) })
 	n.replace = entity.Handle(n.kind, "replace", func(s *note, _ *entity.Context, next *note) (note, error) {
 		if next != nil {
@@ -62,11 +81,10 @@ func startNotes(t *testing.T, version uint64) *notes {
 		}
 		return *s, nil
 	})
-	entity.Handle(n.kind, "bad_reply", func(s *note, _ *entity.Context, _ any) (float64, error) {
+	n.badReply = entity.Handle(n.kind, "bad_reply", func(s *note, _ *entity.Context, _ any) (float64, error) {
 		s.Text = "changed"
 		return math.NaN(), nil
 	})
-	n.supervise(0, n.kind.Host())
 	return n
 }
 
@@ -80,12 +98,31 @@ func (f *fixture) supervise(i int, child gen.SupervisorChildSpec) {
 // do runs a script in the entity a.
 func (n *notes) do(s script) error {
 	n.script.Store(s)
-	_, err := n.run(n.ctx, n.Node(0), "a", nil)
+	_, err := n.run(n.ctx, n.on, "a", nil)
 	return err
 }
 
+// look is do with the read-only handler.
+func (n *notes) look(s script) error {
+	n.script.Store(s)
+	_, err := n.read(n.ctx, n.on, "a", nil)
+	return err
+}
+
+// fire runs a script as the alarm of the entity a.
+func (n *notes) fire(s script) error {
+	n.script.Store(s)
+	return entitytest.FireAlarm(n.ctx, n.on, n.kind.Kind, "a")
+}
+
+// token identifies the instance of the entity a.
+func (n *notes) token() (token uint64) {
+	require.NoError(n.t, n.look(func(_ *note, c *entity.Context) error { token = c.Token(); return nil }))
+	return token
+}
+
 func (n *notes) text() string {
-	state, err := n.replace(n.ctx, n.Node(0), "a", nil)
+	state, err := n.replace(n.ctx, n.on, "a", nil)
 	require.NoError(n.t, err)
 	return state.Text
 }
@@ -116,39 +153,18 @@ func writeNote(text string, alarm time.Time) script {
 	}
 }
 
-func TestFailedHandlerChangesNothing(t *testing.T) {
+func TestFailedHandlerWritesNothing(t *testing.T) {
 	t.Parallel()
 	n := startNotes(t, 0)
 	require.NoError(t, n.do(writeNote("saved", time.Now().Add(time.Hour))))
-	pid, before := n.pid(0, "a"), n.storedEntry("a").Rev
-	unknown := entity.Handle(&entity.Type[note]{Kind: n.Kind}, "new", func(*note, *entity.Context, any) (any, error) { return nil, nil })
-	for cause, fail := range map[string]script{
-		"panic: bug":              func(*note, *entity.Context) error { panic("bug") },
-		"nested":                  func(*note, *entity.Context) error { return fmt.Errorf("nested: %w", paxoskv.ErrIndeterminate) },
-		"not deleted":             func(_ *note, c *entity.Context) error { c.Delete(); return errors.New("not deleted") },
-		"cannot encode the state": func(s *note, _ *entity.Context) error { s.Extra = math.NaN(); return nil },
-		"too large":               writeNote(strings.Repeat("x", noteLimit), time.Now()),
-		"invalid alarm":           writeNote("changed", time.Now().AddDate(10000, 0, 0)),
-		"its own entity":          func(_ *note, c *entity.Context) error { _, err := n.replace(c, c, c.ID, nil); return err },
-		"unknown_request":         func(_ *note, c *entity.Context) error { _, err := unknown(c, c, "b", nil); return err },
-	} {
-		err := n.do(func(s *note, c *entity.Context) error {
-			s.Text = "changed"
-			c.SetAlarm(time.Time{})
-			c.Stop()
-			return fail(s, c)
-		})
-		require.ErrorIs(t, err, entity.ErrFailed, cause)
-		require.ErrorContains(t, err, cause)
-		require.NotErrorIs(t, err, paxoskv.ErrIndeterminate)
-		require.Equal(t, "saved", n.text(), cause)
-	}
-	require.NoError(t, n.send(0, "a", etf.Atom("bad_reply")))
+	token, before := n.token(), n.storedEntry("a").Rev
+	err := n.do(writeNote(strings.Repeat("x", noteLimit), time.Now()))
+	require.ErrorIs(t, err, entity.ErrFailed)
+	require.ErrorContains(t, err, "too large")
+	require.ErrorIs(t, n.do(func(s *note, _ *entity.Context) error { s.Text = "changed"; panic("bug") }), entity.ErrFailed)
 	require.Equal(t, "saved", n.text())
-	require.Equal(t, errSoldOut, n.do(func(*note, *entity.Context) error { return fmt.Errorf("lamp: %w", errSoldOut) }))
-	require.ErrorIs(t, n.do(func(*note, *entity.Context) error { return entity.ErrOldHosts }), entity.ErrOldHosts)
 	require.Equal(t, before, n.storedEntry("a").Rev)
-	require.Equal(t, pid, n.pid(0, "a"))
+	require.Equal(t, token, n.token())
 	n.log.await(t, "typed_test.go") // the stack of the panic
 }
 
@@ -188,7 +204,7 @@ func TestTypedEntityUsesElixirTerms(t *testing.T) {
 		`run`:           `{error,{failed,<<"text">>}}`,
 	} {
 		var reply term.Raw
-		require.NoError(t, n.Call(n.ctx, n.Node(0), request, rawTerm(t, request), &reply))
+		require.NoError(t, n.Call(n.ctx, n.on, request, rawTerm(t, request), &reply))
 		require.Equal(t, term.Format(rawTerm(t, want)), term.Format(reply))
 	}
 }
@@ -197,33 +213,15 @@ func TestTypedCastIsHandledAndItsErrorLogged(t *testing.T) {
 	t.Parallel()
 	n := startNotes(t, 0)
 	n.script.Store(func(s *note, _ *entity.Context) error { s.Text = "undone"; return errSoldOut })
-	require.NoError(t, n.replace.Cast(n.ctx, n.Node(0), "a", &note{Text: "cast"}))
-	require.NoError(t, n.run.Cast(n.ctx, n.Node(0), "a", nil))
+	require.NoError(t, n.replace.Cast(n.ctx, n.on, "a", &note{Text: "cast"}))
+	require.NoError(t, n.run.Cast(n.ctx, n.on, "a", nil))
 	require.Equal(t, "cast", n.text())
 	n.log.await(t, "id=a request=run err=sold_out")
 }
 
-func TestTypedAlarmRepeatsUntilItSucceeds(t *testing.T) {
+func TestTypedAlarmFiresByItself(t *testing.T) {
 	t.Parallel()
 	n := startNotes(t, 0)
-	fire := func(s script) error {
-		n.script.Store(s)
-		return entitytest.FireAlarm(n.ctx, n.Node(0), n.Kind, "a")
-	}
-	at := time.Now().Add(time.Hour)
-	require.NoError(t, n.do(writeNote("set", at)))
-	require.NoError(t, entitytest.Stop(n.ctx, n.Node(0), n.Kind, "a"))
-	require.Zero(t, n.storedRecord("a").Owner)
-	require.ErrorIs(t, fire(func(s *note, _ *entity.Context) error { s.Text = "undone"; return gen.ServerStatusStop }), entity.ErrFailed)
-	require.Equal(t, "set", n.text())
-	require.NoError(t, fire(writeNote("set", at)), "the same time is a new alarm")
-	require.NoError(t, fire(func(s *note, c *entity.Context) error {
-		s.Text = fmt.Sprint(c.Alarm().IsZero(), !c.Now().Before(at))
-		return nil
-	}))
-	require.Equal(t, "true true", n.text())
-	require.ErrorIs(t, fire(nil), entitytest.ErrNoAlarm)
-
 	require.NoError(t, n.do(func(s *note, c *entity.Context) error {
 		n.script.Store(writeNote("fired", time.Time{}))
 		c.SetAlarm(c.Now())
@@ -232,28 +230,14 @@ func TestTypedAlarmRepeatsUntilItSucceeds(t *testing.T) {
 	expect.Eventually(t, "the alarm fires by itself", func() bool { return n.text() == "fired" })
 }
 
-func TestHandlerStopsAndDeletesItsEntity(t *testing.T) {
+func TestStopReleasesRecordAndDeleteRemovesIt(t *testing.T) {
 	t.Parallel()
 	n := startNotes(t, 0)
-	var tokens [2]uint64
-	var deadline time.Time
-	require.NoError(t, n.do(func(s *note, c *entity.Context) error {
-		tokens[0] = c.Token()
-		deadline, _ = c.Deadline()
-		c.Stop()
-		return writeNote(c.ID, c.Now().Add(time.Hour))(s, c)
-	}))
-	want, _ := n.ctx.Deadline()
-	require.WithinDuration(t, want, deadline, 0)
-	require.Equal(t, "a", n.text())
-	require.NoError(t, n.do(func(_ *note, c *entity.Context) error {
-		tokens[1] = c.Token()
-		c.Delete()
-		return nil
-	}))
-	require.Greater(t, tokens[1], tokens[0])
+	require.NoError(t, n.do(writeNote("saved", time.Now().Add(time.Hour))))
+	require.NoError(t, entitytest.Stop(n.ctx, n.on, n.Kind, "a"))
+	require.Zero(t, n.storedRecord("a").Owner)
+	require.NoError(t, n.do(func(_ *note, c *entity.Context) error { c.Delete(); return nil }))
 	n.awaitRecord(0, "a", nil)
-	require.Empty(t, n.text())
 }
 
 // The host is a plain actor that replies with the argument, as one in Elixir could.
@@ -308,7 +292,7 @@ func TestCastsBehindAStoppingHandlerAreHandled(t *testing.T) {
 		return nil
 	})
 	for range 20 {
-		require.NoError(t, n.run.Cast(n.ctx, n.Node(0), "a", nil))
+		require.NoError(t, n.run.Cast(n.ctx, n.on, "a", nil))
 	}
 	g.open()
 	require.Len(t, n.text(), 20)

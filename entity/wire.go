@@ -68,22 +68,33 @@ func splitTagged(t any) (name etf.Atom, argument any) {
 	return name, argument
 }
 
-// replyOf returns the reply for the result of a handler.
-func replyOf(result term.Raw, err error) etf.Tuple {
-	if err == nil {
-		return etf.Tuple{okTag, result}
+// okReply returns the reply with the value of a handler.
+func okReply(value any) (term.Raw, error) {
+	reply, err := term.Encode(etf.Tuple{okTag, statemerge.Elixir.Wrap(value)})
+	if err != nil {
+		return nil, fmt.Errorf("cannot encode the reply: %w", err)
 	}
+	return reply, nil
+}
+
+// errorReply returns the reply with the error of a handler.
+func errorReply(err error) term.Raw {
+	reply, _ := term.Encode(etf.Tuple{errorTag, reasonOf(err)}) // its atoms are valid
+	return reply
+}
+
+func reasonOf(err error) etf.Term {
 	reason, isError := errors.AsType[Error](err)
 	nested, isNested := errors.AsType[requestError](err)
 	switch {
 	case isNested && errors.Is(nested, reason):
 	case isError && reason != ErrFailed && termfmt.AtomFault(string(reason)) == "":
-		return etf.Tuple{errorTag, etf.Atom(reason)}
+		return etf.Atom(reason)
 	case errors.Is(err, ErrOldHosts):
-		return etf.Tuple{errorTag, etf.Atom(errOldHosts)}
+		return etf.Atom(errOldHosts)
 	}
 	// Unlike err.Error, fmt does not panic for a nil pointer.
-	return etf.Tuple{errorTag, etf.Tuple{etf.Atom(ErrFailed), fmt.Append(nil, err)}}
+	return etf.Tuple{etf.Atom(ErrFailed), fmt.Append(nil, err)}
 }
 
 // parseReply decodes the result into the variable that v points to, or returns the error. For an

@@ -1,9 +1,13 @@
 package entitytest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/handlerenv"
 	"github.com/paxoskv/paxoskv/internal/hosting"
@@ -14,40 +18,62 @@ import (
 // deliver is the transport of a World.
 func (w *World) deliver(ctx context.Context, r handlerenv.Request) (reply term.Raw, err error) {
 	a := address{r.Kind, r.ID}
-	if err := w.read(a).failure; err != nil {
+	if err := cmp.Or(hosting.CheckSize(r.ID, r.Payload), w.read(a).failure); err != nil {
 		return nil, err
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, fmt.Errorf("%w: %w", entity.ErrUnavailable, err)
 	}
 	w.begin()
 	defer w.finish()
 	if r.IsCast {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.casts = append(w.casts, r)
-		return nil, nil
+		return nil, w.queueCast(r)
 	}
 	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, hosting.DefaultTimeout)
 		defer cancel()
 	}
-	return w.handle(ctx, r)
+	if r.IsDelete {
+		return nil, w.exclusively(ctx, a, func() error {
+			w.update(a, (*record).erase)
+			return nil
+		})
+	}
+	reply, err = w.handle(ctx, r)
+	if err == nil && ctx.Err() != nil { // the caller would have stopped waiting
+		return nil, fmt.Errorf("%w: no reply (%w)", paxoskv.ErrIndeterminate, ctx.Err())
+	}
+	return reply, err
 }
 
-func (w *World) handle(ctx context.Context, r handlerenv.Request) (reply term.Raw, _ error) {
+func (w *World) queueCast(r handlerenv.Request) error {
+	if err := w.read(address{r.Kind, r.ID}).checkVersion(r.Code); err != nil {
+		return err
+	}
+	if err := r.Code.CheckCast(r.Payload); err != nil {
+		return fmt.Errorf("%w: %v", hosting.ErrBadRequest, err)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.casts = append(w.casts, r)
+	return nil
+}
+
+func (w *World) handle(ctx context.Context, r handlerenv.Request) (term.Raw, error) {
 	request, err := term.Decode(r.Payload)
 	if err != nil {
 		return nil, err
 	}
-	err = w.run(ctx, address{r.Kind, r.ID}, r.Code, func(_ *host, in handlerenv.Instance) (err error) {
+	result, err := w.run(ctx, address{r.Kind, r.ID}, r.Code, func(h *host, scope handlerenv.Scope) handlerenv.Result {
+		h.lastUse = w.Now()
 		if r.IsCast {
-			in.HandleCast(request)
-			return nil
+			return h.handlers.HandleCast(scope, request)
 		}
-		result, _ := in.HandleCall(request)
-		reply, err = term.Encode(result)
-		return err
+		scope.Deadline, _ = ctx.Deadline()
+		return h.handlers.HandleCall(scope, request)
 	})
-	return reply, err
+	return result.Reply, err
 }
 
 func (w *World) fire(ctx context.Context, a address) error {
@@ -57,20 +83,12 @@ func (w *World) fire(ctx context.Context, a address) error {
 	}
 	w.begin()
 	defer w.finish()
-	return a.wrap(w.run(ctx, a, r.alarmCode, func(h *host, in handlerenv.Instance) error {
-		h.firing = h.Alarm()
-		if h.firing.IsZero() { // a concurrent request has canceled it
-			return ErrNoAlarm
-		}
-		if _, err := in.HandleAlarm(); err != nil {
-			return fmt.Errorf("alarm %w: %v", entity.ErrFailed, err)
-		}
-		return nil
-	}))
+	result, err := w.run(ctx, a, r.alarmCode, (*host).fire)
+	return a.wrap(cmp.Or(err, result.Err))
 }
 
-// run waits until an entity has no instance, and calls f with a new one.
-func (w *World) run(ctx context.Context, a address, code handlerenv.Code, f func(*host, handlerenv.Instance) error) error {
+// exclusively waits until an entity runs no handler, and calls f.
+func (w *World) exclusively(ctx context.Context, a address, f func() error) error {
 	running := w.read(a).running
 	select {
 	case running <- struct{}{}:
@@ -80,17 +98,44 @@ func (w *World) run(ctx context.Context, a address, code handlerenv.Code, f func
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%w: %w", entity.ErrUnavailable, err)
 	}
-	if saved := w.read(a).version; saved > code.Version {
-		return fmt.Errorf("%w: its state has version %d, and the Type has %d", entity.ErrStartFailed, saved, code.Version)
+	return f()
+}
+
+// run calls f with the instance of an entity, which starts if necessary.
+func (w *World) run(ctx context.Context, a address, code handlerenv.Code,
+	f func(*host, handlerenv.Scope) handlerenv.Result) (result handlerenv.Result, err error) {
+	err = w.exclusively(ctx, a, func() error {
+		h, err := w.instanceOf(a, code)
+		if err != nil {
+			return err
+		}
+		traced := trace.ContextWithSpanContext(w.t.Context(), trace.SpanContextFromContext(ctx))
+		if result = f(h, handlerenv.Scope{Context: traced, Local: w}); result.Stops {
+			w.update(a, (*record).stop)
+		}
+		return nil
+	})
+	return result, err
+}
+
+// instanceOf returns the running instance, unless that is idle or has other code, as before a
+// deploy.
+func (w *World) instanceOf(a address, code handlerenv.Code) (_ *host, err error) {
+	r := w.read(a)
+	if err := r.checkVersion(code); err != nil {
+		return nil, err
 	}
-	h := &host{world: w, address: a, code: code, codec: statemerge.Codec{Mode: statemerge.Elixir}}
-	h.deadline, _ = ctx.Deadline()
-	w.update(a, func(r *record) { r.token++ })
-	in, err := code.Start(handlerenv.Env{Host: h, ID: a.id, Context: w.t.Context(), Local: w})
-	if err != nil {
-		return fmt.Errorf("%w: %v", entity.ErrStartFailed, err)
+	if h := r.instance; h != nil && h.code.Type == code.Type && !h.isIdle() {
+		h.code = code // a test may change the options of its Type
+		return h, nil
 	}
-	return f(h, in)
+	h := &host{world: w, address: a, code: code, codec: statemerge.Codec{Mode: statemerge.Elixir}, lastUse: w.Now()}
+	report := func(err error) { w.t.Error(a.wrap(err)) }
+	if h.handlers, err = code.Start(handlerenv.Env{Host: h, ID: a.id, ReportChangedByRead: report}); err != nil {
+		return nil, fmt.Errorf("%w: %v", entity.ErrStartFailed, err)
+	}
+	w.update(a, func(r *record) { r.instance, r.token = h, r.token+1 })
+	return h, nil
 }
 
 func (w *World) begin() {

@@ -22,11 +22,13 @@ var ErrNoAlarm = errors.New("no alarm is pending")
 // Stop stops an entity as if it were idle, and waits until it has stopped. It keeps its state and
 // its alarm, so the next request shows what it has saved. For an entity.Type, pass its Kind.
 func Stop(ctx context.Context, on entity.Local, kind entity.Kind, id string) error {
-	if _, isWorld := on.(*World); isWorld {
-		return nil // its instances stop after every request
+	a := address{kind.Name, id}
+	if w, isWorld := on.(*World); isWorld {
+		w.update(a, (*record).stop)
+		return nil
 	}
 	_, err := send(ctx, on, kind, hosting.Stop, id)
-	return address{kind.Name, id}.wrap(err)
+	return a.wrap(err)
 }
 
 // FireAlarm runs the pending alarm of an entity now, and waits for its handler, for which the

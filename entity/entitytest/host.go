@@ -1,6 +1,7 @@
 package entitytest
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"time"
@@ -21,8 +22,21 @@ type record struct {
 	alarmCode handlerenv.Code
 	// failure is the argument of World.Fail.
 	failure error
-	// running has an element while the entity has an instance.
+	// instance is nil while the entity is stopped.
+	instance *host
+	// running has an element while a handler of the entity runs.
 	running chan struct{}
+}
+
+func (r *record) stop() { r.instance = nil }
+
+func (r *record) erase() { r.instance, r.state, r.alarm, r.version = nil, nil, time.Time{}, 0 }
+
+func (r record) checkVersion(code handlerenv.Code) error {
+	if r.version > code.Version {
+		return fmt.Errorf("%w: its state has version %d, and the Type has %d", entity.ErrStartFailed, r.version, code.Version)
+	}
+	return nil
 }
 
 func (w *World) update(a address, change func(*record)) {
@@ -42,11 +56,12 @@ func (w *World) read(a address) (copied record) {
 // host is the handlerenv.Host of one instance in a World.
 type host struct {
 	address
-	world *World
-	code  handlerenv.Code
-	codec statemerge.Codec
-	// deadline is set for a call, and firing for an alarm.
-	deadline, firing time.Time
+	world    *World
+	code     handlerenv.Code
+	codec    statemerge.Codec
+	handlers handlerenv.Instance
+	// lastUse is the time of the start or the last request. firing is that of the running alarm.
+	lastUse, firing time.Time
 }
 
 func (h *host) record() record       { return h.world.read(h.address) }
@@ -54,8 +69,25 @@ func (h *host) Load(v any) error     { return h.codec.Load(h.record().state, v) 
 func (h *host) Alarm() time.Time     { return h.record().alarm }
 func (h *host) Token() uint64        { return h.record().token }
 func (h *host) Now() time.Time       { return later(h.world.Now(), h.firing) }
-func (h *host) Deadline() time.Time  { return h.deadline }
 func (h *host) Logger() *slog.Logger { return h.world.log.With("kind", h.kind, "id", h.id) }
+
+// Flush has nothing to wait for, because a World saves after each handler.
+func (h *host) Flush(context.Context) error { return nil }
+
+func (h *host) isIdle() bool { return h.code.Idle > 0 && h.world.Now().Sub(h.lastUse) >= h.code.Idle }
+
+func (h *host) fire(scope handlerenv.Scope) handlerenv.Result {
+	h.firing = h.Alarm()
+	if h.firing.IsZero() { // a concurrent request has canceled it
+		return handlerenv.Result{Err: ErrNoAlarm}
+	}
+	r := h.handlers.HandleAlarm(scope)
+	h.firing = time.Time{}
+	if r.Err != nil {
+		r.Err = fmt.Errorf("alarm %w: %v", entity.ErrFailed, r.Err)
+	}
+	return r
+}
 
 func (h *host) Commit(state any, encoded term.Raw, alarm *time.Time) error {
 	at, err := h.nextAlarm(alarm)
@@ -93,6 +125,6 @@ func (h *host) nextAlarm(alarm *time.Time) (time.Time, error) {
 }
 
 func (h *host) Erase() error {
-	h.world.update(h.address, func(r *record) { r.state, r.alarm, r.version = nil, time.Time{}, 0 })
+	h.world.update(h.address, (*record).erase)
 	return nil
 }

@@ -26,9 +26,13 @@ const maxRepeats = 10_000
 //	err = w.Advance(time.Hour) // fires the alarm
 //	closed := entitytest.State(w, Auctions, "lamp").Closed
 //
-// Handlers run as in a cluster, and may use the Methods of any type. Each request gets a new
-// instance, which loads the saved state. Casts run in order as soon as no handler is running. The
-// methods of entity.Kind need a cluster, and return paxoskv.ErrClosed. No size limit applies.
+// Handlers run as in a cluster, and may use the Methods of any type. An instance keeps its state in
+// memory until it stops: by [Stop], by its handler, or after Kind.Idle on the World's clock. A
+// handler of entity.HandleRead that changes its entity fails the test. Casts run in order as soon
+// as no handler is running.
+//
+// Of the methods of entity.Kind, only Delete works; the others return paxoskv.ErrClosed. The limits
+// of a store do not apply. Timeouts and Kind.Deadline use real time.
 //
 // A World is safe for concurrent use.
 type World struct {
@@ -144,7 +148,7 @@ func State[S any](w *World, t *entity.Type[S], id string) (state S) {
 	return state
 }
 
-// SetState replaces an entity's saved state, and keeps its alarm.
+// SetState replaces an entity's saved state, and keeps its alarm. The next request loads it.
 func SetState[S any](w *World, t *entity.Type[S], id string, state S) {
 	w.t.Helper()
 	a := address{t.Name, id}
@@ -152,5 +156,5 @@ func SetState[S any](w *World, t *entity.Type[S], id string, state S) {
 	if err != nil {
 		w.t.Fatal(a.wrap(err))
 	}
-	w.update(a, func(r *record) { r.state, r.version = encoded, t.Version })
+	w.update(a, func(r *record) { r.instance, r.state, r.version = nil, encoded, t.Version })
 }

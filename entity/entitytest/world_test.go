@@ -2,6 +2,7 @@ package entitytest_test
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -153,4 +154,48 @@ func TestWorldRunsTwoVersionsOfAKind(t *testing.T) {
 	entitytest.SetState(w, newer, "a", next{3})
 	_, err = subscribe(t.Context(), w, "a", time.Hour)
 	require.ErrorIs(t, err, entity.ErrStartFailed)
+}
+
+// failures records the errors that would fail a test.
+type failures struct {
+	testing.TB
+	texts []string
+}
+
+func (f *failures) Error(args ...any) { f.texts = append(f.texts, fmt.Sprint(args...)) }
+
+func TestWorldReportsReadOnlyHandlerThatChangesState(t *testing.T) {
+	test, kind := &failures{TB: t}, &entity.Type[map[string]int]{Kind: entity.Kind{Name: "stocks"}}
+	add := entity.HandleRead(kind, "add", func(stock *map[string]int, _ *entity.Context, n int) (int, error) {
+		(*stock)["lamp"] += n
+		return (*stock)["lamp"], nil
+	})
+	w := entitytest.New(test)
+	entitytest.SetState(w, kind, "a", map[string]int{"lamp": 1})
+	_, err := add(t.Context(), w, "a", 1)
+	require.ErrorIs(t, err, entity.ErrFailed)
+	n, err := add(t.Context(), w, "a", 0)
+	require.NoError(t, err)
+	require.Equal(t, 1, n)
+	require.Len(t, test.texts, 1)
+	require.Contains(t, test.texts[0], `entity "a" of stocks: add: a read-only handler has changed its entity`)
+}
+
+func TestWorldRestartsInstanceWhenIdleAndAfterSetState(t *testing.T) {
+	w, kind := entitytest.New(t), &entity.Type[int]{Kind: entity.Kind{Idle: time.Hour}}
+	read := entity.HandleRead(kind, "token", func(_ *int, c *entity.Context, _ any) (uint64, error) { return c.Token(), nil })
+	tokenAfter := func(d time.Duration) uint64 {
+		require.NoError(t, w.Advance(d))
+		token, err := read(t.Context(), w, "a", nil)
+		require.NoError(t, err)
+		return token
+	}
+	first := tokenAfter(0)
+	for range 3 {
+		require.Equal(t, first, tokenAfter(59*time.Minute))
+	}
+	second := tokenAfter(time.Hour)
+	require.Greater(t, second, first)
+	entitytest.SetState(w, kind, "a", 1)
+	require.Greater(t, tokenAfter(0), second)
 }

@@ -22,11 +22,11 @@ type Host interface {
 	// saved, or the instance is killed and its reply is discarded.
 	Commit(state any, encoded term.Raw, alarm *time.Time) error
 	Erase() error
+	// Flush waits for the saves that Commit has deferred, which it may do for a call with Code.Batch.
+	Flush(context.Context) error
 	Alarm() time.Time
 	Now() time.Time
 	Token() uint64
-	// Deadline returns that of the running call, or zero.
-	Deadline() time.Time
 	Logger() *slog.Logger
 }
 
@@ -39,33 +39,63 @@ type Local interface {
 type Env struct {
 	Host
 	ID string
-	// Context is canceled when the instance ends.
+	// ReportChangedByRead, unless it is nil, is called if a read-only handler has changed its
+	// entity. That check encodes the state.
+	ReportChangedByRead func(error)
+}
+
+// Scope is the environment of one handler.
+type Scope struct {
+	// Context is canceled when the instance ends, and has the span of the request.
 	Context context.Context
 	Local   Local
+	// Deadline is that of a call, or zero.
+	Deadline time.Time
 }
 
-// Instance runs the handlers of one entity, one at a time. Requests are decoded terms. stop reports
-// that the instance must exit.
+// Instance runs the handlers of one entity, one at a time. Requests are decoded terms.
 type Instance interface {
-	HandleCall(request any) (reply any, stop bool)
-	HandleCast(request any) (stop bool)
-	HandleAlarm() (stop bool, err error)
+	HandleCall(s Scope, request any) Result
+	HandleCast(s Scope, request any) Result
+	HandleAlarm(s Scope) Result
 }
 
-// Request is a request for a typed entity.
+// Result is the result of a handler.
+type Result struct {
+	// Reply encodes the value of the handler, or Err. An alarm has none.
+	Reply term.Raw
+	Err   error
+	// Stops reports that the instance must exit.
+	Stops bool
+	// Confirms reports that the reply must wait until the store has shown that the state is current.
+	Confirms bool
+}
+
+// Request is a request for a typed entity. A delete has neither Payload nor Code.
 type Request struct {
-	Kind, ID string
-	Payload  term.Raw
-	IsCast   bool
-	Code     Code
+	Kind, ID         string
+	Payload          term.Raw
+	IsCast, IsDelete bool
+	Code             Code
 }
 
 // Code is the implementation of a kind.
 type Code struct {
+	// Type identifies the entity.Type.
+	Type any
 	// Start creates an instance of the kind. HasAlarms is set if that can handle an alarm.
 	Start     func(Env) (Instance, error)
 	HasAlarms bool
-	Version   uint64
+	// Handles reports whether a handler has a name.
+	Handles func(name string) bool
+	// CheckCast returns hosting.ErrUnknownRequest if there is no handler for a cast, or why the
+	// handler could not decode it. The host then refuses the cast.
+	CheckCast func(term.Raw) error
+
+	// The following are options of the Type.
+	Version uint64
+	Idle    time.Duration
+	Batch   bool
 }
 
 // Transport delivers a request, and returns the reply to a call. A Local that embeds one gets the

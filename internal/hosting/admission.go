@@ -19,8 +19,12 @@ func (s *slot) queued() int {
 }
 
 // admits reports whether an attempt stays within the limits. An instance without a backlog admits
-// one even if other entities have used up the limits of the host.
+// one even if other entities have used up the limits of the host. No backlog keeps out a delete,
+// which may have to end the callback that has caused it.
 func (s *slot) admits(a *attempt) bool {
+	if a.Op == Delete {
+		return len(s.dismissals) < maxEntityRequests
+	}
 	queued := s.queued()
 	if queued == 0 && s.machine.State() == lifecycle.Serving {
 		return true

@@ -94,12 +94,12 @@ func AlarmTime(at time.Time) (int64, error) {
 // time cancels it. A nil state removes both.
 func (in *Instance) commit(state term.Raw, alarm *time.Time) error {
 	if alarm == nil {
-		return in.record.Save(state, fenced.KeepAlarm)
+		return in.record.Save(state, fenced.KeepAlarm, in.span.Load())
 	}
 	before := in.record.Meta().Alarm
 	change, err := in.changeTo(*alarm)
 	if err == nil {
-		err = in.record.Save(state, change)
+		err = in.record.Save(state, change, in.span.Load())
 	}
 	in.host.mu.Lock()
 	defer in.host.unlock()
@@ -171,7 +171,7 @@ func (in *Instance) checkAlarmAfter(delay time.Duration) {
 }
 
 func (in *Instance) awaitsAlarm() bool {
-	return in.process != nil && !in.over && !in.stopping && !in.isAlarmActive
+	return in.hasStarted && !in.over && !in.stopping && !in.isAlarmActive
 }
 
 // checkAlarm queues the alarm if the clocks of a quorum have reached the time of its hint. It runs

@@ -7,7 +7,7 @@
 //	router    the process in the host key, which exchanges requests with other hosts
 //	tenure    the time for which a Host holds its key, with its moves and its use of the index
 //	slot      one entity in a tenure, which carries out the actions of a lifecycle.Machine
-//	Instance  one run of an entity, with its process and its fenced.Record
+//	Instance  one run of an entity, with its process or worker, and its fenced.Record
 //
 // A singleton is a Host without a router, whose tenure has one slot and ends with it.
 //

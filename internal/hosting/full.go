@@ -1,6 +1,8 @@
 package hosting
 
 import (
+	"time"
+
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/hosting/fenced"
 )
@@ -16,14 +18,22 @@ func (in *Instance) noteSave(err error) error {
 		in.saves.Add(1)
 		return err
 	}
-	in.host.mu.Lock()
-	defer in.host.unlock()
+	// A part of the work of the other calls may be saved.
+	in.refuseCallsAsFull(func(a *attempt) bool { return a.earlierSaves == in.saves.Load() })
+	return err
+}
+
+// refuseCallsAsFull answers the begun calls of which nothing is saved. It takes the mutex.
+func (in *Instance) refuseCallsAsFull(isUnsaved func(*attempt) bool) {
+	h := in.host
+	h.mu.Lock()
+	defer h.unlock()
+	h.lastFull = time.Now()
 	for a := range in.calls {
-		if a.Op == Call && a.earlierSaves == in.saves.Load() { // otherwise a part of its work may be saved
-			in.host.answer(a, outcome{verdict: full})
+		if a.Op == Call && isUnsaved(a) {
+			h.answer(a, outcome{verdict: full})
 		}
 	}
-	return err
 }
 
 // failedStart returns the reply after a failed claim or start.

@@ -65,8 +65,9 @@ func repeatPass(ctx context.Context, changed signal, pass func(periodic bool) er
 // restartRemembered starts the absent remembered entities until ctx is canceled. Another live owner
 // usually moves an entity itself, so only a periodic pass includes those.
 func (t *tenure) restartRemembered(ctx context.Context) {
+	defer t.reportStranded(rememberedHints, nil)
 	repeatPass(ctx, t.host.freed, func(periodic bool) error {
-		return t.visitHints(ctx, 0, firstAlarmTime, func(id string, r *fenced.Snapshot) error {
+		return t.startHinted(ctx, 0, firstAlarmTime, func(id string, r *fenced.Snapshot) error {
 			if !periodic && r.Owner != t.owner && t.host.isKnownLive(r.Owner) {
 				return nil
 			}
@@ -78,6 +79,7 @@ func (t *tenure) restartRemembered(ctx context.Context) {
 // pollAlarms starts the entities whose alarms are almost due, until ctx is canceled.
 func (t *tenure) pollAlarms(ctx context.Context) {
 	h := t.host
+	defer t.reportStranded(alarmHints, nil)
 	// A slow Init must not delay the next poll.
 	var hasFailed atomic.Bool
 	inBackground := boundedGo(maxAlarmStarts)
@@ -95,7 +97,7 @@ func (t *tenure) pollAlarms(ctx context.Context) {
 	for ctx.Err() == nil {
 		began, now, current := time.Now(), h.now(), h.members.Load()
 		from := plan.begin(now, hasFailed.Swap(false) || current != placement)
-		err := t.visitHints(ctx, from, now.Add(alarmLookahead).UnixMilli(), start)
+		err := t.startHinted(ctx, from, now.Add(alarmLookahead).UnixMilli(), start)
 		took := time.Since(began)
 		if err != nil {
 			hasFailed.Store(true)
@@ -105,6 +107,21 @@ func (t *tenure) pollAlarms(ctx context.Context) {
 		placement = current
 		sleep.For(ctx, max(alarmPollInterval-took, alarmPollInterval/4))
 	}
+}
+
+// startHinted is visitHints that reports the stranded entities, if it has read a whole range.
+func (t *tenure) startHinted(ctx context.Context, from, to int64, start func(id string, r *fenced.Snapshot) error) error {
+	var stranded strandedSet
+	err := t.visitHints(ctx, from, to, func(id string, r *fenced.Snapshot) error {
+		if t.host.isStranded(r) {
+			stranded.add(id, r)
+		}
+		return start(id, r)
+	})
+	if from <= firstAlarmTime && (err == nil || stranded.versions != nil) {
+		t.reportStranded(hintRange(from), stranded.versions)
+	}
+	return err
 }
 
 // visitHints starts the entities of the hints from one time to before another, or deletes the
@@ -132,7 +149,7 @@ func (t *tenure) visitHints(ctx context.Context, from, to int64, start func(id s
 }
 
 // mustCheck reports whether a due hint is that of an absent entity that belongs on this host, or
-// is unknown to its instance on this host.
+// will not be handled by its instance on this host.
 func (t *tenure) mustCheck(hint entitykey.Hint) bool {
 	h := t.host
 	h.mu.Lock()
@@ -146,7 +163,7 @@ func (t *tenure) mustCheck(hint entitykey.Hint) bool {
 		return false
 	}
 	s.instance.arm() // the estimate of the time may have changed since its timer was started
-	return s.record.Meta().Alarm.Hint(hint.ID) != hint
+	return !h.alarms || s.record.Meta().Alarm.Hint(hint.ID) != hint
 }
 
 // startDue starts the entity of a record that has just been read. If a restore has replaced the

@@ -9,6 +9,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
@@ -36,7 +38,7 @@ func TestUndecodableReplyIsIndeterminate(t *testing.T) {
 }
 
 func TestOversizedRequestIsNeverBusy(t *testing.T) {
-	h := &Host{stats: new(status.KindStats), routing: load{requests: 65536}}
+	h := &Host{store: &bucket.Store{Driver: new(driver.Driver)}, stats: new(status.KindStats), routing: load{requests: 65536}}
 	payload := make([]byte, 64<<20+1)
 	for _, c := range []struct {
 		request Request

@@ -56,6 +56,8 @@ type outcome struct {
 	value term.Raw
 	owner etf.Pid
 	text  string
+	// cause may be set if verdict.mayHaveCause.
+	cause *longCallback
 }
 
 // success returns the outcome with a value that is known to be a term.
@@ -71,10 +73,21 @@ func (o outcome) err() error {
 	if o.verdict == startFailed {
 		return fmt.Errorf("%w: %s", ErrStartFailed, o.text)
 	}
+	if o.cause != nil {
+		return blockedError{o.verdict, o.cause}
+	}
 	return errorOf[o.verdict]
 }
 
-// term returns the outcome as a reply to another host.
+// hostReply returns the outcome as a reply to another host.
+func (o outcome) hostReply(withCause bool) etf.Term {
+	if withCause && o.cause != nil {
+		return etf.Tuple{etf.Atom("error"), etf.Atom(o.verdict), o.cause.term()}
+	}
+	return o.term()
+}
+
+// term is hostReply without the cause.
 func (o outcome) term() etf.Term {
 	switch o.verdict {
 	case succeeded:
@@ -87,10 +100,15 @@ func (o outcome) term() etf.Term {
 	return etf.Tuple{etf.Atom("error"), etf.Atom(o.verdict)}
 }
 
-// parseOutcome is the inverse of outcome.term. A reply that it does not know proves nothing about
-// the delivery.
+// parseOutcome is the inverse of hostReply. A reply that it does not know proves nothing about the
+// delivery.
 func parseOutcome(reply any) outcome {
-	parts := elements(decodeShort(reply), 2)
+	parts := elements(decodeShort(reply), 3)
+	if len(parts) == 3 && atom(parts[0]) == "error" {
+		o := parseReason(parts[1])
+		o.cause = parseCause(parts[2])
+		return o
+	}
 	if len(parts) != 2 {
 		return outcome{verdict: indeterminate}
 	}

@@ -50,7 +50,7 @@ const (
 // delaySender waits for the delay in the acknowledgement of a cast. An instance does not wait,
 // because the backlog may depend on its progress.
 func delaySender(ctx context.Context, r *Request, o outcome, deadline time.Time) {
-	if r.Op != Cast || r.IsFromInstance || o.verdict != succeeded || slices.Equal(o.value, acknowledged.value) {
+	if r.Op != Cast || r.Sender != nil || o.verdict != succeeded || slices.Equal(o.value, acknowledged.value) {
 		return
 	}
 	if ms, ok := natural(o.value); ok {

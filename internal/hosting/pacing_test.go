@@ -42,7 +42,7 @@ func TestSenderIsDelayedByExcessOfBacklog(t *testing.T) {
 		cast := Request{Op: Cast}
 		require.Zero(t, delay(50, cast, time.Hour))
 		require.Equal(t, 200*time.Millisecond, delay(52, cast, time.Hour))
-		require.Zero(t, delay(1000, Request{Op: Cast, IsFromInstance: true}, time.Hour))
+		require.Zero(t, delay(1000, Request{Op: Cast, Sender: new(Instance)}, time.Hour))
 		require.Zero(t, delay(1000, cast, senderReserve))
 		require.Equal(t, maxSenderDelay, delay(1000, cast, time.Hour))
 		require.Equal(t, acknowledged, in.acknowledgement(), "the instance has stalled during that delay")

@@ -151,6 +151,7 @@ type droppedCasts struct {
 // countDropped logs dropped casts at once, or together with others after dropLogInterval. Like
 // logDropped, it is called with mu held.
 func (h *Host) countDropped(cause verdict, id string, count int) {
+	h.stats.DeliveryErrors.Of(string(cause)).Add(uint64(count))
 	earlier, isLogPending := h.dropped[cause]
 	h.dropped[cause] = droppedCasts{count: earlier.count + count, lastID: id}
 	if !isLogPending {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/tracing"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -49,14 +50,21 @@ const (
 // HasPayload reports whether the operation carries a message for the actor.
 func (op Op) HasPayload() bool { return op == Call || op == Cast }
 
+func (op Op) isAlarm() bool { return op == dueAlarm || op == Fire }
+
 // Request is a request for an entity.
 type Request struct {
 	Op Op
 	ID string
 	// Payload is empty unless Op.HasPayload, or the request is a batch.
 	Payload term.Raw
-	// IsFromInstance is set if an instance of any kind is the sender.
-	IsFromInstance bool
+	// Sender is the instance, of any kind, that sends the request from this node, or nil.
+	Sender *Instance
+	// trace identifies the caller's span, if any.
+	trace tracing.Header
+	// ignoresPid is set for a Start whose result is not used. acceptsCause is set if the sender is
+	// another host that can parse an error with a cause.
+	ignoresPid, acceptsCause bool
 	// batch has the casts in the Payload of a batch.
 	batch []term.Raw
 	// version is that of the entity's state, if the sender has run the entity.
@@ -69,6 +77,14 @@ type Request struct {
 
 func (r *Request) isTooLarge() bool {
 	return len(r.ID) > entitykey.MaxIDBytes || len(r.Payload) > maxPayloadBytes
+}
+
+// CheckSize returns the error of a request that exceeds the limits, or nil.
+func CheckSize(id string, payload term.Raw) error {
+	if r := (Request{ID: id, Payload: payload}); r.isTooLarge() {
+		return errorOf[tooLarge]
+	}
+	return nil
 }
 
 func (r *Request) size() int { return len(r.ID) + len(r.Payload) }
@@ -101,6 +117,11 @@ type attempt struct {
 	reached int64
 	// earlierSaves is the number of saves that the instance had made when it began the call.
 	earlierSaves uint64
+	// method and begunAt are set when an instance begins the request, and isCounted once the metrics
+	// have its result.
+	method    string
+	begunAt   time.Time
+	isCounted bool
 
 	answered bool
 	outcome  outcome
@@ -207,6 +228,9 @@ func (h *Host) awaited(ref etf.Ref) *attempt {
 func (h *Host) answer(a *attempt, o outcome) {
 	if a.answered {
 		return
+	}
+	if o.verdict.mayHaveCause() && a.peer == (etf.Pid{}) {
+		o.cause = h.blockerOf(a.ID)
 	}
 	a.answered, a.outcome = true, o
 	h.answers = append(h.answers, a)

@@ -1,6 +1,7 @@
 package hosting
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -40,7 +41,15 @@ func (h *Host) Do(ctx context.Context, r Request) (term.Raw, error) {
 		deadline = time.Now().Add(DefaultTimeout)
 	}
 	cutoff := cutoffOf(deadline)
+	if r.Sender != nil {
+		// The request may reveal what earlier handlers have changed.
+		if err := r.Sender.typed.Flush(ctx); err != nil {
+			return nil, fmt.Errorf("%w: the sender's earlier changes are not saved: %v", ErrUnavailable, err)
+		}
+	}
+	span := h.startSend(ctx, &r)
 	o := h.admitAndRoute(ctx, r, deadline)
+	h.endSend(span, o)
 	if o.verdict == succeeded {
 		return o.value, nil
 	}
@@ -78,7 +87,12 @@ func (h *Host) explain(o outcome, cause error) error {
 }
 
 // routeAsync runs route in a goroutine, within the limits of a host.
-func (h *Host) routeAsync(ctx context.Context, r Request, deadline time.Time, done func(outcome)) {
+func (h *Host) routeAsync(ctx context.Context, r Request, deadline time.Time, respond func(outcome)) {
+	span := h.startSend(ctx, &r)
+	done := func(o outcome) {
+		h.endSend(span, o)
+		respond(o)
+	}
 	if r.isTooLarge() { // busy would invite a retry
 		go done(outcome{verdict: tooLarge})
 		return
@@ -138,6 +152,7 @@ func (h *Host) route(ctx context.Context, r Request, deadline time.Time) outcome
 	}
 	o, delay := outcome{verdict: unavailable}, time.Millisecond
 	cutoff := cutoffOf(deadline)
+	var cause *longCallback
 	for attempts := 1; ctx.Err() == nil && h.alive.Err() == nil; attempts++ {
 		to := o.owner
 		if o.verdict != moved {
@@ -150,7 +165,7 @@ func (h *Host) route(ctx context.Context, r Request, deadline time.Time) outcome
 		if !o.isUndelivered() {
 			return o
 		}
-		r.scanned = nil
+		r.scanned, cause = nil, cmp.Or(o.cause, cause)
 		if attempts >= immediateAttempts {
 			sleep.Jittered(ctx, min(delay, max(time.Until(deadline)/2, time.Millisecond)))
 			delay = min(2*delay, maxAttemptDelay)
@@ -159,19 +174,19 @@ func (h *Host) route(ctx context.Context, r Request, deadline time.Time) outcome
 			break
 		}
 	}
-	return outcome{verdict: unavailable}
+	return outcome{verdict: unavailable, cause: cause}
 }
 
 // locate returns the host that should get a request, or zero. If no host is serving, a draining one
 // still gets the requests of instances, which need them to finish. Other callers could keep up a
 // backlog that no host would adopt.
 func (h *Host) locate(r *Request) etf.Pid {
-	if r.IsFromInstance && h.active.Err() != nil && h.isServing(r.ID) {
+	if r.Sender != nil && h.active.Err() != nil && h.isServing(r.ID) {
 		return h.self
 	}
 	members := h.members.Load()
 	to := members.place(r.ID, r.version)
-	if to == (etf.Pid{}) && r.IsFromInstance {
+	if to == (etf.Pid{}) && r.Sender != nil {
 		return members.placeDraining(r.ID)
 	}
 	return to
@@ -262,8 +277,7 @@ func (h *Host) forward(to etf.Pid, a *attempt, cutoff time.Time) {
 	h.monitored[to] = true
 	h.unlock()
 
-	timeout := max(time.Until(cutoff).Milliseconds()+1, 0) // rounded up
-	deliver := etf.Tuple{deliverTag, etf.Atom(a.Op), []byte(a.ID), []byte(a.Payload), timeout}
+	deliver := deliverCall(&a.Request, cutoff, h.members.Load().acceptsOptions(to))
 	h.transmit(func() {
 		if !monitored {
 			h.router.MonitorProcess(to)

@@ -2,23 +2,17 @@ package hosting
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/ergoext"
-	"github.com/paxoskv/paxoskv/term"
 )
 
-const (
-	// deliverTag starts the call {deliver, Op, Id, Payload, TimeoutMs}.
-	deliverTag = etf.Atom("deliver")
-	// routerMailboxSize is the number of messages that may wait for a router. Package dist buffers
-	// further ones.
-	routerMailboxSize = 8192
-)
+// routerMailboxSize is the number of messages that may wait for a router. Package dist buffers
+// further ones.
+const routerMailboxSize = 8192
 
 // router is the process in the host key. It outlives the front by the drain, for which an ergo
 // supervisor does not wait.
@@ -31,7 +25,8 @@ type router struct {
 func (r *router) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	h := r.host
 	request, deadline, ok := parseDeliver(message)
-	respond := func(o outcome) { h.reply(p, from, o.term()) }
+	acceptsCause := request.acceptsCause
+	respond := func(o outcome) { h.reply(p, from, o.hostReply(acceptsCause)) }
 	switch {
 	case !ok:
 		respond(outcome{verdict: badRequest})
@@ -41,31 +36,6 @@ func (r *router) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message e
 		h.accept(&attempt{Request: request, deadline: deadline, respond: respond})
 	}
 	return nil, gen.ServerStatusIgnore
-}
-
-func parseDeliver(message any) (r Request, deadline time.Time, ok bool) {
-	parts := elements(decodeShort(message), 5)
-	if len(parts) != 5 || atom(parts[0]) != deliverTag {
-		return r, deadline, false
-	}
-	r, isTarget := parseTarget(parts[1], parts[2])
-	payload, isBinary := as[[]byte](parts[3])
-	deadline, isTimeout := parseDeadline(parts[4])
-	r.Payload = payload
-	if r.Op.isBatch() {
-		r.batch = parseBatch(payload)
-	}
-	return r, deadline, isTarget && isBinary && isTimeout && r.hasValidCasts()
-}
-
-// hasValidCasts reports whether the casts of a request, if any, may be acknowledged. A BEAM node
-// can send a term that Go cannot decode, such as one that is nested too deeply.
-func (r *Request) hasValidCasts() bool {
-	if r.Op.isBatch() && len(r.batch) == 0 {
-		return false
-	}
-	isInvalid := func(cast term.Raw) bool { return term.Valid(cast) != nil }
-	return r.Op == adopt || !slices.ContainsFunc(r.casts(), isInvalid)
 }
 
 // HandleInfo receives replies, and the exits of other hosts.
@@ -138,11 +108,11 @@ func (h *Host) accept(a *attempt) {
 
 // faultOf returns why the actor could not handle one of the new casts in a request, or "".
 func (h *Host) faultOf(r *Request) verdict {
-	if h.CheckCast == nil || r.Op == adopt {
+	if h.code == nil || r.Op == adopt {
 		return ""
 	}
 	for _, cast := range r.casts() {
-		switch err := h.CheckCast(cast); {
+		switch err := h.code.CheckCast(cast); {
 		case errors.Is(err, ErrUnknownRequest):
 			return unknownRequest
 		case err != nil:

@@ -37,11 +37,15 @@ type waker struct {
 // wake sends a wakeup if the process has something to do, and none is on its way. It is called with
 // the host's mutex held.
 func (in *Instance) wake() {
-	canWake := !in.host.singleton && in.process != nil && !in.over && !in.isWoken
+	canWake := !in.host.singleton && in.hasStarted && !in.over && !in.isWoken
 	if !canWake || !in.hasWork() {
 		return
 	}
 	in.isWoken = true
+	if in.process == nil {
+		go in.typed.work()
+		return
+	}
 	in.hasOwnMessage.Store(false)
 	repeatAfter := ergoext.MinBackoff
 	if in.sendWakeup() {
@@ -51,7 +55,8 @@ func (in *Instance) wake() {
 }
 
 func (in *Instance) hasWork() bool {
-	return in.inbox.len() > 0 || len(in.notices) > 0 || in.mustExit() || in.canMove()
+	isKilled := in.process == nil && in.isFenced() // a process exits by itself
+	return in.hasNextRequest() || len(in.notices) > 0 || in.mustExit() || in.canMove() || isKilled
 }
 
 // sendWakeup reports whether the mailbox has taken a wakeup. ergo logs or diverts what does not
@@ -74,6 +79,14 @@ func (in *Instance) onWakeupLost() {
 
 // onOtherHandled follows the callback for any message but a wakeup.
 func (in *Instance) onOtherHandled() {
+	in.host.mu.Lock()
+	defer in.host.unlock()
+	in.endCallback()
+	in.wake()
+}
+
+// onKilled makes a worker end an instance that has no process.
+func (in *Instance) onKilled() {
 	in.host.mu.Lock()
 	defer in.host.unlock()
 	in.wake()

@@ -16,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/tracing"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -36,6 +37,8 @@ type Record struct {
 	saved entitykey.Content
 	// alarmHint and rememberedHint are the revs of the hints, if this instance has written them.
 	alarmHint, rememberedHint paxos.Rev
+	// span is the argument of the Save in progress, or nil.
+	span *tracing.RequestSpan
 }
 
 // Meta returns the alarm and the version of the last claim or save.
@@ -137,7 +140,7 @@ func (r *Record) tryClaim(known *paxos.Entry) (current *paxos.Entry, err error) 
 
 func (r *Record) swap(rev paxos.Rev, value etf.Term) (a bucket.Answer, uncertain bool, err error) {
 	return r.records.retry(func() (bucket.Answer, error) {
-		return r.records.store.swap(r.records.ctx, r.records.key(r.id), rev, value)
+		return r.records.store.swap(r.span.Context(r.records.ctx), r.records.key(r.id), rev, value)
 	})
 }
 
@@ -188,10 +191,13 @@ func KeepAlarm(saved entitykey.Alarm) entitykey.Alarm { return saved }
 // CancelAlarm is the AlarmChange that removes the alarm.
 func CancelAlarm(entitykey.Alarm) entitykey.Alarm { return entitykey.Alarm{} }
 
-// Save replaces the state and changes the alarm. It removes both if state is nil.
-func (r *Record) Save(state term.Raw, change AlarmChange) error {
+// Save replaces the state and changes the alarm. It removes both if state is nil. The swap is
+// traced as a child of span, which may be nil.
+func (r *Record) Save(state term.Raw, change AlarmChange, span *tracing.RequestSpan) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.span = span
+	defer func() { r.span = nil }()
 	if err := r.ready(); err != nil {
 		return err
 	}

@@ -118,15 +118,15 @@ func TestClaimFencesPreviousOwner(t *testing.T) {
 	m := newKeys()
 	first, second := m.tenure(t, false), m.tenure(t, false)
 	stale := claimed(t, first)
-	require.NoError(t, stale.Save(encoded(1), KeepAlarm))
+	require.NoError(t, stale.Save(encoded(1), KeepAlarm, nil))
 	require.Equal(t, OwnedError{first.tenure.Owner}, second.Open("id").Claim(nil))
 
 	m.erase(first)
 	successor := claimed(t, second)
 	require.Equal(t, encoded(1), successor.saved.State)
-	require.ErrorIs(t, stale.Save(encoded(2), KeepAlarm), status.ErrChanged)
+	require.ErrorIs(t, stale.Save(encoded(2), KeepAlarm, nil), status.ErrChanged)
 	stale.Release(entitykey.Idle)
-	require.NoError(t, successor.Save(encoded(3), KeepAlarm), "the stale instance has changed nothing")
+	require.NoError(t, successor.Save(encoded(3), KeepAlarm, nil), "the stale instance has changed nothing")
 }
 
 func TestClaimOfReleasedRecordIsOneSwap(t *testing.T) {
@@ -162,9 +162,9 @@ func TestIndeterminateSaveTakesEffectOnce(t *testing.T) {
 			m := newKeys()
 			r := claimed(t, m.tenure(t, false))
 			m.lose = lose
-			require.NoError(t, r.Save(encoded(1), KeepAlarm))
+			require.NoError(t, r.Save(encoded(1), KeepAlarm, nil))
 			require.Equal(t, 1, m.swaps)
-			require.NoError(t, r.Save(encoded(2), KeepAlarm), "it has learned the new rev")
+			require.NoError(t, r.Save(encoded(2), KeepAlarm, nil), "it has learned the new rev")
 		})
 	}
 }
@@ -176,15 +176,15 @@ func TestIndeterminateSaveIsNotConfirmedByAnotherWrite(t *testing.T) {
 		r := claimed(t, first)
 		m.lose = func(func()) {
 			m.erase(first)
-			require.NoError(t, claimed(t, second).Save(encoded(1), KeepAlarm))
+			require.NoError(t, claimed(t, second).Save(encoded(1), KeepAlarm, nil))
 		}
-		require.ErrorIs(t, r.Save(encoded(1), KeepAlarm), status.ErrIndeterminate)
+		require.ErrorIs(t, r.Save(encoded(1), KeepAlarm, nil), status.ErrIndeterminate)
 	})
 	t.Run("same owner", func(t *testing.T) {
 		m := newKeys()
 		r := claimed(t, m.tenure(t, false))
 		m.lose = func(func()) { m.set(r.records.key(r.id), etf.Tuple{r.records.tenure.Owner.Term(), encoded(9)}) }
-		require.ErrorIs(t, r.Save(encoded(1), KeepAlarm), status.ErrIndeterminate)
+		require.ErrorIs(t, r.Save(encoded(1), KeepAlarm, nil), status.ErrIndeterminate)
 	})
 }
 
@@ -211,9 +211,9 @@ func TestStaleSingletonCannotClaimLate(t *testing.T) {
 	m := newKeys()
 	stale := m.tenure(t, true).Open("")
 	successor := m.tenure(t, true).Open("")
-	require.NoError(t, successor.Save(encoded(1), KeepAlarm))
+	require.NoError(t, successor.Save(encoded(1), KeepAlarm, nil))
 	successor.Release(entitykey.Idle)
-	require.ErrorIs(t, stale.Save(encoded(2), KeepAlarm), status.ErrErased)
+	require.ErrorIs(t, stale.Save(encoded(2), KeepAlarm, nil), status.ErrErased)
 
 	state, err := m.tenure(t, true).Open("").Load()
 	require.NoError(t, err)
@@ -244,7 +244,7 @@ func TestUnknownErrorOfSaveIsIndeterminate(t *testing.T) {
 	for cause, want := range map[error]bool{errors.New("new cause"): true, status.ErrTooLarge: false, status.ErrChanged: false} {
 		r := claimed(t, newKeys().tenure(t, false))
 		r.records.store = failingSwaps{r.records.store, cause}
-		err := r.Save(encoded(1), KeepAlarm)
+		err := r.Save(encoded(1), KeepAlarm, nil)
 		require.ErrorIs(t, err, cause)
 		require.Equal(t, want, errors.Is(err, status.ErrIndeterminate), cause)
 	}

@@ -1,0 +1,214 @@
+package hosting
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/hosting/fenced"
+	"github.com/paxoskv/paxoskv/internal/tracing"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// Group commit, for entity.Type.Batch: the handlers of calls continue while one save is in flight,
+// and the next save takes all that have finished. Every reply waits until the state that its
+// handler has seen is saved. Each handler's state is merged and checked on its own, so a group
+// stores what separate saves would.
+
+const (
+	// maxGroupCalls limits the calls that share a save, and so those that a failed one affects.
+	maxGroupCalls = 64
+	// maxRecordOverhead bounds the bytes of a record besides its state.
+	maxRecordOverhead = 2048
+	// fullCooldown is how long a host shares no save after a full cluster has refused one. A call
+	// that grows a state would otherwise fail the reads and the deletions in its group.
+	fullCooldown = 10 * time.Second
+)
+
+// groupCommit is the part of a typedInstance that shares saves.
+type groupCommit struct {
+	// mayShare is set during a call of a kind with Batch, and staged is the state that the call
+	// leaves to a group. Only the goroutine of the handler uses them.
+	mayShare bool
+	staged   term.Raw
+
+	// The host's mutex protects the following fields.
+
+	// groups has the group whose save is in flight, if any, and then the one that calls join.
+	groups []*group
+	// unsaved is the latest state in those groups, or nil.
+	unsaved term.Raw
+}
+
+// group is the calls that wait for one store operation.
+type group struct {
+	// state is nil if no call has changed it.
+	state term.Raw
+	// confirms is set if a reply must be linearizable, for which a save suffices.
+	confirms bool
+	replies  []heldReply
+	// done is closed when the calls are answered.
+	done chan struct{}
+}
+
+// heldReply is the result of a call whose handler has returned.
+type heldReply struct {
+	call  *attempt
+	reply term.Raw
+	span  *tracing.RequestSpan
+}
+
+// awaitsGroup reports whether the next request must not begin before a save has ended. A move needs
+// a moment without unanswered calls. A cast must not run on a state that may be lost, because it
+// would be lost too. It is called with the host's mutex held.
+func (t *typedInstance) awaitsGroup() bool {
+	if t == nil || len(t.groups) == 0 {
+		return false
+	}
+	next := t.inbox.first()
+	isFull := len(t.groups) > 1 && len(t.groups[1].replies) >= maxGroupCalls
+	return isFull || t.slot.machine.IsLeaving() || next != nil && next.Op != Call
+}
+
+// The following methods take the mutex.
+
+// unsavedState returns the state of the last successful handler, or nil if the record has it.
+func (t *typedInstance) unsavedState() term.Raw {
+	t.host.mu.Lock()
+	defer t.host.unlock()
+	return t.unsaved
+}
+
+// stage leaves the save of a call to a group, and reports whether it has. A state that the store
+// may refuse is saved alone, so that only its own call fails.
+func (t *typedInstance) stage(state term.Raw) bool {
+	h := t.host
+	if !t.mayShare || len(state)+maxRecordOverhead > h.store.Driver.Limits().Value {
+		return false
+	}
+	h.mu.Lock()
+	defer h.unlock()
+	hasCompany := len(t.groups) > 0 || t.inbox.len() > 0
+	if hasCompany && time.Since(h.lastFull) > fullCooldown {
+		t.staged = state
+	}
+	return t.staged != nil
+}
+
+// finishCall answers a call as soon as the state that its handler has left is saved.
+func (t *typedInstance) finishCall(r heldReply, confirms bool) {
+	state := t.staged
+	t.mayShare, t.staged = false, nil
+	if t.host.code.Batch && t.join(r, state, confirms) {
+		return
+	}
+	if confirms {
+		t.confirm()
+	}
+	t.send(r)
+}
+
+// join adds a call to a group whose store operation has not begun. It returns false if the reply
+// has nothing to wait for.
+func (t *typedInstance) join(r heldReply, state term.Raw, confirms bool) bool {
+	t.host.mu.Lock()
+	defer t.host.unlock()
+	if len(t.groups) == 0 && state == nil && !confirms {
+		return false
+	}
+	if len(t.groups) < 2 {
+		t.groups = append(t.groups, &group{done: make(chan struct{})})
+	}
+	g := t.groups[len(t.groups)-1]
+	g.replies, g.confirms = append(g.replies, r), g.confirms || confirms
+	if state != nil {
+		g.state, t.unsaved = state, state
+	}
+	t.sharesSave = true
+	if len(t.groups) == 1 {
+		go t.commitGroups(g)
+	}
+	return true
+}
+
+// commitGroups runs in its own goroutine, until no group is left.
+func (t *typedInstance) commitGroups(g *group) {
+	for ; g != nil; g = t.nextGroup() {
+		switch {
+		case t.isFenced():
+		case g.state != nil:
+			t.saveGroup(g)
+		case g.confirms:
+			t.confirm()
+		}
+		for _, r := range g.replies {
+			t.send(r)
+		}
+	}
+}
+
+// saveGroup kills the instance after any error, because later handlers have used the state.
+func (t *typedInstance) saveGroup(g *group) {
+	err := t.record.Save(g.state, fenced.KeepAlarm, g.linkSpans())
+	if fenced.IsFull(err) {
+		t.refuseCallsAsFull(func(*attempt) bool { return true }) // those of earlier saves are answered
+	}
+	_ = t.afterSave(err) // the fence makes the replies indeterminate
+}
+
+// linkSpans returns the parent for the span of the save, and links the other calls to it.
+func (g *group) linkSpans() *tracing.RequestSpan {
+	sampled := slices.IndexFunc(g.replies, func(r heldReply) bool { return r.span.SpanContext().IsSampled() })
+	parent := g.replies[max(sampled, 0)].span
+	for _, r := range g.replies {
+		r.span.LinkTo(parent)
+	}
+	return parent
+}
+
+// nextGroup removes the group that has ended, and returns the next one, or nil.
+func (t *typedInstance) nextGroup() *group {
+	t.host.mu.Lock()
+	defer t.host.unlock()
+	defer t.wake()
+	close(t.groups[0].done)
+	if t.groups = slices.Delete(t.groups, 0, 1); len(t.groups) > 0 {
+		return t.groups[0]
+	}
+	t.unsaved = nil
+	return nil
+}
+
+// send answers a call, with indeterminate if the instance is fenced.
+func (t *typedInstance) send(r heldReply) {
+	o := t.outcomeOfEncoded(r.reply, nil)
+	if r.span != nil {
+		endSpan(r.span, o.result())
+	}
+	t.host.mu.Lock()
+	defer t.host.unlock()
+	t.host.answer(r.call, o)
+}
+
+// Flush waits until the changes of all finished handlers are saved. It does nothing without Batch,
+// and for a nil instance.
+func (t *typedInstance) Flush(ctx context.Context) error {
+	if t == nil || !t.host.code.Batch {
+		return nil
+	}
+	t.host.mu.Lock()
+	groups := slices.Clone(t.groups)
+	t.host.unlock()
+	for _, g := range groups {
+		select {
+		case <-g.done:
+		case <-ctx.Done():
+			return cmp.Or(t.record.Failure(), context.Cause(ctx))
+		}
+	}
+	if t.isFenced() {
+		return cmp.Or(t.record.Failure(), errEnded)
+	}
+	return nil
+}
