@@ -79,7 +79,7 @@ func (t *tenure) reportStranded(of hintRange, found map[string]uint64) {
 // rollback of the code that has added one. It returns when ctx is canceled.
 func (t *tenure) countUnhandledAlarms(ctx context.Context) {
 	defer t.reportStranded(alarmHints, nil)
-	repeatPass(ctx, make(signal, 1), func(bool) error {
+	repeatPass(ctx, t.host.published, func(bool) error {
 		var stranded strandedSet
 		overdue := t.host.now().Add(-unhandledAlarmAge).UnixMilli()
 		err := t.visitHints(ctx, firstAlarmTime, overdue, func(id string, r *fenced.Snapshot) error {

@@ -1,0 +1,50 @@
+package entity_test
+
+import (
+	"testing"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
+)
+
+func TestTypedInstanceGetsProcessWhenItsPidIsRequested(t *testing.T) {
+	t.Parallel()
+	n, g := startNotes(t, 0), newGate(t)
+	processes := len(n.Node(0).ProcessList())
+	token := n.token()
+	require.LessOrEqual(t, len(n.Node(0).ProcessList()), processes)
+
+	n.script.Store(func(s *note, _ *entity.Context) error { g.pass(); s.Text += "x"; return nil })
+	require.NoError(t, n.run.Cast(n.ctx, n.on, "a", nil))
+	g.awaitEntered(t)
+	pid, host := n.pid(0, "a"), n.Node(0).ProcessByName(n.Name)
+	for range 90 { // within ergo's default size of a mailbox
+		require.NoError(t, host.Send(pid, etf.Tuple{etf.Atom("$gen_cast"), etf.Atom("run")}))
+	}
+	require.Empty(t, g.entered, "a message to the pid has overlapped the running handler")
+	g.open()
+	require.Len(t, n.text(), 91)
+	require.Equal(t, token, n.token())
+	children, err := host.Children()
+	require.NoError(t, err)
+	require.Equal(t, []etf.Pid{pid}, children)
+
+	n.Node(0).ProcessByPid(pid).Kill()
+	n.log.await(t, "id=a err=kill")
+	require.Greater(t, n.token(), token)
+}
+
+func TestProcessExitsIfRunningHandlerStopsItsInstance(t *testing.T) {
+	t.Parallel()
+	n, g := startNotes(t, 0), newGate(t)
+	n.script.Store(func(_ *note, c *entity.Context) error { g.pass(); c.Stop(); return nil })
+	require.NoError(t, n.run.Cast(n.ctx, n.on, "a", nil))
+	g.awaitEntered(t)
+	pid := n.pid(0, "a")
+	g.open()
+	apptest.WaitExit(t, n.Node(0), pid)
+	n.awaitRecord(0, "a", nil)
+}
