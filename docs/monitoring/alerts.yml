@@ -285,7 +285,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "no host can run {{ $value }} entities of the kind {{ $labels.kind }} that are due"
-          description: "Code with a higher version has saved their states, as before a rollback. Deploy that version or a higher one: troubleshooting.md, Stranded entities."
+          description: "Code with a higher version has saved their states, as before a rollback, or their host lacks the alarm handler. Deploy that code: troubleshooting.md, Stranded entities."
 
       - alert: PaxosKVAlarmsFail
         expr: rate(paxoskv_entity_alarm_failures_total[5m]) > 0

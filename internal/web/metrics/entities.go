@@ -65,7 +65,7 @@ func (o output) entityGauges(kinds map[string]*status.KindStats) {
 		}
 	}
 	o.gauges("entities", "Instances of entities that run on this node. Singletons have the kind paxos_kv_singleton.", "kind", running)
-	o.gauges("entities_stranded", "Entities that are due to start, and whose version no host has. Each counts on one node.", "kind", stranded)
+	o.gauges("entities_stranded", "Entities that are due to start, and that no host can run. Each counts on one node.", "kind", stranded)
 	o.gauges("entity_oldest_callback_seconds", "Age of the oldest callback that is running on this node, or 0.", "kind", oldest)
 }
 

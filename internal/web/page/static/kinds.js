@@ -43,7 +43,7 @@ function problems({oldest, recentFailures, stranded}) {
   return [
     oldest && longCallback(oldest),
     recentFailures && line('problem', h('b', {}, failures(recentFailures)), ' seen in the last 5\u00a0min'),
-    stranded && line('problem', h('b', {}, `${number(stranded)} stranded`), ': due, but no host has the version'),
+    stranded && line('problem', h('b', {}, `${number(stranded)} stranded`), ': due, but no host can run them'),
   ].filter(Boolean);
 }
 
