@@ -35,9 +35,9 @@ func (n network) tryStart(i int, opts ...paxoskv.StartOption) (*paxoskv.Store, e
 }
 
 // start starts or restarts node i, and closes it when the test finishes.
-func (n network) start(i int) *paxoskv.Store {
+func (n network) start(i int, opts ...paxoskv.StartOption) *paxoskv.Store {
 	n.t.Helper()
-	kv, err := n.tryStart(i)
+	kv, err := n.tryStart(i, opts...)
 	require.NoError(n.t, err)
 	n.t.Cleanup(func() { _ = kv.Close() })
 	return kv

@@ -52,7 +52,7 @@ func HTTPCertificate(certFile, keyFile string) StartOption {
 // Registry registers the store's Prometheus metrics with r, except those whose labels have
 // prefixes of keys.
 func Registry(r prometheus.Registerer) StartOption {
-	return startOption(func(o *startOptions) { o.registry = r })
+	return startOption(func(o *startOptions) { o.node.Registry = r })
 }
 
 // Traces records an OpenTelemetry span for each Put, Swap and Delete, with a child span for each

@@ -18,8 +18,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
-	"github.com/paxoskv/paxoskv/internal/web"
-	"github.com/paxoskv/paxoskv/internal/web/metrics"
 )
 
 // Start starts a node and its store, and returns once a quorum is reachable. name has the form
@@ -27,7 +25,8 @@ import (
 // first, Start stops the node and returns an error that lists the unreachable nodes and the causes.
 // After Start has returned, ctx has no effect: call Close to stop the node.
 //
-// With the [Standby] option, Start also waits until the node has the data.
+// With the [Standby] option, Start also waits until the node has the data. With [Entities], it
+// waits until they can be called.
 //
 // The nodes of a cluster authenticate with a shared secret, the cookie. Without the [Cookie] option
 // it is read from the file .erlang.cookie, as in Erlang, so machines with different files cannot
@@ -80,22 +79,28 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 			return nil, err
 		}
 	}
+	hosts, err := hostsOf(o.kinds)
+	if err != nil {
+		return nil, err
+	}
+	if len(hosts) > 0 {
+		o.node.Store.OnStart = hosts.delayReadiness
+	}
 	o.node.Application = actors.Standalone(o.buckets, o.emptiable)
 	on, _, err := boot.Node(ctx, name, o.node)
 	if err != nil {
 		return nil, err
 	}
-	if o.registry != nil {
-		err = metrics.Register(o.registry, web.MetricsOf(on))
-	}
 	s := &Store{on: on, bucket: bucket.DefaultBucket}
-	if err == nil {
-		err = s.waitReady(ctx, buckets)
-	}
+	err = s.waitReady(ctx, buckets)
 	if err == nil && o.node.Store.Standby {
 		err = s.waitForData(ctx)
 	}
+	if err == nil && len(hosts) > 0 {
+		err = hosts.start(ctx, on)
+	}
 	if err != nil {
+		on.StopState.Drain() // some kinds may already have taken entities over
 		on.Stop()
 		return nil, err
 	}

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/internal/boot"
 	"github.com/paxoskv/paxoskv/internal/driver"
@@ -21,8 +19,8 @@ import (
 type StartOption interface{ start(*startOptions) }
 
 type startOptions struct {
-	node     boot.Options
-	registry prometheus.Registerer
+	node  boot.Options
+	kinds []EntityKind
 	// buckets and emptiable name the buckets to start in addition to the default one.
 	buckets, emptiable []string
 }

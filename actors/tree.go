@@ -108,6 +108,16 @@ func Cluster(o driver.Options) gen.SupervisorBehavior {
 	}}
 }
 
+// Host returns the supervisor of the host of one kind of entities. Each kind has its own, so that a
+// fault that restarts all hosts once does not exceed the restart intensity.
+func Host(host gen.SupervisorChildSpec) gen.SupervisorBehavior {
+	p := plan{description: fmt.Sprintf("kind %q", host.Name), children: []gen.SupervisorChildSpec{host}}
+	if reservedName.MatchString(host.Name) {
+		p.err = fmt.Errorf("%w: the store or the node may need that name; set another Name", status.ErrRefused)
+	}
+	return &supervisor{plan: func(...etf.Term) plan { return p }}
+}
+
 // ApplicationName is the name of the application.
 const ApplicationName = "paxoskv"
 

@@ -22,6 +22,7 @@
 // returns that store. paxoskv.Default and the package-level functions use it if their context is
 // derived from the Context of one of the node's processes, as that of a pauseuntil.Child is. With
 // any other context they use the program's oldest running store, which may belong to another test.
+// So does paxoskv.Default as an entity.Local: pass [Cluster.Store] or the process instead.
 //
 // ergo has two limits here. It sends node.EventNetwork only on the program's newest node.
 // And the race detector may report a race within ergo if a message or exit signal reaches

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
@@ -52,6 +53,9 @@ func startNode(ctx context.Context, i int, cookie string, o Options) (*incarnati
 	o.Store.Logger = o.Store.Logger.With("node", name)
 	if o.Store.DataDir != "" {
 		o.Store.DataDir = filepath.Join(o.Store.DataDir, fmt.Sprint("node", i))
+	}
+	if o.Store.Registry != nil {
+		o.Store.Registry = prometheus.WrapRegistererWith(prometheus.Labels{"instance": name}, o.Store.Registry)
 	}
 	options := node.Options{Applications: []gen.ApplicationBehavior{app.NewWith(o.Store, o.Buckets)}}
 	if o.Node != nil {

@@ -46,10 +46,13 @@ import (
 	"time"
 
 	"github.com/ergo-services/ergo/gen"
+	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/actors"
+	"github.com/paxoskv/paxoskv/discover"
+	"github.com/paxoskv/paxoskv/internal/boot"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/typed"
@@ -86,6 +89,13 @@ type Options struct {
 	HandoverTimeout time.Duration
 	// Traces receives OpenTelemetry spans (see paxoskv.Traces); nil disables tracing.
 	Traces trace.TracerProvider
+	// Registry gets the store's metrics (see paxoskv.Registry), and after a restart those of the
+	// new store. The store fails if Registry rejects them.
+	Registry prometheus.Registerer
+	// Discover finds further nodes to connect to, while the store runs (see paxoskv.Discover). On
+	// ergo's own network stack, a discovered address becomes a static route with default options,
+	// unless the program has added a route to that node.
+	Discover discover.Discoverer
 }
 
 // BucketOptions configures a bucket. Use the same options on all nodes: the first node to use the
@@ -140,5 +150,6 @@ func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
 func Cluster(o Options) gen.SupervisorBehavior {
 	return actors.Cluster(driver.Options{Size: o.Size, DataDir: o.DataDir, Join: typed.List(o.Join),
 		IgnoreRefusals: o.IgnoreRefusals, NoBootstrap: o.NoBootstrap, Standby: o.Standby, NoSeat: o.NoSeat,
-		Limits: driver.Limits(o.Limits), Logger: o.Logger, HandoverTimeout: o.HandoverTimeout, Traces: o.Traces})
+		Limits: driver.Limits(o.Limits), Logger: o.Logger, HandoverTimeout: o.HandoverTimeout, Traces: o.Traces,
+		OnStart: boot.Embedded(o.Discover, o.Registry)})
 }

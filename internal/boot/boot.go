@@ -1,5 +1,6 @@
 // Package boot starts a standalone node: an ergo node with a store, an optional HTTP server, and
-// connections to the rest of its cluster.
+// connections to the rest of its cluster. It also adds discovery and metrics to the store on a
+// program's own node.
 package boot
 
 import (
@@ -8,19 +9,16 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/web"
 )
@@ -37,6 +35,8 @@ type Options struct {
 	// Join lists nodes to connect to. Discover, if set, finds more.
 	Join     []string
 	Discover discover.Discoverer
+	// Registry, if set, gets the metrics.
+	Registry prometheus.Registerer
 	// HTTP is the listen address of the HTTP server; empty for none. Remote clients need Token, or
 	// a certificate that Links.TLS trusts.
 	HTTP, Token string
@@ -58,10 +58,7 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 	if err != nil {
 		return nil, nil, err
 	}
-	peersKnown := make(chan struct{})
-	o.Store.PeersKnown = peersKnown
-	seeds := &seeds{join: o.Join}
-	o.Store.Seeds = seeds.names
+	peers := newDiscovery(o.Join, o.Discover, &o.Store)
 	var guard quorumGuard
 	o.Links.CheckAllowFile = guard.check
 	s, wire, err := startNode(ctx, name, o)
@@ -75,7 +72,11 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 	if httpServer != nil {
 		s.Driver.Logger().Info("see this node at " + httpServer.URL())
 	}
-	if err := connect(s, wire, seeds, o.Discover, peersKnown); err != nil {
+	err = peers.start(s, wire)
+	if err == nil {
+		err = registerMetrics(s, o.Registry)
+	}
+	if err != nil {
 		s.Stop()
 		return nil, nil, err
 	}
@@ -123,56 +124,4 @@ func logSlowStart(log *slog.Logger, dir string) *time.Timer {
 			log.Info("still starting; this node serves no requests until it has loaded its data", "dir", dir)
 		}
 	})
-}
-
-// connect dials seeds.join. While the store runs, it also dials every member and the nodes that d
-// finds (d may be nil). A node therefore needs only one seed, and does not lose its quorum when
-// that seed fails. connect closes peersKnown once the initial set of peers is known.
-func connect(s *bucket.Store, links discover.Links, seeds *seeds, d discover.Discoverer, peersKnown chan<- struct{}) error {
-	for _, name := range seeds.join {
-		if name == s.Name() {
-			continue
-		}
-		if err := links.Connect(name); err != nil {
-			return err
-		}
-	}
-	o := &peerDiscoverer{store: s, seeds: seeds, discoverer: d, markPeersKnown: sync.OnceFunc(func() { close(peersKnown) })}
-	if d == nil {
-		o.markPeersKnown()
-	}
-	go discover.Follow(s.Driver.Ended(), o, s.Name(), links, s.Driver.Logger())
-	return nil
-}
-
-// peerDiscoverer is a discover.Discoverer for all nodes that this node should be connected to.
-type peerDiscoverer struct {
-	store      *bucket.Store
-	seeds      *seeds
-	discoverer discover.Discoverer
-	// searched reports that Discover has run before. markPeersKnown ends the store's wait for the
-	// first result.
-	searched       bool
-	markPeersKnown func()
-}
-
-// Discover returns the discovered nodes, the join list and the current members.
-func (o *peerDiscoverer) Discover(ctx context.Context) (nodes []discover.Node, err error) {
-	if o.searched {
-		o.markPeersKnown() // the first result has been passed to Connect by now
-	}
-	o.searched = true
-	if o.discoverer != nil {
-		nodes, err = o.discoverer.Discover(ctx)
-		nodes = slices.Clone(nodes)
-		o.seeds.update(nodes, err)
-	}
-	var members []string
-	o.store.Driver.View(func(m machine.View) { members = paxos.Names(m.Config().Members()) })
-	for _, name := range slices.Concat(o.seeds.join, members) {
-		if !slices.ContainsFunc(nodes, func(n discover.Node) bool { return n.Name == name }) {
-			nodes = append(nodes, discover.Node{Name: name})
-		}
-	}
-	return nodes, err
 }

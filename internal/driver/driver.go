@@ -155,6 +155,10 @@ type Options struct {
 	Logger *slog.Logger
 	// Traces receives the spans of writes; nil turns tracing off.
 	Traces trace.TracerProvider
+	// OnStart, if set, is called once for each driver, with its first cluster service. It may
+	// change Seeds and PeersKnown. Its result, unless it is nil, is called once the data is loaded,
+	// and stops the driver by returning an error.
+	OnStart func(service gen.Process, o *Options) (onLoaded func() error)
 }
 
 // DefaultSize is the default number of members.
@@ -264,9 +268,18 @@ func (d *Driver) Attach(p gen.Process, o Options, onChange func()) error {
 	if isFirst {
 		d.expectData(&o)
 	}
+	var onLoaded func() error
+	if isFirst && o.OnStart != nil {
+		onLoaded = o.OnStart(p, &o)
+	}
 	d.startMachine(o, p.Self().Creation)
 	if isFirst { // before any peer can give this node a seat
 		d.measure()
+	}
+	if onLoaded != nil && !d.IsStopped() {
+		if err := onLoaded(); err != nil {
+			d.Fail(err)
+		}
 	}
 	d.Network()
 	d.NotifyChange()

@@ -1,7 +1,9 @@
 package hosting
 
 import (
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
@@ -17,14 +19,26 @@ import (
 type registry struct {
 	mu sync.Mutex
 	// latest has the newest host of each kind, until it has stopped routing.
-	latest map[string]*Host
+	latest map[string]registered
+	// supervised has the kinds whose host is about to start whenever it is missing.
+	supervised []string
 	// undrained counts the hosts and singletons that may still run instances or serve callers.
 	undrained int
-	// changed is closed and replaced when either changes.
+	// changed is closed and replaced with each update.
 	changed chan struct{}
 }
 
-// Local is a node, or one of its processes.
+// registered is a host in the registry.
+type registered struct {
+	host *Host
+	// noMembers is the value of host.members until the host has read the host keys.
+	noMembers *members
+}
+
+// restartTimeout is how long a request waits for the host of a supervised kind.
+const restartTimeout = time.Second
+
+// Local is a node, its store, or one of its processes.
 type Local interface {
 	ProcessByName(name string) gen.Process
 }
@@ -46,10 +60,30 @@ func Find(on Local, kind string) *Host {
 	if store == nil {
 		return nil
 	}
+	return bucket.Shared[registry](store).find(kind)
+}
+
+// MarkSupervised makes Find wait briefly for a missing host of a kind. A request then survives the
+// restart of that host, and the first entities of a node can call the kinds that start after them.
+func MarkSupervised(store *bucket.Store, kind string) {
 	r := bucket.Shared[registry](store)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.latest[kind]
+	r.update(func() { r.supervised = append(r.supervised, kind) })
+}
+
+func (r *registry) find(kind string) *Host {
+	for timeout := time.After(restartTimeout); ; {
+		r.mu.Lock()
+		h, isSupervised, changed := r.latest[kind].host, slices.Contains(r.supervised, kind), r.changed
+		r.mu.Unlock()
+		if h != nil || !isSupervised {
+			return h
+		}
+		select {
+		case <-changed:
+		case <-timeout:
+			return nil
+		}
+	}
 }
 
 // update changes the registry, and wakes the hosts that wait for a change.
@@ -57,7 +91,7 @@ func (r *registry) update(change func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.latest == nil {
-		r.latest = make(map[string]*Host)
+		r.latest = make(map[string]registered)
 	} else {
 		close(r.changed)
 	}
@@ -65,11 +99,12 @@ func (r *registry) update(change func()) {
 	change()
 }
 
+// add is called before h watches the host keys.
 func (r *registry) add(h *Host) {
 	r.update(func() {
 		r.undrained++
 		if !h.singleton {
-			r.latest[h.label] = h
+			r.latest[h.label] = registered{host: h, noMembers: h.members.Load()}
 		}
 	})
 }
@@ -78,7 +113,7 @@ func (r *registry) onDrained() { r.update(func() { r.undrained-- }) }
 
 func (r *registry) remove(h *Host) {
 	r.update(func() {
-		if r.latest[h.label] == h {
+		if r.latest[h.label].host == h {
 			delete(r.latest, h.label)
 		}
 	})
@@ -88,7 +123,7 @@ func (r *registry) remove(h *Host) {
 func (r *registry) awaitUnneeded(h *Host) {
 	for {
 		r.mu.Lock()
-		isNeeded, changed := r.undrained > 0 && r.latest[h.label] == h, r.changed
+		isNeeded, changed := r.undrained > 0 && r.latest[h.label].host == h, r.changed
 		r.mu.Unlock()
 		if !isNeeded {
 			return

@@ -32,7 +32,7 @@ func TestOperationsTableMatchesInterfaces(t *testing.T) {
 		unlisted string
 	}{
 		"Store": {"`Store`", methodsOf[*paxoskv.Store](),
-			"Bucket WithValue WaitForBucket WaitForQuorum Close Done Err Handler WritableHandler WhereisSingleton Config"},
+			"Bucket WithValue WaitForBucket WaitForQuorum Close Done Err Handler WritableHandler WhereisSingleton Config ProcessByName"},
 		"Servers": {"`Servers`", methodsOf[paxoskv.Servers](),
 			"DecodeMessage Unwatch UnwatchAll UnwatchPrefix Unsubscribe StartBucket Connect"},
 		"Erlang": {"Erlang and Elixir", erlangFunctions(t), beamHandles + beamVariants + "fold_keys keys_after has_quorum"},

@@ -36,7 +36,7 @@ func livenessChecks(r status.Report) []check {
 }
 
 // readinessChecks returns the checks for /readyz: whether the node can serve requests.
-// checkReadiness adds checkDeploy.
+// checkReadiness adds checkDeploy and checkEntities.
 func readinessChecks(r status.Report) []check {
 	checks := append(livenessChecks(r), checkBuckets(r), checkDisk(r), checkCluster(r), checkQuorum(r), checkSeat(r), checkMerged(r))
 	if r.Role == status.RoleStandby {
@@ -123,6 +123,14 @@ func checkData(r status.Report) check {
 		return check{"data", false, "this standby is ready once it has the data: " + r.CopyProgress()}
 	}
 	return check{"data", true, "this standby does not wait for data"}
+}
+
+// checkEntities fails while there are reasons why kinds cannot be called on this node.
+func checkEntities(reasons []string) check {
+	if len(reasons) > 0 {
+		return check{"entities", false, strings.Join(reasons, "; ")}
+	}
+	return check{"entities", true, "the hosts of all kinds have started"}
 }
 
 // checkDeploy paces a rolling deploy, which stops an old node as soon as a new one is ready. It

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
@@ -34,7 +35,20 @@ func checkReadiness(ctx context.Context, s *bucket.Store) []check {
 	s.Driver.CheckDisk(ctx)
 	checks := readinessChecks(report.Of(s))
 	s.Driver.View(func(v machine.View) { checks = append(checks, checkDeploy(v, s.StopState.Phase())) })
+	if uncallable := bucket.Shared[entityCheck](s).Load(); uncallable != nil {
+		checks = append(checks, checkEntities((*uncallable)()))
+	}
 	return checks
+}
+
+// entityCheck has the argument of RequireEntities.
+type entityCheck struct {
+	atomic.Pointer[func() []string]
+}
+
+// RequireEntities makes /readyz fail while uncallable returns any reasons.
+func RequireEntities(s *bucket.Store, uncallable func() []string) {
+	bucket.Shared[entityCheck](s).Store(&uncallable)
 }
 
 // FailedReadinessChecks returns why /readyz fails, or nil if the node is ready.

@@ -1,0 +1,51 @@
+package boot
+
+import (
+	"fmt"
+
+	"github.com/ergo-services/ergo/gen"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/paxoskv/paxoskv/discover"
+	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/web"
+	"github.com/paxoskv/paxoskv/internal/web/metrics"
+)
+
+// Embedded returns the driver.Options.OnStart that gives each store of a program's own node the
+// discovery and the metrics of Node. Both arguments may be nil.
+func Embedded(discoverer discover.Discoverer, registry prometheus.Registerer) func(gen.Process, *driver.Options) func() error {
+	return func(service gen.Process, o *driver.Options) func() error {
+		var peers *discovery
+		if discoverer != nil {
+			peers = newDiscovery(nil, discoverer, o) // the driver dials o.Join
+		}
+		return func() error {
+			s, err := bucket.OfProcess(service)
+			if err == nil {
+				err = registerMetrics(s, registry)
+			}
+			if err != nil || peers == nil {
+				return err
+			}
+			if wire, ok := service.Env(dist.EnvKey).(*dist.Wire); ok {
+				return peers.start(s, wire)
+			}
+			return peers.start(s, newStockLinks(s))
+		}
+	}
+}
+
+// registerMetrics adds the metrics of a store to r, unless r is nil. They replace those of an
+// earlier store.
+func registerMetrics(s *bucket.Store, r prometheus.Registerer) error {
+	if r == nil {
+		return nil
+	}
+	if err := metrics.Register(r, web.MetricsOf(s)); err != nil {
+		return fmt.Errorf("cannot add the metrics to the Registry: %w", err)
+	}
+	return nil
+}
