@@ -26,9 +26,7 @@ import (
 // patientStart sets a long silence timeout. With the default, a node that lacks CPU time for 2 s
 // loses its entities, and the test depends on where they run.
 var patientStart = []overlay.Edit{
-	{File: "main.go", Old: `n, err := dist.StartNode(name, "secret",`, New: "_, n, err := dist.Start(context.Background(), name,"},
-	{File: "main.go", Old: "true},\n\t})",
-		New: fmt.Sprintf(`true}}, dist.Options{Cookie: "secret", DropIn: true, Silence: %d})`, expect.Silence)},
+	{File: "../../start.go", Old: "dist.Options{", New: fmt.Sprintf("dist.Options{Silence: %d, ", expect.Silence)},
 }
 
 // edit writes a copy of a source file with replacements, and returns its path.

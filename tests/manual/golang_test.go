@@ -62,6 +62,9 @@ var (
 	n    node.Node
 	err  error
 
+	counters *entity.Type[int]
+	add      entity.Method[int, int]
+
 	others  []string
 	migrate func(context.Context) error
 	lead, work func(context.Context, uint64) error

@@ -12,16 +12,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 )
 
-func readmeKey(ctx context.Context, store *paxoskv.Store, check func(string, error)) error {
-	kv := store.Text()
-	if _, err := kv.Set(ctx, "app/mode", "fast"); err != nil {
-		return err
-	}
-	mode, err := paxoskv.As[string](kv.Get(ctx, "app/mode"))
-	check(mode, err)
-	return nil
-}
-
 func readmeLock(ctx context.Context, kv *paxoskv.Store, work func(context.Context, uint64) error) error {
 	lock, err := kv.Lock(ctx, "printer") // waits in a fair queue
 	if err != nil {
@@ -41,17 +31,13 @@ func TestReadmeExamplesAreTested(t *testing.T) {
 		}
 	}
 	require.Len(t, examples, 3)
-	for i, file := range []string{"tests/manual/readme_test.go", "tests/manual/readme_test.go", "entity/example_test.go"} {
+	for i, file := range []string{"example_entities_test.go", "tests/manual/readme_test.go", "example_entities_test.go"} {
 		source, err := os.ReadFile(filepath.Join(root, file))
 		require.NoError(t, err)
 		require.Contains(t, unindented(string(source)), unindented(examples[i]))
 	}
 
 	ctx, store := t.Context(), apptest.Cluster(t, 1).Store(0)
-	require.NoError(t, readmeKey(ctx, store, func(mode string, err error) {
-		require.NoError(t, err)
-		require.Equal(t, "fast", mode)
-	}))
 	require.NoError(t, readmeLock(ctx, store.Text(), func(held context.Context, token uint64) error {
 		return store.Text().Txn().IfHeld("printer", token).Commit(held)
 	}))

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -18,29 +19,32 @@ import (
 )
 
 // The steps of docs/start.md work from an empty directory: three programs share keys, one of them
-// leads, and another takes over when the leader is killed.
+// leads, and another takes over when the leader is killed, and continues the count of an entity.
 func TestGoTutorialElectsLeader(t *testing.T) {
 	top, err := filepath.Abs(root)
 	require.NoError(t, err)
 	steps := `git() { ln -s "$ROOT" "${2##*/}"; }` + "\n" // instead of a clone, what is being tested
-	var program string
+	var code []string
 	for _, m := range fence.FindAllStringSubmatch(pages(t)["docs/start.md"], -1) {
 		switch {
-		case m[1] == "go" && program == "":
-			program = m[2]
-			steps += `echo "$PROGRAM" >main.go` + "\n"
+		case m[1] == "go" && code == nil:
+			code = append(code, m[2])
+			steps += `echo "$FIRST" >main.go` + "\n"
 		case m[1] == "go":
-			program = strings.Replace(program, "\t<-ctx.Done()\n\treturn nil\n", m[2], 1)
+			code = append(code, m[2])
 		case m[1] == "sh" && !strings.Contains(m[2], "go run "):
 			steps += m[2]
 		}
 	}
+	program, counter := finishTutorial(t, code)
+	require.NotContains(t, program+counter, "ergo")
+	steps += `echo "$PROGRAM" >main.go; echo "$COUNTER" >counter.go` + "\n"
 	// The module must be complete on its own. The workspace then lets the build reuse the compiled
 	// store: see .ci/nested.
 	steps += `go list -deps >/dev/null; go work init . "$ROOT"` + "\n"
 	hello := filepath.Join(t.TempDir(), "hello")
 	compile := exec.Command("bash", "-ec", steps+"go build -ldflags=-w -o "+hello)
-	compile.Dir, compile.Env = t.TempDir(), append(os.Environ(), "ROOT="+top, "PROGRAM="+program)
+	compile.Dir, compile.Env = t.TempDir(), append(os.Environ(), "ROOT="+top, "FIRST="+code[0], "PROGRAM="+program, "COUNTER="+counter)
 	out, err := compile.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 
@@ -70,12 +74,40 @@ func TestGoTutorialElectsLeader(t *testing.T) {
 		}
 	}
 	first, token := nextLeader(t, lines, 0)
+	before := nextTick(t, lines, "")
 	nodes[first].Kill()
 	second, token := nextLeader(t, lines, token)
+	require.Greater(t, nextTick(t, lines, first), before)
 	nodes[second].Kill()
 	start(append([]string{first}, all...)...)
 	start(append([]string{second}, all...)...)
 	nextLeader(t, lines, token)
+}
+
+// finishTutorial applies the tutorial's edits to its first program, and returns both files.
+func finishTutorial(t *testing.T, code []string) (program, counter string) {
+	require.Len(t, code, 5)
+	program, campaign, counter, start, call := code[0], code[1], code[2], code[3], code[4]
+	for _, edit := range []struct{ lines, replacement string }{
+		{`\t<-ctx.Done\(\)\n\treturn nil\n`, campaign},
+		{`.*paxoskv.Start.*\n`, start},
+		{`.*with fencing token.*\n`, "${0}" + call},
+	} {
+		require.Regexp(t, edit.lines, program)
+		program = regexp.MustCompile(edit.lines).ReplaceAllString(program, edit.replacement)
+	}
+	return program, counter
+}
+
+// nextTick returns the next count that a node other than except prints.
+func nextTick(t *testing.T, lines <-chan string, except string) (total int) {
+	t.Helper()
+	expect.Eventually(t, "a tick", func() bool {
+		var name string
+		_, err := fmt.Sscanf(expect.Receive(t, "a line", lines), "%s has counted tick %d", &name, &total)
+		return err == nil && name != except
+	})
+	return total
 }
 
 // nextLeader waits until somebody leads with a higher token.
