@@ -146,7 +146,8 @@ func TestStartDoesNotWaitForRoomForHostKey(t *testing.T) {
 		require.NoError(t, err)
 	}
 	kv := n.start(1, paxoskv.NoSeat(), paxoskv.Entities(tallies))
-	require.Equal(t, nodeNames[:1], tallies.Hosts(kv))
+	// Rarely, the new node puts its key before it learns that the member is full.
+	require.Contains(t, tallies.Hosts(kv), nodeNames[0])
 	require.Contains(t, readinessOf(kv), "[+] entities")
 	requireTally(t, kv, 2)
 	free()
