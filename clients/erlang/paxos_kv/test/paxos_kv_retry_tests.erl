@@ -9,7 +9,7 @@
 -define(COMMIT(Options), fun() -> paxos_kv:commit([{set, k, v}], [{at, node()} | Options]) end).
 -define(DELETE_KEY(Options), fun() -> paxos_kv:delete_key(k, [{at, node()} | Options]) end).
 -define(RENEW, fun() -> paxos_kv:renew(k, rev, 1, [{at, node()}]) end).
--define(EMPTY(Timeout), fun() -> paxos_kv:empty(jobs, [{at, node()}, {timeout, Timeout}]) end).
+-define(EMPTY, fun() -> paxos_kv:empty(jobs, [{at, node()}]) end).
 -define(RESIZE, fun() -> paxos_kv:resize_cluster(3, [{at, node()}]) end).
 
 %% {Name, Call, Steps of the server, Result, how often it was asked at the most}
@@ -50,7 +50,7 @@ replies_determine_result_and_retries_test_() ->
         {"the end of the tenure settles a renewal", ?RENEW, [{reply, Indeterminate}, {reply, {error, erased}}], {error, erased}, 2},
         {"an error does not settle a release", fun() -> paxos_kv:release(k, {1, <<>>, 1}, [{at, node()}]) end,
             [{reply, Indeterminate}, {reply, {error, unknown_bucket}}], Indeterminate, 2},
-        {"an empty of an unused bucket", ?EMPTY(5000), [{reply, {ok, none}}], ok, 1},
+        {"an empty of an unused bucket", ?EMPTY, [{reply, {ok, none}}], ok, 1},
         {"a commit", ?COMMIT([]), [{reply, ok}], ok, 1},
         {"a commit is retried after definite failures", ?COMMIT([why]),
             [{reply, {error, busy}}, {reply, {error, {no_quorum, <<"none">>}}}, {reply, {error, timeout}}, {reply, ok}], ok, 4},
@@ -117,7 +117,10 @@ put_without_quorum_fails_at_its_deadline_test_() ->
     IsDefinite = fun() ->
                      {Result, Asked} = until_deadline(Put, 2000, [{reply, {error, no_quorum}}]),
                      ?assert(Asked =< 100),
-                     Result =:= {error, no_quorum}
+                     case Result of
+                         {error, no_quorum} -> true;
+                         {error, indeterminate} -> false
+                     end
                  end,
     {timeout, 60, fun() -> paxos_kv_fake:await(IsDefinite) end}.
 
@@ -233,7 +236,7 @@ later_attempt_fences_earlier_windows_test() ->
 
 every_attempt_of_empty_names_one_generation_test() ->
     Server = paxos_kv_fake:start('PaxosKV.Proposer', [{reply, {ok, rev}}, {reply, {error, indeterminate}}, {reply, ok}]),
-    ok = (?EMPTY(5000))(),
+    ok = (?EMPTY)(),
     ?assertEqual([{generation, undefined}, {empty, rev}, {empty, rev}],
                  [{Name, proplists:get_value(generation, Options)} || {Name, Options} <- paxos_kv_fake:asked(Server)]),
     paxos_kv_fake:stop(Server).
