@@ -156,7 +156,7 @@ func alarmRepeatsAfter(failure point) func(*scene) {
 		})
 		s.a.set(failure, id, false)
 		require.Equal(s, at, alarm.At)
-		require.Greater(s, alarm.Wake, at+1500, "the second delay is 2 s, by an estimated clock")
+		require.Greater(s, alarm.Wake, at+750, "the second delay is at least 1 s, by an estimated clock")
 		s.awaitFired(s.a, id, at, 1)
 		firings := s.a.firings(id)
 		require.GreaterOrEqual(s, firings[len(firings)-1], alarm.Wake)

@@ -68,8 +68,8 @@
 
 %% A postponed alarm keeps a hint that is further ahead than this, in milliseconds.
 -define(KEEP_HINT_AHEAD, 2000).
-%% The bounds of the delay after a failed alarm, in milliseconds.
--define(MIN_ALARM_BACKOFF, 1000).
+%% The mean delay after the first failure of an alarm, and the longest delay, in milliseconds.
+-define(FIRST_ALARM_BACKOFF, 1000).
 -define(MAX_ALARM_BACKOFF, 60000).
 
 %% Claims
@@ -294,10 +294,12 @@ fail_alarm(Alarm, Record) ->
            end,
     while_owned(Fail, Record).
 
-%% @doc Returns the delay in milliseconds after a failure that follows a number of others.
+%% @doc Returns the delay in milliseconds after a failure that follows a number of others. It is
+%% random, also at its maximum, so that alarms that have failed together are not repeated together.
 -spec alarm_backoff(non_neg_integer()) -> pos_integer().
 alarm_backoff(Earlier) ->
-    min(?MIN_ALARM_BACKOFF bsl min(Earlier, 16), ?MAX_ALARM_BACKOFF).
+    Delay = min(?FIRST_ALARM_BACKOFF bsl min(Earlier, 16), ?MAX_ALARM_BACKOFF),
+    paxos_kv_jitter:between(Delay div 2, min(Delay + Delay div 2, ?MAX_ALARM_BACKOFF)).
 
 change_meta(Meta, #record{meta = Meta} = Record) ->
     {ok, Record};

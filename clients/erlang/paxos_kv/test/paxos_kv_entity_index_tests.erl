@@ -142,7 +142,7 @@ failed_alarm_backs_off() ->
     Fail = fun(Delay, Claim) ->
                {ok, Failed} = paxos_kv_entity_record:fail_alarm(Claim),
                #{at := 1, wake := Wake} = paxos_kv_entity_record:alarm(Failed),
-               ?assert(Wake >= ?UPPER + Delay andalso Wake < ?UPPER + 120000),
+               ?assert(Wake >= ?UPPER + Delay div 2 andalso Wake < ?UPPER + 120000),
                Failed
            end,
     First = save(0, claim()),

@@ -81,3 +81,11 @@ handle_call({from, _, {swap, _, Rev, Value, _}}, _, {Values, Script} = S) ->
 handle_cast(_, S) -> {noreply, S}.
 
 rev(Values) -> {length(Values), <<"n">>, 1}.
+
+alarm_backoff_is_spread_over_its_range_test() ->
+    Check = fun({Earlier, Min, Max}) ->
+                Delays = [paxos_kv_entity_record:alarm_backoff(Earlier) || _ <- lists:seq(1, 1000)],
+                Tenths = [floor(10 * (Delay - Min) / (Max - Min + 1)) || Delay <- Delays],
+                ?assertEqual(lists:seq(0, 9), lists:usort(Tenths))
+            end,
+    lists:foreach(Check, [{0, 500, 1500}, {5, 16000, 48000}, {6, 30000, 60000}, {99, 30000, 60000}]).
