@@ -59,6 +59,7 @@ singleton(Name) ->
 
 request(Op, Kind, Id, huge, Ms) -> request(Op, Kind, Id, <<0:(65 bsl 20)/unit:8>>, Ms);
 request(call, Kind, Id, Message, Ms) -> paxos_kv_entity:call(Kind, Id, Message, Ms);
+request(cause, Kind, Id, Message, Ms) -> paxos_kv_entity:call(Kind, Id, Message, #{timeout => Ms, cause => true});
 request(cast, Kind, Id, Message, Ms) -> paxos_kv_entity:cast(Kind, Id, Message, Ms);
 request(start, Kind, Id, _, Ms) -> paxos_kv_entity:start(Kind, Id, Ms);
 request(delete, Kind, Id, _, Ms) -> paxos_kv_entity:delete(Kind, Id, Ms);

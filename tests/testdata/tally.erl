@@ -3,8 +3,8 @@
 %% instance has under the key alarm of its process dictionary.
 -module(tally).
 -behaviour(gen_server).
--export([host/2, host/3, unhost/1, ids/1, each/3, local/1, observe/0, seen/1, log/2, load/3, results/1]).
--export([init/1, handle_call/3, handle_cast/2, terminate/2]).
+-export([host/2, host/3, unhost/1, ids/1, each/3, local/1, observe/0, record/1, seen/1, log/2, load/3, results/1]).
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2, handle_continue/2, terminate/2]).
 
 host(Kind, Options) -> host(Kind, ?MODULE, Options).
 
@@ -48,12 +48,15 @@ results(Callers) ->
 observe() ->
     Owner = spawn(fun() -> receive after infinity -> ok end end),
     ets:give_away(ets:new(?MODULE, [named_table, public, duplicate_bag]), Owner, []),
-    Record = fun([_ | Event], Measurements, Metadata, _) -> ets:insert(?MODULE, {Event, maps:merge(Measurements, Metadata)}) end,
-    [telemetry:attach(?MODULE, [paxos_kv, Type, Event], Record, [])
+    [record([Type, Event])
      || Type <- [entity, singleton], Event <- [start, stop, move, start_failed, save_failed, alarm, alarm_late, alarm_failed, refused]],
     ok = logger:remove_handler(default),
     ok = logger:set_primary_config(level, notice),
     logger:add_handler(?MODULE, ?MODULE, #{}).
+
+record(Event) ->
+    Record = fun(_, Measurements, Metadata, _) -> ets:insert(?MODULE, {Event, maps:merge(Measurements, Metadata)}) end,
+    telemetry:attach(?MODULE, [paxos_kv | Event], Record, []).
 
 log(#{msg := {"paxos_kv: " ++ Format, Arguments}}, _) -> ets:insert(?MODULE, {log, io_lib:format(Format, Arguments)});
 log(_, _) -> ok.
@@ -84,7 +87,16 @@ handle_call({later, Fun}, From, State) ->
 handle_call({stop, Reason}, _, State) -> {stop, Reason, stopping, State};
 handle_call({stop, Reason, Fun}, _, State) -> {stop, Reason, Fun(), State}.
 
+handle_cast({run, _} = Run, State) -> handle_info(Run, State);
+handle_cast({stop, Reason}, State) -> {stop, Reason, State};
 handle_cast(add_in_memory, {_, Count}) -> {noreply, {unsaved, Count + 1}}.
+
+handle_info({run, Fun}, State) ->
+    Fun(),
+    {noreply, State};
+handle_info(_, State) -> {noreply, State}.
+
+handle_continue(Message, State) -> handle_info(Message, State).
 
 terminate(Reason, {Status, Count}) ->
     ets:whereis(?MODULE) =/= undefined andalso ets:insert(?MODULE, {terminate, #{pid => self()}}),

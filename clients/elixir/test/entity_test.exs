@@ -22,7 +22,7 @@ defmodule PaxosKV.Client.EntityTest do
 
   test "an entity keeps its state when its host restarts" do
     id = "basket #{System.system_time()}"
-    host = {Entity, name: :baskets, module: Basket}
+    host = {Entity, name: :baskets, module: Basket, deadline: @timeout}
     start_supervised!(host, id: :host)
     assert Entity.cast(:baskets, id, {:add, :apple}, @timeout) == :ok
     assert {:ok, {[:apple], first}} = Entity.call(:baskets, id, :items, @timeout)
@@ -57,6 +57,15 @@ defmodule PaxosKV.Client.EntityTest do
     start_supervised!({Entity, name: :unhosted})
     assert Entity.call(:unhosted, "a", :items, 50) == {:error, :unavailable}
     assert_raise ArgumentError, fn -> Entity.child_spec(name: :unhosted, idel: 1) end
+  end
+
+  test "a call without a host names the missing child" do
+    child = "{PaxosKV.Client.Entity, name: Shop.Orders}"
+    call = fn -> assert Entity.call(Shop.Orders, "a", :items) == {:error, :not_started} end
+    assert ExUnit.CaptureLog.capture_log(call) =~ child
+
+    assert Entity.cast(Shop.Orders, "a", :items, timeout: 50, cause: true) ==
+             {:error, {:not_started, {:missing_child, child}}}
   end
 
   test "a singleton starts again after its child function has been recompiled twice" do

@@ -86,7 +86,10 @@
               child/0,
               time/0,
               options/0,
-              reason/0]).
+              request_options/0,
+              reason/0,
+              cause/0,
+              error/0]).
 
 %% At most 1,024 bytes.
 -type id() :: binary().
@@ -102,7 +105,7 @@
 %% Unix time in milliseconds.
 -type time() :: integer().
 
--type options() :: [{idle | remember | alarms | version | shutdown, term()}] | #{
+-type options() :: [{idle | remember | alarms | version | shutdown | deadline, term()}] | #{
     %% Stops an instance that has had no request for this many milliseconds (default infinity).
     idle => timeout(),
     %% Restarts an entity without a request, until it exits with the reason normal or is idle.
@@ -112,7 +115,17 @@
     %% A host does not start an entity whose state was saved with a higher version (default 0).
     version => non_neg_integer(),
     %% The milliseconds for a stopping host to move all its entities (default 10,000).
-    shutdown => pos_integer()
+    shutdown => pos_integer(),
+    %% Kills an instance whose callback for a cast or an alarm has run for this many milliseconds,
+    %% which counts as a crash (default infinity).
+    deadline => timeout()
+}.
+
+-type request_options() :: [{timeout | cause, term()}] | #{
+    %% In milliseconds (default 5,000).
+    timeout => timeout(),
+    %% Returns {error, {Reason, Cause}} if the cause of an error is known (default false).
+    cause => boolean()
 }.
 
 %% Only after indeterminate or full may an instance have received the request.
@@ -136,8 +149,15 @@
     %% This node has started no host of the kind, or it has stopped and no node has one.
     not_started.
 
-%% The default timeout of a request, in milliseconds.
--define(TIMEOUT, 5000).
+-type cause() ::
+    %% For unavailable, busy and indeterminate: a callback of the entity has run for 1 s or more.
+    {long_callback, Method :: binary(), AgeMs :: non_neg_integer()} |
+    %% For not_started: the source text of the child that this node has to add to a supervisor.
+    {missing_child, binary()}.
+
+%% Only a request with the option cause returns a cause.
+-type error() :: {error, reason() | {reason(), cause()}}.
+
 %% The default of the option shutdown, in milliseconds.
 -define(SHUTDOWN, 10000).
 %% The longest time that a timer accepts on every platform, in milliseconds.
@@ -188,13 +208,14 @@ with_defaults(Options) when is_map(Options) ->
     with_defaults(maps:to_list(Options));
 with_defaults(Options) ->
     Defaults = #{idle => infinity, remember => false, alarms => false, version => 0,
-                 shutdown => ?SHUTDOWN},
+                 shutdown => ?SHUTDOWN, deadline => infinity},
     maps:merge(Defaults, maps:from_list(lists:map(fun check_option/1, Options))).
 
-check_option({idle, infinity} = Option) ->
+check_option({Name, infinity} = Option) when Name =:= idle; Name =:= deadline ->
     Option;
 check_option({Name, Ms} = Option)
-  when Name =:= idle orelse Name =:= shutdown, is_integer(Ms), Ms > 0, Ms =< ?MAX_TIME ->
+  when Name =:= idle orelse Name =:= shutdown orelse Name =:= deadline,
+       is_integer(Ms), Ms > 0, Ms =< ?MAX_TIME ->
     Option;
 check_option({Name, Flag} = Option)
   when Name =:= remember orelse Name =:= alarms, is_boolean(Flag) ->
@@ -207,49 +228,52 @@ check_option(Option) ->
 %% @equiv call(Name, Id, Request, 5000)
 -spec call(atom(), id(), term()) -> {ok, term()} | {error, reason()}.
 call(Name, Id, Request) ->
-    call(Name, Id, Request, ?TIMEOUT).
+    call(Name, Id, Request, []).
 
 %% @doc Sends a gen_server call to an entity, and starts the entity if necessary. The call waits
 %% while the entity moves. After `indeterminate' one instance may have handled the request, and
-%% after any other error none has.
--spec call(atom(), id(), term(), timeout()) -> {ok, term()} | {error, reason()}.
-call(Name, Id, Request, Timeout) when is_binary(Id) ->
-    paxos_kv_entity_route:request(Name, call, Id, Request, Timeout).
+%% after any other error none has. An invalid option raises `{bad_option, Option}'.
+-spec call(atom(), id(), term(), timeout() | request_options()) -> {ok, term()} | error().
+call(Name, Id, Request, TimeoutOrOptions) when is_binary(Id) ->
+    paxos_kv_entity_caller:request(Name, call, Id, Request, TimeoutOrOptions).
 
 %% @equiv cast(Name, Id, Message, 5000)
 -spec cast(atom(), id(), term()) -> ok | {error, reason()}.
 cast(Name, Id, Message) ->
-    cast(Name, Id, Message, ?TIMEOUT).
+    cast(Name, Id, Message, []).
 
 %% @doc Like call/4, but sends a gen_server cast. It returns when the entity's host has queued the
 %% message. The instance or its successor handles the casts of one process once and in order, unless
 %% that host fails, or stops with a backlog that no other host can adopt. It slows a fast sender
 %% down while the entity's queue is almost full, or would take over half of the option `shutdown'.
--spec cast(atom(), id(), term(), timeout()) -> ok | {error, reason()}.
-cast(Name, Id, Message, Timeout) when is_binary(Id) ->
-    paxos_kv_entity_route:command(Name, cast, Id, Message, Timeout).
+-spec cast(atom(), id(), term(), timeout() | request_options()) -> ok | error().
+cast(Name, Id, Message, TimeoutOrOptions) when is_binary(Id) ->
+    paxos_kv_entity_caller:command(Name, cast, Id, Message, TimeoutOrOptions).
 
 %% @equiv start(Name, Id, 5000)
 -spec start(atom(), id()) -> {ok, pid()} | {error, reason()}.
 start(Name, Id) ->
-    start(Name, Id, ?TIMEOUT).
+    start(Name, Id, []).
 
 %% @doc Starts an entity unless it is running, and returns its current instance.
--spec start(atom(), id(), timeout()) -> {ok, pid()} | {error, reason()}.
-start(Name, Id, Timeout) when is_binary(Id) ->
-    paxos_kv_entity_route:request(Name, start, Id, [], Timeout).
+-spec start(atom(), id(), timeout() | request_options()) -> {ok, pid()} | error().
+start(Name, Id, TimeoutOrOptions) when is_binary(Id) ->
+    paxos_kv_entity_caller:request(Name, start, Id, [], TimeoutOrOptions).
 
 %% @equiv delete(Name, Id, 5000)
 -spec delete(atom(), id()) -> ok | {error, reason()}.
 delete(Name, Id) ->
-    delete(Name, Id, ?TIMEOUT).
+    delete(Name, Id, []).
 
 %% @doc Stops an entity after its acknowledged casts, and deletes its state and its alarm. A later
 %% request starts it without state. It also succeeds for an unknown id, and if `init/1' fails. After
 %% `indeterminate' the delete may still take effect. An entity deletes itself with erase/0.
--spec delete(atom(), id(), timeout()) -> ok | {error, reason()}.
-delete(Name, Id, Timeout) when is_binary(Id) ->
-    paxos_kv_entity_route:command(Name, delete, Id, [], Timeout).
+%%
+%% In the last 2 s of its timeout, it kills an instance whose current callback has run for the time
+%% of the option `shutdown'. The queued casts are then dropped.
+-spec delete(atom(), id(), timeout() | request_options()) -> ok | error().
+delete(Name, Id, TimeoutOrOptions) when is_binary(Id) ->
+    paxos_kv_entity_caller:command(Name, delete, Id, [], TimeoutOrOptions).
 
 %% @doc Returns the sorted ids of the entities that have state, whether or not they are running. It
 %% reads all records of the kind, needs no host, and is not a snapshot.

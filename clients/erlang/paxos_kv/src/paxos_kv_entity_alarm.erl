@@ -23,7 +23,8 @@
          written/1,
          abandon/1]).
 
--export([is_due/1,
+-export([callback/1,
+         is_due/1,
          is_near/1,
          is_postponed_by_init/1,
          is_quiet/1]).
@@ -46,6 +47,7 @@
     offered = none :: paxos_kv_entity_record:alarm() | none,
     %% The alarm whose callback has begun.
     fired = none :: paxos_kv_entity_record:alarm() | none,
+    span :: paxos_kv_entity_meter:span() | undefined,
     %% The caller of the request fire, and its reply.
     from :: gen_server:from() | none,
     result = no_alarm :: ok | no_alarm | {failed, binary()} | indeterminate
@@ -175,7 +177,7 @@ offer(Expected, From, #alarm{server = Server} = A) ->
 handle({Tag, timeout}, #alarm{timer = {_, Tag}, attempt = undefined} = A) ->
     schedule(A);
 handle({Tag, timeout}, #alarm{timer = {_, Tag}, attempt = #attempt{phase = deferred}} = A) ->
-    conclude(failure({alarm, no_reply}, A), A);
+    conclude(count(failure({alarm, no_reply}, A), A), A);
 %% The message rested follows all that the instance has sent before it came to rest.
 handle({Tag, timeout}, #alarm{timer = {_, Tag}, server = Server, attempt = T} = A) ->
     _ = [self() ! {T#attempt.tag, {?MODULE, rested, T#attempt.phase}}
@@ -189,9 +191,9 @@ handle({Tag, Reply}, #alarm{attempt = #attempt{tag = Tag, phase = Phase}} = A)
   when Phase =:= running; Phase =:= deferred ->
     case Reply of
         ok ->
-            conclude(ok, A);
+            conclude(count(ok, A), A);
         _ ->
-            conclude(failure({alarm, {reply, Reply}}, A), A)
+            conclude(count(failure({alarm, {reply, Reply}}, A), A), A)
     end;
 handle(_, A) ->
     A.
@@ -206,7 +208,8 @@ repeat_step(_, _, A) ->
 
 on_step({began, Fired}, #attempt{phase = offered} = T, #alarm{subject = Subject} = A) ->
     report_attempt(Subject, Fired),
-    end_init(A#alarm{attempt = T#attempt{phase = running, fired = Fired}});
+    Span = paxos_kv_entity_meter:start(alarm),
+    end_init(A#alarm{attempt = T#attempt{phase = running, fired = Fired, span = Span}});
 on_step(returned, #attempt{phase = running} = T, A) ->
     set_timer(?REPLY_TIMEOUT, A#alarm{attempt = T#attempt{phase = deferred}});
 on_step(done, #attempt{result = Result}, A) ->
@@ -232,6 +235,13 @@ failure(Reason, #alarm{subject = Subject}) ->
     paxos_kv_entity_report:event(Subject, alarm_failed, Reason),
     paxos_kv_entity_report:log(Subject, alarm_failed, Reason),
     {failed, paxos_kv_entity_report:describe(Reason)}.
+
+%% Counts an attempt whose callback has begun, and returns its result.
+count(ok, #alarm{subject = Subject, attempt = #attempt{span = Span}}) ->
+    paxos_kv_entity_meter:stop(Span, ok, Subject);
+count(Failure, #alarm{subject = Subject, attempt = #attempt{span = Span}}) ->
+    ok = paxos_kv_entity_meter:stop(Span, failed, Subject),
+    Failure.
 
 conclude(Result, #alarm{server = Server, attempt = T} = A) ->
     ok = paxos_kv_entity_firing:conclude(Server, Result =:= ok),
@@ -275,7 +285,7 @@ after_exit(Reason, #alarm{attempt = T} = A) ->
         #attempt{phase = writing} ->
             Closed#alarm{attempt = T#attempt{phase = exited}};
         #attempt{} ->
-            _ = failure(Reason, A),
+            _ = count(failure(Reason, A), A),
             Closed#alarm{attempt = T#attempt{phase = exited, result = indeterminate}}
     end.
 
@@ -329,6 +339,13 @@ abandon(#alarm{attempt = #attempt{}} = A) ->
     end_attempt(indeterminate, close(A));
 abandon(A) ->
     close(A).
+
+%% @doc Returns the callback of the alarm while it runs.
+-spec callback(alarm()) -> paxos_kv_entity_callback:callback() | none.
+callback(#alarm{attempt = #attempt{phase = running, span = Span}}) ->
+    {alarm, Span};
+callback(_) ->
+    none.
 
 %% @doc Whether the alarm is queued among the requests.
 -spec is_due(alarm()) -> boolean().

@@ -67,7 +67,15 @@ init({Subject, {Given, _} = Child, Argument, #{slot := Slot} = Context}) ->
 traits({singleton, _}, _) ->
     #{module => undefined, loop => plain, takes_requests => false};
 traits(_, Pid) ->
-    paxos_kv_entity_process:traits(Pid).
+    #{module := Module} = Traits = paxos_kv_entity_process:traits(Pid),
+    case Module =/= undefined orelse paxos_kv_entity_process:is_new_gen_server(Pid) of
+        true ->
+            Progress = paxos_kv_entity_progress:new(),
+            ok = paxos_kv_entity_progress:install(Pid, Progress),
+            Traits#{progress => Progress};
+        false ->
+            Traits
+    end.
 
 %% An entity without descendants has an empty tree, which saves the search for orphans at its exit.
 tree({singleton, _}, Pid) ->

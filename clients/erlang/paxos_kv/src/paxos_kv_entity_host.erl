@@ -93,13 +93,19 @@ init(#{name := Name} = Kind) ->
     {reply, term(), #state{}} | {noreply, #state{}}.
 handle_call({deliver, Op, Id, Payload, Timeout} = Deliver, From, S)
   when ?IS_OP(Op), is_binary(Id), is_binary(Payload), ?IS_TIMEOUT(Timeout) ->
-    {noreply, deliver(Deliver, From, note_request(S))};
+    {noreply, deliver(Op, Id, Payload, Deliver, From, note_request(S))};
+handle_call({deliver, Op, Id, Payload, Timeout, #{}} = Deliver, From, S)
+  when ?IS_OP(Op), is_binary(Id), is_binary(Payload), ?IS_TIMEOUT(Timeout) ->
+    {noreply, deliver(Op, Id, Payload, Deliver, From, note_request(S))};
 handle_call({call, Id, Request, Timeout}, From, S) when is_binary(Id), ?IS_TIMEOUT(Timeout) ->
     {noreply, route(From, {call, Id, Request, Timeout}, note_request(S))};
 handle_call({Op, Id, Payload}, From, S) when Op =:= call orelse Op =:= cast, is_binary(Id) ->
     {noreply, route(From, {Op, Id, Payload, ?DEFAULT_TIMEOUT}, note_request(S))};
 handle_call({Op, Id}, From, S) when Op =:= start orelse Op =:= delete, is_binary(Id) ->
     {noreply, route(From, {Op, Id, [], ?DEFAULT_TIMEOUT}, note_request(S))};
+handle_call(activity, From, #state{kind = #{table := Table}} = S) ->
+    ok = paxos_kv_entity_watchdog:send_activity(Table, From),
+    {noreply, S};
 handle_call({drainer, Step}, {Pid, _}, S) when node(Pid) =:= node() ->
     on_drainer(Step, S);
 handle_call(table, _, #state{kind = #{table := Table}} = S) ->
@@ -238,7 +244,7 @@ unlock_if_lost(S) ->
 
 %% Requests
 
-deliver({deliver, Op, Id, Payload, _} = Deliver, From, S) ->
+deliver(Op, Id, Payload, Deliver, From, S) ->
     case find_slot(Op, Id, check_size(Op, Id, Payload), S) of
         {ok, Slot, Next} ->
             ok = paxos_kv_entity_slot:forward(Slot, From, Deliver),

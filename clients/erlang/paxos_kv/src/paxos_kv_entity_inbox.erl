@@ -14,6 +14,7 @@
          handle/2]).
 
 -export([fail_calls/1,
+         end_callback/2,
          after_exit/1,
          take_calls/1,
          take_casts/1]).
@@ -21,6 +22,7 @@
 -export([count/1,
          unanswered/1,
          last_cast/1,
+         callback/1,
          pacing/1,
          has_progressed/1,
          is_idle/1]).
@@ -47,6 +49,8 @@
     unanswered = #{} :: #{paxos_kv_entity_request:key() => request()},
     %% Those of them that have begun after the last save.
     unsaved = #{} :: #{paxos_kv_entity_request:key() => true},
+    %% The callback for a request that the instance has begun, until it returns.
+    callback = none :: paxos_kv_entity_callback:callback() | none,
     flow = none :: flow(),
     %% The maximum number of requests in the mailbox.
     window :: pos_integer(),
@@ -166,12 +170,14 @@ take_turn(_, _) ->
 %% @doc Handles a message of the instance or of a timer.
 -spec handle(term(), inbox()) -> inbox().
 handle({mailbox, Event}, #inbox{mailbox = Mailbox, unanswered = Earlier} = I) ->
-    note_unsaved(Event, Earlier, note_begun(paxos_kv_entity_mailbox:handle(Event, Mailbox), I));
+    Begun = paxos_kv_entity_mailbox:handle(Event, Mailbox),
+    note_unsaved(Event, Earlier, note_begun(Begun, note_callback(Event, Begun, I)));
 handle({{request, Key}, Reply}, #inbox{mailbox = Mailbox} = I) ->
     end_call(Key, {ok, Reply}, note_begun(paxos_kv_entity_mailbox:replied(Key, Mailbox), I));
 handle({check, From, Status}, I) ->
     Mailbox = recall_if_quiet(I),
     {Taken, Withdrawn, Checked} = paxos_kv_entity_mailbox:check(From, Status, filter(I), Mailbox),
+    count_casts(Taken, ok, I),
     take_back(Withdrawn, note_begun({Taken, Checked}, I));
 handle({expired, Key}, #inbox{unanswered = Unanswered} = I) when is_map_key(Key, Unanswered) ->
     end_call(Key, {error, indeterminate}, note_miss(maps:get(Key, Unanswered), I));
@@ -207,6 +213,39 @@ note_unsaved({began, {call, {request, Key}}}, Earlier, #inbox{unsaved = Unsaved}
 note_unsaved(_, _, I) ->
     I.
 
+note_callback({began, _}, {[Request], _}, I) ->
+    Callback = {paxos_kv_entity_request:type(Request), paxos_kv_entity_request:span(Request)},
+    (end_callback(ok, I))#inbox{callback = Callback};
+note_callback({began, _}, _, I) ->
+    end_callback(ok, I);
+note_callback({expired, _}, _, I) ->
+    I;
+note_callback(_, {Taken, Mailbox}, I) ->
+    count_casts(Taken, ok, I),
+    case paxos_kv_entity_mailbox:is_in_callback(Mailbox) of
+        true ->
+            I;
+        false ->
+            end_callback(ok, I)
+    end.
+
+%% @doc Notes the end of the current callback. A call is counted with its reply instead.
+-spec end_callback(paxos_kv_entity_meter:result(), inbox()) -> inbox().
+end_callback(_, #inbox{callback = none} = I) ->
+    I;
+end_callback(Result, #inbox{callback = {Type, Span}, subject = Subject} = I) ->
+    _ = Type =:= cast andalso paxos_kv_entity_meter:stop(Span, Result, Subject),
+    I#inbox{callback = none}.
+
+%% Counts the casts that have had no callback of their own, because a receive has taken them.
+count_casts(Taken, Result, I) ->
+    _ = [count_request(Cast, Result, I)
+         || Cast <- Taken, paxos_kv_entity_request:type(Cast) =:= cast],
+    ok.
+
+count_request(Request, Result, #inbox{subject = Subject}) ->
+    paxos_kv_entity_meter:stop(paxos_kv_entity_request:span(Request), Result, Subject).
+
 note_begun({[], Mailbox}, I) ->
     I#inbox{mailbox = Mailbox};
 note_begun({Requests, Mailbox}, #inbox{window = Window} = I) ->
@@ -221,6 +260,8 @@ await_reply(Request, #inbox{unanswered = Unanswered, failed = Failed} = I) ->
         paxos_kv_entity_request:lateness(Request) =:= expired,
     case IsOver of
         true ->
+            IsCall = paxos_kv_entity_request:type(Request) =:= call,
+            _ = IsCall andalso count_request(Request, failed, I),
             finish({error, indeterminate}, Request, I);
         false ->
             refund(Request, I),
@@ -229,8 +270,14 @@ await_reply(Request, #inbox{unanswered = Unanswered, failed = Failed} = I) ->
     end.
 
 end_call(Key, Reply, #inbox{unanswered = Unanswered} = I) ->
-    _ = [paxos_kv_entity_request:answer(Reply, Call) || #{Key := Call} <- [Unanswered]],
-    I#inbox{unanswered = maps:remove(Key, Unanswered), unsaved = maps:remove(Key, I#inbox.unsaved)}.
+    case maps:take(Key, Unanswered) of
+        {Call, Others} ->
+            count_request(Call, paxos_kv_entity_meter:reply_result(Reply), I),
+            _ = paxos_kv_entity_request:answer(Reply, Call),
+            I#inbox{unanswered = Others, unsaved = maps:remove(Key, I#inbox.unsaved)};
+        error ->
+            I
+    end.
 
 take_back(Requests, I) ->
     lists:foldl(fun(Request, Acc) -> unless_refused(fun enqueue/2, Request, Acc) end, I, Requests).
@@ -310,6 +357,7 @@ after_exit(#inbox{subject = Subject, mailbox = Mailbox} = I) ->
     {Uncertain, Left} = paxos_kv_entity_mailbox:after_exit(Mailbox),
     Casts = length([Cast || Cast <- Uncertain, paxos_kv_entity_request:type(Cast) =:= cast]),
     _ = Casts > 0 andalso paxos_kv_entity_report:log(Subject, uncertain_casts, Casts),
+    count_casts(Uncertain, failed, I),
     Closed = note_begun({Uncertain, paxos_kv_entity_mailbox:closed()}, fail_calls(I)),
     take_back(Left, Closed#inbox{window = ?MIN_WINDOW}).
 
@@ -345,6 +393,16 @@ last_cast(#inbox{casts = Casts}) ->
             Position;
         none ->
             none
+    end.
+
+%% @doc Returns the running callback, if it is known to be that of a request.
+-spec callback(inbox()) -> paxos_kv_entity_callback:callback() | none.
+callback(#inbox{callback = Callback, mailbox = Mailbox}) ->
+    case paxos_kv_entity_mailbox:has_unread_receipts(Mailbox) of
+        true ->
+            none;
+        false ->
+            Callback
     end.
 
 -spec pacing(inbox()) -> paxos_kv_entity_pacing:pacing().

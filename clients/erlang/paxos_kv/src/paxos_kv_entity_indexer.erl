@@ -179,6 +179,7 @@ request(Activity, Scope, #state{next = Next, jobs = Jobs} = S) ->
             S#state{next = Next#{Activity => {running, none}},
                     jobs = Jobs#{start_job(Activity, Scope, S) => Run}};
         {_, false} ->
+            _ = Activity =:= repair orelse retain_stranded(Activity, [], S),
             S#state{next = maps:remove(Activity, Next)}
     end.
 
@@ -202,6 +203,7 @@ start_job(repair, _, #state{kind = #{name := Name, remember := Remember}}) ->
     paxos_kv_job:start_link(paxos_kv_entity_repair, run, [Name, Remember]).
 
 on_result({poll, full}, {done, {ok, Hints, _}} = Result, Duration, S) ->
+    retain_stranded(poll, Hints, S),
     Now = erlang:monotonic_time(millisecond),
     Polls = paxos_kv_entity_poll_plan:note_full_poll(cost(Duration, Hints), Now, S#state.polls),
     on_result({poll, partial}, Result, Duration, S#state{polls = Polls});
@@ -212,6 +214,7 @@ on_result({poll, partial}, {done, {ok, Hints, QuorumTime}}, Duration, S) ->
     Scope = paxos_kv_entity_poll_plan:scope(erlang:monotonic_time(millisecond) + Delay, Polls),
     schedule(poll, Scope, Delay, S#state{wakeups = Wakeups, polls = Polls});
 on_result({pass, Scope}, {done, {ok, Hints}}, Duration, #state{kind = #{table := Table}} = S) ->
+    retain_stranded(pass, Hints, S),
     ok = paxos_kv_entity_balancer:restart_by(Table, tasks(Hints, skipped(Scope, S), S)),
     schedule(pass, full, scan_interval(cost(Duration, Hints)), S);
 on_result({repair, _}, {done, ok}, Duration, S) ->
@@ -225,8 +228,11 @@ on_result({repair, _}, {done, {error, refused}}, Duration, #state{kind = #{name 
 on_result({Activity, _}, _, _, S) ->
     schedule(Activity, full, paxos_kv_jitter:apply_to(?RETRY_DELAY), S).
 
-tasks(Hints, Skipped, #state{kind = #{name := Name, table := Table}}) ->
-    [{{Id, Hint}, {paxos_kv_entity_wakeup, follow, [Name, Table, Entry, Skipped]}}
+retain_stranded(Activity, Hints, #state{kind = #{stranded := Stranded}}) ->
+    paxos_kv_entity_stranded:retain(Stranded, Activity, Hints).
+
+tasks(Hints, Skipped, #state{kind = #{name := Name, table := Table, stranded := Stranded}}) ->
+    [{{Id, Hint}, {paxos_kv_entity_wakeup, follow, [Name, Table, Stranded, Entry, Skipped]}}
      || {Id, Hint, _} = Entry <- Hints].
 
 skipped(full, _) ->

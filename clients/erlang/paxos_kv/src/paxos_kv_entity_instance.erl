@@ -110,9 +110,11 @@ declared_behaviour(Module) ->
 -spec serve(gen_server | gen_statem, module(), [term()], context()) -> no_return().
 serve(Behaviour, Module, Arguments, #{slot := Slot, id := Id}) ->
     Tree = paxos_kv_tree:members([self()]) -- [self()],
-    Traits = paxos_kv_entity_process:traits(Module),
+    Progress = paxos_kv_entity_progress:new(),
+    Traits = (paxos_kv_entity_process:traits(Module))#{progress => Progress},
     Slot ! {started, self(), {Id, self(), worker, [Module]}, Traits, Tree},
-    enter_loop(Behaviour, [Module, [] | Arguments], Slot).
+    Options = [paxos_kv_entity_progress:debug_option(Progress)],
+    enter_loop(Behaviour, [Module, Options | Arguments], Slot).
 
 %% Runs `try Behaviour:enter_loop(...) after before_exit(Slot) end'. The try is interpreted, because
 %% two reloads of this client would kill a process that has its code on the stack. The arguments are

@@ -48,6 +48,8 @@
     %% restart without a delay cannot loop. awaited: requests wait for its successor.
     progressed | awaited | alarm_near |
     {order, order()} |
+    %% The slot has killed the instance in a callback.
+    killed |
     %% move: the entity has to leave now, as after a restore. misplaced: it belongs on another host,
     %% and leaves once its instance is quiet: see paxos_kv_entity_dispatcher.
     move | misplaced | quiet |
@@ -206,6 +208,9 @@ in_phase(starting, started, #life{leaving = true} = L) ->
     {[serve], L#life{phase = serving, misplaced = true}};
 in_phase(starting, started, L) ->
     {[serve], L#life{phase = serving}};
+%% Only a delete kills an instance in init, and that is no failed start.
+in_phase(starting, killed, L) ->
+    {[], L#life{phase = stopping, cause = ordered}};
 in_phase(starting, {exited, {shutdown, ignore}}, L) ->
     report(ignored, ignore, release(ignored, L));
 in_phase(starting, {exited, Reason}, L) ->

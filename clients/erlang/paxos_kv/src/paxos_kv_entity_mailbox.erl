@@ -26,6 +26,8 @@
 
 -export([count/1,
          only_calls_follow_request/1,
+         is_in_callback/1,
+         has_unread_receipts/1,
          is_open/1,
          is_idle/1]).
 
@@ -285,6 +287,15 @@ count(#mailbox{sent = Sent, receipts = Receipts, control = Control}) ->
 -spec only_calls_follow_request(mailbox()) -> boolean().
 only_calls_follow_request(#mailbox{sent = Sent, last_cast = Last, after_request = AfterRequest}) ->
     AfterRequest andalso (Last =:= none orelse paxos_kv_entity_queue:take(Last, Sent) =:= error).
+
+-spec is_in_callback(mailbox()) -> boolean().
+is_in_callback(#mailbox{in_callback = InCallback}) ->
+    InCallback.
+
+%% @doc Whether the instance has begun a later callback than the last one that the slot knows.
+-spec has_unread_receipts(mailbox()) -> boolean().
+has_unread_receipts(#mailbox{receipts = Receipts, control = Control}) ->
+    paxos_kv_entity_delivery:receipts(Control) > Receipts.
 
 -spec is_open(mailbox()) -> boolean().
 is_open(#mailbox{status = Status}) ->

@@ -14,6 +14,7 @@
          last_hosts/1,
          versions/1,
          indexing/1,
+         accepting_options/1,
          without_info/1,
          lacks_info_key/2,
          index/1]).
@@ -177,6 +178,11 @@ version(none) ->
 -spec indexing(members()) -> [paxos_kv_entity_record:owner()].
 indexing(#members{infos = Infos} = M) ->
     [Owner || {Pid, _} = Owner <- serving(M), #{Pid := {_, #{index := true}}} <- [Infos]].
+
+%% @doc Returns the hosts that accept the request deliver with options.
+-spec accepting_options(members()) -> [pid()].
+accepting_options(#members{infos = Infos}) ->
+    [Pid || {Pid, {_, #{options := true}}} <- maps:to_list(Infos)].
 
 %% @doc Returns all hosts that may be of release 0.4: see is_any_old/2.
 -spec without_info(members()) -> [paxos_kv_entity_record:owner()].

@@ -4,7 +4,9 @@
 
 -export([traits/1,
          handles_casts/1,
+         is_new_gen_server/1,
          is_at_rest/1,
+         is_in_callback/1,
          is_suspended/1,
          has_messages/1,
          send_system/2,
@@ -20,7 +22,9 @@
     module := module() | undefined,
     loop := loop(),
     %% Its code may take requests from the mailbox with a receive of its own.
-    takes_requests := boolean()
+    takes_requests := boolean(),
+    %% Only a gen_server or a gen_statem has it.
+    progress => paxos_kv_entity_progress:progress()
 }.
 
 %% @doc Describes a server of a module, or a child that has just started. It may read a file.
@@ -85,6 +89,14 @@ handles_casts(Module) ->
     erlang:function_exported(Module, handle_cast, 2) orelse
         erlang:function_exported(Module, callback_mode, 0).
 
+%% @doc Whether a child that has just started is certainly a gen_server. The initial call of an
+%% agent or a supervisor does not show that.
+-spec is_new_gen_server(pid()) -> boolean().
+is_new_gen_server(Pid) ->
+    [] =/= [Function || {_, Stack} <- [process_info(Pid, current_stacktrace)],
+                        {gen_server, Function, _, _} <- Stack,
+                        Function =:= init_it orelse Function =:= loop].
+
 %% @doc Whether a process waits in the loop of its behaviour, with an empty mailbox.
 -spec is_at_rest(pid()) -> boolean().
 is_at_rest(Pid) ->
@@ -92,6 +104,16 @@ is_at_rest(Pid) ->
         [{_, 0}, {_, Function}] ->
             is_loop(Function) andalso process_info(Pid, status) =:= {status, waiting};
         _ ->
+            false
+    end.
+
+%% @doc Whether a gen_server or a gen_statem is outside the loop of its behaviour.
+-spec is_in_callback(pid()) -> boolean().
+is_in_callback(Pid) ->
+    case process_info(Pid, current_function) of
+        {_, Function} ->
+            not is_loop(Function);
+        undefined ->
             false
     end.
 

@@ -6,6 +6,7 @@
 -export([started/2,
          stopped/2,
          event/3,
+         delivery_error/4,
          log/3,
          log/4,
          lock_lost/4,
@@ -44,6 +45,7 @@ stopped({#{name := Kind, running := Running}, Id}, Reason) ->
 event({#{name := Kind}, Id}, moved, _) ->
     paxos_kv_telemetry:event([entity, move], #{}, #{kind => Kind, id => Id});
 event(Subject, failed, Reason) ->
+    ok = paxos_kv_entity_meter:count_failure(Subject),
     failure_event(Subject, start_failed, unwrap(Reason));
 event(Subject, What, Reason) when What =:= save_failed; What =:= refused ->
     failure_event(Subject, What, Reason);
@@ -60,6 +62,18 @@ failure_event({singleton, Name}, Event, Reason) ->
     paxos_kv_telemetry:event([singleton, Event], #{}, #{name => Name, reason => Reason});
 failure_event({#{name := Kind}, Id}, Event, Reason) ->
     paxos_kv_telemetry:event([entity, Event], #{}, #{kind => Kind, id => Id, reason => Reason}).
+
+%% @doc Reports an error that a caller on this node gets instead of a reply of its entity.
+-spec delivery_error(Kind :: atom(), binary(), paxos_kv_entity:reason(),
+                     paxos_kv_entity:cause() | none) -> ok.
+delivery_error(Kind, Id, Reason, Cause) ->
+    paxos_kv_telemetry:event([entity, delivery_error], #{count => 1},
+                             #{kind => Kind, id => Id, reason => tag(Reason), cause => Cause}).
+
+tag(Reason) when is_tuple(Reason) ->
+    element(1, Reason);
+tag(Reason) ->
+    Reason.
 
 %% @doc Like log/3, and also logs the failures of the user's code, with their stacks.
 -spec log(subject(), What :: atom(), Reason :: term(), origin()) -> ok.
@@ -126,6 +140,21 @@ log(Subject, slow_stop, Ms) ->
     ?LOG_WARNING("paxos_kv: ~ts has not stopped within ~b ms, and its requests wait for it; "
                  "check its callbacks and terminate/2",
                  [name(Subject), Ms]);
+log(Subject, long_callback, Callback) ->
+    ?LOG_WARNING("paxos_kv: a callback is still running, and the entity's requests wait for it: "
+                 "~ts; give its work a timeout",
+                 [describe_callback(Subject, Callback)]);
+log(Subject, killed, {deadline, Callback}) ->
+    ?LOG_ERROR("paxos_kv: killing an instance, because its callback has exceeded the deadline: "
+               "~ts; give its work a timeout, or raise the option deadline",
+               [describe_callback(Subject, Callback)]);
+log(Subject, killed, {delete, Callback}) ->
+    ?LOG_WARNING("paxos_kv: killing an instance, because a delete cannot wait any longer: ~ts",
+                 [describe_callback(Subject, Callback)]);
+log(Subject, deleted_casts, Casts) when Casts > 0 ->
+    ?LOG_WARNING("paxos_kv: ~b acknowledged casts to ~ts are lost, "
+                 "because a delete has killed its instance",
+                 [Casts, name(Subject)]);
 log(Subject, lost_casts, Casts) ->
     ?LOG_WARNING("paxos_kv: ~b acknowledged casts to ~ts are lost, "
                  "because the host has lost its key, or no instance has started for them",
@@ -243,6 +272,11 @@ unwrap({shutdown, {init, Reason}}) ->
     Reason;
 unwrap(Reason) ->
     Reason.
+
+describe_callback(Subject, Callback) ->
+    io_lib:format("~ts has been in ~0tp for ~b ms",
+                  [name(Subject), paxos_kv_entity_callback:method(Callback),
+                   paxos_kv_entity_callback:age(Callback)]).
 
 name({singleton, Name}) ->
     io_lib:format("singleton ~0tp", [Name]);

@@ -4,6 +4,7 @@
 
 -export([position/0,
          new/4,
+         allow_cause/2,
          start_timer/1,
          decode/1,
          to_front/1,
@@ -17,6 +18,7 @@
          timeout/1,
          message/1,
          payload/1,
+         span/1,
          lateness/1]).
 
 -export_type([key/0,
@@ -27,13 +29,16 @@
 %% position.
 -type key() :: {integer(), non_neg_integer()}.
 %% lookup is a start with the reply that paxos_kv_singleton:child/1 expects.
--type op() :: call | cast | casts | adopt | start | fire | lookup.
+-type op() :: paxos_kv_entity_route:op() | lookup.
 
 -record(request, {
     key :: key(),
     op :: op(),
     from :: gen_server:from() | answered,
-    body :: {encoded, binary()} | {decoded, term()} | {begun, in_time | late},
+    body :: {encoded, binary()} | {decoded, term()} |
+            {begun, in_time | late, paxos_kv_entity_meter:span()},
+    %% The entity, if the caller accepts an error with a cause.
+    subject = none :: paxos_kv_entity_report:subject() | none,
     bytes :: non_neg_integer(),
     %% In milliseconds. The time is monotonic.
     arrived_at :: integer(),
@@ -56,6 +61,11 @@ new(From, Op, Payload, Timeout) ->
     #request{key = {position(), 0}, op = Op, from = From,
              body = {encoded, Payload}, bytes = byte_size(Payload),
              arrived_at = erlang:monotonic_time(millisecond), timeout = Timeout}.
+
+%% @doc Lets an error name a long callback of the entity as its cause.
+-spec allow_cause(paxos_kv_entity_report:subject(), request()) -> request().
+allow_cause(Subject, Q) ->
+    Q#request{subject = Subject}.
 
 %% @doc Starts the timer of a request that gets no reply at once.
 -spec start_timer(request()) -> request().
@@ -94,14 +104,14 @@ unpack_casts(Payloads, #request{key = {Position, _}} = Q) ->
 to_front(#request{key = {Position, Index}} = Q) ->
     Q#request{key = {Position - ?FRONT, Index}}.
 
-%% @doc Frees the message of a request that has begun, and fixes its lateness.
+%% @doc Frees the message of a request that has begun, and fixes its lateness and its span.
 -spec begun(request()) -> request().
 begun(Q) ->
     case lateness(Q) of
         in_time ->
-            Q#request{body = {begun, in_time}};
+            Q#request{body = {begun, in_time, span(Q)}};
         _ ->
-            Q#request{body = {begun, late}}
+            Q#request{body = {begun, late, span(Q)}}
     end.
 
 %% @doc Sends the reply, unless the request has one. With none, another module will send it.
@@ -109,7 +119,8 @@ begun(Q) ->
 answer(_, #request{from = answered} = Q) ->
     Q;
 answer(Reply, #request{from = From, op = Op, timer = Timer} = Q) ->
-    _ = Reply =:= none orelse paxos_kv_entity_reply:send(From, Op, Reply),
+    Explained = paxos_kv_entity_callback:add_cause(Reply, Q#request.subject),
+    _ = Reply =:= none orelse paxos_kv_entity_reply:send(From, Op, Explained),
     _ = is_reference(Timer) andalso erlang:cancel_timer(Timer, [{async, true}, {info, false}]),
     Q#request{from = answered, timer = undefined}.
 
@@ -117,7 +128,7 @@ answer(Reply, #request{from = From, op = Op, timer = Timer} = Q) ->
 key(#request{key = Key}) ->
     Key.
 
--spec type(request()) -> call | cast | fire | lookup.
+-spec type(request()) -> call | cast | fire | lookup | delete | stop.
 type(#request{op = Op}) when Op =:= casts; Op =:= adopt ->
     cast;
 type(#request{op = start}) ->
@@ -149,9 +160,16 @@ message(#request{op = cast, body = {decoded, Term}}) ->
 payload(#request{body = {decoded, Term}}) ->
     term_to_binary(Term).
 
+%% @doc Returns the span of a begun request, or starts one for a decoded request.
+-spec span(request()) -> paxos_kv_entity_meter:span().
+span(#request{body = {begun, _, Span}}) ->
+    Span;
+span(#request{body = {decoded, Term}}) ->
+    paxos_kv_entity_meter:start(paxos_kv_entity_meter:method(Term)).
+
 %% @doc late: the request has waited for more than half of its timeout.
 -spec lateness(request()) -> in_time | late | expired.
-lateness(#request{body = {begun, Lateness}}) ->
+lateness(#request{body = {begun, Lateness, _}}) ->
     Lateness;
 lateness(#request{arrived_at = ArrivedAt, timeout = Timeout}) ->
     case erlang:monotonic_time(millisecond) - ArrivedAt of

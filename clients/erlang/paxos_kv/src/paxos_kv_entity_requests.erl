@@ -14,6 +14,7 @@
          adopt/2,
          settle/2,
          handle/2,
+         schedule_tick/1,
          after_exit/1]).
 
 -export([inbox/1,
@@ -212,11 +213,22 @@ expire(Key, Queue, R) ->
 
 %% The timer is not canceled, which keeps requests cheap.
 keep_ticking(#requests{ticking = false, server = Server, inbox = Inbox} = R) when is_pid(Server) ->
-    IsNeeded = has_waiting(R) orelse not paxos_kv_entity_inbox:is_idle(Inbox),
-    _ = IsNeeded andalso erlang:send_after(?TICK, self(), tick),
-    R#requests{ticking = IsNeeded};
+    case has_waiting(R) orelse not paxos_kv_entity_inbox:is_idle(Inbox) of
+        true ->
+            schedule_tick(R);
+        false ->
+            R
+    end;
 keep_ticking(R) ->
     R.
+
+%% @doc Ensures that the slot gets a further tick, even without requests.
+-spec schedule_tick(requests()) -> requests().
+schedule_tick(#requests{ticking = true} = R) ->
+    R;
+schedule_tick(R) ->
+    _ = erlang:send_after(?TICK, self(), tick),
+    R#requests{ticking = true}.
 
 %% @doc Makes the calls that an instance has not begun wait for the next one. The casts stay.
 -spec after_exit(requests()) -> requests().

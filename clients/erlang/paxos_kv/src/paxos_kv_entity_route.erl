@@ -2,9 +2,7 @@
 %% after an outcome that proves that it was not delivered.
 -module(paxos_kv_entity_route).
 
--export([request/5,
-         request_for/6,
-         command/5,
+-export([request/6,
          casts/3,
          hand_over/6,
          check_size/2]).
@@ -25,7 +23,9 @@
     %% The deadline of the hosts and of retries, and how much longer the caller waits for a reply.
     deadline :: paxos_kv_retry:deadline(),
     margin :: non_neg_integer(),
-    attempts = 0 :: non_neg_integer()
+    attempts = 0 :: non_neg_integer(),
+    %% The last cause that a host has given.
+    cause = none :: paxos_kv_entity:cause() | none
 }).
 
 %% The maximum size of an id, in bytes.
@@ -47,15 +47,10 @@
 %% The timeout that a host gets instead of infinity, in milliseconds.
 -define(MAX_TIMEOUT, 16#ffffffff).
 
--spec request(atom(), op(), binary(), term(), timeout()) ->
-    {ok, term()} | {error, paxos_kv_entity:reason()}.
-request(Name, Op, Id, Message, Timeout) ->
-    request_for(self(), Name, Op, Id, Message, Timeout).
-
-%% @doc Like request/5, on behalf of another process.
--spec request_for(Sender :: pid(), atom(), op(), binary(), term(), timeout()) ->
-    {ok, term()} | {error, paxos_kv_entity:reason()}.
-request_for(Sender, Name, Op, Id, Message, Timeout) ->
+-spec request(Sender :: pid(), atom(), op(), binary(), term(), timeout()) ->
+    {ok, term()} | {error, paxos_kv_entity:reason()} |
+    {error, unavailable | busy | indeterminate, paxos_kv_entity:cause()}.
+request(Sender, Name, Op, Id, Message, Timeout) ->
     {Deadline, Margin} = split_timeout(Timeout),
     Payload = encode(Op, Message),
     case check_size(Id, byte_size(Payload)) of
@@ -65,12 +60,6 @@ request_for(Sender, Name, Op, Id, Message, Timeout) ->
         Error ->
             Error
     end.
-
-%% @doc Like request/5, for an operation whose reply has no value.
--spec command(atom(), cast | delete | stop, binary(), term(), timeout()) ->
-    ok | {error, paxos_kv_entity:reason()}.
-command(Name, Op, Id, Message, Timeout) ->
-    without_value(request(Name, Op, Id, Message, Timeout)).
 
 %% @doc Sends encoded gen_server casts, of which the entity's host accepts all or none.
 -spec casts(atom(), binary(), [binary(), ...]) -> ok | {error, paxos_kv_entity:reason()}.
@@ -96,6 +85,8 @@ hand_over(Name, Op, Id, Version, Payload, Timeout) ->
 
 without_value({ok, _}) ->
     ok;
+without_value({error, Reason, _Cause}) ->
+    {error, Reason};
 without_value(Error) ->
     Error.
 
@@ -180,23 +171,35 @@ place(Members, Id) ->
     end.
 
 attempt(To, R) ->
-    case send(To, R) of
-        %% The owner is the sender.
-        {moved, _} when R#request.op =:= adopt ->
-            retry(none, R);
-        {moved, Owner} when is_pid(Owner) ->
-            retry(Owner, R);
-        {error, unavailable} ->
-            retry(none, R);
-        {ok, Encoded} ->
-            pace(decode(Encoded), R);
-        {error, Reason} when Reason =:= busy; Reason =:= ignore; Reason =:= too_large;
-                             Reason =:= bad_request; Reason =:= unknown_request;
-                             Reason =:= full; element(1, Reason) =:= start_failed ->
-            {error, Reason};
-        _ ->
-            {error, indeterminate}
-    end.
+    on_reply(send(To, R), R).
+
+%% The owner is the sender.
+on_reply({moved, _}, #request{op = adopt} = R) ->
+    retry(none, R);
+on_reply({moved, Owner}, R) when is_pid(Owner) ->
+    retry(Owner, R);
+on_reply({ok, Encoded}, R) ->
+    pace(decode(Encoded), R);
+on_reply({error, Reason, {long_callback, Method, Age} = Cause}, R)
+  when is_binary(Method), is_integer(Age), Age >= 0 ->
+    on_reply({error, Reason}, R#request{cause = Cause});
+on_reply({error, Reason, _UnknownCause}, R) ->
+    on_reply({error, Reason}, R);
+on_reply({error, unavailable}, R) ->
+    retry(none, R);
+on_reply({error, busy}, R) ->
+    fail(busy, R);
+on_reply({error, Reason}, _)
+  when Reason =:= ignore; Reason =:= too_large; Reason =:= bad_request; Reason =:= unknown_request;
+       Reason =:= full; element(1, Reason) =:= start_failed ->
+    {error, Reason};
+on_reply(_, R) ->
+    fail(indeterminate, R).
+
+fail(Reason, #request{cause = none}) ->
+    {error, Reason};
+fail(Reason, #request{cause = Cause}) ->
+    {error, Reason, Cause}.
 
 %% An instance does not wait, because the backlog may depend on its progress.
 pace({ok, Ms}, #request{op = cast, sender = Sender, deadline = Deadline})
@@ -223,7 +226,7 @@ retry(Owner, #request{attempts = Attempts, deadline = Deadline} = R) ->
         true ->
             locate(Next);
         false ->
-            {error, unavailable}
+            fail(unavailable, R)
     end.
 
 pause(Attempts, Deadline) when Attempts < ?IMMEDIATE_ATTEMPTS ->
@@ -244,10 +247,10 @@ send(To, #request{deadline = Deadline} = R) ->
             {error, unavailable}
     end.
 
-deliver(To, #request{op = Op, id = Id, payload = Payload, deadline = Deadline, margin = Margin}) ->
+deliver(To, #request{deadline = Deadline, margin = Margin} = R) ->
     Left = min(paxos_kv_retry:left(Deadline), ?MAX_TIMEOUT - Margin),
     try
-        gen_server:call(To, {deliver, Op, Id, Payload, Left}, Left + Margin)
+        gen_server:call(To, message(To, Left, R), Left + Margin)
     catch
         exit:{noproc, _} ->
             {error, unavailable};
@@ -256,4 +259,13 @@ deliver(To, #request{op = Op, id = Id, payload = Payload, deadline = Deadline, m
             {error, unavailable};
         exit:_ ->
             {error, indeterminate}
+    end.
+
+%% Only the form with options permits a cause in the reply.
+message(To, Timeout, #request{name = Name, op = Op, id = Id, payload = Payload}) ->
+    case node(To) =:= node() orelse paxos_kv_entity_table:accepts_options(Name, To) of
+        true ->
+            {deliver, Op, Id, Payload, Timeout, #{}};
+        false ->
+            {deliver, Op, Id, Payload, Timeout}
     end.

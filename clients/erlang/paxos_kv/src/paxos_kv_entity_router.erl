@@ -46,15 +46,15 @@ new(Name) ->
 
 %% @doc Routes a gen_server call, after the earlier gen_server casts for its entity.
 -spec request(gen_server:from(), request(), router()) -> router().
-request(From, _, #router{closed = true} = R) ->
-    reply(From, {error, unavailable}, R);
+request(From, {_, Id, _, _}, #router{closed = true} = R) ->
+    reply(From, refuse(R#router.name, Id, unavailable), R);
 request(From, {_, Id, Message, _} = Request, R) ->
     Bytes = erlang:external_size(Message),
     case admit(Id, Bytes, R) of
         ok ->
             start_request(From, Request, Bytes, R);
-        Error ->
-            reply(From, Error, R)
+        {error, Reason} ->
+            reply(From, refuse(R#router.name, Id, Reason), R)
     end.
 
 %% @doc Routes a gen_server cast.
@@ -152,8 +152,8 @@ start_request({Caller, _} = From, {Op, Id, _, _} = Request, Bytes, #router{jobs 
     case start_job(?MODULE, run_request, [R#router.name, Caller, Request]) of
         {ok, Pid} ->
             queue_behind_casts(Id, Pid, R#router{jobs = Jobs#{Pid => Job}});
-        Error ->
-            on_result(Job, Error, R)
+        {error, Reason} ->
+            on_result(Job, refuse(R#router.name, Id, Reason), R)
     end.
 
 queue_behind_casts(Id, Job, #router{outboxes = Outboxes} = R) when is_map_key(Id, Outboxes) ->
@@ -170,10 +170,14 @@ run_request(Name, Caller, {Op, Id, Message, Timeout}) ->
     receive
         proceed ->
             Left = paxos_kv_retry:left(Deadline),
-            paxos_kv_entity_route:request_for(Caller, Name, Op, Id, Message, Left)
+            paxos_kv_entity_caller:request_for(Caller, Name, Op, Id, Message, Left)
     after min(Timeout, ?MAX_WAIT) ->
-        {error, unavailable}
+        refuse(Name, Id, unavailable)
     end.
+
+refuse(Name, Id, Reason) ->
+    paxos_kv_entity_report:delivery_error(Name, Id, Reason, none),
+    {error, Reason}.
 
 reply(From, Reply, R) ->
     ok = paxos_kv_entity_reply:send(From, Reply),

@@ -2,6 +2,7 @@
 %%
 %% The host holds the host key and has a slot for each of its entities. The balancer follows the
 %% other hosts, and moves and restarts entities. The indexer finds the entities that have to start.
+%% The watchdog reports long callbacks and stranded entities.
 %% The drainer stops first, and moves all entities while the others still run.
 -module(paxos_kv_entity_sup).
 
@@ -22,7 +23,11 @@
     alarms := boolean(),
     version := non_neg_integer(),
     shutdown := pos_integer(),
+    deadline := timeout(),
     table := paxos_kv_entity_table:table(),
+    callbacks := paxos_kv_entity_callback:table(),
+    stranded := paxos_kv_entity_stranded:table(),
+    meter := paxos_kv_entity_meter:meter(),
     %% Shared by the requests that wait on this host.
     budget := paxos_kv_entity_budget:budget(),
     %% The number of instances that serve on this host.
@@ -42,11 +47,15 @@ start_link(#{name := Name} = Options) ->
 -spec init(map()) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
 init(#{name := Name} = Options) ->
     Kind = Options#{table => paxos_kv_entity_table:new(Name),
+                    callbacks => paxos_kv_entity_callback:new_table(),
+                    stranded => paxos_kv_entity_stranded:new(),
+                    meter => paxos_kv_entity_meter:new(),
                     budget => paxos_kv_entity_budget:new(),
                     running => atomics:new(1, [])},
     {ok,
      {#{strategy => one_for_all, intensity => 0},
-      [#{id => host, start => {paxos_kv_entity_host, start_link, [Kind]}, type => supervisor},
+      [#{id => watchdog, start => {paxos_kv_entity_watchdog, start_link, [Kind]}},
+       #{id => host, start => {paxos_kv_entity_host, start_link, [Kind]}, type => supervisor},
        #{id => indexer,
          start => {paxos_kv_entity_indexer, start_link, [Kind]},
          shutdown => brutal_kill},

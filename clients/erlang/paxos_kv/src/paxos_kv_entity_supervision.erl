@@ -10,6 +10,7 @@
          stop/1,
          stop/2,
          abort/1,
+         kill/2,
          set_loss/2,
          take_exit/1,
          report/3,
@@ -19,10 +20,13 @@
          server/1,
          reaper/1,
          children/1,
+         stages/1,
+         killed_for/1,
          lacks_room/1,
          has_child_spec/1]).
 
--export_type([supervision/0]).
+-export_type([stage/0,
+              supervision/0]).
 
 %% A row of supervisor:which_children/1.
 -type row() :: {Id :: term(), pid(), worker | supervisor, Modules :: term()}.
@@ -30,6 +34,9 @@
 %% How far an instance got. aborted: its lock was lost before it served. stable: it has served long
 %% enough to forget earlier failures.
 -type outcome() :: failed | aborted | served | stable.
+
+%% Identifies a callback that is neither for a request nor for an alarm.
+-type stage() :: {init | terminate, Instance :: pid()} | {message, non_neg_integer()}.
 
 -type event() ::
     {started, row(), paxos_kv_entity_process:traits()} | {saved, paxos_kv_entity_record:claim()} |
@@ -43,6 +50,8 @@
     %% child spec, the instance is the parent of the user's process.
     instance :: pid() | undefined,
     row :: row() | undefined,
+    progress :: paxos_kv_entity_progress:progress() | undefined,
+    killed_for = none :: delete | deadline | none,
     %% The descendants of the instance at the end of its start.
     tree = [] :: [pid()],
     %% The process that stops the tree.
@@ -84,7 +93,7 @@ start(Rev, Context, #supervision{subject = Subject, child = Child} = S) ->
             {_, Id} ->
                 paxos_kv_entity_child:start_link(Subject, Child, Id, Context)
         end,
-    S#supervision{instance = Instance, lacks_room = false}.
+    S#supervision{instance = Instance, lacks_room = false, killed_for = none}.
 
 %% @doc Makes the process of the event started the server.
 -spec accept(row(), supervision()) -> supervision().
@@ -95,12 +104,12 @@ accept(Row, S) ->
 -spec announce(paxos_kv:rev() | undefined, supervision()) -> supervision().
 announce(Rev, #supervision{subject = Subject} = S) ->
     paxos_kv_entity_report:started(Subject, Rev),
-    publish(server(S), Subject),
+    publish(server(S), S#supervision.progress =/= undefined, Subject),
     S#supervision{started_at = erlang:monotonic_time(millisecond), logged = undefined}.
 
-publish(Server, {#{table := Table}, Id}) ->
-    paxos_kv_entity_table:set_instance(Table, Id, Server);
-publish(_, _) ->
+publish(Server, IsSampled, {#{table := Table}, Id}) ->
+    paxos_kv_entity_table:set_instance(Table, Id, Server, IsSampled);
+publish(_, _, _) ->
     ok.
 
 %% Messages
@@ -110,7 +119,8 @@ publish(_, _) ->
 handle({started, Instance, Row, Traits, Tree},
        #supervision{instance = Instance, reaper = Reaper} = S) ->
     _ = is_pid(Reaper) andalso paxos_kv_reaper:add(Reaper, Tree),
-    {{started, Row, Traits}, S#supervision{tree = Tree}};
+    Progress = maps:get(progress, Traits, undefined),
+    {{started, Row, Traits}, S#supervision{tree = Tree, progress = Progress}};
 handle({raised, Instance, Stack}, #supervision{instance = Instance} = S) ->
     {none, S#supervision{origin = {Instance, Stack}}};
 handle({built, Instance, Child}, #supervision{instance = Instance} = S) ->
@@ -162,7 +172,7 @@ announce_exit(_, #supervision{row = undefined}) ->
     ok;
 announce_exit(Reason, #supervision{subject = Subject} = S) ->
     paxos_kv_entity_report:stopped(Subject, stop_reason(Reason, S)),
-    publish(undefined, Subject).
+    publish(undefined, false, Subject).
 
 stop_reason(_, #supervision{loss = Loss}) when Loss =/= undefined ->
     Loss;
@@ -216,6 +226,13 @@ abort(S) ->
     ok = paxos_kv_reaper:abort(Stopping#supervision.reaper),
     Stopping.
 
+%% @doc Kills the instance in its callback, and limits the time of the rest of its tree.
+-spec kill(delete | deadline, supervision()) -> supervision().
+kill(Why, S) ->
+    %% The reaper lists the tree before its signal, and another callback could begin meanwhile.
+    _ = [exit(Server, kill) || {_, Server, _, _} <- children(S)],
+    abort(stop({exit, kill}, S#supervision{killed_for = Why})).
+
 %% @doc Notes why the lock was lost, or with undefined that it is held again.
 -spec set_loss(Reason :: term(), supervision()) -> supervision().
 set_loss(Reason, S) ->
@@ -268,6 +285,22 @@ reaper(#supervision{reaper = Reaper}) ->
 -spec children(supervision()) -> [row()].
 children(#supervision{row = Row}) ->
     [Row || Row =/= undefined].
+
+%% @doc Returns the callbacks that the instance may be in, the likeliest first. A child can get the
+%% signal to stop while it is still handling a message.
+-spec stages(supervision()) -> [stage()].
+stages(#supervision{instance = undefined}) ->
+    [];
+stages(#supervision{instance = Instance, row = undefined}) ->
+    [{init, Instance}];
+stages(#supervision{instance = Instance, reaper = Reaper, progress = Progress} = S) ->
+    Samples = [paxos_kv_entity_progress:sample(server(S), Progress) || Progress =/= undefined],
+    [{terminate, Instance} || is_pid(Reaper)] ++ [{message, N} || N <- Samples, N =/= none].
+
+%% @doc Returns the argument of kill/2 for the current or the last instance.
+-spec killed_for(supervision()) -> delete | deadline | none.
+killed_for(#supervision{killed_for = Why}) ->
+    Why.
 
 -spec has_child_spec(supervision()) -> boolean().
 has_child_spec(#supervision{child = Child}) ->

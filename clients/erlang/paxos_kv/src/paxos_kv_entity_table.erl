@@ -9,21 +9,24 @@
 -export([new/1,
          locate/2,
          successor/3,
+         accepts_options/2,
          nodes/1]).
 
 -export([set_hosts/2,
          set_last_hosts/2,
+         set_accepting_options/2,
          without_info/1,
          place/2,
          place/3,
          place_among/2]).
 
 -export([add_slot/3,
-         set_instance/3,
+         set_instance/4,
          set_record/4,
          remove_slot/2,
          slot/2,
          slots/1,
+         sampled_instances/1,
          version/3,
          hint_status/3]).
 
@@ -46,6 +49,7 @@ new(Name) ->
     Table = ets:new(?MODULE, [public, {read_concurrency, true}]),
     ok = set_hosts(Table, []),
     ok = set_last_hosts(Table, []),
+    ok = set_accepting_options(Table, []),
     ok = persistent_term:put({?MODULE, Name}, Table),
     Table.
 
@@ -88,9 +92,17 @@ successor(Name, Id, Version) ->
 nodes(Name) ->
     lists:usort([node(Pid) || {_, _, Pid, _} <- serving(Name)]).
 
+%% @doc Whether a host is known to accept the request deliver with options.
+-spec accepts_options(atom(), Host :: pid()) -> boolean().
+accepts_options(Name, Host) ->
+    lists:member(Host, read_hosts(Name, accepting_options)).
+
 serving(Name) ->
+    read_hosts(Name, hosts).
+
+read_hosts(Name, Key) ->
     try
-        ets:lookup_element(persistent_term:get({?MODULE, Name}), hosts, 2)
+        ets:lookup_element(persistent_term:get({?MODULE, Name}), Key, 2)
     catch
         error:badarg ->
             []
@@ -105,6 +117,11 @@ set_hosts(Table, Serving) ->
 -spec set_last_hosts(table(), [paxos_kv_entity_record:owner()]) -> ok.
 set_last_hosts(Table, Draining) ->
     true = ets:insert(Table, {last_hosts, Draining}),
+    ok.
+
+-spec set_accepting_options(table(), Hosts :: [pid()]) -> ok.
+set_accepting_options(Table, Hosts) ->
+    true = ets:insert(Table, {accepting_options, Hosts}),
     ok.
 
 with_names(Serving) ->
@@ -145,12 +162,13 @@ highest(Hosts, Id) ->
 
 -spec add_slot(table(), binary(), pid()) -> ok.
 add_slot(Table, Id, Slot) ->
-    true = ets:insert(Table, {Id, Slot, undefined, unclaimed}),
+    true = ets:insert(Table, {Id, Slot, undefined, unclaimed, false}),
     ok.
 
--spec set_instance(table(), binary(), pid() | undefined) -> ok.
-set_instance(Table, Id, Instance) ->
-    _ = ets:update_element(Table, Id, {3, Instance}),
+%% @doc IsSampled: the instance has the debug function of paxos_kv_entity_progress.
+-spec set_instance(table(), binary(), pid() | undefined, IsSampled :: boolean()) -> ok.
+set_instance(Table, Id, Instance, IsSampled) ->
+    _ = ets:update_element(Table, Id, [{3, Instance}, {5, IsSampled}]),
     ok.
 
 %% @doc Notes the version of a slot's record, and the hints that it may name: two during a save.
@@ -168,7 +186,7 @@ remove_slot(Table, Id) ->
 -spec slot(table(), binary()) -> pid() | none.
 slot(Table, Id) ->
     case ets:lookup(Table, Id) of
-        [{_, Slot, _, _}] ->
+        [{_, Slot, _, _, _}] ->
             Slot;
         [] ->
             none
@@ -176,13 +194,17 @@ slot(Table, Id) ->
 
 -spec slots(table()) -> [{Id :: binary(), Slot :: pid(), Instance :: pid() | undefined}].
 slots(Table) ->
-    ets:select(Table, [{{'$1', '$2', '$3', '_'}, [], [{{'$1', '$2', '$3'}}]}]).
+    ets:select(Table, [{{'$1', '$2', '$3', '_', '_'}, [], [{{'$1', '$2', '$3'}}]}]).
+
+-spec sampled_instances(table()) -> [{Slot :: pid(), Instance :: pid()}].
+sampled_instances(Table) ->
+    ets:select(Table, [{{'_', '$1', '$2', '_', true}, [], [{{'$1', '$2'}}]}]).
 
 %% @doc Returns the version of a slot's record, or Default before its claim.
 -spec version(table(), binary(), Default :: non_neg_integer()) -> non_neg_integer().
 version(Table, Id, Default) ->
     case ets:lookup(Table, Id) of
-        [{_, _, _, {Version, _}}] ->
+        [{_, _, _, {Version, _}, _}] ->
             Version;
         _ ->
             Default
@@ -196,10 +218,8 @@ hint_status(Table, Id, Hint) ->
     case ets:lookup(Table, Id) of
         [] ->
             no_slot;
-        _ when Hint =:= remembered ->
-            handled;
-        [{_, Slot, _, {_, Hints}}] when is_list(Hints) ->
-            case lists:member(Hint, Hints) of
+        [{_, Slot, _, {_, Hints}, _}] when is_list(Hints) ->
+            case Hint =:= remembered orelse lists:member(Hint, Hints) of
                 true ->
                     handled;
                 false ->
@@ -209,12 +229,12 @@ hint_status(Table, Id, Hint) ->
             unclaimed
     end.
 
--spec set_server(table(), balancer | indexer, pid()) -> ok.
+-spec set_server(table(), balancer | indexer | watchdog, pid()) -> ok.
 set_server(Table, Role, Pid) ->
     true = ets:insert(Table, {Role, Pid}),
     ok.
 
--spec server(table(), balancer | indexer) -> pid().
+-spec server(table(), balancer | indexer | watchdog) -> pid().
 server(Table, Role) ->
     ets:lookup_element(Table, Role, 2).
 

@@ -53,7 +53,7 @@ stop(Name, Id) ->
 %% the alarm remain, so the next request shows what the entity has saved.
 -spec stop(atom(), paxos_kv_entity:id(), timeout()) -> ok | {error, paxos_kv_entity:reason()}.
 stop(Name, Id, Timeout) when is_binary(Id) ->
-    paxos_kv_entity_route:command(Name, stop, Id, [], Timeout).
+    paxos_kv_entity_caller:command(Name, stop, Id, [], Timeout).
 
 %% @equiv fire_alarm(Name, Id, 5000)
 -spec fire_alarm(atom(), paxos_kv_entity:id()) ->
@@ -69,7 +69,7 @@ fire_alarm(Name, Id) ->
 -spec fire_alarm(atom(), paxos_kv_entity:id(), timeout()) ->
     ok | {error, no_alarm | {failed, binary()} | paxos_kv_entity:reason()}.
 fire_alarm(Name, Id, Timeout) when is_binary(Id) ->
-    case paxos_kv_entity_route:request(Name, fire, Id, [], Timeout) of
+    case paxos_kv_entity_caller:request(Name, fire, Id, [], Timeout) of
         {ok, ok} ->
             ok;
         {_, Reason} ->

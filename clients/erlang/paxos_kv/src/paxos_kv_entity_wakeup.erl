@@ -3,7 +3,7 @@
 
 -export([poll/3,
          pass/2,
-         follow/4,
+         follow/5,
          start/2]).
 
 %% How far a poll reads ahead, in milliseconds. It exceeds the interval of the polls, so an entity
@@ -45,13 +45,16 @@ filter(Table, Host) ->
     end.
 
 %% @doc Deletes a hint if it is obsolete, and otherwise starts its entity, unless the owner of that
-%% is in Skipped.
--spec follow(atom(), paxos_kv_entity_table:table(), paxos_kv_entity_hint:entry(),
-             Skipped :: [paxos_kv_entity_record:owner()]) -> ok | retry.
-follow(Name, Table, {Id, Hint, HintRev}, Skipped) ->
+%% is in Skipped. It also notes whether the entity is stranded.
+-spec follow(atom(), paxos_kv_entity_table:table(), paxos_kv_entity_stranded:table(),
+             paxos_kv_entity_hint:entry(), Skipped :: [paxos_kv_entity_record:owner()]) ->
+    ok | retry.
+follow(Name, Table, Stranded, {Id, Hint, HintRev}, Skipped) ->
     Status = paxos_kv_entity_table:hint_status(Table, Id, Hint),
     Checked = Status =:= handled orelse paxos_kv_entity_hint:check(Name, Id, Hint, HintRev),
-    case {Checked, Status, paxos_kv_entity_store:is_transient(Checked)} of
+    IsTransient = paxos_kv_entity_store:is_transient(Checked),
+    _ = IsTransient orelse note_stranded(Table, Stranded, Id, Hint, version(Checked)),
+    case {Checked, Status, IsTransient} of
         {{ok, Value, _}, {unknown_to, Slot}, _} ->
             stop_if_restored(Slot, Hint, paxos_kv_entity_value:decode(Value));
         {{ok, Value, Rev}, no_slot, _} ->
@@ -66,6 +69,33 @@ follow(Name, Table, {Id, Hint, HintRev}, Skipped) ->
         _ ->
             ok
     end.
+
+%% Returns the version that a host needs to follow a checked hint.
+version({ok, Value, _}) ->
+    case paxos_kv_entity_value:decode(Value) of
+        {ok, _, _, Meta} ->
+            paxos_kv_entity_value:version(Meta);
+        {error, _} ->
+            0
+    end;
+version(_) ->
+    0.
+
+%% Any host with a slot checks the hint, but only the one on which the hint belongs counts it.
+note_stranded(Table, Stranded, Id, Hint, Version) ->
+    IsStranded = Version > 0 andalso is_due(Hint) andalso
+        paxos_kv_entity_table:place(Table, Id, Version) =:= none,
+    case IsStranded andalso paxos_kv_entity_table:place(Table, Id) of
+        Host when node(Host) =:= node() ->
+            paxos_kv_entity_stranded:add(Stranded, Id, Hint, Version);
+        _ ->
+            paxos_kv_entity_stranded:remove(Stranded, Id, Hint)
+    end.
+
+is_due(remembered) ->
+    true;
+is_due({Wake, _}) ->
+    Wake =< paxos_kv_clock:now().
 
 %% A slot knows each of its own hints from before the put until after the swap that drops it. So a
 %% record that names another has been replaced, and the next poll starts an instance that loads it.
@@ -94,7 +124,9 @@ start_prefetched(Name, Table, Id, Prefetched) ->
 %% @doc Starts an entity. The host that has replied start_failed repeats the start itself.
 -spec start(atom(), binary()) -> ok | retry.
 start(Name, Id) ->
-    case paxos_kv_entity:start(Name, Id, ?START_TIMEOUT) of
+    case paxos_kv_entity_route:request(self(), Name, start, Id, [], ?START_TIMEOUT) of
+        {error, _, {long_callback, _, _}} ->
+            retry;
         {error, Reason} when Reason =:= unavailable; Reason =:= indeterminate; Reason =:= busy ->
             retry;
         _ ->

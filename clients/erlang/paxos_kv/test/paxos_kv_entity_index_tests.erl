@@ -153,7 +153,7 @@ failed_alarm_backs_off() ->
 
 %% The test process is both the slot and the instance, and delivers the timeout itself.
 alarm_without_reply_fails() ->
-    Subject = {#{name => kind, alarms => true, shutdown => 1000,
+    Subject = {#{name => kind, alarms => true, shutdown => 1000, meter => paxos_kv_entity_meter:new(),
                  budget => paxos_kv_entity_budget:new()}, ?ID},
     Record = save(1, claim()),
     Pending = paxos_kv_entity_alarm:update(Record, paxos_kv_entity_alarm:new(Subject)),

@@ -60,7 +60,8 @@ requests_test_() ->
 run(Test) ->
     put(log, ets:new(log, [duplicate_bag, public])),
     Budget = paxos_kv_entity_budget:new(),
-    Subject = {#{name => kind, budget => Budget, shutdown => 10}, <<"id">>},
+    Subject = {#{name => kind, budget => Budget, shutdown => 10,
+                 meter => paxos_kv_entity_meter:new()}, <<"id">>},
     New = #slot{budget = Budget, requests = paxos_kv_entity_requests:new(Subject),
                 alarm = paxos_kv_entity_alarm:new(Subject)},
     Ended = kill(Test(start(false, New))),

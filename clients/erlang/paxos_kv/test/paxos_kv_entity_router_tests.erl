@@ -41,7 +41,7 @@ call_proceeds_after_failed_attempt() ->
     _ = gen_server:send_request(?MODULE, {call, ?ID, later, ?TIMEOUT}),
     answer(cast, 1, {error, {start_failed, <<"oops">>}}),
     receive
-        {'$gen_call', _, {deliver, call, _, _, _}} ->
+        {'$gen_call', _, {deliver, call, _, _, _, _}} ->
             ok
     end.
 
@@ -120,7 +120,7 @@ answer(Op, Message, ok) ->
     answer(Op, Message, {ok, term_to_binary(ok)});
 answer(Op, Message, Reply) ->
     receive
-        {'$gen_call', From, {deliver, Sent, _, Payload, _}} ->
+        {'$gen_call', From, {deliver, Sent, _, Payload, _, _}} ->
             ?assertEqual({Op, Message}, {Sent, decode(Sent, Payload)}),
             gen_server:reply(From, Reply)
     end.

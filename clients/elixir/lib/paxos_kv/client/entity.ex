@@ -24,6 +24,8 @@ defmodule PaxosKV.Client.Entity do
 
       {:ok, 1} = PaxosKV.Client.Entity.call(:accounts, "alice", :visit)
 
+  A node that only calls the kind needs the child `{PaxosKV.Client.Entity, name: :accounts}`.
+
   An entity starts on its first request. The entities spread evenly over the hosts, and move when a
   host joins, stops or fails. Go programs can host and call the same kind.
 
@@ -94,6 +96,22 @@ defmodule PaxosKV.Client.Entity do
   """
   @type reason :: :paxos_kv_entity.reason()
 
+  @typedoc """
+  The cause of an error.
+
+    * `{:long_callback, method, age_ms}` - for `:unavailable`, `:busy` and `:indeterminate`: a
+      callback of the entity has run for 1 s or more
+    * `{:missing_child, text}` - for `:not_started`: the child that this node has to add to its
+      supervision tree
+  """
+  @type cause :: :paxos_kv_entity.cause()
+
+  @typedoc "Only a request with `cause: true` returns a cause, and only if one is known."
+  @type error :: {:error, reason | {reason, cause}}
+
+  @typedoc "A request takes these instead of a timeout. The defaults are 5,000 ms and `false`."
+  @type request_options :: [timeout: timeout, cause: boolean]
+
   @type option ::
           {:name, atom}
           | {:module, module | nil}
@@ -103,6 +121,7 @@ defmodule PaxosKV.Client.Entity do
           | {:alarms, boolean}
           | {:version, non_neg_integer}
           | {:shutdown, pos_integer}
+          | {:deadline, timeout}
 
   @doc """
   Returns the child spec of this node's host of a kind. Give all its hosts the same options.
@@ -121,10 +140,12 @@ defmodule PaxosKV.Client.Entity do
       (default 0)
     * `:shutdown` - the milliseconds for a stopping host to move all its entities
       (default 10,000)
+    * `:deadline` - kills an instance whose callback for a cast or an alarm has run for this many
+      milliseconds, which counts as a crash (default `:infinity`)
   """
   @spec child_spec([option]) :: Supervisor.child_spec()
   def child_spec(options) do
-    keys = [:name, :module, :start, :idle, :remember, :alarms, :version, :shutdown]
+    keys = [:name, :module, :start, :idle, :remember, :alarms, :version, :shutdown, :deadline]
     options = Keyword.validate!(options, keys)
     {name, options} = Keyword.pop!(options, :name)
     {module, options} = Keyword.pop(options, :module)
@@ -142,8 +163,8 @@ defmodule PaxosKV.Client.Entity do
   the entity moves. After `:indeterminate` one instance may have handled the request, and after any
   other error none has. To call without blocking, wrap this function in `Task.async/1`.
   """
-  @spec call(atom, id, term, timeout) :: {:ok, term} | {:error, reason}
-  defdelegate call(name, id, request, timeout \\ 5000), to: :paxos_kv_entity
+  @spec call(atom, id, term, timeout | request_options) :: {:ok, term} | error
+  defdelegate call(name, id, request, timeout_or_options \\ 5000), to: :paxos_kv_entity
 
   @doc """
   Like `call/4`, but sends a cast. It returns when the entity's host has queued the message. The
@@ -151,20 +172,23 @@ defmodule PaxosKV.Client.Entity do
   fails, or stops with a backlog that no other host can adopt. It slows a fast sender down while the
   entity's queue is almost full, or would take over half of the option `:shutdown`.
   """
-  @spec cast(atom, id, term, timeout) :: :ok | {:error, reason}
-  defdelegate cast(name, id, message, timeout \\ 5000), to: :paxos_kv_entity
+  @spec cast(atom, id, term, timeout | request_options) :: :ok | error
+  defdelegate cast(name, id, message, timeout_or_options \\ 5000), to: :paxos_kv_entity
 
   @doc "Starts an entity unless it is running, and returns its current instance."
-  @spec start(atom, id, timeout) :: {:ok, pid} | {:error, reason}
-  defdelegate start(name, id, timeout \\ 5000), to: :paxos_kv_entity
+  @spec start(atom, id, timeout | request_options) :: {:ok, pid} | error
+  defdelegate start(name, id, timeout_or_options \\ 5000), to: :paxos_kv_entity
 
   @doc """
   Stops an entity after its acknowledged casts, and deletes its state and its alarm. A later request
   starts it without state. It also succeeds for an unknown id, and if `init/1` fails. After
   `:indeterminate` the delete may still take effect. An entity deletes itself with `erase/0`.
+
+  In the last 2 s of its timeout, it kills an instance whose current callback has run for the time
+  of the option `:shutdown`. The queued casts are then dropped.
   """
-  @spec delete(atom, id, timeout) :: :ok | {:error, reason}
-  defdelegate delete(name, id, timeout \\ 5000), to: :paxos_kv_entity
+  @spec delete(atom, id, timeout | request_options) :: :ok | error
+  defdelegate delete(name, id, timeout_or_options \\ 5000), to: :paxos_kv_entity
 
   @doc """
   Returns the sorted ids of the entities that have state, whether or not they are running. It reads

@@ -1,0 +1,105 @@
+%% @private The requests of the application: it reads their options, sends them with
+%% paxos_kv_entity_route, and reports their errors.
+-module(paxos_kv_entity_caller).
+
+-include_lib("kernel/include/logger.hrl").
+
+-export([request/5,
+         request_for/6,
+         command/5]).
+
+-type op() :: paxos_kv_entity_route:op().
+-type options() :: timeout() | paxos_kv_entity:request_options().
+
+%% The default of the option timeout, in milliseconds.
+-define(TIMEOUT, 5000).
+%% The minimum interval of the log lines about one missing child, in milliseconds.
+-define(LOG_INTERVAL, 60000).
+
+-spec request(atom(), op(), binary(), term(), options()) -> {ok, term()} | paxos_kv_entity:error().
+request(Name, Op, Id, Message, Options) ->
+    request_for(self(), Name, Op, Id, Message, Options).
+
+%% @doc Like request/5, on behalf of another process.
+-spec request_for(Sender :: pid(), atom(), op(), binary(), term(), options()) ->
+    {ok, term()} | paxos_kv_entity:error().
+request_for(Sender, Name, Op, Id, Message, Options) ->
+    #{timeout := Timeout, cause := WantsCause} = read_options(Options),
+    case paxos_kv_entity_route:request(Sender, Name, Op, Id, Message, Timeout) of
+        {ok, _} = Result ->
+            Result;
+        {error, not_started} ->
+            fail(Name, Id, not_started, diagnose_not_started(Name, Id), WantsCause);
+        {error, Reason} ->
+            fail(Name, Id, Reason, none, WantsCause);
+        {error, Reason, Cause} ->
+            fail(Name, Id, Reason, Cause, WantsCause)
+    end.
+
+%% @doc Like request/5, for an operation whose reply has no value.
+-spec command(atom(), cast | delete | stop, binary(), term(), options()) ->
+    ok | paxos_kv_entity:error().
+command(Name, Op, Id, Message, Options) ->
+    case request(Name, Op, Id, Message, Options) of
+        {ok, _} ->
+            ok;
+        Error ->
+            Error
+    end.
+
+read_options(Options) when is_map(Options) ->
+    read_options(maps:to_list(Options));
+read_options(Options) when is_list(Options) ->
+    lists:foldr(fun read_option/2, read_options(?TIMEOUT), Options);
+read_options(Timeout) ->
+    #{timeout => Timeout, cause => false}.
+
+read_option({timeout, Ms}, Options) when Ms =:= infinity; is_integer(Ms), Ms >= 0 ->
+    Options#{timeout := Ms};
+read_option({cause, Flag}, Options) when is_boolean(Flag) ->
+    Options#{cause := Flag};
+read_option(Option, _) ->
+    error({bad_option, Option}).
+
+fail(Name, Id, Reason, Cause, WantsCause) ->
+    paxos_kv_entity_report:delivery_error(Name, Id, Reason, Cause),
+    case WantsCause andalso Cause =/= none of
+        true ->
+            {error, {Reason, Cause}};
+        false ->
+            {error, Reason}
+    end.
+
+%% A missing child
+
+%% No child is missing on a node whose host has stopped.
+diagnose_not_started(Name, Id) ->
+    case paxos_kv_entity_table:locate(Name, Id) of
+        not_started ->
+            Child = unicode:characters_to_binary(format_child(Name)),
+            _ = take_log_turn(Name) andalso
+                    ?LOG_ERROR("paxos_kv: requests to the entities of ~0tp return not_started, "
+                               "because this node has no host of that kind; to call them without "
+                               "running any, add the child ~ts to a supervisor, before its callers",
+                               [Name, Child]),
+            {missing_child, Child};
+        _ ->
+            none
+    end.
+
+format_child(Name) ->
+    case erlang:module_loaded('Elixir.PaxosKV.Client.Entity') of
+        true ->
+            ["{PaxosKV.Client.Entity, name: ", apply('Elixir.Kernel', inspect, [Name]), "}"];
+        false ->
+            io_lib:format("paxos_kv_entity:child_spec(~0tp, undefined, #{})", [Name])
+    end.
+
+%% Returns true for one caller per interval. It needs no process or table of this application, which
+%% may not be running either. Replacing a small integer causes no global garbage collection.
+take_log_turn(Name) ->
+    Key = {?MODULE, Name},
+    Now = erlang:monotonic_time(millisecond),
+    IsDue = fun() -> persistent_term:get(Key, Now) =< Now end,
+    Take = fun() -> IsDue() andalso persistent_term:put(Key, Now + ?LOG_INTERVAL) end,
+    IsDue() andalso global:trans({Key, self()}, Take, [node()], 0) =:= ok.
