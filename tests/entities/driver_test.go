@@ -43,8 +43,8 @@ type driver interface {
 	hasStopped(name string) bool
 	// hasLoggedLoss reports whether a drain of the kind has logged that it lost so many casts.
 	hasLoggedLoss(kind string, casts int) bool
-	// hasLogged reports whether the log has a text.
-	hasLogged(text string) bool
+	// hasLogged reports whether a line of the log matches a regular expression.
+	hasLogged(pattern string) bool
 	// hosts returns the number of known hosts, and running that of the instances on this node.
 	hosts(kind string) int
 	running(kind string) int
@@ -69,9 +69,9 @@ type driver interface {
 
 // options are those of a host.
 type options struct {
-	idle, shutdown   time.Duration
-	remember, alarms bool
-	version          uint64
+	idle, shutdown, deadline time.Duration
+	remember, alarms         bool
+	version                  uint64
 	// routeOnly omits the actor.
 	routeOnly bool
 	// impatient gives an Erlang host the default lease instead of that of patientSilence.
@@ -115,6 +115,8 @@ const (
 	opCast   operation = "cast"
 	opStart  operation = "start"
 	opDelete operation = "delete"
+	// opCause is a call whose error names its cause: as a term in Erlang, and as text in Go.
+	opCause operation = "cause"
 	// opStop and opFire are the operations for users' tests. A failed alarm is {error,failed}.
 	opStop operation = "stop"
 	opFire operation = "fire"

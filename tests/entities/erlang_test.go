@@ -110,6 +110,9 @@ func (e *erlangDriver) host(kind string, o options) {
 	if o.alarms || o.version > 0 {
 		recent = fmt.Sprintf(", alarms => %t, version => %d", o.alarms, o.version)
 	}
+	if o.deadline > 0 {
+		recent += fmt.Sprint(", deadline => ", o.deadline.Milliseconds())
+	}
 	e.Eval("application:set_env(paxos_kv, silence, %s)", silence)
 	e.Eval("counter:supervise(%s, paxos_kv_entity:child_spec(%[1]s, %s, #{idle => %s, remember => %t, shutdown => %d%s}))",
 		kind, module, idle, o.remember, o.shutdown.Milliseconds(), recent)
@@ -129,8 +132,8 @@ func (e *erlangDriver) hasLoggedLoss(kind string, casts int) bool {
 	return e.Eval(`re:run(counter:logged(), " %d acknowledged casts.* %s .*drain")`, casts, kind) != "nomatch"
 }
 
-func (e *erlangDriver) hasLogged(text string) bool {
-	return e.Eval("binary:match(counter:logged(), <<%q>>)", text) != "nomatch"
+func (e *erlangDriver) hasLogged(pattern string) bool {
+	return e.Eval("re:run(counter:logged(), %q)", pattern) != "nomatch"
 }
 
 func (e *erlangDriver) hosts(kind string) int {

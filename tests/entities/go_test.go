@@ -51,7 +51,7 @@ func newGoDriver(t *testing.T, n node.Node) *goDriver {
 func (g *goDriver) name() string { return g.node.Name() }
 
 func (g *goDriver) host(kind string, o options) {
-	k := entity.Kind{Name: kind, Idle: o.idle, Remember: o.remember, Shutdown: o.shutdown, Version: o.version}
+	k := entity.Kind{Name: kind, Idle: o.idle, Remember: o.remember, Shutdown: o.shutdown, Deadline: o.deadline, Version: o.version}
 	switch {
 	case o.routeOnly:
 	case o.alarms:
@@ -90,7 +90,9 @@ func (g *goDriver) hasLoggedLoss(kind string, casts int) bool {
 	return regexp.MustCompile(fmt.Sprintf(`casts are lost.* kind=%s .*casts=%d `, kind, casts)).MatchString(g.log.String())
 }
 
-func (g *goDriver) hasLogged(text string) bool { return strings.Contains(g.log.String(), text) }
+func (g *goDriver) hasLogged(pattern string) bool {
+	return regexp.MustCompile(pattern).MatchString(g.log.String())
+}
 
 func (g *goDriver) hosts(kind string) int { return len(entity.Kind{Name: kind}.Hosts(g.node)) }
 
@@ -146,6 +148,8 @@ func (g *goDriver) do(r request, message etf.Term) string {
 		var reply any
 		err := kind.Call(ctx, g.node, r.id, message, &reply)
 		return format(etf.Tuple{ok, reply}, err)
+	case opCause:
+		return fmt.Sprint(kind.Call(ctx, g.node, r.id, message, nil))
 	case opCast:
 		return format(ok, kind.Cast(ctx, g.node, r.id, message))
 	case opStart:

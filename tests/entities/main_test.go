@@ -71,7 +71,8 @@ func TestScenarios(t *testing.T) {
 			nodes := scene{store: s.Store(0), cluster: s.Cluster,
 				caller: assigned.caller(t, s, "caller", 0), a: assigned.a(t, s, "a", 1), b: assigned.b(t, s, "b", 2)}
 			play(t, nodes, slices.Concat(lifecycleScenarios, storeScenarios, moveScenarios, plannedScenarios, singletonScenarios, deleteScenarios))
-			playTogether(t, nodes, slices.Concat(alarmScenarios, wakeScenarios, versionScenarios, admissionScenarios))
+			playTogether(t, nodes, slices.Concat(alarmScenarios, wakeScenarios, versionScenarios, admissionScenarios,
+				stuckScenarios, activityScenarios))
 			playTogether(t, nodes, drainScenarios)
 			play(t, nodes, failureScenarios)
 		})

@@ -27,6 +27,7 @@ func upgradeGoHosts(t *testing.T, r release.Release) {
 	u := startUpgrade(t, r)
 	u.beginOnOldHosts(u.old[0], u.old[1])
 	u.replaceHost(&u.a, func() driver { return u.replaceMember(0) })
+	u.requireCauseOnlyForNewCallers()
 	if u.lacksIndex() {
 		u.requireAlarmRefused()
 	}
@@ -51,6 +52,7 @@ func upgradeErlangHosts(t *testing.T, r release.Release) {
 	u.beginOnOldHosts(a, b)
 	u.replaceMember(0)
 	u.replaceHost(&u.a, func() driver { return u.replaceErlang(a) })
+	u.requireCauseOnlyForNewCallers()
 	if u.lacksIndex() {
 		u.requireAlarmRefused()
 	}
@@ -196,6 +198,16 @@ func (u *upgrade) replaceHost(host *driver, replace func() driver) {
 // requireAlarmRefused uses an entity on a, which is upgraded first.
 func (u *upgrade) requireAlarmRefused() {
 	u.call(u.resting[0], fmt.Sprintf("{alarm,%d}", after(time.Hour))).returns("{ok,old_hosts}")
+}
+
+// requireCauseOnlyForNewCallers blocks an entity on a. The old caller b would take an error with a
+// cause for an unknown reply, and return indeterminate.
+func (u *upgrade) requireCauseOnlyForNewCallers() {
+	id := u.resting[0]
+	u.castBehindHold(id)
+	u.awaitCause(u.caller, id, "held")
+	u.awaitUnavailable(u.b, id)
+	u.a.set(held, id, false)
 }
 
 // finish checks that no call has failed, and that all entities have their counts and their hints.

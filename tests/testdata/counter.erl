@@ -47,7 +47,7 @@ capture_log() ->
     logger:set_primary_config(level, warning).
 
 log(Event, _) ->
-    ets:insert(?MODULE, {{log, make_ref()}, logger_formatter:format(Event, #{template => [msg, " "]})}).
+    ets:insert(?MODULE, {{log, make_ref()}, logger_formatter:format(Event, #{template => [msg, "\n"]})}).
 
 logged() -> unicode:characters_to_binary(ets:match(?MODULE, {{log, '_'}, '$1'})).
 

@@ -1,0 +1,167 @@
+package entities
+
+import (
+	"fmt"
+	"regexp"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/expect"
+)
+
+// stuckScenarios have callbacks that do not return.
+var stuckScenarios = []scenario{
+	{"stuck: reported", stuckCallbackIsReported},
+	{"stuck: delete in a cast", deleteEndsCast},
+	{"stuck: delete in init", deleteEndsInit},
+	{"stuck: delete in terminate", deleteEndsTerminate},
+	{"stuck: patient delete", patientDeleteWaits},
+	{"stuck: expired delete", expiredDeleteEndsNothing},
+	{"deadline: cast", deadlineEndsCast},
+	{"deadline: alarm", deadlineEndsAlarm},
+	{"deadline: call", deadlineSparesCall},
+}
+
+// briefLimit is a shutdown time, a deadline or a timeout that a stuck callback soon exceeds.
+const briefLimit = 300 * time.Millisecond
+
+// try returns the result of a request that may time out.
+func (s *scene) try(from driver, op operation, id string, timeout time.Duration) string {
+	r := s.request(op, id, "get")
+	r.timeout = timeout
+	return s.send(from, r).result()
+}
+
+// awaitCause waits until a call fails with a long callback as its cause.
+func (s *scene) awaitCause(from driver, id, method string) {
+	s.Helper()
+	cause := regexp.MustCompile(fmt.Sprintf(`{unavailable,{long_callback,<<%q>>,\d{4,}}}|callback %[1]q has been running`, method))
+	expect.Eventually(s, "the cause "+method+" on "+from.name(), func() (bool, any) {
+		result := s.try(from, opCause, id, briefLimit)
+		return cause.MatchString(result), result
+	})
+}
+
+// awaitUnavailable repeats a call, which is indeterminate if its refusal arrives late.
+func (s *scene) awaitUnavailable(from driver, id string) {
+	s.Helper()
+	await(s, "a call from "+from.name(), "{error,unavailable}", func() string { return s.try(from, opCall, id, briefLimit) })
+}
+
+// deleteUrgently deletes an entity with a timeout that leaves no time to wait for a callback.
+func (s *scene) deleteUrgently(id string) {
+	s.Helper()
+	await(s, "the delete", "ok", func() string { return s.try(s.caller, opDelete, id, 2*time.Second) })
+	s.requireNoRecord(id)
+}
+
+func stuckCallbackIsReported(s *scene) {
+	s.begin(options{}, s.a)
+	id := s.id(s.a)
+	s.castBehindHold(id, "add")
+	for _, from := range []driver{s.caller, s.a} {
+		s.awaitCause(from, id, "held")
+		s.awaitUnavailable(from, id)
+	}
+	activity := s.awaitCallbackAge(s.a, time.Second)
+	require.Equal(s, []string{id, "held"}, []string{string(activity.OldestID), string(activity.OldestMethod)})
+	s.awaitLog(s.a, "callback is still running.*"+id+".*held")
+
+	s.a.set(held, id, false)
+	s.call(id, "get").returns("{ok,1}")
+	await(s, "the age of the oldest callback", 0, func() int64 { return s.activity(s.a).OldestMs })
+}
+
+func deleteEndsCast(s *scene) {
+	s.begin(options{shutdown: briefLimit, remember: true}, s.a)
+	id := s.id(s.a)
+	s.call(id, "add").returns("{ok,1}")
+	s.castBehindHold(id, "{held,add}", "add")
+	defer s.a.set(held, id, false)
+	s.deleteUrgently(id)
+	s.awaitLog(s.a, "2 acknowledged casts.*"+id+"|casts are lost.*"+id+".*casts=2")
+	s.call(id, "get").returns("{ok,0}")
+	require.Equal(s, 1, s.a.passes(held, id))
+}
+
+func deleteEndsInit(s *scene) {
+	s.begin(options{shutdown: briefLimit}, s.a)
+	id := s.id(s.a)
+	s.call(id, "add").returns("{ok,1}")
+	s.do(opStop, id).returns("ok")
+	s.a.set(inInit, id, true)
+	s.awaitCause(s.caller, id, "init")
+	s.deleteUrgently(id)
+	s.a.set(inInit, id, false)
+	s.call(id, "get").returns("{ok,0}")
+}
+
+func deleteEndsTerminate(s *scene) {
+	s.begin(options{shutdown: briefLimit}, s.a)
+	id := s.id(s.a)
+	s.call(id, "{each,[add,bump]}").returns("{ok,2}")
+	s.a.set(inTerminate, id, true)
+	stopped := s.do(opStop, id)
+	s.awaitCause(s.caller, id, "terminate")
+	s.deleteUrgently(id)
+	stopped.returns("ok")
+	s.a.set(inTerminate, id, false)
+	s.call(id, "get").returns("{ok,0}")
+}
+
+func patientDeleteWaits(s *scene) {
+	s.begin(options{shutdown: briefLimit}, s.a)
+	id := s.id(s.a)
+	s.castBehindHold(id, "{held,add}")
+	deleted := s.do(opDelete, id)
+	s.awaitCallbackAge(s.a, 4*briefLimit)
+	s.a.set(held, id, false)
+	deleted.returns("ok")
+	require.Equal(s, 2, s.a.passes(held, id))
+}
+
+// The delete has no time left when it arrives. It still takes effect after the casts.
+func expiredDeleteEndsNothing(s *scene) {
+	s.begin(options{shutdown: briefLimit}, s.a)
+	id := s.id(s.a)
+	s.castBehindHold(id, "{held,add}")
+	deleted := s.send(s.caller, s.request(opPlainCall, s.a.name(), fmt.Sprintf("{deliver,delete,<<%q>>,<<>>,0}", id)))
+	s.awaitCallbackAge(s.a, 4*briefLimit)
+	s.a.set(held, id, false)
+	s.awaitPasses(s.a, held, id, 2)
+	deleted.result()
+}
+
+// Only the stuck callback is a cast, because a slow machine can make any other miss the deadline.
+func deadlineEndsCast(s *scene) {
+	s.begin(options{deadline: briefLimit}, s.a)
+	id := s.id(s.a)
+	s.call(id, "{each,[add,bump]}").returns("{ok,2}")
+	s.a.set(held, id, true)
+	defer s.a.set(held, id, false)
+	s.cast(id, "{held,get}").returns("ok")
+	s.call(id, "get").returns("{ok,1}")
+	s.awaitLog(s.a, "deadline: entity.*"+id+"|"+id+".*Kind.Deadline")
+	await(s, "the failures", 1, func() uint64 { return s.activity(s.a).Failures })
+}
+
+func deadlineEndsAlarm(s *scene) {
+	s.begin(options{deadline: briefLimit, alarms: true}, s.a)
+	id := s.id(s.a)
+	s.a.set(inAlarm, id, true)
+	defer s.a.set(inAlarm, id, false)
+	s.setAlarm(id, after(0))
+	s.awaitPasses(s.a, inAlarm, id, 2)
+	require.Positive(s, s.record(id).Alarm.Failures)
+}
+
+func deadlineSparesCall(s *scene) {
+	s.begin(options{deadline: briefLimit}, s.a)
+	id := s.id(s.a)
+	s.a.set(held, id, true)
+	call := s.call(id, "{held,add}")
+	s.awaitCallbackAge(s.a, 4*briefLimit)
+	s.a.set(held, id, false)
+	call.returns("{ok,1}")
+}
