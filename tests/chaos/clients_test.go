@@ -45,6 +45,7 @@ func (w *world) load() {
 	w.measureDelays()
 	if w.o.entities {
 		w.loadCounters(dir)
+		w.loadBatches()
 		w.loadAlarms()
 	}
 	for i := range uint64(3) { // a request to a stopped node takes until that goes on

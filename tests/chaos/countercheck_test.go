@@ -4,9 +4,11 @@ package chaos
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/paxoskv/paxoskv/tests/support/agent"
+	"github.com/paxoskv/paxoskv/tests/support/batching"
 )
 
 // increment is a call of a counter.
@@ -22,13 +24,15 @@ type increment struct {
 	err     error
 }
 
+func (i *increment) isRead() bool { return i.Then == batching.Read }
+
 // String shows the increment on one line.
 func (i *increment) String() string {
 	result := fmt.Sprintf("count %d on %s with token %d", i.receipt.Count, i.receipt.Node, i.receipt.Token)
 	if i.outcome != found {
 		result = fmt.Sprint(i.err)
 	}
-	return fmt.Sprintf("[%s, %s] %s adds %d to %s, then %s: %s", seconds(i.begin), seconds(i.end), i.caller, i.Number, i.ID, i.Then, result)
+	return fmt.Sprintf("[%s, %s] %s sends %d to %s, with %s: %s", seconds(i.begin), seconds(i.end), i.caller, i.Number, i.ID, i.Then, result)
 }
 
 // The findings of checkCounter.
@@ -40,6 +44,9 @@ const (
 	wrongCount         = "an acknowledged count is not that of the saved state"
 	reorderedIncrement = "an increment was applied before one that was acknowledged earlier"
 	staleToken         = "a later instance has no higher token"
+	failedIncrement    = "an increment was applied although its handler failed"
+	unsavedRead        = "a read has returned a state that was not saved"
+	staleRead          = "a confirmed read lacks an increment that an earlier reply had"
 )
 
 // checkCounter compares the calls of one counter with the numbers of the increments that its last
@@ -50,6 +57,9 @@ const (
 // once, at any time after its begin.
 func checkCounter(calls []*increment, applied []int) string {
 	finding, culprit := findViolation(calls, applied)
+	if finding == "" {
+		finding, culprit = findWrongRead(calls, applied)
+	}
 	if finding == "" {
 		return ""
 	}
@@ -68,17 +78,19 @@ func findViolation(calls []*increment, applied []int) (finding string, culprit a
 	}
 	for index, number := range applied {
 		switch i := byNumber[number]; {
-		case i == nil:
+		case i == nil, i.isRead():
 			return strayIncrement, number
 		case counts[number] != 0:
 			return repeatedIncrement, i
+		case i.Then == batching.Fail:
+			return failedIncrement, i
 		case i.outcome == refused:
 			return refusedIncrement, i
 		}
 		counts[number] = index + 1
 	}
 	for _, i := range calls {
-		if i.outcome == found && counts[i.Number] == 0 {
+		if i.outcome == found && !i.isRead() && counts[i.Number] == 0 {
 			return lostIncrement, i
 		}
 	}
@@ -98,6 +110,24 @@ func findViolation(calls []*increment, applied []int) (finding string, culprit a
 			return staleToken, i
 		}
 		previous = i.receipt
+	}
+	return "", nil
+}
+
+// findWrongRead checks that the confirmed reads are linearizable too.
+func findWrongRead(calls []*increment, applied []int) (finding string, culprit any) {
+	for _, read := range calls {
+		if !read.isRead() || read.outcome != found {
+			continue
+		}
+		count := read.receipt.Count
+		if count > len(applied) || !slices.Equal(read.receipt.Numbers, applied[:count]) {
+			return unsavedRead, read
+		}
+		isNewer := func(i *increment) bool { return i.outcome == found && i.end < read.begin && i.receipt.Count > count }
+		if slices.ContainsFunc(calls, isNewer) {
+			return staleRead, read
+		}
 	}
 	return "", nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/agent"
+	"github.com/paxoskv/paxoskv/tests/support/batching"
 )
 
 // added returns an increment without a receipt. It begins after all with lower numbers have ended.
@@ -21,6 +22,20 @@ func added(number int, result outcome) *increment {
 func counted(number, count int) *increment {
 	i := added(number, found)
 	i.receipt = agent.Receipt{Count: count, Node: "a", Token: 1}
+	return i
+}
+
+// confirmed returns a read that has seen some increments.
+func confirmed(number int, seen ...int) *increment {
+	i := counted(number, len(seen))
+	i.Then, i.receipt.Numbers = batching.Read, seen
+	return i
+}
+
+// failing returns a call of a handler that fails.
+func failing(number int, result outcome) *increment {
+	i := added(number, result)
+	i.Then = batching.Fail
 	return i
 }
 
@@ -61,6 +76,14 @@ func TestCounterChecker(t *testing.T) {
 		"indeterminate, applied early": {calls{counted(1, 2), added(2, unknown)}, []int{2, 1}, reorderedIncrement},
 		"lower token":                  {calls{counted(1, 1).by("a", 2), counted(2, 2)}, []int{1, 2}, staleToken},
 		"same token on another node":   {calls{counted(1, 1), counted(2, 2).by("b", 1)}, []int{1, 2}, staleToken},
+
+		"read":                     {calls{counted(1, 1), failing(2, refused), confirmed(3, 1), counted(4, 2)}, []int{1, 4}, ""},
+		"concurrent read":          {calls{counted(1, 1).endingAt(21), confirmed(2)}, []int{1}, ""},
+		"failed, applied":          {calls{failing(1, unknown)}, []int{1}, failedIncrement},
+		"read of a lost one":       {calls{added(1, unknown), confirmed(2, 1)}, nil, unsavedRead},
+		"read of an undone one":    {calls{failing(1, refused), confirmed(2, 1), counted(3, 1)}, []int{3}, unsavedRead},
+		"stale after an increment": {calls{counted(1, 1), confirmed(2)}, []int{1}, staleRead},
+		"stale after a read":       {calls{added(1, unknown), confirmed(2, 1), confirmed(3)}, []int{1}, staleRead},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if finding := checkCounter(c.calls, c.applied); c.want == "" {

@@ -3,7 +3,6 @@
 package chaos
 
 import (
-	"crypto/md5"
 	"errors"
 	"fmt"
 	"maps"
@@ -18,7 +17,9 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/tests/chaos/internal/placement"
 	"github.com/paxoskv/paxoskv/tests/support/agent"
+	"github.com/paxoskv/paxoskv/tests/support/batching"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
@@ -45,17 +46,28 @@ type counters struct {
 	// faultsEnd is when the last fault of a host must be over.
 	faultsEnd time.Time
 
-	mu sync.Mutex
-	// calls are in the order of their numbers, which start at 1.
-	calls []*increment
-	// faults counts those of hosts by kind.
+	callLog
+	// faults counts those of hosts by kind. The mutex of callLog protects it.
 	faults map[string]int
 }
 
 func counterID(i int) string { return fmt.Sprint("c", i) }
 
+// callLog has the calls of one kind.
+type callLog struct {
+	mu sync.Mutex
+	// calls are in the order of their numbers, which start at 1.
+	calls []*increment
+}
+
+func (c *callLog) count() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.calls)
+}
+
 // begin records the start of a call.
-func (c *counters) begin(caller, id string, then agent.Sequel, timeout time.Duration) *increment {
+func (c *callLog) begin(caller, id string, then agent.Sequel, timeout time.Duration) *increment {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	i := &increment{caller: caller, begin: now(), err: errors.New("no result")}
@@ -69,9 +81,7 @@ func (c *counters) begin(caller, id string, then agent.Sequel, timeout time.Dura
 func (c *counters) draw(r *rand.Rand, caller string) *increment {
 	index := r.IntN(counterCount)
 	if r.IntN(2) == 0 {
-		c.mu.Lock()
-		index = (len(c.calls)/hotCalls + r.IntN(hotCounters)) % counterCount
-		c.mu.Unlock()
+		index = (c.count()/hotCalls + r.IntN(hotCounters)) % counterCount
 	}
 	then := agent.Acknowledge
 	if index%10 == 0 && r.IntN(3) == 0 {
@@ -100,7 +110,7 @@ func (w *world) loadCounters(library string) {
 	c.every(100, 20*time.Millisecond, func(r *rand.Rand) {
 		if n, _ := w.anyNode(r); n != nil {
 			i := c.draw(r, n.Name)
-			c.clients.Go(func() { w.incrementInGo(n, i) })
+			c.clients.Go(func() { w.callInGo(n, "CallCounter", i) })
 		}
 	})
 	c.every(101, 3*time.Second, w.restartGoHost)
@@ -109,10 +119,10 @@ func (w *world) loadCounters(library string) {
 	}
 }
 
-// incrementInGo makes a call on a node, and records its result.
-func (w *world) incrementInGo(n *cluster.Node, i *increment) {
+// callInGo makes a call with a method of a node's agent, and records its result.
+func (w *world) callInGo(n *cluster.Node, method string, i *increment) {
 	var reply agent.CounterReply
-	err := n.Agent.Call("CallCounter", i.CounterCall, &reply, i.Timeout+agentPatience)
+	err := n.Agent.Call(method, i.CounterCall, &reply, i.Timeout+agentPatience)
 	if err == nil && reply.Err != nil {
 		err = reply.Err
 	}
@@ -122,7 +132,7 @@ func (w *world) incrementInGo(n *cluster.Node, i *increment) {
 	case err == nil:
 		i.outcome, i.receipt = found, reply.Receipt
 	case errors.Is(err, paxoskv.ErrIndeterminate), errors.Is(err, spawn.ErrNoReply) && !n.Running():
-	case slices.ContainsFunc(undelivered, func(reason error) bool { return errors.Is(err, reason) }):
+	case errors.Is(err, batching.ErrUndone), slices.ContainsFunc(undelivered, func(reason error) bool { return errors.Is(err, reason) }):
 		i.outcome = refused
 	default:
 		assert.Fail(w.t, "a call of an entity has an undocumented result", "%s", i)
@@ -140,7 +150,7 @@ func (w *world) incrementAll(then agent.Sequel) []*increment {
 			n := w.hosts[index%len(w.hosts)].node
 			expect.Within(time.Until(deadline), func() bool { // a stall of the machine can cost a host its key
 				last[index] = w.counters.begin(n.Name, counterID(index), then, 5*time.Second)
-				w.incrementInGo(n, last[index])
+				w.callInGo(n, "CallCounter", last[index])
 				return last[index].outcome == found
 			})
 			return nil
@@ -223,16 +233,10 @@ func (w *world) misplacedCounters() (misplaced []string) {
 	nodes := slices.Collect(maps.Keys(byNode))
 	for index := range counterCount {
 		id := counterID(index)
-		host := slices.MaxFunc(nodes, func(a, b string) int { return strings.Compare(score(a, id), score(b, id)) })
+		host := placement.Host(nodes, id)
 		if !slices.Equal(runsOn[id], []string{host}) && (len(runsOn[id]) > 0 || !stopped[id]) {
 			misplaced = append(misplaced, fmt.Sprintf("%s belongs on %s, and runs on %v", id, host, runsOn[id]))
 		}
 	}
 	return misplaced
-}
-
-// score is that of a node in the placement of an entity.
-func score(node, id string) string {
-	sum := md5.Sum([]byte(node + "\x00" + id))
-	return string(sum[:])
 }

@@ -10,6 +10,7 @@
 // (locks_test.go). All three run transactions (ledgers_test.go). Listings and new watches read
 // registers too, also beside nodes of release 0.4 (listings_test.go). The nodes and two Erlang
 // nodes host and call entities (counters_test.go), some of which have alarms (alarms_test.go).
+// The entities of one kind share their saves (batches_test.go).
 // With -data and -bandwidth, faults also hit slow copies of preloaded keys (data_test.go).
 // With -evict no value stays in memory, and with -fill the disks fill up (capacity_test.go).
 //
@@ -153,7 +154,8 @@ func run(t *testing.T, o options) {
 	var ofEntities []string
 	if o.entities {
 		w.alarms.End()
-		ofEntities = w.finishCounters()
+		w.batches.unload()
+		ofEntities = append(w.finishCounters(), w.finishBatches()...)
 	}
 	time.Sleep(time.Duration(w.healed + int64(eraseBound+w.allowance()) - now())) // by then keys must be gone
 	w.readAll()

@@ -54,7 +54,8 @@ type world struct {
 	ledgers      ledgers
 	number       number
 	httpClient   *http.Client
-	counters     *counters   // nil until the clients start, and in a run without entities
+	counters     *counters // nil until the clients start, and in a run without entities
+	batches      *batches
 	alarms       *alarms.Run // likewise
 	alarmJournal string
 	data         *preload.Data

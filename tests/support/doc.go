@@ -13,6 +13,7 @@
 //   - lan: network namespaces with packet loss, delay and partitions
 //   - linear: linearizability checkers
 //   - alarms: the workload and the checker of alarms in the chaos suite
+//   - batching: the kind with group commit in the chaos suite
 //   - hooks: wrong clocks and power cuts for real nodes
 //   - leaks: checks for leaked goroutines, descriptors and objects
 //   - overlay: builds with edited sources, for mutants

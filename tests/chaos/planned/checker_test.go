@@ -82,6 +82,10 @@ func (c *checker) missingProgress(activities map[string][]string, since int) str
 	return query(c, func(h *history) string { return h.missingProgress(activities, since) })
 }
 
+func (c *checker) missingHotWork(id, host string, since int) string {
+	return query(c, func(h *history) string { return h.missingHotWork(id, host, since) })
+}
+
 func (c *checker) missingAlarm() string { return query(c, (*history).missingAlarm) }
 
 func (c *checker) runningJob() string { return query(c, (*history).runningJob) }
@@ -93,8 +97,10 @@ func (c *checker) writtenCounters() map[string]int {
 func (c *checker) summary() string {
 	return query(c, func(h *history) string {
 		return fmt.Sprintf("%d stops of nodes, %d writes of counters, %d turns with the lock, %d calls and casts, %d instances, "+
-			"%d casts refused and %d handled in a deploy, %d calls by a via name, %d alarms set by init",
+			"%d casts refused and %d handled in a deploy, %d calls by a via name, %d alarms set by init; "+
+			"the hot entity: %d increments, of which %d saw a shared save, %d undone, %d indeterminate, %d confirmed reads, %d moves",
 			h.counts[Exited], h.counts[Wrote], h.counts[Locked], h.counts[Acknowledged], h.counts[Started],
-			h.counts[Refused], h.counts[Received], h.counts[Returned], h.counts[Fired])
+			h.counts[Refused], h.counts[Received], h.counts[Returned], h.counts[Fired],
+			h.counts[Added], h.counts[Shared], h.counts[Undone], h.counts[Indeterminate], h.counts[Confirmed], h.hotMoves)
 	})
 }

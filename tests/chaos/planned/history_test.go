@@ -17,6 +17,8 @@ type history struct {
 	// latest has the position of the last event Progressed or Completed, by node and subject.
 	latest map[[2]string]int
 	counts map[EventType]int
+	// latestOfType has the position of the last event of each type.
+	latestOfType map[EventType]int
 
 	entities map[string]*entityHistory
 	// unhandled has the position of each acknowledgment whose message has not been handled, and
@@ -27,6 +29,9 @@ type history struct {
 	written map[string]int
 	// turn is the last event Locked. It has a node until the turn is over.
 	turn Event
+	// hot has the entities that are or were hot, and hotMoves counts their changes of host.
+	hot      map[string]*hotHistory
+	hotMoves int
 }
 
 // delivery identifies a message.
@@ -50,6 +55,7 @@ type entityHistory struct {
 func newHistory() *history {
 	return &history{stopping: make(map[string]bool), latest: make(map[[2]string]int),
 		counts: make(map[EventType]int), entities: make(map[string]*entityHistory),
+		latestOfType: make(map[EventType]int), hot: make(map[string]*hotHistory),
 		unhandled: make(map[delivery]int), unacknowledged: make(map[delivery]bool), written: make(map[string]int)}
 }
 
@@ -60,6 +66,7 @@ func (h *history) violate(e Event, format string, args ...any) {
 func (h *history) add(e Event) {
 	h.position++
 	h.counts[e.Type]++
+	h.latestOfType[e.Type] = h.position
 	switch e.Type {
 	case Began:
 		h.operation = e.Subject
@@ -83,7 +90,11 @@ func (h *history) add(e Event) {
 		h.onInstance(e)
 	case Received:
 		h.onHandled(e, h.entity(e.Subject))
-	case Refused: // only counted
+	case Refused, Shared: // only counted
+	case Called:
+		h.onHotCall(e)
+	case Added, Confirmed, Undone, Indeterminate, Unapplied:
+		h.onHotResult(e)
 	case Entered:
 		h.onEntered(e)
 	case Returned:

@@ -55,6 +55,23 @@ const (
 	Fired EventType = "fired"
 )
 
+// The events of the callers of the hot entity in Subject. Detail has the name of a call, and after
+// a reply also the node of the instance.
+const (
+	// Called: a call is about to begin. One of the next five events is its result.
+	Called EventType = "called"
+	// Added and Confirmed: an increment or a read has returned the count Number.
+	Added     EventType = "added"
+	Confirmed EventType = "confirmed"
+	// Undone: the handler has failed on request.
+	Undone EventType = "undone"
+	// Indeterminate and Unapplied: the call has failed, and may or must not have raised the count.
+	Indeterminate EventType = "indeterminate"
+	Unapplied     EventType = "unapplied"
+	// Shared: several increments have waited for the same save.
+	Shared EventType = "shared"
+)
+
 // The events of the operator.
 const (
 	// Began: the operation in Subject has begun.
@@ -105,6 +122,8 @@ const (
 	OutageFile = "outage"
 	// ChainsFile exists while the endless chains of casts continue.
 	ChainsFile = "chains"
+	// HotFile has the id of the hot entity.
+	HotFile = "hot"
 )
 
 // LacksHandlerEnv is "true" for an application whose host of the kind notes has no handler.

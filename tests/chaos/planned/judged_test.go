@@ -10,6 +10,7 @@ import (
 // Each history is a list of events "NODE TYPE SUBJECT NUMBER DETAIL".
 func TestHistoryReportsEachViolation(t *testing.T) {
 	const served = "a started e 0 -, c acknowledged e 1 s, a handled e 1 s"
+	const added = "a called h 0 x, a called h 0 y, a added h 1 x"
 	for events, want := range map[string]string{
 		served + ", a stopped e 0 -, b started e 1 -":                  "",
 		served + ", a stopped e 0 -, b started e 0 -":                  "state is lost",
@@ -34,6 +35,16 @@ func TestHistoryReportsEachViolation(t *testing.T) {
 		"a locked k 1 -, o signaled a 0 -, b locked k 2 -":             "",
 		"a locked k 2 -, a unlocking k 2 -, b locked k 1 -":            "the fencing token",
 		"a started singleton/clock 0 -, a stopped singleton/clock 0 -": "a holder was notified",
+
+		added + ", a added h 2 y":                                        "",
+		added + ", a confirmed h 0 y":                                    "",
+		added + ", a called h 0 z, a added h 3 z, a added h 2 y":         "",
+		added + ", a indeterminate h 0 y, a called h 0 z, a added h 3 z": "",
+		added + ", a added h 1 y":                                        "an increment is lost",
+		added + ", a undone h 0 y, a called h 0 z, a added h 1 z":        "an increment is lost",
+		added + ", a added h 3 y":                                        "applied twice",
+		added + ", a undone h 0 y, a called h 0 z, a confirmed h 2 z":    "although it has failed",
+		added + ", a called h 0 z, a confirmed h 0 z":                    "a confirmed read is stale",
 	} {
 		h := newHistory()
 		for text := range strings.SplitSeq(events, ", ") {
@@ -45,4 +56,16 @@ func TestHistoryReportsEachViolation(t *testing.T) {
 		require.Contains(t, found, want, events)
 		require.Equal(t, want == "", found == "", "%s: %s", events, found)
 	}
+}
+
+func TestHotEntityMustMoveAndShareSaves(t *testing.T) {
+	h := newHistory()
+	for _, e := range []Event{{Type: Added, Number: 1, Detail: "x a"}, {Type: Undone}, {Type: Confirmed}} {
+		h.add(e)
+	}
+	require.Contains(t, h.missingHotWork("", "a", 0), Shared)
+	h.add(Event{Type: Shared})
+	require.Empty(t, h.missingHotWork("", "a", 0))
+	require.Contains(t, h.missingHotWork("", "a", h.position), "no progress")
+	require.Contains(t, h.missingHotWork("", "b", 0), "does not move")
 }

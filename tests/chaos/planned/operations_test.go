@@ -75,10 +75,12 @@ func (w *world) replace() {
 }
 
 // scale adds an application in each language, whose hosts join while the jobs are busy. It then
-// removes any one of each, while other jobs run chains of casts that outlast those stops.
+// removes any one of each, while other jobs run chains of casts that outlast those stops. The hot
+// entity must move to the new Go application.
 func (w *world) scale() {
 	sender := w.withRole(embedded)[0]
 	added := []*node{w.newStandby(embedded), w.newNode(erlang)}
+	w.chooseHotEntityFor(added[0])
 	for _, n := range added {
 		n.late = true
 		w.launch(n)
@@ -91,6 +93,7 @@ func (w *world) scale() {
 	w.tell(added, "join")
 	w.awaitStep(sender, "jobs", since)
 	w.await(w.checker.runningJob) // a drain would not have the time for them
+	w.awaitHotEntity(since)
 
 	w.write(ChainsFile, "")
 	w.tell([]*node{sender}, "endless")

@@ -53,6 +53,8 @@ type world struct {
 	data        *preload.Data
 	// growths counts the resizes to five members.
 	growths int
+	// hotNumber is in the id of the hot entity.
+	hotNumber int
 	secrets
 	http *http.Client
 
@@ -88,6 +90,7 @@ func newWorld(t *testing.T, random *rand.Rand) *world {
 	w.checker = follow(t, filepath.Join(w.dir, JournalFile))
 	w.serveEPMD()
 	w.createSecrets()
+	w.write(HotFile, w.hotID())
 	w.http = newHTTPClient(t)
 	t.Cleanup(w.cleanup)
 
@@ -162,10 +165,11 @@ func (w *world) awaitProgress() {
 	since := w.checker.position()
 	w.progressChecks.Add(1)
 	w.await(func() string { return w.checker.missingProgress(activities, since) })
+	w.awaitHotEntity(since)
 }
 
 var applicationActivities = map[role][]string{
-	embedded: {"transactions", "sessions", "locks", "singleton", "calls", "casts", "chains", "notes", "watch", "floods"},
+	embedded: {"transactions", "sessions", "locks", "singleton", "calls", "casts", "chains", "notes", "watch", "floods", "hot entity"},
 	erlang:   {"transactions", "sessions", "locks", "singleton", "calls", "casts", "chains", "notes", "watch", "agents"},
 }
 

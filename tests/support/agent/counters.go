@@ -10,6 +10,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/tests/support/batching"
 )
 
 // Counters is the kind of the chaos suite. tests/chaos/testdata/chaos_counter.erl has the same
@@ -44,6 +45,8 @@ type Receipt struct {
 	Token uint64   `etf:"token"`
 	// Numbers are those of all increments in their order, after Report.
 	Numbers []int `etf:"numbers"`
+	// SawSharedSave is that of a batching.Receipt.
+	SawSharedSave bool `etf:"saw_shared_save"`
 }
 
 // counter is an entity whose state is the list of the increments that it has applied.
@@ -105,6 +108,8 @@ type CounterCall struct {
 	ID string
 	Increment
 	Timeout time.Duration
+	// Work is that of a batching.Request.
+	Work time.Duration
 }
 
 // CounterReply is the result of a CounterCall.
@@ -118,5 +123,14 @@ func (n *Node) CallCounter(c CounterCall, reply *CounterReply) error {
 	ctx, cancel := context.WithTimeout(context.Background(), c.Timeout)
 	defer cancel()
 	reply.Err = toError(Counters.Call(ctx, n.node, c.ID, c.Increment, &reply.Receipt))
+	return nil
+}
+
+// CallBatchingCounter calls the method c.Then of a counter of package batching.
+func (n *Node) CallBatchingCounter(c CounterCall, reply *CounterReply) error {
+	ctx, cancel := context.WithTimeout(context.Background(), c.Timeout)
+	defer cancel()
+	receipt, err := batching.Call(ctx, n.node, c.ID, c.Then, batching.Request{Number: c.Number, Work: c.Work})
+	*reply = CounterReply{Receipt(receipt), toError(err)}
 	return nil
 }

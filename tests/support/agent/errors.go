@@ -8,6 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/support/batching"
 )
 
 // sentinels are the errors that both sides of the pipe identify by name.
@@ -28,6 +29,7 @@ var sentinels = map[string]error{
 	"ErrUnavailable":    entity.ErrUnavailable,
 	"ErrStartFailed":    entity.ErrStartFailed,
 	"ErrAlreadyStarted": status.ErrAlreadyStarted,
+	"ErrUndone":         batching.ErrUndone,
 	"DeadlineExceeded":  context.DeadlineExceeded,
 	"Canceled":          context.Canceled,
 }

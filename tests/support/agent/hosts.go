@@ -4,18 +4,21 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/paxoskv/paxoskv/entity"
+	"github.com/ergo-services/ergo/gen"
+
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
+	"github.com/paxoskv/paxoskv/tests/support/batching"
 )
 
-// kinds are those of the chaos suite.
-var kinds = []*entity.Kind{&Counters, &alarms.Timers, &alarms.RestoredTimers}
+// hosts returns a host for each kind of the chaos suite.
+func hosts() []gen.SupervisorChildSpec {
+	return []gen.SupervisorChildSpec{Counters.Host(), batching.Counters.Host(), alarms.Timers.Host(), alarms.RestoredTimers.Host()}
+}
 
 // StartHosts starts the node's host of each kind. The previous ones may still be draining.
 func (n *Node) StartHosts(_ struct{}, _ *struct{}) error {
-	for _, kind := range kinds {
-		host := kind.Host()
+	for _, host := range hosts() {
 		if _, err := n.node.Spawn(host.Name, host.Options, host.Child, host.Args...); err != nil {
 			return err
 		}
@@ -25,10 +28,10 @@ func (n *Node) StartHosts(_ struct{}, _ *struct{}) error {
 
 // StopHosts stops those hosts as their supervisor would, which begins their drains.
 func (n *Node) StopHosts(_ struct{}, _ *struct{}) error {
-	for _, kind := range kinds {
-		host := n.node.ProcessByName(kind.Name)
+	for _, spec := range hosts() {
+		host := n.node.ProcessByName(spec.Name)
 		if host == nil {
-			return fmt.Errorf("the host of the %s has exited by itself", kind.Name)
+			return fmt.Errorf("the host of the %s has exited by itself", spec.Name)
 		}
 		if err := host.Exit("shutdown"); err != nil {
 			return err

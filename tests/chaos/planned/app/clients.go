@@ -55,6 +55,9 @@ func (c *clients) start() {
 	c.repeat("floods", func(ctx context.Context) error {
 		return floodSender.call(ctx, c.node, anyID("inbox"), message{Work: 20, Flood: true})
 	})
+	for range hotClients {
+		c.repeatWithPause("hot entity", time.Millisecond, c.callHotEntity)
+	}
 	c.untilStop("watch", c.watch)
 	c.untilStop("holder", c.hold)
 	c.untilStop("waiter", c.wait)
@@ -70,6 +73,10 @@ func isRefusal(err error) bool {
 // repeat runs rounds of an activity. It hardly pauses during the stop, so that calls are in flight
 // in each of its steps.
 func (c *clients) repeat(activity string, round func(context.Context) error) {
+	c.repeatWithPause(activity, meanPause, round)
+}
+
+func (c *clients) repeatWithPause(activity string, mean time.Duration, round func(context.Context) error) {
 	c.running.Go(func() {
 		for {
 			ctx, cancel := context.WithTimeout(context.Background(), roundTimeout)
@@ -80,7 +87,7 @@ func (c *clients) repeat(activity string, round func(context.Context) error) {
 			}
 			journal.Report(activity, err)
 			select {
-			case <-time.After(rand.N(2 * meanPause)):
+			case <-time.After(rand.N(2 * mean)):
 			case <-stopping:
 				time.Sleep(rand.N(2 * stopPause))
 			}

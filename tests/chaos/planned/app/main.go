@@ -31,6 +31,7 @@ import (
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/chaos/planned"
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
+	"github.com/paxoskv/paxoskv/tests/support/batching"
 )
 
 // These flags have the meaning of those of cmd/node.
@@ -89,7 +90,7 @@ func main() {
 		hostJobs(n)
 	}
 	must(kv.WaitForQuorum(context.Background()))
-	for _, kind := range []entity.Kind{left, right, notes.Kind, sleepers, alarms.Timers, alarms.RestoredTimers} {
+	for _, kind := range []entity.Kind{left, right, notes.Kind, sleepers, alarms.Timers, alarms.RestoredTimers, batching.Counters.Kind} {
 		awaitHost(n, kind)
 	}
 
@@ -200,7 +201,7 @@ func (*supervisor) Init(...etf.Term) (gen.SupervisorSpec, error) {
 	})
 	return gen.SupervisorSpec{
 		Children: []gen.SupervisorChildSpec{left.Host(), right.Host(), clock, notesHost(), sleepers.Host(),
-			alarms.Timers.Host(), alarms.RestoredTimers.Host()},
+			alarms.Timers.Host(), alarms.RestoredTimers.Host(), batching.Counters.Host()},
 		Strategy: gen.SupervisorStrategy{Type: gen.SupervisorStrategyOneForOne,
 			Intensity: 10, Period: 1, Restart: gen.SupervisorStrategyRestartTemporary},
 	}, nil

@@ -1,0 +1,123 @@
+// Package batching is the kind with group commit that the chaos suite and the planned run call: a
+// counter with increments, failing handlers and confirmed reads. Only Go hosts it.
+package batching
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/internal/bucket"
+)
+
+// Counters is the kind. Its process must run only one node.
+var Counters = &entity.Type[counter]{Kind: entity.Kind{Name: "batching", Idle: 10 * time.Second}, Batch: true}
+
+// Method is the name of a handler.
+type Method = etf.Atom
+
+// The methods.
+const (
+	// Add increments the counter. Fail does the same, and then returns an error.
+	Add  Method = "add"
+	Fail Method = "fail"
+	// Read is a confirmed read.
+	Read Method = "read"
+)
+
+// DrawMethod returns Add for three calls of four.
+func DrawMethod(r *rand.Rand) Method {
+	return []Method{Add, Add, Add, Add, Add, Add, Fail, Read}[r.IntN(8)]
+}
+
+var methods = map[Method]entity.Method[Request, Receipt]{
+	Add:  entity.Handle(Counters, Add, (*counter).add),
+	Fail: entity.Handle(Counters, Fail, (*counter).fail),
+	Read: entity.HandleRead(Counters, Read, (*counter).read),
+}
+
+// Request is the argument of each method.
+type Request struct {
+	// Number identifies an increment in the state. With 0, the state does not grow.
+	Number int
+	// Work is how long the handler takes, so that other calls queue behind it.
+	Work time.Duration
+}
+
+// Receipt is the reply to Add and Read.
+type Receipt struct {
+	Count int
+	// Node and Token are those of the instance.
+	Node  etf.Atom
+	Token uint64
+	// Numbers are those of all increments in their order. Only Read returns them.
+	Numbers []int
+	// SawSharedSave reports that earlier increments were waiting for the same save.
+	SawSharedSave bool
+}
+
+// ErrUndone is the result of Fail if its handler has run.
+var ErrUndone = errors.New("the handler fails on request")
+
+// Call calls a method of a counter.
+func Call(ctx context.Context, on entity.Local, id string, method Method, r Request) (Receipt, error) {
+	receipt, err := methods[method](ctx, on, id, r)
+	switch {
+	case method != Fail:
+	case err == nil:
+		err = errors.New("the caller of a failing handler has got no error")
+	case errors.Is(err, entity.ErrFailed) && strings.Contains(err.Error(), ErrUndone.Error()):
+		err = ErrUndone
+	}
+	return receipt, err
+}
+
+type counter struct {
+	Count   int
+	Numbers []int
+	// Writes is the number of the host node's writes to the store at the last increment, and
+	// Unsaved that of the increments which have seen the same number.
+	Writes  uint64
+	Unsaved int
+}
+
+// minUnsaved is the number of unsaved increments that shows a shared save. The save of the first
+// may be in flight, and the others then wait for the next one. Without Batch there are none.
+const minUnsaved = 3
+
+func (s *counter) add(c *entity.Context, r Request) (Receipt, error) {
+	time.Sleep(r.Work)
+	s.Count++
+	if r.Number != 0 {
+		s.Numbers = append(s.Numbers, r.Number)
+	}
+	if writes := bucket.Any("").Driver.Stats.Puts.Load(); writes != s.Writes {
+		s.Writes, s.Unsaved = writes, 0
+	}
+	receipt := s.receipt(c)
+	receipt.SawSharedSave = s.Unsaved >= minUnsaved
+	s.Unsaved++
+	return receipt, nil
+}
+
+func (s *counter) fail(c *entity.Context, r Request) (Receipt, error) {
+	receipt, _ := s.add(c, r)
+	return receipt, ErrUndone
+}
+
+func (s *counter) read(c *entity.Context, r Request) (Receipt, error) {
+	time.Sleep(r.Work)
+	c.Confirm()
+	receipt := s.receipt(c)
+	receipt.Numbers = s.Numbers
+	return receipt, nil
+}
+
+func (s *counter) receipt(c *entity.Context) Receipt {
+	return Receipt{Count: s.Count, Node: etf.Atom(bucket.Any("").Node().Name()), Token: c.Token()}
+}
