@@ -25,7 +25,7 @@ var entityTypes = map[typedKind]entityType{
 }
 
 func newEntityType[P any](kind typedKind, payload func() P) entityType {
-	t := &entity.Type[typedState[P]]{Kind: entity.Kind{Name: string(kind)}}
+	t := &entity.Type[typedState[P]]{Kind: entity.Kind{Name: string(kind)}, Batch: kind == batchKind}
 	fill := func(s *typedState[P], _ *entity.Context, count int64) (int64, error) {
 		return s.fill(count, payload()), nil
 	}
@@ -33,7 +33,7 @@ func newEntityType[P any](kind typedKind, payload func() P) entityType {
 	add := func(s *typedState[P], _ *entity.Context, amount int64) (int64, error) { return s.add(amount), nil }
 	return entityType{kind: t.Kind, host: t.Host, methods: [...]entity.Method[int64, int64]{
 		fillMethod:    entity.Handle(t, "fill", fill),
-		readMethod:    entity.Handle(t, "read", read),
+		readMethod:    entity.HandleRead(t, "read", read),
 		inspectMethod: entity.Handle(t, "inspect", read),
 		addMethod:     entity.Handle(t, "add", add),
 	}}
