@@ -10,7 +10,6 @@ import (
 	"strconv"
 
 	"github.com/ergo-services/ergo/etf"
-	"github.com/ergo-services/ergo/gen"
 	ergo "github.com/ergo-services/ergo/node"
 
 	"github.com/paxoskv/paxoskv"
@@ -27,7 +26,7 @@ const documentBytes = 4000
 type document struct{ Text []byte }
 
 var (
-	documents = &entity.Type[document]{Kind: entity.Kind{Name: "documents", Options: gen.ProcessOptions{MailboxSize: entityMailboxSize}}}
+	documents = &entity.Type[document]{Kind: entity.Kind{Name: "documents"}}
 
 	writeDocument = entity.Handle(documents, "write", func(d *document, c *entity.Context, number int) (bool, error) {
 		c.Stop()
