@@ -48,7 +48,7 @@ func (in *instance[S]) load() error {
 	return nil
 }
 
-func (in *instance[S]) HandleCall(scope handlerenv.Scope, request any) handlerenv.Result {
+func (in *instance[S]) HandleCall(scope handlerenv.Scope, request term.Raw) handlerenv.Result {
 	r := in.handle(scope, request)
 	if r.Err != nil {
 		r.Reply = errorReply(r.Err)
@@ -56,7 +56,7 @@ func (in *instance[S]) HandleCall(scope handlerenv.Scope, request any) handleren
 	return r
 }
 
-func (in *instance[S]) HandleCast(scope handlerenv.Scope, request any) handlerenv.Result {
+func (in *instance[S]) HandleCast(scope handlerenv.Scope, request term.Raw) handlerenv.Result {
 	r := in.HandleCall(in.withKindDeadline(scope), request)
 	if r.Err != nil {
 		name, _ := splitTagged(request)
@@ -80,7 +80,7 @@ func (in *instance[S]) withKindDeadline(scope handlerenv.Scope) handlerenv.Scope
 	return scope
 }
 
-func (in *instance[S]) handle(scope handlerenv.Scope, request any) handlerenv.Result {
+func (in *instance[S]) handle(scope handlerenv.Scope, request term.Raw) handlerenv.Result {
 	name, argument := splitTagged(request)
 	h := in.of.handlers[name]
 	if h == nil {

@@ -3,6 +3,7 @@ package entity
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -58,14 +59,23 @@ func castError(err error) error {
 	return err
 }
 
+var encodedNil, _ = term.Encode(etf.Atom("nil"))
+
 // splitTagged parses {Name, Argument}, or Name for {Name, nil}. Any other term has the name "".
-func splitTagged(t any) (name etf.Atom, argument any) {
-	argument = etf.Atom("nil")
-	if pair, isTuple := t.(etf.Tuple); isTuple && len(pair) == 2 {
-		t, argument = pair[0], pair[1]
+func splitTagged(t term.Raw) (_ etf.Atom, argument term.Raw) {
+	name, arity, rest := termfmt.LeadingAtom(t[1:])
+	if name == nil { // it may be compressed
+		if canonical, err := term.Key(t); err == nil {
+			name, arity, rest = termfmt.LeadingAtom(canonical[1:])
+		}
 	}
-	name, _ = t.(etf.Atom)
-	return name, argument
+	switch arity {
+	case 0:
+		return etf.Atom(name), encodedNil
+	case 2:
+		return etf.Atom(name), slices.Concat(t[:1], rest)
+	}
+	return "", nil
 }
 
 // okReply returns the reply with the value of a handler.
@@ -100,20 +110,20 @@ func reasonOf(err error) etf.Term {
 // parseReply decodes the result into the variable that v points to, or returns the error. For an
 // entity that Erlang or Elixir hosts, it also accepts ok for {ok, nil}, and any reason.
 func parseReply(reply term.Raw, v any) error {
-	var decoded any
-	if err := hosting.DecodeReply(reply, &decoded); err != nil {
-		return err
+	if term.Valid(reply) != nil {
+		return hosting.DecodeReply(reply, new(any)) // for its error
 	}
-	switch tag, value := splitTagged(decoded); tag {
+	switch tag, value := splitTagged(reply); tag {
 	case okTag:
-		return Decode(value, statemerge.Elixir.Wrap(v))
+		return statemerge.Elixir.Decode(value, v)
 	case errorTag:
 		return parseReason(value)
 	}
-	return fmt.Errorf("%w: the reply %.100s is neither {ok, Result} nor {error, Reason}", term.ErrMisfit, term.Format(decoded))
+	return fmt.Errorf("%w: the reply %.100s is neither {ok, Result} nor {error, Reason}", term.ErrMisfit, term.Format(reply))
 }
 
-func parseReason(reason any) error {
+func parseReason(encoded term.Raw) error {
+	reason, _ := term.Decode(encoded) // the reply is valid
 	name, isAtom := reason.(etf.Atom)
 	switch e := Error(name); {
 	case e == errOldHosts:
@@ -123,7 +133,8 @@ func parseReason(reason any) error {
 	case isAtom:
 		return e
 	}
-	tag, detail := splitTagged(reason)
+	tag, encodedDetail := splitTagged(encoded)
+	detail, _ := term.Decode(encodedDetail) // nil if there is none
 	text, isText := term.UTF8Text(detail)
 	if Error(tag) != ErrFailed || !isText {
 		text = term.Format(reason)

@@ -61,17 +61,13 @@ func (w *World) queueCast(r handlerenv.Request) error {
 }
 
 func (w *World) handle(ctx context.Context, r handlerenv.Request) (term.Raw, error) {
-	request, err := term.Decode(r.Payload)
-	if err != nil {
-		return nil, err
-	}
 	result, err := w.run(ctx, address{r.Kind, r.ID}, r.Code, func(h *host, scope handlerenv.Scope) handlerenv.Result {
 		h.lastUse = w.Now()
 		if r.IsCast {
-			return h.handlers.HandleCast(scope, request)
+			return h.handlers.HandleCast(scope, r.Payload)
 		}
 		scope.Deadline, _ = ctx.Deadline()
-		return h.handlers.HandleCall(scope, request)
+		return h.handlers.HandleCall(scope, r.Payload)
 	})
 	return result.Reply, err
 }

@@ -53,10 +53,10 @@ type Scope struct {
 	Deadline time.Time
 }
 
-// Instance runs the handlers of one entity, one at a time. Requests are decoded terms.
+// Instance runs the handlers of one entity, one at a time. Requests are valid terms.
 type Instance interface {
-	HandleCall(s Scope, request any) Result
-	HandleCast(s Scope, request any) Result
+	HandleCall(s Scope, request term.Raw) Result
+	HandleCast(s Scope, request term.Raw) Result
 	HandleAlarm(s Scope) Result
 }
 

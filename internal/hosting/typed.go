@@ -56,19 +56,18 @@ func (t *typedInstance) handle(a *attempt) gen.ServerStatus {
 	if a.Op.isAlarm() {
 		return t.handleAlarm(a, t.callAlarm)
 	}
-	request, err := term.Decode(a.Payload)
-	if err != nil {
+	if err := term.Valid(a.Payload); err != nil {
 		t.reject(a, err)
 		return gen.ServerStatusOK
 	}
 	span := t.startSpan(a)
 	var r handlerenv.Result
 	if a.Op == Cast {
-		t.withDeadline(func() { r = t.handlers.HandleCast(t.scopeUntil(time.Time{}), request) })
+		t.withDeadline(func() { r = t.handlers.HandleCast(t.scopeUntil(time.Time{}), a.Payload) })
 		t.observe(a, resultOfReply(r.Reply))
 	} else {
 		t.mayShare = t.host.code.Batch
-		r = t.handlers.HandleCall(t.scopeUntil(a.deadline), request)
+		r = t.handlers.HandleCall(t.scopeUntil(a.deadline), a.Payload)
 		t.logFailedCall(a, r)
 		t.span.Store(nil)
 		t.finishCall(heldReply{call: a, reply: r.Reply, span: span}, r.Confirms)

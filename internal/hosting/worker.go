@@ -110,7 +110,7 @@ func (a *typedActor) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, reque
 	if err := t.Flush(t.ctx); err != nil {
 		return nil, err
 	}
-	r := t.handlers.HandleCall(t.scope, request)
+	r := t.handlers.HandleCall(t.scope, directRequest(request))
 	if r.Confirms {
 		t.confirm()
 	}
@@ -119,6 +119,15 @@ func (a *typedActor) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, reque
 		return nil, gen.ServerStatusStop
 	}
 	return nil, gen.ServerStatusIgnore
+}
+
+// directRequest encodes a message. One that is no term becomes a request without a handler.
+func directRequest(message etf.Term) term.Raw {
+	request, err := term.Encode(message)
+	if err != nil {
+		return success(etf.Tuple{}).value
+	}
+	return request
 }
 
 // directReply returns {ok, Raw} or {error, Reason}.
@@ -135,7 +144,7 @@ func (a *typedActor) HandleCast(_ *gen.ServerProcess, request etf.Term) gen.Serv
 	if err := t.Flush(t.ctx); err != nil {
 		return err
 	}
-	return statusOf(t.handlers.HandleCast(t.scope, request))
+	return statusOf(t.handlers.HandleCast(t.scope, directRequest(request)))
 }
 
 func (a *typedActor) Terminate(*gen.ServerProcess, string) {
