@@ -13,10 +13,14 @@
 //
 //	func (a *Account) book(c *entity.Context, amount int) (int, error)
 //
-//	balance, err := Book(ctx, node, "alice", 10)
+//	kv, err := paxoskv.Start(ctx, "a@10.0.0.1", paxoskv.Entities(Accounts))
+//	balance, err := Book(ctx, kv, "alice", 10)
 //
-// Add [Type.Host] to a supervisor on every node, after the store, and stop the node with
-// paxoskv.Store.Close, which hands its entities over. Package entitytest runs handlers without a
+// A program with its own ergo node adds [Type.Host] to a supervisor instead, after the store. Stop
+// the node with paxoskv.Store.Close, which hands its entities over.
+//
+// [HandleRead] adds a handler that only reads, Type.Batch lets the calls of a hot entity share
+// saves, and [Type.Watch] follows a saved state. Package entitytest runs handlers without a
 // cluster. docs/entities.md has the lifecycle, the guarantees and the limits.
 //
 // # Plain actors
