@@ -52,7 +52,7 @@ var Mutable = Tie{Kind: TieTime, Deadline: Forever}
 // MutableTies is shared by the entries whose only tie is Mutable. It must not be modified.
 var MutableTies = []Tie{Mutable}
 
-// IsMutable reports whether t is Mutable. A deadline has no other fields to compare.
+// IsMutable reports whether t is Mutable. No other deadline or TTL reaches Forever.
 func (t *Tie) IsMutable() bool { return t.Kind == TieTime && t.Deadline == Forever }
 
 // Deadline returns the earliest deadline among ties, or Forever if there is none before that.

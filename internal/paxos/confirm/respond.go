@@ -103,10 +103,9 @@ func (p *Responder) OnProbeReply(node string, out *paxos.Output) {
 
 // reply confirms the node of a request if it is connected.
 func (p *Responder) reply(r probedRequest, out *paxos.Output) {
-	cfg := p.node.Member.Config()
-	out.Messages = append(out.Messages, paxos.Envelope{From: r.to, To: r.from, Cluster: cfg.Cluster, Epoch: cfg.Epoch,
-		Body: paxos.Confirmed{ID: r.ID, Heard: p.node.Acceptor.Creation(r.Node.Node) == r.Node.Creation, Next: acceptedConfig(p.node),
-			Suspected: p.node.Acceptor.Suspected(p.node.ClockOf(r.to.Name), r.Node.Node)}})
+	out.Send(p.node.Member.Config(), r.to, r.from,
+		paxos.Confirmed{ID: r.ID, Heard: p.node.Acceptor.Creation(r.Node.Node) == r.Node.Creation, Next: acceptedConfig(p.node),
+			Suspected: p.node.Acceptor.Suspected(p.node.ClockOf(r.to.Name), r.Node.Node)})
 }
 
 // acceptedConfig returns the successor configuration that a member has accepted, or nil.
