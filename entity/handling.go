@@ -126,7 +126,8 @@ func (in *instance[S]) run(scope handlerenv.Scope, handle func(*Context) error) 
 		}
 		r.Stops, r.Confirms = c.stops && r.Err == nil, c.confirms
 	}()
-	if r.Err = in.load(); r.Err == nil {
+	r.Err = in.load()
+	if r.Err == nil {
 		r.Err = handle(c)
 	}
 	return r

@@ -84,6 +84,7 @@ func (f *fixture) awaitRequests(method, result string, n int) {
 func TestTypedRequestsAreCountedByMethodAndResult(t *testing.T) {
 	t.Parallel()
 	n := startNotes(t, 0)
+	n.awaitRequests("run", "failed", 0)
 	fail := func(*note, *entity.Context) error { return errors.New("database is down") }
 	require.NoError(t, n.do(writeNote("saved", time.Now().Add(time.Hour))))
 	require.Equal(t, errSoldOut, n.do(rejectAfterChange))

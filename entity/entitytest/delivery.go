@@ -106,7 +106,8 @@ func (w *World) run(ctx context.Context, a address, code handlerenv.Code,
 			return err
 		}
 		traced := trace.ContextWithSpanContext(w.t.Context(), trace.SpanContextFromContext(ctx))
-		if result = f(h, handlerenv.Scope{Context: traced, Local: w}); result.Stops {
+		result = f(h, handlerenv.Scope{Context: traced, Local: w})
+		if result.Stops {
 			w.update(a, (*record).stop)
 		}
 		return nil
@@ -127,7 +128,8 @@ func (w *World) instanceOf(a address, code handlerenv.Code) (_ *host, err error)
 	}
 	h := &host{world: w, address: a, code: code, codec: statemerge.Codec{Mode: statemerge.Elixir}, lastUse: w.Now()}
 	report := func(err error) { w.t.Error(a.wrap(err)) }
-	if h.handlers, err = code.Start(handlerenv.Env{Host: h, ID: a.id, ReportChangedByRead: report}); err != nil {
+	h.handlers, err = code.Start(handlerenv.Env{Host: h, ID: a.id, ReportChangedByRead: report})
+	if err != nil {
 		return nil, fmt.Errorf("%w: %v", entity.ErrStartFailed, err)
 	}
 	w.update(a, func(r *record) { r.instance, r.token = h, r.token+1 })

@@ -5,9 +5,11 @@ package handlerenv
 
 import (
 	"context"
+	"iter"
 	"log/slog"
 	"time"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/term"
@@ -22,7 +24,8 @@ type Host interface {
 	// saved, or the instance is killed and its reply is discarded.
 	Commit(state any, encoded term.Raw, alarm *time.Time) error
 	Erase() error
-	// Flush waits for the saves that Commit has deferred, which it may do for a call with Code.Batch.
+	// Flush waits for the saves that Commit has deferred, which it may do for a call with
+	// Code.Batch.
 	Flush(context.Context) error
 	Alarm() time.Time
 	Now() time.Time
@@ -67,7 +70,8 @@ type Result struct {
 	Err   error
 	// Stops reports that the instance must exit.
 	Stops bool
-	// Confirms reports that the reply must wait until the store has shown that the state is current.
+	// Confirms reports that the reply must wait until the store has shown that the state is
+	// current.
 	Confirms bool
 }
 
@@ -86,8 +90,8 @@ type Code struct {
 	// Start creates an instance of the kind. HasAlarms is set if that can handle an alarm.
 	Start     func(Env) (Instance, error)
 	HasAlarms bool
-	// Handles reports whether a handler has a name.
-	Handles func(name string) bool
+	// Methods iterates over the names of the handlers.
+	Methods iter.Seq[etf.Atom]
 	// CheckCast returns hosting.ErrUnknownRequest if there is no handler for a cast, or why the
 	// handler could not decode it. The host then refuses the cast.
 	CheckCast func(term.Raw) error

@@ -3,18 +3,17 @@ package hosting
 import (
 	"math"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
 func TestAlarmsThatFailTogetherRetryApart(t *testing.T) {
-	for failures, mean := range map[uint64]time.Duration{0: time.Second, 3: 8 * time.Second, math.MaxUint64: 40 * time.Second} {
-		tenths := make(map[time.Duration]bool)
+	for failures, bounds := range map[uint64][2]float64{0: {0.5, 1.5}, 3: {4, 12}, math.MaxUint64: {30, 60}} {
+		tenths := make(map[int]bool)
 		for range 1000 {
-			delay := alarmBackoff(failures)
-			require.InDelta(t, mean, delay, float64(mean/2))
-			tenths[delay/(mean/10)] = true
+			position := (alarmBackoff(failures).Seconds() - bounds[0]) / (bounds[1] - bounds[0])
+			require.InDelta(t, 0.5, position, 0.5)
+			tenths[int(10*position)] = true
 		}
 		require.Len(t, tenths, 10)
 	}

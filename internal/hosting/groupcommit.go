@@ -173,7 +173,8 @@ func (t *typedInstance) nextGroup() *group {
 	defer t.host.unlock()
 	defer t.wake()
 	close(t.groups[0].done)
-	if t.groups = slices.Delete(t.groups, 0, 1); len(t.groups) > 0 {
+	t.groups = slices.Delete(t.groups, 0, 1)
+	if len(t.groups) > 0 {
 		return t.groups[0]
 	}
 	t.unsaved = nil

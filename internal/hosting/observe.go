@@ -2,6 +2,7 @@ package hosting
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -38,11 +39,21 @@ func methodOf(r *Request) string {
 	return status.OtherLabel
 }
 
+// registerMethods creates the counters of a Type, because a rate omits the first sample of a
+// series.
+func (h *Host) registerMethods() {
+	h.methods = make(map[string]bool)
+	for _, name := range slices.Sorted(h.code.Methods) {
+		h.methods[string(name)] = true
+		h.stats.Methods.Of(string(name))
+	}
+}
+
 // handledMethodOf is methodOf on the entity's host. Requests without a handler share one name, so
 // that they cannot use up the labels of a Type.
 func (h *Host) handledMethodOf(r *Request) string {
 	method := methodOf(r)
-	if h.code != nil && r.Op.HasPayload() && !h.code.Handles(method) {
+	if h.code != nil && r.Op.HasPayload() && !h.methods[method] {
 		return status.OtherLabel
 	}
 	return method

@@ -117,8 +117,8 @@ type attempt struct {
 	reached int64
 	// earlierSaves is the number of saves that the instance had made when it began the call.
 	earlierSaves uint64
-	// method and begunAt are set when an instance begins the request, and isCounted once the metrics
-	// have its result.
+	// method and begunAt are set when an instance begins the request, and isCounted once the
+	// metrics have its result.
 	method    string
 	begunAt   time.Time
 	isCounted bool
