@@ -131,6 +131,19 @@ func TestCrashedHostRestartsWithinItsIntensity(t *testing.T) {
 	require.ErrorContains(t, kv.Err(), `kind "tallies"`)
 }
 
+func TestStartHostsEntitiesAfterCrashOfFullNode(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	n := newNetwork(t)
+	options := []paxoskv.StartOption{paxoskv.Size(1), paxoskv.DataDir(t.TempDir()),
+		paxoskv.Limits{Stored: apptest.Quota}, paxoskv.Entities(tallies)}
+	kv := n.start(0, options...)
+	requireTally(t, kv, 1)
+	apptest.Fill(t, kv)
+	paxoskv.Internals(kv).Stop() // leaves the host key on the disk
+	requireTally(t, n.start(0, options...), 2)
+}
+
 func TestStartDoesNotWaitForRoomForHostKey(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
