@@ -24,6 +24,9 @@
 // unless it is tied or [Mutable]. Keys and values may be any Erlang terms; package
 // [github.com/paxoskv/paxoskv/term] describes their Go forms.
 //
+// The option [Entities] hosts the actors of package [github.com/paxoskv/paxoskv/entity], which have
+// an id and a saved state.
+//
 // # Guarantees
 //
 //   - The history of puts, gets, swaps and erasures of a key is linearizable. The only exception is

@@ -88,6 +88,9 @@ func TestGoExamplesCompile(t *testing.T) {
 		if b.page == "adapters/README.md" {
 			continue // other modules; see TestAdapterExamplesComeFromPackageDocs
 		}
+		if isOfInventory(b) {
+			continue // see TestErgoGuideQuotesInventory
+		}
 		code := around + "func _() error {\n" + b.code + "\nreturn nil\n}\n"
 		if strings.HasPrefix(b.code, "package ") {
 			code = b.code
