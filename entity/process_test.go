@@ -4,10 +4,13 @@ import (
 	"testing"
 
 	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 func TestTypedInstanceGetsProcessWhenItsPidIsRequested(t *testing.T) {
@@ -15,6 +18,7 @@ func TestTypedInstanceGetsProcessWhenItsPidIsRequested(t *testing.T) {
 	n, g := startNotes(t, 0), newGate(t)
 	processes := len(n.Node(0).ProcessList())
 	token := n.token()
+	require.NoError(t, n.do(func(_ *note, c *entity.Context) error { return n.replace.Cast(n.ctx, c, "b", nil) }))
 	require.LessOrEqual(t, len(n.Node(0).ProcessList()), processes)
 
 	n.script.Store(func(s *note, _ *entity.Context) error { g.pass(); s.Text += "x"; return nil })
@@ -47,4 +51,24 @@ func TestProcessExitsIfRunningHandlerStopsItsInstance(t *testing.T) {
 	g.open()
 	apptest.WaitExit(t, n.Node(0), pid)
 	n.awaitRecord(0, "a", nil)
+}
+
+func TestHandlerUsesItsLocalAsProcess(t *testing.T) {
+	t.Parallel()
+	n := startNotes(t, 0)
+	other := n.pid(0, "b")
+	var self etf.Pid
+	for range 2 { // the first handler starts the process
+		require.NoError(t, n.do(func(s *note, c *entity.Context) error {
+			p := c.Local.(*gen.ServerProcess)
+			reply, err := p.CallWithTimeout(other, etf.Tuple{etf.Atom("replace"), note{Text: s.Text + "x"}}, int(expect.Timeout.Seconds()))
+			if err != nil {
+				return err
+			}
+			self = p.Self()
+			return p.Cast(self, etf.Tuple{etf.Atom("replace"), reply.(etf.Tuple)[1].(term.Raw)})
+		}))
+	}
+	require.Equal(t, "xx", n.text())
+	require.Equal(t, self, n.pid(0, "a"))
 }

@@ -33,8 +33,9 @@ func everywhereWith(t *testing.T, configure func(*entity.Type[note]), scenario f
 		"world":   func(n *notes) { n.on = entitytest.New(n.t) },
 		"cluster": (*notes).startCluster,
 		"process with Batch": func(n *notes) {
-			n.kind.Options.MailboxSize, n.kind.Batch = 10, true
+			n.kind.Batch = true
 			n.startCluster()
+			n.pid(0, "a")
 		},
 	} {
 		t.Run(place, func(t *testing.T) {

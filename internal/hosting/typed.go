@@ -21,23 +21,15 @@ const failedCallLogInterval = 10 * time.Second
 type typedInstance struct {
 	*Instance
 	handlers handlerenv.Instance
-	// scope has the context and the Local of all handlers.
-	scope handlerenv.Scope
-	// handoff is set once the instance has a process. It receives the last status of the worker.
-	handoff chan gen.ServerStatus
+	server   *typedServer
 	groupCommit
 }
 
 func newTypedInstance(in *Instance) *typedInstance {
 	in.loaded.codec.Mode = statemerge.Elixir
 	t := &typedInstance{Instance: in}
-	t.scope = handlerenv.Scope{Context: in.ctx, Local: t}
+	t.server = newTypedServer(t)
 	return t
-}
-
-// ProcessByName implements Local.
-func (t *typedInstance) ProcessByName(name string) gen.Process {
-	return t.host.store.Node().ProcessByName(name)
 }
 
 // init loads the state, which may call decoders of the user.
@@ -77,7 +69,7 @@ func (t *typedInstance) handle(a *attempt) gen.ServerStatus {
 
 // scopeUntil returns the scope of the running request.
 func (t *typedInstance) scopeUntil(deadline time.Time) handlerenv.Scope {
-	return handlerenv.Scope{Context: t.span.Load().Context(t.scope.Context), Local: t.scope.Local, Deadline: deadline}
+	return handlerenv.Scope{Context: t.span.Load().Context(t.ctx), Local: t.server.self, Deadline: deadline}
 }
 
 func statusOf(r handlerenv.Result) gen.ServerStatus {
