@@ -5,14 +5,17 @@ package batching
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
 )
 
 // Counters is the kind. Its process must run only one node.
@@ -64,17 +67,41 @@ type Receipt struct {
 // ErrUndone is the result of Fail if its handler has run.
 var ErrUndone = errors.New("the handler fails on request")
 
+// checkEvery is the interval of the counts whose replies Call compares with the store.
+const checkEvery = 8
+
 // Call calls a method of a counter.
 func Call(ctx context.Context, on entity.Local, id string, method Method, r Request) (Receipt, error) {
 	receipt, err := methods[method](ctx, on, id, r)
 	switch {
 	case method != Fail:
+		if err == nil && receipt.Count%checkEvery == 0 {
+			err = checkSaved(ctx, id, receipt.Count)
+		}
 	case err == nil:
 		err = errors.New("the caller of a failing handler has got no error")
 	case errors.Is(err, entity.ErrFailed) && strings.Contains(err.Error(), ErrUndone.Error()):
 		err = ErrUndone
 	}
 	return receipt, err
+}
+
+// checkSaved returns an error if the store lacks the count of a reply. Otherwise only a fault
+// during the save would show that a reply has preceded it.
+func checkSaved(ctx context.Context, id string, count int) error {
+	e, err := paxoskv.Get(ctx, entitykey.RecordKey(etf.Atom(Counters.Name), id))
+	if err != nil {
+		return nil // a fault or a stop of this node prevents the check
+	}
+	var saved counter
+	record, err := entitykey.ParseRecord(e.Raw)
+	if err == nil && record.State != nil {
+		err = entity.Decode(record.State, &saved)
+	}
+	if err == nil && saved.Count < count {
+		return fmt.Errorf("a reply has preceded its save: %s has replied %d, and the store has %d", id, count, saved.Count)
+	}
+	return err
 }
 
 type counter struct {
