@@ -68,6 +68,24 @@ defmodule PaxosKV.Client.EntityTest do
              {:error, {:not_started, {:missing_child, child}}}
   end
 
+  test "a delete ends an agent that is stuck in a direct message" do
+    agent = fn _id -> Agent.child_spec(fn -> 0 end) |> Map.put(:shutdown, :infinity) end
+    kind = :"agents #{System.system_time()}"
+    start_supervised!({Entity, name: kind, start: agent, shutdown: 100})
+    {:ok, pid} = Entity.start(kind, "a", @timeout)
+
+    Agent.cast(pid, fn _ ->
+      Process.flag(:trap_exit, true)
+      Process.sleep(:infinity)
+    end)
+
+    calls = Stream.repeatedly(fn -> Entity.call(kind, "a", :get, timeout: 200, cause: true) end)
+    assert {:error, {_, cause}} = Enum.find(calls, &match?({:error, {_, _}}, &1))
+    assert {:long_callback, "message", _} = cause
+    Stream.repeatedly(fn -> Entity.delete(kind, "a", 2000) end) |> Enum.find(&(&1 == :ok))
+    refute Process.alive?(pid)
+  end
+
   test "a singleton starts again after its child function has been recompiled twice" do
     name = {__MODULE__, System.system_time()}
     app = compile_app(1)
