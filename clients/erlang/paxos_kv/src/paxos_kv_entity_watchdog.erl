@@ -20,8 +20,8 @@
 
 %% The interval of the reports, and the minimum interval of the scans, in milliseconds.
 -define(INTERVAL, 1000).
-%% The instances that add one millisecond to the interval of the scans, which bounds their cost.
--define(INSTANCES_PER_MS, 2).
+%% The milliseconds that each instance adds to the interval of the scans, which bounds their cost.
+-define(MS_PER_INSTANCE, 2).
 %% The age at which a callback is logged, in milliseconds.
 -define(LONG_CALLBACK, 5000).
 %% The maximum number of callbacks that one report logs with their ids.
@@ -74,7 +74,7 @@ handle_info(scan, #state{kind = #{table := Table}} = S) ->
     Instances = paxos_kv_entity_table:sampled_instances(Table),
     _ = [paxos_kv_entity_slot:sample(Slot)
          || {Slot, Server} <- Instances, paxos_kv_entity_process:is_in_callback(Server)],
-    _ = erlang:send_after(max(?INTERVAL, length(Instances) div ?INSTANCES_PER_MS), self(), scan),
+    _ = erlang:send_after(max(?INTERVAL, length(Instances) * ?MS_PER_INSTANCE), self(), scan),
     {noreply, S, hibernate};
 handle_info(_, S) ->
     {noreply, S}.
