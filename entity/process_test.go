@@ -34,7 +34,7 @@ func TestTypedInstanceGetsProcessWhenItsPidIsRequested(t *testing.T) {
 	require.Equal(t, token, n.token())
 	children, err := host.Children()
 	require.NoError(t, err)
-	require.Equal(t, []etf.Pid{pid}, children)
+	require.ElementsMatch(t, []etf.Pid{pid, n.pid(0, "b")}, children)
 
 	n.Node(0).ProcessByPid(pid).Kill()
 	n.log.await(t, "id=a err=kill")

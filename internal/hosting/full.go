@@ -18,16 +18,17 @@ func (in *Instance) noteSave(err error) error {
 		in.saves.Add(1)
 		return err
 	}
+	in.host.mu.Lock()
+	defer in.host.unlock()
 	// A part of the work of the other calls may be saved.
 	in.refuseCallsAsFull(func(a *attempt) bool { return a.earlierSaves == in.saves.Load() })
 	return err
 }
 
-// refuseCallsAsFull answers the begun calls of which nothing is saved. It takes the mutex.
+// refuseCallsAsFull answers the begun calls of which nothing is saved. It is called with the host's
+// mutex held.
 func (in *Instance) refuseCallsAsFull(isUnsaved func(*attempt) bool) {
 	h := in.host
-	h.mu.Lock()
-	defer h.unlock()
 	h.lastFull = time.Now()
 	for a := range in.calls {
 		if a.Op == Call && isUnsaved(a) {

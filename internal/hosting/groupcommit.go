@@ -151,6 +151,8 @@ func (t *typedInstance) commitGroups(g *group) {
 // saveGroup kills the instance after any error, because later handlers have used the state.
 func (t *typedInstance) saveGroup(g *group) {
 	err := t.record.Save(g.state, fenced.KeepAlarm, g.linkSpans())
+	t.host.mu.Lock() // no call begins between the refusals and the fence
+	defer t.host.unlock()
 	if fenced.IsFull(err) {
 		t.refuseCallsAsFull(func(*attempt) bool { return true }) // those of earlier saves are answered
 	}
