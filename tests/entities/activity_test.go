@@ -17,6 +17,7 @@ import (
 var activityScenarios = []scenario{
 	{"activity: counts", activityCountsRequests},
 	{"stranded: alarm", strandedAlarms},
+	{"stranded: remembered", strandedAfterRollback},
 }
 
 // activity returns the reply of a host to that request from the caller.
@@ -85,5 +86,18 @@ func strandedAlarms(s *scene) {
 
 	s.joinWithVersion(s.b, newerVersion)
 	s.awaitFired(s.b, overdue, at, 8)
+	s.awaitStranded(s.a, 0)
+}
+
+func strandedAfterRollback(s *scene) {
+	s.begin(options{remember: true, version: olderVersion}, s.a)
+	s.joinWithVersion(s.b, newerVersion)
+	s.call(s.id(s.b), "add").returns("{ok,1}")
+	s.call(s.id(s.b), "get").returns("{ok,0}") // without a save, it can run on any version
+	s.drain(s.b)
+	s.awaitRunning(s.a, 1)
+	s.awaitStranded(s.a, 1)
+	s.joinWithVersion(s.b, newerVersion)
+	s.awaitRunning(s.b, 2)
 	s.awaitStranded(s.a, 0)
 }
