@@ -154,7 +154,7 @@ func (t *tenure) mustCheck(hint entitykey.Hint) bool {
 	h := t.host
 	h.mu.Lock()
 	s := t.slots[hint.ID]
-	if s == nil {
+	if s == nil || s.isTooNew { // a slot in backoff must not hide a stranded entity
 		h.unlock()
 		return h.members.Load().place(hint.ID, anyVersion) == h.self
 	}
