@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -312,7 +311,7 @@ func TestHotBatchingEntityMovesWithoutFailedCall(t *testing.T) {
 	f, ctx := startWith(t, 3, entity.Kind{Shutdown: expect.Timeout}, paxoskvtest.Options{}), apptest.Context(t)
 	kind := &entity.Type[int64]{Kind: f.Kind, Batch: true}
 	increment := entity.Handle(kind, "add", func(n *int64, _ *entity.Context, _ any) (int64, error) { *n++; return *n, nil })
-	id := ids(20)[slices.IndexFunc(ids(20), func(id string) bool { return shares([]string{id}, 0, 1)[1] == 1 })]
+	id := idOfSecondHost()
 	f.supervise(0, kind.Host())
 
 	var callers sync.WaitGroup

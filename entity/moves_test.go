@@ -3,6 +3,7 @@ package entity_test
 import (
 	"crypto/md5"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -37,6 +38,12 @@ func shares(ids []string, nodes ...int) map[int]int {
 		counts[best]++
 	}
 	return counts
+}
+
+// idOfSecondHost returns an id that moves from node 0 when node 1 joins.
+func idOfSecondHost() string {
+	all := ids(20)
+	return all[slices.IndexFunc(all, func(id string) bool { return shares([]string{id}, 0, 1)[1] == 1 })]
 }
 
 func awaitShares(t *testing.T, actor *counter, want map[int]int) {

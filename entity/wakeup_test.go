@@ -2,6 +2,7 @@ package entity_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
@@ -87,4 +89,31 @@ func TestCallbackOfDirectMessageCastsToItselfInDrain(t *testing.T) {
 	g.open()
 	require.NoError(t, expect.Receive(t, "the result of the cast", result))
 	require.Equal(t, 1, f.call(1, id, get))
+}
+
+// A callback of over a second makes the host repeat its wakeup, so that an old one precedes the
+// job's next message.
+func TestJobWithSlowStepsFinishesBeforeMove(t *testing.T) {
+	t.Parallel()
+	const steps = 3
+	joined := newGate(t)
+	f := startWith(t, 2, entity.Kind{Actor: &counter{custom: func(p *gen.ServerProcess, _ gen.ServerFrom) (etf.Term, gen.ServerStatus) {
+		state := p.State.(*count)
+		state.n, state.unsaved = state.n+1, true
+		if state.n == steps {
+			return nil, gen.ServerStatusOK
+		}
+		joined.pass()
+		time.Sleep(1200 * time.Millisecond)
+		return nil, p.Cast(p.Self(), custom)
+	}}}, paxoskvtest.Options{})
+	id := idOfSecondHost()
+	f.supervise(0, f.Host())
+	require.NoError(t, f.Node(0).ProcessByName(f.Name).Send(f.pid(0, id), etf.Tuple{etf.Atom("$gen_cast"), custom}))
+	joined.awaitEntered(t)
+	f.host(1, f.Kind)
+	f.awaitHosts(0, 2)
+	joined.open()
+	f.awaitMetric(0, "entities", 0)
+	require.Equal(t, steps, f.call(0, id, get))
 }

@@ -133,7 +133,7 @@ func (p *selfView) Send(to any, message etf.Term) error {
 	}
 	err := p.Process.Send(to, message)
 	if pid, ok := to.(etf.Pid); ok && pid == p.instance.pid {
-		p.instance.hasOwnMessage.Store(true)
+		p.instance.ownMessages.Add(1)
 	}
 	return err
 }

@@ -14,9 +14,10 @@ import (
 // arrives. So the host sends an instance nothing but a wakeup, and repeats that until it arrives.
 
 // wakeup is the cast that makes a process take its notices and its next request.
-type wakeup struct{}
-
-var wakeupMessage etf.Term = etf.Tuple{etf.Atom("$gen_cast"), wakeup{}}
+type wakeup struct {
+	// ownMessages is the value of waker.ownMessages when the wakeup was sent.
+	ownMessages uint64
+}
 
 // lostWakeupAge is the age at which a wakeup counts as lost.
 const lostWakeupAge = time.Second
@@ -30,9 +31,14 @@ type waker struct {
 	notices []etf.Term
 	// isInCallback is set during any callback, also for a message that is not from the host.
 	isInCallback atomic.Bool
-	// hasOwnMessage is set if the process has sent itself a message that is behind the wakeup.
-	hasOwnMessage atomic.Bool
+	// ownMessages counts the messages that the process has sent itself. ownAhead counts those that
+	// have preceded the wakeup that it handles, which need not be the latest.
+	ownMessages atomic.Uint64
+	ownAhead    uint64
 }
+
+// hasOwnMessage reports whether the process has sent itself a message that is behind that wakeup.
+func (w *waker) hasOwnMessage() bool { return w.ownMessages.Load() > w.ownAhead }
 
 // wake sends a wakeup if the process has something to do, and none is on its way. It is called with
 // the host's mutex held.
@@ -46,7 +52,6 @@ func (in *Instance) wake() {
 		go in.typed.work()
 		return
 	}
-	in.hasOwnMessage.Store(false)
 	repeatAfter := ergoext.MinBackoff
 	if in.sendWakeup() {
 		repeatAfter = lostWakeupAge
@@ -63,7 +68,8 @@ func (in *Instance) hasWork() bool {
 // fit.
 func (in *Instance) sendWakeup() bool {
 	mailbox := in.process.ProcessChannels().Mailbox
-	return len(mailbox) < cap(mailbox) && in.process.Send(in.process.Self(), wakeupMessage) == nil
+	message := etf.Tuple{etf.Atom("$gen_cast"), wakeup{in.ownMessages.Load()}}
+	return len(mailbox) < cap(mailbox) && in.process.Send(in.process.Self(), message) == nil
 }
 
 // onWakeupLost repeats a wakeup. During a callback it leaves that to the callback's end, so that a
@@ -105,10 +111,11 @@ func (in *Instance) notify(to etf.Pid, message etf.Term) bool {
 }
 
 // onWoken returns the notices for the process, which has received a wakeup.
-func (in *Instance) onWoken() (notices []etf.Term) {
+func (in *Instance) onWoken(w wakeup) (notices []etf.Term) {
 	in.host.mu.Lock()
 	defer in.host.unlock()
 	in.wakeupTimer.Stop()
+	in.ownAhead = w.ownMessages
 	notices, in.notices, in.isWoken = in.notices, nil, true
 	return notices
 }
