@@ -41,6 +41,8 @@ func TestAlarmIsStrandedOnHostWithoutHandler(t *testing.T) {
 	f := startWith(t, 1, entity.Kind{Actor: new(counter)}, paxoskvtest.Options{})
 	f.putSleeper("due", time.Now().Add(-time.Hour))
 	f.putSleeper("later", time.Now().Add(time.Hour))
+	_, err := f.Store(0).Set(t.Context(), entitykey.IndexKey(etf.Atom(f.Name)), entitykey.Complete)
+	require.NoError(t, err)
 	host := f.host(0, f.Kind)
 	f.awaitMetric(0, "entities_stranded", 1)
 	f.log.await(t, `id=due version=0 hint="deploy the alarm handler`)

@@ -51,6 +51,7 @@ func (h *Host) followMembers() error {
 		w.apply(e)
 		if w.complete {
 			h.isIndexComplete.Store(w.index == entitykey.Complete)
+			h.hasIndexState.Store(w.index != "")
 			h.publish(slices.Collect(maps.Values(w.members)))
 		}
 	}

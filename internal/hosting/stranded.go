@@ -80,6 +80,9 @@ func (t *tenure) reportStranded(of hintRange, found map[string]uint64) {
 func (t *tenure) countUnhandledAlarms(ctx context.Context) {
 	defer t.reportStranded(alarmHints, nil)
 	repeatPass(ctx, t.host.published, func(bool) error {
+		if !t.host.hasIndexState.Load() { // a kind that never had alarms needs no listing
+			return nil
+		}
 		var stranded strandedSet
 		overdue := t.host.now().Add(-unhandledAlarmAge).UnixMilli()
 		err := t.visitHints(ctx, firstAlarmTime, overdue, func(id string, r *fenced.Snapshot) error {

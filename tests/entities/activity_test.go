@@ -18,6 +18,7 @@ var activityScenarios = []scenario{
 	{"activity: counts", activityCountsRequests},
 	{"stranded: alarm", strandedAlarms},
 	{"stranded: remembered", strandedAfterRollback},
+	{"stranded: no alarm handler", strandedWithoutHandler},
 }
 
 // activity returns the reply of a host to that request from the caller.
@@ -100,4 +101,23 @@ func strandedAfterRollback(s *scene) {
 	s.joinWithVersion(s.b, newerVersion)
 	s.awaitRunning(s.b, 2)
 	s.awaitStranded(s.a, 0)
+}
+
+// The version keeps the first host from firing the alarm, for which it puts the hint.
+func strandedWithoutHandler(s *scene) {
+	s.begin(options{alarms: true, version: olderVersion}, s.a)
+	id, at := s.id(s.a), after(-time.Hour)
+	s.restore(map[string]string{id: fmt.Sprintf("{idle,7,#{alarm => {%d,%[1]d,1},version => 12}}", at)})
+	s.awaitStranded(s.a, 1)
+	s.drain(s.a)
+
+	s.options.alarms = false
+	s.joinWithVersion(s.b, newerVersion)
+	s.awaitStranded(s.b, 1)
+	s.awaitLog(s.b, s.kind+".*deploy the alarm handler")
+
+	s.options.alarms = true
+	s.join(s.a)
+	s.awaitFired(s.a, id, at, 8)
+	s.awaitStranded(s.b, 0)
 }

@@ -183,8 +183,11 @@ request(Activity, Scope, #state{next = Next, jobs = Jobs} = S) ->
             S#state{next = maps:remove(Activity, Next)}
     end.
 
-is_enabled(poll, #state{kind = #{alarms := Alarms}} = S) ->
-    Alarms andalso is_serving(S);
+%% Without an alarm handler, the poll only reports the alarms that other code has set. There are
+%% none unless some host has used the index.
+is_enabled(poll, #state{kind = #{alarms := Alarms}, members = Members} = S) ->
+    {_, IndexRev} = paxos_kv_entity_members:index(Members),
+    (Alarms orelse IndexRev =/= none) andalso is_serving(S);
 is_enabled(pass, #state{kind = #{remember := Remember}} = S) ->
     Remember andalso is_serving(S);
 is_enabled(repair, #state{host = Host, members = Members}) ->
@@ -194,6 +197,8 @@ is_enabled(repair, #state{host = Host, members = Members}) ->
 is_serving(#state{host = Host, members = Members}) ->
     lists:keymember(Host, 1, paxos_kv_entity_members:serving(Members)).
 
+start_job(poll, _, #state{kind = #{alarms := false} = Kind, host = Host}) ->
+    paxos_kv_job:start_link(paxos_kv_entity_stranded, find_unhandled, [Kind, Host]);
 start_job(poll, Scope, #state{kind = Kind, host = Host, polls = Polls}) ->
     From = paxos_kv_entity_poll_plan:first_time(Scope, Polls),
     paxos_kv_job:start_link(paxos_kv_entity_wakeup, poll, [Kind, Host, From]);
@@ -202,6 +207,8 @@ start_job(pass, _, #state{kind = Kind, host = Host}) ->
 start_job(repair, _, #state{kind = #{name := Name, remember := Remember}}) ->
     paxos_kv_job:start_link(paxos_kv_entity_repair, run, [Name, Remember]).
 
+on_result({poll, _}, _, Duration, #state{kind = #{alarms := false}} = S) ->
+    schedule(poll, full, scan_interval(Duration), S);
 on_result({poll, full}, {done, {ok, Hints, _}} = Result, Duration, S) ->
     retain_stranded(poll, Hints, S),
     Now = erlang:monotonic_time(millisecond),

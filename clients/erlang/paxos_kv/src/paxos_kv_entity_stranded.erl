@@ -1,5 +1,6 @@
 %% @private The stranded entities whose hints belong on this host. Such an entity has a due alarm or
-%% is remembered, while no serving host has the version of its state.
+%% is remembered, while no serving host has the version of its state. Or its alarm is overdue, and
+%% this host has no alarm handler.
 %%
 %% An entity stays in the table until its hint is checked with another result, or is missing from a
 %% complete listing.
@@ -9,12 +10,17 @@
          add/4,
          remove/3,
          retain/3,
+         find_unhandled/2,
          count/1,
          example/1]).
 
 -export_type([table/0]).
 
 -type table() :: ets:tid().
+
+%% How long an alarm must be due before a host without a handler counts it, in milliseconds. Its
+%% entity may still run on another host.
+-define(UNHANDLED_AGE, 5000).
 
 -spec new() -> table().
 new() ->
@@ -41,6 +47,29 @@ listed_by(remembered) ->
     pass;
 listed_by(_) ->
     poll.
+
+%% @doc The job that replaces the poll on a host without an alarm handler. After an error the table
+%% stays as it is.
+-spec find_unhandled(paxos_kv_entity_sup:kind(), Host :: pid()) -> ok | {error, term()}.
+find_unhandled(Kind, Host) ->
+    find_unhandled(Kind, Host, paxos_kv_clock:await_estimate()).
+
+find_unhandled(_, _, unknown) ->
+    {error, unknown_time};
+find_unhandled(#{name := Name, table := Hosts, stranded := Table}, Host, Now) ->
+    Overdue = Now - ?UNHANDLED_AGE,
+    IsOwn = fun(Id, _) -> paxos_kv_entity_table:place(Hosts, Id) =:= Host end,
+    case paxos_kv_entity_hint:due(Name, 1, Overdue, IsOwn) of
+        {ok, Entries} ->
+            _ = [add(Table, Id, Hint, paxos_kv_entity_value:version(Meta))
+                 || {Id, Hint, Rev} <- Entries,
+                    {ok, Value, _} <- [paxos_kv_entity_hint:check(Name, Id, Hint, Rev)],
+                    {ok, _, _, Meta} <- [paxos_kv_entity_value:decode(Value)],
+                    element(1, map_get(alarm, Meta)) < Overdue],
+            retain(Table, poll, Entries);
+        Error ->
+            Error
+    end.
 
 -spec count(table()) -> non_neg_integer().
 count(Table) ->

@@ -119,10 +119,18 @@ log_stranded(#state{kind = #{name := Name, stranded := Stranded}, next_stranded_
     case paxos_kv_retry:left(Next) =:= 0 andalso paxos_kv_entity_stranded:example(Stranded) of
         {Id, Version} ->
             ?LOG_WARNING("paxos_kv: no host can run entities that are due: ~b of ~0tp, such as "
-                         "~0tp, whose state has version ~b; start a host with that version or a "
-                         "higher one",
-                         [paxos_kv_entity_stranded:count(Stranded), Name, Id, Version]),
+                         "~0tp, whose state has version ~b; ~ts",
+                         [paxos_kv_entity_stranded:count(Stranded), Name, Id, Version,
+                          remedy(Id, Version, S#state.kind)]),
             S#state{next_stranded_log = paxos_kv_retry:deadline(?STRANDED_LOG_INTERVAL)};
         _ ->
             S
+    end.
+
+remedy(Id, Version, #{table := Table}) ->
+    case paxos_kv_entity_table:place(Table, Id, Version) of
+        none ->
+            "start a host with that version or a higher one";
+        _ ->
+            "deploy the alarm handler on this host"
     end.
