@@ -216,3 +216,18 @@ func TestDeadlineExpiresContextOfCastsAndAlarms(t *testing.T) {
 		require.True(t, expect.Receive(t, "the cast ends", ended))
 	})
 }
+
+func TestContextIsCanceledWhenHandlerReturns(t *testing.T) {
+	everywhere(t, func(t *testing.T, n *notes) {
+		var unused, child context.Context
+		require.NoError(t, n.look(func(_ *note, c *entity.Context) error { unused = c; return nil }))
+		require.NoError(t, n.look(func(_ *note, c *entity.Context) error {
+			var cancel context.CancelFunc
+			child, cancel = context.WithCancel(c)
+			t.Cleanup(cancel)
+			return child.Err()
+		}))
+		require.ErrorIs(t, context.Cause(unused), context.Canceled)
+		require.ErrorIs(t, child.Err(), context.Canceled)
+	})
+}
