@@ -240,6 +240,17 @@ func TestConfirmedReplyIsNeverStale(t *testing.T) {
 	}
 }
 
+func TestDetachedContextSendsRequestsAfterItsInstanceHasStopped(t *testing.T) {
+	t.Parallel()
+	b := startBatching(t, paxoskv.Limits{})
+	var detached context.Context
+	b.returns("", b.queue(func(_ *note, c *entity.Context) error { detached = context.WithoutCancel(c); return nil }))
+	require.NoError(t, entitytest.Stop(apptest.Context(t), b.Node(0), b.Kind, "a"))
+	ctx, cancel := context.WithTimeout(detached, expect.Timeout)
+	defer cancel()
+	require.NoError(t, b.play.Cast(ctx, b.Node(0), "b", b.register(appendText("x"))))
+}
+
 func TestCastSurvivesFailedSaveOfEarlierCalls(t *testing.T) {
 	t.Parallel()
 	b := startBatching(t, paxoskv.Limits{})

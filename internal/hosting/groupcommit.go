@@ -39,6 +39,8 @@ type groupCommit struct {
 	groups []*group
 	// unsaved is the latest state in those groups, or nil.
 	unsaved term.Raw
+	// groupErr is set if a group has ended without its save, or may have.
+	groupErr error
 }
 
 // group is the calls that wait for one store operation.
@@ -174,6 +176,9 @@ func (t *typedInstance) nextGroup() *group {
 	t.host.mu.Lock()
 	defer t.host.unlock()
 	defer t.wake()
+	if t.isFenced() {
+		t.groupErr = cmp.Or(t.record.Failure(), errEnded)
+	}
 	close(t.groups[0].done)
 	t.groups = slices.Delete(t.groups, 0, 1)
 	if len(t.groups) > 0 {
@@ -210,8 +215,7 @@ func (t *typedInstance) Flush(ctx context.Context) error {
 			return cmp.Or(t.record.Failure(), context.Cause(ctx))
 		}
 	}
-	if t.isFenced() {
-		return cmp.Or(t.record.Failure(), errEnded)
-	}
-	return nil
+	t.host.mu.Lock()
+	defer t.host.unlock()
+	return t.groupErr
 }
