@@ -169,8 +169,8 @@ bench: ## compares the store with hashicorp/raft, etcd and Proto.Actor; writes d
 bench-entities: ## the entities only; rewrites their tables, and keeps the other results; 11 minutes, 10 GB of memory
 	cd bench/peers && $(GO) run . -stores PaxosKV -only '^entities' -docs ../../docs -parts entity
 
-bench-typed: ## typed entities beside Proto.Actor; rewrites their tables, and keeps the other results; 4 minutes
-	cd bench/peers && $(GO) run . -stores 'PaxosKV,Proto.Actor,PaxosKV on disk' -only '^typed' -each 2s -docs ../../docs -parts Typed
+bench-typed: ## typed entities beside Proto.Actor; rewrites their tables, and keeps the other results; 6 minutes
+	cd bench/peers && $(GO) run . -stores 'PaxosKV,Proto.Actor,PaxosKV on disk' -only '^typed' -rounds 7 -each 1s -docs ../../docs -parts Typed
 
 bench-http: ## the requests over HTTP beside etcd's JSON gateway; rewrites their tables, and keeps the other results; 3 minutes
 	cd bench/peers && $(GO) run . -only '^HTTP' -rounds 7 -repeat 1s -docs ../../docs -parts HTTP
