@@ -57,7 +57,8 @@ func Registry(r prometheus.Registerer) StartOption {
 
 // Traces records an OpenTelemetry span for each Put, Swap and Delete, with a child span for each
 // request to another member that lasts until the reply. The span of an Update, Renew or Lock.Set
-// has its puts and swaps as children. Spans contain no keys or values.
+// has its puts and swaps as children. A request to an entity has spans on the caller's node and on
+// its host. Spans contain no keys, values or ids.
 func Traces(p trace.TracerProvider) StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.Traces = p })
 }
