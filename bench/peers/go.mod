@@ -98,3 +98,7 @@ require (
 )
 
 replace github.com/paxoskv/paxoskv => ../..
+
+// No package is used from this requirement of Proto.Actor. In a workspace, the go command would
+// download it, because its path is a prefix of that of genproto/googleapis/rpc.
+exclude google.golang.org/genproto v0.0.0-20231002182017-d307bd883b97
