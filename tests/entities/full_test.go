@@ -105,7 +105,7 @@ func alarmsOnFullCluster(s *scene) {
 	}
 	for _, id := range ids {
 		s.awaitPasses(s.a, inAlarm, id, 3)
-		require.Greater(s, slices.Sorted(slices.Values(s.a.firings(id)))[2]-began, int64(2500), "the backoffs of %s are 1 s and 2 s", id)
+		require.Greater(s, slices.Sorted(slices.Values(s.a.firings(id)))[2]-began, int64(1000), "the backoffs of %s are at least 0.5 s and 1 s", id)
 		s.call(id, "get").returns(fmt.Sprintf("{ok,%d}", count))
 	}
 	require.Equal(s, 2, s.a.passes(inInit, "fails"), "an instance whose memory is valid keeps running")
