@@ -104,6 +104,9 @@ var planted = map[string]struct {
 	if uncertain && errors.Is(err, status.ErrChanged) {
 `}},
 		[]string{"-entities", "-faults=pause", "-time=60s", "-every=2s"}, lostIncrement + "|" + staleToken},
+	"a batched call that replies before the save": {
+		[]overlay.Edit{{File: "internal/hosting/groupcommit.go", Old: "t.join(r, state, confirms) {\n", New: "t.join(r, state, confirms) && state == nil {\n"}},
+		[]string{"-entities", "-faults=slow"}, "a reply has preceded its save"},
 	"an alarm without a hint": {
 		[]overlay.Edit{{File: "internal/hosting/fenced/hints.go", Old: "rs.put(hint.Key(rs.tenure.Kind), entitykey.HintValue)", New: "bucket.Answer{}, nil"}},
 		[]string{"-entities", "-faults=slow", "-time=8s"}, alarms.Lost},
