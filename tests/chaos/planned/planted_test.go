@@ -59,7 +59,7 @@ var mutants = map[string]mutant{
 		[]overlay.Edit{edit("internal/bucket/watch.go", ", stopping: b.Store().Gate.Closed()}", "}")},
 		"restart", "a call has failed: watch|requests are still running"},
 	"a kind that stops routing before the others have drained": {
-		[]overlay.Edit{edit("internal/hosting/registry.go", "	return r.latest[kind]\n", "	return nil\n")},
+		[]overlay.Edit{edit("internal/hosting/registry.go", "bucket.Shared[registry](store).find(kind)", "nil")},
 		"restart", "a call has failed: call between kinds"},
 	"a member that leaves while another node saves": {
 		[]overlay.Edit{edit("internal/cleanstop/needs.go", "!v.quorumStays && !v.anyHandingOver", "false")},
