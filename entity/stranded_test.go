@@ -49,3 +49,15 @@ func TestAlarmIsStrandedOnHostWithoutHandler(t *testing.T) {
 	require.NoError(t, host.Exit("shutdown"))
 	f.awaitMetric(0, "entities_stranded", 0)
 }
+
+func TestMemberCountsAlarmsOfKindWithoutHost(t *testing.T) {
+	t.Parallel()
+	f := startWith(t, 1, entity.Kind{Actor: new(counter)}, paxoskvtest.Options{})
+	host := f.host(0, f.Kind)
+	f.awaitHosts(0, 1)
+	f.call(0, "without alarm", add)
+	f.putSleeper("due", time.Now().Add(-time.Hour))
+	f.putSleeper("later", time.Now().Add(time.Hour))
+	require.NoError(t, host.Exit("shutdown"))
+	f.awaitMetric(0, "entities_unhosted", 2)
+}

@@ -287,6 +287,14 @@ groups:
           summary: "no host can run {{ $value }} entities of the kind {{ $labels.kind }} that are due"
           description: "Code with a higher version has saved their states, as before a rollback, or their host lacks the alarm handler. Deploy that code: troubleshooting.md, Stranded entities."
 
+      - alert: PaxosKVKindUnhosted
+        expr: max by (job, namespace, cluster, kind) (paxoskv_entities_unhosted) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the kind {{ $labels.kind }} has {{ $value }} alarms or remembered entities, and no host"
+          description: "Start a host of the kind, or delete its entities if it is retired: troubleshooting.md, Stranded entities."
+
       - alert: PaxosKVAlarmsFail
         expr: rate(paxoskv_entity_alarm_failures_total[5m]) > 0
         for: 10m

@@ -144,6 +144,17 @@ tests:
         eval_time: 5m
         exp_samples: []
 
+  - name: a kind without a host raises one alert for all members, and none during a restart
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_entities_unhosted{instance="a", kind="orders"}', values: 27x6}
+      - {series: 'paxoskv_entities_unhosted{instance="b", kind="orders"}', values: 27x6}
+      - {series: 'paxoskv_entities_unhosted{instance="b", kind="carts"}', values: 3x2 stale}
+    promql_expr_test:
+      - expr: count by (alertname, kind) (ALERTS{kind!="", alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="PaxosKVKindUnhosted", kind="orders"}', value: 1}]
+
   - name: entities stay stranded while their hosts are replaced, and others only during a restart
     interval: 1m
     input_series:

@@ -83,6 +83,9 @@ func IsIndexKey(key term.Raw) bool {
 
 var hasHintTag, _ = term.Prefix(etf.Tuple{hintTag}) // the prefix is valid
 
+// IsHintKey reports whether a key in the encoding of term.Key begins like a hint.
+func IsHintKey(key term.Raw) bool { return hasHintTag(string(key)) }
+
 // IsDerived reports whether a key in the encoding of term.Key belongs to an index, which hosts
 // rebuild from the records.
-func IsDerived(key term.Raw) bool { return hasHintTag(string(key)) || IsIndexKey(key) }
+func IsDerived(key term.Raw) bool { return IsHintKey(key) || IsIndexKey(key) }

@@ -61,6 +61,8 @@ type censusResult struct {
 	// hosts are the first host keys of entities, and moreHosts is the number of the others.
 	hosts     hostKeys
 	moreHosts int
+	// unhosted is the number of hints by kind, for kinds without a host key.
+	unhosted []status.Number
 	// syncTime is the median duration of the most recent disk writes.
 	syncTime time.Duration
 }
@@ -135,6 +137,7 @@ func (c *census) run(s *bucket.Store, mark acceptorMark) {
 	startedAt := time.Now()
 	keys, tied, sessions := make(map[string]int64), make(map[string]int64), make(map[string]int64)
 	var hosts hostKeys
+	var hints hintCount
 	var stored usage
 	count := func(v machine.View, key paxos.Key, ties []paxos.Tie, valueBytes int) {
 		name := bucket.BucketNameOf(key)
@@ -150,6 +153,8 @@ func (c *census) run(s *bucket.Store, mark acceptorMark) {
 		}
 		if name == bucket.DefaultBucket && slices.ContainsFunc(ties, hasNode) { // unlike a record, a host key is a lock
 			hosts.add(key)
+		} else if name == bucket.DefaultBucket {
+			hints.add(bucket.TermOf(key))
 		}
 		for i, tie := range ties {
 			sameNode := func(other paxos.Tie) bool { return other.Node == tie.Node }
@@ -174,6 +179,7 @@ func (c *census) run(s *bucket.Store, mark acceptorMark) {
 	c.result.usage = stored.result()
 	c.result.keys, c.result.tied, c.result.sessions = sortedNumbers(keys), sortedNumbers(tied), sortedNumbers(sessions)
 	c.result.hosts, c.result.moreHosts = hosts.first()
+	c.result.unhosted = hints.unhosted(hosts)
 	syncs := s.Driver.Stats.SyncTime.Read()
 	if recent := syncs.Since(c.syncs); recent.Total() > 0 {
 		c.syncs, c.result.syncTime = syncs, recent.Quantile(0.5)

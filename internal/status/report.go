@@ -134,6 +134,9 @@ type Report struct {
 	// host may be missing for a few seconds. MoreEntityHosts is the number that did not fit.
 	EntityHosts     []EntityHost `etf:"entity_hosts" json:"entity_hosts,omitempty"`
 	MoreEntityHosts int          `etf:"more_entity_hosts" json:"more_entity_hosts,omitempty"`
+	// Unhosted is the number of alarms and remembered entities of the largest kinds without a host.
+	// It is as old as Keys.
+	Unhosted []Number `etf:"unhosted" json:"unhosted,omitempty"`
 	// Fills is the usage of each queue or other bounded resource.
 	Fills []Fill `etf:"fills" json:"fills"`
 

@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -91,6 +92,24 @@ func TestStatusPageShowsEarlierFailuresAndUnknownActivity(t *testing.T) {
 	require.NoError(t, c.Node(0).UnregisterName(orders.Name))
 	b.shows("#kinds tbody", "orders"+"?"+"?"+"?"+"on node0 (activity unknown)")
 	b.shows("#findings", "The activity of some entities is unknown")
+	require.Empty(t, b.console())
+}
+
+func TestStatusPageShowsKindWithoutHost(t *testing.T) {
+	parts.Need(t, parts.Chromium)
+	t.Parallel()
+	c := apptest.Cluster(t, 1)
+	_, err := c.Store(0).Set(apptest.Context(t), entitykey.Remembered("7").Key(etf.Atom("orders")), entitykey.HintValue)
+	require.NoError(t, err)
+
+	b := openPageOf(t, c.Store(0))
+	b.shows("#kinds tbody", "orders", "1 stranded", "no hosts")
+	b.shows("#findings", "some entities of orders")
+	b.picture("unhosted.png")
+
+	supervise(t, c, 0, entity.Kind{Name: "orders", Actor: &broken{}}.Host())
+	b.shows("#kinds .hosts", "on node0")
+	b.is("!document.querySelector('#kinds .problem')")
 	require.Empty(t, b.console())
 }
 

@@ -44,6 +44,7 @@ func (o output) report(r *status.Report) {
 	o.gauges("certificate_warning_timestamp_seconds", "Time after which the renewal of a certificate is overdue, in Unix seconds.", "certificate", warnings)
 	o.gauges("file_rejected", "Whether this node has rejected a file that it reloads, and uses an earlier content: 1 or 0. The file is access, allow, https or tls.", "file", rejectedFiles(r.Files))
 	o.gauges("http_sessions", "Live HTTP sessions that this node stores as a member, on whichever node they were opened.", "token", valuesOf(r.Sessions))
+	o.gauges("entities_unhosted", "Alarms and remembered entities of a kind without any host. Each member counts all of them.", "kind", valuesOf(r.Unhosted))
 	o.gauges("build_info", "Always 1; the label is the software version.", "version", values{r.Version: 1})
 	o.gauge("value_cache_bytes", "Bytes of the long values that this persistent node has in memory.", float64(r.Count("cached bytes")))
 	o.gauge("value_reads_late", "Reads of values from the disk that have been running for more than 250 ms.", float64(r.Count("late reads")))

@@ -34,7 +34,7 @@ var kindProblems = []kindProblem{
 	{
 		affects: func(k kind) bool { return k.Stranded > 0 },
 		format:  "no host can run some entities of %s",
-		advice:  "Deploy the version of their state, or the alarm handler: troubleshooting.md, Stranded entities",
+		advice:  "Start a host with the version of their state and the alarm handler: troubleshooting.md, Stranded entities",
 	},
 }
 

@@ -65,6 +65,9 @@ type callback struct {
 func (v *view) addKinds(r *status.Report, a activity) {
 	var unwell, others []kind
 	v.MoreHosts, v.PartialActivity = r.MoreEntityHosts, r.MoreEntityHosts > 0
+	for _, u := range r.Unhosted {
+		unwell = append(unwell, kind{Name: printable(u.Name), Hosts: []host{}, Stranded: u.Value})
+	}
 	for _, k := range kindsOf(r.EntityHosts, a) {
 		v.PartialActivity = v.PartialActivity || k.Failed.Partial
 		if k.hasProblem() {

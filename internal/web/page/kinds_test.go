@@ -62,3 +62,11 @@ func TestKindsWithProblemsComeFirstAndCauseWarnings(t *testing.T) {
 		"notice",
 	}, texts)
 }
+
+func TestUnhostedKindCausesWarning(t *testing.T) {
+	var v view
+	v.addKinds(&status.Report{Unhosted: []status.Number{{Name: "orders", Value: 27}}}, activity{})
+	require.Equal(t, []kind{{Name: "orders", Hosts: []host{}, Stranded: 27}}, v.Kinds)
+	require.Len(t, v.Findings, 1)
+	require.Equal(t, "no host can run some entities of orders", v.Findings[0].Text)
+}

@@ -43,7 +43,7 @@ function problems({oldest, recentFailures, stranded}) {
   return [
     oldest && longCallback(oldest),
     recentFailures && line('problem', h('b', {}, failures(recentFailures)), ' seen in the last 5\u00a0min'),
-    stranded && line('problem', h('b', {}, `${number(stranded)} stranded`), ': due, but no host can run them'),
+    stranded && line('problem', h('b', {}, `${number(stranded)} stranded`), ': no host can run them'),
   ].filter(Boolean);
 }
 
@@ -52,7 +52,8 @@ const group = kind => h('tbody', {},
     h('th', {scope: 'rowgroup'}, h('bdi', {}, breakable(kind.name))),
     figure(kind.running, number), figure(kind.requests, perSecond), figure(kind.failed, perSecond)),
   problems(kind),
-  line('hosts soft', 'on ', kind.hosts.map(host), kind.more ? ` and ${number(kind.more)} more` : '',
+  line('hosts soft', kind.hosts.length ? 'on ' : 'no hosts', kind.hosts.map(host),
+    kind.more ? ` and ${number(kind.more)} more` : '',
     kind.failures ? `; ${failures(kind.failures)} since start` : ''));
 
 const rest = n => h('tbody', {},
