@@ -182,6 +182,22 @@ func TestStartDoesNotWaitForUpgradeOfOldHost(t *testing.T) {
 	expect.Eventually(t, "the new host", func() bool { return fmt.Sprint(versioned.Hosts(kv)) == fmt.Sprint(nodeNames[1:2]) })
 }
 
+func TestStartDoesNotWaitForDirectQuorumIfAnotherNodeHosts(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	n, members := newNetwork(t), nodeNames[:3]
+	apptest.Stores(t, len(members), func(i int) (*paxoskv.Store, error) {
+		if i == 0 {
+			return n.tryStart(i, paxoskv.Entities(tallies))
+		}
+		return n.tryStart(i, paxoskv.Allow(members...))
+	})
+	relayed := n.start(3, paxoskv.Entities(tallies))
+	require.Equal(t, members[:1], tallies.Hosts(relayed))
+	require.Contains(t, readinessOf(relayed), "[+] entities")
+	requireTally(t, relayed, 1)
+}
+
 // foreignKind has a Host that package entity has not made.
 type foreignKind struct{}
 
