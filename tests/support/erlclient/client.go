@@ -18,6 +18,9 @@ func Mix(t *testing.T, o beam.OTP, dir string, network beam.Network, env []strin
 	t.Helper()
 	args = append([]string{"--chdir=" + dir + "/elixir", "mix"}, args...)
 	cmd := o.Command(dir, network.EPMDPort, "env", args...)
+	// On a loaded machine, a VM with several schedulers stalls for seconds, and the doctests have
+	// the default timeout.
+	cmd.Env = append(cmd.Env, "ERL_FLAGS=+S 1")
 	cmd.Env = append(cmd.Env, append(env, "MIX_ENV=test")...)
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "OTP %s: %v\n%s", o.Release, args, out)
