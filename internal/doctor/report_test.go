@@ -30,6 +30,7 @@ func full() status.Report {
 		Fills:    []status.Fill{{Name: "mailbox", Used: 1, Most: 8192}},
 		Budgets:  []status.Budget{{Name: "watches", Used: 9, Limit: 8, Token: "shop", TokenUsed: 7, Refusals: 6}},
 		Sessions: []status.Number{{Name: "shop", Value: 2}}, UnknownBuckets: []status.UnknownBucket{{Bucket: "b", Token: "shop"}},
+		Unhosted: []status.Number{{Name: "orders", Value: 27}},
 
 		EntityHosts: []status.EntityHost{{Kind: "accounts", Node: "node2@127.0.0.1", State: "draining"}}, MoreEntityHosts: 2,
 
@@ -60,7 +61,7 @@ func normal(r status.Report) status.Report {
 		r.Twins, r.Certificates = []status.Twin{}, []status.Certificate{}
 		r.OlderSeeds, r.OwnSettings, r.Room.Resources = []string{}, []status.Number{}, []status.Fill{}
 		r.Usage = status.Census{Buckets: []status.Group{}, Prefixes: []status.Group{}, Kinds: []status.Group{}}
-		r.EntityHosts, r.Files = []status.EntityHost{}, []status.File{}
+		r.EntityHosts, r.Unhosted, r.Files = []status.EntityHost{}, []status.Number{}, []status.File{}
 		r.Budgets, r.Sessions, r.UnknownBuckets = []status.Budget{}, []status.Number{}, []status.UnknownBucket{}
 	}
 	return r
