@@ -55,8 +55,8 @@ check: ## every test, also those that take long; PAXOSKV_REQUIRE=all for those t
 	$(MAKE) --keep-going test-build check-timed searches mutants
 
 # The searches use all the CPU time that they get, so they do not run beside tests with timeouts.
-SEARCHES = ./tests/sim ./tests/explore
-searches: ## the tests of the simulator and of the model checker
+SEARCHES = ./tests/sim ./tests/explore ./tests/entitymodel
+searches: ## the tests of the simulator and of the model checkers
 	$(GOTEST) -count=1 -vet=off -ldflags=-w -timeout 90m $(SEARCHES)
 
 # The tests that run in real time. EXCEPT lists directories to leave out, and SKIP matches tests.
