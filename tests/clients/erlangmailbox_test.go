@@ -60,7 +60,7 @@ func checkFlushedAlarm(t *testing.T, e *beam.Node) {
 	hostOn(t, "flushing", "#{alarms => true}", e)
 	e.Eval(`gen_server:call(Instance(flushing, <<"a">>), {run, fun() ->
 		put(alarm, {run, fun() -> paxos_kv_entity:save(7) end}), ok = paxos_kv_entity:save(0, #{alarm => 1}),
-		receive {system, _, _} -> ok end, receive {paxos_kv_entity_firing, _} -> ok end end}, infinity)`)
+		receive {system, _, _} -> ok end, receive {paxos_kv_entity_step, _, _} -> ok end end}, infinity)`)
 	beam.AwaitEval(t, e, `tl(tuple_to_list(element(2, Record(flushing, <<"a">>))))`, "[7]")
 }
 

@@ -1,6 +1,7 @@
 %% An entity that counts, and the means to host and observe it. The persistent term {tally, Id} may
 %% hold a function that replaces the result of init/1. An alarm is handled like the request that the
-%% instance has under the key alarm of its process dictionary.
+%% instance has under the key alarm of its process dictionary. terminate/2 calls the function under
+%% the key terminate.
 -module(tally).
 -behaviour(gen_server).
 -export([host/2, host/3, unhost/1, ids/1, each/3, local/1, observe/0, record/1, seen/1, log/2, load/3, results/1]).
@@ -81,6 +82,9 @@ handle_call(add_in_memory, _, {_, Count}) -> {reply, Count + 1, {unsaved, Count 
 handle_call({paxos_kv, alarm}, From, State) -> handle_call(get(alarm), From, State);
 handle_call(count, _, {_, Count} = State) -> {reply, Count, State};
 handle_call({run, Fun}, _, State) -> {reply, Fun(), State};
+handle_call({noreply, Fun}, From, State) ->
+    Fun(From),
+    {noreply, State};
 handle_call({later, Fun}, From, State) ->
     spawn(fun() -> gen_server:reply(From, Fun()) end),
     {noreply, State};
@@ -100,4 +104,5 @@ handle_continue(Message, State) -> handle_info(Message, State).
 
 terminate(Reason, {Status, Count}) ->
     ets:whereis(?MODULE) =/= undefined andalso ets:insert(?MODULE, {terminate, #{pid => self()}}),
+    [Fun() || Fun <- [get(terminate)], is_function(Fun)],
     {Reason, Status} =:= {shutdown, unsaved} andalso paxos_kv_entity:save(Count).

@@ -12,6 +12,8 @@
          now/0,
          estimate/0,
          await_estimate/0,
+         latest/0,
+         read_latest/1,
          time_until/1]).
 
 -export([request/0]).
@@ -87,6 +89,26 @@ await_request() ->
             ok
     end.
 
+%% @doc Returns the latest time that the quorum may have reached, if the sample is current.
+-spec latest() -> integer() | unknown.
+latest() ->
+    case sample() of
+        {Lower, Upper, Age} when Lower > 0, Age =< ?MAX_AGE ->
+            Upper + Age;
+        _ ->
+            unknown
+    end.
+
+%% @doc Like latest/0, but by a request of its own, so that it includes a jump of the clocks.
+-spec read_latest(timeout()) -> integer() | unknown.
+read_latest(Timeout) ->
+    case request(Timeout) of
+        {ok, LowerUs, UpperUs} when LowerUs > 0 ->
+            UpperUs div 1000;
+        _ ->
+            unknown
+    end.
+
 %% @doc Returns 0 if the quorum has reached Time, and otherwise the milliseconds after which to call
 %% again. Only a lower bound from the store yields 0, so no clock of this node can make it early.
 -spec time_until(integer()) -> non_neg_integer().
@@ -124,7 +146,10 @@ refresh() ->
 
 -spec request() -> {ok, LowerUs :: integer(), UpperUs :: integer()} | {error, paxos_kv:reason()}.
 request() ->
-    Call = paxos_kv_options:default([], paxos_kv_retry:deadline(?REQUEST_TIMEOUT)),
+    request(?REQUEST_TIMEOUT).
+
+request(Timeout) ->
+    Call = paxos_kv_options:default([], paxos_kv_retry:deadline(Timeout)),
     paxos_kv_retry:run(query, {quorum_time, []}, Call).
 
 -spec init([]) -> {ok, #state{}}.

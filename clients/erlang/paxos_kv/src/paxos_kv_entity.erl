@@ -26,6 +26,20 @@
 %% The reply `ok' ends the alarm, unless the callback has set another. After any other reply or a
 %% crash, the alarm repeats with a backoff.
 %%
+%% == Keyed calls and messages ==
+%%
+%% With the option `repeatable', a kind accepts keyed calls and durable messages, which take effect
+%% once through crashes: see call/4 and message/4. Both arrive as calls, and commit with the first
+%% save of their callback. The callback may run again until then.
+%% ```
+%% handle_call({transfer, To, Amount}, _From, Balance) ->
+%%     {_Ticket, Deposit} = paxos_kv_entity:message(accounts, To, {deposit, Amount}),
+%%     ok = paxos_kv_entity:save(Balance - Amount, #{reply => ok, post => [Deposit]}),
+%%     {reply, ok, Balance - Amount}.
+%% '''
+%% A reply without a save commits with the stored state. A callback that neither replies nor saves
+%% kills its instance.
+%%
 %% == Other processes ==
 %%
 %% Instead of a module, pass a start function such as `{room, start_link, []}', which gets the id as
@@ -34,9 +48,9 @@
 %%
 %% == Guarantees ==
 %%
-%% A stale instance can never overwrite the state of its successor, and a request is delivered at
-%% most once. Two instances of an entity can overlap briefly, for example when a suspended machine
-%% resumes, so a reply without a save can be stale. Pass token/0 to other resources.
+%% A stale instance can never overwrite the state of its successor, and a plain request is delivered
+%% at most once. Two instances of an entity can overlap briefly, for example when a suspended
+%% machine resumes, so a reply without a save can be stale. Pass token/0 to other resources.
 %%
 %% A host that is partitioned from the store stops its instances and their supervision trees within
 %% 500 ms, and unsaved state is lost. docs/entities.md has the lifecycle and the limits.
@@ -52,7 +66,7 @@
 %% The pid in the `From' of `handle_call/3' is that of a local process, not of the caller.
 -module(paxos_kv_entity).
 
--compile({no_auto_import, [erase/0, now/0]}).
+-compile({no_auto_import, [erase/0, erase/1, now/0]}).
 
 -export([child_spec/3,
          start_link/3]).
@@ -78,6 +92,9 @@
          save/1,
          save/2,
          erase/0,
+         erase/1,
+         message/3,
+         message/4,
          alarm/0,
          now/0,
          token/0]).
@@ -87,6 +104,12 @@
               time/0,
               options/0,
               request_options/0,
+              once/0,
+              ticket/0,
+              tickets/0,
+              message/0,
+              message_options/0,
+              save_options/0,
               reason/0,
               cause/0,
               error/0]).
@@ -105,33 +128,70 @@
 %% Unix time in milliseconds.
 -type time() :: integer().
 
--type options() :: [{idle | remember | alarms | version | shutdown | deadline, term()}] | #{
+-type option_name() :: idle | remember | alarms | repeatable | version | shutdown | deadline.
+-type options() :: [{option_name(), term()}] | #{
     %% Stops an instance that has had no request for this many milliseconds (default infinity).
     idle => timeout(),
     %% Restarts an entity without a request, until it exits with the reason normal or is idle.
     remember => boolean(),
     %% The entities handle the call {paxos_kv, alarm}: see save/2 (default false).
     alarms => boolean(),
+    %% The entities accept keyed calls and messages, whose callbacks may run again (default false).
+    repeatable => boolean(),
     %% A host does not start an entity whose state was saved with a higher version (default 0).
     version => non_neg_integer(),
     %% The milliseconds for a stopping host to move all its entities (default 10,000).
     shutdown => pos_integer(),
-    %% Kills an instance whose callback for a cast or an alarm has run for this many milliseconds,
-    %% which counts as a crash (default infinity).
+    %% Kills an instance whose callback for a cast, an alarm or a message has run for this many
+    %% milliseconds, which counts as a crash (default infinity).
     deadline => timeout()
 }.
 
--type request_options() :: [{timeout | cause, term()}] | #{
-    %% In milliseconds (default 5,000).
+-type request_options() :: [{timeout | cause | once, term()}] | #{
+    %% Only for a call (default false).
+    once => once(),
+    %% In milliseconds (default 5,000, and 15,000 for a keyed call).
     timeout => timeout(),
     %% Returns {error, {Reason, Cause}} if the cause of an error is known (default false).
     cause => boolean()
 }.
 
-%% Only after indeterminate or full may an instance have received the request.
+%% The key of a call, of 1 to 256 bytes. With true, it is generated and lasts for the timeout. Pass
+%% the same time in each repetition. With a retention of at most 366 days, a repetition is safe if
+%% its timeout ends within that many milliseconds of the start of the first call.
+-type once() :: boolean() | {Key :: binary(), Until :: time() | {retention, pos_integer()}}.
+
+%% The name of a message, which a state can hold.
+-type ticket() :: binary().
+%% nil, undefined and the empty binary are ignored.
+-type tickets() :: ticket() | nil | undefined | [ticket() | nil | undefined].
+
+-type message() :: paxos_kv_entity_posts:message().
+
+-type message_options() :: [{at | follows, term()}] | #{
+    %% The message does not arrive before this time, which precedes the year 10000.
+    at => time(),
+    %% It waits until these, at most 16, have been handled, rejected, canceled or dropped.
+    follows => tickets()
+}.
+
+-type save_options() :: [{alarm | reply | post | cancel, term()}] | #{
+    alarm => time() | cancel,
+    %% The result of a keyed call, whatever its callback replies. Other callbacks ignore it.
+    reply => term(),
+    post => [message()],
+    %% Messages to the calling entity. One that has ended is ignored.
+    cancel => tickets()
+}.
+
+%% Only after indeterminate, expired or full may an instance have received the request.
 -type reason() ::
     %% The instance or its host exited, a save failed, or the time ran out.
     indeterminate |
+    %% The time of the call's key has passed, so the outcome of earlier attempts is unknown.
+    expired |
+    %% The entity's host does not accept keyed calls: set its option repeatable.
+    not_repeatable |
     %% The cluster has no room for the state. The request has not changed the saved state.
     full |
     %% No host accepted the request in time.
@@ -140,7 +200,7 @@
     busy |
     %% The last start failed, or init/1 returned ignore.
     {start_failed, binary()} | ignore |
-    %% The id or the request is too large.
+    %% The id or the request is too large, or the state is too large for a keyed call.
     too_large |
     %% The entity's host does not support the request: release 0.4 has no delete.
     bad_request |
@@ -164,8 +224,6 @@
 -define(MAX_TIME, 16#ffffffff).
 %% The highest version that a Go host can read.
 -define(MAX_VERSION, 16#ffffffffffffffff).
-%% The latest time of an alarm: the end of the year 9999.
--define(MAX_ALARM, 253402300799999).
 
 %% @doc Returns the child spec of this node's host of the kind Name. The host is registered locally
 %% as Name. If Module is `undefined', it runs no entities and only routes requests. Give all hosts
@@ -207,8 +265,8 @@ check_child(Start) ->
 with_defaults(Options) when is_map(Options) ->
     with_defaults(maps:to_list(Options));
 with_defaults(Options) ->
-    Defaults = #{idle => infinity, remember => false, alarms => false, version => 0,
-                 shutdown => ?SHUTDOWN, deadline => infinity},
+    Defaults = #{idle => infinity, remember => false, alarms => false, repeatable => false,
+                 version => 0, shutdown => ?SHUTDOWN, deadline => infinity},
     maps:merge(Defaults, maps:from_list(lists:map(fun check_option/1, Options))).
 
 check_option({Name, infinity} = Option) when Name =:= idle; Name =:= deadline ->
@@ -218,7 +276,7 @@ check_option({Name, Ms} = Option)
        is_integer(Ms), Ms > 0, Ms =< ?MAX_TIME ->
     Option;
 check_option({Name, Flag} = Option)
-  when Name =:= remember orelse Name =:= alarms, is_boolean(Flag) ->
+  when Name =:= remember orelse Name =:= alarms orelse Name =:= repeatable, is_boolean(Flag) ->
     Option;
 check_option({version, N} = Option) when is_integer(N), N >= 0, N =< ?MAX_VERSION ->
     Option;
@@ -233,6 +291,10 @@ call(Name, Id, Request) ->
 %% @doc Sends a gen_server call to an entity, and starts the entity if necessary. The call waits
 %% while the entity moves. After `indeterminate' one instance may have handled the request, and
 %% after any other error none has. An invalid option raises `{bad_option, Option}'.
+%%
+%% With the option `once' it is a keyed call, which is repeated through crashes. A repetition with
+%% the same key has no second effect, and returns the saved reply. The requests are not compared.
+%% After `expired' the outcome is unknown too.
 -spec call(atom(), id(), term(), timeout() | request_options()) -> {ok, term()} | error().
 call(Name, Id, Request, TimeoutOrOptions) when is_binary(Id) ->
     paxos_kv_entity_caller:request(Name, call, Id, Request, TimeoutOrOptions).
@@ -361,7 +423,7 @@ load(Default) ->
 %% cluster refuses the save, a call during which nothing was saved returns `{error, full}'.
 -spec save(State :: term()) -> ok.
 save(State) ->
-    ok = paxos_kv_entity_instance:save({ok, State}, keep).
+    ok = save(State, []).
 
 %% @doc Like save/1, and sets or cancels the entity's alarm in the same swap. Compute the time from
 %% now/0. A time in the past fires at once, and one after the year 9999 raises `{bad_option, _}'.
@@ -369,23 +431,52 @@ save(State) ->
 %% Setting an alarm raises `alarms_not_enabled' in a singleton, or without the option `alarms'.
 %% While the kind has a host of release 0.4, a new alarm returns `{error, old_hosts}' and saves
 %% nothing.
--spec save(State :: term(), #{alarm => time() | cancel} | [{alarm, time() | cancel}]) ->
-    ok | {error, old_hosts}.
-save(State, Options) when is_map(Options) ->
-    save(State, maps:to_list(Options));
+%%
+%% The options `reply', `post' and `cancel' commit in one transaction with the state. These errors
+%% are raised before anything is written:
+%% <ul>
+%% <li>`{missing_option, reply}' in the first save of a keyed call;</li>
+%% <li>`{stale_message, Ticket}' for a message that was saved already, or built in another
+%% callback;</li>
+%% <li>`{not_the_receiver, Ticket}' for the cancellation of a message to another entity;</li>
+%% <li>`{too_large, {Limit, Amount, Maximum}}', or `{too_large, transaction}' above 2 MiB;</li>
+%% <li>`{refused, transaction}' if a node of the store has release 0.3 or earlier.</li>
+%% </ul>
+-spec save(State :: term(), save_options()) -> ok | {error, old_hosts}.
 save(State, Options) ->
-    paxos_kv_entity_instance:save({ok, State}, lists:foldl(fun read_alarm/2, keep, Options)).
-
-read_alarm({alarm, At}, _) when At =:= cancel; is_integer(At), At =< ?MAX_ALARM ->
-    At;
-read_alarm(Option, _) ->
-    error({bad_option, Option}).
+    paxos_kv_entity_save:run({ok, State}, Options).
 
 %% @doc Like save/1, but removes the state and the alarm. The entity's key is erased when the
 %% instance stops.
 -spec erase() -> ok.
 erase() ->
-    ok = paxos_kv_entity_instance:save(none, cancel).
+    erase([]).
+
+%% @doc Like erase/0, with the options `reply', `post' and `cancel' of save/2. The entity's receipts
+%% and its other messages remain.
+-spec erase(save_options()) -> ok.
+erase(Options) ->
+    ok = paxos_kv_entity_save:run(none, Options).
+
+%% @equiv message(Name, Id, Request, [])
+-spec message(atom(), id(), term()) -> {ticket(), message()}.
+message(Name, Id, Request) ->
+    message(Name, Id, Request, []).
+
+%% @doc Builds a durable message to an entity of a repeatable kind, for the option `post' of a save
+%% in the same callback. A message to the calling entity with the option `at' is a timer.
+%%
+%% Messages are unordered, except with `follows' or within a sequence: those that one callback
+%% builds for one receiver and one time arrive in the order in which they were built.
+%%
+%% The receiver gets Request as a call, and consumes the message with its first save or its reply.
+%% The message repeats with a backoff if, before a save, the callback crashes or replies
+%% `{error, {failed, _} | unknown_request | bad_request}'.
+-spec message(atom(), id(), term(), message_options()) -> {ticket(), message()}.
+message(Name, Id, Request, Options) when is_map(Options) ->
+    message(Name, Id, Request, maps:to_list(Options));
+message(Name, Id, Request, Options) when is_atom(Name), is_binary(Id) ->
+    paxos_kv_entity_posts:build(Name, Id, Request, Options).
 
 %% @doc Returns the time of the calling entity's alarm, which remains set during its callback.
 -spec alarm() -> time() | none.
@@ -399,7 +490,7 @@ alarm() ->
 
 %% @doc Returns an estimate of the quorum's time, by which alarms fire. It works in any process.
 %% Until the store has reported its time, the result is that of the local clock. In the callback of
-%% an alarm it is at least the alarm's time, even if a test has fired the alarm early.
+%% an alarm or a message it is at least the time of that, even if a test has fired it early.
 -spec now() -> time().
 now() ->
     paxos_kv_entity_instance:now().

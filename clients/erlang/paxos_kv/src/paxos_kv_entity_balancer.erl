@@ -140,8 +140,7 @@ watch_later(S) ->
 
 on_members(#state{kind = #{table := Table}, members = Members, hosts = Before} = S) ->
     Hosts = paxos_kv_entity_members:versions(Members),
-    Accepting = paxos_kv_entity_members:accepting_options(Members),
-    ok = paxos_kv_entity_table:set_accepting_options(Table, Accepting),
+    ok = paxos_kv_entity_table:set_members(Table, Members),
     ok = paxos_kv_entity_table:set_hosts(Table, Hosts),
     ok = paxos_kv_entity_indexer:set_members(Table, Members),
     case Hosts of

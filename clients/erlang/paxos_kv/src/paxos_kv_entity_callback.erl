@@ -18,7 +18,7 @@
               table/0]).
 
 %% What distinguishes a callback from the next one, and its method and start.
--type callback() :: {call | cast | alarm | paxos_kv_entity_supervision:stage(),
+-type callback() :: {call | once | cast | alarm | message | paxos_kv_entity_supervision:stage(),
                      paxos_kv_entity_meter:span()}.
 -type table() :: ets:tid().
 -type subject() :: paxos_kv_entity_report:subject().
@@ -61,7 +61,8 @@ verdict({Type, _} = Callback, Orders, {#{shutdown := Shutdown, deadline := Deadl
     case Age >= Shutdown andalso paxos_kv_entity_orders:has_urgent_delete(Orders) of
         true ->
             delete;
-        false when Type =:= cast orelse Type =:= alarm, Deadline =/= infinity, Age >= Deadline ->
+        false when Type =:= cast orelse Type =:= alarm orelse Type =:= message,
+                   Deadline =/= infinity, Age >= Deadline ->
             deadline;
         false ->
             none

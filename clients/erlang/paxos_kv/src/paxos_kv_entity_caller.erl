@@ -8,7 +8,9 @@
          request_for/6,
          command/5]).
 
--type op() :: paxos_kv_entity_route:op().
+-export_type([op/0]).
+
+-type op() :: paxos_kv_entity_route:op() | {once, paxos_kv_entity_keyed:given()}.
 -type options() :: timeout() | paxos_kv_entity:request_options().
 
 %% The default of the option timeout, in milliseconds.
@@ -24,8 +26,8 @@ request(Name, Op, Id, Message, Options) ->
 -spec request_for(Sender :: pid(), atom(), op(), binary(), term(), options()) ->
     {ok, term()} | paxos_kv_entity:error().
 request_for(Sender, Name, Op, Id, Message, Options) ->
-    #{timeout := Timeout, cause := WantsCause} = read_options(Options),
-    case paxos_kv_entity_route:request(Sender, Name, Op, Id, Message, Timeout) of
+    #{cause := WantsCause} = Read = read_options(Options, #{op => Op, cause => false}),
+    case send(Sender, Name, Id, Message, Read) of
         {ok, _} = Result ->
             Result;
         {error, not_started} ->
@@ -35,6 +37,13 @@ request_for(Sender, Name, Op, Id, Message, Options) ->
         {error, Reason, Cause} ->
             fail(Name, Id, Reason, Cause, WantsCause)
     end.
+
+send(Sender, Name, Id, Request, #{op := {once, Key}} = Options) ->
+    Timeout = maps:get(timeout, Options, paxos_kv_entity_keyed:default_timeout()),
+    paxos_kv_entity_keyed:call(Sender, Name, Id, Request, Key, Timeout);
+send(Sender, Name, Id, Message, #{op := Op} = Options) ->
+    Timeout = maps:get(timeout, Options, ?TIMEOUT),
+    paxos_kv_entity_route:request(Sender, Name, Op, Id, Message, Timeout).
 
 %% @doc Like request/5, for an operation whose reply has no value.
 -spec command(atom(), cast | delete | stop, binary(), term(), options()) ->
@@ -47,17 +56,26 @@ command(Name, Op, Id, Message, Options) ->
             Error
     end.
 
-read_options(Options) when is_map(Options) ->
-    read_options(maps:to_list(Options));
-read_options(Options) when is_list(Options) ->
-    lists:foldr(fun read_option/2, read_options(?TIMEOUT), Options);
-read_options(Timeout) ->
-    #{timeout => Timeout, cause => false}.
+read_options(Options, Defaults) when is_map(Options) ->
+    read_options(maps:to_list(Options), Defaults);
+read_options(Options, Defaults) when is_list(Options) ->
+    lists:foldr(fun read_option/2, Defaults, Options);
+read_options(Timeout, Defaults) ->
+    Defaults#{timeout => Timeout}.
 
 read_option({timeout, Ms}, Options) when Ms =:= infinity; is_integer(Ms), Ms >= 0 ->
-    Options#{timeout := Ms};
+    Options#{timeout => Ms};
 read_option({cause, Flag}, Options) when is_boolean(Flag) ->
     Options#{cause := Flag};
+read_option({once, false}, #{op := call} = Options) ->
+    Options;
+read_option({once, Value} = Option, #{op := call} = Options) ->
+    case paxos_kv_entity_keyed:read_option(Value) of
+        {ok, Key} ->
+            Options#{op := {once, Key}};
+        error ->
+            error({bad_option, Option})
+    end;
 read_option(Option, _) ->
     error({bad_option, Option}).
 

@@ -15,6 +15,7 @@
 
 -export([install/4,
          is_call/2,
+         is_return/1,
          on_event/3,
          before_exit/1]).
 
@@ -77,6 +78,11 @@ install(Server, Id, Fun, State) ->
 -spec is_call(Event :: term(), Tag :: term()) -> boolean().
 is_call(Event, Tag) ->
     classify(Event, between) =:= {began, {call, Tag}}.
+
+%% @doc Whether a debug event is the end of the running callback.
+-spec is_return(Event :: term()) -> boolean().
+is_return(Event) ->
+    classify(Event, running) =:= returned.
 
 %% @doc The debug function, which runs in the instance.
 -spec on_event(trace(), Event :: term(), Name :: term()) -> trace() | done.

@@ -13,7 +13,7 @@
          current/0,
          withdraw/0]).
 
--export([run/1,
+-export([step/1,
          on_event/3]).
 
 %% The attempt in progress, in the process dictionary.
@@ -25,46 +25,18 @@
 -type from() :: {Slot :: pid(), paxos_kv_entity_alarm:tag()}.
 -type trace() :: {sent | began, from()}.
 
-%% How long an instance waits for the second message of a step, in milliseconds. It is missing only
-%% if the slot was killed.
--define(STEP_TIMEOUT, 60000).
-
 %% @doc Makes Server fire its alarm if that is Expected. If the alarm was postponed, Server only
 %% moves its hint. With any, it fires whichever alarm it has.
 -spec offer(pid(), paxos_kv_entity_alarm:tag(), paxos_kv_entity_record:alarm() | any) -> ok.
 offer(Server, Tag, Expected) ->
-    send_step(Server, {offer, {self(), Tag}, Expected}).
+    paxos_kv_entity_step:send(Server, ?MODULE, {offer, {self(), Tag}, Expected}).
 
 %% @doc Makes Server end the alarm that it has fired, or back off.
 -spec conclude(pid(), HasSucceeded :: boolean()) -> ok.
 conclude(Server, HasSucceeded) ->
-    send_step(Server, {conclude, HasSucceeded}).
+    paxos_kv_entity_step:send(Server, ?MODULE, {conclude, HasSucceeded}).
 
-%% The step is sent apart, because a purge invalidates a closure.
-send_step(Server, Step) ->
-    ok = paxos_kv_entity_process:send_system(Server, {replace_state, fun ?MODULE:run/1}),
-    Server ! {?MODULE, Step},
-    ok.
-
-%% @doc Runs a step in the instance. sys would catch an exception, and the slot would wait forever.
--spec run(State) -> State.
-run(State) ->
-    try
-        step(receive_step())
-    catch
-        _:Reason:Stack ->
-            paxos_kv_entity_instance:fail_save({Reason, Stack})
-    end,
-    State.
-
-receive_step() ->
-    receive
-        {?MODULE, Step} ->
-            Step
-    after ?STEP_TIMEOUT ->
-        error(timeout)
-    end.
-
+-spec step({offer, from(), paxos_kv_entity_record:alarm() | any} | {conclude, boolean()}) -> ok.
 step({offer, From, Expected}) ->
     case paxos_kv_entity_instance:alarm() of
         #{at := At, wake := Wake} = Expected when At > Wake ->

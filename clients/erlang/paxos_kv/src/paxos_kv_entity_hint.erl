@@ -3,7 +3,8 @@
 %%
 %% <ol>
 %% <li>The hint of an alarm is put before the save that names it. It has the token of the rev that
-%% this save replaces, so no later save creates the same hint.</li>
+%% this save replaces, so no later save creates the same hint. A transaction includes the hint
+%% instead, because its own aborts raise that rev.</li>
 %% <li>The hint of a remembered entity gets a new rev after each claim. A wanted record is
 %% exempt, because it has not been idle since such a claim.</li>
 %% <li>A hint is deleted by a rev that was known before the read or swap of the record that proves
@@ -13,6 +14,7 @@
 
 -export([of_alarm/1,
          create/3,
+         step/3,
          withdraw/4,
          renew/4,
          check/4,
@@ -27,11 +29,6 @@
 -type hint() :: remembered | {Wake :: pos_integer(), Token :: non_neg_integer()}.
 -type entry() :: {Id :: binary(), hint(), paxos_kv:rev()}.
 -type filter() :: fun((Id :: binary(), hint()) -> boolean()).
-
-%% A listing has no upper bound, so its first page has one hint, and each further page is larger by
-%% this factor, up to MAX_PAGE hints.
--define(PAGE_GROWTH, 4).
--define(MAX_PAGE, 1024).
 
 %% @doc Returns the hint that a record names.
 -spec of_alarm(paxos_kv_entity_value:meta()) -> hint() | none.
@@ -51,6 +48,11 @@ create(Kind, Id, Hint) ->
         Error ->
             Error
     end.
+
+%% @doc Returns the step by which a transaction creates a hint, or gives it a new rev.
+-spec step(atom(), binary(), hint()) -> paxos_kv:step().
+step(Kind, Id, Hint) ->
+    {set, key(Kind, Id, Hint), 0}.
 
 %% @doc Deletes a hint that was created for a refused save. On a full cluster, such hints would use
 %% up the room for locks.
@@ -132,23 +134,18 @@ remembered(Kind, IsWanted) ->
     {ok, [entry()]} | {error, paxos_kv:reason()}.
 due(Kind, From, To, IsWanted) ->
     Before = key(Kind, <<>>, {From - 1, (1 bsl 64) - 1}),
-    Options = [entries, sorted, {prefix, {paxos_kv_entity_due, Kind}}, {start_after, Before}],
-    read_pages({<<>>, 1}, Options, To, IsWanted, []).
-
-read_pages({Cursor, Limit}, Options, To, IsWanted, Pages) ->
-    case paxos_kv:keys_after(Cursor, [{limit, Limit} | Options]) of
-        {ok, Entries, Next} ->
+    Options = [entries, {prefix, {paxos_kv_entity_due, Kind}}, {start_after, Before}],
+    Collect =
+        fun(Entries, Found) ->
             Hints = [{Id, {Wake, Token}, Rev}
                      || {{_, _, <<Wake:64, Token:64>>, Id}, _, Rev, _} <- Entries, is_binary(Id)],
             {Due, Later} = lists:splitwith(fun({_, {Wake, _}, _}) -> Wake =< To end, Hints),
             Page = [Entry || {Id, Hint, _} = Entry <- Due, IsWanted(Id, Hint)],
-            case Next =:= done orelse Later =/= [] of
-                true ->
-                    {ok, lists:append(lists:reverse([Page | Pages]))};
-                false ->
-                    Larger = min(?PAGE_GROWTH * Limit, ?MAX_PAGE),
-                    read_pages({Next, Larger}, Options, To, IsWanted, [Page | Pages])
-            end;
+            {Later =:= [], lists:reverse(Page, Found)}
+        end,
+    case paxos_kv_entity_store:fold_pages(Options, Collect, []) of
+        {ok, Reversed} ->
+            {ok, lists:reverse(Reversed)};
         Error ->
             Error
     end.

@@ -11,6 +11,7 @@
 
 -export([start_link/1,
          retire/3,
+         run_message/4,
          slots/1]).
 
 -export([drain/1,
@@ -29,7 +30,8 @@
 
 -define(IS_OP(Op),
         (Op =:= call orelse Op =:= cast orelse Op =:= start orelse Op =:= adopt orelse
-         Op =:= delete orelse Op =:= stop orelse Op =:= fire orelse Op =:= casts)).
+         Op =:= delete orelse Op =:= stop orelse Op =:= fire orelse Op =:= casts orelse
+         Op =:= once orelse Op =:= mail)).
 -define(IS_TIMEOUT(Ms), (is_integer(Ms) andalso Ms >= 0)).
 
 -record(state, {
@@ -57,6 +59,12 @@ start_link(#{name := Name} = Kind) ->
 -spec retire(pid(), binary(), Wanted :: boolean()) -> ok.
 retire(Host, Id, Wanted) ->
     gen_server:cast(Host, {retire, self(), Id, Wanted}).
+
+%% @doc Queues a message, and starts its entity if necessary. From gets the reply of the slot.
+-spec run_message(pid(), {pid(), term()}, paxos_kv_entity_ticket:key(),
+                  paxos_kv_entity_message:ended()) -> ok.
+run_message(Host, From, Key, Ended) ->
+    gen_server:cast(Host, {run_message, From, Key, Ended}).
 
 %% @doc Returns the slots, including all that were placed by an earlier list of hosts.
 -spec slots(pid()) -> [{binary(), pid(), pid() | undefined}].
@@ -99,6 +107,13 @@ handle_call({deliver, Op, Id, Payload, Timeout, #{}} = Deliver, From, S)
     {noreply, deliver(Op, Id, Payload, Deliver, From, note_request(S))};
 handle_call({call, Id, Request, Timeout}, From, S) when is_binary(Id), ?IS_TIMEOUT(Timeout) ->
     {noreply, route(From, {call, Id, Request, Timeout}, note_request(S))};
+handle_call({once, Id, Request, #{} = Options}, From, S) when is_binary(Id) ->
+    case paxos_kv_entity_keyed:read_request(Options) of
+        {ok, Key, Timeout} ->
+            {noreply, route(From, {{once, Key}, Id, Request, Timeout}, note_request(S))};
+        error ->
+            {noreply, reply(From, {error, bad_request}, S)}
+    end;
 handle_call({Op, Id, Payload}, From, S) when Op =:= call orelse Op =:= cast, is_binary(Id) ->
     {noreply, route(From, {Op, Id, Payload, ?DEFAULT_TIMEOUT}, note_request(S))};
 handle_call({Op, Id}, From, S) when Op =:= start orelse Op =:= delete, is_binary(Id) ->
@@ -156,6 +171,9 @@ handle_cast({retire, Slot, Id, Wanted}, #state{kind = #{table := Table}, slots =
     ok = paxos_kv_entity_slot:dismiss(Slot),
     _ = Wanted andalso paxos_kv_entity_balancer:restart(S#state.kind, Id),
     {noreply, unlock_if_lost(S#state{slots = Slots - 1})};
+handle_cast({run_message, {Feeder, _} = From, {_, _, _, Id} = Key, Ended}, S)
+  when node(Feeder) =:= node() ->
+    {noreply, deliver(message, Id, <<>>, {message, Key, Ended}, From, S)};
 handle_cast(Cast, #state{router = Router} = S) ->
     {noreply, S#state{router = paxos_kv_entity_router:cast(Cast, Router)}}.
 
@@ -245,7 +263,10 @@ unlock_if_lost(S) ->
 %% Requests
 
 deliver(Op, Id, Payload, Deliver, From, S) ->
-    case find_slot(Op, Id, check_size(Op, Id, Payload), S) of
+    IsSupported = is_supported(Op, Payload, Deliver, S#state.kind),
+    case IsSupported andalso find_slot(Op, Id, check_size(Op, Id, Payload), S) of
+        false ->
+            reply(From, {error, bad_request}, S);
         {ok, Slot, Next} ->
             ok = paxos_kv_entity_slot:forward(Slot, From, Deliver),
             Next;
@@ -254,6 +275,13 @@ deliver(Op, Id, Payload, Deliver, From, S) ->
         Error ->
             reply(From, Error, S)
     end.
+
+is_supported(once, _, {deliver, _, _, _, _, Key}, #{repeatable := true}) ->
+    paxos_kv_entity_receipt:is_valid(Key);
+is_supported(mail, Payload, _, #{repeatable := true}) ->
+    paxos_kv_entity_notification:is_valid(Payload);
+is_supported(Op, _, _, _) ->
+    Op =/= once andalso Op =/= mail.
 
 %% Adopted casts have been acknowledged, and their list is larger than the largest of them.
 check_size(adopt, Id, _) ->

@@ -45,6 +45,8 @@
     calls = paxos_kv_entity_queue:new() :: paxos_kv_entity_queue:queue(),
     casts = paxos_kv_entity_queue:new() :: paxos_kv_entity_queue:queue(),
     mailbox = paxos_kv_entity_mailbox:closed() :: paxos_kv_entity_mailbox:mailbox(),
+    %% A keyed call or a message. The instance has no other request meanwhile.
+    attempt = none :: paxos_kv_entity_attempt:attempt() | none,
     %% The calls that have begun.
     unanswered = #{} :: #{paxos_kv_entity_request:key() => request()},
     %% Those of them that have begun after the last save.
@@ -144,14 +146,22 @@ first(#inbox{calls = Calls, casts = Casts}) ->
     paxos_kv_entity_queue:next(Calls, Casts).
 
 may_send(Request, #inbox{mailbox = Mailbox, flow = Flow} = I) ->
-    paxos_kv_entity_request:type(Request) =/= fire andalso
+    Type = paxos_kv_entity_request:type(Request),
+    Type =/= fire andalso I#inbox.attempt =:= none andalso
+        (Type =/= attempt orelse is_idle(I)) andalso
         paxos_kv_entity_mailbox:is_open(Mailbox) andalso
         paxos_kv_entity_mailbox:count(Mailbox) < I#inbox.window andalso
         (Flow =/= sparing orelse last_cast(I) =/= none orelse is_idle(I)).
 
-send(Request, #inbox{mailbox = Mailbox} = I) ->
-    _ = is_overloaded(I) andalso paxos_kv_entity_mailbox:request_check(Mailbox),
-    I#inbox{mailbox = paxos_kv_entity_mailbox:send(Request, Mailbox)}.
+send(Request, #inbox{mailbox = Mailbox, subject = Subject} = I) ->
+    case paxos_kv_entity_request:type(Request) of
+        attempt ->
+            Server = paxos_kv_entity_mailbox:server(Mailbox),
+            I#inbox{attempt = paxos_kv_entity_attempt:start(Request, Server, Subject)};
+        _ ->
+            _ = is_overloaded(I) andalso paxos_kv_entity_mailbox:request_check(Mailbox),
+            I#inbox{mailbox = paxos_kv_entity_mailbox:send(Request, Mailbox)}
+    end.
 
 %% @doc Returns what advance/2 has stopped at, once the instance has handled all earlier requests.
 -spec take_turn(Alarm :: position(), inbox()) -> none | alarm | {fire, gen_server:from(), inbox()}.
@@ -174,6 +184,8 @@ handle({mailbox, Event}, #inbox{mailbox = Mailbox, unanswered = Earlier} = I) ->
     note_unsaved(Event, Earlier, note_begun(Begun, note_callback(Event, Begun, I)));
 handle({{request, Key}, Reply}, #inbox{mailbox = Mailbox} = I) ->
     end_call(Key, {ok, Reply}, note_begun(paxos_kv_entity_mailbox:replied(Key, Mailbox), I));
+handle({Tag, _} = Event, I) when element(1, Tag) =:= attempt; Tag =:= save_failed; Tag =:= exited ->
+    to_attempt(Event, I);
 handle({check, From, Status}, I) ->
     Mailbox = recall_if_quiet(I),
     {Taken, Withdrawn, Checked} = paxos_kv_entity_mailbox:check(From, Status, filter(I), Mailbox),
@@ -186,7 +198,7 @@ handle({expired, Key}, #inbox{calls = Calls, mailbox = Mailbox} = I) ->
         {Call, Others} ->
             finish({error, unavailable}, Call, I#inbox{calls = Others});
         error ->
-            I#inbox{mailbox = paxos_kv_entity_mailbox:expire(Key, Mailbox)}
+            expire_attempt(Key, I#inbox{mailbox = paxos_kv_entity_mailbox:expire(Key, Mailbox)})
     end;
 handle(saved, I) ->
     I#inbox{unsaved = #{}};
@@ -194,7 +206,7 @@ handle(saved, I) ->
 handle(full, #inbox{unsaved = Unsaved} = I) ->
     lists:foldl(fun(Key, Acc) -> end_call(Key, {error, full}, Acc) end, I, maps:keys(Unsaved));
 handle(tick, #inbox{mailbox = Mailbox} = I) ->
-    I#inbox{mailbox = paxos_kv_entity_mailbox:tick(Mailbox)}.
+    to_attempt(tick, I#inbox{mailbox = paxos_kv_entity_mailbox:tick(Mailbox)}).
 
 %% An earlier recall would change the order of requests and other messages, and divide a batch.
 recall_if_quiet(#inbox{flow = Flow, mailbox = Mailbox} = I) ->
@@ -290,6 +302,34 @@ finish(Reply, Request, I) ->
 refund(Request, #inbox{budget = Budget}) ->
     paxos_kv_entity_budget:refund(paxos_kv_entity_request:bytes(Request), Budget).
 
+%% Keyed calls and messages
+
+to_attempt(_, #inbox{attempt = none} = I) ->
+    I;
+to_attempt(Event, #inbox{attempt = Attempt, pacing = Pacing} = I) ->
+    case paxos_kv_entity_attempt:handle(Event, Attempt) of
+        {continues, Next} ->
+            I#inbox{attempt = Next};
+        {began, Next} ->
+            I#inbox{attempt = Next, progressed = true,
+                    pacing = paxos_kv_entity_pacing:began(Pacing)};
+        {ended, Request} ->
+            finish(none, Request, I#inbox{attempt = none});
+        {returned, Request} ->
+            take_back([Request], I#inbox{attempt = none})
+    end.
+
+expire_attempt(_, #inbox{attempt = none} = I) ->
+    I;
+expire_attempt(Key, #inbox{attempt = Attempt} = I) ->
+    Request = paxos_kv_entity_attempt:request(Attempt),
+    case paxos_kv_entity_request:key(Request) of
+        Key ->
+            to_attempt(abandoned, note_miss(Request, I));
+        _ ->
+            I
+    end.
+
 %% Overload
 
 note_miss(Call, #inbox{mailbox = Mailbox} = I) ->
@@ -349,7 +389,8 @@ lateness(Request) ->
 -spec fail_calls(inbox()) -> inbox().
 fail_calls(#inbox{unanswered = Unanswered} = I) ->
     Fail = fun(Key, Acc) -> end_call(Key, {error, indeterminate}, Acc) end,
-    lists:foldl(Fail, set_flow(none, I#inbox{failed = true}), maps:keys(Unanswered)).
+    Failed = to_attempt(abandoned, I#inbox{failed = true}),
+    lists:foldl(Fail, set_flow(none, Failed), maps:keys(Unanswered)).
 
 %% @doc Keeps the requests that an instance has not begun before its exit, and ends its other calls.
 -spec after_exit(inbox()) -> inbox().
@@ -397,6 +438,8 @@ last_cast(#inbox{casts = Casts}) ->
 
 %% @doc Returns the running callback, if it is known to be that of a request.
 -spec callback(inbox()) -> paxos_kv_entity_callback:callback() | none.
+callback(#inbox{attempt = Attempt}) when Attempt =/= none ->
+    paxos_kv_entity_attempt:callback(Attempt);
 callback(#inbox{callback = Callback, mailbox = Mailbox}) ->
     case paxos_kv_entity_mailbox:has_unread_receipts(Mailbox) of
         true ->
@@ -415,5 +458,5 @@ has_progressed(#inbox{progressed = Progressed}) ->
 
 %% @doc Whether the instance has handled all requests that it was sent.
 -spec is_idle(inbox()) -> boolean().
-is_idle(#inbox{mailbox = Mailbox}) ->
-    paxos_kv_entity_mailbox:is_idle(Mailbox).
+is_idle(#inbox{mailbox = Mailbox, attempt = Attempt}) ->
+    Attempt =:= none andalso paxos_kv_entity_mailbox:is_idle(Mailbox).

@@ -1,6 +1,6 @@
-%% @private Schedules a host's work on the index of its kind. Three activities run independently,
-%% each as one job at a time: the poll for alarms, the pass over the remembered entities, and the
-%% repair. See "The index" in docs/entities.md for when each runs.
+%% @private Schedules a host's work on the index of its kind. Four activities run independently,
+%% each as one job at a time: the polls for alarms and for messages, the pass over the remembered
+%% entities, and the repair. See "The index" in docs/entities.md for when each runs.
 -module(paxos_kv_entity_indexer).
 
 -behaviour(gen_server).
@@ -9,7 +9,8 @@
 
 -export([start_link/1,
          set_members/2,
-         discard/4]).
+         discard/4,
+         notify/2]).
 
 -export([init/1,
          handle_call/3,
@@ -18,6 +19,10 @@
 
 %% In milliseconds.
 -define(POLL_INTERVAL, 1000).
+%% The delay of the next poll while the host works off messages that did not fit, in milliseconds.
+-define(BACKLOG_DELAY, 200).
+%% The maximum number of notifications that wait. Polls find the messages of further ones.
+-define(MAX_NOTIFICATIONS, 4096).
 %% The minimum interval of a pass or repair in milliseconds, and its minimum ratio to the duration.
 -define(SCAN_INTERVAL, 10000).
 -define(SCAN_RATIO, 100).
@@ -26,7 +31,7 @@
 %% The delay after a failed job, in milliseconds.
 -define(RETRY_DELAY, 500).
 
--type activity() :: poll | pass | repair.
+-type activity() :: poll | messages | pass | repair.
 %% A partial poll omits the hints that are long overdue. A partial pass skips the entities of other
 %% live hosts, which a full one cannot: the owner in a restored record may not run the entity.
 -type scope() :: full | partial.
@@ -39,6 +44,8 @@
     %% The timer of each activity's next run, or what has been requested during the current one.
     next = #{} :: #{activity() => reference() | {running, scope() | none}},
     polls :: paxos_kv_entity_poll_plan:plan(),
+    message_polls :: paxos_kv_entity_poll_plan:plan(),
+    notifications = paxos_kv_entity_pool:new() :: paxos_kv_entity_pool:pool(),
     %% The starts for alarms, and the writes that must not delay them.
     wakeups :: paxos_kv_entity_pool:pool(),
     writes :: paxos_kv_entity_pool:pool()
@@ -60,6 +67,11 @@ set_members(Table, Members) ->
 discard(Table, Id, Hint, Rev) ->
     gen_server:cast(paxos_kv_entity_table:server(Table, indexer), {discard, Id, Hint, Rev}).
 
+%% @doc Notifies the receiver of messages in the background, if this node has a host of its kind.
+-spec notify(atom(), [paxos_kv_entity_ticket:key(), ...]) -> ok.
+notify(Name, Keys) ->
+    paxos_kv_entity_table:cast(Name, indexer, {notify, Keys}).
+
 -spec init(paxos_kv_entity_sup:kind()) -> {ok, #state{}}.
 init(#{name := Name, table := Table} = Kind) ->
     process_flag(trap_exit, true),
@@ -68,6 +80,7 @@ init(#{name := Name, table := Table} = Kind) ->
                 host = whereis(Name),
                 members = paxos_kv_entity_members:new(Name),
                 polls = paxos_kv_entity_poll_plan:new(erlang:monotonic_time(millisecond)),
+                message_polls = paxos_kv_entity_poll_plan:new(erlang:monotonic_time(millisecond)),
                 wakeups = paxos_kv_entity_pool:new(),
                 writes = paxos_kv_entity_pool:new()}}.
 
@@ -79,7 +92,12 @@ handle_call(_, _, S) ->
 handle_cast({members, Members}, #state{kind = #{module := Module}, members = Before} = S)
   when Module =/= undefined ->
     Noted = note_old_hosts(Before, restore_info(S#state{members = Members})),
-    {noreply, request(poll, full, plan_pass(Before, plan_repair(Before, Noted)))};
+    Planned = plan_pass(Before, plan_repair(Before, Noted)),
+    {noreply, request(messages, full, request(poll, full, Planned))};
+handle_cast({notify, Keys}, #state{notifications = Pool} = S) ->
+    Tasks = [{Keys, {paxos_kv_entity_notification, try_send, [Keys]}}
+             || paxos_kv_entity_pool:waiting(Pool) < ?MAX_NOTIFICATIONS],
+    {noreply, S#state{notifications = paxos_kv_entity_pool:add_all(Tasks, Pool)}};
 handle_cast({discard, Id, Hint, Rev}, #state{kind = #{name := Name}} = S) ->
     {noreply, write({paxos_kv_entity_hint, discard, [Name, Id, Hint, Rev]}, S)};
 handle_cast(_, S) ->
@@ -96,7 +114,9 @@ handle_info({'EXIT', Job, Reason}, #state{jobs = Jobs} = S) when is_map_key(Job,
     Ended = on_result({Activity, Scope}, Reason, Duration, S#state{jobs = Others, next = Next}),
     {noreply, request(Activity, Requested, Ended)};
 handle_info({'EXIT', Job, Reason}, #state{wakeups = Wakeups, writes = Writes} = S) ->
-    {noreply, S#state{wakeups = paxos_kv_entity_pool:on_exit(Job, Reason, Wakeups),
+    Notifications = paxos_kv_entity_pool:on_exit(Job, Reason, S#state.notifications),
+    {noreply, S#state{notifications = Notifications,
+                      wakeups = paxos_kv_entity_pool:on_exit(Job, Reason, Wakeups),
                       writes = paxos_kv_entity_pool:on_exit(Job, Reason, Writes)}};
 handle_info(_, S) ->
     {noreply, S}.
@@ -179,7 +199,7 @@ request(Activity, Scope, #state{next = Next, jobs = Jobs} = S) ->
             S#state{next = Next#{Activity => {running, none}},
                     jobs = Jobs#{start_job(Activity, Scope, S) => Run}};
         {_, false} ->
-            _ = Activity =:= repair orelse retain_stranded(Activity, [], S),
+            _ = lists:member(Activity, [poll, pass]) andalso retain_stranded(Activity, [], S),
             S#state{next = maps:remove(Activity, Next)}
     end.
 
@@ -188,6 +208,8 @@ request(Activity, Scope, #state{next = Next, jobs = Jobs} = S) ->
 is_enabled(poll, #state{kind = #{alarms := Alarms}, members = Members} = S) ->
     {_, IndexRev} = paxos_kv_entity_members:index(Members),
     (Alarms orelse IndexRev =/= none) andalso is_serving(S);
+is_enabled(messages, #state{kind = #{repeatable := IsRepeatable}} = S) ->
+    IsRepeatable andalso is_serving(S);
 is_enabled(pass, #state{kind = #{remember := Remember}} = S) ->
     Remember andalso is_serving(S);
 is_enabled(repair, #state{host = Host, members = Members}) ->
@@ -202,6 +224,9 @@ start_job(poll, _, #state{kind = #{alarms := false} = Kind, host = Host}) ->
 start_job(poll, Scope, #state{kind = Kind, host = Host, polls = Polls}) ->
     From = paxos_kv_entity_poll_plan:first_time(Scope, Polls),
     paxos_kv_job:start_link(paxos_kv_entity_wakeup, poll, [Kind, Host, From]);
+start_job(messages, Scope, #state{kind = Kind, host = Host, message_polls = Polls}) ->
+    From = paxos_kv_entity_poll_plan:first_time(Scope, Polls),
+    paxos_kv_job:start_link(paxos_kv_entity_feeder_jobs, poll, [Kind, Host, From]);
 start_job(pass, _, #state{kind = Kind, host = Host}) ->
     paxos_kv_job:start_link(paxos_kv_entity_wakeup, pass, [Kind, Host]);
 start_job(repair, _, #state{kind = #{name := Name, remember := Remember}}) ->
@@ -216,10 +241,16 @@ on_result({poll, full}, {done, {ok, Hints, _}} = Result, Duration, S) ->
     on_result({poll, partial}, Result, Duration, S#state{polls = Polls});
 on_result({poll, partial}, {done, {ok, Hints, QuorumTime}}, Duration, S) ->
     Wakeups = paxos_kv_entity_pool:add_all(tasks(Hints, [], S), S#state.wakeups),
-    Delay = max(?POLL_INTERVAL - Duration, 0),
     Polls = paxos_kv_entity_poll_plan:note_poll(QuorumTime, S#state.polls),
-    Scope = paxos_kv_entity_poll_plan:scope(erlang:monotonic_time(millisecond) + Delay, Polls),
-    schedule(poll, Scope, Delay, S#state{wakeups = Wakeups, polls = Polls});
+    schedule_poll(poll, poll_delay(Duration), Polls, S#state{wakeups = Wakeups, polls = Polls});
+on_result({messages, full}, {done, {ok, _, _}} = Result, Duration, S) ->
+    Now = erlang:monotonic_time(millisecond),
+    Polls = paxos_kv_entity_poll_plan:note_full_poll(Duration, Now, S#state.message_polls),
+    on_result({messages, partial}, Result, Duration, S#state{message_polls = Polls});
+on_result({messages, partial}, {done, {ok, CompleteUntil, HasMore}}, Duration, S) ->
+    Delay = lists:min([poll_delay(Duration) | [?BACKLOG_DELAY || HasMore]]),
+    Polls = paxos_kv_entity_poll_plan:note_poll(CompleteUntil, S#state.message_polls),
+    schedule_poll(messages, Delay, Polls, S#state{message_polls = Polls});
 on_result({pass, Scope}, {done, {ok, Hints}}, Duration, #state{kind = #{table := Table}} = S) ->
     retain_stranded(pass, Hints, S),
     ok = paxos_kv_entity_balancer:restart_by(Table, tasks(Hints, skipped(Scope, S), S)),
@@ -252,6 +283,13 @@ cost(Duration, Hints) ->
 
 scan_interval(Duration) ->
     max(?SCAN_INTERVAL, ?SCAN_RATIO * Duration).
+
+poll_delay(Duration) ->
+    max(?POLL_INTERVAL - Duration, 0).
+
+schedule_poll(Activity, Ms, Plan, S) ->
+    Scope = paxos_kv_entity_poll_plan:scope(erlang:monotonic_time(millisecond) + Ms, Plan),
+    schedule(Activity, Scope, Ms, S).
 
 schedule(Activity, Scope, Ms, #state{next = Next} = S) ->
     S#state{next = Next#{Activity => erlang:start_timer(Ms, self(), {Activity, Scope})}}.

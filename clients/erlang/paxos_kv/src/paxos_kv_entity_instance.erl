@@ -14,13 +14,17 @@
          run_start/2,
          offer/1,
          simulate/2,
+         simulated/0,
+         set_simulated/1,
          is_instance/2,
          role/2]).
 
 -export([load/0,
-         save/2,
+         save/3,
+         commit/1,
          alarm/0,
          now/0,
+         quorum_time/0,
          token/0,
          with_record/1,
          fail_save/1]).
@@ -60,6 +64,7 @@ start_link(Module, Context) ->
 init(Module, #{id := Id} = Context) ->
     _ = put(?MODULE, Context#{instance => self()}),
     _ = put('$initial_call', {Module, init, 1}),
+    ok = paxos_kv_entity_posts:begin_callback(),
     Behaviour = behaviour(Module),
     case {Behaviour, run_start(fun() -> Module:init(Id) end, Context)} of
         {gen_server, {ok, State}} ->
@@ -159,12 +164,26 @@ offer(Context) ->
 simulate(Entity, Fun) ->
     Previous = put(?MODULE, {simulated, Entity}),
     try
-        Result = Fun(),
+        Result = paxos_kv_entity_posts:as_callback(Fun),
         {simulated, Saved} = get(?MODULE),
         {Result, Saved}
     after
         put(?MODULE, Previous)
     end.
+
+-spec simulated() -> {ok, paxos_kv_entity_testing:entity()} | none.
+simulated() ->
+    case context() of
+        {simulated, Entity} ->
+            {ok, Entity};
+        _ ->
+            none
+    end.
+
+-spec set_simulated(paxos_kv_entity_testing:entity()) -> ok.
+set_simulated(Entity) ->
+    _ = put(?MODULE, {simulated, Entity}),
+    ok.
 
 %% @doc Whether the caller is the user's process of this entity.
 -spec is_instance(atom(), binary()) -> boolean().
@@ -200,18 +219,16 @@ load() ->
             paxos_kv_entity_record:state(record(Context))
     end.
 
--spec save(paxos_kv_entity_record:state(), keep | cancel | paxos_kv_entity:time()) ->
-    ok | {error, old_hosts}.
-save(State, Alarm) ->
-    save(State, Alarm, context()).
+%% @doc Writes the record, in one transaction with any further steps.
+-spec save(paxos_kv_entity_record:state(), keep | cancel | paxos_kv_entity:time(),
+           [paxos_kv:step()]) -> ok | {error, old_hosts}.
+save(State, Alarm, Steps) ->
+    save(State, Alarm, Steps, context()).
 
-save(State, Alarm, {simulated, Entity}) ->
-    _ = put(?MODULE, {simulated, save_simulated(State, Alarm, Entity)}),
-    ok;
-save(_, At, #{alarms := false}) when is_integer(At) ->
+save(_, At, _, #{alarms := false}) when is_integer(At) ->
     error(alarms_not_enabled);
-save(State, Alarm, Context) ->
-    case paxos_kv_entity_record:save(State, distinguish(Alarm), record(Context)) of
+save(State, Alarm, Steps, Context) ->
+    case paxos_kv_entity_record:save(State, distinguish(Alarm), Steps, record(Context)) of
         {error, old_hosts} = Refusal ->
             Refusal;
         Result ->
@@ -229,14 +246,12 @@ distinguish(Alarm) ->
             Alarm
     end.
 
-save_simulated(none, _, Entity) ->
-    maps:without([state, alarm], Entity);
-save_simulated({ok, State}, keep, Entity) ->
-    Entity#{state => State};
-save_simulated({ok, State}, cancel, Entity) ->
-    maps:remove(alarm, Entity#{state => State});
-save_simulated({ok, State}, At, Entity) ->
-    Entity#{state => State, alarm => At}.
+%% @doc Like save/3, with the record as it is stored.
+-spec commit([paxos_kv:step(), ...]) -> ok.
+commit(Steps) ->
+    Context = context(),
+    _ = keep(paxos_kv_entity_record:commit(Steps, record(Context)), Context),
+    ok.
 
 -spec alarm() -> paxos_kv_entity_record:alarm() | #{at := paxos_kv_entity:time()} | none.
 alarm() ->
@@ -251,11 +266,24 @@ alarm() ->
 
 -spec now() -> paxos_kv_entity:time().
 now() ->
-    case {get(?MODULE), paxos_kv_entity_firing:current()} of
-        {{simulated, Entity}, _} ->
-            maps:get(now, Entity, os:system_time(millisecond));
-        {_, #{at := At}} ->
+    OfMessage = paxos_kv_entity_handling:message_time(),
+    case {get(?MODULE), OfMessage, paxos_kv_entity_firing:current()} of
+        {{simulated, _}, _, _} ->
+            quorum_time();
+        {_, At, _} when is_integer(At) ->
             max(At, paxos_kv_clock:now());
+        {_, _, #{at := At}} ->
+            max(At, paxos_kv_clock:now());
+        _ ->
+            paxos_kv_clock:now()
+    end.
+
+%% @doc Like now/0 in an instance, but unaffected by an alarm or a timer that a test has fired.
+-spec quorum_time() -> paxos_kv_entity:time().
+quorum_time() ->
+    case context() of
+        {simulated, Entity} ->
+            maps:get(now, Entity, os:system_time(millisecond));
         _ ->
             paxos_kv_clock:now()
     end.
@@ -322,6 +350,8 @@ keep({ok, Record}, #{slot := Slot, instance := Instance} = Context) ->
     _ = put(?MODULE, Context#{record := Record}),
     Slot ! {saved, Instance, Record},
     Record;
+keep({error, {rejected, Reason}}, _) ->
+    error({Reason, transaction});
 keep({error, Reason}, _) ->
     fail_save(Reason).
 

@@ -61,8 +61,10 @@ mark_stale_if_alone(Name) ->
 
 %% @doc Puts the info key. It is tied to the host, which outlives its lock in a clean stop.
 -spec put_info(paxos_kv_entity_sup:kind(), pid()) -> ok | {error, term()}.
-put_info(#{name := Name, version := Version, remember := Remember, alarms := Alarms}, Host) ->
-    Info = #{version => Version, index => Remember orelse Alarms, options => true},
+put_info(#{name := Name, version := Version, remember := Remember} = Kind, Host) ->
+    UsesIndex = Remember orelse maps:get(alarms, Kind),
+    Info = maps:from_list([{version, Version}, {index, UsesIndex}, {options, true}
+                           | [{repeatable, true} || #{repeatable := true} <- [Kind]]]),
     case paxos_kv:put(paxos_kv_entity_store:info_key(Name, Host), Info, [{pid, Host}]) of
         {ok, _} ->
             ok;

@@ -24,7 +24,8 @@
          check/4,
          after_exit/1]).
 
--export([count/1,
+-export([server/1,
+         count/1,
          only_calls_follow_request/1,
          is_in_callback/1,
          has_unread_receipts/1,
@@ -274,6 +275,10 @@ after_exit(#mailbox{takes = true, sent = Sent}) ->
     {paxos_kv_entity_queue:to_list(Sent), []};
 after_exit(#mailbox{sent = Sent}) ->
     {[], paxos_kv_entity_queue:to_list(Sent)}.
+
+-spec server(mailbox()) -> pid() | undefined.
+server(#mailbox{server = Server}) ->
+    Server.
 
 %% @doc Returns the number of requests that have not begun. Their receipts can be behind thousands
 %% of requests in the mailbox of the slot.

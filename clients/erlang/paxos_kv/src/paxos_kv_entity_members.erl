@@ -14,6 +14,7 @@
          last_hosts/1,
          versions/1,
          indexing/1,
+         repeatable/1,
          accepting_options/1,
          without_info/1,
          lacks_info_key/2,
@@ -178,6 +179,11 @@ version(none) ->
 -spec indexing(members()) -> [paxos_kv_entity_record:owner()].
 indexing(#members{infos = Infos} = M) ->
     [Owner || {Pid, _} = Owner <- serving(M), #{Pid := {_, #{index := true}}} <- [Infos]].
+
+%% @doc Returns the serving hosts that accept keyed calls and messages.
+-spec repeatable(members()) -> [pid()].
+repeatable(#members{infos = Infos} = M) ->
+    [Pid || {Pid, _} <- serving(M), #{Pid := {_, #{repeatable := true}}} <- [Infos]].
 
 %% @doc Returns the hosts that accept the request deliver with options.
 -spec accepting_options(members()) -> [pid()].

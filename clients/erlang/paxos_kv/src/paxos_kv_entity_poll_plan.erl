@@ -1,10 +1,11 @@
-%% @private Decides where each poll for alarms begins. A full poll begins at the first hint. It is
-%% slow while a member is down, because deleted hints then stay in the indexes of the others.
+%% @private Decides what each poll for alarms or messages lists. A full poll begins at the first
+%% key. It is slow while a member is down, because deleted keys then stay in the others' indexes.
 -module(paxos_kv_entity_poll_plan).
 
 -export([new/1,
          scope/2,
          first_time/2,
+         last_time/1,
          note_poll/2,
          note_full_poll/3]).
 
@@ -16,6 +17,9 @@
 %% How long before the previous poll a partial one begins, in milliseconds. A hint that was skipped
 %% because of a slot must be found again when that slot has retired.
 -define(OVERLAP, 60000).
+%% How far a poll reads ahead, in milliseconds. It exceeds the interval of the polls, so an entity
+%% runs before its alarm is due.
+-define(LOOKAHEAD, 1500).
 %% This time separates the hints of alarms from those of remembered entities.
 -define(FIRST_ALARM_TIME, 1).
 
@@ -48,6 +52,11 @@ first_time(full, _) ->
     ?FIRST_ALARM_TIME;
 first_time(partial, #plan{polled_at = PolledAt}) ->
     max(PolledAt - ?OVERLAP, ?FIRST_ALARM_TIME).
+
+%% @doc Returns the time of the last hint that a poll reads.
+-spec last_time(QuorumTime :: integer()) -> integer().
+last_time(QuorumTime) ->
+    QuorumTime + ?LOOKAHEAD.
 
 %% @doc Records a successful poll of either scope.
 -spec note_poll(QuorumTime :: integer(), plan()) -> plan().

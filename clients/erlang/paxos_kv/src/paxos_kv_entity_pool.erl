@@ -6,6 +6,7 @@
          add/3,
          add_all/2,
          on_exit/3,
+         waiting/1,
          has_backlog/1]).
 
 -export([run/1]).
@@ -60,6 +61,11 @@ on_exit(Job, Reason, #pool{waiting = Waiting} = P) when is_map_key(Job, P#pool.j
     end;
 on_exit(_, _, P) ->
     P.
+
+%% @doc Returns the number of tasks that have not started.
+-spec waiting(pool()) -> non_neg_integer().
+waiting(#pool{waiting = Waiting}) ->
+    map_size(Waiting).
 
 %% @doc Returns whether a task waits because of the limit.
 -spec has_backlog(pool()) -> boolean().

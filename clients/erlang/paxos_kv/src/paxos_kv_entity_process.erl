@@ -8,6 +8,7 @@
          is_at_rest/1,
          is_in_callback/1,
          is_suspended/1,
+         is_terminating/0,
          has_messages/1,
          send_system/2,
          send_system/3]).
@@ -140,6 +141,20 @@ waits_for_resume(Pid) ->
             true;
         _ ->
             false
+    end.
+
+%% @doc Whether the calling gen_server or gen_statem is in its callback terminate, for which OTP has
+%% no debug event. Only the slower backtrace has all frames of a deep stack.
+-spec is_terminating() -> boolean().
+is_terminating() ->
+    {_, Stack} = process_info(self(), current_stacktrace),
+    case [Name || {Module, Name, _, _} <- Stack, lists:member(Module, [gen_server, gen_statem])] of
+        [Function | _] ->
+            Function =:= try_terminate orelse Function =:= terminate;
+        [] ->
+            {_, Backtrace} = process_info(self(), backtrace),
+            Frame = "^0x\\w+ Return addr 0x\\w+ \\(gen_(server|statem):(try_)?terminate/",
+            re:run(Backtrace, Frame, [multiline, {capture, none}]) =:= match
     end.
 
 -spec has_messages(pid()) -> boolean().

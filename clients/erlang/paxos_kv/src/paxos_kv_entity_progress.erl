@@ -1,7 +1,8 @@
 %% @private A debug function of sys that counts the events of an instance, for as long as it runs.
 %%
 %% A slot gets no report of the callbacks for timers, continuations and direct messages. The count
-%% distinguishes one long callback of those from many short ones.
+%% distinguishes one long callback of those from many short ones. Each event also ends the
+%% sequences of the messages that the last callback has built.
 -module(paxos_kv_entity_progress).
 
 -export([new/0,
@@ -42,4 +43,5 @@ sample(Server, Progress) ->
 -spec on_event(progress(), Event :: term(), Name :: term()) -> progress().
 on_event(Progress, _, _) ->
     ok = atomics:add(Progress, 1, 1),
+    ok = paxos_kv_entity_posts:begin_callback(),
     Progress.

@@ -1,6 +1,6 @@
 %% @private The record of an entity in the store, with its state, alarm and version. Every change is
-%% a swap, so the claim of a new instance fences the previous one: see "Safety" in docs/entities.md.
-%% The changes also maintain the entity's hints, by the rules of paxos_kv_entity_hint.
+%% conditional on its rev, so the claim of a new instance fences the previous one: see "Safety" in
+%% docs/entities.md. The changes also maintain the hints, by the rules of paxos_kv_entity_hint.
 %%
 %% Each change repeats its requests until their outcome is certain. Its process is killed when the
 %% host key is lost, which bounds the wait without a quorum.
@@ -10,6 +10,8 @@
          inspect/2,
          save/2,
          save/3,
+         save/4,
+         commit/2,
          release/2,
          delete/1]).
 
@@ -61,7 +63,9 @@
     rev :: paxos_kv:rev(),
     state :: state(),
     meta :: paxos_kv_entity_value:meta(),
-    hint_revs = #{} :: hint_revs()
+    hint_revs = #{} :: hint_revs(),
+    %% What has to commit with the write in progress.
+    steps = [] :: [paxos_kv:step()]
 }).
 
 -opaque claim() :: #record{}.
@@ -221,6 +225,17 @@ save(State, {fresh, At}, Record) ->
     set_alarm(State, with_new_hint(max(At, 1), max(At, 1), Record), Record);
 save(State, At, Record) when is_integer(At) ->
     set_alarm(State, schedule(max(At, 1), Record), Record).
+
+%% @doc Like save/3, in one transaction with any further steps: see paxos_kv_entity_commit.
+-spec save(state(), keep | cancel | integer() | {fresh, integer()}, [paxos_kv:step()], claim()) ->
+    result().
+save(State, Alarm, Steps, Record) ->
+    save(State, Alarm, Record#record{steps = Steps}).
+
+%% @doc Like save/4, but keeps the state, the alarm and the version.
+-spec commit([paxos_kv:step(), ...], claim()) -> result().
+commit(Steps, #record{state = State, meta = Meta} = Record) ->
+    change(State, Meta, Record#record{steps = Steps}).
 
 set_alarm(State, Alarm, Record) ->
     case paxos_kv_entity_store:retry(fun() -> excludes_old_host(Record) end) of
@@ -427,6 +442,15 @@ fold_ids(Kind, Fun, Initial) ->
 
 %% Writes
 
+write(Owner, Meta, #record{steps = [_ | _], meta = Before, state = State} = Record) ->
+    ok = paxos_kv_entity_commit:check_state(State),
+    case {paxos_kv_entity_hint:of_alarm(Before), paxos_kv_entity_hint:of_alarm(Meta)} of
+        {Same, Same} ->
+            transact(Owner, none, none, Record#record{meta = Meta});
+        {Old, New} ->
+            ok = publish([Old, New], Record),
+            transact(Owner, Old, New, Record#record{meta = Meta})
+    end;
 %% Puts the new hint, swaps the record, and then discards the old hint.
 write(Owner, Meta, #record{meta = Before} = Record) ->
     case {paxos_kv_entity_hint:of_alarm(Before), paxos_kv_entity_hint:of_alarm(Meta)} of
@@ -435,6 +459,15 @@ write(Owner, Meta, #record{meta = Before} = Record) ->
         {Old, New} ->
             ok = publish([Old, New], Record),
             replace_hint(Owner, Old, New, Record#record{meta = Meta})
+    end.
+
+transact(Owner, Old, New, #record{tenure = #{kind := Kind}, id = Id, rev = Rev} = Record) ->
+    Steps = [paxos_kv_entity_hint:step(Kind, Id, New) || New =/= none] ++ Record#record.steps,
+    case paxos_kv_entity_commit:run(key(Record), Rev, encode(Owner, Record), Steps) of
+        {ok, Next} ->
+            {ok, discard_hint(Old, Record#record{rev = Next, steps = []})};
+        Error ->
+            Error
     end.
 
 replace_hint(Owner, Old, none, Record) ->

@@ -32,7 +32,7 @@ address({Pid, _}) ->
     Pid.
 
 %% @doc Like send/2, but gives a result the form that the caller of an operation expects.
--spec send(gen_server:from(), paxos_kv_entity_route:op() | lookup,
+-spec send(gen_server:from(), paxos_kv_entity_request:op(),
            {ok | moved | error, term()} | {error, atom(), paxos_kv_entity:cause()}) -> ok.
 send(From, Op, Result) ->
     send(From, format(Op, Result)).
@@ -41,6 +41,11 @@ format(lookup, {ok, Server}) ->
     Server;
 format(lookup, _) ->
     undefined;
+format(mail, {ok, _Server}) ->
+    {ok, term_to_binary(ok)};
+%% A receipt is encoded already, and the outcome of a message stays on this node.
+format(Op, {ok, _} = Result) when Op =:= once; Op =:= message ->
+    Result;
 format(_, {ok, Reply}) ->
     encode(term_to_binary(Reply));
 %% An entity without a record has nothing to stop or delete.

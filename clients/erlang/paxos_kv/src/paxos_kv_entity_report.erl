@@ -47,7 +47,8 @@ event({#{name := Kind}, Id}, moved, _) ->
 event(Subject, failed, Reason) ->
     ok = paxos_kv_entity_meter:count_failure(Subject),
     failure_event(Subject, start_failed, unwrap(Reason));
-event(Subject, What, Reason) when What =:= save_failed; What =:= refused ->
+event(Subject, What, Reason)
+  when What =:= save_failed; What =:= refused; What =:= message_failed ->
     failure_event(Subject, What, Reason);
 event(Subject, alarm_failed, {alarm, Reason}) ->
     failure_event(Subject, alarm_failed, Reason);
@@ -127,6 +128,13 @@ log(Subject, save_failed, Reason) ->
 log(Subject, alarm_failed, Reason) ->
     ?LOG_ERROR("paxos_kv: the alarm of ~ts has failed, and is repeated after a backoff: ~ts",
                [name(Subject), describe(Reason)]);
+log(Subject, message_failed, {Ticket, Reason}) ->
+    ?LOG_ERROR("paxos_kv: a message to ~ts has failed, and is repeated after a backoff: ~ts; "
+               "its ticket is ~ts",
+               [name(Subject), describe({message, Reason}), Ticket]);
+log(Subject, message_rejected, {_, Reason}) ->
+    ?LOG_WARNING("paxos_kv: ~ts has rejected a message, which is not repeated: ~ts",
+                 [name(Subject), format_term(Reason)]);
 log(Subject, delete_failed, Reason) ->
     ?LOG_ERROR("paxos_kv: cannot delete ~ts: ~ts", [name(Subject), describe(Reason)]);
 log(Subject, not_a_server, _) ->
@@ -232,6 +240,15 @@ describe({store, {version, OfRecord, OfHost}}) ->
     text("its state has version ~b, but this host has version ~b; "
          "start a host with version ~b or higher",
          [OfRecord, OfHost, OfRecord]);
+describe({store, attempt_deferred}) ->
+    <<"the callback of a keyed call or a message has neither replied nor saved; "
+      "reply in that callback, or save with the option reply">>;
+describe({store, attempt_in_terminate}) ->
+    <<"terminate cannot change the state after a keyed call or a message that has not saved; "
+      "save in its callback">>;
+describe({store, attempt_taken}) ->
+    <<"a receive in another callback has taken a keyed call or a message; "
+      "leave calls in the mailbox">>;
 describe({store, Reason}) ->
     <<"the store returned ", (describe(Reason))/binary>>;
 describe({shutdown, {init, stale_fun}}) ->
@@ -243,6 +260,13 @@ describe({shutdown, {init, {not_a_server, Module}}}) ->
          [Module, Module]);
 describe({shutdown, {init, remote_child}}) ->
     <<"its start function returned a process of another node; start the process locally">>;
+describe({message, {start_failed, Text}}) when is_binary(Text) ->
+    <<"the entity failed to start: ", Text/binary>>;
+describe({message, Reason}) ->
+    describe(Reason);
+describe({too_large, {Limit, Amount, Maximum}})
+  when is_atom(Limit), is_integer(Amount), is_integer(Maximum) ->
+    text("~b exceeds the limit ~ts of ~b", [Amount, Limit, Maximum]);
 describe({alarm, {reply, Reply}}) ->
     text("the reply to {paxos_kv, alarm} was ~ts instead of ok", [format_term(Reply)]);
 describe({alarm, no_reply}) ->

@@ -4,11 +4,13 @@
 
 -export([position/0,
          new/4,
+         for_task/3,
          allow_cause/2,
          start_timer/1,
          decode/1,
          to_front/1,
          begun/1,
+         begun/2,
          answer/2]).
 
 -export([key/1,
@@ -18,6 +20,8 @@
          timeout/1,
          message/1,
          payload/1,
+         task/1,
+         notification/1,
          span/1,
          lateness/1]).
 
@@ -28,14 +32,15 @@
 %% The position in the order of arrival, and in a list of casts. An adopted cast may have a negative
 %% position.
 -type key() :: {integer(), non_neg_integer()}.
-%% lookup is a start with the reply that paxos_kv_singleton:child/1 expects.
--type op() :: paxos_kv_entity_route:op() | lookup.
+%% lookup is a start with the reply that paxos_kv_singleton:child/1 expects. message is from
+%% paxos_kv_entity_feeder.
+-type op() :: paxos_kv_entity_route:op() | lookup | message.
 
 -record(request, {
     key :: key(),
     op :: op(),
     from :: gen_server:from() | answered,
-    body :: {encoded, binary()} | {decoded, term()} |
+    body :: {encoded, binary()} | {decoded, term()} | {task, paxos_kv_entity_handling:task()} |
             {begun, in_time | late, paxos_kv_entity_meter:span()},
     %% The entity, if the caller accepts an error with a cause.
     subject = none :: paxos_kv_entity_report:subject() | none,
@@ -61,6 +66,13 @@ new(From, Op, Payload, Timeout) ->
     #request{key = {position(), 0}, op = Op, from = From,
              body = {encoded, Payload}, bytes = byte_size(Payload),
              arrived_at = erlang:monotonic_time(millisecond), timeout = Timeout}.
+
+%% @doc Returns the request for a keyed call or a message, which the instance decodes itself.
+-spec for_task(gen_server:from(), paxos_kv_entity_handling:task(), non_neg_integer()) -> request().
+for_task(From, {once, _, Payload} = Task, Timeout) ->
+    (new(From, once, Payload, Timeout))#request{body = {task, Task}};
+for_task(From, {message, _, _} = Task, Timeout) ->
+    (new(From, message, <<>>, Timeout))#request{body = {task, Task}}.
 
 %% @doc Lets an error name a long callback of the entity as its cause.
 -spec allow_cause(paxos_kv_entity_report:subject(), request()) -> request().
@@ -107,11 +119,15 @@ to_front(#request{key = {Position, Index}} = Q) ->
 %% @doc Frees the message of a request that has begun, and fixes its lateness and its span.
 -spec begun(request()) -> request().
 begun(Q) ->
+    begun(span(Q), Q).
+
+-spec begun(paxos_kv_entity_meter:span(), request()) -> request().
+begun(Span, Q) ->
     case lateness(Q) of
         in_time ->
-            Q#request{body = {begun, in_time, span(Q)}};
+            Q#request{body = {begun, in_time, Span}};
         _ ->
-            Q#request{body = {begun, late, span(Q)}}
+            Q#request{body = {begun, late, Span}}
     end.
 
 %% @doc Sends the reply, unless the request has one. With none, another module will send it.
@@ -128,10 +144,12 @@ answer(Reply, #request{from = From, op = Op, timer = Timer} = Q) ->
 key(#request{key = Key}) ->
     Key.
 
--spec type(request()) -> call | cast | fire | lookup | delete | stop.
+-spec type(request()) -> call | cast | attempt | fire | lookup | delete | stop.
 type(#request{op = Op}) when Op =:= casts; Op =:= adopt ->
     cast;
-type(#request{op = start}) ->
+type(#request{op = Op}) when Op =:= once; Op =:= message ->
+    attempt;
+type(#request{op = Op}) when Op =:= start; Op =:= mail ->
     lookup;
 type(#request{op = Op}) ->
     Op.
@@ -159,6 +177,17 @@ message(#request{op = cast, body = {decoded, Term}}) ->
 -spec payload(request()) -> binary().
 payload(#request{body = {decoded, Term}}) ->
     term_to_binary(Term).
+
+-spec task(request()) -> paxos_kv_entity_handling:task().
+task(#request{body = {task, Task}}) ->
+    Task.
+
+%% @doc Returns the payload of a request mail.
+-spec notification(request()) -> binary() | none.
+notification(#request{op = mail, body = {encoded, Payload}}) ->
+    Payload;
+notification(_) ->
+    none.
 
 %% @doc Returns the span of a begun request, or starts one for a decoded request.
 -spec span(request()) -> paxos_kv_entity_meter:span().

@@ -4,8 +4,8 @@
 %% the inbox, where a cast is acknowledged. Near a limit, a cast also waits for room, which slows a
 %% fast sender down. Later requests wait behind it.
 %%
-%% The slot passes the messages `{expired, _}', `{mailbox, _}', `{{request, _}, _}' and tick to
-%% handle/2.
+%% The slot passes the messages `{expired, _}', `{mailbox, _}', `{{request, _}, _}',
+%% `{{attempt, _}, _}' and tick to handle/2.
 -module(paxos_kv_entity_requests).
 
 -export([new/1,
@@ -250,7 +250,13 @@ finish(Reply, Request, R) ->
 refund(Request, #requests{budget = Budget}) ->
     paxos_kv_entity_budget:refund(paxos_kv_entity_request:bytes(Request), Budget).
 
-answer(Reply, Request, R) ->
+answer(Reply, Request, #requests{subject = Subject} = R) ->
+    case {Reply, paxos_kv_entity_request:notification(Request)} of
+        {{ok, _}, Payload} when is_binary(Payload) ->
+            ok = paxos_kv_entity_notification:accept(Payload, Subject);
+        _ ->
+            ok
+    end,
     _ = paxos_kv_entity_request:answer(Reply, Request),
     R.
 

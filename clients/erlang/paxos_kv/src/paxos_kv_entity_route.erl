@@ -3,13 +3,18 @@
 -module(paxos_kv_entity_route).
 
 -export([request/6,
+         once/6,
          casts/3,
          hand_over/6,
          check_size/2]).
 
--export_type([op/0]).
+-export_type([op/0,
+              result/0]).
 
--type op() :: call | cast | start | delete | stop | fire | adopt | casts.
+-type op() :: call | cast | start | delete | stop | fire | adopt | casts | once | mail.
+-type result() ::
+    {ok, term()} | {error, paxos_kv_entity:reason()} |
+    {error, unavailable | busy | indeterminate, paxos_kv_entity:cause()}.
 
 -record(request, {
     name :: atom(),
@@ -18,12 +23,16 @@
     op :: op(),
     id :: binary(),
     payload :: binary(),
+    %% Only in a keyed call.
+    key :: paxos_kv_entity_receipt:key() | undefined,
     %% Only in a handover: the version of the entity's state.
     version :: non_neg_integer() | undefined,
     %% The deadline of the hosts and of retries, and how much longer the caller waits for a reply.
     deadline :: paxos_kv_retry:deadline(),
     margin :: non_neg_integer(),
     attempts = 0 :: non_neg_integer(),
+    %% The error if no time remains for another attempt.
+    refusal = unavailable :: unavailable | not_repeatable,
     %% The last cause that a host has given.
     cause = none :: paxos_kv_entity:cause() | none
 }).
@@ -46,17 +55,26 @@
 -define(MAX_BACKOFF, 128).
 %% The timeout that a host gets instead of infinity, in milliseconds.
 -define(MAX_TIMEOUT, 16#ffffffff).
+%% The interval at which a keyed call checks that its host still has its key, in milliseconds.
+-define(HOST_CHECK, 200).
 
--spec request(Sender :: pid(), atom(), op(), binary(), term(), timeout()) ->
-    {ok, term()} | {error, paxos_kv_entity:reason()} |
-    {error, unavailable | busy | indeterminate, paxos_kv_entity:cause()}.
+-spec request(Sender :: pid(), atom(), op(), binary(), term(), timeout()) -> result().
 request(Sender, Name, Op, Id, Message, Timeout) ->
+    request(Sender, Name, Op, Id, Message, undefined, Timeout).
+
+%% @doc Makes one attempt of a keyed call: see paxos_kv_entity_keyed.
+-spec once(Sender :: pid(), atom(), binary(), term(), paxos_kv_entity_receipt:key(), timeout()) ->
+    result().
+once(Sender, Name, Id, Request, Key, Timeout) ->
+    request(Sender, Name, once, Id, Request, Key, Timeout).
+
+request(Sender, Name, Op, Id, Message, Key, Timeout) ->
     {Deadline, Margin} = split_timeout(Timeout),
     Payload = encode(Op, Message),
     case check_size(Id, byte_size(Payload)) of
         ok ->
             locate(#request{name = Name, sender = Sender, op = Op, id = Id, payload = Payload,
-                            deadline = Deadline, margin = Margin});
+                            key = Key, deadline = Deadline, margin = Margin});
         Error ->
             Error
     end.
@@ -98,8 +116,10 @@ split_timeout(Timeout) ->
     {paxos_kv_retry:deadline(Timeout - Margin), Margin}.
 
 %% Requests and replies travel as binaries, because ergo's codec alters some terms.
-encode(Op, Message) when Op =:= call; Op =:= cast ->
+encode(Op, Message) when Op =:= call; Op =:= cast; Op =:= once ->
     term_to_binary(Message);
+encode(mail, Positions) ->
+    Positions;
 encode(_, _) ->
     <<>>.
 
@@ -171,7 +191,24 @@ place(Members, Id) ->
     end.
 
 attempt(To, R) ->
-    on_reply(send(To, R), R).
+    case send(To, R) of
+        {error, bad_request} when R#request.op =:= once ->
+            on_unsupported(To, R);
+        Reply ->
+            on_reply(Reply, R#request{refusal = unavailable})
+    end.
+
+%% During a deploy, the entity will move to one of the hosts that are repeatable already.
+on_unsupported(To, #request{name = Name} = R) ->
+    Repeatable = paxos_kv_entity_table:repeatable_hosts(Name),
+    case lists:any(fun(Host) -> node(Host) =:= node(To) end, Repeatable) of
+        true ->
+            {error, bad_request};
+        false when Repeatable =:= [] ->
+            {error, not_repeatable};
+        false ->
+            retry(none, R#request{refusal = not_repeatable})
+    end.
 
 %% The owner is the sender.
 on_reply({moved, _}, #request{op = adopt} = R) ->
@@ -191,12 +228,12 @@ on_reply({error, busy}, R) ->
     fail(busy, R);
 on_reply({error, Reason}, _)
   when Reason =:= ignore; Reason =:= too_large; Reason =:= bad_request; Reason =:= unknown_request;
-       Reason =:= full; element(1, Reason) =:= start_failed ->
+       Reason =:= full; Reason =:= expired; element(1, Reason) =:= start_failed ->
     {error, Reason};
 on_reply(_, R) ->
     fail(indeterminate, R).
 
-fail(Reason, #request{cause = none}) ->
+fail(Reason, #request{cause = Cause}) when Cause =:= none; Reason =:= not_repeatable ->
     {error, Reason};
 fail(Reason, #request{cause = Cause}) ->
     {error, Reason, Cause}.
@@ -226,7 +263,7 @@ retry(Owner, #request{attempts = Attempts, deadline = Deadline} = R) ->
         true ->
             locate(Next);
         false ->
-            fail(unavailable, R)
+            fail(R#request.refusal, R)
     end.
 
 pause(Attempts, Deadline) when Attempts < ?IMMEDIATE_ATTEMPTS ->
@@ -250,7 +287,7 @@ send(To, #request{deadline = Deadline} = R) ->
 deliver(To, #request{deadline = Deadline, margin = Margin} = R) ->
     Left = min(paxos_kv_retry:left(Deadline), ?MAX_TIMEOUT - Margin),
     try
-        gen_server:call(To, message(To, Left, R), Left + Margin)
+        call(To, message(To, Left, R), Left + Margin, R)
     catch
         exit:{noproc, _} ->
             {error, unavailable};
@@ -261,7 +298,39 @@ deliver(To, #request{deadline = Deadline, margin = Margin} = R) ->
             {error, indeterminate}
     end.
 
+%% The store detects a partitioned host long before the distribution does. A keyed call can be
+%% repeated, so it stops waiting when that host has lost its key.
+call(To, Message, Timeout, #request{op = once, name = Name}) when node(To) =/= node() ->
+    Before = paxos_kv_entity_table:owners(Name),
+    IsLost = fun() ->
+                 Owners = paxos_kv_entity_table:owners(Name),
+                 Owners =/= Before andalso not lists:keymember(To, 1, Owners)
+             end,
+    case await(gen_server:send_request(To, Message), paxos_kv_retry:deadline(Timeout), IsLost) of
+        {reply, Reply} ->
+            Reply;
+        {error, Exit} ->
+            exit(Exit);
+        timeout ->
+            exit(timeout)
+    end;
+call(To, Message, Timeout, _) ->
+    gen_server:call(To, Message, Timeout).
+
+await(Call, Deadline, IsLost) ->
+    Response = gen_server:wait_response(Call, min(?HOST_CHECK, paxos_kv_retry:left(Deadline))),
+    case Response =:= timeout andalso {paxos_kv_retry:left(Deadline), IsLost()} of
+        false ->
+            Response;
+        {Left, false} when Left > 0 ->
+            await(Call, Deadline, IsLost);
+        _ ->
+            gen_server:receive_response(Call, 0) % drops a later reply
+    end.
+
 %% Only the form with options permits a cause in the reply.
+message(_, Timeout, #request{op = once, id = Id, payload = Payload, key = Key}) ->
+    {deliver, once, Id, Payload, Timeout, Key};
 message(To, Timeout, #request{name = Name, op = Op, id = Id, payload = Payload}) ->
     case node(To) =:= node() orelse paxos_kv_entity_table:accepts_options(Name, To) of
         true ->

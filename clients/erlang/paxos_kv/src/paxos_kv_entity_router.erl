@@ -17,9 +17,9 @@
 
 -export_type([router/0]).
 
--type request() :: {paxos_kv_entity_route:op(), Id :: binary(), Message :: term(), timeout()}.
+-type request() :: {paxos_kv_entity_caller:op(), Id :: binary(), Message :: term(), timeout()}.
 -type job() ::
-    {request, gen_server:from(), paxos_kv_entity_route:op(), Bytes :: non_neg_integer()} |
+    {request, gen_server:from(), paxos_kv_entity_caller:op(), Bytes :: non_neg_integer()} |
     {casts, Id :: binary(), Batch :: [binary()]}.
 
 -record(router, {

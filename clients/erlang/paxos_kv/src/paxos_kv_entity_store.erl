@@ -4,9 +4,11 @@
 -export([record_key/2,
          host_key/2,
          info_key/2,
-         index_key/1]).
+         index_key/1,
+         unique_name/0]).
 
 -export([fold_records/3,
+         fold_pages/3,
          overwrite/3,
          is_transient/1,
          retry/1,
@@ -14,6 +16,10 @@
 
 %% The delay before a request is repeated, in milliseconds. The request has had retries of its own.
 -define(RETRY_DELAY, 50).
+%% A listing has no upper bound, so its first page has one key, and each further page is larger by
+%% this factor, up to MAX_PAGE keys.
+-define(PAGE_GROWTH, 4).
+-define(MAX_PAGE, 1024).
 
 -spec record_key(atom() | {paxos_kv_singleton, term()}, binary()) -> paxos_kv:key().
 record_key(Kind, Id) ->
@@ -31,6 +37,12 @@ info_key(Kind, Host) ->
 index_key(Kind) ->
     {paxos_kv_entity_host, Kind, index}.
 
+%% @doc Returns 16 bytes that no other call returns on any node. They need not be secret, so the
+%% client does not depend on the application crypto.
+-spec unique_name() -> binary().
+unique_name() ->
+    erlang:md5(term_to_binary({make_ref(), os:getpid(), os:system_time(), os:perf_counter()})).
+
 %% @doc Folds over the ids and values of all records, one page at a time.
 -spec fold_records(atom(), fun((binary(), term(), Acc) -> Acc), Acc) ->
     {ok, Acc} | {error, paxos_kv:reason()}.
@@ -42,6 +54,25 @@ fold_records(Kind, Fun, Initial) ->
                     Acc
             end,
     paxos_kv:fold_keys(Visit, Initial, [entries, {prefix, {paxos_kv_entity, Kind}}]).
+
+%% @doc Folds over the pages of a sorted listing, for as long as Fun asks for more.
+-spec fold_pages([paxos_kv:option()], fun(([term()], Acc) -> {WantsMore :: boolean(), Acc}), Acc) ->
+    {ok, Acc} | {error, paxos_kv:reason()}.
+fold_pages(Options, Fun, Initial) ->
+    fold_pages(<<>>, 1, Options, Fun, Initial).
+
+fold_pages(Cursor, Limit, Options, Fun, Acc) ->
+    case paxos_kv:keys_after(Cursor, [sorted, {limit, Limit} | Options]) of
+        {ok, Page, Next} ->
+            case Fun(Page, Acc) of
+                {true, Folded} when Next =/= done ->
+                    fold_pages(Next, min(?PAGE_GROWTH * Limit, ?MAX_PAGE), Options, Fun, Folded);
+                {_, Folded} ->
+                    {ok, Folded}
+            end;
+        Error ->
+            Error
+    end.
 
 %% @doc Gives a mutable key this value and a new rev. Unlike a set, it works with release 0.3.
 -spec overwrite(paxos_kv:key(), term(), LastKnown :: paxos_kv:rev() | unknown) ->

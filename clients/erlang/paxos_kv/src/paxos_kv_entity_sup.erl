@@ -3,6 +3,7 @@
 %% The host holds the host key and has a slot for each of its entities. The balancer follows the
 %% other hosts, and moves and restarts entities. The indexer finds the entities that have to start.
 %% The watchdog reports long callbacks and stranded entities.
+%% On a repeatable host, the feeder passes messages to the slots.
 %% The drainer stops first, and moves all entities while the others still run.
 -module(paxos_kv_entity_sup).
 
@@ -21,12 +22,14 @@
     idle := timeout(),
     remember := boolean(),
     alarms := boolean(),
+    repeatable := boolean(),
     version := non_neg_integer(),
     shutdown := pos_integer(),
     deadline := timeout(),
     table := paxos_kv_entity_table:table(),
     callbacks := paxos_kv_entity_callback:table(),
     stranded := paxos_kv_entity_stranded:table(),
+    receipts := paxos_kv_entity_receipt:table(),
     meter := paxos_kv_entity_meter:meter(),
     %% Shared by the requests that wait on this host.
     budget := paxos_kv_entity_budget:budget(),
@@ -49,14 +52,19 @@ init(#{name := Name} = Options) ->
     Kind = Options#{table => paxos_kv_entity_table:new(Name),
                     callbacks => paxos_kv_entity_callback:new_table(),
                     stranded => paxos_kv_entity_stranded:new(),
+                    receipts => paxos_kv_entity_receipt:new_table(),
                     meter => paxos_kv_entity_meter:new(),
                     budget => paxos_kv_entity_budget:new(),
                     running => atomics:new(1, [])},
+    Feeder = #{id => feeder,
+               start => {paxos_kv_entity_feeder, start_link, [Kind]},
+               shutdown => brutal_kill},
     {ok,
      {#{strategy => one_for_all, intensity => 0},
       [#{id => watchdog, start => {paxos_kv_entity_watchdog, start_link, [Kind]}},
-       #{id => host, start => {paxos_kv_entity_host, start_link, [Kind]}, type => supervisor},
-       #{id => indexer,
+       #{id => host, start => {paxos_kv_entity_host, start_link, [Kind]}, type => supervisor}] ++
+      [Feeder || maps:get(repeatable, Kind)] ++
+      [#{id => indexer,
          start => {paxos_kv_entity_indexer, start_link, [Kind]},
          shutdown => brutal_kill},
        #{id => balancer,

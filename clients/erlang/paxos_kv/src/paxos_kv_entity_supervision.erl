@@ -40,7 +40,7 @@
 
 -type event() ::
     {started, row(), paxos_kv_entity_process:traits()} | {saved, paxos_kv_entity_record:claim()} |
-    {exited, outcome(), Reason :: term()} | full | reaped | none.
+    {exited, outcome(), Reason :: term()} | {save_failed, Reason :: term()} | reaped | none.
 
 -record(supervision, {
     subject :: paxos_kv_entity_report:subject(),
@@ -128,10 +128,10 @@ handle({built, Instance, Child}, #supervision{instance = Instance} = S) ->
 %% A singleton's record is not kept: its next child claims it again.
 handle({saved, Instance, Record}, #supervision{subject = {#{}, _}, instance = Instance} = S) ->
     {{saved, Record}, S};
-handle({save_failed, full}, S) ->
-    {full, report(save_failed, full, S#supervision{lacks_room = true})};
-handle({What, Reason}, S) when What =:= save_failed; What =:= overdue ->
-    {none, report(What, Reason, S)};
+handle({save_failed, Reason} = Event, S) ->
+    {Event, report(save_failed, Reason, S#supervision{lacks_room = Reason =:= full})};
+handle({overdue, Ms}, S) ->
+    {none, report(overdue, Ms, S)};
 handle({'EXIT', Instance, Exit}, #supervision{instance = Instance} = S) ->
     on_exit(exit_reason(Exit, S), S);
 handle({'DOWN', _, process, Reaper, _}, #supervision{reaper = Reaper} = S) ->

@@ -10,15 +10,19 @@
          locate/2,
          successor/3,
          accepts_options/2,
+         owners/1,
+         repeatable_hosts/1,
+         cast/3,
          nodes/1]).
 
 -export([set_hosts/2,
          set_last_hosts/2,
-         set_accepting_options/2,
+         set_members/2,
          without_info/1,
          place/2,
          place/3,
-         place_among/2]).
+         place_among/2,
+         is_local/3]).
 
 -export([add_slot/3,
          set_instance/4,
@@ -42,6 +46,7 @@
 -export_type([table/0]).
 
 -type table() :: ets:tid().
+-type role() :: balancer | feeder | indexer | watchdog.
 
 %% @doc Creates the table. It has no name, because the application may use Name for its own.
 -spec new(atom()) -> table().
@@ -49,7 +54,7 @@ new(Name) ->
     Table = ets:new(?MODULE, [public, {read_concurrency, true}]),
     ok = set_hosts(Table, []),
     ok = set_last_hosts(Table, []),
-    ok = set_accepting_options(Table, []),
+    ok = set_members(Table, paxos_kv_entity_members:new(Name)),
     ok = persistent_term:put({?MODULE, Name}, Table),
     Table.
 
@@ -97,6 +102,26 @@ nodes(Name) ->
 accepts_options(Name, Host) ->
     lists:member(Host, read_hosts(Name, accepting_options)).
 
+%% @doc Returns all hosts, including those that drain.
+-spec owners(atom()) -> [paxos_kv_entity_record:owner()].
+owners(Name) ->
+    read_hosts(Name, owners).
+
+%% @doc Returns the serving hosts that accept keyed calls and messages.
+-spec repeatable_hosts(atom()) -> [pid()].
+repeatable_hosts(Name) ->
+    read_hosts(Name, repeatable).
+
+%% @doc Casts to a server of a kind, if this node has it.
+-spec cast(atom(), role(), term()) -> ok.
+cast(Name, Role, Message) ->
+    try
+        gen_server:cast(server(persistent_term:get({?MODULE, Name}), Role), Message)
+    catch
+        error:badarg ->
+            ok
+    end.
+
 serving(Name) ->
     read_hosts(Name, hosts).
 
@@ -119,9 +144,13 @@ set_last_hosts(Table, Draining) ->
     true = ets:insert(Table, {last_hosts, Draining}),
     ok.
 
--spec set_accepting_options(table(), Hosts :: [pid()]) -> ok.
-set_accepting_options(Table, Hosts) ->
-    true = ets:insert(Table, {accepting_options, Hosts}),
+%% @doc Notes which hosts exist, and what they accept.
+-spec set_members(table(), paxos_kv_entity_members:members()) -> ok.
+set_members(Table, Members) ->
+    true = ets:insert(Table,
+                      [{owners, paxos_kv_entity_members:owners(Members)},
+                       {accepting_options, paxos_kv_entity_members:accepting_options(Members)},
+                       {repeatable, paxos_kv_entity_members:repeatable(Members)}]),
     ok.
 
 with_names(Serving) ->
@@ -151,6 +180,11 @@ with_version(Required, Hosts) ->
 -spec place_among(Serving :: [paxos_kv_entity_record:owner()], binary()) -> pid() | none.
 place_among(Serving, Id) ->
     highest(with_names([{Owner, unknown} || Owner <- Serving]), Id).
+
+%% @doc Whether an entity has a slot on this node's host, or belongs on it.
+-spec is_local(table(), binary(), Host :: pid()) -> boolean().
+is_local(Table, Id, Host) ->
+    ets:member(Table, Id) orelse place(Table, Id) =:= Host.
 
 highest(Hosts, Id) ->
     case [{erlang:md5([Node, 0, Id]), Token, Pid} || {Node, Token, Pid, _} <- Hosts] of
@@ -229,12 +263,12 @@ hint_status(Table, Id, Hint) ->
             unclaimed
     end.
 
--spec set_server(table(), balancer | indexer | watchdog, pid()) -> ok.
+-spec set_server(table(), role(), pid()) -> ok.
 set_server(Table, Role, Pid) ->
     true = ets:insert(Table, {Role, Pid}),
     ok.
 
--spec server(table(), balancer | indexer | watchdog) -> pid().
+-spec server(table(), role()) -> pid().
 server(Table, Role) ->
     ets:lookup_element(Table, Role, 2).
 

@@ -8,36 +8,63 @@
 %%         end,
 %% {{reply, 8, 8}, #{state := 8}} = paxos_kv_entity_testing:run(#{state => 7}, Visit).
 %% '''
-%% With a cluster, stop/2 and fire_alarm/2 replace the wait for an idle stop and for an alarm.
+%% With a cluster, stop/2, fire_alarm/2 and fire_message/1 replace the wait for an idle stop, an
+%% alarm and a timer.
 -module(paxos_kv_entity_testing).
 
 -export([run/2,
          stop/2,
          stop/3,
          fire_alarm/2,
-         fire_alarm/3]).
+         fire_alarm/3,
+         pending/2,
+         fire_message/1,
+         fire_message/2]).
 
--export_type([entity/0]).
+-export_type([entity/0,
+              pending/0]).
 
 %% A simulated entity. It has no state or no alarm if that key is absent.
 -type entity() :: #{
     state => term(),
     alarm => paxos_kv_entity:time(),
+    %% What the entity has posted and not canceled, in the order of its saves.
+    messages => [pending()],
+    %% Simulates a keyed call. The first save replaces this key with its option reply.
+    once => boolean(),
+    reply => term(),
     %% The result of paxos_kv_entity:now/0 (default: the local clock).
     now => paxos_kv_entity:time(),
     %% The result of paxos_kv_entity:token/0 (default 1).
     token => pos_integer()
 }.
 
+%% A message that has not ended. The kind and the id are those of its receiver.
+-type pending() :: #{
+    ticket := paxos_kv_entity:ticket(),
+    kind := atom(),
+    id := paxos_kv_entity:id(),
+    request := term(),
+    at := paxos_kv_entity:time(),
+    follows := [paxos_kv_entity:ticket()],
+    failures := non_neg_integer()
+}.
+
+-type fire_error() ::
+    no_message | {failed, binary()} | paxos_kv_entity:reason() | paxos_kv:reason().
+
+%% The interval at which a fired message is read, in milliseconds.
+-define(POLL_INTERVAL, 10).
 %% The default timeout of a request, in milliseconds.
 -define(TIMEOUT, 5000).
 
-%% @doc Calls Fun in the calling process, where the functions load, save, erase, alarm, now and
-%% token of paxos_kv_entity use Entity instead of the store. It returns the result of Fun, and the
-%% entity after its saves. To test an alarm, pass `{paxos_kv, alarm}' to the callback.
+%% @doc Calls Fun in the calling process, where the functions load, save, erase, message, alarm, now
+%% and token of paxos_kv_entity use Entity instead of the store. It returns the result of Fun, and
+%% the entity after its saves. To test an alarm, pass `{paxos_kv, alarm}' to the callback. To test a
+%% message, pass its request.
 -spec run(entity(), fun(() -> Result)) -> {Result, entity()}.
 run(Entity, Fun) ->
-    case maps:to_list(maps:without([state, alarm, now, token], Entity)) of
+    case maps:to_list(maps:without([state, alarm, messages, once, reply, now, token], Entity)) of
         [] ->
             paxos_kv_entity_instance:simulate(Entity, Fun);
         [Unknown | _] ->
@@ -74,4 +101,71 @@ fire_alarm(Name, Id, Timeout) when is_binary(Id) ->
             ok;
         {_, Reason} ->
             {error, Reason}
+    end.
+
+%% @doc Returns the messages to an entity that have not ended, including timers, the earliest first.
+-spec pending(atom(), paxos_kv_entity:id()) -> {ok, [pending()]} | {error, paxos_kv:reason()}.
+pending(Name, Id) when is_binary(Id) ->
+    Collect = fun(Keys, Found) -> lists:reverse([K || K <- Keys, element(4, K) =:= Id], Found) end,
+    case paxos_kv_entity_message:fold(Name, 1, infinity, Collect, []) of
+        {ok, LatestFirst} ->
+            read_pending(LatestFirst, []);
+        Error ->
+            Error
+    end.
+
+read_pending([], Found) ->
+    {ok, Found};
+read_pending([Key | Keys], Found) ->
+    case paxos_kv_entity_message:read(Key) of
+        {ok, Value, _} ->
+            read_pending(Keys, [paxos_kv_entity_simulation:describe({Key, Value}) | Found]);
+        {error, Reason} when Reason =/= unparsable ->
+            {error, Reason};
+        _ ->
+            read_pending(Keys, Found)
+    end.
+
+%% @equiv fire_message(Ticket, 5000)
+-spec fire_message(paxos_kv_entity:ticket()) -> ok | {error, fire_error()}.
+fire_message(Ticket) ->
+    fire_message(Ticket, ?TIMEOUT).
+
+%% @doc Ends the wait of a message for its time or its backoff, and returns when the outcome is
+%% saved. The message still waits for its predecessors. In the callback, paxos_kv_entity:now/0
+%% returns at least the message's time.
+%%
+%% The error is `{failed, Text}' if the attempt has failed, and `no_message' if the message had
+%% ended before.
+-spec fire_message(paxos_kv_entity:ticket(), timeout()) -> ok | {error, fire_error()}.
+fire_message(Ticket, Timeout) ->
+    Key = paxos_kv_entity_ticket:decode(Ticket),
+    case paxos_kv_entity_message:make_due(Key) of
+        {ok, Failures} ->
+            await_outcome(Key, Failures, paxos_kv_retry:deadline(Timeout));
+        absent ->
+            {error, no_message};
+        Error ->
+            Error
+    end.
+
+%% The notification is repeated, because no poll finds a message before its time.
+await_outcome(Key, Before, Deadline) ->
+    case paxos_kv_entity_notification:send([Key], paxos_kv_retry:left(Deadline)) of
+        ok ->
+            HasTime = paxos_kv_retry:pause(?POLL_INTERVAL, Deadline),
+            case paxos_kv_entity_message:read(Key) of
+                absent ->
+                    ok;
+                {ok, #{failures := Failures, error := Text}, _} when Failures > Before ->
+                    {error, {failed, Text}};
+                _ when HasTime ->
+                    await_outcome(Key, Before, Deadline);
+                _ ->
+                    {error, indeterminate}
+            end;
+        {error, bad_request} ->
+            {error, not_repeatable};
+        Error ->
+            Error
     end.

@@ -6,9 +6,6 @@
          follow/5,
          start/2]).
 
-%% How far a poll reads ahead, in milliseconds. It exceeds the interval of the polls, so an entity
-%% runs before its alarm is due.
--define(LOOKAHEAD, 1500).
 %% The timeout of one request to start an entity, in milliseconds.
 -define(START_TIMEOUT, 5000).
 
@@ -21,7 +18,8 @@ poll(Kind, Host, From) ->
 poll(_, _, _, unknown) ->
     {error, unknown_time};
 poll(#{name := Name, table := Table}, Host, From, Now) ->
-    case paxos_kv_entity_hint:due(Name, min(From, Now), Now + ?LOOKAHEAD, filter(Table, Host)) of
+    To = paxos_kv_entity_poll_plan:last_time(Now),
+    case paxos_kv_entity_hint:due(Name, min(From, Now), To, filter(Table, Host)) of
         {ok, Hints} ->
             {ok, Hints, Now};
         Error ->

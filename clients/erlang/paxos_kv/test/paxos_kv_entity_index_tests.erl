@@ -178,7 +178,7 @@ await_due(Alarm) ->
     end.
 
 firing_step() ->
-    receive {paxos_kv_entity_firing, Step} -> Step after 0 -> none end.
+    receive {paxos_kv_entity_step, _, Step} -> Step after 0 -> none end.
 
 claims_use_few_requests() ->
     Table = paxos_kv_entity_table:new(?MODULE),

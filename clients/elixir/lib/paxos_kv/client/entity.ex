@@ -42,6 +42,21 @@ defmodule PaxosKV.Client.Entity do
   The reply `:ok` ends the alarm, unless the callback has set another. After any other reply or a
   crash, the alarm repeats with a backoff. See `PaxosKV.Client.Entity.Testing` for tests.
 
+  ## Keyed calls and messages
+
+  With `repeatable: true`, a kind accepts keyed calls and durable messages, which take effect once
+  through crashes: see `call/4` and `message/4`. Both arrive as calls, and commit with the first
+  save of their callback. The callback may run again until then.
+
+      def handle_call({:transfer, to, amount}, _from, balance) do
+        {_ticket, deposit} = Entity.message(:accounts, to, {:deposit, amount})
+        :ok = Entity.save(balance - amount, reply: :ok, post: [deposit])
+        {:reply, :ok, balance - amount}
+      end
+
+  A reply without a save commits with the stored state. A callback that neither replies nor saves
+  kills its instance.
+
   ## Other processes
 
   The option `:start` runs any OTP child, such as an `Agent` or a `Supervisor`, and stops it as a
@@ -53,8 +68,8 @@ defmodule PaxosKV.Client.Entity do
 
   ## Guarantees
 
-  A stale instance can never overwrite the state of its successor, and a request is delivered at
-  most once. Two instances of an entity can overlap briefly, for example when a suspended machine
+  A stale instance can never overwrite the state of its successor, and a plain request is delivered
+  at most once. Two instances of an entity can overlap briefly, for example when a suspended machine
   resumes, so a reply without a save can be stale. Pass `token/0` to other resources.
 
   A host that is partitioned from the store stops its instances within 500 ms, and unsaved state is
@@ -80,15 +95,18 @@ defmodule PaxosKV.Client.Entity do
   @type time :: integer
 
   @typedoc """
-  Only after `:indeterminate` or `:full` may an instance have received the request.
+  Only after `:indeterminate`, `:expired` or `:full` may an instance have received the request.
 
     * `:indeterminate` - the instance or its host exited, a save failed, or the time ran out
+    * `:expired` - the time of the call's key has passed, so the outcome of earlier attempts is
+      unknown
+    * `:not_repeatable` - the entity's host does not accept keyed calls: set `repeatable: true`
     * `:full` - the cluster has no room for the state; the request has not changed the saved state
     * `:unavailable` - no host accepted the request in time
     * `:busy` - the entity is overloaded, too many requests are waiting, or the VM is near its
       process limit
     * `{:start_failed, text}`, `:ignore` - the last start failed, or `init/1` returned `:ignore`
-    * `:too_large` - the id or the request is too large
+    * `:too_large` - the id or the request is too large, or the state is too large for a keyed call
     * `:bad_request` - the entity's host does not support the request: release 0.4 has no delete
     * `:unknown_request` - the entity's host has no handler for the cast
     * `:not_started` - this node has started no host of the kind, or it has stopped and no node
@@ -112,6 +130,25 @@ defmodule PaxosKV.Client.Entity do
   @typedoc "A request takes these instead of a timeout. The defaults are 5,000 ms and `false`."
   @type request_options :: [timeout: timeout, cause: boolean]
 
+  @typedoc """
+  The key of a call, of 1 to 256 bytes. With `true`, it is generated and lasts for the timeout. Pass
+  the same time in each repetition. With a retention of at most 366 days, a repetition is safe if
+  its timeout ends within that many milliseconds of the start of the first call.
+  """
+  @type once :: boolean | {binary, time | DateTime.t() | {:retention, pos_integer}}
+
+  @type call_options :: [timeout: timeout, cause: boolean, once: once]
+
+  @typedoc "The name of a message, which a state can hold."
+  @type ticket :: binary
+
+  @typedoc "`nil` is ignored."
+  @type tickets :: ticket | nil | [ticket | nil]
+
+  @type message :: :paxos_kv_entity.message()
+
+  @type commit_option :: {:reply, term} | {:post, [message]} | {:cancel, tickets}
+
   @type option ::
           {:name, atom}
           | {:module, module | nil}
@@ -119,6 +156,7 @@ defmodule PaxosKV.Client.Entity do
           | {:idle, timeout}
           | {:remember, boolean}
           | {:alarms, boolean}
+          | {:repeatable, boolean}
           | {:version, non_neg_integer}
           | {:shutdown, pos_integer}
           | {:deadline, timeout}
@@ -136,16 +174,18 @@ defmodule PaxosKV.Client.Entity do
     * `:remember` - restarts an entity without a request, until it exits with the reason `:normal`
       or is idle (default `false`)
     * `:alarms` - the entities handle the call `{:paxos_kv, :alarm}` (default `false`)
+    * `:repeatable` - the entities accept keyed calls and messages, whose callbacks may run again
+      (default `false`)
     * `:version` - a host does not start an entity whose state was saved with a higher version
       (default 0)
     * `:shutdown` - the milliseconds for a stopping host to move all its entities
       (default 10,000)
-    * `:deadline` - kills an instance whose callback for a cast or an alarm has run for this many
-      milliseconds, which counts as a crash (default `:infinity`)
+    * `:deadline` - kills an instance whose callback for a cast, an alarm or a message has run for
+      this many milliseconds, which counts as a crash (default `:infinity`)
   """
   @spec child_spec([option]) :: Supervisor.child_spec()
   def child_spec(options) do
-    keys = [:name, :module, :start, :idle, :remember, :alarms, :version, :shutdown, :deadline]
+    keys = ~w(name module start idle remember alarms repeatable version shutdown deadline)a
     options = Keyword.validate!(options, keys)
     {name, options} = Keyword.pop!(options, :name)
     {module, options} = Keyword.pop(options, :module)
@@ -162,9 +202,18 @@ defmodule PaxosKV.Client.Entity do
   Sends a `GenServer` call to an entity, and starts the entity if necessary. The call waits while
   the entity moves. After `:indeterminate` one instance may have handled the request, and after any
   other error none has. To call without blocking, wrap this function in `Task.async/1`.
+
+  With the option `:once` it is a keyed call, which is repeated through crashes, by default for
+  15 s. A repetition with the same key has no second effect, and returns the saved reply. The
+  requests are not compared. After `:expired` the outcome is unknown too.
   """
-  @spec call(atom, id, term, timeout | request_options) :: {:ok, term} | error
-  defdelegate call(name, id, request, timeout_or_options \\ 5000), to: :paxos_kv_entity
+  @spec call(atom, id, term, timeout | call_options) :: {:ok, term} | error
+  def call(name, id, request, timeout_or_options \\ 5000)
+
+  def call(name, id, request, options) when is_list(options),
+    do: :paxos_kv_entity.call(name, id, request, Enum.map(options, &to_unix/1))
+
+  def call(name, id, request, timeout), do: :paxos_kv_entity.call(name, id, request, timeout)
 
   @doc """
   Like `call/4`, but sends a cast. It returns when the entity's host has queued the message. The
@@ -254,15 +303,46 @@ defmodule PaxosKV.Client.Entity do
   Setting an alarm raises the Erlang error `:alarms_not_enabled` in a singleton, or without the
   option `:alarms`. While the kind has a host of release 0.4, a new alarm returns
   `{:error, :old_hosts}` and saves nothing.
+
+  These options commit in one transaction with the state:
+
+    * `:reply` - the result of a keyed call, whatever its callback replies. The first save of that
+      callback must have it, and other callbacks ignore it.
+    * `:post` - messages that this callback has built with `message/4`
+    * `:cancel` - the tickets of messages to the calling entity. One that has ended is ignored.
+
+  An invalid option or an exceeded limit raises before anything is written: see
+  `:paxos_kv_entity.save/2`.
   """
-  @spec save(term, alarm: time | DateTime.t() | :cancel) :: :ok | {:error, :old_hosts}
+  @spec save(term, [{:alarm, time | DateTime.t() | :cancel} | commit_option]) ::
+          :ok | {:error, :old_hosts}
   def save(state, options), do: :paxos_kv_entity.save(state, Enum.map(options, &to_unix/1))
 
-  # Rounds up, because an alarm is never early.
-  defp to_unix({:alarm, %DateTime{} = at}),
-    do: {:alarm, div(DateTime.to_unix(at, :microsecond) + 999, 1000)}
+  @doc """
+  Builds a durable message to an entity of a repeatable kind, for the option `:post` of a save in
+  the same callback.
 
+  Messages are unordered, except with `:follows` or within a sequence: those that one callback
+  builds for one receiver and one time arrive in the order in which they were built.
+
+    * `:at` - the message does not arrive before this time. To the calling entity, it is a timer.
+    * `:follows` - it waits until these, at most 16, have been handled, rejected, canceled or
+      dropped
+
+  The receiver gets `request` as a call, and consumes the message with its first save or its reply.
+  The message repeats with a backoff if, before a save, the callback crashes or replies
+  `{:error, {:failed, _} | :unknown_request | :bad_request}`.
+  """
+  @spec message(atom, id, term, at: time | DateTime.t(), follows: tickets) :: {ticket, message}
+  def message(name, id, request, options \\ []),
+    do: :paxos_kv_entity.message(name, id, request, Enum.map(options, &to_unix/1))
+
+  defp to_unix({name, %DateTime{} = at}) when name in [:alarm, :at], do: {name, round_up(at)}
+  defp to_unix({:once, {key, %DateTime{} = until}}), do: {:once, {key, round_up(until)}}
   defp to_unix(option), do: option
+
+  # Neither an alarm nor a timer is ever early.
+  defp round_up(time), do: div(DateTime.to_unix(time, :microsecond) + 999, 1000)
 
   @doc "Returns the time of the calling entity's alarm, which remains set during its callback."
   @spec alarm() :: time | nil
@@ -272,8 +352,8 @@ defmodule PaxosKV.Client.Entity do
 
   @doc """
   Returns an estimate of the quorum's time, by which alarms fire. It works in any process. Until the
-  store has reported its time, the result is that of the local clock. In the callback of an alarm it
-  is at least the alarm's time, even if a test has fired the alarm early.
+  store has reported its time, the result is that of the local clock. In the callback of an alarm or
+  a message it is at least the time of that, even if a test has fired it early.
   """
   @spec now() :: time
   defdelegate now(), to: :paxos_kv_entity
@@ -284,6 +364,13 @@ defmodule PaxosKV.Client.Entity do
   """
   @spec erase() :: :ok
   defdelegate erase(), to: :paxos_kv_entity
+
+  @doc """
+  Like `erase/0`, with the options `:reply`, `:post` and `:cancel` of `save/2`. The entity's
+  receipts and its other messages remain.
+  """
+  @spec erase([commit_option]) :: :ok
+  defdelegate erase(options), to: :paxos_kv_entity
 
   @doc """
   Returns the fencing token of the calling instance, which is higher than that of every earlier

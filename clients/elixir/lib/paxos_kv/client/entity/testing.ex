@@ -3,8 +3,8 @@ defmodule PaxosKV.Client.Entity.Testing do
   Functions for the tests of entities.
 
   `run/2` tests callbacks without a cluster. With a cluster, such as that of
-  `PaxosKV.Client.Store`, `stop/3` and `fire_alarm/3` replace the wait for an idle stop and for an
-  alarm.
+  `PaxosKV.Client.Store`, `stop/3`, `fire_alarm/3` and `fire_message/2` replace the wait for an idle
+  stop, an alarm and a timer.
   """
 
   alias PaxosKV.Client.Entity
@@ -13,15 +13,23 @@ defmodule PaxosKV.Client.Entity.Testing do
   A simulated entity. All keys are optional.
 
     * `:state`, `:alarm` - what the entity has saved
+    * `:messages` - what it has posted and not canceled: see `t:pending/0`
+    * `:once` - `true` simulates a keyed call. The first save replaces this key with its `:reply`.
     * `:now` - the result of `PaxosKV.Client.Entity.now/0` (default: the local clock)
     * `:token` - the result of `PaxosKV.Client.Entity.token/0` (default 1)
   """
   @type entity :: :paxos_kv_entity_testing.entity()
 
+  @typedoc """
+  A message that has not ended: a map with its `:ticket`, the `:kind` and `:id` of its receiver, and
+  its `:request`, `:at`, `:follows` and `:failures`.
+  """
+  @type pending :: :paxos_kv_entity_testing.pending()
+
   @doc """
-  Calls `fun` in the calling process, where the functions `load`, `save`, `erase`, `alarm`, `now`
-  and `token` of `PaxosKV.Client.Entity` use `entity` instead of the store. It returns the result
-  of `fun`, and the entity after its saves.
+  Calls `fun` in the calling process, where the functions `load`, `save`, `erase`, `message`,
+  `alarm`, `now` and `token` of `PaxosKV.Client.Entity` use `entity` instead of the store. It
+  returns the result of `fun`, and the entity after its saves.
 
       iex> alias PaxosKV.Client.Entity
       iex> Entity.Testing.run([state: 7, now: 1000], fn ->
@@ -30,6 +38,7 @@ defmodule PaxosKV.Client.Entity.Testing do
       {:ok, %{state: 8, alarm: 1500, now: 1000}}
 
   Call your callbacks in `fun`. To test an alarm, pass `{:paxos_kv, :alarm}` to `handle_call/3`.
+  To test a message, pass its request.
   """
   @spec run(entity | keyword, (() -> result)) :: {result, entity} when result: term
   def run(entity \\ [], fun), do: :paxos_kv_entity_testing.run(Map.new(entity), fun)
@@ -51,4 +60,20 @@ defmodule PaxosKV.Client.Entity.Testing do
   @spec fire_alarm(atom, Entity.id(), timeout) ::
           :ok | {:error, :no_alarm | {:failed, binary} | Entity.reason()}
   defdelegate fire_alarm(name, id, timeout \\ 5000), to: :paxos_kv_entity_testing
+
+  @doc "Returns the messages to an entity that have not ended, the earliest first."
+  @spec pending(atom, Entity.id()) :: {:ok, [pending]} | {:error, :paxos_kv.reason()}
+  defdelegate pending(name, id), to: :paxos_kv_entity_testing
+
+  @doc """
+  Ends the wait of a message for its time or its backoff, and returns when the outcome is saved. The
+  message still waits for its predecessors. In the callback, `PaxosKV.Client.Entity.now/0` returns
+  at least the message's time.
+
+  The error is `{:failed, text}` if the attempt has failed, and `:no_message` if the message had
+  ended before.
+  """
+  @spec fire_message(Entity.ticket(), timeout) ::
+          :ok | {:error, :no_message | {:failed, binary} | Entity.reason() | :paxos_kv.reason()}
+  defdelegate fire_message(ticket, timeout \\ 5000), to: :paxos_kv_entity_testing
 end

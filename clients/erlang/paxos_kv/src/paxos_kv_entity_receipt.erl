@@ -1,0 +1,123 @@
+%% @private The receipts of keyed calls, and a host's count of its unexpired ones.
+-module(paxos_kv_entity_receipt).
+
+-export([is_valid/1,
+         new/2,
+         admit/1,
+         encode_reply/1,
+         step/2]).
+
+-export([new_table/0,
+         count/1,
+         expire/2]).
+
+-export_type([key/0,
+              receipt/0,
+              table/0]).
+
+%% The key of a call, as in the options of the request deliver.
+-type key() :: #{key := binary(), until := integer(), retention := non_neg_integer()}.
+%% The number of receipts for each second of expiry, and after those their total.
+-type table() :: ets:tid().
+
+-record(receipt, {
+    key :: paxos_kv:key(),
+    until :: integer(),
+    expires_at :: integer(),
+    table :: table()
+}).
+
+-opaque receipt() :: #receipt{}.
+
+%% The maximum size of a key, in bytes.
+-define(MAX_KEY, 256).
+%% The end of the year 9999, and 366 days, in milliseconds.
+-define(MAX_UNTIL, 253402300799999).
+-define(MAX_RETENTION, (366 * 86400000)).
+%% How far the clocks of the quorum may step back, in milliseconds.
+-define(CLOCK_MARGIN, 30000).
+%% The number of unexpired receipts from which a host refuses new keys.
+-define(MAX_RECEIPTS, 250000).
+%% The timeout for the time of the quorum, in milliseconds.
+-define(CLOCK_TIMEOUT, 2000).
+
+%% @doc Whether a term is a key().
+-spec is_valid(term()) -> boolean().
+is_valid(#{key := Key, until := Until, retention := Retention})
+  when is_binary(Key), is_integer(Until), is_integer(Retention) ->
+    Key =/= <<>> andalso byte_size(Key) =< ?MAX_KEY andalso Until =< ?MAX_UNTIL andalso
+        Retention >= 0 andalso Retention =< ?MAX_RETENTION;
+is_valid(_) ->
+    false.
+
+-spec new(paxos_kv_entity_report:subject(), key()) -> receipt().
+new({#{name := Kind, receipts := Table}, Id}, #{key := Key, until := Until, retention := Ms}) ->
+    #receipt{key = {paxos_kv_entity_receipt, Kind, Id, Key}, until = Until,
+             expires_at = Until + Ms + ?CLOCK_MARGIN, table = Table}.
+
+%% @doc Returns the saved reply, or new if the call may run. The instance calls it after its claim,
+%% which has fenced all earlier commits.
+-spec admit(receipt()) -> new | {ok, binary()} | {error, paxos_kv_entity:reason()}.
+admit(#receipt{key = Key} = Receipt) ->
+    case paxos_kv:get(Key) of
+        {ok, Reply} when is_binary(Reply) ->
+            {ok, Reply};
+        {ok, _} ->
+            {error, indeterminate};
+        {error, not_found} ->
+            admit_new(Receipt);
+        {error, _} ->
+            {error, unavailable}
+    end.
+
+%% Only a time from after the read proves that the receipt has not expired before it.
+admit_new(#receipt{until = Until, table = Table}) ->
+    case {paxos_kv_clock:read_latest(?CLOCK_TIMEOUT), add(total, 0, Table)} of
+        {unknown, _} ->
+            {error, unavailable};
+        {Latest, _} when Latest > Until ->
+            {error, expired};
+        {_, Total} when Total >= ?MAX_RECEIPTS ->
+            {error, busy};
+        _ ->
+            new
+    end.
+
+%% @doc Encodes the option reply of a save. It raises an error if that is missing or too large.
+-spec encode_reply(map()) -> binary().
+encode_reply(#{reply := Reply}) ->
+    Encoded = term_to_binary(Reply),
+    ok = paxos_kv_entity_limits:check(reply_bytes, byte_size(Encoded)),
+    Encoded;
+encode_reply(#{}) ->
+    error({missing_option, reply}).
+
+-spec step(Reply :: binary(), receipt()) -> paxos_kv:step().
+step(Reply, #receipt{key = Key, expires_at = ExpiresAt}) ->
+    {create, Key, Reply, [{until, ExpiresAt}]}.
+
+%% The count
+
+-spec new_table() -> table().
+new_table() ->
+    ets:new(?MODULE, [ordered_set, public]).
+
+%% @doc Counts a committed receipt until its expiry.
+-spec count(receipt()) -> ok.
+count(#receipt{expires_at = ExpiresAt, table = Table}) ->
+    _ = add(ExpiresAt div 1000, 1, Table),
+    _ = add(total, 1, Table),
+    ok.
+
+-spec expire(Now :: integer(), table()) -> ok.
+expire(Now, Table) ->
+    case ets:first(Table) of
+        Second when is_integer(Second), Second < Now div 1000 ->
+            _ = [add(total, -Count, Table) || {_, Count} <- ets:take(Table, Second)],
+            expire(Now, Table);
+        _ ->
+            ok
+    end.
+
+add(Key, Count, Table) ->
+    ets:update_counter(Table, Key, Count, {Key, 0}).
