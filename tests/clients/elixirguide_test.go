@@ -60,9 +60,11 @@ func TestElixirGuideStepsWork(t *testing.T) {
 
 		edit("lib/tick/application.ex", children, g.take("children ="))
 		const singleton = "{PaxosKV.Client.Singleton"
-		edit("lib/tick/application.ex", regexp.QuoteMeta(singleton), g.takeAll("name: :accounts", "name: :orders", "name: :products")+singleton)
+		edit("lib/tick/application.ex", regexp.QuoteMeta(singleton),
+			g.takeAll("name: :accounts", "name: :wallets", "name: :orders", "name: :products")+singleton)
 		o.Write(t, dir+"/tick/lib/tick/product.ex", g.take("defmodule Tick.Product"))
 		o.Write(t, dir+"/tick/lib/tick/account.ex", g.take("defmodule Tick.Account"))
+		o.Write(t, dir+"/tick/lib/tick/wallet.ex", g.take("defmodule Tick.Wallet"))
 		o.Write(t, dir+"/tick/lib/tick/cart.ex", g.take("defmodule Tick.Cart"))
 		o.Write(t, dir+"/tick/lib/tick/clock.ex", g.take("defmodule Tick.Clock"))
 		compile()
@@ -86,7 +88,7 @@ func TestElixirGuideStepsWork(t *testing.T) {
 		all[other].reads("{:ok, 70}\n")
 		all[other].enter(g.take("fire_alarm"))
 		all[other].reads("{{:reply, 5, 5}, %{state: 5}}")
-		all[other].runsElixir(g.take("cause: true"))
+		all[other].runsElixir(g.takeAll("fire_message", "cause: true"))
 		all[other].runsElixir(`saved = %{state: %{__struct__: Tick.Cart, sum: 30, newer: 1}}
 {{:ok, cart}, _} = Entity.Testing.run(saved, fn -> Tick.Cart.init("a") end)
 %{__struct__: Tick.Cart, sum: 30, discount: 0, newer: 1} = cart

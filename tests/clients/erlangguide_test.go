@@ -33,6 +33,7 @@ func TestErlangGuideStepsWork(t *testing.T) {
 		o.Write(t, dir+"/tick.erl", g.take("-module(tick)"))
 
 		o.Write(t, dir+"/account.erl", g.take("-module(account)"))
+		o.Write(t, dir+"/wallet.erl", g.take("-module(wallet)"))
 		o.Write(t, dir+"/product.erl", g.take("-module(product)"))
 
 		start, startClient := g.take("erl -name one"), g.take("{ok, _} = application:ensure_all_started")
@@ -57,7 +58,7 @@ func TestErlangGuideStepsWork(t *testing.T) {
 		all[other].enter(g.take("fire_alarm"))
 		all[other].reads("#{state => 5}")
 
-		all[other].runsErlang(g.takeAll("start_link(orders", "c(product)", "my_events", "{ok, red} = ", "has_quorum"))
+		all[other].runsErlang(g.takeAll("c(wallet)", "start_link(orders", "c(product)", "my_events", "{ok, red} = ", "has_quorum"))
 
 		project, config := g.take("git_subdir"), g.take("[{paxos_kv, [{nodes")
 		if o.Release == "25" { // the other has neither git nor rebar3

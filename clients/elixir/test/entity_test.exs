@@ -38,6 +38,14 @@ defmodule PaxosKV.Client.EntityTest do
     assert Entity.call(:baskets, id, :erase, @timeout) == {:ok, :ok}
   end
 
+  test "the key of a call ends at a DateTime" do
+    kind = :"keyed #{System.system_time()}"
+    start_supervised!({Entity, name: kind, module: Basket, repeatable: true})
+    call = &Entity.call(kind, "a", :items, once: {"key", &1}, timeout: @timeout)
+    assert call.(~U[2001-01-01 00:00:00Z]) == {:error, :expired}
+    assert {:ok, {[], _}} = call.(DateTime.add(DateTime.utc_now(), 3600))
+  end
+
   defmodule Broken do
     use GenServer
 

@@ -24,6 +24,18 @@ defmodule PaxosKV.Client.EntityTestingTest do
     assert {:ok, %{alarm: 1001}} = Testing.run(save)
   end
 
+  test "a keyed call saves its reply and a timer, which an erase cancels" do
+    remind = fn ->
+      {ticket, timer} = Entity.message(:lots, "a", :close, at: ~U[1970-01-01 00:00:01.000001Z])
+      :ok = Entity.save(1, reply: :open, post: [timer], cancel: nil)
+      ticket
+    end
+
+    {ticket, entity} = Testing.run([once: true, now: 5], remind)
+    assert %{reply: :open, messages: [%{ticket: ^ticket, request: :close, at: 1001}]} = entity
+    assert {:ok, %{messages: []}} = Testing.run(entity, fn -> Entity.erase(cancel: ticket) end)
+  end
+
   test "an invalid option raises, which ends the simulation" do
     for option <- [alarm: 253_402_300_800_000, alarm: nil, alram: 1] do
       assert catch_error(Testing.run(fn -> Entity.save(1, [option]) end)) == {:bad_option, option}

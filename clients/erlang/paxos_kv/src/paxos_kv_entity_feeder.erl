@@ -65,10 +65,11 @@ notify(Name, Keys) ->
 recheck(Name, Keys) ->
     paxos_kv_entity_table:cast(Name, feeder, {recheck, Keys}).
 
-%% @doc Reports the result of a job for an active message.
+%% @doc Reports the result of a job for an active message, in the form of a slot's reply.
 -spec report(Feeder :: pid(), key(), runnable | paxos_kv_entity_message:obstacle()) -> ok.
 report(Feeder, Key, Result) ->
-    gen_server:reply({Feeder, {result, Key}}, Result).
+    Feeder ! {{result, Key}, Result},
+    ok.
 
 -spec init(paxos_kv_entity_sup:kind()) -> {ok, #state{}}.
 init(#{name := Name, table := Table} = Kind) ->
