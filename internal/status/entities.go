@@ -16,6 +16,9 @@ type KindStats struct {
 	// Alarms counts the attempts to handle an alarm. LateAlarms counts the first attempts that
 	// began over 1 s after its time, and FailedAlarms the failures after which it is repeated.
 	Alarms, LateAlarms, FailedAlarms atomic.Uint64
+	// FailedMessages counts the attempts after which a message is repeated, and RejectedMessages
+	// the messages that a declared error has ended.
+	FailedMessages, RejectedMessages atomic.Uint64
 	// Refusals counts the requests that got busy.
 	Refusals atomic.Uint64
 	// UnmergedSaves counts the saves that could not keep the fields that the code does not know.
