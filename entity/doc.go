@@ -23,6 +23,19 @@
 // saves, and [Type.Watch] follows a saved state. Package entitytest runs handlers without a
 // cluster. docs/entities.md has the lifecycle, the guarantees and the limits.
 //
+// # Exactly once
+//
+// A plain call is handled at most once, and a crash can leave its outcome unknown. A Type with
+// Repeatable also accepts two kinds of requests that take effect exactly once:
+//
+//	balance, err := Book.Once(ctx, kv, "alice", 10) // is repeated through crashes
+//
+//	// In a handler; both messages commit with its state:
+//	Book.Post(c, "bob", amount)
+//	a.Timer = Expire.Post(c, c.ID, nil, entity.At(c.Now().Add(time.Hour)))
+//
+// Messages are unordered, except as [Method.Post] describes. docs/entity-messages.md has the rules.
+//
 // # Plain actors
 //
 // The Actor of a [Kind] is an ordinary gen.Server, for an entity that needs other messages, child

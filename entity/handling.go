@@ -65,6 +65,10 @@ func (in *instance[S]) HandleCast(scope handlerenv.Scope, request term.Raw) hand
 	return r
 }
 
+func (in *instance[S]) HandleMessage(scope handlerenv.Scope, request term.Raw) handlerenv.Result {
+	return in.HandleCall(in.withKindDeadline(scope), request)
+}
+
 func (in *instance[S]) HandleAlarm(scope handlerenv.Scope) handlerenv.Result {
 	return in.run(in.withKindDeadline(scope), func(c *Context) error {
 		c.isAlarm = true
@@ -98,6 +102,7 @@ func (in *instance[S]) handle(scope handlerenv.Scope, request term.Raw) handlere
 			if err == nil {
 				reply, err = okReply(value)
 			}
+			c.outgoing.Reply = reply
 			return err
 		}
 		if h.isReadOnly {
@@ -140,7 +145,7 @@ func (in *instance[S]) readOnly(c *Context, name etf.Atom, call func() error) er
 		in.rememberSaved()
 	}
 	err := call()
-	if c.alarm == nil && !c.deletes && (report == nil || in.isUnchanged()) {
+	if c.alarm == nil && !c.deletes && !c.outgoing.isUsed() && (report == nil || in.isUnchanged()) {
 		return err
 	}
 	if report != nil {
@@ -177,8 +182,12 @@ func (in *instance[S]) atomically(c *Context, call func() error) error {
 
 // commit saves the changes of a handler, if there are any.
 func (in *instance[S]) commit(c *Context) error {
+	if c.outgoing.err != nil {
+		return c.outgoing.err
+	}
+	effects := c.outgoing.Effects
 	if c.deletes {
-		return c.afterSave(in.env.Erase())
+		return c.afterSave(in.env.Erase(effects))
 	}
 	encoded, err := statemerge.Elixir.Encode(in.state)
 	if err != nil {
@@ -188,11 +197,14 @@ func (in *instance[S]) commit(c *Context) error {
 	if alarm != nil && !c.isAlarm && isSameAlarm(*alarm, in.env.Alarm()) { // a firing one must be replaced
 		alarm = nil
 	}
-	if alarm == nil && bytes.Equal(encoded, in.saved) {
-		return nil
+	switch {
+	case alarm != nil || !bytes.Equal(encoded, in.saved):
+		in.saved = encoded
+		return c.afterSave(in.env.Commit(in.state, encoded, alarm, effects))
+	case effects.HasMessages():
+		return c.afterSave(in.env.Commit(nil, nil, nil, effects))
 	}
-	in.saved = encoded
-	return c.afterSave(in.env.Commit(in.state, encoded, alarm))
+	return nil
 }
 
 func isSameAlarm(at, saved time.Time) bool {

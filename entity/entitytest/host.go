@@ -64,12 +64,13 @@ type host struct {
 	lastUse, firing time.Time
 }
 
-func (h *host) record() record       { return h.world.read(h.address) }
-func (h *host) Load(v any) error     { return h.codec.Load(h.record().state, v) }
-func (h *host) Alarm() time.Time     { return h.record().alarm }
-func (h *host) Token() uint64        { return h.record().token }
-func (h *host) Now() time.Time       { return later(h.world.Now(), h.firing) }
-func (h *host) Logger() *slog.Logger { return h.world.log.With("kind", h.kind, "id", h.id) }
+func (h *host) record() record        { return h.world.read(h.address) }
+func (h *host) Load(v any) error      { return h.codec.Load(h.record().state, v) }
+func (h *host) Alarm() time.Time      { return h.record().alarm }
+func (h *host) Token() uint64         { return h.record().token }
+func (h *host) Now() time.Time        { return later(h.world.Now(), h.firing) }
+func (h *host) QuorumTime() time.Time { return h.world.Now() }
+func (h *host) Logger() *slog.Logger  { return h.world.log.With("kind", h.kind, "id", h.id) }
 
 // Flush has nothing to wait for, because a World saves after each handler.
 func (h *host) Flush(context.Context) error { return nil }
@@ -89,7 +90,7 @@ func (h *host) fire(scope handlerenv.Scope) handlerenv.Result {
 	return r
 }
 
-func (h *host) Commit(state any, encoded term.Raw, alarm *time.Time) error {
+func (h *host) Commit(state any, encoded term.Raw, alarm *time.Time, _ handlerenv.Effects) error {
 	at, err := h.nextAlarm(alarm)
 	if err != nil {
 		return err
@@ -124,7 +125,7 @@ func (h *host) nextAlarm(alarm *time.Time) (time.Time, error) {
 	return time.UnixMilli(ms).In(h.world.Now().Location()), err
 }
 
-func (h *host) Erase() error {
+func (h *host) Erase(handlerenv.Effects) error {
 	h.world.update(h.address, (*record).erase)
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -20,15 +21,20 @@ type Host interface {
 	// Load decodes the saved state, if any, in the mode statemerge.Elixir.
 	Load(v any) error
 	// Commit saves a state, which has the given encoding in that mode. A nil alarm keeps the saved
-	// one, and the zero time cancels it. After an error of Commit or Erase, either nothing is
+	// one, and the zero time cancels it. If encoded is nil, so is alarm, and the state is kept.
+	//
+	// Commit and Erase also commit the effects, and the running keyed call or message. If a handler
+	// calls neither, the host commits that request afterwards. After an error, either nothing is
 	// saved, or the instance is killed and its reply is discarded.
-	Commit(state any, encoded term.Raw, alarm *time.Time) error
-	Erase() error
+	Commit(state any, encoded term.Raw, alarm *time.Time, e Effects) error
+	Erase(e Effects) error
 	// Flush waits for the saves that Commit has deferred, which it may do for a call with
 	// Code.Batch.
 	Flush(context.Context) error
 	Alarm() time.Time
+	// Now is QuorumTime, but not before the time of the running alarm or message.
 	Now() time.Time
+	QuorumTime() time.Time
 	Token() uint64
 	Logger() *slog.Logger
 }
@@ -60,6 +66,7 @@ type Scope struct {
 type Instance interface {
 	HandleCall(s Scope, request term.Raw) Result
 	HandleCast(s Scope, request term.Raw) Result
+	HandleMessage(s Scope, request term.Raw) Result
 	HandleAlarm(s Scope) Result
 }
 
@@ -80,7 +87,9 @@ type Request struct {
 	Kind, ID         string
 	Payload          term.Raw
 	IsCast, IsDelete bool
-	Code             Code
+	// Key has an ID only in a keyed call.
+	Key  entitykey.CallKey
+	Code Code
 }
 
 // Code is the implementation of a kind.
@@ -97,9 +106,9 @@ type Code struct {
 	CheckCast func(term.Raw) error
 
 	// The following are options of the Type.
-	Version uint64
-	Idle    time.Duration
-	Batch   bool
+	Version           uint64
+	Idle              time.Duration
+	Batch, Repeatable bool
 }
 
 // Transport delivers a request, and returns the reply to a call. A Local that embeds one gets the

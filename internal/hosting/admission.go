@@ -59,7 +59,7 @@ func (s *slot) refusal(a *attempt, now time.Time) verdict {
 	case a.answered:
 	case now.After(a.deadline): // its timer may be late
 		return unavailable
-	case a.Op == Call && !s.overload.admits(a, now):
+	case (a.Op == Call || a.Op == Once) && !s.overload.admits(a, now):
 		s.tenure.host.stats.Refusals.Add(1)
 		return busy
 	}

@@ -60,12 +60,16 @@ func (h *Host) isSoon(a entitykey.Alarm) bool {
 	return h.alarms && a.IsSet() && a.Wake < h.now().Add(alarmSoon).UnixMilli()
 }
 
-// Now returns the estimated time of the quorum. It is not before an alarm that has fired.
+// Now returns the estimated time of the quorum. It is not before the running alarm or message.
 func (in *Instance) Now() time.Time {
 	now := in.host.now()
 	in.host.mu.Lock()
 	defer in.host.unlock()
-	if at := time.UnixMilli(in.firing.At); at.After(now) {
+	due := in.firing.At
+	if a := in.handling; a != nil {
+		due = max(due, a.position.At)
+	}
+	if at := time.UnixMilli(due); at.After(now) {
 		return at
 	}
 	return now
@@ -90,16 +94,16 @@ func AlarmTime(at time.Time) (int64, error) {
 	return at.Add(time.Millisecond - 1).UnixMilli(), nil
 }
 
-// commit saves a state and an alarm with one swap. A nil alarm keeps the saved one, and the zero
-// time cancels it. A nil state removes both.
-func (in *Instance) commit(state term.Raw, alarm *time.Time) error {
+// commit saves a state and an alarm atomically with some writes. A nil alarm keeps the saved one,
+// and the zero time cancels it. A nil state removes both.
+func (in *Instance) commit(state term.Raw, alarm *time.Time, w fenced.Writes) error {
 	if alarm == nil {
-		return in.record.Save(state, fenced.KeepAlarm, in.span.Load())
+		return in.record.Commit(state, fenced.KeepAlarm, w, in.span.Load())
 	}
 	before := in.record.Meta().Alarm
 	change, err := in.changeTo(*alarm)
 	if err == nil {
-		err = in.record.Save(state, change, in.span.Load())
+		err = in.record.Commit(state, change, w, in.span.Load())
 	}
 	in.host.mu.Lock()
 	defer in.host.unlock()

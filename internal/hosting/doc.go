@@ -9,6 +9,8 @@
 //	slot      one entity in a tenure, which carries out the actions of a lifecycle.Machine
 //	Instance  one run of an entity, with its process or worker, and its fenced.Record
 //
+// Package messages finds the due messages of a tenure, which then pass through the slots like calls.
+//
 // A singleton is a Host without a router, whose tenure has one slot and ends with it.
 //
 // One mutex per Host protects all of this. Its holder never waits for the store, the network or an

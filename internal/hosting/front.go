@@ -108,7 +108,7 @@ func (*front) HandleDirect(p *gen.ServerProcess, _ etf.Ref, message any) (any, g
 }
 
 // parsePlain parses {call, Id, Request}, {call, Id, Request, TimeoutMs}, {cast, Id, Message},
-// {start, Id} and {delete, Id}.
+// {once, Id, Request, Options}, {start, Id} and {delete, Id}.
 func parsePlain(message any) (r Request, deadline time.Time, ok bool) {
 	parts := elements(message, 4)
 	if len(parts) < 2 {
@@ -117,13 +117,15 @@ func parsePlain(message any) (r Request, deadline time.Time, ok bool) {
 	r, ok = parseTarget(parts[0], parts[1])
 	deadline = time.Now().Add(DefaultTimeout)
 	switch {
-	case !ok, r.Op == Stop, r.Op == Fire, r.Op.isBatch():
+	case !ok, r.Op == Stop, r.Op == Fire, r.Op == Mail, r.Op.isBatch():
 		return r, deadline, false
 	case !r.Op.HasPayload():
 		return r, deadline, len(parts) == 2
 	case r.Op == Call && len(parts) == 4:
 		deadline, ok = parseDeadline(parts[3])
-	case len(parts) != 3:
+	case r.Op == Once && len(parts) == 4:
+		deadline, ok = r.parsePlainKey(parts[3])
+	case r.Op == Once, len(parts) != 3:
 		return r, deadline, false
 	}
 	payload, err := encode(parts[2])

@@ -31,7 +31,7 @@ func (in *Instance) refuseCallsAsFull(isUnsaved func(*attempt) bool) {
 	h := in.host
 	h.lastFull = time.Now()
 	for a := range in.calls {
-		if a.Op == Call && isUnsaved(a) {
+		if a.Op.isCall() && isUnsaved(a) {
 			h.answer(a, outcome{verdict: full})
 		}
 	}

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/hosting/fenced"
 	"github.com/paxoskv/paxoskv/internal/tracing"
+	"github.com/paxoskv/paxoskv/internal/txn"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -28,14 +30,18 @@ const (
 
 // groupCommit is the part of a typedInstance that shares saves.
 type groupCommit struct {
-	// mayShare is set during a call of a kind with Batch, and staged is the state that the call
-	// leaves to a group. Only the goroutine of the handler uses them.
-	mayShare bool
-	staged   term.Raw
+	// mayShare is set during a call of a kind with Batch, and staged and stagedShare are what the
+	// call leaves to a group. stateBytes is the size of the latest state, saved or not. Only the
+	// goroutine of the handler uses them.
+	mayShare    bool
+	staged      term.Raw
+	stagedShare share
+	stateBytes  int
 
 	// The host's mutex protects the following fields.
 
-	// groups has the group whose save is in flight, if any, and then the one that calls join.
+	// groups has the group whose save is in flight, if any, and the later ones. Calls join the
+	// last.
 	groups []*group
 	// unsaved is the latest state in those groups, or nil.
 	unsaved term.Raw
@@ -47,6 +53,7 @@ type groupCommit struct {
 type group struct {
 	// state is nil if no call has changed it.
 	state term.Raw
+	share
 	// confirms is set if a reply must be linearizable, for which a save suffices.
 	confirms bool
 	replies  []heldReply
@@ -54,11 +61,31 @@ type group struct {
 	done chan struct{}
 }
 
+// share is what a call or a group adds to a save, besides its state.
+type share struct {
+	writes fenced.Writes
+	// largestState is the size of the largest state that it writes or replaces.
+	largestState int
+}
+
+// fitWithin reports whether the store accepts some shares in one save, as far as their receipts and
+// messages decide that.
+func fitWithin(limits *driver.Limits, shares ...share) bool {
+	var steps, bytes, longestKey, largestState int
+	for _, s := range shares {
+		steps, bytes = steps+s.writes.Steps(), bytes+s.writes.Bytes
+		longestKey, largestState = max(longestKey, s.writes.LongestKey), max(largestState, s.largestState)
+	}
+	bytes += 2 * (largestState + maxRecordOverhead) // a transaction counts the value that it replaces
+	return steps == 0 || steps+fenced.RecordSteps <= txn.MaxSteps && bytes <= min(txn.MaxBytes, limits.Value) && longestKey <= limits.Key
+}
+
 // heldReply is the result of a call whose handler has returned.
 type heldReply struct {
 	call  *attempt
 	reply term.Raw
 	span  *tracing.RequestSpan
+	share share
 }
 
 // awaitsGroup reports whether the next request must not begin before a save has ended. A move needs
@@ -69,8 +96,8 @@ func (t *typedInstance) awaitsGroup() bool {
 		return false
 	}
 	next := t.inbox.first()
-	isFull := len(t.groups) > 1 && len(t.groups[1].replies) >= maxGroupCalls
-	return isFull || t.slot.machine.IsLeaving() || next != nil && next.Op != Call
+	isFull := len(t.groups) > 2 || len(t.groups) == 2 && len(t.groups[1].replies) >= maxGroupCalls
+	return isFull || t.slot.machine.IsLeaving() || next != nil && !next.Op.isCall()
 }
 
 // The following methods take the mutex.
@@ -82,26 +109,31 @@ func (t *typedInstance) unsavedState() term.Raw {
 	return t.unsaved
 }
 
-// stage leaves the save of a call to a group, and reports whether it has. A state that the store
-// may refuse is saved alone, so that only its own call fails.
-func (t *typedInstance) stage(state term.Raw) bool {
-	h := t.host
-	if !t.mayShare || len(state)+maxRecordOverhead > h.store.Driver.Limits().Value {
+// stage leaves the save of a call to a group, and reports whether it has. A save that the store
+// may refuse runs alone, so that only its own call fails. A nil state is unchanged.
+func (t *typedInstance) stage(state term.Raw, w fenced.Writes) bool {
+	if !t.mayShare {
+		return false
+	}
+	h, s := t.host, share{writes: w, largestState: max(t.stateBytes, len(state))}
+	if limits := h.store.Driver.Limits(); len(state)+maxRecordOverhead > limits.Value || !fitWithin(limits, s) {
 		return false
 	}
 	h.mu.Lock()
 	defer h.unlock()
 	hasCompany := len(t.groups) > 0 || t.inbox.len() > 0
-	if hasCompany && time.Since(h.lastFull) > fullCooldown {
-		t.staged = state
+	isStaged := hasCompany && time.Since(h.lastFull) > fullCooldown
+	if isStaged {
+		t.staged, t.stagedShare = state, s
 	}
-	return t.staged != nil
+	return isStaged
 }
 
 // finishCall answers a call as soon as the state that its handler has left is saved.
 func (t *typedInstance) finishCall(r heldReply, confirms bool) {
 	state := t.staged
-	t.mayShare, t.staged = false, nil
+	r.share = t.stagedShare
+	t.mayShare, t.staged, t.stagedShare = false, nil, share{}
 	if t.host.code.Batch && t.join(r, state, confirms) {
 		return
 	}
@@ -116,14 +148,16 @@ func (t *typedInstance) finishCall(r heldReply, confirms bool) {
 func (t *typedInstance) join(r heldReply, state term.Raw, confirms bool) bool {
 	t.host.mu.Lock()
 	defer t.host.unlock()
-	if len(t.groups) == 0 && state == nil && !confirms {
+	if len(t.groups) == 0 && state == nil && !confirms && r.share.writes.IsEmpty() {
 		return false
 	}
-	if len(t.groups) < 2 {
+	if len(t.groups) < 2 || !fitWithin(t.host.store.Driver.Limits(), t.groups[len(t.groups)-1].share, r.share) {
 		t.groups = append(t.groups, &group{done: make(chan struct{})})
 	}
 	g := t.groups[len(t.groups)-1]
 	g.replies, g.confirms = append(g.replies, r), g.confirms || confirms
+	g.writes.Append(r.share.writes)
+	g.largestState = max(g.largestState, r.share.largestState)
 	if state != nil {
 		g.state, t.unsaved = state, state
 	}
@@ -139,7 +173,7 @@ func (t *typedInstance) commitGroups(g *group) {
 	for ; g != nil; g = t.nextGroup() {
 		switch {
 		case t.isFenced():
-		case g.state != nil:
+		case g.state != nil, !g.writes.IsEmpty():
 			t.saveGroup(g)
 		case g.confirms:
 			t.confirm()
@@ -152,7 +186,12 @@ func (t *typedInstance) commitGroups(g *group) {
 
 // saveGroup kills the instance after any error, because later handlers have used the state.
 func (t *typedInstance) saveGroup(g *group) {
-	err := t.record.Save(g.state, fenced.KeepAlarm, g.linkSpans())
+	var err error
+	if g.state == nil {
+		err = t.record.CommitUnchanged(g.writes, g.linkSpans())
+	} else {
+		err = t.record.Commit(g.state, fenced.KeepAlarm, g.writes, g.linkSpans())
+	}
 	t.host.mu.Lock() // no call begins between the refusals and the fence
 	defer t.host.unlock()
 	if fenced.IsFull(err) {
@@ -197,6 +236,9 @@ func (t *typedInstance) send(r heldReply) {
 	t.host.mu.Lock()
 	defer t.host.unlock()
 	t.host.answer(r.call, o)
+	if r.call.release() != nil {
+		t.wake()
+	}
 }
 
 // Flush waits until the changes of all finished handlers are saved. It does nothing without Batch,

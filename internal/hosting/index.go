@@ -92,12 +92,18 @@ func (t *tenure) pollAlarms(ctx context.Context) {
 		return nil
 	}
 
+	h.poll(ctx, &hasFailed, func(from, to int64) error { return t.startHinted(ctx, from, to, start) })
+}
+
+// poll calls list about once a second with a range of times, until ctx is canceled. The keys of
+// hints and of messages both sort by time. hasFailed makes the next poll a full one.
+func (h *Host) poll(ctx context.Context, hasFailed *atomic.Bool, list func(from, to int64) error) {
 	var plan pollPlan
 	var placement *members
 	for ctx.Err() == nil {
 		began, now, current := time.Now(), h.now(), h.members.Load()
 		from := plan.begin(now, hasFailed.Swap(false) || current != placement)
-		err := t.startHinted(ctx, from, now.Add(alarmLookahead).UnixMilli(), start)
+		err := list(from, now.Add(alarmLookahead).UnixMilli())
 		took := time.Since(began)
 		if err != nil {
 			hasFailed.Store(true)

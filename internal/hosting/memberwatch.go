@@ -169,6 +169,7 @@ func (h *Host) publish(now members) {
 			continue
 		}
 		h.freed.send()
+		h.repeatKeyedCallsTo(m.Pid)
 		if m.isOld() {
 			h.suspectOldHosts()
 		}

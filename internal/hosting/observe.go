@@ -82,6 +82,10 @@ func resultOfReply(reply term.Raw) status.Result {
 	return status.ResultRejected
 }
 
+// IsFailure reports whether a reply is an error that the application has not declared, after which
+// a message is repeated.
+func IsFailure(reply term.Raw) bool { return resultOfReply(reply) == status.ResultFailed }
+
 // resultOf classifies a callback that has no reply.
 func resultOf(hasFailed bool) status.Result {
 	if hasFailed {
@@ -140,6 +144,9 @@ func (h *Host) startSend(ctx context.Context, r *Request) *tracing.RequestSpan {
 	r.trace = span.Header()
 	return span
 }
+
+// TraceOf returns the span in the context of a handler, for the messages that it posts.
+func TraceOf(ctx context.Context) []byte { return tracing.HeaderOf(trace.SpanContextFromContext(ctx)) }
 
 // endSend follows startSend.
 func (h *Host) endSend(span *tracing.RequestSpan, o outcome) {

@@ -7,6 +7,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/hosting/messages"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -18,6 +19,8 @@ var (
 	ErrIgnore         = errors.New("the entity declined to start")
 	ErrBadRequest     = errors.New("the entity's host cannot decode the request, or its release lacks the operation")
 	ErrUnknownRequest = errors.New("the entity's host has no handler for the cast; repeat it after the deploy")
+	ErrNotRepeatable  = errors.New("the entity's host accepts no keyed calls; set Repeatable on all hosts of the kind")
+	ErrExpired        = fmt.Errorf("%w: the time of the call's key has passed, and it has no receipt; check the entity's state", status.ErrIndeterminate)
 )
 
 // verdict is the atom that identifies a reply of a host.
@@ -35,6 +38,10 @@ const (
 	unknownRequest verdict = "unknown_request"
 	ignored        verdict = "ignore"
 	startFailed    verdict = "start_failed"
+	expired        verdict = "expired"
+	notRepeatable  verdict = "not_repeatable"
+	// obstructed is the reply to a dueMessage that cannot run.
+	obstructed verdict = "obstructed"
 )
 
 // errorOf has the error of each verdict that is a reason without details.
@@ -47,15 +54,18 @@ var errorOf = map[verdict]error{
 	full:           fmt.Errorf("%w: the cluster has no room for the entity's state, which is unchanged; delete data or add capacity", status.ErrFull),
 	badRequest:     ErrBadRequest,
 	unknownRequest: ErrUnknownRequest,
+	expired:        ErrExpired,
+	notRepeatable:  ErrNotRepeatable,
 }
 
 // outcome is the reply of a host.
 type outcome struct {
 	verdict verdict
-	// value belongs to succeeded, owner to moved, and text to startFailed.
-	value term.Raw
-	owner etf.Pid
-	text  string
+	// value belongs to succeeded, owner to moved, text to startFailed, and obstacle to obstructed.
+	value    term.Raw
+	owner    etf.Pid
+	text     string
+	obstacle *messages.Outcome
 	// cause may be set if verdict.mayHaveCause.
 	cause *longCallback
 }

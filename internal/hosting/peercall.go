@@ -10,7 +10,7 @@ import (
 )
 
 // This file has the call {deliver, Op, Id, Payload, TimeoutMs} between hosts. A sixth element has a
-// map of options, if the receiver's info key allows that.
+// map of options, if the receiver's info key allows that, and always in a keyed call.
 
 const (
 	deliverTag = etf.Atom("deliver")
@@ -30,8 +30,11 @@ func deliverCall(r *Request, cutoff time.Time, hasOptions bool) etf.Tuple {
 	if r.ignoresPid {
 		options[pidOption] = false
 	}
+	if r.Op == Once {
+		options[keyOption], options[untilOption], options[retentionOption] = []byte(r.Key.ID), r.Key.Until, r.Key.Retention
+	}
 	call := etf.Tuple{deliverTag, etf.Atom(r.Op), []byte(r.ID), []byte(r.Payload), timeout, options}
-	if !hasOptions {
+	if !hasOptions && r.Op != Once {
 		return call[:5]
 	}
 	return call
@@ -49,34 +52,38 @@ func parseDeliver(message any) (r Request, deadline time.Time, ok bool) {
 	if r.Op.isBatch() {
 		r.batch = parseBatch(payload)
 	}
-	if len(parts) == 6 {
-		r.parseOptions(parts[5])
-	}
-	return r, deadline, isTarget && isBinary && isTimeout && r.hasValidCasts()
+	hasValidOptions := len(parts) == 5 || r.parseOptions(parts[5])
+	return r, deadline, isTarget && isBinary && isTimeout && hasValidOptions && r.isValid()
 }
 
-// parseOptions ignores what it does not know. ergo's own codec decodes a map as an etf.Map.
-func (r *Request) parseOptions(options any) {
+// parseOptions ignores what it does not know, and returns false for a malformed part of a key.
+func (r *Request) parseOptions(options any) (ok bool) {
 	r.acceptsCause = true
-	switch options := decodeShort(options).(type) {
-	case term.Map:
-		for _, option := range options {
-			r.setOption(option.Key, option.Value)
-		}
-	case etf.Map:
-		for key, value := range options {
-			r.setOption(key, value)
+	pairs, _ := pairsOf(options)
+	for _, option := range pairs {
+		switch name := atom(option.Key); name {
+		case traceOption:
+			r.trace, _ = option.Value.([]byte)
+		case pidOption:
+			r.ignoresPid = option.Value == any(false)
+		case keyOption, untilOption, retentionOption:
+			if r.Op == Once && !r.setKeyOption(name, option.Value) {
+				return false
+			}
 		}
 	}
+	return true
 }
 
-func (r *Request) setOption(key, value any) {
-	switch atom(key) {
-	case traceOption:
-		r.trace, _ = value.([]byte)
-	case pidOption:
-		r.ignoresPid = value == any(false)
+// isValid reports whether the request of another host has what its operation needs.
+func (r *Request) isValid() bool {
+	switch r.Op {
+	case Once:
+		return r.Key.Until != 0 && r.Key.Validate() == nil
+	case Mail:
+		return isNotification(r.Payload)
 	}
+	return r.hasValidCasts()
 }
 
 // hasValidCasts reports whether the casts of a request, if any, may be acknowledged. A BEAM node

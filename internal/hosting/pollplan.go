@@ -15,8 +15,8 @@ const (
 	pollOverlap = time.Minute
 )
 
-// pollPlan decides where each poll for alarms begins. A full poll begins at the first hint. It is
-// slow while a member is down, because deleted hints then stay in the indexes of the others.
+// pollPlan decides where each poll for alarms or messages begins. A full poll begins at the first
+// key. It is slow while a member is down, because deleted keys then stay in the others' indexes.
 type pollPlan struct {
 	// previous is the quorum's time at the last poll, and nextFull is when a full one is due.
 	previous, nextFull time.Time

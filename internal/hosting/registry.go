@@ -70,6 +70,13 @@ func MarkSupervised(store *bucket.Store, kind string) {
 	r.update(func() { r.supervised = append(r.supervised, kind) })
 }
 
+// lookUp returns the host of a kind, or nil. Unlike find, it does not wait.
+func (r *registry) lookUp(kind string) *Host {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.latest[kind].host
+}
+
 func (r *registry) find(kind string) *Host {
 	for timeout := time.After(restartTimeout); ; {
 		r.mu.Lock()

@@ -2,11 +2,13 @@ package hosting
 
 import (
 	"container/list"
+	"slices"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/hosting/messages"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/tracing"
 	"github.com/paxoskv/paxoskv/term"
@@ -43,12 +45,22 @@ const (
 	// acknowledged.
 	castBatch Op = "casts"
 	adopt     Op = "adopt"
-	// dueAlarm is queued by the instance itself.
-	dueAlarm Op = "alarm"
+	// Once is a keyed call, and Mail a notification of messages.
+	Once Op = "once"
+	Mail Op = "mail"
+	// dueAlarm is queued by the instance itself, and dueMessage by the feeder of its host.
+	dueAlarm   Op = "alarm"
+	dueMessage Op = "message"
 )
 
 // HasPayload reports whether the operation carries a message for the actor.
-func (op Op) HasPayload() bool { return op == Call || op == Cast }
+func (op Op) HasPayload() bool { return op == Cast || op.isCall() }
+
+// isCall reports whether the operation gets the reply of a callback.
+func (op Op) isCall() bool { return op == Call || op.isRepeatable() }
+
+// isRepeatable reports whether the request commits with the state, so that a repetition is safe.
+func (op Op) isRepeatable() bool { return op == Once || op == dueMessage }
 
 func (op Op) isAlarm() bool { return op == dueAlarm || op == Fire }
 
@@ -56,8 +68,12 @@ func (op Op) isAlarm() bool { return op == dueAlarm || op == Fire }
 type Request struct {
 	Op Op
 	ID string
-	// Payload is empty unless Op.HasPayload, or the request is a batch.
+	// Payload is empty unless Op.HasPayload, or the request is a batch or a notification.
 	Payload term.Raw
+	// Key belongs to Once, and position and ended to dueMessage.
+	Key      entitykey.CallKey
+	position entitykey.Position
+	ended    messages.Ended
 	// Sender is the instance, of any kind, that sends the request from this node, or nil.
 	Sender *Instance
 	// trace identifies the caller's span, if any.
@@ -89,11 +105,14 @@ func CheckSize(id string, payload term.Raw) error {
 
 func (r *Request) size() int { return len(r.ID) + len(r.Payload) }
 
+// peerOps are the operations that another host may send.
+var peerOps = []Op{Call, Cast, Start, Stop, Delete, Fire, castBatch, adopt, Once, Mail}
+
 // parseTarget parses the operation and the id in a message.
 func parseTarget(op, id any) (r Request, ok bool) {
 	binary, ok := as[[]byte](id)
 	r = Request{Op: Op(atom(op)), ID: string(binary)}
-	return r, ok && (r.Op.HasPayload() || r.Op.isBatch() || r.Op.isDismissal() || r.Op == Start || r.Op == Fire)
+	return r, ok && slices.Contains(peerOps, r.Op)
 }
 
 // parseDeadline converts the timeout in a message, in milliseconds.
@@ -115,6 +134,8 @@ type attempt struct {
 	fault verdict
 	// reached, for dueAlarm, is a time that the quorum has reached, in Unix milliseconds.
 	reached int64
+	// hold is set from the verification of a repeatable request until its commit.
+	hold *hold
 	// earlierSaves is the number of saves that the instance had made when it began the call.
 	earlierSaves uint64
 	// method and begunAt are set when an instance begins the request, and isCounted once the
@@ -236,6 +257,9 @@ func (h *Host) answer(a *attempt, o outcome) {
 	h.answers = append(h.answers, a)
 	if a.queue != nil {
 		a.queue.remove(a)
+	}
+	if a.hold != nil && !a.hold.hasBegun {
+		a.release().wake()
 	}
 	delete(h.awaiting, a.number)
 	if a.instance != nil {

@@ -37,7 +37,9 @@ func cutoffOf(deadline time.Time) time.Time {
 // Do sends a request to the host of its entity, and returns the encoded result.
 func (h *Host) Do(ctx context.Context, r Request) (term.Raw, error) {
 	deadline, limited := ctx.Deadline()
-	if !limited {
+	if !limited && r.Op == Once {
+		deadline = time.Now().Add(KeyedTimeout)
+	} else if !limited {
 		deadline = time.Now().Add(DefaultTimeout)
 	}
 	cutoff := cutoffOf(deadline)
@@ -125,6 +127,9 @@ func (h *Host) admitAndRoute(ctx context.Context, r Request, deadline time.Time)
 		return outcome{verdict: unavailable}
 	}
 	defer h.leave()
+	if r.Op == Once {
+		return h.routeKeyed(ctx, r, deadline)
+	}
 	o := h.route(ctx, r, deadline)
 	delaySender(ctx, &r, o, deadline)
 	return o
@@ -162,6 +167,9 @@ func (h *Host) route(ctx context.Context, r Request, deadline time.Time) outcome
 			break // as when all nodes stop; waiting for a host would only delay the stop
 		}
 		o = h.try(ctx, to, r, deadline, cutoff)
+		if r.Op == Once && o.verdict == badRequest && !h.members.Load().isRepeatable(to) {
+			return outcome{verdict: notRepeatable}
+		}
 		if !o.isUndelivered() {
 			return o
 		}

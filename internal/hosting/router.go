@@ -99,9 +99,12 @@ func (h *Host) accept(a *attempt) {
 	h.mu.Lock()
 	defer h.unlock()
 	h.lastArrival = a.arrivedAt
-	if h.tenure == nil {
+	switch {
+	case h.tenure == nil:
 		h.answer(a, outcome{verdict: unavailable})
-	} else {
+	case (a.Op == Once || a.Op == Mail) && !h.isRepeatable():
+		h.answer(a, outcome{verdict: badRequest})
+	default:
 		h.tenure.accept(a)
 	}
 }

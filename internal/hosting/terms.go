@@ -32,6 +32,20 @@ func decodeShort(message any) any {
 	return message
 }
 
+// pairsOf returns the pairs of a short map. ergo's own codec decodes a map as an etf.Map.
+func pairsOf(v any) (pairs term.Map, isMap bool) {
+	switch m := decodeShort(v).(type) {
+	case term.Map:
+		return m, true
+	case etf.Map:
+		for key, value := range m {
+			pairs = append(pairs, term.Pair{Key: key, Value: value})
+		}
+		return pairs, true
+	}
+	return nil, false
+}
+
 // as returns an element as a T, and reports whether it is one.
 func as[T any](v any) (T, bool) {
 	if raw, encoded := v.(term.Raw); encoded {

@@ -1,7 +1,6 @@
 package hosting
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -9,7 +8,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/handlerenv"
 	"github.com/paxoskv/paxoskv/internal/statemerge"
-	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -23,6 +21,11 @@ type typedInstance struct {
 	handlers handlerenv.Instance
 	server   *typedServer
 	groupCommit
+	// holders has the attempt that holds each keyed call and message. The host's mutex protects it.
+	holders map[requestKey]*attempt
+	// uncommitted is the keyed call or message of the running handler, until its commit or its
+	// failure. Only the goroutine of the handler uses it.
+	uncommitted *attempt
 }
 
 func newTypedInstance(in *Instance) *typedInstance {
@@ -39,6 +42,8 @@ func (t *typedInstance) init() (err error) {
 			err = t.logPanic(startFailedMessage, r)
 		}
 	}()
+	state, _ := t.record.Load() // Start gets the same error
+	t.stateBytes = len(state)
 	t.handlers, err = t.host.code.Start(handlerenv.Env{Host: t, ID: t.slot.id})
 	return err
 }
@@ -59,12 +64,27 @@ func (t *typedInstance) handle(a *attempt) gen.ServerStatus {
 		t.observe(a, resultOfReply(r.Reply))
 	} else {
 		t.mayShare = t.host.code.Batch
-		r = t.handlers.HandleCall(t.scopeUntil(a.deadline), a.Payload)
-		t.logFailedCall(a, r)
+		r = t.call(a)
 		t.span.Store(nil)
 		t.finishCall(heldReply{call: a, reply: r.Reply, span: span}, r.Confirms)
 	}
 	return statusOf(r)
+}
+
+// call runs the handler of a call, a keyed call or a message.
+func (t *typedInstance) call(a *attempt) (r handlerenv.Result) {
+	if a.Op.isRepeatable() {
+		t.uncommitted = a
+	}
+	if a.Op == dueMessage { // the feeder logs its failure
+		t.withDeadline(func() { r = t.handlers.HandleMessage(t.scopeUntil(time.Time{}), a.Payload) })
+	} else {
+		r = t.handlers.HandleCall(t.scopeUntil(a.deadline), a.Payload)
+		if r.Err != nil && IsFailure(r.Reply) {
+			t.logFailedCall(a, r.Err)
+		}
+	}
+	return t.conclude(r)
 }
 
 // scopeUntil returns the scope of the running request.
@@ -87,12 +107,20 @@ func (t *typedInstance) callAlarm() error {
 	return statusOf(r)
 }
 
-func (t *typedInstance) logFailedCall(a *attempt, r handlerenv.Result) {
+func (t *typedInstance) logFailedCall(a *attempt, err error) {
 	const message = "handler failed, and its changes are undone"
-	hasFailed := r.Err != nil && resultOfReply(r.Reply) == status.ResultFailed
-	if hasFailed && !t.isFenced() && t.host.mayLog(message+a.method, failedCallLogInterval) {
-		t.Logger().Warn(message, "request", a.method, "err", r.Err)
+	if !t.isFenced() && t.host.mayLog(message+a.method, failedCallLogInterval) {
+		t.Logger().Warn(message, "request", a.method, "err", err)
 	}
+}
+
+// QuorumTime is the time of the messages that a handler posts. Polls would not find one that the
+// local clock has dated too late, so it first waits for the clocks of a quorum to be read.
+func (t *typedInstance) QuorumTime() time.Time {
+	if clocks := t.host.store.Driver.Clocks; !clocks.KnowsQuorum() {
+		_, _ = clocks.Now(t.ctx) // it fails only if the instance is killed
+	}
+	return t.host.now()
 }
 
 // Load decodes the state that the last successful handler has left.
@@ -101,39 +129,6 @@ func (t *typedInstance) Load(v any) error {
 		return t.loaded.codec.Load(unsaved, v)
 	}
 	return t.Instance.Load(v)
-}
-
-// Commit is like Save, but an invalid state or one without room does not kill the instance, because
-// the caller undoes its changes.
-func (t *typedInstance) Commit(state any, encoded term.Raw, alarm *time.Time) error {
-	t.liftDeadline()
-	change := statemerge.Change{Stored: t.unsavedState(), State: state, Encoded: encoded}
-	t.loaded.mu.Lock()
-	defer t.loaded.mu.Unlock()
-	err := t.mergeAndWrite(change, func(merged term.Raw) error {
-		if alarm == nil && t.stage(merged) {
-			return nil
-		}
-		if err := t.Flush(t.ctx); err != nil {
-			return err
-		}
-		return t.commit(merged, alarm)
-	})
-	isRejected := errors.Is(err, status.ErrTooLarge) || errors.Is(err, status.ErrFull) || errors.Is(err, term.ErrBadTerm)
-	if !isRejected || errors.Is(err, status.ErrIndeterminate) {
-		return t.afterSave(err)
-	}
-	t.host.stats.FailedSaves.Add(1)
-	return fmt.Errorf("cannot save the state: %w", err)
-}
-
-// Erase removes the state and the alarm, after the saves of earlier handlers.
-func (t *typedInstance) Erase() error {
-	t.liftDeadline()
-	if err := t.Flush(t.ctx); err != nil {
-		return err
-	}
-	return t.Instance.Erase()
 }
 
 // confirm kills the instance unless the store shows that its saved state is the current one.

@@ -43,6 +43,7 @@ func (w *waker) hasOwnMessage() bool { return w.ownMessages.Load() > w.ownAhead 
 // wake sends a wakeup if the process has something to do, and none is on its way. It is called with
 // the host's mutex held.
 func (in *Instance) wake() {
+	in.typed.verifyAhead()
 	canWake := !in.host.singleton && in.hasStarted && !in.over && !in.isWoken
 	if !canWake || !in.hasWork() {
 		return

@@ -40,6 +40,7 @@ func (t *typedInstance) keepsWorking(status gen.ServerStatus) bool {
 	case !continues(status):
 		t.onExit(exitReason(status))
 	case !t.over && t.hasWork():
+		t.verifyAhead()
 		return true
 	}
 	t.isWoken = false

@@ -80,8 +80,10 @@ type Header []byte
 const spanIDOffset, flagsOffset, stateOffset = 16, 24, 25
 
 // Header returns the Header of the span.
-func (s *RequestSpan) Header() Header {
-	c := s.SpanContext()
+func (s *RequestSpan) Header() Header { return HeaderOf(s.SpanContext()) }
+
+// HeaderOf encodes a span, or returns nil for an invalid one.
+func HeaderOf(c trace.SpanContext) Header {
 	if !c.IsValid() {
 		return nil
 	}

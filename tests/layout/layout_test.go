@@ -31,7 +31,7 @@ var layers = []string{
 	".",
 	"actors", "actors/cluster", "actors/proposer", "actors/acceptor", "actors/learner", "actors/monitor",
 	"internal/boot", "internal/cleanstop",
-	"internal/hosting", "internal/hosting/fenced", "internal/hosting/lifecycle", "internal/statemerge", "internal/handlerenv",
+	"internal/hosting", "internal/hosting/fenced", "internal/hosting/lifecycle", "internal/hosting/messages", "internal/statemerge", "internal/handlerenv",
 	"internal/web", "internal/web/page", "internal/web/connections", "internal/web/metrics", "internal/web/health",
 	"internal/web/budget", "internal/access",
 	"internal/doctor",

@@ -16,6 +16,7 @@ type keys interface {
 	put(ctx context.Context, key, value etf.Term) (bucket.Answer, error)
 	// swap deletes the key if value is nil.
 	swap(ctx context.Context, key etf.Term, rev paxos.Rev, value etf.Term) (bucket.Answer, error)
+	commit(ctx context.Context, steps []bucket.Step) error
 	// replica is Bucket.Replica.
 	replica(ctx context.Context, key etf.Term) *paxos.Entry
 }
@@ -43,6 +44,10 @@ func (k bucketKeys) swap(ctx context.Context, key etf.Term, rev paxos.Rev, value
 		return bucket.Delete(ctx, k.bucket, bucket.Query{Key: key}, rev)
 	}
 	return bucket.Swap(ctx, k.bucket, bucket.Query{Key: key, Value: value}, rev)
+}
+
+func (k bucketKeys) commit(ctx context.Context, steps []bucket.Step) error {
+	return bucket.Commit(ctx, k.bucket, steps, driver.Retry)
 }
 
 func (k bucketKeys) replica(ctx context.Context, key etf.Term) *paxos.Entry {

@@ -1,7 +1,8 @@
 // Package fenced stores the records of entities, and the hints by which hosts find them.
 //
-// A record is a mutable key, which package entitykey defines. Every change is a swap, so the claim
-// of an instance fences all earlier ones. docs/entities.md has the safety argument.
+// A record is a mutable key, which package entitykey defines. Every change is conditional on its
+// rev, so the claim of an instance fences all earlier ones. docs/entities.md has the safety
+// argument.
 package fenced
 
 import (
@@ -194,6 +195,11 @@ func CancelAlarm(entitykey.Alarm) entitykey.Alarm { return entitykey.Alarm{} }
 // Save replaces the state and changes the alarm. It removes both if state is nil. The swap is
 // traced as a child of span, which may be nil.
 func (r *Record) Save(state term.Raw, change AlarmChange, span *tracing.RequestSpan) error {
+	return r.Commit(state, change, Writes{}, span)
+}
+
+// change calls write with mu held, if the record may be used.
+func (r *Record) change(span *tracing.RequestSpan, write func() error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.span = span
@@ -201,11 +207,16 @@ func (r *Record) Save(state term.Raw, change AlarmChange, span *tracing.RequestS
 	if err := r.ready(); err != nil {
 		return err
 	}
+	return write()
+}
+
+// contentOf returns the content after a save. It is called with mu held.
+func (r *Record) contentOf(state term.Raw, change AlarmChange) entitykey.Content {
 	next := entitykey.Content{State: state}
 	if state != nil {
 		next.Meta = entitykey.Meta{Alarm: change(r.saved.Alarm), Version: r.records.tenure.Version}
 	}
-	return r.write(next)
+	return next
 }
 
 // ReplaceAlarm changes only the alarm, unless a save has replaced it. It also works after Fence.
@@ -248,11 +259,16 @@ func (r *Record) write(next entitykey.Content) error {
 		}
 		return err
 	}
-	if old.Hint(r.id) != next.Alarm.Hint(r.id) {
-		r.discardAlarmHint(old)
-		r.alarmHint = hint.Rev
-	}
+	r.replaceAlarmHint(old, hint.Rev)
 	return nil
+}
+
+// replaceAlarmHint follows a write. rev is that of a new hint, or zero if it is unknown.
+func (r *Record) replaceAlarmHint(old entitykey.Alarm, rev paxos.Rev) {
+	if old.Hint(r.id) != r.saved.Alarm.Hint(r.id) {
+		r.discardAlarmHint(old)
+		r.alarmHint = rev
+	}
 }
 
 func (r *Record) discardAlarmHint(old entitykey.Alarm) {
@@ -266,8 +282,7 @@ func (r *Record) discardAlarmHint(old entitykey.Alarm) {
 func (r *Record) swapContent(next entitykey.Content) error {
 	a, uncertain, err := r.swap(r.rev, next.Value(r.records.tenure.Owner.Term()))
 	if uncertain && errors.Is(err, status.ErrChanged) {
-		current, parseErr := entitykey.ParseRecord(term.Raw(a.Value))
-		if parseErr == nil && current.Owner == r.records.tenure.Owner && current.Meta == next.Meta && bytes.Equal(current.State, next.State) {
+		if r.isOwn(a.Value, next) {
 			err = nil
 		}
 	}
@@ -278,4 +293,10 @@ func (r *Record) swapContent(next entitykey.Content) error {
 		err = status.Indeterminate(err)
 	}
 	return err
+}
+
+// isOwn reports whether a value of the record has this owner and a content.
+func (r *Record) isOwn(value paxos.Value, c entitykey.Content) bool {
+	current, err := entitykey.ParseRecord(term.Raw(value))
+	return err == nil && current.Owner == r.records.tenure.Owner && current.Meta == c.Meta && bytes.Equal(current.State, c.State)
 }

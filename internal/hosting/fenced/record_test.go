@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/txn"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -60,6 +61,27 @@ func (m *memoryKeys) swap(ctx context.Context, key etf.Term, rev paxos.Rev, valu
 	}
 	m.swaps++
 	return m.set(key, value), nil
+}
+
+// commit applies a transaction. If it is lost, lose may apply it.
+func (m *memoryKeys) commit(ctx context.Context, steps []bucket.Step) error {
+	if lose := m.lose; lose != nil {
+		m.lose = nil
+		lose(func() { _ = m.commit(ctx, steps) })
+		return status.ErrIndeterminate
+	}
+	for i, s := range steps {
+		a, err := m.get(ctx, s.Key)
+		if s.Kind == txn.IfRev && a.Rev != s.Rev || s.Kind == txn.Create && err == nil {
+			return &txn.ConditionError{Step: i, Err: status.ErrChanged}
+		}
+	}
+	for _, s := range steps {
+		if s.Kind.Writes() {
+			m.set(s.Key, s.Value)
+		}
+	}
+	return nil
 }
 
 func (m *memoryKeys) replica(_ context.Context, key etf.Term) *paxos.Entry {

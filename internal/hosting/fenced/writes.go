@@ -1,0 +1,74 @@
+package fenced
+
+import (
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/txn"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// RecordSteps is the number of steps that a transaction needs for its record.
+const RecordSteps = 2
+
+// Writes are the changes of receipts and messages that commit with a record. The zero value has
+// none.
+type Writes struct {
+	steps []bucket.Step
+	// Bytes is their share of the transaction's size, without the values of canceled messages.
+	Bytes int
+	// LongestKey is the size of the longest encoded key.
+	LongestKey int
+	// onCommit has the functions of OnCommit.
+	onCommit []func()
+}
+
+// Steps returns the number of steps.
+func (w *Writes) Steps() int { return len(w.steps) }
+
+// IsEmpty reports whether a save needs no transaction.
+func (w *Writes) IsEmpty() bool { return len(w.steps) == 0 }
+
+// add appends a step. value is nil unless it writes one.
+func (w *Writes) add(s bucket.Step, key, value etf.Term) {
+	encoded, _ := term.Encode(key) // this package has built both terms
+	s.Key = term.Raw(encoded)
+	w.Bytes, w.LongestKey = w.Bytes+len(encoded), max(w.LongestKey, len(encoded))
+	if value != nil {
+		encoded, _ = term.Encode(value)
+		s.Value = term.Raw(encoded)
+		w.Bytes += len(encoded)
+	}
+	w.steps = append(w.steps, s)
+}
+
+// AddReceipt creates the receipt of a keyed call, which expires at a time in Unix milliseconds.
+func (w *Writes) AddReceipt(key etf.Term, reply term.Raw, expiresAt int64) {
+	deadline := []paxos.Tie{{Kind: paxos.TieTime, Deadline: expiresAt}}
+	w.add(bucket.Step{Kind: txn.Create, Query: bucket.Query{Ties: deadline}}, key, []byte(reply))
+}
+
+// Post creates a message.
+func (w *Writes) Post(m *entitykey.Message) { w.add(bucket.Step{Kind: txn.Create}, m.Key(), m.Value()) }
+
+// Consume deletes a handled message, provided that it still has the rev that the instance has read.
+func (w *Writes) Consume(t entitykey.Ticket, rev paxos.Rev, valueBytes int) {
+	w.add(bucket.Step{Kind: txn.IfRev, Rev: rev}, t.Key(), nil)
+	w.add(bucket.Step{Kind: txn.Delete}, t.Key(), nil)
+	w.Bytes += valueBytes
+}
+
+// Cancel deletes a message, if it exists.
+func (w *Writes) Cancel(t entitykey.Ticket) { w.add(bucket.Step{Kind: txn.Delete}, t.Key(), nil) }
+
+// OnCommit adds a function that is called as soon as the transaction is known to have committed.
+// It must not use the Record.
+func (w *Writes) OnCommit(f func()) { w.onCommit = append(w.onCommit, f) }
+
+// Append adds the writes of a later handler.
+func (w *Writes) Append(later Writes) {
+	w.steps, w.onCommit = append(w.steps, later.steps...), append(w.onCommit, later.onCommit...)
+	w.Bytes, w.LongestKey = w.Bytes+later.Bytes, max(w.LongestKey, later.LongestKey)
+}

@@ -1,0 +1,94 @@
+package messages
+
+const (
+	// maxQueued limits the messages of a host that are ready or in an attempt, and maxEntityQueued
+	// those of one entity. A later poll finds the others again.
+	maxQueued, maxEntityQueued = 65536, 16384
+	// maxAttempts limits the attempts of a host. An entity that has one gets another only below half
+	// of that, so that a few stuck entities do not block the others.
+	maxAttempts = 4096
+)
+
+// task is a message that is ready for an attempt.
+type task struct {
+	Ticket
+	ended Ended
+	// isLikely is set if the message has just been posted, or its predecessor has just ended.
+	isLikely bool
+}
+
+// queues decides which ready messages get an attempt. It has no I/O and no lock.
+type queues struct {
+	// entityAttempts limits the attempts of one entity, behind which its calls wait.
+	entityAttempts   int
+	entities         map[string]*entityQueue
+	queued, attempts int
+	// starved has the entities with ready messages and without an attempt, in order of arrival.
+	starved []*entityQueue
+}
+
+type entityQueue struct {
+	ready    []task
+	attempts int
+}
+
+// isFull reports whether no entity has room.
+func (q *queues) isFull() bool { return q.queued >= maxQueued+maxAttempts }
+
+// hasRoom reports whether another message of an entity is within the limits. The first one may
+// exceed maxQueued, which the backlogs of other entities can use up.
+func (q *queues) hasRoom(id string) bool {
+	if e := q.entities[id]; e != nil {
+		return q.queued < maxQueued && len(e.ready)+e.attempts < maxEntityQueued
+	}
+	return !q.isFull()
+}
+
+// push adds a task, and returns those whose attempts begin.
+func (q *queues) push(t task) (begun []task) {
+	e := q.entities[t.ID]
+	if e == nil {
+		e = new(entityQueue)
+		q.entities[t.ID], q.starved = e, append(q.starved, e)
+	}
+	e.ready = append(e.ready, t)
+	q.queued++
+	return q.dispatch(e)
+}
+
+// finish ends an attempt of an entity, and returns the tasks whose attempts begin.
+func (q *queues) finish(id string) (begun []task) {
+	e := q.entities[id]
+	e.attempts--
+	q.attempts--
+	q.queued--
+	switch {
+	case e.attempts > 0:
+	case len(e.ready) > 0:
+		q.starved = append(q.starved, e)
+	default:
+		delete(q.entities, id)
+	}
+	return q.dispatch(e)
+}
+
+// dispatch begins an attempt for each starved entity, and then further ones for e.
+func (q *queues) dispatch(e *entityQueue) (begun []task) {
+	for len(q.starved) > 0 && q.attempts < maxAttempts {
+		begun = append(begun, q.begin(q.starved[0]))
+		q.starved[0] = nil
+		q.starved = q.starved[1:]
+	}
+	for len(e.ready) > 0 && e.attempts < q.entityAttempts && q.attempts < maxAttempts/2 {
+		begun = append(begun, q.begin(e))
+	}
+	return begun
+}
+
+func (q *queues) begin(e *entityQueue) task {
+	t := e.ready[0]
+	e.ready = e.ready[1:]
+	e.attempts++
+	q.attempts++
+	return t
+}

@@ -1,0 +1,262 @@
+// Package messages delivers the durable messages of a kind, by the rules of
+// docs/entity-messages.md. A Store decides whether a message may run, and a Feeder passes those
+// that polls and notifications have found to their entities.
+package messages
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+const (
+	// RetryDelay is the delay after an error that is no failure of the message.
+	RetryDelay = 500 * time.Millisecond
+	// maxDelay is the longest delay before a message is read again.
+	maxDelay = time.Minute
+	// maxTimerDelay is that delay for a timer that is not due, because the clocks may be set.
+	maxTimerDelay = 2 * time.Second
+	// watchCheckInterval is how often a watched message is read. A node that has lost its quorum
+	// gets no events.
+	watchCheckInterval = 10 * time.Second
+	// maxErrorBytes limits the cause that a failed message stores.
+	maxErrorBytes = 200
+)
+
+// Ticket identifies a message.
+type Ticket = entitykey.Ticket
+
+// Ended selects the predecessors of a message that are known to have ended, and need no read.
+type Ended uint8
+
+// The values of Ended.
+const (
+	NoneEnded Ended = iota
+	SequenceEnded
+	AllEnded
+)
+
+// State is what a check or an attempt has found out about a message.
+type State uint8
+
+// The states.
+const (
+	// Runnable: a handler may run.
+	Runnable State = iota
+	// Handled: the message has ended after its handler, so all its predecessors have ended too.
+	Handled
+	// Absent: it has ended in any way, or is no longer this host's task.
+	Absent
+	// Delayed: it must be checked again after Outcome.Delay.
+	Delayed
+	// Blocked: it waits for Outcome.Predecessor.
+	Blocked
+	// Failed: the attempt has failed with Outcome.Cause, and no backoff is recorded yet.
+	Failed
+)
+
+// Outcome is the result of a check or an attempt.
+type Outcome struct {
+	State       State
+	Delay       time.Duration
+	Predecessor Ticket
+	Cause       string
+}
+
+// After returns the outcome of a message that is checked again after a delay.
+func After(delay time.Duration) Outcome { return Outcome{State: Delayed, Delay: delay} }
+
+// Stored is a message as a linearizable read has found it.
+type Stored struct {
+	entitykey.Message
+	Rev paxos.Rev
+	// Bytes is the size of its value.
+	Bytes int
+}
+
+// Store has the messages of one kind.
+type Store struct {
+	Bucket *bucket.Bucket
+	Kind   etf.Term
+	// Backoff returns the delay after a failure that follows a number of others.
+	Backoff func(earlier uint64) time.Duration
+}
+
+func (s Store) now() time.Time {
+	now, _ := s.Bucket.Store().Driver.Clocks.QuorumTime()
+	return now
+}
+
+// read returns a message with the state Runnable, or why there is none.
+func (s Store) read(ctx context.Context, t Ticket) (Stored, Outcome) {
+	a, err := bucket.Read(ctx, s.Bucket, bucket.Query{Key: t.Key()})
+	if errors.Is(err, status.ErrNotFound) {
+		return Stored{}, Outcome{State: Absent}
+	} else if err != nil {
+		return Stored{}, After(RetryDelay)
+	}
+	m, err := entitykey.ParseMessage(t, term.Raw(a.Value))
+	if err != nil {
+		return Stored{}, After(maxDelay) // it stays pending until an operator drops it
+	}
+	return Stored{Message: m, Rev: a.Rev, Bytes: len(a.Value)}, Outcome{}
+}
+
+// Check returns a message, and whether it may run. It reads the message before its predecessors,
+// which the same transaction may have created.
+func (s Store) Check(ctx context.Context, t Ticket, ended Ended) (Stored, Outcome) {
+	m, o := s.read(ctx, t)
+	if o.State != Runnable {
+		return m, o
+	}
+	if left := s.timeLeft(ctx, &m.Message); left > 0 {
+		return m, After(left)
+	}
+	for predecessor := range predecessors(&m.Message, ended) {
+		if exists, err := s.exists(ctx, predecessor); err != nil {
+			return m, After(RetryDelay)
+		} else if exists {
+			return m, Outcome{State: Blocked, Predecessor: predecessor}
+		}
+	}
+	return m, o
+}
+
+// timeLeft returns how long a message has to wait for its time or its backoff, or when to check
+// that again.
+func (s Store) timeLeft(ctx context.Context, m *entitykey.Message) time.Duration {
+	if m.IsTimer {
+		reached, _, _ := s.Bucket.Store().Driver.Clocks.Bounds(ctx) // it is zero after an error
+		if left := time.UnixMilli(m.At).Sub(reached); left > 0 {
+			return min(left+time.Millisecond, maxTimerDelay)
+		}
+	}
+	if m.Failures == 0 {
+		return 0
+	}
+	return min(time.UnixMilli(m.RetryAt).Sub(s.now()), maxDelay)
+}
+
+// predecessors includes all earlier messages of the sequence, because the previous one may have
+// been canceled or dropped.
+func predecessors(m *entitykey.Message, ended Ended) iter.Seq[Ticket] {
+	return func(yield func(Ticket) bool) {
+		for earlier := range m.Earlier() {
+			if ended == NoneEnded && !yield(earlier) {
+				return
+			}
+		}
+		for _, followed := range m.Follows {
+			if ended != AllEnded && !yield(followed) {
+				return
+			}
+		}
+	}
+}
+
+func (s Store) exists(ctx context.Context, t Ticket) (bool, error) {
+	_, err := bucket.Read(ctx, s.Bucket, bucket.Query{Key: t.Key(), WithoutValue: true})
+	if errors.Is(err, status.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// BackOff records a failed attempt. The delay applies on this host even if the swap fails.
+func (s Store) BackOff(ctx context.Context, t Ticket, cause string) Outcome {
+	for {
+		stored, o := s.read(ctx, t)
+		if o.State != Runnable {
+			return o
+		}
+		m, delay := stored.Message, s.Backoff(stored.Failures)
+		m.Failures, m.RetryAt = m.Failures+1, s.now().Add(delay).UnixMilli()
+		m.Error = strings.ToValidUTF8(cause[:min(len(cause), maxErrorBytes)], "")
+		err := s.swap(ctx, &m, stored.Rev)
+		if errors.Is(err, status.ErrFull) { // a value that does not grow needs no room
+			m.Error = stored.Error
+			if stored.Failures == math.MaxUint8 {
+				m.Failures = stored.Failures
+			}
+			err = s.swap(ctx, &m, stored.Rev)
+		}
+		if !errors.Is(err, status.ErrChanged) { // the abort of a failed commit can change the rev
+			return After(delay)
+		}
+	}
+}
+
+func (s Store) swap(ctx context.Context, m *entitykey.Message, rev paxos.Rev) error {
+	_, err := bucket.Swap(ctx, s.Bucket, bucket.Query{Key: m.Key(), Value: m.Value()}, rev)
+	return err
+}
+
+// AwaitEnd returns when a message of any kind is absent, may be, or ctx is canceled.
+func (s Store) AwaitEnd(ctx context.Context, t Ticket) {
+	events, err := bucket.Subscribe(s.Bucket, t.Key())
+	if err == nil {
+		defer events.Close()
+	}
+	for exists := true; err == nil; {
+		exists, err = s.exists(ctx, t) // an event is not linearizable, so it only prompts a read
+		if err == nil && !exists {
+			return
+		} else if err == nil {
+			err = awaitErasure(ctx, events)
+		}
+	}
+	sleep.Jittered(ctx, RetryDelay)
+}
+
+func awaitErasure(ctx context.Context, events *bucket.Subscription) error {
+	limited, cancel := context.WithTimeout(ctx, watchCheckInterval)
+	defer cancel()
+	for {
+		e, err := events.Next(limited)
+		switch {
+		case limited.Err() != nil:
+			return ctx.Err()
+		case err != nil || e.Kind != watch.Chosen:
+			return err
+		}
+	}
+}
+
+// List iterates over the wanted messages from one time to before another, and reads no request.
+func (s Store) List(ctx context.Context, from, to int64, isWanted func(Ticket) bool) iter.Seq2[Ticket, error] {
+	return func(yield func(Ticket, error) bool) {
+		all, prefixErr := bucket.WithPrefix(entitykey.MessagesOf(s.Kind))
+		after, afterErr := s.Bucket.Key(entitykey.BeforeMessages(s.Kind, from))
+		before, beforeErr := s.Bucket.Key(entitykey.BeforeMessages(s.Kind, to))
+		if err := errors.Join(prefixErr, afterErr, beforeErr); err != nil {
+			yield(Ticket{}, err)
+			return
+		}
+		wanted := all.WithoutValues().Where(func(key string) bool {
+			t, ok := entitykey.ParseMessageKey(term.Raw(key))
+			return ok && isWanted(t)
+		})
+		for e, err := range bucket.Between(ctx, s.Bucket, wanted, after, before) {
+			if err != nil {
+				yield(Ticket{}, err)
+				return
+			}
+			if t, _ := entitykey.ParseMessageKey(bucket.TermOf(e.Key)); !yield(t, nil) {
+				return
+			}
+		}
+	}
+}

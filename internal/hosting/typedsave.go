@@ -1,0 +1,175 @@
+package hosting
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/handlerenv"
+	"github.com/paxoskv/paxoskv/internal/hosting/fenced"
+	"github.com/paxoskv/paxoskv/internal/statemerge"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// This file saves the changes of a typed handler. With a receipt or a message, a save is a
+// transaction. Only the goroutine of the handler calls these methods.
+
+// Commit is like Save, but an invalid state or one without room does not kill the instance, because
+// the caller undoes its changes.
+func (t *typedInstance) Commit(state any, encoded term.Raw, alarm *time.Time, e handlerenv.Effects) error {
+	t.liftDeadline()
+	w, err := t.writesOf(e)
+	if err != nil {
+		return err
+	}
+	change := statemerge.Change{Stored: t.unsavedState(), State: state, Encoded: encoded}
+	mayStage := alarm == nil && len(e.Canceled) == 0 // a canceled message leaves the inbox after the commit
+	write := func(merged term.Raw) error { return t.write(merged, alarm, w, mayStage) }
+	t.loaded.mu.Lock()
+	defer t.loaded.mu.Unlock()
+	if encoded == nil {
+		return t.afterCommit(t.noteSave(write(nil)), w)
+	}
+	return t.afterCommit(t.mergeAndWrite(change, write), w)
+}
+
+// write saves a state, or leaves it to a group. A nil state keeps the saved one.
+func (t *typedInstance) write(state term.Raw, alarm *time.Time, w fenced.Writes, mayStage bool) (err error) {
+	if err := handlerenv.StateBytes.Check(len(state)); err != nil && !w.IsEmpty() {
+		return err
+	}
+	if !mayStage || !t.stage(state, w) {
+		err = t.writeAlone(state, alarm, w)
+	}
+	if err == nil && state != nil {
+		t.stateBytes = len(state)
+	}
+	return err
+}
+
+func (t *typedInstance) writeAlone(state term.Raw, alarm *time.Time, w fenced.Writes) error {
+	if err := t.Flush(t.ctx); err != nil {
+		return err
+	}
+	if state == nil {
+		return t.record.CommitUnchanged(w, t.span.Load())
+	}
+	return t.commit(state, alarm, w)
+}
+
+// Erase removes the state and the alarm, after the saves of earlier handlers.
+func (t *typedInstance) Erase(e handlerenv.Effects) error {
+	t.liftDeadline()
+	w, err := t.writesOf(e)
+	if err == nil {
+		err = t.Flush(t.ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if w.IsEmpty() {
+		return t.Instance.Erase()
+	}
+	t.loaded.mu.Lock()
+	defer t.loaded.mu.Unlock()
+	return t.afterCommit(t.noteSave(t.commit(nil, nil, w)), w)
+}
+
+// afterCommit kills the instance unless the save has succeeded, or has changed nothing.
+func (t *typedInstance) afterCommit(err error, w fenced.Writes) error {
+	if err == nil {
+		t.uncommitted = nil
+		return nil
+	}
+	isRejected := errors.Is(err, status.ErrTooLarge) || errors.Is(err, status.ErrFull) || errors.Is(err, term.ErrBadTerm) ||
+		!w.IsEmpty() && errors.Is(err, status.ErrRefused) && !errors.Is(err, ErrOldHosts)
+	if !isRejected || errors.Is(err, status.ErrIndeterminate) {
+		return t.afterSave(err)
+	}
+	if fenced.IsFull(err) {
+		t.refuseUncommitted(full) // a receipt would need room too
+	}
+	if !w.IsEmpty() && t.Flush(t.ctx) == nil {
+		t.confirm() // an aborted transaction may have changed the rev
+	}
+	t.host.stats.FailedSaves.Add(1)
+	return fmt.Errorf("cannot save the state: %w", err)
+}
+
+// writesOf returns what commits with the state of the running handler.
+func (t *typedInstance) writesOf(e handlerenv.Effects) (w fenced.Writes, err error) {
+	var handled entitykey.Ticket
+	switch a := t.uncommitted; {
+	case a == nil:
+	case a.Op == Once:
+		err = t.addReceipt(&w, a.Key, e.Reply)
+	default:
+		m := &a.hold.message
+		handled = m.Ticket
+		w.Consume(m.Ticket, m.Rev, m.Bytes)
+	}
+	for i := range e.Posts {
+		w.Post(&e.Posts[i])
+	}
+	for _, canceled := range e.Canceled {
+		if canceled != handled { // a timer may cancel itself
+			w.Cancel(canceled)
+		}
+	}
+	if e.HasMessages() {
+		posts, canceled := e.Posts, e.Canceled
+		w.OnCommit(func() {
+			t.withdrawCanceled(canceled)
+			t.host.notifyReceivers(posts)
+		})
+	}
+	return w, err
+}
+
+func (t *typedInstance) addReceipt(w *fenced.Writes, key entitykey.CallKey, reply term.Raw) error {
+	h := t.host
+	if err := handlerenv.ReplyBytes.Check(len(reply)); err != nil {
+		return fmt.Errorf("cannot save the reply: %w", err)
+	}
+	// After a long handler, the store would refuse the deadline of the key.
+	expiresAt := max(key.ExpiresAt(), h.now().Add(entitykey.ClockMargin).UnixMilli())
+	w.AddReceipt(entitykey.ReceiptKey(h.kind, t.slot.id, key.ID), reply, expiresAt)
+	w.OnCommit(func() { h.receipts.add(expiresAt) })
+	return nil
+}
+
+// conclude follows the handler of a call. If that has saved nothing, it commits the receipt or ends
+// the message. An error gets a receipt too, or a delayed duplicate could succeed after it.
+func (t *typedInstance) conclude(r handlerenv.Result) handlerenv.Result {
+	a := t.uncommitted
+	if a == nil || t.isFenced() || a.Op == dueMessage && IsFailure(r.Reply) {
+		t.uncommitted = nil
+		return r
+	}
+	if a.Op == Once {
+		r.Reply = handlerenv.ReceiptReply(r.Reply)
+	}
+	r.Confirms = false // the commit replaces the read
+	if err := t.Commit(nil, nil, nil, handlerenv.Effects{Reply: r.Reply}); err != nil {
+		t.logFailedCall(a, err)
+		v := indeterminate
+		if errors.Is(err, status.ErrTooLarge) && !errors.Is(err, status.ErrIndeterminate) {
+			v = tooLarge
+		}
+		t.refuseUncommitted(v)
+	}
+	return r
+}
+
+// refuseUncommitted answers the running keyed call or message, if it has not committed, instead of
+// its handler.
+func (t *typedInstance) refuseUncommitted(v verdict) {
+	if a := t.uncommitted; a != nil {
+		t.uncommitted = nil
+		t.host.mu.Lock()
+		defer t.host.unlock()
+		t.host.answer(a, outcome{verdict: v})
+	}
+}
