@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -161,4 +162,30 @@ func checkMessageCanceledInMailbox(t *testing.T, e *beam.Node) {
 	const cancel = `fun() -> paxos_kv_entity:save(0, #{cancel => Canceled}) end`
 	require.Equal(t, "ok", overtake(t, e, "canceled", cancel, "Fire(Canceled)"))
 	require.Equal(t, "{{ok,0},true}", e.Eval(`{Call(mailed, <<"canceled">>, count), is_process_alive(get(overtaken))}`))
+}
+
+// Each entity has more messages than the feeder holds, and those of the stuck one come first. They
+// are older than any partial poll.
+func TestErlangHostWorksOffBacklog(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	parts.Long(t)
+	t.Parallel()
+	_, nodes, network := erlclient.StartCluster(t)
+	e := startTally(t, beam.All()[0], "host", network, nodes...)
+	e.Eval(`Post = fun(Id, Request, At) ->
+			Keys = [paxos_kv_entity_ticket:key(mailed, <<At:64, 0:32, N:96>>, Id) || N <- lists:seq(1, 110)],
+			Message = paxos_kv_entity_message:new(term_to_binary(Request), [], false, At),
+			ok = paxos_kv:commit([{create, Key, Message, [mutable]} || Key <- Keys], [{timeout, 60000}])
+		end,
+		[Post(<<"stuck">>, {run, Block}, At) || At <- lists:seq(1, 10)],
+		[Post(<<"busy">>, add, At) || At <- lists:seq(11, 20)], ok`)
+	hostOn(t, "mailed", "#{repeatable => true}", e)
+	e.Eval("Blocked(), ok")
+	for count := 100; count <= 1100; count += 100 {
+		beam.AwaitEval(t, e, fmt.Sprintf(`element(2, Call(mailed, <<"busy">>, count)) >= %d`, count), "true")
+	}
+	beam.Evals(t, e, [][2]string{
+		{`paxos_kv_entity_testing:pending(mailed, <<"busy">>)`, "{ok,[]}"},
+		{`Call(mailed, <<"busy">>, count)`, "{ok,1100}"},
+	})
 }

@@ -25,6 +25,7 @@
     kind :: paxos_kv_entity_sup:kind(),
     host :: pid(),
     backlog = paxos_kv_entity_backlog:new() :: paxos_kv_entity_backlog:backlog(),
+    window = paxos_kv_entity_feeder_window:new() :: paxos_kv_entity_feeder_window:window(),
     %% The requests to the store, and those to other hosts, which must not delay them.
     reads = paxos_kv_entity_pool:new() :: paxos_kv_entity_pool:pool(),
     forwards = paxos_kv_entity_pool:new() :: paxos_kv_entity_pool:pool(),
@@ -81,8 +82,8 @@ init(#{name := Name, table := Table} = Kind) ->
 handle_call(known, _, #state{backlog = Backlog} = S) ->
     {reply, paxos_kv_entity_backlog:keys(Backlog), S};
 handle_call({offer, Keys}, _, S) ->
-    Added = lists:foldl(fun(Key, Acc) -> add(Key, check, Acc) end, S, Keys),
-    {reply, [Key || Key <- Keys, status(Key, Added) =:= unknown], Added};
+    {Skipped, Added} = lists:foldl(fun add_or_skip/2, {#{}, S}, Keys),
+    {reply, [Key || Key <- Keys, is_map_key(Key, Skipped)], Added};
 handle_call(_, _, S) ->
     {reply, {error, bad_request}, S}.
 
@@ -97,6 +98,8 @@ handle_cast(_, S) ->
     {noreply, S}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
+handle_info({{slot, Key}, Reply}, #state{window = Window} = S) ->
+    handle_info({{result, Key}, Reply}, run(paxos_kv_entity_feeder_window:ended(Key, Window), S));
 handle_info({{result, Key}, Result}, S) ->
     case status(Key, S) of
         active ->
@@ -122,6 +125,21 @@ handle_info(_, S) ->
 
 %% Active messages
 
+%% A read would only show that the follower of a skipped message is blocked.
+add_or_skip(Key, {Skipped, S}) ->
+    Next = case [Earlier || Earlier <- previous(Key), is_map_key(Earlier, Skipped)] of
+               [] ->
+                   add(Key, check, S);
+               [_] ->
+                   S
+           end,
+    case status(Key, Next) of
+        unknown ->
+            {Skipped#{Key => true}, Next};
+        _ ->
+            {Skipped, Next}
+    end.
+
 add(Key, Action, #state{backlog = Backlog} = S) ->
     Previous = [Known || Known <- previous(Key), status(Known, S) =/= unknown],
     case {status(Key, S), Previous, paxos_kv_entity_backlog:may_activate(Key, Backlog)} of
@@ -134,15 +152,20 @@ add(Key, Action, #state{backlog = Backlog} = S) ->
     end.
 
 previous(Key) ->
-    lists:sublist(paxos_kv_entity_ticket:earlier(Key), 1).
+    paxos_kv_entity_ticket:earlier(Key, 1).
 
 %% The check keeps a message that cannot run from starting its entity. A message that has just been
 %% posted is likely to run, and saves that read.
 perform(check, Key, S) ->
     start_read(check, [], Key, S);
-perform({run, Ended}, Key, #state{host = Host} = S) ->
-    ok = paxos_kv_entity_host:run_message(Host, {self(), {result, Key}}, Key, Ended),
-    S.
+perform({run, Ended}, Key, #state{window = Window} = S) ->
+    run(paxos_kv_entity_feeder_window:add(Key, Ended, Window), S).
+
+run({none, Window}, S) ->
+    S#state{window = Window};
+run({{Key, Ended}, Window}, #state{host = Host} = S) ->
+    ok = paxos_kv_entity_host:run_message(Host, {self(), {slot, Key}}, Key, Ended),
+    S#state{window = Window}.
 
 start_read(Function, Arguments, Key, #state{reads = Reads} = S) ->
     Task = {paxos_kv_entity_feeder_jobs, Function, [self(), Key | Arguments]},

@@ -2,6 +2,7 @@
 -module(paxos_kv_entity_feeder_jobs).
 
 -export([poll/3,
+         work_off/2,
          check/2,
          back_off/3,
          forward/2,
@@ -9,14 +10,9 @@
 
 -type key() :: paxos_kv_entity_ticket:key().
 
--record(poll, {
-    %% The messages of the feeder that have not been listed so far.
-    unlisted :: #{key() => true},
-    has_added = false :: boolean(),
-    %% The time of the first message for which the feeder had no room.
-    skipped_at = infinity :: integer() | infinity
-}).
-
+%% The interval at which the feeder is offered the messages that it had no room for, in
+%% milliseconds.
+-define(OFFER_DELAY, 200).
 %% The timeout of a notification, and the delay until the message is read again, in milliseconds.
 -define(FORWARD_TIMEOUT, 5000).
 -define(FORWARD_DELAY, 2000).
@@ -26,10 +22,10 @@
 %% The delay after a failed watch, in milliseconds.
 -define(RETRY_DELAY, 1000).
 
-%% @doc Offers the feeder this host's messages since From. It returns the time up to which the
-%% feeder has all of them, and whether it is working off a backlog that did not fit.
+%% @doc Offers the feeder this host's messages since From. It returns the time of the quorum, and
+%% whether the feeder lacked the room for some of them.
 -spec poll(paxos_kv_entity_sup:kind(), Host :: pid(), From :: pos_integer()) ->
-    {ok, CompleteUntil :: integer(), HasMore :: boolean()} | {error, term()}.
+    {ok, Now :: integer(), HasSkipped :: boolean()} | {error, term()}.
 poll(Kind, Host, From) ->
     case paxos_kv_clock:await_estimate() of
         unknown ->
@@ -39,29 +35,51 @@ poll(Kind, Host, From) ->
             poll(Kind, Host, min(From, Now), Now)
     end.
 
+%% A message of the feeder that the listing lacks may have been canceled or dropped.
 poll(#{name := Name, table := Table}, Host, From, Now) ->
-    Feeder = paxos_kv_entity_table:server(Table, feeder),
     To = paxos_kv_entity_poll_plan:last_time(Now),
+    Feeder = paxos_kv_entity_table:server(Table, feeder),
     Known = [Key || Key <- paxos_kv_entity_feeder:known(Feeder),
                     At <- [paxos_kv_entity_ticket:time(Key)], At >= From, At =< To],
-    IsLocal = fun({_, _, _, Id}) -> paxos_kv_entity_table:is_local(Table, Id, Host) end,
-    Offer = fun(Keys, Poll) -> offer(Feeder, lists:filter(IsLocal, Keys), Poll) end,
-    Initial = #poll{unlisted = maps:from_keys(Known, true)},
+    Offer = fun(Keys, {Unlisted, HasSkipped}) ->
+                Skipped = offer([Key || Key <- Keys, not is_map_key(Key, Unlisted)], Table, Host),
+                {maps:without(Keys, Unlisted), HasSkipped orelse Skipped =/= []}
+            end,
+    Initial = {maps:from_keys(Known, true), false},
     case paxos_kv_entity_message:fold(Name, From, To, Offer, Initial) of
-        {ok, #poll{unlisted = Unlisted, has_added = HasAdded, skipped_at = SkippedAt}} ->
-            ok = paxos_kv_entity_feeder:recheck(Name, maps:keys(Unlisted)),
-            {ok, min(Now, SkippedAt), HasAdded andalso SkippedAt =/= infinity};
+        {ok, {Missing, HasBacklog}} ->
+            ok = paxos_kv_entity_feeder:recheck(Name, maps:keys(Missing)),
+            {ok, Now, HasBacklog};
         Error ->
             Error
     end.
 
-offer(Feeder, Keys, #poll{unlisted = Unlisted, has_added = HasAdded, skipped_at = SkippedAt}) ->
-    New = [Key || Key <- Keys, not is_map_key(Key, Unlisted)],
-    Skipped = paxos_kv_entity_feeder:offer(Feeder, New),
-    Times = lists:map(fun paxos_kv_entity_ticket:time/1, Skipped),
-    #poll{unlisted = maps:without(Keys, Unlisted),
-          has_added = HasAdded orelse Skipped =/= New,
-          skipped_at = lists:min([SkippedAt | Times])}.
+%% @doc Lists the due messages once, and passes them to the feeder as it gets room. So the time for
+%% a backlog is linear in its size. It returns whether it has skipped any.
+-spec work_off(paxos_kv_entity_sup:kind(), Host :: pid()) ->
+    {ok, HasSkipped :: boolean()} | {error, term()}.
+work_off(#{name := Name, table := Table}, Host) ->
+    Offer = fun(Keys, HasSkipped) ->
+                offer_until_stalled(offer(Keys, Table, Host), Table, Host) =/= [] orelse HasSkipped
+            end,
+    paxos_kv_entity_message:fold(Name, 1, paxos_kv_clock:now(), Offer, false).
+
+%% The messages of a stuck entity must not delay the later pages.
+offer_until_stalled([], _, _) ->
+    [];
+offer_until_stalled(Keys, Table, Host) ->
+    ok = timer:sleep(?OFFER_DELAY),
+    case offer(Keys, Table, Host) of
+        Keys ->
+            Keys;
+        Fewer ->
+            offer_until_stalled(Fewer, Table, Host)
+    end.
+
+%% Returns the messages of this host for which the feeder has no room.
+offer(Keys, Table, Host) ->
+    Local = [Key || {_, _, _, Id} = Key <- Keys, paxos_kv_entity_table:is_local(Table, Id, Host)],
+    paxos_kv_entity_feeder:offer(paxos_kv_entity_table:server(Table, feeder), Local).
 
 -spec check(Feeder :: pid(), key()) -> ok.
 check(Feeder, Key) ->

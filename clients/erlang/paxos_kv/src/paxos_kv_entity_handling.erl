@@ -144,7 +144,8 @@ is_in_mailbox(Tag) ->
     lists:member(Tag, [Found || {'$gen_call', {_, Found}, _} <- Messages]).
 
 commit_steps({once, Receipt}, Options) ->
-    [paxos_kv_entity_receipt:step(paxos_kv_entity_receipt:encode_reply(Options), Receipt)];
+    Reply = paxos_kv_entity_receipt:encode_reply(Options),
+    [paxos_kv_entity_receipt:step(Reply, paxos_kv_clock:now(), Receipt)];
 commit_steps({message, Key, Rev}, _) ->
     [{if_rev, Key, Rev}, {delete, Key}].
 

@@ -1,6 +1,7 @@
-%% @private Schedules a host's work on the index of its kind. Four activities run independently,
-%% each as one job at a time: the polls for alarms and for messages, the pass over the remembered
-%% entities, and the repair. See "The index" in docs/entities.md for when each runs.
+%% @private Schedules a host's work on the index of its kind. Five activities run independently,
+%% each as one job at a time: the polls for alarms and for messages, the listing of a backlog of
+%% messages, the pass over the remembered entities, and the repair. See "The index" in
+%% docs/entities.md for when each runs.
 -module(paxos_kv_entity_indexer).
 
 -behaviour(gen_server).
@@ -19,8 +20,11 @@
 
 %% In milliseconds.
 -define(POLL_INTERVAL, 1000).
-%% The delay of the next poll while the host works off messages that did not fit, in milliseconds.
--define(BACKLOG_DELAY, 200).
+%% How long before the previous poll a partial one begins, in milliseconds. A hint that was skipped
+%% because of a slot must be found again when that slot has retired. A message has only to commit in
+%% that time, and each poll lists the recent part of a backlog again.
+-define(HINT_OVERLAP, 60000).
+-define(MESSAGE_OVERLAP, 10000).
 %% The maximum number of notifications that wait. Polls find the messages of further ones.
 -define(MAX_NOTIFICATIONS, 4096).
 %% The minimum interval of a pass or repair in milliseconds, and its minimum ratio to the duration.
@@ -31,7 +35,7 @@
 %% The delay after a failed job, in milliseconds.
 -define(RETRY_DELAY, 500).
 
--type activity() :: poll | messages | pass | repair.
+-type activity() :: poll | messages | backlog | pass | repair.
 %% A partial poll omits the hints that are long overdue. A partial pass skips the entities of other
 %% live hosts, which a full one cannot: the owner in a restored record may not run the entity.
 -type scope() :: full | partial.
@@ -76,11 +80,12 @@ notify(Name, Keys) ->
 init(#{name := Name, table := Table} = Kind) ->
     process_flag(trap_exit, true),
     ok = paxos_kv_entity_table:set_server(Table, indexer, self()),
+    Now = erlang:monotonic_time(millisecond),
     {ok, #state{kind = Kind,
                 host = whereis(Name),
                 members = paxos_kv_entity_members:new(Name),
-                polls = paxos_kv_entity_poll_plan:new(erlang:monotonic_time(millisecond)),
-                message_polls = paxos_kv_entity_poll_plan:new(erlang:monotonic_time(millisecond)),
+                polls = paxos_kv_entity_poll_plan:new(?HINT_OVERLAP, Now),
+                message_polls = paxos_kv_entity_poll_plan:new(?MESSAGE_OVERLAP, Now),
                 wakeups = paxos_kv_entity_pool:new(),
                 writes = paxos_kv_entity_pool:new()}}.
 
@@ -208,7 +213,8 @@ request(Activity, Scope, #state{next = Next, jobs = Jobs} = S) ->
 is_enabled(poll, #state{kind = #{alarms := Alarms}, members = Members} = S) ->
     {_, IndexRev} = paxos_kv_entity_members:index(Members),
     (Alarms orelse IndexRev =/= none) andalso is_serving(S);
-is_enabled(messages, #state{kind = #{repeatable := IsRepeatable}} = S) ->
+is_enabled(Activity, #state{kind = #{repeatable := IsRepeatable}} = S)
+  when Activity =:= messages; Activity =:= backlog ->
     IsRepeatable andalso is_serving(S);
 is_enabled(pass, #state{kind = #{remember := Remember}} = S) ->
     Remember andalso is_serving(S);
@@ -227,6 +233,8 @@ start_job(poll, Scope, #state{kind = Kind, host = Host, polls = Polls}) ->
 start_job(messages, Scope, #state{kind = Kind, host = Host, message_polls = Polls}) ->
     From = paxos_kv_entity_poll_plan:first_time(Scope, Polls),
     paxos_kv_job:start_link(paxos_kv_entity_feeder_jobs, poll, [Kind, Host, From]);
+start_job(backlog, _, #state{kind = Kind, host = Host}) ->
+    paxos_kv_job:start_link(paxos_kv_entity_feeder_jobs, work_off, [Kind, Host]);
 start_job(pass, _, #state{kind = Kind, host = Host}) ->
     paxos_kv_job:start_link(paxos_kv_entity_wakeup, pass, [Kind, Host]);
 start_job(repair, _, #state{kind = #{name := Name, remember := Remember}}) ->
@@ -242,15 +250,24 @@ on_result({poll, full}, {done, {ok, Hints, _}} = Result, Duration, S) ->
 on_result({poll, partial}, {done, {ok, Hints, QuorumTime}}, Duration, S) ->
     Wakeups = paxos_kv_entity_pool:add_all(tasks(Hints, [], S), S#state.wakeups),
     Polls = paxos_kv_entity_poll_plan:note_poll(QuorumTime, S#state.polls),
-    schedule_poll(poll, poll_delay(Duration), Polls, S#state{wakeups = Wakeups, polls = Polls});
+    schedule_poll(poll, Duration, Polls, S#state{wakeups = Wakeups, polls = Polls});
 on_result({messages, full}, {done, {ok, _, _}} = Result, Duration, S) ->
     Now = erlang:monotonic_time(millisecond),
     Polls = paxos_kv_entity_poll_plan:note_full_poll(Duration, Now, S#state.message_polls),
     on_result({messages, partial}, Result, Duration, S#state{message_polls = Polls});
-on_result({messages, partial}, {done, {ok, CompleteUntil, HasMore}}, Duration, S) ->
-    Delay = lists:min([poll_delay(Duration) | [?BACKLOG_DELAY || HasMore]]),
-    Polls = paxos_kv_entity_poll_plan:note_poll(CompleteUntil, S#state.message_polls),
-    schedule_poll(messages, Delay, Polls, S#state{message_polls = Polls});
+on_result({messages, partial}, {done, {ok, QuorumTime, HasSkipped}}, Duration, S) ->
+    Polls = paxos_kv_entity_poll_plan:note_poll(QuorumTime, S#state.message_polls),
+    Scheduled = schedule_poll(messages, Duration, Polls, S#state{message_polls = Polls}),
+    case HasSkipped andalso not is_map_key(backlog, S#state.next) of
+        true ->
+            request(backlog, full, Scheduled);
+        false ->
+            Scheduled
+    end;
+on_result({backlog, _}, {done, {ok, true}}, _, S) ->
+    schedule(backlog, full, ?POLL_INTERVAL, S);
+on_result({backlog, _}, {done, {ok, false}}, _, S) ->
+    S;
 on_result({pass, Scope}, {done, {ok, Hints}}, Duration, #state{kind = #{table := Table}} = S) ->
     retain_stranded(pass, Hints, S),
     ok = paxos_kv_entity_balancer:restart_by(Table, tasks(Hints, skipped(Scope, S), S)),
@@ -284,10 +301,8 @@ cost(Duration, Hints) ->
 scan_interval(Duration) ->
     max(?SCAN_INTERVAL, ?SCAN_RATIO * Duration).
 
-poll_delay(Duration) ->
-    max(?POLL_INTERVAL - Duration, 0).
-
-schedule_poll(Activity, Ms, Plan, S) ->
+schedule_poll(Activity, Duration, Plan, S) ->
+    Ms = max(?POLL_INTERVAL - Duration, 0),
     Scope = paxos_kv_entity_poll_plan:scope(erlang:monotonic_time(millisecond) + Ms, Plan),
     schedule(Activity, Scope, Ms, S).
 

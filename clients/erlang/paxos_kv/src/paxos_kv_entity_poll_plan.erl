@@ -2,7 +2,7 @@
 %% key. It is slow while a member is down, because deleted keys then stay in the others' indexes.
 -module(paxos_kv_entity_poll_plan).
 
--export([new/1,
+-export([new/2,
          scope/2,
          first_time/2,
          last_time/1,
@@ -14,9 +14,6 @@
 %% The interval of full polls: its ratio to the duration of one, and its maximum in milliseconds.
 -define(FULL_POLL_RATIO, 20).
 -define(MAX_FULL_POLL_INTERVAL, 60000).
-%% How long before the previous poll a partial one begins, in milliseconds. A hint that was skipped
-%% because of a slot must be found again when that slot has retired.
--define(OVERLAP, 60000).
 %% How far a poll reads ahead, in milliseconds. It exceeds the interval of the polls, so an entity
 %% runs before its alarm is due.
 -define(LOOKAHEAD, 1500).
@@ -26,6 +23,8 @@
 -type monotonic_ms() :: integer().
 
 -record(plan, {
+    %% How long before the previous poll a partial one begins, in milliseconds.
+    overlap :: pos_integer(),
     %% The quorum's time at the last poll.
     polled_at = ?FIRST_ALARM_TIME :: integer(),
     next_full :: monotonic_ms(),
@@ -35,9 +34,9 @@
 
 -opaque plan() :: #plan{}.
 
--spec new(Now :: monotonic_ms()) -> plan().
-new(Now) ->
-    #plan{next_full = Now}.
+-spec new(Overlap :: pos_integer(), Now :: monotonic_ms()) -> plan().
+new(Overlap, Now) ->
+    #plan{overlap = Overlap, next_full = Now}.
 
 %% @doc Returns the scope of a poll that will begin at a time.
 -spec scope(monotonic_ms(), plan()) -> full | partial.
@@ -50,8 +49,8 @@ scope(_, _) ->
 -spec first_time(full | partial, plan()) -> pos_integer().
 first_time(full, _) ->
     ?FIRST_ALARM_TIME;
-first_time(partial, #plan{polled_at = PolledAt}) ->
-    max(PolledAt - ?OVERLAP, ?FIRST_ALARM_TIME).
+first_time(partial, #plan{overlap = Overlap, polled_at = PolledAt}) ->
+    max(PolledAt - Overlap, ?FIRST_ALARM_TIME).
 
 %% @doc Returns the time of the last hint that a poll reads.
 -spec last_time(QuorumTime :: integer()) -> integer().

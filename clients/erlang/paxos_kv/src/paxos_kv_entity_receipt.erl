@@ -5,7 +5,7 @@
          new/2,
          admit/1,
          encode_reply/1,
-         step/2]).
+         step/3]).
 
 -export([new_table/0,
          count/1,
@@ -92,9 +92,11 @@ encode_reply(#{reply := Reply}) ->
 encode_reply(#{}) ->
     error({missing_option, reply}).
 
--spec step(Reply :: binary(), receipt()) -> paxos_kv:step().
-step(Reply, #receipt{key = Key, expires_at = ExpiresAt}) ->
-    {create, Key, Reply, [{until, ExpiresAt}]}.
+%% @doc Returns the step that creates a receipt. The store refuses a deadline that has passed, so
+%% the receipt of a callback that has outlasted its key gets a later one.
+-spec step(Reply :: binary(), Now :: integer(), receipt()) -> paxos_kv:step().
+step(Reply, Now, #receipt{key = Key, expires_at = ExpiresAt}) ->
+    {create, Key, Reply, [{until, max(ExpiresAt, Now + ?CLOCK_MARGIN)}]}.
 
 %% The count
 

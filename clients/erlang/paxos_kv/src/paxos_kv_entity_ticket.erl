@@ -5,6 +5,7 @@
          position/3,
          time/1,
          earlier/1,
+         earlier/2,
          encode/1,
          decode/1,
          is_valid/1]).
@@ -37,9 +38,15 @@ time({_, _, <<At:64, _/binary>>, _}) ->
 
 %% @doc Returns the earlier messages of a sequence, the latest first.
 -spec earlier(key()) -> [key()].
-earlier({_, Kind, <<At:64, Count:32, Random/binary>>, Id}) ->
+earlier(Key) ->
+    earlier(Key, ?MAX_SEQUENCE).
+
+%% @doc Like earlier/1, but returns at most Limit messages.
+-spec earlier(key(), Limit :: pos_integer()) -> [key()].
+earlier({_, Kind, <<At:64, Count:32, Random/binary>>, Id}, Limit) ->
+    End = min(Count, ?MAX_SEQUENCE),
     [key(Kind, position(At, Lower, Random), Id)
-     || Lower <- lists:seq(min(Count, ?MAX_SEQUENCE) - 1, 0, -1)].
+     || Lower <- lists:seq(End - 1, max(End - Limit, 0), -1)].
 
 -spec encode(key()) -> paxos_kv_entity:ticket().
 encode({_, Kind, Position, Id}) ->

@@ -72,10 +72,14 @@ receipt_is_read_before_the_time() ->
     ?assertEqual({error, expired}, admit(absent_between(900, 1001), Table)),
     ?assertEqual({error, unavailable}, admit(absent_between(0, 900), Table)).
 
+receipt_of_late_callback_has_not_expired_test() ->
+    Receipt = receipt(paxos_kv_entity_receipt:new_table()),
+    [?assertMatch({create, _, _, [{until, Until}]}, paxos_kv_entity_receipt:step(<<>>, Now, Receipt))
+     || {Now, Until} <- [{900, 36000}, {50000, 80000}]].
+
 receipts_are_limited_until_they_expire() ->
     Table = paxos_kv_entity_receipt:new_table(),
     Receipt = receipt(Table),
-    ?assertMatch({create, _, _, [{until, 36000}]}, paxos_kv_entity_receipt:step(<<>>, Receipt)),
     [ok = paxos_kv_entity_receipt:count(Receipt) || _ <- lists:seq(1, 250000)],
     ok = paxos_kv_entity_receipt:expire(36000, Table),
     ?assertEqual({error, busy}, admit(absent_between(1, 1), Table)),

@@ -2,7 +2,7 @@
 
 -include_lib("eunit/include/eunit.hrl").
 
--import(paxos_kv_entity_poll_plan, [new/1, scope/2, first_time/2, note_poll/2, note_full_poll/3]).
+-import(paxos_kv_entity_poll_plan, [new/2, scope/2, first_time/2, note_poll/2, note_full_poll/3]).
 
 only_repeatedly_slow_polls_become_partial_test() ->
     ?assertEqual(full, scope(0, after_full_polls([1000, 0, 1000, 1000]))),
@@ -14,10 +14,10 @@ full_poll_runs_each_minute_test() ->
     ?assertEqual([partial, full], [scope(At, Slow) || At <- [59999, 60000]]).
 
 partial_poll_overlaps_the_previous_one_test() ->
-    Polled = note_poll(100000, new(0)),
+    Polled = note_poll(100000, new(60000, 0)),
     ?assertEqual(40000, first_time(partial, Polled)),
     ?assertEqual(1, first_time(full, Polled)),
-    ?assertEqual(1, first_time(partial, new(0))).
+    ?assertEqual(1, first_time(partial, new(60000, 0))).
 
 after_full_polls(Durations) ->
-    lists:foldl(fun(Duration, Plan) -> note_full_poll(Duration, 0, Plan) end, new(0), Durations).
+    lists:foldl(fun(Duration, Plan) -> note_full_poll(Duration, 0, Plan) end, new(60000, 0), Durations).
