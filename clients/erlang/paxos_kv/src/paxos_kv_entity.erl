@@ -156,9 +156,10 @@
     cause => boolean()
 }.
 
-%% The key of a call, of 1 to 256 bytes. With true, it is generated and lasts for the timeout. Pass
-%% the same time in each repetition. With a retention of at most 366 days, a repetition is safe if
-%% its timeout ends within that many milliseconds of the start of the first call.
+%% The key of a call, of 1 to 256 bytes. With true, it is generated and lasts for the timeout, or at
+%% most an hour. Pass the same time in each repetition. With a retention of at most 366 days, a
+%% repetition is safe if its timeout ends within that many milliseconds of the start of the first
+%% call.
 -type once() :: boolean() | {Key :: binary(), Until :: time() | {retention, pos_integer()}}.
 
 %% The name of a message, which a state can hold.

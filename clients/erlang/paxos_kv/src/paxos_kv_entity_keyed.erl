@@ -32,8 +32,8 @@
 %% The delays before the repetitions, in milliseconds. They are few, because the request itself may
 %% crash the instance.
 -define(DELAYS, [100, 400, 1600]).
-%% How long the key of a call without a timeout lasts, in milliseconds.
--define(UNLIMITED_CALL, 3600000).
+%% The longest time for which the key of a call follows its timeout, in milliseconds.
+-define(MAX_CHOSEN_UNTIL, 3600000).
 %% The longest wait for the time of the quorum, and the delay before the next, in milliseconds.
 -define(CLOCK_TIMEOUT, 2000).
 -define(CLOCK_DELAY, 50).
@@ -93,10 +93,8 @@ call(Sender, Name, Id, Request, Given, Timeout) ->
 
 with_until(unknown, C) ->
     C;
-with_until(Latest, #call{deadline = infinity, key = Key} = C) ->
-    C#call{key = Key#{until => Latest + ?UNLIMITED_CALL}};
 with_until(Latest, #call{deadline = Deadline, key = Key} = C) ->
-    C#call{key = Key#{until => Latest + paxos_kv_retry:left(Deadline)}}.
+    C#call{key = Key#{until => Latest + min(paxos_kv_retry:left(Deadline), ?MAX_CHOSEN_UNTIL)}}.
 
 attempt(#call{key = #{until := _} = Key, sender = Sender, name = Name, id = Id} = C) ->
     Timeout = paxos_kv_retry:left(C#call.deadline),
