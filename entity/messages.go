@@ -83,6 +83,9 @@ func (t *Type[S]) post(ctx context.Context, p *posting, id string, request any) 
 	}
 	m.Kind, m.ID, m.Trace = etf.Atom(t.Name), id, hosting.TraceOf(ctx)
 	c := p.Local.(*Context)
+	if handlerenv.TransportOf(c.Local) != nil {
+		c.outgoing.addReceiver(m.Kind, t.code())
+	}
 	p.ticket, err = c.outgoing.add(m, c.env)
 	return err
 }
@@ -154,6 +157,13 @@ func (o *outgoing) fail(err error) { o.err = cmp.Or(o.err, err) }
 func (o *outgoing) countChange() error {
 	o.changes++
 	return handlerenv.PostsAndCancellations.Check(o.changes)
+}
+
+func (o *outgoing) addReceiver(kind etf.Atom, code handlerenv.Code) {
+	if o.Receivers == nil {
+		o.Receivers = make(map[etf.Atom]handlerenv.Code)
+	}
+	o.Receivers[kind] = code
 }
 
 // add appends a message to its sequence.

@@ -17,6 +17,9 @@ type Effects struct {
 	Posts []entitykey.Message
 	// Canceled has distinct messages to the entity itself, none of which is in Posts.
 	Canceled []entitykey.Ticket
+	// Receivers has the code of each kind in Posts, but only if the handler runs with a Transport,
+	// which has no hosts.
+	Receivers map[etf.Atom]Code
 }
 
 // HasMessages reports whether the handler posts or cancels a message.

@@ -26,6 +26,18 @@ const (
 	messageLogInterval = time.Second
 )
 
+// The log lines about messages.
+const (
+	FailedMessageLog   = "message failed, and will be repeated"
+	RejectedMessageLog = "entity has rejected a message, which is not repeated"
+)
+
+// Messages returns the messages of the kind, for users' tests.
+func (h *Host) Messages(ctx context.Context) (messages.Store, error) {
+	b, err := h.awaitBucket(ctx)
+	return messages.Store{Bucket: b, Kind: h.kind, Backoff: alarmBackoff}, err
+}
+
 // feedMessages polls for messages, and delivers them until ctx is canceled.
 func (t *tenure) feedMessages(ctx context.Context) {
 	h := t.host
@@ -73,15 +85,15 @@ func (t *tenure) Attempt(ticket entitykey.Ticket, ended messages.Ended) messages
 	case o.verdict != succeeded:
 		return h.onMessageFailed(ticket, o.err().Error())
 	case IsFailure(o.value):
-		return h.onMessageFailed(ticket, describeError(o.value))
+		return h.onMessageFailed(ticket, DescribeError(o.value))
 	case resultOfReply(o.value) == status.ResultRejected:
-		h.onMessageRejected(ticket, describeError(o.value))
+		h.onMessageRejected(ticket, DescribeError(o.value))
 	}
 	return messages.Outcome{State: messages.Handled}
 }
 
-// describeError returns the cause in the reply {error, {failed, Text}} or {error, Atom}.
-func describeError(reply term.Raw) string {
+// DescribeError returns the cause in the reply {error, {failed, Text}} or {error, Atom}.
+func DescribeError(reply term.Raw) string {
 	reason := elements(reply, 2)[1]
 	if parts := elements(reason, 2); len(parts) == 2 {
 		text, _ := as[[]byte](parts[1])
@@ -91,18 +103,16 @@ func describeError(reply term.Raw) string {
 }
 
 func (h *Host) onMessageFailed(t entitykey.Ticket, cause string) messages.Outcome {
-	const message = "message failed, and will be repeated"
 	h.stats.FailedMessages.Add(1)
-	if h.mayLog(message, messageLogInterval) {
-		h.log().Warn(message, "id", t.ID, "err", cause, "ticket", t.String())
+	if h.mayLog(FailedMessageLog, messageLogInterval) {
+		h.log().Warn(FailedMessageLog, "id", t.ID, "err", cause, "ticket", t.String())
 	}
 	return messages.Outcome{State: messages.Failed, Cause: cause}
 }
 
 func (h *Host) onMessageRejected(t entitykey.Ticket, cause string) {
-	const message = "entity has rejected a message, which is not repeated"
 	h.stats.RejectedMessages.Add(1)
-	if h.mayLog(message, messageLogInterval) {
-		h.log().Warn(message, "id", t.ID, "err", cause, "ticket", t.String())
+	if h.mayLog(RejectedMessageLog, messageLogInterval) {
+		h.log().Warn(RejectedMessageLog, "id", t.ID, "err", cause, "ticket", t.String())
 	}
 }

@@ -65,8 +65,13 @@ func (h *Host) routeKeyed(ctx context.Context, r Request, deadline time.Time) ou
 // chooseUntil lets a key last until the deadline, and reports whether the quorum's time is known.
 func (h *Host) chooseUntil(ctx context.Context, key *entitykey.CallKey, deadline time.Time) bool {
 	latest, err := h.store.Driver.Clocks.Now(ctx)
-	key.Until = latest.Add(min(time.Until(deadline), maxChosenUntil)).UnixMilli()
+	key.Until = UntilOf(latest, deadline)
 	return err == nil
+}
+
+// UntilOf returns the Until for a key without one, from the quorum's time and the call's deadline.
+func UntilOf(now, deadline time.Time) int64 {
+	return now.Add(min(time.Until(deadline), maxChosenUntil)).UnixMilli()
 }
 
 // repetitions counts those of a keyed call since the host keys have last changed.

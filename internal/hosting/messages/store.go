@@ -100,19 +100,28 @@ func (s Store) now() time.Time {
 	return now
 }
 
-// read returns a message with the state Runnable, or why there is none.
-func (s Store) read(ctx context.Context, t Ticket) (Stored, Outcome) {
+// Read reads a message linearizably.
+func (s Store) Read(ctx context.Context, t Ticket) (Stored, error) {
 	a, err := bucket.Read(ctx, s.Bucket, bucket.Query{Key: t.Key()})
-	if errors.Is(err, status.ErrNotFound) {
-		return Stored{}, Outcome{State: Absent}
-	} else if err != nil {
-		return Stored{}, After(RetryDelay)
+	if err != nil {
+		return Stored{}, err
 	}
 	m, err := entitykey.ParseMessage(t, term.Raw(a.Value))
-	if err != nil {
+	return Stored{Message: m, Rev: a.Rev, Bytes: len(a.Value)}, err
+}
+
+// read returns a message with the state Runnable, or why there is none.
+func (s Store) read(ctx context.Context, t Ticket) (Stored, Outcome) {
+	m, err := s.Read(ctx, t)
+	switch {
+	case errors.Is(err, status.ErrNotFound):
+		return Stored{}, Outcome{State: Absent}
+	case errors.Is(err, entitykey.ErrForeignMessage):
 		return Stored{}, After(maxDelay) // it stays pending until an operator drops it
+	case err != nil:
+		return Stored{}, After(RetryDelay)
 	}
-	return Stored{Message: m, Rev: a.Rev, Bytes: len(a.Value)}, Outcome{}
+	return m, Outcome{}
 }
 
 // Check returns a message, and whether it may run. It reads the message before its predecessors,
@@ -175,6 +184,12 @@ func (s Store) exists(ctx context.Context, t Ticket) (bool, error) {
 	return err == nil, err
 }
 
+// AddFailure notes a failed attempt in a message, and the time of the next.
+func AddFailure(m *entitykey.Message, cause string, retryAt time.Time) {
+	m.Failures, m.RetryAt = m.Failures+1, retryAt.UnixMilli()
+	m.Error = strings.ToValidUTF8(cause[:min(len(cause), maxErrorBytes)], "")
+}
+
 // BackOff records a failed attempt. The delay applies on this host even if the swap fails.
 func (s Store) BackOff(ctx context.Context, t Ticket, cause string) Outcome {
 	for {
@@ -183,8 +198,7 @@ func (s Store) BackOff(ctx context.Context, t Ticket, cause string) Outcome {
 			return o
 		}
 		m, delay := stored.Message, s.Backoff(stored.Failures)
-		m.Failures, m.RetryAt = m.Failures+1, s.now().Add(delay).UnixMilli()
-		m.Error = strings.ToValidUTF8(cause[:min(len(cause), maxErrorBytes)], "")
+		AddFailure(&m, cause, s.now().Add(delay))
 		err := s.swap(ctx, &m, stored.Rev)
 		if errors.Is(err, status.ErrFull) { // a value that does not grow needs no room
 			m.Error = stored.Error
