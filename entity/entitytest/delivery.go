@@ -29,18 +29,19 @@ func (w *World) deliver(ctx context.Context, r handlerenv.Request) (reply term.R
 	if r.IsCast {
 		return nil, w.queueCast(r)
 	}
-	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, hosting.DefaultTimeout)
-		defer cancel()
+	handle, timeout := w.handle, hosting.DefaultTimeout
+	if r.Key.ID != "" {
+		handle, timeout = w.handleKeyed, hosting.KeyedTimeout
 	}
+	ctx, cancel := withDefaultTimeout(ctx, timeout)
+	defer cancel()
 	if r.IsDelete {
 		return nil, w.exclusively(ctx, a, func() error {
 			w.update(a, (*record).erase)
 			return nil
 		})
 	}
-	reply, err = w.handle(ctx, r)
+	reply, err = handle(ctx, r)
 	if err == nil && ctx.Err() != nil { // the caller would have stopped waiting
 		return nil, fmt.Errorf("%w: no reply (%w)", paxoskv.ErrIndeterminate, ctx.Err())
 	}
@@ -107,8 +108,12 @@ func (w *World) run(ctx context.Context, a address, code handlerenv.Code,
 		}
 		traced := trace.ContextWithSpanContext(w.t.Context(), trace.SpanContextFromContext(ctx))
 		result = f(h, handlerenv.Scope{Context: traced, Local: w})
-		if result.Stops {
+		h.uncommitted = nil
+		if result.Stops || h.isKilled {
 			w.update(a, (*record).stop)
+		}
+		if h.isKilled {
+			return errDiscarded
 		}
 		return nil
 	})
@@ -142,22 +147,34 @@ func (w *World) begin() {
 	w.active++
 }
 
-// finish follows begin. The last request in progress runs the casts.
+// finish follows begin. The last request in progress runs the casts and the due messages.
 func (w *World) finish() {
-	for cast, ok := w.takeCastOrLeave(); ok; cast, ok = w.takeCastOrLeave() {
-		if _, err := w.handle(w.t.Context(), cast); err != nil {
-			w.log.Warn("cast was not delivered", "kind", cast.Kind, "id", cast.ID, "err", err)
-		}
+	for work := w.takeWorkOrLeave(); work != nil; work = w.takeWorkOrLeave() {
+		work()
 	}
 }
 
-func (w *World) takeCastOrLeave() (cast handlerenv.Request, ok bool) {
+// takeWorkOrLeave returns a function that runs the next cast or message. If it returns nil, the
+// request is no longer in progress.
+func (w *World) takeWorkOrLeave() func() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.active > 1 || len(w.casts) == 0 {
-		w.active--
-		return cast, false
+	if w.active == 1 {
+		if len(w.casts) > 0 {
+			cast := w.casts[0]
+			w.casts = w.casts[1:]
+			return func() { w.runCast(cast) }
+		}
+		if m := w.newestRunnable(); m != nil {
+			return func() { w.runMessage(m) }
+		}
 	}
-	cast, w.casts = w.casts[0], w.casts[1:]
-	return cast, true
+	w.active--
+	return nil
+}
+
+func (w *World) runCast(cast handlerenv.Request) {
+	if _, err := w.handle(w.t.Context(), cast); err != nil {
+		w.log.Warn("cast is lost", "kind", cast.Kind, "id", cast.ID, "err", err)
+	}
 }

@@ -1,13 +1,14 @@
 // Package entitytest tests entities without waiting for real time.
 //
-// A [World] runs the handlers of typed entities without a cluster. [Stop] and [FireAlarm] also work
-// for every kind in a real cluster, such as that of package paxoskvtest.
+// A [World] runs the handlers of typed entities without a cluster. [Stop], [FireAlarm], [Pending]
+// and [FireMessage] also work in a real cluster, such as that of package paxoskvtest.
 package entitytest
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -48,16 +49,32 @@ func FireAlarm(ctx context.Context, on entity.Local, kind entity.Kind, id string
 	return a.wrap(err)
 }
 
-func send(ctx context.Context, on entity.Local, kind entity.Kind, op hosting.Op, id string) (result any, _ error) {
-	h := hosting.Find(on, kind.Name)
+func findHost(on entity.Local, kind string) (*hosting.Host, error) {
+	h := hosting.Find(on, kind)
 	if h == nil {
 		return nil, fmt.Errorf("%w: this node runs no host of the kind; add its Host to a supervisor", paxoskv.ErrClosed)
+	}
+	return h, nil
+}
+
+func send(ctx context.Context, on entity.Local, kind entity.Kind, op hosting.Op, id string) (result any, _ error) {
+	h, err := findHost(on, kind.Name)
+	if err != nil {
+		return nil, err
 	}
 	reply, err := h.Do(ctx, hosting.Request{Op: op, ID: id})
 	if err == nil {
 		err = hosting.DecodeReply(reply, &result)
 	}
 	return result, err
+}
+
+// withDefaultTimeout limits a context that has no deadline.
+func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if _, hasDeadline := ctx.Deadline(); hasDeadline {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, timeout)
 }
 
 // address identifies an entity.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/handlerenv"
-	"github.com/paxoskv/paxoskv/internal/hosting"
 	"github.com/paxoskv/paxoskv/internal/statemerge"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -20,8 +19,12 @@ type record struct {
 	alarm          time.Time
 	// alarmCode is the last code with an alarm handler that has saved the entity.
 	alarmCode handlerenv.Code
-	// failure is the argument of World.Fail.
-	failure error
+	// messageCode is the last repeatable code that has saved the entity, or that a message to it
+	// was posted with.
+	messageCode handlerenv.Code
+	// failure is the argument of World.Fail, and failsNextSave is set by World.FailNextSave.
+	failure       error
+	failsNextSave bool
 	// instance is nil while the entity is stopped.
 	instance *host
 	// running has an element while a handler of the entity runs.
@@ -31,6 +34,16 @@ type record struct {
 func (r *record) stop() { r.instance = nil }
 
 func (r *record) erase() { r.instance, r.state, r.alarm, r.version = nil, nil, time.Time{}, 0 }
+
+// adopt selects the code that has saved the entity for its alarm and its messages.
+func (r *record) adopt(code handlerenv.Code) {
+	if code.HasAlarms {
+		r.alarmCode = code
+	}
+	if code.Repeatable {
+		r.messageCode = code
+	}
+}
 
 func (r record) checkVersion(code handlerenv.Code) error {
 	if r.version > code.Version {
@@ -42,10 +55,15 @@ func (r record) checkVersion(code handlerenv.Code) error {
 func (w *World) update(a address, change func(*record)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	change(w.recordOf(a))
+}
+
+// recordOf returns a record, which it creates if necessary. It is called with mu held.
+func (w *World) recordOf(a address) *record {
 	if w.records[a] == nil {
 		w.records[a] = &record{running: make(chan struct{}, 1)}
 	}
-	change(w.records[a])
+	return w.records[a]
 }
 
 func (w *World) read(a address) (copied record) {
@@ -60,8 +78,13 @@ type host struct {
 	code     handlerenv.Code
 	codec    statemerge.Codec
 	handlers handlerenv.Instance
-	// lastUse is the time of the start or the last request. firing is that of the running alarm.
+	// lastUse is the time of the start or the last request. firing is that of the running alarm or
+	// message.
 	lastUse, firing time.Time
+	// uncommitted is the keyed call or the message of the running handler, until its commit.
+	uncommitted *repeatable
+	// isKilled is set when World.FailNextSave has discarded a save.
+	isKilled bool
 }
 
 func (h *host) record() record        { return h.world.read(h.address) }
@@ -88,44 +111,4 @@ func (h *host) fire(scope handlerenv.Scope) handlerenv.Result {
 		r.Err = fmt.Errorf("alarm %w: %v", entity.ErrFailed, r.Err)
 	}
 	return r
-}
-
-func (h *host) Commit(state any, encoded term.Raw, alarm *time.Time, _ handlerenv.Effects) error {
-	at, err := h.nextAlarm(alarm)
-	if err != nil {
-		return err
-	}
-	saved := h.record()
-	change := statemerge.Change{Stored: saved.state, State: state, Encoded: encoded, DropUnknown: saved.version < h.code.Version}
-	loss, err := h.codec.Save(change, func(merged term.Raw) error {
-		h.world.update(h.address, func(r *record) {
-			r.state, r.alarm, r.version = merged, at, h.code.Version
-			if h.code.HasAlarms {
-				r.alarmCode = h.code
-			}
-		})
-		return nil
-	})
-	if loss != "" {
-		h.Logger().Warn(hosting.UnmergedMessage, "cause", loss)
-	}
-	return err
-}
-
-func (h *host) nextAlarm(alarm *time.Time) (time.Time, error) {
-	switch {
-	case alarm == nil:
-		return h.Alarm(), nil
-	case alarm.IsZero():
-		return time.Time{}, nil
-	case !h.code.HasAlarms:
-		return time.Time{}, fmt.Errorf("%w: nothing would handle it; set Type.Alarm", entity.ErrBadAlarm)
-	}
-	ms, err := hosting.AlarmTime(*alarm)
-	return time.UnixMilli(ms).In(h.world.Now().Location()), err
-}
-
-func (h *host) Erase(handlerenv.Effects) error {
-	h.world.update(h.address, (*record).erase)
-	return nil
 }
