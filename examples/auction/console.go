@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -25,6 +24,8 @@ func runConsole(ctx context.Context, on entity.Local) {
 	}
 }
 
+// execute sends each change as a keyed call, which takes effect once although it is repeated
+// through crashes.
 func execute(ctx context.Context, on entity.Local, line string) (any, error) {
 	matches := func(format string, arguments ...any) bool {
 		_, err := fmt.Sscanf(line, format+"\n", arguments...)
@@ -32,19 +33,19 @@ func execute(ctx context.Context, on entity.Local, line string) (any, error) {
 	}
 	var lot, name string
 	var n int
-	switch request := rand.Text(); {
+	switch {
 	case matches("open %s %d", &lot, &n):
-		return retry(ctx, on, Open, lot, Opening{Request: request, Seconds: n})
+		return Open.Once(ctx, on, lot, n)
 	case matches("bid %s %s %d", &lot, &name, &n):
-		return retry(ctx, on, Bid, lot, Offer{Request: request, Bidder: name, Amount: n})
+		return Bid.Once(ctx, on, lot, Offer{Bidder: name, Amount: n})
 	case matches("close %s", &lot):
-		return retry(ctx, on, Close, lot, nil)
+		return Close.Once(ctx, on, lot, nil)
 	case matches("show %s", &lot):
-		return retry(ctx, on, Show, lot, nil)
+		return Show(ctx, on, lot, nil)
 	case matches("deposit %s %d", &name, &n):
-		return retry(ctx, on, Deposit, name, Payment{Request: request, Amount: n})
+		return Deposit.Once(ctx, on, name, n)
 	case matches("balance %s", &name):
-		return retry(ctx, on, Balance, name, nil)
+		return Balance(ctx, on, name, nil)
 	}
 	return nil, errors.New("expected one of: " + commands)
 }

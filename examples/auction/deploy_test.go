@@ -20,7 +20,7 @@ import (
 )
 
 // The next version of each program saves a currency when it opens a lot. It also kills its process
-// after the charge for the lot in KILL_AFTER_CHARGE, before it saves.
+// after the charge for the lot in KILL_AFTER_CHARGE, before it saves that lot as settled.
 var (
 	nextGo = map[string]string{
 		"import (":              `import ("os"; "syscall"`,
@@ -31,9 +31,11 @@ var (
 	}
 	nextElixir = map[string]string{
 		"@new %{":                `@new %{currency: "", `,
-		"%{lot | status: :open}": `%{lot | status: :open, currency: "EUR"}`,
-		"<- charge(id, lot) do": `<- charge(id, lot) do
-			if id == System.get_env("KILL_AFTER_CHARGE"), do: System.shell("kill -9 #{System.pid()}")`,
+		"%{lot | status: :open,": `%{lot | status: :open, currency: "EUR",`,
+		"_id, %{status: :closed} = lot), do: save(%{lot | status: :settled})": `id, %{status: :closed} = lot) do
+			if id == System.get_env("KILL_AFTER_CHARGE"), do: System.shell("kill -9 #{System.pid()}")
+			save(%{lot | status: :settled})
+			end`,
 	}
 )
 
@@ -112,7 +114,7 @@ func TestServiceSurvivesKillsAndDeployOfNewField(t *testing.T) {
 		elixir: startElixir(t, network, application, nodeElixir),
 	}
 
-	t.Log("Alarms close lots that have no process.")
+	t.Log("Timers close lots that have no process.")
 	sleeping := []string{s.open("rug", 3, nodeB), s.open("rug", 3, nodeElixir)}
 	for _, lot := range sleeping {
 		s.elixir.Eval(":ok = PaxosKV.Client.Entity.Testing.stop(:lots, %q, 60_000)", lot)

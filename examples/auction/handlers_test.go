@@ -1,84 +1,107 @@
 package main
 
 import (
-	"context"
-	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/entity/entitytest"
 )
 
-var annsOffer = Offer{Request: "ann's bid", Bidder: "ann", Amount: 30}
-
 // openLamp returns entities without a cluster. The lot "lamp" has a bid, and closes in an hour.
 func openLamp(t *testing.T) *entitytest.World {
 	w := entitytest.New(t)
-	_, err := Open(t.Context(), w, "lamp", Opening{Request: "opening", Seconds: 3600})
+	_, err := Open.Once(t.Context(), w, "lamp", 3600)
 	require.NoError(t, err)
-	_, err = Bid(t.Context(), w, "lamp", annsOffer)
+	_, err = Bid.Once(t.Context(), w, "lamp", Offer{Bidder: "ann", Amount: 30})
 	require.NoError(t, err)
 	return w
 }
 
-func TestAlarmClosesLotAndChargesWinner(t *testing.T) {
+func requireSettled(t *testing.T, w *entitytest.World, winner string, balance int) {
+	t.Helper()
+	require.Equal(t, statusSettled, entitytest.State(w, Lots, "lamp").Status)
+	require.Equal(t, balance, entitytest.State(w, Accounts, winner).Balance)
+}
+
+func TestTimerClosesLotAndChargesWinner(t *testing.T) {
 	w := openLamp(t)
 	require.NoError(t, w.Advance(59*time.Minute))
 	require.Equal(t, statusOpen, entitytest.State(w, Lots, "lamp").Status)
 
 	require.NoError(t, w.Advance(time.Minute))
-	require.Equal(t, statusSettled, entitytest.State(w, Lots, "lamp").Status)
-	require.Equal(t, -30, entitytest.State(w, Accounts, "ann").Balance)
+	requireSettled(t, w, "ann", -30)
 }
 
-func TestLowAndLateBidsFailButRepeatedOneSucceeds(t *testing.T) {
+func TestEarlyCloseCancelsTimerAndChargesOnce(t *testing.T) {
 	w := openLamp(t)
-	_, err := Bid(t.Context(), w, "lamp", Offer{Request: "low", Bidder: "bob", Amount: 30})
-	require.ErrorIs(t, err, ErrTooLow)
-
-	w.SetTime(w.Alarm(Lots.Kind, "lamp"))
-	_, err = Bid(t.Context(), w, "lamp", Offer{Request: "late", Bidder: "bob", Amount: 40})
-	require.ErrorIs(t, err, ErrNotOpen)
-
-	_, err = Bid(t.Context(), w, "lamp", annsOffer)
+	for range 2 {
+		_, err := Close.Once(t.Context(), w, "lamp", nil)
+		require.NoError(t, err)
+	}
+	requireSettled(t, w, "ann", -30)
+	pending, err := entitytest.Pending(t.Context(), w, Lots.Kind, "lamp")
 	require.NoError(t, err)
+	require.Empty(t, pending)
 }
 
-func TestFailedChargeIsRepeated(t *testing.T) {
+func TestLowLateAndInvalidBidsFail(t *testing.T) {
+	w := openLamp(t)
+	_, err := Bid.Once(t.Context(), w, "lamp", Offer{Bidder: "bob", Amount: 30})
+	require.ErrorIs(t, err, ErrTooLow)
+	_, err = Bid.Once(t.Context(), w, "lamp", Offer{Bidder: strings.Repeat("b", maxNameBytes+1), Amount: 40})
+	require.ErrorIs(t, err, entity.ErrBadRequest)
+
+	w.SetTime(w.Now().Add(time.Hour)) // the timer is late
+	_, err = Bid.Once(t.Context(), w, "lamp", Offer{Bidder: "bob", Amount: 40})
+	require.ErrorIs(t, err, ErrNotOpen)
+}
+
+func TestLotIsSettledOnlyAfterCharge(t *testing.T) {
 	w := openLamp(t)
 	w.Fail(Accounts.Kind, "ann", entity.ErrUnavailable)
-	require.ErrorIs(t, w.Advance(time.Hour), entity.ErrFailed)
+	require.NoError(t, w.Advance(time.Hour))
 	require.Equal(t, statusClosed, entitytest.State(w, Lots, "lamp").Status)
 
 	w.Fail(Accounts.Kind, "ann", nil)
 	require.NoError(t, w.Advance(time.Minute))
-	require.Equal(t, -30, entitytest.State(w, Accounts, "ann").Balance)
+	requireSettled(t, w, "ann", -30)
 }
 
-func TestDepositWithLostReplyCountsOnce(t *testing.T) {
-	attempts := 0
-	loseFirstReply := func(ctx context.Context, on entity.Local, id string, p Payment) (int, error) {
-		balance, err := Deposit(ctx, on, id, p)
-		attempts++
-		if attempts == 1 {
-			return 0, paxoskv.ErrIndeterminate
-		}
-		return balance, err
-	}
-	balance, err := retry(t.Context(), entitytest.New(t), loseFirstReply, "ann", Payment{Request: "1", Amount: 100})
+func TestDepositAndChargeCountOnceThroughCrashes(t *testing.T) {
+	w := openLamp(t)
+	w.FailNextSave(Accounts.Kind, "ann")
+	balance, err := Deposit.Once(t.Context(), w, "ann", 100)
 	require.NoError(t, err)
 	require.Equal(t, 100, balance)
+
+	w.FailNextSave(Lots.Kind, "lamp")
+	w.FailNextSave(Accounts.Kind, "ann")
+	require.NoError(t, w.Advance(2*time.Hour))
+	requireSettled(t, w, "ann", 70)
 }
 
-func TestOnlyRecentRequestsAreKept(t *testing.T) {
-	var recent RecentRequests
-	for i := range maxRecent + 1 {
-		recent.Add(fmt.Sprint(i))
+func TestAlarmFinishesLotOfVersion0(t *testing.T) {
+	type oldLot struct {
+		Status   etf.Atom `etf:"status"`
+		Requests []string `etf:"requests"`
 	}
-	require.Len(t, recent, maxRecent)
-	require.False(t, recent.Has("0"))
+	oldLots := &entity.Type[oldLot]{Kind: entity.Kind{Name: Lots.Name}, Alarm: func(*oldLot, *entity.Context) error { return nil }}
+	oldOpen := entity.Handle(oldLots, "open", func(l *oldLot, c *entity.Context, request string) (any, error) {
+		l.Status, l.Requests = statusOpen, []string{request}
+		c.SetAlarm(c.Now().Add(time.Hour))
+		return nil, nil
+	})
+	w := entitytest.New(t)
+	_, err := oldOpen(t.Context(), w, "lamp", "opening")
+	require.NoError(t, err)
+
+	_, err = Bid.Once(t.Context(), w, "lamp", Offer{Bidder: "ann", Amount: 30})
+	require.NoError(t, err)
+	require.NoError(t, w.Advance(time.Hour))
+	requireSettled(t, w, "ann", -30)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -8,18 +9,19 @@ import (
 	"github.com/paxoskv/paxoskv/entity"
 )
 
-// Lots has one entity for each item on sale. An idle lot has no process, and its alarm starts it.
+// Lots has one entity for each item on sale. An idle lot has no process, and its timer starts it.
 var Lots = &entity.Type[Lot]{
-	Kind:  entity.Kind{Name: "lots", Idle: 10 * time.Second},
-	Alarm: (*Lot).onAlarm,
+	Kind:       entity.Kind{Name: "lots", Idle: 10 * time.Second, Version: 1},
+	Repeatable: true,
 }
 
-// The requests of a lot. Each is safe to repeat.
+// The requests of a lot.
 var (
-	Open  = entity.Handle(Lots, "open", (*Lot).open)
-	Bid   = entity.Handle(Lots, "bid", (*Lot).bid)
-	Close = entity.Handle(Lots, "close", (*Lot).close)
-	Show  = entity.Handle(Lots, "show", (*Lot).show)
+	Open   = entity.Handle(Lots, "open", (*Lot).open)
+	Bid    = entity.Handle(Lots, "bid", (*Lot).bid)
+	Close  = entity.Handle(Lots, "close", (*Lot).close)
+	Settle = entity.Handle(Lots, "settle", (*Lot).settle)
+	Show   = entity.Handle(Lots, "show", (*Lot).show)
 )
 
 // The errors of a lot. Elixir gets {:error, :too_low} and so on.
@@ -33,28 +35,27 @@ const (
 // The statuses of a lot, in order. A closed lot has its winner, and a settled one has been paid.
 const statusOpen, statusClosed, statusSettled etf.Atom = "open", "closed", "settled"
 
-// maxSeconds limits the duration of an auction to 30 days.
-const maxSeconds = 30 * 24 * 60 * 60
+const (
+	// maxSeconds limits the duration of an auction to 30 days.
+	maxSeconds = 30 * 24 * 60 * 60
+	// maxNameBytes limits the name of a bidder, which is the id of an account.
+	maxNameBytes = 1024
+)
 
 // Lot is the saved state. The tags are the keys of the map that Elixir loads.
 type Lot struct {
-	Status   etf.Atom       `etf:"status"`
-	Bidder   string         `etf:"bidder"`
-	Price    int            `etf:"price"`
-	Requests RecentRequests `etf:"requests"`
-}
-
-// Opening is the argument of Open.
-type Opening struct {
-	Request string `etf:"request"`
-	Seconds int    `etf:"seconds"`
+	Status etf.Atom `etf:"status"`
+	Bidder string   `etf:"bidder"`
+	Price  int      `etf:"price"`
+	// EndsAt is the time of Timer, in Unix milliseconds.
+	EndsAt int64         `etf:"ends_at"`
+	Timer  entity.Ticket `etf:"timer"`
 }
 
 // Offer is the argument of Bid.
 type Offer struct {
-	Request string `etf:"request"`
-	Bidder  string `etf:"bidder"`
-	Amount  int    `etf:"amount"`
+	Bidder string `etf:"bidder"`
+	Amount int    `etf:"amount"`
 }
 
 // Summary is the reply to every request of a lot.
@@ -64,43 +65,60 @@ type Summary struct {
 	Price  int      `etf:"price"`
 }
 
-func (l *Lot) open(c *entity.Context, o Opening) (Summary, error) {
+func (l *Lot) open(c *entity.Context, seconds int) (Summary, error) {
 	switch {
-	case l.Requests.Has(o.Request):
-		return l.summary(), nil
-	case o.Seconds < 1 || o.Seconds > maxSeconds:
+	case seconds < 1 || seconds > maxSeconds:
 		return Summary{}, entity.ErrBadRequest
 	case l.Status != "":
 		return Summary{}, ErrExists
 	}
 	l.Status = statusOpen
-	l.Requests.Add(o.Request)
-	c.SetAlarm(c.Now().Add(time.Duration(o.Seconds) * time.Second))
-	return l.summary(), nil
+	l.EndsAt = c.Now().Add(time.Duration(seconds) * time.Second).UnixMilli()
+	l.Timer = Close.Post(c, c.ID, nil, entity.At(time.UnixMilli(l.EndsAt)))
+	return l.show(c, nil)
 }
 
 func (l *Lot) bid(c *entity.Context, o Offer) (Summary, error) {
 	switch {
-	case l.Requests.Has(o.Request):
-		return l.summary(), nil
-	case !isAmount(o.Amount):
+	case !isAmount(o.Amount) || len(o.Bidder) > maxNameBytes:
 		return Summary{}, entity.ErrBadRequest
-	case l.Status != statusOpen || !c.Now().Before(c.Alarm()): // the alarm may be late
+	case l.Status != statusOpen || l.hasEnded(c):
 		return Summary{}, ErrNotOpen
 	case o.Amount <= l.Price:
 		return Summary{}, ErrTooLow
 	}
 	l.Bidder, l.Price = o.Bidder, o.Amount
-	l.Requests.Add(o.Request)
-	return l.summary(), nil
+	return l.show(c, nil)
 }
 
-// close ends the bidding, and leaves the charge to an immediate alarm. If it charged the winner
-// itself, a crash before its save would reopen a lot that has been paid for.
+// hasEnded reports whether the time is over. The timer may be late, and so may the alarm of
+// version 0.
+func (l *Lot) hasEnded(c *entity.Context) bool {
+	return c.Now().UnixMilli() >= cmp.Or(l.EndsAt, c.Alarm().UnixMilli())
+}
+
 func (l *Lot) close(c *entity.Context, _ any) (Summary, error) {
 	if l.Status == statusOpen {
-		l.Status = statusClosed
-		c.SetAlarm(c.Now())
+		l.sell(c)
+	}
+	return l.show(c, nil)
+}
+
+// sell ends the bidding. The messages commit with the status, so the winner pays exactly once.
+func (l *Lot) sell(c *entity.Context) {
+	l.Status = statusClosed
+	var paid entity.Ticket
+	if l.Price > 0 {
+		paid = Charge.Post(c, l.Bidder, l.Price)
+	}
+	Settle.Post(c, c.ID, nil, entity.After(paid))
+	c.Cancel(l.Timer)
+	c.SetAlarm(time.Time{})
+}
+
+func (l *Lot) settle(c *entity.Context, _ any) (Summary, error) {
+	if l.Status == statusClosed {
+		l.Status = statusSettled
 	}
 	return l.show(c, nil)
 }
@@ -109,27 +127,13 @@ func (l *Lot) show(*entity.Context, any) (Summary, error) {
 	if l.Status == "" {
 		return Summary{}, ErrNotFound
 	}
-	return l.summary(), nil
+	return Summary{Status: l.Status, Bidder: l.Bidder, Price: l.Price}, nil
 }
 
-func (l *Lot) onAlarm(c *entity.Context) error {
-	if l.Status == statusOpen {
-		_, err := l.close(c, nil)
-		return err
+// A lot that version 0 has saved has an alarm instead of a timer, until it is settled.
+func init() {
+	Lots.Alarm = func(l *Lot, c *entity.Context) error {
+		l.sell(c)
+		return nil
 	}
-	return l.settle(c)
 }
-
-// settle charges the winner exactly once: the alarm is repeated after an error or a crash, and the
-// account ignores a second charge for the lot.
-func (l *Lot) settle(c *entity.Context) error {
-	if l.Price > 0 {
-		if _, err := Charge(c, c, l.Bidder, Purchase{Lot: c.ID, Price: l.Price}); err != nil {
-			return err
-		}
-	}
-	l.Status = statusSettled
-	return nil
-}
-
-func (l *Lot) summary() Summary { return Summary{Status: l.Status, Bidder: l.Bidder, Price: l.Price} }

@@ -12,5 +12,5 @@ defmodule Auction.MixProject do
     ]
   end
 
-  def application, do: [mod: {Auction.Application, []}, extra_applications: [:crypto, :logger]]
+  def application, do: [mod: {Auction.Application, []}, extra_applications: [:logger]]
 end

@@ -1,13 +1,10 @@
 defmodule Auction.Account do
-  @moduledoc "The account of a bidder. Each request is safe to repeat, and returns the balance."
+  @moduledoc "The account of a bidder. Each request returns the balance."
 
   use GenServer
-  alias Auction.Requests
   alias PaxosKV.Client.Entity
 
-  # The lots that were charged are not in :requests, because an alarm can be repeated after any
-  # number of other requests.
-  @new %{balance: 0, lots: [], requests: []}
+  @new %{balance: 0}
 
   @doc "Checks that `n` is valid as a deposit or a bid."
   defguard is_amount(n) when n in 1..1_000_000_000
@@ -16,26 +13,18 @@ defmodule Auction.Account do
   def init(_name), do: {:ok, Map.merge(@new, Entity.load(%{}))}
 
   @impl true
-  def handle_call({:deposit, %{request: request, amount: amount}}, _from, account)
-      when is_amount(amount) do
-    if request in account.requests,
-      do: reply(account),
-      else: %{account | balance: account.balance + amount} |> Requests.add(request) |> save()
-  end
+  def handle_call({:deposit, amount}, _from, account) when is_amount(amount),
+    do: add(account, amount)
 
-  def handle_call({:charge, %{lot: lot, price: price}}, _from, account) do
-    if lot in account.lots,
-      do: reply(account),
-      else: save(%{account | balance: account.balance - price, lots: account.lots ++ [lot]})
-  end
-
-  def handle_call({:balance, _}, _from, account), do: reply(account)
+  def handle_call({:charge, price}, _from, account) when is_integer(price), do: add(account, -price)
+  def handle_call({:balance, _}, _from, account), do: {:reply, {:ok, account.balance}, account}
   def handle_call(_request, _from, account), do: {:reply, {:error, :bad_request}, account}
 
-  defp save(account) do
-    :ok = Entity.save(account)
-    reply(account)
+  # The reply is saved with the state, so that a repeated keyed call gets it too.
+  defp add(account, amount) do
+    account = %{account | balance: account.balance + amount}
+    reply = {:ok, account.balance}
+    :ok = Entity.save(account, reply: reply)
+    {:reply, reply, account}
   end
-
-  defp reply(account), do: {:reply, {:ok, account.balance}, account}
 end

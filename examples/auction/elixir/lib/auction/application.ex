@@ -6,10 +6,12 @@ defmodule Auction.Application do
 
   @impl true
   def start(_type, _arguments) do
+    options = [repeatable: true, idle: 10_000, version: 1]
+
     children = [
       {PaxosKV.Client, nodes: [:"a@127.0.0.1", :"b@127.0.0.1", :"c@127.0.0.1"]},
-      {Entity, name: :accounts, module: Auction.Account, idle: 10_000},
-      {Entity, name: :lots, module: Auction.Lot, idle: 10_000, alarms: true}
+      {Entity, [name: :accounts, module: Auction.Account] ++ options},
+      {Entity, [name: :lots, module: Auction.Lot, alarms: true] ++ options}
     ]
 
     Supervisor.start_link(children, strategy: :one_for_one)

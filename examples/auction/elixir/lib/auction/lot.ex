@@ -1,92 +1,82 @@
 defmodule Auction.Lot do
   @moduledoc """
   An item on sale. It is `:open`, then `:closed` with its winner, and `:settled` once that has paid.
-  An idle lot has no process, and its alarm starts it.
+  An idle lot has no process, and its timer starts it.
   """
 
   use GenServer
   import Auction.Account, only: [is_amount: 1]
-  alias Auction.Requests
   alias PaxosKV.Client.Entity
 
-  @new %{status: nil, bidder: "", price: 0, requests: []}
+  @new %{status: nil, bidder: "", price: 0, ends_at: 0, timer: ""}
   @max_seconds 30 * 24 * 60 * 60
+  # The name of a bidder is the id of an account.
+  @max_name_bytes 1024
 
   # The merge adds the fields that older code has not saved, and keeps those of newer code.
   @impl true
   def init(id), do: {:ok, {id, Map.merge(@new, Entity.load(%{}))}}
 
-  # An alarm is repeated unless its reply is :ok.
+  # A lot that version 0 has saved has an alarm instead of a timer, until it is settled.
   @impl true
   def handle_call({:paxos_kv, :alarm}, _from, {id, lot}) do
-    case on_alarm(id, lot) do
-      {:ok, lot} -> {:reply, :ok, {id, lot}}
-      error -> {:reply, error, {id, lot}}
-    end
+    {_reply, lot} = sell(id, lot)
+    {:reply, :ok, {id, lot}}
   end
 
   def handle_call(request, _from, {id, lot}) do
-    case handle(request, lot) do
-      {:ok, lot} -> {:reply, {:ok, Map.take(lot, [:status, :bidder, :price])}, {id, lot}}
-      error -> {:reply, error, {id, lot}}
-    end
+    {reply, lot} = handle(request, id, lot)
+    {:reply, reply, {id, lot}}
   end
 
-  defp handle({:open, %{request: request, seconds: seconds}}, lot)
-       when seconds in 1..@max_seconds do
+  defp handle({:open, seconds}, id, lot) when seconds in 1..@max_seconds do
+    if lot.status == nil, do: open(id, lot, seconds), else: {{:error, :exists}, lot}
+  end
+
+  defp handle({:bid, %{bidder: bidder, amount: amount}}, _id, lot)
+       when is_binary(bidder) and byte_size(bidder) <= @max_name_bytes and is_amount(amount) do
     cond do
-      request in lot.requests -> {:ok, lot}
-      lot.status != nil -> {:error, :exists}
-      true -> lot |> Requests.add(request) |> open(seconds)
+      lot.status != :open or has_ended(lot) -> {{:error, :not_open}, lot}
+      amount <= lot.price -> {{:error, :too_low}, lot}
+      true -> save(%{lot | bidder: bidder, price: amount})
     end
   end
 
-  defp handle({:bid, %{request: request, bidder: bidder, amount: amount}}, lot)
-       when is_binary(bidder) and is_amount(amount) do
-    cond do
-      request in lot.requests -> {:ok, lot}
-      # The alarm may be late.
-      lot.status != :open or Entity.now() >= Entity.alarm() -> {:error, :not_open}
-      amount <= lot.price -> {:error, :too_low}
-      true -> %{lot | bidder: bidder, price: amount} |> Requests.add(request) |> save()
-    end
+  defp handle({:close, _}, id, %{status: :open} = lot), do: sell(id, lot)
+  defp handle({:settle, _}, _id, %{status: :closed} = lot), do: save(%{lot | status: :settled})
+  defp handle({name, _}, _id, lot) when name in [:close, :settle, :show], do: {show(lot), lot}
+  defp handle(_request, _id, lot), do: {{:error, :bad_request}, lot}
+
+  defp open(id, lot, seconds) do
+    ends_at = Entity.now() + seconds * 1000
+    {timer, close} = Entity.message(:lots, id, {:close, nil}, at: ends_at)
+    save(%{lot | status: :open, ends_at: ends_at, timer: timer}, post: [close])
   end
 
-  defp handle({:close, _}, %{status: :open} = lot), do: close(lot)
-  defp handle({:close, _}, lot), do: show(lot)
-  defp handle({:show, _}, lot), do: show(lot)
-  defp handle(_request, _lot), do: {:error, :bad_request}
+  # The timer may be late, and so may the alarm of version 0.
+  defp has_ended(lot), do: Entity.now() >= (Entity.alarm() || lot.ends_at)
 
-  defp on_alarm(_id, %{status: :open} = lot), do: close(lot)
-  defp on_alarm(id, lot), do: settle(id, lot)
+  # Ends the bidding. The messages commit with the status, so the winner pays exactly once.
+  defp sell(id, lot) do
+    {paid, charges} = charge(lot)
+    {_ticket, settle} = Entity.message(:lots, id, {:settle, nil}, follows: paid)
+    save(%{lot | status: :closed}, post: charges ++ [settle], cancel: lot.timer, alarm: :cancel)
+  end
 
-  defp open(lot, seconds), do: save(%{lot | status: :open}, alarm: Entity.now() + seconds * 1000)
+  defp charge(%{price: 0}), do: {nil, []}
 
-  # Ends the bidding, and leaves the charge to an immediate alarm. If it charged the winner itself,
-  # a crash before its save would reopen a lot that has been paid for.
-  defp close(lot), do: save(%{lot | status: :closed}, alarm: Entity.now())
+  defp charge(lot) do
+    {ticket, charge} = Entity.message(:accounts, lot.bidder, {:charge, lot.price})
+    {ticket, [charge]}
+  end
 
   defp show(%{status: nil}), do: {:error, :not_found}
-  defp show(lot), do: {:ok, lot}
+  defp show(lot), do: {:ok, Map.take(lot, [:status, :bidder, :price])}
 
-  # Charges the winner exactly once: the alarm is repeated after an error or a crash, and the
-  # account ignores a second charge for the lot.
-  defp settle(id, lot) do
-    with :ok <- charge(id, lot) do
-      save(%{lot | status: :settled}, alarm: :cancel)
-    end
-  end
-
-  defp charge(_id, %{price: 0}), do: :ok
-
-  defp charge(id, lot) do
-    case Entity.call(:accounts, lot.bidder, {:charge, %{lot: id, price: lot.price}}) do
-      {:ok, {:ok, _balance}} -> :ok
-      failure -> {:error, {:charge_failed, failure}}
-    end
-  end
-
+  # The reply is saved with the state, so that a repeated keyed call gets it too.
   defp save(lot, options \\ []) do
-    with :ok <- Entity.save(lot, options), do: {:ok, lot}
+    reply = show(lot)
+    :ok = Entity.save(lot, [reply: reply] ++ options)
+    {reply, lot}
   end
 end
