@@ -44,9 +44,11 @@ func TestSupervisionTreeMatchesRunningNode(t *testing.T) {
 }
 
 func TestErgoGuideShowsTheTestThatEntitytestRuns(t *testing.T) {
-	source, err := os.ReadFile(filepath.Join(root, "entity", "entitytest", "guide_test.go"))
-	require.NoError(t, err)
-	_, example, found := strings.Cut(string(source), "docs/ergo.md.\n\n")
-	require.True(t, found)
-	require.Contains(t, pages(t)["docs/ergo.md"], example)
+	for _, file := range []string{"guide_test.go", "guidemessages_test.go"} {
+		source, err := os.ReadFile(filepath.Join(root, "entity", "entitytest", file))
+		require.NoError(t, err)
+		_, example, found := strings.Cut(string(source), "docs/ergo.md.\n\n")
+		require.True(t, found, file)
+		require.Contains(t, pages(t)["docs/ergo.md"], example)
+	}
 }
