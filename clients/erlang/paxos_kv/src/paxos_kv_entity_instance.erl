@@ -278,14 +278,14 @@ now() ->
             paxos_kv_clock:now()
     end.
 
-%% @doc Like now/0 in an instance, but unaffected by an alarm or a timer that a test has fired.
+%% @doc Returns the time for a message, which a test that has fired an alarm does not affect.
 -spec quorum_time() -> paxos_kv_entity:time().
 quorum_time() ->
     case context() of
         {simulated, Entity} ->
             maps:get(now, Entity, os:system_time(millisecond));
         _ ->
-            paxos_kv_clock:now()
+            paxos_kv_entity_store:quorum_time()
     end.
 
 -spec token() -> pos_integer().

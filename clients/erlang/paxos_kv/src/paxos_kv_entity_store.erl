@@ -10,6 +10,7 @@
 -export([fold_records/3,
          fold_pages/3,
          overwrite/3,
+         quorum_time/0,
          is_transient/1,
          retry/1,
          pause/0]).
@@ -97,6 +98,22 @@ overwrite(Key, Value, Rev) ->
         Error ->
             Error
     end.
+
+%% @doc Like paxos_kv_clock:now/0, but waits for a store that can report its time. No poll would
+%% find a message that the local clock has dated too late.
+-spec quorum_time() -> paxos_kv_entity:time().
+quorum_time() ->
+    case paxos_kv_clock:await_estimate() of
+        unknown ->
+            time_of(retry(fun paxos_kv_clock:request/0));
+        Time ->
+            Time
+    end.
+
+time_of({ok, _LowerUs, UpperUs}) ->
+    UpperUs div 1000;
+time_of({error, _}) ->
+    os:system_time(millisecond).
 
 %% @doc Returns whether a result is an error that a repeated request may not have.
 -spec is_transient(term()) -> boolean().

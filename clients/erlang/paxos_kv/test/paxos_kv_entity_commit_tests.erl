@@ -14,7 +14,8 @@ commit_test_() ->
              fun only_a_success_proves_a_commit/0,
              fun only_a_first_rejection_spares_the_instance/0,
              fun receipt_is_read_before_the_time/0,
-             fun receipts_are_limited_until_they_expire/0],
+             fun receipts_are_limited_until_they_expire/0,
+             fun time_of_a_message_waits_for_the_store/0],
     {timeout, 120, {setup, fun start/0, fun stop/1, [{timeout, 60, Test} || Test <- Tests]}}.
 
 start() ->
@@ -86,6 +87,12 @@ receipts_are_limited_until_they_expire() ->
     ?assertEqual({ok, <<"saved">>}, admit([{get, {ok, <<"saved">>}}], Table)),
     ok = paxos_kv_entity_receipt:expire(37000, Table),
     ?assertEqual(new, admit(absent_between(1, 1), Table)).
+
+%% Without its server, the clock has no estimate.
+time_of_a_message_waits_for_the_store() ->
+    ok = supervisor:terminate_child(paxos_kv_sup, clock),
+    Script = [{quorum_time, {error, no_quorum}}, {quorum_time, {ok, 5000, 7000}}],
+    ?assertEqual(7, play(Script, fun paxos_kv_entity_store:quorum_time/0)).
 
 init([]) -> {ok, []}.
 
