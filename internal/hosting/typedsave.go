@@ -143,6 +143,9 @@ func (t *typedInstance) addReceipt(w *fenced.Writes, key entitykey.CallKey, repl
 // conclude follows the handler of a call. If that has saved nothing, it commits the receipt or ends
 // the message. An error gets a receipt too, or a delayed duplicate could succeed after it.
 func (t *typedInstance) conclude(r handlerenv.Result) handlerenv.Result {
+	if t.ctx.Err() != nil { // a receipt would keep the error that the kill has caused
+		t.refuseUncommitted(indeterminate)
+	}
 	a := t.uncommitted
 	if a == nil || t.isFenced() || a.Op == dueMessage && IsFailure(r.Reply) {
 		t.uncommitted = nil
