@@ -43,13 +43,22 @@ func (c *counter) isOn(at place) bool {
 	return c.on[at]
 }
 
-func (c *counter) pass(at place) {
+// pass returns the number of passes, including this one.
+func (c *counter) pass(at place) int {
 	c.mu.Lock()
 	c.passed[at]++
+	n := c.passed[at]
 	c.mu.Unlock()
 	for c.isOn(at) && c.over.Err() == nil {
 		time.Sleep(time.Millisecond)
 	}
+	return n
+}
+
+func (c *counter) noteFiring(id string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.fired[id] = append(c.fired[id], time.Now().UnixMilli())
 }
 
 func (c *counter) Init(p *gen.ServerProcess, args ...etf.Term) error {
@@ -224,9 +233,7 @@ type alarmCounter struct{ *counter }
 
 func (c *alarmCounter) HandleAlarm(p *gen.ServerProcess) error {
 	s := p.State.(*count)
-	c.mu.Lock()
-	c.fired[s.id] = append(c.fired[s.id], time.Now().UnixMilli())
-	c.mu.Unlock()
+	c.noteFiring(s.id)
 	c.pass(place{inAlarm, s.id})
 	switch {
 	case c.isOn(place{alarmFails, s.id}):

@@ -1,12 +1,16 @@
 package entities
 
-import "time"
+import (
+	"time"
+
+	"github.com/paxoskv/paxoskv/entity"
+)
 
 // driver is a node with an application that uses entities. Messages and results are terms in Erlang
 // syntax.
 //
-// Its actor is a counter, which loads its count in init. It saves in terminate after a bump, if the
-// reason is shutdown.
+// Its default actor is a counter, which loads its count in init. It saves in terminate after a
+// bump, if the reason is shutdown.
 //
 //	add            increments, saves, and returns the count
 //	bump, get      return the count; bump increments it first, without a save
@@ -59,7 +63,8 @@ type driver interface {
 	// have reached a point.
 	set(p point, id string, on bool)
 	passes(p point, id string) int
-	// firings returns the true times, in Unix ms, at which its alarm callbacks have begun.
+	// firings returns the true times, in Unix ms, at which its alarm callbacks have begun, or the
+	// runs of a ledger's action.
 	firings(id string) []int64
 
 	// partition separates the node from the store, and kill ends it as a crash would.
@@ -72,6 +77,9 @@ type options struct {
 	idle, shutdown, deadline time.Duration
 	remember, alarms         bool
 	version                  uint64
+	// actor replaces the counter, and may be repeatable. Only Go has batch.
+	actor             actor
+	repeatable, batch bool
 	// routeOnly omits the actor.
 	routeOnly bool
 	// impatient gives an Erlang host the default lease instead of that of patientSilence.
@@ -100,6 +108,8 @@ const (
 	initIgnores point = "ignore"
 	// initSetsAlarm makes init set the alarm to initAlarmDelay from now.
 	initSetsAlarm point = "init_alarm"
+	// handlerFails makes an action of a ledger fail.
+	handlerFails point = "handler_fails"
 	// enough ends a repeated request.
 	enough point = "enough"
 )
@@ -115,6 +125,10 @@ const (
 	opCast   operation = "cast"
 	opStart  operation = "start"
 	opDelete operation = "delete"
+	// opOnce is a keyed call, whose message is that of an action.
+	opOnce operation = "once"
+	// opNotify is the notification of an entity's host. Its message has the positions of messages.
+	opNotify operation = "notify"
 	// opCause is a call whose error names its cause: as a term in Erlang, and as text in Go.
 	opCause operation = "cause"
 	// opStop and opFire are the operations for users' tests. A failed alarm is {error,failed}.
@@ -137,4 +151,6 @@ type request struct {
 	limit             int
 	// pause is the time between repetitions, which saves CPU time.
 	pause time.Duration
+	// key is that of opOnce, which generates one if it is zero.
+	key entity.Key
 }

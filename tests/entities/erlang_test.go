@@ -1,6 +1,7 @@
 package entities
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os/exec"
@@ -21,7 +22,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// erlangDriver is an Erlang node with the client and testdata/counter.erl.
+// erlangDriver is an Erlang node with the client and the actors of tests/testdata.
 type erlangDriver struct {
 	*beam.Node
 	t *testing.T
@@ -46,7 +47,9 @@ func startErlang(t *testing.T, o beam.OTP, source, name string, network beam.Net
 	flags = append(flags, "-pa", o.Output(t, beam.Client(source))+"/paxos_kv/ebin", "-kernel", "logger_level", "none",
 		"-paxos_kv", "nodes", "['"+storeNode+"']")
 	e.Node = beam.StartErlang(t, o, name+"@127.0.0.1", network, flags...)
-	e.LoadErlang("../testdata/counter.erl")
+	for _, module := range []actor{"counter", ledger, adder} {
+		e.LoadErlang("../testdata/" + string(module) + ".erl")
+	}
 	e.Eval("{ok, _} = application:ensure_all_started(paxos_kv), counter:setup(), counter:capture_log()")
 	return e
 }
@@ -95,7 +98,7 @@ func (e *erlangDriver) number(format string, args ...any) int {
 func (e *erlangDriver) name() string { return e.Name }
 
 func (e *erlangDriver) host(kind string, o options) {
-	module, idle := "counter", "infinity"
+	module, idle := cmp.Or(o.actor, "counter"), "infinity"
 	if o.routeOnly {
 		module = "undefined"
 	}
@@ -112,6 +115,9 @@ func (e *erlangDriver) host(kind string, o options) {
 	}
 	if o.deadline > 0 {
 		recent += fmt.Sprint(", deadline => ", o.deadline.Milliseconds())
+	}
+	if o.repeatable {
+		recent += ", repeatable => true"
 	}
 	e.Eval("application:set_env(paxos_kv, silence, %s)", silence)
 	e.Eval("counter:supervise(%s, paxos_kv_entity:child_spec(%[1]s, %s, #{idle => %s, remember => %t, shutdown => %d%s}))",
@@ -150,7 +156,7 @@ func (e *erlangDriver) list(kind string) (ids []string) {
 
 func (e *erlangDriver) send(r request) func() (string, int) {
 	number := e.number("counter:send({%s, %s, %s, %s, %d}, %d, %d)",
-		r.op, r.kind, term.Format([]byte(r.id)), r.message, r.timeout.Milliseconds(), r.limit, r.pause.Milliseconds())
+		erlangOperation(r), r.kind, term.Format([]byte(r.id)), r.message, r.timeout.Milliseconds(), r.limit, r.pause.Milliseconds())
 	return func() (string, int) {
 		reply := "pending"
 		for began := time.Now(); reply == "pending"; {
@@ -162,6 +168,19 @@ func (e *erlangDriver) send(r request) func() (string, int) {
 		require.NoError(e.t, err)
 		return strings.TrimSuffix(result, "}"), n
 	}
+}
+
+// erlangOperation returns the operation of a request, with the option once of a keyed call.
+func erlangOperation(r request) string {
+	switch {
+	case r.op != opOnce:
+		return string(r.op)
+	case r.key.ID == "":
+		return "{once, true}"
+	case r.key.Retention > 0:
+		return fmt.Sprintf("{once, {<<%q>>, {retention, %d}}}", r.key.ID, r.key.Retention.Milliseconds())
+	}
+	return fmt.Sprintf("{once, {<<%q>>, %d}}", r.key.ID, r.key.Until.UnixMilli())
 }
 
 func (e *erlangDriver) set(p point, id string, on bool) {

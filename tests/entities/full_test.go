@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
@@ -33,7 +34,7 @@ func TestFullCluster(t *testing.T) {
 			t.Parallel()
 			s := startStoreWith(t, t.TempDir(), paxoskv.Limits{Stored: apptest.Quota, Cache: 1})
 			nodes := scene{store: s.Store(0), cluster: s.Cluster, caller: assigned.caller(t, s, "caller", 0), a: assigned.host(t, s, "a", 1)}
-			play(t, nodes, []scenario{{"saves", savesOnFullCluster}, {"alarms", alarmsOnFullCluster}})
+			play(t, nodes, []scenario{{"saves", savesOnFullCluster}, {"alarms", alarmsOnFullCluster}, {"messages", messagesOnFullCluster}})
 		})
 	}
 }
@@ -115,4 +116,37 @@ func alarmsOnFullCluster(s *scene) {
 	for _, id := range ids {
 		s.awaitFired(s.a, id, at, count+1)
 	}
+}
+
+// Receipts and messages need room. A message that makes more room than it takes is handled, and one
+// that fails stores its backoff.
+func messagesOnFullCluster(s *scene) {
+	s.begin(ledgers, s.a)
+	key := keyOf("k")
+	s.once("sender", key, action{Note: "first"}).returns(noted(1))
+	for _, id := range []string{"frees", "grows"} {
+		s.act(id, action{Note: "first"}).returns(noted(1))
+		s.a.set(held, label(id, "second"), true)
+	}
+	frees, grows := s.to("frees", "second"), s.to("grows", "second")
+	frees.Bytes, grows.Action.StateBytes = 63<<10, 4<<10
+	s.post("sender", frees, grows, s.to("new", "first").following())
+	tickets := s.tickets("sender")
+	s.awaitPasses(s.a, held, label("grows", "second"), 1)
+	free := s.fillQuota()
+
+	s.once("sender", key, action{Note: "repeated"}).returns(noted(1))
+	s.once("sender", entity.Key{}, action{Note: "keyed"}).returns(full)
+	s.act("sender", action{Note: "plain", Posts: []post{s.to("sender", "unsent")}}).returns(full)
+	s.a.set(held, label("grows", "second"), false)
+	s.awaitFailures(tickets[1], 1)
+	s.awaitMessages(tickets...)
+	s.a.set(held, label("frees", "second"), false)
+	s.awaitNotes("frees", "first second")
+
+	free()
+	s.awaitMessages()
+	s.requireNotes("sender", "first post")
+	s.requireNotes("grows", "first second")
+	s.requireNotes("new", "first")
 }

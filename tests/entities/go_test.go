@@ -1,6 +1,7 @@
 package entities
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,8 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/entity/entitytest"
+	"github.com/paxoskv/paxoskv/internal/hosting"
+	"github.com/paxoskv/paxoskv/internal/statemerge"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/term"
@@ -52,14 +55,22 @@ func (g *goDriver) name() string { return g.node.Name() }
 
 func (g *goDriver) host(kind string, o options) {
 	k := entity.Kind{Name: kind, Idle: o.idle, Remember: o.remember, Shutdown: o.shutdown, Deadline: o.deadline, Version: o.version}
+	g.supervise(kind, g.childSpec(k, o))
+}
+
+func (g *goDriver) childSpec(k entity.Kind, o options) gen.SupervisorChildSpec {
 	switch {
 	case o.routeOnly:
+	case o.actor == ledger:
+		return g.actor.hostLedger(k, o)
+	case o.actor == adder:
+		return hostAdder(k, o)
 	case o.alarms:
 		k.Actor = &alarmCounter{g.actor}
 	default:
 		k.Actor = g.actor
 	}
-	g.supervise(kind, k.Host())
+	return k.Host()
 }
 
 func (g *goDriver) standBy(name string) {
@@ -148,6 +159,11 @@ func (g *goDriver) do(r request, message etf.Term) string {
 		var reply any
 		err := kind.Call(ctx, g.node, r.id, message, &reply)
 		return format(etf.Tuple{ok, reply}, err)
+	case opOnce:
+		return g.once(ctx, r, message.(etf.Tuple)[1])
+	case opNotify:
+		_, err := hosting.Find(g.node, r.kind).Do(ctx, hosting.Request{Op: hosting.Mail, ID: r.id, Payload: message.([]byte)})
+		return format(etf.Tuple{ok, ok}, err)
 	case opCause:
 		return fmt.Sprint(kind.Call(ctx, g.node, r.id, message, nil))
 	case opCast:
@@ -173,6 +189,31 @@ func (g *goDriver) do(r request, message etf.Term) string {
 		return "{error,failed}"
 	}
 	return format(result, nil)
+}
+
+// once returns the error of a handler in the form of its reply, as Erlang gets it.
+func (g *goDriver) once(ctx context.Context, r request, argument etf.Term) string {
+	var a action
+	encoded, err := term.Encode(argument)
+	if err = cmp.Or(err, statemerge.Elixir.Decode(encoded, &a)); err != nil {
+		return format(nil, err)
+	}
+	var reply any
+	if r.key.ID == "" {
+		reply, err = actOf(r.kind).Once(ctx, g.node, r.id, a)
+	} else {
+		reply, err = actOf(r.kind).OnceAs(ctx, g.node, r.id, a, r.key)
+	}
+	switch {
+	case errors.Is(err, errDeclined):
+		return declined
+	case errors.Is(err, entity.ErrFailed):
+		_, text, _ := strings.Cut(err.Error(), ": "+entity.ErrFailed.Error()+": ")
+		return fmt.Sprintf("{ok,{error,{failed,<<%q>>}}}", text)
+	case errors.Is(err, entity.ErrExpired): // it is indeterminate too
+		return expired
+	}
+	return format(etf.Tuple{ok, etf.Tuple{ok, reply}}, err)
 }
 
 func (g *goDriver) askSingleton(ctx context.Context, r request, message etf.Term) (etf.Term, error) {
@@ -205,7 +246,7 @@ func (g *goDriver) inProcess(f func(*gen.ServerProcess) (etf.Term, error)) (resu
 // reasons has the Go error of each reason in docs/entities.md that has no details.
 var reasons = map[string]error{"unavailable": entity.ErrUnavailable, "ignore": entity.ErrIgnore, "busy": paxoskv.ErrBusy,
 	"too_large": paxoskv.ErrTooLarge, "indeterminate": paxoskv.ErrIndeterminate, "not_started": paxoskv.ErrClosed,
-	"no_alarm": entitytest.ErrNoAlarm, "failed": entity.ErrFailed, "full": paxoskv.ErrFull}
+	"no_alarm": entitytest.ErrNoAlarm, "failed": entity.ErrFailed, "full": paxoskv.ErrFull, "not_repeatable": entity.ErrNotRepeatable}
 
 // format returns a result as the Erlang client would.
 func format(result any, err error) string {

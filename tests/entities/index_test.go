@@ -52,6 +52,11 @@ func (s *scene) awaitFired(d driver, id string, at int64, count int) {
 	s.awaitPasses(d, inAlarm, id, 1)
 	await(s, "the alarm of "+id, entitykey.Alarm{}, func() entitykey.Alarm { return s.record(id).Alarm })
 	require.GreaterOrEqual(s, slices.Min(d.firings(id)), at, "the alarm of %s is early", id)
+	s.requireSavedCount(id, count)
+}
+
+func (s *scene) requireSavedCount(id string, count int) {
+	s.Helper()
 	var saved int
 	require.NoError(s, term.DecodeInto(s.record(id).State, &saved))
 	require.Equal(s, count, saved, "the count of %s", id)

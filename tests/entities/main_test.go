@@ -70,10 +70,11 @@ func TestScenarios(t *testing.T) {
 			s := startStore(t)
 			nodes := scene{store: s.Store(0), cluster: s.Cluster,
 				caller: assigned.caller(t, s, "caller", 0), a: assigned.a(t, s, "a", 1), b: assigned.b(t, s, "b", 2)}
-			play(t, nodes, slices.Concat(lifecycleScenarios, storeScenarios, moveScenarios, plannedScenarios, singletonScenarios, deleteScenarios))
+			play(t, nodes, slices.Concat(lifecycleScenarios, storeScenarios, moveScenarios, plannedScenarios, singletonScenarios, deleteScenarios,
+				commitScenarios))
 			playTogether(t, nodes, slices.Concat(alarmScenarios, wakeScenarios, versionScenarios, admissionScenarios,
 				stuckScenarios, activityScenarios))
-			playTogether(t, nodes, drainScenarios)
+			playTogether(t, nodes, slices.Concat(drainScenarios, keyedScenarios, messageScenarios))
 			play(t, nodes, failureScenarios)
 		})
 	}

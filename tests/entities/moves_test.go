@@ -227,6 +227,8 @@ func partitionedHost(s *scene) {
 
 	alarms, alarmed := s.beginAlarmsOnFailingHost()
 	defer alarms.end()
+	work := s.beginWorkOnFailingHost()
+	defer work.end()
 
 	heal := s.a.partition()
 	s.awaitRunning(s.b, 1)
@@ -236,6 +238,7 @@ func partitionedHost(s *scene) {
 	s.a.set(held, id, false)
 	stale.returns(indeterminate)
 	alarms.awaitFiredOn(s.b, alarmed)
+	work.awaitTakeover()
 
 	heal()
 	s.awaitHosts()
@@ -262,6 +265,7 @@ func killedHost(s *scene) {
 	single.ask("add").returns("{ok,1}")
 
 	alarms, alarmed := s.beginAlarmsOnFailingHost()
+	work := s.beginWorkOnFailingHost()
 
 	s.a.kill()
 	s.forget(s.a)
@@ -273,4 +277,5 @@ func killedHost(s *scene) {
 	single.awaitSingleton(s.b)
 	single.ask("get").returns("{ok,1}")
 	alarms.awaitFiredOn(s.b, alarmed)
+	work.awaitTakeover()
 }

@@ -45,12 +45,19 @@ func (s *scene) begin(o options, hosts ...driver) {
 		o.shutdown = expect.Timeout
 	}
 	s.options = o
-	o.routeOnly = true
+	o.routeOnly, o.repeatable = true, false
 	s.caller.host(s.kind, o)
 	s.supervising = append(s.supervising, s.caller)
 	for _, d := range hosts {
 		s.join(d)
 	}
+}
+
+// otherKind returns a scene with a second kind on the same nodes, which the scenario has to end.
+func (s *scene) otherKind(prefix string) *scene {
+	other := *s
+	other.kind, other.serving, other.supervising = prefix+"_"+s.kind, nil, nil
+	return &other
 }
 
 // join starts a host, and waits until all nodes know it.

@@ -83,8 +83,7 @@ func (s *scene) awaitFiredOn(d driver, alarms alarmTimes) {
 // callback is in progress on a, and never returns.
 func (s *scene) beginAlarmsOnFailingHost() (*scene, alarmTimes) {
 	s.Helper()
-	other := *s
-	other.kind, other.serving, other.supervising = "alarms_"+s.kind, nil, nil
+	other := s.otherKind("alarms")
 	other.begin(options{alarms: true, shutdown: time.Second}, s.b)
 	other.options.impatient = s.options.impatient
 	other.join(s.a)
@@ -93,7 +92,7 @@ func (s *scene) beginAlarmsOnFailingHost() (*scene, alarmTimes) {
 	alarms[id] = after(0)
 	other.setAlarm(id, alarms[id])
 	other.awaitPasses(s.a, inAlarm, id, 1)
-	return &other, alarms
+	return other, alarms
 }
 
 func alarmAfterJoin(s *scene) {

@@ -3,7 +3,7 @@
 -module(counter).
 -behaviour(gen_server).
 -export([setup/0, set/2, count/1, supervise/2, stop/1, has_stopped/1, running/1, singleton/1, send/3, await/1]).
--export([capture_log/0, log/2, logged/0, firings/1]).
+-export([capture_log/0, log/2, logged/0, firings/1, note_firing/1, pass/1, is_on/1]).
 -export([init/1, handle_call/3, handle_cast/2, terminate/2]).
 
 setup() ->
@@ -24,6 +24,8 @@ pass(Event) ->
 wait(Switch) -> is_on(Switch) andalso receive after 1 -> wait(Switch) end.
 
 firings(Id) -> lists:sort(lists:append(ets:match(?MODULE, {{fired, Id, '_'}, '$1'}))).
+
+note_firing(Id) -> ets:insert(?MODULE, {{fired, Id, make_ref()}, true_time()}).
 
 %% Returns the Unix time in milliseconds, without the offset of wrongclock.c.
 true_time() -> os:system_time(millisecond) - 1000 * list_to_integer(os:getenv("CLOCK_OFFSET", "0")).
@@ -59,6 +61,8 @@ singleton(Name) ->
 
 request(Op, Kind, Id, huge, Ms) -> request(Op, Kind, Id, <<0:(65 bsl 20)/unit:8>>, Ms);
 request(call, Kind, Id, Message, Ms) -> paxos_kv_entity:call(Kind, Id, Message, Ms);
+request({once, Key}, Kind, Id, Message, Ms) -> paxos_kv_entity:call(Kind, Id, Message, #{timeout => Ms, once => Key});
+request(notify, Kind, Id, Positions, Ms) -> paxos_kv_entity_route:request(self(), Kind, mail, Id, Positions, Ms);
 request(cause, Kind, Id, Message, Ms) -> paxos_kv_entity:call(Kind, Id, Message, #{timeout => Ms, cause => true});
 request(cast, Kind, Id, Message, Ms) -> paxos_kv_entity:cast(Kind, Id, Message, Ms);
 request(start, Kind, Id, _, Ms) -> paxos_kv_entity:start(Kind, Id, Ms);
@@ -157,7 +161,7 @@ handle_call({alarm, At}, _, {_, _, Count} = S) ->
 handle_call(alarm, _, S) -> {reply, paxos_kv_entity:alarm(), S};
 handle_call(now, _, S) -> {reply, paxos_kv_entity:now(), S};
 handle_call({paxos_kv, alarm}, From, {Id, _, Count} = S) ->
-    ets:insert(?MODULE, {{fired, Id, make_ref()}, true_time()}),
+    note_firing(Id),
     pass({alarm, Id}),
     Next = {Id, saved, Count + 1},
     case {is_on({alarm_fails, Id}), is_on({alarm_crashes, Id}), is_on({alarm_repeats, Id})} of
