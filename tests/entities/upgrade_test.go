@@ -182,14 +182,20 @@ func (u *upgrade) endCalls(from driver) {
 	delete(u.calls, from)
 }
 
-// replaceHost gives a or b a new node, and waits until both run their shares without a request.
-func (u *upgrade) replaceHost(host *driver, replace func() driver) {
+// swapHost gives a or b a new node.
+func (u *upgrade) swapHost(host *driver, replace func() driver) {
 	u.Helper()
 	u.endCalls(*host)
 	u.forget(*host)
 	*host = replace()
 	u.join(*host)
 	u.startCalls(*host)
+}
+
+// replaceHost is swapHost, and waits until both hosts run their shares without a request.
+func (u *upgrade) replaceHost(host *driver, replace func() driver) {
+	u.Helper()
+	u.swapHost(host, replace)
 	for _, d := range u.serving {
 		u.awaitRunning(d, (len(u.resting)+len(u.counts))/2)
 	}
