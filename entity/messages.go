@@ -47,8 +47,8 @@ func After(tickets ...Ticket) PostOption {
 // time, and with [After].
 //
 // The receiver's handler may run several times, until one run commits. An [Error] ends the message.
-// After any other failure it is repeated, with a delay that doubles from about 1 s to at most 1 min,
-// and blocks only the messages that follow it.
+// After any other failure it is repeated, with a delay that doubles from about 1 s to at most 1
+// min, and blocks only the messages that follow it.
 //
 // If the message is invalid or exceeds a limit, the sender's handler fails with [ErrFailed].
 func (m Method[Q, R]) Post(c *Context, id string, request Q, options ...PostOption) Ticket {
@@ -94,14 +94,17 @@ func (t *Type[S]) post(ctx context.Context, p *posting, id string, request any) 
 func newMessage(request any, o postOptions) (m entitykey.Message, err error) {
 	m.IsTimer = !o.at.IsZero()
 	if m.IsTimer {
-		if m.At, err = hosting.AlarmTime(o.at); err != nil {
+		m.At, err = hosting.AlarmTime(o.at)
+		if err != nil {
 			return m, errors.New("its time is after the year 9999")
 		}
 	}
-	if m.Follows, err = parseTickets(o.follows); err != nil {
+	m.Follows, err = parseTickets(o.follows)
+	if err != nil {
 		return m, err
 	}
-	if m.Request, err = term.Encode(request); err != nil {
+	m.Request, err = term.Encode(request)
+	if err != nil {
 		return m, err
 	}
 	return m, cmp.Or(handlerenv.MessageBytes.Check(len(m.Request)), handlerenv.Predecessors.Check(len(m.Follows)))

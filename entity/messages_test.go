@@ -53,9 +53,10 @@ func TestMessageEndsWithItsEffect(t *testing.T) {
 
 func TestSequenceWaitsForEachEarlierMessage(t *testing.T) {
 	withAndWithoutBatch(t, func(t *testing.T, r *repeating) {
-		var first, second entity.Ticket
-		r.do("sender", func(_ *note, c *entity.Context) error {
-			first, second = r.post(c, "a", failing), r.post(c, "a", appendText("x"))
+		var first entity.Ticket
+		r.do("a", func(_ *note, c *entity.Context) error {
+			first = r.post(c, "a", failing)
+			c.Cancel(r.post(c, "a", appendText("x")))
 			for _, text := range []string{"1", "2", "3"} {
 				r.post(c, "a", appendText(text))
 			}
@@ -64,13 +65,12 @@ func TestSequenceWaitsForEachEarlierMessage(t *testing.T) {
 		m, isPending := r.awaitFailures(first, 1)
 		require.True(t, isPending, "a failure has ended a message")
 		require.Equal(t, "database is down", m.Error)
-		r.drop(second)
 		r.send("a", appendText("0"))
-		r.awaitText("a", "0")
+		expect.Eventually(t, "the unrelated message runs", func() bool { return strings.Contains(r.text("a"), "0") })
+		require.Equal(t, "0", r.text("a"), "a message has overtaken its sequence")
 
 		r.drop(first)
-		r.awaitNoMessages()
-		require.Equal(t, "0123", r.text("a"))
+		r.awaitText("a", "0123")
 		r.log.await(t, "message failed")
 		require.Positive(t, r.stats(0).Entities.Of(r.Name).FailedMessages.Load())
 	})

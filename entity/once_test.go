@@ -65,8 +65,8 @@ func TestDuplicatesWaitForTheCommitOfTheOriginal(t *testing.T) {
 	})
 }
 
-// probe sends the entity a some expired calls, which need no handler. Requests that are on their way
-// are thus likely to be queued and verified too, which a fault needs in order to show.
+// probe sends the entity a some expired calls, which need no handler. Requests that are on their
+// way are thus likely to be queued and verified too, which a fault needs in order to show.
 func (r *repeating) probe() {
 	for range 20 {
 		_, err := r.play.OnceAs(r.ctx, r.Node(0), "a", 0, entity.Key{ID: "probe", Until: time.Unix(1, 0)})

@@ -9,7 +9,8 @@
 //	slot      one entity in a tenure, which carries out the actions of a lifecycle.Machine
 //	Instance  one run of an entity, with its process or worker, and its fenced.Record
 //
-// Package messages finds the due messages of a tenure, which then pass through the slots like calls.
+// Package messages finds the due messages of a tenure, which then pass through the slots like
+// calls.
 //
 // A singleton is a Host without a router, whose tenure has one slot and ends with it.
 //

@@ -16,8 +16,8 @@ import (
 // This file connects a tenure to its messages.Feeder.
 
 const (
-	// entityAttempts is how many messages wait in the inbox of an entity without Batch, and so ahead
-	// of its calls. Their reads overlap the running handler.
+	// entityAttempts is how many messages wait in the inbox of an entity without Batch, and so
+	// ahead of its calls. Their reads overlap the running handler.
 	entityAttempts = 4
 	// forwardDelay is the delay before a message that another host has to run is read again.
 	forwardDelay = 2 * time.Second

@@ -4,8 +4,8 @@ const (
 	// maxQueued limits the messages of a host that are ready or in an attempt, and maxEntityQueued
 	// those of one entity. A later poll finds the others again.
 	maxQueued, maxEntityQueued = 65536, 16384
-	// maxAttempts limits the attempts of a host. An entity that has one gets another only below half
-	// of that, so that a few stuck entities do not block the others.
+	// maxAttempts limits the attempts of a host. An entity that has one gets another only below
+	// half of that, so that a few stuck entities do not block the others.
 	maxAttempts = 4096
 )
 

@@ -12,8 +12,8 @@ import (
 const (
 	// maxWaiting limits the waiting messages. A later poll finds the others again.
 	maxWaiting = 65536
-	// maxWatches limits the watched predecessors. The followers of further ones are read again after
-	// about unwatchedDelay.
+	// maxWatches limits the watched predecessors. The followers of further ones are read again
+	// after about unwatchedDelay.
 	maxWatches     = 1024
 	unwatchedDelay = 5 * time.Second
 )
