@@ -14,7 +14,7 @@ import (
 const usageHelp = `
 Prints the number of keys, and their bytes as the limit stored counts them, for the largest buckets, prefixes and
 kinds of entities. A prefix is the first path segment of a text key, such as app/, or the atom that begins a tuple,
-such as {user}. A row without a name has all other keys. A member counts its keys without reading any value; in a
+such as {user}. A row without a name has all other keys. A kind includes its messages and receipts. In a
 large store, raise --timeout to wait for a new count.`
 
 func usageCommand(s *session) *cobra.Command {

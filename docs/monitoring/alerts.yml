@@ -311,6 +311,29 @@ groups:
           summary: "alarms of the kind {{ $labels.kind }} keep firing more than 1 s late on {{ $labels.instance }}"
           description: "Look for slow handlers, many alarms with the same time, and hosts that keep restarting."
 
+      # Each member counts all messages. One without a quorum does not learn that they have ended.
+      - alert: PaxosKVMessagesFail
+        expr: |
+          max by (job, namespace, cluster, kind) (
+            paxoskv_entity_oldest_failing_message_seconds unless on (job, instance) paxoskv_has_quorum == 0
+          ) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "a message to the kind {{ $labels.kind }} keeps failing, and has been due for {{ $value | humanizeDuration }}"
+          description: "./node entity KIND --messages prints its error. Repair the handler, or drop the message: troubleshooting.md, Failing messages."
+
+      - alert: PaxosKVMessagesLate
+        expr: |
+          max by (job, namespace, cluster, kind) (
+            paxoskv_entity_oldest_due_message_seconds unless on (job, instance) paxoskv_has_quorum == 0
+          ) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "a message to the kind {{ $labels.kind }} has been due for {{ $value | humanizeDuration }}"
+          description: "The kind has no repeatable host, its hosts do not keep up, or the message follows one that fails: troubleshooting.md, Late messages."
+
       - alert: PaxosKVEntitiesOverloaded
         expr: rate(paxoskv_entity_refusals_total[5m]) > 0
         for: 10m

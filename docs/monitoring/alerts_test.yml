@@ -155,6 +155,31 @@ tests:
         eval_time: 6m
         exp_samples: [{labels: '{alertname="PaxosKVKindUnhosted", kind="orders"}', value: 1}]
 
+  - name: messages fail or wait, but not timers, a brief backlog, or those of an isolated member
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_has_quorum{instance="a"}', values: 1x12}
+      - {series: 'paxoskv_has_quorum{instance="b"}', values: 1x12}
+      - {series: 'paxoskv_has_quorum{instance="c"}', values: 0x12}
+      - {series: 'paxoskv_entity_oldest_failing_message_seconds{instance="a", kind="failing"}', values: 0+60x8 stale}
+      - {series: 'paxoskv_entity_oldest_failing_message_seconds{instance="b", kind="failing"}', values: 0+60x8 stale}
+      - {series: 'paxoskv_entity_oldest_due_message_seconds{instance="a", kind="failing"}', values: 0x12}
+      - {series: 'paxoskv_entity_oldest_due_message_seconds{instance="a", kind="unhosted"}', values: 0+60x8 0x3}
+      - {series: 'paxoskv_entity_oldest_due_message_seconds{instance="a", kind="burst"}', values: 0x3 60+60x4 0x3}
+      - {series: 'paxoskv_entity_pending_messages{instance="a", kind="timers"}', values: 1000000x12}
+      - {series: 'paxoskv_entity_oldest_due_message_seconds{instance="a", kind="timers"}', values: 0x12}
+      - {series: 'paxoskv_entity_oldest_due_message_seconds{instance="c", kind="handled"}', values: 0+60x12}
+      - {series: 'paxoskv_entity_oldest_failing_message_seconds{instance="c", kind="handled"}', values: 0+60x12}
+    promql_expr_test:
+      - expr: count by (alertname, kind) (ALERTS{kind!="", alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="PaxosKVMessagesFail", kind="failing"}', value: 1}
+          - {labels: '{alertname="PaxosKVMessagesLate", kind="unhosted"}', value: 1}
+      - expr: count by (alertname, kind) (ALERTS{kind!="", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+
   - name: entities stay stranded while their hosts are replaced, and others only during a restart
     interval: 1m
     input_series:

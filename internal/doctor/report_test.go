@@ -31,6 +31,7 @@ func full() status.Report {
 		Budgets:  []status.Budget{{Name: "watches", Used: 9, Limit: 8, Token: "shop", TokenUsed: 7, Refusals: 6}},
 		Sessions: []status.Number{{Name: "shop", Value: 2}}, UnknownBuckets: []status.UnknownBucket{{Bucket: "b", Token: "shop"}},
 		Unhosted: []status.Number{{Name: "orders", Value: 27}},
+		Backlogs: []status.Backlog{{Kind: "orders", Pending: 9, Due: 3, Failing: 2, DueAge: 70, FailingAge: 80}},
 
 		EntityHosts: []status.EntityHost{{Kind: "accounts", Node: "node2@127.0.0.1", State: "draining"}}, MoreEntityHosts: 2,
 
@@ -62,6 +63,7 @@ func normal(r status.Report) status.Report {
 		r.OlderSeeds, r.OwnSettings, r.Room.Resources = []string{}, []status.Number{}, []status.Fill{}
 		r.Usage = status.Census{Buckets: []status.Group{}, Prefixes: []status.Group{}, Kinds: []status.Group{}}
 		r.EntityHosts, r.Unhosted, r.Files = []status.EntityHost{}, []status.Number{}, []status.File{}
+		r.Backlogs = []status.Backlog{}
 		r.Budgets, r.Sessions, r.UnknownBuckets = []status.Budget{}, []status.Number{}, []status.UnknownBucket{}
 	}
 	return r

@@ -63,6 +63,9 @@ type censusResult struct {
 	moreHosts int
 	// unhosted is the number of hints by kind, for kinds without a host key.
 	unhosted []status.Number
+	// messages describes the pending messages of entities. backlogs has their current ages.
+	messages backlogs
+	backlogs []status.Backlog
 	// syncTime is the median duration of the most recent disk writes.
 	syncTime time.Duration
 }
@@ -86,12 +89,14 @@ func (c *census) latest(s *bucket.Store) censusResult {
 	defer c.mu.Unlock()
 	if c.running == nil && c.isOutdated(mark) {
 		c.running = make(chan struct{})
-		go c.run(s, mark)
+		go c.run(s, mark, c.result.messages.waits)
 	}
-	result := c.result
+	result, validAt := c.result, time.Now().UnixMilli()
 	if result.usage.Counted && mark != c.mark {
 		result.usage.Age = time.Since(c.startedAt).Milliseconds() + 1
+		validAt = result.messages.countedAt // the messages may have ended since
 	}
+	result.backlogs = result.messages.at(validAt)
 	return result
 }
 
@@ -113,7 +118,7 @@ func (c *census) refresh(s *bucket.Store) {
 func (c *census) isOutdated(current acceptorMark) bool {
 	age := time.Since(c.finishedAt)
 	rest := min(censusRestFactor*c.finishedAt.Sub(c.startedAt), censusMaxAge)
-	return age >= idleCensusMaxAge || age >= rest && current != c.mark
+	return age >= idleCensusMaxAge || age >= rest && (current != c.mark || c.result.messages.hasChanged(time.Now()))
 }
 
 // scanPaced calls scan for each hash slot until ctx is done. scan returns its number of keys. It
@@ -133,12 +138,13 @@ func scanPaced(ctx context.Context, scan func(slot int) int) {
 }
 
 // run scans the keys, and stores the result.
-func (c *census) run(s *bucket.Store, mark acceptorMark) {
+func (c *census) run(s *bucket.Store, mark acceptorMark, earlier waits) {
 	startedAt := time.Now()
 	keys, tied, sessions := make(map[string]int64), make(map[string]int64), make(map[string]int64)
 	var hosts hostKeys
 	var hints hintCount
 	var stored usage
+	messages := newMessageCount(startedAt.UnixMilli(), earlier)
 	count := func(v machine.View, key paxos.Key, ties []paxos.Tie, valueBytes int) {
 		name := bucket.BucketNameOf(key)
 		keys[name]++
@@ -154,7 +160,9 @@ func (c *census) run(s *bucket.Store, mark acceptorMark) {
 		if name == bucket.DefaultBucket && slices.ContainsFunc(ties, hasNode) { // unlike a record, a host key is a lock
 			hosts.add(key)
 		} else if name == bucket.DefaultBucket {
-			hints.add(bucket.TermOf(key))
+			encoded := bucket.TermOf(key)
+			hints.add(encoded)
+			messages.add(encoded)
 		}
 		for i, tie := range ties {
 			sameNode := func(other paxos.Tie) bool { return other.Node == tie.Node }
@@ -172,6 +180,7 @@ func (c *census) run(s *bucket.Store, mark acceptorMark) {
 		})
 		return scanned
 	})
+	counted := finishCount(messages, s)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(c.running)
@@ -179,7 +188,7 @@ func (c *census) run(s *bucket.Store, mark acceptorMark) {
 	c.result.usage = stored.result()
 	c.result.keys, c.result.tied, c.result.sessions = sortedNumbers(keys), sortedNumbers(tied), sortedNumbers(sessions)
 	c.result.hosts, c.result.moreHosts = hosts.first()
-	c.result.unhosted = hints.unhosted(hosts)
+	c.result.unhosted, c.result.messages = hints.unhosted(hosts), counted
 	syncs := s.Driver.Stats.SyncTime.Read()
 	if recent := syncs.Since(c.syncs); recent.Total() > 0 {
 		c.syncs, c.result.syncTime = syncs, recent.Quantile(0.5)

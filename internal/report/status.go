@@ -54,7 +54,7 @@ func Of(s *bucket.Store) status.Report {
 	if r.Member() { // the records of a standby or a former member may be outdated
 		r.Keys, r.Tied, r.Sessions, r.Usage = c.keys, c.tied, c.sessions, c.usage
 		r.EntityHosts, r.MoreEntityHosts = c.hosts.current(s), c.moreHosts
-		r.Unhosted = c.unhosted
+		r.Unhosted, r.Backlogs = c.unhosted, c.backlogs
 	}
 	bucket.Shared[unhostedLog](s).update(r.Unhosted, time.Now(), s.Driver.Logger())
 	return r

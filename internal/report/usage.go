@@ -22,10 +22,16 @@ func (u *usage) add(bucketName string, key term.Raw, size int64) {
 	prefix, rest := firstSegment(key)
 	u.buckets.add(groupID{name: bucketName}, size)
 	u.prefixes.add(groupID{bucketName, prefix}, size)
-	if bucketName == bucket.DefaultBucket && rest != nil && entitykey.IsRecordKey(key) {
+	if bucketName == bucket.DefaultBucket && rest != nil && belongsToEntity(key) {
 		kind, _ := cutAtom(rest) // a singleton has none
 		u.kinds.add(groupID{name: string(kind)}, size)
 	}
+}
+
+// belongsToEntity reports whether a key is that of a record, a message or a receipt. Each has the
+// kind as its second element.
+func belongsToEntity(key term.Raw) bool {
+	return entitykey.IsRecordKey(key) || entitykey.IsMessageKey(key) || entitykey.IsReceiptKey(key)
 }
 
 func (u *usage) result() status.Census {

@@ -42,10 +42,11 @@ func TestKeysAreGroupedByTheirFirstSegment(t *testing.T) {
 	}
 }
 
-func TestOnlyRecordsCountForTheirKind(t *testing.T) {
+func TestRecordsMessagesAndReceiptsCountForTheirKind(t *testing.T) {
 	carts := etf.Atom("carts")
-	keys := []any{entitykey.RecordKey(carts, "a"), entitykey.RecordKey(carts, "b"), entitykey.IndexKey(carts)}
-	require.Equal(t, []status.Group{{Name: "carts", Keys: 2, Bytes: 20}}, usageOf(t, bucket.DefaultBucket, keys...).Kinds)
+	keys := []any{entitykey.RecordKey(carts, "a"), entitykey.RecordKey(carts, "b"), entitykey.IndexKey(carts),
+		entitykey.Ticket{Kind: carts, ID: "a"}.Key(), entitykey.ReceiptKey(carts, "a", "key")}
+	require.Equal(t, []status.Group{{Name: "carts", Keys: 4, Bytes: 40}}, usageOf(t, bucket.DefaultBucket, keys...).Kinds)
 	require.Empty(t, usageOf(t, "B", keys...).Kinds)
 }
 

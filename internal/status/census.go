@@ -15,7 +15,7 @@ type Census struct {
 	Buckets []Group `etf:"buckets" json:"buckets"`
 	// Prefixes groups by bucket and first path segment, so it reveals parts of keys.
 	Prefixes []Group `etf:"prefixes" json:"prefixes"`
-	// Kinds has only the records of entities.
+	// Kinds has the records of entities, the messages to them, and their receipts.
 	Kinds []Group `etf:"kinds" json:"kinds"`
 }
 

@@ -137,6 +137,9 @@ type Report struct {
 	// Unhosted is the number of alarms and remembered entities of the largest kinds without a host.
 	// It is as old as Keys.
 	Unhosted []Number `etf:"unhosted" json:"unhosted,omitempty"`
+	// Backlogs describes the pending messages of entities, for the kinds that have waited longest.
+	// It is as old as Keys.
+	Backlogs []Backlog `etf:"backlogs" json:"backlogs,omitempty"`
 	// Fills is the usage of each queue or other bounded resource.
 	Fills []Fill `etf:"fills" json:"fills"`
 

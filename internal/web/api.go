@@ -72,6 +72,6 @@ func clusterOf(r status.Report) cluster {
 // UnknownBuckets, which only the log and the doctor show.
 func statusBody(r status.Report) status.Report {
 	r.Files, r.OlderSeeds, r.DeclinesBootstrap = nil, nil, false
-	r.Budgets, r.Sessions, r.UnknownBuckets, r.Unhosted = nil, nil, nil, nil
+	r.Budgets, r.Sessions, r.UnknownBuckets, r.Unhosted, r.Backlogs = nil, nil, nil, nil, nil
 	return r
 }

@@ -33,6 +33,10 @@ var entityCounters = []struct {
 		func(k *status.KindStats) *atomic.Uint64 { return &k.LateAlarms }},
 	{"entity_alarm_failures_total", "Failures after which an alarm is repeated.",
 		func(k *status.KindStats) *atomic.Uint64 { return &k.FailedAlarms }},
+	{"entity_message_failures_total", "Failures after which a message is repeated.",
+		func(k *status.KindStats) *atomic.Uint64 { return &k.FailedMessages }},
+	{"entity_rejected_messages_total", "Messages that have ended with an error that the application declares.",
+		func(k *status.KindStats) *atomic.Uint64 { return &k.RejectedMessages }},
 	{"entity_refusals_total", "Requests that this node has refused with busy.",
 		func(k *status.KindStats) *atomic.Uint64 { return &k.Refusals }},
 }
@@ -69,8 +73,22 @@ func (o output) entityGauges(kinds map[string]*status.KindStats) {
 	o.gauges("entity_oldest_callback_seconds", "Age of the oldest callback that is running on this node, or 0.", "kind", oldest)
 }
 
+// backlogs emits what a member stores, so it covers hosts in any language, and kinds without one.
+func (o output) backlogs(backlogs []status.Backlog) {
+	pending, due, failing, dueAge, failingAge := make(values), make(values), make(values), make(values), make(values)
+	for _, b := range backlogs {
+		pending[b.Kind], due[b.Kind], failing[b.Kind] = float64(b.Pending), float64(b.Due), float64(b.Failing)
+		dueAge[b.Kind], failingAge[b.Kind] = float64(b.DueAge)/1000, float64(b.FailingAge)/1000
+	}
+	o.gauges("entity_pending_messages", "Stored messages to the entities of a kind, including timers. Each member counts all of them.", "kind", pending)
+	o.gauges("entity_due_messages", "Pending messages whose time has come, without the failing ones.", "kind", due)
+	o.gauges("entity_failing_messages", "Pending messages whose last attempt has failed, among the kind's oldest 1000.", "kind", failing)
+	o.gauges("entity_oldest_due_message_seconds", "Time since the oldest due message became due, or 0.", "kind", dueAge)
+	o.gauges("entity_oldest_failing_message_seconds", "Time since the oldest failing message became due, or 0.", "kind", failingAge)
+}
+
 func (o output) entityRequests(kinds map[string]*status.KindStats) {
-	total := o.describe("entity_requests_total", "Calls, casts and alarms that the instances on this node have finished.", "kind", "method", "result")
+	total := o.describe("entity_requests_total", "Calls, casts, messages and alarms that the instances on this node have finished.", "kind", "method", "result")
 	duration := o.describe("entity_request_duration_seconds", "Time from the start of a callback to its reply, including the save.", "kind", "method")
 	for kind, k := range kinds {
 		for name, m := range k.Methods.All() {

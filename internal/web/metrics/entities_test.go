@@ -15,7 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-func TestMetricsExposeAlarmsRefusalsAndUnmergedSaves(t *testing.T) {
+func TestMetricsExposeCountersOfEntities(t *testing.T) {
 	var stats status.EntityStats
 	k := stats.Of("auctions")
 	k.Alarms.Store(1)
@@ -23,13 +23,17 @@ func TestMetricsExposeAlarmsRefusalsAndUnmergedSaves(t *testing.T) {
 	k.FailedAlarms.Store(3)
 	k.Refusals.Store(4)
 	k.UnmergedSaves.Store(5)
+	k.FailedMessages.Store(6)
+	k.RejectedMessages.Store(7)
 
 	require.Subset(t, scrapeEntities(t, &stats), values{
-		`paxoskv_entity_alarms_total{kind="auctions"}`:         1,
-		`paxoskv_entity_late_alarms_total{kind="auctions"}`:    2,
-		`paxoskv_entity_alarm_failures_total{kind="auctions"}`: 3,
-		`paxoskv_entity_refusals_total{kind="auctions"}`:       4,
-		`paxoskv_entity_unmerged_saves_total{kind="auctions"}`: 5,
+		`paxoskv_entity_alarms_total{kind="auctions"}`:            1,
+		`paxoskv_entity_late_alarms_total{kind="auctions"}`:       2,
+		`paxoskv_entity_alarm_failures_total{kind="auctions"}`:    3,
+		`paxoskv_entity_refusals_total{kind="auctions"}`:          4,
+		`paxoskv_entity_unmerged_saves_total{kind="auctions"}`:    5,
+		`paxoskv_entity_message_failures_total{kind="auctions"}`:  6,
+		`paxoskv_entity_rejected_messages_total{kind="auctions"}`: 7,
 	})
 }
 
