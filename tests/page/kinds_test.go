@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/ergo-services/ergo/etf"
@@ -110,6 +111,36 @@ func TestStatusPageShowsKindWithoutHost(t *testing.T) {
 	supervise(t, c, 0, entity.Kind{Name: "orders", Actor: &broken{}}.Host())
 	b.shows("#kinds .hosts", "on node0")
 	b.is("!document.querySelector('#kinds .problem')")
+	require.Empty(t, b.console())
+}
+
+func TestStatusPageShowsFailingAndLateMessages(t *testing.T) {
+	parts.Need(t, parts.Chromium)
+	t.Parallel()
+	c := apptest.Cluster(t, 1)
+	supervise(t, c, 0, entity.Kind{Name: "accounts", Actor: &broken{}}.Host())
+	post := func(kind etf.Atom, after time.Duration, failures uint64) etf.Term {
+		m := entitykey.Message{Request: []byte{1}, Failures: failures}
+		m.Ticket = entitykey.Ticket{Kind: kind, Position: entitykey.Position{At: time.Now().Add(after).UnixMilli()}}
+		_, err := c.Store(0).Set(apptest.Context(t), m.Key(), m.Value())
+		require.NoError(t, err)
+		return m.Key()
+	}
+	post("accounts", time.Hour, 0)
+	failing := post("accounts", -2*time.Hour, 4)
+	post("<img src=x>", -3*time.Hour, 0)
+	post("<img src=x>", -time.Hour, 0)
+
+	b := openPageOf(t, c.Store(0))
+	require.NoError(t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1280, 800)))
+	b.shows("#kinds tbody", "1 failing message, due for 2 h"+"on node0; 2 pending messages",
+		"2 late messages, due for up to 3 h"+"no hosts; 2 pending messages")
+	b.shows("#findings", "to accounts fail", "to <img src=x> are late")
+	b.picture("messages.png")
+
+	require.NoError(t, c.Store(0).DeleteKey(apptest.Context(t), failing))
+	b.shows("#kinds .hosts", "on node0; 1 pending message")
+	b.is("document.querySelectorAll('#kinds .problem').length === 1 && !document.querySelector('img')")
 	require.Empty(t, b.console())
 }
 

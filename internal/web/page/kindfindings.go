@@ -36,6 +36,16 @@ var kindProblems = []kindProblem{
 		format:  "no host can run some entities of %s",
 		advice:  "Start a host with the version of their state and the alarm handler: troubleshooting.md, Stranded entities",
 	},
+	{
+		affects: func(k kind) bool { return k.Messages.Failing > 0 },
+		format:  "messages to %s fail, and are repeated",
+		advice:  "./node entity KIND --messages prints their errors: troubleshooting.md, Failing messages",
+	},
+	{
+		affects: func(k kind) bool { return k.Messages.Late > 0 },
+		format:  "messages to %s are late",
+		advice:  "Check that the kind has a repeatable host that keeps up: troubleshooting.md, Late messages",
+	},
 }
 
 func (k kind) hasProblem() bool {

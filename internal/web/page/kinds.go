@@ -17,6 +17,8 @@ const (
 	maxKindHosts = 12
 	// longCallback is the age from which it shows a callback. Hosts log one at the same age.
 	longCallback = 5 * time.Second
+	// lateMessage is the age from which a due message causes a warning, as in the alert rules.
+	lateMessage = time.Minute
 )
 
 // kind is a kind of entities with its hosts, and the sums of their activity.
@@ -35,6 +37,25 @@ type kind struct {
 	Stranded       int64  `json:"stranded"`
 	// Oldest is the oldest running callback, if it is long.
 	Oldest *callback `json:"oldest"`
+	// Messages describes the pending messages to the kind.
+	Messages messages `json:"messages"`
+}
+
+type messages struct {
+	Pending int64 `json:"pending"`
+	// Late is the number of due messages if the oldest has the age lateMessage, and otherwise 0.
+	Late      int64 `json:"late"`
+	LateMs    int64 `json:"lateMs"`
+	Failing   int64 `json:"failing"`
+	FailingMs int64 `json:"failingMs"`
+}
+
+func messagesOf(b status.Backlog) messages {
+	m := messages{Pending: b.Pending, Failing: b.Failing, FailingMs: b.FailingAge}
+	if b.DueAge >= lateMessage.Milliseconds() {
+		m.Late, m.LateMs = b.Due, b.DueAge
+	}
+	return m
 }
 
 // sum is a total over the hosts of a kind.
@@ -65,10 +86,7 @@ type callback struct {
 func (v *view) addKinds(r *status.Report, a activity) {
 	var unwell, others []kind
 	v.MoreHosts, v.PartialActivity = r.MoreEntityHosts, r.MoreEntityHosts > 0
-	for _, u := range r.Unhosted {
-		unwell = append(unwell, kind{Name: printable(u.Name), Hosts: []host{}, Stranded: u.Value})
-	}
-	for _, k := range kindsOf(r.EntityHosts, a) {
+	for _, k := range allKinds(r, a) {
 		v.PartialActivity = v.PartialActivity || k.Failed.Partial
 		if k.hasProblem() {
 			unwell = append(unwell, k)
@@ -85,6 +103,29 @@ func (v *view) addKinds(r *status.Report, a activity) {
 			v.MoreHosts += len(k.Hosts) + k.More
 		}
 	}
+}
+
+// allKinds returns the kinds that have hosts, or entities or messages that wait for one.
+func allKinds(r *status.Report, a activity) (kinds []kind) {
+	for _, u := range r.Unhosted {
+		kinds = append(kinds, kind{Name: printable(u.Name), Hosts: []host{}, Stranded: u.Value})
+	}
+	kinds = append(kinds, kindsOf(r.EntityHosts, a)...)
+	for _, b := range r.Backlogs {
+		name := printable(b.Kind)
+		if i := slices.IndexFunc(kinds, func(k kind) bool { return k.isNamed(name) }); i >= 0 {
+			kinds[i].Messages = messagesOf(b)
+		} else {
+			kinds = append(kinds, kind{Name: name, Hosts: []host{}, Messages: messagesOf(b)})
+		}
+	}
+	return kinds
+}
+
+// isNamed reports whether a name from a census, which quotes one that needs escapes, is the kind's.
+func (k kind) isNamed(name string) bool {
+	unquoted, err := strconv.Unquote(name)
+	return k.Name == name || err == nil && name[0] == '"' && k.Name == printable(unquoted)
 }
 
 // kindsOf groups hosts that are sorted by kind and node.

@@ -70,3 +70,23 @@ func TestUnhostedKindCausesWarning(t *testing.T) {
 	require.Len(t, v.Findings, 1)
 	require.Equal(t, "no host can run some entities of orders", v.Findings[0].Text)
 }
+
+func TestOnlyFailingAndLateMessagesCauseWarnings(t *testing.T) {
+	late := lateMessage.Milliseconds()
+	var v view
+	v.addKinds(&status.Report{
+		EntityHosts: []status.EntityHost{{Kind: "busy", Node: "a"}, {Kind: "two\nlines", Node: "a"}},
+		Backlogs: []status.Backlog{
+			{Kind: "busy", Pending: 9, Due: 9, DueAge: late - 1},
+			{Kind: `"two\nlines"`, Pending: 3, Failing: 2, FailingAge: 7},
+			{Kind: "unhosted", Pending: 5, Due: 4, DueAge: late},
+		},
+	}, activity{})
+	require.Len(t, v.Kinds, 3)
+	require.Equal(t, messages{Pending: 3, Failing: 2, FailingMs: 7}, v.Kinds[0].Messages)
+	require.Equal(t, kind{Name: "unhosted", Hosts: []host{}, Messages: messages{Pending: 5, Late: 4, LateMs: late}}, v.Kinds[1])
+	require.Equal(t, messages{Pending: 9}, v.Kinds[2].Messages)
+	require.Len(t, v.Findings, 2)
+	require.Contains(t, v.Findings[0].Text, `two\x{A}lines fail`)
+	require.Contains(t, v.Findings[1].Text, "unhosted are late")
+}

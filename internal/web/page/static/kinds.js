@@ -5,7 +5,7 @@ import {number, perSecond, ago, breakable, spelled} from './words.js';
 
 const columns = [
   ['running', 'Running entities'],
-  ['requests/s', 'Finished calls, casts and alarms'],
+  ['requests/s', 'Finished calls, casts, messages and alarms'],
   ['failed/s', 'Failed requests and starts, without the errors that the application declares'],
 ];
 
@@ -35,15 +35,22 @@ function host({node, draining, unknown}, i) {
 
 const failures = n => `${number(n)} ${n === 1 ? 'failure' : 'failures'}`;
 
+const messages = (n, state) => `${number(n)} ${state} ${n === 1 ? 'message' : 'messages'}`;
+
+const backlog = (n, state, ageMs) =>
+  line('problem', h('b', {}, messages(n, state)), `, due for ${n === 1 ? '' : 'up to '}${ago(ageMs)}`);
+
 const longCallback = ({id, method, node, ageMs}) => line('problem',
   h('b', {}, `Blocked for ${ago(ageMs)}`), ' in ', h('code', {}, method), ' on ', nodeName(node),
   h('span', {class: 'id', title: id}, 'id ', h('code', {}, id)));
 
-function problems({oldest, recentFailures, stranded}) {
+function problems({oldest, recentFailures, stranded, messages: {failing, failingMs, late, lateMs}}) {
   return [
     oldest && longCallback(oldest),
     recentFailures && line('problem', h('b', {}, failures(recentFailures)), ' seen in the last 5\u00a0min'),
     stranded && line('problem', h('b', {}, `${number(stranded)} stranded`), ': no host can run them'),
+    failing && backlog(failing, 'failing', failingMs),
+    late && backlog(late, 'late', lateMs),
   ].filter(Boolean);
 }
 
@@ -54,6 +61,7 @@ const group = kind => h('tbody', {},
   problems(kind),
   line('hosts soft', kind.hosts.length ? 'on ' : 'no hosts', kind.hosts.map(host),
     kind.more ? ` and ${number(kind.more)} more` : '',
+    kind.messages.pending ? `; ${messages(kind.messages.pending, 'pending')}` : '',
     kind.failures ? `; ${failures(kind.failures)} since start` : ''));
 
 const rest = n => h('tbody', {},
