@@ -35,6 +35,8 @@ Without ID it lists the hosts of KIND, which are serving or draining, and withou
   ./node entity KIND ID --delete   stop the entity, and delete its state and its alarm
   ./node entity KIND --list        list the entities that have a saved state, with their versions and alarms
   ./node entity KIND --reindex     make a host rebuild the index of alarms and remembered entities
+  ./node entity KIND --messages    list the pending messages to the kind, or with ID those to one entity
+  ./node entity TICKET --drop      delete a pending message, so that it has no effect and its followers run
 
 KIND and ID are plain text. For other characters, write KIND as a quoted Erlang atom, and ID as an Erlang string or binary:
 
@@ -44,7 +46,21 @@ KIND and ID are plain text. For other characters, write KIND as a quoted Erlang 
 // entityAction is a use of the command that a flag selects.
 type entityAction struct {
 	flag, arguments, usage string
-	run                    func(a *remoteCommand, ctx context.Context, kind etf.Atom, id string) error
+	run                    func(a *remoteCommand, ctx context.Context, args entityArgs) error
+}
+
+// accepts reports whether the action takes that number of arguments. Brackets mark optional ones.
+func (a *entityAction) accepts(arguments int) bool {
+	most := len(strings.Fields(a.arguments))
+	return arguments <= most && arguments >= most-strings.Count(a.arguments, "[")
+}
+
+// entityArgs are the parsed arguments of the command.
+type entityArgs struct {
+	kind   etf.Atom
+	id     string
+	hasID  bool
+	ticket entitykey.Ticket
 }
 
 // entityActions are flags and not subcommands, because a kind may have any name.
@@ -53,12 +69,14 @@ var entityActions = []entityAction{
 	{"delete", "KIND ID", "stop the entity, and delete its state and alarm", (*remoteCommand).deleteEntity},
 	{"list", "KIND", "list the entities of the kind that have a saved state", (*remoteCommand).listEntities},
 	{"reindex", "KIND", "rebuild the kind's index of alarms and remembered entities", (*remoteCommand).reindexKind},
+	{"messages", "KIND [ID]", "list the pending messages to the kind or the entity", (*remoteCommand).listMessages},
+	{"drop", "TICKET", "delete the pending message whose ticket is the argument", (*remoteCommand).dropMessage},
 }
 
 func entityCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("table", "kind", "id", "state", "node", "host")
 	a.Bucket = bucket.DefaultBucket
-	c := clusterCommand(a, "entity [KIND] [ID]", "locate, show, list or delete entities, or list their hosts", entityHelp, nil)
+	c := clusterCommand(a, "entity [KIND] [ID]", "locate, show, list or delete entities, or list their hosts and messages", entityHelp, nil)
 	c.SuggestFor = []string{"entities", "hosts"}
 	for _, action := range entityActions {
 		c.Flags().Bool(action.flag, false, action.usage)
@@ -68,19 +86,19 @@ func entityCommand(s *session) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		kind, id, err := parseEntityArgs(args)
+		parsed, err := parseEntityArgs(action, args)
 		if err != nil {
 			return err
 		}
 		switch ctx := c.Context(); {
 		case action != nil:
-			return a.withClient(ctx, func() error { return action.run(a, ctx, kind, id) })
+			return a.withClient(ctx, func() error { return action.run(a, ctx, parsed) })
 		case len(args) == 0:
 			return a.withClient(ctx, func() error { return a.printHosts(ctx, entitykey.AllHosts()) })
 		case len(args) == 1:
-			return a.withClient(ctx, func() error { return a.printHosts(ctx, entitykey.HostsOf(kind)) })
+			return a.withClient(ctx, func() error { return a.printHosts(ctx, entitykey.HostsOf(parsed.kind)) })
 		}
-		return a.run(func(ctx context.Context, _ []string) error { return a.printEntity(ctx, kind, id) })(c, args)
+		return a.run(func(ctx context.Context, _ []string) error { return a.printEntity(ctx, parsed.kind, parsed.id) })(c, args)
 	}
 	return c
 }
@@ -92,7 +110,7 @@ func selectEntityAction(c *cobra.Command, arguments int) (selected *entityAction
 		case !isSet:
 		case selected != nil:
 			return nil, fmt.Errorf("%w: give only one of --%s and --%s", config.ErrUsage, selected.flag, action.flag)
-		case arguments != len(strings.Fields(action.arguments)):
+		case !action.accepts(arguments):
 			return nil, fmt.Errorf("%w: wrong number of arguments; expected: entity %s --%s", config.ErrUsage, action.arguments, action.flag)
 		default:
 			selected = &action
@@ -101,15 +119,20 @@ func selectEntityAction(c *cobra.Command, arguments int) (selected *entityAction
 	return selected, nil
 }
 
-// parseEntityArgs parses the arguments that are present.
-func parseEntityArgs(args []string) (kind etf.Atom, id string, err error) {
+// parseEntityArgs parses the arguments that are present. action may be nil.
+func parseEntityArgs(action *entityAction, args []string) (parsed entityArgs, err error) {
+	if action != nil && action.arguments == "TICKET" {
+		parsed.ticket, err = parseTicket(args[0])
+		return parsed, err
+	}
 	if len(args) > 0 {
-		kind, err = parseKind(args[0])
+		parsed.kind, err = parseKind(args[0])
 	}
-	if err == nil && len(args) > 1 {
-		id, err = parseEntityID(args[1])
+	parsed.hasID = len(args) > 1
+	if err == nil && parsed.hasID {
+		parsed.id, err = parseEntityID(args[1])
 	}
-	return kind, id, err
+	return parsed, err
 }
 
 // parseKind parses plain text, or a quoted atom.
@@ -126,19 +149,26 @@ func parseKind(arg string) (etf.Atom, error) {
 	return kind, nil
 }
 
-// parseEntityID parses plain text, a string or a binary.
+// parseEntityText parses plain text, a string or a binary. what names the argument.
+func parseEntityText(what, arg string) (string, error) {
+	if !strings.HasPrefix(arg, "<<") && !strings.HasPrefix(arg, `"`) {
+		return arg, nil
+	}
+	v, err := term.ParseStrict(arg)
+	if err != nil {
+		return "", fmt.Errorf("%w: the %s %s is not an Erlang string or binary: %w", config.ErrUsage, what, quote(arg), err)
+	}
+	text, isText := textOf(v)
+	if !isText {
+		return "", fmt.Errorf("%w: the %s %s is not a sequence of bytes", config.ErrUsage, what, quote(arg))
+	}
+	return text, nil
+}
+
 func parseEntityID(arg string) (string, error) {
-	id := arg
-	if strings.HasPrefix(arg, "<<") || strings.HasPrefix(arg, `"`) {
-		v, err := term.ParseStrict(arg)
-		if err != nil {
-			return "", fmt.Errorf("%w: the id %s is not an Erlang string or binary: %w", config.ErrUsage, quote(arg), err)
-		}
-		text, isText := textOf(v)
-		if !isText {
-			return "", fmt.Errorf("%w: the id %s is not a sequence of bytes", config.ErrUsage, quote(arg))
-		}
-		id = text
+	id, err := parseEntityText("id", arg)
+	if err != nil {
+		return "", err
 	}
 	if len(id) > entitykey.MaxIDBytes {
 		return "", fmt.Errorf("%w: the id has %d bytes, and the limit is %d", config.ErrUsage, len(id), entitykey.MaxIDBytes)

@@ -15,7 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// This file has the actions of "node entity" that flags select.
+// This file has the actions of "node entity" for records.
 
 // metaColumns are the columns of metaCells.
 var metaColumns = []string{"version", "alarm", "failures", "next_attempt"}
@@ -42,7 +42,8 @@ func entityNotFound(text string) outcome {
 var errNoEntity = entityNotFound("no such entity: it has no instance and no state; \"./node entity KIND --list\" lists the ids")
 
 // showEntity prints what an entity has saved, whether it is running or not.
-func (a *remoteCommand) showEntity(ctx context.Context, kind etf.Atom, id string) error {
+func (a *remoteCommand) showEntity(ctx context.Context, args entityArgs) error {
+	kind, id := args.kind, args.id
 	e, err := a.ReadEntity(ctx, kind, id)
 	switch {
 	case err != nil:
@@ -66,8 +67,8 @@ func (a *remoteCommand) showEntity(ctx context.Context, kind etf.Atom, id string
 }
 
 // listEntities prints the entities that have a saved state.
-func (a *remoteCommand) listEntities(ctx context.Context, kind etf.Atom, _ string) error {
-	records, err := remote.NewPrefix(entitykey.RecordsOf(kind))
+func (a *remoteCommand) listEntities(ctx context.Context, args entityArgs) error {
+	records, err := remote.NewPrefix(entitykey.RecordsOf(args.kind))
 	if err != nil {
 		return err
 	}
@@ -92,7 +93,8 @@ func (a *remoteCommand) printListedEntity(e request.Entry) error {
 	return a.print.row([]byte(id), append([]any{termCell{[]byte(id)}}, meta...)...)
 }
 
-func (a *remoteCommand) deleteEntity(ctx context.Context, kind etf.Atom, id string) error {
+func (a *remoteCommand) deleteEntity(ctx context.Context, args entityArgs) error {
+	kind, id := args.kind, args.id
 	err := a.DeleteEntity(ctx, kind, id)
 	switch reason := request.ReasonOf(err); {
 	case reason == "not_found":
@@ -106,7 +108,8 @@ func (a *remoteCommand) deleteEntity(ctx context.Context, kind etf.Atom, id stri
 	return a.print.printOne(etf.Atom("ok"), termCell{kind}, termCell{[]byte(id)}, "ok")
 }
 
-func (a *remoteCommand) reindexKind(ctx context.Context, kind etf.Atom, _ string) error {
+func (a *remoteCommand) reindexKind(ctx context.Context, args entityArgs) error {
+	kind := args.kind
 	exists, err := a.HasEntities(ctx, kind)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -80,7 +81,10 @@ func (p *printer) row(whole any, cells ...any) error {
 		}
 		texts := make([]string, len(cells))
 		for i, cell := range cells {
-			texts[i] = truncate(cellText(cell), maxCellWidth)
+			texts[i] = cellText(cell)
+			if _, isWhole := cell.(wholeCell); !isWhole {
+				texts[i] = truncate(texts[i], maxCellWidth)
+			}
 		}
 		_, err := fmt.Fprintln(p.table, strings.Join(texts, "\t"))
 		return err
@@ -111,6 +115,14 @@ func (p *printer) flush() error {
 
 // termCell is a cell that contains an Erlang term. Other cells contain plain Go values.
 type termCell struct{ term any }
+
+// wholeCell is a cell that a table does not truncate, because users copy it.
+type wholeCell string
+
+// secondsCell is a duration. JSON has it as a number.
+type secondsCell int64
+
+func (s secondsCell) String() string { return (time.Duration(s) * time.Second).String() }
 
 // tiesCell is a cell with the ties of an entry as a node lists them. A table omits prev and since,
 // which are not ties.

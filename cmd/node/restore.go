@@ -27,6 +27,10 @@ restored. All later fencing tokens are higher than those in the backup. The comm
 
 The hosts of entities then rebuild their index, so that restored alarms fire and remembered entities start.
 
+Messages and receipts of entities are put only into a cluster that entities have not used, so restore before any host
+starts. Otherwise they are counted as skipped, and the exit status is 6. --force-messages puts them anyway, which
+repeats the messages that the cluster has handled. With --overwrite or --prefix, messages may be lost or repeated too.
+
 With --overwrite, a mutable key gets the value in the backup, by compare-and-swap. That undoes a bad change.
 Permanent keys, locks, leases and keys that are not in the backup stay as they are. A bucket that no node runs is started.
 
@@ -40,7 +44,7 @@ With --bucket, a backup of one bucket is restored into BUCKET. From a backup of 
 
 func restoreCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term")
-	var overwrite bool
+	var o restore.Options
 	var flag prefixFlag
 	c := clusterCommand(a, "restore", "restore the keys of a backup", restoreHelp, nil)
 	c.Args = rejectFileArg("a backup is read from standard input: ./node restore <")
@@ -61,9 +65,10 @@ func restoreCommand(s *session) *cobra.Command {
 		if err := selectPrefix(file, prefix); err != nil {
 			return err
 		}
-		return a.withClient(c.Context(), func() error { return a.restore(c.Context(), file, overwrite) })
+		return a.withClient(c.Context(), func() error { return a.restore(c.Context(), file, o) })
 	}
-	c.Flags().BoolVar(&overwrite, "overwrite", false, "replace the values of mutable keys")
+	c.Flags().BoolVar(&o.Overwrite, "overwrite", false, "replace the values of mutable keys")
+	c.Flags().BoolVar(&o.ForceMessages, "force-messages", false, "put messages and receipts of entities even into a used cluster")
 	flag.addTo(c)
 	a.addBucketFlag(c)
 	c.Flags().Lookup("bucket").Usage = "restore only `BUCKET`, or restore into it (default the bucket of each key)"
@@ -133,28 +138,28 @@ func assignBuckets(parts []*archive.Part, chosen *string, notices io.Writer) ([]
 }
 
 // restore puts the keys of a backup, and prints the summary.
-func (a *remoteCommand) restore(ctx context.Context, file *archive.Archive, overwrite bool) error {
-	r, err := restore.Run(ctx, &a.Cluster, file, restore.Options{
-		Overwrite: overwrite,
-		Notify:    printNotice,
-		Warn:      func(err error) { printNotice(explain(err).Error()) },
-	})
+func (a *remoteCommand) restore(ctx context.Context, file *archive.Archive, o restore.Options) error {
+	o.Notify, o.Warn = printNotice, func(err error) { printNotice(explain(err).Error()) }
+	r, err := restore.Run(ctx, &a.Cluster, file, o)
 	if err != nil {
 		return err
 	}
 	fmt.Printf("restored: %d, holding something else: %d, left out since what they were tied to is gone: %d\n",
 		r.Restored, r.Taken, r.Skipped)
-	if overwrite {
+	if o.Overwrite {
 		fmt.Printf("overwritten: %d of the restored keys\n", r.Overwritten)
 	}
 	if r.Derived > 0 {
 		fmt.Printf("left out since the hosts of entities rebuild them: %d\n", r.Derived)
 	}
+	if r.Withheld() > 0 {
+		fmt.Printf("skipped since entities have used the cluster: messages: %d, receipts: %d\n", r.WithheldMessages, r.WithheldReceipts)
+	}
 	if len(r.Unreadable) > 0 {
 		return fmt.Errorf("the keys of the buckets %q are stored, but cannot be read until a node runs them: "+
 			"start the nodes with these buckets, and repeat the restore", r.Unreadable)
 	}
-	if r.Taken > 0 {
+	if r.Taken > 0 || r.Withheld() > 0 {
 		return exit(statusTaken)
 	}
 	return nil

@@ -36,8 +36,8 @@ var statusesHelp = map[string]string{
 	"get":  noValueHelp + noQuorumHelp,
 	"pid":  noTieHelp,
 	"node": noTieHelp,
-	"entity": "\n  3  not found: the entity is not running, or there is no host; with --show, --delete or --reindex, nothing is stored" +
-		noQuorumHelp + "\n  5  indeterminate: --delete or --reindex may have taken effect, or may still",
+	"entity": "\n  3  not found: the entity is not running, or there is no host; with --show, --delete, --reindex or --drop, nothing is stored" +
+		noQuorumHelp + "\n  5  indeterminate: --delete, --reindex or --drop may have taken effect, or may still",
 	"put": unchangedHelp + `
   5  indeterminate: the value may have been chosen, or may still be
   6  taken: the key has another value, which is printed
@@ -59,7 +59,7 @@ var statusesHelp = map[string]string{
 	"backup":     noQuorumHelp + ": the backup is incomplete",
 	"restore": noQuorumHelp + `: repeat the restore
   5  indeterminate: a key may have been restored; repeat the restore
-  6  taken: some keys keep other values or ties, and are printed
+  6  taken: some keys keep other values or ties, and are printed; or messages of entities were skipped
   8  full: only some keys were restored; add capacity, and repeat the restore`,
 	"lock": noQuorumHelp + `, with --try
   6  the key was not acquired with --try, or within --wait` + fullHelp + `

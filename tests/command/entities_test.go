@@ -89,7 +89,8 @@ type goHost struct {
 	kinds map[string]entity.Kind
 }
 
-func startGoHost(t *testing.T, c *cluster.Cluster) *goHost {
+// startGoSpare starts a fourth node in the test's process.
+func startGoSpare(t *testing.T, c *cluster.Cluster) node.Node {
 	address := func(number int) string { return c.At(number)[strings.Index(c.At(number), "@")+1:] }
 	quiet := slog.New(slog.DiscardHandler)
 	options := node.Options{System: node.System{DisableAnonMetrics: true},
@@ -102,6 +103,11 @@ func startGoHost(t *testing.T, c *cluster.Cluster) *goHost {
 		wire.SetAddress(c.Name(number), address(number))
 		require.NoError(t, wire.Connect(c.Name(number)))
 	}
+	return n
+}
+
+func startGoHost(t *testing.T, c *cluster.Cluster) *goHost {
+	n := startGoSpare(t, c)
 	kv, err := paxoskv.Of(n)
 	require.NoError(t, err)
 	h := &goHost{t: t, kv: kv, node: n, kinds: make(map[string]entity.Kind)}

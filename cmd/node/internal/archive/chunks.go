@@ -26,7 +26,8 @@ type chunk struct {
 type storedRecord struct {
 	Line, KeyBytes, ValueBytes, OverheadBytes int
 	Until, KeyOffset, ValueOffset             int64
-	Orphan, IsEntity, IsDerived               bool
+	Orphan                                    bool
+	Role                                      Role
 	ID                                        []byte
 	Rev, Since                                paxoskv.Rev
 	PrevToken                                 uint64
@@ -36,14 +37,14 @@ func (r *Record) stored() storedRecord {
 	return storedRecord{Line: r.Line, Until: r.Until, Orphan: r.Orphan, ID: r.id[:],
 		KeyOffset: r.key.offset, KeyBytes: r.key.length, ValueOffset: r.value.offset, ValueBytes: r.value.length,
 		Rev: r.rev, Since: r.since, PrevToken: r.prevToken,
-		IsEntity: r.isEntity, OverheadBytes: r.overheadBytes, IsDerived: r.isDerived}
+		Role: r.Role, OverheadBytes: r.overheadBytes}
 }
 
 func (s storedRecord) record() *Record {
 	return &Record{Line: s.Line, Until: s.Until, Orphan: s.Orphan, id: digest(s.ID),
 		key: span{s.KeyOffset, s.KeyBytes}, value: span{s.ValueOffset, s.ValueBytes},
 		rev: s.Rev, since: s.Since, prevToken: s.PrevToken,
-		isEntity: s.IsEntity, overheadBytes: s.OverheadBytes, isDerived: s.IsDerived}
+		Role: s.Role, overheadBytes: s.OverheadBytes}
 }
 
 func (s *spool) addChunk(records []*Record) (chunk, error) {

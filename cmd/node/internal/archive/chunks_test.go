@@ -67,7 +67,7 @@ func TestChunkKeepsAllFieldsOfARecord(t *testing.T) {
 		`{"key":"{paxos_kv_entity,kind,<<1>>}","value":"{wanted,1}","rev":"20.a@h#1",`+
 			`"ties":["{mutable,true}","{prev,{15,<<\"a@h\">>,1}}","{since,{10,<<\"b@h\">>,2}}"]}`)
 	records := a.Parts[0].records
-	require.True(t, records[1].isDerived)
+	require.Equal(t, Derived, records[1].Role)
 	c, err := a.spool.addChunk(records)
 	require.NoError(t, err)
 	read, err := a.spool.readChunk(c)

@@ -13,7 +13,7 @@ import (
 // includes. It returns their number.
 func (p *Part) OmitDerived() (int, error) {
 	before := p.Len()
-	err := p.omit(func(r *Record) bool { return r.isDerived })
+	err := p.omit(func(r *Record) bool { return r.Role == Derived })
 	return before - p.Len(), err
 }
 
@@ -21,7 +21,7 @@ func (p *Part) OmitDerived() (int, error) {
 func (a *Archive) EntityKinds(p *Part) ([]etf.Atom, error) {
 	kinds := make(map[etf.Atom]bool)
 	err := p.Each(func(r *Record) error {
-		if !r.isEntity {
+		if r.Role != EntityRecord {
 			return nil
 		}
 		key, err := a.Key(r)

@@ -21,7 +21,11 @@ func (a *Archive) Select(selects func(key string) bool) error {
 		err := p.omit(func(r *Record) bool {
 			key, err := a.Key(r)
 			keyErr = cmp.Or(keyErr, err)
-			return err == nil && !selects(string(key))
+			if err != nil || selects(string(key)) {
+				return false
+			}
+			p.Unselected[r.Role]++
+			return true
 		})
 		if err := cmp.Or(keyErr, err); err != nil {
 			return err

@@ -27,6 +27,8 @@ type Part struct {
 	// Bucket and Kind are empty if the file does not record them.
 	Bucket string
 	Kind   Kind
+	// Unselected counts the keys that Select has removed.
+	Unselected RoleCounts
 
 	spool *spool
 	// chunks and records have the keys to restore.

@@ -37,6 +37,7 @@ type Record struct {
 	Previous *Record
 	// HasDependents is set if the record is a target or the Previous of another.
 	HasDependents bool
+	Role          Role
 
 	key, value span
 	id, config digest      // of the key, and of the name of the Config
@@ -45,11 +46,8 @@ type Record struct {
 	ties       []keyTie
 	// valueDigest is set if the backup has no value.
 	valueDigest string
-	// isEntity marks the record of an entity, whose overheadBytes the limit on values leaves out.
-	isEntity      bool
+	// overheadBytes is the part of the record of an entity that the limit on values leaves out.
 	overheadBytes int
-	// isDerived marks a key of an index of entities.
-	isDerived bool
 }
 
 type digest = [sha256.Size]byte
@@ -227,7 +225,7 @@ func (a *Archive) parse(r *Record, l *Line) error {
 		config, _ := term.Key(name) // it is part of a valid key
 		r.Version, r.config = number, sha256.Sum256(config)
 	}
-	r.isEntity, r.isDerived = entitykey.IsRecordKey(canonical), entitykey.IsDerived(canonical)
+	r.Role = RoleOf(canonical)
 	r.id = sha256.Sum256(canonical)
 	r.key, err = a.spool.add(canonical)
 	return err
@@ -242,7 +240,7 @@ func (a *Archive) parseValue(r *Record, text string) error {
 	if err != nil {
 		return fmt.Errorf("value: %w", err)
 	}
-	if r.isEntity {
+	if r.Role == EntityRecord {
 		r.overheadBytes = entitykey.OverheadBytes(encoded)
 	}
 	r.value, err = a.spool.add(encoded)

@@ -13,7 +13,6 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -42,6 +41,8 @@ type source interface {
 	saveKeys(context.Context) (*references, error)
 	// get reads a key, or fails with the reason not_found.
 	get(ctx context.Context, key any) (request.Entry, error)
+	// hasMessagesOrReceipts reports whether the bucket has any, even outside the prefix.
+	hasMessagesOrReceipts(context.Context) (bool, error)
 }
 
 // backupWriter writes the lines of a backup and counts its keys.
@@ -97,6 +98,9 @@ func (b *backupWriter) saveBucket(ctx context.Context, from source, name string)
 	if err != nil {
 		return err
 	}
+	if err := b.warnIfPartial(ctx, from, saved.roles); err != nil {
+		return err
+	}
 	err = b.describeTargets(ctx, from, &saved.targets)
 	for config, numbers := range saved.versions {
 		if err == nil {
@@ -106,10 +110,13 @@ func (b *backupWriter) saveBucket(ctx context.Context, from source, name string)
 	return err
 }
 
-// isDerived reports whether a key of the current bucket belongs to an index of entities.
-func (b *backupWriter) isDerived(key any) bool {
+// roleOf returns the role of a key of the current bucket.
+func (b *backupWriter) roleOf(key any) archive.Role {
+	if b.bucket != bucket.DefaultBucket {
+		return archive.Ordinary
+	}
 	canonical, _ := term.Key(key) // it is a stored key
-	return b.bucket == bucket.DefaultBucket && entitykey.IsDerived(canonical)
+	return archive.RoleOf(canonical)
 }
 
 func (b *backupWriter) save(e request.Entry) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/request"
 )
@@ -58,4 +59,8 @@ func (b *clusterBackup) get(ctx context.Context, key any) (request.Entry, error)
 	})
 	e.Key = key
 	return e, err
+}
+
+func (b *clusterBackup) hasMessagesOrReceipts(ctx context.Context) (bool, error) {
+	return b.cluster.HasKeyWith(ctx, archive.Message.Prefix(), archive.Receipt.Prefix())
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/salvage"
 	"github.com/paxoskv/paxoskv/internal/bucket"
@@ -76,7 +77,7 @@ func (b *directoryBackup) saveKey(key term.Raw, saved *references) error {
 	if err != nil {
 		return err
 	}
-	if state.Doubt != "" && !b.isDerived(key) {
+	if state.Doubt != "" && b.roleOf(key) != archive.Derived {
 		b.doubts++
 		b.notify(fmt.Sprintf("check the key %s in the bucket %q: %s", status.OneLine(term.FormatStrict(key)), b.bucket, state.Doubt))
 	}
@@ -103,6 +104,22 @@ func (b *directoryBackup) get(_ context.Context, key any) (request.Entry, error)
 		return request.Entry{}, request.Failed("not_found")
 	}
 	return entryOf(state)
+}
+
+func (b *directoryBackup) hasMessagesOrReceipts(ctx context.Context) (bool, error) {
+	var live archive.RoleCounts
+	err := b.buckets[b.bucket].EachKey(ctx, func(key term.Raw) error {
+		role := archive.RoleOf(key)
+		if role != archive.Message && role != archive.Receipt || live.HasMessagesOrReceipts() {
+			return nil
+		}
+		state, err := b.buckets[b.bucket].Get(key)
+		if state.Entry != nil {
+			live[role]++
+		}
+		return err
+	})
+	return live.HasMessagesOrReceipts(), err
 }
 
 // entryOf converts a stored entry by way of a node's reply, so both sources yield the same line.

@@ -19,10 +19,12 @@ type references struct {
 	// versions has the saved versions of each Config, by its encoded name.
 	versions map[string][]int64
 	targets  tieTargets
+	// roles counts the saved keys.
+	roles archive.RoleCounts
 }
 
 func (b *backupWriter) newReferences() *references {
-	return &references{make(map[string][]int64), tieTargets{prefix: b.prefix, seen: make(map[string]bool)}}
+	return &references{versions: make(map[string][]int64), targets: tieTargets{prefix: b.prefix, seen: make(map[string]bool)}}
 }
 
 // saveKeys writes the selected keys of the current bucket.
@@ -121,10 +123,12 @@ func (b *clusterBackup) listDuringPause(ctx context.Context, save func([]request
 
 // admit reports whether an entry belongs in the backup, and if so records its references.
 func (b *backupWriter) admit(e request.Entry, saved *references) bool {
-	if b.isDerived(e.Key) {
+	role := b.roleOf(e.Key)
+	if role == archive.Derived {
 		b.result.OmittedDerived = true
 		return false
 	}
+	saved.roles[role]++
 	saved.targets.add(e)
 	if config, number := archive.Version(e.Key); number > 0 && !slices.ContainsFunc(e.Ties, request.Option.IsTie) {
 		encoded, _ := term.Key(config) // it is part of a valid key

@@ -72,8 +72,8 @@ func (c *Cluster) stateOf(ctx context.Context, kind etf.Atom, record entitykey.R
 	return "", err
 }
 
-// errFound stops the listing of HasEntities.
-var errFound = errors.New("a record was found")
+// errFound stops a listing at its first match.
+var errFound = errors.New("a key was found")
 
 // HasEntities reports whether a kind has a record. c.Timeout applies to each page of the listing.
 func (c *Cluster) HasEntities(ctx context.Context, kind etf.Atom) (bool, error) {

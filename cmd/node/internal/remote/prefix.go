@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/request"
@@ -44,4 +45,26 @@ func (c *Cluster) ListPrefix(ctx context.Context, prefix Prefix, withValues bool
 	return c.List(ctx, withValues, func(page []request.Entry) error {
 		return yield(slices.DeleteFunc(page, func(e request.Entry) bool { return !prefix.Selects(e.Key) }))
 	}, extensions...)
+}
+
+// HasKeyWith reports whether a key of the bucket begins with one of the terms.
+func (c *Cluster) HasKeyWith(ctx context.Context, starts ...any) (bool, error) {
+	for _, start := range starts {
+		prefix, err := NewPrefix(start)
+		if err != nil {
+			return false, err
+		}
+		err = c.ListPrefix(ctx, prefix, false, func(page []request.Entry) error {
+			if len(page) > 0 {
+				return errFound
+			}
+			return nil
+		})
+		if errors.Is(err, errFound) {
+			return true, nil
+		} else if err != nil {
+			return false, err
+		}
+	}
+	return false, nil
 }

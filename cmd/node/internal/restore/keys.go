@@ -50,10 +50,24 @@ func (r *restorer) restorePart(ctx context.Context, p *archive.Part, target remo
 			return err
 		}
 	}
+	if err := r.restoreKeys(ctx, p, false); err != nil {
+		return err
+	}
+	if p.Bucket != bucket.DefaultBucket || r.messages.counts[archive.Message] == 0 {
+		return nil
+	}
+	return r.restoreKeys(ctx, p, true)
+}
+
+// restoreKeys restores either the deferred records of a part, or the others.
+func (r *restorer) restoreKeys(ctx context.Context, p *archive.Part, deferred bool) error {
 	room := semaphore.NewWeighted(int64(r.maxBytes))
 	return p.EachWave(func(wave []*archive.Record) error {
 		puts, running := errgroup.WithContext(ctx)
 		for _, record := range wave {
+			if r.isDeferred(record) != deferred {
+				continue
+			}
 			weight := int64(min(max(record.Size(), r.maxBytes/maxRestorePuts, 1), r.maxBytes))
 			if room.Acquire(running, weight) != nil {
 				break
@@ -103,6 +117,9 @@ func (r *restorer) restoreKey(ctx context.Context, record *archive.Record) error
 	}
 	if record.Outside {
 		return r.findOutside(ctx, record, key, ties)
+	}
+	if r.isGuarded(record) && !r.admit(record, key) {
+		return nil
 	}
 	value, err := r.file.Value(record)
 	if err != nil {

@@ -1,5 +1,6 @@
 // Package restore puts the keys of a backup into a running cluster. It raises the fencing tokens,
-// starts missing buckets, restores ties, and marks the indexes of entities as stale.
+// starts missing buckets, restores ties, marks the indexes of entities as stale, and keeps their
+// messages out of a used cluster.
 package restore
 
 import (
@@ -19,6 +20,8 @@ import (
 type Options struct {
 	// Overwrite replaces the values of mutable keys.
 	Overwrite bool
+	// ForceMessages puts the messages and receipts of entities even into a used cluster.
+	ForceMessages bool
 	// Notify receives each notice for the user, such as a key that keeps another value.
 	Notify func(text string)
 	// Warn receives each failure after which the restore continues.
@@ -39,7 +42,13 @@ type Result struct {
 	Derived int
 	// Unreadable lists the restored buckets that no node runs or can start.
 	Unreadable []string
+	// WithheldMessages and WithheldReceipts count the keys that were not put, because entities have
+	// used the cluster.
+	WithheldMessages, WithheldReceipts int
 }
+
+// Withheld returns the number of messages and receipts that were not put.
+func (r Result) Withheld() int { return r.WithheldMessages + r.WithheldReceipts }
 
 // restorer puts the keys of a backup into a cluster.
 type restorer struct {
@@ -58,8 +67,10 @@ type restorer struct {
 	// others are the reachable nodes of the cluster; nil until a bucket does not run on the
 	// contacted node.
 	others []doctor.Node
+	// messages is the decision about the messages and receipts of entities.
+	messages messagePlan
 
-	// mu guards result and revs while puts are in flight.
+	// mu guards result, revs and messages.written while puts are in flight.
 	mu     sync.Mutex
 	result Result
 	// revs maps each record whose entry in the cluster equals the backup's to the rev that a tie to
@@ -72,19 +83,29 @@ type restorer struct {
 func Run(ctx context.Context, c *remote.Cluster, file *archive.Archive, o Options) (Result, error) {
 	r := &restorer{Options: o, cluster: c, file: file}
 	buckets, err := r.prepare(ctx)
+	if err == nil {
+		err = r.planMessages(ctx, buckets)
+	}
 	if err != nil {
 		return Result{}, remote.StepFailed("nothing was put", err)
 	}
+	if err := r.restoreParts(ctx, buckets); err != nil {
+		step := fmt.Sprintf("the restore stopped after %d keys; repeat the command to continue", r.result.Restored)
+		return Result{}, remote.StepFailed(step, err)
+	}
+	return r.result, nil
+}
+
+func (r *restorer) restoreParts(ctx context.Context, buckets map[string]remote.Bucket) error {
 	total := 0
-	for _, p := range file.Parts {
+	for _, p := range r.file.Parts {
 		total += p.Len()
 		if err := r.restoreAndReindex(ctx, p, buckets[p.Bucket]); err != nil {
-			step := fmt.Sprintf("the restore stopped after %d keys; repeat the command to continue", r.result.Restored)
-			return Result{}, remote.StepFailed(step, err)
+			return err
 		}
 	}
-	r.result.Skipped = total - r.result.Restored - r.result.Taken
-	return r.result, nil
+	r.result.Skipped = total - r.result.Restored - r.result.Taken - r.result.Withheld()
+	return r.finishMessages(ctx, buckets)
 }
 
 func (r *restorer) notifyf(format string, args ...any) { r.Notify(fmt.Sprintf(format, args...)) }

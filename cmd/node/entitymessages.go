@@ -1,0 +1,111 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/cmd/node/config"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// This file has the actions of "node entity" for messages. They need no host.
+
+var messageColumns = []string{"id", "method", "time", "age", "failures", "next_attempt", "error", "follows", "ticket"}
+
+// listMessages prints the pending messages to a kind, or to one of its entities.
+func (a *remoteCommand) listMessages(ctx context.Context, args entityArgs) error {
+	a.print.list, a.print.columns = true, messageColumns
+	printPage := func(page []remote.StoredMessage) error {
+		now := time.Now()
+		for _, m := range page {
+			if err := a.print.row([]byte(m.String()), messageCells(m, now)...); err != nil {
+				return err
+			}
+		}
+		return a.print.flush()
+	}
+	if args.hasID {
+		return a.ListMessagesTo(ctx, args.kind, args.id, printPage)
+	}
+	return a.ListMessages(ctx, args.kind, printPage)
+}
+
+// messageCells returns the cells for messageColumns.
+func messageCells(stored remote.StoredMessage, now time.Time) []any {
+	var method, age, failures, nextAttempt, lastError, follows any
+	if ms := now.UnixMilli() - stored.At; ms >= 0 {
+		age = secondsCell(ms / 1000)
+	}
+	if m, err := entitykey.ParseMessage(stored.Ticket, stored.Value); err != nil {
+		lastError = "invalid value"
+	} else {
+		method, failures, follows = methodCell(m.Request), m.Failures, followsCell(&m)
+		if m.Failures > 0 {
+			nextAttempt, lastError = timeCell(m.RetryAt), status.OneLine(m.Error)
+		}
+	}
+	return []any{termCell{[]byte(stored.ID)}, method, timeCell(stored.At), age, failures, nextAttempt, lastError, follows, wholeCell(stored.String())}
+}
+
+// methodCell returns the atom with which a request begins, or nil.
+func methodCell(encoded term.Raw) any {
+	const versionBytes = 1
+	name, _, _ := termfmt.LeadingAtom(encoded[min(len(encoded), versionBytes):])
+	if name == nil {
+		return nil
+	}
+	return status.OneLine(string(name))
+}
+
+// followsCell returns the tickets of the direct predecessors of a message, or nil.
+func followsCell(m *entitykey.Message) any {
+	predecessors := slices.Clone(m.Follows)
+	for previous := range m.Earlier() {
+		predecessors = append(predecessors, previous)
+		break
+	}
+	if len(predecessors) == 0 {
+		return nil
+	}
+	tickets := make([]string, len(predecessors))
+	for i, t := range predecessors {
+		tickets[i] = t.String()
+	}
+	return tickets
+}
+
+func parseTicket(arg string) (entitykey.Ticket, error) {
+	text, err := parseEntityText("ticket", arg)
+	if err != nil {
+		return entitykey.Ticket{}, err
+	}
+	ticket, isTicket := entitykey.ParseTicket(text)
+	if !isTicket {
+		return ticket, fmt.Errorf("%w: %s is not a ticket: copy one from \"./node entity KIND --messages\"", config.ErrUsage, quote(arg))
+	}
+	return ticket, nil
+}
+
+func (a *remoteCommand) dropMessage(ctx context.Context, args entityArgs) error {
+	t := args.ticket
+	err := a.DropMessage(ctx, t)
+	switch reason := request.ReasonOf(err); {
+	case reason == "not_found":
+		return entityNotFound("no such message: it was handled, canceled or dropped; \"./node entity KIND --messages\" lists the pending ones")
+	case reason == "indeterminate":
+		return indeterminate("the outcome is unknown: the message may have been dropped or handled, or may still be; check it with --messages")
+	case err != nil:
+		return err
+	}
+	a.print.columns = []string{"kind", "id", "result"}
+	return a.print.printOne(etf.Atom("ok"), termCell{t.Kind}, termCell{[]byte(t.ID)}, "ok")
+}

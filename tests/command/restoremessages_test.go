@@ -1,0 +1,133 @@
+package command
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+)
+
+func receiptKey(key string) string {
+	return fmt.Sprintf(`{paxos_kv_entity_receipt,orders,<<"ann">>,<<%q>>}`, key)
+}
+
+func receiptLine(key string, until time.Time) string {
+	return fmt.Sprintf(`{"key":%q,"value":"<<1>>","ties":["{until,%d}"]}`, receiptKey(key), until.UnixMilli())
+}
+
+// messageRestore is a cluster of one node, and a backup with a record, a message and two receipts.
+type messageRestore struct {
+	t       *testing.T
+	c       *cluster.Cluster
+	file    string
+	message entitykey.Ticket
+	until   time.Time
+}
+
+func startMessageRestore(t *testing.T) *messageRestore {
+	t.Parallel()
+	c, _ := startSingle(t)
+	u := &messageRestore{t: t, c: c, message: ticketAt("orders", "ann", 1), until: time.Now().Add(time.Hour)}
+	u.file = cluster.BackupOf(messageLine(entitykey.Message{Ticket: u.message}), mutableLine(recordKey("orders", "ann"), "{idle,#{b => 1,a => 2}}"),
+		receiptLine("live", u.until), receiptLine("expired", time.UnixMilli(1)))
+	return u
+}
+
+func (u *messageRestore) run(status int, args ...string) string {
+	u.t.Helper()
+	return cluster.OnFirst(u.t, u.c, status, u.file, args...)
+}
+
+// requireSkipped checks that a restore skips the message and the receipt, and names a reason.
+func (u *messageRestore) requireSkipped(reason string, flags ...string) string {
+	u.t.Helper()
+	out := u.run(6, append([]string{"restore"}, flags...)...)
+	for _, text := range []string{"is gone: 1\n", "messages: 1, receipts: 1\n", reason, "--force-messages"} {
+		require.Contains(u.t, out, text)
+	}
+	u.run(3, "get", messageKey(u.message))
+	u.run(3, "get", receiptKey("live"))
+	return out
+}
+
+const voidsGuarantee = "may be lost or repeated"
+
+func TestRestorePutsMessagesOnlyIntoUnusedCluster(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	t.Run("new, and again after the message has ended", func(t *testing.T) {
+		u := startMessageRestore(t)
+		for range 2 {
+			require.Equal(t, restoreSummary(3, 0, 1), u.run(0, "restore"))
+		}
+		saved := u.run(0, "backup")
+		require.Contains(t, saved, fmt.Sprintf("{until,%d}", u.until.UnixMilli()))
+		require.Contains(t, saved, `{"keys":3}`, "it omits the mark of the restore")
+
+		u.run(0, "entity", u.message.String(), "--drop")
+		out := u.run(6, "restore")
+		require.Contains(t, out, "messages: 1, receipts: 0\n")
+		require.Contains(t, out, "an earlier restore")
+		require.Contains(t, u.run(0, "restore", "--force-messages"), "may be repeated")
+		u.run(0, "get", messageKey(u.message))
+	})
+	t.Run("interrupted", func(t *testing.T) {
+		u := startMessageRestore(t)
+		require.Contains(t, u.run(0, "restore", "--prefix", "{paxos_kv_entity}"), voidsGuarantee)
+		require.Contains(t, u.run(0, "restore"), "will run again")
+		u.run(0, "get", messageKey(u.message))
+	})
+	t.Run("another state", func(t *testing.T) {
+		u := startMessageRestore(t)
+		u.run(0, "put", recordKey("orders", "ann"), "{idle,2}", "--mutable")
+		require.NotContains(t, u.requireSkipped(recordKey("orders", "ann")+" differs"), voidsGuarantee)
+		require.Contains(t, u.requireSkipped("differs", "--overwrite"), voidsGuarantee)
+	})
+	for reason, key := range map[string]string{
+		"differs":                       recordKey("other", "bob"),
+		"message that the backup lacks": messageKey(ticketAt("other", "bob", 1)),
+		"receipt that the backup lacks": receiptKey("later"),
+		"a host of the kind other runs": hostKeyOf("other"),
+	} {
+		t.Run(reason, func(t *testing.T) {
+			u := startMessageRestore(t)
+			u.run(0, "put", key, "serving", "--mutable")
+			u.requireSkipped(reason)
+		})
+	}
+	t.Run("a stored message keeps its failures", func(t *testing.T) {
+		u := startMessageRestore(t)
+		cluster.OnFirst(t, u.c, 0, cluster.BackupOf(messageLine(entitykey.Message{Ticket: u.message, Failures: 7})), "restore")
+		require.Contains(t, u.run(0, "restore", "--overwrite", "--force-messages"), restoreSummary(3, 0, 1))
+		require.Contains(t, u.run(0, "get", messageKey(u.message)), "failures => 7")
+	})
+}
+
+func hostKeyOf(kind etf.Atom) string {
+	return term.FormatStrict(entitykey.HostKey(kind, etf.Pid{Node: "host@127.0.0.1", ID: 1, Creation: 1}))
+}
+
+func TestPartOfTheEntitiesCausesWarningOnlyIfTheyUseMessages(t *testing.T) {
+	parts.Long(t)
+	u := startMessageRestore(t)
+	const backupWarning = "may lose or repeat"
+	records := cluster.BackupOf(mutableLine(recordKey("orders", "ann"), "{idle,#{b => 1,a => 2}}"))
+	overwrite := func() string { return cluster.OnFirst(t, u.c, 0, records, "restore", "--overwrite") }
+	require.NotContains(t, overwrite(), voidsGuarantee)
+	require.NotContains(t, u.run(0, "backup", "--prefix", "{paxos_kv_entity}"), backupWarning)
+
+	require.NotContains(t, u.run(0, "restore", "--prefix", "{}"), voidsGuarantee)
+	require.Contains(t, overwrite(), voidsGuarantee)
+	require.Contains(t, cluster.OnFirst(t, u.c, 0, u.file+records, "restore"), "several backups")
+	require.Contains(t, u.run(0, "backup", "--prefix", "{paxos_kv_entity}"), backupWarning)
+	require.Contains(t, u.run(0, "backup", "--prefix", "{paxos_kv_entity_mail,orders}"), backupWarning)
+	require.NotContains(t, u.run(0, "backup", "--prefix", "{}"), backupWarning)
+	require.NotContains(t, u.run(0, "backup", "--prefix", "{other}"), backupWarning)
+}
