@@ -21,7 +21,7 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 win
 # The tests on real nodes.
 SUITES = ./tests/clients ./tests/nodes ./tests/command ./tests/releases ./tests/entities
 
-.PHONY: help test test-packed test-build stress check check-timed check-busy check-waiting check-rest searches mutants-sample race race-build race-quick race-entities race-sim lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-typed bench-http bench-storage capacity bench-quick bench-erlang bench-parts million idle memory ci
+.PHONY: help test test-packed test-build stress check check-timed check-busy check-waiting check-rest searches mutants-sample race race-build race-quick race-entities race-sim lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-typed bench-http bench-storage capacity bench-quick bench-erlang bench-parts million messages idle memory ci
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 17
@@ -194,6 +194,9 @@ bench-parts: ## erasure latency; PAXOSKV_REQUIRE=netns adds an unresponsive node
 million: ## a million keys: put latency, merge time and startup time
 	cd bench/peers && $(GO) run . -rounds 1 -stores PaxosKV -only '^1000000 '
 	$(GO) test -run '^$$' -bench Million -benchtime 1x ./bench
+
+messages: ## the syncs of a keyed call, and the keys that remain after a million messages; 20 minutes
+	$(GOTEST) -count=1 -timeout 0 -v ./entity -parallel 1 -run 'TestKeyedCallsShareTheirSyncs|TestMessagesLeaveOnlyStates' -senders 1000000
 
 idle: ## CPU, memory and traffic of idle clusters of up to 300 nodes
 	$(GO) test -run '^$$' -bench 'Idle|News' -benchtime 1x ./bench

@@ -1,11 +1,13 @@
 package entity_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -77,6 +79,7 @@ func TestKeyedCallScenarios(t *testing.T) {
 		"repetition gets the saved reply": repeatedCallGetsSavedReply,
 		"error gets a receipt":            errorGetsReceipt,
 		"unusable key runs nothing":       unusableKeyRunsNothing,
+		"timeout gets no receipt":         timeoutGetsNoReceipt,
 		"large reply fails":               largeReplyFails,
 	})
 }
@@ -109,6 +112,24 @@ func errorGetsReceipt(t *testing.T, n *notes) {
 		require.ErrorIs(t, n.doAs(key, appendMark), want)
 	}
 	require.Empty(t, n.text())
+}
+
+func timeoutGetsNoReceipt(t *testing.T, n *notes) {
+	var hasBegun atomic.Bool
+	n.script.Store(func(_ *note, c *entity.Context) error {
+		hasBegun.Store(true)
+		<-c.Done()
+		return c.Err()
+	})
+	key := keyForAnHour("slow")
+	for timeout := 50 * time.Millisecond; !hasBegun.Load(); timeout *= 2 {
+		ctx, cancel := context.WithTimeout(n.ctx, timeout)
+		_, err := n.run.OnceAs(ctx, n.on, "a", nil, key)
+		cancel()
+		require.Error(t, err)
+	}
+	require.NoError(t, n.doAs(key, appendMark))
+	require.Equal(t, "x", n.text())
 }
 
 func unusableKeyRunsNothing(t *testing.T, n *notes) {

@@ -4,12 +4,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
+	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/handlerenv"
 	"github.com/paxoskv/paxoskv/internal/hosting"
 	"github.com/paxoskv/paxoskv/term"
 )
+
+var errTimedOut = fmt.Errorf("%w: no reply (%w)", paxoskv.ErrIndeterminate, context.DeadlineExceeded)
 
 // receiptKey identifies a keyed call.
 type receiptKey struct {
@@ -56,6 +60,9 @@ func (h *host) handleKeyed(scope handlerenv.Scope, r handlerenv.Request) (handle
 	}
 	h.uncommitted = &repeatable{key: r.Key}
 	result := h.handlers.HandleCall(scope, r.Payload)
+	if hosting.HasTimedOut(result.Reply, scope.Deadline) {
+		return result, errTimedOut
+	}
 	result.Reply = handlerenv.ReceiptReply(result.Reply)
 	h.conclude(result.Reply)
 	return result, nil

@@ -143,11 +143,14 @@ func (t *typedInstance) addReceipt(w *fenced.Writes, key entitykey.CallKey, repl
 // conclude follows the handler of a call. If that has saved nothing, it commits the receipt or ends
 // the message. An error gets a receipt too, or a delayed duplicate could succeed after it.
 func (t *typedInstance) conclude(r handlerenv.Result) handlerenv.Result {
-	if t.ctx.Err() != nil { // a receipt would keep the error that the kill has caused
-		t.refuseUncommitted(indeterminate)
-	}
 	a := t.uncommitted
-	if a == nil || t.isFenced() || a.Op == dueMessage && IsFailure(r.Reply) {
+	switch {
+	case a == nil:
+		return r
+	case t.ctx.Err() != nil, HasTimedOut(r.Reply, a.deadline): // a receipt would keep the resulting error
+		t.refuseUncommitted(indeterminate)
+		return r
+	case t.isFenced() || a.Op == dueMessage && IsFailure(r.Reply):
 		t.uncommitted = nil
 		return r
 	}
@@ -164,6 +167,12 @@ func (t *typedInstance) conclude(r handlerenv.Result) handlerenv.Result {
 		t.refuseUncommitted(v)
 	}
 	return r
+}
+
+// HasTimedOut reports whether the handler of a keyed call has failed after the deadline of its
+// Context. The caller gets indeterminate, so the call needs no receipt, and a repetition may run.
+func HasTimedOut(reply term.Raw, deadline time.Time) bool {
+	return IsFailure(reply) && !time.Now().Before(deadline)
 }
 
 // refuseUncommitted answers the running keyed call or message, if it has not committed, instead of
