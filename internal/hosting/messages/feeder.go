@@ -3,6 +3,7 @@ package messages
 import (
 	"context"
 	"iter"
+	"math"
 	"sync"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
@@ -14,6 +15,9 @@ const (
 	// refillAfter is the number of attempts after which a poll returns to the messages for which an
 	// earlier one had no room.
 	refillAfter = maxEntityQueued / 2
+	// maxRefillSkips ends that listing, so that the backlog of one entity is not listed whole for
+	// each part. Full polls find the messages of other entities behind it.
+	maxRefillSkips = maxEntityQueued / 4
 	// nothingSkipped is the value of Feeder.skippedAt while no message has lacked room.
 	nothingSkipped = entitykey.MaxTime + 1
 )
@@ -69,32 +73,49 @@ func NewFeeder(ctx context.Context, source Source, host Host, entityAttempts int
 	return f
 }
 
-// Poll adds this host's messages from one time to before another. It begins earlier if there is
-// room again for messages that had none.
+// Poll adds this host's messages from one time to before another. It first returns to earlier ones
+// that had no room, if there is room again.
 func (f *Feeder) Poll(from, to int64) error {
+	if skippedAt := f.takeSkipped(from); skippedAt < from {
+		if err := f.addListed(skippedAt, from, maxRefillSkips); err != nil {
+			return err
+		}
+	}
+	return f.addListed(from, to, math.MaxInt)
+}
+
+// takeSkipped returns the time of the first skipped message, if a poll is to list it now.
+func (f *Feeder) takeSkipped(from int64) int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	skippedAt := f.skippedAt
+	if skippedAt < from && f.sinceSkip < refillAfter && f.queues.queued > 0 {
+		return nothingSkipped
+	}
+	f.skippedAt, f.sinceSkip = nothingSkipped, 0
+	return skippedAt
+}
+
+// addListed lists until no entity has room, or it has skipped a number of messages.
+func (f *Feeder) addListed(from, to int64, maxSkips int) error {
 	isNew := func(t Ticket) bool {
 		isLocal, _ := f.host.Locate(t.ID)
 		return isLocal && !f.knows(t)
 	}
-	for t, err := range f.source.List(f.ctx, f.beginPoll(from), to, isNew) {
+	skips := 0
+	for t, err := range f.source.List(f.ctx, from, to, isNew) {
 		if err != nil {
 			return err
 		}
-		if !f.offer(t) {
+		isAdded, isFull := f.offer(t)
+		if !isAdded {
+			skips++
+		}
+		if !isAdded && (isFull || skips == maxSkips) {
 			break
 		}
 	}
 	return nil
-}
-
-func (f *Feeder) beginPoll(from int64) int64 {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if from <= f.skippedAt || f.sinceSkip >= refillAfter || f.queues.queued == 0 {
-		from = min(from, f.skippedAt)
-		f.skippedAt, f.sinceSkip = nothingSkipped, 0
-	}
-	return from
 }
 
 func (f *Feeder) knows(t Ticket) bool {
@@ -104,11 +125,10 @@ func (f *Feeder) knows(t Ticket) bool {
 	return isKnown
 }
 
-// offer adds a listed message, and reports whether a later one may have room.
-func (f *Feeder) offer(t Ticket) bool {
+func (f *Feeder) offer(t Ticket) (isAdded, isFull bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.add(task{Ticket: t}) || !f.queues.isFull()
+	return f.add(task{Ticket: t}), f.queues.isFull()
 }
 
 // Notify adds messages that have just been posted or changed, in the order of their sequences.

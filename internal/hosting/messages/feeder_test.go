@@ -75,11 +75,11 @@ func (l *lab) pass(virtual time.Duration) {
 	synctest.Wait()
 }
 
-func (l *lab) List(_ context.Context, from, _ int64, isWanted func(Ticket) bool) iter.Seq2[Ticket, error] {
+func (l *lab) List(_ context.Context, from, to int64, isWanted func(Ticket) bool) iter.Seq2[Ticket, error] {
 	return func(yield func(Ticket, error) bool) {
 		for _, t := range l.all {
 			l.mu.Lock()
-			isListed := t.At >= from && l.pending[t] != nil
+			isListed := t.At >= from && t.At < to && l.pending[t] != nil
 			if isListed {
 				l.listed++
 			}
@@ -245,6 +245,22 @@ func TestPartialPollsWorkOffBacklogInLinearTime(t *testing.T) {
 		require.Empty(t, l.pending)
 		require.LessOrEqual(t, l.listed, backlog+1)
 		l.requireForgotten(t)
+	})
+}
+
+func TestBacklogOfOneEntityIsNotListedAgainForEachPart(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		const backlog = 5 * maxEntityQueued
+		for range backlog {
+			l.post("a", labMessage{})
+		}
+		l.poll(t, 1)
+		l.listed = 0
+		for seconds := 0; len(l.pending) > 0; seconds++ {
+			require.Less(t, seconds, backlog/4000+2, "the entity has waited for messages")
+			l.poll(t, backlog+1)
+		}
+		require.Less(t, l.listed, 3*backlog/2)
 	})
 }
 
