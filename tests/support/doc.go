@@ -14,6 +14,7 @@
 //   - linear: linearizability checkers
 //   - alarms: the workload and the checker of alarms in the chaos suite
 //   - batching: the kind with group commit in the chaos suite
+//   - transfers: the workload and the checker of keyed calls and messages in the chaos suite
 //   - hooks: wrong clocks and power cuts for real nodes
 //   - leaks: checks for leaked goroutines, descriptors and objects
 //   - overlay: builds with edited sources, for mutants

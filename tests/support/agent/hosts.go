@@ -9,11 +9,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
 	"github.com/paxoskv/paxoskv/tests/support/batching"
+	"github.com/paxoskv/paxoskv/tests/support/transfers"
 )
 
 // hosts returns a host for each kind of the chaos suite.
 func hosts() []gen.SupervisorChildSpec {
-	return []gen.SupervisorChildSpec{Counters.Host(), batching.Counters.Host(), alarms.Timers.Host(), alarms.RestoredTimers.Host()}
+	return []gen.SupervisorChildSpec{Counters.Host(), batching.Counters.Host(), alarms.Timers.Host(), alarms.RestoredTimers.Host(),
+		transfers.Accounts.Host()}
 }
 
 // StartHosts starts the node's host of each kind. The previous ones may still be draining.
@@ -40,6 +42,9 @@ func (n *Node) StopHosts(_ struct{}, _ *struct{}) error {
 	}
 	return nil
 }
+
+// CallAccount makes the call of an order of package transfers.
+func (n *Node) CallAccount(order string, _ *struct{}) error { return transfers.Send(n.node, order) }
 
 // CallTimer calls a timer with the default timeout.
 func (n *Node) CallTimer(r alarms.Request, _ *struct{}) error {
