@@ -39,15 +39,24 @@ func (w *world) loadAlarms() {
 			}
 			return out, nil
 		},
-		Lead: func(from, to time.Time) time.Duration {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			return w.quorumLead(from.Add(-maxClockSampleAge).UnixNano()-w.wallAtZero, to.UnixNano()-w.wallAtZero)
-		},
+		Lead: w.boundByRecord(w.quorumLead),
 	}, w.seed)
 	require.NoError(w.t, err)
 	w.t.Cleanup(w.alarms.Close)
 }
+
+// boundByRecord applies quorumLead or quorumLag to the readings that a host may use between two
+// true times.
+func (w *world) boundByRecord(bound func(from, to int64) time.Duration) alarms.Lead {
+	return func(from, to time.Time) time.Duration {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return bound(w.timeOf(from.Add(-maxClockSampleAge)), w.timeOf(to))
+	}
+}
+
+// timeOf converts a true time to the clock of the record.
+func (r *record) timeOf(t time.Time) int64 { return t.UnixNano() - r.wallAtZero }
 
 func (w *world) callTimer(request alarms.Request) {
 	r := rand.New(rand.NewPCG(w.seed, uint64(request.Number)))
@@ -66,11 +75,16 @@ func (w *world) finishAlarms() []string {
 
 // quorumLead returns the greatest offset that each clock of a quorum has reached between two times.
 // It is 0 if only a minority was ahead.
-func (r *record) quorumLead(from, to int64) time.Duration {
+func (r *record) quorumLead(from, to int64) time.Duration { return r.quorumOffset(from, to, 1) }
+
+// quorumLag is quorumLead for clocks that are behind. It is not negative either.
+func (r *record) quorumLag(from, to int64) time.Duration { return r.quorumOffset(from, to, -1) }
+
+func (r *record) quorumOffset(from, to, sign int64) time.Duration {
 	leads := make([]int64, r.nodes)
 	for _, c := range r.clocks {
 		if c.from <= to && (c.to == 0 || c.to >= from) {
-			leads[c.machine] = max(leads[c.machine], c.offset)
+			leads[c.machine] = max(leads[c.machine], sign*c.offset)
 		}
 	}
 	slices.Sort(leads)
@@ -90,4 +104,5 @@ func TestOnlyQuorumOfClocksExcusesEarlyAlarm(t *testing.T) {
 	require.Zero(t, r.quorumLead(0, 29))
 	require.Equal(t, 500+clockDoubt, r.quorumLead(20, 50))
 	require.Zero(t, r.quorumLead(41, 50))
+	require.Zero(t, r.quorumLag(0, 50))
 }

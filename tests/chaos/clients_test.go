@@ -47,6 +47,7 @@ func (w *world) load() {
 		w.loadCounters(dir)
 		w.loadBatches()
 		w.loadAlarms()
+		w.loadTransfers()
 	}
 	for i := range uint64(3) { // a request to a stopped node takes until that goes on
 		w.every(20+i, 300*time.Millisecond, w.turnOver)

@@ -22,10 +22,12 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
+	"github.com/paxoskv/paxoskv/tests/support/transfers"
 )
 
 // The hosts of the counters have faults of their own, besides those of the schedule. These do not
-// disturb the store, so they are not in the record, and excuse nothing in the other checks.
+// disturb the store, so they are only in the hostRecord, and excuse nothing in the checks of the
+// store.
 
 // erlangHostPrefix starts the names of the Erlang nodes that host counters.
 const erlangHostPrefix = "entities"
@@ -59,6 +61,7 @@ func (w *world) restartGoHost(r *rand.Rand) {
 	}
 	absence, ok := w.counters.beginFault(r, "Go stop", 2*time.Second)
 	if ok {
+		defer w.disturbHost(n.Name, "stop")()
 		w.tellHost(n, "StopHosts")
 		time.Sleep(absence)
 		w.tellHost(n, "StartHosts")
@@ -66,7 +69,7 @@ func (w *world) restartGoHost(r *rand.Rand) {
 }
 
 // erlangHost is an Erlang node on the clients' machine that hosts and calls counters. One goroutine
-// at a time uses it.
+// at a time uses it, apart from the callers of transfer.
 type erlangHost struct {
 	w             *world
 	name, library string
@@ -75,6 +78,8 @@ type erlangHost struct {
 	clockFlags []string
 	// pending are its calls without a result, by number.
 	pending map[int]*increment
+	// busy is held during an evaluation, and during a fault.
+	busy sync.Mutex
 }
 
 // addErlangHosts returns when the new hosts run their shares, so that they meet the first faults.
@@ -102,7 +107,9 @@ func (e *erlangHost) run(r *rand.Rand) {
 			hosting = len(e.running()) > 0
 			continue
 		}
+		e.busy.Lock()
 		faults[turn%len(faults)](r)
+		e.busy.Unlock()
 		turn, hosting = turn+1, false
 	}
 	e.awaitResults()
@@ -117,11 +124,13 @@ func (e *erlangHost) awaitResults() {
 
 func (e *erlangHost) start() {
 	// Schedulers that wait actively would take CPU time from the nodes.
-	flags := []string{"+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none", "-env", alarms.JournalEnv, e.w.alarmJournal}
+	flags := []string{"+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none", "-env", alarms.JournalEnv, e.w.alarmJournal,
+		"-env", transfers.JournalEnv, e.w.transferJournal}
 	e.node = e.w.newLibrary(e.name, e.library, append(flags, e.clockFlags...)...).node
 	e.pending = make(map[int]*increment)
 	e.node.LoadErlang("testdata/chaos_counter.erl")
 	e.node.LoadErlang("../support/alarms/testdata/chaos_timer.erl")
+	e.node.LoadErlang("../support/transfers/testdata/chaos_account.erl")
 	e.startHost()
 }
 
@@ -134,6 +143,7 @@ func (e *erlangHost) startHost() {
 func (e *erlangHost) pause(r *rand.Rand) {
 	length, ok := e.w.counters.beginFault(r, "Erlang pause", 10*time.Second)
 	if ok {
+		defer e.w.disturbHost(e.node.Name, "pause")()
 		e.node.Pause()
 		time.Sleep(length)
 		e.node.Continue()
@@ -143,6 +153,7 @@ func (e *erlangHost) pause(r *rand.Rand) {
 func (e *erlangHost) restartHost(r *rand.Rand) {
 	absence, ok := e.w.counters.beginFault(r, "Erlang stop", 2*time.Second)
 	if ok {
+		defer e.w.disturbHost(e.node.Name, "stop")()
 		e.node.Eval("chaos_counter:stop_hosts()")
 		time.Sleep(absence)
 		e.startHost()
@@ -153,6 +164,7 @@ func (e *erlangHost) restartHost(r *rand.Rand) {
 func (e *erlangHost) kill(r *rand.Rand) {
 	absence, ok := e.w.counters.beginFault(r, "Erlang kill", 2*time.Second)
 	if ok {
+		defer e.w.disturbHost(e.node.Name, "kill")()
 		e.node.Kill()
 		time.Sleep(absence)
 		e.start()
@@ -227,6 +239,8 @@ func (e *erlangHost) running() (ids []string) {
 }
 
 func (e *erlangHost) evalInto(v any, expression string) {
+	e.busy.Lock()
+	defer e.busy.Unlock()
 	text := e.node.Eval("%s", expression)
 	value, err := term.Parse(text)
 	require.NoError(e.w.t, err, text)

@@ -168,12 +168,13 @@ func (w *world) finishCounters() (findings []string) {
 	withErlang := len(c.erlang) > 0
 	scheduled := tallyCounters(slices.DeleteFunc(slices.Clone(c.calls[counterCount:]), func(i *increment) bool { return i.begin > w.healed }))
 	findings = w.awaitPlacement()
+	w.noteSettled()
 	// A schedule may leave little time for work. These steps ensure that the tally is complete with
 	// any seed.
 	if withErlang {
 		c.callFromErlang()
 		w.incrementAll(agent.Acknowledge)
-		c.erlang[0].node.Kill()
+		w.killDuringTransfers(c.erlang[0])
 		c.erlang = c.erlang[1:]
 		findings = append(findings, w.awaitPlacement()...)
 	}

@@ -135,6 +135,9 @@ var savedAccount = regexp.MustCompile(`"key":"<<\\"` + ledgerPrefix + `(\d+)/([0
 // backUpLedgers saves the default bucket, and checks the accounts in the backup.
 func (w *world) backUpLedgers(r *rand.Rand, c command) {
 	backup, _, status := c.run(r, 2*callTimeout, "backup", "--bucket", bucketName(agent.Options{}))
+	if status == 0 && w.o.entities {
+		w.transfers.Audit(backup)
+	}
 	saved := savedAccount.FindAllStringSubmatch(backup, -1)
 	if status != 0 || len(saved) == 0 {
 		return

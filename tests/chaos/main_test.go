@@ -10,7 +10,8 @@
 // (locks_test.go). All three run transactions (ledgers_test.go). Listings and new watches read
 // registers too, also beside nodes of release 0.4 (listings_test.go). The nodes and two Erlang
 // nodes host and call entities (counters_test.go), some of which have alarms (alarms_test.go).
-// The entities of one kind share their saves (batches_test.go).
+// The entities of one kind share their saves (batches_test.go), and those of another get keyed
+// calls and exchange messages (transfers_test.go).
 // With -data and -bandwidth, faults also hit slow copies of preloaded keys (data_test.go).
 // With -evict no value stays in memory, and with -fill the disks fill up (capacity_test.go).
 //
@@ -156,6 +157,7 @@ func run(t *testing.T, o options) {
 		w.alarms.End()
 		w.batches.unload()
 		ofEntities = append(w.finishCounters(), w.finishBatches()...)
+		w.transfers.End()
 	}
 	time.Sleep(time.Duration(w.healed + int64(eraseBound+w.allowance()) - now())) // by then keys must be gone
 	w.readAll()
@@ -182,6 +184,7 @@ func run(t *testing.T, o options) {
 	found = append(found, ofEntities...)
 	if o.entities {
 		found = append(found, w.finishAlarms()...)
+		found = append(found, w.finishTransfers()...)
 	}
 	t.Logf("seed %d: %d calls, %d values of which %d might be erased; faults: %v; the run itself was held up for %v",
 		o.seed, len(w.calls), values, erasable, w.count, w.held)

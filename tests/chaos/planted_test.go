@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
 	"github.com/paxoskv/paxoskv/tests/support/overlay"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/transfers"
 )
 
 var plantedSeeds = flag.Int("planted.seeds", 0, "how many seeds each planted fault may take; 0 leaves them out")
@@ -117,7 +118,31 @@ var planted = map[string]struct {
 	"a cancellation that keeps the alarm": {
 		[]overlay.Edit{{File: "internal/hosting/alarm.go", Old: "return fenced.CancelAlarm, nil", New: "return fenced.KeepAlarm, nil"}},
 		[]string{"-entities", "-faults=slow", "-time=8s"}, alarms.Canceled},
+	// The creation of the receipt still fails, so the repeated call has no second effect.
+	"a keyed call without a read of its receipt": {
+		[]overlay.Edit{{File: "internal/hosting/verify.go", Old: "	if reply != nil {\n", New: "	if false {\n"}},
+		transferRun, failedKeyedCall + "|" + transfers.Undocumented},
+	"a keyed call that saves no receipt": {
+		[]overlay.Edit{{File: "internal/hosting/typedsave.go", Old: "	w.AddReceipt(entitykey.ReceiptKey(h.kind, t.slot.id, key.ID), reply, expiresAt)\n"}},
+		transferRun, transfers.RepeatedCall},
+	"a keyed call that is not repeated after a crash": {
+		[]overlay.Edit{{File: "internal/hosting/keyed.go", Old: "r.count <= maxRepeats &&", New: "false &&"}},
+		[]string{"-entities", "-faults=kill", "-disk", "-every=6s", "-time=60s"}, failedKeyedCall},
+	"a message that is not deleted with the save": {
+		[]overlay.Edit{{File: "internal/hosting/fenced/writes.go", Old: "	w.add(bucket.Step{Kind: txn.Delete}, t.Key(), nil)\n	w.Bytes +=", New: "	w.Bytes +="}},
+		transferRun, transfers.WrongSum},
+	"a message that does not wait for its predecessor": {
+		[]overlay.Edit{{File: "internal/hosting/messages/store.go", Old: "ended != AllEnded && !yield(followed)", New: "false && !yield(followed)"}},
+		transferRun, transfers.BrokenAfter},
+	"a timer that does not wait for its time": {
+		[]overlay.Edit{{File: "internal/hosting/messages/store.go", Old: "	if m.IsTimer {\n", New: "	if false {\n"}},
+		transferRun, transfers.EarlyTimer},
+	"a cancellation that keeps the timer": {
+		[]overlay.Edit{{File: "internal/hosting/typedsave.go", Old: "			w.Cancel(canceled)\n"}},
+		transferRun, transfers.CanceledTimer},
 }
+
+var transferRun = []string{"-entities", "-faults=slow", "-every=2s", "-time=8s"}
 
 var powerCuts = []string{"-disk", "-faults=crash crash crash outage oneway"}
 

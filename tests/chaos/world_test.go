@@ -26,6 +26,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/lan"
 	"github.com/paxoskv/paxoskv/tests/support/release"
+	"github.com/paxoskv/paxoskv/tests/support/transfers"
 )
 
 // now reads the clock of the record.
@@ -48,19 +49,21 @@ type world struct {
 	textKeys keys
 	values   atomic.Int64 // how many were put
 	// retrying are the clients that retry a call on another node.
-	retrying     []*retryingClient
-	registers    registers
-	listings     listings
-	ledgers      ledgers
-	number       number
-	httpClient   *http.Client
-	counters     *counters // nil until the clients start, and in a run without entities
-	batches      *batches
-	alarms       *alarms.Run // likewise
-	alarmJournal string
-	data         *preload.Data
-	dataNodes    []preload.Node
-	filler       filler
+	retrying        []*retryingClient
+	registers       registers
+	listings        listings
+	ledgers         ledgers
+	number          number
+	httpClient      *http.Client
+	counters        *counters // nil until the clients start, and in a run without entities
+	batches         *batches
+	alarms          *alarms.Run // likewise
+	alarmJournal    string
+	transfers       *transfers.Run // likewise
+	transferJournal string
+	data            *preload.Data
+	dataNodes       []preload.Node
+	filler          filler
 
 	mu    sync.Mutex
 	hosts []*host
@@ -71,6 +74,7 @@ type world struct {
 	// held is the longest delay with which the run itself woke up, or wrote to a disk. The
 	// machine's load may have delayed any node as much.
 	held time.Duration
+	hostRecord
 	record
 }
 
@@ -104,13 +108,13 @@ func newWorld(t *testing.T, o *options) *world {
 	dir := t.TempDir()
 	w := &world{t: t, o: o, random: rand.New(rand.NewPCG(o.seed, 1)), count: make(map[string]int), touches: make(map[int]func(int, int) lan.Path),
 		workload: newWorkload(o.seed), record: record{nodes: nodes, size: o.size, wallAtZero: time.Now().UnixNano() - now()}}
-	w.alarmJournal = filepath.Join(dir, "alarms")
+	w.alarmJournal, w.transferJournal = filepath.Join(dir, "alarms"), filepath.Join(dir, "transfers")
 	w.data = preload.New(t, o.data, func() []preload.Node { return w.dataNodes })
 	build(t, dir, planted[o.plant].edits, "./cmd/agent")
 	s := cluster.Setup{Size: o.size, Program: filepath.Join(dir, "agent"), Silence: expect.ProductSilence,
 		Env: func(number int) []string {
 			return append(w.data.Environment(), hooks.ClockEnv+"="+clockFile(dir, number-1), hooks.JournalEnv+"="+w.hosts[number-1].journals,
-				alarms.JournalEnv+"="+w.alarmJournal)
+				alarms.JournalEnv+"="+w.alarmJournal, transfers.JournalEnv+"="+w.transferJournal, transfers.NodeEnv+"="+w.cluster.Name(number))
 		}}
 	w.LAN, s = cluster.OnMachines(t, machines, nodes, s)
 	w.cluster, w.httpClient = cluster.New(t, s), w.newHTTPClient(nodes)
@@ -397,12 +401,15 @@ func (w *world) recover() {
 	require.Less(w.t, time.Since(began), 15*time.Second+w.allowance(), "seats not filled after the heal")
 }
 
+// maxHarmlessStall is the longest delay of the run itself that excuses nothing.
+const maxHarmlessStall = 500 * time.Millisecond
+
 // allowance is the additional time for everything if the machine was so busy that the run itself
 // was delayed: an answer takes some tens of steps, each of which may be delayed as much.
 func (w *world) allowance() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.held > 500*time.Millisecond {
+	if w.held > maxHarmlessStall {
 		return min(30*w.held, time.Minute)
 	}
 	return 0
@@ -419,7 +426,11 @@ func (w *world) measure(every time.Duration, do func()) {
 		}
 		do()
 		w.mu.Lock()
-		w.held = max(w.held, time.Since(began)-every)
+		held := time.Since(began) - every
+		w.held = max(w.held, held)
+		if held > maxHarmlessStall {
+			w.stalls = append(w.stalls, &disturbance{from: now() - int64(held), to: now()})
+		}
 		w.mu.Unlock()
 	}
 }

@@ -17,12 +17,13 @@
 
 -type numbers() :: [pos_integer()].
 
-%% Starts the hosts of the counters and the timers. The evaluator is linked to them, so a host that
-%% exits by itself fails the test.
+%% Starts the hosts of the counters, the accounts and the timers. The evaluator is linked to them,
+%% so a host that exits by itself fails the test.
 -spec start_hosts(Shutdown :: pos_integer()) -> ok.
 start_hosts(Shutdown) ->
     Options = #{remember => true, shutdown => Shutdown},
-    Hosts = [paxos_kv_entity:child_spec(counters, ?MODULE, Options) | chaos_timer:hosts()],
+    Hosts = [paxos_kv_entity:child_spec(counters, ?MODULE, Options),
+             chaos_account:host() | chaos_timer:hosts()],
     put(supervisors, lists:map(fun start_host/1, Hosts)),
     ok.
 
