@@ -61,4 +61,7 @@ var exactlyOnce = []fault{
 	{"a group that drops the receipts and messages of its calls",
 		one("internal/hosting/groupcommit.go", "	g.writes.Append(r.share.writes)\n", ""),
 		ofEntities("TestDuplicatesWaitForTheCommitOfTheOriginal"), "a duplicate has run beside its original"},
+	{"a restore that puts messages into a used cluster",
+		one("cmd/node/internal/restore/messages.go", `r.messages.use == "" || r.ForceMessages`, "true"),
+		check{pkg: "../cmd/node/internal/restore", test: "^TestMessagesAreWithheldFromUsedCluster$"}, "a message was put into a used cluster"},
 }
