@@ -73,7 +73,7 @@ func (in *instance[S]) HandleAlarm(scope handlerenv.Scope) handlerenv.Result {
 	return in.run(in.withKindDeadline(scope), func(c *Context) error {
 		c.isAlarm = true
 		c.SetAlarm(time.Time{})
-		return in.atomically(c, func() error { return in.of.Alarm(in.state, c) })
+		return in.atomically(c, new(term.Raw), func() error { return in.of.Alarm(in.state, c) })
 	})
 }
 
@@ -102,13 +102,12 @@ func (in *instance[S]) handle(scope handlerenv.Scope, request term.Raw) handlere
 			if err == nil {
 				reply, err = okReply(value)
 			}
-			c.outgoing.Reply = reply
 			return err
 		}
 		if h.isReadOnly {
 			return in.readOnly(c, name, call)
 		}
-		return in.atomically(c, call)
+		return in.atomically(c, &reply, call)
 	})
 	r.Reply = reply
 	return r
@@ -145,7 +144,7 @@ func (in *instance[S]) readOnly(c *Context, name etf.Atom, call func() error) er
 		in.rememberSaved()
 	}
 	err := call()
-	if c.alarm == nil && !c.deletes && !c.outgoing.isUsed() && (report == nil || in.isUnchanged()) {
+	if c.alarm == nil && !c.deletes && c.outgoing == nil && (report == nil || in.isUnchanged()) {
 		return err
 	}
 	if report != nil {
@@ -167,12 +166,12 @@ func (in *instance[S]) rememberSaved() {
 	}
 }
 
-// atomically calls a handler, and then saves or discards its changes.
-func (in *instance[S]) atomically(c *Context, call func() error) error {
+// atomically calls a handler, and then saves or discards its changes. call sets reply.
+func (in *instance[S]) atomically(c *Context, reply *term.Raw, call func() error) error {
 	in.rememberSaved()
 	err := call()
 	if err == nil {
-		err = in.commit(c)
+		err = in.commit(c, *reply)
 	}
 	if err != nil {
 		in.state = nil
@@ -181,11 +180,11 @@ func (in *instance[S]) atomically(c *Context, call func() error) error {
 }
 
 // commit saves the changes of a handler, if there are any.
-func (in *instance[S]) commit(c *Context) error {
-	if c.outgoing.err != nil {
-		return c.outgoing.err
+func (in *instance[S]) commit(c *Context, reply term.Raw) error {
+	effects, err := c.outgoing.effects(reply)
+	if err != nil {
+		return err
 	}
-	effects := c.outgoing.Effects
 	if c.deletes {
 		return c.afterSave(in.env.Erase(effects))
 	}

@@ -57,7 +57,7 @@ func (m Method[Q, R]) Post(c *Context, id string, request Q, options ...PostOpti
 		option(&p.options)
 	}
 	if _, err := m(c, p, id, request); err != nil {
-		c.outgoing.fail(fmt.Errorf("cannot post a message: %w", err))
+		c.messages().fail(fmt.Errorf("cannot post a message: %w", err))
 	}
 	return p.ticket
 }
@@ -84,9 +84,9 @@ func (t *Type[S]) post(ctx context.Context, p *posting, id string, request any) 
 	m.Kind, m.ID, m.Trace = etf.Atom(t.Name), id, hosting.TraceOf(ctx)
 	c := p.Local.(*Context)
 	if handlerenv.TransportOf(c.Local) != nil {
-		c.outgoing.addReceiver(m.Kind, t.code())
+		c.messages().addReceiver(m.Kind, t.code())
 	}
-	p.ticket, err = c.outgoing.add(m, c.env)
+	p.ticket, err = c.messages().add(m, c.env)
 	return err
 }
 
@@ -133,10 +133,10 @@ func (c *Context) Cancel(ticket Ticket) {
 	case string(parsed[0].Kind) != c.kind || parsed[0].ID != c.ID:
 		err = errors.New("it is for another entity; cancel a timer that posts it instead")
 	default:
-		err = c.outgoing.cancel(parsed[0])
+		err = c.messages().cancel(parsed[0])
 	}
 	if err != nil {
-		c.outgoing.fail(fmt.Errorf("cannot cancel a message: %w", err))
+		c.messages().fail(fmt.Errorf("cannot cancel a message: %w", err))
 	}
 }
 
@@ -153,7 +153,22 @@ type outgoing struct {
 	err error
 }
 
-func (o *outgoing) isUsed() bool { return o.changes > 0 || o.err != nil }
+// messages returns c.outgoing, which it creates if necessary.
+func (c *Context) messages() *outgoing {
+	if c.outgoing == nil {
+		c.outgoing = new(outgoing)
+	}
+	return c.outgoing
+}
+
+// effects returns what the handler commits, or why it has failed. o may be nil.
+func (o *outgoing) effects(reply term.Raw) (handlerenv.Effects, error) {
+	if o == nil {
+		return handlerenv.Effects{Reply: reply}, nil
+	}
+	o.Reply = reply
+	return o.Effects, o.err
+}
 
 func (o *outgoing) fail(err error) { o.err = cmp.Or(o.err, err) }
 
