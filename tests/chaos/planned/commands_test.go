@@ -209,18 +209,22 @@ func readBeats(lines *bufio.Scanner) error {
 	return errors.New("the watch has ended")
 }
 
+func (w *world) takeBackup() (string, error) {
+	if w.data.Exists() { // a read would repair the preloaded keys
+		return w.command("backup", "--bucket", bucket.DefaultBucket)
+	}
+	return w.command("backup")
+}
+
 // backUp takes a backup. It must have each counter with at least the value that was acknowledged
 // before, also those of nodes that are gone, and with an equal copy.
 func (w *world) backUp() error {
 	acknowledged := w.checker.writtenCounters()
-	args := []string{"backup"}
-	if w.data.Exists() { // a read would repair the preloaded keys
-		args = append(args, "--bucket", bucket.DefaultBucket)
-	}
-	out, err := w.command(args...)
+	out, err := w.takeBackup()
 	if err != nil {
 		return err
 	}
+	w.transfers.Audit(out)
 	values := make(map[string]string)
 	for line := range strings.Lines(out) {
 		var entry struct{ Key, Value string }

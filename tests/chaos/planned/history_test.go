@@ -2,6 +2,7 @@ package planned
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -13,6 +14,7 @@ type history struct {
 	// operation is the last one that has begun. stopping has the nodes that have been signaled.
 	operation string
 	inOutage  bool
+	mayBeFull bool
 	stopping  map[string]bool
 	// latest has the position of the last event Progressed or Completed, by node and subject.
 	latest map[[2]string]int
@@ -63,6 +65,9 @@ func (h *history) violate(e Event, format string, args ...any) {
 	h.violations = append(h.violations, fmt.Sprintf("%s, in %s, on %s: %s", e.Time, h.operation, e.Node, fmt.Sprintf(format, args...)))
 }
 
+// refusedAsFull matches the error of a full cluster in each client.
+var refusedAsFull = regexp.MustCompile(`\bfull\b`)
+
 func (h *history) add(e Event) {
 	h.position++
 	h.counts[e.Type]++
@@ -76,10 +81,12 @@ func (h *history) add(e Event) {
 		h.onExit(e)
 	case OutageBegan, OutageEnded:
 		h.inOutage = e.Type == OutageBegan
+	case FullBegan, FullEnded:
+		h.mayBeFull = e.Type == FullBegan
 	case Progressed, Completed:
 		h.latest[[2]string{e.Node, e.Subject}] = h.position
 	case Failed:
-		if !h.inOutage {
+		if !h.inOutage && !(h.mayBeFull && refusedAsFull.MatchString(e.Detail)) {
 			h.violate(e, "a call has failed: %s: %s", e.Subject, e.Detail)
 		}
 	case Read, Wrote:

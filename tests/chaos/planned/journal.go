@@ -4,8 +4,8 @@
 //	make planned PLANNEDTIME=10m PLANNEDFLAGS='-seed 7 -size 5'
 //
 // The applications are in app (Go) and testdata (Erlang). They and the test append their events to
-// one journal, so its order is that of real time, and no check compares clocks. The alarms have a
-// journal and a checker of their own (alarms_test.go).
+// one journal, so its order is that of real time, and no check compares clocks. The alarms and the
+// transfers have journals and checkers of their own (alarms_test.go, transfers_test.go).
 package planned
 
 import (
@@ -86,6 +86,9 @@ const (
 	// OutageBegan and OutageEnded enclose a stop and start of all nodes.
 	OutageBegan EventType = "outage_began"
 	OutageEnded EventType = "outage_ended"
+	// FullBegan and FullEnded enclose the time in which the cluster may be full.
+	FullBegan EventType = "full_began"
+	FullEnded EventType = "full_ended"
 )
 
 // Event is a line of the journal. Its fields are separated by tabs.
@@ -122,6 +125,9 @@ const (
 	OutageFile = "outage"
 	// ChainsFile exists while the endless chains of casts continue.
 	ChainsFile = "chains"
+	// FullFile exists while the cluster may be full. No instance then exits, because its last save
+	// could be refused.
+	FullFile = "full"
 	// HotFile has the id of the hot entity.
 	HotFile = "hot"
 )

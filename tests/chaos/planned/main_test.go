@@ -58,6 +58,7 @@ func TestPlannedOperationsFailNoCall(t *testing.T) {
 	w.finish()
 	t.Log(w.checker.summary())
 	t.Log(w.alarms.Summary())
+	t.Log(w.transfers.Summary())
 }
 
 func selectOperations(t *testing.T) (selected []operation) {

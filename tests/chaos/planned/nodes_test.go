@@ -20,6 +20,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
+	"github.com/paxoskv/paxoskv/tests/support/transfers"
 )
 
 // role is the program of a node, and the start of its name.
@@ -96,7 +97,7 @@ func (w *world) launch(n *node) *node {
 	case embedded:
 		way := []string{"close", "hosts", "store"}[launch%3]
 		args = append(w.storeFlags(n), "--run", w.dir, "--stop", way, fmt.Sprint("--late=", n.late), n.name)
-		env = append(env, w.clockVariable(n))
+		env = append(env, w.clockVariable(n), transfers.NodeEnv+"="+n.name)
 	case erlang:
 		program, args = "erl", append(w.programs.erlangClock.Flags(n.clockOffset), w.erlangFlags(n)...)
 	}
@@ -115,7 +116,8 @@ func (w *world) launch(n *node) *node {
 
 func (w *world) storeFlags(n *node) []string {
 	flags := append(w.tlsFlags(), "--size", strconv.Itoa(w.size), "--discover", "epmd://kv-*@"+host,
-		"--cookie", w.nodeCookie, "--http", n.httpAddress(), "--http-access-file", filepath.Join(w.dir, accessFile))
+		"--cookie", w.nodeCookie, "--http", n.httpAddress(), "--http-access-file", filepath.Join(w.dir, accessFile),
+		"--limits", fmt.Sprint("stored=", quota()))
 	if w.formerCookie != "" {
 		flags = append(flags, "--former-cookie", w.formerCookie)
 	}
@@ -232,6 +234,7 @@ func (w *world) stop(nodes ...*node) {
 	for _, n := range nodes {
 		w.journal.Note(Signaled, n.name)
 		n.signaled = true
+		w.beginPeriod(n.name)
 		require.NoError(w.t, n.process.Signal(syscall.SIGTERM))
 	}
 	for _, n := range nodes {
@@ -255,6 +258,7 @@ var (
 // reap checks how a node has exited, and forgets it.
 func (w *world) reap(n *node) {
 	w.journal.Note(Exited, n.name)
+	w.endPeriod(n.name)
 	require.True(w.t, n.process.Cmd.ProcessState.Success(), "%s: %v", n.name, n.process.Cmd.ProcessState)
 	require.Empty(w.t, n.process.Logs.Fault(), "in the log of %s", n.name)
 	require.Empty(w.t, lostWork.FindString(n.process.Log()), "in the log of %s", n.name)

@@ -30,6 +30,7 @@ var operations = []operation{
 	{name: "scale", perform: (*world).scale, copies: true},
 	{name: "resize", perform: (*world).resize, copies: true},
 	{name: "process-limit", perform: (*world).fillErlangHost},
+	{name: "full", perform: (*world).fillCluster},
 	{name: "token", perform: (*world).rotateToken},
 	{name: "cookie", perform: (*world).rotateCookie},
 	{name: "certificates", perform: (*world).rotateCertificates},
@@ -169,6 +170,7 @@ func (w *world) restartAll(slow role) {
 	w.awaitReady(w.running()...)
 	w.outages.Add(1)
 	w.journal.Note(OutageEnded, "")
+	w.endPeriod(outagePeriod)
 }
 
 // spare describes a node that has no seat, or returns "".
@@ -193,5 +195,6 @@ func (w *world) spare() string {
 func (w *world) beginOutage() {
 	w.outages.Add(1)
 	w.journal.Note(OutageBegan, "")
+	w.beginPeriod(outagePeriod)
 	w.write(OutageFile, "")
 }

@@ -45,7 +45,8 @@ func build(t *testing.T, edits []overlay.Edit) programs {
 	ebin := beam.All()[0].BuildClient(t, editedClient(t, list)) + "/ebin"
 	sources, err := filepath.Glob("testdata/*.erl")
 	require.NoError(t, err)
-	sources = append(sources, repo.Path("tests/support/alarms/testdata/chaos_timer.erl"))
+	sources = append(sources, repo.Path("tests/support/alarms/testdata/chaos_timer.erl"),
+		repo.Path("tests/support/transfers/testdata/chaos_account.erl"))
 	mustRun(t, exec.Command("erlc", append([]string{"-Werror", "-o", ebin}, sources...)...))
 	return programs{filepath.Join(dir, "node"), filepath.Join(dir, "app"), ebin, hooks.BuildErlangClock(t)}
 }

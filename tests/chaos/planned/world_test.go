@@ -23,6 +23,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
+	"github.com/paxoskv/paxoskv/tests/support/transfers"
 )
 
 const (
@@ -50,6 +51,7 @@ type world struct {
 	// wrongClocks counts the launches with a wrong clock.
 	wrongClocks map[role]int
 	alarms      *alarms.Run
+	transfers   *transfers.Run
 	data        *preload.Data
 	// growths counts the resizes to five members.
 	growths int
@@ -74,6 +76,8 @@ type world struct {
 
 	mu    sync.Mutex
 	nodes []*node
+	// periods are those in which a keyed call may fail.
+	periods periods
 }
 
 // newWorld starts the nodes and the clients, and returns when all clients have made progress.
@@ -109,6 +113,7 @@ func newWorld(t *testing.T, random *rand.Rand) *world {
 	if w.data.Exists() {
 		w.changeData()
 	}
+	w.startTransfers()
 	w.startCommands()
 	w.startAlarms()
 	w.awaitProgress()
@@ -178,8 +183,10 @@ var applicationActivities = map[role][]string{
 func (w *world) finish() {
 	w.ended.Store(true)
 	w.cancelStreams()
+	w.transfers.End()
 	w.requireNoFinding(w.alarms.Finish(expect.Timeout))
 	w.await(w.checker.missingAlarm)
+	w.finishTransfers()
 	w.clients.Wait()
 	w.data.Verify()
 	w.beginOutage()
@@ -267,5 +274,5 @@ func (w *world) write(name, content string) {
 // environment returns the variables that all nodes and commands need.
 func (w *world) environment() []string {
 	return []string{fmt.Sprint("ERL_EPMD_PORT=", w.epmdPort), "HOME=" + w.dir, "PLANNED_RUN=" + w.dir,
-		"ERL_CRASH_DUMP_SECONDS=0", alarms.JournalEnv + "=" + w.alarmJournal()}
+		"ERL_CRASH_DUMP_SECONDS=0", alarms.JournalEnv + "=" + w.alarmJournal(), transfers.JournalEnv + "=" + w.transferJournal()}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"strconv"
 	"sync"
 	"time"
@@ -176,13 +177,18 @@ func (c *clients) findSingleton(ctx context.Context) error {
 // castSeveral queues casts behind a slow one, after which the instance sometimes exits.
 func (c *clients) castSeveral(ctx context.Context, s *sender) error {
 	id := anyID("inbox")
-	for _, m := range []message{{Work: 30, Exit: rand.N(4) == 0}, {}, {}} {
+	for _, m := range []message{{Work: 30, Exit: rand.N(4) == 0 && !mayBeFull()}, {}, {}} {
 		if err := s.cast(ctx, c.node, id, m); err != nil {
 			return err
 		}
 	}
 	time.Sleep(30 * time.Millisecond) // no faster than the work, or a drain would run out of time
 	return nil
+}
+
+func mayBeFull() bool {
+	_, err := os.Stat(filepath.Join(*runDir, planned.FullFile))
+	return err == nil
 }
 
 // callTimer calls a request in JSON. A restore fails the next save of a running instance, so the

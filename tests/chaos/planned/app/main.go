@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -32,6 +33,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/chaos/planned"
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
 	"github.com/paxoskv/paxoskv/tests/support/batching"
+	"github.com/paxoskv/paxoskv/tests/support/transfers"
 )
 
 // These flags have the meaning of those of cmd/node.
@@ -48,6 +50,7 @@ var (
 	tlsKey       = flag.String("tls-key", "", "")
 	tlsCA        = flag.String("tls-ca", "", "")
 	httpAddress  = flag.String("http", "", "")
+	limits       = flag.String("limits", "", "")
 	accessFile   = flag.String("http-access-file", "", "")
 )
 
@@ -90,7 +93,8 @@ func main() {
 		hostJobs(n)
 	}
 	must(kv.WaitForQuorum(context.Background()))
-	for _, kind := range []entity.Kind{left, right, notes.Kind, sleepers, alarms.Timers, alarms.RestoredTimers, batching.Counters.Kind} {
+	for _, kind := range []entity.Kind{left, right, notes.Kind, sleepers, alarms.Timers, alarms.RestoredTimers, batching.Counters.Kind,
+		transfers.Accounts.Kind} {
 		awaitHost(n, kind)
 	}
 
@@ -122,10 +126,13 @@ func startNode(name string) node.Node {
 	must(err)
 	peers, err := discover.Parse(*discovery)
 	must(err)
+	quota, err := strconv.Atoi(strings.TrimPrefix(*limits, "stored="))
+	must(err)
 	store, _, err := boot.Node(context.Background(), name, boot.Options{
 		Application: actors.Standalone(strings.Fields(*bucket), nil), Links: links, Discover: peers, DataDir: *dataDir,
-		Store: driver.Options{Size: *size, NoBootstrap: *noBootstrap, Standby: *standby, Logger: logger},
-		HTTP:  *httpAddress, AccessFile: *accessFile,
+		Store: driver.Options{Size: *size, NoBootstrap: *noBootstrap, Standby: *standby, Logger: logger,
+			Limits: driver.Limits{Stored: quota}},
+		HTTP: *httpAddress, AccessFile: *accessFile,
 	})
 	must(err)
 	return store.Node()
@@ -164,6 +171,8 @@ func obey(c *clients) {
 			journal.Note(planned.Completed, command)
 		case "timer":
 			go c.callTimer(argument)
+		case "transfer":
+			go func() { must(transfers.Send(c.node, argument)) }()
 		default:
 			log.Fatalf("unknown command %q", lines.Text())
 		}
@@ -201,7 +210,7 @@ func (*supervisor) Init(...etf.Term) (gen.SupervisorSpec, error) {
 	})
 	return gen.SupervisorSpec{
 		Children: []gen.SupervisorChildSpec{left.Host(), right.Host(), clock, notesHost(), sleepers.Host(),
-			alarms.Timers.Host(), alarms.RestoredTimers.Host(), batching.Counters.Host()},
+			alarms.Timers.Host(), alarms.RestoredTimers.Host(), batching.Counters.Host(), transfers.Accounts.Host()},
 		Strategy: gen.SupervisorStrategy{Type: gen.SupervisorStrategyOneForOne,
 			Intensity: 10, Period: 1, Restart: gen.SupervisorStrategyRestartTemporary},
 	}, nil

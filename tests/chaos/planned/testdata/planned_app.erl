@@ -24,7 +24,8 @@ main() ->
               host_small_kinds(),
               ok = paxos_kv:wait_for_quorum(60000),
               lists:foreach(fun await_host/1,
-                            [left, right, timers, restored_timers, agents, notes, sleepers]),
+                            [left, right, timers, restored_timers, agents, notes, sleepers,
+                             accounts]),
               persistent_term:put(planned_clients, planned_clients:start()),
               planned_journal:note(completed, "start"),
               obey()
@@ -48,6 +49,8 @@ obey() ->
 run("join", []) ->
     host_jobs(),
     await_host(jobs);
+run("transfer", [Order]) ->
+    planned_clients:transfer(Order);
 run("cookie", [Cookie]) ->
     erlang:set_cookie(list_to_atom(Cookie));
 run("certificates", []) ->
@@ -101,4 +104,4 @@ init(small_kinds) ->
 init([]) ->
     Clock = #{id => clock, start => {gen_server, start_link, [planned_counter, clock, []]}},
     Children = [host(left, #{}), host(right, #{}), paxos_kv_singleton:child_spec(clock, Clock)],
-    {ok, {#{intensity => 0}, chaos_timer:hosts() ++ Children}}.
+    {ok, {#{intensity => 0}, [chaos_account:host() | chaos_timer:hosts()] ++ Children}}.

@@ -2,7 +2,8 @@
 %% so every error is a failure, except for a refusal by this node's own hosts during their stop.
 -module(planned_clients).
 
--export([start/0]).
+-export([start/0,
+         transfer/1]).
 
 -define(TIMEOUT, 20000).
 -define(OPTIONS, [{timeout, ?TIMEOUT}]).
@@ -23,7 +24,22 @@ start() ->
                   {"watch", fun watch/0},
                   {"holder", fun hold/0},
                   {"waiter", fun wait/0}],
-    [spawn(fun() -> repeat(Activity, Round) end) || {Activity, Round} <- Activities].
+    Transfers = spawn(fun send_transfers/0),
+    persistent_term:put(planned_transfers, Transfers),
+    [Transfers | [spawn(fun() -> repeat(Activity, Round) end) || {Activity, Round} <- Activities]].
+
+%% Passes an order to the process that the calls are linked to, so that they end with the clients.
+-spec transfer(string()) -> ok.
+transfer(Order) ->
+    persistent_term:get(planned_transfers) ! Order,
+    ok.
+
+send_transfers() ->
+    receive
+        Order ->
+            ok = chaos_account:send(Order),
+            send_transfers()
+    end.
 
 repeat(Activity, Round) ->
     process_flag(trap_exit, true),
@@ -88,7 +104,8 @@ find_singleton() ->
 
 cast_several() ->
     Id = any_id("inbox"),
-    First = #{work => 30, exit => rand:uniform(4) =:= 1},
+    MayBeFull = filelib:is_file(planned_journal:path("full")),
+    First = #{work => 30, exit => rand:uniform(4) =:= 1 andalso not MayBeFull},
     lists:foreach(fun(Options) -> send(cast, Id, Options) end, [First, #{}, #{}]).
 
 cast_note() ->
