@@ -11,7 +11,7 @@ import (
 
 const (
 	// groupAccounts accounts get groupTransfers consecutive transfers, so the states stay small.
-	groupAccounts, groupTransfers = 5, 30
+	groupAccounts, groupTransfers = 12, 60
 	// meanPause is the mean time between two rounds, and endPause that once the run is ending.
 	meanPause, endPause = 400 * time.Millisecond, 100 * time.Millisecond
 	// burstTransfers have one payer in every eighth round, so that they share saves.
