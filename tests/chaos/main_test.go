@@ -42,6 +42,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
@@ -163,6 +164,9 @@ func run(t *testing.T, o options) {
 	w.readAll()
 	w.registers.awaitChanges()
 	w.awaitTurns()
+	if o.entities {
+		w.transfers.Stop(expect.Timeout) // awaitLedgers needs a moment without transactions
+	}
 	if !o.noLedgers {
 		w.awaitLedgers()
 	}

@@ -142,7 +142,8 @@ var planted = map[string]struct {
 		transferRun, transfers.CanceledTimer},
 }
 
-var transferRun = []string{"-entities", "-faults=slow", "-every=2s", "-time=8s"}
+// transferRun has no ledgers, whose check would report endless commits first.
+var transferRun = []string{"-entities", "-no-ledgers", "-faults=slow", "-every=2s", "-time=8s"}
 
 var powerCuts = []string{"-disk", "-faults=crash crash crash outage oneway"}
 

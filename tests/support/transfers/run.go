@@ -143,11 +143,16 @@ func (r *Run) Backlog() (remaining func() string) {
 	}
 }
 
-// Finish calls End, waits for the clients, the calls and the messages, and returns the findings.
-func (r *Run) Finish(timeout time.Duration) []string {
+// Stop calls End, and waits for the clients. After the timeout, they leave their work incomplete.
+func (r *Run) Stop(timeout time.Duration) {
 	r.End()
 	defer time.AfterFunc(timeout, r.cancel).Stop()
 	r.clients.Wait()
+}
+
+// Finish calls Stop, waits for the calls and the messages, and returns the findings.
+func (r *Run) Finish(timeout time.Duration) []string {
+	r.Stop(timeout)
 	calls := r.awaitResults()
 	b, err := r.awaitMessages(timeout)
 	if err != nil {
