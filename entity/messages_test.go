@@ -19,6 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 func (f *fixture) atom() etf.Atom { return etf.Atom(f.Name) }
@@ -78,6 +79,7 @@ func TestSequenceWaitsForEachEarlierMessage(t *testing.T) {
 
 func TestMessageWaitsForPredecessorOfAnotherEntity(t *testing.T) {
 	t.Parallel()
+	parts.Long(t)
 	r := startRepeatingWith(t, 3, false, paxoskvtest.Options{})
 	a, b := r.idOn(1), r.idOn(2)
 	var isUp atomic.Bool
@@ -146,6 +148,7 @@ func TestDroppedMessageHasNoEffect(t *testing.T) {
 
 func TestMessageSurvivesCrashOfItsHost(t *testing.T) {
 	t.Parallel()
+	parts.Long(t)
 	r := startRepeatingWith(t, 3, true, paxoskvtest.Options{})
 	id, handler := r.idOn(2), newGate(t)
 	var runs atomic.Int64
@@ -186,6 +189,7 @@ func TestAlarmAndMessageCommitAfterBackup(t *testing.T) {
 
 func TestGroupsStayWithinTheLimitsOfTransactions(t *testing.T) {
 	t.Parallel()
+	parts.Long(t)
 	r := startRepeating(t, true)
 	const callers = 8
 	later, large := entity.At(time.Now().Add(time.Hour)), strings.Repeat("x", 60<<10)

@@ -139,6 +139,7 @@ func TestStaleInstanceCommitsNothing(t *testing.T) {
 
 func TestKeyedCallIsRepeatedAfterCrashOfHost(t *testing.T) {
 	t.Parallel()
+	parts.Long(t)
 	r := startRepeatingWith(t, 3, false, paxoskvtest.Options{})
 	id, handler := r.idOn(2), newGate(t)
 	var runs atomic.Int64
