@@ -95,8 +95,9 @@ func kinds(nodes []string) []object {
 	return []object{
 		{"name": "Elixir.Shop.Checkout.AbandonedCartReminder", "hosts": []object{{"node": nodes[0]}, {"node": nodes[1], "draining": true, "unknown": true}},
 			"running": large, "requests": large, "failed": large, "failures": 12345678, "recentFailures": 1234567, "stranded": 12345,
-			"oldest": object{"id": hard[0], "method": "send_the_second_reminder", "node": nodes[0], "ageMs": 35000}},
-		{"name": "accounts", "more": 30, "hosts": []object{{"node": "shop_production@ip-10-0-103-17.eu-central-1.compute.internal", "unknown": true}},
+			"messages": object{"pending": 12345678, "late": 1234567, "lateMs": 90000, "failing": 1000, "failingMs": 90000},
+			"oldest":   object{"id": hard[0], "method": "send_the_second_reminder", "node": nodes[0], "ageMs": 35000}},
+		{"name": "accounts", "more": 30, "messages": object{}, "hosts": []object{{"node": "shop_production@ip-10-0-103-17.eu-central-1.compute.internal", "unknown": true}},
 			"running": unknown, "requests": unknown, "failed": unknown},
 	}
 }
