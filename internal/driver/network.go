@@ -34,11 +34,11 @@ func (d *Driver) refresh() {
 		close(d.changed)
 		d.changed = make(chan struct{})
 	}
-	onChange := d.onChange
+	onChange, lastCall := d.onChange, d.calls.last.Load()
 	d.state.Unlock()
 	d.refreshing.Unlock()
 	if lostDirect || lostAny {
-		d.onQuorumLost(!lostAny)
+		d.onQuorumLost(!lostAny, lastCall)
 	}
 	if !changed {
 		return

@@ -199,9 +199,12 @@ func (d *Driver) cancelMatching(reason error, match func(*call) bool) {
 }
 
 // onQuorumLost cancels the calls that do not wait for a quorum. direct means that only the direct
-// quorum was lost, so calls that can use relays continue.
-func (d *Driver) onQuorumLost(direct bool) {
-	d.cancelMatching(status.ErrNoQuorum, func(c *call) bool { return c.policy != Retry && !c.isLocal && (c.direct || !direct) })
+// quorum was lost, so calls that can use relays continue. lastCall is the last one before the loss:
+// addCall checks later ones, for which the quorum may be back.
+func (d *Driver) onQuorumLost(direct bool, lastCall uint64) {
+	d.cancelMatching(status.ErrNoQuorum, func(c *call) bool {
+		return c.id <= paxos.OpID(lastCall) && c.policy != Retry && !c.isLocal && (c.direct || !direct)
+	})
 }
 
 // requireDirectQuorum treats the calls in Output.Direct like those whose requests need a direct

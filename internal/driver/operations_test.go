@@ -84,8 +84,23 @@ func TestQuorumLossCancelsOnlyCallsThatDoNotRetry(t *testing.T) {
 		d.start(t.Context(), &call{scope: openScope, policy: policy, request: paxos.Request{Kind: paxos.Put, Key: "k"},
 			complete: func(_ paxos.Result, err error) { done <- err }})
 	}
-	d.onQuorumLost(false)
+	d.onQuorumLost(false, d.calls.last.Load())
 	require.Equal(t, status.ErrNoQuorum, <-done, "nothing was proposed")
+	require.Empty(t, done)
+	require.Len(t, d.calls.all.Items, 1)
+}
+
+// The goroutine that has detected the loss may be delayed until the quorum is back.
+func TestLateCancellationSparesCallsAfterQuorumLoss(t *testing.T) {
+	d, _, _ := newDriver(t, 3)
+	lastBeforeLoss := d.calls.last.Load()
+	d.state.Lock()
+	d.quorum = true
+	d.state.Unlock()
+	done := make(chan error, 1)
+	d.start(t.Context(), &call{scope: openScope, policy: Return, request: paxos.Request{Kind: paxos.Put, Key: "k"},
+		complete: func(_ paxos.Result, err error) { done <- err }})
+	d.onQuorumLost(false, lastBeforeLoss)
 	require.Empty(t, done)
 	require.Len(t, d.calls.all.Items, 1)
 }

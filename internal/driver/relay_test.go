@@ -15,6 +15,16 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
+// awaitRelayedQuorum waits until a node reaches a quorum only through one relay. The cached state
+// follows the connections with a delay, so Serves may describe the direct quorum until Quorum is
+// false.
+func awaitRelayedQuorum(t *testing.T, d *Driver) {
+	t.Helper()
+	expect.Eventually(t, "a quorum through the relay", func() bool {
+		return drivertest.ConnectedMembers(d) == 2 && !d.Quorum() && d.Serves()
+	})
+}
+
 // Only the first of five nodes is connected to all. An entry tied to another one would be erased by
 // a quorum that is not connected to it, so such a put has no quorum.
 func TestStarTopologyServesOnlyRelayablePuts(t *testing.T) {
@@ -41,7 +51,7 @@ func TestStarTopologyServesOnlyRelayablePuts(t *testing.T) {
 	generation := paxos.Tie{Kind: paxos.TieKey, Subject: "generation", Rev: paxos.Rev{Counter: 1 << 60}}
 	cut(true)
 	for i, d := range nodes[1:] {
-		expect.Eventually(t, "a quorum through the relay", func() bool { return drivertest.ConnectedMembers(d) == 2 && d.Serves() })
+		awaitRelayedQuorum(t, d)
 		require.NoError(t, put(d, fmt.Sprint(i)))
 		require.NoError(t, put(d, fmt.Sprint("timed ", i), until, generation), "no connection ends it")
 		require.ErrorIs(t, tied(d), status.ErrNoQuorum)
@@ -63,7 +73,7 @@ func TestSwapThatKeepsLocalTieFailsAtOnceWithoutDirectQuorum(t *testing.T) {
 	for _, other := range nodes[2:] { // too few to erase the key
 		net.SetCut(d, other, true)
 	}
-	expect.Eventually(t, "a quorum through the relay", func() bool { return drivertest.ConnectedMembers(d) == 2 && d.Serves() })
+	awaitRelayedQuorum(t, d)
 	ctx, cancel := context.WithTimeout(t.Context(), expect.Timeout)
 	defer cancel()
 	_, err = d.Begin(ctx, openScope, &paxos.Request{Kind: paxos.Swap, Key: keyOf("k"), Rev: e.Rev, Value: "2"}, Return).Wait(ctx)
@@ -95,7 +105,7 @@ func TestPutTiedToNodeWithoutDirectQuorumFails(t *testing.T) {
 		}
 	}
 	b, c := nodes[1], nodes[2]
-	expect.Eventually(t, "a quorum through the relay", func() bool { return drivertest.ConnectedMembers(b) == 2 && b.Serves() })
+	awaitRelayedQuorum(t, b)
 	ctx, cancel := context.WithTimeout(t.Context(), expect.Timeout)
 	defer cancel()
 	r := paxos.Request{Kind: paxos.Put, Key: keyOf("k"), Value: "\x83a\x01",
