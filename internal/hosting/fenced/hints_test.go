@@ -89,7 +89,7 @@ func (s *schedule) staleTenure(t *testing.T) *Records {
 func (s *schedule) runInstance(r *Record) {
 	for range s.random.IntN(4) {
 		at := s.random.Int64N(3) // few times, so that they repeat; 0 cancels
-		if r.Save(encoded(at), setAlarm(at), nil) != nil {
+		if r.Commit(encoded(at), setAlarm(at), Writes{}, nil) != nil {
 			return
 		}
 	}
@@ -167,8 +167,8 @@ func TestObsoleteHintsAreDeleted(t *testing.T) {
 	rs := m.tenure(t, false)
 	rs.tenure.Remember = true
 	r := claimed(t, rs)
-	require.NoError(t, r.Save(encoded(1), setAlarm(5), nil))
-	require.NoError(t, r.Save(encoded(1), setAlarm(4), nil))
+	require.NoError(t, r.Commit(encoded(1), setAlarm(5), Writes{}, nil))
+	require.NoError(t, r.Commit(encoded(1), setAlarm(4), Writes{}, nil))
 	require.Len(t, m.entries, 4, "the host key, the record and two hints")
 	require.NoError(t, r.Release(entitykey.Wanted))
 
@@ -184,13 +184,13 @@ func TestChangeOfAlarmKeepsVersion(t *testing.T) {
 	older, newer := m.tenure(t, false), m.tenure(t, false)
 	older.tenure.Version, newer.tenure.Version = 1, 2
 	r := claimed(t, older)
-	require.NoError(t, r.Save(encoded(1), setAlarm(5), nil))
+	require.NoError(t, r.Commit(encoded(1), setAlarm(5), Writes{}, nil))
 	require.NoError(t, r.Release(entitykey.Idle))
 
 	r = claimed(t, newer)
 	require.NoError(t, r.ReplaceAlarm(r.Meta().Alarm, entitykey.Alarm{}))
 	require.Equal(t, entitykey.Meta{Version: 1}, r.Meta())
-	require.NoError(t, r.Save(encoded(2), KeepAlarm, nil))
+	require.NoError(t, r.Commit(encoded(2), KeepAlarm, Writes{}, nil))
 	require.NoError(t, r.Release(entitykey.Idle))
 	require.Equal(t, VersionError{Stored: 2, own: 1}, older.Open("id").Claim(nil))
 }

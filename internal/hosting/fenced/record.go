@@ -38,7 +38,7 @@ type Record struct {
 	saved entitykey.Content
 	// alarmHint and rememberedHint are the revs of the hints, if this instance has written them.
 	alarmHint, rememberedHint paxos.Rev
-	// span is the argument of the Save in progress, or nil.
+	// span is the argument of the Commit in progress, or nil.
 	span *tracing.RequestSpan
 }
 
@@ -191,12 +191,6 @@ func KeepAlarm(saved entitykey.Alarm) entitykey.Alarm { return saved }
 
 // CancelAlarm is the AlarmChange that removes the alarm.
 func CancelAlarm(entitykey.Alarm) entitykey.Alarm { return entitykey.Alarm{} }
-
-// Save replaces the state and changes the alarm. It removes both if state is nil. The swap is
-// traced as a child of span, which may be nil.
-func (r *Record) Save(state term.Raw, change AlarmChange, span *tracing.RequestSpan) error {
-	return r.Commit(state, change, Writes{}, span)
-}
 
 // change calls write with mu held, if the record may be used.
 func (r *Record) change(span *tracing.RequestSpan, write func() error) error {

@@ -140,15 +140,15 @@ func TestClaimFencesPreviousOwner(t *testing.T) {
 	m := newKeys()
 	first, second := m.tenure(t, false), m.tenure(t, false)
 	stale := claimed(t, first)
-	require.NoError(t, stale.Save(encoded(1), KeepAlarm, nil))
+	require.NoError(t, stale.Commit(encoded(1), KeepAlarm, Writes{}, nil))
 	require.Equal(t, OwnedError{first.tenure.Owner}, second.Open("id").Claim(nil))
 
 	m.erase(first)
 	successor := claimed(t, second)
 	require.Equal(t, encoded(1), successor.saved.State)
-	require.ErrorIs(t, stale.Save(encoded(2), KeepAlarm, nil), status.ErrChanged)
+	require.ErrorIs(t, stale.Commit(encoded(2), KeepAlarm, Writes{}, nil), status.ErrChanged)
 	stale.Release(entitykey.Idle)
-	require.NoError(t, successor.Save(encoded(3), KeepAlarm, nil), "the stale instance has changed nothing")
+	require.NoError(t, successor.Commit(encoded(3), KeepAlarm, Writes{}, nil), "the stale instance has changed nothing")
 }
 
 func TestClaimOfReleasedRecordIsOneSwap(t *testing.T) {
@@ -184,9 +184,9 @@ func TestIndeterminateSaveTakesEffectOnce(t *testing.T) {
 			m := newKeys()
 			r := claimed(t, m.tenure(t, false))
 			m.lose = lose
-			require.NoError(t, r.Save(encoded(1), KeepAlarm, nil))
+			require.NoError(t, r.Commit(encoded(1), KeepAlarm, Writes{}, nil))
 			require.Equal(t, 1, m.swaps)
-			require.NoError(t, r.Save(encoded(2), KeepAlarm, nil), "it has learned the new rev")
+			require.NoError(t, r.Commit(encoded(2), KeepAlarm, Writes{}, nil), "it has learned the new rev")
 		})
 	}
 }
@@ -198,15 +198,15 @@ func TestIndeterminateSaveIsNotConfirmedByAnotherWrite(t *testing.T) {
 		r := claimed(t, first)
 		m.lose = func(func()) {
 			m.erase(first)
-			require.NoError(t, claimed(t, second).Save(encoded(1), KeepAlarm, nil))
+			require.NoError(t, claimed(t, second).Commit(encoded(1), KeepAlarm, Writes{}, nil))
 		}
-		require.ErrorIs(t, r.Save(encoded(1), KeepAlarm, nil), status.ErrIndeterminate)
+		require.ErrorIs(t, r.Commit(encoded(1), KeepAlarm, Writes{}, nil), status.ErrIndeterminate)
 	})
 	t.Run("same owner", func(t *testing.T) {
 		m := newKeys()
 		r := claimed(t, m.tenure(t, false))
 		m.lose = func(func()) { m.set(r.records.key(r.id), etf.Tuple{r.records.tenure.Owner.Term(), encoded(9)}) }
-		require.ErrorIs(t, r.Save(encoded(1), KeepAlarm, nil), status.ErrIndeterminate)
+		require.ErrorIs(t, r.Commit(encoded(1), KeepAlarm, Writes{}, nil), status.ErrIndeterminate)
 	})
 }
 
@@ -233,9 +233,9 @@ func TestStaleSingletonCannotClaimLate(t *testing.T) {
 	m := newKeys()
 	stale := m.tenure(t, true).Open("")
 	successor := m.tenure(t, true).Open("")
-	require.NoError(t, successor.Save(encoded(1), KeepAlarm, nil))
+	require.NoError(t, successor.Commit(encoded(1), KeepAlarm, Writes{}, nil))
 	successor.Release(entitykey.Idle)
-	require.ErrorIs(t, stale.Save(encoded(2), KeepAlarm, nil), status.ErrErased)
+	require.ErrorIs(t, stale.Commit(encoded(2), KeepAlarm, Writes{}, nil), status.ErrErased)
 
 	state, err := m.tenure(t, true).Open("").Load()
 	require.NoError(t, err)
@@ -266,7 +266,7 @@ func TestUnknownErrorOfSaveIsIndeterminate(t *testing.T) {
 	for cause, want := range map[error]bool{errors.New("new cause"): true, status.ErrTooLarge: false, status.ErrChanged: false} {
 		r := claimed(t, newKeys().tenure(t, false))
 		r.records.store = failingSwaps{r.records.store, cause}
-		err := r.Save(encoded(1), KeepAlarm, nil)
+		err := r.Commit(encoded(1), KeepAlarm, Writes{}, nil)
 		require.ErrorIs(t, err, cause)
 		require.Equal(t, want, errors.Is(err, status.ErrIndeterminate), cause)
 	}

@@ -13,8 +13,9 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Commit is Save together with some writes. Unless those are empty it is a transaction, whose
-// failure may give the record a new rev.
+// Commit replaces the state and changes the alarm, or removes both if state is nil. With further
+// writes it is a transaction, whose failure may give the record a new rev. It is traced as a child
+// of span, which may be nil.
 func (r *Record) Commit(state term.Raw, change AlarmChange, w Writes, span *tracing.RequestSpan) error {
 	return r.change(span, func() error {
 		if w.IsEmpty() {

@@ -12,7 +12,7 @@ import (
 
 func claimedWithState(t *testing.T, rs *Records) *Record {
 	r := claimed(t, rs)
-	require.NoError(t, r.Save(encoded("saved"), KeepAlarm, nil))
+	require.NoError(t, r.Commit(encoded("saved"), KeepAlarm, Writes{}, nil))
 	return r
 }
 
@@ -30,7 +30,7 @@ func TestLostCommitIsRepeatedWithItsRev(t *testing.T) {
 	m.lose = func(func()) {}
 	require.NoError(t, r.CommitUnchanged(receiptOf(rs, "key", &commits), nil))
 	require.Equal(t, 1, commits)
-	require.NoError(t, r.Save(encoded("next"), KeepAlarm, nil), "the instance has the new rev")
+	require.NoError(t, r.Commit(encoded("next"), KeepAlarm, Writes{}, nil), "the instance has the new rev")
 }
 
 func TestEqualValueDoesNotProveCommit(t *testing.T) {
@@ -53,7 +53,7 @@ func TestCommitAdoptsNoRevOfSuccessor(t *testing.T) {
 		require.NoError(t, m.tenure(t, false).Open("id").Claim(nil))
 	})
 	err := r.Commit(encoded("next"), KeepAlarm, w, nil)
-	require.ErrorIs(t, r.Save(encoded("stale"), KeepAlarm, nil), status.ErrChanged, "an instance has adopted the rev of its successor")
+	require.ErrorIs(t, r.Commit(encoded("stale"), KeepAlarm, Writes{}, nil), status.ErrChanged, "an instance has adopted the rev of its successor")
 	require.ErrorIs(t, err, status.ErrIndeterminate)
 }
 
@@ -64,7 +64,7 @@ func TestHintCommitsWithItsAlarm(t *testing.T) {
 	at := func(ms int64) AlarmChange {
 		return func(entitykey.Alarm) entitykey.Alarm { return entitykey.Alarm{At: ms, Wake: ms} }
 	}
-	require.NoError(t, r.Save(encoded("first"), at(5), nil))
+	require.NoError(t, r.Commit(encoded("first"), at(5), Writes{}, nil))
 	hintKey := func() string { return term.Format(r.Meta().Alarm.Hint("id").Key(rs.tenure.Kind)) }
 	old, keys := hintKey(), len(m.entries)
 	m.lose = func(func()) { require.Len(t, m.entries, keys, "a hint precedes its transaction") }
