@@ -28,8 +28,9 @@ func TestMain(m *testing.M) {
 // members is the size of each cluster. The first member never fails.
 const members = 3
 
-// storeLimits are low, so that the scenarios can reach them.
-var storeLimits = paxoskv.Limits{Key: 4 << 10, Value: 64 << 10, Ties: 4, UnderWay: 256 << 10}
+// storeLimits are low, so that the scenarios can reach them. UnderWay leaves room for all that run
+// together, whose own reads would otherwise get busy.
+var storeLimits = paxoskv.Limits{Key: 4 << 10, Value: 64 << 10, Ties: 4, UnderWay: 16 << 20}
 
 var otp25, otp27 = beam.All()[0], beam.All()[1]
 

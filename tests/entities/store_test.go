@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,6 +26,7 @@ var storeScenarios = []scenario{
 	{"store: value limit", stateAboveValueLimit},
 	{"store: value limit with alarm", alarmAtValueLimit},
 	{"store: overload", overloadedStore},
+	{"store: drain in overload", drainInOverload},
 	{"store: empty", emptyingKeepsState},
 }
 
@@ -62,30 +64,61 @@ func overloadedStore(s *scene) {
 	s.begin(options{}, s.a)
 	running, absent := s.id(s.a), s.id(s.a)
 	s.call(running, "add").returns("{ok,1}")
-	var stores []*bucket.Store
-	for i := range members {
-		stores = append(stores, bucket.OfNode(s.cluster.Node(i)))
-	}
 	refusals := func() (n uint64) {
-		for _, store := range stores {
+		for _, store := range s.stores() {
 			n += store.Driver.Stats.Busy.Load()
 		}
 		return n
 	}
 	for id, want := range map[string]string{running: "{ok,2}", absent: "{ok,1}"} {
-		var ends []func()
-		for _, store := range stores {
-			ends = append(ends, fill(s, store))
-		}
+		endOverload := s.overload()
 		before := refusals()
 		waiting := s.call(id, "add")
 		expect.Eventually(s, "the store refuses the host", func() bool { return refusals() > before+1 })
-		for _, end := range ends {
-			end()
-		}
+		endOverload()
 		waiting.returns(want)
 		require.Equal(s, 1, s.a.passes(inInit, id))
 	}
+}
+
+// The host repeats the announcement of its drain. Otherwise no other host would take its entities
+// until the last callback has returned.
+func drainInOverload(s *scene) {
+	s.begin(options{shutdown: time.Hour}, s.a, s.b)
+	quiet, blocked := s.id(s.a), s.id(s.a)
+	s.call(quiet, "add").returns("{ok,1}")
+	s.castBehindHold(blocked)
+	defer s.a.set(held, blocked, false)
+	endOverload := s.overload()
+	s.a.stop(s.kind)
+	s.forget(s.a)
+	s.awaitPasses(s.a, terminated, quiet, 1)
+	endOverload()
+	s.awaitHosts()
+	s.call(quiet, "node").returns(on(s.b))
+	s.call(quiet, "get").returns("{ok,1}")
+}
+
+func (s *scene) stores() (all []*bucket.Store) {
+	for i := range members {
+		all = append(all, bucket.OfNode(s.cluster.Node(i)))
+	}
+	return all
+}
+
+// overload makes all members reply busy, until the function is called or the scenario ends.
+func (s *scene) overload() (end func()) {
+	var ends []func()
+	end = sync.OnceFunc(func() {
+		for _, end := range ends {
+			end()
+		}
+	})
+	s.Cleanup(end)
+	for _, store := range s.stores() {
+		ends = append(ends, fill(s, store))
+	}
+	return end
 }
 
 // fill uses up the limit under-way of a node, until the function is called.

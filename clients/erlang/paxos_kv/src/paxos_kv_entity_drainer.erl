@@ -7,6 +7,7 @@
 -include_lib("kernel/include/logger.hrl").
 
 -export([start_link/1,
+         announce/3,
          announce_singleton/0,
          announce_singleton/1]).
 
@@ -17,8 +18,8 @@
 
 -type state() :: {paxos_kv_entity_sup:kind(), Host :: pid()}.
 
-%% The timeout for the value draining, in milliseconds. Without it, callers retry until the unlock.
--define(ANNOUNCE_TIMEOUT, 2000).
+%% How long the moves of a drain wait for its announcement, in milliseconds.
+-define(ANNOUNCE_WAIT, 2000).
 %% How long the child of a singleton stops before that is announced, in milliseconds. Stopping
 %% members wait 2 s for an announcement: see "Stopping a node" in docs/operations.md.
 -define(SLOW_SINGLETON, 500).
@@ -34,6 +35,11 @@
 -spec start_link(paxos_kv_entity_sup:kind()) -> {ok, pid()} | {error, term()} | ignore.
 start_link(Kind) ->
     gen_server:start_link(?MODULE, Kind, []).
+
+%% @doc Sets a host key to draining, so that other hosts take the entities.
+-spec announce(Key :: term(), paxos_kv:rev(), paxos_kv_retry:deadline()) -> paxos_kv:changed().
+announce(Key, Rev, Deadline) ->
+    paxos_kv_update:run(Key, fun(_) -> draining end, Rev, paxos_kv_options:default([], Deadline)).
 
 %% @doc Starts a job that announces the slow stop of the calling singleton, as that of a host.
 -spec announce_singleton() -> {ok, pid()} | {error, busy}.
@@ -67,8 +73,8 @@ terminate(_, {Kind, Host}) ->
 
 drain(#{name := Name, table := Table, shutdown := Shutdown} = Kind, Host) ->
     Deadline = paxos_kv_retry:deadline(Shutdown),
-    announce(paxos_kv_entity_host:drain(Host), paxos_kv_entity_store:host_key(Name, Host),
-             min(Deadline, paxos_kv_retry:deadline(?ANNOUNCE_TIMEOUT))),
+    begin_announcement(paxos_kv_entity_host:drain(Host), paxos_kv_entity_store:host_key(Name, Host),
+                       Deadline),
     ok = paxos_kv_entity_balancer:drain(Table),
     _ = await(fun is_empty/1, Host, Deadline - Shutdown * 2 div 3) orelse
         escalate(finish, Host, Deadline - Shutdown div 4) orelse
@@ -79,11 +85,13 @@ drain(#{name := Name, table := Table, shutdown := Shutdown} = Kind, Host) ->
     _ = await(fun is_quiet/1, Host, paxos_kv_retry:deadline(?MAX_LINGER)),
     await(fun has_routed_all/1, Host, Deadline).
 
-announce({held, Rev}, Key, Deadline) ->
-    Call = paxos_kv_options:default([], Deadline),
-    _ = paxos_kv_update:run(Key, fun(_) -> draining end, Rev, Call),
+%% Without the announcement, callers retry until the unlock. So a job continues it in an overload.
+begin_announcement({held, Rev}, Key, Deadline) ->
+    Result = announce(Key, Rev, min(Deadline, paxos_kv_retry:deadline(?ANNOUNCE_WAIT))),
+    _ = paxos_kv_entity_store:is_transient(Result) andalso
+        paxos_kv_job:try_start_link(?MODULE, announce, [Key, Rev, Deadline]),
     ok;
-announce(none, _, _) ->
+begin_announcement(none, _, _) ->
     ok.
 
 %% Overlapping calls would never end, so after a third of the time no further one begins. In the
