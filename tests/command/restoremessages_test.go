@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -130,4 +131,18 @@ func TestPartOfTheEntitiesCausesWarningOnlyIfTheyUseMessages(t *testing.T) {
 	require.Contains(t, u.run(0, "backup", "--prefix", "{paxos_kv_entity_mail,orders}"), backupWarning)
 	require.NotContains(t, u.run(0, "backup", "--prefix", "{}"), backupWarning)
 	require.NotContains(t, u.run(0, "backup", "--prefix", "{other}"), backupWarning)
+}
+
+// The file has no message, and neither has the cluster into which it is restored.
+func TestRestoreWarnsOfBackupWithPartOfTheEntities(t *testing.T) {
+	parts.Long(t)
+	u := startMessageRestore(t)
+	u.run(0, "restore")
+	for prefix, warns := range map[string]bool{"{paxos_kv_entity}": true, "{}": false} {
+		file, errs, status := cluster.Command{Cookie: u.c.Cookie()}.Run(t, "backup", "--prefix", prefix, "--at", u.c.At(1), "--timeout", "30s")
+		require.Zero(t, status, errs)
+		unused, _ := startSingle(t)
+		out := cluster.OnFirst(t, unused, 0, file, "restore")
+		require.Equal(t, warns, strings.Contains(out, voidsGuarantee), out)
+	}
 }

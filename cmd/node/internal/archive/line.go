@@ -10,7 +10,8 @@
 //
 // In a backup of a prefix, the last line has tie_targets: the other keys that its keys are tied to,
 // each with value_sha256 instead of a value. Releases up to 0.4 ignore them, and skip the tied
-// keys.
+// keys. It has splits_entities if the prefix separates the records, messages and receipts of
+// entities, which releases up to 0.5 ignore.
 //
 // Files of release 0.2 have no bucket, kind or key_revs. Its restore ignores these fields and
 // rejects a line of the first form, so it reads a backup of one bucket, and cannot mix the keys of
@@ -46,6 +47,9 @@ type Line struct {
 	// has a Digest instead of its Value.
 	Targets []Line `json:"tie_targets,omitempty"`
 	Digest  string `json:"value_sha256,omitempty"`
+	// SplitsEntities is set if the backup has only some keys of entities that use messages or
+	// keyed calls.
+	SplitsEntities bool `json:"splits_entities,omitempty"`
 }
 
 // Kind records whether a bucket can be emptied.

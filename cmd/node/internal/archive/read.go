@@ -19,7 +19,9 @@ type Archive struct {
 	Parts []*Part
 	// MaxToken is the highest fencing token in the file.
 	MaxToken uint64
-	spool    spool
+	// SplitsEntities is set if the last line of any backup has that field.
+	SplitsEntities bool
+	spool          spool
 }
 
 // Part contains the keys of one bucket in one backup.
@@ -117,6 +119,7 @@ func (a *Archive) read(r io.Reader) error {
 			if err == nil {
 				err = addTargets(&l, number)
 			}
+			a.SplitsEntities = a.SplitsEntities || l.SplitsEntities
 			clear(parts)
 			keys = 0
 		case l.Kind != "" && l.Key == nil:

@@ -55,6 +55,8 @@ type backupWriter struct {
 	// prefix selects the keys. targets describes the others that they are tied to.
 	prefix  remote.Prefix
 	targets []archive.Line
+	// splitsEntities is set by warnIfPartial.
+	splitsEntities bool
 }
 
 func newBackupWriter(to *backupOutput, o Options) *backupWriter {
@@ -85,7 +87,7 @@ func (b *backupWriter) saveBuckets(ctx context.Context, from source, all map[str
 			return remote.StepFailed(fmt.Sprintf("the backup is incomplete: bucket %q", name), err)
 		}
 	}
-	last.Targets = b.targets
+	last.Targets, last.SplitsEntities = b.targets, b.splitsEntities
 	if err := errors.Join(last.Write(b.out), b.out.Flush()); err != nil {
 		return remote.StepFailed("the backup is incomplete", err)
 	}

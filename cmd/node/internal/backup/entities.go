@@ -10,8 +10,8 @@ import (
 const partialEntitiesNotice = "--prefix has selected only some of the records, messages and receipts of entities, so a restore " +
 	"of this backup may lose or repeat a message or a keyed call; omit --prefix to prevent that"
 
-// warnIfPartial reports a prefix that splits the transactions of entities in the current bucket. An
-// application without messages and keyed calls gets no warning.
+// warnIfPartial reports a prefix that splits the transactions of entities in the current bucket,
+// and notes that for the restore. An application without messages and keyed calls gets no warning.
 func (b *backupWriter) warnIfPartial(ctx context.Context, from source, saved archive.RoleCounts) (err error) {
 	isOmitted := func(role archive.Role) bool { return !b.prefix.Selects(role.Prefix()) }
 	if !saved.HasEntityKeys() || !slices.ContainsFunc(archive.EntityRoles, isOmitted) {
@@ -22,6 +22,7 @@ func (b *backupWriter) warnIfPartial(ctx context.Context, from source, saved arc
 		usesMessages, err = from.hasMessagesOrReceipts(ctx)
 	}
 	if usesMessages {
+		b.splitsEntities = true
 		b.notify(partialEntitiesNotice)
 	}
 	return err

@@ -60,7 +60,7 @@ func (r *restorer) planMessages(ctx context.Context, buckets map[string]remote.B
 // other. An application without messages and keyed calls gets no warning.
 func (r *restorer) warnIfPartial(ctx context.Context) (err error) {
 	plan := &r.messages
-	usesMessages, isSelection := plan.counts.HasMessagesOrReceipts(), false
+	usesMessages, isSelection := plan.counts.HasMessagesOrReceipts() || r.file.SplitsEntities, false
 	for _, p := range plan.parts {
 		usesMessages = usesMessages || p.Unselected.HasMessagesOrReceipts()
 		isSelection = isSelection || p.Unselected.HasEntityKeys()
@@ -69,6 +69,8 @@ func (r *restorer) warnIfPartial(ctx context.Context) (err error) {
 	switch {
 	case isSelection:
 		cause = "--prefix selects only some of the records, messages and receipts"
+	case r.file.SplitsEntities:
+		cause = "the backup was made with a --prefix that selects only some of the records, messages and receipts"
 	case r.Overwrite && plan.counts[archive.EntityRecord] > 0 && (!plan.counts.HasMessagesOrReceipts() || plan.use != ""):
 		cause = "--overwrite resets the states of entities, but not their messages and receipts"
 	case len(plan.parts) > 1:
