@@ -109,6 +109,8 @@ type EPMD struct {
 	Unlisted bool
 }
 
+// The minimum of Options.Silence, and the defaults of HandshakeTimeout, RedialMax, QueueBytes,
+// MaxFrame and ParkBytes. Sizes are in bytes.
 const (
 	minSilence       = time.Second
 	defaultHandshake = 3 * time.Second

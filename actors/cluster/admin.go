@@ -15,7 +15,7 @@ import (
 )
 
 // maxBuckets is the number of buckets on a node at which start_bucket is rejected. A bucket takes a
-// few hundred kilobytes, and a client might use buckets as if they were keys.
+// few megabytes, and a client might use buckets as if they were keys.
 const maxBuckets = 100
 
 // bucketStart is a pending start_bucket request.
