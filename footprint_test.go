@@ -21,7 +21,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// BenchmarkFootprint measures the figures of "Sizing" in docs/limits.md: the heap and the stacks
+// BenchmarkFootprint measures the figures of docs/operating/sizing.md: the heap and the stacks
 // that one more item takes in a cluster of three. Keys, values, ids and states have 16 bytes.
 //
 //	go test . -run '^$' -bench Footprint -benchtime 1x -timeout 30m

@@ -18,17 +18,26 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
-// These tests check that docs/requests.md is complete. Package tests runs it against a cluster.
-const referencePage = "../../docs/requests.md"
+// These tests check that the two pages on requests are complete. Package tests/clients runs them
+// against a cluster.
+const (
+	referencePage = "../../docs/reference/requests.md"
+	internalsPage = "../../docs/internals/requests.md"
+)
+
+// documentedRows returns the rows that both pages have under a heading.
+func documentedRows(t *testing.T, heading string) []markdown.Row {
+	return markdown.Tables(t, heading, markdown.Read(t, referencePage), markdown.Read(t, internalsPage))
+}
 
 // atomPattern matches an Erlang atom without quotes.
 var atomPattern = regexp.MustCompile(`\b[a-z][a-z_]*\b`)
 
-// documentedRequests returns the names of the requests on the page, and whether each takes options.
+// documentedRequests returns the names of the documented requests, and whether each takes options.
 func documentedRequests(t *testing.T) map[string]bool {
-	page, takesOptions := markdown.Read(t, referencePage), make(map[string]bool)
+	takesOptions := make(map[string]bool)
 	for _, server := range []string{"Proposer", "Learner", "Acceptor", "Cluster"} {
-		for _, row := range page.Table(server) {
+		for _, row := range documentedRows(t, server) {
 			for _, request := range markdown.Code(row["Request"]) {
 				name := atomPattern.FindString(request)
 				takesOptions[name] = takesOptions[name] || strings.HasSuffix(request, "Opts}")
@@ -58,7 +67,7 @@ func TestPageListsTheRequestsOfEachOption(t *testing.T) {
 	slices.Sort(all)
 	documented, accepted := make(map[etf.Atom][]string), make(map[etf.Atom][]string)
 	groups := strings.NewReplacer("all", strings.Join(all, " "), "reads", "get pid node", ",", "")
-	for _, row := range markdown.Read(t, referencePage).Table("Options") {
+	for _, row := range documentedRows(t, "Options") {
 		for _, form := range markdown.Code(row["Option"]) {
 			name := etf.Atom(atomPattern.FindString(form))
 			requests := append(documented[name], strings.Fields(groups.Replace(row["Requests"]))...)
@@ -79,9 +88,13 @@ func TestPageListsTheRequestsOfEachOption(t *testing.T) {
 // A string literal of this package that has the form of an atom is a request, an option, a reason
 // or an event. This also finds those that a switch parses.
 func TestPageMentionsEveryAtom(t *testing.T) {
-	text, err := os.ReadFile(referencePage)
-	require.NoError(t, err)
-	documented := atomPattern.FindAllString(strings.Join(markdown.Code(string(text)), " "), -1)
+	var code []string
+	for _, page := range []string{referencePage, internalsPage} {
+		text, err := os.ReadFile(page)
+		require.NoError(t, err)
+		code = append(code, markdown.Code(string(text))...)
+	}
+	documented := atomPattern.FindAllString(strings.Join(code, " "), -1)
 	documented = append(documented, "alias") // part of the gen_server protocol itself
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)

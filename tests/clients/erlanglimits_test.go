@@ -9,7 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 )
 
-// The limits of docs/limits.md hold through the client, and what it has written can be read.
+// The documented limits hold through the client, and what it has written can be read.
 func TestErlangClientMeetsTheLimitsOfTheStore(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()

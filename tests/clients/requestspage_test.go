@@ -16,8 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
-// An Erlang node without the client sends each request and option of docs/requests.md to a cluster.
-// The replies, errors and events match the patterns on the page.
+// An Erlang node without the client sends each request and option of docs/reference/requests.md and
+// docs/internals/requests.md to a cluster. The replies, errors and events match their patterns.
 //
 // A new row needs no change here unless it has a new variable: bind one of a request in
 // requestFixture, and give one of a reply a guard in replyGuards. A new error or event needs a step
@@ -33,10 +33,12 @@ func TestRequestsPageMatchesCluster(t *testing.T) {
 			nodes = append(nodes, c.StartNode(number, func(c *agent.Config) { c.Emptiable = []string{"jobs"} }))
 		}
 		c.WaitReady(nodes...)
-		p := requestsPage{Page: markdown.Read(t, "../../docs/requests.md"), t: t, requests: make(map[string]documentedRequest),
-			erlang: beam.StartErlang(t, o, "caller@127.0.0.1", erlclient.Network(c))}
+		p := requestsPage{t: t, requests: make(map[string]documentedRequest),
+			reference: markdown.Read(t, "../../docs/reference/requests.md"),
+			internals: markdown.Read(t, "../../docs/internals/requests.md"),
+			erlang:    beam.StartErlang(t, o, "caller@127.0.0.1", erlclient.Network(c))}
 		p.erlang.Eval(requestHelpers, nodes[0].Name)
-		p.erlang.Eval("%s, Leader = self()", strings.TrimSuffix(p.Block("erlang"), ".\n"))
+		p.erlang.Eval("%s, Leader = self()", strings.TrimSuffix(p.reference.Block("erlang"), ".\n"))
 		p.checkRequests()
 		p.checkOptions()
 		p.checkErrors()
@@ -93,11 +95,17 @@ var (
 type documentedRequest struct{ server, request, reply string }
 
 type requestsPage struct {
-	markdown.Page
-	t      *testing.T
-	erlang *beam.Node
+	reference markdown.Page
+	internals markdown.Page
+	t         *testing.T
+	erlang    *beam.Node
 	// requests has the first form with Opts of each request, by name.
 	requests map[string]documentedRequest
+}
+
+// rows returns the rows that both pages have under a heading.
+func (p requestsPage) rows(heading string) []markdown.Row {
+	return markdown.Tables(p.t, heading, p.reference, p.internals)
 }
 
 // clause returns the head of an Erlang clause that matches a pattern of the page.
@@ -123,7 +131,7 @@ func (p requestsPage) send(r documentedRequest, opts string) {
 
 func (p requestsPage) checkRequests() {
 	for _, server := range []string{"Proposer", "Learner", "Acceptor", "Cluster"} {
-		for _, row := range p.Table(server) {
+		for _, row := range p.rows(server) {
 			for _, request := range markdown.Code(row["Request"]) {
 				r, name := documentedRequest{server, request, markdown.Code(row["Reply"])[0]}, erlangAtom.FindString(request)
 				p.send(r, "")
@@ -138,7 +146,7 @@ func (p requestsPage) checkRequests() {
 // checkOptions sends each option with the first request of its row. Package request checks the rest
 // of that list.
 func (p requestsPage) checkOptions() {
-	for _, row := range p.Table("Options") {
+	for _, row := range p.rows("Options") {
 		name := strings.NewReplacer("all", "put", "reads", "get").Replace(erlangAtom.FindString(row["Requests"]))
 		r := p.requests[name]
 		if strings.HasPrefix(row["Effect"], "Replies ") {
@@ -179,7 +187,7 @@ var errorCauses = map[string]string{
 var needsFault = []string{"unregistered", "nodedown", "undecidable", "{missed, Key}", "missed"}
 
 func (p requestsPage) checkErrors() {
-	for _, row := range p.Table("Errors") {
+	for _, row := range p.rows("Errors") {
 		reason := markdown.Code(row["Reason"])[0]
 		if slices.Contains(needsFault, reason) {
 			continue
@@ -198,7 +206,7 @@ func (p requestsPage) checkEnvelope() {
 // checkEvents causes each event. It kills a node, and leaves the fixture bound.
 func (p requestsPage) checkEvents(nodes []*cluster.Node) {
 	var unseen []string
-	for _, row := range p.Table("Events") {
+	for _, row := range p.rows("Events") {
 		unseen = append(unseen, markdown.Code(row["Event"])...)
 	}
 	// await receives each documented form of an event.

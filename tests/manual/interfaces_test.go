@@ -23,7 +23,7 @@ func TestOperationsTableMatchesInterfaces(t *testing.T) {
 		// beamVariants return a part of the result of a function in the table.
 		beamVariants = "pid node ping nodes_and_cluster_size "
 	)
-	rows := markdown.Read(t, root+"/docs/interfaces.md").Table("Operations")
+	rows := markdown.Read(t, root+"/docs/reference/interfaces.md").Table("Operations")
 	for name, c := range map[string]struct {
 		column  string
 		offered []string
@@ -38,7 +38,7 @@ func TestOperationsTableMatchesInterfaces(t *testing.T) {
 		"Erlang": {"Erlang and Elixir", erlangFunctions(t), beamHandles + beamVariants + "fold_keys keys_after has_quorum"},
 		"Elixir": {"Erlang and Elixir", elixirFunctions(t), beamHandles + beamVariants + "stream_keys child_spec start_link"},
 		"HTTP":   {"HTTP", routes(t), ""},
-		"command": {"`./node`", commands(t),
+		"command": {"`paxoskv`", commands(t),
 			"node pid entity doctor local rename token bucket connect disconnect kill spawn"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -99,8 +99,8 @@ func routes(t *testing.T) (all []string) {
 
 // commands returns the commands in the table of cli.md, which is generated from the program.
 func commands(t *testing.T) (names []string) {
-	for _, row := range markdown.Read(t, root+"/docs/cli.md").Table("Commands") {
-		names = append(names, matches(row["Command"], "^`(?:\\./node )?((?:kv )?[a-z]+)")...)
+	for _, row := range markdown.Read(t, root+"/docs/reference/cli.md").Table("Commands") {
+		names = append(names, matches(row["Command"], "^`(?:paxoskv )?((?:kv )?[a-z]+)")...)
 	}
 	return names
 }

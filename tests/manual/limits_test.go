@@ -22,11 +22,11 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
-// The table of options has exactly the flags of a node with their variables, the options of Start,
-// and the fields of sup.Options.
+// The tables of options have exactly the flags of a node with their variables, the options of
+// Start, and the fields of sup.Options.
 func TestOptionsTableMatchesCode(t *testing.T) {
 	var flags, options, fields []string
-	for _, row := range markdown.Read(t, root+"/docs/limits.md").Table("Options") {
+	for _, row := range markdown.Tables(t, "Options", markdown.Read(t, root+"/docs/reference/options.md")) {
 		var variables []string
 		for _, flag := range markdown.Code(row["Flag"]) {
 			flags, variables = append(flags, flag), append(variables, config.EnvOf(strings.TrimPrefix(flag, "--")))
@@ -44,7 +44,7 @@ func TestOptionsTableMatchesCode(t *testing.T) {
 	require.ElementsMatch(t, want, fields)
 }
 
-// nodeFlags returns the flags that ./node --help lists.
+// nodeFlags returns the flags that paxoskv --help lists.
 func nodeFlags(t *testing.T) (flags []string) {
 	help, err := exec.Command(cluster.Program(t), "--help").Output()
 	require.NoError(t, err)
@@ -82,9 +82,11 @@ func startOptions(t *testing.T) (names []string) {
 	return names
 }
 
-// The first rows of the table of limits have the configurable limits, with their defaults.
+// The table of configurable limits has each limit, with its default.
 func TestLimitsTableMatchesDefaults(t *testing.T) {
-	rows, defaults := markdown.Read(t, root+"/docs/limits.md").Table("Limits"), reflect.ValueOf(driver.DefaultLimits)
+	rows := markdown.Read(t, root+"/docs/reference/limits.md").Table("Configurable limits")
+	defaults := reflect.ValueOf(driver.DefaultLimits)
+	require.Len(t, rows, defaults.NumField())
 	for i, f := range reflect.VisibleFields(defaults.Type()) {
 		require.Equal(t, strings.ToLower(f.Name), strings.ReplaceAll(markdown.Code(rows[i]["Limit"])[0], "-", ""))
 		if defaults.Field(i).IsZero() {

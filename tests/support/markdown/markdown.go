@@ -29,11 +29,33 @@ func Read(t testing.TB, path string) Page {
 type Row map[string]string
 
 // Table returns the rows of the first table in the second-level section with this heading.
-func (p Page) Table(heading string) (rows []Row) {
+func (p Page) Table(heading string) []Row {
 	p.t.Helper()
+	return p.rows(heading, tablePattern.FindString(p.section(heading)))
+}
+
+// Tables returns the rows of all tables in the second-level sections with this heading, including
+// their subsections. At least one of the pages must have such a table.
+func Tables(t testing.TB, heading string, pages ...Page) (rows []Row) {
+	t.Helper()
+	for _, p := range pages {
+		for _, table := range tablePattern.FindAllString(p.section(heading), -1) {
+			rows = append(rows, p.rows(heading, table)...)
+		}
+	}
+	require.NotEmpty(t, rows, "no page has a table under %q", heading)
+	return rows
+}
+
+func (p Page) section(heading string) string {
 	_, section, _ := strings.Cut(p.text, "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	lines := strings.Split(strings.TrimSpace(tablePattern.FindString(section)), "\n")
+	return section
+}
+
+func (p Page) rows(heading, table string) (rows []Row) {
+	p.t.Helper()
+	lines := strings.Split(strings.TrimSpace(table), "\n")
 	require.Greater(p.t, len(lines), 2, "%s has no table under %q", p.path, heading)
 	columns := cells(lines[0])
 	for _, line := range lines[2:] {
