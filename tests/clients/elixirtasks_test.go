@@ -18,7 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
 
-const recipesPage = "../../docs/recipes.md"
+const termsPage = "../../docs/reference/erlang-terms.md"
 
 // startElixirClient starts an Elixir node with the client, configured with nodes of the cluster.
 func startElixirClient(t *testing.T, o beam.OTP, name string, n beam.Network, nodes ...*cluster.Node) *beam.Node {
@@ -30,7 +30,29 @@ func startElixirClient(t *testing.T, o beam.OTP, name string, n beam.Network, no
 	return e
 }
 
-// The Elixir code of the recipes works, and the keys that it creates can be read over HTTP.
+// elixirTasks returns the Elixir code of the pages on keys. The order matters, because the watch
+// waits for a key that an earlier example writes.
+func elixirTasks(t *testing.T) (examples []string) {
+	t.Helper()
+	const guides = "../../docs/guides/"
+	basic := markdown.Read(t, guides+"keys.md").Table("Basic operations")
+	for _, task := range append(basic, markdown.Read(t, termsPage).Table("Write-once keys and terms")...) {
+		examples = append(examples, markdown.Code(task["Elixir"])...)
+	}
+	block := regexp.MustCompile("(?s)```elixir\n(.*?)```")
+	for _, name := range []string{"keys", "watches", "locks", "leader-election", "service-registration", "leases"} {
+		page, err := os.ReadFile(guides + name + ".md")
+		require.NoError(t, err)
+		blocks := block.FindAllSubmatch(page, -1)
+		require.NotEmpty(t, blocks, name)
+		for _, m := range blocks {
+			examples = append(examples, string(m[1]))
+		}
+	}
+	return examples
+}
+
+// The Elixir code of the guides works, and the keys that it creates can be read over HTTP.
 func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
@@ -43,18 +65,7 @@ func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 	at := fmt.Sprintf("localhost:%d", ports.Free(t, 1)[0])
 	c.StartShell(4, "--http", at)
 
-	var examples []string
-	for _, table := range []string{"Basic operations", "Write-once keys and terms"} {
-		for _, task := range markdown.Read(t, recipesPage).Table(table) {
-			examples = append(examples, markdown.Code(task["Elixir"])...)
-		}
-	}
-	page, err := os.ReadFile(recipesPage)
-	require.NoError(t, err)
-	for _, m := range regexp.MustCompile("(?s)```elixir\n(.*?)```").FindAllSubmatch(page, -1) {
-		examples = append(examples, string(m[1]))
-	}
-	for _, code := range examples {
+	for _, code := range elixirTasks(t) {
 		require.Regexp(t, `^(:ok|{:ok, .*})$`, e.Eval("alias PaxosKV.Client; %s", code), code)
 	}
 	for _, name := range []string{"PaxosKV.Client.Singleton, :leader", "PaxosKV.Client.Names, :tally"} {

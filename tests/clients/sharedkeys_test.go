@@ -25,13 +25,13 @@ var inGo = map[string][]any{
 	`etf.Atom("x")`:                 {etf.Atom("x")},
 }
 
-// Each row of the table in the recipes is the same key in all languages.
+// Each row of the table in the manual is the same key in all languages.
 func TestKeysAreEqualAcrossLanguages(t *testing.T) {
 	beam.Need(t, beam.Erlang, beam.Elixir)
 	t.Parallel()
 	c := cluster.New(t, cluster.Setup{EPMD: true})
 	network := erlclient.Network(c)
-	rows := markdown.Read(t, recipesPage).Table("Keys across languages")
+	rows := markdown.Read(t, termsPage).Table("Keys across languages")
 	require.Len(t, rows, len(inGo))
 	for _, r := range rows {
 		for column, cell := range r {
@@ -53,7 +53,7 @@ func TestKeysAreEqualAcrossLanguages(t *testing.T) {
 			text := base64.StdEncoding.EncodeToString(key)
 			require.Equal(t, "true", erl.Eval(`binary_to_term(base64:decode("%s")) =:= %s`, text, r["Erlang"]), r)
 			require.Equal(t, "true", iex.Eval(`:erlang.binary_to_term(Base.decode64!("%s")) === %s`, text, r["Elixir"]), r)
-			typed, err := term.Parse(strings.Trim(r["`./node get`"], "'"))
+			typed, err := term.Parse(strings.Trim(r["`paxoskv get`"], "'"))
 			require.NoError(t, err, r)
 			typedKey, err := term.Key(typed)
 			require.NoError(t, err, r)

@@ -15,7 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
-// After each call in the table of docs/concepts.md, the key has the state that the row shows.
+// After each call in the table of docs/reference/keys.md, the key has the state of that row.
 func TestLifeOfOneKey(t *testing.T) {
 	ctx, kv := t.Context(), apptest.Cluster(t, 1).Store(0).Text()
 	session, err := kv.NewSession(ctx)
@@ -35,7 +35,7 @@ func TestLifeOfOneKey(t *testing.T) {
 	}
 	source, err := os.ReadFile("concepts_test.go")
 	require.NoError(t, err)
-	rows := markdown.Read(t, root+"/docs/concepts.md").Table("The life of one key")
+	rows := markdown.Read(t, root+"/docs/reference/keys.md").Table("The life of one key")
 	require.Len(t, rows, len(calls))
 
 	var revs []paxoskv.Rev

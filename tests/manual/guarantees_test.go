@@ -15,7 +15,7 @@ import (
 // The table of errors lists exactly the errors that package paxoskv exports.
 func TestErrorTableIsComplete(t *testing.T) {
 	var documented, exported []string
-	for _, row := range markdown.Read(t, root+"/docs/guarantees.md").Table("Errors") {
+	for _, row := range markdown.Read(t, root+"/docs/reference/errors.md").Table("Errors") {
 		documented = append(documented, markdown.Code(row["Go"])...)
 	}
 	files, err := filepath.Glob(filepath.Join(root, "*.go"))

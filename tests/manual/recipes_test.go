@@ -72,14 +72,15 @@ func jsonRecipe(ctx context.Context, kv *paxoskv.Store) error {
 	return json.Unmarshal(stored, &job)
 }
 
-// The bodies of the functions above are code blocks of the page.
+// The bodies of the functions above are code blocks of the guides.
 func TestRecipesUnderTestAreOnThePage(t *testing.T) {
 	source, err := os.ReadFile("recipes_test.go")
 	require.NoError(t, err)
 	recipes := regexp.MustCompile(`(?ms)^func \w+Recipe\(.*?{(\n.*?)^}`).FindAllStringSubmatch(string(source), -1)
-	require.Len(t, recipes, 3)
-	for _, m := range recipes {
-		require.Contains(t, pages(t)["docs/recipes.md"], "```go"+strings.ReplaceAll(m[1], "\n\t", "\n")+"```")
+	guides := []string{"retries.md", "leases.md", "keys.md"}
+	require.Len(t, recipes, len(guides))
+	for i, m := range recipes {
+		require.Contains(t, pages(t)["docs/guides/"+guides[i]], "```go"+strings.ReplaceAll(m[1], "\n\t", "\n")+"```")
 	}
 }
 

@@ -32,7 +32,7 @@ func TestGoTutorialElectsLeader(t *testing.T) {
 			steps += `echo "$FIRST" >main.go` + "\n"
 		case m[1] == "go":
 			code = append(code, m[2])
-		case m[1] == "sh" && !strings.Contains(m[2], "go run "):
+		case m[1] == "sh" && strings.Contains(m[2], "go mod "):
 			steps += m[2]
 		}
 	}

@@ -21,7 +21,7 @@ func TestTasksGiveSameResultsInShellAndScript(t *testing.T) {
 	for _, task := range append(textTasks(t), termTasks(t)...) {
 		line, output := strings.Trim(task["Command"], "`"), strings.Join(markdown.Code(task["Output"]), "\n")
 		script.compare(t, line, output, script.script(t, line))
-		typed := strings.TrimPrefix(line, "./node ")
+		typed := strings.TrimPrefix(line, "paxoskv ")
 		shell.compare(t, typed, cmp.Or(output, "ok"), shell.enter(t, typed))
 	}
 	script.enter(t, "exit")
@@ -31,7 +31,7 @@ func TestTasksGiveSameResultsInShellAndScript(t *testing.T) {
 // endOfEntries returns the start of the line that follows the current entries, if a command is a
 // watch, and otherwise "".
 func endOfEntries(command string) string {
-	switch command = strings.TrimPrefix(command, "./node "); {
+	switch command = strings.TrimPrefix(command, "paxoskv "); {
 	case strings.HasPrefix(command, "watch"):
 		return "{current,"
 	case strings.HasPrefix(command, "kv watch"):

@@ -26,7 +26,8 @@ func guardedExample(ctx context.Context, kv *paxoskv.Store) error {
 }
 
 func transferExample(ctx context.Context, kv *paxoskv.Store) error {
-	return kv.Transact(ctx, []any{"alice", "bob"}, func(tx *paxoskv.Txn, accounts []paxoskv.Entry) error {
+	keys := []any{"alice", "bob"}
+	return kv.Transact(ctx, keys, func(tx *paxoskv.Txn, accounts []paxoskv.Entry) error {
 		var alice, bob int
 		if err := errors.Join(accounts[0].Decode(&alice), accounts[1].Decode(&bob)); err != nil {
 			return err
@@ -43,7 +44,8 @@ func receiptExample(ctx context.Context, kv *paxoskv.Store) error {
 	receipt, until := "receipt "+rand.Text(), paxoskv.Until(time.Now().Add(time.Hour))
 	attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	err := kv.Txn().Delete("queued").Set("running", 7).Create(receipt, "committed", until).Commit(attempt)
+	tx := kv.Txn().Delete("queued").Set("running", 7).Create(receipt, "committed", until)
+	err := tx.Commit(attempt)
 	if !errors.Is(err, paxoskv.ErrIndeterminate) {
 		return err
 	}
@@ -61,7 +63,7 @@ func TestTransactionExamples(t *testing.T) {
 	examples := regexp.MustCompile(`(?ms)^func \w+Example\(.*?{(\n.*?)^}`).FindAllStringSubmatch(string(source), -1)
 	require.Len(t, examples, 3)
 	for _, m := range examples {
-		require.Contains(t, pages(t)["docs/transactions.md"], "```go"+strings.ReplaceAll(m[1], "\n\t", "\n")+"```")
+		require.Contains(t, pages(t)["docs/guides/transactions.md"], "```go"+strings.ReplaceAll(m[1], "\n\t", "\n")+"```")
 	}
 
 	kv, ctx := apptest.Cluster(t, 1).Store(0), t.Context()
