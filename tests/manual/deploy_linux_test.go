@@ -72,7 +72,7 @@ func TestAlertsPassPromtool(t *testing.T) {
 func TestDeployment(t *testing.T) {
 	parts.Need(t, parts.Deploy, parts.Network)
 	i := buildImage(t)
-	embedding := withProgram(t, i, markdown.Read(t, root+"/docs/kubernetes.md").Block("go"))
+	embedding := withProgram(t, i, markdown.Read(t, root+"/docs/operating/kubernetes.md").Block("go"))
 	t.Parallel() // after the builds, which would delay the nodes of other tests
 	t.Run("image", func(t *testing.T) { testImage(t, i) })
 	t.Run("systemd", func(t *testing.T) { testSystemdUnit(t, i) })

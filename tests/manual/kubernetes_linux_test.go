@@ -16,12 +16,12 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/certs"
 )
 
-// testKubernetesRecipes runs all code of docs/kubernetes.md against one cluster, which must keep
-// its keys.
+// testKubernetesRecipes runs all code of docs/operating/kubernetes.md against one cluster, which
+// must keep its keys.
 func testKubernetesRecipes(t *testing.T, i, embedding image) {
 	t.Parallel()
 	var recipes []string
-	for _, m := range fence.FindAllStringSubmatch(read(t, "docs/kubernetes.md"), -1) {
+	for _, m := range fence.FindAllStringSubmatch(read(t, "docs/operating/kubernetes.md"), -1) {
 		recipes = append(recipes, m[2])
 	}
 	take := func(text string) string {

@@ -12,14 +12,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 )
 
-// A clean stop takes about 7 s more than the handover timeout. The rest is for a busy machine.
+// A clean stop takes up to about 7 s more than the handover timeout, and 10 s more with entities.
+// The rest is for a busy machine.
 const stopAllowance = driver.DefaultHandoverTimeout + 25*time.Second
 
 func TestDeploymentsAllowForCleanStop(t *testing.T) {
 	for path, setting := range map[string]string{
 		"deploy/kubernetes/base/statefulset.yaml": `(?m)^      terminationGracePeriodSeconds: (\d+)`,
 		"deploy/systemd/paxoskv.service":          `(?m)^TimeoutStopSec=(\d+)$`,
-		"docs/kubernetes.md":                      "`terminationGracePeriodSeconds` of at least (\\d+)",
+		"docs/operating/kubernetes.md":            "`terminationGracePeriodSeconds` of at least (\\d+)",
+		"docs/operating/restart.md":               `Allow (\d+) s before SIGKILL`,
 	} {
 		text, err := os.ReadFile(filepath.Join(root, path))
 		require.NoError(t, err)
