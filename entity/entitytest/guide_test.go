@@ -8,7 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/entity/entitytest"
 )
 
-// The rest of this file is an example in docs/ergo.md.
+// The rest of this file is an example in docs/guides/alarms.md.
 
 type offer struct{ IsOpen bool }
 

@@ -30,7 +30,7 @@ func TestReservationChargesOnceAndIsRefundedUnlessConfirmed(t *testing.T) {
 	require.Equal(t, errNotReserved, err)
 }
 
-// The rest of this file is an example in docs/ergo.md.
+// The rest of this file is an example in docs/guides/entity-messages.md.
 
 type wallet struct{ Balance int }
 

@@ -92,7 +92,7 @@ func requireListed(t *testing.T, section string, all []expectation) {
 			declared[row{d.topic, string(d.scope)}] = 1
 		}
 	}
-	for _, r := range markdown.Read(t, repo.Path("docs/entity-differences.md")).Table(section) {
+	for _, r := range markdown.Read(t, repo.Path("docs/reference/entity-differences.md")).Table(section) {
 		listed[row{r["Topic"], r["When"]}]++
 	}
 	require.Equal(t, declared, listed)

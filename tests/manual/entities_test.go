@@ -17,13 +17,13 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// The program in docs/ergo.md counts each visit once, and continues on another node when the
-// entity's node is killed.
+// The program in docs/guides/ergo.md counts each visit once, and continues on another node when
+// the entity's node is killed.
 func TestErgoGuideEntitySurvivesItsNode(t *testing.T) {
 	parts.Long(t)
 	source, program := filepath.Join(t.TempDir(), "main.go"), filepath.Join(t.TempDir(), "visits")
 	for _, b := range blocks(t, "go") {
-		if b.page == "docs/ergo.md" && strings.Contains(b.code, "func main()") {
+		if b.page == "docs/guides/ergo.md" && strings.Contains(b.code, "func main()") {
 			require.NoError(t, os.WriteFile(source, []byte(b.code), 0o600))
 		}
 	}

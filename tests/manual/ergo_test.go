@@ -14,10 +14,10 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
 )
 
-// The picture in docs/ergo.md shows the processes of a running application, in the order of their
-// start.
+// The picture in docs/reference/ergo.md shows the processes of a running application, in the order
+// of their start.
 func TestSupervisionTreeMatchesRunningNode(t *testing.T) {
-	picture := markdown.Read(t, root+"/docs/ergo.md").Block("text")
+	picture := markdown.Read(t, root+"/docs/reference/ergo.md").Block("text")
 	var drawn, running []string
 	for _, m := range regexp.MustCompile(`(?m)^(.*)── (\S+)`).FindAllStringSubmatch(picture, -1) {
 		if nested := len([]rune(m[1])) > 1; nested {
@@ -43,12 +43,17 @@ func TestSupervisionTreeMatchesRunningNode(t *testing.T) {
 	require.Equal(t, running, drawn)
 }
 
-func TestErgoGuideShowsTheTestThatEntitytestRuns(t *testing.T) {
-	for _, file := range []string{"guide_test.go", "guidemessages_test.go"} {
+func TestGuidesShowTheCodeThatEntitytestRuns(t *testing.T) {
+	for file, page := range map[string]string{
+		"guide_test.go":         "docs/guides/alarms.md",
+		"guidemessages_test.go": "docs/guides/entity-messages.md",
+	} {
 		source, err := os.ReadFile(filepath.Join(root, "entity", "entitytest", file))
 		require.NoError(t, err)
-		_, example, found := strings.Cut(string(source), "docs/ergo.md.\n\n")
+		_, example, found := strings.Cut(string(source), page+".\n\n")
 		require.True(t, found, file)
-		require.Contains(t, pages(t)["docs/ergo.md"], example)
+		for part := range strings.SplitSeq(example, "\nfunc Test") { // a test has its own block
+			require.Contains(t, pages(t)[page], part)
+		}
 	}
 }

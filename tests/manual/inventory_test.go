@@ -34,7 +34,10 @@ type inventory struct {
 
 func newInventory(s supplier) *inventory {
 	v := &inventory{supplier: s}
-	v.stocks = &entity.Type[stock]{Kind: entity.Kind{Name: "stocks", Deadline: 30 * time.Second}, Batch: true}
+	v.stocks = &entity.Type[stock]{
+		Kind:  entity.Kind{Name: "stocks", Deadline: 30 * time.Second},
+		Batch: true,
+	}
 	v.Change = entity.Handle(v.stocks, "change", v.change)
 	v.Count = entity.HandleRead(v.stocks, "count", v.count)
 	return v
@@ -75,7 +78,7 @@ func (v *inventory) awaitDelivery(ctx context.Context, store *paxoskv.Store, pro
 
 // isOfInventory reports whether a block is a part of the example above.
 func isOfInventory(b block) bool {
-	return b.page == "docs/ergo.md" && strings.Contains(b.code, "*inventory")
+	return strings.HasPrefix(b.page, "docs/guides/entity-") && strings.Contains(b.code, "*inventory")
 }
 
 func TestErgoGuideQuotesInventory(t *testing.T) {
