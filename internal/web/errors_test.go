@@ -165,7 +165,7 @@ func TestUnknownErrorOfChangeIsIndeterminate(t *testing.T) {
 }
 
 func TestManualHasEveryReason(t *testing.T) {
-	page, err := os.ReadFile("../../docs/http.md")
+	page, err := os.ReadFile("../../docs/reference/http.md")
 	require.NoError(t, err)
 	_, table, _ := strings.Cut(string(page), "## Status codes")
 	table, _, _ = strings.Cut(table, "\n## ")

@@ -144,7 +144,7 @@ func TestTokenUnderItsShareIsServedWhileAnotherExhaustsEachBudget(t *testing.T) 
 	all := web.BudgetNames(startWithTokens(t, "", driver.Limits{}, teams).store)
 	require.ElementsMatch(t, all, slices.Collect(maps.Keys(budgetRows)), "each budget needs a row")
 	var documented []string
-	for _, row := range markdown.Read(t, "../../docs/http.md").Table("Budgets") {
+	for _, row := range markdown.Read(t, "../../docs/reference/http-budgets.md").Table("Budgets") {
 		documented = append(documented, markdown.Code(row["Budget"])...)
 	}
 	require.ElementsMatch(t, all, documented, "and one in the manual")

@@ -11,7 +11,7 @@ import (
 )
 
 // globalRegistrars has the packages through which an import adds routes to http.DefaultServeMux or
-// flags to the program, each with its importers that docs/security.md lists.
+// flags to the program, each with its importers that docs/operating/security.md lists.
 var globalRegistrars = map[string][]string{
 	"net/http/pprof":         nil,
 	"golang.org/x/net/trace": nil,

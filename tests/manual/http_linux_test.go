@@ -26,14 +26,14 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
 
-// Two candidates run the script of docs/http.md against different nodes. The first leads, notices a
-// delete of its lock, and is replaced after a crash.
+// Two candidates run the script of docs/guides/http-locks.md against different nodes. The first
+// leads, notices a delete of its lock, and is replaced after a crash.
 func TestCurlRecipeElectsLeader(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
 	_, err := exec.LookPath("curl")
 	require.NoError(t, err)
-	scripts := slices.DeleteFunc(blocks(t, "bash"), func(b block) bool { return b.page != "docs/http.md" })
+	scripts := slices.DeleteFunc(blocks(t, "bash"), func(b block) bool { return b.page != "docs/guides/http-locks.md" })
 	require.Len(t, scripts, 1)
 	c := cluster.New(t, cluster.Setup{})
 	var stores []string

@@ -16,10 +16,10 @@ import (
 
 type jsonObject = map[string]any
 
-// docs/http.md has the routes, parameters and error statuses of the OpenAPI description, and its
-// samples have only fields of that. Package web checks the description against the server.
+// The HTTP reference has the routes, parameters and error statuses of the OpenAPI description, and
+// its samples have only fields of that. Package web checks the description against the server.
 func TestHTTPPageMatchesOpenAPI(t *testing.T) {
-	api, page := readOpenAPI(t), markdown.Read(t, root+"/docs/http.md")
+	api, page := readOpenAPI(t), markdown.Read(t, root+"/docs/reference/http.md")
 
 	routes, statuses := map[string][]string{"GET /v1/openapi.json": nil}, make(map[string]bool)
 	for path := range api.at(api, "paths") {
@@ -43,6 +43,7 @@ func TestHTTPPageMatchesOpenAPI(t *testing.T) {
 	for _, row := range page.Table("Status codes") {
 		documented = append(documented, regexp.MustCompile(`\d+`).FindAllString(row["Status"], -1)...)
 	}
+	documented = slices.Compact(documented) // a status has one row for each reason
 	require.ElementsMatch(t, slices.DeleteFunc(slices.Collect(maps.Keys(statuses)), func(s string) bool { return s < "400" || s == "default" }), documented)
 
 	samples := strings.Split(page.Block("json"), "\n")
@@ -51,7 +52,7 @@ func TestHTTPPageMatchesOpenAPI(t *testing.T) {
 		require.NoError(t, json.Unmarshal([]byte(samples[i]), &sample))
 		api.requireFields(t, api.at(api, "paths", path, "get", "responses", "200", "content", "application/json", "schema"), sample)
 	}
-	for _, row := range page.Table("First requests") {
+	for _, row := range page.Table("Responses") {
 		var sample any
 		require.NoError(t, json.Unmarshal([]byte(markdown.Code(row["Response"])[0]), &sample))
 		method, path, _ := strings.Cut(markdown.Code(row["Request"])[0], " ")

@@ -64,7 +64,7 @@ func call(method, target, body string) (int, string) {
 func startNginx(t *testing.T, nodes []string) string {
 	dir, address := t.TempDir(), freeAddress(t)
 	config := strings.NewReplacer("10.0.0.1:8080", nodes[0], "10.0.0.2:8080", nodes[1], "10.0.0.3:8080", nodes[2],
-		"listen 80;", "listen "+address+";").Replace(markdown.Read(t, root+"/docs/http.md").Block("nginx"))
+		"listen 80;", "listen "+address+";").Replace(markdown.Read(t, root+"/docs/operating/proxy.md").Block("nginx"))
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		config += fmt.Sprintf("\n%s_temp_path %s;", kind, dir)
 	}

@@ -37,7 +37,7 @@ func TestIndexedLogMessagesExist(t *testing.T) {
 		literals.WriteString(strings.Join(stringLiteral.FindAllString(string(source), -1), "\n"))
 		return err
 	}))
-	_, index, _ := strings.Cut(pages(t)["docs/troubleshooting.md"], "## Log messages")
+	index := pages(t)["docs/reference/log-messages.md"]
 	rows := firstCell.FindAllStringSubmatch(index, -1)
 	require.NotEmpty(t, rows)
 	for _, row := range rows {

@@ -10,7 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// In the section on entities, every quotation of several words is a message of a Go or BEAM host.
+// On the page about problems with entities, every quotation of several words is a message of a Go
+// or BEAM host.
 func TestQuotedMessagesOfEntitiesExist(t *testing.T) {
 	var literals []string
 	for _, pattern := range []string{"entity/*.go", "internal/hosting/*.go", "internal/entitykey/*.go", "clients/erlang/paxos_kv/src/*.erl"} {
@@ -25,9 +26,8 @@ func TestQuotedMessagesOfEntitiesExist(t *testing.T) {
 		}
 	}
 	messages := strings.Join(literals, "\n")
-	_, section, _ := strings.Cut(pages(t)["docs/troubleshooting.md"], "\n## Entities\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	quotations := quotation.FindAllStringSubmatch(fence.ReplaceAllString(section, ""), -1)
+	page := pages(t)["docs/operating/entity-problems.md"]
+	quotations := quotation.FindAllStringSubmatch(fence.ReplaceAllString(page, ""), -1)
 	require.NotEmpty(t, quotations)
 	for _, quoted := range quotations {
 		if strings.Contains(quoted[1], " ") {

@@ -36,7 +36,7 @@ func TestManualsBrowserWatchSurvivesRestart(t *testing.T) {
 	proxied.logIn(b, "shop", "/")
 
 	n.change("PUT", "shop/old", "1")
-	follow := markdown.Read(t, "../../docs/http.md").Block("js")
+	follow := markdown.Read(t, "../../docs/guides/http-watches.md").Block("js")
 	b.is("(" + follow + ")('shop/', entries => { window.shown = [...entries].join(' ') }), true")
 	b.is("window.shown === 'shop/old,1'")
 

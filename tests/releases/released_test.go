@@ -3,7 +3,9 @@ package releases
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -126,12 +128,17 @@ func TestReleasedClientsPassTheirTests(t *testing.T) {
 // Dashboards and alerts go on: each metric has its name and labels. The page that lists them is
 // tested against the server.
 func TestReleasedMetricsKeepNamesAndLabels(t *testing.T) {
-	metrics := func(page string) []string {
+	metrics := func(t *testing.T, r release.Release) []string {
+		path := "docs/reference/metrics.md"
+		if _, err := os.Stat(filepath.Join(r.Source, path)); err != nil {
+			path = "docs/monitoring.md" // in releases whose manual is one directory
+		}
+		page := r.Read(t, path)
 		return regexp.MustCompile("`paxoskv_[a-z_]+(?:{[a-z,]+})?`").FindAllString(page, -1)
 	}
 	release.Each(t, func(t *testing.T, r release.Release) {
-		old := metrics(r.Read(t, "docs/monitoring.md"))
+		old := metrics(t, r)
 		require.Greater(t, len(old), 20)
-		require.Subset(t, metrics(release.Current().Read(t, "docs/monitoring.md")), old)
+		require.Subset(t, metrics(t, release.Current()), old)
 	})
 }

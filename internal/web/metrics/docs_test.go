@@ -37,7 +37,7 @@ func TestDocsMatchMetricNames(t *testing.T) {
 		}
 		return names
 	}
-	require.Equal(t, real, named(docs+".md"))
+	require.Equal(t, real, named("../../../docs/reference/metrics.md"))
 	for _, file := range []string{"alerts.yml", "dashboard.json"} {
 		names := named(filepath.Join(docs, file))
 		require.NotEmpty(t, names)
