@@ -1,0 +1,67 @@
+package clients
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/beam"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/release"
+)
+
+// Each dependency on a client that a release has documented or shipped resolves against this tree.
+func TestReleasedDependencyDeclarationsResolve(t *testing.T) {
+	beam.Need(t, beam.Elixir)
+	parts.Need(t, parts.History)
+	t.Parallel()
+	o := beam.All()[0] // the other has neither git nor rebar3
+	tree := o.Dir(t, "../../clients", "../testdata/requirements.exs")
+	local := strings.NewReplacer(repository, clientsByGit(t), "../paxoskv", tree)
+	// run writes a file into a new project, and runs a command there. The empty directory makes a
+	// released mix.exs behave as in a repository.
+	run := func(file, text, line string) string {
+		dir := o.Dir(t)
+		require.NoError(t, os.MkdirAll(dir+"/erlang/paxos_kv", 0o755))
+		require.NoError(t, os.Mkdir(dir+"/project", 0o755))
+		o.Write(t, dir+"/project/"+file, local.Replace(text))
+		out, err := o.Command(dir, 0, "env", "--chdir="+dir+"/project", "sh", "-c", line).CombinedOutput()
+		require.NoError(t, err, "%s\n%s", text, out)
+		return string(out)
+	}
+
+	for _, dependency := range releasedMatches(t, "clients/elixir/README.md", `\{:paxos_kv_client, .*?\}`) {
+		project := `defmodule Project do
+			use Mix.Project
+			def project, do: [app: :project, version: "1.0.0", deps: [` + dependency + `]]
+		end`
+		require.Contains(t, run("mix.exs", project, "mix do deps.get, deps.tree"), "paxos_kv (../erlang/paxos_kv)")
+	}
+	for _, config := range releasedMatches(t, "clients/erlang/README.md", `(?s)\{deps, .*?\]\}\.\n`) {
+		require.Regexp(t, `paxos_kv.*\(git_subdir repo\)`, run("rebar.config", config, "rebar3 tree"))
+	}
+	for _, project := range releasedMatches(t, "clients/elixir/mix.exs", `(?s).+`) {
+		out := run("released.exs", project, "mix run --no-mix-exs "+tree+"/requirements.exs released.exs "+tree+"/clients/erlang/paxos_kv/mix.exs")
+		require.Contains(t, out, "path resolves: true")
+		require.Contains(t, out, "package resolves: true")
+	}
+}
+
+// releasedMatches returns the distinct matches of a pattern in a file of all releases.
+func releasedMatches(t *testing.T, file, pattern string) (all []string) {
+	t.Helper()
+	for _, v := range release.All {
+		text, err := exec.Command("git", "show", v.Commit(t)+":"+file).Output()
+		require.NoError(t, err, "%s of release %s", file, v)
+		found := regexp.MustCompile(pattern).FindAllString(string(text), -1)
+		require.NotEmpty(t, found, "%s of release %s", file, v)
+		all = append(all, found...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
