@@ -11,6 +11,15 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 )
 
+// elixirPages are the tutorial and the pages that continue its project.
+var elixirPages = []string{
+	"../../clients/elixir/README.md",
+	"../../docs/guides/elixir-entities.md",
+	"../../docs/guides/elixir-testing.md",
+	"../../docs/guides/elixir-releases.md",
+	"../../docs/reference/telemetry.md",
+}
+
 // The steps of the guide for Elixir users work as written.
 func TestElixirGuideStepsWork(t *testing.T) {
 	beam.Need(t, beam.Elixir)
@@ -18,7 +27,7 @@ func TestElixirGuideStepsWork(t *testing.T) {
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
 		_, _, network := erlclient.StartCluster(t)
-		g := readGuide(t, "../../clients/elixir/README.md")
+		g := readGuide(t, elixirPages...)
 		dir := o.Dir(t, "../../clients", "../testdata/libcluster")
 		run := func(folder, line string) *terminal {
 			return open(t, o.Command(dir, network.EPMDPort, "env", "--chdir="+dir+"/"+folder, silenceEnv(network), "sh", "-c", line))

@@ -37,7 +37,7 @@ func newMixProject(t *testing.T, o beam.OTP, dir, client, children string) *mixP
 		def project, do: [app: :tick, version: "1.0.0", deps: [{:paxos_kv_client, path: "`+client+`"}]]
 		def application, do: [mod: {Tick, []}]
 	end`)
-	o.Write(t, dir+"/lib/tick.ex", readGuide(t, "../../clients/elixir/README.md").take("defmodule Tick.Clock")+`
+	o.Write(t, dir+"/lib/tick.ex", readGuide(t, elixirPages...).take("defmodule Tick.Clock")+`
 	defmodule Tick do
 		def start(_, _) do
 			`+children+`
@@ -95,7 +95,7 @@ func TestMixTestRunsPrivateStore(t *testing.T) {
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
 		dir := o.Dir(t, "../../clients", cluster.Program(t))
-		p := newMixProject(t, o, dir, "clients/elixir", readGuide(t, "../../clients/elixir/README.md").take("PaxosKV.Client.Store,\n"))
+		p := newMixProject(t, o, dir, "clients/elixir", readGuide(t, elixirPages...).take("PaxosKV.Client.Store,\n"))
 		o.Install(t, erlclient.MixLibs, dir+"/_build/test/lib")
 		o.Write(t, dir+"/test/test_helper.exs", "ExUnit.start()")
 		o.Write(t, dir+"/test/tick_test.exs", storeTests)
@@ -138,7 +138,7 @@ func TestElixirReleaseIncludesStoreNode(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
 	c, nodes := cluster.Start(t, 2, cluster.Setup{EPMD: true, Size: 3, Silence: expect.ProductSilence})
-	o, g := beam.All()[0], readGuide(t, "../../clients/elixir/README.md")
+	o, g := beam.All()[0], readGuide(t, elixirPages...)
 	dir := o.Dir(t)
 	client, err := filepath.Abs("../../clients/elixir")
 	require.NoError(t, err)

@@ -18,7 +18,7 @@ func TestErlangGuideStepsWork(t *testing.T) {
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
 		_, _, network := erlclient.StartCluster(t)
-		g := readGuide(t, "../../clients/erlang/README.md")
+		g := readGuide(t, "../../clients/erlang/README.md", "../../docs/guides/erlang-entities.md")
 		g.take("node local") // TestLocal runs it; here the nodes are those of the test
 
 		dir := erlclient.Build(t, o)

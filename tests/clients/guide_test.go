@@ -24,13 +24,16 @@ type guide struct {
 
 var example = regexp.MustCompile("(?s)```[a-z]+\n(.*?)```")
 
-func readGuide(t testing.TB, path string) *guide {
+// readGuide returns the examples of some pages, in order.
+func readGuide(t testing.TB, paths ...string) *guide {
 	t.Helper()
-	text, err := os.ReadFile(path)
-	require.NoError(t, err)
 	g := &guide{t: t}
-	for _, m := range example.FindAllSubmatch(text, -1) {
-		g.unused = append(g.unused, string(m[1]))
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		for _, m := range example.FindAllSubmatch(text, -1) {
+			g.unused = append(g.unused, string(m[1]))
+		}
 	}
 	return g
 }

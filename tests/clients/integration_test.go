@@ -13,7 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 )
 
-// The recipes of docs/integration.md work as written, between the oldest and the newest Elixir.
+// The guides for existing software work as written, between the oldest and the newest Elixir.
 // They share one cluster and two VMs, because starting those takes most of the time.
 func TestIntegrationRecipes(t *testing.T) {
 	beam.Need(t, beam.Elixir)
@@ -39,7 +39,7 @@ func TestIntegrationRecipes(t *testing.T) {
 	checkRecipesWithoutQuorum(t, b, nodes)
 }
 
-// integrationPage has the code blocks of the page.
+// integrationPage has the code blocks of those guides.
 type integrationPage struct {
 	// modules are the Elixir modules.
 	modules string
@@ -52,7 +52,9 @@ type integrationPage struct {
 var lastBinding = regexp.MustCompile(`(?s).*(?:^|\n)(\w+) =\s`)
 
 func readIntegrationPage(t *testing.T) (page integrationPage) {
-	g := readGuide(t, "../../docs/integration.md")
+	const dir = "../../docs/guides/"
+	g := readGuide(t, dir+"via-registry.md", dir+"singleton-supervisor.md", dir+"process-groups.md",
+		dir+"semaphore.md", dir+"rabbitmq.md")
 	for _, module := range []string{"Registry", "Group", "Semaphore"} {
 		page.modules += g.take("defmodule MyApp." + module)
 	}

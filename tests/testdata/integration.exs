@@ -1,4 +1,4 @@
-# Stand-ins for the third-party software of docs/integration.md, and helpers for its test.
+# Stand-ins for the third-party software in docs/guides, and helpers for TestIntegrationRecipes.
 
 defmodule Commanded.Registration.Adapter do
   @callback child_spec(term, term) :: term
