@@ -23,12 +23,12 @@ var qualifiedName = regexp.MustCompile(`^\w+\.[A-Za-z]\w*$`)
 // The functions and fields that the map of the code names exist.
 func TestNamedDeclarationsExist(t *testing.T) {
 	declared, checked := declarations(t), 0
-	for _, name := range markdown.Code(pages(t)["docs/design.md"]) {
+	for _, name := range markdown.Code(pages(t)["docs/internals/design.md"]) {
 		isFile := strings.HasSuffix(name, ".go") || strings.HasSuffix(name, ".json")
 		if qualifiedName.MatchString(name) && !isFile && !strings.HasPrefix(name, "PaxosKV.") {
 			checked++
 			if !declared[name] {
-				t.Errorf("docs/design.md names %s, which does not exist", name)
+				t.Errorf("docs/internals/design.md names %s, which does not exist", name)
 			}
 		}
 	}
