@@ -15,19 +15,18 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// Each dependency on a client that a release has documented or shipped resolves against this tree.
+// Each dependency on a client that a release has documented resolves against this tree. The Elixir
+// client always comes with the Erlang client of its own release.
 func TestReleasedDependencyDeclarationsResolve(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	parts.Need(t, parts.History)
 	t.Parallel()
 	o := beam.All()[0] // the other has neither git nor rebar3
-	tree := o.Dir(t, "../../clients", "../testdata/requirements.exs")
+	tree := o.Dir(t, "../../clients")
 	local := strings.NewReplacer(repository, clientsByGit(t), "../paxoskv", tree)
-	// run writes a file into a new project, and runs a command there. The empty directory makes a
-	// released mix.exs behave as in a repository.
+	// run writes a file into a new project, and runs a command there.
 	run := func(file, text, line string) string {
 		dir := o.Dir(t)
-		require.NoError(t, os.MkdirAll(dir+"/erlang/paxos_kv", 0o755))
 		require.NoError(t, os.Mkdir(dir+"/project", 0o755))
 		o.Write(t, dir+"/project/"+file, local.Replace(text))
 		out, err := o.Command(dir, 0, "env", "--chdir="+dir+"/project", "sh", "-c", line).CombinedOutput()
@@ -44,11 +43,6 @@ func TestReleasedDependencyDeclarationsResolve(t *testing.T) {
 	}
 	for _, config := range releasedMatches(t, "clients/erlang/README.md", `(?s)\{deps, .*?\]\}\.\n`) {
 		require.Regexp(t, `paxos_kv.*\(git_subdir repo\)`, run("rebar.config", config, "rebar3 tree"))
-	}
-	for _, project := range releasedMatches(t, "clients/elixir/mix.exs", `(?s).+`) {
-		out := run("released.exs", project, "mix run --no-mix-exs "+tree+"/requirements.exs released.exs "+tree+"/clients/erlang/paxos_kv/mix.exs")
-		require.Contains(t, out, "path resolves: true")
-		require.Contains(t, out, "package resolves: true")
 	}
 }
 
