@@ -17,6 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/typed"
 	"github.com/paxoskv/paxoskv/sup"
@@ -131,12 +132,12 @@ func adminCommands(s *session) []*cobra.Command {
 
 // adminHelp has the long help text of each admin command.
 var adminHelp = map[string]string{
-	"spawn":   `Starts an idle process on a node, and prints its pid. Tie keys to it with "./node put --pid".`,
-	"kill":    `Kills a process that "./node spawn" started, which erases the keys tied to it. Name its node with --at.`,
+	"spawn":   `Starts an idle process on a node, and prints its pid. Tie keys to it with "paxoskv put --pid".`,
+	"kill":    `Kills a process that "paxoskv spawn" started, which erases the keys tied to it. Name its node with --at.`,
 	"bucket":  `Starts a bucket on one node, until that node stops. Name the node with --at.`,
 	"connect": `Connects the node named with --at to NODE, and keeps the connection up.`,
 	"disconnect": `Closes the connection from the node named with --at to NODE. NODE may reconnect at once, unless it is
-disconnected in the same way. "./node connect" ends the partition.`,
+disconnected in the same way. "paxoskv connect" ends the partition.`,
 }
 
 // sendAdmin sends a request to an adminServer. Without a reply the outcome is unknown, because a
@@ -144,7 +145,7 @@ disconnected in the same way. "./node connect" ends the partition.`,
 func (a *remoteCommand) sendAdmin(ctx context.Context, message etf.Term) (request.Reply, error) {
 	reply, err := a.SendOnce(ctx, request.PlainCall(adminServerName, message))
 	if errors.Is(err, remote.ErrNoReply) {
-		return reply, indeterminate(fmt.Sprintf("the command may have taken effect, or may still: %v; it works only on nodes that ./node started", err))
+		return reply, indeterminate(fmt.Sprintf("the command may have taken effect, or may still: %v; it works only on nodes that %s started", err, progname.Name))
 	}
 	return reply, err
 }

@@ -15,10 +15,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// testCluster is a real cluster, started by "node local", for the commands of a test.
+// testCluster is a real cluster, started by "paxoskv local", for the commands of a test.
 type testCluster struct {
 	cmd  *exec.Cmd
 	env  []string
@@ -76,7 +77,7 @@ func TestCommandOutputsAndExitStatuses(t *testing.T) {
 		out    string // The whole output; "..." stands for anything.
 		errs   string // A pattern for the error output.
 	}{
-		{"get leader", statusNotFound, "", "node: not found"},
+		{"get leader", statusNotFound, "", progname.Base + ": not found"},
 		{"put leader {node,1}", statusOK, "{node,1}\n", ""},
 		{"put leader {node,1}", statusOK, "{node,1}\n", ""},
 		{"put leader {node,2}", statusTaken, "{node,1}\n", ""},
@@ -113,7 +114,7 @@ func TestCommandOutputsAndExitStatuses(t *testing.T) {
 		{"get leader --bucket b", statusFailed, "", "no bucket"},
 		{"put a 1 --bucket jobs", statusOK, "1\n", ""},
 		{"empty jobs", statusOK, "ok\n", ""},
-		{"get a --bucket jobs --at 2", statusNotFound, "", "node: not found"},
+		{"get a --bucket jobs --at 2", statusNotFound, "", progname.Base + ": not found"},
 		{"empty b", statusFailed, "", "no bucket"},
 		{"empty PaxosKV", statusFailed, "", "not emptiable"},
 		{"get leader --at 9", statusFailed, "", "node9@127.0.0.1 is not running"},
@@ -130,16 +131,16 @@ func TestCommandOutputsAndExitStatuses(t *testing.T) {
 		{"spawn --at 2", statusOK, "#Pid<node2@127.0.0.1...", ""},
 		{"kill #Pid<node2@127.0.0.1.1.0.1> --at 2", statusFailed, "", "no such process"},
 
-		{"", statusUsage, "", "name is missing.*NAME@HOST.*node local"},
+		{"", statusUsage, "", "name is missing.*NAME@HOST.*" + progname.Base + " local"},
 		{"1 2", statusUsage, "", "unexpected argument \"2\""},
-		{"get", statusUsage, "", "KEY is missing.*get KEY\n.*node get --help"},
-		{"put a", statusUsage, "", "VALUE is missing.*put KEY VALUE\n.*node put --help"},
+		{"get", statusUsage, "", "KEY is missing.*get KEY\n.*" + progname.Base + " get --help"},
+		{"put a", statusUsage, "", "VALUE is missing.*put KEY VALUE\n.*" + progname.Base + " put --help"},
 		{"watch a b", statusUsage, "", `argument "b".*watch \[KEY\]\n`},
 		{"get {", statusUsage, "", "not an Erlang term"},
 		{"put user:1 x", statusUsage, "", `'"user:1"'`},
 		{`put a {"b":1}`, statusUsage, "", "--text"},
-		{"backup keys.json", statusUsage, "", "node backup > keys.json"},
-		{"restore keys.json", statusUsage, "", "node restore < keys.json"},
+		{"backup keys.json", statusUsage, "", progname.Base + " backup > keys.json"},
+		{"restore keys.json", statusUsage, "", progname.Base + " restore < keys.json"},
 		{"put a b 1", statusUsage, "", "quotes.*VALUE"},
 		{"get leader -o yaml", statusUsage, "", "yaml.*term, json or table"},
 		{"put a b --until soon", statusUsage, "", `--until.*\+60s`},
@@ -239,7 +240,7 @@ func TestDoctorWaitsUntilRestartIsSafe(t *testing.T) {
 	require.True(t, waits.Scan())
 	require.NoError(t, cancelled.Process.Signal(syscall.SIGINT))
 	require.True(t, waits.Scan())
-	require.Equal(t, "node: cancelled", waits.Text())
+	require.Equal(t, progname.Base+": cancelled", waits.Text())
 	r.shell(t, "start-node 3", "{ok,'node3@127.0.0.1'}")
 	for said.Scan() {
 		t.Log(said.Text())

@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/backup"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -18,10 +19,10 @@ const backupHelp = `
 Writes the keys and values of all buckets to standard output, as one line of JSON per key and a last line with
 the count. The nodes keep running. The backup contains every key that exists throughout the backup, and may contain
 keys that are put or erased while it runs. It has all writes of a transaction or none; transactions with several
-writes wait only for a moment. Restore it with "./node restore":
+writes wait only for a moment. Restore it with "paxoskv restore":
 
-  ./node backup > keys.json
-  ./node restore < keys.json
+  paxoskv backup > keys.json
+  paxoskv restore < keys.json
 
 If the node stops, the backup continues on another. A backup that fails removes its output from a file.
 A bucket is written once it is complete. Until then, a large one waits in a temporary file in $TMPDIR.
@@ -29,7 +30,7 @@ It omits the index of entities, which their hosts rebuild after a restore.
 
 If a majority of the members is permanently lost, stop the other nodes, and save what their data directories have:
 
-  ./node backup --from-dir /data/node1 --from-dir /mnt/node4 > keys.json
+  paxoskv backup --from-dir /data/node1 --from-dir /mnt/node4 > keys.json
 
 That contacts no node, and does not change the directories. Such a backup may lack writes, or parts of
 transactions. The command reports on standard error whether it can rule that out.`
@@ -37,10 +38,10 @@ transactions. The command reports on standard error whether it can rule that out
 func backupCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("json")
 	c := clusterCommand(a, "backup", "write all keys and values to standard output", backupHelp, nil)
-	c.Args = rejectFileArg("a backup is written to standard output: ./node backup >")
+	c.Args = rejectFileArg("a backup is written to standard output: " + progname.Name + " backup >")
 	var flag prefixFlag
 	flag.addTo(c)
-	dirs := c.Flags().StringArray("from-dir", nil, "read the data directory `DIR` of a stopped node instead of a cluster; repeat it for each node")
+	dirs := c.Flags().StringArray("from-dir", nil, "read the data directory `DIR` of a stopped node instead of a cluster (repeat it for each node)")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		prefix, err := flag.parse(s)
 		if err != nil {
@@ -95,7 +96,7 @@ func noteIfEmpty(saved backup.Result, p remote.Prefix) {
 }
 
 // printNotice prints a line that does not end the command.
-func printNotice(text string) { fmt.Fprintln(os.Stderr, "node:", text) }
+func printNotice(text string) { notef(os.Stderr, "%s", text) }
 
 // explainEmpty returns the cause of a backup of a prefix that has no keys.
 func explainEmpty(saved backup.Result, p remote.Prefix) string {

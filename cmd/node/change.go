@@ -21,8 +21,8 @@ Replaces the value of KEY if its entry still has the rev REV, and prints the val
 must be mutable or have ties. Without options it keeps its ties; --until or --mutable alone replaces the deadline, and
 any other tie replaces all. If the ties change or the deadline moves to an earlier time, the holder loses the key.
 
-  ./node put limit 10 --mutable
-  ./node swap limit 20 --rev "$(./node get limit -o json | jq -r .rev)"`
+  paxoskv put limit 10 --mutable
+  paxoskv swap limit 20 --rev "$(paxoskv get limit -o json | jq -r .rev)"`
 
 func swapCommand(s *session) *cobra.Command {
 	a := s.newChangeCommand()
@@ -49,7 +49,7 @@ const deleteHelp = `
 Erases KEY, and the keys that are tied to it. The key must be mutable or have ties. Its holder is notified, so this
 breaks a stuck lock. With --rev it erases only that entry; without, whichever entry the key has.
 
-  ./node delete nightly`
+  paxoskv delete nightly`
 
 func deleteCommand(s *session) *cobra.Command {
 	a := s.newChangeCommand()
@@ -77,8 +77,8 @@ Moves the deadline of KEY to TIME, and prints its value. The holder keeps the ke
 that are tied to it. REV is the rev that the put printed, or any later one of the same tenure. The deadline never moves
 to an earlier time, so the command is safe to repeat.
 
-  ./node put leader me --new --until +60s -o json
-  ./node renew leader --rev REV --until +60s`
+  paxoskv put leader me --new --until +60s -o json
+  paxoskv renew leader --rev REV --until +60s`
 
 func renewCommand(s *session) *cobra.Command {
 	a := s.newChangeCommand()

@@ -31,7 +31,7 @@ Put -- before the steps if a key or value begins with a hyphen.
 func commitCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "result")
 	c := keyCommand(a, "commit STEP...", "change several keys atomically, or only while holding a lock",
-		commitHelp+"\n  ./node commit if-absent old set from 90 set to 110", func(ctx context.Context, args []string) error {
+		commitHelp+"\n  paxoskv commit if-absent old set from 90 set to 110", func(ctx context.Context, args []string) error {
 			parse := func(word string) (any, error) {
 				terms, err := s.parseTerms([]string{word})
 				if err != nil {
@@ -52,7 +52,7 @@ func commitCommand(s *session) *cobra.Command {
 func kvCommitCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term")
 	c := textCommand(a, "commit STEP...", "change several keys atomically, or only while holding a lock",
-		commitHelp+"\n  ./node kv commit set app/version 2 delete app/draft", func(ctx context.Context, args []string) error {
+		commitHelp+"\n  paxoskv kv commit set app/version 2 delete app/draft", func(ctx context.Context, args []string) error {
 			return s.confirm(a.commit(ctx, stepReader{words: args, isText: true,
 				key:   func(word string) (any, error) { return textKey(word) },
 				value: func(word string) (any, error) { return []byte(word), nil }}))

@@ -16,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/probe"
 	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
@@ -99,7 +100,7 @@ func (d doctorOptions) run(ctx context.Context, cfg config.Config, nodes []strin
 			break
 		}
 		if why != printed {
-			fmt.Fprintf(os.Stderr, "node: waiting: %s\n", why)
+			notef(os.Stderr, "waiting: %s", why)
 		}
 		printed, err = why, nil
 		select {
@@ -116,7 +117,7 @@ func (d doctorOptions) run(ctx context.Context, cfg config.Config, nodes []strin
 	switch {
 	case err != nil:
 		text, _ := describeError(err)
-		fmt.Fprintf(os.Stderr, "node: %s\n", text)
+		notef(os.Stderr, "%s", text)
 		return exit(statusCannotCheck)
 	case len(found) > 0 && !d.wait:
 		return exit(statusFindings)
@@ -154,6 +155,7 @@ func (d doctorOptions) runInSubprocess(ctx context.Context, s *session, nodes []
 	}
 	args := []string{"doctor", "--patience", d.stepTimeout.String(), fmt.Sprint("--json=", d.json), fmt.Sprint("--wait=", d.wait)}
 	c := exec.CommandContext(ctx, self, append(args, nodes...)...)
+	c.Args[0] = os.Args[0] // for the name in its messages
 	c.Env = s.cfg.Env()
 	var errs strings.Builder
 	c.Stderr = &errs
@@ -192,7 +194,7 @@ func examine(ctx context.Context, cfg config.Config, nodes []string, stepTimeout
 		o := probe.Options{Options: options, Nodes: nodes, Ports: cfg.Ports}
 		if len(nodes) == 0 {
 			o.Registered = true
-			o.Nodes, err = registeredNodes(ctx, cfg.Host, `as in "./node doctor NODE"`)
+			o.Nodes, err = registeredNodes(ctx, cfg.Host, `as in "`+progname.Name+` doctor NODE"`)
 			if err != nil {
 				return err
 			}

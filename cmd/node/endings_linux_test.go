@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/cmd/node/ptytest"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
 
@@ -119,7 +120,7 @@ func TestSignalCancelsReadOfStandardInput(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, cmd.Process.Signal(syscall.SIGINT))
 		require.Error(t, wait(t, cmd))
-		require.Equal(t, "node: cancelled\n", errs.String())
+		require.Equal(t, progname.Base+": cancelled\n", errs.String())
 	}
 }
 

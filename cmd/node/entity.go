@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -31,17 +32,17 @@ starts nothing. The states are:
 
 Without ID it lists the hosts of KIND, which are serving or draining, and without KIND those of all kinds. The other uses are:
 
-  ./node entity KIND ID --show     print the saved state, its version and the alarm, without starting the entity
-  ./node entity KIND ID --delete   stop the entity, and delete its state and its alarm
-  ./node entity KIND --list        list the entities that have a saved state, with their versions and alarms
-  ./node entity KIND --reindex     make a host rebuild the index of alarms and remembered entities
-  ./node entity KIND --messages    list the pending messages to the kind, or with ID those to one entity
-  ./node entity TICKET --drop      delete a pending message, so that it has no effect and its followers run
+  paxoskv entity KIND ID --show     print the saved state, its version and the alarm, without starting the entity
+  paxoskv entity KIND ID --delete   stop the entity, and delete its state and its alarm
+  paxoskv entity KIND --list        list the entities that have a saved state, with their versions and alarms
+  paxoskv entity KIND --reindex     make a host rebuild the index of alarms and remembered entities
+  paxoskv entity KIND --messages    list the pending messages to the kind, or with ID those to one entity
+  paxoskv entity TICKET --drop      delete a pending message, so that it has no effect and its followers run
 
 KIND and ID are plain text. For other characters, write KIND as a quoted Erlang atom, and ID as an Erlang string or binary:
 
-  ./node entity accounts alice
-  ./node entity accounts '<<1,2,3>>'`
+  paxoskv entity accounts alice
+  paxoskv entity accounts '<<1,2,3>>'`
 
 // entityAction is a use of the command that a flag selects.
 type entityAction struct {
@@ -180,8 +181,8 @@ func parseEntityID(arg string) (string, error) {
 var notRunning = map[remote.EntityState]string{
 	remote.EntityIdle:     "it has stopped, and starts on the next request or for its alarm; --show prints what it has saved",
 	remote.EntityWanted:   "it is moving or has failed; if that persists, check the logs of its hosts",
-	remote.EntityOrphaned: "its host is gone; \"./node entity\" lists the hosts that can start it",
-	remote.EntityAbsent:   "it has no instance and no state; \"./node entity\" lists the kinds that have hosts",
+	remote.EntityOrphaned: "its host is gone; \"" + progname.Name + " entity\" lists the hosts that can start it",
+	remote.EntityAbsent:   "it has no instance and no state; \"" + progname.Name + " entity\" lists the kinds that have hosts",
 }
 
 func (a *remoteCommand) printEntity(ctx context.Context, kind etf.Atom, id string) error {

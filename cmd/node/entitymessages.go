@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/termfmt"
@@ -90,7 +91,7 @@ func parseTicket(arg string) (entitykey.Ticket, error) {
 	}
 	ticket, isTicket := entitykey.ParseTicket(text)
 	if !isTicket {
-		return ticket, fmt.Errorf("%w: %s is not a ticket: copy one from \"./node entity KIND --messages\"", config.ErrUsage, quote(arg))
+		return ticket, fmt.Errorf("%w: %s is not a ticket: copy one from \"%s entity KIND --messages\"", config.ErrUsage, quote(arg), progname.Name)
 	}
 	return ticket, nil
 }
@@ -100,7 +101,7 @@ func (a *remoteCommand) dropMessage(ctx context.Context, args entityArgs) error 
 	err := a.DropMessage(ctx, t)
 	switch reason := request.ReasonOf(err); {
 	case reason == "not_found":
-		return entityNotFound("no such message: it was handled, canceled or dropped; \"./node entity KIND --messages\" lists the pending ones")
+		return entityNotFound("no such message: it was handled, canceled or dropped; \"" + progname.Name + " entity KIND --messages\" lists the pending ones")
 	case reason == "indeterminate":
 		return indeterminate("the outcome is unknown: the message may have been dropped or handled, or may still be; check it with --messages")
 	case err != nil:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
@@ -39,7 +40,7 @@ func entityNotFound(text string) outcome {
 	return outcome{status: statusNotFound, reason: "not_found", text: text}
 }
 
-var errNoEntity = entityNotFound("no such entity: it has no instance and no state; \"./node entity KIND --list\" lists the ids")
+var errNoEntity = entityNotFound("no such entity: it has no instance and no state; \"" + progname.Name + " entity KIND --list\" lists the ids")
 
 // showEntity prints what an entity has saved, whether it is running or not.
 func (a *remoteCommand) showEntity(ctx context.Context, args entityArgs) error {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -34,7 +33,7 @@ func flagsFromEnv(c *cobra.Command, notices io.Writer) error {
 		case value == "" || f.Changed || slices.Contains(neutralFlags, f.Name) || c.Root().PersistentFlags().Lookup(f.Name) != nil:
 		case c.Name() == "backup" || c.Name() == "restore" || c.Name() == "entity":
 			if !f.Hidden {
-				fmt.Fprintf(notices, "node: %s ignores %s in the environment; use --%s if it should apply\n", c.Name(), config.EnvOf(f.Name), f.Name)
+				notef(notices, "%s ignores %s in the environment; use --%s if it should apply", c.Name(), config.EnvOf(f.Name), f.Name)
 			}
 			return
 		default:
@@ -45,7 +44,7 @@ func flagsFromEnv(c *cobra.Command, notices io.Writer) error {
 	err := config.FromEnv(accepted)
 	accepted.Visit(func(f *pflag.Flag) {
 		if value, ok := reported[f]; ok {
-			fmt.Fprintf(notices, "node: %s=%q in the environment sets --%s of %s; pass the flag, or unset the variable\n",
+			notef(notices, "%s=%q in the environment sets --%s of %s; pass the flag, or unset the variable",
 				config.EnvOf(f.Name), value, f.Name, commandName(c))
 		}
 	})

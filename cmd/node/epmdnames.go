@@ -12,6 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/internal/progname"
 )
 
 // nameReserver returns a function that registers the name of node n with EPMD until ctx is
@@ -49,7 +50,7 @@ func nameTakenError(ctx context.Context, name string) error {
 	}
 	slices.Sort(names)
 	return fmt.Errorf("%w: %s. Running on this machine: %s. "+
-		"Use those nodes (\"./node doctor\" checks them), stop them, or start a separate cluster "+
-		"with its own EPMD: %s=%d ./node local",
-		errNameTaken, name, strings.Join(names, ", "), epmd.PortEnv, epmdPort+1)
+		"Use those nodes (\"%s doctor\" checks them), stop them, or start a separate cluster "+
+		"with its own EPMD: %s=%d %s local",
+		errNameTaken, name, strings.Join(names, ", "), progname.Name, epmd.PortEnv, epmdPort+1, progname.Name)
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/progname"
 )
 
 // The other launchers list the running nodes and exit. The names become available when the winner
@@ -51,8 +53,8 @@ func TestOnlyOneConcurrentLauncherGetsTheNames(t *testing.T) {
 		}
 		require.Error(t, wait(t, l.cmd))
 		require.Equal(t, statusFailed, l.cmd.ProcessState.ExitCode())
-		require.Regexp(t, `^node: .*already running: node1@127\.0\.0\.1.*`+
-			`node1 \(port \d+\).*"./node doctor".* ERL_EPMD_PORT=\d+ ./node local\n$`, l.errs.String())
+		require.Regexp(t, `^`+progname.Base+`: .*already running: node1@127\.0\.0\.1.*`+
+			`node1 \(port \d+\).*"`+progname.Base+` doctor".* ERL_EPMD_PORT=\d+ `+progname.Base+` local\n$`, l.errs.String())
 	}
 	require.NotNil(t, winner)
 	require.NoError(t, winner.in.Close())

@@ -13,7 +13,7 @@ import (
 )
 
 const getHelp = `
-Prints the value of KEY. Keys and values are Erlang terms; "./node kv get" reads a text key.
+Prints the value of KEY. Keys and values are Erlang terms; "paxoskv kv get" reads a text key.
 The formats json and table also have the rev and, unless
 the key is permanent, its ties and since: the first rev of the tenure, which begins with the fencing token.`
 

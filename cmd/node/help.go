@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/paxoskv/paxoskv/internal/progname"
 )
 
 // helpWidth is the width of help text, in columns.
@@ -17,11 +19,15 @@ var (
 	softBreak = regexp.MustCompile(`(\S)\n(\S)`)
 	// listIndent matches the indentation of a line and, in a list, the item's label.
 	listIndent = regexp.MustCompile(`^ *(\S.*?  +)?`)
+	// installedName matches the program's name in a help text, with the characters around it.
+	installedName = regexp.MustCompile(`([\s"(])` + progname.Installed + `([\s:])`)
 )
 
-// printHelp prints the help of a command, rewrapped to helpWidth.
+// printHelp prints the help of a command, with the name by which the program was called, and
+// rewrapped to helpWidth.
 func printHelp(c *cobra.Command, _ []string) {
-	text := strings.TrimSpace(cmp.Or(c.Long, c.Short)) + statusesHelp[commandName(c)] + "\n\n" + c.UsageString()
+	text := strings.TrimSpace(cmp.Or(c.Long, c.Short)) + statusesHelp[commandName(c)]
+	text = installedName.ReplaceAllString(text, "${1}"+progname.Name+"${2}") + "\n\n" + c.UsageString()
 	for line := range strings.Lines(softBreak.ReplaceAllString(text, "$1 $2")) {
 		fmt.Fprint(c.OutOrStdout(), wrapLine(line))
 	}

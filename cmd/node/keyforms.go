@@ -7,6 +7,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -29,7 +30,7 @@ func otherForms(key any) (others []keyForm) {
 		{text, "a charlist, which is how Go strings are encoded"},
 		{etf.Charlist(text), "a list of code points, which is how Erlang strings are encoded"},
 		{etf.Atom(text), "an atom"},
-		{[]byte(text), "a binary, which is how Elixir strings and the keys of ./node kv are encoded"},
+		{[]byte(text), "a binary, which is how Elixir strings and the keys of " + progname.Name + " kv are encoded"},
 	} {
 		isSame := func(other keyForm) bool { return remote.SameTerm(form.key, other.key) }
 		if !remote.SameTerm(form.key, key) && !slices.ContainsFunc(others, isSame) {

@@ -117,7 +117,7 @@ const infoHelp = `
 Prints what each member stores for KEY, for troubleshooting: a live entry, a tombstone (the key was
 erased), or nothing. For a live entry it also prints the state of the ties on that member: holds (all are intact),
 suspect (the member has lost the connection to the node of a tie), or gone (a tie no longer exists). To read the
-value, use "./node get".`
+value, use "paxoskv get".`
 
 func infoCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("table", "node", "holds", "rev", "ties", "state")

@@ -12,17 +12,18 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/typed"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 const kvHelp = `Reads and writes text keys, whose values are plain bytes. Nothing is parsed. They are the keys of /v1/kv in HTTP, of
-strings in Elixir, and of Store.Text in Go. For keys and values that are Erlang terms, see "./node put --help".
+strings in Elixir, and of Store.Text in Go. For keys and values that are Erlang terms, see "paxoskv put --help".
 
-  ./node kv set app/config '{"workers": 4}'
-  ./node kv get app/config
-  ./node kv list --prefix app/
+  paxoskv kv set app/config '{"workers": 4}'
+  paxoskv kv get app/config
+  paxoskv kv list --prefix app/
 
 The help of each command lists its exit statuses.`
 
@@ -96,7 +97,7 @@ func textValue(key []byte, e request.Entry) ([]byte, error) {
 		return value, nil
 	}
 	if len(e.Tied.PIDs) == 0 && len(e.Tied.Nodes) == 0 {
-		return nil, fmt.Errorf("the value is not text, but an Erlang term of another type; read it with ./node get '%s'", term.FormatStrict(key))
+		return nil, fmt.Errorf("the value is not text, but an Erlang term of another type; read it with %s get '%s'", progname.Name, term.FormatStrict(key))
 	}
 	encoded, err := term.Encode(e.Value)
 	return []byte(bucket.HolderText(encoded)), err

@@ -47,7 +47,7 @@ func (a *remoteCommand) deletePrefix(ctx context.Context, prefix []byte) error {
 	s, shown := a.session, time.Now()
 	count, err := a.DeletePrefix(ctx, prefix, func(count bucket.Deletion) {
 		if time.Since(shown) >= deletionProgressInterval {
-			fmt.Fprintf(s.errs, "node: deleted %d keys so far, and kept %d\n", count.Deleted, count.Kept)
+			notef(s.errs, "deleted %d keys so far, and kept %d", count.Deleted, count.Kept)
 			shown = time.Now()
 		}
 	})
@@ -57,7 +57,7 @@ func (a *remoteCommand) deletePrefix(ctx context.Context, prefix []byte) error {
 	case err != nil:
 		return explainSet(err)
 	case count.Kept > 0:
-		fmt.Fprintf(s.errs, "node: kept %d keys that are permanent, or have a holder or a deadline\n", count.Kept)
+		notef(s.errs, "kept %d keys that are permanent, or have a holder or a deadline", count.Kept)
 	}
 	return s.printResult(s.out, count.Deleted, fmt.Sprint(count.Deleted))
 }

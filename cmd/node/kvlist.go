@@ -162,7 +162,7 @@ func listedFields(e request.Entry, withTies, withValue bool) []any {
 
 const kvWatchHelp = `
 Prints the value of KEY, or those of all text keys or of the keys with --prefix, and then each change until it is
-interrupted. A line has the event, as for ./node watch, then the key if there is one, and for chosen the value. ` + textFieldsHelp
+interrupted. A line has the event, as for paxoskv watch, then the key if there is one, and for chosen the value. ` + textFieldsHelp
 
 func kvWatchCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term")

@@ -23,9 +23,9 @@ pause and restart nodes. The nodes take their whole configuration from this comm
 
 To run a second cluster beside another, give it its own EPMD:
 
-  ERL_EPMD_PORT=4370 ./node local
+  ERL_EPMD_PORT=4370 paxoskv local
 
-The exit statuses are those of a single node: see "./node --help".`
+The exit statuses are those of a single node: see "paxoskv --help".`
 
 // localCommand returns the command that starts a cluster on this machine.
 func localCommand(cfg *config.Config) *cobra.Command {
@@ -80,6 +80,7 @@ func serveLocal(ctx context.Context, cfg config.Config, log nodeLog) (err error)
 		Nodes: cfg.Nodes, Name: cfg.NameOf, Claim: nameReserver(reserving, cfg, log.logger), Logs: log,
 		Command: func(n int) *exec.Cmd {
 			c := exec.Command(self, strconv.Itoa(n))
+			c.Args[0] = os.Args[0] // for the name in its messages
 			c.Env = cfg.OfLauncher(n).Env()
 			return c
 		},

@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/job"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/typed"
 	"github.com/paxoskv/paxoskv/term"
@@ -24,8 +25,8 @@ const lockHelp = `
 Acquires the lock KEY, runs COMMAND, and releases KEY when COMMAND and its whole process group have
 exited. Of all commands that lock the same key, on any machine, one runs at a time, approximately in order of arrival:
 
-  ./node lock nightly -- ./job --verbose
-  ./node lock nightly --try -- ./job   # unless it is already running
+  paxoskv lock nightly -- ./job --verbose
+  paxoskv lock nightly --try -- ./job   # unless it is already running
 
 KEY is an Erlang term, so nightly is an atom. The lock /v1/locks/nightly of HTTP is another key, which --text-key
 selects. A warning is printed if a key with the same text has a holder when COMMAND starts.
@@ -61,7 +62,7 @@ func lockCommand(s *session) *cobra.Command {
 		} else if help, _ := c.Flags().GetBool("help"); help {
 			return pflag.ErrHelp
 		} else if c.Flags().NArg() == 0 {
-			return fmt.Errorf("%w: a key and a command are expected, as in ./node lock KEY -- COMMAND", config.ErrUsage)
+			return fmt.Errorf("%w: a key and a command are expected, as in %s lock KEY -- COMMAND", config.ErrUsage, progname.Name)
 		}
 		return nil
 	}
@@ -84,9 +85,9 @@ func lockCommand(s *session) *cobra.Command {
 		return a.withClient(ctx, func() error { return o.run(ctx, a.NewLock(key, holder), keeper, c.Flags().Args()) })
 	}
 	a.addBucketFlag(c)
-	c.Flags().BoolVar(&o.isText, "text-key", false, "take KEY as a text key, as ./node kv and HTTP do")
+	c.Flags().BoolVar(&o.isText, "text-key", false, "take KEY as a text key, as the command kv and HTTP do")
 	c.Flags().BoolVar(&o.try, "try", false, "exit with status 6 if the key is locked, instead of waiting")
-	c.Flags().Func("wait", "exit with status 6 after this `TIME`; 0 means --try (default no limit)", o.setWait)
+	c.Flags().Func("wait", "exit with status 6 after this `TIME`, where 0 means --try (default no limit)", o.setWait)
 	config.Duration(c.Flags(), &o.grace, "grace", remote.DefaultGrace, "`TIME` between SIGTERM and SIGKILL when COMMAND has to stop")
 	c.Flags().Lookup("output").Hidden = true
 	return c
@@ -131,7 +132,7 @@ func (o lockOptions) run(ctx context.Context, l *remote.Lock, keeper *job.Keeper
 	case err == remote.ErrLocked, err == remote.ErrCanceled:
 		return outcome{status: statusTaken, text: err.Error() + ", so the command did not run"}
 	case err == remote.ErrUnconfirmed:
-		return outcome{status: statusNoQuorum, text: err.Error() + ", so the command did not run; \"./node doctor\" reports why"}
+		return outcome{status: statusNoQuorum, text: err.Error() + ", so the command did not run; \"" + progname.Name + " doctor\" reports why"}
 	case err != nil:
 		return err
 	}
@@ -139,7 +140,7 @@ func (o lockOptions) run(ctx context.Context, l *remote.Lock, keeper *job.Keeper
 	go func() {
 		if lostAt, loss := g.Wait(); loss != nil {
 			kill <- lostAt.Add(o.grace) // first, because standard error may block
-			fmt.Fprintf(os.Stderr, "node: the lock may be lost, so the command is stopped: %v\n", loss)
+			notef(os.Stderr, "the lock may be lost, so the command is stopped: %v", loss)
 		}
 	}()
 	var check sync.WaitGroup // it must not delay the command, because the lock may be lost meanwhile
@@ -177,7 +178,7 @@ func warnOfOtherForms(ctx context.Context, c *remote.Cluster, key any) {
 		if _, isText := other.key.([]byte); isText {
 			advice = "to share that lock, as with /v1/locks of HTTP, use --text-key"
 		}
-		fmt.Fprintf(os.Stderr, "node: warning: the lock %s does not exclude the current holder of another key, %s; %s\n",
+		notef(os.Stderr, "warning: the lock %s does not exclude the current holder of another key, %s; %s",
 			term.FormatStrict(key), other, advice)
 	}
 }

@@ -1,5 +1,5 @@
 // Command node runs one PaxosKV node, or a local cluster, and opens a shell on it. Its subcommands
-// are clients of a running cluster. See "node --help".
+// are clients of a running cluster. It is installed as paxoskv: see "paxoskv --help".
 package main
 
 import (
@@ -19,6 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/internal/job"
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
 	"github.com/paxoskv/paxoskv/internal/cookie"
+	"github.com/paxoskv/paxoskv/internal/progname"
 )
 
 // Exit statuses. The doctor command has its own.
@@ -52,12 +53,17 @@ func execute(args []string) int {
 func reportError(err error, command string) int {
 	text, status := describeError(err)
 	if text != "" {
-		fmt.Fprintf(os.Stderr, "node: %s\n", text)
+		notef(os.Stderr, "%s", text)
 	}
 	if status == statusUsage && errors.Is(err, config.ErrUsage) {
 		fmt.Fprintf(os.Stderr, "See \"%s --help\".\n", command)
 	}
 	return status
+}
+
+// notef prints a diagnostic line, which starts with the program's name.
+func notef(w io.Writer, format string, args ...any) {
+	fmt.Fprintf(w, "%s: %s\n", progname.Base, fmt.Sprintf(format, args...))
 }
 
 // describeError returns the message for the user and the exit status that belong to err.
@@ -91,7 +97,7 @@ func rootCommand() *cobra.Command {
 		err := errors.Join(flagsFromEnv(c, os.Stderr), cfg.Inherit(), cfg.Check())
 		if !cfg.Child { // a launcher prints this once for all its nodes
 			for _, line := range config.Doubts(os.Environ(), flagNames(root)) {
-				fmt.Fprintf(os.Stderr, "node: %s\n", line)
+				notef(os.Stderr, "%s", line)
 			}
 		}
 		return err
@@ -153,7 +159,7 @@ func loadCookie(cfg *config.Config) (err error) {
 		cfg.Cookie, err = cookie.Default()
 	}
 	if warning := cookie.Warning(cfg.Cookie); warning != "" && !cfg.Child { // a launcher prints this once for all its nodes
-		fmt.Fprintf(os.Stderr, "node: %s\n", warning)
+		notef(os.Stderr, "%s", warning)
 	}
 	return err
 }

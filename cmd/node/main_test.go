@@ -24,6 +24,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/client"
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
@@ -127,7 +128,7 @@ func TestHelpAndUsageErrors(t *testing.T) {
 		{"local", "--join", "a@h"}, {"local", "1"}, {"doctor", "--size", "3"}, {"doctor", "a"}, {"_", "--data-dir", "d"}} {
 		out, errs, status := runProgram(t, program(t, args...), "")
 		require.Empty(t, out)
-		require.True(t, strings.HasPrefix(errs, "node: usage: "), errs)
+		require.True(t, strings.HasPrefix(errs, progname.Base+": usage: "), errs)
 		require.Equal(t, statusUsage, status, args)
 	}
 }
@@ -156,7 +157,7 @@ func TestStoreFailureExitsWithCause(t *testing.T) {
 	_, errs, status := runProgram(t, cmd, "")
 	require.Equal(t, statusFailed, status)
 	require.Regexp(t, `level=ERROR .*store failed`, errs)
-	require.Regexp(t, `\nnode: .*closed: .*supervisor.*cluster service`, errs)
+	require.Regexp(t, `\n`+progname.Base+`: .*closed: .*supervisor.*cluster service`, errs)
 }
 
 func TestWorldReadableCookieFileIsRejected(t *testing.T) {
@@ -197,7 +198,7 @@ func TestUnnumberedNodesAreListedInError(t *testing.T) {
 		t.Log(said.Text())
 	}
 	for command, want := range map[string]string{
-		"doctor": `./node doctor NODE`,
+		"doctor": progname.Base + ` doctor NODE`,
 		"keys":   "--at NODE or PAXOSKV_AT",
 	} {
 		asks := program(t, command)
@@ -253,7 +254,7 @@ func TestEnvironmentWarningsArePrintedOnce(t *testing.T) {
 	require.Equal(t, "{ok,b}\n", out)
 	require.Len(t, regexp.MustCompile(`PAXOSKV_DATADIR.*PAXOSKV_DATA_DIR`).FindAllString(errs, -1), 1, errs)
 	require.Len(t, regexp.MustCompile(`cookie.*whitespace`).FindAllString(errs, -1), 1, errs)
-	require.Equal(t, 2, strings.Count(errs, "node: "), errs)
+	require.Equal(t, 2, strings.Count(errs, progname.Base+": "), errs)
 }
 
 // Service managers send SIGHUP to request a reload.

@@ -15,7 +15,7 @@ func clusterInfoCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "size", "nodes", "quorum")
 	return clusterCommand(a, "cluster", "print the size, connected nodes and quorum state", `
 Prints the cluster size, the connected nodes and whether there is a quorum, as the first node that replies sees
-them. Unlike "./node status" it succeeds without a quorum.`,
+them. Unlike "paxoskv status" it succeeds without a quorum.`,
 		func(ctx context.Context, _ []string) error {
 			r, err := a.Report(ctx)
 			if err != nil {
@@ -42,7 +42,7 @@ func membersCommand(s *session) *cobra.Command {
 	a.print.list = true
 	return clusterCommand(a, "members", "list the voting members", `
 Lists the members and their states as one node sees them: connected, away (disconnected), or restarted
-(not yet readmitted as a member). "./node doctor" queries all nodes.`,
+(not yet readmitted as a member). "paxoskv doctor" queries all nodes.`,
 		func(ctx context.Context, _ []string) error {
 			r, err := a.Report(ctx)
 			if err != nil {
@@ -67,7 +67,7 @@ func statusCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("table", "node", "cluster", "epoch", "members", "size", "quorum")
 	return clusterCommand(a, "status", "report whether there is a quorum", `
 Prints the state of the cluster as the first node that replies sees it. Without a quorum the exit status
-is 4; run "./node doctor" to find the cause.`,
+is 4; run "paxoskv doctor" to find the cause.`,
 		func(ctx context.Context, _ []string) error {
 			r, err := a.Report(ctx)
 			if err != nil {

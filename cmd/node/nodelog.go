@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"log"
 	"log/slog"
@@ -31,7 +30,7 @@ func withLog(cfg config.Config, serve func(nodeLog) error) error {
 	defer logqueue.Flush(logger)
 	text, status := describeError(serve(l))
 	if text != "" {
-		fmt.Fprintf(l, "node: %s\n", text)
+		notef(l, "%s", text)
 	}
 	if status == statusOK {
 		return nil

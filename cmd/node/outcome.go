@@ -7,6 +7,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
@@ -62,7 +63,7 @@ func explain(err error) error {
 }
 
 // repeatAdvice ends the message for an indeterminate change of keys.
-const repeatAdvice = "; before you repeat the command, see docs/guarantees.md#after-an-indeterminate-change"
+const repeatAdvice = "; before you repeat the command, see docs/guides/retries.md#after-an-indeterminate-change"
 
 // indeterminate returns the outcome for a change that may have taken effect.
 func indeterminate(text string) outcome {
@@ -77,17 +78,17 @@ var outcomes = withReasons(map[etf.Atom]outcome{
 	"not_found": {status: statusNotFound, text: "not found: the key has no value"},
 	"erased":    {status: statusNotFound, text: "not found: the entry was erased, or the key has another holder"},
 	"no_quorum": {status: statusNoQuorum, text: "no quorum, so nothing was changed: too few members are connected to each other; " +
-		"run \"./node doctor\" to find the missing ones"},
+		"run \"" + progname.Name + " doctor\" to find the missing ones"},
 	"indeterminate":  {status: statusIndeterminate, text: "the outcome is unknown: the value may have been chosen, or may still be" + repeatAdvice},
 	"changed":        {status: statusChanged, text: "changed: the key has another entry, so the command had no effect"},
 	"invalid_value":  {status: statusFailed, text: "the key cannot be tied: the process, node or key no longer exists, or the deadline has passed"},
-	"unknown_bucket": {status: statusFailed, text: "the node has no bucket of that name: check --bucket, or start the bucket with \"./node bucket\""},
+	"unknown_bucket": {status: statusFailed, text: "the node has no bucket of that name: check --bucket, or start the bucket with \"" + progname.Name + " bucket\""},
 	"never_free":     {status: statusFailed, text: "cannot lock the key: it has a permanent value, so it is never free; use another key"},
-	"too_large":      {status: statusFailed, text: "the request exceeds a size limit: see docs/limits.md"},
+	"too_large":      {status: statusFailed, text: "the request exceeds a size limit: see docs/reference/limits.md"},
 	"refused": {status: statusFailed, text: "the cluster rejected the change: it must keep a quorum, and removes a member only after that node has stopped; " +
-		"\"./node members\" lists the members"},
+		"\"" + progname.Name + " members\" lists the members"},
 	"full": {status: statusFull, text: "the cluster is full, and has refused the write: delete keys or add capacity; " +
-		"\"./node doctor\" names the limit, and \"./node usage\" the largest data"},
+		"\"" + progname.Name + " doctor\" names the limit, and \"" + progname.Name + " usage\" the largest data"},
 	"busy":        {status: statusFailed, text: "the node is overloaded: retry later, or select another node with --at"},
 	"closed":      {status: statusFailed, text: "the store on that node has stopped: check its log, and select another node with --at"},
 	"timeout":     {status: statusFailed, text: "the request timed out: retry with a longer --timeout"},
@@ -95,7 +96,7 @@ var outcomes = withReasons(map[etf.Atom]outcome{
 	// Reasons of the adminServer and of "node local".
 	"noproc":          {status: statusFailed, text: "no such process: spawn did not start it on that node, or it has exited"},
 	"already_started": {status: statusFailed, text: "already running"},
-	"no_connection":   {status: statusFailed, text: "cannot connect: run \"./node doctor\" to find the cause"},
+	"no_connection":   {status: statusFailed, text: "cannot connect: run \"" + progname.Name + " doctor\" to find the cause"},
 	"node_down":       {status: statusFailed, text: "the node is not running: start it with start-node"},
 })
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -23,7 +24,7 @@ func (f *prefixFlag) addTo(c *cobra.Command) {
 }
 
 // prefixAdvice follows the message that a prefix matches no key.
-const prefixAdvice = `check --bucket, and the type of the prefix: the keys of HTTP and "./node kv" are binaries, such as '<<"app/">>'`
+var prefixAdvice = `check --bucket, and the type of the prefix: the keys of HTTP and "` + progname.Name + ` kv" are binaries, such as '<<"app/">>'`
 
 // parse returns the prefix that the flag names.
 func (f *prefixFlag) parse(s *session) (remote.Prefix, error) {

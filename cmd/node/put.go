@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/typed"
 	"github.com/paxoskv/paxoskv/term"
@@ -23,11 +24,11 @@ const putHelp = `
 Stores VALUE under KEY unless KEY already has a value, and prints the value that KEY then has. Both are
 Erlang terms. The key is permanent unless it is mutable, or tied to a process, a node, another key or a deadline.
 If VALUE is -, it is read from standard input. With --text, VALUE is arbitrary text or file content instead of a term.
-For an ordinary text key whose value can be replaced, use "./node kv set".
+For an ordinary text key whose value can be replaced, use "paxoskv kv set".
 
-  ./node put leader '{node,1}'
-  ./node put config - --text < config.json
-  ./node put nightly started --new --until +1h && ./job   # on one host only`
+  paxoskv put leader '{node,1}'
+  paxoskv put config - --text < config.json
+  paxoskv put nightly started --new --until +1h && ./job   # on one host only`
 
 func putCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "key", "value", "rev")
@@ -54,7 +55,7 @@ func putCommand(s *session) *cobra.Command {
 			case !remote.SameTerm(value, e.Value):
 				return s.alreadyHadValue(statusTaken)
 			case existed && !s.shell:
-				fmt.Fprintln(s.errs, "node: the key already had this value, so its entry and its ties are unchanged")
+				notef(s.errs, "the key already had this value, so its entry and its ties are unchanged")
 			}
 			return err
 		})
@@ -79,7 +80,7 @@ func (a *remoteCommand) put(ctx context.Context, key, value any, mustKnow bool, 
 // successful one.
 func (s *session) alreadyHadValue(status int) error {
 	if !s.shell {
-		fmt.Fprintln(s.errs, "node: the key already had a value, which stays; ./node swap and ./node kv set replace that of a mutable key")
+		notef(s.errs, "the key already had a value, which stays; %[1]s swap and %[1]s kv set replace that of a mutable key", progname.Name)
 	}
 	return exit(status)
 }

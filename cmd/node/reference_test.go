@@ -17,13 +17,14 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/progname"
 )
 
-const referencePage = "../../docs/cli.md"
+const referencePage = "../../docs/reference/cli.md"
 
 var updateReference = flag.Bool("update", false, "rewrite "+referencePage)
 
-// docs/cli.md is generated from the command definitions and testdata/cli.md.tmpl.
+// docs/reference/cli.md is generated from the command definitions and testdata/cli.md.tmpl.
 func TestCLIReferenceIsCurrent(t *testing.T) {
 	page, err := template.New("cli.md.tmpl").Option("missingkey=error").
 		Funcs(template.FuncMap{"join": strings.Join, "env": config.EnvOf}).ParseFiles("testdata/cli.md.tmpl")
@@ -83,7 +84,7 @@ func commandDocs(commands []*cobra.Command) (docs []commandDoc) {
 		}
 		doc := commandDoc{Use: commandName(c) + strings.TrimPrefix(c.Use, c.Name()), Short: c.Short}
 		if c.Name() == "node" { // alone, it would read as the program
-			doc.Use = programName + " " + c.Use
+			doc.Use = progname.Installed + " " + c.Use
 		}
 		for _, match := range listedStatus.FindAllStringSubmatch(statusesHelp[commandName(c)], -1) {
 			doc.Statuses = append(doc.Statuses, match[1])
@@ -97,7 +98,7 @@ func commandDocs(commands []*cobra.Command) (docs []commandDoc) {
 }
 
 // flagDocs describes each flag once for all commands that give it the same meaning. It omits the
-// flags of a node, which docs/limits.md lists.
+// flags of a node, which docs/reference/options.md lists.
 func flagDocs(root *cobra.Command, commands []*cobra.Command) (docs []*flagDoc) {
 	common := &cobra.Command{}
 	new(session).newRemoteCommand("term").addFlags(common)

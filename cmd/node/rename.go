@@ -15,7 +15,7 @@ const renameHelp = `Renames the nodes of a cluster in the data directory of one 
 on each directory with the same arguments. OLD is the name that a node last ran under. List every member, and give
 only OLD for a member that keeps its name:
 
-  ./node rename --data-dir /data kv@old1=kv@new1 kv@old2=kv@new2 kv@stays
+  paxoskv rename --data-dir /data kv@old1=kv@new1 kv@old2=kv@new2 kv@stays
 
 Directories that were renamed with the same arguments form one cluster, and the command prints the same cluster ID
 for each. Any other directory belongs to a different cluster. To correct a mistake, repeat the command before you

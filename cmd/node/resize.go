@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/resize"
+	"github.com/paxoskv/paxoskv/internal/progname"
 )
 
 const resizeHelp = `Changes the number of voting members, one member at a time. A cluster of one grows in one step, and needs a
@@ -50,10 +51,10 @@ func resizeCommand(s *session) *cobra.Command {
 
 // resize changes the size, and prints the progress and the result.
 func (a *remoteCommand) resize(ctx context.Context, size int) error {
-	err := resize.Run(ctx, &a.Cluster, size, a.Timeout, func(line string) { fmt.Fprintf(a.session.errs, "node: %s\n", line) })
+	err := resize.Run(ctx, &a.Cluster, size, a.Timeout, func(line string) { notef(a.session.errs, "%s", line) })
 	switch {
 	case errors.Is(err, remote.ErrNoReply):
-		return indeterminate(fmt.Sprintf("the size may have changed, or may still change: %v; check it with \"./node status\"", err))
+		return indeterminate(fmt.Sprintf("the size may have changed, or may still change: %v; check it with \"%s status\"", err, progname.Name))
 	case err != nil:
 		return err
 	}

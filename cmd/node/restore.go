@@ -15,12 +15,13 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/restore"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 const restoreHelp = `
-Reads the output of "./node backup" from standard input, validates it, and puts each key into its bucket. The
+Reads the output of "paxoskv backup" from standard input, validates it, and puts each key into its bucket. The
 cluster need not be the original one. An existing key keeps its value; if that value differs, the key is printed and
 the exit status is 6. Sessions are skipped, like keys that were tied to a process, a node, or an entry that is not
 restored. All later fencing tokens are higher than those in the backup. The command is safe to repeat.
@@ -47,7 +48,7 @@ func restoreCommand(s *session) *cobra.Command {
 	var o restore.Options
 	var flag prefixFlag
 	c := clusterCommand(a, "restore", "restore the keys of a backup", restoreHelp, nil)
-	c.Args = rejectFileArg("a backup is read from standard input: ./node restore <")
+	c.Args = rejectFileArg("a backup is read from standard input: " + progname.Name + " restore <")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		prefix, err := flag.parse(s)
 		if err != nil {
@@ -126,7 +127,7 @@ func assignBuckets(parts []*archive.Part, chosen *string, notices io.Writer) ([]
 		if !slices.Contains(recorded, *chosen) {
 			return nil, fmt.Errorf("%w: the backup has the buckets %q, but not %q: name one of them, or omit --bucket", config.ErrUsage, recorded, *chosen)
 		}
-		fmt.Fprintf(notices, "node: the backup has the buckets %q; only %q is restored\n", recorded, *chosen)
+		notef(notices, "the backup has the buckets %q; only %q is restored", recorded, *chosen)
 		parts = slices.DeleteFunc(parts, func(p *archive.Part) bool { return p.Bucket != "" && p.Bucket != *chosen })
 	}
 	for _, p := range parts {

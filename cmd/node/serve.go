@@ -21,6 +21,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/local"
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
 	"github.com/paxoskv/paxoskv/internal/cleanstop"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
@@ -39,9 +40,9 @@ var (
 const nodeHelp = `Runs the nodes of a PaxosKV cluster, and is their client. To try it, start three nodes, and write and read a key in
 their shell or in another terminal:
 
-  ./node local
-  ./node kv set app/mode fast
-  ./node kv get app/mode
+  paxoskv local
+  paxoskv kv set app/mode fast
+  paxoskv kv get app/mode
 
 Without a command, it starts one node and opens a shell on it. The shell is interactive at a terminal, and reads a
 script from a pipe. The argument names the node:
@@ -59,10 +60,10 @@ and spaces that environment files leave. Without a shell and a terminal, a node 
 // nodeCommand returns the command that starts one node.
 func nodeCommand(cfg *config.Config) *cobra.Command {
 	c := &cobra.Command{
-		Use: "node NUMBER | _ | NAME@HOST", Long: nodeHelp,
+		Use: progname.Base + " NUMBER | _ | NAME@HOST", Long: nodeHelp,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return fmt.Errorf("%w: the node name is missing: pass a number, _ or NAME@HOST, or run \"./node local\" for a trial cluster of three", config.ErrUsage)
+				return fmt.Errorf("%w: the node name is missing: pass a number, _ or NAME@HOST, or run \"%s local\" for a trial cluster of three", config.ErrUsage, progname.Name)
 			}
 			if _, err := parseNodeArg(c, cfg, args[0]); err != nil || len(args) == 1 {
 				return err
@@ -198,7 +199,7 @@ func chooseShell(cfg *config.Config, log io.Writer) {
 	device := err != nil || in.Mode()&os.ModeCharDevice != 0 // a terminal, or /dev/null
 	if !cfg.NoShell && device && (!terminal || inBackground(os.Stdin)) {
 		cfg.NoShell = true
-		fmt.Fprintln(log, "node: standard input is not interactive, so there is no shell; send SIGTERM to stop")
+		notef(log, "standard input is not interactive, so there is no shell; send SIGTERM to stop")
 	}
 	if cfg.NoShell && !terminal {
 		signal.Ignore(syscall.SIGHUP)

@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/local"
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 )
 
@@ -46,7 +47,7 @@ func (s *session) commands() []*cobra.Command {
 // command groups.
 func newRoot(c *cobra.Command) *cobra.Command {
 	c.SilenceErrors, c.SilenceUsage, c.SuggestionsMinimumDistance = true, true, 2
-	c.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: programName} // node may be Node.js
+	c.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: progname.Name}
 	c.SetHelpFunc(printHelp)
 	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fmt.Errorf("%w: %w", config.ErrUsage, err) })
 	c.AddGroup(&cobra.Group{ID: groupText, Title: "Read and write keys:"},
@@ -57,7 +58,7 @@ func newRoot(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-const shellHelp = `Each line is a command for this cluster, as on the command line but without ./node:
+const shellHelp = `Each line is a command for this cluster, as on the command line but without paxoskv:
 
   kv set app/mode fast
   kv get app/mode
@@ -73,7 +74,7 @@ const greetingHint = `try "kv set app/mode fast", then "kv get app/mode"; "help"
 // shellCommands returns the command tree of a shell. It is rebuilt for each line, because commands
 // retain their flag values.
 func (s *session) shellCommands() *cobra.Command {
-	root := newRoot(&cobra.Command{Use: programName, Long: shellHelp})
+	root := newRoot(&cobra.Command{Use: progname.Name, Long: shellHelp})
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.AddCommand(s.commands()...)
 	root.AddCommand(&cobra.Command{Use: "exit", Short: "exit the shell and stop its nodes", GroupID: groupMore, Args: checkArgs,

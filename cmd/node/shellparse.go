@@ -14,13 +14,20 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// programName is the program's name in help and documentation. A shell line that starts with it was
-// copied from there, and is split by POSIX rules.
-const programName = "./node"
+// isProgramName reports whether word is the program's name in the help or the manual. A shell line
+// that starts with it was copied from there, and is split by POSIX rules. A command of the same
+// name, such as node, has precedence.
+func isProgramName(root *cobra.Command, word string) bool {
+	if slices.ContainsFunc(root.Commands(), func(c *cobra.Command) bool { return c.Name() == word }) {
+		return false
+	}
+	return word == progname.Name || word == progname.Installed || word == progname.Unpacked
+}
 
 // parseLine splits a shell line into arguments for root. A term needs no quotes, even if it
 // contains spaces. After the positional arguments, options may omit their dashes: put a b until
@@ -30,7 +37,7 @@ func parseLine(root *cobra.Command, line string) ([]string, error) {
 		return nil, fmt.Errorf("%w: the line is not UTF-8: set the terminal to UTF-8, or save the script in it", config.ErrUsage)
 	}
 	name, rest := cutWord(trimIndent(line))
-	copied := name == programName
+	copied := isProgramName(root, name)
 	if copied {
 		name, rest = cutWord(strings.TrimSpace(rest))
 	}
@@ -222,7 +229,7 @@ func trimLineEnd(notices io.Writer, arg, rest string) string {
 func unknownCommandText(root *cobra.Command, word string) string {
 	text := "unknown command " + quote(word)
 	if c, _, err := rootCommand().Find([]string{word}); err == nil && c.HasParent() { // such as lock
-		return text + " in this shell; run it from your system shell as " + programName + " " + word
+		return text + " in this shell; run it from your system shell as " + progname.Name + " " + word
 	}
 	if root.Flags().Lookup(word) != nil {
 		return text + "; did you mean --" + word + "?"

@@ -12,6 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
+	"github.com/paxoskv/paxoskv/internal/progname"
 )
 
 // newSession returns the session of a shell script, without a cluster.
@@ -69,7 +70,7 @@ func TestInvalidLineGetsOneErrorReply(t *testing.T) {
 		"xyzzy":                      `unknown command \"xyzzy\" | \"help\"`,
 		"put":                        "KEY is missing | put KEY VALUE",
 		"put a":                      "VALUE is missing | put KEY VALUE",
-		"lock a -- ./job":            "system shell | ./node lock",
+		"lock a -- ./job":            "system shell | " + progname.Name + " lock",
 		"put a hello big world":      "quotes | VALUE",
 		"put a b --ttl 1h":           `unknown option \"--ttl\" | \"help put\"`,
 		"put {a b":                   "not an Erlang term | column 4",
@@ -141,11 +142,11 @@ func TestShellHelpMatchesProgramHelp(t *testing.T) {
 	require.Equal(t, strings.TrimSpace(same), strings.TrimSpace(shown.String()))
 }
 
-// A command copied from the help must start with ./node, because node is usually Node.js.
+// A command copied from the help must not start with node, which is usually Node.js.
 func TestHelpFits80ColumnsAndAvoidsBareNode(t *testing.T) {
 	program, shell := rootCommand(), newSession().shellCommands()
 	program.InitDefaultHelpCmd()
-	nodeJS := regexp.MustCompile(`(?m)("|^ +)node \w`)
+	nodeJS := regexp.MustCompile(`(?m)("|^ +|\./)node \w`)
 	for _, c := range withSubcommands(program, shell) {
 		var help bytes.Buffer
 		c.SetOut(&help)

@@ -7,6 +7,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -48,7 +49,7 @@ func (s *session) invocation(command string) string {
 	if s.shell {
 		return command
 	}
-	return programName + " " + command
+	return progname.Name + " " + command
 }
 
 // maxAdvisedBytes is the size of the longest text that advice repeats. A shortened text would name

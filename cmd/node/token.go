@@ -14,7 +14,7 @@ const tokenHelp = `Creates an access token for HTTP clients. It prints the acces
 --http-access-file on standard output. The line has only a hash, so the access token cannot be shown again. Each RIGHT is
 read:BUCKET/PREFIX* or write:BUCKET/PREFIX*. BUCKET may be *, and write includes read:
 
-  ./node token shop 'write:PaxosKV/shop/*' 'read:PaxosKV/shared/*' >> access.txt
+  paxoskv token shop 'write:PaxosKV/shop/*' 'read:PaxosKV/shared/*' >> access.txt
 
 ` + outcomesHelp
 

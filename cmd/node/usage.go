@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -29,7 +28,7 @@ func usageCommand(s *session) *cobra.Command {
 			}
 			if !isCurrent {
 				age := (time.Duration(u.Age) * time.Millisecond).Round(time.Second)
-				fmt.Fprintf(s.errs, "node: this count is %v old; repeat the command, or raise --timeout\n", age)
+				notef(s.errs, "this count is %v old; repeat the command, or raise --timeout", age)
 			}
 			return printUsage(a, u)
 		})

@@ -1,5 +1,5 @@
-// Package access reads the file that grants rights to HTTP tokens. docs/security.md describes its
-// format.
+// Package access reads the file that grants rights to HTTP tokens. docs/operating/http-access.md
+// describes its format.
 package access
 
 import (

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
@@ -73,7 +74,7 @@ func parseLine(fields []string) (Grant, error) {
 		digest, _ = hex.DecodeString(strings.TrimPrefix(fields[1], hashPrefix)) // an error leaves it short
 	}
 	if len(digest) != sha256.Size || len(fields[1]) != len(hashPrefix)+2*sha256.Size {
-		return Grant{}, errors.New(`expected NAME sha256:HASH RIGHT..., as "./node token" prints it`)
+		return Grant{}, fmt.Errorf(`expected NAME sha256:HASH RIGHT..., as "%s token" prints it`, progname.Name)
 	}
 	g, err := newGrant(fields[0], fields[2:])
 	g.hash = hash(digest)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/progname"
 )
 
 // Open opens the data directory of the named node, and creates it if necessary. The new incarnation
@@ -55,7 +56,7 @@ func (s *disk) open(dir, name string, draw uint64, sectors int) (err error) {
 			return err
 		case !unused:
 			return fmt.Errorf("%w: it belongs to %s, but this node is %s; start the node under that name or, "+
-				"if the nodes of the cluster were renamed, run \"./node rename\" on each directory", ErrOtherNode, s.self.Name, name)
+				"if the nodes of the cluster were renamed, run \"%s rename\" on each directory", ErrOtherNode, s.self.Name, name, progname.Name)
 		}
 		s.self = paxos.NodeID{Name: name, Incarnation: draw} // for example, the first start had a mistyped name
 	}

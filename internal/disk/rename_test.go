@@ -81,7 +81,7 @@ func TestRenameKeepsState(t *testing.T) {
 		dir, want := holding(t, "a@1", rand.New(rand.NewPCG(seed, 8)), 30)
 		_, err := Open(dir, "z@2", 1)
 		require.ErrorIs(t, err, ErrOtherNode)
-		require.ErrorContains(t, err, "./node rename")
+		require.ErrorContains(t, err, "paxoskv rename")
 		r, err := Rename(dir, moved)
 		require.NoError(t, err)
 		require.Equal(t, "z@2", r.Node)

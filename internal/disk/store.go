@@ -46,7 +46,7 @@ type Store interface {
 }
 
 // resetAdvice is the next step for a directory that lacks a part of its state.
-const resetAdvice = `reset the whole directory, as described under "Disk failure" in docs/troubleshooting.md`
+const resetAdvice = `reset the whole directory, as described in docs/operating/disk-failure.md`
 
 // Sentinel errors, for errors.Is. The returned errors add the file name and the cause.
 var (

@@ -89,7 +89,7 @@ func checkOlderSeeds(d *diagnosis) {
 			continue
 		}
 		slices.SortFunc(seeds, Compare)
-		d.addLasting(Critical, "Usually the older cluster is the one to keep; see \"Split cluster\" in docs/troubleshooting.md. "+
+		d.addLasting(Critical, "Usually the older cluster is the one to keep; see docs/operating/split-cluster.md. "+
 			"If it is unrelated or permanently gone, remove its nodes from --join or --discover, and do a rolling restart",
 			"%s %s not ready, having found an older cluster on %s", list(unready), inflect(len(unready), "is", "are"),
 			list(slices.Compact(seeds)))
@@ -102,7 +102,7 @@ func checkDataLoss(d *diagnosis) {
 	for _, n := range d.reporting {
 		if why := n.Report.Loss; why != "" && !slices.Contains(reported, why) {
 			reported = append(reported, why)
-			d.addLasting(Critical, "Put the missing keys again. To prevent this, give the members data directories; see \"Persistence\" in docs/operations.md", "keys were lost: %s", why)
+			d.addLasting(Critical, "Put the missing keys again. To prevent this, give the members data directories; see docs/operating/persistence.md", "keys were lost: %s", why)
 		}
 	}
 }

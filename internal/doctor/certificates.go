@@ -16,16 +16,16 @@ func checkCertificates(d *diagnosis) {
 		nodes, until := list(users[c]), time.Unix(c.Until, 0).UTC().Format("2006-01-02 15:04 UTC")
 		left := timeToExpiry(d.Node(users[c][0]).Report, c)
 		if left > 0 {
-			d.addLasting(Warning, "Renew it before then; see \"Certificate rotation\" in docs/security.md",
+			d.addLasting(Warning, "Renew it before then; see \"Certificate rotation\" in docs/operating/tls.md",
 				"the certificate %s of %s expires in %s, at %s", c.Name, nodes, formatTimeLeft(left), until)
 			continue
 		}
 		if strings.HasPrefix(c.Name, status.HTTPSPrefix) {
-			d.addLasting(Critical, "Renew it now; see \"HTTPS\" in docs/security.md",
+			d.addLasting(Critical, "Renew it now; see \"HTTPS\" in docs/operating/http-access.md",
 				"the certificate %s of %s expired at %s: HTTP clients cannot connect", c.Name, nodes, until)
 			continue
 		}
-		d.add(Critical, "Renew it now; see \"Certificate rotation\" in docs/security.md. Restart no node until then, because it could not reconnect",
+		d.add(Critical, "Renew it now; see \"Certificate rotation\" in docs/operating/tls.md. Restart no node until then, because it could not reconnect",
 			"the certificate %s of %s expired at %s: lost connections cannot be reopened", c.Name, nodes, until)
 	}
 }

@@ -9,7 +9,7 @@ func checkDisks(d *diagnosis) {
 	for _, c := range d.clusters {
 		for _, n := range c.nodes {
 			if n.Report.RolledBack {
-				d.add(Warning, "Start all other members; the node rejoins once enough of them are intact. If too few are, see \"Rollback\" in docs/troubleshooting.md",
+				d.add(Warning, "Start all other members; the node rejoins once enough of them are intact. If too few are, see \"Rollback\" in docs/operating/disk-failure.md",
 					"the data directory of %s was rolled back: it lacks writes that the member had made, so it cannot vote", n.Name)
 			}
 			if !n.Report.DiskStalled {
@@ -25,7 +25,7 @@ func checkDisks(d *diagnosis) {
 				continue
 			}
 			if n.Report.DiskNoSpace != "" {
-				d.add(level, "Free space on the volume or enlarge it; the node then continues. See \"Full disk\" in docs/operations.md",
+				d.add(level, "Free space on the volume or enlarge it; the node then continues. See \"Full disk\" in docs/operating/full-cluster.md",
 					"the disk of %s has no space left (%s): %s", n.Name, n.Report.DiskNoSpace, effect)
 				continue
 			}
@@ -43,7 +43,7 @@ func missingFilesAdvice(level Level) string {
 	const moveBack = "If the file or directory was moved, move it back; the node then recovers. "
 	if level == Critical {
 		return moveBack + "Otherwise restart no node, because the running nodes may have the last copy of the keys; " +
-			"see \"Missing files\" in docs/troubleshooting.md"
+			"see \"Missing files\" in docs/operating/disk-failure.md"
 	}
 	return moveBack + "Otherwise stop the node while a quorum of the others votes, and start it with an empty directory"
 }

@@ -35,7 +35,7 @@ var cases = map[string]struct {
 	"a member is nearly full": {3, 3, func(f *doctor.Facts) { crowd(f, 1, "stored", false) },
 		[]string{"warning: | node1@h | nearly full | 87 % | 900.0 MiB of 1.0 GiB | --limits stored"}},
 	"the cluster is full": {1, 1, func(f *doctor.Facts) { crowd(f, 1, "disk", true).Room.Refusing = true },
-		[]string{"critical: | node1@h refuses | Delete keys", "warning: | member node1@h is full | 99 % | disk | node usage"}},
+		[]string{"critical: | node1@h refuses | Delete keys", "warning: | member node1@h is full | 99 % | disk | paxoskv usage"}},
 	"a disk has no space": {3, 3, func(f *doctor.Facts) { stall(f, 2); node(f, 2).Report.DiskNoSpace = "free 7 MiB" },
 		[]string{"warning: | node2@h | no space | 7 MiB | cannot vote | Full disk | !kernel"}},
 	"a spare has no room": {4, 3, func(f *doctor.Facts) { crowd(f, 4, "memory", true) },
@@ -398,9 +398,9 @@ func removeTree(f *doctor.Facts, number int) {
 var filledIn = regexp.MustCompile(`\\\.\\\.\\\.|\b[A-Z]+\b|\d+`)
 
 func TestManualListsExactlyTheFindings(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/troubleshooting.md")
+	manual, err := os.ReadFile("../../docs/reference/doctor.md")
 	require.NoError(t, err)
-	_, table, found := strings.Cut(string(manual), "## Doctor findings")
+	_, table, found := strings.Cut(string(manual), "## Findings")
 	require.True(t, found)
 	table, _, _ = strings.Cut(table, "\n## ")
 	rows := make(map[string]*regexp.Regexp)

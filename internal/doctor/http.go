@@ -21,7 +21,7 @@ func checkBudgets(d *diagnosis) {
 			} else if status.Percent(b.Used, b.Limit) < budgetWarningPercent {
 				continue
 			}
-			d.addLasting(Warning, `Tokens under their shares are still served. Reduce that token's use, or spread it over more nodes; see "Budgets" in docs/http.md`,
+			d.addLasting(Warning, `Tokens under their shares are still served. Reduce that token's use, or spread it over more nodes; see "Budgets" in docs/reference/http-budgets.md`,
 				"the HTTP budget for %s on %s is %s: its largest user is the token %s, with %d %%",
 				b.Name, n.Name, state, b.Token, status.Percent(b.TokenUsed, b.Limit))
 		}

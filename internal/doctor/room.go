@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -27,7 +28,7 @@ func checkRoom(d *diagnosis) {
 		}
 		if len(refusing) > 0 {
 			d.addLasting(Critical, "Delete keys, add capacity, or start a missing member that has room; writes then resume automatically. "+
-				"See \"Full cluster\" in docs/troubleshooting.md",
+				"See docs/operating/full-cluster.md",
 				"the cluster is full: %s %s writes that grow the data; reads and deletes continue",
 				list(refusing), inflect(len(refusing), "refuses", "refuse"))
 		}
@@ -35,7 +36,7 @@ func checkRoom(d *diagnosis) {
 }
 
 func (d *diagnosis) checkRoomOf(n *Node) {
-	const orDelete = ", or delete keys; ./node usage shows the largest data"
+	orDelete := ", or delete keys; " + progname.Name + " usage shows the largest data"
 	r := n.Report
 	remedy := cmp.Or(resources[r.Room.Cause].remedy, "Add capacity")
 	switch usage := describeRoom(r); {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -29,7 +30,7 @@ func checkSettings(d *diagnosis) {
 	for _, c := range d.clusters {
 		d.checkSize(c)
 	}
-	d.checkUniform(Warning, "Nodes with different wire versions cannot communicate. Move the minority to the majority's version one node at a time, and wait until ./node doctor shows each one voting",
+	d.checkUniform(Warning, "Nodes with different wire versions cannot communicate. Move the minority to the majority's version one node at a time, and wait until "+progname.Name+" doctor shows each one voting",
 		"wire version", func(r *status.Report) string { return fmt.Sprint(r.Wire) })
 	d.checkUniform(Notice, "If an upgrade is in progress, continue it one node at a time, and wait until each one votes", "release",
 		func(r *status.Report) string { return cmp.Or(r.Version, "unknown") })

@@ -47,7 +47,7 @@ var layers = []string{
 	"internal/paxos/acceptor", "internal/paxos/capacity", "internal/paxos",
 	"discover", "dist", "pauseuntil",
 	"internal/containers", "internal/cookie", "internal/memory", "internal/mtls", "internal/neterr", "internal/sleep",
-	"internal/typed", "internal/status", "internal/ergoext",
+	"internal/progname", "internal/typed", "internal/status", "internal/ergoext",
 	"term",
 	"internal/termfmt",
 }

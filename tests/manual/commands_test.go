@@ -19,8 +19,8 @@ import (
 // there, with its flags.
 const rehearsal = `
 fail() { echo "$*" >>"$FAULTS"; }
-node() { fail "node $*: that may be Node.js; write ./node"; }
-./node() {
+node() { fail "node $*: that may be Node.js; write paxoskv"; }
+paxoskv() {
 	local help words=1
 	[[ ${1-} != kv ]] || words=2
 	help=$("$NODE" "${@:1:words}" --help "${@:words+1}" 2>&1) || fail "node $*: $help"
@@ -32,7 +32,7 @@ go() {
 	for word in "$@"; do
 		[[ $word != ./* ]] || [ -e "$ROOT/${word%/...}" ] || fail "go $*: no $word"
 	done
-	[ "$1 $2" != "run ./cmd/node" ] || ./node "${@:3}"
+	[ "$1 $2" != "run ./cmd/node" ] || paxoskv "${@:3}"
 }
 cd() { [[ $made == "$1" ]] || [ -d "$ROOT/$1" ] || [ -d "$ROOT/$PAGE_DIR/$1" ] || fail "cd $1: no such directory"; }
 mkdir() { made=$1; }
@@ -43,7 +43,7 @@ PATH=$TOOLS
 `
 
 // indented is code that the tests do not find.
-var indented = regexp.MustCompile(`(?m)^    (\./node|node|go|make) .*$`)
+var indented = regexp.MustCompile(`(?m)^    (paxoskv|go|make) .*$`)
 
 // The commands on the pages are those that there are.
 func TestDocumentedCommandsExist(t *testing.T) {
@@ -72,7 +72,7 @@ func TestDocumentedCommandsExist(t *testing.T) {
 }
 
 // command is one in a sentence. Words in capitals stand for others, as in the help.
-var command = regexp.MustCompile("`((?:(?:\\./)?node|make|go run|go test) [^`]+)`")
+var command = regexp.MustCompile("`((?:(?:\\./)?node|paxoskv|make|go run|go test) [^`]+)`")
 
 // inline returns each distinct command in a sentence, with the first page that has it.
 func inline(t *testing.T) (all []block) {

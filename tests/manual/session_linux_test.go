@@ -30,7 +30,7 @@ func TestConsoleSessionsMatchOutput(t *testing.T) {
 		t.Run(b.page, func(t *testing.T) {
 			t.Parallel()
 			lines := strings.Split(strings.TrimSpace(b.code), "\n")
-			require.Regexp(t, `^\$ (go run \./cmd/|\./)?node local$`, lines[0])
+			require.Regexp(t, `^\$ (go run \./cmd/node|paxoskv) local$`, lines[0])
 			w := startWorld(t, program)
 			for i := 1; i < len(lines); {
 				end := i + 1
@@ -60,7 +60,7 @@ type world struct {
 
 func startWorld(t *testing.T, program string) *world {
 	dir := t.TempDir()
-	require.NoError(t, os.Symlink(program, filepath.Join(dir, "node")))
+	require.NoError(t, os.Symlink(program, filepath.Join(dir, "paxoskv")))
 	w := &world{dir: dir, pids: make(map[string]string)}
 	w.env = append(parts.Environ(), "HOME="+dir, "PATH="+dir+":"+os.Getenv("PATH"),
 		fmt.Sprint("ERL_EPMD_PORT=", ports.One(t)))

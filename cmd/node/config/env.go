@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
@@ -74,7 +75,7 @@ func (c *Config) Inherit() error {
 	}
 	inherited := Config{Ports: make(map[string]int)}
 	if err := gob.NewDecoder(base64.NewDecoder(base64.StdEncoding, strings.NewReader(text))).Decode(&inherited); err != nil {
-		return fmt.Errorf("%s is reserved for the nodes of \"./node local\", and there is no configuration file: unset it (%w)", inheritedEnv, err)
+		return fmt.Errorf("%s is reserved for the nodes of \"%s local\", and there is no configuration file: unset it (%w)", inheritedEnv, progname.Name, err)
 	}
 	*c = inherited
 	return os.Unsetenv(inheritedEnv)

@@ -33,7 +33,7 @@ func (c *Config) Connections(f *pflag.FlagSet) {
 	c.cookieFlags(f)
 	f.Func("tls-cert", "`FILE` with this host's certificate; enables TLS", path(&c.TLS.Cert))
 	f.Func("tls-key", "`FILE` with the private key of that certificate", path(&c.TLS.Key))
-	f.Func("tls-ca", "`FILE` with the CA certificates to trust; see docs/security.md", path(&c.TLS.CA))
+	f.Func("tls-ca", "`FILE` with the CA certificates to trust; see docs/operating/tls.md", path(&c.TLS.CA))
 }
 
 // EveryNode defines the flags that a single node and a launcher share.
@@ -43,17 +43,17 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 	f.Func("bucket", "start these `BUCKET,...` in addition to PaxosKV; use the same list on all nodes", bucketNames(&c.Buckets))
 	f.Func("emptiable-bucket", "start these `BUCKET,...` and allow the empty command on them", bucketNames(&c.Emptiable))
 	f.Func("limits", "set limits as `NAME=SIZE,...`, where NAME is one of "+strings.Join(limitNames, ", ")+
-		"; stored is the quota for the data, and cache the memory for values on disk; see docs/limits.md", c.setLimits)
-	f.Func("data-dir", "store data in `DIR`; see docs/operations.md (default in memory)",
+		"; stored is the quota for the data, and cache the memory for values on disk; see docs/reference/limits.md", c.setLimits)
+	f.Func("data-dir", "store data in `DIR`; see docs/operating/persistence.md (default in memory)",
 		func(s string) error { return errors.Join(path(&c.DataDir)(s), errorIf(c.DataDir == "", "it is empty")) })
 	f.Func("log-level", "log `LEVEL`: debug, info, warn or error (default info; with local, warn)", c.setLevel)
-	f.Func("http", "serve the status page, metrics and HTTP API at `HOST:PORT` (with local, on consecutive ports); see docs/monitoring.md", c.setHTTP)
+	f.Func("http", "serve the status page, metrics and HTTP API at `HOST:PORT` (with local, on consecutive ports); see docs/operating/monitoring.md", c.setHTTP)
 	f.StringVar(&c.Web.Token, "http-token", "", "`SECRET` access token for HTTP reads; remote clients need it or a client certificate")
-	f.StringVar(&c.Web.WriteToken, "http-write-token", "", "allow HTTP writes and /v1/watch with this `SECRET` as the access token; see docs/http.md (default off)")
-	f.Func("http-access-file", "accept the access tokens in `FILE`, which is reloaded, with their rights; see docs/security.md", func(s string) error {
+	f.StringVar(&c.Web.WriteToken, "http-write-token", "", "allow HTTP writes and /v1/watch with this `SECRET` as the access token; see docs/guides/http.md (default off)")
+	f.Func("http-access-file", "accept the access tokens in `FILE`, which is reloaded, with their rights; see docs/operating/http-access.md", func(s string) error {
 		return errors.Join(path(&c.Web.AccessFile)(s), errorIf(c.Web.AccessFile == "", "it is empty"))
 	})
-	f.Func("http-tls-cert", "serve HTTPS with the certificate in `FILE`, which is reloaded; see docs/security.md", path(&c.Web.Cert))
+	f.Func("http-tls-cert", "serve HTTPS with the certificate in `FILE`, which is reloaded; see docs/operating/http-access.md", path(&c.Web.Cert))
 	f.Func("http-tls-key", "`FILE` with the private key of that certificate", path(&c.Web.Key))
 	f.BoolVar(&c.Web.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/ on the --http address")
 	f.BoolVar(&c.NoShell, "no-shell", false, "run without a shell, until a signal arrives")
@@ -64,19 +64,19 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 func (c *Config) OneNode(f *pflag.FlagSet) {
 	f.Func("join", "connect to these `NODE,...`, each NAME@HOST or NAME@HOST:PORT", c.setJoin)
 	f.Func("connect", "", c.setJoin)
-	f.Func("discover", "discover nodes through DNS or EPMD, with a `URL` such as dns://node1@kv.example; see docs/operations.md",
+	f.Func("discover", "discover nodes through DNS or EPMD, with a `URL` such as dns://node1@kv.example; see docs/operating/discovery.md",
 		func(s string) (err error) { c.Discover, err = discover.Parse(typed.Value(s)); return err })
 	f.BoolVar(&c.NoBootstrap, "no-bootstrap", false, "only join an existing cluster, and never bootstrap one; use it for nodes that you add")
 	f.BoolVar(&c.Standby, "standby", false, "copy the data already as a spare, and be ready only with it; use it for deploys with new names")
 	f.BoolVar(&c.NoSeat, "no-seat", false, "never become a member, and only serve requests through the members")
 	f.BoolVar(&c.IgnoreRefusals, "ignore-refusals", false, "bootstrap an empty cluster even if a running peer rejects this node and may have the keys")
 	f.Func("allow", "accept only these `NODE,...`; node*@HOST matches every name that begins with node (default all)", c.setAllow)
-	f.Func("allow-file", "like --allow, but read the nodes from `FILE`, and reload it when it changes; see docs/security.md",
+	f.Func("allow-file", "like --allow, but read the nodes from `FILE`, and reload it when it changes; see docs/operating/security.md",
 		func(s string) error {
 			return errors.Join(path(&c.AllowFile)(s), errorIf(c.AllowFile == "", "it is empty"))
 		})
 	Duration(f, &c.HandoverTimeout, "handover-timeout", driver.DefaultHandoverTimeout,
-		"longest `TIME` for which a stopping member waits while other nodes need it; see docs/operations.md")
+		"longest `TIME` for which a stopping member waits while other nodes need it; see docs/operating/restart.md")
 	setPort, setListenPort := c.portSetters()
 	f.Func("port", "`PORT` to listen on (default any free port, published through EPMD)", setPort)
 	f.Func("listen", "`ADDRESS`, ADDRESS:PORT or :PORT to listen on, 0.0.0.0 for all (default the addresses of HOST in the node's name)",

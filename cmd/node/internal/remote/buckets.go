@@ -8,6 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/probe"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 )
 
@@ -104,7 +105,7 @@ func ResolveBucket(name string, all map[string]Bucket) string {
 // UseBucket directs subsequent requests to a bucket and to the nodes that serve it.
 func (c *Cluster) UseBucket(name string, b Bucket) error {
 	if len(b.Nodes) == 0 {
-		return fmt.Errorf("no reachable node runs the bucket %q: start it with \"./node bucket\", or name another with --bucket", name)
+		return fmt.Errorf("no reachable node runs the bucket %q: start it with \"%s bucket\", or name another with --bucket", name, progname.Name)
 	}
 	c.Bucket = name
 	c.SetNodes(b.Nodes)

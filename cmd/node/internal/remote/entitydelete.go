@@ -9,6 +9,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 )
 
@@ -43,7 +44,7 @@ func (c *Cluster) DeleteEntity(ctx context.Context, kind etf.Atom, id string) er
 func (c *Cluster) deleteThroughHost(ctx context.Context, e Entity) error {
 	hosts, err := c.EntityHosts(ctx, entitykey.HostsOf(e.Kind))
 	if err != nil {
-		return errors.New("the hosts cannot be listed; run \"./node doctor\"")
+		return errors.New("the hosts cannot be listed; run \"" + progname.Name + " doctor\"")
 	}
 	hosts = slices.DeleteFunc(hosts, func(h EntityHost) bool { return h.State != entitykey.Serving })
 	if slices.ContainsFunc(hosts, func(h EntityHost) bool { return !c.Reaches(string(h.Pid.Node)) }) {

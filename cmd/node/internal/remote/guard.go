@@ -36,7 +36,7 @@ const (
 
 // lease computes until when the lock is guaranteed to be held. The key is erased only when a quorum
 // has lost its connection to this process, so the lock is safe while enough members reply to rule
-// out such a quorum. See docs/protocol.md, "Confirmations".
+// out such a quorum. See docs/internals/protocol.md, "Confirmations".
 type lease struct {
 	// view is the latest report of a node with a quorum, or of a member that merges after a resize.
 	view status.Report

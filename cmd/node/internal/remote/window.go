@@ -28,7 +28,7 @@ type ballotSample struct {
 
 // window returns the ballot window for an attempt of a put on node. The window starts no lower than
 // the counter above, and its length follows the deadline of ctx. It is the zero Window if the node
-// does not support windows. See "Retries" in docs/protocol.md.
+// does not support windows. See "Retries" in docs/internals/protocol.md.
 func (c *Cluster) window(ctx context.Context, node string, above uint64) (paxos.Window, error) {
 	cached, _ := c.samples.Load(node)
 	s, ok := cached.(ballotSample)

@@ -13,6 +13,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -105,7 +106,7 @@ func isUnstarted(err error) bool {
 
 // awaitData waits until the connected members have the data.
 func (r *run) awaitData(ctx context.Context) error {
-	const advice = `run "./node doctor --wait" before you stop a member`
+	advice := `run "` + progname.Name + ` doctor --wait" before you stop a member`
 	r.advancedAt = time.Now()
 	for !r.poll(ctx) || !r.progress.isComplete(r.size) {
 		if time.Since(r.advancedAt) >= r.timeout {
