@@ -1,7 +1,7 @@
 // Command peers compares PaxosKV with hashicorp/raft, etcd and a baseline: the cost of the same
 // messages in Go and the kernel, without any protocol. It compares entities with Proto.Actor's
-// cluster. It writes docs/benchmarks.md, the charts, and the marked parts of docs/performance.md
-// and README.md.
+// cluster. It writes docs/internals/benchmarks.md, the charts, and the marked parts of
+// docs/performance.md and README.md.
 //
 // Each store runs as three or five processes on this machine, with the clients inside them, as in a
 // program that embeds the store; only the clients over HTTP run outside.

@@ -102,7 +102,7 @@ func TestEntityTargetsCanBeMissed(t *testing.T) {
 func TestEntityPartsLeaveOtherResults(t *testing.T) {
 	docs := docsDir(t)
 	require.NoError(t, summary{Rounds: 3, results: madeUp(t)}.write(docs))
-	pages := func() string { return readFile(t, docs, "benchmarks.md") + readFile(t, docs, "performance.md") }
+	pages := func() string { return readFile(t, docs, benchmarksFile) + readFile(t, docs, "performance.md") }
 	before := pages()
 	require.Contains(t, before, "\n| running again after a kill | 100000 | 11.0 |")
 	require.Contains(t, before, "\n| Failed calls during a rolling deploy | 12.0 of 11.0 |\n")
@@ -118,21 +118,21 @@ func TestEntityPartsLeaveOtherResults(t *testing.T) {
 	ofEntities := regexp.MustCompile(`(?s)<!--bench:entity.*?<!--/bench-->`)
 	require.Equal(t, ofEntities.ReplaceAllString(before, ""), ofEntities.ReplaceAllString(after, ""))
 
-	require.NoError(t, os.Remove(filepath.Join(docs, "benchmarks.md")))
+	require.NoError(t, os.Remove(filepath.Join(docs, benchmarksFile)))
 	require.Error(t, summary{results: again}.writeParts(docs, "entity"))
 }
 
 func TestOneSectionIsRewritten(t *testing.T) {
 	docs := docsDir(t)
 	require.NoError(t, summary{Rounds: 3, results: madeUp(t)}.write(docs))
-	before := readFile(t, docs, "benchmarks.md")
+	before := readFile(t, docs, benchmarksFile)
 
 	again := madeUp(t)
 	for i := range again.rows {
 		again.rows[i].Figures[p50] = 777
 	}
 	require.NoError(t, summary{Rounds: 3, results: again}.writeParts(docs, "Erlang"))
-	after := readFile(t, docs, "benchmarks.md")
+	after := readFile(t, docs, benchmarksFile)
 	section := regexp.MustCompile(`(?s)\n## Erlang calls\n.*?\n## `)
 	require.Contains(t, section.FindString(after), "| 777 |")
 	require.Equal(t, section.ReplaceAllString(before, ""), section.ReplaceAllString(after, ""))

@@ -41,6 +41,12 @@ var headlines = map[string]headline{
 	"puts meanwhile":        {manyOrphans, p50},
 	"slow puts meanwhile":   {manyOrphans, p99},
 	"longest put meanwhile": {manyOrphans, longest},
+	"stored puts":           {storedPuts, rate},
+	"cold gets":             {coldGets, rate},
+	"memory with data":      {overwrites, anonymousMB},
+	"disk with data":        {overwrites, diskMB},
+	"restart":               {storedRestart, seconds},
+	"replacement":           {storedReplacement, seconds},
 	"watch":                 {manyWatchers, p50},
 	"far put":               {farPut, p50ms},
 	"far put of five":       {putOfFive, p50ms},
@@ -100,9 +106,27 @@ func (s summary) Ours(name string) (string, error) {
 	return s.withSpread(ours, h), err
 }
 
+// StoredMB returns the size of the data in the storage scenarios.
+func (s summary) StoredMB() string { return s.figure(oursDisk, storedPuts, dataMB) }
+
 // Rows returns the rows of a table with the named figures as columns, for each store that runs the
-// first of them.
+// first of them. The persistent stores come first, because users deploy those.
 func (s summary) Rows(names ...string) (string, error) {
+	persistent, err := s.PersistentRows(names...)
+	if err != nil {
+		return "", err
+	}
+	inMemory, err := s.InMemoryRows(names...)
+	return persistent + inMemory, err
+}
+
+// PersistentRows is Rows for the persistent stores.
+func (s summary) PersistentRows(names ...string) (string, error) { return s.headlineRows(true, names) }
+
+// InMemoryRows is Rows for the in-memory stores.
+func (s summary) InMemoryRows(names ...string) (string, error) { return s.headlineRows(false, names) }
+
+func (s summary) headlineRows(onDisk bool, names []string) (string, error) {
 	var columns []headline
 	for _, name := range names {
 		h, err := headlineNamed(name)
@@ -113,7 +137,7 @@ func (s summary) Rows(names ...string) (string, error) {
 	}
 	var b strings.Builder
 	for _, c := range s.results.compared() {
-		if !c.does(columns[0].of) {
+		if c.disk != onDisk || !c.does(columns[0].of) {
 			continue
 		}
 		fmt.Fprintf(&b, "| %s |", c.name)

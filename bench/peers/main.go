@@ -27,7 +27,7 @@ func main() {
 	flag.DurationVar(&o.most, "most", 20*time.Second, "timeout for registering many names, and for erasing a killed node's keys")
 	flag.StringVar(&o.memory, "memory", "/dev/shm", "a directory in memory")
 	flag.StringVar(&o.disk, "disk", "/var/tmp", "a directory on a disk")
-	flag.StringVar(&o.docs, "docs", "", "write benchmarks.md and the charts into this directory, and update its performance.md and the README.md above it")
+	flag.StringVar(&o.docs, "docs", "", "write the tables and charts into the manual in this directory, and into the README.md above it")
 	flag.StringVar(&o.parts, "parts", "", "with -docs, rewrite only the marked parts and the sections whose names start with this, such as entity or Erlang")
 	flag.StringVar(&o.stores, "stores", "", "comma-separated stores to run, such as baseline,PaxosKV (default all)")
 	flag.StringVar(&o.only, "only", "", "a regular expression for the scenarios to run, such as '^put, 64'")

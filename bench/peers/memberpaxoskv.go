@@ -16,8 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// A paxosOperator follows docs/operations.md. Its nodes run cmd/node, because readiness and the
-// clean stop are part of what is measured.
+// A paxosOperator follows the procedures in docs/operating. Its nodes run cmd/node, because
+// readiness and the clean stop are part of what is measured.
 type paxosOperator struct {
 	*membership
 	program string

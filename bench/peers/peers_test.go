@@ -32,7 +32,9 @@ func TestMain(m *testing.M) {
 // its README.md.
 func docsDir(t *testing.T) string {
 	dir := filepath.Join(t.TempDir(), "docs")
-	require.NoError(t, os.Mkdir(dir, 0o755))
+	for _, name := range []string{"internals", "images"} {
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, name), 0o755))
+	}
 	for _, name := range []string{"performance.md", "../README.md"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(readFile(t, "../../docs", name)), 0o644))
 	}
@@ -72,7 +74,7 @@ func TestSmallestRound(t *testing.T) {
 	}
 	require.Empty(t, summary{results: r}.Failures())
 	require.NoError(t, o.run(t.Context()))
-	page, overview := readFile(t, docs, "benchmarks.md"), readFile(t, docs, "performance.md")
+	page, overview := readFile(t, docs, benchmarksFile), readFile(t, docs, "performance.md")
 	for _, c := range allContenders {
 		want := slices.DeleteFunc(slices.Concat(shared, crowds), func(s scenario) bool { return !c.does(s) || !only.MatchString(s.String()) })
 		rows := regexp.MustCompile(` \| ` + regexp.QuoteMeta(c.name) + `( \(.*stale.*?\))? \| (over )?\d`)
@@ -95,7 +97,7 @@ func TestErlangCalls(t *testing.T) {
 	o := options{rounds: 1, each: 20 * time.Millisecond, memory: t.TempDir(), stores: ours, docs: docsDir(t), only: "^Erlang",
 		results: filepath.Join(t.TempDir(), "results")}
 	require.NoError(t, o.run(t.Context()))
-	page := readFile(t, o.docs, "benchmarks.md")
+	page := readFile(t, o.docs, benchmarksFile)
 	for _, s := range erlangCalls() {
 		require.Contains(t, page, fmt.Sprintf("\n| %s | %d | ", s.operation, s.clients))
 	}
@@ -145,7 +147,7 @@ func TestPage(t *testing.T) {
 	docs := docsDir(t)
 	s := summary{Rounds: 3, most: time.Minute, results: madeUp(t)}
 	require.NoError(t, s.write(docs))
-	page := readFile(t, docs, "benchmarks.md")
+	page := readFile(t, docs, benchmarksFile)
 	targets := s.Targets()
 	for _, b := range budgets {
 		require.Contains(t, targets, "\n| "+b.name+" | ")
@@ -179,7 +181,7 @@ func TestPage(t *testing.T) {
 
 	s.Missing = "no root"
 	require.NoError(t, s.write(docs))
-	require.Contains(t, readFile(t, docs, "benchmarks.md"), "are left out**: no root.")
+	require.Contains(t, readFile(t, docs, benchmarksFile), "are left out**: no root.")
 }
 
 func TestSummaryReplacesOnlyMarkedParts(t *testing.T) {
@@ -198,7 +200,10 @@ func TestSummaryReplacesOnlyMarkedParts(t *testing.T) {
 	} {
 		require.Contains(t, after, spread.Replace(text))
 	}
-	require.Contains(t, readFile(t, docs, "../README.md"), spread.Replace("\n| etcd on tmpfs | # | # | # | # | # |\n| PaxosKV on disk | # | # | – | – | – |\n"))
+	_, inMemory, found := strings.Cut(readFile(t, docs, readmeFile),
+		spread.Replace("--- |\n| PaxosKV on disk | # | # | # | # |\n| etcd on disk | # | # | # | # |\n\n"))
+	require.True(t, found, "the README has no table of the persistent stores alone")
+	require.Contains(t, inMemory, spread.Replace("\n| etcd on tmpfs | # | # | # | # |\n\n"))
 
 	require.NoError(t, os.WriteFile(filepath.Join(docs, "performance.md"), []byte("<!--bench:misspelled-->\n<!--/bench-->"), 0o644))
 	require.ErrorContains(t, s.write(docs), "misspelled")
@@ -208,12 +213,12 @@ func TestSummaryReplacesOnlyMarkedParts(t *testing.T) {
 func TestPartsAreAddedToThePages(t *testing.T) {
 	docs := docsDir(t)
 	const before = "# Benchmarks\n\n## Put\n\nold\n\n## Entities\n"
-	require.NoError(t, os.WriteFile(filepath.Join(docs, "benchmarks.md"), []byte(before), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(docs, benchmarksFile), []byte(before), 0o644))
 	s := summary{Rounds: 3, results: madeUp(t)}
 	for _, prefix := range []string{"Heap", "Heap", "readme"} {
 		require.NoError(t, s.writeParts(docs, prefix))
 	}
-	page := readFile(t, docs, "benchmarks.md")
+	page := readFile(t, docs, benchmarksFile)
 	require.Equal(t, []string{"## Put", "## Heap of mutable keys", "## Entities"}, regexp.MustCompile(`## .*`).FindAllString(page, -1))
 	require.Contains(t, page, "\nold\n")
 	require.Contains(t, readFile(t, docs, "performance.md"), "\n| etcd on tmpfs | 11.0 (10.0–12.0) | 11.0 (10.0–12.0) |\n")
@@ -271,7 +276,7 @@ func TestRunGoesOn(t *testing.T) {
 	allContenders = append(slices.Clone(before), faulty)
 	o := options{rounds: 2, each: 10 * time.Millisecond, most: time.Second, memory: t.TempDir(), stores: faulty.name,
 		docs: docsDir(t), results: filepath.Join(t.TempDir(), "results"), only: "^(put|linearizable read|local read), 1 client, leader"}
-	page := func() string { return readFile(t, o.docs, "benchmarks.md") }
+	page := func() string { return readFile(t, o.docs, benchmarksFile) }
 	require.ErrorContains(t, o.run(t.Context()), o.results)
 	require.Contains(t, page(), "| linearizable read, 1 client, leader | faulty | failed |")
 	require.Regexp(t, `\| 1, leader \| faulty \| \d`, page())

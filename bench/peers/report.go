@@ -35,17 +35,20 @@ type summary struct {
 	results     *results
 }
 
-// readmeFile is the path of the README, relative to the other pages.
-const readmeFile = "../README.md"
+// The paths of the pages, relative to the directory of the manual.
+const (
+	readmeFile      = "../README.md"
+	performanceFile = "performance.md"
+	benchmarksFile  = "internals/benchmarks.md"
+)
 
-// write writes the report into dir, which must contain performance.md. Its parent must contain
-// README.md.
+// write writes the report into dir, the directory of the manual.
 func (s summary) write(dir string) error {
 	benchmarks, err := s.render("benchmarks.md.tmpl")
 	if err != nil {
 		return err
 	}
-	performance, err := s.refresh(filepath.Join(dir, "performance.md"), "")
+	performance, err := s.refresh(filepath.Join(dir, performanceFile), "")
 	if err != nil {
 		return err
 	}
@@ -53,8 +56,8 @@ func (s summary) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	for name, text := range map[string]string{"benchmarks.md": benchmarks, "performance.md": performance, readmeFile: readme,
-		"performance.svg": latencyChart(s.results), "outage.svg": outageChart(s.results)} {
+	for name, text := range map[string]string{benchmarksFile: benchmarks, performanceFile: performance, readmeFile: readme,
+		"images/performance.svg": latencyChart(s.results), "images/outage.svg": outageChart(s.results)} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
 			return err
 		}
@@ -65,10 +68,10 @@ func (s summary) write(dir string) error {
 // writeParts rewrites only the marked parts and the sections of Tables whose names have a prefix,
 // so that the results of other runs stay.
 func (s summary) writeParts(dir, prefix string) error {
-	for _, name := range []string{"benchmarks.md", "performance.md", readmeFile} {
+	for _, name := range []string{benchmarksFile, performanceFile, readmeFile} {
 		file := filepath.Join(dir, name)
 		text, err := s.refresh(file, prefix)
-		if name == "benchmarks.md" {
+		if name == benchmarksFile {
 			text = s.refreshSections(text, prefix)
 		}
 		if err == nil {

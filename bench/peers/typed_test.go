@@ -64,6 +64,6 @@ func TestTypedSummaryComparesWithTheReference(t *testing.T) {
 		{Store: protoName, Scenario: typedScenario(readSmall).String(), Figures: figures{rate: 200}},
 	}}
 	require.NoError(t, summary{Rounds: 1, results: again}.writeParts(docs, "Typed"))
-	require.Contains(t, readFile(t, docs, "benchmarks.md"), "\n| read of 16 B | Proto.Actor | 200 |")
+	require.Contains(t, readFile(t, docs, benchmarksFile), "\n| read of 16 B | Proto.Actor | 200 |")
 	require.Contains(t, readFile(t, docs, "performance.md"), "\n| The same with `Handle` | 300 | Proto.Actor | 200 | 1.50 |\n")
 }

@@ -82,14 +82,17 @@ func TestGoExamplesCompile(t *testing.T) {
 	packages := importer.ForCompiler(files, "gc", imports)
 	all := blocks(t, "go")
 	for _, task := range append(textTasks(t), termTasks(t)...) {
-		all = append(all, block{"docs/recipes.md", strings.Join(markdown.Code(task["Go"]), "\n")})
+		all = append(all, block{"the tables of tasks", strings.Join(markdown.Code(task["Go"]), "\n")})
 	}
 	for _, b := range all {
 		if b.page == "adapters/README.md" {
 			continue // other modules; see TestAdapterExamplesComeFromPackageDocs
 		}
-		if isOfInventory(b) {
-			continue // see TestErgoGuideQuotesInventory
+		if b.page == "README.md" {
+			continue // see TestReadmeExamplesAreOneProgram
+		}
+		if isOfInventory(b) || isOfBank(b) {
+			continue // see TestErgoGuideQuotesInventory and TestBankBehavesAsGuidesDescribe
 		}
 		code := around + "func _() error {\n" + b.code + "\nreturn nil\n}\n"
 		if strings.HasPrefix(b.code, "package ") {

@@ -2,43 +2,45 @@ package manual_test
 
 import (
 	"context"
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/tests/support/apptest"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
 
-func readmeLock(ctx context.Context, kv *paxoskv.Store, work func(context.Context, uint64) error) error {
-	lock, err := kv.Lock(ctx, "printer") // waits in a fair queue
-	if err != nil {
-		return err
-	}
-	defer lock.Unlock()
-	return work(lock.Context(), lock.Token)
-}
-
-// The README has one example each of a key, a lock and an entity, and all are excerpts of code that
-// tests run.
-func TestReadmeExamplesAreTested(t *testing.T) {
-	var examples []string
-	for _, m := range fence.FindAllStringSubmatch(pages(t)["README.md"], -1) {
-		if m[1] == "go" {
-			examples = append(examples, m[2])
+// The Go blocks of the README are one program, whose entity keeps its state between two runs.
+func TestReadmeExamplesAreOneProgram(t *testing.T) {
+	parts.Long(t)
+	var code strings.Builder
+	for _, b := range blocks(t, "go") {
+		if b.page == "README.md" {
+			code.WriteString(b.code)
 		}
 	}
-	require.Len(t, examples, 3)
-	for i, file := range []string{"example_entities_test.go", "tests/manual/readme_test.go", "example_entities_test.go"} {
-		source, err := os.ReadFile(filepath.Join(root, file))
-		require.NoError(t, err)
-		require.Contains(t, unindented(string(source)), unindented(examples[i]))
-	}
+	dir := t.TempDir()
+	source, program := filepath.Join(dir, "main.go"), filepath.Join(dir, "bank")
+	require.NoError(t, os.WriteFile(source, []byte(code.String()), 0o600))
+	out, err := exec.Command("go", "build", "-C", root, "-ldflags=-w", "-o", program, source).CombinedOutput()
+	require.NoError(t, err, "%s", out)
 
-	ctx, store := t.Context(), apptest.Cluster(t, 1).Store(0)
-	require.NoError(t, readmeLock(ctx, store.Text(), func(held context.Context, token uint64) error {
-		return store.Text().Txn().IfHeld("printer", token).Commit(held)
-	}))
+	t.Parallel() // after the build, which would delay the nodes of other tests
+	ctx, cancel := context.WithTimeout(t.Context(), 2*expect.Timeout)
+	defer cancel()
+	for _, balance := range []string{"10", "20"} {
+		var logs strings.Builder
+		run := exec.CommandContext(ctx, program)
+		run.Dir, run.Stderr = dir, &logs
+		run.Env = append(parts.Environ(), fmt.Sprint("ERL_EPMD_PORT=", ports.One(t)))
+		out, err := run.Output()
+		require.NoError(t, err, logs.String())
+		require.Regexp(t, `^mode: fast\nfencing token: \d+\nbalance: `+balance+`\n$`, string(out), logs.String())
+	}
 }
