@@ -34,7 +34,7 @@ help: ## this list
 QUICK = . ./entity ./internal/disk ./internal/paxos/...
 test: ## the tests that take less than two minutes together; needs Go alone
 	PAXOSKV_QUICK=1 GOGC=800 $(GOTEST) -count=1 -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
-	@echo 'Left out: what takes long (make check), and what needs more than Go (.ci/run). See docs/testing.md.'
+	@echo 'Left out: what takes long (make check), and what needs more than Go (.ci/run). See docs/internals/testing.md.'
 
 test-packed: ## the quick tests of internal/bucket, with every mutable record packed at once
 	PAXOSKV_QUICK=1 GOGC=800 $(GOTEST) -count=1 -vet=off -ldflags=-w -parallel 8 -timeout 10m ./internal/bucket -packed
@@ -84,8 +84,8 @@ check-rest: # check-timed, without what the steps vet, test and chaos-short of C
 SHARING = ./cmd/node ./internal/bucket ./internal/disk ./paxoskvtest ./tests/nodes ./dist ./internal/driver ./internal/cleanstop ./internal/txn ./internal/coord ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./entity ./pauseuntil \
 	./actors/... ./internal/hosting ./internal/hosting/fenced ./dist/epmd ./discover ./cmd/node/... ./internal/web/...
 # ergo's package node clears an exiting process while its other goroutines read it: see "Known races
-# in ergo" in docs/testing.md. The flag is in GOFLAGS so that the programs that tests build share
-# the compiled packages.
+# in ergo" in docs/internals/testing.md. The flag is in GOFLAGS so that the programs that tests
+# build share the compiled packages.
 ERGO_RACES = -gcflags=github.com/ergo-services/ergo/node=-race=false
 race-%: export GOFLAGS := $(GOFLAGS) $(ERGO_RACES)
 race-%: export CGO_ENABLED := 1
@@ -163,7 +163,7 @@ explore: ## the model checker, with larger bounds than CI's
 fuzz: ## every fuzz target for FUZZTIME
 	./.ci/fuzz $(FUZZTIME)
 
-bench: ## compares the store with hashicorp/raft, etcd and Proto.Actor; writes docs/benchmarks.md, the charts and the tables of docs/performance.md and README.md; 115 minutes, as root
+bench: ## compares the store with hashicorp/raft, etcd and Proto.Actor; writes docs/internals/benchmarks.md, the charts and the tables of docs/performance.md and README.md; 115 minutes, as root
 	cd bench/peers && $(GO) run . -docs ../../docs
 
 bench-entities: ## the entities only; rewrites their tables, and keeps the other results; 11 minutes, 10 GB of memory

@@ -50,5 +50,5 @@
 //
 // The package-level functions, such as [Put] and [Get], use the [Default] store. A program that has
 // its own ergo node runs package [github.com/paxoskv/paxoskv/app] on it and calls [Of].
-// The repository's docs/guarantees.md defines the terms and has the full guarantees.
+// The repository's docs/guarantees.md has the guarantees, and docs/reference/glossary.md the terms.
 package paxoskv

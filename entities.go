@@ -165,7 +165,7 @@ func (hosts entityHosts) wait(ctx context.Context, on *bucket.Store) error {
 			logged = time.Now()
 		}
 		if !sleep.For(ctx, hostPollInterval) {
-			return fmt.Errorf("the entities cannot be called yet (%s); run ./node doctor: %w", cause, context.Cause(ctx))
+			return fmt.Errorf("the entities cannot be called yet (%s); run paxoskv doctor: %w", cause, context.Cause(ctx))
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // Errors returned by the store. Test for them with errors.Is; the returned error adds details.
-// docs/guarantees.md maps them to Erlang reasons, HTTP statuses and exit statuses.
+// docs/reference/errors.md maps them to Erlang reasons, HTTP statuses and exit statuses.
 var (
 	// ErrNotFound: the key has no value.
 	ErrNotFound = status.ErrNotFound
@@ -22,7 +22,7 @@ var (
 	// of Servers that got no reply: the change may follow it.
 	//
 	// A repeated change can take effect twice. Before repeating one, see the table in
-	// https://github.com/paxoskv/paxoskv/blob/main/docs/guarantees.md#after-an-indeterminate-change.
+	// https://github.com/paxoskv/paxoskv/blob/main/docs/guides/retries.md#after-an-indeterminate-change.
 	ErrIndeterminate = status.ErrIndeterminate
 	// ErrInvalidValue: the key cannot be tied, because the process or node is not running, too few
 	// members can reach it, the other key has no value, or the deadline has passed. Or an argument

@@ -30,14 +30,15 @@ func HTTPToken(secret string) StartOption {
 // HTTPWriteToken enables writes and /v1/watch on the server of [HTTP], for clients that send the
 // access token secret as a bearer token, also on loopback and with a client certificate. Those
 // clients may read too. The secret must differ from that of [HTTPToken]; an empty one leaves writes
-// off. docs/http.md describes the requests.
+// off. docs/reference/http.md describes the requests.
 func HTTPWriteToken(secret string) StartOption {
 	return startOption(func(o *startOptions) { o.node.WriteToken = secret })
 }
 
 // HTTPAccessFile makes the server of [HTTP] accept the tokens in a file, each with its own rights
 // to buckets and key prefixes. Clients without credentials are then rejected on loopback too. The
-// node reloads the file within about a second of a change. docs/security.md describes it.
+// node reloads the file within about a second of a change. docs/operating/http-access.md describes
+// it.
 func HTTPAccessFile(path string) StartOption {
 	return startOption(func(o *startOptions) { o.node.AccessFile = path })
 }
@@ -72,8 +73,8 @@ func (s *Store) Handler() http.Handler { return s.WritableHandler("") }
 
 // WritableHandler is [Store.Handler] with writes and /v1/watch, for clients that send the access
 // token as a bearer token. A blank token leaves them off. Reads are not authenticated: add your own
-// check if others can reach the handler, and let it pass the Authorization header on. docs/http.md
-// describes the requests. Give the server [HTTPConnContext].
+// check if others can reach the handler, and let it pass the Authorization header on.
+// docs/reference/http.md describes the requests. Give the server [HTTPConnContext].
 func (s *Store) WritableHandler(token string) http.Handler {
 	var mu sync.Mutex
 	var last *bucket.Store

@@ -52,7 +52,8 @@ const (
 	// the name back.
 	NotifyOnLoss OnLoss = iota
 	// StopOnLoss sends the process an exit signal with the reason "name_lost". If it traps exits,
-	// it is killed 500 ms later. So is its process tree: see docs/entities.md#process-trees.
+	// it is killed 500 ms later. So is its process tree: see
+	// docs/reference/entities.md#process-trees.
 	StopOnLoss
 )
 

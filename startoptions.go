@@ -147,7 +147,7 @@ func Allow(nodes ...string) StartOption {
 // AllowFile is like Allow, but reads the nodes from a file and reloads it when it changes, so that
 // a member can be replaced without a restart. Nodes that are no longer listed are disconnected. A
 // file that is invalid, or that would cost this node its quorum, is logged and ignored.
-// docs/security.md describes the format.
+// docs/operating/security.md describes the format.
 func AllowFile(path string) StartOption {
 	return startOption(func(o *startOptions) {
 		o.node.Links.AllowFile = cmp.Or(path, ".") // an empty path must fail, and not allow every node
@@ -218,7 +218,8 @@ type Limits struct {
 func (l Limits) start(o *startOptions) { o.node.Store.Limits = driver.Limits(l) }
 
 // FormerCookies lists secrets that the node accepts in addition to Cookie, and tries with peers
-// that reject Cookie. Use it to rotate the cookie of a running cluster; see docs/security.md.
+// that reject Cookie. Use it to rotate the cookie of a running cluster; see
+// docs/operating/security.md.
 func FormerCookies(secrets ...string) StartOption {
 	return startOption(func(o *startOptions) {
 		o.node.Links.FormerCookies = append(o.node.Links.FormerCookies, secrets...)

@@ -153,7 +153,7 @@ func (s *Store) Err() error {
 // It first hands over the node's entities and singletons, within the shutdown time of each kind.
 // It then waits while other nodes need this one, for at most the [HandoverTimeout]. From then on
 // new calls, watches and waiting locks return ErrClosed, and running calls get 5 s to finish. See
-// "Stopping a node" in docs/operations.md.
+// "Stopping a node" in docs/operating/restart.md.
 func (s *Store) Close() error {
 	on := s.resolve()
 	if on == nil {

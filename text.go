@@ -18,7 +18,8 @@ import (
 // Named types of string and []byte, such as json.RawMessage, are binaries too. Arrays, etf.Atom,
 // etf.Charlist and term.Raw keep their terms. A key with a named byte type, such as net.IP, also
 // finds an entry that has those bytes as a list, which costs up to two more reads for each call:
-// see docs/guarantees.md#keys-with-named-byte-types. A key with a plain []byte does not.
+// see docs/reference/erlang-terms.md#keys-with-named-byte-types. A key with a plain []byte does
+// not.
 //
 // In the entries that it returns, binaries are strings, and lists of bytes stay lists. Pass those
 // entries only to a text handle, because "a" is another key without Text. [Store.Config] ignores

@@ -12,7 +12,7 @@
 // application on the node waits for a quorum while it starts, name such a node in Options.Join.
 //
 // The application also runs on a node that ergo.StartNode has started, without OTP 26 and later and
-// without fast failure detection; see docs/ergo.md.
+// without fast failure detection; see docs/reference/ergo.md.
 //
 // ApplicationStop stops the store as paxoskv.Store.Close does, but leaves the node running, and
 // ApplicationStart starts a new one. ergo waits only 5 s for that stop, which then continues. A

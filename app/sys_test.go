@@ -26,7 +26,8 @@ func (*pausingTree) Init(...etf.Term) (gen.SupervisorSpec, error) {
 	return treeOf(sup.Bucket("jobs")).Init()
 }
 
-// orderedStockKind is a stock node with the option that docs/ergo.md requires for Erlang peers.
+// orderedStockKind is a stock node with the option that docs/reference/ergo.md requires for Erlang
+// peers.
 var orderedStockKind = kind{stockKind.name, func(name string, port uint16, o node.Options) (node.Node, error) {
 	apptest.KeepOrder(&o)
 	return stockKind.start(name, port, o)

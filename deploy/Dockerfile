@@ -8,7 +8,7 @@ RUN mkdir -p /out/empty && CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go bu
 
 FROM scratch
 COPY --from=build /out/node /node
-# /data is for --data-dir. "node restore" needs /tmp.
+# /data is for --data-dir. The command restore needs /tmp.
 COPY --from=build --chown=65532:65532 /out/empty /data
 COPY --from=build --chown=65532:65532 /out/empty /tmp
 USER 65532:65532

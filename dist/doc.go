@@ -57,7 +57,7 @@
 // node.Options.TLS is used as given, so it requires a client certificate only if its ClientAuth
 // does. Start then dials only with TLS, and rejects a configuration without a certificate.
 // StartNode follows ergo instead, so that a cluster can enable TLS node by node. Options.TLS is
-// stricter, and setting both returns ErrOptions; see docs/security.md.
+// stricter, and setting both returns ErrOptions; see docs/operating/tls.md.
 //
 // # Connections
 //

@@ -21,7 +21,7 @@ type Options struct {
 	// Cookie is the shared secret of the cluster.
 	Cookie string
 	// FormerCookies are also accepted, and are tried with peers that reject Cookie. They allow a
-	// running cluster to rotate its cookie; see docs/security.md.
+	// running cluster to rotate its cookie; see docs/operating/security.md.
 	FormerCookies []string
 	// Creation is Erlang's 32-bit number that distinguishes incarnations of a node; 0 picks a
 	// random one.

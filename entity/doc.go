@@ -21,7 +21,7 @@
 //
 // [HandleRead] adds a handler that only reads, Type.Batch lets the calls of a hot entity share
 // saves, and [Type.Watch] follows a saved state. Package entitytest runs handlers without a
-// cluster. docs/entities.md has the lifecycle, the guarantees and the limits.
+// cluster. docs/reference/entities.md has the guarantees and the limits.
 //
 // # Exactly once
 //
@@ -34,7 +34,8 @@
 //	Book.Post(c, "bob", amount)
 //	a.Timer = Expire.Post(c, c.ID, nil, entity.At(c.Now().Add(time.Hour)))
 //
-// Messages are unordered, except as [Method.Post] describes. docs/entity-messages.md has the rules.
+// Messages are unordered, except as [Method.Post] describes. docs/guides/entity-messages.md has the
+// rules.
 //
 // # Plain actors
 //
@@ -86,5 +87,5 @@
 // term.ErrMisfit one has. After any other error none has, so it is safe to repeat the request:
 // [ErrUnavailable], [ErrStartFailed], [ErrIgnore], paxoskv.ErrBusy, paxoskv.ErrTooLarge,
 // paxoskv.ErrBadTerm, and paxoskv.ErrClosed if this node runs no host of the kind. See
-// docs/guarantees.md#after-an-indeterminate-change.
+// docs/guides/retries.md#after-an-indeterminate-change.
 package entity

@@ -25,7 +25,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// shares returns how many ids belong on each of some nodes, by the rule of docs/entities.md.
+// shares returns how many ids belong on each of some nodes, by the rule of
+// docs/internals/entities.md.
 func shares(ids []string, nodes ...int) map[int]int {
 	counts := make(map[int]int)
 	for _, id := range ids {

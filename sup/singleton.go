@@ -31,7 +31,8 @@ import (
 // Terminate has returned, or after 10 s.
 //
 // These times include the instance's process tree, such as the children of a supervisor: see
-// docs/entities.md#process-trees. The next instance also waits for that tree after a crash.
+// docs/reference/entities.md#process-trees. The next instance also waits for that tree after a
+// crash.
 //
 // Two instances can still overlap briefly, as two holders of a lock can (see paxoskv.Store.Lock),
 // and ergo cannot interrupt a running callback. Pass the token to each resource, which must reject

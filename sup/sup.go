@@ -25,8 +25,8 @@
 //
 // The store never stops a node that your program has started, unless you call paxoskv.Store.Close.
 // Call it when your program shuts down: it moves entities, keeps the quorum, and finishes the
-// admitted requests ("Stopping a node" in docs/operations.md). Stopping the node or a supervisor of
-// your own does not, because ergo then kills the children.
+// admitted requests ("Stopping a node" in docs/operating/restart.md). Stopping the node or a
+// supervisor of your own does not, because ergo then kills the children.
 //
 // When a bucket's supervisor exits, only that bucket stops, on this node. Its calls in flight fail,
 // its watches are closed, and the holders of its entries are notified with ErrClosed. The node

@@ -3,7 +3,7 @@
 // node's state machine, because a promise must outlive a crash of an actor, and a member also votes
 // for buckets that it has not started.
 //
-// docs/requests.md describes its requests.
+// docs/reference/requests.md describes its requests.
 package acceptor
 
 import (

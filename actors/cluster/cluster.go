@@ -1,7 +1,7 @@
 // Package cluster implements the gen_server PaxosKV.Cluster, which represents a node in its
 // cluster. Each node has one. A subscriber of the quorum stays subscribed when the server restarts.
 //
-// docs/requests.md describes its requests.
+// docs/reference/requests.md describes its requests.
 package cluster
 
 import (

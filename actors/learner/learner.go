@@ -2,7 +2,7 @@
 // loss notifications. It is not the Paxos learner: chosen entries are kept in the node's store, and
 // a read from Go passes through no mailbox.
 //
-// docs/requests.md describes its requests and events.
+// docs/reference/requests.md describes its requests and events.
 package learner
 
 import (

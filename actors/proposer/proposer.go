@@ -2,7 +2,7 @@
 // write to a bucket. It is not the Paxos proposer: that role is part of the node's state machine,
 // and a put from Go passes through no mailbox.
 //
-// docs/requests.md describes its requests.
+// docs/reference/requests.md describes its requests.
 package proposer
 
 import (

@@ -1,5 +1,5 @@
-# Alert rules for Prometheus. docs/monitoring.md explains how to load them, and
-# docs/troubleshooting.md has the procedures that they name.
+# Alert rules for Prometheus. docs/operating/monitoring.md explains how to load them, and
+# docs/operating/troubleshooting.md has the procedures that they name.
 #
 # Restart only nodes that have stopped. A running in-memory node may have the last copy of
 # some keys, and a restart would lose them.
@@ -27,7 +27,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no quorum: its puts wait or fail"
-          description: "GET /readyz?verbose on that node lists the missing members and the causes. Start stopped nodes, repair the network to unreachable ones, and restart no running node. If this fires on all nodes, the cluster is unavailable: troubleshooting.md, No quorum."
+          description: "GET /readyz?verbose on that node lists the missing members and the causes. Start stopped nodes, repair the network to unreachable ones, and restart no running node. If this fires on all nodes, the cluster is unavailable: docs/operating/no-quorum.md."
 
       - alert: PaxosKVKeysLost
         expr: paxoskv_has_lost_keys == 1
@@ -35,7 +35,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports that keys were lost"
-          description: "More members restarted without their state than the cluster tolerates, and it was re-bootstrapped from the survivors. Run ./node doctor for details, and put the missing keys again."
+          description: "More members restarted without their state than the cluster tolerates, and it was re-bootstrapped from the survivors. Run paxoskv doctor for details, and put the missing keys again."
 
       - alert: PaxosKVTwoClusters
         expr: paxoskv_foreign_clusters > 0
@@ -43,7 +43,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has detected another cluster"
-          description: "Two independent clusters were bootstrapped. They never combine: troubleshooting.md, Split cluster."
+          description: "Two independent clusters were bootstrapped. They never combine: docs/operating/split-cluster.md."
 
       - alert: PaxosKVNoCluster
         expr: paxoskv_founding_withheld == 1
@@ -59,7 +59,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} sees two running nodes with the same name"
-          description: "Peers accept only one of them. Run ./node doctor for their addresses and for which one to keep."
+          description: "Peers accept only one of them. Run paxoskv doctor for their addresses and for which one to keep."
 
       - alert: PaxosKVDiskStalled
         expr: paxoskv_disk_stalled == 1
@@ -67,7 +67,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the disk of {{ $labels.instance }} does not respond, so the node cannot vote"
-          description: "The other members still count it as connected. Restart none of them. Check its free space, the device and the kernel log: troubleshooting.md, Hung disk."
+          description: "The other members still count it as connected. Restart none of them. Check its free space, the device and the kernel log: docs/operating/disk-failure.md#hung-disk."
 
       - alert: PaxosKVFull
         expr: paxoskv_refuses_writes == 1 or increase(paxoskv_refused_writes_total[5m]) > 0
@@ -75,7 +75,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the cluster is full: {{ $labels.instance }} refuses writes that grow the data"
-          description: "Reads and deletes continue. ./node doctor names the limit, and ./node usage the largest data. Delete keys or add capacity: troubleshooting.md, Full cluster."
+          description: "Reads and deletes continue. paxoskv doctor names the limit, and paxoskv usage the largest data. Delete keys or add capacity: docs/operating/full-cluster.md."
 
       - alert: PaxosKVMemberFull
         expr: paxoskv_is_full == 1 and paxoskv_has_seat == 1
@@ -83,7 +83,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the member {{ $labels.instance }} has no room for more data"
-          description: "Writes that grow the data need a quorum of the other members. ./node doctor names the limit. Raise it, or delete keys: troubleshooting.md, Full cluster."
+          description: "Writes that grow the data need a quorum of the other members. paxoskv doctor names the limit. Raise it, or delete keys: docs/operating/full-cluster.md."
 
       - alert: PaxosKVSpareTooSmall
         expr: paxoskv_is_full == 1 and paxoskv_has_seat == 0 unless ignoring (role) paxoskv_role{role="seatless"}
@@ -91,7 +91,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the spare {{ $labels.instance }} has no room for the data, so it cannot replace a member"
-          description: "./node doctor names the limit. Raise it, or start the node with --no-seat."
+          description: "paxoskv doctor names the limit. Raise it, or start the node with --no-seat."
 
       - alert: PaxosKVNearlyFull
         expr: >-
@@ -101,7 +101,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit {{ $labels.resource }}"
-          description: "At the limit, writes that grow the data are refused. ./node usage shows the largest data. Delete keys or add capacity: troubleshooting.md, Full cluster."
+          description: "At the limit, writes that grow the data are refused. paxoskv usage shows the largest data. Delete keys or add capacity: docs/operating/full-cluster.md."
 
       - alert: PaxosKVCertificateEnded
         expr: paxoskv_certificate_expiry_timestamp_seconds <= time()
@@ -109,7 +109,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the certificate {{ $labels.certificate }} of {{ $labels.instance }} has expired"
-          description: "Lost connections cannot be reopened. Renew it: security.md, Certificate rotation. Restart no node until then, because it could not reconnect. A certificate whose name begins with HTTPS affects only HTTP clients."
+          description: "Lost connections cannot be reopened. Renew it: docs/operating/tls.md#certificate-rotation. Restart no node until then, because it could not reconnect. A certificate whose name begins with HTTPS affects only HTTP clients."
 
       - alert: PaxosKVCertificateEnds
         expr: 0 < paxoskv_certificate_expiry_timestamp_seconds - time() < 14 * 86400 unless paxoskv_certificate_warning_timestamp_seconds > time()
@@ -117,7 +117,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the certificate {{ $labels.certificate }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "Renew it before then; no restart is needed: security.md, Certificate rotation."
+          description: "Renew it before then; no restart is needed: docs/operating/tls.md#certificate-rotation."
 
       - alert: PaxosKVFileRejected
         expr: paxoskv_file_rejected == 1
@@ -125,7 +125,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has rejected its {{ $labels.file }} file, and still uses the previous content"
-          description: "Tokens or nodes that the edit removes still have access. Run ./node doctor for the cause, and correct the file. Do not restart the node until then: troubleshooting.md, Rejected file."
+          description: "Tokens or nodes that the edit removes still have access. Run paxoskv doctor for the cause, and correct the file. Do not restart the node until then: docs/operating/security.md#rejected-file."
 
       - alert: PaxosKVMemberAway
         expr: sum without (cause) (paxoskv_members_away) > 0 and paxoskv_has_quorum == 1
@@ -133,7 +133,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is not connected to {{ $value }} of the other members"
-          description: "Run ./node doctor for the members and the causes. Start each stopped node again, or start a new node to replace it. If the network is partitioned, repair it and restart nothing."
+          description: "Run paxoskv doctor for the members and the causes. Start each stopped node again, or start a new node to replace it. If the network is partitioned, repair it and restart nothing."
 
       - alert: PaxosKVNoFailureToSpare
         expr: paxoskv_members_connected <= floor(paxoskv_cluster_size / 2) + 1 and paxoskv_has_quorum == 1 and paxoskv_cluster_size > 2
@@ -173,7 +173,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a bucket on {{ $labels.instance }} is not running"
-          description: "Requests for the bucket on that node get no reply. Check the log for the cause, and run ./node doctor before restarting the node."
+          description: "Requests for the bucket on that node get no reply. Check the log for the cause, and run paxoskv doctor before restarting the node."
 
       - alert: PaxosKVClockWrong
         expr: abs(paxoskv_member_clock_offset_seconds) >= 1
@@ -197,7 +197,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of a limit: {{ $labels.limit }}"
-          description: "At the limit, further work waits, is dropped and retried, or fails with busy: limits.md, Overload."
+          description: "At the limit, further work waits, is dropped and retried, or fails with busy: docs/operating/overload.md."
 
       # 0.03 per second is about ten in five minutes, so a few failures on an idle cluster do not
       # fire.
@@ -219,7 +219,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the HTTP budget for {{ $labels.budget }} on {{ $labels.instance }} is nearly exhausted; the token {{ $labels.token }} has {{ $value | humanizePercentage }}"
-          description: "Tokens under their shares are still served. Reduce that token's use, or spread it over more nodes: http.md, Budgets."
+          description: "Tokens under their shares are still served. Reduce that token's use, or spread it over more nodes: docs/reference/http-budgets.md#budgets."
 
       # Claims on memory are often too short for a scrape to find the budget full.
       - alert: PaxosKVHTTPBudgetRefuses
@@ -228,7 +228,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the HTTP budget for {{ $labels.budget }} on {{ $labels.instance }} keeps refusing the token {{ $labels.token }}"
-          description: "The token needs more than its share of an exhausted budget. ./node doctor names the largest user: http.md, Budgets."
+          description: "The token needs more than its share of an exhausted budget. paxoskv doctor names the largest user: docs/reference/http-budgets.md#budgets."
 
       - alert: PaxosKVHTTPRequestsFail
         expr: >-
@@ -238,7 +238,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "more than 1 % of the HTTP requests of the token {{ $labels.token }} on {{ $labels.instance }} fail"
-          description: "paxoskv_http_requests_total breaks them down by route and status code. Run ./node doctor for a missing quorum or an exhausted budget."
+          description: "paxoskv_http_requests_total breaks them down by route and status code. Run paxoskv doctor for a missing quorum or an exhausted budget."
 
       # The failures of one lost host leave the window before the alert fires.
       - alert: PaxosKVEntitiesFail
@@ -259,7 +259,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests {{ $labels.method }} to the kind {{ $labels.kind }} fail on {{ $labels.instance }}"
-          description: "The node's log has the ids and the causes. Return an entity.Error for an expected outcome, which does not count: troubleshooting.md, Failing handlers."
+          description: "The node's log has the ids and the causes. Return an entity.Error for an expected outcome, which does not count: docs/operating/entity-problems.md#failing-handlers."
 
       # With ignore, the application has declined an id.
       - alert: PaxosKVEntityDeliveriesFail
@@ -268,7 +268,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "callers of the kind {{ $labels.kind }} on {{ $labels.instance }} keep getting {{ $labels.reason }}"
-          description: "Check that ./node entity KIND lists a serving host, and that no callback is stuck: troubleshooting.md, Delivery errors."
+          description: "Check that paxoskv entity KIND lists a serving host, and that no callback is stuck: docs/operating/entity-problems.md#delivery-errors."
 
       - alert: PaxosKVEntityStuck
         expr: paxoskv_entity_oldest_callback_seconds > 30
@@ -276,7 +276,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a callback of the kind {{ $labels.kind }} has been running for {{ $value | humanizeDuration }} on {{ $labels.instance }}"
-          description: "The entity's requests wait for it. The status page and the node's log have its id and method: troubleshooting.md, Stuck callbacks."
+          description: "The entity's requests wait for it. The status page and the node's log have its id and method: docs/operating/entity-problems.md#stuck-callbacks."
 
       # The sum is by cluster, because another node counts an entity when the hosts change.
       - alert: PaxosKVEntitiesStranded
@@ -285,7 +285,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "no host can run {{ $value }} entities of the kind {{ $labels.kind }} that are due"
-          description: "Code with a higher version has saved their states, as before a rollback, or their host lacks the alarm handler. Deploy that code: troubleshooting.md, Stranded entities."
+          description: "Code with a higher version has saved their states, as before a rollback, or their host lacks the alarm handler. Deploy that code: docs/operating/entity-problems.md#stranded-entities."
 
       - alert: PaxosKVKindUnhosted
         expr: max by (job, namespace, cluster, kind) (paxoskv_entities_unhosted) > 0
@@ -293,7 +293,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the kind {{ $labels.kind }} has {{ $value }} alarms or remembered entities, and no host"
-          description: "Start a host of the kind, or delete its entities if it is retired: troubleshooting.md, Stranded entities."
+          description: "Start a host of the kind, or delete its entities if it is retired: docs/operating/entity-problems.md#stranded-entities."
 
       - alert: PaxosKVAlarmsFail
         expr: rate(paxoskv_entity_alarm_failures_total[5m]) > 0
@@ -301,7 +301,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "alarms of the kind {{ $labels.kind }} keep failing on {{ $labels.instance }}"
-          description: "The node's log has the id and the cause. ./node entity KIND --list prints the failures of each alarm."
+          description: "The node's log has the id and the cause. paxoskv entity KIND --list prints the failures of each alarm."
 
       - alert: PaxosKVAlarmsLate
         expr: rate(paxoskv_entity_late_alarms_total[5m]) > 0
@@ -321,7 +321,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a message to the kind {{ $labels.kind }} keeps failing, and has been due for {{ $value | humanizeDuration }}"
-          description: "./node entity KIND --messages prints its error. Repair the handler, or drop the message: troubleshooting.md, Failing messages."
+          description: "paxoskv entity KIND --messages prints its error. Repair the handler, or drop the message: docs/operating/entity-problems.md#failing-messages."
 
       - alert: PaxosKVMessagesLate
         expr: |
@@ -332,7 +332,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a message to the kind {{ $labels.kind }} has been due for {{ $value | humanizeDuration }}"
-          description: "The kind has no repeatable host, its hosts do not keep up, or the message follows one that fails: troubleshooting.md, Late messages."
+          description: "The kind has no repeatable host, its hosts do not keep up, or the message follows one that fails: docs/operating/entity-problems.md#late-messages."
 
       - alert: PaxosKVEntitiesOverloaded
         expr: rate(paxoskv_entity_refusals_total[5m]) > 0
@@ -349,7 +349,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a save of the kind {{ $labels.kind }} may have dropped fields on {{ $labels.instance }}"
-          description: "The node runs code that lacks fields of the stored state. Its log has the id. Finish the deploy, and check the state with ./node entity KIND ID --show."
+          description: "The node runs code that lacks fields of the stored state. Its log has the id. Finish the deploy, and check the state with paxoskv entity KIND ID --show."
 
       - alert: PaxosKVSlowPuts
         expr: histogram_quantile(0.99, rate(paxoskv_put_duration_seconds_bucket[5m])) > 0.5
@@ -365,4 +365,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot decode frames from a peer"
-          description: "The nodes run incompatible versions. Move the minority to the majority's version one node at a time, and wait until ./node doctor shows each one voting."
+          description: "The nodes run incompatible versions. Move the minority to the majority's version one node at a time, and wait until paxoskv doctor shows each one voting."

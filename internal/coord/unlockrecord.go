@@ -16,7 +16,7 @@ import (
 // A client cannot cancel a lock request in a node that does not respond, and its session outlives
 // the lock. So an unlock first writes an internal key for the session and the lock, the unlock
 // record, and a request fails if that has changed since it arrived. "Conditional puts" in
-// docs/protocol.md has the argument.
+// docs/internals/protocol.md has the argument.
 
 const (
 	// unlockRetention is the TTL of an unlock record. It exceeds the duration of any lock request.

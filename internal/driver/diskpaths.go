@@ -67,7 +67,7 @@ func (c *committer) reportMissing(err error) {
 	h.mu.Unlock()
 	if changed {
 		c.driver.Logger().Error("a file of the data directory is missing, so this node cannot vote; move the file back, "+
-			`or see "Missing files" in docs/troubleshooting.md before you restart any node`, "err", err)
+			`or see "Missing files" in docs/operating/disk-failure.md before you restart any node`, "err", err)
 		c.driver.NotifyChange()
 	}
 }

@@ -29,7 +29,7 @@ func (c *committer) keepSpace() {
 	keeper.SetSpaceWaiter(c.awaitSpace)
 	switch s := keeper.Shrinkage(); {
 	case s.Err != nil:
-		c.driver.Logger().Warn(`cannot shrink the data file, most of which is free; see "Shrinking the data file" in docs/operations.md`,
+		c.driver.Logger().Warn(`cannot shrink the data file, most of which is free; see "Shrinking the data file" in docs/operating/full-cluster.md`,
 			"bytes", s.Before, "err", s.Err)
 	case s.Before > 0:
 		c.driver.Logger().Info("shrank the data file", "bytes_before", s.Before, "bytes", s.After)

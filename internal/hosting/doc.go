@@ -1,5 +1,5 @@
-// Package hosting runs entities and singletons on an ergo node, by the rules of docs/entities.md.
-// Packages entity and sup are its API.
+// Package hosting runs entities and singletons on an ergo node, by the rules of
+// docs/internals/entities.md. Packages entity and sup are its API.
 //
 //	front     the supervised process, with the requests of nodes without a client
 //	Host      one kind on one node: its key, the drain, and the routing of requests

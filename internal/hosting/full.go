@@ -8,7 +8,7 @@ import (
 )
 
 // This file handles the writes that a full cluster refuses: see "A full cluster" in
-// docs/entities.md.
+// docs/reference/entities.md.
 
 // noteSave counts a save or reports its refusal to the callers, and returns its error. The caller
 // holds loaded.mu until it has fenced the instance or undone the change, so no later save can have

@@ -8,7 +8,7 @@ import (
 // A count compares digests instead of transferring keys. The hash of a key assigns it to a part of
 // its slot. If a quorum has the same clear votes in a part, a survey would decide each of its keys,
 // so the members' number is the result. Only the keys of the other parts are listed and read. See
-// "Counts" in docs/protocol.md.
+// "Counts" in docs/internals/protocol.md.
 
 // PartsPerSlot is the number of parts of a hash slot. A write in flight makes the node read all
 // keys of its part.

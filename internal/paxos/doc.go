@@ -8,8 +8,8 @@
 // observations as inputs, and append messages, results, writes and timers to an Output. The model
 // checker, the simulator and the golden scenarios in tests/ rely on that determinism.
 //
-// docs/protocol.md defines the terms and states the rules. A quorum of N seats is N/2 + 1. Votes
-// are counted by member ID, so a duplicated reply counts once.
+// docs/internals/protocol.md defines the terms and states the rules. A quorum of N seats is N/2 +
+// 1. Votes are counted by member ID, so a duplicated reply counts once.
 //
 // The protocol differs from Paxos Made Simple in four ways:
 //
@@ -20,7 +20,7 @@
 //
 // # Checks of the invariants
 //
-// The numbers are those of docs/protocol.md. Functions are checks of the model checker
+// The numbers are those of docs/internals/protocol.md. Functions are checks of the model checker
 // (tests/explore), and quoted texts are violations that the simulator (tests/sim) reports.
 // tests/mutants verifies that both detect broken rules.
 //

@@ -8,7 +8,7 @@ import (
 // A name is the only kind of key that returns to its holder after an erasure. It may do so only if
 // no other holder has had it in between. The tombstone of a name therefore keeps the erased value,
 // which identifies the holder, and is retained for Timing.Retain. A put with Request.Reclaim
-// creates its entry only over that value. See "Reclaiming names" in docs/protocol.md.
+// creates its entry only over that value. See "Reclaiming names" in docs/internals/protocol.md.
 
 // namePrefix begins the canonical encoding of the term {paxos_kv_names, Name}.
 const namePrefix = "\x83\x68\x02\x77\x0epaxos_kv_names"

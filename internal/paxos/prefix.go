@@ -3,7 +3,7 @@ package paxos
 import "slices"
 
 // Messages with which a node reads a part of a bucket. They require CapPrefix. See "Listings" in
-// docs/protocol.md.
+// docs/internals/protocol.md.
 type (
 	// PrefixRequest is an InventoryRequest that allows the member to omit the keys that Paths does
 	// not select. The reply is an Inventory with the same cursors, so the sender can pass Request

@@ -6,7 +6,7 @@ import "fmt"
 // promises are not a quorum. It proves that this member and the proposer's have promised Entry.Rev,
 // and that neither had a vote above the entry's predecessor. So Need of them prove a complete phase
 // 1, and together count as copies of a vote. Fewer count for nothing. See "The fast path" in
-// docs/protocol.md.
+// docs/internals/protocol.md.
 //
 // A ProvisionalVote is shared and immutable.
 type ProvisionalVote struct {

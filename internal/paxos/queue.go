@@ -2,7 +2,7 @@ package paxos
 
 // Messages of the lock queue, between a node with waiters for a key and the key's coordinator. They
 // require CapLocks, are never relayed, and affect only the order in which the waiters put. See "The
-// lock queue" in docs/protocol.md.
+// lock queue" in docs/internals/protocol.md.
 type (
 	// Waiting reports the sender's oldest waiter for a key. It replaces the sender's earlier
 	// reports.

@@ -7,7 +7,7 @@ import (
 
 // Majorities of sizes N and N ± 1 intersect, so one step of a resize needs no pause. In an online
 // resize the members keep voting, and their merge only has to precede the next step. See "Online
-// resizes" in docs/protocol.md.
+// resizes" in docs/internals/protocol.md.
 
 // Online returns next, the result of a resize of c, as a step that keeps the members' votes. The
 // members should have CapRepair: one without it does not vote until it has merged.

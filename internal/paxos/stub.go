@@ -4,7 +4,7 @@ import "slices"
 
 // A stub is a live entry without its value. A persistent acceptor stores each long entry as a stub,
 // and reads the value from the disk when an input needs it. No stub is ever proposed or written.
-// See "Values on disk" in docs/protocol.md.
+// See "Values on disk" in docs/internals/protocol.md.
 
 // MaxInlineBytes is the default length of the longest value that is never omitted.
 const MaxInlineBytes = 256

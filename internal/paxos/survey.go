@@ -1,7 +1,7 @@
 package paxos
 
 // Messages with which a node queries many keys at once. They require CapSurvey. See "Surveys" in
-// docs/protocol.md.
+// docs/internals/protocol.md.
 type (
 	// Survey requests a member's votes for Keys or, if there are none, for the keys of Range. Round
 	// matches replies to requests.

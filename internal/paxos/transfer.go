@@ -29,7 +29,7 @@ type Holdings struct {
 type ExchangeID struct{ Incarnation, Serial uint64 }
 
 // Messages of a pass, in which a node compares its records with those of its sources, and copies
-// what it lacks. They require CapRepair. See "Passes" in docs/protocol.md.
+// what it lacks. They require CapRepair. See "Passes" in docs/internals/protocol.md.
 type (
 	// SummaryRequest requests the digests of a source's hash slots. Digest is that of all entries
 	// of the sender. Merge requests what only a merge needs.

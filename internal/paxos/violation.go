@@ -13,7 +13,7 @@ func (v Violation) Error() string {
 	return fmt.Sprintf("invariant violated: %s: %s", v.Invariant, v.Detail)
 }
 
-// The invariants that a node asserts: see "Assertions" in docs/protocol.md.
+// The invariants that a node asserts: see "Assertions" in docs/internals/protocol.md.
 const (
 	PromiseNeverFalls    = "a promise never falls"
 	VoteNotBelowPromise  = "a vote is not below the promise"

@@ -22,7 +22,7 @@ package paxos
 // The client estimates the node's counter from the request ballot_clock; a wrong estimate costs one
 // round trip. Only the node that receives the request applies the rules, so the other members may
 // run release 0.2. A release names a rev and a client's empty names a generation, so both are
-// idempotent and need no window. See "Retries" in docs/protocol.md.
+// idempotent and need no window. See "Retries" in docs/internals/protocol.md.
 type Window struct{ From, To uint64 }
 
 // MaxCounter is the highest bound of a Window. It is far above the wall-clock time in microseconds,

@@ -1,7 +1,7 @@
 // Package request decodes the gen_server calls of the store into typed requests, and encodes and
 // sends the replies. It also has the inverses for clients in Go: a Call builds a request, and a
-// Reply reads the result. docs/requests.md describes the requests, options, replies, events and
-// errors, and a test fails if it lacks one.
+// Reply reads the result. docs/reference/requests.md describes the requests, options, replies,
+// events and errors, and a test fails if it lacks one.
 package request
 
 import (

@@ -12,7 +12,7 @@ import (
 
 // A backup lists its bucket while transactions run, and then catches up: it reads the keys again
 // that the change logs of a quorum report. Transactions wait only for the last of those rounds.
-// "Backups" in docs/protocol.md has the safety argument.
+// "Backups" in docs/internals/protocol.md has the safety argument.
 
 // A BackupSource is the bucket of a backup, as one quorum of one epoch stores it.
 type BackupSource interface {

@@ -1,6 +1,6 @@
 // Package txn implements strictly serializable transactions on named keys of one bucket, with the
-// single-key operations of the core. "Transactions" in docs/protocol.md has the rules and the
-// safety argument.
+// single-key operations of the core. "Transactions" in docs/internals/protocol.md has the rules and
+// the safety argument.
 //
 // The node that runs a transaction is its owner. Its transactions queue for the keys that they
 // write (queue.go, enqueue.go). It locks keys by replacing their entries with intents (intent.go),

@@ -19,7 +19,7 @@ import (
 //   - the caller's own host runs, so that at least one host is reachable;
 //   - the caller and enough nodes for a quorum of any members are connected to each other;
 //   - every other host is either connected to the caller, or has crashed, is paused or is isolated.
-//     A host that only the caller cannot reach keeps its entities (docs/entities.md);
+//     A host that only the caller cannot reach keeps its entities (docs/reference/entities.md);
 //   - the cluster has room.
 
 // failedKeyedCall is the finding.

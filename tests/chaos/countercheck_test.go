@@ -52,9 +52,9 @@ const (
 // checkCounter compares the calls of one counter with the numbers of the increments that its last
 // state has. It returns the first finding, or "".
 //
-// A counter saves each increment before it replies, so docs/entities.md makes the increments
-// linearizable even while two instances overlap. An indeterminate increment is applied at most
-// once, at any time after its begin.
+// A counter saves each increment before it replies, so docs/reference/entities.md makes the
+// increments linearizable even while two instances overlap. An indeterminate increment is applied
+// at most once, at any time after its begin.
 func checkCounter(calls []*increment, applied []int) string {
 	finding, culprit := findViolation(calls, applied)
 	if finding == "" {

@@ -210,8 +210,8 @@ func (w *world) awaitPlacement() []string {
 	return []string{"a remembered entity does not run once, on its host:\n" + strings.Join(misplaced, "\n")}
 }
 
-// misplacedCounters describes the counters that do not run exactly once, where docs/entities.md
-// places them. One that was asked to stop may be absent.
+// misplacedCounters describes the counters that do not run exactly once, where
+// docs/internals/entities.md places them. One that was asked to stop may be absent.
 func (w *world) misplacedCounters() (misplaced []string) {
 	byNode := make(map[string][]string)
 	for _, h := range w.hosts {

@@ -194,7 +194,7 @@ func (k *keyState) observe(o *operation) string {
 	case o.rev == k.last && k.live:
 		return ""
 	case o.rev == k.last && k.released && o.kind == putOp:
-		return "" // docs/guarantees.md: to a put, a released key may look held for a round trip longer
+		return "" // docs/internals/timing.md: to a put, a released key may look held for a round trip longer
 	case o.rev.Compare(k.last) <= 0:
 		return erasedEntry
 	case put != o && put.outcome != unknown:

@@ -207,7 +207,7 @@ func (r *register) effects() (ops []linear.Op) {
 		case o.outcome == unknown, o.outcome == refused:
 			continue
 		case o.kind == putOp:
-			continue // docs/guarantees.md: to a put, an erased key may look held for a round trip longer
+			continue // docs/internals/timing.md: to a put, an erased key may look held for a round trip longer
 		}
 		ops = append(ops, op)
 	}

@@ -250,7 +250,7 @@ func TestErlangEntitiesMoveBetweenHosts(t *testing.T) {
 	a, b := startTally(t, beam.All()[0], "a", network, nodes...), startTally(t, beam.All()[1], "b", network, nodes...)
 	caller := startTally(t, beam.All()[0], "caller", network, nodes...)
 	const options = "#{remember => true, shutdown => 60000}"
-	// The shares are those of the rendezvous hashing in docs/entities.md.
+	// The shares are those of the rendezvous hashing in docs/internals/entities.md.
 	share := `length([Id || Id <- tally:ids(300),
 		erlang:md5([atom_to_list(node()), 0, Id]) =:= lists:max([erlang:md5([N, 0, Id]) || N <- ["a@127.0.0.1", "b@127.0.0.1"]])])`
 	awaitBalance := func() {

@@ -97,7 +97,7 @@ func (s *scene) end() {
 }
 
 // home returns the host on which an entity belongs while a and b serve, by the rule of
-// docs/entities.md.
+// docs/internals/entities.md.
 func (s *scene) home(id string) driver {
 	score := func(d driver) string { return fmt.Sprintf("%x", md5.Sum([]byte(d.name()+"\x00"+id))) }
 	if score(s.a) > score(s.b) {

@@ -26,7 +26,7 @@
 //   - Some of those have anti-entropy, standbys and online resizes (Run.Passes).
 //
 // The checks in rules.go are independent of the core. They test these invariants of
-// docs/protocol.md:
+// docs/internals/protocol.md:
 //
 //   - The chosen entries, in ballot order, form a chain.
 //   - A result was the state of that chain at some moment during its operation, and only chosen

@@ -7,8 +7,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// These checks implement the invariants of docs/protocol.md independently of the core: they use
-// only messages, votes and results. Each check returns a description of the violation, or "".
+// These checks implement the invariants of docs/internals/protocol.md independently of the core:
+// they use only messages, votes and results. Each check returns a description of the violation, or
+// "".
 
 // quorum of three acceptors.
 const quorum = 2

@@ -2,6 +2,7 @@
 // gen.Server in four modes: as a plain process, as an entity, and as an entity whose move or clean
 // stop begins while the idiom is in progress.
 //
-// An idiom states one result for all modes, or declares a difference. docs/entity-differences.md
-// must list exactly the declared differences. The idioms of the BEAM are in testdata.
+// An idiom states one result for all modes, or declares a difference.
+// docs/reference/entity-differences.md must list exactly the declared differences. The idioms of
+// the BEAM are in testdata.
 package idioms

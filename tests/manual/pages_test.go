@@ -18,23 +18,32 @@ import (
 
 const root = "../.."
 
-// pages returns the text of every Markdown file in the repository, by its path from the root.
-func pages(t *testing.T) map[string]string {
-	all := make(map[string]string)
-	files := os.DirFS(root)
-	require.NoError(t, fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
+// repositoryFiles returns the path of every file from the root, except in buildDirectories.
+func repositoryFiles(t *testing.T) (names []string) {
+	require.NoError(t, fs.WalkDir(os.DirFS(root), ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && slices.Contains(buildDirectories, d.Name()):
+		case !d.IsDir():
+			names = append(names, name)
+		case slices.Contains(buildDirectories, d.Name()):
 			return fs.SkipDir
-		case path.Ext(name) == ".md":
-			text, err := fs.ReadFile(files, name)
-			all[name] = string(text)
-			return err
 		}
 		return nil
 	}))
+	return names
+}
+
+// pages returns the text of every Markdown file in the repository, by its path from the root.
+func pages(t *testing.T) map[string]string {
+	all := make(map[string]string)
+	for _, name := range repositoryFiles(t) {
+		if path.Ext(name) == ".md" {
+			text, err := os.ReadFile(filepath.Join(root, name))
+			require.NoError(t, err)
+			all[name] = string(text)
+		}
+	}
 	require.Contains(t, all, "README.md")
 	return all
 }
@@ -97,20 +106,12 @@ var goFile = regexp.MustCompile("`(?:\\.\\./)*([\\w/]+\\.go)`")
 
 // The maps of the code name files by the end of their paths.
 func TestNamedSourceFilesExist(t *testing.T) {
-	var paths []string
-	require.NoError(t, fs.WalkDir(os.DirFS(root), ".", func(name string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() && slices.Contains(buildDirectories, d.Name()) {
-			return fs.SkipDir
-		}
-		paths = append(paths, "/"+name)
-		return err
-	}))
-	all := pages(t)
-	for _, page := range []string{"docs/design.md", "docs/protocol.md", "docs/testing.md", "CONTRIBUTING.md"} {
+	paths, all := repositoryFiles(t), pages(t)
+	for _, page := range []string{"docs/internals/design.md", "docs/internals/protocol.md", "docs/internals/testing.md", "CONTRIBUTING.md"} {
 		named := goFile.FindAllStringSubmatch(all[page], -1)
 		require.NotEmpty(t, named, page)
 		for _, m := range named {
-			if !slices.ContainsFunc(paths, func(p string) bool { return strings.HasSuffix(p, "/"+m[1]) }) {
+			if !slices.ContainsFunc(paths, func(p string) bool { return strings.HasSuffix("/"+p, "/"+m[1]) }) {
 				t.Errorf("%s names %s, which does not exist", page, m[1])
 			}
 		}
@@ -139,9 +140,13 @@ func linksOf(page, text string) (links []target) {
 // is not a heading.
 func anchors(text string) (names []string) {
 	for _, m := range heading.FindAllStringSubmatch(fence.ReplaceAllString(text, ""), -1) {
-		names = append(names, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-"))
+		names = append(names, anchorOf(m[1]))
 	}
 	return names
+}
+
+func anchorOf(title string) string {
+	return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
 }
 
 // The adapters are separate modules, so TestGoExamplesCompile cannot import them.

@@ -5,7 +5,7 @@ const tornBackup = "a backup has a part of a transaction"
 
 const catchUpFile, changeLogsFile = "internal/txn/catchup.go", "internal/txn/changelogs.go"
 
-// backups are mutants of the rules under "Backups" in docs/protocol.md.
+// backups are mutants of the rules under "Backups" in docs/internals/protocol.md.
 var backups = []fault{
 	{"a backup that ends with its listing",
 		one(catchUpFile, "	if err := b.catchUp(ctx); err != nil {", "	if err := ctx.Err(); err == nil {"),

@@ -1,6 +1,6 @@
 package mutants
 
-// conditionals are mutants of the rules under "Conditional puts" in docs/protocol.md.
+// conditionals are mutants of the rules under "Conditional puts" in docs/internals/protocol.md.
 var conditionals = []fault{
 	{"a conditional put over a later entry",
 		one("internal/paxos/proposer/conditional.go", "return v.cur.Entry.Rev != *r.Follows", "return false"),

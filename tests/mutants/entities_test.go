@@ -9,7 +9,7 @@ func ofEntities(test string) check { return check{pkg: entityPackage, test: "^" 
 // hintSchedules interleaves the operations on a record and its hints.
 var hintSchedules = check{pkg: "../internal/hosting/fenced", test: "^TestHintsSurviveEverySchedule$"}
 
-// entities are mutants of the rules under "Safety" in docs/entities.md, and of the drain.
+// entities are mutants of the rules under "Safety" in docs/internals/entities.md, and of the drain.
 var entities = []fault{
 	{"an unfenced save",
 		one("internal/hosting/fenced/record.go", "	if uncertain && errors.Is(err, status.ErrChanged) {\n", `	for errors.Is(err, status.ErrChanged) {

@@ -5,7 +5,7 @@ func ofRecords(test string) check {
 	return check{pkg: "../internal/hosting/fenced", test: "^" + test + "$"}
 }
 
-// exactlyOnce are mutants of the rules under "Protocol" in docs/entity-messages.md.
+// exactlyOnce are mutants of the rules under "Protocol" in docs/internals/entity-messages.md.
 var exactlyOnce = []fault{
 	{"a commit without a condition on the record",
 		one("internal/hosting/fenced/transaction.go", "	steps = append(steps, bucket.Step{Kind: txn.IfRev, Query: bucket.Query{Key: key}, Rev: r.rev})\n", ""),

@@ -7,7 +7,7 @@ var (
 	rosterUpgrades  = check{pkg: "../internal/bucket/roster", test: "^TestSchedulesOfRollingUpgrade$"}
 )
 
-// rosters are mutants of the rules under "The last supervisor" in docs/protocol.md.
+// rosters are mutants of the rules under "The last supervisor" in docs/internals/protocol.md.
 var rosters = []fault{
 	{"a supervisor that ignores an ending",
 		one(rosterFile, "return registration, FinishEnding(ctx, s.Store)", "return registration, nil"),

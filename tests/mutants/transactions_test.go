@@ -6,7 +6,7 @@ const txnPackage, bucketPackage = "../internal/txn", "../internal/bucket"
 // ofTxn is a test of package txn by its name.
 func ofTxn(test string) check { return check{pkg: txnPackage, test: "^" + test + "$"} }
 
-// transactions are mutants of the rules under "Transactions" in docs/protocol.md.
+// transactions are mutants of the rules under "Transactions" in docs/internals/protocol.md.
 var transactions = []fault{
 	{"a transaction without validation",
 		one("internal/txn/commit.go", "		return a.validate(ctx, k)\n", "		return nil\n"),

@@ -12,10 +12,10 @@
 //  3. All faults heal, and the cluster must make progress. It must then become quiet, and store
 //     only live entries.
 //
-// The checks include the error table of docs/guarantees.md: a definite failure changes nothing, no
-// abandoned attempt takes effect after a definite result, and indeterminate changes are settled.
-// The profile Holders assumes that every notification to a remote holder is lost. A Rollbacks
-// schedule ends early if a rollback is beyond the limits of detection.
+// The checks include the error table of docs/reference/errors.md: a definite failure changes
+// nothing, no abandoned attempt takes effect after a definite result, and indeterminate changes are
+// settled. The profile Holders assumes that every notification to a remote holder is lost. A
+// Rollbacks schedule ends early if a rollback is beyond the limits of detection.
 //
 // The main files:
 //

@@ -1,4 +1,4 @@
-# Three persistent members. docs/kubernetes.md has the procedures.
+# Three persistent members. docs/operating/kubernetes.md has the procedures.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [service.yaml, statefulset.yaml, disruptionbudget.yaml]

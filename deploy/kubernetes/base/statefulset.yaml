@@ -3,7 +3,7 @@ kind: StatefulSet
 metadata: {name: kv, labels: {app: kv}}
 spec:
   serviceName: kv
-  replicas: 3                     # see Scaling in docs/kubernetes.md before you change it
+  replicas: 3                     # see Scaling in docs/operating/kubernetes.md before you change it
   podManagementPolicy: Parallel   # no node is ready before a second one runs
   selector: {matchLabels: {app: kv}}
   template:
@@ -47,7 +47,7 @@ spec:
             - {name: kv, containerPort: 9100}
             - {name: epmd, containerPort: 4369}
             - {name: http, containerPort: 8080}
-          # Keys and short values are in memory: see Sizing in docs/limits.md. There is no CPU limit,
+          # Keys and short values are in memory: see Sizing in docs/reference/limits.md. There is no CPU limit,
           # because throttling delays votes.
           resources:
             requests: {cpu: 250m, memory: 1Gi}

@@ -5,7 +5,7 @@
 // will rely. This file ensures that for registrations, and ending.go for generations.
 //
 // The protocol needs no swaps, and shares its keys with the supervisors of releases 0.2 to 0.5. See
-// "The last supervisor" in docs/protocol.md.
+// "The last supervisor" in docs/internals/protocol.md.
 package roster
 
 import (

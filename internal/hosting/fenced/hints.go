@@ -12,7 +12,7 @@ import (
 
 // A hint makes a host examine a record, which alone decides whether the entity starts. A surplus
 // hint costs a read, and a missing one loses an alarm. So a hint is deleted only by a rev that was
-// known before the record proved it obsolete. docs/entities.md has the safety argument.
+// known before the record proved it obsolete. docs/internals/entities.md has the safety argument.
 
 // putHint creates a hint, unless it exists.
 func (rs *Records) putHint(hint entitykey.Hint) (bucket.Answer, error) {

@@ -1,8 +1,8 @@
 // Package fenced stores the records of entities, and the hints by which hosts find them.
 //
 // A record is a mutable key, which package entitykey defines. Every change is conditional on its
-// rev, so the claim of an instance fences all earlier ones. docs/entities.md has the safety
-// argument.
+// rev, so the claim of an instance fences all earlier ones. docs/internals/entities.md has the
+// safety argument.
 package fenced
 
 import (

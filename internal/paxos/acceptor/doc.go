@@ -3,5 +3,5 @@
 // inventories that watches and listings read.
 //
 // The acceptor is a deterministic state machine without I/O. Package machine combines it with the
-// other roles, and docs/protocol.md explains its rules.
+// other roles, and docs/internals/protocol.md explains its rules.
 package acceptor

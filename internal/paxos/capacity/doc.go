@@ -1,4 +1,5 @@
-// Package capacity decides whether there is room for more data. See "Capacity" in docs/protocol.md.
+// Package capacity decides whether there is room for more data. See "Capacity" in
+// docs/internals/protocol.md.
 //
 // Each node has a Meter, which compares its Usage with its quota, its disk and its memory, and it
 // announces the result as a paxos.Space. A proposer creates an entry that grows the data only if a

@@ -9,8 +9,8 @@
 // timeout. The holder is notified earlier than that. Only a connection that is closed can be
 // faster.
 //
-// These rules ("Confirmations" in docs/protocol.md) only withhold suspicions and notify holders. So
-// agreement does not depend on them, and the model checker's runs include them. A node on ergo's
-// own network stack applies them with the default silence timeout. Its connections time out after a
-// minute, which is later than the rules assume, and so is safe.
+// These rules ("Confirmations" in docs/internals/protocol.md) only withhold suspicions and notify
+// holders. So agreement does not depend on them, and the model checker's runs include them. A node
+// on ergo's own network stack applies them with the default silence timeout. Its connections time
+// out after a minute, which is later than the rules assume, and so is safe.
 package confirm

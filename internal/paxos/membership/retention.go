@@ -9,7 +9,7 @@ import (
 
 // An entry may be stored only by a member that loses its seat, and by one other. So the former
 // member retains its records until the members have merged, and is their source if that other disk
-// is lost. See "Former members" in docs/protocol.md.
+// is lost. See "Former members" in docs/internals/protocol.md.
 
 // Retains reports whether this node has no seat, but still has all the state of its former one.
 func (m *Member) Retains() bool { return m.done != 0 && !m.cfg.Has(m.self) }

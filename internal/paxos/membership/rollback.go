@@ -77,7 +77,7 @@ func (m *Member) detectRollback(mark paxos.Mark, source string, out *paxos.Outpu
 		"the data directory was rolled back: it lacks write %d of incarnation %s, which is in the marks of %s",
 		mark.Commits, paxos.NodeID{Name: m.self.Name, Incarnation: mark.Incarnation}, source)
 	out.Notes = append(out.Notes, paxos.Note{Warn: true, Text: evidence + ". This member does not vote with that state. " +
-		"It rejoins once enough other members are connected and intact; if they are not, see \"Rollback\" in docs/troubleshooting.md"})
+		"It rejoins once enough other members are connected and intact; if they are not, see \"Rollback\" in docs/operating/disk-failure.md"})
 	m.requestAllMarks(out)
 }
 

@@ -3,7 +3,7 @@ package proposer
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // isOvertaken reports whether r is a conditional put whose key may have had an entry since the
-// state that r names: see "Conditional puts" in docs/protocol.md.
+// state that r names: see "Conditional puts" in docs/internals/protocol.md.
 func isOvertaken(r *paxos.Request, v view) bool {
 	switch {
 	case r.Follows == nil:

@@ -30,9 +30,9 @@ type view struct {
 	collected paxos.Ballot
 }
 
-// decide implements the decision table ("Rounds" in docs/protocol.md): it returns what the round at
-// ballot b does for r. Every result is based on an entry that is known to be chosen. If cur is not,
-// it is first re-accepted at b.
+// decide implements the decision table ("Rounds" in docs/internals/protocol.md): it returns what
+// the round at ballot b does for r. Every result is based on an entry that is known to be chosen.
+// If cur is not, it is first re-accepted at b.
 //
 // A release therefore finishes only when a quorum has shown that its entry is erased or replaced;
 // if the round finds an incomplete put that would replace the entry, it re-accepts that put's entry

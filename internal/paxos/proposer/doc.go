@@ -4,5 +4,5 @@
 // result.
 //
 // The proposer is a deterministic state machine without I/O. Package machine combines it with the
-// other roles, and docs/protocol.md explains its rules.
+// other roles, and docs/internals/protocol.md explains its rules.
 package proposer

@@ -8,7 +8,7 @@ import (
 // A fast put takes one round trip. The local acceptor first promises a ballot. The Prepare to the
 // other members then carries the entry that follows from the local state. A member that stores
 // nothing newer votes for it immediately. Q - 1 such votes and the local promise complete phase 1.
-// See "The fast path" in docs/protocol.md.
+// See "The fast path" in docs/internals/protocol.md.
 //
 // If the local acceptor stores a live entry whose ties hold, an ordinary round runs instead. The
 // Prepare carries a successor in the same way if the local acceptor stores the entry that a swap,

@@ -7,7 +7,7 @@ import (
 )
 
 // The rules by which a name returns only to its last holder: see "Reclaiming names" in
-// docs/protocol.md.
+// docs/internals/protocol.md.
 
 // refusesReclaim reports whether r is a reclaim that cur does not allow. cur is the last chosen
 // entry or descends from it, so if it has the holder's value, whether live or as a retained

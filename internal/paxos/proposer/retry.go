@@ -7,8 +7,8 @@ import (
 )
 
 // decideRetry decides a write that has already sent entries of its own: see "Retries" in
-// docs/protocol.md. If it returns false, none of those entries was chosen, and the write continues
-// like a new one.
+// docs/internals/protocol.md. If it returns false, none of those entries was chosen, and the write
+// continues like a new one.
 //
 // So a put that loses a race returns the winner's value. A swap learns its outcome unless
 // paxos.MaxAncestors other nodes overtake it, or the entry is erased first.

@@ -7,7 +7,7 @@ import (
 )
 
 // decideSwap replaces cur, the entry that a swap or a delete expects: see "Swaps" in
-// docs/protocol.md.
+// docs/internals/protocol.md.
 //
 // Acceptors need no new rule: to them a swap is a release and a put in one round. The successor
 // always has ties, so a swap never creates a permanent entry.

@@ -1,7 +1,7 @@
 // Package transfer compares the records of a node with those of other nodes, and copies what it
 // lacks. One such pass serves a merge, the anti-entropy of a member, and the copy of a standby.
-// Package membership decides when a pass runs. "Passes" in docs/protocol.md has the safety
-// argument.
+// Package membership decides when a pass runs. "Passes" in docs/internals/protocol.md has the
+// safety argument.
 //
 // A pass has one request in flight, and belongs to one epoch:
 //

@@ -47,7 +47,7 @@ func readinessChecks(r status.Report) []check {
 
 func checkBuckets(r status.Report) check {
 	if len(r.Down) > 0 {
-		return check{"buckets", false, strings.Join(r.Down, ", ") + " stopped and did not restart: check the log for the cause, and run ./node doctor before restarting this node"}
+		return check{"buckets", false, strings.Join(r.Down, ", ") + " stopped and did not restart: check the log for the cause, and run paxoskv doctor before restarting this node"}
 	}
 	return check{"buckets", len(r.Buckets) > 0, fmt.Sprintf("%d started", len(r.Buckets))}
 }
@@ -55,7 +55,7 @@ func checkBuckets(r status.Report) check {
 func checkDisk(r status.Report) check {
 	switch {
 	case r.DiskMissing != "":
-		return check{"disk", false, r.DiskMissing + ", so this node cannot vote: move it back, or run ./node doctor before restarting any node"}
+		return check{"disk", false, r.DiskMissing + ", so this node cannot vote: move it back, or run paxoskv doctor before restarting any node"}
 	case r.DiskNoSpace != "":
 		return check{"disk", false, "this node cannot vote: " + r.DiskNoSpace}
 	case r.DiskStalled:
@@ -75,8 +75,8 @@ func checkCluster(r status.Report) check {
 		return check{"cluster", true, "no split is known"}
 	}
 	return check{"cluster", false, "an older cluster exists among the nodes that this node joins or discovers (" +
-		strings.Join(r.OlderSeeds, ", ") + "), and this node's cluster lacks its keys: run ./node doctor, " +
-		"and see \"Split cluster\" in docs/troubleshooting.md"}
+		strings.Join(r.OlderSeeds, ", ") + "), and this node's cluster lacks its keys: run paxoskv doctor, " +
+		"and see docs/operating/split-cluster.md"}
 }
 
 func checkQuorum(r status.Report) check {

@@ -24,27 +24,27 @@ var kindProblems = []kindProblem{
 	{
 		affects: func(k kind) bool { return k.Oldest != nil },
 		format:  "a long callback blocks an entity of %s",
-		advice:  "Find what the callback waits for: troubleshooting.md, Stuck callbacks",
+		advice:  "Find what the callback waits for: docs/operating/entity-problems.md#stuck-callbacks",
 	},
 	{
 		affects: func(k kind) bool { return k.RecentFailures > 0 },
 		format:  "requests to %s have failed recently",
-		advice:  "The logs of the hosts have the ids and causes: troubleshooting.md, Failing handlers",
+		advice:  "The logs of the hosts have the ids and causes: docs/operating/entity-problems.md#failing-handlers",
 	},
 	{
 		affects: func(k kind) bool { return k.Stranded > 0 },
 		format:  "no host can run some entities of %s",
-		advice:  "Start a host with the version of their state and the alarm handler: troubleshooting.md, Stranded entities",
+		advice:  "Start a host with the version of their state and the alarm handler: docs/operating/entity-problems.md#stranded-entities",
 	},
 	{
 		affects: func(k kind) bool { return k.Messages.Failing > 0 },
 		format:  "messages to %s fail, and are repeated",
-		advice:  "./node entity KIND --messages prints their errors: troubleshooting.md, Failing messages",
+		advice:  "paxoskv entity KIND --messages prints their errors: docs/operating/entity-problems.md#failing-messages",
 	},
 	{
 		affects: func(k kind) bool { return k.Messages.Late > 0 },
 		format:  "messages to %s are late",
-		advice:  "Check that the kind has a repeatable host that keeps up: troubleshooting.md, Late messages",
+		advice:  "Check that the kind has a repeatable host that keeps up: docs/operating/entity-problems.md#late-messages",
 	},
 }
 

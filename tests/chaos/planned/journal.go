@@ -1,5 +1,5 @@
 // Package planned runs a cluster of real nodes under load through planned operations, none of which
-// may fail a call. "Planned operations" in docs/testing.md describes the run.
+// may fail a call. "Planned operations" in docs/internals/testing.md describes the run.
 //
 //	make planned PLANNEDTIME=10m PLANNEDFLAGS='-seed 7 -size 5'
 //

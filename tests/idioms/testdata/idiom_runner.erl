@@ -13,7 +13,8 @@
     name := string(),
     %% The result of run for a plain process, and for an entity unless it differs.
     want := term(),
-    %% The columns When and Topic of docs/entity-differences.md, and the result for an entity.
+    %% The columns When and Topic of docs/reference/entity-differences.md, and the result for an
+    %% entity.
     differs => {always | sometimes | moving, string(), term()},
     run := fun((subject()) -> term())
 }.

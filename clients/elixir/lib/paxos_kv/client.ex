@@ -58,7 +58,7 @@ defmodule PaxosKV.Client do
     * `:invalid_value` - the process, node or key of a tie does not exist any more
     * `:indeterminate` - the change may have taken effect, or may still. Only some calls may be
       repeated, and `set/3`, `delete_key/2`, `delete_prefix/2`, `update/3` and `commit/2` could take
-      effect twice: see `docs/guarantees.md#after-an-indeterminate-change`.
+      effect twice: see `docs/guides/retries.md#after-an-indeterminate-change`.
     * `:timeout` - the call timed out; nothing was stored
     * `:too_large` - the key, the value or its ties exceed a limit of the store
     * `:full` - the cluster has no room for a write that grows the data; nothing was stored
@@ -320,7 +320,7 @@ defmodule PaxosKV.Client do
   `why: true` adds the cause.
 
   An attempt without a reply is not repeated, because it could erase a later value. Before you
-  repeat the call after `:indeterminate`, see `docs/guarantees.md#after-an-indeterminate-change`.
+  repeat the call after `:indeterminate`, see `docs/guides/retries.md#after-an-indeterminate-change`.
   To erase only the entry that you have read, use `delete/3`.
   """
   @spec delete_key(key, options) :: :ok | {:error, reason | {reason, binary}}
@@ -362,7 +362,7 @@ defmodule PaxosKV.Client do
   The error is `:refused` if a written key is permanent, or a node is too old for transactions;
   `why: true` adds the cause. After any error but `:indeterminate` no value has changed, although
   the written keys may have new revs. The client never repeats an attempt whose outcome is unknown.
-  Before you repeat the call, see `docs/guarantees.md#after-an-indeterminate-change`.
+  Before you repeat the call, see `docs/guides/retries.md#after-an-indeterminate-change`.
   """
   @spec commit([step], options) :: :paxos_kv.committed()
   def commit(steps, options \\ []), do: :paxos_kv.commit(steps_to_erlang(steps), options)

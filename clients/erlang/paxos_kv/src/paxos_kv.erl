@@ -24,7 +24,7 @@
 %%
 %% After `{error, indeterminate}' a change may have taken effect, or may still. Only some calls may
 %% then be repeated, and set, delete_key, delete_prefix, update and commit could take effect twice:
-%% see docs/guarantees.md#after-an-indeterminate-change.
+%% see docs/guides/retries.md#after-an-indeterminate-change.
 -module(paxos_kv).
 
 -compile({no_auto_import, [get/1, put/2, node/1, nodes/0, nodes/1]}).
@@ -341,7 +341,7 @@ delete_key(Key) ->
 %% of release 0.4 or earlier; the option why adds the cause.
 %%
 %% An attempt without a reply is not repeated, because it could erase a later value. Before you
-%% repeat the call after indeterminate, see docs/guarantees.md#after-an-indeterminate-change. To
+%% repeat the call after indeterminate, see docs/guides/retries.md#after-an-indeterminate-change. To
 %% erase only the entry that you have read, use delete/3.
 -spec delete_key(key(), options()) -> ok | {error, reason() | {reason(), binary()}}.
 delete_key(Key, Options) ->
@@ -354,7 +354,7 @@ delete_prefix(Prefix) ->
 
 %% @doc Erases the mutable keys that begin with Prefix, one by one. It keeps those that are
 %% permanent or tied. After indeterminate, some keys may be erased. Before you repeat the call, see
-%% docs/guarantees.md#after-an-indeterminate-change.
+%% docs/guides/retries.md#after-an-indeterminate-change.
 -spec delete_prefix(key(), options()) -> deletion().
 delete_prefix(Prefix, Options) ->
     request(delete_prefix, {delete_prefix, Prefix, []}, Options).
@@ -381,7 +381,7 @@ commit(Steps) ->
 %% The error is refused if a written key is permanent, or a node is too old for transactions; the
 %% option why adds the cause. After any error but indeterminate no value has changed, although the
 %% written keys may have new revs. An attempt whose outcome is unknown is never repeated. Before you
-%% repeat the call, see docs/guarantees.md#after-an-indeterminate-change.
+%% repeat the call, see docs/guides/retries.md#after-an-indeterminate-change.
 -spec commit([step()], options()) -> committed().
 commit(Steps, Options) ->
     request(commit, {commit, Steps, []}, Options).

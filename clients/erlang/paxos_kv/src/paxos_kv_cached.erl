@@ -4,7 +4,7 @@
 %% The first lookup of a name reads the store, and later ones read a local table.
 %%
 %% These lookups are not linearizable: they can return a process that has lost the name, usually for
-%% a round trip, and during failures for at most 4 seconds. docs/guarantees.md lists each case.
+%% a round trip, and during failures for at most 4 seconds. docs/reference/keys.md lists each case.
 -module(paxos_kv_cached).
 
 -behaviour(gen_server).

@@ -1,6 +1,6 @@
 %% @doc Deprecated: a replicated value whose versions use memory for the lifetime of the cluster.
-%% Use a mutable key with paxos_kv:update/2 and paxos_kv:watch/1 instead; docs/recipes.md has the
-%% migration.
+%% Use a mutable key with paxos_kv:update/2 and paxos_kv:watch/1 instead;
+%% docs/operating/upgrading.md has the migration.
 %%
 %% Each version is a permanent key, `{config, Key, Version}'. The highest version is the latest, and
 %% all nodes see the same versions in the same order. Go programs share the value through

@@ -53,7 +53,7 @@
 %% machine resumes, so a reply without a save can be stale. Pass token/0 to other resources.
 %%
 %% A host that is partitioned from the store stops its instances and their supervision trees within
-%% 500 ms, and unsaved state is lost. docs/entities.md has the lifecycle and the limits.
+%% 500 ms, and unsaved state is lost. docs/reference/entities.md has the guarantees and the limits.
 %%
 %% == Stopping ==
 %%

@@ -21,7 +21,7 @@
 %% How long the moves of a drain wait for its announcement, in milliseconds.
 -define(ANNOUNCE_WAIT, 2000).
 %% How long the child of a singleton stops before that is announced, in milliseconds. Stopping
-%% members wait 2 s for an announcement: see "Stopping a node" in docs/operations.md.
+%% members wait 2 s for an announcement: see "Stop sequence" in docs/internals/operations.md.
 -define(SLOW_SINGLETON, 500).
 %% A drained host refuses requests until none has arrived for QUIET_TIME, for at most MAX_LINGER, in
 %% milliseconds. The caller of a host that exits cannot know that its request was not delivered.

@@ -1,6 +1,6 @@
 %% @private The host of one kind on this node, registered under the kind's name. It holds the host
 %% key, starts a slot for each entity, and passes the requests of other nodes to the slots. It also
-%% routes the requests of callers without this client: see docs/entities.md.
+%% routes the requests of callers without this client: see docs/internals/entities.md.
 %%
 %% It never blocks, and does a constant amount of work for each request.
 -module(paxos_kv_entity_host).

@@ -2,7 +2,8 @@
 %% until their reply. It sends them to the instance, and takes back those that have not begun when
 %% the instance stops or exits. A request counts against the budget of the host until it begins.
 %%
-%% It also observes overload, and then refuses late calls: see "Overload" in docs/entities.md.
+%% It also observes overload, and then refuses late calls: see "Overload" in
+%% docs/reference/entities.md.
 -module(paxos_kv_entity_inbox).
 
 -export([new/2,

@@ -1,7 +1,7 @@
 %% @private Schedules a host's work on the index of its kind. Five activities run independently,
 %% each as one job at a time: the polls for alarms and for messages, the listing of a backlog of
 %% messages, the pass over the remembered entities, and the repair. See "The index" in
-%% docs/entities.md for when each runs.
+%% docs/internals/entities.md for when each runs.
 -module(paxos_kv_entity_indexer).
 
 -behaviour(gen_server).

@@ -1,5 +1,5 @@
-%% @private The lifecycle table of docs/entities.md, as a pure state machine. paxos_kv_entity_slot
-%% performs its actions, and reports their results as events.
+%% @private The lifecycle table of docs/internals/entities.md, as a pure state machine.
+%% paxos_kv_entity_slot performs its actions, and reports their results as events.
 %%
 %% A singleton is an entity whose claim is a lock, and whose release is the unlock. It is never
 %% absent, and its child spec decides what follows an exit.

@@ -1,5 +1,5 @@
 %% @private A durable message in the store: its value, the conditions for its delivery, and its
-%% backoff. See docs/entity-messages.md.
+%% backoff. See docs/internals/entity-messages.md.
 -module(paxos_kv_entity_message).
 
 -export([new/4,

@@ -1,6 +1,7 @@
 %% @private The record of an entity in the store, with its state, alarm and version. Every change is
 %% conditional on its rev, so the claim of a new instance fences the previous one: see "Safety" in
-%% docs/entities.md. The changes also maintain the hints, by the rules of paxos_kv_entity_hint.
+%% docs/internals/entities.md. The changes also maintain the hints, by the rules of
+%% paxos_kv_entity_hint.
 %%
 %% Each change repeats its requests until their outcome is certain. Its process is killed when the
 %% host key is lost, which bounds the wait without a quorum.

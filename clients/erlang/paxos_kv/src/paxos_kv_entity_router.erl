@@ -1,5 +1,6 @@
 %% @private The part of a host that routes the requests of callers without this client: see
-%% "Requests" in docs/entities.md. A job sends each request, or each batch of gen_server casts.
+%% "Requests" in docs/internals/entities.md. A job sends each request, or each batch of gen_server
+%% casts.
 %%
 %% The sender of a gen_server cast cannot get an error. So the casts for an entity wait in its
 %% outbox, are repeated after a refusal that may pass, and are logged if they are dropped.

@@ -161,7 +161,8 @@ with_names(Serving) ->
 without_info(Table) ->
     [Pid || {_, _, Pid, unknown} <- ets:lookup_element(Table, hosts, 2)].
 
-%% @doc Returns the host that an entity belongs on, by the rendezvous hashing of docs/entities.md.
+%% @doc Returns the host that an entity belongs on, by the rendezvous hashing of
+%% docs/internals/entities.md.
 -spec place(table(), binary()) -> pid() | none.
 place(Table, Id) ->
     highest(ets:lookup_element(Table, hosts, 2), Id).

@@ -1,5 +1,5 @@
 %% @private The value of an entity's record: `{Owner}', `{Owner, State}' or `{Owner, State, Meta}'.
-%% See "Keys" in docs/entities.md.
+%% See "Keys" in docs/internals/entities.md.
 -module(paxos_kv_entity_value).
 
 -export([decode/1,

@@ -1,9 +1,10 @@
 %% @private Chooses the ballot window of an attempt of a put.
 %%
 %% A node creates the entry of an attempt only at a ballot within the attempt's window, so a later
-%% attempt can fence it: see "Retries" in docs/protocol.md. Ballot counters follow the nodes' time
-%% of day in microseconds. This module samples a node's counter and clock, and extrapolates from the
-%% sample with monotonic time. A wrong estimate costs a round trip, never safety.
+%% attempt can fence it: see "Retries" in docs/internals/protocol.md. Ballot counters follow the
+%% nodes' time of day in microseconds. This module samples a node's counter and clock, and
+%% extrapolates from the sample with monotonic time. A wrong estimate costs a round trip, never
+%% safety.
 -module(paxos_kv_window).
 
 -export([next/3,

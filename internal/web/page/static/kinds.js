@@ -65,7 +65,7 @@ const group = kind => h('tbody', {},
     kind.failures ? `; ${failures(kind.failures)} since start` : ''));
 
 const rest = n => h('tbody', {},
-  line('soft', `and ${number(n)} more hosts: the command "node entity" lists them all`));
+  line('soft', `and ${number(n)} more hosts: the command "paxoskv entity" lists them all`));
 
 export function drawKinds({kinds, moreHosts, names}) {
   $('entities').hidden = !kinds.length;

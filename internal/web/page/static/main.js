@@ -58,7 +58,7 @@ function summary(state, voting, silent) {
 
 // Only the first findings are shown. They are the most severe, and often cause the others.
 const most = 5;
-const rest = n => n > 0 ? h('li', {}, `and ${n} more: the command "node doctor" lists all but those of entities.`) : [];
+const rest = n => n > 0 ? h('li', {}, `and ${n} more: the command "paxoskv doctor" lists all but those of entities.`) : [];
 
 // finding renders one finding. The first shows its advice; the others are collapsed.
 function finding(f, i) {

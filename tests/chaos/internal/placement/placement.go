@@ -1,4 +1,5 @@
-// Package placement is the rule of docs/entities.md for the host of an entity, for the checkers.
+// Package placement is the rule of docs/internals/entities.md for the host of an entity, for the
+// checkers.
 package placement
 
 import (

@@ -8,10 +8,10 @@ defmodule Mix.Tasks.PaxosKv.Cluster do
       mix paxos_kv.cluster
       mix paxos_kv.cluster --nodes 5
 
-  The task runs `node local`, and prints the node names and the address of the status page. Each
+  The task runs `paxoskv local`, and prints the node names and the address of the status page. Each
   input line is a command for the cluster's shell: `help` lists the commands, `kill-node 3` and
   `start-node 3` simulate a node failure and recovery, and `exit` stops the cluster. The options
-  are those of `node local`: see `mix paxos_kv.cluster --help`.
+  are those of `paxoskv local`: see `mix paxos_kv.cluster --help`.
   """
 
   use Mix.Task

@@ -3,7 +3,8 @@ defmodule PaxosKV.Client.Config do
   A replicated, versioned value, such as a configuration.
 
   Deprecated, because its old versions are never freed. Use a mutable key with
-  `PaxosKV.Client.update/3` and `PaxosKV.Client.watch/2`; `docs/recipes.md` has the migration.
+  `PaxosKV.Client.update/3` and `PaxosKV.Client.watch/2`; `docs/operating/upgrading.md` has the
+  migration.
 
   Add it to the supervision tree of each node that needs it, after `PaxosKV.Client`:
 

@@ -73,7 +73,7 @@ defmodule PaxosKV.Client.Entity do
   resumes, so a reply without a save can be stale. Pass `token/0` to other resources.
 
   A host that is partitioned from the store stops its instances within 500 ms, and unsaved state is
-  lost. The repository's `docs/entities.md` has the lifecycle and the limits.
+  lost. The repository's `docs/reference/entities.md` has the guarantees and the limits.
 
   ## Stopping
 

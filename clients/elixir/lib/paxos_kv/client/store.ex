@@ -74,7 +74,7 @@ defmodule PaxosKV.Client.Store do
 
   # How long the node may take to start, and to stop, in milliseconds.
   @start_timeout 60_000
-  # A clean stop takes up to 27 seconds: see "Stopping a node" in docs/operations.md.
+  # A clean stop takes up to 27 seconds: see "Stop sequence" in docs/internals/operations.md.
   @stop_timeout 30_000
 
   @levels %{"DEBUG" => :debug, "INFO" => :info, "WARN" => :warning, "ERROR" => :error}

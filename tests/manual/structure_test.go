@@ -1,0 +1,94 @@
+package manual_test
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestIndexListsEveryPage(t *testing.T) {
+	const index = "docs/README.md"
+	all := pages(t)
+	contents, _, found := strings.Cut(all[index], "\n## Former pages\n")
+	require.True(t, found)
+	listed := linksOf(index, contents)
+	for page := range all {
+		if strings.Contains(page, "/") && page != index && !slices.Contains(listed, target{file: page}) {
+			t.Errorf("%s does not list %s", index, page)
+		}
+	}
+}
+
+var (
+	// citation matches the path of a page, with an optional quoted heading before it or an anchor
+	// after it.
+	citation = regexp.MustCompile(`(?:"([A-Z][\w ]*)\\?" in )?\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
+	// commentBreak matches a line break inside a comment.
+	commentBreak = regexp.MustCompile(`\n\s*(//|%+|#) +`)
+	// sectionNumber matches the start of the anchor of a numbered heading.
+	sectionNumber = regexp.MustCompile(`^\d+-`)
+)
+
+// The pages and headings that messages, alerts and comments name exist.
+func TestCitedPagesExist(t *testing.T) {
+	all, cited := pages(t), 0
+	for _, file := range repositoryFiles(t) {
+		isSource := slices.Contains([]string{".go", ".erl", ".ex", ".js", ".json", ".yml", ".yaml", ".service"}, path.Ext(file))
+		if !isSource || strings.HasPrefix(file, "tests/releases/") { // those tests read the pages of releases
+			continue
+		}
+		source, err := os.ReadFile(filepath.Join(root, file))
+		require.NoError(t, err)
+		if !strings.Contains(string(source), "docs/") {
+			continue
+		}
+		for _, m := range citation.FindAllStringSubmatch(commentBreak.ReplaceAllString(string(source), " "), -1) {
+			cited++
+			text, exists := all[m[2]]
+			anchor := anchorOf(m[1]) + m[3]
+			isCited := func(a string) bool { return a == anchor || sectionNumber.ReplaceAllString(a, "") == anchor }
+			if !exists || anchor != "" && !slices.ContainsFunc(anchors(text), isCited) {
+				t.Errorf("%s cites %s, which does not exist", file, m[0])
+			}
+		}
+	}
+	require.Positive(t, cited)
+}
+
+// The internal pages may name releases too, because they explain the code for mixed clusters.
+func TestUsersPagesNameNoRelease(t *testing.T) {
+	release := regexp.MustCompile(`(?i)\breleases?\s+0\.\d`)
+	for page, text := range pages(t) {
+		switch {
+		case page == "docs/operating/upgrading.md":
+			require.Regexp(t, release, text)
+		case page == "CHANGELOG.md", page == "CONTRIBUTING.md", strings.HasPrefix(page, "docs/internals/"):
+		default:
+			require.Empty(t, release.FindString(text), "%s: move this to the page on upgrading", page)
+		}
+	}
+}
+
+// The text that the benchmark generates is exempt, because its length depends on the machine.
+func TestProseFits100Columns(t *testing.T) {
+	generated := regexp.MustCompile(`(?s)<!--bench:.*?<!--/bench-->`)
+	// This matches table rows, images, link definitions, and lines with one word or code span.
+	unbreakable := regexp.MustCompile("^(\\||!\\[|\\[.*\\]: | *(`[^`]*`)?\\S*$)")
+	for page, text := range pages(t) {
+		if page == "docs/internals/benchmarks.md" {
+			continue
+		}
+		for line := range strings.SplitSeq(generated.ReplaceAllString(fence.ReplaceAllString(text, ""), ""), "\n") {
+			if utf8.RuneCountInString(line) > 100 && !unbreakable.MatchString(line) {
+				t.Errorf("%s: wrap this line at 100 columns: %s", page, line)
+			}
+		}
+	}
+}
