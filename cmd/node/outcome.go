@@ -83,7 +83,7 @@ var outcomes = withReasons(map[etf.Atom]outcome{
 	"changed":        {status: statusChanged, text: "changed: the key has another entry, so the command had no effect"},
 	"invalid_value":  {status: statusFailed, text: "the key cannot be tied: the process, node or key no longer exists, or the deadline has passed"},
 	"unknown_bucket": {status: statusFailed, text: "the node has no bucket of that name: check --bucket, or start the bucket with \"" + progname.Name + " bucket\""},
-	"never_free":     {status: statusFailed, text: "cannot lock the key: it has a permanent value, so it is never free; use another key"},
+	"never_free":     {status: statusFailed, text: "cannot lock the key: it has a permanent or mutable value, so it is never free; use another key"},
 	"too_large":      {status: statusFailed, text: "the request exceeds a size limit: see docs/reference/limits.md"},
 	"refused": {status: statusFailed, text: "the cluster rejected the change: it must keep a quorum, and removes a member only after that node has stopped; " +
 		"\"" + progname.Name + " members\" lists the members"},

@@ -1,5 +1,5 @@
 // Package cleanstop runs the steps that precede the clean stop of a node, whatever has requested
-// it. "Stopping a node" in docs/operating/restart.md describes them.
+// it. "Stop sequence" in docs/internals/operations.md describes them.
 //
 // The steps only delay the stop, so agreement does not depend on them: a node may crash at any
 // time.

@@ -19,7 +19,7 @@ func checkClusterIDs(d *diagnosis) {
 			c.latest.Epoch, plural(int(c.maxRecords()), "record")))
 	}
 	d.add(Critical, "Clusters never combine. Choose the one to keep, and copy out the keys that only the other has, because they will be lost. Then "+
-		"stop the nodes of the other, and start them again joined to the one that you keep",
+		"stop the nodes of the other, and start them with empty directories, joined to the one that you keep; see docs/operating/split-cluster.md",
 		"there are %d independent clusters: %s", len(d.clusters), strings.Join(parts, "; "))
 }
 

@@ -113,7 +113,7 @@ func logLongCallbacks(long []*Instance) {
 		in.callback.isLogged = true
 		in.Logger().Warn("callback is still running, and the entity's requests wait for it",
 			"method", in.callback.method, "after", in.callback.age(), "waiting", in.slot.queued(),
-			"hint", "give its I/O a timeout, or set Kind.Deadline; a delete of the entity ends it")
+			"hint", "give its I/O a timeout, or set Kind.Deadline unless it is a call; a delete of the entity ends it, but discards the state")
 	}
 }
 
