@@ -27,21 +27,23 @@ var bankGuides = []string{
 	"docs/guides/testing.md",
 }
 
-// bankEdits place the Go blocks of bankGuides that are not whole files, in their order. Each block
-// replaces a match of pattern, and is followed by suffix.
-var bankEdits = []struct{ file, pattern, suffix string }{
+// A bankEdit places a Go block that is not a whole file. The block replaces a match of pattern, and
+// is followed by suffix.
+type bankEdit struct{ file, pattern, suffix string }
+
+// bankEdits are those of bankGuides, in their order.
+var bankEdits = []bankEdit{
 	{"main.go", `.*paxoskv.Entities.*\n`, ""},
 	{"routes.go", `\treturn mux\n`, "${0}"},
 	{"account.go", `(?s)var accounts = .*?\n}\n`, ""},
 	{"routes.go", `.*:= book\(.*\n`, ""},
 }
 
-var (
-	// bankCode matches a Go block, and the name of its file if the paragraph before it creates one.
-	bankCode = regexp.MustCompile("(?s)(?:Create\\s`(\\w+\\.go)`[^:]*:\n\n)?```go\n(.*?)```")
-	// bankReply matches the comment with the output of a curl command.
-	bankReply = regexp.MustCompile(`# (.*\n)`)
-)
+// bankCode matches a Go block, and the name of its file if the paragraph before it creates one.
+var bankCode = regexp.MustCompile("(?s)(?:Create\\s`(\\w+\\.go)`[^:]*:\n\n)?```go\n(.*?)```")
+
+// bankCurl retries, because the program logs that it serves just before it listens.
+const bankCurl = "curl -s --noproxy '*' --retry 3 --retry-connrefused "
 
 // isOfBank reports whether a block compiles only together with the others of bankGuides.
 func isOfBank(b block) bool { return slices.Contains(bankGuides, b.page) }
@@ -50,21 +52,17 @@ func isOfBank(b block) bool { return slices.Contains(bankGuides, b.page) }
 // the guides show, stops cleanly, and keeps its state through a restart of all nodes.
 func TestBankBehavesAsGuidesDescribe(t *testing.T) {
 	parts.Long(t)
-	dir := buildBank(t)
+	dir := buildBank(t, bankGuides, bankEdits)
 
 	t.Parallel() // after the build, which would delay the nodes of other tests
 	free := ports.Free(t, 4)
 	localize := strings.NewReplacer(
 		":8081", fmt.Sprint(":", free[0]), ":8082", fmt.Sprint(":", free[1]), ":8083", fmt.Sprint(":", free[2]),
-		"curl ", "curl -s --noproxy '*' --retry 3 --retry-connrefused ",
+		"curl ", bankCurl,
 	).Replace
 	nodes := startBank(t, dir, free[:3], free[3])
 	for _, page := range bankGuides[:3] {
-		script, want := bankCommands(t, page, "curl "), ""
-		for _, m := range bankReply.FindAllStringSubmatch(script, -1) {
-			want += m[1]
-		}
-		require.Equal(t, want, runBankScript(t, dir, localize(script)), page)
+		checkBankReplies(t, dir, localize(bankCommands(t, page, "curl ")))
 	}
 
 	require.NoError(t, nodes[0].Signal(syscall.SIGTERM))
@@ -76,19 +74,39 @@ func TestBankBehavesAsGuidesDescribe(t *testing.T) {
 	nodes[1].Kill()
 	nodes[2].Kill()
 	startBank(t, dir, free[:3], free[3])
-	expect.Eventually(t, "the saved balance", func() (bool, any) {
-		reply := runBankScript(t, dir, read)
-		return reply == "100\n", reply
+	awaitBankReply(t, dir, read, "100\n")
+}
+
+// checkBankReplies compares the output of each command with its comment. Where the script sleeps,
+// it awaits the next reply instead.
+func checkBankReplies(t *testing.T, dir, script string) {
+	followsSleep := false
+	for line := range strings.Lines(script) {
+		command, want, _ := strings.Cut(line, "# ")
+		isSleep := strings.HasPrefix(command, "sleep ")
+		if followsSleep {
+			awaitBankReply(t, dir, command, want)
+		} else if !isSleep {
+			require.Equal(t, want, runBankScript(t, dir, command), command)
+		}
+		followsSleep = isSleep
+	}
+}
+
+func awaitBankReply(t *testing.T, dir, command, want string) {
+	expect.Eventually(t, command, func() (bool, any) {
+		reply := runBankScript(t, dir, command)
+		return reply == want, reply
 	})
 }
 
-// buildBank follows bankGuides, runs their tests, and returns the directory with the program.
-func buildBank(t *testing.T) string {
+// buildBank follows some of bankGuides, runs their tests, and returns the directory with the program.
+func buildBank(t *testing.T, guides []string, edits []bankEdit) string {
 	parent := t.TempDir()
 	const clone = `git() { ln -s "$ROOT" "${2##*/}"; }` + "\n" // links to the tree under test
 	runBankScript(t, parent, clone+bankCommands(t, bankGuides[0], "git clone"))
-	dir, files, edits := filepath.Join(parent, "bank"), make(map[string]string), bankEdits
-	for _, page := range bankGuides {
+	dir, files := filepath.Join(parent, "bank"), make(map[string]string)
+	for _, page := range guides {
 		for _, m := range bankCode.FindAllStringSubmatch(pages(t)[page], -1) {
 			file, code := m[1], m[2]
 			if file == "" {
