@@ -47,6 +47,10 @@ func TestElixirHostGuideSharesAccounts(t *testing.T) {
 	require.Equal(t, "76\n", book(1))
 	require.Equal(t, "insufficient_funds\n", book(-77))
 
+	// As in Go, a confirmed read creates no account. Some of these ids belong on the Elixir host.
+	elixir.Eval(`for id <- 1..40, do: {:ok, {:ok, 0}} = PaxosKV.Client.Entity.call(:accounts, "#{id}", {:balance, nil})`)
+	require.Equal(t, `{:ok, ["bob"]}`, elixir.Eval("PaxosKV.Client.Entity.list(:accounts)"))
+
 	elixir.Eval(":ok = Application.stop(:bank)")
 	require.Equal(t, "77\n", book(1))
 }
