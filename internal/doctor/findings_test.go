@@ -59,7 +59,7 @@ var cases = map[string]struct {
 		[]string{"critical: | abc | lost their state | node2@h | only join | restore a backup", "critical: cluster abc | no quorum"}},
 	"an older cluster was found": {3, 3, func(f *doctor.Facts) {
 		node(f, 1).Report.OlderSeeds, node(f, 2).Report.OlderSeeds = []string{"old@h"}, []string{"old@h"}
-	}, []string{"critical: node1@h and node2@h | not ready | older cluster | old@h. | Split cluster"}},
+	}, []string{"critical: node1@h and node2@h | not ready | older cluster | old@h. | split-cluster.md"}},
 
 	"valid files": {3, 3, func(f *doctor.Facts) { node(f, 1).Report.Files = []status.File{{Kind: status.AccessFile}} }, nil},
 	"rejected files": {3, 3, func(f *doctor.Facts) {

@@ -100,7 +100,7 @@ func awaitBankReply(t *testing.T, dir, command, want string) {
 	})
 }
 
-// buildBank follows some of bankGuides, runs their tests, and returns the directory with the program.
+// buildBank follows some of bankGuides, runs their tests, and returns the program's directory.
 func buildBank(t *testing.T, guides []string, edits []bankEdit) string {
 	parent := t.TempDir()
 	const clone = `git() { ln -s "$ROOT" "${2##*/}"; }` + "\n" // links to the tree under test
