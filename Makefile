@@ -163,7 +163,7 @@ explore: ## the model checker, with larger bounds than CI's
 fuzz: ## every fuzz target for FUZZTIME
 	./.ci/fuzz $(FUZZTIME)
 
-bench: ## compares the store with hashicorp/raft, etcd and Proto.Actor; writes docs/internals/benchmarks.md, the charts and the tables of docs/performance.md and README.md; 115 minutes, as root
+bench: ## compares the store with hashicorp/raft, etcd and Proto.Actor; writes docs/internals/benchmarks.md, the charts and the tables of docs/performance.md and README.md; 80 to 115 minutes, as root
 	cd bench/peers && $(GO) run . -docs ../../docs
 
 bench-entities: ## the entities only; rewrites their tables, and keeps the other results; 11 minutes, 10 GB of memory
