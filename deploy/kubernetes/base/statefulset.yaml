@@ -47,8 +47,8 @@ spec:
             - {name: kv, containerPort: 9100}
             - {name: epmd, containerPort: 4369}
             - {name: http, containerPort: 8080}
-          # Keys and short values are in memory: see docs/operating/sizing.md. There is no CPU limit,
-          # because throttling delays votes.
+          # Keys and short values are in memory: see docs/operating/sizing.md.
+          # There is no CPU limit, because throttling delays votes.
           resources:
             requests: {cpu: 250m, memory: 1Gi}
             limits: {memory: 1Gi}

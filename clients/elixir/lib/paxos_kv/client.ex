@@ -320,7 +320,8 @@ defmodule PaxosKV.Client do
   `why: true` adds the cause.
 
   An attempt without a reply is not repeated, because it could erase a later value. Before you
-  repeat the call after `:indeterminate`, see `docs/guides/retries.md#after-an-indeterminate-change`.
+  repeat the call after `:indeterminate`, see
+  `docs/guides/retries.md#after-an-indeterminate-change`.
   To erase only the entry that you have read, use `delete/3`.
   """
   @spec delete_key(key, options) :: :ok | {:error, reason | {reason, binary}}
