@@ -119,8 +119,9 @@ func NoSeat() StartOption {
 }
 
 // HandoverTimeout limits how long [Store.Close] waits while other nodes need this member, for the
-// quorum or for their own clean stops; the default is 20 s. Keep it 10 s below the time after which
-// your platform kills the program. With zero or less, Close does not wait for them.
+// quorum or for their own clean stops; the default is 20 s. Keep it 25 s below the time after which
+// your platform kills the program, for the other steps of the stop. With zero or less, Close does
+// not wait for other nodes.
 func HandoverTimeout(d time.Duration) StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.HandoverTimeout = cmp.Or(d, driver.NoHandover) })
 }

@@ -14,7 +14,10 @@ import (
 // or BEAM host.
 func TestQuotedMessagesOfEntitiesExist(t *testing.T) {
 	var literals []string
-	for _, pattern := range []string{"entity/*.go", "internal/hosting/*.go", "internal/entitykey/*.go", "clients/erlang/paxos_kv/src/*.erl"} {
+	for _, pattern := range []string{
+		"entity/*.go", "internal/hosting/*.go", "internal/entitykey/*.go", "term/errors.go",
+		"clients/erlang/paxos_kv/src/*.erl",
+	} {
 		files, err := filepath.Glob(filepath.Join(root, pattern))
 		require.NoError(t, err)
 		for _, file := range files {
