@@ -60,11 +60,6 @@ type block struct {
 
 var fence = regexp.MustCompile("(?ms)^```([a-z]*)\n(.*?)^```$")
 
-var indentation = regexp.MustCompile(`(?m)^\t+`)
-
-// unindented returns code without the tabs at the start of its lines.
-func unindented(code string) string { return indentation.ReplaceAllString(code, "") }
-
 // blocks returns the code blocks in a language. It skips the clients' pages, whose examples package
 // tests runs.
 func blocks(t *testing.T, language string) (all []block) {
