@@ -85,7 +85,7 @@ func TestSmallestRound(t *testing.T) {
 	for _, b := range budgets {
 		require.Equal(t, only.MatchString(b.of.String()), strings.Contains(targets, "\n| "+b.name+" | "), b.name)
 	}
-	require.NotContains(t, page+overview+readFile(t, docs, "performance.svg")+readFile(t, docs, "outage.svg"), "NaN")
+	require.NotContains(t, page+overview+readFile(t, docs, latencyFile)+readFile(t, docs, outageFile), "NaN")
 }
 
 // Each call of an Erlang node works.

@@ -35,11 +35,13 @@ type summary struct {
 	results     *results
 }
 
-// The paths of the pages, relative to the directory of the manual.
+// The paths of the pages and the charts, relative to the directory of the manual.
 const (
 	readmeFile      = "../README.md"
 	performanceFile = "performance.md"
 	benchmarksFile  = "internals/benchmarks.md"
+	latencyFile     = "images/performance.svg"
+	outageFile      = "images/outage.svg"
 )
 
 // write writes the report into dir, the directory of the manual.
@@ -57,7 +59,7 @@ func (s summary) write(dir string) error {
 		return err
 	}
 	for name, text := range map[string]string{benchmarksFile: benchmarks, performanceFile: performance, readmeFile: readme,
-		"images/performance.svg": latencyChart(s.results), "images/outage.svg": outageChart(s.results)} {
+		latencyFile: latencyChart(s.results), outageFile: outageChart(s.results)} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
 			return err
 		}
