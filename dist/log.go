@@ -48,7 +48,7 @@ func (b *logQuota) spend(now time.Time) bool {
 }
 
 // transientConnection is how long an unsolicited inbound connection must last to be logged at info
-// level. Commands such as "node get" connect briefly and often.
+// level. Commands such as "paxoskv get" connect briefly and often.
 const transientConnection = 5 * time.Second
 
 // logUp logs the connection: immediately if this node dialed or requested the peer, otherwise after

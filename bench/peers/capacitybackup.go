@@ -12,7 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// verifyBackup checks the output of "node backup" as it arrives, so that it takes no disk space.
+// verifyBackup checks the output of "paxoskv backup" as it arrives, so that it takes no disk space.
 func (r *capacityRun) verifyBackup() error {
 	ctx, cancel := context.WithTimeout(r.cluster.ctx, r.options.stepTimeout)
 	defer cancel()

@@ -142,9 +142,9 @@ func restartBlocker(found []doctor.Finding, err error) string {
 // defaultStepTimeout is the default of --patience, the timeout of each step in probing a node.
 const defaultStepTimeout = 5 * time.Second
 
-// runInSubprocess runs "node doctor" on behalf of a shell. The doctor starts its own ergo node, and
-// a process can have only one, because the ergo runtime uses global variables. A script receives
-// the findings without the table.
+// runInSubprocess runs "paxoskv doctor" on behalf of a shell. The doctor starts its own ergo node,
+// and a process can have only one, because the ergo runtime uses global variables. A script
+// receives the findings without the table.
 func (d doctorOptions) runInSubprocess(ctx context.Context, s *session, nodes []string) error {
 	self, err := os.Executable()
 	if err == nil && len(nodes) == 0 {

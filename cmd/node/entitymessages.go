@@ -18,7 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// This file has the actions of "node entity" for messages. They need no host.
+// This file has the actions of "paxoskv entity" for messages. They need no host.
 
 var messageColumns = []string{"id", "method", "time", "age", "failures", "next_attempt", "error", "follows", "ticket"}
 

@@ -16,7 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// This file has the actions of "node entity" for records.
+// This file has the actions of "paxoskv entity" for records.
 
 // metaColumns are the columns of metaCells.
 var metaColumns = []string{"version", "alarm", "failures", "next_attempt"}

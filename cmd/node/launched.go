@@ -15,7 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/local"
 )
 
-// localCluster gives the shell of "node local" access to the nodes that it started.
+// localCluster gives the shell of "paxoskv local" access to the nodes that it started.
 type localCluster struct {
 	*local.Cluster
 	cfg *config.Config

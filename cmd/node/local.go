@@ -51,7 +51,7 @@ func localCommand(cfg *config.Config) *cobra.Command {
 	return c
 }
 
-// maxLocalNodes is the maximum number of nodes of "node local", including those that start-node
+// maxLocalNodes is the maximum number of nodes of "paxoskv local", including those that start-node
 // adds.
 const maxLocalNodes = 9
 

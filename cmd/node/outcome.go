@@ -93,7 +93,7 @@ var outcomes = withReasons(map[etf.Atom]outcome{
 	"closed":      {status: statusFailed, text: "the store on that node has stopped: check its log, and select another node with --at"},
 	"timeout":     {status: statusFailed, text: "the request timed out: retry with a longer --timeout"},
 	"bad_request": {status: statusUsage, text: "the node does not support the request: use the same version of this program as the node"},
-	// Reasons of the adminServer and of "node local".
+	// Reasons of the adminServer and of "paxoskv local".
 	"noproc":          {status: statusFailed, text: "no such process: spawn did not start it on that node, or it has exited"},
 	"already_started": {status: statusFailed, text: "already running"},
 	"no_connection":   {status: statusFailed, text: "cannot connect: run \"" + progname.Name + " doctor\" to find the cause"},

@@ -10,7 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
 
-// Erlang nodes find the nodes of "node local" by their names. A second "node local" is
+// Erlang nodes find the nodes of "paxoskv local" by their names. A second "paxoskv local" is
 // refused, but works with an EPMD of its own.
 func TestErlangFindsLocalNodes(t *testing.T) {
 	beam.Need(t, beam.Erlang)

@@ -99,7 +99,7 @@ func (s *scene) awaitIndex(want etf.Atom) {
 	})
 }
 
-// restore does what "node restore --overwrite" does with records, which are given by id.
+// restore does what "paxoskv restore --overwrite" does with records, which are given by id.
 func (s *scene) restore(records map[string]string) {
 	s.Helper()
 	for id, text := range records {

@@ -64,8 +64,8 @@ func TestClusterOfOneGrowsWithKeysAndLock(t *testing.T) {
 	}
 }
 
-// holdLock runs "node lock" through node 1 until unlock is called, which requires that the lock was
-// never lost.
+// holdLock runs "paxoskv lock" through node 1 until unlock is called, which requires that the lock
+// was never lost.
 func holdLock(t *testing.T, c *cluster.Cluster, key string) (unlock func()) {
 	held, done := filepath.Join(t.TempDir(), "held"), make(chan struct{})
 	go func() {

@@ -16,7 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// rename runs "node rename" and returns what it says of the cluster.
+// rename runs "paxoskv rename" and returns what it says of the cluster.
 func rename(t *testing.T, dir string, names map[string]string, flags ...string) string {
 	t.Helper()
 	args := append([]string{"rename", "--data-dir", dir}, flags...)

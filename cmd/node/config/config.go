@@ -60,7 +60,7 @@ type Config struct {
 	// HandoverTimeout is how long a stopping member waits while other nodes need it.
 	HandoverTimeout time.Duration
 
-	// Nodes is the number of nodes that a launcher ("node local") starts.
+	// Nodes is the number of nodes that a launcher ("paxoskv local") starts.
 	Nodes int
 
 	// Set only by a launcher, for its child nodes.

@@ -134,7 +134,7 @@ func (c *Cluster) address(number int) string {
 	return net.JoinHostPort(host, strconv.Itoa(c.ports[number-1]))
 }
 
-// At returns a node as NAME:PORT, the form that "node doctor" takes.
+// At returns a node as NAME:PORT, the form that "paxoskv doctor" takes.
 func (c *Cluster) At(number int) string {
 	return fmt.Sprintf("%s:%d", c.Name(number), c.ports[number-1])
 }

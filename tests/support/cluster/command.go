@@ -50,7 +50,7 @@ func Ask(t *testing.T, c *Cluster, cookie string, nodes []int, args ...string) (
 	return out + errs, status
 }
 
-// Doctor runs "node doctor" and returns its findings, its table and its exit status. It
+// Doctor runs "paxoskv doctor" and returns its findings, its table and its exit status. It
 // uses only the cluster's EPMD.
 func Doctor(t *testing.T, on spawn.Starter, c *Cluster, cookie string, args ...string) (findings []string, table string, status int) {
 	t.Helper()

@@ -21,7 +21,7 @@ const hostAddress = "127.0.0.1"
 // Max is the maximum number of ports per reservation.
 const Max = groupPorts
 
-// Each reservation takes one group of ports. The groups lie above the ports of "node local" and
+// Each reservation takes one group of ports. The groups lie above the ports of "paxoskv local" and
 // below the ephemeral range: otherwise a node that dials a dead peer could get that peer's port as
 // its source port.
 const (

@@ -1,4 +1,4 @@
-// Package archive is the file format of "node backup": it writes and validates the lines, and
+// Package archive is the file format of "paxoskv backup": it writes and validates the lines, and
 // orders the keys for a restore. Keys and values wait in a temporary file, so memory grows only
 // with the number of keys that depend on each other.
 //

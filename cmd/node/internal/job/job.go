@@ -1,4 +1,4 @@
-// Package job runs the command of "node lock" so that none of its processes outlives the lock.
+// Package job runs the command of "paxoskv lock" so that none of its processes outlives the lock.
 //
 // On Unix there are three parties:
 //

@@ -12,7 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// "node lock" reads other keys while Unlock reorders the nodes. The race detector checks the
+// "paxoskv lock" reads other keys while Unlock reorders the nodes. The race detector checks the
 // accesses.
 func TestNodesMayChangeDuringRequests(t *testing.T) {
 	t.Parallel()
