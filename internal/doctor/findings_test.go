@@ -194,6 +194,12 @@ var cases = map[string]struct {
 		node(f, 1).Report.Withheld, node(f, 2).Report.Withheld = "bootstrap blocked", "bootstrap blocked"
 	}, []string{"critical: node1@h and node2@h | bootstrap blocked | Do not restart",
 		"warning: node3@h | different cookie"}},
+	"withheld on one node": {2, 2, func(f *doctor.Facts) {
+		fresh(node(f, 1).Report)
+		gone(f, 2, doctor.Cookie)
+		node(f, 1).Report.Withheld = "bootstrap blocked"
+	}, []string{"critical: node1@h is waiting | bootstrap blocked | Do not restart",
+		"warning: node2@h | different cookie"}},
 	"a loss": {3, 3, func(f *doctor.Facts) {
 		for i := 1; i <= 3; i++ {
 			node(f, i).Report.Loss = "2 of 3 members"
