@@ -62,11 +62,14 @@ func (c *Cluster) resumeCommits(ctx context.Context, id []byte) {
 	_, _ = c.requestOfCurrentNode(context.WithoutCancel(ctx), request.ResumeCommitsCall(id))
 }
 
-// requestOfCurrentNode is Request to the first node whose version knows the request.
+// requestOfCurrentNode is Request to the first node whose version knows the request. It returns
+// busy at once, because a backup then has to start again.
 func (c *Cluster) requestOfCurrentNode(ctx context.Context, call request.Call) (request.Reply, error) {
 	nodes := c.Nodes()
 	for {
-		reply, err := c.requestAmong(ctx, nodes, call.With(request.OptUnstarted))
+		attempt, cancel := context.WithTimeout(ctx, c.Timeout)
+		reply, err := c.sendUntilReply(attempt, nodes, call.With(request.OptUnstarted))
+		cancel()
 		if request.ReasonOf(err) != "bad_request" || len(nodes) <= 1 {
 			return reply, err
 		}

@@ -43,13 +43,24 @@ func (c *Cluster) checkCanFinish(ctx context.Context, node string) ([]request.Op
 	return nil, nil
 }
 
-// Send sends an idempotent request. If a node does not reply, it fails over to the next one.
+// Send sends an idempotent request. If a node does not reply, it fails over to the next one. If the
+// node is busy, it repeats the request while ctx has time left.
 func (c *Cluster) Send(ctx context.Context, call request.Call) (request.Reply, error) {
 	return c.sendAmong(ctx, c.Nodes(), call)
 }
 
 // sendAmong is Send to one of nodes.
 func (c *Cluster) sendAmong(ctx context.Context, nodes []string, call request.Call) (request.Reply, error) {
+	for {
+		reply, err := c.sendUntilReply(ctx, nodes, call)
+		if request.ReasonOf(err) != "busy" || !HasTime(ctx) || !sleep.For(ctx, RetryDelay) {
+			return reply, err
+		}
+	}
+}
+
+// sendUntilReply is sendAmong for a caller that handles busy itself.
+func (c *Cluster) sendUntilReply(ctx context.Context, nodes []string, call request.Call) (request.Reply, error) {
 	for {
 		reply, err := c.tryNodes(ctx, nodes, call, true, nil)
 		if !errors.Is(err, ErrNoReply) || !HasTime(ctx) {

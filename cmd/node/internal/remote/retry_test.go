@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -84,6 +85,22 @@ func TestUnresponsiveNodeLeavesTimeForTheNext(t *testing.T) {
 	defer cancel()
 	_, err := a.Send(ctx, request.GetCall("k"))
 	require.NoError(t, err)
+}
+
+// A node can be busy for a moment, as in a deploy. That must not abort a backup.
+func TestReadIsRepeatedWhileNodeIsBusy(t *testing.T) {
+	t.Parallel()
+	var attempts atomic.Int64
+	c := clusterOfFakes(t, func(etf.Term) etf.Term {
+		if attempts.Add(1) > 2 {
+			return etf.Tuple{etf.Atom("ok"), etf.List{etf.Tuple{[]byte("jobs"), etf.Atom("emptiable")}}}
+		}
+		return remotetest.Error("busy")
+	})
+	buckets, err := c.Buckets(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, "emptiable", buckets["jobs"].Kind)
+	require.EqualValues(t, 3, attempts.Load())
 }
 
 // The test is not parallel: under the race detector, its value stalls the process for seconds.
