@@ -33,10 +33,11 @@ const (
 	V03 Version = "0.3"
 	V04 Version = "0.4"
 	V05 Version = "0.5"
+	V06 Version = "0.6"
 )
 
 // All lists the releases in the order of their commits in .ci/released-earlier and .ci/released.
-var All = []Version{V01, V02, V03, V04, V05}
+var All = []Version{V01, V02, V03, V04, V05, V06}
 
 // Between returns the releases from first to last, both included.
 func Between(first, last Version) []Version {
