@@ -74,12 +74,24 @@ func (m *model) onReply(r *request, reply result) {
 		c.phase, c.until = sending, m.now
 		return
 	}
-	isRefused := reply == notHandled && (!c.wasIndeterminate || m.mutant == indeterminateForgotten) ||
-		reply == expired && m.mutant == expiredMeansNotHandled
-	if isRefused && !c.isRepetition {
+	if m.meansNotHandled(r, reply) && !c.isRepetition {
 		m.refused |= r.id
 	}
 	c.phase, c.wasIndeterminate = returned, false
+}
+
+// meansNotHandled reports whether the program is told that its call has had no effect.
+func (m *model) meansNotHandled(r *request, reply result) bool {
+	isCertain := !m.caller.wasIndeterminate
+	switch reply {
+	case notHandled:
+		return isCertain || m.mutant == indeterminateForgotten
+	case refusal:
+		return isCertain || r.hasOldCaller || m.mutant == refusalIsDefinite
+	case expired:
+		return m.mutant == expiredMeansNotHandled
+	}
+	return reply == unknownRequest
 }
 
 func (m *model) mayChooseUntilAgain(r *request) bool {

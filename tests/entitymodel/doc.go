@@ -7,7 +7,7 @@
 //  1. Commit: one transaction checks the revs, and writes the state, receipts, messages and hint.
 //  2. Outcome: only a success proves a commit, and an instance adopts only its own rev.
 //  3. Admission: one attempt per key at a time reads the receipt, and then checks Until.
-//  4. Replies: each has a receipt, and an unknown outcome is never reported as "not handled".
+//  4. Replies: a handler's outcome has a receipt, and an unknown one is never "not handled".
 //  5. Delivery: a message runs after its time and its predecessors.
 //  6. Errors: a failed message stays, and a swap records its backoff.
 //  7. Cancel: a canceled timer does not run.

@@ -31,6 +31,9 @@ func (a actor) steps() {
 		case r.receiver != a.entity:
 		case a.queued.contains(r.id):
 			a.handlerSteps(r)
+			if r.kind == keyedCall {
+				a.queuedCallSteps(r)
+			}
 		case a.unsaved().contains(r.id) && a.mutant != holdEndsWithHandler:
 		case r.kind == keyedCall:
 			a.keyedCallSteps(r)

@@ -9,6 +9,9 @@ const (
 	// notHandled stands for busy, full, too_large and unavailable.
 	notHandled
 	expired
+	// unknownRequest also stands for bad_request. It has a receipt, and refusal has none.
+	unknownRequest
+	refusal
 )
 
 // keyedCallSteps admits an attempt (rule 3). Its duplicates wait until it is answered.
@@ -58,6 +61,11 @@ func (a actor) keyedCallSteps(r *request) {
 // lacksReceipt reads the receipt, and answers the attempt if there is one.
 func (a actor) lacksReceipt(r *request) bool {
 	saved := a.receipts[r.index]
+	if saved.reply == unknownRequest && a.mutant == storedRefusalDiscarded {
+		a.receipts[r.index] = receipt{}
+		a.rejected &^= r.id
+		return true
+	}
 	if !saved.exists || a.mutant == receiptNotRead {
 		return true
 	}
@@ -72,6 +80,27 @@ func (a actor) isInTime(r *request) bool {
 	}
 	a.answer(r, expired)
 	return false
+}
+
+// queuedCallSteps ends an admitted attempt without its handler (rules 3 and 4).
+func (a actor) queuedCallSteps(r *request) {
+	end := func(reply result) {
+		a.queued &^= r.id
+		a.answer(r, reply)
+	}
+	if a.now > a.until[r.index] {
+		a.do("returns expired at the turn of", r, func() { end(expired) })
+	}
+	if !r.mayBeUnknown {
+		return
+	}
+	a.do("has no handler for", r, func() {
+		a.queued &^= r.id
+		a.open.rejected |= r.id // as a host of release 0.6 does, and any host for an old caller
+	})
+	if !r.hasOldCaller || a.mutant == oldCallerWithoutReceipt {
+		a.do("refuses", r, func() { end(refusal) })
+	}
 }
 
 // writeReceipt saves the reply to a keyed call of the group that commits (rule 4).
@@ -89,10 +118,13 @@ func (a actor) writeReceipt(r *request) {
 }
 
 func (g group) replyTo(r *request) result {
-	if g.rejected.contains(r.id) {
-		return declaredError
+	switch {
+	case !g.rejected.contains(r.id):
+		return success
+	case r.mayBeUnknown:
+		return unknownRequest
 	}
-	return success
+	return declaredError
 }
 
 // answer ends an attempt of any request.

@@ -18,6 +18,10 @@ var (
 		request{kind: keyedCall, key: givenUntil, mayReject: true})
 	onceRetained = newScenario("a key with Retention", bounds{maxClaims: 2, maxTime: 3},
 		request{kind: keyedCall, key: givenRetention})
+	deploy = newScenario("a deploy of the handler", bounds{maxClaims: 2, maxTime: 2},
+		request{kind: keyedCall, key: givenRetention, mayBeUnknown: true})
+	deployWithOldCaller = newScenario("a deploy with an old caller", bounds{maxClaims: 2, maxTime: 2},
+		request{kind: keyedCall, key: givenRetention, mayBeUnknown: true, hasOldCaller: true})
 	batch = newScenario("a batch", bounds{maxClaims: 2},
 		request{kind: keyedCall},
 		request{mayReject: true, posts: setOf(3)},
@@ -51,8 +55,8 @@ var (
 		request{kind: message, keepsState: true, posts: setOf(2)},
 		request{kind: message, receiver: 1})
 
-	scenarios = []*scenario{twoKeys, once, onceUntil, onceRetained, batch, alarm, transfer, faultySequence, droppedMiddle,
-		canceledMiddle, restoredChain}
+	scenarios = []*scenario{twoKeys, once, onceUntil, onceRetained, deploy, deployWithOldCaller, batch, alarm, transfer,
+		faultySequence, droppedMiddle, canceledMiddle, restoredChain}
 )
 
 func TestInvariantsHoldInEveryState(t *testing.T) {

@@ -41,6 +41,9 @@ const (
 	indeterminateForgotten     mutant = "rule 4: an error is definite after an indeterminate attempt"
 	newUntilAfterIndeterminate mutant = "rule 4: Until is chosen again after an indeterminate attempt"
 	givenUntilReplaced         mutant = "rule 4: a given Until is chosen again"
+	refusalIsDefinite          mutant = "rule 4: a refusal is definite after an indeterminate attempt"
+	oldCallerWithoutReceipt    mutant = "rule 4: an old caller gets unknown_request without a receipt"
+	storedRefusalDiscarded     mutant = "rule 4: a receipt with unknown_request is discarded"
 
 	timeIgnored             mutant = "rule 5: the time is not checked"
 	afterIgnored            mutant = "rule 5: After is not checked"
@@ -106,6 +109,9 @@ var detections = []struct {
 	{indeterminateForgotten, once, refusedCallApplied},
 	{newUntilAfterIndeterminate, once, repeatedRequest},
 	{givenUntilReplaced, onceUntil, repeatedRequest},
+	{refusalIsDefinite, deploy, refusedCallApplied},
+	{oldCallerWithoutReceipt, deployWithOldCaller, refusedCallApplied},
+	{storedRefusalDiscarded, deployWithOldCaller, refusedCallApplied},
 
 	{timeIgnored, canceledMiddle, earlyTimer},
 	{afterIgnored, transfer, wrongOrder},

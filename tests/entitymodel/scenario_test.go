@@ -24,6 +24,10 @@ type request struct {
 	posts, cancels                  set
 	mayReject, mayFail              bool
 	keepsState, callsOut, setsAlarm bool
+	// mayBeUnknown lets any instance lack the handler of a keyed call, as during a deploy.
+	mayBeUnknown bool
+	// hasOldCaller is set if the caller takes every reply as definite, as release 0.6 does.
+	hasOldCaller bool
 
 	// newScenario derives the following fields.
 
