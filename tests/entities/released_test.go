@@ -2,6 +2,7 @@ package entities
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,8 +12,11 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
+// withMessages has the releases whose hosts accept keyed calls and messages.
+var withMessages = release.Since(release.V06)
+
 // releasedDriver is a Go node of a release, in a child process. That runs the goDriver and the
-// counter of the release, with testdata/serve_test.go.
+// counter or the ledger of the release, with the files in testdata.
 type releasedDriver struct {
 	// driver is nil. It stands for the methods that no scenario uses with an old node.
 	driver
@@ -23,7 +27,11 @@ type releasedDriver struct {
 }
 
 func startReleased(t *testing.T, r release.Release, c memberConfig, logs *spawn.Logs) *releasedDriver {
-	program := r.BuildTests(t, "tests/entities", "member_test.go", "testdata/serve_test.go")
+	files := []string{"member_test.go", "testdata/serve_test.go"}
+	if slices.Contains(withMessages, r.Version) {
+		files = append(files, "testdata/serveledgers_test.go")
+	}
+	program := r.BuildTests(t, "tests/entities", files...)
 	config, err := json.Marshal(c)
 	require.NoError(t, err)
 	p, err := spawn.Start(spawn.Main(), logs, program, []string{"-test.run=^TestServe$"}, []string{memberEnv + "=" + string(config)})
@@ -41,7 +49,11 @@ func (d *releasedDriver) do(method string, a Arguments) (r Results) {
 func (d *releasedDriver) name() string { return d.node }
 
 func (d *releasedDriver) host(kind string, o options) {
-	d.do("Host", Arguments{Kind: kind, Remember: o.remember, Shutdown: o.shutdown})
+	method := "Host"
+	if o.actor == ledger {
+		method = "HostLedgers"
+	}
+	d.do(method, Arguments{Kind: kind, Remember: o.remember, Shutdown: o.shutdown})
 }
 
 func (d *releasedDriver) stop(name string) { d.do("Stop", Arguments{Kind: name}) }

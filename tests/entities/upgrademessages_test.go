@@ -1,0 +1,143 @@
+package entities
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/tests/support/beam"
+	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/release"
+)
+
+// The hosts are two of the store's three members.
+func TestGoHostsUpgradeWithReceiptsAndMessages(t *testing.T) {
+	release.EachOf(t, withMessages, func(t *testing.T, r release.Release) {
+		u := startUpgrade(t, r)
+		u.a, u.b = u.old[0], u.old[1]
+		u.keepReceiptsAndMessages(func() driver { return u.replaceMember(0) }, func() driver { return u.replaceMember(1) })
+	})
+}
+
+// The hosts are clients of a store that stays at the release.
+func TestErlangHostsUpgradeWithReceiptsAndMessages(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	release.EachOf(t, withMessages, func(t *testing.T, r release.Release) {
+		u := startUpgrade(t, r)
+		source := r.Source + "/clients/erlang/paxos_kv"
+		a, b := u.startErlang(source, "a"), u.startErlang(source, "b")
+		u.a, u.b = a, b
+		u.keepReceiptsAndMessages(func() driver { return u.replaceErlang(a) }, func() driver { return u.replaceErlang(b) })
+	})
+}
+
+// The hosts and the command of the release write the backup, which gets into a current cluster.
+func TestReleasedBackupHasReceiptsAndMessages(t *testing.T) {
+	release.EachOf(t, withMessages, func(t *testing.T, r release.Release) {
+		u := startUpgrade(t, r)
+		u.a, u.b = u.old[0], u.old[1]
+		u.begin(ledgers, u.a, u.b)
+		work := u.leaveWork(u.a, u.b)
+		command := cluster.Command{Program: r.Program, Cookie: u.network.Cookie, Mapper: u.network.EPMDPort}
+		backup, errs, status := command.Run(t, "backup", "--at", cluster.Name(1), "--timeout", "30s")
+		require.Zero(t, status, errs)
+
+		members, network, _ := release.StartNode(t, release.Release{Program: cluster.Program(t)})
+		command = cluster.Command{Cookie: network.Cookie, Mapper: network.EPMDPort, Input: backup}
+		_, errs, status = command.Run(t, "restore", "--at", members[0].Name, "--timeout", "30s")
+		require.Zero(t, status, errs)
+		host, caller := startSpare(t, "host", members, network, 0), startSpare(t, "caller", members, network, 0)
+		restored := scene{T: t, kind: u.kind, store: caller.store(), caller: caller}
+		defer restored.end()
+		restored.begin(ledgers, host)
+		work.requireFinished(&restored)
+		restored.awaitMessages()
+	})
+}
+
+// keepReceiptsAndMessages replaces the ledgers on a and then on b, during keyed calls to both. While
+// a is new and b is old, messages and their followers go in both directions.
+func (u *upgrade) keepReceiptsAndMessages(replaceA, replaceB func() driver) {
+	u.begin(ledgers, u.a, u.b)
+	onA, onB := u.leaveWork(u.a, u.b), u.leaveWork(u.b, u.a)
+	loads := make(map[string]pending)
+	for _, home := range u.serving {
+		r := u.request(opOnce, u.id(home), u.text(action{}))
+		r.pause = 50 * time.Millisecond
+		loads[r.id] = u.repeat(u.caller, math.MaxInt32, r)
+	}
+
+	u.swapHost(&u.a, replaceA)
+	onA.requireFinished(&u.scene)
+	sender, receiver, follower := u.id(u.a), u.id(u.b), u.id(u.a)
+	u.post(sender, u.to(receiver, "first"), u.to(receiver, "timer").at(after(soon)).following(),
+		u.to(follower, "follower").following())
+	u.awaitNotes(follower, "follower")
+	u.requireNotes(receiver, "first timer")
+
+	u.swapHost(&u.b, replaceB)
+	onB.requireFinished(&u.scene)
+	u.awaitMessages()
+	for id, load := range loads {
+		u.caller.set(enough, id, true)
+		result, count := load.wait()
+		require.Equal(u, noted(count), result, load.what)
+	}
+	u.end()
+}
+
+// leftWork is what old hosts have stored: receipts, messages that fail, their followers and timers.
+type leftWork struct {
+	// called has the receipts. The sender has posted to the receiver, to a follower on the other
+	// host, and to sleeper. The canceler has a distant timer.
+	called, sender, receiver, follower, sleeper, canceler string
+	// results has those of the keyed calls.
+	results map[entity.Key]string
+	distant entitykey.Ticket
+}
+
+// leaveWork uses entities on an old host. Its messages fail on both old hosts, so they stay pending
+// until a new one runs them.
+func (s *scene) leaveWork(home, other driver) leftWork {
+	w := leftWork{called: s.id(home), sender: s.id(home), receiver: s.id(home), follower: s.id(other),
+		sleeper: s.id(home), canceler: s.id(home), results: make(map[entity.Key]string)}
+	for _, d := range []driver{home, other} {
+		d.set(handlerFails, label(w.called, "failed"), true)
+		d.set(handlerFails, label(w.receiver, "first"), true)
+		d.set(handlerFails, label(w.sleeper, "timer"), true)
+	}
+	for result, a := range map[string]action{
+		noted(1): {Note: "first"}, declined: {Note: "rejected", Rejects: true}, noDatabase: {Note: "failed"},
+	} {
+		key := keyOf(a.Note)
+		s.once(w.called, key, a).returns(result)
+		w.results[key] = result
+	}
+	s.post(w.sender, s.to(w.receiver, "first"), s.to(w.receiver, "second"),
+		s.to(w.follower, "follower").following(), s.to(w.sleeper, "timer").at(after(soon)))
+	s.post(w.canceler, s.to(w.canceler, "distant").at(after(time.Hour)))
+	w.distant = s.tickets(w.canceler)[0]
+	s.awaitFailures(s.tickets(w.sender)[0], 1)
+	return w
+}
+
+// requireFinished waits until a new host has run each message once and in order. The host must also
+// return the receipts, and cancel the distant timer by its stored ticket.
+func (w leftWork) requireFinished(s *scene) {
+	s.Helper()
+	for key, result := range w.results {
+		s.once(w.called, key, action{Note: "repeated"}).returns(result)
+	}
+	s.requireNotes(w.called, "first")
+
+	s.awaitNotes(w.follower, "follower")
+	s.requireNotes(w.receiver, "first second")
+	s.awaitNotes(w.sleeper, "timer")
+
+	require.True(s, s.message(w.distant).IsTimer)
+	s.act(w.canceler, action{Note: "cancel", Cancels: true}).returns(noted(2))
+}
