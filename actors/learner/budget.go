@@ -27,9 +27,9 @@ const (
 // budget counts the memory of the subscriptions of all buckets of a node, until their goroutines
 // have returned.
 type budget struct {
-	// watches and losses are limited separately, so that watches cannot prevent a holder from
-	// moving to this node.
-	watches, losses driver.Budget
+	// These are limited separately, so that watches cannot prevent a holder from moving to this
+	// node, and the waiting messages of entities cannot prevent either.
+	watches, losses, absences driver.Budget
 
 	mu      sync.Mutex
 	windows map[etf.Atom]*window
@@ -37,7 +37,10 @@ type budget struct {
 
 // usedBy returns the part that s is charged to.
 func (b *budget) usedBy(s *subscription) *driver.Budget {
-	if s.rev.IsZero() {
+	switch {
+	case s.subject == absentKeys:
+		return &b.absences
+	case s.rev.IsZero():
 		return &b.watches
 	}
 	return &b.losses

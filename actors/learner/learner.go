@@ -79,6 +79,9 @@ func (*Learner) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerSta
 	case request.Watch:
 		err = st.watch(r, st.plainEncoding(r.PID))
 		st.reportOverload(err, r.PID, request.ClosedMessage(st.bucket.Name()))
+	case request.WatchAbsence:
+		err = st.watchAbsence(r, st.plainEncoding(r.PID))
+		st.reportOverload(err, r.PID, request.ClosedMessage(st.bucket.Name()))
 	case request.Unwatch:
 		err = st.unwatch(r)
 	case request.Lost:
@@ -129,6 +132,8 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 		return nil, gen.ServerStatusIgnore
 	case request.Watch:
 		err = st.watch(r, caller.EncodingFor(r.PID))
+	case request.WatchAbsence:
+		err = st.watchAbsence(r, caller.EncodingFor(r.PID))
 	case request.Unwatch:
 		err = st.unwatch(r)
 	case request.Lost:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -17,8 +18,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// subscription is a watch or a loss notification of one process. Each has a goroutine that sends
-// one message at a time, so that a slow process does not delay others.
+// subscription is a watch, a set of keys or a loss notification of one process. Each has a
+// goroutine that sends one message at a time, so that a slow process does not delay others.
 type subscription struct {
 	bucket   *bucket.Bucket
 	pid      etf.Pid
@@ -26,6 +27,10 @@ type subscription struct {
 	subject  subject
 	rev      paxos.Rev
 	window   *window
+	// absences is set if the subject is absentKeys. Once hasEnded is set, further keys need a new
+	// subscription.
+	absences *bucket.Absences
+	hasEnded atomic.Bool
 	// stop cancels the context of the goroutine.
 	stop context.CancelFunc
 	// unreachable reports that the process has exited or its node is disconnected. The goroutine

@@ -21,7 +21,7 @@ type watcher struct {
 }
 
 // subject is what a subscription observes: a key in canonical form, prefixMark and a prefix in that
-// form, or allKeys.
+// form, allKeys or absentKeys.
 type subject string
 
 // allKeys is the subject of a watch of the whole bucket. No term has an empty encoding.
@@ -29,6 +29,10 @@ const allKeys subject = ""
 
 // prefixMark begins the subject of a watch of a prefix. No term's encoding begins with it.
 const prefixMark subject = "*"
+
+// absentKeys is the subject of a process's set of keys for watch_absence. No term has that
+// encoding.
+const absentKeys subject = "?"
 
 func subjectOf(r request.Watch) (subject, error) {
 	if r.All && !r.Prefixed {
@@ -115,10 +119,14 @@ func (st *state) newSubscription(r request.Watch, encoding request.Encoding, rev
 	if err != nil {
 		return nil, err
 	}
-	if !st.bucket.Store().Driver.Linked(string(r.PID.Node)) {
-		return nil, fmt.Errorf("%w: the node of %s is not connected", status.ErrInvalidValue, term.Format(r.PID))
+	return st.admit(&subscription{bucket: st.bucket, pid: r.PID, encoding: encoding, subject: about, rev: rev})
+}
+
+// admit returns a subscription once it is charged to the budget, or ErrBusy.
+func (st *state) admit(s *subscription) (*subscription, error) {
+	if !st.bucket.Store().Driver.Linked(string(s.pid.Node)) {
+		return nil, fmt.Errorf("%w: the node of %s is not connected", status.ErrInvalidValue, term.Format(s.pid))
 	}
-	s := &subscription{bucket: st.bucket, pid: r.PID, encoding: encoding, subject: about, rev: rev}
 	if !st.budget.add(s, st.bucket.Store().Driver.Limits().Subscriptions) {
 		return nil, st.bucket.Store().Driver.Busy()
 	}

@@ -14,14 +14,43 @@ import (
 // MaxQueuedEvents is the number of events that a subscription buffers before it drops them.
 const MaxQueuedEvents = 1024
 
-// Subscription is a watch of a key or of a bucket. Except for Close, its methods are not
-// safe for concurrent use.
-type Subscription struct {
+// watchScope ends a watch when its bucket stops, or the node refuses requests.
+type watchScope struct {
 	store *Store
 	// bucket is the Context of the bucket.
 	bucket context.Context
 	// stopping is closed when the node refuses requests. It is nil after OutlastRequests.
 	stopping <-chan struct{}
+}
+
+func scopeOf(b *Bucket) watchScope {
+	return watchScope{store: b.Store(), bucket: b.Context(), stopping: b.Store().Gate.Closed()}
+}
+
+// OutlastRequests keeps the watch open during a clean stop, for the admitted requests that depend
+// on it.
+func (s *watchScope) OutlastRequests() { s.stopping = nil }
+
+// isStopping is checked before each step, because a busy watch never reaches await.
+func (s *watchScope) isStopping() bool { return s.stopping != nil && s.store.Gate.Err() != nil }
+
+// await waits until wake is signaled, or the node refuses requests.
+func (s *watchScope) await(ctx context.Context, wake <-chan struct{}) error {
+	select {
+	case <-wake:
+	case <-s.stopping:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-s.bucket.Done():
+		return status.ErrClosed
+	}
+	return nil
+}
+
+// Subscription is a watch of a key or of a bucket. Except for Close, its methods are not
+// safe for concurrent use.
+type Subscription struct {
+	watchScope
 	// subscriber is nil if the store had already stopped.
 	subscriber *driver.Subscriber
 	events     []watch.Event
@@ -45,13 +74,7 @@ func subscribe(b *Bucket, key paxos.Key) *Subscription {
 	return s
 }
 
-func newSubscription(b *Bucket) *Subscription {
-	return &Subscription{store: b.Store(), bucket: b.Context(), stopping: b.Store().Gate.Closed()}
-}
-
-// OutlastRequests keeps the subscription open during a clean stop, for the admitted requests that
-// depend on it.
-func (s *Subscription) OutlastRequests() { s.stopping = nil }
+func newSubscription(b *Bucket) *Subscription { return &Subscription{watchScope: scopeOf(b)} }
 
 // Close cancels the subscription.
 func (s *Subscription) Close() {
@@ -67,20 +90,15 @@ func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 		if s.subscriber == nil {
 			return watch.Event{}, status.ErrClosed
 		}
-		if s.stopping != nil && s.store.Gate.Err() != nil { // a busy watch never reaches the select
+		if s.isStopping() {
 			return watch.Event{}, stopstate.ErrStopping
 		}
 		s.events = s.store.Driver.TakeEvents(s.subscriber, 64)
 		if len(s.events) > 0 {
 			break
 		}
-		select {
-		case <-s.subscriber.Wake:
-		case <-s.stopping:
-		case <-ctx.Done():
-			return watch.Event{}, context.Cause(ctx)
-		case <-s.bucket.Done():
-			return watch.Event{}, status.ErrClosed
+		if err := s.await(ctx, s.subscriber.Wake); err != nil {
+			return watch.Event{}, err
 		}
 	}
 	e := s.events[0]

@@ -13,7 +13,7 @@ func (b *batch) deliverNotices() {
 		case paxos.TurnStarted:
 			n.Client.(*Waiter).OnTurn()
 		case paxos.EventsReady:
-			wakeUp(n.Client.(*Subscriber).Wake)
+			n.Client.(watchClient).onEventsReady()
 		}
 	}
 	for _, node := range b.out.Probes {

@@ -13,6 +13,12 @@ func (d *Driver) observerOptions() observer.Options {
 		CachedFinal: d.listener.Recall, IsGeneration: d.listener.IsGeneration}
 }
 
+// watchClient is the client of a watch.Subscriber.
+type watchClient interface {
+	// onEventsReady is called with Driver.mu held.
+	onEventsReady()
+}
+
 // A Subscriber is the client of a watch.
 type Subscriber struct {
 	// Wake is signaled when TakeEvents may have events to return.
@@ -20,6 +26,8 @@ type Subscriber struct {
 
 	queue *watch.Subscriber
 }
+
+func (s *Subscriber) onEventsReady() { wakeUp(s.Wake) }
 
 // Subscribe watches one key of a bucket, or all its keys if key is empty. Up to limit events are
 // queued. It returns nil if the driver is not running.

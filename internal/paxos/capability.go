@@ -75,6 +75,8 @@ const (
 	CapCount Capability = "count"
 	// CapSpace is the message Space, and the error full.
 	CapSpace Capability = "space"
+	// CapWatchAbsence is the gen_server request watch_absence.
+	CapWatchAbsence Capability = "watch_absence"
 )
 
 // supported lists the capabilities of this version.
@@ -101,6 +103,7 @@ var supported = []Capability{
 	CapStubs,
 	CapCount,
 	CapSpace,
+	CapWatchAbsence,
 }
 
 // Supported returns the capabilities of this version.

@@ -31,14 +31,38 @@ type Lost struct {
 	Rev paxos.Rev
 }
 
-// ParseSubscription decodes a result of Opened as a Watch, Unwatch or Lost. It returns nil and no
-// error if the message is another kind of request.
+// WatchAbsence is {watch_absence, Pid, Keys}. It adds keys to those whose absence is reported to
+// the process.
+type WatchAbsence struct {
+	PID  etf.Pid
+	Keys etf.List
+}
+
+// maxAbsenceKeys limits the keys of one WatchAbsence, because the learner adds them in a callback.
+const maxAbsenceKeys = 1024
+
+func parseWatchAbsence(t etf.Tuple) (any, error) {
+	if len(t) == 3 {
+		pid, isPID := t[1].(etf.Pid)
+		keys, isList := t[2].(etf.List)
+		if isPID && isList && len(keys) <= maxAbsenceKeys {
+			return WatchAbsence{pid, keys}, nil
+		}
+	}
+	return nil, bad("expected {watch_absence, Pid, Keys} with at most %d keys, got %s", maxAbsenceKeys, show(t))
+}
+
+// ParseSubscription decodes a result of Opened as a Watch, Unwatch, WatchAbsence or Lost. It
+// returns nil and no error if the message is another kind of request.
 func ParseSubscription(message any) (any, error) {
 	t, _ := message.(etf.Tuple)
 	if len(t) == 0 {
 		return nil, nil
 	}
 	name, _ := t[0].(etf.Atom)
+	if name == "watch_absence" {
+		return parseWatchAbsence(t)
+	}
 	prefixed := name == "watch_prefix" || name == "unwatch_prefix"
 	if name != "watch" && name != "unwatch" && name != "lost" && !prefixed {
 		return nil, nil
@@ -114,6 +138,17 @@ func (w Watch) Message(bucketName string, c watch.Event, enc Encoding) etf.Term 
 //	{paxos_kv, Bucket, {lost, Key, Rev, erased | no_quorum | closed}}
 func (l Lost) Message(bucket string, err error) etf.Term {
 	return notification(bucket, etf.Tuple{etf.Atom("lost"), l.Key, rev(l.Rev), reasonOr(err, "closed")})
+}
+
+// AbsentMessage returns the message that reports keys of a WatchAbsence:
+//
+//	{paxos_kv, Bucket, {absent, Keys}}
+func AbsentMessage(bucketName string, keys []paxos.Key, enc Encoding) etf.Term {
+	terms := make(etf.List, len(keys))
+	for i, key := range keys {
+		terms[i] = enc.term(bucket.TermOf(key))
+	}
+	return notification(bucketName, etf.Tuple{etf.Atom("absent"), terms})
 }
 
 // ClosedMessage returns the last message to the watchers of a bucket that stops on this node:

@@ -57,7 +57,7 @@ const requestHelpers = `
 
 // requestFixture binds the variables of the page's requests. Key and Name are unused.
 const requestFixture = `
-	Key = {key, erlang:unique_integer()}, Name = Key, Prefix = {key}, Value = value, Term = term, Bucket = jobs,
+	Key = {key, erlang:unique_integer()}, Name = Key, Prefix = {key}, Watched = [Key], Value = value, Term = term, Bucket = jobs,
 	ResultKey = {result, Key}, Known = none, Steps = [{set, Key, Value}], Id = <<"backup">>,
 	Pid = self(), Node = node(), Member = Store, Stopping = [Store], Registration = Idle(), Pids = [Registration],
 	Ms = 20000, TtlMs = 7200000, UntilMs = os:system_time(millisecond) + 3600000, Size = 3, Token = 1, After = 0, Count = 10, Cursor = <<>>,

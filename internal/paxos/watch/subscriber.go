@@ -7,8 +7,9 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // snapshot of the current state.
 type Subscriber struct {
 	client paxos.Client
-	// stateOnly is set for a subscriber without a queue: see NewStateSubscriber.
-	stateOnly bool
+	// stateOnly is set for a subscriber without a queue: see NewStateSubscriber. awaitsAbsence is
+	// also set for one of NewAbsenceSubscriber.
+	stateOnly, awaitsAbsence bool
 	// notified is set from a paxos.EventsReady until the next Feeds.Take.
 	notified bool
 
@@ -59,6 +60,17 @@ func NewSubscriber(client paxos.Client, key paxos.Key, limit int) *Subscriber {
 // Latest.
 func NewStateSubscriber(client paxos.Client, key paxos.Key) *Subscriber {
 	return &Subscriber{client: client, key: key, stateOnly: true}
+}
+
+// NewAbsenceSubscriber returns a subscriber without a queue, whose client receives one
+// paxos.EventsReady as soon as the key has no value.
+func NewAbsenceSubscriber(client paxos.Client, key paxos.Key) *Subscriber {
+	return &Subscriber{client: client, key: key, stateOnly: true, awaitsAbsence: true}
+}
+
+func (s *Subscriber) isKeyAbsent() bool {
+	e, ok := s.Latest()
+	return ok && !e.Live()
 }
 
 // Latest returns the newest known entry of a state subscriber's key, which may be nil, a stub or a
@@ -288,8 +300,9 @@ func (s *Subscriber) isQueueFull() bool {
 // wake records that the subscriber may have events.
 func (s *Subscriber) wake() {
 	switch {
-	case s.stateOnly:
+	case s.stateOnly && !s.awaitsAbsence:
 		s.feed.changed = append(s.feed.changed, s.client)
+	case s.awaitsAbsence && !s.isKeyAbsent():
 	case !s.notified:
 		s.notified = true
 		s.feed.woken = append(s.feed.woken, s)
