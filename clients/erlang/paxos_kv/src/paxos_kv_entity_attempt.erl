@@ -93,6 +93,8 @@ failure(Reason, #attempt{type = message}) ->
     {ok, {failed, Reason}};
 failure({store, full}, _) ->
     {error, full};
+failure({store, {too_large, _}}, _) ->
+    {error, too_large};
 failure({too_large, _}, _) ->
     {error, too_large};
 failure(_, _) ->

@@ -3,7 +3,8 @@
 %% Between two callbacks, the instance reads the receipt or the message, and then sends the call to
 %% itself. It has one attempt at a time, from that read until the commit, so a duplicate finds the
 %% result of its original. A debug function marks the callback, whose first save commits the
-%% attempt. After a reply without a save, that function commits it with the stored state.
+%% attempt. After a reply without a save, that function commits it with the stored state, or with
+%% the saves of terminate/2 in paxos_kv_entity_held.
 %%
 %% The reply goes to an alias of the instance, because OTP sends it before that commit. The slot
 %% gets `{Tag, Event}': see paxos_kv_entity_attempt.
@@ -11,11 +12,12 @@
 
 -export([offer/3,
          steps/2,
-         note_commit/1,
+         note_save/2,
          withdraw/1,
          message_time/0]).
 
 -export([step/1,
+         check_until/1,
          on_event/3]).
 
 -export_type([task/0]).
@@ -35,9 +37,14 @@
     alias :: reference(),
     method :: atom(),
     subject :: {once, paxos_kv_entity_receipt:receipt()} | {message, key(), paxos_kv:rev()},
+    %% The last monotonic time at which a keyed call may begin, in milliseconds, and its timer.
+    until = none :: {integer(), reference()} | none,
     %% The options are those of the save that has committed the attempt.
     phase = sent :: sent | running | {committed, Options :: map()}
 }).
+
+%% The longest time that a timer accepts on every platform, in milliseconds.
+-define(MAX_TIME, 16#ffffffff).
 
 %% @doc Makes Server attempt a task for the calling slot.
 -spec offer(Server :: pid(), paxos_kv_entity_attempt:tag(), task()) -> ok.
@@ -57,26 +64,27 @@ step({Slot, Task}) ->
 
 admit({once, Receipt, Request}, Slot) ->
     case paxos_kv_entity_receipt:admit(Receipt) of
-        new ->
-            call_self(Request, {once, Receipt}, Slot);
+        {new, Left} ->
+            call_self(Request, {once, Receipt}, Left, Slot);
         Result ->
             notify(Slot, {skipped, Result})
     end;
 admit({message, Key, Ended}, Slot) ->
     case paxos_kv_entity_message:check(Key, Ended) of
         {ok, #{request := Request}, Rev} ->
-            call_self(Request, {message, Key, Rev}, Slot);
+            call_self(Request, {message, Key, Rev}, infinity, Slot);
         Obstacle ->
             notify(Slot, {skipped, {ok, Obstacle}})
     end.
 
-call_self(Encoded, Subject, {Pid, _} = Slot) ->
+call_self(Encoded, Subject, Left, {Pid, _} = Slot) ->
     try binary_to_term(Encoded) of
         Request ->
             Alias = alias(),
-            ok = store(#handling{slot = Slot, alias = Alias, subject = Subject,
-                                 method = paxos_kv_entity_meter:method(Request)}),
             ok = paxos_kv_entity_delivery:install(self(), Alias, fun ?MODULE:on_event/3, Alias),
+            ok = store(#handling{slot = Slot, alias = Alias, subject = Subject,
+                                 method = paxos_kv_entity_meter:method(Request),
+                                 until = watch_until(Left)}),
             self() ! {'$gen_call', {Pid, [alias | Alias]}, Request},
             ok
     catch
@@ -84,19 +92,46 @@ call_self(Encoded, Subject, {Pid, _} = Slot) ->
             notify(Slot, {skipped, {error, bad_request}})
     end.
 
+%% A debug function cannot refuse a callback, so a late call must leave the mailbox before its turn.
+%% The first check follows the messages that are ahead of it. The timer is for a suspended instance.
+watch_until(infinity) ->
+    none;
+watch_until(Left) ->
+    Check = paxos_kv_entity_process:system_message({replace_state, fun ?MODULE:check_until/1}),
+    self() ! Check,
+    Until = erlang:monotonic_time(millisecond) + Left,
+    {Until, erlang:send_after(min(Left + 1, ?MAX_TIME), self(), Check)}.
+
+cancel_timer(#handling{until = Until}) ->
+    _ = [erlang:cancel_timer(Timer) || {_, Timer} <- [Until]],
+    ok.
+
+%% @doc Drops the attempt for a keyed call that has not begun in time. It returns its argument, as a
+%% function of sys:replace_state/2.
+-spec check_until(State) -> State.
+check_until(State) ->
+    Now = erlang:monotonic_time(millisecond),
+    _ = [skip({error, expired}, H)
+         || #handling{phase = sent, until = {Until, _}} = H <- [get(?MODULE)], Now > Until],
+    State.
+
 %% @doc Drops the attempt for a message that an earlier callback has just canceled.
 -spec withdraw(key()) -> ok.
 withdraw(Key) ->
     case get(?MODULE) of
-        #handling{phase = sent, subject = {message, Key, _}, alias = Alias} = H ->
-            receive
-                {'$gen_call', {_, [alias | Alias]}, _} ->
-                    finish({skipped, {ok, absent}}, H)
-            after 0 ->
-                ok
-            end;
+        #handling{phase = sent, subject = {message, Key, _}} = H ->
+            skip({ok, absent}, H);
         _ ->
             ok
+    end.
+
+skip(Result, #handling{alias = Alias} = H) ->
+    receive
+        {'$gen_call', {_, [alias | Alias]}, _} ->
+            ok = cancel_timer(H),
+            finish({skipped, Result}, H)
+    after 0 ->
+        ok
     end.
 
 %% The callback
@@ -112,13 +147,15 @@ message_time() ->
     end.
 
 %% @doc Returns the steps by which a save commits the current attempt, if it has to.
--spec steps(paxos_kv_entity_record:state(), paxos_kv_entity_save:options()) -> [paxos_kv:step()].
+%% await_reply: the save has to be held until the outcome of the attempt is known.
+-spec steps(paxos_kv_entity_record:state(), paxos_kv_entity_save:options()) ->
+    [paxos_kv:step()] | await_reply.
 steps(State, Options) ->
     case get(?MODULE) of
         #handling{phase = running, subject = Subject} ->
             case paxos_kv_entity_process:is_terminating() of
                 true ->
-                    require(changes_nothing(State, Options), attempt_in_terminate);
+                    steps_in_terminate(State, Options);
                 false ->
                     commit_steps(Subject, Options)
             end;
@@ -126,6 +163,14 @@ steps(State, Options) ->
             require(is_in_mailbox([alias | Alias]), attempt_taken);
         _ ->
             []
+    end.
+
+steps_in_terminate(State, Options) ->
+    case paxos_kv_entity_process:replies_after_terminate() of
+        true ->
+            await_reply;
+        false ->
+            require(changes_nothing(State, Options), attempt_in_terminate)
     end.
 
 %% A state that may or may not have the effect of the attempt can be saved neither with its commit
@@ -149,8 +194,13 @@ commit_steps({once, Receipt}, Options) ->
 commit_steps({message, Key, Rev}, _) ->
     [{if_rev, Key, Rev}, {delete, Key}].
 
-%% @doc Notes that a save with these options has committed the result of steps/2.
--spec note_commit(map()) -> ok.
+%% @doc Notes the result of a save with these options and the steps of steps/2.
+-spec note_save(ok | {error, old_hosts}, map()) -> ok.
+note_save(ok, Options) ->
+    note_commit(Options);
+note_save({error, old_hosts}, _) ->
+    ok.
+
 note_commit(Options) ->
     #handling{slot = Slot, subject = Subject} = H = get(?MODULE),
     _ = [paxos_kv_entity_receipt:count(Receipt) || {once, Receipt} <- [Subject]],
@@ -163,6 +213,8 @@ on_event(Alias, Event, _) ->
     case get(?MODULE) of
         #handling{alias = Alias, phase = sent} = H ->
             _ = paxos_kv_entity_delivery:is_call(Event, [alias | Alias]) andalso begin_callback(H),
+            %% The message of another process can enter the mailbox just before the call.
+            _ = paxos_kv_entity_delivery:is_return(Event) andalso check_until(ok),
             Alias;
         #handling{alias = Alias} = H ->
             _ = ends_callback(Event, Alias) andalso
@@ -173,6 +225,7 @@ on_event(Alias, Event, _) ->
     end.
 
 begin_callback(#handling{slot = Slot, method = Method} = H) ->
+    ok = cancel_timer(H),
     ok = paxos_kv_entity_posts:begin_callback(),
     ok = notify(Slot, {began, paxos_kv_entity_meter:start(Method)}),
     store(H#handling{phase = running}).
@@ -186,7 +239,29 @@ ends_callback(Event, _) ->
 %% The outcome
 
 end_callback(#handling{alias = Alias} = H) ->
-    finish(conclude(take_reply(Alias), H), H).
+    Reply = take_reply(Alias),
+    ok = write_held(paxos_kv_entity_held:take(), Reply, H),
+    finish(conclude(Reply, get(?MODULE)), H).
+
+%% The call of the save has returned already, so every refusal kills the instance.
+write_held(none, _, _) ->
+    ok;
+write_held(Save, {ok, Reply}, #handling{subject = Subject}) ->
+    try
+        Steps = [Step || is_outcome(Reply, Subject),
+                         Step <- commit_steps(Subject, #{reply => Reply})],
+        case paxos_kv_entity_save:write(Save, Steps) of
+            ok when Steps =:= [] ->
+                ok;
+            ok ->
+                note_commit(#{reply => Reply});
+            {error, Refusal} ->
+                paxos_kv_entity_instance:fail_save(Refusal)
+        end
+    catch
+        error:Reason ->
+            paxos_kv_entity_instance:fail_save(Reason)
+    end.
 
 take_reply(Alias) ->
     receive
@@ -205,15 +280,19 @@ conclude(deferred, #handling{phase = {committed, _}}) ->
     {replied, ok};
 conclude(deferred, _) ->
     paxos_kv_entity_instance:fail_save(attempt_deferred);
-conclude({ok, Reply}, #handling{subject = {once, _} = Subject}) ->
-    commit_reply(Reply, Subject);
 conclude({ok, Reply}, #handling{subject = Subject}) ->
-    case paxos_kv_entity_meter:reply_result({ok, Reply}) of
-        failed ->
-            {failed, Reply};
-        _ ->
-            commit_reply(Reply, Subject)
+    case is_outcome(Reply, Subject) of
+        true ->
+            commit_reply(Reply, Subject);
+        false ->
+            {failed, Reply}
     end.
+
+%% Whether a reply gets a receipt, or consumes its message.
+is_outcome(_, {once, _}) ->
+    true;
+is_outcome(Reply, {message, _, _}) ->
+    paxos_kv_entity_meter:reply_result({ok, Reply}) =/= failed.
 
 commit_reply(Reply, Subject) ->
     try paxos_kv_entity_instance:commit(commit_steps(Subject, #{reply => Reply})) of

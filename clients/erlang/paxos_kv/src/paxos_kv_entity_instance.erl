@@ -210,12 +210,14 @@ is_context_of(_, _, _) ->
 
 -spec load() -> paxos_kv_entity_record:state().
 load() ->
-    case context() of
-        {simulated, #{state := State}} ->
+    case {context(), paxos_kv_entity_held:current()} of
+        {{simulated, #{state := State}}, _} ->
             {ok, State};
-        {simulated, _} ->
+        {{simulated, _}, _} ->
             none;
-        Context ->
+        {_, #{state := State}} ->
+            State;
+        {Context, none} ->
             paxos_kv_entity_record:state(record(Context))
     end.
 
@@ -255,12 +257,16 @@ commit(Steps) ->
 
 -spec alarm() -> paxos_kv_entity_record:alarm() | #{at := paxos_kv_entity:time()} | none.
 alarm() ->
-    case context() of
-        {simulated, #{alarm := At}} ->
+    case {context(), paxos_kv_entity_held:current()} of
+        {{simulated, #{alarm := At}}, _} ->
             #{at => At};
-        {simulated, _} ->
+        {{simulated, _}, _} ->
             none;
-        Context ->
+        {_, #{alarm := cancel}} ->
+            none;
+        {_, #{alarm := At}} when is_integer(At) ->
+            #{at => At};
+        {Context, _} ->
             paxos_kv_entity_record:alarm(record(Context))
     end.
 

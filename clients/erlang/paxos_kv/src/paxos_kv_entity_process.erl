@@ -9,7 +9,9 @@
          is_in_callback/1,
          is_suspended/1,
          is_terminating/0,
+         replies_after_terminate/0,
          has_messages/1,
+         system_message/1,
          send_system/2,
          send_system/3]).
 
@@ -152,19 +154,33 @@ is_terminating() ->
         [Function | _] ->
             Function =:= try_terminate orelse Function =:= terminate;
         [] ->
-            {_, Backtrace} = process_info(self(), backtrace),
-            Frame = "^0x\\w+ Return addr 0x\\w+ \\(gen_(server|statem):(try_)?terminate/",
-            re:run(Backtrace, Frame, [multiline, {capture, none}]) =:= match
+            has_frame("gen_(server|statem):(try_)?terminate")
     end.
+
+%% @doc Whether the calling process, which is terminating, has returned `{stop, _, Reply, _}' from
+%% handle_call/3. Only then is the call of terminate in gen_server:handle_msg not a tail call.
+-spec replies_after_terminate() -> boolean().
+replies_after_terminate() ->
+    has_frame("gen_server:handle_msg").
+
+has_frame(Function) ->
+    {_, Backtrace} = process_info(self(), backtrace),
+    Frame = ["^0x\\w+ Return addr 0x\\w+ \\(", Function, "/"],
+    re:run(Backtrace, Frame, [multiline, {capture, none}]) =:= match.
 
 -spec has_messages(pid()) -> boolean().
 has_messages(Pid) ->
     process_info(Pid, message_queue_len) > {message_queue_len, 0}.
 
-%% @doc Sends a request of sys without waiting. The reply is sent to a reference, which drops it.
+%% @doc Returns a request of sys whose reply is sent to a reference, which drops it.
+-spec system_message(Request :: term()) -> {system, {reference(), ignored}, term()}.
+system_message(Request) ->
+    {system, {make_ref(), ignored}, Request}.
+
+%% @doc Sends a request of sys without waiting.
 -spec send_system(pid(), Request :: term()) -> ok.
 send_system(Pid, Request) ->
-    Pid ! {system, {make_ref(), ignored}, Request},
+    Pid ! system_message(Request),
     ok.
 
 %% @doc Like send_system/2, but the caller gets `{Tag, Reply}'.

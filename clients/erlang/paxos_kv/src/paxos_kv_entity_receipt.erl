@@ -55,9 +55,10 @@ new({#{name := Kind, receipts := Table}, Id}, #{key := Key, until := Until, rete
     #receipt{key = {paxos_kv_entity_receipt, Kind, Id, Key}, until = Until,
              expires_at = Until + Ms + ?CLOCK_MARGIN, table = Table}.
 
-%% @doc Returns the saved reply, or new if the call may run. The instance calls it after its claim,
-%% which has fenced all earlier commits.
--spec admit(receipt()) -> new | {ok, binary()} | {error, paxos_kv_entity:reason()}.
+%% @doc Returns the saved reply, or the milliseconds within which a new call may begin. The instance
+%% calls it after its claim, which has fenced all earlier commits.
+-spec admit(receipt()) ->
+    {new, Left :: non_neg_integer()} | {ok, binary()} | {error, paxos_kv_entity:reason()}.
 admit(#receipt{key = Key} = Receipt) ->
     case paxos_kv:get(Key) of
         {ok, Reply} when is_binary(Reply) ->
@@ -79,8 +80,8 @@ admit_new(#receipt{until = Until, table = Table}) ->
             {error, expired};
         {_, Total} when Total >= ?MAX_RECEIPTS ->
             {error, busy};
-        _ ->
-            new
+        {Latest, _} ->
+            {new, Until - Latest}
     end.
 
 %% @doc Encodes the option reply of a save. It raises an error if that is missing or too large.

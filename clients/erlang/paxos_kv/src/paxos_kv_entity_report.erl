@@ -244,8 +244,8 @@ describe({store, attempt_deferred}) ->
     <<"the callback of a keyed call or a message has neither replied nor saved; "
       "reply in that callback, or save with the option reply">>;
 describe({store, attempt_in_terminate}) ->
-    <<"terminate cannot change the state after a keyed call or a message that has not saved; "
-      "save in its callback">>;
+    <<"terminate cannot change the state after a keyed call or a message has crashed, or has "
+      "stopped without a reply; save in its callback, or return {stop, Reason, Reply, State}">>;
 describe({store, attempt_taken}) ->
     <<"a receive in another callback has taken a keyed call or a message; "
       "leave calls in the mailbox">>;

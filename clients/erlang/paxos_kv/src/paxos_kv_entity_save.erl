@@ -2,15 +2,25 @@
 %% state. Without a receipt or a message, a save is one swap.
 -module(paxos_kv_entity_save).
 
--export([run/2]).
+-export([run/2,
+         write/2]).
 
--export_type([options/0]).
+-export_type([options/0,
+              save/0]).
 
 -type options() :: #{
     alarm := keep | cancel | paxos_kv_entity:time(),
     post := [paxos_kv_entity:message()],
     cancel := [paxos_kv_entity_ticket:key()],
     reply => term()
+}.
+
+%% What a save changes, apart from the receipt or the message of its callback.
+-type save() :: #{
+    state := paxos_kv_entity_record:state(),
+    alarm := keep | cancel | paxos_kv_entity:time(),
+    posts := [paxos_kv_entity_posts:post()],
+    deleted := [paxos_kv_entity_ticket:key()]
 }.
 
 %% The latest time of an alarm: the end of the year 9999.
@@ -23,9 +33,10 @@ run(State, Given) when is_map(Given) ->
 run(State, Given) ->
     Defaults = #{alarm => default_alarm(State), post => [], cancel => []},
     Options = lists:foldl(fun(Option, Acc) -> read_option(Option, State, Acc) end, Defaults, Given),
-    #{post := Messages, cancel := Canceled} = Options,
+    #{alarm := Alarm, post := Messages, cancel := Canceled} = Options,
     {Posts, Deleted} = paxos_kv_entity_posts:prepare(Messages, Canceled),
-    case write(paxos_kv_entity_instance:simulated(), State, Posts, Deleted, Options) of
+    Save = #{state => State, alarm => Alarm, posts => Posts, deleted => Deleted},
+    case submit(paxos_kv_entity_instance:simulated(), Save, Options) of
         ok ->
             paxos_kv_entity_posts:note_saved(Messages, Canceled);
         Refusal ->
@@ -50,18 +61,29 @@ read_option({cancel, _} = Option, _, #{cancel := Earlier} = Options) ->
 read_option(Option, _, _) ->
     error({bad_option, Option}).
 
-write({ok, Entity}, State, Posts, Deleted, Options) ->
-    Saved = paxos_kv_entity_simulation:save(State, Posts, Deleted, Options, Entity),
-    paxos_kv_entity_instance:set_simulated(Saved);
-write(none, State, Posts, Deleted, #{alarm := Alarm, cancel := Canceled} = Options) ->
+submit({ok, Entity}, Save, Options) ->
+    paxos_kv_entity_instance:set_simulated(paxos_kv_entity_simulation:save(Save, Options, Entity));
+submit(none, #{state := State} = Save, #{cancel := Canceled} = Options) ->
     lists:foreach(fun check_receiver/1, Canceled),
-    OfAttempt = paxos_kv_entity_handling:steps(State, Options),
+    case paxos_kv_entity_handling:steps(State, Options) of
+        await_reply ->
+            paxos_kv_entity_held:add(Save);
+        [] ->
+            write(Save, []);
+        OfAttempt ->
+            Result = write(Save, OfAttempt),
+            ok = paxos_kv_entity_handling:note_save(Result, Options),
+            Result
+    end.
+
+%% @doc Writes a save, with the steps that commit a keyed call or a message.
+-spec write(save(), OfAttempt :: [paxos_kv:step()]) -> ok | {error, old_hosts}.
+write(#{state := State, alarm := Alarm, posts := Posts, deleted := Deleted}, OfAttempt) ->
     %% A timer may cancel itself, and a transaction writes each key only once.
     Steps = OfAttempt ++ [{create, Key, Value, [mutable]} || {Key, Value} <- Posts] ++
         ([{delete, Key} || Key <- Deleted] -- OfAttempt),
     case paxos_kv_entity_instance:save(State, Alarm, Steps) of
         ok ->
-            _ = OfAttempt =:= [] orelse paxos_kv_entity_handling:note_commit(Options),
             lists:foreach(fun withdraw/1, Deleted);
         Refusal ->
             Refusal

@@ -1,15 +1,13 @@
 %% @private Applies a save to the simulated entity of a test, with the limits of a real one.
 -module(paxos_kv_entity_simulation).
 
--export([save/5,
+-export([save/3,
          describe/1]).
 
 -type entity() :: paxos_kv_entity_testing:entity().
 
--spec save(paxos_kv_entity_record:state(), [paxos_kv_entity_posts:post()],
-           Deleted :: [paxos_kv_entity_ticket:key()], paxos_kv_entity_save:options(), entity()) ->
-    entity().
-save(State, Posts, Deleted, #{alarm := Alarm} = Options, Entity) ->
+-spec save(paxos_kv_entity_save:save(), paxos_kv_entity_save:options(), entity()) -> entity().
+save(#{state := State, alarm := Alarm, posts := Posts, deleted := Deleted}, Options, Entity) ->
     IsTransaction = Posts =/= [] orelse Deleted =/= [] orelse maps:get(once, Entity, false),
     _ = IsTransaction andalso paxos_kv_entity_commit:check_state(State),
     save_messages(Posts, Deleted, save_reply(Options, save_record(State, Alarm, Entity))).

@@ -69,7 +69,7 @@ absent_between(LowerMs, UpperMs) ->
 receipt_is_read_before_the_time() ->
     Table = paxos_kv_entity_receipt:new_table(),
     ?assertEqual({ok, <<"saved">>}, admit([{get, {ok, <<"saved">>}}], Table)),
-    ?assertEqual(new, admit(absent_between(900, 1000), Table)),
+    ?assertEqual({new, 0}, admit(absent_between(900, 1000), Table)),
     ?assertEqual({error, expired}, admit(absent_between(900, 1001), Table)),
     ?assertEqual({error, unavailable}, admit(absent_between(0, 900), Table)).
 
@@ -86,7 +86,7 @@ receipts_are_limited_until_they_expire() ->
     ?assertEqual({error, busy}, admit(absent_between(1, 1), Table)),
     ?assertEqual({ok, <<"saved">>}, admit([{get, {ok, <<"saved">>}}], Table)),
     ok = paxos_kv_entity_receipt:expire(37000, Table),
-    ?assertEqual(new, admit(absent_between(1, 1), Table)).
+    ?assertEqual({new, 999}, admit(absent_between(1, 1), Table)).
 
 %% Without its server, the clock has no estimate.
 time_of_a_message_waits_for_the_store() ->

@@ -1,0 +1,111 @@
+package clients
+
+import (
+	"testing"
+
+	"github.com/paxoskv/paxoskv/tests/support/beam"
+	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+)
+
+// The checks cover the outcomes of keyed calls and messages that depend on more than the callback's
+// own save.
+func TestErlangKeyedCallsAndMessagesCommitOnlyTheirOutcome(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	parts.Long(t)
+	t.Parallel()
+	beam.AllAtOnce(t, func(t *testing.T, o beam.OTP) {
+		_, nodes, network := erlclient.StartCluster(t)
+		e := startTally(t, o, "host", network, nodes...)
+		hostOn(t, "mailed", "#{repeatable => true, alarms => true}", e)
+		e.Eval(messageFunctions)
+		e.Eval(`Closing = fun(Reply, Terminate) -> {stop, normal, fun() -> put(terminate, Terminate), Reply end} end,
+			Saving = fun(State) -> fun() -> paxos_kv_entity:save(State) end end,
+			Saved = fun(Id) -> element(2, element(2, Record(mailed, Id))) end, ok`)
+		for name, check := range map[string]func(*testing.T, *beam.Node){
+			"stop with a reply":  checkStopWithReply,
+			"saves in terminate": checkSavesInTerminateCommitTogether,
+			"until":              checkUntilInMailbox,
+		} {
+			t.Run(name, func(t *testing.T) { check(t, e) })
+		}
+	})
+}
+
+// The save of terminate/2 commits with the receipt or the end of the message, or not at all.
+func checkStopWithReply(t *testing.T, e *beam.Node) {
+	beam.Evals(t, e, [][2]string{
+		{`[Attempt(mailed, <<"keyed">>, R) || R <- [Closing(bye, Saving(7)), add_in_memory]]`, "[{ok,bye},{ok,bye}]"},
+		{`Saved(<<"keyed">>)`, "7"},
+		{`[Fire(Timer(<<"message">>, Closing(ok, Saving(7)))), Saved(<<"message">>)]`, "[ok,7]"},
+		// A failure has no effect in the state, so its message remains.
+		{`Failing = Timer(<<"failure">>, Closing({error, bad_request}, Saving(7))),
+			[element(1, Fire(Failing)), Pending(<<"failure">>), Saved(<<"failure">>)]`, "[error,1,7]"},
+		{`Dies = fun() -> paxos_kv_entity:save(7), exit(self(), kill) end,
+			[Attempt(mailed, <<"killed">>, R) || R <- [Closing(bye, Dies), add_in_memory]]`, "[{error,indeterminate},{ok,1}]"},
+		{`[Attempt(mailed, <<"large">>, R) || R <- [Closing(bye, Saving(<<0:1000000/unit:8>>)), add_in_memory]]`,
+			"[{error,too_large},{ok,1}]"},
+		// No reply follows a crash, so its save must not return.
+		{`Attempt(mailed, <<"crashed">>, {run, fun() -> put(terminate, Saving(7)), exit(normal) end})`, "{error,indeterminate}"},
+		{`length(tally:seen("killing.*crashed.*terminate cannot change the state"))`, "1"},
+		{`tally:host(children, fun(Id) -> #{id => Id, start => {gen_server, start_link, [tally, Id, []]}} end, #{repeatable => true}),
+			[Attempt(children, <<"a">>, R) || R <- [Closing(bye, Saving(7)), add_in_memory]]`, "[{ok,bye},{ok,bye}]"},
+		{`Call(children, <<"a">>, count)`, "{ok,7}"},
+	})
+}
+
+// Each save of terminate/2 sees the earlier ones.
+func checkSavesInTerminateCommitTogether(t *testing.T, e *beam.Node) {
+	e.Eval(`Earlier = Timer(<<"several">>, add),
+		Several = fun() ->
+			{Tickets, Messages} = lists:unzip([paxos_kv_entity:message(mailed, <<"several">>, R, #{at => Far}) || R <- [a, b]]),
+			ok = paxos_kv_entity:erase(#{cancel => Earlier}),
+			Erased = paxos_kv_entity:load(erased),
+			ok = paxos_kv_entity:save(1, #{alarm => Far, post => Messages}),
+			ok = paxos_kv_entity:save({Erased, paxos_kv_entity:load(none), paxos_kv_entity:alarm() - Far},
+				#{cancel => [Earlier, hd(Tickets)]})
+		end, ok`)
+	beam.Evals(t, e, [][2]string{
+		{`Attempt(mailed, <<"several">>, Closing(bye, Several))`, "{ok,bye}"},
+		{`{Saved(<<"several">>), Run(<<"several">>, fun paxos_kv_entity:alarm/0) - Far}`, "{{erased,1,0},0}"},
+		{`[R || #{request := R} <- element(2, paxos_kv_entity_testing:pending(mailed, <<"several">>))]`, "[b]"},
+	})
+}
+
+// The instance admits each call in time, but is then busy with a direct message, or suspended. A
+// slow machine may let the key expire before its admission, with the same result.
+func checkUntilInMailbox(t *testing.T, e *beam.Node) {
+	e.Eval(`Keyed = fun(Id, Until) -> paxos_kv_entity:call(mailed, Id, add_in_memory, #{once => {<<"k">>, Until}, timeout => 60000}) end,
+		Outlast = fun Outlast(Until) ->
+			paxos_kv_clock:time_until(Until + 100) =:= 0 orelse begin timer:sleep(10), Outlast(Until) end
+		end,
+		Queued = fun Queued(Pid) ->
+			lists:keymember(paxos_kv_entity_step, 1, element(2, process_info(Pid, messages))) orelse
+				begin timer:sleep(1), Queued(Pid) end
+		end,
+		Overtaken = fun(Id, Until) ->
+			Pid = Instance(mailed, Id),
+			Pid ! {run, Block},
+			Pid = Blocked(),
+			Request = Async(fun() -> Keyed(Id, Until) end),
+			Queued(Pid),
+			Pid ! {run, fun() -> Outlast(Until) end},
+			Pid ! go,
+			{Await(Request), Call(mailed, Id, count), is_process_alive(Pid)}
+		end,
+		Suspended = fun(Id, Until) ->
+			Pid = Instance(mailed, Id),
+			ok = sys:suspend(Pid, 60000),
+			Request = Async(fun() -> Keyed(Id, Until) end),
+			Outlast(Until),
+			ok = sys:resume(Pid, 60000),
+			{Await(Request), Call(mailed, Id, count), is_process_alive(Pid)}
+		end,
+		Soon = fun() -> paxos_kv_entity:now() + 400 end, ok`)
+	beam.Evals(t, e, [][2]string{
+		{`Overtaken(<<"overtaken">>, Soon())`, "{{error,expired},{ok,0},true}"},
+		{`Suspended(<<"suspended">>, Soon())`, "{{error,expired},{ok,0},true}"},
+		{`Keyed(<<"overtaken">>, Far)`, "{ok,1}"},
+		{`Overtaken(<<"overtaken">>, Soon())`, "{{ok,1},{ok,1},true}"},
+	})
+}
