@@ -18,7 +18,7 @@ import (
 // that a missing quorum can be diagnosed. An address that other machines can reach requires a token
 // or [TLS]. With TLS, the server accepts the same certificates as the nodes accept from each other,
 // and also TLS 1.2. A loopback address is encrypted only with [HTTPCertificate]. While the node
-// loads its data, every route but /livez responds with 503.
+// loads its data, every route but /livez waits for the first 5 s, and then responds with 503.
 func HTTP(addr string) StartOption { return startOption(func(o *startOptions) { o.node.HTTP = addr }) }
 
 // HTTPToken sets an access token that HTTP clients must send, as a bearer token or as the

@@ -67,9 +67,9 @@ func clusterOf(r status.Report) cluster {
 	return c
 }
 
-// statusBody omits the fields that the schema of release 0.4 lacks, because that schema forbids
-// added fields. Over HTTP, the metrics and /readyz?verbose have their content, except for
-// UnknownBuckets, which only the log and the doctor show.
+// statusBody omits the fields that the schema of /v1/status does not have. Over HTTP, the metrics
+// and /readyz?verbose have their content, except for UnknownBuckets, which only the log and the
+// doctor show.
 func statusBody(r status.Report) status.Report {
 	r.Files, r.OlderSeeds, r.DeclinesBootstrap = nil, nil, false
 	r.Budgets, r.Sessions, r.UnknownBuckets, r.Unhosted, r.Backlogs = nil, nil, nil, nil, nil

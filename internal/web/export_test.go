@@ -21,6 +21,13 @@ func SetWatchTimes(t testing.TB, heartbeat, stall time.Duration) {
 	t.Cleanup(func() { heartbeatInterval, stallTimeout = oldHeartbeat, oldStall })
 }
 
+// SetShortStart changes how long requests wait for a start, for a test that is not parallel.
+func SetShortStart(t testing.TB, d time.Duration) {
+	old := shortStart
+	shortStart = d
+	t.Cleanup(func() { shortStart = old })
+}
+
 // MaxConnections is the number of open connections of a Server.
 const MaxConnections = maxConnections
 
@@ -91,4 +98,16 @@ func Reasons() []string {
 		reasons = append(reasons, f.reason)
 	}
 	return reasons
+}
+
+// ServedConnections returns the number of connections with a request, on a Server without a store.
+func ServedConnections(s *Server) (n int) {
+	var all budget.Set
+	s.listener.AddBudgetsTo(&all)
+	for _, b := range all.All() {
+		if b.Name() == "connections" {
+			n = b.Usages()[otherClient].Used
+		}
+	}
+	return n
 }

@@ -52,6 +52,9 @@ type Server struct {
 	loopback bool
 	// handler is nil until Serve is called.
 	handler atomic.Pointer[http.Handler]
+	// starting is done after shortStart, Serve or Close. Requests wait for it.
+	starting    context.Context
+	endStarting context.CancelFunc
 	// ignoresTLS is set for plain HTTP in a cluster with TLS.
 	ignoresTLS bool
 	// certificate is nil without Access.Certificate.
@@ -67,8 +70,8 @@ type Server struct {
 	runs   func(bucket string) bool
 }
 
-// Listen binds addr, or returns a nil Server if addr is empty. It responds with ServeStarting
-// until Serve is called.
+// Listen binds addr, or returns a nil Server if addr is empty. Until Serve is called, requests
+// wait for a short time, and then get the response of ServeStarting.
 func Listen(addr string, a Access) (*Server, error) {
 	if addr == "" {
 		return nil, nil
@@ -99,6 +102,7 @@ func Listen(addr string, a Access) (*Server, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("serve HTTP at %s: %w", addr, err), l.Close())
 	}
+	s.starting, s.endStarting = context.WithTimeout(l.Context(), shortStart)
 	l.Attach(&s.server)
 	s.accept()
 	return s, nil
@@ -194,6 +198,7 @@ func (s *Server) Serve(h http.Handler, logger *slog.Logger) {
 			"hint", "for HTTPS, pass --http-tls-cert and --http-tls-key (paxoskv.HTTPCertificate)")
 	}
 	s.handler.Store(new(s.guard(h)))
+	s.endStarting()
 }
 
 // errorLog forwards the HTTP server's errors to the standard logger. It drops those caused by TCP

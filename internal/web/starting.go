@@ -8,6 +8,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/web/health"
 )
 
+// shortStart is how long after Listen a request waits for the start, so that a client may send one
+// as soon as the port is open. A longer start is a load of much data, during which clients must get
+// a quick refusal and use another node. Tests change it.
+var shortStart = defaultTimeout
+
 var errStarting = fmt.Errorf("%w: the node is starting, and loads its data; use another node, or retry later", status.ErrClosed)
 
 // ServeStarting responds for a node whose store has not started yet, which takes minutes with much
@@ -26,12 +31,23 @@ func ServeStarting(w http.ResponseWriter, r *http.Request) {
 
 // dispatch passes a request to the handler of Serve, or to ServeStarting until there is one.
 func (s *Server) dispatch(w http.ResponseWriter, r *http.Request) {
-	if h := s.handler.Load(); h != nil {
-		(*h).ServeHTTP(w, r)
+	if s.handler.Load() == nil && !s.awaitStart(paced(w), r) {
 		return
 	}
-	w = paced(w)
-	release, _ := s.listener.Admit(w, r, identify(r, s.tokens, s.access.WriteToken).Client) // its error is a 503 too
+	(*s.handler.Load()).ServeHTTP(w, r)
+}
+
+// awaitStart reports whether Serve is called within shortStart, and otherwise responds. /livez does
+// not wait, because it passes either way.
+func (s *Server) awaitStart(w http.ResponseWriter, r *http.Request) bool {
+	release, err := s.listener.Admit(w, r, identify(r, s.tokens, s.access.WriteToken).Client)
 	defer release()
+	if err == nil && r.URL.Path != "/livez" { // the error would be a 503 too
+		<-s.starting.Done()
+	}
+	if s.handler.Load() != nil {
+		return true
+	}
 	ServeStarting(w, r)
+	return false
 }
