@@ -32,8 +32,9 @@ spec:
             - --discover=dns://node1@_kv._tcp.kv.$(NAMESPACE).svc.cluster.local
             - --data-dir=/data
             - --http=:8080
-            # The first two fit the memory limit below, and the quota the volume; raise them together.
-            - --limits=under-way=48M,subscriptions=64M,stored=600M
+            # These fit the memory limit below; raise them together. For a quota that fits the
+            # volume, add stored=600M.
+            - --limits=under-way=48M,subscriptions=64M
             - --no-shell
           env:   # "kubectl exec kv-0 -- /node COMMAND" uses these too
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
