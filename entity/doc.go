@@ -71,9 +71,11 @@
 //   - it has kept its place, and its leading fields are unique and unchanged. These are the fields
 //     up to the first string, or else the first field. A sole element must keep all its strings.
 //
-// Otherwise, or if the result would exceed the limit of a value, the save succeeds without them,
-// which the host logs and counts. Without an ID, an element that takes over all values of another
-// one counts as that one. So give the elements of a slice an ID.
+// Otherwise the element counts as new, and the save succeeds without those fields, which the host
+// logs and counts. Without an ID, an element that takes over all values of another one counts as
+// that one. So give the elements of a slice an ID.
+//
+// A save fails if the state exceeds a limit together with its unknown fields.
 //
 // A struct that Go adds has no __struct__, unless it has an etf.Atom with that tag.
 //

@@ -52,6 +52,7 @@ func (in *instance[S]) HandleCall(scope handlerenv.Scope, request term.Raw) hand
 	r := in.handle(scope, request)
 	if r.Err != nil {
 		r.Reply = errorReply(r.Err)
+		r.IsRefusal = r.IsRefusal || reasonOf(r.Err) == etf.Term(etf.Atom(ErrUnknownRequest))
 	}
 	return r
 }
@@ -91,12 +92,14 @@ func (in *instance[S]) handle(scope handlerenv.Scope, request term.Raw) handlere
 		return handlerenv.Result{Err: ErrUnknownRequest}
 	}
 	var reply term.Raw
+	hasBegun := false
 	r := in.run(scope, func(c *Context) error {
 		bound, err := h.bind(argument)
 		if err != nil {
 			in.env.Logger().Warn("request does not fit the type of its handler", "request", name, "err", err)
 			return ErrBadRequest
 		}
+		hasBegun = true
 		call := func() error {
 			value, err := bound(in.state, c)
 			if err == nil {
@@ -109,7 +112,7 @@ func (in *instance[S]) handle(scope handlerenv.Scope, request term.Raw) handlere
 		}
 		return in.atomically(c, &reply, call)
 	})
-	r.Reply = reply
+	r.Reply, r.IsRefusal = reply, !hasBegun
 	return r
 }
 

@@ -70,15 +70,34 @@ func TestStateWithBinaryKeysLoadsAndKeepsThem(t *testing.T) {
 	n.checkState(`#{<<"text">>=><<"typed">>,<<"next">>=>nil,<<"extra">>=>nil,<<"refund">>=>1}`)
 }
 
-func TestUnmergedSaveSucceedsAndIsReported(t *testing.T) {
+func TestSaveFailsIfUnknownFieldsDoNotFit(t *testing.T) {
 	t.Parallel()
 	n, half := startNotes(t, 0), strings.Repeat("x", noteLimit/2)
+	stored := `#{unknown=>"` + half + `"}`
+	n.plantState(stored)
+	err := n.do(writeNote(half, time.Now().Add(time.Hour)))
+	require.ErrorIs(t, err, entity.ErrFailed)
+	require.ErrorContains(t, err, "raise Version")
+	n.checkState(stored)
+}
+
+func TestSaveOfReplacedStructSucceedsAndIsReported(t *testing.T) {
+	t.Parallel()
+	type order struct{ Item string }
+	kind := &entity.Type[[]order]{Kind: entity.Kind{Name: "counters"}}
+	rename := entity.Handle(kind, "rename", func(s *[]order, _ *entity.Context, item string) (any, error) {
+		(*s)[0].Item = item
+		return nil, nil
+	})
+	f := startWith(t, 1, kind.Kind, clusterOptions(0))
+	f.supervise(0, kind.Host())
 	for range 2 {
-		n.plantState(`#{unknown=>"` + half + `"}`)
-		require.NoError(t, n.do(writeNote(half, time.Now().Add(time.Hour))))
-		n.checkState(`#{text=><<"` + half + `">>,next=>nil,extra=>nil}`)
+		f.plantState(`[#{'Item'=><<"a">>,unknown=>1}]`)
+		_, err := rename(apptest.Context(t), f.Node(0), "a", "b")
+		require.NoError(t, err)
+		f.checkState(`[#{'Item'=><<"b">>}]`)
 	}
-	require.EqualValues(t, 2, n.stats(0).Entities.Of(n.Name).UnmergedSaves.Load())
-	n.log.await(t, "exceeds the limit")
-	require.Equal(t, 1, strings.Count(n.log.String(), hosting.UnmergedMessage))
+	require.EqualValues(t, 2, f.stats(0).Entities.Of(f.Name).UnmergedSaves.Load())
+	f.log.await(t, "no field ID identifies it")
+	require.Equal(t, 1, strings.Count(f.log.String(), hosting.UnmergedMessage))
 }

@@ -47,7 +47,8 @@ func (m Method[Q, R]) Once(ctx context.Context, on Local, id string, request Q) 
 }
 
 // OnceAs is [Method.Once] with the caller's key. Any node can repeat the call with that key, and
-// gets the first reply, even if that was an [Error] or the entity has been deleted.
+// gets the first reply, even if that was an [Error] or the entity has been deleted. A call that was
+// not delivered, as with [ErrUnknownRequest], leaves the key unused.
 func (m Method[Q, R]) OnceAs(ctx context.Context, on Local, id string, request Q, key Key) (reply R, _ error) {
 	callKey, err := key.internal()
 	if err != nil {

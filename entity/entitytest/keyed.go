@@ -55,7 +55,7 @@ func (h *host) handleKeyed(scope handlerenv.Scope, r handlerenv.Request) (handle
 	}
 	if r.Key.Until == 0 {
 		r.Key.Until = hosting.UntilOf(now, scope.Deadline)
-	} else if now.UnixMilli() > r.Key.Until {
+	} else if r.Key.IsExpiredAt(now) {
 		return handlerenv.Result{}, entity.ErrExpired
 	}
 	h.uncommitted = &repeatable{key: r.Key}
@@ -63,9 +63,11 @@ func (h *host) handleKeyed(scope handlerenv.Scope, r handlerenv.Request) (handle
 	if hosting.HasTimedOut(result.Reply, scope.Deadline) {
 		return result, errTimedOut
 	}
+	if result.IsRefusal {
+		return result, nil
+	}
 	result.Reply = handlerenv.ReceiptReply(result.Reply)
-	h.conclude(result.Reply)
-	return result, nil
+	return result, h.conclude(result.Reply)
 }
 
 func (w *World) receiptOf(key receiptKey) receipt {

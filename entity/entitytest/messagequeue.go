@@ -102,10 +102,12 @@ func (w *World) runDueMessages() {
 // runMessage makes one attempt. After a discarded save the message stays runnable.
 func (w *World) runMessage(m *message) {
 	a := receiverOf(m.Ticket)
-	result, err := w.run(w.t.Context(), a, w.read(a).messageCode, func(h *host, scope handlerenv.Scope) handlerenv.Result {
-		return h.handleMessage(scope, m)
+	var refusal error
+	result, err := w.run(w.t.Context(), a, w.read(a).messageCode, func(h *host, scope handlerenv.Scope) (result handlerenv.Result) {
+		result, refusal = h.handleMessage(scope, m)
+		return result
 	})
-	switch {
+	switch err = cmp.Or(err, refusal); {
 	case errors.Is(err, errDiscarded):
 	case err != nil:
 		w.backOff(m, err.Error())
@@ -117,18 +119,18 @@ func (w *World) runMessage(m *message) {
 	}
 }
 
-func (h *host) handleMessage(scope handlerenv.Scope, m *message) handlerenv.Result {
+func (h *host) handleMessage(scope handlerenv.Scope, m *message) (handlerenv.Result, error) {
 	if _, isPending := h.world.findMessage(m.Ticket); !isPending { // a concurrent request has canceled it
-		return handlerenv.Result{}
+		return handlerenv.Result{}, nil
 	}
 	h.lastUse = h.world.Now()
 	h.firing, h.uncommitted = time.UnixMilli(m.At).In(h.lastUse.Location()), &repeatable{message: m}
 	result := h.handlers.HandleMessage(scope, m.Request)
 	h.firing = time.Time{}
-	if !hosting.IsFailure(result.Reply) {
-		h.conclude(result.Reply)
+	if hosting.IsFailure(result.Reply) {
+		return result, nil
 	}
-	return result
+	return result, h.conclude(result.Reply)
 }
 
 // backOff delays a failed message. It logs only a new cause, because one Advance can repeat a

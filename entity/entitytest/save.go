@@ -1,14 +1,18 @@
 package entitytest
 
 import (
+	"errors"
 	"fmt"
 	"time"
+
+	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/handlerenv"
 	"github.com/paxoskv/paxoskv/internal/hosting"
+	"github.com/paxoskv/paxoskv/internal/hosting/messages"
 	"github.com/paxoskv/paxoskv/internal/statemerge"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -18,7 +22,7 @@ var errDiscarded = fmt.Errorf("%w: FailNextSave has discarded the save", paxoskv
 
 func (h *host) Commit(state any, encoded term.Raw, alarm *time.Time, e handlerenv.Effects) error {
 	if encoded == nil {
-		return h.save(e, func(*record) {})
+		return h.saveUnchanged(e)
 	}
 	at, err := h.nextAlarm(alarm)
 	if err != nil {
@@ -27,11 +31,7 @@ func (h *host) Commit(state any, encoded term.Raw, alarm *time.Time, e handleren
 	saved := h.record()
 	change := statemerge.Change{Stored: saved.state, State: state, Encoded: encoded, DropUnknown: saved.version < h.code.Version}
 	loss, err := h.codec.Save(change, func(merged term.Raw) error {
-		isTransaction := h.uncommitted != nil || e.HasMessages()
-		if err := handlerenv.StateBytes.Check(len(merged)); err != nil && isTransaction {
-			return fmt.Errorf("cannot save the state: %w", err)
-		}
-		return h.save(e, func(r *record) {
+		return h.save(e, len(merged), func(r *record) {
 			r.state, r.alarm, r.version = merged, at, h.code.Version
 			r.adopt(h.code)
 		})
@@ -55,17 +55,19 @@ func (h *host) nextAlarm(alarm *time.Time) (time.Time, error) {
 	return time.UnixMilli(ms).In(h.world.Now().Location()), err
 }
 
-func (h *host) Erase(e handlerenv.Effects) error { return h.save(e, (*record).erase) }
+func (h *host) Erase(e handlerenv.Effects) error { return h.save(e, 0, (*record).erase) }
+
+func (h *host) saveUnchanged(e handlerenv.Effects) error {
+	return h.save(e, len(h.record().state), func(*record) {})
+}
 
 // save atomically changes the record, and commits the effects and the running keyed call or
-// message.
-func (h *host) save(e handlerenv.Effects, change func(*record)) (err error) {
-	w, request := h.world, h.uncommitted
-	if request != nil && request.message == nil {
-		if err := handlerenv.ReplyBytes.Check(len(e.Reply)); err != nil {
-			return fmt.Errorf("cannot save the reply: %w", err)
-		}
+// message. stateBytes is the size of the state after the change.
+func (h *host) save(e handlerenv.Effects, stateBytes int, change func(*record)) (err error) {
+	if err := h.checkSave(e, stateBytes); err != nil {
+		return err
 	}
+	w, request := h.world, h.uncommitted
 	h.uncommitted = nil
 	w.update(h.address, func(r *record) {
 		if r.failsNextSave {
@@ -81,6 +83,37 @@ func (h *host) save(e handlerenv.Effects, change func(*record)) (err error) {
 		w.commitMessages(e, handled)
 	})
 	return err
+}
+
+// checkSave returns the error with which a cluster would refuse a save.
+func (h *host) checkSave(e handlerenv.Effects, stateBytes int) error {
+	w := h.world
+	s := hosting.Save{Kind: etf.Atom(h.kind), ID: h.id, Effects: e, CanceledBytes: w.messageBytes}
+	switch request := h.uncommitted; {
+	case request == nil:
+	case request.message == nil:
+		s.CallKey = request.key.ID
+	default:
+		s.Handled = &messages.Stored{Message: entitykey.Message{Ticket: request.message.Ticket}, Bytes: w.messageBytes(request.message.Ticket)}
+	}
+	writes, err := s.Writes()
+	if err != nil {
+		return err
+	}
+	if err := hosting.CheckSave(len(h.record().state), stateBytes, &writes, int(w.valueLimit.Load())); err != nil {
+		return fmt.Errorf("cannot save the state: %w", err)
+	}
+	return nil
+}
+
+// messageBytes returns the size of the value that a store would have for a message.
+func (w *World) messageBytes(t entitykey.Ticket) int {
+	m, isPending := w.findMessage(t)
+	if !isPending {
+		return 0
+	}
+	value, _ := term.Encode(m.Value()) // it has only binaries, integers and atoms
+	return len(value)
 }
 
 // repeatable is a request that commits with the state: a message, or else a keyed call.
@@ -100,8 +133,13 @@ func (w *World) commitRequest(a address, request *repeatable, reply term.Raw) {
 
 // conclude follows the handler of a keyed call or a message, and commits that request if the
 // handler has saved nothing.
-func (h *host) conclude(reply term.Raw) {
-	if h.uncommitted != nil {
-		_ = h.save(handlerenv.Effects{Reply: reply}, func(*record) {}) // only FailNextSave fails it, which sets isKilled
+func (h *host) conclude(reply term.Raw) error {
+	if h.uncommitted == nil {
+		return nil
 	}
+	err := h.saveUnchanged(handlerenv.Effects{Reply: reply})
+	if errors.Is(err, paxoskv.ErrTooLarge) {
+		return hosting.ErrNoRoomForReceipt
+	}
+	return err
 }

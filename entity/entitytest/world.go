@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/handlerenv"
 	"github.com/paxoskv/paxoskv/internal/statemerge"
@@ -38,15 +40,17 @@ const maxRepeats = 10_000
 // order is guaranteed, the newest runs first, which exposes a missing entity.After. Timers,
 // backoffs and receipts use the World's clock.
 //
-// Of the methods of entity.Kind, only Delete works; the others return paxoskv.ErrClosed. The limits
-// of keyed calls and messages apply, but not those of a store. Timeouts and Kind.Deadline use real
-// time.
+// Of the methods of entity.Kind, only Delete works; the others return paxoskv.ErrClosed. A save has
+// the size limits of a cluster with the default paxoskv.Limits; see [World.SetValueLimit]. Timeouts
+// and Kind.Deadline use real time.
 //
 // A World is safe for concurrent use.
 type World struct {
 	transport
 	t   testing.TB
 	log *slog.Logger
+	// valueLimit is the argument of SetValueLimit.
+	valueLimit atomic.Int64
 
 	// mu protects the following fields, and those of the records.
 	mu      sync.Mutex
@@ -69,7 +73,13 @@ func New(t testing.TB) *World {
 		now: time.Date(2030, time.January, 1, 0, 0, 0, 0, time.UTC), records: make(map[address]*record),
 		receipts: make(map[receiptKey]receipt), messages: messageSet{byTicket: make(map[entitykey.Ticket]*message)}}
 	w.transport = w.deliver
+	w.SetValueLimit(0)
 	return w
+}
+
+// SetValueLimit limits the saves as in a cluster with this paxoskv.Limits.Value. 0 is the default.
+func (w *World) SetValueLimit(bytes int) {
+	w.valueLimit.Store(int64(cmp.Or(bytes, driver.DefaultLimits.Value)))
 }
 
 // ProcessByName returns nil. It makes the World an entity.Local.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/tracing"
@@ -168,7 +169,7 @@ func (k txnKeys) encodeSteps(steps []Step) (encoded []txn.Step, charged int, err
 		return nil, 0, fmt.Errorf("%w: the transaction has %d steps or keys, and at most %d are allowed; split it", status.ErrTooLarge, len(steps), txn.MaxSteps)
 	}
 	encoded = make([]txn.Step, 0, len(steps))
-	values := 0
+	var values txn.Size
 	for i := range steps {
 		s, size, err := k.bucket.encodeStep(&steps[i])
 		if err != nil {
@@ -177,9 +178,9 @@ func (k txnKeys) encodeSteps(steps []Step) (encoded []txn.Step, charged int, err
 		if s.Kind.Writes() && slices.ContainsFunc(encoded, func(o txn.Step) bool { return o.Kind.Writes() && o.Key == s.Key }) {
 			return nil, 0, invalid("the transaction writes the key %s twice", term.FormatStrict(TermOf(s.Key)))
 		}
-		values += len(s.Value)
-		if values > k.MaxBytes() {
-			return nil, 0, fmt.Errorf("%w: the values of the transaction exceed %d bytes; split it", status.ErrTooLarge, k.MaxBytes())
+		values = values.Plus(s.SizeOf(len(s.Value)))
+		if !values.Fits(k.MaxBytes()) {
+			return nil, 0, fmt.Errorf("%w: the values of the transaction exceed %d bytes; split it", status.ErrTooLarge, values.Limit(k.MaxBytes()))
 		}
 		encoded, charged = append(encoded, s), charged+size+k.bucket.cachedWeight(s.Key)+stepBytes
 	}
@@ -197,7 +198,7 @@ func (b *Bucket) encodeStep(s *Step) (_ txn.Step, size int, err error) {
 	if size, err = encodeWrite(b, &s.Query, &r); err != nil {
 		return txn.Step{}, 0, err
 	}
-	encoded := txn.Step{Kind: s.Kind, Key: r.Key, Rev: s.Rev, Token: s.Token, Value: r.Value}
+	encoded := txn.Step{Kind: s.Kind, Key: r.Key, Rev: s.Rev, Token: s.Token, Value: r.Value, IsExempt: isSavedWithState(r.Key)}
 	if s.Kind == txn.Create {
 		encoded.Ties = s.Ties
 	}
@@ -214,6 +215,17 @@ func (b *Bucket) encodeStep(s *Step) (_ txn.Step, size int, err error) {
 	}
 	return encoded, size, nil
 }
+
+// isSavedWithState reports whether a key is the record of an entity or the hint of its alarm. Plain
+// saves can grow a state beyond txn.MaxBytes, and a transaction must be able to shrink it.
+func isSavedWithState(key paxos.Key) bool {
+	encoded := TermOf(key)
+	return entitykey.IsRecordKey(encoded) || entitykey.IsHintKey(encoded)
+}
+
+// DefaultPrefixBytes is what each key of the default bucket adds to the size of a transaction,
+// besides its term.
+var DefaultPrefixBytes = len(makeKey(DefaultBucket, nil))
 
 // PauseCommits pauses the bucket's transactions with several writes for the backup id, as txn.Pause
 // does. It needs only swaps, because a node that is not connected to an older one may still run

@@ -12,7 +12,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/txn"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -118,5 +117,4 @@ func (k txnKeys) NewRecordKey() paxos.Key {
 	return makeKey("", canonical)
 }
 
-// MaxBytes also applies the limit on values, because an intent is one value.
-func (k txnKeys) MaxBytes() int { return min(txn.MaxBytes, k.bucket.store.Driver.Limits().Value) }
+func (k txnKeys) MaxBytes() int { return k.bucket.store.Driver.Limits().Value }

@@ -49,6 +49,9 @@ func (k CallKey) Validate() error {
 	return nil
 }
 
+// IsExpiredAt reports whether the call may no longer begin at a time.
+func (k CallKey) IsExpiredAt(now time.Time) bool { return now.UnixMilli() > k.Until }
+
 // ExpiresAt returns the deadline of the receipt, in Unix milliseconds.
 func (k CallKey) ExpiresAt() int64 { return k.Until + k.Retention + ClockMargin.Milliseconds() }
 

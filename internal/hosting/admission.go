@@ -59,6 +59,8 @@ func (s *slot) refusal(a *attempt, now time.Time) verdict {
 	case a.answered:
 	case now.After(a.deadline): // its timer may be late
 		return unavailable
+	case a.Op == Once && a.Key.IsExpiredAt(s.tenure.host.store.Driver.Clocks.LatestTime()):
+		return expired // its verification has found no receipt
 	case (a.Op == Call || a.Op == Once) && !s.overload.admits(a, now):
 		s.tenure.host.stats.Refusals.Add(1)
 		return busy

@@ -71,21 +71,24 @@ type share struct {
 // fitWithin reports whether the store accepts some shares in one save, as far as their receipts and
 // messages decide that.
 func fitWithin(limits *driver.Limits, shares ...share) bool {
-	var steps, bytes, longestKey, largestState int
+	var steps, longestKey, largestState int
+	var size txn.Size
 	for _, s := range shares {
-		steps, bytes = steps+s.writes.Steps(), bytes+s.writes.Bytes
+		steps, size = steps+s.writes.Steps(), size.Plus(s.writes.Size)
 		longestKey, largestState = max(longestKey, s.writes.LongestKey), max(largestState, s.largestState)
 	}
-	bytes += 2 * (largestState + maxRecordOverhead) // a transaction counts the value that it replaces
-	return steps == 0 || steps+fenced.RecordSteps <= txn.MaxSteps && bytes <= min(txn.MaxBytes, limits.Value) && longestKey <= limits.Key
+	size.Exempt += 2 * (largestState + maxRecordOverhead) // a transaction counts the value that it replaces
+	return steps == 0 || steps+fenced.RecordSteps <= txn.MaxSteps && size.Fits(limits.Value) && longestKey <= limits.Key
 }
 
 // heldReply is the result of a call whose handler has returned.
 type heldReply struct {
 	call  *attempt
 	reply term.Raw
-	span  *tracing.RequestSpan
-	share share
+	// isRefusal is set if the reply to a keyed call has no receipt.
+	isRefusal bool
+	span      *tracing.RequestSpan
+	share     share
 }
 
 // awaitsGroup reports whether the next request must not begin before a save has ended. A move needs
@@ -230,6 +233,7 @@ func (t *typedInstance) nextGroup() *group {
 // send answers a call, with indeterminate if the instance is fenced.
 func (t *typedInstance) send(r heldReply) {
 	o := t.outcomeOfEncoded(r.reply, nil)
+	o.isRefusal = r.isRefusal && o.verdict == succeeded
 	if r.span != nil {
 		endSpan(r.span, o.result())
 	}

@@ -40,6 +40,7 @@ func NewCallKey() entitykey.CallKey { return entitykey.CallKey{ID: rand.Text()} 
 func (h *Host) routeKeyed(ctx context.Context, r Request, deadline time.Time) outcome {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
+	r.acceptsRefusal = true
 	choosesUntil, isUncertain := r.Key.Until == 0, false
 	repeats := repetitions{hosts: h.members.Load()}
 	for {
@@ -50,12 +51,14 @@ func (h *Host) routeKeyed(ctx context.Context, r Request, deadline time.Time) ou
 		isUncertain = isUncertain || o.verdict == indeterminate
 		hasJumped := o.verdict == expired && choosesUntil && !isUncertain // the clocks, so Until may be later
 		switch {
-		case o.verdict == succeeded:
+		case o.verdict == succeeded && !(o.isRefusal && isUncertain):
 			return o
 		case (o.verdict == indeterminate || hasJumped) && repeats.await(ctx, h.members.Load()):
 		case o.verdict == notRepeatable && h.awaitDeploy(ctx, deadline):
 		case isUncertain && o.verdict != expired:
 			return outcome{verdict: indeterminate, cause: o.cause}
+		case o.verdict == tooLarge && !r.isTooLarge():
+			return outcome{verdict: noRoomForReceipt}
 		default:
 			return o
 		}

@@ -40,9 +40,14 @@ const (
 	startFailed    verdict = "start_failed"
 	expired        verdict = "expired"
 	notRepeatable  verdict = "not_repeatable"
+	// noRoomForReceipt is sent as tooLarge.
+	noRoomForReceipt verdict = "no_room_for_receipt"
 	// obstructed is the reply to a dueMessage that cannot run.
 	obstructed verdict = "obstructed"
 )
+
+// refusedTag replaces ok in a reply with outcome.isRefusal.
+const refusedTag = etf.Atom("refused")
 
 // errorOf has the error of each verdict that is a reason without details.
 var errorOf = map[verdict]error{
@@ -56,6 +61,8 @@ var errorOf = map[verdict]error{
 	unknownRequest: ErrUnknownRequest,
 	expired:        ErrExpired,
 	notRepeatable:  ErrNotRepeatable,
+
+	noRoomForReceipt: ErrNoRoomForReceipt,
 }
 
 // outcome is the reply of a host.
@@ -66,6 +73,8 @@ type outcome struct {
 	owner    etf.Pid
 	text     string
 	obstacle *messages.Outcome
+	// isRefusal is set if the value is a reply to a keyed call that has no receipt.
+	isRefusal bool
 	// cause may be set if verdict.mayHaveCause.
 	cause *longCallback
 }
@@ -101,7 +110,12 @@ func (o outcome) hostReply(withCause bool) etf.Term {
 func (o outcome) term() etf.Term {
 	switch o.verdict {
 	case succeeded:
+		if o.isRefusal {
+			return etf.Tuple{refusedTag, []byte(o.value)}
+		}
 		return etf.Tuple{etf.Atom(succeeded), []byte(o.value)}
+	case noRoomForReceipt:
+		return outcome{verdict: tooLarge}.term()
 	case moved:
 		return etf.Tuple{etf.Atom(moved), o.owner}
 	case startFailed:
@@ -122,10 +136,10 @@ func parseOutcome(reply any) outcome {
 	if len(parts) != 2 {
 		return outcome{verdict: indeterminate}
 	}
-	switch atom(parts[0]) {
-	case etf.Atom(succeeded):
+	switch tag := atom(parts[0]); tag {
+	case etf.Atom(succeeded), refusedTag:
 		if value, ok := as[[]byte](parts[1]); ok {
-			return outcome{verdict: succeeded, value: value}
+			return outcome{verdict: succeeded, value: value, isRefusal: tag == refusedTag}
 		}
 	case etf.Atom(moved):
 		if owner, ok := as[etf.Pid](parts[1]); ok {

@@ -18,6 +18,8 @@ const (
 	traceOption = etf.Atom("trace")
 	// pidOption is false for a start whose sender ignores the pid.
 	pidOption = etf.Atom("pid")
+	// refusalsOption is true for a keyed call with Request.acceptsRefusal.
+	refusalsOption = etf.Atom("refusals")
 )
 
 // deliverCall returns the call for a request.
@@ -32,6 +34,7 @@ func deliverCall(r *Request, cutoff time.Time, hasOptions bool) etf.Tuple {
 	}
 	if r.Op == Once {
 		options[keyOption], options[untilOption], options[retentionOption] = []byte(r.Key.ID), r.Key.Until, r.Key.Retention
+		options[refusalsOption] = r.acceptsRefusal
 	}
 	call := etf.Tuple{deliverTag, etf.Atom(r.Op), []byte(r.ID), []byte(r.Payload), timeout, options}
 	if !hasOptions && r.Op != Once {
@@ -66,6 +69,8 @@ func (r *Request) parseOptions(options any) (ok bool) {
 			r.trace, _ = option.Value.([]byte)
 		case pidOption:
 			r.ignoresPid = option.Value == any(false)
+		case refusalsOption:
+			r.acceptsRefusal = r.Op == Once && option.Value == any(true)
 		case keyOption, untilOption, retentionOption:
 			if r.Op == Once && !r.setKeyOption(name, option.Value) {
 				return false

@@ -81,6 +81,9 @@ type Request struct {
 	// ignoresPid is set for a Start whose result is not used. acceptsCause is set if the sender is
 	// another host that can parse an error with a cause.
 	ignoresPid, acceptsCause bool
+	// acceptsRefusal is set for a keyed call whose caller tells a reply without a receipt from one
+	// with a receipt. Release 0.6 does not.
+	acceptsRefusal bool
 	// batch has the casts in the Payload of a batch.
 	batch []term.Raw
 	// version is that of the entity's state, if the sender has run the entity.

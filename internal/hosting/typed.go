@@ -66,7 +66,7 @@ func (t *typedInstance) handle(a *attempt) gen.ServerStatus {
 		t.mayShare = t.host.code.Batch
 		r = t.call(a)
 		t.span.Store(nil)
-		t.finishCall(heldReply{call: a, reply: r.Reply, span: span}, r.Confirms)
+		t.finishCall(heldReply{call: a, reply: r.Reply, isRefusal: a.isRefusedBy(r), span: span}, r.Confirms)
 	}
 	return statusOf(r)
 }

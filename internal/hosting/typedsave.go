@@ -1,6 +1,7 @@
 package hosting
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -37,16 +38,22 @@ func (t *typedInstance) Commit(state any, encoded term.Raw, alarm *time.Time, e 
 
 // write saves a state, or leaves it to a group. A nil state keeps the saved one.
 func (t *typedInstance) write(state term.Raw, alarm *time.Time, w fenced.Writes, mayStage bool) (err error) {
-	if err := handlerenv.StateBytes.Check(len(state)); err != nil && !w.IsEmpty() {
+	size := cmp.Or(len(state), t.stateBytes)
+	if err := t.checkSave(size, &w); err != nil {
 		return err
 	}
 	if !mayStage || !t.stage(state, w) {
 		err = t.writeAlone(state, alarm, w)
 	}
-	if err == nil && state != nil {
-		t.stateBytes = len(state)
+	if err == nil {
+		t.stateBytes = size
 	}
 	return err
+}
+
+// checkSave is CheckSave for a save after which the state has a size.
+func (t *typedInstance) checkSave(size int, w *fenced.Writes) error {
+	return CheckSave(t.stateBytes, size, w, t.host.store.Driver.Limits().Value)
 }
 
 func (t *typedInstance) writeAlone(state term.Raw, alarm *time.Time, w fenced.Writes) error {
@@ -74,7 +81,10 @@ func (t *typedInstance) Erase(e handlerenv.Effects) error {
 	}
 	t.loaded.mu.Lock()
 	defer t.loaded.mu.Unlock()
-	return t.afterCommit(t.noteSave(t.commit(nil, nil, w)), w)
+	if err = t.checkSave(0, &w); err == nil {
+		err = t.noteSave(t.commit(nil, nil, w))
+	}
+	return t.afterCommit(err, w)
 }
 
 // afterCommit kills the instance unless the save has succeeded, or has changed nothing.
@@ -99,24 +109,20 @@ func (t *typedInstance) afterCommit(err error, w fenced.Writes) error {
 }
 
 // writesOf returns what commits with the state of the running handler.
-func (t *typedInstance) writesOf(e handlerenv.Effects) (w fenced.Writes, err error) {
-	var handled entitykey.Ticket
+func (t *typedInstance) writesOf(e handlerenv.Effects) (fenced.Writes, error) {
+	h := t.host
+	s := Save{Kind: h.kind, ID: t.slot.id, Effects: e}
 	switch a := t.uncommitted; {
 	case a == nil:
 	case a.Op == Once:
-		err = t.addReceipt(&w, a.Key, e.Reply)
+		// After a long handler, the store would refuse the deadline of the key.
+		s.CallKey, s.ExpiresAt = a.Key.ID, max(a.Key.ExpiresAt(), h.now().Add(entitykey.ClockMargin).UnixMilli())
 	default:
-		m := &a.hold.message
-		handled = m.Ticket
-		w.Consume(m.Ticket, m.Rev, m.Bytes)
+		s.Handled = &a.hold.message
 	}
-	for i := range e.Posts {
-		w.Post(&e.Posts[i])
-	}
-	for _, canceled := range e.Canceled {
-		if canceled != handled { // a timer may cancel itself
-			w.Cancel(canceled)
-		}
+	w, err := s.Writes()
+	if expiresAt := s.ExpiresAt; s.CallKey != "" {
+		w.OnCommit(func() { h.receipts.add(expiresAt) })
 	}
 	if e.HasMessages() {
 		posts, canceled := e.Posts, e.Canceled
@@ -128,20 +134,8 @@ func (t *typedInstance) writesOf(e handlerenv.Effects) (w fenced.Writes, err err
 	return w, err
 }
 
-func (t *typedInstance) addReceipt(w *fenced.Writes, key entitykey.CallKey, reply term.Raw) error {
-	h := t.host
-	if err := handlerenv.ReplyBytes.Check(len(reply)); err != nil {
-		return fmt.Errorf("cannot save the reply: %w", err)
-	}
-	// After a long handler, the store would refuse the deadline of the key.
-	expiresAt := max(key.ExpiresAt(), h.now().Add(entitykey.ClockMargin).UnixMilli())
-	w.AddReceipt(entitykey.ReceiptKey(h.kind, t.slot.id, key.ID), reply, expiresAt)
-	w.OnCommit(func() { h.receipts.add(expiresAt) })
-	return nil
-}
-
 // conclude follows the handler of a call. If that has saved nothing, it commits the receipt or ends
-// the message. An error gets a receipt too, or a delayed duplicate could succeed after it.
+// the message. A handler's error gets a receipt too, or a delayed duplicate could succeed after it.
 func (t *typedInstance) conclude(r handlerenv.Result) handlerenv.Result {
 	a := t.uncommitted
 	switch {
@@ -150,7 +144,7 @@ func (t *typedInstance) conclude(r handlerenv.Result) handlerenv.Result {
 	case t.ctx.Err() != nil, HasTimedOut(r.Reply, a.deadline): // a receipt would keep the resulting error
 		t.refuseUncommitted(indeterminate)
 		return r
-	case t.isFenced() || a.Op == dueMessage && IsFailure(r.Reply):
+	case t.isFenced() || a.isRefusedBy(r) || a.Op == dueMessage && IsFailure(r.Reply):
 		t.uncommitted = nil
 		return r
 	}
@@ -161,12 +155,17 @@ func (t *typedInstance) conclude(r handlerenv.Result) handlerenv.Result {
 	if err := t.Commit(nil, nil, nil, handlerenv.Effects{Reply: r.Reply}); err != nil {
 		t.logFailedCall(a, err)
 		v := indeterminate
-		if errors.Is(err, status.ErrTooLarge) && !errors.Is(err, status.ErrIndeterminate) {
-			v = tooLarge
+		if isTooLarge(err) {
+			v = noRoomForReceipt
 		}
 		t.refuseUncommitted(v)
 	}
 	return r
+}
+
+// isRefusedBy reports whether the request is a keyed call that a result ends without a receipt.
+func (r *Request) isRefusedBy(result handlerenv.Result) bool {
+	return r.acceptsRefusal && result.IsRefusal
 }
 
 // HasTimedOut reports whether the handler of a keyed call has failed after the deadline of its

@@ -104,7 +104,7 @@ func (t *typedInstance) verifyCall(key entitykey.CallKey) outcome {
 		return outcome{verdict: indeterminate}
 	case err != nil:
 		return outcome{verdict: unavailable}
-	case latest.UnixMilli() > key.Until:
+	case key.IsExpiredAt(latest):
 		return outcome{verdict: expired}
 	case h.receipts.isFull(latest):
 		h.reportReceiptLimit()

@@ -91,21 +91,19 @@ type Change struct {
 	DropUnknown bool
 }
 
-// Save calls write with the term to store, and again with a smaller one after status.ErrTooLarge.
-// If the save has succeeded without something that it should have kept, loss describes the cause.
+// Save calls write with the term to store. If the code has moved or replaced a struct, which is
+// therefore saved without its unknown fields, loss describes that. No error makes a save drop them.
 func (c *Codec) Save(change Change, write func(term.Raw) error) (loss string, err error) {
 	if err := c.checkLoadable(change); err != nil {
 		return "", err
 	}
-	result, loss := c.merge(change)
+	result, loss, err := c.merge(change)
+	if err != nil {
+		return "", fmt.Errorf("%w: %T: cannot keep the stored fields that it lacks: %w; add them to the type", term.ErrBadTerm, change.State, err)
+	}
 	err = write(result)
-	for isTooLarge(err) && !bytes.Equal(result, change.Encoded) {
-		result, loss = change.Encoded, "the merged state exceeds the limit of a value"
-		if !change.DropUnknown {
-			change.DropUnknown = true
-			result, _ = c.merge(change)
-		}
-		err = write(result)
+	if kept := len(result) - len(change.Encoded); kept > 0 && errors.Is(err, status.ErrTooLarge) {
+		err = fmt.Errorf("%w; %d bytes are stored data that this code does not know; finish the deploy, or raise Version to drop them", err, kept)
 	}
 	if err != nil {
 		return "", err
@@ -117,33 +115,24 @@ func (c *Codec) Save(change Change, write func(term.Raw) error) (loss string, er
 	return loss, nil
 }
 
-func isTooLarge(err error) bool {
-	return errors.Is(err, status.ErrTooLarge) && !errors.Is(err, status.ErrIndeterminate)
-}
-
-// merge returns the term to store. It cannot fail, because it can always return change.Encoded.
-func (c *Codec) merge(change Change) (result term.Raw, loss string) {
+// merge returns the term to store.
+func (c *Codec) merge(change Change) (result term.Raw, loss string, err error) {
 	if c.origin == own || change.Stored == nil || change.State == nil || len(c.loaded) == 0 {
-		return change.Encoded, ""
+		return change.Encoded, "", nil
 	}
 	m := &merger{mode: c.Mode, dropUnknown: change.DropUnknown, moves: newMoves()}
-	result, err := c.mergeWith(m, change)
-	if err != nil {
-		return change.Encoded, err.Error()
-	}
-	return result, m.loss
+	result, err = c.mergeWith(m, change)
+	return result, m.loss, err
 }
 
 func (c *Codec) mergeWith(m *merger, change Change) (term.Raw, error) {
 	next := reflect.ValueOf(change.State)
 	if !slices.Contains(c.loaded, withoutPointers(next.Type())) {
-		return change.Encoded, c.checkReplaceable(m, change)
+		return change.Encoded, c.noteReplacement(m, change)
 	}
 	old := reflect.New(next.Type()).Elem()
-	if err := c.Decode(change.Stored, old.Addr().Interface()); err != nil {
-		return nil, err
-	}
-	if c.origin == inherited && m.encoding(old) == string(change.Stored) {
+	misfit := c.Decode(change.Stored, old.Addr().Interface()) // a save of another loaded type may cause it
+	if misfit == nil && c.origin == inherited && m.encoding(old) == string(change.Stored) {
 		return change.Encoded, nil
 	}
 	stored, err := term.Decode(change.Stored)
@@ -151,19 +140,24 @@ func (c *Codec) mergeWith(m *merger, change Change) (term.Raw, error) {
 		return nil, err
 	}
 	root := newPosition(next.Type(), c.loaded)
-	m.survey(root, stored)
+	hasUnknown := m.survey(root, stored)
+	if misfit != nil && hasUnknown {
+		return nil, misfit
+	} else if misfit != nil {
+		return change.Encoded, nil
+	}
 	result := m.value(root, previous{stored, old}, next)
 	m.reportMoves()
 	return term.Encode(result)
 }
 
-// checkReplaceable returns an error if the stored term has a field that neither the loaded types
-// nor the new state have.
-func (c *Codec) checkReplaceable(m *merger, change Change) error {
+// noteReplacement handles a state of a type that was not loaded, which replaces the whole term on
+// purpose. That is a loss if the term has a field that neither the loaded types nor the state have.
+func (c *Codec) noteReplacement(m *merger, change Change) error {
 	stored, err := term.Decode(change.Stored)
 	known := append(slices.Clone(c.loaded), reflect.TypeOf(change.State))
 	if err == nil && m.survey(newPosition(c.loaded[0], known), stored) {
-		err = fmt.Errorf("the state was loaded as a %v, and is saved as a %T", c.loaded[0], change.State)
+		m.lose("the state was loaded as a %v, and is saved as a %T", c.loaded[0], change.State)
 	}
 	return err
 }

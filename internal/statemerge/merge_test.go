@@ -35,17 +35,21 @@ func load[T any](in *instance) *T {
 }
 
 func (in *instance) save(state any) (loss string) {
+	loss, err := in.trySave(state)
+	require.NoError(in.t, err)
+	return loss
+}
+
+func (in *instance) trySave(state any) (loss string, _ error) {
 	encoded, err := in.Encode(state)
 	require.NoError(in.t, err)
-	loss, err = in.Save(Change{in.stored, state, encoded, in.dropUnknown}, func(raw term.Raw) error {
+	return in.Save(Change{in.stored, state, encoded, in.dropUnknown}, func(raw term.Raw) error {
 		if in.limit > 0 && len(raw) > in.limit {
 			return status.ErrTooLarge
 		}
 		in.stored = raw
 		return nil
 	})
-	require.NoError(in.t, err)
-	return loss
 }
 
 // Whether a save reports a loss.
@@ -172,12 +176,39 @@ func TestNewVersionDropsUnknownFields(t *testing.T) {
 	in.check(load[[]line](in), `[#{'__struct__'=>m,s=><<"a">>,n=>1}]`, lossless)
 }
 
-func TestSaveKeepsWhatFitsTheLimit(t *testing.T) {
-	for _, want := range []string{`#{'__struct__'=>m,n=>1}`, `#{n=>1}`} {
-		in := open(t, `#{'__struct__'=>m,n=>1,x=>1}`)
-		in.limit = len(parse(t, want))
-		in.check(load[count](in), want, lossy)
+func TestSaveDropsNothingToFitTheLimit(t *testing.T) {
+	const stored, withoutUnknown = `#{'__struct__'=>m,n=>1,x=>1}`, `#{'__struct__'=>m,n=>1}`
+	in := open(t, stored)
+	in.limit = len(parse(t, withoutUnknown))
+	state := load[count](in)
+	_, err := in.trySave(state)
+	require.ErrorIs(t, err, status.ErrTooLarge)
+	require.ErrorContains(t, err, "raise Version")
+	require.Equal(t, parse(t, stored), in.stored)
+
+	in.dropUnknown = true
+	in.check(state, withoutUnknown, lossless)
+}
+
+func TestSaveDropsNothingAfterFailedMerge(t *testing.T) {
+	type loose struct {
+		N any `etf:"n"`
 	}
+	saveAsBothTypes := func(stored string) (*instance, error) {
+		in := open(t, stored)
+		load[count](in)
+		load[loose](in)
+		in.save(loose{"no number"})
+		_, err := in.trySave(count{2})
+		return in, err
+	}
+	in, err := saveAsBothTypes(`#{n=>1,x=>1}`)
+	require.ErrorIs(t, err, term.ErrBadTerm)
+	require.Equal(t, `#{n => "no number",x => 1}`, term.Format(in.stored))
+
+	in, err = saveAsBothTypes(`#{<<"n">>=>1}`)
+	require.NoError(t, err, "there is no field to keep")
+	require.Equal(t, `#{n => 2}`, term.Format(in.stored))
 }
 
 // initialized cannot be encoded while it is zero.

@@ -195,7 +195,7 @@ func TestSaveOfOwnStateMergesNothing(t *testing.T) {
 	in := ownedLines(t, 10)
 	state := load[[]ownedLine](in)
 	in.save(state)
-	require.Zero(t, testing.AllocsPerRun(10, func() { in.merge(Change{in.stored, state, in.stored, false}) }))
+	require.Zero(t, testing.AllocsPerRun(10, func() { _, _, _ = in.merge(Change{in.stored, state, in.stored, false}) }))
 }
 
 func BenchmarkSave(b *testing.B) {

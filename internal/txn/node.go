@@ -42,7 +42,7 @@ type Bucket interface {
 	Now(context.Context) (time.Time, error)
 	// NewRecordKey returns an internal key that has never been used.
 	NewRecordKey() paxos.Key
-	// MaxBytes returns the limit on the size of a transaction.
+	// MaxBytes returns the limit on values, which also limits a transaction.
 	MaxBytes() int
 }
 

@@ -2,12 +2,10 @@ package txn
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // attempt is one try of a transaction. This file has its first stage, which changes no value, and
@@ -177,18 +175,15 @@ func (a *attempt) check() error {
 			return err
 		}
 	}
-	bytes := 0
+	var size Size
 	for _, k := range a.keys {
-		bytes += len(k.key)
-		if k.write != nil {
-			bytes += len(k.write.Value) + len(valueOf(k.found))
+		if k.write == nil {
+			size.Counted += len(k.key)
+		} else {
+			size = size.Plus(k.write.SizeOf(len(k.key) + len(k.write.Value) + len(valueOf(k.found))))
 		}
 	}
-	if limit := a.bucket.MaxBytes(); bytes > limit {
-		return fmt.Errorf("%w: the transaction has %d bytes with the values that it replaces, and at most %d are allowed; split it",
-			status.ErrTooLarge, bytes, limit)
-	}
-	return nil
+	return size.check(a.bucket.MaxBytes())
 }
 
 func (a *attempt) checkStep(i int, cur *paxos.Entry) error {

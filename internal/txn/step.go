@@ -8,7 +8,7 @@ import (
 )
 
 // MaxSteps and MaxBytes limit a transaction, so that it finishes before other requests abort it.
-// The bytes are those of the keys, of the new values and of the values that they replace.
+// Size says which bytes count.
 const MaxSteps, MaxBytes = 128, 2 << 20
 
 // Kind is the kind of a step.
@@ -40,6 +40,8 @@ type Step struct {
 	Token uint64
 	Value paxos.Value
 	Ties  []paxos.Tie
+	// IsExempt limits the key of a write and its values only by the limit on values.
+	IsExempt bool
 	// Refuses, if set, returns why a write must not replace a live entry.
 	Refuses func(*paxos.Entry) error
 }

@@ -17,8 +17,8 @@ const RecordSteps = 2
 // none.
 type Writes struct {
 	steps []bucket.Step
-	// Bytes is their share of the transaction's size, without the values of canceled messages.
-	Bytes int
+	// Size is their share of the transaction's size.
+	Size txn.Size
 	// LongestKey is the size of the longest encoded key.
 	LongestKey int
 	// onCommit has the functions of OnCommit.
@@ -33,13 +33,15 @@ func (w *Writes) IsEmpty() bool { return len(w.steps) == 0 }
 
 // add appends a step. value is nil unless it writes one.
 func (w *Writes) add(s bucket.Step, key, value etf.Term) {
-	encoded, _ := term.Encode(key) // this package has built both terms
-	s.Key = term.Raw(encoded)
-	w.Bytes, w.LongestKey = w.Bytes+len(encoded), max(w.LongestKey, len(encoded))
+	encoded, _ := term.Key(key) // this package has built both terms
+	s.Key, w.LongestKey = term.Raw(encoded), max(w.LongestKey, len(encoded))
+	if s.Kind.Writes() { // a condition has the key of a write
+		w.Size.Counted += bucket.DefaultPrefixBytes + len(encoded)
+	}
 	if value != nil {
 		encoded, _ = term.Encode(value)
 		s.Value = term.Raw(encoded)
-		w.Bytes += len(encoded)
+		w.Size.Counted += len(encoded)
 	}
 	w.steps = append(w.steps, s)
 }
@@ -56,12 +58,14 @@ func (w *Writes) Post(m *entitykey.Message) { w.add(bucket.Step{Kind: txn.Create
 // Consume deletes a handled message, provided that it still has the rev that the instance has read.
 func (w *Writes) Consume(t entitykey.Ticket, rev paxos.Rev, valueBytes int) {
 	w.add(bucket.Step{Kind: txn.IfRev, Rev: rev}, t.Key(), nil)
-	w.add(bucket.Step{Kind: txn.Delete}, t.Key(), nil)
-	w.Bytes += valueBytes
+	w.Cancel(t, valueBytes)
 }
 
 // Cancel deletes a message, if it exists.
-func (w *Writes) Cancel(t entitykey.Ticket) { w.add(bucket.Step{Kind: txn.Delete}, t.Key(), nil) }
+func (w *Writes) Cancel(t entitykey.Ticket, valueBytes int) {
+	w.add(bucket.Step{Kind: txn.Delete}, t.Key(), nil)
+	w.Size.Counted += valueBytes
+}
 
 // OnCommit adds a function that is called as soon as the transaction is known to have committed.
 // It must not use the Record.
@@ -70,5 +74,5 @@ func (w *Writes) OnCommit(f func()) { w.onCommit = append(w.onCommit, f) }
 // Append adds the writes of a later handler.
 func (w *Writes) Append(later Writes) {
 	w.steps, w.onCommit = append(w.steps, later.steps...), append(w.onCommit, later.onCommit...)
-	w.Bytes, w.LongestKey = w.Bytes+later.Bytes, max(w.LongestKey, later.LongestKey)
+	w.Size, w.LongestKey = w.Size.Plus(later.Size), max(w.LongestKey, later.LongestKey)
 }
