@@ -2,6 +2,7 @@ package hosting
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -16,10 +17,13 @@ import (
 // This file connects a tenure to its messages.Feeder.
 
 const (
-	// entityAttempts is how many messages wait in the inbox of an entity without Batch, and so
-	// ahead of its calls. Their reads overlap the running handler.
+	// entityAttempts is how many messages wait in the inbox of an entity without Batch. Their reads
+	// overlap the running handler.
 	entityAttempts = 4
-	// forwardDelay is the delay before a message that another host has to run is read again.
+	// messageTimeSlice is how long the messages of an entity run before they yield to its other
+	// requests.
+	messageTimeSlice = 100 * time.Millisecond
+	// forwardDelay is the pause after a message that another host has to run.
 	forwardDelay = 2 * time.Second
 	// messageLogInterval is the minimum time between two log lines about failed messages, and
 	// between two about rejected ones.
@@ -52,6 +56,23 @@ func (t *tenure) feedMessages(ctx context.Context) {
 	h.poll(ctx, new(atomic.Bool), feeder.Poll)
 }
 
+// chargeMessage follows the handler of a message. At the end of a time slice it moves the queued
+// messages behind all other requests. So a call waits for at most one slice and one handler of
+// messages, and calls cannot starve messages either. It is called with the host's mutex held.
+func (d *delivery) chargeMessage(took time.Duration) {
+	d.messageTime += took
+	if d.messageTime < messageTimeSlice {
+		return
+	}
+	d.messageTime = 0
+	for _, a := range slices.Collect(d.inbox.all) {
+		if a.Op == dueMessage {
+			d.inbox.remove(a)
+			d.inbox.push(a)
+		}
+	}
+}
+
 func (h *Host) ticketOf(id string, p entitykey.Position) entitykey.Ticket {
 	return entitykey.Ticket{Kind: etf.Atom(h.label), ID: id, Position: p}
 }
@@ -74,14 +95,14 @@ func (t *tenure) Attempt(ticket entitykey.Ticket, ended messages.Ended) messages
 		// message waits without a failure.
 		o = h.route(t.running, newNotification(ticket.ID, ticket.Append(nil)), time.Now().Add(DefaultTimeout))
 		if o.verdict != startFailed {
-			return messages.After(forwardDelay)
+			return messages.Postpone(forwardDelay)
 		}
 	}
 	switch {
 	case o.verdict == obstructed:
 		return *o.obstacle
 	case o.verdict == unavailable, o.verdict == busy, o.verdict != succeeded && t.isOver():
-		return messages.After(messages.RetryDelay)
+		return messages.Postpone(messages.RetryDelay)
 	case o.verdict != succeeded:
 		return h.onMessageFailed(ticket, o.err().Error())
 	case IsFailure(o.value):

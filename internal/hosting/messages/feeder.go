@@ -5,6 +5,7 @@ import (
 	"iter"
 	"math"
 	"sync"
+	"time"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 )
@@ -12,12 +13,17 @@ import (
 const (
 	// maxChecks limits the reads and swaps that a Feeder has in flight.
 	maxChecks = 128
+	// maxWaiting limits the messages that wait for a time or a predecessor. Polls find the others
+	// again.
+	maxWaiting = 1 << 20
 	// refillAfter is the number of attempts after which a poll returns to the messages for which an
 	// earlier one had no room.
 	refillAfter = maxEntityQueued / 2
 	// maxRefillSkips ends that listing, so that the backlog of one entity is not listed whole for
 	// each part. Full polls find the messages of other entities behind it.
 	maxRefillSkips = maxEntityQueued / 4
+	// firstTime is where a full poll begins.
+	firstTime = 1
 	// nothingSkipped is the value of Feeder.skippedAt while no message has lacked room.
 	nothingSkipped = entitykey.MaxTime + 1
 )
@@ -27,7 +33,7 @@ type Source interface {
 	List(ctx context.Context, from, to int64, isWanted func(Ticket) bool) iter.Seq2[Ticket, error]
 	Check(ctx context.Context, t Ticket, ended Ended) (Stored, Outcome)
 	BackOff(ctx context.Context, t Ticket, cause string) Outcome
-	AwaitEnd(ctx context.Context, t Ticket)
+	WatchEnds() Ends
 }
 
 // Host runs the entities of a Feeder, which calls it without a lock.
@@ -46,29 +52,49 @@ type Feeder struct {
 	ctx    context.Context
 	source Source
 	host   Host
+	ends   Ends
 	// checks has an element for each read or swap in flight.
 	checks chan struct{}
+	// maxWaiting is that constant, unless a test lowers it.
+	maxWaiting int
 
 	// mu protects the following fields. It may be taken while the host's mutex is held.
 	mu sync.Mutex
-	// known has the messages in queues, whose value is nil, and the waiting ones.
-	known  map[Ticket]*wait
+	// known has the messages in queues, and the waiting ones.
+	known  map[Ticket]*message
 	queues queues
-	// followers has the messages that wait for each predecessor.
+	// followers has the messages that wait for each predecessor, and unwatched the predecessors
+	// that are being added to ends.
 	followers map[Ticket]*followers
-	watches   int
+	unwatched []Ticket
+	// polls counts the polls that have begun.
+	polls uint32
 	// skippedAt is the earliest time of a message that has lacked room, and sinceSkip counts the
 	// attempts that have ended since a poll has last returned to that time.
 	skippedAt int64
 	sinceSkip int
 }
 
+// message is the state of a known message. Each change between queued and waiting replaces it.
+type message struct {
+	Ticket
+	// timer is set if it waits for a time, and among if it waits for a predecessor.
+	timer *time.Timer
+	among *followers
+	// lastPoll is the last poll that has listed it, or that had begun when it was added.
+	lastPoll uint32
+	// hasEnded is set if its watch has reported the end while it was queued.
+	hasEnded bool
+}
+
 // NewFeeder returns a Feeder that works until ctx is canceled. entityAttempts is how many messages
 // it passes to one entity at a time.
 func NewFeeder(ctx context.Context, source Source, host Host, entityAttempts int) *Feeder {
-	f := &Feeder{ctx: ctx, source: source, host: host, checks: make(chan struct{}, maxChecks), skippedAt: nothingSkipped,
-		known: make(map[Ticket]*wait), followers: make(map[Ticket]*followers),
-		queues: queues{entityAttempts: entityAttempts, entities: make(map[string]*entityQueue)}}
+	f := &Feeder{ctx: ctx, source: source, host: host, ends: source.WatchEnds(),
+		checks: make(chan struct{}, maxChecks), maxWaiting: maxWaiting, skippedAt: nothingSkipped,
+		known: make(map[Ticket]*message), followers: make(map[Ticket]*followers),
+		queues: queues{entityAttempts: entityAttempts, maxQueued: maxQueued, entities: make(map[string]*entityQueue)}}
+	go f.followEnds()
 	context.AfterFunc(ctx, f.stopTimers)
 	return f
 }
@@ -76,18 +102,23 @@ func NewFeeder(ctx context.Context, source Source, host Host, entityAttempts int
 // Poll adds this host's messages from one time to before another. It first returns to earlier ones
 // that had no room, if there is room again.
 func (f *Feeder) Poll(from, to int64) error {
-	if skippedAt := f.takeSkipped(from); skippedAt < from {
-		if err := f.addListed(skippedAt, from, maxRefillSkips); err != nil {
+	if skippedAt := f.beginPoll(from); skippedAt < from {
+		if _, err := f.addListed(skippedAt, from, maxRefillSkips); err != nil {
 			return err
 		}
 	}
-	return f.addListed(from, to, math.MaxInt)
+	isComplete, err := f.addListed(from, to, math.MaxInt)
+	if isComplete && from <= firstTime {
+		f.wakeUnlisted(to)
+	}
+	return err
 }
 
-// takeSkipped returns the time of the first skipped message, if a poll is to list it now.
-func (f *Feeder) takeSkipped(from int64) int64 {
+// beginPoll returns the time of the first skipped message, if the poll is to list it.
+func (f *Feeder) beginPoll(from int64) int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.polls++
 	skippedAt := f.skippedAt
 	if skippedAt < from && f.sinceSkip < refillAfter && f.queues.queued > 0 {
 		return nothingSkipped
@@ -97,32 +128,36 @@ func (f *Feeder) takeSkipped(from int64) int64 {
 }
 
 // addListed lists until no entity has room, or it has skipped a number of messages.
-func (f *Feeder) addListed(from, to int64, maxSkips int) error {
+func (f *Feeder) addListed(from, to int64, maxSkips int) (isComplete bool, _ error) {
 	isNew := func(t Ticket) bool {
 		isLocal, _ := f.host.Locate(t.ID)
-		return isLocal && !f.knows(t)
+		return isLocal && !f.markListed(t)
 	}
 	skips := 0
 	for t, err := range f.source.List(f.ctx, from, to, isNew) {
 		if err != nil {
-			return err
+			return false, err
 		}
 		isAdded, isFull := f.offer(t)
 		if !isAdded {
 			skips++
 		}
 		if !isAdded && (isFull || skips == maxSkips) {
-			break
+			return false, nil
 		}
 	}
-	return nil
+	return true, nil
 }
 
-func (f *Feeder) knows(t Ticket) bool {
+// markListed notes that the running poll has listed a message, and reports whether it is known.
+func (f *Feeder) markListed(t Ticket) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	_, isKnown := f.known[t]
-	return isKnown
+	m := f.known[t]
+	if m != nil {
+		m.lastPoll = f.polls
+	}
+	return m != nil
 }
 
 func (f *Feeder) offer(t Ticket) (isAdded, isFull bool) {
@@ -136,7 +171,7 @@ func (f *Feeder) Notify(tickets []Ticket) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, t := range tickets {
-		if f.known[t] != nil {
+		if m := f.known[t]; m != nil && m.isWaiting() {
 			f.wake(task{Ticket: t})
 		} else {
 			f.add(task{Ticket: t, isLikely: true})
@@ -144,16 +179,15 @@ func (f *Feeder) Notify(tickets []Ticket) {
 	}
 }
 
-// add returns false if a message is unknown and has no room. Like enqueue and begin, it is called
-// with mu held.
+// add returns false if a message is unknown and has no room. Like track, enqueue and begin, it is
+// called with mu held.
 func (f *Feeder) add(t task) bool {
-	if _, isKnown := f.known[t.Ticket]; isKnown {
+	if f.known[t.Ticket] != nil {
 		return true
 	}
 	previous, hasPrevious := previousOf(t.Ticket)
-	_, isBlocked := f.known[previous]
 	switch {
-	case hasPrevious && isBlocked && f.mayWait():
+	case hasPrevious && f.known[previous] != nil && f.mayWait():
 		f.block(t.Ticket, previous)
 	case f.queues.hasRoom(t.ID):
 		f.enqueue(t)
@@ -169,8 +203,15 @@ func previousOf(t Ticket) (previous Ticket, ok bool) {
 	return t, t.Count < entitykey.MaxSequence
 }
 
+// track gives a message a new state.
+func (f *Feeder) track(t Ticket) *message {
+	m := &message{Ticket: t, lastPoll: f.polls}
+	f.known[t] = m
+	return m
+}
+
 func (f *Feeder) enqueue(t task) {
-	f.known[t.Ticket] = nil
+	f.track(t.Ticket)
 	f.begin(f.queues.push(t))
 }
 
@@ -179,7 +220,7 @@ func (f *Feeder) begin(tasks []task) {
 		return
 	}
 	for _, t := range tasks {
-		go func() { f.finish(t.Ticket, f.attempt(t)) }()
+		go func() { f.finish(t, f.attempt(t)) }()
 	}
 }
 
@@ -213,29 +254,36 @@ func (f *Feeder) throttled(operation func() Outcome) Outcome {
 }
 
 // finish follows attempt.
-func (f *Feeder) finish(t Ticket, o Outcome) {
+func (f *Feeder) finish(t task, o Outcome) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	delete(f.known, t)
+	if f.known[t.Ticket].hasEnded && o.State != Handled {
+		o.State = Absent // the attempt may have read it before its end
+	}
+	if o.State == Postponed {
+		f.postpone(t, o.Delay)
+		return
+	}
+	delete(f.known, t.Ticket)
 	f.sinceSkip++
 	f.begin(f.queues.finish(t.ID))
 	switch {
 	case f.ctx.Err() != nil:
 	case o.State == Delayed && f.mayWait():
-		f.delay(t, o.Delay)
+		f.delay(t.Ticket, o.Delay)
 	case o.State == Blocked && f.mayWait():
-		f.block(t, o.Predecessor)
-	default:
-		f.wakeFollowers(t, o.State == Handled)
+		f.block(t.Ticket, o.Predecessor)
+	case o.State == Handled, o.State == Absent:
+		f.wakeFollowers(t.Ticket, o.State == Handled)
 	}
 }
 
-func (f *Feeder) stopTimers() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, w := range f.known {
-		if w != nil && w.timer != nil {
-			w.timer.Stop()
-		}
+// postpone ends an attempt, queues its message again, and pauses the entity. So the cost of an
+// obstacle does not depend on the backlog. It is called with mu held.
+func (f *Feeder) postpone(t task, delay time.Duration) {
+	t.isLikely = false
+	if f.queues.pause(t) {
+		f.after(jittered(delay), func() { f.begin(f.queues.resume(t.ID)) })
 	}
+	f.begin(f.queues.finish(t.ID))
 }

@@ -22,8 +22,14 @@ type lab struct {
 	// all has the messages in key order, and pending those that have not ended.
 	all     []Ticket
 	pending map[Ticket]*labMessage
-	// stuck has the entities whose attempts never return, and moved those of another host.
-	stuck, moved             map[string]bool
+	// stuck has the entities whose attempts never return, moved those of another host, and busy
+	// those that refuse attempts.
+	stuck, moved, busy map[string]bool
+	// watched has the pending messages whose ends are awaited, and ended those to report.
+	watched map[Ticket]bool
+	ended   []Ticket
+	hasEnds chan struct{}
+
 	handled                  []Ticket
 	reads, listed, watchings int
 	running, mostRunning     map[string]int
@@ -32,12 +38,12 @@ type lab struct {
 type labMessage struct {
 	follows []Ticket
 	fails   bool
-	ended   chan struct{}
 }
 
 func inLab(t *testing.T, test func(*testing.T, *lab)) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &lab{pending: map[Ticket]*labMessage{}, stuck: map[string]bool{}, moved: map[string]bool{},
+			busy: map[string]bool{}, watched: map[Ticket]bool{}, hasEnds: make(chan struct{}, 1),
 			running: map[string]int{}, mostRunning: map[string]int{}}
 		l.Feeder = NewFeeder(t.Context(), l, l, 4)
 		test(t, l)
@@ -52,7 +58,6 @@ func (l *lab) post(id string, m labMessage) Ticket {
 func (l *lab) postAt(t Ticket, m labMessage) Ticket {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	m.ended = make(chan struct{})
 	l.all, l.pending[t] = append(l.all, t), &m
 	return t
 }
@@ -60,8 +65,24 @@ func (l *lab) postAt(t Ticket, m labMessage) Ticket {
 func (l *lab) drop(t Ticket) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	close(l.pending[t].ended)
+	l.end(t)
+}
+
+// end is called with mu held, like report.
+func (l *lab) end(t Ticket) {
 	delete(l.pending, t)
+	if l.watched[t] {
+		l.report(t)
+	}
+}
+
+func (l *lab) report(t Ticket) {
+	delete(l.watched, t)
+	l.ended = append(l.ended, t)
+	select {
+	case l.hasEnds <- struct{}{}:
+	default:
+	}
 }
 
 // poll lists from a time, and lets a second pass.
@@ -110,18 +131,33 @@ func (l *lab) Check(_ context.Context, t Ticket, ended Ended) (Stored, Outcome) 
 
 func (l *lab) BackOff(context.Context, Ticket, string) Outcome { return After(time.Minute) }
 
-func (l *lab) AwaitEnd(ctx context.Context, t Ticket) {
+func (l *lab) WatchEnds() Ends { return l }
+
+func (l *lab) Add(tickets []Ticket) {
 	l.mu.Lock()
-	l.watchings++
-	m := l.pending[t]
-	l.mu.Unlock()
-	if m != nil {
-		select {
-		case <-m.ended:
-		case <-ctx.Done():
+	defer l.mu.Unlock()
+	for _, t := range tickets {
+		l.watchings++
+		l.watched[t] = true
+		if l.pending[t] == nil {
+			l.report(t)
 		}
 	}
 }
+
+func (l *lab) Next(ctx context.Context) (ended []Ticket, _ error) {
+	select {
+	case <-l.hasEnds:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	ended, l.ended = l.ended, nil
+	return ended, nil
+}
+
+func (l *lab) Close() {}
 
 func (l *lab) Locate(id string) (isLocal, isRunning bool) { return !l.moved[id], true }
 
@@ -130,6 +166,10 @@ func (l *lab) Attempt(t Ticket, ended Ended) Outcome {
 		return o
 	}
 	l.mu.Lock()
+	if l.busy[t.ID] {
+		l.mu.Unlock()
+		return Postpone(RetryDelay)
+	}
 	l.running[t.ID]++
 	l.mostRunning[t.ID] = max(l.mostRunning[t.ID], l.running[t.ID])
 	l.mu.Unlock()
@@ -140,7 +180,7 @@ func (l *lab) Attempt(t Ticket, ended Ended) Outcome {
 	select {
 	case <-done:
 	case <-l.ctx.Done():
-		return After(RetryDelay)
+		return Postpone(RetryDelay)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -148,8 +188,7 @@ func (l *lab) Attempt(t Ticket, ended Ended) Outcome {
 	if l.pending[t].fails {
 		return Outcome{State: Failed}
 	}
-	close(l.pending[t].ended)
-	delete(l.pending, t)
+	l.end(t)
 	l.handled = append(l.handled, t)
 	return Outcome{State: Handled}
 }
@@ -158,7 +197,6 @@ func (l *lab) requireForgotten(t *testing.T) {
 	require.Empty(t, l.known)
 	require.Empty(t, l.followers)
 	require.Empty(t, l.queues.entities)
-	require.Zero(t, l.watches)
 }
 
 func TestSequenceCostsOneReadPerMessage(t *testing.T) {
@@ -177,17 +215,13 @@ func TestSequenceCostsOneReadPerMessage(t *testing.T) {
 
 func TestFollowersOfFailingMessageCostNoReadsUntilItIsDropped(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		last := l.post("a", labMessage{fails: true})
-		for range 100 {
-			last = l.post("a", labMessage{follows: []Ticket{last}})
-		}
+		l.postChain(l.post("a", labMessage{fails: true}), 100, "a")
 		other := l.post("a", labMessage{})
 		l.poll(t, 1)
 		require.Equal(t, []Ticket{other}, l.handled)
 		reads := l.reads
 		l.poll(t, 1)
 		require.Equal(t, reads, l.reads)
-		require.Equal(t, 1, l.watchings)
 
 		l.drop(l.all[0])
 		l.pass(time.Second)
@@ -197,45 +231,199 @@ func TestFollowersOfFailingMessageCostNoReadsUntilItIsDropped(t *testing.T) {
 	})
 }
 
-func TestFollowersBeyondTheWatchesAreReadAgain(t *testing.T) {
+// postChain posts messages of which each follows the one before, and returns the last.
+func (l *lab) postChain(last Ticket, length int, ids ...string) Ticket {
+	for i := range length {
+		last = l.post(ids[i%len(ids)], labMessage{follows: []Ticket{last}})
+	}
+	return last
+}
+
+func TestWaitingMessagesCostNoReadsAndDelayNoOthers(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
+		const links, waiting = 60, 100_000
 		l.moved["elsewhere"] = true
-		var predecessors []Ticket
-		for range maxWatches + 10 {
-			predecessors = append(predecessors, l.post("elsewhere", labMessage{}))
-			l.post("a", labMessage{follows: predecessors[len(predecessors)-1:]})
+		chainReads := func() int {
+			head := l.post("elsewhere", labMessage{})
+			l.postChain(head, links, "a", "b")
+			reads, handled := l.reads, len(l.handled)
+			l.poll(t, head.At)
+			l.drop(head)
+			l.pass(links * 2 * time.Millisecond)
+			require.Len(t, l.handled, handled+links)
+			return l.reads - reads
+		}
+		alone := chainReads()
+		var timers []Ticket
+		for i := range waiting {
+			timers = append(timers, l.post("elsewhere", labMessage{}))
+			l.postChain(timers[i], 1, fmt.Sprint(i%50))
 		}
 		l.poll(t, 1)
-		require.Equal(t, maxWatches, l.watches)
-		for _, predecessor := range predecessors {
-			l.drop(predecessor)
+		reads := l.reads
+		l.pass(time.Hour)
+		l.poll(t, 1)
+		require.Equal(t, reads, l.reads, "a waiting message was read")
+		require.Equal(t, alone, chainReads())
+
+		l.drop(timers[waiting-1])
+		l.pass(2 * time.Millisecond)
+		require.Len(t, l.handled, 2*links+1, "a follower has waited for a poll")
+	})
+}
+
+func TestFollowersRunWhenTheirPredecessorOnThisHostIsDropped(t *testing.T) {
+	for name, postPredecessor := range map[string]func(*lab) Ticket{
+		"blocked": func(l *lab) Ticket { return l.postChain(l.post("elsewhere", labMessage{}), 1, "a") },
+		"running": func(l *lab) Ticket { return l.post("stuck", labMessage{}) },
+		"queued": func(l *lab) (last Ticket) {
+			for range 10 {
+				last = l.post("stuck", labMessage{})
+			}
+			return last
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				l.moved["elsewhere"], l.stuck["stuck"] = true, true
+				predecessor := postPredecessor(l)
+				follower := l.postChain(predecessor, 1, "b")
+				l.poll(t, 1)
+				require.Empty(t, l.handled)
+				l.drop(predecessor)
+				l.pass(2 * time.Millisecond)
+				require.Equal(t, []Ticket{follower}, l.handled)
+			})
+		})
+	}
+}
+
+func TestWatchedSequenceCostsOneReadPerMessage(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.moved["elsewhere"] = true
+		head := l.post("elsewhere", labMessage{})
+		l.postAt(Ticket{ID: "a", Position: entitykey.Position{At: 2}}, labMessage{follows: []Ticket{head}})
+		for count := uint32(1); count < entitykey.MaxSequence; count++ {
+			l.postAt(Ticket{ID: "a", Position: entitykey.Position{At: 2, Count: count}}, labMessage{})
 		}
-		l.pass(2 * unwatchedDelay)
+		l.poll(t, 1)
+		require.Equal(t, entitykey.MaxSequence, l.watchings)
+		l.reads = 0
+		l.drop(head)
+		l.pass(time.Second)
+		require.Equal(t, l.all[1:], l.handled)
+		require.Equal(t, len(l.all), l.reads)
+		l.requireForgotten(t)
+	})
+}
+
+func TestInterleavedSequencesDoNotReadTheirEarlierMessages(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		var last []Ticket
+		for i := range entitykey.MaxSequence {
+			position := entitykey.Position{At: 1, Count: uint32(i / 2), Sequence: [12]byte{byte(i % 2)}}
+			last = []Ticket{l.postAt(Ticket{ID: fmt.Sprint(i % 2), Position: position}, labMessage{follows: last})}
+		}
+		l.Notify(l.all)
+		l.pass(time.Second)
+		require.Equal(t, l.all, l.handled)
+		require.LessOrEqual(t, l.reads, 4*len(l.all))
+	})
+}
+
+func TestFullPollForgetsDroppedFollowers(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.moved["elsewhere"] = true
+		follower := l.postChain(l.post("elsewhere", labMessage{}), 1, "a")
+		l.poll(t, 1)
+		l.drop(follower)
+		l.poll(t, 1)
+		l.requireForgotten(t)
+	})
+}
+
+func TestPollsFindTheMessagesBeyondTheLimitOfWaitingOnes(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.maxWaiting, l.moved["elsewhere"] = 10, true
+		head := l.post("elsewhere", labMessage{})
+		l.postChain(head, 30, "a")
+		other := l.post("a", labMessage{})
+		l.poll(t, 1)
+		require.Equal(t, []Ticket{other}, l.handled)
+		require.Len(t, l.known, l.maxWaiting)
+		l.drop(head)
+		for polls := 0; len(l.pending) > 0; polls++ {
+			require.Less(t, polls, 30)
+			l.poll(t, 1)
+		}
+		require.Equal(t, l.all[1:31], l.handled[1:])
+		l.requireForgotten(t)
+	})
+}
+
+func TestObstacleOfEntityCostsNoMoreWithItsBacklog(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.busy["a"] = true
+		for range 1000 {
+			l.post("a", labMessage{})
+		}
+		other := l.post("b", labMessage{})
+		l.poll(t, 1)
+		require.Equal(t, []Ticket{other}, l.handled)
+		require.LessOrEqual(t, l.reads, 1+l.queues.entityAttempts*int(1+time.Second/(RetryDelay/2)))
+		l.mu.Lock()
+		l.busy["a"] = false
+		l.mu.Unlock()
+		l.pass(2 * time.Second)
 		require.Empty(t, l.pending)
 		l.requireForgotten(t)
 	})
 }
 
-func TestBacklogsOfStuckEntitiesDoNotBlockOthers(t *testing.T) {
-	inLab(t, func(t *testing.T, l *lab) {
-		for i := range maxQueued/maxEntityQueued + 1 {
-			id := fmt.Sprint("stuck", i)
-			l.stuck[id] = true
-			for range maxEntityQueued + 1 {
-				l.post(id, labMessage{})
-			}
+func (l *lab) postToStuck(entities, each int) {
+	for i := range entities {
+		id := fmt.Sprint("stuck", i)
+		l.stuck[id] = true
+		for range each {
+			l.post(id, labMessage{})
 		}
-		timer := l.post("a", labMessage{})
+	}
+}
+
+func TestBacklogsOfStuckEntitiesDelayNoOthers(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		const burst = 300
+		l.postToStuck(50, 2000)
 		l.poll(t, 1)
-		require.Equal(t, []Ticket{timer}, l.handled)
-		require.LessOrEqual(t, len(l.known), maxQueued+maxAttempts)
-		require.Equal(t, 4, l.mostRunning["stuck0"], "the calls of the entity wait behind its backlog")
+		require.Equal(t, 4, l.mostRunning["stuck0"])
+		for range burst {
+			l.post("a", labMessage{})
+		}
+		l.reads = 0
+		l.Notify(l.all[len(l.all)-burst:])
+		l.pass(burst * time.Millisecond)
+		require.Len(t, l.handled, burst)
+		require.Equal(t, burst, l.reads)
+	})
+}
+
+func TestEntityHasReserveBeyondTheLimitOfTheHost(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.queues.maxQueued = 1000
+		l.postToStuck(5, 1000)
+		for range entityReserve {
+			l.post("a", labMessage{})
+		}
+		l.poll(t, 1)
+		require.Len(t, l.handled, entityReserve)
+		require.Len(t, l.known, 1000+4*entityReserve)
 	})
 }
 
 func TestPartialPollsWorkOffBacklogInLinearTime(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		const backlog = 2 * (maxQueued + maxAttempts)
+		const backlog = 4 * refillAfter
+		l.queues.maxQueued = backlog / 4
 		for i := range backlog {
 			l.post(fmt.Sprint(i), labMessage{})
 		}

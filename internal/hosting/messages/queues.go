@@ -3,7 +3,10 @@ package messages
 const (
 	// maxQueued limits the messages of a host that are ready or in an attempt, and maxEntityQueued
 	// those of one entity. A later poll finds the others again.
-	maxQueued, maxEntityQueued = 65536, 16384
+	maxQueued, maxEntityQueued = 262144, 16384
+	// entityReserve is how many messages of an entity may exceed maxQueued, which the backlogs of
+	// other entities can use up. The reserves together may double that limit.
+	entityReserve = maxQueued / maxAttempts
 	// maxAttempts limits the attempts of a host. An entity that has one gets another only below
 	// half of that, so that a few stuck entities do not block the others.
 	maxAttempts = 4096
@@ -19,29 +22,32 @@ type task struct {
 
 // queues decides which ready messages get an attempt. It has no I/O and no lock.
 type queues struct {
-	// entityAttempts limits the attempts of one entity, behind which its calls wait.
-	entityAttempts   int
+	// entityAttempts limits the attempts of one entity. Tests lower maxQueued.
+	entityAttempts, maxQueued int
+
 	entities         map[string]*entityQueue
 	queued, attempts int
-	// starved has the entities with ready messages and without an attempt, in order of arrival.
+	// starved has the entities that wait for a first attempt, in order of arrival.
 	starved []*entityQueue
 }
 
 type entityQueue struct {
 	ready    []task
 	attempts int
+	// isPaused prevents further attempts. ready is not empty meanwhile.
+	isPaused bool
 }
 
 // isFull reports whether no entity has room.
-func (q *queues) isFull() bool { return q.queued >= maxQueued+maxAttempts }
+func (q *queues) isFull() bool { return q.queued >= 2*q.maxQueued }
 
-// hasRoom reports whether another message of an entity is within the limits. The first one may
-// exceed maxQueued, which the backlogs of other entities can use up.
+// hasRoom reports whether another message of an entity is within the limits.
 func (q *queues) hasRoom(id string) bool {
+	own := 0
 	if e := q.entities[id]; e != nil {
-		return q.queued < maxQueued && len(e.ready)+e.attempts < maxEntityQueued
+		own = len(e.ready) + e.attempts
 	}
-	return !q.isFull()
+	return own < maxEntityQueued && q.queued < q.maxQueued || own < entityReserve && !q.isFull()
 }
 
 // push adds a task, and returns those whose attempts begin.
@@ -63,11 +69,31 @@ func (q *queues) finish(id string) (begun []task) {
 	q.attempts--
 	q.queued--
 	switch {
-	case e.attempts > 0:
+	case e.attempts > 0, e.isPaused:
 	case len(e.ready) > 0:
 		q.starved = append(q.starved, e)
 	default:
 		delete(q.entities, id)
+	}
+	return q.dispatch(e)
+}
+
+// pause precedes finish, and queues the task again. It returns false if the entity was paused
+// already. Otherwise the caller must call resume later.
+func (q *queues) pause(t task) bool {
+	e := q.entities[t.ID]
+	wasPaused := e.isPaused
+	e.ready, e.isPaused = append(e.ready, t), true
+	q.queued++
+	return !wasPaused
+}
+
+// resume ends the pause of an entity, and returns the tasks whose attempts begin.
+func (q *queues) resume(id string) (begun []task) {
+	e := q.entities[id]
+	e.isPaused = false
+	if e.attempts == 0 {
+		q.starved = append(q.starved, e)
 	}
 	return q.dispatch(e)
 }
@@ -79,7 +105,7 @@ func (q *queues) dispatch(e *entityQueue) (begun []task) {
 		q.starved[0] = nil
 		q.starved = q.starved[1:]
 	}
-	for len(e.ready) > 0 && e.attempts < q.entityAttempts && q.attempts < maxAttempts/2 {
+	for len(e.ready) > 0 && !e.isPaused && e.attempts < q.entityAttempts && q.attempts < maxAttempts/2 {
 		begun = append(begun, q.begin(e))
 	}
 	return begun

@@ -16,8 +16,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -29,9 +27,6 @@ const (
 	maxDelay = time.Minute
 	// maxTimerDelay is that delay for a timer that is not due, because the clocks may be set.
 	maxTimerDelay = 2 * time.Second
-	// watchCheckInterval is how often a watched message is read. A node that has lost its quorum
-	// gets no events.
-	watchCheckInterval = 10 * time.Second
 	// maxErrorBytes limits the cause that a failed message stores.
 	maxErrorBytes = 200
 )
@@ -62,6 +57,9 @@ const (
 	Absent
 	// Delayed: it must be checked again after Outcome.Delay.
 	Delayed
+	// Postponed: the obstacle concerns the store or the entity, so all messages of the entity wait
+	// for Outcome.Delay.
+	Postponed
 	// Blocked: it waits for Outcome.Predecessor.
 	Blocked
 	// Failed: the attempt has failed with Outcome.Cause, and no backoff is recorded yet.
@@ -78,6 +76,9 @@ type Outcome struct {
 
 // After returns the outcome of a message that is checked again after a delay.
 func After(delay time.Duration) Outcome { return Outcome{State: Delayed, Delay: delay} }
+
+// Postpone returns the outcome that pauses all messages of an entity.
+func Postpone(delay time.Duration) Outcome { return Outcome{State: Postponed, Delay: delay} }
 
 // Stored is a message as a linearizable read has found it.
 type Stored struct {
@@ -119,7 +120,7 @@ func (s Store) read(ctx context.Context, t Ticket) (Stored, Outcome) {
 	case errors.Is(err, entitykey.ErrForeignMessage):
 		return Stored{}, After(maxDelay) // it stays pending until an operator drops it
 	case err != nil:
-		return Stored{}, After(RetryDelay)
+		return Stored{}, Postpone(RetryDelay)
 	}
 	return m, Outcome{}
 }
@@ -136,7 +137,7 @@ func (s Store) Check(ctx context.Context, t Ticket, ended Ended) (Stored, Outcom
 	}
 	for predecessor := range predecessors(&m.Message, ended) {
 		if exists, err := s.exists(ctx, predecessor); err != nil {
-			return m, After(RetryDelay)
+			return m, Postpone(RetryDelay)
 		} else if exists {
 			return m, Outcome{State: Blocked, Predecessor: predecessor}
 		}
@@ -216,37 +217,6 @@ func (s Store) BackOff(ctx context.Context, t Ticket, cause string) Outcome {
 func (s Store) swap(ctx context.Context, m *entitykey.Message, rev paxos.Rev) error {
 	_, err := bucket.Swap(ctx, s.Bucket, bucket.Query{Key: m.Key(), Value: m.Value()}, rev)
 	return err
-}
-
-// AwaitEnd returns when a message of any kind is absent, may be, or ctx is canceled.
-func (s Store) AwaitEnd(ctx context.Context, t Ticket) {
-	events, err := bucket.Subscribe(s.Bucket, t.Key())
-	if err == nil {
-		defer events.Close()
-	}
-	for exists := true; err == nil; {
-		exists, err = s.exists(ctx, t) // an event is not linearizable, so it only prompts a read
-		if err == nil && !exists {
-			return
-		} else if err == nil {
-			err = awaitErasure(ctx, events)
-		}
-	}
-	sleep.Jittered(ctx, RetryDelay)
-}
-
-func awaitErasure(ctx context.Context, events *bucket.Subscription) error {
-	limited, cancel := context.WithTimeout(ctx, watchCheckInterval)
-	defer cancel()
-	for {
-		e, err := events.Next(limited)
-		switch {
-		case limited.Err() != nil:
-			return ctx.Err()
-		case err != nil || e.Kind != watch.Chosen:
-			return err
-		}
-	}
 }
 
 // List iterates over the wanted messages from one time to before another, and reads no request.
