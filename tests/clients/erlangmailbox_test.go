@@ -12,7 +12,7 @@ import (
 // received itself, and loses no other.
 func checkBatches(t *testing.T, e *beam.Node) {
 	e.LoadErlang("../testdata/batcher.erl")
-	e.Eval(`tally:host(batching, batcher, #{}),
+	e.Eval(`tally:host(batching, batcher, #{mailbox => selective}),
 		Together = fun(Id, Requests) ->
 			Server = Instance(batching, Id),
 			Send = fun(R) -> gen_server:send_request(batching, {deliver, call, Id, term_to_binary(R), 60000}) end,
@@ -28,7 +28,7 @@ func checkBatches(t *testing.T, e *beam.Node) {
 		{`Together(<<"b">>, [take_and_crash, by_receive, by_timeout, by_receive])`, "[indeterminate,indeterminate,1,indeterminate]"},
 		{`paxos_kv_entity:cast(batching, <<"a">>, anything, 60000)`, "{error,unknown_request}"},
 		{`paxos_kv_entity_testing:stop(batching, <<"a">>, 60000)`, "ok"},
-		{`[maps:get(takes_requests, paxos_kv_entity_process:traits(M)) || M <- [gen_server, supervisor]]`, "[true,false]"},
+		{`element(1, element(2, catch paxos_kv_entity:child_spec(k, batcher, #{mailbox => true})))`, "{bad_option,{mailbox,true}}"},
 	})
 }
 

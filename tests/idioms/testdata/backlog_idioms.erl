@@ -17,7 +17,19 @@ server() ->
 
 -spec idioms() -> [idiom_runner:idiom()].
 idioms() ->
-    order() ++ batches() ++ bursts().
+    Queued = order() ++ batches(),
+    Queued ++ bursts() ++ lists:map(fun with_whole_mailbox/1, Queued).
+
+%% The option mailbox removes the differences in what a server finds in its mailbox.
+with_whole_mailbox(#{differs := {_, "Queued requests", _}} = Idiom) ->
+    with_mailbox(selective, maps:remove(differs, Idiom));
+with_whole_mailbox(#{differs := {_, "Order of direct messages", _}} = Idiom) ->
+    with_mailbox(all, maps:remove(differs, Idiom));
+with_whole_mailbox(Idiom) ->
+    with_mailbox(all, Idiom).
+
+with_mailbox(Which, #{name := Name} = Idiom) ->
+    Idiom#{name := lists:concat([Name, " with mailbox ", Which]), options => #{mailbox => Which}}.
 
 order() ->
     [#{name => "casts and calls keep their order",
@@ -45,6 +57,7 @@ order() ->
        end},
      #{name => "a direct message follows earlier casts",
        want => [1, 2, 3, direct],
+       differs => {always, "Order of direct messages", [direct, 1, 2, 3]},
        run => fun(S) ->
            hold(S),
            [cast(S, N) || N <- [1, 2, 3]],
@@ -116,6 +129,7 @@ batches() ->
        end},
      #{name => "casts are batched with a message to itself",
        want => [1, 2, 3, 4, flush],
+       differs => {always, "Order of direct messages", [1, flush, 2, 3, 4]},
        run => fun(S) ->
            hold(S),
            cast(S, fun([]) ->
@@ -131,6 +145,7 @@ batches() ->
        end},
      #{name => "a callback receives queued casts itself",
        want => [{batch, [1, 2, 3]}],
+       differs => {always, "Queued requests", [{batch, []}, 1, 2, 3]},
        run => fun(S) ->
            hold(S),
            cast(S, fun([]) -> {noreply, [{batch, receive_casts()}]} end),

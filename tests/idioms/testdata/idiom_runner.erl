@@ -16,6 +16,8 @@
     %% The columns When and Topic of docs/reference/entity-differences.md, and the result for an
     %% entity.
     differs => {always | sometimes | moving, string(), term()},
+    %% Further options of the hosts.
+    options => map(),
     run := fun((subject()) -> term())
 }.
 
@@ -41,8 +43,8 @@ format(Term) ->
 %% Returns each mode with its result. Other is the node whose host joins or stops.
 -spec run(module(), string(), node()) -> [[string()]].
 run(Table, Name, Other) ->
-    [Run] = [Run || #{name := N, run := Run} <- Table:idioms(), N =:= Name],
-    S = #{server => Table:server(), other => Other},
+    [#{run := Run} = Idiom] = [Idiom || #{name := N} = Idiom <- Table:idioms(), N =:= Name],
+    S = #{server => Table:server(), other => Other, options => maps:get(options, Idiom, #{})},
     Drivers = [{Mode, spawn_monitor(fun() -> exit({result, drive(Run, S#{mode => Mode})}) end)}
                || Mode <- [plain, entity, move, stop]],
     _ = [timer:kill_after(2 * idiom:patience(), Pid) || {_, {Pid, _}} <- Drivers],
@@ -79,10 +81,10 @@ start_hosts(S) ->
     S.
 
 %% Returns the parent of the host, which stops it on request or when the driver exits.
-start_host(Node, #{kind := Kind, server := Server, driver := Driver}) ->
+start_host(Node, #{kind := Kind, server := Server, options := Options, driver := Driver}) ->
     spawn(Node, fun() ->
         Monitor = monitor(process, Driver),
-        {ok, _} = paxos_kv_entity:start_link(Kind, Server, #{shutdown => ?SHUTDOWN}),
+        {ok, _} = paxos_kv_entity:start_link(Kind, Server, Options#{shutdown => ?SHUTDOWN}),
         receive
             stop -> exit(shutdown);
             {'DOWN', Monitor, _, _, _} -> exit(shutdown)

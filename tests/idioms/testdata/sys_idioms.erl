@@ -29,6 +29,7 @@ states() ->
        end},
      #{name => "get_state follows earlier casts",
        want => [1, 2, 3],
+       options => #{mailbox => all},
        run => fun(S) ->
            while_moving(S, fun() ->
                idiom:hold(S),

@@ -128,7 +128,8 @@
 %% Unix time in milliseconds.
 -type time() :: integer().
 
--type option_name() :: idle | remember | alarms | repeatable | version | shutdown | deadline.
+-type option_name() ::
+    idle | remember | alarms | repeatable | version | shutdown | deadline | mailbox.
 -type options() :: [{option_name(), term()}] | #{
     %% Stops an instance that has had no request for this many milliseconds (default infinity).
     idle => timeout(),
@@ -144,7 +145,11 @@
     shutdown => pos_integer(),
     %% Kills an instance whose callback for a cast, an alarm or a message has run for this many
     %% milliseconds, which counts as a crash (default infinity).
-    deadline => timeout()
+    deadline => timeout(),
+    %% The queued requests that are in the mailbox of an instance. next (default): each enters it
+    %% when the callback of the previous one has returned. all: they enter it at once. selective: as
+    %% with all, and callbacks may take them with a receive, so an exit signal loses them.
+    mailbox => next | all | selective
 }.
 
 -type request_options() :: [{timeout | cause | once, term()}] | #{
@@ -267,7 +272,7 @@ with_defaults(Options) when is_map(Options) ->
     with_defaults(maps:to_list(Options));
 with_defaults(Options) ->
     Defaults = #{idle => infinity, remember => false, alarms => false, repeatable => false,
-                 version => 0, shutdown => ?SHUTDOWN, deadline => infinity},
+                 version => 0, shutdown => ?SHUTDOWN, deadline => infinity, mailbox => next},
     maps:merge(Defaults, maps:from_list(lists:map(fun check_option/1, Options))).
 
 check_option({Name, infinity} = Option) when Name =:= idle; Name =:= deadline ->
@@ -280,6 +285,8 @@ check_option({Name, Flag} = Option)
   when Name =:= remember orelse Name =:= alarms orelse Name =:= repeatable, is_boolean(Flag) ->
     Option;
 check_option({version, N} = Option) when is_integer(N), N >= 0, N =< ?MAX_VERSION ->
+    Option;
+check_option({mailbox, Which} = Option) when Which =:= next; Which =:= all; Which =:= selective ->
     Option;
 check_option(Option) ->
     error({bad_option, Option}).

@@ -65,7 +65,7 @@ init({Subject, {Given, _} = Child, Argument, #{slot := Slot} = Context}) ->
 
 %% The slot of a singleton sends its child nothing.
 traits({singleton, _}, _) ->
-    #{module => undefined, loop => plain, takes_requests => false};
+    #{module => undefined, loop => plain};
 traits(_, Pid) ->
     #{module := Module} = Traits = paxos_kv_entity_process:traits(Pid),
     case Module =/= undefined orelse paxos_kv_entity_process:is_new_gen_server(Pid) of

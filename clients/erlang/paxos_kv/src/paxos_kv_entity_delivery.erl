@@ -5,10 +5,12 @@
 %% it. If the slot has asked for a check, the instance then calls it with `{check, running}', and
 %% removes the messages in the reply from its mailbox. A check adds no message to that mailbox, so
 %% it affects neither a timeout nor the hibernation of a gen_server.
+%%
+%% The function also tells paxos_kv_entity_holdback when the callback of a request begins and ends.
 -module(paxos_kv_entity_delivery).
 
 -export([new/0,
-         follow/2,
+         follow/3,
          set_mode/2,
          receipts/1,
          receipt/1]).
@@ -27,7 +29,8 @@
 
 %% A cast has no tag, and a hash saves copying it.
 -type receipt() :: {call, Tag :: term()} | {cast, Hash :: non_neg_integer()} | other.
--type trace() :: {between | running, Slot :: pid(), control()}.
+-type trace() :: {between | running, Slot :: pid(), control(), holdback()}.
+-type holdback() :: paxos_kv_entity_holdback:holdback().
 
 %% The indexes of a control.
 -define(MODE, 1).
@@ -42,10 +45,10 @@ new() ->
     atomics:new(2, []).
 
 %% @doc Installs the debug function for the calling slot, unless Server has it.
--spec follow(Server :: pid(), control()) -> ok.
-follow(Server, Control) ->
+-spec follow(Server :: pid(), control(), holdback()) -> ok.
+follow(Server, Control, Holdback) ->
     _ = atomics:compare_exchange(Control, ?MODE, ?OFF, ?REPORT),
-    install(Server, ?MODULE, fun ?MODULE:on_event/3, {between, self(), Control}).
+    install(Server, ?MODULE, fun ?MODULE:on_event/3, {between, self(), Control, Holdback}).
 
 %% @doc With off, the debug function removes itself.
 -spec set_mode(off | report | check, control()) -> ok.
@@ -86,7 +89,7 @@ is_return(Event) ->
 
 %% @doc The debug function, which runs in the instance.
 -spec on_event(trace(), Event :: term(), Name :: term()) -> trace() | done.
-on_event({Phase, _, Control} = Trace, Event, _) ->
+on_event({Phase, _, Control, _} = Trace, Event, _) ->
     case atomics:get(Control, ?MODE) of
         ?OFF ->
             done;
@@ -112,15 +115,23 @@ classify({Outcome, _Event, _State, _Next}, _) when Outcome =:= consume; Outcome 
 classify(_, _) ->
     none.
 
-report({began, _} = Event, {_, Slot, Control}) ->
+report({began, Receipt}, {_, Slot, Control, Holdback}) ->
+    Reported =
+        case paxos_kv_entity_holdback:begin_callback(Receipt, Holdback) of
+            true ->
+                Receipt;
+            false ->
+                other
+        end,
     ok = atomics:add(Control, ?RECEIPTS, 1),
-    Slot ! {mailbox, Event},
-    {running, Slot, Control};
+    Slot ! {mailbox, {began, Reported}},
+    {running, Slot, Control, Holdback};
 %% The mode is read after the send. So if a check is missed, the slot already has the message.
-report(returned, {_, Slot, Control}) ->
+report(returned, {_, Slot, Control, Holdback}) ->
+    IsMissing = paxos_kv_entity_holdback:end_callback(Holdback) =:= missing,
     Slot ! {mailbox, returned},
-    _ = atomics:get(Control, ?MODE) =:= ?CHECK andalso check(Slot, running),
-    {between, Slot, Control};
+    _ = (IsMissing orelse atomics:get(Control, ?MODE) =:= ?CHECK) andalso check(Slot, running),
+    {between, Slot, Control, Holdback};
 report(none, Trace) ->
     Trace.
 

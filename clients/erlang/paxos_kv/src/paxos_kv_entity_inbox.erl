@@ -7,7 +7,7 @@
 -module(paxos_kv_entity_inbox).
 
 -export([new/2,
-         serve/3,
+         serve/2,
          push/2,
          set_flow/2,
          advance/2,
@@ -77,9 +77,9 @@
 new(Subject, Budget) ->
     #inbox{subject = Subject, budget = Budget, window = ?MAX_WINDOW}.
 
--spec serve(Server :: pid(), TakesRequests :: boolean(), inbox()) -> inbox().
-serve(Server, Takes, I) ->
-    I#inbox{mailbox = paxos_kv_entity_mailbox:open(Server, Takes), failed = false,
+-spec serve(Server :: pid(), inbox()) -> inbox().
+serve(Server, #inbox{subject = Subject} = I) ->
+    I#inbox{mailbox = paxos_kv_entity_mailbox:open(Server, Subject), failed = false,
             progressed = false, pacing = paxos_kv_entity_pacing:resume(I#inbox.pacing)}.
 
 %% @doc Adds a decoded request, which the caller has charged to the budget.
@@ -199,7 +199,9 @@ handle({expired, Key}, #inbox{calls = Calls, mailbox = Mailbox} = I) ->
         {Call, Others} ->
             finish({error, unavailable}, Call, I#inbox{calls = Others});
         error ->
-            expire_attempt(Key, I#inbox{mailbox = paxos_kv_entity_mailbox:expire(Key, Mailbox)})
+            {Withdrawn, Rest} = paxos_kv_entity_mailbox:expire(Key, Mailbox),
+            _ = [finish({error, unavailable}, Call, I) || Call <- Withdrawn],
+            expire_attempt(Key, I#inbox{mailbox = Rest})
     end;
 handle(saved, I) ->
     I#inbox{unsaved = #{}};

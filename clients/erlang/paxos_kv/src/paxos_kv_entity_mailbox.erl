@@ -1,10 +1,11 @@
-%% @private A slot's copy of the requests that are in the mailbox of one instance.
+%% @private A slot's copy of the requests that it has sent to one instance.
 %%
-%% Requests enter that mailbox at once, because a server can observe it: by the timeout 0, by a
-%% message to itself, or by a receive. A request leaves the copy in one of three ways:
+%% By default, only the first of them is in the instance's mailbox: see paxos_kv_entity_holdback.
+%% With the host option mailbox, all are. A request leaves the copy in one of three ways:
 %%
 %% - It begins, as paxos_kv_entity_delivery reports.
-%% - It is withdrawn in a check, while the instance waits between two callbacks.
+%% - It is withdrawn while it is held back, or in a check, for which the instance waits between two
+%%   callbacks.
 %% - It is taken without a report: by a receive in a callback, or after sys:no_debug/1. An audit
 %%   finds that, by reading the mailbox in a check. A taken request counts as begun.
 %%
@@ -40,12 +41,14 @@
 -record(mailbox, {
     server :: pid() | undefined,
     control :: paxos_kv_entity_delivery:control(),
+    holdback = none :: paxos_kv_entity_holdback:holdback(),
     %% recalling: the next check withdraws all requests.
     status = closed :: open | recalling | closed,
     sent = paxos_kv_entity_queue:new() :: paxos_kv_entity_queue:queue(),
     %% The calls that the next check withdraws.
     expired = [] :: [key()],
-    %% The numbers of all requests so far, and of the receipts that the slot has read.
+    %% The numbers of the requests that the slot has put into the mailbox, and of the receipts that
+    %% it has read.
     sends = 0 :: non_neg_integer(),
     receipts = 0 :: non_neg_integer(),
     last_cast = none :: key() | none,
@@ -57,7 +60,7 @@
     %% The first request has begun since the last tick.
     advanced = false :: boolean(),
     needs_audit = false :: boolean(),
-    %% The instance has taken a request, or its code can.
+    %% The instance has taken a request, or the host option says that it may.
     takes = false :: boolean()
 }).
 
@@ -68,16 +71,18 @@
 closed() ->
     #mailbox{control = paxos_kv_entity_delivery:new()}.
 
--spec open(Server :: pid(), TakesRequests :: boolean()) -> mailbox().
-open(Server, Takes) ->
-    (closed())#mailbox{server = Server, status = open, takes = Takes}.
+-spec open(Server :: pid(), paxos_kv_entity_report:subject()) -> mailbox().
+open(Server, {#{mailbox := next, held := Table}, _}) ->
+    Holdback = paxos_kv_entity_holdback:new(Server, Table),
+    (closed())#mailbox{server = Server, status = open, holdback = Holdback};
+open(Server, {#{mailbox := selective}, _}) ->
+    (closed())#mailbox{server = Server, status = open, takes = true};
+open(Server, _) ->
+    (closed())#mailbox{server = Server, status = open}.
 
-%% @doc Sends a call or a cast. A system message is only ever sent directly before a request, so it
-%% cannot restart a timeout, or make a callback expect a further request.
+%% @doc Sends a call or a cast.
 -spec send(request(), mailbox()) -> mailbox().
-send(Request, #mailbox{server = Server, sent = Sent, sends = Sends} = M) ->
-    _ = M#mailbox.followed orelse paxos_kv_entity_delivery:follow(Server, M#mailbox.control),
-    Server ! paxos_kv_entity_request:message(Request),
+send(Request, #mailbox{sent = Sent} = M) ->
     LastCast =
         case paxos_kv_entity_request:type(Request) of
             cast ->
@@ -85,8 +90,43 @@ send(Request, #mailbox{server = Server, sent = Sent, sends = Sends} = M) ->
             _ ->
                 M#mailbox.last_cast
         end,
-    M#mailbox{sent = paxos_kv_entity_queue:put(Request, Sent), sends = Sends + 1,
-              last_cast = LastCast, followed = true}.
+    Delivered = deliver(paxos_kv_entity_request:key(Request),
+                        paxos_kv_entity_request:message(Request), M),
+    Delivered#mailbox{sent = paxos_kv_entity_queue:put(Request, Sent), last_cast = LastCast}.
+
+deliver(_, Message, #mailbox{holdback = none, server = Server} = M) ->
+    Followed = follow(M),
+    Server ! Message,
+    count_send(Followed);
+deliver(Key, Message, #mailbox{holdback = Holdback} = M) ->
+    case is_idle(M) of
+        true ->
+            Followed = follow(M),
+            ok = paxos_kv_entity_holdback:send(Message, Holdback),
+            count_send(Followed);
+        false ->
+            ok = paxos_kv_entity_holdback:add(Key, Message, Holdback),
+            pass(M)
+    end.
+
+pass(#mailbox{holdback = Holdback} = M) ->
+    case paxos_kv_entity_holdback:pass(Holdback) of
+        true ->
+            count_send(M);
+        false ->
+            M
+    end.
+
+count_send(#mailbox{sends = Sends} = M) ->
+    M#mailbox{sends = Sends + 1}.
+
+%% The system message is only sent while a request is queued, so it cannot restart a timeout, or
+%% make a callback expect a further request.
+follow(#mailbox{followed = true} = M) ->
+    M;
+follow(#mailbox{server = Server, control = Control, holdback = Holdback} = M) ->
+    ok = paxos_kv_entity_delivery:follow(Server, Control, Holdback),
+    M#mailbox{followed = true}.
 
 %% @doc Returns the requests that have begun.
 -spec handle(Event :: term(), mailbox()) -> {[request()], mailbox()}.
@@ -97,9 +137,16 @@ handle({began, Receipt}, #mailbox{receipts = Receipts} = M) ->
     on_receipt(Receipt, M#mailbox{receipts = Receipts + 1, in_callback = not is_idle(M)});
 handle(returned, M) ->
     {[], unfollow_if_idle(M#mailbox{in_callback = false})};
-handle({rested, Server, Sends}, #mailbox{server = Server, sends = Sends, sent = Sent} = M) ->
-    Taken = paxos_kv_entity_queue:to_list(Sent),
-    {Taken, unfollow_if_idle(note_taken(Taken, M#mailbox{in_callback = false}))};
+handle({rested, Server, Sends}, #mailbox{server = Server, sends = Sends} = M) ->
+    Taken = not_held(M),
+    Rested = note_taken(Taken, M#mailbox{in_callback = false, followed = false}),
+    ok = paxos_kv_entity_holdback:reset(M#mailbox.holdback),
+    case is_idle(Rested) of
+        true ->
+            {Taken, unfollow_if_idle(Rested)};
+        false ->
+            {Taken, pass(follow(Rested))}
+    end;
 handle({expired, Key}, #mailbox{sent = Sent} = M) ->
     case paxos_kv_entity_queue:take(Key, Sent) of
         {Call, Others} ->
@@ -150,7 +197,7 @@ unfollow_if_idle(#mailbox{status = Status, control = Control} = M) ->
 replied(Key, #mailbox{sent = Sent} = M) ->
     case paxos_kv_entity_queue:take(Key, Sent) of
         {Call, _} ->
-            {[Call], unfollow_if_idle(note_taken([Call], M))};
+            {[Call], unfollow_if_idle(pass(note_taken([Call], M)))};
         error ->
             {[], M}
     end.
@@ -158,22 +205,42 @@ replied(Key, #mailbox{sent = Sent} = M) ->
 note_taken([], M) ->
     M;
 note_taken(Taken, M) ->
-    remove(Taken, M#mailbox{takes = true}).
+    remove(Taken, forget(Taken, M#mailbox{takes = true})).
+
+%% Lets the requests that are held back pass those that get no callback.
+forget(Requests, #mailbox{holdback = Holdback} = M) ->
+    _ = [paxos_kv_entity_holdback:forget(paxos_kv_entity_request:message(Request), Holdback)
+         || Request <- Requests],
+    M.
+
+%% Ensures that none of these requests is still passed. Returns those that have been already.
+take_held(Requests, #mailbox{holdback = Holdback}) ->
+    [Request || Request <- Requests,
+                Key <- [paxos_kv_entity_request:key(Request)],
+                paxos_kv_entity_holdback:take(Key, Holdback) =:= error].
+
+not_held(#mailbox{sent = Sent, holdback = Holdback}) ->
+    [Request || Request <- paxos_kv_entity_queue:to_list(Sent),
+                Key <- [paxos_kv_entity_request:key(Request)],
+                not paxos_kv_entity_holdback:is_held(Key, Holdback)].
 
 remove(Requests, #mailbox{sent = Sent} = M) ->
     M#mailbox{sent = lists:foldl(fun paxos_kv_entity_queue:remove/2, Sent, Requests)}.
 
-%% @doc Withdraws a call whose time has run out. Its reply waits for a message of the slot to
-%% itself, which follows all reports that the instance has sent without noticing the check.
--spec expire(key(), mailbox()) -> mailbox().
-expire(Key, #mailbox{sent = Sent, expired = Expired} = M) ->
-    case paxos_kv_entity_queue:take(Key, Sent) of
-        {_, _} ->
+%% @doc Withdraws a call whose time has run out. If it is in the mailbox, its reply waits for a
+%% message of the slot to itself, which follows all reports that the instance has sent without
+%% noticing the check.
+-spec expire(key(), mailbox()) -> {Withdrawn :: [request()], mailbox()}.
+expire(Key, #mailbox{sent = Sent, expired = Expired, holdback = Holdback} = M) ->
+    case {paxos_kv_entity_queue:take(Key, Sent), paxos_kv_entity_holdback:take(Key, Holdback)} of
+        {{Call, Others}, {ok, _}} ->
+            {[Call], unfollow_if_idle(M#mailbox{sent = Others})};
+        {{_, _}, error} ->
             ok = request_check(M),
             self() ! {mailbox, {expired, Key}},
-            M#mailbox{expired = [Key | Expired]};
-        error ->
-            M
+            {[], M#mailbox{expired = [Key | Expired]}};
+        {error, _} ->
+            {[], M}
     end.
 
 %% @doc Looks for taken requests and a removed debug function. The slot calls it periodically.
@@ -189,8 +256,20 @@ tick(#mailbox{server = Server, sends = Sends} = M) ->
             _ = [self() ! {mailbox, {rested, Server, Sends}}
                  || paxos_kv_entity_process:is_at_rest(Server)],
             Followed = M#mailbox.in_callback orelse M#mailbox.advanced,
-            M#mailbox{advanced = false, needs_audit = true, followed = Followed}
+            Ticked = M#mailbox{advanced = false, needs_audit = true, followed = Followed},
+            case is_stuck(Ticked) of
+                true ->
+                    follow(Ticked);
+                false ->
+                    Ticked
+            end
     end.
+
+%% A request has left the mailbox without a report, so the debug function may be gone. An instance
+%% that never comes to rest would then get none of the requests that are held back.
+is_stuck(#mailbox{holdback = Holdback, followed = Followed} = M) ->
+    Holdback =/= none andalso not Followed andalso audit(M) =/= [] andalso
+        not has_unread_receipts(M).
 
 %% @doc Makes the instance wait for check/4 after its current or next callback.
 -spec request_check(mailbox()) -> ok.
@@ -215,19 +294,23 @@ recall(#mailbox{status = Status, sent = Sent} = M) ->
 check({Server, _} = From, exiting, _, #mailbox{server = Server} = M) ->
     Taken = audit(M),
     Rest = paxos_kv_entity_queue:to_list((remove(Taken, M))#mailbox.sent),
+    _ = take_held(Rest, M),
     ok = gen_server:reply(From, []),
     {Taken, Rest, closed()};
 check({Server, _} = From, running, IsRefused, #mailbox{server = Server, status = Status} = M) ->
     NeedsAudit = M#mailbox.needs_audit orelse Status =:= recalling orelse
-        (M#mailbox.takes andalso select(IsRefused, M) =/= []),
+        (M#mailbox.takes andalso select(IsRefused, M) =/= []) orelse
+        paxos_kv_entity_holdback:is_missing(M#mailbox.holdback),
     Taken = [Request || NeedsAudit, Request <- audit(M)],
     Audited = note_taken(Taken, M),
     Withdrawn = select(IsRefused, Audited),
+    InMailbox = take_held(Withdrawn, M),
+    Checked = pass(remove(Withdrawn, forget(InMailbox, Audited))),
     ok = paxos_kv_entity_delivery:set_mode(report, M#mailbox.control),
     _ = IsRefused =:= none orelse request_check(M),
-    ok = gen_server:reply(From, lists:map(fun paxos_kv_entity_request:message/1, Withdrawn)),
-    Checked = Audited#mailbox{status = open, expired = [], needs_audit = false},
-    {Taken, Withdrawn, unfollow_if_idle(remove(Withdrawn, Checked))};
+    ok = gen_server:reply(From, lists:map(fun paxos_kv_entity_request:message/1, InMailbox)),
+    Open = Checked#mailbox{status = open, expired = [], needs_audit = false},
+    {Taken, Withdrawn, unfollow_if_idle(Open)};
 check(From, _, _, M) ->
     ok = gen_server:reply(From, []),
     {[], [], M}.
@@ -250,11 +333,11 @@ take_while(IsRefused, #mailbox{sent = Sent} = M) ->
     end.
 
 %% Returns the taken requests. Of equal casts, a receive takes the oldest.
-audit(#mailbox{server = Server, sent = Sent}) ->
+audit(#mailbox{server = Server, sent = Sent} = M) ->
     case paxos_kv_entity_queue:count(Sent) > 0 andalso process_info(Server, messages) of
         {messages, Messages} ->
             Copies = maps:groups_from_list(fun(Message) -> Message end, Messages),
-            {Taken, _} = lists:foldr(fun find/2, {[], Copies}, paxos_kv_entity_queue:to_list(Sent)),
+            {Taken, _} = lists:foldr(fun find/2, {[], Copies}, not_held(M)),
             Taken;
         _ ->
             []
@@ -271,10 +354,10 @@ find(Request, {Taken, Copies}) ->
 
 %% @doc Returns the requests that an exited instance may have taken, and those that it has left.
 -spec after_exit(mailbox()) -> {Uncertain :: [request()], Left :: [request()]}.
-after_exit(#mailbox{takes = true, sent = Sent}) ->
-    {paxos_kv_entity_queue:to_list(Sent), []};
-after_exit(#mailbox{sent = Sent}) ->
-    {[], paxos_kv_entity_queue:to_list(Sent)}.
+after_exit(#mailbox{takes = Takes, sent = Sent} = M) ->
+    Passed = take_held(paxos_kv_entity_queue:to_list(Sent), M),
+    Uncertain = [Request || Takes, Request <- Passed],
+    {Uncertain, paxos_kv_entity_queue:to_list((remove(Uncertain, M))#mailbox.sent)}.
 
 -spec server(mailbox()) -> pid() | undefined.
 server(#mailbox{server = Server}) ->

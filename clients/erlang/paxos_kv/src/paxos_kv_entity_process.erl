@@ -24,16 +24,14 @@
     %% The callback module, if it is known.
     module := module() | undefined,
     loop := loop(),
-    %% Its code may take requests from the mailbox with a receive of its own.
-    takes_requests := boolean(),
     %% Only a gen_server or a gen_statem has it.
     progress => paxos_kv_entity_progress:progress()
 }.
 
-%% @doc Describes a server of a module, or a child that has just started. It may read a file.
+%% @doc Describes a server of a module, or a child that has just started.
 -spec traits(module() | pid()) -> traits().
 traits(Module) when is_atom(Module) ->
-    #{module => Module, loop => behaviour, takes_requests => takes_requests(Module)};
+    #{module => Module, loop => behaviour};
 traits(Pid) ->
     {Module, Function, _} = proc_lib:translate_initial_call(Pid),
     IsServer = erlang:function_exported(Module, handle_call, 3) orelse handles_casts(Module),
@@ -41,7 +39,7 @@ traits(Pid) ->
         {init, behaviour} when IsServer ->
             traits(Module);
         {_, Loop} ->
-            #{module => undefined, loop => Loop, takes_requests => false}
+            #{module => undefined, loop => Loop}
     end.
 
 loop(Pid, Module) ->
@@ -65,24 +63,6 @@ runs_behaviour(Pid, Module) ->
         undefined ->
             false
     end.
-
-%% A module cannot match a request without these atoms. The result is kept for each version of it.
-takes_requests(Module) ->
-    Key = {?MODULE, Module, Module:module_info(md5)},
-    case persistent_term:get(Key, unknown) of
-        unknown ->
-            Atoms = atoms(code:get_object_code(Module)),
-            Takes = lists:member('$gen_call', Atoms) orelse lists:member('$gen_cast', Atoms),
-            ok = persistent_term:put(Key, Takes),
-            Takes;
-        Takes ->
-            Takes
-    end.
-
-atoms({_, Code, _}) ->
-    [Atom || {ok, {_, [{atoms, Atoms}]}} <- [beam_lib:chunks(Code, [atoms])], {_, Atom} <- Atoms];
-atoms(error) ->
-    [].
 
 %% @doc Whether the current code of a gen_server or a gen_statem may have a handler for casts.
 -spec handles_casts(module() | undefined) -> boolean().

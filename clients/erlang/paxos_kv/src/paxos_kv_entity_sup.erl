@@ -26,8 +26,10 @@
     version := non_neg_integer(),
     shutdown := pos_integer(),
     deadline := timeout(),
+    mailbox := next | all | selective,
     table := paxos_kv_entity_table:table(),
     callbacks := paxos_kv_entity_callback:table(),
+    held := paxos_kv_entity_holdback:table(),
     stranded := paxos_kv_entity_stranded:table(),
     receipts := paxos_kv_entity_receipt:table(),
     meter := paxos_kv_entity_meter:meter(),
@@ -51,6 +53,7 @@ start_link(#{name := Name} = Options) ->
 init(#{name := Name} = Options) ->
     Kind = Options#{table => paxos_kv_entity_table:new(Name),
                     callbacks => paxos_kv_entity_callback:new_table(),
+                    held => paxos_kv_entity_holdback:new_table(),
                     stranded => paxos_kv_entity_stranded:new(),
                     receipts => paxos_kv_entity_receipt:new_table(),
                     meter => paxos_kv_entity_meter:new(),

@@ -26,6 +26,9 @@ handle_cast({block, Then}, {Test, _} = State) ->
     Test ! blocked,
     receive proceed -> Then() end,
     {noreply, State};
+handle_cast({run, Fun}, State) ->
+    _ = Fun(),
+    {noreply, State};
 handle_cast(Message, {_, Log} = State) ->
     true = ets:insert(Log, {received, Message}),
     {noreply, State}.
@@ -36,7 +39,6 @@ handle_info(Message, State) ->
 requests_test_() ->
     Tests = [fun unread_receipts_do_not_count_against_limit/1,
              fun successor_gets_requests_that_have_not_begun/1,
-             fun killed_taker_gets_no_request_twice/1,
              fun hurry_does_not_wait_for_backlog/1,
              fun move_leaves_calls_behind_last_cast/1,
              fun finish_handles_only_casts/1,
@@ -51,26 +53,36 @@ requests_test_() ->
              fun adopted_casts_precede_waiting_requests/1,
              fun malformed_batch_is_refused_whole/1,
              fun alarm_divides_casts/1],
+    HeldBack = [fun callback_sees_no_request/1,
+                fun backlog_follows_request_that_other_callback_took/1,
+                fun busy_instance_gets_backlog_without_debug_function/1,
+                fun equal_direct_cast_is_not_taken_for_held_one/1],
+    Cases = [{selective, fun killed_taker_gets_no_request_twice/1}] ++
+        [{next, Test} || Test <- HeldBack] ++
+        [{Mailbox, Test} || Mailbox <- [next, all], Test <- Tests],
     {inparallel,
-     [{atom_to_list(element(2, erlang:fun_info(Test, name))),
-       {spawn, {timeout, 60, fun() -> run(Test) end}}}
-      || Test <- Tests]}.
+     [{lists:concat([element(2, erlang:fun_info(Test, name)), " with ", Mailbox]),
+       {spawn, {timeout, 60, fun() -> run(Test, Mailbox) end}}}
+      || {Mailbox, Test} <- Cases]}.
 
-%% Each test also shows that all requests return their budget.
-run(Test) ->
+%% Each test also shows that all requests return their budget, and that none stays held.
+run(Test, Mailbox) ->
+    put(mailbox, Mailbox),
+    Held = paxos_kv_entity_holdback:new_table(),
     put(log, ets:new(log, [duplicate_bag, public])),
     Budget = paxos_kv_entity_budget:new(),
-    Subject = {#{name => kind, budget => Budget, shutdown => 10,
+    Subject = {#{name => kind, budget => Budget, shutdown => 10, mailbox => Mailbox, held => Held,
                  meter => paxos_kv_entity_meter:new()}, <<"id">>},
     New = #slot{budget = Budget, requests = paxos_kv_entity_requests:new(Subject),
                 alarm = paxos_kv_entity_alarm:new(Subject)},
-    Ended = kill(Test(start(false, New))),
+    Ended = kill(Test(start(New))),
+    ?assertEqual([], ets:tab2list(Held)),
     _ = paxos_kv_entity_inbox:take_casts(inbox(Ended)),
     _ = paxos_kv_entity_requests:settle({reply, {error, ignore}}, Ended#slot.requests),
     ?assertEqual([ok, busy], [paxos_kv_entity_budget:reserve(N, Budget) || N <- [64 bsl 20, 1]]).
 
 %% The acknowledgements go to another process, because each receive here would scan the receipts.
-unread_receipts_do_not_count_against_limit(#slot{server = Server} = S) ->
+unread_receipts_do_not_count_against_limit(S) ->
     From = {spawn(fun() -> ok end), ignored},
     Cast = fun(N, Acc) ->
                Request = paxos_kv_entity_request:new(From, cast, term_to_binary(N), ?PATIENT),
@@ -80,23 +92,61 @@ unread_receipts_do_not_count_against_limit(#slot{server = Server} = S) ->
            end,
     Round = fun(_, Acc) ->
                 Sent = lists:foldl(Cast, Acc, lists:seq(1, 1000)),
-                _ = sys:get_state(Server),
-                ?assertEqual(1000, length(received())),
+                ok = await_received(1000),
                 Sent
             end,
     lists:foldl(Round, S, lists:seq(1, 5)).
 
 successor_gets_requests_that_have_not_begun(S) ->
     Queued = casts(lists:seq(3, 100), call(2, ?PATIENT, casts([1], block(S)))),
-    Done = reach(quiet, start(false, kill(Queued))),
+    Done = reach(quiet, start(kill(Queued))),
     ?assertEqual(lists:seq(1, 100), received()),
     Done.
 
 killed_taker_gets_no_request_twice(S) ->
-    Queued = call(2, ?PATIENT, casts([1], block(start(true, kill(S))))),
-    Done = reach(quiet, start(false, kill(Queued))),
+    Queued = call(2, ?PATIENT, casts([1], block(S))),
+    Done = reach(quiet, start(kill(Queued))),
     ?assertEqual([], received()),
     expect(2, {error, indeterminate}, Done).
+
+callback_sees_no_request(#slot{server = Server} = S) ->
+    Log = get(log),
+    Flush = fun() -> ets:insert(Log, {received, flush()}) end,
+    Queued = casts([{run, Flush}, 2, {run, Flush}], call(1, ?PATIENT, block(S))),
+    Ticked = handle(tick, handle(tick, Queued)),
+    ?assertEqual({messages, []}, process_info(Server, messages)),
+    Done = reach(quiet, proceed(casts([3], Ticked))),
+    ?assertEqual([1, [], 2, [], 3], received()),
+    Done.
+
+%% The direct message precedes the cast 1, so its callback finds that cast in the mailbox.
+backlog_follows_request_that_other_callback_took(#slot{server = Server} = S) ->
+    Queued = casts([1, 2, 3], block(S)),
+    Server ! {run, fun flush/0},
+    Done = reach(quiet, start(kill(reach(quiet, proceed(Queued))))),
+    ?assertEqual([2, 3], received()),
+    Done.
+
+busy_instance_gets_backlog_without_debug_function(#slot{server = Server} = S) ->
+    Spin = fun Spin() -> self() ! {run, Spin}, timer:sleep(1) end,
+    ok = sys:suspend(Server),
+    Server ! {run, Spin},
+    Queued = casts([1, 2, 3], S),
+    ok = sys:no_debug(Server),
+    ok = sys:resume(Server),
+    Done = await(fun is_idle/1, Queued),
+    ?assertEqual([1, 2, 3], received()),
+    Done.
+
+equal_direct_cast_is_not_taken_for_held_one(#slot{server = Server} = S) ->
+    Queued = casts([1, 2], block(S)),
+    [gen_server:cast(Server, N) || N <- [2, 1, 2]],
+    Done = reach(quiet, proceed(Queued)),
+    ?assertEqual([1, 1, 2, 2, 2], lists:sort(received())),
+    Done.
+
+flush() ->
+    receive Message -> [Message | flush()] after 0 -> [] end.
 
 hurry_does_not_wait_for_backlog(S) ->
     Done = reach(hurry, proceed(aim(hurry, casts([1, 2, 3], block(S))))),
@@ -108,7 +158,8 @@ move_leaves_calls_behind_last_cast(#slot{server = Server} = S) ->
     Queued = casts([2], call(1, ?PATIENT, block(S))),
     Server ! direct,
     Done = reach(quiet, proceed(aim(quiet, call(3, ?PATIENT, Queued)))),
-    ?assertEqual([1, 2, direct], received()),
+    Orders = #{next => [direct, 1, 2], all => [1, 2, direct]},
+    ?assertEqual(maps:get(get(mailbox), Orders), received()),
     Done.
 
 finish_handles_only_casts(S) ->
@@ -122,7 +173,7 @@ instance_becomes_quiet_without_debug_function(#slot{server = Server} = S) ->
     Queued = casts([1, 2], S),
     ok = sys:no_debug(Server),
     ok = sys:resume(Server),
-    Done = reach(quiet, start(false, kill(reach(quiet, Queued)))),
+    Done = reach(quiet, start(kill(reach(quiet, Queued)))),
     ?assertEqual([1, 2], received()),
     Done.
 
@@ -160,7 +211,7 @@ overload(Unit, S) ->
             Done;
         _ ->
             receive blocked -> ok after 0 -> ok end,
-            overload(2 * Unit, start(false, kill(Done)))
+            overload(2 * Unit, start(kill(Done)))
     end.
 
 cast_waits_near_limit_unless_instance_stalls(S) ->
@@ -197,7 +248,7 @@ adopted_casts_precede_waiting_requests(S) ->
     Chunks = [request(adopt, lists:map(fun erlang:term_to_binary/1, Chunk), ?PATIENT)
               || Chunk <- [lists:seq(1, 4500), lists:seq(4501, 5000)]],
     Adopted = lists:foldl(fun paxos_kv_entity_requests:adopt/2, Waiting, Chunks),
-    Done = reach(quiet, start(false, Absent#slot{requests = Adopted})),
+    Done = reach(quiet, start(Absent#slot{requests = Adopted})),
     ?assertEqual(lists:seq(1, 5001), received()),
     Done.
 
@@ -225,9 +276,9 @@ sender_delay_is_bounded_test() ->
 
 %% The slot
 
-start(TakesRequests, #slot{requests = Requests} = S) ->
+start(#slot{requests = Requests} = S) ->
     {ok, Server} = gen_server:start(?MODULE, {self(), get(log)}, []),
-    Traits = #{module => ?MODULE, loop => behaviour, takes_requests => TakesRequests},
+    Traits = #{module => ?MODULE, loop => behaviour},
     aim(stay, S#slot{server = Server,
                      requests = paxos_kv_entity_requests:serve(Server, Traits, Requests),
                      dispatcher = paxos_kv_entity_dispatcher:new(Server, Traits)}).
@@ -322,6 +373,12 @@ expect(Message, Expected, S) ->
     {Reply, Next} = reply(Message, S),
     ?assertEqual(Expected, Reply),
     Next.
+
+await_received(0) ->
+    ok;
+await_received(Count) when Count > 0 ->
+    ok = timer:sleep(1),
+    await_received(Count - length(received())).
 
 received() ->
     [Message || {_, Message} <- ets:take(get(log), received)].

@@ -160,6 +160,7 @@ defmodule PaxosKV.Client.Entity do
           | {:version, non_neg_integer}
           | {:shutdown, pos_integer}
           | {:deadline, timeout}
+          | {:mailbox, :next | :all | :selective}
 
   @doc """
   Returns the child spec of this node's host of a kind. Give all its hosts the same options.
@@ -182,10 +183,16 @@ defmodule PaxosKV.Client.Entity do
       (default 10,000)
     * `:deadline` - kills an instance whose callback for a cast, an alarm or a message has run for
       this many milliseconds, which counts as a crash (default `:infinity`)
+    * `:mailbox` - the queued requests that are in the mailbox of an instance. With `:next`
+      (default), each enters it when the callback of the previous one has returned. With `:all`,
+      they enter it at once. `:selective` is like `:all`, and callbacks may take them with a
+      `receive`, so an exit signal loses them.
   """
   @spec child_spec([option]) :: Supervisor.child_spec()
   def child_spec(options) do
-    keys = ~w(name module start idle remember alarms repeatable version shutdown deadline)a
+    keys =
+      ~w(name module start idle remember alarms repeatable version shutdown deadline mailbox)a
+
     options = Keyword.validate!(options, keys)
     {name, options} = Keyword.pop!(options, :name)
     {module, options} = Keyword.pop(options, :module)
