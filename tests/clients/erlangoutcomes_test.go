@@ -26,6 +26,7 @@ func TestErlangKeyedCallsAndMessagesCommitOnlyTheirOutcome(t *testing.T) {
 			"stop with a reply":  checkStopWithReply,
 			"saves in terminate": checkSavesInTerminateCommitTogether,
 			"until":              checkUntilInMailbox,
+			"old caller":         checkRefusalOfOldCaller,
 		} {
 			t.Run(name, func(t *testing.T) { check(t, e) })
 		}
@@ -107,5 +108,13 @@ func checkUntilInMailbox(t *testing.T, e *beam.Node) {
 		{`Suspended(<<"suspended">>, Soon())`, "{{error,expired},{ok,0},true}"},
 		{`Keyed(<<"overtaken">>, Far)`, "{ok,1}"},
 		{`Overtaken(<<"overtaken">>, Soon())`, "{{ok,1},{ok,1},true}"},
+	})
+}
+
+// Attempt lacks the option refusals, like a caller of release 0.6.
+func checkRefusalOfOldCaller(t *testing.T, e *beam.Node) {
+	beam.Evals(t, e, [][2]string{
+		{`[Attempt(mailed, <<"old">>, R) || R <- [{run, fun() -> {error, unknown_request} end}, count]]`,
+			"[{ok,{error,unknown_request}},{ok,{error,unknown_request}}]"},
 	})
 }

@@ -108,8 +108,9 @@ const (
 	initIgnores point = "ignore"
 	// initSetsAlarm makes init set the alarm to initAlarmDelay from now.
 	initSetsAlarm point = "init_alarm"
-	// handlerFails makes an action of a ledger fail.
-	handlerFails point = "handler_fails"
+	// handlerFails makes an action of a ledger fail, and handlerMissing makes it an unknown request.
+	handlerFails   point = "handler_fails"
+	handlerMissing point = "handler_missing"
 	// enough ends a repeated request.
 	enough point = "enough"
 )

@@ -207,6 +207,8 @@ func (g *goDriver) once(ctx context.Context, r request, argument etf.Term) strin
 	switch {
 	case errors.Is(err, errDeclined):
 		return declined
+	case errors.Is(err, entity.ErrUnknownRequest):
+		return unknownRequest
 	case errors.Is(err, entity.ErrFailed):
 		_, text, _ := strings.Cut(err.Error(), ": "+entity.ErrFailed.Error()+": ")
 		return fmt.Sprintf("{ok,{error,{failed,<<%q>>}}}", text)

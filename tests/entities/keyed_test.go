@@ -19,6 +19,9 @@ var keyedScenarios = []scenario{
 	{"once: duplicates", concurrentDuplicates(false)},
 	{"once: duplicates with batch", concurrentDuplicates(true)},
 	{"once: until", keyExpires},
+	{"once: until in the queue", keyExpiresInQueue},
+	{"once: no handler", unknownRequestGetsNoReceipt},
+	{"once: no handler after a crash", refusalAfterCrashIsIndeterminate},
 	{"once: retention", receiptLastsForRetention},
 	{"once: crash", keyedCallOutlivesInstance},
 	{"once: not repeatable", keyedCallNeedsRepeatableHost},
@@ -128,6 +131,48 @@ func keyExpires(s *scene) {
 		latest := entity.Key{ID: "latest", Until: time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)}
 		s.once(id, latest, action{Note: "second"}).returns(noted(2))
 	}
+}
+
+// Two calls wait behind a third until their time has passed. One of them has a receipt.
+func keyExpiresInQueue(s *scene) {
+	s.begin(ledgers, s.a)
+	id := s.id(s.a)
+	s.once(id, keyOf("done"), action{Note: "first"}).returns(noted(1))
+	s.a.set(held, label(id, "slow"), true)
+	slow := s.act(id, action{Note: "slow"})
+	s.awaitPasses(s.a, held, label(id, "slow"), 1)
+	until := time.UnixMilli(after(soon))
+	late := s.once(id, entity.Key{ID: "new", Until: until}, action{Note: "late"})
+	repeated := s.once(id, entity.Key{ID: "done", Until: until}, action{Note: "late"})
+	s.awaitMessagePoll(s.a, until.UnixMilli()+100) // the margin is for a host's estimate of the time
+	s.a.set(held, label(id, "slow"), false)
+	slow.returns(noted(2))
+	late.returns(expired)
+	repeated.returns(noted(1))
+	require.Zero(s, s.runs(s.a, id, "late"))
+}
+
+// The key works once the handler has been deployed.
+func unknownRequestGetsNoReceipt(s *scene) {
+	s.begin(ledgers, s.a, s.b)
+	for _, from := range []driver{s.caller, s.a, s.b} {
+		id, key := s.id(s.a), keyOf("k")
+		s.a.set(handlerMissing, label(id, "first"), true)
+		s.onceFrom(from, id, key, action{Note: "first"}).returns(unknownRequest)
+		s.a.set(handlerMissing, label(id, "first"), false)
+		for range 2 {
+			s.onceFrom(from, id, key, action{Note: "first"}).returns(noted(1))
+		}
+	}
+}
+
+// The caller cannot know that its first attempt has ended, which could still find a handler.
+func refusalAfterCrashIsIndeterminate(s *scene) {
+	s.begin(ledgers, s.a)
+	id := s.id(s.a)
+	s.a.set(handlerMissing, label(id, "first"), true)
+	s.once(id, keyOf("k"), action{Note: "first", Crashes: 1}).returns(indeterminate)
+	require.Empty(s, s.receipts())
 }
 
 // Without Until, a key lasts for the timeout of its call or an hour, by the clocks of the quorum.

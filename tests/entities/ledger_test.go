@@ -40,6 +40,8 @@ type action struct {
 	Crashes int `etf:"crashes"`
 	// Rejects returns errDeclined.
 	Rejects bool `etf:"rejects"`
+	// Careless makes an Erlang handler ignore a refused save. A Go handler never learns of one.
+	Careless bool `etf:"careless"`
 	// Cancels cancels the messages of earlier actions.
 	Cancels bool `etf:"cancels"`
 	Deletes bool `etf:"deletes"`
@@ -110,6 +112,8 @@ func (c *counter) act(s *ledgerState, ctx *entity.Context, a action) (any, error
 	switch {
 	case c.isOn(place{handlerFails, run}):
 		return nil, errors.New("no_database")
+	case c.isOn(place{handlerMissing, run}):
+		return nil, entity.ErrUnknownRequest
 	case a.Rejects:
 		return nil, errDeclined
 	}

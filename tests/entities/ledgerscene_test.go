@@ -26,8 +26,9 @@ var ledgers = options{actor: ledger, repeatable: true}
 
 // The results of a handler that has returned an error.
 const (
-	declined   = "{ok,{error,declined}}"
-	noDatabase = `{ok,{error,{failed,<<"no_database">>}}}`
+	declined       = "{ok,{error,declined}}"
+	unknownRequest = "{ok,{error,unknown_request}}"
+	noDatabase     = `{ok,{error,{failed,<<"no_database">>}}}`
 )
 
 // noted returns the result of an action after which a ledger has n notes.

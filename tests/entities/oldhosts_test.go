@@ -13,6 +13,7 @@ import (
 // oldHostScenarios have release 0.4 on a.
 var oldHostScenarios = []scenario{
 	{"old host: refusals", refusalsBesideOldHost},
+	{"old host: messages", messagesWaitForOldHost},
 	{"old host: version waits", versionWaitsForOldHost},
 	{"old host: joins later", oldHostJoinsLater},
 	{"old host: downgrade", downgradeAndUpgrade},
@@ -46,6 +47,31 @@ func refusalsBesideOldHost(s *scene) {
 	s.setAlarm(id, at)
 	s.awaitFired(s.b, id, at, 2)
 	require.Equal(s, 1, s.b.passes(inInit, id))
+}
+
+// A message whose alarm is refused stays pending, whatever its handler replies.
+func messagesWaitForOldHost(s *scene) {
+	o := ledgers
+	o.alarms = true
+	s.begin(o)
+	s.joinOld()
+	s.join(s.b)
+	sender := s.id(s.b)
+	var messages []post
+	for _, isCareless := range []bool{false, true} {
+		m := s.to(s.id(s.b), "first")
+		m.Action.Alarm, m.Action.Careless = after(time.Hour), isCareless
+		messages = append(messages, m)
+	}
+	s.post(sender, messages...)
+	for _, ticket := range s.tickets(sender) {
+		require.Regexp(s, "old_hosts|cannot read alarms", s.awaitFailures(ticket, 1).Error)
+	}
+	s.drain(s.a)
+	s.awaitMessages()
+	for _, m := range messages {
+		s.requireNotes(m.ID, "first")
+	}
 }
 
 // The new host only routes, until the old one drains.

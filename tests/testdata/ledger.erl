@@ -14,9 +14,10 @@ handle_call({act, #{note := Note, crashes := Crashes} = Action}, _, {Id, _} = S)
     counter:note_firing(Label),
     counter:pass({held, Label}),
     counter:count({held, Label}) =< Crashes andalso exit(self(), kill),
-    case {counter:is_on({handler_fails, Label}), Action} of
-        {true, _} -> {reply, {error, {failed, <<"no_database">>}}, S};
-        {_, #{rejects := true}} -> {reply, {error, declined}, S};
+    case {counter:is_on({handler_fails, Label}), counter:is_on({handler_missing, Label}), Action} of
+        {true, _, _} -> {reply, {error, {failed, <<"no_database">>}}, S};
+        {_, true, _} -> {reply, {error, unknown_request}, S};
+        {_, _, #{rejects := true}} -> {reply, {error, declined}, S};
         _ ->
             try
                 act(Action, S)
@@ -39,8 +40,10 @@ act(#{note := Note, posts := Posts, alarm := Alarm, state_bytes := Bytes} = Acti
             ok = paxos_kv_entity:erase(Options),
             {stop, normal, Reply, {Id, State}};
         _ ->
-            ok = paxos_kv_entity:save(Next, Options),
-            {reply, Reply, {Id, Next}}
+            case {paxos_kv_entity:save(Next, Options), Action} of
+                {{error, old_hosts} = Refusal, #{careless := false}} -> {reply, Refusal, {Id, State}};
+                _ -> {reply, Reply, {Id, Next}}
+            end
     end.
 
 build(#{kind := Kind, id := Id, action := Action, at := At, follows := Follows, bytes := Bytes}, Tickets) ->

@@ -62,6 +62,9 @@ handle({exited, Reason}, #attempt{phase = committed, type = message} = A) ->
     finish({ok, handled}, count(paxos_kv_entity_meter:exit_result(Reason), A));
 handle({exited, Reason}, #attempt{type = message} = A) ->
     finish(failure(Reason, A), count(failed, A));
+%% A repetition would exceed the limit again.
+handle({exited, {{too_large, transaction}, _Stack}}, #attempt{phase = running} = A) ->
+    finish({error, too_large}, count(failed, A));
 handle({exited, _}, A) ->
     finish({error, indeterminate}, count(failed, A));
 handle(_, A) ->
@@ -76,7 +79,10 @@ on_event(committed, A) ->
     {continues, A#attempt{phase = committed}};
 on_event({replied, Reply}, A) ->
     finish(success(Reply, A), count(paxos_kv_entity_meter:reply_result({ok, Reply}), A));
-on_event({failed, Reason}, A) ->
+on_event({refused, Reply}, A) ->
+    finish({refused, term_to_binary(Reply)}, count(failed, A));
+on_event({failed, Reason}, #attempt{subject = Subject, type = Type} = A) ->
+    _ = Type =:= once andalso paxos_kv_entity_report:log(Subject, receipt_failed, Reason),
     finish(failure(Reason, A), count(failed, A));
 %% A receive in another callback has taken the messages of the attempt.
 on_event(rested, A) ->

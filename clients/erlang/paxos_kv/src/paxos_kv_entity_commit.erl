@@ -1,15 +1,20 @@
 %% @private Writes a record in one transaction with receipts and messages.
 -module(paxos_kv_entity_commit).
 
--export([check_state/1,
+-export([check_state/2,
          run/4]).
 
-%% @doc Raises an error if a state is too large for a transaction.
--spec check_state(paxos_kv_entity_record:state()) -> ok.
-check_state(none) ->
-    ok;
-check_state({ok, State}) ->
-    paxos_kv_entity_limits:check(state_bytes, erlang:external_size(State)).
+%% @doc Raises an error if a transaction would grow a state beyond its limit.
+-spec check_state(paxos_kv_entity_record:state(), Stored :: paxos_kv_entity_record:state()) -> ok.
+check_state(State, Stored) ->
+    Bytes = state_bytes(State),
+    _ = Bytes > state_bytes(Stored) andalso paxos_kv_entity_limits:check(state_bytes, Bytes),
+    ok.
+
+state_bytes(none) ->
+    0;
+state_bytes({ok, State}) ->
+    erlang:external_size(State).
 
 %% @doc Returns the new rev of the record. After `{rejected, _}' the store has not begun the
 %% transaction, so Rev is still valid. After any other error the instance must not continue.

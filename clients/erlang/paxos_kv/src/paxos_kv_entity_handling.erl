@@ -40,7 +40,9 @@
     %% The last monotonic time at which a keyed call may begin, in milliseconds, and its timer.
     until = none :: {integer(), reference()} | none,
     %% The options are those of the save that has committed the attempt.
-    phase = sent :: sent | running | {committed, Options :: map()}
+    phase = sent :: sent | running | {committed, Options :: map()},
+    %% The options of the last save that has returned old_hosts.
+    unsaved = none :: map() | none
 }).
 
 %% The longest time that a timer accepts on every platform, in milliseconds.
@@ -198,8 +200,8 @@ commit_steps({message, Key, Rev}, _) ->
 -spec note_save(ok | {error, old_hosts}, map()) -> ok.
 note_save(ok, Options) ->
     note_commit(Options);
-note_save({error, old_hosts}, _) ->
-    ok.
+note_save({error, old_hosts}, Options) ->
+    store((get(?MODULE))#handling{unsaved = Options}).
 
 note_commit(Options) ->
     #handling{slot = Slot, subject = Subject} = H = get(?MODULE),
@@ -240,8 +242,18 @@ ends_callback(Event, _) ->
 
 end_callback(#handling{alias = Alias} = H) ->
     Reply = take_reply(Alias),
+    ok = require_saved(Reply, H),
     ok = write_held(paxos_kv_entity_held:take(), Reply, H),
     finish(conclude(Reply, get(?MODULE)), H).
+
+%% After old_hosts the effect is not saved, but may be in the memory of the instance. A keyed call
+%% can report that with another reply than that of its save.
+require_saved(_, #handling{phase = running, unsaved = #{}, subject = {message, _, _}}) ->
+    paxos_kv_entity_instance:fail_save(old_hosts);
+require_saved({ok, Reply}, #handling{phase = running, unsaved = #{reply := Reply}}) ->
+    paxos_kv_entity_instance:fail_save(old_hosts);
+require_saved(_, _) ->
+    ok.
 
 %% The call of the save has returned already, so every refusal kills the instance.
 write_held(none, _, _) ->
@@ -281,16 +293,18 @@ conclude(deferred, #handling{phase = {committed, _}}) ->
 conclude(deferred, _) ->
     paxos_kv_entity_instance:fail_save(attempt_deferred);
 conclude({ok, Reply}, #handling{subject = Subject}) ->
-    case is_outcome(Reply, Subject) of
-        true ->
+    case {is_outcome(Reply, Subject), Subject} of
+        {true, _} ->
             commit_reply(Reply, Subject);
-        false ->
+        {false, {once, _}} ->
+            {refused, Reply};
+        {false, {message, _, _}} ->
             {failed, Reply}
     end.
 
 %% Whether a reply gets a receipt, or consumes its message.
-is_outcome(_, {once, _}) ->
-    true;
+is_outcome(Reply, {once, Receipt}) ->
+    paxos_kv_entity_receipt:keeps(Reply, Receipt);
 is_outcome(Reply, {message, _, _}) ->
     paxos_kv_entity_meter:reply_result({ok, Reply}) =/= failed.
 

@@ -98,9 +98,15 @@ with_until(Latest, #call{deadline = Deadline, key = Key} = C) ->
 
 attempt(#call{key = #{until := _} = Key, sender = Sender, name = Name, id = Id} = C) ->
     Timeout = paxos_kv_retry:left(C#call.deadline),
-    case paxos_kv_entity_route:once(Sender, Name, Id, C#call.request, Key, Timeout) of
+    Options = Key#{refusals => true},
+    case paxos_kv_entity_route:once(Sender, Name, Id, C#call.request, Options, Timeout) of
         {ok, _} = Reply ->
             Reply;
+        %% A refusal has no receipt, so an earlier attempt may still find a handler.
+        {refused, _} when C#call.uncertain ->
+            {error, indeterminate};
+        {refused, Reply} ->
+            {ok, Reply};
         Error ->
             on_error(element(2, Error), Error, C)
     end;

@@ -1,4 +1,5 @@
-%% @private The limits of a save that is a transaction, which has at most 128 steps and 2 MiB.
+%% @private The limits of a save that is a transaction, which has at most 128 steps. The store
+%% itself checks the size of the whole save.
 -module(paxos_kv_entity_limits).
 
 -export([check/2]).

@@ -52,7 +52,8 @@ stop({Method, BeganAt}, Result, {#{name := Kind, meter := Meter}, Id} = Subject)
 -spec reply_result({ok | error, term()}) -> result().
 reply_result({ok, {error, {failed, _}}}) ->
     failed;
-reply_result({ok, {error, Reason}}) when Reason =:= unknown_request; Reason =:= bad_request ->
+reply_result({ok, {error, Reason}})
+  when Reason =:= unknown_request; Reason =:= bad_request; Reason =:= old_hosts ->
     failed;
 reply_result({ok, {error, _}}) ->
     rejected;

@@ -4,6 +4,7 @@
 -export([is_valid/1,
          new/2,
          admit/1,
+         keeps/2,
          encode_reply/1,
          step/3]).
 
@@ -16,7 +17,13 @@
               table/0]).
 
 %% The key of a call, as in the options of the request deliver.
--type key() :: #{key := binary(), until := integer(), retention := non_neg_integer()}.
+-type key() :: #{
+    key := binary(),
+    until := integer(),
+    retention := non_neg_integer(),
+    %% The caller accepts the reply `{refused, Reply}'.
+    refusals => term()
+}.
 %% The number of receipts for each second of expiry, and after those their total.
 -type table() :: ets:tid().
 
@@ -24,6 +31,7 @@
     key :: paxos_kv:key(),
     until :: integer(),
     expires_at :: integer(),
+    refusals :: boolean(),
     table :: table()
 }).
 
@@ -51,9 +59,11 @@ is_valid(_) ->
     false.
 
 -spec new(paxos_kv_entity_report:subject(), key()) -> receipt().
-new({#{name := Kind, receipts := Table}, Id}, #{key := Key, until := Until, retention := Ms}) ->
+new({#{name := Kind, receipts := Table}, Id}, Options) ->
+    #{key := Key, until := Until, retention := Ms} = Options,
     #receipt{key = {paxos_kv_entity_receipt, Kind, Id, Key}, until = Until,
-             expires_at = Until + Ms + ?CLOCK_MARGIN, table = Table}.
+             expires_at = Until + Ms + ?CLOCK_MARGIN, table = Table,
+             refusals = maps:get(refusals, Options, false) =:= true}.
 
 %% @doc Returns the saved reply, or the milliseconds within which a new call may begin. The instance
 %% calls it after its claim, which has fenced all earlier commits.
@@ -83,6 +93,12 @@ admit_new(#receipt{until = Until, table = Table}) ->
         {Latest, _} ->
             {new, Until - Latest}
     end.
+
+%% @doc Whether a reply without a save gets a receipt. A caller of release 0.6 takes every reply as
+%% definite, so it needs one even for a refusal: see docs/internals/entity-messages.md.
+-spec keeps(Reply :: term(), receipt()) -> boolean().
+keeps(Reply, #receipt{refusals = AcceptsRefusals}) ->
+    not (AcceptsRefusals andalso Reply =:= {error, unknown_request}).
 
 %% @doc Encodes the option reply of a save. It raises an error if that is missing or too large.
 -spec encode_reply(map()) -> binary().

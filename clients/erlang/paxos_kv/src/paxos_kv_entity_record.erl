@@ -322,7 +322,8 @@ change_meta(Meta, #record{meta = Meta} = Record) ->
 change_meta(Meta, #record{state = State} = Record) ->
     change(State, Meta, Record).
 
-change(State, Meta, #record{tenure = #{owner := Owner}} = Record) ->
+change(State, Meta, #record{tenure = #{owner := Owner}, state = Stored, steps = Steps} = Record) ->
+    _ = Steps =:= [] orelse paxos_kv_entity_commit:check_state(State, Stored),
     case write(Owner, Meta, Record#record{state = State}) of
         {ok, Written} when Meta =/= Record#record.meta ->
             {ok, publish(Written)};
@@ -443,8 +444,7 @@ fold_ids(Kind, Fun, Initial) ->
 
 %% Writes
 
-write(Owner, Meta, #record{steps = [_ | _], meta = Before, state = State} = Record) ->
-    ok = paxos_kv_entity_commit:check_state(State),
+write(Owner, Meta, #record{steps = [_ | _], meta = Before} = Record) ->
     case {paxos_kv_entity_hint:of_alarm(Before), paxos_kv_entity_hint:of_alarm(Meta)} of
         {Same, Same} ->
             transact(Owner, none, none, Record#record{meta = Meta});

@@ -33,7 +33,8 @@ address({Pid, _}) ->
 
 %% @doc Like send/2, but gives a result the form that the caller of an operation expects.
 -spec send(gen_server:from(), paxos_kv_entity_request:op(),
-           {ok | moved | error, term()} | {error, atom(), paxos_kv_entity:cause()}) -> ok.
+           {ok | refused | moved | error, term()} | {error, atom(), paxos_kv_entity:cause()}) ->
+    ok.
 send(From, Op, Result) ->
     send(From, format(Op, Result)).
 

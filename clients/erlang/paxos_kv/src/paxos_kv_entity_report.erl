@@ -125,6 +125,9 @@ format_frame(Frame) ->
 log(Subject, save_failed, Reason) ->
     ?LOG_ERROR("paxos_kv: killing ~ts on this node, because it cannot save its state: ~ts",
                [name(Subject), describe({store, Reason})]);
+log(Subject, receipt_failed, Reason) ->
+    ?LOG_ERROR("paxos_kv: a keyed call to ~ts has failed, because its receipt cannot be saved: ~ts",
+               [name(Subject), describe(Reason)]);
 log(Subject, alarm_failed, Reason) ->
     ?LOG_ERROR("paxos_kv: the alarm of ~ts has failed, and is repeated after a backoff: ~ts",
                [name(Subject), describe(Reason)]);
@@ -240,6 +243,10 @@ describe({store, {version, OfRecord, OfHost}}) ->
     text("its state has version ~b, but this host has version ~b; "
          "start a host with version ~b or higher",
          [OfRecord, OfHost, OfRecord]);
+describe({store, old_hosts}) ->
+    <<"the kind has a host of release 0.4, which cannot read alarms; upgrade that host">>;
+describe({store, {too_large, _} = Reason}) ->
+    describe(Reason);
 describe({store, attempt_deferred}) ->
     <<"the callback of a keyed call or a message has neither replied nor saved; "
       "reply in that callback, or save with the option reply">>;
@@ -264,9 +271,21 @@ describe({message, {start_failed, Text}}) when is_binary(Text) ->
     <<"the entity failed to start: ", Text/binary>>;
 describe({message, Reason}) ->
     describe(Reason);
+describe({too_large, transaction}) ->
+    <<"the save exceeds the size limit of a transaction, which includes the stored state; "
+      "shrink that state with a plain call, or post less">>;
+describe({too_large, {state_bytes, Amount, Maximum}})
+  when is_integer(Amount), is_integer(Maximum) ->
+    text("~b exceeds the limit state_bytes of ~b; grow the state only in a save without a receipt "
+         "or a message",
+         [Amount, Maximum]);
 describe({too_large, {Limit, Amount, Maximum}})
   when is_atom(Limit), is_integer(Amount), is_integer(Maximum) ->
     text("~b exceeds the limit ~ts of ~b", [Amount, Limit, Maximum]);
+%% A callback has not caught the error of its save.
+describe({{too_large, Limit} = Reason, [{_, _, _, _} | _]})
+  when Limit =:= transaction; element(1, Limit) =:= state_bytes ->
+    describe(Reason);
 describe({alarm, {reply, Reply}}) ->
     text("the reply to {paxos_kv, alarm} was ~ts instead of ok", [format_term(Reply)]);
 describe({alarm, no_reply}) ->

@@ -64,7 +64,7 @@ request(Sender, Name, Op, Id, Message, Timeout) ->
 
 %% @doc Makes one attempt of a keyed call: see paxos_kv_entity_keyed.
 -spec once(Sender :: pid(), atom(), binary(), term(), paxos_kv_entity_receipt:key(), timeout()) ->
-    result().
+    result() | {refused, Reply :: term()}.
 once(Sender, Name, Id, Request, Key, Timeout) ->
     request(Sender, Name, once, Id, Request, Key, Timeout).
 
@@ -216,7 +216,9 @@ on_reply({moved, _}, #request{op = adopt} = R) ->
 on_reply({moved, Owner}, R) when is_pid(Owner) ->
     retry(Owner, R);
 on_reply({ok, Encoded}, R) ->
-    pace(decode(Encoded), R);
+    pace(decode(ok, Encoded), R);
+on_reply({refused, Encoded}, #request{op = once}) ->
+    decode(refused, Encoded);
 on_reply({error, Reason, {long_callback, Method, Age} = Cause}, R)
   when is_binary(Method), is_integer(Age), Age >= 0 ->
     on_reply({error, Reason}, R#request{cause = Cause});
@@ -247,9 +249,9 @@ pace({ok, Ms}, #request{op = cast, sender = Sender, deadline = Deadline})
 pace(Result, _) ->
     Result.
 
-decode(Encoded) ->
+decode(Tag, Encoded) ->
     try
-        {ok, binary_to_term(Encoded)}
+        {Tag, binary_to_term(Encoded)}
     catch
         error:badarg ->
             {error, indeterminate}

@@ -8,9 +8,40 @@
 
 -spec save(paxos_kv_entity_save:save(), paxos_kv_entity_save:options(), entity()) -> entity().
 save(#{state := State, alarm := Alarm, posts := Posts, deleted := Deleted}, Options, Entity) ->
-    IsTransaction = Posts =/= [] orelse Deleted =/= [] orelse maps:get(once, Entity, false),
-    _ = IsTransaction andalso paxos_kv_entity_commit:check_state(State),
-    save_messages(Posts, Deleted, save_reply(Options, save_record(State, Alarm, Entity))).
+    Receipts = [paxos_kv_entity_receipt:encode_reply(Options) || maps:get(once, Entity, false)],
+    {Canceled, Kept} = partition_messages(Deleted, Entity),
+    Stored = stored(Entity),
+    case {Receipts, Posts, Deleted} of
+        {[], [], []} ->
+            paxos_kv_entity_store_limits:check_swap(State);
+        _ ->
+            ok = paxos_kv_entity_commit:check_state(State, Stored),
+            Others = Receipts ++ Deleted ++ lists:map(fun value/1, Canceled) ++
+                [Term || {Key, Value} <- Posts, Term <- [Key, Value]],
+            paxos_kv_entity_store_limits:check_transaction(State, Stored, Others)
+    end,
+    Saved = save_reply(Receipts, save_record(State, Alarm, Entity)),
+    case {Posts, Deleted} of
+        {[], []} ->
+            Saved;
+        _ ->
+            Saved#{messages => Kept ++ lists:map(fun describe/1, Posts)}
+    end.
+
+stored(#{state := State}) ->
+    {ok, State};
+stored(_) ->
+    none.
+
+partition_messages(Deleted, Entity) ->
+    Tickets = lists:map(fun paxos_kv_entity_ticket:encode/1, Deleted),
+    lists:partition(fun(#{ticket := Ticket}) -> lists:member(Ticket, Tickets) end,
+                    maps:get(messages, Entity, [])).
+
+%% A test may give its entity a message with only some keys.
+value(Message) ->
+    paxos_kv_entity_message:new(term_to_binary(maps:get(request, Message, [])),
+                                maps:get(follows, Message, []), false, maps:get(at, Message, 0)).
 
 save_record(none, _, Entity) ->
     maps:without([state, alarm], Entity);
@@ -21,19 +52,10 @@ save_record({ok, State}, cancel, Entity) ->
 save_record({ok, State}, At, Entity) ->
     Entity#{state => State, alarm => At}.
 
-save_reply(Options, #{once := true} = Entity) ->
-    Reply = binary_to_term(paxos_kv_entity_receipt:encode_reply(Options)),
-    maps:remove(once, Entity#{reply => Reply});
-save_reply(_, Entity) ->
+save_reply([Reply], Entity) ->
+    maps:remove(once, Entity#{reply => binary_to_term(Reply)});
+save_reply([], Entity) ->
     Entity.
-
-save_messages([], [], Entity) ->
-    Entity;
-save_messages(Posts, Deleted, Entity) ->
-    Canceled = lists:map(fun paxos_kv_entity_ticket:encode/1, Deleted),
-    Kept = [Message || #{ticket := Ticket} = Message <- maps:get(messages, Entity, []),
-                       not lists:member(Ticket, Canceled)],
-    Entity#{messages => Kept ++ lists:map(fun describe/1, Posts)}.
 
 %% @doc Returns a message in the form that tests get.
 -spec describe(paxos_kv_entity_posts:post()) -> paxos_kv_entity_testing:pending().
