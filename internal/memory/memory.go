@@ -6,12 +6,15 @@ import (
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 )
 
 // Parts of the memory, in percent. The rest is for garbage, the runtime, code and socket buffers.
 const (
-	// maxLivePercent is for the live heap.
-	maxLivePercent = 75
+	// defaultLivePercent is for the live heap.
+	defaultLivePercent = 75
+	// maxLivePercent is for the live heap of a program that has configured the collector for it.
+	maxLivePercent = 90
 	// softLimitPercent is for the soft limit that LimitGarbage sets.
 	softLimitPercent = 85
 	// maxHeapPercent is for the heap with its garbage.
@@ -30,33 +33,60 @@ type Heap struct {
 	Collections uint64
 	// SoftLimit and GCPercent are the settings GOMEMLIMIT and GOGC. GCPercent is negative for off.
 	SoftLimit, GCPercent int64
+	// IsAutomatic reports that LimitGarbage has set SoftLimit.
+	IsAutomatic bool
 }
 
 // ReadHeap returns the current state, without stopping the program.
 func ReadHeap() Heap {
+	automatic.Lock()
+	defer automatic.Unlock()
+	return readHeap()
+}
+
+func readHeap() Heap {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"},
 		{Name: "/gc/cycles/total:gc-cycles"}, {Name: "/gc/gomemlimit:bytes"}, {Name: "/gc/gogc:percent"}}
 	metrics.Read(s)
+	softLimit := int64(s[3].Value.Uint64())
 	return Heap{Live: int64(s[0].Value.Uint64() + s[1].Value.Uint64()), Collections: s[2].Value.Uint64(),
-		SoftLimit: int64(s[3].Value.Uint64()), GCPercent: int64(s[4].Value.Uint64())}
+		SoftLimit: softLimit, GCPercent: int64(s[4].Value.Uint64()), IsAutomatic: softLimit == automatic.limit}
 }
 
-// MaxLive returns how large Live can become in a process with total bytes of memory. A soft limit
-// does not bound it, because the runtime exceeds that limit if it has to. But without one, the heap
-// grows by GCPercent between two collections.
-func (h Heap) MaxLive(total int64) int64 {
-	live := min(total/100*maxLivePercent, total-minHeadroom)
-	if h.SoftLimit <= total || h.GCPercent < 0 {
-		return live
+// MaxLive returns how large Live can become in a process with total bytes of memory, of which the
+// program itself keeps rest.
+//
+// Without a soft limit, the heap grows by GCPercent between two collections. A soft limit prevents
+// that, but does not bound Live, because the runtime exceeds the limit if it has to. A program that
+// has set its own may fill it, and the data may use the default part of what that program leaves.
+func (h Heap) MaxLive(total, rest int64) (live int64) {
+	if h.GCPercent >= 0 {
+		live = total / (100 + h.GCPercent) * maxHeapPercent
 	}
-	return min(live, total/(100+h.GCPercent)*maxHeapPercent)
+	isLimited := h.SoftLimit <= total
+	if isLimited || h.GCPercent < 0 {
+		live = max(live, total/100*defaultLivePercent)
+	}
+	if isLimited && !h.IsAutomatic {
+		live = max(live, h.SoftLimit, rest+(total-rest)/100*defaultLivePercent)
+	}
+	return min(live, total/100*maxLivePercent, total-minHeadroom)
 }
+
+// automatic has the soft limit that LimitGarbage has set last, for any store of the process.
+var automatic = struct {
+	sync.Mutex
+	limit int64
+}{limit: -1}
 
 // LimitGarbage sets the runtime's soft limit below total bytes, unless the program or its
 // environment has a setting. That has no effect until garbage would exhaust the memory.
 func LimitGarbage(total int64) {
-	if os.Getenv("GOMEMLIMIT") == "" && ReadHeap().SoftLimit == math.MaxInt64 {
-		debug.SetMemoryLimit(total / 100 * softLimitPercent)
+	automatic.Lock()
+	defer automatic.Unlock()
+	if h := readHeap(); h.IsAutomatic || h.SoftLimit == math.MaxInt64 && os.Getenv("GOMEMLIMIT") == "" {
+		automatic.limit = total / 100 * softLimitPercent
+		debug.SetMemoryLimit(automatic.limit)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -32,16 +33,34 @@ func TestTotalIsTheLowestLimit(t *testing.T) {
 }
 
 func TestMaxLiveLeavesRoomForGarbage(t *testing.T) {
-	require.EqualValues(t, 475e6, Heap{SoftLimit: math.MaxInt64, GCPercent: 100}.MaxLive(1000e6))
-	require.EqualValues(t, 750e6, Heap{SoftLimit: 10, GCPercent: 100}.MaxLive(1000e6), "a soft limit is no limit")
-	require.EqualValues(t, 16<<20, Heap{}.MaxLive(64<<20))
+	const none = math.MaxInt64
+	for name, c := range map[string]struct {
+		heap       Heap
+		rest, want int64
+	}{
+		"no soft limit":             {Heap{SoftLimit: none, GCPercent: 100}, 0, 475e6},
+		"frequent collections":      {Heap{SoftLimit: none, GCPercent: 25}, 0, 760e6},
+		"no collections":            {Heap{SoftLimit: none, GCPercent: -1}, 0, 750e6},
+		"automatic limit":           {Heap{SoftLimit: 850e6, GCPercent: 100, IsAutomatic: true}, 400e6, 750e6},
+		"own limit":                 {Heap{SoftLimit: 850e6, GCPercent: 100}, 0, 850e6},
+		"own limit without a gap":   {Heap{SoftLimit: 1000e6, GCPercent: 100}, 0, 900e6},
+		"own limit that is too low": {Heap{SoftLimit: 10, GCPercent: 100}, 0, 750e6},
+		"own limit, and a cache":    {Heap{SoftLimit: 750e6, GCPercent: 100}, 400e6, 850e6},
+		"own limit above the total": {Heap{SoftLimit: 2000e6, GCPercent: 100}, 0, 475e6},
+	} {
+		require.Equal(t, c.want, c.heap.MaxLive(1000e6, c.rest), name)
+	}
+	require.EqualValues(t, 16<<20, Heap{}.MaxLive(64<<20, 0))
 }
 
 func TestShareExcludesTheRestOfTheHeap(t *testing.T) {
 	s := Share{total: 1600e6}
-	require.EqualValues(t, 1000e6, s.update(Heap{Live: 500e6, Collections: 1}, 300e6))
-	require.EqualValues(t, 1000e6, s.update(Heap{Live: 500e6, Collections: 1}, 0), "Live is outdated until the next collection")
-	require.EqualValues(t, 100e6, s.update(Heap{Live: 1500e6, Collections: 2}, 10e6), "a small store keeps working")
+	withLive := func(live int64, collections uint64) Heap {
+		return Heap{Live: live, Collections: collections, SoftLimit: 1360e6, GCPercent: 100, IsAutomatic: true}
+	}
+	require.EqualValues(t, 1000e6, s.update(withLive(500e6, 1), 300e6))
+	require.EqualValues(t, 1000e6, s.update(withLive(500e6, 1), 0), "Live is outdated until the next collection")
+	require.EqualValues(t, 100e6, s.update(withLive(1500e6, 2), 10e6), "a small store keeps working")
 }
 
 func TestLimitGarbageKeepsExistingSettings(t *testing.T) {
@@ -51,8 +70,24 @@ func TestLimitGarbageKeepsExistingSettings(t *testing.T) {
 	require.Equal(t, int64(math.MaxInt64), ReadHeap().SoftLimit)
 	t.Setenv("GOMEMLIMIT", "")
 	LimitGarbage(100e9)
-	LimitGarbage(50e9)
 	require.Equal(t, int64(85e9), ReadHeap().SoftLimit)
+	debug.SetMemoryLimit(70e9)
+	LimitGarbage(50e9)
+	require.Equal(t, int64(70e9), ReadHeap().SoftLimit)
+}
+
+func TestSoftLimitFollowsTheMemory(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(math.MaxInt64))
+	t.Setenv("GOMEMLIMIT", "")
+	limitWith := func(total int64) int64 {
+		s := Share{total: total, readAt: time.Now().Add(time.Hour)}
+		s.Expect(10e9)
+		return ReadHeap().SoftLimit
+	}
+	require.Equal(t, int64(math.MaxInt64), limitWith(1000e9), "the data is small")
+	require.Equal(t, int64(85e9), limitWith(100e9))
+	require.Equal(t, int64(850e9), limitWith(1000e9))
+	require.Equal(t, int64(17e9), limitWith(20e9))
 }
 
 func TestRefreshFindsFreedMemory(t *testing.T) {

@@ -30,12 +30,13 @@ type Share struct {
 	collectTime time.Duration
 }
 
-// Expect calls LimitGarbage if data of the given size is a considerable part of the memory.
+// Expect calls LimitGarbage if data of the given size is a considerable part of the memory. Once
+// that has set a limit, the limit follows the memory, whatever the size of the data.
 func (s *Share) Expect(dataBytes int64) {
 	if time.Since(s.readAt) >= totalInterval {
 		s.total, s.readAt = Total(), time.Now()
 	}
-	if s.total > 0 && dataBytes > s.total/minShareDivisor/2 {
+	if s.total > 0 && (dataBytes > s.total/minShareDivisor/2 || ReadHeap().IsAutomatic) {
 		LimitGarbage(s.total)
 	}
 }
@@ -54,7 +55,7 @@ func (s *Share) update(heap Heap, dataBytes int64) int64 {
 	if heap.Collections != s.collections {
 		s.rest, s.collections, s.collectedAt = max(heap.Live-dataBytes, 0), heap.Collections, time.Now()
 	}
-	return max(heap.MaxLive(s.total)-s.rest, s.total/minShareDivisor)
+	return max(heap.MaxLive(s.total, s.rest)-s.rest, s.total/minShareDivisor)
 }
 
 // Refresh runs a collection unless there was one recently. A process that refuses writes may
