@@ -51,7 +51,8 @@ func HTTPCertificate(certFile, keyFile string) StartOption {
 }
 
 // Registry registers the store's Prometheus metrics with r, except those whose labels have
-// prefixes of keys.
+// prefixes of keys. A metric that r rejects, for example because r adds one of its labels, is
+// logged and omitted.
 func Registry(r prometheus.Registerer) StartOption {
 	return startOption(func(o *startOptions) { o.node.Registry = r })
 }

@@ -3,20 +3,22 @@ package app_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
 const quorumMetric = "paxoskv_has_quorum"
@@ -69,14 +71,22 @@ func TestDiscoverAndRegistrySurviveRestarts(t *testing.T) {
 	})
 }
 
-func TestStoreFailsIfRegistryRejectsMetrics(t *testing.T) {
+func TestRejectedMetricsAreLoggedAndOthersFollowRestarts(t *testing.T) {
 	t.Parallel()
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(prometheus.NewCounter(prometheus.CounterOpts{Name: quorumMetric}))
-	kv, err := paxoskv.Of(rawKind.host(t, app.New(app.Options{Size: 1, Registry: registry})))
-	require.NoError(t, err)
-	require.ErrorIs(t, kv.Err(), paxoskv.ErrClosed)
-	require.ErrorContains(t, kv.Err(), quorumMetric)
+	registry, logs := prometheus.NewPedanticRegistry(), new(spawn.Logs)
+	registry.MustRegister(prometheus.NewCounter(prometheus.CounterOpts{Name: "paxoskv_has_seat"}))
+	c := apptest.ClusterWith(t, 1, paxoskvtest.Options{Store: app.Options{
+		Registry: prometheus.WrapRegistererWith(prometheus.Labels{"role": "api"}, registry),
+		Logger:   slog.New(slog.NewTextHandler(logs, nil)),
+	}})
+	require.Equal(t, []float64{1}, quorumsIn(t, registry))
+	expect.Eventually(t, "the warning", func() bool {
+		return strings.Contains(logs.String(), `metrics="[paxoskv_has_seat paxoskv_role]"`)
+	})
+	c.Restart(0)
+	require.Equal(t, []float64{1}, quorumsIn(t, registry))
+	c.Stop(0)
+	require.Equal(t, []float64{0}, quorumsIn(t, registry))
 }
 
 func TestNodesOfTestClusterShareRegistry(t *testing.T) {

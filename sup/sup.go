@@ -90,7 +90,7 @@ type Options struct {
 	// Traces receives OpenTelemetry spans (see paxoskv.Traces); nil disables tracing.
 	Traces trace.TracerProvider
 	// Registry gets the store's metrics (see paxoskv.Registry), and after a restart those of the
-	// new store. The store fails if Registry rejects them.
+	// new store. A metric that Registry rejects is logged and omitted.
 	Registry prometheus.Registerer
 	// Discover finds further nodes to connect to, while the store runs (see paxoskv.Discover). On
 	// ergo's own network stack, a discovered address becomes a static route with default options,

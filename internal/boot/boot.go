@@ -72,14 +72,11 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 	if httpServer != nil {
 		s.Driver.Logger().Info("see this node at " + httpServer.URL())
 	}
-	err = peers.start(s, wire)
-	if err == nil {
-		err = registerMetrics(s, o.Registry)
-	}
-	if err != nil {
+	if err := peers.start(s, wire); err != nil {
 		s.Stop()
 		return nil, nil, err
 	}
+	registerMetrics(s, o.Registry)
 	return s, wire, nil
 }
 

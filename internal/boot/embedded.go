@@ -1,8 +1,6 @@
 package boot
 
 import (
-	"fmt"
-
 	"github.com/ergo-services/ergo/gen"
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -24,11 +22,12 @@ func Embedded(discoverer discover.Discoverer, registry prometheus.Registerer) fu
 		}
 		return func() error {
 			s, err := bucket.OfProcess(service)
-			if err == nil {
-				err = registerMetrics(s, registry)
-			}
-			if err != nil || peers == nil {
+			if err != nil {
 				return err
+			}
+			registerMetrics(s, registry)
+			if peers == nil {
+				return nil
 			}
 			if wire, ok := service.Env(dist.EnvKey).(*dist.Wire); ok {
 				return peers.start(s, wire)
@@ -39,13 +38,14 @@ func Embedded(discoverer discover.Discoverer, registry prometheus.Registerer) fu
 }
 
 // registerMetrics adds the metrics of a store to r, unless r is nil. They replace those of an
-// earlier store.
-func registerMetrics(s *bucket.Store, r prometheus.Registerer) error {
+// earlier store. A rejected metric is no error, because a new release can add one that conflicts
+// with a label of the program.
+func registerMetrics(s *bucket.Store, r prometheus.Registerer) {
 	if r == nil {
-		return nil
+		return
 	}
-	if err := metrics.Register(r, web.MetricsOf(s)); err != nil {
-		return fmt.Errorf("cannot add the metrics to the Registry: %w", err)
+	if rejected, err := metrics.Register(r, web.MetricsOf(s)); err != nil {
+		s.Driver.Logger().Warn("the Registry has rejected metrics, so they are missing there; "+
+			"rename the label or the metric of your program that conflicts", "metrics", rejected, "err", err)
 	}
-	return nil
 }

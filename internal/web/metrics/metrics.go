@@ -2,7 +2,6 @@
 package metrics
 
 import (
-	"errors"
 	"net/http"
 	"sync/atomic"
 
@@ -34,24 +33,10 @@ func Handler(s Source) http.Handler {
 // newCollector returns the collector for a store. Members, files and token names may be label
 // values. Keys, processes and other nodes may not, because their cardinality is unbounded. A report
 // limits the number of prefixes.
-func newCollector(s Source) prometheus.Collector {
+func newCollector(s Source) *collector {
 	c := &collector{}
 	c.source.Store(&s)
 	return c
-}
-
-// Register adds a store's metrics to a registry. They replace those of an earlier store with the
-// same labels, because a program may restart its node.
-func Register(r prometheus.Registerer, s Source) error {
-	err := r.Register(newCollector(s))
-	var already prometheus.AlreadyRegisteredError
-	if errors.As(err, &already) {
-		if earlier, ours := already.ExistingCollector.(*collector); ours {
-			earlier.source.Store(&s)
-			return nil
-		}
-	}
-	return err
 }
 
 type collector struct{ source atomic.Pointer[Source] }
