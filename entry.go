@@ -59,6 +59,12 @@ func As[T any](e Entry, err error) (T, error) {
 // has built itself.
 func (e Entry) tenure() paxos.Rev { return cmp.Or(e.Since, e.Rev).internal() }
 
+// isPermanent reports whether the entry has no ties, and is not mutable.
+func (e Entry) isPermanent() bool {
+	t := e.Ties
+	return len(t.PIDs)+len(t.Nodes)+len(t.Keys) == 0 && t.Until.IsZero() && !t.Mutable
+}
+
 // HeldBy reports whether the entry is tied to process p, regardless of which Put created it.
 func (e Entry) HeldBy(p etf.Pid) bool { return slices.Contains(e.Ties.PIDs, p) }
 

@@ -94,7 +94,7 @@ func (s *Store) Release(ctx context.Context, e Entry) error {
 		return err
 	}
 	defer leave(b)
-	if t := e.Ties; len(t.PIDs)+len(t.Nodes)+len(t.Keys) == 0 && t.Until.IsZero() && !t.Mutable {
+	if e.isPermanent() {
 		return fmt.Errorf("%w: cannot release %s: the key is permanent; only tied keys can be released", ErrRefused, term.FormatStrict(e.Key))
 	}
 	key, err := s.storedKey(ctx, b, e.Key, driver.Retry)

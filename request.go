@@ -32,15 +32,16 @@ type Request[T any] struct {
 	call
 	// read converts the reply to the result.
 	read func(request.Reply, error) (T, error)
-	// steps, if set, replaces the other fields: see inSteps.
-	steps func(*exchange) (T, error)
+	// steps, if set, replaces the other fields. It starts the request, and returns the function
+	// that completes it: see serversteps.go.
+	steps func(*exchange) func() (T, error)
 }
 
 // Call sends the request for the actor p, and waits for the result. p handles no messages
 // meanwhile. Unlike ergo's Call it also works in Init.
 func (r Request[T]) Call(p gen.Process) (none T, _ error) {
 	if r.steps != nil {
-		return r.steps(&exchange{actor: p})
+		return r.within(&exchange{actor: p})
 	}
 	pending, relay, err := r.start(p)
 	if err != nil {
@@ -57,7 +58,7 @@ func (r Request[T]) Call(p gen.Process) (none T, _ error) {
 // order.
 func (r Request[T]) Send(p gen.Process, tag any) {
 	if r.steps != nil {
-		go r.sendSteps(p, tag)
+		r.sendSteps(p, tag)
 		return
 	}
 	pending, relay, err := r.start(p)

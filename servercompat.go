@@ -9,11 +9,9 @@ import (
 	"slices"
 
 	"github.com/ergo-services/ergo/etf"
-	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -23,47 +21,6 @@ import (
 
 // This file has the requests of Servers on keys with two forms: see textcompat.go. Each consists of
 // several ordinary requests, whose keys are of type term.Raw and so have one form.
-
-// exchange is one run of such a request.
-type exchange struct {
-	actor gen.Process
-	// losses are the notices that Send must deliver after the reply.
-	losses []etf.Term
-}
-
-// inSteps returns a request whose result is that of run.
-func inSteps[T any](run func(*exchange) (T, error)) Request[T] { return Request[T]{steps: run} }
-
-// sendSteps is Send for a request of inSteps.
-func (r Request[T]) sendSteps(p gen.Process, tag any) {
-	x := &exchange{actor: p}
-	value, err := r.steps(x)
-	ergoext.Deliver(p, MessageReply[T]{Tag: tag, Value: value, Err: err})
-	for _, loss := range x.losses {
-		ergoext.Deliver(p, loss)
-	}
-}
-
-// within is Call for a step of x.
-func (r Request[T]) within(x *exchange) (none T, _ error) {
-	if r.steps != nil {
-		return r.steps(x)
-	}
-	pending, relay, err := r.start(x.actor)
-	if err != nil {
-		return none, err
-	}
-	value, err := r.result(x.actor, pending.Await)
-	relay.begin(err)
-	x.losses = append(x.losses, pending.Finish()...)
-	return value, err
-}
-
-// errorWithin is within for a step whose result is not needed.
-func (r Request[T]) errorWithin(x *exchange) error {
-	_, err := r.within(x)
-	return err
-}
 
 func (s Servers) locator(x *exchange, opts ...GetOption) locator {
 	return func(form term.Raw) (Entry, error) { return s.Get(form, opts...).within(x) }
@@ -81,10 +38,14 @@ func onStoredKey[T any](s Servers, key any, build func(key any) Request[T]) Requ
 		if err != nil {
 			return none, err
 		}
-		// The key is decoded as in a notification, because a MessageLost may contain it.
-		decoded, _ := term.Decode(at.form)
-		return build(s.view().fromTerm(decoded)).within(x)
+		return build(s.decodeForm(at.form)).within(x)
 	})
+}
+
+// decodeForm returns a form as the key of a notification.
+func (s Servers) decodeForm(form term.Raw) any {
+	decoded, _ := term.Decode(form)
+	return s.view().fromTerm(decoded)
 }
 
 // onBothForms returns a request that sends what build returns for each form of key.
@@ -94,38 +55,6 @@ func (s Servers) onBothForms(key any, build func(key any) Request[struct{}]) Req
 		return build(key)
 	}
 	return both(build(forms.list), build(forms.binary))
-}
-
-// both returns a request that sends the second request even if the first one fails.
-func both(first, second Request[struct{}]) Request[struct{}] {
-	return inSteps(func(x *exchange) (struct{}, error) {
-		return struct{}{}, errors.Join(first.errorWithin(x), second.errorWithin(x))
-	})
-}
-
-// watchForms is onBothForms for a subscription. Each form has its own Current and Missed, so the
-// list form is omitted if probe finds no entry there.
-func (s Servers) watchForms(key any, probe func(*exchange, *keyForms) (bool, error), build func(key any) Request[struct{}]) Request[struct{}] {
-	forms := s.view().formsOf(key)
-	if forms == nil {
-		return build(key)
-	}
-	return inSteps(func(x *exchange) (struct{}, error) {
-		if hasList, err := probe(x, forms); err == nil && !hasList { // a watch needs no quorum
-			return build(forms.binary).within(x)
-		}
-		return both(build(forms.list), build(forms.binary)).within(x)
-	})
-}
-
-func (s Servers) usesListKey(x *exchange, key *keyForms) (bool, error) {
-	at, err := s.locator(x, FailFast()).locate(key)
-	return at.isList, err
-}
-
-func (s Servers) usesListPrefix(x *exchange, prefix *keyForms) (bool, error) {
-	entries, err := s.Range(prefix.list, Limit(1)).within(x)
-	return len(entries) > 0, err
 }
 
 func (s Servers) getEither(key any, forms *keyForms, opts []GetOption) Request[Entry] {
@@ -216,10 +145,10 @@ func (s Servers) repeatsTies(given []paxos.Tie, stored Ties) bool {
 
 // lockBoth acquires the list form before the binary form, if it has a holder. Unlock releases both.
 func (s Servers) lockBoth(forms *keyForms, list, binary Request[Rev]) Request[Rev] {
-	return inSteps(func(x *exchange) (Rev, error) {
+	return withdrawable(s, topic{lockTopic, string(forms.binary)}, func(x *exchange) (Rev, error) {
 		at, err := s.locator(x).locate(forms)
 		for binary.unlimited && (errors.Is(err, ErrNoQuorum) || errors.Is(err, context.DeadlineExceeded)) {
-			sleepBeforeRetry(x.actor.Context())
+			sleepBeforeRetry(x.intent.ctx)
 			at, err = s.locator(x).locate(forms)
 		}
 		if err != nil {
@@ -233,7 +162,7 @@ func (s Servers) lockBoth(forms *keyForms, list, binary Request[Rev]) Request[Re
 			return Rev{}, err
 		}
 		rev, err := binary.within(x)
-		if err != nil && s.Unlock(forms.list, held).errorWithin(x) != nil {
+		if err != nil && s.Unlock(forms.list, held).errorWithin(&exchange{actor: x.actor}) != nil {
 			err = status.Indeterminate(err)
 		}
 		return rev, err

@@ -56,7 +56,11 @@ func (s Servers) lock(newCall func(key any) request.Call, key, value any) Reques
 // actor's waiting Lock request, which then fails, and releases the lock if the actor holds it.
 func (s Servers) Unlock(key any, rev Rev) Request[struct{}] {
 	if forms := s.view().formsOf(key); forms != nil {
-		return both(s.Unlock(forms.list, Rev{}), s.Unlock(forms.binary, rev))
+		unlock := both(s.Unlock(forms.list, Rev{}), s.Unlock(forms.binary, rev))
+		if rev == (Rev{}) {
+			return s.withdrawing(topic{lockTopic, string(forms.binary)}, unlock)
+		}
+		return unlock
 	}
 	k, err := s.encode("key", key)
 	which := rev.term()

@@ -243,7 +243,7 @@ func (s Servers) Info(key any) Request[[]MemberInfo] {
 // ergo's own network stack may reorder the messages from a remote server, unless its NumHandlers is
 // 1 on both nodes. Package dist keeps their order.
 func (s Servers) Watch(key any) Request[struct{}] {
-	return s.watchForms(key, s.usesListKey, func(key any) Request[struct{}] {
+	return s.watchForms(keyTopic, key, Servers.usesListKey, func(key any) Request[struct{}] {
 		return s.subscribe(func(actor etf.Pid) request.Call { return request.WatchCall(actor, s.view().toTerm(key)) })
 	})
 }
@@ -256,7 +256,7 @@ func (s Servers) WatchAll() Request[struct{}] {
 // WatchPrefix is like Watch for the keys that start with prefix, as in [Store.WithPrefix]. Nodes of
 // release 0.3 and earlier fail with errors.ErrUnsupported.
 func (s Servers) WatchPrefix(prefix any) Request[struct{}] {
-	return s.watchForms(prefix, s.usesListPrefix, func(prefix any) Request[struct{}] {
+	return s.watchForms(prefixTopic, prefix, Servers.usesListPrefix, func(prefix any) Request[struct{}] {
 		return s.subscribe(func(actor etf.Pid) request.Call { return request.WatchPrefixCall(actor, s.view().toTerm(prefix)) })
 	})
 }
@@ -265,20 +265,19 @@ func (s Servers) WatchPrefix(prefix any) Request[struct{}] {
 // [Store.While]. A [MessageDisconnected] from the servers' node also means that it cannot. If
 // e.Ties has a deadline, the message arrives by then even if the servers' node is unreachable.
 func (s Servers) WatchLoss(e Entry) Request[struct{}] {
-	return onStoredKey(s, e.Key, func(key any) Request[struct{}] {
-		e := e
-		e.Key = key
-		r := s.subscribe(func(actor etf.Pid) request.Call { return request.LostCall(actor, s.view().toTerm(e.Key), e.Rev.term()) })
-		if !e.Ties.Until.IsZero() {
-			r.expiring = &e
-		}
-		return r
-	})
+	if forms := s.view().formsOf(e.Key); forms != nil {
+		return s.watchLossOfForm(e, forms)
+	}
+	r := s.subscribe(func(actor etf.Pid) request.Call { return request.LostCall(actor, s.view().toTerm(e.Key), e.Rev.term()) })
+	if !e.Ties.Until.IsZero() {
+		r.expiring = &e
+	}
+	return r
 }
 
 // Unwatch returns the request that cancels the actor's Watch and WatchLoss of a key.
 func (s Servers) Unwatch(key any) Request[struct{}] {
-	return s.onBothForms(key, func(key any) Request[struct{}] {
+	return s.unwatchForms(keyTopic, key, func(key any) Request[struct{}] {
 		r := acknowledged(s.forActor(func(actor etf.Pid) request.Call { return request.UnwatchCall(actor, s.view().toTerm(key)) }))
 		r.unwatches = new(r.subjectOf(key))
 		return r
@@ -293,7 +292,7 @@ func (s Servers) UnwatchAll() Request[struct{}] {
 
 // UnwatchPrefix returns the request that cancels the actor's WatchPrefix of the same prefix.
 func (s Servers) UnwatchPrefix(prefix any) Request[struct{}] {
-	return s.onBothForms(prefix, func(prefix any) Request[struct{}] {
+	return s.unwatchForms(prefixTopic, prefix, func(prefix any) Request[struct{}] {
 		return acknowledged(s.forActor(func(actor etf.Pid) request.Call { return request.UnwatchPrefixCall(actor, s.view().toTerm(prefix)) }))
 	})
 }

@@ -165,9 +165,8 @@ func (v *view) rely(ctx context.Context, b *bucket.Bucket, e Entry, onLoss func(
 	}
 	go func(holder driver.Holder) {
 		at, err := v.locator(ctx, b, driver.Return).locate(forms)
-		if err != nil {
-			onLoss(err)
-			return
+		if err != nil { // at worst, the holder of a list form is notified too early
+			at.form = forms.binary
 		}
 		bucket.Rely(ctx, b, at.form, holder, onLoss)
 	}(holder)

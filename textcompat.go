@@ -24,7 +24,7 @@ import (
 //     its entry still exists, and otherwise starts again.
 //
 // This file has the rules. storecompat.go and watchcompat.go apply them to a Store, and
-// servercompat.go to Servers.
+// servercompat.go and serverwatchcompat.go to Servers.
 
 // keyForms has the canonical encodings of a key. A nil *keyForms stands for a key with one form.
 type keyForms struct{ binary, list term.Raw }

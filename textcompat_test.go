@@ -306,6 +306,30 @@ func TestKeyFormsWithTwoEntries(t *testing.T) {
 	require.Zero(t, f.count(t))
 }
 
+func TestKeyFormsAreWatchedOnceThereIsAQuorum(t *testing.T) {
+	t.Parallel()
+	c, ctx, ok := apptest.Cluster(t, 3), apptest.Context(t), succeeding(t)
+	servers := paxoskv.Servers{Timeout: expect.Timeout}.Text()
+	a := textActor{apptest.Spawn(t, c.Node(0)), servers, c.Store(1)}
+	for n := range 3 {
+		ok(a.plain.Set(ctx, lease(n), n))
+	}
+	c.Partition(0)
+	expect.Eventually(t, "no quorum", func() bool { return !c.Store(0).Cluster().Quorum })
+	storetest.ResultOf(t, a.Process, a.Watch(lease(0)))
+	storetest.ResultOf(t, a.Process, a.Unwatch(lease(0)))
+	storetest.ResultOf(t, a.Process, a.Watch(lease(1)))
+	storetest.ResultOf(t, a.Process, a.WatchPrefix(lease(2)))
+	c.Heal()
+	var values []any
+	for len(values) < 2 {
+		if e := awaitText[paxoskv.MessageEvent](t, a); e.Kind == paxoskv.Chosen {
+			values = append(values, e.Value)
+		}
+	}
+	require.ElementsMatch(t, []any{1, 2}, values)
+}
+
 // A write that created the list form again could succeed beside one that creates the binary form.
 func TestKeyFormsWhileTheListFormIsErased(t *testing.T) {
 	t.Parallel()

@@ -64,7 +64,15 @@ type mergedWatch struct {
 	binary, list formWatch
 	// reported is the entry that the receiver has, or nil.
 	reported *Event
-	isBehind bool
+	// isBehind and isCurrent are set if the receiver's last such event was Behind or Current.
+	isBehind, isCurrent bool
+}
+
+// isComplete reports whether the key's state is current. A permanent entry of the binary form hides
+// the list form for good, so its watch needs no quorum.
+func (w *mergedWatch) isComplete() bool {
+	isHidden := w.binary.entry != nil && w.binary.entry.isPermanent()
+	return w.binary.isCurrent && (isHidden || w.list.isCurrent)
 }
 
 // next waits for an event of either form, and returns the events to report for it.
@@ -81,12 +89,15 @@ func (w *mergedWatch) merge(from *formWatch, e Event) (out []Event) {
 	isVisible := w.reported == from.entry && (from.entry != nil || from == &w.binary)
 	from.record(e)
 	switch {
-	case discardsAll(e), e.Kind == Erased && isVisible:
+	case discardsAll(e):
+		out, w.reported, w.isCurrent = append(out, e), nil, false
+	case e.Kind == Erased && isVisible:
 		out, w.reported = append(out, e), nil
 	case e.Kind == Missed && isVisible:
 		out = append(out, e)
-	case e.Kind == Behind && !w.isBehind:
-		out, w.isBehind = append(out, e), true
+	}
+	if !w.isComplete() && (w.isCurrent || e.Kind == Behind && !w.isBehind) {
+		out, w.isBehind, w.isCurrent = append(out, Event{Kind: Behind}), true, false
 	}
 	entry := w.binary.entry
 	if entry == nil && w.binary.isKnown {
@@ -95,8 +106,8 @@ func (w *mergedWatch) merge(from *formWatch, e Event) (out []Event) {
 	if entry != nil && entry != w.reported {
 		out, w.reported = append(out, *entry), entry
 	}
-	if e.Kind == Current && w.binary.isCurrent && w.list.isCurrent {
-		out, w.isBehind = append(out, e), false
+	if w.isComplete() && !w.isCurrent {
+		out, w.isBehind, w.isCurrent = append(out, Event{Kind: Current}), false, true
 	}
 	return out
 }
