@@ -164,8 +164,7 @@ func checkMessageCanceledInMailbox(t *testing.T, e *beam.Node) {
 	require.Equal(t, "{{ok,0},true}", e.Eval(`{Call(mailed, <<"canceled">>, count), is_process_alive(get(overtaken))}`))
 }
 
-// Each entity has more messages than the feeder holds, and those of the stuck one come first. They
-// are older than any partial poll.
+// The messages of the stuck entity come first. All are older than any partial poll.
 func TestErlangHostWorksOffBacklog(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
@@ -188,4 +187,27 @@ func TestErlangHostWorksOffBacklog(t *testing.T) {
 		{`paxos_kv_entity_testing:pending(mailed, <<"busy">>)`, "{ok,[]}"},
 		{`Call(mailed, <<"busy">>, count)`, "{ok,1100}"},
 	})
+}
+
+// Each call returns how many messages have ended since just before it was sent. A call of a loaded
+// machine may be late, so the median counts.
+func TestErlangCallWaitsBehindFewMessages(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	parts.Long(t)
+	t.Parallel()
+	_, nodes, network := erlclient.StartCluster(t)
+	e := startTally(t, beam.All()[0], "host", network, nodes...)
+	e.Eval(`Handled = counters:new(1, []),
+		Slow = term_to_binary({run, fun() -> timer:sleep(50), counters:add(Handled, 1, 1) end}),
+		[ok = paxos_kv:commit([{create, paxos_kv_entity_ticket:key(mailed, <<At:64, 0:32, N:96>>, <<"busy">>),
+			paxos_kv_entity_message:new(Slow, [], false, At), [mutable]} || N <- lists:seq(1, 100)], [{timeout, 60000}])
+		 || At <- lists:seq(1, 10)], ok`)
+	hostOn(t, "mailed", "#{repeatable => true}", e)
+	beam.AwaitEval(t, e, "counters:get(Handled, 1) > 10", "true")
+	e.Eval(`Overtaken = fun() ->
+			Before = counters:get(Handled, 1),
+			{ok, After} = Call(mailed, <<"busy">>, {run, fun() -> counters:get(Handled, 1) end}),
+			After - Before
+		end, ok`)
+	require.Contains(t, []string{"1", "2"}, e.Eval("lists:nth(5, lists:sort([Overtaken() || _ <- lists:seq(1, 9)]))"))
 }

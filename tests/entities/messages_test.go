@@ -25,6 +25,8 @@ var messageScenarios = []scenario{
 	{"message: timer", timerIsNotEarly},
 	{"message: cancel", timerIsCanceled},
 	{"message: backoff", failingMessageBlocksOnlyFollowers},
+	{"message: dropped predecessor", droppedPredecessorReleasesFollowers},
+	{"message: canceled predecessor", canceledPredecessorReleasesFollowers},
 	{"message: rejection", rejectionConsumesMessage},
 	{"message: no host", messageWaitsForHost},
 	{"message: alarm", alarmCommitsWithMessage},
@@ -207,6 +209,84 @@ func failingMessageBlocksOnlyFollowers(s *scene) {
 	s.awaitMessages()
 	s.requireNotes(receiver, "unrelated recovers follower released")
 	s.requireNotes(remote, "released")
+}
+
+// One predecessor waits itself, one is in a handler that hangs, and one is queued behind that.
+func droppedPredecessorReleasesFollowers(s *scene) {
+	s.begin(ledgers, s.a, s.b)
+	s.awaitFeeders()
+	for _, home := range s.serving {
+		timer := entitykey.Message{Ticket: s.newTicket(s.id(home), after(time.Hour)), IsTimer: true}
+		s.putMessages([]entitykey.Message{timer})
+		waiting := s.putUnlisted(s.id(home), timer.Ticket)
+		stuck := s.id(home)
+		home.set(held, label(stuck, bulkNote), true)
+		running := s.putUnlisted(stuck)
+		s.awaitPasses(home, held, label(stuck, bulkNote), 1)
+		queued := s.newTicket(stuck, running.At+1)
+		s.putMessages([]entitykey.Message{{Ticket: queued}})
+		s.notify(queued)
+
+		for _, predecessor := range []entitykey.Ticket{waiting, queued, running} {
+			s.requireRelease(predecessor, func() { s.drop(predecessor) })
+		}
+		home.set(held, label(stuck, bulkNote), false)
+	}
+}
+
+// The canceled message is a timer that its host has been notified of.
+func canceledPredecessorReleasesFollowers(s *scene) {
+	s.begin(ledgers, s.a, s.b)
+	s.awaitFeeders()
+	for _, home := range s.serving {
+		id := s.id(home)
+		s.post(id, s.to(id, "timer").at(after(time.Hour)))
+		s.notify(s.tickets(id)[0])
+		s.requireRelease(s.tickets(id)[0], func() { s.act(id, action{Note: "cancel", Cancels: true}).returns(noted(2)) })
+	}
+}
+
+// awaitFeeders waits for a poll of each host. One that has just started may ignore a notification.
+func (s *scene) awaitFeeders() {
+	s.Helper()
+	for _, d := range s.serving {
+		s.awaitMessagePoll(d, after(0))
+	}
+}
+
+// requireRelease checks that a follower on each host waits for a message, and runs when that ends.
+func (s *scene) requireRelease(predecessor entitykey.Ticket, end func()) {
+	s.Helper()
+	var receivers []string
+	for _, d := range s.serving {
+		receivers = append(receivers, s.putFollower(s.id(d), predecessor))
+	}
+	end()
+	for _, id := range receivers {
+		s.awaitNotes(id, bulkNote+" "+bulkNote)
+	}
+}
+
+// putFollower returns id once that entity has handled a message that was notified after a follower.
+func (s *scene) putFollower(id string, predecessor entitykey.Ticket) string {
+	s.Helper()
+	follower := s.putUnlisted(id, predecessor)
+	later := s.newTicket(id, follower.At+1)
+	s.putMessages([]entitykey.Message{{Ticket: later}})
+	s.notify(later)
+	s.awaitEnd(later)
+	s.requireNotes(id, bulkNote)
+	return id
+}
+
+// putUnlisted stores and notifies a message that is due at once, but has a time for which no poll
+// lists it.
+func (s *scene) putUnlisted(id string, follows ...entitykey.Ticket) entitykey.Ticket {
+	s.Helper()
+	m := entitykey.Message{Ticket: s.newTicket(id, after(time.Hour)), Follows: follows}
+	s.putMessages([]entitykey.Message{m})
+	s.notify(m.Ticket)
+	return m.Ticket
 }
 
 func rejectionConsumesMessage(s *scene) {

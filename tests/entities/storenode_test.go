@@ -3,11 +3,14 @@ package entities
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // The Erlang host stays connected to the partitioned member, where its watch gets no more events.
@@ -16,9 +19,7 @@ func TestErlangHostLeavesStoreNodeWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	st := startStore(t)
 	b := st.startErlang(t, otp25, erlclient.Source, "b")
-	var used int
-	_, err := fmt.Sscanf(b.Eval("paxos_kv_finder:find(undefined, retry, 30000)"), "{ok,'node%d@", &used)
-	require.NoError(t, err)
+	used := b.usedMember()
 	other := (used + 1) % members
 	s := &scene{T: t, kind: "counters", store: st.Store(other), a: st.goMember(t, used), b: b, caller: st.goMember(t, other)}
 	s.begin(options{remember: true}, s.b, s.a)
@@ -27,4 +28,40 @@ func TestErlangHostLeavesStoreNodeWithoutQuorum(t *testing.T) {
 
 	s.a.partition()
 	s.awaitRunning(s.b, 1)
+}
+
+// The follower has a time for which no poll lists it, so only the watch can wake it.
+func TestErlangHostMovesWatchOfPredecessors(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	parts.Long(t)
+	t.Parallel()
+	for name, strike := range map[string]func(*goDriver){
+		"partition": func(g *goDriver) { g.partition() },
+		"stop":      (*goDriver).kill,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			st := startStore(t)
+			a := st.startErlang(t, otp25, erlclient.Source, "a")
+			used := a.usedMember()
+			other := (used + 1) % members
+			s := &scene{T: t, kind: "ledgers", store: st.Store(other), a: a, caller: st.goMember(t, other)}
+			s.begin(ledgers, s.a)
+			timer := entitykey.Message{Ticket: s.newTicket("timers", after(time.Hour)), IsTimer: true}
+			s.putMessages([]entitykey.Message{timer})
+			s.putFollower("follower", timer.Ticket)
+			s.awaitListing()
+
+			strike(st.goMember(t, used))
+			s.drop(timer.Ticket)
+			s.awaitMessages()
+		})
+	}
+}
+
+// usedMember returns the index of the member that gets the node's requests.
+func (e *erlangDriver) usedMember() (index int) {
+	_, err := fmt.Sscanf(e.Eval("paxos_kv_finder:find(undefined, retry, 30000)"), "{ok,'node%d@", &index)
+	require.NoError(e.t, err)
+	return index
 }

@@ -3,28 +3,29 @@
 
 -export([poll/3,
          work_off/2,
-         check/2,
-         back_off/3,
-         forward/2,
-         await_end/1]).
+         check/3,
+         back_off/3]).
 
 -type key() :: paxos_kv_entity_ticket:key().
+
+-record(listing, {
+    name :: atom(),
+    table :: paxos_kv_entity_table:table(),
+    host :: pid(),
+    feeder :: pid(),
+    backlog :: paxos_kv_entity_backlog:backlog()
+}).
 
 %% The interval at which the feeder is offered the messages that it had no room for, in
 %% milliseconds.
 -define(OFFER_DELAY, 200).
-%% The timeout of a notification, and the delay until the message is read again, in milliseconds.
--define(FORWARD_TIMEOUT, 5000).
--define(FORWARD_DELAY, 2000).
-%% The interval at which a watched message is read, in milliseconds. A watch gets no events from a
-%% node that has lost its quorum.
--define(WATCH_CHECK, 10000).
-%% The delay after a failed watch, in milliseconds.
--define(RETRY_DELAY, 1000).
+%% The age below which a message may have been committed after its page was listed, in milliseconds.
+-define(COMMIT_TIME, 1000).
 
-%% @doc Offers the feeder this host's messages since From. It returns the time of the quorum, and
-%% whether the feeder lacked the room for some of them.
--spec poll(paxos_kv_entity_sup:kind(), Host :: pid(), From :: pos_integer()) ->
+%% @doc Offers the feeder this host's messages since a time, or those of the last milliseconds. It
+%% returns the time of the quorum, and whether the feeder lacked the room for some of them.
+-spec poll(paxos_kv_entity_sup:kind(), Host :: pid(),
+           From :: pos_integer() | {last, Ms :: pos_integer()}) ->
     {ok, Now :: integer(), HasSkipped :: boolean()} | {error, term()}.
 poll(Kind, Host, From) ->
     case paxos_kv_clock:await_estimate() of
@@ -32,58 +33,84 @@ poll(Kind, Host, From) ->
             {error, unknown_time};
         Now ->
             ok = paxos_kv_entity_receipt:expire(Now, maps:get(receipts, Kind)),
-            poll(Kind, Host, min(From, Now), Now)
+            poll_from(first_time(From, Now), Now, listing(Kind, Host))
     end.
 
-%% A message of the feeder that the listing lacks may have been canceled or dropped.
-poll(#{name := Name, table := Table}, Host, From, Now) ->
+first_time({last, Ms}, Now) ->
+    max(Now - Ms, 1);
+first_time(From, Now) ->
+    min(From, Now).
+
+poll_from(From, Now, #listing{name = Name} = L) ->
     To = paxos_kv_entity_poll_plan:last_time(Now),
-    Feeder = paxos_kv_entity_table:server(Table, feeder),
-    Known = [Key || Key <- paxos_kv_entity_feeder:known(Feeder),
-                    At <- [paxos_kv_entity_ticket:time(Key)], At >= From, At =< To],
-    Offer = fun(Keys, {Unlisted, HasSkipped}) ->
-                Skipped = offer([Key || Key <- Keys, not is_map_key(Key, Unlisted)], Table, Host),
-                {maps:without(Keys, Unlisted), HasSkipped orelse Skipped =/= []}
+    Settled = paxos_kv_entity_ticket:before(Name, Now - ?COMMIT_TIME),
+    Visit = fun
+                ([], Acc) ->
+                    Acc;
+                (Page, {Previous, HasSkipped}) ->
+                    Last = lists:last(Page),
+                    ok = recheck_unlisted(Previous, min(Last, Settled), Page, L),
+                    {Last, offer(Page, L) =/= [] orelse HasSkipped}
             end,
-    Initial = {maps:from_keys(Known, true), false},
-    case paxos_kv_entity_message:fold(Name, From, To, Offer, Initial) of
-        {ok, {Missing, HasBacklog}} ->
-            ok = paxos_kv_entity_feeder:recheck(Name, maps:keys(Missing)),
+    First = paxos_kv_entity_ticket:before(Name, From),
+    case paxos_kv_entity_message:fold(Name, From, To, Visit, {First, false}) of
+        {ok, {LastListed, HasBacklog}} ->
+            ok = recheck_unlisted(LastListed, Settled, [], L),
             {ok, Now, HasBacklog};
         Error ->
             Error
     end.
 
-%% @doc Lists the due messages once, and passes them to the feeder as it gets room. So the time for
-%% a backlog is linear in its size. It returns whether it has skipped any.
--spec work_off(paxos_kv_entity_sup:kind(), Host :: pid()) ->
-    {ok, HasSkipped :: boolean()} | {error, term()}.
-work_off(#{name := Name, table := Table}, Host) ->
-    Offer = fun(Keys, HasSkipped) ->
-                offer_until_stalled(offer(Keys, Table, Host), Table, Host) =/= [] orelse HasSkipped
-            end,
-    paxos_kv_entity_message:fold(Name, 1, paxos_kv_clock:now(), Offer, false).
-
-%% The messages of a stuck entity must not delay the later pages.
-offer_until_stalled([], _, _) ->
-    [];
-offer_until_stalled(Keys, Table, Host) ->
-    ok = timer:sleep(?OFFER_DELAY),
-    case offer(Keys, Table, Host) of
-        Keys ->
-            Keys;
-        Fewer ->
-            offer_until_stalled(Fewer, Table, Host)
+%% A message of the feeder that a page lacks may have been canceled or dropped.
+recheck_unlisted(After, Before, Page, #listing{name = Name, backlog = Backlog}) ->
+    case paxos_kv_entity_backlog:between(After, Before, Backlog) -- Page of
+        [] ->
+            ok;
+        Unlisted ->
+            paxos_kv_entity_feeder:recheck(Name, Unlisted)
     end.
 
-%% Returns the messages of this host for which the feeder has no room.
-offer(Keys, Table, Host) ->
-    Local = [Key || {_, _, _, Id} = Key <- Keys, paxos_kv_entity_table:is_local(Table, Id, Host)],
-    paxos_kv_entity_feeder:offer(paxos_kv_entity_table:server(Table, feeder), Local).
+%% @doc Lists the due messages once, and passes them to the feeder as it gets room. So the time for
+%% a backlog is linear in its size.
+-spec work_off(paxos_kv_entity_sup:kind(), Host :: pid()) -> {ok, ok} | {error, term()}.
+work_off(#{name := Name} = Kind, Host) ->
+    L = listing(Kind, Host),
+    Visit = fun(Page, ok) -> offer_until_stalled(offer(Page, L), L) end,
+    paxos_kv_entity_message:fold(Name, 1, paxos_kv_clock:now(), Visit, ok).
 
--spec check(Feeder :: pid(), key()) -> ok.
-check(Feeder, Key) ->
-    case paxos_kv_entity_message:check(Key, none) of
+%% The messages of a stuck entity must not delay the later pages.
+offer_until_stalled([], _) ->
+    ok;
+offer_until_stalled(Keys, L) ->
+    ok = timer:sleep(?OFFER_DELAY),
+    case offer(Keys, L) of
+        Skipped when length(Skipped) =:= length(Keys) ->
+            ok;
+        Fewer ->
+            offer_until_stalled(Fewer, L)
+    end.
+
+listing(#{name := Name, table := Table}, Host) ->
+    Feeder = paxos_kv_entity_table:server(Table, feeder),
+    #listing{name = Name, table = Table, host = Host, feeder = Feeder,
+             backlog = paxos_kv_entity_feeder:backlog(Feeder)}.
+
+%% Returns the messages of this host for which the feeder has no room. It gets only those that it
+%% can add, so a listing of other messages costs it nothing.
+offer(Keys, #listing{table = Table, host = Host, feeder = Feeder, backlog = Backlog}) ->
+    New = [Key || {_, _, _, Id} = Key <- Keys,
+                  paxos_kv_entity_backlog:status(Key, Backlog) =:= unknown,
+                  paxos_kv_entity_table:is_local(Table, Id, Host)],
+    case lists:partition(fun(Key) -> paxos_kv_entity_backlog:may_activate(Key, Backlog) end, New) of
+        {[], Skipped} ->
+            Skipped;
+        {Offered, Skipped} ->
+            lists:sort(paxos_kv_entity_feeder:offer(Feeder, Offered) ++ Skipped)
+    end.
+
+-spec check(Feeder :: pid(), key(), paxos_kv_entity_message:ended()) -> ok.
+check(Feeder, Key, Ended) ->
+    case paxos_kv_entity_message:check(Key, Ended) of
         {ok, _, _} ->
             paxos_kv_entity_feeder:report(Feeder, Key, runnable);
         Obstacle ->
@@ -94,45 +121,3 @@ check(Feeder, Key) ->
 back_off(Feeder, Key, Reason) ->
     Text = paxos_kv_entity_report:describe({message, Reason}),
     paxos_kv_entity_feeder:report(Feeder, Key, paxos_kv_entity_message:back_off(Key, Text)).
-
-%% @doc Notifies the other host that has the entity, or the version of its state. If that host is
-%% not repeatable, the message waits without a failure.
--spec forward(Feeder :: pid(), key()) -> ok.
-forward(Feeder, Key) ->
-    case paxos_kv_entity_notification:send([Key], ?FORWARD_TIMEOUT) of
-        {error, Reason} = Error when Reason =/= bad_request ->
-            paxos_kv_entity_feeder:report(Feeder, Key, Error);
-        _ ->
-            paxos_kv_entity_feeder:report(Feeder, Key, {delayed, ?FORWARD_DELAY})
-    end.
-
-%% @doc Returns when a message is absent, or cannot be watched.
--spec await_end(key()) -> absent | unknown.
-await_end(Key) ->
-    case paxos_kv:watch(Key) of
-        {ok, Watch} ->
-            await_end(Key, Watch);
-        {error, _} ->
-            ok = timer:sleep(paxos_kv_jitter:apply_to(?RETRY_DELAY)),
-            unknown
-    end.
-
-%% An event is not linearizable, so it only prompts a read.
-await_end(Key, Watch) ->
-    case paxos_kv:get(Key) of
-        {error, not_found} ->
-            absent;
-        _ ->
-            ok = await_event(Watch),
-            await_end(Key, Watch)
-    end.
-
-await_event(Watch) ->
-    receive
-        {paxos_kv, Watch, {chosen, _, _, _, _}} ->
-            await_event(Watch);
-        {paxos_kv, Watch, _} ->
-            ok
-    after ?WATCH_CHECK ->
-        ok
-    end.

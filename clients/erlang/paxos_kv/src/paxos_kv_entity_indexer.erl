@@ -1,7 +1,7 @@
-%% @private Schedules a host's work on the index of its kind. Five activities run independently,
-%% each as one job at a time: the polls for alarms and for messages, the listing of a backlog of
-%% messages, the pass over the remembered entities, and the repair. See "The index" in
-%% docs/internals/entities.md for when each runs.
+%% @private Schedules a host's work on the index of its kind. Six activities run independently, each
+%% as one job at a time: the polls for alarms and for messages, the polls for recent messages during
+%% a slow one, the listing of a backlog of messages, the pass over the remembered entities, and the
+%% repair. See "The index" in docs/internals/entities.md for when each runs.
 -module(paxos_kv_entity_indexer).
 
 -behaviour(gen_server).
@@ -35,7 +35,7 @@
 %% The delay after a failed job, in milliseconds.
 -define(RETRY_DELAY, 500).
 
--type activity() :: poll | messages | backlog | pass | repair.
+-type activity() :: poll | messages | recent | backlog | pass | repair.
 %% A partial poll omits the hints that are long overdue. A partial pass skips the entities of other
 %% live hosts, which a full one cannot: the owner in a restored record may not run the entity.
 -type scope() :: full | partial.
@@ -201,12 +201,19 @@ request(Activity, Scope, #state{next = Next, jobs = Jobs} = S) ->
             S#state{next = Next#{Activity := {running, Scope}}};
         {_, true} ->
             Run = {Activity, Scope, erlang:monotonic_time(millisecond)},
-            S#state{next = Next#{Activity => {running, none}},
-                    jobs = Jobs#{start_job(Activity, Scope, S) => Run}};
+            Started = S#state{next = Next#{Activity => {running, none}},
+                              jobs = Jobs#{start_job(Activity, Scope, S) => Run}},
+            plan_recent(Activity, Scope, Started);
         {_, false} ->
             _ = lists:member(Activity, [poll, pass]) andalso retain_stranded(Activity, [], S),
             S#state{next = maps:remove(Activity, Next)}
     end.
+
+%% A full poll lists all waiting messages, which must not delay new ones.
+plan_recent(messages, full, #state{next = Next} = S) when not is_map_key(recent, Next) ->
+    schedule(recent, partial, ?POLL_INTERVAL div 2, S);
+plan_recent(_, _, S) ->
+    S.
 
 %% Without an alarm handler, the poll only reports the alarms that other code has set. There are
 %% none unless some host has used the index.
@@ -216,6 +223,8 @@ is_enabled(poll, #state{kind = #{alarms := Alarms}, members = Members} = S) ->
 is_enabled(Activity, #state{kind = #{repeatable := IsRepeatable}} = S)
   when Activity =:= messages; Activity =:= backlog ->
     IsRepeatable andalso is_serving(S);
+is_enabled(recent, #state{jobs = Jobs}) ->
+    [] =/= [Run || {messages, full, _} = Run <- maps:values(Jobs)];
 is_enabled(pass, #state{kind = #{remember := Remember}} = S) ->
     Remember andalso is_serving(S);
 is_enabled(repair, #state{host = Host, members = Members}) ->
@@ -232,6 +241,9 @@ start_job(poll, Scope, #state{kind = Kind, host = Host, polls = Polls}) ->
     paxos_kv_job:start_link(paxos_kv_entity_wakeup, poll, [Kind, Host, From]);
 start_job(messages, Scope, #state{kind = Kind, host = Host, message_polls = Polls}) ->
     From = paxos_kv_entity_poll_plan:first_time(Scope, Polls),
+    paxos_kv_job:start_link(paxos_kv_entity_feeder_jobs, poll, [Kind, Host, From]);
+start_job(recent, _, #state{kind = Kind, host = Host}) ->
+    From = {last, ?MESSAGE_OVERLAP},
     paxos_kv_job:start_link(paxos_kv_entity_feeder_jobs, poll, [Kind, Host, From]);
 start_job(backlog, _, #state{kind = Kind, host = Host}) ->
     paxos_kv_job:start_link(paxos_kv_entity_feeder_jobs, work_off, [Kind, Host]);
@@ -251,22 +263,23 @@ on_result({poll, partial}, {done, {ok, Hints, QuorumTime}}, Duration, S) ->
     Wakeups = paxos_kv_entity_pool:add_all(tasks(Hints, [], S), S#state.wakeups),
     Polls = paxos_kv_entity_poll_plan:note_poll(QuorumTime, S#state.polls),
     schedule_poll(poll, Duration, Polls, S#state{wakeups = Wakeups, polls = Polls});
-on_result({messages, full}, {done, {ok, _, _}} = Result, Duration, S) ->
+on_result({messages, full}, {done, {ok, _, HasSkipped}} = Result, Duration, S) ->
     Now = erlang:monotonic_time(millisecond),
     Polls = paxos_kv_entity_poll_plan:note_full_poll(Duration, Now, S#state.message_polls),
-    on_result({messages, partial}, Result, Duration, S#state{message_polls = Polls});
-on_result({messages, partial}, {done, {ok, QuorumTime, HasSkipped}}, Duration, S) ->
-    Polls = paxos_kv_entity_poll_plan:note_poll(QuorumTime, S#state.message_polls),
-    Scheduled = schedule_poll(messages, Duration, Polls, S#state{message_polls = Polls}),
+    Scheduled = on_result({messages, partial}, Result, Duration, S#state{message_polls = Polls}),
+    %% Only a full poll begins this listing, which bounds its rate for a stuck entity.
     case HasSkipped andalso not is_map_key(backlog, S#state.next) of
         true ->
             request(backlog, full, Scheduled);
         false ->
             Scheduled
     end;
-on_result({backlog, _}, {done, {ok, true}}, _, S) ->
-    schedule(backlog, full, ?POLL_INTERVAL, S);
-on_result({backlog, _}, {done, {ok, false}}, _, S) ->
+on_result({messages, partial}, {done, {ok, QuorumTime, _}}, Duration, S) ->
+    Polls = paxos_kv_entity_poll_plan:note_poll(QuorumTime, S#state.message_polls),
+    schedule_poll(messages, Duration, Polls, S#state{message_polls = Polls});
+on_result({recent, _}, _, Duration, S) ->
+    schedule(recent, partial, max(?POLL_INTERVAL - Duration, 0), S);
+on_result({backlog, _}, {done, {ok, ok}}, _, S) ->
     S;
 on_result({pass, Scope}, {done, {ok, Hints}}, Duration, #state{kind = #{table := Table}} = S) ->
     retain_stranded(pass, Hints, S),

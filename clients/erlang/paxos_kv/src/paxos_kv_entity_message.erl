@@ -189,6 +189,6 @@ fold(Kind, From, To, Fun, Initial) ->
                 Due = [Key || Key <- Keys, paxos_kv_entity_ticket:time(Key) =< To],
                 {Due =:= Keys, Fun(Due, Acc)}
             end,
-    Before = paxos_kv_entity_ticket:key(Kind, <<(From - 1):64, -1:128>>, <<>>),
+    Before = paxos_kv_entity_ticket:before(Kind, From),
     Options = [{prefix, {paxos_kv_entity_mail, Kind}}, {start_after, Before}],
     paxos_kv_entity_store:fold_pages(Options, Visit, Initial).

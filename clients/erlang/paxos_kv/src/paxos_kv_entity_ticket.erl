@@ -3,6 +3,7 @@
 
 -export([key/3,
          position/3,
+         before/2,
          time/1,
          earlier/1,
          earlier/2,
@@ -31,6 +32,11 @@ key(Kind, Position, Id) ->
     position().
 position(At, Count, Random) ->
     <<At:64, Count:32, Random:12/binary>>.
+
+%% @doc Returns a key between the messages that are earlier than a time, and all others.
+-spec before(atom(), At :: pos_integer()) -> key().
+before(Kind, At) ->
+    key(Kind, <<(At - 1):64, -1:128>>, <<>>).
 
 -spec time(key()) -> non_neg_integer().
 time({_, _, <<At:64, _/binary>>, _}) ->

@@ -13,6 +13,7 @@
          send_request/2,
          check_response/2,
          subscribe/3,
+         extend/2,
          handle/3,
          learner/1]).
 
@@ -22,7 +23,8 @@
 
 %% A request to a learner, without the subscriber.
 -type what() ::
-    {watch} | {watch | watch_prefix, paxos_kv:key()} | {lost, paxos_kv:key(), paxos_kv:rev()}.
+    {watch} | {watch | watch_prefix, paxos_kv:key()} | {watch_absence, [paxos_kv:key()]} |
+    {lost, paxos_kv:key(), paxos_kv:rev()}.
 -type hold() :: #{
     what := what(),
     call := paxos_kv_options:call(),
@@ -195,6 +197,13 @@ subscribe(Subscriber, What, #{wire := Wire, deadline := Deadline} = Call, Renewe
            end,
     paxos_kv_retry:run(read, subscribe,
                        Call#{deadline := min(Deadline, Expiry), no_quorum := retry, send => Send}).
+
+%% @doc Sends a further request for the relay of a subscription, and waits until the node replies or
+%% the lease ends. A failover does not repeat it.
+-spec extend(what(), hold()) -> paxos_kv_call:outcome().
+extend(What, #{node := Node, lease := {Ref, _}, relay := Relay, call := #{wire := Wire}}) ->
+    Request = erlang:insert_element(2, What, Relay),
+    paxos_kv_call:call({learner(Wire), Node}, Request, {Ref, none}, infinity).
 
 %% A subscription also fails if the connection is full, or if its lease is late or has exited. So
 %% the bucket is unknown only if the node reports that its learner is missing. A node without the

@@ -1,16 +1,22 @@
-%% The feeder of a kind whose host is the test. A notified message runs without a read, so no store
-%% is needed.
+%% The feeder of a kind whose host is the test. A notified message to an entity with a slot runs
+%% without a read, so no store is needed.
 -module(paxos_kv_entity_feeder_tests).
 
 -include_lib("eunit/include/eunit.hrl").
 
 feeder_test_() ->
-    Tests = [fun slot_gets_two_messages_at_a_time/1, fun followers_of_a_skipped_message_are_skipped/1],
-    [{spawn, {timeout, 60, fun() -> with_feeder(Test) end}} || Test <- Tests].
+    Tests = [fun slot_gets_two_messages_at_a_time/1,
+             fun event_leaves_the_sequence_to_the_attempt/1,
+             fun moved_entity_gets_one_notification/1,
+             fun followers_of_a_skipped_message_are_skipped/1],
+    [{spawn, {timeout, 120, fun() -> with_feeder(Test) end}} || Test <- Tests].
 
 with_feeder(Test) ->
     true = register(?MODULE, self()),
-    Kind = #{name => ?MODULE, table => paxos_kv_entity_table:new(?MODULE)},
+    Table = paxos_kv_entity_table:new(?MODULE),
+    ok = paxos_kv_entity_table:set_server(Table, indexer, self()),
+    _ = [paxos_kv_entity_table:add_slot(Table, Id, self()) || Id <- [<<"a">>, <<"b">>]],
+    Kind = #{name => ?MODULE, table => Table},
     {ok, Feeder} = paxos_kv_entity_feeder:start_link(Kind),
     try
         Test(Feeder)
@@ -26,7 +32,7 @@ sequence(Id, At, Length) ->
 
 %% Returns the messages that the host has received since the last call, each with its sender.
 passed(Feeder) ->
-    _ = paxos_kv_entity_feeder:known(Feeder),
+    _ = paxos_kv_entity_feeder:backlog(Feeder),
     receive
         {'$gen_cast', {run_message, From, Key, _}} -> [{Key, From} | passed(Feeder)]
     after 0 ->
@@ -40,11 +46,43 @@ slot_gets_two_messages_at_a_time(Feeder) ->
     [{A1, First}, {A2, Second}, {B, _}] = passed(Feeder),
     gen_server:reply(First, {ok, handled}),
     ?assertMatch([{A3, _}], passed(Feeder)),
-    gen_server:reply(Second, {error, unavailable}),
+    gen_server:reply(Second, {ok, absent}),
     ?assertMatch([{A4, _}], passed(Feeder)).
 
-%% The notified sequences use up the room for waiting messages.
+event_leaves_the_sequence_to_the_attempt(Feeder) ->
+    [A1, A2] = sequence(<<"a">>, 1, 2),
+    [B] = sequence(<<"b">>, 2, 1),
+    ok = paxos_kv_entity_feeder:notify(?MODULE, [A1, A2, B]),
+    [{A1, Slot}, {B, OtherSlot}] = passed(Feeder),
+    gen_server:reply(OtherSlot, {ok, {blocked, A1}}),
+    Feeder ! {paxos_kv_entity_absences, {absent, [A1]}},
+    ?assertMatch([{B, _}], passed(Feeder)),
+    gen_server:reply(Slot, {ok, handled}),
+    ?assertMatch({A2, sequence}, receive {'$gen_cast', {run_message, _, Key, Ended}} -> {Key, Ended} end).
+
+%% Only the messages whose attempts had begun reach the slot.
+moved_entity_gets_one_notification(Feeder) ->
+    Backlog = lists:append([sequence(<<"a">>, At, 1) || At <- lists:seq(1, 100)]),
+    ok = paxos_kv_entity_feeder:notify(?MODULE, Backlog),
+    ?assertEqual(8, refuse_all({moved, self()}, Feeder)),
+    {messages, Notifications} = process_info(self(), messages),
+    ?assertEqual([{'$gen_cast', {notify, [hd(Backlog) | lists:nthtail(8, Backlog)]}}], Notifications).
+
+refuse_all(Reply, Feeder) ->
+    case [gen_server:reply(From, Reply) || {_, From} <- passed(Feeder)] of
+        [] -> 0;
+        Refused -> length(Refused) + refuse_all(Reply, Feeder)
+    end.
+
 followers_of_a_skipped_message_are_skipped(Feeder) ->
-    [ok = paxos_kv_entity_feeder:notify(?MODULE, sequence(<<"a">>, At, 120)) || At <- lists:seq(1, 551)],
-    [_ | Followers] = Offered = sequence(<<"b">>, 600, 120),
-    ?assertEqual(Followers, paxos_kv_entity_feeder:offer(Feeder, Offered)).
+    Backlog = paxos_kv_entity_feeder:backlog(Feeder),
+    Timer = {timer, make_ref()},
+    Wait = fun(N) -> paxos_kv_entity_backlog:put({mail, kind, N, <<>>}, Timer, Backlog) end,
+    Fill = fun(State) ->
+               lists:foreach(Wait, lists:seq(1, 1048575)),
+               State
+           end,
+    _ = sys:replace_state(Feeder, Fill, infinity),
+    [_, _ | Skipped] = Offered = sequence(<<"b">>, 600, 120),
+    ok = paxos_kv_entity_feeder:notify(?MODULE, [hd(Offered)]),
+    ?assertEqual(Skipped, paxos_kv_entity_feeder:offer(Feeder, Offered)).
