@@ -195,7 +195,8 @@ million: ## a million keys: put latency, merge time and startup time
 	cd bench/peers && $(GO) run . -rounds 1 -stores PaxosKV -only '^1000000 '
 	$(GO) test -run '^$$' -bench Million -benchtime 1x ./bench
 
-messages: ## the syncs of a keyed call, and the keys that remain after a million messages; 15 minutes
+messages: ## the syncs of a keyed call, the keys that remain after a million messages, and the reads beside 100,000 waiting ones; 20 minutes
+	$(GOTEST) -count=1 -timeout 0 -v ./entity -run TestMessageCostsTheSameBesideWaitingOnes -waiting 100000 -chain 8000
 	$(GOTEST) -count=1 -timeout 0 -v ./entity -parallel 1 -run 'TestKeyedCallsShareTheirSyncs|TestMessagesLeaveOnlyStates' -senders 1000000
 
 idle: ## CPU, memory and traffic of idle clusters of up to 300 nodes

@@ -92,13 +92,13 @@ func (t *tenure) pollAlarms(ctx context.Context) {
 		return nil
 	}
 
-	h.poll(ctx, &hasFailed, func(from, to int64) error { return t.startHinted(ctx, from, to, start) })
+	h.poll(ctx, hintOverlap, &hasFailed, func(from, to int64) error { return t.startHinted(ctx, from, to, start) })
 }
 
 // poll calls list about once a second with a range of times, until ctx is canceled. The keys of
 // hints and of messages both sort by time. hasFailed makes the next poll a full one.
-func (h *Host) poll(ctx context.Context, hasFailed *atomic.Bool, list func(from, to int64) error) {
-	var plan pollPlan
+func (h *Host) poll(ctx context.Context, overlap time.Duration, hasFailed *atomic.Bool, list func(from, to int64) error) {
+	plan := pollPlan{overlap: overlap}
 	var placement *members
 	for ctx.Err() == nil {
 		began, now, current := time.Now(), h.now(), h.members.Load()

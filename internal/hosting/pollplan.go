@@ -10,14 +10,19 @@ const (
 	// maxFullPollInterval.
 	fullPollFactor      = 20
 	maxFullPollInterval = time.Minute
-	// pollOverlap is how far before the previous poll a partial one begins. An instance that has
-	// covered a hint then may have exited without handling it.
-	pollOverlap = time.Minute
+	// hintOverlap is the overlap of the polls for alarms. An instance that has covered a hint may
+	// have exited without handling it.
+	hintOverlap = time.Minute
+	// messageOverlap is that for messages, which commit after their time. It is shorter, because
+	// each poll lists the waiting ones again.
+	messageOverlap = 10 * time.Second
 )
 
 // pollPlan decides where each poll for alarms or messages begins. A full poll begins at the first
 // key. It is slow while a member is down, because deleted keys then stay in the others' indexes.
 type pollPlan struct {
+	// overlap is how far before the previous poll a partial one begins.
+	overlap time.Duration
 	// previous is the quorum's time at the last poll, and nextFull is when a full one is due.
 	previous, nextFull time.Time
 	// durations are those of the last full polls. Only the shortest counts, so a stall has no
@@ -32,7 +37,7 @@ func (p *pollPlan) begin(now time.Time, mustBeFull bool) int64 {
 	if mustBeFull || !now.Before(p.nextFull) || now.Before(previous) {
 		return firstAlarmTime
 	}
-	return max(previous.Add(-pollOverlap).UnixMilli(), firstAlarmTime)
+	return max(previous.Add(-p.overlap).UnixMilli(), firstAlarmTime)
 }
 
 // endFull records the duration of a full poll.

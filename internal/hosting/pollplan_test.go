@@ -8,7 +8,7 @@ import (
 )
 
 func TestOnlyRepeatedlySlowPollsBecomePartial(t *testing.T) {
-	var p pollPlan
+	p := pollPlan{overlap: time.Minute}
 	now := time.Unix(1e9, 0)
 	for _, seconds := range []time.Duration{3, 0, 3, 3, 3} {
 		now = now.Add(5 * time.Second)
