@@ -1,11 +1,10 @@
 package releases
 
 import (
-	"fmt"
-	"strings"
+	"slices"
 	"testing"
 
-	"github.com/stretchr/testify/require"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
@@ -36,6 +35,12 @@ var beamPrograms = []beamProgram{
 	},
 	{name: "selective_receive", of05: "[nothing,1,2,3]", of06: "[{took,2},1,3]", today: "[nothing,1,2,3]", like06: "mailbox => selective"},
 	{name: "exit_signal_after_receive", of05: "[nothing,1,2,3]", of06: "[{took,2}]", today: "[nothing,1,2,3]", like06: "mailbox => selective"},
+	{name: "idle_worker_in_call", of05: "stopped", of06: "running", today: "stopped"},
+	{name: "idle_hibernating_worker", of05: "stopped", of06: "running", today: "stopped"},
+	{name: "idle_job_of_messages", of05: "stopped", of06: "running", today: "running"},
+	{name: "delete_behind_long_callback", of05: "handled", of06: "dropped", today: "dropped"},
+	{name: "singleton_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "slowed"},
+	{name: "entity_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "not_slowed"},
 }
 
 func TestBEAMProgramsOfReleasesStillWork(t *testing.T) {
@@ -57,21 +62,25 @@ func TestBEAMProgramsOfReleasesStillWork(t *testing.T) {
 	}
 	with05, with06, current := start("with05", r05), start("with06", r06), start("current", release.Current())
 
+	// The programs mostly wait, so they run concurrently.
+	var runs []beamRun
 	for _, p := range beamPrograms {
-		var got, want []string
-		check := func(e *beam.Node, options, result string) {
-			if result != "" {
-				label := fmt.Sprintf("%s #{%s}: ", e.Name, options)
-				want = append(want, label+result)
-				got = append(got, label+e.Eval("entity_programs:run(%s, #{%s})", p.name, options))
-			}
-		}
-		check(with05, "", p.of05)
-		check(with06, "", p.of06)
-		check(current, "", p.today)
+		runs = append(runs, beamRun{with05, p.name, "", p.of05}, beamRun{with06, p.name, "", p.of06}, beamRun{current, p.name, "", p.today})
 		if p.like06 != "" {
-			check(current, p.like06, p.of06)
+			runs = append(runs, beamRun{current, p.name, p.like06, p.of06})
 		}
-		t.Run(p.name, func(t *testing.T) { require.Equal(t, strings.Join(want, "\n"), strings.Join(got, "\n")) })
 	}
+	runs = slices.DeleteFunc(runs, func(r beamRun) bool { return r.want == "" })
+	for i, r := range runs {
+		r.node.Eval("Run%d = entity_programs:start(%s, #{%s})", i, r.program, r.options)
+	}
+	for i, r := range runs {
+		assert.Equal(t, r.want, r.node.Eval("entity_programs:result(Run%d)", i), "%s on %s with #{%s}", r.program, r.node.Name, r.options)
+	}
+}
+
+// beamRun is one run of a program.
+type beamRun struct {
+	node                   *beam.Node
+	program, options, want string
 }

@@ -2,18 +2,26 @@
 %% for its host.
 -module(entity_programs).
 
--export([run/2]).
+-export([start/2, result/1]).
 -export([casts_after_exit_signal/1, catch_all_receive/1, message_to_self/1, direct_read/1,
          batch_by_timeout/1, queue_length/1, selective_receive/1, exit_signal_after_receive/1]).
+-export([idle_worker_in_call/1, idle_hibernating_worker/1, idle_job_of_messages/1,
+         delete_behind_long_callback/1, singleton_outpaces_entity/1, entity_outpaces_entity/1]).
+-export([start_worker/2, start_task/1]).
 
 %% How long a program waits for something that must happen, in milliseconds.
 -define(PATIENCE, 30000).
+%% How long it waits for a stop that some releases never make, in milliseconds.
+-define(STOP_TIME, 5000).
 -define(ID, <<"a">>).
 
-%% Runs a program in a process of its own, whose exit stops its host.
--spec run(atom(), map()) -> term().
-run(Program, Options) ->
-    {_, Monitor} = spawn_monitor(fun() -> exit({shutdown, ?MODULE:Program(Options)}) end),
+%% Starts a program in a process of its own, whose exit stops its host.
+-spec start(atom(), map()) -> reference().
+start(Program, Options) ->
+    element(2, spawn_monitor(fun() -> exit({shutdown, ?MODULE:Program(Options)}) end)).
+
+-spec result(reference()) -> term().
+result(Monitor) ->
     receive
         {'DOWN', Monitor, _, _, {shutdown, Result}} -> Result;
         {'DOWN', Monitor, _, _, Reason} -> {failed, Reason}
@@ -86,6 +94,101 @@ behind_callback(Callback, Options) ->
     cast_all(Kind, [1, 2, 3]),
     Server ! proceed,
     notes_after_callback(Kind, Server).
+
+%% Stops
+
+%% A worker is no gen_server, although it is calling one when its start function returns.
+-spec idle_worker_in_call(map()) -> stopped | running.
+idle_worker_in_call(Options) ->
+    Callee = spawn_link(fun() -> receive {'$gen_call', _, _} -> timer:sleep(infinity) end end),
+    idle_worker(fun() -> gen_server:call(Callee, work, infinity) end, Options).
+
+-spec idle_hibernating_worker(map()) -> stopped | running.
+idle_hibernating_worker(Options) ->
+    idle_worker(fun() -> proc_lib:hibernate(timer, sleep, [infinity]) end, Options).
+
+idle_worker(Work, Options) ->
+    Kind = host({?MODULE, start_worker, [Work]}, Options#{idle => 100}),
+    {ok, Worker} = paxos_kv_entity:start(Kind, ?ID, ?PATIENCE),
+    await_stop(Worker).
+
+%% Returns once the worker waits.
+-spec start_worker(fun(() -> term()), binary()) -> {ok, pid()}.
+start_worker(Work, _) ->
+    Worker = proc_lib:spawn_link(Work),
+    await_waiting(Worker),
+    {ok, Worker}.
+
+await_waiting(Pid) ->
+    case process_info(Pid, status) of
+        {status, waiting} -> ok;
+        _ -> timer:sleep(1), await_waiting(Pid)
+    end.
+
+-spec idle_job_of_messages(map()) -> stopped | running.
+idle_job_of_messages(Options) ->
+    Kind = host(scripted_entity, Options#{idle => 100}),
+    Step = fun Step(Notes) -> self() ! Step, timer:sleep(10), {noreply, Notes} end,
+    Server = block(Kind, Step),
+    Server ! proceed,
+    await_stop(Server).
+
+await_stop(Pid) ->
+    Monitor = monitor(process, Pid),
+    receive {'DOWN', Monitor, _, _, _} -> stopped after ?STOP_TIME -> running end.
+
+%% Returns what becomes of an acknowledged cast behind a callback that outlasts a delete's timeout.
+-spec delete_behind_long_callback(map()) -> handled | dropped.
+delete_behind_long_callback(Options) ->
+    Kind = host(scripted_entity, Options#{shutdown => 100}),
+    Server = block(Kind, fun(Notes) -> {noreply, Notes} end),
+    Program = self(),
+    cast_all(Kind, [fun(Notes) -> Program ! handled, {noreply, Notes} end]),
+    _ = paxos_kv_entity:delete(Kind, ?ID, 3000),
+    Monitor = monitor(process, Server),
+    Server ! proceed,
+    receive handled -> handled; {'DOWN', Monitor, _, _, _} -> dropped end.
+
+%% Backlogs
+
+-spec singleton_outpaces_entity(map()) -> slowed | not_slowed.
+singleton_outpaces_entity(Options) ->
+    Start = fun(Kind, Send) ->
+        Spec = #{id => sender, start => {?MODULE, start_task, [Send]}, restart => temporary},
+        {ok, _} = paxos_kv_singleton:start_link(Kind, Spec)
+    end,
+    outpace(Start, Options).
+
+-spec entity_outpaces_entity(map()) -> slowed | not_slowed.
+entity_outpaces_entity(Options) ->
+    Start = fun(Kind, Send) ->
+        Callback = fun(Notes) -> Send(), {noreply, Notes} end,
+        ok = paxos_kv_entity:cast(Kind, <<"sender">>, Callback, ?PATIENCE)
+    end,
+    outpace(Start, Options).
+
+%% Returns whether a sender of slow casts is slowed down, so that the clean stop of the last host
+%% could finish them.
+outpace(Start, Options) ->
+    Kind = host(scripted_entity, Options#{shutdown => 200}),
+    Handled = counters:new(1, []),
+    Job = fun(Notes) -> timer:sleep(50), counters:add(Handled, 1, 1), {noreply, Notes} end,
+    [{ok, ok} = paxos_kv_entity:call(Kind, ?ID, Job, ?PATIENCE) || _ <- lists:seq(1, 5)],
+    Program = self(),
+    Start(Kind, fun() ->
+        [ok = paxos_kv_entity:cast(Kind, ?ID, Job, ?PATIENCE) || _ <- lists:seq(1, 25)],
+        Program ! {backlog, 30 - counters:get(Handled, 1)}
+    end),
+    receive
+        {backlog, Casts} when Casts =< 5 -> slowed;
+        {backlog, _} -> not_slowed
+    after ?PATIENCE ->
+        exit(not_sent)
+    end.
+
+-spec start_task(fun(() -> term())) -> {ok, pid()}.
+start_task(Work) ->
+    {ok, proc_lib:spawn_link(Work)}.
 
 %% Steps
 

@@ -71,8 +71,9 @@ add(Key, Message, #holdback{table = Table, server = Server}) ->
 -spec pass(holdback()) -> boolean().
 pass(none) ->
     false;
-pass(H) ->
-    first(H) =/= none andalso change(?OPEN, ?PASSING, H) andalso pass_first(H).
+pass(#holdback{state = State} = H) ->
+    atomics:get(State, 1) =:= ?OPEN andalso first(H) =/= none andalso
+        change(?OPEN, ?PASSING, H) andalso pass_first(H).
 
 %% The other process may have withdrawn or passed that request, and may have added another one.
 pass_first(H) ->

@@ -34,13 +34,16 @@ traits(Module) when is_atom(Module) ->
     #{module => Module, loop => behaviour};
 traits(Pid) ->
     {Module, Function, _} = proc_lib:translate_initial_call(Pid),
-    IsServer = erlang:function_exported(Module, handle_call, 3) orelse handles_casts(Module),
+    IsServer = is_server(Module),
     case {Function, loop(Pid, Module)} of
         {init, behaviour} when IsServer ->
             traits(Module);
         {_, Loop} ->
             #{module => undefined, loop => Loop}
     end.
+
+is_server(Module) ->
+    erlang:function_exported(Module, handle_call, 3) orelse handles_casts(Module).
 
 loop(Pid, Module) ->
     case {erlang:function_exported(Module, system_continue, 3), runs_behaviour(Pid, Module)} of
@@ -52,14 +55,17 @@ loop(Pid, Module) ->
             plain
     end.
 
-%% A hibernating process has no stack. Without proc_lib, the initial call is proc_lib:init_p/5.
+%% A hibernating process has no stack. Any process may be in a function for the clients of a
+%% behaviour, and would then never answer a request to suspend.
 runs_behaviour(Pid, Module) ->
     case process_info(Pid, [current_function, backtrace]) of
         [{_, {erlang, hibernate, _}}, _] ->
-            Module =/= proc_lib;
+            is_server(Module) orelse
+                lists:member(Module, [supervisor, supervisor_bridge, gen_event]);
         [_, {_, Backtrace}] ->
-            Calls = [<<"(gen_server:">>, <<"(gen_statem:">>, <<"(gen_event:">>],
-            binary:match(Backtrace, Calls) =/= nomatch;
+            OfClient = "call|rpc|start|stop|mc_|rec_nodes|\\w*(multi_call|_response)",
+            Frame = ["\\(gen_(server|statem|event):(?!", OfClient, ")"],
+            re:run(Backtrace, Frame, [{capture, none}]) =:= match;
         undefined ->
             false
     end.

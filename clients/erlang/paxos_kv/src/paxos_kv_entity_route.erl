@@ -148,7 +148,7 @@ on_located(none, R) ->
 %% The instances need each other to finish their work. Other callers would add to a backlog that no
 %% host can adopt. A gen_server cast may be from an instance, and would otherwise be lost anyway.
 on_located({draining, To}, #request{sender = Sender} = R) ->
-    case Sender =:= unknown orelse descends_from_slot(Sender) of
+    case Sender =:= unknown orelse ancestor(Sender) =/= none of
         true ->
             attempt(To, R);
         false ->
@@ -157,17 +157,21 @@ on_located({draining, To}, #request{sender = Sender} = R) ->
 on_located(To, R) ->
     attempt(To, R).
 
-descends_from_slot(Pid) when is_pid(Pid), node(Pid) =:= node() ->
+%% Returns whether a process belongs to the tree of an entity or a singleton. Their slots have
+%% different start functions.
+ancestor(Pid) when is_pid(Pid), node(Pid) =:= node() ->
     case {proc_lib:translate_initial_call(Pid), process_info(Pid, parent)} of
-        {{paxos_kv_entity_slot, _, _}, _} ->
-            true;
+        {{paxos_kv_entity_slot, enter, _}, _} ->
+            entity;
+        {{paxos_kv_entity_slot, init, _}, _} ->
+            singleton;
         {_, {parent, Parent}} ->
-            descends_from_slot(Parent);
+            ancestor(Parent);
         {_, undefined} ->
-            false
+            none
     end;
-descends_from_slot(_) ->
-    false.
+ancestor(_) ->
+    none.
 
 %% A supervisor stops its children one by one, and the later ones may still call this kind.
 locate_in_store(#request{name = Name, id = Id, deadline = Deadline}) ->
@@ -240,10 +244,11 @@ fail(Reason, #request{cause = Cause}) when Cause =:= none; Reason =:= not_repeat
 fail(Reason, #request{cause = Cause}) ->
     {error, Reason, Cause}.
 
-%% An instance does not wait, because the backlog may depend on its progress.
+%% An entity does not wait: the delay would add to its own backlog, and entities that cast to each
+%% other would slow each other down without a bound.
 pace({ok, Ms}, #request{op = cast, sender = Sender, deadline = Deadline})
   when is_integer(Ms), is_pid(Sender) ->
-    _ = descends_from_slot(Sender) orelse
+    _ = ancestor(Sender) =:= entity orelse
             timer:sleep(paxos_kv_entity_pacing:delay(Ms, paxos_kv_retry:left(Deadline))),
     {ok, ok};
 pace(Result, _) ->
