@@ -62,9 +62,9 @@
 // unchanged values. So two versions of a program, or Go and Elixir, can share a state. The first
 // save with a higher Kind.Version drops those fields, except for Elixir's __struct__.
 //
-// Unknown fields stay with their struct field or map key, unless the struct there gets another ID.
-// They do not follow a struct that moves, so raise the Version if they must not be lost. An element
-// of a slice keeps them if:
+// Unknown fields stay with their struct field or map key, unless the struct there has an ID that is
+// not zero, and gets another. They do not follow a struct that moves, so raise the Version if they
+// must not be lost. An element of a slice keeps them if:
 //
 //   - it has a field named ID, whose value is unique and unchanged; or
 //   - it is unchanged, and cannot be confused with an equal element; or

@@ -1,12 +1,14 @@
 package entity_test
 
 import (
+	"io/fs"
 	"testing"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
@@ -71,4 +73,17 @@ func TestHandlerUsesItsLocalAsProcess(t *testing.T) {
 	}
 	require.Equal(t, "xx", n.text())
 	require.Equal(t, self, n.pid(0, "a"))
+}
+
+func TestPanicInErrorOfHandlerEndsOnlyItsInstance(t *testing.T) {
+	withAndWithoutBatch(t, func(t *testing.T, r *repeating) {
+		r.do("a", appendText("a"))
+		_, err := r.play(r.ctx, r.Node(0), "a", r.register(func(s *note, _ *entity.Context) error {
+			s.Text = "lost"
+			return (*fs.PathError)(nil) // its Unwrap panics
+		}))
+		require.ErrorIs(t, err, paxoskv.ErrIndeterminate)
+		r.log.await(t, "PathError")
+		require.Equal(t, "a", r.text("a"))
+	})
 }

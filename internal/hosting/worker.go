@@ -16,7 +16,7 @@ func (t *typedInstance) work() {
 		if a, _, exit := t.next(); exit {
 			status = errShutdown
 		} else if a != nil {
-			status = t.handle(a)
+			status = t.handleOrCrash(a)
 		}
 		if !continues(status) {
 			_ = t.Flush(t.ctx) // the callers get its error
@@ -25,6 +25,18 @@ func (t *typedInstance) work() {
 			return
 		}
 	}
+}
+
+// handleOrCrash ends only the instance after a panic outside the handler, as a process would. The
+// methods of a handler's error can cause one.
+func (t *typedInstance) handleOrCrash(a *attempt) (status gen.ServerStatus) {
+	defer func() {
+		if r := recover(); r != nil {
+			_ = t.logPanic(failedMessage, r)
+			status = errPanic
+		}
+	}()
+	return t.handle(a)
 }
 
 // keepsWorking follows a request of the worker, and reports whether it has another.

@@ -19,8 +19,8 @@ type item struct {
 
 func TestReplacementInheritsNoUnknownFields(t *testing.T) {
 	checkSave(t, `#{id=>1,x=>1}`, item{2}, `#{id=>2}`, lossy)
-	checkSave(t, `#{id=>0,x=>1}`, item{2}, `#{id=>2}`, lossy)
-	checkSave(t, `#{x=>1}`, item{2}, `#{id=>2,x=>1}`, lossless) // this code has added the field ID
+	checkSave(t, `#{id=>0,x=>1}`, item{2}, `#{id=>2,x=>1}`, lossless) // it gets its first ID
+	checkSave(t, `#{x=>1}`, item{2}, `#{id=>2,x=>1}`, lossless)       // this code has added the field ID
 	checkSave(t, `#{id=>1,'__struct__'=>m}`, item{2}, `#{id=>2,'__struct__'=>m}`, lossless)
 
 	type Base struct{ ID int }

@@ -15,7 +15,7 @@ import (
 func (m *merger) structure(p *position, stored term.Map, old, next reflect.Value) term.Map {
 	fields, unknown := p.split(stored)
 	hasStoredID := p.id != nil && fields[p.id[0]].Key != nil
-	if hasStoredID && !m.inReplacement && m.idOf(p, old) != m.idOf(p, next) {
+	if hasStoredID && !m.inReplacement && !p.lacksID(old) && m.idOf(p, old) != m.idOf(p, next) {
 		m.inReplacement = true
 		defer func() { m.inReplacement = false }()
 	}
@@ -63,6 +63,12 @@ func (m *merger) idOf(p *position, v reflect.Value) string {
 		return ""
 	}
 	return m.encoding(id)
+}
+
+// lacksID reports whether the ID of the struct v has not been set. Setting it replaces no struct.
+func (p *position) lacksID(v reflect.Value) bool {
+	id, err := v.FieldByIndexErr(p.id)
+	return err != nil || id.IsZero()
 }
 
 // split returns the stored pair from which each field of a struct loads, which is zero if there is
