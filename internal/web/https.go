@@ -30,6 +30,9 @@ func (s *Server) setUpTLS() error {
 	if s.access.Certificate == (KeyPair{}) {
 		return nil
 	}
+	if s.access.Certificate.Cert == "" || s.access.Certificate.Key == "" {
+		return fmt.Errorf("%w: HTTPS needs both a certificate and its key, but the path of one is empty", dist.ErrOptions)
+	}
 	var err error
 	s.certificate, err = mtls.LoadKeyPair(s.access.Certificate.Cert, s.access.Certificate.Key)
 	if err != nil {
