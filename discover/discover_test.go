@@ -3,6 +3,7 @@ package discover_test
 import (
 	"context"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -191,4 +192,14 @@ func TestParseAcceptsOnlyValidURLs(t *testing.T) {
 		require.Error(t, err, wrong)
 		require.True(t, strings.HasPrefix(err.Error(), `"`+wrong+`" is not`), err)
 	}
+}
+
+func TestDNSUsesGivenResolver(t *testing.T) {
+	z := startZone(t, "kv.test. 0 A 10.0.0.1")
+	resolver := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, z.Address)
+	}}
+	nodes, err := discover.DNS{Node: "n", Name: "kv.test.", Resolver: resolver}.Discover(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, []discover.Node{{Name: "n@10.0.0.1"}}, nodes)
 }

@@ -3,6 +3,7 @@ package probe
 import (
 	"fmt"
 	"log/slog"
+	"net"
 	"testing"
 
 	ergo "github.com/ergo-services/ergo/node"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/client"
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -28,22 +30,29 @@ func TestClientsAreNotProbed(t *testing.T) {
 	require.ElementsMatch(t, []string{"client1@a", "client2@a", "clients@a", "node1@h", "node2@h"}, p.unvisited())
 }
 
+var clientOptions = client.Options{Host: "127.0.0.1", Cookie: "secret", Patience: expect.Timeout}
+
+// startNode starts a node without a store.
+func startNode(t *testing.T, name string) *dist.Wire {
+	wire, node, err := dist.Start(t.Context(), name,
+		ergo.Options{System: ergo.System{DisableAnonMetrics: true}},
+		dist.Options{Cookie: "secret", Listen: "127.0.0.1:0", EPMD: dist.EPMD{Off: true},
+			HandshakeTimeout: expect.Timeout, Log: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	t.Cleanup(wire.Stop)
+	t.Cleanup(node.Stop)
+	return wire
+}
+
 // Another client holds one of two names, so every second probe begins with a name that is taken.
 func TestLookReplacesTakenClientName(t *testing.T) {
 	defer func(names int) { client.Names = names }(client.Names)
 	client.Names = 2
 
 	const name = "node1@127.0.0.1"
-	wire, node, err := dist.Start(t.Context(), name,
-		ergo.Options{System: ergo.System{DisableAnonMetrics: true}},
-		dist.Options{Cookie: "secret", Listen: "127.0.0.1:0", EPMD: dist.EPMD{Off: true},
-			Log: slog.New(slog.DiscardHandler)})
-	require.NoError(t, err)
-	defer wire.Stop()
-	defer node.Stop()
-
+	wire := startNode(t, name)
 	o := Options{
-		Options: client.Options{Host: "127.0.0.1", Cookie: "secret", Patience: expect.Timeout},
+		Options: clientOptions,
 		Nodes:   []string{name},
 		Ports:   map[string]int{name: int(wire.Port())},
 	}
@@ -60,4 +69,39 @@ func TestLookReplacesTakenClientName(t *testing.T) {
 		require.Len(t, facts.Nodes, 1)
 		require.Equal(t, doctor.NoStore, facts.Nodes[0].Reach, facts.Nodes[0].Why)
 	}
+}
+
+// lookAtOne returns the only node that a probe finds. Its EPMD is the test's own, and is empty.
+func lookAtOne(t *testing.T, o Options) doctor.Node {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer epmd.Serve(listener).Close()
+	t.Setenv(epmd.PortEnv, fmt.Sprint(listener.Addr().(*net.TCPAddr).Port))
+	facts, err := Look(t.Context(), o)
+	require.NoError(t, err)
+	require.Len(t, facts.Nodes, 1)
+	return facts.Nodes[0]
+}
+
+func TestLookUsesReportedAddressOfUnregisteredNode(t *testing.T) {
+	const name = "node1@127.0.0.1"
+	o := Options{Options: clientOptions, Nodes: []string{name}}
+	address := fmt.Sprint("127.0.0.1:", startNode(t, name).Port())
+	require.Equal(t, doctor.Unregistered, lookAtOne(t, o).Reach)
+	o.Addresses = map[string]string{name: address}
+	require.Equal(t, doctor.NoStore, lookAtOne(t, o).Reach)
+}
+
+// EPMD has no host parts, so a name from there is a guess. A name from the user is not.
+func TestLookCorrectsOnlyRegisteredNames(t *testing.T) {
+	const guessed, actual = "node1@guessed.invalid", "node1@127.0.0.2"
+	port := int(startNode(t, actual).Port())
+	o := Options{Options: clientOptions, Nodes: []string{guessed},
+		Addresses: map[string]string{guessed: fmt.Sprint("127.0.0.1:", port)},
+		Ports:     map[string]int{"node2@127.0.0.1": port}} // with any port, a probe uses no EPMD
+	require.Equal(t, doctor.Misnamed, lookAtOne(t, o).Reach)
+	o.Registered = true
+	found := lookAtOne(t, o)
+	require.Equal(t, actual, found.Name)
+	require.Equal(t, doctor.NoStore, found.Reach, found.Why)
 }

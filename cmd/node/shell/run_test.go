@@ -124,3 +124,13 @@ func TestLogsKeepLinesWhole(t *testing.T) {
 	all.Wait()
 	require.Equal(t, "f"+strings.Repeat("line\n", 400), out.String())
 }
+
+func TestPipeStopsOnError(t *testing.T) {
+	s, _ := newShell()
+	s.StopOnError = true
+	var out strings.Builder
+	err := s.Pipe(t.Context(), strings.NewReader("say first\noops\nsay last\n"), &out)
+	require.ErrorIs(t, err, shell.ErrScript)
+	require.ErrorContains(t, err, "line 2")
+	require.Equal(t, "first\nwrong\n", out.String())
+}
