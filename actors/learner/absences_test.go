@@ -51,6 +51,25 @@ func TestAbsenceIsReportedOnceForEachKey(t *testing.T) {
 	require.Equal(t, "closed", nextEvent(t, a))
 }
 
+// The request of another node arrives encoded, and its long list is decoded separately.
+func TestAbsencesOfLongEncodedRequest(t *testing.T) {
+	t.Parallel()
+	n := apptest.Node(t, app.New(app.Options{Size: 1}))
+	a := apptest.Spawn(t, n)
+	ask := func(count int) string {
+		keys := make(etf.List, count)
+		for i := range keys {
+			keys[i] = etf.Tuple{i}
+		}
+		request, err := term.Encode(etf.Tuple{etf.Atom("watch_absence"), a.Self(), keys})
+		require.NoError(t, err)
+		return term.Format(a.Ask(t, learnerName, term.Raw(request)))
+	}
+	require.Contains(t, ask(1025), "bad_request")
+	require.Equal(t, "ok", ask(1024))
+	require.Regexp(t, `^{absent,\[{\d+}`, nextEvent(t, a))
+}
+
 func TestAbsencesHaveTheirOwnBudget(t *testing.T) {
 	t.Parallel()
 	n := apptest.Node(t, app.New(app.Options{Size: 1, Limits: paxoskv.Limits{Subscriptions: 100 << 10}}))
