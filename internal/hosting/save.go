@@ -71,14 +71,14 @@ func (s *Save) Writes() (w fenced.Writes, _ error) {
 // CheckSave returns ErrTooLarge if a save exceeds a limit. stored and next are the sizes of the
 // state before and after it.
 func CheckSave(stored, next int, w *fenced.Writes, valueLimit int) error {
+	if err := handlerenv.StateBytes.Check(next); err != nil && next > stored && !w.IsEmpty() {
+		return fmt.Errorf("%w; only a plain call without messages can grow such a state", err)
+	}
 	if next+recordTupleBytes > valueLimit {
 		return driver.TooLarge("value", next+recordTupleBytes, valueLimit)
 	}
 	if w.IsEmpty() {
 		return nil
-	}
-	if err := handlerenv.StateBytes.Check(next); err != nil && next > stored {
-		return fmt.Errorf("%w; only a plain call without messages can grow such a state", err)
 	}
 	switch size := w.Size.Plus(txn.Size{Exempt: stored + next}); {
 	case size.Fits(valueLimit):
