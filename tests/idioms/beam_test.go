@@ -2,7 +2,10 @@ package idioms
 
 import (
 	"encoding/json"
+	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -24,6 +27,10 @@ func TestBEAM(t *testing.T) {
 		other := erlclient.Start(t, o, "other"+o.Release+"@127.0.0.1", network, members...)
 		loadModules(t, o, caller, other)
 
+		chosen := modes
+		if o == beam.Ends()[1] { // tests/clients has what depends on the release of OTP
+			chosen = append(slices.Clone(modes), keyed, message)
+		}
 		var all []expectation
 		for _, suite := range beamSuites {
 			idioms := listIdioms(t, caller, suite)
@@ -35,7 +42,7 @@ func TestBEAM(t *testing.T) {
 					loadElixir(t, o, caller, other)
 				}
 				for _, i := range idioms {
-					t.Run(i.name, func(t *testing.T) { i.run(t, caller, other) })
+					t.Run(i.name, func(t *testing.T) { i.run(t, chosen, caller, other) })
 				}
 			})
 		}
@@ -50,10 +57,16 @@ type beamIdiom struct {
 }
 
 func listIdioms(t *testing.T, n *beam.Node, suite string) (idioms []beamIdiom) {
-	for _, row := range parseRows(t, n.Eval("idiom_runner:list(%s_idioms)", suite)) {
-		i := beamIdiom{suite, row[0], expectation{want: row[1]}}
-		if len(row) > 2 {
-			i.differs = &difference{scope(row[2]), row[3], row[4]}
+	for _, row := range parseRows[[3][]string](t, n.Eval("idiom_runner:list(%s_idioms)", suite)) {
+		i := beamIdiom{suite, row[0][0], expectation{want: row[0][1]}}
+		if d := row[1]; len(d) > 0 {
+			i.differs = &difference{scope(d[0]), d[1], d[2]}
+		}
+		if d := row[2]; len(d) > 0 {
+			i.repeatable = &repeatableDifference{topic: d[1], wants: d[2:]}
+			for name := range strings.SplitSeq(strings.Trim(d[0], "[]"), ",") {
+				i.repeatable.modes = append(i.repeatable.modes, mode(name))
+			}
 		}
 		idioms = append(idioms, i)
 	}
@@ -61,19 +74,20 @@ func listIdioms(t *testing.T, n *beam.Node, suite string) (idioms []beamIdiom) {
 	return idioms
 }
 
-// run runs the idiom in all modes.
-func (i beamIdiom) run(t *testing.T, caller, other *beam.Node) {
-	results := make(map[mode]string)
-	for _, row := range parseRows(t, caller.Eval("idiom_runner:run(%s_idioms, %q, '%s')", i.suite, i.name, other.Name)) {
+// run runs the idiom in the chosen modes at once.
+func (i beamIdiom) run(t *testing.T, chosen []mode, caller, other *beam.Node) {
+	results, list := make(map[mode]string), strings.ReplaceAll(fmt.Sprint(chosen), " ", ",")
+	text := caller.Eval("idiom_runner:run(%s_idioms, %q, %s, '%s')", i.suite, i.name, list, other.Name)
+	for _, row := range parseRows[[]string](t, text) {
 		results[mode(row[0])] = row[1]
 	}
-	for _, m := range modes {
+	for _, m := range chosen {
 		i.check(t, m, results[m])
 	}
 }
 
 // parseRows parses lists of ASCII strings, which Erlang prints as JSON does.
-func parseRows(t *testing.T, text string) (rows [][]string) {
+func parseRows[Row any](t *testing.T, text string) (rows []Row) {
 	require.NoError(t, json.Unmarshal([]byte(text), &rows), text)
 	return rows
 }

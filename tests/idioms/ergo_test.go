@@ -20,7 +20,7 @@ type idiom struct {
 	run     func(s *subject) any
 }
 
-func (i idiom) expectation() expectation { return expectation{i.want, i.differs} }
+func (i idiom) expectation() expectation { return expectation{want: i.want, differs: i.differs} }
 
 var ergoIdioms = slices.Concat(startIdioms, callIdioms, directIdioms, timerIdioms, signalIdioms, statusIdioms, orderIdioms, burstIdioms)
 

@@ -31,6 +31,10 @@ const (
 	move mode = "move"
 	// cleanStop is an entity on another node, whose host stops.
 	cleanStop mode = "stop"
+	// keyed and message are like settled, but send each call as a keyed call or as a message. In Go
+	// only a Type accepts those, which is no gen.Server.
+	keyed   mode = "keyed"
+	message mode = "message"
 )
 
 var modes = []mode{plain, settled, move, cleanStop}
@@ -45,6 +49,8 @@ const (
 	moving scope = "moving"
 	// sometimes depends on scheduling, so an entity may have either result.
 	sometimes scope = "sometimes"
+	// repeatable is the scope of a repeatableDifference.
+	repeatable scope = "repeatable"
 )
 
 // difference is a row of the manual, with the result that it causes in one idiom.
@@ -54,17 +60,28 @@ type difference struct {
 	want  string
 }
 
+// repeatableDifference is a row of the manual, with the results that it may cause in the modes
+// keyed and message.
+type repeatableDifference struct {
+	modes []mode
+	topic string
+	wants []string
+}
+
 // expectation has the results of an idiom, as text.
 type expectation struct {
 	// want is the result of a plain process.
-	want    string
-	differs *difference
+	want       string
+	differs    *difference
+	repeatable *repeatableDifference
 }
 
 // in returns the results that are right in a mode.
 func (e expectation) in(m mode) []string {
 	switch d := e.differs; {
-	case d == nil, m == plain, m == settled && d.scope == moving:
+	case e.repeatable != nil && slices.Contains(e.repeatable.modes, m):
+		return e.repeatable.wants
+	case d == nil, m == plain, !m.moves() && d.scope == moving:
 		return []string{e.want}
 	case d.scope == sometimes:
 		return []string{e.want, d.want}
@@ -90,6 +107,10 @@ func requireListed(t *testing.T, section string, all []expectation) {
 		if d := e.differs; d != nil {
 			require.NotEqual(t, e.want, d.want, "%q is no difference", d.topic)
 			declared[row{d.topic, string(d.scope)}] = 1
+		}
+		if d := e.repeatable; d != nil {
+			require.NotEqual(t, []string{e.want}, d.wants, "%q is no difference", d.topic)
+			declared[row{d.topic, string(repeatable)}] = 1
 		}
 	}
 	for _, r := range markdown.Read(t, repo.Path("docs/reference/entity-differences.md")).Table(section) {

@@ -33,7 +33,8 @@ with_mailbox(Which, #{name := Name} = Idiom) ->
 
 order() ->
     [#{name => "casts and calls keep their order",
-       want => [1, 2, 3, 4],
+       want => {4, in_order},
+       repeatable => {[message], "Order of messages", [{4, in_order}, {4, reordered}]},
        run => fun(S) ->
            hold(S),
            cast(S, 1),
@@ -43,7 +44,7 @@ order() ->
            cast(S, 4),
            release(S),
            ok = Await(),
-           notes(S)
+           summary(notes(S))
        end},
      #{name => "send_request keeps its order",
        want => {?STEPS, in_order},
@@ -103,6 +104,7 @@ order() ->
 batches() ->
     [#{name => "calls are batched with the timeout 0",
        want => {[{timeout, 21}], [timeout]},
+       repeatable => idiom:deferred(),
        run => fun(S) ->
            Add = fun(From, Notes) -> {noreply, [{waiting, From} | Notes], 0} end,
            First = async_call(S, fun(From, []) ->

@@ -65,18 +65,35 @@ replies() ->
        end},
      #{name => "reply before the callback returns",
        want => {early, [finished]},
-       run => fun(S) ->
-           Reply = call(S, fun(From, []) ->
+       repeatable => {[keyed], "Early reply", [{timeout, [finished]}]},
+       run => fun(#{mode := Mode} = S) ->
+           Callback = fun(From, []) ->
                gen_server:reply(From, early),
                pause(S),
                {noreply, [finished]}
-           end),
+           end,
+           Reply =
+               case Mode of
+                   keyed -> gen_server:wait_response(idiom:send_request(S, Callback), 100);
+                   _ -> call(S, Callback)
+               end,
+           paused = reported(),
            midway(S),
            release(S),
            {Reply, notes(S)}
        end},
+     #{name => "save before the reply",
+       want => done,
+       repeatable => {[keyed], "Save in a call", [killed]},
+       run => fun(S) ->
+           call(S, fun(_, []) ->
+               midway(S),
+               {reply, done, idiom:save([])}
+           end)
+       end},
      #{name => "deferred reply from a worker",
        want => from_worker,
+       repeatable => idiom:deferred([keyed, message], [from_worker]),
        run => fun(S) ->
            call(S, fun(From, []) ->
                spawn_link(fun() ->
@@ -88,6 +105,7 @@ replies() ->
        end},
      #{name => "deferred reply from a later cast",
        want => later,
+       repeatable => idiom:deferred(),
        run => fun(S) ->
            Await = async_call(S, deferring(S)),
            From = reported(),
@@ -97,6 +115,7 @@ replies() ->
        end},
      #{name => "deferred reply from a later call",
        want => {second, first},
+       repeatable => idiom:deferred(),
        run => fun(S) ->
            Await = async_call(S, deferring(S)),
            From = reported(),
@@ -142,6 +161,7 @@ replies() ->
        end},
      #{name => "send_request and wait_response",
        want => {timeout, later},
+       repeatable => idiom:deferred([keyed], []),
        run => fun(S) ->
            Request = idiom:send_request(S, deferring(S)),
            From = reported(),
@@ -152,6 +172,7 @@ replies() ->
        end},
      #{name => "a collection of requests",
        want => [{second, 2}, {first, 1}],
+       repeatable => idiom:deferred([keyed], []),
        run => fun(S) ->
            One = gen_server:reqids_add(idiom:send_request(S, deferring(S)), first,
                                        gen_server:reqids_new()),
@@ -203,6 +224,7 @@ replies() ->
 actions() ->
     [#{name => "timeout",
        want => {timeout, 1},
+       repeatable => idiom:deferred(),
        run => fun(S) ->
            call(S, fun(From, []) ->
                midway(S),
@@ -211,6 +233,7 @@ actions() ->
        end},
      #{name => "hibernate",
        want => awake,
+       repeatable => idiom:deferred(),
        run => fun(S) ->
            Await = async_call(S, fun(From, []) ->
                report(S, From),
@@ -272,6 +295,7 @@ messages() ->
        end},
      #{name => "a timer ends a call",
        want => {tick, 1},
+       repeatable => idiom:deferred(),
        run => fun(S) ->
            call(S, fun(From, []) ->
                midway(S),
@@ -308,6 +332,7 @@ messages() ->
 signals() ->
     [#{name => "monitor a worker",
        want => result,
+       repeatable => idiom:deferred(),
        run => fun(S) ->
            {{'DOWN', _, process, _, Reason}, 1} = call(S, fun(From, []) ->
                spawn_monitor(exiting(S, result)),
@@ -317,6 +342,7 @@ signals() ->
        end},
      #{name => "trap the exit of a worker",
        want => failure,
+       repeatable => idiom:deferred(),
        run => fun(S) ->
            {{'EXIT', _, Reason}, 1} = call(S, fun(From, []) ->
                process_flag(trap_exit, true),
@@ -327,6 +353,7 @@ signals() ->
        end},
      #{name => "exit with a linked worker",
        want => failure,
+       repeatable => idiom:deferred([keyed, message], [failure]),
        run => fun(S) ->
            Monitor = watch(S),
            _ = call(S, fun(_, []) ->
@@ -364,6 +391,16 @@ stops() ->
            end),
            {Reply, reported(), exit_reason(Monitor)}
        end},
+     #{name => "reply, and then stop",
+       want => bye,
+       repeatable => {[keyed, message], "Stop after an early reply", [killed]},
+       run => fun(S) ->
+           call(S, fun(From, []) ->
+               midway(S),
+               gen_server:reply(From, bye),
+               {stop, normal, []}
+           end)
+       end},
      #{name => "stop in a cast",
        want => {{shutdown, done}, {shutdown, done}},
        run => fun(S) ->
@@ -400,6 +437,7 @@ stops() ->
      #{name => "a crash in a call",
        want => {{exit, failure}, failure, failure},
        differs => {always, "Failed call", {{error, indeterminate}, failure, failure}},
+       repeatable => {[keyed, message], "Save after a crash", [killed]},
        run => fun(S) ->
            Monitor = watch_terminate(S),
            Result = call(S, fun(_, []) ->

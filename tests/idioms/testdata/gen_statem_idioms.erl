@@ -71,6 +71,7 @@ transitions() ->
        end},
      #{name => "hibernate",
        want => cast,
+       repeatable => idiom:deferred(),
        run => fun(S) ->
            Await = async_call(S, fun({call, From}, _, _) ->
                report(S, From),
@@ -114,6 +115,7 @@ transitions() ->
 postponements() ->
     [#{name => "a postponed call",
        want => opened,
+       repeatable => idiom:deferred(),
        run => fun(S) ->
            Await = async_call(S, fun
                ({call, _}, locked, _) ->
@@ -149,16 +151,19 @@ postponements() ->
 timeouts() ->
     [#{name => "an event timeout ends a call",
        want => timeout,
+       repeatable => idiom:deferred(),
        run => fun(S) ->
            await_timeout(S, timeout)
        end},
      #{name => "a state timeout ends a call",
        want => state_timeout,
+       repeatable => idiom:deferred(),
        run => fun(S) ->
            await_timeout(S, state_timeout)
        end},
      #{name => "a generic timeout ends a call",
        want => {timeout, retry},
+       repeatable => idiom:deferred(),
        run => fun(S) ->
            await_timeout(S, {timeout, retry})
        end},

@@ -4,7 +4,7 @@
 -export([call/2, call/3, cast/2, async_call/2, send_request/2, response/2, name/1, pid/1, notes/1]).
 -export([midway/1, moved/1, while_moving/2, pause/1, hold/1, release/1, report/2, reported/0]).
 -export([watch/1, exit_reason/1, await_hibernation/1, eventually/2, patience/0]).
--export([load/1, save/1]).
+-export([load/1, save/1, deferred/0, deferred/2]).
 
 -type subject() :: idiom_runner:subject().
 
@@ -16,10 +16,13 @@ patience() ->
 %% Requests
 
 -spec call(subject(), term()) -> term().
+call(#{mode := message} = S, Request) ->
+    idiom_mail:call(S, Request);
 call(S, Request) ->
     call(S, Request, patience()).
 
-%% Returns the reply, {exit, Reason} or an entity's {error, Reason}.
+%% Returns the reply, {exit, Reason} or an entity's {error, Reason}. A message has no timeout, so
+%% that mode sends a plain call.
 -spec call(subject(), term(), timeout()) -> term().
 call(#{mode := plain, pid := Pid}, Request, Timeout) ->
     try
@@ -27,6 +30,11 @@ call(#{mode := plain, pid := Pid}, Request, Timeout) ->
     catch
         exit:{Reason, {gen_server, call, _}} -> {exit, Reason}
     end;
+%% With a given end, a keyed call needs no request for the time, which async_call/2 would mistake
+%% for the call.
+call(#{mode := keyed, kind := Kind, id := Id}, Request, Timeout) ->
+    Key = {term_to_binary(make_ref()), os:system_time(millisecond) + timer:hours(1)},
+    unwrap(paxos_kv_entity:call(Kind, Id, Request, #{once => Key, timeout => Timeout}));
 call(#{kind := Kind, id := Id}, Request, Timeout) ->
     unwrap(paxos_kv_entity:call(Kind, Id, Request, Timeout)).
 
@@ -53,6 +61,8 @@ async_call(S, Request) ->
 -spec send_request(subject(), term()) -> gen_server:request_id().
 send_request(#{mode := plain, pid := Pid}, Request) ->
     gen_server:send_request(Pid, Request);
+send_request(#{mode := keyed, kind := Kind, id := Id}, Request) ->
+    gen_server:send_request(Kind, {once, Id, Request, #{timeout => patience()}});
 send_request(#{kind := Kind, id := Id}, Request) ->
     gen_server:send_request(Kind, {call, Id, Request, patience()}).
 
@@ -74,7 +84,7 @@ pid(#{kind := Kind, id := Id}) -> paxos_kv_entity:whereis_name({Kind, Id}).
 -spec notes(subject()) -> [term()].
 notes(S) ->
     idiom_runner:await_move(S),
-    call(S, notes).
+    call(S, notes, patience()).
 
 %% Progress
 
@@ -92,6 +102,8 @@ moved(S) ->
 
 %% Calls Fun after the move has begun. An unanswered call keeps a scripted_server running meanwhile.
 -spec while_moving(subject(), fun(() -> Result)) -> Result.
+while_moving(#{mode := Mode}, Fun) when Mode =:= keyed; Mode =:= message ->
+    Fun();
 while_moving(S, Fun) ->
     Await = async_call(S, fun(From, Notes) ->
         report(S, From),
@@ -171,6 +183,17 @@ poll(What, Condition, Deadline) ->
         {false, false} ->
             exit({timeout, What})
     end.
+
+%% The difference of an idiom whose call returns from its callback without a reply
+
+-spec deferred() -> idiom_runner:repeatable().
+deferred() ->
+    deferred([keyed, message], []).
+
+%% Others has the results of a run that ends before the host has noticed the missing reply.
+-spec deferred([keyed | message], Others :: [term()]) -> idiom_runner:repeatable().
+deferred(Modes, Others) ->
+    {Modes, "Deferred reply", [killed | Others]}.
 
 %% State, which a plain process keeps only in memory
 

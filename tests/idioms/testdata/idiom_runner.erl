@@ -5,9 +5,9 @@
 %% paxos_kv_entity:child_spec/3.
 -module(idiom_runner).
 
--export([list/1, run/3, begin_move/1, await_move/1, start/2, init_of/1]).
+-export([list/1, run/4, begin_move/1, await_move/1, start/2, init_of/1]).
 
--export_type([idiom/0, subject/0]).
+-export_type([idiom/0, repeatable/0, subject/0]).
 
 -type idiom() :: #{
     name := string(),
@@ -16,20 +16,28 @@
     %% The columns When and Topic of docs/reference/entity-differences.md, and the result for an
     %% entity.
     differs => {always | sometimes | moving, string(), term()},
+    repeatable => repeatable(),
     %% Further options of the hosts.
     options => map(),
     run := fun((subject()) -> term())
 }.
 
+%% A further difference, in the modes that send calls as keyed calls or as messages: the modes, the
+%% Topic, and the possible results. The result killed means that the host has killed the instance.
+-type repeatable() :: {[keyed | message], string(), [term()]}.
+
+-type mode() :: plain | entity | move | stop | keyed | message.
+
 %% The server of one run. pid is its first process, and driver the process that runs the idiom.
--type subject() :: #{mode := plain | entity | move | stop, driver := pid(), atom() => term()}.
+-type subject() :: #{mode := mode(), driver := pid(), atom() => term()}.
 
 %% The time for a drain, in milliseconds. An idiom ends within its first third.
 -define(SHUTDOWN, 60000).
 
--spec list(module()) -> [[string()]].
+%% Returns three lists for each idiom: its name and result, and its two kinds of difference.
+-spec list(module()) -> [[[string()]]].
 list(Table) ->
-    [[Name, format(Want) | difference(Idiom)]
+    [[[Name, format(Want)], difference(Idiom), repeatable(Idiom)]
      || #{name := Name, want := Want} = Idiom <- Table:idioms()].
 
 difference(#{differs := {When, Topic, Want}}) ->
@@ -37,25 +45,36 @@ difference(#{differs := {When, Topic, Want}}) ->
 difference(_) ->
     [].
 
+repeatable(#{repeatable := {Modes, Topic, Results}}) ->
+    [format(Modes), Topic | lists:map(fun format/1, Results)];
+repeatable(_) ->
+    [].
+
 format(Term) ->
     lists:flatten(io_lib:format("~0p", [Term], [{chars_limit, 500}])).
 
 %% Returns each mode with its result. Other is the node whose host joins or stops.
--spec run(module(), string(), node()) -> [[string()]].
-run(Table, Name, Other) ->
+-spec run(module(), string(), [mode()], node()) -> [[string()]].
+run(Table, Name, Modes, Other) ->
     [#{run := Run} = Idiom] = [Idiom || #{name := N} = Idiom <- Table:idioms(), N =:= Name],
     S = #{server => Table:server(), other => Other, options => maps:get(options, Idiom, #{})},
     Drivers = [{Mode, spawn_monitor(fun() -> exit({result, drive(Run, S#{mode => Mode})}) end)}
-               || Mode <- [plain, entity, move, stop]],
-    _ = [timer:kill_after(2 * idiom:patience(), Pid) || {_, {Pid, _}} <- Drivers],
-    [[format(Mode), format(result(Monitor))] || {Mode, {_, Monitor}} <- Drivers].
+               || Mode <- Modes],
+    Deadline = erlang:monotonic_time(millisecond) + 2 * idiom:patience(),
+    [[format(Mode), format(result(Driver, Deadline))] || {Mode, Driver} <- Drivers].
 
-result(Monitor) ->
+result({Pid, Monitor}, Deadline) ->
     receive
         {'DOWN', Monitor, _, _, {result, Result}} ->
             Result;
+        {'DOWN', Monitor, _, _, killed} ->
+            killed;
         {'DOWN', Monitor, _, _, Reason} ->
             {idiom_failed, Reason}
+    after max(0, Deadline - erlang:monotonic_time(millisecond)) ->
+        demonitor(Monitor, [flush]),
+        exit(Pid, kill),
+        {idiom_failed, timeout}
     end.
 
 drive(Run, Options) ->
@@ -64,9 +83,36 @@ drive(Run, Options) ->
     Hosted = start_hosts(Options#{kind => Kind, driver => self()}),
     {ok, Witness} = start(Hosted, none),
     {ok, S} = start(Hosted#{witness => Witness}, none),
+    run_idiom(Run, S).
+
+run_idiom(Run, #{mode := keyed} = S) ->
+    unless_killed(Run, S);
+run_idiom(Run, #{mode := message} = S) ->
+    Result = unless_killed(Run, S#{tracer => idiom_mail:start_tracer()}),
+    idiom_mail:await_all(S),
+    Result;
+run_idiom(Run, S) ->
     Result = Run(S),
     await_move(S), % fails if the idiom has not begun the move, or has blocked it
     Result.
+
+%% The driver is killed with its server, because the idiom would wait for a reply in vain.
+unless_killed(Run, #{driver := Driver, pid := Pid} = S) ->
+    {Watcher, Watching} = spawn_monitor(fun() -> watch(Pid, Driver) end),
+    receive {watching, Watcher} -> ok end,
+    try
+        Run(S)
+    after
+        is_process_alive(Pid) orelse idiom:exit_reason(Watching)
+    end.
+
+watch(Server, Driver) ->
+    _ = [monitor(process, Pid) || Pid <- [Server, Driver]],
+    Driver ! {watching, self()},
+    receive
+        {'DOWN', _, _, Server, killed} -> exit(Driver, kill);
+        {'DOWN', _, _, _, _} -> ok
+    end.
 
 start_hosts(#{mode := plain} = S) ->
     S;
@@ -81,10 +127,12 @@ start_hosts(S) ->
     S.
 
 %% Returns the parent of the host, which stops it on request or when the driver exits.
-start_host(Node, #{kind := Kind, server := Server, options := Options, driver := Driver}) ->
+start_host(Node, #{kind := Kind, server := Server, options := Given, driver := Driver} = S) ->
+    IsRepeatable = lists:member(maps:get(mode, S), [keyed, message]),
+    Options = Given#{shutdown => ?SHUTDOWN, repeatable => IsRepeatable},
     spawn(Node, fun() ->
         Monitor = monitor(process, Driver),
-        {ok, _} = paxos_kv_entity:start_link(Kind, Server, Options#{shutdown => ?SHUTDOWN}),
+        {ok, _} = paxos_kv_entity:start_link(Kind, Server, Options),
         receive
             stop -> exit(shutdown);
             {'DOWN', Monitor, _, _, _} -> exit(shutdown)
