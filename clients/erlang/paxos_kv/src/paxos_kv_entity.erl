@@ -438,7 +438,11 @@ save(State) ->
 %%
 %% Setting an alarm raises `alarms_not_enabled' in a singleton, or without the option `alarms'.
 %% While the kind has a host of release 0.4, a new alarm returns `{error, old_hosts}' and saves
-%% nothing.
+%% nothing. Unless the callback of a message then makes another save, the instance is killed and
+%% the message repeats. So does a keyed call that replies as if it had saved.
+%%
+%% After a keyed call or a message has returned `{stop, Reason, Reply, State}' without a save, the
+%% saves of `terminate/2' are written only when that has returned, together with Reply.
 %%
 %% The options `reply', `post' and `cancel' commit in one transaction with the state. These errors
 %% are raised before anything is written:
@@ -447,7 +451,8 @@ save(State) ->
 %% <li>`{stale_message, Ticket}' for a message that was saved already, or built in another
 %% callback;</li>
 %% <li>`{not_the_receiver, Ticket}' for the cancellation of a message to another entity;</li>
-%% <li>`{too_large, {Limit, Amount, Maximum}}', or `{too_large, transaction}' above 2 MiB;</li>
+%% <li>`{too_large, {Limit, Amount, Maximum}}', or `{too_large, transaction}' if the messages
+%% exceed 2 MiB, or the save with the stored state exceeds the store's limit value;</li>
 %% <li>`{refused, transaction}' if a node of the store has release 0.3 or earlier.</li>
 %% </ul>
 -spec save(State :: term(), save_options()) -> ok | {error, old_hosts}.
@@ -479,7 +484,7 @@ message(Name, Id, Request) ->
 %%
 %% The receiver gets Request as a call, and consumes the message with its first save or its reply.
 %% The message repeats with a backoff if, before a save, the callback crashes or replies
-%% `{error, {failed, _} | unknown_request | bad_request}'.
+%% `{error, {failed, _} | unknown_request | bad_request | old_hosts}'.
 -spec message(atom(), id(), term(), message_options()) -> {ticket(), message()}.
 message(Name, Id, Request, Options) when is_map(Options) ->
     message(Name, Id, Request, maps:to_list(Options));

@@ -10,16 +10,9 @@
 save(#{state := State, alarm := Alarm, posts := Posts, deleted := Deleted}, Options, Entity) ->
     Receipts = [paxos_kv_entity_receipt:encode_reply(Options) || maps:get(once, Entity, false)],
     {Canceled, Kept} = partition_messages(Deleted, Entity),
-    Stored = stored(Entity),
-    case {Receipts, Posts, Deleted} of
-        {[], [], []} ->
-            paxos_kv_entity_store_limits:check_swap(State);
-        _ ->
-            ok = paxos_kv_entity_commit:check_state(State, Stored),
-            Others = Receipts ++ Deleted ++ lists:map(fun value/1, Canceled) ++
-                [Term || {Key, Value} <- Posts, Term <- [Key, Value]],
-            paxos_kv_entity_store_limits:check_transaction(State, Stored, Others)
-    end,
+    Others = Receipts ++ Deleted ++ lists:map(fun value/1, Canceled) ++
+        [Term || {Key, Value} <- Posts, Term <- [Key, Value]],
+    ok = check_limits(State, Others, Entity),
     Saved = save_reply(Receipts, save_record(State, Alarm, Entity)),
     case {Posts, Deleted} of
         {[], []} ->
@@ -27,6 +20,16 @@ save(#{state := State, alarm := Alarm, posts := Posts, deleted := Deleted}, Opti
         _ ->
             Saved#{messages => Kept ++ lists:map(fun describe/1, Posts)}
     end.
+
+check_limits(State, [], Entity) ->
+    paxos_kv_entity_store_limits:check_swap(State, value_limit(Entity));
+check_limits(State, Others, Entity) ->
+    Stored = stored(Entity),
+    ok = paxos_kv_entity_commit:check_state(State, Stored),
+    paxos_kv_entity_store_limits:check_transaction(State, Stored, Others, value_limit(Entity)).
+
+value_limit(Entity) ->
+    maps:get(value_limit, Entity, paxos_kv_entity_store_limits:default_value_limit()).
 
 stored(#{state := State}) ->
     {ok, State};

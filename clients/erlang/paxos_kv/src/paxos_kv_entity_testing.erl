@@ -36,7 +36,9 @@
     %% The result of paxos_kv_entity:now/0 (default: the local clock).
     now => paxos_kv_entity:time(),
     %% The result of paxos_kv_entity:token/0 (default 1).
-    token => pos_integer()
+    token => pos_integer(),
+    %% The store's limit value, in bytes (default 16 MiB).
+    value_limit => pos_integer()
 }.
 
 %% A message that has not ended. The kind and the id are those of its receiver.
@@ -61,10 +63,11 @@
 %% @doc Calls Fun in the calling process, where the functions load, save, erase, message, alarm, now
 %% and token of paxos_kv_entity use Entity instead of the store. It returns the result of Fun, and
 %% the entity after its saves. To test an alarm, pass `{paxos_kv, alarm}' to the callback. To test a
-%% message, pass its request.
+%% message, pass its request. A save that the store would refuse raises `{too_large, _}'.
 -spec run(entity(), fun(() -> Result)) -> {Result, entity()}.
 run(Entity, Fun) ->
-    case maps:to_list(maps:without([state, alarm, messages, once, reply, now, token], Entity)) of
+    Keys = [state, alarm, messages, once, reply, now, token, value_limit],
+    case maps:to_list(maps:without(Keys, Entity)) of
         [] ->
             paxos_kv_entity_instance:simulate(Entity, Fun);
         [Unknown | _] ->

@@ -65,6 +65,11 @@ check_limit(Limit, Maximum, Use) ->
     Run(Maximum),
     ?assertError({too_large, {Limit, _, Maximum}}, Run(Maximum + 1)).
 
+value_limit_can_be_raised_test() ->
+    Save = fun() -> paxos_kv_entity:save(<<0:(17 bsl 20)/unit:8>>) end,
+    ?assertError({too_large, {value, _, 16 bsl 20}}, paxos_kv_entity_testing:run(#{}, Save)),
+    ?assertMatch({ok, _}, paxos_kv_entity_testing:run(#{value_limit => 18 bsl 20}, Save)).
+
 invalid_options_raise_test() ->
     [?assertError({bad_option, Option}, run(fun() -> message(a, [Option]) end))
      || Option <- [{at, 253402300800000}, {at, soon}, {follows, <<"00.61.61">>}, {folows, nil}]],

@@ -318,6 +318,9 @@ defmodule PaxosKV.Client.Entity do
     * `:post` - messages that this callback has built with `message/4`
     * `:cancel` - the tickets of messages to the calling entity. One that has ended is ignored.
 
+  After a keyed call or a message has returned `{:stop, reason, reply, state}` without a save, the
+  saves of `terminate/2` are written only when that has returned, together with `reply`.
+
   An invalid option or an exceeded limit raises before anything is written: see
   `:paxos_kv_entity.save/2`.
   """
@@ -338,7 +341,7 @@ defmodule PaxosKV.Client.Entity do
 
   The receiver gets `request` as a call, and consumes the message with its first save or its reply.
   The message repeats with a backoff if, before a save, the callback crashes or replies
-  `{:error, {:failed, _} | :unknown_request | :bad_request}`.
+  `{:error, {:failed, _} | :unknown_request | :bad_request | :old_hosts}`.
   """
   @spec message(atom, id, term, at: time | DateTime.t(), follows: tickets) :: {ticket, message}
   def message(name, id, request, options \\ []),

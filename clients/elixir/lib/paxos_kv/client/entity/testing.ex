@@ -17,6 +17,8 @@ defmodule PaxosKV.Client.Entity.Testing do
     * `:once` - `true` simulates a keyed call. The first save replaces this key with its `:reply`.
     * `:now` - the result of `PaxosKV.Client.Entity.now/0` (default: the local clock)
     * `:token` - the result of `PaxosKV.Client.Entity.token/0` (default 1)
+    * `:value_limit` - the store's limit `value`, in bytes (default 16 MiB). A save that the store
+      would refuse raises the Erlang error `{:too_large, _}`.
   """
   @type entity :: :paxos_kv_entity_testing.entity()
 
