@@ -45,17 +45,44 @@ const (
 	// senderReserve is the end of a timeout in which no sender is delayed. Further casts may share
 	// the deadline.
 	senderReserve = time.Second
+	// senderCheckInterval is how soon the delay of an entity ends when a request arrives for it.
+	senderCheckInterval = 5 * time.Millisecond
 )
 
-// delaySender waits for the delay in the acknowledgement of a cast. An instance does not wait,
-// because the backlog may depend on its progress.
+// delaySender waits for the delay in the acknowledgement of a cast. The backlog may depend on the
+// progress of another entity, so that waits only while nothing waits for it.
 func delaySender(ctx context.Context, r *Request, o outcome, deadline time.Time) {
-	if r.Op != Cast || r.Sender != nil || o.verdict != succeeded || slices.Equal(o.value, acknowledged.value) {
+	if r.Op != Cast || o.verdict != succeeded || slices.Equal(o.value, acknowledged.value) {
 		return
 	}
-	if ms, ok := natural(o.value); ok {
-		sleep.For(ctx, min(time.Duration(ms)*time.Millisecond, maxSenderDelay, time.Until(deadline)-senderReserve))
+	ms, _ := natural(o.value) // any other value requests no delay
+	delay := min(time.Duration(ms)*time.Millisecond, maxSenderDelay, time.Until(deadline)-senderReserve)
+	if r.Sender == nil || r.Sender.host.singleton {
+		sleep.For(ctx, delay)
+		return
 	}
+	for end := time.Now().Add(delay); time.Now().Before(end) && r.Sender.canPause(); {
+		if !sleep.For(ctx, min(time.Until(end), senderCheckInterval)) {
+			return
+		}
+	}
+}
+
+// canPause reports whether the instance runs a cast or an alarm whose end nothing waits for: no
+// request, move, stop or deadline. It takes the mutex.
+func (in *Instance) canPause() bool {
+	in.host.mu.Lock()
+	defer in.host.unlock()
+	switch {
+	case in.handling == nil, in.handling.Op != Cast && in.handling.Op != dueAlarm:
+		return false
+	case in.over, in.stopping, in.slot.machine.IsLeaving():
+		return false
+	case !in.killAt.IsZero() && time.Until(in.killAt) < senderReserve:
+		return false
+	}
+	hasMessages := len(in.notices) > 0 || in.process != nil && len(in.process.ProcessChannels().Mailbox) > 0
+	return !hasMessages && len(in.calls) == 0 && in.slot.queued() == 0
 }
 
 // minSamples and maxSamples bound the number of service times on which an estimate rests.

@@ -42,10 +42,38 @@ func TestSenderIsDelayedByExcessOfBacklog(t *testing.T) {
 		cast := Request{Op: Cast}
 		require.Zero(t, delay(50, cast, time.Hour))
 		require.Equal(t, 200*time.Millisecond, delay(52, cast, time.Hour))
-		require.Zero(t, delay(1000, Request{Op: Cast, Sender: new(Instance)}, time.Hour))
+		singleton := &Instance{host: &Host{spec: spec{singleton: true}}}
+		require.Equal(t, 200*time.Millisecond, delay(52, Request{Op: Cast, Sender: singleton}, time.Hour))
 		require.Zero(t, delay(1000, cast, senderReserve))
 		require.Equal(t, maxSenderDelay, delay(1000, cast, time.Hour))
 		require.Equal(t, acknowledged, in.acknowledgement(), "the instance has stalled during that delay")
+	})
+}
+
+func TestEntityIsDelayedOnlyWhileNothingWaitsForIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const requested = 2 * time.Second
+		delay := func(handling Op, prepare func(*Instance)) time.Duration {
+			sender := &Instance{host: new(Host), slot: new(slot)}
+			sender.slot.instance, sender.inbox.load, sender.handling = sender, new(load), &attempt{Request: Request{Op: handling}}
+			prepare(sender)
+			began := time.Now()
+			delaySender(t.Context(), &Request{Op: Cast, Sender: sender}, success(requested.Milliseconds()), began.Add(time.Hour))
+			return time.Since(began)
+		}
+		alone := func(*Instance) {}
+		require.Equal(t, requested, delay(Cast, alone))
+		require.Equal(t, requested, delay(dueAlarm, alone))
+		require.Zero(t, delay(Call, alone))
+		require.Zero(t, delay(Cast, func(in *Instance) { in.stopping = true }))
+		require.Zero(t, delay(Cast, func(in *Instance) { in.killAt = time.Now().Add(senderReserve / 2) }))
+		require.InDelta(t, requested/2, delay(Cast, func(in *Instance) {
+			time.AfterFunc(requested/2, func() {
+				in.host.mu.Lock()
+				defer in.host.unlock()
+				in.inbox.push(new(attempt))
+			})
+		}), float64(senderCheckInterval))
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io/fs"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -230,6 +231,36 @@ func TestDeleteBehindLongCallback(t *testing.T) {
 
 	callbackErr, _ = deleteWithin(2*time.Second, 3*time.Second)
 	require.Equal(t, release == "0.5", callbackErr == nil, "the callback has finished: %v", callbackErr)
+}
+
+// Release 0.6 did not slow down an entity that casts, so the drain could not finish its burst.
+func TestCleanStopFinishesBurstOfEntity(t *testing.T) {
+	brokenIn(t, "0.6")
+	const burst = 150
+	v, sent := newVisitors(), make(chan error, 1)
+	v.Shutdown = 2 * time.Second
+	var handled atomic.Int64
+	v.handler = func(_ *visitor, c *entity.Context) (err error) {
+		if c.ID != "sender" {
+			time.Sleep(20 * time.Millisecond)
+			handled.Add(1)
+			return nil
+		}
+		for i := 0; i < burst && err == nil; i++ {
+			err = v.do.Cast(c, c, "ann", 0)
+		}
+		sent <- err
+		return nil
+	}
+	n := v.start(t)
+	const samples = 8 // for the host's estimate
+	for range samples {
+		v.mustCall(t, n, v.handler)
+	}
+	require.NoError(t, v.do.Cast(testContext(t), n, "sender", 0))
+	require.NoError(t, expect.Receive(t, "the burst is acknowledged", sent))
+	storeOf(t, n).Close()
+	require.EqualValues(t, samples+burst, handled.Load())
 }
 
 // The World of release 0.5 gave other results than a cluster.
