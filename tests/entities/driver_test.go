@@ -108,7 +108,7 @@ const (
 	initIgnores point = "ignore"
 	// initSetsAlarm makes init set the alarm to initAlarmDelay from now.
 	initSetsAlarm point = "init_alarm"
-	// handlerFails makes an action of a ledger fail, and handlerMissing makes it an unknown request.
+	// handlerFails makes an action of a ledger fail, and handlerMissing makes it unknown.
 	handlerFails   point = "handler_fails"
 	handlerMissing point = "handler_missing"
 	// enough ends a repeated request.
