@@ -71,7 +71,8 @@ type Options struct {
 	// program connects to such a node.
 	Join string
 	// IgnoreRefusals permits a bootstrap although a peer's handshake is rejected (see
-	// paxoskv.IgnoreRefusals).
+	// paxoskv.IgnoreRefusals). Only package dist reports rejections, and not for a node that is
+	// only in Join: to let its rejection block the bootstrap, list it in dist.Options.Connect.
 	IgnoreRefusals bool
 	// NoBootstrap lets the node only join an existing cluster (see paxoskv.NoBootstrap).
 	NoBootstrap bool
