@@ -1,0 +1,5 @@
+package adapter
+
+import "testing"
+
+func TestNew(*testing.T) { New(Tested()).Close() }

@@ -1,0 +1,4 @@
+// Package hidden is not public.
+package hidden
+
+type Options struct{ Untested int }
