@@ -21,6 +21,9 @@ func occupiedBytes(f *os.File) int64 {
 	return info.Sys().(*syscall.Stat_t).Blocks * 512
 }
 
+// shortenMapped truncates a file that is mapped into memory. Nothing may access the removed part.
+func shortenMapped(f *os.File, length int64) error { return f.Truncate(length) }
+
 // copyOwner gives a file the user and the group of another, if this process may do that.
 func copyOwner(path string, of fs.FileInfo) error {
 	stat := of.Sys().(*syscall.Stat_t)

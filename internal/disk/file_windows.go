@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 
@@ -18,6 +19,9 @@ func occupiedBytes(f *os.File) int64 {
 	}
 	return info.Size()
 }
+
+// shortenMapped fails, because SetEndOfFile requires that no view of the file is mapped.
+func shortenMapped(*os.File, int64) error { return errors.ErrUnsupported }
 
 // copyOwner does nothing, because a file inherits the permissions of its directory.
 func copyOwner(string, fs.FileInfo) error { return nil }

@@ -163,6 +163,32 @@ func TestWriteWaitsForSpace(t *testing.T) {
 	})
 }
 
+// Windows refuses to shorten the mapped tree. Here a read-only descriptor has that effect.
+func TestWriteWaitsIfReserveCannotBeReleased(t *testing.T) {
+	t.Parallel()
+	s, all := open(t, t.TempDir(), 1).(*disk), votes(20, 100)
+	require.NoError(t, s.Append(all[:10]))
+	require.NoError(t, s.flush())
+	readOnly, err := os.Open(s.absolutePath)
+	require.NoError(t, err)
+	defer readOnly.Close()
+
+	before, waits := s.currentUsage(), 0
+	s.SetSpaceWaiter(func(cause error, attempt func() error) error {
+		waits++
+		require.ErrorIs(t, cause, ErrNoSpace)
+		return attempt()
+	})
+	s.tree, readOnly = readOnly, s.tree
+	err = s.retryAfter(syscall.ENOSPC, func() error { return nil })
+	s.tree, readOnly = readOnly, s.tree
+	require.NoError(t, err)
+	require.Equal(t, 1, waits)
+	require.Equal(t, before, s.currentUsage())
+	require.NoError(t, s.Append(all[10:]))
+	require.Equal(t, all, loaded(t, s))
+}
+
 // Release 0.5 keeps no reserve.
 func TestStartWithoutReserveUsesFreePagesOrStatesItsNeed(t *testing.T) {
 	onSmallVolume(t, func(dir string) {

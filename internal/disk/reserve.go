@@ -7,7 +7,7 @@ import "os"
 // program has filled. Each transaction restores the reserve as far as there is space.
 //
 // A copy-on-write file system needs new blocks even to overwrite a file. The reserve is released if
-// a write fails, and other programs can then take it.
+// a write fails, and other programs can then take it. On Windows it is kept, and the write waits.
 
 // minRoom is the space in bytes that the smallest transactions need, such as that of a start.
 const minRoom = 64 << 10
@@ -90,7 +90,8 @@ func allocateRange(f *os.File, at, length int64) error {
 	return nil
 }
 
-// releaseReserve returns the blocks after the last page to the file system.
+// releaseReserve returns the blocks after the last page to the file system, or changes nothing if
+// the file cannot be shortened.
 func (s *disk) releaseReserve() error {
 	s.resizing.Lock()
 	defer s.resizing.Unlock()
@@ -98,7 +99,7 @@ func (s *disk) releaseReserve() error {
 		return err
 	}
 	end := s.currentUsage().end
-	if err := s.tree.Truncate(end); err != nil {
+	if err := shortenMapped(s.tree, end); err != nil {
 		return err
 	}
 	s.changeUsage(func(u *usage) { u.allocated, u.isReleased, u.isRefused = end, true, false })
