@@ -1,6 +1,7 @@
 package programs
 
 import (
+	"math/big"
 	"testing"
 	"time"
 
@@ -9,17 +10,16 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Release 0.5 decoded any map as the zero time, which was a wrong result.
-func TestMapIsNoTime(t *testing.T) {
-	kv := startAlone(t)
-	e, err := kv.Put(testContext(t), "k", map[string]int{"year": 2020})
+// Release 0.5 ignored the content of these maps and left the zero value, which was a wrong result.
+func TestMapThatDoesNotFitIsAnError(t *testing.T) {
+	encoded, err := term.Encode(map[string]string{"Year": "last"})
 	require.NoError(t, err)
-	var at time.Time
-	err = e.Decode(&at)
-	if release == "0.5" {
-		require.NoError(t, err)
-		require.Zero(t, at)
-		return
+	for _, into := range []any{new(time.Time), new(big.Int), new(struct{ Year int })} {
+		err := term.DecodeInto(encoded, into)
+		if release == "0.5" {
+			require.NoError(t, err, "%T", into)
+		} else {
+			require.ErrorIs(t, err, term.ErrMisfit, "%T", into)
+		}
 	}
-	require.ErrorIs(t, err, term.ErrMisfit)
 }
