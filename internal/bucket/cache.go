@@ -26,15 +26,6 @@ func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) {
 // KnownOrStub is Known for a caller that needs no value.
 func (b *Bucket) KnownOrStub(key paxos.Key) *paxos.Entry { return b.known(key, true).entry }
 
-// final returns the final entry of a key if it is in memory, or nil. Unlike Known, it decodes no
-// small mutable entry.
-func (b *Bucket) final(key paxos.Key) *paxos.Entry {
-	if k := b.known(key, false); k.isFinal && !k.entry.IsStub() {
-		return k.entry
-	}
-	return nil
-}
-
 // knowledge is what this node has of a key.
 type knowledge struct {
 	// entry is the result of KnownOrStub.

@@ -234,6 +234,35 @@ func TestReadOfEvictedValueIsChargedItsSize(t *testing.T) {
 	require.NoError(t, err)
 }
 
+func TestKnownValuesAreReadFromTheDiskInAnOverload(t *testing.T) {
+	t.Parallel()
+	n := newEvictingNet(t, driver.Limits{Key: 100, Value: 110_000, UnderWay: 150_000})
+	b, permanent, mutable := n.buckets[1], n.put("permanent"), n.put("mutable", paxos.Mutable)
+	_, overload, err := b.Store().Driver.Reserve(t.Context(), 145_000)
+	require.NoError(t, err)
+	defer overload.End()
+	for want, q := range map[paxos.Value]bucket.Query{permanent.Value: {Key: "permanent"}, mutable.Value: {Key: "mutable", Stale: true}} {
+		a, err := bucket.Read(t.Context(), b, q)
+		require.NoError(t, err)
+		require.True(t, a.Value == want)
+	}
+	a, err := bucket.Propose(t.Context(), b, bucket.Query{Key: "permanent", Value: 1})
+	require.NoError(t, err)
+	require.True(t, a.Value == permanent.Value && !a.Created)
+	require.Zero(t, b.Store().Driver.Stats.Busy.Load())
+
+	var queued []*bucket.PendingRead
+	for len(queued) == 0 || !queued[len(queued)-1].Done() {
+		queued = append(queued, bucket.BeginRead(t.Context(), b, bucket.Query{Key: "permanent"}))
+	}
+	_, err = queued[len(queued)-1].Wait(t.Context())
+	require.ErrorIs(t, err, status.ErrBusy, "the queue is bounded")
+	for _, read := range queued[:len(queued)-1] {
+		_, err := read.Wait(t.Context())
+		require.NoError(t, err)
+	}
+}
+
 func TestReplicaReadsEvictedValue(t *testing.T) {
 	t.Parallel()
 	n := newEvictingNet(t, driver.Limits{})

@@ -53,6 +53,11 @@ func BeginPut(ctx context.Context, b *Bucket, q Query, from Sender) *PendingPut 
 func (p *PendingPut) begin(ctx context.Context, b *Bucket, q *Query, from Sender) {
 	p.bucket, p.policy = b, q.Policy
 	p.known, p.admission, p.err = admit(ctx, b, q, &p.request)
+	if p.known.IsStub() {
+		p.op, p.err = b.queueDiskRead(p.request, p.known, p.policy)
+		p.known = nil
+		return
+	}
 	if p.Done() {
 		return
 	}
@@ -105,7 +110,7 @@ func (p *PendingPut) submit(ctx context.Context) (err error) {
 
 // admit encodes a put into r, checks it against the limits, and applies admission control. If the
 // put has no ties and the key has a final entry in the cache, admit returns that entry as known. An
-// overloaded node also checks its acceptor for one before it rejects the put.
+// overloaded node also checks its acceptor for one, which may be a stub, before it rejects the put.
 func admit(ctx context.Context, b *Bucket, q *Query, r *paxos.Request) (known *paxos.Entry, a driver.Admission, err error) {
 	stats := &b.Store().Driver.Stats
 	stats.Puts.Add(1)
@@ -116,14 +121,17 @@ func admit(ctx context.Context, b *Bucket, q *Query, r *paxos.Request) (known *p
 	}
 	e := b.cachedFinal(r.Key)
 	if e == nil || len(q.Ties) > 0 {
-		a, err = b.Store().Driver.AdmitStep(ctx, &stats.PutTime, size)
-		if err == nil || len(q.Ties) > 0 {
-			return nil, a, err
+		if a, ok := b.Store().Driver.TryAdmitStep(ctx, &stats.PutTime, size); ok {
+			return nil, a, nil
 		}
-		e = b.final(r.Key)
-		if e == nil {
-			return nil, a, err
+		var k knowledge
+		if len(q.Ties) == 0 {
+			k = b.known(r.Key, false)
 		}
+		if !k.isFinal {
+			return nil, a, b.Store().Driver.Busy()
+		}
+		e = k.entry
 	}
 	stats.PutsKnown.Add(1)
 	return e, a, nil

@@ -73,17 +73,21 @@ func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
 		stats.GetsKnown.Add(1)
 		return
 	}
-	r.admission, r.err = b.Store().Driver.AdmitStep(ctx, &stats.GetTime, len(key)+max(k.entry.WholeWeight(), k.stubWeight))
-	if r.err != nil {
-		return
-	}
 	request := paxos.Request{Kind: paxos.Get, Key: key, WithoutValue: q.WithoutValue}
 	r.isStale = isKnown && !k.isFinal
 	if r.isStale {
 		request.Kind, request.Rev = paxos.ReadLocal, k.entry.Rev
 	}
 	r.bucket, r.key, r.policy = b, key, q.Policy
-	r.op = b.begin(ctx, &request, q.Policy)
+	size := len(key) + max(k.entry.WholeWeight(), k.stubWeight)
+	switch admission, ok := b.Store().Driver.TryAdmitStep(ctx, &stats.GetTime, size); {
+	case ok:
+		r.admission, r.op = admission, b.begin(ctx, &request, q.Policy)
+	case isKnown:
+		r.op, r.err = b.queueDiskRead(request, k.entry, q.Policy)
+	default:
+		r.err = b.Store().Driver.Busy()
+	}
 }
 
 // Done reports whether the read was rejected or answered from memory, so that Wait does not block.

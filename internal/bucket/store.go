@@ -9,6 +9,7 @@ import (
 
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/sync/singleflight"
 
 	"github.com/paxoskv/paxoskv/internal/clocks"
@@ -38,6 +39,7 @@ type Store struct {
 
 	// longEntries is shared by the read caches. It is active while the values are on the disk.
 	longEntries readcache.Budget
+	diskReads   diskReads
 
 	txns    *txn.Node
 	history history
@@ -83,6 +85,7 @@ func Of(n driver.Core, p gen.Process) *Store {
 		return s
 	}
 	s := &Store{node: n, created: status.Monotonic(), buckets: make(map[string]*Bucket)}
+	s.diskReads.running = semaphore.NewWeighted(maxQueuedReadBytes)
 	s.Gate = stopstate.NewGate()
 	s.Driver = driver.New(n, p.NodeName(), listener{s})
 	s.StopState = stopstate.New(s.Driver, s.Gate)

@@ -102,8 +102,12 @@ func (d *Driver) Admit(latency *status.Histogram, bytes int) (Admission, error) 
 // Limits.UnderWay.
 func (d *Driver) charge(bytes int) bool { return d.inFlight.Charge(bytes, d.Limits().UnderWay) }
 
-// End releases the reservation and records the latency. It must be called exactly once.
+// End releases the reservation and records the latency. It must be called exactly once, and does
+// nothing for the zero value.
 func (a Admission) End() {
+	if a.driver == nil {
+		return
+	}
 	a.latency.Since(a.began)
 	a.driver.inFlight.Refund(a.bytes)
 }

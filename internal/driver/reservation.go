@@ -42,14 +42,22 @@ func (r Reservation) End() { r.driver.inFlight.Refund(r.bytes + callBytes) }
 // ctx covers. A larger one needs room only for the excess, so that a request is never refused for
 // its own bytes.
 func (d *Driver) AdmitStep(ctx context.Context, latency *status.Histogram, bytes int) (Admission, error) {
+	if a, ok := d.TryAdmitStep(ctx, latency, bytes); ok {
+		return a, nil
+	}
+	return Admission{}, d.Busy()
+}
+
+// TryAdmitStep is AdmitStep for a request that may be served anyway, so it counts no refusal.
+func (d *Driver) TryAdmitStep(ctx context.Context, latency *status.Histogram, bytes int) (_ Admission, ok bool) {
 	n := bytes + callBytes
 	if d.charge(n) {
-		return Admission{d, n, latency, status.Monotonic()}, nil
+		return Admission{d, n, latency, status.Monotonic()}, true
 	}
 	r, _ := ctx.Value(reservationKey{}).(Reservation)
 	excess := max(bytes-r.bytes-stepSlack, 0)
 	if r.driver == d && (excess == 0 || d.charge(excess)) {
-		return Admission{d, excess, latency, status.Monotonic()}, nil
+		return Admission{d, excess, latency, status.Monotonic()}, true
 	}
-	return Admission{}, d.Busy()
+	return Admission{}, false
 }
