@@ -66,7 +66,9 @@ func waitingMessagesCostNothing(s *scene) {
 		s.awaitListing()
 		return s.reads() < idle+20, s.reads() - idle
 	})
-	s.Logf("storing and checking took %v, and %.2f reads per waiting message", time.Since(began), (s.reads()-before)/float64(*waitingMessages))
+	firstCheck := (s.reads() - before) / float64(*waitingMessages)
+	s.Logf("storing and checking took %v, and %.2f reads per waiting message", time.Since(began), firstCheck)
+	require.Less(s, firstCheck, 2.25, "the message and its predecessor are read once")
 
 	beside := s.measureChain()
 	s.Logf("per message: %+v alone, and %+v beside %d waiting ones", alone, beside, *waitingMessages)
@@ -200,15 +202,37 @@ func TestErlangHostAwaitsPredecessorsOnOldStore(t *testing.T) {
 			others.begin(ledgers, s.a)
 			s.runChain(60, s, others)
 
-			timers := s.putFollowersOfTimers(plainWatches + 76)
-			s.awaitListing()
-			s.runChain(60, s) // predecessors on the same host need no watch
-			for _, timer := range timers {
-				s.drop(timer)
-			}
-			s.awaitMessages()
+			s.releaseFollowers(plainWatches + 76)
 		}}})
 	})
+}
+
+// The budget of the node has room for about 100 keys of the set, and a few plain watches.
+func TestErlangHostAwaitsPredecessorsBeyondBudget(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	parts.Long(t)
+	t.Parallel()
+	st := startStoreWith(t, "", paxoskv.Limits{Subscriptions: 100 << 10})
+	nodes := scene{store: st.Store(0), caller: golang(t, st, "caller", 0), a: erlang(t, st, "a", 1)}
+	play(t, nodes, []scenario{{"fallback", func(s *scene) {
+		s.begin(ledgers, s.a)
+		s.releaseFollowers(200)
+	}}})
+}
+
+// releaseFollowers lets n messages wait beside a chain, whose predecessors on the same host need no
+// watch. It then drops their predecessors.
+func (s *scene) releaseFollowers(n int) {
+	timers := s.putFollowersOfTimers(n)
+	s.runChain(60, s)
+	for part := range slices.Chunk(timers, 120) {
+		txn := s.store.Txn()
+		for _, timer := range part {
+			txn.Delete(timer.Key())
+		}
+		require.NoError(s, txn.Commit(apptest.Context(s)))
+	}
+	s.awaitMessages()
 }
 
 // bulkNote is the note of the messages of putMessages.
