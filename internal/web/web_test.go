@@ -99,7 +99,9 @@ func TestEndpointsReportHealthyNode(t *testing.T) {
 func TestMetricsPassLintAndRegister(t *testing.T) {
 	n := apptest.Store(t)
 	r := prometheus.NewPedanticRegistry()
-	require.NoError(t, metrics.Register(r, web.MetricsOf(bucket.Any(n.Name()))))
+	rejected, err := metrics.Register(r, web.MetricsOf(bucket.Any(n.Name())))
+	require.NoError(t, err)
+	require.Empty(t, rejected)
 	families, err := r.Gather()
 	require.NoError(t, err)
 	problems, err := promlint.NewWithMetricFamilies(families).Lint()
