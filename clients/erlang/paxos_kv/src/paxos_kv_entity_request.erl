@@ -131,7 +131,7 @@ begun(Span, Q) ->
     end.
 
 %% @doc Sends the reply, unless the request has one. With none, another module will send it.
--spec answer({ok | moved | error, term()} | none, request()) -> request().
+-spec answer({ok | refused | moved | error, term()} | none, request()) -> request().
 answer(_, #request{from = answered} = Q) ->
     Q;
 answer(Reply, #request{from = From, op = Op, timer = Timer} = Q) ->
