@@ -114,11 +114,16 @@ func (s *scene) reductions() float64 {
 		return 0
 	}
 	return float64(e.number(`(fun() ->
-		Feeder = paxos_kv_entity_table:server(persistent_term:get({paxos_kv_entity_table, %s}), feeder),
+		Feeder = %s,
 		{links, Links} = process_info(Feeder, links),
 		Watchers = [P || P <- Links, proc_lib:translate_initial_call(P) =:= {paxos_kv_entity_absences, init, 1}],
 		lists:sum([element(2, process_info(P, reductions)) || P <- [Feeder | Watchers]])
-	end)()`, s.kind))
+	end)()`, s.feeder()))
+}
+
+// feeder returns the expression for the kind's feeder on an Erlang host.
+func (s *scene) feeder() string {
+	return "paxos_kv_entity_table:server(persistent_term:get({paxos_kv_entity_table, " + s.kind + "}), feeder)"
 }
 
 // The predecessor of each message is of the other kind.
@@ -127,7 +132,11 @@ func longChainDrains(s *scene) {
 	others := s.otherKind("others")
 	defer others.end()
 	others.begin(ledgers, s.a)
-	s.Logf("%d messages ran in %v", *chainLength, s.runChain(*chainLength, s, others))
+	before := s.reads()
+	duration := s.runChain(*chainLength, s, others)
+	reads := (s.reads() - before) / float64(*chainLength)
+	s.Logf("%d messages ran in %v, with %.2f reads each", *chainLength, duration, reads)
+	require.Less(s, reads, 5.5, "two checks read a message and its predecessor, and the commit reads the record")
 }
 
 // runChain lets messages pile up that each follow the previous one, and go to the kinds in turn. It
@@ -184,6 +193,37 @@ func stuckEntitiesLeaveRoom(s *scene) {
 	for _, id := range stuck {
 		s.a.set(held, label(id, bulkNote), false)
 	}
+}
+
+// Nothing follows the waiting messages, so no watch reports their end.
+func TestErlangHostForgetsDroppedAndMovedMessages(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	parts.Long(t)
+	t.Parallel()
+	st := startStore(t)
+	a := st.startErlang(t, otp25, erlclient.Source, "a")
+	nodes := scene{store: st.Store(0), caller: golang(t, st, "caller", 0), a: a, b: golang(t, st, "b", 2)}
+	play(t, nodes, []scenario{{"forgets", func(s *scene) {
+		awaitWaiting := func(want int) {
+			await(s, "the waiting messages", want, func() int {
+				return a.number(`length([Key || Backlog <- [paxos_kv_entity_feeder:backlog(%s)],
+					Timer <- paxos_kv_entity_backlog:awaited(Backlog), Key <- paxos_kv_entity_backlog:followers(Timer, Backlog)])`, s.feeder())
+			})
+		}
+		s.begin(ledgers, s.a)
+		messages := []entitykey.Message{{Ticket: s.newTicket("timers", after(time.Hour)), IsTimer: true}}
+		for i, home := range []driver{s.a, s.a, s.b, s.a, s.a} {
+			ticket := s.newTicket(s.id(home), after(-time.Hour)+1000*int64(i))
+			messages = append(messages, entitykey.Message{Ticket: ticket, Follows: []entitykey.Ticket{messages[0].Ticket}})
+		}
+		s.putMessages(messages)
+		awaitWaiting(5)
+		s.drop(messages[1].Ticket)
+		s.drop(messages[5].Ticket)
+		awaitWaiting(3)
+		s.join(s.b)
+		awaitWaiting(2)
+	}}})
 }
 
 // The node has no watch_absence, and more predecessors are awaited than get a plain watch.

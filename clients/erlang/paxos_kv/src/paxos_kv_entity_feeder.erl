@@ -68,7 +68,7 @@ offer(Feeder, Keys) ->
 notify(Name, Keys) ->
     paxos_kv_entity_table:cast(Name, feeder, {notify, Keys}).
 
-%% @doc Reports messages that may have been canceled or dropped.
+%% @doc Reports messages that may have been canceled, dropped or moved.
 -spec recheck(atom(), [key()]) -> ok.
 recheck(Name, Keys) ->
     paxos_kv_entity_table:cast(Name, feeder, {recheck, Keys}).

@@ -48,9 +48,9 @@ poll_from(From, Now, #listing{name = Name} = L) ->
                 ([], Acc) ->
                     Acc;
                 (Page, {Previous, HasSkipped}) ->
-                    Last = lists:last(Page),
-                    ok = recheck_unlisted(Previous, min(Last, Settled), Page, L),
-                    {Last, offer(Page, L) =/= [] orelse HasSkipped}
+                    {Last, Local} = {lists:last(Page), local(Page, L)},
+                    ok = recheck_unlisted(Previous, min(Last, Settled), Local, L),
+                    {Last, offer(Local, L) =/= [] orelse HasSkipped}
             end,
     First = paxos_kv_entity_ticket:before(Name, From),
     case paxos_kv_entity_message:fold(Name, From, To, Visit, {First, false}) of
@@ -61,7 +61,7 @@ poll_from(From, Now, #listing{name = Name} = L) ->
             Error
     end.
 
-%% A message of the feeder that a page lacks may have been canceled or dropped.
+%% A message of the feeder that a page lacks may have been canceled, dropped or moved.
 recheck_unlisted(After, Before, Page, #listing{name = Name, backlog = Backlog}) ->
     case paxos_kv_entity_backlog:between(After, Before, Backlog) -- Page of
         [] ->
@@ -75,7 +75,7 @@ recheck_unlisted(After, Before, Page, #listing{name = Name, backlog = Backlog}) 
 -spec work_off(paxos_kv_entity_sup:kind(), Host :: pid()) -> {ok, ok} | {error, term()}.
 work_off(#{name := Name} = Kind, Host) ->
     L = listing(Kind, Host),
-    Visit = fun(Page, ok) -> offer_until_stalled(offer(Page, L), L) end,
+    Visit = fun(Page, ok) -> offer_until_stalled(offer(local(Page, L), L), L) end,
     paxos_kv_entity_message:fold(Name, 1, paxos_kv_clock:now(), Visit, ok).
 
 %% The messages of a stuck entity must not delay the later pages.
@@ -95,12 +95,13 @@ listing(#{name := Name, table := Table}, Host) ->
     #listing{name = Name, table = Table, host = Host, feeder = Feeder,
              backlog = paxos_kv_entity_feeder:backlog(Feeder)}.
 
-%% Returns the messages of this host for which the feeder has no room. It gets only those that it
-%% can add, so a listing of other messages costs it nothing.
-offer(Keys, #listing{table = Table, host = Host, feeder = Feeder, backlog = Backlog}) ->
-    New = [Key || {_, _, _, Id} = Key <- Keys,
-                  paxos_kv_entity_backlog:status(Key, Backlog) =:= unknown,
-                  paxos_kv_entity_table:is_local(Table, Id, Host)],
+local(Keys, #listing{table = Table, host = Host}) ->
+    [Key || {_, _, _, Id} = Key <- Keys, paxos_kv_entity_table:is_local(Table, Id, Host)].
+
+%% Returns the messages for which the feeder has no room. It gets only those that it can add, so a
+%% listing of other messages costs it nothing.
+offer(Keys, #listing{feeder = Feeder, backlog = Backlog}) ->
+    New = [Key || Key <- Keys, paxos_kv_entity_backlog:status(Key, Backlog) =:= unknown],
     case lists:partition(fun(Key) -> paxos_kv_entity_backlog:may_activate(Key, Backlog) end, New) of
         {[], Skipped} ->
             Skipped;
