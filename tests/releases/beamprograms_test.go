@@ -30,8 +30,8 @@ var beamPrograms = []beamProgram{
 	{name: "message_to_self", of05: "[own,1,2,3]", of06: "[1,2,3,own]", today: "[own,1,2,3]", like06: "mailbox => all"},
 	{name: "direct_read", of05: "[]", of06: "[1,2,3]", today: "[]", like06: "mailbox => all"},
 	{
-		name: "queue_length", of05: "[{message_queue_len,0},1,2,3]", of06: "[{message_queue_len,3},1,2,3]",
-		today: "[{message_queue_len,0},1,2,3]", like06: "mailbox => all",
+		name: "queue_length", of05: "[{queued,0},1,2,3]", of06: "[{queued,3},1,2,3]",
+		today: "[{queued,0},1,2,3]", like06: "mailbox => all",
 	},
 	{name: "selective_receive", of05: "[nothing,1,2,3]", of06: "[{took,2},1,3]", today: "[nothing,1,2,3]", like06: "mailbox => selective"},
 	{name: "exit_signal_after_receive", of05: "[nothing,1,2,3]", of06: "[{took,2}]", today: "[nothing,1,2,3]", like06: "mailbox => selective"},

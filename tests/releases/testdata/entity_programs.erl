@@ -69,7 +69,11 @@ batch_by_timeout(Options) ->
 
 -spec queue_length(map()) -> [term()].
 queue_length(Options) ->
-    behind_callback(fun(_) -> {noreply, [process_info(self(), message_queue_len)]} end, Options).
+    Count = fun(_) ->
+        {messages, Messages} = process_info(self(), messages),
+        {noreply, [{queued, length([Cast || {'$gen_cast', Cast} <- Messages])}]}
+    end,
+    behind_callback(Count, Options).
 
 -spec selective_receive(map()) -> [term()].
 selective_receive(Options) ->

@@ -190,8 +190,7 @@ defmodule PaxosKV.Client.Entity do
   """
   @spec child_spec([option]) :: Supervisor.child_spec()
   def child_spec(options) do
-    keys =
-      ~w(name module start idle remember alarms repeatable version shutdown deadline mailbox)a
+    keys = ~w(name module start idle remember alarms repeatable version shutdown deadline mailbox)a
 
     options = Keyword.validate!(options, keys)
     {name, options} = Keyword.pop!(options, :name)
