@@ -8,11 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -66,6 +68,24 @@ func TestTransactionsAndOlderNodes(t *testing.T) {
 		_, log, _ := cluster.Command{Program: r.Program, Cookie: c.Cookie()}.Run(t, "1", "--data-dir", c.Disk(1),
 			"--routes", strings.Join(cluster.Addresses(c, 1, 2, 3), ","))
 		require.Contains(t, log, "unknown format: 6")
+	})
+}
+
+// A transaction on the record of an entity may exceed the size that release 0.6 allows its own.
+func TestReleasedMembersStoreIntentOfLargeRecord(t *testing.T) {
+	release.EachOf(t, []release.Version{release.V06}, func(t *testing.T, r release.Release) {
+		c := cluster.New(t, cluster.Setup{Disk: t.TempDir()})
+		nodes := []*cluster.Shell{c.StartProgram(r.Program, 1), c.StartProgram(r.Program, 2), c.StartProgram(r.Program, 3)}
+		for _, s := range nodes {
+			s.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
+		}
+		ctx, kv := t.Context(), cluster.JoinAsSpare(t, c)
+		expect.Eventually(t, "connections to all members", func() (bool, any) { return len(kv.Cluster().Members) == 3, kv.Cluster() })
+		record := entitykey.RecordKey(etf.Atom("kind"), "a")
+		for i, state := range []any{make([]byte, 3_000_000), make([]byte, 3_000_000), 7} {
+			require.NoError(t, kv.Txn().Set(record, etf.Tuple{entitykey.Idle, state}).Set("receipt", i).Commit(ctx))
+		}
+		nodes[0].Expect(`get {paxos_kv_entity,kind,<<"a">>}`, "{ok,{idle,7}}")
 	})
 }
 
