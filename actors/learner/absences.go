@@ -23,7 +23,8 @@ func absenceWeight(keys []paxos.Key) (bytes int) {
 func (st *state) watchAbsence(r request.WatchAbsence, encoding request.Encoding) (err error) {
 	keys := make([]paxos.Key, len(r.Keys))
 	for i, key := range r.Keys {
-		if keys[i], err = st.bucket.Key(key); err != nil {
+		keys[i], err = st.bucket.Key(key)
+		if err != nil {
 			return err
 		}
 	}

@@ -249,7 +249,8 @@ var coreAPI = map[string]access{
 	"machine.Node.SetObserver": coreOnly, "machine.Node.Watch": coreOnly, "machine.Node.Trace": coreOnly,
 	"observer.Inputs": driverOnly, "observer.Attach": driverOnly, "observer.Options": driverOnly, "observer.SplitReads": driverOnly,
 	"watch.Subscriber": driverOnly, "watch.NewSubscriber": driverOnly, "watch.NewSelectionSubscriber": driverOnly,
-	"watch.Subscriber.Latest": coreOnly, "lockqueue.Waiter": driverOnly,
+	"watch.NewAbsenceSubscriber": driverOnly,
+	"watch.Subscriber.Latest":    coreOnly, "lockqueue.Waiter": driverOnly,
 	"confirm.Holder": driverOnly, "confirm.MakeHolder": driverOnly, "confirm.Target": driverOnly,
 
 	"machine.View": everywhere, "machine.Clocks": everywhere, "machine.ClockView": everywhere,
