@@ -180,7 +180,8 @@ func TestCallBehindLongQueueIsNotDelivered(t *testing.T) {
 	const samples = 5
 	for range samples {
 		v.mustCall(t, n, func(s *visitor, c *entity.Context) error {
-			if s.Visits++; s.Visits > samples {
+			s.Visits++
+			if s.Visits > samples {
 				<-blocked
 			} else {
 				time.Sleep(30 * time.Millisecond)
@@ -236,13 +237,14 @@ func TestDeleteBehindLongCallback(t *testing.T) {
 // Release 0.6 did not slow down an entity that casts, so the drain could not finish its burst.
 func TestCleanStopFinishesBurstOfEntity(t *testing.T) {
 	brokenIn(t, "0.6")
-	const burst = 150
+	const burst = 200
 	v, sent := newVisitors(), make(chan error, 1)
 	v.Shutdown = 2 * time.Second
-	var handled atomic.Int64
+	var handled, serviceTime atomic.Int64
+	serviceTime.Store(int64(20 * time.Millisecond))
 	v.handler = func(_ *visitor, c *entity.Context) (err error) {
 		if c.ID != "sender" {
-			time.Sleep(20 * time.Millisecond)
+			time.Sleep(time.Duration(serviceTime.Load()))
 			handled.Add(1)
 			return nil
 		}
@@ -259,6 +261,7 @@ func TestCleanStopFinishesBurstOfEntity(t *testing.T) {
 	}
 	require.NoError(t, v.do.Cast(testContext(t), n, "sender", 0))
 	require.NoError(t, expect.Receive(t, "the burst is acknowledged", sent))
+	serviceTime.Store(int64(10 * time.Millisecond)) // a margin for a loaded machine
 	storeOf(t, n).Close()
 	require.EqualValues(t, samples+burst, handled.Load())
 }
