@@ -40,7 +40,8 @@ var beamPrograms = []beamProgram{
 	{name: "idle_job_of_messages", of05: "stopped", of06: "running", today: "running"},
 	{name: "delete_behind_long_callback", of05: "handled", of06: "dropped", today: "dropped"},
 	{name: "singleton_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "slowed"},
-	{name: "entity_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "not_slowed"},
+	{name: "entity_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "slowed"},
+	{name: "awaited_entity_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "not_slowed"},
 }
 
 func TestBEAMProgramsOfReleasesStillWork(t *testing.T) {

@@ -6,7 +6,8 @@
 -export([casts_after_exit_signal/1, catch_all_receive/1, message_to_self/1, direct_read/1,
          batch_by_timeout/1, queue_length/1, selective_receive/1, exit_signal_after_receive/1]).
 -export([idle_worker_in_call/1, idle_hibernating_worker/1, idle_job_of_messages/1,
-         delete_behind_long_callback/1, singleton_outpaces_entity/1, entity_outpaces_entity/1]).
+         delete_behind_long_callback/1, singleton_outpaces_entity/1, entity_outpaces_entity/1,
+         awaited_entity_outpaces_entity/1]).
 -export([start_worker/2, start_task/1]).
 
 %% How long a program waits for something that must happen, in milliseconds.
@@ -168,6 +169,15 @@ entity_outpaces_entity(Options) ->
     Start = fun(Kind, Send) ->
         Callback = fun(Notes) -> Send(), {noreply, Notes} end,
         ok = paxos_kv_entity:cast(Kind, <<"sender">>, Callback, ?PATIENCE)
+    end,
+    outpace(Start, Options).
+
+%% A caller waits for the sender.
+-spec awaited_entity_outpaces_entity(map()) -> slowed | not_slowed.
+awaited_entity_outpaces_entity(Options) ->
+    Start = fun(Kind, Send) ->
+        Callback = fun(Notes) -> Send(), {noreply, Notes} end,
+        {ok, ok} = paxos_kv_entity:call(Kind, <<"sender">>, Callback, ?PATIENCE)
     end,
     outpace(Start, Options).
 

@@ -57,6 +57,8 @@
 -define(MAX_TIMEOUT, 16#ffffffff).
 %% The interval at which a keyed call checks that its host still has its key, in milliseconds.
 -define(HOST_CHECK, 200).
+%% How soon the delay of an entity ends when a request arrives for it, in milliseconds.
+-define(PAUSE_CHECK, 5).
 
 -spec request(Sender :: pid(), atom(), op(), binary(), term(), timeout()) -> result().
 request(Sender, Name, Op, Id, Message, Timeout) ->
@@ -157,12 +159,12 @@ on_located({draining, To}, #request{sender = Sender} = R) ->
 on_located(To, R) ->
     attempt(To, R).
 
-%% Returns whether a process belongs to the tree of an entity or a singleton. Their slots have
-%% different start functions.
+%% Returns whether a process belongs to the tree of a singleton, or of the entity with a slot. Their
+%% slots have different start functions.
 ancestor(Pid) when is_pid(Pid), node(Pid) =:= node() ->
     case {proc_lib:translate_initial_call(Pid), process_info(Pid, parent)} of
         {{paxos_kv_entity_slot, enter, _}, _} ->
-            entity;
+            {entity, Pid};
         {{paxos_kv_entity_slot, init, _}, _} ->
             singleton;
         {_, {parent, Parent}} ->
@@ -244,15 +246,30 @@ fail(Reason, #request{cause = Cause}) when Cause =:= none; Reason =:= not_repeat
 fail(Reason, #request{cause = Cause}) ->
     {error, Reason, Cause}.
 
-%% An entity does not wait: the delay would add to its own backlog, and entities that cast to each
-%% other would slow each other down without a bound.
 pace({ok, Ms}, #request{op = cast, sender = Sender, deadline = Deadline})
   when is_integer(Ms), is_pid(Sender) ->
-    _ = ancestor(Sender) =:= entity orelse
-            timer:sleep(paxos_kv_entity_pacing:delay(Ms, paxos_kv_retry:left(Deadline))),
+    Delay = paxos_kv_entity_pacing:delay(Ms, paxos_kv_retry:left(Deadline)),
+    case ancestor(Sender) of
+        {entity, Slot} ->
+            pause_entity(Slot, paxos_kv_retry:deadline(Delay));
+        _ ->
+            timer:sleep(Delay)
+    end,
     {ok, ok};
 pace(Result, _) ->
     Result.
+
+%% An entity waits only while nothing waits for it. Otherwise entities that cast to each other would
+%% slow each other down without a bound.
+pause_entity(Slot, Until) ->
+    Left = paxos_kv_retry:left(Until),
+    case Left > 0 andalso paxos_kv_entity_slot:can_pause(Slot, Left) of
+        true ->
+            ok = timer:sleep(min(Left, ?PAUSE_CHECK)),
+            pause_entity(Slot, Until);
+        false ->
+            ok
+    end.
 
 decode(Tag, Encoded) ->
     try
