@@ -3,11 +3,9 @@ package entities
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
@@ -30,7 +28,8 @@ func TestErlangHostLeavesStoreNodeWithoutQuorum(t *testing.T) {
 	s.awaitRunning(s.b, 1)
 }
 
-// The follower has a time for which no poll lists it, so only the watch can wake it.
+// The host has recovered before the drop. No poll reads a waiting message, so only the watch can
+// wake the follower.
 func TestErlangHostMovesWatchOfPredecessors(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
@@ -47,13 +46,12 @@ func TestErlangHostMovesWatchOfPredecessors(t *testing.T) {
 			other := (used + 1) % members
 			s := &scene{T: t, kind: "ledgers", store: st.Store(other), a: a, caller: st.goMember(t, other)}
 			s.begin(ledgers, s.a)
-			timer := entitykey.Message{Ticket: s.newTicket("timers", after(time.Hour)), IsTimer: true}
-			s.putMessages([]entitykey.Message{timer})
-			s.putFollower("follower", timer.Ticket)
+			timer := s.putFollowersOfTimers(1)[0]
 			s.awaitListing()
 
 			strike(st.goMember(t, used))
-			s.drop(timer.Ticket)
+			s.awaitListing()
+			s.drop(timer)
 			s.awaitMessages()
 		})
 	}
