@@ -60,9 +60,9 @@ func briefly(t *testing.T, f func(context.Context) error) error {
 }
 
 // deleteStuck repeats a delete with a short timeout, which does not wait for a long callback.
-func (f *fixture) deleteStuck(id string) {
+func (f *fixture) deleteStuck(remove func(context.Context, entity.Local, string) error, id string) {
 	expect.Eventually(f.t, "the delete succeeds", func() (bool, any) {
-		err := briefly(f.t, func(ctx context.Context) error { return f.Delete(ctx, f.Node(0), id) })
+		err := briefly(f.t, func(ctx context.Context) error { return remove(ctx, f.Node(0), id) })
 		return err == nil, err
 	})
 }
@@ -83,7 +83,7 @@ func TestEveryLongCallbackIsReportedAndEndedByDelete(t *testing.T) {
 			}
 			f.log.await(t, fmt.Sprintf(`requests wait for it" node=node0@127.0.0.1 kind=counters id=%s method=%[1]s`, method))
 			assert.GreaterOrEqual(t, f.stats(0).Entities.Of(f.Name).Activity().OldestMs, int64(5000))
-			f.deleteStuck(method)
+			f.deleteStuck(f.Delete, method)
 			f.awaitRecord(0, method, nil)
 		})
 	}
@@ -92,7 +92,7 @@ func TestEveryLongCallbackIsReportedAndEndedByDelete(t *testing.T) {
 	f.awaitMetric(0, "entities", 0)
 }
 
-func TestDeleteEndsHandlerBehindFullQueueAndFencesIt(t *testing.T) {
+func TestForceDeleteEndsHandlerBehindFullQueueAndFencesIt(t *testing.T) {
 	t.Parallel()
 	n, g := newNotes(t), newGate(t)
 	n.kind.Shutdown = time.Second
@@ -109,7 +109,10 @@ func TestDeleteEndsHandlerBehindFullQueueAndFencesIt(t *testing.T) {
 		err = n.run.Cast(n.ctx, n.on, "a", nil)
 	}
 	require.ErrorIs(t, err, paxoskv.ErrBusy)
-	n.deleteStuck("a")
+	err = briefly(t, func(ctx context.Context) error { return n.Delete(ctx, n.on, "a") })
+	require.ErrorIs(t, err, paxoskv.ErrIndeterminate)
+	require.ErrorContains(t, err, "use Kind.ForceDelete")
+	n.deleteStuck(n.ForceDelete, "a")
 	n.log.await(t, "id=a casts=4096")
 	g.open()
 	n.log.await(t, "cast failed, and its changes are undone")
@@ -117,7 +120,7 @@ func TestDeleteEndsHandlerBehindFullQueueAndFencesIt(t *testing.T) {
 	n.awaitRequests("run", "failed", 1)
 }
 
-func TestDeleteWithEnoughTimeWaitsForLongHandler(t *testing.T) {
+func TestForceDeleteWithEnoughTimeWaitsForLongHandler(t *testing.T) {
 	t.Parallel()
 	n := newNotes(t)
 	n.kind.Shutdown = time.Millisecond
@@ -127,7 +130,7 @@ func TestDeleteWithEnoughTimeWaitsForLongHandler(t *testing.T) {
 		return c.Err()
 	})
 	require.NoError(t, n.run.Cast(n.ctx, n.on, "a", nil))
-	require.NoError(t, n.Delete(n.ctx, n.on, "a"))
+	require.NoError(t, n.ForceDelete(n.ctx, n.on, "a"))
 	n.awaitRequests("run", "ok", 1)
 }
 

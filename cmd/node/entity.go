@@ -39,6 +39,9 @@ Without ID it lists the hosts of KIND, which are serving or draining, and withou
   paxoskv entity KIND --messages    list the pending messages to the kind, or with ID those to one entity
   paxoskv entity TICKET --drop      delete a pending message, so that it has no effect and its followers run
 
+A delete waits for the entity's acknowledged casts. With --force, it kills a callback that has run for the kind's
+shutdown time, and drops those casts.
+
 KIND and ID are plain text. For other characters, write KIND as a quoted Erlang atom, and ID as an Erlang string or binary:
 
   paxoskv entity accounts alice
@@ -62,6 +65,7 @@ type entityArgs struct {
 	id     string
 	hasID  bool
 	ticket entitykey.Ticket
+	force  bool
 }
 
 // entityActions are flags and not subcommands, because a kind may have any name.
@@ -82,6 +86,7 @@ func entityCommand(s *session) *cobra.Command {
 	for _, action := range entityActions {
 		c.Flags().Bool(action.flag, false, action.usage)
 	}
+	c.Flags().Bool("force", false, "with --delete, kill a long callback even if acknowledged casts are lost")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		action, err := selectEntityAction(c, len(args))
 		if err != nil {
@@ -91,7 +96,10 @@ func entityCommand(s *session) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		parsed.force, _ = c.Flags().GetBool("force")
 		switch ctx := c.Context(); {
+		case parsed.force && (action == nil || action.flag != "delete"):
+			return fmt.Errorf("%w: --force applies only to --delete", config.ErrUsage)
 		case action != nil:
 			return a.withClient(ctx, func() error { return action.run(a, ctx, parsed) })
 		case len(args) == 0:

@@ -96,12 +96,16 @@ func (a *remoteCommand) printListedEntity(e request.Entry) error {
 
 func (a *remoteCommand) deleteEntity(ctx context.Context, args entityArgs) error {
 	kind, id := args.kind, args.id
-	err := a.DeleteEntity(ctx, kind, id)
+	err := a.DeleteEntity(ctx, kind, id, args.force)
 	switch reason := request.ReasonOf(err); {
 	case reason == "not_found":
 		return errNoEntity
 	case reason == "indeterminate":
-		return indeterminate("the outcome is unknown: the entity may have been deleted, or may still be once its instance has stopped; check it with --show")
+		text := "the outcome is unknown: the entity may have been deleted, or may still be once its instance has stopped; check it with --show"
+		if !args.force {
+			text += "; if it waits for casts that never finish, add --force, which drops them"
+		}
+		return indeterminate(text)
 	case err != nil:
 		return err
 	}

@@ -40,9 +40,9 @@ const maxRepeats = 10_000
 // order is guaranteed, the newest runs first, which exposes a missing entity.After. Timers,
 // backoffs and receipts use the World's clock.
 //
-// Of the methods of entity.Kind, only Delete works; the others return paxoskv.ErrClosed. A save has
-// the size limits of a cluster with the default paxoskv.Limits; see [World.SetValueLimit]. Timeouts
-// and Kind.Deadline use real time.
+// Of the methods of entity.Kind, only Delete and ForceDelete work, and neither ends a handler; the
+// others return paxoskv.ErrClosed. A save has the size limits of a cluster with the default
+// paxoskv.Limits; see [World.SetValueLimit]. Timeouts and Kind.Deadline use real time.
 //
 // A World is safe for concurrent use.
 type World struct {

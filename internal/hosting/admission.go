@@ -20,8 +20,12 @@ func (s *slot) queued() int {
 
 // admits reports whether an attempt stays within the limits. An instance without a backlog admits
 // one even if other entities have used up the limits of the host. No backlog keeps out a delete,
-// which may have to end the callback that has caused it.
+// which may have to end the callback that has caused it. Nor do the deletes that wait behind casts
+// keep out a forced one.
 func (s *slot) admits(a *attempt) bool {
+	if a.Force {
+		return len(s.dismissals) < 2*maxEntityRequests
+	}
 	if a.Op == Delete {
 		return len(s.dismissals) < maxEntityRequests
 	}

@@ -28,6 +28,7 @@ const (
 type callback struct {
 	method   string
 	began    time.Time
+	isCast   bool
 	isLogged bool
 }
 
@@ -113,7 +114,8 @@ func logLongCallbacks(long []*Instance) {
 		in.callback.isLogged = true
 		in.Logger().Warn("callback is still running, and the entity's requests wait for it",
 			"method", in.callback.method, "after", in.callback.age(), "waiting", in.slot.queued(),
-			"hint", "give its I/O a timeout, or set Kind.Deadline unless it is a call; a delete of the entity ends it, but discards the state")
+			"hint", "give its I/O a timeout, or set Kind.Deadline unless it is a call; "+
+				"Kind.ForceDelete or \"entity KIND ID --delete --force\" ends it, but discards the state and the casts")
 	}
 }
 
@@ -124,10 +126,14 @@ var (
 )
 
 // blocksDelete reports whether a delete would time out because of a callback that has already had
-// the shutdown time.
+// the shutdown time, and may end it. That loses the acknowledged casts, which only a forced delete
+// or a kind with a deadline accepts.
 func (in *Instance) blocksDelete() bool {
-	isUrgent := func(a *attempt) bool { return a.Op == Delete && !a.answered && time.Until(a.deadline) < deleteReserve }
-	return slices.ContainsFunc(in.slot.dismissals, isUrgent) && in.callback.age() >= in.host.Shutdown
+	needsForce := in.host.Deadline <= 0 && (in.callback.isCast || in.queuedCasts > 0)
+	mayKill := func(a *attempt) bool {
+		return a.Op == Delete && (a.Force || !needsForce) && !a.answered && time.Until(a.deadline) < deleteReserve
+	}
+	return in.callback.age() >= in.host.Shutdown && slices.ContainsFunc(in.slot.dismissals, mayKill)
 }
 
 // interrupt kills the instance, and abandons its callback unless that returns soon.

@@ -20,6 +20,9 @@ const (
 	pidOption = etf.Atom("pid")
 	// refusalsOption is true for a keyed call with Request.acceptsRefusal.
 	refusalsOption = etf.Atom("refusals")
+	// forcePayload is the payload of a delete with Request.Force. Unlike an option, it can be sent
+	// to a host whose info is unknown, and older hosts ignore it.
+	forcePayload = "force"
 )
 
 // deliverCall returns the call for a request.
@@ -36,7 +39,11 @@ func deliverCall(r *Request, cutoff time.Time, hasOptions bool) etf.Tuple {
 		options[keyOption], options[untilOption], options[retentionOption] = []byte(r.Key.ID), r.Key.Until, r.Key.Retention
 		options[refusalsOption] = r.acceptsRefusal
 	}
-	call := etf.Tuple{deliverTag, etf.Atom(r.Op), []byte(r.ID), []byte(r.Payload), timeout, options}
+	payload := []byte(r.Payload)
+	if r.Force {
+		payload = []byte(forcePayload)
+	}
+	call := etf.Tuple{deliverTag, etf.Atom(r.Op), []byte(r.ID), payload, timeout, options}
 	if !hasOptions && r.Op != Once {
 		return call[:5]
 	}
@@ -51,7 +58,7 @@ func parseDeliver(message any) (r Request, deadline time.Time, ok bool) {
 	r, isTarget := parseTarget(parts[1], parts[2])
 	payload, isBinary := as[[]byte](parts[3])
 	deadline, isTimeout := parseDeadline(parts[4])
-	r.Payload = payload
+	r.Payload, r.Force = payload, r.Op == Delete && string(payload) == forcePayload
 	if r.Op.isBatch() {
 		r.batch = parseBatch(payload)
 	}

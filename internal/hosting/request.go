@@ -70,6 +70,8 @@ type Request struct {
 	ID string
 	// Payload is empty unless Op.HasPayload, or the request is a batch or a notification.
 	Payload term.Raw
+	// Force lets a Delete kill an instance that has acknowledged casts.
+	Force bool
 	// Key belongs to Once, and position and ended to dueMessage.
 	Key      entitykey.CallKey
 	position entitykey.Position

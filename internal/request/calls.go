@@ -190,7 +190,12 @@ func ResizeCall(size int) Call {
 	return Call{Changes: true, service: driver.ClusterName, head: tagged("resize_cluster", size)}
 }
 
-// DeleteEntityCall is {delete, Id}, for the host of a kind of entities.
-func DeleteEntityCall(kind etf.Atom, id string) Call {
-	return PlainCall(string(kind), etf.Tuple{etf.Atom("delete"), []byte(id)})
+// DeleteEntityCall is {delete, Id} or {delete, Id, #{force => true}}, for the host of a kind of
+// entities.
+func DeleteEntityCall(kind etf.Atom, id string, force bool) Call {
+	message := etf.Tuple{etf.Atom("delete"), []byte(id)}
+	if force {
+		message = append(message, etf.Map{etf.Atom("force"): true})
+	}
+	return PlainCall(string(kind), message)
 }

@@ -1,12 +1,18 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
@@ -60,7 +66,7 @@ func TestEntityCommandWithoutHosts(t *testing.T) {
 		require.Contains(t, run(3, "list", "unknown", "--show"), "no such entity")
 	})
 	t.Run("usage", func(t *testing.T) {
-		for _, line := range []string{"--list", "list --delete", "list --show", "list x --list", "list x --reindex", "list x --show --delete"} {
+		for _, line := range []string{"--list", "list --delete", "list --show", "list x --list", "list x --reindex", "list x --show --delete", "list x --force", "list x --show --force"} {
 			run(2, strings.Fields(line)...)
 		}
 		require.Contains(t, run(3, "unknown", "--reindex"), "check its name")
@@ -77,6 +83,32 @@ func TestEntityCommandWithoutHosts(t *testing.T) {
 		cluster.Script(t, shell, "entity listed 1 --delete", "ok", "entity listed 2", "{error,not_found}",
 			"entity listed 2 --show", "{ok,1}", "entity unknown --list", "{ok,[]}", "entity listed --reindex", "ok")
 	})
+}
+
+// stuckInCast never finishes a cast, unless its instance is killed.
+type stuckInCast struct{ gen.Server }
+
+func (*stuckInCast) HandleCast(p *gen.ServerProcess, _ etf.Term) gen.ServerStatus {
+	<-p.Context().Done()
+	return gen.ServerStatusOK
+}
+
+func TestEntityCommandEndsStuckCastOnlyWithForce(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	c, _ := cluster.Start(t, 3, cluster.Setup{})
+	n := startGoSpare(t, c)
+	kind := entity.Kind{Name: "stuck", Actor: new(stuckInCast), Shutdown: time.Millisecond}
+	_, err := n.Spawn("", gen.ProcessOptions{}, apptest.Supervisor(kind.Host()))
+	require.NoError(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), expect.Timeout)
+	defer cancel()
+	require.NoError(t, kind.Cast(ctx, n, "a", true))
+
+	require.Contains(t, cluster.OnFirst(t, c, 5, "", "entity", kind.Name, "a", "--delete"), "add --force")
+	require.Equal(t, "running", entityState(t, c, kind.Name, "a"))
+	cluster.OnFirst(t, c, 0, "", "entity", kind.Name, "a", "--delete", "--force")
+	require.Equal(t, "absent", entityState(t, c, kind.Name, "a"))
 }
 
 func TestEntityCommandDeletesAndReindexesWithHosts(t *testing.T) {

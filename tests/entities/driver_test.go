@@ -126,6 +126,8 @@ const (
 	opCast   operation = "cast"
 	opStart  operation = "start"
 	opDelete operation = "delete"
+	// opForceDelete is a delete with the option force.
+	opForceDelete operation = "force_delete"
 	// opOnce is a keyed call, whose message is that of an action.
 	opOnce operation = "once"
 	// opNotify is the notification of an entity's host. Its message has the positions of messages.

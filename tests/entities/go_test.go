@@ -173,6 +173,8 @@ func (g *goDriver) do(r request, message etf.Term) string {
 		return format(etf.Tuple{ok, pid}, err)
 	case opDelete:
 		return format(ok, kind.Delete(ctx, g.node, r.id))
+	case opForceDelete:
+		return format(ok, kind.ForceDelete(ctx, g.node, r.id))
 	case opStop:
 		return format(ok, entitytest.Stop(ctx, g.node, kind, r.id))
 	case opFire:

@@ -15,7 +15,7 @@ import (
 type beamProgram struct {
 	name string
 	// of05 and of06 are the results with the clients of those releases. A result that depends on
-	// scheduling is empty.
+	// scheduling, or needs a later client, is empty.
 	of05, of06 string
 	// today is the result with the working tree's client, without further options.
 	today string
@@ -38,7 +38,8 @@ var beamPrograms = []beamProgram{
 	{name: "idle_worker_in_call", of05: "stopped", of06: "running", today: "stopped"},
 	{name: "idle_hibernating_worker", of05: "stopped", of06: "running", today: "stopped"},
 	{name: "idle_job_of_messages", of05: "stopped", of06: "running", today: "running"},
-	{name: "delete_behind_long_callback", of05: "handled", of06: "dropped", today: "dropped"},
+	{name: "delete_behind_long_callback", of05: "handled", of06: "dropped", today: "handled", like06: "deadline => 60000"},
+	{name: "forced_delete_behind_long_callback", today: "dropped"},
 	{name: "singleton_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "slowed"},
 	{name: "entity_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "slowed"},
 	{name: "awaited_entity_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "not_slowed"},

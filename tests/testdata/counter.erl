@@ -67,6 +67,7 @@ request(cause, Kind, Id, Message, Ms) -> paxos_kv_entity:call(Kind, Id, Message,
 request(cast, Kind, Id, Message, Ms) -> paxos_kv_entity:cast(Kind, Id, Message, Ms);
 request(start, Kind, Id, _, Ms) -> paxos_kv_entity:start(Kind, Id, Ms);
 request(delete, Kind, Id, _, Ms) -> paxos_kv_entity:delete(Kind, Id, Ms);
+request(force_delete, Kind, Id, _, Ms) -> paxos_kv_entity:delete(Kind, Id, #{timeout => Ms, force => true});
 request(stop, Kind, Id, _, Ms) -> paxos_kv_entity_testing:stop(Kind, Id, Ms);
 request(fire, Kind, Id, _, Ms) ->
     case paxos_kv_entity_testing:fire_alarm(Kind, Id, Ms) of

@@ -24,7 +24,7 @@ var kindProblems = []kindProblem{
 	{
 		affects: func(k kind) bool { return k.Oldest != nil },
 		format:  "a long callback blocks an entity of %s",
-		advice:  "Find what the callback waits for: docs/operating/entity-problems.md#stuck-callbacks",
+		advice:  "Find what the callback waits for, or discard the entity with --delete --force: docs/operating/entity-problems.md#stuck-callbacks",
 	},
 	{
 		affects: func(k kind) bool { return k.RecentFailures > 0 },

@@ -6,7 +6,8 @@
 -export([casts_after_exit_signal/1, catch_all_receive/1, message_to_self/1, direct_read/1,
          batch_by_timeout/1, queue_length/1, selective_receive/1, exit_signal_after_receive/1]).
 -export([idle_worker_in_call/1, idle_hibernating_worker/1, idle_job_of_messages/1,
-         delete_behind_long_callback/1, singleton_outpaces_entity/1, entity_outpaces_entity/1,
+         delete_behind_long_callback/1, forced_delete_behind_long_callback/1,
+         singleton_outpaces_entity/1, entity_outpaces_entity/1,
          awaited_entity_outpaces_entity/1]).
 -export([start_worker/2, start_task/1]).
 
@@ -145,11 +146,18 @@ await_stop(Pid) ->
 %% Returns what becomes of an acknowledged cast behind a callback that outlasts a delete's timeout.
 -spec delete_behind_long_callback(map()) -> handled | dropped.
 delete_behind_long_callback(Options) ->
+    delete_behind_long_callback(3000, Options).
+
+-spec forced_delete_behind_long_callback(map()) -> handled | dropped.
+forced_delete_behind_long_callback(Options) ->
+    delete_behind_long_callback(#{timeout => 3000, force => true}, Options).
+
+delete_behind_long_callback(TimeoutOrOptions, Options) ->
     Kind = host(scripted_entity, Options#{shutdown => 100}),
     Server = block(Kind, fun(Notes) -> {noreply, Notes} end),
     Program = self(),
     cast_all(Kind, [fun(Notes) -> Program ! handled, {noreply, Notes} end]),
-    _ = paxos_kv_entity:delete(Kind, ?ID, 3000),
+    _ = paxos_kv_entity:delete(Kind, ?ID, TimeoutOrOptions),
     Monitor = monitor(process, Server),
     Server ! proceed,
     receive handled -> handled; {'DOWN', Monitor, _, _, _} -> dropped end.

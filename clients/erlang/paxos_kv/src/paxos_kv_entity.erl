@@ -152,9 +152,11 @@
     mailbox => next | all | selective
 }.
 
--type request_options() :: [{timeout | cause | once, term()}] | #{
+-type request_options() :: [{timeout | cause | once | force, term()}] | #{
     %% Only for a call (default false).
     once => once(),
+    %% Only for a delete (default false): see delete/3.
+    force => boolean(),
     %% In milliseconds (default 5,000, and 15,000 for a keyed call).
     timeout => timeout(),
     %% Returns {error, {Reason, Cause}} if the cause of an error is known (default false).
@@ -340,7 +342,8 @@ delete(Name, Id) ->
 %% `indeterminate' the delete may still take effect. An entity deletes itself with erase/0.
 %%
 %% In the last 2 s of its timeout, it kills an instance whose current callback has run for the time
-%% of the option `shutdown'. The queued casts are then dropped.
+%% of the option `shutdown'. If an acknowledged cast is running or queued, it does so only with
+%% `force => true', or if the kind has a `deadline'. Those casts are then dropped.
 -spec delete(atom(), id(), timeout() | request_options()) -> ok | error().
 delete(Name, Id, TimeoutOrOptions) when is_binary(Id) ->
     paxos_kv_entity_caller:command(Name, delete, Id, [], TimeoutOrOptions).

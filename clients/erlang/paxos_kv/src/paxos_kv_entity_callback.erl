@@ -5,7 +5,7 @@
 -module(paxos_kv_entity_callback).
 
 -export([sample/4,
-         verdict/3,
+         verdict/4,
          method/1,
          age/1]).
 
@@ -52,13 +52,14 @@ continue([{Method, _} = Likeliest | _] = Stages, Previous) ->
     end.
 
 %% @doc Returns why the instance has to be killed, if it has to.
--spec verdict(callback() | none, paxos_kv_entity_orders:orders(), subject()) ->
-    delete | deadline | none.
-verdict(none, _, _) ->
+-spec verdict(callback() | none, paxos_kv_entity_orders:orders(), paxos_kv_entity_inbox:inbox(),
+              subject()) -> delete | deadline | none.
+verdict(none, _, _, _) ->
     none;
-verdict({Type, _} = Callback, Orders, {#{shutdown := Shutdown, deadline := Deadline}, _}) ->
+verdict({Type, _} = Callback, Orders, Inbox, {#{shutdown := Shutdown, deadline := Deadline}, _}) ->
     Age = age(Callback),
-    case Age >= Shutdown andalso paxos_kv_entity_orders:has_urgent_delete(Orders) of
+    Delete = paxos_kv_entity_orders:urgent_delete(Orders),
+    case Age >= Shutdown andalso may_kill(Delete, Deadline, Inbox) of
         true ->
             delete;
         false when Type =:= cast orelse Type =:= alarm orelse Type =:= message,
@@ -67,6 +68,12 @@ verdict({Type, _} = Callback, Orders, {#{shutdown := Shutdown, deadline := Deadl
         false ->
             none
     end.
+
+%% A kill loses the acknowledged casts. Only a forced delete or a kind with a deadline accepts that.
+may_kill(unforced, infinity, Inbox) ->
+    not paxos_kv_entity_inbox:has_unfinished_casts(Inbox);
+may_kill(Delete, _, _) ->
+    Delete =/= none.
 
 -spec method(callback()) -> atom().
 method({_, {Method, _}}) ->

@@ -15,7 +15,7 @@
 
 %% The default of the option timeout, in milliseconds.
 -define(TIMEOUT, 5000).
-%% The minimum interval of the log lines about one missing child, in milliseconds.
+%% The minimum interval of the log lines about one problem of a kind, in milliseconds.
 -define(LOG_INTERVAL, 60000).
 
 -spec request(atom(), op(), binary(), term(), options()) -> {ok, term()} | paxos_kv_entity:error().
@@ -26,8 +26,9 @@ request(Name, Op, Id, Message, Options) ->
 -spec request_for(Sender :: pid(), atom(), op(), binary(), term(), options()) ->
     {ok, term()} | paxos_kv_entity:error().
 request_for(Sender, Name, Op, Id, Message, Options) ->
-    #{cause := WantsCause} = Read = read_options(Options, #{op => Op, cause => false}),
-    case send(Sender, Name, Id, Message, Read) of
+    Defaults = #{op => Op, message => Message, cause => false},
+    #{cause := WantsCause} = Read = read_options(Options, Defaults),
+    case advise(send(Sender, Name, Id, Read), Name, Id, Read) of
         {ok, _} = Result ->
             Result;
         {error, not_started} ->
@@ -38,12 +39,24 @@ request_for(Sender, Name, Op, Id, Message, Options) ->
             fail(Name, Id, Reason, Cause, WantsCause)
     end.
 
-send(Sender, Name, Id, Request, #{op := {once, Key}} = Options) ->
+send(Sender, Name, Id, #{op := {once, Key}, message := Request} = Options) ->
     Timeout = maps:get(timeout, Options, paxos_kv_entity_keyed:default_timeout()),
     paxos_kv_entity_keyed:call(Sender, Name, Id, Request, Key, Timeout);
-send(Sender, Name, Id, Message, #{op := Op} = Options) ->
+send(Sender, Name, Id, #{op := Op, message := Message} = Options) ->
     Timeout = maps:get(timeout, Options, ?TIMEOUT),
     paxos_kv_entity_route:request(Sender, Name, Op, Id, Message, Timeout).
+
+%% The error is an atom, so the log names the next step.
+advise(Result, Name, Id, #{op := delete, message := []})
+  when element(2, Result) =:= indeterminate ->
+    _ = take_log_turn({delete, Name}) andalso
+            ?LOG_WARNING("paxos_kv: the delete of entity ~0tp of ~0tp is indeterminate, and may "
+                         "still take effect; if it waits for casts that never finish, repeat it "
+                         "with force => true, which drops them",
+                         [Id, Name]),
+    Result;
+advise(Result, _, _, _) ->
+    Result.
 
 %% @doc Like request/5, for an operation whose reply has no value.
 -spec command(atom(), cast | delete | stop, binary(), term(), options()) ->
@@ -67,6 +80,10 @@ read_option({timeout, Ms}, Options) when Ms =:= infinity; is_integer(Ms), Ms >= 
     Options#{timeout => Ms};
 read_option({cause, Flag}, Options) when is_boolean(Flag) ->
     Options#{cause := Flag};
+read_option({force, true}, #{op := delete} = Options) ->
+    Options#{message := force};
+read_option({force, false}, #{op := delete} = Options) ->
+    Options#{message := []};
 read_option({once, false}, #{op := call} = Options) ->
     Options;
 read_option({once, Value} = Option, #{op := call} = Options) ->
@@ -115,8 +132,8 @@ format_child(Name) ->
 
 %% Returns true for one caller per interval. It needs no process or table of this application, which
 %% may not be running either. Replacing a small integer causes no global garbage collection.
-take_log_turn(Name) ->
-    Key = {?MODULE, Name},
+take_log_turn(Topic) ->
+    Key = {?MODULE, Topic},
     Now = erlang:monotonic_time(millisecond),
     IsDue = fun() -> persistent_term:get(Key, Now) =< Now end,
     Take = fun() -> IsDue() andalso persistent_term:put(Key, Now + ?LOG_INTERVAL) end,

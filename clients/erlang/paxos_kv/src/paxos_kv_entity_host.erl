@@ -118,6 +118,10 @@ handle_call({Op, Id, Payload}, From, S) when Op =:= call orelse Op =:= cast, is_
     {noreply, route(From, {Op, Id, Payload, ?DEFAULT_TIMEOUT}, note_request(S))};
 handle_call({Op, Id}, From, S) when Op =:= start orelse Op =:= delete, is_binary(Id) ->
     {noreply, route(From, {Op, Id, [], ?DEFAULT_TIMEOUT}, note_request(S))};
+handle_call({delete, Id, Options}, From, S) when Options =:= #{}; Options =:= #{force => false} ->
+    handle_call({delete, Id}, From, S);
+handle_call({delete, Id, Options}, From, S) when is_binary(Id), Options =:= #{force => true} ->
+    {noreply, route(From, {delete, Id, force, ?DEFAULT_TIMEOUT}, note_request(S))};
 handle_call(activity, From, #state{kind = #{table := Table}} = S) ->
     ok = paxos_kv_entity_watchdog:send_activity(Table, From),
     {noreply, S};

@@ -23,6 +23,7 @@
 -export([count/1,
          unanswered/1,
          last_cast/1,
+         has_unfinished_casts/1,
          callback/1,
          pacing/1,
          has_progressed/1,
@@ -438,6 +439,13 @@ last_cast(#inbox{casts = Casts}) ->
         none ->
             none
     end.
+
+%% @doc Whether an acknowledged cast is running or queued.
+-spec has_unfinished_casts(inbox()) -> boolean().
+has_unfinished_casts(#inbox{callback = {cast, _}}) ->
+    true;
+has_unfinished_casts(#inbox{mailbox = Mailbox} = I) ->
+    last_cast(I) =/= none orelse paxos_kv_entity_mailbox:has_cast(Mailbox).
 
 %% @doc Returns the running callback, if it is known to be that of a request.
 -spec callback(inbox()) -> paxos_kv_entity_callback:callback() | none.

@@ -27,6 +27,7 @@
 
 -export([server/1,
          count/1,
+         has_cast/1,
          only_calls_follow_request/1,
          is_in_callback/1,
          has_unread_receipts/1,
@@ -369,6 +370,12 @@ server(#mailbox{server = Server}) ->
 count(#mailbox{sent = Sent, receipts = Receipts, control = Control}) ->
     Unread = paxos_kv_entity_delivery:receipts(Control) - Receipts,
     max(0, paxos_kv_entity_queue:count(Sent) - Unread).
+
+%% @doc Whether the copy has a cast. The instance may have just begun it.
+-spec has_cast(mailbox()) -> boolean().
+has_cast(#mailbox{sent = Sent}) ->
+    lists:any(fun(Request) -> paxos_kv_entity_request:type(Request) =:= cast end,
+              paxos_kv_entity_queue:to_list(Sent)).
 
 %% @doc Whether a request was handled last, and no cast is left. A recall after any other callback
 %% would starve the calls of an instance that keeps sending to itself.

@@ -2,15 +2,16 @@
 -module(paxos_kv_entity_orders).
 
 -export([new/0,
-         add/4,
-         has_urgent_delete/1,
+         add/2,
+         urgent_delete/1,
          answer/2]).
 
 -export_type([orders/0]).
 
--opaque orders() :: [{gen_server:from(), delete | stop, paxos_kv_retry:deadline()}].
+-opaque orders() :: [{paxos_kv_entity_request:request(), paxos_kv_retry:deadline()}].
 
-%% The maximum number of callers that wait.
+%% The maximum number of callers that wait. It is twice as high for a forced delete, which the
+%% deletes that wait behind casts must not keep out.
 -define(MAX_ORDERS, 4096).
 %% The time that a delete reserves for killing the instance and for the store, in milliseconds.
 -define(DELETE_RESERVE, 2000).
@@ -19,19 +20,40 @@
 new() ->
     [].
 
--spec add(gen_server:from(), delete | stop, timeout(), orders()) -> {ok, orders()} | full.
-add(From, Op, Timeout, Orders) when length(Orders) < ?MAX_ORDERS ->
-    {ok, [{From, Op, paxos_kv_retry:deadline(Timeout)} | Orders]};
-add(_, _, _, _) ->
-    full.
+-spec add(paxos_kv_entity_request:request(), orders()) -> {ok, orders()} | full.
+add(Request, Orders) ->
+    case length(Orders) < limit(paxos_kv_entity_request:is_forced(Request)) of
+        true ->
+            Deadline = paxos_kv_retry:deadline(paxos_kv_entity_request:timeout(Request)),
+            {ok, [{Request, Deadline} | Orders]};
+        false ->
+            full
+    end.
 
-%% @doc Whether the caller of a delete still waits, but will soon time out.
--spec has_urgent_delete(orders()) -> boolean().
-has_urgent_delete(Orders) ->
-    lists:any(fun(Left) -> Left > 0 andalso Left < ?DELETE_RESERVE end,
-              [paxos_kv_retry:left(Deadline) || {_, delete, Deadline} <- Orders]).
+limit(_IsForced = true) ->
+    2 * ?MAX_ORDERS;
+limit(false) ->
+    ?MAX_ORDERS.
+
+%% @doc Returns the strongest delete whose caller still waits, but will soon time out.
+-spec urgent_delete(orders()) -> forced | unforced | none.
+urgent_delete(Orders) ->
+    Urgent = [Request || {Request, Deadline} <- Orders,
+                         paxos_kv_entity_request:type(Request) =:= delete,
+                         Left <- [paxos_kv_retry:left(Deadline)],
+                         Left > 0, Left < ?DELETE_RESERVE],
+    case lists:any(fun paxos_kv_entity_request:is_forced/1, Urgent) of
+        true ->
+            forced;
+        false when Urgent =/= [] ->
+            unforced;
+        false ->
+            none
+    end.
 
 -spec answer({ok | moved | error, term()}, orders()) -> orders().
 answer(Result, Orders) ->
-    _ = [paxos_kv_entity_reply:send(From, Op, Result) || {From, Op, _} <- Orders],
+    _ = [paxos_kv_entity_reply:send(paxos_kv_entity_request:from(Request),
+                                    paxos_kv_entity_request:type(Request), Result)
+         || {Request, _} <- Orders],
     new().

@@ -153,7 +153,8 @@ log(Subject, slow_stop, Ms) ->
                  [name(Subject), Ms]);
 log(Subject, long_callback, Callback) ->
     ?LOG_WARNING("paxos_kv: a callback is still running, and the entity's requests wait for it: "
-                 "~ts; give its work a timeout",
+                 "~ts; give its work a timeout; a delete with force => true ends it, "
+                 "but discards the state and the casts",
                  [describe_callback(Subject, Callback)]);
 log(Subject, killed, {deadline, Callback}) ->
     ?LOG_ERROR("paxos_kv: killing an instance, because its callback has exceeded the deadline: "

@@ -22,6 +22,7 @@
          payload/1,
          task/1,
          notification/1,
+         is_forced/1,
          span/1,
          lateness/1]).
 
@@ -188,6 +189,11 @@ notification(#request{op = mail, body = {encoded, Payload}}) ->
     Payload;
 notification(_) ->
     none.
+
+%% @doc Whether the request is a delete with the option force.
+-spec is_forced(request()) -> boolean().
+is_forced(#request{op = Op, body = Body}) ->
+    Op =:= delete andalso Body =:= {encoded, <<"force">>}.
 
 %% @doc Returns the span of a begun request, or starts one for a decoded request.
 -spec span(request()) -> paxos_kv_entity_meter:span().

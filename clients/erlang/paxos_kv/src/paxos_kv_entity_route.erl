@@ -122,6 +122,9 @@ encode(Op, Message) when Op =:= call; Op =:= cast; Op =:= once ->
     term_to_binary(Message);
 encode(mail, Positions) ->
     Positions;
+%% Unlike an option, this can be sent to a host whose info is unknown. Older hosts ignore it.
+encode(delete, force) ->
+    <<"force">>;
 encode(_, _) ->
     <<>>.
 

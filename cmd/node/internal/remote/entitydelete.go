@@ -14,11 +14,12 @@ import (
 )
 
 // DeleteEntity stops an entity, and deletes its state and its alarm. Its reason is not_found if the
-// entity has no record. c.Timeout applies to each step.
+// entity has no record. c.Timeout applies to each step. With force, the host may kill an instance
+// that has acknowledged casts.
 //
 // Only a host can stop an instance. If none accepts the request, DeleteEntity deletes the record
 // itself, unless that has a live owner.
-func (c *Cluster) DeleteEntity(ctx context.Context, kind etf.Atom, id string) error {
+func (c *Cluster) DeleteEntity(ctx context.Context, kind etf.Atom, id string, force bool) error {
 	for {
 		e, err := c.ReadEntity(ctx, kind, id)
 		if err != nil {
@@ -26,7 +27,7 @@ func (c *Cluster) DeleteEntity(ctx context.Context, kind etf.Atom, id string) er
 		} else if e.State == EntityAbsent {
 			return request.Failed("not_found")
 		}
-		err = c.deleteThroughHost(ctx, e)
+		err = c.deleteThroughHost(ctx, e, force)
 		if err == nil || isUnknown(err) {
 			return err
 		} else if e.State == EntityRunning {
@@ -40,8 +41,9 @@ func (c *Cluster) DeleteEntity(ctx context.Context, kind etf.Atom, id string) er
 }
 
 // deleteThroughHost tries the serving hosts until one deletes the entity, or may have. Any host
-// routes the request to the owner.
-func (c *Cluster) deleteThroughHost(ctx context.Context, e Entity) error {
+// routes the request to the owner. A forced one goes to the owner first, because an older host
+// would route it without the option.
+func (c *Cluster) deleteThroughHost(ctx context.Context, e Entity, force bool) error {
 	hosts, err := c.EntityHosts(ctx, entitykey.HostsOf(e.Kind))
 	if err != nil {
 		return errors.New("the hosts cannot be listed; run \"" + progname.Name + " doctor\"")
@@ -50,9 +52,12 @@ func (c *Cluster) deleteThroughHost(ctx context.Context, e Entity) error {
 	if slices.ContainsFunc(hosts, func(h EntityHost) bool { return !c.Reaches(string(h.Pid.Node)) }) {
 		_, _ = c.Neighbors(ctx) // it learns the addresses of Go hosts without EPMD
 	}
+	if owner := slices.IndexFunc(hosts, func(h EntityHost) bool { return h.Pid == e.Record.Owner.Pid }); force && owner > 0 {
+		hosts[0], hosts[owner] = hosts[owner], hosts[0]
+	}
 	err = errors.New("all hosts are draining; repeat the command")
 	for _, host := range hosts {
-		err = c.sendDelete(ctx, string(host.Pid.Node), e)
+		err = c.sendDelete(ctx, string(host.Pid.Node), e, force)
 		if err == nil || isUnknown(err) {
 			break
 		}
@@ -60,14 +65,18 @@ func (c *Cluster) deleteThroughHost(ctx context.Context, e Entity) error {
 	return err
 }
 
-// sendDelete sends {delete, Id} to the host on a node.
-func (c *Cluster) sendDelete(ctx context.Context, node string, e Entity) error {
+// sendDelete sends the request to the host on a node.
+func (c *Cluster) sendDelete(ctx context.Context, node string, e Entity, force bool) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	if err := c.Reach(ctx, node, 1); err != nil {
 		return fmt.Errorf("cannot connect to %s (%w); if EPMD does not list it, run the command in the shell of a node", node, err)
 	}
-	_, err := c.Ask(ctx, node, request.DeleteEntityCall(e.Kind, e.ID))
+	_, err := c.Ask(ctx, node, request.DeleteEntityCall(e.Kind, e.ID, force))
+	if force && request.ReasonOf(err) == "bad_request" {
+		// Release 0.6 forces every delete, and release 0.5 none. Neither knows the option.
+		_, err = c.Ask(ctx, node, request.DeleteEntityCall(e.Kind, e.ID, false))
+	}
 	if err == nil {
 		return nil
 	}

@@ -202,8 +202,8 @@ func TestCallBehindLongQueueIsNotDelivered(t *testing.T) {
 	}
 }
 
-// In release 0.5, a delete waited for the callback until its timeout. Since then it ends a callback
-// that has exceeded the shutdown time, but only in its last 2 s.
+// A delete waits for an acknowledged cast, even beyond its timeout. Release 0.6 ended a cast that
+// had exceeded the shutdown time, but only in the last 2 s of the delete.
 func TestDeleteBehindLongCallback(t *testing.T) {
 	v := newVisitors()
 	v.Shutdown = 100 * time.Millisecond
@@ -231,7 +231,7 @@ func TestDeleteBehindLongCallback(t *testing.T) {
 	require.NoError(t, callbackErr)
 
 	callbackErr, _ = deleteWithin(2*time.Second, 3*time.Second)
-	require.Equal(t, release == "0.5", callbackErr == nil, "the callback has finished: %v", callbackErr)
+	require.Equal(t, release != "0.6", callbackErr == nil, "the callback has finished: %v", callbackErr)
 }
 
 // Release 0.6 did not slow down an entity that casts, so the drain could not finish its burst.

@@ -240,9 +240,11 @@ defmodule PaxosKV.Client.Entity do
   `:indeterminate` the delete may still take effect. An entity deletes itself with `erase/0`.
 
   In the last 2 s of its timeout, it kills an instance whose current callback has run for the time
-  of the option `:shutdown`. The queued casts are then dropped.
+  of the option `:shutdown`. If an acknowledged cast is running or queued, it does so only with
+  `force: true`, or if the kind has a `:deadline`. Those casts are then dropped.
   """
-  @spec delete(atom, id, timeout | request_options) :: :ok | error
+  @spec delete(atom, id, timeout | [timeout: timeout, cause: boolean, force: boolean]) ::
+          :ok | error
   defdelegate delete(name, id, timeout_or_options \\ 5000), to: :paxos_kv_entity
 
   @doc """
