@@ -30,6 +30,8 @@ func upgradeGoHosts(t *testing.T, r release.Release) {
 	u.requireCauseOnlyForNewCallers()
 	if u.lacksIndex() {
 		u.requireAlarmRefused()
+	} else {
+		u.requireForceAcceptedByOldHost()
 	}
 	u.replaceHost(&u.b, func() driver { return u.replaceMember(1) })
 	u.replaceMember(2)
@@ -55,6 +57,8 @@ func upgradeErlangHosts(t *testing.T, r release.Release) {
 	u.requireCauseOnlyForNewCallers()
 	if u.lacksIndex() {
 		u.requireAlarmRefused()
+	} else {
+		u.requireForceAcceptedByOldHost()
 	}
 	u.replaceHost(&u.b, func() driver { return u.replaceErlang(b) })
 	u.replaceMember(1)
@@ -214,6 +218,20 @@ func (u *upgrade) requireCauseOnlyForNewCallers() {
 	u.awaitCause(u.caller, id, "held")
 	u.awaitUnavailable(u.b, id)
 	u.a.set(held, id, false)
+}
+
+// requireForceAcceptedByOldHost deletes entities of b with the option force, which it lacks.
+func (u *upgrade) requireForceAcceptedByOldHost() {
+	id := u.id(u.b)
+	u.call(id, "add").returns("{ok,1}")
+	u.do(opForceDelete, id).returns("ok")
+	u.requireNoRecord(id)
+
+	u.call(id, "add").returns("{ok,1}")
+	command := cluster.Command{Cookie: u.network.Cookie, Mapper: u.network.EPMDPort}
+	_, errs, status := command.Run(u.T, "entity", u.kind, id, "--delete", "--force", "--at", u.caller.name(), "--timeout", "30s")
+	require.Zero(u, status, errs)
+	u.requireNoRecord(id)
 }
 
 // finish checks that no call has failed, and that all entities have their counts and their hints.
