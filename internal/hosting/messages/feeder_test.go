@@ -197,6 +197,7 @@ func (l *lab) requireForgotten(t *testing.T) {
 	require.Empty(t, l.known)
 	require.Empty(t, l.followers)
 	require.Empty(t, l.queues.entities)
+	require.Zero(t, l.queues.reserved)
 }
 
 func TestSequenceCostsOneReadPerMessage(t *testing.T) {
@@ -417,6 +418,23 @@ func TestEntityHasReserveBeyondTheLimitOfTheHost(t *testing.T) {
 		l.poll(t, 1)
 		require.Len(t, l.handled, entityReserve)
 		require.Len(t, l.known, 1000+4*entityReserve)
+	})
+}
+
+func TestWokenFollowersLeaveTheReservesOfOtherEntities(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.queues.maxQueued, l.moved["elsewhere"], l.stuck["stuck"] = 1000, true, true
+		head := l.post("elsewhere", labMessage{})
+		for range 3 * l.queues.maxQueued {
+			l.postChain(head, 1, "stuck")
+			l.Notify(l.all[len(l.all)-1:])
+			synctest.Wait()
+		}
+		l.drop(head)
+		l.pass(time.Second)
+		other := l.post("a", labMessage{})
+		l.poll(t, 1)
+		require.Equal(t, []Ticket{other}, l.handled)
 	})
 }
 

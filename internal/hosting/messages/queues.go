@@ -5,7 +5,7 @@ const (
 	// those of one entity. A later poll finds the others again.
 	maxQueued, maxEntityQueued = 262144, 16384
 	// entityReserve is how many messages of an entity may exceed maxQueued, which the backlogs of
-	// other entities can use up. The reserves together may double that limit.
+	// other entities can use up. The reserves together may hold twice that limit.
 	entityReserve = maxQueued / maxAttempts
 	// maxAttempts limits the attempts of a host. An entity that has one gets another only below
 	// half of that, so that a few stuck entities do not block the others.
@@ -27,6 +27,8 @@ type queues struct {
 
 	entities         map[string]*entityQueue
 	queued, attempts int
+	// reserved is the part of queued that is within the reserve of each entity.
+	reserved int
 	// starved has the entities that wait for a first attempt, in order of arrival.
 	starved []*entityQueue
 }
@@ -38,14 +40,17 @@ type entityQueue struct {
 	isPaused bool
 }
 
-// isFull reports whether no entity has room.
-func (q *queues) isFull() bool { return q.queued >= 2*q.maxQueued }
+func (e *entityQueue) queued() int { return len(e.ready) + e.attempts }
+
+// isFull reports whether no entity has room. Only the reserves count, because the waiting messages
+// of a stuck entity become ready without room.
+func (q *queues) isFull() bool { return q.reserved >= 2*q.maxQueued }
 
 // hasRoom reports whether another message of an entity is within the limits.
 func (q *queues) hasRoom(id string) bool {
 	own := 0
 	if e := q.entities[id]; e != nil {
-		own = len(e.ready) + e.attempts
+		own = e.queued()
 	}
 	return own < maxEntityQueued && q.queued < q.maxQueued || own < entityReserve && !q.isFull()
 }
@@ -57,9 +62,16 @@ func (q *queues) push(t task) (begun []task) {
 		e = new(entityQueue)
 		q.entities[t.ID], q.starved = e, append(q.starved, e)
 	}
+	q.add(e, t)
+	return q.dispatch(e)
+}
+
+func (q *queues) add(e *entityQueue, t task) {
+	if e.queued() < entityReserve {
+		q.reserved++
+	}
 	e.ready = append(e.ready, t)
 	q.queued++
-	return q.dispatch(e)
 }
 
 // finish ends an attempt of an entity, and returns the tasks whose attempts begin.
@@ -68,6 +80,9 @@ func (q *queues) finish(id string) (begun []task) {
 	e.attempts--
 	q.attempts--
 	q.queued--
+	if e.queued() < entityReserve {
+		q.reserved--
+	}
 	switch {
 	case e.attempts > 0, e.isPaused:
 	case len(e.ready) > 0:
@@ -83,8 +98,8 @@ func (q *queues) finish(id string) (begun []task) {
 func (q *queues) pause(t task) bool {
 	e := q.entities[t.ID]
 	wasPaused := e.isPaused
-	e.ready, e.isPaused = append(e.ready, t), true
-	q.queued++
+	e.isPaused = true
+	q.add(e, t)
 	return !wasPaused
 }
 
