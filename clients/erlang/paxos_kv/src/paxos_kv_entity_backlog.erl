@@ -28,7 +28,8 @@
     statuses :: ets:tid(),
     %% {{Predecessor, Follower}}, ordered.
     followers :: ets:tid(),
-    %% {Id | total, ActiveMessages}, without zeros.
+    %% {Id | total | reserved, ActiveMessages}, without zeros. reserved is the part of the total
+    %% that is within the reserve of each entity.
     counts :: ets:tid()
 }).
 
@@ -37,7 +38,8 @@
 %% The maximum number of active messages on a host, and for one entity.
 -define(MAX_ACTIVE, 262144).
 -define(MAX_ACTIVE_PER_ENTITY, 16384).
-%% The room of each entity when others have used up MAX_ACTIVE, up to twice that total.
+%% The room of each entity when others have used up MAX_ACTIVE. The reserves together may hold twice
+%% that limit. Only they count, because waiting messages become active without room.
 -define(RESERVE_PER_ENTITY, 64).
 %% The maximum number of waiting messages. A poll finds the others again.
 -define(MAX_WAITING, 1048576).
@@ -81,8 +83,10 @@ leave(unknown, _, _) ->
     ok.
 
 count_active({_, _, _, Id}, Change, #backlog{counts = Counts}) ->
+    Own = lookup(Counts, Id, 0),
+    Names = [Id, total | [reserved || min(Own, Own + Change) < ?RESERVE_PER_ENTITY]],
     _ = [ets:delete(Counts, Name)
-         || Name <- [Id, total], ets:update_counter(Counts, Name, Change, {Name, 0}) =:= 0],
+         || Name <- Names, ets:update_counter(Counts, Name, Change, {Name, 0}) =:= 0],
     ok.
 
 -spec status(key(), backlog()) -> status() | unknown.
@@ -125,8 +129,9 @@ may_activate({_, _, _, Id}, #backlog{counts = Counts}) ->
     case lookup(Counts, total, 0) of
         Total when Total < ?MAX_ACTIVE ->
             lookup(Counts, Id, 0) < ?MAX_ACTIVE_PER_ENTITY;
-        Total ->
-            lookup(Counts, Id, 0) < ?RESERVE_PER_ENTITY andalso Total < 2 * ?MAX_ACTIVE
+        _ ->
+            lookup(Counts, Id, 0) < ?RESERVE_PER_ENTITY
+            andalso lookup(Counts, reserved, 0) < 2 * ?MAX_ACTIVE
     end.
 
 -spec may_wait(backlog()) -> boolean().

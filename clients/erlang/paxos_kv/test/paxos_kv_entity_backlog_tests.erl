@@ -27,7 +27,9 @@ stuck_entities_leave_room_for_others_test_() ->
                ?assert(has_room(17, Backlog)),
                ?assertNot(has_room(17, activate([17], 64, Backlog))),
                ?assert(has_room(18, Backlog)),
-               ?assertNot(has_room(18, activate(lists:seq(101, 116), 16384, Backlog)))
+               %% Followers become active without room.
+               ?assert(has_room(18, activate([1], 2 * 262144, Backlog))),
+               ?assertNot(has_room(18, activate(lists:seq(101, 101 + 8192), 64, Backlog)))
            end,
     {spawn, {timeout, 120, Test}}.
 
