@@ -146,9 +146,11 @@
     %% Kills an instance whose callback for a cast, an alarm or a message has run for this many
     %% milliseconds, which counts as a crash (default infinity).
     deadline => timeout(),
-    %% The queued requests that are in the mailbox of an instance. next (default): each enters it
-    %% when the callback of the previous one has returned. all: they enter it at once. selective: as
-    %% with all, and callbacks may take them with a receive, so an exit signal loses them.
+    %% The queued requests that are in the mailbox of an instance. next: each enters it when the
+    %% callback of the previous one has returned. all: they enter it at once. selective: as with
+    %% all, and callbacks may take them with a receive, so an exit signal loses them. The default is
+    %% selective if the entity's module has a receive for casts or calls and no catch-all receive,
+    %% and otherwise next.
     mailbox => next | all | selective
 }.
 
@@ -274,7 +276,7 @@ with_defaults(Options) when is_map(Options) ->
     with_defaults(maps:to_list(Options));
 with_defaults(Options) ->
     Defaults = #{idle => infinity, remember => false, alarms => false, repeatable => false,
-                 version => 0, shutdown => ?SHUTDOWN, deadline => infinity, mailbox => next},
+                 version => 0, shutdown => ?SHUTDOWN, deadline => infinity},
     maps:merge(Defaults, maps:from_list(lists:map(fun check_option/1, Options))).
 
 check_option({Name, infinity} = Option) when Name =:= idle; Name =:= deadline ->

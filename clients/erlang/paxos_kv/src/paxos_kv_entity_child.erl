@@ -60,14 +60,14 @@ init({Subject, {Given, _} = Child, Argument, #{slot := Slot} = Context}) ->
     true = link(Pid),
     Tree = tree(Subject, Pid),
     Row = {Id, Pid, maps:get(type, Spec), maps:get(modules, Spec)},
-    Slot ! {started, self(), Row, traits(Subject, Pid), Tree},
+    Slot ! {started, self(), Row, traits(Subject, Pid, Context), Tree},
     gen_server:enter_loop(?MODULE, [], {Pid, Spec, Subject}, self(), hibernate).
 
 %% The slot of a singleton sends its child nothing.
-traits({singleton, _}, _) ->
-    #{module => undefined, loop => plain};
-traits(_, Pid) ->
-    #{module := Module} = Traits = paxos_kv_entity_process:traits(Pid),
+traits({singleton, _}, _, _) ->
+    #{module => undefined, loop => plain, mailbox => all};
+traits(_, Pid, #{mailbox := Mailbox}) ->
+    #{module := Module} = Traits = paxos_kv_entity_process:traits(Pid, Mailbox),
     case Module =/= undefined orelse paxos_kv_entity_process:is_new_gen_server(Pid) of
         true ->
             Progress = paxos_kv_entity_progress:new(),

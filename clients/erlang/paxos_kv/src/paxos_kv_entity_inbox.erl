@@ -7,7 +7,7 @@
 -module(paxos_kv_entity_inbox).
 
 -export([new/2,
-         serve/2,
+         serve/3,
          push/2,
          set_flow/2,
          advance/2,
@@ -78,9 +78,9 @@
 new(Subject, Budget) ->
     #inbox{subject = Subject, budget = Budget, window = ?MAX_WINDOW}.
 
--spec serve(Server :: pid(), inbox()) -> inbox().
-serve(Server, #inbox{subject = Subject} = I) ->
-    I#inbox{mailbox = paxos_kv_entity_mailbox:open(Server, Subject), failed = false,
+-spec serve(Server :: pid(), paxos_kv_entity_mailbox:mode(), inbox()) -> inbox().
+serve(Server, Mode, #inbox{subject = Subject} = I) ->
+    I#inbox{mailbox = paxos_kv_entity_mailbox:open(Server, Mode, Subject), failed = false,
             progressed = false, pacing = paxos_kv_entity_pacing:resume(I#inbox.pacing)}.
 
 %% @doc Adds a decoded request, which the caller has charged to the budget.

@@ -36,6 +36,8 @@
     %% The process that is linked to the slot.
     instance => pid(),
     alarms := boolean(),
+    %% The host option. A singleton has none.
+    mailbox => paxos_kv_entity_mailbox:mode() | default,
     tenure := paxos_kv_entity_record:tenure(),
     id := binary(),
     token := pos_integer(),
@@ -113,10 +115,10 @@ declared_behaviour(Module) ->
     end.
 
 -spec serve(gen_server | gen_statem, module(), [term()], context()) -> no_return().
-serve(Behaviour, Module, Arguments, #{slot := Slot, id := Id}) ->
+serve(Behaviour, Module, Arguments, #{slot := Slot, id := Id, mailbox := Mailbox}) ->
     Tree = paxos_kv_tree:members([self()]) -- [self()],
     Progress = paxos_kv_entity_progress:new(),
-    Traits = (paxos_kv_entity_process:traits(Module))#{progress => Progress},
+    Traits = (paxos_kv_entity_process:traits(Module, Mailbox))#{progress => Progress},
     Slot ! {started, self(), {Id, self(), worker, [Module]}, Traits, Tree},
     Options = [paxos_kv_entity_progress:debug_option(Progress)],
     enter_loop(Behaviour, [Module, Options | Arguments], Slot).

@@ -1,7 +1,7 @@
 %% @private A slot's copy of the requests that it has sent to one instance.
 %%
-%% By default, only the first of them is in the instance's mailbox: see paxos_kv_entity_holdback.
-%% With the host option mailbox, all are. A request leaves the copy in one of three ways:
+%% In the mode next, only the first of them is in the mailbox: see paxos_kv_entity_holdback. In the
+%% other modes, all are. A request leaves the copy in one of three ways:
 %%
 %% - It begins, as paxos_kv_entity_delivery reports.
 %% - It is withdrawn while it is held back, or in a check, for which the instance waits between two
@@ -13,7 +13,7 @@
 -module(paxos_kv_entity_mailbox).
 
 -export([closed/0,
-         open/2,
+         open/3,
          send/2,
          handle/2,
          replied/2,
@@ -34,8 +34,11 @@
          is_open/1,
          is_idle/1]).
 
--export_type([mailbox/0]).
+-export_type([mailbox/0,
+              mode/0]).
 
+%% The values of the host option mailbox.
+-type mode() :: next | all | selective.
 -type key() :: paxos_kv_entity_request:key().
 -type request() :: paxos_kv_entity_request:request().
 
@@ -61,7 +64,7 @@
     %% The first request has begun since the last tick.
     advanced = false :: boolean(),
     needs_audit = false :: boolean(),
-    %% The instance has taken a request, or the host option says that it may.
+    %% The instance has taken a request, or its mode says that it may.
     takes = false :: boolean()
 }).
 
@@ -72,13 +75,13 @@
 closed() ->
     #mailbox{control = paxos_kv_entity_delivery:new()}.
 
--spec open(Server :: pid(), paxos_kv_entity_report:subject()) -> mailbox().
-open(Server, {#{mailbox := next, held := Table}, _}) ->
+-spec open(Server :: pid(), mode(), paxos_kv_entity_report:subject()) -> mailbox().
+open(Server, next, {#{held := Table}, _}) ->
     Holdback = paxos_kv_entity_holdback:new(Server, Table),
     (closed())#mailbox{server = Server, status = open, holdback = Holdback};
-open(Server, {#{mailbox := selective}, _}) ->
+open(Server, selective, _) ->
     (closed())#mailbox{server = Server, status = open, takes = true};
-open(Server, _) ->
+open(Server, all, _) ->
     (closed())#mailbox{server = Server, status = open}.
 
 %% @doc Sends a call or a cast.

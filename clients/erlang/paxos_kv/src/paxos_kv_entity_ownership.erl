@@ -86,8 +86,9 @@ on_lock({lost, _} = Lost, O) ->
 -spec context(ownership()) -> paxos_kv_entity_instance:context().
 context(#ownership{subject = {singleton, _}, rev = {Token, _, _}} = O) ->
     context(<<>>, Token, false, O);
-context(#ownership{subject = {#{alarms := HasAlarms}, Id}, record = Record} = O) ->
-    context(Id, paxos_kv_entity_record:token(Record), HasAlarms, O).
+context(#ownership{subject = {#{alarms := HasAlarms} = Kind, Id}, record = Record} = O) ->
+    Context = context(Id, paxos_kv_entity_record:token(Record), HasAlarms, O),
+    Context#{mailbox => maps:get(mailbox, Kind, default)}.
 
 context(Id, Token, HasAlarms, #ownership{tenure = Tenure, record = Record}) ->
     #{slot => self(), tenure => Tenure, id => Id, token => Token, record => Record,

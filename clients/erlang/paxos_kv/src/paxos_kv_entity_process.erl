@@ -2,7 +2,7 @@
 %% gen_server or end its hibernation.
 -module(paxos_kv_entity_process).
 
--export([traits/1,
+-export([traits/2,
          handles_casts/1,
          is_new_gen_server/1,
          is_at_rest/1,
@@ -24,23 +24,29 @@
     %% The callback module, if it is known.
     module := module() | undefined,
     loop := loop(),
+    mailbox := paxos_kv_entity_mailbox:mode(),
     %% Only a gen_server or a gen_statem has it.
     progress => paxos_kv_entity_progress:progress()
 }.
 
-%% @doc Describes a server of a module, or a child that has just started.
--spec traits(module() | pid()) -> traits().
-traits(Module) when is_atom(Module) ->
-    #{module => Module, loop => behaviour};
-traits(Pid) ->
+%% @doc Describes a server of a module, or a child that has just started. It may read a file.
+-spec traits(module() | pid(), paxos_kv_entity_mailbox:mode() | default) -> traits().
+traits(Module, Mailbox) when is_atom(Module) ->
+    #{module => Module, loop => behaviour, mailbox => mailbox(Mailbox, Module)};
+traits(Pid, Mailbox) ->
     {Module, Function, _} = proc_lib:translate_initial_call(Pid),
     IsServer = is_server(Module),
     case {Function, loop(Pid, Module)} of
         {init, behaviour} when IsServer ->
-            traits(Module);
+            traits(Module, Mailbox);
         {_, Loop} ->
-            #{module => undefined, loop => Loop}
+            #{module => undefined, loop => Loop, mailbox => mailbox(Mailbox, Module)}
     end.
+
+mailbox(default, Module) ->
+    paxos_kv_entity_mailbox_default:of_module(Module);
+mailbox(Given, _) ->
+    Given.
 
 is_server(Module) ->
     erlang:function_exported(Module, handle_call, 3) orelse handles_casts(Module).

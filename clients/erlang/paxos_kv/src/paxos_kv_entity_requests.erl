@@ -63,9 +63,9 @@ new(Subject, Budget) ->
     #requests{subject = Subject, budget = Budget, inbox = Inbox}.
 
 -spec serve(Server :: pid(), paxos_kv_entity_process:traits(), requests()) -> requests().
-serve(Server, #{module := Module}, #requests{inbox = Inbox} = R) ->
+serve(Server, #{module := Module, mailbox := Mode}, #requests{inbox = Inbox} = R) ->
     R#requests{server = Server, module = Module, located_at = never,
-               inbox = paxos_kv_entity_inbox:serve(Server, Inbox)}.
+               inbox = paxos_kv_entity_inbox:serve(Server, Mode, Inbox)}.
 
 %% @doc Accepts a request, queues it or replies to it, as the policy demands.
 -spec add(request(), policy(), requests()) -> requests().

@@ -158,7 +158,7 @@ alarm_without_reply_fails() ->
     Record = save(1, claim()),
     Pending = paxos_kv_entity_alarm:update(Record, paxos_kv_entity_alarm:new(Subject)),
     Due = await_due(Pending),
-    Inbox = paxos_kv_entity_inbox:serve(self(), paxos_kv_entity_inbox:new(Subject, none)),
+    Inbox = paxos_kv_entity_inbox:serve(self(), all, paxos_kv_entity_inbox:new(Subject, none)),
     {_, Offered} = paxos_kv_entity_alarm:advance(paxos_kv_entity_inbox:set_flow(all, Inbox), Due),
     {offer, {_, Tag}, Fired} = firing_step(),
     Steps = [{Tag, {paxos_kv_entity_firing, Step}} || Step <- [{began, Fired}, returned]],

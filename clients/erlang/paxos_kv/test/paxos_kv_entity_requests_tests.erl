@@ -71,7 +71,7 @@ run(Test, Mailbox) ->
     Held = paxos_kv_entity_holdback:new_table(),
     put(log, ets:new(log, [duplicate_bag, public])),
     Budget = paxos_kv_entity_budget:new(),
-    Subject = {#{name => kind, budget => Budget, shutdown => 10, mailbox => Mailbox, held => Held,
+    Subject = {#{name => kind, budget => Budget, shutdown => 10, held => Held,
                  meter => paxos_kv_entity_meter:new()}, <<"id">>},
     New = #slot{budget = Budget, requests = paxos_kv_entity_requests:new(Subject),
                 alarm = paxos_kv_entity_alarm:new(Subject)},
@@ -278,7 +278,7 @@ sender_delay_is_bounded_test() ->
 
 start(#slot{requests = Requests} = S) ->
     {ok, Server} = gen_server:start(?MODULE, {self(), get(log)}, []),
-    Traits = #{module => ?MODULE, loop => behaviour},
+    Traits = #{module => ?MODULE, loop => behaviour, mailbox => get(mailbox)},
     aim(stay, S#slot{server = Server,
                      requests = paxos_kv_entity_requests:serve(Server, Traits, Requests),
                      dispatcher = paxos_kv_entity_dispatcher:new(Server, Traits)}).

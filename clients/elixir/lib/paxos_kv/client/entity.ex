@@ -183,10 +183,12 @@ defmodule PaxosKV.Client.Entity do
       (default 10,000)
     * `:deadline` - kills an instance whose callback for a cast, an alarm or a message has run for
       this many milliseconds, which counts as a crash (default `:infinity`)
-    * `:mailbox` - the queued requests that are in the mailbox of an instance. With `:next`
-      (default), each enters it when the callback of the previous one has returned. With `:all`,
-      they enter it at once. `:selective` is like `:all`, and callbacks may take them with a
-      `receive`, so an exit signal loses them.
+    * `:mailbox` - the queued requests that are in the mailbox of an instance. With `:next`, each
+      enters it when the callback of the previous one has returned. With `:all`, they enter it at
+      once. `:selective` is like `:all`, and callbacks may take them with a `receive`, so an exit
+      signal loses them. The default is `:selective` if the entity's module has a `receive` for
+      casts or calls and no catch-all `receive`, and otherwise `:next`. A module of a script has no
+      file to inspect, and gets `:next`.
   """
   @spec child_spec([option]) :: Supervisor.child_spec()
   def child_spec(options) do
