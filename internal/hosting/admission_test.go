@@ -68,3 +68,9 @@ func TestOverloadEndsAlthoughQueueRemains(t *testing.T) {
 		{timeout: time.Minute},
 	}))
 }
+
+func TestWaitingDeletesDoNotKeepOutForcedOne(t *testing.T) {
+	s := slot{dismissals: make([]*attempt, maxEntityRequests)}
+	require.False(t, s.admits(&attempt{Request: Request{Op: Delete}}))
+	require.True(t, s.admits(&attempt{Request: Request{Op: Delete, Force: true}}))
+}

@@ -102,6 +102,9 @@ func deleteSparesCast(s *scene) {
 	s.cast(id, "{each,[{held,add},{held,add}]}").returns("ok")
 	s.awaitPasses(s.a, held, id, 1)
 	s.deleteInVain(id)
+	if _, logsAdvice := s.caller.(*erlangDriver); logsAdvice { // a Go caller has it in the error
+		s.awaitLog(s.caller, id+".*force => true")
+	}
 	s.a.set(held, id, false)
 	s.awaitDeleted(id)
 	require.Equal(s, 2, s.a.passes(held, id))
