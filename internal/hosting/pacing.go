@@ -78,7 +78,7 @@ func (in *Instance) canPause() bool {
 		return false
 	case in.over, in.stopping, in.slot.machine.IsLeaving():
 		return false
-	case !in.killAt.IsZero() && time.Until(in.killAt) < senderReserve:
+	case !in.killAt.IsZero(): // the rest of the callback may need all of its time
 		return false
 	}
 	hasMessages := len(in.notices) > 0 || in.process != nil && len(in.process.ProcessChannels().Mailbox) > 0

@@ -66,7 +66,7 @@ func TestEntityIsDelayedOnlyWhileNothingWaitsForIt(t *testing.T) {
 		require.Equal(t, requested, delay(dueAlarm, alone))
 		require.Zero(t, delay(Call, alone))
 		require.Zero(t, delay(Cast, func(in *Instance) { in.stopping = true }))
-		require.Zero(t, delay(Cast, func(in *Instance) { in.killAt = time.Now().Add(senderReserve / 2) }))
+		require.Zero(t, delay(Cast, func(in *Instance) { in.killAt = time.Now().Add(time.Hour) }))
 		require.InDelta(t, requested/2, delay(Cast, func(in *Instance) {
 			time.AfterFunc(requested/2, func() {
 				in.host.mu.Lock()
