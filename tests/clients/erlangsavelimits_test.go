@@ -55,6 +55,7 @@ func TestErlangSavesNearLimits(t *testing.T) {
 	e.Eval(saveLimitFunctions)
 	t.Run("simulation", func(t *testing.T) { checkSimulatedLimits(t, e) })
 	t.Run("large state", func(t *testing.T) { checkLargeState(t, e) })
+	t.Run("refused reply", func(t *testing.T) { checkRefusedReplyLeavesNoChange(t, e) })
 }
 
 func checkSimulatedLimits(t *testing.T, e *beam.Node) {
@@ -93,10 +94,25 @@ func checkLargeState(t *testing.T, e *beam.Node) {
 		{`Each($m, Mailed)`, "[ok,ok,ok]"},
 		// The old and the new state together exceed the limit value.
 		{`Stuck = Timer(<<"huge">>, count), Grow(<<"huge">>, 9 * MiB), Attempt(mailed, <<"huge">>, count)`, "{error,too_large}"},
-		{`length(tally:seen("keyed call.*huge.*` + remedy + `"))`, "1"},
+		{`length(tally:seen("killing.*huge.*` + remedy + `"))`, "1"},
 		{`Attempt(mailed, <<"huge">>, {run, Saving(Bytes(8 * MiB))})`, "{error,too_large}"},
 		{`{error, {failed, Text}} = Fire(Stuck), re:run(Text, "` + remedy + `", [{capture, none}])`, "match"},
 		{`Grow(<<"huge">>, 0), Attempt(mailed, <<"huge">>, {run, Saving(1)})`, "{ok,ok}"},
 	})
 	beam.AwaitEval(t, e, `length(tally:seen("huge.*has exited.*`+remedy+`"))`, "1")
+}
+
+// The callback changes only its memory, and the stored state is too large for the commit of its
+// reply. The repetition follows a plain call that has shrunk that state.
+func checkRefusedReplyLeavesNoChange(t *testing.T, e *beam.Node) {
+	e.Eval(`Resize = fun(Id, Size) -> ok = Run(Id, Saving(Bytes(Size))) end,
+		Changes = fun() -> proplists:get_value(changes, get(), 0) end,
+		Change = {run, fun() -> put(changes, Changes() + 1), Changes() end}, ok`)
+	beam.Evals(t, e, [][2]string{
+		{`Resize(<<"keyed">>, 9 * MiB), Attempt(mailed, <<"keyed">>, Change)`, "{error,too_large}"},
+		{`Refused = Timer(<<"mail">>, Change), Resize(<<"mail">>, 9 * MiB), element(1, Fire(Refused))`, "error"},
+		{`Resize(<<"keyed">>, 0), Resize(<<"mail">>, 0), Attempt(mailed, <<"keyed">>, Change), ok`, "ok"},
+	})
+	beam.AwaitEval(t, e, `Fire(Refused)`, "{error,no_message}")
+	require.Equal(t, "[1,1]", e.Eval(`[Run(Id, Changes) || Id <- [<<"keyed">>, <<"mail">>]]`))
 }

@@ -81,9 +81,8 @@ on_event({replied, Reply}, A) ->
     finish(success(Reply, A), count(paxos_kv_entity_meter:reply_result({ok, Reply}), A));
 on_event({refused, Reply}, A) ->
     finish({refused, term_to_binary(Reply)}, count(failed, A));
-on_event({failed, Reason}, #attempt{subject = Subject, type = Type} = A) ->
-    _ = Type =:= once andalso paxos_kv_entity_report:log(Subject, receipt_failed, Reason),
-    finish(failure(Reason, A), count(failed, A));
+on_event({failed, Reply}, #attempt{type = message} = A) ->
+    finish(failure(Reply, A), count(failed, A));
 %% A receive in another callback has taken the messages of the attempt.
 on_event(rested, A) ->
     finish(failure({store, attempt_taken}, A), A).
@@ -100,8 +99,6 @@ failure(Reason, #attempt{type = message}) ->
 failure({store, full}, _) ->
     {error, full};
 failure({store, {too_large, _}}, _) ->
-    {error, too_large};
-failure({too_large, _}, _) ->
     {error, too_large};
 failure(_, _) ->
     {error, indeterminate}.

@@ -308,6 +308,7 @@ is_outcome(Reply, {once, Receipt}) ->
 is_outcome(Reply, {message, _, _}) ->
     paxos_kv_entity_meter:reply_result({ok, Reply}) =/= failed.
 
+%% A refusal kills the instance, because its memory may have the effect that a repetition adds again.
 commit_reply(Reply, Subject) ->
     try paxos_kv_entity_instance:commit(commit_steps(Subject, #{reply => Reply})) of
         ok ->
@@ -316,8 +317,10 @@ commit_reply(Reply, Subject) ->
     catch
         error:{too_large, {reply_bytes, _, _}} = Reason ->
             commit_reply({error, {failed, paxos_kv_entity_report:describe(Reason)}}, Subject);
-        error:{Refusal, _} = Reason when Refusal =:= too_large; Refusal =:= refused ->
-            {failed, Reason}
+        error:{too_large, _} = Reason ->
+            paxos_kv_entity_instance:fail_save(Reason);
+        error:{refused, transaction} ->
+            paxos_kv_entity_instance:fail_save(refused)
     end.
 
 finish(Event, #handling{slot = Slot, alias = Alias}) ->

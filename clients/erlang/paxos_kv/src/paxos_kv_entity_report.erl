@@ -125,9 +125,6 @@ format_frame(Frame) ->
 log(Subject, save_failed, Reason) ->
     ?LOG_ERROR("paxos_kv: killing ~ts on this node, because it cannot save its state: ~ts",
                [name(Subject), describe({store, Reason})]);
-log(Subject, receipt_failed, Reason) ->
-    ?LOG_ERROR("paxos_kv: a keyed call to ~ts has failed, because its receipt cannot be saved: ~ts",
-               [name(Subject), describe(Reason)]);
 log(Subject, alarm_failed, Reason) ->
     ?LOG_ERROR("paxos_kv: the alarm of ~ts has failed, and is repeated after a backoff: ~ts",
                [name(Subject), describe(Reason)]);
