@@ -339,10 +339,21 @@ wake_all(Keys, Ended, S) ->
 %% A waiting message needs no room, because it is in memory already.
 wake(Key, Action, S) ->
     case status(Key, S) of
+        {blocked, Predecessor} when Action =:= {run, none} ->
+            activate(Key, {run, ended_before(Predecessor, Key)}, S);
         {_, _} ->
             activate(Key, Action, S);
         _ ->
             S
+    end.
+
+%% A check reads the earlier messages of the own sequence before any other predecessor.
+ended_before(Predecessor, Key) ->
+    case paxos_kv_entity_ticket:is_same_sequence(Predecessor, Key) of
+        true ->
+            none;
+        false ->
+            sequence
     end.
 
 status(Key, #state{backlog = Backlog}) ->

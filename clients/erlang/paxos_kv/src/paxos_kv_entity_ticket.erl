@@ -7,6 +7,7 @@
          time/1,
          earlier/1,
          earlier/2,
+         is_same_sequence/2,
          encode/1,
          decode/1,
          is_valid/1]).
@@ -53,6 +54,13 @@ earlier({_, Kind, <<At:64, Count:32, Random/binary>>, Id}, Limit) ->
     End = min(Count, ?MAX_SEQUENCE),
     [key(Kind, position(At, Lower, Random), Id)
      || Lower <- lists:seq(End - 1, max(End - Limit, 0), -1)].
+
+-spec is_same_sequence(key(), key()) -> boolean().
+is_same_sequence(One, Other) ->
+    sequence(One) =:= sequence(Other).
+
+sequence({_, Kind, <<At:64, _Count:32, Random/binary>>, Id}) ->
+    {Kind, At, Random, Id}.
 
 -spec encode(key()) -> paxos_kv_entity:ticket().
 encode({_, Kind, Position, Id}) ->

@@ -7,6 +7,8 @@
 feeder_test_() ->
     Tests = [fun slot_gets_two_messages_at_a_time/1,
              fun event_leaves_the_sequence_to_the_attempt/1,
+             fun interleaved_sequences_skip_their_earlier_messages/1,
+             fun gap_in_a_sequence_proves_nothing/1,
              fun moved_entity_gets_one_notification/1,
              fun followers_of_a_skipped_message_are_skipped/1],
     [{spawn, {timeout, 120, fun() -> with_feeder(Test) end}} || Test <- Tests].
@@ -59,6 +61,37 @@ event_leaves_the_sequence_to_the_attempt(Feeder) ->
     ?assertMatch([{B, _}], passed(Feeder)),
     gen_server:reply(Slot, {ok, handled}),
     ?assertMatch({A2, sequence}, receive {'$gen_cast', {run_message, _, Key, Ended}} -> {Key, Ended} end).
+
+%% Returns the next message that the host receives, with its sender and what it need not read.
+next_run() ->
+    receive
+        {'$gen_cast', {run_message, From, Key, Ended}} -> {Key, From, Ended}
+    end.
+
+%% A2 follows B1, which ends by its attempt, and then C, whose end a watch reports.
+interleaved_sequences_skip_their_earlier_messages(Feeder) ->
+    [A1, A2] = sequence(<<"a">>, 1, 2),
+    [B1] = sequence(<<"b">>, 1, 1),
+    [C] = sequence(<<"a">>, 2, 1),
+    ok = paxos_kv_entity_feeder:notify(?MODULE, [A1, A2, B1]),
+    [{A1, SlotOfA1}, {B1, SlotOfB1}] = passed(Feeder),
+    gen_server:reply(SlotOfA1, {ok, handled}),
+    {A2, Slot, sequence} = next_run(),
+    gen_server:reply(Slot, {ok, {blocked, B1}}),
+    gen_server:reply(SlotOfB1, {ok, handled}),
+    ?assertEqual({A2, Slot, sequence}, next_run()),
+    gen_server:reply(Slot, {ok, {blocked, C}}),
+    Feeder ! {paxos_kv_entity_absences, {absent, [C]}},
+    ?assertEqual({A2, Slot, sequence}, next_run()).
+
+%% A2 may have been canceled while A1 is still pending.
+gap_in_a_sequence_proves_nothing(Feeder) ->
+    [_, A2, _, A4] = sequence(<<"a">>, 1, 4),
+    ok = paxos_kv_entity_feeder:notify(?MODULE, [A4]),
+    {A4, Slot, none} = next_run(),
+    gen_server:reply(Slot, {ok, {blocked, A2}}),
+    Feeder ! {paxos_kv_entity_absences, {absent, [A2]}},
+    ?assertEqual({A4, Slot, none}, next_run()).
 
 %% Only the messages whose attempts had begun reach the slot.
 moved_entity_gets_one_notification(Feeder) ->
