@@ -38,7 +38,7 @@ stored(_) ->
 
 partition_messages(Deleted, Entity) ->
     Tickets = lists:map(fun paxos_kv_entity_ticket:encode/1, Deleted),
-    lists:partition(fun(#{ticket := Ticket}) -> lists:member(Ticket, Tickets) end,
+    lists:partition(fun(Message) -> lists:member(maps:get(ticket, Message, none), Tickets) end,
                     maps:get(messages, Entity, [])).
 
 %% A test may give its entity a message with only some keys.

@@ -70,6 +70,11 @@ value_limit_can_be_raised_test() ->
     ?assertError({too_large, {value, _, 16 bsl 20}}, paxos_kv_entity_testing:run(#{}, Save)),
     ?assertMatch({ok, _}, paxos_kv_entity_testing:run(#{value_limit => 18 bsl 20}, Save)).
 
+save_keeps_a_message_without_a_ticket_test() ->
+    Entity = #{messages => [#{request => a}]},
+    ?assertEqual({ok, Entity#{state => 1}},
+                 paxos_kv_entity_testing:run(Entity, fun() -> paxos_kv_entity:save(1) end)).
+
 invalid_options_raise_test() ->
     [?assertError({bad_option, Option}, run(fun() -> message(a, [Option]) end))
      || Option <- [{at, 253402300800000}, {at, soon}, {follows, <<"00.61.61">>}, {folows, nil}]],
