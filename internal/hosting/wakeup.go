@@ -31,14 +31,20 @@ type waker struct {
 	notices []etf.Term
 	// isInCallback is set during any callback, also for a message that is not from the host.
 	isInCallback atomic.Bool
+	// awaitsIdleCheck is set if the idle timer has expired during a callback or a job. A wakeup
+	// then makes the check, because the timer would rarely expire between two slow ticks.
+	awaitsIdleCheck bool
 	// ownMessages counts the messages that the process has sent itself. ownAhead counts those that
 	// have preceded the wakeup that it handles, which need not be the latest.
 	ownMessages atomic.Uint64
 	ownAhead    uint64
 }
 
-// hasOwnMessage reports whether the process has sent itself a message that is behind that wakeup.
-func (w *waker) hasOwnMessage() bool { return w.ownMessages.Load() > w.ownAhead }
+// hasNextStep reports whether the process has sent itself a message that is behind that wakeup,
+// and that counts as the next step of a job.
+func (in *Instance) hasNextStep() bool {
+	return !in.host.Interruptible && in.ownMessages.Load() > in.ownAhead
+}
 
 // wake sends a wakeup if the process has something to do, and none is on its way. It is called with
 // the host's mutex held.
@@ -62,7 +68,8 @@ func (in *Instance) wake() {
 
 func (in *Instance) hasWork() bool {
 	isKilled := in.process == nil && in.isFenced() // a process exits by itself
-	return in.hasNextRequest() || len(in.notices) > 0 || in.mustExit() || in.canMove() || isKilled
+	return in.hasNextRequest() || len(in.notices) > 0 || in.mustExit() || in.canMove() ||
+		in.awaitsIdleCheck || isKilled
 }
 
 // sendWakeup reports whether the mailbox has taken a wakeup. ergo logs or diverts what does not

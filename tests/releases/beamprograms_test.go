@@ -19,9 +19,11 @@ type beamProgram struct {
 	of05, of06 string
 	// today is the result with the working tree's client, without further options.
 	today string
-	// like06 has the host options with which that client gives the result of release 0.6.
-	like06 string
+	// like05 and like06 have the host options with which that client gives the result of a release.
+	like05, like06 string
 }
+
+const allStopped = "[stopped,stopped,stopped]"
 
 var beamPrograms = []beamProgram{
 	{name: "casts_after_exit_signal", of05: "[1,2,3]", of06: "[]", today: "[1,2,3]"},
@@ -35,9 +37,19 @@ var beamPrograms = []beamProgram{
 	},
 	{name: "selective_receive", of05: "[nothing,1,2,3]", of06: "[{took,2},1,3]", today: "[nothing,1,2,3]", like06: "mailbox => selective"},
 	{name: "exit_signal_after_receive", of05: "[nothing,1,2,3]", of06: "[{took,2}]", today: "[nothing,1,2,3]", like06: "mailbox => selective"},
+	{name: "own_receive", of05: "[nothing,1,2,3]", of06: "[{took,2},1,3]", today: "[{took,2},1,3]", like05: "mailbox => next"},
+	{name: "own_receive_in_child", of05: "[nothing,1,2,3]", of06: "[{took,2},1,3]", today: "[{took,2},1,3]", like05: "mailbox => next"},
+	{name: "exit_signal_after_own_receive", of05: "[nothing,1,2,3]", of06: "[{took,2}]", today: "[{took,2}]", like05: "mailbox => next"},
 	{name: "idle_worker_in_call", of05: "stopped", of06: "running", today: "stopped"},
 	{name: "idle_hibernating_worker", of05: "stopped", of06: "running", today: "stopped"},
-	{name: "idle_job_of_messages", of05: "stopped", of06: "running", today: "running"},
+	{name: "idle_job_of_messages", of05: "stopped", of06: "running", today: "running", like05: "interruptible => true"},
+	{name: "move_job_of_messages", of05: "stopped", of06: "running", today: "running", like05: "interruptible => true"},
+	{name: "idle_with_ticks", of05: allStopped, of06: allStopped, today: allStopped},
+	{name: "move_with_ticks", of05: allStopped, of06: allStopped, today: allStopped},
+	{name: "idle_with_slow_ticks", of05: "stopped", today: "stopped"},
+	{name: "move_with_slow_ticks", of05: "stopped", today: "stopped"},
+	{name: "idle_with_late_ticks", of05: "stopped", of06: "running", today: "running", like05: "interruptible => true"},
+	{name: "move_with_late_ticks", of05: "stopped", of06: "running", today: "running", like05: "interruptible => true"},
 	{name: "delete_behind_long_callback", of05: "handled", of06: "dropped", today: "handled", like06: "deadline => 60000"},
 	{name: "forced_delete_behind_long_callback", today: "dropped"},
 	{name: "singleton_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "slowed"},
@@ -52,22 +64,28 @@ func TestBEAMProgramsOfReleasesStillWork(t *testing.T) {
 	_, nodes, network := erlclient.StartCluster(t)
 	o := beam.All()[0]
 	programs := o.Output(t, beam.Build{
-		Sources: []string{"testdata/entity_programs.erl", "testdata/scripted_entity.erl"},
-		Script:  "erlc -o out *.erl",
+		Sources: []string{
+			"testdata/entity_programs.erl", "testdata/scripted_entity.erl",
+			"testdata/receiving_entity.erl", "testdata/ticking_entity.erl",
+		},
+		Script: "erlc -o out *.erl",
 	})
-	start := func(name string, r release.Release) *beam.Node {
+	start := func(name, peer string, r release.Release) *beam.Node {
 		client := o.Output(t, beam.Client(r.Source+"/clients/erlang/paxos_kv")) + "/paxos_kv/ebin"
-		e := beam.StartErlang(t, o, name+"@127.0.0.1", network, "-pa", client, programs,
+		e := beam.StartErlang(t, o, name+"@127.0.0.1", network, "-pa", client, programs, "-peer", peer+"@127.0.0.1",
 			"-paxos_kv", "nodes", erlclient.List(nodes), "-kernel", "logger_level", "none")
 		e.Eval("{ok, _} = application:ensure_all_started(paxos_kv), ok = paxos_kv:wait_for_quorum(30000)")
 		return e
 	}
-	with05, with06, current := start("with05", r05), start("with06", r06), start("current", release.Current())
+	with05, with06, current := start("with05", "current", r05), start("with06", "current", r06), start("current", "with06", release.Current())
 
 	// The programs mostly wait, so they run concurrently.
 	var runs []beamRun
 	for _, p := range beamPrograms {
 		runs = append(runs, beamRun{with05, p.name, "", p.of05}, beamRun{with06, p.name, "", p.of06}, beamRun{current, p.name, "", p.today})
+		if p.like05 != "" {
+			runs = append(runs, beamRun{current, p.name, p.like05, p.of05})
+		}
 		if p.like06 != "" {
 			runs = append(runs, beamRun{current, p.name, p.like06, p.of06})
 		}

@@ -9,6 +9,9 @@
          delete_behind_long_callback/1, forced_delete_behind_long_callback/1,
          singleton_outpaces_entity/1, entity_outpaces_entity/1,
          awaited_entity_outpaces_entity/1]).
+-export([own_receive/1, own_receive_in_child/1, exit_signal_after_own_receive/1]).
+-export([idle_with_ticks/1, idle_with_slow_ticks/1, idle_with_late_ticks/1, move_with_ticks/1,
+         move_with_slow_ticks/1, move_with_late_ticks/1, move_job_of_messages/1]).
 -export([start_worker/2, start_task/1]).
 
 %% How long a program waits for something that must happen, in milliseconds.
@@ -79,23 +82,40 @@ queue_length(Options) ->
 
 -spec selective_receive(map()) -> [term()].
 selective_receive(Options) ->
-    behind_callback(fun(_) -> {noreply, [take(2)]} end, Options).
+    behind_callback(fun take/1, Options).
 
 %% The callback saves the cast that it has taken, so its successor must not get that again.
 -spec exit_signal_after_receive(map()) -> [term()].
 exit_signal_after_receive(Options) ->
-    Fail = fun(_) ->
-        ok = paxos_kv_entity:save([take(2)]),
-        exit(self(), kill)
-    end,
-    behind_callback(Fail, Options).
+    behind_callback(fun take_and_fail/1, Options).
 
-take(Cast) ->
-    receive {'$gen_cast', Cast} -> {took, Cast} after 0 -> nothing end.
+%% In these, the receive is in the entity's own module.
+-spec own_receive(map()) -> [term()].
+own_receive(Options) ->
+    behind_callback(receiving_entity, fun take/1, Options).
+
+-spec own_receive_in_child(map()) -> [term()].
+own_receive_in_child(Options) ->
+    Spec = fun(Id) -> #{id => Id, start => {receiving_entity, start_link, [Id]}} end,
+    behind_callback(Spec, fun take/1, Options).
+
+-spec exit_signal_after_own_receive(map()) -> [term()].
+exit_signal_after_own_receive(Options) ->
+    behind_callback(receiving_entity, fun take_and_fail/1, Options).
+
+take(_) ->
+    {noreply, [receiving_entity:take(2)]}.
+
+take_and_fail(_) ->
+    ok = paxos_kv_entity:save([receiving_entity:take(2)]),
+    exit(self(), kill).
 
 %% Runs a callback while three casts are queued, and returns the notes after them.
 behind_callback(Callback, Options) ->
-    Kind = host(scripted_entity, Options),
+    behind_callback(scripted_entity, Callback, Options).
+
+behind_callback(Entity, Callback, Options) ->
+    Kind = host(Entity, Options),
     Server = block(Kind, Callback),
     cast_all(Kind, [1, 2, 3]),
     Server ! proceed,
@@ -140,8 +160,64 @@ idle_job_of_messages(Options) ->
     await_stop(Server).
 
 await_stop(Pid) ->
-    Monitor = monitor(process, Pid),
-    receive {'DOWN', Monitor, _, _, _} -> stopped after ?STOP_TIME -> running end.
+    await_any_stop([Pid]).
+
+await_any_stop(Pids) ->
+    Monitors = maps:from_list([{monitor(process, Pid), Pid} || Pid <- Pids]),
+    receive
+        {'DOWN', Monitor, _, _, _} when is_map_key(Monitor, Monitors) -> stopped
+    after ?STOP_TIME ->
+        running
+    end.
+
+-spec idle_with_ticks(map()) -> [stopped | running].
+idle_with_ticks(Options) ->
+    [idle_ticker(Style, Options) || Style <- [interval, timer, timeout]].
+
+-spec idle_with_slow_ticks(map()) -> stopped | running.
+idle_with_slow_ticks(Options) ->
+    idle_ticker(slow, Options).
+
+-spec idle_with_late_ticks(map()) -> stopped | running.
+idle_with_late_ticks(Options) ->
+    idle_ticker(late, Options).
+
+idle_ticker(Style, Options) ->
+    Kind = host({ticking_entity, start_link, [Style]}, Options#{idle => 300}),
+    {ok, Ticker} = paxos_kv_entity:start(Kind, ?ID, ?PATIENCE),
+    await_stop(Ticker).
+
+-spec move_with_ticks(map()) -> [stopped | running].
+move_with_ticks(Options) ->
+    [move_tickers(Style, Options) || Style <- [interval, timer, timeout]].
+
+-spec move_with_slow_ticks(map()) -> stopped | running.
+move_with_slow_ticks(Options) ->
+    move_tickers(slow, Options).
+
+-spec move_with_late_ticks(map()) -> stopped | running.
+move_with_late_ticks(Options) ->
+    move_tickers(late, Options).
+
+-spec move_job_of_messages(map()) -> stopped | running.
+move_job_of_messages(Options) ->
+    move_tickers(job, Options).
+
+%% Returns whether any instance stops after a host on the node of the flag -peer has joined.
+move_tickers(Style, Options) ->
+    Child = {ticking_entity, start_link, [Style]},
+    Kind = host(Child, Options),
+    Tickers = [element(2, {ok, _} = paxos_kv_entity:start(Kind, integer_to_binary(N), ?PATIENCE))
+               || N <- lists:seq(1, 20)],
+    {ok, [[Peer]]} = init:get_argument(peer),
+    Program = self(),
+    spawn_link(list_to_atom(Peer), fun() ->
+        {ok, _} = paxos_kv_entity:start_link(Kind, Child, #{}),
+        {ok, _} = paxos_kv_entity:start(Kind, ?ID, ?PATIENCE),
+        Program ! joined,
+        timer:sleep(infinity)
+    end),
+    receive joined -> await_any_stop(Tickers) after ?PATIENCE -> exit(not_joined) end.
 
 %% Returns what becomes of an acknowledged cast behind a callback that outlasts a delete's timeout.
 -spec delete_behind_long_callback(map()) -> handled | dropped.

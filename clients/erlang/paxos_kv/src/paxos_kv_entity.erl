@@ -129,7 +129,7 @@
 -type time() :: integer().
 
 -type option_name() ::
-    idle | remember | alarms | repeatable | version | shutdown | deadline | mailbox.
+    idle | remember | alarms | repeatable | version | shutdown | deadline | mailbox | interruptible.
 -type options() :: [{option_name(), term()}] | #{
     %% Stops an instance that has had no request for this many milliseconds (default infinity).
     idle => timeout(),
@@ -151,7 +151,10 @@
     %% all, and callbacks may take them with a receive, so an exit signal loses them. The default is
     %% selective if the entity's module has a receive for casts or calls and no catch-all receive,
     %% and otherwise next.
-    mailbox => next | all | selective
+    mailbox => next | all | selective,
+    %% An idle stop or a move does not wait until the mailbox is empty, so it also ends an endless
+    %% chain of messages to self(). The messages that are left are lost (default false).
+    interruptible => boolean()
 }.
 
 -type request_options() :: [{timeout | cause | once | force, term()}] | #{
@@ -276,7 +279,7 @@ with_defaults(Options) when is_map(Options) ->
     with_defaults(maps:to_list(Options));
 with_defaults(Options) ->
     Defaults = #{idle => infinity, remember => false, alarms => false, repeatable => false,
-                 version => 0, shutdown => ?SHUTDOWN, deadline => infinity},
+                 version => 0, shutdown => ?SHUTDOWN, deadline => infinity, interruptible => false},
     maps:merge(Defaults, maps:from_list(lists:map(fun check_option/1, Options))).
 
 check_option({Name, infinity} = Option) when Name =:= idle; Name =:= deadline ->
@@ -286,7 +289,9 @@ check_option({Name, Ms} = Option)
        is_integer(Ms), Ms > 0, Ms =< ?MAX_TIME ->
     Option;
 check_option({Name, Flag} = Option)
-  when Name =:= remember orelse Name =:= alarms orelse Name =:= repeatable, is_boolean(Flag) ->
+  when Name =:= remember orelse Name =:= alarms orelse Name =:= repeatable orelse
+       Name =:= interruptible,
+       is_boolean(Flag) ->
     Option;
 check_option({version, N} = Option) when is_integer(N), N >= 0, N =< ?MAX_VERSION ->
     Option;

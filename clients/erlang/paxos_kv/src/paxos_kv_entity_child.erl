@@ -66,11 +66,11 @@ init({Subject, {Given, _} = Child, Argument, #{slot := Slot} = Context}) ->
 %% The slot of a singleton sends its child nothing.
 traits({singleton, _}, _, _) ->
     #{module => undefined, loop => plain, mailbox => all};
-traits(_, Pid, #{mailbox := Mailbox}) ->
+traits(_, Pid, #{slot := Slot, mailbox := Mailbox}) ->
     #{module := Module} = Traits = paxos_kv_entity_process:traits(Pid, Mailbox),
     case Module =/= undefined orelse paxos_kv_entity_process:is_new_gen_server(Pid) of
         true ->
-            Progress = paxos_kv_entity_progress:new(),
+            Progress = paxos_kv_entity_progress:new(Slot),
             ok = paxos_kv_entity_progress:install(Pid, Progress),
             Traits#{progress => Progress};
         false ->

@@ -3,7 +3,7 @@
 %% The slot passes the messages `{{pause, _}, _}', `{probed, _}' and `{expired, _}' to handle/2.
 -module(paxos_kv_entity_dispatcher).
 
--export([new/2,
+-export([new/3,
          policy/2,
          advance/5,
          handle/2,
@@ -37,8 +37,9 @@
 
 -opaque dispatcher() :: #dispatcher{}.
 
--spec new(Server :: pid(), paxos_kv_entity_process:traits()) -> dispatcher().
-new(Server, #{module := Module} = Traits) ->
+-spec new(Server :: pid(), paxos_kv_entity_process:traits(), paxos_kv_entity_report:subject()) ->
+    dispatcher().
+new(Server, #{module := Module} = Traits, Subject) ->
     Probe =
         case Module of
             undefined ->
@@ -46,7 +47,13 @@ new(Server, #{module := Module} = Traits) ->
             _ ->
                 passed
         end,
-    #dispatcher{server = Server, pause = paxos_kv_entity_pause:new(Server, Traits), probe = Probe}.
+    Pause = paxos_kv_entity_pause:new(Server, Traits, is_interruptible(Subject)),
+    #dispatcher{server = Server, pause = Pause, probe = Probe}.
+
+is_interruptible({#{interruptible := true}, _}) ->
+    true;
+is_interruptible(_) ->
+    false.
 
 %% @doc Restricts the policy of the lifecycle to what the instance can do.
 -spec policy(paxos_kv_entity_lifecycle:policy(), dispatcher() | undefined) ->

@@ -117,7 +117,7 @@ declared_behaviour(Module) ->
 -spec serve(gen_server | gen_statem, module(), [term()], context()) -> no_return().
 serve(Behaviour, Module, Arguments, #{slot := Slot, id := Id, mailbox := Mailbox}) ->
     Tree = paxos_kv_tree:members([self()]) -- [self()],
-    Progress = paxos_kv_entity_progress:new(),
+    Progress = paxos_kv_entity_progress:new(Slot),
     Traits = (paxos_kv_entity_process:traits(Module, Mailbox))#{progress => Progress},
     Slot ! {started, self(), {Id, self(), worker, [Module]}, Traits, Tree},
     Options = [paxos_kv_entity_progress:debug_option(Progress)],

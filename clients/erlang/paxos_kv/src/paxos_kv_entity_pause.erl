@@ -8,12 +8,14 @@
 %% 2. The instance comes to rest, so that a timeout of 0 still expires.
 %% 3. It is suspended. If it was not at rest or has messages, it gets another round.
 %%
+%% An interruptible instance has one round, and does not have to come to rest.
+%%
 %% A callback may need one of the requests that wait meanwhile, so a long pause lets them through.
 %%
 %% The slot passes each message `{{pause, _}, _}' to handle/2, and then calls advance/3.
 -module(paxos_kv_entity_pause).
 
--export([new/2,
+-export([new/3,
          advance/3,
          handle/2,
          losses/1,
@@ -29,12 +31,14 @@
 %% step 3, once.
 -type demand() :: never | later | at_rest | soon | now.
 -type loss() :: {postponed_casts, non_neg_integer()} | {direct_messages, boolean()}.
--type tag() :: {pause, reference()}.
+-type tag() :: {pause, reference() | returned}.
 
 -record(pause, {
     server :: pid(),
     loop :: paxos_kv_entity_process:loop(),
+    progress :: paxos_kv_entity_progress:progress() | undefined,
     is_statem :: boolean(),
+    is_interruptible :: boolean(),
     postponed_casts = 0 :: non_neg_integer(),
     has_direct_messages = false :: boolean(),
     %% All times are in monotonic milliseconds. Requests have waited since began_at.
@@ -60,15 +64,17 @@
 %% The longest delay between two looks at the instance, in milliseconds.
 -define(MAX_POLL, 50).
 
--spec new(Server :: pid(), paxos_kv_entity_process:traits()) -> pause().
-new(Server, #{module := Module, loop := Loop}) ->
-    #pause{server = Server, loop = Loop,
-           is_statem = erlang:function_exported(Module, callback_mode, 0)}.
+-spec new(Server :: pid(), paxos_kv_entity_process:traits(), IsInterruptible :: boolean()) ->
+    pause().
+new(Server, #{module := Module, loop := Loop} = Traits, IsInterruptible) ->
+    #pause{server = Server, loop = Loop, progress = maps:get(progress, Traits, undefined),
+           is_statem = erlang:function_exported(Module, callback_mode, 0),
+           is_interruptible = IsInterruptible}.
 
 -spec advance(demand(), paxos_kv_entity_requests:requests(), pause()) -> pause().
 advance(_, _, #pause{step = complete} = P) ->
     P;
-advance(at_rest, Requests, #pause{loop = special} = P) ->
+advance(at_rest, Requests, P) when P#pause.loop =:= special; P#pause.is_interruptible ->
     advance(soon, Requests, P);
 advance(Demand, Requests, #pause{step = {yielding, Since}, timer = undefined} = P) ->
     IsBusy = Demand =:= at_rest andalso not paxos_kv_entity_process:is_at_rest(P#pause.server),
@@ -89,7 +95,7 @@ advance(Demand, Requests, #pause{began_at = none} = P) ->
 advance(Demand, Requests, #pause{began_at = BeganAt} = P) ->
     Held = now_ms() - BeganAt,
     Next = step(Demand, paxos_kv_entity_requests:located_at(Requests), P),
-    case Held >= ?MAX_HOLD andalso (Demand =:= later orelse is_stuck(Requests, Next)) of
+    case Held >= ?MAX_HOLD andalso (Demand =:= later orelse is_stuck(Requests, P, Next)) of
         _ when Next#pause.step =:= complete ->
             Next;
         true ->
@@ -98,11 +104,12 @@ advance(Demand, Requests, #pause{began_at = BeganAt} = P) ->
             set_timer(min(1 + Held div 8, ?MAX_POLL), Next)
     end.
 
-%% An instance at rest has not answered because a callback has received the request to suspend.
-is_stuck(Requests, #pause{server = Server}) ->
+%% An instance at rest has not answered because a callback has received the request to suspend,
+%% unless it has only just got that.
+is_stuck(Requests, #pause{server = Server, step = Before}, #pause{step = After}) ->
     paxos_kv_entity_requests:has_waiting(Requests) orelse
         paxos_kv_entity_inbox:count(paxos_kv_entity_requests:inbox(Requests)) > 0 orelse
-        paxos_kv_entity_process:is_at_rest(Server).
+        (Before =:= After andalso paxos_kv_entity_process:is_at_rest(Server)).
 
 step(later, _, P) ->
     resume(P);
@@ -124,6 +131,8 @@ step(Demand, _, #pause{step = {resting, Since}, server = Server} = P) ->
         false ->
             P
     end;
+step(_, _, #pause{step = {suspended, _}, is_interruptible = true} = P) ->
+    P#pause{step = complete};
 step(Demand, _, #pause{step = {suspended, WasAtRest}, rounds = Rounds} = P)
   when Demand =:= at_rest; Demand =:= soon, Rounds < ?MAX_ROUNDS ->
     case WasAtRest andalso not paxos_kv_entity_process:has_messages(P#pause.server) of
@@ -158,7 +167,10 @@ resume(P) ->
     P#pause{step = none}.
 
 -spec handle({tag(), term()}, pause()) -> pause().
-handle({Tag, _}, #pause{timer = Tag} = P) ->
+%% A poll would rarely find the short rest between two slow ticks. Only a poll asks for the report,
+%% so that fast callbacks cause few.
+handle({Tag, _}, #pause{timer = Tag, progress = Progress} = P) ->
+    _ = Progress =:= undefined orelse paxos_kv_entity_progress:report_return(Progress),
     P#pause{timer = undefined};
 handle({Tag, {status, _, _, [_, _, _, _, Items]}}, #pause{step = {suspending, Tag, _}} = P) ->
     Casts = [Cast || {data, Data} <- Items, is_list(Data),

@@ -26,6 +26,7 @@
     version := non_neg_integer(),
     shutdown := pos_integer(),
     deadline := timeout(),
+    interruptible := boolean(),
     mailbox => paxos_kv_entity_mailbox:mode(),
     table := paxos_kv_entity_table:table(),
     callbacks := paxos_kv_entity_callback:table(),

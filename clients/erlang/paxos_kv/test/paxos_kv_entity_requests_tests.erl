@@ -73,6 +73,7 @@ run(Test, Mailbox) ->
     Budget = paxos_kv_entity_budget:new(),
     Subject = {#{name => kind, budget => Budget, shutdown => 10, held => Held,
                  meter => paxos_kv_entity_meter:new()}, <<"id">>},
+    put(subject, Subject),
     New = #slot{budget = Budget, requests = paxos_kv_entity_requests:new(Subject),
                 alarm = paxos_kv_entity_alarm:new(Subject)},
     Ended = kill(Test(start(New))),
@@ -281,7 +282,7 @@ start(#slot{requests = Requests} = S) ->
     Traits = #{module => ?MODULE, loop => behaviour, mailbox => get(mailbox)},
     aim(stay, S#slot{server = Server,
                      requests = paxos_kv_entity_requests:serve(Server, Traits, Requests),
-                     dispatcher = paxos_kv_entity_dispatcher:new(Server, Traits)}).
+                     dispatcher = paxos_kv_entity_dispatcher:new(Server, Traits, get(subject))}).
 
 kill(#slot{server = Server} = S) ->
     ok = paxos_kv_fake:stop(Server),

@@ -161,6 +161,7 @@ defmodule PaxosKV.Client.Entity do
           | {:shutdown, pos_integer}
           | {:deadline, timeout}
           | {:mailbox, :next | :all | :selective}
+          | {:interruptible, boolean}
 
   @doc """
   Returns the child spec of this node's host of a kind. Give all its hosts the same options.
@@ -189,10 +190,15 @@ defmodule PaxosKV.Client.Entity do
       signal loses them. The default is `:selective` if the entity's module has a `receive` for
       casts or calls and no catch-all `receive`, and otherwise `:next`. A module of a script has no
       file to inspect, and gets `:next`.
+    * `:interruptible` - an idle stop or a move does not wait until the mailbox is empty, so it also
+      ends an endless chain of messages to `self()`. The messages that are left are lost (default
+      `false`).
   """
   @spec child_spec([option]) :: Supervisor.child_spec()
   def child_spec(options) do
-    keys = ~w(name module start idle remember alarms repeatable version shutdown deadline mailbox)a
+    keys =
+      ~w(name module start idle remember alarms repeatable version shutdown deadline)a ++
+        ~w(mailbox interruptible)a
 
     options = Keyword.validate!(options, keys)
     {name, options} = Keyword.pop!(options, :name)
