@@ -46,6 +46,50 @@ defmodule PaxosKV.Client.EntityTest do
     assert {:ok, {[], _}} = call.(DateTime.add(DateTime.utc_now(), 3600))
   end
 
+  defmodule Collector do
+    use GenServer
+
+    def init(_id), do: {:ok, nil}
+
+    def handle_cast({:collect, test}, state) do
+      send(test, {:collecting, self()})
+      receive do: (:go -> send(test, {:collected, collect()}))
+      {:noreply, state}
+    end
+
+    def handle_cast({:item, test, n}, state) do
+      send(test, {:handled, n})
+      {:noreply, state}
+    end
+
+    def handle_call(:sync, _from, state), do: {:reply, :ok, state}
+
+    defp collect do
+      receive do
+        {:"$gen_cast", {:item, _, n}} -> [n | collect()]
+      after
+        0 -> []
+      end
+    end
+  end
+
+  for {mailbox, collected} <- [next: [], selective: [1, 2, 3]] do
+    test "with the mailbox #{mailbox}, a receive takes the casts #{inspect(collected)}" do
+      kind = :"collectors #{System.system_time()}"
+      start_supervised!({Entity, name: kind, module: Collector, mailbox: unquote(mailbox)})
+      :ok = Entity.cast(kind, "a", {:collect, self()}, @timeout)
+      assert_receive {:collecting, pid}, @timeout
+      for n <- 1..3, do: :ok = Entity.cast(kind, "a", {:item, self(), n}, @timeout)
+      # The reply to this request proves that the host has passed on the casts.
+      assert Entity.start(kind, "a", @timeout) == {:ok, pid}
+      send(pid, :go)
+      assert_receive {:collected, unquote(collected)}, @timeout
+      assert Entity.call(kind, "a", :sync, @timeout) == {:ok, :ok}
+      for n <- [1, 2, 3] -- unquote(collected), do: assert_received({:handled, ^n})
+      refute_received {:handled, _}
+    end
+  end
+
   defmodule Broken do
     use GenServer
 
