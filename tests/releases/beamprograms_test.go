@@ -53,7 +53,7 @@ var beamPrograms = []beamProgram{
 	{name: "delete_behind_long_callback", of05: "handled", of06: "dropped", today: "handled", like06: "deadline => 60000"},
 	{name: "forced_delete_behind_long_callback", today: "dropped"},
 	{name: "singleton_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "slowed"},
-	{name: "entity_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "slowed"},
+	{name: "entity_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "slowed", like06: "deadline => 60000"},
 	{name: "awaited_entity_outpaces_entity", of05: "slowed", of06: "not_slowed", today: "not_slowed"},
 }
 
