@@ -136,6 +136,7 @@ defmodule PaxosKV.Client.EntityTest do
     assert {:long_callback, "message", _} = cause
     Stream.repeatedly(fn -> Entity.delete(kind, "a", 2000) end) |> Enum.find(&(&1 == :ok))
     refute Process.alive?(pid)
+    assert Entity.delete(kind, "a", force: true, timeout: @timeout) == :ok
   end
 
   test "a singleton starts again after its child function has been recompiled twice" do
