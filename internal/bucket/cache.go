@@ -97,7 +97,8 @@ func later(x, y *paxos.Entry) *paxos.Entry {
 	return x
 }
 
-// cachedFinal is final without the node's lock. It misses an entry that has not been read yet.
+// cachedFinal returns the final entry of a key, or nil. It does not take the node's lock, so it
+// misses an entry that has not been read yet.
 func (b *Bucket) cachedFinal(key paxos.Key) *paxos.Entry {
 	if e, final := b.cache.Get(key); final && b.store.Driver.Err() == nil {
 		return e

@@ -250,6 +250,7 @@ func TestKnownValuesAreReadFromTheDiskInAnOverload(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, a.Value == permanent.Value && !a.Created)
 	require.Zero(t, b.Store().Driver.Stats.Busy.Load())
+	require.Zero(t, b.Store().Driver.Stats.PutsKnown.Load(), "the put was not answered from memory")
 
 	var queued []*bucket.PendingRead
 	for len(queued) == 0 || !queued[len(queued)-1].Done() {

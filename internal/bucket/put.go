@@ -133,7 +133,9 @@ func admit(ctx context.Context, b *Bucket, q *Query, r *paxos.Request) (known *p
 		}
 		e = k.entry
 	}
-	stats.PutsKnown.Add(1)
+	if !e.IsStub() {
+		stats.PutsKnown.Add(1)
+	}
 	return e, a, nil
 }
 
