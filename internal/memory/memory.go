@@ -25,6 +25,9 @@ const (
 // the runtime need about as much in a small process as in a large one.
 const minHeadroom = 48 << 20
 
+// fullEighths is the part of its share at which the data makes a member full: see package capacity.
+const fullEighths = 7
+
 // Heap is the state of the garbage collector.
 type Heap struct {
 	// Live is the size in bytes of the stacks, and of the objects that the last collection kept.
@@ -58,7 +61,8 @@ func readHeap() Heap {
 //
 // Without a soft limit, the heap grows by GCPercent between two collections. A soft limit prevents
 // that, but does not bound Live, because the runtime exceeds the limit if it has to. A program that
-// has set its own may fill it, and the data may use the default part of what that program leaves.
+// has set its own may fill it, and the data may use the default part of what that program leaves,
+// unless a full member would then exceed that limit. Requests in flight need the memory above it.
 func (h Heap) MaxLive(total, rest int64) (live int64) {
 	if h.GCPercent >= 0 {
 		live = total / (100 + h.GCPercent) * maxHeapPercent
@@ -68,7 +72,8 @@ func (h Heap) MaxLive(total, rest int64) (live int64) {
 		live = max(live, total/100*defaultLivePercent)
 	}
 	if isLimited && !h.IsAutomatic {
-		live = max(live, h.SoftLimit, rest+(total-rest)/100*defaultLivePercent)
+		data := min((total-rest)/100*defaultLivePercent, (h.SoftLimit-rest)/fullEighths*8)
+		live = max(live, h.SoftLimit, rest+data)
 	}
 	return min(live, total/100*maxLivePercent, total-minHeadroom)
 }

@@ -45,12 +45,22 @@ func TestMaxLiveLeavesRoomForGarbage(t *testing.T) {
 		"own limit":                 {Heap{SoftLimit: 850e6, GCPercent: 100}, 0, 850e6},
 		"own limit without a gap":   {Heap{SoftLimit: 1000e6, GCPercent: 100}, 0, 900e6},
 		"own limit that is too low": {Heap{SoftLimit: 10, GCPercent: 100}, 0, 750e6},
-		"own limit, and a cache":    {Heap{SoftLimit: 750e6, GCPercent: 100}, 400e6, 850e6},
+		"own limit, and a cache":    {Heap{SoftLimit: 750e6, GCPercent: 100}, 400e6, 800e6},
+		"own limit below the cache": {Heap{SoftLimit: 500e6, GCPercent: 100}, 600e6, 750e6},
 		"own limit above the total": {Heap{SoftLimit: 2000e6, GCPercent: 100}, 0, 475e6},
 	} {
 		require.Equal(t, c.want, c.heap.MaxLive(1000e6, c.rest), name)
 	}
 	require.EqualValues(t, 16<<20, Heap{}.MaxLive(64<<20, 0))
+}
+
+// The memory above the program's own limit is for requests in flight and for their garbage.
+func TestDataDoesNotTakeTheHeapBeyondOwnLimit(t *testing.T) {
+	for rest := int64(0); rest <= 650e6; rest += 50e6 {
+		s := Share{total: 1000e6}
+		share := s.update(Heap{Live: rest, Collections: 1, SoftLimit: 750e6, GCPercent: 100}, 0)
+		require.LessOrEqual(t, rest+share/8*7, int64(750e6), "the heap of a full member")
+	}
 }
 
 func TestShareExcludesTheRestOfTheHeap(t *testing.T) {
