@@ -126,6 +126,9 @@ const (
 	lockTopic topicKind = iota
 	keyTopic
 	prefixTopic
+	// These are the checks of the list form that a watch postpones until there is a quorum.
+	keyCheckTopic
+	prefixCheckTopic
 )
 
 // actorTopic is a topic of an actor, which is identified by its context, at one bucket and node.

@@ -27,6 +27,21 @@ func (s Servers) usesListPrefix(x *exchange, prefix *keyForms) (bool, error) {
 	return len(entries) > 0, err
 }
 
+// knowsOnlyListKey reports whether the servers' node has learned an entry of the list form, and
+// none of the binary form. It needs no quorum.
+func (s Servers) knowsOnlyListKey(x *exchange, key *keyForms) bool {
+	knows := func(form term.Raw) bool { return s.Get(form, Stale(), FailFast()).errorWithin(x) == nil }
+	return knows(key.list) && !knows(key.binary)
+}
+
+// checkOf returns the topic of the postponed check of a watch.
+func checkOf(watch topic) topic {
+	if watch.kind == prefixTopic {
+		return topic{prefixCheckTopic, watch.key}
+	}
+	return topic{keyCheckTopic, watch.key}
+}
+
 // limitedTo returns servers whose requests take at most d.
 func (s Servers) limitedTo(d time.Duration) Servers {
 	s.Timeout = min(s.timeout(), max(d, time.Millisecond))
@@ -59,10 +74,13 @@ func (s Servers) watchForms(kind topicKind, key any, probe listProbe, build func
 		}
 		return build(forms.list).errorWithin(x)
 	}
-	return s.subscribing(about, func(x *exchange) error {
-		later := &exchange{actor: x.actor, intent: s.intend(x.actor, about)}
+	watch := s.subscribing(about, func(x *exchange) error {
+		later := &exchange{actor: x.actor, intent: s.intend(x.actor, checkOf(about))}
 		info, _ := quick.Cluster().within(x)
 		isComplete := info.Quorum && addList(quick, x) == nil
+		if !isComplete && kind == keyTopic && quick.knowsOnlyListKey(x, forms) {
+			isComplete = build(forms.list).errorWithin(x) == nil
+		}
 		err := build(forms.binary).errorWithin(x)
 		if err != nil || isComplete {
 			later.intent.cancel(nil)
@@ -76,6 +94,7 @@ func (s Servers) watchForms(kind topicKind, key any, probe listProbe, build func
 		}()
 		return nil
 	})
+	return s.withdrawing(checkOf(about), watch) // a second watch replaces the first
 }
 
 // isTransient reports whether a read may succeed when it is repeated.
@@ -89,7 +108,8 @@ func (s Servers) unwatchForms(kind topicKind, key any, build func(key any) Reque
 	if forms == nil {
 		return build(key)
 	}
-	return s.withdrawing(topic{kind, string(forms.binary)}, both(build(forms.list), build(forms.binary)))
+	about := topic{kind, string(forms.binary)}
+	return s.withdrawing(about, s.withdrawing(checkOf(about), both(build(forms.list), build(forms.binary))))
 }
 
 // watchLossOfForm is WatchLoss for an entry whose key has two forms.

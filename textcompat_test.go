@@ -330,6 +330,23 @@ func TestKeyFormsAreWatchedOnceThereIsAQuorum(t *testing.T) {
 	require.ElementsMatch(t, []any{1, 2}, values)
 }
 
+func TestKeyFormsAreCheckedOnceForRepeatedWatches(t *testing.T) {
+	t.Parallel()
+	c := apptest.Cluster(t, 3)
+	a := textActor{apptest.Spawn(t, c.Node(0)), paxoskv.Servers{Timeout: expect.Timeout}.Text(), c.Store(0)}
+	awaitChecks := func(want int) {
+		expect.Eventually(t, "the checks", func() (bool, any) { return paxoskv.Intents(a.Process) == want, paxoskv.Intents(a.Process) })
+	}
+	c.Partition(0)
+	expect.Eventually(t, "no quorum", func() bool { return !c.Store(0).Cluster().Quorum })
+	for range 5 {
+		storetest.ResultOf(t, a.Process, a.Watch(lease()))
+	}
+	awaitChecks(1)
+	storetest.ResultOf(t, a.Process, a.Unwatch(lease()))
+	awaitChecks(0)
+}
+
 // A write that created the list form again could succeed beside one that creates the binary form.
 func TestKeyFormsWhileTheListFormIsErased(t *testing.T) {
 	t.Parallel()

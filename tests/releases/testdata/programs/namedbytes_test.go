@@ -111,6 +111,18 @@ func TestNamedBytesWatchOfPermanentKeyWithoutQuorum(t *testing.T) {
 	require.Equal(t, paxoskv.Current, (<-events).Kind)
 }
 
+// A handle without Text encodes the key as a text handle of release 0.4 does.
+func TestNamedBytesWatchOfOldPermanentKeyWithoutQuorum(t *testing.T) {
+	brokenIn(t, "0.5")
+	a := startTextActor(t)
+	_, err := a.cluster.Store(0).Put(testContext(t), etf.Tuple{[]byte("lease"), leaseKey[1]}, 1)
+	require.NoError(t, err)
+	a.loseQuorum(t)
+	a.acknowledge(t, a.servers.Watch(leaseKey))
+	require.Equal(t, paxoskv.Chosen, nextMessage[paxoskv.MessageEvent](t, a).Kind)
+	require.Equal(t, paxoskv.Current, nextMessage[paxoskv.MessageEvent](t, a).Kind)
+}
+
 func TestNamedBytesUnlockCancelsLock(t *testing.T) {
 	brokenIn(t, "0.6")
 	for name, prepare := range map[string]func(textActor, *testing.T){
