@@ -53,7 +53,7 @@ func (t *tenure) feedMessages(ctx context.Context) {
 	h.mu.Lock()
 	t.feeder = feeder
 	h.unlock()
-	h.poll(ctx, messageOverlap, new(atomic.Bool), feeder.Poll)
+	h.poll(ctx, messages.PollOverlap, new(atomic.Bool), feeder.Poll)
 }
 
 // chargeMessage follows the handler of a message. At the end of a time slice it moves the queued

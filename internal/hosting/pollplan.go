@@ -13,9 +13,6 @@ const (
 	// hintOverlap is the overlap of the polls for alarms. An instance that has covered a hint may
 	// have exited without handling it.
 	hintOverlap = time.Minute
-	// messageOverlap is that for messages, which commit after their time. It is shorter, because
-	// each poll lists the waiting ones again.
-	messageOverlap = 10 * time.Second
 )
 
 // pollPlan decides where each poll for alarms or messages begins. A full poll begins at the first

@@ -8,7 +8,12 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 )
+
+// PollOverlap is how far before the previous poll a partial one begins, because a message commits
+// after its time. It is short, because each poll lists the waiting messages again.
+const PollOverlap = 10 * time.Second
 
 const (
 	// maxChecks limits the reads and swaps that a Feeder has in flight.
@@ -107,11 +112,26 @@ func (f *Feeder) Poll(from, to int64) error {
 			return err
 		}
 	}
+	isFull := from <= firstTime
+	if isFull {
+		ctx, stop := context.WithCancel(f.ctx)
+		defer stop()
+		go f.pollRecent(ctx, to)
+	}
 	isComplete, err := f.addListed(from, to, math.MaxInt)
-	if isComplete && from <= firstTime {
+	if isComplete && isFull {
 		f.wakeUnlisted(to)
 	}
 	return err
+}
+
+// pollRecent runs beside a full poll up to a time, which takes long with many waiting messages. It
+// lists the latest ones each second until ctx is canceled.
+func (f *Feeder) pollRecent(ctx context.Context, to int64) {
+	for began := time.Now(); sleep.For(ctx, time.Second); {
+		end := to + time.Since(began).Milliseconds()
+		_, _ = f.addListed(end-PollOverlap.Milliseconds(), end, math.MaxInt) // the next poll covers them too
+	}
 }
 
 // beginPoll returns the time of the first skipped message, if the poll is to list it.

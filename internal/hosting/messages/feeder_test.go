@@ -32,7 +32,9 @@ type lab struct {
 
 	handled                  []Ticket
 	reads, listed, watchings int
-	running, mostRunning     map[string]int
+	// listTime is the time that a listing takes for each key.
+	listTime             time.Duration
+	running, mostRunning map[string]int
 }
 
 type labMessage struct {
@@ -105,6 +107,9 @@ func (l *lab) List(_ context.Context, from, to int64, isWanted func(Ticket) bool
 				l.listed++
 			}
 			l.mu.Unlock()
+			if isListed && l.listTime > 0 {
+				<-time.After(l.listTime)
+			}
 			if isListed && isWanted(t) && !yield(t, nil) {
 				return
 			}
@@ -329,6 +334,21 @@ func TestInterleavedSequencesDoNotReadTheirEarlierMessages(t *testing.T) {
 		l.pass(time.Second)
 		require.Equal(t, l.all, l.handled)
 		require.LessOrEqual(t, l.reads, 4*len(l.all))
+	})
+}
+
+func TestSlowFullPollDelaysNoTimer(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.moved["elsewhere"] = true
+		l.postChain(l.post("elsewhere", labMessage{}), 1000, "a")
+		now := time.Hour.Milliseconds()
+		timer := l.postAt(Ticket{ID: "b", Position: entitykey.Position{At: now + 2500}}, labMessage{})
+		l.listTime = 10 * time.Millisecond
+		polled := make(chan error)
+		go func() { polled <- l.Poll(1, now) }()
+		l.pass(3500 * time.Millisecond)
+		require.Equal(t, []Ticket{timer}, l.handled)
+		require.NoError(t, <-polled)
 	})
 }
 
