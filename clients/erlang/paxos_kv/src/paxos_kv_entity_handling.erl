@@ -308,7 +308,7 @@ is_outcome(Reply, {once, Receipt}) ->
 is_outcome(Reply, {message, _, _}) ->
     paxos_kv_entity_meter:reply_result({ok, Reply}) =/= failed.
 
-%% A refusal kills the instance, because its memory may have the effect that a repetition adds again.
+%% A refusal kills the instance, because its memory may have an effect that a repetition adds again.
 commit_reply(Reply, Subject) ->
     try paxos_kv_entity_instance:commit(commit_steps(Subject, #{reply => Reply})) of
         ok ->
