@@ -33,7 +33,8 @@ func (s *stepper) Init(p *gen.ServerProcess, _ ...etf.Term) error {
 
 func (s *stepper) HandleInfo(p *gen.ServerProcess, step etf.Term) gen.ServerStatus {
 	time.Sleep(stepTime)
-	if p.State = p.State.(int) - 1; p.State == 0 {
+	p.State = p.State.(int) - 1
+	if p.State == 0 {
 		return gen.ServerStatusOK
 	}
 	return p.Send(p.Self(), step)
