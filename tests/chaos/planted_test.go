@@ -123,13 +123,13 @@ var planted = map[string]struct {
 		[]overlay.Edit{{File: "internal/hosting/verify.go", Old: "	if reply != nil {\n", New: "	if false {\n"}},
 		transferRun, failedKeyedCall + "|" + transfers.Undocumented},
 	"a keyed call that saves no receipt": {
-		[]overlay.Edit{{File: "internal/hosting/typedsave.go", Old: "	w.AddReceipt(entitykey.ReceiptKey(h.kind, t.slot.id, key.ID), reply, expiresAt)\n"}},
+		[]overlay.Edit{{File: "internal/hosting/save.go", Old: "		w.AddReceipt(entitykey.ReceiptKey(s.Kind, s.ID, s.CallKey), s.Reply, s.ExpiresAt)\n"}},
 		transferRun, transfers.RepeatedCall},
 	"a keyed call that is not repeated after a crash": {
 		[]overlay.Edit{{File: "internal/hosting/keyed.go", Old: "r.count <= maxRepeats &&", New: "false &&"}},
 		[]string{"-entities", "-faults=kill", "-disk", "-every=6s", "-time=60s"}, failedKeyedCall},
 	"a message that is not deleted with the save": {
-		[]overlay.Edit{{File: "internal/hosting/fenced/writes.go", Old: "	w.add(bucket.Step{Kind: txn.Delete}, t.Key(), nil)\n	w.Bytes +=", New: "	w.Bytes +="}},
+		[]overlay.Edit{{File: "internal/hosting/fenced/writes.go", Old: "	w.Cancel(t, valueBytes)\n"}},
 		transferRun, transfers.WrongSum},
 	"a message that does not wait for its predecessor": {
 		[]overlay.Edit{{File: "internal/hosting/messages/store.go", Old: "ended != AllEnded && !yield(followed)", New: "false && !yield(followed)"}},
@@ -138,7 +138,7 @@ var planted = map[string]struct {
 		[]overlay.Edit{{File: "internal/hosting/messages/store.go", Old: "	if m.IsTimer {\n", New: "	if false {\n"}},
 		transferRun, transfers.EarlyTimer},
 	"a cancellation that keeps the timer": {
-		[]overlay.Edit{{File: "internal/hosting/typedsave.go", Old: "			w.Cancel(canceled)\n"}},
+		[]overlay.Edit{{File: "internal/hosting/save.go", Old: "			w.Cancel(t, 0)\n"}},
 		transferRun, transfers.CanceledTimer},
 }
 
