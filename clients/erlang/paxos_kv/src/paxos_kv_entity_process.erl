@@ -96,8 +96,10 @@ is_new_gen_server(Pid) ->
 -spec is_at_rest(pid()) -> boolean().
 is_at_rest(Pid) ->
     case process_info(Pid, [message_queue_len, current_function]) of
-        %% It is handling an event, so at the second look it may be waiting in a callback.
-        [_, {_, {gen_statem, Name, _}}] when Name =/= loop, Name =/= loop_receive ->
+        %% It is handling an event, so at the second look it may be waiting in a callback. Newer
+        %% releases of OTP hibernate inside loop_hibernate.
+        [_, {_, {gen_statem, Name, _}}]
+          when Name =/= loop, Name =/= loop_receive, Name =/= loop_hibernate ->
             false;
         [{_, 0}, {_, Function}] ->
             is_loop(Function) andalso process_info(Pid, status) =:= {status, waiting};
