@@ -11,8 +11,8 @@
 %% The first bytes of a compressed file.
 -define(GZIP, 16#1f8b:16).
 
-%% @doc The result is kept for each version of the module. The first call reads a file, so it must
-%% not run in a host or a slot.
+%% @doc The result is kept for each version of the module. The first calls wait for the read of a
+%% file, so they must not run in a host or a slot.
 -spec of_module(module()) -> next | selective.
 of_module(Module) ->
     case erlang:module_loaded(Module) of
@@ -25,19 +25,42 @@ of_module(Module) ->
 of_version(Module, Key) ->
     case persistent_term:get(Key, unknown) of
         unknown ->
-            {Value, Doubt} = decide(object_code(Module)),
-            _ = keep(Key, Value) andalso log(Doubt, Module),
-            Value;
+            Monitor = monitor(process, inspector(Module, Key)),
+            receive
+                {'DOWN', Monitor, _, _, _} ->
+                    of_version(Module, Key)
+            end;
         Value ->
             Value
     end.
 
-%% Returns true for one of the instances that start together. None of them waits for another.
-keep(Key, Value) ->
-    Put = fun() -> persistent_term:get(Key, unknown) =:= unknown andalso
-                       persistent_term:put(Key, Value)
-          end,
-    global:trans({Key, self()}, Put, [node()], 0) =:= ok.
+%% One process at a time inspects a module. If each of the instances that start together did that,
+%% their requests would time out.
+inspector(Module, Key) ->
+    case whereis(?MODULE) of
+        undefined ->
+            spawn(fun() -> takes_turn() andalso inspect(Module, Key) end);
+        Pid ->
+            Pid
+    end.
+
+takes_turn() ->
+    try
+        register(?MODULE, self())
+    catch
+        error:badarg ->
+            false
+    end.
+
+inspect(Module, Key) ->
+    case persistent_term:get(Key, unknown) of
+        unknown ->
+            {Value, Doubt} = decide(Module),
+            ok = persistent_term:put(Key, Value),
+            log(Doubt, Module);
+        _ ->
+            ok
+    end.
 
 %% The file of a module may be outside the code path. A cover-compiled module has no file name, and
 %% one that was compiled in memory may have that of its source.
@@ -60,12 +83,9 @@ in_code_path(Module) ->
             none
     end.
 
-%% A warning for each module without a file would concern nearly none of them.
-decide(none) ->
-    {next, none};
-decide(Beam) ->
-    try paxos_kv_entity_receives:mentions_request(Beam) andalso
-            paxos_kv_entity_receives:clauses(Beam) of
+%% It must not fail, because the inspection would then be repeated without end.
+decide(Module) ->
+    try clauses(object_code(Module)) of
         [selective] ->
             {selective, none};
         [catch_all, selective] ->
@@ -77,6 +97,17 @@ decide(Beam) ->
             {next, {unreadable, "the application compiler is missing"}};
         _:_ ->
             {next, {unreadable, "its file cannot be disassembled"}}
+    end.
+
+%% A warning for each module without a file would concern nearly none of them.
+clauses(none) ->
+    [];
+clauses(Beam) ->
+    case paxos_kv_entity_receives:mentions_request(Beam) of
+        true ->
+            paxos_kv_entity_receives:clauses(Beam);
+        false ->
+            []
     end.
 
 log(none, _) ->

@@ -57,7 +57,7 @@ default_test_() ->
 files_test_() ->
     [{timeout, 60, Test}
      || Test <- [fun stripped_file/0, fun each_version_is_read_once/0, fun module_without_file/0,
-                 fun damaged_file/0, fun missing_compiler/0]].
+                 fun damaged_file/0, fun missing_compiler/0, fun concurrent_starts_read_once/0]].
 
 stripped_file() ->
     {Module, Beam} = compile(name(), selective()),
@@ -69,6 +69,21 @@ each_version_is_read_once() ->
     ?assertEqual(next, default(compile(Module, mentions()))),
     ?assertEqual(selective, default(compile(Module, [?TAKE]))),
     ?assertEqual(selective, paxos_kv_entity_mailbox_default:of_module(Module)).
+
+concurrent_starts_read_once() ->
+    {Module, Beam} = compile(name(), selective()),
+    Read = {paxos_kv_entity_receives, mentions_request, 1},
+    {module, _} = code:ensure_loaded(paxos_kv_entity_receives),
+    1 = erlang:trace_pattern(Read, true, [call_count]),
+    Values = with_file(Module, Beam, Beam, fun() -> concurrent_defaults(Module, 100) end),
+    Reads = erlang:trace_info(Read, call_count),
+    1 = erlang:trace_pattern(Read, false, [call_count]),
+    ?assertEqual({[selective], {call_count, 1}}, {lists:usort(Values), Reads}).
+
+concurrent_defaults(Module, Count) ->
+    Start = fun() -> exit(paxos_kv_entity_mailbox_default:of_module(Module)) end,
+    Starts = [spawn_monitor(Start) || _ <- lists:seq(1, Count)],
+    [receive {'DOWN', Monitor, _, _, Value} -> Value end || {_, Monitor} <- Starts].
 
 module_without_file() ->
     {Module, Beam} = compile(name(), [?TAKE]),
@@ -106,13 +121,17 @@ parse(Text) ->
 default({Module, Beam}) ->
     default(Module, Beam, Beam).
 
-%% Loads a module whose file is outside the code path, and exists only during the call.
 default(Module, Beam, Content) ->
+    Select = fun() -> paxos_kv_entity_mailbox_default:of_module(Module) end,
+    with_file(Module, Beam, Content, Select).
+
+%% Loads a module whose file is outside the code path, and exists only during the call.
+with_file(Module, Beam, Content, Call) ->
     File = filename:join(os:getenv("TMPDIR", "/tmp"), lists:concat([Module, ".beam"])),
     ok = file:write_file(File, Content),
     try
         {module, Module} = code:load_binary(Module, File, Beam),
-        paxos_kv_entity_mailbox_default:of_module(Module)
+        Call()
     after
         ok = file:delete(File)
     end.
