@@ -79,6 +79,15 @@ func TestAdvanceFiresAlarmsInOrder(t *testing.T) {
 	require.ErrorIs(t, entitytest.FireAlarm(t.Context(), w, subscriptions.Kind, "c"), entitytest.ErrNoAlarm)
 }
 
+func TestForceDeleteErasesStateAndAlarm(t *testing.T) {
+	w := entitytest.New(t)
+	require.NoError(t, subscribe.Cast(t.Context(), w, "a", time.Hour))
+	require.NotZero(t, w.Alarm(subscriptions.Kind, "a"))
+	require.NoError(t, subscriptions.ForceDelete(t.Context(), w, "a"))
+	require.Zero(t, entitytest.State(w, subscriptions, "a"))
+	require.Zero(t, w.Alarm(subscriptions.Kind, "a"))
+}
+
 func TestFailedAlarmIsUndoneAndStaysPending(t *testing.T) {
 	w := entitytest.New(t)
 	entitytest.SetState(w, subscriptions, "a", subscription{Bills: 5})

@@ -136,7 +136,39 @@ defmodule PaxosKV.Client.EntityTest do
     assert {:long_callback, "message", _} = cause
     Stream.repeatedly(fn -> Entity.delete(kind, "a", 2000) end) |> Enum.find(&(&1 == :ok))
     refute Process.alive?(pid)
-    assert Entity.delete(kind, "a", force: true, timeout: @timeout) == :ok
+  end
+
+  test "only a forced delete ends a cast that never returns" do
+    kind = :"stuck #{System.system_time()}"
+    start_supervised!({Entity, name: kind, module: Collector, shutdown: 1})
+    :ok = Entity.cast(kind, "a", {:collect, self()}, @timeout)
+    assert_receive {:collecting, pid}, @timeout
+    assert {:error, _} = Entity.delete(kind, "a", force: false, timeout: 500)
+    assert Process.alive?(pid)
+    deletes = Stream.repeatedly(fn -> Entity.delete(kind, "a", force: true, timeout: 2000) end)
+    assert :ok in Stream.take(deletes, 20)
+    refute Process.alive?(pid)
+  end
+
+  defmodule Poller do
+    use GenServer
+
+    def init(_id), do: {:ok, send(self(), :poll)}
+
+    def handle_info(:poll, state) do
+      send(self(), :poll)
+      Process.sleep(10)
+      {:noreply, state}
+    end
+  end
+
+  test "an interruptible entity stops as idle during an endless job" do
+    kind = :"pollers #{System.system_time()}"
+    start_supervised!({Entity, name: kind, module: Poller, idle: 100, interruptible: true})
+    {:ok, pid} = Entity.start(kind, "a", @timeout)
+    monitor = Process.monitor(pid)
+    assert_receive {:DOWN, ^monitor, _, _, reason}, @timeout
+    assert reason in [:shutdown, :noproc]
   end
 
   test "a singleton starts again after its child function has been recompiled twice" do
