@@ -13,7 +13,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/handlerenv"
 	"github.com/paxoskv/paxoskv/internal/hosting"
 	"github.com/paxoskv/paxoskv/internal/statemerge"
-	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -113,7 +112,7 @@ func (in *instance[S]) handle(scope handlerenv.Scope, request term.Raw) handlere
 		}
 		return in.atomically(c, &reply, call)
 	})
-	r.Reply, r.IsRefusal = reply, r.IsRefusal || !hasBegun
+	r.Reply, r.IsRefusal = reply, !hasBegun
 	return r
 }
 
@@ -132,7 +131,7 @@ func (in *instance[S]) run(scope handlerenv.Scope, handle func(*Context) error) 
 			in.state, r.Err = nil, fmt.Errorf("panic: %v", value)
 			in.env.Logger().Error("handler panicked, and its changes are undone", "err", r.Err, "stack", string(debug.Stack()))
 		}
-		r.Stops, r.Confirms, r.IsRefusal = c.stops && r.Err == nil, c.confirms, c.exceedsLimit
+		r.Stops, r.Confirms = c.stops && r.Err == nil, c.confirms
 	}()
 	r.Err = in.load()
 	if r.Err == nil {
@@ -176,7 +175,6 @@ func (in *instance[S]) atomically(c *Context, reply *term.Raw, call func() error
 	err := call()
 	if err == nil {
 		err = in.commit(c, *reply)
-		c.exceedsLimit = errors.Is(err, status.ErrTooLarge)
 	}
 	if err != nil {
 		in.state = nil

@@ -164,15 +164,6 @@ func TestStateWithoutRoomForReceiptNamesLimitAndRemedy(t *testing.T) {
 	})
 }
 
-func TestSaveBeyondLimitLeavesItsKeyUnused(t *testing.T) {
-	inClusterAndWorld(t, 0, func(r *resizer) {
-		r.requireFailure(r.onceAs("key", resizing{Padding: 1_000_000}), "state_bytes")
-		require.NoError(r, r.call(resizing{Padding: 1_000_001}))
-		require.NoError(r, r.onceAs("key", resizing{Padding: 1_000_000}), "the failed save has a receipt")
-		r.requireSize(1_000_000)
-	})
-}
-
 func TestMessagesOfOneSaveAreLimited(t *testing.T) {
 	const timerBytes = 60 << 10
 	inClusterAndWorld(t, 0, func(r *resizer) {

@@ -75,8 +75,8 @@ type Result struct {
 	// Reply encodes the value of the handler, or Err. An alarm has none.
 	Reply term.Raw
 	Err   error
-	// IsRefusal reports that no handler has run, that it does not know the request, or that its
-	// save exceeds a limit. A later attempt may succeed, so a keyed call gets no receipt.
+	// IsRefusal reports that no handler has run, or that it does not know the request. Other code
+	// may accept that, so a keyed call gets no receipt.
 	IsRefusal bool
 	// Stops reports that the instance must exit.
 	Stops bool
