@@ -179,9 +179,10 @@ func TestWriteWaitsIfReserveCannotBeReleased(t *testing.T) {
 		require.ErrorIs(t, cause, ErrNoSpace)
 		return attempt()
 	})
-	s.tree, readOnly = readOnly, s.tree
+	writable := s.tree
+	s.tree = readOnly
 	err = s.retryAfter(syscall.ENOSPC, func() error { return nil })
-	s.tree, readOnly = readOnly, s.tree
+	s.tree = writable
 	require.NoError(t, err)
 	require.Equal(t, 1, waits)
 	require.Equal(t, before, s.currentUsage())
