@@ -69,7 +69,7 @@ type mergedWatch struct {
 }
 
 // isComplete reports whether the key's state is current. A permanent entry of the binary form hides
-// the list form for good, so its watch needs no quorum.
+// the list form permanently, so its watch needs no quorum.
 func (w *mergedWatch) isComplete() bool {
 	isHidden := w.binary.entry != nil && w.binary.entry.isPermanent()
 	return w.binary.isCurrent && (isHidden || w.list.isCurrent)

@@ -29,7 +29,7 @@
     %% none until the first key.
     hold = none :: none | {unsupported, RetryAt :: paxos_kv_retry:deadline()} |
                    paxos_kv_holder:hold(),
-    %% The keys to add, the latest first. Unless it is empty, a message flush is under way.
+    %% The keys to add, the latest first. Unless it is empty, a message flush is in flight.
     pending = [] :: [key()]
 }).
 
