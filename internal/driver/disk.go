@@ -64,8 +64,6 @@ func (s *storage) Probe() error { return probe(s.Store) }
 
 func (s *storage) CheckPaths() error { return checkPaths(s.Store) }
 
-func (s *storage) RunningCheckpoint() <-chan struct{} { return runningCheckpoint(s.Store) }
-
 // committer writes the state machine's changes to the disk by group commit: the writes of all keys
 // that accumulate during one commit go into the next. The state machine holds back each output
 // until the writes that it depends on are durable.
@@ -76,8 +74,6 @@ type committer struct {
 	wake, stop chan struct{}
 	// probes requests a test of the disk, and reclaims a call of reclaim.
 	probes, reclaims chan struct{}
-	// checkpoint is the last result of runningCheckpoint that the state machine has received.
-	checkpoint <-chan struct{}
 	// closed is closed when the disk is. done is closed then too, or when the disk hangs after the
 	// driver has stopped.
 	closed, done chan struct{}
@@ -233,8 +229,6 @@ func (c *committer) run() {
 			c.probe()
 		case <-c.reclaims:
 			c.reclaim()
-		case <-c.checkpoint:
-			c.reportCheckpoint()
 		case <-c.wake:
 		}
 		for c.commit() {
@@ -272,7 +266,6 @@ func (c *committer) commit() bool {
 	c.driver.Stats.SyncTime.Since(began)
 	c.driver.Stats.Commits.Add(1)
 	c.driver.Stats.Writes.Add(uint64(len(ws)))
-	c.reportCheckpoint()
 	c.driver.step(func(n *machine.Node, out *paxos.Output) { n.Written(now(), out) })
 	return true
 }

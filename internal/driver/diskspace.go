@@ -83,9 +83,7 @@ func (c *committer) needsReclaim() bool {
 func (c *committer) reclaim() {
 	if err := c.timed(spaceKeeperOf(c.disk).Reclaim); err != nil {
 		c.driver.Fail(fmt.Errorf("cannot write to the disk: %w", err))
-		return
 	}
-	c.reportCheckpoint()
 }
 
 // lackOfSpace returns the error of a write that waits for space, or "".

@@ -5,14 +5,6 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // SetRole sets the role of the node. Call it before any input.
 func (n *Node) SetRole(r paxos.Role) { n.Member.SetRole(r) }
 
-// SetCheckpoint records that the disk has started a new checkpoint, or runs none any more. It
-// affects only the pace at which the node copies entries.
-func (n *Node) SetCheckpoint(now int64, isRunning bool, out *paxos.Output) {
-	n.begin(now, out)
-	n.runMember(out, func(*paxos.Output) { n.Member.SetCheckpoint(isRunning) })
-	n.drain(out)
-}
-
 // runMember runs a step of the member, continues its pass, and refreshes the voters.
 func (n *Node) runMember(out *paxos.Output, f func(*paxos.Output)) {
 	var doubts []paxos.Chosen

@@ -72,9 +72,6 @@ func (m *Member) ReplicationDue() int64 {
 	return math.MaxInt64
 }
 
-// SetCheckpoint records that the disk has started a new checkpoint, or runs none any more.
-func (m *Member) SetCheckpoint(isRunning bool) { m.replication.totals.SetCheckpoint(isRunning) }
-
 // startDuePass starts a pass if one is due and enough sources are connected, and reports whether it
 // did.
 func (m *Member) startDuePass(now int64, out *paxos.Output) bool {

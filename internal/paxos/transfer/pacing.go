@@ -8,7 +8,7 @@ import (
 
 // A pass shares its connections, disks and CPUs with requests, and yields to them. It keeps each
 // exchange short, so that a request waits behind little data. While the sources serve requests, it
-// pauses after an exchange for as long as that took. checkpoint.go limits its use of the journal.
+// pauses after an exchange for as long as that took.
 //
 // A persistent node sends its next request only when the fetched entries are durable, so a slow
 // disk has the same effect as a slow link.

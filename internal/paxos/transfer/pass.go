@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"math"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -24,8 +23,6 @@ type Totals struct {
 	Last paxos.ExchangeID
 	// Entries and Bytes count what the passes have copied, proven or settled.
 	Entries, Bytes uint64
-
-	checkpoint checkpoint
 }
 
 // Pass is a running pass. Its times are monotonic, in milliseconds.
@@ -83,7 +80,7 @@ func (p *Pass) Advance(now int64, isSettling func(paxos.Key) bool, out *paxos.Ou
 	switch {
 	case len(p.wanted) == 0 && len(p.slots) == 0 && p.doubts.isEmpty():
 		p.outcome = Complete
-	case now < p.pacing.resumeAt, p.awaitsCheckpoint():
+	case now < p.pacing.resumeAt:
 	case len(p.wanted) > 0:
 		p.requestEntries(now, out)
 	case len(p.slots) == 0 || p.doubts.isFull:
@@ -102,13 +99,10 @@ func (p *Pass) finishListed() {
 	p.listed = nil
 }
 
-// Due returns when Advance has work, unless a reply arrives or a checkpoint ends first.
+// Due returns when Advance has work, unless a reply arrives first.
 func (p *Pass) Due() int64 {
-	switch {
-	case p.request != nil:
+	if p.request != nil {
 		return p.request.deadline
-	case p.awaitsCheckpoint():
-		return math.MaxInt64
 	}
 	return p.pacing.resumeAt
 }
