@@ -1,6 +1,11 @@
 package mutants
 
-const deployFails = "a deploy loses the quorum or halts"
+const (
+	deployFails    = "a deploy loses the quorum or halts"
+	successorWaits = "a successor waits"
+	seatIsLost     = "a clean stop loses its seat without a successor"
+	delayIsSkipped = "the delay was skipped"
+)
 
 // leaves are mutants of the rules for clean stops and rolling deploys.
 var leaves = []fault{
@@ -39,5 +44,26 @@ var leaves = []fault{
 		own("TestNewSpareWaitsForMemberBehindRelay"), "Error Trace"},
 	{"a clean stop that loses its seat without a new node",
 		one("successor.go", " || !m.peers[old.Name].leave.succeeded", ""),
-		own("TestSingleStopKeepsTheSeat"), "Error Trace"},
+		seeds("successions"), seatIsLost},
+	{"no Leave from a member that may stop at once",
+		one("leave.go", "m.sendLeave(out) // even", "m.tickLeave(out) // even"),
+		seeds("successions"), successorWaits},
+	{"a Leave that waits for the disk",
+		one("leave.go", "n.stepVolatile(now, out, n.Member.Leave)", "n.stepMembership(now, out, n.Member.Leave)"),
+		own("TestLeaveDoesNotWaitForTheDisk"), "the Leave has not arrived"},
+	{"members that propose no successor",
+		one("successor.go", "succession.new, ok = m.successorOf(old)", "succession.new, _ = m.successorOf(old)"),
+		seeds("successions"), successorWaits},
+	{"an in-memory successor of a persistent member",
+		one("successor.go", "space != nil && space.Persistent", "space != nil"),
+		seeds("successions"), seatIsLost},
+	{"a successor while several members are absent",
+		one("successor.go", "len(m.Up()) < len(m.cfg.Seats)-1", "false"),
+		own("TestSuccessorWaitsWhileSeveralMembersAreAbsent"), delayIsSkipped},
+	{"a restarted member that takes every node for a successor",
+		one("successor.go", "!m.isPastGrace && h.Config.Epoch > 0", "false"),
+		own("TestLateConnectionAfterAStartIsNoSuccessor"), delayIsSkipped},
+	{"a member that is taken for a successor",
+		one("successor.go", "mayHaveRunBefore || containsName(m.cfg.Members(), name)", "mayHaveRunBefore"),
+		own("TestLateConnectionOfAMemberIsNoSuccessor"), delayIsSkipped},
 }

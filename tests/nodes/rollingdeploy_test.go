@@ -8,9 +8,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
@@ -94,6 +96,22 @@ func TestDeployWithNewNamesKeepsQuorum(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A stop that needs no handover ends within milliseconds, and must still be announced.
+func TestSuccessorOfStoppedMemberSkipsReplacementTimeout(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	d := newDeployment(t, cluster.Setup{Disk: t.TempDir()})
+	_, findings, status := cluster.Command{Cookie: d.Cookie()}.Run(t, "doctor", "--wait", d.At(1))
+	require.Zero(t, status, findings)
+	d.stop(3)
+	stoppedAt := time.Now()
+	d.start(4)
+	d.awaitReady(4)
+	require.Less(t, time.Since(stoppedAt), time.Duration(paxos.DefaultTiming.Replace)*time.Millisecond)
+	d.stop(1)
+	d.requireKeys(4)
 }
 
 func TestNewSpareIsNotReadyWhileMemberIsDown(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// The member sends nothing that follows a pending write, so no peer would reply to its Leave.
+// Too few members stay, but this one cannot take part in a handover, because its writes never end.
 func TestMemberWithoutItsFilesStopsWithoutHandover(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
@@ -21,7 +21,10 @@ func TestMemberWithoutItsFilesStopsWithoutHandover(t *testing.T) {
 	require.NoError(t, os.RemoveAll(d.Disk(3)))
 	d.site(3).Says("/readyz?verbose", http.StatusServiceUnavailable, "was removed or moved")
 	d.nodes[3].Expect("put pending yes", "{ok,yes}")
+	d.nodes[2].Kill()
 	d.stop(3)
 	require.NotContains(t, d.nodes[3].Log(), "the handover timed out")
+	d.start(2)
+	d.awaitReady(1, 2)
 	d.requireKeys(1)
 }

@@ -38,7 +38,7 @@ func (h *host) capabilities() (names []paxos.Capability) {
 	if h.hasStubs() {
 		names = append(names, paxos.CapStubs)
 	}
-	if h.w.opt.Fills {
+	if h.w.opt.Fills || h.w.opt.Successions {
 		names = append(names, paxos.CapSpace)
 	}
 	return names

@@ -39,11 +39,13 @@ func (h *host) leaves() bool {
 	return o.Leaves && !(o.Upgrade && h.index < o.Size)
 }
 
-// startStops runs the schedule's deploy to its end, or schedules its clean stops.
+// startStops runs the schedule's deploy or successions to their end, or schedules its clean stops.
 func (w *world) startStops() {
 	switch {
 	case w.opt.Surge > 0:
 		w.deploy()
+	case w.opt.Successions:
+		w.runSuccessions()
 	case w.opt.Leaves:
 		w.scheduleStops()
 	}

@@ -116,6 +116,9 @@ func (o Options) timing() paxos.Timing {
 		t.Suspicion = paxos.SuspicionFor(o.Silence)
 		t.Replace = cmp.Or(o.Replace, hour)
 	}
+	if o.Successions {
+		t.Replace = hour
+	}
 	again := 2*o.Delay + 8
 	t.Delays = cmp.Or(o.Delays, paxos.Delays{RelayAfter: again, Resend: again, MaxResend: 300, Backoff: 5, MaxBackoff: 320, Permit: 150, Erase: 90,
 		Collect: 25, CollectAgain: 75})

@@ -64,6 +64,8 @@ const (
 	// Deploys replaces all nodes by ones with new names, or stops nodes cleanly under the faults of
 	// another profile.
 	Deploys Profile = "deploys"
+	// Successions stops members cleanly, and starts a node with a new name after each stop.
+	Successions Profile = "successions"
 	// Growth starts with a cluster of one, which grows under the faults of another profile.
 	Growth Profile = "growth"
 	// Wide has four, five or seven members that cast provisional votes, with the clients and faults
@@ -100,7 +102,8 @@ func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 
 // Profiles lists all profiles.
 var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens,
-	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Transactions, Conditional, Surveys, Repairs, OneDisk, Evictions, Fills, Mixed}
+	Names, Swaps, Renewals, Locks, Deploys, Successions, Growth, Wide, Downgrades, Transactions, Conditional, Surveys, Repairs, OneDisk, Evictions,
+	Fills, Mixed}
 
 // maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
@@ -165,6 +168,8 @@ type Options struct {
 	Leaves, Upgrade bool
 	Surge           int
 	Drain           int64
+	// Successions runs the stops and starts of that profile, and gives nodes paxos.CapSpace.
+	Successions bool
 	// Provisional lets members cast provisional votes. If Uncommitted is set, most Commits are lost
 	// while there are faults, and no sweep settles those votes meanwhile.
 	Provisional, Uncommitted bool
@@ -240,6 +245,9 @@ func Draw(p Profile, seed uint64) Options {
 	}
 	if p == OneDisk {
 		return drawOneDisk(seed, rand.New(rand.NewPCG(seed, 0x6f6e65))) // "one"
+	}
+	if p == Successions {
+		return drawSuccessions(seed, rand.New(rand.NewPCG(seed, 0x737563))) // "suc"
 	}
 	if p == Evictions {
 		return drawEvictions(seed, rand.New(rand.NewPCG(seed, 0x657663))) // "evc"

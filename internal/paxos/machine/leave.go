@@ -2,8 +2,12 @@ package machine
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// Leave starts a clean stop. See membership.Member.Leave.
-func (n *Node) Leave(now int64, out *paxos.Output) { n.stepMembership(now, out, n.Member.Leave) }
+// Leave starts a clean stop. See membership.Member.Leave. Its announcement depends on no write, and
+// the node may exit before the pending ones are durable.
+func (n *Node) Leave(now int64, out *paxos.Output) {
+	n.idle = false
+	n.stepVolatile(now, out, n.Member.Leave)
+}
 
 // SetDispensable paces the handover of this member's seat. See membership.Member.SetDispensable.
 func (n *Node) SetDispensable(in paxos.Epoch) { n.Member.SetDispensable(in) }

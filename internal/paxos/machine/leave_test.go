@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
 // deployLab is a lab whose nodes, one per letter, exchange capabilities and stop cleanly.
@@ -41,7 +42,9 @@ func (l *deployLab) up(names string, size int) {
 		l.incarnation++
 		l.start(name, l.incarnation, size)
 		if strings.Contains(l.persistent, name) {
-			l.Nodes[name].Member.Resume(l.incarnation, nil, paxos.SavedMarks{}, nil)
+			n := l.Nodes[name]
+			n.Member.Resume(l.incarnation, nil, paxos.SavedMarks{}, nil)
+			l.Input(n, func(out *paxos.Output) { n.SetLimits(l.Now, capacity.Limits{Persistent: true}, out) })
 		}
 	}
 }
@@ -55,7 +58,7 @@ func (l *deployLab) run(ms int64) {
 				incarnation, _ := n.Member.NeedsCapabilities(peer.Name())
 				var names []paxos.Capability
 				if !strings.Contains(l.released, peer.Name()) {
-					names = append(names, paxos.CapLeave)
+					names = append(names, paxos.CapLeave, paxos.CapSpace)
 				}
 				l.Input(n, func(out *paxos.Output) { n.SetCapabilities(l.Now, peer.Name(), incarnation, names, out) })
 			}

@@ -23,6 +23,8 @@ type peerLeave struct {
 	// leaving is set once the peer has sent a Leave. promised is set if this node has replied that
 	// it stays.
 	leaving, promised bool
+	// isPersistent is that of the peer's Leave.
+	isPersistent bool
 	// succeeded is set if a node with a new name has connected since the peer's Leave: see
 	// wantSuccession.
 	succeeded bool
@@ -39,7 +41,8 @@ func (m *Member) Leave(out *paxos.Output) {
 		m.departure = paxos.Left
 	default:
 		m.departure = paxos.Leaving
-		m.tickLeave(out)
+		m.sendLeave(out) // even if it may stop at once, so that its successor need not wait
+		m.checkDeparture()
 	}
 }
 
@@ -51,13 +54,16 @@ func (m *Member) SetDispensable(in paxos.Epoch) { m.dispensable = &in }
 // Departure returns the progress of the clean stop.
 func (m *Member) Departure() paxos.Departure { return m.departure }
 
-// tickLeave asks all peers whether they stay. It does so repeatedly, because messages are lost and
-// spares get seats.
+// tickLeave repeats the Leave, because messages are lost and spares get seats.
 func (m *Member) tickLeave(out *paxos.Output) {
 	m.checkDeparture()
-	if m.departure != paxos.Leaving {
-		return
+	if m.departure == paxos.Leaving {
+		m.sendLeave(out)
 	}
+}
+
+// sendLeave announces the stop to all peers, and asks whether they stay.
+func (m *Member) sendLeave(out *paxos.Output) {
 	for _, name := range m.names {
 		if m.Supports(name, paxos.CapLeave) == paxos.IsSupported {
 			m.send(m.peers[name].id, paxos.Leave{Incarnation: m.incarnation.Incarnation, Persistent: m.persistent}, out)
@@ -75,7 +81,7 @@ func (m *Member) onLeave(from paxos.NodeID, q paxos.Leave, out *paxos.Output) {
 	}
 	suitable := m.cfg.Has(m.self) || m.role != paxos.Seatless && (m.persistent || !q.Persistent)
 	stays := m.departure == paxos.Staying && suitable && (m.cfg.Has(m.self) || !m.lacksRoom(m.self))
-	p.leave.leaving, p.leave.promised = true, p.leave.promised || stays
+	p.leave.leaving, p.leave.promised, p.leave.isPersistent = true, p.leave.promised || stays, q.Persistent
 	m.send(from, paxos.LeaveReply{Leaver: q.Incarnation, Incarnation: m.incarnation.Incarnation, Stays: stays}, out)
 	m.checkDeparture()
 }

@@ -8,7 +8,8 @@ import (
 )
 
 // A rolling deploy starts a node with a new name, waits until it is ready, and stops an old node.
-// This file has the part of the new node; leave.go has that of the old one.
+// This file has the arrival of the new node and its succession to a seat; leave.go has the part of
+// the old one.
 
 // maxArrivalFactor is for how many times Timing.Replace a spare must see all members available if
 // it has reason to wait: see checkArrival.
@@ -74,8 +75,14 @@ func (m *Member) isStaggered(now int64) bool {
 	return slices.ContainsFunc(m.seatCandidates(), precedes)
 }
 
-// noteNewName records that a node with an unknown name has connected.
-func (m *Member) noteNewName() {
+// noteNewName records that a node with an unknown name has connected, unless it is evidently no
+// successor. A member that has just restarted knows no name, so until its startup grace period ends
+// it counts only uninitialized nodes.
+func (m *Member) noteNewName(name string, h *paxos.Hello) {
+	mayHaveRunBefore := m.cfg.Has(m.self) && !m.isPastGrace && h.Config.Epoch > 0
+	if mayHaveRunBefore || containsName(m.cfg.Members(), name) {
+		return
+	}
 	for _, s := range m.cfg.Seats {
 		if p := m.peers[s.Node.Name]; p != nil && p.leave.leaving {
 			p.leave.succeeded = true
@@ -83,19 +90,46 @@ func (m *Member) noteNewName() {
 	}
 }
 
-// wantSuccession returns the step with which this spare replaces a member that has stopped cleanly,
-// without the usual delay, once another node has started under a new name. That node is probably
-// the next of a deploy, and is not ready until the seat is filled. A restart under the same name
+// wantSuccession returns the step that replaces a member that has stopped cleanly, without the
+// usual delay, once another node has started under a new name. That node is probably its successor
+// or the next of a deploy, and is not ready until the seat is filled. A restart under the same name
 // does not cause this step.
+//
+// A spare that has received the Leave proposes itself, which needs no support from the members. One
+// that has started later does not know of the Leave, so the members propose the step too.
 func (m *Member) wantSuccession() (step, bool) {
 	for _, s := range m.cfg.Seats {
 		old := s.Node
-		if !m.hasPromised(old) || !m.peers[old.Name].leave.succeeded || m.present(old) || !m.mayRemove(old) || m.lacksRoom(m.self) {
+		if !m.hasPromised(old) || !m.peers[old.Name].leave.succeeded || m.present(old) || !m.mayRemove(old) {
 			continue
 		}
-		if m.departure == paxos.Staying && m.role != paxos.Seatless && !containsName(m.cfg.Members(), m.self.Name) {
-			return step{name: "succeed " + old.String(), kind: stepDisconnected, old: old, new: m.self, proposers: m.seatCandidates()}, true
+		succession, ok := step{name: "succeed " + old.String(), kind: stepDisconnected, old: old}, false
+		if m.cfg.Has(m.self) {
+			succession.new, ok = m.successorOf(old)
+		} else {
+			succession.new, succession.proposers = m.self, m.seatCandidates()
+			ok = slices.Contains(succession.proposers, m.self) && !containsName(m.cfg.Members(), m.self.Name)
+		}
+		if ok {
+			return succession, true
 		}
 	}
 	return step{}, false
+}
+
+// successorOf returns the first candidate for the seat of a member that has left, unless another
+// member is absent too: the candidate may be meant for that seat, while old only restarts. As in
+// onLeave, a persistent member needs a persistent successor.
+func (m *Member) successorOf(old paxos.NodeID) (paxos.NodeID, bool) {
+	if len(m.Up()) < len(m.cfg.Seats)-1 {
+		return paxos.NodeID{}, false
+	}
+	for _, n := range m.seatCandidates() {
+		space := m.SpaceOf(n.Name)
+		keepsDurability := !m.peers[old.Name].leave.isPersistent || space != nil && space.Persistent
+		if keepsDurability && !containsName(m.cfg.Members(), n.Name) && !m.awaitsRole(n) {
+			return n, true
+		}
+	}
+	return paxos.NodeID{}, false
 }

@@ -1,0 +1,115 @@
+package machine
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// promptly is a time within which a replacement without the usual delay ends, in milliseconds.
+const promptly = 3000
+
+// stopCleanly stops members that need no handover.
+func (l *deployLab) stopCleanly(names string) {
+	l.t.Helper()
+	l.leave(names)
+	require.Equal(l.t, names, l.stopLeft(200))
+}
+
+func withPersistent(names string) func(*deployLab) {
+	return func(l *deployLab) { l.persistent = names }
+}
+
+// requireUsualDelay requires that the members change only after the usual delay.
+func (l *deployLab) requireUsualDelay(before, after string) {
+	l.t.Helper()
+	l.run(paxos.DefaultTiming.Replace - 1000)
+	require.Equal(l.t, before, l.members("c"), "the delay was skipped")
+	l.run(promptly)
+	require.Equal(l.t, after, l.members("c"))
+}
+
+func TestSuccessorOfCleanlyStoppedMemberGetsItsSeatPromptly(t *testing.T) {
+	for _, persistent := range []string{"", "x", "abcx"} {
+		l := newDeployLab(t, "abc", "", withPersistent(persistent))
+		l.stopCleanly("a")
+		l.up("x", 99)
+		l.run(promptly)
+		require.Equal(t, "bcx", l.members("c"), "the successor waits")
+		l.requireKey("x")
+	}
+}
+
+func TestSuccessorOfCrashedMemberWaits(t *testing.T) {
+	l := newDeployLab(t, "abc", "")
+	l.Stop("a")
+	l.up("x", 99)
+	l.requireUsualDelay("abc", "bcx")
+}
+
+func TestSuccessorOfPersistentMemberWaitsUnlessKnownAsPersistent(t *testing.T) {
+	inMemory := withPersistent("abc")
+	older := func(l *deployLab) {
+		l.persistent, l.released = "abcx", "x"
+		l.drop = func(e paxos.Envelope) bool { return is[paxos.Space](e) && e.From.Name == "x" }
+	}
+	for _, configure := range []func(*deployLab){inMemory, older} {
+		l := newDeployLab(t, "abc", "", configure)
+		l.stopCleanly("a")
+		l.up("x", 99)
+		l.requireUsualDelay("abc", "bcx")
+	}
+}
+
+func TestPersistentSuccessorPrecedesInMemorySpare(t *testing.T) {
+	l := newDeployLab(t, "abc", "x", withPersistent("abcy"))
+	l.stopCleanly("a")
+	l.up("y", 99)
+	l.run(promptly)
+	require.Equal(t, "bcy", l.members("c"))
+}
+
+// The new node may be meant for either seat, and the other member may be restarting.
+func TestSuccessorWaitsWhileSeveralMembersAreAbsent(t *testing.T) {
+	l := newDeployLab(t, "abcde", "")
+	l.stopCleanly("ab")
+	l.up("x", 99)
+	l.requireUsualDelay("abcde", "bcdex")
+}
+
+// In a rolling restart, every name is new to the member that has just started.
+func TestLateConnectionAfterAStartIsNoSuccessor(t *testing.T) {
+	l := newDeployLab(t, "abc", "x")
+	l.Stop("c")
+	l.up("c", 3)
+	l.Partition(l.Nodes["c"], l.Nodes["x"])
+	l.run(promptly)
+	l.stopCleanly("a")
+	l.Connect(l.Nodes["c"], l.Nodes["x"])
+	l.requireUsualDelay("abc", "bcx")
+}
+
+func TestLateConnectionOfAMemberIsNoSuccessor(t *testing.T) {
+	l := newDeployLab(t, "abc", "")
+	l.up("x", 99)
+	l.Partition(l.Nodes["b"], l.Nodes["x"])
+	l.run(promptly)
+	l.stopCleanly("a")
+	l.Connect(l.Nodes["b"], l.Nodes["x"])
+	l.requireUsualDelay("abc", "bcx")
+}
+
+// The node exits without waiting for its disk.
+func TestLeaveDoesNotWaitForTheDisk(t *testing.T) {
+	l := newValueLab(t, 0, 3, "a", "b", "c")
+	a := l.Nodes["a"]
+	l.OnOutput = nil // no write completes any more
+	l.Begin(l.Nodes["b"], paxos.Request{Kind: paxos.Put, Key: "k", Value: "v"})
+	l.DeliverAll()
+	require.Positive(t, a.Backlog())
+	l.Input(a, func(out *paxos.Output) { a.Leave(l.Now, out) })
+	l.DeliverAll()
+	require.Equal(t, []string{"a"}, l.Nodes["b"].Member.Unavailable(), "the Leave has not arrived")
+}
