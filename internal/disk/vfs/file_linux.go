@@ -1,0 +1,57 @@
+package vfs
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// disableReadahead makes reads through f fetch only the pages that they request.
+func disableReadahead(f *os.File) {
+	_ = control(f, "fadvise", func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_RANDOM) }) // only advice
+}
+
+func prefetch(f *os.File, at, length int64) {
+	const maxAdvised = 128 << 10 // Linux ignores what exceeds the readahead of the device
+	for end := at + length; at < end; at += maxAdvised {
+		_ = control(f, "fadvise", func(fd int) error { // only advice
+			return unix.Fadvise(fd, at, min(maxAdvised, end-at), unix.FADV_WILLNEED)
+		})
+	}
+}
+
+func allocate(f *os.File, at, length int64) error {
+	return control(f, "fallocate", func(fd int) error { return unix.Fallocate(fd, 0, at, length) })
+}
+
+func deallocate(f *os.File, at, length int64) error {
+	const mode = unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_KEEP_SIZE
+	return control(f, "fallocate", func(fd int) error { return unix.Fallocate(fd, mode, at, length) })
+}
+
+// syncData uses fdatasync, which skips the modification time.
+func syncData(f *os.File) error { return control(f, "fdatasync", unix.Fdatasync) }
+
+// control makes a system call, and repeats it after a signal. The descriptor stays valid meanwhile,
+// even if the file is closed.
+func control(f *os.File, name string, call func(fd int) error) error {
+	raw, err := f.SyscallConn()
+	if err != nil {
+		return err
+	}
+	notCalled := raw.Control(func(fd uintptr) {
+		err = call(int(fd))
+		for errors.Is(err, unix.EINTR) {
+			err = call(int(fd))
+		}
+	})
+	if notCalled != nil {
+		err = fs.ErrClosed
+	}
+	if err != nil {
+		return &fs.PathError{Op: name, Path: f.Name(), Err: err}
+	}
+	return nil
+}

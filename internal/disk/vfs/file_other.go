@@ -1,0 +1,20 @@
+//go:build !linux
+
+package vfs
+
+import (
+	"errors"
+	"os"
+)
+
+// These functions use system calls that only Linux has: see file_linux.go.
+
+func disableReadahead(*os.File) {}
+
+func prefetch(*os.File, int64, int64) {}
+
+func allocate(*os.File, int64, int64) error { return errors.ErrUnsupported }
+
+func deallocate(*os.File, int64, int64) error { return errors.ErrUnsupported }
+
+func syncData(f *os.File) error { return f.Sync() }

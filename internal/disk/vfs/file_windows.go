@@ -1,0 +1,33 @@
+package vfs
+
+import (
+	"errors"
+	"math"
+	"os"
+
+	"golang.org/x/sys/windows"
+
+	"github.com/paxoskv/paxoskv/internal/disk/fault"
+)
+
+// noSpaceErrors are the errors of a full disk and of a full quota.
+var noSpaceErrors = []error{windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_FULL, windows.ERROR_DISK_QUOTA_EXCEEDED}
+
+// tryLock locks a file, or returns fault.ErrLocked. Windows enforces a lock on reads and writes of
+// its range, so the range is one byte beyond any content. It is the byte that bbolt locks, so the
+// lock of an earlier release is detected too.
+func tryLock(f *os.File, isShared bool) error {
+	flags := uint32(windows.LOCKFILE_FAIL_IMMEDIATELY)
+	if !isShared {
+		flags |= windows.LOCKFILE_EXCLUSIVE_LOCK
+	}
+	at := &windows.Overlapped{Offset: math.MaxUint32, OffsetHigh: math.MaxUint32}
+	err := windows.LockFileEx(windows.Handle(f.Fd()), flags, 0, 1, 0, at)
+	if errors.Is(err, windows.ERROR_LOCK_VIOLATION) {
+		return fault.ErrLocked
+	}
+	return err
+}
+
+// syncDir does nothing: Windows has no documented way to sync a directory.
+func syncDir(string) error { return nil }

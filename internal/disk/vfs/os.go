@@ -1,0 +1,91 @@
+package vfs
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/disk/fault"
+)
+
+// lockTimeout is how long to wait for an exiting process to release a lock.
+const lockTimeout = time.Second
+
+// OS is the file system of the operating system.
+type OS struct{}
+
+// Open implements FS.
+func (OS) Open(path string, flag int) (File, error) {
+	f, err := os.OpenFile(path, flag, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	disableReadahead(f)
+	return osFile{f}, nil
+}
+
+// Stat implements FS.
+func (OS) Stat(path string) (Info, error) { return infoOf(os.Stat(path)) }
+
+// List implements FS.
+func (OS) List(dir string) ([]string, error) {
+	d, err := os.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+	return d.Readdirnames(0)
+}
+
+// Rename implements FS.
+func (OS) Rename(from, to string) error { return os.Rename(from, to) }
+
+// Remove implements FS.
+func (OS) Remove(path string) error { return os.Remove(path) }
+
+// SyncDir implements FS.
+func (OS) SyncDir(dir string) error { return syncDir(dir) }
+
+// Space implements FS.
+func (OS) Space(dir string) (size, available int64) { return volumeSpace(dir) }
+
+type osFile struct{ *os.File }
+
+func (f osFile) Stat() (Info, error) { return infoOf(f.File.Stat()) }
+
+func (f osFile) Sync() error { return syncData(f.File) }
+
+func (f osFile) Allocate(at, length int64) error {
+	if err := allocate(f.File, at, length); err == nil || LacksSpace(err) {
+		return err
+	}
+	return WriteZeros(f, at, length)
+}
+
+func (f osFile) Deallocate(at, length int64) error { return deallocate(f.File, at, length) }
+
+func (f osFile) Prefetch(at, length int64) { prefetch(f.File, at, length) }
+
+func (f osFile) Lock(isShared bool) error {
+	for end := time.Now().Add(lockTimeout); ; time.Sleep(10 * time.Millisecond) {
+		err := tryLock(f.File, isShared)
+		if !errors.Is(err, fault.ErrLocked) || time.Now().After(end) {
+			return err
+		}
+	}
+}
+
+type osIdentity struct{ fs.FileInfo }
+
+func (id osIdentity) IsSame(other Identity) bool {
+	o, ok := other.(osIdentity)
+	return ok && os.SameFile(id.FileInfo, o.FileInfo)
+}
+
+func infoOf(info fs.FileInfo, err error) (Info, error) {
+	if err != nil {
+		return Info{}, err
+	}
+	return Info{Size: info.Size(), Modified: info.ModTime(), Identity: osIdentity{info}}, nil
+}
