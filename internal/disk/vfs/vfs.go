@@ -51,8 +51,8 @@ type File interface {
 	Sync() error
 	// Truncate shortens the file, and frees all its blocks from length on.
 	Truncate(length int64) error
-	// Allocate extends the file to at+length, and gives that range blocks. The range must be unused.
-	// After an error, the file may be longer than before.
+	// Allocate extends the file to at+length, and gives that range blocks. The range must be
+	// unused. After an error, the file may be longer than before.
 	Allocate(at, length int64) error
 	// Deallocate frees the blocks of a range, which then reads as zeros. It may return
 	// errors.ErrUnsupported.

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 )
 
-// ReadFile returns the content of a file, which must exist. It is not a call: it never fails, and is
-// not counted.
+// ReadFile returns the content of a file, which must exist. It is not a call: it never fails, and
+// is not counted.
 func (s *FS) ReadFile(path string) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()

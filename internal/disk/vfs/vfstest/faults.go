@@ -76,8 +76,8 @@ func (s *FS) HasCrashed() bool {
 	return s.hasCrashed
 }
 
-// CancelFaults cancels what FailAt and CrashAt have planned and not yet done, and returns the number
-// of those faults.
+// CancelFaults cancels what FailAt and CrashAt have planned and not yet done, and returns the
+// number of those faults.
 func (s *FS) CancelFaults() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
