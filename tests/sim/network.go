@@ -117,7 +117,11 @@ func (l *incarnation) receive(from *incarnation, e paxos.Envelope) {
 	}
 	handled := l.passToLister(e) || l.repliesWithoutLongPoll(e)
 	if !handled {
-		l.do(func(out *paxos.Output) { l.n.Step(l.clockNow(), e, out) })
+		l.do(func(out *paxos.Output) {
+			hadBacklog := l.n.Backlog() > 0
+			l.n.Step(l.clockNow(), e, out)
+			l.checkReadsAhead(hadBacklog, out)
+		})
 	}
 }
 

@@ -17,6 +17,8 @@ type RepairStats struct {
 	// VotesInMerges counts the votes of members that had not merged, FaultsInMerges the faults
 	// during a merge, and FromFormer the entries that were fetched from former members.
 	VotesInMerges, FaultsInMerges, FromFormer int
+	// Ahead counts the requests of passes that were sent before the writes of their step.
+	Ahead int
 }
 
 // drawRepairs draws a schedule of another profile, with standbys and often with slow copies.
@@ -75,6 +77,27 @@ func (l *incarnation) checkProven(writes []paxos.Write) {
 		l.w.stats.Repairs.Proven++
 		if !l.w.witness.isChosen(chainOf{l.n.Member.Config().Cluster, r.Key}, r.Held.Ballot) {
 			l.w.fail("proven without being chosen", "%s stores %s at %s for %s", l.id, r.Held.Entry, r.Held.Ballot, r.Key)
+		}
+	}
+}
+
+// checkReadsAhead checks the output of a message. A request of a pass may precede the writes of
+// this input, but not earlier ones, which hadBacklog reports. A vote on a configuration precedes
+// none.
+func (l *incarnation) checkReadsAhead(hadBacklog bool, out *paxos.Output) {
+	for _, e := range out.Messages {
+		switch e.Body.(type) {
+		case paxos.DifferenceRequest, paxos.Fetch:
+			if hadBacklog {
+				l.w.fail("a pass outruns its disk", "%s sends %s", l.id, showBody(l.w, e))
+			}
+			if l.disk != nil && len(out.Writes) > 0 {
+				l.w.stats.Repairs.Ahead++
+			}
+		case paxos.ConfigPromise, paxos.ConfigAccepted:
+			if l.disk != nil {
+				l.w.fail("a vote before its write", "%s sends %s", l.id, showBody(l.w, e))
+			}
 		}
 	}
 }

@@ -16,5 +16,6 @@ func TestRepairProfilesCoverTheirRules(t *testing.T) {
 	require.Positive(t, stats.Inherited)
 	require.Positive(t, stats.VotesInMerges)
 	require.Positive(t, stats.FaultsInMerges)
+	require.Positive(t, stats.Ahead)
 	require.Positive(t, runSeeds(t, OneDisk, 1, 100, time.Time{}).Repairs.FromFormer)
 }

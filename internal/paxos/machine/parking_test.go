@@ -282,9 +282,9 @@ func TestValueThatTheDiskHasLostStopsTheNode(t *testing.T) {
 
 func TestReplacementCopiesEvictedValuesInSmallParts(t *testing.T) {
 	l := newValueLab(t, noCache, 3, "a", "b", "c")
-	keys := l.storeMany("k", 300)
+	keys := l.storeMany("k", 1100)
 	l.Route = func(e paxos.Envelope) bool {
-		require.Less(t, paxos.Weight(e.Body), 300_000)
+		require.Less(t, paxos.Weight(e.Body), 1_100_000)
 		return true
 	}
 	l.Stop("c")

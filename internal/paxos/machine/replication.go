@@ -1,6 +1,10 @@
 package machine
 
-import "github.com/paxoskv/paxoskv/internal/paxos"
+import (
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
 
 // SetRole sets the role of the node. Call it before any input.
 func (n *Node) SetRole(r paxos.Role) { n.Member.SetRole(r) }
@@ -11,6 +15,9 @@ func (n *Node) runMember(out *paxos.Output, f func(*paxos.Output)) {
 	n.runReplica(out, func(w *paxos.Output) {
 		f(w)
 		doubts = n.Member.Replicate(n.clock.monotonic, n.proposer.IsUnsettled, w)
+		if n.persistent && len(w.Writes) > 0 {
+			n.sendReadsAhead(w, out)
+		}
 	})
 	if n.Member.Config().KeepsVote(n.Member.Self()) {
 		n.followMember() // the handover of suspicions must begin before the next vote
@@ -18,6 +25,25 @@ func (n *Node) runMember(out *paxos.Output, f func(*paxos.Output)) {
 	n.refreshVoters()
 	if len(doubts) > 0 {
 		n.runVolatile(out, func(w *paxos.Output) { n.proposer.SettleAbove(doubts, w) })
+	}
+}
+
+// sendReadsAhead lets the request of a pass precede the writes of its step w, so that the next
+// reply travels while they become durable. The request only reads, and a later incarnation ignores
+// its reply. It still waits for all earlier writes, so the entries of at most two replies are
+// pending.
+func (n *Node) sendReadsAhead(w, out *paxos.Output) {
+	var ahead paxos.Output
+	w.Messages = slices.DeleteFunc(w.Messages, func(e paxos.Envelope) bool {
+		switch e.Body.(type) {
+		case paxos.DifferenceRequest, paxos.Fetch:
+			ahead.Messages = append(ahead.Messages, e)
+			return true
+		}
+		return false
+	})
+	if len(ahead.Messages) > 0 && n.hold(paxos.Slots, &ahead) {
+		n.release(&ahead, out)
 	}
 }
 

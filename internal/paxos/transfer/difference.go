@@ -11,9 +11,9 @@ import (
 // requestDifferences sends the sketches of as many slots as the sources could list in one reply.
 // That also limits how long their scans take.
 func (p *Pass) requestDifferences(now int64, out *paxos.Output) {
-	q := paxos.DifferenceRequest{ID: p.nextID(), Room: 2 * p.pacing.room, Merge: p.Purpose == Merge}
+	room := p.pacing.shortRoom()
+	q := paxos.DifferenceRequest{ID: p.nextID(), Room: 2 * room, Merge: p.Purpose == Merge}
 	p.sketches = nil
-	room := p.pacing.room
 	for _, slot := range p.slots {
 		room -= paxos.MinWeight * (1 + slot.entries)
 		if room < 0 && len(q.Slots) > 0 {

@@ -62,7 +62,7 @@ func (p *Pass) settleDoubts(now int64, isSettling func(paxos.Key) bool) {
 // startSettling selects the keys of the next rounds, each of which sends its entry to all members.
 func (p *Pass) startSettling(now int64) {
 	d := &p.doubts
-	for room := p.pacing.room; room > 0 && len(d.waiting) > 0; d.waiting = d.waiting[1:] {
+	for room := p.pacing.shortRoom(); room > 0 && len(d.waiting) > 0; d.waiting = d.waiting[1:] {
 		w := d.waiting[0]
 		if p.keys.HasVote(p.Config, w.key, w.ballot) || w.isTombstone && p.keys.Entry(w.key) == nil {
 			continue

@@ -7,25 +7,37 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
+// groupBySource orders the wanted entries so that each Fetch takes a prefix. The local ones come
+// first.
+func (p *Pass) groupBySource() {
+	slices.SortStableFunc(p.wanted, func(a, b wanted) int { return a.source - b.source })
+}
+
 // requestEntries fetches the next entries from one source, and selects the local ones whose proof
 // is stored with the reply. It sends a request even without keys, which paces those writes.
 func (p *Pass) requestEntries(now int64, out *paxos.Output) {
-	q, source, bytes := paxos.Fetch{ID: p.nextID(), Room: 2 * p.pacing.room}, max(p.wanted[0].source, 0), 0
-	var requested, rest []wanted
-	for _, w := range p.wanted {
-		switch {
-		case bytes >= p.pacing.room, w.source != source && w.source != local:
-			rest = append(rest, w)
-			continue
-		case w.source != local:
-			requested, q.Keys = append(requested, w), append(q.Keys, w.key)
-		default:
-			p.proofs = append(p.proofs, w)
-		}
-		bytes += w.weight
+	proofs, proofBytes := prefixOf(p.wanted, local, p.pacing.shortRoom())
+	p.proofs, p.wanted = proofs, p.wanted[len(proofs):]
+	source := 0
+	if len(p.wanted) > 0 {
+		source = max(p.wanted[0].source, 0)
 	}
-	p.wanted, p.pacing.isFull = append(requested, rest...), bytes >= p.pacing.room
-	p.send(now, p.sources[source:source+1], q, p.timeoutFor(bytes), out)
+	requested, bytes := prefixOf(p.wanted, source, p.pacing.room-proofBytes)
+	q := paxos.Fetch{ID: p.nextID(), Keys: make([]paxos.Key, len(requested)), Room: 2 * p.pacing.room}
+	for i := range requested {
+		q.Keys[i] = requested[i].key
+	}
+	p.pacing.isFull, p.pacing.fillsLink = proofBytes+bytes >= p.pacing.room, bytes >= p.pacing.room
+	p.send(now, p.sources[source:source+1], q, p.timeoutFor(proofBytes+bytes), out)
+}
+
+// prefixOf returns the leading entries of a source until they fill room, and their weight.
+func prefixOf(all []wanted, source, room int) (prefix []wanted, bytes int) {
+	n := 0
+	for ; n < len(all) && all[n].source == source && bytes < room; n++ {
+		bytes += all[n].weight
+	}
+	return all[:n], bytes
 }
 
 // Fetches reports whether an entry of a key may be in flight to this node. The acceptor must then

@@ -39,6 +39,8 @@ type node struct {
 	name string
 	// busyUntil is when its link has sent the queued messages, in microseconds.
 	busyUntil int64
+	// disk is nil on an in-memory node.
+	disk *disk
 }
 
 func (n *node) Name() string { return n.name }
@@ -67,11 +69,15 @@ func newCluster(t *testing.T, names ...string) *cluster {
 
 // start starts a node without state.
 func (c *cluster) start(name string, role paxos.Role) *node {
-	c.starts++
-	n := &node{name: name, Node: machine.NewNode(paxos.NodeID{Name: name, Incarnation: c.starts}, uint32(c.starts), 3, c.starts, paxos.DefaultTiming)}
+	n := c.newNode(name)
 	n.SetRole(role)
 	c.Join(n)
 	return n
+}
+
+func (c *cluster) newNode(name string) *node {
+	c.starts++
+	return &node{name: name, Node: machine.NewNode(paxos.NodeID{Name: name, Incarnation: c.starts}, uint32(c.starts), 3, c.starts, paxos.DefaultTiming)}
 }
 
 // suspend disconnects a node. Join reconnects it with its state.
@@ -98,6 +104,11 @@ func (c *cluster) advance() {
 	})
 	c.exchangeCapabilities()
 	c.TickAll()
+	for _, n := range c.All() {
+		if n.disk != nil {
+			c.runDisk(n)
+		}
+	}
 }
 
 func (c *cluster) transmit(e paxos.Envelope) {

@@ -118,7 +118,7 @@ func TestIdleTrafficDoesNotGrowWithTheData(t *testing.T) {
 	require.Zero(t, c.writes)
 }
 
-// On a link of 8 Mbit/s, the largest reply would take a quarter of a second.
+// On a link of 8 Mbit/s, the largest reply would take a second.
 func TestRepairYieldsToRequests(t *testing.T) {
 	catchUp := func(withRequests bool) (took, slowest int64) {
 		c := newCluster(t, "a", "b", "c")

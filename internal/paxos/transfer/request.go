@@ -84,11 +84,22 @@ func (p *Pass) checkRequest(now int64, out *paxos.Output) {
 		r.resends++
 		r.timeout *= 2
 		r.deadline = now + r.timeout
+		p.shortenReplies()
 		p.transmit(r.replies.Unanswered(), out)
 	case p.summarized:
 		p.outcome = Abandoned
 	default:
 		p.evaluate(now, out)
+	}
+}
+
+// shortenReplies ends the long replies of this pass after a timeout, including that of the current
+// request. The link may have become slow, or they may not fit the source's outbox.
+func (p *Pass) shortenReplies() {
+	if q, ok := p.request.body.(paxos.Fetch); ok && p.pacing.room > p.pacing.maxShortRoom {
+		p.pacing.room, p.pacing.maxRoom = p.pacing.maxShortRoom, p.pacing.maxShortRoom
+		q.Room = p.pacing.room
+		p.request.body = q
 	}
 }
 
@@ -109,6 +120,7 @@ func (p *Pass) evaluate(now int64, out *paxos.Output) {
 		p.compareSummaries(&r.replies, out)
 	case paxos.DifferenceRequest:
 		p.compareDifferences(now, &r.replies, out)
+		p.groupBySource()
 	case paxos.Fetch:
 		r.replies.Each(func(from paxos.NodeID, reply *paxos.Body) { p.storeFetched(now, from, (*reply).(paxos.Fetched), out) })
 	}

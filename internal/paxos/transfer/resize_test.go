@@ -47,8 +47,8 @@ func TestResizeDelaysNoRequestAndSendsEachValueOncePerMember(t *testing.T) {
 // Virtual time counts the waits for links and for the protocol, but not for CPUs or disks.
 func TestPauseOfResizeIsBoundedByReplySize(t *testing.T) {
 	const twoRoundTrips = 4 * step
-	largestReply := paxos.DefaultTiming.ChunkBytes * paxos.DefaultTiming.Streams
-	limit := int64(2*largestReply/resizeRate + twoRoundTrips)
+	shortReply := paxos.DefaultTiming.ChunkBytes * paxos.DefaultTiming.Streams // the link is too slow for more
+	limit := int64(2*shortReply/resizeRate + twoRoundTrips)
 	for _, data := range []struct{ keys, valueBytes int }{{55_555, 9000}, {1_000_000, 16}} {
 		whole := data.keys * *dataPercent / 100
 		for _, keys := range []int{whole / 10, whole} {
