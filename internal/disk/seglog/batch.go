@@ -1,0 +1,130 @@
+package seglog
+
+import "slices"
+
+// Batch is a set of changes that become durable atomically.
+type Batch struct {
+	// Wipe deletes all records, and Unflag clears their flags. Both precede the changes.
+	Wipe, Unflag bool
+	// Changes are applied in order. Commit reorders and overwrites them.
+	Changes []Change
+	// State, unless it is nil, replaces the owner's state. The log keeps it.
+	State []byte
+}
+
+// Change sets or deletes the record of a name.
+type Change struct {
+	Record
+	IsDeletion bool
+}
+
+// Commit makes a batch durable. If it returns fault.ErrMissing, the batch is in the open files, and
+// is durable once a Probe succeeds.
+func (l *Log) Commit(b *Batch) error {
+	b.Changes = lastChanges(b.Changes)
+	need := demandOf(b)
+	if err := l.commit(b, need); err != nil {
+		return l.adviseOnSpace(err, need.size)
+	}
+	return l.confirm()
+}
+
+func (l *Log) commit(b *Batch, need demand) error {
+	if err := l.keepPace(need.size); err != nil {
+		return err
+	}
+	formers, err := l.findFormers(b)
+	if err != nil {
+		return err
+	}
+	steps := l.cleaner.steps
+	if err := l.awaitRoom(need.less(formers), b.State); err != nil {
+		return err
+	}
+	if l.cleaner.steps != steps { // records have moved
+		if formers, err = l.findFormers(b); err != nil {
+			return err
+		}
+	}
+	c := l.commitOf(b, formers, need.size)
+	defer c.release()
+	if err := l.write(c); err != nil {
+		return err
+	}
+	l.offerOldest()
+	l.replaced.clock += int64(c.header.length)
+	return l.restoreReserveIfDue()
+}
+
+// lastChanges returns the last change of each name.
+func lastChanges(all []Change) []Change {
+	isChanged, first := make(map[Name]struct{}, len(all)), len(all)
+	for i := range slices.Backward(all) {
+		before := len(isChanged)
+		if isChanged[all[i].Name] = struct{}{}; len(isChanged) > before {
+			first--
+			all[first] = all[i]
+		}
+	}
+	return all[first:]
+}
+
+func (l *Log) commitOf(b *Batch, formers []former, size int64) *commit {
+	c := newCommit(l)
+	c.bytes = slices.Grow(c.bytes, int(l.roomFor(size, b.State)))
+	c.header.batches++
+	c.isWipe, c.isUnflag, c.hasAbout = b.Wipe, b.Unflag, b.Wipe || b.Unflag || b.State != nil
+	if b.State != nil {
+		c.about.state = b.State
+	}
+	for i := range b.Changes {
+		if change := &b.Changes[i]; !change.IsDeletion {
+			c.addRecord(&change.Record, l.hashOf(change.Name))
+		}
+	}
+	for _, r := range formers {
+		c.removed, c.kills = append(c.removed, r.indexed), append(c.kills, r.place())
+		if r.hasValue {
+			c.replaced = append(c.replaced, r)
+		}
+	}
+	return c
+}
+
+// findFormers returns the live records that have the names of a batch. It reads the name of each
+// record with the right hash, because another name may have that hash too.
+func (l *Log) findFormers(b *Batch) ([]former, error) {
+	if b.Wipe {
+		return nil, nil
+	}
+	var candidates []former
+	var locations []location
+	for i := range b.Changes {
+		name := b.Changes[i].Name
+		hash := l.hashOf(name)
+		locations = l.index.appendAll(locations[:0], hash)
+		for _, at := range locations {
+			candidates = append(candidates, former{name: name, indexed: indexed{hash, at}})
+		}
+	}
+	err := inParallel(len(candidates), func(r *reader, i int) error { return l.verify(r, &candidates[i]) })
+	return slices.DeleteFunc(candidates, func(r former) bool { return r.size == 0 }), err
+}
+
+// verify completes a candidate of findFormers, or zeroes it if its record has another name.
+func (l *Log) verify(r *reader, candidate *former) error {
+	g, name, at := l.segment(candidate.segment), candidate.name, candidate.location
+	b, err := r.read(g, at, min(int64(at.size), maxPrefixBytes+int64(len(name.Key))))
+	if err != nil {
+		return err
+	}
+	y, ok := parseLayout(b, l.options.ID, at.place())
+	isComparable := ok && y.keyAt+y.keyBytes <= int64(len(b))
+	if e := (entry{layout: y, bytes: b}); isComparable && e.hasName(name) {
+		candidate.hasValue = y.valueBytes > 0
+		return nil
+	}
+	*candidate = former{}
+	_, err = r.entry(g, l.options.ID, at) // a damaged name must not pass for another one
+	return err
+}

@@ -1,0 +1,130 @@
+package seglog
+
+import (
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"sync"
+	"sync/atomic"
+
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
+)
+
+// Kind is the kind of a record, from MinKind to MaxKind.
+type Kind uint8
+
+// The range of the kinds of records. The lower kinds are the log's own.
+const MinKind, MaxKind Kind = 16, 127
+
+// Name identifies a record.
+type Name struct {
+	Kind Kind
+	Key  string
+}
+
+// Record is what the log stores under a name.
+type Record struct {
+	Name
+	// Body of a record that was read is valid only during the call that receives it.
+	Body []byte
+	// Value has its own checksum, so the rest of the record outlasts damage to it.
+	Value string
+	// IsFlagged is a bit that Batch.Unflag clears in all records without rewriting them.
+	IsFlagged bool
+}
+
+// Options describes a log.
+type Options struct {
+	FS vfs.FS
+	// Prefix is the absolute path with which those of all files begin.
+	Prefix string
+	// ID distinguishes the log from all others. It must be random.
+	ID uint64
+	// IsReadOnly opens no file for writing. The log must then not be started.
+	IsReadOnly bool
+	// SegmentBytes, unless it is 0, fixes the length of a segment. It is for tests.
+	SegmentBytes int64
+	// HashBits, unless it is 0, shortens the hashes of the index. It is for tests.
+	HashBits int
+}
+
+// Hooks are the functions that a log calls. Each may be nil.
+type Hooks struct {
+	// AwaitSpace makes writes wait on a full disk instead of failing.
+	AwaitSpace SpaceWaiter
+	// OnReplace receives replaced records with a Value before Versions stops finding them. It must
+	// not keep its argument.
+	OnReplace func([]Replaced)
+	// Warn receives problems that do not stop the log.
+	Warn func(error)
+}
+
+// Log is an open log. Load must precede all reads, and Start all writes. The methods must not be
+// called concurrently, except where noted. After an error of a write other than fault.ErrMissing,
+// the content of the files is unknown, and the log must be closed.
+type Log struct {
+	// Hooks may be changed between calls.
+	Hooks
+
+	options Options
+	seed    maphash.Seed
+
+	// mu guards the following fields. It is never held during I/O. The writer, which alone changes
+	// them, reads them without it.
+	mu sync.RWMutex
+	// segments are in the order of their numbers; nil once the log is closed.
+	segments []*segment
+	// header is that of the last commit, and about is the latest about entry.
+	header header
+	about  about
+	// index has the live records, and formerIndex those in replaced.
+	index, formerIndex index
+	usage              usage
+	isStarted          bool
+	// hasReserve is false while the log keeps no reserve.
+	hasReserve bool
+
+	// volume and available are the last result of vfs.FS.Space.
+	volume, available atomic.Int64
+	// isRefused reports that the last allocation failed. A quota can cause that although the file
+	// system has space.
+	isRefused atomic.Bool
+	// isReleased reports that the reserve was returned to the file system.
+	isReleased atomic.Bool
+
+	reserve  reserve
+	writer   writer
+	cleaner  cleaner
+	replaced replacedQueue
+	paths    pathCheck
+}
+
+func newLog(o Options) *Log { return &Log{options: o, seed: maphash.MakeSeed(), hasReserve: true} }
+
+// State returns the state of the last batch that had one. The caller must not modify it.
+func (l *Log) State() []byte { return l.about.state }
+
+// Batches returns the number of batches that the log has ever committed.
+func (l *Log) Batches() uint64 { return l.header.batches }
+
+// IsEmpty reports whether the log has no record. It needs no Load.
+func (l *Log) IsEmpty() bool { return l.header.digest == 0 }
+
+// Close closes the files. It may be called concurrently with reads.
+func (l *Log) Close() (err error) {
+	l.mu.Lock()
+	segments := l.segments
+	l.segments, l.isStarted = nil, false
+	l.index, l.formerIndex = index{}, index{}
+	l.mu.Unlock()
+	for _, g := range segments {
+		err = errors.Join(err, g.file.Close())
+	}
+	return err
+}
+
+func (l *Log) warn(format string, arguments ...any) {
+	if l.Warn != nil {
+		l.Warn(fmt.Errorf(format, arguments...))
+	}
+}

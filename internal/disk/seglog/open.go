@@ -1,0 +1,210 @@
+package seglog
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/disk/fault"
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
+)
+
+// firstSegmentBytes is the length of the file of a new log. It grows later.
+const firstSegmentBytes = 2 * blockSize
+
+// Create makes a durable log without records, in the place of any first segment with the prefix.
+// After a crash the log may be incomplete, so the caller must record that it exists only afterwards.
+func Create(o Options, state []byte) error {
+	l := newLog(o)
+	g, err := l.openSegment(1, os.O_CREATE|os.O_TRUNC)
+	if err != nil {
+		return l.adviseOnSpace(err, 0)
+	}
+	l.enlist(g)
+	c := newCommit(l)
+	defer c.release()
+	c.about.state = state
+	needed := roundUp(l.roomFor(0, state), blockSize)
+	err = l.extendTail(max(needed, firstSegmentBytes), needed)
+	if err == nil {
+		err = l.write(c)
+	}
+	if err == nil {
+		err = o.FS.SyncDir(l.dir())
+	}
+	return l.adviseOnSpace(errors.Join(err, l.Close()), 0)
+}
+
+// Open opens a log, and reads its last commit and its metadata. It writes nothing.
+func Open(o Options) (*Log, error) {
+	l := newLog(o)
+	if err := l.open(); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	return l, nil
+}
+
+func (l *Log) open() error {
+	numbers, spares, err := listFiles(l.options.FS, l.options.Prefix)
+	if err != nil {
+		return err
+	}
+	if len(numbers) == 0 {
+		return l.missing(filepath.Base(l.options.Prefix) + segmentInfix + "*")
+	}
+	last, err := l.openLast(numbers[len(numbers)-1])
+	if err == nil {
+		err = l.openEarlier(last[0])
+	}
+	for _, g := range last {
+		l.enlist(g)
+	}
+	for _, number := range numbers {
+		if l.segment(number) == nil {
+			l.reserve.unlisted = append(l.reserve.unlisted, number)
+		}
+	}
+	l.reserve.found = spares
+	return err
+}
+
+// openLast reads the last header. It returns the segment that has it, and then the empty tail if
+// that is another one. The caller must close them, even after an error.
+func (l *Log) openLast(number uint32) (last []*segment, err error) {
+	newest, err := l.openListed(number)
+	if err != nil {
+		return nil, err
+	}
+	h, hasRemains, err := l.recover(newest)
+	switch l.header, last = h, []*segment{newest}; {
+	case err != nil:
+		return last, err
+	case h.isSeal:
+		return last, l.missing(l.pathOf(segmentInfix, number+1))
+	case h.at != 0:
+		return last, nil
+	case number == 1:
+		return last, newest.damaged("it has no commit")
+	}
+	previous, err := l.openListed(number - 1)
+	if err != nil {
+		return last, err
+	}
+	l.header, _, err = l.recover(previous)
+	switch last = []*segment{previous, newest}; {
+	case err != nil:
+		return last, err
+	case l.header.isSeal && newest.length == 0:
+		return last, newest.damaged("the file is truncated")
+	case l.header.isSeal:
+		return last, nil
+	case l.header.at == 0 || hasRemains:
+		return last, previous.damaged("it ends without a seal, but a later segment was written")
+	}
+	return last[:1], newest.file.Close() // a rotation was interrupted
+}
+
+// openEarlier reads the about entry, which is in last, and enlists the segments before that one.
+func (l *Log) openEarlier(last *segment) error {
+	r := l.newScanner(blockSize).reset(last, 0, last.end)
+	e, ok := r.entryAt(min(int64(l.header.aboutOffset), last.end))
+	if ok && e.kind == kindAbout {
+		l.about, ok = parseAbout(e.body())
+	}
+	if r.err != nil {
+		return r.err
+	}
+	if !ok || e.kind != kindAbout || slices.Max(l.about.segments) != last.number {
+		return last.damaged("the metadata at offset %d is unreadable", l.header.aboutOffset)
+	}
+	for _, number := range l.about.segments[:len(l.about.segments)-1] {
+		g, err := l.openListed(number)
+		if err != nil {
+			return err
+		}
+		err = g.findEnd()
+		l.enlist(g)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// openListed opens a segment that must exist.
+func (l *Log) openListed(number uint32) (*segment, error) {
+	g, err := l.openSegment(number, 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = l.missing(l.pathOf(segmentInfix, number))
+	}
+	return g, err
+}
+
+func (l *Log) missing(path string) error {
+	advice := ", or " + fault.ResetAdvice
+	if l.options.IsReadOnly {
+		advice = "" // the directory may be the last copy
+	}
+	return fmt.Errorf("%w: its segment %s is missing; put that file back%s", fault.ErrDamaged, filepath.Base(path), advice)
+}
+
+// Start makes what Load has found durable, and prepares the log for writes. Without a reserve, the
+// log takes no more space than it needs at the moment, and may use all of it.
+func (l *Log) Start(withReserve bool) error {
+	if err := l.CheckPaths(); err != nil { // Load may have taken long
+		return err
+	}
+	l.findSpares()
+	if err := l.retry(l.rewriteEnd); err != nil {
+		return l.adviseOnSpace(err, 0)
+	}
+	l.mu.Lock()
+	l.isStarted, l.hasReserve = true, withReserve
+	l.mu.Unlock()
+	l.adoptUnlisted()
+	return l.restoreReserve()
+}
+
+// rewriteEnd writes the last commit and the zeros after it again. They may be only in the page
+// cache, and after a failed sync of the last run, another sync would not write them. This also
+// erases a torn commit, whose sectors must not combine with those of the next.
+func (l *Log) rewriteEnd() error {
+	g, tail := l.segment(l.header.at.segment()), l.tail()
+	if err := rewrite(g, l.header.at.offset(), int64(l.header.length)); err != nil {
+		return err
+	}
+	if err := vfs.WriteZeros(tail.file, tail.end, tail.length-tail.end); err != nil {
+		return err
+	}
+	l.writer.zeroed = tail.length
+	return tail.file.Sync()
+}
+
+// rewrite writes a range of a segment again, and syncs it.
+func rewrite(g *segment, at, length int64) error {
+	b := make([]byte, length)
+	if err := g.read(b, at); err != nil {
+		return err
+	}
+	if _, err := g.file.WriteAt(b, at); err != nil {
+		return err
+	}
+	return g.file.Sync()
+}
+
+// Probe writes and syncs without changing what is stored, and checks the files. It blocks and fails
+// where Commit would. A sync without a write may not reach the device.
+func (l *Log) Probe() error {
+	g := l.segment(l.header.at.segment())
+	if err := g.checkWitness(g.witness); err != nil {
+		return err
+	}
+	if err := l.retry(func() error { return rewrite(g, l.header.at.offset(), sectorSize) }); err != nil {
+		return l.adviseOnSpace(err, 0)
+	}
+	l.paths = pathCheck{}
+	return l.confirm()
+}

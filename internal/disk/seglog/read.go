@@ -1,0 +1,164 @@
+package seglog
+
+import (
+	"errors"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/paxoskv/paxoskv/internal/disk/fault"
+)
+
+// A read holds no lock during its I/O, so a slow one delays nothing else. If it fails because the
+// cleaner has meanwhile removed or reused the file, it looks the record up again.
+
+// Reads are divided among up to maxReaders goroutines, with at least minReaderRecords each. Records
+// are scattered over the files, so each read can cost the latency of the device.
+const maxReaders, minReaderRecords = 8, 8
+
+// errMoved means that a record has left the location at which it was looked up.
+var errMoved = errors.New("the record has moved")
+
+// set makes r the record of an entry, after it has verified the value.
+func (r *Record) set(g *segment, e *entry, unflagged place) error {
+	if !e.hasIntactValue() {
+		return damagedValue(g, e)
+	}
+	*r = Record{Name: Name{e.kind, string(e.key())}, Body: e.body(), Value: string(e.value()),
+		IsFlagged: e.isFlagged && e.at >= unflagged}
+	return nil
+}
+
+// reader has the buffers of one goroutine.
+type reader struct {
+	bytes     []byte
+	locations []location
+}
+
+var readers = sync.Pool{New: func() any { return new(reader) }}
+
+// inParallel calls read with the numbers below count.
+func inParallel(count int, read func(r *reader, i int) error) error {
+	readRange := func(from, to int) error {
+		r := readers.Get().(*reader)
+		defer readers.Put(r)
+		for i := from; i < to; i++ {
+			if err := read(r, i); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	n := min(count/minReaderRecords, maxReaders)
+	if n <= 1 {
+		return readRange(0, count)
+	}
+	var group errgroup.Group
+	for i := range n {
+		group.Go(func() error { return readRange(i*count/n, (i+1)*count/n) })
+	}
+	return group.Wait()
+}
+
+// read returns the first bytes of a record. They are valid until the next call.
+func (r *reader) read(g *segment, at location, length int64) ([]byte, error) {
+	r.bytes = slices.Grow(r.bytes[:0], int(length))[:length]
+	return r.bytes, g.read(r.bytes, int64(at.offset))
+}
+
+// entry reads a whole record, and verifies its head.
+func (r *reader) entry(g *segment, id uint64, at location) (entry, error) {
+	b, err := r.read(g, at, int64(at.size))
+	if err != nil {
+		return entry{}, err
+	}
+	e, ok := parseEntry(b, id, at.place())
+	if !ok {
+		return e, g.damaged("checksum mismatch at offset %d", at.offset)
+	}
+	return e, nil
+}
+
+// Get calls f with the live record of a name, if there is one. It may be called concurrently with
+// any method but Load.
+func (l *Log) Get(name Name, f func(*Record) error) error {
+	return inParallel(1, func(r *reader, _ int) error {
+		return l.visit(r, name, false, func(record *Record) (bool, error) { return true, f(record) })
+	})
+}
+
+// Versions calls f with the index of each name and its live record, and then with the recently
+// replaced records of that name, newest first, until f returns true. f may run on several
+// goroutines. Versions may be called concurrently with any method but Load.
+func (l *Log) Versions(names []Name, f func(i int, r *Record) (isDone bool, err error)) error {
+	return inParallel(len(names), func(r *reader, i int) error {
+		return l.visit(r, names[i], true, func(record *Record) (bool, error) { return f(i, record) })
+	})
+}
+
+// visit is Versions for one name.
+func (l *Log) visit(r *reader, name Name, withFormer bool, f func(*Record) (bool, error)) error {
+	for {
+		if err := l.visitOnce(r, name, withFormer, f); err != errMoved {
+			return err
+		}
+	}
+}
+
+func (l *Log) visitOnce(r *reader, name Name, withFormer bool, f func(*Record) (bool, error)) error {
+	hash := l.hashOf(name)
+	l.mu.RLock()
+	if r.locations = r.locations[:0]; withFormer {
+		r.locations = l.formerIndex.appendAll(r.locations, hash)
+	}
+	formers, isClosed := len(r.locations), l.segments == nil
+	r.locations = l.index.appendAll(r.locations, hash)
+	l.mu.RUnlock()
+	if isClosed {
+		return fault.ErrClosed
+	}
+	for i, at := range slices.Backward(r.locations) {
+		record, err := l.readAt(r, name, at)
+		if err != nil && i >= formers { // a former record is garbage, so its damage does not matter
+			return err
+		}
+		if record == nil {
+			continue
+		}
+		if isDone, err := f(record); isDone || err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readAt returns the record at a location, or nil if that has another name.
+func (l *Log) readAt(r *reader, name Name, at location) (*Record, error) {
+	g, unflagged := l.lookUp(at.segment)
+	if g == nil {
+		return nil, errMoved
+	}
+	e, err := r.entry(g, l.options.ID, at)
+	if err == nil && !e.hasName(name) {
+		return nil, nil
+	}
+	record := new(Record)
+	if err == nil {
+		err = record.set(g, &e, unflagged)
+	}
+	if err == nil {
+		return record, nil
+	}
+	if g, _ = l.lookUp(at.segment); g == nil {
+		return nil, errMoved
+	}
+	return nil, err
+}
+
+// lookUp is segment for a reader. It also returns about.unflagged.
+func (l *Log) lookUp(number uint32) (*segment, place) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.segment(number), l.about.unflagged
+}
