@@ -86,7 +86,7 @@ func (s *Store) WritableHandler(token string) http.Handler {
 		switch on := s.resolve(); {
 		case on == nil || on == last:
 		case on.IsStarting():
-			return http.HandlerFunc(web.ServeStarting)
+			return web.Starting(on.Driver.StartActivity())
 		default:
 			last, handler = on, web.Handler(on, web.Options{WriteToken: token})
 		}

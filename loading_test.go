@@ -32,6 +32,39 @@ func (d slowDisk) Self() paxos.NodeID {
 	return d.Store.Self()
 }
 
+// convertingDisk calls during in the middle of a conversion.
+type convertingDisk struct {
+	disk.Store
+	during func()
+}
+
+func (convertingDisk) ConversionProgress() (percent int, isDue bool) { return 42, true }
+
+func (d convertingDisk) Convert() error {
+	d.during()
+	return nil
+}
+
+func TestConvertingNodeShowsProgress(t *testing.T) {
+	const name = "converting@127.0.0.1"
+	responses := make(map[string]*httptest.ResponseRecorder)
+	storage := convertingDisk{new(disktest.Memory).Open(name, 1), func() {
+		for _, path := range []string{"/livez?verbose", "/readyz?verbose", "/v1/kv/k"} {
+			responses[path] = httptest.NewRecorder()
+			paxoskv.Default().Handler().ServeHTTP(responses[path], httptest.NewRequest(http.MethodGet, path, nil))
+		}
+	}}
+	s, _, err := boot.Node(t.Context(), name, boot.Options{Application: actors.Standalone(nil, nil),
+		Store: driver.Options{Size: 1, Storage: storage},
+		Links: dist.Options{Cookie: "secret", Listen: "127.0.0.1:0", EPMD: dist.EPMD{Off: true}}})
+	require.NoError(t, err)
+	defer s.Stop()
+	for path, code := range map[string]int{"/livez?verbose": 200, "/readyz?verbose": 503, "/v1/kv/k": 503} {
+		require.Equal(t, code, responses[path].Code, path)
+		require.Contains(t, responses[path].Body.String(), "converting its data directory (42 % done)", path)
+	}
+}
+
 func TestLoadingNodeIsLiveAndRefusesRequests(t *testing.T) {
 	const name = "loading@127.0.0.1"
 	address := fmt.Sprintf("localhost:%d", ports.One(t))

@@ -61,7 +61,7 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 	peers := newDiscovery(o.Join, o.Discover, &o.Store)
 	var guard quorumGuard
 	o.Links.CheckAllowFile = guard.check
-	s, wire, err := startNode(ctx, name, o)
+	s, wire, err := startNode(ctx, name, o, httpServer)
 	if err != nil {
 		httpServer.Close()
 		return nil, nil, err
@@ -81,7 +81,7 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 }
 
 // startNode starts the ergo node and its store, without connecting to peers.
-func startNode(ctx context.Context, name string, o Options) (_ *bucket.Store, _ *dist.Wire, err error) {
+func startNode(ctx context.Context, name string, o Options, httpServer *web.Server) (_ *bucket.Store, _ *dist.Wire, err error) {
 	if o.DataDir != "" {
 		defer logSlowStart(o.Store.Logger, o.DataDir).Stop()
 		o.Store.Storage, err = driver.OpenStorage(o.DataDir, name)
@@ -89,6 +89,7 @@ func startNode(ctx context.Context, name string, o Options) (_ *bucket.Store, _ 
 			return nil, nil, err
 		}
 	}
+	httpServer.DescribeStart(o.Store.Storage)
 	nodeCtx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })()
 	wire, n, err := dist.Start(nodeCtx, name, node.Options{

@@ -193,6 +193,10 @@ func (d *Driver) loadWhileAlive(s disk.Store, n *machine.Node) error {
 			}
 		}()
 	}
+	d.loading.Store(&s)
+	if err := d.convert(s); err != nil {
+		return err
+	}
 	return s.Load(n.Load)
 }
 

@@ -37,6 +37,8 @@ type Driver struct {
 	log atomic.Pointer[slog.Logger]
 	// limits are those of the options, or the defaults before Attach.
 	limits atomic.Pointer[Limits]
+	// loading is the storage from the beginning of its load on, for callers that do not hold mu.
+	loading atomic.Pointer[disk.Store]
 
 	// mu protects core, observer, probing, calls, opts, disk, knownPeers, unconnected and onStop.
 	// core is the state machine; it is nil before the first Attach and after shutdown.

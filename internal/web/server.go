@@ -17,6 +17,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/access"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/mtls"
 	"github.com/paxoskv/paxoskv/internal/neterr"
 	"github.com/paxoskv/paxoskv/internal/report"
@@ -55,6 +56,8 @@ type Server struct {
 	// starting is done after shortStart, Serve or Close. Requests wait for it.
 	starting    context.Context
 	endStarting context.CancelFunc
+	// storage points to the argument of DescribeStart, or to nil.
+	storage atomic.Pointer[disk.Store]
 	// ignoresTLS is set for plain HTTP in a cluster with TLS.
 	ignoresTLS bool
 	// certificate is nil without Access.Certificate.
@@ -71,7 +74,7 @@ type Server struct {
 }
 
 // Listen binds addr, or returns a nil Server if addr is empty. Until Serve is called, requests
-// wait for a short time, and then get the response of ServeStarting.
+// wait for a short time, and then get the response of Starting.
 func Listen(addr string, a Access) (*Server, error) {
 	if addr == "" {
 		return nil, nil
@@ -103,6 +106,7 @@ func Listen(addr string, a Access) (*Server, error) {
 		return nil, errors.Join(fmt.Errorf("serve HTTP at %s: %w", addr, err), l.Close())
 	}
 	s.starting, s.endStarting = context.WithTimeout(l.Context(), shortStart)
+	s.DescribeStart(nil)
 	l.Attach(&s.server)
 	s.accept()
 	return s, nil

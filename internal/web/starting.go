@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/web/health"
 )
@@ -13,23 +15,30 @@ import (
 // a quick refusal and use another node. Tests change it.
 var shortStart = defaultTimeout
 
-var errStarting = fmt.Errorf("%w: the node is starting, and loads its data; use another node, or retry later", status.ErrClosed)
+// Starting responds for a node whose store has not started yet, which takes minutes with much data.
+// It is the result of driver.StartActivity, which reveals no data and so needs no authentication.
+type Starting string
 
-// ServeStarting responds for a node whose store has not started yet, which takes minutes with much
-// data. The response is constant, so it needs no authentication.
-func ServeStarting(w http.ResponseWriter, r *http.Request) {
+func (activity Starting) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Connection", "close") // a load balancer then selects another node
-	switch r.URL.Path {
+	switch text := "starting, and " + string(activity); r.URL.Path {
 	case "/livez":
-		health.LivenessAtStart.ServeHTTP(w, r)
+		health.AtStart(true, text).ServeHTTP(w, r) // a restart would repeat the load
 	case "/readyz":
-		health.ReadinessAtStart.ServeHTTP(w, r)
+		health.AtStart(false, text).ServeHTTP(w, r)
 	default:
-		WriteError(w, r, errStarting)
+		WriteError(w, r, fmt.Errorf("%w: the node is %s; use another node, or retry later", status.ErrClosed, text))
 	}
 }
 
-// dispatch passes a request to the handler of Serve, or to ServeStarting until there is one.
+// DescribeStart makes the responses before Serve show what the node does with its storage.
+func (s *Server) DescribeStart(storage disk.Store) {
+	if s != nil {
+		s.storage.Store(&storage)
+	}
+}
+
+// dispatch passes a request to the handler of Serve, or to Starting until there is one.
 func (s *Server) dispatch(w http.ResponseWriter, r *http.Request) {
 	if s.handler.Load() == nil && !s.awaitStart(paced(w), r) {
 		return
@@ -48,6 +57,6 @@ func (s *Server) awaitStart(w http.ResponseWriter, r *http.Request) bool {
 	if s.handler.Load() != nil {
 		return true
 	}
-	ServeStarting(w, r)
+	Starting(driver.StartActivity(*s.storage.Load())).ServeHTTP(w, r)
 	return false
 }

@@ -20,12 +20,10 @@ func Liveness(s *bucket.Store) http.Handler { return handler(s, checkLiveness) }
 // Readiness returns the handler of /readyz.
 func Readiness(s *bucket.Store) http.Handler { return handler(s, checkReadiness) }
 
-// The handlers of a node that loads its data. It is live, because a restart would repeat the load.
-var LivenessAtStart, ReadinessAtStart = atStart(true), atStart(false)
-
-func atStart(ok bool) http.Handler {
+// AtStart returns the handler of either check for a node whose store has not started yet.
+func AtStart(ok bool, text string) http.Handler {
 	return handler(nil, func(context.Context, *bucket.Store) []check {
-		return []check{{"store", ok, "starting, and loading its data"}}
+		return []check{{"store", ok, text}}
 	})
 }
 
