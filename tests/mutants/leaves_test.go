@@ -61,9 +61,9 @@ var leaves = []fault{
 		one("successor.go", "len(m.Up()) < len(m.cfg.Seats)-1", "false"),
 		own("TestSuccessorWaitsWhileSeveralMembersAreAbsent"), delayIsSkipped},
 	{"a restarted member that takes every node for a successor",
-		one("successor.go", "!m.isPastGrace && h.Config.Epoch > 0", "false"),
+		one("successor.go", "incarnation < m.incarnation.Incarnation || ", ""),
 		own("TestLateConnectionAfterAStartIsNoSuccessor"), delayIsSkipped},
 	{"a member that is taken for a successor",
-		one("successor.go", "mayHaveRunBefore || containsName(m.cfg.Members(), name)", "mayHaveRunBefore"),
+		one("successor.go", " || containsName(m.cfg.Members(), name)", ""),
 		own("TestLateConnectionOfAMemberIsNoSuccessor"), delayIsSkipped},
 }

@@ -102,16 +102,21 @@ func TestDeployWithNewNamesKeepsQuorum(t *testing.T) {
 func TestSuccessorOfStoppedMemberSkipsReplacementTimeout(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	d := newDeployment(t, cluster.Setup{Disk: t.TempDir()})
-	_, findings, status := cluster.Command{Cookie: d.Cookie()}.Run(t, "doctor", "--wait", d.At(1))
-	require.Zero(t, status, findings)
-	d.stop(3)
-	stoppedAt := time.Now()
-	d.start(4)
-	d.awaitReady(4)
-	require.Less(t, time.Since(stoppedAt), time.Duration(paxos.DefaultTiming.Replace)*time.Millisecond)
-	d.stop(1)
-	d.requireKeys(4)
+	for storage, disk := range map[string]string{"in memory": "", "on disk": t.TempDir()} {
+		t.Run(storage, func(t *testing.T) {
+			t.Parallel()
+			d := newDeployment(t, cluster.Setup{Disk: disk})
+			_, findings, status := cluster.Command{Cookie: d.Cookie()}.Run(t, "doctor", "--wait", d.At(1))
+			require.Zero(t, status, findings)
+			d.stop(3)
+			stoppedAt := time.Now()
+			d.start(4)
+			d.awaitReady(4)
+			require.Less(t, time.Since(stoppedAt), time.Duration(paxos.DefaultTiming.Replace)*time.Millisecond)
+			d.stop(1)
+			d.requireKeys(4)
+		})
+	}
 }
 
 func TestNewSpareIsNotReadyWhileMemberIsDown(t *testing.T) {

@@ -64,7 +64,7 @@ func (w *world) awaitSettled() bool {
 			h.running.measure()
 		}
 	}
-	w.runUntil(w.now + 2*timing.StartupGrace)
+	w.runUntil(w.now + 3*timing.HelloInterval) // for the capabilities and the announcements
 	return true
 }
 
@@ -77,8 +77,12 @@ func (w *world) stopAndDeliver(l *incarnation) {
 	w.runUntil(w.now + w.opt.Late)
 }
 
-// startMeasured starts a node that cannot bootstrap its own cluster.
-func (w *world) startMeasured(h *host) { h.start(2*len(w.hosts) + 1).measure() }
+// startMeasured starts a node that cannot bootstrap its own cluster. Its incarnation is the time,
+// as in the driver.
+func (w *world) startMeasured(h *host) {
+	h.starts = uint64(w.now)
+	h.start(2*len(w.hosts) + 1).measure()
+}
 
 // measure makes the node's paxos.Space report whether it is persistent, as the driver does.
 func (l *incarnation) measure() {

@@ -92,13 +92,13 @@ func TestLateConnectionAfterAStartIsNoSuccessor(t *testing.T) {
 }
 
 func TestLateConnectionOfAMemberIsNoSuccessor(t *testing.T) {
-	l := newDeployLab(t, "abc", "")
+	l := newDeployLab(t, "abcde", "")
+	l.Stop("e")
 	l.up("x", 99)
-	l.Partition(l.Nodes["b"], l.Nodes["x"])
-	l.run(promptly)
+	l.run(1000)
 	l.stopCleanly("a")
-	l.Connect(l.Nodes["b"], l.Nodes["x"])
-	l.requireUsualDelay("abc", "bcx")
+	l.up("e", 5)
+	l.requireUsualDelay("abcde", "bcdex")
 }
 
 // The node exits without waiting for its disk.

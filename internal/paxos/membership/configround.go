@@ -76,7 +76,6 @@ func (m *Member) checkStartupGrace(now int64) {
 	case m.graceEnd == 0:
 		m.graceEnd = now + m.timing.StartupGrace
 	case now >= m.graceEnd:
-		m.isPastGrace = true
 		m.acceptor.EndStartupGrace()
 	}
 }

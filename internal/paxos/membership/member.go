@@ -74,10 +74,8 @@ type Member struct {
 	// lastHelloResend is when resendHellos last ran, and helloResends counts its runs.
 	lastHelloResend int64
 	helloResends    int
-	// graceEnd is when the startup grace period expires, or 0 before the first Tick. isPastGrace is
-	// set from then on.
+	// graceEnd is when the startup grace period expires, or 0 before the first Tick.
 	graceEnd    int64
-	isPastGrace bool
 	resize      resize
 	unconnected Unconnected
 	// noBootstrap is set by DisableBootstrap.
@@ -316,7 +314,7 @@ func (m *Member) OnHello(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bo
 		p.capabilities, p.exchange = capabilities{}, exchange{}
 	}
 	if p.hello.Incarnation == 0 {
-		m.noteNewName(from.Name, &h)
+		m.noteNewName(from.Name, h.Incarnation)
 	} else if p.hello.Incarnation != h.Incarnation {
 		p.leave = peerLeave{}
 	}

@@ -75,12 +75,11 @@ func (m *Member) isStaggered(now int64) bool {
 	return slices.ContainsFunc(m.seatCandidates(), precedes)
 }
 
-// noteNewName records that a node with an unknown name has connected, unless it is evidently no
-// successor. A member that has just restarted knows no name, so until its startup grace period ends
-// it counts only uninitialized nodes.
-func (m *Member) noteNewName(name string, h *paxos.Hello) {
-	mayHaveRunBefore := m.cfg.Has(m.self) && !m.isPastGrace && h.Config.Epoch > 0
-	if mayHaveRunBefore || containsName(m.cfg.Members(), name) {
+// noteNewName records that a node with an unknown name has connected. Every name is unknown to a
+// node that has just restarted, so members and nodes that started earlier do not count. An
+// incarnation begins with the time of its start; a wrong clock changes only the delay.
+func (m *Member) noteNewName(name string, incarnation uint64) {
+	if incarnation < m.incarnation.Incarnation || containsName(m.cfg.Members(), name) {
 		return
 	}
 	for _, s := range m.cfg.Seats {
