@@ -169,3 +169,16 @@ func TestMarkDoesNotShareRelayedFrame(t *testing.T) {
 		require.Equal(t, []paxos.Envelope{env}, <-f.frames)
 	}
 }
+
+// The best of several runs counts, because a pool may drop a buffer at any time.
+func TestLongFramesReuseTheirBuffer(t *testing.T) {
+	o := newFixture(t, withFrames).set.outboxes.Load().byPeer[remoteID.Name]
+	vote := paxos.Accept{Ballot: paxos.Ballot{Counter: 1}, Entry: &paxos.Entry{Value: paxos.Value(make([]byte, 4096))}}
+	batch := slices.Repeat([]paxos.Envelope{toRemote(vote)}, 200)
+	var allocations []float64
+	for range 20 {
+		allocations = append(allocations, testing.AllocsPerRun(1, func() { o.writeBatch(batch, func([]byte) error { return nil }) }))
+	}
+	require.Positive(t, o.config.Stats.FramesOut.Load())
+	require.Zero(t, slices.Min(allocations))
+}

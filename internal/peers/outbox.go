@@ -66,11 +66,10 @@ type outbox struct {
 	// mark is the 1-based index of the last paxos.Progress in queue, or 0.
 	mark   int
 	closed bool
-	// writing reports that a goroutine is draining the queue. That goroutine owns spare and frame,
-	// two reused buffers.
+	// writing reports that a goroutine is draining the queue. That goroutine owns spare, a reused
+	// buffer.
 	writing bool
 	spare   []paxos.Envelope
-	frame   []byte
 }
 
 // frameWriter sends frames over one connection.
@@ -273,11 +272,17 @@ func (o *outbox) writeBatch(batch []paxos.Envelope, write func([]byte) error) {
 	}
 }
 
+// frameBuffers has the buffers for encoding frames. An idle node keeps none, and a busy one need not
+// grow a new one for each long frame.
+var frameBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
 // writeFrame encodes messages as one frame and writes it. If the frame exceeds the codec's limit,
 // it writes each half separately.
 func (o *outbox) writeFrame(batch []paxos.Envelope, write func([]byte) error) {
 	stats := o.config.Stats
-	frame, err := codec.AppendFrame(append(o.frame[:0], make([]byte, dist.FrameHead)...), batch[0].From, batch[0].To, batch)
+	buffer := frameBuffers.Get().(*[]byte)
+	defer frameBuffers.Put(buffer)
+	frame, err := codec.AppendFrame(append((*buffer)[:0], make([]byte, dist.FrameHead)...), batch[0].From, batch[0].To, batch)
 	if errors.Is(err, codec.ErrTooLarge) && len(batch) > 1 {
 		half := len(batch) / 2
 		o.writeFrame(batch[:half], write)
@@ -289,9 +294,8 @@ func (o *outbox) writeFrame(batch []paxos.Envelope, write func([]byte) error) {
 		stats.Dropped.Add(uint64(len(batch)))
 		return
 	}
-	o.frame = frame[:0]
-	if cap(frame) > maxFrameBytes/8 {
-		o.frame = nil
+	if cap(frame) <= 2*maxFrameBytes {
+		*buffer = frame
 	}
 	if write(frame) != nil {
 		stats.Dropped.Add(uint64(len(batch)))

@@ -78,6 +78,7 @@ func (p *Pass) compareDifferences(now int64, tally *paxos.Tally[paxos.Body], out
 		d := (*reply).(paxos.Difference)
 		replies, sketches = append(replies, d), sketches[:min(len(sketches), len(d.Slots))]
 		p.pacing.observe(from, d.Served)
+		p.wanted = slices.Grow(p.wanted, countListed(d))
 	})
 	for i, s := range sketches {
 		c := comparison{from: p.slots[0].from, sketch: s}
@@ -98,6 +99,13 @@ func (p *Pass) compareDifferences(now int64, tally *paxos.Tally[paxos.Body], out
 		}
 		p.slots, p.listed = p.slots[1:], append(p.listed, c.from.Slot)
 	}
+}
+
+func countListed(d paxos.Difference) (keys int) {
+	for i := range d.Slots {
+		keys += len(d.Slots[i].Listed)
+	}
+	return keys
 }
 
 // report is a listed record with the index of its source, or local.

@@ -45,14 +45,16 @@ func serveDifference(keys *acceptor.Acceptor, cfg *paxos.Config, q paxos.Differe
 
 // differenceOf compares a slot with a sketch, without a limit on the size.
 func differenceOf(keys *acceptor.Acceptor, cfg *paxos.Config, q *paxos.DifferenceRequest, theirs paxos.SlotSketch) paxos.SlotDifference {
-	ours := make(sketch, len(theirs.Cells)/cellBytes)
+	ours, entries := make(sketch, len(theirs.Cells)/cellBytes), 0
 	for r := range keys.Scan(theirs.From) {
 		if r.HasEntry() {
+			entries++
 			ours[ours.cellOf(r.KeyHash)].Add(r.Digest())
 		}
 	}
 	differing := ours.differing(q.ID, theirs.Cells)
 	d := paxos.SlotDifference{Differing: string(differing), Omitted: ours.without(differing)}
+	d.Listed = slices.Grow(d.Listed, entries*differing.count()/len(ours))
 	if q.Merge {
 		d.Collected = keys.Collected(theirs.From.Slot)
 	}

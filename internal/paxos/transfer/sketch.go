@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"encoding/binary"
+	"math/bits"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -56,3 +57,10 @@ func (s sketch) without(set cellSet) (sum paxos.Digest) {
 type cellSet string
 
 func (c cellSet) has(cell int) bool { return cell/8 < len(c) && c[cell/8]>>(cell%8)&1 == 1 }
+
+func (c cellSet) count() (cells int) {
+	for i := range len(c) {
+		cells += bits.OnesCount8(c[i])
+	}
+	return cells
+}
