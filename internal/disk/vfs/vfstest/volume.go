@@ -47,6 +47,13 @@ func (s *FS) Resize(size int64) {
 	s.yieldSpace()
 }
 
+// SetQuota sets Options.Quota.
+func (s *FS) SetQuota(quota int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.options.Quota = quota
+}
+
 // TakeFreeSpace lets another program take all free space of a volume that has a size. If it is
 // greedy, it also takes each block as soon as that is freed.
 func (s *FS) TakeFreeSpace(isGreedy bool) {
