@@ -38,5 +38,4 @@ func TestSavedCapabilitiesAreIntactOrIgnored(t *testing.T) {
 	require.ErrorIs(t, s.SaveCapabilities(saved), ErrClosed)
 	s = open(t, dir, 6)
 	require.Equal(t, saved, s.Capabilities())
-	require.EqualValues(t, format, s.(*disk).format)
 }

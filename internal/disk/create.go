@@ -5,66 +5,75 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"syscall"
 
-	"go.etcd.io/bbolt"
-
+	"github.com/paxoskv/paxoskv/internal/disk/fault"
+	"github.com/paxoskv/paxoskv/internal/disk/seglog"
+	"github.com/paxoskv/paxoskv/internal/disk/tree"
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// create creates the tree of a new member. It writes a temporary file and renames it, so that an
-// interruption leaves no partial tree.
-func create(dir, name string, draw uint64) error {
-	if err := checkNoRemains(dir); err != nil {
-		return err
-	}
-	if err := syncAncestors(dir); err != nil {
-		return err
-	}
-	made := filepath.Join(dir, newName)
-	if err := os.Remove(made); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	db, err := openDB(made, false)
+// newName is the name of the anchor until its log exists.
+const newName = "paxoskv.new"
+
+// createIfEmpty creates the files of a new member, unless the directory has an anchor. The anchor
+// gets its name last, so that an interruption leaves no partial store.
+func (s *disk) createIfEmpty(name string, draw uint64) error {
+	path, err := filepath.Abs(s.path)
 	if err != nil {
 		return err
 	}
-	_, err = transact(db, tallies{}, func(t *transaction) error {
-		first := paxos.NodeID{Name: name, Incarnation: draw}
-		return errors.Join(t.putFormat(formatNoJournals), t.putNode(first, draw-1)) // open then increments it to draw
-	})
-	if err := errors.Join(err, db.Close()); err != nil {
+	dir := filepath.Dir(path)
+	names, err := s.fs.List(dir)
+	if err != nil || slices.Contains(names, FileName) { // which may be a link to an unmounted disk
 		return err
 	}
-	if err := os.Rename(made, filepath.Join(dir, FileName)); err != nil {
+	if err := checkNoRemains(s.fs, path, names); err != nil {
 		return err
 	}
-	return syncDir(dir)
+	if err := syncAncestors(s.fs, dir); err != nil {
+		return err
+	}
+	id, made := rand.Uint64(), filepath.Join(dir, newName)
+	if err := writeAnchor(s.fs, made, id); err != nil {
+		return err
+	}
+	first := metadata{self: paxos.NodeID{Name: name, Incarnation: draw}, incarnation: draw - 1} // open increments it to draw
+	if err := seglog.Create(seglog.Options{FS: s.fs, Prefix: path, ID: id}, first.encode()); err != nil {
+		return err
+	}
+	return s.fs.Rename(made, path) // the start syncs the directory
 }
 
-// checkNoRemains returns ErrDamaged if a directory without a tree has had one. The other files are
-// created only after the tree is durable, so a crash does not cause that.
-func checkNoRemains(dir string) error {
-	for _, name := range []string{JournalNames[0], JournalNames[1], MarksName} {
-		_, err := os.Lstat(filepath.Join(dir, name))
-		if err == nil {
-			return fmt.Errorf("%w: the file is missing, but %s shows that a node has used this directory; put the file back, or %s",
-				ErrDamaged, name, resetAdvice)
-		}
-		if !errors.Is(err, fs.ErrNotExist) {
-			return err
+// checkNoRemains returns ErrDamaged if a directory without an anchor has had one, or a tree. An
+// interrupted creation leaves only the unnamed anchor and the first segment.
+func checkNoRemains(fsys vfs.FS, path string, names []string) error {
+	remains, err := seglog.Segments(fsys, path)
+	if err != nil {
+		return err
+	}
+	if len(remains) == 1 && slices.Contains(names, newName) && remains[0] == seglog.FirstSegment(path) {
+		remains = nil
+	}
+	for _, name := range []string{tree.JournalNames[0], tree.JournalNames[1], MarksName} {
+		if slices.Contains(names, name) {
+			remains = append(remains, name)
 		}
 	}
-	return nil
+	if len(remains) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: the file is missing, but %s shows that a node has used this directory; put the file back, or %s",
+		ErrDamaged, filepath.Base(remains[0]), fault.ResetAdvice)
 }
 
 // syncAncestors makes the path to a new data directory durable. It syncs every ancestor, because
 // any of them may just have been created: by this start, an interrupted one, or a script. It skips
 // those that this user may not read, and those on a file system that cannot sync directories.
-func syncAncestors(dir string) error {
+func syncAncestors(fsys vfs.FS, dir string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return err
@@ -72,35 +81,10 @@ func syncAncestors(dir string) error {
 	skipped := []error{fs.ErrPermission, errors.ErrUnsupported, syscall.EINVAL, syscall.EROFS, syscall.EBADF}
 	for dir != filepath.Dir(dir) {
 		dir = filepath.Dir(dir)
-		err := syncDir(dir)
+		err := fsys.SyncDir(dir)
 		if err != nil && !slices.ContainsFunc(skipped, func(target error) bool { return errors.Is(err, target) }) {
 			return err
 		}
 	}
 	return nil
-}
-
-// makeJournals creates the journals of a tree that has none. It overwrites any that remain from an
-// interrupted start.
-func (s *disk) makeJournals(dir string, sectors int) (err error) {
-	s.journalID, s.sectors = rand.Uint64()|1, sectors // never 0, which means no journals
-	for i, name := range JournalNames {
-		s.journals[i], err = makeJournal(filepath.Join(dir, name), s.journalID+uint64(i), sectors)
-		if err != nil {
-			return err
-		}
-	}
-	return syncDir(dir)
-}
-
-// openDB opens a new tree, or one whose pages have been verified.
-func openDB(path string, readOnly bool) (db *bbolt.DB, err error) {
-	err = recovering(func() error {
-		// Rebuild the freelist from the tree instead of storing it, so that a corrupt freelist
-		// cannot hand out a page that is in use.
-		db, err = bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockTimeout, PageSize: pageSize, NoFreelistSync: true,
-			FreelistType: bbolt.FreelistMapType, ReadOnly: readOnly})
-		return err
-	})
-	return db, err
 }

@@ -10,23 +10,27 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 const nodeA = "a@127.0.0.1"
 
-func open(t *testing.T, dir string, draw uint64) Store {
+// open starts a store.
+func open(t *testing.T, dir string, draw uint64) *disk {
 	t.Helper()
-	return openSmall(t, dir, draw, journalSectors)
+	return openSmall(t, dir, draw, 0)
 }
 
-// openSmall opens a store, with journals of a few sectors if they have to be made.
-func openSmall(t *testing.T, dir string, draw uint64, sectors int) Store {
+// openSmall is open with segments of a given length.
+func openSmall(t *testing.T, dir string, draw uint64, segmentBytes int64) *disk {
 	t.Helper()
-	s, err := openWith(dir, nodeA, draw, sectors)
+	require.NoError(t, makeDirectory(dir))
+	s, err := openWith(dir, nodeA, draw, options{fs: vfs.OS{}, segmentBytes: segmentBytes})
 	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
+	loaded(t, s)
 	return s
 }
 
@@ -96,20 +100,39 @@ func memoryDir(t *testing.T) string {
 	return shm
 }
 
-// rewrites changes every record that is held, and returns the new content too.
-func rewrites(holds []paxos.Write) (ws, after []paxos.Write) {
-	r := newModel()
-	for _, w := range holds {
-		r.Load(w)
-		if w.Kind == paxos.WriteRecord {
-			b := paxos.Ballot{Counter: 1000, Proposer: paxos.NodeID{Name: "n", Incarnation: 1}}
-			w.Record.Promised = b
-			w.Record.Held = paxos.Held{Ballot: b, Epoch: 9, Own: true, Entry: &paxos.Entry{Rev: b, Tombstone: true}}
-			ws = append(ws, w)
-		}
+// votes returns a vote for each of some keys.
+func votes(count, length int) (ws []paxos.Write) {
+	for i := range count {
+		w := record(fmt.Sprintf("%05d", i), 1, length)
+		w.Record.Held.Own = true
+		ws = append(ws, w)
 	}
+	return ws
+}
+
+// drops returns the writes that delete the first of every step records.
+func drops(records []paxos.Write, step int) (ws []paxos.Write) {
+	for part := range slices.Chunk(records, step) {
+		ws = append(ws, paxos.Write{Kind: paxos.WriteDrop, Record: paxos.KeyRecord{Key: part[0].Record.Key}})
+	}
+	return ws
+}
+
+func loaded(t *testing.T, s Store) (ws []paxos.Write) {
+	t.Helper()
+	require.NoError(t, s.Load(func(w paxos.Write) { ws = append(ws, w) }))
+	return ws
+}
+
+func newModel() *machine.Replica {
+	return machine.NewReplica(paxos.NodeID{Name: nodeA, Incarnation: 1}, 1, 3, 1, paxos.DefaultTiming)
+}
+
+// appendBoth writes a batch to the store and to the model of what it should hold.
+func appendBoth(t *testing.T, s Store, model *machine.Replica, ws []paxos.Write) {
+	t.Helper()
+	require.NoError(t, s.Append(ws))
 	for _, w := range ws {
-		r.Load(w)
+		model.Load(w)
 	}
-	return ws, state(r)
 }

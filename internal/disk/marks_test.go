@@ -12,18 +12,17 @@ import (
 )
 
 // A count that is too low would make a healthy member rejoin, and one that is too high would hide a
-// rollback. The journals are short, so the batches include checkpoints and transactions of the
-// tree.
+// rollback. The segments are short, so seals and commits of the cleaner lie between the batches.
 func TestRunsCountEveryBatch(t *testing.T) {
 	dir, r := memoryDir(t), rand.New(rand.NewPCG(1, 1))
 	var runs []paxos.Run
 	for range paxos.MaxRuns + 3 {
-		s := openSmall(t, dir, 1, 8)
+		s := openSmall(t, dir, 1, 8<<10)
 		require.Equal(t, runs[max(len(runs)-paxos.MaxRuns, 0):], s.Runs())
 		run := paxos.Run{Incarnation: s.Incarnation()}
 		for range r.IntN(8) {
 			require.NoError(t, s.Append(append(drawWrites(r), record("k", 1, r.IntN(5000)))))
-			require.NoError(t, s.(*disk).Probe())
+			require.NoError(t, s.Probe())
 			run.Commits++
 		}
 		runs = append(runs, run)

@@ -1,93 +1,110 @@
 package disk
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
+	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// metadata has the sealed values of the about bucket.
-type metadata map[string][]byte
-
-// get returns the value of a name, and whether it exists and is intact.
-func (m metadata) get(name []byte) ([]byte, bool) { return unseal(name, m[string(name)]) }
-
-func (s *disk) readAbout() (metadata, error) {
-	about := make(metadata)
-	return about, s.snapshot.Load().scan(aboutBucket, firstName, func(name, sealed []byte) error {
-		about[string(name)] = bytes.Clone(sealed)
-		return nil
-	})
+// metadata is the state of the log: everything but the records and the slots. It is encoded in the
+// order of its fields, as varints and length-prefixed bytes.
+type metadata struct {
+	self paxos.NodeID
+	// incarnation is the highest that the node has used.
+	incarnation uint64
+	hadIntents  bool
+	// runs are the latest incarnations before the current run, oldest first.
+	runs []paxos.Run
+	// current is the incarnation of the last start, and currentStart the number of the batch of
+	// that start, or 0. Each Append is one batch, so the log's count bounds those of the run, and a
+	// put writes nothing for it.
+	current, currentStart uint64
+	// member is the encoded paxos.MemberState; empty if none was ever stored.
+	member []byte
+	// before is the encoded owner before Rename, which is valid until the next start.
+	before []byte
+	// conversion is the progress of an unfinished conversion; empty otherwise.
+	conversion []byte
 }
 
-// readMetadata reads the metadata of the tree: its format, journals, tallies and node.
-func (s *disk) readMetadata() error {
-	about, err := s.readAbout()
+// beginRun records a start whose batch follows the given number of batches.
+func (m *metadata) beginRun(self paxos.NodeID, incarnation, batches uint64) {
+	if m.currentStart != 0 {
+		m.runs = append(slices.Clip(m.runs), paxos.Run{Incarnation: m.current, Commits: batches - m.currentStart})
+	}
+	m.runs = m.runs[max(len(m.runs)-paxos.MaxRuns, 0):]
+	m.self, m.incarnation, m.current, m.currentStart, m.before = self, incarnation, incarnation, batches+1, nil
+}
+
+// memberState returns the member state, or nil.
+func (m *metadata) memberState() (*paxos.MemberState, error) {
+	if len(m.member) == 0 {
+		return nil, nil
+	}
+	state, err := codec.ReadMember(m.member)
 	if err != nil {
-		return err
+		return nil, fmt.Errorf("%w: invalid member state: %w", ErrDamaged, err)
 	}
-	if err := s.readLayout(about); err != nil {
-		return err
-	}
-	if err := s.readSum(about); err != nil {
-		return err
-	}
-	if v, ok := about.get(nodeName); !ok || !s.readNode(v) {
-		return fmt.Errorf("%w: the name of the node is unreadable", ErrDamaged)
-	}
-	return nil
+	return &state, nil
 }
 
-// readLayout reads the format and, if it has journals, their ID and length and the last commit in
-// the tree.
-func (s *disk) readLayout(about metadata) error {
-	v, ok := about.get(formatName)
-	f, n := binary.Uvarint(v)
-	s.format = f
-	switch {
-	case !ok || n <= 0:
-		return fmt.Errorf("%w: the format number is unreadable", ErrDamaged)
-	case f == formatNoJournals:
-		return nil
-	case f < formatNoReservations || f > formatIntents:
-		return fmt.Errorf("%w: %d; this version supports %d to %d, so run a later one", ErrFormat, f, formatNoJournals, formatIntents)
-	}
-	if v, ok = about.get(journalsName); !ok || len(v) != 3*8 {
-		return fmt.Errorf("%w: the journal metadata is unreadable", ErrDamaged)
-	}
-	s.journalID = binary.BigEndian.Uint64(v)
-	s.sectors = int(binary.BigEndian.Uint64(v[8:]))
-	s.lastCommit = binary.BigEndian.Uint64(v[16:])
-	s.lastInTree = s.lastCommit
-	return nil
+func (m *metadata) setMemberState(state *paxos.MemberState) (err error) {
+	m.member, err = codec.AppendMember(nil, state)
+	return err
 }
 
-// readSum reads the expected tallies of the buckets. Every transaction writes them, so they must
-// come from the last one.
-func (s *disk) readSum(about metadata) error {
-	v, ok := about.get(sumName)
-	if !ok || len(v) != 5*8 {
-		return fmt.Errorf("%w: the digest is unreadable", ErrDamaged)
+func (m *metadata) encode() (b []byte) {
+	numbers := func(all ...uint64) {
+		for _, n := range all {
+			b = binary.AppendUvarint(b, n)
+		}
 	}
-	word := func(i int) uint64 { return binary.BigEndian.Uint64(v[8*i:]) }
-	if last := s.snapshot.Load().transaction; word(0) != last {
-		return fmt.Errorf("%w: the digest is from transaction %d, but the last transaction is %d", ErrDamaged, word(0), last)
+	bytes := func(all ...[]byte) {
+		for _, part := range all {
+			b = append(binary.AppendUvarint(b, uint64(len(part))), part...)
+		}
 	}
-	s.transaction, s.about, s.keys = word(0), tally{word(1), word(2)}, tally{word(3), word(4)}
-	return nil
+	hadIntents := uint64(0)
+	if m.hadIntents {
+		hadIntents = 1
+	}
+	bytes([]byte(m.self.Name))
+	numbers(m.self.Incarnation, m.incarnation, hadIntents, uint64(len(m.runs)))
+	for _, run := range m.runs {
+		numbers(run.Incarnation, run.Commits)
+	}
+	numbers(m.current, m.currentStart)
+	bytes(m.member, m.before, m.conversion)
+	return b
 }
 
-// readNode decodes the value of node and reports whether it is valid. It has the length-prefixed
-// name, the incarnation of the member ID, and the latest incarnation.
-func (s *disk) readNode(v []byte) bool {
-	n, used := binary.Uvarint(v)
-	if used <= 0 || uint64(len(v)-used) != n+16 {
-		return false
+// decodeMetadata is the reverse of encode.
+func decodeMetadata(b []byte) (m metadata, err error) {
+	isValid := true
+	number := func() uint64 {
+		n, used := binary.Uvarint(b)
+		b, isValid = b[max(used, 0):], isValid && used > 0
+		return n
 	}
-	v = v[used:]
-	s.self = paxos.NodeID{Name: string(v[:n]), Incarnation: binary.BigEndian.Uint64(v[n:])}
-	s.incarnation = binary.BigEndian.Uint64(v[n+8:])
-	return true
+	bytes := func() (part []byte) {
+		n := number()
+		if isValid = isValid && n <= uint64(len(b)); isValid {
+			part, b = b[:n:n], b[n:]
+		}
+		return part
+	}
+	m.self = paxos.NodeID{Name: string(bytes()), Incarnation: number()}
+	m.incarnation, m.hadIntents = number(), number() != 0
+	for range min(number(), uint64(len(b))) {
+		m.runs = append(m.runs, paxos.Run{Incarnation: number(), Commits: number()})
+	}
+	m.current, m.currentStart = number(), number()
+	m.member, m.before, m.conversion = bytes(), bytes(), bytes()
+	if !isValid || len(b) > 0 {
+		return m, fmt.Errorf("%w: the metadata is unreadable", ErrDamaged)
+	}
+	return m, nil
 }

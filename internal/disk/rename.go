@@ -5,10 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 
+	"github.com/paxoskv/paxoskv/internal/disk/seglog"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
@@ -31,31 +30,32 @@ type Renamed struct {
 //
 // Ballots keep the names of their proposers, because only their uniqueness and order matter.
 //
-// If megabytes of entries are tied to the nodes, only the first expire atomically with the
+// If many entries are tied to the nodes, only the first expire atomically with the
 // renaming. An interrupted Rename must then be repeated.
-func Rename(dir string, n Names) (r Renamed, err error) {
-	s := newDisk(dir)
+func Rename(dir string, n Names) (Renamed, error) { return renameWith(dir, n, defaultOptions()) }
+
+func renameWith(dir string, n Names, o options) (r Renamed, err error) {
+	s := newDisk(dir, o)
 	if err = n.check(); err == nil {
 		r, err = s.rename(n)
 	}
 	if err = errors.Join(err, s.Close()); err != nil {
-		err = wrapError(s.path, s.adviseOnSpace(err))
+		err = wrapError(s.path, err)
 	}
 	return r, err
 }
 
 func (s *disk) rename(n Names) (r Renamed, err error) {
-	if _, err := os.Stat(s.path); errors.Is(err, fs.ErrNotExist) {
+	if _, err := s.fs.Stat(s.path); errors.Is(err, fs.ErrNotExist) {
 		return r, fmt.Errorf("%w: is this the directory of a node?", fs.ErrNotExist)
 	}
-	s.lock, err = lockFile(filepath.Join(filepath.Dir(s.path), lockName), os.O_CREATE)
-	if err != nil {
+	if err := s.lockDirectory(); err != nil {
 		return r, err
 	}
-	if err := s.read(); err != nil {
+	if err := s.openFiles(false); err != nil {
 		return r, err
 	}
-	old, used, err := s.owner()
+	old, err := s.metadata.lastOwner()
 	if err != nil {
 		return r, err
 	}
@@ -63,69 +63,86 @@ func (s *disk) rename(n Names) (r Renamed, err error) {
 	if err != nil {
 		return r, err
 	}
-	before, err := old.encode(s.incarnation)
-	if err != nil {
-		return r, err
-	}
 	r = Renamed{Node: now.name, Was: old.name}
-	var state []paxos.Write
-	if now.state != nil {
-		state = []paxos.Write{{Kind: paxos.WriteMember, Member: now.state}}
-		if c := now.state.Config; c != nil {
-			r.Cluster = c.Cluster
-		}
+	if now.state != nil && now.state.Config != nil {
+		r.Cluster = now.state.Config.Cluster
 	}
-	s.self.Name = now.name
-	if err := s.openForWriting(used); err != nil {
+	tied, err := s.loadTied(n)
+	if err != nil {
 		return r, err
 	}
-	return r, s.commitRenaming(n, func(t *transaction) error {
-		return errors.Join(t.putAbout(beforeName, before), t.putNode(s.self, s.incarnation), t.write(state))
-	})
+	if err := s.metadata.setOwner(old, now); err != nil {
+		return r, err
+	}
+	if err := s.log.Start(true); err != nil {
+		return r, err
+	}
+	return r, s.commitRenaming(n, tied)
 }
 
-// commitRenaming commits putNames, and gives an expired deadline to the entries tied to a renamed
-// node or its processes. Those ties have ended, but no node with the old name will connect to
-// reveal that. No entry expires before the commit, because the old cluster may still be running.
-func (s *disk) commitRenaming(n Names, putNames func(*transaction) error) error {
-	if err := s.flush(); err != nil {
-		return err
-	}
-	ended, next, err := s.nextEdits(firstName, n.endTies)
-	if err != nil {
-		return err
-	}
-	if err := s.commit(func(t *transaction) error { return errors.Join(putNames(t), t.change(ended...)) }); err != nil {
-		return err
-	}
-	return s.editRecords(next, n.endTies)
-}
-
-// owner verifies the tree, and returns the member that owned the directory when its node last ran,
-// and the pages in use.
-func (s *disk) owner() (o owner, used pageSet, err error) {
-	o.name = s.self.Name
-	used, err = s.load(func(w paxos.Write) {
-		if w.Kind == paxos.WriteMember {
-			o.state = w.Member
+// lastOwner returns the member that owned the directory when its node last ran.
+func (m *metadata) lastOwner() (o owner, err error) {
+	if len(m.before) > 0 {
+		if was, incarnation, err := decodeOwner(m.before); err != nil || incarnation == m.incarnation {
+			return was, err
 		}
-	})
-	if err != nil {
-		return o, nil, err
 	}
-	about, err := s.readAbout()
-	before, wasRenamed := about.get(beforeName)
-	if err != nil || !wasRenamed {
-		return o, used, err
-	}
-	if was, incarnation, err := decodeOwner(before); err != nil || incarnation == s.incarnation {
-		return was, used, err
-	}
-	return o, used, nil
+	o.name = m.self.Name
+	o.state, err = m.memberState()
+	return o, err
 }
 
-// endTies is an editor. It replaces the ties of an entry by an expired deadline if one of them
-// names a renamed node.
+// setOwner replaces the owner, and records the former one.
+func (m *metadata) setOwner(old, now owner) (err error) {
+	m.self.Name = now.name
+	m.before, err = old.encode(m.incarnation)
+	if err != nil || now.state == nil {
+		return err
+	}
+	return m.setMemberState(now.state)
+}
+
+// loadTied loads the log, and returns the names of the records that endTies changes.
+func (s *disk) loadTied(n Names) (tied []seglog.Name, err error) {
+	err = s.log.Load(func(r *seglog.Record) error {
+		w, err := writeOf(r)
+		if err == nil && n.endTies(&w) {
+			tied = append(tied, r.Name)
+		}
+		return err
+	})
+	return tied, err
+}
+
+// maxRenamingBytes is the size at which a batch of Rename is full. It fits into any reserve.
+const maxRenamingBytes = 512 << 10
+
+// commitRenaming commits the metadata, and gives an expired deadline to the entries tied to a
+// renamed node or its processes. Those ties have ended, but no node with the old name will connect
+// to reveal that. No entry expires before the commit, because the old cluster may still be running.
+func (s *disk) commitRenaming(n Names, tied []seglog.Name) error {
+	for b := (seglog.Batch{State: s.metadata.encode()}); b.State != nil || len(tied) > 0; b = (seglog.Batch{}) {
+		for size := int64(0); size < maxRenamingBytes && len(tied) > 0; tied = tied[1:] {
+			w, err := readWrite(s.log, tied[0])
+			if err != nil {
+				return err
+			}
+			n.endTies(&w)
+			b.Changes, err = appendPart(b.Changes, &w)
+			if err != nil {
+				return err
+			}
+			size += b.Changes[len(b.Changes)-1].Size()
+		}
+		if err := s.log.Commit(&b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// endTies replaces the ties of an entry by an expired deadline if one of them names a renamed node,
+// and reports whether it did.
 func (n Names) endTies(w *paxos.Write) bool {
 	e := cmp.Or(w.Record.Held.Entry, w.Record.Provisional.Proposed())
 	if e == nil || !slices.ContainsFunc(e.Ties, func(g paxos.Tie) bool { return n.New[g.Node] != "" }) {

@@ -1,27 +1,34 @@
 package disk
 
-import "github.com/paxoskv/paxoskv/internal/paxos"
+import (
+	"github.com/paxoskv/paxoskv/internal/disk/seglog"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
 
 // A vote replaces the value of a key before the node learns its outcome. If a partition begins in
-// between, stale reads need the earlier value. So the store offers each long value to the node
-// before it overwrites that value.
+// between, stale reads need the earlier value. So the store offers each replaced long value to the
+// node before that value becomes unreadable.
 
-// A Replacer is a Store that offers the values that it overwrites.
+// A Replacer is a Store that offers the values that it has replaced.
 type Replacer interface {
-	// OnReplace sets the function that gets long values while ReadValues still finds them. It may
-	// run on several goroutines, and must not keep its argument. Call OnReplace before Append.
+	// OnReplace sets the function that gets long values while ReadValues still finds them. It must
+	// not keep its argument. Call OnReplace after Load.
 	OnReplace(func([]Replaced))
 }
 
-// Replaced is a vote that is about to be overwritten or deleted.
+// Replaced is a vote that has been replaced or deleted.
 type Replaced struct {
 	Key    paxos.Key
-	stored change
+	record *seglog.Replaced
 }
 
-// Entry returns a copy of the entry, or nil if it is damaged.
+// Entry reads the entry, and returns nil if it is damaged.
 func (r Replaced) Entry() *paxos.Entry {
-	w, err := readKey(r.stored.name, r.stored.value)
+	record := r.record.Read()
+	if record == nil {
+		return nil
+	}
+	w, err := writeOf(record)
 	if err != nil {
 		return nil
 	}
@@ -29,26 +36,14 @@ func (r Replaced) Entry() *paxos.Entry {
 }
 
 // OnReplace implements Replacer.
-func (s *disk) OnReplace(f func([]Replaced)) { s.onReplace = f }
-
-// appendReplaced adds the former value of a name if it is a long vote. sealed may be empty.
-func appendReplaced(all []Replaced, name, sealed []byte) []Replaced {
-	if len(sealed) <= paxos.MaxInlineBytes || !isVote(name) {
-		return all
-	}
-	key, _, _, err := splitRecord(name, sealed[sealLength:])
-	if err != nil { // the name is not that of a record
-		return all
-	}
-	return append(all, Replaced{key, change{name, sealed}})
-}
-
-// isVote reports whether a name may be that of a vote.
-func isVote(name []byte) bool { return name[len(name)-1] == partHeld }
-
-// offerReplaced calls the function of OnReplace.
-func (s *disk) offerReplaced(all []Replaced) {
-	if len(all) > 0 && s.onReplace != nil {
-		s.onReplace(all)
+func (s *disk) OnReplace(f func([]Replaced)) {
+	s.log.OnReplace = func(all []seglog.Replaced) {
+		votes := make([]Replaced, 0, len(all))
+		for i := range all {
+			if all[i].Kind == kindVote {
+				votes = append(votes, Replaced{paxos.Key(all[i].Key), &all[i]})
+			}
+		}
+		f(votes)
 	}
 }

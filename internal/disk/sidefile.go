@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 )
 
 // sideFile is a file with one value that a node can do without: its length, a checksum, and the
@@ -56,7 +58,7 @@ func (f *sideFile) write(value []byte) (err error) {
 	if err != nil || !f.durable {
 		return err
 	}
-	return errors.Join(f.file.Sync(), syncDir(filepath.Dir(f.path)))
+	return errors.Join(f.file.Sync(), vfs.OS{}.SyncDir(filepath.Dir(f.path)))
 }
 
 func (f *sideFile) close() (err error) {

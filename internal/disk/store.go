@@ -3,6 +3,7 @@ package disk
 import (
 	"errors"
 
+	"github.com/paxoskv/paxoskv/internal/disk/fault"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
@@ -35,7 +36,7 @@ type Store interface {
 	// the open files, and count as durable once a Probe succeeds.
 	Append(ws []paxos.Write) error
 	// ReadValues returns, for each ref, the value of the key's accepted entry if that is live and
-	// has the rev. Otherwise it returns "", or a replaced value that it has not overwritten yet. It
+	// has the rev. Otherwise it returns "", or a recently replaced value with that rev. It
 	// sees the writes of every Append that has returned, and returns ErrDamaged instead of a
 	// corrupt value. It may be called concurrently with any method, and delays none.
 	ReadValues(refs []paxos.ValueRef) ([]paxos.Value, error)
@@ -45,32 +46,21 @@ type Store interface {
 	Close() error
 }
 
-// resetAdvice is the next step for a directory that lacks a part of its state.
-const resetAdvice = `reset the whole directory, as described in docs/operating/disk-failure.md`
-
-// Sentinel errors, for errors.Is. The returned errors add the file name and the cause.
+// Sentinel errors, for errors.Is. The returned errors add the file name and the cause. Package
+// fault describes those that it defines.
 var (
-	// ErrDamaged means that a file is corrupt. After the directory is deleted, the node rejoins and
-	// merges the state of the other members.
-	ErrDamaged = errors.New("storage: damaged")
-	// ErrMissing means that a file of an open store was removed, moved or replaced, alone or with
-	// its directory.
-	ErrMissing = errors.New("storage: missing")
-	// ErrForeign means that the file was not written by this package.
-	ErrForeign = errors.New("storage: not a file of this store")
-	// ErrFormat means that the file has a format that this version does not support.
-	ErrFormat = errors.New("storage: unknown format")
+	ErrDamaged = fault.ErrDamaged
+	ErrMissing = fault.ErrMissing
+	ErrForeign = fault.ErrForeign
+	ErrFormat  = fault.ErrFormat
+	ErrLocked  = fault.ErrLocked
+	ErrNoSpace = fault.ErrNoSpace
+	ErrClosed  = fault.ErrClosed
 	// ErrOtherNode means that the directory belongs to a node with another name.
 	ErrOtherNode = errors.New("storage: belongs to another node")
-	// ErrLocked means that another process, or another node in this process, uses the directory.
-	ErrLocked = errors.New("storage: in use")
 	// ErrNotWritable means that the directory or a file in it is not writable.
 	ErrNotWritable = errors.New("storage: not writable")
-	// ErrNoSpace means that the disk or a quota is full, and that the reserve does not suffice.
-	ErrNoSpace = errors.New("storage: disk full")
 	// ErrFailed means that an earlier write failed, so the content of the files is unknown. The
 	// node must restart.
 	ErrFailed = errors.New("storage: failed")
-	// ErrClosed means that the store is closed.
-	ErrClosed = errors.New("storage: closed")
 )

@@ -153,6 +153,9 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 	}
 	n := newMachine(self, creation, o)
 	n.EnablePersistence()
+	if logging, ok := unwrap(o.Storage).(disk.Logging); ok {
+		logging.SetLogger(d.Logger())
+	}
 	if err := d.loadWhileAlive(o.Storage, n); err != nil {
 		return err
 	}

@@ -19,20 +19,10 @@ func spaceKeeperOf(s disk.Store) disk.SpaceKeeper {
 	return keeper
 }
 
-// keepSpace makes the writes of a loaded store wait for space, and logs how its start has shrunk
-// it.
+// keepSpace makes the writes of a loaded store wait for space.
 func (c *committer) keepSpace() {
-	keeper := spaceKeeperOf(c.disk)
-	if keeper == nil {
-		return
-	}
-	keeper.SetSpaceWaiter(c.awaitSpace)
-	switch s := keeper.Shrinkage(); {
-	case s.Err != nil:
-		c.driver.Logger().Warn(`cannot shrink the data file, most of which is free; see "Shrinking the data file" in docs/operating/full-cluster.md`,
-			"bytes", s.Before, "err", s.Err)
-	case s.Before > 0:
-		c.driver.Logger().Info("shrank the data file", "bytes_before", s.Before, "bytes", s.After)
+	if keeper := spaceKeeperOf(c.disk); keeper != nil {
+		keeper.SetSpaceWaiter(c.awaitSpace)
 	}
 }
 
@@ -42,12 +32,8 @@ func (c *committer) awaitSpace(err error, attempt func() error) error {
 		c.driver.Logger().Error("the disk is full and its reserve is exhausted, so this node cannot vote; "+
 			"it continues when there is space", "err", err)
 	}
-	// An attempt can read the whole tree, so attempts get a fifth of the time at most.
-	for next := time.Duration(0); errors.Is(err, disk.ErrNoSpace) && c.awaitPathCheck(); {
-		if began := status.Monotonic(); began >= next {
-			err = attempt()
-			next = began + 5*(status.Monotonic()-began)
-		}
+	for errors.Is(err, disk.ErrNoSpace) && c.awaitPathCheck() {
+		err = attempt()
 	}
 	if c.countSpaceWaiters(-1, "") == 0 && err == nil {
 		c.driver.Logger().Info("the disk has space again")
@@ -73,16 +59,24 @@ func (c *committer) countSpaceWaiters(change int, cause string) int {
 	return h.spaceWaiters
 }
 
-// needsReclaim reports whether reclaim may give the store more room.
+// needsReclaim reports whether reclaim has work.
 func (c *committer) needsReclaim() bool {
 	keeper := spaceKeeperOf(c.disk)
 	return keeper != nil && keeper.NeedsReclaim()
 }
 
-// reclaim makes deletes and freed space count as room, although the node may write nothing.
+// reclaim restores the reserve and returns the space of deleted values, although the node may write
+// nothing. It works in short steps, and leaves at least half of the time to the writes.
 func (c *committer) reclaim() {
-	if err := c.timed(spaceKeeperOf(c.disk).Reclaim); err != nil {
+	began, hasMore := status.Monotonic(), false
+	err := c.timed(func() (err error) {
+		hasMore, err = spaceKeeperOf(c.disk).Reclaim()
+		return err
+	})
+	if err != nil {
 		c.driver.Fail(fmt.Errorf("cannot write to the disk: %w", err))
+	} else if hasMore {
+		time.AfterFunc(status.Monotonic()-began, func() { wakeUp(c.reclaims) })
 	}
 }
 

@@ -23,11 +23,10 @@ type exhaustedDisk struct {
 
 func (d *exhaustedDisk) SetSpaceWaiter(w disk.SpaceWaiter) { d.await = w }
 func (d *exhaustedDisk) NeedsReclaim() bool                { return !d.isReclaimed.Load() }
-func (d *exhaustedDisk) Shrinkage() disk.Shrinkage         { return disk.Shrinkage{} }
 
-func (d *exhaustedDisk) Reclaim() error {
+func (d *exhaustedDisk) Reclaim() (bool, error) {
 	d.isReclaimed.Store(true)
-	return nil
+	return false, nil
 }
 
 func (d *exhaustedDisk) Append(ws []paxos.Write) error {

@@ -108,7 +108,6 @@ func (d *Driver) readLimits() capacity.Limits {
 	limits.Persistent = true
 	if space := storage.Space(); space.Volume > 0 {
 		limits.Disk, limits.DiskUsed = max(space.Used+space.Room, 1), space.Used
-		limits.MaxWrite = space.MaxWrite
 	}
 	return limits
 }

@@ -61,7 +61,8 @@ func lastChanges(all []Change) []Change {
 	isChanged, first := make(map[Name]struct{}, len(all)), len(all)
 	for i := range slices.Backward(all) {
 		before := len(isChanged)
-		if isChanged[all[i].Name] = struct{}{}; len(isChanged) > before {
+		isChanged[all[i].Name] = struct{}{}
+		if len(isChanged) > before {
 			first--
 			all[first] = all[i]
 		}

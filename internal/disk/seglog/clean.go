@@ -13,8 +13,8 @@ const (
 	cleanChunkBytes                 = 512 << 10
 	// cleaningRate is how many bytes the cleaner frees for each byte of a batch while it is due.
 	cleaningRate = 2
-	// minGarbageDivisor is the ratio of a segment to the least garbage for which it is cleaned before
-	// space runs out.
+	// minGarbageDivisor is the ratio of a segment to the least garbage for which it is cleaned
+	// before space runs out.
 	minGarbageDivisor = 32
 )
 

@@ -12,9 +12,10 @@
 //	about    the owner's state and the list of segments (about.go), if they have changed and in the
 //	         first commit of a segment
 //
-// A record is live unless a kill has its place, it precedes the last wipe, or the cleaner has passed
-// it. So a start compares no names, and the order of the records has no meaning. A record has the
-// same length wherever it is, so the space that records need does not depend on their history.
+// A record is live unless a kill has its place, it precedes the last wipe, or the cleaner has
+// passed it. So a start compares no names, and the order of the records has no meaning. A record
+// has the same length wherever it is, so the space that records need does not depend on their
+// history.
 //
 // Only the last segment, the tail, is written. A segment ends with a seal: an empty commit that is
 // written once the next file is durable (tail.go).
@@ -42,14 +43,14 @@
 // # Damage
 //
 // The checksum of an entry covers the log's ID and the entry's place, which detects a misdirected
-// write and a foreign file. It also lets a scanner find the next entry after damage (scanner.go), so
-// a bad sector costs only the entries that it touches. A long value has a checksum of its own, which
-// the cleaner copies unchanged.
+// write and a foreign file. It also lets a scanner find the next entry after damage (scanner.go),
+// so a bad sector costs only the entries that it touches. A long value has a checksum of its own,
+// which the cleaner copies unchanged.
 //
-// Each header has a digest of the places of all live records. If the records that a start finds have
-// that digest, none is lost or revived, and any damage is in garbage. Otherwise the log is damaged.
-// The list and the seals detect a missing segment. While the log is open, it checks that its files
-// are in place (paths.go).
+// Each header has a digest of the places of all live records. If the records that a start finds
+// have that digest, none is lost or revived, and any damage is in garbage. Otherwise the log is
+// damaged. The list and the seals detect a missing segment. While the log is open, it checks that
+// its files are in place (paths.go).
 //
 // Two faults cannot be detected from the files alone: zeros in the place of sectors of the last
 // commits, and the replacement of all files, or of the tail, by an older copy.

@@ -16,7 +16,8 @@ import (
 const firstSegmentBytes = 2 * blockSize
 
 // Create makes a durable log without records, in the place of any first segment with the prefix.
-// After a crash the log may be incomplete, so the caller must record that it exists only afterwards.
+// After a crash the log may be incomplete, so the caller must record that it exists only
+// afterwards.
 func Create(o Options, state []byte) error {
 	l := newLog(o)
 	g, err := l.openSegment(1, os.O_CREATE|os.O_TRUNC)
@@ -79,7 +80,8 @@ func (l *Log) openLast(number uint32) (last []*segment, err error) {
 		return nil, err
 	}
 	h, hasRemains, err := l.recover(newest)
-	switch l.header, last = h, []*segment{newest}; {
+	l.header, last = h, []*segment{newest}
+	switch {
 	case err != nil:
 		return last, err
 	case h.isSeal:

@@ -72,9 +72,9 @@ func (l *Log) checkTail() error {
 	return err
 }
 
-// CheckPaths returns fault.ErrMissing if the path of a segment no longer leads to the open file, and
-// fault.ErrDamaged if the file was overwritten. It writes nothing, and may be called concurrently
-// with any method.
+// CheckPaths returns fault.ErrMissing if the path of a segment no longer leads to the open file,
+// and fault.ErrDamaged if the file was overwritten. It writes nothing, and may be called
+// concurrently with any method.
 func (l *Log) CheckPaths() error {
 	l.mu.RLock()
 	segments, witnesses := make([]*segment, len(l.segments)), make([]witness, len(l.segments))

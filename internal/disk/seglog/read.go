@@ -109,7 +109,8 @@ func (l *Log) visit(r *reader, name Name, withFormer bool, f func(*Record) (bool
 func (l *Log) visitOnce(r *reader, name Name, withFormer bool, f func(*Record) (bool, error)) error {
 	hash := l.hashOf(name)
 	l.mu.RLock()
-	if r.locations = r.locations[:0]; withFormer {
+	r.locations = r.locations[:0]
+	if withFormer {
 		r.locations = l.formerIndex.appendAll(r.locations, hash)
 	}
 	formers, isClosed := len(r.locations), l.segments == nil

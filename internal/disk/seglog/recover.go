@@ -8,7 +8,8 @@ func (g *segment) findEnd() error {
 		g.witness = witnessOf(at, sector)
 		return !isBlank(sector)
 	})
-	if g.end = at + sectorSize; at < 0 {
+	g.end = at + sectorSize
+	if at < 0 {
 		g.end, g.witness = 0, witness{}
 	}
 	return err

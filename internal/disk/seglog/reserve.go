@@ -22,8 +22,8 @@ const minAllocation = 64 << 10
 // reserve has the files that are no segments.
 type reserve struct {
 	spares []spare
-	// unlisted has the numbers of the segment files that are not in the list. found has those of the
-	// spare files that Open has found.
+	// unlisted has the numbers of the segment files that are not in the list. found has those of
+	// the spare files that Open has found.
 	unlisted, found []uint32
 	// isDue reports that a rotation has used the reserve.
 	isDue bool
@@ -154,7 +154,8 @@ func (l *Log) restoreReserveIfDue() error {
 // restoreReserve gives the reserve its size, from the file system or else from the unlisted
 // segments, and returns what is left over to the file system.
 func (l *Log) restoreReserve() error {
-	if l.reserve.isDue = false; l.checkTail() != nil {
+	l.reserve.isDue = false
+	if l.checkTail() != nil {
 		return nil // the paths may lead into another directory
 	}
 	l.measure()

@@ -37,7 +37,8 @@ func (r *scanner) view(at, length int64) []byte {
 		}
 		r.window, r.windowAt = r.window[:n], at
 		r.segment.file.Prefetch(at+n, min(r.chunkBytes, r.end-at-n))
-		if r.err = r.segment.read(r.window, at); r.err != nil {
+		r.err = r.segment.read(r.window, at)
+		if r.err != nil {
 			r.window = r.window[:0]
 			return nil
 		}

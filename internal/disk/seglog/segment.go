@@ -169,3 +169,6 @@ func Segments(fsys vfs.FS, prefix string) (paths []string, err error) {
 	}
 	return paths, err
 }
+
+// FirstSegment returns the path of the only file that Create makes.
+func FirstSegment(prefix string) string { return pathOf(prefix, segmentInfix, 1) }

@@ -127,7 +127,8 @@ func demandOf(b *Batch) demand {
 			d.growth, d.hasLongRecord = d.growth+size, d.hasLongRecord || size > maxShortRecord
 		}
 	}
-	if d.size = d.growth + maxKillsBytes(len(b.Changes)); b.Wipe {
+	d.size = d.growth + maxKillsBytes(len(b.Changes))
+	if b.Wipe {
 		d.growth = 0
 	}
 	return d
@@ -194,9 +195,9 @@ func (l *Log) makeRoom(d demand, state []byte) error {
 
 var errReserveSpent = fmt.Errorf("%w: the reserve is exhausted", fault.ErrNoSpace)
 
-// A SpaceWaiter is called when a write has failed with cause, a fault.ErrNoSpace. It repeats attempt
-// until that returns anything else or the node stops, and returns the last result. attempt may call
-// it again.
+// A SpaceWaiter is called when a write has failed with cause, a fault.ErrNoSpace. It repeats
+// attempt until that returns anything else or the node stops, and returns the last result. attempt
+// may call it again.
 type SpaceWaiter func(cause error, attempt func() error) error
 
 // retry runs a write, and repeats it while it lacks space. Each attempt must write all its data,

@@ -1,6 +1,0 @@
-//go:build !linux && !darwin && !windows
-
-package disk
-
-// volumeSpace reports that the size of the file system is unknown.
-func volumeSpace(string) (size, available int64) { return 0, 0 }
