@@ -31,8 +31,8 @@ type Timing struct {
 	// Retain is how long the tombstone of a name is kept for its holder; 0 means NameRetention.
 	Retain int64
 	// ChunkBytes is the approximate size of a merge reply; a longer record is sent alone. Streams
-	// is the number of chunks that may be in flight from one source. A pass derives the sizes of its
-	// replies from both. 0 means the default.
+	// is the number of chunks that may be in flight from one source. A pass derives the sizes of
+	// its replies from both. 0 means the default.
 	ChunkBytes, Streams int
 	// OpenRecords is the number of most recently changed mutable records that an acceptor does not
 	// pack yet; 0 means the default, and a negative number none.

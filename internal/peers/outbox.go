@@ -272,8 +272,8 @@ func (o *outbox) writeBatch(batch []paxos.Envelope, write func([]byte) error) {
 	}
 }
 
-// frameBuffers has the buffers for encoding frames. An idle node keeps none, and a busy one need not
-// grow a new one for each long frame.
+// frameBuffers has the buffers for encoding frames. An idle node keeps none, and a busy one need
+// not grow a new one for each long frame.
 var frameBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // writeFrame encodes messages as one frame and writes it. If the frame exceeds the codec's limit,

@@ -2,7 +2,6 @@ package transfer
 
 import (
 	"encoding/binary"
-	"math/bits"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -59,8 +58,10 @@ type cellSet string
 func (c cellSet) has(cell int) bool { return cell/8 < len(c) && c[cell/8]>>(cell%8)&1 == 1 }
 
 func (c cellSet) count() (cells int) {
-	for i := range len(c) {
-		cells += bits.OnesCount8(c[i])
+	for cell := range 8 * len(c) {
+		if c.has(cell) {
+			cells++
+		}
 	}
 	return cells
 }
