@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -86,6 +87,15 @@ func (d *dataCluster) kill(number int) {
 func (d *dataCluster) restart(program string, number int) {
 	d.t.Helper()
 	d.kill(number)
+	d.start(program, number)
+	d.awaitMembers()
+}
+
+// reset gives a member another program and an empty directory.
+func (d *dataCluster) reset(program string, number int) {
+	d.t.Helper()
+	d.kill(number)
+	require.NoError(d.t, os.RemoveAll(d.c.Disk(number)))
 	d.start(program, number)
 	d.awaitMembers()
 }

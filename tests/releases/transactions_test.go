@@ -5,7 +5,6 @@ package releases
 import (
 	"errors"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/ergo-services/ergo/etf"
@@ -63,11 +62,6 @@ func TestTransactionsAndOlderNodes(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, []string{"{ok,1}", "{error,timeout}"}, got)
 		older.Expect(`get "locked"`, "{ok,1}")
-
-		nodes[0].Kill()
-		_, log, _ := cluster.Command{Program: r.Program, Cookie: c.Cookie()}.Run(t, "1", "--data-dir", c.Disk(1),
-			"--routes", strings.Join(cluster.Addresses(c, 1, 2, 3), ","))
-		require.Contains(t, log, "unknown format: 6")
 	})
 }
 

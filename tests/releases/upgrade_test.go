@@ -25,12 +25,11 @@ func TestRollingUpgradeKeepsServing(t *testing.T) { release.Each(t, upgradeFrom)
 
 func upgradeFrom(t *testing.T, r release.Release) {
 	old, today := r.Program, cluster.Program(t)
-	formatChanged := diskFormat(t, r) != diskFormat(t, release.Current())
 	for name, disk := range map[string]string{"in memory": "", "with disks": t.TempDir()} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			u := startUpgrade(t, old, cluster.Setup{Disk: disk})
-			u.wipeOnDowngrade = disk != "" && formatChanged
+			u.wipeOnDowngrade = disk != ""
 			for _, to := range []struct {
 				number  int
 				program string
@@ -42,20 +41,12 @@ func upgradeFrom(t *testing.T, r release.Release) {
 	}
 }
 
-// diskFormat returns the number of the disk format that a version writes.
-func diskFormat(t *testing.T, r release.Release) string {
-	t.Helper()
-	format := regexp.MustCompile(`(?m)^\tformat += (\d+)$`).FindStringSubmatch(r.Read(t, "internal/disk/disk.go"))
-	require.NotNil(t, format, "the constant format in %s", r.Source)
-	return format[1]
-}
-
 // upgrading is a cluster of three nodes that get other programs.
 type upgrading struct {
 	*cluster.Putting[pacedNode]
 	c     *cluster.Cluster
 	steps int
-	// wipeOnDowngrade is set if the old version cannot read the current disk format.
+	// wipeOnDowngrade is set if the nodes have disks, whose format no release can read.
 	wipeOnDowngrade bool
 	// isFast selects the full rate of puts, while a node is killed and rejoins.
 	isFast atomic.Bool
