@@ -2,6 +2,7 @@ package disk
 
 import (
 	"bytes"
+	_ "embed"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -27,10 +28,18 @@ const (
 	trailerFields = sealLength + 2*8
 )
 
-// anchorStub is a placeholder.
-var anchorStub = make([]byte, 4096)
+// anchorBytes is the length of an anchor. It is that of a page of a tree, and the least that bbolt
+// accepts.
+const anchorBytes = 4096
 
-// errNoAnchor means that a file does not end like an anchor.
+// anchorStub is a tree of three pages of 1 KiB: two meta pages, and a leaf with two inline buckets.
+// keys is empty, and about has only the sealed value 7 under the name format. bbolt wrote the pages
+// on a little-endian machine, and they were renumbered to omit the free ones.
+//
+//go:embed anchorstub.bin
+var anchorStub []byte
+
+// errNoAnchor means that a file is no anchor, and may be a tree.
 var errNoAnchor = errors.New("not an anchor")
 
 // anchor is the open anchor of a directory. It is locked, in case the lock file of a running node
@@ -46,24 +55,9 @@ type anchor struct {
 
 func anchorContent(id uint64) []byte {
 	fields := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, format), id)
-	b := make([]byte, len(anchorStub)+vfs.SectorSize)
+	b := make([]byte, anchorBytes)
 	copy(b[copy(b, anchorStub):], append([]byte(anchorMagic), seal([]byte(anchorMagic), fields)...))
 	return b
-}
-
-// writeAnchor makes a durable file with the content of an anchor.
-func writeAnchor(fsys vfs.FS, path string, id uint64) error {
-	f, err := fsys.Open(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
-	if err != nil {
-		return err
-	}
-	if _, err = f.WriteAt(anchorContent(id), 0); err == nil {
-		err = f.Sync()
-	}
-	if err := errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	return fsys.SyncDir(filepath.Dir(path))
 }
 
 // open opens and locks the file. The caller must close it, even after an error.
@@ -89,16 +83,16 @@ func (a *anchor) open(fsys vfs.FS, path string, isReadOnly bool) (err error) {
 
 // readID returns the ID of the log, or errNoAnchor.
 func (a *anchor) readID() (uint64, error) {
-	b := make([]byte, len(anchorMagic)+trailerFields)
-	_, err := a.file.ReadAt(b, int64(len(anchorStub)))
-	if err != nil && !errors.Is(err, io.EOF) {
+	b := make([]byte, anchorBytes)
+	if _, err := a.file.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
 		return 0, err
 	}
-	sealed, hasMagic := bytes.CutPrefix(b, []byte(anchorMagic))
-	if !hasMagic || a.info.Size > int64(len(anchorStub)+vfs.SectorSize) { // a tree may have any bytes there
+	sealed, hasMagic := bytes.CutPrefix(b[len(anchorStub):], []byte(anchorMagic))
+	// A tree may have all but the first sector of an anchor, but it is longer.
+	if !bytes.HasPrefix(b, anchorStub[:vfs.SectorSize]) && (!hasMagic || a.info.Size > anchorBytes) {
 		return 0, errNoAnchor
 	}
-	fields, isIntact := unseal([]byte(anchorMagic), sealed)
+	fields, isIntact := unseal([]byte(anchorMagic), sealed[:trailerFields])
 	if !isIntact {
 		return 0, fmt.Errorf("%w: checksum mismatch in the ID of the log", ErrDamaged)
 	}

@@ -38,7 +38,7 @@ func (s *disk) createIfEmpty(name string, draw uint64) error {
 		return err
 	}
 	id, made := rand.Uint64(), filepath.Join(dir, newName)
-	if err := writeAnchor(s.fs, made, id); err != nil {
+	if err := writeFile(s.fs, made, anchorContent(id)); err != nil {
 		return err
 	}
 	first := metadata{self: paxos.NodeID{Name: name, Incarnation: draw}, incarnation: draw - 1} // open increments it to draw

@@ -42,6 +42,8 @@ type disk struct {
 	lock   vfs.File
 	anchor anchor
 	log    *seglog.Log
+	// conversion is nil unless one is due. Until then it changes log and anchor.
+	conversion atomic.Pointer[conversion]
 	// metadata is what the log has, or will have after the next commit.
 	metadata metadata
 

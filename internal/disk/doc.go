@@ -20,7 +20,8 @@
 // separate records, and so is each slot (record.go). Everything else is the log's state
 // (metadata.go).
 //
-// Formats 1 to 6 have a B+tree in paxoskv.db, which package tree reads. A start converts them.
+// Formats 1 to 6 have a B+tree in paxoskv.db, which package tree reads. A start converts them
+// (conversion.go).
 //
 // # Corruption
 //

@@ -20,7 +20,7 @@ func (s *disk) InterruptLoad() { s.isInterrupted.Store(true) }
 // Load calls f with the member state, and then with the records and slots. If it returns an error,
 // the caller must discard what it has received.
 func (s *disk) Load(f func(paxos.Write)) error {
-	if err := s.checkUsable(); err != nil {
+	if err := s.Convert(); err != nil {
 		return err
 	}
 	if s.isStarted {

@@ -16,8 +16,8 @@ import (
 // is draw, or one above the last incarnation if that is higher. Errors wrap the sentinel errors of
 // this package where one applies.
 //
-// Open verifies only the metadata and the last commit. Load verifies the rest while it reads the
-// records, and then completes the start.
+// Open verifies only the metadata and the last commit. Load converts an earlier format, verifies
+// the rest while it reads the records, and then completes the start.
 func Open(dir, name string, draw uint64) (Store, error) {
 	if err := makeDirectory(dir); err != nil {
 		return nil, wrapError(filepath.Join(dir, FileName), err)
@@ -81,25 +81,37 @@ func (s *disk) lockDirectory() (err error) {
 
 // isUnused reports whether the node has never written any state, and so has never been a member,
 // promised or voted.
-func (s *disk) isUnused() bool { return s.log.IsEmpty() && len(s.metadata.member) == 0 }
+func (s *disk) isUnused() bool {
+	if t := s.unconverted(); t != nil {
+		return t.IsUnused
+	}
+	return s.log.IsEmpty() && len(s.metadata.member) == 0 && len(s.metadata.conversion) == 0
+}
 
-// openFiles opens the anchor and the log, and reads the metadata.
-func (s *disk) openFiles(isReadOnly bool) (err error) {
+// openFiles opens the anchor and the log, or a tree, and reads the metadata.
+func (s *disk) openFiles(isReadOnly bool) error {
 	a := &s.anchor
 	if err := a.open(s.fs, s.path, isReadOnly); err != nil {
-		return err
-	}
-	a.id, err = a.readID()
-	if errors.Is(err, errNoAnchor) {
-		return ErrForeign
-	} else if err != nil {
 		return err
 	}
 	prefix, err := a.logPrefix(s.fs)
 	if err != nil {
 		return err
 	}
-	s.log, err = seglog.Open(seglog.Options{FS: s.fs, Prefix: prefix, ID: a.id, IsReadOnly: isReadOnly, SegmentBytes: s.segmentBytes})
+	a.id, err = a.readID()
+	o := seglog.Options{FS: s.fs, Prefix: prefix, ID: a.id, IsReadOnly: isReadOnly, SegmentBytes: s.segmentBytes}
+	switch {
+	case errors.Is(err, errNoAnchor):
+		return s.openTree(o)
+	case err != nil:
+		return err
+	}
+	return s.openConverted(o)
+}
+
+// openLog opens the log, and reads the metadata.
+func (s *disk) openLog(o seglog.Options) (err error) {
+	s.log, err = seglog.Open(o)
 	if err != nil {
 		return err
 	}

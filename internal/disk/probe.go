@@ -21,6 +21,9 @@ func (s *disk) Probe() error {
 
 // CheckPaths implements Prober.
 func (s *disk) CheckPaths() error {
+	if s.conversion.Load() != nil {
+		return nil
+	}
 	if err := s.anchor.check(s.fs); err != nil {
 		return err
 	}

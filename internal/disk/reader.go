@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,9 +15,21 @@ import (
 // index is in memory. No node can start on the directory until Close. A Reader is not safe for
 // concurrent use.
 type Reader struct {
+	records
 	disk      *disk
 	member    paxos.MemberState
 	collected [paxos.Slots]paxos.Ballot
+}
+
+// records are those of a log, or of a tree.
+type records interface {
+	// Has reports whether a key has an accepted entry or a provisional vote.
+	Has(paxos.Key) (bool, error)
+	// Record returns the accepted entry and the provisional vote of a key, without its promise.
+	Record(paxos.Key) (paxos.KeyRecord, error)
+	// EachKey calls f once for each key with a prefix for which Has is true, in no order, until f
+	// fails.
+	EachKey(prefix paxos.Key, f func(paxos.Key) error) error
 }
 
 // OpenReader opens a data directory, and verifies it as Open and Load do.
@@ -36,6 +49,11 @@ func (r *Reader) open() error {
 	} else if err != nil {
 		return err
 	}
+	if t := s.unconverted(); t != nil {
+		r.records, r.member = t, *cmp.Or(t.Member, new(paxos.MemberState))
+		return t.Load(r.keepMetadata)
+	}
+	r.records = logRecords{s.log}
 	return s.load(s.log.Load, r.keepMetadata)
 }
 
@@ -57,38 +75,37 @@ func (r *Reader) Member() paxos.MemberState { return r.member }
 // Collected returns the highest ballot of a collected tombstone in the hash slot of a key.
 func (r *Reader) Collected(key paxos.Key) paxos.Ballot { return r.collected[paxos.SlotOf(key)] }
 
-// Has reports whether a key has an accepted entry or a provisional vote.
-func (r *Reader) Has(key paxos.Key) (bool, error) {
+// Close closes the files and releases the lock. Nothing was written, so it ignores errors.
+func (r *Reader) Close() { _ = r.disk.Close() }
+
+// logRecords implements records for a loaded log.
+type logRecords struct{ log *seglog.Log }
+
+func (r logRecords) Has(key paxos.Key) (bool, error) {
 	record, err := r.Record(key)
 	return record.Held.Entry != nil || record.Provisional != nil, err
 }
 
-// Record returns the accepted entry and the provisional vote of a key, without its promise.
-func (r *Reader) Record(key paxos.Key) (paxos.KeyRecord, error) {
-	accepted, err := readWrite(r.disk.log, nameOf(kindVote, key))
+func (r logRecords) Record(key paxos.Key) (paxos.KeyRecord, error) {
+	accepted, err := readWrite(r.log, nameOf(kindVote, key))
 	if err != nil {
 		return paxos.KeyRecord{}, err
 	}
-	voted, err := readWrite(r.disk.log, nameOf(kindProvisional, key))
+	voted, err := readWrite(r.log, nameOf(kindProvisional, key))
 	return paxos.KeyRecord{Key: key, Held: accepted.Record.Held, Provisional: voted.Record.Provisional}, err
 }
 
-// EachKey calls f once for each key with a prefix for which Has is true, in no order, until f
-// fails.
-func (r *Reader) EachKey(prefix paxos.Key, f func(paxos.Key) error) error {
-	return r.disk.log.Each(func(record *seglog.Record) error {
+func (r logRecords) EachKey(prefix paxos.Key, f func(paxos.Key) error) error {
+	return r.log.Each(func(record *seglog.Record) error {
 		key := paxos.Key(record.Key)
 		if record.Kind != kindVote && record.Kind != kindProvisional || !strings.HasPrefix(record.Key, string(prefix)) {
 			return nil
 		}
 		if record.Kind == kindProvisional {
-			if vote, err := readWrite(r.disk.log, nameOf(kindVote, key)); vote.Kind != 0 || err != nil {
+			if vote, err := readWrite(r.log, nameOf(kindVote, key)); vote.Kind != 0 || err != nil {
 				return err
 			}
 		}
 		return f(key)
 	})
 }
-
-// Close closes the files and releases the lock. Nothing was written, so it ignores errors.
-func (r *Reader) Close() { _ = r.disk.Close() }

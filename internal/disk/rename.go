@@ -67,6 +67,9 @@ func (s *disk) rename(n Names) (r Renamed, err error) {
 	if now.state != nil && now.state.Config != nil {
 		r.Cluster = now.state.Config.Cluster
 	}
+	if err := s.convert(); err != nil {
+		return r, err
+	}
 	tied, err := s.loadTied(n)
 	if err != nil {
 		return r, err

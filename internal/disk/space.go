@@ -20,7 +20,12 @@ type SpaceKeeper interface {
 }
 
 // Space implements Store.
-func (s *disk) Space() Space { return s.log.Space() }
+func (s *disk) Space() Space {
+	if c := s.conversion.Load(); c != nil {
+		return Space{Files: c.bytes, Used: c.bytes}
+	}
+	return s.log.Space()
+}
 
 // SetSpaceWaiter implements SpaceKeeper.
 func (s *disk) SetSpaceWaiter(w SpaceWaiter) {
@@ -30,7 +35,7 @@ func (s *disk) SetSpaceWaiter(w SpaceWaiter) {
 }
 
 // NeedsReclaim implements SpaceKeeper.
-func (s *disk) NeedsReclaim() bool { return s.log.NeedsReclaim() }
+func (s *disk) NeedsReclaim() bool { return s.conversion.Load() == nil && s.log.NeedsReclaim() }
 
 // Reclaim implements SpaceKeeper.
 func (s *disk) Reclaim() (hasMore bool, err error) {

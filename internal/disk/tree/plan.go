@@ -9,6 +9,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
+// minPageSize is the page size of a tree that has a Plan, or less. Of its first page, the tree uses
+// only the first sector.
+const minPageSize = 4096
+
 // A Plan has what is needed to read the values of a verified tree without its meta pages and
 // branches. It takes two bits for each page.
 type Plan struct {
@@ -33,6 +37,9 @@ type planHeader struct {
 // has verified so far, and stops if that fails.
 func (t *Tree) Plan(progress func(verified int64) error) (*Plan, error) {
 	last, checker := t.snapshot, new(treeChecker)
+	if last.pageSize < minPageSize {
+		return nil, fmt.Errorf("%w: no release has written pages of %d bytes", fault.ErrForeign, last.pageSize)
+	}
 	p := &Plan{snapshot: last, journals: t.journals, planHeader: planHeader{PageSize: uint64(last.pageSize), Pages: last.pages,
 		Keys: t.keys, Journals: t.journals.journalLayout, LastCommit: t.journals.lastCommit}}
 	err := t.verify(checker, func(c change, _ paxos.Write) error {
