@@ -1,0 +1,198 @@
+//go:build unix
+
+package disk
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/disk/fault"
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// stateFiles are the files of a usedStore: the anchor, a sealed segment and the tail.
+var stateFiles = []string{FileName, FileName + ".log-00000001", FileName + ".log-00000002"}
+
+// usedStore returns a store with the keys "first" and "second", in two segments.
+func usedStore(t *testing.T, dir string) *disk {
+	s := openSmall(t, dir, 1, smallSegment)
+	require.NoError(t, s.Append([]paxos.Write{record("first", 1, smallSegment/2)}))
+	require.NoError(t, s.Append([]paxos.Write{record("second", 1, smallSegment/2)}))
+	require.Len(t, segmentsIn(t, vfs.OS{}, dir), 2)
+	return s
+}
+
+func requireUsed(t *testing.T, s Store) {
+	t.Helper()
+	require.Subset(t, loaded(t, s), []paxos.Write{record("first", 1, smallSegment/2), record("second", 1, smallSegment/2)})
+}
+
+// settle appends for so long that the store no longer checks each file after a write.
+func settle(t *testing.T, s *disk) {
+	for i := range uint64(2) {
+		require.NoError(t, s.Append([]paxos.Write{record("settled", 1+i, 1)}))
+		time.Sleep(25 * time.Millisecond)
+	}
+}
+
+func TestNoWriteSucceedsWithoutItsFiles(t *testing.T) {
+	t.Parallel()
+	changes := map[string]func(dir string) error{
+		"directory removed": os.RemoveAll,
+		"directory renamed": func(dir string) error { return os.Rename(dir, dir+".old") },
+		"directory swapped for a copy": func(dir string) error {
+			require.NoError(t, os.Rename(dir, dir+".old"))
+			return os.CopyFS(dir, os.DirFS(dir+".old"))
+		},
+		"directory replaced by a file": func(dir string) error {
+			require.NoError(t, os.RemoveAll(dir))
+			return os.WriteFile(dir, nil, 0o600)
+		},
+	}
+	for _, name := range stateFiles {
+		changes[name+" removed"] = func(dir string) error { return os.Remove(filepath.Join(dir, name)) }
+		changes[name+" replaced"] = func(dir string) error {
+			require.NoError(t, os.CopyFS(dir+".copy", os.DirFS(dir)))
+			return os.Rename(filepath.Join(dir+".copy", name), filepath.Join(dir, name))
+		}
+	}
+	for what, change := range changes {
+		for how, operation := range operations {
+			dir := filepath.Join(memoryDir(t), "data")
+			s := usedStore(t, dir)
+			if how == "append" {
+				settle(t, s)
+			}
+			require.NoError(t, s.CheckPaths())
+			require.NoError(t, change(dir))
+			require.ErrorIs(t, s.CheckPaths(), ErrMissing, what)
+			err := operation(s)
+			require.ErrorIs(t, err, ErrMissing, "%s, %s", what, how)
+			require.ErrorContains(t, err, dir)
+		}
+	}
+}
+
+// cp writes into the existing file, so the path still leads to the open file. Its source is older,
+// or belongs to another directory, or is empty.
+func TestNoWriteSucceedsAfterFileIsOverwritten(t *testing.T) {
+	other := memoryDir(t)
+	usedStore(t, other)
+	for _, name := range stateFiles {
+		for how, operation := range operations {
+			for _, source := range []string{"older", "foreign", "empty"} {
+				dir := memoryDir(t)
+				s := usedStore(t, dir)
+				sources := map[string][]byte{"older": contentsOf(t, dir)[name], "foreign": contentsOf(t, other)[name]}
+				require.NoError(t, s.Append([]paxos.Write{record("third", 1, 10)}))
+				path := filepath.Join(dir, name)
+				require.NoError(t, os.WriteFile(path, sources[source], 0o600))
+				require.NoError(t, os.Chtimes(path, time.Time{}, time.Now().Add(time.Second))) // file times are coarse
+				if source == "older" && name != stateFiles[2] {
+					require.NoError(t, operation(s), "%s has not changed", name)
+					continue
+				}
+				require.ErrorIs(t, s.CheckPaths(), ErrDamaged, "%s, %s", name, source)
+				require.ErrorIs(t, operation(s), ErrDamaged, "%s, %s, %s", name, how, source)
+				require.ErrorIs(t, s.Append(nil), ErrFailed)
+			}
+		}
+	}
+}
+
+func TestStoreRecoversWhenDirectoryIsMovedBack(t *testing.T) {
+	dir, meanwhile := filepath.Join(memoryDir(t), "data"), record("meanwhile", 1, 3*smallSegment)
+	s := usedStore(t, dir)
+	require.NoError(t, os.Rename(dir, dir+".old"))
+	require.NoError(t, os.Mkdir(dir, 0o700))
+	require.ErrorIs(t, s.Append([]paxos.Write{meanwhile}), ErrMissing)
+	require.NoError(t, os.Remove(dir), "the store has created a file in another directory")
+	require.NoError(t, os.Rename(dir+".old", dir))
+	require.NoError(t, s.Probe())
+	require.NoError(t, operations["rotation"](s))
+	require.NoError(t, s.Close())
+	require.Contains(t, loaded(t, open(t, dir, 2)), meanwhile)
+}
+
+// The next start needs neither the lock file, the reserve, the times of the files nor the working
+// directory.
+func TestHarmlessChangesAreAccepted(t *testing.T) {
+	top := t.TempDir()
+	t.Chdir(top)
+	s := usedStore(t, "data")
+	require.NoError(t, os.CopyFS("backup", os.DirFS("data")))
+	spares, err := filepath.Glob("data/*.spare-*")
+	require.NoError(t, err)
+	require.NotEmpty(t, spares)
+	for _, path := range append(spares, filepath.Join("data", lockName)) {
+		require.NoError(t, os.Remove(path))
+	}
+	for _, name := range stateFiles {
+		require.NoError(t, os.Chtimes(filepath.Join("data", name), time.Unix(1, 0), time.Unix(1, 0)))
+		require.NoError(t, os.Link(filepath.Join("data", name), name))
+	}
+	t.Chdir(t.TempDir())
+	for how, operation := range operations {
+		require.NoError(t, operation(s), how)
+	}
+	require.NoError(t, s.Close())
+	for _, name := range []string{"data", "backup"} {
+		requireUsed(t, open(t, filepath.Join(top, name), 2))
+	}
+}
+
+func TestAnchorMayBeLink(t *testing.T) {
+	for pattern, isLogMoved := range map[string]bool{FileName + "*": true, FileName: false} {
+		dir, elsewhere := memoryDir(t), memoryDir(t)
+		require.NoError(t, usedStore(t, dir).Close())
+		paths, err := filepath.Glob(filepath.Join(dir, pattern))
+		require.NoError(t, err)
+		for _, path := range paths {
+			require.NoError(t, os.Rename(path, filepath.Join(elsewhere, filepath.Base(path))))
+		}
+		require.NoError(t, os.Symlink(filepath.Join("..", filepath.Base(elsewhere), FileName), filepath.Join(dir, FileName)))
+		require.Equal(t, 2, requireReaderEqualsLoad(t, dir, ""))
+
+		s := openSmall(t, dir, 1, smallSegment)
+		require.NoError(t, operations["rotation"](s))
+		requireUsed(t, s)
+		require.Equal(t, isLogMoved, len(segmentsIn(t, vfs.OS{}, dir)) == 0)
+		require.Equal(t, isLogMoved, len(segmentsIn(t, vfs.OS{}, elsewhere)) > 2)
+		require.NoError(t, os.Remove(filepath.Join(elsewhere, FileName)))
+		require.ErrorIs(t, s.Probe(), ErrMissing)
+	}
+}
+
+// Each proper subset of a node's files is rejected, and stays as it is, so that the missing files
+// can be put back.
+func TestIncompleteDirectoryIsRejected(t *testing.T) {
+	for removed := 1; removed < 1<<len(stateFiles); removed++ {
+		dir, aside := memoryDir(t), memoryDir(t)
+		s := usedStore(t, dir)
+		if removed == 1<<len(stateFiles)-1 { // only the marks remain
+			require.NoError(t, s.SaveMarks(paxos.SavedMarks{}))
+		}
+		require.NoError(t, s.Close())
+		move := func(from, to string) {
+			for i, name := range stateFiles {
+				if removed>>i&1 == 1 {
+					require.NoError(t, os.Rename(filepath.Join(from, name), filepath.Join(to, name)))
+				}
+			}
+		}
+		move(dir, aside)
+		before := contentsOf(t, dir)
+		_, err := Open(dir, nodeA, 2)
+		require.ErrorIs(t, err, ErrDamaged, "%03b", removed)
+		require.ErrorContains(t, err, "is missing")
+		require.ErrorContains(t, err, fault.ResetAdvice)
+		require.Equal(t, before, contentsOf(t, dir))
+		move(aside, dir)
+		requireUsed(t, open(t, dir, 2))
+	}
+}

@@ -1,0 +1,125 @@
+package disk
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/disk/fault"
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+func contentsOf(t *testing.T, dir string) map[string][]byte {
+	entries, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	contents := make(map[string][]byte)
+	for _, e := range entries {
+		contents[e.Name()], err = os.ReadFile(filepath.Join(dir, e.Name()))
+		require.NoError(t, err)
+	}
+	return contents
+}
+
+// requireReaderEqualsLoad compares the keys with a prefix, and returns their number.
+func requireReaderEqualsLoad(t *testing.T, dir string, prefix paxos.Key) int {
+	before := contentsOf(t, dir)
+	r, err := OpenReader(dir)
+	require.NoError(t, err)
+	got, want := make(map[paxos.Key]paxos.KeyRecord), make(map[paxos.Key]paxos.KeyRecord)
+	require.NoError(t, r.EachKey(prefix, func(key paxos.Key) (err error) {
+		require.NotContains(t, got, key)
+		got[key], err = r.Record(key)
+		return err
+	}))
+	r.Close()
+	require.Equal(t, before, contentsOf(t, dir))
+
+	s, err := Open(dir, r.Self().Name, 1)
+	require.NoError(t, err)
+	defer s.Close()
+	require.NoError(t, s.Load(func(w paxos.Write) {
+		switch key := w.Record.Key; {
+		case w.Kind == paxos.WriteMember:
+			require.Equal(t, *w.Member, r.Member())
+		case w.Kind == paxos.WriteSlot:
+			require.Equal(t, w.Slot.Collected, r.collected[w.Slot.Slot])
+		case !strings.HasPrefix(string(key), string(prefix)):
+		case w.Kind == paxos.WriteRecord:
+			want[key] = paxos.KeyRecord{Key: key, Held: w.Record.Held}
+		case w.Kind == paxos.WriteProvisional:
+			want[key] = paxos.KeyRecord{Key: key, Held: want[key].Held, Provisional: w.Record.Provisional}
+		}
+	}))
+	require.Equal(t, want, got)
+	return len(got)
+}
+
+func TestReaderHasWhatLoadHas(t *testing.T) {
+	keys := 0
+	for seed := range uint64(10) {
+		dir, random := memoryDir(t), rand.New(rand.NewPCG(seed, 0))
+		s := openSmall(t, dir, 1, smallSegment)
+		for range 40 {
+			provisional := provisionalVote(fmt.Sprintf("key%d-", random.IntN(40)), 200)
+			require.NoError(t, s.Append(append(drawWrites(random), provisional)))
+		}
+		require.NoError(t, s.Close())
+		keys += requireReaderEqualsLoad(t, dir, []paxos.Key{"", "key1"}[seed%2])
+	}
+	require.Greater(t, keys, 50)
+}
+
+func TestReaderAndNodeExcludeEachOther(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := open(t, dir, 1)
+	_, err := OpenReader(dir)
+	require.ErrorIs(t, err, ErrLocked)
+	require.NoError(t, s.Close())
+
+	r, err := OpenReader(dir)
+	require.NoError(t, err)
+	defer r.Close()
+	_, err = Open(dir, nodeA, 1)
+	require.ErrorIs(t, err, ErrLocked)
+	require.Error(t, r.disk.anchor.file.Truncate(0), "the anchor is open for writing")
+	require.Error(t, r.disk.log.Probe(), "the log is open for writing")
+}
+
+func TestReaderRejectsDamage(t *testing.T) {
+	dir := memoryDir(t)
+	s := open(t, dir, 1)
+	require.NoError(t, s.Append([]paxos.Write{record("first", 1, 5000)}))
+	require.NoError(t, s.Append([]paxos.Write{record("second", 1, 1)}))
+	require.NoError(t, s.Close())
+	segment := segmentsIn(t, vfs.OS{}, dir)[0]
+	requireRefusal := func(want error) {
+		_, err := OpenReader(dir)
+		require.ErrorIs(t, err, want)
+		require.NotContains(t, err.Error(), fault.ResetAdvice, "the directory may be the last copy")
+	}
+	corrupt(t, segment, "vvvv")
+	requireRefusal(ErrDamaged)
+	require.NoError(t, os.Remove(segment))
+	requireRefusal(ErrDamaged)
+	require.NoError(t, os.Remove(filepath.Join(dir, FileName)))
+	requireRefusal(fs.ErrNotExist)
+}
+
+// corrupt flips a bit in each occurrence of a text in a file.
+func corrupt(t *testing.T, path, text string) {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.True(t, bytes.Contains(content, []byte(text)))
+	flipped := append([]byte{text[0] ^ 1}, text[1:]...)
+	require.NoError(t, os.WriteFile(path, bytes.ReplaceAll(content, []byte(text), flipped), 0o600))
+}
