@@ -118,7 +118,7 @@ func (d *diagnosis) seatState(c *cluster, s status.Seat) (state string, there, v
 func checkFailedStores(d *diagnosis) {
 	for _, n := range d.reporting {
 		if n.Report.Failed != "" {
-			d.add(Warning, "Start the node again under the same name; if the disk was the cause, repair it or free some space first. For a rejected data file, see docs/operating/disk-failure.md",
+			d.add(Warning, "Start the node again under the same name; if the disk was the cause, repair it or free some space first. For a rejected data directory, see docs/operating/disk-failure.md",
 				"the store on %s has failed: %s", n.Name, n.Report.Failed)
 			continue
 		}

@@ -30,7 +30,7 @@ type diskHealth struct {
 	// none. It implies stalled.
 	missing string
 	// spaceWaiters is the number of writes that wait for space, and noSpace the error of the
-	// latest. One may belong to a checkpoint, and so to no operation.
+	// latest.
 	spaceWaiters int
 	noSpace      string
 	// watchdog fires when the operation has taken status.DiskStallTimeout.

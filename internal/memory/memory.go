@@ -21,7 +21,7 @@ const (
 	maxHeapPercent = 95
 )
 
-// minHeadroom is the least memory beside the live heap, in bytes. The changes of a checkpoint and
+// minHeadroom is the least memory beside the live heap, in bytes. The buffers of the disk and
 // the runtime need about as much in a small process as in a large one.
 const minHeadroom = 48 << 20
 

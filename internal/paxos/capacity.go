@@ -45,8 +45,8 @@ type Space struct {
 	// Incarnation is the sender's current incarnation, and Serial orders its announcements.
 	Incarnation, Serial uint64
 	Gauges              [Resources]Gauge
-	// MaxWrite, unless it is 0, limits the growth of one write, because the room on the disk may be
-	// fragmented.
+	// MaxWrite, unless it is 0, limits the growth of one write. Only release 0.6 sets it, because
+	// the room on its disk may be fragmented.
 	MaxWrite int64
 	// Keys is the number of live entries.
 	Keys       int64

@@ -22,7 +22,7 @@ const (
 	// characters.
 	textFactor = 4
 	// writeFactor is for the copies of a new value: its encoding, its entry, and its record in the
-	// journal.
+	// log.
 	writeFactor = 3
 	// replyFactor is for a member's reply with an entry: the frame, and the decoded entry.
 	replyFactor = 2

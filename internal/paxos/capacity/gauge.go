@@ -10,7 +10,7 @@ import (
 // Unlimited is the room of a node without limits. Sums of a few such sizes do not overflow.
 const Unlimited = math.MaxInt64 / 16
 
-// diskFactor is the most bytes that a stored byte takes on the disk, in the journal and the tree.
+// diskFactor bounds the bytes that a stored byte takes on a disk, also on that of release 0.6.
 const diskFactor = 3
 
 // warningPercent is the part of a limit from which a node is nearly full.
@@ -116,7 +116,7 @@ func needed(node, member *paxos.Space, r paxos.Resource) int64 {
 	case r == paxos.Disk && member.Gauges[r].Limit == 0:
 		return stored * diskFactor / 2
 	case r == paxos.Disk:
-		return min(used, stored*diskFactor) // deletions leave sparse pages, which are not copied
+		return min(used, stored*diskFactor) // release 0.6 also counts sparse pages
 	case r == paxos.Memory && member.Persistent && !node.Persistent:
 		return max(used, stored)
 	case r == paxos.Memory && node.Persistent && !member.Persistent:
