@@ -3,6 +3,7 @@ package disk
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/paxoskv/paxoskv/internal/disk/tree"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
@@ -19,6 +20,8 @@ const minRelease = 16 << 10
 type conversionRoom struct {
 	fs   vfs.FS
 	file vfs.File
+	// dir is the directory of the log.
+	dir string
 	// length is that of the file, and unread that of its part which is still needed.
 	length, unread int64
 	// total is the length that the file and the log may have together; 0 before the first batch.
@@ -36,7 +39,8 @@ type unusedRange struct {
 }
 
 func newConversionRoom(c *conversion) conversionRoom {
-	r := conversionRoom{fs: c.fs, file: c.anchor.file, length: c.anchor.info.Size, unread: c.plan.Unread(c.plan.First())}
+	r := conversionRoom{fs: c.fs, file: c.anchor.file, dir: filepath.Dir(c.logOptions.Prefix),
+		length: c.anchor.info.Size, unread: c.plan.Unread(c.plan.First())}
 	for i, path := range c.journalPaths() {
 		for _, sectors := range c.plan.ObsoleteSectors(i) {
 			r.unused = append(r.unused, unusedRange{path, sectors})
@@ -66,13 +70,24 @@ func (r *conversionRoom) truncate(length int64) error {
 	return r.file.Truncate(length)
 }
 
+// maxBatch returns a small part of the space that is left, because another program may take what is
+// released for a batch.
+func (r *conversionRoom) maxBatch() int64 {
+	const batches, shortest = 32, 64 << 10
+	volume, available := r.fs.Space(r.dir)
+	if volume == 0 {
+		return maxConversionBatch
+	}
+	return max((available+r.length-r.unread)/batches, shortest)
+}
+
 // retry runs a write, and repeats it while it lacks space and more can be released.
 func (r *conversionRoom) retry(attempt func() error) error { return r.retryAfter(attempt(), attempt) }
 
 // retryAfter is retry after a first attempt that has returned err. It is a SpaceWaiter. The amount
 // grows, because a released range may have had no blocks.
 func (r *conversionRoom) retryAfter(err error, attempt func() error) error {
-	for bytes := r.needed + minRelease; vfs.LacksSpace(err) && (r.length > r.unread || len(r.unused) > 0); bytes *= 2 {
+	for bytes := r.needed + minRelease; vfs.LacksSpace(err) && (r.length > r.unread || len(r.unused) > 0); bytes += bytes / 4 {
 		if err := r.release(bytes); err != nil {
 			return err
 		}
