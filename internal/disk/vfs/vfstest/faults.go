@@ -4,8 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"math/bits"
-
-	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 )
 
 // ErrCrashed is the result of every call from a crash until Kill or PowerCut.
@@ -143,11 +141,11 @@ func (s *FS) dueFault(op Op) (err error) {
 }
 
 // partOf returns how much of a range a call handles: all of it, or, if it fails, the part before
-// any boundary of a sector.
-func (s *FS) partOf(at, length int64, injected error) int64 {
+// any multiple of a unit.
+func (s *FS) partOf(at, length, unit int64, injected error) int64 {
 	if injected == nil {
 		return length
 	}
 	end := at + s.random.Int64N(length+1)
-	return max(0, end-end%vfs.SectorSize-at)
+	return max(0, end-end%unit-at)
 }

@@ -51,7 +51,7 @@ func (f *file) ReadAt(into []byte, at int64) (n int, err error) {
 // WriteAt writes a part of the data if it fails.
 func (f *file) WriteAt(data []byte, at int64) (n int, err error) {
 	err = f.call(OpWrite, func(injected error) error {
-		length := f.fs.partOf(at, int64(len(data)), injected)
+		length := f.fs.partOf(at, int64(len(data)), vfs.SectorSize, injected)
 		length, err := f.fs.allocate(f.inode, at, length, f.fs.options.CopyOnWrite)
 		n = int(length)
 		f.inode.write(data[:n], at)
@@ -64,7 +64,7 @@ func (f *file) WriteAt(data []byte, at int64) (n int, err error) {
 // Allocate allocates a part of the range if it fails.
 func (f *file) Allocate(at, length int64) error {
 	return f.call(OpAllocate, func(injected error) error {
-		length, err := f.fs.allocate(f.inode, at, f.fs.partOf(at, length, injected), false)
+		length, err := f.fs.allocate(f.inode, at, f.fs.partOf(at, length, BlockSize, injected), false)
 		if length > 0 {
 			f.inode.extend(at + length)
 		}
@@ -98,7 +98,7 @@ func (f *file) Truncate(length int64) error {
 func (f *file) Deallocate(at, length int64) error {
 	return f.call(OpTruncate, unlessInjected(func() error {
 		f.inode.write(make([]byte, max(0, min(length, f.inode.length-at))), at)
-		f.fs.free(f.inode, roundUp(at, BlockSize), (at+length)/BlockSize)
+		f.fs.free(f.inode, roundUp(at, BlockSize), (at+length)/BlockSize, hole)
 		return nil
 	}))
 }

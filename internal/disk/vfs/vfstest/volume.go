@@ -20,7 +20,8 @@ type volume struct {
 type block int8
 
 const (
-	hole block = iota
+	hole   block = iota
+	cutOff       // a hole that a truncation has left, which a power cut may undo
 	allocated
 	copied // allocated, and written since the last sync on a copy-on-write volume
 )
@@ -118,10 +119,10 @@ func (s *FS) takeBlock() error {
 }
 
 // free frees a range of blocks.
-func (s *FS) free(n *inode, first, end int64) {
+func (s *FS) free(n *inode, first, end int64, as block) {
 	for i := first; i < min(end, int64(len(n.blocks))); i++ {
-		if n.blocks[i] != hole {
-			n.blocks[i] = hole
+		if n.blocks[i] >= allocated {
+			n.blocks[i] = as
 			s.used--
 		}
 	}
@@ -143,7 +144,7 @@ func (s *FS) freeCopies(n *inode) {
 
 func (s *FS) truncate(n *inode, length int64) {
 	n.truncate(length)
-	s.free(n, roundUp(length, BlockSize), int64(len(n.blocks)))
+	s.free(n, roundUp(length, BlockSize), int64(len(n.blocks)), cutOff)
 }
 
 func (s *FS) freeIfUnused(n *inode) {
@@ -155,7 +156,7 @@ func (s *FS) freeIfUnused(n *inode) {
 func (n *inode) countBlocks() int64 {
 	count := int64(len(n.copies))
 	for _, b := range n.blocks {
-		if b != hole {
+		if b >= allocated {
 			count++
 		}
 	}
@@ -167,8 +168,8 @@ func (n *inode) restoreBlocks() {
 	const sectorsPerBlock = BlockSize / vfs.SectorSize
 	blocks := make([]block, roundUp(n.length, BlockSize))
 	for i := range blocks {
-		if i < len(n.blocks) {
-			blocks[i] = min(n.blocks[i], allocated)
+		if i < len(n.blocks) && n.blocks[i] != hole {
+			blocks[i] = allocated
 		}
 	}
 	for index, c := range n.cached {
