@@ -99,7 +99,7 @@ func (l *Log) NeedsReclaim() bool {
 	l.measure()
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.isStarted && (l.isRefused.Load() || l.isReleased.Load() || l.nextSource(isDue) != nil)
+	return l.isStarted && (l.isRefused.Load() || l.isReleased.Load() || l.lacksSpares.Load() || l.nextSource(isDue) != nil)
 }
 
 // Reclaim restores the reserve, and runs a step of the cleaner if one is due. It reports whether it

@@ -30,9 +30,14 @@ type contents struct {
 	batches uint64
 }
 
+func (c contents) clone() contents {
+	c.records = maps.Clone(c.records)
+	return c
+}
+
 // after returns the contents after a batch.
 func (c contents) after(b *Batch) contents {
-	c.records = maps.Clone(c.records)
+	c = c.clone()
 	c.apply(b)
 	return c
 }
@@ -147,6 +152,8 @@ func trickyText(random *rand.Rand, length int) string {
 	return randomText(random, length)
 }
 
+func newRandom(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 2)) }
+
 func oneOf[T any](random *rand.Rand, all ...T) T { return all[random.IntN(len(all))] }
 
 // A bench is a started log on a simulated volume, with its model.
@@ -161,17 +168,17 @@ type bench struct {
 
 // newBench creates a log. It sets the file system, the prefix and the ID in the options.
 func newBench(t testing.TB, volume vfstest.Options, o Options) *bench {
-	b := &bench{t: t, fs: vfstest.New(volume), options: o, random: rand.New(rand.NewPCG(volume.Seed, 1))}
+	b := &bench{t: t, fs: vfstest.New(volume), options: o, random: newRandom(volume.Seed)}
 	b.options.FS, b.options.Prefix, b.options.ID = b.fs, testPrefix, testID+volume.Seed
 	require.NoError(t, Create(b.options, nil))
 	b.restart()
 	return b
 }
 
-// restart cuts the power, starts the log, and compares it with the model.
+// restart kills the process, starts the log, and compares it with the model.
 func (b *bench) restart() {
 	b.t.Helper()
-	b.fs.PowerCut()
+	b.fs.Kill()
 	l, found, err := load(b.options)
 	require.NoError(b.t, err)
 	require.Empty(b.t, found.differenceFrom(b.want))

@@ -86,11 +86,13 @@ type Log struct {
 
 	// volume and available are the last result of vfs.FS.Space.
 	volume, available atomic.Int64
-	// isRefused reports that the last allocation failed. A quota can cause that although the file
-	// system has space.
+	// isRefused reports that an allocation has failed although the file system reports space, as
+	// under a quota.
 	isRefused atomic.Bool
 	// isReleased reports that the reserve was returned to the file system.
 	isReleased atomic.Bool
+	// lacksSpares reports that the reserve could not be restored.
+	lacksSpares atomic.Bool
 
 	reserve  reserve
 	writer   writer

@@ -81,7 +81,7 @@ type schedule struct {
 }
 
 func newSchedule(t *testing.T, seed uint64, seen map[string]int) *schedule {
-	random := rand.New(rand.NewPCG(seed, 2))
+	random := newRandom(seed)
 	s := &schedule{t: t, random: random, seen: seen, possible: []contents{{}}}
 	s.keys, s.maxValue = oneOf(random, 3, 20, 60, 150), oneOf(random, 10, 300, 1500)
 	s.options = Options{Prefix: testPrefix, ID: random.Uint64(), HashBits: oneOf(random, 2, 4, 4, 0)}

@@ -137,10 +137,16 @@ func (l *Log) extend(f vfs.File, length, wanted, needed int64) (int64, error) {
 		}
 		_ = f.Truncate(length) // a longer file would only waste space
 		if !vfs.LacksSpace(err) || step <= max(needed-length, blockSize) {
-			l.isRefused.Store(vfs.LacksSpace(err))
+			l.noteRefusal(err, step)
 			return length, err
 		}
 	}
+}
+
+// noteRefusal sets isRefused after the allocation of some bytes has failed.
+func (l *Log) noteRefusal(err error, bytes int64) {
+	l.measure()
+	l.isRefused.Store(vfs.LacksSpace(err) && (l.volume.Load() == 0 || l.available.Load() >= bytes))
 }
 
 // restoreReserveIfDue is restoreReserve after a rotation.
@@ -170,6 +176,7 @@ func (l *Log) restoreReserve() error {
 	l.growSpares(wanted)
 	err := l.disposeOfUnlisted(wanted)
 	l.shrinkSpares(wanted)
+	l.lacksSpares.Store(l.usage.spares < wanted)
 	if l.usage.spares >= wanted {
 		l.trim()
 	}
@@ -178,7 +185,8 @@ func (l *Log) restoreReserve() error {
 }
 
 // wantedSpares returns the length that the spare files should have. The cleaner needs room for the
-// live records of a segment, which a long value or an earlier limit may have made long.
+// live records of a segment, which a long value or an earlier limit may have made long. In a
+// large log, it also needs room for so much garbage that some segment is worth cleaning.
 func (l *Log) wantedSpares() int64 {
 	size := l.reserveSize()
 	if size == 0 {
@@ -188,7 +196,7 @@ func (l *Log) wantedSpares() int64 {
 	for _, g := range l.sealed() {
 		longest = max(longest, g.needed())
 	}
-	return max(size, longest+size/2)
+	return max(size, longest+size/2, l.usage.live/minGarbageDivisor)
 }
 
 // growSpares allocates spare files up to a total length, as far as there is space.
@@ -207,7 +215,7 @@ func (l *Log) growSpares(wanted int64) {
 			return l.extend(f, length, min(length+lacking, limit), min(length+min(lacking, minAllocation), limit))
 		})
 		if err != nil {
-			l.isRefused.Store(vfs.LacksSpace(err))
+			l.noteRefusal(err, min(lacking, minAllocation, limit))
 			return
 		}
 	}

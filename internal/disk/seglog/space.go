@@ -155,6 +155,19 @@ func (d demand) mustStayFree() int64 {
 	return 0
 }
 
+// freeFor is free for a batch that needs some room. Growth cannot count on the unused ends of
+// segments: another program may take them once they are trimmed, and leave the cleaner nothing.
+func (l *Log) freeFor(d demand, room int64) int64 {
+	if d.growth <= 0 {
+		return l.free()
+	}
+	free := l.free() - l.usage.slack
+	if room <= l.tailRoom() {
+		free += l.tail().slack()
+	}
+	return free
+}
+
 // awaitRoom returns when the tail has room for a batch.
 func (l *Log) awaitRoom(d demand, state []byte) error {
 	return l.waitAfter(l.makeRoom(d, state), d.size, func() error {
@@ -182,7 +195,10 @@ func (l *Log) makeRoom(d demand, state []byte) error {
 				continue
 			}
 		}
-		if l.free() < room+d.mustStayFree()*sixteenth && (d.hasChanges || room > l.tailRoom()) {
+		if l.freeFor(d, room) < room+d.mustStayFree()*sixteenth && (d.hasChanges || room > l.tailRoom()) {
+			if d.growth > 0 && l.trim() {
+				continue
+			}
 			return errReserveSpent
 		}
 		wasRefused := l.isRefused.Load()
