@@ -11,6 +11,8 @@ type scanner struct {
 	// window has the bytes from windowAt on. It is read in chunks of at least chunkBytes.
 	window               []byte
 	windowAt, chunkBytes int64
+	// isLost reports that the last byte before at is damaged.
+	isLost bool
 	// damage describes the first bytes that belong to no intact entry; nil if there are none.
 	damage error
 	// err is the error of the read that has ended the scan.
@@ -61,7 +63,7 @@ func (r *scanner) entryAt(offset int64) (entry, bool) {
 func (r *scanner) next() (entry, bool) {
 	for r.at < r.end && r.err == nil {
 		if e, ok := r.entryAt(r.at); ok {
-			r.at += e.size()
+			r.at, r.isLost = r.at+e.size(), false
 			return e, true
 		}
 		if r.err == nil {
@@ -71,17 +73,18 @@ func (r *scanner) next() (entry, bool) {
 	return entry{}, false
 }
 
-// skip passes over the padding of a commit, or else over a damaged byte.
+// skip passes over the padding of a commit, or else over a damaged byte. What looks like padding
+// after damage may include the beginning of an entry.
 func (r *scanner) skip() {
 	rest := r.view(r.at, min(roundUp(r.at, sectorSize), r.end)-r.at)
-	if len(rest) > 0 && rest[0] == padding && bytes.Count(rest, rest[:1]) == len(rest) {
+	if !r.isLost && len(rest) > 0 && rest[0] == padding && bytes.Count(rest, rest[:1]) == len(rest) {
 		r.at += int64(len(rest))
 		return
 	}
 	if r.damage == nil {
 		r.damage = r.segment.damaged("checksum mismatch at offset %d", r.at)
 	}
-	r.at++
+	r.at, r.isLost = r.at+1, true
 }
 
 // lastSector returns the offset of the last sector before an offset for which match is true, or -1.
