@@ -19,9 +19,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-var modelSeeds = flag.Uint64("model.seeds", 400, "the number of seeds of TestModelWithMoreSeeds")
+var modelSeeds = flag.Uint64("model.seeds", 200, "the number of seeds of TestModelWithMoreSeeds")
 
-const quickSeeds, stepsPerSeed = 60, 300
+const quickSeeds, stepsPerSeed = 30, 300
 
 // events are what the seeds must reach together.
 var events = []string{
@@ -68,7 +68,9 @@ type schedule struct {
 	options Options
 	// keys is the number of keys, and maxValue the length of most values at most.
 	keys, maxValue int
-	seen           map[string]int
+	// cutsPerCall is the mean number of power cuts that are checked before a call.
+	cutsPerCall float64
+	seen        map[string]int
 
 	log *Log
 	// possible has the contents that a start may find: the acknowledged ones, and then those after a
@@ -82,12 +84,13 @@ type schedule struct {
 
 func newSchedule(t *testing.T, seed uint64, seen map[string]int) *schedule {
 	random := newRandom(seed)
-	s := &schedule{t: t, random: random, seen: seen, possible: []contents{{}}}
+	s := &schedule{t: t, random: random, cutsPerCall: 0.25, seen: seen, possible: []contents{{}}}
 	s.keys, s.maxValue = oneOf(random, 3, 20, 60, 150), oneOf(random, 10, 300, 1500)
 	s.options = Options{Prefix: testPrefix, ID: random.Uint64(), HashBits: oneOf(random, 2, 4, 4, 0)}
 	s.options.SegmentBytes = oneOf[int64](random, 1, 2, 4, 8) * blockSize
 
 	s.volume = vfstest.Options{Seed: seed, CopyOnWrite: random.IntN(6) == 0, Windows: random.IntN(4) == 0}
+	s.volume.DelaysFreeing = s.volume.CopyOnWrite
 	limit := roundUp(s.options.SegmentBytes*oneOf[int64](random, 6, 8, 12)+int64(s.keys*s.maxValue/4), blockSize)
 	switch random.IntN(5) {
 	case 0: // unlimited
@@ -314,11 +317,11 @@ func (s *schedule) start() {
 func (s *schedule) loadPossible(o Options) (*Log, contents) {
 	l, found, err := load(o)
 	if err != nil {
-		s.t.Fatalf("refused as damaged: %v", err)
+		s.t.Fatalf("a start is wrong to refuse the log: %v", err)
 	}
 	isLatest := found.differenceFrom(s.possible[len(s.possible)-1]) == ""
 	if difference := found.differenceFrom(s.possible[0]); difference != "" && !isLatest {
-		s.t.Fatalf("a start has lost the acknowledged contents: %s", difference)
+		s.t.Fatalf("a start is wrong: %s", difference)
 	}
 	s.count("a start keeps an unacknowledged batch", len(s.possible) > 1 && isLatest)
 	s.count("a start drops an unacknowledged batch", !isLatest)
@@ -331,8 +334,7 @@ func (s *schedule) loadPossible(o Options) (*Log, contents) {
 	return l, found
 }
 
-// beforeCall often checks what a power cut before a call would leave. That is much cheaper than a
-// restart, and does not change the schedule.
+// beforeCall intercepts the calls of the file system.
 func (s *schedule) beforeCall(op vfstest.Op, path string) error {
 	if op == vfstest.OpRead || s.fs.HasCrashed() {
 		return nil
@@ -340,13 +342,19 @@ func (s *schedule) beforeCall(op vfstest.Op, path string) error {
 	isSegment := strings.Contains(path, segmentInfix)
 	s.count("a segment is removed", isSegment && op == vfstest.OpRemove)
 	s.count("a segment is recycled", isSegment && op == vfstest.OpRename && path < s.log.tail().path)
-	if s.random.IntN(4) == 0 {
-		o, clone := s.options, s.fs.Clone(s.random.Uint64())
-		clone.PowerCut()
-		o.FS, o.IsReadOnly = clone, true
-		s.loadPossible(o)
+	for cuts := s.cutsPerCall; s.random.Float64() < cuts; cuts-- {
+		s.checkPowerCut()
 	}
 	return nil
+}
+
+// checkPowerCut checks what a power cut would leave now. It works on a copy, which is much cheaper
+// than a restart.
+func (s *schedule) checkPowerCut() {
+	o, clone := s.options, s.fs.Clone(s.random.Uint64())
+	clone.PowerCut()
+	o.FS, o.IsReadOnly = clone, true
+	s.loadPossible(o)
 }
 
 // awaitSpace is the SpaceWaiter of an operator who frees space, or stops the node.

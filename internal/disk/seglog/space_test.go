@@ -157,6 +157,22 @@ func TestEvenlySpreadGarbageDoesNotStopCleaner(t *testing.T) {
 	b.restart()
 }
 
+func TestFullCopyOnWriteVolumeGetsTheReserve(t *testing.T) {
+	s := shape{8 * miB, 4 * kiB, 16}
+	b := newBench(t, vfstest.Options{Size: s.volume, CopyOnWrite: true, DelaysFreeing: true}, Options{})
+	for b.Space().Used < s.volume/4 {
+		require.NoError(t, b.putNew(s))
+	}
+	b.fs.TakeFreeSpace(false)
+	b.overwrite(s, len(b.want.records), s.volume)
+	b.restart()
+	b.deleteAll(s)
+
+	b.fs.ReturnSpace()
+	b.reclaim()
+	require.GreaterOrEqual(t, b.usage.spares, b.nominalReserve(), "the reserve is restored")
+}
+
 func TestWhatFitsAfterOneHistoryFitsAfterAnother(t *testing.T) {
 	forShapes(t, func(t *testing.T, s shape) {
 		fresh := newBench(t, vfstest.Options{Size: s.volume}, Options{})

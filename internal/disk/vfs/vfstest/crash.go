@@ -40,7 +40,7 @@ func (s *FS) PowerCut() {
 	}
 	s.unsynced, s.entries = nil, maps.Clone(s.durable)
 
-	s.used = 0
+	s.used, s.pinned = 0, 0
 	for _, path := range slices.Sorted(maps.Keys(s.entries)) {
 		n := s.entries[path]
 		n.isUnlinked = false

@@ -79,6 +79,7 @@ func (f *file) Sync() error {
 			return injected
 		case nil:
 			f.inode.sync()
+			f.fs.pinned = 0
 			f.fs.counters.Syncs++
 		default:
 			f.inode.failSync(f.fs.random)

@@ -27,6 +27,9 @@ type Options struct {
 	Quota int64
 	// CopyOnWrite makes an overwritten block need a second one until the file is synced.
 	CopyOnWrite bool
+	// DelaysFreeing keeps the blocks of a removed file unavailable until the next sync of any file
+	// or directory.
+	DelaysFreeing bool
 	// Windows refuses to rename, replace or remove an open file.
 	Windows bool
 }
@@ -210,7 +213,7 @@ func (s *FS) SyncDir(dir string) error {
 				others = append(others, c)
 			}
 		}
-		s.unsynced = others
+		s.unsynced, s.pinned = others, 0
 		s.counters.DirSyncs++
 		return nil
 	})

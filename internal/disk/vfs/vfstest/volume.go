@@ -13,6 +13,7 @@ const BlockSize = 4096
 // volume accounts for the space, in blocks.
 type volume struct {
 	used     int64 // by the files
+	pinned   int64 // by removed files
 	taken    int64 // by another program
 	isGreedy bool
 }
@@ -71,12 +72,12 @@ func (s *FS) ReturnSpace() {
 	s.taken, s.isGreedy = 0, false
 }
 
-func (s *FS) freeBlocks() int64 { return max(0, s.options.Size/BlockSize-s.used-s.taken) }
+func (s *FS) freeBlocks() int64 { return max(0, s.options.Size/BlockSize-s.used-s.pinned-s.taken) }
 
 // yieldSpace gives the other program its turn. That program cannot have the blocks whose release a
 // power cut has undone.
 func (s *FS) yieldSpace() {
-	rest := max(0, s.options.Size/BlockSize-s.used)
+	rest := max(0, s.options.Size/BlockSize-s.used-s.pinned)
 	if s.isGreedy || s.taken > rest {
 		s.taken = rest
 	}
@@ -148,8 +149,12 @@ func (s *FS) truncate(n *inode, length int64) {
 }
 
 func (s *FS) freeIfUnused(n *inode) {
-	if n.isUnlinked && n.opened == 0 {
-		s.used -= n.countBlocks()
+	if !n.isUnlinked || n.opened > 0 {
+		return
+	}
+	s.used -= n.countBlocks()
+	if s.options.DelaysFreeing {
+		s.pinned += n.countBlocks()
 	}
 }
 

@@ -1,0 +1,78 @@
+package seglog
+
+import (
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/disk/vfs/vfstest"
+)
+
+// A random schedule rarely has two faults in the right places. This test interrupts each call of a
+// short history, starts the log, and cuts the power at each call of the start and of the next
+// batch.
+func TestPowerCutAfterEachInterruptedCall(t *testing.T) {
+	for name, c := range map[string]struct {
+		err error
+		end func(*vfstest.FS)
+	}{
+		"power cut": {vfstest.ErrCrashed, (*vfstest.FS).PowerCut},
+		"kill":      {vfstest.ErrCrashed, (*vfstest.FS).Kill},
+		"error":     {syscall.EIO, (*vfstest.FS).Kill},
+		"no space":  {syscall.ENOSPC, (*vfstest.FS).PowerCut},
+	} {
+		t.Run(name, func(t *testing.T) {
+			seen := map[string]int{}
+			for call := 1; ; call++ {
+				s := newScript(t, uint64(call), seen)
+				s.fs.FailAt(call, vfstest.OpChange, c.err)
+				s.runScript()
+				if s.fs.CancelFaults() > 0 {
+					break
+				}
+				c.end(s.fs)
+				s.recoverUnderPowerCuts()
+			}
+			require.Positive(t, seen["a segment is recycled"])
+			require.Positive(t, seen["a start finds a torn commit"])
+			require.Positive(t, seen["a start finds an empty tail"])
+		})
+	}
+}
+
+// newScript returns a schedule with a started log, which makes no random calls.
+func newScript(t *testing.T, seed uint64, seen map[string]int) *schedule {
+	s := &schedule{t: t, random: newRandom(seed), seen: seen, possible: []contents{{}}}
+	s.fs = vfstest.New(vfstest.Options{Seed: seed, Size: 1 << 20})
+	s.options = Options{FS: s.fs, Prefix: testPrefix, ID: testID, SegmentBytes: 3 * blockSize}
+	require.NoError(t, Create(s.options, nil))
+	s.log, _ = s.loadPossible(s.options)
+	require.NoError(t, s.log.Start(true))
+	s.fs.Intercept(s.beforeCall)
+	return s
+}
+
+// runScript extends the tail, rotates it, and cleans and recycles segments, until a batch fails.
+func (s *schedule) runScript() {
+	for i := range 18 {
+		if i == 6 {
+			s.fs.TakeFreeSpace(true)
+		}
+		if s.commit(&Batch{Changes: []Change{put(i%3, randomText(s.random, 2500)), put(3+i, "")}}) != nil {
+			return
+		}
+	}
+}
+
+func (s *schedule) recoverUnderPowerCuts() {
+	s.cutsPerCall = 4
+	l, found := s.loadPossible(s.options)
+	s.log = l
+	require.NoError(s.t, l.Start(true))
+	s.possible = []contents{found}
+	s.fs.ReturnSpace()
+	require.NoError(s.t, l.restoreReserve())
+	require.NoError(s.t, s.commit(&Batch{Changes: []Change{put(0, randomText(s.random, 2000))}}))
+	s.checkPowerCut()
+}
