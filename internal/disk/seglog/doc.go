@@ -52,6 +52,7 @@
 // damaged. The list and the seals detect a missing segment. While the log is open, it checks that
 // its files are in place (paths.go).
 //
-// Two faults cannot be detected from the files alone: zeros in the place of sectors of the last
-// commits, and the replacement of all files, or of the tail, by an older copy.
+// Three faults cannot be detected from the files alone: zeros in the place of sectors of the last
+// commits; the replacement of all files, or of the tail, by an older copy; and a sector that
+// reverts to that of a torn commit whose entries had the same places as those of the next commit.
 package seglog

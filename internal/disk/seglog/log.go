@@ -94,6 +94,10 @@ type Log struct {
 	// lacksSpares reports that the reserve could not be restored.
 	lacksSpares atomic.Bool
 
+	// lastCommit has the bytes of the last commit from Open until Start, unless a torn commit has
+	// shown that it is durable. The page cache may drop them meanwhile: see rewriteEnd.
+	lastCommit []byte
+
 	reserve  reserve
 	writer   writer
 	cleaner  cleaner

@@ -163,6 +163,7 @@ func (l *Log) Start(withReserve bool) error {
 	if err := l.retry(l.rewriteEnd); err != nil {
 		return l.adviseOnSpace(err, 0)
 	}
+	l.lastCommit = nil
 	l.mu.Lock()
 	l.isStarted, l.hasReserve = true, withReserve
 	l.mu.Unlock()
@@ -175,7 +176,7 @@ func (l *Log) Start(withReserve bool) error {
 // erases a torn commit, whose sectors must not combine with those of the next.
 func (l *Log) rewriteEnd() error {
 	g, tail := l.segment(l.header.at.segment()), l.tail()
-	if err := rewrite(g, l.header.at.offset(), int64(l.header.length)); err != nil {
+	if err := g.rewrite(l.lastCommit, l.header.at.offset()); err != nil {
 		return err
 	}
 	if err := vfs.WriteZeros(tail.file, tail.end, tail.length-tail.end); err != nil {
@@ -186,11 +187,7 @@ func (l *Log) rewriteEnd() error {
 }
 
 // rewrite writes a range of a segment again, and syncs it.
-func rewrite(g *segment, at, length int64) error {
-	b := make([]byte, length)
-	if err := g.read(b, at); err != nil {
-		return err
-	}
+func (g *segment) rewrite(b []byte, at int64) error {
 	if _, err := g.file.WriteAt(b, at); err != nil {
 		return err
 	}
@@ -204,7 +201,11 @@ func (l *Log) Probe() error {
 	if err := g.checkWitness(g.witness); err != nil {
 		return err
 	}
-	if err := l.retry(func() error { return rewrite(g, l.header.at.offset(), sectorSize) }); err != nil {
+	sector := make([]byte, sectorSize)
+	if err := g.read(sector, l.header.at.offset()); err != nil {
+		return err
+	}
+	if err := l.retry(func() error { return g.rewrite(sector, l.header.at.offset()) }); err != nil {
 		return l.adviseOnSpace(err, 0)
 	}
 	l.paths = pathCheck{}

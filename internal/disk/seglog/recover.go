@@ -67,9 +67,11 @@ func (l *Log) isTorn(g *segment, h *header, written int64) (bool, error) {
 		return false, r.err
 	}
 	// A later commit shows that this one was synced.
-	if written <= h.end() && countBlank(r.view(h.at.offset(), r.end-h.at.offset())) > h.blankSectors {
+	commit := r.view(h.at.offset(), r.end-h.at.offset())
+	if written <= h.end() && countBlank(commit) > h.blankSectors {
 		return true, nil
 	}
+	l.lastCommit = commit
 	return false, r.damage
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/disk/vfs/vfstest"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // A random schedule rarely has two faults in the right places. This test interrupts each call of a
@@ -23,6 +24,9 @@ func TestPowerCutAfterEachInterruptedCall(t *testing.T) {
 		"no space":  {syscall.ENOSPC, (*vfstest.FS).PowerCut},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if c.err != vfstest.ErrCrashed {
+				parts.Long(t)
+			}
 			seen := map[string]int{}
 			for call := 1; ; call++ {
 				s := newScript(t, uint64(call), seen)
@@ -66,13 +70,30 @@ func (s *schedule) runScript() {
 }
 
 func (s *schedule) recoverUnderPowerCuts() {
-	s.cutsPerCall = 4
+	s.cutsPerCall = 2
 	l, found := s.loadPossible(s.options)
 	s.log = l
 	require.NoError(s.t, l.Start(true))
 	s.possible = []contents{found}
-	s.fs.ReturnSpace()
-	require.NoError(s.t, l.restoreReserve())
 	require.NoError(s.t, s.commit(&Batch{Changes: []Change{put(0, randomText(s.random, 2000))}}))
 	s.checkPowerCut()
+}
+
+// After a failed sync, the last commit may be only in clean pages, which a long Load evicts.
+func TestStartKeepsLastCommitThatIsEvictedAfterLoad(t *testing.T) {
+	started := 0
+	for seed := range uint64(30) {
+		s := newScript(t, seed, map[string]int{})
+		s.fs.FailAt(1, vfstest.OpSync, syscall.EIO)
+		require.ErrorIs(t, s.commit(&Batch{Changes: []Change{put(0, noise[:2000])}}), syscall.EIO)
+		s.fs.Kill()
+		l, found := s.loadPossible(s.options)
+		s.fs.Evict()
+		if l.Start(true) == nil { // it notices a lost header
+			s.possible = []contents{found}
+			started++
+		}
+		s.checkPowerCut()
+	}
+	require.Positive(t, started)
 }

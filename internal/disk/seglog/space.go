@@ -105,9 +105,13 @@ func (l *Log) reserveSize() int64 {
 	return l.nominalReserve()
 }
 
-// segmentLimit returns the length of a new segment. Only a single commit makes one longer.
+// segmentLimit returns the length of a new segment. Only a single commit makes one longer. Each
+// commit that retires a segment has the state, so the cleaner would not come to rest if a segment
+// held only one of them.
 func (l *Log) segmentLimit() int64 {
-	return l.nominalReserve() / segmentsPerReserve / blockSize * blockSize
+	const minStates = 4
+	forStates := roundUp(minStates*int64(len(l.about.state)), blockSize)
+	return max(l.nominalReserve()/segmentsPerReserve/blockSize*blockSize, forStates)
 }
 
 // demand is what a batch needs of the disk.

@@ -254,3 +254,15 @@ func TestWorkOfCleanerIsBounded(t *testing.T) {
 		})
 	}
 }
+
+// Each commit that retires a segment has the state, and must not fill another segment.
+func TestCleanerRestsWithStateLongerThanSegment(t *testing.T) {
+	for _, length := range []int{1000, 2000, 3000, 5000, 20_000} {
+		b := newBench(t, vfstest.Options{}, Options{SegmentBytes: blockSize})
+		for range 20 {
+			require.NoError(t, b.Commit(&Batch{State: []byte(noise[:length]), Changes: []Change{put(0, "value")}}))
+			b.reclaim()
+		}
+		require.Less(t, len(b.segments), 5)
+	}
+}
