@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -15,6 +16,8 @@ type Cursor struct {
 	page uint64
 	// read has the values of those leaves.
 	read tally
+	// journaled is the number of changes of the journals that have been read.
+	journaled uint64
 }
 
 // IsAtEnd reports whether all values have been read, and have the tally that the tree recorded.
@@ -22,7 +25,7 @@ func (c Cursor) IsAtEnd() bool { return c.page == 0 }
 
 // Append appends the encoding of c to b.
 func (c Cursor) Append(b []byte) []byte {
-	for _, n := range []uint64{c.page, c.read.Count, c.read.Digest} {
+	for _, n := range []uint64{c.page, c.read.Count, c.read.Digest, c.journaled} {
 		b = binary.BigEndian.AppendUint64(b, n)
 	}
 	return b
@@ -30,10 +33,10 @@ func (c Cursor) Append(b []byte) []byte {
 
 // ReadCursor is the reverse of Cursor.Append.
 func (p *Plan) ReadCursor(b []byte) (Cursor, error) {
-	if len(b) != 3*8 || word(b, 0) > p.Pages {
+	if len(b) != 4*8 || word(b, 0) > p.Pages || word(b, 3) > uint64(len(p.journals.sorted)) {
 		return Cursor{}, fmt.Errorf("%w: the position of the conversion is unreadable", fault.ErrDamaged)
 	}
-	return Cursor{word(b, 0), tally{word(b, 1), word(b, 2)}}, nil
+	return Cursor{word(b, 0), tally{word(b, 1), word(b, 2)}, word(b, 3)}, nil
 }
 
 // First returns the position at which nothing has been read.
@@ -43,11 +46,12 @@ func (p *Plan) First() Cursor { return Cursor{page: p.Pages} }
 // first position, that is the whole tree.
 func (p *Plan) Unread(c Cursor) int64 { return int64(c.page * p.PageSize) }
 
-// Next returns the latest values of the next leaves, and the position after them. It reads at least
-// one leaf, and stops once it has read limit bytes of the file. Each write sets one part of a
+// Next returns the next values, and the position after them. It reads at least one leaf or change,
+// and stops once it has read limit bytes. It omits replaced values. Each write sets one part of a
 // record, or a slot, and they are in no order.
 func (p *Plan) Next(c Cursor, limit int64) (ws []paxos.Write, next Cursor, err error) {
 	next = c
+	add := func(w paxos.Write) { ws = append(ws, w) }
 	visit := func(name, sealed []byte) error {
 		w, err := readKey(name, sealed)
 		if err != nil {
@@ -55,28 +59,33 @@ func (p *Plan) Next(c Cursor, limit int64) (ws []paxos.Write, next Cursor, err e
 		}
 		next.read.add(sealed)
 		if !p.journals.has(name) {
-			ws = append(ws, w)
+			add(w)
 		}
 		return nil
 	}
-	next.page = p.startOfLeaves(c.page, limit)
-	if next.IsAtEnd() {
-		err = p.readInline(visit)
-		if err == nil {
-			err = readChanges(p.journals.sorted, func(w paxos.Write) { ws = append(ws, w) })
-		}
-		if err == nil {
-			err = next.read.compare(p.Keys, keysBucket)
-		}
-		return ws, next, err
-	}
-	p.prefetch(p.startOfLeaves(next.page, limit), c.page) // also those of the next call
-	for id, leaf := next.page, new(node); id < c.page && err == nil; id++ {
-		if p.leaves.has(id) {
-			err = p.readLeaf(leaf, id, visit)
+	switch start, changes := p.startOfLeaves(c.page, limit), p.journals.sorted[c.journaled:]; {
+	case start > 0:
+		p.prefetch(cmp.Or(p.startOfLeaves(start, limit), start), c.page) // also for the next call
+		next.page, err = start, p.readLeaves(start, c.page, visit)
+	case len(changes) > 0:
+		changes = firstChanges(changes, limit)
+		next.journaled, err = c.journaled+uint64(len(changes)), readChanges(changes, add)
+	default:
+		if err = p.readInline(visit); err == nil {
+			next.page, err = 0, next.read.compare(p.Keys, keysBucket)
 		}
 	}
 	return ws, next, err
+}
+
+// firstChanges returns the first changes that have at least limit bytes, or all.
+func firstChanges(cs []change, limit int64) []change {
+	for i, c := range cs {
+		if limit -= int64(len(c.name) + len(c.value)); limit <= 0 {
+			return cs[:i+1]
+		}
+	}
+	return cs
 }
 
 // startOfLeaves returns the first page of the leaves before end that have about limit bytes, or 0
@@ -99,7 +108,7 @@ func (p *Plan) startOfLeaves(end uint64, limit int64) (start uint64) {
 // prefetch starts to read the used pages of a range, with the short gaps between them.
 func (p *Plan) prefetch(start, end uint64) {
 	const maxGap = 32
-	for id := start; start > 0 && id < end; id++ {
+	for id := start; id < end; id++ {
 		if !p.used.has(id) {
 			continue
 		}
@@ -111,6 +120,15 @@ func (p *Plan) prefetch(start, end uint64) {
 		}
 		p.snapshot.file.Prefetch(int64(first*p.PageSize), int64((last+1-first)*p.PageSize))
 	}
+}
+
+func (p *Plan) readLeaves(start, end uint64, visit visitor) (err error) {
+	for id, leaf := start, new(node); id < end && err == nil; id++ {
+		if p.leaves.has(id) {
+			err = p.readLeaf(leaf, id, visit)
+		}
+	}
+	return err
 }
 
 func (p *Plan) readLeaf(leaf *node, id uint64, visit visitor) error {
