@@ -238,7 +238,7 @@ func (s *schedule) commit(b *Batch) error {
 
 	s.count("a wipe", b.Wipe)
 	s.count("an unflagging", b.Unflag)
-	s.count("two names have one hash", len(s.log.index.others.Items) > 0)
+	s.count("two names have one hash", hasCollision(&s.log.index))
 	for _, change := range b.Changes {
 		s.count("a record is longer than a segment", change.Size() > s.options.SegmentBytes)
 		if old := before.records[change.Name]; old.value != "" {
