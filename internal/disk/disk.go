@@ -31,7 +31,10 @@ type options struct {
 	segmentBytes int64
 }
 
-func defaultOptions() options { return options{fs: vfs.OS{}, segmentBytes: 0} }
+func defaultOptions(dir string) options {
+	template, _ := filepath.Abs(filepath.Join(dir, FileName)) // opening the anchor reports an error
+	return options{fs: vfs.OS{Template: template}, segmentBytes: 0}
+}
 
 // disk is a Store in a data directory.
 type disk struct {

@@ -22,7 +22,7 @@ func Open(dir, name string, draw uint64) (Store, error) {
 	if err := makeDirectory(dir); err != nil {
 		return nil, wrapError(filepath.Join(dir, FileName), err)
 	}
-	s, err := openWith(dir, name, draw, defaultOptions())
+	s, err := openWith(dir, name, draw, defaultOptions(dir))
 	if err != nil {
 		return nil, err
 	}

@@ -156,7 +156,7 @@ func TestAnchorMayBeLink(t *testing.T) {
 			require.NoError(t, os.Rename(path, filepath.Join(elsewhere, filepath.Base(path))))
 		}
 		require.NoError(t, os.Symlink(filepath.Join("..", filepath.Base(elsewhere), FileName), filepath.Join(dir, FileName)))
-		require.Equal(t, 2, requireReaderEqualsLoad(t, dir, ""))
+		require.Equal(t, 2, requireReaderEqualsLoad(t, dir))
 
 		s := openSmall(t, dir, 1, smallSegment)
 		require.NoError(t, operations["rotation"](s))

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/disk/seglog"
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -27,14 +26,13 @@ type records interface {
 	Has(paxos.Key) (bool, error)
 	// Record returns the accepted entry and the provisional vote of a key, without its promise.
 	Record(paxos.Key) (paxos.KeyRecord, error)
-	// EachKey calls f once for each key with a prefix for which Has is true, in no order, until f
-	// fails.
-	EachKey(prefix paxos.Key, f func(paxos.Key) error) error
+	// EachKey calls f once for each key for which Has is true, in no order, until f fails.
+	EachKey(f func(paxos.Key) error) error
 }
 
 // OpenReader opens a data directory, and verifies it as Open and Load do.
 func OpenReader(dir string) (*Reader, error) {
-	r := &Reader{disk: newDisk(dir, defaultOptions())}
+	r := &Reader{disk: newDisk(dir, defaultOptions(dir))}
 	if err := r.open(); err != nil {
 		r.Close()
 		return nil, fmt.Errorf("%s: %w", r.disk.path, err)
@@ -95,10 +93,10 @@ func (r logRecords) Record(key paxos.Key) (paxos.KeyRecord, error) {
 	return paxos.KeyRecord{Key: key, Held: accepted.Record.Held, Provisional: voted.Record.Provisional}, err
 }
 
-func (r logRecords) EachKey(prefix paxos.Key, f func(paxos.Key) error) error {
+func (r logRecords) EachKey(f func(paxos.Key) error) error {
 	return r.log.Each(func(record *seglog.Record) error {
 		key := paxos.Key(record.Key)
-		if record.Kind != kindVote && record.Kind != kindProvisional || !strings.HasPrefix(record.Key, string(prefix)) {
+		if record.Kind != kindVote && record.Kind != kindProvisional {
 			return nil
 		}
 		if record.Kind == kindProvisional {

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,13 +27,13 @@ func contentsOf(t *testing.T, dir string) map[string][]byte {
 	return contents
 }
 
-// requireReaderEqualsLoad compares the keys with a prefix, and returns their number.
-func requireReaderEqualsLoad(t *testing.T, dir string, prefix paxos.Key) int {
+// requireReaderEqualsLoad compares the keys, and returns their number.
+func requireReaderEqualsLoad(t *testing.T, dir string) int {
 	before := contentsOf(t, dir)
 	r, err := OpenReader(dir)
 	require.NoError(t, err)
 	got, want := make(map[paxos.Key]paxos.KeyRecord), make(map[paxos.Key]paxos.KeyRecord)
-	require.NoError(t, r.EachKey(prefix, func(key paxos.Key) (err error) {
+	require.NoError(t, r.EachKey(func(key paxos.Key) (err error) {
 		require.NotContains(t, got, key)
 		got[key], err = r.Record(key)
 		return err
@@ -51,7 +50,6 @@ func requireReaderEqualsLoad(t *testing.T, dir string, prefix paxos.Key) int {
 			require.Equal(t, *w.Member, r.Member())
 		case w.Kind == paxos.WriteSlot:
 			require.Equal(t, w.Slot.Collected, r.collected[w.Slot.Slot])
-		case !strings.HasPrefix(string(key), string(prefix)):
 		case w.Kind == paxos.WriteRecord:
 			want[key] = paxos.KeyRecord{Key: key, Held: w.Record.Held}
 		case w.Kind == paxos.WriteProvisional:
@@ -72,7 +70,7 @@ func TestReaderHasWhatLoadHas(t *testing.T) {
 			require.NoError(t, s.Append(append(drawWrites(random), provisional)))
 		}
 		require.NoError(t, s.Close())
-		keys += requireReaderEqualsLoad(t, dir, []paxos.Key{"", "key1"}[seed%2])
+		keys += requireReaderEqualsLoad(t, dir)
 	}
 	require.Greater(t, keys, 50)
 }

@@ -32,7 +32,7 @@ type Renamed struct {
 //
 // If many entries are tied to the nodes, only the first expire atomically with the
 // renaming. An interrupted Rename must then be repeated.
-func Rename(dir string, n Names) (Renamed, error) { return renameWith(dir, n, defaultOptions()) }
+func Rename(dir string, n Names) (Renamed, error) { return renameWith(dir, n, defaultOptions(dir)) }
 
 func renameWith(dir string, n Names, o options) (r Renamed, err error) {
 	s := newDisk(dir, o)

@@ -246,6 +246,25 @@ func TestRenameIsAtomicOnPowerFailure(t *testing.T) {
 	}
 }
 
+// The entries take far more than the reserve.
+func TestRenameEndsManyTiesOnFullVolume(t *testing.T) {
+	t.Parallel()
+	fsys, all := vfstest.New(vfstest.Options{Size: 8 << 20}), votes(1200, 4000)
+	for _, w := range all {
+		w.Record.Held.Entry.Ties = []paxos.Tie{{Kind: paxos.TieNode, Node: nodeA}}
+	}
+	s, err := openWith(simulatedDir, nodeA, 1, options{fs: fsys})
+	require.NoError(t, err)
+	appendInBatches(t, s, all)
+	require.NoError(t, s.Close())
+	fsys.TakeFreeSpace(false)
+	_, err = renameWith(simulatedDir, Names{New: map[string]string{nodeA: nodeA}}, s.options)
+	require.NoError(t, err)
+	s, err = openWith(simulatedDir, nodeA, 1, s.options)
+	require.NoError(t, err)
+	require.Equal(t, ended(stateAfter(all)), state(replica(t, s))[1:])
+}
+
 func TestRenameExpiresTiesOfProvisionalVotes(t *testing.T) {
 	dir := t.TempDir()
 	s, err := Open(dir, "a@1", 100)

@@ -2,7 +2,6 @@ package tree
 
 import (
 	"bytes"
-	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -46,16 +45,16 @@ func (t *Tree) sealedValue(name []byte) ([]byte, error) {
 	return t.finder.find(t.snapshot, name)
 }
 
-// EachKey calls f once for each key with a prefix for which Has is true, until f fails. Most keys
-// are in the order of the tree, so looking them up in any tree reads its pages in sequence.
-func (t *Tree) EachKey(prefix paxos.Key, f func(paxos.Key) error) error {
+// EachKey calls f once for each key for which Has is true, until f fails. Most keys are in the
+// order of the tree, so looking them up in any tree reads its pages in sequence.
+func (t *Tree) EachKey(f func(paxos.Key) error) error {
 	visit := func(name, sealed []byte) error {
 		value, isIntact := unseal(name, sealed)
 		if !isIntact {
 			return checksumMismatch(name)
 		}
 		key, part, _, err := splitRecord(name, value)
-		if err != nil || part == partPromise || !strings.HasPrefix(string(key), string(prefix)) {
+		if err != nil || part == partPromise {
 			return err
 		}
 		if part == partProvisional {
@@ -65,7 +64,7 @@ func (t *Tree) EachKey(prefix paxos.Key, f func(paxos.Key) error) error {
 		}
 		return f(key)
 	}
-	if err := t.eachValue(append([]byte{kindKey}, prefix...), visit); err != nil {
+	if err := t.eachValue([]byte{kindKey}, visit); err != nil {
 		return err
 	}
 	return t.eachValue([]byte{kindLong}, visit)

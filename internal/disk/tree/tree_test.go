@@ -2,9 +2,7 @@ package tree
 
 import (
 	"fmt"
-	"maps"
 	"os"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -59,13 +57,12 @@ func TestLookupsAgreeWithLoad(t *testing.T) {
 		}
 	}
 	for _, files := range all {
-		require.Positive(t, requireLookups(t, files, ""))
+		require.Positive(t, requireLookups(t, files))
 	}
-	require.Positive(t, requireLookups(t, all[0], "key1"))
 }
 
-// requireLookups compares the keys that have a prefix, and returns their number.
-func requireLookups(t *testing.T, files treetest.Files, prefix paxos.Key) int {
+// requireLookups compares the keys, and returns their number.
+func requireLookups(t *testing.T, files treetest.Files) int {
 	content, err := read(t, files)
 	require.NoError(t, err)
 	want := make(map[paxos.Key]paxos.KeyRecord)
@@ -81,9 +78,8 @@ func requireLookups(t *testing.T, files treetest.Files, prefix paxos.Key) int {
 		require.NoError(t, err)
 		require.Equal(t, want[key].Key == key, has)
 	}
-	maps.DeleteFunc(want, func(key paxos.Key, _ paxos.KeyRecord) bool { return !strings.HasPrefix(string(key), string(prefix)) })
 	got := make(map[paxos.Key]paxos.KeyRecord)
-	require.NoError(t, tree.EachKey(prefix, func(key paxos.Key) (err error) {
+	require.NoError(t, tree.EachKey(func(key paxos.Key) (err error) {
 		require.NotContains(t, got, key)
 		got[key], err = tree.Record(key)
 		return err

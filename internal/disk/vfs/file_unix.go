@@ -4,7 +4,9 @@ package vfs
 
 import (
 	"errors"
+	"io/fs"
 	"os"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
@@ -25,6 +27,17 @@ func tryLock(f *os.File, isShared bool) error {
 		return fault.ErrLocked
 	}
 	return err
+}
+
+// copyAccess gives a file the owner and the permissions of another, as far as the process may.
+// Another group gets no permissions.
+func copyAccess(f *os.File, from fs.FileInfo) {
+	stat, mode := from.Sys().(*syscall.Stat_t), from.Mode().Perm()|0o600
+	if f.Chown(-1, int(stat.Gid)) != nil {
+		mode &^= 0o070
+	}
+	_ = f.Chmod(mode)
+	_ = f.Chown(int(stat.Uid), -1)
 }
 
 // syncDir makes the entries of a directory durable.

@@ -2,6 +2,7 @@ package vfs
 
 import (
 	"errors"
+	"io/fs"
 	"math"
 	"os"
 
@@ -28,6 +29,9 @@ func tryLock(f *os.File, isShared bool) error {
 	}
 	return err
 }
+
+// copyAccess does nothing, because a file inherits the permissions of its directory.
+func copyAccess(*os.File, fs.FileInfo) {}
 
 // syncDir does nothing: Windows has no documented way to sync a directory.
 func syncDir(string) error { return nil }

@@ -13,16 +13,38 @@ import (
 const lockTimeout = time.Second
 
 // OS is the file system of the operating system.
-type OS struct{}
+type OS struct {
+	// Template is the path of a file, which need not exist. New files get its permissions and, if
+	// the process may do that, its owner, so that whoever can use that file can use them too.
+	Template string
+}
 
 // Open implements FS.
-func (OS) Open(path string, flag int) (File, error) {
-	f, err := os.OpenFile(path, flag, 0o600)
+func (o OS) Open(path string, flag int) (File, error) {
+	f, err := o.open(path, flag)
 	if err != nil {
 		return nil, err
 	}
 	disableReadahead(f)
 	return osFile{f}, nil
+}
+
+// open creates a file exclusively, so that it changes the owner of no other file.
+func (o OS) open(path string, flag int) (*os.File, error) {
+	if flag&os.O_CREATE != 0 {
+		if f, err := os.OpenFile(path, flag|os.O_EXCL, 0o600); err == nil {
+			o.applyTemplate(f)
+			return f, nil
+		}
+	}
+	return os.OpenFile(path, flag, 0o600)
+}
+
+// applyTemplate ignores errors, because this process can use the file in any case.
+func (o OS) applyTemplate(f *os.File) {
+	if template, err := os.Stat(o.Template); err == nil {
+		copyAccess(f, template)
+	}
 }
 
 // Stat implements FS.

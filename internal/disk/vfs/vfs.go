@@ -24,7 +24,7 @@ const SectorSize = 512
 
 // FS is a file system. Its errors match those of package os, such as fs.ErrNotExist.
 type FS interface {
-	// Open opens a file with the flags of os.OpenFile. A new file is private to the user.
+	// Open opens a file with the flags of os.OpenFile. By default, a new file is private.
 	Open(path string, flag int) (File, error)
 	// Stat follows symbolic links. The path may be that of a directory.
 	Stat(path string) (Info, error)

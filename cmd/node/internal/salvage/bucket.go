@@ -3,6 +3,7 @@ package salvage
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
@@ -20,6 +21,9 @@ type Bucket struct {
 	survivors *Survivors
 	// prefix begins the stored keys. It is empty if there are none.
 	prefix paxos.Key
+	// terms has the rest of each key, after its length as a varint. A directory has its keys in no
+	// order, so listing them again for each bucket would read all values each time.
+	terms []byte
 	// generation is the latest generation to which an entry is tied.
 	generation paxos.Rev
 }
@@ -38,7 +42,7 @@ func (s *Survivors) Buckets(ctx context.Context) (map[string]*Bucket, error) {
 		return all[name]
 	}
 	named(bucket.DefaultBucket)
-	return all, s.eachKey(ctx, "", func(key paxos.Key) error {
+	return all, s.eachKey(ctx, func(key paxos.Key) error {
 		if name := bucket.BucketNameOf(key); name != "" {
 			return named(name).noteKey(key)
 		}
@@ -67,9 +71,12 @@ func (b *Bucket) readKind(key paxos.Key) error {
 	return err
 }
 
-// noteKey records what a key shows about its bucket, whose internal keys the nodes may have missed.
+// noteKey records a key, and what it shows about its bucket, whose internal keys the nodes may have
+// missed.
 func (b *Bucket) noteKey(key paxos.Key) error {
-	b.prefix = key[:len(key)-len(bucket.TermOf(key))]
+	canonical := bucket.TermOf(key)
+	b.prefix = key[:len(key)-len(canonical)]
+	b.terms = append(binary.AppendUvarint(b.terms, uint64(len(canonical))), canonical...)
 	if b.Kind == archive.Permanent || bucket.BucketNameOf(key) == bucket.DefaultBucket {
 		return nil
 	}
@@ -82,10 +89,17 @@ func (b *Bucket) noteKey(key paxos.Key) error {
 
 // EachKey calls f once with the canonical form of each key that may have an entry, until f fails.
 func (b *Bucket) EachKey(ctx context.Context, f func(term.Raw) error) error {
-	if b.prefix == "" {
-		return nil
+	for rest := b.terms; len(rest) > 0; {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		length, used := binary.Uvarint(rest)
+		if err := f(term.Raw(rest[used:][:length])); err != nil {
+			return err
+		}
+		rest = rest[used:][length:]
 	}
-	return b.survivors.eachKey(ctx, b.prefix, func(key paxos.Key) error { return f(bucket.TermOf(key)) })
+	return nil
 }
 
 // State is the state of a key.

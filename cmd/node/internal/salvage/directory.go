@@ -23,7 +23,7 @@ func openDirectory(path string) (*directory, error) {
 		return nil, err
 	}
 	found := errors.New("found a key")
-	err = r.EachKey("", func(paxos.Key) error { return found })
+	err = r.EachKey(func(paxos.Key) error { return found })
 	if err != nil && err != found {
 		r.Close()
 		return nil, err

@@ -10,10 +10,10 @@ import (
 
 // This file derives the entry of a key from its records, as a round does from its promises.
 
-// eachKey calls f once for each key with a prefix of which a directory has a record.
-func (s *Survivors) eachKey(ctx context.Context, prefix paxos.Key, f func(paxos.Key) error) error {
+// eachKey calls f once for each key of which a directory has a record.
+func (s *Survivors) eachKey(ctx context.Context, f func(paxos.Key) error) error {
 	for i, d := range s.used {
-		err := d.EachKey(prefix, func(key paxos.Key) error {
+		err := d.EachKey(func(key paxos.Key) error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}

@@ -1,6 +1,6 @@
 // Package salvage reads the keys of a cluster from the data directories of some of its stopped
-// nodes, and reports what they may lack. It never changes a directory, and keeps only one key's
-// records in memory.
+// nodes, and reports what they may lack. It never changes a directory. It keeps the keys in memory,
+// but only one key's records.
 //
 // If the directories intersect every quorum, the result is what a merge of them would store, and so
 // has every chosen entry or a successor. Otherwise it is the latest state that any of them has.
