@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,6 +22,8 @@ import (
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/disk/seglog"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
@@ -247,4 +250,33 @@ func TestTLSNodesWithFixedPortsAcceptOnlyEachOther(t *testing.T) {
 
 	err = startUntilErrorHas(t, "tls1@127.0.0.1: ", "other@127.0.0.1", append(options[:6:6], paxoskv.Allow("*"), listenOnFreePort(t))...)
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
+}
+
+// The node loads its records after it has started, but the error must be that of the directory.
+func TestStartReturnsDamageOfDirectory(t *testing.T) {
+	ctx, dir := apptest.Context(t), t.TempDir()
+	start := func() (*paxoskv.Store, error) {
+		return paxoskv.Start(ctx, "start@127.0.0.1", paxoskv.Size(1), paxoskv.Cookie("secret"), paxoskv.DataDir(dir))
+	}
+	kv, err := start()
+	require.NoError(t, err)
+	for _, value := range []string{"the original", "a later commit"} {
+		_, err = kv.Put(ctx, value, value)
+		require.NoError(t, err)
+	}
+	require.NoError(t, kv.Close())
+	path := seglog.FirstSegment(filepath.Join(dir, disk.FileName))
+	intact, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(path, bytes.ReplaceAll(intact, []byte("original"), []byte("modified")), 0o600))
+
+	_, err = start()
+	require.ErrorIs(t, err, disk.ErrDamaged)
+	require.NotErrorIs(t, err, paxoskv.ErrClosed)
+	require.ErrorContains(t, err, dir)
+
+	require.NoError(t, os.WriteFile(path, intact, 0o600))
+	kv, err = start()
+	require.NoError(t, err, "the failed start has kept the directory or the name")
+	require.NoError(t, kv.Close())
 }

@@ -105,6 +105,12 @@ func startNode(ctx context.Context, name string, o Options, httpServer *web.Serv
 			err = fmt.Errorf("%w: the node stopped during startup; check its log for the cause", status.ErrClosed)
 		}
 	}
+	if loadErr := driver.LoadError(o.Store.Storage); loadErr != nil {
+		if s != nil {
+			s.Stop()
+		}
+		s, err = nil, loadErr
+	}
 	if err != nil && o.Store.Storage != nil {
 		err = errors.Join(err, o.Store.Storage.Close())
 	}

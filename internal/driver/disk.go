@@ -2,9 +2,11 @@ package driver
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ergo-services/ergo/gen"
@@ -40,7 +42,7 @@ func OpenStorage(dir, node string) (disk.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &storage{d, sync.OnceValue(d.Close)}, nil
+	return &storage{Store: d, close: sync.OnceValue(d.Close)}, nil
 }
 
 // storage makes Close idempotent. Both the driver and the caller of OpenStorage close it, since the
@@ -48,6 +50,17 @@ func OpenStorage(dir, node string) (disk.Store, error) {
 type storage struct {
 	disk.Store
 	close func() error
+	// loadErr is why the driver could not convert or load the store.
+	loadErr atomic.Pointer[error]
+}
+
+// LoadError returns why a driver could not load a result of OpenStorage, or nil. An interruption
+// does not count.
+func LoadError(s disk.Store) error {
+	if opened, ok := s.(*storage); ok && opened.loadErr.Load() != nil {
+		return *opened.loadErr.Load()
+	}
+	return nil
 }
 
 func (s *storage) Close() error { return s.close() }
@@ -157,6 +170,9 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 		logging.SetLogger(d.Logger())
 	}
 	if err := d.loadWhileAlive(o.Storage, n); err != nil {
+		if opened, ok := o.Storage.(*storage); ok && !errors.Is(err, disk.ErrClosed) {
+			opened.loadErr.Store(&err)
+		}
 		return err
 	}
 	d.disk.keepSpace()

@@ -73,3 +73,49 @@ func TestCloseEndsWaitForSpace(t *testing.T) {
 	d.Close()
 	expect.Eventually(t, "a closed disk", full.isClosed.Load)
 }
+
+// dirtyDisk needs a number of reclaims, and reports that only once.
+type dirtyDisk struct {
+	disk.Store
+	steps      atomic.Int64
+	isReported atomic.Bool
+	failure    error
+}
+
+func (*dirtyDisk) SetSpaceWaiter(disk.SpaceWaiter) {}
+func (d *dirtyDisk) NeedsReclaim() bool            { return !d.isReported.Swap(true) }
+
+func (d *dirtyDisk) Reclaim() (bool, error) {
+	if d.steps.Add(-1) > 0 {
+		return true, nil
+	}
+	return false, d.failure
+}
+
+func startOnDirtyDisk(t *testing.T, steps int64, failure error) (*Driver, *dirtyDisk) {
+	t.Parallel()
+	name := drivertest.NodeName(t)
+	dirty := &dirtyDisk{Store: new(disktest.Memory).Open(name, 1), failure: failure}
+	dirty.steps.Store(steps)
+	return drivertest.NewNet[*Driver](t).Start(name, withOptions(t, Options{Size: 1, Storage: dirty, Timing: fastTiming})).Store, dirty
+}
+
+func TestReclaimIsRepeatedBetweenWritesUntilItIsDone(t *testing.T) {
+	const endless = 1 << 50
+	d, dirty := startOnDirtyDisk(t, endless, nil)
+	expect.Eventually(t, "many steps of an idle node", func() bool { return dirty.steps.Load() < endless-100 })
+	_, err := put(d, proposal{Key: 1, Value: 1})
+	require.NoError(t, err)
+
+	dirty.steps.Store(10)
+	expect.Eventually(t, "the last step", func() bool { return dirty.steps.Load() <= 0 })
+	_, err = put(d, proposal{Key: 2, Value: 1})
+	require.NoError(t, err)
+	require.Zero(t, dirty.steps.Load())
+}
+
+func TestFailedReclaimStopsDriver(t *testing.T) {
+	d, _ := startOnDirtyDisk(t, 3, disk.ErrDamaged)
+	expect.Receive(t, "the failure", d.Ended())
+	require.ErrorIs(t, d.Err(), disk.ErrDamaged)
+}

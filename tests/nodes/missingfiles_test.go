@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/disk/seglog"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
@@ -51,7 +52,7 @@ func TestNodesWithoutTheirDirectoriesAcknowledgeNoWrite(t *testing.T) {
 	cluster.Script(t, nodes[2], "put before 2", "{ok,1}")
 }
 
-func TestLoneNodeDetectsRemovedTree(t *testing.T) {
+func TestLoneNodeDetectsRemovedAnchor(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
 	c := cluster.New(t, cluster.Setup{Size: 1, Disk: t.TempDir()})
@@ -63,5 +64,5 @@ func TestLoneNodeDetectsRemovedTree(t *testing.T) {
 	})
 	require.NoError(t, lone.Signal(syscall.SIGTERM))
 	require.Zero(t, lone.Status())
-	require.Regexp(t, "missing.*"+disk.JournalNames[0], cluster.Refused(t, "1", "--size", "1", "--data-dir", c.Disk(1)))
+	require.Regexp(t, "missing.*"+seglog.FirstSegment(disk.FileName), cluster.Refused(t, "1", "--size", "1", "--data-dir", c.Disk(1)))
 }
