@@ -21,6 +21,11 @@ var conversions = []fault{
 			"	_ = c.room.advance(max(c.plan.Unread(next), anchorBytes), c.room.total)\n	return next, c.log.Commit(&b)\n"),
 		inDisk("TestConversionResumesAfterCrash"), "storage: damaged"},
 	{"a resumption that trusts an unsynced batch",
-		one("internal/disk/conversion.go", "	return c.log.Start(false)\n", "	return nil\n"),
+		one("internal/disk/convertcopy.go", "	for limit := c.batchBytes(); ; limit /= 8 {\n", `	if at, err := c.plan.ReadCursor(c.metadata.conversion); err == nil {
+		c.room.unread = c.plan.Unread(at)
+		_ = c.room.release(c.room.length)
+	}
+	for limit := c.batchBytes(); ; limit /= 8 {
+`),
 		inDisk("TestConversionResumesAfterTwoCrashes"), "a power cut at step"},
 }

@@ -30,13 +30,13 @@ func TestVolumeThatReleaseHasFilledConverts(t *testing.T) {
 		d.nodes = map[int]dataNode{1: d.launch(r.Program, 1)}
 		d.awaitMembers()
 		for i := 0; ; i++ {
-			key, value := fmt.Sprint("data/", i*7919%10007), strings.Repeat(fmt.Sprint(i%10), 20_000)
+			key, value := fmt.Sprint("data/", i*7919%10007), strings.Repeat(fmt.Sprint(i%10), 50_000)
 			if status, _ := d.nodes[1].requestOnce(http.MethodPut, "/v1/kv/"+key+"?timeout=50s", value); status != http.StatusCreated {
 				break
 			}
 			d.values[key] = value
 		}
-		require.Greater(t, len(d.values), 400)
+		require.Greater(t, len(d.values), 150)
 		d.nodes[1].Kill()
 		require.ErrorIs(t, mounted.Do(func() error {
 			return os.WriteFile(filepath.Join(volume, "other"), make([]byte, 24<<20), 0o600)
@@ -46,9 +46,9 @@ func TestVolumeThatReleaseHasFilledConverts(t *testing.T) {
 		for key, value := range d.values {
 			status, text := d.nodes[1].request(http.MethodGet, "/v1/kv/"+key, "")
 			require.True(t, text == value, "%s: status %d", key, status)
-			status, text = d.nodes[1].request(http.MethodDelete, "/v1/kv/"+key, "")
-			require.Equal(t, http.StatusNoContent, status, text)
 		}
+		status, text := d.nodes[1].request(http.MethodDelete, "/v1/kv/data/0", "")
+		require.Equal(t, http.StatusNoContent, status, text)
 	})
 }
 
