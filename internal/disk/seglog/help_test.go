@@ -100,11 +100,14 @@ func collect(l *Log, each func(func(*Record) error) error) (contents, error) {
 }
 
 // load opens and loads a log. It is closed after an error.
-func load(o Options) (*Log, contents, error) {
+func load(o Options) (*Log, contents, error) { return loadWith(o, Hooks{}) }
+
+func loadWith(o Options, hooks Hooks) (*Log, contents, error) {
 	l, err := Open(o)
 	if err != nil {
 		return nil, contents{}, err
 	}
+	l.Hooks = hooks
 	c, err := collect(l, l.Load)
 	if err != nil {
 		_ = l.Close()

@@ -315,7 +315,7 @@ func (s *schedule) start() {
 
 // loadPossible loads a log, which must have one of the possible contents.
 func (s *schedule) loadPossible(o Options) (*Log, contents) {
-	l, found, err := load(o)
+	l, found, err := loadWith(o, Hooks{Warn: func(err error) { s.t.Fatalf("a start is wrong to warn: %v", err) }})
 	if err != nil {
 		s.t.Fatalf("a start is wrong to refuse the log: %v", err)
 	}

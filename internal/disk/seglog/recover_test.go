@@ -71,6 +71,7 @@ func (s *schedule) runScript() {
 
 func (s *schedule) recoverUnderPowerCuts() {
 	s.cutsPerCall = 2
+	s.fs.ReturnSpace() // the other program has the reserve if a failed write has released it
 	l, found := s.loadPossible(s.options)
 	s.log = l
 	require.NoError(s.t, l.Start(true))
