@@ -31,7 +31,7 @@ help: ## this list
 # CPUs. With GOGC and one thread the compiler takes a quarter less CPU time, and up to half a
 # gigabyte. go test -exec 'time -f "%U %S %C"' shows the CPU time of each package, and
 # -debug-actiongraph=FILE what is built for it.
-QUICK = . ./entity ./internal/disk ./internal/paxos/...
+QUICK = . ./entity ./internal/disk ./internal/disk/seglog ./internal/paxos/...
 test: ## the tests that take less than two minutes together; needs Go alone
 	PAXOSKV_QUICK=1 GOGC=800 $(GOTEST) -count=1 -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
 	@echo 'Left out: what takes long (make check), and what needs more than Go (.ci/run). See docs/internals/testing.md.'
@@ -81,7 +81,7 @@ check-rest: # check-timed, without what the steps vet, test and chaos-short of C
 		EXCEPT="./tests/layout $$(for p in $(call directories,$(QUICK)); do $(GO) list -test -deps $$p | grep -q '/tests/support/parts\b' || echo $$p; done | xargs)"
 
 # The packages whose goroutines share memory.
-SHARING = ./cmd/node ./internal/bucket ./internal/disk ./paxoskvtest ./tests/nodes ./dist ./internal/driver ./internal/cleanstop ./internal/txn ./internal/coord ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./entity ./pauseuntil \
+SHARING = ./cmd/node ./internal/bucket ./internal/disk ./internal/disk/seglog ./paxoskvtest ./tests/nodes ./dist ./internal/driver ./internal/cleanstop ./internal/txn ./internal/coord ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./entity ./pauseuntil \
 	./actors/... ./internal/hosting ./internal/hosting/fenced ./dist/epmd ./discover ./cmd/node/... ./internal/web/...
 # ergo's package node clears an exiting process while its other goroutines read it: see "Known races
 # in ergo" in docs/internals/testing.md. The flag is in GOFLAGS so that the programs that tests
