@@ -1,7 +1,6 @@
 package capacity
 
 import (
-	"cmp"
 	"math"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -10,7 +9,9 @@ import (
 // Unlimited is the room of a node without limits. Sums of a few such sizes do not overflow.
 const Unlimited = math.MaxInt64 / 16
 
-// diskFactor bounds the bytes that a stored byte takes on a disk, also on that of release 0.6.
+// diskFactor bounds the bytes that a stored byte takes on a disk while it is written: a key may be
+// in a promise, a provisional vote and a vote at once. The tree of release 0.6 needs it for its
+// sparse pages, and that release applies it to the announcements of all nodes.
 const diskFactor = 3
 
 // warningPercent is the part of a limit from which a node is nearly full.
@@ -25,6 +26,9 @@ const (
 	overfullAt  threshold = 2
 	exhaustedAt threshold = 4
 )
+
+// of returns the use of a resource at the threshold.
+func (at threshold) of(g *paxos.Gauge) int64 { return g.Limit + g.Margin*int64(at)/4 }
 
 // inStoredBytes converts bytes of a resource to the stored bytes that may take them.
 func inStoredBytes(r paxos.Resource, bytes int64) int64 {
@@ -41,7 +45,7 @@ func roomIn(s *paxos.Space, r paxos.Resource, at threshold) int64 {
 	if g.Limit == 0 {
 		return Unlimited
 	}
-	return inStoredBytes(r, g.Limit+g.Margin*int64(at)/4-g.Used)
+	return inStoredBytes(r, at.of(g)-g.Used)
 }
 
 // physicalRoom is roomIn for the disk and the memory.
@@ -52,11 +56,6 @@ func physicalRoom(s *paxos.Space, at threshold) int64 {
 // room is roomIn for all resources.
 func room(s *paxos.Space, at threshold) int64 {
 	return min(roomIn(s, paxos.Quota, at), physicalRoom(s, at))
-}
-
-// roomForWrite is room for a single write.
-func roomForWrite(s *paxos.Space, at threshold) int64 {
-	return min(room(s, at), cmp.Or(s.MaxWrite, Unlimited))
 }
 
 // Scarcest returns the resource that leaves a node the least room.

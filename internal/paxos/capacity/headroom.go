@@ -1,6 +1,7 @@
 package capacity
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -26,7 +27,7 @@ func HeadroomOf(s *paxos.Space) Headroom {
 	if s.Full {
 		return Headroom{HasAllowance: !s.AllowanceSpent}
 	}
-	return Headroom{Bytes: roomForWrite(s, lastWriteAt), HasAllowance: true}
+	return Headroom{Bytes: min(room(s, lastWriteAt), cmp.Or(s.MaxWrite, Unlimited)), HasAllowance: true}
 }
 
 // OfQuorum returns the headroom of the best quorum among the members. Without a quorum it is Ample,

@@ -8,15 +8,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-func TestFragmentedDiskLimitsLongAndConcurrentWrites(t *testing.T) {
+func TestMaxWriteOfOlderMemberLimitsLongAndConcurrentWrites(t *testing.T) {
 	var m Meter
-	m.SetLimits(Limits{Disk: 100 << 20, MaxWrite: 1 << 20})
+	m.SetLimits(Limits{Disk: 100 << 20})
+	announced := *m.Space()
+	announced.MaxWrite = 1 << 20
 	check := func(valueBytes uint32, inFlight int64) Verdict {
-		return HeadroomOf(m.Space()).Check(Change{Key: "k", After: &paxos.Entry{StubBytes: valueBytes}}, inFlight)
+		return HeadroomOf(&announced).Check(Change{Key: "k", After: &paxos.Entry{StubBytes: valueBytes}}, inFlight)
 	}
 	require.Equal(t, Admit, check(500_000, 0))
 	require.Equal(t, Delay, check(500_000, 500_000))
 	require.Equal(t, Refuse, check(2<<20, 0))
-	require.False(t, m.HasRoomFor(2<<20))
-	require.False(t, m.Space().Full)
+	require.Zero(t, m.Space().MaxWrite)
 }

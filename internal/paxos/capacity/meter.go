@@ -24,9 +24,7 @@ type Limits struct {
 	Disk, Memory int64
 	// DiskUsed is the part of Disk that was in use when Durable stored bytes had been written.
 	DiskUsed, Durable int64
-	// MaxWrite is that of paxos.Space.
-	MaxWrite   int64
-	Persistent bool
+	Persistent        bool
 }
 
 // Meter compares the usage of a node with its limits. The zero value has no limits.
@@ -44,7 +42,7 @@ type Meter struct {
 
 // SetLimits records a measurement.
 func (m *Meter) SetLimits(l Limits) {
-	m.limits, m.space.Persistent, m.space.MaxWrite = l, l.Persistent, l.MaxWrite
+	m.limits, m.space.Persistent = l, l.Persistent
 	quota, diskMargin := min(l.Quota, Unlimited), min(l.Disk/marginDivisor, maxDiskMargin)
 	m.space.Gauges = [paxos.Resources]paxos.Gauge{
 		paxos.Quota:  {Limit: quota, Margin: quota / marginDivisor},
@@ -80,9 +78,12 @@ func (m *Meter) updateGauges() {
 	s, u := &m.space, &m.usage
 	s.Keys, s.Gauges[paxos.Quota].Used, s.Gauges[paxos.Memory].Used = u.Keys, u.Stored, u.Heap
 	if m.limits.Disk != 0 {
-		s.Gauges[paxos.Disk].Used = m.limits.DiskUsed + diskFactor*max(u.Stored-m.limits.Durable, 0)
+		s.Gauges[paxos.Disk].Used = m.limits.DiskUsed + diskFactor*m.unmeasured()
 	}
 }
+
+// unmeasured returns by how much the stored bytes have grown since the disk was measured.
+func (m *Meter) unmeasured() int64 { return max(m.usage.Stored-m.limits.Durable, 0) }
 
 // evaluate updates the state.
 func (m *Meter) evaluate() {
@@ -95,7 +96,7 @@ func (m *Meter) evaluate() {
 		m.coordinationBefore = u.Coordination
 	}
 	s.Full = room(s, fullAt) < minRoom
-	m.slack = (roomForWrite(s, fullAt) - minRoom) / slackDivisor // not positive if the node is full
+	m.slack = (room(s, fullAt) - minRoom) / slackDivisor // not positive if the node is full
 	s.AllowanceSpent = s.Full && u.Coordination-m.coordinationBefore >= m.allowance()
 	if !s.Full || physicalRoom(s, overfullAt) >= 0 || u.Stored < m.storedBefore {
 		m.storedBefore = u.Stored
@@ -112,13 +113,28 @@ func (m *Meter) allowance() int64 { return min(max(m.margin()/8, minAllowance), 
 
 // HasRoomFor reports whether the node can store more bytes without being overfull.
 func (m *Meter) HasRoomFor(growth int64) bool {
-	return m.slack > max(growth, 0) || growth <= roomForWrite(&m.space, overfullAt)
+	return m.slack > max(growth, 0) || growth <= room(&m.space, overfullAt)
 }
 
 // CanCopy reports whether a repair may store entries of the given size. They may replace others, so
 // only the disk and the memory must have room for all of them.
 func (m *Meter) CanCopy(bytes int64) bool {
-	return m.HasRoomFor(0) && bytes <= physicalRoom(&m.space, overfullAt)
+	return roomIn(&m.space, paxos.Quota, overfullAt) >= 0 && bytes <= m.roomForCopies(overfullAt)
+}
+
+// CanMerge is CanCopy for a merge, which disregards the quota, and may use the whole margins.
+func (m *Meter) CanMerge(bytes int64) bool {
+	return bytes <= m.roomForCopies(exhaustedAt) || m.CanSurvive(bytes)
+}
+
+// roomForCopies is physicalRoom without diskFactor, with which a long value would fit only among
+// the first copies. A copy takes about its stored bytes, and the disk's reserve covers the error.
+func (m *Meter) roomForCopies(at threshold) int64 {
+	room := roomIn(&m.space, paxos.Memory, at)
+	if disk := &m.space.Gauges[paxos.Disk]; disk.Limit != 0 {
+		room = min(room, at.of(disk)-m.limits.DiskUsed-m.unmeasured())
+	}
+	return room
 }
 
 // CanSurvive reports whether the disk and the memory suffice for more bytes. If another program has

@@ -19,7 +19,7 @@ func TestSkippedEvaluationsChangeNoDecision(t *testing.T) {
 	skipped := 0
 	for i := range 50_000 {
 		if i%10 == 0 {
-			limits = capacity.Limits{Disk: size(), DiskUsed: usage.Stored, Durable: usage.Stored, MaxWrite: size()}
+			limits = capacity.Limits{Disk: size(), DiskUsed: usage.Stored, Durable: usage.Stored}
 			lazy.SetLimits(limits)
 			eager.SetLimits(limits)
 		} else {

@@ -240,3 +240,30 @@ func TestOlderMembersCountAsHavingRoom(t *testing.T) {
 	require.Nil(t, c.Nodes["b"].View().Space("a"))
 	require.True(t, c.run("a", putOf(0, 1)).Mine)
 }
+
+// The value takes more than the margin of the disk, and more than a third of its room.
+func TestDataOfFullMemberFitsEqualDisk(t *testing.T) {
+	const diskBytes, longBytes = 3 * oneMB, 1_000_000
+	for _, role := range []paxos.Role{paxos.Standby, paxos.Ordinary} {
+		c := newCluster(t, "a", "b", "c")
+		for i := range 2 {
+			require.Equal(t, paxos.Found, c.run("a", putOf(1000+i, longBytes)).Kind)
+		}
+		c.put(0, (diskBytes*7/8-2*longBytes)/(valueBytes+200), valueBytes)
+		measure := func(name string) {
+			stored := int64(c.Nodes[name].stored())
+			c.limit(capacity.Limits{Disk: diskBytes, DiskUsed: stored, Durable: stored, Persistent: true}, name)
+		}
+		spare := c.start("spare", role)
+		for _, name := range []string{"spare", "a", "b", "c"} {
+			measure(name)
+		}
+		if role != paxos.Standby {
+			c.Stop("c")
+		}
+		c.await("the spare has all keys", func() bool {
+			measure("spare")
+			return spare.live() == c.Nodes["a"].live()
+		})
+	}
+}
