@@ -31,7 +31,9 @@
 //
 // The reserve is a few spare files of zeros, which become the next segments (reserve.go). While the
 // file system has no space, cleaned segments become spare files, so the log never needs space that
-// another program could take. Batches leave a part of the reserve to the cleaner (space.go).
+// another program could take. The exception is a commit that is longer than a spare file, for which
+// the log returns others to the file system. Batches leave a part of the reserve to the cleaner
+// (space.go).
 //
 // # Crashes
 //
