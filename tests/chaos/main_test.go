@@ -14,6 +14,7 @@
 // calls and exchange messages (transfers_test.go).
 // With -data and -bandwidth, faults also hit slow copies of preloaded keys (data_test.go).
 // With -evict no value stays in memory, and with -fill the disks fill up (capacity_test.go).
+// With -upgrade the nodes first convert directories of release 0.6 (upgrade_test.go).
 //
 //	make chaos CHAOSTIME=3m CHAOSFLAGS='-seed 7'
 //
@@ -56,6 +57,7 @@ type options struct {
 	size, spares int
 	disk, resize bool
 	evict, fill  bool
+	upgrade      bool
 	entities     bool
 	noLedgers    bool
 	faults       string // their kinds, each as often as it is likely
@@ -76,6 +78,7 @@ func init() {
 	flag.BoolVar(&flags.disk, "disk", false, "nodes with disks, and faults of these")
 	flag.BoolVar(&flags.evict, "evict", false, "keep no value in memory; implies -disk")
 	flag.BoolVar(&flags.fill, "fill", false, "give the nodes small disks, and fill them repeatedly; implies -disk")
+	flag.BoolVar(&flags.upgrade, "upgrade", false, "begin with release 0.6, and interrupt the conversions; needs -data, implies -disk")
 	flag.BoolVar(&flags.resize, "resize", false, "also grow the cluster by one member and shrink it again; needs a spare")
 	flag.BoolVar(&flags.entities, "entities", true, "host and call entities")
 	flag.BoolVar(&flags.noLedgers, "no-ledgers", false, "run no transactions, and audit no backups")
@@ -144,6 +147,9 @@ func run(t *testing.T, o options) {
 	if o.hasFiller() {
 		w.startFiller()
 	}
+	if o.upgrade {
+		w.upgradeAll()
+	}
 	requireSlowCopy := w.data.ExpectSlowCopy()
 	if w.data.Exists() {
 		w.data.LimitBandwidth(true)
@@ -197,6 +203,7 @@ func run(t *testing.T, o options) {
 	}
 	w.data.Verify()
 	w.requireValueReads()
+	w.requireCleaning()
 	requireSlowCopy()
 	require.Greater(t, len(w.calls), 100)
 	require.Positive(t, erasable)

@@ -35,15 +35,25 @@ var planted = map[string]struct {
 		[]overlay.Edit{{File: "actors/monitor/processes.go", Old: "		s.store.Driver.Gone(gs...)\n"}},
 		[]string{"-faults=slow"}, "a key outlives what it is tied to"},
 	"an fsync left out": {
-		[]overlay.Edit{{File: "internal/disk/journal.go", Old: "syncData(j.file)", New: "error(nil)"}},
+		[]overlay.Edit{{File: "internal/disk/seglog/tail.go", Old: "		return g.file.Sync()\n", New: "		return nil\n"}},
 		powerCuts, "not linearizable|one put took effect twice|damaged"},
+	"a segment whose name is not synced": {
+		[]overlay.Edit{{File: "internal/disk/seglog/tail.go", Old: "l.options.FS.SyncDir(l.dir())", New: "nil"}},
+		powerCuts, "damaged"},
+	"a cleaner that drops kills": {
+		[]overlay.Edit{{File: "internal/disk/seglog/kills.go", Old: "return record.segment() != in.number && ", New: "return false && "}},
+		powerCuts, "damaged"},
+	"a conversion that does not sync its plan": {
+		[]overlay.Edit{{File: "internal/disk/files.go", Old: "	if err := errors.Join(writeAndSync(f, content, 0), f.Close());", New: `	_, err = f.WriteAt(content, 0)
+	if err := errors.Join(err, f.Close());`}},
+		[]string{"-upgrade", "-data=2"}, "damaged"},
 	"answers before the record is on the disk": {
-		[]overlay.Edit{{File: "internal/disk/append.go", Old: "	cs, whole, err := changesOf(ws)\n", New: `	late = append(late, ws...)
+		[]overlay.Edit{{File: "internal/disk/append.go", Old: "	b, err := s.batchOf(ws)\n", New: `	late = append(late, ws...)
 	if len(late) < 40 {
 		return nil
 	}
 	ws, late = late, nil
-	cs, whole, err := changesOf(ws)
+	b, err := s.batchOf(ws)
 `}, {File: "internal/disk/append.go", Old: "// Append makes", New: "var late []paxos.Write\n\n// Append makes"}},
 		powerCuts, "not linearizable|one put took effect twice"},
 	"an empty that ignores its generation": {

@@ -4,82 +4,74 @@ package chaos
 
 import (
 	"bytes"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/tests/support/hooks"
+	"github.com/paxoskv/paxoskv/tests/support/hooks/unsynced"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// A power cut loses only what a killed program wrote and did not sync, all of it or some sectors.
-func TestPowerLossDropsOnlyUnsyncedWrites(t *testing.T) {
-	parts.Need(t, parts.Network) // as the runs that cut the power: it takes a build of all of Go
-	dir, disk := t.TempDir(), t.TempDir()
-	source, path := filepath.Join(dir, "main.go"), filepath.Join(disk, "file")
-	require.NoError(t, os.WriteFile(source, []byte(`package main
-
-import (
-	"bytes"
-	"fmt"
-	"os"
-	"syscall"
-)
-
-func main() {
-	file, err := os.Create(os.Args[1])
-	put := func(b string, at int64) {
-		if err == nil {
-			_, err = file.WriteAt(bytes.Repeat([]byte(b), 1024), at)
-		}
-	}
-	put("a", 0)
-	put("a", 1024)
-	put("a", 2048)
-	file.Sync()
-	put("b", 512)
-	syscall.Fdatasync(int(file.Fd()))
-	put("c", 1024)
-	put("d", 1536)
-	fmt.Println(err)
-	select {}
+// afterPowerCut has the states in which a power cut may leave the files of testdata/writer. A state
+// has a letter for each sector, a 0 for a blank one, and "-" for an absent file.
+var afterPowerCut = map[string][]string{
+	"written":          {"bbaa", "bbda", "bcaa", "bcda"},
+	"extended":         {"a", "a0", "ab"},
+	"truncated":        {"a", "abc"},
+	"punched":          {"0b", "ab"},
+	"renamed replaced": {"- a", "- c", "a b", "c b"},
+	"removed":          {"-", "a", "b"},
+	"created":          {"-", "a"},
+	"gone":             {"-"},
 }
-`), 0o600))
-	build(t, dir, nil, source)
-	cmd := exec.Command(filepath.Join(dir, "main"), path)
-	cmd.Env = append(os.Environ(), hooks.JournalEnv+"="+disk)
-	out, err := cmd.StdoutPipe()
-	require.NoError(t, err)
-	require.NoError(t, cmd.Start())
-	said := make([]byte, 6)
-	_, err = out.Read(said)
-	require.NoError(t, err)
-	require.NoError(t, cmd.Process.Kill())
-	require.Error(t, cmd.Wait())
-	require.Equal(t, "<nil>\n", string(said))
-	lost := map[int]bool{}
-	for seed := range uint64(9) {
-		after := t.TempDir()
-		require.NoError(t, os.CopyFS(after, os.DirFS(disk)))
-		n, err := powerCut(after, after, rand.New(rand.NewPCG(seed, 0)))
-		require.NoError(t, err)
-		got, err := os.ReadFile(filepath.Join(after, "file"))
-		require.NoError(t, err)
-		back := 0
-		for i, written := range "abcddaaa"[:6] {
-			now := got[i*sector : (i+1)*sector]
-			if synced := "abbaaa"[i]; synced != byte(written) && now[0] == synced {
-				back++
-				written = rune(synced)
-			}
-			require.Equal(t, bytes.Repeat([]byte{byte(written)}, sector), now, "sector %d", i)
-		}
-		require.Equal(t, n, back)
-		lost[n] = true
+
+// A power cut can lose each change that a program has not synced, and no other.
+func TestPowerCutLosesOnlyUnsyncedChanges(t *testing.T) {
+	parts.Need(t, parts.Network) // as the runs that cut the power: it takes a build of all of Go
+	dir := t.TempDir()
+	build(t, dir, nil, "./testdata/writer")
+	seen := make(map[string]map[string]bool)
+	for names := range afterPowerCut {
+		seen[names] = make(map[string]bool)
 	}
-	require.True(t, lost[3] && len(lost) > 1, "%v", lost)
+	for seed := range uint64(60) {
+		disk, journals := t.TempDir(), t.TempDir()
+		writer := exec.Command(filepath.Join(dir, "writer"), disk)
+		writer.Env = []string{unsynced.Options{DataDir: disk, Journals: journals}.Variable()}
+		out, err := writer.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		_, err = unsynced.PowerCut(disk, journals, rand.New(rand.NewPCG(seed, 0)))
+		require.NoError(t, err)
+		for names := range seen {
+			var states []string
+			for name := range strings.FieldsSeq(names) {
+				states = append(states, stateOf(t, filepath.Join(disk, name)))
+			}
+			seen[names][strings.Join(states, " ")] = true
+		}
+	}
+	for names, states := range afterPowerCut {
+		assert.Equal(t, states, slices.Sorted(maps.Keys(seen[names])), names)
+	}
+}
+
+func stateOf(t *testing.T, path string) (state string) {
+	content, err := os.ReadFile(path)
+	if os.IsNotExist(err) {
+		return "-"
+	}
+	require.NoError(t, err)
+	for sector := range slices.Chunk(content, unsynced.SectorSize) {
+		require.Equal(t, bytes.Repeat(sector[:1], unsynced.SectorSize), sector, path)
+		state += string(max(sector[0], '0'))
+	}
+	return state
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/hooks"
+	"github.com/paxoskv/paxoskv/tests/support/hooks/unsynced"
 	"github.com/paxoskv/paxoskv/tests/support/lan"
 	"github.com/paxoskv/paxoskv/tests/support/release"
 	"github.com/paxoskv/paxoskv/tests/support/transfers"
@@ -84,7 +85,9 @@ type host struct {
 	clock *os.File
 	// dataDir is the data directory as its node sees it, and disk as the run does.
 	dataDir, disk string
-	journals      string // the directory of hooks.JournalEnv
+	journals      string // see package unsynced
+	// selfKill is that of its next node.
+	selfKill unsynced.Kill
 	// program is that of its nodes, or empty for the working tree's.
 	program string
 	node    *cluster.Node // nil while none runs
@@ -95,7 +98,7 @@ type host struct {
 
 // newWorld starts the nodes and waits until the cluster is complete.
 func newWorld(t *testing.T, o *options) *world {
-	o.disk = o.disk || o.evict || o.fill
+	o.disk = o.disk || o.evict || o.fill || o.upgrade
 	if o.faults == "" {
 		o.faults = map[bool]string{false: memory, true: disks}[o.disk]
 	}
@@ -113,7 +116,9 @@ func newWorld(t *testing.T, o *options) *world {
 	build(t, dir, planted[o.plant].edits, "./cmd/agent")
 	s := cluster.Setup{Size: o.size, Program: filepath.Join(dir, "agent"), Silence: expect.ProductSilence,
 		Env: func(number int) []string {
-			return append(w.data.Environment(), hooks.ClockEnv+"="+clockFile(dir, number-1), hooks.JournalEnv+"="+w.hosts[number-1].journals,
+			h := w.hosts[number-1]
+			return append(w.data.Environment(), unsynced.Options{DataDir: h.dataDir, Journals: h.journals, Kill: h.selfKill}.Variable(),
+				hooks.ClockEnv+"="+clockFile(dir, number-1), hooks.ShortSegments(o.data.Megabytes),
 				alarms.JournalEnv+"="+w.alarmJournal, transfers.JournalEnv+"="+w.transferJournal, transfers.NodeEnv+"="+w.cluster.Name(number))
 		}}
 	w.LAN, s = cluster.OnMachines(t, machines, nodes, s)
@@ -129,6 +134,8 @@ func newWorld(t *testing.T, o *options) *world {
 		}
 		if i < o.releasedNodes {
 			h.program = release.Build(t, release.V04).BuildProgram(t, "tests/chaos/cmd/agent", "tests/support/agent/listing.go")
+		} else if o.upgrade {
+			h.program = release.Build(t, release.V06).BuildEdited(t, "tests/chaos/cmd/agent", preload.RouteEdits(t))
 		}
 		w.hosts = append(w.hosts, h)
 		w.setClock(h, 0)
@@ -140,7 +147,17 @@ func newWorld(t *testing.T, o *options) *world {
 
 // startNode starts or restarts the node of a host.
 func (w *world) startNode(h *host) *cluster.Node {
-	n := w.cluster.StartAgent(h.program, h.index+1, func(c *agent.Config) {
+	n := w.launchNode(h)
+	require.NoError(w.t, n.Started(), "%s starts", n.Name)
+	if w.counters != nil {
+		w.tellHost(n, "StartHosts")
+	}
+	return n
+}
+
+// launchNode starts the process of a host's node.
+func (w *world) launchNode(h *host) *cluster.Node {
+	return w.cluster.LaunchAgent(h.program, h.index+1, func(c *agent.Config) {
 		c.Emptiable = []string{commandClient, libraryClient, ledgerBucket}
 		c.HTTP, c.WriteToken = w.httpAddress(h.index), writeToken
 		c.Disk = h.dataDir
@@ -151,10 +168,6 @@ func (w *world) startNode(h *host) *cluster.Node {
 			c.Buckets = []string{preload.Bucket}
 		}
 	})
-	if w.counters != nil {
-		w.tellHost(n, "StartHosts")
-	}
-	return n
 }
 
 func (w *world) waitSeats() {
@@ -324,9 +337,7 @@ func (w *world) kill(kind string, hosts []*host) (over func()) {
 		case "wipe":
 			require.NoError(w.t, errors.Join(os.RemoveAll(h.disk), os.RemoveAll(h.journals), os.Mkdir(h.journals, 0o700)))
 		case "crash", "outage":
-			sectors, err := powerCut(h.disk, h.journals, w.random)
-			require.NoError(w.t, err)
-			w.count["sectors taken back"] += sectors
+			w.cutPower(h)
 		}
 	}
 	return func() {

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
+	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 	"github.com/paxoskv/paxoskv/tests/support/transfers"
 )
@@ -267,6 +268,9 @@ func (w *world) reap(n *node) {
 	}
 	n.process.Kill() // closes the pipes
 	w.saveLog(n)
+	if *disk && n.role != erlang {
+		w.cleanedSegments = max(w.cleanedSegments, hooks.CleanedSegments(w.t, w.dataDir(n)))
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.nodes = slices.DeleteFunc(w.nodes, func(other *node) bool { return other == n })

@@ -22,6 +22,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 	"github.com/paxoskv/paxoskv/tests/support/transfers"
 )
@@ -55,6 +56,8 @@ type world struct {
 	data        *preload.Data
 	// growths counts the resizes to five members.
 	growths int
+	// cleanedSegments is the most segments that a stopped node has cleaned.
+	cleanedSegments int
 	// hotNumber is in the id of the hot entity.
 	hotNumber int
 	secrets
@@ -193,6 +196,10 @@ func (w *world) finish() {
 	w.stop(w.running()...)
 	since := w.checker.position()
 	w.await(func() string { return w.checker.missingMessage(since) })
+	if *disk {
+		w.t.Logf("a node has cleaned %d segments", w.cleanedSegments)
+		require.GreaterOrEqual(w.t, w.cleanedSegments, hooks.MinCleanedSegments, "too few segments were cleaned")
+	}
 }
 
 // cleanup kills what a failure has left running, and shows the end of each log.
@@ -274,5 +281,6 @@ func (w *world) write(name, content string) {
 // environment returns the variables that all nodes and commands need.
 func (w *world) environment() []string {
 	return []string{fmt.Sprint("ERL_EPMD_PORT=", w.epmdPort), "HOME=" + w.dir, "PLANNED_RUN=" + w.dir,
-		"ERL_CRASH_DUMP_SECONDS=0", alarms.JournalEnv + "=" + w.alarmJournal(), transfers.JournalEnv + "=" + w.transferJournal()}
+		"ERL_CRASH_DUMP_SECONDS=0", alarms.JournalEnv + "=" + w.alarmJournal(), transfers.JournalEnv + "=" + w.transferJournal(),
+		hooks.ShortSegments(dataOptions.Megabytes)}
 }

@@ -172,6 +172,14 @@ func (c *Cluster) StartNode(number int, change ...func(*agent.Config)) *Node {
 // program is empty.
 func (c *Cluster) StartAgent(program string, number int, change ...func(*agent.Config)) *Node {
 	c.t.Helper()
+	n := c.LaunchAgent(program, number, change...)
+	require.NoError(c.t, n.Started(), "%s starts", n.Name)
+	return n
+}
+
+// LaunchAgent is StartAgent without the wait for the node.
+func (c *Cluster) LaunchAgent(program string, number int, change ...func(*agent.Config)) *Node {
+	c.t.Helper()
 	a := agent.Config{Name: c.Name(number), Silence: c.setup.Silence, Cookie: c.cookie, Listen: c.address(number),
 		EPMD: c.epmdPort, Addresses: make(map[string]string), Size: c.setup.Size, Timing: agentTiming}
 	for other := 1; other <= maxNodes; other++ {
@@ -192,9 +200,7 @@ func (c *Cluster) StartAgent(program string, number int, change ...func(*agent.C
 	require.NoError(c.t, err)
 	env := []string{agent.ConfigEnv + "=" + string(text)}
 	p := c.start(number, cmp.Or(program, c.setup.Program, self), nil, env)
-	n := newNode(c, number, p)
-	require.NoError(c.t, n.Started(), "%s starts", n.Name)
-	return n
+	return newNode(c, number, p)
 }
 
 // Silence returns the silence timeout of agent nodes.

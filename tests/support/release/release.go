@@ -125,7 +125,13 @@ func (r Release) BuildProgram(t *testing.T, pkg string, files ...string) string 
 	for _, file := range files {
 		added = append(added, overlay.Edit{File: file, New: Current().Read(t, file)})
 	}
-	return r.compile(t, []string{"build", "-C", filepath.Join(r.Source, pkg), "-buildvcs=false"}, added)
+	return r.BuildEdited(t, pkg, added)
+}
+
+// BuildEdited is BuildProgram with any edits.
+func (r Release) BuildEdited(t *testing.T, pkg string, edits []overlay.Edit) string {
+	t.Helper()
+	return r.compile(t, []string{"build", "-C", filepath.Join(r.Source, pkg), "-buildvcs=false"}, edits)
 }
 
 // compile returns the program that the go command builds with some arguments, and with additional
