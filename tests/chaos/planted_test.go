@@ -46,7 +46,7 @@ var planted = map[string]struct {
 	"a conversion that does not sync its plan": {
 		[]overlay.Edit{{File: "internal/disk/files.go", Old: "	if err := errors.Join(writeAndSync(f, content, 0), f.Close());", New: `	_, err = f.WriteAt(content, 0)
 	if err := errors.Join(err, f.Close());`}},
-		[]string{"-upgrade", "-data=2"}, "damaged"},
+		[]string{"-upgrade", "-data=4"}, "damaged"},
 	"answers before the record is on the disk": {
 		[]overlay.Edit{{File: "internal/disk/append.go", Old: "	b, err := s.batchOf(ws)\n", New: `	late = append(late, ws...)
 	if len(late) < 40 {

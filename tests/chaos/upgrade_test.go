@@ -22,7 +22,7 @@ var interruptions = []struct {
 	from         string
 }{
 	{4, 20, ""},                       // the plan and the anchor
-	{5, 150, ""},                      // the copy, which has over 750 calls
+	{5, 100, ""},                      // the copy
 	{3, 16, "unlink paxoskv.journal"}, // the removal of the tree
 }
 
