@@ -9,8 +9,8 @@
 //	header   the length of the commit, and a summary of the log after it (header.go)
 //	record   any number of them
 //	kills    the places of the records that the commit replaces or deletes
-//	about    the owner's state and the list of segments (about.go), if they have changed and in the
-//	         first commit of a segment
+//	about    the owner's state and the list of segments (about.go), if they have changed and in
+//	         the first commit of a segment
 //
 // A record is live unless a kill has its place, it precedes the last wipe, or the cleaner has
 // passed it. So a start compares no names, and the order of the records has no meaning. A record

@@ -73,8 +73,8 @@ type schedule struct {
 	seen        map[string]int
 
 	log *Log
-	// possible has the contents that a start may find: the acknowledged ones, and then those after a
-	// batch that has not been acknowledged.
+	// possible has the contents that a start may find: the acknowledged ones, and then those after
+	// a batch that has not been acknowledged.
 	possible []contents
 	// replaced has the records that Versions must still find.
 	replaced []Record

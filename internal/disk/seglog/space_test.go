@@ -178,8 +178,8 @@ func TestWhatFitsAfterOneHistoryFitsAfterAnother(t *testing.T) {
 		fresh := newBench(t, vfstest.Options{Size: s.volume}, Options{})
 		fresh.fillRoom(s)
 
-		// The other log has had other records, and gets these in another order and in other batches,
-		// among overwrites.
+		// The other log has had other records, and gets these in another order and in other
+		// batches, among overwrites.
 		worn := newBench(t, vfstest.Options{Size: s.volume, Seed: 1}, Options{})
 		worn.fillReserve(shape{value: 3000, batch: 7})
 		worn.deleteAll(shape{batch: 100})
