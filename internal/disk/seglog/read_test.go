@@ -14,6 +14,19 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk/vfs/vfstest"
 )
 
+func TestNamesWithOneHashStayDistinct(t *testing.T) {
+	const keys = 3
+	b := newBench(t, vfstest.Options{}, Options{SegmentBytes: blockSize, HashBits: 1})
+	for key := range keys {
+		b.commit(put(key, fmt.Sprint(key)))
+	}
+	for key := range keys {
+		found, err := get(b.Log, nameOf(key))
+		require.NoError(t, err)
+		require.Equal(t, &stored{body: "body", value: fmt.Sprint(key)}, found, "a read is wrong")
+	}
+}
+
 func TestReadFollowsRecordThatTheCleanerMoves(t *testing.T) {
 	b := newBench(t, vfstest.Options{Size: 1 << 20}, Options{SegmentBytes: 2 * blockSize})
 	b.commit(put(0, "value"))
