@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -24,7 +23,7 @@ func TestVolumeThatReleaseHasFilledConverts(t *testing.T) {
 	parts.Need(t, parts.Network)
 	release.EachOf(t, []release.Version{release.V05, release.V06}, func(t *testing.T, r release.Release) {
 		volume := t.TempDir()
-		mounted := mountVolume(t, volume, 24)
+		mounted := cluster.MountVolume(t, volume, 24)
 		d := &dataCluster{t: t, values: make(map[string]string), c: cluster.New(t, cluster.Setup{Size: 1, Disk: volume,
 			Machine: func(int) (string, spawn.Starter) { return "127.0.0.1", mounted }})}
 		d.nodes = map[int]dataNode{1: d.launch(r.Program, 1)}
@@ -50,20 +49,4 @@ func TestVolumeThatReleaseHasFilledConverts(t *testing.T) {
 		status, text := d.nodes[1].request(http.MethodDelete, "/v1/kv/data/0", "")
 		require.Equal(t, http.StatusNoContent, status, text)
 	})
-}
-
-// mountVolume mounts a small file system that only the returned thread and its children see.
-func mountVolume(t *testing.T, dir string, megabytes int) spawn.Starter {
-	thread := make(spawn.Starter)
-	t.Cleanup(func() { close(thread) })
-	go func() {
-		runtime.LockOSThread() // the thread ends with the goroutine, and the mount with the thread
-		for f := range thread {
-			f()
-		}
-	}()
-	require.NoError(t, thread.Do(func() error { return unix.Unshare(unix.CLONE_NEWNS) }))
-	require.NoError(t, thread.Do(func() error { return unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, "") }))
-	require.NoError(t, thread.Do(func() error { return unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%dm", megabytes)) }))
-	return thread
 }
