@@ -45,7 +45,8 @@ func (c *conversion) copyBatches(limit *int64) error {
 		if err := c.room.advance(unread, c.log.Space().Files); err != nil {
 			return err
 		}
-		if at, err = c.copyBatch(at, min(*limit, c.room.maxBatch())); err == nil {
+		at, err = c.copyBatch(at, min(*limit, c.room.maxBatch()))
+		if err == nil {
 			gained := unread - c.plan.Unread(at) - (c.log.Space().Used - used)
 			*limit = min(*limit+max(gained, 0)/2, c.batchBytes())
 		}

@@ -46,7 +46,8 @@ func (s *disk) convert() (err error) {
 	if err := c.run(); err != nil {
 		return err
 	}
-	if s.anchor.info, err = s.anchor.file.Stat(); err == nil {
+	s.anchor.info, err = s.anchor.file.Stat()
+	if err == nil {
 		s.conversion.Store(nil)
 	}
 	return err

@@ -58,7 +58,8 @@ func TestConversionResumesAfterLackOfSpace(t *testing.T) {
 		fsys, steps := fullVolume(t, treetest.Deep, false, vfstest.Options{}), 0
 		fsys.Intercept(func(op vfstest.Op, _ string) error {
 			if op != vfstest.OpRead {
-				if steps++; steps == step {
+				steps++
+				if steps == step {
 					fsys.TakeFreeSpace(true)
 				}
 			}

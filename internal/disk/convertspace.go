@@ -55,7 +55,8 @@ func newConversionRoom(c *conversion) conversionRoom {
 // advance records that the log durably has all leaves after the unread bytes, and truncates the
 // file by as much as the log has grown.
 func (r *conversionRoom) advance(unread, logBytes int64) error {
-	if r.unread = unread; r.total == 0 {
+	r.unread = unread
+	if r.total == 0 {
 		r.total = r.length + logBytes
 	}
 	return r.truncate(r.total - logBytes)
@@ -63,7 +64,8 @@ func (r *conversionRoom) advance(unread, logBytes int64) error {
 
 // truncate shortens the file, but keeps its unread part.
 func (r *conversionRoom) truncate(length int64) error {
-	if length = max(length-length%anchorBytes, r.unread); length >= r.length {
+	length = max(length-length%anchorBytes, r.unread)
+	if length >= r.length {
 		return nil
 	}
 	r.length = length

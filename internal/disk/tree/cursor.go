@@ -71,7 +71,8 @@ func (p *Plan) Next(c Cursor, limit int64) (ws []paxos.Write, next Cursor, err e
 		changes = firstChanges(changes, limit)
 		next.journaled, err = c.journaled+uint64(len(changes)), readChanges(changes, add)
 	default:
-		if err = p.readInline(visit); err == nil {
+		err = p.readInline(visit)
+		if err == nil {
 			next.page, err = 0, next.read.compare(p.Keys, keysBucket)
 		}
 	}
@@ -81,7 +82,8 @@ func (p *Plan) Next(c Cursor, limit int64) (ws []paxos.Write, next Cursor, err e
 // firstChanges returns the first changes that have at least limit bytes, or all.
 func firstChanges(cs []change, limit int64) []change {
 	for i, c := range cs {
-		if limit -= int64(len(c.name) + len(c.value)); limit <= 0 {
+		limit -= int64(len(c.name) + len(c.value))
+		if limit <= 0 {
 			return cs[:i+1]
 		}
 	}
@@ -97,7 +99,8 @@ func (p *Plan) startOfLeaves(end uint64, limit int64) (start uint64) {
 			limit -= int64(p.PageSize)
 		}
 		if p.leaves.has(id) {
-			if start = id; limit <= 0 {
+			start = id
+			if limit <= 0 {
 				break
 			}
 		}

@@ -202,7 +202,8 @@ func (p *treeChecker) prefetch(n *node) {
 
 // reach marks the pages of a node as used.
 func (p *treeChecker) reach(n *node) error {
-	if p.isInline = n.id == 0; p.isInline {
+	p.isInline = n.id == 0
+	if p.isInline {
 		return nil
 	}
 	for id := n.id; id < n.id+n.length/uint64(p.pageSize); id++ {

@@ -28,7 +28,7 @@ type History struct {
 
 // The histories. A change needs new files: see the package comment.
 var (
-	// Deep has a tree of three levels with free pages, long keys and long values, after three starts.
+	// Deep has three levels of pages, free pages, long keys and long values, after three starts.
 	Deep = History{Name: "deep", Sectors: 32, Batches: deep(), OnlyLast: true}
 	// Mixed has all kinds of writes.
 	Mixed = History{Name: "mixed", Sectors: 1, IsDirect: true, Batches: series(12, func(i uint64) []paxos.Write {
