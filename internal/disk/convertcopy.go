@@ -70,7 +70,8 @@ func (c *conversion) copyBatch(at tree.Cursor, limit int64) (tree.Cursor, error)
 	b := seglog.Batch{Changes: make([]seglog.Change, 0, len(ws)), State: c.metadata.encode()}
 	c.room.needed = 0
 	for i := range ws {
-		if b.Changes, err = appendPart(b.Changes, &ws[i]); err != nil {
+		b.Changes, err = appendPart(b.Changes, &ws[i])
+		if err != nil {
 			return at, err
 		}
 		c.room.needed += b.Changes[i].Size()
