@@ -101,7 +101,7 @@ func (w *world) readVotes(h *host) map[paxos.Key]paxos.Held {
 	require.NoError(w.t, err)
 	defer r.Close()
 	votes := make(map[paxos.Key]paxos.Held)
-	require.NoError(w.t, r.EachKey("", func(key paxos.Key) error {
+	require.NoError(w.t, r.EachKey(func(key paxos.Key) error {
 		record, err := r.Record(key)
 		votes[key] = record.Held
 		return err
