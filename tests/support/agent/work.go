@@ -13,6 +13,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
@@ -138,6 +139,16 @@ type Usage struct {
 	Heap       int // bytes in use
 	Objects    int // heap objects in use
 	Goroutines int
+}
+
+// SentBytes returns the size of the messages that the store has sent to other nodes.
+func (n *Node) SentBytes(_ struct{}, sent *uint64) error {
+	h := bucket.Any("")
+	if h == nil {
+		return errors.New("the store does not run")
+	}
+	*sent = h.Driver.Stats.BytesOut.Load()
+	return nil
 }
 
 // Usage runs the garbage collector and returns the remaining usage. It writes a heap profile to the

@@ -203,6 +203,9 @@ func (n *Node) Retained() agent.Retained {
 	return mustCall[agent.Retained](n, "Retained", none{}, DefaultTimeout)
 }
 
+// SentBytes returns the size of the messages that the node has sent to other nodes.
+func (n *Node) SentBytes() uint64 { return mustCall[uint64](n, "SentBytes", none{}, DefaultTimeout) }
+
 // Flood runs many concurrent puts on the node.
 func (n *Node) Flood(f agent.Flood) agent.FloodResult {
 	return mustCall[agent.FloodResult](n, "Flood", f, f.Timeout)
