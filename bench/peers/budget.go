@@ -68,6 +68,8 @@ var budgets = append([]budget{
 	{"erasing 200,000 keys of a killed node on disk, s", manyOrphans, seconds, &manyOrphans, 1, etcdDisk},
 	{"heap per new mutable key, B", manyMutable, newKeyBytes, &manyMutable, 1, etcdName},
 	{"heap per changed mutable key, B", manyMutable, changedKeyBytes, &manyMutable, 1, etcdName},
+	{"heap per new mutable key on disk, B", manyMutable, newKeyBytes, &manyMutable, 1, etcdDisk},
+	{"heap per changed mutable key on disk, B", manyMutable, changedKeyBytes, &manyMutable, 1, etcdDisk},
 	{"put on disk, 1 client, median µs", onePut, p50, &onePut, 1, etcdDisk},
 	{"puts/s of 4 KiB on disk, 64 clients", manyLargePuts, rate, &manyLargePuts, 2, etcdDisk},
 	{"merging a million keys after a restart, s", aMillion, seconds, nil, 10, ""},

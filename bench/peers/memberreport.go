@@ -15,6 +15,10 @@ func memberBudgets() (all []budget) {
 		for _, operation := range []string{replacement, deploy, growBySpares, shrink, growStandbys} {
 			add("failed calls", memberScenario(operation, data.whole), failed, nil, 0, "")
 		}
+		for _, operation := range []string{replacement, growBySpares, quietCatchUp} {
+			s := memberScenario(operation, data.whole)
+			add("duration beside etcd, s", s, seconds, &s, 1, etcdDisk)
+		}
 		resize, smaller := memberScenario(growBySpares, data.whole), memberScenario(growBySpares, data.tenth)
 		add("longest gap, ms", resize, longest, &smaller, noise, oursDisk)
 		add("longest gap beside etcd, ms", resize, longest, &resize, 1, etcdDisk)
