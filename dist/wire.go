@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/mtls"
 	"github.com/paxoskv/paxoskv/internal/status"
 
@@ -289,13 +290,13 @@ func startApplications(n node.Node, applications []gen.ApplicationBehavior) erro
 // Code that should not import this package can assert an interface with the methods that it needs.
 const EnvKey gen.EnvKey = "dist:Wire"
 
-// setEnv adds the Wire to a copy of the node's environment.
+// setEnv adds the Wire and its limit to a copy of the node's environment.
 func (w *Wire) setEnv(options *node.Options) {
 	options.Env = maps.Clone(options.Env)
 	if options.Env == nil {
 		options.Env = make(map[gen.EnvKey]any)
 	}
-	options.Env[EnvKey] = w
+	options.Env[EnvKey], options.Env[ergoext.MaxFrameKey] = w, w.opts.MaxFrame
 	if w.opts.DropIn {
 		options.Env[node.EnvKeyVersion] = node.Version{Release: ergo.Version, Prefix: ergo.VersionPrefix, OTP: ergo.VersionOTP}
 	}

@@ -34,6 +34,8 @@ type Timing struct {
 	// is the number of chunks that may be in flight from one source. A pass derives the sizes of
 	// its replies from both. 0 means the default.
 	ChunkBytes, Streams int
+	// ShortReplies keeps a pass from requesting more than Streams chunks in one reply.
+	ShortReplies bool
 	// OpenRecords is the number of most recently changed mutable records that an acceptor does not
 	// pack yet; 0 means the default, and a negative number none.
 	OpenRecords int

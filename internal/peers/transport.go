@@ -9,6 +9,7 @@ import (
 	"github.com/ergo-services/ergo/node"
 
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
@@ -80,6 +81,9 @@ type Features struct {
 	// connection it came from. Without them a frame travels as a message to the peer's cluster
 	// service.
 	Frames bool
+	// LimitsFrames reports that a frame which the codec allows may be too long for this node, which
+	// then closes the connection.
+	LimitsFrames bool
 	// Probes reports that Probe works.
 	Probes bool
 	// RawTerms reports that a message may contain terms that are already encoded, as term.Raw.
@@ -92,7 +96,8 @@ type Features struct {
 // TransportOf returns the transport of the node on which p runs.
 func TransportOf(p gen.Process) Transport {
 	if w, ok := p.Env(dist.EnvKey).(*dist.Wire); ok {
-		return distTransport{w}
+		maxFrame, _ := p.Env(ergoext.MaxFrameKey).(int)
+		return distTransport{w, maxFrame}
 	}
 	if n, ok := p.Env(node.EnvKeyNode).(node.Node); ok {
 		if connections, ok := ergoext.ConnectionsOf(n); ok {
@@ -103,10 +108,13 @@ func TransportOf(p gen.Process) Transport {
 }
 
 // distTransport is the Transport of a node that runs on package dist.
-type distTransport struct{ *dist.Wire }
+type distTransport struct {
+	*dist.Wire
+	maxFrame int
+}
 
-func (distTransport) Features() Features {
-	return Features{Links: true, Frames: true, Probes: true, RawTerms: true}
+func (t distTransport) Features() Features {
+	return Features{Links: true, Frames: true, LimitsFrames: t.maxFrame < codec.MaxFrame, Probes: true, RawTerms: true}
 }
 
 // Bare is a Transport that only delivers messages to processes. It has no optional features and no

@@ -41,7 +41,11 @@ type pacing struct {
 
 func newPacing(t paxos.Timing) pacing {
 	short := t.ChunkBytes * t.Streams
-	return pacing{room: t.ChunkBytes, minRoom: max(t.ChunkBytes/4, 1), maxShortRoom: short, maxRoom: longFactor * short,
+	long := longFactor * short
+	if t.ShortReplies {
+		long = short
+	}
+	return pacing{room: t.ChunkBytes, minRoom: max(t.ChunkBytes/4, 1), maxShortRoom: short, maxRoom: long,
 		fastest: math.MaxInt64, served: make(map[paxos.NodeID]uint64)}
 }
 
