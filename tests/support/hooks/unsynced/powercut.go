@@ -108,7 +108,8 @@ func (c *cut) undoSectors(file *os.File, n note, before int64, isLost map[int64]
 	for at := n.Offset; at < end; at += SectorSize - at%SectorSize {
 		sector := at / SectorSize
 		if _, isDecided := isLost[sector]; !isDecided {
-			if isLost[sector] = c.losesContent(); isLost[sector] {
+			isLost[sector] = c.losesContent()
+			if isLost[sector] {
 				c.Sectors++
 			}
 		}

@@ -110,7 +110,8 @@ func (r *Recorder) killIfDue(c Call) {
 	if r.calls == 0 && !strings.HasPrefix(c.Name+" "+filepath.Base(c.Path), r.Kill.From) {
 		return
 	}
-	if r.calls++; r.calls == r.Kill.Number {
+	r.calls++
+	if r.calls == r.Kill.Number {
 		must(syscall.Kill(os.Getpid(), syscall.SIGKILL))
 	}
 }
