@@ -22,6 +22,14 @@ func (n *Node) followUsage(out *paxos.Output) {
 	}
 }
 
+// batchBytes returns the weight at which a batch of writes is full.
+func (n *Node) batchBytes() int {
+	if n.Member.Meter().Space().Full {
+		return maxBatchBytesWhenFull
+	}
+	return maxBatchBytes
+}
+
 // hasRoomFor reports whether the local acceptor is certain to have room for the entry of a request.
 func (n *Node) hasRoomFor(r *paxos.Request) bool {
 	return n.Member.Meter().HasRoomFor(int64(len(r.Key) + len(r.Value)))

@@ -35,6 +35,10 @@ type Commits struct {
 // needs several times its size in memory, so it must not get a whole backlog at once.
 const maxBatchBytes = 4 << 20
 
+// maxBatchBytesWhenFull replaces maxBatchBytes on a full node, whose disk may have only a part of
+// its reserve left. A longer batch could take the room that the cleaner needs to free any space.
+const maxBatchBytesWhenFull = 512 << 10
+
 // maxPresizedSteps bounds the room for outputs that an idle node keeps.
 const maxPresizedSteps = 256
 
@@ -48,8 +52,8 @@ type cut struct {
 }
 
 // isFull reports whether the newest batch has reached its limit.
-func (c *Commits) isFull(maxWrites int) bool {
-	return c.openWrites >= maxWrites || c.openBytes >= maxBatchBytes
+func (c *Commits) isFull(maxWrites, maxBytes int) bool {
+	return c.openWrites >= maxWrites || c.openBytes >= maxBytes
 }
 
 // cutAt ends the newest batch after the last step.

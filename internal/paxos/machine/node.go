@@ -328,7 +328,7 @@ func (n *Node) runReplicaForKey(key paxos.Key, out *paxos.Output, f func(*paxos.
 	out.Writes = append(out.Writes, w.Writes...)
 	if n.hold(slot, w) {
 		n.release(w, out)
-	} else if n.commits.isFull(n.timing.BatchWrites) {
+	} else if n.commits.isFull(n.timing.BatchWrites, n.batchBytes()) {
 		n.commits.cutAt(n.currentCut())
 	}
 }

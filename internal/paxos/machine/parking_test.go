@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
 func TestColdGetTakesOneReadAndOneRoundTrip(t *testing.T) {
@@ -354,4 +355,40 @@ func TestLocalQueryReturnsEvictedValue(t *testing.T) {
 	l.Input(l.Nodes["a"], func(out *paxos.Output) { l.Nodes["a"].QueryLocal(l.Now, paxos.Query{Key: "k", ForCaller: true}, out) })
 	require.Len(t, l.Queue, 1)
 	require.Equal(t, longValue("k"), l.Queue[0].Body.(paxos.Answer).Vote.Entry.Value)
+}
+
+// The disk may have only a part of its reserve left, and its cleaner needs some of that.
+func TestFullNodeWritesShortBatches(t *testing.T) {
+	const keys, valueBytes = 64, 64 << 10
+	l := newValueLab(t, noCache, 3, "a", "b", "c")
+	c, value := l.Nodes["c"], paxos.Value(strings.Repeat("v", valueBytes))
+	var revs []paxos.Ballot
+	for i := range keys {
+		put := paxos.Request{Kind: paxos.Put, Key: paxos.Key(fmt.Sprint(i)), Value: value, Ties: []paxos.Tie{paxos.Mutable}}
+		revs = append(revs, l.atOnce("a", put).Entry.Rev)
+	}
+	const used = keys * valueBytes
+	l.Input(c, func(out *paxos.Output) { c.SetLimits(l.Now, capacity.Limits{Disk: used, DiskUsed: used}, out) })
+	l.OnOutput = func(n *labNode, out *paxos.Output) {
+		if n != c {
+			l.drive(n, out)
+		}
+	}
+	for i, rev := range revs {
+		l.Begin(l.Nodes["a"], paxos.Request{Kind: paxos.Swap, Key: paxos.Key(fmt.Sprint(i)), Rev: rev, Value: value})
+		l.DeliverAll()
+	}
+	total := 0
+	for ws := c.Writes(); ws != nil; ws = c.Writes() {
+		votes := 0
+		for _, w := range ws {
+			if w.Kind == paxos.WriteRecord {
+				votes++
+			}
+		}
+		require.LessOrEqual(t, votes*valueBytes, 512<<10)
+		total += votes
+		l.Input(c, func(out *paxos.Output) { c.Written(l.Now, out) })
+	}
+	require.Equal(t, keys, total)
 }
