@@ -109,6 +109,7 @@ func (c *conversion) verify() (err error) {
 	if err != nil {
 		return err
 	}
+	c.includeReserve()
 	if err := c.anchor.file.Sync(); err != nil {
 		return err
 	}

@@ -38,6 +38,17 @@ type unusedRange struct {
 	tree.Range
 }
 
+// includeReserve extends the tree's file over its reserve, which is beyond its end on Linux. The
+// first truncation would otherwise release all of it, and none is due if the last page ends the
+// file. The conversion works without this, so it ignores a failure.
+func (c *conversion) includeReserve() {
+	info := &c.anchor.info
+	length := info.Occupied - info.Occupied%anchorBytes
+	if length > info.Size && c.anchor.file.Truncate(length) == nil {
+		info.Size = length
+	}
+}
+
 func newConversionRoom(c *conversion) conversionRoom {
 	r := conversionRoom{fs: c.fs, file: c.anchor.file, dir: filepath.Dir(c.logOptions.Prefix),
 		length: c.anchor.info.Size, unread: c.plan.Unread(c.plan.First())}

@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 
+	"github.com/paxoskv/paxoskv/internal/disk/tree/treetest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -167,4 +169,27 @@ func TestStartOnFullVolumeStatesItsNeed(t *testing.T) {
 		require.Len(t, loaded(t, s), len(all))
 		require.True(t, s.Space().ReserveSpent)
 	})
+}
+
+// On Linux, the reserve of release 0.6 is beyond the end of the tree's file.
+func TestConversionKeepsReserveBeyondEndOfFile(t *testing.T) {
+	const reserve = 16 << 20
+	dir := writeOld(t, treetest.Deep.Last(t))
+	f, err := os.OpenFile(filepath.Join(dir, FileName), os.O_RDWR, 0)
+	require.NoError(t, err)
+	defer f.Close()
+	require.NoError(t, unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, reserve))
+	o := defaultOptions(dir)
+	o.segmentBytes = 16 << 10
+	s, err := openWith(dir, treetest.Node, 1, o)
+	require.NoError(t, err)
+	defer s.Close()
+
+	c := s.conversion.Load()
+	require.NoError(t, c.begin())
+	require.NoError(t, c.copyAll())
+	var stat unix.Stat_t
+	require.NoError(t, unix.Fstat(int(f.Fd()), &stat))
+	require.InDelta(t, reserve, stat.Blocks*512+s.log.Space().Files, 1<<20, "the file returns what the log takes")
+	require.Equal(t, treetest.Deep.LastContent(), treetest.ContentOf(loaded(t, s)))
 }

@@ -40,6 +40,12 @@ func copyAccess(f *os.File, from fs.FileInfo) {
 	_ = f.Chown(int(stat.Uid), -1)
 }
 
+// occupiedBytes returns Info.Occupied.
+func occupiedBytes(info fs.FileInfo) int64 {
+	const blockUnit = 512
+	return info.Sys().(*syscall.Stat_t).Blocks * blockUnit
+}
+
 // syncDir makes the entries of a directory durable.
 func syncDir(dir string) error {
 	d, err := os.Open(dir)

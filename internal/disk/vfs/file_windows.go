@@ -33,5 +33,8 @@ func tryLock(f *os.File, isShared bool) error {
 // copyAccess does nothing, because a file inherits the permissions of its directory.
 func copyAccess(*os.File, fs.FileInfo) {}
 
+// occupiedBytes returns Info.Occupied, which is unknown.
+func occupiedBytes(fs.FileInfo) int64 { return 0 }
+
 // syncDir does nothing: Windows has no documented way to sync a directory.
 func syncDir(string) error { return nil }

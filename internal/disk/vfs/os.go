@@ -109,5 +109,5 @@ func infoOf(info fs.FileInfo, err error) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
-	return Info{Size: info.Size(), Modified: info.ModTime(), Identity: osIdentity{info}}, nil
+	return Info{Size: info.Size(), Occupied: occupiedBytes(info), Modified: info.ModTime(), Identity: osIdentity{info}}, nil
 }

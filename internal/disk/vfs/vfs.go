@@ -49,7 +49,8 @@ type File interface {
 	// Sync makes the content and the length durable. After an error, a later Sync may succeed
 	// although the earlier writes are lost, so the caller must repeat them.
 	Sync() error
-	// Truncate shortens the file, and frees all its blocks from length on.
+	// Truncate shortens the file, and frees all its blocks from length on. It may also extend the
+	// file up to Info.Occupied.
 	Truncate(length int64) error
 	// Allocate extends the file to at+length, and gives that range blocks. The range must be
 	// unused. After an error, the file may be longer than before.
@@ -66,6 +67,8 @@ type File interface {
 // Info describes a file or a directory.
 type Info struct {
 	Size int64
+	// Occupied is the length of its blocks, with those beyond its end; 0 if that is unknown.
+	Occupied int64
 	// Modified changes, for a directory, when an entry does. Its resolution may be coarse.
 	Modified time.Time
 	Identity Identity
