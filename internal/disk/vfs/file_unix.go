@@ -16,6 +16,9 @@ import (
 // noSpaceErrors are the errors of a full disk and of a full quota.
 var noSpaceErrors = []error{unix.ENOSPC, unix.EDQUOT}
 
+// noDescriptorErrors are the errors of too many open files.
+var noDescriptorErrors = []error{unix.EMFILE, unix.ENFILE}
+
 // tryLock locks a file, or returns fault.ErrLocked.
 func tryLock(f *os.File, isShared bool) error {
 	mode := unix.LOCK_EX

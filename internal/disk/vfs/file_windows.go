@@ -14,6 +14,9 @@ import (
 // noSpaceErrors are the errors of a full disk and of a full quota.
 var noSpaceErrors = []error{windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_FULL, windows.ERROR_DISK_QUOTA_EXCEEDED}
 
+// noDescriptorErrors are the errors of too many open files.
+var noDescriptorErrors = []error{windows.ERROR_TOO_MANY_OPEN_FILES}
+
 // tryLock locks a file, or returns fault.ErrLocked. Windows enforces a lock on reads and writes of
 // its range, so the range is one byte beyond any content. It is the byte that bbolt locks, so the
 // lock of an earlier release is detected too.

@@ -81,8 +81,14 @@ type Identity interface {
 
 // LacksSpace reports whether a call has failed because the disk or a quota is full.
 func LacksSpace(err error) bool {
-	return errors.Is(err, fault.ErrNoSpace) ||
-		slices.ContainsFunc(noSpaceErrors, func(target error) bool { return errors.Is(err, target) })
+	return errors.Is(err, fault.ErrNoSpace) || isAny(err, noSpaceErrors)
+}
+
+// LacksDescriptors reports whether a call has failed because too many files are open.
+func LacksDescriptors(err error) bool { return isAny(err, noDescriptorErrors) }
+
+func isAny(err error, targets []error) bool {
+	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 }
 
 // zeros is never changed.
