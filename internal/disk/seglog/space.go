@@ -172,6 +172,16 @@ func (l *Log) freeFor(d demand, room int64) int64 {
 	return free
 }
 
+// freeInOnePiece is the part of free that commits with some room can use without returning a file's
+// blocks to the file system, where another program may take them.
+func (l *Log) freeInOnePiece(room int64) int64 {
+	free := l.obtainable() + l.tailRoom()/room*room
+	for _, s := range l.reserve.spares {
+		free += s.length / room * room
+	}
+	return free
+}
+
 // awaitRoom returns when the tail has room for a batch.
 func (l *Log) awaitRoom(d demand, state []byte) error {
 	return l.waitAfter(l.makeRoom(d, state), d.size, func() error {
@@ -187,10 +197,10 @@ func (l *Log) makeRoom(d demand, state []byte) error {
 	for {
 		room, sixteenth := l.roomFor(d.size, state), l.reserveSize()/16
 		ample := room + max(freeWithoutCleaning*sixteenth, l.roomToFinish())
-		if room > l.tailRoom() || l.free() < ample {
+		if room > l.tailRoom() || l.freeInOnePiece(room) < ample {
 			l.measure()
 		}
-		if l.free() < ample {
+		if l.freeInOnePiece(room) < ample {
 			freed, err := l.cleanStep(isUrgent)
 			if err != nil {
 				return err

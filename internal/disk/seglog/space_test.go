@@ -266,3 +266,27 @@ func TestCleanerRestsWithStateLongerThanSegment(t *testing.T) {
 		require.Less(t, len(b.segments), 5)
 	}
 }
+
+// A commit needs its room in one file. If the log returned the ends of files to get it, the other
+// program would take them.
+func TestLongOverwritesKeepReserveFromAnotherProgram(t *testing.T) {
+	parts.Long(t)
+	const keys, valueBytes = 60, 500_000
+	for seed := range uint64(4) {
+		b := newBench(t, vfstest.Options{Size: 180 * miB, Seed: seed}, Options{})
+		for len(b.want.records) < keys {
+			require.NoError(t, b.putNew(shape{value: valueBytes, batch: 1 + b.random.IntN(8)}))
+		}
+		b.reclaim()
+		b.fs.TakeFreeSpace(true)
+		owned := b.Space().Files
+		for i := range 200 {
+			overwrites := b.puts(shape{value: valueBytes, batch: 1 + b.random.IntN(2)}, func() int { return b.random.IntN(keys) })
+			require.NoError(t, b.tryCommit(overwrites...), "seed %d", seed)
+			if i%20 == 0 {
+				b.reclaim()
+			}
+		}
+		require.Greater(t, b.Space().Files, owned-valueBytes, "seed %d", seed)
+	}
+}
