@@ -77,6 +77,9 @@ const (
 	CapSpace Capability = "space"
 	// CapWatchAbsence is the gen_server request watch_absence.
 	CapWatchAbsence Capability = "watch_absence"
+	// CapRestore is the put option restore. A member with it announces the room for such puts, and
+	// counts an entry that the quorum needs at its own size.
+	CapRestore Capability = "restore"
 )
 
 // supported lists the capabilities of this version.
@@ -104,6 +107,7 @@ var supported = []Capability{
 	CapCount,
 	CapSpace,
 	CapWatchAbsence,
+	CapRestore,
 }
 
 // Supported returns the capabilities of this version.

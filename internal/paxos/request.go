@@ -80,6 +80,8 @@ type Request struct {
 	WithoutValue bool
 	// NeedsNoRoom admits a write on a full cluster, because a later step undoes its growth.
 	NeedsNoRoom bool
+	// Restores marks a put of a key from a backup, which may use the first half of the margin.
+	Restores bool
 }
 
 // Swaps reports whether the request is a Swap or a Delete.

@@ -56,6 +56,7 @@ var (
 	OptStale     = opt("stale")
 	OptMutable   = opt("mutable")
 	OptUnstarted = opt("unstarted")
+	OptRestore   = opt("restore")
 	OptText      = opt("text")
 	OptSorted    = opt("sorted")
 	OptResume    = opt("resume")

@@ -43,7 +43,7 @@ func TestCallsParseAsTheirRequests(t *testing.T) {
 		call Call
 		want any
 	}{
-		{PutCall("k", 1).With(OptPID(calledPID), OptNode("a@h"), OptKey(1), OptKeyRev(2, calledRev), OptTTL(1), OptUnstarted), Put{}},
+		{PutCall("k", 1).With(OptPID(calledPID), OptNode("a@h"), OptKey(1), OptKeyRev(2, calledRev), OptTTL(1), OptUnstarted, OptRestore), Put{}},
 		{GetCall("k").With(OptStale, OptDefault(1), OptNoWait), Get{}}, {PIDCall("k"), Get{}}, {NodeCall("k"), Get{}},
 		{SwapCall("k", rev, 1).With(OptMutable, OptWindow(window), OptEarlier(window), OptWhy), Swap{}},
 		{DeleteCall("k", rev), Delete{}}, {ReleaseCall("k", rev), Release{}}, {TimeLeftCall("k", rev), TimeLeft{}},

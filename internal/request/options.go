@@ -199,6 +199,7 @@ var options = map[etf.Atom]option{
 	"no_value":  flag(func(r *parsed) *bool { return &r.Query.WithoutValue }),
 	"ties":      flag(func(r *parsed) *bool { return &r.Ties }),
 	"unstarted": flag(func(r *parsed) *bool { return &r.Unstarted }),
+	"restore":   flag(func(r *parsed) *bool { return &r.Query.Restores }),
 	"wait":      flag(func(r *parsed) *bool { return &r.config.wait }),
 	"search":    flag(func(r *parsed) *bool { return &r.config.search }),
 	"latest":    flag(func(r *parsed) *bool { return &r.config.latest }),

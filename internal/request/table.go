@@ -43,7 +43,7 @@ const (
 
 // requests has the requests to the actors of a bucket, apart from subscriptions.
 var requests = []signature{
-	row("put", "Key Value", parsePut, common+tying+fencing+" no_quorum rev created since ties unstarted"),
+	row("put", "Key Value", parsePut, common+tying+fencing+" no_quorum rev created since ties unstarted restore"),
 	row("set", "Key Value", parseSet, changing+tying+" ties text"),
 	row("swap", "Key Rev Value", parseSwap, changing+tying+fencing+" ties"),
 	row("renew", "Key Rev UntilMs", parseRenew, changing+fencing+" ties"),

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
@@ -17,7 +18,12 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-const longValueBytes, shortValueBytes = 1_000_000, 20_000
+const longValueBytes = 1_000_000
+
+// filling describes the volumes of a fullCluster and its values.
+type filling struct{ megabytes, longValues, shortValueBytes int }
+
+var mostlyLongValues = filling{megabytes: 8, longValues: 3, shortValueBytes: 20_000}
 
 // fullCluster has three members on equal volumes. Long values were put first, and short ones have
 // filled the rest.
@@ -31,29 +37,36 @@ type fullCluster struct {
 	long, short map[string]cluster.Result
 }
 
-func startFullCluster(t *testing.T) *fullCluster {
-	parts.Long(t)
-	parts.Need(t, parts.Network)
-	t.Parallel()
+// startOnVolumes returns a fullCluster that has no keys yet.
+func startOnVolumes(t *testing.T, megabytes int) *fullCluster {
 	c := &fullCluster{t: t, root: t.TempDir(), volumes: map[int]spawn.Starter{},
 		long: map[string]cluster.Result{}, short: map[string]cluster.Result{}}
 	for number := 1; number <= 3; number++ {
-		c.volumes[number] = cluster.MountVolume(t, c.root, 8)
+		c.volumes[number] = cluster.MountVolume(t, c.root, megabytes)
 	}
 	c.Cluster, c.nodes = cluster.Start(t, 3, cluster.Setup{Disk: c.root, Silence: expect.ProductSilence,
 		Machine: func(number int) (string, spawn.Starter) { return "127.0.0.1", c.volumes[number] }})
-	for i := range 3 {
+	return c
+}
+
+func startFullCluster(t *testing.T, f filling) *fullCluster {
+	parts.Long(t)
+	parts.Need(t, parts.Network)
+	t.Parallel()
+	c := startOnVolumes(t, f.megabytes)
+	for i := range f.longValues {
 		c.long[fmt.Sprint("long", i)] = c.awaitPut(fmt.Sprint("long", i), longValueBytes)
 	}
-	// A refusal can be transient, until the disks are measured again.
+	// A refusal can be transient, until the disks are measured again, which happens each second.
+	lastPut := time.Now()
 	expect.Eventually(t, "the cluster is full", func() bool {
 		for {
 			key := fmt.Sprintf("short%04d", len(c.short))
-			r, err := c.put(key, shortValueBytes)
+			r, err := c.put(key, f.shortValueBytes)
 			if err != nil {
-				return len(c.short) >= 100
+				return len(c.short) >= 100 && time.Since(lastPut) > time.Second
 			}
-			c.short[key] = r
+			c.short[key], lastPut = r, time.Now()
 		}
 	})
 	return c
@@ -85,7 +98,7 @@ func (c *fullCluster) available(number int) int {
 }
 
 func TestMemberOfFullClusterIsReplacedOnEqualVolume(t *testing.T) {
-	c := startFullCluster(t)
+	c := startFullCluster(t, mostlyLongValues)
 	c.nodes[2].Kill()
 	require.NoError(t, c.volumes[3].Do(func() error { return os.RemoveAll(c.Disk(3)) }))
 	before := c.nodes[0].Cluster().Epoch
@@ -99,7 +112,7 @@ func TestMemberOfFullClusterIsReplacedOnEqualVolume(t *testing.T) {
 }
 
 func TestDeletesReturnSpaceThatLongValuesCanUse(t *testing.T) {
-	c := startFullCluster(t)
+	c := startFullCluster(t, mostlyLongValues)
 	before := c.available(1)
 	for key, r := range c.short {
 		if !strings.HasSuffix(key, "0") { // so that each segment keeps some values

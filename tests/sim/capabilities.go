@@ -41,6 +41,9 @@ func (h *host) capabilities() (names []paxos.Capability) {
 	if h.w.opt.Fills || h.w.opt.Successions {
 		names = append(names, paxos.CapSpace)
 	}
+	if h.w.opt.Fills && h.index != 1 {
+		names = append(names, paxos.CapRestore)
+	}
 	return names
 }
 

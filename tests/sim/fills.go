@@ -7,7 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
-// This file has the profile Fills. The witness checks that a refused write is never chosen.
+// This file has the profile Fills. The witness checks that a refused write is never chosen. A
+// third of the puts are those of a restore.
 
 // drawFills draws a schedule of another profile, whose nodes run out of room.
 func drawFills(seed uint64, r *rand.Rand) Options {

@@ -81,7 +81,7 @@ func TestCopiesTakeTheirOwnSizeOfTheDisk(t *testing.T) {
 	m.SetLimits(capacity.Limits{Disk: 32 * mb, DiskUsed: 25 * mb, Durable: 25 * mb})
 	m.SetUsage(&capacity.Usage{Stored: 27 * mb})
 	require.Equal(t, []bool{true, false}, []bool{m.CanCopy(3 * mb), m.CanCopy(3*mb + 1)}, "up to half of the margin")
-	require.Equal(t, []bool{true, false}, []bool{m.CanMerge(5 * mb), m.CanMerge(5*mb + 1)}, "up to its end")
+	require.Equal(t, []bool{true, false}, []bool{m.CanSurvive(5 * mb), m.CanSurvive(5*mb + 1)}, "up to its end")
 }
 
 func TestFullNodeNeedsSomeRoomToResume(t *testing.T) {

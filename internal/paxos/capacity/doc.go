@@ -5,7 +5,8 @@
 // announces the result as a paxos.Space. A proposer creates an entry that grows the data only if a
 // quorum has the Headroom for it. Beyond each limit lies a margin:
 //
-//   - In its first half a member stores everything, such as the writes that were in flight.
+//   - In its first half a member stores everything, such as the writes that were in flight, and
+//     those of a restore.
 //   - After that it is overfull. It ignores entries that grow its data, unless the quorum needs it.
 //   - At the end of its disk or memory it ignores those too.
 //

@@ -58,6 +58,18 @@ func room(s *paxos.Space, at threshold) int64 {
 	return min(roomIn(s, paxos.Quota, at), physicalRoom(s, at))
 }
 
+// roomToRestore returns the bytes until a node is overfull, without diskFactor. The cluster of a
+// backup may have passed its limit, and may have taken its long values while it had more room.
+func roomToRestore(s *paxos.Space) int64 {
+	room := int64(Unlimited)
+	for _, g := range s.Gauges {
+		if g.Limit != 0 {
+			room = min(room, overfullAt.of(&g)-g.Used)
+		}
+	}
+	return max(room, 0)
+}
+
 // Scarcest returns the resource that leaves a node the least room.
 func Scarcest(s *paxos.Space) (scarcest paxos.Resource) {
 	for r := range paxos.Resources {

@@ -15,19 +15,22 @@ const inFlightDivisor = 8
 type Headroom struct {
 	// Bytes is the largest growth of a write, or 0 if the node or the quorum is full.
 	Bytes int64
+	// RestoreBytes is Bytes for the puts of a restore. It is never less.
+	RestoreBytes int64
 	// HasAllowance reports that there is room for locks and sessions.
 	HasAllowance bool
 }
 
 // Ample is the headroom of a node that has no limits, or announces none.
-var Ample = Headroom{Bytes: Unlimited, HasAllowance: true}
+var Ample = Headroom{Bytes: Unlimited, RestoreBytes: Unlimited, HasAllowance: true}
 
 // HeadroomOf returns the headroom of a node.
 func HeadroomOf(s *paxos.Space) Headroom {
-	if s.Full {
-		return Headroom{HasAllowance: !s.AllowanceSpent}
+	h := Headroom{RestoreBytes: roomToRestore(s), HasAllowance: !s.Full || !s.AllowanceSpent}
+	if !s.Full {
+		h.Bytes = min(room(s, lastWriteAt), cmp.Or(s.MaxWrite, Unlimited))
 	}
-	return Headroom{Bytes: min(room(s, lastWriteAt), cmp.Or(s.MaxWrite, Unlimited)), HasAllowance: true}
+	return h
 }
 
 // OfQuorum returns the headroom of the best quorum among the members. Without a quorum it is Ample,
@@ -36,21 +39,37 @@ func OfQuorum(members []Headroom, quorum int) Headroom {
 	if len(members) < quorum {
 		return Ample
 	}
-	bytes, allowances := make([]int64, 0, 8), 0
+	bytes, restoreBytes, allowances := make([]int64, 0, 8), make([]int64, 0, 8), 0
 	for _, h := range members {
-		bytes = append(bytes, h.Bytes)
+		bytes, restoreBytes = append(bytes, h.Bytes), append(restoreBytes, h.RestoreBytes)
 		if h.HasAllowance {
 			allowances++
 		}
 	}
 	slices.Sort(bytes)
-	return Headroom{Bytes: bytes[len(bytes)-quorum], HasAllowance: allowances >= quorum}
+	slices.Sort(restoreBytes)
+	return Headroom{
+		Bytes:        bytes[len(bytes)-quorum],
+		RestoreBytes: restoreBytes[len(restoreBytes)-quorum],
+		HasAllowance: allowances >= quorum,
+	}
+}
+
+// ForRestore returns the headroom that a put of a restore is checked against. It deducts the growth
+// in flight, because less of the margin is left to absorb it.
+func (h Headroom) ForRestore(inFlight int64) Headroom {
+	h.Bytes = max(h.Bytes, h.RestoreBytes-inFlight)
+	return h
 }
 
 // Differs reports whether h differs enough from an earlier headroom to be announced. The steps are
 // relative, so a node that fills up sends a few dozen announcements.
 func (h Headroom) Differs(earlier Headroom) bool {
-	return h.HasAllowance != earlier.HasAllowance || h.Bytes < earlier.Bytes-earlier.Bytes/8 || h.Bytes > earlier.Bytes+earlier.Bytes/4
+	return h.HasAllowance != earlier.HasAllowance || differs(h.Bytes, earlier.Bytes) || differs(h.RestoreBytes, earlier.RestoreBytes)
+}
+
+func differs(bytes, earlier int64) bool {
+	return bytes < earlier-earlier/8 || bytes > earlier+earlier/4
 }
 
 // Verdict is the decision about a write.

@@ -119,17 +119,13 @@ func (m *Meter) HasRoomFor(growth int64) bool {
 // CanCopy reports whether a repair may store entries of the given size. They may replace others, so
 // only the disk and the memory must have room for all of them.
 func (m *Meter) CanCopy(bytes int64) bool {
-	return roomIn(&m.space, paxos.Quota, overfullAt) >= 0 && bytes <= m.roomForCopies(overfullAt)
+	return roomIn(&m.space, paxos.Quota, overfullAt) >= 0 && bytes <= m.roomAtOwnSize(overfullAt)
 }
 
-// CanMerge is CanCopy for a merge, which disregards the quota, and may use the whole margins.
-func (m *Meter) CanMerge(bytes int64) bool {
-	return bytes <= m.roomForCopies(exhaustedAt) || m.CanSurvive(bytes)
-}
-
-// roomForCopies is physicalRoom without diskFactor, with which a long value would fit only among
-// the first copies. A copy takes about its stored bytes, and the disk's reserve covers the error.
-func (m *Meter) roomForCopies(at threshold) int64 {
+// roomAtOwnSize is physicalRoom without diskFactor, with which a long value would fit only among
+// the first entries of a copy or a restore. An entry takes about its stored bytes, and the disk's
+// reserve covers the error.
+func (m *Meter) roomAtOwnSize(at threshold) int64 {
 	room := roomIn(&m.space, paxos.Memory, at)
 	if disk := &m.space.Gauges[paxos.Disk]; disk.Limit != 0 {
 		room = min(room, at.of(disk)-m.limits.DiskUsed-m.unmeasured())
@@ -140,7 +136,7 @@ func (m *Meter) roomForCopies(at threshold) int64 {
 // CanSurvive reports whether the disk and the memory suffice for more bytes. If another program has
 // taken their margins, a few bytes still fit into the reserves, which reads and transactions need.
 func (m *Meter) CanSurvive(growth int64) bool {
-	return growth <= physicalRoom(&m.space, exhaustedAt) || m.usage.Stored+growth-m.storedBefore <= 2*m.allowance()
+	return growth <= m.roomAtOwnSize(exhaustedAt) || m.usage.Stored+growth-m.storedBefore <= 2*m.allowance()
 }
 
 // Stores reports whether a member votes for a change. isNeeded means that the members with room are

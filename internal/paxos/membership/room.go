@@ -66,7 +66,7 @@ func (m *Member) hasRoomForReply(reply paxos.Body) bool {
 		growth += paxos.StoredBytes("", held.Entry)
 	}
 	meter := m.Meter()
-	return growth == 0 || meter.CanCopy(growth) || m.merge != nil && meter.CanMerge(growth)
+	return growth == 0 || meter.CanCopy(growth) || m.merge != nil && meter.CanSurvive(growth)
 }
 
 // OnDeclined records that the acceptor has ignored an entry for lack of room. A repair must not

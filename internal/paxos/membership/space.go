@@ -128,7 +128,11 @@ func (m *Member) RefreshHeadroom() {
 		case s == nil:
 			members = append(members, capacity.Ample)
 		default:
-			members = append(members, capacity.HeadroomOf(s))
+			h := capacity.HeadroomOf(s)
+			if m.Supports(n.Name, paxos.CapRestore) != paxos.IsSupported {
+				h.RestoreBytes = h.Bytes // the tree of release 0.6 needs more than an entry's size
+			}
+			members = append(members, h)
 		}
 	}
 	m.space.quorum = capacity.OfQuorum(members, m.cfg.Quorum())

@@ -28,7 +28,11 @@ func (p *Proposer) checkRoom(o *op, c capacity.Change) capacity.Verdict {
 	if p.admission.headroom == nil || o.req.IsRetry() || o.req.NeedsNoRoom {
 		return capacity.Admit
 	}
-	return p.admission.headroom.Check(c, p.admission.inFlight-o.growth)
+	headroom, inFlight := *p.admission.headroom, p.admission.inFlight-o.growth
+	if o.req.Restores {
+		headroom = headroom.ForRestore(inFlight)
+	}
+	return headroom.Check(c, inFlight)
 }
 
 // admit is checkRoom for the plan of o, which replaces cur. It counts an admitted growth as in

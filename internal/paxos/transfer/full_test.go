@@ -224,18 +224,24 @@ func TestMassDeleteWaitsForCollections(t *testing.T) {
 	require.Less(t, peak, memory*11/10, "tombstones have exhausted the memory")
 }
 
-func TestOlderMembersCountAsHavingRoom(t *testing.T) {
+// newClusterWithOlderPeers returns a cluster in which the peers of "a" lack a capability.
+func newClusterWithOlderPeers(t *testing.T, lacked paxos.Capability) *cluster {
 	c := newCluster(t, "a", "b", "c")
 	a := c.suspend("a")
 	c.Join(a)
 	c.DeliverAll()
-	older := slices.DeleteFunc(paxos.Supported(), func(x paxos.Capability) bool { return x == paxos.CapSpace })
+	older := slices.DeleteFunc(paxos.Supported(), func(x paxos.Capability) bool { return x == lacked })
 	for _, n := range c.All() {
 		for _, peer := range c.All() {
 			incarnation, _ := n.Member.NeedsCapabilities(peer.name)
 			c.Input(n, func(out *paxos.Output) { n.SetCapabilities(c.Now, peer.name, incarnation, older, out) })
 		}
 	}
+	return c
+}
+
+func TestOlderMembersCountAsHavingRoom(t *testing.T) {
+	c := newClusterWithOlderPeers(t, paxos.CapSpace)
 	c.limit(capacity.Limits{Quota: 1}, "a")
 	require.Nil(t, c.Nodes["b"].View().Space("a"))
 	require.True(t, c.run("a", putOf(0, 1)).Mine)
@@ -265,5 +271,41 @@ func TestDataOfFullMemberFitsEqualDisk(t *testing.T) {
 			measure("spare")
 			return spare.live() == c.Nodes["a"].live()
 		})
+	}
+}
+
+func restoreOf(i, bytes int) paxos.Request {
+	r := putOf(i, bytes)
+	r.Restores = true
+	return r
+}
+
+func TestRestoreFillsHalfOfTheMargin(t *testing.T) {
+	c := newFullCluster(t)
+	source := c.Nodes["a"].stored()
+	for i := range 64 {
+		c.Begin(c.Nodes["spare"], restoreOf(1000+i, valueBytes/2))
+	}
+	c.pass(2000)
+	for i := 0; c.run("spare", restoreOf(2000+i, 100)).Kind != paxos.Full; i++ {
+		require.Less(t, i, 1000, "the restore is never refused")
+	}
+	for _, name := range []string{"a", "b", "c"} {
+		require.Greater(t, c.Nodes[name].stored(), source)
+		require.InDelta(t, oneMB+oneMB/16, c.Nodes[name].stored(), 300, "the stored bytes")
+	}
+	require.Equal(t, paxos.Full, c.run("a", putOf(5000, 1)).Kind)
+}
+
+// The value takes more than the margin of the disk, and more than a third of its room.
+func TestRestoreCountsValueAtItsOwnSizeUnlessMembersAreOlder(t *testing.T) {
+	for want, c := range map[paxos.ResultKind]*cluster{
+		paxos.Found: newCluster(t, "a", "b", "c"),
+		paxos.Full:  newClusterWithOlderPeers(t, paxos.CapRestore),
+	} {
+		c.limit(capacity.Limits{Disk: 4 * oneMB, DiskUsed: 5 * oneMB / 2, Persistent: true}, "a", "b", "c")
+		require.Equal(t, paxos.Full, c.run("a", putOf(0, oneMB)).Kind)
+		require.Equal(t, paxos.Full, c.run("a", restoreOf(0, 5*oneMB/4)).Kind)
+		require.Equal(t, want, c.run("a", restoreOf(0, oneMB)).Kind, "the result of the restore")
 	}
 }

@@ -44,7 +44,9 @@ func (c *Cluster) PutOrFind(ctx context.Context, key, value any, options ...requ
 // permanent key that has its value. With any other option the key has ties, or the caller needs to
 // know which attempt has created it.
 func (c *Cluster) harmlessPut(value any, options []request.Option) func(request.Reply) bool {
-	matters := func(o request.Option) bool { return !o.Is(request.OptRev, request.OptTies, request.OptUnstarted) }
+	matters := func(o request.Option) bool {
+		return !o.Is(request.OptRev, request.OptTies, request.OptUnstarted, request.OptRestore)
+	}
 	if c.Bucket != bucket.DefaultBucket || slices.ContainsFunc(options, matters) {
 		return nil
 	}

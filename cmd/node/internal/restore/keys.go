@@ -259,8 +259,8 @@ func (r *restorer) get(ctx context.Context, key any, extensions ...request.Optio
 // putKey puts a key and returns its value and rev. Nodes after release 0.2 add whether the entry
 // was created, and its ties.
 func (r *restorer) putKey(ctx context.Context, key, value term.Raw, ties []request.Option) (request.Entry, error) {
-	send := func(extended bool) (request.Entry, error) {
-		options := []request.Option{request.OptRev}
+	send := func(extended bool, options ...request.Option) (request.Entry, error) {
+		options = append(options, request.OptRev)
 		for _, tie := range ties {
 			if !extended {
 				tie.Args = tie.Args[:1] // without the rev of a key
@@ -277,7 +277,16 @@ func (r *restorer) putKey(ctx context.Context, key, value term.Raw, ties []reque
 		defer cancel()
 		return r.cluster.Put(ctx, key, value, options...)
 	}
-	return remote.RetryUnchanged(ctx, func() (request.Entry, error) { return r.fallback.Try(send) })
+	e, err := remote.RetryUnchanged(ctx, func() (request.Entry, error) {
+		return r.fallback.Try(func(extended bool) (request.Entry, error) { return send(extended) })
+	})
+	if isFull(err) {
+		e, err = r.putIntoMargin(ctx, err, func() (request.Entry, error) { return send(true, request.OptRestore) })
+	}
+	if err == nil {
+		r.putBytes.Add(int64(len(key) + len(value)))
+	}
+	return e, err
 }
 
 // timeoutFor returns the timeout of a request that carries key and value.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
@@ -69,6 +70,8 @@ type restorer struct {
 	others []doctor.Node
 	// messages is the decision about the messages and receipts of entities.
 	messages messagePlan
+	// putBytes is the size of the keys and values whose puts have succeeded.
+	putBytes atomic.Int64
 
 	// mu guards result, revs and messages.written while puts are in flight.
 	mu     sync.Mutex
