@@ -177,7 +177,7 @@ func (l *Log) restoreReserve() error {
 	err := l.disposeOfUnlisted(wanted)
 	l.shrinkSpares(wanted)
 	l.lacksSpares.Store(l.usage.spares < wanted)
-	if l.usage.spares >= wanted {
+	if l.usage.spares >= wanted && l.obtainable() >= wanted { // a shorter file holds fewer commits
 		l.trim()
 	}
 	l.measure()
