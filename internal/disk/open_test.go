@@ -35,7 +35,7 @@ func TestIncarnationIncreasesWhenClockGoesBack(t *testing.T) {
 	}
 }
 
-// Whoever mistypes the name at the first start can correct it.
+// An operator who mistypes the name at the first start can correct it.
 func TestUnusedDirectoryAcceptsAnotherName(t *testing.T) {
 	dir := memoryDir(t)
 	for incarnation, name := range []string{"mistyped@1", nodeA, nodeA} {

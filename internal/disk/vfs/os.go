@@ -15,7 +15,7 @@ const lockTimeout = time.Second
 // OS is the file system of the operating system.
 type OS struct {
 	// Template is the path of a file, which need not exist. New files get its permissions and, if
-	// the process may do that, its owner, so that whoever can use that file can use them too.
+	// the process may do that, its owner, so that the users of that file can use them too.
 	Template string
 }
 
