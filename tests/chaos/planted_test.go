@@ -60,7 +60,7 @@ var planted = map[string]struct {
 		[]overlay.Edit{{File: "actors/proposer/proposer.go", Old: "	if generation.IsZero() {\n", New: "	if true {\n"}},
 		[]string{"-faults=pause"}, lostEntry},
 	"a put that ignores its ballot window": {
-		[]overlay.Edit{{File: "internal/bucket/put.go", Old: ", Window: q.Window, Earlier: q.Earlier}", New: "}"}},
+		[]overlay.Edit{{File: "internal/bucket/put.go", Old: ", Window: q.Window, Earlier: q.Earlier"}},
 		[]string{"-faults=pause"}, lateAttempt},
 	"a retried swap that ignores its earlier attempts": {
 		[]overlay.Edit{{File: "internal/bucket/swap.go", Old: ", Earlier: q.Earlier,", New: ","}},
