@@ -22,14 +22,15 @@ type Change struct {
 // is durable once a Probe succeeds.
 func (l *Log) Commit(b *Batch) error {
 	b.Changes = lastChanges(b.Changes)
-	need := demandOf(b)
-	if err := l.commit(b, need); err != nil {
+	pieces := l.splitValues(b.Changes)
+	need := demandOf(b, pieces)
+	if err := l.commit(b, pieces, need); err != nil {
 		return l.adviseOnSpace(err, need.size)
 	}
 	return l.confirm()
 }
 
-func (l *Log) commit(b *Batch, need demand) error {
+func (l *Log) commit(b *Batch, pieces []Record, need demand) error {
 	if err := l.keepPace(need.size); err != nil {
 		return err
 	}
@@ -37,8 +38,9 @@ func (l *Log) commit(b *Batch, need demand) error {
 	if err != nil {
 		return err
 	}
-	steps := l.cleaner.steps
-	if err := l.awaitRoom(need.less(formers), b.State); err != nil {
+	steps, longest := l.cleaner.steps, l.longestValue()
+	pieces, rest, err := l.commitLeadingPieces(pieces, need.less(formers), b.State)
+	if err != nil {
 		return err
 	}
 	if l.cleaner.steps != steps { // records have moved
@@ -46,14 +48,30 @@ func (l *Log) commit(b *Batch, need demand) error {
 			return err
 		}
 	}
-	c := l.commitOf(b, formers, need.size)
+	c := l.commitOf(b, pieces, formers, rest)
 	defer c.release()
 	if err := l.write(c); err != nil {
 		return err
 	}
 	l.offerOldest()
-	l.replaced.clock += int64(c.header.length)
+	l.replaced.clock += need.size - rest + int64(c.header.length)
+	l.reserve.isDue = l.reserve.isDue || l.longestValue() > longest
 	return l.restoreReserveIfDue()
+}
+
+// commitLeadingPieces returns when the tail has room for the rest of a batch. If space is short,
+// it commits pieces until then. It returns the other pieces, and the size of that rest.
+func (l *Log) commitLeadingPieces(pieces []Record, d demand, state []byte) (_ []Record, rest int64, err error) {
+	for {
+		if err := l.awaitRoom(d, state); err != nil || l.roomFor(d.size, state) <= l.tailRoom() {
+			return pieces, d.size, err
+		}
+		count, size, err := l.commitPieces(pieces)
+		if err != nil {
+			return nil, 0, err
+		}
+		pieces, d.size, d.divisible = pieces[count:], d.size-size, d.divisible-size
+	}
 }
 
 // lastChanges returns the last change of each name.
@@ -70,7 +88,7 @@ func lastChanges(all []Change) []Change {
 	return all[first:]
 }
 
-func (l *Log) commitOf(b *Batch, formers []former, size int64) *commit {
+func (l *Log) commitOf(b *Batch, pieces []Record, formers []former, size int64) *commit {
 	c := newCommit(l)
 	c.bytes = slices.Grow(c.bytes, int(l.roomFor(size, b.State)))
 	c.header.batches++
@@ -78,16 +96,16 @@ func (l *Log) commitOf(b *Batch, formers []former, size int64) *commit {
 	if b.State != nil {
 		c.about.state = b.State
 	}
+	for i := range pieces {
+		c.addRecord(&pieces[i], l.hashOf(pieces[i].Name))
+	}
 	for i := range b.Changes {
 		if change := &b.Changes[i]; !change.IsDeletion {
 			c.addRecord(&change.Record, l.hashOf(change.Name))
 		}
 	}
 	for _, r := range formers {
-		c.removed, c.kills = append(c.removed, r.indexed), append(c.kills, r.place())
-		if r.hasValue {
-			c.replaced = append(c.replaced, r)
-		}
+		c.remove(r)
 	}
 	return c
 }
@@ -122,10 +140,22 @@ func (l *Log) verify(r *reader, candidate *former) error {
 	y, ok := parseLayout(b, l.options.ID, at.place())
 	isComparable := ok && y.keyAt+y.keyBytes <= int64(len(b))
 	if e := (entry{layout: y, bytes: b}); isComparable && e.hasName(name) {
-		candidate.hasValue = y.valueBytes > 0
-		return nil
+		candidate.hasValue = y.valueBytes > 0 || y.pieceCount > 0
+		if y.pieceCount > 0 {
+			candidate.pieces, err = l.piecesAt(r, at)
+		}
+		return err
 	}
 	*candidate = former{}
 	_, err = r.entry(g, l.options.ID, at) // a damaged name must not pass for another one
 	return err
+}
+
+// piecesAt returns the pieces of the live record at a location.
+func (l *Log) piecesAt(r *reader, at location) ([]indexed, error) {
+	e, err := r.entry(l.segment(at.segment), l.options.ID, at)
+	if err != nil {
+		return nil, err
+	}
+	return l.locatePieces(r, e.pieces(), false)
 }

@@ -181,7 +181,7 @@ func (l *Log) collectEntries(c *commit, g *segment, from int64) (to, remaining i
 			return to, remaining, cmp.Or(r.err, r.damage, g.damaged("a live record is missing"))
 		}
 		record := l.indexedOf(&e)
-		isLive := e.isRecord() && l.index.has(record)
+		isLive := e.isIndexed() && l.index.has(record)
 		if !isLive && e.kind != kindKills {
 			continue
 		}

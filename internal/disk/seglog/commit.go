@@ -13,8 +13,9 @@ type commit struct {
 	bytes []byte
 	// heads has the range of the head of each entry in bytes.
 	heads []span
-	// added has the records with their offsets in bytes, and removed those that stop being live.
-	added, removed []indexed
+	// added has the records and pieces with their offsets in bytes, and removed those that stop
+	// being live.
+	added, removed []item
 	kills          []place
 	// replaced has the removed records that stay readable.
 	replaced []former
@@ -33,11 +34,27 @@ type commit struct {
 
 type span struct{ at, length int }
 
+// item is a record or a piece that a commit adds or removes.
+type item struct {
+	indexed
+	isPiece    bool
+	pieceCount uint32
+}
+
+// digest returns the part of the item in header.digest.
+func (r item) digest() uint64 {
+	if r.isPiece {
+		return 0
+	}
+	return digestOf(r.place())
+}
+
 // former is a live record that a batch replaces or deletes.
 type former struct {
 	name Name
 	indexed
 	hasValue bool
+	pieces   []indexed
 }
 
 var commits = sync.Pool{New: func() any { return new(commit) }}
@@ -69,11 +86,24 @@ func (c *commit) addEntry(r *Record) int {
 
 func (c *commit) addRecord(r *Record, hash uint32) {
 	at := c.addEntry(r)
-	c.added = append(c.added, indexed{hash, location{offset: uint32(at), size: uint32(len(c.bytes) - at)}})
+	added := indexed{hash, location{offset: uint32(at), size: uint32(len(c.bytes) - at)}}
+	c.added = append(c.added, item{added, r.Kind == kindPiece, r.pieces.count})
 }
 
-// addMoved appends a copy of a live record. The value keeps its checksum unverified, so a damaged
-// one stays recognizable.
+// remove kills a record. That ends the life of its pieces too.
+func (c *commit) remove(r former) {
+	c.kills = append(c.kills, r.place())
+	c.removed = append(c.removed, item{indexed: r.indexed, pieceCount: uint32(len(r.pieces))})
+	for _, piece := range r.pieces {
+		c.removed = append(c.removed, item{indexed: piece, isPiece: true})
+	}
+	if r.hasValue {
+		c.replaced = append(c.replaced, r)
+	}
+}
+
+// addMoved appends a copy of a live record or piece. The value keeps its checksum unverified, so a
+// damaged one stays recognizable.
 func (c *commit) addMoved(e *entry, r indexed) {
 	at := len(c.bytes)
 	c.bytes = append(c.bytes, e.bytes...)
@@ -81,8 +111,10 @@ func (c *commit) addMoved(e *entry, r indexed) {
 		c.bytes[at+stampBytes] &^= flagBit
 	}
 	c.heads = append(c.heads, span{at, int(e.headBytes())})
-	c.added = append(c.added, indexed{r.hash, location{offset: uint32(at), size: r.size}})
-	c.removed = append(c.removed, r)
+	moved := item{r, e.kind == kindPiece, e.pieceCount}
+	c.removed = append(c.removed, moved)
+	moved.location = location{offset: uint32(at), size: r.size}
+	c.added = append(c.added, moved)
 }
 
 // finish completes the commit for the end of the last of the segments.
@@ -103,10 +135,10 @@ func (c *commit) finish(segments []*segment) {
 	for i := range c.added {
 		r := &c.added[i]
 		r.segment, r.offset = tail.number, uint32(tail.end)+r.offset
-		h.digest ^= digestOf(r.place())
+		h.digest ^= r.digest()
 	}
 	for _, r := range c.removed {
-		h.digest ^= digestOf(r.place())
+		h.digest ^= r.digest()
 	}
 	h.length, h.fileLength, h.blankSectors = uint32(len(c.bytes)), uint32(tail.length), countBlank(c.bytes)
 	h.put(c.bytes)
@@ -151,13 +183,15 @@ func (l *Log) apply(c *commit) {
 		l.forgetRecords()
 	}
 	for _, r := range c.removed {
-		l.removeLive(r)
+		l.removeLive(r.indexed)
+		l.countValue(r.pieceCount, -1)
 	}
 	for _, r := range c.added {
-		l.addLive(tail, r)
+		l.addLive(tail, r.indexed)
+		l.countValue(r.pieceCount, 1)
 	}
 	for _, r := range c.replaced {
-		l.keepReplaced(r.name, r.indexed)
+		l.keepReplaced(r)
 	}
 	for _, record := range c.kills {
 		l.countKill(tail, record, 1)
@@ -174,6 +208,7 @@ func (l *Log) apply(c *commit) {
 func (l *Log) forgetRecords() {
 	l.index, l.formerIndex, l.replaced.records = index{}, index{}, nil
 	l.usage.live, l.usage.kills = 0, 0
+	clear(l.longValues)
 	for _, g := range l.segments {
 		g.live, g.kills, g.killsByTarget = 0, 0, nil
 	}

@@ -103,7 +103,7 @@ func (b *bench) isGarbage(g *segment) func(extent) bool {
 		if e.kind == kindKills {
 			return slices.ContainsFunc(slices.Collect(e.kills()), func(p place) bool { return b.segment(p.segment()) != nil })
 		}
-		return e.isRecord() && b.index.has(b.indexedOf(e)) || e.at == placeOf(b.tail().number, int64(b.header.aboutOffset))
+		return e.isIndexed() && b.index.has(b.indexedOf(e)) || e.at == placeOf(b.tail().number, int64(b.header.aboutOffset))
 	}) {
 		needed = append(needed, extent{e.at.offset(), e.at.offset() + e.size()})
 	}
@@ -299,11 +299,17 @@ func (b *bench) churn(key int, segment uint32) error {
 }
 
 func TestDamagedValueIsNeverServed(t *testing.T) {
+	t.Run("in its record", func(t *testing.T) { checkDamagedValue(t, 2000) })
+	t.Run("in pieces", func(t *testing.T) { checkDamagedValue(t, 3000) })
+}
+
+func checkDamagedValue(t *testing.T, length int) {
 	b := newBench(t, vfstest.Options{Size: 1 << 20}, Options{SegmentBytes: 2 * blockSize})
-	b.commit(put(0, noise[:2000]), put(1, "neighbor"))
+	b.commit(put(0, noise[:length]), put(1, "neighbor"))
+	start := b.header.at.offset()
 	b.commit()
 	path, at := b.locate(0)
-	b.fs.ZeroSector(path, int64(at.offset)+1000)
+	b.fs.ZeroSector(path, start+1000)
 	check := func() {
 		_, err := get(b.Log, nameOf(0))
 		require.ErrorIs(t, err, fault.ErrDamaged, "damage is not noticed")
@@ -320,6 +326,22 @@ func TestDamagedValueIsNeverServed(t *testing.T) {
 
 	b.commit(put(0, "repaired"))
 	b.restart()
+}
+
+// The digest shows that no record is lost, so the error can name the value.
+func TestLostPieceCostsOnlyItsValue(t *testing.T) {
+	b := newBench(t, vfstest.Options{}, Options{SegmentBytes: 2 * blockSize})
+	b.commit(put(0, noise[:5000]))
+	b.commit()
+	pieces := entriesOf(t, b.Log, b.tail(), func(e *entry) bool { return e.kind == kindPiece })
+	require.Len(t, pieces, 3)
+	for _, piece := range pieces {
+		damaged := b.copy()
+		damaged.fs.FlipBit(b.tail().path, piece.at.offset(), 0)
+		_, _, err := load(damaged.options)
+		require.ErrorIs(t, err, fault.ErrDamaged, "damage is not noticed")
+		require.ErrorContains(t, err, nameOf(0).Key)
+	}
 }
 
 func TestCleanerPassesOverDamagedGarbageOnly(t *testing.T) {

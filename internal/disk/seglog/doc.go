@@ -7,6 +7,7 @@
 // (entry.go), padded to a whole sector:
 //
 //	header   the length of the commit, and a summary of the log after it (header.go)
+//	piece    any number of parts of long values (pieces.go)
 //	record   any number of them
 //	kills    the places of the records that the commit replaces or deletes
 //	about    the owner's state and the list of segments (about.go), if they have changed and in
@@ -31,9 +32,9 @@
 //
 // The reserve is a few spare files of zeros, which become the next segments (reserve.go). While the
 // file system has no space, cleaned segments become spare files, so the log never needs space that
-// another program could take. The exception is a commit that is longer than a spare file, for which
-// the log returns others to the file system. Batches leave a part of the reserve to the cleaner
-// (space.go).
+// another program could take. The pieces of a batch are then spread over several files. Only if the
+// rest of the batch is longer than a spare file does the log return others to the file system.
+// Batches leave a part of the reserve to the cleaner (space.go).
 //
 // # Crashes
 //
@@ -46,8 +47,8 @@
 //
 // The checksum of an entry covers the log's ID and the entry's place, which detects a misdirected
 // write and a foreign file. It also lets a scanner find the next entry after damage (scanner.go),
-// so a bad sector costs only the entries that it touches. A long value has a checksum of its own,
-// which the cleaner copies unchanged.
+// so a bad sector costs only the entries that it touches. A value, or each of its pieces, has a
+// checksum of its own, which the cleaner copies unchanged.
 //
 // Each header has a digest of the places of all live records. If the records that a start finds
 // have that digest, none is lost or revived, and any damage is in garbage. Otherwise the log is

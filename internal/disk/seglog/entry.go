@@ -12,10 +12,13 @@ import (
 //	tag             2 bytes, derived from the log's ID and the entry's place
 //	checksum        4 bytes, a CRC-32C of the rest of the head, whose seed is derived likewise
 //	kind            1 byte, whose highest bit is the flag
-//	lengths         3 varints: of the key, the body and the value
+//	lengths         3 varints: of the key, of the body, and twice that of the value
 //	key, body
 //	value checksum  4 bytes, a CRC-32C of the value; absent if that is empty
 //	value
+//
+// If the value is in pieces (pieces.go), the third varint is twice their number plus one, and the
+// entry ends with the ID of the first piece instead of the value and its checksum.
 //
 // The tag rejects almost every position at which no entry begins, without computing a checksum.
 const (
@@ -32,6 +35,7 @@ const (
 	kindHeader Kind = iota + 1
 	kindAbout
 	kindKills
+	kindPiece
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -64,12 +68,25 @@ type layout struct {
 	isFlagged bool
 	// keyAt is the length of that part.
 	keyAt, keyBytes, bodyBytes, valueBytes int64
+	pieceCount                             uint32
+}
+
+// lengths returns the three varints.
+func (y *layout) lengths() [3]uint64 {
+	value := 2 * uint64(y.valueBytes)
+	if y.pieceCount > 0 {
+		value = 2*uint64(y.pieceCount) + 1
+	}
+	return [...]uint64{uint64(y.keyBytes), uint64(y.bodyBytes), value}
 }
 
 func (y *layout) headBytes() int64 {
 	n := y.keyAt + y.keyBytes + y.bodyBytes
 	if y.valueBytes > 0 {
 		n += checksumBytes
+	}
+	if y.pieceCount > 0 {
+		n += pieceIDBytes
 	}
 	return n
 }
@@ -93,6 +110,10 @@ func parseLayout(b []byte, id uint64, at place) (y layout, ok bool) {
 		}
 		*length, y.keyAt = int64(n), y.keyAt+int64(used)
 	}
+	if y.valueBytes%2 == 1 {
+		y.pieceCount, y.valueBytes = uint32(y.valueBytes/2), 0
+	}
+	y.valueBytes /= 2
 	return y, true
 }
 
@@ -119,7 +140,17 @@ func (e *entry) key() []byte   { return e.bytes[e.keyAt:][:e.keyBytes] }
 func (e *entry) body() []byte  { return e.bytes[e.keyAt+e.keyBytes:][:e.bodyBytes] }
 func (e *entry) value() []byte { return e.bytes[e.headBytes():] }
 
+func (e *entry) pieces() pieceRange {
+	if e.pieceCount == 0 {
+		return pieceRange{}
+	}
+	return pieceRange{parsePieceID(e.bytes[e.headBytes()-pieceIDBytes:]), e.pieceCount}
+}
+
 func (e *entry) isRecord() bool { return e.kind >= MinKind }
+
+// isIndexed reports whether the index has the entry while it is live.
+func (e *entry) isIndexed() bool { return e.isRecord() || e.kind == kindPiece }
 
 func (e *entry) hasName(n Name) bool { return e.kind == n.Kind && string(e.key()) == n.Key }
 
@@ -140,10 +171,14 @@ func appendEntry(b []byte, r *Record) (_ []byte, headBytes int) {
 		kind |= flagBit
 	}
 	b = append(append(b, make([]byte, stampBytes)...), kind)
-	for _, length := range [...]int{len(r.Key), len(r.Body), len(r.Value)} {
-		b = binary.AppendUvarint(b, uint64(length))
+	y := r.layout()
+	for _, length := range y.lengths() {
+		b = binary.AppendUvarint(b, length)
 	}
 	b = append(append(b, r.Key...), r.Body...)
+	if r.pieces.count > 0 {
+		b = r.pieces.first.append(b)
+	}
 	if r.Value == "" {
 		return b, len(b) - start
 	}
@@ -160,12 +195,17 @@ func stamp(head []byte, id uint64, at place) {
 	binary.BigEndian.PutUint32(head[tagBytes:], crc32.Update(seed, castagnoli, head[stampBytes:]))
 }
 
-// Size returns the bytes that the record takes in the log.
-func (r *Record) Size() int64 {
-	y := layout{keyAt: stampBytes + 1}
+func (r *Record) layout() layout {
+	y := layout{keyAt: stampBytes + 1, pieceCount: r.pieces.count}
 	y.keyBytes, y.bodyBytes, y.valueBytes = int64(len(r.Key)), int64(len(r.Body)), int64(len(r.Value))
-	for _, length := range [...]int64{y.keyBytes, y.bodyBytes, y.valueBytes} {
-		y.keyAt += int64(bits.Len64(uint64(length)|1)+6) / 7
+	for _, length := range y.lengths() {
+		y.keyAt += int64(bits.Len64(length|1)+6) / 7
 	}
+	return y
+}
+
+// Size returns the bytes that the record takes in the log, without the heads of any pieces.
+func (r *Record) Size() int64 {
+	y := r.layout()
 	return y.size()
 }

@@ -79,11 +79,12 @@ func (c contents) differenceFrom(want contents) string {
 }
 
 // size returns the bytes that the records take in a log.
-func (c contents) size() (total int64) {
+func (c contents) size(l *Log) int64 {
+	var b Batch
 	for name, r := range c.records {
-		total += (&Record{Name: name, Body: []byte(r.body), Value: r.value}).Size()
+		b.Changes = append(b.Changes, Change{Record: Record{Name: name, Body: []byte(r.body), Value: r.value}})
 	}
-	return total
+	return demandOf(&b, l.splitValues(b.Changes)).growth
 }
 
 // collect returns what Load or Each passes on.

@@ -20,7 +20,13 @@ type loader struct {
 	dead map[uint32][]uint32
 	// records has the offsets of the records of the current segment.
 	records []uint32
-	digest  uint64
+	// pieces has those that no record has claimed, and waiting the live records whose pieces have
+	// not all been found.
+	pieces  map[pieceID]indexed
+	waiting []entry
+	// record is the one that is being passed on.
+	record Record
+	digest uint64
 	// damage is the first that was found.
 	damage error
 }
@@ -29,7 +35,8 @@ type loader struct {
 // order. It writes nothing. If it returns an error, the caller must discard what it has received,
 // and close the log.
 func (l *Log) Load(f func(*Record) error) error {
-	d := &loader{Log: l, scanner: l.newScanner(loadChunkBytes), dead: make(map[uint32][]uint32)}
+	d := &loader{Log: l, scanner: l.newScanner(loadChunkBytes)}
+	d.dead, d.pieces = make(map[uint32][]uint32), make(map[pieceID]indexed)
 	for i, g := range slices.Backward(l.segments) {
 		if i > 0 {
 			l.segments[i-1].file.Prefetch(0, min(l.segments[i-1].end, loadChunkBytes))
@@ -40,9 +47,15 @@ func (l *Log) Load(f func(*Record) error) error {
 		if err := d.loadRecords(g, f); err != nil {
 			return err
 		}
+		if err := d.loadWaiting(f); err != nil {
+			return err
+		}
 	}
 	if d.digest != l.header.digest {
 		return cmp.Or(d.damage, fmt.Errorf("%w: the records do not have the digest of the last commit", fault.ErrDamaged))
+	}
+	if len(d.waiting) > 0 {
+		return missingPiece(l.segment(d.waiting[0].at.segment()), &d.waiting[0])
 	}
 	if d.damage != nil {
 		l.warn("no needed record is affected by %w", d.damage)
@@ -62,16 +75,19 @@ func (l *Log) firstOffset(g *segment) int64 {
 	return min(first.offset(), g.end)
 }
 
-// scan collects the kills and the offsets of the records of a segment.
+// scan collects the kills, the pieces and the offsets of the records of a segment.
 func (d *loader) scan(g *segment) error {
 	r, last := d.scanner.reset(g, d.firstOffset(g), g.end), entry{}
 	needsSeal := g != d.tail() && (r.at < r.end || g.end == 0)
 	d.records = d.records[:0]
 	for e, ok := r.next(); ok; e, ok = r.next() {
-		if last = e; e.isRecord() {
+		switch last = e; {
+		case e.isRecord():
 			d.records = append(d.records, uint32(e.at.offset()))
-		} else if e.kind == kindKills {
+		case e.kind == kindKills:
 			d.addKills(g, &e)
+		case e.kind == kindPiece && e.keyBytes == pieceIDBytes:
+			d.pieces[parsePieceID(e.key())] = d.indexedOf(&e)
 		}
 	}
 	if r.damage == nil && needsSeal && last.kind != kindHeader {
@@ -97,7 +113,6 @@ func (d *loader) loadRecords(g *segment, f func(*Record) error) error {
 	dead := d.dead[g.number]
 	delete(d.dead, g.number)
 	slices.Sort(dead)
-	var record Record
 	for _, offset := range d.records {
 		for len(dead) > 0 && dead[0] < offset {
 			dead = dead[1:]
@@ -109,18 +124,55 @@ func (d *loader) loadRecords(g *segment, f func(*Record) error) error {
 		if !ok {
 			return cmp.Or(d.scanner.err, g.damaged("the record at offset %d has changed during the start", offset))
 		}
-		if err := record.set(g, &e, d.about.unflagged); err != nil {
-			return err
-		}
 		d.digest ^= digestOf(e.at)
-		d.mu.Lock()
-		d.addLive(g, d.indexedOf(&e))
-		d.mu.Unlock()
-		if err := f(&record); err != nil {
+		if e.pieceCount > 0 {
+			e.bytes = slices.Clone(e.bytes)
+			d.waiting = append(d.waiting, e)
+		} else if err := d.loadRecord(g, &e, f); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// loadWaiting passes on the waiting records whose pieces are complete. Those were usually in the
+// scanned segment, and so are still in the page cache.
+func (d *loader) loadWaiting(f func(*Record) error) (err error) {
+	d.waiting = slices.DeleteFunc(d.waiting, func(e entry) bool {
+		if err != nil || !d.hasPieces(e.pieces()) {
+			return false
+		}
+		err = d.loadRecord(d.segment(e.at.segment()), &e, f)
+		return true
+	})
+	return err
+}
+
+func (d *loader) hasPieces(p pieceRange) bool {
+	for i := range p.count {
+		if _, isFound := d.pieces[p.id(i)]; !isFound {
+			return false
+		}
+	}
+	return true
+}
+
+// loadRecord makes a record and its pieces live, and passes it on.
+func (d *loader) loadRecord(g *segment, e *entry, f func(*Record) error) error {
+	p := e.pieces()
+	d.mu.Lock()
+	d.addLive(g, d.indexedOf(e))
+	d.countValue(p.count, 1)
+	for i := range p.count {
+		piece := d.pieces[p.id(i)]
+		delete(d.pieces, p.id(i))
+		d.addLive(d.segment(piece.segment), piece)
+	}
+	d.mu.Unlock()
+	if err := d.decode(&d.record, g, e); err != nil {
+		return err
+	}
+	return f(&d.record)
 }
 
 // Each calls f with each live record of a loaded log, in the order of the files, until f fails. f
@@ -135,16 +187,19 @@ func (l *Log) Each(f func(*Record) error) error {
 			if !ok {
 				return cmp.Or(r.err, r.damage, g.damaged("a live record is missing"))
 			}
-			if !e.isRecord() || !l.index.has(l.indexedOf(&e)) {
+			if !e.isIndexed() || !l.index.has(l.indexedOf(&e)) {
 				continue
 			}
-			if err := record.set(g, &e, l.about.unflagged); err != nil {
+			remaining -= e.size()
+			if !e.isRecord() {
+				continue
+			}
+			if err := l.decode(&record, g, &e); err != nil {
 				return err
 			}
 			if err := f(&record); err != nil {
 				return err
 			}
-			remaining -= e.size()
 		}
 	}
 	return nil

@@ -31,6 +31,9 @@ type Record struct {
 	Value string
 	// IsFlagged is a bit that Batch.Unflag clears in all records without rewriting them.
 	IsFlagged bool
+
+	// pieces takes the place of a long Value while the record is being written.
+	pieces pieceRange
 }
 
 // Options describes a log.
@@ -80,7 +83,9 @@ type Log struct {
 	// index has the live records, and formerIndex those in replaced.
 	index, formerIndex index
 	usage              usage
-	isStarted          bool
+	// longValues counts the live values with each number of pieces.
+	longValues map[uint32]int
+	isStarted  bool
 	// hasReserve is false while the log keeps no reserve.
 	hasReserve bool
 
@@ -105,7 +110,9 @@ type Log struct {
 	paths    pathCheck
 }
 
-func newLog(o Options) *Log { return &Log{options: o, seed: maphash.MakeSeed(), hasReserve: true} }
+func newLog(o Options) *Log {
+	return &Log{options: o, seed: maphash.MakeSeed(), longValues: make(map[uint32]int), hasReserve: true}
+}
 
 // State returns the state of the last batch that had one. The caller must not modify it.
 func (l *Log) State() []byte { return l.about.state }

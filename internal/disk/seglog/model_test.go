@@ -28,6 +28,7 @@ var events = []string{
 	"a segment is removed", "a segment is recycled", "a kill is carried", "a segment is cleaned in parts",
 	"a record is longer than a segment", "two names have one hash", "a wipe", "an unflagging",
 	"a replaced record is offered", "a batch waits for space", "a batch is refused for lack of space",
+	"a value has pieces", "a start finds pieces without their batch",
 	"a write fails", "a sync fails", "a start fails", "a start finds a torn commit",
 	"a start finds an empty tail", "a start finds an unlisted file", "a start finds a begun segment",
 	"a start keeps an unacknowledged batch", "a start drops an unacknowledged batch",
@@ -240,7 +241,8 @@ func (s *schedule) commit(b *Batch) error {
 	s.count("an unflagging", b.Unflag)
 	s.count("two names have one hash", hasCollision(&s.log.index))
 	for _, change := range b.Changes {
-		s.count("a record is longer than a segment", change.Size() > s.options.SegmentBytes)
+		s.count("a record is longer than a segment", int64(len(after.records[change.Name].value)) > s.options.SegmentBytes)
+		s.count("a value has pieces", change.pieces.count > 0)
 		if old := before.records[change.Name]; old.value != "" {
 			s.replaced = append(s.replaced, Record{Name: change.Name, Value: old.value})
 		}
@@ -325,6 +327,7 @@ func (s *schedule) loadPossible(o Options) (*Log, contents) {
 	}
 	s.count("a start keeps an unacknowledged batch", len(s.possible) > 1 && isLatest)
 	s.count("a start drops an unacknowledged batch", !isLatest)
+	s.count("a start finds pieces without their batch", endsWithPieces(s.t, l))
 	s.count("a start finds an empty tail", l.tail().end == 0)
 	s.count("a start finds an unlisted file", len(l.reserve.unlisted) > 0)
 	s.count("a start finds a begun segment", l.header.cleaned != 0)
@@ -332,6 +335,14 @@ func (s *schedule) loadPossible(o Options) (*Log, contents) {
 	require.NoError(s.t, written.findEnd())
 	s.count("a start finds a torn commit", written.end > l.tail().end)
 	return l, found
+}
+
+// endsWithPieces reports whether the last commit has only pieces, and none of them is live.
+func endsWithPieces(t *testing.T, l *Log) bool {
+	isLast := func(e *entry) bool { return e.at > l.header.at && e.kind != kindAbout }
+	all := entriesOf(t, l, l.tail(), isLast)
+	garbage := entriesOf(t, l, l.tail(), func(e *entry) bool { return isLast(e) && e.kind == kindPiece && !l.index.has(l.indexedOf(e)) })
+	return len(all) > 0 && len(all) == len(garbage)
 }
 
 // beforeCall intercepts the calls of the file system.
@@ -435,14 +446,14 @@ func (s *schedule) checkAccounting() {
 	fresh, _ := s.loadPossible(o)
 	require.Equal(s.t, accountsOf(fresh), accountsOf(s.log), "the accounting is wrong")
 	space := s.log.Space()
-	require.Equal(s.t, s.possible[0].size(), space.Used, "the accounting is wrong")
+	require.Equal(s.t, s.possible[0].size(s.log), space.Used, "the accounting is wrong")
 	if !s.hasFaults {
 		require.Equal(s.t, s.fs.Used(), space.Files, "the accounting of the files is wrong")
 	}
 }
 
 func accountsOf(l *Log) (lines []string) {
-	lines = append(lines, fmt.Sprintf("%+v; end %d, live %d, kills %d", l.header, l.usage.end, l.usage.live, l.usage.kills))
+	lines = append(lines, fmt.Sprintf("%+v; end %d, live %d, kills %d; %v", l.header, l.usage.end, l.usage.live, l.usage.kills, l.longValues))
 	for _, g := range l.segments {
 		kills := maps.Clone(g.killsByTarget)
 		maps.DeleteFunc(kills, func(_ uint32, count int32) bool { return count == 0 })

@@ -90,7 +90,7 @@ func (l *Log) CheckPaths() error {
 		if err == nil {
 			continue
 		}
-		if listed, _ := l.lookUp(g.number); listed != nil { // the cleaner may have retired it
+		if l.lookUp(g.number) != nil { // the cleaner may have retired it
 			return err
 		}
 	}

@@ -20,14 +20,17 @@ const maxReaders, minReaderRecords = 8, 8
 // errMoved means that a record has left the location at which it was looked up.
 var errMoved = errors.New("the record has moved")
 
-// set makes r the record of an entry, after it has verified the value.
-func (r *Record) set(g *segment, e *entry, unflagged place) error {
+// decode makes r the record of an entry in a segment, after it has verified the value.
+func (l *Log) decode(r *Record, g *segment, e *entry) (err error) {
 	if !e.hasIntactValue() {
-		return damagedValue(g, e)
+		return damagedValue(g, e.key(), e.at)
 	}
-	*r = Record{Name: Name{e.kind, string(e.key())}, Body: e.body(), Value: string(e.value()),
-		IsFlagged: e.isFlagged && e.at >= unflagged}
-	return nil
+	*r = Record{Name: Name{e.kind, string(e.key())}, Body: e.body(), Value: string(e.value())}
+	r.IsFlagged = e.isFlagged && e.at >= l.unflagged()
+	if e.pieceCount > 0 {
+		r.Value, err = l.joinPieces(g, e)
+	}
+	return err
 }
 
 // reader has the buffers of one goroutine.
@@ -107,16 +110,9 @@ func (l *Log) visit(r *reader, name Name, withFormer bool, f func(*Record) (bool
 }
 
 func (l *Log) visitOnce(r *reader, name Name, withFormer bool, f func(*Record) (bool, error)) error {
-	hash := l.hashOf(name)
-	l.mu.RLock()
-	r.locations = r.locations[:0]
-	if withFormer {
-		r.locations = l.formerIndex.appendAll(r.locations, hash)
-	}
-	formers, isClosed := len(r.locations), l.segments == nil
-	r.locations = l.index.appendAll(r.locations, hash)
-	l.mu.RUnlock()
-	if isClosed {
+	formers := 0
+	r.locations, formers = l.appendLocations(r.locations[:0], l.hashOf(name), withFormer)
+	if len(r.locations) == 0 && l.isClosed() {
 		return fault.ErrClosed
 	}
 	for i, at := range slices.Backward(r.locations) {
@@ -134,32 +130,63 @@ func (l *Log) visitOnce(r *reader, name Name, withFormer bool, f func(*Record) (
 	return nil
 }
 
+// appendLocations appends the locations of a hash, first those of any replaced records, whose
+// number it also returns.
+func (l *Log) appendLocations(all []location, hash uint32, withFormer bool) (_ []location, formers int) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if withFormer {
+		all = l.formerIndex.appendAll(all, hash)
+	}
+	return l.index.appendAll(all, hash), len(all)
+}
+
 // readAt returns the record at a location, or nil if that has another name.
 func (l *Log) readAt(r *reader, name Name, at location) (*Record, error) {
-	g, unflagged := l.lookUp(at.segment)
+	record := new(Record)
+	hasName, err := l.useEntry(r, name, at, func(g *segment, e *entry) error { return l.decode(record, g, e) })
+	if !hasName {
+		return nil, err
+	}
+	return record, nil
+}
+
+// useEntry calls use with the entry at a location if that has a name, and reports whether it has
+// done so without an error.
+func (l *Log) useEntry(r *reader, name Name, at location, use func(*segment, *entry) error) (bool, error) {
+	g := l.lookUp(at.segment)
 	if g == nil {
-		return nil, errMoved
+		return false, errMoved
 	}
 	e, err := r.entry(g, l.options.ID, at)
 	if err == nil && !e.hasName(name) {
-		return nil, nil
-	}
-	record := new(Record)
-	if err == nil {
-		err = record.set(g, &e, unflagged)
+		return false, nil
 	}
 	if err == nil {
-		return record, nil
+		err = use(g, &e)
 	}
-	if g, _ = l.lookUp(at.segment); g == nil {
-		return nil, errMoved
+	if err != nil && l.lookUp(at.segment) == nil {
+		return false, errMoved
 	}
-	return nil, err
+	return err == nil, err
 }
 
-// lookUp is segment for a reader. It also returns about.unflagged.
-func (l *Log) lookUp(number uint32) (*segment, place) {
+// lookUp is segment for a reader.
+func (l *Log) lookUp(number uint32) *segment {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.segment(number), l.about.unflagged
+	return l.segment(number)
+}
+
+// unflagged returns about.unflagged to a reader.
+func (l *Log) unflagged() place {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.about.unflagged
+}
+
+func (l *Log) isClosed() bool {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.segments == nil
 }

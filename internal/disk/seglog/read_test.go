@@ -42,9 +42,13 @@ func TestReadFollowsRecordThatTheCleanerMoves(t *testing.T) {
 	require.Nil(t, b.segment(at.segment))
 }
 
-// versioned returns a value that begins with its version.
+// versioned returns a value that begins with its version. Those of the first key have pieces.
 func versioned(key int, version uint32) string {
-	return string(binary.BigEndian.AppendUint32(nil, version)) + noise[key+int(version):][:version%500]
+	length := version % 500
+	if key == 0 {
+		length = 2500
+	}
+	return string(binary.BigEndian.AppendUint32(nil, version)) + noise[key+int(version):][:length]
 }
 
 func TestReadsDuringCleaningAndRecycling(t *testing.T) {

@@ -60,7 +60,7 @@ func (l *Log) isTorn(g *segment, h *header, written int64) (bool, error) {
 	r := l.newScanner(int64(h.length)).reset(g, h.at.offset(), min(h.end(), g.length))
 	for e, ok := r.next(); ok && r.damage == nil; e, ok = r.next() {
 		if !e.hasIntactValue() {
-			r.damage = damagedValue(g, &e)
+			r.damage = damagedValue(g, e.key(), e.at)
 		}
 	}
 	if r.err != nil {
@@ -95,6 +95,6 @@ func checkBlank(g *segment, offset int64) error {
 	return g.damaged("checksum mismatch at offset %d", offset)
 }
 
-func damagedValue(g *segment, e *entry) error {
-	return g.damaged("checksum mismatch in the value of %.100q at offset %d", e.key(), e.at.offset())
+func damagedValue(g *segment, key []byte, at place) error {
+	return g.damaged("checksum mismatch in the value of %.100q at offset %d", key, at.offset())
 }

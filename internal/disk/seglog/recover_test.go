@@ -98,3 +98,23 @@ func TestStartKeepsLastCommitThatIsEvictedAfterLoad(t *testing.T) {
 	}
 	require.Positive(t, started)
 }
+
+func TestPiecesOfUnfinishedBatchJoinNoOtherValue(t *testing.T) {
+	initial := newBench(t, vfstest.Options{Size: miB}, Options{SegmentBytes: 4 * blockSize})
+	initial.fs.TakeFreeSpace(false)
+	for n, hasCrashed := 1, true; hasCrashed; n++ {
+		b := initial.copy()
+		b.restart()
+		b.fs.CrashAt(n)
+		hasCrashed = b.tryCommit(put(0, noise[:5*blockSize])) != nil
+		b.fs.CancelFaults()
+		b.fs.Kill()
+		l, found, err := load(b.options)
+		require.NoError(t, err)
+		require.NoError(t, l.Close())
+		b.want = found
+		b.restart()
+		b.commit(put(0, noise[1:][:5*blockSize]))
+		b.restart()
+	}
+}

@@ -13,6 +13,7 @@ type Replaced struct {
 	Name
 	log *Log
 	indexed
+	pieces []indexed
 	// until is the value of replacedQueue.clock from which the record is offered.
 	until int64
 }
@@ -23,6 +24,11 @@ func (r *Replaced) Read() *Record {
 	return record
 }
 
+// isIn reports whether a segment has the record, or one of its pieces.
+func (r *Replaced) isIn(g *segment) bool {
+	return r.segment == g.number || slices.ContainsFunc(r.pieces, func(p indexed) bool { return p.segment == g.number })
+}
+
 // replacedQueue has the records of formerIndex, oldest first.
 type replacedQueue struct {
 	records []Replaced
@@ -31,11 +37,14 @@ type replacedQueue struct {
 }
 
 // keepReplaced keeps a record readable that leaves the index. It is called with mu held.
-func (l *Log) keepReplaced(name Name, r indexed) {
+func (l *Log) keepReplaced(r former) {
 	q := &l.replaced
-	q.clock += int64(len(name.Key))
-	q.records = append(q.records, Replaced{Name: name, log: l, indexed: r, until: q.clock + maxReplacedBytes})
-	l.formerIndex.add(r)
+	q.clock += int64(len(r.name.Key))
+	q.records = append(q.records, Replaced{r.name, l, r.indexed, r.pieces, q.clock + maxReplacedBytes})
+	l.formerIndex.add(r.indexed)
+	for _, piece := range r.pieces {
+		l.formerIndex.add(piece)
+	}
 }
 
 // offerOldest offers the records whose time has passed.
@@ -53,10 +62,11 @@ func (l *Log) offerOldest() {
 func (l *Log) offerFrom(g *segment) {
 	var due []Replaced
 	l.replaced.records = slices.DeleteFunc(l.replaced.records, func(r Replaced) bool {
-		if r.segment == g.number {
+		isDue := r.isIn(g)
+		if isDue {
 			due = append(due, r)
 		}
-		return r.segment == g.number
+		return isDue
 	})
 	l.offer(due)
 }
@@ -73,5 +83,8 @@ func (l *Log) offer(due []Replaced) {
 	defer l.mu.Unlock()
 	for i := range due {
 		l.formerIndex.remove(due[i].indexed)
+		for _, piece := range due[i].pieces {
+			l.formerIndex.remove(piece)
+		}
 	}
 }

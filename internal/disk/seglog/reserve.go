@@ -184,15 +184,16 @@ func (l *Log) restoreReserve() error {
 	return err
 }
 
-// wantedSpares returns the length that the spare files should have. The cleaner needs room for the
-// live records of a segment, which a long value or an earlier limit may have made long. In a
-// large log, it also needs room for so much garbage that some segment is worth cleaning.
+// wantedSpares returns the length that the spare files should have. An overwrite needs room for the
+// longest value. The cleaner needs room for the live records of a segment, which a long commit or
+// an earlier limit may have made long. In a large log, it also needs room for so much garbage that
+// some segment is worth cleaning.
 func (l *Log) wantedSpares() int64 {
 	size := l.reserveSize()
 	if size == 0 {
 		return 0
 	}
-	longest := int64(0)
+	longest := l.longestValue()
 	for _, g := range l.sealed() {
 		longest = max(longest, g.needed())
 	}

@@ -118,13 +118,19 @@ func (l *Log) segmentLimit() int64 {
 type demand struct {
 	// size bounds the length of its records and kills, and growth is the change of the live bytes.
 	size, growth int64
+	// divisible is the size of the pieces that may be committed before the batch.
+	divisible int64
 	// hasChanges and hasLongRecord select the part of the reserve that the batch may use.
 	hasChanges, hasLongRecord bool
 }
 
 // demandOf returns the demand of a batch that replaces nothing.
-func demandOf(b *Batch) demand {
-	d := demand{hasChanges: len(b.Changes) > 0}
+func demandOf(b *Batch, pieces []Record) demand {
+	d := demand{hasChanges: len(b.Changes) > 0, hasLongRecord: len(pieces) > 0}
+	for i := range pieces {
+		d.divisible += pieces[i].Size()
+	}
+	d.growth = d.divisible
 	for i := range b.Changes {
 		if change := &b.Changes[i]; !change.IsDeletion {
 			size := change.Size()
@@ -132,8 +138,8 @@ func demandOf(b *Batch) demand {
 		}
 	}
 	d.size = d.growth + maxKillsBytes(len(b.Changes))
-	if b.Wipe {
-		d.growth = 0
+	if b.Wipe { // it would delete earlier pieces
+		d.growth, d.divisible = 0, 0
 	}
 	return d
 }
@@ -142,6 +148,9 @@ func demandOf(b *Batch) demand {
 func (d demand) less(formers []former) demand {
 	for i := range formers {
 		d.growth -= int64(formers[i].size)
+		for _, piece := range formers[i].pieces {
+			d.growth -= int64(piece.size)
+		}
 	}
 	return d
 }
@@ -172,9 +181,9 @@ func (l *Log) freeFor(d demand, room int64) int64 {
 	return free
 }
 
-// freeInOnePiece is the part of free that commits with some room can use without returning a file's
+// freeInUnits is the part of free that commits with some room can use without returning a file's
 // blocks to the file system, where another program may take them.
-func (l *Log) freeInOnePiece(room int64) int64 {
+func (l *Log) freeInUnits(room int64) int64 {
 	free := l.obtainable() + l.tailRoom()/room*room
 	for _, s := range l.reserve.spares {
 		free += s.length / room * room
@@ -182,7 +191,12 @@ func (l *Log) freeInOnePiece(room int64) int64 {
 	return free
 }
 
-// awaitRoom returns when the tail has room for a batch.
+// roomForPiece returns the room that a commit of one piece needs.
+func (l *Log) roomForPiece() int64 {
+	return l.roomFor(maxPrefixBytes+pieceIDBytes+checksumBytes+int64(l.pieceBytes()), nil)
+}
+
+// awaitRoom repeats makeRoom while it lacks space.
 func (l *Log) awaitRoom(d demand, state []byte) error {
 	return l.waitAfter(l.makeRoom(d, state), d.size, func() error {
 		if err := l.restoreReserve(); err != nil {
@@ -192,15 +206,23 @@ func (l *Log) awaitRoom(d demand, state []byte) error {
 	})
 }
 
-// makeRoom gives the tail room for a batch. It first cleans if the free space is low.
+// makeRoom gives the tail room for a batch. It first cleans if the free space is low. If the file
+// system may not have the space for a long file, the room may suffice only for the next piece.
 func (l *Log) makeRoom(d demand, state []byte) error {
 	for {
 		room, sixteenth := l.roomFor(d.size, state), l.reserveSize()/16
 		ample := room + max(freeWithoutCleaning*sixteenth, l.roomToFinish())
-		if room > l.tailRoom() || l.freeInOnePiece(room) < ample {
+		unit := room
+		if d.divisible > 0 {
+			unit = min(l.roomForPiece(), room)
+		}
+		if room > l.tailRoom() || l.freeInUnits(unit) < ample {
 			l.measure()
 		}
-		if l.freeInOnePiece(room) < ample {
+		if l.obtainable() >= room+l.reserveSize() {
+			unit = room // one commit takes fewer syncs
+		}
+		if l.freeInUnits(unit) < ample {
 			freed, err := l.cleanStep(isUrgent)
 			if err != nil {
 				return err
@@ -209,14 +231,14 @@ func (l *Log) makeRoom(d demand, state []byte) error {
 				continue
 			}
 		}
-		if l.freeFor(d, room) < room+d.mustStayFree()*sixteenth && (d.hasChanges || room > l.tailRoom()) {
+		if l.freeFor(d, unit) < room+d.mustStayFree()*sixteenth && (d.hasChanges || room > l.tailRoom()) {
 			if d.growth > 0 && l.trim() {
 				continue
 			}
 			return errReserveSpent
 		}
 		wasRefused := l.isRefused.Load()
-		if err := l.fit(room); !vfs.LacksSpace(err) || wasRefused {
+		if err := l.fit(unit); !vfs.LacksSpace(err) || wasRefused {
 			return err
 		}
 		l.isRefused.Store(true) // the file system has less than it reports

@@ -3,6 +3,7 @@ package seglog
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,10 +21,10 @@ type shape struct {
 	value, batch int
 }
 
-var quickShapes = []shape{{2 * miB, 500, 100}, {3 * miB, 64 * kiB, 1}, {8 * miB, 256 * kiB, 1}}
+var quickShapes = []shape{{2 * miB, 500, 100}, {3 * miB, 64 * kiB, 1}, {8 * miB, 256 * kiB, 1}, {8 * miB, 4 * kiB, 32}}
 
 var longShapes = []shape{
-	{2 * miB, 100, 400}, {2 * miB, 4 * kiB, 4}, {2 * miB, 200 * kiB, 1}, {5 * miB, 1000, 200}, {8 * miB, 4 * kiB, 32},
+	{2 * miB, 100, 400}, {2 * miB, 4 * kiB, 4}, {2 * miB, 200 * kiB, 1}, {5 * miB, 1000, 200},
 	{16 * miB, miB, 1}, {24 * miB, 4 * kiB, 256}, {40 * miB, 700 * kiB, 1}, {40 * miB, 2 * miB, 1},
 }
 
@@ -107,8 +108,8 @@ func TestFullVolumeTakesOverwritesAndDeletions(t *testing.T) {
 		},
 		"a greedy program and no reserve": func(b *bench, s shape) {
 			b.fillRoom(s)
-			// For a longer batch, the log must return spare files to the file system.
-			b.fs.TakeFreeSpace(s.batchBytes() < b.segmentLimit())
+			// For a longer batch of short values, the log must release spare files.
+			b.fs.TakeFreeSpace(s.value > maxPieceBytes || s.batchBytes() < b.segmentLimit())
 			b.fillReserve(s)
 		},
 		"a quota": func(b *bench, s shape) {
@@ -267,26 +268,39 @@ func TestCleanerRestsWithStateLongerThanSegment(t *testing.T) {
 	}
 }
 
-// A commit needs its room in one file. If the log returned the ends of files to get it, the other
-// program would take them.
+// If the log returned files or their ends to get consecutive space, the other program would take
+// them.
 func TestLongOverwritesKeepReserveFromAnotherProgram(t *testing.T) {
 	parts.Long(t)
-	const keys, valueBytes = 60, 500_000
-	for seed := range uint64(4) {
-		b := newBench(t, vfstest.Options{Size: 180 * miB, Seed: seed}, Options{})
-		for len(b.want.records) < keys {
-			require.NoError(t, b.putNew(shape{value: valueBytes, batch: 1 + b.random.IntN(8)}))
+	const liveBytes = 30 * miB
+	for seed, valueBytes := range []int{70_000, 500_000, miB, 1_500_000, 3 * miB, 12 * miB} {
+		b := newBench(t, vfstest.Options{Size: 180 * miB, Seed: uint64(seed)}, Options{})
+		keys, value := liveBytes/valueBytes, strings.Repeat(noise, 3)[:valueBytes]
+		for key := range keys {
+			b.commit(put(key, value))
 		}
-		b.reclaim()
 		b.fs.TakeFreeSpace(true)
 		owned := b.Space().Files
-		for i := range 200 {
-			overwrites := b.puts(shape{value: valueBytes, batch: 1 + b.random.IntN(2)}, func() int { return b.random.IntN(keys) })
-			require.NoError(t, b.tryCommit(overwrites...), "seed %d", seed)
+		for i := 0; i*valueBytes < 4*liveBytes; i++ {
+			var overwrites []Change
+			for range 1 + b.random.IntN(1+512*kiB/valueBytes) {
+				overwrites = append(overwrites, put(b.random.IntN(keys), value))
+			}
+			require.NoError(t, b.tryCommit(overwrites...), "values of %d bytes", valueBytes)
 			if i%20 == 0 {
 				b.reclaim()
 			}
 		}
-		require.Greater(t, b.Space().Files, owned-valueBytes, "seed %d", seed)
+		require.Greater(t, b.Space().Files, owned-miB/2, "values of %d bytes", valueBytes)
+		b.restart()
 	}
+}
+
+func TestWipeKeepsLongValueOfItsBatch(t *testing.T) {
+	b := newBench(t, vfstest.Options{Size: miB}, Options{SegmentBytes: 2 * blockSize})
+	b.fs.TakeFreeSpace(false)
+	batch := Batch{Wipe: true, Changes: []Change{put(0, noise[:3*blockSize])}}
+	b.want.apply(&batch)
+	require.NoError(t, b.Commit(&batch))
+	b.restart()
 }
