@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/paxoskv/paxoskv/internal/disk/seal"
 	"github.com/paxoskv/paxoskv/internal/disk/seglog"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 )
@@ -25,7 +26,7 @@ import (
 // A later format must keep the magic, the checksum and the format where they are.
 const (
 	anchorMagic   = "paxoskv anchor\n\x00"
-	trailerFields = sealLength + 2*8
+	trailerFields = seal.Length + 2*8
 )
 
 // anchorBytes is the length of an anchor. It is that of a page of a tree, and the least that bbolt
@@ -56,7 +57,7 @@ type anchor struct {
 func anchorContent(id uint64) []byte {
 	fields := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, format), id)
 	b := make([]byte, anchorBytes)
-	copy(b[copy(b, anchorStub):], append([]byte(anchorMagic), seal([]byte(anchorMagic), fields)...))
+	copy(b[copy(b, anchorStub):], append([]byte(anchorMagic), seal.Add([]byte(anchorMagic), fields)...))
 	return b
 }
 
@@ -92,7 +93,7 @@ func (a *anchor) readID() (uint64, error) {
 	if !bytes.HasPrefix(b, anchorStub[:vfs.SectorSize]) && (!hasMagic || a.info.Size > anchorBytes) {
 		return 0, errNoAnchor
 	}
-	fields, isIntact := unseal([]byte(anchorMagic), sealed[:trailerFields])
+	fields, isIntact := seal.Strip([]byte(anchorMagic), sealed[:trailerFields])
 	if !isIntact {
 		return 0, fmt.Errorf("%w: checksum mismatch in the ID of the log", ErrDamaged)
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
+	"github.com/paxoskv/paxoskv/internal/disk/seal"
 	"github.com/paxoskv/paxoskv/internal/disk/seglog"
 	"github.com/paxoskv/paxoskv/internal/disk/tree"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
@@ -84,7 +85,7 @@ func (c *conversion) begin() error {
 	newLog, anchor := c.logOptions, anchorContent(c.logOptions.ID)
 	newLog.Prefix += newLogSuffix
 	for _, step := range []func() error{
-		func() error { return writeFile(c.fs, c.planPath(), seal(c.planLabel(), c.plan.Append(nil))) },
+		func() error { return writeFile(c.fs, c.planPath(), seal.Add(c.planLabel(), c.plan.Append(nil))) },
 		func() error { return seglog.Create(newLog, c.metadata.encode()) },
 		func() error { return writeAndSync(c.anchor.file, anchor[vfs.SectorSize:], vfs.SectorSize) },
 		func() error { return writeAndSync(c.anchor.file, anchor[:vfs.SectorSize], 0) },
@@ -147,7 +148,7 @@ func (c *conversion) readPlan() error {
 	if err != nil {
 		return err
 	}
-	encoded, isIntact := unseal(c.planLabel(), sealed)
+	encoded, isIntact := seal.Strip(c.planLabel(), sealed)
 	if !isIntact {
 		return fmt.Errorf("%w: checksum mismatch in %s", ErrDamaged, filepath.Base(c.planPath()))
 	}

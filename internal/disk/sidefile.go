@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/paxoskv/paxoskv/internal/disk/seal"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 )
 
@@ -33,7 +34,7 @@ func (f *sideFile) read() []byte {
 	if used <= 0 || length > uint64(len(b)-used) {
 		return nil
 	}
-	value, intact := unseal([]byte(filepath.Base(f.path)), b[used:used+int(length)])
+	value, intact := seal.Strip([]byte(filepath.Base(f.path)), b[used:used+int(length)])
 	if !intact {
 		return nil
 	}
@@ -42,7 +43,7 @@ func (f *sideFile) read() []byte {
 
 // write replaces the value.
 func (f *sideFile) write(value []byte) (err error) {
-	sealed := seal([]byte(filepath.Base(f.path)), value)
+	sealed := seal.Add([]byte(filepath.Base(f.path)), value)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {

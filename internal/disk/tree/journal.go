@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io/fs"
 	"maps"
 	"os"
@@ -12,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/disk/fault"
+	"github.com/paxoskv/paxoskv/internal/disk/seal"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 )
 
@@ -161,5 +161,6 @@ func readJournal(fsys vfs.FS, path string, length int64) ([]byte, error) {
 // isIntact reports whether a sector is undamaged, and was written at this index of this journal.
 func isIntact(sector []byte, journal, index uint64) bool {
 	address := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, journal), index)
-	return binary.BigEndian.Uint32(sector) == crc32.Update(crc32.Checksum(address, castagnoli), castagnoli, sector[4:])
+	_, ok := seal.Strip(address, sector)
+	return ok
 }

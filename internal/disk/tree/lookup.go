@@ -3,6 +3,7 @@ package tree
 import (
 	"bytes"
 
+	"github.com/paxoskv/paxoskv/internal/disk/seal"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
@@ -49,7 +50,7 @@ func (t *Tree) sealedValue(name []byte) ([]byte, error) {
 // order of the tree, so looking them up in any tree reads its pages in sequence.
 func (t *Tree) EachKey(f func(paxos.Key) error) error {
 	visit := func(name, sealed []byte) error {
-		value, isIntact := unseal(name, sealed)
+		value, isIntact := seal.Strip(name, sealed)
 		if !isIntact {
 			return checksumMismatch(name)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/disk/fault"
+	"github.com/paxoskv/paxoskv/internal/disk/seal"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -54,7 +55,7 @@ type Metadata struct {
 type about map[string][]byte
 
 // get returns the value of a name, and whether it exists and is intact.
-func (a about) get(name string) ([]byte, bool) { return unseal([]byte(name), a[name]) }
+func (a about) get(name string) ([]byte, bool) { return seal.Strip([]byte(name), a[name]) }
 
 // readMetadata reads and verifies the about bucket and the journals. The format comes first,
 // because a later one need not have the other values.
@@ -152,7 +153,7 @@ func (t *Tree) readMember(a about) error {
 	if sealed == nil {
 		return nil
 	}
-	value, ok := unseal([]byte(memberName), sealed)
+	value, ok := seal.Strip([]byte(memberName), sealed)
 	if !ok {
 		return checksumMismatch([]byte(memberName))
 	}

@@ -5,30 +5,16 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/disk/fault"
+	"github.com/paxoskv/paxoskv/internal/disk/seal"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
 // maxInlineKeyBytes is the maximum length of a key that is stored as a name, in bytes, so that a
 // page fits several. Longer keys are hashed.
 const maxInlineKeyBytes = 512
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-const sealLength = 4
-
-// unseal strips the checksum of the key and the content from a value, and reports whether it
-// matches.
-func unseal(key, sealed []byte) (value []byte, ok bool) {
-	if len(sealed) < sealLength {
-		return nil, false
-	}
-	value = sealed[sealLength:]
-	return value, binary.BigEndian.Uint32(sealed) == crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
-}
 
 func checksumMismatch(name []byte) error {
 	return fmt.Errorf("%w: checksum mismatch in the value of %q", fault.ErrDamaged, name)
@@ -104,7 +90,7 @@ func (t tally) compare(want tally, bucket []byte) error {
 // readKey decodes a value of the keys bucket. An accepted ballot also counts as promised. A higher
 // promise is read afterwards, because its name sorts later.
 func readKey(name, sealed []byte) (w paxos.Write, err error) {
-	value, ok := unseal(name, sealed)
+	value, ok := seal.Strip(name, sealed)
 	if !ok {
 		return w, checksumMismatch(name)
 	}
