@@ -69,6 +69,9 @@ func (s *disk) openTree(o seglog.Options) error {
 	case len(segments) > 0 && (err == nil || errors.As(err, new(tree.MissingJournal))):
 		return fmt.Errorf("%w: it has an earlier format, but %s belongs to a converted directory, so two copies were mixed; "+
 			"put one copy into an empty directory%s", ErrDamaged, filepath.Base(segments[0]), resetAdvice(o))
+	case len(segments) > 0 && (errors.Is(err, ErrForeign) || errors.Is(err, ErrDamaged)):
+		return fmt.Errorf("%w: it was overwritten or truncated, but %s shows that a node has used this directory; "+
+			"put the file back%s", ErrDamaged, filepath.Base(segments[0]), resetAdvice(o))
 	case err != nil || listErr != nil:
 		return cmp.Or(adviseOnJournal(err, o), listErr)
 	}

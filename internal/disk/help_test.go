@@ -26,8 +26,13 @@ func open(t *testing.T, dir string, draw uint64) *disk {
 // openSmall is open with segments of a given length.
 func openSmall(t *testing.T, dir string, draw uint64, segmentBytes int64) *disk {
 	t.Helper()
+	return openWithOptions(t, dir, draw, options{fs: vfs.OS{}, segmentBytes: segmentBytes})
+}
+
+func openWithOptions(t *testing.T, dir string, draw uint64, o options) *disk {
+	t.Helper()
 	require.NoError(t, makeDirectory(dir))
-	s, err := openWith(dir, nodeA, draw, options{fs: vfs.OS{}, segmentBytes: segmentBytes})
+	s, err := openWith(dir, nodeA, draw, o)
 	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	loaded(t, s)

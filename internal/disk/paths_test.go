@@ -3,8 +3,10 @@
 package disk
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk/fault"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // stateFiles are the files of a usedStore: the anchor, a sealed segment and the tail.
@@ -20,7 +23,7 @@ var stateFiles = []string{FileName, FileName + ".log-00000001", FileName + ".log
 
 // usedStore returns a store with the keys "first" and "second", in two segments.
 func usedStore(t *testing.T, dir string) *disk {
-	s := openSmall(t, dir, 1, smallSegment)
+	s := openWithOptions(t, dir, 1, options{fs: new(checkCounter), segmentBytes: smallSegment})
 	require.NoError(t, s.Append([]paxos.Write{record("first", 1, smallSegment/2)}))
 	require.NoError(t, s.Append([]paxos.Write{record("second", 1, smallSegment/2)}))
 	require.Len(t, segmentsIn(t, vfs.OS{}, dir), 2)
@@ -32,12 +35,28 @@ func requireUsed(t *testing.T, s Store) {
 	require.Subset(t, loaded(t, s), []paxos.Write{record("first", 1, smallSegment/2), record("second", 1, smallSegment/2)})
 }
 
-// settle appends for so long that the store no longer checks each file after a write.
-func settle(t *testing.T, s *disk) {
-	for i := range uint64(2) {
-		require.NoError(t, s.Append([]paxos.Write{record("settled", 1+i, 1)}))
-		time.Sleep(25 * time.Millisecond)
+// checkCounter counts the checks of the sealed segment of a usedStore.
+type checkCounter struct {
+	vfs.OS
+	checks atomic.Int64
+}
+
+func (c *checkCounter) Stat(path string) (vfs.Info, error) {
+	if filepath.Base(path) == stateFiles[1] {
+		c.checks.Add(1)
 	}
+	return c.OS.Stat(path)
+}
+
+// settle appends until a usedStore no longer checks each file after a write.
+func settle(t *testing.T, s *disk) {
+	checks := &s.fs.(*checkCounter).checks
+	expect.Eventually(t, "a write that skips the sealed segment", func() bool {
+		before := checks.Load()
+		require.NoError(t, s.Append([]paxos.Write{record("settled", 1, 1)}))
+		return checks.Load() == before
+	})
+	require.Positive(t, checks.Load())
 }
 
 func TestNoWriteSucceedsWithoutItsFiles(t *testing.T) {
@@ -198,5 +217,19 @@ func TestIncompleteDirectoryIsRejected(t *testing.T) {
 		require.Equal(t, before, contentsOf(t, dir))
 		move(aside, dir)
 		requireUsed(t, open(t, dir, 2))
+	}
+}
+
+func TestOverwrittenAnchorIsDamaged(t *testing.T) {
+	for name, content := range map[string][]byte{"zeros": make([]byte, anchorBytes), "text": bytes.Repeat([]byte("text"), 100), "empty": nil} {
+		dir := memoryDir(t)
+		require.NoError(t, usedStore(t, dir).Close())
+		require.NoError(t, os.WriteFile(filepath.Join(dir, FileName), content, 0o600))
+		_, err := Open(dir, nodeA, 2)
+		require.ErrorIs(t, err, ErrDamaged, name)
+		require.ErrorContains(t, err, fault.ResetAdvice, name)
+		_, err = OpenReader(dir)
+		require.ErrorIs(t, err, ErrDamaged, name)
+		require.NotContains(t, err.Error(), fault.ResetAdvice, "the directory may be the last copy")
 	}
 }
