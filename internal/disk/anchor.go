@@ -15,8 +15,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 )
 
-// The anchor has the name that the tree had, and never changes. It consists of a stub, which makes
-// earlier releases refuse the directory, and a sector with this content:
+// The anchor has the name that the tree had. It begins with a stub, which makes earlier releases
+// refuse the directory, and a sector with this content:
 //
 //	magic
 //	checksum  4 bytes, of the magic and the following fields
@@ -24,6 +24,9 @@ import (
 //	ID        8 bytes, of the log
 //
 // A later format must keep the magic, the checksum and the format where they are.
+//
+// Its last sector is the root of package packfs. Only that sector ever changes, and any packed
+// files follow it.
 const (
 	anchorMagic   = "paxoskv anchor\n\x00"
 	trailerFields = seal.Length + 2*8
@@ -32,6 +35,8 @@ const (
 // anchorBytes is the length of an anchor. It is that of a page of a tree, and the least that bbolt
 // accepts.
 const anchorBytes = 4096
+
+const anchorRootAt = anchorBytes - vfs.SectorSize
 
 // anchorStub is a tree of three pages of 1 KiB: two meta pages, and a leaf with two inline buckets.
 // keys is empty, and about has only the sealed value 7 under the name format. bbolt wrote the pages
@@ -110,7 +115,7 @@ func (a *anchor) check(fsys vfs.FS) error {
 	if err != nil || found.Identity == nil || found.Size == a.info.Size && found.Modified.Equal(a.info.Modified) {
 		return err
 	}
-	if id, err := a.readID(); err != nil || id != a.id || found.Size != a.info.Size {
+	if id, err := a.readID(); err != nil || id != a.id || found.Size < anchorBytes {
 		return seglog.Overwritten(a.path)
 	}
 	return nil
@@ -122,7 +127,7 @@ func (a *anchor) logPrefix(fsys vfs.FS) (string, error) {
 	if _, err := os.Readlink(a.path); err != nil {
 		return a.path, nil
 	}
-	if segments, err := seglog.Segments(fsys, a.path); err != nil || len(segments) > 0 {
+	if segments, err := seglog.Segments(fsys, a.path); err != nil && !vfs.LacksPermission(err) || len(segments) > 0 {
 		return a.path, err
 	}
 	return filepath.EvalSymlinks(a.path)

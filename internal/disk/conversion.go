@@ -19,10 +19,10 @@ import (
 // Each step is durable before the next one begins:
 //
 //  1. Verify the tree, and sync it and its journals.
-//  2. Write the plan, which lists the leaves, and an empty log under a temporary name.
-//  3. Write the anchor into the first page of the tree, of which that uses only the first sector.
-//     That sector comes last. Until then every release can open the directory, and a start begins
-//     again at step 1. Afterwards earlier releases refuse it, and a start resumes.
+//  2. Write the anchor without its first sector, which is all that the tree uses of its first page.
+//     Write the plan, which lists the leaves, and an empty log under a temporary name.
+//  3. Write that sector. Until then every release can open the directory, and a start begins again
+//     at step 1. Afterwards earlier releases refuse it, and a start resumes.
 //  4. Give the log its name. So a log beside a tree is never the remains of a conversion.
 //  5. Copy the leaves from the end of the file backward, and then the journals. Each batch has its
 //     position in the log's state. The file is truncated behind it (convertspace.go).
@@ -85,9 +85,9 @@ func (c *conversion) begin() error {
 	newLog, anchor := c.logOptions, anchorContent(c.logOptions.ID)
 	newLog.Prefix += newLogSuffix
 	for _, step := range []func() error{
+		func() error { return writeAndSync(c.anchor.file, anchor[vfs.SectorSize:], vfs.SectorSize) },
 		func() error { return writeFile(c.fs, c.planPath(), seal.Add(c.planLabel(), c.plan.Append(nil))) },
 		func() error { return seglog.Create(newLog, c.metadata.encode()) },
-		func() error { return writeAndSync(c.anchor.file, anchor[vfs.SectorSize:], vfs.SectorSize) },
 		func() error { return writeAndSync(c.anchor.file, anchor[:vfs.SectorSize], 0) },
 	} {
 		if err := c.room.retry(step); err != nil {

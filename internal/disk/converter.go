@@ -86,11 +86,11 @@ func (s *disk) openTree(o seglog.Options) error {
 // openConverted opens the log of an anchor. Its conversion is unfinished if there is a plan.
 func (s *disk) openConverted(o seglog.Options) error {
 	c := &conversion{disk: s, logOptions: o, bytes: s.anchor.info.Size}
-	_, err := s.fs.Stat(c.planPath())
+	plan, err := s.fs.Stat(c.planPath())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	hasPlan := err == nil
+	hasPlan := plan.Size > 0 // one that could not be removed is empty
 	if hasPlan && o.IsReadOnly {
 		return fmt.Errorf("its conversion to format %d is unfinished; start a node on the directory, which needs no quorum, "+
 			"and stop it when it logs that it has converted the directory", format)

@@ -27,6 +27,9 @@ func (s *disk) createIfEmpty(name string, draw uint64) error {
 		return err
 	}
 	dir := filepath.Dir(path)
+	if _, err := s.fs.Stat(path); err == nil { // the directory need not be readable
+		return nil
+	}
 	names, err := s.fs.List(dir)
 	if err != nil || slices.Contains(names, FileName) { // which may be a link to an unmounted disk
 		return err

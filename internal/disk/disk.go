@@ -3,7 +3,6 @@ package disk
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"sync/atomic"
@@ -29,11 +28,16 @@ type options struct {
 	fs vfs.FS
 	// segmentBytes is that of seglog.Options.
 	segmentBytes int64
+	// maxOpenFiles is that of packfs.Options.
+	maxOpenFiles int64
 }
+
+// descriptorShare is the ratio of the process's file descriptors to those that the log may take.
+const descriptorShare = 4
 
 func defaultOptions(dir string) options {
 	template, _ := filepath.Abs(filepath.Join(dir, FileName)) // opening the anchor reports an error
-	return options{fs: vfs.OS{Template: template}, segmentBytes: 0}
+	return options{fs: vfs.OS{Template: template}, segmentBytes: 0, maxOpenFiles: vfs.MaxOpenFiles() / descriptorShare}
 }
 
 // disk is a Store in a data directory.
@@ -77,7 +81,7 @@ func (s *disk) dir() string { return filepath.Dir(s.path) }
 // wrapError prefixes an error with the file name, and maps system errors to the sentinel errors.
 func wrapError(path string, err error) error {
 	switch {
-	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS), errors.Is(err, syscall.ENOTDIR):
+	case vfs.LacksPermission(err), errors.Is(err, syscall.ENOTDIR):
 		err = fmt.Errorf("%w: %w", ErrNotWritable, err)
 	case vfs.LacksSpace(err) && !errors.Is(err, ErrNoSpace): // the log states its own need
 		err = fmt.Errorf("%w: %w; free 1 MiB on its volume, or enlarge the volume", ErrNoSpace, err)
@@ -97,6 +101,11 @@ func (s *disk) SetLogger(logger *slog.Logger) { s.logger = logger }
 // warn logs a problem that does not stop the log.
 func (s *disk) warn(err error) {
 	s.logger.Warn("the data directory has a problem, but the node continues; check the disk and the directory", "err", err)
+}
+
+// logRefusal logs why the log creates no more files.
+func (s *disk) logRefusal(err error) {
+	s.logger.Info("the node cannot create files in its data directory, and stores new data in "+FileName, "err", err)
 }
 
 // Self implements Store.

@@ -16,6 +16,8 @@
 //	paxoskv.capabilities  their capabilities (capabilities.go)
 //	lock                  locked by the node
 //
+// If the directory takes no more files, the anchor has those of the log (package packfs).
+//
 // Each Append is one batch of the log. The vote, the promise and the provisional vote of a key are
 // separate records, and so is each slot (record.go). Everything else is the log's state
 // (metadata.go).

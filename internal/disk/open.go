@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/paxoskv/paxoskv/internal/disk/packfs"
 	"github.com/paxoskv/paxoskv/internal/disk/seglog"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/progname"
@@ -99,14 +100,32 @@ func (s *disk) openFiles(isReadOnly bool) error {
 		return err
 	}
 	a.id, err = a.readID()
-	o := seglog.Options{FS: s.fs, Prefix: prefix, ID: a.id, IsReadOnly: isReadOnly, SegmentBytes: s.segmentBytes}
-	switch {
-	case errors.Is(err, errNoAnchor):
-		return s.openTree(o)
-	case err != nil:
+	isTree := errors.Is(err, errNoAnchor)
+	if err != nil && !isTree {
 		return err
 	}
+	if err := s.openPackedFiles(prefix, isTree); err != nil {
+		return err
+	}
+	o := seglog.Options{FS: s.fs, Prefix: prefix, ID: a.id, IsReadOnly: isReadOnly, SegmentBytes: s.segmentBytes}
+	if isTree {
+		return s.openTree(o)
+	}
 	return s.openConverted(o)
+}
+
+// openPackedFiles makes the anchor the host of the files that the directory cannot take. A tree has
+// none yet, because its conversion begins again.
+func (s *disk) openPackedFiles(prefix string, isTree bool) error {
+	a := &s.anchor
+	packed, err := packfs.New(packfs.Options{Outer: s.fs, Host: a.file, RootAt: anchorRootAt, IsNew: isTree,
+		Prefix: prefix, MaxOpenFiles: s.maxOpenFiles, OnRefusal: s.logRefusal})
+	if err != nil {
+		return err
+	}
+	s.fs, a.file = packed, packed.Host()
+	a.info, err = a.file.Stat()
+	return err
 }
 
 // openLog opens the log, and reads the metadata.

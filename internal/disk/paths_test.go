@@ -22,8 +22,10 @@ import (
 var stateFiles = []string{FileName, FileName + ".log-00000001", FileName + ".log-00000002"}
 
 // usedStore returns a store with the keys "first" and "second", in two segments.
-func usedStore(t *testing.T, dir string) *disk {
-	s := openWithOptions(t, dir, 1, options{fs: new(checkCounter), segmentBytes: smallSegment})
+func usedStore(t *testing.T, dir string) *disk { return usedStoreOn(t, vfs.OS{}, dir) }
+
+func usedStoreOn(t *testing.T, fsys vfs.FS, dir string) *disk {
+	s := openWithOptions(t, dir, 1, options{fs: fsys, segmentBytes: smallSegment})
 	require.NoError(t, s.Append([]paxos.Write{record("first", 1, smallSegment/2)}))
 	require.NoError(t, s.Append([]paxos.Write{record("second", 1, smallSegment/2)}))
 	require.Len(t, segmentsIn(t, vfs.OS{}, dir), 2)
@@ -49,8 +51,7 @@ func (c *checkCounter) Stat(path string) (vfs.Info, error) {
 }
 
 // settle appends until a usedStore no longer checks each file after a write.
-func settle(t *testing.T, s *disk) {
-	checks := &s.fs.(*checkCounter).checks
+func settle(t *testing.T, s *disk, checks *atomic.Int64) {
 	expect.Eventually(t, "a write that skips the sealed segment", func() bool {
 		before := checks.Load()
 		require.NoError(t, s.Append([]paxos.Write{record("settled", 1, 1)}))
@@ -82,10 +83,10 @@ func TestNoWriteSucceedsWithoutItsFiles(t *testing.T) {
 	}
 	for what, change := range changes {
 		for how, operation := range operations {
-			dir := filepath.Join(memoryDir(t), "data")
-			s := usedStore(t, dir)
+			dir, counter := filepath.Join(memoryDir(t), "data"), new(checkCounter)
+			s := usedStoreOn(t, counter, dir)
 			if how == "append" {
-				settle(t, s)
+				settle(t, s, &counter.checks)
 			}
 			require.NoError(t, s.CheckPaths())
 			require.NoError(t, change(dir))

@@ -3,16 +3,19 @@ package disk
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"github.com/paxoskv/paxoskv/internal/disk/tree/treetest"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
@@ -105,43 +108,110 @@ func TestNewFilesGetAccessOfAnchor(t *testing.T) {
 	}
 }
 
-// A program may drop its privileges after the start, or run out of file descriptors. The store then
-// works with the files that it has open.
-func TestStoreWorksWithoutNewFiles(t *testing.T) {
-	for name, restrict := range map[string]func(dir string, f func()){
-		"privileges": func(dir string, f func()) {
-			require.NoError(t, os.Chmod(dir, 0))
-			defer os.Chmod(dir, 0o700)
-			asNobody(t, f)
-		},
-		"descriptors": func(_ string, f func()) {
-			var limit unix.Rlimit
-			require.NoError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))
-			require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max}))
-			defer unix.Setrlimit(unix.RLIMIT_NOFILE, &limit)
-			f()
-		},
-	} {
+// overwriteOften writes some records ten times, and lets the cleaner come to rest.
+func overwriteOften(t *testing.T, s *disk, all []paxos.Write) {
+	for range 10 {
+		require.NoError(t, s.Append(all))
+	}
+	reclaimAll(t, s)
+	require.NoError(t, s.Probe())
+	require.NoError(t, s.CheckPaths())
+	requireValues(t, s, all...)
+}
+
+func TestStoreWorksWithoutFreeDescriptors(t *testing.T) {
+	dir, all := memoryDir(t), votes(10, 4000)
+	var log strings.Builder
+	s := usedStore(t, dir)
+	s.SetLogger(slog.New(slog.NewTextHandler(&log, nil)))
+	func() {
+		var limit unix.Rlimit
+		require.NoError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))
+		require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max}))
+		defer unix.Setrlimit(unix.RLIMIT_NOFILE, &limit)
+		overwriteOften(t, s, all)
+	}()
+	require.Equal(t, 1, strings.Count(log.String(), "cannot create a segment"))
+	grown := s.Space().Files
+	overwriteOften(t, s, all)
+	require.Less(t, s.Space().Files, grown/2)
+	require.NoError(t, s.Close())
+	requireUsed(t, open(t, dir, 2))
+}
+
+func TestStoreReusesSpaceAfterPrivilegesAreDropped(t *testing.T) {
+	for _, mode := range []os.FileMode{0, 0o555} {
 		dir, all := memoryDir(t), votes(10, 4000)
 		var log strings.Builder
 		s := usedStore(t, dir)
 		s.SetLogger(slog.New(slog.NewTextHandler(&log, nil)))
-		overwrite := func() {
+		overwriteOften(t, s, all)
+		usual := bytesIn(t, dir)
+
+		require.NoError(t, os.Chmod(dir, mode))
+		asNobody(t, func() {
 			for range 10 {
-				require.NoError(t, s.Append(all), name)
+				overwriteOften(t, s, all)
 			}
-			reclaimAll(t, s)
-			require.NoError(t, s.Probe(), name)
-			require.NoError(t, s.CheckPaths(), name)
-			requireValues(t, s, all...)
-		}
-		restrict(dir, overwrite)
-		require.Equal(t, 1, strings.Count(log.String(), "cannot create a segment"), name)
-		grown := s.Space().Files
-		overwrite()
-		require.Less(t, s.Space().Files, grown/2, name)
+		})
+		require.NoError(t, os.Chmod(dir, 0o700))
+		require.Less(t, bytesIn(t, dir), 3*usual)
+		require.Equal(t, 1, strings.Count(log.String(), "\n"), log.String())
+		require.Contains(t, log.String(), "stores new data in "+FileName)
 		require.NoError(t, s.Close())
-		requireUsed(t, open(t, dir, 2))
+		require.Equal(t, 2+len(all), requireReaderEqualsLoad(t, dir))
+
+		s = openSmall(t, dir, 2, smallSegment)
+		requireUsed(t, s)
+		require.NoError(t, s.Append([]paxos.Write{{Kind: paxos.WriteWipe}}))
+		for range 3 {
+			overwriteOften(t, s, all)
+		}
+		anchor, err := os.Stat(filepath.Join(dir, FileName))
+		require.NoError(t, err)
+		require.Less(t, anchor.Size(), usual, "the anchor does not shrink")
+	}
+}
+
+// bytesIn returns the length of the blocks of the files in a directory.
+func bytesIn(t *testing.T, dir string) (total int64) {
+	for name := range contentsOf(t, dir) {
+		info, err := vfs.OS{}.Stat(filepath.Join(dir, name))
+		require.NoError(t, err)
+		total += info.Occupied
+	}
+	return total
+}
+
+// Earlier releases need only their existing files.
+func TestDirectoryConvertsWithoutPermissions(t *testing.T) {
+	for _, mode := range []os.FileMode{0o555, 0o333, 0o111} {
+		for _, isLink := range []bool{false, true} {
+			dir, restricted := memoryDir(t), memoryDir(t)
+			for name, content := range treetest.Deep.Last(t).With(lockName, []byte{}) {
+				require.NoError(t, os.WriteFile(filepath.Join(dir, name), content, 0o666))
+				require.NoError(t, os.Chmod(filepath.Join(dir, name), 0o666))
+			}
+			require.NoError(t, os.Chmod(dir, 0o777))
+			if isLink {
+				require.NoError(t, os.Rename(filepath.Join(dir, FileName), filepath.Join(restricted, FileName)))
+				require.NoError(t, os.Symlink(filepath.Join(restricted, FileName), filepath.Join(dir, FileName)))
+			} else {
+				restricted = dir
+			}
+			before := slices.Sorted(maps.Keys(contentsOf(t, restricted)))
+			require.NoError(t, os.Chmod(restricted, mode))
+			asNobody(t, func() {
+				for range 2 {
+					s, err := Open(dir, treetest.Node, 1)
+					require.NoError(t, err, "%o, %v", mode, isLink)
+					require.Equal(t, treetest.Deep.LastContent(), treetest.ContentOf(loaded(t, s)))
+					require.NoError(t, s.Close())
+				}
+			})
+			require.NoError(t, os.Chmod(restricted, 0o777))
+			require.Subset(t, before, slices.Collect(maps.Keys(contentsOf(t, restricted))))
+		}
 	}
 }
 

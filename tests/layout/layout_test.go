@@ -41,7 +41,7 @@ var layers = []string{
 	"internal/bucket", "internal/bucket/roster", "internal/txn", "internal/readcache", "internal/entitykey", "internal/stopstate",
 	"internal/driver", "internal/clocks", "internal/tracing",
 	"internal/peers",
-	"internal/disk", "internal/disk/seglog", "internal/disk/tree", "internal/disk/vfs", "internal/disk/fault",
+	"internal/disk", "internal/disk/seglog", "internal/disk/packfs", "internal/disk/tree", "internal/disk/vfs", "internal/disk/fault",
 	"internal/disk/seal", "internal/codec",
 	"internal/paxos/observer", "internal/paxos/lockqueue", "internal/paxos/confirm", "internal/paxos/watch",
 	"internal/paxos/machine", "internal/paxos/membership", "internal/paxos/transfer", "internal/paxos/proposer",

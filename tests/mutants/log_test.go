@@ -67,6 +67,32 @@ var logOrders = []fault{
 		logModel, badStart},
 }
 
+// inPacked is an edit of a file of package packfs.
+func inPacked(file, old, new string) []edit { return one("internal/disk/packfs/"+file, old, new) }
+
+// packedOrders are faults in the order in which the table of the packed files changes.
+var packedOrders = []fault{
+	{"a root that is not synced",
+		inPacked("commit.go", "		err = s.options.Host.Sync()\n", ""),
+		logModel, badStart},
+	{"a root before its table is durable",
+		inPacked("commit.go", "	return s.options.Host.Sync()\n", "	return nil\n"),
+		logModel, badStart},
+	{"a table that overwrites the current one",
+		inPacked("commit.go", "		at += next.area.length / 2\n", ""),
+		logModel, badStart},
+	{"a packed file that is not zeroed",
+		inPacked("commit.go", "vfs.WriteZeros(s.options.Host, x.at, x.length)", "s.options.Host.Allocate(x.at, x.length)"),
+		ofPacked("TestNewBytesAreZero"), "is not zero"},
+	{"a change that trusts a root from the page cache",
+		inPacked("commit.go", "s.isSettled || !s.isUsed", "true"),
+		ofPacked("TestPowerCutAfterFailedChange"), "a file is wrong"},
+}
+
+func ofPacked(test string) check {
+	return check{pkg: "../internal/disk/packfs", test: "^" + test + "$"}
+}
+
 // logRecords are faults in which records are live.
 var logRecords = []fault{
 	{"a kill that is not carried",
@@ -93,8 +119,8 @@ var logRecords = []fault{
 	{"a wipe that deletes the pieces of its own batch",
 		inLog("space.go", "d.growth, d.divisible = 0, 0", "d.growth = 0"),
 		ofLog("TestWipeKeepsLongValueOfItsBatch"), "lacks a piece"},
-	{"pieces with the IDs of those of an unfinished batch",
-		inLog("pieces.go", "placeOf(l.tail().number, l.tail().end)", "place(len(l.longValues))"),
+	{"pieces of two batches with the same IDs",
+		inLog("pieces.go", "placeOf(l.tail().number, l.tail().end)", "place(0)"),
 		ofLog("TestPiecesOfUnfinishedBatchJoinNoOtherValue"), "differs"},
 	{"a read that fails when the cleaner moves its record",
 		inLog("read.go", "err != nil && l.lookUp(at.segment) == nil", "false"),

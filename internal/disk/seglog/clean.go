@@ -140,8 +140,7 @@ func (l *Log) cleanStep(u urgency) (freed int64, err error) {
 	}
 	l.cleaner.steps++
 	if c.retiresSource {
-		_ = g.file.Close() // its content no longer matters
-		l.reserve.unlisted, l.reserve.isDue = append(l.reserve.unlisted, g.number), true
+		l.unlist(g)
 	}
 	return max(int64(share*float64(to-from)), (to-from)/minGarbageDivisor, 1), l.restoreReserveIfDue()
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/disk/fault"
+	"github.com/paxoskv/paxoskv/internal/disk/packfs"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs/vfstest"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
@@ -21,7 +23,7 @@ import (
 
 var modelSeeds = flag.Uint64("model.seeds", 200, "the number of seeds of TestModelWithMoreSeeds")
 
-const quickSeeds, stepsPerSeed = 30, 300
+const quickSeeds, stepsPerSeed = 45, 300
 
 // events are what the seeds must reach together.
 var events = []string{
@@ -30,6 +32,7 @@ var events = []string{
 	"a replaced record is offered", "a batch waits for space", "a batch is refused for lack of space",
 	"a value has pieces", "a start finds pieces without their batch",
 	"a write fails", "a sync fails", "a start fails", "a start finds a torn commit",
+	"a start finds a packed tail",
 	"a start finds an empty tail", "a start finds an unlisted file", "a start finds a begun segment",
 	"a start keeps an unacknowledged batch", "a start drops an unacknowledged batch",
 }
@@ -71,7 +74,10 @@ type schedule struct {
 	keys, maxValue int
 	// cutsPerCall is the mean number of power cuts that are checked before a call.
 	cutsPerCall float64
-	seen        map[string]int
+	// maxOpenFiles, unless it is 0, packs the other files into a host, which is then open.
+	maxOpenFiles int64
+	host         vfs.File
+	seen         map[string]int
 
 	log *Log
 	// possible has the contents that a start may find: the acknowledged ones, and then those after
@@ -102,11 +108,15 @@ func newSchedule(t *testing.T, seed uint64, seen map[string]int) *schedule {
 	}
 	s.fs = vfstest.New(s.volume)
 	s.options.FS = s.fs
+	s.maxOpenFiles = []int64{0, 0, 0, 1, 3}[seed%5]
 	return s
 }
 
 func (s *schedule) run() {
 	require.NoError(s.t, Create(s.options, nil))
+	if s.maxOpenFiles > 0 {
+		require.NoError(s.t, s.fs.WriteFile(testPrefix, make([]byte, blockSize)))
+	}
 	s.fs.PowerCut()
 	s.fs.Intercept(s.beforeCall)
 	s.start()
@@ -283,6 +293,9 @@ func (s *schedule) restart() {
 		s.fs.Kill()
 	case 3:
 		require.NoError(s.t, s.log.Close())
+		if s.host != nil {
+			require.NoError(s.t, s.host.Close())
+		}
 		require.Zero(s.t, s.fs.OpenFiles(), "files stay open")
 		s.fs.Kill()
 	}
@@ -317,10 +330,16 @@ func (s *schedule) start() {
 
 // loadPossible loads a log, which must have one of the possible contents.
 func (s *schedule) loadPossible(o Options) (*Log, contents) {
+	outer := o.FS
+	if s.maxOpenFiles > 0 {
+		o.FS = s.withPackedFiles(outer)
+	}
 	l, found, err := loadWith(o, Hooks{Warn: func(err error) { s.t.Fatalf("a start is wrong to warn: %v", err) }})
 	if err != nil {
 		s.t.Fatalf("a start is wrong to refuse the log: %v", err)
 	}
+	_, err = outer.Stat(l.tail().path)
+	isPacked := errors.Is(err, os.ErrNotExist)
 	isLatest := found.differenceFrom(s.possible[len(s.possible)-1]) == ""
 	if difference := found.differenceFrom(s.possible[0]); difference != "" && !isLatest {
 		s.t.Fatalf("a start is wrong: %s", difference)
@@ -328,6 +347,7 @@ func (s *schedule) loadPossible(o Options) (*Log, contents) {
 	s.count("a start keeps an unacknowledged batch", len(s.possible) > 1 && isLatest)
 	s.count("a start drops an unacknowledged batch", !isLatest)
 	s.count("a start finds pieces without their batch", endsWithPieces(s.t, l))
+	s.count("a start finds a packed tail", isPacked)
 	s.count("a start finds an empty tail", l.tail().end == 0)
 	s.count("a start finds an unlisted file", len(l.reserve.unlisted) > 0)
 	s.count("a start finds a begun segment", l.header.cleaned != 0)
@@ -335,6 +355,19 @@ func (s *schedule) loadPossible(o Options) (*Log, contents) {
 	require.NoError(s.t, written.findEnd())
 	s.count("a start finds a torn commit", written.end > l.tail().end)
 	return l, found
+}
+
+func (s *schedule) withPackedFiles(outer vfs.FS) vfs.FS {
+	host, err := outer.Open(testPrefix, os.O_RDWR)
+	require.NoError(s.t, err)
+	if outer == s.options.FS {
+		s.host = host
+	}
+	packed, err := packfs.New(packfs.Options{Outer: outer, Host: host, Prefix: testPrefix, MaxOpenFiles: s.maxOpenFiles})
+	if err != nil {
+		s.t.Fatalf("a start is wrong to refuse the host: %v", err)
+	}
+	return packed
 }
 
 // endsWithPieces reports whether the last commit has only pieces, and none of them is live.
@@ -392,72 +425,4 @@ func (s *schedule) addSpace() {
 		s.volume.Quota += s.options.SegmentBytes
 		s.fs.SetQuota(s.volume.Quota)
 	}
-}
-
-func (s *schedule) onWarning(err error) {
-	if !s.hasFaults || errors.Is(err, fault.ErrDamaged) {
-		s.t.Fatalf("a warning without a cause: %v", err)
-	}
-}
-
-func (s *schedule) onReplace(offered []Replaced) {
-	if s.fs.HasCrashed() {
-		s.replaced = nil
-		return
-	}
-	for _, r := range offered {
-		record := r.Read()
-		require.NotNil(s.t, record, "an offered record is unreadable")
-		i := slices.IndexFunc(s.replaced, func(old Record) bool { return old.Name == r.Name && old.Value == record.Value })
-		require.NotEqual(s.t, -1, i, "an offered record was not replaced")
-		s.replaced = slices.Delete(s.replaced, i, i+1)
-		s.seen["a replaced record is offered"]++
-	}
-}
-
-// checkReads compares all kinds of reads with the model.
-func (s *schedule) checkReads() {
-	want := s.possible[0]
-	found, err := collect(s.log, s.log.Each)
-	require.NoError(s.t, err)
-	require.Empty(s.t, found.differenceFrom(want), "a read is wrong")
-	require.Equal(s.t, len(want.records) == 0, s.log.IsEmpty())
-
-	for key := range s.keys {
-		r, err := get(s.log, keyName(key))
-		if wanted, exists := want.records[keyName(key)]; err != nil || exists != (r != nil) || exists && *r != wanted {
-			s.t.Fatalf("a read is wrong for key %d: %v", key, err)
-		}
-	}
-	for _, old := range s.replaced[max(0, len(s.replaced)-10):] {
-		isFound := false
-		require.NoError(s.t, s.log.Versions([]Name{old.Name}, func(_ int, r *Record) (bool, error) {
-			isFound = r.Name == old.Name && r.Value == old.Value
-			return isFound, nil
-		}))
-		require.True(s.t, isFound, "a replaced record is lost before it is offered")
-	}
-}
-
-// checkAccounting compares what the log has counted with what a start counts.
-func (s *schedule) checkAccounting() {
-	o := s.options
-	o.FS = s.fs.Clone(0)
-	fresh, _ := s.loadPossible(o)
-	require.Equal(s.t, accountsOf(fresh), accountsOf(s.log), "the accounting is wrong")
-	space := s.log.Space()
-	require.Equal(s.t, s.possible[0].size(s.log), space.Used, "the accounting is wrong")
-	if !s.hasFaults {
-		require.Equal(s.t, s.fs.Used(), space.Files, "the accounting of the files is wrong")
-	}
-}
-
-func accountsOf(l *Log) (lines []string) {
-	lines = append(lines, fmt.Sprintf("%+v; end %d, live %d, kills %d; %v", l.header, l.usage.end, l.usage.live, l.usage.kills, l.longValues))
-	for _, g := range l.segments {
-		kills := maps.Clone(g.killsByTarget)
-		maps.DeleteFunc(kills, func(_ uint32, count int32) bool { return count == 0 })
-		lines = append(lines, fmt.Sprintf("segment %d: end %d, live %d, kills %d %v", g.number, g.end, g.live, g.kills, kills))
-	}
-	return lines
 }

@@ -104,7 +104,8 @@ func (l *Log) takeSpare(segment uint32) error {
 	for len(l.reserve.spares) > 0 {
 		s, path := l.popSpare(0)
 		err := l.options.FS.Rename(path, l.pathOf(segmentInfix, segment))
-		if errors.Is(err, fs.ErrNotExist) {
+		if errors.Is(err, fs.ErrNotExist) || vfs.LacksPermission(err) {
+			_ = l.options.FS.Remove(path) // new spares take its place
 			continue
 		}
 		if err != nil {

@@ -101,12 +101,12 @@ func (l *Log) fit(room int64) error {
 // isDirectoryUnusable reports whether an operation on a path has failed for a reason that does not
 // affect the open files.
 func isDirectoryUnusable(err error) bool {
-	for _, target := range []error{fault.ErrMissing, fs.ErrNotExist, fs.ErrPermission, syscall.ENOTDIR} {
+	for _, target := range []error{fault.ErrMissing, fs.ErrNotExist, syscall.ENOTDIR} {
 		if errors.Is(err, target) {
 			return true
 		}
 	}
-	return vfs.LacksDescriptors(err)
+	return vfs.LacksPermission(err) || vfs.LacksDescriptors(err)
 }
 
 // extendTail durably extends the tail to a wanted length, or at least to a needed one. The next

@@ -12,6 +12,18 @@ import (
 // A segment file is unlisted once the cleaner has retired it, or if a crash has interrupted the
 // rotation to it. It is then removed, or becomes a spare.
 
+// unlist closes a retired segment, whose content no longer matters. If the program has dropped its
+// privileges, only the open file can still return the space.
+func (l *Log) unlist(g *segment) {
+	if again, err := l.openSegment(g.number, 0); err == nil {
+		_ = again.file.Close()
+	} else if vfs.LacksPermission(err) {
+		_ = g.file.Truncate(0)
+	}
+	_ = g.file.Close()
+	l.reserve.unlisted, l.reserve.isDue = append(l.reserve.unlisted, g.number), true
+}
+
 // adoptUnlisted decides which of the unlisted files that Open has found are the log's own. The
 // others stay as they are.
 func (l *Log) adoptUnlisted() {

@@ -19,6 +19,15 @@ var noSpaceErrors = []error{unix.ENOSPC, unix.EDQUOT}
 // noDescriptorErrors are the errors of too many open files.
 var noDescriptorErrors = []error{unix.EMFILE, unix.ENFILE}
 
+// MaxOpenFiles returns the process's limit on file descriptors, or 0 if it has none.
+func MaxOpenFiles() int64 {
+	var limit unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) != nil {
+		return 0
+	}
+	return max(int64(limit.Cur), 0)
+}
+
 // tryLock locks a file, or returns fault.ErrLocked.
 func tryLock(f *os.File, isShared bool) error {
 	mode := unix.LOCK_EX

@@ -17,6 +17,9 @@ var noSpaceErrors = []error{windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_F
 // noDescriptorErrors are the errors of too many open files.
 var noDescriptorErrors = []error{windows.ERROR_TOO_MANY_OPEN_FILES}
 
+// MaxOpenFiles returns the process's limit on file descriptors, or 0 if it has none.
+func MaxOpenFiles() int64 { return 0 }
+
 // tryLock locks a file, or returns fault.ErrLocked. Windows enforces a lock on reads and writes of
 // its range, so the range is one byte beyond any content. It is the byte that bbolt locks, so the
 // lock of an earlier release is detected too.

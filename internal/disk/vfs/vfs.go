@@ -13,7 +13,9 @@ package vfs
 import (
 	"errors"
 	"io"
+	"io/fs"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/disk/fault"
@@ -82,6 +84,12 @@ type Identity interface {
 // LacksSpace reports whether a call has failed because the disk or a quota is full.
 func LacksSpace(err error) bool {
 	return errors.Is(err, fault.ErrNoSpace) || isAny(err, noSpaceErrors)
+}
+
+// LacksPermission reports whether a call has failed because it is not allowed, or its path is on a
+// read-only file system.
+func LacksPermission(err error) bool {
+	return errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS)
 }
 
 // LacksDescriptors reports whether a call has failed because too many files are open.

@@ -1,0 +1,108 @@
+package disk
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/disk/tree/treetest"
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
+	"github.com/paxoskv/paxoskv/internal/disk/vfs/vfstest"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+)
+
+// fixedNames is a file system in which only the existing files are writable.
+type fixedNames struct{ vfs.FS }
+
+func (s fixedNames) Open(path string, flag int) (vfs.File, error) {
+	if _, err := s.Stat(path); err != nil && flag&os.O_CREATE != 0 {
+		return nil, fs.ErrPermission
+	}
+	return s.FS.Open(path, flag)
+}
+
+func (fixedNames) Rename(_, _ string) error { return fs.ErrPermission }
+
+func (s fixedNames) Remove(path string) error {
+	if _, err := s.Stat(path); err != nil {
+		return err
+	}
+	return fs.ErrPermission
+}
+
+// The permissions may be back at the next start.
+func TestConversionWithoutNewFilesResumesAfterCrash(t *testing.T) {
+	parts.Long(t)
+	want := treetest.Twins.LastContent()
+	convert := func(fsys *vfstest.FS) error { _, err := startOld(fixedNames{fsys}); return err }
+	initial := fullVolume(t, treetest.Twins, true, vfstest.Options{})
+	crashEverywhere(t, initial, convert, func(crashed *vfstest.FS) {
+		if got, _, err := readOld(t, crashed, oldDir); err == nil {
+			require.Equal(t, want, got)
+		}
+		for _, fsys := range []vfs.FS{crashed.Clone(0), fixedNames{crashed}} {
+			got, err := startOld(fsys)
+			require.NoError(t, err)
+			require.Equal(t, want, got)
+		}
+	})
+}
+
+func TestPackedStoreKeepsReserveFromAnotherProgram(t *testing.T) {
+	fsys, all := vfstest.New(vfstest.Options{Size: 4 << 20}), votes(100, 2000)
+	s, _ := mustStart(t, fsys)
+	require.NoError(t, s.Close())
+	s, err := openWith(simulatedDir, nodeA, 1, options{fs: fixedNames{fsys}, segmentBytes: 32 << 10})
+	require.NoError(t, err)
+	for round := range 10 {
+		for i := range all {
+			require.NoError(t, s.Append(all[i:i+1]), "round %d", round)
+		}
+		fsys.TakeFreeSpace(true)
+	}
+	fsys.PowerCut()
+	_, found := mustStart(t, fsys)
+	require.Equal(t, stateAfter(all), found)
+}
+
+// manySegments returns a stopped store with more segments than it may open.
+func manySegments(t *testing.T) (*vfstest.FS, []paxos.Write) {
+	const maxOpenFiles, otherFiles = 4, 2
+	fsys, all := vfstest.New(vfstest.Options{}), votes(100, 8000)
+	s, err := openWith(simulatedDir, nodeA, 1, options{fs: fsys, segmentBytes: 32 << 10, maxOpenFiles: maxOpenFiles})
+	require.NoError(t, err)
+	for i := range all {
+		require.NoError(t, s.Append(all[i:i+1]))
+	}
+	require.Greater(t, len(segmentsIn(t, s.fs, simulatedDir)), 20)
+	require.LessOrEqual(t, fsys.OpenFiles(), 2*maxOpenFiles+otherFiles, "the spare files may become segments too")
+	require.NoError(t, s.Close())
+	return fsys, all
+}
+
+func TestLogTakesFewDescriptors(t *testing.T) {
+	fsys, all := manySegments(t)
+	_, found := mustStart(t, fsys)
+	require.Equal(t, stateAfter(all), found)
+}
+
+func TestDamagedListOfPackedFilesIsNoticed(t *testing.T) {
+	intact, all := manySegments(t)
+	path, refused := filepath.Join(simulatedDir, FileName), 0
+	for at := int64(anchorRootAt); at < anchorBytes+(8<<10); at += 16 {
+		fsys := intact.Clone(0)
+		fsys.FlipBit(path, at, 0)
+		if _, found, err := tryStart(fsys, nodeA, 1); err != nil {
+			require.ErrorIs(t, err, ErrDamaged, fmt.Sprint("a bit at ", at))
+			refused++
+		} else {
+			require.Equal(t, stateAfter(all), found, "a bit at %d", at)
+		}
+	}
+	require.Greater(t, refused, 10)
+}

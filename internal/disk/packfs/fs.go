@@ -1,0 +1,261 @@
+package packfs
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/paxoskv/paxoskv/internal/disk/fault"
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
+)
+
+// Options describes a file system.
+type Options struct {
+	Outer vfs.FS
+	// Host stays the caller's to close. RootAt is the offset of the sector for the root.
+	Host   vfs.File
+	RootAt int64
+	// IsNew ignores the content of that sector.
+	IsNew bool
+	// Prefix is the absolute path with which those of the files that may be packed begin.
+	Prefix string
+	// MaxOpenFiles, unless it is 0, is the number of open files with the prefix from which new ones
+	// are packed.
+	MaxOpenFiles int64
+	// OnRefusal, unless it is nil, receives the error from which on all new files are packed.
+	OnRefusal func(error)
+}
+
+// FS implements vfs.FS. Calls that change something must not be concurrent with each other.
+type FS struct {
+	options Options
+	table   atomic.Pointer[table]
+	// openFiles counts the open outer files with the prefix.
+	openFiles atomic.Int64
+	// keptBytes is the length of the gaps that the outer file system cannot deallocate.
+	keptBytes atomic.Int64
+
+	// isSettled reports that the root of the table is known to be durable, and isUsed that the host
+	// has or may have a root.
+	isSettled, isUsed bool
+	// isRefusing reports that the directory has refused a call.
+	isRefusing bool
+	// hasUnsyncedNames reports that the directory may have changed since its last sync.
+	hasUnsyncedNames bool
+}
+
+// New reads the table of a host. It writes nothing. A damaged root counts as none, so the caller
+// must notice which files it lacks.
+func New(o Options) (*FS, error) {
+	info, err := o.Host.Stat()
+	if err != nil {
+		return nil, err
+	}
+	t := &table{own: info.Size, files: make(map[*inode]packed)}
+	if !o.IsNew {
+		err = t.read(o.Host, o.RootAt)
+	}
+	s := &FS{options: o, isUsed: t.hasRoot()}
+	s.table.Store(t)
+	return s, err
+}
+
+// read sets the table from its host, whose length is in own.
+func (t *table) read(host vfs.File, rootAt int64) error {
+	sector := make([]byte, vfs.SectorSize)
+	if _, err := host.ReadAt(sector, rootAt); err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	t.root = parseRoot(sector)
+	if !t.hasRoot() {
+		return nil
+	}
+	t.area = extent{t.root.AreaAt, t.root.AreaBytes}
+	encoded := make([]byte, min(int64(t.root.TableBytes), t.own))
+	if _, err := host.ReadAt(encoded, t.root.TableAt); err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	if crc32.Checksum(encoded, castagnoli) != t.root.Checksum || !t.decode(encoded) {
+		return fmt.Errorf("%w: checksum mismatch in the list of its segments at offset %d", fault.ErrDamaged, t.root.TableAt)
+	}
+	return nil
+}
+
+// noteRefusal reports whether an error is a refusal, and then stops the use of the directory.
+func (s *FS) noteRefusal(err error) bool {
+	if vfs.LacksPermission(err) && !s.isRefusing {
+		s.isRefusing = true
+		if s.options.OnRefusal != nil {
+			s.options.OnRefusal(err)
+		}
+	}
+	return vfs.LacksPermission(err)
+}
+
+// lookUp returns the packed file of a path, or nil.
+func (s *FS) lookUp(path string) *inode {
+	if name, hasPrefix := strings.CutPrefix(path, s.options.Prefix); hasPrefix {
+		return s.table.Load().find(name)
+	}
+	return nil
+}
+
+// Open implements vfs.FS. It ignores os.O_EXCL for a packed file.
+func (s *FS) Open(path string, flag int) (vfs.File, error) {
+	name, hasPrefix := strings.CutPrefix(path, s.options.Prefix)
+	if !hasPrefix {
+		return s.options.Outer.Open(path, flag)
+	}
+	n, isCreation := s.lookUp(path), flag&os.O_CREATE != 0
+	if n == nil && !(isCreation && s.mustPack(path)) {
+		f, err := s.openOuter(path, flag)
+		if !isCreation || !s.noteRefusal(err) {
+			return f, err
+		}
+	}
+	if n == nil {
+		n = new(inode)
+		if err := s.change(func(next *table) error { next.files[n] = packed{name: name}; return nil }); err != nil {
+			return nil, err
+		}
+	}
+	f := &file{fs: s, inode: n}
+	if flag&os.O_TRUNC == 0 {
+		return f, nil
+	}
+	return f, f.Truncate(0)
+}
+
+// mustPack reports whether a file that is to be created is packed without an attempt.
+func (s *FS) mustPack(path string) bool {
+	if limit := s.options.MaxOpenFiles; s.isRefusing || limit == 0 || s.openFiles.Load() < limit {
+		return s.isRefusing
+	}
+	_, err := s.options.Outer.Stat(path)
+	return err != nil
+}
+
+func (s *FS) openOuter(path string, flag int) (vfs.File, error) {
+	f, err := s.options.Outer.Open(path, flag)
+	if err != nil {
+		return nil, err
+	}
+	s.openFiles.Add(1)
+	if flag&os.O_CREATE != 0 {
+		s.hasUnsyncedNames = true
+	}
+	return &outerFile{File: f, fs: s}, nil
+}
+
+// Stat implements vfs.FS.
+func (s *FS) Stat(path string) (vfs.Info, error) {
+	if n := s.lookUp(path); n != nil {
+		return (&file{fs: s, inode: n}).Stat()
+	}
+	return s.options.Outer.Stat(path)
+}
+
+// List implements vfs.FS. A directory that cannot be listed gets no outer files, because no start
+// would find them. It has only packed ones, unless the host has never had any.
+func (s *FS) List(dir string) ([]string, error) {
+	names, err := s.options.Outer.List(dir)
+	if dir != filepath.Dir(s.options.Prefix) {
+		return names, err
+	}
+	t := s.table.Load()
+	if (t.hasRoot() || s.options.IsNew) && s.noteRefusal(err) {
+		err = nil
+	}
+	for _, p := range t.files {
+		names = append(names, filepath.Base(s.options.Prefix+p.name))
+	}
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
+// Rename implements vfs.FS. Both paths must have the prefix. An outer file cannot become packed.
+func (s *FS) Rename(from, to string) error {
+	n, replaced := s.lookUp(from), s.lookUp(to)
+	if n != nil {
+		return s.change(func(next *table) error {
+			p := next.files[n]
+			p.name = strings.TrimPrefix(to, s.options.Prefix)
+			delete(next.files, replaced)
+			next.files[n] = p
+			return nil
+		})
+	}
+	if s.isRefusing {
+		return &os.LinkError{Op: "rename", Old: from, New: to, Err: fs.ErrPermission}
+	}
+	if err := s.options.Outer.Rename(from, to); err != nil {
+		s.noteRefusal(err)
+		return err
+	}
+	s.hasUnsyncedNames = true
+	return s.removePacked(replaced)
+}
+
+// Remove implements vfs.FS. It empties an outer file that it may write, but not remove.
+func (s *FS) Remove(path string) error {
+	n, err := s.lookUp(path), s.options.Outer.Remove(path)
+	if vfs.LacksPermission(err) {
+		err = s.empty(path)
+	}
+	if n != nil {
+		return s.removePacked(n)
+	}
+	return err
+}
+
+func (s *FS) empty(path string) error {
+	f, err := s.options.Outer.Open(path, os.O_RDWR|os.O_TRUNC)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// removePacked removes a file, unless that is nil.
+func (s *FS) removePacked(n *inode) error {
+	if n == nil {
+		return nil
+	}
+	return s.change(func(next *table) error {
+		delete(next.files, n)
+		return nil
+	})
+}
+
+// SyncDir implements vfs.FS. A refusal is an error only if it is the first one, and follows the
+// creation of an outer file. After any other, the caller's new files are packed ones.
+func (s *FS) SyncDir(dir string) error {
+	isNeeded := s.hasUnsyncedNames && !s.isRefusing
+	err := s.options.Outer.SyncDir(dir)
+	if err == nil && dir == filepath.Dir(s.options.Prefix) {
+		s.hasUnsyncedNames = false
+	}
+	if s.noteRefusal(err) && !isNeeded {
+		err = nil
+	}
+	if err != nil || !s.isUsed {
+		return err
+	}
+	return s.Host().Sync()
+}
+
+// Space implements vfs.FS.
+func (s *FS) Space(dir string) (size, available int64) {
+	size, available = s.options.Outer.Space(dir)
+	if size == 0 {
+		return 0, 0
+	}
+	return size, available + s.keptBytes.Load()
+}
