@@ -41,6 +41,7 @@ func TestConversionWithoutNewFilesResumesAfterCrash(t *testing.T) {
 	want := treetest.Twins.LastContent()
 	convert := func(fsys *vfstest.FS) error { _, err := startOld(fixedNames{fsys}); return err }
 	initial := fullVolume(t, treetest.Twins, true, vfstest.Options{})
+	initial.Resize(initial.Used() + 8<<10) // for the table, because this tree has no reserve
 	crashEverywhere(t, initial, convert, func(crashed *vfstest.FS) {
 		if got, _, err := readOld(t, crashed, oldDir); err == nil {
 			require.Equal(t, want, got)
