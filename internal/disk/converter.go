@@ -68,10 +68,10 @@ func (s *disk) openTree(o seglog.Options) error {
 	switch {
 	case len(segments) > 0 && (err == nil || errors.As(err, new(tree.MissingJournal))):
 		return fmt.Errorf("%w: it has an earlier format, but %s belongs to a converted directory, so two copies were mixed; "+
-			"put one copy into an empty directory%s", ErrDamaged, filepath.Base(segments[0]), resetAdvice(o))
+			"put one copy into an empty directory%s", ErrDamaged, filepath.Base(segments[0]), fault.OrReset(o.IsReadOnly))
 	case len(segments) > 0 && (errors.Is(err, ErrForeign) || errors.Is(err, ErrDamaged)):
 		return fmt.Errorf("%w: it was overwritten or truncated, but %s shows that a node has used this directory; "+
-			"put the file back%s", ErrDamaged, filepath.Base(segments[0]), resetAdvice(o))
+			"put the file back%s", ErrDamaged, filepath.Base(segments[0]), fault.OrReset(o.IsReadOnly))
 	case err != nil || listErr != nil:
 		return cmp.Or(adviseOnJournal(err, o), listErr)
 	}
@@ -105,21 +105,13 @@ func (s *disk) openConverted(o seglog.Options) error {
 		return err
 	}
 	return fmt.Errorf("%w: its conversion is unfinished, but %s is missing; put that file back%s",
-		ErrDamaged, filepath.Base(c.planPath()), resetAdvice(o))
+		ErrDamaged, filepath.Base(c.planPath()), fault.OrReset(o.IsReadOnly))
 }
 
 // adviseOnJournal adds the second remedy to the error of a missing journal.
 func adviseOnJournal(err error, o seglog.Options) error {
 	if errors.As(err, new(tree.MissingJournal)) {
-		return fmt.Errorf("%w%s", err, resetAdvice(o))
+		return fmt.Errorf("%w%s", err, fault.OrReset(o.IsReadOnly))
 	}
 	return err
-}
-
-// resetAdvice continues a remedy, except for a reader, whose directory may be the last copy.
-func resetAdvice(o seglog.Options) string {
-	if o.IsReadOnly {
-		return ""
-	}
-	return ", or " + fault.ResetAdvice
 }

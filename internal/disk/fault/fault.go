@@ -7,6 +7,15 @@ import "errors"
 // ResetAdvice is the next step for a directory that lacks a part of its state.
 const ResetAdvice = `reset the whole directory, as described in docs/operating/disk-failure.md`
 
+// OrReset continues another remedy with ResetAdvice, except for a reader, whose directory may be
+// the last copy.
+func OrReset(isReader bool) string {
+	if isReader {
+		return ""
+	}
+	return ", or " + ResetAdvice
+}
+
 var (
 	// ErrDamaged means that a file is corrupt. After the directory is deleted, the node rejoins and
 	// merges the state of the other members.

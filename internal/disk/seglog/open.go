@@ -146,10 +146,7 @@ func (l *Log) openListed(number uint32) (*segment, error) {
 }
 
 func (l *Log) missing(path string) error {
-	advice := ", or " + fault.ResetAdvice
-	if l.options.IsReadOnly {
-		advice = "" // the directory may be the last copy
-	}
+	advice := fault.OrReset(l.options.IsReadOnly)
 	return fmt.Errorf("%w: its segment %s is missing; put that file back%s", fault.ErrDamaged, filepath.Base(path), advice)
 }
 
