@@ -3,7 +3,9 @@ package disk
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -40,6 +42,30 @@ func benchmarkAppend(b *testing.B, length int, isRandom bool) {
 	}
 	b.ReportMetric(float64(written)/float64(records), "written-B/record")
 	b.ReportMetric(float64(s.Space().Used)/float64(records), "used-B/record")
+}
+
+// BenchmarkOverwrite overwrites random ones of 200 MB of values in batches of 32, so the cleaner
+// runs. It reports the slowest commits. Run it with -benchtime 4000x.
+func BenchmarkOverwrite(b *testing.B) {
+	s, err := Open(b.TempDir(), nodeA, 1)
+	require.NoError(b, err)
+	defer s.Close()
+	chance, all := rand.New(rand.NewPCG(1, 1)), votes(50_000, 4096)
+	for batch := range slices.Chunk(all, 256) {
+		require.NoError(b, s.Append(batch))
+	}
+	var durations []time.Duration
+	for batch := make([]paxos.Write, 32); b.Loop(); {
+		for i := range batch {
+			batch[i] = all[chance.IntN(len(all))]
+		}
+		began := time.Now()
+		require.NoError(b, s.Append(batch))
+		durations = append(durations, time.Since(began))
+	}
+	slices.Sort(durations)
+	b.ReportMetric(durations[len(durations)*99/100].Seconds()*1000, "p99-ms")
+	b.ReportMetric(slices.Max(durations).Seconds()*1000, "max-ms")
 }
 
 // writeCounter is the real file system, and counts the bytes that are written.
