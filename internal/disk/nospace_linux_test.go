@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/paxoskv/paxoskv/internal/disk/tree/treetest"
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -192,4 +193,27 @@ func TestConversionKeepsReserveBeyondEndOfFile(t *testing.T) {
 	require.NoError(t, unix.Fstat(int(f.Fd()), &stat))
 	require.InDelta(t, reserve, stat.Blocks*512+s.log.Space().Files, 1<<20, "the file returns what the log takes")
 	require.Equal(t, treetest.Deep.LastContent(), treetest.ContentOf(loaded(t, s)))
+}
+
+// The data must stay on the volume that the operator has chosen for it.
+func TestTreeThatIsMountedAloneKeepsItsData(t *testing.T) {
+	onSmallVolume(t, func(volume string) {
+		dir, target := t.TempDir(), filepath.Join(volume, "tree")
+		for name, content := range treetest.Deep.Last(t) {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+		}
+		path := filepath.Join(dir, FileName)
+		require.NoError(t, os.WriteFile(target, contentsOf(t, dir)[FileName], 0o600))
+		require.NoError(t, unix.Mount(target, path, "", unix.MS_BIND, ""))
+		defer unix.Unmount(path, unix.MNT_DETACH)
+		for range 2 {
+			s, err := Open(dir, treetest.Node, 1)
+			require.NoError(t, err)
+			require.Equal(t, treetest.Deep.LastContent(), treetest.ContentOf(loaded(t, s)))
+			size, _ := vfs.OS{}.Space(volume)
+			require.Equal(t, size, s.Space().Volume)
+			require.NoError(t, s.Close())
+			require.Empty(t, segmentsIn(t, vfs.OS{}, dir))
+		}
+	})
 }

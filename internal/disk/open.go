@@ -9,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/disk/packfs"
 	"github.com/paxoskv/paxoskv/internal/disk/seglog"
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/progname"
 )
@@ -119,7 +120,7 @@ func (s *disk) openFiles(isReadOnly bool) error {
 func (s *disk) openPackedFiles(prefix string, isTree bool) error {
 	a := &s.anchor
 	packed, err := packfs.New(packfs.Options{Outer: s.fs, Host: a.file, RootAt: anchorRootAt, IsNew: isTree,
-		Prefix: prefix, MaxOpenFiles: s.maxOpenFiles, OnRefusal: s.logRefusal})
+		Prefix: prefix, IsHostMounted: vfs.IsMountPoint(prefix), MaxOpenFiles: s.maxOpenFiles, OnRefusal: s.logRefusal})
 	if err != nil {
 		return err
 	}

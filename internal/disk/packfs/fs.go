@@ -26,6 +26,9 @@ type Options struct {
 	IsNew bool
 	// Prefix is the absolute path with which those of the files that may be packed begin.
 	Prefix string
+	// IsHostMounted reports that the host is mounted at the prefix, and so may have another volume
+	// than its directory. All new files are then packed.
+	IsHostMounted bool
 	// MaxOpenFiles, unless it is 0, is the number of open files with the prefix from which new ones
 	// are packed.
 	MaxOpenFiles int64
@@ -45,7 +48,7 @@ type FS struct {
 	// isSettled reports that the root of the table is known to be durable, and isUsed that the host
 	// has or may have a root.
 	isSettled, isUsed bool
-	// isRefusing reports that the directory has refused a call.
+	// isRefusing reports that the directory takes no new files.
 	isRefusing bool
 	// hasUnsyncedNames reports that the directory may have changed since its last sync.
 	hasUnsyncedNames bool
@@ -62,7 +65,7 @@ func New(o Options) (*FS, error) {
 	if !o.IsNew {
 		err = t.read(o.Host, o.RootAt)
 	}
-	s := &FS{options: o, isUsed: t.hasRoot()}
+	s := &FS{options: o, isUsed: t.hasRoot(), isRefusing: o.IsHostMounted}
 	s.table.Store(t)
 	return s, err
 }
@@ -253,6 +256,9 @@ func (s *FS) SyncDir(dir string) error {
 
 // Space implements vfs.FS.
 func (s *FS) Space(dir string) (size, available int64) {
+	if s.options.IsHostMounted {
+		dir = s.options.Prefix
+	}
 	size, available = s.options.Outer.Space(dir)
 	if size == 0 {
 		return 0, 0

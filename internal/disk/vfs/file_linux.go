@@ -31,6 +31,12 @@ func deallocate(f *os.File, at, length int64) error {
 	return control(f, "fallocate", func(fd int) error { return unix.Fallocate(fd, mode, at, length) })
 }
 
+// IsMountPoint reports whether a file is mounted at a path. Linux reports that from version 5.8 on.
+func IsMountPoint(path string) bool {
+	var stat unix.Statx_t
+	return unix.Statx(unix.AT_FDCWD, path, 0, 0, &stat) == nil && stat.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
+}
+
 // syncData uses fdatasync, which skips the modification time.
 func syncData(f *os.File) error { return control(f, "fdatasync", unix.Fdatasync) }
 

@@ -17,4 +17,7 @@ func allocate(*os.File, int64, int64) error { return errors.ErrUnsupported }
 
 func deallocate(*os.File, int64, int64) error { return errors.ErrUnsupported }
 
+// IsMountPoint reports whether a file is mounted at a path.
+func IsMountPoint(string) bool { return false }
+
 func syncData(f *os.File) error { return f.Sync() }
