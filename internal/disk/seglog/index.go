@@ -23,23 +23,18 @@ type indexed struct {
 // only the file shows which location, if any, belongs to a name.
 //
 // It uses linear hashing, and so grows and shrinks by one bucket at a time. The buckets are dense,
-// so it takes half the memory of a Go map, which would be a third of a member's heap for small
-// keys.
+// so it takes a quarter of the memory of a Go map, which would be a third of a member's heap for
+// small keys.
 type index struct {
-	// buckets have their items oldest first.
-	buckets [][]indexed
+	buckets []bucket
 	count   int
 }
 
-const (
-	// bucketItems is the mean length of a bucket at which the index grows. It shrinks at half that.
-	bucketItems = 24
-	// spareItems is how many items a full bucket grows by.
-	spareItems = 4
-)
+// bucketItems is the mean length of a bucket at which the index grows. It shrinks at half that.
+const bucketItems = 64
 
 // bucketOf returns the bucket of a hash. There must be one.
-func (x *index) bucketOf(hash uint32) *[]indexed {
+func (x *index) bucketOf(hash uint32) *bucket {
 	mask := uint32(1)<<bits.Len32(uint32(len(x.buckets)-1)) - 1
 	i := hash & mask
 	if int(i) >= len(x.buckets) { // that bucket has not been split off yet
@@ -52,69 +47,59 @@ func (x *index) add(r indexed) {
 	if x.count >= bucketItems*len(x.buckets) {
 		x.split()
 	}
-	x.insert(r)
+	x.bucketOf(r.hash).add(r)
 	x.count++
-}
-
-func (x *index) insert(r indexed) {
-	b := x.bucketOf(r.hash)
-	if len(*b) == cap(*b) {
-		*b = append(slices.Grow([]indexed(nil), len(*b)+max(spareItems, len(*b)/8)), *b...)
-	}
-	*b = append(*b, r)
 }
 
 // split adds a bucket, and moves its items to it.
 func (x *index) split() {
-	if len(x.buckets) == 0 {
-		x.buckets = make([][]indexed, 1)
+	x.buckets = append(x.buckets, bucket{})
+	last := len(x.buckets) - 1
+	if last == 0 {
 		return
 	}
-	source := x.bucketOf(uint32(len(x.buckets)))
-	items := *source
-	*source = make([]indexed, 0, len(items)/2+spareItems)
-	x.buckets = append(x.buckets, make([]indexed, 0, len(items)/2+spareItems))
-	for _, r := range items {
-		x.insert(r)
+	highestBit := 1 << (bits.Len(uint(last)) - 1)
+	source, added := &x.buckets[last-highestBit], &x.buckets[last]
+	kept, moved := make([]indexed, 0, 2*bucketItems), make([]indexed, 0, 2*bucketItems)
+	for _, r := range source.appendItems(make([]indexed, 0, 3*bucketItems)) {
+		if x.bucketOf(r.hash) == source {
+			kept = append(kept, r)
+		} else {
+			moved = append(moved, r)
+		}
 	}
+	*source, *added = bucketWith(kept), bucketWith(moved)
 }
 
 // merge is the reverse of split.
 func (x *index) merge() {
 	last := len(x.buckets) - 1
-	items := x.buckets[last]
-	x.buckets[last], x.buckets = nil, x.buckets[:last]
+	removed := x.buckets[last]
+	x.buckets[last], x.buckets = bucket{}, x.buckets[:last]
 	if containers.Sparse(len(x.buckets), cap(x.buckets)) {
 		x.buckets = slices.Clone(x.buckets)
 	}
 	target := x.bucketOf(uint32(last))
-	*target = slices.Concat(*target, items)
+	*target = bucketWith(removed.appendItems(target.appendItems(make([]indexed, 0, 2*bucketItems))))
 }
 
 // remove removes an item, which must exist.
 func (x *index) remove(r indexed) {
-	b := x.bucketOf(r.hash)
-	i := slices.Index(*b, r)
-	*b = slices.Delete(*b, i, i+1)
+	x.bucketOf(r.hash).remove(r)
 	x.count--
 	if len(x.buckets) > 1 && x.count < bucketItems/2*len(x.buckets) {
 		x.merge()
 	}
 }
 
-func (x *index) has(r indexed) bool { return x.count > 0 && slices.Contains(*x.bucketOf(r.hash), r) }
+func (x *index) has(r indexed) bool { return x.count > 0 && x.bucketOf(r.hash).find(r) >= 0 }
 
 // appendAll appends the locations of a hash, oldest first.
 func (x *index) appendAll(all []location, hash uint32) []location {
 	if x.count == 0 {
 		return all
 	}
-	for _, r := range *x.bucketOf(hash) {
-		if r.hash == hash {
-			all = append(all, r.location)
-		}
-	}
-	return all
+	return x.bucketOf(hash).appendLocations(all, hash)
 }
 
 func (l *Log) hashOf(n Name) uint32 { return l.shorten(n.Kind, maphash.String(l.seed, n.Key)) }
