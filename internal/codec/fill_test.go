@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -37,16 +38,28 @@ var (
 	required   = map[string]bool{"Accept.Entry": true, "ConfigChosen.Config": true, "ProvisionalVote.Entry": true}
 )
 
+// encodedOrders has the fields of the types that declare them in another order, to save padding.
+var encodedOrders = map[string][]string{"Tie": {"Kind", "Subject", "Node", "Creation", "Rev", "Deadline"}}
+
+// fieldsOf returns the fields of a struct in the order on which the golden files depend.
+func fieldsOf(t reflect.Type) (fields []reflect.StructField) {
+	for i := range t.NumField() {
+		fields = append(fields, t.Field(i))
+	}
+	order := encodedOrders[t.Name()]
+	slices.SortStableFunc(fields, func(a, b reflect.StructField) int { return slices.Index(order, a.Name) - slices.Index(order, b.Name) })
+	return fields
+}
+
 // fill sets everything below v from s. An unknown kind of field fails the test: the codec
 // has to support it first.
 func fill(t testing.TB, s source, v reflect.Value, field string) {
 	switch v.Kind() {
 	case reflect.Struct:
-		for i := range v.NumField() {
-			f := v.Type().Field(i)
+		for _, f := range fieldsOf(v.Type()) {
 			require.True(t, f.IsExported(), "%s.%s", v.Type(), f.Name)
 			if name := v.Type().Name() + "." + f.Name; !derived[name] {
-				fill(t, s, v.Field(i), name)
+				fill(t, s, v.FieldByIndex(f.Index), name)
 			}
 		}
 		makeValid(v.Addr().Interface())

@@ -107,11 +107,12 @@ const (
 // comparable with ==.
 type Tie struct {
 	Kind TieKind
+	// Creation and Node identify the node's incarnation, for TiePID and TieNode. Creation shares a
+	// word with Kind, which puts a tie into a smaller size class.
+	Creation uint32
+	Node     string
 	// Subject is the encoded pid of TiePID and the Key of TieKey.
 	Subject string
-	// Node and Creation identify the node's incarnation, for TiePID and TieNode.
-	Node     string
-	Creation uint32
 	// Rev is the first rev of the other key's tenure, for TieKey.
 	Rev Rev
 	// Deadline is a Unix time in milliseconds, for TieTime.

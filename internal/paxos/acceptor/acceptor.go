@@ -41,8 +41,8 @@ type Acceptor struct {
 	intents containers.Map[paxos.Key, *paxos.Entry]
 	// droppedPromises is set once DropPromise has deleted a record.
 	droppedPromises bool
-	// proposers interns the proposer IDs of packed records.
-	proposers proposers
+	// dictionary is that of the packed records.
+	dictionary dictionary
 	// recent has the keys of up to maxRecent mutable records that wait to be packed, oldest first.
 	recent    containers.Queue[paxos.Key]
 	maxRecent int
@@ -71,7 +71,7 @@ type Acceptor struct {
 // NewAcceptor returns an empty acceptor for the member self.
 func NewAcceptor(self paxos.NodeID) *Acceptor {
 	return &Acceptor{self: self, ties: newTies(self.Name), counter: new(paxos.Counter), stubs: stubs{inlineBytes: paxos.DefaultTiming.InlineBytes},
-		proposers: newProposers(), suspicion: paxos.MaxSuspicion, maxRecent: max(paxos.DefaultTiming.OpenRecords, 0)}
+		dictionary: newDictionary(), suspicion: paxos.MaxSuspicion, maxRecent: max(paxos.DefaultTiming.OpenRecords, 0)}
 }
 
 // Step handles a message of the epoch of cfg, and outputs the reply. now is in milliseconds since

@@ -148,7 +148,7 @@ func (r *Scanned) Digest() paxos.Digest { return paxos.DigestOf(r.KeyHash, r.hel
 func (r *Scanned) Listed(cfg *paxos.Config) paxos.Listed {
 	l := paxos.Listed{Key: r.Key(), Ballot: r.held.Ballot, Proof: cfg.Proof(r.held)}
 	if r.at&isOpen == 0 {
-		l.EntryWeight = paxos.MinWeight + len(r.in.encoded(r.at-1)) - len(l.Key)
+		l.EntryWeight = paxos.MinWeight + len(r.in.body(r.at-1))
 		if *r.in.flags(r.at - 1)&rowStub != 0 {
 			l.EntryWeight += r.in.valueBytes(r.at - 1)
 		}

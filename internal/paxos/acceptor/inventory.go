@@ -84,9 +84,10 @@ func (a *Acceptor) list(ans *paxos.Inventory, some selection) {
 
 // after returns the sorted keys and revs of the candidates that are selected and sort after last.
 func (s *records) after(candidates []hashedRef, some selection, last paxos.Key) (held []paxos.HeldRev) {
+	key := make([]byte, 0, keyBufferBytes)
 	for _, x := range candidates {
 		if x.at&isOpen == 0 { // most records are packed; skip decoding their values
-			if key := s.text(x.at - 1); string(key) > string(last) && selects(some, key) {
+			if key = s.appendKey(key[:0], x.at-1); string(key) > string(last) && selects(some, key) {
 				held = append(held, s.heldRev(x.at, paxos.Key(key)))
 			}
 		} else if r := s.open.get(x.at); r.key > last && selects(some, r.key) {

@@ -53,11 +53,12 @@ func (a *Acceptor) listOrdered(ans *paxos.Inventory, some selection) {
 
 // first adds to f the keys that are selected, sort after after, and have an entry.
 func (s *records) first(f *firstKeys, some selection, after paxos.Key) {
+	key := make([]byte, 0, keyBufferBytes)
 	for _, x := range s.index {
 		switch at := ref(x); {
 		case x == 0 || at == removed:
 		case at&isOpen == 0:
-			if key := s.text(at - 1); between(key, after, f.until) && selects(some, key) {
+			if key = s.appendKey(key[:0], at-1); between(key, after, f.until) && selects(some, key) {
 				f.add(paxos.Key(key))
 			}
 		default:

@@ -102,6 +102,9 @@ func (o *keyOrder) addAll(g *records, slot []hashedRef, memory *containers.Strin
 func (o *keyOrder) append(key paxos.Key, hash uint32) int {
 	i := o.leafAt(o.positionOf(key))
 	l := o.leaves[i]
+	if n := len(l.hashes); n == cap(l.hashes) { // append would leave up to half of it unused
+		l.hashes = append(slices.Grow([]uint32(nil), n+1+n/16), l.hashes...)
+	}
 	l.hashes, l.bytes, l.isSorted = append(l.hashes, hash), l.bytes+sizeOf(key), false
 	o.len++
 	return i

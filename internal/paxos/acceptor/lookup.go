@@ -53,7 +53,7 @@ func (a *Acceptor) slot(index int) *slot {
 func (a *Acceptor) group(slot int) *records {
 	g := &a.records[slot%groups]
 	if *g == nil {
-		*g = &records{rows: rows{proposers: &a.proposers}, open: &a.open}
+		*g = &records{rows: rows{dictionary: &a.dictionary}, open: &a.open}
 	}
 	return *g
 }

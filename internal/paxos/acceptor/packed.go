@@ -2,29 +2,49 @@ package acceptor
 
 import (
 	"encoding/binary"
+	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// rows stores packed records as byte strings on pages that never move. A row has the
-// length-prefixed key, a flags byte, and a length-prefixed body. The body has these fields, of
-// which the flags select those in brackets:
+// rows stores packed records as byte strings on pages that never move. A row has the number of its
+// key's head, the length-prefixed rest of the key, a flags byte, and a length-prefixed body. The
+// body has these fields, of which the flags and the lead select those in brackets:
 //
-//	rev, [ballot of the vote], epoch, [promise], prev, after, [lineage], value or its length
+//	lead, counter of the rev, [ballot of the vote], [epoch], [promise], [prev], [after],
+//	[lineage], value or its length
 //
-// The acceptor's own state comes first, so that it can be read without the entry. Ballots are
-// stored relative to the rev. A promise has its proposer's name inline: interning it could add a
-// new proposer for each row.
+// The acceptor's own state comes first, so that it can be read without the entry. The rev is stored
+// relative to the origin of its proposer, and the other ballots relative to the rev. A promise has
+// an unknown proposer's name inline: interning it could add a new proposer for each row.
 type rows struct {
-	proposers *proposers
-	pages     [][]byte
+	dictionary *dictionary
+	pages      [][]byte
 	// written is the size of all rows in bytes, and obsolete that of the rows that are not in use.
 	written, obsolete int
 }
 
 const (
-	pageBits = 12
+	pageBits = 14
 	pageSize = 1 << pageBits
+	// keyBufferBytes is the size of a buffer for appendKey that suffices for most keys.
+	keyBufferBytes = 128
+)
+
+// The lead of a row is the number of the rev's proposer, followed by these bits.
+const (
+	leadEpoch = 1 << iota // the epoch is not that of the proposer's origin
+	leadPrev              // Prev is not zero
+	leadAfter             // After is not zero
+	leadBits  = iota
+)
+
+// A ballot begins with one of these codes, or with firstProposerCode plus the number of its
+// proposer.
+const (
+	zeroCode = iota
+	prevCode // the ballot is the entry's Prev, as it often is in a lineage
+	firstProposerCode
 )
 
 // rowFlags has the flags of a row. They can change in place.
@@ -82,7 +102,8 @@ func flagsOf(r *record) (flags rowFlags) {
 func (s *rows) write(r *record) (place uint32, ok bool) {
 	e, flags := r.held.Entry, flagsOf(r)
 	fields := s.appendFields(make([]byte, 0, 256), r, flags)
-	row := append(appendText(make([]byte, 0, 512), string(r.key)), flags)
+	head, tail := s.dictionary.heads.cut(r.key)
+	row := append(appendText(binary.AppendUvarint(make([]byte, 0, 512), head), tail), flags)
 	row = binary.AppendUvarint(row, uint64(len(fields)+len(e.Value)))
 	return s.add(append(append(row, fields...), e.Value...))
 }
@@ -91,25 +112,26 @@ func (s *rows) write(r *record) (place uint32, ok bool) {
 func (s *rows) appendFields(b []byte, r *record, flags rowFlags) []byte {
 	e := r.held.Entry
 	base := e.Rev.Counter
-	b = s.appendBallot(b, e.Rev, 0)
+	proposer, origin := s.dictionary.originOf(&r.held)
+	lead := proposer<<leadBits | leadBitsOf(&r.held, origin)
+	b = binary.AppendVarint(binary.AppendUvarint(b, lead), int64(base-origin.counter))
 	if flags&rowReaccepted != 0 {
 		b = s.appendBallot(b, r.held.Ballot, base)
 	}
-	b = binary.AppendUvarint(b, uint64(r.held.Epoch))
-	if flags&rowPromise != 0 {
-		b = binary.AppendUvarint(b, r.promised.Counter-base)
-		b = appendText(b, r.promised.Proposer.Name)
-		b = binary.AppendUvarint(b, r.promised.Proposer.Incarnation)
+	if lead&leadEpoch != 0 {
+		b = binary.AppendUvarint(b, uint64(r.held.Epoch))
 	}
-	b = s.appendBallot(b, e.Prev, base)
-	b = s.appendBallot(b, e.After, base)
-	if l := e.Lineage; l != nil {
-		b = s.appendBallot(b, l.Since, base)
-		b = s.appendBallot(b, l.Horizon, base)
-		b = binary.AppendUvarint(b, uint64(len(l.Ancestors)))
-		for _, ancestor := range l.Ancestors {
-			b = s.appendBallot(b, ancestor, base)
-		}
+	if flags&rowPromise != 0 {
+		b = s.appendPromise(b, r.promised, base)
+	}
+	if lead&leadPrev != 0 {
+		b = s.appendBallot(b, e.Prev, base)
+	}
+	if lead&leadAfter != 0 {
+		b = s.appendBallot(b, e.After, base)
+	}
+	if e.Lineage != nil {
+		b = s.appendLineage(b, e)
 	}
 	if e.IsStub() {
 		b = binary.AppendUvarint(b, uint64(e.StubBytes))
@@ -117,14 +139,55 @@ func (s *rows) appendFields(b []byte, r *record, flags rowFlags) []byte {
 	return b
 }
 
-// appendBallot appends 0 for the zero ballot. For any other it appends the number of the proposer
-// plus 1, and the difference between the counter and base, which may wrap around.
+func leadBitsOf(h *paxos.Held, o origin) (lead uint64) {
+	if h.Epoch != o.epoch {
+		lead |= leadEpoch
+	}
+	if h.Entry.Prev != (paxos.Ballot{}) {
+		lead |= leadPrev
+	}
+	if h.Entry.After != (paxos.Ballot{}) {
+		lead |= leadAfter
+	}
+	return lead
+}
+
+// appendBallot appends the code of a ballot. Unless the ballot is zero, the difference between its
+// counter and base follows, which may wrap around.
 func (s *rows) appendBallot(b []byte, x paxos.Ballot, base uint64) []byte {
 	if x == (paxos.Ballot{}) {
-		return append(b, 0)
+		return append(b, zeroCode)
 	}
-	b = binary.AppendUvarint(b, s.proposers.number(x.Proposer)+1)
+	b = binary.AppendUvarint(b, firstProposerCode+s.dictionary.proposers.number(x.Proposer))
 	return binary.AppendVarint(b, int64(x.Counter-base))
+}
+
+// appendPromise appends the difference of the counters, and the number of the proposer plus 1, or 0
+// and the proposer.
+func (s *rows) appendPromise(b []byte, p paxos.Ballot, base uint64) []byte {
+	b = binary.AppendUvarint(b, p.Counter-base)
+	if number, ok := s.dictionary.proposers.numbers[p.Proposer]; ok || p.Proposer.IsZero() {
+		return binary.AppendUvarint(b, number+1)
+	}
+	return binary.AppendUvarint(appendText(append(b, 0), p.Proposer.Name), p.Proposer.Incarnation)
+}
+
+func (s *rows) appendLineage(b []byte, e *paxos.Entry) []byte {
+	l := e.Lineage
+	b = s.appendEarlier(s.appendEarlier(b, l.Since, e), l.Horizon, e)
+	b = binary.AppendUvarint(b, uint64(len(l.Ancestors)))
+	for _, ancestor := range l.Ancestors {
+		b = s.appendEarlier(b, ancestor, e)
+	}
+	return b
+}
+
+// appendEarlier is appendBallot for a ballot in the lineage of e.
+func (s *rows) appendEarlier(b []byte, x paxos.Ballot, e *paxos.Entry) []byte {
+	if x == e.Prev {
+		return append(b, prevCode)
+	}
+	return s.appendBallot(b, x, e.Rev.Counter)
 }
 
 // add is write for an encoded row.
@@ -159,71 +222,117 @@ func (s *rows) page(room int) *[]byte {
 
 func (s *rows) from(place uint32) []byte { return s.pages[place>>pageBits][place%pageSize:] }
 
+// cut returns the two parts of the key of the row at place, and the bytes from its flags on. The
+// slices alias the page.
+func (s *rows) cut(place uint32) (head string, tail, rest []byte) {
+	number, rest := cutNumber(s.from(place))
+	tail, rest = cutText(rest)
+	return s.dictionary.heads.text(number), tail, rest
+}
+
 // encoded returns the row at place. The result aliases the page.
 func (s *rows) encoded(place uint32) []byte {
 	row := s.from(place)
-	_, rest := cutText(row)
+	_, _, rest := s.cut(place)
 	_, rest = cutText(rest[1:])
 	return row[:len(row)-len(rest)]
 }
 
-// has reports whether the row at place belongs to key.
-func (s *rows) has(place uint32, key paxos.Key) bool { return string(s.text(place)) == string(key) }
-
-// text returns the key of the row at place. The result aliases the page and must not be retained.
-func (s *rows) text(place uint32) []byte {
-	text, _ := cutText(s.from(place))
-	return text
+// body returns the body of the row at place. The result aliases the page.
+func (s *rows) body(place uint32) []byte {
+	_, _, rest := s.cut(place)
+	body, _ := cutText(rest[1:])
+	return body
 }
 
-func (s *rows) key(place uint32) paxos.Key { return paxos.Key(s.text(place)) }
+// has reports whether the row at place belongs to key.
+func (s *rows) has(place uint32, key paxos.Key) bool {
+	head, tail, _ := s.cut(place)
+	rest, ok := strings.CutPrefix(string(key), head)
+	return ok && rest == string(tail)
+}
+
+// hasPrefix reports whether the key of the row at place begins with prefix.
+func (s *rows) hasPrefix(place uint32, prefix paxos.Key) bool {
+	head, tail, _ := s.cut(place)
+	n := min(len(head), len(prefix))
+	return head[:n] == string(prefix[:n]) && hasPrefix(tail, prefix[n:])
+}
+
+// appendKey appends the key of the row at place.
+func (s *rows) appendKey(b []byte, place uint32) []byte {
+	head, tail, _ := s.cut(place)
+	return append(append(b, head...), tail...)
+}
+
+func (s *rows) key(place uint32) paxos.Key {
+	head, tail, _ := s.cut(place)
+	return paxos.Key(head + string(tail))
+}
 
 // flags returns the address of the flags of the row at place.
 func (s *rows) flags(place uint32) *rowFlags {
-	_, rest := cutText(s.from(place))
+	_, _, rest := s.cut(place)
 	return &rest[0]
 }
 
 // rowReader decodes the body of a row, field by field.
 type rowReader struct {
-	proposers *proposers
-	flags     rowFlags
-	rev       paxos.Rev
+	dictionary *dictionary
+	flags      rowFlags
+	lead       uint64
+	rev        paxos.Rev
 	// rest has the fields that have not been read.
 	rest []byte
 }
 
 // reader returns a reader that has read the rev of the row at place.
 func (s *rows) reader(place uint32) (d rowReader) {
-	_, rest := cutText(s.from(place))
-	d.proposers, d.flags = s.proposers, rest[0]
+	_, _, rest := s.cut(place)
+	d.dictionary, d.flags = s.dictionary, rest[0]
 	d.rest, _ = cutText(rest[1:])
-	d.rev = d.ballot()
+	d.lead = d.number()
+	d.rev = d.ballotOf(d.lead>>leadBits, d.origin().counter)
 	return d
 }
+
+func (d *rowReader) origin() *origin { return &d.dictionary.origins[d.lead>>leadBits] }
 
 func (d *rowReader) number() (n uint64) {
 	n, d.rest = cutNumber(d.rest)
 	return n
 }
 
-func (d *rowReader) ballot() paxos.Ballot {
-	proposer := d.number()
-	if proposer == 0 {
-		return paxos.Ballot{}
-	}
+// ballotOf reads the counter of a proposer's ballot.
+func (d *rowReader) ballotOf(proposer, base uint64) paxos.Ballot {
 	difference, n := binary.Varint(d.rest)
 	d.rest = d.rest[n:]
-	return paxos.Ballot{Counter: d.rev.Counter + uint64(difference), Proposer: d.proposers.all[proposer-1]}
+	return paxos.Ballot{Counter: base + uint64(difference), Proposer: d.dictionary.proposers.all[proposer]}
+}
+
+func (d *rowReader) ballot() paxos.Ballot { return d.earlier(paxos.Ballot{}) }
+
+// earlier reads a ballot that may be prev.
+func (d *rowReader) earlier(prev paxos.Rev) paxos.Ballot {
+	switch code := d.number(); code {
+	case zeroCode:
+		return paxos.Ballot{}
+	case prevCode:
+		return prev
+	default:
+		return d.ballotOf(code-firstProposerCode, d.rev.Counter)
+	}
 }
 
 // held reads the vote, without its entry.
 func (d *rowReader) held() paxos.Held {
-	h := paxos.Held{Ballot: d.rev, Own: d.flags&rowOwn != 0}
+	h := paxos.Held{Ballot: d.rev, Epoch: d.origin().epoch, Own: d.flags&rowOwn != 0}
 	if d.flags&rowReaccepted != 0 {
 		h.Ballot = d.ballot()
 	}
-	h.Epoch = paxos.Epoch(d.number())
+	if d.lead&leadEpoch != 0 {
+		h.Epoch = paxos.Epoch(d.number())
+	}
 	return h
 }
 
@@ -233,13 +342,28 @@ func (d *rowReader) promise(held paxos.Ballot) (p paxos.Ballot) {
 		return held
 	}
 	p.Counter = d.rev.Counter + d.number()
+	if code := d.number(); code != 0 {
+		p.Proposer = d.dictionary.proposers.all[code-1]
+		return p
+	}
 	name, rest := cutText(d.rest)
 	p.Proposer.Name, d.rest = string(name), rest
 	p.Proposer.Incarnation = d.number()
 	return p
 }
 
-func (d *rowReader) lineage() *paxos.Lineage {
+// history reads the fields of an entry that describe its predecessors.
+func (d *rowReader) history(e *paxos.Entry) {
+	if d.lead&leadPrev != 0 {
+		e.Prev = d.ballot()
+	}
+	if d.lead&leadAfter != 0 {
+		e.After = d.ballot()
+	}
+	e.Lineage = d.lineage(e.Prev)
+}
+
+func (d *rowReader) lineage(prev paxos.Rev) *paxos.Lineage {
 	if d.flags&rowLineage == 0 {
 		return nil
 	}
@@ -247,8 +371,8 @@ func (d *rowReader) lineage() *paxos.Lineage {
 		paxos.Lineage
 		first [1]paxos.Rev
 	}
-	l.Since = d.ballot()
-	l.Horizon = d.ballot()
+	l.Since = d.earlier(prev)
+	l.Horizon = d.earlier(prev)
 	switch n := d.number(); {
 	case n == 1:
 		l.Ancestors = l.first[:]
@@ -256,7 +380,7 @@ func (d *rowReader) lineage() *paxos.Lineage {
 		l.Ancestors = make([]paxos.Rev, n)
 	}
 	for i := range l.Ancestors {
-		l.Ancestors[i] = d.ballot()
+		l.Ancestors[i] = d.earlier(prev)
 	}
 	return &l.Lineage
 }
@@ -295,16 +419,14 @@ func (s *rows) read(place uint32) *record {
 	return &r.record
 }
 
-// readTo decodes the row at place into r and e, except for the key and value. It returns the value,
-// which aliases the page.
+// readTo decodes the row at place into r and the zero entry e, except for the key and value. It
+// returns the value, which aliases the page.
 func (s *rows) readTo(place uint32, r *record, e *paxos.Entry) (value []byte) {
 	d := s.reader(place)
 	r.held = d.held()
 	r.promised = d.promise(r.held.Ballot)
 	e.Rev, e.Ties = d.rev, tiesOf(d.flags)
-	e.Prev = d.ballot()
-	e.After = d.ballot()
-	e.Lineage = d.lineage()
+	d.history(e)
 	if d.flags&rowStub != 0 {
 		e.StubBytes = uint32(d.number())
 	}
@@ -319,9 +441,7 @@ func (s *rows) readTo(place uint32, r *record, e *paxos.Entry) (value []byte) {
 func (s *rows) valueBytes(place uint32) int {
 	d := s.reader(place)
 	d.promise(d.held().Ballot)
-	d.ballot() // Prev
-	d.ballot() // After
-	d.lineage()
+	d.history(new(paxos.Entry))
 	if d.flags&rowStub != 0 {
 		return int(d.number())
 	}

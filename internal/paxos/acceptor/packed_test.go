@@ -25,18 +25,28 @@ func drawBallot(r *rand.Rand) paxos.Ballot {
 	return paxos.Ballot{Counter: r.Uint64() >> r.IntN(65), Proposer: paxos.NodeID{Name: fmt.Sprint("n", r.IntN(20)), Incarnation: r.Uint64N(10)}}
 }
 
+// drawKey draws a key that may lack a bucket, or end within its head.
+func drawKey(r *rand.Rand, length int) paxos.Key {
+	key := make([]byte, length)
+	for i := range key {
+		key[i] = "\x00\x00\x01\x05k\xff"[r.IntN(6)]
+	}
+	return paxos.Key(key)
+}
+
 // drawRecord draws a record that fits a row, with any combination of the optional fields.
 func drawRecord(r *rand.Rand) *record {
 	keyBytes := r.IntN(paxos.MaxPackedBytes+1) >> r.IntN(8)
 	valueBytes := (paxos.MaxPackedBytes - keyBytes) >> r.IntN(12)
 	e := &paxos.Entry{Rev: drawBallot(r), Prev: drawBallot(r), After: drawBallot(r), Value: paxos.Value(strings.Repeat("\x83", valueBytes))}
 	if r.IntN(2) == 0 {
-		e.Lineage = &paxos.Lineage{Since: drawBallot(r), Horizon: drawBallot(r)}
+		earlier := func() paxos.Ballot { return []paxos.Ballot{e.Prev, drawBallot(r)}[r.IntN(2)] }
+		e.Lineage = &paxos.Lineage{Since: earlier(), Horizon: earlier()}
 		for range r.IntN(paxos.MaxAncestors + 1) {
-			e.Lineage.Ancestors = append(e.Lineage.Ancestors, drawBallot(r))
+			e.Lineage.Ancestors = append(e.Lineage.Ancestors, earlier())
 		}
 	}
-	x := &record{key: paxos.Key(strings.Repeat("k", keyBytes)),
+	x := &record{key: drawKey(r, keyBytes),
 		held: paxos.Held{Ballot: e.Rev, Entry: e, Epoch: paxos.Epoch(r.Uint32() >> r.IntN(32)), Own: r.IntN(2) == 0}}
 	if r.IntN(2) == 0 {
 		x.held.Ballot = drawBallot(r)
@@ -58,8 +68,8 @@ func drawRecord(r *rand.Rand) *record {
 
 // Every reader returns what was written, also from a copy of the row as compaction makes it.
 func TestRowsKeepEveryField(t *testing.T) {
-	r, by := rand.New(rand.NewPCG(1, 1)), newProposers()
-	written, compacted := &rows{proposers: &by}, &rows{proposers: &by}
+	r, by := rand.New(rand.NewPCG(1, 1)), newDictionary()
+	written, compacted := &rows{dictionary: &by}, &rows{dictionary: &by}
 	want := make(map[uint32]*record)
 	for range 3000 {
 		x := drawRecord(r)
@@ -72,11 +82,30 @@ func TestRowsKeepEveryField(t *testing.T) {
 		promised, held := written.ballots(place)
 		require.Equal(t, [...]paxos.Ballot{x.promised, x.held.Ballot, x.held.Entry.Rev}, [...]paxos.Ballot{promised, held, written.rev(place)})
 		require.Equal(t, paxos.Held{Ballot: x.held.Ballot, Epoch: x.held.Epoch, Own: x.held.Own}, written.held(place, false))
+		require.True(t, written.has(place, x.key))
+		require.Equal(t, string(x.key), string(written.appendKey(nil, place)))
+		for _, other := range []paxos.Key{x.key[:r.IntN(len(x.key)+1)], x.key + "k", drawKey(r, r.IntN(4))} {
+			require.Equal(t, other == x.key, written.has(place, other))
+			require.Equal(t, hasPrefix(x.key, other), written.hasPrefix(place, other))
+		}
+		require.Equal(t, x.held.Entry.ValueBytes(), written.valueBytes(place))
 		copied, ok := compacted.add(written.encoded(place))
 		require.True(t, ok)
 		require.Equal(t, x, compacted.read(copied))
 	}
 	require.Equal(t, written.written, compacted.written)
+}
+
+func TestRowsKeepKeysOfMoreBucketsThanHeads(t *testing.T) {
+	r, by := rand.New(rand.NewPCG(1, 1)), newDictionary()
+	s := &rows{dictionary: &by}
+	for i := range maxHeads + 10 {
+		x := drawRecord(r)
+		x.key = paxos.Key(fmt.Sprintf("\x04%04d\x83m\x00\x00\x00\x01k", i))
+		place, _ := s.write(x)
+		require.Equal(t, x.key, s.key(place))
+	}
+	require.Len(t, by.heads.all, maxHeads)
 }
 
 // pageBytes returns the capacity of all pages.

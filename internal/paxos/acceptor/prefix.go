@@ -101,7 +101,7 @@ func (s *records) withPrefix(candidates []hashedRef, prefix paxos.Key) []hashedR
 	kept := candidates[:0]
 	for _, x := range candidates {
 		isPacked := x.at&isOpen == 0
-		if isPacked && hasPrefix(s.text(x.at-1), prefix) || !isPacked && hasPrefix(s.open.get(x.at).key, prefix) {
+		if isPacked && s.hasPrefix(x.at-1, prefix) || !isPacked && hasPrefix(s.open.get(x.at).key, prefix) {
 			kept = append(kept, x)
 		}
 	}

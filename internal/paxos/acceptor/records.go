@@ -74,7 +74,7 @@ func (s *records) keyOf(at ref, memory *containers.StringArena) paxos.Key {
 	if at&isOpen != 0 {
 		return s.open.get(at).key
 	}
-	return paxos.Key(memory.Add(s.text(at - 1)))
+	return paxos.Key(memory.Add(s.appendKey(make([]byte, 0, keyBufferBytes), at-1)))
 }
 
 // copies is an arena for record copies that share a lifetime.
@@ -179,7 +179,7 @@ func (s *records) rebuild() {
 	s.index, s.used = make([]uint64, size), 0
 	sparse := s.excess() > 0
 	if sparse {
-		s.rows = rows{proposers: old.proposers}
+		s.rows = rows{dictionary: old.dictionary}
 	}
 	for _, x := range old.index {
 		at := ref(x)
@@ -249,32 +249,4 @@ func (o *openRecords) add(r *record) (at ref) {
 func (o *openRecords) remove(at ref) {
 	o.records[at&^isOpen] = nil
 	o.free = append(o.free, at)
-}
-
-// proposers interns the proposer IDs of packed ballots as small numbers. Number 0 is the zero
-// NodeID.
-type proposers struct {
-	all     []paxos.NodeID
-	numbers map[paxos.NodeID]uint64
-	last    uint64
-}
-
-func newProposers() proposers {
-	return proposers{all: make([]paxos.NodeID, 1), numbers: make(map[paxos.NodeID]uint64)}
-}
-
-func (p *proposers) number(id paxos.NodeID) uint64 {
-	switch id {
-	case paxos.NodeID{}:
-		return 0
-	case p.all[p.last]:
-		return p.last
-	}
-	n, ok := p.numbers[id]
-	if !ok {
-		n = uint64(len(p.all))
-		p.all, p.numbers[id] = append(p.all, id), n
-	}
-	p.last = n
-	return n
 }

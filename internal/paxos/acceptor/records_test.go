@@ -37,8 +37,8 @@ func all(s *records) iter.Seq[*record] {
 func TestPackedRecordsReadLikeOpenOnes(t *testing.T) {
 	for seed := range uint64(50) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		by := newProposers()
-		s, want := &records{rows: rows{proposers: &by}, open: new(openRecords)}, make(map[paxos.Key]*record)
+		by := newDictionary()
+		s, want := &records{rows: rows{dictionary: &by}, open: new(openRecords)}, make(map[paxos.Key]*record)
 		hashes := uint64(1 + r.IntN(40))
 		for i := range uint64(2000) {
 			k := paxos.Key(fmt.Sprint(r.IntN(300)))
@@ -80,8 +80,8 @@ func TestPackedRecordsReadLikeOpenOnes(t *testing.T) {
 // longer the more records there are, and must be as much rarer.
 func TestRebuildsAreRare(t *testing.T) {
 	const open, promises = 4000, 10000
-	by := newProposers()
-	s := &records{rows: rows{proposers: &by}, open: new(openRecords)}
+	by := newDictionary()
+	s := &records{rows: rows{dictionary: &by}, open: new(openRecords)}
 	for i := range uint64(open) {
 		s.add(lasting(paxos.Key(fmt.Sprint(i)), "v", i+1), paxos.Hash(paxos.Key(fmt.Sprint(i))))
 	}
