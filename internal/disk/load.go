@@ -51,20 +51,63 @@ func (s *disk) load(each func(func(*seglog.Record) error) error, f func(paxos.Wr
 		}
 		return err
 	}
-	// The records come in no order, and loading a vote would lower the promise of its key.
-	var afterVotes []seglog.Record
+	var later deferred
 	err = each(func(r *seglog.Record) error {
-		if r.Kind != kindPromise && r.Kind != kindProvisional {
+		if !followsVotes(r) {
 			return emit(r)
 		}
-		afterVotes = append(afterVotes, *r)
-		afterVotes[len(afterVotes)-1].Body = bytes.Clone(r.Body)
+		later.add(r)
 		return nil
 	})
-	for i := 0; i < len(afterVotes) && err == nil; i++ {
-		err = emit(&afterVotes[i])
+	if err != nil {
+		return err
 	}
-	return err
+	return later.each(s.log, emit)
+}
+
+// followsVotes reports whether a record must be loaded after the vote of its key, which would lower
+// the promise. The log yields its records in no order.
+func followsVotes(r *seglog.Record) bool { return r.Kind == kindPromise || r.Kind == kindProvisional }
+
+// maxDeferredBytes bounds the memory for the records that follow the votes. Usually there are few,
+// but a promise for each key would double the heap of a member.
+const maxDeferredBytes = 8 << 20
+
+// deferred keeps the records that follow the votes, unless they exceed maxDeferredBytes.
+type deferred struct {
+	records []seglog.Record
+	// bytes omits long values, because the loaded state keeps the same strings.
+	bytes int
+}
+
+func (d *deferred) add(r *seglog.Record) {
+	const recordBytes = 96 // of a seglog.Record, with the spare capacity of the slice
+	d.bytes += recordBytes + len(r.Key) + len(r.Body)
+	if d.bytes > maxDeferredBytes {
+		d.records = nil
+		return
+	}
+	kept := *r
+	kept.Body = bytes.Clone(r.Body)
+	d.records = append(d.records, kept)
+}
+
+// each calls f with the added records until it fails. If they were many, it rereads the log.
+func (d *deferred) each(log *seglog.Log, f func(*seglog.Record) error) error {
+	if d.bytes > maxDeferredBytes {
+		return log.Each(func(r *seglog.Record) error {
+			if !followsVotes(r) {
+				return nil
+			}
+			return f(r)
+		})
+	}
+	for i := range d.records {
+		if err := f(&d.records[i]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // start makes the incarnation durable. The log must be loaded.
