@@ -66,6 +66,7 @@ var budgets = append([]budget{
 	{"puts during those erasures, median µs", manyOrphans, p50, nil, 500, ""},
 	{"puts during those erasures, p99 µs", manyOrphans, p99, nil, 20_000, ""},
 	{"erasing 200,000 keys of a killed node on disk, s", manyOrphans, seconds, &manyOrphans, 1, etcdDisk},
+	{"erasing 200,000 such keys of 4 KiB, s", manyLargeOrphans, seconds, &manyLargeOrphans, 1, etcdDisk},
 	{"heap per new mutable key, B", manyMutable, newKeyBytes, &manyMutable, 1, etcdName},
 	{"heap per changed mutable key, B", manyMutable, changedKeyBytes, &manyMutable, 1, etcdName},
 	{"heap per new mutable key on disk, B", manyMutable, newKeyBytes, &manyMutable, 1, etcdDisk},

@@ -10,35 +10,42 @@ import (
 // The bulk operations, which affect many keys at once. Each runs in a new cluster. Its p50 and p99
 // are the latencies of concurrent clients.
 const (
-	names   = "names registered at once by one Erlang node"
-	agents  = "Elixir agents started under via names"
-	orphans = "keys whose node is killed"
-	filled  = "keys put by 1000 clients"
-	copied  = "keys merged by a restarted node"
+	names        = "names registered at once by one Erlang node"
+	agents       = "Elixir agents started under via names"
+	orphans      = "keys whose node is killed"
+	largeOrphans = "keys of 4 KiB whose node is killed"
+	filled       = "keys put by 1000 clients"
+	copied       = "keys merged by a restarted node"
 )
 
 var (
-	bootNames   = scenario{names, 10_000, atOnce, here}
-	bootAgents  = scenario{agents, 10_000, atOnce, here}
-	someOrphans = scenario{orphans, 20_000, atOnce, here}
-	manyOrphans = scenario{orphans, 200_000, atOnce, here}
-	fiveOrphans = scenario{orphans, 20_000, atOnce, fiveHere}
-	firstPut    = scenario{filled, 1_000_000, atOnce, here}
-	aMillion    = scenario{copied, 1_000_000, atOnce, here}
+	bootNames        = scenario{names, 10_000, atOnce, here}
+	bootAgents       = scenario{agents, 10_000, atOnce, here}
+	someOrphans      = scenario{orphans, 20_000, atOnce, here}
+	manyOrphans      = scenario{orphans, 200_000, atOnce, here}
+	manyLargeOrphans = scenario{largeOrphans, 200_000, atOnce, here}
+	fiveOrphans      = scenario{orphans, 20_000, atOnce, fiveHere}
+	firstPut         = scenario{filled, 1_000_000, atOnce, here}
+	aMillion         = scenario{copied, 1_000_000, atOnce, here}
 )
 
-var crowds = []scenario{bootNames, bootAgents, someOrphans, manyOrphans, fiveOrphans, firstPut, aMillion, manyUpdates}
+var crowds = []scenario{bootNames, bootAgents, someOrphans, manyOrphans, manyLargeOrphans, fiveOrphans, firstPut, aMillion,
+	manyUpdates}
 
 func crowdKey(i int) string { return fmt.Sprint("crowd/", i) }
 
 // orphan kills a node that has many tied keys, and measures the time until the other nodes have
 // erased them. The other nodes run loads meanwhile.
-func (c *cluster) orphan(keys, victim int, loads []order, most time.Duration) (figures, error) {
-	if _, err := c.ask(victim, order{Crowd: keys}, 2*patience); err != nil {
+func (c *cluster) orphan(s scenario, victim int, loads []order, most time.Duration) (figures, error) {
+	crowd := order{Crowd: s.clients}
+	if s.operation == largeOrphans {
+		crowd.CrowdValueBytes = largeValue
+	}
+	if _, err := c.ask(victim, crowd, 2*patience); err != nil {
 		return figures{}, err
 	}
 	for i := range loads {
-		loads[i].Load.Clients, loads[i].Load.For = 1, most
+		loads[i].Load.Operation, loads[i].Load.Clients, loads[i].Load.For = orphans, 1, most
 	}
 	began := time.Now()
 	c.kill(victim)

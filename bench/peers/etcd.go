@@ -90,7 +90,7 @@ func (n *etcdNode) Tie(ctx context.Context) (putFunc, error) {
 
 // Crowd attaches the keys to one lease, which is kept alive while this process runs. Its TTL is two
 // seconds, etcd's minimum.
-func (n *etcdNode) Crowd(ctx context.Context, keys int) error {
+func (n *etcdNode) Crowd(ctx context.Context, keys int, value string) error {
 	lease, err := n.client.Grant(ctx, 1)
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (n *etcdNode) Crowd(ctx context.Context, keys int) error {
 		for range alive {
 		}
 	}()
-	return n.putAll(ctx, keys, crowdKey, "", clientv3.WithLease(lease.ID))
+	return n.putAll(ctx, keys, crowdKey, value, clientv3.WithLease(lease.ID))
 }
 
 // putAll puts many keys with one value, in as few transactions as possible.

@@ -35,7 +35,7 @@ func main() {
 		"without it, only a run of the same program with the same flags goes on where it was interrupted")
 	flag.StringVar(&o.profiles, "profiles", "", "write a CPU profile of each process and scenario into this directory; with -capacity-mb and for 'typed: memory', heap profiles")
 	flag.IntVar(&o.largeMB, "large-mb", 500, "megabytes of large values in the membership scenarios")
-	flag.IntVar(&o.smallKeys, "small-keys", 1_000_000, "number of small keys in the membership scenarios")
+	flag.IntVar(&o.smallKeys, "small-keys", 1_000_000, "number of small keys in the membership and storage scenarios")
 	flag.UintVar(&o.mbit, "mbit", 0, "megabits per second that each node can send in the membership scenarios (default no limit)")
 	flag.DurationVar(&o.stepTimeout, "step-timeout", 10*time.Minute, "timeout of each wait in the membership and storage scenarios, and of -capacity-mb")
 	flag.StringVar(&o.program, "node", "", "build of cmd/node for the membership scenarios (default that of this source tree)")

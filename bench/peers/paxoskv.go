@@ -171,7 +171,7 @@ func (n *paxosNode) Tie(context.Context) (putFunc, error) {
 }
 
 // Crowd ties the keys to a thousand processes.
-func (n *paxosNode) Crowd(ctx context.Context, keys int) error {
+func (n *paxosNode) Crowd(ctx context.Context, keys int, value string) error {
 	errs := make([]error, 1000)
 	var all sync.WaitGroup
 	for p := range errs {
@@ -179,7 +179,7 @@ func (n *paxosNode) Crowd(ctx context.Context, keys int) error {
 			var tiedPut putFunc
 			tiedPut, errs[p] = n.Tie(ctx)
 			for k := p; k < keys && errs[p] == nil; k += len(errs) {
-				_, errs[p] = tiedPut(ctx, crowdKey(k), "")
+				_, errs[p] = tiedPut(ctx, crowdKey(k), value)
 			}
 		})
 	}

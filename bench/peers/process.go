@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"strings"
 	"time"
 )
 
@@ -25,8 +26,9 @@ type role struct {
 // store.
 type order struct {
 	Load *load
-	// Crowd is the number of keys to put that are tied to the node.
-	Crowd int
+	// Crowd is the number of keys to put that are tied to the node, and CrowdValueBytes the size of
+	// each value.
+	Crowd, CrowdValueBytes int
 	// Keys is the number of permanent keys to put.
 	Keys int
 	// Instances is the number of keys to put for listings.
@@ -113,7 +115,7 @@ func (o order) follow(n node, number int) (a answer) {
 	case o.Load != nil:
 		a.Measured, err = o.Load.run(ctx, n, number)
 	case o.Crowd > 0:
-		err = n.(tyingNode).Crowd(ctx, o.Crowd)
+		err = n.(tyingNode).Crowd(ctx, o.Crowd, strings.Repeat("v", o.CrowdValueBytes))
 	case o.Keys > 0:
 		err = fill(o.Keys, func(i int) error {
 			_, err := n.Put(ctx, crowdKey(i), "a value")

@@ -70,7 +70,7 @@ const (
 	anonymousMB    = controlMB + 1 + iota // resident anonymous memory after an operation
 	peakMB                                // its peak during the operation
 	diskMB                                // the size of a data directory
-	readMB                                // from the device, by a member that starts
+	readMB                                // from the device, by all members
 	writtenPerByte                        // by a member without clients, per byte of the values
 	roundTrips                            // p50 divided by the RTT
 )

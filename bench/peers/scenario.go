@@ -233,8 +233,8 @@ func (c *cluster) measure(s scenario, o options) (figures, error) {
 			orders[i].Load.Profile = filepath.Join(o.profiles, fmt.Sprintf("%s, %s, node %d.pprof", path.Base(c.store.name), s, i))
 		}
 	}
-	if s.operation == orphans {
-		return c.orphan(s.clients, (leader+1)%nodes, orders, o.most)
+	if s.operation == orphans || s.operation == largeOrphans {
+		return c.orphan(s, (leader+1)%nodes, orders, o.most)
 	}
 	if s.at == overHTTP {
 		return c.callOverHTTP(s, leader, orders)

@@ -25,20 +25,23 @@ var (
 	overwrites        = scenario{"overwrites of a fifth", 64, ofStorage, storageHere}
 	storedRestart     = scenario{"restart", 0, ofStorage, storageHere}
 	storedReplacement = scenario{replacement, 0, ofStorage, storageHere}
+	smallPuts         = scenario{"puts of small keys", 64, ofStorage, storageHere}
+	smallRestart      = scenario{"restart with small keys", 0, ofStorage, storageHere}
 	farColdGet        = scenario{"cold get at 50 ms RTT", 1, ofStorage, storageMachines}
 )
 
 // storageScenarios are grouped by cluster.
-var storageScenarios = [][]scenario{{storedPuts, coldGets, overwrites, storedRestart, storedReplacement}, {farColdGet}}
+var storageScenarios = [][]scenario{{storedPuts, coldGets, overwrites, storedRestart, storedReplacement},
+	{smallPuts, smallRestart}, {farColdGet}}
 
-// storedSet returns the data set of the storage scenarios.
-func storedSet(keys, version int) dataSet {
-	return dataSet{keys: keys, minValue: largeValue, maxValue: largeValue, version: version}
+// storedSet returns a data set of the storage scenarios.
+func storedSet(keys, valueBytes, version int) dataSet {
+	return dataSet{keys: keys, minValue: valueBytes, maxValue: valueBytes, version: version}
 }
 
 // prepareStorage runs the steps that precede a scenario, unless an earlier scenario has.
 func (m *membership) prepareStorage(s scenario) (err error) {
-	if m.data.keys == 0 && s != storedPuts {
+	if m.data.keys == 0 && s != storedPuts && s != smallPuts {
 		_, err = m.putAll(s)
 	}
 	switch {
@@ -47,7 +50,7 @@ func (m *membership) prepareStorage(s scenario) (err error) {
 		_, err = m.getAll()
 	case s == storedReplacement:
 		err = m.createTrafficKeys()
-	case s == storedRestart:
+	case s == storedRestart, s == smallRestart:
 		err = m.stopFollower()
 		if err == nil {
 			err = evictFromPageCache(m.cluster.dirOf(m.absent))
@@ -59,15 +62,26 @@ func (m *membership) prepareStorage(s scenario) (err error) {
 	return err
 }
 
-// measureStorage runs a scenario, and adds the memory and the disk space of the members.
+// measureStorage runs a scenario, and adds the memory, the reads and the disk space of the members.
 func (m *membership) measureStorage(s scenario) (f figures, _ error) {
+	readBefore, err := m.deviceReads()
+	if err != nil {
+		return f, err
+	}
 	var peak atomic.Int64
-	err := samplePeak(&peak, m.cluster.anonymousBytes, func() (err error) {
+	err = samplePeak(&peak, m.cluster.anonymousBytes, func() (err error) {
 		f, err = m.runStorage(s)
 		return err
 	})
 	if err != nil {
 		return f, err
+	}
+	read, err := m.deviceReads()
+	if err != nil {
+		return f, err
+	}
+	for pid, bytes := range read {
+		f[readMB] += megabytes(bytes - readBefore[pid])
 	}
 	f[anonymousMB], f[peakMB] = megabytes(m.cluster.anonymousBytes()), megabytes(peak.Load())
 	onDisk, err := m.diskBytes()
@@ -77,14 +91,14 @@ func (m *membership) measureStorage(s scenario) (f figures, _ error) {
 
 func (m *membership) runStorage(s scenario) (figures, error) {
 	switch s {
-	case storedPuts:
+	case storedPuts, smallPuts:
 		return m.putAll(s)
 	case coldGets:
 		return m.getAll()
 	case overwrites:
 		return m.writeOnLeader(dataOrder{Count: m.data.keys / 5, Clients: s.clients, Version: 1})
-	case storedRestart:
-		return m.restart()
+	case storedRestart, smallRestart:
+		return m.measureSent(m.catchUp)
 	case storedReplacement:
 		return m.withTraffic(m.replace) // without clients, a learner of etcd does not become ready
 	}
@@ -93,8 +107,11 @@ func (m *membership) runStorage(s scenario) (figures, error) {
 
 // putAll loads the data for a scenario. The switch between machines is slow, so those get a fifth.
 func (m *membership) putAll(s scenario) (figures, error) {
-	m.data = storedSet(m.options.storedMB*1e6/largeValue, 0)
-	if !s.over.shared {
+	m.data = storedSet(m.options.storedMB*1e6/largeValue, largeValue, 0)
+	switch {
+	case s == smallPuts, s == smallRestart:
+		m.data = m.options.dataSet(smallData)
+	case !s.over.shared:
 		m.data.keys /= 5
 	}
 	return m.writeOnLeader(dataOrder{Count: m.data.keys, Clients: storedPuts.clients})
@@ -111,7 +128,7 @@ func (m *membership) runOnLeader(o dataOrder) (figures, error) {
 	if err != nil {
 		return figures{}, err
 	}
-	o.Keys = m.data.keys
+	o.Keys, o.ValueBytes = m.data.keys, m.data.maxValue
 	if dir := m.options.profiles; dir != "" {
 		m.cluster.loads++
 		o.Profile = fmt.Sprintf("%s/%s, storage, %d keys, load %d.pprof", dir, m.cluster.store.name, o.Keys, m.cluster.loads)
@@ -145,19 +162,20 @@ func (m *membership) writeOnLeader(o dataOrder) (figures, error) {
 		return f, err
 	}
 	after, err := written()
-	f[writtenPerByte] = float64(after-before) / float64(o.Count*largeValue)
+	f[writtenPerByte] = float64(after-before) / float64(o.Count*m.data.maxValue)
 	return f, err
 }
 
-// restart starts the stopped member.
-func (m *membership) restart() (figures, error) {
-	f, err := m.measureSent(m.catchUp)
-	if err != nil {
-		return f, err
+// deviceReads returns the bytes that each running member has read from the device, by process ID.
+func (m *membership) deviceReads() (_ map[int]int64, err error) {
+	read := make(map[int]int64)
+	for _, node := range m.running {
+		pid := m.cluster.processes[node].Cmd.Process.Pid
+		if read[pid], err = procField(pid, "io", "read_bytes"); err != nil {
+			return nil, err
+		}
 	}
-	read, err := procField(m.cluster.processes[m.absent].Cmd.Process.Pid, "io", "read_bytes")
-	f[readMB] = megabytes(read)
-	return f, err
+	return read, nil
 }
 
 // countRoundTrips delays the packets between the nodes, and reads the keys that were put first.

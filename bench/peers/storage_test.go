@@ -23,7 +23,7 @@ func TestSmallestStorageScenarios(t *testing.T) {
 		t.Run(store.name, func(t *testing.T) {
 			t.Parallel()
 			r := &results{file: filepath.Join(t.TempDir(), "results")}
-			o := options{each: 10 * time.Millisecond, disk: t.TempDir(), storedMB: 1, stepTimeout: patience}
+			o := options{each: 10 * time.Millisecond, disk: t.TempDir(), storedMB: 1, smallKeys: 100, stepTimeout: patience}
 			isStorage := func(s scenario) bool { return s.at == ofStorage }
 			require.NoError(t, (&turn{options: o, store: store, results: r}).run(t.Context(), isStorage))
 			require.Empty(t, summary{results: r}.Failures())

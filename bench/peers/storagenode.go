@@ -20,11 +20,11 @@ type bytesNode interface {
 	GetBytes(ctx context.Context, key string) (string, error)
 }
 
-// A dataOrder sets or reads the first Count keys of storedSet(Keys, Version), in a fixed order that
-// is scattered over all keys.
+// A dataOrder sets or reads the first Count keys of storedSet(Keys, ValueBytes, Version), in a
+// fixed order that is scattered over all keys.
 type dataOrder struct {
-	Reads                         bool
-	Keys, Version, Count, Clients int
+	Reads                                     bool
+	Keys, ValueBytes, Version, Count, Clients int
 	// Profile is the file for a CPU profile; empty for none.
 	Profile string
 }
@@ -41,7 +41,7 @@ func (o dataOrder) run(ctx context.Context, n bytesNode) (measured, error) {
 
 func (o dataOrder) step(ctx context.Context, n bytesNode, i int, times histogram) error {
 	const prime = 2_654_435_761 // above any number of keys, so its multiples reach each key once
-	data, number := storedSet(o.Keys, o.Version), i*prime%o.Keys
+	data, number := storedSet(o.Keys, o.ValueBytes, o.Version), i*prime%o.Keys
 	key, value := data.key(number), data.value(number)
 	began := time.Now()
 	defer func() { times.add(time.Since(began), 1) }()

@@ -11,6 +11,8 @@ var storageBudgets = []budget{
 	{"storage: puts/s of 4 KiB", storedPuts, rate, &storedPuts, 2, etcdDisk},
 	{"storage: restart, s", storedRestart, seconds, &storedRestart, 1, etcdDisk},
 	{"storage: replacement, s", storedReplacement, seconds, &storedReplacement, 1, etcdDisk},
+	{"storage: puts/s of small keys", smallPuts, rate, &smallPuts, 1, etcdDisk},
+	{"storage: restart with small keys, s", smallRestart, seconds, &smallRestart, 1, etcdDisk},
 }
 
 const storageColumns = "| operation | store | data, MB | duration, s | ops/s | round trips | memory afterwards, MB | its peak, MB " +
