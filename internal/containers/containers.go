@@ -87,6 +87,12 @@ func (q *Queue[T]) Pop() T {
 	return x
 }
 
+// DropLast removes the newest item. The queue must not be empty.
+func (q *Queue[T]) DropLast() {
+	clear(q.items[len(q.items)-1:])
+	q.items = q.items[:len(q.items)-1]
+}
+
 // compact moves the items to the front of the array, or to a smaller array if they fill less than
 // an eighth of a large one.
 func (q *Queue[T]) compact() {

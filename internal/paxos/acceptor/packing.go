@@ -24,6 +24,9 @@ func (a *Acceptor) pack(key paxos.Key) {
 	if at.at&isOpen == 0 || !a.read(key).fitsRow() || !at.in.pack(at.record, at.hash) {
 		return
 	}
+	if at.record.recent && !a.recent.Empty() && *a.recent.Last() == key { // spares packLater a lookup
+		a.recent.DropLast()
+	}
 	a.spare.Keep(at.record)
 	a.last = location{}
 }
