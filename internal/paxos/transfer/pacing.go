@@ -8,7 +8,8 @@ import (
 
 // A pass shares its connections, disks and CPUs with requests, and yields to them. It keeps each
 // exchange short, so that a request waits behind little data. While the sources serve requests, it
-// pauses after an exchange for as long as that took.
+// pauses after an exchange that has reached targetDelay, for as long as that took. On a slow link
+// the exchanges grow until they do. On a fast one they stay shorter, and requests wait little.
 //
 // A persistent node fetches the next entries while it writes those of one reply. A further request
 // waits for that write, so a slow disk has the same effect as a slow link.
@@ -71,7 +72,7 @@ func (p *pacing) endExchange(now, took int64, urgent bool) {
 		p.room = min(p.room*2, p.maxShortRoom)
 	}
 	p.resumeAt = now
-	if p.isBusy && !urgent {
+	if p.isBusy && !urgent && delay >= targetDelay {
 		p.resumeAt += min(delay, maxPause)
 	}
 	p.isBusy, p.isFull, p.fillsLink = false, false, false

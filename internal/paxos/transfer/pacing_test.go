@@ -85,3 +85,24 @@ func TestLostLongReplyIsRequestedShorter(t *testing.T) {
 	c.awaitMembers("a", "b", "c")
 	require.Equal(t, 1, lost, "long replies that were lost")
 }
+
+// At 800 Mbit/s, even the largest reply delays a request only briefly.
+func TestRepairOnAFastLinkDoesNotPause(t *testing.T) {
+	catchUp := func(withRequests bool) (took, slowest int64) {
+		c := newCluster(t, "a", "b", "c")
+		late := c.suspend("c")
+		c.put(0, 4000, 9000)
+		c.rate = 100_000
+		c.Join(late)
+		began := c.Now
+		for i := 4000; withRequests && !c.hasMembers("a", "b", "c"); i++ {
+			slowest = max(slowest, c.put(i, i+1, 10))
+		}
+		c.awaitMembers("a", "b", "c")
+		return c.Now - began, slowest
+	}
+	alone, _ := catchUp(false)
+	shared, slowest := catchUp(true)
+	require.Less(t, slowest, int64(30), "the slowest put")
+	require.Less(t, shared, alone*11/10, "the repair pauses")
+}
