@@ -120,6 +120,8 @@ type demand struct {
 	size, growth int64
 	// divisible is the size of the pieces that may be committed before the batch.
 	divisible int64
+	// replacedPieces is the size of the pieces whose life the batch ends.
+	replacedPieces int64
 	// hasChanges and hasLongRecord select the part of the reserve that the batch may use.
 	hasChanges, hasLongRecord bool
 }
@@ -149,21 +151,23 @@ func (d demand) less(formers []former) demand {
 	for i := range formers {
 		d.growth -= int64(formers[i].size)
 		for _, piece := range formers[i].pieces {
-			d.growth -= int64(piece.size)
+			d.replacedPieces += int64(piece.size)
 		}
 	}
+	d.growth -= d.replacedPieces
 	return d
 }
 
-// mustStayFree returns the part of the reserve that must stay free, in sixteenths.
-func (d demand) mustStayFree() int64 {
+// mustStayFree returns the bytes that must stay free, given a sixteenth of the reserve. Replaced
+// pieces count as free, so that a little growth does not stop the overwrite of a long value.
+func (d demand) mustStayFree(sixteenth int64) int64 {
 	switch {
 	case d.growth > 0 && d.hasLongRecord:
-		return freeAfterLongGrowth
+		return max(freeAfterLongGrowth*sixteenth-d.replacedPieces, freeAfterChanges*sixteenth)
 	case d.growth > 0:
-		return freeAfterGrowth
+		return freeAfterGrowth * sixteenth
 	case d.hasChanges:
-		return freeAfterChanges
+		return freeAfterChanges * sixteenth
 	}
 	return 0
 }
@@ -231,7 +235,7 @@ func (l *Log) makeRoom(d demand, state []byte) error {
 				continue
 			}
 		}
-		if l.freeFor(d, unit) < room+d.mustStayFree()*sixteenth && (d.hasChanges || room > l.tailRoom()) {
+		if l.freeFor(d, unit) < room+d.mustStayFree(sixteenth) && (d.hasChanges || room > l.tailRoom()) {
 			if d.growth > 0 && l.trim() {
 				continue
 			}

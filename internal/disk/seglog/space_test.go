@@ -296,6 +296,22 @@ func TestLongOverwritesKeepReserveFromAnotherProgram(t *testing.T) {
 	}
 }
 
+// The batch of an overwrite may have the promise of another key, or a slightly longer value.
+func TestLongOverwriteWithLittleGrowthFitsReserve(t *testing.T) {
+	parts.Long(t)
+	const keys, valueBytes = 2, 5 * miB
+	b, text := newBench(t, vfstest.Options{Size: 40 * miB}, Options{}), strings.Repeat(noise, 3)
+	for key := range keys {
+		b.commit(put(key, text[:valueBytes]))
+	}
+	b.fs.TakeFreeSpace(true)
+	for i := range 10 {
+		b.commit(put(i%keys, text[:valueBytes+i]), put(keys, "promise"))
+		b.commit(deletion(keys))
+	}
+	b.restart()
+}
+
 func TestWipeKeepsLongValueOfItsBatch(t *testing.T) {
 	b := newBench(t, vfstest.Options{Size: miB}, Options{SegmentBytes: 2 * blockSize})
 	b.fs.TakeFreeSpace(false)
