@@ -26,7 +26,7 @@ func (s *FS) change(edit func(next *table) error) error {
 		if err := s.writeRoot(next.root); err != nil {
 			return err // either table may be durable, so the ranges of both must stay
 		}
-		s.table.Store(next)
+		s.publish(next)
 	}
 	s.releaseGaps()
 	return err
@@ -90,11 +90,19 @@ func (s *FS) gaps(next *table) []extent {
 	return gapsBetween(append(s.table.Load().used(), next.used()...))
 }
 
+// gapsFor returns the gaps from which to take some bytes. If files took the short ones, the extents
+// would become ever shorter. Those are taken only if they still occupy the disk.
+func (s *FS) gapsFor(next *table, bytes int64) []extent {
+	const maxNewExtents = 4
+	return slices.DeleteFunc(s.gaps(next), func(x extent) bool { return x.length < bytes/maxNewExtents && s.keptBytes.Load() == 0 })
+}
+
 // resize sets the length of a file in the next table. New bytes are zero.
 func (s *FS) resize(next *table, n *inode, length int64) error {
 	p := next.files[n]
 	p.extents = p.within(0, roundUp(length))
-	lacking, gaps := roundUp(length)-roundUp(p.length), s.gaps(next)
+	lacking := roundUp(length) - roundUp(p.length)
+	gaps := s.gapsFor(next, lacking)
 	for ; lacking > 0; gaps = gaps[1:] {
 		added := extent{gaps[0].at, min(gaps[0].length, lacking)}
 		lacking -= added.length

@@ -143,7 +143,7 @@ func (f hostFile) Truncate(length int64) error {
 		return err
 	}
 	next.own = length
-	f.fs.table.Store(next)
+	f.fs.publish(next)
 	return nil
 }
 

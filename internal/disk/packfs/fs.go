@@ -66,8 +66,17 @@ func New(o Options) (*FS, error) {
 		err = t.read(o.Host, o.RootAt)
 	}
 	s := &FS{options: o, isUsed: t.hasRoot(), isRefusing: o.IsHostMounted}
-	s.table.Store(t)
+	s.publish(t)
 	return s, err
+}
+
+// publish makes a table the current one.
+func (s *FS) publish(t *table) {
+	t.byName = make(map[string]*inode, len(t.files))
+	for n, p := range t.files {
+		t.byName[p.name] = n
+	}
+	s.table.Store(t)
 }
 
 // read sets the table from its host, whose length is in own.
@@ -105,7 +114,7 @@ func (s *FS) noteRefusal(err error) bool {
 // lookUp returns the packed file of a path, or nil.
 func (s *FS) lookUp(path string) *inode {
 	if name, hasPrefix := strings.CutPrefix(path, s.options.Prefix); hasPrefix {
-		return s.table.Load().find(name)
+		return s.table.Load().byName[name]
 	}
 	return nil
 }

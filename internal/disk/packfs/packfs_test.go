@@ -3,7 +3,9 @@ package packfs
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"syscall"
 	"testing"
@@ -79,6 +81,25 @@ func TestGapsThatCannotBeReturnedAreAvailable(t *testing.T) {
 	_, after := s.Space("/data")
 	require.EqualValues(t, 50*blockSize, after-before)
 	write(t, s, first, filled(int(after)))
+}
+
+// Each trimmed file leaves a short gap. If new files took those, they would get ever more extents.
+func TestFilesKeepFewExtents(t *testing.T) {
+	const files, blocks, rounds = 60, 32, 1000
+	outer, random := newVolume(t), rand.New(rand.NewPCG(1, 1))
+	outer.Resize(4 * files * blocks * blockSize)
+	s := start(t, outer)
+	s.options.Host = s.options.Host.(noHoles).File
+	for range rounds {
+		f := write(t, s, fmt.Sprint(first, random.IntN(files)), filled(blocks*blockSize))
+		require.NoError(t, f.Truncate(int64(blocks-random.IntN(3))*blockSize))
+	}
+	for _, p := range s.table.Load().files {
+		require.LessOrEqual(t, len(p.extents), 5)
+	}
+	host, err := s.options.Host.Stat()
+	require.NoError(t, err)
+	require.Less(t, host.Size, int64(files*blocks*blockSize*3/2))
 }
 
 // A removal fails at each of its calls, with or without a restart. Whatever the file system then

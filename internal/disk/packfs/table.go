@@ -50,6 +50,8 @@ type table struct {
 	// own is the length of the host's own content.
 	own   int64
 	files map[*inode]packed
+	// byName is valid once readers can see the table.
+	byName map[string]*inode
 	// area has two halves, of which one has the encoded table. It is zero if there is no root.
 	area extent
 	// root has the content of that sector.
@@ -63,16 +65,6 @@ func (t *table) clone() *table {
 }
 
 func (t *table) hasRoot() bool { return t.root != root{} }
-
-// find returns the file with a name, or nil.
-func (t *table) find(name string) *inode {
-	for n, p := range t.files {
-		if p.name == name {
-			return n
-		}
-	}
-	return nil
-}
 
 // used returns the ranges that the table and the host need.
 func (t *table) used() []extent {
