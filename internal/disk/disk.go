@@ -61,6 +61,8 @@ type disk struct {
 	isStarted, isClosed bool
 	isInterrupted       atomic.Bool
 	marks, capabilities sideFile
+	// hasLostAccess reports that Reclaim has found the files forbidden.
+	hasLostAccess atomic.Bool
 
 	// failed is the first error, after which nothing is written.
 	failed error

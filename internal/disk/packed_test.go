@@ -71,6 +71,83 @@ func TestPackedStoreKeepsReserveFromAnotherProgram(t *testing.T) {
 	require.Equal(t, stateAfter(all), found)
 }
 
+// droppable is a file system whose program can drop its privileges. It then has only its open files.
+type droppable struct {
+	vfs.FS
+	isDropped bool
+}
+
+func (s *droppable) permit() error {
+	if s.isDropped {
+		return fs.ErrPermission
+	}
+	return nil
+}
+
+func (s *droppable) Open(path string, flag int) (vfs.File, error) {
+	if err := s.permit(); err != nil {
+		return nil, err
+	}
+	return s.FS.Open(path, flag)
+}
+
+func (s *droppable) Stat(path string) (vfs.Info, error) {
+	if err := s.permit(); err != nil {
+		return vfs.Info{}, err
+	}
+	return s.FS.Stat(path)
+}
+
+func (s *droppable) Rename(from, to string) error {
+	if err := s.permit(); err != nil {
+		return err
+	}
+	return s.FS.Rename(from, to)
+}
+
+func (s *droppable) Remove(path string) error {
+	if err := s.permit(); err != nil {
+		return err
+	}
+	return s.FS.Remove(path)
+}
+
+// startAndDrop returns a store with some records, whose program has dropped its privileges.
+func startAndDrop(t *testing.T, fsys *vfstest.FS, all []paxos.Write) *disk {
+	privileged := &droppable{FS: fsys}
+	s, err := openWith(simulatedDir, nodeA, 1, options{fs: privileged, segmentBytes: 32 << 10})
+	require.NoError(t, err)
+	for i := range all {
+		require.NoError(t, s.Append(all[i:i+1]))
+	}
+	privileged.isDropped = true
+	return s
+}
+
+func TestReserveOutlastsDroppedPrivileges(t *testing.T) {
+	for name, fill := range map[string]func(*testing.T, *vfstest.FS, *disk){
+		"a full volume": func(_ *testing.T, fsys *vfstest.FS, _ *disk) { fsys.TakeFreeSpace(false) },
+		"a greedy program after an idle moment": func(t *testing.T, fsys *vfstest.FS, s *disk) {
+			require.True(t, s.NeedsReclaim())
+			reclaimAll(t, s)
+			require.False(t, s.NeedsReclaim())
+			fsys.TakeFreeSpace(true)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fsys, all := vfstest.New(vfstest.Options{Size: 4 << 20}), votes(10, 2000)
+			s := startAndDrop(t, fsys, all)
+			fill(t, fsys, s)
+			for i := range 30 * len(all) {
+				require.NoError(t, s.Append(all[i%len(all):][:1]), "batch %d", i)
+			}
+			fsys.PowerCut()
+			_, found := mustStart(t, fsys)
+			require.Equal(t, stateAfter(all), found)
+		})
+	}
+}
+
 // manySegments returns a stopped store with more segments than it may open.
 func manySegments(t *testing.T) (*vfstest.FS, []paxos.Write) {
 	const maxOpenFiles, otherFiles = 4, 2

@@ -1,6 +1,11 @@
 package disk
 
-import "github.com/paxoskv/paxoskv/internal/disk/seglog"
+import (
+	"os"
+
+	"github.com/paxoskv/paxoskv/internal/disk/seglog"
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
+)
 
 // Space describes the use of the disk by a store.
 type Space = seglog.Space
@@ -35,12 +40,24 @@ func (s *disk) SetSpaceWaiter(w SpaceWaiter) {
 }
 
 // NeedsReclaim implements SpaceKeeper.
-func (s *disk) NeedsReclaim() bool { return s.conversion.Load() == nil && s.log.NeedsReclaim() }
+func (s *disk) NeedsReclaim() bool {
+	return s.conversion.Load() == nil && (s.log.NeedsReclaim() || s.hasJustLostAccess())
+}
+
+// hasJustLostAccess reports whether the program has dropped its privileges since the last Reclaim.
+// It tries the anchor, because on Windows an open spare file could not be renamed.
+func (s *disk) hasJustLostAccess() bool {
+	return !s.hasLostAccess.Load() && vfs.IsForbidden(s.fs, s.anchor.path, os.O_RDONLY)
+}
 
 // Reclaim implements SpaceKeeper.
 func (s *disk) Reclaim() (hasMore bool, err error) {
 	if err := s.checkWritable(); err != nil {
 		return false, err
+	}
+	if s.hasJustLostAccess() {
+		s.log.DropForbiddenSpares()
+		s.hasLostAccess.Store(true)
 	}
 	hasMore, err = s.log.Reclaim()
 	return hasMore, s.fail(err)

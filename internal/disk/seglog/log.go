@@ -133,6 +133,11 @@ func (l *Log) Close() (err error) {
 	for _, g := range segments {
 		err = errors.Join(err, g.file.Close())
 	}
+	for i, s := range l.reserve.spares {
+		if s.file != nil {
+			err, l.reserve.spares[i].file = errors.Join(err, s.file.Close()), nil
+		}
+	}
 	return err
 }
 

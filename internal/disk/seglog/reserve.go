@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 )
 
-// The reserve consists of spare files, which have only zeros and are closed. A log works without
-// them, so most failures here are ignored, and the next rotation or Reclaim tries again.
+// The reserve consists of spare files, which have only zeros. A log works without them, so most
+// failures here are ignored, and the next rotation or Reclaim tries again.
 //
 // A copy-on-write file system needs new blocks even to overwrite a file. The reserve is released if
 // a write fails, and other programs can then take it.
@@ -32,6 +32,8 @@ type reserve struct {
 type spare struct {
 	number uint32
 	length int64
+	// file, unless it is nil, can return the space after the program has dropped its privileges.
+	file vfs.File
 }
 
 // setSpares replaces the list of the spare files.
@@ -51,11 +53,36 @@ func (l *Log) addSpare(s spare) {
 	l.setSpares(all)
 }
 
-// popSpare removes the spare at an index from the list, and returns it with its path.
+// popSpare closes the spare at an index, removes it from the list, and returns it with its path.
 func (l *Log) popSpare(i int) (spare, string) {
 	s := l.reserve.spares[i]
 	l.setSpares(slices.Delete(l.reserve.spares, i, i+1))
-	return s, l.pathOf(spareInfix, s.number)
+	path := l.pathOf(spareInfix, s.number)
+	if s.file != nil {
+		l.closeUnneeded(s.file, path)
+	}
+	return spare{number: s.number, length: s.length}, path
+}
+
+// removeSpare removes the spare at an index, and reports whether it could.
+func (l *Log) removeSpare(i int) bool {
+	s, path := l.popSpare(i)
+	err := l.options.FS.Remove(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !vfs.LacksPermission(err) {
+		l.addSpare(s)
+		return false
+	}
+	return true
+}
+
+// DropForbiddenSpares gives up the spare files that the program may no longer open, so that Reclaim
+// replaces them before the volume is full.
+func (l *Log) DropForbiddenSpares() {
+	for i, s := range slices.Backward(l.reserve.spares) {
+		if l.isForbidden(l.pathOf(spareInfix, s.number)) {
+			l.popSpare(i)
+		}
+	}
 }
 
 func (l *Log) unusedSpareNumber() uint32 {
@@ -90,10 +117,10 @@ func (l *Log) withSpare(number uint32, change func(f vfs.File, length int64) (in
 	if err == nil {
 		length, err = change(f, length)
 	}
-	_ = f.Close() // the file is synced when it becomes a segment
 	if length > 0 {
-		l.addSpare(spare{number, length})
+		l.addSpare(spare{number, length, f}) // it is synced when it becomes a segment
 	} else {
+		_ = f.Close()
 		_ = l.options.FS.Remove(path)
 	}
 	return err
@@ -124,7 +151,7 @@ func (l *Log) returnSpare(segment uint32) bool {
 	if err != nil || l.options.FS.Rename(path, l.pathOf(spareInfix, number)) != nil {
 		return false
 	}
-	l.addSpare(spare{number, min(info.Size, maxSegmentBytes) / sectorSize * sectorSize})
+	l.addSpare(spare{number: number, length: min(info.Size, maxSegmentBytes) / sectorSize * sectorSize})
 	return true
 }
 
@@ -226,8 +253,8 @@ func (l *Log) growSpares(wanted int64) {
 // shrinkSpares removes spare files as long as the others have a total length.
 func (l *Log) shrinkSpares(wanted int64) {
 	for i, s := range slices.Backward(l.reserve.spares) {
-		if l.usage.spares-s.length >= wanted && l.options.FS.Remove(l.pathOf(spareInfix, s.number)) == nil {
-			l.popSpare(i)
+		if l.usage.spares-s.length >= wanted {
+			l.removeSpare(i)
 		}
 	}
 	if excess := l.usage.spares - wanted; excess > l.segmentLimit() && l.reserve.spares[0].length > excess {
@@ -268,14 +295,9 @@ func (l *Log) releasingReserve(allocate func() error) error {
 // releaseSpare removes the shortest spare file, and reports whether it could.
 func (l *Log) releaseSpare() bool {
 	last := len(l.reserve.spares) - 1
-	if last < 0 || l.checkTail() != nil {
+	if last < 0 || l.checkTail() != nil || !l.removeSpare(last) {
 		return false
 	}
-	err := l.options.FS.Remove(l.pathOf(spareInfix, l.reserve.spares[last].number))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return false
-	}
-	l.popSpare(last)
 	l.reserve.isDue = true
 	return true
 }

@@ -3,6 +3,7 @@ package seglog
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -12,17 +13,23 @@ import (
 // A segment file is unlisted once the cleaner has retired it, or if a crash has interrupted the
 // rotation to it. It is then removed, or becomes a spare.
 
-// unlist closes a retired segment, whose content no longer matters. If the program has dropped its
-// privileges, only the open file can still return the space.
+// unlist closes a retired segment.
 func (l *Log) unlist(g *segment) {
-	if again, err := l.openSegment(g.number, 0); err == nil {
-		_ = again.file.Close()
-	} else if vfs.LacksPermission(err) {
-		_ = g.file.Truncate(0)
-	}
-	_ = g.file.Close()
+	l.closeUnneeded(g.file, g.path)
 	l.reserve.unlisted, l.reserve.isDue = append(l.reserve.unlisted, g.number), true
 }
+
+// closeUnneeded closes a file whose content does not matter. If the program has dropped its
+// privileges, only the open file can still return the space.
+func (l *Log) closeUnneeded(f vfs.File, path string) {
+	if l.isForbidden(path) {
+		_ = f.Truncate(0)
+	}
+	_ = f.Close()
+}
+
+// isForbidden reports whether the program lacks the permission to open a file for writing.
+func (l *Log) isForbidden(path string) bool { return vfs.IsForbidden(l.options.FS, path, os.O_RDWR) }
 
 // adoptUnlisted decides which of the unlisted files that Open has found are the log's own. The
 // others stay as they are.

@@ -92,6 +92,15 @@ func LacksPermission(err error) bool {
 	return errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS)
 }
 
+// IsForbidden reports whether the program lacks the permission to open a file with some flags.
+func IsForbidden(fsys FS, path string, flag int) bool {
+	f, err := fsys.Open(path, flag)
+	if err == nil {
+		_ = f.Close() // nothing was written
+	}
+	return LacksPermission(err)
+}
+
 // LacksDescriptors reports whether a call has failed because too many files are open.
 func LacksDescriptors(err error) bool { return isAny(err, noDescriptorErrors) }
 
