@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -146,6 +147,15 @@ func TestReserveOutlastsDroppedPrivileges(t *testing.T) {
 			require.Equal(t, stateAfter(all), found)
 		})
 	}
+}
+
+func TestCommitsStopCheckingSegmentsOfHiddenDirectory(t *testing.T) {
+	fsys, all := vfstest.New(vfstest.Options{}), votes(100, 8000)
+	s := startAndDrop(t, fsys, all)
+	require.Eventually(t, func() bool {
+		before := fsys.Counters().BytesRead
+		return s.Append([]paxos.Write{record("k", 1, 10)}) == nil && fsys.Counters().BytesRead-before < vfs.SectorSize
+	}, 5*time.Second, time.Millisecond)
 }
 
 // manySegments returns a stopped store with more segments than it may open.

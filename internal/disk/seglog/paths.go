@@ -110,6 +110,9 @@ func (l *Log) confirm() error {
 	p := &l.paths
 	dir, err := l.options.FS.Stat(l.dir())
 	isSame := err == nil && p.dir.Identity != nil && dir.Identity.IsSame(p.dir.Identity) && dir.Modified.Equal(p.dir.Modified)
+	if errors.Is(err, fs.ErrPermission) { // the paths of the files show nothing either
+		isSame = p.dir.Identity == nil && !p.seen.IsZero()
+	}
 	if isSame && p.isSettled {
 		return nil
 	}
