@@ -105,6 +105,7 @@ func (s *disk) openFiles(isReadOnly bool) error {
 	if err != nil && !isTree {
 		return err
 	}
+	outer := s.fs
 	if err := s.openPackedFiles(prefix, isTree); err != nil {
 		return err
 	}
@@ -112,7 +113,13 @@ func (s *disk) openFiles(isReadOnly bool) error {
 	if isTree {
 		return s.openTree(o)
 	}
-	return s.openConverted(o)
+	err = s.openConverted(o)
+	if errors.Is(err, ErrDamaged) {
+		if _, refusal := outer.List(filepath.Dir(prefix)); vfs.LacksPermission(refusal) {
+			return refusal // the files that seem to be missing may be in the directory
+		}
+	}
+	return err
 }
 
 // openPackedFiles makes the anchor the host of the files that the directory cannot take. A tree has

@@ -158,6 +158,24 @@ func TestCommitsStopCheckingSegmentsOfHiddenDirectory(t *testing.T) {
 	}, 5*time.Second, time.Millisecond)
 }
 
+// unlistable is a file system whose directories cannot be listed.
+type unlistable struct{ vfs.FS }
+
+func (unlistable) List(string) ([]string, error) { return nil, fs.ErrPermission }
+
+// The advice for damage is to reset the directory.
+func TestSegmentsThatCannotBeListedAreNotDamaged(t *testing.T) {
+	fsys, all := manySegments(t)
+	s, err := openWith(simulatedDir, nodeA, 1, options{fs: fsys, segmentBytes: 32 << 10})
+	require.NoError(t, err)
+	for i := range 30 {
+		require.NoError(t, s.Append(all[i:i+1]))
+	}
+	require.NoError(t, s.Close())
+	_, err = openWith(simulatedDir, nodeA, 1, options{fs: unlistable{fsys}})
+	require.ErrorIs(t, err, ErrNotWritable)
+}
+
 // manySegments returns a stopped store with more segments than it may open.
 func manySegments(t *testing.T) (*vfstest.FS, []paxos.Write) {
 	const maxOpenFiles, otherFiles = 4, 2
