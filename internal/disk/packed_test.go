@@ -72,7 +72,7 @@ func TestPackedStoreKeepsReserveFromAnotherProgram(t *testing.T) {
 	require.Equal(t, stateAfter(all), found)
 }
 
-// droppable is a file system whose program can drop its privileges. It then has only its open files.
+// droppable is a file system whose program can drop its privileges, and then open no file.
 type droppable struct {
 	vfs.FS
 	isDropped bool
