@@ -216,7 +216,7 @@ func (d *Driver) loadWhileAlive(s disk.Store, n *machine.Node) error {
 	if err := d.convert(s); err != nil {
 		return err
 	}
-	return s.Load(n.Load)
+	return readAhead(s.Load, n.Load)
 }
 
 // checkCreation returns ErrSameCreation if the loaded records are tied to an earlier run of the
