@@ -171,7 +171,8 @@ func (m *membership) deviceReads() (_ map[int]int64, err error) {
 	read := make(map[int]int64)
 	for _, node := range m.running {
 		pid := m.cluster.processes[node].Cmd.Process.Pid
-		if read[pid], err = procField(pid, "io", "read_bytes"); err != nil {
+		read[pid], err = procField(pid, "io", "read_bytes")
+		if err != nil {
 			return nil, err
 		}
 	}
