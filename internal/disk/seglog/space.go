@@ -210,8 +210,8 @@ func (l *Log) awaitRoom(d demand, state []byte) error {
 	})
 }
 
-// makeRoom gives the tail room for a batch. It first cleans if the free space is low. If the file
-// system may not have the space for a long file, the room may suffice only for the next piece.
+// makeRoom gives the tail room for a batch. It first cleans if the free space is low. If the batch
+// cannot have a file of its own, the room may suffice only for the next piece.
 func (l *Log) makeRoom(d demand, state []byte) error {
 	for {
 		room, sixteenth := l.roomFor(d.size, state), l.reserveSize()/16
@@ -223,8 +223,9 @@ func (l *Log) makeRoom(d demand, state []byte) error {
 		if room > l.tailRoom() || l.freeInUnits(unit) < ample {
 			l.measure()
 		}
-		if l.obtainable() >= room+l.reserveSize() {
-			unit = room // one commit takes fewer syncs
+		// One commit takes fewer syncs. But the cleaner may lack the room to empty a longer file.
+		if l.obtainable() >= room+l.reserveSize() && room <= l.nominalReserve()/2 {
+			unit = room
 		}
 		if l.freeInUnits(unit) < ample {
 			freed, err := l.cleanStep(isUrgent)

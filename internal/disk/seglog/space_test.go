@@ -312,6 +312,17 @@ func TestLongOverwriteWithLittleGrowthFitsReserve(t *testing.T) {
 	b.restart()
 }
 
+// A replaced value may leave two segments half live. The cleaner must have the room for one half,
+// even if the volume was not full when they were written.
+func TestLongValueMakesNoLongSegment(t *testing.T) {
+	b := newBench(t, vfstest.Options{Size: 4 * miB}, Options{SegmentBytes: 32 * kiB})
+	b.commit(put(0, noise[:256*kiB]))
+	for _, g := range b.segments {
+		require.LessOrEqual(t, g.length, b.nominalReserve()/2)
+	}
+	b.restart()
+}
+
 func TestWipeKeepsLongValueOfItsBatch(t *testing.T) {
 	b := newBench(t, vfstest.Options{Size: miB}, Options{SegmentBytes: 2 * blockSize})
 	b.fs.TakeFreeSpace(false)
