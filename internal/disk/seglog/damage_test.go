@@ -3,6 +3,7 @@ package seglog
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"testing"
@@ -328,13 +329,18 @@ func checkDamagedValue(t *testing.T, length int) {
 	b.restart()
 }
 
-// The digest shows that no record is lost, so the error can name the value.
+// The digest shows that no record is lost, and the record still identifies its value.
 func TestLostPieceCostsOnlyItsValue(t *testing.T) {
 	b := newBench(t, vfstest.Options{}, Options{SegmentBytes: 2 * blockSize})
 	b.commit(put(0, noise[:5000]))
 	b.commit()
 	pieces := entriesOf(t, b.Log, b.tail(), func(e *entry) bool { return e.kind == kindPiece })
 	require.Len(t, pieces, 3)
+	_, at := b.locate(0)
+	record, err := new(reader).entry(b.tail(), b.options.ID, at)
+	require.NoError(t, err)
+	require.EqualValues(t, 5000, record.pieces().valueBytes)
+	require.Equal(t, crc32.Checksum([]byte(noise[:5000]), castagnoli), record.pieces().checksum)
 	for _, piece := range pieces {
 		damaged := b.copy()
 		damaged.fs.FlipBit(b.tail().path, piece.at.offset(), 0)

@@ -18,7 +18,7 @@ import (
 //	value
 //
 // If the value is in pieces (pieces.go), the third varint is twice their number plus one, and the
-// entry ends with the ID of the first piece instead of the value and its checksum.
+// entry ends with the ID of the first piece, and the length and the checksum of the whole value.
 //
 // The tag rejects almost every position at which no entry begins, without computing a checksum.
 const (
@@ -86,7 +86,7 @@ func (y *layout) headBytes() int64 {
 		n += checksumBytes
 	}
 	if y.pieceCount > 0 {
-		n += pieceIDBytes
+		n += pieceRangeBytes
 	}
 	return n
 }
@@ -144,7 +144,7 @@ func (e *entry) pieces() pieceRange {
 	if e.pieceCount == 0 {
 		return pieceRange{}
 	}
-	return pieceRange{parsePieceID(e.bytes[e.headBytes()-pieceIDBytes:]), e.pieceCount}
+	return parsePieceRange(e.bytes[e.headBytes()-pieceRangeBytes:], e.pieceCount)
 }
 
 func (e *entry) isRecord() bool { return e.kind >= MinKind }
@@ -177,7 +177,7 @@ func appendEntry(b []byte, r *Record) (_ []byte, headBytes int) {
 	}
 	b = append(append(b, r.Key...), r.Body...)
 	if r.pieces.count > 0 {
-		b = r.pieces.first.append(b)
+		b = r.pieces.append(b)
 	}
 	if r.Value == "" {
 		return b, len(b) - start

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"slices"
 	"strings"
 )
@@ -19,6 +20,8 @@ const (
 	maxPieceBytes = 64 << 10
 	// pieceIDBytes is the length of an encoded pieceID.
 	pieceIDBytes = placeBytes + 4
+	// pieceRangeBytes is the length of an encoded pieceRange, whose count is stored separately.
+	pieceRangeBytes = pieceIDBytes + 4 + checksumBytes
 )
 
 // pieceID is the key of a piece.
@@ -44,6 +47,17 @@ func (id pieceID) name() Name { return Name{kindPiece, string(id.append(nil))} }
 type pieceRange struct {
 	first pieceID
 	count uint32
+	// valueBytes and checksum are those of the whole value. They identify it even if a piece is lost.
+	valueBytes, checksum uint32
+}
+
+func (p pieceRange) append(b []byte) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(p.first.append(b), p.valueBytes), p.checksum)
+}
+
+func parsePieceRange(b []byte, count uint32) pieceRange {
+	whole := b[pieceIDBytes:]
+	return pieceRange{parsePieceID(b), count, binary.BigEndian.Uint32(whole), binary.BigEndian.Uint32(whole[4:])}
 }
 
 func (p pieceRange) id(i uint32) pieceID { return pieceID{p.first.origin, p.first.ordinal + i} }
@@ -60,14 +74,17 @@ func (l *Log) pieceBytes() int {
 // splitValues replaces the long values of some changes by references, and returns their pieces.
 func (l *Log) splitValues(changes []Change) (pieces []Record) {
 	origin, length := placeOf(l.tail().number, l.tail().end), l.pieceBytes()
+	var buffer []byte
 	for i := range changes {
 		r := &changes[i].Record
 		if changes[i].IsDeletion || len(r.Value) <= length {
 			continue
 		}
-		r.pieces.first = pieceID{origin, uint32(len(pieces))}
+		r.pieces = pieceRange{first: pieceID{origin, uint32(len(pieces))}, valueBytes: uint32(len(r.Value))}
 		for ; r.Value != ""; r.pieces.count++ {
 			n := min(length, len(r.Value))
+			buffer = append(buffer[:0], r.Value[:n]...)
+			r.pieces.checksum = crc32.Update(r.pieces.checksum, castagnoli, buffer)
 			pieces = append(pieces, Record{Name: r.pieces.id(r.pieces.count).name(), Value: r.Value[:n]})
 			r.Value = r.Value[n:]
 		}
@@ -123,7 +140,7 @@ func (l *Log) choose(r *reader, name Name, candidates []location) (location, err
 
 // joinPieces returns the value of a record with pieces, which is in a segment.
 func (l *Log) joinPieces(g *segment, record *entry) (string, error) {
-	value, err := l.readPieces(record)
+	value, err := l.readPieces(g, record)
 	if err != errNoPiece {
 		return value, err
 	}
@@ -134,7 +151,7 @@ func (l *Log) joinPieces(g *segment, record *entry) (string, error) {
 	return "", missingPiece(g, record)
 }
 
-func (l *Log) readPieces(record *entry) (string, error) {
+func (l *Log) readPieces(in *segment, record *entry) (string, error) {
 	r, p := readers.Get().(*reader), record.pieces()
 	defer readers.Put(r)
 	all, err := l.locatePieces(r, p, true)
@@ -142,6 +159,7 @@ func (l *Log) readPieces(record *entry) (string, error) {
 		return "", err
 	}
 	var value strings.Builder
+	var checksum uint32
 	value.Grow(l.prefetch(all))
 	for i, piece := range all {
 		hasName, err := l.useEntry(r, p.id(uint32(i)).name(), piece.location, func(g *segment, e *entry) error {
@@ -149,11 +167,15 @@ func (l *Log) readPieces(record *entry) (string, error) {
 				return damagedValue(g, record.key(), e.at)
 			}
 			value.Write(e.value())
+			checksum = crc32.Update(checksum, castagnoli, e.value())
 			return nil
 		})
 		if !hasName {
 			return "", cmp.Or(err, errNoPiece)
 		}
+	}
+	if value.Len() != int(p.valueBytes) || checksum != p.checksum {
+		return "", damagedValue(in, record.key(), record.at)
 	}
 	return value.String(), nil
 }
