@@ -25,8 +25,8 @@ import (
 //
 // A later format must keep the magic, the checksum and the format where they are.
 //
-// Its last sector is the root of package packfs. Only that sector ever changes, and any packed
-// files follow it.
+// Two other sectors have the root of package packfs. Only those ever change, and any packed files
+// follow the anchor.
 const (
 	anchorMagic   = "paxoskv anchor\n\x00"
 	trailerFields = seal.Length + 2*8
@@ -36,7 +36,8 @@ const (
 // accepts.
 const anchorBytes = 4096
 
-const anchorRootAt = anchorBytes - vfs.SectorSize
+// anchorRootsAt has the last sector of the anchor, and an unused one of the stub's second page.
+var anchorRootsAt = []int64{anchorBytes - vfs.SectorSize, 3 * vfs.SectorSize}
 
 // anchorStub is a tree of three pages of 1 KiB: two meta pages, and a leaf with two inline buckets.
 // keys is empty, and about has only the sealed value 7 under the name format. bbolt wrote the pages

@@ -126,7 +126,7 @@ func (s *disk) openFiles(isReadOnly bool) error {
 // none yet, because its conversion begins again.
 func (s *disk) openPackedFiles(prefix string, isTree bool) error {
 	a := &s.anchor
-	packed, err := packfs.New(packfs.Options{Outer: s.fs, Host: a.file, RootAt: anchorRootAt, IsNew: isTree,
+	packed, err := packfs.New(packfs.Options{Outer: s.fs, Host: a.file, RootsAt: anchorRootsAt, IsNew: isTree,
 		Prefix: prefix, IsHostMounted: vfs.IsMountPoint(prefix), MaxOpenFiles: s.maxOpenFiles, OnRefusal: s.logRefusal})
 	if err != nil {
 		return err

@@ -1,10 +1,10 @@
 package disk
 
 import (
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -42,7 +42,7 @@ func TestConversionWithoutNewFilesResumesAfterCrash(t *testing.T) {
 	want := treetest.Twins.LastContent()
 	convert := func(fsys *vfstest.FS) error { _, err := startOld(fixedNames{fsys}); return err }
 	initial := fullVolume(t, treetest.Twins, true, vfstest.Options{})
-	initial.Resize(initial.Used() + 8<<10) // for the table, because this tree has no reserve
+	initial.Resize(initial.Used() + 16<<10) // for the table, because this tree has no reserve
 	crashEverywhere(t, initial, convert, func(crashed *vfstest.FS) {
 		if got, _, err := readOld(t, crashed, oldDir); err == nil {
 			require.Equal(t, want, got)
@@ -197,18 +197,24 @@ func TestLogTakesFewDescriptors(t *testing.T) {
 	require.Equal(t, stateAfter(all), found)
 }
 
-func TestDamagedListOfPackedFilesIsNoticed(t *testing.T) {
+func TestListOfPackedFilesOutlastsBadSector(t *testing.T) {
 	intact, all := manySegments(t)
-	path, refused := filepath.Join(simulatedDir, FileName), 0
-	for at := int64(anchorRootAt); at < anchorBytes+(8<<10); at += 16 {
-		fsys := intact.Clone(0)
-		fsys.FlipBit(path, at, 0)
-		if _, found, err := tryStart(fsys, nodeA, 1); err != nil {
-			require.ErrorIs(t, err, ErrDamaged, fmt.Sprint("a bit at ", at))
-			refused++
-		} else {
-			require.Equal(t, stateAfter(all), found, "a bit at %d", at)
-		}
+	path, bad := filepath.Join(simulatedDir, FileName), slices.Clone(anchorRootsAt)
+	for at := int64(anchorBytes); at < anchorBytes+(16<<10); at += vfs.SectorSize { // the tables
+		bad = append(bad, at)
 	}
-	require.Greater(t, refused, 10)
+	for _, at := range bad {
+		fsys := intact.Clone(0)
+		fsys.ZeroSector(path, at)
+		_, found := mustStart(t, fsys)
+		require.Equal(t, stateAfter(all), found, "the sector at %d", at)
+	}
+	for _, sectors := range [][]int64{anchorRootsAt, bad[len(anchorRootsAt):]} {
+		fsys := intact.Clone(0)
+		for _, at := range sectors {
+			fsys.FlipBit(path, at, 0)
+		}
+		_, _, err := tryStart(fsys, nodeA, 1)
+		require.ErrorIs(t, err, ErrDamaged)
+	}
 }

@@ -73,10 +73,10 @@ func inPacked(file, old, new string) []edit { return one("internal/disk/packfs/"
 // packedOrders are faults in the order in which the table of the packed files changes.
 var packedOrders = []fault{
 	{"a root that is not synced",
-		inPacked("commit.go", "		err = s.options.Host.Sync()\n", ""),
+		inPacked("commit.go", "	return s.options.Host.Sync()\n", "	if offsets[0] == 0 {\n		return nil\n	}\n	return s.options.Host.Sync()\n"),
 		logModel, badStart},
 	{"a root before its table is durable",
-		inPacked("commit.go", "	return s.options.Host.Sync()\n", "	return nil\n"),
+		inPacked("commit.go", "	return s.writeCopies(encoded, next.root.tablesAt())\n", "	_, err := s.options.Host.WriteAt(encoded, at)\n	return err\n"),
 		logModel, badStart},
 	{"a table that overwrites the current one",
 		inPacked("commit.go", "		at += next.area.length / 2\n", ""),
@@ -121,7 +121,7 @@ var logRecords = []fault{
 		ofLog("TestWipeKeepsLongValueOfItsBatch"), "lacks a piece"},
 	{"pieces of two batches with the same IDs",
 		inLog("pieces.go", "placeOf(l.tail().number, l.tail().end)", "place(0)"),
-		ofLog("TestPiecesOfUnfinishedBatchJoinNoOtherValue"), "differs"},
+		ofLog("TestPiecesOfUnfinishedBatchJoinNoOtherValue"), "checksum mismatch in the value"},
 	{"a read that fails when the cleaner moves its record",
 		inLog("read.go", "err != nil && l.lookUp(at.segment) == nil", "false"),
 		ofLog("TestReadFollowsRecordThatTheCleanerMoves"), "a read is wrong"},

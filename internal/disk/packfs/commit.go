@@ -9,7 +9,7 @@ import (
 )
 
 // minAreaBytes is the length of the first area. The table of a new store takes a small part of it.
-const minAreaBytes = 2 * blockSize
+const minAreaBytes = 4 * blockSize
 
 // change lets edit change a copy of the table, and makes that durable.
 func (s *FS) change(edit func(next *table) error) error {
@@ -42,12 +42,19 @@ func (s *FS) settle() error {
 }
 
 func (s *FS) writeRoot(r root) error {
-	_, err := s.options.Host.WriteAt(r.encode(), s.options.RootAt)
-	if err == nil {
-		err = s.options.Host.Sync()
-	}
+	err := s.writeCopies(r.encode(), s.options.RootsAt)
 	s.isSettled = err == nil
 	return err
+}
+
+// writeCopies durably writes the same bytes at some offsets.
+func (s *FS) writeCopies(b []byte, offsets []int64) error {
+	for _, at := range offsets {
+		if _, err := s.options.Host.WriteAt(b, at); err != nil {
+			return err
+		}
+	}
+	return s.options.Host.Sync()
 }
 
 // writeTable durably writes a table beside the current one, and sets its root.
@@ -58,19 +65,16 @@ func (s *FS) writeTable(next *table) error {
 		at += next.area.length / 2
 	}
 	// The area grows early, so that a full disk stops no renaming or removal.
-	if area, isBetter := s.betterArea(next, 4*int64(len(encoded))); isBetter {
+	if area, isBetter := s.betterArea(next, 8*int64(len(encoded))); isBetter {
 		err := vfs.WriteZeros(s.options.Host, area.at, area.length)
 		if err == nil {
 			next.area, at = area, area.at
-		} else if !vfs.LacksSpace(err) || int64(len(encoded)) > next.area.length/2 {
+		} else if !vfs.LacksSpace(err) || int64(len(encoded)) > next.area.length/4 {
 			return err
 		}
 	}
 	next.root = root{next.area.at, next.area.length, at, uint32(len(encoded)), crc32.Checksum(encoded, castagnoli)}
-	if _, err := s.options.Host.WriteAt(encoded, at); err != nil {
-		return err
-	}
-	return s.options.Host.Sync()
+	return s.writeCopies(encoded, next.root.tablesAt())
 }
 
 // betterArea returns an area of at least a length, if the current one is too short or there is an

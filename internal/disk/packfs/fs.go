@@ -19,10 +19,10 @@ import (
 // Options describes a file system.
 type Options struct {
 	Outer vfs.FS
-	// Host stays the caller's to close. RootAt is the offset of the sector for the root.
-	Host   vfs.File
-	RootAt int64
-	// IsNew ignores the content of that sector.
+	// Host stays the caller's to close. RootsAt has the offsets of the sectors for the root.
+	Host    vfs.File
+	RootsAt []int64
+	// IsNew ignores the content of those sectors.
 	IsNew bool
 	// Prefix is the absolute path with which those of the files that may be packed begin.
 	Prefix string
@@ -54,8 +54,8 @@ type FS struct {
 	hasUnsyncedNames bool
 }
 
-// New reads the table of a host. It writes nothing. A damaged root counts as none, so the caller
-// must notice which files it lacks.
+// New reads the table of a host. It writes nothing. If all copies of the root are damaged, it
+// finds no files, so the caller must notice which ones it lacks.
 func New(o Options) (*FS, error) {
 	info, err := o.Host.Stat()
 	if err != nil {
@@ -63,7 +63,7 @@ func New(o Options) (*FS, error) {
 	}
 	t := &table{own: info.Size, files: make(map[*inode]packed)}
 	if !o.IsNew {
-		err = t.read(o.Host, o.RootAt)
+		err = t.read(o.Host, o.RootsAt)
 	}
 	s := &FS{options: o, isUsed: t.hasRoot(), isRefusing: o.IsHostMounted}
 	s.publish(t)
@@ -79,25 +79,36 @@ func (s *FS) publish(t *table) {
 	s.table.Store(t)
 }
 
-// read sets the table from its host, whose length is in own.
-func (t *table) read(host vfs.File, rootAt int64) error {
-	sector := make([]byte, vfs.SectorSize)
-	if _, err := host.ReadAt(sector, rootAt); err != nil && !errors.Is(err, io.EOF) {
+// read sets the table from its host, whose length is in own. The copies of the root differ only
+// after an interrupted change, and then either one is valid.
+func (t *table) read(host vfs.File, rootsAt []int64) error {
+	sector, err := readCopy(host, rootsAt, vfs.SectorSize, func(b []byte) bool { return parseRoot(b) != root{} })
+	if sector == nil {
 		return err
 	}
-	t.root = parseRoot(sector)
-	if !t.hasRoot() {
-		return nil
+	r := parseRoot(sector)
+	t.root, t.area = r, extent{r.AreaAt, r.AreaBytes}
+	encoded, err := readCopy(host, r.tablesAt(), min(int64(r.TableBytes), t.own), func(b []byte) bool {
+		return crc32.Checksum(b, castagnoli) == r.Checksum
+	})
+	if err == nil && !t.decode(encoded) {
+		err = fmt.Errorf("%w: checksum mismatch in the list of its segments at offset %d", fault.ErrDamaged, r.TableAt)
 	}
-	t.area = extent{t.root.AreaAt, t.root.AreaBytes}
-	encoded := make([]byte, min(int64(t.root.TableBytes), t.own))
-	if _, err := host.ReadAt(encoded, t.root.TableAt); err != nil && !errors.Is(err, io.EOF) {
-		return err
+	return err
+}
+
+// readCopy returns the first intact one of some copies. Otherwise it returns nil, with the error of
+// a failed read if there is one.
+func readCopy(host vfs.File, offsets []int64, length int64, isIntact func([]byte) bool) (_ []byte, failure error) {
+	for _, at := range offsets {
+		b := make([]byte, length)
+		if _, err := host.ReadAt(b, at); err != nil && !errors.Is(err, io.EOF) {
+			failure = err
+		} else if isIntact(b) {
+			return b, nil
+		}
 	}
-	if crc32.Checksum(encoded, castagnoli) != t.root.Checksum || !t.decode(encoded) {
-		return fmt.Errorf("%w: checksum mismatch in the list of its segments at offset %d", fault.ErrDamaged, t.root.TableAt)
-	}
-	return nil
+	return nil, failure
 }
 
 // noteRefusal reports whether an error is a refusal, and then stops the use of the directory.

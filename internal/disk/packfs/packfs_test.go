@@ -35,7 +35,7 @@ func newVolume(t *testing.T) *vfstest.FS {
 func start(t *testing.T, outer vfs.FS) *FS {
 	host, err := outer.Open(hostPath, os.O_RDWR)
 	require.NoError(t, err)
-	s, err := New(Options{Outer: outer, Host: noHoles{host}, Prefix: hostPath})
+	s, err := New(Options{Outer: outer, Host: noHoles{host}, RootsAt: []int64{0, vfs.SectorSize}, Prefix: hostPath})
 	require.NoError(t, err, "a file is wrong")
 	s.noteRefusal(fs.ErrPermission)
 	return s

@@ -52,9 +52,8 @@ type table struct {
 	files map[*inode]packed
 	// byName is valid once readers can see the table.
 	byName map[string]*inode
-	// area has two halves, of which one has the encoded table. It is zero if there is no root.
+	// area has two halves, of which one has two copies of the table. It is zero if there is no root.
 	area extent
-	// root has the content of that sector.
 	root root
 }
 
@@ -138,6 +137,9 @@ type root struct {
 	TableBytes uint32
 	Checksum   uint32
 }
+
+// tablesAt returns the offsets of the copies of the table, each of which has a quarter of the area.
+func (r root) tablesAt() []int64 { return []int64{r.TableAt, r.TableAt + r.AreaBytes/4} }
 
 func (r root) encode() []byte {
 	sector := make([]byte, vfs.SectorSize)

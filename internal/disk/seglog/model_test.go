@@ -363,7 +363,7 @@ func (s *schedule) withPackedFiles(outer vfs.FS) vfs.FS {
 	if outer == s.options.FS {
 		s.host = host
 	}
-	packed, err := packfs.New(packfs.Options{Outer: outer, Host: host, Prefix: testPrefix, MaxOpenFiles: s.maxOpenFiles})
+	packed, err := packfs.New(packfs.Options{Outer: outer, Host: host, RootsAt: []int64{0, vfs.SectorSize}, Prefix: testPrefix, MaxOpenFiles: s.maxOpenFiles})
 	if err != nil {
 		s.t.Fatalf("a start is wrong to refuse the host: %v", err)
 	}
