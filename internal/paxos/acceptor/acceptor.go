@@ -434,9 +434,12 @@ func (a *Acceptor) slotWrites(index int, yield func(paxos.Write) bool) bool {
 func (a *Acceptor) Load(w paxos.Write) {
 	var out paxos.Output // discarded: the monitor gets all ties from Watched later
 	a.apply(w, &out)
-	if w.Kind == paxos.WriteRecord {
+	switch w.Kind {
+	case paxos.WriteRecord:
 		a.pack(w.Record.Key)
 		a.SetDurable(a.applied)
+	case paxos.WritePromise:
+		a.pack(w.Record.Key)
 	}
 }
 
