@@ -106,3 +106,24 @@ func TestRepairOnAFastLinkDoesNotPause(t *testing.T) {
 	require.Less(t, slowest, int64(30), "the slowest put")
 	require.Less(t, shared, alone*11/10, "the repair pauses")
 }
+
+// At these rates, a reply of 256 KiB takes less than the target delay, and cannot grow.
+func TestShortRepliesLeaveRequestsHalfOfASlowLink(t *testing.T) {
+	timing := paxos.DefaultTiming
+	timing.ShortReplies = true
+	for _, rate := range []int{7500, 12_500} {
+		c := newClusterWith(t, timing, "a", "b", "c")
+		late := c.suspend("c")
+		c.put(0, 1000, 9000)
+		c.rate = rate
+		c.Join(late)
+		began := c.Now
+		sent := c.bytesOf(func() {
+			for i := 1000; !c.hasMembers("a", "b", "c"); i++ {
+				c.put(i, i+1, 10)
+			}
+		})
+		share := float64(sent) / float64(int(c.Now-began)*rate)
+		require.Less(t, share, 0.6, "the copy's share of %d bytes per millisecond", rate)
+	}
+}
