@@ -21,8 +21,7 @@ const step, patience = 5, 600_000
 // limit the bandwidth of each sender.
 type cluster struct {
 	*machinetest.Cluster[*node]
-	t      *testing.T
-	timing paxos.Timing
+	t *testing.T
 	// rate is what a node can send in a millisecond, in bytes; 0 means unlimited.
 	rate int
 	// filter, if set, may change a message, and reports whether it arrives.
@@ -53,11 +52,7 @@ type transit struct {
 
 // newCluster returns a cluster of size 3 with the named members, which have caught up.
 func newCluster(t *testing.T, names ...string) *cluster {
-	return newClusterWith(t, paxos.DefaultTiming, names...)
-}
-
-func newClusterWith(t *testing.T, timing paxos.Timing, names ...string) *cluster {
-	c := &cluster{Cluster: machinetest.New[*node](1_800_000_000_000, step), t: t, timing: timing}
+	c := &cluster{Cluster: machinetest.New[*node](1_800_000_000_000, step), t: t}
 	c.OnOutput = func(_ *node, out *paxos.Output) {
 		for _, w := range out.Writes {
 			if w.Record.Key != "" {
@@ -82,7 +77,7 @@ func (c *cluster) start(name string, role paxos.Role) *node {
 
 func (c *cluster) newNode(name string) *node {
 	c.starts++
-	return &node{name: name, Node: machine.NewNode(paxos.NodeID{Name: name, Incarnation: c.starts}, uint32(c.starts), 3, c.starts, c.timing)}
+	return &node{name: name, Node: machine.NewNode(paxos.NodeID{Name: name, Incarnation: c.starts}, uint32(c.starts), 3, c.starts, paxos.DefaultTiming)}
 }
 
 // suspend disconnects a node. Join reconnects it with its state.

@@ -8,8 +8,7 @@ import (
 
 // A pass shares its connections, disks and CPUs with requests, and yields to them. It keeps each
 // exchange short, so that a request waits behind little data. While the sources serve requests, it
-// pauses after a slow exchange, for as long as that took. On a slow link the replies grow until
-// they are slow. On a fast link, or with small entries, they stay quicker, and requests wait less.
+// pauses after an exchange for as long as that took.
 //
 // A persistent node fetches the next entries while it writes those of one reply. A further request
 // waits for that write, so a slow disk has the same effect as a slow link.
@@ -32,9 +31,6 @@ type pacing struct {
 	isFull, fillsLink bool
 	// fastest is the duration of the fastest exchange, which estimates the round-trip time.
 	fastest int64
-	// slowDelay is the delay from which an exchange is slow. It is proportional to maxRoom, so that
-	// the same links count as slow without long replies.
-	slowDelay int64
 	// served has each source's last count of requests. isBusy is set if one has risen in this
 	// exchange.
 	served map[paxos.NodeID]uint64
@@ -45,12 +41,12 @@ type pacing struct {
 
 func newPacing(t paxos.Timing) pacing {
 	short := t.ChunkBytes * t.Streams
-	long, slowDelay := longFactor*short, int64(targetDelay)
+	long := longFactor * short
 	if t.ShortReplies {
-		long, slowDelay = short, targetDelay/longFactor
+		long = short
 	}
 	return pacing{room: t.ChunkBytes, minRoom: max(t.ChunkBytes/4, 1), maxShortRoom: short, maxRoom: long,
-		fastest: math.MaxInt64, slowDelay: slowDelay, served: make(map[paxos.NodeID]uint64)}
+		fastest: math.MaxInt64, served: make(map[paxos.NodeID]uint64)}
 }
 
 // shortRoom returns the room for a listing, for proofs or for rounds.
@@ -75,7 +71,7 @@ func (p *pacing) endExchange(now, took int64, urgent bool) {
 		p.room = min(p.room*2, p.maxShortRoom)
 	}
 	p.resumeAt = now
-	if p.isBusy && !urgent && delay >= p.slowDelay {
+	if p.isBusy && !urgent {
 		p.resumeAt += min(delay, maxPause)
 	}
 	p.isBusy, p.isFull, p.fillsLink = false, false, false
