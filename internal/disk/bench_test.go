@@ -45,7 +45,7 @@ func benchmarkAppend(b *testing.B, length int, isRandom bool) {
 }
 
 // BenchmarkOverwrite overwrites random ones of 200 MB of values in batches of 32, so the cleaner
-// runs. It reports the slowest commits. Run it with -benchtime 4000x.
+// runs. It reports the slowest commits. Run it with -benchtime 3000x.
 func BenchmarkOverwrite(b *testing.B) {
 	s, err := Open(b.TempDir(), nodeA, 1)
 	require.NoError(b, err)
