@@ -52,7 +52,7 @@ type table struct {
 	files map[*inode]packed
 	// byName is valid once readers can see the table.
 	byName map[string]*inode
-	// area has two halves, of which one has two copies of the table. It is zero if there is no root.
+	// area has two halves, of which one has two copies of the table. It is zero without a root.
 	area extent
 	root root
 }

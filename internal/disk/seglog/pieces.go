@@ -47,7 +47,7 @@ func (id pieceID) name() Name { return Name{kindPiece, string(id.append(nil))} }
 type pieceRange struct {
 	first pieceID
 	count uint32
-	// valueBytes and checksum are those of the whole value. They identify it even if a piece is lost.
+	// valueBytes and checksum are those of the whole value, and identify it if a piece is lost.
 	valueBytes, checksum uint32
 }
 
