@@ -97,7 +97,7 @@ func TestStoreStartsAndDeletesAfterExhaustingReserve(t *testing.T) {
 			}
 		}
 		require.ErrorIs(t, s.Append(nil), ErrNoSpace)
-		require.True(t, s.Space().ReserveSpent)
+		require.Zero(t, s.Space().Room)
 		require.Greater(t, lastWithRoom, 8000)
 		require.Greater(t, stored, lastWithRoom+250, "the reserve takes the writes in flight")
 		require.NoError(t, s.Close())
@@ -106,7 +106,7 @@ func TestStoreStartsAndDeletesAfterExhaustingReserve(t *testing.T) {
 		s = open(t, dir, 1)
 		require.Len(t, loaded(t, s), stored)
 		appendInBatches(t, s, drops(all[:stored], 2))
-		require.False(t, s.Space().ReserveSpent)
+		require.Positive(t, s.Space().Room)
 		appendInBatches(t, s, all[stored:stored+1000])
 	})
 }
@@ -143,7 +143,7 @@ func TestWriteWaitsForSpace(t *testing.T) {
 		appendInBatches(t, s, all)
 		require.Equal(t, stateAfter(all), state(replica(t, s)))
 		require.Equal(t, 1, waits)
-		require.False(t, s.Space().ReserveSpent)
+		require.Positive(t, s.Space().Room)
 	})
 }
 
@@ -168,7 +168,7 @@ func TestStartOnFullVolumeStatesItsNeed(t *testing.T) {
 		fillVolume(t, dir)
 		s = open(t, dir, 1)
 		require.Len(t, loaded(t, s), len(all))
-		require.True(t, s.Space().ReserveSpent)
+		require.Zero(t, s.Space().Room)
 	})
 }
 

@@ -57,3 +57,11 @@ func (a *about) maxNextBytes(state []byte) int64 {
 	const maxGrowth = 32
 	return maxPrefixBytes + a.overhead + maxGrowth + int64(max(len(a.state), len(state)))
 }
+
+// typicalAboutBytes is maxNextBytes for any log with a number of segments, if their numbers differ
+// by less than 16,384.
+func typicalAboutBytes(segments int64, state []byte) int64 {
+	const bytesPerSegment = 2
+	typical := about{overhead: 2*placeBytes + bytesPerSegment*segments}
+	return typical.maxNextBytes(state)
+}

@@ -49,10 +49,28 @@ func (l *Log) isCleaningDue() bool {
 	return garbage > l.segmentLimit()+min(u.live/2, l.obtainable())
 }
 
-// cleaningOverhead bounds the garbage that cleaning a segment creates: headers, padding, about
-// entries and a seal.
+// cleaningOverhead bounds the garbage that cleaning a segment creates.
 func (l *Log) cleaningOverhead(g *segment) int64 {
-	return 3*l.about.maxNextBytes(nil) + 6*sectorSize + g.needed()/(maxMovedBytes/(2*sectorSize))
+	return overheadOf(g.needed(), l.about.maxNextBytes(nil))
+}
+
+// overheadOf bounds the headers, the padding, the about entries and the seal that are written to
+// move some bytes.
+func overheadOf(moved, aboutBytes int64) int64 {
+	return 3*aboutBytes + 6*sectorSize + moved/(maxMovedBytes/(2*sectorSize))
+}
+
+// residue estimates the most space that the cleaner cannot free: in each segment, the garbage that
+// is not worth cleaning, and the rest of the last block. It assumes full segments instead of
+// counting the present ones, so that it does not depend on the history.
+func (l *Log) residue() int64 {
+	limit := l.segmentLimit()
+	perSegment := func(segments int64) int64 {
+		return overheadOf(limit, typicalAboutBytes(segments, l.about.state)) + blockSize/2
+	}
+	// The residue itself needs further segments.
+	segments := l.usage.live / max(limit-perSegment(l.usage.live/limit), limit/2)
+	return segments * perSegment(segments)
 }
 
 // nextSource returns the segment for the next step, or nil. That is one without anything to move,

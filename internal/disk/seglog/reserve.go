@@ -214,8 +214,8 @@ func (l *Log) restoreReserve() error {
 
 // wantedSpares returns the length that the spare files should have. An overwrite needs room for the
 // longest value. The cleaner needs room for the live records of a segment, which a long commit or
-// an earlier limit may have made long. In a large log, it also needs room for so much garbage that
-// some segment is worth cleaning.
+// an earlier limit may have made long. In a large log, there must also be room for so much garbage
+// that the cleaner frees it at a tolerable cost.
 func (l *Log) wantedSpares() int64 {
 	size := l.reserveSize()
 	if size == 0 {
@@ -225,7 +225,7 @@ func (l *Log) wantedSpares() int64 {
 	for _, g := range l.sealed() {
 		longest = max(longest, g.needed())
 	}
-	return max(size, longest+size/2, l.usage.live/minGarbageDivisor)
+	return max(l.withheld(), longest+size/2, l.usage.live/minGarbageDivisor)
 }
 
 // growSpares allocates spare files up to a total length, as far as there is space.

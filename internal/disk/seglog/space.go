@@ -36,13 +36,11 @@ type Space struct {
 	// Used is the size of the live records. Before Start, it includes the garbage.
 	Used int64
 	// Room is how much Used can still grow: the available bytes of the file system and the garbage,
-	// less what the reserve lacks. It is never negative.
+	// less what the reserve lacks and what the cleaner cannot free. It is never negative.
 	Room int64
 	// Volume is the size of the file system. It is 0 if that is unknown, and before Start. Room is
 	// then meaningless.
 	Volume int64
-	// ReserveSpent reports that the log has less than its whole reserve left. Room is then 0.
-	ReserveSpent bool
 }
 
 // Space returns the use of the disk. It may be called concurrently with any method. It queries the
@@ -58,8 +56,7 @@ func (l *Log) Space() Space {
 	}
 	s.Used, s.Volume = u.live, l.volume.Load()
 	if s.Volume > 0 {
-		room := l.obtainable() + s.Files - s.Used - l.reserveSize()
-		s.Room, s.ReserveSpent = max(room, 0), room < 0
+		s.Room = max(l.obtainable()+s.Files-s.Used-l.withheld(), 0)
 	}
 	return s
 }
@@ -103,6 +100,14 @@ func (l *Log) reserveSize() int64 {
 		return 0
 	}
 	return l.nominalReserve()
+}
+
+// withheld returns the bytes of the volume that are no room for records: the reserve, and the
+// residue. A batch that fills the room leaves a quarter of the reserve unused, which takes the
+// residue of a log of up to about 6 GiB.
+func (l *Log) withheld() int64 {
+	reserve := l.reserveSize()
+	return reserve + max(l.residue()-reserve/4, 0)
 }
 
 // segmentLimit returns the length of a new segment. Only a single commit makes one longer. Each

@@ -138,24 +138,49 @@ func TestFullVolumeTakesOverwritesAndDeletions(t *testing.T) {
 // Cleaning a segment creates some garbage, so it pays only above that amount. In a log of many
 // segments, these amounts exceed a few segments.
 func TestEvenlySpreadGarbageDoesNotStopCleaner(t *testing.T) {
-	parts.Long(t)
-	const segments, perSegment = 400, 200
-	b := newBench(t, vfstest.Options{Size: 1 << 30}, Options{SegmentBytes: 256 * kiB})
-	s := shape{value: 1280, batch: perSegment}
-	for range segments {
-		require.NoError(t, b.putNew(s))
+	const segments, valueBytes = 400, 1280
+	for _, segmentBytes := range []int64{32 * kiB, 256 * kiB} {
+		t.Run(fmt.Sprint("segments of ", segmentBytes), func(t *testing.T) {
+			parts.Long(t)
+			b := newBench(t, vfstest.Options{Size: 1 << 30}, Options{SegmentBytes: segmentBytes})
+			perSegment := int(segmentBytes-blockSize) / (valueBytes + 32)
+			for range segments {
+				require.NoError(t, b.putNew(shape{value: valueBytes, batch: perSegment}))
+			}
+			b.fs.TakeFreeSpace(true)
+			for round := range 12 {
+				var changes []Change
+				for segment := range segments {
+					changes = append(changes, put(segment*perSegment+round, noise[:valueBytes]))
+				}
+				for some := range slices.Chunk(changes, 10) {
+					b.commit(some...)
+				}
+			}
+			b.restart()
+		})
 	}
-	b.fs.TakeFreeSpace(true)
-	for round := range 12 {
-		var changes []Change
-		for segment := range segments {
-			changes = append(changes, put(segment*perSegment+round, noise[:s.value]))
-		}
-		for some := range slices.Chunk(changes, 10) {
-			b.commit(some...)
+}
+
+// The garbage that is not worth cleaning is no room. Short segments make it a large share. With
+// the usual ones it exceeds the reserve from some tens of gigabytes on.
+func TestLogOfManySegmentsHasTheRoomThatItReports(t *testing.T) {
+	for _, stateBytes := range []int{0, 1000} {
+		for _, s := range []shape{{6 * miB, 300, 8}, {6 * miB, 4 * kiB, 1}, {6 * miB, 40 * kiB, 1}} {
+			t.Run(fmt.Sprintf("values of %d, state of %d", s.value, stateBytes), func(t *testing.T) {
+				b := newBench(t, vfstest.Options{Size: s.volume}, Options{SegmentBytes: 32 * kiB})
+				state := Batch{State: []byte(noise[:stateBytes])}
+				b.want.apply(&state)
+				require.NoError(t, b.Commit(&state))
+				b.fillRoom(s)
+				b.restart()
+				b.overwrite(s, len(b.want.records), s.volume/8)
+				b.fillRoom(s)
+				b.deleteAll(s)
+				b.restart()
+			})
 		}
 	}
-	b.restart()
 }
 
 func TestFullCopyOnWriteVolumeGetsTheReserve(t *testing.T) {
