@@ -2,9 +2,9 @@ package packfs
 
 import (
 	"errors"
-	"hash/crc32"
 	"slices"
 
+	"github.com/paxoskv/paxoskv/internal/disk/seal"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 )
 
@@ -73,7 +73,7 @@ func (s *FS) writeTable(next *table) error {
 			return err
 		}
 	}
-	next.root = root{next.area.at, next.area.length, at, uint32(len(encoded)), crc32.Checksum(encoded, castagnoli)}
+	next.root = root{next.area.at, next.area.length, at, uint32(len(encoded)), seal.Checksum(tableLabel, encoded)}
 	return s.writeCopies(encoded, next.root.tablesAt())
 }
 

@@ -3,7 +3,6 @@ package packfs
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/paxoskv/paxoskv/internal/disk/fault"
+	"github.com/paxoskv/paxoskv/internal/disk/seal"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 )
 
@@ -89,7 +89,7 @@ func (t *table) read(host vfs.File, rootsAt []int64) error {
 	r := parseRoot(sector)
 	t.root, t.area = r, extent{r.AreaAt, r.AreaBytes}
 	encoded, err := readCopy(host, r.tablesAt(), min(int64(r.TableBytes), t.own), func(b []byte) bool {
-		return crc32.Checksum(b, castagnoli) == r.Checksum
+		return seal.Checksum(tableLabel, b) == r.Checksum
 	})
 	if err == nil && !t.decode(encoded) {
 		err = fmt.Errorf("%w: checksum mismatch in the list of its segments at offset %d", fault.ErrDamaged, r.TableAt)

@@ -3,18 +3,19 @@ package packfs
 import (
 	"cmp"
 	"encoding/binary"
-	"hash/crc32"
 	"maps"
 	"math"
 	"slices"
 
+	"github.com/paxoskv/paxoskv/internal/disk/seal"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 )
 
 // blockSize is the unit of the extents.
 const blockSize = 4096
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+// The labels of the checksums.
+var rootLabel, tableLabel = []byte("root"), []byte("table")
 
 // extent is a range of the host.
 type extent struct{ at, length int64 }
@@ -129,7 +130,7 @@ func (t *table) decode(b []byte) (ok bool) {
 	return ok
 }
 
-// root locates the table. Its sector has these fields, and then a checksum of them.
+// root locates the table. Its sector has a checksum, and then these fields.
 type root struct {
 	AreaAt, AreaBytes int64
 	// TableAt is the offset of one of the halves of the area.
@@ -144,17 +145,16 @@ func (r root) tablesAt() []int64 { return []int64{r.TableAt, r.TableAt + r.AreaB
 func (r root) encode() []byte {
 	sector := make([]byte, vfs.SectorSize)
 	if r != (root{}) {
-		n, _ := binary.Encode(sector, binary.BigEndian, r) // the fields have fixed sizes
-		binary.BigEndian.PutUint32(sector[n:], crc32.Checksum(sector[:n], castagnoli))
+		fields, _ := binary.Append(nil, binary.BigEndian, r) // they have fixed sizes
+		copy(sector, seal.Add(rootLabel, fields))
 	}
 	return sector
 }
 
 // parseRoot returns zero unless the sector has an intact root.
 func parseRoot(sector []byte) (r root) {
-	n, err := binary.Decode(sector, binary.BigEndian, &r)
-	if err != nil || binary.BigEndian.Uint32(sector[n:]) != crc32.Checksum(sector[:n], castagnoli) {
-		return root{}
+	if fields, isIntact := seal.Strip(rootLabel, sector[:seal.Length+binary.Size(r)]); isIntact {
+		_, _ = binary.Decode(fields, binary.BigEndian, &r) // they have its size
 	}
 	return r
 }

@@ -12,13 +12,14 @@ const Length = 4
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func checksum(label, value []byte) uint32 {
+// Checksum returns the checksum of a value, for a caller that stores it elsewhere.
+func Checksum(label, value []byte) uint32 {
 	return crc32.Update(crc32.Checksum(label, castagnoli), castagnoli, value)
 }
 
 // Add prefixes a value with its checksum.
 func Add(label, value []byte) []byte {
-	return append(binary.BigEndian.AppendUint32(nil, checksum(label, value)), value...)
+	return append(binary.BigEndian.AppendUint32(nil, Checksum(label, value)), value...)
 }
 
 // Strip removes the checksum, and reports whether it matches.
@@ -27,5 +28,5 @@ func Strip(label, sealed []byte) (value []byte, ok bool) {
 		return nil, false
 	}
 	value = sealed[Length:]
-	return value, binary.BigEndian.Uint32(sealed) == checksum(label, value)
+	return value, binary.BigEndian.Uint32(sealed) == Checksum(label, value)
 }
