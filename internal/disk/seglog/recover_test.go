@@ -45,6 +45,36 @@ func TestPowerCutAfterEachInterruptedCall(t *testing.T) {
 	}
 }
 
+// A batch waits for room while the cleaner waits to repeat a write. If only the inner wait ends,
+// the batch must not be written over the remains of that write.
+func TestNothingIsWrittenOverFailedCommit(t *testing.T) {
+	b := newBench(t, vfstest.Options{Size: miB}, Options{SegmentBytes: 32 * kiB})
+	b.fillReserve(shape{value: 4 * kiB, batch: 1})
+	b.commit(deletion(0), deletion(1))
+	b.cleaner.debt = -miB // only the lack of room makes it run
+
+	b.fs.Intercept(func(op vfstest.Op, path string) error {
+		isMoving := b.cleaner.scanner != nil && b.tailRoom() > 8*kiB // not sealing
+		if op == vfstest.OpSync && path == b.tail().path && isMoving {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	waits := 0
+	b.AwaitSpace = func(cause error, attempt func() error) error {
+		waits++
+		if waits == 1 {
+			return cause
+		}
+		b.fs.Intercept(nil)
+		b.fs.Resize(2 * miB)
+		return attempt()
+	}
+	require.ErrorIs(t, b.tryCommit(deletion(2)), syscall.ENOSPC)
+	require.Equal(t, 2, waits)
+	b.restart()
+}
+
 // newScript returns a schedule with a started log, which makes no random calls.
 func newScript(t *testing.T, seed uint64, seen map[string]int) *schedule {
 	s := &schedule{t: t, random: newRandom(seed), seen: seen, possible: []contents{{}}}

@@ -28,6 +28,8 @@ type writer struct {
 	meanBytes int64
 	// cannotRotate reports that the last rotation has failed, and that this was logged.
 	cannotRotate bool
+	// failure is the error of a commit that may be in the tail in part, or nil.
+	failure error
 }
 
 // write appends a commit to the tail, which must have room for it, and applies it.
@@ -49,6 +51,7 @@ func (l *Log) write(c *commit) error {
 		return g.file.Sync()
 	})
 	if err != nil {
+		w.failure = err
 		return err
 	}
 	if err := g.checkWitness(g.witness); err != nil { // that of the previous commit
@@ -68,10 +71,11 @@ func (l *Log) roomFor(size int64, state []byte) int64 {
 // tailRoom returns the bytes that the tail has left.
 func (l *Log) tailRoom() int64 { return l.tail().length - l.tail().end }
 
-// fit makes sure that the tail has room, by extending or rotating it.
+// fit makes sure that the tail has room, by extending or rotating it. Its callers try again if it
+// lacks space, but no other commit may follow a failed one: only a start erases the remains.
 func (l *Log) fit(room int64) error {
-	if room <= l.tailRoom() {
-		return nil
+	if l.writer.failure != nil || room <= l.tailRoom() {
+		return l.writer.failure
 	}
 	g, limit := l.tail(), l.segmentLimit()
 	needed := roundUp(g.end+room, blockSize)
