@@ -168,7 +168,7 @@ func TestSegmentsThatCannotBeListedAreNotDamaged(t *testing.T) {
 	fsys, all := manySegments(t)
 	s, err := openWith(simulatedDir, nodeA, 1, options{fs: fsys, segmentBytes: 32 << 10})
 	require.NoError(t, err)
-	for i := range 30 {
+	for i := range all { // these use up the packed spare files
 		require.NoError(t, s.Append(all[i:i+1]))
 	}
 	require.NoError(t, s.Close())

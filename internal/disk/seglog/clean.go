@@ -62,11 +62,12 @@ func overheadOf(moved, aboutBytes int64) int64 {
 
 // residue estimates the most space that the cleaner cannot free: in each segment, the garbage that
 // is not worth cleaning, and the rest of the last block. It assumes full segments instead of
-// counting the present ones, so that it does not depend on the history.
+// counting the present ones, so that it does not depend on the history. It adds half of the garbage
+// for the kills of that garbage, and for segments that are not full.
 func (l *Log) residue() int64 {
 	limit := l.segmentLimit()
 	perSegment := func(segments int64) int64 {
-		return overheadOf(limit, typicalAboutBytes(segments, l.about.state)) + blockSize/2
+		return overheadOf(limit, typicalAboutBytes(segments, l.about.state))*3/2 + blockSize/2
 	}
 	// The residue itself needs further segments.
 	segments := l.usage.live / max(limit-perSegment(l.usage.live/limit), limit/2)

@@ -104,7 +104,7 @@ func (l *Log) reserveSize() int64 {
 
 // withheld returns the bytes of the volume that are no room for records: the reserve, and the
 // residue. A batch that fills the room leaves a quarter of the reserve unused, which takes the
-// residue of a log of up to about 6 GiB.
+// residue of a log of up to about 4 GiB.
 func (l *Log) withheld() int64 {
 	reserve := l.reserveSize()
 	return reserve + max(l.residue()-reserve/4, 0)

@@ -183,6 +183,24 @@ func TestLogOfManySegmentsHasTheRoomThatItReports(t *testing.T) {
 	}
 }
 
+// All segments approach the garbage that is worth cleaning at once. Its records need kills, and
+// batches leave the segments short, so there are more of them than the live bytes suggest.
+func TestFullLogTakesEvenOverwritesOfTinyRecords(t *testing.T) {
+	parts.Long(t)
+	s := shape{8 * miB, 0, 100}
+	b := newBench(t, vfstest.Options{Size: s.volume}, Options{SegmentBytes: 64 * kiB})
+	state := Batch{State: []byte(noise[:4000])} // more garbage is then not worth cleaning
+	b.want.apply(&state)
+	require.NoError(t, b.Commit(&state))
+	b.fillRoom(s)
+	// A prime stride spreads the overwrites evenly over the segments.
+	keys, key := len(b.want.records), 0
+	for range keys / 3 / s.batch {
+		b.commit(b.puts(s, func() int { key += 2003; return key % keys })...)
+	}
+	b.restart()
+}
+
 func TestFullCopyOnWriteVolumeGetsTheReserve(t *testing.T) {
 	s := shape{8 * miB, 4 * kiB, 16}
 	b := newBench(t, vfstest.Options{Size: s.volume, CopyOnWrite: true, DelaysFreeing: true}, Options{})
