@@ -28,6 +28,7 @@ var derived = map[string]bool{
 	"Vote.Provisional":           true,
 	"KeyRecord.Provisional":      true,
 	"Entry.StubBytes":            true, // see stubs_test.go
+	"Entry.Lost":                 true,
 	"Prepare.AllowsStub":         true,
 	"Query.AllowsStub":           true,
 	"Survey.AllowsStubs":         true,

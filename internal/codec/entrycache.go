@@ -51,5 +51,5 @@ func (c *coder) cachedEntry(b *paxos.Ballot) *paxos.Entry {
 
 func equalEntries(a, b *paxos.Entry) bool {
 	return a.Rev == b.Rev && a.Prev == b.Prev && a.After == b.After && a.Tombstone == b.Tombstone &&
-		a.Value == b.Value && a.StubBytes == b.StubBytes && slices.Equal(a.Ties, b.Ties) && a.Lineage.Equal(b.Lineage)
+		a.Value == b.Value && a.StubBytes == b.StubBytes && a.Lost == b.Lost && slices.Equal(a.Ties, b.Ties) && a.Lineage.Equal(b.Lineage)
 }

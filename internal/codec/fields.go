@@ -38,7 +38,8 @@ const (
 	isTombstone = 1 << iota
 	hasAfter    // After follows the entry, even if it is zero
 	hasLineage  // the lineage follows; needs paxos.CapSwap on the wire, and format 4 on disk
-	isStub      // the length replaces the value; needs paxos.CapStubs, and is never on disk
+	isStub      // the length replaces the value; needs paxos.CapStubs
+	isLost      // only with isStub, which it allows anywhere; needs paxos.CapDamage, or disk format 7
 )
 
 // entry codes an entry that may be stored, so it must have its value.
@@ -48,7 +49,7 @@ func (c *coder) entry(n *paxos.Entry) {
 	} else {
 		c.entryOrStub(n)
 	}
-	if n.IsStub() {
+	if n.IsStub() && !n.Lost {
 		c.fail(ErrMalformed, "the entry %s lacks its value", n.Rev)
 	}
 }
@@ -83,12 +84,15 @@ func (c *coder) entryOrStub(n *paxos.Entry) {
 	if n.IsStub() {
 		is |= isStub
 	}
+	if n.Lost {
+		is |= isLost
+	}
 	c.byte(&is)
-	if is > isTombstone|hasAfter|hasLineage|isStub {
+	if is > isTombstone|hasAfter|hasLineage|isStub|isLost || is&(isStub|isLost) == isLost {
 		c.fail(ErrMalformed, "invalid entry flags %d", is)
 	}
 	if c.reading {
-		n.Tombstone = is&isTombstone != 0
+		n.Tombstone, n.Lost = is&isTombstone != 0, is&isLost != 0
 	}
 	if is&isStub != 0 {
 		c.stubBytes(n)

@@ -38,7 +38,7 @@ func TestGoldenFramesWithStubs(t *testing.T) {
 
 func TestCachedEntryIsNotConfusedWithItsStub(t *testing.T) {
 	whole := swappedEntry()
-	for _, e := range []*paxos.Entry{whole, whole.Stub(), whole, whole.Stub(), whole.WithValue("")} {
+	for _, e := range []*paxos.Entry{whole, whole.Stub(), whole, whole.Stub(), whole.AsLost(), whole.Stub(), whole.WithValue("")} {
 		requireRoundTrip(t, new(codec.Decoder), envelope(paxos.Answer{Key: "k", Vote: paxos.Vote{Ballot: e.Rev, Entry: e}}))
 	}
 }
@@ -57,4 +57,25 @@ func TestStubIsRefusedWhereItWouldBeStored(t *testing.T) {
 	}
 	_, err := codec.AppendHeld(nil, held)
 	require.ErrorContains(t, err, "lacks its value")
+}
+
+// A lost entry is allowed wherever an entry is, and its format is pinned.
+func TestGoldenFramesWithLostEntries(t *testing.T) {
+	lost := swappedEntry().AsLost()
+	held := paxos.Held{Ballot: lost.Rev, Entry: lost}
+	var text strings.Builder
+	for _, b := range []paxos.Body{
+		paxos.Accept{Key: "k", Ballot: lost.Rev, Entry: lost},
+		paxos.Promise{Key: "k", Ballot: lost.Rev, Vote: paxos.Vote{Ballot: lost.Rev, Entry: lost}},
+		paxos.Answer{Key: "k", Vote: paxos.Vote{Ballot: lost.Rev, Entry: lost}},
+		paxos.Fetched{Held: []paxos.Held{held}},
+		paxos.MergeState{States: []paxos.SlotState{{Records: []paxos.KeyRecord{{Key: "k", Held: held}}}}},
+	} {
+		require.Equal(t, paxos.CapDamage, paxos.Requires(b), "%T", b)
+		requireRoundTrip(t, new(codec.Decoder), envelope(b))
+		frame, err := codec.AppendFrame(nil, alice, bob, []paxos.Envelope{envelope(b)})
+		require.NoError(t, err)
+		fmt.Fprintf(&text, "%s %x\n", reflect.TypeOf(b).Name(), frame)
+	}
+	requireGolden(t, fmt.Sprintf("v%d-%s-entries.golden", codec.Version, paxos.CapDamage), text.String())
 }

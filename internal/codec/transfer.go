@@ -73,7 +73,7 @@ func (c *coder) transferMessage(b paxos.Body) paxos.Body {
 		c.uvarint(&m.Served)
 		return result(c, &m)
 	}
-	return c.spaceMessage(b)
+	return c.damageMessage(b)
 }
 
 func (c *coder) exchangeID(id *paxos.ExchangeID) {

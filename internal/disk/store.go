@@ -37,8 +37,8 @@ type Store interface {
 	Append(ws []paxos.Write) error
 	// ReadValues returns, for each ref, the value of the key's accepted entry if that is live and
 	// has the rev. Otherwise it returns "", or a recently replaced value with that rev. It
-	// sees the writes of every Append that has returned, and returns ErrDamaged instead of a
-	// corrupt value. It may be called concurrently with any method, and delays none.
+	// sees the writes of every Append that has returned, and returns "" instead of a damaged or
+	// unreadable value. It may be called concurrently with any method, and delays none.
 	ReadValues(refs []paxos.ValueRef) ([]paxos.Value, error)
 	// Space returns the use of the disk. It may be called concurrently with any method. It queries
 	// the file system, so it can block if that hangs.

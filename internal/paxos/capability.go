@@ -80,6 +80,9 @@ const (
 	// CapRestore is the put option restore. A member with it announces the room for such puts, and
 	// counts an entry that the quorum needs at its own size.
 	CapRestore Capability = "restore"
+	// CapDamage is the messages ValueRequest and ValueReply, and lost entries in any message. It
+	// implies CapStubs and CapRepair.
+	CapDamage Capability = "damage"
 )
 
 // supported lists the capabilities of this version.
@@ -108,6 +111,7 @@ var supported = []Capability{
 	CapSpace,
 	CapWatchAbsence,
 	CapRestore,
+	CapDamage,
 }
 
 // Supported returns the capabilities of this version.
@@ -161,8 +165,15 @@ func Requires(b Body) Capability {
 		return CapSurvey
 	case CountRequest, Counted:
 		return CapCount
-	case Holdings, SummaryRequest, Summary, DifferenceRequest, Difference, Fetch, Fetched:
+	case Holdings, SummaryRequest, Summary, DifferenceRequest, Difference, Fetch:
 		return CapRepair
+	case Fetched:
+		if slices.ContainsFunc(m.Held, func(h Held) bool { return h.Entry.IsLost() }) {
+			return CapDamage
+		}
+		return CapRepair
+	case ValueRequest, ValueReply:
+		return CapDamage
 	case Space:
 		return CapSpace
 	}
@@ -170,11 +181,11 @@ func Requires(b Body) Capability {
 }
 
 // needs has the extensions that a message about keys uses.
-type needs struct{ stubs, intents, provisional, lineages bool }
+type needs struct{ lost, stubs, intents, provisional, lineages bool }
 
 // needsOf returns the needs of an entry, which may be nil.
 func needsOf(e *Entry) needs {
-	return needs{stubs: e.IsStub(), intents: e.IsIntent(), lineages: e != nil && e.Lineage != nil}
+	return needs{lost: e.IsLost(), stubs: e.IsStub(), intents: e.IsIntent(), lineages: e != nil && e.Lineage != nil}
 }
 
 func (v *Vote) needs() needs {
@@ -186,6 +197,7 @@ func (v *Vote) needs() needs {
 
 func (m *MergeState) needs() (n needs) {
 	for _, s := range m.States {
+		n.lost = n.lost || slices.ContainsFunc(s.Records, KeyRecord.HasLostEntry)
 		n.intents = n.intents || slices.ContainsFunc(s.Records, KeyRecord.HasIntent)
 		n.provisional = n.provisional || slices.ContainsFunc(s.Records, KeyRecord.HasProvisional)
 		n.lineages = n.lineages || slices.ContainsFunc(s.Records, KeyRecord.HasLineage)
@@ -196,6 +208,8 @@ func (m *MergeState) needs() (n needs) {
 // newest returns the capability of the newest extension. A node that has it has the others too.
 func (n needs) newest() Capability {
 	switch {
+	case n.lost:
+		return CapDamage
 	case n.stubs:
 		return CapStubs
 	case n.intents:

@@ -52,6 +52,8 @@ type Entry struct {
 	After Ballot
 	// Tombstone marks an erased key. Ties is then empty, and so is Value unless IsRetained.
 	Tombstone bool
+	// Lost marks a stub whose value could not be obtained: see IsLost.
+	Lost bool
 	// StubBytes is the length of the value that a stub lacks, and 0 in any other entry.
 	StubBytes uint32
 	Value     Value

@@ -317,6 +317,8 @@ func KeyOf(b Body) (Key, bool) {
 		return b.Key, true
 	case Commit:
 		return b.Key, true
+	case ValueRequest:
+		return b.Ref.Key, true
 	case Heartbeat:
 		return "", true
 	case InventoryRequest:

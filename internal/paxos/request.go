@@ -155,6 +155,9 @@ const (
 	Expired
 	// Full means that no quorum has room for the entry of the write, which was not sent.
 	Full
+	// Damaged means that the operation needs the value of Entry, which is lost. It has changed
+	// nothing. Entry may not be chosen.
+	Damaged
 )
 
 // TimerKind is the purpose of a timer.

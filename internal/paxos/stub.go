@@ -3,8 +3,8 @@ package paxos
 import "slices"
 
 // A stub is a live entry without its value. A persistent acceptor stores each long entry as a stub,
-// and reads the value from the disk when an input needs it. No stub is ever proposed or written.
-// See "Values on disk" in docs/internals/protocol.md.
+// and reads the value from the disk when an input needs it. Only a lost one is ever proposed or
+// written. See "Values on disk" in docs/internals/protocol.md.
 
 // MaxInlineBytes is the default length of the longest value that is never omitted.
 const MaxInlineBytes = 256
@@ -27,7 +27,7 @@ type ValueRef struct {
 }
 
 // ValueRead requests values from the disk. The caller passes them to Node.ValuesRead in the same
-// order. A value may be "" if the key's durable vote has another rev.
+// order. A value is "" if it is damaged, and may be if the key's durable vote has another rev.
 type ValueRead struct {
 	ID   uint64
 	Refs []ValueRef
@@ -42,14 +42,14 @@ func NeedsStub(key Key, e *Entry, inlineBytes int) bool {
 // Stub returns a copy of a live entry without its value, which must not be empty.
 func (e *Entry) Stub() *Entry {
 	stub := *e
-	stub.Value, stub.StubBytes = "", uint32(e.ValueBytes())
+	stub.Value, stub.StubBytes, stub.Lost = "", uint32(e.ValueBytes()), false
 	return &stub
 }
 
 // WithValue returns a copy of a stub with its value.
 func (e *Entry) WithValue(v Value) *Entry {
 	whole := *e
-	whole.Value, whole.StubBytes = v, 0
+	whole.Value, whole.StubBytes, whole.Lost = v, 0, false
 	return &whole
 }
 

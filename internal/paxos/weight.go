@@ -22,6 +22,8 @@ func Weight(b Body) int {
 		w += b.Vote.Entry.Weight() + b.Vote.Provisional.Proposed().Weight()
 	case Answer:
 		w += b.Vote.Entry.Weight() + b.Vote.Provisional.Proposed().Weight()
+	case ValueReply:
+		w += len(b.Ref.Key) + len(b.Value)
 	case Inspect:
 		w += (&Entry{Ties: b.Ties}).Weight()
 	case Heartbeat:

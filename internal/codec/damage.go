@@ -1,0 +1,24 @@
+package codec
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// damageMessage continues transferMessage for the types of paxos.CapDamage.
+func (c *coder) damageMessage(b paxos.Body) paxos.Body {
+	switch m := b.(type) {
+	case paxos.ValueRequest:
+		c.head(76)
+		c.valueRef(&m.Ref)
+		return result(c, &m)
+	case paxos.ValueReply:
+		c.head(77)
+		c.valueRef(&m.Ref)
+		c.text((*string)(&m.Value))
+		return result(c, &m)
+	}
+	return c.spaceMessage(b)
+}
+
+func (c *coder) valueRef(ref *paxos.ValueRef) {
+	c.key(&ref.Key)
+	c.ballot(&ref.Rev)
+}

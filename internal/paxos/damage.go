@@ -1,0 +1,34 @@
+package paxos
+
+// A node whose disk has damaged a value requests it from the other nodes. If none has it, the entry
+// is lost: it keeps its rev, its ties and its place in the rounds, but no longer has a value. See
+// "Damage" in docs/internals/protocol.md.
+
+// Messages of a repair. They require CapDamage, and belong to no epoch, because a rev has one value
+// in all of them.
+type (
+	// ValueRequest requests a value from any node that has it on its disk or in memory.
+	ValueRequest struct{ Ref ValueRef }
+	// ValueReply is the reply to ValueRequest. Value is empty if the sender has no intact copy.
+	ValueReply struct {
+		Ref   ValueRef
+		Value Value
+	}
+)
+
+func (ValueRequest) body() {}
+func (ValueReply) body()   {}
+
+// IsLost reports whether e, which may be nil, is a stub whose value could not be obtained. Unlike
+// other stubs, it may be proposed, copied and written.
+func (e *Entry) IsLost() bool { return e != nil && e.Lost }
+
+// AsLost returns a copy of a live entry whose value is lost.
+func (e *Entry) AsLost() *Entry {
+	lost := e.Stub()
+	lost.Lost = true
+	return lost
+}
+
+// HasLostEntry reports whether the entry of the record is lost.
+func (r KeyRecord) HasLostEntry() bool { return r.Held.Entry.IsLost() }
