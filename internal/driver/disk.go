@@ -180,6 +180,7 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 		replacer.OnReplace(d.keepReplaced)
 	}
 	go d.disk.watchFiles()
+	d.followDamage(o.Storage, n)
 	n.LoadCapabilities(o.Storage.Capabilities())
 	if o.Storage.HadIntents() {
 		n.LoadHadIntents()

@@ -15,8 +15,7 @@ import (
 func (l *Limits) ReadCacheBytes() int { return l.Cache / 4 }
 
 // readValues runs a read of the state machine, which limits their number. It holds no lock of the
-// driver, and waits for no commit. A member that cannot reproduce its vote must not go on voting,
-// so an error stops the driver.
+// driver, and waits for no commit. Damage is no error, so an error stops the driver.
 func (d *Driver) readValues(r paxos.ValueRead) {
 	began := status.Monotonic()
 	values, err := d.disk.disk.ReadValues(r.Refs)

@@ -32,3 +32,12 @@ func (e *Entry) AsLost() *Entry {
 
 // HasLostEntry reports whether the entry of the record is lost.
 func (r KeyRecord) HasLostEntry() bool { return r.Held.Entry.IsLost() }
+
+// DamageCounts summarizes the damage that an acceptor knows of.
+type DamageCounts struct {
+	// Unrepaired is the number of damaged records. Of those, the disk lacks Unwritten entirely, and
+	// no reachable node had the value of Lost.
+	Unrepaired, Unwritten, Lost int
+	// Repaired is the number of records that this incarnation has written again intact.
+	Repaired uint64
+}

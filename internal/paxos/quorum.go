@@ -55,6 +55,12 @@ func (t *Tally[T]) No(from NodeID) bool {
 	return false
 }
 
+// Withdraw turns the positive reply of a member into a rejection.
+func (t *Tally[T]) Withdraw(from NodeID) {
+	t.replies[slices.Index(t.members, from)].yes = false
+	t.yes, t.no = t.yes-1, t.no+1
+}
+
 // open returns the empty reply of a member that has not replied yet, or nil.
 func (t *Tally[T]) open(from NodeID) *reply[T] {
 	for i := range t.members {

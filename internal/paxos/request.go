@@ -35,6 +35,9 @@ const (
 	// its value. It needs no quorum. Its result is Done if there is none, or the disk is slow or no
 	// longer has the value.
 	ReadLocal
+	// Reaccept gets the latest entry accepted again with its value, which repairs a member whose
+	// vote is damaged. It proposes nothing if that entry is lost.
+	Reaccept
 )
 
 // Request is an operation to run.
@@ -94,7 +97,7 @@ func (r *Request) Writes() bool { return r.Kind == Put || r.Swaps() }
 // ExpectsWrite reports whether the request is expected to write, and therefore starts with a round
 // instead of a query.
 func (r *Request) ExpectsWrite() bool {
-	return r.Writes() || r.Kind == Release || r.Kind == Settle || r.Lost
+	return r.Writes() || r.Kind == Release || r.Kind == Settle || r.Kind == Reaccept || r.Lost
 }
 
 // IsRetry reports whether an entry of this write may exist already, sent by this node or by an
@@ -124,7 +127,8 @@ type Result struct {
 	// Mine reports that this write took effect. Replaced reports that its Entry has since been
 	// replaced; the predecessor is then unknown.
 	Mine, Replaced bool
-	// Sent is set for Expired if the put has sent an entry, which may still take effect.
+	// Sent is set for Expired and Damaged if the operation has sent a change, which may still take
+	// effect.
 	Sent bool
 	// Findings is the result of a SurveyKeys, or nil if no quorum has served it.
 	Findings *Findings
@@ -155,8 +159,8 @@ const (
 	Expired
 	// Full means that no quorum has room for the entry of the write, which was not sent.
 	Full
-	// Damaged means that the operation needs the value of Entry, which is lost. It has changed
-	// nothing. Entry may not be chosen.
+	// Damaged means that the operation needs the value of Entry, which is lost. Entry may not be
+	// chosen. The operation has changed nothing, unless Sent is set.
 	Damaged
 )
 

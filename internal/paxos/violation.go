@@ -24,8 +24,7 @@ const (
 	CollectedNeverFalls  = "the collected ballot of a slot never falls"
 	EpochRises           = "the epoch of a cluster only rises"
 
-	StubIsNeverStored         = "a stub is never accepted or copied"
-	DiskHasEvictedValue       = "the disk has each evicted value"
+	StubIsNeverStored         = "a stub is never accepted or copied, unless it is lost"
 	ParkedInputChangesNothing = "an input that lacks a value changes nothing"
 )
 

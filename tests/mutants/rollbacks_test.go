@@ -8,7 +8,7 @@ const (
 // rollbacks are faults in the detection of rolled-back data directories.
 var rollbacks = []fault{
 	{"a restart without the check of the directory",
-		one("rollback.go", "	m.check.standing = paxos.Checking\n	// Saved", "	// Saved"),
+		one("rollback.go", "		m.check.standing = paxos.Checking\n	}\n	// Saved", "	}\n	// Saved"),
 		seeds("rollbacks"), rolledBackVotes},
 	{"a mark of an earlier seat taken for evidence",
 		one("progress.go", "return ok && seat.Since <= epoch", "return ok && seat.Since > 0"),

@@ -30,7 +30,7 @@ var stubs = []fault{
 		one("commit.go", "	return ws, end\n", "	return ws, current\n"),
 		own("TestBacklogIsWrittenInBoundedBatches"), "Error Trace"},
 	{"a proof that is stored without its value",
-		one("request.go", " && p.requireProofValues()", ""),
+		one("request.go", " && p.requireValues(reply)", ""),
 		own("TestShrinkKeepsEvictedValues"), "Not equal"},
 	{"a full merge that sends stubs",
 		one("merge.go", "a.Require(r.Key, r.Held.Entry)", "a.WholeOrStub(r.Key, r.Held.Entry)"),

@@ -153,6 +153,9 @@ func (a *Acceptor) accept(cfg *paxos.Config, m paxos.Accept, out *paxos.Output) 
 	if p := a.Promised(m.Key); m.Ballot.Less(p) {
 		return paxos.Nack{Key: m.Key, Ballot: m.Ballot, Promised: p}
 	}
+	if !a.RequireOwnValue(m.Key, m.Entry) {
+		return nil
+	}
 	a.Vote(cfg, m.Key, m.Ballot, m.Entry, out)
 	return paxos.Accepted{Key: m.Key, Ballot: m.Ballot}
 }
@@ -213,6 +216,7 @@ func (a *Acceptor) AdoptCollected(p paxos.Promise, out *paxos.Output) {
 // ties.
 func (a *Acceptor) setHeld(r *record, h paxos.Held, out *paxos.Output) {
 	key, old := r.key, r.held.Entry
+	a.followVote(r, h.Entry)
 	a.retireValue(r, h.Entry)
 	h.Entry = a.stubFor(key, h.Entry)
 	a.account(key, r.held, h)
@@ -283,8 +287,12 @@ func (a *Acceptor) markFinal(key paxos.Key) {
 	a.pack(key)
 }
 
-// IsFinal reports whether the key's entry is permanent and known to be chosen.
+// IsFinal reports whether the key's entry is permanent and known to be chosen. A damaged one is not
+// final, because it can be deleted if it is lost.
 func (a *Acceptor) IsFinal(key paxos.Key) bool {
+	if a.stubs.damage.has(key) {
+		return false
+	}
 	if at := a.locate(key); at.isPacked() {
 		return at.has(rowFinal) // without decoding the row
 	}
@@ -331,6 +339,9 @@ type record struct {
 // reservation covers. Every change to promises and votes goes through it, so the persistent state
 // matches and assert.go sees it.
 func (a *Acceptor) change(w paxos.Write, out *paxos.Output) {
+	if held := &w.Record.Held; held.Entry.IsLost() {
+		held.Entry = a.withOwnValue(w.Record.Key, held.Entry)
+	}
 	a.assertChange(&w)
 	a.apply(w, out)
 	if w.Kind != paxos.WritePromise || !a.Reserves(w.Record.Promised) {

@@ -13,7 +13,7 @@ func (a *Acceptor) assertChange(w *paxos.Write) {
 	case paxos.WritePromise:
 		a.assertPromise(r)
 	case paxos.WriteRecord:
-		if r.Held.Entry.IsStub() {
+		if isEvicted(r.Held.Entry) {
 			paxos.Violated(paxos.StubIsNeverStored, "key %.80q, entry %s", r.Key, r.Held.Entry)
 		}
 		if r.Held.Own && r.Held.Epoch != paxos.Proven {
@@ -55,9 +55,9 @@ func (a *Acceptor) assertVote(r *paxos.KeyRecord) {
 }
 
 // isSameEntry compares the fields that every release stores and sends. A copy from an older member
-// may lack others. If a is a stub, it compares the lengths of the values.
+// may lack others. If either is a stub, it compares the lengths of the values.
 func isSameEntry(a, b *paxos.Entry) bool {
-	isSameValue := a.Value == b.Value || a.IsStub() && a.ValueBytes() == b.ValueBytes()
+	isSameValue := a.Value == b.Value || (a.IsStub() || b.IsStub()) && a.ValueBytes() == b.ValueBytes()
 	return a.Rev == b.Rev && a.Prev == b.Prev && a.Tombstone == b.Tombstone && (a.Tombstone || isSameValue)
 }
 

@@ -135,6 +135,7 @@ func (a *Acceptor) drop(key paxos.Key, out *paxos.Output) {
 	}
 	r := a.modify(key) // unpacks it
 	a.forget(r)
+	a.stubs.damage.remove(key)
 	a.retireValue(r, nil)
 	a.unlist(r)
 	a.account(key, r.held, paxos.Held{})

@@ -90,16 +90,19 @@ func (a *Acceptor) Survey(now int64, cfg *paxos.Config, q paxos.Survey) paxos.Su
 	return reply
 }
 
-// surveyed returns the entry of a key for a survey, or nil if it exceeds room, and the room left.
+// surveyed returns the entry of a key for a survey, or nil if it exceeds room or lacks a needed
+// value, and the room left.
 func (a *Acceptor) surveyed(key paxos.Key, e *paxos.Entry, allowsStub bool, room int) (*paxos.Entry, int) {
-	if allowsStub && paxos.NeedsStub(key, e, a.stubs.inlineBytes) {
+	if allowsStub && (e.IsLost() || paxos.NeedsStub(key, e, a.stubs.inlineBytes)) {
 		e = e.Stub()
 	}
 	switch {
 	case allowsStub && e.Weight() <= room:
 		return e, room - e.Weight()
 	case e.WholeWeight() <= room:
-		return a.Require(key, e), room - e.WholeWeight()
+		if e = a.Require(key, e); !e.IsLost() {
+			return e, room - e.WholeWeight()
+		}
 	}
 	return nil, room
 }

@@ -9,18 +9,21 @@ import (
 // A persistent acceptor stores a long entry as a stub from the vote on, whether or not the value is
 // cached. So code that forgets the value fails without an eviction, too.
 //
-// Invariants: the value of a vote's stub is in the cache, or in the key's durable vote. The cache
-// has only the entries of current votes, so a hit spares the decoding of a row.
+// Invariants: the value of a vote's stub is in the cache, or in the key's durable vote, unless that
+// is damaged. The cache has only the entries of current votes, so a hit spares the decoding of a
+// row.
 
 // stubs has the values that the records lack.
 type stubs struct {
-	// inlineBytes is as in paxos.Timing. Only an acceptor with isOnDisk stores stubs.
+	// inlineBytes is as in paxos.Timing. Without isOnDisk, the only stubs are those of lost
+	// entries.
 	inlineBytes int
 	isOnDisk    bool
 	// cache has the values of votes, and replaced those of replaced.go.
 	cache, replaced valueCache
 	loan            Loan
 	missing         []Missing
+	damage          damage
 	// discards counts the wipes and discards. Only those let a key return to an earlier ballot.
 	discards uint64
 }
@@ -29,15 +32,17 @@ type stubs struct {
 type Missing struct {
 	Key  paxos.Key
 	Stub *paxos.Entry
-	// The disk has the value of a vote for as long as these two are unchanged.
+	// The disk has the same record of a vote for as long as these three are unchanged.
 	ballot   paxos.Ballot
 	discards uint64
+	repairs  uint32
 }
 
 // Ref identifies the value.
 func (m *Missing) Ref() paxos.ValueRef { return paxos.ValueRef{Key: m.Key, Rev: m.Stub.Rev} }
 
-// Loan has the entries that were read for an input, so that it progresses even without a cache.
+// Loan has the entries that were read for an input, so that it progresses even without a cache. It
+// has a lost entry for a damaged value that no node has sent.
 type Loan map[paxos.ValueRef]*paxos.Entry
 
 // SetInlineBytes sets the length of the longest value that is never omitted.
@@ -54,12 +59,16 @@ func (s *stubs) wipe() {
 	s.cache.clear()
 	s.replaced.clear()
 	s.loan, s.missing = nil, nil
+	s.damage = damage{counts: paxos.DamageCounts{Repaired: s.damage.counts.Repaired}}
 	s.discards++
 }
 
 // stubFor returns what the record of a key stores for e, which may be nil. If that is a stub, it
 // pins e until the current write is durable.
 func (a *Acceptor) stubFor(key paxos.Key, e *paxos.Entry) *paxos.Entry {
+	if e.IsLost() {
+		return e.Stub()
+	}
 	if !a.stubs.isOnDisk || !paxos.NeedsStub(key, e, a.stubs.inlineBytes) {
 		return e
 	}
@@ -98,7 +107,8 @@ func (a *Acceptor) Resident(key paxos.Key, e *paxos.Entry) *paxos.Entry {
 	return e
 }
 
-// WholeOrStub is Resident, but returns the stub if the value is not in memory.
+// WholeOrStub is Resident, but returns the stub if the value is not in memory. That is a lost entry
+// if reading it is known to be futile.
 func (a *Acceptor) WholeOrStub(key paxos.Key, e *paxos.Entry) *paxos.Entry {
 	if !e.IsStub() {
 		return e
@@ -111,26 +121,48 @@ func (s *stubs) find(key paxos.Key, stub *paxos.Entry) *paxos.Entry {
 	if whole := s.cache.getRev(key, stub.Rev); whole != nil {
 		return whole
 	}
-	return cmp.Or(s.loan[paxos.ValueRef{Key: key, Rev: stub.Rev}], s.replaced.getRev(key, stub.Rev), stub)
+	lent := s.loan[paxos.ValueRef{Key: key, Rev: stub.Rev}]
+	switch {
+	case lent == nil && !s.isOnDisk:
+		return stub.AsLost()
+	case lent.IsLost() && !s.damage.has(key): // it has been repaired since
+		lent = nil
+	}
+	return cmp.Or(lent, s.replaced.getRev(key, stub.Rev), stub)
 }
 
-// Require is WholeOrStub in a step that needs the value. If the result is a stub, the step must
-// change nothing: see TakeMissing.
+// isEvicted reports whether a result of WholeOrStub lacks a value that a read may provide.
+func isEvicted(e *paxos.Entry) bool { return e.IsStub() && !e.IsLost() }
+
+// Require is WholeOrStub in a step that needs the value. If the result is a stub that is not lost,
+// the step must change nothing: see TakeMissing.
 func (a *Acceptor) Require(key paxos.Key, e *paxos.Entry) *paxos.Entry {
-	if e = a.WholeOrStub(key, e); e.IsStub() {
-		_, held := a.ballots(key)
-		a.stubs.missing = append(a.stubs.missing, Missing{Key: key, Stub: e, ballot: held, discards: a.stubs.discards})
+	if e = a.WholeOrStub(key, e); isEvicted(e) {
+		a.stubs.missing = append(a.stubs.missing, a.missing(key, e))
 	}
 	return e
 }
 
-// RequireValue calls Require for the vote of a key, and reports whether the step may continue.
+// missing describes the value of a stub as of now.
+func (a *Acceptor) missing(key paxos.Key, stub *paxos.Entry) Missing {
+	_, held := a.ballots(key)
+	return Missing{Key: key, Stub: stub, ballot: held, discards: a.stubs.discards, repairs: a.stubs.damage.repairs[a.SlotOf(key)]}
+}
+
+// RequireEntry calls Require, and reports whether the step may continue.
+func (a *Acceptor) RequireEntry(key paxos.Key, e *paxos.Entry) bool {
+	return !isEvicted(a.Require(key, e))
+}
+
+// RequireValue is RequireEntry for the vote of a key.
 func (a *Acceptor) RequireValue(key paxos.Key) bool {
-	return !a.hasStub(key) || !a.Require(key, a.WholeEntry(key)).IsStub()
+	return !a.hasStub(key) || a.RequireEntry(key, a.WholeEntry(key))
 }
 
 // IsEvicted reports whether the value of a key's vote is only on the disk.
-func (a *Acceptor) IsEvicted(key paxos.Key) bool { return a.hasStub(key) && a.WholeEntry(key).IsStub() }
+func (a *Acceptor) IsEvicted(key paxos.Key) bool {
+	return a.hasStub(key) && isEvicted(a.WholeEntry(key))
+}
 
 // StubWeight returns the WholeWeight of a key's entry if it is stored as a stub, and otherwise 0.
 func (a *Acceptor) StubWeight(key paxos.Key) int {
@@ -152,7 +184,7 @@ func (a *Acceptor) WholeEntry(key paxos.Key) *paxos.Entry {
 
 // hasStub reports whether the entry of a key's vote is a stub. It decodes no row.
 func (a *Acceptor) hasStub(key paxos.Key) bool {
-	if !a.stubs.isOnDisk {
+	if !a.stubs.isOnDisk && a.stubs.damage.counts.Unrepaired == 0 {
 		return false
 	}
 	if at := a.locate(key); at.isPacked() {
@@ -169,16 +201,15 @@ func (a *Acceptor) TakeMissing() []Missing {
 	return missing
 }
 
-// Complete combines missing values with what the disk has returned for them. A value may be absent
-// only if a later vote has replaced it. caches adds the entries to the cache.
-func (a *Acceptor) Complete(missing []Missing, values []paxos.Value, caches bool) Loan {
-	loan := make(Loan, len(missing))
+// Complete combines missing values with what the disk has returned for them. An absent value is
+// damaged, unless a later write has replaced its record. caches adds the entries to the cache.
+func (a *Acceptor) Complete(missing []Missing, values []paxos.Value, caches bool) (loan Loan, damaged []Missing) {
+	loan = make(Loan, len(missing))
 	for i, m := range missing {
-		_, held := a.ballots(m.Key)
-		isCurrent := held == m.ballot && a.stubs.discards == m.discards && a.Holds(m.Key, m.Stub.Rev) != nil
+		isCurrent := a.missing(m.Key, m.Stub) == m && a.Holds(m.Key, m.Stub.Rev) != nil
 		if len(values[i]) != m.Stub.ValueBytes() {
 			if isCurrent {
-				paxos.Violated(paxos.DiskHasEvictedValue, "key %.80q, entry %s", m.Key, m.Stub)
+				damaged = append(damaged, m)
 			}
 			continue
 		}
@@ -188,8 +219,16 @@ func (a *Acceptor) Complete(missing []Missing, values []paxos.Value, caches bool
 			a.stubs.cache.add(a.read(m.Key).key, whole) // the key of a message shares its memory with others
 		}
 	}
-	return loan
+	for _, m := range damaged {
+		if !a.stubs.damage.has(m.Key) {
+			a.stubs.damage.enqueue(m.Key, false)
+		}
+	}
+	return loan, damaged
 }
 
-// Lend makes the entries of a loan resident until the next call.
-func (a *Acceptor) Lend(l Loan) { a.stubs.loan = l }
+// Lend makes the entries of a loan resident until the next call, and returns the previous loan.
+func (a *Acceptor) Lend(l Loan) (previous Loan) {
+	previous, a.stubs.loan = a.stubs.loan, l
+	return previous
+}

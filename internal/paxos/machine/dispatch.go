@@ -45,6 +45,12 @@ func (n *Node) handleInfrequent(env *paxos.Envelope, out *paxos.Output) {
 		n.Member.OnSpace(env.From, m)
 		n.idle = n.idle && n.Member.Idle() // a spare may have become eligible
 		return
+	case paxos.ValueRequest:
+		n.serveValue(env, m, out)
+		return
+	case paxos.ValueReply:
+		n.onValueReply(env.From.Name, m, out)
+		return
 	}
 	if _, ok := paxos.ForProposer(env.Body); ok {
 		n.stepProposer(env, out)

@@ -27,6 +27,8 @@ type Node struct {
 	commits    Commits
 	stall      stall
 	parking    parking
+	fetches    valueFetches
+	repairs    repairs
 	// writing is the end of the batch that is being written.
 	writing cut
 	stored  storedBytes
@@ -181,6 +183,7 @@ func (n *Node) PeerDown(now int64, name string, out *paxos.Output) {
 	n.stepMembership(now, out, func(w *paxos.Output) { n.Replica.PeerDown(now, name, w) })
 	n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnPeerDown(name, w) }, out)
 	n.runVolatile(out, func(w *paxos.Output) { n.proposer.FallBack(true, w) })
+	n.checkFetches(out)
 	n.drain(out)
 	n.runBackground(out)
 }
@@ -208,8 +211,13 @@ func (n *Node) Sweep(now int64, out *paxos.Output) (more bool) {
 
 // CollectHeld starts to collect tombstones that this node still stores, up to limit at a time.
 // While many collections are in flight, it only adds keys of which it is the coordinator. It also
-// settles the old provisional votes. The following ticks drop the old promises that have no entry.
+// settles the old provisional votes and the blocked keys. The following ticks drop the old promises
+// that have no entry.
 func (n *Node) CollectHeld(now int64, limit int, out *paxos.Output) {
+	n.stepVolatile(now, out, n.proposer.ResumeSettling)
+	if n.Member.HasLostState() {
+		return
+	}
 	n.Acceptor.NextSweep()
 	n.forgetReplaced(limit)
 	if !n.Member.HasMerged() { // its records may be outdated, and it keeps its tombstones
@@ -419,7 +427,7 @@ func (n *Node) drain(out *paxos.Output) {
 			n.runVolatile(out, func(w *paxos.Output) { n.proposer.Missed(m, w) })
 			n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnMissed(m, w) }, out)
 		default:
-			if !(n.Acceptor.HasTiesToRead() && n.readNext(out)) && !n.eraseNext(out) {
+			if !n.startBackground(out) {
 				n.followUsage(out)
 				if n.persistent {
 					n.parking.reads.start(n.clock.monotonic+n.timing.Stall, out)
@@ -429,6 +437,11 @@ func (n *Node) drain(out *paxos.Output) {
 			}
 		}
 	}
+}
+
+// startBackground starts a read of a tie's key, an erasure or a repair, and reports whether it did.
+func (n *Node) startBackground(out *paxos.Output) bool {
+	return n.Acceptor.HasTiesToRead() && n.readNext(out) || n.eraseNext(out) || n.Acceptor.HasDueRepairs() && n.repairNext(out)
 }
 
 // learn passes a chosen entry to the acceptor, the proposer and the observer.

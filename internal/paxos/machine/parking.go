@@ -34,6 +34,7 @@ const (
 	messageInput                  // a message for the replica
 	queryInput                    // the query of QueryLocal
 	startInput                    // the start of an operation
+	repairInput                   // an attempt to repair a record
 )
 
 // parked is an input that waits for a read.
@@ -58,10 +59,11 @@ type attempts struct {
 	parkings int
 }
 
-// isScan reports whether the input concerns many keys. Their values must not displace those in use.
+// isScan reports whether the input concerns many keys, or is one of many repairs. Their values must
+// not displace those in use.
 func (p *parked) isScan() bool {
 	key, _ := paxos.KeyOf(p.message.Body)
-	return p.message.Body != nil && key == ""
+	return p.kind == repairInput || p.message.Body != nil && key == ""
 }
 
 type parking struct {
@@ -109,7 +111,8 @@ func (n *Node) stepReplica(env *paxos.Envelope, w *paxos.Output) {
 
 // parkMessage parks or drops a message.
 func (n *Node) parkMessage(kind inputKind, env paxos.Envelope, missing []acceptor.Missing) {
-	if r := n.parking.reads.readOf(missing); !n.parking.isOverloaded(r) {
+	_, isForPeer := env.Body.(paxos.ValueRequest)
+	if r := n.parking.reads.readOf(missing, isForPeer); !n.parking.isOverloaded(r) {
 		n.parking.park(&parked{kind: kind, message: env}, r)
 	}
 }
@@ -133,7 +136,7 @@ func (n *Node) parkStart(id paxos.OpID, request *paxos.Request) bool {
 		return false
 	}
 	k := &n.parking
-	r := k.reads.readOf(n.Acceptor.TakeMissing())
+	r := k.reads.readOf(n.Acceptor.TakeMissing(), false)
 	if k.isOverloaded(r) || k.reads.isHung(r) && n.Member.Serves() {
 		return false
 	}
@@ -159,29 +162,54 @@ func (k *parking) takeStart(id paxos.OpID) *paxos.Request {
 	return request
 }
 
-// ValuesRead passes in the result of a paxos.ValueRead, and runs the inputs that waited for it.
+// ValuesRead passes in the result of a paxos.ValueRead. The inputs that waited for it run once the
+// damaged values have been fetched too. A read for another node's fetch does not wait for that,
+// because the two could wait for each other.
 func (n *Node) ValuesRead(now int64, id uint64, values []paxos.Value, out *paxos.Output) {
 	n.begin(now, out)
-	r := n.parking.reads.finish(id)
-	loan := n.Acceptor.Complete(r.missing, values, !r.inputs[0].isScan())
+	r := n.parking.reads.byID(id)
+	loan, damaged := n.Acceptor.Complete(r.missing, values, !r.isForPeer && !r.inputs[0].isScan())
+	r.loan = loan
+	if r.isForPeer {
+		for _, m := range damaged {
+			loan[m.Ref()] = m.Stub.AsLost()
+		}
+		damaged = nil
+	}
+	n.fetchValues(r, damaged, out)
+	n.drain(out)
+}
+
+// endRead repairs the damaged values of a read, and runs its inputs.
+func (n *Node) endRead(r *valueRead, out *paxos.Output) {
+	if n.persistent {
+		n.parking.reads.finish(r)
+	}
+	for i := range r.missing {
+		n.repairWith(r.missing[i].Ref(), r.loan, out)
+	}
 	backlog := n.Backlog()
 	for _, p := range r.inputs {
 		n.parking.bytes -= p.bytes
-		if p.kind != endedInput {
-			n.resume(p, loan, out)
+		switch p.kind {
+		case endedInput:
+		case repairInput:
+			n.endAttempt(r.missing[0], out)
+		default:
+			n.resume(p, r.loan, out)
 		}
 	}
 	if n.Backlog() > backlog {
 		n.stall.heldValueBytes += r.bytes
 	}
-	n.drain(out)
 }
 
 // resume runs a parked input. Its loan also serves the messages that it sends to this node.
 func (n *Node) resume(p *parked, loan acceptor.Loan, out *paxos.Output) {
 	if p.loan != nil {
-		loan = maps.Clone(loan)
-		maps.Copy(loan, p.loan)
+		latest := loan
+		loan = maps.Clone(p.loan)
+		maps.Copy(loan, latest) // it may have a value that was lost before
 	}
 	n.Acceptor.Lend(loan)
 	n.parking.resumed = attempts{loan, p.parkings}

@@ -273,14 +273,6 @@ func TestReplacedValueStaysInMemoryUntilTheOutcomeIsLearned(t *testing.T) {
 	}
 }
 
-func TestValueThatTheDiskHasLostStopsTheNode(t *testing.T) {
-	l := newValueLab(t, noCache, 3, "a", "b", "c")
-	l.store("k", paxos.Mutable)
-	delete(l.votes["a"], "k")
-	defer func() { require.Contains(t, fmt.Sprint(recover()), paxos.DiskHasEvictedValue) }()
-	l.Begin(l.Nodes["a"], getRequest("k"))
-}
-
 func TestReplacementCopiesEvictedValuesInSmallParts(t *testing.T) {
 	l := newValueLab(t, noCache, 3, "a", "b", "c")
 	keys := l.storeMany("k", 1100)

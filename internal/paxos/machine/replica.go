@@ -46,6 +46,8 @@ func (r *Replica) step(now int64, env *paxos.Envelope, out *paxos.Output) {
 		if _, linked := r.linked[env.From.Name]; recorded && !linked && m.Connected(env.From) {
 			r.Acceptor.NodeUp(env.From.Name, b.Creation)
 		}
+	case paxos.ValueRequest:
+		out.Send(m.Config(), m.Self(), env.From, r.Acceptor.ServeValue(b))
 	case paxos.Heartbeat:
 		if m.Admits(env, out) && env.Epoch != 0 && m.Confirms() {
 			r.Acceptor.Step(now, m.Config(), env.From, b, out)

@@ -14,7 +14,7 @@ func (n *Node) runMember(out *paxos.Output, f func(*paxos.Output)) {
 	var doubts []paxos.Chosen
 	n.runReplica(out, func(w *paxos.Output) {
 		f(w)
-		doubts = n.Member.Replicate(n.clock.monotonic, n.proposer.IsUnsettled, w)
+		doubts = n.Member.Replicate(n.clock.monotonic, n.proposer.IsSettling, w)
 		if n.persistent && len(w.Writes) > 0 {
 			n.sendReadsAhead(w, out)
 		}

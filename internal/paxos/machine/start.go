@@ -26,7 +26,7 @@ func (n *Node) usesLocalValue(r *paxos.Request) bool {
 // requireLocalValue reports whether the local value that r uses is in memory: see Acceptor.Require.
 func (n *Node) requireLocalValue(r *paxos.Request) bool {
 	if r.Kind == paxos.ReadLocal {
-		return !n.Acceptor.Require(r.Key, n.Acceptor.HeldOrRemembered(r.Key, r.Rev)).IsStub()
+		return n.Acceptor.RequireEntry(r.Key, n.Acceptor.HeldOrRemembered(r.Key, r.Rev))
 	}
 	return n.Acceptor.RequireValue(r.Key)
 }

@@ -42,6 +42,8 @@ func (n *Node) Tick(now int64, out *paxos.Output) {
 	n.begin(now, out)
 	n.checkStall(out)
 	n.checkParked(out)
+	n.checkFetches(out)
+	n.retryRepairs()
 	if n.clock.monotonic-n.lastMemberTick >= n.memberTickInterval() {
 		n.lastMemberTick = n.clock.monotonic
 		n.runMember(out, func(w *paxos.Output) { n.Member.Tick(n.clock.monotonic, w) })
@@ -89,7 +91,7 @@ func (n *Node) Next() int64 {
 	if n.observer != nil {
 		at = min(at, n.observer.Due())
 	}
-	at = min(at, n.backgroundDue(), n.stallDue(), n.parking.due(), n.proposer.NextCheck()) - n.clock.monotonic
+	at = min(at, n.backgroundDue(), n.stallDue(), n.parking.due(), n.fetches.due(), n.repairs.due(), n.proposer.NextCheck()) - n.clock.monotonic
 	if left, any := n.Acceptor.UntilDeadline(n.clock.now); any {
 		at = min(at, left)
 	}

@@ -13,10 +13,10 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // DisableBootstrap restricts this node to joining an existing cluster. Call it before any input.
 func (m *Member) DisableBootstrap() { m.noBootstrap = true }
 
-// awaitsCluster reports whether this node may only join, and has no configuration yet. Such a node
-// sends no Hello. Its peers would otherwise count it among the nodes of which a bootstrap needs a
-// majority, and never get its vote.
-func (m *Member) awaitsCluster() bool { return m.noBootstrap && m.cfg.Epoch == 0 }
+// awaitsCluster reports whether this node may only join or has lost its state, and has no
+// configuration yet. Such a node sends no Hello. Its peers would otherwise count it among the nodes
+// of which a bootstrap needs a majority, and never get its vote.
+func (m *Member) awaitsCluster() bool { return (m.noBootstrap || m.HasLostState()) && m.cfg.Epoch == 0 }
 
 // DeclinesBootstrap reports whether this node is without a cluster because of DisableBootstrap: it
 // has not found one yet, or every member of its cluster has lost its state.

@@ -4,6 +4,9 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // persist outputs a write of the member's durable state. Call it after each change of that state.
 func (m *Member) persist(out *paxos.Output) {
+	if m.HasLostState() {
+		return
+	}
 	s := m.State()
 	out.Writes = append(out.Writes, paxos.Write{Kind: paxos.WriteMember, Member: &s})
 }

@@ -100,6 +100,8 @@ func (m *Member) StartPass(now int64, sources []transfer.Source, out *paxos.Outp
 // needsPass reports whether this node runs passes in its current state.
 func (m *Member) needsPass() bool {
 	switch {
+	case m.HasLostState():
+		return false
 	case m.merge != nil:
 		return true
 	case m.cfg.Has(m.self):

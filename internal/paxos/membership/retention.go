@@ -20,6 +20,7 @@ func (m *Member) changeSeat(c *paxos.Config, out *paxos.Output) {
 	retained := paxos.Epoch(0)
 	m.inherited = false
 	switch {
+	case m.HasLostState(): // it decides that under its next member ID
 	case c.Cluster != m.cfg.Cluster && slices.Contains(c.Reset.Sources, m.self):
 		m.acceptor.DemoteVotes(out) // votes of the former cluster are copies in this one
 	case c.Cluster != m.cfg.Cluster, m.check.standing == paxos.RolledBack:
@@ -38,11 +39,14 @@ func (m *Member) changeSeat(c *paxos.Config, out *paxos.Output) {
 }
 
 // releaseRetained discards the records of a spare once the members do not need them. A standby
-// keeps them as its copy.
+// keeps them as its copy, and a node that rejoins keeps them for the seat of its former ID.
 func (m *Member) releaseRetained(out *paxos.Output) {
 	_, older := m.repairSupport()
 	discards := m.acceptor.Len() > 0 && (m.role != paxos.Standby || older)
 	if m.cfg.Has(m.self) || m.done == 0 && !discards || len(m.Unmerged()) > 0 || !m.Quorum() {
+		return
+	}
+	if m.HasLostState() || containsName(m.cfg.Members(), m.self.Name) {
 		return
 	}
 	if discards {

@@ -9,8 +9,8 @@ import (
 
 // A member that starts from an earlier copy of its data directory has forgotten promises and votes.
 // So after a restart a member compares its directory with the marks of the other members before it
-// votes. If the directory lacks a mark, the member discards its state and takes a new member ID,
-// like a member that restarts without its state.
+// votes. If the directory lacks a mark, the member takes a new member ID, like a member that
+// restarts without its state. It keeps its records, so that its merge fetches only the difference.
 
 // check is the state of that comparison.
 type check struct {
@@ -18,6 +18,8 @@ type check struct {
 	// deadline is when the member stops waiting for the remaining members; 0 until it has reached a
 	// quorum.
 	deadline int64
+	// hasLostState is set if the standing is RolledBack because of damage: see loststate.go.
+	hasLostState bool
 }
 
 // Resume starts the check of the data directory. Call it after Load and before Continue. earlier
@@ -29,7 +31,9 @@ func (m *Member) Resume(incarnation uint64, earlier []paxos.Run, saved paxos.Sav
 	if incarnation == m.self.Incarnation {
 		return // the first incarnation of a member cannot have lost anything
 	}
-	m.check.standing = paxos.Checking
+	if !m.HasLostState() {
+		m.check.standing = paxos.Checking
+	}
 	// Saved marks that are newer than the other files were left behind by a restore. If every
 	// directory was restored in that way, they would stop every member.
 	if saved.Cluster != m.cfg.Cluster || !m.progress.contains(saved.Writer) {
@@ -82,9 +86,12 @@ func (m *Member) detectRollback(mark paxos.Mark, source string, out *paxos.Outpu
 }
 
 // decideStanding ends the check if no member is left to wait for, and rejoins after a rollback once
-// that is safe.
+// that is safe. A spare that has lost its state first waits for a quorum, because its configuration
+// may be outdated, and a later one may give it a seat.
 func (m *Member) decideStanding(out *paxos.Output) {
 	switch {
+	case !m.cfg.Has(m.self) && m.HasLostState() && m.Quorum():
+		m.rejoin(out)
 	case !m.cfg.Has(m.self):
 	case m.check.standing == paxos.Checking && m.countOthers(m.hasReported) == len(m.cfg.Seats)-1:
 		m.passCheck(out)
@@ -142,36 +149,36 @@ func (m *Member) hasReported(n paxos.NodeID) bool {
 	return p.exchange.received || !m.present(n) || m.Supports(n.Name, paxos.CapMarks) == paxos.Unsupported
 }
 
-// isIntact reports whether a member is connected and is not affected by the evidence against this
-// member. A member discards its state only if enough others are intact to merge from. Otherwise one
-// node with newer state, such as an original that returns after the others were restored, would
-// make a majority discard all that it has written since.
+// isIntact reports whether a member is connected, has the state of its seat, and is not affected by
+// the evidence against this member. A member gives up its seat only if enough others are intact to
+// merge from. Otherwise one node with newer state, such as an original that returns after the
+// others were restored, would make a majority discard all that it has written since.
 func (m *Member) isIntact(n paxos.NodeID) bool {
-	return m.present(n) && !m.suspended(n) &&
+	return m.hasState(n) && !m.suspended(n) &&
 		(m.peers[n.Name].exchange.intact || m.Supports(n.Name, paxos.CapMarks) == paxos.Unsupported)
 }
 
-// rejoin discards this member's state and continues under a new member ID. The members then replace
-// the old ID by the new one, which merges before it votes. The proposer keeps its incarnation, so
-// running requests and ties continue.
+// rejoin continues under a new member ID. The members then replace the old ID by the new one, which
+// merges before it votes. The proposer keeps its incarnation, so running requests and ties
+// continue.
 func (m *Member) rejoin(out *paxos.Output) {
 	self := paxos.NodeID{Name: m.self.Name, Incarnation: m.incarnation.Incarnation + 1}
 	m.self, m.incarnation, m.seat.of = self, self, nil
 	m.done, m.next, m.bootstrap, m.merge, m.round = 0, paxos.ConfigAcceptor{}, paxos.ConfigAcceptor{}, nil, nil
-	m.check.standing, m.inherited = paxos.Current, false
+	m.check, m.inherited = check{standing: paxos.Current}, false
 	m.replication = replication{totals: m.replication.totals}
 	m.acceptor.Rejoin(self, out)
 	m.persist(out)
 	m.adoptMarks(false, m.cfg.Epoch)
 	out.Notes = append(out.Notes, paxos.Note{Text: fmt.Sprintf(
-		"discarded the rolled-back state; rejoining as %s, which merges the state of the other members before it votes", self)})
+		"rejoining as %s, which fetches what its data directory lacks from the other members before it votes", self)})
 	m.sendHello(m.names, out)
 }
 
 // leaveSeat handles the loss of the seat. A member that was rolled back has discarded its state,
 // but its next seat may be one that the lost writes belong to, so it checks again.
 func (m *Member) leaveSeat() {
-	if m.check.standing == paxos.RolledBack {
+	if m.check.standing == paxos.RolledBack && !m.HasLostState() {
 		m.check.standing = paxos.Checking
 	}
 }

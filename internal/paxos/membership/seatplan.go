@@ -49,6 +49,9 @@ func (k stepKind) resizes() bool { return k == stepGrow || k == stepGrowFromOne 
 // grows. A shrink comes before a spare is added, because the spare would fill the seat that is to
 // be removed.
 func (m *Member) want() (step, bool) {
+	if m.HasLostState() {
+		return step{}, false
+	}
 	if m.cfg.Epoch == 0 {
 		return m.wantBootstrap()
 	}

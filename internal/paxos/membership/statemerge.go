@@ -50,7 +50,7 @@ type stream struct {
 // all cases the sources intersect every quorum.
 func (m *Member) startMerge(out *paxos.Output) {
 	mergeEpoch := m.cfg.MergeEpoch(m.self)
-	if mergeEpoch <= m.done {
+	if mergeEpoch <= m.done || m.HasLostState() {
 		return
 	}
 	g := &merge{sightings: acceptor.Sightings{}}
@@ -193,6 +193,9 @@ func (m *Member) onMergeState(from paxos.NodeID, p paxos.MergeState, out *paxos.
 	if g.voters && !p.Voting {
 		return // its state may be incomplete; the request is repeated later
 	}
+	if !m.requireOwnValues(p.States) {
+		return // the node reads them, and repeats the chunk
+	}
 	for _, st := range p.States {
 		m.acceptor.Merge(m.cfg.Epoch, st, out)
 		m.acceptor.MergeProvisional(m.cfg.Epoch, st, g.sightings, out)
@@ -206,6 +209,19 @@ func (m *Member) onMergeState(from paxos.NodeID, p paxos.MergeState, out *paxos.
 		return
 	}
 	m.endMerge(out)
+}
+
+// requireOwnValues reports whether the acceptor may store the lost entries of a chunk.
+func (m *Member) requireOwnValues(states []paxos.SlotState) bool {
+	hasAll := true
+	for _, st := range states {
+		for i := range st.Records {
+			if r := &st.Records[i]; !m.acceptor.RequireOwnValue(r.Key, r.Held.Entry) {
+				hasAll = false
+			}
+		}
+	}
+	return hasAll
 }
 
 // streamOf returns the stream that waits for the chunk p, and its source, or nil.

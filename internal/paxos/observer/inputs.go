@@ -35,6 +35,7 @@ func Attach(n *machine.Node, elapsed int64, opt Options) Inputs {
 	validity := cmp.Or(opt.Validity, confirm.DefaultValidity)
 	o := &observer{node: n, now: elapsed}
 	o.feeds = watch.NewFeeds(n, watch.Options{CachedFinal: opt.CachedFinal, IsGeneration: opt.IsGeneration, EvictValues: opt.EvictValues})
+	n.FollowReadCaches(opt.CachedFinal)
 	o.tracker = confirm.NewTracker(n, o.feeds, validity, opt.IsGeneration)
 	o.responder = confirm.NewResponder(n, validity)
 	o.responder.CanProbe = opt.CanProbe

@@ -10,11 +10,11 @@ import (
 // replies would arrive after the operations had timed out, and so would those of every retry.
 const maxCollecting = 256
 
-// backgroundOps tracks the operations that have no caller: erasures, tombstone collection, and
-// reads of keys that other keys are tied to. Each kind has its own concurrency limit, so that
+// backgroundOps tracks the operations that have no caller: erasures, tombstone collection, reads of
+// keys that other keys are tied to, and repairs. Each kind has its own concurrency limit, so that
 // collects, which need every member, cannot delay an erasure that a client waits for.
 type backgroundOps struct {
-	erasing, collecting, reading backgroundQueue
+	erasing, collecting, reading, reaccepting backgroundQueue
 	// next is the last ID assigned. Background IDs have the top bit set; callers' IDs do not.
 	next paxos.OpID
 	// retains is nil until FollowRetention is called.
@@ -45,6 +45,8 @@ func (w *backgroundOps) of(k paxos.Kind) *backgroundQueue {
 		return &w.collecting
 	case paxos.Get:
 		return &w.reading
+	case paxos.Reaccept:
+		return &w.reaccepting
 	}
 	return &w.erasing
 }

@@ -23,6 +23,8 @@ type view struct {
 	known bool
 	// erasable reports that cur is live, and that one of its ties is gone or suspected by a quorum.
 	erasable bool
+	// isLostByAll reports that cur is lost, and that every member has promised without its value.
+	isLostByAll bool
 	// suspects is the number of members that suspect a tie of cur.
 	suspects int
 	// collected is the highest ballot of a tombstone that any promiser has collected in the key's
@@ -42,7 +44,7 @@ type view struct {
 // covers it. That includes a release that stops with its tombstone at a minority.
 func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 	v.known = v.known && !isHolderPut(r, v.cur.Entry)
-	if r.Kind == paxos.Settle {
+	if r.Kind == paxos.Settle || r.Kind == paxos.Reaccept {
 		return decideSettle(r, b, v)
 	}
 	if r.Writes() && r.IsRetry() {
@@ -72,6 +74,8 @@ func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 			d.propose.Value = retainedValue(r, v)
 		}
 		return d
+	case r.Kind == paxos.Delete && cur.Rev == r.Rev && v.isLostByAll: // no node can return it from memory
+		return decideSwap(r, b, cur)
 	default:
 		return v.finish(cur, liveResult(r, cur))
 	}

@@ -168,6 +168,10 @@ func (p *Proposer) view(o *op) view {
 	if v.cur.Entry == nil {
 		return v
 	}
+	if v.cur.Entry.IsLost() {
+		v.cur.Entry = o.recoverValue(v.cur.Entry)
+		v.isLostByAll = v.cur.Entry.IsLost() && o.needsValue && o.promises.Count() == len(p.members)
+	}
 	quorum, fresh := p.cfg.Quorum(), max(p.monotonic-o.opened, p.now-o.openedAt) <= p.suspicion
 	own, gone := 0, false
 	judge := func(s paxos.TieState, counts bool) {

@@ -85,13 +85,14 @@ func NewProposer(id paxos.NodeID, counter *paxos.Counter) *Proposer {
 // another operation on their key.
 func (p *Proposer) Active() int {
 	b := &p.background
-	return len(p.ops.Items) - b.erasing.running - b.collecting.running - b.reading.running - p.settlements.running - p.queued
+	return len(p.ops.Items) - b.erasing.running - b.collecting.running - b.reading.running - b.reaccepting.running - p.settlements.running - p.queued
 }
 
 // Start starts an operation. A caller's id must be below 1<<63 and not in use.
 func (p *Proposer) Start(id paxos.OpID, r paxos.Request, out *paxos.Output) {
 	o := p.spare.Take()
 	o.id, o.req, o.direct = id, r, r.NeedsDirectQuorum()
+	o.needsValue = r.Kind == paxos.Reaccept
 	if r.Sent == nil {
 		o.req.Sent = o.sentBuf[:0]
 	}
@@ -247,7 +248,9 @@ func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 	if r.Kind == paxos.Found && !r.Replaced && !o.voted {
 		out.Learned = append(out.Learned, paxos.Learned{Cluster: p.cfg.Cluster, Key: o.req.Key, Entry: r.Entry, Found: !r.Mine})
 	}
-	if o.req.Kind == paxos.Settle {
+	if o.req.Kind == paxos.Settle && r.Kind == paxos.Damaged {
+		p.onSettleBlocked(o, r, out)
+	} else if o.req.Kind == paxos.Settle {
 		p.onSettled(o, out)
 	}
 	p.end(o, out)

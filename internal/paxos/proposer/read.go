@@ -63,6 +63,8 @@ func (p *Proposer) evaluateAnswers(o *op, out *paxos.Output) {
 		p.startRound(o, out)
 	case r == readEntry && o.req.Kind == paxos.Erase:
 		p.onEntryStillLive(o, v.Entry, out)
+	case r == readEntry && !o.mayReturn(v.Entry): // it is lost, but other members may have the value
+		p.retryWithValue(o, out)
 	case r == readEntry:
 		p.finish(o, paxos.Result{Kind: paxos.Found, Entry: v.Entry}, out)
 	case r == readNone && o.req.Kind == paxos.Erase:

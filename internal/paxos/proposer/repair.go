@@ -11,7 +11,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // roundRepairs reports whether the round of o must re-accept cur even if cur is known to be chosen.
 // A collect always does, because it starts a round only if the members differ.
 func (p *Proposer) roundRepairs(o *op, cur *paxos.Entry) bool {
-	if o.req.Kind == paxos.CollectTombstone {
+	if o.req.Kind == paxos.CollectTombstone || o.req.Kind == paxos.Reaccept {
 		return true
 	}
 	if !o.isRepeatable() {

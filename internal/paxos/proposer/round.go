@@ -105,6 +105,12 @@ const maxBackoffAttempt = 16
 // own.
 func (p *Proposer) onPromiseQuorum(o *op, out *paxos.Output) {
 	v := p.view(o)
+	if o.needsValue && v.cur.Entry.IsLost() {
+		if !p.avoidLost(o, out) {
+			return
+		}
+		v = p.view(o)
+	}
 	if v.cur.Entry.Live() && len(v.cur.Entry.Ties) > 0 && !v.erasable && v.cur.Entry != o.provisional.Entry {
 		if o.awaitsAllPromises && p.countReached(o.promises.Unanswered()) > 0 {
 			return
@@ -166,8 +172,7 @@ func (p *Proposer) apply(o *op, v view, out *paxos.Output) {
 	v.known = v.known && !p.roundRepairs(o, v.cur.Entry)
 	o.plan = decide(&o.req, o.ballot, v)
 	switch e := o.plan.propose; {
-	case o.lacksValue(v.cur.Entry, o.plan):
-		p.retryWithValue(o, out)
+	case o.lacksValue(v.cur.Entry, o.plan) && !p.continueWithoutValue(o, v.cur.Entry, out):
 		return
 	case e == nil:
 		p.finish(o, o.plan.result, out)
@@ -425,5 +430,8 @@ func (p *Proposer) fire(o *op, t paxos.Timer, out *paxos.Output) {
 		p.sendMessage(o, out, o.unanswered()...)
 		t.Attempt++
 		out.Timers = append(out.Timers, t)
+		if o.stopsAwaitingValue() {
+			p.onPromiseQuorum(o, out)
+		}
 	}
 }

@@ -28,6 +28,8 @@ type settlements struct {
 	// queue has the keys that need a Settle. That of some may have started early.
 	queue   containers.Queue[paxos.Key]
 	running int
+	// blocked has the keys that became blocked since the last ResumeSettling.
+	blocked []paxos.Key
 }
 
 // settlement is the state of an unsettled key.
@@ -36,6 +38,9 @@ type settlement struct {
 	upTo paxos.Ballot
 	// started is the highest ballot that a Settle covers. If it is below upTo, the key is queued.
 	started paxos.Ballot
+	// isBlocked is set if that Settle has ended without effect, because it found a lost entry that
+	// may not be chosen. Only a member that is down can decide that.
+	isBlocked bool
 }
 
 // unsettled returns the highest ballot at which o, or an earlier attempt of it, may have sent a
@@ -50,6 +55,9 @@ func (o *op) unsettled() paxos.Ballot {
 
 // sent reports whether o itself has sent a change that may still take effect.
 func (o *op) sent() bool { return len(o.req.Sent) > 0 || !o.erased.IsZero() }
+
+// hasProposed reports whether the entry with a rev is one of this write.
+func (o *op) hasProposed(rev paxos.Rev) bool { return slices.Contains(o.req.Sent, rev) }
 
 // noteSent records that o is about to send the entry of its plan at ballot b.
 func (o *op) noteSent(b paxos.Ballot) {
@@ -95,10 +103,10 @@ func (p *Proposer) settleMore(out *paxos.Output) {
 func (p *Proposer) startSettle(key paxos.Key, out *paxos.Output) {
 	s := &p.settlements
 	k := s.keys.Items[key]
-	if k.started == k.upTo {
+	if k.started == k.upTo && !k.isBlocked {
 		return
 	}
-	k.started = k.upTo
+	k.started, k.isBlocked = k.upTo, false
 	s.keys.Set(key, k)
 	s.running++
 	p.background.next++
@@ -115,6 +123,11 @@ func (p *Proposer) mustAwaitSettle(o *op) bool {
 func (p *Proposer) IsUnsettled(key paxos.Key) bool {
 	_, unsettled := p.settlements.keys.Items[key]
 	return unsettled
+}
+
+// IsSettling reports whether a key is unsettled, and its Settle is running or queued.
+func (p *Proposer) IsSettling(key paxos.Key) bool {
+	return p.IsUnsettled(key) && !p.settlements.keys.Items[key].isBlocked
 }
 
 // awaitSettle queues o behind the Settle of its key, which starts now if it was waiting for others.
@@ -147,6 +160,32 @@ func (p *Proposer) onSettled(o *op, out *paxos.Output) {
 		p.countQueued(x, -1)
 		p.query(x, out)
 	}
+}
+
+// onSettleBlocked records that the Settle o, the head of its key's queue, has ended with a result
+// of the kind Damaged. The gets that waited for it get that result too. The key stays unsettled.
+func (p *Proposer) onSettleBlocked(o *op, r paxos.Result, out *paxos.Output) {
+	s, key := &p.settlements, o.req.Key
+	k := s.keys.Items[key]
+	k.isBlocked = true
+	s.keys.Set(key, k)
+	s.blocked = append(s.blocked, key)
+	for _, x := range slices.Clone(p.queues.Items[key]) {
+		if !x.awaited.IsZero() {
+			p.finish(x, r, out)
+		}
+	}
+}
+
+// ResumeSettling queues the blocked keys again.
+func (p *Proposer) ResumeSettling(out *paxos.Output) {
+	s := &p.settlements
+	slices.Sort(s.blocked)
+	for _, key := range slices.Compact(s.blocked) {
+		s.queue.Push(key)
+	}
+	s.blocked = nil
+	p.settleMore(out)
 }
 
 // Unsettled returns the sorted keys with a prefix on which a change of this node may still take

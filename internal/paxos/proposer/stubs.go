@@ -28,7 +28,7 @@ func (o *op) mayReturn(e *paxos.Entry) bool {
 // lacksValue reports whether a decision about cur is invalid because cur is a stub. A retry
 // recognizes the entry of an attempt on another node by its value.
 func (o *op) lacksValue(cur *paxos.Entry, d decision) bool {
-	return cur.IsStub() && (d.propose == cur || !o.mayReturn(d.result.Entry) || o.req.Earlier.Contains(cur.Rev))
+	return cur.IsStub() && (d.propose == cur || !o.mayReturn(d.result.Entry) || o.keepsPermanent(cur, d) || o.req.Earlier.Contains(cur.Rev))
 }
 
 // retryWithValue starts a round whose promises have whole entries.

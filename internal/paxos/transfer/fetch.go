@@ -70,10 +70,16 @@ func (p *Pass) storeFetched(now int64, from paxos.NodeID, reply paxos.Fetched, o
 	p.storeProofs(out)
 }
 
-// requireProofValues reports whether the values that storeProofs rewrites are in memory. Otherwise
-// the node reads them, and repeats the reply.
-func (p *Pass) requireProofValues() bool {
+// requireValues reports whether the local values that a reply rewrites are in memory: those of the
+// proofs, and of its lost entries. Otherwise the node reads them, and repeats the reply.
+func (p *Pass) requireValues(reply paxos.Body) bool {
 	hasAll := true
+	fetched, _ := reply.(paxos.Fetched)
+	for i, held := range fetched.Held {
+		if !p.keys.RequireOwnValue(p.wanted[i].key, held.Entry) {
+			hasAll = false
+		}
+	}
 	for _, w := range p.proofs {
 		if p.keys.Stored(w.key).Ballot == w.ballot && !p.keys.RequireValue(w.key) {
 			hasAll = false

@@ -54,7 +54,7 @@ func (p *Pass) timeoutFor(bytes int) int64 { return p.timing.Round * int64(1+byt
 // OnReply records a reply of the pass's epoch, unless it is stale or does not fit its request.
 // Advance must follow in the same step.
 func (p *Pass) OnReply(from paxos.NodeID, reply paxos.Body) {
-	if r := p.request; r != nil && r.accepts(reply) && p.requireProofValues() {
+	if r := p.request; r != nil && r.accepts(reply) && p.requireValues(reply) {
 		r.replies.Yes(from, reply)
 	}
 }
