@@ -39,6 +39,11 @@ var (
 	// disk, their memory or Limits.Stored. Nothing was changed. Reads and deletes continue, and
 	// writes resume when there is room again.
 	ErrFull = status.ErrFull
+	// ErrDamaged: the key has an entry, but disks have damaged its value, and no reachable node has
+	// an intact copy. The error names the key. Nothing was changed, and other keys are unaffected.
+	// Start the members that are down. Otherwise restore the key, or replace it with Set, or erase
+	// it with DeleteKey, which then also accepts a permanent key.
+	ErrDamaged = status.ErrDamaged
 	// ErrChanged: Swap, Delete or the condition of a transaction found that the key has another
 	// entry than the expected one. Nothing was changed.
 	ErrChanged = status.ErrChanged

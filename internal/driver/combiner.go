@@ -280,6 +280,9 @@ func (b *batch) collectResults() {
 		case c == nil:
 		case r.Kind == paxos.Full:
 			b.completions = append(b.completions, completion{call: c, reason: b.driver.refuse()})
+		case r.Kind == paxos.Damaged:
+			c.sent = r.Sent
+			b.completions = append(b.completions, completion{call: c, reason: c.scope.Damaged(c.request.Key, r.Entry)})
 		default:
 			b.completions = append(b.completions, completion{call: c, result: r})
 		}

@@ -29,7 +29,8 @@ func (noBuckets) SurveyFirst([]paxos.Key, bool) []paxos.Result { return make([]p
 func (noBuckets) IsGeneration(tie paxos.Tie) bool              { return tie.Kind == paxos.TieKey }
 
 // openScope accepts every call.
-var openScope = &Scope{Check: func() error { return nil }, Cache: func(paxos.Learned) {}}
+var openScope = &Scope{Check: func() error { return nil }, Cache: func(paxos.Learned) {},
+	Damaged: func(paxos.Key, *paxos.Entry) error { return status.ErrDamaged }}
 
 // unattached returns the driver of a fake node, before Attach.
 func unattached(n *drivertest.Node) *Driver { return New(n, n.Called, noBuckets{}) }

@@ -28,11 +28,13 @@ type Listener interface {
 	IsGeneration(paxos.Tie) bool
 }
 
-// A Scope has the callbacks that all calls of one bucket share. Both run during a step of the state
+// A Scope has the callbacks that all calls of one bucket share. They run during a step of the state
 // machine, so they must not block or call the driver.
 type Scope struct {
 	// Check returns an error if a call must not start.
 	Check func() error
 	// Cache receives a permanent entry that a call has found on this node without a round.
 	Cache func(paxos.Learned)
+	// Damaged returns the error of a call that needs the value of a lost entry.
+	Damaged func(key paxos.Key, lost *paxos.Entry) error
 }

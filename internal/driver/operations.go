@@ -31,7 +31,8 @@ const (
 type call struct {
 	scope  *Scope
 	policy WithoutQuorum
-	// request is kept until the operation starts. Meanwhile queued is its position in calls.queue.
+	// request is kept until the operation starts, and its key longer. Meanwhile queued is its
+	// position in calls.queue.
 	request paxos.Request
 	queued  *list.Element
 	id      paxos.OpID
@@ -120,7 +121,7 @@ func (b *batch) startCall(n *machine.Node, c *call) {
 			c.scope.Cache(paxos.Learned{Cluster: n.View().Config().Cluster, Key: key, Entry: e})
 		}
 	}
-	c.request = paxos.Request{}
+	c.request = paxos.Request{Key: key}
 }
 
 // removeCall removes and returns a pending call, or returns nil if it has already completed.

@@ -16,6 +16,7 @@ var (
 	ErrClosed        = errors.New("closed")
 	ErrBusy          = errors.New("busy")
 	ErrFull          = errors.New("full")
+	ErrDamaged       = errors.New("damaged")
 	ErrTooLarge      = errors.New("too large")
 	ErrRefused       = errors.New("refused")
 	ErrChanged       = errors.New("changed: the key has another entry")

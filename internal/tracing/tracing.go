@@ -105,7 +105,7 @@ func (s *Span) End(applied bool, err error) {
 // errorKinds are the errors that a span may name. Their texts are constant.
 var errorKinds = []error{
 	status.ErrIndeterminate, status.ErrNoQuorum, status.ErrInvalidValue, status.ErrErased, status.ErrUnknownBucket, status.ErrClosed, status.ErrBusy, status.ErrTooLarge, status.ErrRefused,
-	status.ErrFull, term.ErrBadTerm, term.ErrTooDeep, term.ErrDuplicateKey, context.DeadlineExceeded, context.Canceled,
+	status.ErrFull, status.ErrDamaged, term.ErrBadTerm, term.ErrTooDeep, term.ErrDuplicateKey, context.DeadlineExceeded, context.Canceled,
 }
 
 // spanError describes an error by its kinds. Its own text may quote a key or a part of a value,

@@ -22,6 +22,7 @@ var sentinels = map[string]error{
 	"ErrClosed":         paxoskv.ErrClosed,
 	"ErrBusy":           paxoskv.ErrBusy,
 	"ErrRefused":        paxoskv.ErrRefused,
+	"ErrDamaged":        paxoskv.ErrDamaged,
 	"ErrFull":           paxoskv.ErrFull,
 	"ErrTooLarge":       paxoskv.ErrTooLarge,
 	"ErrChanged":        paxoskv.ErrChanged,
