@@ -19,6 +19,8 @@ type directory struct {
 	capabilities []paxos.MemberCapabilities
 	// capabilitiesVersion is their version in the running incarnation.
 	capabilitiesVersion uint64
+	// hasLostState is set until the node has a new member ID.
+	hasLostState bool
 }
 
 // diskLab is a lab whose nodes have data directories and exchange capabilities.
@@ -61,6 +63,9 @@ func (l *diskLab) up(names string) {
 		n.EnablePersistence()
 		for _, w := range d.writes {
 			n.Load(w)
+		}
+		if d.hasLostState {
+			n.LoadLostState()
 		}
 		n.LoadCapabilities(d.capabilities)
 		d.capabilitiesVersion = 0
@@ -114,7 +119,7 @@ func (l *diskLab) drive(n *labNode) {
 		d.runs[len(d.runs)-1].Commits++
 		for _, w := range ws {
 			if w.Kind == paxos.WriteSelf {
-				d.self = *w.Self
+				d.self, d.hasLostState = *w.Self, false
 			}
 		}
 		l.dirs[name] = d
