@@ -6,10 +6,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 
+	"github.com/paxoskv/paxoskv/internal/disk/packfs"
 	"github.com/paxoskv/paxoskv/internal/disk/seal"
 	"github.com/paxoskv/paxoskv/internal/disk/seglog"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
@@ -58,6 +59,12 @@ type anchor struct {
 	path string
 	info vfs.Info
 	id   uint64
+	// packed has the files in the anchor.
+	packed *packfs.FS
+	// verified is the state of the file when its content was last found intact, or nil. isDamaged
+	// reports that it must be written again.
+	verified  atomic.Pointer[vfs.Info]
+	isDamaged atomic.Bool
 }
 
 func anchorContent(id uint64) []byte {
@@ -88,38 +95,43 @@ func (a *anchor) open(fsys vfs.FS, path string, isReadOnly bool) (err error) {
 	return err
 }
 
-// readID returns the ID of the log, or errNoAnchor.
-func (a *anchor) readID() (uint64, error) {
-	b := make([]byte, anchorBytes)
-	if _, err := a.file.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
-		return 0, err
-	}
-	sealed, hasMagic := bytes.CutPrefix(b[len(anchorStub):], []byte(anchorMagic))
-	// A tree may have all but the first sector of an anchor, but it is longer.
-	if !bytes.HasPrefix(b, anchorStub[:vfs.SectorSize]) && (!hasMagic || a.info.Size > anchorBytes) {
-		return 0, errNoAnchor
-	}
-	fields, isIntact := seal.Strip([]byte(anchorMagic), sealed[:trailerFields])
+// anchorBlock is the content of what may be an anchor, as it was read.
+type anchorBlock struct {
+	bytes []byte
+	// damage is the error of a read of some of its sectors, and err any other error.
+	damage, err error
+}
+
+func (a *anchor) read() (b anchorBlock) {
+	b.bytes = make([]byte, anchorBytes)
+	b.damage, b.err = vfs.ReadAround(a.file, b.bytes, 0)
+	return b
+}
+
+func (b anchorBlock) hasStub() bool { return bytes.HasPrefix(b.bytes, anchorStub[:vfs.SectorSize]) }
+
+func (b anchorBlock) hasMagic() bool {
+	return bytes.HasPrefix(b.bytes[len(anchorStub):], []byte(anchorMagic))
+}
+
+// trailer returns the checksum, the format and the ID.
+func (b anchorBlock) trailer() []byte {
+	return b.bytes[len(anchorStub)+len(anchorMagic):][:trailerFields]
+}
+
+// errNoID means that the trailer of an anchor fails its checksum.
+var errNoID = fmt.Errorf("%w: checksum mismatch in the ID of the log", ErrDamaged)
+
+// id returns the ID of the log, errNoID, or ErrFormat.
+func (b anchorBlock) id() (uint64, error) {
+	fields, isIntact := seal.Strip([]byte(anchorMagic), b.trailer())
 	if !isIntact {
-		return 0, fmt.Errorf("%w: checksum mismatch in the ID of the log", ErrDamaged)
+		return 0, errNoID
 	}
 	if found := binary.BigEndian.Uint64(fields); found != format {
 		return 0, fmt.Errorf("%w: %d; this version supports 1 to %d, so run a later one", ErrFormat, found, format)
 	}
 	return binary.BigEndian.Uint64(fields[8:]), nil
-}
-
-// check returns ErrMissing if the path no longer leads to the file, and ErrDamaged if the file was
-// overwritten.
-func (a *anchor) check(fsys vfs.FS) error {
-	found, err := seglog.CheckPath(fsys, a.path, a.info.Identity)
-	if err != nil || found.Identity == nil || found.Size == a.info.Size && found.Modified.Equal(a.info.Modified) {
-		return err
-	}
-	if id, err := a.readID(); err != nil || id != a.id || found.Size < anchorBytes {
-		return seglog.Overwritten(a.path)
-	}
-	return nil
 }
 
 // logPrefix returns the prefix of the files of the log. They are beside the target of a symbolic

@@ -12,6 +12,9 @@ func (s *disk) Append(ws []paxos.Write) error {
 	if err := s.checkWritable(); err != nil || len(ws) == 0 {
 		return err
 	}
+	if s.isAwaitingID() {
+		return s.heal(ws)
+	}
 	b, err := s.batchOf(ws)
 	if err != nil {
 		return s.fail(err)
@@ -33,7 +36,7 @@ func (s *disk) batchOf(ws []paxos.Write) (b seglog.Batch, err error) {
 				b.Changes[j].IsFlagged = false
 			}
 		case paxos.WriteSelf: // later incarnations have to be above the new ID
-			m.self, m.incarnation, changesMetadata = *w.Self, w.Self.Incarnation, true
+			m.self, m.incarnation, changesMetadata = *w.Self, max(m.incarnation, w.Self.Incarnation), true
 		case paxos.WriteMember:
 			err, changesMetadata = m.setMemberState(w.Member), true
 		default:
@@ -56,7 +59,7 @@ func (s *disk) batchOf(ws []paxos.Write) (b seglog.Batch, err error) {
 // writes. Any error but ErrMissing is permanent.
 func (s *disk) confirm(err error) error {
 	if err == nil {
-		err = s.anchor.check(s.fs)
+		err = s.confirmAnchor()
 	}
 	if errors.Is(err, ErrMissing) {
 		return err

@@ -57,10 +57,13 @@ type disk struct {
 	// self and incarnation are those of this start.
 	self        paxos.NodeID
 	incarnation uint64
-	// isStarted reports that the incarnation is durable.
-	isStarted, isClosed bool
+	// isLoaded reports that Load has succeeded. Unless there is a LostState, the incarnation is then
+	// durable.
+	isLoaded, isClosed  bool
 	isInterrupted       atomic.Bool
 	marks, capabilities sideFile
+	condition           conditionRecord
+	warnings            warningLimit
 	// hasLostAccess reports that Reclaim has found the files forbidden.
 	hasLostAccess atomic.Bool
 
@@ -75,6 +78,7 @@ func newDisk(dir string, o options) *disk {
 		logger:       slog.New(slog.DiscardHandler),
 		marks:        sideFile{path: filepath.Join(dir, MarksName)},
 		capabilities: sideFile{path: filepath.Join(dir, CapabilitiesName), durable: true},
+		condition:    conditionRecord{file: sideFile{path: filepath.Join(dir, ScrubName)}},
 	}
 }
 
@@ -102,7 +106,7 @@ func (s *disk) SetLogger(logger *slog.Logger) { s.logger = logger }
 
 // warn logs a problem that does not stop the log.
 func (s *disk) warn(err error) {
-	s.logger.Warn("the data directory has a problem, but the node continues; check the disk and the directory", "err", err)
+	s.warnings.log(s.logger, "the data directory has a problem, but the node continues; check the disk and the directory", err)
 }
 
 // logRefusal logs why the log creates no more files.
@@ -135,7 +139,7 @@ func (s *disk) checkUsable() error {
 
 // checkWritable is checkUsable, and completes the start if Load has not.
 func (s *disk) checkWritable() error {
-	if !s.isStarted {
+	if !s.isLoaded {
 		return s.Load(func(paxos.Write) {})
 	}
 	return s.checkUsable()
@@ -155,6 +159,11 @@ func (s *disk) Close() error {
 	if s.isClosed {
 		return err
 	}
+	if s.isLoaded && s.failed == nil && !s.isAwaitingID() {
+		s.log.AwaitSpace = nil
+		_ = s.log.Settle() // all that was reported as durable is durable without it
+	}
+	s.condition.close()
 	s.isClosed = true
 	if s.log != nil {
 		err = errors.Join(err, s.log.Close())

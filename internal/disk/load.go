@@ -2,6 +2,8 @@ package disk
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 
 	"github.com/paxoskv/paxoskv/internal/disk/seglog"
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -18,18 +20,27 @@ type Interrupter interface {
 func (s *disk) InterruptLoad() { s.isInterrupted.Store(true) }
 
 // Load calls f with the member state, and then with the records and slots. If it returns an error,
-// the caller must discard what it has received.
+// the caller must discard what it has received. Damage is no error: see LostState.
 func (s *disk) Load(f func(paxos.Write)) error {
 	if err := s.Convert(); err != nil {
 		return err
 	}
-	if s.isStarted {
+	if s.isLoaded {
 		return s.fail(s.load(s.log.Each, f))
 	}
+	s.condition.read(s.anchor.id)
 	if err := s.load(s.log.Load, f); err != nil {
 		return s.fail(err)
 	}
-	return s.fail(s.start())
+	if s.isAwaitingID() {
+		s.awaitID()
+	}
+	s.metadata.beginRun(s.self, s.incarnation, s.log.Batches())
+	if !s.isAwaitingID() && s.fail(s.start(func() error { return s.log.Start(true) })) == nil {
+		s.condition.activate()
+	}
+	s.isLoaded = s.failed == nil
+	return s.failed
 }
 
 // load calls f with writes that reproduce the metadata and the records that each yields.
@@ -47,13 +58,14 @@ func (s *disk) load(each func(func(*seglog.Record) error) error, f func(paxos.Wr
 		}
 		w, err := writeOf(r)
 		if err == nil {
+			s.metadata.hadIntents = s.metadata.hadIntents || w.Record.HasIntent() // after a loss it may be outdated
 			f(w)
 		}
 		return err
 	}
 	var later deferred
 	err = each(func(r *seglog.Record) error {
-		if !followsVotes(r) {
+		if !followsVotes(r) || r.DamagedBytes > 0 { // the log must learn now that it is unusable
 			return emit(r)
 		}
 		later.add(r)
@@ -62,7 +74,12 @@ func (s *disk) load(each func(func(*seglog.Record) error) error, f func(paxos.Wr
 	if err != nil {
 		return err
 	}
-	return later.each(s.log, emit)
+	err = later.each(s.log, emit)
+	if errors.Is(err, ErrDamaged) && later.isIncomplete && !s.isLoaded {
+		s.log.SetLoss(err)
+		return nil
+	}
+	return err
 }
 
 // followsVotes reports whether a record must be loaded after the vote of its key, which would lower
@@ -78,6 +95,8 @@ type deferred struct {
 	records []seglog.Record
 	// bytes omits long values, because the loaded state keeps the same strings.
 	bytes int
+	// isIncomplete reports that the second read of the log has not found all records.
+	isIncomplete bool
 }
 
 func (d *deferred) add(r *seglog.Record) {
@@ -95,12 +114,7 @@ func (d *deferred) add(r *seglog.Record) {
 // each calls f with the added records until it fails. If they were many, it rereads the log.
 func (d *deferred) each(log *seglog.Log, f func(*seglog.Record) error) error {
 	if d.bytes > maxDeferredBytes {
-		return log.Each(func(r *seglog.Record) error {
-			if !followsVotes(r) {
-				return nil
-			}
-			return f(r)
-		})
+		return d.reread(log, f)
 	}
 	for i := range d.records {
 		if err := f(&d.records[i]); err != nil {
@@ -110,19 +124,32 @@ func (d *deferred) each(log *seglog.Log, f func(*seglog.Record) error) error {
 	return nil
 }
 
-// start makes the incarnation durable. The log must be loaded.
-func (s *disk) start() error {
-	if err := s.anchor.check(s.fs); err != nil { // the load may have taken long
+// reread is each for records that were too many to keep.
+func (d *deferred) reread(log *seglog.Log, f func(*seglog.Record) error) error {
+	var failure, unusable error
+	err := log.Each(func(r *seglog.Record) error {
+		if !followsVotes(r) {
+			return nil
+		}
+		if failure = f(r); errors.Is(failure, seglog.ErrUnusable) {
+			failure, unusable = nil, failure
+		}
+		return failure
+	})
+	d.isIncomplete = failure == nil
+	return cmp.Or(err, unusable)
+}
+
+// start prepares the loaded log for writes with a function, and makes the incarnation durable.
+func (s *disk) start(startLog func() error) error {
+	if err := s.confirmAnchor(); err != nil { // the load may have taken long
 		return err
 	}
 	if err := s.fs.SyncDir(s.anchor.dir()); err != nil { // the anchor's name may be unsynced
 		return err
 	}
-	if err := s.log.Start(true); err != nil {
+	if err := startLog(); err != nil {
 		return err
 	}
-	s.metadata.beginRun(s.self, s.incarnation, s.log.Batches())
-	err := s.log.Commit(&seglog.Batch{State: s.metadata.encode()})
-	s.isStarted = err == nil
-	return err
+	return s.log.Commit(&seglog.Batch{State: s.metadata.encode()})
 }

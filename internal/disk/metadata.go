@@ -30,10 +30,11 @@ type metadata struct {
 	conversion []byte
 }
 
-// beginRun records a start whose batch follows the given number of batches.
+// beginRun records a start whose batch follows the given number of batches. After a loss, that
+// number may be too low.
 func (m *metadata) beginRun(self paxos.NodeID, incarnation, batches uint64) {
 	if m.currentStart != 0 {
-		m.runs = append(slices.Clip(m.runs), paxos.Run{Incarnation: m.current, Commits: batches - m.currentStart})
+		m.runs = append(slices.Clip(m.runs), paxos.Run{Incarnation: m.current, Commits: max(batches, m.currentStart) - m.currentStart})
 	}
 	m.runs = m.runs[max(len(m.runs)-paxos.MaxRuns, 0):]
 	m.self, m.incarnation, m.current, m.currentStart, m.before = self, incarnation, incarnation, batches+1, nil

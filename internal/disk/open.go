@@ -19,7 +19,7 @@ import (
 // this package where one applies.
 //
 // Open verifies only the metadata and the last commit. Load converts an earlier format, verifies
-// the rest while it reads the records, and then completes the start.
+// the rest while it reads the records, and then completes the start. The store is a Repairer.
 func Open(dir, name string, draw uint64) (Store, error) {
 	if err := makeDirectory(dir); err != nil {
 		return nil, wrapError(filepath.Join(dir, FileName), err)
@@ -56,6 +56,7 @@ func (s *disk) open(name string, draw uint64) error {
 	if err := s.createIfEmpty(name, draw); err != nil {
 		return err
 	}
+	s.self.Name = name
 	if err := s.openFiles(false); err != nil {
 		return err
 	}
@@ -100,21 +101,25 @@ func (s *disk) openFiles(isReadOnly bool) error {
 	if err != nil {
 		return err
 	}
-	a.id, err = a.readID()
+	outer, content := s.fs, a.read()
+	if content.err != nil {
+		return content.err
+	}
+	o := seglog.Options{FS: s.fs, Prefix: prefix, IsReadOnly: isReadOnly, SegmentBytes: s.segmentBytes}
+	a.id, err = s.identify(content, o)
 	isTree := errors.Is(err, errNoAnchor)
 	if err != nil && !isTree {
 		return err
 	}
-	outer := s.fs
 	if err := s.openPackedFiles(prefix, isTree); err != nil {
 		return err
 	}
-	o := seglog.Options{FS: s.fs, Prefix: prefix, ID: a.id, IsReadOnly: isReadOnly, SegmentBytes: s.segmentBytes}
+	o.FS, o.ID = s.fs, a.id
 	if isTree {
 		return s.openTree(o)
 	}
 	err = s.openConverted(o)
-	if errors.Is(err, ErrDamaged) {
+	if errors.Is(err, ErrDamaged) || s.LostState() != nil {
 		if _, refusal := outer.List(filepath.Dir(prefix)); vfs.LacksPermission(refusal) {
 			return refusal // the files that seem to be missing may be in the directory
 		}
@@ -131,7 +136,7 @@ func (s *disk) openPackedFiles(prefix string, isTree bool) error {
 	if err != nil {
 		return err
 	}
-	s.fs, a.file = packed, packed.Host()
+	s.fs, a.file, a.packed = packed, packed.Host(), packed
 	a.info, err = a.file.Stat()
 	return err
 }
@@ -142,7 +147,10 @@ func (s *disk) openLog(o seglog.Options) (err error) {
 	if err != nil {
 		return err
 	}
-	s.log.Warn = s.warn
+	s.log.Warn, s.log.OnDamage, s.log.IsAnchored = s.warn, s.onDamage, func() bool { return s.checkAnchor() == nil }
+	if s.log.Loss() != nil && len(s.log.State()) == 0 {
+		return s.identifyByMarks(o)
+	}
 	s.metadata, err = decodeMetadata(s.log.State())
 	return err
 }

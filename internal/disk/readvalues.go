@@ -12,6 +12,9 @@ func (s *disk) ReadValues(refs []paxos.ValueRef) ([]paxos.Value, error) {
 		names[i] = nameOf(kindVote, ref.Key)
 	}
 	err := s.log.Versions(names, func(i int, r *seglog.Record) (isDone bool, err error) {
+		if r.DamagedBytes > 0 { // a replaced record may have the same rev
+			return false, nil
+		}
 		w, err := writeOf(r)
 		if e := w.Record.Held.Entry; err == nil && e.Live() && e.Rev == refs[i].Rev {
 			values[i], isDone = e.Value, true

@@ -12,8 +12,8 @@ import (
 )
 
 // The kinds of the records. Their bodies have the encodings of package codec. If the value of an
-// entry is longer than paxos.MaxInlineBytes, the body has an empty one, and the record's Value has
-// the real one.
+// entry is longer than paxos.MaxInlineBytes, the record's Value has it. The body then has an empty
+// one, or only the tag of an intent, which a damaged value could not show.
 const (
 	// kindVote has the accepted entry of a key. Held.Own is the record's flag.
 	kindVote seglog.Kind = 'h'
@@ -64,7 +64,7 @@ func appendPart(cs []seglog.Change, w *paxos.Write) (_ []seglog.Change, err erro
 		c.Name = nameOf(kindPromise, r.Key)
 		c.Body, err = codec.AppendBallot(nil, r.Promised)
 	case paxos.WriteSlot:
-		c.Name = seglog.Name{Kind: kindSlot, Key: string(binary.BigEndian.AppendUint16(nil, uint16(w.Slot.Slot)))}
+		c.Name = slotName(w.Slot.Slot)
 		c.Body, err = codec.AppendSlot(nil, w.Slot.Floor, w.Slot.Collected)
 	default:
 		err = fmt.Errorf("%w: unsupported write kind %d", ErrFormat, w.Kind)
@@ -100,11 +100,15 @@ func splitValue(e *paxos.Entry) (*paxos.Entry, string) {
 	if e == nil || len(e.Value) <= paxos.MaxInlineBytes {
 		return e, ""
 	}
+	if e.IsIntent() {
+		return e.WithValue(e.Value[:1]), string(e.Value)
+	}
 	return e.WithValue(""), string(e.Value)
 }
 
 // writeOf decodes a record. An accepted ballot also counts as promised, so a promise must be loaded
-// after the vote of its key.
+// after the vote of its key. A vote with a damaged value has a lost entry, if a stub may stand for
+// that value. Any other record with one is a seglog.ErrUnusable.
 func writeOf(r *seglog.Record) (w paxos.Write, err error) {
 	if r.Kind == kindSlot {
 		return slotWriteOf(r)
@@ -133,7 +137,19 @@ func writeOf(r *seglog.Record) (w paxos.Write, err error) {
 		return w, fmt.Errorf("%w: invalid record of %.100q: %w", ErrDamaged, r.Key, err)
 	}
 	k.Key = paxos.Key(r.Key)
+	if r.DamagedBytes == 0 {
+		return w, nil
+	}
+	e := k.Held.Entry
+	if !e.Live() || e.IsIntent() || paxos.IsName(k.Key) {
+		return paxos.Write{}, fmt.Errorf("%w: that of %.100q", seglog.ErrUnusable, r.Key)
+	}
+	e.StubBytes, e.Lost = uint32(r.DamagedBytes), true
 	return w, nil
+}
+
+func slotName(slot int) seglog.Name {
+	return seglog.Name{Kind: kindSlot, Key: string(binary.BigEndian.AppendUint16(nil, uint16(slot)))}
 }
 
 func slotWriteOf(r *seglog.Record) (w paxos.Write, err error) {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"github.com/paxoskv/paxoskv/internal/disk/fault"
 	"github.com/paxoskv/paxoskv/internal/disk/seglog"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -55,6 +56,9 @@ func (s *disk) rename(n Names) (r Renamed, err error) {
 	if err := s.openFiles(false); err != nil {
 		return r, err
 	}
+	if err := s.refuseLoss(); err != nil {
+		return r, err
+	}
 	old, err := s.metadata.lastOwner()
 	if err != nil {
 		return r, err
@@ -74,6 +78,9 @@ func (s *disk) rename(n Names) (r Renamed, err error) {
 	if err != nil {
 		return r, err
 	}
+	if err := s.refuseLoss(); err != nil {
+		return r, err
+	}
 	if err := s.metadata.setOwner(old, now); err != nil {
 		return r, err
 	}
@@ -81,6 +88,15 @@ func (s *disk) rename(n Names) (r Renamed, err error) {
 		return r, err
 	}
 	return r, s.commitRenaming(n, tied)
+}
+
+// refuseLoss returns an error if the directory has lost state. Its members may be outdated, and only
+// its node can make it whole again.
+func (s *disk) refuseLoss() error {
+	if s.log == nil || s.log.Loss() == nil {
+		return nil
+	}
+	return fmt.Errorf("%w; start the node under its old name until it has rejoined%s", s.log.Loss(), fault.OrReset(false))
 }
 
 // lastOwner returns the member that owned the directory when its node last ran.

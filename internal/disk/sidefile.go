@@ -22,6 +22,9 @@ type sideFile struct {
 	mu     sync.Mutex
 	file   *os.File // nil before the first write
 	closed bool
+	// isHeld keeps the file unchanged until release. held is the value to write then, or nil.
+	isHeld bool
+	held   []byte
 }
 
 // read returns the value, or nil if the file is missing or damaged.
@@ -42,13 +45,22 @@ func (f *sideFile) read() []byte {
 }
 
 // write replaces the value.
-func (f *sideFile) write(value []byte) (err error) {
-	sealed := seal.Add([]byte(filepath.Base(f.path)), value)
+func (f *sideFile) write(value []byte) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
 		return ErrClosed
 	}
+	if f.isHeld {
+		f.held = value
+		return nil
+	}
+	return f.store(value)
+}
+
+// store writes the file. It is called with mu held.
+func (f *sideFile) store(value []byte) (err error) {
+	sealed := seal.Add([]byte(filepath.Base(f.path)), value)
 	if f.file == nil {
 		f.file, err = os.OpenFile(f.path, os.O_RDWR|os.O_CREATE, 0o600)
 		if err != nil {
@@ -60,6 +72,23 @@ func (f *sideFile) write(value []byte) (err error) {
 		return err
 	}
 	return errors.Join(f.file.Sync(), vfs.OS{}.SyncDir(filepath.Dir(f.path)))
+}
+
+// hold defers all writes until release.
+func (f *sideFile) hold() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.isHeld = true
+}
+
+// release writes the last value since hold. It ignores an error, as the node can do without it.
+func (f *sideFile) release() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.held != nil && !f.closed {
+		_ = f.store(f.held)
+	}
+	f.isHeld, f.held = false, nil
 }
 
 func (f *sideFile) close() (err error) {

@@ -19,8 +19,9 @@ type SpaceKeeper interface {
 	SetSpaceWaiter(SpaceWaiter)
 	// NeedsReclaim reports whether Reclaim has work. It may be called concurrently with any method.
 	NeedsReclaim() bool
-	// Reclaim restores the reserve, and does a short part of the work that returns the space of
-	// deleted values to the file system. It reports whether it should be called again.
+	// Reclaim restores the reserve, and does a short part of the work that repairs damaged files,
+	// or returns the space of deleted values to the file system. It reports whether it should be
+	// called again.
 	Reclaim() (hasMore bool, err error)
 }
 
@@ -41,7 +42,10 @@ func (s *disk) SetSpaceWaiter(w SpaceWaiter) {
 
 // NeedsReclaim implements SpaceKeeper.
 func (s *disk) NeedsReclaim() bool {
-	return s.conversion.Load() == nil && (s.log.NeedsReclaim() || s.hasJustLostAccess())
+	if s.conversion.Load() != nil || s.isAwaitingID() {
+		return false
+	}
+	return s.log.NeedsReclaim() || s.anchor.isDamaged.Load() || s.condition.isSaveDue() || s.hasJustLostAccess()
 }
 
 // hasJustLostAccess reports whether the program has dropped its privileges since the last Reclaim.
@@ -52,8 +56,12 @@ func (s *disk) hasJustLostAccess() bool {
 
 // Reclaim implements SpaceKeeper.
 func (s *disk) Reclaim() (hasMore bool, err error) {
-	if err := s.checkWritable(); err != nil {
+	if err := s.checkWritable(); err != nil || s.isAwaitingID() {
 		return false, err
+	}
+	s.condition.saveIfDue()
+	if err := s.repairAnchor(); err != nil {
+		return false, s.fail(err)
 	}
 	if s.hasJustLostAccess() {
 		s.log.DropForbiddenSpares()

@@ -87,6 +87,13 @@ func (f *file) Prefetch(at, length int64) {
 	}
 }
 
+func (f *file) Evict(at, length int64) {
+	p, _ := f.state()
+	for _, x := range p.within(at, length) {
+		f.fs.options.Host.Evict(x.at, x.length)
+	}
+}
+
 func (f *file) Deallocate(_, _ int64) error { return errors.ErrUnsupported }
 
 func (f *file) Lock(bool) error { return errors.ErrUnsupported }

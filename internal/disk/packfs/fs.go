@@ -70,6 +70,9 @@ func New(o Options) (*FS, error) {
 	return s, err
 }
 
+// HasRoot reports whether the host has a root. It may be called concurrently with any method.
+func (s *FS) HasRoot() bool { return s.table.Load().hasRoot() }
+
 // publish makes a table the current one.
 func (s *FS) publish(t *table) {
 	t.byName = make(map[string]*inode, len(t.files))
@@ -83,6 +86,9 @@ func (s *FS) publish(t *table) {
 // after an interrupted change, and then either one is valid.
 func (t *table) read(host vfs.File, rootsAt []int64) error {
 	sector, err := readCopy(host, rootsAt, vfs.SectorSize, func(b []byte) bool { return parseRoot(b) != root{} })
+	if vfs.IsUnreadable(err) && t.own <= blockSize { // the host has no room for a table
+		return nil
+	}
 	if sector == nil {
 		return err
 	}

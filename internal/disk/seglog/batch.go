@@ -1,6 +1,12 @@
 package seglog
 
-import "slices"
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/disk/fault"
+)
 
 // Batch is a set of changes that become durable atomically.
 type Batch struct {
@@ -10,6 +16,8 @@ type Batch struct {
 	Changes []Change
 	// State, unless it is nil, replaces the owner's state. The log keeps it.
 	State []byte
+	// EndsLoss makes the records that the log has after the batch count as complete: see Heal.
+	EndsLoss bool
 }
 
 // Change sets or deletes the record of a name.
@@ -53,6 +61,7 @@ func (l *Log) commit(b *Batch, pieces []Record, need demand) error {
 	if err := l.write(c); err != nil {
 		return err
 	}
+	l.warnOfLost(c)
 	l.offerOldest()
 	l.replaced.clock += need.size - rest + int64(c.header.length)
 	l.reserve.isDue = l.reserve.isDue || l.longestValue() > longest
@@ -92,6 +101,7 @@ func (l *Log) commitOf(b *Batch, pieces []Record, formers []former, size int64) 
 	c := newCommit(l)
 	c.bytes = slices.Grow(c.bytes, int(l.roomFor(size, b.State)))
 	c.header.batches++
+	c.changes, c.endsLoss = b.Changes, b.EndsLoss
 	c.isWipe, c.isUnflag, c.hasAbout = b.Wipe, b.Unflag, b.Wipe || b.Unflag || b.State != nil
 	if b.State != nil {
 		c.about.state = b.State
@@ -127,35 +137,33 @@ func (l *Log) findFormers(b *Batch) ([]former, error) {
 		}
 	}
 	err := inParallel(len(candidates), func(r *reader, i int) error { return l.verify(r, &candidates[i]) })
-	return slices.DeleteFunc(candidates, func(r former) bool { return r.size == 0 }), err
+	return withoutRepetitions(slices.DeleteFunc(candidates, func(r former) bool { return r.size == 0 })), err
+}
+
+// withoutRepetitions keeps one former for each record. An unreadable record is a former of all
+// names with its hash.
+func withoutRepetitions(all []former) []former {
+	if !slices.ContainsFunc(all, func(r former) bool { return r.isLost }) {
+		return all
+	}
+	slices.SortFunc(all, func(a, b former) int { return cmp.Compare(a.place(), b.place()) })
+	return slices.CompactFunc(all, func(a, b former) bool { return a.location == b.location })
 }
 
 // verify completes a candidate of findFormers, or zeroes it if its record has another name.
 func (l *Log) verify(r *reader, candidate *former) error {
-	g, name, at := l.segment(candidate.segment), candidate.name, candidate.location
-	b, err := r.read(g, at, min(int64(at.size), maxPrefixBytes+int64(len(name.Key))))
-	if err != nil {
+	const usualBodyBytes = 512 // a longer head costs a second read
+	expected := maxPrefixBytes + int64(len(candidate.name.Key)) + usualBodyBytes
+	e, err := r.head(l.segment(candidate.segment), l.options.ID, candidate.location, expected)
+	switch {
+	case errors.Is(err, fault.ErrDamaged):
+		candidate.isLost = true
+	case err == nil && e.hasName(candidate.name):
+		candidate.hasValue = e.valueBytes > 0 || e.pieceCount > 0
+	default:
+		*candidate = former{}
 		return err
 	}
-	y, ok := parseLayout(b, l.options.ID, at.place())
-	isComparable := ok && y.keyAt+y.keyBytes <= int64(len(b))
-	if e := (entry{layout: y, bytes: b}); isComparable && e.hasName(name) {
-		candidate.hasValue = y.valueBytes > 0 || y.pieceCount > 0
-		if y.pieceCount > 0 {
-			candidate.pieces, err = l.piecesAt(r, at)
-		}
-		return err
-	}
-	*candidate = former{}
-	_, err = r.entry(g, l.options.ID, at) // a damaged name must not pass for another one
+	candidate.pieces, err = l.piecesOf(r, candidate.place())
 	return err
-}
-
-// piecesAt returns the pieces of the live record at a location.
-func (l *Log) piecesAt(r *reader, at location) ([]indexed, error) {
-	e, err := r.entry(l.segment(at.segment), l.options.ID, at)
-	if err != nil {
-		return nil, err
-	}
-	return l.locatePieces(r, e.pieces(), false)
 }

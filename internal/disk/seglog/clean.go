@@ -118,23 +118,36 @@ func (l *Log) NeedsReclaim() bool {
 	l.measure()
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.isStarted && (l.isRefused.Load() || l.isReleased.Load() || l.lacksSpares.Load() || l.nextSource(isDue) != nil)
+	if !l.isStarted {
+		return false
+	}
+	lacksReserve := l.isRefused.Load() || l.isReleased.Load() || l.lacksSpares.Load()
+	return l.checkIdle() || lacksReserve || l.needsRepair() || l.nextSource(isDue) != nil
 }
 
-// Reclaim restores the reserve, and runs a step of the cleaner if one is due. It reports whether it
-// has run one, and should be called again.
+// Reclaim restores the reserve, and runs a step of a repair or of the cleaner if one is due. It
+// reports whether it has run one, and should be called again.
 func (l *Log) Reclaim() (hasCleaned bool, err error) {
 	if err := l.restoreReserve(); err != nil {
 		return false, err
 	}
+	if hasRepaired, err := l.repairStep(); hasRepaired || err != nil {
+		return hasRepaired, l.adviseOnSpace(err, 0)
+	}
 	freed, err := l.cleanStep(isDue)
+	if freed == 0 && err == nil {
+		err = l.settleIfDue()
+	}
 	return freed > 0, l.adviseOnSpace(err, 0)
 }
 
-// cleanStep moves a part of a segment to the tail, and retires the segment after its last part. It
-// returns the share of the segment's garbage in that part, or 0 if it has done nothing.
-func (l *Log) cleanStep(u urgency) (freed int64, err error) {
-	g := l.nextSource(u)
+// cleanStep is cleanPart for the next source.
+func (l *Log) cleanStep(u urgency) (freed int64, err error) { return l.cleanPart(l.nextSource(u)) }
+
+// cleanPart moves a part of a segment, which may be nil, to the tail, and retires the segment after
+// its last part. It returns the share of the segment's garbage in that part, or 0 if it has done
+// nothing.
+func (l *Log) cleanPart(g *segment) (freed int64, err error) {
 	if g == nil {
 		return 0, nil
 	}
@@ -158,6 +171,7 @@ func (l *Log) cleanStep(u urgency) (freed int64, err error) {
 		return 0, err
 	}
 	l.cleaner.steps++
+	l.warnOfLost(c)
 	if c.retiresSource {
 		l.unlist(g)
 	}
@@ -168,13 +182,15 @@ func (l *Log) cleanStep(u urgency) (freed int64, err error) {
 // move. It returns the offset at which the next step continues.
 func (l *Log) collect(c *commit, g *segment, from int64) (to int64, err error) {
 	c.source = g
-	remaining := g.needed()
-	if remaining > 0 {
-		to, remaining, err = l.collectEntries(c, g, from)
-	}
-	if remaining > 0 || err != nil {
-		c.header.cleaned = placeOf(g.number, to)
-		return to, err
+	if g.needed() > 0 && from < g.end {
+		to, remaining, err := l.collectEntries(c, g, from)
+		// In a damaged segment, the scan may have found other kills than those that were counted.
+		if remaining > 0 || err != nil || g.damage.Load() != nil {
+			c.header.cleaned = placeOf(g.number, to)
+			return to, err
+		}
+	} else if err := l.abandon(c, g); err != nil {
+		return from, err
 	}
 	c.retiresSource, c.hasAbout = true, true
 	if c.header.cleaned.segment() == g.number {
@@ -195,8 +211,12 @@ func (l *Log) collectEntries(c *commit, g *segment, from int64) (to, remaining i
 	budget := min(maxMovedBytes, l.segmentLimit()/2)
 	for to = from; remaining > 0 && to-from < maxExaminedBytes; to = r.at {
 		e, ok := r.next()
+		if !ok && r.err == nil {
+			g.mark(cmp.Or(r.damage, g.damaged("it lacks needed entries after offset %d", from)))
+			return g.end, remaining, nil
+		}
 		if !ok {
-			return to, remaining, cmp.Or(r.err, r.damage, g.damaged("a live record is missing"))
+			return to, remaining, r.err
 		}
 		record := l.indexedOf(&e)
 		isLive := e.isIndexed() && l.index.has(record)
@@ -208,6 +228,7 @@ func (l *Log) collectEntries(c *commit, g *segment, from int64) (to, remaining i
 			break
 		}
 		if isLive {
+			l.verifyValue(g, &e) // the scrubber may not have reached it
 			c.addMoved(&e, record)
 			remaining -= e.size()
 			continue
@@ -218,9 +239,7 @@ func (l *Log) collectEntries(c *commit, g *segment, from int64) (to, remaining i
 			}
 		}
 	}
-	if r.damage != nil && remaining == 0 {
-		l.warn("no needed record is affected by %w", r.damage)
-	}
+	g.mark(r.damage)
 	return to, remaining, nil
 }
 

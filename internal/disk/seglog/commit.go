@@ -19,6 +19,9 @@ type commit struct {
 	kills          []place
 	// replaced has the removed records that stay readable.
 	replaced []former
+	// changes are those of the batch, if the commit has one. endsLoss is Batch.EndsLoss.
+	changes  []Change
+	endsLoss bool
 
 	// header and about are what the log will have afterwards. hasAbout reports that about differs.
 	header   header
@@ -37,13 +40,15 @@ type span struct{ at, length int }
 // item is a record or a piece that a commit adds or removes.
 type item struct {
 	indexed
-	isPiece    bool
-	pieceCount uint32
+	// owner is nil unless an added record has pieces.
+	owner *owner
+	// isLost reports that the head of a removed item is unreadable.
+	isLost bool
 }
 
-// digest returns the part of the item in header.digest.
+// digest returns the change of header.digest by the item. That of a lost record comes later.
 func (r item) digest() uint64 {
-	if r.isPiece {
+	if r.isPiece() || r.isLost {
 		return 0
 	}
 	return digestOf(r.place())
@@ -55,6 +60,8 @@ type former struct {
 	indexed
 	hasValue bool
 	pieces   []indexed
+	// isLost reports that the record is unreadable. It has the hash of name, but may have another.
+	isLost bool
 }
 
 var commits = sync.Pool{New: func() any { return new(commit) }}
@@ -87,23 +94,23 @@ func (c *commit) addEntry(r *Record) int {
 func (c *commit) addRecord(r *Record, hash uint32) {
 	at := c.addEntry(r)
 	added := indexed{hash, location{offset: uint32(at), size: uint32(len(c.bytes) - at)}}
-	c.added = append(c.added, item{added, r.Kind == kindPiece, r.pieces.count})
+	c.added = append(c.added, item{indexed: added, owner: ownerOf(r.Name, r.pieces)})
 }
 
 // remove kills a record. That ends the life of its pieces too.
 func (c *commit) remove(r former) {
 	c.kills = append(c.kills, r.place())
-	c.removed = append(c.removed, item{indexed: r.indexed, pieceCount: uint32(len(r.pieces))})
+	c.removed = append(c.removed, item{indexed: r.indexed, isLost: r.isLost})
 	for _, piece := range r.pieces {
-		c.removed = append(c.removed, item{indexed: piece, isPiece: true})
+		c.removed = append(c.removed, item{indexed: piece})
 	}
 	if r.hasValue {
 		c.replaced = append(c.replaced, r)
 	}
 }
 
-// addMoved appends a copy of a live record or piece. The value keeps its checksum unverified, so a
-// damaged one stays recognizable.
+// addMoved appends a copy of a live record or piece. The value keeps its checksum, so a damaged one
+// stays recognizable.
 func (c *commit) addMoved(e *entry, r indexed) {
 	at := len(c.bytes)
 	c.bytes = append(c.bytes, e.bytes...)
@@ -111,8 +118,11 @@ func (c *commit) addMoved(e *entry, r indexed) {
 		c.bytes[at+stampBytes] &^= flagBit
 	}
 	c.heads = append(c.heads, span{at, int(e.headBytes())})
-	moved := item{r, e.kind == kindPiece, e.pieceCount}
+	moved := item{indexed: r}
 	c.removed = append(c.removed, moved)
+	if e.pieceCount > 0 {
+		moved.owner = ownerOf(e.name(), e.pieces())
+	}
 	moved.location = location{offset: uint32(at), size: r.size}
 	c.added = append(c.added, moved)
 }
@@ -179,17 +189,22 @@ func (l *Log) apply(c *commit) {
 	tail := l.tail()
 	l.header, l.about, tail.witness = c.header, c.about, witnessOf(tail.end, c.bytes)
 	l.setExtent(tail, c.header.end(), tail.length)
+	l.idle.isExposed = len(c.heads) > 0
 	if c.isWipe {
 		l.forgetRecords()
 	}
 	for _, r := range c.removed {
 		l.removeLive(r.indexed)
-		l.countValue(r.pieceCount, -1)
+		l.removeOwner(r.place())
+		if r.isLost {
+			l.addLost(r.indexed)
+		}
 	}
 	for _, r := range c.added {
 		l.addLive(tail, r.indexed)
-		l.countValue(r.pieceCount, 1)
+		l.addOwner(r.place(), r.owner)
 	}
+	l.applyRepairs(c)
 	for _, r := range c.replaced {
 		l.keepReplaced(r)
 	}
@@ -208,7 +223,10 @@ func (l *Log) apply(c *commit) {
 func (l *Log) forgetRecords() {
 	l.index, l.formerIndex, l.replaced.records = index{}, index{}, nil
 	l.usage.live, l.usage.kills = 0, 0
+	clear(l.owners)
 	clear(l.longValues)
+	clear(l.damage.values)
+	clear(l.damage.owed)
 	for _, g := range l.segments {
 		g.live, g.kills, g.killsByTarget = 0, 0, nil
 	}

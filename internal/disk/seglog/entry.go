@@ -132,8 +132,12 @@ func parseEntry(b []byte, id uint64, at place) (e entry, ok bool) {
 		return e, false
 	}
 	e.at, e.bytes = at, b[:e.size()]
-	_, seed := saltOf(id, at)
-	return e, binary.BigEndian.Uint32(b[tagBytes:]) == crc32.Update(seed, castagnoli, b[stampBytes:e.headBytes()])
+	return e, e.hasIntactHead(id)
+}
+
+func (e *entry) hasIntactHead(id uint64) bool {
+	_, seed := saltOf(id, e.at)
+	return binary.BigEndian.Uint32(e.bytes[tagBytes:]) == crc32.Update(seed, castagnoli, e.bytes[stampBytes:e.headBytes()])
 }
 
 func (e *entry) key() []byte   { return e.bytes[e.keyAt:][:e.keyBytes] }
@@ -151,6 +155,8 @@ func (e *entry) isRecord() bool { return e.kind >= MinKind }
 
 // isIndexed reports whether the index has the entry while it is live.
 func (e *entry) isIndexed() bool { return e.isRecord() || e.kind == kindPiece }
+
+func (e *entry) name() Name { return Name{e.kind, string(e.key())} }
 
 func (e *entry) hasName(n Name) bool { return e.kind == n.Kind && string(e.key()) == n.Key }
 

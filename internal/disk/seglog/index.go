@@ -19,6 +19,12 @@ type indexed struct {
 	location
 }
 
+// pieceBit is set in the hashes of pieces, and in no others. So the index shows which of the two an
+// unreadable entry is.
+const pieceBit = 1 << 31
+
+func (r indexed) isPiece() bool { return r.hash&pieceBit != 0 }
+
 // index maps the hash of a name to the locations of all records with that hash. It has no names, so
 // only the file shows which location, if any, belongs to a name.
 //
@@ -94,6 +100,19 @@ func (x *index) remove(r indexed) {
 
 func (x *index) has(r indexed) bool { return x.count > 0 && x.bucketOf(r.hash).find(r) >= 0 }
 
+// all iterates over the items.
+func (x *index) all(yield func(indexed) bool) {
+	var items []indexed
+	for i := range x.buckets {
+		items = x.buckets[i].appendItems(items[:0])
+		for _, r := range items {
+			if !yield(r) {
+				return
+			}
+		}
+	}
+}
+
 // appendAll appends the locations of a hash, oldest first.
 func (x *index) appendAll(all []location, hash uint32) []location {
 	if x.count == 0 {
@@ -114,7 +133,10 @@ func (l *Log) shorten(kind Kind, hash uint64) uint32 {
 	if l.options.HashBits != 0 {
 		short &= 1<<l.options.HashBits - 1
 	}
-	return short
+	if kind == kindPiece {
+		return short | pieceBit
+	}
+	return short &^ pieceBit
 }
 
 // addLive makes a record live. It is called with mu held.

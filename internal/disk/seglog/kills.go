@@ -41,6 +41,9 @@ func (l *Log) countKill(in *segment, record place, change int64) {
 	if !l.needsKill(in, record) {
 		return
 	}
+	if change < 0 && in.killsByTarget[record.segment()] == 0 { // Load could not read it
+		return
+	}
 	if in.killsByTarget == nil {
 		in.killsByTarget = make(map[uint32]int32)
 	}

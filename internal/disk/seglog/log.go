@@ -32,6 +32,10 @@ type Record struct {
 	// IsFlagged is a bit that Batch.Unflag clears in all records without rewriting them.
 	IsFlagged bool
 
+	// DamagedBytes is the length of the value of a record that was read, if that value is damaged.
+	// Value is then empty.
+	DamagedBytes int
+
 	// pieces takes the place of a long Value while the record is being written.
 	pieces pieceRange
 }
@@ -60,6 +64,12 @@ type Hooks struct {
 	OnReplace func([]Replaced)
 	// Warn receives problems that do not stop the log.
 	Warn func(error)
+	// OnDamage receives the first damage of each segment, and each damaged value once. Readers call
+	// it too, so it must not be changed after Load.
+	OnDamage func(error)
+	// IsAnchored reports whether the directory is in place, by a file that is not the log's. Probe
+	// replaces missing segments only then.
+	IsAnchored func() bool
 }
 
 // Log is an open log. Load must precede all reads, and Start all writes. The methods must not be
@@ -83,8 +93,11 @@ type Log struct {
 	// index has the live records, and formerIndex those in replaced.
 	index, formerIndex index
 	usage              usage
-	// longValues counts the live values with each number of pieces.
+	// owners has the live records with pieces, and longValues counts them by their number of
+	// pieces.
+	owners     map[place]*owner
 	longValues map[uint32]int
+	damage     damage
 	isStarted  bool
 	// hasReserve is false while the log keeps no reserve.
 	hasReserve bool
@@ -103,25 +116,33 @@ type Log struct {
 	// shown that it is durable. The page cache may drop them meanwhile: see rewriteEnd.
 	lastCommit []byte
 
+	// outdated has the records that Load has rejected, and that Start kills.
+	outdated []place
+
 	reserve  reserve
 	writer   writer
 	cleaner  cleaner
 	replaced replacedQueue
 	paths    pathCheck
+	idle     idleCheck
 }
 
 func newLog(o Options) *Log {
-	return &Log{options: o, seed: maphash.MakeSeed(), longValues: make(map[uint32]int), hasReserve: true}
+	l := &Log{options: o, seed: maphash.MakeSeed(), hasReserve: true}
+	l.owners, l.longValues = make(map[place]*owner), make(map[uint32]int)
+	l.damage.values, l.damage.owed = make(map[Name]bool), make(map[place]struct{})
+	return l
 }
 
-// State returns the state of the last batch that had one. The caller must not modify it.
+// State returns the state of the last batch that had one. The caller must not modify it. With a
+// Loss, it is the last readable one, or empty.
 func (l *Log) State() []byte { return l.about.state }
 
 // Batches returns the number of batches that the log has ever committed.
 func (l *Log) Batches() uint64 { return l.header.batches }
 
 // IsEmpty reports whether the log has no record. It needs no Load.
-func (l *Log) IsEmpty() bool { return l.header.digest == 0 }
+func (l *Log) IsEmpty() bool { return l.header.digest == 0 && l.Loss() == nil }
 
 // Close closes the files. It may be called concurrently with reads.
 func (l *Log) Close() (err error) {

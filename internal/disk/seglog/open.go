@@ -39,7 +39,8 @@ func Create(o Options, state []byte) error {
 	return l.adviseOnSpace(errors.Join(err, l.Close()), 0)
 }
 
-// Open opens a log, and reads its last commit and its metadata. It writes nothing.
+// Open opens a log, and reads its last commit and its metadata. It writes nothing. Damage is no
+// error: see Loss.
 func Open(o Options) (*Log, error) {
 	l := newLog(o)
 	if err := l.open(); err != nil {
@@ -53,8 +54,23 @@ func (l *Log) open() error {
 	if err != nil {
 		return err
 	}
+	if err = l.openIntact(numbers); errors.Is(err, fault.ErrDamaged) {
+		err = l.openRemains(numbers, err)
+	}
+	for _, number := range numbers {
+		if l.segment(number) == nil {
+			l.reserve.unlisted = append(l.reserve.unlisted, number)
+		}
+	}
+	l.reserve.found = spares
+	return err
+}
+
+// openIntact opens the segments of a log whose last commit and metadata are readable. Otherwise it
+// returns fault.ErrDamaged.
+func (l *Log) openIntact(numbers []uint32) error {
 	if len(numbers) == 0 {
-		return l.missing(filepath.Base(l.options.Prefix) + segmentInfix + "*")
+		return missing(l.options.Prefix + segmentInfix + "*")
 	}
 	last, err := l.openLast(numbers[len(numbers)-1])
 	if err == nil {
@@ -63,12 +79,6 @@ func (l *Log) open() error {
 	for _, g := range last {
 		l.enlist(g)
 	}
-	for _, number := range numbers {
-		if l.segment(number) == nil {
-			l.reserve.unlisted = append(l.reserve.unlisted, number)
-		}
-	}
-	l.reserve.found = spares
 	return err
 }
 
@@ -85,7 +95,7 @@ func (l *Log) openLast(number uint32) (last []*segment, err error) {
 	case err != nil:
 		return last, err
 	case h.isSeal:
-		return last, l.missing(l.pathOf(segmentInfix, number+1))
+		return last, missing(l.pathOf(segmentInfix, number+1))
 	case h.at != 0:
 		return last, nil
 	case number == 1:
@@ -122,8 +132,17 @@ func (l *Log) openEarlier(last *segment) error {
 	if !ok || e.kind != kindAbout || slices.Max(l.about.segments) != last.number {
 		return last.damaged("the metadata at offset %d is unreadable", l.header.aboutOffset)
 	}
-	for _, number := range l.about.segments[:len(l.about.segments)-1] {
+	return l.enlistAll(l.about.segments[:len(l.about.segments)-1])
+}
+
+// enlistAll opens and enlists segments, as far as they exist.
+func (l *Log) enlistAll(numbers []uint32) error {
+	for _, number := range numbers {
 		g, err := l.openListed(number)
+		if errors.Is(err, fault.ErrDamaged) {
+			l.damage.missing = append(l.damage.missing, err)
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -140,19 +159,24 @@ func (l *Log) openEarlier(last *segment) error {
 func (l *Log) openListed(number uint32) (*segment, error) {
 	g, err := l.openSegment(number, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = l.missing(l.pathOf(segmentInfix, number))
+		err = missing(l.pathOf(segmentInfix, number))
+	} else if vfs.IsUnreadable(err) {
+		err = fmt.Errorf("%w: %w", fault.ErrDamaged, err)
 	}
 	return g, err
 }
 
-func (l *Log) missing(path string) error {
-	advice := fault.OrReset(l.options.IsReadOnly)
-	return fmt.Errorf("%w: its segment %s is missing; put that file back%s", fault.ErrDamaged, filepath.Base(path), advice)
+func missing(path string) error {
+	return fmt.Errorf("%w: its segment %s is missing", fault.ErrDamaged, filepath.Base(path))
 }
 
 // Start makes what Load has found durable, and prepares the log for writes. Without a reserve, the
-// log takes no more space than it needs at the moment, and may use all of it.
+// log takes no more space than it needs at the moment, and may use all of it. Start returns any
+// Loss: see Heal.
 func (l *Log) Start(withReserve bool) error {
+	if err := l.Loss(); err != nil {
+		return err
+	}
 	if err := l.CheckPaths(); err != nil { // Load may have taken long
 		return err
 	}
@@ -160,12 +184,23 @@ func (l *Log) Start(withReserve bool) error {
 	if err := l.retry(l.rewriteEnd); err != nil {
 		return l.adviseOnSpace(err, 0)
 	}
+	return l.beginWrites(withReserve)
+}
+
+// beginWrites completes Start and Heal.
+func (l *Log) beginWrites(withReserve bool) error {
 	l.lastCommit = nil
 	l.mu.Lock()
+	if l.segment(l.header.cleaned.segment()) == nil { // it may be missing
+		l.header.cleaned = 0
+	}
 	l.isStarted, l.hasReserve = true, withReserve
 	l.mu.Unlock()
 	l.adoptUnlisted()
-	return l.restoreReserve()
+	if err := l.restoreReserve(); err != nil {
+		return err
+	}
+	return l.adviseOnSpace(l.killOutdated(), 0)
 }
 
 // rewriteEnd writes the last commit and the zeros after it again. They may be only in the page
@@ -183,28 +218,19 @@ func (l *Log) rewriteEnd() error {
 	return tail.file.Sync()
 }
 
-// rewrite writes a range of a segment again, and syncs it.
+// rewrite writes sectors that were read from a segment again, and syncs it. It omits those that
+// were unreadable.
 func (g *segment) rewrite(b []byte, at int64) error {
-	if _, err := g.file.WriteAt(b, at); err != nil {
-		return err
+	for len(b) > 0 {
+		n := 0
+		for n < len(b) && (g.damage.Load() == nil || !vfs.IsFiller(b[n:])) {
+			n += sectorSize
+		}
+		if _, err := g.file.WriteAt(b[:n], at); err != nil {
+			return err
+		}
+		n = min(n+sectorSize, len(b))
+		b, at = b[n:], at+int64(n)
 	}
 	return g.file.Sync()
-}
-
-// Probe writes and syncs without changing what is stored, and checks the files. It blocks and fails
-// where Commit would. A sync without a write may not reach the device.
-func (l *Log) Probe() error {
-	g := l.segment(l.header.at.segment())
-	if err := g.checkWitness(g.witness); err != nil {
-		return err
-	}
-	sector := make([]byte, sectorSize)
-	if err := g.read(sector, l.header.at.offset()); err != nil {
-		return err
-	}
-	if err := l.retry(func() error { return g.rewrite(sector, l.header.at.offset()) }); err != nil {
-		return l.adviseOnSpace(err, 0)
-	}
-	l.paths = pathCheck{}
-	return l.confirm()
 }

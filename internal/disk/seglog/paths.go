@@ -2,10 +2,7 @@ package seglog
 
 import (
 	"errors"
-	"fmt"
-	"io"
 	"io/fs"
-	"path/filepath"
 	"syscall"
 	"time"
 
@@ -31,24 +28,19 @@ func witnessOf(offset int64, sector []byte) witness {
 	return witness{offset, [headerBytes]byte(sector)}
 }
 
-// checkWitness returns fault.ErrDamaged unless the file has a witness, which may be zero.
+// checkWitness marks the segment unless the file has a witness, which may be zero.
 func (g *segment) checkWitness(w witness) error {
 	if w == (witness{}) {
 		return nil
 	}
 	found := witness{offset: w.offset}
-	if _, err := g.file.ReadAt(found.bytes[:], w.offset); err != nil && !errors.Is(err, io.EOF) {
+	if err := g.read(found.bytes[:], w.offset); err != nil {
 		return err
 	}
 	if found != w {
-		return Overwritten(g.path)
+		g.mark(g.damaged("it has changed at offset %d while the node was running", w.offset))
 	}
 	return nil
-}
-
-// Overwritten returns the error for a file that was changed in place.
-func Overwritten(path string) error {
-	return fmt.Errorf("%w: %s was overwritten while the node was running; %s", fault.ErrDamaged, filepath.Base(path), fault.ResetAdvice)
 }
 
 // CheckPath returns fault.ErrMissing unless a path leads to a file. The result is zero if the path
@@ -69,12 +61,17 @@ func CheckPath(fsys vfs.FS, path string, file vfs.Identity) (vfs.Info, error) {
 // checkTail returns nil if the paths of the log lead to its own directory.
 func (l *Log) checkTail() error {
 	_, err := CheckPath(l.options.FS, l.tail().path, l.tail().identity)
+	if errors.Is(err, fault.ErrMissing) && l.isAnchored() {
+		return nil
+	}
 	return err
 }
 
-// CheckPaths returns fault.ErrMissing if the path of a segment no longer leads to the open file,
-// and fault.ErrDamaged if the file was overwritten. It writes nothing, and may be called
-// concurrently with any method.
+func (l *Log) isAnchored() bool { return l.IsAnchored != nil && l.IsAnchored() }
+
+// CheckPaths returns fault.ErrMissing if the path of a segment no longer leads to the open file. A
+// file that was overwritten is damage, which Reclaim repairs. CheckPaths writes nothing, and may be
+// called concurrently with any method.
 func (l *Log) CheckPaths() error {
 	l.mu.RLock()
 	segments, witnesses := make([]*segment, len(l.segments)), make([]witness, len(l.segments))

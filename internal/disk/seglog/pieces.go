@@ -106,13 +106,14 @@ func (l *Log) commitPieces(pieces []Record) (count int, size int64, err error) {
 // errNoPiece means that the indexes lack a piece. That is no damage if its record has left them.
 var errNoPiece = errors.New("a piece of the value is missing")
 
-// locatePieces returns the pieces of a record. It reads only those whose hash is ambiguous.
-func (l *Log) locatePieces(r *reader, p pieceRange, withFormer bool) (all []indexed, err error) {
+// locatePieces returns the pieces of a record to a reader. It reads only those whose hash is
+// ambiguous.
+func (l *Log) locatePieces(r *reader, p pieceRange) (all []indexed, err error) {
 	var candidates []location
 	for i := range p.count {
 		name := p.id(i).name()
 		piece := indexed{hash: l.hashOf(name)}
-		candidates, _ = l.appendLocations(candidates[:0], piece.hash, withFormer)
+		candidates, _ = l.appendLocations(candidates[:0], piece.hash, true)
 		piece.location, err = l.choose(r, name, candidates)
 		if err != nil {
 			return nil, err
@@ -127,6 +128,11 @@ func (l *Log) choose(r *reader, name Name, candidates []location) (location, err
 	if len(candidates) == 1 {
 		return candidates[0], nil
 	}
+	return l.findByName(r, name, candidates)
+}
+
+// findByName reads the entries at some locations, and returns the first location with a name.
+func (l *Log) findByName(r *reader, name Name, candidates []location) (location, error) {
 	var failure error
 	for _, at := range candidates {
 		hasName, err := l.useEntry(r, name, at, func(*segment, *entry) error { return nil })
@@ -148,13 +154,13 @@ func (l *Log) joinPieces(g *segment, record *entry) (string, error) {
 	if all, _ := l.appendLocations(nil, self.hash, true); !slices.Contains(all, self.location) {
 		return "", errMoved
 	}
-	return "", missingPiece(g, record)
+	return "", g.damaged("the value of %.100q at offset %d lacks a piece", record.key(), record.at.offset())
 }
 
 func (l *Log) readPieces(in *segment, record *entry) (string, error) {
 	r, p := readers.Get().(*reader), record.pieces()
 	defer readers.Put(r)
-	all, err := l.locatePieces(r, p, true)
+	all, err := l.locatePieces(r, p)
 	if err != nil {
 		return "", err
 	}
@@ -164,7 +170,7 @@ func (l *Log) readPieces(in *segment, record *entry) (string, error) {
 	for i, piece := range all {
 		hasName, err := l.useEntry(r, p.id(uint32(i)).name(), piece.location, func(g *segment, e *entry) error {
 			if !e.hasIntactValue() {
-				return damagedValue(g, record.key(), e.at)
+				return damagedValue(g, string(record.key()), e.at)
 			}
 			value.Write(e.value())
 			checksum = crc32.Update(checksum, castagnoli, e.value())
@@ -175,7 +181,7 @@ func (l *Log) readPieces(in *segment, record *entry) (string, error) {
 		}
 	}
 	if value.Len() != int(p.valueBytes) || checksum != p.checksum {
-		return "", damagedValue(in, record.key(), record.at)
+		return "", damagedValue(in, string(record.key()), record.at)
 	}
 	return value.String(), nil
 }
@@ -190,29 +196,4 @@ func (l *Log) prefetch(pieces []indexed) (size int) {
 		size += int(piece.size)
 	}
 	return size
-}
-
-func missingPiece(g *segment, record *entry) error {
-	return g.damaged("the value of %.100q at offset %d lacks a piece", record.key(), record.at.offset())
-}
-
-// countValue adds change, which is 1 or -1, to the live values with a number of pieces. It is
-// called with mu held.
-func (l *Log) countValue(pieces uint32, change int) {
-	if pieces == 0 {
-		return
-	}
-	l.longValues[pieces] += change
-	if l.longValues[pieces] == 0 {
-		delete(l.longValues, pieces)
-	}
-}
-
-// longestValue returns about the length of the longest live value with pieces, or 0.
-func (l *Log) longestValue() int64 {
-	most := uint32(0)
-	for pieces := range l.longValues {
-		most = max(most, pieces)
-	}
-	return int64(most) * int64(l.pieceBytes())
 }

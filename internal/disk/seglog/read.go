@@ -22,15 +22,24 @@ var errMoved = errors.New("the record has moved")
 
 // decode makes r the record of an entry in a segment, after it has verified the value.
 func (l *Log) decode(r *Record, g *segment, e *entry) (err error) {
-	if !e.hasIntactValue() {
-		return damagedValue(g, e.key(), e.at)
-	}
-	*r = Record{Name: Name{e.kind, string(e.key())}, Body: e.body(), Value: string(e.value())}
-	r.IsFlagged = e.isFlagged && e.at >= l.unflagged()
-	if e.pieceCount > 0 {
+	*r = Record{Name: e.name(), Body: e.body(), IsFlagged: e.isFlagged && e.at >= l.unflagged()}
+	switch {
+	case e.pieceCount > 0:
 		r.Value, err = l.joinPieces(g, e)
+	case e.hasIntactValue():
+		r.Value = string(e.value())
+	default:
+		err = damagedValue(g, r.Key, e.at)
 	}
-	return err
+	if !errors.Is(err, fault.ErrDamaged) {
+		return err
+	}
+	if l.lookUp(g.number) == nil {
+		return errMoved
+	}
+	r.DamagedBytes = int(e.valueBytes) + int(e.pieces().valueBytes)
+	l.noteValue(r.Name, l.indexedOf(e), err)
+	return nil
 }
 
 // reader has the buffers of one goroutine.
@@ -78,13 +87,27 @@ func (r *reader) entry(g *segment, id uint64, at location) (entry, error) {
 	}
 	e, ok := parseEntry(b, id, at.place())
 	if !ok {
-		return e, g.damaged("checksum mismatch at offset %d", at.offset)
+		err = g.damaged("checksum mismatch at offset %d", at.offset)
+		g.mark(err)
 	}
-	return e, nil
+	return e, err
 }
 
-// Get calls f with the live record of a name, if there is one. It may be called concurrently with
-// any method but Load.
+// head is entry for a caller that needs no value, and expects a head of at most some bytes.
+func (r *reader) head(g *segment, id uint64, at location, expected int64) (entry, error) {
+	b, err := r.read(g, at, min(int64(at.size), expected))
+	if err != nil {
+		return entry{}, err
+	}
+	y, ok := parseLayout(b, id, at.place())
+	if e := (entry{y, at.place(), b}); ok && y.headBytes() <= int64(len(b)) && e.hasIntactHead(id) {
+		return e, nil
+	}
+	return r.entry(g, id, at)
+}
+
+// Get calls f with the live record of a name, if there is one. It returns fault.ErrDamaged if an
+// unreadable record may have the name. It may be called concurrently with any method but Load.
 func (l *Log) Get(name Name, f func(*Record) error) error {
 	return inParallel(1, func(r *reader, _ int) error {
 		return l.visit(r, name, false, func(record *Record) (bool, error) { return true, f(record) })
@@ -92,8 +115,9 @@ func (l *Log) Get(name Name, f func(*Record) error) error {
 }
 
 // Versions calls f with the index of each name and its live record, and then with the recently
-// replaced records of that name, newest first, until f returns true. f may run on several
-// goroutines. Versions may be called concurrently with any method but Load.
+// replaced records of that name, newest first, until f returns true. It passes over unreadable
+// records. f may run on several goroutines. Versions may be called concurrently with any method but
+// Load.
 func (l *Log) Versions(names []Name, f func(i int, r *Record) (isDone bool, err error)) error {
 	return inParallel(len(names), func(r *reader, i int) error {
 		return l.visit(r, names[i], true, func(record *Record) (bool, error) { return f(i, record) })
@@ -115,19 +139,24 @@ func (l *Log) visitOnce(r *reader, name Name, withFormer bool, f func(*Record) (
 	if len(r.locations) == 0 && l.isClosed() {
 		return fault.ErrClosed
 	}
+	var damage error
 	for i, at := range slices.Backward(r.locations) {
 		record, err := l.readAt(r, name, at)
-		if err != nil && i >= formers { // a former record is garbage, so its damage does not matter
+		switch {
+		case errors.Is(err, fault.ErrDamaged):
+			damage = err
+		case err != nil && i >= formers: // a former record is garbage, and may be gone
 			return err
-		}
-		if record == nil {
-			continue
-		}
-		if isDone, err := f(record); isDone || err != nil {
-			return err
+		case record != nil:
+			if isDone, err := f(record); isDone || err != nil {
+				return err
+			}
 		}
 	}
-	return nil
+	if withFormer {
+		return nil
+	}
+	return damage
 }
 
 // appendLocations appends the locations of a hash, first those of any replaced records, whose

@@ -1,5 +1,7 @@
 package seglog
 
+import "bytes"
+
 // This file finds the last complete commit of a segment.
 
 // findEnd sets the end of a segment to that of its last sector that is not blank.
@@ -15,17 +17,18 @@ func (g *segment) findEnd() error {
 	return err
 }
 
-// lastHeader returns the last intact header before an offset; zero if there is none.
-func (l *Log) lastHeader(g *segment, before int64) (h header, err error) {
+// lastHeader returns the last intact header before an offset, and its witness; zero if there is
+// none.
+func (l *Log) lastHeader(g *segment, before int64) (h header, w witness, err error) {
 	at, err := g.lastSector(before, func(at int64, sector []byte) (ok bool) {
 		h, ok = parseHeader(sector, l.options.ID, placeOf(g.number, at))
-		g.witness = witnessOf(at, sector)
+		w = witnessOf(at, sector)
 		return ok
 	})
 	if at < 0 {
-		h, g.witness = header{}, witness{}
+		return header{}, witness{}, err
 	}
-	return h, err
+	return h, w, err
 }
 
 // recover returns the header of the last commit of a segment that is not torn, or zero, and sets
@@ -35,21 +38,21 @@ func (l *Log) recover(g *segment) (h header, hasRemains bool, err error) {
 		return h, false, err
 	}
 	written := g.end
-	if h, err = l.lastHeader(g, written); err != nil {
+	if h, g.witness, err = l.lastHeader(g, written); err != nil {
 		return h, false, err
 	}
 	isTorn, err := l.isTorn(g, &h, written)
 	if isTorn {
 		h, err = l.headerBefore(g, h.at.offset())
-	} else if err == nil && h.end() < written {
+	} else if err == nil && h.end() < written && !h.isSeal {
 		err = checkBlank(g, h.end()) // only a torn commit that lacks its header may follow
 	}
 	g.end = h.end()
 	return h, g.end < written, err
 }
 
-// isTorn reports whether the commit of the last header is torn, and returns an error if it is
-// damaged. written is the offset from which the file has only zeros.
+// isTorn reports whether the commit of the last header is torn. If it is damaged instead, Load
+// finds out what that costs. written is the offset from which the file has only zeros.
 func (l *Log) isTorn(g *segment, h *header, written int64) (bool, error) {
 	if h.at == 0 {
 		return false, nil
@@ -57,44 +60,35 @@ func (l *Log) isTorn(g *segment, h *header, written int64) (bool, error) {
 	if !h.isSeal && g.length < int64(h.fileLength) { // a sealed file may have been trimmed
 		return false, g.damaged("it has %d bytes, expected %d", g.length, h.fileLength)
 	}
-	r := l.newScanner(int64(h.length)).reset(g, h.at.offset(), min(h.end(), g.length))
-	for e, ok := r.next(); ok && r.damage == nil; e, ok = r.next() {
-		if !e.hasIntactValue() {
-			r.damage = damagedValue(g, e.key(), e.at)
-		}
-	}
-	if r.err != nil {
-		return false, r.err
+	commit := make([]byte, min(h.end(), g.length)-h.at.offset())
+	if err := g.read(commit, h.at.offset()); err != nil {
+		return false, err
 	}
 	// A later commit shows that this one was synced.
-	commit := r.view(h.at.offset(), r.end-h.at.offset())
 	if written <= h.end() && countBlank(commit) > h.blankSectors {
 		return true, nil
 	}
 	l.lastCommit = commit
-	return false, r.damage
+	return false, nil
 }
 
 // headerBefore returns the header of the commit that ends at an offset, or zero if that is 0.
-func (l *Log) headerBefore(g *segment, offset int64) (header, error) {
-	h, err := l.lastHeader(g, offset)
+func (l *Log) headerBefore(g *segment, offset int64) (h header, err error) {
+	h, g.witness, err = l.lastHeader(g, offset)
 	if err == nil && h.end() != offset {
 		err = g.damaged("the commit before offset %d is unreadable", offset)
 	}
 	return h, err
 }
 
+// checkBlank returns an error if a sector may have had a header. A flipped bit does not count.
 func checkBlank(g *segment, offset int64) error {
 	sector := make([]byte, sectorSize)
-	if err := g.read(sector, offset); err != nil || isBlank(sector) {
+	if err := g.read(sector, offset); err != nil || bytes.Count(sector, []byte{0}) >= sectorSize-1 {
 		return err
 	}
 	if offset == 0 {
 		return g.damaged("it is corrupt, or belongs to another data directory")
 	}
 	return g.damaged("checksum mismatch at offset %d", offset)
-}
-
-func damagedValue(g *segment, key []byte, at place) error {
-	return g.damaged("checksum mismatch in the value of %.100q at offset %d", key, at.offset())
 }

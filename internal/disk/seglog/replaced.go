@@ -18,9 +18,12 @@ type Replaced struct {
 	until int64
 }
 
-// Read returns the record, or nil if it is unreadable.
+// Read returns the record, or nil if it is unreadable or its value is damaged.
 func (r *Replaced) Read() *Record {
 	record, _ := r.log.readAt(new(reader), r.Name, r.location)
+	if record == nil || record.DamagedBytes > 0 {
+		return nil
+	}
 	return record
 }
 

@@ -1,6 +1,10 @@
 package seglog
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
+)
 
 // scanner reads the entries of a segment in order, and passes over damage.
 type scanner struct {
@@ -84,7 +88,24 @@ func (r *scanner) skip() {
 	if r.damage == nil {
 		r.damage = r.segment.damaged("checksum mismatch at offset %d", r.at)
 	}
-	r.at, r.isLost = r.at+1, true
+	step := int64(1)
+	if r.at%sectorSize == 0 && r.end-r.at >= sectorSize {
+		if sector := r.view(r.at, sectorSize); sector != nil && (isBlank(sector) || vfs.IsFiller(sector)) {
+			step = sectorSize
+		}
+	}
+	r.at, r.isLost = r.at+step, true
+}
+
+// checkSeal notes it as damage if the scanned segment does not end with a seal.
+func (r *scanner) checkSeal() {
+	if r.damage != nil || r.err != nil {
+		return
+	}
+	h, _, err := r.segment.log.lastHeader(r.segment, r.end)
+	if r.err = err; err == nil && (!h.isSeal || h.end() != r.end) {
+		r.damage = r.segment.damaged("it ends without a seal at offset %d", r.end)
+	}
 }
 
 // lastSector returns the offset of the last sector before an offset for which match is true, or -1.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/paxoskv/paxoskv/internal/disk/fault"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
@@ -30,6 +31,12 @@ type segment struct {
 	path     string
 	file     vfs.File
 	identity vfs.Identity
+	log      *Log
+
+	// damage is the first that was found outside the bytes of a value, or a read error. isCondemned
+	// makes the cleaner retire the segment, whatever its garbage is. Any goroutine may set them.
+	damage      atomic.Pointer[error]
+	isCondemned atomic.Bool
 
 	// The other fields are guarded like those of Log.
 
@@ -42,6 +49,8 @@ type segment struct {
 	kills         int64
 	killsByTarget map[uint32]int32
 	witness       witness
+	// isMisplaced reports that the path has stopped leading to the file.
+	isMisplaced bool
 }
 
 // needed returns the bytes that the cleaner has to move.
@@ -58,11 +67,14 @@ func (g *segment) damaged(format string, arguments ...any) error {
 	return fmt.Errorf("%w: %s: %s", fault.ErrDamaged, filepath.Base(g.path), fmt.Sprintf(format, arguments...))
 }
 
-// read fills b from an offset.
+// read fills b from an offset. Unreadable sectors are no error: they mark the segment, and get a
+// content that fails the checksums.
 func (g *segment) read(b []byte, at int64) error {
-	_, err := g.file.ReadAt(b, at)
-	if errors.Is(err, io.EOF) {
-		return g.damaged("the file is truncated")
+	damage, err := vfs.ReadAround(g.file, b, at)
+	if errors.Is(damage, io.EOF) {
+		g.mark(g.damaged("the file is truncated before offset %d", at+int64(len(b))))
+	} else if damage != nil {
+		g.mark(g.damaged("a read of %d bytes at offset %d has failed: %v", len(b), at, damage))
 	}
 	return err
 }
@@ -94,8 +106,15 @@ func (l *Log) enlist(g *segment) {
 	u.end, u.length, u.slack = u.end+g.end, u.length+g.length, u.slack+g.slack()
 }
 
-// delist removes a segment that has nothing needed. It is called with mu held.
+// delist removes a segment that has no live record. It is called with mu held. Any kills that it
+// still has were unreadable. Their records are unknown, so the segments of those must go too.
 func (l *Log) delist(g *segment) {
+	for target, count := range g.killsByTarget {
+		if count > 0 {
+			l.segment(target).isCondemned.Store(true)
+		}
+	}
+	l.usage.kills -= g.kills
 	l.setExtent(g, 0, 0)
 	l.segments = slices.DeleteFunc(l.segments, func(other *segment) bool { return other == g })
 	l.forgetKills(g.number)
@@ -127,7 +146,7 @@ func pathOf(prefix, infix string, number uint32) string {
 
 // openSegment opens the file of a segment. create is os.O_CREATE or 0.
 func (l *Log) openSegment(number uint32, create int) (*segment, error) {
-	g, flag := &segment{number: number, path: l.pathOf(segmentInfix, number)}, os.O_RDWR|create
+	g, flag := &segment{number: number, path: l.pathOf(segmentInfix, number), log: l}, os.O_RDWR|create
 	if l.options.IsReadOnly {
 		flag = os.O_RDONLY
 	}

@@ -33,7 +33,8 @@ const (
 type Space struct {
 	// Files is what the files occupy, with the garbage and the reserve.
 	Files int64
-	// Used is the size of the live records. Before Start, it includes the garbage.
+	// Used is the size of the live records. Before Start, it includes the garbage. A log with a
+	// Loss counts as started once it is loaded.
 	Used int64
 	// Room is how much Used can still grow: the available bytes of the file system and the garbage,
 	// less what the reserve lacks and what the cleaner cannot free. It is never negative.
@@ -51,7 +52,7 @@ func (l *Log) Space() Space {
 	defer l.mu.RUnlock()
 	u := &l.usage
 	s := Space{Files: u.length + u.spares, Used: u.end}
-	if !l.isStarted {
+	if !l.isStarted && (l.damage.loss == nil || !l.damage.isLoaded) {
 		return s
 	}
 	s.Used, s.Volume = u.live, l.volume.Load()

@@ -35,6 +35,7 @@ type writer struct {
 // write appends a commit to the tail, which must have room for it, and applies it.
 func (l *Log) write(c *commit) error {
 	g, w := l.tail(), &l.writer
+	c.header.digest = l.header.digest ^ l.takeRestored(c.endsLoss)
 	c.finish(l.segments)
 	end, zeros := c.header.end(), int64(0)
 	w.meanBytes += (int64(len(c.bytes)) - w.meanBytes) / 8

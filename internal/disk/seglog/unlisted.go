@@ -16,7 +16,10 @@ import (
 // unlist closes a retired segment.
 func (l *Log) unlist(g *segment) {
 	l.closeUnneeded(g.file, g.path)
-	l.reserve.unlisted, l.reserve.isDue = append(l.reserve.unlisted, g.number), true
+	l.reserve.isDue = true
+	if !g.isMisplaced { // otherwise a file with its path is not the log's
+		l.reserve.unlisted = append(l.reserve.unlisted, g.number)
+	}
 }
 
 // closeUnneeded closes a file whose content does not matter. If the program has dropped its

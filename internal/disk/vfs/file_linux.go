@@ -8,6 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// fileSystemErrors are the errors of a file whose metadata is corrupt.
+var fileSystemErrors = []error{unix.EUCLEAN}
+
 // disableReadahead makes reads through f fetch only the pages that they request.
 func disableReadahead(f *os.File) {
 	_ = control(f, "fadvise", func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_RANDOM) }) // only advice
@@ -20,6 +23,13 @@ func prefetch(f *os.File, at, length int64) {
 			return unix.Fadvise(fd, at, min(maxAdvised, end-at), unix.FADV_WILLNEED)
 		})
 	}
+}
+
+// evict extends the range to whole pages, because Linux keeps the others.
+func evict(f *os.File, at, length int64) {
+	page := int64(os.Getpagesize())
+	from, to := at/page*page, (at+length+page-1)/page*page
+	_ = control(f, "fadvise", func(fd int) error { return unix.Fadvise(fd, from, to-from, unix.FADV_DONTNEED) }) // only advice
 }
 
 func allocate(f *os.File, at, length int64) error {

@@ -9,9 +9,13 @@ import (
 
 // These functions use system calls that only Linux has: see file_linux.go.
 
+var fileSystemErrors []error
+
 func disableReadahead(*os.File) {}
 
 func prefetch(*os.File, int64, int64) {}
+
+func evict(*os.File, int64, int64) {}
 
 func allocate(*os.File, int64, int64) error { return errors.ErrUnsupported }
 

@@ -16,6 +16,9 @@ import (
 // noSpaceErrors are the errors of a full disk and of a full quota.
 var noSpaceErrors = []error{unix.ENOSPC, unix.EDQUOT}
 
+// deviceErrors are the errors of a bad sector and of a failed checksum.
+var deviceErrors = []error{unix.EIO, unix.EBADMSG, unix.EILSEQ}
+
 // noDescriptorErrors are the errors of too many open files.
 var noDescriptorErrors = []error{unix.EMFILE, unix.ENFILE}
 

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"math"
 	"os"
+	"syscall"
 
 	"golang.org/x/sys/windows"
 
@@ -13,6 +14,10 @@ import (
 
 // noSpaceErrors are the errors of a full disk and of a full quota.
 var noSpaceErrors = []error{windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_FULL, windows.ERROR_DISK_QUOTA_EXCEEDED}
+
+// deviceErrors are the errors of a bad sector and of a failed checksum.
+var deviceErrors = []error{syscall.EIO, windows.ERROR_CRC, windows.ERROR_SECTOR_NOT_FOUND, windows.ERROR_READ_FAULT,
+	windows.ERROR_IO_DEVICE, windows.ERROR_DEVICE_HARDWARE_ERROR, windows.ERROR_DATA_CHECKSUM_ERROR, windows.ERROR_FILE_CORRUPT}
 
 // noDescriptorErrors are the errors of too many open files.
 var noDescriptorErrors = []error{windows.ERROR_TOO_MANY_OPEN_FILES}

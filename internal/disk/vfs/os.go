@@ -89,6 +89,8 @@ func (f osFile) Deallocate(at, length int64) error { return deallocate(f.File, a
 
 func (f osFile) Prefetch(at, length int64) { prefetch(f.File, at, length) }
 
+func (f osFile) Evict(at, length int64) { evict(f.File, at, length) }
+
 func (f osFile) Lock(isShared bool) error {
 	for end := time.Now().Add(lockTimeout); ; time.Sleep(10 * time.Millisecond) {
 		err := tryLock(f.File, isShared)

@@ -62,6 +62,9 @@ type File interface {
 	Deallocate(at, length int64) error
 	// Prefetch starts to read a range into the page cache. Other reads have no readahead.
 	Prefetch(at, length int64)
+	// Evict drops a range from the page cache if the system allows that, so that the next read of
+	// it reaches the device.
+	Evict(at, length int64)
 	// Lock locks the file until it is closed or the process exits, or returns fault.ErrLocked.
 	Lock(isShared bool) error
 }

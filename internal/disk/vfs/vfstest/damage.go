@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 )
@@ -49,6 +50,18 @@ func (s *FS) RevertSector(path string, at int64) (isReverted bool) {
 		}
 	})
 	return isReverted
+}
+
+// BreakSector makes the reads of the sector that has the byte at an offset fail with EIO, until a
+// write of it is durable.
+func (s *FS) BreakSector(path string, at int64) {
+	s.damage(path, at, func(n *inode, _ []byte) { n.unreadable = append(n.unreadable, at/vfs.SectorSize) })
+}
+
+func (n *inode) isUnreadable(at, length int64) bool {
+	return length > 0 && slices.ContainsFunc(n.unreadable, func(index int64) bool {
+		return at/vfs.SectorSize <= index && index*vfs.SectorSize < at+length
+	})
 }
 
 func (s *FS) damage(path string, at int64, change func(n *inode, sector []byte)) {

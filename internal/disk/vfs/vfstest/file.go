@@ -38,6 +38,10 @@ func (f *file) ReadAt(into []byte, at int64) (n int, err error) {
 			return syscall.EINVAL
 		}
 		n = int(max(0, min(int64(len(into)), f.inode.length-at)))
+		if f.inode.isUnreadable(at, int64(n)) {
+			n = 0
+			return syscall.EIO
+		}
 		f.inode.cached.read(into[:n], at)
 		f.fs.counters.BytesRead += int64(n)
 		return nil
@@ -113,6 +117,8 @@ func (f *file) Stat() (info vfs.Info, err error) {
 }
 
 func (f *file) Prefetch(int64, int64) {}
+
+func (f *file) Evict(int64, int64) {}
 
 func (f *file) Lock(isShared bool) error {
 	return f.call(OpRead, unlessInjected(func() error {

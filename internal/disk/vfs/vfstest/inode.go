@@ -85,8 +85,10 @@ type inode struct {
 	unsynced              []fileChange
 	// replaced has, for each sector, the last content other than zeros that the disk has replaced.
 	replaced sectors
-	blocks   []block
-	copies   []int64 // the blocks that have a second copy until the next sync
+	// unreadable has the indexes of the sectors whose reads fail.
+	unreadable []int64
+	blocks     []block
+	copies     []int64 // the blocks that have a second copy until the next sync
 }
 
 // A fileChange writes a sector or sets the length.
@@ -140,6 +142,7 @@ func (n *inode) persist(c fileChange) {
 			n.replaced.set(c.at, old)
 		}
 		n.durable.set(c.at, c.content)
+		n.unreadable = slices.DeleteFunc(n.unreadable, func(index int64) bool { return index == c.at })
 	case truncated:
 		n.durable.cut(c.at)
 		n.durableLength = c.at
@@ -196,7 +199,7 @@ func newLottery(random *rand.Rand) (isKept func() bool) {
 
 func (n *inode) clone() *inode {
 	c := *n
-	c.opened = 0
+	c.opened, c.unreadable = 0, slices.Clone(n.unreadable)
 	c.cached, c.durable, c.replaced = slices.Clone(n.cached), slices.Clone(n.durable), slices.Clone(n.replaced)
 	c.unsynced, c.blocks, c.copies = slices.Clone(n.unsynced), slices.Clone(n.blocks), slices.Clone(n.copies)
 	return &c
