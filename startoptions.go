@@ -126,6 +126,13 @@ func HandoverTimeout(d time.Duration) StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.HandoverTimeout = cmp.Or(d, driver.NoHandover) })
 }
 
+// ScrubInterval sets the time within which a node with a [DataDir] verifies all its stored data, in
+// the background, and repairs the damage that it finds. The default, which zero or less selects, is
+// seven days. A restart does not postpone the scrub.
+func ScrubInterval(d time.Duration) StartOption {
+	return startOption(func(o *startOptions) { o.node.Store.ScrubInterval = d })
+}
+
 // Cookie sets the shared secret with which the nodes authenticate each other.
 func Cookie(secret string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Links.Cookie = secret })

@@ -88,6 +88,9 @@ type Options struct {
 	// HandoverTimeout limits how long a clean stop waits for other nodes (see
 	// paxoskv.HandoverTimeout); 0 means 20 s, and a negative value disables the wait.
 	HandoverTimeout time.Duration
+	// ScrubInterval is the time within which the node verifies all data in DataDir (see
+	// paxoskv.ScrubInterval); 0 means seven days.
+	ScrubInterval time.Duration
 	// Traces receives OpenTelemetry spans (see paxoskv.Traces); nil disables tracing.
 	Traces trace.TracerProvider
 	// Registry gets the store's metrics (see paxoskv.Registry), and after a restart those of the
@@ -152,5 +155,5 @@ func Cluster(o Options) gen.SupervisorBehavior {
 	return actors.Cluster(driver.Options{Size: o.Size, DataDir: o.DataDir, Join: typed.List(o.Join),
 		IgnoreRefusals: o.IgnoreRefusals, NoBootstrap: o.NoBootstrap, Standby: o.Standby, NoSeat: o.NoSeat,
 		Limits: driver.Limits(o.Limits), Logger: o.Logger, HandoverTimeout: o.HandoverTimeout, Traces: o.Traces,
-		OnStart: boot.Embedded(o.Discover, o.Registry)})
+		ScrubInterval: o.ScrubInterval, OnStart: boot.Embedded(o.Discover, o.Registry)})
 }

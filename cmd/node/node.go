@@ -43,7 +43,8 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 	on, wire, err := boot.Node(ctx, cfg.Name, boot.Options{DataDir: cfg.DataDir, Links: links, Join: cfg.Join, Discover: cfg.Discover,
 		Application: actors.Standalone(cfg.Buckets, cfg.Emptiable),
 		Store: driver.Options{Size: cfg.Size, Limits: cfg.Limits, Logger: log, IgnoreRefusals: cfg.IgnoreRefusals,
-			NoBootstrap: cfg.NoBootstrap, Standby: cfg.Standby, NoSeat: cfg.NoSeat, HandoverTimeout: cfg.HandoverTimeout},
+			NoBootstrap: cfg.NoBootstrap, Standby: cfg.Standby, NoSeat: cfg.NoSeat, HandoverTimeout: cfg.HandoverTimeout,
+			ScrubInterval: cfg.ScrubInterval},
 		HTTP: cfg.Web.Addr, Token: cfg.Web.Token, WriteToken: cfg.Web.WriteToken, AccessFile: cfg.Web.AccessFile,
 		Certificate: web.KeyPair{Cert: cfg.Web.Cert, Key: cfg.Web.Key}, Profiles: profileHandler(cfg.Web)})
 	if errors.Is(err, dist.ErrNameTaken) {

@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -92,3 +93,14 @@ func (x listener) Read(key paxos.Key) (wait func() (paxos.Result, error)) {
 }
 
 func (listener) IsGeneration(tie paxos.Tie) bool { return IsGeneration(tie) }
+
+func (listener) DescribeKey(key paxos.Key) string {
+	switch name := BucketNameOf(key); name {
+	case DefaultBucket:
+		return describeKey(key)
+	case "":
+		return describeKey(key) + " of the store itself"
+	default:
+		return fmt.Sprintf("%s in the bucket %q", describeKey(key), name)
+	}
+}

@@ -35,6 +35,10 @@ func full() status.Report {
 
 		EntityHosts: []status.EntityHost{{Kind: "accounts", Node: "node2@127.0.0.1", State: "draining"}}, MoreEntityHosts: 2,
 
+		Scrubs: status.Scrubs{Interval: 7, Overdue: true, Requested: true, Error: "no", Running: status.Scrub{Began: 5, Remaining: 1 << 40},
+			Completed: status.Scrub{Began: 1, Ended: 2, Verified: 1 << 40, Found: 3}},
+		Damage: status.Damage{LostState: "gone", Incidents: 1, Repaired: 2, Unrepaired: 4, Lost: 3, LostKeys: []string{"Zoë"}},
+
 		OwnSettings: []status.Number{{Name: "limit stored", Value: 1 << 40}},
 		Room:        status.Room{Stored: 9, Resources: []status.Fill{{Name: "disk", Used: 8, Most: 7}}, Full: true, Cause: "disk"},
 		Usage: status.Census{Counted: true, Age: 5, Buckets: []status.Group{{Name: "b", Keys: 1, Bytes: 1 << 40}},
@@ -63,7 +67,7 @@ func normal(r status.Report) status.Report {
 		r.OlderSeeds, r.OwnSettings, r.Room.Resources = []string{}, []status.Number{}, []status.Fill{}
 		r.Usage = status.Census{Buckets: []status.Group{}, Prefixes: []status.Group{}, Kinds: []status.Group{}}
 		r.EntityHosts, r.Unhosted, r.Files = []status.EntityHost{}, []status.Number{}, []status.File{}
-		r.Backlogs = []status.Backlog{}
+		r.Backlogs, r.Damage.LostKeys = []status.Backlog{}, []string{}
 		r.Budgets, r.Sessions, r.UnknownBuckets = []status.Budget{}, []status.Number{}, []status.UnknownBucket{}
 	}
 	return r

@@ -194,6 +194,7 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 	d.updateMonitor(monitoredTies(n.View()))
 	n.Resume(now(), proposerID, o.Storage.Runs(), o.Storage.Marks(), out)
 	d.syncUnconnected(n, out)
+	d.startScrubber(o.Storage, o.ScrubInterval)
 	return nil
 }
 

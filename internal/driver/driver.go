@@ -91,6 +91,11 @@ type Driver struct {
 
 	measuring measuring
 
+	// scrubber is nil unless a storage that supports scrubs is loaded.
+	scrubber  atomic.Pointer[scrubber]
+	lostKeys  lostKeys
+	damageLog damageLog
+
 	dials   dials
 	redials redials
 
@@ -133,6 +138,9 @@ type Options struct {
 	Storage disk.Store
 	// DataDir is an alternative to Storage: a directory that the driver opens when it starts.
 	DataDir string
+	// ScrubInterval is the time within which a scrub of the storage completes after the last one;
+	// zero or less means DefaultScrubInterval.
+	ScrubInterval time.Duration
 	// IgnoreRefusals allows the bootstrap of an empty cluster although the handshake with a
 	// running, configured peer is rejected.
 	IgnoreRefusals bool
@@ -300,8 +308,8 @@ func (d *Driver) View(f func(v machine.View)) {
 	}
 }
 
-// Tick repairs missed network events, dials disconnected members, logs why there is no quorum, and
-// polls the members' clocks. The cluster service calls it a few times a second.
+// Tick repairs missed network events, dials disconnected members, logs the repairs and why there
+// is no quorum, and polls the members' clocks. The cluster service calls it a few times a second.
 func (d *Driver) Tick() {
 	d.Network()
 	d.redial()
@@ -309,6 +317,7 @@ func (d *Driver) Tick() {
 	d.refresh()
 	d.logMissingMembers()
 	d.logBlockedBootstrap()
+	d.logDamage()
 	d.Clocks.Poll()
 }
 

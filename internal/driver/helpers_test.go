@@ -26,6 +26,7 @@ func (noBuckets) Adopted()                                     {}
 func (noBuckets) Recall(paxos.Key) *paxos.Entry                { return nil }
 func (noBuckets) Read(paxos.Key) func() (paxos.Result, error)  { return nil }
 func (noBuckets) SurveyFirst([]paxos.Key, bool) []paxos.Result { return make([]paxos.Result, 1) }
+func (noBuckets) DescribeKey(key paxos.Key) string             { return string(key) }
 func (noBuckets) IsGeneration(tie paxos.Tie) bool              { return tie.Kind == paxos.TieKey }
 
 // openScope accepts every call.

@@ -26,6 +26,8 @@ type Listener interface {
 	// IsGeneration reports whether a tie binds an entry to the generation of its bucket. It must
 	// not call the driver.
 	IsGeneration(paxos.Tie) bool
+	// DescribeKey names a key for an operator, on one line.
+	DescribeKey(paxos.Key) string
 }
 
 // A Scope has the callbacks that all calls of one bucket share. They run during a step of the state

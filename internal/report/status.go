@@ -34,6 +34,7 @@ func Of(s *bucket.Store) status.Report {
 		}
 		r.Settings = settings(d.Timing, s.Driver.Limits())
 	})
+	r.Scrubs, r.Damage = s.Driver.Integrity()
 	r.OwnSettings, r.Room = ownSettings(s.Driver.Limits()), status.RoomOf(s.Driver.Capacity())
 	addConnections(&r, s.Driver.Peers().Transport())
 	addClocks(&r, d.Clocks)

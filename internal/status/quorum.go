@@ -22,6 +22,9 @@ const AdviceAfterTotalLoss = "To bootstrap an empty cluster, restart without --n
 // WithoutQuorum explains why the node has no quorum: how many members are connected, and why the
 // others are not.
 func (r *Report) WithoutQuorum() string {
+	if r.Damage.LostState != "" {
+		return "the data directory of this node is damaged, and " + AdviceForLostState
+	}
 	if r.Withheld != "" {
 		return r.Withheld + ". " + Unite
 	}

@@ -45,7 +45,9 @@ type Report struct {
 	DiskNoSpace string `etf:"disk_no_space" json:"disk_no_space,omitempty"`
 	// RolledBack reports that the data directory lacks writes that the member had made. It cannot
 	// vote until it has rejoined.
-	RolledBack bool `etf:"rolled_back" json:"rolled_back"`
+	RolledBack bool   `etf:"rolled_back" json:"rolled_back"`
+	Scrubs     Scrubs `etf:"scrubs" json:"scrubs,omitzero"`
+	Damage     Damage `etf:"damage" json:"damage,omitzero"`
 	// Port is the distribution port; 0 if unknown. Mapper is the port of the EPMD with which the
 	// node is registered; 0 if there is none.
 	Port   int `etf:"port" json:"port"`

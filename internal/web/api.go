@@ -73,5 +73,6 @@ func clusterOf(r status.Report) cluster {
 func statusBody(r status.Report) status.Report {
 	r.Files, r.OlderSeeds, r.DeclinesBootstrap = nil, nil, false
 	r.Budgets, r.Sessions, r.UnknownBuckets, r.Unhosted, r.Backlogs = nil, nil, nil, nil, nil
+	r.Scrubs, r.Damage = status.Scrubs{}, status.Damage{}
 	return r
 }

@@ -59,6 +59,8 @@ type Config struct {
 
 	// HandoverTimeout is how long a stopping member waits while other nodes need it.
 	HandoverTimeout time.Duration
+	// ScrubInterval is the time within which the node verifies all data in DataDir.
+	ScrubInterval time.Duration
 
 	// Nodes is the number of nodes that a launcher ("paxoskv local") starts.
 	Nodes int

@@ -55,6 +55,7 @@ func TestFlagsSetConfigFields(t *testing.T) {
 		"--listen [::]":                     func(c *config.Config) { c.Listen = "::" },
 		"--data-dir /data/1":                func(c *config.Config) { c.DataDir = "/data/1" },
 		"--allow-file /etc/allow":           func(c *config.Config) { c.AllowFile = "/etc/allow" },
+		"--scrub-interval 1d":               func(c *config.Config) { c.ScrubInterval = 24 * time.Hour },
 		"--handover-timeout 1m":             func(c *config.Config) { c.HandoverTimeout = time.Minute },
 		"--log-level debug":                 func(c *config.Config) { c.LogLevel = slog.LevelDebug },
 		"--limits key=4096,value=64K,learned=1G": func(c *config.Config) {
@@ -74,7 +75,8 @@ func TestFlagsSetConfigFields(t *testing.T) {
 			c.Routed, c.Port, c.Ports = true, 2, map[string]int{"a@h": 1, "b@i": 2}
 		},
 	} {
-		want := config.Config{Host: "127.0.0.1", Ports: map[string]int{}, Size: 3, Nodes: 3, HandoverTimeout: driver.DefaultHandoverTimeout}
+		want := config.Config{Host: "127.0.0.1", Ports: map[string]int{}, Size: 3, Nodes: 3, HandoverTimeout: driver.DefaultHandoverTimeout,
+			ScrubInterval: driver.DefaultScrubInterval}
 		change(&want)
 		require.Equal(t, want, parse(t, line), line)
 	}

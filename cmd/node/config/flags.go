@@ -46,6 +46,8 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 		"; stored is the quota for the data, and cache the memory for values on disk; see docs/reference/limits.md", c.setLimits)
 	f.Func("data-dir", "store data in `DIR`; see docs/operating/persistence.md (default in memory)",
 		func(s string) error { return errors.Join(path(&c.DataDir)(s), errorIf(c.DataDir == "", "it is empty")) })
+	Duration(f, &c.ScrubInterval, "scrub-interval", driver.DefaultScrubInterval,
+		"verify all data in --data-dir at least once per `TIME`, such as 1d; see docs/operating/disk-failure.md")
 	f.Func("log-level", "log `LEVEL`: debug, info, warn or error (default info; with local, warn)", c.setLevel)
 	f.Func("http", "serve the status page, metrics and HTTP API at `HOST:PORT` (with local, on consecutive ports); see docs/operating/monitoring.md", c.setHTTP)
 	f.StringVar(&c.Web.Token, "http-token", "", "`SECRET` access token for HTTP reads; remote clients need it or a client certificate")
