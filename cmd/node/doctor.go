@@ -38,7 +38,9 @@ const doctorHelp = `Diagnoses a cluster without joining it, and prints each prob
 
 The findings come first, the most severe at the top, and then a table of the nodes. LINKS counts a node's connections to
 other store nodes, RECORDS the keys that it stores, and CLOCK is its offset from the clock of this machine. RECORDS may
-differ briefly between healthy members, because a write needs only a quorum.
+differ briefly between healthy members, because a write needs only a quorum. A second table has the scrubs of the data
+directories: INCIDENTS counts the occasions within 30 days on which damage was found, REPAIRED the records that were
+repaired since the node's start, and UNREPAIRED the others.
 
 The exit status is 0 if there are no findings, 1 if there are findings, and 2 if the cluster could not be
 examined. With --wait it is also 0 if no finding blocks a rolling restart; differing versions, for example, do not.

@@ -69,6 +69,22 @@ groups:
           summary: "the disk of {{ $labels.instance }} does not respond, so the node cannot vote"
           description: "The other members still count it as connected. Restart none of them. Check its free space, the device and the kernel log: docs/operating/disk-failure.md#hung-disk."
 
+      - alert: PaxosKVValuesLost
+        expr: paxoskv_lost_values > 0 and paxoskv_has_seat == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "no reachable node has an intact copy of {{ $value }} values that are damaged on {{ $labels.instance }}"
+          description: "Requests for these keys fail, and paxoskv doctor names them. Start the members that are down. Otherwise restore, set or delete the keys: docs/operating/disk-failure.md#lost-values."
+
+      - alert: PaxosKVDirectoryDamaged
+        expr: paxoskv_directory_damaged == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "the data directory of {{ $labels.instance }} is damaged, and the node has not rejoined"
+          description: "It waits for enough intact members. Delete no directory, and run paxoskv doctor for the next step: docs/operating/disk-failure.md#too-few-intact-members."
+
       - alert: PaxosKVFull
         expr: paxoskv_refuses_writes == 1 or increase(paxoskv_refused_writes_total[5m]) > 0
         for: 1m
@@ -152,7 +168,7 @@ groups:
           description: "Start one more node: any new node fills a vacant seat, unless it has --no-seat."
 
       - alert: PaxosKVNotVoting
-        expr: paxoskv_has_seat == 1 and paxoskv_is_voting == 0 unless paxoskv_disk_stalled == 1
+        expr: paxoskv_has_seat == 1 and paxoskv_is_voting == 0 unless paxoskv_disk_stalled == 1 unless paxoskv_directory_damaged == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -166,6 +182,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is behind, so some keys may lack a copy"
           description: "It catches up automatically. Restart no other member until it has. If paxoskv_copied_bytes_total does not rise, check its connections and its disk."
+
+      - alert: PaxosKVDiskFailing
+        expr: paxoskv_damage_incidents >= 3
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damage on its disk on {{ $value }} occasions within 30 days"
+          description: "The node repairs the damage, but more is likely. Replace the disk: docs/operating/disk-failure.md#damage."
+
+      - alert: PaxosKVScrubOverdue
+        expr: paxoskv_scrub_overdue == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not verified its data within the scrub interval"
+          description: "Damage may go unnoticed. Run paxoskv scrub. If that makes no progress, check the device and the kernel log."
 
       - alert: PaxosKVBucketDown
         expr: paxoskv_buckets_down > 0

@@ -285,3 +285,27 @@ tests:
           - {labels: '{alertname="PaxosKVMemberFull", instance="a"}', value: 1}
           - {labels: '{alertname="PaxosKVSpareTooSmall", instance="b"}', value: 1}
           - {labels: '{alertname="PaxosKVNearlyFull", instance="d"}', value: 1}
+
+  - name: a failing disk, a repaired one, lost values, a damaged directory and an overdue scrub
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_has_quorum{instance="a"}', values: 1x70}
+      - {series: 'paxoskv_damage_incidents{instance="a"}', values: 3x70}
+      - {series: 'paxoskv_damage_incidents{instance="b"}', values: 2x70}
+      - {series: 'paxoskv_lost_values{instance="c"}', values: 1x70}
+      - {series: 'paxoskv_has_seat{instance="c"}', values: 1x70}
+      - {series: 'paxoskv_lost_values{instance="spare"}', values: 1x70}
+      - {series: 'paxoskv_has_seat{instance="spare"}', values: 0x70}
+      - {series: 'paxoskv_directory_damaged{instance="d"}', values: 1x70}
+      - {series: 'paxoskv_has_seat{instance="d"}', values: 1x70}
+      - {series: 'paxoskv_is_voting{instance="d"}', values: 0x70}
+      - {series: 'paxoskv_scrub_overdue{instance="e"}', values: 1x70}
+      - {series: 'paxoskv_scrub_overdue{instance="restarted"}', values: 0x39 1x30}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - {labels: '{alertname="PaxosKVDiskFailing", instance="a"}', value: 1}
+          - {labels: '{alertname="PaxosKVValuesLost", instance="c"}', value: 1}
+          - {labels: '{alertname="PaxosKVDirectoryDamaged", instance="d"}', value: 1}
+          - {labels: '{alertname="PaxosKVScrubOverdue", instance="e"}', value: 1}

@@ -8,7 +8,7 @@ import "time"
 func checkDisks(d *diagnosis) {
 	for _, c := range d.clusters {
 		for _, n := range c.nodes {
-			if n.Report.RolledBack {
+			if n.Report.RolledBack && n.Report.Damage.LostState == "" {
 				d.add(Warning, "Start all other members; the node rejoins once enough of them are intact. If too few are, see \"Rollback\" in docs/operating/disk-failure.md",
 					"the data directory of %s was rolled back: it lacks writes that the member had made, so it cannot vote", n.Name)
 			}

@@ -44,8 +44,8 @@ func (f Finding) String() string { return fmt.Sprintf("%s: %s. %s.", f.Level, f.
 type diagnosis struct {
 	Facts
 	findings []Finding
-	// reporting lists the nodes that sent a report. Unless its store has failed, each is also in
-	// one of clusters, or in uninitialized if it has no configuration yet.
+	// reporting lists the nodes that sent a report. Unless its store has failed or damage has
+	// destroyed its configuration, each is also in one of clusters, or else in uninitialized.
 	reporting     []*Node
 	clusters      []*cluster
 	uninitialized []*Node
@@ -65,8 +65,9 @@ func Diagnose(f Facts) []Finding {
 	d := &diagnosis{Facts: f}
 	d.groupByCluster()
 	for _, rule := range []func(*diagnosis){
-		checkClusterIDs, checkOlderSeeds, checkDeclinedRebootstrap, checkQuorum, checkUninitialized,
-		checkDataLoss, checkDuplicateNames, checkFailedStores, checkDisks, checkUnresponsiveNodes, checkConnections, checkSeats,
+		checkClusterIDs, checkOlderSeeds, checkDeclinedRebootstrap, checkLostState, checkQuorum, checkUninitialized,
+		checkDataLoss, checkLostValues, checkDuplicateNames, checkFailedStores, checkDisks, checkDamage,
+		checkUnresponsiveNodes, checkConnections, checkSeats,
 		checkEpochs, checkRoom, checkCopies, checkCertificates, checkFiles, checkClocks, checkQueueUsage, checkBudgets, checkRights,
 		checkEPMD, checkSettings, checkOTPVersions,
 	} {
@@ -89,7 +90,9 @@ func (d *diagnosis) groupByCluster() {
 			continue
 		}
 		if n.Report.Cluster == "" {
-			d.uninitialized = append(d.uninitialized, n)
+			if n.Report.Damage.LostState == "" {
+				d.uninitialized = append(d.uninitialized, n)
+			}
 			continue
 		}
 		c := byID[n.Report.Cluster]

@@ -77,6 +77,37 @@ var cases = map[string]struct {
 		[]string{"warning: | disk of node2@h | not responded | 7s | through the other members | Restart no other member"}},
 	"a data directory was rolled back": {3, 3, func(f *doctor.Facts) { r := node(f, 2).Report; r.RolledBack, r.Voting = true, false },
 		[]string{"warning: | data directory | node2@h | rolled back | Start all other members"}},
+	"damage was repaired twice": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Damage = status.Damage{Incidents: 2, Repaired: 9} }, nil},
+	"a disk is failing": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Damage.Incidents = 3 },
+		[]string{"warning: | disk of node2@h | failing | 3 occasions | 30 days | Replace the disk | empty directory"}},
+	"the only disk is failing": {1, 1, func(f *doctor.Facts) { node(f, 1).Report.Damage.Incidents = 4 },
+		[]string{"warning: | disk of node1@h | Take a backup | !empty directory"}},
+	"repairs are pending": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Damage.Unrepaired = 2 },
+		[]string{"warning: | node2@h has 2 unrepaired records | restart no other member"}},
+	"values are lost": {3, 3, func(f *doctor.Facts) { loseValues(f, 1, 5, "b", "a\n"); loseValues(f, 2, 1, "b") },
+		[]string{`critical: | 5 values | node1@h and node2@h | a\x{A}, b and 3 more | Restore | delete | Lost values`}},
+	"a value is lost while a member is down": {3, 3, func(f *doctor.Facts) { loseValues(f, 1, 1, "a"); gone(f, 3, doctor.Refused) },
+		[]string{"critical: | 1 value that is | Start node3@h | restore", "warning: node3@h | not running"}},
+	"a spare has lost a value": {4, 3, func(f *doctor.Facts) { loseValues(f, 4, 1, "a") },
+		[]string{"notice: | spare node4@h | 1 unrepaired record"}},
+	"a scrub is overdue": {1, 1, func(f *doctor.Facts) { overdue(f, 1).Running = status.Scrub{Verified: 1, Remaining: 3} },
+		[]string{"warning: | node1@h | overdue | 7 days | 25 % | paxoskv scrub"}},
+	"a scrub fails": {1, 1, func(f *doctor.Facts) { overdue(f, 1).Error = "no permission" },
+		[]string{"warning: | node1@h | overdue | no permission | Remove the cause"}},
+	"a damaged node is about to rejoin": {3, 3, func(f *doctor.Facts) { loseState(f, 2) },
+		[]string{"warning: | node2@h is damaged | 7.log is missing | rejoins | Restart no other | !rolled back | !--from-dir"}},
+	"a damaged node waits for a member": {3, 3, func(f *doctor.Facts) { loseState(f, 2); gone(f, 3, doctor.Refused); noQuorum(f) },
+		[]string{"critical: | node2@h is damaged | 1 more intact member | Start node3@h | put it back | --from-dir",
+			"critical: | no quorum | node2@h has a damaged data directory | Start node3@h", "warning: node3@h | not running"}},
+	"too few members are intact": {3, 3, func(f *doctor.Facts) { loseState(f, 2); loseState(f, 3); noQuorum(f) },
+		[]string{"critical: | node2@h is damaged | too few | put it back | paxoskv backup --from-dir | new cluster | Too few intact members",
+			"critical: | node3@h is damaged", "critical: | no quorum | delete no directory | !recovers automatically"}},
+	"the only member is damaged": {1, 1, func(f *doctor.Facts) { loseState(f, 1); noQuorum(f) },
+		[]string{"critical: | node1@h is damaged | too few | --from-dir", "critical: | no quorum"}},
+	"the only node has lost its configuration": {1, 1, func(f *doctor.Facts) { fresh(loseState(f, 1)) },
+		[]string{"critical: | node1@h is damaged | lost its configuration | --join | --from-dir | !bootstrap"}},
+	"a member has lost its configuration": {3, 3, func(f *doctor.Facts) { fresh(loseState(f, 1)); node(f, 1).Report.Incarnation = 9 },
+		[]string{"warning: | node1@h is damaged | rejoins"}},
 	"a file is missing": {3, 3, func(f *doctor.Facts) { removeTree(f, 2) },
 		[]string{"warning: | data directory | node2@h | missing | /d/paxoskv.db was removed | move it back | an empty directory"}},
 	"a quorum lacks its files": {3, 3, func(f *doctor.Facts) { removeTree(f, 2); removeTree(f, 3) },
@@ -393,6 +424,22 @@ func TestLastingFindingsDoNotBlockUpgrade(t *testing.T) {
 func stall(f *doctor.Facts, number int) {
 	r := node(f, number).Report
 	r.Disk, r.DiskStalled, r.DiskWait = true, true, 7100
+}
+
+func loseValues(f *doctor.Facts, number, count int, keys ...string) {
+	node(f, number).Report.Damage = status.Damage{Unrepaired: count, Lost: count, LostKeys: keys}
+}
+
+func loseState(f *doctor.Facts, number int) *status.Report {
+	r := node(f, number).Report
+	r.RolledBack, r.Voting, r.Damage = true, false, status.Damage{LostState: "7.log is missing", Unrepaired: 1}
+	return r
+}
+
+func overdue(f *doctor.Facts, number int) *status.Scrubs {
+	r := node(f, number).Report
+	r.Scrubs = status.Scrubs{Interval: (7 * 24 * time.Hour).Milliseconds(), Overdue: true}
+	return &r.Scrubs
 }
 
 func removeTree(f *doctor.Facts, number int) {

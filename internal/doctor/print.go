@@ -12,7 +12,7 @@ import (
 )
 
 // Print writes one line for each finding, or a summary line if there are none, followed by a table
-// of the nodes.
+// of the nodes, and one of their scrubs if they have data directories.
 func Print(w io.Writer, f Facts, found []Finding) error {
 	var b strings.Builder
 	for _, x := range found {
@@ -29,11 +29,32 @@ func Print(w io.Writer, f Facts, found []Finding) error {
 			fmt.Fprintln(t, row(n))
 		}
 	}
+	printScrubs(t, f)
 	if err := t.Flush(); err != nil {
 		return err
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// printScrubs writes the table of the nodes that scrub, after an empty line, if there are any.
+func printScrubs(w io.Writer, f Facts) {
+	header := "\nNODE\tLAST SCRUB\tSCRUBBING\tINCIDENTS\tREPAIRED\tUNREPAIRED\n"
+	for _, n := range f.Nodes {
+		r := n.Report
+		if r == nil || r.Scrubs.Interval == 0 {
+			continue
+		}
+		last, running := "none yet", "no"
+		if done := r.Scrubs.Completed; done.Exists() {
+			last = formatAge(time.UnixMicro(r.Now).Sub(time.UnixMilli(done.Ended))) + " ago"
+		}
+		if r.Scrubs.Running.Exists() {
+			running = fmt.Sprint(r.Scrubs.Running.Percent(), " %")
+		}
+		fmt.Fprintf(w, "%s%s\t%s\t%s\t%d\t%d\t%d\n", header, n.Name, last, running, r.Damage.Incidents, r.Damage.Repaired, r.Damage.Unrepaired)
+		header = ""
+	}
 }
 
 // healthySummary returns the summary line for a cluster without findings.
@@ -91,6 +112,8 @@ func State(r *status.Report) string {
 		return "failed"
 	case r.DiskStalled:
 		return "stalled"
+	case r.Damage.LostState != "":
+		return "damaged"
 	case r.Cluster == "":
 		return "alone"
 	case !seated && r.LacksData():

@@ -70,20 +70,19 @@ func (d *diagnosis) connectedMembers(r *status.Report) string {
 // recover.
 func (d *diagnosis) addNoQuorum(c *cluster) {
 	l := c.latest
-	var states, absent []string
+	var states []string
 	for _, s := range l.Seats {
-		state, there, _ := d.seatState(c, s)
+		state, _, _ := d.seatState(c, s)
 		states = append(states, s.Node+" "+state)
-		if !there {
-			absent = append(absent, s.Node)
-		}
 	}
 	advice := "The cluster recovers automatically once all members are connected to one another. Restart nothing, check the findings about their connections, and check again in 10 s"
-	switch {
+	switch absent := d.absentMembers(c); {
 	case d.countVoters(c) >= quorumOf(l.Size):
 		advice = "Enough members are running, but they are not connected to one another. Restart nothing, and check the findings about their connections"
 	case len(absent) > 0:
 		advice = d.recoveryAdvice(absent)
+	case d.hasLostState(c):
+		advice = "Follow the findings about damaged data directories, and delete no directory"
 	}
 	d.add(Critical, advice, "cluster %s has no quorum and is unavailable: it needs %d of %s connected and voting; %s",
 		c.id, quorumOf(l.Size), plural(l.Size, "member"), strings.Join(states, ", "))
@@ -102,6 +101,8 @@ func (d *diagnosis) seatState(c *cluster, s status.Seat) (state string, there, v
 		return "has a failed store", false, false
 	case n.Report.Cluster != "" && n.Report.Cluster != c.id:
 		return "belongs to cluster " + n.Report.Cluster, false, false
+	case n.Report.Damage.LostState != "":
+		return "has a damaged data directory", true, false
 	case n.Report.Incarnation != s.Incarnation:
 		return "restarted without its state", true, false
 	case n.Report.DiskStalled:

@@ -60,7 +60,9 @@ func state(nodes []string) object {
 	all, lost := []object{}, nodes[len(nodes)-1]
 	for i, n := range nodes {
 		node := object{"name": n, "seat": i < 3, "state": "votes", "merged": 1, "lacks": []string{lost}, "tied": 123456,
-			"disk": true, "sync": 12345, "since": ago(59 * time.Minute)}
+			"disk": true, "sync": 12345, "since": ago(59 * time.Minute),
+			"scrubs": object{"completed": ago(time.Duration(i+1) * 24 * time.Hour), "running": i == 0, "percent": 42,
+				"incidents": i, "repaired": 1234 * i, "unrepaired": 0}}
 		if i >= 3 {
 			node["state"] = "spare"
 		}

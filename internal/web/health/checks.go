@@ -60,6 +60,8 @@ func checkDisk(r status.Report) check {
 		return check{"disk", false, "this node cannot vote: " + r.DiskNoSpace}
 	case r.DiskStalled:
 		return check{"disk", false, fmt.Sprintf("no response for %d s, so this node cannot vote: check the device, and restart no other member", r.DiskWait/1000)}
+	case r.Damage.LostState != "":
+		return check{"disk", false, "the data directory is damaged, so this node cannot vote; " + status.AdviceForLostState}
 	case r.RolledBack:
 		return check{"disk", false, "the data directory was rolled back, so this node cannot vote: start all other members, and it rejoins"}
 	case r.Disk:

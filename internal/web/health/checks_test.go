@@ -41,8 +41,11 @@ func TestReadinessExplainsEachFailure(t *testing.T) {
 		"disk: /d/f was removed":                 func(r *status.Report) { r.DiskStalled, r.DiskMissing = true, "/d/f was removed" },
 		"disk: .* 3 s":                           func(r *status.Report) { r.DiskStalled, r.DiskWait = true, 3100 },
 		"disk: .*rolled back":                    func(r *status.Report) { r.RolledBack = true },
-		"seat: .*restarted":                      func(r *status.Report) { r.Incarnation = 9 },
-		"seat: .*vacant":                         func(r *status.Report) { r.Seats = r.Seats[1:] },
+		"disk: .*damaged.*doctor.*\n.*quorum: .*damaged": func(r *status.Report) {
+			r.RolledBack, r.Quorum, r.Damage.LostState = true, false, "a segment is missing"
+		},
+		"seat: .*restarted": func(r *status.Report) { r.Incarnation = 9 },
+		"seat: .*vacant":    func(r *status.Report) { r.Seats = r.Seats[1:] },
 		"cluster: .*older cluster.*d@h": func(r *status.Report) {
 			r.OlderSeeds = []string{"d@h"}
 		},

@@ -49,6 +49,8 @@ func (o output) report(r *status.Report) {
 	o.gauge("value_cache_bytes", "Bytes of the long values that this persistent node has in memory.", float64(r.Count("cached bytes")))
 	o.gauge("value_reads_late", "Reads of values from the disk that have been running for more than 250 ms.", float64(r.Count("late reads")))
 	o.room(&r.Room)
+	o.scrubs(&r.Scrubs)
+	o.damage(&r.Damage)
 	o.backlogs(r.Backlogs)
 
 	causes, offsets, roundTrips := values{status.Absent: 0, status.Silent: 0, status.Refused: 0, "unknown": 0}, make(values), make(values)

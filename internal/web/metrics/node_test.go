@@ -66,6 +66,21 @@ func TestMetricsExposeReportedFaults(t *testing.T) {
 	}
 }
 
+func TestMetricsExposeScrubsAndDamage(t *testing.T) {
+	got := read(t, status.Report{Node: "a@h",
+		Scrubs: status.Scrubs{Overdue: true, Running: status.Scrub{Verified: 5, Remaining: 6}, Completed: status.Scrub{Ended: 7500, Verified: 9}},
+		Damage: status.Damage{LostState: "gone", Incidents: 2, Unrepaired: 4, Lost: 3, LostKeys: []string{"secret"}}})
+	for name, want := range map[string]float64{
+		"scrub_overdue": 1, "scrub_verified_bytes": 5, "scrub_remaining_bytes": 6, "scrub_completed_timestamp_seconds": 7.5,
+		"directory_damaged": 1, "damage_incidents": 2, "unrepaired_records": 4, "lost_values": 3,
+	} {
+		require.Equal(t, want, got[name], name)
+	}
+	for name := range got {
+		require.NotContains(t, name, "secret")
+	}
+}
+
 func TestDiskSyncHistogramIsInSeconds(t *testing.T) {
 	s := &status.Stats{}
 	s.SyncTime.Observe(2 * time.Second)

@@ -52,6 +52,8 @@ type node struct {
 	// microseconds; 0 without recent writes.
 	Disk bool  `json:"disk"`
 	Sync int64 `json:"sync"`
+	// Scrubs is nil unless the node scrubs a data directory.
+	Scrubs *scrubs `json:"scrubs,omitempty"`
 	// Since is when the node started or, if it is unreachable, when contact was lost; 0 if unknown.
 	Since int64 `json:"since"`
 }
@@ -117,7 +119,7 @@ func nodeOf(f *doctor.Facts, n *doctor.Node, self status.Report, fullest *status
 		}
 		return d
 	}
-	d.State, d.Disk, d.Sync = doctor.State(r), r.Disk, r.Sync
+	d.State, d.Disk, d.Sync, d.Scrubs = doctor.State(r), r.Disk, r.Sync, scrubsOf(r)
 	if d.State == "member" || d.State == "behind" {
 		d.State, d.Behind = stateVoting, r.LacksData()
 	}

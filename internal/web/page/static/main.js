@@ -4,6 +4,7 @@ import {$, h, put, text, changed} from './dom.js';
 import {number, clock, brief, sentence, setClock, setNames} from './words.js';
 import {drawNodes} from './nodes.js';
 import {drawKinds} from './kinds.js';
+import {drawScrubs} from './scrubs.js';
 import {drawUsage} from './usage.js';
 import {drawLoad} from './load.js';
 import {drawBuckets, take, flow} from './stream.js';
@@ -88,6 +89,7 @@ function draw() {
   drawNodes(now);
   drawKinds(now);
   drawUsage(now);
+  drawScrubs(now);
   drawLoad(now);
   drawBuckets(now);
   offerBuckets(now);

@@ -5,7 +5,7 @@ import {number, duration, ago, since, brief, spelled} from './words.js';
 
 const words = {
   votes: 'votes', merging: 'merging', restarted: 'restarted', failed: 'store failed', away: 'no response',
-  stalled: 'disk stalled', spare: 'spare', alone: 'no cluster yet', comes: 'connecting',
+  stalled: 'disk stalled', damaged: 'disk damaged', spare: 'spare', alone: 'no cluster yet', comes: 'connecting',
   standby: 'standby', copying: 'copying', seatless: 'seatless', retaining: 'former member',
 };
 
