@@ -260,6 +260,8 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 		reply = report.Of(st.store)
 	case request.Clock:
 		reply = st.store.Driver.Clocks.Reading()
+	case request.Scrub:
+		reply = request.Result(st.store.Driver.Scrub())
 	case request.Changes:
 		reply = report.ChangesSince(st.store, r.After)
 	case request.Subscribe:

@@ -40,7 +40,8 @@ func (s *session) commands() []*cobra.Command {
 		renewCommand(s), commitCommand(s), keysCommand(s), infoCommand(s), watchCommand(s), emptyCommand(s),
 		tieCommand(s, "pid", request.PIDCall, "print the process that a key is tied to"),
 		tieCommand(s, "node", request.NodeCall, "print the node that a key is tied to"),
-		entityCommand(s), membersCommand(s), resizeCommand(s), statusCommand(s), usageCommand(s), clusterInfoCommand(s), doctorCommand(s))
+		entityCommand(s), membersCommand(s), resizeCommand(s), scrubCommand(s), statusCommand(s), usageCommand(s),
+		clusterInfoCommand(s), doctorCommand(s))
 }
 
 // newRoot configures c as a root command, with the program's help format, error handling and

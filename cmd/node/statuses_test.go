@@ -26,7 +26,7 @@ func TestHelpListsTheExitStatusesOfEachCommand(t *testing.T) {
 		"swap": "1 2 3 4 5 6 8", "delete": "1 2 3 4 5 6", "renew": "1 2 3 4 5", "commit": "1 2 3 4 5 6 8",
 		"empty": "1 2 4 5", "resize": "1 2 4 5", "entity": "1 2 3 4 5", "status": "1 2 4",
 		"backup": "1 2 4", "restore": "1 2 4 5 6 8", "lock": "1 2 4 6 8 126 127 128+N",
-		"info": "1 2", "usage": "1 2", "watch": "1 2", "members": "1 2", "cluster": "1 2", "rename": "1 2", "token": "1 2",
+		"info": "1 2", "scrub": "1 2", "usage": "1 2", "watch": "1 2", "members": "1 2", "cluster": "1 2", "rename": "1 2", "token": "1 2",
 		"spawn": "1 2 5", "kill": "1 2 5", "bucket": "1 2 5", "connect": "1 2 5", "disconnect": "1 2 5",
 	}
 	got := make(map[string]string)

@@ -177,6 +177,7 @@ func QuorumCall() Call                 { return clusterState("quorum") }
 func NodesAndSizeCall() Call           { return clusterState("nodes_and_cluster_size") }
 func ClusterInfoCall() Call            { return PlainCall(driver.ClusterName, etf.Atom("cluster_info")) }
 func CapabilitiesCall() Call           { return PlainCall(driver.ClusterName, etf.Atom("capabilities")) }
+func ScrubCall() Call                  { return PlainCall(driver.ClusterName, etf.Atom("scrub")) }
 func SubscribeCall(pid etf.Pid) Call   { return toCluster("subscribe", pid) }
 func UnsubscribeCall(pid etf.Pid) Call { return toCluster("unsubscribe", pid) }
 func StartBucketCall(name string) Call { return toCluster("start_bucket", []byte(name)) }

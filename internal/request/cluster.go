@@ -31,12 +31,14 @@ type (
 	Report struct{}
 	// Clock is clock.
 	Clock struct{}
+	// Scrub is scrub.
+	Scrub struct{}
 )
 
 var clusterAtoms = map[etf.Atom]any{
 	"cluster_size": ClusterSize{}, "nodes": Nodes{}, "nodes_and_cluster_size": NodesAndClusterSize{}, "quorum": Quorum{},
 	"ping": Ping{}, "capabilities": Capabilities{}, "report": Report{}, "clock": Clock{}, "cluster_info": ClusterInfo{},
-	"store_stopped": StoreStopped{},
+	"store_stopped": StoreStopped{}, "scrub": Scrub{},
 }
 
 // The requests to the cluster service that have one argument.
@@ -96,7 +98,7 @@ func ParseCluster(message any) (r any, err error) {
 	if r != nil || err != nil {
 		return r, err
 	}
-	return nil, bad("expected cluster_size, nodes, nodes_and_cluster_size, cluster_info, quorum, ping, capabilities, report, clock, "+
+	return nil, bad("expected cluster_size, nodes, nodes_and_cluster_size, cluster_info, quorum, ping, capabilities, report, clock, scrub, "+
 		"{resize_cluster, Size}, {resize_cluster, Size, Opts}, {changes, After}, {start_bucket, Name}, {connect, Node}, {capabilities, Member}, "+
 		"{stop_status, Nodes}, {notify_stop, Pid}, {subscribe, Pid} or {unsubscribe, Pid}, got %s", show(message))
 }

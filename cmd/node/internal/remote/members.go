@@ -33,3 +33,17 @@ func (c *Cluster) sendResize(ctx context.Context, call request.Call) error {
 		c.slow.Store(c.lastNode()) // the node is partitioned, or its disk has stalled
 	}
 }
+
+// ReportOf returns the status report of one node. It needs a context with a deadline.
+func (c *Cluster) ReportOf(ctx context.Context, node string) (status.Report, error) {
+	if err := c.Reach(ctx, node, 1); err != nil {
+		return status.Report{}, err
+	}
+	return request.ReportOf(c.Ask(ctx, node, request.ReportCall()))
+}
+
+// Scrub makes a connected node begin a scrub of its data directory.
+func (c *Cluster) Scrub(ctx context.Context, node string) error {
+	_, err := c.Ask(ctx, node, request.ScrubCall())
+	return err
+}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -32,11 +31,7 @@ func (c *Cluster) Neighbors(ctx context.Context) ([]status.Report, error) {
 		if peer.Address != "" && !slices.Contains(c.Nodes(), peer.Node) && !c.Reaches(peer.Node) {
 			c.learnAddress(peer.Node, peer.Address)
 		}
-		asking.Go(func() {
-			if c.Reach(ctx, peer.Node, 1) == nil {
-				reports[i], _ = request.ReportOf(c.Ask(ctx, peer.Node, request.ReportCall()))
-			}
-		})
+		asking.Go(func() { reports[i], _ = c.ReportOf(ctx, peer.Node) })
 	}
 	asking.Wait()
 	reports = slices.DeleteFunc(reports, func(r status.Report) bool { return r.Node == "" || r.Cluster != own.Cluster })

@@ -1,0 +1,105 @@
+package command
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/release"
+)
+
+// longValue returns a value that the nodes do not keep in memory.
+func longValue(letter string) string { return strings.Repeat(letter, 20_000) }
+
+// damageValue waits until a directory has a result of longValue, and changes a byte of it.
+func damageValue(t *testing.T, dir, letter string) {
+	part := []byte(longValue(letter)[:1000])
+	expect.Eventually(t, "the value is on the disk", func() (found bool) {
+		paths, err := filepath.Glob(filepath.Join(dir, "*"))
+		require.NoError(t, err)
+		for _, path := range paths {
+			content, _ := os.ReadFile(path) // the node may have removed it
+			if at := bytes.LastIndex(content, part); at >= 0 {
+				f, err := os.OpenFile(path, os.O_WRONLY, 0)
+				require.NoError(t, err)
+				_, err = f.WriteAt([]byte{0}, int64(at))
+				require.NoError(t, err)
+				require.NoError(t, f.Close())
+				found = true
+			}
+		}
+		return found
+	})
+}
+
+func TestScrubRepairsDamageAndNamesLostKeys(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	c := cluster.New(t, cluster.Setup{Size: 2, Disk: t.TempDir()})
+	nodes := []*cluster.Shell{c.StartShell(1), c.StartShell(2)}
+	nodes[0].Expect("cluster", cluster.ClusterLine(2, 1, 2))
+	cluster.OnFirst(t, c, 0, longValue("a"), "kv", "set", "healed", "-")
+	cluster.OnFirst(t, c, 0, longValue("b"), "kv", "set", "doomed", "-")
+
+	damageValue(t, c.Disk(2), "a")
+	require.Regexp(t, `node1\S+ +clean .*\nnode2\S+ +repaired +\S+ KiB +1 +1 +0 +0`, cluster.OnFirst(t, c, 0, "", "scrub"))
+	findings, table, _ := cluster.Doctor(t, nil, c, c.Cookie(), c.At(1))
+	require.Contains(t, findings[0], "all is well")
+	require.Regexp(t, `node2\S+ +\d+ \w+ ago +no +1 +1 +0`, table)
+
+	damageValue(t, c.Disk(1), "b")
+	damageValue(t, c.Disk(2), "b")
+	for i, n := range nodes { // a restart empties the caches
+		require.Zero(t, n.Exit())
+		nodes[i] = n.Restart()
+	}
+	require.Regexp(t, `"result":"unrepaired".*"lost":1,"lost_keys":\[.*doomed`, cluster.OnFirst(t, c, 1, "", "scrub", c.At(2), "-o", "json"))
+	findings, _, _ = cluster.Doctor(t, nil, c, c.Cookie(), c.At(1))
+	require.Regexp(t, "critical: no reachable node has an intact copy.*doomed", strings.Join(findings, "\n"))
+
+	cluster.OnFirst(t, c, 0, "", "kv", "set", "doomed", "again")
+	cluster.OnFirst(t, c, 0, "", "scrub")
+	nodes[1].Kill()
+	require.Regexp(t, `(?s)node2\S+ +unverified.*node2\S+ does not respond`, cluster.OnFirst(t, c, 1, "", "scrub"))
+}
+
+func TestDoctorGivesNextStepForDamagedDirectory(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	c := cluster.New(t, cluster.Setup{Size: 1, Disk: t.TempDir()})
+	n := c.StartShell(1)
+	cluster.OnFirst(t, c, 0, "", "kv", "set", "unreadable-key", "1")
+	require.Zero(t, n.Exit())
+	paths, err := filepath.Glob(filepath.Join(c.Disk(1), "*"))
+	require.NoError(t, err)
+	for _, path := range paths {
+		content, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(path, bytes.ReplaceAll(content, []byte("unreadable"), []byte("UNREADABLE")), 0o600))
+	}
+	n.Restart()
+	findings, table, _ := cluster.Doctor(t, nil, c, c.Cookie(), c.At(1))
+	require.Regexp(t, `^critical: the data directory of node1\S+ is damaged.*backup --from-dir`, findings[0])
+	require.Regexp(t, `node1\S+ +damaged`, table)
+	require.Contains(t, cluster.OnFirst(t, c, 1, "", "scrub"), "waits to rejoin")
+}
+
+func TestScrubAndDoctorWorkAcrossReleases(t *testing.T) {
+	parts.Long(t)
+	release.EachOf(t, []release.Version{release.V06}, func(t *testing.T, r release.Release) {
+		c := cluster.New(t, cluster.Setup{Size: 2, Disk: t.TempDir()})
+		c.StartProgram(r.Program, 2)
+		c.StartShell(1).Expect("cluster", cluster.ClusterLine(2, 1, 2))
+		require.Regexp(t, `node1\S+ +clean .*\nnode2\S+ +unsupported`, cluster.OnFirst(t, c, 1, "", "scrub"))
+		out, errs, status := cluster.Command{Program: r.Program, Cookie: c.Cookie()}.Run(t, "doctor", "--wait", c.At(1))
+		require.Zero(t, status, errs)
+		require.Regexp(t, `node1\S+ +member`, out)
+	})
+}
