@@ -21,7 +21,7 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 win
 # The tests on real nodes.
 SUITES = ./tests/clients ./tests/nodes ./tests/command ./tests/releases ./tests/entities
 
-.PHONY: help test test-packed test-build stress check check-timed check-busy check-waiting check-rest searches mutants-sample race race-build race-quick race-entities race-sim lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-typed bench-http bench-storage capacity bench-quick bench-erlang bench-parts million messages idle memory ci
+.PHONY: help test test-packed test-build stress check check-timed check-busy check-waiting check-rest searches mutants-sample race race-build race-quick race-entities race-sim lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-typed bench-http bench-storage bench-scrub capacity bench-quick bench-erlang bench-parts million messages idle memory ci
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 17
@@ -181,6 +181,9 @@ bench-storage: ## 1 GB of values on disk beside etcd; rewrites that table, and k
 MB ?= 10000
 capacity: ## MB (default 10000) of idle entities on members below 1 GiB, through a restart, a replacement and a backup; needs 6 times MB on disk
 	cd bench/peers && $(GO) run . -capacity-mb $(MB) -step-timeout 2h
+
+bench-scrub: ## what a running scrub costs the clients, printed only; 3 minutes
+	$(GO) test -run '^$$' -bench Scrub -benchtime 1x ./bench
 
 bench-quick: ## one short round of the loopback scenarios, printed only
 	cd bench/peers && $(GO) run . -rounds 1 -each 600ms -most 3s -only '^[a-z][\w ]+, |^.0000 '

@@ -1,7 +1,7 @@
-// Package bench measures the cost of idle nodes, the traffic within large clusters, and the startup
-// time with a million persistent keys:
+// Package bench measures the cost of idle nodes, the traffic within large clusters, the startup
+// time with a million persistent keys, and what a scrub costs the clients:
 //
-//	make idle
+//	make idle million bench-scrub
 //
 // bench/peers compares puts, gets and bulk operations with other stores.
 package bench
