@@ -86,7 +86,7 @@ func (l *Lock) do(ctx context.Context, f func(ctx context.Context, token uint64)
 // Leader reports the leader of a Campaign key, or the holder of a lock. The channel receives the
 // current entry and then each new one; an entry with a zero Rev means that there is no leader. A
 // slow receiver gets only the latest entry. The channel is closed when ctx is canceled or the store
-// stops.
+// stops, or if the leader's value is lost: see [ErrDamaged].
 //
 // An entry may be stale by the time it is received. Use it to locate the leader, not to authorize
 // writes: a previous leader must itself reject requests that it cannot serve.

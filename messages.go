@@ -37,7 +37,7 @@ type MessageLost struct {
 }
 
 // MessageClosed is the last message of each watch when the bucket's learner exits or the store
-// stops. Watch again when the bucket is running.
+// stops. Watch again when the bucket is running. It also follows the event [Damaged].
 type MessageClosed struct{ Bucket string }
 
 // MessageNameLost reports that the receiver can no longer rely on a name of [Store.HoldName] or
@@ -113,9 +113,9 @@ func (s Servers) DecodeMessage(message etf.Term) etf.Term {
 	case "name_conflict":
 		return MessageNameConflict{Bucket: n.Bucket, Name: key, Other: n.Other}
 	}
-	for _, kind := range []EventKind{Chosen, Erased, Missed, Behind, Current} {
+	for _, kind := range []EventKind{Chosen, Erased, Missed, Behind, Current, Damaged} {
 		if kind.String() == string(n.Name) {
-			return MessageEvent{n.Bucket, Event{Kind: kind, Entry: s.entry(key, n.Entry), Prev: revOf(n.Prev)}}
+			return MessageEvent{n.Bucket, Event{Kind: kind, Entry: s.entry(key, n.Entry), Prev: revOf(n.Prev), Err: n.Err}}
 		}
 	}
 	return message

@@ -199,14 +199,17 @@ func (s Servers) keysOfBoth(prefix *keyForms, after []byte) Request[Page] {
 			cursor = nil
 		}
 		rest, err := s.Keys(prefix.list, cursor).within(x)
-		if err != nil {
+		switch {
+		case err != nil && rest.Next == nil:
 			return Page{}, err
+		case err != nil && len(page.Entries) > 0: // the lost key needs a page of its own
+			return Page{Entries: page.Entries, Next: []byte(listCursor)}, nil
 		}
 		page.Entries = append(page.Entries, rest.Entries...)
 		if rest.Next != nil {
 			page.Next = append([]byte(listCursor), rest.Next...)
 		}
-		return page, nil
+		return page, err
 	})
 }
 

@@ -57,7 +57,7 @@ func acknowledged(c call) Request[struct{}] {
 func converted[R, T any](c call, read func(request.Reply, error) (R, error), convert func(R) T) Request[T] {
 	return Request[T]{call: c, read: func(reply request.Reply, err error) (none T, _ error) {
 		result, err := read(reply, err)
-		if err != nil && request.ReasonOf(err) != "changed" {
+		if err != nil && request.ReasonOf(err) != "changed" && request.LostPageOf(err) == nil {
 			return none, err
 		}
 		return convert(result), err

@@ -168,7 +168,8 @@ type Page struct {
 
 // Keys returns the request for one page of the entries whose keys start with prefix, as in
 // [Store.WithPrefix]. A nil prefix selects all keys. after is nil for the first page, and otherwise
-// the Next of the previous one.
+// the Next of the previous one. A key whose value is lost has a page of its own, which fails with
+// ErrDamaged but has its Next.
 func (s Servers) Keys(prefix any, after []byte) Request[Page] {
 	if forms := s.view().formsOf(prefix); forms != nil {
 		return s.keysOfBoth(forms, after)

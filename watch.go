@@ -2,6 +2,7 @@ package paxoskv
 
 import (
 	"context"
+	"errors"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
@@ -26,6 +27,9 @@ const (
 	// Current: the watch is up to date. It has reported everything that was chosen before the watch
 	// started, before the last Missed without a Key, and before the last Behind.
 	Current = EventKind(watch.Current)
+	// Damaged: the value of Key is lost, and Err is ErrDamaged. It is the last event. It follows the
+	// pending events of all other keys, and replaces Current.
+	Damaged = EventKind(watch.Damaged)
 )
 
 // String returns the name of the kind.
@@ -34,17 +38,19 @@ func (k EventKind) String() string { return watch.Kind(k).String() }
 // Event is a notification from Watch or WatchAll.
 type Event struct {
 	Kind EventKind
-	// Entry is the chosen entry. For Erased only Key and Rev are set, and for Missed only Key, if
-	// the event concerns one key. The Rev of a key only increases.
+	// Entry is the chosen entry. For Erased and Damaged only Key and Rev are set, and for Missed only
+	// Key, if the event concerns one key. The Rev of a key only increases.
 	Entry
 	// Prev is the rev of the entry or tombstone that a chosen entry replaced, or zero if there was
 	// none.
 	Prev Rev
+	// Err is set only for Damaged. It also names further keys whose values are lost.
+	Err error
 }
 
 // Watch sends the current entry of a key and then each change. The channel is closed when ctx is
-// canceled, or the bucket or the store stops on this node. A slow receiver does not block the
-// store: it gets a Missed event instead.
+// canceled, after Damaged, or when the bucket or the store stops on this node. A slow receiver does
+// not block the store: it gets a Missed event instead.
 //
 // The first event arrives after a quorum of members has replied. On a member, later events arrive
 // as soon as the node learns of a change; on a spare, one or two round trips later.
@@ -86,13 +92,14 @@ func (s *Store) follow(ctx context.Context, subscribe func(*bucket.Bucket) (*buc
 	go func() {
 		defer close(events)
 		defer sub.Close()
-		for {
-			c, err := sub.Next(ctx)
+		for isLast := false; !isLast; {
+			e, err := s.nextEvent(ctx, sub)
 			if err != nil {
 				return
 			}
+			isLast = e.Kind == Damaged
 			select {
-			case events <- s.event(c):
+			case events <- e:
 			case <-b.Store().Driver.Ended():
 				return
 			case <-ctx.Done():
@@ -101,6 +108,17 @@ func (s *Store) follow(ctx context.Context, subscribe func(*bucket.Bucket) (*buc
 		}
 	}()
 	return events, nil
+}
+
+// nextEvent waits for the next event of a subscription.
+func (v *view) nextEvent(ctx context.Context, sub *bucket.Subscription) (Event, error) {
+	c, err := sub.Next(ctx)
+	if damaged, isDamaged := errors.AsType[*bucket.DamagedError](err); isDamaged {
+		e := v.event(watch.Event{Kind: watch.Damaged, Key: damaged.Keys[0], Rev: damaged.Entry.Rev})
+		e.Err = err
+		return e, nil
+	}
+	return v.event(c), err
 }
 
 // event converts an internal watch event to an Event. A key or value that cannot be decoded is left

@@ -28,6 +28,9 @@ func (s *Store) watchBoth(ctx context.Context, forms *keyForms) (<-chan Event, e
 				case <-ctx.Done():
 					return
 				}
+				if e.Kind == Damaged {
+					return
+				}
 			}
 		}
 	}()
@@ -86,6 +89,9 @@ func (w *mergedWatch) next() (_ []Event, isOpen bool) {
 }
 
 func (w *mergedWatch) merge(from *formWatch, e Event) (out []Event) {
+	if e.Kind == Damaged {
+		return []Event{e}
+	}
 	isVisible := w.reported == from.entry && (from.entry != nil || from == &w.binary)
 	from.record(e)
 	switch {

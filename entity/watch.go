@@ -26,7 +26,8 @@ import (
 //
 // A state that does not fit S yields term.ErrMisfit, and an unreadable record paxoskv.ErrRefused;
 // the loop may continue after both. Any other error is the last value: the cause of ctx, or an
-// error of paxoskv.Store.Watch, such as paxoskv.ErrClosed when the store stops.
+// error of paxoskv.Store.Watch, such as paxoskv.ErrClosed when the store stops, or
+// paxoskv.ErrDamaged if the record is lost.
 func (t *Type[S]) Watch(ctx context.Context, kv *paxoskv.Store, id string) iter.Seq2[*S, error] {
 	return func(yield func(*S, error) bool) {
 		var states stateChanges[S]
@@ -59,6 +60,8 @@ func followKey(ctx context.Context, kv *paxoskv.Store, key any, visit func(term.
 			value, isKnown = nil, false
 		case e.Kind == paxoskv.Current:
 			isKnown = true
+		case e.Kind == paxoskv.Damaged:
+			return e.Err
 		}
 		if isKnown && !visit(value) {
 			return nil

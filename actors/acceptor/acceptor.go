@@ -165,7 +165,7 @@ func listKeys(ctx context.Context, b *bucket.Bucket, r request.Keys) (entries []
 // replyWithKeys sends the result of listKeys.
 func replyWithKeys(caller request.Caller, r request.Keys, entries []watch.Event, next []byte, err error) {
 	if err != nil {
-		caller.Reply(request.ReadError(err))
+		caller.Reply(r.Failure(err, next))
 		return
 	}
 	caller.ReplyWith(r.Weight(entries), func() etf.Term {

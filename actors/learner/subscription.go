@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -62,17 +63,25 @@ func (s *subscription) unlessCanceled(send func()) bool {
 }
 
 // forwardEvents sends events to the process until it unsubscribes or becomes unreachable. If the
-// actor or the store stops first, it sends closed.
+// actor or the store stops first, or an entry is lost, it sends closed.
 func (s *subscription) forwardEvents(ctx context.Context, events *bucket.Subscription, r request.Watch) {
 	defer events.Close()
 	for !s.unreachable {
 		e, err := events.Next(ctx)
+		if damaged, isDamaged := errors.AsType[*bucket.DamagedError](err); isDamaged {
+			s.deliver(ctx, request.DamagedMessage(s.bucket.Name(), damaged, s.encoding), len(damaged.Keys[0]))
+			sleep.For(ctx, damagedCloseDelay)
+		}
 		if err != nil || !s.deliverEvent(ctx, r, e) {
 			s.sendLast(request.ClosedMessage(s.bucket.Name()))
 			return
 		}
 	}
 }
+
+// damagedCloseDelay is the delay of closed after a lost entry. It slows down a subscriber that
+// watches again after every closed.
+const damagedCloseDelay = time.Second
 
 // deliverEvent is deliver for an event. A large one for another node first waits for the window.
 func (s *subscription) deliverEvent(ctx context.Context, r request.Watch, e watch.Event) bool {

@@ -41,6 +41,8 @@ func (c *clusterFiles) readWatch(ctx context.Context, name string, visit func(pa
 			return nil
 		case e.Kind == paxoskv.Current:
 			return paxoskv.ErrNotFound
+		case e.Kind == paxoskv.Damaged:
+			return e.Err
 		}
 	}
 	return cmp.Or(context.Cause(ctx), paxoskv.ErrClosed)

@@ -21,6 +21,7 @@ const (
 	statusChanged       = 6
 	statusNotNew        = 7
 	statusFull          = 8
+	statusDamaged       = 9
 )
 
 // outcome is an error that carries the exit status of the command and the reason atom for scripts.
@@ -55,7 +56,7 @@ func explain(err error) error {
 	switch {
 	case f.Text != "":
 		return outcome{status: cmp.Or(o.status, statusFailed), text: status.OneLine(f.Text), reason: f.Reason,
-			detailed: f.Reason == "bad_request" || f.Reason == "refused"}
+			detailed: f.Reason == "bad_request" || f.Reason == "refused" || f.Reason == "damaged"}
 	case !known:
 		return outcome{status: statusFailed, text: remote.Unexpected(f.Term()).Error()}
 	}
@@ -89,6 +90,7 @@ var outcomes = withReasons(map[etf.Atom]outcome{
 		"\"" + progname.Name + " members\" lists the members"},
 	"full": {status: statusFull, text: "the cluster is full, and has refused the write: delete keys or add capacity; " +
 		"\"" + progname.Name + " doctor\" names the limit, and \"" + progname.Name + " usage\" the largest data"},
+	"damaged":     {status: statusDamaged, text: "damaged: no reachable node has an intact copy of the value; see docs/operating/disk-failure.md"},
 	"busy":        {status: statusFailed, text: "the node is overloaded: retry later, or select another node with --at"},
 	"closed":      {status: statusFailed, text: "the store on that node has stopped: check its log, and select another node with --at"},
 	"timeout":     {status: statusFailed, text: "the request timed out: retry with a longer --timeout"},

@@ -21,6 +21,9 @@ type BackupPage struct {
 	// Outdated has the keys whose entries on earlier pages must be discarded.
 	Outdated []paxos.Key
 	Entries  []watch.Event
+	// Lost is set on a page without other keys. Its key has a lost entry, which replaces those on
+	// earlier pages.
+	Lost *DamagedError
 	// Weight is the approximate size in bytes.
 	Weight int
 	// Next is the cursor of the next page, or nil after the last page.

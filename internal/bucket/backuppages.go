@@ -38,8 +38,8 @@ func wake(waiter chan<- struct{}) {
 // queuedKeyBytes approximates the memory of a queued key, apart from its text and its value.
 const queuedKeyBytes = 64
 
-// add appends the states of keys: a live entry, a tombstone or nil. areRepeated reports that
-// earlier pages may have the keys.
+// add appends the states of keys: a live or lost entry, a tombstone or nil. areRepeated reports
+// that earlier pages may have the keys.
 func (q *pageQueue) add(keys []paxos.Key, entries []*paxos.Entry, areRepeated bool) {
 	defer wake(q.added)
 	q.mu.Lock()
@@ -47,6 +47,11 @@ func (q *pageQueue) add(keys []paxos.Key, entries []*paxos.Entry, areRepeated bo
 	for i, key := range keys {
 		e := entries[i]
 		if !e.Live() && !areRepeated {
+			continue
+		}
+		if e.IsLost() {
+			lost := BackupPage{Lost: new(DamagedError).With(key, e), Weight: queuedKeyBytes + len(key)}
+			q.pages, q.weight = append(q.pages, lost), q.weight+lost.Weight
 			continue
 		}
 		page, weight := q.pageFor(key), queuedKeyBytes
@@ -63,7 +68,7 @@ func (q *pageQueue) add(keys []paxos.Key, entries []*paxos.Entry, areRepeated bo
 
 // pageFor returns the page to which a key is added.
 func (q *pageQueue) pageFor(key paxos.Key) *BackupPage {
-	if n := len(q.pages); n == 0 || q.pages[n-1].Weight >= pageBytes || len(q.lastKeys) >= MaxPageSize || q.lastKeys[key] {
+	if n := len(q.pages); n == 0 || q.pages[n-1].Lost != nil || q.pages[n-1].Weight >= pageBytes || len(q.lastKeys) >= MaxPageSize || q.lastKeys[key] {
 		q.pages = append(q.pages, BackupPage{})
 		clear(q.lastKeys)
 	}

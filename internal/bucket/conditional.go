@@ -86,21 +86,28 @@ func (b *Bucket) guessRev(q Query, c Condition) (rev paxos.Rev, ok bool) {
 // the entry that this node has learned last: the change of an outdated rev has no effect, and
 // returns the current entry.
 func (b *Bucket) changeIf(ctx context.Context, q Query, c Condition, change func(paxos.Rev) (Answer, error)) (Answer, error) {
+	key, err := b.Key(q.Key)
+	if err != nil {
+		return Answer{}, err
+	}
 	rev, holds := c.soleRev()
 	if !holds && len(q.Ties) == 0 { // a false condition takes precedence over a tie that has ended
 		rev, holds = b.guessRev(q, c)
 	}
 	for {
 		var found Answer
-		var err error
 		if !holds {
+			rev = paxos.Rev{}
 			found, err = Read(ctx, b, q)
 		} else if found, err = change(rev); err == nil {
 			return found, nil
 		}
-		cur, err := entryOrNil(found, err)
+		cur, err := entryOrLost(key, rev, found, err)
 		if err != nil {
 			return Answer{}, err
+		}
+		if cur.IsLost() && !c.Holds(cur.Rev) && found.Rev != cur.Rev { // no entry can be returned
+			return Answer{}, errDamaged(key, cur)
 		}
 		rev, err = paxos.Rev{}, status.ErrNotFound
 		if cur != nil {

@@ -3,7 +3,6 @@ package bucket
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
@@ -29,23 +28,18 @@ type DamagedError struct {
 }
 
 // errDamaged returns the error for the lost entry of a key.
-func errDamaged(key paxos.Key, lost *paxos.Entry) error { return (*DamagedError)(nil).With(key, lost) }
+func errDamaged(key paxos.Key, lost *paxos.Entry) error { return new(DamagedError).With(key, lost) }
 
 // With adds a key to e, which may be nil, and returns the result.
 func (e *DamagedError) With(key paxos.Key, lost *paxos.Entry) *DamagedError {
 	if e == nil {
-		e = &DamagedError{Entry: lost}
+		e = new(DamagedError)
+	}
+	if e.Count == 0 {
+		e.Entry = lost
 	}
 	if e.Count++; len(e.Keys) < maxNamedKeys {
 		e.Keys = append(e.Keys, key)
-	}
-	return e
-}
-
-// Err returns e as an error, which is nil if e is.
-func (e *DamagedError) Err() error {
-	if e == nil {
-		return nil
 	}
 	return e
 }
@@ -92,8 +86,18 @@ func describeKey(key paxos.Key) string {
 // lostEntry returns the lost entry of a key if err is a definite DamagedError for it, or nil.
 func lostEntry(key paxos.Key, err error) *paxos.Entry {
 	e, isDamaged := errors.AsType[*DamagedError](err)
-	if !isDamaged || errors.Is(err, status.ErrIndeterminate) || slices.Index(e.Keys, key) != 0 {
+	if !isDamaged || errors.Is(err, status.ErrIndeterminate) || e.Keys[0] != key {
 		return nil
 	}
 	return e.Entry
+}
+
+// entryOrLost is entryOrNil for a caller that needs no value: it also returns a lost entry. tried
+// is the rev that the failed write was to replace, or zero. If that entry itself is lost, the error
+// stays, because another attempt would fail too.
+func entryOrLost(key paxos.Key, tried paxos.Rev, a Answer, err error) (*paxos.Entry, error) {
+	if lost := lostEntry(key, err); lost != nil && lost.Rev != tried {
+		return lost, nil
+	}
+	return entryOrNil(a, err)
 }

@@ -16,16 +16,17 @@ import (
 
 // Scan yields the entries of a bucket in the order of a Listing. An entry that exists throughout
 // the scan is yielded exactly once; one that is created or erased meanwhile, at most once. An error
-// ends the sequence.
+// ends the sequence. If values are needed and lost, a *DamagedError follows the other entries.
 func Scan(ctx context.Context, b *Bucket, some *Selection) iter.Seq2[watch.Event, error] {
 	return iterate(ctx, some, math.MaxInt, func() *Listing { return List(b, paxos.Place{}) })
 }
 
-// iterate yields up to limit selected entries of a new listing.
+// iterate yields up to limit selected entries of a new listing. Lost ones count toward the limit.
 func iterate(ctx context.Context, some *Selection, limit int, list func() *Listing) iter.Seq2[watch.Event, error] {
 	return func(yield func(watch.Event, error) bool) {
 		l := list()
 		l.Select(some)
+		var damaged *DamagedError
 		for left := limit; left > 0 && !l.Done(); {
 			l.step = min(l.step, left)
 			entries, err := l.Next(ctx)
@@ -34,11 +35,16 @@ func iterate(ctx context.Context, some *Selection, limit int, list func() *Listi
 				return
 			}
 			for _, c := range entries {
-				if !yield(c, nil) {
+				if c.Kind == watch.Damaged {
+					damaged = damaged.With(c.Key, c.Entry)
+				} else if !yield(c, nil) {
 					return
 				}
 			}
 			left -= len(entries)
+		}
+		if damaged != nil {
+			yield(watch.Event{}, damaged)
 		}
 	}
 }
@@ -58,6 +64,9 @@ const pageBytes = 1 << 20
 // page, which is nil after the last page. An empty cursor is the beginning. A short or empty page
 // need not be the last: if ctx is done after some progress, Page returns what it has instead of an
 // error.
+//
+// A page with values ends before a lost entry. The page that begins with that entry is a
+// *DamagedError, and next is then the cursor after its key.
 func Page(ctx context.Context, b *Bucket, some *Selection, after []byte, limit int) (entries []watch.Event, next []byte, err error) {
 	from, ok := b.Place(after)
 	if !ok {
@@ -80,6 +89,9 @@ func (l *Listing) page(ctx context.Context, some *Selection, limit int) (entries
 			break
 		}
 		for i, c := range found {
+			if c.Kind == watch.Damaged {
+				return l.endAtLost(entries, c)
+			}
 			entries = append(entries, c)
 			// One step may find more large values than fit into a message.
 			bytes += len(c.Key) + c.Entry.Weight()
@@ -95,6 +107,14 @@ func (l *Listing) page(ctx context.Context, some *Selection, limit int) (entries
 		return entries, nil, nil
 	}
 	return entries, b.Cursor(l.At()), nil
+}
+
+// endAtLost returns the results of a page that has found a lost entry after some others.
+func (l *Listing) endAtLost(entries []watch.Event, lost watch.Event) (_ []watch.Event, next []byte, _ error) {
+	if len(entries) == 0 {
+		return nil, l.bucket.Cursor(l.placeOf(lost.Key)), errDamaged(lost.Key, lost.Entry)
+	}
+	return entries, l.bucket.Cursor(l.placeOf(entries[len(entries)-1].Key)), nil
 }
 
 // MaxPageSize is the maximum, and default, number of keys on a page.

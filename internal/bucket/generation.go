@@ -267,10 +267,10 @@ func (b *Bucket) putEmptiable(ctx context.Context, r paxos.Request, p driver.Wit
 		}
 		r.Ties = append(ties[:len(ties):len(ties)], tie)
 		found, err := b.run(ctx, r, p)
-		if err != nil || found.Mine || found.Kind != paxos.Found {
+		if found.Mine {
 			return found, err
 		}
-		if erased, err := b.eraseIfEmptied(ctx, r.Key, found.Entry, p); err != nil || !erased {
+		if isCurrent, err := b.checkGeneration(ctx, r.Key, found.Entry, err, p); err != nil || isCurrent {
 			return found, err
 		}
 	}
@@ -280,13 +280,24 @@ func (b *Bucket) putEmptiable(ctx context.Context, r paxos.Request, p driver.Wit
 func (b *Bucket) getEmptiable(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	for {
 		found, err := b.run(ctx, r, p)
-		if err != nil {
-			return found, err
-		}
-		if erased, err := b.eraseIfEmptied(ctx, r.Key, found.Entry, p); err != nil || !erased {
+		if isCurrent, err := b.checkGeneration(ctx, r.Key, found.Entry, err, p); err != nil || isCurrent {
 			return found, err
 		}
 	}
+}
+
+// checkGeneration applies eraseIfEmptied to the entry that an operation has found, or that its
+// error reports as lost. Unless it has erased that, it returns true and that error.
+func (b *Bucket) checkGeneration(ctx context.Context, key paxos.Key, found *paxos.Entry, failure error,
+	p driver.WithoutQuorum) (isCurrent bool, _ error) {
+	if failure != nil {
+		found = lostEntry(key, failure)
+	}
+	erased, err := b.eraseIfEmptied(ctx, key, found, p)
+	if erased || err != nil {
+		return false, err
+	}
+	return true, failure
 }
 
 // eraseIfEmptied erases an entry if its generation has ended, and reports whether it has.

@@ -88,7 +88,27 @@ func (x listener) Read(key paxos.Key) (wait func() (paxos.Result, error)) {
 	}
 	ctx := txn.AwaitingReadLocks(context.Background())
 	op := b.begin(ctx, &paxos.Request{Kind: paxos.Get, Key: key}, driver.Retry)
-	return func() (paxos.Result, error) { return b.awaitGet(ctx, op, key, driver.Retry) }
+	return func() (paxos.Result, error) {
+		result, err := b.awaitGet(ctx, op, key, driver.Retry)
+		if lost := lostEntry(key, err); lost != nil {
+			return b.confirmLost(ctx, key, lost)
+		}
+		return result, err
+	}
+}
+
+// confirmLost reads a key whose entry a get has found lost, to find out whether that is chosen.
+func (b *Bucket) confirmLost(ctx context.Context, key paxos.Key, lost *paxos.Entry) (paxos.Result, error) {
+	result, err := b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: key, WithoutValue: true}, driver.Retry)
+	switch unconfirmed := lostEntry(key, err); {
+	case unconfirmed != nil:
+		return paxos.Result{Kind: paxos.Damaged, Entry: unconfirmed}, nil
+	case result.Entry.IsStub() && result.Entry.Rev == lost.Rev:
+		result.Entry = result.Entry.AsLost()
+	case result.Entry.IsLost(): // another member may have this value
+		result.Entry = result.Entry.Stub()
+	}
+	return result, err
 }
 
 func (listener) IsGeneration(tie paxos.Tie) bool { return IsGeneration(tie) }

@@ -218,6 +218,7 @@ func overheadBytes(key any, value paxos.Value) int {
 // Release erases the entry of q.Key as Bucket.Release does. It reads the entry first, and returns
 // ErrRefused if the entry is permanent.
 func Release(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) error {
+	q.WithoutValue = true
 	a, err := Read(ctx, b, q)
 	switch {
 	case errors.Is(err, status.ErrNotFound) || err == nil && !a.Covers(rev):

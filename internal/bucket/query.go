@@ -33,6 +33,8 @@ type Query struct {
 	// presumeAbsent makes modify begin with a put instead of a read, if this node knows no entry of
 	// the key.
 	presumeAbsent bool
+	// replacesLost makes modify pass a lost entry to a modification that needs no value.
+	replacesLost bool
 	// replacesTies is as in paxos.Request.
 	replacesTies bool
 	// Text marks a request of the text interface, whose Set does not replace another term with a

@@ -47,8 +47,9 @@ func Absent(ctx context.Context, b *Bucket, keys []paxos.Key) (positions []int) 
 	return positions
 }
 
-// entries decides the keys, and returns their live entries. Before, r has no results, or those of a
-// survey. If the values are too long to be read together, it shortens r to its first keys.
+// entries decides the keys, and returns their live entries. The event of one whose value is needed
+// and lost is Damaged. Before, r has no results, or those of a survey. If the values are too long
+// to be read together, it shortens r to its first keys.
 func (r *reading) entries(ctx context.Context, b *Bucket) ([]watch.Event, error) {
 	if err := r.complete(ctx, b); err != nil {
 		return nil, err
@@ -56,8 +57,11 @@ func (r *reading) entries(ctx context.Context, b *Bucket) ([]watch.Event, error)
 	b.store.Driver.Stats.ListedKeys.Add(uint64(len(r.keys)))
 	entries := make([]watch.Event, 0, len(r.keys))
 	for i := range r.results {
-		if found := &r.results[i]; found.Kind == paxos.Found {
+		switch found := &r.results[i]; found.Kind {
+		case paxos.Found:
 			entries = append(entries, watch.EventOf(r.keys[i], r.trimmed(i, found.Entry)))
+		case paxos.Damaged:
+			entries = append(entries, watch.Event{Kind: watch.Damaged, Key: r.keys[i], Rev: found.Entry.Rev, Entry: found.Entry})
 		}
 	}
 	return entries, nil
@@ -144,6 +148,9 @@ func (r *reading) get(ctx context.Context, b *Bucket, withoutValues bool) error 
 	for _, i := range positions {
 		gets.Go(func() error {
 			result, err := b.GetUncached(ctx, r.keys[i], withoutValues)
+			if lost := lostEntry(r.keys[i], err); lost != nil {
+				result, err = r.resultFor(lost), nil
+			}
 			if err == nil {
 				result.Entry = r.trimmed(i, result.Entry)
 				r.results[i] = result
@@ -152,6 +159,14 @@ func (r *reading) get(ctx context.Context, b *Bucket, withoutValues bool) error 
 		})
 	}
 	return gets.Wait()
+}
+
+// resultFor returns the result for a lost entry. That may be chosen, so it never counts as absent.
+func (r *reading) resultFor(lost *paxos.Entry) paxos.Result {
+	if r.withoutValues {
+		return paxos.Result{Kind: paxos.Found, Entry: lost}
+	}
+	return paxos.Result{Kind: paxos.Damaged, Entry: lost}
 }
 
 // undecided returns the positions of the keys without a result.

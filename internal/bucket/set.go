@@ -20,7 +20,7 @@ import (
 //
 // If c does not hold, the results are those of WriteIf. Unless c names revs, Set returns ErrLocked
 // for an entry with a tie that q does not name, because the caller does not know of that holder.
-// Other errors are those of Swap.
+// Other errors are those of Swap. A lost entry is replaced too, unless it is permanent.
 func Set(ctx context.Context, b *Bucket, q Query, c Condition) (a Answer, replaced bool, err error) {
 	p := BeginSet(b, q, c)
 	a, err = p.Wait(ctx)
@@ -42,7 +42,7 @@ type PendingSet struct {
 // BeginSet is the first half of Set, like BeginSwap.
 func BeginSet(b *Bucket, q Query, c Condition) *PendingSet {
 	p := &PendingSet{bucket: b, query: q, condition: c}
-	p.query.replacesTies = len(q.Ties) > 0
+	p.query.replacesTies, p.query.replacesLost = len(q.Ties) > 0, true
 	p.query.presumeAbsent = c.Holds(paxos.Rev{})
 	_, p.reservation, p.err = b.reserveWrite(context.Background(), &p.query)
 	return p
@@ -74,6 +74,8 @@ func (b *Bucket) checkSet(key paxos.Key, cur *paxos.Entry, q *Query, c Condition
 		return status.ErrNotFound
 	case cur == nil:
 		return nil
+	case cur.IsLost() && (!c.Holds(cur.Rev) || isPermanent(cur)):
+		return errDamaged(key, cur)
 	case !c.Holds(cur.Rev):
 		return status.ErrChanged
 	case isPermanent(cur):
@@ -83,7 +85,7 @@ func (b *Bucket) checkSet(key paxos.Key, cur *paxos.Entry, q *Query, c Condition
 	case slices.ContainsFunc(cur.Ties, func(tie paxos.Tie) bool { return isHolder(tie) && !b.namesTie(q, tie) }):
 		return fmt.Errorf("%w: cannot set %s: it has a holder or a deadline that the request does not name; "+
 			"give the same ties, or change the entry by its rev", status.ErrLocked, term.FormatStrict(TermOf(key)))
-	case q.Text:
+	case q.Text && !cur.IsLost():
 		return checkText(key, cur, paxos.Value(q.Value.(term.Raw)))
 	}
 	return nil

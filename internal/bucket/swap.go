@@ -153,9 +153,14 @@ func (b *Bucket) swapEmptiable(ctx context.Context, r paxos.Request, p driver.Wi
 		return b.run(ctx, r, p)
 	}
 	found, err := b.getEmptiable(ctx, paxos.Request{Kind: paxos.Get, Key: r.Key, WithoutValue: r.Kind == paxos.Delete}, p)
+	if err == nil && found.Entry.IsStub() && found.Entry.Rev == r.Rev && isPermanent(found.Entry) {
+		found, err = b.getEmptiable(ctx, paxos.Request{Kind: paxos.Get, Key: r.Key}, p) // it may be lost
+	}
 	lacksValue := found.Entry.IsStub() && !r.WithoutValue // the delete returns it with the conflict
 	expected := found.Kind == paxos.Found && found.Entry.Rev == r.Rev
-	if err != nil || expected && isPermanent(found.Entry) || !expected && r.Earlier.IsZero() && !lacksValue {
+	if lost := lostEntry(r.Key, err); lost != nil && b.mayReplaceLost(&r, lost) {
+		found.Entry = lost
+	} else if err != nil || expected && isPermanent(found.Entry) || !expected && r.Earlier.IsZero() && !lacksValue {
 		return found, err // but only the decision table can deny that an earlier attempt took effect
 	}
 	replacesAll := r.ReplacesTies || slices.ContainsFunc(r.Ties, func(g paxos.Tie) bool { return g.Kind != paxos.TieTime })
@@ -170,4 +175,15 @@ func (b *Bucket) swapEmptiable(ctx context.Context, r paxos.Request, p driver.Wi
 		found = paxos.Result{Kind: paxos.NotFound}
 	}
 	return found, err
+}
+
+// mayReplaceLost reports whether the swap or delete r may replace a lost entry of an emptiable
+// bucket. As in other buckets, a permanent one may only be deleted, and only if no member is down,
+// because that may have the value.
+func (b *Bucket) mayReplaceLost(r *paxos.Request, lost *paxos.Entry) bool {
+	if lost.Rev != r.Rev || !isPermanent(lost) {
+		return lost.Rev == r.Rev
+	}
+	cfg, reached := b.store.Reached()
+	return r.Kind == paxos.Delete && cfg != nil && len(reached) == len(cfg.Members())
 }

@@ -83,7 +83,7 @@ func resolveDeadline(ctx context.Context, s *Store, tie *paxos.Tie, policy drive
 // resolveKey fills in the rev of a tie to another key. If the tie names a rev, the entry must be in
 // its tenure.
 func resolveKey(ctx context.Context, b *Bucket, tie *paxos.Tie, policy driver.WithoutQuorum) error {
-	q := Query{Key: term.Raw(tie.Subject), Policy: policy}
+	q := Query{Key: term.Raw(tie.Subject), Policy: policy, WithoutValue: true}
 	key, err := b.Key(q.Key)
 	if err != nil {
 		return err

@@ -43,6 +43,7 @@ func SetValue(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (Answer, e
 		return Answer{}, err
 	}
 	defer reservation.End()
+	q.replacesLost = true
 	return b.modify(ctx, tracing.Update, q, func(key paxos.Key, cur *paxos.Entry, _ *Query) error { return checkTenure(key, cur, rev) })
 }
 
@@ -113,7 +114,8 @@ func (b *Bucket) modify(ctx context.Context, op tracing.Operation, q Query, chan
 	cur, current := queue.lastEntry(), false
 	for conflicts := 0; ; {
 		if cur == nil && !current && !q.presumeAbsent {
-			if cur, err = entryOrNil(Read(ctx, b, q)); err != nil {
+			found, err := Read(ctx, b, q)
+			if cur, err = q.entryToModify(key, nil, found, err); err != nil {
 				return Answer{}, err
 			}
 			current = true
@@ -135,7 +137,7 @@ func (b *Bucket) modify(ctx context.Context, op tracing.Operation, q Query, chan
 			queue.last = &a.Entry
 			return a, nil
 		}
-		if cur, err = entryOrNil(a, err); err != nil {
+		if cur, err = q.entryToModify(key, cur, a, err); err != nil {
 			return Answer{}, err
 		}
 		current = true
@@ -151,6 +153,17 @@ func (b *Bucket) modify(ctx context.Context, op tracing.Operation, q Query, chan
 			cur, current = queue.lastEntry(), false
 		}
 	}
+}
+
+// entryToModify returns the entry that a read, or a failed replacement of tried, has found.
+func (q *Query) entryToModify(key paxos.Key, tried *paxos.Entry, a Answer, err error) (*paxos.Entry, error) {
+	switch {
+	case !q.replacesLost:
+		return entryOrNil(a, err)
+	case tried == nil:
+		return entryOrLost(key, paxos.Rev{}, a, err)
+	}
+	return entryOrLost(key, tried.Rev, a, err)
 }
 
 // replace swaps cur, or creates the key if cur is nil: as mutable, unless next has ties. Its errors

@@ -84,7 +84,8 @@ func (s *Subscription) Close() {
 }
 
 // Next waits for the next event. It returns the cause of ctx when ctx is done, or ErrClosed when
-// the bucket stops or the node refuses requests.
+// the bucket stops or the node refuses requests. It returns a *DamagedError after the events of the
+// other keys if entries are lost. A caller that continues then receives no event for those entries.
 func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 	for len(s.events) == 0 {
 		if s.subscriber == nil {
@@ -100,6 +101,13 @@ func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 		if err := s.await(ctx, s.subscriber.Wake); err != nil {
 			return watch.Event{}, err
 		}
+	}
+	var damaged *DamagedError
+	for ; len(s.events) > 0 && s.events[0].Kind == watch.Damaged; s.events = s.events[1:] {
+		damaged = damaged.With(s.events[0].Key, s.events[0].Entry)
+	}
+	if damaged != nil {
+		return watch.Event{}, damaged
 	}
 	e := s.events[0]
 	s.events[0] = watch.Event{} // the array would keep its entry

@@ -86,7 +86,7 @@ func (c *claim) outlastsWait(ctx context.Context, e *paxos.Entry) bool {
 		if g.Kind != paxos.TieKey || bucket.IsGeneration(g) {
 			return false
 		}
-		r, err := c.bucket.Run(ctx, paxos.Request{Kind: paxos.Get, Key: paxos.Key(g.Subject)}, c.Policy)
+		r, err := c.bucket.Run(ctx, paxos.Request{Kind: paxos.Get, Key: paxos.Key(g.Subject), WithoutValue: true}, c.Policy)
 		return err != nil || r.Kind != paxos.Found || !r.Entry.Covers(g.Rev) || !c.outlastsWait(ctx, r.Entry)
 	})
 }

@@ -14,7 +14,8 @@ const (
 
 	// Stale is the state of an index that may lack hints. An absent key has the same meaning.
 	Stale = etf.Atom("stale")
-	// Partial is its state after a repair beside hosts of release 0.4, which put no hints.
+	// Partial is its state after a repair beside hosts of release 0.4, which put no hints, or
+	// one that has found a lost record.
 	Partial = etf.Atom("partial")
 	// Complete is its state after any other repair.
 	Complete = etf.Atom("complete")

@@ -3,6 +3,7 @@ package hosting
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -89,6 +90,9 @@ func success(value any) outcome {
 func (o outcome) isUndelivered() bool { return o.verdict == moved || o.verdict == unavailable }
 
 func (o outcome) err() error {
+	if cause, isDamaged := strings.CutPrefix(o.text, status.ErrDamaged.Error()+": "); isDamaged {
+		return fmt.Errorf("%w: %w: %s", ErrStartFailed, status.ErrDamaged, cause)
+	}
 	if o.verdict == startFailed {
 		return fmt.Errorf("%w: %s", ErrStartFailed, o.text)
 	}

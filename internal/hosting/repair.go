@@ -2,10 +2,12 @@ package hosting
 
 import (
 	"context"
+	"errors"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -52,11 +54,12 @@ func (t *tenure) repair(ctx context.Context, rev paxos.Rev) error {
 	if err == nil {
 		err = forEach(bucket.Scan(ctx, t.bucket, all), t.records.RenewHintsOf)
 	}
-	if err != nil {
+	hasLostRecords := errors.Is(err, status.ErrDamaged) // a periodic repair reads them again
+	if err != nil && !hasLostRecords {
 		return err
 	}
 	state := entitykey.Complete
-	if h.Remember && (hadOldHost || h.members.Load().hasOld()) {
+	if hasLostRecords || h.Remember && (hadOldHost || h.members.Load().hasOld()) {
 		state = entitykey.Partial
 	}
 	return t.records.SwapIndexState(ctx, rev, state)

@@ -18,8 +18,12 @@ func parseBackupPage(p *parsed) (Request, error) {
 	return BackupPage{Keys{Target: p.Target, Some: p.Some, After: p.After, Entries: true, Ties: true, Encoding: p.encoding}}, nil
 }
 
-// Reply returns {ok, Saved, Outdated, Next}. Next is the cursor of the next page, or done.
+// Reply returns {ok, Saved, Outdated, Next}. Next is the cursor of the next page, or done. The
+// page of a lost entry is an error, as in a listing, so an older command cannot omit it unnoticed.
 func (r BackupPage) Reply(page bucket.BackupPage) etf.Term {
+	if page.Lost != nil {
+		return r.lostPage(page.Lost, page.Next)
+	}
 	outdated := make(etf.List, len(page.Outdated))
 	for i, key := range page.Outdated {
 		outdated[i] = r.Encoding.term(bucket.TermOf(key))
@@ -47,12 +51,17 @@ type SavedPage struct {
 	// Outdated has the keys whose entries on earlier pages must be discarded.
 	Outdated []any
 	Entries  []Entry
+	// Lost is set on a page without other keys. The earlier entries of its key must be discarded.
+	Lost *LostPage
 	// Next is the cursor of the next page, or nil after the last page.
 	Next []byte
 }
 
 // SavedPageOf reads the reply to a BackupCall.
 func SavedPageOf(reply Reply, err error) (SavedPage, error) {
+	if lost := LostPageOf(err); lost != nil {
+		return SavedPage{Lost: lost, Next: lost.Next}, nil
+	}
 	return result(reply, err, func(r *reader, f []etf.Term) (page SavedPage) {
 		for _, element := range Elements(at(f, 0)) {
 			e := Elements(element)

@@ -22,6 +22,8 @@ type Failure struct {
 	// condition is set for a false condition of a commit. Detail is then its key, even if that is a
 	// binary.
 	condition *FalseCondition
+	// page is set for a page whose key has a lost entry.
+	page *LostPage
 	// lacksCommits reports that the node has rejected a request about transactions as unknown.
 	lacksCommits bool
 }

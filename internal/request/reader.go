@@ -160,8 +160,8 @@ type Notification struct {
 	Name  etf.Atom
 	// Entry has the parts that the event has. Its Key is nil if the event is an atom.
 	Entry
-	// Err is the reason of lost and name_lost, and Other is the holder of name_conflict, if there
-	// is one.
+	// Err is the reason of lost, damaged and name_lost, and Other is the holder of name_conflict, if
+	// there is one.
 	Err   error
 	Other etf.Pid
 }
@@ -185,7 +185,8 @@ func ReadNotification(message any) (n Notification, ok bool) {
 	case "erased", "name_reclaimed":
 		n.Rev = r.rev(at(f, 1))
 	case "lost":
-		n.Rev, n.Err = r.rev(at(f, 1)), failureOf(as[any](&r, at(f, 2))).StoreError()
+		n.Rev = r.rev(at(f, 1))
+		n.readLoss(as[any](&r, at(f, 2)))
 	case "name_lost":
 		n.Err = failureOf(as[any](&r, at(f, 1))).StoreError()
 	case "name_conflict":

@@ -106,6 +106,7 @@ var reasons = []struct {
 	{status.ErrClosed, "closed"},
 	{status.ErrBusy, "busy"},
 	{status.ErrFull, "full"},
+	{status.ErrDamaged, damaged},
 	{status.ErrRefused, "refused"},
 	{status.ErrTooLarge, "too_large"},
 	{status.ErrNeverFree, "never_free"},
@@ -123,7 +124,7 @@ func Error(err error) etf.Term {
 		why := strings.TrimPrefix(err.Error(), ErrBadRequest.Error()+": ")
 		return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("bad_request"), []byte(why)}}
 	}
-	return etf.Tuple{etf.Atom("error"), reasonOf(err)}
+	return etf.Tuple{etf.Atom("error"), withDetail(reasonOf(err), err)}
 }
 
 // ReadError is Error for a request that changes nothing. An unknown error is a timeout.
@@ -131,7 +132,7 @@ func ReadError(err error) etf.Term {
 	if isBadRequest(err) {
 		return Error(err)
 	}
-	return tagged("error", reasonOr(err, "timeout"))
+	return tagged("error", withDetail(reasonOr(err, "timeout"), err))
 }
 
 func isBadRequest(err error) bool {

@@ -40,6 +40,8 @@ func (c Call) Read(server string, message etf.Term) (Reply, error) {
 	case outcome == "error":
 		if reason, entry := r.tagged(at(rest, 0)); reason == "changed" && len(entry) > 1 {
 			reply.fields, failure = entry, &Failure{Reason: reason}
+		} else if reason == damaged && len(entry) > 1 {
+			failure = r.lostPageFailure(entry)
 		} else {
 			failure = failureOf(as[any](&r, at(rest, 0)))
 		}
@@ -140,8 +142,12 @@ type Page struct {
 	Next []byte
 }
 
-// PageOf reads the reply to a KeysCall. Without OptPage, all entries are one page.
+// PageOf reads the reply to a KeysCall. Without OptPage, all entries are one page. For a
+// LostPage it returns the cursor with the error.
 func PageOf(reply Reply, err error) (Page, error) {
+	if lost := LostPageOf(err); lost != nil {
+		return Page{Next: lost.Next}, err
+	}
 	return result(reply, err, func(r *reader, f []etf.Term) (page Page) {
 		withValues := reply.call.Has(OptEntries)
 		for _, element := range Elements(at(f, 0)) {

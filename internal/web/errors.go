@@ -58,6 +58,7 @@ var failures = []struct {
 	{status.ErrTooLarge, http.StatusRequestEntityTooLarge, "too_large"},
 	{errEncoded, http.StatusUnsupportedMediaType, "bad_request"},
 	{errCharset, http.StatusUnsupportedMediaType, "bad_request"},
+	{status.ErrDamaged, http.StatusUnprocessableEntity, "damaged"},
 	{status.ErrLocked, http.StatusLocked, "locked"},
 	{errUnconditional, http.StatusPreconditionRequired, "precondition_required"},
 	{status.ErrFull, http.StatusInsufficientStorage, "full"},
@@ -75,7 +76,17 @@ type failure struct {
 	Reason string `json:"reason"`
 	// Key is that of a transaction's false condition.
 	Key string `json:"key,omitempty"`
+	// Next continues a listing after a key whose value is lost.
+	Next string `json:"next,omitempty"`
 }
+
+// failedPage is the error of a page of a listing, with the parameter after for the next page.
+type failedPage struct {
+	error
+	next string
+}
+
+func (e failedPage) Unwrap() error { return e.error }
 
 // WriteError responds to r with err, as JSON. Every error response is written by it.
 func WriteError(w http.ResponseWriter, r *http.Request, err error) {
@@ -90,9 +101,10 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 // indeterminate, because any other response would mean that nothing was changed.
 func failureOf(err error, ofChange bool) (code int, body failure) {
 	condition, _ := errors.AsType[falseCondition](err)
+	page, _ := errors.AsType[failedPage](err)
 	for _, f := range failures {
 		if errors.Is(err, f.err) {
-			return f.code, failure{Error: err.Error(), Reason: f.reason, Key: condition.key}
+			return f.code, failure{Error: err.Error(), Reason: f.reason, Key: condition.key, Next: page.next}
 		}
 	}
 	if ofChange {

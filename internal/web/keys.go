@@ -42,7 +42,7 @@ func serveKeys(w http.ResponseWriter, r *http.Request, p *params) error {
 		entries, next, err = bucket.Page(ctx, b, some, cursor, limit)
 	}
 	if err != nil {
-		return err
+		return failedPage{err, base64.RawURLEncoding.EncodeToString(next)}
 	}
 	weight := weightOf(entries)
 	held.Settle(weight)

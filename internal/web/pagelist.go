@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 	"net/http"
 	"slices"
 
@@ -76,7 +77,9 @@ func servePageList(w http.ResponseWriter, r *http.Request, p *params) error {
 	for err == nil && next != nil && len(entries) == 0 {
 		entries, next, err = bucket.RangePage(ctx, b, some, after, next, pageListKeys)
 	}
-	if err != nil {
+	if damaged, isDamaged := errors.AsType[*bucket.DamagedError](err); isDamaged {
+		entries = []watch.Event{{Kind: watch.Damaged, Key: damaged.Keys[0], Entry: damaged.Entry}}
+	} else if err != nil {
 		return err
 	}
 	held.Settle(weightOf(entries))
@@ -102,7 +105,9 @@ func pageEntryOf(e watch.Event) pageEntry {
 	key := bucket.TermOf(e.Key)
 	shown := pageEntry{KeyText: report.FormatText(key), ValueText: report.FormatText(e.Entry.Value)}
 	shown.Key, shown.Whole = report.FormatKey(key)
-	if shown.ValueText == "" {
+	if e.Kind == watch.Damaged {
+		shown.Value, shown.ValueText = "(damaged: no reachable node has an intact copy)", ""
+	} else if shown.ValueText == "" {
 		shown.Value = report.FormatValue(key, e.Entry)
 	}
 	return shown

@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
@@ -106,6 +107,10 @@ func (p *params) countKeys(w http.ResponseWriter, b *bucket.Bucket, prefix strin
 func readTextPage(ctx context.Context, b *bucket.Bucket, some *bucket.Selection, after paxos.Key, limit int) (entries []watch.Event, more bool, _ error) {
 	for cursor := []byte(nil); ; {
 		found, next, err := bucket.RangePage(ctx, b, some, after, cursor, limit)
+		if damaged, isDamaged := errors.AsType[*bucket.DamagedError](err); isDamaged && len(entries) == 0 {
+			key := textOfKey(damaged.Keys[0])
+			return nil, false, failedPage{withTextKey(err, key), key}
+		}
 		entries, cursor = append(entries, found...), next
 		if err != nil || next == nil || len(entries) > 0 && textOfKey(entries[len(entries)-1].Key) != "" {
 			return entries, next != nil, err

@@ -77,9 +77,9 @@ type eventFormat func(*account, *bucket.Bucket, watch.Event) (any, error)
 // errIsolated ends the watches of a node without a quorum, so that their clients use another node.
 var errIsolated = errors.New("this node has no quorum; watch on another node")
 
-// stream sends server-sent events until the client disconnects or stalls, the bucket stops, or the
-// node is isolated. The subscription bounds what a slow client costs: it replaces the events that
-// do not fit with missed.
+// stream sends server-sent events until the client disconnects or stalls, the bucket stops, an
+// entry is lost, or the node is isolated. The subscription bounds what a slow client costs: it
+// replaces the events that do not fit with missed.
 func (p *params) stream(w http.ResponseWriter, b *bucket.Bucket, format eventFormat, subscribe func() (*bucket.Subscription, error)) error {
 	if p.err != nil {
 		return p.err
@@ -118,6 +118,9 @@ func (p *params) stream(w http.ResponseWriter, b *bucket.Bucket, format eventFor
 		if errors.Is(err, status.ErrBusy) {
 			err = s.restart(ctx)
 		}
+	}
+	if errors.Is(err, status.ErrDamaged) {
+		_ = s.sendDamaged(err) // the client may have disconnected
 	}
 	if context.Cause(ctx) == errIsolated {
 		_ = s.write(": " + errIsolated.Error() + "\n\n") // the client may have disconnected
@@ -190,6 +193,17 @@ func (s *eventStream) send(ctx context.Context, e watch.Event) error {
 	}
 	s.sent++
 	if err := streamJSON(s.w, fmt.Sprintf("id: %d\nevent: %s\ndata: ", s.sent, e.Kind), data, "\n\n"); err != nil {
+		return err
+	}
+	return s.flush()
+}
+
+// sendDamaged sends the last event of a watch of lost entries. It delays a client that reconnects by
+// itself, because that would get the same event.
+func (s *eventStream) sendDamaged(err error) error {
+	_, body := failureOf(err, false)
+	s.sent++
+	if err := streamJSON(s.w, fmt.Sprintf("retry: 30000\nid: %d\nevent: %s\ndata: ", s.sent, watch.Damaged), body, "\n\n"); err != nil {
 		return err
 	}
 	return s.flush()

@@ -55,6 +55,8 @@ func (rs *Records) CheckHint(hint entitykey.Hint, rev paxos.Rev) (*Snapshot, err
 	if errors.Is(err, status.ErrNotFound) {
 		rs.deleteHint(hint, rev)
 		return nil, nil
+	} else if errors.Is(err, status.ErrDamaged) {
+		return nil, nil // the hint is needed if the value returns
 	} else if err != nil {
 		return nil, err
 	}

@@ -170,6 +170,9 @@ func (r *Record) Confirm() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	a, err := r.records.get(r.records.key(r.id))
+	if damaged, isDamaged := errors.AsType[*bucket.DamagedError](err); isDamaged {
+		a.Rev, err = damaged.Entry.Rev, nil // the next save replaces the lost value
+	}
 	if err == nil && a.Rev != r.rev {
 		return status.ErrChanged
 	}

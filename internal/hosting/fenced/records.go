@@ -110,7 +110,7 @@ func isTransient(err error) bool {
 
 // rejections are the errors of retry that prove that its last attempt has changed nothing.
 var rejections = []error{status.ErrChanged, status.ErrNotFound, status.ErrErased, status.ErrTooLarge, status.ErrFull, status.ErrRefused,
-	status.ErrInvalidValue, status.ErrUnknownBucket, term.ErrBadTerm}
+	status.ErrDamaged, status.ErrInvalidValue, status.ErrUnknownBucket, term.ErrBadTerm}
 
 func isRejection(err error) bool {
 	return slices.ContainsFunc(rejections, func(rejection error) bool { return errors.Is(err, rejection) })

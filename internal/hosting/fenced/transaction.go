@@ -88,6 +88,8 @@ func (r *Record) Receipt(key string) (term.Raw, error) {
 	a, err := r.records.get(entitykey.ReceiptKey(r.records.tenure.Kind, r.id, key))
 	if errors.Is(err, status.ErrNotFound) {
 		return nil, nil
+	} else if errors.Is(err, status.ErrDamaged) { // the call has run, and its reply is lost
+		return nil, status.Indeterminate(err)
 	} else if err != nil {
 		return nil, err
 	}

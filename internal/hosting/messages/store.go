@@ -117,7 +117,7 @@ func (s Store) read(ctx context.Context, t Ticket) (Stored, Outcome) {
 	switch {
 	case errors.Is(err, status.ErrNotFound):
 		return Stored{}, Outcome{State: Absent}
-	case errors.Is(err, entitykey.ErrForeignMessage):
+	case errors.Is(err, entitykey.ErrForeignMessage), errors.Is(err, status.ErrDamaged):
 		return Stored{}, After(maxDelay) // it stays pending until an operator drops it
 	case err != nil:
 		return Stored{}, Postpone(RetryDelay)

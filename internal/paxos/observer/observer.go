@@ -64,7 +64,7 @@ func (o *observer) OnMessage(env *paxos.Envelope, out *paxos.Output) {
 
 func (o *observer) onReadResult(r paxos.Read, result paxos.Result, ok bool, out *paxos.Output) {
 	if confirm.OwnsRead(r) {
-		o.tracker.OnReadResult(o.now, r, result, ok, out)
+		o.tracker.OnReadResult(o.now, r, result, ok && result.Kind != paxos.Damaged, out)
 	} else {
 		o.feeds.OnReadResult(r, result, ok, out)
 	}

@@ -20,4 +20,6 @@
 //  4. It receives Missed if an entry was skipped. If the next entry names its predecessor, Missed
 //     precedes that entry. Otherwise Missed follows once a quorum has reported what it had accepted
 //     by then. A slow subscriber also receives Missed, because its queue is bounded.
+//  5. If it needs the value of a lost entry, it receives Damaged for that key, after the events of
+//     the other keys and before Current. The other guarantees then end for that key: see lost.go.
 package watch

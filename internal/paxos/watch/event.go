@@ -12,21 +12,22 @@ const (
 	Missed
 	Behind
 	Current
+	Damaged
 )
 
 // String returns the lowercase name of the kind.
 func (k Kind) String() string {
-	return [...]string{"none", "chosen", "erased", "missed", "behind", "current"}[k]
+	return [...]string{"none", "chosen", "erased", "missed", "behind", "current", "damaged"}[k]
 }
 
 // Event is a notification for a subscriber.
 type Event struct {
 	Kind Kind
-	// Key is set for Chosen and Erased, and for Missed unless that concerns all keys.
+	// Key is set for Chosen, Erased and Damaged, and for Missed unless that concerns all keys.
 	Key paxos.Key
 	// Rev is the rev of the entry that was chosen or erased.
 	Rev paxos.Rev
-	// Entry is set for Chosen.
+	// Entry is set for Chosen. For Damaged it is the lost entry.
 	Entry *paxos.Entry
 }
 

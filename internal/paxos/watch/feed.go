@@ -46,6 +46,7 @@ type feed struct {
 
 	polling
 	refreshing
+	unknown     unknownKeys
 	generations generations
 	gaps        map[paxos.Key][]possibleGap
 	// sentinel is a subscriber that receives no events. It waits for Current after a member has
@@ -99,6 +100,7 @@ func (f *feed) reset() {
 	f.readers = make(map[paxos.NodeID]*reader)
 	f.refreshing = refreshing{pending: make(map[paxos.Key]*pending), serial: f.serial}
 	clear(f.gaps)
+	f.unknown = unknownKeys{}
 	f.generations.oldest = paxos.Tie{}
 	f.listed, f.awaiting.round, f.awaiting.keys = false, 0, nil
 }

@@ -62,6 +62,7 @@ type reader struct {
 func (f *feed) Tick(now int64, up []paxos.NodeID, out *paxos.Output) {
 	f.queue = append(f.queue, f.failed...)
 	f.failed = nil
+	f.refreshUnknown(now)
 	every := int64(sparePollInterval)
 	if f.isMember() {
 		every = memberPollInterval

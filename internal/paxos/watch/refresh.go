@@ -119,13 +119,20 @@ func (f *feed) OnReadResult(r paxos.Read, res paxos.Result, ok bool, out *paxos.
 	f.startRefreshes(out)
 }
 
-// applyReadResult records and publishes the result of a successful get.
+// applyReadResult records and publishes the result of a get.
 func (f *feed) applyReadResult(key paxos.Key, p *pending, res paxos.Result) {
 	switch {
+	case res.Kind == paxos.Damaged: // its entry may not be chosen
 	case res.Entry != nil:
 		f.learn(key, res.Entry, true)
 	case res.Kind == paxos.NotFound:
 		f.onNotFound(key, p, res.Floor)
+	}
+	if res.Kind != paxos.Damaged {
+		f.markKnown(key)
+	}
+	if res.Entry.IsLost() {
+		f.onLost(key, res.Entry)
 	}
 	k, _ := f.lookup(key)
 	p.seenLive = slices.DeleteFunc(p.seenLive, func(r paxos.Rev) bool { return !k.rev().Less(r) })

@@ -29,6 +29,8 @@ type Subscriber struct {
 	bytes  int // approximate size of the entries in queue that were not deferred
 	// deferred is nil until an event lacks its value.
 	deferred *deferredEvents
+	// lost has the entries for which Damaged is due.
+	lost map[paxos.Key]*paxos.Entry
 	// slot is the next hash slot of the snapshot: waiting before the snapshot starts, and
 	// paxos.Slots after it. Events for this and later slots are dropped, because the snapshot will
 	// include their effects.
@@ -74,10 +76,10 @@ func (s *Subscriber) isKeyAbsent() bool {
 }
 
 // Latest returns the newest known entry of a state subscriber's key, which may be nil, a stub or a
-// tombstone. ok is false until the feed has caught up.
+// tombstone. ok is false until the feed has caught up, and while the state is unknown.
 func (s *Subscriber) Latest() (e *paxos.Entry, ok bool) {
 	k, _ := s.feed.lookup(s.key)
-	return k.entry, s.slot != waiting
+	return k.entry, s.slot != waiting && !s.feed.unknown.has(s.key)
 }
 
 // weight returns the approximate size of the event in bytes.
@@ -234,7 +236,7 @@ func (s *Subscriber) beginSnapshot() {
 // has caught up.
 func (s *Subscriber) restart(f *feed) {
 	s.missed = s.missed || s.slot != waiting
-	s.queue, s.bytes, s.deferred, s.slot = nil, 0, nil, waiting
+	s.queue, s.bytes, s.deferred, s.lost, s.slot = nil, 0, nil, nil, waiting
 	s.await(f)
 	s.wake()
 }
@@ -351,6 +353,7 @@ func (f *feed) Take(s *Subscriber, limit int) []Event {
 	f.requestValues(s)
 	if s.slot == paxos.Slots && len(s.queue)+s.deferred.len() == 0 {
 		s.queue, s.deferred = nil, nil
+		events = s.appendLost(events)
 		if s.ready {
 			s.ready = false
 			events = append(events, Event{Kind: Current})

@@ -237,7 +237,9 @@
     behind | {behind, key()} |
     %% The watch is up to date.
     current | {current, key()} |
-    %% The last event: the application is stopping on this node.
+    %% The key's value is lost: see reason(). It replaces current, and closed follows.
+    {damaged, key(), Text :: binary()} |
+    %% The last event: the application is stopping on this node, or a value is lost.
     closed.
 
 -type options() :: [option()] | #{atom() => term()}.
@@ -284,6 +286,8 @@
     no_connection |
     erased |
     changed |
+    %% No reachable node has an intact copy of a value. The text names the key. Nothing was changed.
+    {damaged, binary()} |
     {bad_request, binary()}.
 
 %% @equiv put(Key, Value, [])
@@ -338,7 +342,8 @@ delete_key(Key) ->
 
 %% @doc Erases Key, whatever value it has. It also erases a tied key, and notifies its holder. The
 %% error is not_found if the key has no value, and refused if the key is permanent or all nodes are
-%% of release 0.4 or earlier; the option why adds the cause.
+%% of release 0.4 or earlier; the option why adds the cause. A permanent key is erased only if its
+%% value is lost on all members.
 %%
 %% An attempt without a reply is not repeated, because it could erase a later value. Before you
 %% repeat the call after indeterminate, see docs/guides/retries.md#after-an-indeterminate-change. To
@@ -500,17 +505,18 @@ fold_keys(Fun, Acc) ->
 
 %% @doc Folds Fun over the keys of a bucket, or over their entries with the option entries. It reads
 %% one page at a time, so the bucket may be of any size. A key that is live throughout the fold is
-%% visited exactly once. The order is unspecified without the option sorted.
+%% visited exactly once. The order is unspecified without the option sorted. If the values of
+%% entries are lost, it visits the others, and then returns the error damaged.
 -spec fold_keys(fun((term(), Acc) -> Acc), Acc, options()) -> {ok, Acc} | {error, reason()}.
 fold_keys(Fun, Acc, Options) ->
-    fold_keys(Fun, Acc, Options, <<>>).
+    fold_keys(Fun, Acc, Options, paxos_kv_listing:new()).
 
-fold_keys(_, Acc, _, done) ->
-    {ok, Acc};
-fold_keys(Fun, Acc, Options, Cursor) ->
-    case keys_after(Cursor, Options) of
+fold_keys(Fun, Acc, Options, Listing) ->
+    case paxos_kv_listing:next(Listing, Options) of
         {ok, Keys, Next} ->
             fold_keys(Fun, lists:foldl(Fun, Acc, Keys), Options, Next);
+        done ->
+            {ok, Acc};
         {error, _} = Error ->
             Error
     end.
@@ -521,9 +527,11 @@ keys_after(Cursor) ->
     keys_after(Cursor, []).
 
 %% @doc Returns one page of keys and the cursor of the next page, or done. The first cursor is
-%% `<<>>'. A cursor is valid on any node and does not expire.
+%% `<<>>'. A cursor is valid on any node and does not expire. An entry whose value is lost has a
+%% page of its own, which is an error with its key and the next cursor.
 -spec keys_after(binary(), options()) ->
-    {ok, [key() | {key(), value(), rev(), ties()}], binary() | done} | {error, reason()}.
+    {ok, [key() | {key(), value(), rev(), ties()}], binary() | done} |
+    {error, reason() | {damaged, Text :: binary(), key(), binary() | done}}.
 keys_after(Cursor, Options) ->
     case request(records, {keys, [{page, Cursor}]}, Options) of
         %% A node without paging returns all keys at once.

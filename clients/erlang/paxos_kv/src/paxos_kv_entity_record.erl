@@ -368,6 +368,17 @@ delete(Record) ->
             Result
     end.
 
+%% @doc Deletes a record that cannot be claimed, because its value is lost. That fences its unknown
+%% owner. A host deletes its hints when they are due.
+-spec delete_lost(tenure(), binary()) -> ok | {error, term()}.
+delete_lost(#{kind := Kind}, Id) ->
+    case paxos_kv:delete_key(paxos_kv_entity_store:record_key(Kind, Id)) of
+        {error, not_found} ->
+            ok;
+        Result ->
+            Result
+    end.
+
 erase_record(#record{rev = Rev, meta = Meta} = Record) ->
     case paxos_kv_entity_store:retry(fun() -> paxos_kv:delete(key(Record), Rev) end) of
         Result when Result =:= ok; Result =:= {error, not_found} ->
@@ -434,7 +445,7 @@ fold_ids(Kind, Fun, Initial) ->
                 case paxos_kv_entity_value:decode(Value) of
                     {ok, _, none, _} ->
                         Acc;
-                    {error, not_a_record} ->
+                    {error, not_a_record} when Value =/= damaged ->
                         Acc;
                     _ ->
                         Fun(Id, Acc)

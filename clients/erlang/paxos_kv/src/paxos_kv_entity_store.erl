@@ -44,7 +44,8 @@ index_key(Kind) ->
 unique_name() ->
     erlang:md5(term_to_binary({make_ref(), os:getpid(), os:system_time(), os:perf_counter()})).
 
-%% @doc Folds over the ids and values of all records, one page at a time.
+%% @doc Folds over the ids and values of all records, one page at a time. A lost value is the
+%% atom damaged.
 -spec fold_records(atom(), fun((binary(), term(), Acc) -> Acc), Acc) ->
     {ok, Acc} | {error, paxos_kv:reason()}.
 fold_records(Kind, Fun, Initial) ->
@@ -54,7 +55,19 @@ fold_records(Kind, Fun, Initial) ->
                 (_, Acc) ->
                     Acc
             end,
-    paxos_kv:fold_keys(Visit, Initial, [entries, {prefix, {paxos_kv_entity, Kind}}]).
+    fold_entries(<<>>, [entries, {prefix, {paxos_kv_entity, Kind}}], Visit, Initial).
+
+fold_entries(done, _, _, Acc) ->
+    {ok, Acc};
+fold_entries(Cursor, Options, Visit, Acc) ->
+    case paxos_kv:keys_after(Cursor, Options) of
+        {ok, Entries, Next} ->
+            fold_entries(Next, Options, Visit, lists:foldl(Visit, Acc, Entries));
+        {error, {damaged, _, Key, Next}} ->
+            fold_entries(Next, Options, Visit, Visit({Key, damaged, none, []}, Acc));
+        Error ->
+            Error
+    end.
 
 %% @doc Folds over the pages of a sorted listing, for as long as Fun asks for more.
 -spec fold_pages([paxos_kv:option()], fun(([term()], Acc) -> {WantsMore :: boolean(), Acc}), Acc) ->

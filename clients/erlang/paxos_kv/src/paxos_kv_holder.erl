@@ -293,6 +293,9 @@ on_event({lost, _, Other, _}, #{what := {lost, _, Rev}} = Hold, _) when Other =/
 on_event(Event, Hold, Notify)
   when Event =:= closed; element(1, Event) =:= lost, element(4, Event) =:= closed ->
     fail_over(Hold, Notify);
+on_event({lost, Key, _, {damaged, Text}}, _, Notify) ->
+    _ = Notify({damaged, Key, Text}),
+    {lost, closed};
 on_event({lost, _, _, Reason}, _, _) ->
     {lost, Reason};
 on_event(Event, Hold, Notify) ->

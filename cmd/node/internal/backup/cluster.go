@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"io"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
@@ -17,10 +19,14 @@ type clusterBackup struct {
 	// readOnly is set if the cluster cannot store a pause of transactions.
 	readOnly bool
 	fallback remote.Fallback
+	// lost belongs to the current bucket, and omitted counts the lost keys of the earlier ones.
+	lost    lostKeys
+	omitted int
 }
 
 // Write writes a backup. If that fails and to is a regular file, it removes its output, unless the
-// members cannot write to their disks. It changes the bucket and the nodes of c.
+// members cannot write to their disks. It changes the bucket and the nodes of c. If values are
+// lost, it writes a complete backup of the other keys, and returns the reason damaged.
 func Write(ctx context.Context, c *remote.Cluster, to io.Writer, o Options) (Result, error) {
 	reports, err := c.Neighbors(ctx)
 	if err != nil {
@@ -28,7 +34,8 @@ func Write(ctx context.Context, c *remote.Cluster, to io.Writer, o Options) (Res
 	}
 	c.AddNodes(reports)
 	output := newBackupOutput(to)
-	b := &clusterBackup{backupWriter: newBackupWriter(output, o), cluster: c, readOnly: remote.DisksBlockWrites(reports)}
+	b := &clusterBackup{backupWriter: newBackupWriter(output, o), cluster: c, readOnly: remote.DisksBlockWrites(reports),
+		lost: make(lostKeys)}
 	if b.readOnly {
 		b.notify(readOnlyNotice)
 	}
@@ -40,15 +47,25 @@ func Write(ctx context.Context, c *remote.Cluster, to io.Writer, o Options) (Res
 	if err != nil && !b.readOnly { // a part of the last copy is better than nothing
 		output.discard()
 	}
-	return b.result, err
+	b.reportLost()
+	return b.result, cmp.Or(err, b.errOmitted())
 }
 
-// list passes the keys of the current bucket that have the prefix to yield.
+// list passes the keys of the current bucket that have the prefix to yield, and records those whose
+// values are lost.
 func (b *clusterBackup) list(ctx context.Context, yield func([]request.Entry) error) error {
-	return b.cluster.ListPrefix(ctx, b.prefix, true, yield, request.OptTies, request.OptUnstarted)
+	err := b.cluster.ListPrefix(ctx, b.prefix, true, yield, request.OptTies, request.OptUnstarted)
+	listed, hasLost := errors.AsType[*remote.LostKeysError](err)
+	if !hasLost {
+		return err
+	}
+	for _, page := range listed.Pages {
+		b.lost.add(page.Key, page.Text)
+	}
+	return nil
 }
 
-// get reads a key of the current bucket.
+// get reads a key of the current bucket. It records one whose value is lost, and omits it.
 func (b *clusterBackup) get(ctx context.Context, key any) (request.Entry, error) {
 	e, err := b.fallback.Try(func(extended bool) (request.Entry, error) {
 		get := request.GetCall(key).With(request.OptRev)
@@ -57,6 +74,10 @@ func (b *clusterBackup) get(ctx context.Context, key any) (request.Entry, error)
 		}
 		return request.EntryOf(b.cluster.Request(ctx, get))
 	})
+	if request.IsDamaged(err) {
+		b.lost.add(key, err.Error())
+		err = request.Failed("not_found")
+	}
 	e.Key = key
 	return e, err
 }

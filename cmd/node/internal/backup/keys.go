@@ -29,6 +29,7 @@ func (b *backupWriter) newReferences() *references {
 
 // saveKeys writes the selected keys of the current bucket.
 func (b *clusterBackup) saveKeys(ctx context.Context) (*references, error) {
+	b.reportLost()
 	if err := b.cluster.UseBucket(b.bucket, b.buckets[b.bucket]); err != nil {
 		return nil, err
 	}
@@ -46,7 +47,7 @@ func (b *clusterBackup) saveKeys(ctx context.Context) (*references, error) {
 // saveThroughDraft writes nothing until the keys are complete, so a slow output delays no
 // transaction.
 func (b *clusterBackup) saveThroughDraft(ctx context.Context) (*references, error) {
-	d := &draftWriter{backupWriter: b.backupWriter}
+	d := &draftWriter{backupWriter: b.backupWriter, lost: b.lost}
 	d.Reset()
 	defer func() { d.draft.Close() }()
 	err := b.cluster.Backup(ctx, b.prefix.Term(), d)
@@ -67,6 +68,7 @@ type draftWriter struct {
 	*backupWriter
 	draft *archive.Draft
 	saved *references
+	lost  lostKeys
 }
 
 // Reset implements remote.BackupReceiver.
@@ -75,12 +77,18 @@ func (d *draftWriter) Reset() {
 		d.draft.Close()
 	}
 	d.draft, d.saved = archive.NewDraft(), d.newReferences()
+	clear(d.lost)
 }
 
 // Add implements remote.BackupReceiver.
 func (d *draftWriter) Add(page request.SavedPage) error {
 	for _, key := range page.Outdated {
 		d.draft.Remove(key)
+		d.lost.remove(key)
+	}
+	if lost := page.Lost; lost != nil {
+		d.draft.Remove(lost.Key)
+		d.lost.add(lost.Key, lost.Text)
 	}
 	for _, e := range page.Entries {
 		if !d.admit(e, d.saved) {

@@ -22,7 +22,9 @@ import (
 func (c *Cluster) DeleteEntity(ctx context.Context, kind etf.Atom, id string, force bool) error {
 	for {
 		e, err := c.ReadEntity(ctx, kind, id)
-		if err != nil {
+		if request.IsDamaged(err) {
+			return c.deleteLostEntity(ctx, kind, id, force)
+		} else if err != nil {
 			return err
 		} else if e.State == EntityAbsent {
 			return request.Failed("not_found")
@@ -38,6 +40,18 @@ func (c *Cluster) DeleteEntity(ctx context.Context, kind etf.Atom, id string, fo
 			return err
 		}
 	}
+}
+
+// deleteLostEntity is DeleteEntity for a record whose value is lost, so that its owner is unknown.
+// An instance that no host has stopped cannot save any more.
+func (c *Cluster) deleteLostEntity(ctx context.Context, kind etf.Atom, id string, force bool) error {
+	if err := c.deleteThroughHost(ctx, Entity{Kind: kind, ID: id}, force); err == nil || isUnknown(err) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	_, err := c.Delete(ctx, entitykey.RecordKey(kind, id), nil)
+	return err
 }
 
 // deleteThroughHost tries the serving hosts until one deletes the entity, or may have. Any host

@@ -87,7 +87,10 @@ func (c *Cluster) Delete(ctx context.Context, key any, rev etf.Term) (current re
 	if request.Unsupported(err) { // up to release 0.5
 		current, err = c.Get(ctx, request.GetCall(key), request.OptRev)
 	}
-	if err != nil {
+	if request.IsDamaged(err) { // only the node knows the rev of a lost entry that may not be chosen
+		_, err = c.sendUnfenced(ctx, request.DeleteKeyCall(key))
+		return request.Entry{}, err
+	} else if err != nil {
 		return current, err
 	}
 	for {

@@ -10,10 +10,12 @@ import (
 
 // List passes the keys of the bucket to yield page by page. If a node fails, another one continues
 // from the same cursor. c.Timeout applies to each page. extensions are options that are omitted for
-// nodes that do not support them.
+// nodes that do not support them. If values are lost, it returns a *LostKeysError after the other
+// keys.
 func (c *Cluster) List(ctx context.Context, withValues bool, yield func([]request.Entry) error, extensions ...request.Option) error {
 	nodes := c.Nodes()
 	begun, old := false, false
+	var lost []request.LostPage
 	for next := []byte{}; next != nil; {
 		call := request.KeysCall().With(request.OptPage(next))
 		if withValues {
@@ -33,6 +35,8 @@ func (c *Cluster) List(ctx context.Context, withValues bool, yield func([]reques
 			nodes = nodes[1:] // during a rolling upgrade another node may support paging
 		case request.LacksPaging(err):
 			return c.listWithoutPaging(ctx, begun, yield)
+		case request.LostPageOf(err) != nil:
+			lost, begun, next = append(lost, *request.LostPageOf(err)), true, page.Next
 		case err != nil:
 			return err
 		default:
@@ -41,6 +45,9 @@ func (c *Cluster) List(ctx context.Context, withValues bool, yield func([]reques
 			}
 			begun, next = true, page.Next
 		}
+	}
+	if lost != nil {
+		return &LostKeysError{lost}
 	}
 	return nil
 }

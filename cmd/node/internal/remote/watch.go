@@ -17,9 +17,9 @@ import (
 var missed = request.Notification{Name: "missed", Event: etf.Atom("missed")}
 
 // Watch subscribes to a key, or to the whole bucket if keys is empty, and passes each event to
-// handle. It returns when handle fails or ctx is canceled. It also returns after passing missed, if
-// the node stops or disconnects, or lacks a quorum that another node has. c.Timeout applies to the
-// subscription.
+// handle. It returns when handle fails, a value is lost or ctx is canceled. It also returns after
+// passing missed, if the node stops or disconnects, or lacks a quorum that another node has.
+// c.Timeout applies to the subscription.
 func (c *Cluster) Watch(ctx context.Context, keys etf.List, handle func(request.Notification) error) error {
 	return c.watch(ctx, func(pid etf.Pid) request.Call { return request.WatchCall(pid, keys...) }, handle)
 }
@@ -56,6 +56,9 @@ func (c *Cluster) watch(ctx context.Context, call func(listener etf.Pid) request
 			event, ours := readNotification(m)
 			if event.Name == "closed" {
 				return handle(missed)
+			}
+			if event.Name == "damaged" {
+				return &request.Failure{Reason: event.Name, Text: event.Err.Error()}
 			}
 			if event.Name == "current" || event.Name == "behind" {
 				isCurrent, hadQuorum = event.Name == "current", time.Now()

@@ -135,6 +135,13 @@ func (r *restorer) restoreKey(ctx context.Context, record *archive.Record) error
 	} else {
 		result, err = r.putKey(ctx, key, value, ties)
 	}
+	if request.IsDamaged(err) && !diverged {
+		result, err = r.replaceLost(ctx, record, key, value, ties, err)
+	}
+	if request.IsDamaged(err) {
+		r.keepLost(key)
+		return nil
+	}
 	if request.ReasonOf(err) == "invalid_value" { // the deadline has passed, or a target was erased meanwhile
 		return nil
 	} else if err != nil {

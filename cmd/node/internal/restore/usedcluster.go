@@ -67,7 +67,10 @@ func (r *restorer) compareRecords(ctx context.Context) error {
 		r.messages.use = fmt.Sprintf("the record %s differs from the backup", describe(e.Key))
 		return errDiffers
 	})
-	if errors.Is(err, errDiffers) {
+	if request.IsDamaged(err) {
+		r.messages.use = "the record of an entity is damaged, and may differ from the backup"
+	}
+	if errors.Is(err, errDiffers) || request.IsDamaged(err) {
 		return nil
 	}
 	return err
