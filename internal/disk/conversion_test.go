@@ -236,6 +236,12 @@ func TestHalfConvertedDirectory(t *testing.T) {
 			fsys := simulate(t, files.With(name, damaged), vfstest.Options{})
 			for range 2 {
 				_, err := startOld(fsys)
+				if err == nil { // the segment had only pieces of values
+					s, err := openOld(fsys, treetest.Node)
+					require.NoError(t, err)
+					require.True(t, slices.ContainsFunc(loaded(t, s), func(w paxos.Write) bool { return w.Record.HasLostEntry() }), name)
+					break
+				}
 				require.ErrorIs(t, err, ErrDamaged, "%s has %d bytes", name, len(damaged))
 			}
 		}
@@ -285,7 +291,7 @@ func TestConversionKeepsDataBesideTargetOfLink(t *testing.T) {
 	}
 	names, err := vfs.OS{}.List(dir)
 	require.NoError(t, err)
-	require.ElementsMatch(t, []string{lockName, FileName}, names)
+	require.ElementsMatch(t, []string{lockName, FileName, ScrubName}, names)
 	require.FileExists(t, filepath.Join(otherDisk, "tree.log-00000001"))
 }
 

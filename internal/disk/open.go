@@ -152,5 +152,8 @@ func (s *disk) openLog(o seglog.Options) (err error) {
 		return s.identifyByMarks(o)
 	}
 	s.metadata, err = decodeMetadata(s.log.State())
+	if s.isAwaitingID() { // the last readable metadata may precede the end of the conversion
+		s.metadata.conversion = nil
+	}
 	return err
 }

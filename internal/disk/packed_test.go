@@ -131,6 +131,8 @@ func TestReserveOutlastsDroppedPrivileges(t *testing.T) {
 		"a greedy program after an idle moment": func(t *testing.T, fsys *vfstest.FS, s *disk) {
 			require.True(t, s.NeedsReclaim())
 			reclaimAll(t, s)
+			require.True(t, s.NeedsReclaim(), "an idle store protects its last commit")
+			reclaimAll(t, s)
 			require.False(t, s.NeedsReclaim())
 			fsys.TakeFreeSpace(true)
 		},
@@ -214,7 +216,10 @@ func TestListOfPackedFilesOutlastsBadSector(t *testing.T) {
 		for _, at := range sectors {
 			fsys.FlipBit(path, at, 0)
 		}
-		_, _, err := tryStart(fsys, nodeA, 1)
+		s, _, err := tryStart(fsys, nodeA, 1)
+		if err == nil { // without the roots, the packed segments are missing
+			err = s.LostState()
+		}
 		require.ErrorIs(t, err, ErrDamaged)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -91,6 +92,10 @@ func TestNoWriteSucceedsWithoutItsFiles(t *testing.T) {
 			require.NoError(t, s.CheckPaths())
 			require.NoError(t, change(dir))
 			require.ErrorIs(t, s.CheckPaths(), ErrMissing, what)
+			if strings.Contains(what, ".log-") {
+				requireSegmentIsReplaced(t, s, operation)
+				continue
+			}
 			err := operation(s)
 			require.ErrorIs(t, err, ErrMissing, "%s, %s", what, how)
 			require.ErrorContains(t, err, dir)
@@ -98,9 +103,24 @@ func TestNoWriteSucceedsWithoutItsFiles(t *testing.T) {
 	}
 }
 
+// requireSegmentIsReplaced requires that no operation succeeds before the store has written the
+// content of a missing segment again.
+func requireSegmentIsReplaced(t *testing.T, s *disk, operation func(*disk) error) {
+	t.Helper()
+	if err := operation(s); err != nil {
+		require.ErrorIs(t, err, ErrMissing)
+		require.NoError(t, s.Probe())
+	}
+	require.NoError(t, s.CheckPaths())
+	require.NoError(t, s.Close())
+	restarted := open(t, s.dir(), 2)
+	require.NoError(t, restarted.LostState())
+	requireUsed(t, restarted)
+}
+
 // cp writes into the existing file, so the path still leads to the open file. Its source is older,
 // or belongs to another directory, or is empty.
-func TestNoWriteSucceedsAfterFileIsOverwritten(t *testing.T) {
+func TestOverwrittenFileIsNoticed(t *testing.T) {
 	other := memoryDir(t)
 	usedStore(t, other)
 	for _, name := range stateFiles {
@@ -117,13 +137,18 @@ func TestNoWriteSucceedsAfterFileIsOverwritten(t *testing.T) {
 					require.NoError(t, operation(s), "%s has not changed", name)
 					continue
 				}
-				require.ErrorIs(t, s.CheckPaths(), ErrDamaged, "%s, %s", name, source)
-				check := operation
-				if name == stateFiles[1] { // a write may skip the sealed segments, so the driver checks them
-					check = (*disk).Probe
+				if name == FileName && source == "foreign" {
+					require.ErrorIs(t, s.CheckPaths(), ErrDamaged)
+					require.ErrorIs(t, operation(s), ErrDamaged, how)
+					require.ErrorIs(t, s.Append(nil), ErrFailed)
+					continue
 				}
-				require.ErrorIs(t, check(s), ErrDamaged, "%s, %s, %s", name, how, source)
-				require.ErrorIs(t, s.Append(nil), ErrFailed)
+				require.NoError(t, operation(s), "%s, %s, %s", name, how, source)
+				require.NoError(t, s.CheckPaths())
+				require.Len(t, s.Condition().Incidents, 1, "%s, %s, %s", name, how, source)
+				reclaimAll(t, s)
+				require.NoError(t, s.Close())
+				require.Equal(t, name != FileName, open(t, dir, 2).LostState() != nil, "%s, %s, %s", name, how, source)
 			}
 		}
 	}
@@ -192,8 +217,8 @@ func TestAnchorMayBeLink(t *testing.T) {
 	}
 }
 
-// Each proper subset of a node's files is rejected, and stays as it is, so that the missing files
-// can be put back.
+// Each proper subset of a node's files is rejected or has a LostState. It stays as it is, so that
+// the missing files can be put back.
 func TestIncompleteDirectoryIsRejected(t *testing.T) {
 	for removed := 1; removed < 1<<len(stateFiles); removed++ {
 		dir, aside := memoryDir(t), memoryDir(t)
@@ -211,10 +236,16 @@ func TestIncompleteDirectoryIsRejected(t *testing.T) {
 		}
 		move(dir, aside)
 		before := contentsOf(t, dir)
-		_, err := Open(dir, nodeA, 2)
+		s, err := openWith(dir, nodeA, 2, defaultOptions(dir))
+		if removed == 0b010 || removed == 0b100 { // the other segment has the metadata
+			loaded(t, s)
+			err = s.LostState()
+			require.NoError(t, s.Close())
+		} else {
+			require.ErrorContains(t, err, fault.ResetAdvice)
+		}
 		require.ErrorIs(t, err, ErrDamaged, "%03b", removed)
 		require.ErrorContains(t, err, "is missing")
-		require.ErrorContains(t, err, fault.ResetAdvice)
 		require.Equal(t, before, contentsOf(t, dir))
 		move(aside, dir)
 		requireUsed(t, open(t, dir, 2))
@@ -222,7 +253,7 @@ func TestIncompleteDirectoryIsRejected(t *testing.T) {
 }
 
 func TestOverwrittenAnchorIsDamaged(t *testing.T) {
-	for name, content := range map[string][]byte{"zeros": make([]byte, anchorBytes), "text": bytes.Repeat([]byte("text"), 100), "empty": nil} {
+	for name, content := range map[string][]byte{"zeros": make([]byte, 2*anchorBytes), "text": bytes.Repeat([]byte("text"), anchorBytes/4), "empty": nil} {
 		dir := memoryDir(t)
 		require.NoError(t, usedStore(t, dir).Close())
 		require.NoError(t, os.WriteFile(filepath.Join(dir, FileName), content, 0o600))

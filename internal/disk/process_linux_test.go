@@ -210,7 +210,7 @@ func TestDirectoryConvertsWithoutPermissions(t *testing.T) {
 				}
 			})
 			require.NoError(t, os.Chmod(restricted, 0o777))
-			require.Subset(t, before, slices.Collect(maps.Keys(contentsOf(t, restricted))))
+			require.Subset(t, append(before, ScrubName), slices.Collect(maps.Keys(contentsOf(t, restricted))))
 		}
 	}
 }

@@ -116,8 +116,11 @@ func TestReadValuesDetectsDamage(t *testing.T) {
 	require.NoError(t, s.Append([]paxos.Write{w}))
 	requireValues(t, s, w)
 	corrupt(t, segmentsIn(t, vfs.OS{}, dir)[0], "vvvv")
-	_, err := s.ReadValues([]paxos.ValueRef{refOf(w)})
-	require.ErrorIs(t, err, ErrDamaged)
+	values, err := s.ReadValues([]paxos.ValueRef{refOf(w)})
+	require.NoError(t, err)
+	require.Empty(t, values[0])
+	require.Equal(t, []paxos.Key{"key"}, s.TakeDamage().Values())
+	require.Nil(t, s.TakeDamage())
 }
 
 // duringNextRead runs f in the middle of the next read of a file.

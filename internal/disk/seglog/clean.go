@@ -159,6 +159,7 @@ func (l *Log) cleanPart(g *segment) (freed int64, err error) {
 	if err != nil {
 		return 0, err
 	}
+	c.header.mayLackKills = l.isRepairingAfter(c)
 	if err := l.fit(l.roomFor(c.size(), nil)); vfs.LacksSpace(err) {
 		return 0, nil
 	} else if err != nil {

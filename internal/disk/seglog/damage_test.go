@@ -43,8 +43,8 @@ func (b *bench) copy() *bench {
 	return c
 }
 
-// isRefused reports whether a start refuses the log as damaged. Otherwise the log must have the
-// contents of the model, and must keep working while the cleaner scans its segments.
+// isRefused reports whether a start finds a loss or a damaged value. Otherwise the log must have
+// the contents of the model, and must keep working while the cleaner scans its segments.
 func (b *bench) isRefused(what string) bool {
 	b.t.Helper()
 	l, found, err := load(b.options)
@@ -145,8 +145,10 @@ func TestFlippedBitInLastCommitIsNoTornCommit(t *testing.T) {
 		for last := b.lastCommit(); last.from < last.to; last.from++ {
 			damaged := b.copy()
 			damaged.fs.FlipBit(b.tail().path, last.from, b.random.IntN(8))
-			_, _, err := load(damaged.options)
-			require.ErrorIs(t, err, fault.ErrDamaged, "damage is not noticed at %d", last.from)
+			if _, found, err := load(damaged.options); !errors.Is(err, fault.ErrDamaged) {
+				require.NoError(t, err)
+				require.Empty(t, found.differenceFrom(b.want), "damage is not noticed at %d", last.from)
+			}
 		}
 	}
 }
@@ -318,7 +320,7 @@ func checkDamagedValue(t *testing.T, length int) {
 		neighbor, err := get(b.Log, nameOf(1))
 		require.NoError(t, err)
 		require.Equal(t, "neighbor", neighbor.value)
-		require.ErrorIs(t, b.Each(func(*Record) error { return nil }), fault.ErrDamaged)
+		require.ErrorIs(t, b.Each(checkValue), fault.ErrDamaged)
 		require.True(t, b.copy().isRefused("a damaged value"))
 	}
 	check()
@@ -350,34 +352,36 @@ func TestLostPieceCostsOnlyItsValue(t *testing.T) {
 	}
 }
 
-func TestCleanerPassesOverDamagedGarbageOnly(t *testing.T) {
+func TestCleanerPassesOverDamage(t *testing.T) {
 	for key, isLive := range []bool{false, true} {
 		b := newBench(t, vfstest.Options{Size: 1 << 20}, Options{SegmentBytes: 2 * blockSize})
 		b.commit(put(0, "garbage"), put(1, "live"), put(2, "live"))
 		path, at := b.locate(key)
 		b.commit(deletion(0))
 		b.fs.FlipBit(path, int64(at.offset), 0)
-		var warning error
-		b.Warn = func(err error) { warning = err }
+		var finding error
+		b.OnDamage = func(err error) { finding = err }
 
-		err := b.churn(3, at.segment)
-		if isLive {
-			require.ErrorIs(t, err, fault.ErrDamaged, "damage is not noticed")
-			continue
-		}
-		require.NoError(t, err)
-		require.ErrorIs(t, warning, fault.ErrDamaged)
-		b.restart()
+		require.NoError(t, b.churn(3, at.segment))
+		require.ErrorIs(t, finding, fault.ErrDamaged)
+		require.Equal(t, isLive, b.TakeDamage() != nil)
+		require.Equal(t, isLive, b.copy().isRefused("a lost record"))
 	}
 }
 
-// The log would otherwise have two records of that name.
+// A damaged name may look like another one, with the same hash.
 func TestDamagedNameDoesNotPassForAnother(t *testing.T) {
-	b := newBench(t, vfstest.Options{}, Options{SegmentBytes: blockSize})
+	b := newBench(t, vfstest.Options{}, Options{SegmentBytes: blockSize, HashBits: 1})
+	for b.hashOf(nameOf(0)) != b.hashOf(nameOf(1)) {
+		b.restart()
+	}
 	b.commit(put(0, ""))
 	path, at := b.locate(0)
-	b.fs.FlipBit(path, int64(at.offset)+stampBytes+5, 0)
+	b.fs.FlipBit(path, int64(at.offset)+stampBytes+3+int64(len(nameOf(0).Key)), 0)
 	_, err := get(b.Log, nameOf(0))
 	require.ErrorIs(t, err, fault.ErrDamaged)
-	require.ErrorIs(t, b.tryCommit(put(0, "new")), fault.ErrDamaged, "damage is not noticed")
+	b.commit(put(1, "new"))
+	d := b.TakeDamage()
+	require.True(t, d != nil && d.MayHaveLost(nameOf(0)), "damage is not noticed")
+	require.True(t, b.copy().isRefused("a lost record"))
 }

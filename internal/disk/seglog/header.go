@@ -37,7 +37,13 @@ type header struct {
 	aboutOffset uint32
 	// isSeal reports that the log continues in the segment with the next number.
 	isSeal bool
+	// mayLackKills reports that the cleaner has passed damage, and has not finished its repair. A
+	// start then compares names, although it sees no damage.
+	mayLackKills bool
 }
+
+// The bits of the last byte of a header.
+const sealBit, mayLackKillsBit = 1, 2
 
 func digestOf(record place) uint64 { return mix(uint64(record)) }
 
@@ -53,11 +59,14 @@ func (h *header) put(commit []byte) {
 	for _, n := range [...]uint32{h.length, h.fileLength, h.blankSectors, h.aboutOffset} {
 		body = binary.BigEndian.AppendUint32(body, n)
 	}
-	isSeal := byte(0)
+	flags := byte(0)
 	if h.isSeal {
-		isSeal = 1
+		flags |= sealBit
 	}
-	head, _ := appendEntry(commit[:0], &Record{Name: Name{Kind: kindHeader}, Body: append(body, isSeal)})
+	if h.mayLackKills {
+		flags |= mayLackKillsBit
+	}
+	head, _ := appendEntry(commit[:0], &Record{Name: Name{Kind: kindHeader}, Body: append(body, flags)})
 	stamp(head, h.id, h.at)
 }
 
@@ -74,7 +83,7 @@ func parseHeader(sector []byte, id uint64, at place) (h header, ok bool) {
 	for _, n := range [...]*uint32{&h.length, &h.fileLength, &h.blankSectors, &h.aboutOffset} {
 		*n, b = binary.BigEndian.Uint32(b), b[4:]
 	}
-	h.at, h.isSeal = at, b[0] != 0
+	h.at, h.isSeal, h.mayLackKills = at, b[0]&sealBit != 0, b[0]&mayLackKillsBit != 0
 	return h, h.length > 0 && h.length%sectorSize == 0 && h.end() <= int64(h.fileLength)
 }
 

@@ -1,6 +1,7 @@
 package seglog
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/disk/fault"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs/vfstest"
 )
 
@@ -87,7 +89,7 @@ func (c contents) size(l *Log) int64 {
 	return demandOf(&b, l.splitValues(b.Changes)).growth
 }
 
-// collect returns what Load or Each passes on.
+// collect returns what Load or Each passes on. A damaged value is an error.
 func collect(l *Log, each func(func(*Record) error) error) (contents, error) {
 	c := contents{map[Name]stored{}, string(l.State()), l.Batches()}
 	return c, each(func(r *Record) error {
@@ -96,11 +98,18 @@ func collect(l *Log, each func(func(*Record) error) error) (contents, error) {
 			r.Key += " for the second time"
 		}
 		c.records[r.Name] = storedOf(r)
-		return nil
+		return checkValue(r)
 	})
 }
 
-// load opens and loads a log. It is closed after an error.
+func checkValue(r *Record) error {
+	if r.DamagedBytes > 0 {
+		return fmt.Errorf("%w: %s has a damaged value", fault.ErrDamaged, r.Key)
+	}
+	return nil
+}
+
+// load opens and loads a log. It is closed after an error, which may be its loss.
 func load(o Options) (*Log, contents, error) { return loadWith(o, Hooks{}) }
 
 func loadWith(o Options, hooks Hooks) (*Log, contents, error) {
@@ -110,7 +119,7 @@ func loadWith(o Options, hooks Hooks) (*Log, contents, error) {
 	}
 	l.Hooks = hooks
 	c, err := collect(l, l.Load)
-	if err != nil {
+	if err = cmp.Or(err, l.Loss()); err != nil {
 		_ = l.Close()
 	}
 	return l, c, err
@@ -120,7 +129,7 @@ func loadWith(o Options, hooks Hooks) (*Log, contents, error) {
 func get(l *Log, name Name) (found *stored, err error) {
 	err = l.Get(name, func(r *Record) error {
 		found = new(storedOf(r))
-		return nil
+		return checkValue(r)
 	})
 	return found, err
 }

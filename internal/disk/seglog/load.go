@@ -167,7 +167,7 @@ func (d *loader) addKills(g *segment, e *entry) {
 // loadRecords passes on the records of the scanned segment that no kill refers to.
 func (d *loader) loadRecords(g *segment, f func(*Record) error) error {
 	d.dropDead(g)
-	if d.firstDamage != nil {
+	if d.firstDamage != nil || d.header.mayLackKills {
 		d.dropOutdated(g)
 	}
 	for _, offset := range d.records {

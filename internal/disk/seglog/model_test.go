@@ -309,7 +309,7 @@ func (s *schedule) start() {
 		s.fs.Evict()
 	}
 	l, found := s.loadPossible(s.options)
-	s.log, l.Hooks = l, Hooks{OnReplace: s.onReplace, Warn: s.onWarning}
+	s.log, l.Hooks = l, Hooks{OnReplace: s.onReplace, Warn: s.onWarning, OnDamage: s.onWarning}
 	if s.random.IntN(3) > 0 {
 		l.AwaitSpace = s.awaitSpace
 	}
@@ -334,7 +334,7 @@ func (s *schedule) loadPossible(o Options) (*Log, contents) {
 	if s.maxOpenFiles > 0 {
 		o.FS = s.withPackedFiles(outer)
 	}
-	l, found, err := loadWith(o, Hooks{Warn: func(err error) { s.t.Fatalf("a start is wrong to warn: %v", err) }})
+	l, found, err := loadWith(o, Hooks{OnDamage: func(err error) { s.t.Fatalf("a start is wrong to warn: %v", err) }})
 	if err != nil {
 		s.t.Fatalf("a start is wrong to refuse the log: %v", err)
 	}

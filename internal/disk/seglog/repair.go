@@ -16,6 +16,12 @@ func (l *Log) needsRepair() bool {
 	return slices.ContainsFunc(l.segments, func(g *segment) bool { return g.isCondemned.Load() })
 }
 
+// isRepairingAfter reports whether a segment is condemned after a commit of the cleaner.
+func (l *Log) isRepairingAfter(c *commit) bool {
+	remains := func(g *segment) bool { return g != c.source || !c.retiresSource || g.kills > int64(len(c.kills)) }
+	return slices.ContainsFunc(l.segments, func(g *segment) bool { return g.isCondemned.Load() && remains(g) })
+}
+
 // repairStep does a step toward the retirement of a condemned segment, and reports whether it has.
 func (l *Log) repairStep() (hasRepaired bool, err error) {
 	if !l.needsRepair() {
