@@ -73,14 +73,17 @@ func (b anchorBlock) mayBelongTo(id uint64) bool {
 	return !b.hasMagic() || hasChecksum || bytes.Equal(found[seal.Length:formatEnd], expected[seal.Length:formatEnd])
 }
 
-// ownSectors returns the offsets of the sectors of the anchor that have no root of packed files.
-func (a *anchor) ownSectors() (all []int64) {
+// firstDamage returns the offset of the first wrong sector of the anchor of a log, or -1.
+func (b anchorBlock) firstDamage(id uint64) int64 {
+	expected := anchorContent(id)
 	for at := int64(0); at < anchorBytes; at += vfs.SectorSize {
-		if !a.packed.HasRoot() || !slices.Contains(anchorRootsAt, at) {
-			all = append(all, at)
+		sector := b.bytes[at:][:vfs.SectorSize]
+		// A root may be written at this moment, so its sectors must only be readable.
+		if vfs.IsFiller(sector) || !slices.Contains(anchorRootsAt, at) && !bytes.HasPrefix(expected[at:], sector) {
+			return at
 		}
 	}
-	return all
+	return -1
 }
 
 // checkAnchor returns ErrMissing if the path no longer leads to the anchor. If the file has
@@ -106,15 +109,9 @@ func (s *disk) checkAnchor() error {
 // was overwritten by another anchor or a tree, or has lost its packed files.
 func (s *disk) verifyAnchor() error {
 	a := &s.anchor
-	b, expected := a.read(), anchorContent(a.id)
-	i := slices.IndexFunc(a.ownSectors(), func(at int64) bool {
-		// A root may be written at this moment, so its sectors must only be readable.
-		if slices.Contains(anchorRootsAt, at) {
-			return vfs.IsFiller(b.bytes[at:])
-		}
-		return !bytes.Equal(b.bytes[at:][:vfs.SectorSize], expected[at:][:vfs.SectorSize])
-	})
-	if b.err != nil || i < 0 {
+	b := a.read()
+	at := b.firstDamage(a.id)
+	if b.err != nil || at < 0 {
 		return b.err
 	}
 	info, err := a.file.Stat()
@@ -128,7 +125,7 @@ func (s *disk) verifyAnchor() error {
 	}
 	if !a.isDamaged.Swap(true) {
 		cause := cmp.Or(b.damage, errors.New("its content is wrong"))
-		s.onDamage(fmt.Errorf("%w: %s: in sector %d: %v", ErrDamaged, filepath.Base(a.path), a.ownSectors()[i]/vfs.SectorSize, cause))
+		s.onDamage(fmt.Errorf("%w: %s: the sector at offset %d: %v", ErrDamaged, filepath.Base(a.path), at, cause))
 	}
 	return nil
 }
@@ -148,14 +145,8 @@ func (s *disk) repairAnchor() error {
 		return nil
 	}
 	content := anchorContent(a.id)
-	if a.packed.HasRoot() {
-		roots := a.read()
-		if roots.err != nil {
-			return roots.err
-		}
-		for _, at := range anchorRootsAt {
-			copy(content[at:][:vfs.SectorSize], roots.bytes[at:])
-		}
+	for _, at := range anchorRootsAt {
+		copy(content[at:], a.packed.RootSector())
 	}
 	// One write of the whole block, because a device cannot change a part of an unreadable one.
 	err := writeAndSync(a.file, content, 0)

@@ -57,8 +57,8 @@ type disk struct {
 	// self and incarnation are those of this start.
 	self        paxos.NodeID
 	incarnation uint64
-	// isLoaded reports that Load has succeeded. Unless there is a LostState, the incarnation is then
-	// durable.
+	// isLoaded reports that Load has succeeded. Unless there is a LostState, the incarnation is
+	// then durable.
 	isLoaded, isClosed  bool
 	isInterrupted       atomic.Bool
 	marks, capabilities sideFile

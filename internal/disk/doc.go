@@ -14,6 +14,7 @@
 //	paxoskv.db.spare-N    the reserve of the log
 //	paxoskv.marks         the marks of the other members (marks.go)
 //	paxoskv.capabilities  their capabilities (capabilities.go)
+//	paxoskv.scrub         the record of the scrubs and of the damage (condition.go)
 //	lock                  locked by the node
 //
 // If the directory takes no more files, the anchor has those of the log (package packfs).
@@ -28,8 +29,13 @@
 // # Corruption
 //
 // A disk may return flipped bits, a stale sector or a truncated file. None of these may be taken
-// for a promise, so Open, Load and ReadValues detect them and return ErrDamaged. A directory that
-// lacks the anchor or a segment, but has other files of a store, is damaged too.
+// for a promise, and none stops the store, which is a Repairer. A vote with a damaged value is
+// loaded as a lost entry. A running store reports what the node must write again (damage.go), and
+// repairs the rest itself. A start that may have lost a promise or a vote has a LostState until the
+// node has a new member ID (loss.go).
+//
+// A start returns ErrDamaged if the anchor is missing or was replaced (anchordamage.go), if nothing
+// identifies the member, or if a conversion meets damage.
 //
 // Two faults cannot be detected from the files alone: the loss of the last synced writes in a power
 // failure, and the replacement of all files, or of the last segment, by an older copy. The other

@@ -90,8 +90,8 @@ func (s *disk) rename(n Names) (r Renamed, err error) {
 	return r, s.commitRenaming(n, tied)
 }
 
-// refuseLoss returns an error if the directory has lost state. Its members may be outdated, and only
-// its node can make it whole again.
+// refuseLoss returns an error if the directory has lost state. Its members may be outdated, and
+// only its node can make it whole again.
 func (s *disk) refuseLoss() error {
 	if s.log == nil || s.log.Loss() == nil {
 		return nil

@@ -85,7 +85,7 @@ func TestChecksPassWithoutSelectedMutant(t *testing.T) {
 
 func faults() []fault {
 	return slices.Concat(rounds, attempts, swaps, tokens, epochs, relays, stalled, garbage, leaves, growths, provisional, prefixes, freshReads, remembering, stubs, names, conditionals, entities, exactlyOnce, transactions,
-		surveyVotes, backups, rosters, passes, onlineResizes, spareCopies, fullNodes, logOrders, packedOrders, logRecords, logChecks, logSpace, conversions)
+		surveyVotes, backups, rosters, passes, onlineResizes, spareCopies, fullNodes, logOrders, packedOrders, logRecords, logChecks, logRepairs, logSpace, conversions)
 }
 
 // all returns every mutant.

@@ -73,6 +73,9 @@ func New(o Options) (*FS, error) {
 // HasRoot reports whether the host has a root. It may be called concurrently with any method.
 func (s *FS) HasRoot() bool { return s.table.Load().hasRoot() }
 
+// RootSector returns what each sector for the root must have.
+func (s *FS) RootSector() []byte { return s.table.Load().root.encode() }
+
 // publish makes a table the current one.
 func (s *FS) publish(t *table) {
 	t.byName = make(map[string]*inode, len(t.files))

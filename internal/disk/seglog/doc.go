@@ -14,9 +14,8 @@
 //	         the first commit of a segment
 //
 // A record is live unless a kill has its place, it precedes the last wipe, or the cleaner has
-// passed it. So a start compares no names, and the order of the records has no meaning. A record
-// has the same length wherever it is, so the space that records need does not depend on their
-// history.
+// passed it. So a start compares no names, unless kills are damaged (twins.go). A record has the
+// same length wherever it is, so the space that records need does not depend on their history.
 //
 // Only the last segment, the tail, is written. A segment ends with a seal: an empty commit that is
 // written once the next file is durable (tail.go).
@@ -51,11 +50,20 @@
 // checksum of its own, which the cleaner copies unchanged.
 //
 // Each header has a digest of the places of all live records. If the records that a start finds
-// have that digest, none is lost or revived, and any damage is in garbage. Otherwise the log is
-// damaged. The list and the seals detect a missing segment. While the log is open, it checks that
-// its files are in place (paths.go).
+// have that digest, none is lost or revived, and any damage is in garbage or in values. Otherwise,
+// or if the last header or about entry is unreadable, the log has a loss (loss.go). It then yields
+// what is readable, and changes no file until its owner heals it. The list and the seals detect a
+// missing segment. While the log is open, it checks that its files are in place (paths.go).
+//
+// No damage fails a read or a commit, and an unreadable sector is damage like any other. A running
+// log reports a damaged value to its owner (damage.go). Any other damage condemns its segment,
+// which the cleaner then retires (repair.go). A live record whose head is unreadable is lost. It
+// leaves the index, but the digest has it until the owner has written it again, so a start in
+// between finds a loss. Unreadable kills condemn the segments of their records. A scrub finds the
+// damage that nothing else reads (scrub.go).
 //
 // Three faults cannot be detected from the files alone: zeros in the place of sectors of the last
-// commits; the replacement of all files, or of the tail, by an older copy; and a sector that
-// reverts to that of a torn commit whose entries had the same places as those of the next commit.
+// commits, which is why an idle log ends with an empty one (settle.go); the replacement of all
+// files, or of the tail, by an older copy; and a sector that reverts to that of a torn commit whose
+// entries had the same places as those of the next commit.
 package seglog

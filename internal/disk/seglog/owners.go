@@ -64,7 +64,8 @@ func (l *Log) piecesOf(r *reader, at place) (all []indexed, err error) {
 		name := o.pieces.id(i).name()
 		piece := indexed{hash: l.hashOf(name)}
 		candidates = l.index.appendAll(candidates[:0], piece.hash)
-		switch piece.location, err = choose(r, name, candidates); {
+		piece.location, err = choose(r, name, candidates)
+		switch {
 		case err == nil:
 			all = append(all, piece)
 		case err != errNoPiece && !errors.Is(err, fault.ErrDamaged):

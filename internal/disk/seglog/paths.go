@@ -48,7 +48,7 @@ func (g *segment) checkWitness(w witness) error {
 func CheckPath(fsys vfs.FS, path string, file vfs.Identity) (vfs.Info, error) {
 	found, err := fsys.Stat(path)
 	switch {
-	case errors.Is(err, fs.ErrPermission):
+	case errors.Is(err, fs.ErrPermission), vfs.IsUnreadable(err):
 		return vfs.Info{}, nil
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
 		return found, fault.Missing(path + " was removed or moved")

@@ -38,7 +38,8 @@ func (l *Log) recover(g *segment) (h header, hasRemains bool, err error) {
 		return h, false, err
 	}
 	written := g.end
-	if h, g.witness, err = l.lastHeader(g, written); err != nil {
+	h, g.witness, err = l.lastHeader(g, written)
+	if err != nil {
 		return h, false, err
 	}
 	isTorn, err := l.isTorn(g, &h, written)

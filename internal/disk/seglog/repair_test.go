@@ -72,7 +72,7 @@ type trial struct {
 	next    *contents
 	// hasLoss reports that no start may find the log whole, unless it has the state of the healing.
 	hasLoss, isFull bool
-	findings        int
+	keys, findings  int
 }
 
 const healedState = "healed"
@@ -81,7 +81,7 @@ func newTrial(t *testing.T, seed uint64, seen map[string]int) *trial {
 	random := newRandom(seed)
 	o := Options{SegmentBytes: oneOf[int64](random, 2, 4) * blockSize, HashBits: oneOf(random, 0, 0, 4)}
 	r := &trial{bench: newBench(t, vfstest.Options{Size: 1 << 20, Seed: seed}, o), seen: seen, history: map[Name][]stored{}}
-	r.isFull = random.IntN(3) == 0
+	r.isFull, r.keys = random.IntN(3) == 0, trialKeys+2
 	r.write(&Batch{State: []byte("state"), Changes: []Change{put(trialKeys, noise[:5000])}})
 	for range 60 {
 		r.writeRandom()
@@ -313,7 +313,7 @@ func (r *trial) repair() {
 		}
 		r.seen["a damaged value"] += len(d.Values)
 		r.seen["a lost record"] += len(d.lost)
-		for key := range trialKeys + 2 {
+		for key := range r.keys {
 			name := nameOf(key)
 			if s, exists := r.want.records[name]; exists && (d.MayHaveLost(name) || slices.Contains(d.Values, name)) {
 				r.write(&Batch{Changes: []Change{put(key, s.value)}})
@@ -367,4 +367,33 @@ func TestIdleLogProtectsItsLastCommitOnce(t *testing.T) {
 	require.Equal(t, b.want.batches, b.Batches())
 	b.fs.ZeroSector(b.tail().path, last.from)
 	require.True(t, b.copy().isRefused("a zeroed sector in the last batch"))
+}
+
+func TestFullLogIsRepairedFromItsReserve(t *testing.T) {
+	for _, s := range []shape{{2 * miB, 500, 100}, {3 * miB, 100 * kiB, 1}} {
+		for _, isRunning := range []bool{true, false} {
+			b := newBench(t, vfstest.Options{Size: s.volume}, Options{})
+			b.fillRoom(s)
+			b.commit()
+			b.fs.TakeFreeSpace(true)
+			keys := len(b.want.records)
+			for _, key := range []int{0, keys / 2, keys - 1} {
+				path, at := b.locate(key)
+				b.fs.BreakSector(path, int64(at.offset))
+			}
+			r := &trial{bench: b, seen: map[string]int{}, history: map[Name][]stored{}, keys: keys}
+			for name, record := range b.want.records {
+				r.history[name] = []stored{record}
+			}
+			if !isRunning {
+				b.fs.Kill()
+				r.start()
+			}
+			r.scrub()
+			r.repair()
+			require.False(t, r.needsRepair(), "the repair is incomplete")
+			require.Equal(t, isRunning, len(r.want.records) == keys)
+			r.restart()
+		}
+	}
 }

@@ -103,7 +103,8 @@ func (r *scanner) checkSeal() {
 		return
 	}
 	h, _, err := r.segment.log.lastHeader(r.segment, r.end)
-	if r.err = err; err == nil && (!h.isSeal || h.end() != r.end) {
+	r.err = err
+	if err == nil && (!h.isSeal || h.end() != r.end) {
 		r.damage = r.segment.damaged("it ends without a seal at offset %d", r.end)
 	}
 }

@@ -1,6 +1,9 @@
 package seglog
 
-import "github.com/paxoskv/paxoskv/internal/disk/fault"
+import (
+	"github.com/paxoskv/paxoskv/internal/disk/fault"
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
+)
 
 // A scrub verifies the log from its beginning to where it ended when the scrub began. What the
 // cleaner moves beyond that end, the cleaner verifies. The value of a dead record is never read
@@ -115,6 +118,10 @@ func (l *Log) scrubPart(p *scrubPart, bytes int64) (at int64, err error) {
 // checkLength marks a segment whose file is shorter than a length that it had, and still needs.
 func (l *Log) checkLength(g *segment, length int64) error {
 	info, err := g.file.Stat()
+	if vfs.IsUnreadable(err) {
+		g.mark(g.damaged("%v", err))
+		return nil
+	}
 	if err != nil || info.Size >= length {
 		return err
 	}

@@ -52,13 +52,15 @@ func readInUnits(f io.ReaderAt, b []byte, at int64) error {
 			unit = SectorSize
 			continue
 		default:
-			if failures++; failures >= maxFailures {
+			failures++
+			if failures >= maxFailures {
 				omitted = max(2*omitted, pageSize)
 			}
 			n = min(n+omitted, int64(len(b)))
 			fill(b[:n])
 		}
-		if b, at = b[n:], at+n; at%pageSize == 0 {
+		b, at = b[n:], at+n
+		if at%pageSize == 0 {
 			unit = pageSize
 		}
 	}
