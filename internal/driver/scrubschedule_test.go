@@ -40,14 +40,16 @@ func (m *scrubModel) addIncident() { m.condition.Incidents = append(m.condition.
 func (m *scrubModel) run(d time.Duration) {
 	for c, until := &m.condition, m.now.monotonic+d; m.now.monotonic < until; {
 		if c.Running.Began.IsZero() {
-			if wait := m.schedule.untilDue(m.now, c); wait > 0 {
+			wait := m.schedule.untilDue(m.now, c)
+			if wait > 0 {
 				m.pass(min(wait, scrubCheckInterval))
 				continue
 			}
 			c.Running = disk.Scrub{Began: m.now.wall, Remaining: m.bytes}
 		}
 		m.pass(m.step)
-		if c.Running.Remaining -= scrubStepBytes; c.Running.Remaining <= 0 {
+		c.Running.Remaining -= scrubStepBytes
+		if c.Running.Remaining <= 0 {
 			c.Running.Ended, m.ends = m.now.wall, append(m.ends, m.now.monotonic)
 			c.Completed, c.Running = c.Running, disk.Scrub{}
 		}
