@@ -107,6 +107,11 @@ func (d *diagnosis) groupByCluster() {
 			c.latest = n.Report
 		}
 	}
+	for _, c := range d.clusters {
+		if d.hasLostState(c) { // a spare counts such a member toward its quorum
+			c.quorum = slices.ContainsFunc(c.nodes, func(n *Node) bool { return n.Report.Quorum && n.Report.Member() })
+		}
+	}
 	slices.SortStableFunc(d.clusters, func(a, b *cluster) int { return len(b.nodes) - len(a.nodes) })
 }
 

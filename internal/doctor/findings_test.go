@@ -96,7 +96,12 @@ var cases = map[string]struct {
 		[]string{"warning: | node1@h | overdue | no permission | Remove the cause"}},
 	"a damaged node is about to rejoin": {3, 3, func(f *doctor.Facts) { loseState(f, 2) },
 		[]string{"warning: | node2@h is damaged | 7.log is missing | rejoins | Restart no other | !rolled back | !--from-dir"}},
-	"a damaged node waits for a member": {3, 3, func(f *doctor.Facts) { loseState(f, 2); gone(f, 3, doctor.Refused); noQuorum(f) },
+	"a damaged node waits for a member, and a spare sees a quorum": {4, 3, func(f *doctor.Facts) {
+		loseState(f, 2)
+		gone(f, 3, doctor.Refused)
+		noQuorum(f)
+		node(f, 4).Report.Quorum = true
+	},
 		[]string{"critical: | node2@h is damaged | 1 more intact member | Start node3@h | put it back | --from-dir",
 			"critical: | no quorum | node2@h has a damaged data directory | Start node3@h", "warning: node3@h | not running"}},
 	"too few members are intact": {3, 3, func(f *doctor.Facts) { loseState(f, 2); loseState(f, 3); noQuorum(f) },

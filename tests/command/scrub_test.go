@@ -54,12 +54,12 @@ func TestScrubRepairsDamageAndNamesLostKeys(t *testing.T) {
 	require.Contains(t, findings[0], "all is well")
 	require.Regexp(t, `node2\S+ +\d+ \w+ ago +no +1 +1 +0`, table)
 
-	damageValue(t, c.Disk(1), "b")
-	damageValue(t, c.Disk(2), "b")
-	for i, n := range nodes { // a restart empties the caches
+	for _, n := range nodes { // no cache may have the value
 		require.Zero(t, n.Exit())
-		nodes[i] = n.Restart()
+		damageValue(t, c.Disk(n.Number), "b")
 	}
+	nodes = []*cluster.Shell{nodes[0].Restart(), nodes[1].Restart()}
+	nodes[0].Expect("cluster", cluster.ClusterLine(2, 1, 2))
 	require.Regexp(t, `"result":"unrepaired".*"lost":1,"lost_keys":\[.*doomed`, cluster.OnFirst(t, c, 1, "", "scrub", c.At(2), "-o", "json"))
 	findings, _, _ = cluster.Doctor(t, nil, c, c.Cookie(), c.At(1))
 	require.Regexp(t, "critical: no reachable node has an intact copy.*doomed", strings.Join(findings, "\n"))
