@@ -17,7 +17,7 @@ var logRepairs = []fault{
 		everyDamage, looksWhole},
 	{"a repair that leaves the records of unreadable kills",
 		inLog("segment.go", "		if count > 0 {\n", "		if count < 0 {\n"),
-		everyDamage, "is wrong"},
+		everyDamage, "the repair is incomplete"},
 	{"a cleaner that moves a damaged value past the scrubber",
 		inLog("clean.go", "			l.verifyValue(g, &e) // the scrubber may not have reached it\n", ""),
 		ofLog("TestValueThatIsMovedPastScrubberIsVerified"), "damage is not noticed"},

@@ -112,7 +112,6 @@ func (s *schedule) recoverUnderPowerCuts() {
 
 // After a failed sync, the last commit may be only in clean pages, which a long Load evicts.
 func TestStartKeepsLastCommitThatIsEvictedAfterLoad(t *testing.T) {
-	started := 0
 	for seed := range uint64(30) {
 		s := newScript(t, seed, map[string]int{})
 		s.fs.FailAt(1, vfstest.OpSync, syscall.EIO)
@@ -120,13 +119,11 @@ func TestStartKeepsLastCommitThatIsEvictedAfterLoad(t *testing.T) {
 		s.fs.Kill()
 		l, found := s.loadPossible(s.options)
 		s.fs.Evict()
-		if l.Start(true) == nil { // it notices a lost header
-			s.possible = []contents{found}
-			started++
-		}
+		l.OnDamage = nil // it notices a lost header
+		require.NoError(t, l.Start(true))
+		s.possible = []contents{found}
 		s.checkPowerCut()
 	}
-	require.Positive(t, started)
 }
 
 func TestPiecesOfUnfinishedBatchJoinNoOtherValue(t *testing.T) {
