@@ -53,6 +53,10 @@
 //   - The commits in the journals must follow the last commit in the tree without a gap. This
 //     detects a lost write or a stale journal, provided that a later commit exists.
 //
+// # Salvage
+//
+// A Partial has what is left of a directory that Open or Load has refused. It cannot be converted.
+//
 // # Conversion
 //
 // A Plan lists the leaves of a verified tree by their position. With it, the values can be read

@@ -79,13 +79,24 @@ func (j *journals) has(name []byte) bool {
 // without a gap. A torn last commit is ignored, because it was never reported as durable. The next
 // start took its number for a commit in the tree, so sectors of two commits are never combined.
 func (j *journals) replay(fsys vfs.FS, dir string) error {
+	return j.replayFrom(func(index int) ([]byte, error) {
+		return readJournal(fsys, filepath.Join(dir, JournalNames[index]), int64(j.Sectors)*sectorSize)
+	})
+}
+
+// replayFrom is replay with a function that returns the content of each journal.
+func (j *journals) replayFrom(contentOf func(index int) ([]byte, error)) error {
 	j.lastCommit, j.latest = j.LastInTree, make(map[string][]byte)
 	if j.Sectors == 0 {
 		return nil
 	}
 	all := make(map[uint64]*journalCommit)
-	for i, name := range JournalNames {
-		if err := j.read(fsys, filepath.Join(dir, name), i, all); err != nil {
+	for i := range JournalNames {
+		content, err := contentOf(i)
+		if err != nil {
+			return err
+		}
+		if err := j.read(content, i, all); err != nil {
 			return err
 		}
 	}
@@ -104,25 +115,26 @@ func (j *journals) replay(fsys vfs.FS, dir string) error {
 			return fmt.Errorf("%w: commit %d is missing from the journals, but a later one exists", fault.ErrDamaged, next)
 		}
 	}
+	j.sortChanges()
+	return nil
+}
+
+// sortChanges derives member and sorted from latest.
+func (j *journals) sortChanges() {
 	j.member = j.latest[memberName]
 	delete(j.latest, memberName)
 	for _, name := range slices.Sorted(maps.Keys(j.latest)) {
 		j.sorted = append(j.sorted, change{[]byte(name), j.latest[name]})
 	}
-	return nil
 }
 
 // read adds the sectors of a journal to the commits that are not in the tree. Each must be intact
 // or all zeros.
-func (j *journals) read(fsys vfs.FS, path string, index int, all map[uint64]*journalCommit) error {
-	b, err := readJournal(fsys, path, int64(j.Sectors)*sectorSize)
-	if err != nil {
-		return err
-	}
+func (j *journals) read(content []byte, index int, all map[uint64]*journalCommit) error {
 	for at := range j.Sectors {
-		sector := b[at*sectorSize:][:sectorSize]
-		if [sectorSize]byte(sector) != [sectorSize]byte{} && !isIntact(sector, j.ID+uint64(index), at) {
-			return fmt.Errorf("%w: %s: checksum mismatch in sector %d", fault.ErrDamaged, path, at)
+		sector := content[at*sectorSize:][:sectorSize]
+		if !isZero(sector) && !isIntact(sector, j.ID+uint64(index), at) {
+			return sectorMismatch(index, at)
 		}
 		number := binary.BigEndian.Uint64(sector[8:])
 		if number <= j.LastInTree {
@@ -154,9 +166,17 @@ func readJournal(fsys vfs.FS, path string, length int64) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %s has %d bytes, expected %d", fault.ErrDamaged, path, info.Size, length)
 	}
 	b := make([]byte, length)
-	_, err = f.ReadAt(b, 0)
-	return b, err
+	if _, err := f.ReadAt(b, 0); err != nil {
+		return nil, readFailed(err)
+	}
+	return b, nil
 }
+
+func sectorMismatch(index int, at uint64) error {
+	return fmt.Errorf("%w: %s: checksum mismatch in sector %d", fault.ErrDamaged, JournalNames[index], at)
+}
+
+func isZero(sector []byte) bool { return [sectorSize]byte(sector) == [sectorSize]byte{} }
 
 // isIntact reports whether a sector is undamaged, and was written at this index of this journal.
 func isIntact(sector []byte, journal, index uint64) bool {

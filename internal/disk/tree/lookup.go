@@ -7,6 +7,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
+// storedValues are the values of the keys bucket, without the changes of the journals.
+type storedValues interface {
+	// find returns the sealed value of a name, which is valid until the next lookup, or nil.
+	find(name []byte) ([]byte, error)
+	// scan calls visit with each value whose name has a prefix, until it fails.
+	scan(prefix []byte, visit visitor) error
+}
+
 // Has reports whether a key has an accepted entry or a provisional vote.
 func (t *Tree) Has(key paxos.Key) (bool, error) {
 	for _, part := range []byte{partHeld, partProvisional} {
@@ -43,7 +51,7 @@ func (t *Tree) sealedValue(name []byte) ([]byte, error) {
 	if sealed, ok := t.journals.latest[string(name)]; ok {
 		return sealed, nil
 	}
-	return t.finder.find(t.snapshot, name)
+	return t.values.find(name)
 }
 
 // EachKey calls f once for each key for which Has is true, until f fails. Most keys are in the
@@ -73,10 +81,7 @@ func (t *Tree) EachKey(f func(paxos.Key) error) error {
 
 // eachValue calls f with the latest value of each name with a prefix.
 func (t *Tree) eachValue(prefix []byte, f visitor) error {
-	err := t.snapshot.scan(keysBucket, prefix, func(name, sealed []byte) error {
-		if !bytes.HasPrefix(name, prefix) {
-			return errStopScan
-		}
+	err := t.values.scan(prefix, func(name, sealed []byte) error {
 		if t.journals.has(name) {
 			return nil
 		}

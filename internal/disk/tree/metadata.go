@@ -23,6 +23,8 @@ var (
 	keysBucket  = []byte("keys")
 )
 
+var errUnreadableNode = fmt.Errorf("%w: the name of the node is unreadable", fault.ErrDamaged)
+
 // The names in the about bucket.
 const (
 	formatName   = "format"
@@ -75,7 +77,7 @@ func (t *Tree) readMetadata(fsys vfs.FS, dir string) error {
 		return err
 	}
 	if v, _ := a.get(nodeName); !t.readNode(v) {
-		return fmt.Errorf("%w: the name of the node is unreadable", fault.ErrDamaged)
+		return errUnreadableNode
 	}
 	if err := t.journals.replay(fsys, dir); err != nil {
 		return err

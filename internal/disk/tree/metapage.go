@@ -16,6 +16,7 @@ const (
 	boltMagic   = 0xED0CDAED
 	boltVersion = 2
 	metaLength  = pageHeader + 64
+	maxPageSize = 1 << 20
 )
 
 var native = binary.NativeEndian
@@ -65,7 +66,7 @@ func readMeta(f io.ReaderAt, at int64, id uint64) (m metaPage, err error) {
 	}
 	m = metaPage{pageSize: int(native.Uint32(body[8:])), root: native.Uint64(body[16:]), freelist: native.Uint64(body[32:]),
 		pages: native.Uint64(body[40:]), transaction: native.Uint64(body[48:])}
-	if m.pageSize < 1024 || m.pageSize > 1<<20 {
+	if m.pageSize < 1024 || m.pageSize > maxPageSize {
 		return m, fmt.Errorf("%w: invalid page size %d", fault.ErrDamaged, m.pageSize)
 	}
 	return m, nil

@@ -139,9 +139,14 @@ func (n *node) readAt(b []byte, at uint64) error {
 	_, err := n.tree.file.ReadAt(b, int64(n.id)*int64(n.tree.pageSize)+int64(at))
 	if errors.Is(err, io.EOF) {
 		return fmt.Errorf("%w: page %d is truncated", fault.ErrDamaged, n.id)
+	} else if err != nil {
+		return readFailed(err)
 	}
-	return err
+	return nil
 }
+
+// readFailed returns the error of a read, which counts as damage.
+func readFailed(err error) error { return fmt.Errorf("%w: %w", fault.ErrDamaged, err) }
 
 // part returns bytes of the node. They are valid until n is replaced.
 func (n *node) part(at, length uint64) ([]byte, error) {

@@ -14,7 +14,8 @@ type Tree struct {
 	// keys is what the keys bucket is expected to have.
 	keys     tally
 	journals journals
-	finder   finder
+	// values reads the keys bucket.
+	values storedValues
 }
 
 // Open reads and verifies the metadata of the tree in a file, and its journals in a directory. The
@@ -24,7 +25,7 @@ func Open(fsys vfs.FS, file vfs.File, dir string) (*Tree, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Tree{snapshot: last}
+	t := &Tree{snapshot: last, values: &finder{tree: last}}
 	if err := t.readMetadata(fsys, dir); err != nil {
 		return nil, err
 	}

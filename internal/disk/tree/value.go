@@ -16,6 +16,9 @@ import (
 // page fits several. Longer keys are hashed.
 const maxInlineKeyBytes = 512
 
+// maxNameLength includes the kind and the part.
+const maxNameLength = maxInlineKeyBytes + 2
+
 func checksumMismatch(name []byte) error {
 	return fmt.Errorf("%w: checksum mismatch in the value of %q", fault.ErrDamaged, name)
 }
