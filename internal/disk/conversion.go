@@ -144,19 +144,33 @@ func (c *conversion) readPlan() error {
 	if c.plan != nil {
 		return nil
 	}
-	sealed, err := readFile(c.fs, c.planPath())
+	encoded, err := c.readEncodedPlan()
 	if err != nil {
 		return err
-	}
-	encoded, isIntact := seal.Strip(c.planLabel(), sealed)
-	if !isIntact {
-		return fmt.Errorf("%w: checksum mismatch in %s", ErrDamaged, filepath.Base(c.planPath()))
 	}
 	c.plan, err = tree.ReadPlan(encoded, c.fs, c.anchor.file, c.dir())
 	if err == nil {
 		c.room = newConversionRoom(c)
 	}
-	return adviseOnJournal(err, c.logOptions)
+	return err
+}
+
+func (c *conversion) readEncodedPlan() ([]byte, error) {
+	sealed, err := readFile(c.fs, c.planPath())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, errMissingPlan(c.planPath())
+	} else if err != nil {
+		return nil, err
+	}
+	encoded, isIntact := seal.Strip(c.planLabel(), sealed)
+	if !isIntact {
+		return nil, fmt.Errorf("%w: checksum mismatch in %s", ErrDamaged, filepath.Base(c.planPath()))
+	}
+	return encoded, nil
+}
+
+func errMissingPlan(path string) error {
+	return fmt.Errorf("%w: its conversion is unfinished, but %s is missing; put that file back", ErrDamaged, filepath.Base(path))
 }
 
 // removeTree does step 6.

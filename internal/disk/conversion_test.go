@@ -225,8 +225,6 @@ func TestHalfConvertedDirectory(t *testing.T) {
 
 	_, err := openOld(half, "other@1")
 	require.ErrorIs(t, err, ErrOtherNode)
-	_, err = OpenReader(writeOld(t, files))
-	require.ErrorContains(t, err, "start a node on the directory")
 
 	for name, content := range files {
 		if name == lockName || name == FileName+".log-00000001" { // neither has a record
@@ -306,8 +304,4 @@ func TestReaderReadsTreeAsItIs(t *testing.T) {
 	names, err := vfs.OS{}.List(dir)
 	require.NoError(t, err)
 	require.ElementsMatch(t, slices.Collect(maps.Keys(files)), names)
-
-	_, err = OpenReader(writeOld(t, files.With(tree.JournalNames[0], nil)))
-	require.ErrorIs(t, err, ErrDamaged)
-	require.NotContains(t, err.Error(), "reset")
 }

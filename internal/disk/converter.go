@@ -10,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk/fault"
 	"github.com/paxoskv/paxoskv/internal/disk/seglog"
 	"github.com/paxoskv/paxoskv/internal/disk/tree"
+	"github.com/paxoskv/paxoskv/internal/progname"
 )
 
 // A Converter is a Store whose directory may have an earlier format.
@@ -44,7 +45,7 @@ func (s *disk) convert() (err error) {
 		return nil
 	}
 	if err := c.run(); err != nil {
-		return err
+		return adviseOnDamage(err, c.logOptions)
 	}
 	s.anchor.info, err = s.anchor.file.Stat()
 	if err == nil {
@@ -72,8 +73,10 @@ func (s *disk) openTree(o seglog.Options) error {
 	case len(segments) > 0 && (errors.Is(err, ErrForeign) || errors.Is(err, ErrDamaged)):
 		return fmt.Errorf("%w: it was overwritten or truncated, but %s shows that a node has used this directory; "+
 			"put the file back%s", ErrDamaged, filepath.Base(segments[0]), fault.OrReset(o.IsReadOnly))
+	case errors.Is(err, ErrForeign) && s.hasJournal():
+		return adviseOnDamage(fmt.Errorf("%w: its first pages were overwritten", ErrDamaged), o)
 	case err != nil || listErr != nil:
-		return cmp.Or(adviseOnJournal(err, o), listErr)
+		return cmp.Or(adviseOnDamage(err, o), listErr)
 	}
 	s.metadata = metadata{self: t.Self, incarnation: t.Incarnation, hadIntents: t.HadIntents, runs: t.Runs, before: t.Before}
 	s.conversion.Store(&conversion{disk: s, logOptions: o, tree: t, bytes: s.anchor.info.Size})
@@ -81,6 +84,12 @@ func (s *disk) openTree(o seglog.Options) error {
 		return nil
 	}
 	return s.metadata.setMemberState(t.Member)
+}
+
+// hasJournal reports whether a release with a tree has used the directory.
+func (s *disk) hasJournal() bool {
+	_, err := s.fs.Stat(filepath.Join(s.dir(), tree.JournalNames[0]))
+	return err == nil
 }
 
 // openConverted opens the log of an anchor. Its conversion is unfinished if there is a plan.
@@ -91,27 +100,42 @@ func (s *disk) openConverted(o seglog.Options) error {
 		return err
 	}
 	hasPlan := plan.Size > 0 // one that could not be removed is empty
-	if hasPlan && o.IsReadOnly {
-		return fmt.Errorf("its conversion to format %d is unfinished; start a node on the directory, which needs no quorum, "+
-			"and stop it when it logs that it has converted the directory", format)
-	}
-	if hasPlan {
+	if hasPlan && !o.IsReadOnly {
 		if err := c.nameLog(); err != nil {
 			return err
 		}
+	}
+	if hasPlan {
 		s.conversion.Store(c)
+		o.Prefix = c.currentPrefix()
 	}
 	if err := s.openLog(o); err != nil || hasPlan || len(s.metadata.conversion) == 0 {
 		return err
 	}
-	return fmt.Errorf("%w: its conversion is unfinished, but %s is missing; put that file back%s",
-		ErrDamaged, filepath.Base(c.planPath()), fault.OrReset(o.IsReadOnly))
+	if o.IsReadOnly {
+		s.conversion.Store(c) // a Reader finds that the plan is missing, and keeps the log
+		return nil
+	}
+	return adviseOnDamage(errMissingPlan(c.planPath()), o)
 }
 
-// adviseOnJournal adds the second remedy to the error of a missing journal.
-func adviseOnJournal(err error, o seglog.Options) error {
-	if errors.As(err, new(tree.MissingJournal)) {
-		return fmt.Errorf("%w%s", err, fault.OrReset(o.IsReadOnly))
+// currentPrefix returns the prefix of the log, which is a temporary one before step 4.
+func (c *conversion) currentPrefix() string {
+	prefix := c.logOptions.Prefix
+	if _, err := c.fs.Stat(seglog.FirstSegment(prefix + newLogSuffix)); err != nil {
+		return prefix
 	}
-	return err
+	if segments, _ := seglog.Segments(c.fs, prefix); len(segments) > 0 { // opening the log reports an error
+		return prefix
+	}
+	return prefix + newLogSuffix
+}
+
+// adviseOnDamage adds the next step to the error of a directory that is too damaged to convert.
+func adviseOnDamage(err error, o seglog.Options) error {
+	if !errors.Is(err, ErrDamaged) || o.IsReadOnly {
+		return err
+	}
+	return fmt.Errorf("%w; a damaged directory is not converted: if a majority of the members is intact, %s; "+
+		"otherwise keep it, and save its keys with \"%s backup --from-dir\"", err, fault.ResetAdvice, progname.Name)
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
+var errInvalidCursor = fmt.Errorf("%w: the position of the conversion is unreadable", fault.ErrDamaged)
+
 // A Cursor is a position in a Plan, whose leaves are read from the end of the file backward. The
 // values that are in no leaf, such as those of the journals, come last.
 type Cursor struct {
@@ -33,8 +35,16 @@ func (c Cursor) Append(b []byte) []byte {
 
 // ReadCursor is the reverse of Cursor.Append.
 func (p *Plan) ReadCursor(b []byte) (Cursor, error) {
-	if len(b) != 4*8 || word(b, 0) > p.Pages || word(b, 3) > uint64(len(p.journals.sorted)) {
-		return Cursor{}, fmt.Errorf("%w: the position of the conversion is unreadable", fault.ErrDamaged)
+	c, err := p.decodeCursor(b)
+	if c.journaled > uint64(len(p.journals.sorted)) {
+		return Cursor{}, errInvalidCursor
+	}
+	return c, err
+}
+
+func (p *Plan) decodeCursor(b []byte) (Cursor, error) {
+	if len(b) != 4*8 || word(b, 0) > p.Pages {
+		return Cursor{}, errInvalidCursor
 	}
 	return Cursor{word(b, 0), tally{word(b, 1), word(b, 2)}, word(b, 3)}, nil
 }

@@ -27,9 +27,13 @@ func (p *Partial) readJournals(fsys vfs.FS, dir string) {
 		p.replayParts(contents[:])
 	}
 	for _, c := range j.sorted {
-		if w, err := readKey(c.name, c.value); err == nil && w.Slot != nil {
-			p.Slots = append(p.Slots, *w.Slot)
-		}
+		p.addIfSlot(c)
+	}
+}
+
+func (p *Partial) addIfSlot(c change) {
+	if w, err := readKey(c.name, c.value); err == nil && w.Slot != nil {
+		p.Slots = append(p.Slots, *w.Slot)
 	}
 }
 

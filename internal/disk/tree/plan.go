@@ -68,6 +68,20 @@ func (p *Plan) Append(b []byte) []byte {
 
 // ReadPlan decodes the plan of the tree in a file, and reads the journals in a directory again.
 func ReadPlan(b []byte, fsys vfs.FS, file vfs.File, dir string) (*Plan, error) {
+	p, err := decodePlan(b, file)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.journals.replay(fsys, dir); err != nil {
+		return nil, err
+	}
+	if err := p.checkJournals(&p.journals); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+func decodePlan(b []byte, file vfs.File) (*Plan, error) {
 	p := new(Plan)
 	n, err := binary.Decode(b, binary.BigEndian, &p.planHeader)
 	if err != nil || 16*(p.Pages/64+1) > uint64(len(b)-n) {
@@ -80,13 +94,15 @@ func ReadPlan(b []byte, fsys vfs.FS, file vfs.File, dir string) (*Plan, error) {
 	}
 	p.inline, p.journals.journalLayout = b, p.Journals
 	p.snapshot = &snapshot{file, metaPage{pageSize: int(p.PageSize), pages: p.Pages}}
-	if err := p.journals.replay(fsys, dir); err != nil {
-		return nil, err
-	}
-	if last := p.journals.lastCommit; last != p.LastCommit {
-		return nil, fmt.Errorf("%w: the journals end with commit %d, but had %d when the conversion began", fault.ErrDamaged, last, p.LastCommit)
-	}
 	return p, nil
+}
+
+// checkJournals verifies that journals end where they did when the plan was made.
+func (p *Plan) checkJournals(j *journals) error {
+	if j.lastCommit != p.LastCommit {
+		return fmt.Errorf("%w: the journals end with commit %d, but had %d when the conversion began", fault.ErrDamaged, j.lastCommit, p.LastCommit)
+	}
+	return nil
 }
 
 // Range is a part of a file, in bytes.
