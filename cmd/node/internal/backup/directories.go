@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -19,12 +20,14 @@ import (
 type directoryBackup struct {
 	*backupWriter
 	buckets map[string]*salvage.Bucket
-	// doubts counts the keys that were reported as uncertain.
-	doubts int
+	// doubts counts the keys that were reported as uncertain, and losses those that could not be
+	// recovered.
+	doubts, losses int
 }
 
 // Salvage writes a backup from data directories, and passes what it may lack to o.Notify. If it
-// fails and to is a regular file, it removes its output.
+// cannot complete the backup and to is a regular file, it removes its output. It also returns an
+// error if the backup is complete, but lacks keys that damage has destroyed.
 func Salvage(ctx context.Context, dirs []string, to io.Writer, o Options) (Result, error) {
 	survivors, err := salvage.Open(dirs)
 	if err != nil {
@@ -41,10 +44,21 @@ func Salvage(ctx context.Context, dirs []string, to io.Writer, o Options) (Resul
 		return Result{}, err
 	}
 	o.Notify(fmt.Sprintf("keys saved: %d, keys to check: %d", b.result.Keys, b.doubts))
-	for _, line := range survivors.Verdict() {
+	for _, line := range survivors.Verdict(b.doubts + b.losses) {
 		o.Notify(line)
 	}
-	return b.result, nil
+	return b.result, b.checkLosses(survivors)
+}
+
+func (b *directoryBackup) checkLosses(survivors *salvage.Survivors) error {
+	const advice = "the backup has all other keys, and can be restored; if you can, add the directories of other nodes"
+	switch {
+	case survivors.MayLackUnnamedKeys():
+		return errors.New("damage may have destroyed keys that cannot be named; " + advice)
+	case b.losses > 0:
+		return fmt.Errorf("keys that could not be recovered: %d; %s", b.losses, advice)
+	}
+	return nil
 }
 
 func (b *directoryBackup) saveAll(ctx context.Context, survivors *salvage.Survivors, only *string) (err error) {
@@ -63,6 +77,10 @@ func (b *directoryBackup) saveAll(ctx context.Context, survivors *salvage.Surviv
 }
 
 func (b *directoryBackup) saveKeys(ctx context.Context) (*references, error) {
+	if stored := b.buckets[b.bucket]; stored.IsKindDamaged && stored.Kind == archive.Undecided {
+		b.doubts++
+		b.notify(fmt.Sprintf("check the bucket %q: the record of whether it is emptiable is damaged", b.bucket))
+	}
 	saved := b.newReferences()
 	return saved, b.buckets[b.bucket].EachKey(ctx, func(key term.Raw) error {
 		if !b.prefix.SelectsCanonical(string(key)) {
@@ -78,8 +96,7 @@ func (b *directoryBackup) saveKey(key term.Raw, saved *references) error {
 		return err
 	}
 	if state.Doubt != "" && b.roleOf(key) != archive.Derived {
-		b.doubts++
-		b.notify(fmt.Sprintf("check the key %s in the bucket %q: %s", status.OneLine(term.FormatStrict(key)), b.bucket, state.Doubt))
+		b.report(key, state.Doubt)
 	}
 	if state.Entry == nil {
 		return nil
@@ -89,6 +106,15 @@ func (b *directoryBackup) saveKey(key term.Raw, saved *references) error {
 		return err
 	}
 	return b.save(e)
+}
+
+func (b *directoryBackup) report(key term.Raw, doubt salvage.Doubt) {
+	action, counter := "check", &b.doubts
+	if doubt.IsLoss() {
+		action, counter = "could not recover", &b.losses
+	}
+	*counter++
+	b.notify(fmt.Sprintf("%s the key %s in the bucket %q: %s", action, status.OneLine(term.FormatStrict(key)), b.bucket, doubt))
 }
 
 func (b *directoryBackup) get(_ context.Context, key any) (request.Entry, error) {

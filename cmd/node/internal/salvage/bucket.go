@@ -17,6 +17,8 @@ import (
 // generations. It leaves all other ties to the restore, which has the clocks of a quorum.
 type Bucket struct {
 	Kind archive.Kind
+	// IsKindDamaged reports that the record of the kind is unreadable.
+	IsKindDamaged bool
 
 	survivors *Survivors
 	// prefix begins the stored keys. It is empty if there are none.
@@ -59,11 +61,12 @@ func (s *Survivors) Buckets(ctx context.Context) (map[string]*Bucket, error) {
 
 // readKind reads the internal key that records the kind.
 func (b *Bucket) readKind(key paxos.Key) error {
-	e, err := b.survivors.latestEntry(key)
-	if !e.Live() {
+	found, err := b.survivors.latest(key)
+	b.IsKindDamaged = found.doubt.IsLoss()
+	if !found.entry.Live() || b.IsKindDamaged {
 		return err
 	}
-	isEmptiable, err := term.Decode([]byte(e.Value))
+	isEmptiable, err := term.Decode([]byte(found.entry.Value))
 	b.Kind = archive.Permanent
 	if isEmptiable == true {
 		b.Kind = archive.Emptiable
@@ -80,8 +83,8 @@ func (b *Bucket) noteKey(key paxos.Key) error {
 	if b.Kind == archive.Permanent || bucket.BucketNameOf(key) == bucket.DefaultBucket {
 		return nil
 	}
-	e, err := b.survivors.latestEntry(key)
-	if tie, isTied := generationOf(e); isTied {
+	found, err := b.survivors.latest(key)
+	if tie, isTied := generationOf(found.entry); isTied {
 		b.Kind, b.generation = archive.Emptiable, paxos.MaxBallot(b.generation, tie.Rev)
 	}
 	return err
@@ -112,23 +115,53 @@ type State struct {
 
 // Get reads the key with a canonical form.
 func (b *Bucket) Get(canonical term.Raw) (State, error) {
-	s, key := b.survivors, b.prefix+paxos.Key(canonical)
-	e, doubt, err := s.latest(key)
+	key := b.prefix + paxos.Key(canonical)
+	found, err := b.survivors.latest(key)
+	if err != nil {
+		return State{}, err
+	}
+	state, err := b.resolve(key, found)
+	if state.Entry == nil && found.doubt == maybeOutdated {
+		state.Doubt = maybeRewritten
+	}
+	return state, err
+}
+
+// resolve applies the generation and the transaction of an entry.
+func (b *Bucket) resolve(key paxos.Key, found finding) (State, error) {
+	e, doubt := found.entry, found.doubt
 	if !e.Live() {
-		return State{Key: key, Doubt: doubt}, err
+		return State{Key: key, Doubt: doubt}, nil
 	}
 	isEmptied, bucketDoubt, err := b.checkGeneration(e)
-	if isEmptied || err != nil {
+	switch {
+	case isEmptied || err != nil:
 		return State{Key: key}, err
-	}
-	if e.IsIntent() {
-		var isDecided bool
-		e, isDecided, err = txn.Outcome(key, e, s.latestEntry)
-		if !isDecided && !s.isComplete() {
+	case doubt.IsLoss():
+		return State{Key: key, Doubt: doubt}, nil
+	case e.IsIntent():
+		var isOpen bool
+		e, isOpen, err = b.survivors.outcome(key, e)
+		if isOpen {
 			doubt = maybeCommitted
 		}
 	}
 	return State{Key: key, Entry: e, Doubt: cmp.Or(doubt, bucketDoubt)}, err
+}
+
+// outcome returns an entry with its intent resolved, or nil. isOpen reports that the transaction is
+// taken for aborted, but may have committed.
+func (s *Survivors) outcome(key paxos.Key, intent *paxos.Entry) (_ *paxos.Entry, isOpen bool, _ error) {
+	isProven := s.isComplete
+	e, isDecided, err := txn.Outcome(key, intent, func(record paxos.Key) (*paxos.Entry, error) {
+		found, err := s.latest(record)
+		isProven = found.isProven && !found.lacksValue()
+		if found.lacksValue() {
+			return nil, err
+		}
+		return found.entry, err
+	})
+	return e, !isDecided && !isProven, err
 }
 
 // checkGeneration reports whether an entry is tied to a generation that has ended.
@@ -138,12 +171,13 @@ func (b *Bucket) checkGeneration(e *paxos.Entry) (isEmptied bool, _ Doubt, _ err
 		return false, "", nil
 	}
 	s, key := b.survivors, paxos.Key(tie.Subject)
-	current, doubt, err := s.latest(key)
-	mayHaveCollected := func(d *directory) bool { return tie.Rev.Less(d.Collected(key)) }
+	found, err := s.latest(key)
+	current, doubt := found.entry, found.doubt
+	mayHaveCollected := func(d *directory) bool { return s.mayHaveCollected(d, key, tie.Rev) }
 	switch {
 	case err != nil:
 		return false, "", err
-	case s.isComplete():
+	case found.isProven:
 		return !current.Covers(tie.Rev), "", nil
 	case tie.Rev.Less(b.generation):
 		return true, "", nil
@@ -151,7 +185,9 @@ func (b *Bucket) checkGeneration(e *paxos.Entry) (isEmptied bool, _ Doubt, _ err
 		return false, maybeEmptied, nil
 	case current != nil && tie.Rev.Less(current.Rev):
 		return true, "", nil
-	case doubt == maybeDeleted, current == nil && slices.ContainsFunc(s.used, mayHaveCollected):
+	case doubt == maybeDeleted, doubt == maybeOutdated, doubt == lostRecord:
+		return false, maybeEmptied, nil
+	case current == nil && slices.ContainsFunc(s.used, mayHaveCollected):
 		return false, maybeEmptied, nil
 	}
 	return false, "", nil

@@ -11,8 +11,9 @@ import (
 )
 
 var (
-	key = keyOf("B", "key")
-	old = live(key, 10, "old")
+	key   = keyOf("B", "key")
+	old   = live(key, 10, "old")
+	newer = live(key, 20, "new")
 )
 
 // stateCases have the expected state of key. An empty value means no entry.
@@ -55,7 +56,7 @@ func listedState(t *testing.T, s *Survivors) (value paxos.Value, doubt Doubt) {
 }
 
 func TestHighestBallotWins(t *testing.T) {
-	newer, reaccepted := live(key, 20, "new"), vote(key, 30, *old.Record.Held.Entry)
+	reaccepted := vote(key, 30, *old.Record.Held.Entry)
 	stateCases{
 		"missed key":      {[]node{in(five, "a", collected(key, 20)), in(five, "b", old)}, "old", ""},
 		"tombstone":       {[]node{in(five, "a", tombstone(key, 20)), in(five, "b", old)}, "", ""},
@@ -107,12 +108,16 @@ func TestGenerations(t *testing.T) {
 	}.run(t)
 }
 
+// In disk format 6: an intent whose record is at rev(5), and the commit of that record.
+var (
+	recordKey = keyOf("", "record")
+	intent    = live(key, 10, "\xfei\x00"+field(recordKey)+"\x05\x01a\x01\x03old\x03new", paxos.Mutable)
+	commit    = vote(recordKey, 20, paxos.Entry{Rev: rev(20), Prev: rev(5), Value: "\xfer" + field(key)})
+)
+
+func field(k paxos.Key) paxos.Value { return paxos.Value(string(rune(len(k))) + string(k)) }
+
 func TestIntents(t *testing.T) {
-	// In disk format 6: an intent whose record is at rev(5), and the commit of that record.
-	recordKey := keyOf("", "record")
-	field := func(k paxos.Key) paxos.Value { return paxos.Value(string(rune(len(k))) + string(k)) }
-	intent := live(key, 10, "\xfei\x00"+field(recordKey)+"\x05\x01a\x01\x03old\x03new", paxos.Mutable)
-	commit := vote(recordKey, 20, paxos.Entry{Rev: rev(20), Prev: rev(5), Value: "\xfer" + field(key)})
 	stateCases{
 		"committed":       {[]node{in(five, "a", intent), in(five, "b", commit)}, "new", ""},
 		"undecidable":     {[]node{in(three, "a", intent)}, "old", maybeCommitted},

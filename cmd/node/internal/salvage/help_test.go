@@ -1,6 +1,7 @@
 package salvage
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -27,10 +28,11 @@ type node struct {
 	name   string
 	state  paxos.MemberState
 	writes []paxos.Write
+	damage damage
 }
 
 func in(c paxos.Config, name string, writes ...paxos.Write) node {
-	return node{name, paxos.MemberState{Config: &c}, writes}
+	return node{name: name, state: paxos.MemberState{Config: &c}, writes: writes}
 }
 
 func (n node) done(epoch paxos.Epoch) node {
@@ -44,11 +46,14 @@ func openNodes(t *testing.T, nodes ...node) (*Survivors, error) {
 		dir := t.TempDir()
 		store, err := disk.Open(dir, n.name, 1)
 		require.NoError(t, err)
-		require.NoError(t, store.Append(append(n.writes, paxos.Write{Kind: paxos.WriteMember, Member: &n.state})))
+		require.NoError(t, store.Append(append(slices.Clip(n.writes), paxos.Write{Kind: paxos.WriteMember, Member: &n.state})))
 		require.NoError(t, store.Close())
 		dirs = append(dirs, dir)
 	}
-	s, err := Open(dirs)
+	s, err := openWith(dirs, func(dir string) (reader, error) {
+		r, err := disk.OpenReader(dir)
+		return damagedReader{r, nodes[slices.Index(dirs, dir)].damage}, err
+	})
 	if err == nil {
 		t.Cleanup(s.Close)
 	}

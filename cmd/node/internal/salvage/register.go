@@ -2,7 +2,6 @@ package salvage
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -14,7 +13,7 @@ import (
 func (s *Survivors) eachKey(ctx context.Context, f func(paxos.Key) error) error {
 	for i, d := range s.used {
 		err := d.EachKey(func(key paxos.Key) error {
-			if err := ctx.Err(); err != nil {
+			if err := ctx.Err(); err != nil || d.garbled[key] {
 				return err
 			}
 			for _, earlier := range s.used[:i] {
@@ -31,14 +30,6 @@ func (s *Survivors) eachKey(ctx context.Context, f func(paxos.Key) error) error 
 	return nil
 }
 
-// A record is what one directory stores for a key.
-type record struct {
-	paxos.KeyRecord
-	from *directory
-}
-
-func (r record) isEmpty() bool { return r.Held.Entry == nil && r.Provisional == nil }
-
 // ballot returns the ballot of the last vote of either kind.
 func (r record) ballot() paxos.Ballot {
 	if r.Provisional != nil {
@@ -47,44 +38,43 @@ func (r record) ballot() paxos.Ballot {
 	return r.Held.Ballot
 }
 
-// latest returns the entry or tombstone of a key, or nil.
-func (s *Survivors) latest(key paxos.Key) (*paxos.Entry, Doubt, error) {
-	var records []record
-	var lacking []*directory
-	for _, d := range s.used {
-		stored, err := d.Record(key)
-		if err != nil {
-			return nil, "", fmt.Errorf("%s: %w", d.path, err)
-		}
-		if r := (record{stored, d}); r.isEmpty() {
-			lacking = append(lacking, d)
-		} else {
-			records = append(records, r)
-		}
+// derive returns the latest entry in the records of a key. isProven reports that they are exact,
+// and from voters that intersect every quorum.
+func (s *Survivors) derive(key paxos.Key, records []record, isProven bool) finding {
+	held, doubt := highest(records, isProven)
+	isCurrent := func(r record) bool { return !r.isEmpty() && r.isExact() && s.isVoter(r.from) }
+	if !held.Entry.Live() || slices.ContainsFunc(records, isCurrent) {
+		return finding{held.Entry, doubt, isProven}
 	}
-	held, doubt := s.highest(records)
-	if !held.Entry.Live() || slices.ContainsFunc(records, func(r record) bool { return s.isVoter(r.from) }) {
-		return held.Entry, doubt, nil
-	}
-	// Collections do not wait for the nodes that have this key. The others have either missed it,
-	// or collected its tombstone. A node that has merged since cannot have missed it.
-	for _, d := range lacking {
-		if !held.Ballot.Less(d.Collected(key)) {
+	// Collections do not wait for the nodes that have this key, or damage has revived it there. The
+	// others have either missed or lost it, or collected its tombstone. A node that has merged since
+	// cannot have missed it.
+	for _, lacking := range records {
+		if !lacking.isEmpty() || lacking.isUnreadable || !s.mayHaveCollected(lacking.from, key, held.Ballot) {
 			continue
 		}
-		precedesMerge := func(r record) bool { return r.ballot() == held.Ballot && r.from.lastEpoch() < d.mergedEpoch() }
-		if slices.ContainsFunc(records, precedesMerge) {
-			return nil, "", nil
+		precedesMerge := func(r record) bool {
+			return r.ballot() == held.Ballot && r.from.isWhole() && r.from.lastEpoch() < lacking.from.mergedEpoch()
+		}
+		if lacking.isExact() && slices.ContainsFunc(records, precedesMerge) {
+			return finding{}
 		}
 		doubt = maybeDeleted
 	}
-	return held.Entry, doubt, nil
+	return finding{entry: held.Entry, doubt: doubt}
+}
+
+// mayHaveCollected reports whether a node may have collected a tombstone of a key above a ballot.
+// If damage may have removed the evidence of that, the other directories supply it.
+func (s *Survivors) mayHaveCollected(d *directory, key paxos.Key, ballot paxos.Ballot) bool {
+	hasCollected := func(d *directory) bool { return ballot.Less(d.Collected(key)) }
+	return hasCollected(d) || !d.isWhole() && slices.ContainsFunc(s.all, hasCollected)
 }
 
 // highest returns the vote with the highest ballot. Enough provisional votes count as one. Fewer
 // count too if the lost members may have had the rest, unless their proposer had missed the vote
 // that they would replace.
-func (s *Survivors) highest(records []record) (paxos.Held, Doubt) {
+func highest(records []record, isProven bool) (paxos.Held, Doubt) {
 	var safe paxos.Held
 	for _, r := range records {
 		held := r.Held
@@ -95,7 +85,7 @@ func (s *Survivors) highest(records []record) (paxos.Held, Doubt) {
 			safe = held
 		}
 	}
-	if s.isComplete() {
+	if isProven {
 		return safe, ""
 	}
 	likely, doubt := safe, Doubt("")
@@ -120,10 +110,4 @@ func countProvisional(records []record, at paxos.Ballot) (count int) {
 		}
 	}
 	return count
-}
-
-// latestEntry is latest without the doubt.
-func (s *Survivors) latestEntry(key paxos.Key) (*paxos.Entry, error) {
-	e, _, err := s.latest(key)
-	return e, err
 }

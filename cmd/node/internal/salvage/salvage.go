@@ -4,6 +4,8 @@
 //
 // If the directories intersect every quorum, the result is what a merge of them would store, and so
 // has every chosen entry or a successor. Otherwise it is the latest state that any of them has.
+//
+// The same rule applies to each key that is damaged in some directories, with the other ones.
 package salvage
 
 import (
@@ -24,28 +26,39 @@ var (
 
 // Survivors are the open directories of one cluster.
 type Survivors struct {
-	// all has every directory, and used those whose records count.
+	// all has every directory, and used those whose records count for an undamaged key.
 	all, used []*directory
+	// skipped has the errors of the directories that are too damaged to be read.
+	skipped []error
 	// newest is the latest configuration that a directory has adopted.
 	newest *paxos.Config
-	// gap is why acknowledged writes may be missing; "" if none is.
-	gap string
+	// isComplete reports that the directories provably have every acknowledged write, except for
+	// those of keys with damaged records.
+	isComplete bool
 }
 
-// Open opens and verifies data directories. The caller must close the result.
+// Open opens and verifies data directories, and skips what is damaged. The caller must close the
+// result.
 func Open(paths []string) (*Survivors, error) {
+	return openWith(paths, func(path string) (reader, error) { return disk.OpenReader(path) })
+}
+
+func openWith(paths []string, open opener) (*Survivors, error) {
 	s := &Survivors{}
-	if err := s.open(paths); err != nil {
+	if err := s.open(paths, open); err != nil {
 		s.Close()
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *Survivors) open(paths []string) error {
+func (s *Survivors) open(paths []string, open opener) error {
 	for _, path := range paths {
-		d, err := openDirectory(path)
-		if err != nil {
+		d, err := openDirectory(path, open)
+		if errors.Is(err, disk.ErrDamaged) {
+			s.skipped = append(s.skipped, err)
+			continue
+		} else if err != nil {
 			return withAdvice(err)
 		}
 		if err := s.add(d); err != nil {
@@ -53,14 +66,17 @@ func (s *Survivors) open(paths []string) error {
 			return err
 		}
 	}
-	if !slices.ContainsFunc(s.all, func(d *directory) bool { return d.hasRecords || s.isVoter(d) }) {
+	switch hasData := func(d *directory) bool { return d.hasRecords || s.isVoter(d) }; {
+	case slices.ContainsFunc(s.all, hasData):
+	case len(s.skipped) > 0:
+		return fmt.Errorf("%w; use an intact copy of the directory, or pass those of other nodes", errors.Join(s.skipped...))
+	default:
 		return fmt.Errorf("%w; pass the directories of members, former members or standbys", errNoData)
 	}
-	s.gap = s.findGap()
-	for _, d := range s.all {
-		if s.isVoter(d) || !s.isComplete() {
-			s.used = append(s.used, d)
-		}
+	s.used = s.votersThat((*directory).isWhole)
+	s.isComplete = s.findGap(s.used) == ""
+	if !s.isComplete {
+		s.used = s.all
 	}
 	return nil
 }
@@ -70,8 +86,6 @@ func withAdvice(err error) error {
 	switch {
 	case errors.Is(err, disk.ErrLocked):
 		return fmt.Errorf("%w; stop the node that uses the directory", err)
-	case errors.Is(err, disk.ErrDamaged):
-		return fmt.Errorf("%w; use an intact copy of the directory, or omit it", err)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, disk.ErrForeign):
 		return fmt.Errorf("%w; pass the data directory of one node, which contains %s", err, disk.FileName)
 	case errors.Is(err, fs.ErrPermission):

@@ -47,8 +47,8 @@ func TestCompletenessNeedsProof(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s, err := openNodes(t, c.nodes...)
 			require.NoError(t, err)
-			require.Equal(t, c.gap == "", s.isComplete(), s.gap)
-			require.Contains(t, s.Verdict()[0], c.gap)
+			require.Equal(t, c.gap == "", s.isComplete)
+			require.Contains(t, s.Verdict(0)[0], c.gap)
 		})
 	}
 }
