@@ -32,16 +32,10 @@ type stoppedMembers struct {
 
 func newStoppedMembers(t *testing.T, program string) stoppedMembers {
 	c := cluster.New(t, cluster.Setup{Disk: t.TempDir()})
-	var nodes []*cluster.Shell
-	for number := 1; number <= 3; number++ {
-		nodes = append(nodes, c.StartProgram(program, number))
-	}
-	for _, n := range nodes {
-		n.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
-	}
+	nodes := startMembers(c, program)
 	var file strings.Builder
-	for i := range damagedKeys { // long enough to fill the journals of a tree
-		fmt.Fprintf(&file, `{"key":"key%03d","value":"<<\"%s%s\">>"}`+"\n", i, markerOf(i), strings.Repeat("x", 25_000))
+	for i := range damagedKeys {
+		fmt.Fprintf(&file, `{"key":"key%03d","value":"<<\"%s%s\">>"}`+"\n", i, markerOf(i), strings.Repeat("x", 8000))
 	}
 	cluster.OnFirst(t, c, 0, file.String()+fmt.Sprintf(`{"keys":%d}`+"\n", damagedKeys), "restore")
 	for number := 1; number <= 3; number++ {
@@ -50,8 +44,21 @@ func newStoppedMembers(t *testing.T, program string) stoppedMembers {
 	for _, n := range nodes {
 		n.Kill()
 	}
+	for _, n := range startMembers(c, program) { // a start moves the journals into the tree
+		require.Zero(t, n.Exit())
+	}
 	intact, _ := backupOfDirs(t, c, 0, []int{1, 2, 3})
 	return stoppedMembers{c, strings.Split(intact, "\n")}
+}
+
+func startMembers(c *cluster.Cluster, program string) (nodes []*cluster.Shell) {
+	for number := 1; number <= 3; number++ {
+		nodes = append(nodes, c.StartProgram(program, number))
+	}
+	for _, n := range nodes {
+		n.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
+	}
+	return nodes
 }
 
 // hasAllKeys reads a copy of the directory of a running node.
@@ -112,7 +119,6 @@ func salvageDirs(t *testing.T, want int, dirs ...string) (lines []string, notice
 	}
 	file, notices, status := cluster.Command{}.Run(t, args...)
 	require.Equal(t, want, status, notices)
-	t.Log(notices)
 	return strings.Split(file, "\n"), notices
 }
 

@@ -110,7 +110,7 @@ func (about) skip() {}
 // than that sector.
 type zeroingFile struct {
 	vfs.File
-	// unreadable has the offsets of those sectors. A failing disk may take seconds for each attempt.
+	// unreadable has the offsets of those sectors, because each attempt may take seconds.
 	unreadable map[int64]bool
 }
 

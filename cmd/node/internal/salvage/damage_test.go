@@ -105,13 +105,16 @@ func TestLostState(t *testing.T) {
 	later := collected(key, 20)
 	stateCases{
 		"agreement":          {[]node{a, b, c}, "old", ""},
-		"lost twice":         {[]node{a, in(three, "b").withLostState(), in(three, "c").withLostState()}, "old", ""},
+		"lost twice":         {[]node{a, in(three, "b").withLostState(), in(three, "c").withLostState()}, "old", maybeOutdated},
+		"lost once":          {[]node{a, b, in(three, "c").withLostState()}, "old", ""},
+		"revived twice":      {[]node{a, b, in(three, "c", later).withLostState()}, "old", maybeDeleted},
+		"collected or lost":  {[]node{in(three, "a", tombstone(key, 15)), in(three, "b").withLostState()}, "", ""},
 		"outdated":           {[]node{a, b, cNewer.withLostState()}, "new", ""},
 		"provably revived":   {[]node{a, in(three, "b", later), in(three, "c", later)}, "", ""},
 		"possibly revived":   {[]node{a, in(three, "b", later)}, "old", maybeDeleted},
-		"slot lost too":      {[]node{in(three, "a", old, later).withLostState(), in(three, "b").withLostState()}, "old", maybeDeleted},
-		"a whole member":     {[]node{aOld, in(three, "b", later).withLostState()}, "old", ""},
-		"lost after a merge": {[]node{in(replaced, "c", old).done(1), in(replaced, "d", later).done(2).withLostState()}, "old", maybeDeleted},
+		"slot lost too":      {[]node{in(three, "a", old, later).withLostState(), b, in(three, "c").withLostState()}, "old", maybeDeleted},
+		"not absent":         {[]node{aOld, in(three, "b", later).withLostState()}, "old", maybeOutdated},
+		"lost after a merge": {[]node{in(replaced, "c", old).done(1), in(replaced, "d", later).done(2).withLostState()}, "old", maybeOutdated},
 		"lost member state":  {[]node{node{name: "a", writes: []paxos.Write{old}}.withLostState(), in(replaced, "d", later).done(2)}, "old", maybeDeleted},
 	}.run(t)
 }

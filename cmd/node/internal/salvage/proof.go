@@ -20,6 +20,8 @@ type finding struct {
 	isProven bool
 }
 
+func (f finding) lacksValue() bool { return f.entry.Live() && f.entry.IsLost() }
+
 // A record is what one directory stores for a key.
 type record struct {
 	paxos.KeyRecord
@@ -54,43 +56,43 @@ func readRecords(key paxos.Key, from []*directory) (all []record, _ error) {
 	return all, nil
 }
 
-func hasUnreadable(records []record) bool {
-	return slices.ContainsFunc(records, func(r record) bool { return r.isUnreadable })
-}
-
 // latest returns the latest entry of a key.
 func (s *Survivors) latest(key paxos.Key) (finding, error) {
-	records, err := readRecords(key, s.used)
-	if err != nil {
-		return finding{}, err
-	}
-	if !hasUnreadable(records) {
-		if found := s.derive(key, records, s.isComplete); !found.lacksValue() {
-			return found, nil
+	if s.isComplete {
+		records, err := readRecords(key, s.used)
+		found := s.derive(key, records, true)
+		if err != nil || !found.lacksValue() && !slices.ContainsFunc(records, func(r record) bool { return r.isUnreadable }) {
+			return found, err
 		}
 	}
-	records, err = readRecords(key, s.all)
+	records, err := readRecords(key, s.all)
 	if err != nil {
 		return finding{}, err
 	}
-	return s.latestDespiteDamage(key, records), nil
-}
-
-func (f finding) lacksValue() bool { return f.entry.Live() && f.entry.IsLost() }
-
-// latestDespiteDamage is latest for the records of all directories.
-func (s *Survivors) latestDespiteDamage(key paxos.Key, records []record) finding {
 	found, isProven := s.prove(key, records)
 	if !isProven {
-		found = s.derive(key, records, false)
+		found = s.estimate(key, records)
 	}
-	if !isProven && s.mayHideLatest(records) {
+	return s.supplyValue(key, found, records), nil
+}
+
+// estimate derives the entry from all records. It is in doubt if damage has visibly hit this key,
+// and the other voters do not intersect every quorum. That trusts the records of directories that
+// are not whole, or else all keys would be in doubt.
+func (s *Survivors) estimate(key paxos.Key, records []record) finding {
+	found := s.derive(key, records, false)
+	isHit := func(r record) bool {
+		return r.isUnreadable || found.entry.Live() && r.isEmpty() && !r.from.isWhole() && s.isVoter(r.from)
+	}
+	_, intersect := s.votesOf(records, func(r record) bool { return !isHit(r) })
+	switch {
+	case intersect || !slices.ContainsFunc(records, isHit):
+	case found.entry == nil:
+		found.doubt = lostRecord
+	default:
 		found.doubt = maybeOutdated
-		if found.entry == nil {
-			found.doubt = lostRecord
-		}
 	}
-	return s.supplyValue(key, found, records)
+	return found
 }
 
 // supplyValue takes the value of a lost entry from any record of its rev. If none has it, it passes
@@ -122,13 +124,6 @@ func (s *Survivors) prove(key paxos.Key, records []record) (_ finding, isProven 
 		return finding{}, false
 	}
 	return s.derive(key, votes, true), true
-}
-
-// mayHideLatest reports whether an unreadable record may have had a chosen entry that the others
-// lack. It trusts the directories that are not whole, or else all keys would be in doubt.
-func (s *Survivors) mayHideLatest(records []record) bool {
-	_, intersect := s.votesOf(records, func(r record) bool { return !r.isUnreadable })
-	return hasUnreadable(records) && !intersect
 }
 
 // votesOf returns the matching records of voters, and whether those intersect every quorum.

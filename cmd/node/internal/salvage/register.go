@@ -47,8 +47,8 @@ func (s *Survivors) derive(key paxos.Key, records []record, isProven bool) findi
 		return finding{held.Entry, doubt, isProven}
 	}
 	// Collections do not wait for the nodes that have this key, or damage has revived it there. The
-	// others have either missed or lost it, or collected its tombstone. A node that has merged since
-	// cannot have missed it.
+	// others have either missed or lost it, or collected its tombstone. A node that has merged
+	// since cannot have missed it.
 	for _, lacking := range records {
 		if !lacking.isEmpty() || lacking.isUnreadable || !s.mayHaveCollected(lacking.from, key, held.Ballot) {
 			continue

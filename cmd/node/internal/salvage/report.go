@@ -13,7 +13,7 @@ import (
 type Doubt string
 
 const (
-	maybeDeleted   Doubt = "it is saved, but may have been deleted: no member's directory has it"
+	maybeDeleted   Doubt = "it is saved, but may have been deleted: no intact directory of a member has it"
 	maybeEmptied   Doubt = "it is saved, but its bucket may have been emptied"
 	maybeUnchosen  Doubt = "its last write is applied, but may have failed"
 	maybeCommitted Doubt = "a transaction is not applied to it, but may have committed"
