@@ -159,6 +159,8 @@ func (c *conversion) readEncodedPlan() ([]byte, error) {
 	sealed, err := readFile(c.fs, c.planPath())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, errMissingPlan(c.planPath())
+	} else if vfs.IsUnreadable(err) {
+		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	} else if err != nil {
 		return nil, err
 	}
@@ -205,6 +207,9 @@ func (c *conversion) startLog() error {
 	}
 	if err := c.log.Load(func(*seglog.Record) error { return c.checkInterrupt() }); err != nil {
 		return err
+	}
+	if loss := c.log.Loss(); loss != nil { // the tree no longer has what the log has lost
+		return loss
 	}
 	if err := c.fs.SyncDir(filepath.Dir(c.logOptions.Prefix)); err != nil { // step 4 may be unsynced
 		return err

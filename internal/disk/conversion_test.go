@@ -226,15 +226,12 @@ func TestHalfConvertedDirectory(t *testing.T) {
 	_, err := openOld(half, "other@1")
 	require.ErrorIs(t, err, ErrOtherNode)
 
-	for name, content := range files {
-		if name == lockName || name == FileName+".log-00000001" { // neither has a record
-			continue
-		}
+	for name, content := range files.With(lockName, nil) {
 		for _, damaged := range [][]byte{nil, content[:len(content)/100]} {
-			fsys := simulate(t, files.With(name, damaged), vfstest.Options{})
-			for range 2 {
-				_, err := startOld(fsys)
-				require.ErrorIs(t, err, ErrDamaged, "%s has %d bytes", name, len(damaged))
+			fsys, what := simulate(t, files.With(name, damaged), vfstest.Options{}), fmt.Sprintf("%s has %d bytes", name, len(damaged))
+			err := requireNoWrongStart(t, fsys, treetest.Deep.LastContent(), what)
+			if !strings.HasPrefix(name, FileName+".log-") { // a segment may have only a part of a value
+				require.Error(t, err, what)
 			}
 		}
 	}
@@ -283,7 +280,7 @@ func TestConversionKeepsDataBesideTargetOfLink(t *testing.T) {
 	}
 	names, err := vfs.OS{}.List(dir)
 	require.NoError(t, err)
-	require.ElementsMatch(t, []string{lockName, FileName}, names)
+	require.ElementsMatch(t, []string{lockName, FileName, ScrubName}, names)
 	require.FileExists(t, filepath.Join(otherDisk, "tree.log-00000001"))
 }
 

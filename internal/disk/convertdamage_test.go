@@ -1,13 +1,11 @@
 package disk
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -51,13 +49,8 @@ func damageOldFile(t *testing.T, fsys *vfstest.FS, chance *rand.Rand, earlier tr
 		require.NoError(t, fsys.Remove(path))
 		return "no " + name
 	}
-	fsys.Intercept(func(op vfstest.Op, read string) error {
-		if op == vfstest.OpRead && read == path && chance.IntN(20) == 0 {
-			return syscall.EIO
-		}
-		return nil
-	})
-	return "read errors in " + name
+	fsys.BreakSector(path, int64(at))
+	return fmt.Sprintf("an unreadable sector in %s at %d", name, at)
 }
 
 // requireReaderReportsDamage requires that a Reader has each record, or reports that it may not.
@@ -92,20 +85,36 @@ func requireReaderReportsDamage(t *testing.T, fsys vfs.FS, want treetest.Content
 	return right
 }
 
-// requireNoWrongStart requires that a start finds all data or damage, and so does the next one.
-func requireNoWrongStart(t *testing.T, fsys *vfstest.FS, want treetest.Content, what string) (isRefused bool) {
+// requireNoWrongStart requires that a start has all data or reports what it lacks, and that the
+// next one does so too. It returns the error of that one.
+func requireNoWrongStart(t *testing.T, fsys *vfstest.FS, want treetest.Content, what string) (refusal error) {
 	t.Helper()
 	for range 2 {
-		got, err := startOld(fsys)
-		fsys.Intercept(nil)
-		if err == nil {
-			require.Equal(t, want, got, what)
-			continue
+		refusal = startAndCompare(t, fsys, want, what)
+		if refusal != nil {
+			require.ErrorIs(t, refusal, ErrDamaged, what)
 		}
-		require.True(t, errors.Is(err, ErrDamaged) || errors.Is(err, syscall.EIO), "%s: %v", what, err)
-		isRefused = true
 	}
-	return isRefused
+	return refusal
+}
+
+func startAndCompare(t *testing.T, fsys *vfstest.FS, want treetest.Content, what string) error {
+	s, err := openOld(fsys, treetest.Node)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	var ws []paxos.Write
+	err = s.Load(func(w paxos.Write) {
+		if w.Record.HasLostEntry() {
+			w.Record.Held.Entry = w.Record.Held.Entry.WithValue(want.Votes[w.Record.Key].Entry.Value)
+		}
+		ws = append(ws, w)
+	})
+	if err == nil && s.LostState() == nil {
+		require.Equal(t, want, treetest.ContentOf(ws), what)
+	}
+	return err
 }
 
 // isUndetectable reports whether no release can notice the damage, because nothing shows that there
@@ -135,11 +144,8 @@ func TestDamagedTreeIsNeverConverted(t *testing.T) {
 				continue
 			}
 			requireReaderReportsDamage(t, damaged, want, what)
-			if !requireNoWrongStart(t, fsys, want, what) {
-				continue
-			}
-			refused++
-			if _, err := startOld(fsys); err != nil { // read errors have ended
+			if err := requireNoWrongStart(t, fsys, want, what); err != nil {
+				refused++
 				require.ErrorContains(t, err, "backup --from-dir", what)
 				require.True(t, maps.EqualFunc(simulatedFiles(t, damaged), simulatedFiles(t, fsys), slices.Equal), what)
 			}
@@ -159,13 +165,28 @@ func TestDamageDuringConversionIsDetected(t *testing.T) {
 	for seed := range uint64(120) {
 		fsys := halves[seed%4].Clone(seed)
 		what := fmt.Sprintf("seed %d: %s", seed, damageOldFile(t, fsys, rand.New(rand.NewPCG(seed, 2)), nil))
-		if requireNoWrongStart(t, fsys, want, what) {
+		if requireNoWrongStart(t, fsys, want, what) != nil {
 			refused++
 			salvaged += requireReaderReportsDamage(t, fsys, want, what)
 		}
 	}
 	require.Greater(t, refused, 30)
 	require.Greater(t, salvaged, refused*len(want.Votes)/2)
+}
+
+// The remaining segments have the state of an unfinished conversion.
+func TestConvertedDirectoryStartsWithoutItsLastSegments(t *testing.T) {
+	fsys := simulate(t, treetest.Deep.Last(t), vfstest.Options{})
+	requireConverted(t, fsys, treetest.Deep.LastContent())
+	segments := segmentsIn(t, fsys, oldDir)
+	for _, path := range segments[len(segments)/2:] {
+		require.NoError(t, fsys.Remove(path))
+	}
+	s, err := openOld(fsys, treetest.Node)
+	require.NoError(t, err)
+	defer s.Close()
+	require.NotEmpty(t, loaded(t, s))
+	require.ErrorIs(t, s.LostState(), ErrDamaged)
 }
 
 func TestReaderHasAllKeysAtEachStepOfConversion(t *testing.T) {

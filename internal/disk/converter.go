@@ -112,6 +112,10 @@ func (s *disk) openConverted(o seglog.Options) error {
 	if err := s.openLog(o); err != nil || hasPlan || len(s.metadata.conversion) == 0 {
 		return err
 	}
+	if s.log.Loss() != nil && !s.hasJournal() { // the log has lost the state that ended the conversion
+		s.metadata.conversion = nil
+		return nil
+	}
 	if o.IsReadOnly {
 		s.conversion.Store(c) // a Reader finds that the plan is missing, and keeps the log
 		return nil

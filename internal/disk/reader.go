@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"syscall"
+	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/disk/seglog"
 	"github.com/paxoskv/paxoskv/internal/disk/tree"
+	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
@@ -49,6 +50,8 @@ func openReaderWith(dir string, o options) (*Reader, error) {
 		r.Close()
 		return nil, fmt.Errorf("%s: %w", r.disk.path, err)
 	}
+	slices.Sort(r.damagedKeys)
+	r.damagedKeys = slices.Compact(r.damagedKeys)
 	return r, nil
 }
 
@@ -61,7 +64,7 @@ func (r *Reader) open() error {
 	} else if err == nil {
 		return r.openLog()
 	}
-	if errors.Is(err, syscall.EIO) && !errors.Is(err, ErrDamaged) {
+	if vfs.IsUnreadable(err) && !errors.Is(err, ErrDamaged) {
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	switch {
@@ -103,12 +106,11 @@ func (r *Reader) openDamagedTree(damage error) error {
 // openLog reads a log, and what an unfinished conversion has not copied into it.
 func (r *Reader) openLog() error {
 	s := r.disk
-	r.records = logRecords{s.log}
-	if err := s.load(s.log.Load, r.keepMetadata); err != nil || len(s.metadata.conversion) == 0 {
+	if err := r.loadLog(); err != nil || len(s.metadata.conversion) == 0 {
 		return err
 	}
 	rest, err := s.conversion.Load().readUnconverted()
-	if errors.Is(err, ErrDamaged) || errors.Is(err, syscall.EIO) {
+	if errors.Is(err, ErrDamaged) {
 		r.lostState = cmp.Or(r.lostState, err)
 		return nil
 	} else if err != nil {
@@ -117,6 +119,25 @@ func (r *Reader) openLog() error {
 	r.records = splitRecords{r.records, rest}
 	r.keepPartial(rest)
 	return nil
+}
+
+func (r *Reader) loadLog() error {
+	log := r.disk.log
+	member, err := r.disk.metadata.memberState()
+	if err != nil {
+		return err
+	}
+	r.records, r.member = logRecords{log}, *cmp.Or(member, new(paxos.MemberState))
+	log.OnDamage = func(cause error) { r.damage = cmp.Or(r.damage, cause) }
+	err = log.Load(func(record *seglog.Record) error {
+		w, err := remainsOf(record)
+		if err == nil {
+			r.keepMetadata(w)
+		}
+		return err
+	})
+	r.lostState = log.Loss()
+	return err
 }
 
 func (r *Reader) keepPartial(p *tree.Partial) {
@@ -128,8 +149,6 @@ func (r *Reader) keepPartial(p *tree.Partial) {
 
 func (r *Reader) keepMetadata(w paxos.Write) {
 	switch w.Kind {
-	case paxos.WriteMember:
-		r.member = *w.Member
 	case paxos.WriteSlot:
 		r.collected[w.Slot.Slot] = paxos.MaxBallot(r.collected[w.Slot.Slot], w.Slot.Collected)
 	case paxos.WriteRecord, paxos.WriteProvisional:
@@ -147,7 +166,7 @@ func (r *Reader) LostState() error { return r.lostState }
 // may extend to the keys themselves.
 func (r *Reader) DamagedKeys() []paxos.Key { return r.damagedKeys }
 
-// Damage returns the first damage that was found in a tree, even if it has cost nothing; or nil.
+// Damage returns the first damage that was found, even if it has cost nothing; or nil.
 func (r *Reader) Damage() error { return r.damage }
 
 // Self returns the member ID of the directory's node.
@@ -161,35 +180,3 @@ func (r *Reader) Collected(key paxos.Key) paxos.Ballot { return r.collected[paxo
 
 // Close closes the files and releases the lock. Nothing was written, so it ignores errors.
 func (r *Reader) Close() { _ = r.disk.Close() }
-
-// logRecords implements records for a loaded log.
-type logRecords struct{ log *seglog.Log }
-
-func (r logRecords) Has(key paxos.Key) (bool, error) {
-	record, err := r.Record(key)
-	return record.Held.Entry != nil || record.Provisional != nil, err
-}
-
-func (r logRecords) Record(key paxos.Key) (paxos.KeyRecord, error) {
-	accepted, err := readWrite(r.log, nameOf(kindVote, key))
-	if err != nil {
-		return paxos.KeyRecord{}, err
-	}
-	voted, err := readWrite(r.log, nameOf(kindProvisional, key))
-	return paxos.KeyRecord{Key: key, Held: accepted.Record.Held, Provisional: voted.Record.Provisional}, err
-}
-
-func (r logRecords) EachKey(f func(paxos.Key) error) error {
-	return r.log.Each(func(record *seglog.Record) error {
-		key := paxos.Key(record.Key)
-		if record.Kind != kindVote && record.Kind != kindProvisional {
-			return nil
-		}
-		if record.Kind == kindProvisional {
-			if vote, err := readWrite(r.log, nameOf(kindVote, key)); vote.Kind != 0 || err != nil {
-				return err
-			}
-		}
-		return f(key)
-	})
-}

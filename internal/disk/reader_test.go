@@ -7,12 +7,16 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/disk/fault"
+	"github.com/paxoskv/paxoskv/internal/disk/tree/treetest"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
+	"github.com/paxoskv/paxoskv/internal/disk/vfs/vfstest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
@@ -92,21 +96,65 @@ func TestReaderAndNodeExcludeEachOther(t *testing.T) {
 	require.Error(t, r.disk.log.Probe(), "the log is open for writing")
 }
 
-func TestReaderRejectsDamage(t *testing.T) {
+// A start cannot use an intent or a provisional vote without its value, but a salvage can.
+func TestReaderHasLostEntries(t *testing.T) {
 	dir := memoryDir(t)
 	s := open(t, dir, 1)
-	require.NoError(t, s.Append([]paxos.Write{record("first", 1, 5000)}))
-	require.NoError(t, s.Append([]paxos.Write{record("second", 1, 1)}))
+	intent := record("intent", 1, 5000)
+	intent.Record.Held.Entry.Value = "\xfe" + intent.Record.Held.Entry.Value
+	provisional := provisionalVote("provisional", 1)
+	provisional.Record.Provisional.Entry.Value = intent.Record.Held.Entry.Value[1:]
+	require.NoError(t, s.Append([]paxos.Write{record("long", 1, 5000), intent, provisional}))
+	require.NoError(t, s.Append([]paxos.Write{record("short", 1, 1)}))
 	require.NoError(t, s.Close())
-	segment := segmentsIn(t, vfs.OS{}, dir)[0]
+	corrupt(t, segmentsIn(t, vfs.OS{}, dir)[0], strings.Repeat("v", 300))
+	before := contentsOf(t, dir)
+
+	r, err := OpenReader(dir)
+	require.NoError(t, err)
+	defer r.Close()
+	require.NoError(t, r.LostState())
+	require.ErrorIs(t, r.Damage(), ErrDamaged)
+	require.Equal(t, []paxos.Key{"intent", "long", "provisional"}, r.DamagedKeys())
+	isLost := make(map[paxos.Key]bool)
+	require.NoError(t, r.EachKey(func(key paxos.Key) error {
+		got, err := r.Record(key)
+		isLost[key] = got.HasLostEntry() || got.Provisional.Proposed().IsLost()
+		return err
+	}))
+	require.Equal(t, map[paxos.Key]bool{"intent": true, "long": true, "provisional": true, "short": false}, isLost)
+	require.Equal(t, before, contentsOf(t, dir))
+}
+
+func TestReaderReportsDamageToLog(t *testing.T) {
+	intact := vfstest.New(vfstest.Options{})
+	s, err := openOld(intact, treetest.Node)
+	require.NoError(t, err)
+	for _, batch := range append(slices.Clone(treetest.Deep.Batches), nil) {
+		require.NoError(t, s.Append(batch))
+	}
+	require.NoError(t, s.Close())
+	want, right := treetest.Deep.LastContent(), 0
+	const seeds = 60
+	for seed := range uint64(seeds) {
+		fsys := intact.Clone(seed)
+		what := fmt.Sprintf("seed %d: %s", seed, damageOldFile(t, fsys, rand.New(rand.NewPCG(seed, 3)), nil))
+		right += requireReaderReportsDamage(t, fsys, want, what)
+	}
+	require.Greater(t, right, seeds*len(want.Votes)*9/10)
+}
+
+func TestReaderRejectsDirectoryWithoutLog(t *testing.T) {
+	dir := memoryDir(t)
+	s := open(t, dir, 1)
+	require.NoError(t, s.Append([]paxos.Write{record("first", 1, 1)}))
+	require.NoError(t, s.Close())
 	requireRefusal := func(want error) {
 		_, err := OpenReader(dir)
 		require.ErrorIs(t, err, want)
 		require.NotContains(t, err.Error(), fault.ResetAdvice, "the directory may be the last copy")
 	}
-	corrupt(t, segment, "vvvv")
-	requireRefusal(ErrDamaged)
-	require.NoError(t, os.Remove(segment))
+	require.NoError(t, os.Remove(segmentsIn(t, vfs.OS{}, dir)[0]))
 	requireRefusal(ErrDamaged)
 	require.NoError(t, os.Remove(filepath.Join(dir, FileName)))
 	requireRefusal(fs.ErrNotExist)

@@ -145,8 +145,13 @@ func (n *node) readAt(b []byte, at uint64) error {
 	return nil
 }
 
-// readFailed returns the error of a read, which counts as damage.
-func readFailed(err error) error { return fmt.Errorf("%w: %w", fault.ErrDamaged, err) }
+// readFailed returns the error of a read, which is damage if it comes from the device.
+func readFailed(err error) error {
+	if vfs.IsUnreadable(err) {
+		return fmt.Errorf("%w: %w", fault.ErrDamaged, err)
+	}
+	return err
+}
 
 // part returns bytes of the node. They are valid until n is replaced.
 func (n *node) part(at, length uint64) ([]byte, error) {

@@ -39,7 +39,7 @@ type Partial struct {
 // to which node the directory belongs.
 func OpenPartial(fsys vfs.FS, file vfs.File, dir string) (*Partial, error) {
 	p := newPartial()
-	snapshots, err := p.readSnapshots(&zeroingFile{File: file})
+	snapshots, err := p.readSnapshots(fillingFile{file})
 	if err != nil {
 		return nil, err
 	}

@@ -5,16 +5,15 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/disk/fault"
 	"github.com/paxoskv/paxoskv/internal/disk/tree/treetest"
-	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
@@ -138,32 +137,22 @@ func TestDamageToOneValueAffectsOnlyItsKey(t *testing.T) {
 	}
 }
 
-// badSector is a file with a sector that cannot be read.
-type badSector struct {
-	vfs.File
-	at int64
-}
-
-func (f badSector) ReadAt(b []byte, at int64) (int, error) {
-	if at < f.at+sectorSize && f.at < at+int64(len(b)) {
-		return 0, syscall.EIO
-	}
-	return f.File.ReadAt(b, at)
-}
-
 // The first pages are the meta pages, and the others include the roots and the branches.
 func TestUnreadablePageCostsPartOfTree(t *testing.T) {
 	files, want := treetest.Deep.Last(t), treetest.Deep.LastContent()
-	fsys, file := place(t, files)
-	lost := 0
+	intact, _ := place(t, files)
+	path, lost := filepath.Join(dir, treetest.FileName), 0
 	for page := range int64(open(t, files).snapshot.pages) {
-		bad, what := badSector{file, page * pageSize}, fmt.Sprint("page ", page)
-		if _, err := readFrom(fsys, bad); err == nil {
+		fsys, what := intact.Clone(0), fmt.Sprint("page ", page)
+		fsys.BreakSector(path, page*pageSize)
+		file, err := fsys.Open(path, os.O_RDONLY)
+		require.NoError(t, err)
+		_, err = readFrom(fsys, file)
+		if err == nil { // a free page
 			continue
-		} else {
-			require.ErrorIs(t, err, fault.ErrDamaged, what)
 		}
-		p, err := OpenPartial(fsys, bad, dir)
+		require.ErrorIs(t, err, fault.ErrDamaged, what)
+		p, err := OpenPartial(fsys, file, dir)
 		require.NoError(t, err, what)
 		wrong := comparePartial(t, p, want, what)
 		require.Less(t, len(wrong), len(want.Votes)*3/4, what)

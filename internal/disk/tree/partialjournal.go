@@ -46,14 +46,14 @@ func (p *Partial) readJournal(fsys vfs.FS, dir string, index int) []byte {
 		p.noteLoss(err)
 		content = make([]byte, layout.Sectors*sectorSize)
 		if file, err := fsys.Open(path, os.O_RDONLY); err == nil {
-			_, _ = (&zeroingFile{File: file}).ReadAt(content, 0)
-			_ = file.Close() // nothing was written
+			_, _ = vfs.ReadAround(file, content, 0) // the checksums show what is missing
+			_ = file.Close()                        // nothing was written
 		}
 	}
 	for at := range layout.Sectors {
 		sector := content[at*sectorSize:][:sectorSize]
 		isRight := func() bool { return isZero(sector) || isIntact(sector, layout.ID+uint64(index), at) }
-		if !isRight() && !correctBit(sector, isRight) {
+		if vfs.IsFiller(sector) || !isRight() && !correctBit(sector, isRight) {
 			p.noteLoss(sectorMismatch(index, at))
 			clear(sector)
 		}

@@ -6,7 +6,7 @@ import "github.com/paxoskv/paxoskv/internal/disk/vfs"
 // encoded Cursor of an encoded Plan, and all changes of the journals. It skips damage as
 // OpenPartial does. The result has no metadata.
 func OpenUnconverted(encodedPlan, cursor []byte, fsys vfs.FS, file vfs.File, dir string) (*Partial, error) {
-	plan, err := decodePlan(encodedPlan, &zeroingFile{File: file})
+	plan, err := decodePlan(encodedPlan, fillingFile{file})
 	if err != nil {
 		return nil, err
 	}

@@ -2,8 +2,6 @@ package tree
 
 import (
 	"bytes"
-	"errors"
-	"io"
 
 	"github.com/paxoskv/paxoskv/internal/disk/seal"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
@@ -106,52 +104,13 @@ func (a about) collect(c change, _ *node, _ position) {
 
 func (about) skip() {}
 
-// zeroingFile returns zeros for each sector that it cannot read, so that a read error costs no more
-// than that sector.
-type zeroingFile struct {
-	vfs.File
-	// unreadable has the offsets of those sectors, because each attempt may take seconds.
-	unreadable map[int64]bool
-}
+// fillingFile returns filler for each sector that it cannot read, so that a read error costs no
+// more than that sector.
+type fillingFile struct{ vfs.File }
 
-// ReadAt never fails.
-func (f *zeroingFile) ReadAt(b []byte, at int64) (int, error) {
-	if f.isKnownUnreadable(at, at+int64(len(b))) || f.read(b, at) != nil {
-		f.readSectors(b, at)
+func (f fillingFile) ReadAt(b []byte, at int64) (int, error) {
+	if _, err := vfs.ReadAround(f.File, b, at); err != nil {
+		return 0, err
 	}
 	return len(b), nil
-}
-
-func (f *zeroingFile) isKnownUnreadable(at, end int64) bool {
-	for at -= at % sectorSize; at < end && len(f.unreadable) > 0; at += sectorSize {
-		if f.unreadable[at] {
-			return true
-		}
-	}
-	return false
-}
-
-func (f *zeroingFile) readSectors(b []byte, at int64) {
-	if f.unreadable == nil {
-		f.unreadable = make(map[int64]bool)
-	}
-	for len(b) > 0 {
-		sector := at - at%sectorSize
-		part := b[:min(int64(len(b)), sector+sectorSize-at)]
-		if f.unreadable[sector] || f.read(part, at) != nil {
-			f.unreadable[sector] = true
-			clear(part)
-		}
-		b, at = b[len(part):], at+int64(len(part))
-	}
-}
-
-// read returns zeros beyond the end of the file.
-func (f *zeroingFile) read(b []byte, at int64) error {
-	n, err := f.File.ReadAt(b, at)
-	if errors.Is(err, io.EOF) {
-		clear(b[n:])
-		return nil
-	}
-	return err
 }

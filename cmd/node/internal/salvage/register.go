@@ -2,8 +2,11 @@ package salvage
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
+	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
@@ -23,7 +26,9 @@ func (s *Survivors) eachKey(ctx context.Context, f func(paxos.Key) error) error 
 			}
 			return f(key)
 		})
-		if err != nil {
+		if errors.Is(err, disk.ErrDamaged) {
+			return fmt.Errorf("%w; this damage has appeared during the backup, so run the command again, which then skips it", err)
+		} else if err != nil {
 			return err
 		}
 	}
