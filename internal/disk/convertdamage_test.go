@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/disk/fault"
@@ -76,7 +77,7 @@ func requireReaderReportsDamage(t *testing.T, fsys vfs.FS, want treetest.Content
 			require.ErrorIs(t, err, ErrDamaged, what)
 		case got.HasLostEntry():
 			require.Contains(t, r.DamagedKeys(), key, what)
-		case r.LostState() == nil || got.Held.Ballot == held.Ballot:
+		case r.LostState() == nil || assert.ObjectsAreEqual(held, got.Held):
 			require.Equal(t, held.Entry, got.Held.Entry, what)
 			require.Equal(t, 1, listed[key], what)
 			right++
