@@ -100,6 +100,7 @@ func (w *world) readVotes(h *host) map[paxos.Key]paxos.Held {
 	r, err := disk.OpenReader(h.disk)
 	require.NoError(w.t, err)
 	defer r.Close()
+	require.NoError(w.t, r.Damage())
 	votes := make(map[paxos.Key]paxos.Held)
 	require.NoError(w.t, r.EachKey(func(key paxos.Key) error {
 		record, err := r.Record(key)

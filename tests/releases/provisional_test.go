@@ -75,6 +75,7 @@ func hasProvisionalVote(t *testing.T, dir string) (found bool) {
 	reader, err := disk.OpenReader(dir)
 	require.NoError(t, err)
 	defer reader.Close()
+	require.NoError(t, reader.Damage())
 	require.NoError(t, reader.EachKey(func(key paxos.Key) error {
 		record, err := reader.Record(key)
 		found = found || record.HasProvisional()
