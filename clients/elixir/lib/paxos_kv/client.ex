@@ -62,6 +62,8 @@ defmodule PaxosKV.Client do
     * `:timeout` - the call timed out; nothing was stored
     * `:too_large` - the key, the value or its ties exceed a limit of the store
     * `:full` - the cluster has no room for a write that grows the data; nothing was stored
+    * `{:damaged, text}` - no reachable node has an intact copy of a value, so nothing was changed.
+      The text names the key. `set/3` replaces it, and `delete_key/2` erases even a permanent one.
     * `:unknown_bucket` - the store has no such bucket
     * `:busy`, `:closed` - the store is overloaded or stopping; retry later
     * `:refused` - the store rejects a change, a resize, a release or an empty; see those functions
@@ -208,6 +210,7 @@ defmodule PaxosKV.Client do
           | :changed
           | :no_connection
           | :not_started
+          | {:damaged, binary}
           | {:bad_request, binary}
 
   @doc """
@@ -477,6 +480,7 @@ defmodule PaxosKV.Client do
 
   The stream reads one page at a time, and raises `PaxosKV.Client.Error` if a request fails. A key
   that is live throughout is emitted exactly once. The order is unspecified without `:sorted`.
+  If the values of entries are lost, it emits the others before it raises.
 
       iex> for i <- [2, 3, 1], do: PaxosKV.Client.put({:streamed, i}, "a")
       iex> Enum.to_list(PaxosKV.Client.stream_keys(prefix: {:streamed}, sorted: true))
@@ -484,18 +488,15 @@ defmodule PaxosKV.Client do
   """
   @spec stream_keys(options) :: Enumerable.t()
   def stream_keys(options \\ []) do
-    next = fn
-      :done ->
-        {:halt, :done}
-
-      cursor ->
-        case :paxos_kv.keys_after(cursor, options) do
-          {:ok, keys, next} -> {keys, next}
-          {:error, reason} -> raise(Error, reason: reason, call: "stream_keys")
-        end
+    next = fn listing ->
+      case :paxos_kv_listing.next(listing, options) do
+        {:ok, keys, next} -> {keys, next}
+        :done -> {:halt, listing}
+        {:error, reason} -> raise(Error, reason: reason, call: "stream_keys")
+      end
     end
 
-    Stream.resource(fn -> "" end, next, fn _ -> :ok end)
+    Stream.resource(&:paxos_kv_listing.new/0, next, fn _ -> :ok end)
   end
 
   @doc """
@@ -607,7 +608,8 @@ defmodule PaxosKV.Client do
     * `{:missed, key}` - events were dropped; treat the key as absent until its next event
     * `{:behind, key}` - events may be delayed until the next `:current`
     * `{:current, key}` - the watch is up to date
-    * `:closed` - the application is stopping; this is the last event
+    * `{:damaged, key, text}` - the key's value is lost; `:closed` follows
+    * `:closed` - the application is stopping, or a value is lost; this is the last event
 
   If the serving node fails, the watch moves to another node, after `:behind` and `:missed`. The
   options are `:bucket`, `:at` and `:timeout`.
@@ -822,7 +824,7 @@ defmodule PaxosKV.Client do
       {:ok, value, _rev} ->
         value
 
-      {:error, {reason, why}} when reason != :bad_request ->
+      {:error, {reason, why}} when reason not in [:bad_request, :damaged] ->
         raise Error, reason: reason, why: why, call: "update #{inspect(key, limit: 20)}"
 
       {:error, reason} ->

@@ -33,10 +33,16 @@ perform(inspect, Tenure, Id, _) ->
 perform({release, To}, _, _, Record) ->
     ok = paxos_kv_entity_record:release(To, Record),
     released;
-perform(delete, _, _, Record) ->
-    case paxos_kv_entity_record:delete(Record) of
+perform(delete, Tenure, Id, Record) ->
+    case delete(Tenure, Id, Record) of
         ok ->
             released;
         Error ->
             Error
     end.
+
+%% Only a record whose value is lost is deleted without a claim.
+delete(Tenure, Id, unclaimed) ->
+    paxos_kv_entity_record:delete_lost(Tenure, Id);
+delete(_, _, Record) ->
+    paxos_kv_entity_record:delete(Record).

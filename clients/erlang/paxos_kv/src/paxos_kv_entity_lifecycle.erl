@@ -199,6 +199,8 @@ in_phase(claiming, {owned, _}, #life{casts = adopted} = L) ->
     {[{back_off, ?MIN_BACKOFF}], L#life{phase = backoff}};
 in_phase(claiming, {owned, _} = Cause, L) ->
     retire(L#life{cause = Cause, wanted = false});
+in_phase(claiming, {refused, {store, {damaged, _}}}, #life{order = delete, casts = none} = L) ->
+    release(ordered, L);
 in_phase(claiming, {refused, Reason}, L) ->
     Failed = back_off(L#life{cause = {failed, Reason}}),
     report(failed, Reason, answer_orders({error, {start_failed, Reason}}, Failed));

@@ -84,7 +84,7 @@ check(Key, Ended) ->
                 Obstacle ->
                     Obstacle
             end;
-        {error, unparsable} ->
+        {error, Reason} when Reason =:= unparsable; element(1, Reason) =:= damaged ->
             {delayed, ?MAX_DELAY};
         Obstacle ->
             Obstacle
@@ -119,6 +119,8 @@ unless_blocked([Predecessor | Others], Found) ->
         {error, not_found} ->
             unless_blocked(Others, Found);
         {ok, _} ->
+            {blocked, Predecessor};
+        {error, {damaged, _}} ->
             {blocked, Predecessor};
         Error ->
             Error

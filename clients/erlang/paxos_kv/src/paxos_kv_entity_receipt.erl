@@ -75,6 +75,8 @@ admit(#receipt{key = Key} = Receipt) ->
             {ok, Reply};
         {ok, _} ->
             {error, indeterminate};
+        {error, {damaged, _}} -> % the call has run, and its reply is lost
+            {error, indeterminate};
         {error, not_found} ->
             admit_new(Receipt);
         {error, _} ->

@@ -14,7 +14,8 @@
          save/4,
          commit/2,
          release/2,
-         delete/1]).
+         delete/1,
+         delete_lost/2]).
 
 -export([end_alarm/1,
          move_alarm/1,
@@ -513,7 +514,8 @@ swap_once(Owner, Record, IsUncertain) ->
             {ok, Record#record{rev = Rev}};
         {{error, {changed, _, _}}, _} ->
             {error, changed};
-        {{error, full}, _} when IsUncertain ->
+        {{error, Reason}, _}
+          when IsUncertain, Reason =:= full orelse element(1, Reason) =:= damaged ->
             {error, indeterminate};
         {{error, Reason}, true} ->
             paxos_kv_entity_store:pause(),

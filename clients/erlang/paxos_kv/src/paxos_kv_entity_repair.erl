@@ -53,14 +53,15 @@ run(Name, Remember) ->
 
 scan(Name, Remember) ->
     HadOldHost = Remember andalso has_old_host(Name),
-    Visit = fun(Id, Value, Running) ->
+    Visit = fun(Id, Value, {Running, HasLost}) ->
                 Hints = hints(paxos_kv_entity_value:decode(Value), Remember),
                 _ = [start_renewal(Name, Id, Hint) || Hint <- Hints],
-                await_renewals(Running + length(Hints), ?MAX_CONCURRENT)
+                {await_renewals(Running + length(Hints), ?MAX_CONCURRENT),
+                 HasLost orelse Value =:= damaged}
             end,
-    {ok, Remaining} = check(paxos_kv_entity_store:fold_records(Name, Visit, 0)),
+    {ok, {Remaining, HadLost}} = check(paxos_kv_entity_store:fold_records(Name, Visit, {0, false})),
     0 = await_renewals(Remaining, 0),
-    case HadOldHost orelse (Remember andalso has_old_host(Name)) of
+    case HadLost orelse HadOldHost orelse (Remember andalso has_old_host(Name)) of
         true ->
             partial;
         false ->

@@ -224,7 +224,7 @@ lock_lost({kind, Name}, false, Reason, _) ->
 
 %% @doc Returns the text for the exit reason of an instance, or for `{store, Error}'.
 -spec describe(term()) -> binary().
-describe({store, {bad_request, Text}}) ->
+describe({store, {Reason, Text}}) when Reason =:= bad_request; Reason =:= damaged ->
     Text;
 describe({store, refused}) ->
     <<"the store refuses to change its record: the key is permanent, "

@@ -12,6 +12,7 @@ defmodule PaxosKV.Client.Error do
 
   @impl true
   def message(%{reason: {:bad_request, why}, call: call}), do: "#{call}: #{why}"
+  def message(%{reason: {:damaged, why}, call: call}), do: "#{call}: #{why}"
   def message(%{why: why, call: call}) when why != nil, do: "#{call}: #{why}"
   def message(%{reason: reason, call: call}), do: "#{call}: #{inspect(reason)}"
 end
