@@ -50,7 +50,7 @@ func serveTextGet(w http.ResponseWriter, r *http.Request, p *params) error {
 	defer cancel()
 	a, err := bucket.ReadUnlessIsolated(ctx, b, q)
 	if err != nil {
-		return explainAbsence(err, text)
+		return withTextKey(explainAbsence(err, text), text)
 	}
 	held.Settle(a.Weight())
 	if !termfmt.IsBinary(a.Value) && !isHeldOnNode(&a.Entry) {
