@@ -26,7 +26,8 @@ writes wait only for a moment. Restore it with "paxoskv restore":
 
 If the node stops, the backup continues on another. A backup that fails removes its output from a file.
 A bucket is written once it is complete. Until then, a large one waits in a temporary file in $TMPDIR.
-It omits the index of entities, which their hosts rebuild after a restore.
+It omits the index of entities, which their hosts rebuild after a restore. If no reachable node has an intact copy
+of a value, it saves all other keys, prints that key, and exits with the status 9.
 
 If a majority of the members is permanently lost, stop the other nodes, and save what their data directories have:
 

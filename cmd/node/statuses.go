@@ -10,6 +10,7 @@ const (
 	unchangedHelp = noQuorumHelp + ": nothing was changed"
 	noReplyHelp   = "\n  5  indeterminate: the node did not reply, and may still execute the command"
 	fullHelp      = "\n  8  full: the cluster has no room for the write"
+	damagedHelp   = "\n  9  damaged: no reachable node has an intact copy of a value; the message names the key"
 	noValueHelp   = "\n  3  not found: the key has no value"
 	noTieHelp     = noValueHelp + ", or no such tie" + noQuorumHelp
 	changeHelp    = noValueHelp + unchangedHelp + `
@@ -17,36 +18,37 @@ const (
   6  changed: the key has another rev than --rev, and its value is printed`
 	commitStatusesHelp = "\n  3  not found: the key of if-rev has no value, or that of if-held has lost its holder" + unchangedHelp + `
   5  indeterminate: the transaction may have committed, or may still
-  6  changed: the key of if-rev, if-absent or create has another entry` + fullHelp + refusedHelp
+  6  changed: the key of if-rev, if-absent or create has another entry` + fullHelp + damagedHelp + refusedHelp
 	refusedHelp = "\n\nThe status is 1 if the key is permanent, or while the cluster has a node whose version cannot change keys."
 )
 
 // statusesHelp continues outcomesHelp for the commands that have further exit statuses. Its keys
 // are the results of commandName.
 var statusesHelp = map[string]string{
-	"kv get": noValueHelp + noQuorumHelp,
+	"kv get": noValueHelp + noQuorumHelp + damagedHelp,
 	"kv set": unchangedHelp + `
   5  indeterminate: the value may have been stored, or may still be
-  6  taken: the key has a holder or a deadline; with --permanent, it has another value or is not permanent` + fullHelp + refusedHelp,
+  6  taken: the key has a holder or a deadline; with --permanent, it has another value or is not permanent` + fullHelp + damagedHelp + refusedHelp,
 	"kv delete": "\n  3  not found: KEY has no value; a prefix without keys is a success" + unchangedHelp +
-		"\n  5  indeterminate: the key, or some keys with the prefix, may have been erased, or may still be" + refusedHelp,
+		"\n  5  indeterminate: the key, or some keys with the prefix, may have been erased, or may still be" + damagedHelp + refusedHelp,
 	"kv commit": commitStatusesHelp,
-	"kv list":   noQuorumHelp,
+	"kv list":   noQuorumHelp + damagedHelp,
+	"kv watch":  damagedHelp,
 
-	"get":  noValueHelp + noQuorumHelp,
-	"pid":  noTieHelp,
-	"node": noTieHelp,
+	"get":  noValueHelp + noQuorumHelp + damagedHelp,
+	"pid":  noTieHelp + damagedHelp,
+	"node": noTieHelp + damagedHelp,
 	"entity": "\n  3  not found: the entity is not running, or there is no host; with --show, --delete, --reindex or --drop, nothing is stored" +
-		noQuorumHelp + "\n  5  indeterminate: --delete, --reindex or --drop may have taken effect, or may still",
+		noQuorumHelp + "\n  5  indeterminate: --delete, --reindex or --drop may have taken effect, or may still" + damagedHelp,
 	"put": unchangedHelp + `
   5  indeterminate: the value may have been chosen, or may still be
   6  taken: the key has another value, which is printed
-  7  not new: with --new, the key already had a value, which is printed` + fullHelp,
+  7  not new: with --new, the key already had a value, which is printed` + fullHelp + damagedHelp,
 	"commit": commitStatusesHelp,
-	"swap":   changeHelp + fullHelp + refusedHelp,
-	"delete": changeHelp + refusedHelp,
+	"swap":   changeHelp + fullHelp + damagedHelp + refusedHelp,
+	"delete": changeHelp + damagedHelp + refusedHelp,
 	"renew": "\n  3  not found: the entry was erased, or the key has another holder" + unchangedHelp +
-		"\n  5  indeterminate: the deadline may have moved, or may still" + refusedHelp,
+		"\n  5  indeterminate: the deadline may have moved, or may still" + damagedHelp + refusedHelp,
 	"empty":      unchangedHelp + "\n  5  indeterminate: the keys may have been erased, or may still be",
 	"resize":     noQuorumHelp + "\n  5  indeterminate: the size may have changed, or may still change",
 	"spawn":      noReplyHelp,
@@ -54,15 +56,17 @@ var statusesHelp = map[string]string{
 	"bucket":     noReplyHelp,
 	"connect":    noReplyHelp,
 	"disconnect": noReplyHelp,
-	"keys":       noQuorumHelp,
+	"keys":       noQuorumHelp + damagedHelp,
+	"watch":      damagedHelp,
 	"status":     noQuorumHelp,
-	"backup":     noQuorumHelp + ": the backup is incomplete",
+	"backup": noQuorumHelp + ": the backup is incomplete" +
+		"\n  9  damaged: the backup lacks the printed keys, whose values are lost; it has all others, and can be restored",
 	"restore": noQuorumHelp + `: repeat the restore
   5  indeterminate: a key may have been restored; repeat the restore
-  6  taken: some keys keep other values or ties, and are printed; or messages of entities were skipped
+  6  taken: some keys keep other or damaged values, or other ties, and are printed; or messages of entities were skipped
   8  full: only some keys were restored; add capacity, and repeat the restore`,
 	"lock": noQuorumHelp + `, with --try
-  6  the key was not acquired with --try, or within --wait` + fullHelp + `
+  6  the key was not acquired with --try, or within --wait` + fullHelp + damagedHelp + `
   126  COMMAND cannot be executed
   127  COMMAND was not found
   128+N  signal N terminated COMMAND, or the wait for the key

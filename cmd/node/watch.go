@@ -28,7 +28,8 @@ until it is interrupted:
   {current,Key}, current        everything chosen so far has been printed
 
 Ties has {mutable,true} for a mutable key, and {since,Rev} if the entry continues the tenure that began with
-that rev. If the node fails, or has had no quorum for 5 s, the watch prints missed and continues on another node.`
+that rev. If the node fails, or has had no quorum for 5 s, the watch prints missed and continues on another node.
+If a value is lost, it prints the other keys, and then fails.`
 
 func watchCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "event", "key", "value", "rev", "ties", "since")

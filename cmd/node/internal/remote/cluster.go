@@ -273,7 +273,7 @@ func (c *Cluster) read(call request.Call, message etf.Term) (request.Reply, erro
 	if err != nil && !failed {
 		return reply, Unexpected(message)
 	}
-	needText := []etf.Atom{"refused", "bad_request", "invalid_value", "too_large"}
+	needText := []etf.Atom{"refused", "bad_request", "invalid_value", "too_large", "damaged"}
 	if failed && call.TakesBucket() && call.Has(request.OptWhy) && !slices.Contains(needText, f.Reason) {
 		f.Text = ""
 	}
