@@ -1,0 +1,80 @@
+package clients
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/beam"
+	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/release"
+)
+
+// isDamaged returns an expression that is true if a call fails because of a lost value of a key.
+func isDamaged(call, key string) string {
+	return fmt.Sprintf(`(fun({error, {damaged, Text}}) -> string:find(Text, "<<\"%s\">>") =/= nomatch end)(%s)`, key, call)
+}
+
+const nextEvent = "Event = fun(W) -> receive {paxos_kv, W, E} -> E after 30000 -> nothing end end"
+
+func TestBEAMClientsReportLostValues(t *testing.T) {
+	beam.Need(t, beam.Erlang, beam.Elixir)
+	t.Parallel()
+	c, nodes := cluster.StartWithLostKeys(t)
+	e := erlclient.Start(t, beam.All()[0], "lost@127.0.0.1", erlclient.Network(c), nodes...)
+	e.Eval(`T = [{timeout, 60000}], M = <<"mutable">>, P = <<"permanent">>, %s, ok`, nextEvent)
+	beam.Evals(t, e, [][2]string{
+		{isDamaged("paxos_kv:get(M, T)", "mutable"), "true"},
+		{isDamaged("paxos_kv:put(M, 1, T)", "mutable"), "true"},
+		{isDamaged("paxos_kv:update(M, fun(_) -> 1 end, T)", "mutable"), "true"},
+		{isDamaged("paxos_kv:commit([{set, M, 1}], T)", "mutable"), "true"},
+		{isDamaged("paxos_kv:lock(M, T)", "mutable"), "true"},
+		{isDamaged("paxos_kv:once(P, fun() -> 1 end, T)", "permanent"), "true"},
+		{isDamaged("paxos_kv:set(P, 1, T)", "permanent"), "true"},
+		{isDamaged("paxos_kv:keys([entries | T])", "permanent"), "true"},
+		{"paxos_kv:keys([sorted | T])", `{ok,[<<"a">>,<<"mutable">>,<<"permanent">>,<<"z">>]}`},
+		{isDamaged("paxos_kv:fold_keys(fun({K, _, _, _}, _) -> put(last, K) end, 0, [entries, sorted | T])", "permanent") +
+			" andalso get(last)", `<<"z">>`},
+		{"{ok, W} = paxos_kv:watch_all(T), lists:sort([element(2, Event(W)) || _ <- [1, 2]])", `[<<"a">>,<<"z">>]`},
+		{"{damaged, M, <<_/binary>>} = Event(W), Event(W)", "closed"},
+	})
+
+	x := startElixirClient(t, beam.All()[0], "lostex@127.0.0.1", erlclient.Network(c), nodes...)
+	raised := x.Eval(`try do
+		PaxosKV.Client.stream_keys(entries: true, sorted: true, timeout: 60_000) |> Enum.each(&Process.put(:last, elem(&1, 0)))
+	rescue
+		e in PaxosKV.Client.Error -> {Process.get(:last), elem(e.reason, 0), Exception.message(e) =~ ~r/^stream_keys: damaged.*permanent/}
+	end`)
+	require.Equal(t, `{"z", :damaged, true}`, raised)
+
+	beam.Evals(t, e, [][2]string{
+		{"{ok, 1, _} = paxos_kv:set(M, 1, T), paxos_kv:get(M, T)", "{ok,1}"},
+		{"[paxos_kv:delete_key(P, T), paxos_kv:put(P, 2, T), paxos_kv:delete_key(P, T)]", "[ok,{ok,2},{error,refused}]"},
+	})
+}
+
+func TestReleasedClientsFailDefinitelyOnLostValues(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	release.EachOf(t, []release.Version{release.V06}, func(t *testing.T, r release.Release) {
+		c, nodes := cluster.StartWithLostKeys(t)
+		o := beam.All()[0]
+		e := beam.StartErlang(t, o, "released@127.0.0.1", erlclient.Network(c), "-paxos_kv", "nodes", erlclient.List(nodes),
+			"-pa", o.Output(t, beam.Client(r.Source+"/clients/erlang/paxos_kv"))+"/paxos_kv/ebin", "-kernel", "logger_level", "none")
+		e.Eval(`{ok, _} = application:ensure_all_started(paxos_kv), T = [{timeout, 60000}], M = <<"mutable">>, %s, ok`, nextEvent)
+		beam.Evals(t, e, [][2]string{
+			{isDamaged("paxos_kv:get(M, T)", "mutable"), "true"},
+			{isDamaged("paxos_kv:put(M, 1, T)", "mutable"), "true"},
+			{isDamaged("paxos_kv:commit([{set, M, 1}], T)", "mutable"), "true"},
+			{"element(1, element(2, paxos_kv:fold_keys(fun(_, N) -> N end, 0, [entries | T])))", "damaged"},
+			{"{ok, W} = paxos_kv:watch(M, T), Event(W)", "closed"},
+		})
+
+		out, errs, status := cluster.Command{Program: r.Program, Cookie: c.Cookie()}.Run(t, "backup", "--at", c.At(1), "--timeout", "30s")
+		require.Equal(t, 1, status, errs)
+		require.Contains(t, errs, "damaged")
+		require.False(t, strings.Contains(out, `"keys":`), "the backup looks complete")
+	})
+}
