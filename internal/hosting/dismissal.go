@@ -4,9 +4,7 @@ import (
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
-	"github.com/paxoskv/paxoskv/internal/hosting/fenced"
 	"github.com/paxoskv/paxoskv/internal/hosting/lifecycle"
-	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
 // A dismissal is a request with the operation Stop or Delete. The slot serves it without an
@@ -31,37 +29,25 @@ func (s *slot) dismiss() {
 			reschedule()
 			err = r.Release(entitykey.Idle)
 		}
+		o := acknowledged
+		if err != nil {
+			o = outcome{verdict: indeterminate}
+		}
 		h.mu.Lock()
 		defer h.unlock()
-		h.answerDismissals(dismissals, err)
+		for _, a := range dismissals {
+			h.answer(a, o)
+		}
 		s.step(lifecycle.Released)
 	}()
 }
 
-// answerDismissals answers dismissals whose change of the record has ended with err.
-func (h *Host) answerDismissals(dismissals []*attempt, err error) {
-	o := acknowledged
-	if err != nil {
-		o = outcome{verdict: indeterminate}
-	}
-	for _, a := range dismissals {
-		h.answer(a, o)
-	}
-}
-
-// deleteLost serves the deletes of an entity whose record is lost, and so cannot be claimed.
-func (s *slot) deleteLost(r *fenced.Record, lost *paxos.Entry) {
-	h, dismissals := s.tenure.host, s.dismissals
-	if !slices.ContainsFunc(dismissals, isDelete) {
-		return
-	}
-	s.dismissals = nil
-	go func() {
-		err := r.DeleteLost(lost)
-		h.mu.Lock()
-		defer h.unlock()
-		h.answerDismissals(dismissals, err)
-	}()
+// awaitsDelete reports whether a delete has arrived. It is called without the host's mutex.
+func (s *slot) awaitsDelete() bool {
+	h := s.tenure.host
+	h.mu.Lock()
+	defer h.unlock()
+	return slices.ContainsFunc(s.dismissals, isDelete)
 }
 
 // refuseDismissals answers the dismissals for which the slot cannot get the record.

@@ -87,6 +87,15 @@ func (r *Record) Claim(known *paxos.Entry) error {
 	})
 }
 
+// ClaimLost is Claim for the delete of an entity whose record is lost. It deletes that entry first,
+// which fences its unknown owner. A host deletes its hints when they are due.
+func (r *Record) ClaimLost(lost *paxos.Entry) error {
+	if _, _, err := r.swap(lost.Rev, nil); err != nil && !isConflict(err) {
+		return err
+	}
+	return r.Claim(nil)
+}
+
 // Token returns the fencing token of the claim. It must be called before the first save.
 func (r *Record) Token() uint64 { return r.rev.Counter }
 

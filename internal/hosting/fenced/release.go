@@ -6,7 +6,6 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
-	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -74,14 +73,4 @@ func (r *Record) replaceOwner(to etf.Atom, keep bool) error {
 		r.records.discardHint(entitykey.Remembered(r.id), r.rememberedHint)
 	}
 	return nil
-}
-
-// DeleteLost deletes a record that cannot be claimed, because its entry is lost. That fences its
-// unknown owner. A host deletes its hints when they are due.
-func (r *Record) DeleteLost(lost *paxos.Entry) error {
-	_, _, err := r.swap(lost.Rev, nil)
-	if errors.Is(err, status.ErrNotFound) {
-		return nil
-	}
-	return err
 }
