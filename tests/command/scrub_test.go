@@ -9,35 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/tests/support/badvalue"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
-	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
-
-// longValue returns a value that the nodes do not keep in memory.
-func longValue(letter string) string { return strings.Repeat(letter, 20_000) }
-
-// damageValue waits until a directory has a result of longValue, and changes a byte of it.
-func damageValue(t *testing.T, dir, letter string) {
-	part := []byte(longValue(letter)[:1000])
-	expect.Eventually(t, "the value is on the disk", func() (found bool) {
-		paths, err := filepath.Glob(filepath.Join(dir, "*"))
-		require.NoError(t, err)
-		for _, path := range paths {
-			content, _ := os.ReadFile(path) // the node may have removed it
-			if at := bytes.LastIndex(content, part); at >= 0 {
-				f, err := os.OpenFile(path, os.O_WRONLY, 0)
-				require.NoError(t, err)
-				_, err = f.WriteAt([]byte{0}, int64(at))
-				require.NoError(t, err)
-				require.NoError(t, f.Close())
-				found = true
-			}
-		}
-		return found
-	})
-}
 
 func TestScrubRepairsDamageAndNamesLostKeys(t *testing.T) {
 	parts.Long(t)
@@ -45,10 +21,10 @@ func TestScrubRepairsDamageAndNamesLostKeys(t *testing.T) {
 	c := cluster.New(t, cluster.Setup{Size: 2, Disk: t.TempDir()})
 	nodes := []*cluster.Shell{c.StartShell(1), c.StartShell(2)}
 	nodes[0].Expect("cluster", cluster.ClusterLine(2, 1, 2))
-	cluster.OnFirst(t, c, 0, longValue("a"), "kv", "set", "healed", "-")
-	cluster.OnFirst(t, c, 0, longValue("b"), "kv", "set", "doomed", "-")
+	cluster.OnFirst(t, c, 0, badvalue.Named("healed"), "kv", "set", "healed", "-")
+	cluster.OnFirst(t, c, 0, badvalue.Named("doomed"), "kv", "set", "doomed", "-")
 
-	damageValue(t, c.Disk(2), "a")
+	badvalue.Damage(t, "healed", c.Disk(2))
 	require.Regexp(t, `node1\S+ +clean .*\nnode2\S+ +repaired +\S+ KiB +1 +1 +0 +0`, cluster.OnFirst(t, c, 0, "", "scrub"))
 	findings, table, _ := cluster.Doctor(t, nil, c, c.Cookie(), c.At(1))
 	require.Contains(t, findings[0], "all is well")
@@ -56,7 +32,7 @@ func TestScrubRepairsDamageAndNamesLostKeys(t *testing.T) {
 
 	for _, n := range nodes { // no cache may have the value
 		require.Zero(t, n.Exit())
-		damageValue(t, c.Disk(n.Number), "b")
+		badvalue.Damage(t, "doomed", c.Disk(n.Number))
 	}
 	nodes = []*cluster.Shell{nodes[0].Restart(), nodes[1].Restart()}
 	nodes[0].Expect("cluster", cluster.ClusterLine(2, 1, 2))
