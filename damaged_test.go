@@ -90,7 +90,7 @@ func TestHTTPPassesLostKey(t *testing.T) {
 	w := get("/v1/kv/lost")
 	require.Equal(t, http.StatusUnprocessableEntity, w.Code, w.Body)
 	require.Regexp(t, `the key \\"lost\\".*"reason": ?"damaged"`, w.Body)
-	require.Regexp(t, `(?s)event: chosen.*event: chosen.*event: damaged\ndata: [^\n]*lost`, get("/v1/watch").Body)
+	require.Regexp(t, `(?s)event: chosen.*event: chosen.*event: damaged\ndata: [^\n]*lost`, get("/v1/kv?watch").Body)
 
 	for _, route := range []string{"/v1/kv?after=", "/v1/keys?sorted&after="} {
 		var statuses []int
@@ -102,4 +102,19 @@ func TestHTTPPassesLostKey(t *testing.T) {
 		}
 		require.Equal(t, []int{http.StatusOK, http.StatusUnprocessableEntity, http.StatusOK}, statuses, route)
 	}
+}
+
+// A Text handle reads a key of a named type before it writes it, because that has two encodings.
+func TestLostKeyOfNamedTypeIsReplaced(t *testing.T) {
+	t.Parallel()
+	type name []byte
+	_, kv := startWithLostKey(t)
+	ctx := apptest.Context(t)
+	_, err := kv.Get(ctx, name("lost"))
+	require.ErrorIs(t, err, paxoskv.ErrDamaged)
+	_, err = kv.Set(ctx, name("lost"), "new")
+	require.NoError(t, err)
+	e, err := kv.Get(ctx, "lost")
+	require.NoError(t, err)
+	require.Equal(t, "new", e.Value)
 }

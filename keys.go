@@ -15,7 +15,8 @@ import (
 //
 //	for e, err := range kv.Keys(ctx) {
 //
-// [Store.WithPrefix] restricts the iteration to a key prefix.
+// [Store.WithPrefix] restricts the iteration to a key prefix. If values are lost, ErrDamaged
+// follows the other entries.
 //
 // To sort the keys, Keys must list them all before it yields the first entry. [Store.Scan] and
 // [Store.Range] do not.

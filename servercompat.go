@@ -34,7 +34,7 @@ func onStoredKey[T any](s Servers, key any, build func(key any) Request[T]) Requ
 		return build(key)
 	}
 	return inSteps(func(x *exchange) (none T, _ error) {
-		at, err := s.locator(x).locate(forms)
+		at, err := s.locator(x).locateForm(forms)
 		if err != nil {
 			return none, err
 		}
@@ -99,7 +99,8 @@ func (s Servers) writeEither(key any, q bucket.Query, forms *keyForms, ties []*k
 			if err == nil && forms != nil {
 				at, err = get.locate(forms)
 			}
-			if err != nil {
+			isLostBinary := errors.Is(err, ErrDamaged) && !at.isList // a set or a swap replaces it
+			if err != nil && !isLostBinary {
 				return Entry{}, err
 			}
 			if at.isList {

@@ -42,8 +42,9 @@ func (s *Store) Set(ctx context.Context, key, value any, opts ...PutOption) (Ent
 // DeleteKey erases key, whatever value it has, and even if another client holds it. A holder is
 // notified with ErrErased. [Store.Delete] erases only an entry that has not changed.
 //
-// The error is ErrNotFound if the key has no value, and ErrRefused if it is permanent. Other errors
-// are those of [Store.Set]. A repetition after [ErrIndeterminate] may erase a later write.
+// The error is ErrNotFound if the key has no value, and ErrRefused if it is permanent, unless its
+// value is lost: see [ErrDamaged]. Other errors are those of [Store.Set]. A repetition after
+// [ErrIndeterminate] may erase a later write.
 func (s *Store) DeleteKey(ctx context.Context, key any) error {
 	b, err := s.admit(ctx)
 	if err != nil {

@@ -31,7 +31,7 @@ func (v *view) storedKey(ctx context.Context, b *bucket.Bucket, key any, policy 
 	if forms == nil {
 		return v.toTerm(key), nil
 	}
-	at, err := v.locator(ctx, b, policy).locate(forms)
+	at, err := v.locator(ctx, b, policy).locateForm(forms)
 	return at.form, err
 }
 
@@ -116,7 +116,7 @@ func (v *view) writeEither(ctx context.Context, b *bucket.Bucket, key any, q buc
 		return write(q, false)
 	}
 	return untilLocated(func() (bucket.Answer, error) {
-		at, err := v.locator(ctx, b, q.Policy).locate(forms)
+		at, err := v.locator(ctx, b, q.Policy).locateForm(forms)
 		if err != nil {
 			return bucket.Answer{}, err
 		}
@@ -185,7 +185,7 @@ func (v *view) scope() (*bucket.Selection, error) {
 // The members filter less precisely for both, so it first checks that the list form has a key.
 func (v *view) withListForm(ctx context.Context, b *bucket.Bucket, some *bucket.Selection) (*bucket.Selection, error) {
 	if list := v.listSelection(); list != nil {
-		for _, err := range bucket.Range(ctx, b, list, "", 1) {
+		for _, err := range bucket.Range(ctx, b, list.WithoutValues(), "", 1) {
 			return some.Or(list), err
 		}
 	}

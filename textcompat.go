@@ -110,6 +110,15 @@ func (get locator) locate(forms *keyForms) (location, error) {
 	return location{form: forms.binary}, err
 }
 
+// locateForm is locate for a caller that needs no value, so a lost entry is no error.
+func (get locator) locateForm(forms *keyForms) (location, error) {
+	at, err := get.locate(forms)
+	if errors.Is(err, ErrDamaged) {
+		return at, nil
+	}
+	return at, err
+}
+
 // isAbsent reports whether an error shows that a form has no entry. The forms differ in size, so
 // only one may be within the limit.
 func isAbsent(err error) bool { return errors.Is(err, ErrNotFound) || errors.Is(err, ErrTooLarge) }
@@ -127,7 +136,7 @@ func (at location) result(key any) (Entry, error) {
 func (get locator) locateTies(q bucket.Query, keys []*keyForms) (bucket.Query, error) {
 	q.Ties = slices.Clone(q.Ties)
 	for _, forms := range keys {
-		at, err := get.locate(forms)
+		at, err := get.locateForm(forms)
 		if err != nil {
 			return q, err
 		}

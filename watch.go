@@ -27,8 +27,8 @@ const (
 	// Current: the watch is up to date. It has reported everything that was chosen before the watch
 	// started, before the last Missed without a Key, and before the last Behind.
 	Current = EventKind(watch.Current)
-	// Damaged: the value of Key is lost, and Err is ErrDamaged. It is the last event. It follows the
-	// pending events of all other keys, and replaces Current.
+	// Damaged: the value of Key is lost, and Err is ErrDamaged. It is the last event. It follows
+	// the pending events of all other keys, and replaces Current.
 	Damaged = EventKind(watch.Damaged)
 )
 
@@ -38,8 +38,8 @@ func (k EventKind) String() string { return watch.Kind(k).String() }
 // Event is a notification from Watch or WatchAll.
 type Event struct {
 	Kind EventKind
-	// Entry is the chosen entry. For Erased and Damaged only Key and Rev are set, and for Missed only
-	// Key, if the event concerns one key. The Rev of a key only increases.
+	// Entry is the chosen entry. For Erased and Damaged only Key and Rev are set, and for Missed
+	// only Key, if the event concerns one key. The Rev of a key only increases.
 	Entry
 	// Prev is the rev of the entry or tombstone that a chosen entry replaced, or zero if there was
 	// none.

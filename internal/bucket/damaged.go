@@ -38,7 +38,8 @@ func (e *DamagedError) With(key paxos.Key, lost *paxos.Entry) *DamagedError {
 	if e.Count == 0 {
 		e.Entry = lost
 	}
-	if e.Count++; len(e.Keys) < maxNamedKeys {
+	e.Count++
+	if len(e.Keys) < maxNamedKeys {
 		e.Keys = append(e.Keys, key)
 	}
 	return e

@@ -104,7 +104,11 @@ func Abandon(b *bucket.Bucket, key paxos.Key, holder etf.Pid, since uint64) {
 		if rev.Counter > since && rev.Proposer == b.Store().Driver.ProposerID() {
 			_, err = b.Run(ctx, paxos.Request{Kind: paxos.Release, Key: key, Rev: rev}, driver.Retry)
 		}
-		if err == nil || errors.Is(err, status.ErrUnknownBucket) || !sleep.For(ctx, retryDelay) {
+		delay := retryDelay
+		if errors.Is(err, status.ErrDamaged) { // that lasts until a member returns
+			delay = maxCheckDelay
+		}
+		if err == nil || errors.Is(err, status.ErrUnknownBucket) || !sleep.For(ctx, delay) {
 			return
 		}
 	}

@@ -17,8 +17,8 @@ type Listener interface {
 	// state machine, so it must not call the driver.
 	Recall(paxos.Key) *paxos.Entry
 	// Read begins a get on behalf of the watches, and returns a function that waits for the result.
-	// It returns nil if the key's bucket was never started on this node. For a lost entry the result
-	// is Found if that is chosen, and otherwise Damaged.
+	// It returns nil if the key's bucket was never started on this node. For a lost entry the
+	// result is Found if that is chosen, and otherwise Damaged.
 	Read(paxos.Key) (wait func() (paxos.Result, error))
 	// SurveyFirst reads the first of some keys, or more, on behalf of the watches, with one survey.
 	// It returns for each of those the result that Read would have, or zero if the key needs a get.

@@ -160,8 +160,8 @@ type Notification struct {
 	Name  etf.Atom
 	// Entry has the parts that the event has. Its Key is nil if the event is an atom.
 	Entry
-	// Err is the reason of lost, damaged and name_lost, and Other is the holder of name_conflict, if
-	// there is one.
+	// Err is the reason of lost, damaged and name_lost, and Other is the holder of name_conflict,
+	// if there is one.
 	Err   error
 	Other etf.Pid
 }

@@ -104,7 +104,8 @@ func removeRecord(ctx context.Context, keys Keys, key paxos.Key, e *paxos.Entry)
 	}
 	committed := record{key, e.Prev}
 	err = inParallel(lockedKeys, func(locked paxos.Key) error {
-		cur, err := get(ctx, keys, locked)
+		// An intent always has its value, and the lost value of another entry must not keep e.
+		cur, err := liveEntry(keys.Run(ctx, paxos.Request{Kind: paxos.Get, Key: locked, WithoutValue: true}))
 		if !cur.IsIntent() {
 			return err
 		}

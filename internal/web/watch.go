@@ -198,8 +198,8 @@ func (s *eventStream) send(ctx context.Context, e watch.Event) error {
 	return s.flush()
 }
 
-// sendDamaged sends the last event of a watch of lost entries. It delays a client that reconnects by
-// itself, because that would get the same event.
+// sendDamaged sends the last event of a watch of lost entries. It delays a client that reconnects
+// by itself, because that would get the same event.
 func (s *eventStream) sendDamaged(err error) error {
 	_, body := failureOf(err, false)
 	s.sent++

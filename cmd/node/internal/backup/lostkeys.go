@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// lostKeys has the node's error message for each key of a bucket whose value is lost, by the encoded
-// key. A backup omits those keys, and is otherwise complete.
+// lostKeys has the node's error message for each key of a bucket whose value is lost, by the
+// encoded key. A backup omits those keys, and is otherwise complete.
 type lostKeys map[string]string
 
 func (l lostKeys) add(key any, text string) { l[encodedKey(key)] = text }

@@ -20,8 +20,8 @@ func (r *restorer) keepLost(key term.Raw) {
 // replaceLost restores a key whose put has failed with cause, because its value in the cluster is
 // lost. It returns the results of putKey, or cause if the key is kept.
 //
-// A permanent key is deleted and put again: it cannot have had a newer value, and the cluster deletes
-// it only if no member has the value. A mutable one is replaced only with --overwrite.
+// A permanent key is deleted and put again: it cannot have had a newer value, and the cluster
+// deletes it only if no member has the value. A mutable one is replaced only with --overwrite.
 func (r *restorer) replaceLost(ctx context.Context, record *archive.Record, key, value term.Raw, ties []request.Option,
 	cause error) (request.Entry, error) {
 	lost, err := r.get(ctx, key, request.OptNoValue, request.OptTies)
