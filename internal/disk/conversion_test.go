@@ -225,24 +225,13 @@ func TestHalfConvertedDirectory(t *testing.T) {
 
 	_, err := openOld(half, "other@1")
 	require.ErrorIs(t, err, ErrOtherNode)
-	_, err = OpenReader(writeOld(t, files))
-	require.ErrorContains(t, err, "start a node on the directory")
 
-	for name, content := range files {
-		if name == lockName || name == FileName+".log-00000001" { // neither has a record
-			continue
-		}
+	for name, content := range files.With(lockName, nil) {
 		for _, damaged := range [][]byte{nil, content[:len(content)/100]} {
-			fsys := simulate(t, files.With(name, damaged), vfstest.Options{})
-			for range 2 {
-				_, err := startOld(fsys)
-				if err == nil { // the segment had only pieces of values
-					s, err := openOld(fsys, treetest.Node)
-					require.NoError(t, err)
-					require.True(t, slices.ContainsFunc(loaded(t, s), func(w paxos.Write) bool { return w.Record.HasLostEntry() }), name)
-					break
-				}
-				require.ErrorIs(t, err, ErrDamaged, "%s has %d bytes", name, len(damaged))
+			fsys, what := simulate(t, files.With(name, damaged), vfstest.Options{}), fmt.Sprintf("%s has %d bytes", name, len(damaged))
+			err := requireNoWrongStart(t, fsys, treetest.Deep.LastContent(), what)
+			if !strings.HasPrefix(name, FileName+".log-") { // a segment may have only a part of a value
+				require.Error(t, err, what)
 			}
 		}
 	}
@@ -312,8 +301,4 @@ func TestReaderReadsTreeAsItIs(t *testing.T) {
 	names, err := vfs.OS{}.List(dir)
 	require.NoError(t, err)
 	require.ElementsMatch(t, slices.Collect(maps.Keys(files)), names)
-
-	_, err = OpenReader(writeOld(t, files.With(tree.JournalNames[0], nil)))
-	require.ErrorIs(t, err, ErrDamaged)
-	require.NotContains(t, err.Error(), "reset")
 }

@@ -139,6 +139,16 @@ func (n *node) readAt(b []byte, at uint64) error {
 	_, err := n.tree.file.ReadAt(b, int64(n.id)*int64(n.tree.pageSize)+int64(at))
 	if errors.Is(err, io.EOF) {
 		return fmt.Errorf("%w: page %d is truncated", fault.ErrDamaged, n.id)
+	} else if err != nil {
+		return readFailed(err)
+	}
+	return nil
+}
+
+// readFailed returns the error of a read, which is damage if it comes from the device.
+func readFailed(err error) error {
+	if vfs.IsUnreadable(err) {
+		return fmt.Errorf("%w: %w", fault.ErrDamaged, err)
 	}
 	return err
 }
