@@ -154,6 +154,19 @@ func TestOverwrittenFileIsNoticed(t *testing.T) {
 	}
 }
 
+func TestScrubFindsRemovedSegment(t *testing.T) {
+	for _, name := range stateFiles[1:] {
+		dir := memoryDir(t)
+		s := usedStore(t, dir)
+		require.NoError(t, os.Remove(filepath.Join(dir, name)))
+		require.Equal(t, 1, scrubAll(t, s).Found, name)
+		require.NoError(t, s.Probe())
+		require.Zero(t, scrubAll(t, s).Found, name)
+		require.NoError(t, s.Close())
+		requireUsed(t, open(t, dir, 2))
+	}
+}
+
 func TestStoreRecoversWhenDirectoryIsMovedBack(t *testing.T) {
 	dir, meanwhile := filepath.Join(memoryDir(t), "data"), record("meanwhile", 1, 3*smallSegment)
 	s := usedStore(t, dir)

@@ -132,12 +132,9 @@ func (l *Log) touch() error {
 // far as there is room. The files are still open.
 func (l *Log) retireMisplaced() error {
 	for _, g := range l.segments {
-		if _, err := CheckPath(l.options.FS, g.path, g.identity); errors.Is(err, fault.ErrMissing) {
-			g.isMisplaced = true
-			g.mark(g.damaged("%v", err))
-		}
+		l.markIfMisplaced(g)
 	}
-	for slices.ContainsFunc(l.segments, func(g *segment) bool { return g.isMisplaced }) {
+	for slices.ContainsFunc(l.segments, func(g *segment) bool { return g.isMisplaced.Load() }) {
 		if err := l.restoreReserve(); err != nil {
 			return err
 		}
@@ -146,4 +143,13 @@ func (l *Log) retireMisplaced() error {
 		}
 	}
 	return nil
+}
+
+// markIfMisplaced marks a segment whose path no longer leads to its file, if the directory is in
+// place. It may be called concurrently with any method.
+func (l *Log) markIfMisplaced(g *segment) {
+	if _, err := CheckPath(l.options.FS, g.path, g.identity); errors.Is(err, fault.ErrMissing) && l.isAnchored() {
+		g.isMisplaced.Store(true)
+		g.mark(g.damaged("%v", err))
+	}
 }

@@ -97,6 +97,7 @@ func (l *Log) Scrub(s ScrubRange) (rest ScrubRange, verified int64, err error) {
 // scrubPart verifies about a number of bytes of a part, and returns the offset after them.
 func (l *Log) scrubPart(p *scrubPart, bytes int64) (at int64, err error) {
 	g := p.segment
+	l.markIfMisplaced(g) // the reads of the open file would succeed
 	g.file.Evict(p.from, min(bytes+scrubChunkBytes, p.to-p.from))
 	r := l.newScanner(scrubChunkBytes).reset(g, p.from, p.to)
 	for e, ok := r.next(); ok; e, ok = r.next() {

@@ -50,7 +50,7 @@ type segment struct {
 	killsByTarget map[uint32]int32
 	witness       witness
 	// isMisplaced reports that the path has stopped leading to the file.
-	isMisplaced bool
+	isMisplaced atomic.Bool
 }
 
 // needed returns the bytes that the cleaner has to move.

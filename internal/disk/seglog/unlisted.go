@@ -17,7 +17,7 @@ import (
 func (l *Log) unlist(g *segment) {
 	l.closeUnneeded(g.file, g.path)
 	l.reserve.isDue = true
-	if !g.isMisplaced { // otherwise a file with its path is not the log's
+	if !g.isMisplaced.Load() { // otherwise a file with its path is not the log's
 		l.reserve.unlisted = append(l.reserve.unlisted, g.number)
 	}
 }
