@@ -15,7 +15,8 @@
 //   - alarms: the workload and the checker of alarms in the chaos suite
 //   - batching: the kind with group commit in the chaos suite
 //   - transfers: the workload and the checker of keyed calls and messages in the chaos suite
-//   - hooks: wrong clocks and power cuts for real nodes
+//   - hooks: wrong clocks, power cuts and read errors for real nodes
+//   - damage: finds and damages the places in a real data directory
 //   - leaks: checks for leaked goroutines, descriptors and objects
 //   - overlay: builds with edited sources, for mutants
 //   - markdown: reads the tables and code blocks of the manual
