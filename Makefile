@@ -65,7 +65,7 @@ SKIP = ^TestBuild
 
 # These start many processes. Eight such tests keep two CPUs busy, and more would only starve each
 # other. What takes longest begins first.
-BUSY = ./tests/clients ./tests/nodes ./tests/releases ./tests/entities ./tests/chaos ./tests/manual ./dist ./tests/command ./tests/idioms
+BUSY = ./tests/clients ./tests/nodes ./tests/releases ./tests/entities ./tests/chaos ./tests/chaos/damaged ./tests/manual ./dist ./tests/command ./tests/idioms
 check-busy:
 	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 2 -parallel 4 -timeout 30m -skip '$(SKIP)' $(BUSY)
 
