@@ -3,10 +3,14 @@
 package chaos
 
 import (
+	"regexp"
 	"slices"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/hooks"
 	"github.com/paxoskv/paxoskv/tests/support/hooks/unsynced"
 )
@@ -18,6 +22,34 @@ func (w *world) cutPower(h *host) {
 	w.count["lost sectors"] += lost.Sectors
 	w.count["lost lengths"] += lost.Lengths
 	w.count["lost entries"] += lost.Entries
+}
+
+// lostStateLine matches what a node logs if its directory may have lost promises or votes.
+var lostStateLine = regexp.MustCompile(`.*may have lost promises.*`)
+
+// forbidLostState fails the run at its end if any process of a node has found lost records. No
+// fault may cause that, and the node would hide it by rejoining.
+func (w *world) forbidLostState(n *cluster.Node) {
+	w.t.Cleanup(func() { assert.Empty(w.t, lostStateLine.FindString(n.Log()), "the directory of %s is damaged", n.Name) })
+}
+
+// requireNoDamage requires that no node has found damage, which it would have repaired.
+func (w *world) requireNoDamage() {
+	if !w.o.disk {
+		return
+	}
+	for _, h := range w.hosts {
+		require.Zero(w.t, w.metric(h, "paxoskv_damage_incidents"), "the directory of %s was damaged", h.node.Name)
+	}
+}
+
+// metric returns the value of a metric on the node of a host.
+func (w *world) metric(h *host, name string) (value int) {
+	expect.Eventually(w.t, h.node.Name+" reports "+name, func() (bool, any) {
+		err := w.dataNodes[h.index].ReadMetrics(map[string]*int{name: &value})
+		return err == nil, err
+	})
+	return value
 }
 
 // requireCleaning requires that the cleaner has been busy in a run with disks. A spare has little

@@ -14,6 +14,7 @@
 // calls and exchange messages (transfers_test.go).
 // With -data and -bandwidth, faults also hit slow copies of preloaded keys (data_test.go).
 // With -evict no value stays in memory, and with -fill the disks fill up (capacity_test.go).
+// With -damage, values are damaged on all disks at once (damage_test.go).
 // With -upgrade the nodes first convert directories of release 0.6 (upgrade_test.go).
 //
 //	make chaos CHAOSTIME=3m CHAOSFLAGS='-seed 7'
@@ -57,6 +58,7 @@ type options struct {
 	size, spares int
 	disk, resize bool
 	evict, fill  bool
+	damage       bool
 	upgrade      bool
 	entities     bool
 	noLedgers    bool
@@ -78,6 +80,7 @@ func init() {
 	flag.BoolVar(&flags.disk, "disk", false, "nodes with disks, and faults of these")
 	flag.BoolVar(&flags.evict, "evict", false, "keep no value in memory; implies -disk")
 	flag.BoolVar(&flags.fill, "fill", false, "give the nodes small disks, and fill them repeatedly; implies -disk")
+	flag.BoolVar(&flags.damage, "damage", false, "damage values on all disks; implies -evict, and excludes -upgrade")
 	flag.BoolVar(&flags.upgrade, "upgrade", false, "begin with release 0.6, and interrupt the conversions; needs -data, implies -disk")
 	flag.BoolVar(&flags.resize, "resize", false, "also grow the cluster by one member and shrink it again; needs a spare")
 	flag.BoolVar(&flags.entities, "entities", true, "host and call entities")
@@ -93,6 +96,7 @@ const (
 	memory  = "kill kill kill kill" + network
 	disks   = "kill kill crash crash wipe outage outage" + network
 	resizes = " resize resize resize resize"
+	damages = " damage damage damage"
 )
 
 func TestClusterIsCorrectUnderFaults(t *testing.T) { run(t, flags) }
@@ -139,11 +143,19 @@ func pause(r *rand.Rand, mean time.Duration) time.Duration {
 func run(t *testing.T, o options) {
 	parts.Need(t, parts.Network)
 	w := newWorld(t, &o)
+	if o.damage { // before the other data, which would prolong its copies
+		w.putExposed()
+		w.load()
+		w.useExposed()
+		w.damageDuringOperations()
+	}
 	w.data.Load()
 	if o.hasFiller() {
 		w.fillOnce()
 	}
-	w.load()
+	if !o.damage {
+		w.load()
+	}
 	if o.hasFiller() {
 		w.startFiller()
 	}
@@ -200,6 +212,11 @@ func run(t *testing.T, o options) {
 		o.seed, len(w.calls), values, erasable, w.count, w.held)
 	for _, f := range found[:min(len(found), 10)] {
 		t.Error(f)
+	}
+	if o.damage {
+		w.finishDamage()
+	} else {
+		w.requireNoDamage()
 	}
 	w.data.Verify()
 	w.requireValueReads()

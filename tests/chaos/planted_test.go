@@ -47,6 +47,12 @@ var planted = map[string]struct {
 		[]overlay.Edit{{File: "internal/disk/files.go", Old: "	if err := errors.Join(writeAndSync(f, content, 0), f.Close());", New: `	_, err = f.WriteAt(content, 0)
 	if err := errors.Join(err, f.Close());`}},
 		[]string{"-upgrade", "-data=4"}, "damaged"},
+	"a value whose checksum is not verified": {
+		[]overlay.Edit{{File: "internal/disk/seglog/entry.go", Old: "	return e.valueBytes == 0 ||\n", New: "	return true ||\n"}},
+		damageRun, wrongValue},
+	"a repair that is not written": {
+		[]overlay.Edit{{File: "internal/paxos/acceptor/damage.go", Old: "	out.Writes = append(out.Writes, w)\n"}},
+		damageRun, "scrub (leaves|finds) damage|" + damagedCall},
 	"answers before the record is on the disk": {
 		[]overlay.Edit{{File: "internal/disk/append.go", Old: "	b, err := s.batchOf(ws)\n", New: `	late = append(late, ws...)
 	if len(late) < 40 {
@@ -154,6 +160,8 @@ var planted = map[string]struct {
 
 // transferRun has no ledgers, whose check would report endless commits first.
 var transferRun = []string{"-entities", "-no-ledgers", "-faults=slow", "-every=2s", "-time=8s"}
+
+var damageRun = []string{"-damage", "-faults=slow", "-time=4s"}
 
 var powerCuts = []string{"-disk", "-faults=crash crash crash outage oneway"}
 

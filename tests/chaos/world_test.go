@@ -65,6 +65,7 @@ type world struct {
 	data            *preload.Data
 	dataNodes       []preload.Node
 	filler          filler
+	exposed         exposure
 
 	mu    sync.Mutex
 	hosts []*host
@@ -98,6 +99,8 @@ type host struct {
 
 // newWorld starts the nodes and waits until the cluster is complete.
 func newWorld(t *testing.T, o *options) *world {
+	require.False(t, o.damage && o.upgrade, "-damage needs nodes that can scrub from the start")
+	o.evict = o.evict || o.damage
 	o.disk = o.disk || o.evict || o.fill || o.upgrade
 	if o.faults == "" {
 		o.faults = map[bool]string{false: memory, true: disks}[o.disk]
@@ -105,6 +108,9 @@ func newWorld(t *testing.T, o *options) *world {
 	if o.resize {
 		require.Positive(t, o.spares, "-resize needs a spare for the additional seat")
 		o.faults += resizes
+	}
+	if o.damage {
+		o.faults += damages
 	}
 	nodes := o.size + o.spares
 	machines := nodes + 1 // the last one runs the Erlang nodes, the commands and the clients over HTTP
@@ -140,6 +146,7 @@ func newWorld(t *testing.T, o *options) *world {
 		w.hosts = append(w.hosts, h)
 		w.setClock(h, 0)
 		h.node = w.startNode(h)
+		w.forbidLostState(h.node)
 	}
 	w.waitSeats()
 	return w
@@ -166,6 +173,9 @@ func (w *world) launchNode(h *host) *cluster.Node {
 		}
 		if w.data.Exists() {
 			c.Buckets = []string{preload.Bucket}
+		}
+		if w.o.damage {
+			c.Buckets = append(c.Buckets, exposedBucket)
 		}
 	})
 }
@@ -246,6 +256,8 @@ func (w *world) begin(f fault) (over func()) {
 		return w.disturbPaths(f.kind, of, lan.Path{Delay: most / 4, Jitter: most * 3 / 4})
 	case "lossy":
 		return w.disturbPaths(f.kind, between, lan.Path{Loss: 0.3 * f.amount, Duplication: 0.3 * f.amount})
+	case "damage":
+		return w.damageOwnValues()
 	case "outage": // all machines lose power
 		return w.kill(f.kind, slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h.busy }))
 	}

@@ -70,24 +70,29 @@ type sample struct{ hasQuorum, hasSeat, size, slotsBehind, copiedBytes int }
 func (s sample) isCaughtUp() bool { return s.hasQuorum == 1 && s.slotsBehind == 0 }
 
 func (n Node) sample() (s sample, _ error) {
-	fields := map[string]*int{"paxoskv_has_quorum": &s.hasQuorum, "paxoskv_has_seat": &s.hasSeat,
-		"paxoskv_cluster_size": &s.size, "paxoskv_slots_behind": &s.slotsBehind, "paxoskv_copied_bytes_total": &s.copiedBytes}
+	err := n.ReadMetrics(map[string]*int{"paxoskv_has_quorum": &s.hasQuorum, "paxoskv_has_seat": &s.hasSeat,
+		"paxoskv_cluster_size": &s.size, "paxoskv_slots_behind": &s.slotsBehind, "paxoskv_copied_bytes_total": &s.copiedBytes})
+	return s, err
+}
+
+// ReadMetrics stores the values of some metrics without labels in fields, which are by name.
+func (n Node) ReadMetrics(fields map[string]*int) error {
 	query := make(url.Values)
 	for name := range fields {
 		query.Add("name[]", name)
 	}
 	text, err := n.Send(metricsTimeout, "GET /metrics?"+query.Encode(), "")
 	if err != nil {
-		return s, err
+		return err
 	}
 	for name, field := range fields {
 		_, rest, _ := strings.Cut(text, "\n"+name+" ")
 		number, _, _ := strings.Cut(rest, "\n")
 		value, err := strconv.ParseFloat(number, 64)
 		if err != nil {
-			return s, fmt.Errorf("the metric %s of %s: %w", name, n.Name, err)
+			return fmt.Errorf("the metric %s of %s: %w", name, n.Name, err)
 		}
 		*field = int(value)
 	}
-	return s, nil
+	return nil
 }
