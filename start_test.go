@@ -252,13 +252,12 @@ func TestTLSNodesWithFixedPortsAcceptOnlyEachOther(t *testing.T) {
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
 }
 
-// The node loads its records after it has started, but the error must be that of the directory.
-func TestStartReturnsDamageOfDirectory(t *testing.T) {
+// A node that may have lost a vote waits for the other members, and keeps its files as they are.
+func TestStartNamesDamageOfDirectory(t *testing.T) {
 	ctx, dir := apptest.Context(t), t.TempDir()
-	start := func() (*paxoskv.Store, error) {
-		return paxoskv.Start(ctx, "start@127.0.0.1", paxoskv.Size(1), paxoskv.Cookie("secret"), paxoskv.DataDir(dir))
-	}
-	kv, err := start()
+	const name = "start@127.0.0.1"
+	options := []paxoskv.StartOption{paxoskv.Size(1), paxoskv.Cookie("secret"), paxoskv.DataDir(dir)}
+	kv, err := paxoskv.Start(ctx, name, options...)
 	require.NoError(t, err)
 	for _, value := range []string{"the original", "a later commit"} {
 		_, err = kv.Put(ctx, value, value)
@@ -268,15 +267,17 @@ func TestStartReturnsDamageOfDirectory(t *testing.T) {
 	path := seglog.FirstSegment(filepath.Join(dir, disk.FileName))
 	intact, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(path, bytes.ReplaceAll(intact, []byte("original"), []byte("modified")), 0o600))
+	damaged := bytes.ReplaceAll(intact, []byte("original"), []byte("modified"))
+	require.NoError(t, os.WriteFile(path, damaged, 0o600))
 
-	_, err = start()
-	require.ErrorIs(t, err, disk.ErrDamaged)
-	require.NotErrorIs(t, err, paxoskv.ErrClosed)
-	require.ErrorContains(t, err, dir)
+	err = startUntilErrorHas(t, "damaged", name, options...)
+	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
+	found, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.True(t, bytes.Equal(damaged, found), "the node has changed its segment")
 
 	require.NoError(t, os.WriteFile(path, intact, 0o600))
-	kv, err = start()
+	kv, err = paxoskv.Start(ctx, name, options...)
 	require.NoError(t, err, "the failed start has kept the directory or the name")
 	require.NoError(t, kv.Close())
 }
