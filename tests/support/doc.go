@@ -17,6 +17,7 @@
 //   - transfers: the workload and the checker of keyed calls and messages in the chaos suite
 //   - hooks: wrong clocks, power cuts and read errors for real nodes
 //   - damage: finds and damages the places in a real data directory
+//   - badvalue: damages single values, for the tests of each interface
 //   - leaks: checks for leaked goroutines, descriptors and objects
 //   - overlay: builds with edited sources, for mutants
 //   - markdown: reads the tables and code blocks of the manual

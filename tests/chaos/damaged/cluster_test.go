@@ -193,28 +193,42 @@ func (c *testCluster) read(number int) *damage.Log {
 	return l
 }
 
-// whilePaused calls a function while a node is paused or stopped.
-func (c *testCluster) whilePaused(number int, f func()) {
-	if n := c.nodes[number]; n != nil {
-		require.NoError(c.t, n.Signal(syscall.SIGSTOP))
-		defer func() { require.NoError(c.t, n.Signal(syscall.SIGCONT)) }()
+// pause suspends a node, if it is running.
+func (c *testCluster) pause(number int) (resume func()) {
+	n := c.nodes[number]
+	if n == nil {
+		return func() {}
 	}
-	f()
+	require.NoError(c.t, n.Signal(syscall.SIGSTOP))
+	return func() { require.NoError(c.t, n.Signal(syscall.SIGCONT)) }
 }
 
-// damageValues damages the current values of keys on a node, and any obsolete copies of them.
+// damageValues damages the current values of keys on a node, and any obsolete copies of them. A
+// running node may repair them at once.
 func (c *testCluster) damageValues(number int, keys ...string) {
 	c.t.Helper()
-	c.whilePaused(number, func() {
-		l := c.read(number)
-		for _, key := range keys {
-			copies := l.Copies(c.values[key])
-			require.NotEmpty(c.t, copies, "node %d lacks the value of %s", number, key)
-			for _, e := range copies {
-				require.NoError(c.t, l.Plan(c.random, l.FaultFor(c.random, e), e.Value).Apply())
-			}
+	defer c.pause(number)()
+	l := c.read(number)
+	for _, key := range keys {
+		copies := l.Copies(c.values[key])
+		require.NotEmpty(c.t, copies, "node %d lacks the value of %s", number, key)
+		for _, e := range copies {
+			require.NoError(c.t, l.Plan(c.random, l.FaultFor(c.random, e), e.Value).Apply())
 		}
-	})
+	}
+}
+
+// lose stops the running nodes, damages all their copies of some keys, and starts all members.
+func (c *testCluster) lose(keys ...string) {
+	c.t.Helper()
+	for _, number := range c.running() {
+		c.kill(number)
+		c.damageValues(number, keys...)
+	}
+	for _, key := range keys {
+		delete(c.values, key)
+	}
+	c.startMembers()
 }
 
 // removeSegmentOf removes the segment with the vote for a key. It returns what puts the file back.

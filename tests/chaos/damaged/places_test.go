@@ -7,12 +7,14 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/damage"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 var (
@@ -154,18 +156,15 @@ func TestEachPlace(t *testing.T) {
 
 // runCase damages a place of a random member, and checks that the cluster heals.
 func (c *testCluster) runCase(p place, f damage.Fault, isStopped bool) {
-	c.changeKeys()
-	for len(p.find(c, c.read(1))) == 0 {
-		c.changeKeys()
-	}
 	victim, before := c.anyNode(), c.awaitMembers()
-	if isStopped {
-		c.kill(victim)
-	}
-	c.whilePaused(victim, func() { c.damagePlace(victim, p, f) })
-	if isStopped {
-		c.start(victim)
-	}
+	expect.Eventually(c.t, "the member has "+p.name, func() bool { // the cleaner may have removed all garbage
+		c.changeKeys()
+		if isStopped {
+			c.kill(victim)
+			defer c.start(victim)
+		}
+		return c.damagePlace(victim, p, f)
+	})
 	c.meetDamage(victim)
 	c.awaitMembers()
 	c.scrub()
@@ -186,19 +185,24 @@ func (c *testCluster) runCase(p place, f damage.Fault, isStopped bool) {
 	c.requireDurableRepair(victim)
 }
 
-func (c *testCluster) damagePlace(number int, p place, f damage.Fault) {
+// damagePlace damages a random place of a kind, and reports whether the node has one.
+func (c *testCluster) damagePlace(number int, p place, f damage.Fault) bool {
+	defer c.pause(number)()
 	l := c.read(number)
 	candidates := p.find(c, l)
-	require.NotEmpty(c.t, candidates, p.name)
+	if len(candidates) == 0 {
+		return false
+	}
 	target := candidates[c.random.IntN(len(candidates))]
 	if f == missingSegment {
-		c.t.Logf("node %d loses %s: %s", number, p.name, target.Path)
+		c.t.Logf("node %d loses %s: %s", number, p.name, filepath.Base(target.Path))
 		require.NoError(c.t, os.Remove(target.Path))
-		return
+		return true
 	}
 	change := l.Plan(c.random, f, target)
 	c.t.Logf("node %d gets a %s in %s: %v", number, f, p.name, change)
 	require.NoError(c.t, change.Apply())
+	return true
 }
 
 // meetDamage lets one kind of request come before the scrub, or none.

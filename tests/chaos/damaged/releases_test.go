@@ -52,11 +52,7 @@ func TestLostKeyIsNeverAbsentForRelease(t *testing.T) {
 		c.kill(3)
 		key := c.create(putLine, long)
 		c.changeKeys()
-		c.damageValues(1, key)
-		c.damageValues(2, key)
-		c.start(3)
-		c.awaitMembers()
-		delete(c.values, key)
+		c.lose(key)
 		c.requireReads(3)
 
 		// The release has no error for a lost value, so its requests time out.

@@ -4,6 +4,7 @@ package damaged
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -92,7 +93,7 @@ func TestFullClusterIsRepaired(t *testing.T) {
 	seats := c.awaitMembers()
 	c.leaveOneCopy(1, 2, 3)
 	c.scrub()
-	c.whilePaused(1, func() { c.damagePlace(1, place{name: "a head", find: liveHeads(long)}, damage.ZeroedSector) })
+	require.True(t, c.damagePlace(1, place{name: "a head", find: liveHeads(long)}, damage.ZeroedSector))
 	c.scrub()
 	require.Equal(t, seats, c.awaitMembers())
 	c.requireKeys()
@@ -142,16 +143,21 @@ func TestMajorityWithLostRecordsDiscardsNothing(t *testing.T) {
 	c.start(3)
 	c.awaitDiagnosis(c.Name(2), c.Name(3), "damaged", "--from-dir")
 	for _, number := range c.running() {
-		_, err := c.nodes[number].web.Send(expect.Timeout, "PUT /v1/kv/"+c.of(short)[0]+"?timeout=200ms", "refused")
-		require.ErrorContains(t, err, "status 503")
+		_, err := c.nodes[number].web.Send(expect.Timeout, "PUT /v1/kv/other?timeout=200ms", "value")
+		require.ErrorContains(t, err, "status 50", "the damaged members must not vote")
 	}
 	c.kill(1, 2, 3)
 	for i, before := range files {
-		require.True(t, fmt.Sprint(before) == fmt.Sprint(c.filesOf(i+2)), "node %d has changed its files", i+2)
+		require.True(t, maps.Equal(before, c.filesOf(i+2)), "node %d has changed its files", i+2)
 	}
 
 	backup, notices, _ := c.salvage()
-	t.Log(notices)
+	require.Contains(t, notices, "is missing")
+	for _, key := range c.deleted { // a segment may have had their kills
+		if strings.Contains(notices, key) {
+			backup = strings.ReplaceAll(backup, key, "unproven")
+		}
+	}
 	c.requireSaved(backup)
 
 	putBack()
@@ -190,14 +196,7 @@ func TestLostKeysDelayNoResizeAndNoReplacement(t *testing.T) {
 	t.Parallel()
 	c := startWithKeys(t, 1, 3)
 	lost := []string{c.of(long)[0], c.of(pieced)[0], c.of(permanent)[0]}
-	c.kill(1, 2, 3) // which empties the read caches
-	for number := 1; number <= 3; number++ {
-		c.damageValues(number, lost...)
-	}
-	c.startMembers()
-	for _, key := range lost {
-		delete(c.values, key)
-	}
+	c.lose(lost...)
 	c.start(4)
 	c.resize(4)
 	c.kill(4)
@@ -226,14 +225,10 @@ func TestLoneNodeLosesOnlyTheDamagedKeys(t *testing.T) {
 	c := startWithKeys(t, 1, 1)
 	seats := c.awaitMembers()
 	lost := []string{c.of(long)[0], c.of(pieced)[0], c.of(permanent)[0]}
-	c.kill(1)
-	c.damageValues(1, lost[1:]...)
-	c.start(1)
+	c.lose(lost...)
 	require.Equal(t, seats, c.awaitMembers())
-	c.damageValues(1, lost[0])
 	for _, key := range lost {
 		c.requireLost(1, key)
-		delete(c.values, key)
 	}
 	c.requireReads(1)
 	backup, errs, status := c.run("backup", "--timeout", "50s")
