@@ -127,15 +127,21 @@ func (c *testCluster) createKeys() {
 	c.changeKeys()
 }
 
-// changeKeys deletes, creates and overwrites a short and a long key. It returns once the
-// current nodes store the result.
-func (c *testCluster) changeKeys() {
+// writeKeys deletes, creates and overwrites a short and a long key.
+func (c *testCluster) writeKeys() {
 	c.t.Helper()
 	for _, g := range []group{short, long} {
 		c.delete(c.of(g)[0])
 		c.create(putLine, g)
 		c.write(putLine, c.of(g)[c.random.IntN(g.count/2)], g.bytes)
 	}
+}
+
+// changeKeys is writeKeys, and returns once the current nodes store the result. Their files must
+// have no damaged head.
+func (c *testCluster) changeKeys() {
+	c.t.Helper()
+	c.writeKeys()
 	for _, number := range c.current() {
 		c.awaitStored(number)
 	}

@@ -207,7 +207,7 @@ func (c *testCluster) damagePlace(number int, p place, f damage.Fault) bool {
 
 // meetDamage lets one kind of request come before the scrub, or none.
 func (c *testCluster) meetDamage(number int) {
-	requests := []func(){func() {}, func() { c.requireReads(number) }, func() { c.requireListing(number) }, c.requireBackup, c.changeKeys}
+	requests := []func(){func() {}, func() { c.requireReads(number) }, func() { c.requireListing(number) }, c.requireBackup, c.writeKeys}
 	requests[c.random.IntN(len(requests))]()
 }
 
