@@ -80,7 +80,7 @@ func init() {
 	flag.BoolVar(&flags.disk, "disk", false, "nodes with disks, and faults of these")
 	flag.BoolVar(&flags.evict, "evict", false, "keep no value in memory; implies -disk")
 	flag.BoolVar(&flags.fill, "fill", false, "give the nodes small disks, and fill them repeatedly; implies -disk")
-	flag.BoolVar(&flags.damage, "damage", false, "damage values on all disks; implies -evict, and excludes -upgrade")
+	flag.BoolVar(&flags.damage, "damage", false, "damage values on all disks; implies -evict, and excludes -upgrade and -resize")
 	flag.BoolVar(&flags.upgrade, "upgrade", false, "begin with release 0.6, and interrupt the conversions; needs -data, implies -disk")
 	flag.BoolVar(&flags.resize, "resize", false, "also grow the cluster by one member and shrink it again; needs a spare")
 	flag.BoolVar(&flags.entities, "entities", true, "host and call entities")

@@ -100,6 +100,7 @@ type host struct {
 // newWorld starts the nodes and waits until the cluster is complete.
 func newWorld(t *testing.T, o *options) *world {
 	require.False(t, o.damage && o.upgrade, "-damage needs nodes that can scrub from the start")
+	require.False(t, o.damage && o.resize, "-damage has resizes of its own, because a new member may vote without the values")
 	o.evict = o.evict || o.damage
 	o.disk = o.disk || o.evict || o.fill || o.upgrade
 	if o.faults == "" {
