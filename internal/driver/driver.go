@@ -92,7 +92,9 @@ type Driver struct {
 	measuring measuring
 
 	// scrubber is nil unless a storage that supports scrubs is loaded.
-	scrubber  atomic.Pointer[scrubber]
+	scrubber atomic.Pointer[scrubber]
+	// repairing serializes repairNewDamage.
+	repairing sync.Mutex
 	lostKeys  lostKeys
 	damageLog damageLog
 

@@ -44,11 +44,18 @@ func (d *Driver) followDamage(s disk.Store, n *machine.Node) {
 	}
 	go func() {
 		for sleep.For(d.ctx, damageCheckInterval) {
-			if damage := repairer.TakeDamage(); damage != nil {
-				d.repair(damage)
-			}
+			d.repairNewDamage(repairer)
 		}
 	}()
+}
+
+// repairNewDamage returns once repair has returned for all damage that the disk has found so far.
+func (d *Driver) repairNewDamage(repairer disk.Repairer) {
+	d.repairing.Lock()
+	defer d.repairing.Unlock()
+	if damage := repairer.TakeDamage(); damage != nil {
+		d.repair(damage)
+	}
 }
 
 // repair returns when the lost records of some damage are durable again, or the driver has stopped.

@@ -111,9 +111,7 @@ func (s *scrubber) advance() time.Duration {
 	began := time.Now()
 	err := s.disk.Scrub()
 	step := time.Since(began)
-	if damage := s.disk.TakeDamage(); damage != nil { // now, so that the report of a complete scrub counts it
-		s.driver.repair(damage)
-	}
+	s.driver.repairNewDamage(s.disk) // now, so that the report of a complete scrub counts it
 	return s.endStep(step, err)
 }
 
