@@ -16,8 +16,12 @@ import (
 type damage struct {
 	keys containers.Map[paxos.Key, damaged]
 	// queue has the keys whose repair is due, and some that have been repaired since.
-	queue  containers.Queue[paxos.Key]
-	counts paxos.DamageCounts
+	queue containers.Queue[paxos.Key]
+	// provisional and slots have the keys whose provisional vote Rewrite has to write again, and the
+	// slots whose floor it has to.
+	provisional []paxos.Key
+	slots       []int
+	counts      paxos.DamageCounts
 	// repairs counts, for each hash slot, the records that were written again intact.
 	repairs map[int]uint32
 }
@@ -104,20 +108,20 @@ func (d *damage) countRepair(slot int) {
 }
 
 // MarkDamaged records that the disk has damaged a value of a key or, if lacksRecord is set, any
-// part of its record. It writes a provisional vote again at once, because that is in memory.
-func (a *Acceptor) MarkDamaged(key paxos.Key, lacksRecord bool, out *paxos.Output) {
+// part of its record.
+func (a *Acceptor) MarkDamaged(key paxos.Key, lacksRecord bool) {
 	r := a.read(key)
 	if r == nil {
 		return
 	}
 	if r.provisional != nil {
-		out.Writes = append(out.Writes, paxos.Write{Kind: paxos.WriteProvisional, Record: paxos.KeyRecord{Key: r.key, Provisional: r.provisional}})
+		a.stubs.damage.provisional = append(a.stubs.damage.provisional, r.key)
 	}
 	a.stubs.damage.enqueue(key, lacksRecord)
 }
 
 // MarkLostRecords calls MarkDamaged for each record of a hash slot that the disk may have lost.
-func (a *Acceptor) MarkLostRecords(slot int, mayHaveLost func(paxos.Key) bool, out *paxos.Output) {
+func (a *Acceptor) MarkLostRecords(slot int, mayHaveLost func(paxos.Key) bool) {
 	var keys []paxos.Key
 	for r := range a.Scan(paxos.Place{Slot: slot}) {
 		if key := r.Key(); mayHaveLost(key) {
@@ -125,18 +129,38 @@ func (a *Acceptor) MarkLostRecords(slot int, mayHaveLost func(paxos.Key) bool, o
 		}
 	}
 	for _, key := range keys {
-		a.MarkDamaged(key, true, out)
+		a.MarkDamaged(key, true)
 	}
 }
 
-// RewriteSlot writes the floor and the collected ballot of a slot again.
-func (a *Acceptor) RewriteSlot(index int, out *paxos.Output) {
-	s := a.slot(index)
-	out.Writes = append(out.Writes, paxos.Write{Kind: paxos.WriteSlot, Slot: &paxos.SlotState{Slot: index, Floor: s.floor, Collected: s.collected}})
+// MarkLostSlot records that the disk may have lost the floor and the collected ballot of a slot.
+func (a *Acceptor) MarkLostSlot(index int) {
+	a.stubs.damage.slots = append(a.stubs.damage.slots, index)
 }
 
-// HasDueRepairs reports whether NextDamaged may return a key.
-func (a *Acceptor) HasDueRepairs() bool { return !a.stubs.damage.queue.Empty() }
+// rewrites returns the number of provisional votes and floors that Rewrite has to write.
+func (d *damage) rewrites() int { return len(d.provisional) + len(d.slots) }
+
+// HasDueRewrites reports whether Rewrite has work.
+func (a *Acceptor) HasDueRewrites() bool { return a.stubs.damage.rewrites() > 0 }
+
+// Rewrite writes the damaged provisional votes and floors again. They are always in memory.
+func (a *Acceptor) Rewrite(out *paxos.Output) {
+	d := &a.stubs.damage
+	for _, key := range d.provisional {
+		if r := a.read(key); r != nil && r.provisional != nil {
+			out.Writes = append(out.Writes, paxos.Write{Kind: paxos.WriteProvisional, Record: paxos.KeyRecord{Key: r.key, Provisional: r.provisional}})
+		}
+	}
+	for _, index := range d.slots {
+		s := a.slot(index)
+		out.Writes = append(out.Writes, paxos.Write{Kind: paxos.WriteSlot, Slot: &paxos.SlotState{Slot: index, Floor: s.floor, Collected: s.collected}})
+	}
+	d.provisional, d.slots = nil, nil
+}
+
+// HasDueRepairs reports whether Rewrite has work, or NextDamaged may return a key.
+func (a *Acceptor) HasDueRepairs() bool { return !a.stubs.damage.queue.Empty() || a.HasDueRewrites() }
 
 // NextDamaged removes and returns a key whose repair is due, if there is one.
 func (a *Acceptor) NextDamaged() (_ paxos.Key, found bool) {
@@ -196,7 +220,11 @@ func (a *Acceptor) MarkLost(ref paxos.ValueRef) {
 }
 
 // Damage returns the counts of the damaged and the repaired records.
-func (a *Acceptor) Damage() paxos.DamageCounts { return a.stubs.damage.counts }
+func (a *Acceptor) Damage() paxos.DamageCounts {
+	counts, rewrites := a.stubs.damage.counts, a.stubs.damage.rewrites()
+	counts.Unrepaired, counts.Unwritten = counts.Unrepaired+rewrites, counts.Unwritten+rewrites
+	return counts
+}
 
 // LostKeys returns the smallest keys whose value no reachable node had, up to limit.
 func (a *Acceptor) LostKeys(limit int) (keys []paxos.Key) {

@@ -45,7 +45,7 @@ func (n *Node) LoadLostState() { n.Member.LoadLostState() }
 func (n *Node) RepairValues(now int64, keys []paxos.Key, out *paxos.Output) {
 	n.begin(now, out)
 	for _, key := range keys {
-		n.runReplicaForKey(key, out, func(w *paxos.Output) { n.Acceptor.MarkDamaged(key, false, w) })
+		n.Acceptor.MarkDamaged(key, false)
 	}
 	n.drain(out)
 }
@@ -54,20 +54,25 @@ func (n *Node) RepairValues(now int64, keys []paxos.Key, out *paxos.Output) {
 // if lostSlot is set. All have been output once View.Damage has no Unwritten ones.
 func (n *Node) RepairRecords(now int64, slot int, lostSlot bool, mayHaveLost func(paxos.Key) bool, out *paxos.Output) {
 	n.begin(now, out)
-	n.runReplica(out, func(w *paxos.Output) {
-		if lostSlot {
-			n.Acceptor.RewriteSlot(slot, w)
-		}
-		n.Acceptor.MarkLostRecords(slot, mayHaveLost, w)
-	})
+	if lostSlot {
+		n.Acceptor.MarkLostSlot(slot)
+	}
+	n.Acceptor.MarkLostRecords(slot, mayHaveLost)
 	n.drain(out)
 }
 
 // repairNext starts the next attempt, and reports false if none can start now.
 func (n *Node) repairNext(out *paxos.Output) bool {
+	if n.Member.HasLostState() {
+		return false
+	}
+	if n.Acceptor.HasDueRewrites() {
+		n.runReplica(out, n.Acceptor.Rewrite)
+		return true
+	}
 	s := &n.repairs
 	isBusy := s.running >= maxRepairs || s.runningBytes >= maxRepairBytes || n.Backlog() >= maxRepairBacklog
-	if isBusy || n.Member.HasLostState() || !n.proposer.MayReaccept() {
+	if isBusy || !n.proposer.MayReaccept() {
 		return false
 	}
 	key, found := n.Acceptor.NextDamaged()
