@@ -1,6 +1,10 @@
 package proposer
 
-import "github.com/paxoskv/paxoskv/internal/paxos"
+import (
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
 
 // A member that cannot obtain the value of its vote reports a lost entry. That entry may be chosen,
 // so it never counts as absent. A round that needs the value waits for the other members, which may
@@ -24,10 +28,11 @@ func (o *op) recoverValue(lost *paxos.Entry) *paxos.Entry {
 	return e
 }
 
-// lostPromisers returns the members whose promises have a lost entry.
+// lostPromisers returns the members whose promises have a lost entry that recoverValue cannot
+// complete.
 func (o *op) lostPromisers() (members []paxos.NodeID) {
 	o.promises.Each(func(from paxos.NodeID, m *paxos.Promise) {
-		if m.Vote.Entry.IsLost() {
+		if m.Vote.Entry.IsLost() && o.recoverValue(m.Vote.Entry).IsLost() {
 			members = append(members, from)
 		}
 	})
@@ -51,13 +56,24 @@ func (p *Proposer) avoidLost(o *op, out *paxos.Output) (continues bool) {
 	return o.resends >= maxLostResends || p.countReached(o.promises.Unanswered()) == 0
 }
 
+// isUnavoidable reports whether no quorum can decide without a lost entry, given that avoidLost has
+// not withdrawn the promises of cur. Until every member has replied, only those count, because a
+// missing member may have the value of any other entry.
+func (p *Proposer) isUnavoidable(o *op, cur *paxos.Entry) bool {
+	lost := o.lostPromisers()
+	if o.promises.Count() < len(p.members) {
+		lost = slices.DeleteFunc(lost, func(member paxos.NodeID) bool { return !holdsEntry(o.promises.Of(member).Vote, cur) })
+	}
+	return len(lost) >= p.cfg.MinIntersecting()
+}
+
 // stopsAwaitingValue reports whether a round has just waited long enough in avoidLost.
 func (o *op) stopsAwaitingValue() bool {
 	return o.needsValue && o.phase == preparing && o.resends == maxLostResends && o.promises.Outcome() == paxos.Reached
 }
 
 // continueWithoutValue handles a decision that lacks the value of cur, and reports whether the
-// round goes on to re-accept cur as a lost entry. It does so only if every quorum has a lost entry.
+// round goes on to re-accept cur as a lost entry. It does so only if that is unavoidable.
 // Otherwise cur may never have been chosen, and would overwrite the intact entry that is.
 func (p *Proposer) continueWithoutValue(o *op, cur *paxos.Entry, out *paxos.Output) bool {
 	if !o.needsValue || !cur.IsLost() {
@@ -66,8 +82,7 @@ func (p *Proposer) continueWithoutValue(o *op, cur *paxos.Entry, out *paxos.Outp
 	}
 	failure := paxos.Result{Kind: paxos.Damaged, Entry: cur}
 	mayBeOwn := o.req.Earlier.Contains(cur.Rev)
-	isUnavoidable := len(o.lostPromisers()) >= p.cfg.MinIntersecting()
-	if o.plan.propose != cur || !isUnavoidable || mayBeOwn || o.req.Kind == paxos.Reaccept {
+	if o.plan.propose != cur || !p.isUnavoidable(o, cur) || mayBeOwn || o.req.Kind == paxos.Reaccept {
 		failure.Sent = mayBeOwn || o.plan.propose != nil && !o.unsettled().IsZero()
 		p.finish(o, failure, out)
 		return false
