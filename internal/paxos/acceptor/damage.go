@@ -31,6 +31,9 @@ type damaged struct {
 	// lacksRecord is set if the disk has lost more than the value. The record is then written again
 	// even if the value is lost.
 	lacksRecord bool
+	// isUnreadable is set once a read has shown that the record lacks its value, or a write has. A
+	// report of the disk may concern an earlier record.
+	isUnreadable bool
 	// isLost is set once an attempt to obtain the value has failed.
 	isLost   bool
 	isQueued bool
@@ -75,6 +78,17 @@ func (d *damage) enqueue(key paxos.Key, lacksRecord bool) {
 	d.set(key, state)
 }
 
+// markUnreadable records that the current record of a key lacks its value. Its repair is due if the
+// key was not known to be damaged.
+func (d *damage) markUnreadable(key paxos.Key) {
+	if !d.has(key) {
+		d.enqueue(key, false)
+	}
+	state := d.keys.Items[key]
+	state.isUnreadable = true
+	d.set(key, state)
+}
+
 // followVote updates the damage of a key before a write replaces the entry of r with next, which
 // may be nil.
 func (a *Acceptor) followVote(r *record, next *paxos.Entry) {
@@ -86,11 +100,11 @@ func (a *Acceptor) followVote(r *record, next *paxos.Entry) {
 	isSame := next == nil || r.held.Entry != nil && r.held.Entry.Rev == next.Rev
 	switch {
 	case next.IsLost() && isDamaged && isSame:
-		state.lacksRecord = false
+		state.lacksRecord, state.isUnreadable = false, true
 		d.set(r.key, state)
 	case next.IsLost():
 		d.remove(r.key)
-		d.enqueue(r.key, false)
+		d.markUnreadable(r.key)
 	case isSame:
 		d.remove(r.key)
 		d.countRepair(paxos.SlotOf(r.key))
@@ -213,7 +227,7 @@ func (a *Acceptor) DamagedValue(key paxos.Key) (_ Missing, needsValue bool) {
 
 // MarkLost records that no reachable node has a damaged value.
 func (a *Acceptor) MarkLost(ref paxos.ValueRef) {
-	if state, isDamaged := a.stubs.damage.keys.Items[ref.Key]; isDamaged && a.Holds(ref.Key, ref.Rev) != nil {
+	if state := a.stubs.damage.keys.Items[ref.Key]; state.isUnreadable && a.Holds(ref.Key, ref.Rev) != nil {
 		state.isLost = true
 		a.stubs.damage.set(ref.Key, state)
 	}

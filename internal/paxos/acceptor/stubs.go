@@ -125,7 +125,7 @@ func (s *stubs) find(key paxos.Key, stub *paxos.Entry) *paxos.Entry {
 	switch {
 	case lent == nil && !s.isOnDisk:
 		return stub.AsLost()
-	case lent.IsLost() && !s.damage.has(key): // it has been repaired since
+	case lent.IsLost() && !s.damage.keys.Items[key].isUnreadable: // it has been repaired since
 		lent = nil
 	}
 	return cmp.Or(lent, s.replaced.getRev(key, stub.Rev), stub)
@@ -220,9 +220,7 @@ func (a *Acceptor) Complete(missing []Missing, values []paxos.Value, caches bool
 		}
 	}
 	for _, m := range damaged {
-		if !a.stubs.damage.has(m.Key) {
-			a.stubs.damage.enqueue(m.Key, false)
-		}
+		a.stubs.damage.markUnreadable(m.Key)
 	}
 	return loan, damaged
 }
