@@ -33,3 +33,30 @@ func TestRoundDecidesIfEachMemberHasLostAnotherEntry(t *testing.T) {
 	settle := paxos.Request{Kind: paxos.Settle, Key: "k", Rev: paxos.Rev{Counter: l.Nodes["a"].Counter()}}
 	require.Equal(t, paxos.Done, l.op("a", settle).Kind)
 }
+
+// The put follows a blocked Settle, and then finds a quorum that lacks the unsettled change.
+func TestWriteReturnsNoStateWhileItsKeyIsUnsettled(t *testing.T) {
+	l := newValueLab(t, noCache, 3, "a", "b", "c")
+	l.add("spare")
+	spare, rev := l.Nodes["spare"], l.store("k", paxos.Mutable)
+	heal := l.isolate("c")
+	l.Route = func(e paxos.Envelope) bool { _, isAccept := e.Body.(paxos.Accept); return !isAccept || e.To.Name == "a" }
+	swap := l.Begin(spare, paxos.Request{Kind: paxos.Swap, Key: "k", Rev: rev, Value: longValue("unsettled")})
+	l.DeliverAll()
+	require.Equal(t, longValue("unsettled"), l.votes["a"]["k"].Value)
+	l.damage("k", "a")
+	hasPutBegun := false
+	l.Route = func(e paxos.Envelope) bool {
+		hasPutBegun = hasPutBegun || paxos.AllowsStubs(e.Body)
+		_, isPrepare := e.Body.(paxos.Prepare)
+		return l.Reachable(e.From.Name, e.To.Name) && !(hasPutBegun && isPrepare && e.To.Name == "a")
+	}
+	l.Input(spare, func(out *paxos.Output) { require.True(t, spare.Cancel(l.Now, swap, out)) })
+	put := l.Begin(spare, paxos.Request{Kind: paxos.Put, Key: "k", Value: "v", WithoutValue: true})
+	l.Run(100)
+	require.NotContains(t, l.Results, put)
+
+	heal()
+	l.Run(5000)
+	require.Equal(t, paxos.Damaged, l.Results[put].Kind)
+}

@@ -87,6 +87,8 @@ type op struct {
 	// awaited is set while a get waits in its key's queue until the changes up to that ballot are
 	// settled.
 	awaited paxos.Ballot
+	// blockedBy is the lost entry that has blocked a Settle for which this write waited, or nil.
+	blockedBy *paxos.Entry
 
 	// queuedAt is the highest ballot counter when the operation joined its key's queue.
 	queuedAt uint64

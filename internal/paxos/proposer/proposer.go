@@ -235,6 +235,7 @@ func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 	if o.phase == ended {
 		return
 	}
+	r = p.withholdUnsettled(o, r)
 	r.Op = o.id
 	if o.id >= backgroundOp {
 		p.onTieRead(&o.req, r)

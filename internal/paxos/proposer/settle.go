@@ -164,6 +164,7 @@ func (p *Proposer) onSettled(o *op, out *paxos.Output) {
 
 // onSettleBlocked records that the Settle o, the head of its key's queue, has ended with a result
 // of the kind Damaged. The gets that waited for it get that result too. The key stays unsettled.
+// The writes continue, because they may replace the lost entry: see withholdUnsettled.
 func (p *Proposer) onSettleBlocked(o *op, r paxos.Result, out *paxos.Output) {
 	s, key := &p.settlements, o.req.Key
 	k := s.keys.Items[key]
@@ -173,8 +174,20 @@ func (p *Proposer) onSettleBlocked(o *op, r paxos.Result, out *paxos.Output) {
 	for _, x := range slices.Clone(p.queues.Items[key]) {
 		if !x.awaited.IsZero() {
 			p.finish(x, r, out)
+		} else if x.id < backgroundOp && x.req.Writes() {
+			x.blockedBy = r.Entry
 		}
 	}
+}
+
+// withholdUnsettled returns the result of o. That is Damaged instead of r if o has followed a
+// blocked Settle, and r reports a state that the unsettled change may still replace.
+func (p *Proposer) withholdUnsettled(o *op, r paxos.Result) paxos.Result {
+	reportsState := (r.Kind == paxos.Found || r.Kind == paxos.NotFound) && !r.Mine
+	if o.blockedBy == nil || !reportsState || o.phase == accepting || !p.IsUnsettled(o.req.Key) {
+		return r
+	}
+	return paxos.Result{Kind: paxos.Damaged, Entry: o.blockedBy}
 }
 
 // ResumeSettling queues the blocked keys again.
