@@ -59,7 +59,7 @@ type answer struct {
 
 func (a answer) String() string {
 	op := map[byte]string{'p': "put", 'n': "put without ties", 'r': "retried write", 'g': "get", 'e': "erase",
-		'x': "erase of another rev", 'c': "collect", 's': "settle", 'f': "fast write", 'v': "survey",
+		'x': "erase of another rev", 'a': "re-accept", 'c': "collect", 's': "settle", 'f': "fast write", 'v': "survey",
 		'w': "swap", 'd': "delete", 'W': "swap of rev 1", 'D': "delete of rev 1"}[a.kind]
 	switch a.result.Kind {
 	case paxos.Found:
@@ -69,6 +69,8 @@ func (a answer) String() string {
 			return op + " answers deleted"
 		}
 		return op + " answers not found"
+	case paxos.Damaged:
+		return fmt.Sprintf("%s answers damaged, sent: %t", op, a.result.Sent)
 	case paxos.Indeterminate:
 		return op + " answers indeterminate"
 	}
@@ -101,12 +103,14 @@ type class struct {
 // history is an operation with the inputs that brought its proposer into its state. Replaying the
 // inputs reproduces that state.
 type history struct {
-	cfg    *paxos.Config
-	kind   byte
-	b      int
-	fast   bool // the proposer is the first acceptor's node
-	req    paxos.Request
-	inputs []input
+	cfg  *paxos.Config
+	kind byte
+	b    int
+	fast bool // the proposer is the first acceptor's node
+	req  paxos.Request
+	// needsValue is set if the operation has abandoned an earlier round for lack of a value.
+	needsValue bool
+	inputs     []input
 }
 
 // input is a message to a proposer, or the expiry of its timer.
@@ -142,9 +146,9 @@ func (m *model) decide(h replies) []outcome {
 	return memoized(m.decided, h, func() []outcome {
 		cfg := m.configs.at(int(h.config))
 		c := &outcomeSet{m: m, classes: make(map[string]*outcome)}
-		for _, inputs := range m.orders(h) {
+		for _, inputs := range m.lostOrders(h, m.orders(h)) {
 			for _, w := range m.tieStates(inputs) {
-				for _, t := range m.requests(h, w) {
+				for _, t := range lostVariants(m.requests(h, w), w) {
 					t.cfg = cfg.Config
 					if len(w) > cfg.quorum && !m.waits(t.with(w[:cfg.quorum]...)) {
 						continue // the proposer continues before the last promise arrives
@@ -211,7 +215,7 @@ func (m *model) tieStates(inputs []input) [][]input {
 	for _, w := range inputs {
 		p, ok := w.body.(paxos.Promise)
 		states := []paxos.TieState{paxos.Holds}
-		if ok && p.Vote.Entry.Live() && len(p.Vote.Entry.Ties) > 0 {
+		if ok && p.Vote.Entry.Live() && len(p.Vote.Entry.Ties) > 0 && !m.run.TiesHold {
 			states = append(states, paxos.Suspect, paxos.Gone)
 		}
 		var next [][]input
@@ -259,6 +263,8 @@ func (m *model) requests(h replies, inputs []input) []history {
 			add(kind, paxos.Request{Kind: paxos.Get})
 		case 's':
 			add(kind, paxos.Request{Kind: paxos.Settle, Rev: ballot(b - 1)})
+		case 'a':
+			add(kind, paxos.Request{Kind: paxos.Reaccept})
 		case 'c':
 			add(kind, paxos.Request{Kind: paxos.CollectTombstone})
 		case 'e':

@@ -21,6 +21,8 @@
 //   - Each reply may report a tie as holds, suspect or gone, so any round may find any entry
 //     erasable. That covers all kinds of ties.
 //   - In some runs, any promise may have a stub instead of its entry (Run.Stubs).
+//   - In some runs an acceptor may lose the value of its vote at any time (Run.LoseValues), or a
+//     member may rejoin without any part of its records (Run.LoseRecords).
 //   - Some runs change the configuration (Run.Steps). Its Paxos instance is abstract: the next
 //     configuration is chosen once a quorum of voting members has adopted the current one.
 //   - Some of those have anti-entropy, standbys and online resizes (Run.Passes).
@@ -36,6 +38,8 @@
 //   - A conditional put takes effect only if no entry has followed the state that it names.
 //   - An entry is erased only if one round finds its tie gone, or suspected by a quorum. An erasure
 //     affects no other rev.
+//   - A lost entry is never returned as a value, never overwrites its value, and is re-accepted only
+//     if no quorum can decide without one: see lostvalues.go.
 //
 // Provisional votes need four or five acceptors, and have a coarser model of their own: see
 // wide.go.

@@ -9,12 +9,13 @@ import (
 
 // driver runs one operation on a real proposer, input by input.
 type driver struct {
-	p    *proposer.Proposer
-	self paxos.NodeID
-	cfg  *paxos.Config
-	req  paxos.Request
-	fast bool
-	out  paxos.Output
+	p       *proposer.Proposer
+	counter *paxos.Counter
+	self    paxos.NodeID
+	cfg     *paxos.Config
+	req     paxos.Request
+	fast    bool
+	out     paxos.Output
 }
 
 // newDriver starts an operation on a proposer that belongs to no ballot of the run.
@@ -26,7 +27,7 @@ func newDriver(cfg *paxos.Config, r paxos.Request) *driver {
 func startDriver(cfg *paxos.Config, self paxos.NodeID, counter uint64, r paxos.Request, fast bool) *driver {
 	c := new(paxos.Counter)
 	c.Observe(paxos.Ballot{Counter: counter})
-	d := &driver{p: proposer.NewProposer(self, c), self: self, cfg: cfg, req: r, fast: fast}
+	d := &driver{p: proposer.NewProposer(self, c), counter: c, self: self, cfg: cfg, req: r, fast: fast}
 	d.p.PutFast(func(*paxos.Request) bool { return fast })
 	d.p.AllowProvisional(true)
 	d.p.FollowSurveySupport(func(string) bool { return true })
@@ -46,6 +47,10 @@ func inRound(t history) *driver {
 	if !r.ExpectsWrite() {
 		counter--
 	}
+	abandons := t.needsValue && r.Kind != paxos.Reaccept
+	if abandons {
+		counter += 2 * maxBallots
+	}
 	d := startDriver(cfg, proposerID(b), counter, r, t.fast)
 	if q, _, ok := last[paxos.Query](d); ok {
 		for i, from := range cfg.Members() {
@@ -56,6 +61,9 @@ func inRound(t history) *driver {
 			}
 			d.receive(from, paxos.Answer{Key: key, Round: q.Round, Vote: v, Record: true})
 		}
+	}
+	if abandons {
+		d.abandonRound(b)
 	}
 	for _, e := range d.out.Messages {
 		if m, ok := e.Body.(paxos.Prepare); ok && m.Ballot == ballot(b) {
@@ -129,6 +137,9 @@ func (d *driver) result() (paxos.Result, bool) {
 	r := d.out.Results[0]
 	if !d.req.Earlier.IsZero() && r.Kind == paxos.Found && r.Entry.Value == d.req.Value {
 		r.Mine = true // values are unique, so the entry is that of an attempt of this put
+	}
+	if d.req.WithoutValue && r.Kind == paxos.Found && r.Entry.IsLost() {
+		r.Entry = r.Entry.Stub() // see checkLostResult
 	}
 	return r, true
 }

@@ -44,7 +44,7 @@ func (m *model) checkEndings(s *state, b int) string {
 		if bad := m.checkEnding(s, b, chosen, a); bad != "" {
 			return bad
 		}
-		if a.kind == 's' {
+		if a.settles() {
 			if bad := m.checkSettled(s, b); bad != "" {
 				return bad
 			}
@@ -62,17 +62,22 @@ func (m *model) checkEndings(s *state, b int) string {
 // checkEnding checks the result of a round that ran phase 2: it must be the state of the chain
 // after the round's own entry was chosen.
 func (m *model) checkEnding(s *state, b int, chosen bool, a answer) string {
+	if bad := m.checkLostResult(s, fmt.Sprintf("P%d", b), a); bad != "" {
+		return bad
+	}
 	f := m.fact(m.entry(s, b))
 	wrong := !chosen
 	switch r := a.result; {
 	case r.Kind == paxos.Found && a.kind == 'r' && r.Mine:
 		wrong = wrong || !m.tookEffect(s, number(r.Entry.Rev))
 	case r.Kind == paxos.Found:
-		wrong = wrong || f.tomb || f.rev != number(r.Entry.Rev) || f.value != r.Entry.Value
+		wrong = wrong || f.tomb || f.rev != number(r.Entry.Rev)
 	case r.Kind == paxos.NotFound && r.Mine:
 		wrong = wrong || !m.applied(s, b) && !(a.kind == 'r' && m.applied(s, m.run.first()))
 	case r.Kind == paxos.NotFound:
 		wrong = wrong || !f.tomb
+	case r.Kind == paxos.Damaged:
+		wrong = wrong || f.rev == b || a.denies() && m.applied(s, m.run.first())
 	case r.Kind == paxos.Indeterminate:
 		wrong = true
 	}

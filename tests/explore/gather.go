@@ -45,10 +45,7 @@ func (c *outcomeSet) record(t history, d *driver) {
 	}
 	if a, _, ok := last[paxos.Accept](d); ok {
 		entry := c.m.nodes.entry(a.Entry)
-		o := outcome{violation: c.m.checkProposal(t, a)}
-		if o.violation == "" {
-			o.violation = c.m.checkErasure(t, a.Entry)
-		}
+		o := outcome{violation: c.m.checkAccept(t, a)}
 		at := fmt.Sprintf("accept %d %s", entry, o.violation)
 		c.outcome(at, o)
 		kind := fmt.Sprintf("%c %s", t.kind, c.m.resultAfterQuorum(t))
@@ -64,9 +61,9 @@ func (c *outcomeSet) record(t history, d *driver) {
 		return
 	}
 	if r, ok := d.result(); ok {
-		denies := answer{t.kind, r}.denies()
-		o := c.outcome(fmt.Sprintf("end %v", denies), outcome{prop: ended, denies: denies, settles: t.kind == 's'})
-		o.answers = added(o.answers, answer{t.kind, r})
+		a := answer{t.kind, r}
+		o := c.outcome(fmt.Sprint("end ", a.denies(), a.settles()), outcome{prop: ended, denies: a.denies(), settles: a.settles()})
+		o.answers = added(o.answers, a)
 	}
 }
 

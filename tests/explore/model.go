@@ -42,6 +42,8 @@ func (m *model) init() (s state) {
 	switch {
 	case m.run.Tombstone:
 		m.startWith(&s, &paxos.Entry{Rev: ballot(1), Tombstone: true})
+	case m.run.Permanent:
+		m.startWith(&s, &paxos.Entry{Rev: ballot(1), Value: value(1)})
 	case m.run.Live:
 		m.startWith(&s, &paxos.Entry{Rev: ballot(1), Value: value(1), Ties: []paxos.Tie{tie(1)}})
 	}
@@ -97,12 +99,21 @@ const (
 	stDrop
 	stPass
 	stFetched
+	stLose
+	stRegain
+	stRejoin
 )
 
 type emitter = func(n *state, a action, violation string)
 
 // next emits every step from s. If a step violates an invariant, violation describes it.
 func (m *model) next(s *state, emit emitter) {
+	if m.run.LoseValues {
+		emit = m.loseValues(s, emit)
+	}
+	if m.run.LoseRecords {
+		emit = m.loseRecords(s, emit)
+	}
 	if m.run.Steps != nil {
 		emit = m.reconfigure(s, emit)
 	}

@@ -65,6 +65,8 @@ func name(e *paxos.Entry) string {
 	switch {
 	case e == nil:
 		return "nothing"
+	case e.IsLost():
+		return fmt.Sprintf("lost L%d", number(e.Rev))
 	case e.Tombstone:
 		return fmt.Sprintf("T%d", number(e.Rev))
 	}

@@ -200,6 +200,8 @@ const (
 	inMerge
 	inDrop
 	inFetched
+	inReplace
+	inRejoin
 )
 
 func (a *nodes) prepare(i, id, epoch, b int) stepped {

@@ -30,6 +30,12 @@ func (m *model) describe(s, n *state, act action) string {
 		return fmt.Sprintf("%s collects the tombstone held at %d", a, b)
 	case stDrop:
 		return fmt.Sprintf("%s drops its promise", a)
+	case stLose:
+		return fmt.Sprintf("%s loses its value", a)
+	case stRegain:
+		return fmt.Sprintf("%s regains its value", a)
+	case stRejoin:
+		return fmt.Sprintf("%s loses records, and continues as A%d", a, rejoinedNode+1)
 	case stRead:
 		return fmt.Sprintf("a query begins, %s answers %s", a, voteName(m.answers.at(b).Vote))
 	case stReadEnd:

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"fmt"
 	"math/bits"
 
@@ -14,6 +15,16 @@ import (
 // quorum of three acceptors.
 const quorum = 2
 
+// checkAccept runs the checks of an Accept. The round may have decided without the promises that
+// lack a value.
+func (m *model) checkAccept(t history, a paxos.Accept) string {
+	bad := cmp.Or(m.checkProposal(t, a), m.checkErasure(t, a.Entry))
+	if rest, isQuorum := t.withoutLostPromises(); bad != "" && isQuorum {
+		t, bad = rest, cmp.Or(m.checkProposal(rest, a), m.checkErasure(rest, a.Entry))
+	}
+	return cmp.Or(bad, checkLostProposal(t, a.Entry))
+}
+
 // checkProposal checks an Accept: it has the round's ballot, its entry is new or the one found in
 // phase 1, and an erasure does not touch another rev.
 func (m *model) checkProposal(t history, a paxos.Accept) string {
@@ -21,7 +32,7 @@ func (m *model) checkProposal(t history, a paxos.Accept) string {
 	switch {
 	case a.Ballot != ballot(t.b):
 		return fmt.Sprintf("ballot: P%d asks for votes at another ballot, %v", t.b, a.Ballot)
-	case e.Rev != a.Ballot && (cur == nil || m.nodes.entry(e) != m.nodes.entry(cur)):
+	case e.Rev != a.Ballot && !m.isSameEntry(e, cur):
 		return fmt.Sprintf("ballot: P%d proposes %s, which is neither new nor what it found", t.b, name(e))
 	case e.Rev == a.Ballot && t.kind == 'x' && e.Tombstone:
 		return fmt.Sprintf("erase: an erasure of another rev puts %s on %s", name(e), name(cur))
@@ -63,6 +74,7 @@ func (m *model) checkErasure(t history, e *paxos.Entry) string {
 type fact struct {
 	rev, prev int
 	tomb      bool
+	lost      bool
 	swapped   bool // a swap or a delete created it
 	value     paxos.Value
 	name      string
@@ -73,7 +85,7 @@ func (m *model) fact(entry int) fact {
 		e := m.entries.items[len(m.facts)]
 		f := fact{name: name(e)}
 		if e != nil {
-			f = fact{number(e.Rev), number(e.Prev), e.Tombstone, e.Lineage != nil, e.Value, name(e)}
+			f = fact{number(e.Rev), number(e.Prev), e.Tombstone, e.IsLost(), e.Lineage != nil, e.Value, name(e)}
 		}
 		m.facts = append(m.facts, f)
 	}
@@ -134,9 +146,12 @@ func (m *model) checkChain(s *state) string {
 			continue
 		}
 		e := m.entry(s, b)
-		if f, l := m.fact(e), m.fact(last); last != 0 && e != last &&
+		if f, l := m.fact(e), m.fact(last); last != 0 && e != last && !(f.rev == l.rev && (f.lost || l.lost)) &&
 			(f.rev <= l.rev || !l.tomb && !m.follows(s, e, l.rev)) {
 			return fmt.Sprintf("chain: %s is chosen at ballot %d after %s, which it does not follow", f.name, b, l.name)
+		}
+		if f := m.fact(e); !f.lost && f.value != m.valueOf(s, f.rev) {
+			return fmt.Sprintf("chain: %s is chosen at ballot %d with another value", f.name, b)
 		}
 		if s.denied(m.fact(e).rev) && m.run.settles() {
 			return fmt.Sprintf("settle: %s is chosen after its ballot was settled without it", m.fact(e).name)
@@ -177,7 +192,7 @@ func (m *model) checkSettled(s *state, b int) string {
 // chosen ballot.
 func (m *model) wasCurrent(s *state, began int, e *paxos.Entry) bool {
 	for b := max(began, 1); b <= m.run.Ballots; b++ {
-		if f := m.fact(m.entry(s, b)); m.chosen(s)>>(b-1)&1 == 1 && !f.tomb && f.rev == number(e.Rev) && f.value == e.Value {
+		if f := m.fact(m.entry(s, b)); m.chosen(s)>>(b-1)&1 == 1 && !f.tomb && f.rev == number(e.Rev) {
 			return true
 		}
 	}
@@ -224,6 +239,9 @@ func (m *model) replaced(s *state) bool {
 func (m *model) checkResult(s *state, who string, began int, a answer) string {
 	if a.denies() && m.applied(s, m.run.first()) {
 		return fmt.Sprintf("retry: %s: %v, but its own write took effect", who, a)
+	}
+	if bad := m.checkLostResult(s, who, a); bad != "" {
+		return bad
 	}
 	wrong := false
 	switch r := a.result; r.Kind {

@@ -13,7 +13,7 @@ type Run struct {
 	// Ballots is the number of rounds, each with a proposer of its own.
 	Ballots int
 	// Ops are the kinds of operations that a round may belong to: p(ut), n (a put without
-	// ties), g(et), e(rase), c(ollect), s(ettle), and the swaps and deletes of swapRequest.
+	// ties), g(et), e(rase), c(ollect), s(ettle), a (re-accept), and the swaps and deletes of swapRequest.
 	Ops string
 	// OpsAt overrides Ops for individual ballots.
 	OpsAt map[int]string
@@ -27,12 +27,18 @@ type Run struct {
 	// Tombstone starts the run with a tombstone at ballot 1 on every acceptor, and Live with an
 	// entry that has a tie.
 	Tombstone, Live bool
+	// Permanent takes the tie from the entry of Live. With TiesHold, no promise reports a tie as
+	// suspect or gone.
+	Permanent, TiesHold bool
 	// Conditional is the ballot whose put follows the tombstone at ballot 1, or 0.
 	Conditional int
 	// Read adds queries, and Collect adds tombstone collection.
 	Read, Collect bool
 	// Stubs repeats each decision with stubs in the promises.
 	Stubs bool
+	// LoseValues lets an acceptor lose the value of its vote at any time. LoseRecords lets a member
+	// rejoin without any part of its records.
+	LoseValues, LoseRecords bool
 	// Drop lets an acceptor drop a promise without an entry at any time.
 	Drop bool
 	// Steps lists, for each epoch, the configuration changes that may follow it: r(eplace), a(dd),
@@ -166,5 +172,5 @@ func Runs() []*Run {
 			Ballots: 2, Steps: []string{"g", "a", "r"}, Ops: "n", MinStates: 2140000},
 		{Name: "any-3", What: "three steps of any kind; two ballots of puts", Long: true,
 			Ballots: 2, Steps: []string{"rgs", "rags", "rags"}, Ops: "n"},
-	}, slices.Concat(swapRuns(), dropRuns(), conditionalRuns(), passRuns(), stubRuns())...)
+	}, slices.Concat(swapRuns(), dropRuns(), conditionalRuns(), passRuns(), stubRuns(), lostValueRuns(), lostRecordRuns())...)
 }

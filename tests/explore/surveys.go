@@ -26,6 +26,9 @@ func runSurvey(cfg *paxos.Config, answers ...*paxos.Answer) (paxos.Result, bool)
 	for i, a := range answers {
 		if a != nil {
 			reply := paxos.Surveyed{Round: q.Round, Votes: []paxos.BriefVote{a.Brief()}}
+			if a.Vote.Entry.IsLost() {
+				reply.Votes[0].Entry = nil // as an acceptor does
+			}
 			d.deliver(i, reply)
 			d.deliver(i, reply)
 		}

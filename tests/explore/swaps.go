@@ -112,5 +112,8 @@ func (m *model) checkSwaps(s *state) string {
 // denies reports whether a is the result of a retried write that reports that it did not take
 // effect.
 func (a answer) denies() bool {
-	return a.kind == 'r' && !a.result.Mine && (a.result.Kind == paxos.Found || a.result.Kind == paxos.NotFound)
+	return a.kind == 'r' && !a.result.Mine && !a.result.Sent && a.result.Kind != paxos.Indeterminate
 }
+
+// settles reports whether a is the result of a settle that is not blocked.
+func (a answer) settles() bool { return a.kind == 's' && a.result.Kind != paxos.Damaged }

@@ -178,6 +178,10 @@ type Snapshot struct {
 func (a *Acceptor) Snapshot(slot int) Snapshot {
 	s := Snapshot{State: a.State(slot), DroppedPromises: a.droppedPromises, Nodes: maps.Clone(a.ties.nodes)}
 	s.State.Floor, s.State.Reserved = a.slot(slot).floor, a.promisedBelow.Counter
+	for i := range s.State.Records {
+		r := &s.State.Records[i]
+		r.Held.Entry = a.WholeOrStub(r.Key, r.Held.Entry)
+	}
 	for g, w := range a.ties.watched.all() {
 		if w.gone {
 			s.Gone = append(s.Gone, g)
@@ -194,6 +198,7 @@ func (a *Acceptor) Restore(s Snapshot) {
 	a.intents = containers.Map[paxos.Key, *paxos.Entry]{}
 	a.tombstones, a.promises, a.droppedPromises = recordList{}, recordList{}, s.DroppedPromises
 	a.uncommitted = containers.Map[paxos.Key, uint32]{}
+	a.stubs.damage = damage{}
 	a.ties = newTies(a.self.Name)
 	maps.Copy(a.ties.nodes, s.Nodes)
 	a.slots[s.State.Slot] = &slot{floor: s.State.Floor, collected: s.State.Collected}
