@@ -28,6 +28,9 @@ type BackupStats struct {
 func DrawBackups(seed uint64) Options {
 	o := Draw(Transactions, seed)
 	o.Watchers, o.Listers, o.HasHolders, o.Calls = 0, 0, false, 32
+	if seed%5 == 0 {
+		o.addDamage(rand.New(rand.NewPCG(seed, 0x646d67))) // "dmg"
+	}
 	return o
 }
 
@@ -58,10 +61,7 @@ func RunBackups(o Options, trace io.Writer) (BackupStats, *Violation) {
 			b.checkTransactions()
 		}
 	}
-	if w.violation != nil && w.violation.Rule == undetectable {
-		return all.stats, nil
-	}
-	return all.stats, w.violation
+	return all.stats, w.verdict()
 }
 
 func (all *backups) scheduleNext() { all.w.after(between(all.random, 1, 150), all.startNext) }
@@ -120,6 +120,7 @@ func (b *backup) close(err error) {
 	case errors.Is(err, errUnanswered):
 		stats.Unanswered++
 	case errors.Is(err, errCrashed), errors.Is(err, context.Canceled): // its node or its proposer has restarted
+	case errors.Is(err, errDamaged): // see checkDamaged
 	case err != nil:
 		w.fail("an error without a fault", "backup %d: %v", b.number, err)
 	default:

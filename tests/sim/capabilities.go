@@ -38,6 +38,9 @@ func (h *host) capabilities() (names []paxos.Capability) {
 	if h.hasStubs() {
 		names = append(names, paxos.CapStubs)
 	}
+	if h.repairsDamage() {
+		names = append(names, paxos.CapDamage)
+	}
 	if h.w.opt.Fills || h.w.opt.Successions {
 		names = append(names, paxos.CapSpace)
 	}

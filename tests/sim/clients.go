@@ -37,6 +37,8 @@ type call struct {
 	// over is the call that found the entry that a swap or a delete expects. A swap also has put
 	// set.
 	over *call
+	// needsValue keeps the call from using paxos.Request.WithoutValue.
+	needsValue bool
 	// lock is the request that a put belongs to, or nil.
 	lock *lockRequest
 	// attempts counts those of a put that its client retries on other nodes. window is that of
@@ -55,6 +57,8 @@ type call struct {
 	rev     paxos.Rev
 	mine    bool
 	cluster paxos.ClusterID
+	// lost is the entry of a result of the kind paxos.Damaged.
+	lost *paxos.Entry
 }
 
 // String formats the call and its result.
@@ -242,7 +246,7 @@ func (l *incarnation) onResult(r paxos.Result) {
 	}
 	if g, ok := l.reads[r.Op]; ok {
 		delete(l.reads, r.Op)
-		l.onReadResult(g, r, nil)
+		l.onReadResult(g, r, l.errorOf(g.Key, r))
 		return
 	}
 	if l.releases[r.Op] {
@@ -257,6 +261,10 @@ func (l *incarnation) onResult(r paxos.Result) {
 	}
 	delete(l.ops, r.Op)
 	c.cluster = l.cluster
+	if r.Kind == paxos.Damaged {
+		c.onDamaged(r)
+		return
+	}
 	r.Entry = l.w.wholeResult(c.key, r.Entry, l.w.opt.omitsValue(c.op))
 	c.checkSettledFirst(r)
 	switch r.Kind {

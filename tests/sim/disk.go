@@ -20,6 +20,10 @@ type disk struct {
 	rejoining *identity
 	// inFlight is the batch that is being written, or nil.
 	inFlight []paxos.Write
+	// unscrubbed has the keys whose damaged values no scrub has reported. lacksRecords is set from
+	// the loss of a record until the node has written it again, or has written a new member ID.
+	unscrubbed   []paxos.Key
+	lacksRecords bool
 }
 
 // completeBatch makes the current batch durable.
@@ -35,7 +39,7 @@ func (d *disk) uninitialized() bool {
 	for _, w := range d.writes {
 		fresh = fresh && (w.Kind != paxos.WriteMember || w.Member.Config.Epoch == 0)
 	}
-	return fresh
+	return fresh && !d.lacksRecords // such a node never bootstraps
 }
 
 // hasState reports whether the host's next incarnation continues as the same member.
@@ -69,6 +73,7 @@ func (l *incarnation) commit() {
 		if l.dead {
 			return
 		}
+		l.checkBatchKeepsValues()
 		l.disk.completeBatch()
 		l.run(func() { l.do(func(out *paxos.Output) { l.n.Written(l.clockNow(), out) }) })
 	})
@@ -97,9 +102,10 @@ func (l *incarnation) load(first bool) {
 		}
 		return
 	}
-	for _, w := range l.disk.writes {
+	for _, w := range l.loadedWrites() {
 		l.n.Load(w)
 	}
+	l.loadLostState()
 	l.loadCapabilities()
 	l.writes = append(l.writes, l.disk.writes...)
 	for _, g := range l.n.Acceptor.Watched() {

@@ -33,6 +33,7 @@
 //   - tokens.go: the client that raises all fencing tokens, and the check of later entries.
 //   - txn*.go: clients that run package txn, and the checks of transactions. goroutines.go makes
 //     their goroutines and timers deterministic.
+//   - damage*.go: damaged values and lost records, and the checks of their repairs.
 //   - witness*.go: the safety checker. It sees every message, and determines independently which
 //     entries were chosen, by which members, and what justified each erasure.
 //   - history.go: the clients' results. Package linear checks their linearizability with two

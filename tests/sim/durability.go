@@ -11,12 +11,18 @@ import (
 // checkWritesReproduceState loads the writes of an incarnation into a new replica and compares the
 // two states. That detects any change that was made without a write.
 func (l *incarnation) checkWritesReproduceState() {
+	if !l.hasLostState { // it writes nothing
+		l.checkReproducesState(l.writes)
+	}
+}
+
+func (l *incarnation) checkReproducesState(writes []paxos.Write) {
 	r := machine.NewReplica(l.id, l.creation, 1, 1, timing)
 	if l.disk != nil && l.w.opt.evicts() {
 		r.Acceptor.SetInlineBytes(1)
 		r.Acceptor.KeepValuesOnDisk(1)
 	}
-	for _, w := range l.writes {
+	for _, w := range writes {
 		r.Load(w)
 	}
 	is, kept := durableState(l.n.Replica), durableState(r)

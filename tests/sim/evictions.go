@@ -59,8 +59,22 @@ func (l *incarnation) readValues(r paxos.ValueRead) {
 // checkStubs checks that a message has stubs only where the codec allows them, and only for a node
 // that can decode them. to may be a relay that was selected while the message waited for the disk.
 func (w *world) checkStubs(to *host, e paxos.Envelope) {
-	var entries []*paxos.Entry
-	switch m := e.Body.(type) {
+	for _, entry := range storableEntriesOf(e.Body) {
+		if entry.IsStub() && !(entry.IsLost() && w.opt.damages()) {
+			w.fail("an entry without its value", "%s sends %s", e.From, showBody(w, e))
+		}
+	}
+	if paxos.HasStubs(e.Body) {
+		w.stats.Evictions.StubReplies++
+	}
+	if paxos.Requires(e.Body) == paxos.CapStubs && !to.hasStubs() && to.name == e.To.Name && w.opt.Downgrades == 0 {
+		w.fail("stubs for an older node", "%s sends %s to %s", e.From, showBody(w, e), to.name)
+	}
+}
+
+// storableEntriesOf returns the entries of a message that its receiver may store. Some may be nil.
+func storableEntriesOf(b paxos.Body) (entries []*paxos.Entry) {
+	switch m := b.(type) {
 	case paxos.Prepare:
 		entries = append(entries, m.Entry)
 	case paxos.Accept:
@@ -76,17 +90,7 @@ func (w *world) checkStubs(to *host, e paxos.Envelope) {
 			}
 		}
 	}
-	for _, entry := range entries {
-		if entry.IsStub() {
-			w.fail("an entry without its value", "%s sends %s", e.From, showBody(w, e))
-		}
-	}
-	if paxos.HasStubs(e.Body) {
-		w.stats.Evictions.StubReplies++
-	}
-	if paxos.Requires(e.Body) == paxos.CapStubs && !to.hasStubs() && to.name == e.To.Name && w.opt.Downgrades == 0 {
-		w.fail("stubs for an older node", "%s sends %s to %s", e.From, showBody(w, e), to.name)
-	}
+	return entries
 }
 
 // wholeResult checks that the entry in the result of an operation is a stub only if that was

@@ -319,13 +319,16 @@ func (w *world) toleratesLoss(l *incarnation) bool {
 			return false
 		}
 	}
-	return true
+	return w.mayDamageAll(l.host)
 }
 
 // hasStateFor reports whether an incarnation has the state of its seat in c: it may vote, or it has
 // its state from before a resize and only needs to merge.
 func (l *incarnation) hasStateFor(c *paxos.Config, s paxos.Seat) bool {
 	if l.disk != nil && l.disk.rollback != nil && l.identity == l.disk.owner && s.Since <= l.disk.rollback.epoch {
+		return false
+	}
+	if l.disk != nil && l.disk.lacksRecords {
 		return false
 	}
 	mine := l.n.Member.Config()

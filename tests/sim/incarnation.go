@@ -27,6 +27,8 @@ type host struct {
 	released bool
 	// joinsOnly is set if the node starts with DisableBootstrap.
 	joinsOnly bool
+	// hadDamage is set once its disk was damaged, or its node has stored a lost entry.
+	hadDamage bool
 }
 
 // identity is a member ID. It lasts for one incarnation of an in-memory node, and for several of a
@@ -38,6 +40,8 @@ type identity struct {
 	member int
 	config *paxos.Config
 	merged epochOf
+	// former is the identity whose records this one has kept when it rejoined, or nil.
+	former *identity
 }
 
 // incarnation is one run of a node: a machine.Node with its simulated driver.
@@ -86,8 +90,10 @@ type incarnation struct {
 	store *txnStore
 	// writes are all writes of its replica.
 	writes []paxos.Write
-	dead   bool
-	paused bool
+	// hasLostState is set from a start without some records until it outputs a new member ID.
+	hasLostState bool
+	dead         bool
+	paused       bool
 	// deferred are the events that arrived during a pause.
 	deferred []func()
 	// pausedFor is the total duration of its pauses. It is valid only while the node is not paused.
@@ -254,6 +260,8 @@ func (l *incarnation) do(step func(*paxos.Output)) {
 	l.watches.SetElapsed(w.now)
 	step(out)
 	l.notifyClients(out)
+	l.checkLostState(out)
+	l.checkRepairs(out)
 	l.checkStanding()
 	for _, x := range out.Monitors {
 		l.onMonitorChange(x)
@@ -376,6 +384,7 @@ func (l *incarnation) poll() {
 	for _, g := range slices.Clone(l.monitored) {
 		l.checkProcess(g)
 	}
+	l.scrub()
 	if l.w.calm {
 		return
 	}

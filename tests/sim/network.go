@@ -14,6 +14,9 @@ func (w *world) send(from *incarnation, e paxos.Envelope) {
 	if needs := paxos.Requires(e.Body); to.released && needs == paxos.CapProvisional || !to.hasStubs() && needs == paxos.CapStubs || !to.repairs() && needs == paxos.CapRepair {
 		return // as an outbox does
 	}
+	if w.opt.damages() && w.withholdsDamage(to, e) {
+		return
+	}
 	w.stats.Messages++
 	w.observeMarks(to, e)
 	w.countFast(e.Body)

@@ -90,6 +90,9 @@ const (
 	// Evictions has persistent nodes that store every value as a stub, with the clients and faults
 	// of any other profile. Half of the schedules have no value cache.
 	Evictions Profile = "evictions"
+	// Damage has disks that damage values and lose records, with the clients and faults of another
+	// profile. Most schedules leave each value an intact copy.
+	Damage Profile = "damage"
 	// Fills has nodes that run out of room and regain it, with the clients and faults of one of the
 	// first profiles.
 	Fills Profile = "fills"
@@ -103,7 +106,7 @@ func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 // Profiles lists all profiles.
 var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens,
 	Names, Swaps, Renewals, Locks, Deploys, Successions, Growth, Wide, Downgrades, Transactions, Conditional, Surveys, Repairs, OneDisk, Evictions,
-	Fills, Mixed}
+	Damage, Fills, Mixed}
 
 // maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
@@ -208,6 +211,8 @@ type Options struct {
 	Stall int64
 	// CacheBytes is Timing.CacheBytes. If it is set, no value stays in its record.
 	CacheBytes int
+	// Damage needs CacheBytes.
+	Damage DamageOptions
 	// Clock is the initial wall clock, in milliseconds since 1970. Before 1970, ballots and request
 	// numbers count from one, so that different incarnations use the same numbers.
 	Clock int64
@@ -251,6 +256,9 @@ func Draw(p Profile, seed uint64) Options {
 	}
 	if p == Evictions {
 		return drawEvictions(seed, rand.New(rand.NewPCG(seed, 0x657663))) // "evc"
+	}
+	if p == Damage {
+		return drawDamage(seed, rand.New(rand.NewPCG(seed, 0x646d67))) // "dmg"
 	}
 	if p == Fills {
 		return drawFills(seed, rand.New(rand.NewPCG(seed, 0x66696c))) // "fil"

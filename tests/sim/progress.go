@@ -26,7 +26,7 @@ func (w *world) await(ms int64, ok func() bool) bool {
 // Clocks keep their offsets.
 func (w *world) heal() {
 	w.tracef("all heals")
-	w.faulty = false
+	w.faulty, w.damage.healedAt = false, w.now
 	for i, h := range w.hosts {
 		for j := range w.hosts {
 			w.open[i][j] = true
@@ -66,6 +66,7 @@ func (w *world) requireProgress() {
 	if w.violation != nil {
 		return
 	}
+	w.damage.isRepaired = true
 	w.readEverywhere()
 	if !w.await(progressTimeout, done) && w.violation == nil {
 		w.fail("no progress", "%d ms after all healed, reads: %s", w.now-began, undone())
@@ -121,6 +122,9 @@ func (w *world) pendingWork() reason {
 		return r
 	}
 	if r := w.nodeBehind(); r != nil {
+		return r
+	}
+	if r := w.unrepairedValue(); r != nil {
 		return r
 	}
 	return w.pendingSettle()

@@ -106,11 +106,16 @@ func (l *incarnation) checkReadsAhead(hadBacklog bool, out *paxos.Output) {
 // because the member voted for it when the quorum was no larger.
 func (x *witness) countsAsVote(l *incarnation, at epochOf, b keyBallot) bool {
 	for then := at; then.epoch > 0; then.epoch-- {
-		if voters := x.votes[voteOf{then, b}]; voters != nil && voters.has(l.member) && x.configs[then].Size/2 <= x.configs[at].Size/2 {
+		if voters := x.votes[voteOf{then, b}]; voters != nil && l.isAmong(voters) && x.configs[then].Size/2 <= x.configs[at].Size/2 {
 			return true
 		}
 	}
 	return x.isChosen(chainOf{at.cluster, b.key}, b.ballot)
+}
+
+// isAmong reports whether a set has the identity, or one whose records it has kept.
+func (i *identity) isAmong(set *memberSet) bool {
+	return set.has(i.member) || i.former != nil && i.former.isAmong(set)
 }
 
 // nodeBehind describes a member or standby that lacks the last chosen entry of a key, or has it

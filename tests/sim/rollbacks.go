@@ -47,7 +47,7 @@ func (d *disk) countBatch() {
 	d.runs = slices.Clone(d.runs)
 	d.runs[len(d.runs)-1].Commits++
 	if slices.ContainsFunc(d.inFlight, func(w paxos.Write) bool { return w.Kind == paxos.WriteSelf }) {
-		d.owner, d.rollback, d.copies = d.rejoining, nil, nil
+		d.owner, d.rollback, d.copies, d.lacksRecords = d.rejoining, nil, nil, false
 	}
 }
 
@@ -61,7 +61,7 @@ func (d *disk) lacks(k paxos.Mark) bool {
 // tolerates the loss of that disk.
 func (w *world) rollBack(l *incarnation) bool {
 	d := l.disk
-	if d == nil || l.released || len(d.copies) == 0 || d.rollback != nil || !w.toleratesLoss(l) || w.witness.identities >= maxMembers {
+	if d == nil || l.released || len(d.copies) == 0 || d.rollback != nil || d.lacksRecords || !w.toleratesLoss(l) || w.witness.identities >= maxMembers {
 		return false
 	}
 	l.crash()
@@ -103,7 +103,7 @@ func (l *incarnation) checkStanding() {
 	if rejoined {
 		w.stats.Rejoins++
 		l.starts++ // the new ID uses up an incarnation
-		l.identity = &identity{id: m.Self(), member: w.witness.identities, config: l.config}
+		l.identity = &identity{id: m.Self(), member: w.witness.identities, config: l.config, former: l.identity}
 		w.witness.identities++
 		l.disk.rejoining = l.identity
 	}
@@ -114,7 +114,7 @@ func (l *incarnation) checkStanding() {
 func (l *incarnation) checkRolledBackVoter() {
 	switch w := l.w; {
 	case !w.opt.Marks || !l.seatIsRolledBack() || !l.n.Member.Voting():
-	case l.mayMissRollback():
+	case !l.hasLostState && l.mayMissRollback():
 		w.fail(undetectable, "%s", l.id)
 	default:
 		w.fail("a rolled-back member votes", "%s", l.id)

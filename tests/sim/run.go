@@ -45,6 +45,7 @@ type Stats struct {
 	Txns      TxnStats
 	Repairs   RepairStats
 	Evictions EvictionStats
+	Damage    DamageStats
 	// WatchEvents counts the events that watchers received, by kind.
 	WatchEvents [watch.Current + 1]int
 	// Healing is the longest time of any schedule from the end of the faults until all liveness
@@ -86,17 +87,30 @@ func Run(o Options, trace io.Writer) (Stats, *Violation) {
 		defer w.txns.goroutines.stop()
 	}
 	w.run()
-	if w.violation != nil && w.violation.Rule == undetectable {
+	violation := w.verdict()
+	return w.stats, violation
+}
+
+// verdict returns the violation of a schedule that has ended. It returns nil if the faults have
+// exceeded a documented limit.
+func (w *world) verdict() *Violation {
+	switch {
+	case w.violation == nil:
+	case w.violation.Rule == undetectable:
 		w.stats.Undetectable++
-		return w.stats, nil
+	case w.violation.Rule == unrecoverable:
+		w.stats.Damage.Unrecoverable++
+	default:
+		return w.violation
 	}
-	return w.stats, w.violation
+	return nil
 }
 
 func (w *world) run() {
 	if !w.bootstrapCluster() {
 		return
 	}
+	w.startDamage()
 	w.startClients()
 	w.startTxnClients()
 	w.startLockers()
@@ -136,6 +150,7 @@ func (w *world) run() {
 	} else {
 		w.checkAgreement()
 	}
+	w.checkAfterDamage()
 }
 
 // bootstrapCluster starts the initial nodes at random times, and waits until all have a

@@ -60,6 +60,8 @@ func reductions(o Options) []Options {
 	add(o.Watchers > 0, func(c *Options) { c.Watchers-- })
 	add(o.Listers > 1, func(c *Options) { c.Listers-- })
 	add(o.Surveys > 1, func(c *Options) { c.Surveys /= 2 })
+	add(o.Damage.Records > 0, func(c *Options) { c.Damage.Records = 0 })
+	add(o.Damage.States > 0, func(c *Options) { c.Damage.States = 0 })
 	add(o.Tied > 0, func(c *Options) { c.Tied = 0 })
 	add(o.Duration > 100, func(c *Options) { c.Duration = c.Duration * 3 / 4 })
 	return cs

@@ -26,6 +26,8 @@ func (o *Options) drawSwaps(r *rand.Rand) {
 // deleted, and holders also have a deadline.
 func (w *world) drawSwapTies(l *incarnation, ties []paxos.Tie) []paxos.Tie {
 	switch n := w.cli.IntN(20); {
+	case w.opt.Damage.Permanent && n < 14:
+		return nil
 	case w.opt.Silence > 0 && n < 14:
 		ties = slices.DeleteFunc(ties, isDeadline)
 		return append(ties, deadlineTie(l.clockNow()+between(w.cli, 200, 1500)))
@@ -51,7 +53,7 @@ func (c *client) drawSwap(l *incarnation) *call {
 	}
 	k := &call{w: w, client: c, key: c.key, on: l, over: over}
 	n := w.cli.IntN(12)
-	if n == 0 {
+	if n == 0 || w.opt.Damage.Permanent && n < 8 {
 		return k
 	}
 	k.put, k.value = true, paxos.Value(fmt.Sprintf("v%d", len(w.calls)))
@@ -111,7 +113,7 @@ func (c *call) writes() bool { return c.put || c.over != nil }
 // request returns the request of the call.
 func (c *call) request() paxos.Request {
 	r := paxos.Request{Kind: paxos.Get, Key: c.key, Value: c.value, Ties: c.ties, Window: c.window, Earlier: c.earlier}
-	r.WithoutValue = c.w.opt.omitsValue(c.op)
+	r.WithoutValue = c.w.opt.omitsValue(c.op) && !c.needsValue
 	switch {
 	case c.over != nil && c.put:
 		r.Kind, r.Rev = paxos.Swap, c.over.rev
@@ -167,7 +169,7 @@ func (x *witness) checkSwap(key paxos.Key, e, old *paxos.Entry) {
 	w := x.w
 	requested := func(c *call) bool { return c.key == key && c.over != nil && c.over.rev == e.Prev && c.value == e.Value }
 	byGoroutine := w.txns != nil && w.txns.requested[requestedSwap{key, e.Prev, e.Value}]
-	if !old.Live() || len(old.Ties) == 0 || !byGoroutine && !slices.ContainsFunc(w.calls, requested) {
+	if !old.Live() || len(old.Ties) == 0 && !(e.Tombstone && w.opt.damages()) || !byGoroutine && !slices.ContainsFunc(w.calls, requested) {
 		w.fail("a swap that nobody requested", "%s is proposed in place of %s", e, old)
 		return
 	}

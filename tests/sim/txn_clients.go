@@ -109,7 +109,7 @@ func (c *txnCall) close() {
 	if c.err != nil && !c.IsUnknown {
 		c.Conditions, c.Writes = nil, nil
 		isInjected := func(cause error) bool { return errors.Is(c.err, cause) }
-		if !slices.ContainsFunc([]error{context.Canceled, errCrashed, errTieEnded}, isInjected) {
+		if !slices.ContainsFunc([]error{context.Canceled, errCrashed, errTieEnded, errDamaged}, isInjected) {
 			w.fail("an error without a fault", "%s", c)
 		}
 	}

@@ -204,7 +204,7 @@ func (s *txnStore) takeResult(r paxos.Result) bool {
 	}
 	i := slices.IndexFunc(s.running, func(o *txnOperation) bool { return o.id == r.Op })
 	if i >= 0 {
-		s.finish(s.running[i], r, nil)
+		s.finish(s.running[i], r, s.on.errorOf(s.running[i].request.Key, r))
 	}
 	return i >= 0
 }

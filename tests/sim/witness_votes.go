@@ -63,6 +63,7 @@ func (x *witness) promise(l *incarnation, e paxos.Envelope, b paxos.Promise) {
 		return
 	}
 	if r := x.rounds[seatOf{to.number, b.Key}]; r != nil && r.ballot == b.Ballot {
+		x.promisedWithoutValue(l, r, b.Vote)
 		if b.Vote.Entry.Live() {
 			x.recordSuspicion(l, r, b.Vote.Entry.Ties, b.Vote.Tie)
 		}
@@ -120,19 +121,26 @@ func (x *witness) loaded(l *incarnation, cfg *paxos.Config) {
 	if cfg != l.config && cfg.Epoch > 0 {
 		x.adopted(l, cfg)
 	}
-	if l.seatIsRolledBack() {
+	if l.seatIsRolledBack() || l.hasLostState {
 		return // its votes were counted before the rollback
 	}
 	for w := range l.n.State {
 		x.w.countIntent(&x.w.stats.Txns.Loaded, w.Record.Key, w.Record.Held.Entry)
 		if e := w.Record.Provisional.Proposed(); e != nil {
-			x.countProvisional(l, x.provisional[keyBallot{w.Record.Key, e.Rev}])
+			if p := x.provisional[keyBallot{w.Record.Key, e.Rev}]; !x.isInherited(l, p.round.epochOf) {
+				x.countProvisional(l, p)
+			}
 		}
-		if h := w.Record.Held; h.Own && h.Epoch != paxos.Proven {
+		if h := w.Record.Held; h.Own && h.Epoch != paxos.Proven && !x.isInherited(l, epochOf{cfg.Cluster, h.Epoch}) {
 			k := w.Record.Key
 			x.countVote(l, x.acceptorView(l, k), epochOf{cfg.Cluster, h.Epoch}, keyBallot{k, h.Ballot})
 		}
 	}
+}
+
+// isInherited reports whether a node has cast its votes of an epoch under an earlier member ID.
+func (x *witness) isInherited(l *incarnation, at epochOf) bool {
+	return l.former != nil && (x.configs[at] == nil || !x.configs[at].Has(l.id))
 }
 
 // checkOwnVote checks that a member reports as its own vote only what it has accepted itself since
@@ -168,6 +176,7 @@ func (x *witness) accept(l *incarnation, at epochOf, b paxos.Accept) {
 // recordProposal is accept for the entry alone, which a Prepare may carry too.
 func (x *witness) recordProposal(l *incarnation, at epochOf, b paxos.Accept) {
 	k := keyBallot{b.Key, b.Ballot}
+	b.Entry = x.whole(b.Key, b.Entry)
 	if known := x.entries[k]; known != nil {
 		if !sameEntry(known, b.Entry) {
 			x.w.fail("two entries at one ballot", "%s and %s at %s for %s", known, b.Entry, b.Ballot, b.Key)
@@ -181,6 +190,9 @@ func (x *witness) recordProposal(l *incarnation, at epochOf, b paxos.Accept) {
 	old := x.entries[keyBallot{b.Key, b.Entry.Prev}]
 	if b.Entry.Rev == b.Ballot && b.Entry.Lineage != nil {
 		x.checkSwap(b.Key, b.Entry, old)
+		if old.Live() && len(old.Ties) == 0 {
+			x.checkPermanentDelete(l, at, b.Key, old)
+		}
 	} else if b.Entry.Rev == b.Ballot && old.Live() {
 		x.checkErasure(l, x.round(l, b.Key), at, b, old)
 	}

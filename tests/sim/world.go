@@ -55,6 +55,7 @@ type world struct {
 	// txns is nil unless the schedule has transactions.
 	txns *transactions
 
+	damage  damage
 	witness *witness
 	outs    []*paxos.Output
 
@@ -87,6 +88,7 @@ func newWorld(o Options, trace io.Writer) *world {
 		tok:  rand.New(rand.NewPCG(o.Seed, 6)),
 		puts: make(map[paxos.Value]*call), listers: make(map[uint64]*lister)}
 	w.witness = newWitness(w)
+	w.damage = damage{random: rand.New(rand.NewPCG(o.Seed, 8)), destroyed: make(map[keyBallot]bool)}
 	w.keys = slices.Clone(sameSlotKeys[:o.Keys])
 	for i := 1; i < o.Keys && o.Watchers > 0; i += 2 {
 		w.keys[i] = paxos.Key(fmt.Sprint("x-", i)) // in another hash slot, so that snapshots span several
