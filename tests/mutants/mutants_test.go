@@ -85,13 +85,14 @@ func TestChecksPassWithoutSelectedMutant(t *testing.T) {
 
 func faults() []fault {
 	return slices.Concat(rounds, attempts, swaps, tokens, epochs, relays, stalled, garbage, leaves, growths, provisional, prefixes, freshReads, remembering, stubs, names, conditionals, entities, exactlyOnce, transactions,
-		surveyVotes, backups, rosters, passes, onlineResizes, spareCopies, fullNodes, logOrders, packedOrders, logRecords, logChecks, logSpace, conversions)
+		surveyVotes, backups, rosters, passes, onlineResizes, spareCopies, fullNodes, logOrders, packedOrders, logRecords, logChecks, logSpace, conversions,
+		lostEntries)
 }
 
 // all returns every mutant.
 func all() []fault {
 	return slices.Concat(faults(), simulated, abandoned, forgotten, restarted, met, rollbacks, raises, tenures, queues, watches,
-		savedCapabilities, intents, surveys)
+		savedCapabilities, intents, surveys, damagedDisks)
 }
 
 // found requires that the check of a fault finds it.

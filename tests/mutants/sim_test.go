@@ -172,7 +172,7 @@ var profileFlag = flag.String("profile", "", "have TestSimulatorDetectsMutants l
 // of package sim checks that the unchanged core passes the same seeds.
 func TestSimulatorDetectsMutants(t *testing.T) {
 	parts.Long(t)
-	planted := slices.Concat(simulated, abandoned, forgotten, restarted, met, rollbacks, raises)
+	planted := slices.Concat(simulated, abandoned, forgotten, restarted, met, rollbacks, raises, damagedDisks)
 	alone := len(planted)
 	for _, f := range faults() {
 		if b, ok := both[f.name]; ok {
