@@ -111,7 +111,9 @@ func (m *model) lostOrders(h replies, orders [][]input) [][]input {
 // lostVariants adds, if the latest entry is lost, the operations that return no value, and those
 // that have abandoned an earlier round for lack of one.
 func lostVariants(all []history, inputs []input) []history {
-	isLatestLost := func(w input) bool { return hasLostEntry(w) && w.body.(paxos.Promise).Vote.Ballot == current(inputs).Ballot }
+	isLatestLost := func(w input) bool {
+		return hasLostEntry(w) && w.body.(paxos.Promise).Vote.Ballot == current(inputs).Ballot
+	}
 	if !slices.ContainsFunc(inputs, isLatestLost) {
 		return all
 	}

@@ -1,6 +1,5 @@
 package mutants
 
-
 // lostEntries are faults in the rules for damaged values and lost records.
 var lostEntries = []fault{
 	{"a lost entry that counts as no vote in a round",

@@ -40,7 +40,10 @@ func TestWriteReturnsNoStateWhileItsKeyIsUnsettled(t *testing.T) {
 	l.add("spare")
 	spare, rev := l.Nodes["spare"], l.store("k", paxos.Mutable)
 	heal := l.isolate("c")
-	l.Route = func(e paxos.Envelope) bool { _, isAccept := e.Body.(paxos.Accept); return !isAccept || e.To.Name == "a" }
+	l.Route = func(e paxos.Envelope) bool {
+		_, isAccept := e.Body.(paxos.Accept)
+		return !isAccept || e.To.Name == "a"
+	}
 	swap := l.Begin(spare, paxos.Request{Kind: paxos.Swap, Key: "k", Rev: rev, Value: longValue("unsettled")})
 	l.DeliverAll()
 	require.Equal(t, longValue("unsettled"), l.votes["a"]["k"].Value)
