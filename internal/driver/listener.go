@@ -17,7 +17,8 @@ type Listener interface {
 	// state machine, so it must not call the driver.
 	Recall(paxos.Key) *paxos.Entry
 	// Read begins a get on behalf of the watches, and returns a function that waits for the result.
-	// It returns nil if the key's bucket was never started on this node.
+	// It returns nil if the key's bucket was never started on this node. For a lost entry the result
+	// is Found if that is chosen, and otherwise Damaged.
 	Read(paxos.Key) (wait func() (paxos.Result, error))
 	// SurveyFirst reads the first of some keys, or more, on behalf of the watches, with one survey.
 	// It returns for each of those the result that Read would have, or zero if the key needs a get.
@@ -28,11 +29,13 @@ type Listener interface {
 	IsGeneration(paxos.Tie) bool
 }
 
-// A Scope has the callbacks that all calls of one bucket share. Both run during a step of the state
+// A Scope has the callbacks that all calls of one bucket share. They run during a step of the state
 // machine, so they must not block or call the driver.
 type Scope struct {
 	// Check returns an error if a call must not start.
 	Check func() error
 	// Cache receives a permanent entry that a call has found on this node without a round.
 	Cache func(paxos.Learned)
+	// Damaged returns the error of a call that needs the value of a lost entry.
+	Damaged func(key paxos.Key, lost *paxos.Entry) error
 }

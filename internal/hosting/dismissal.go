@@ -13,6 +13,8 @@ import (
 
 func (op Op) isDismissal() bool { return op == Stop || op == Delete }
 
+func isDelete(a *attempt) bool { return a.Op == Delete }
+
 // dismiss releases or deletes the record, and then answers the dismissals that have arrived so far.
 func (s *slot) dismiss() {
 	h, r, dismissals := s.tenure.host, s.record, s.dismissals
@@ -21,7 +23,7 @@ func (s *slot) dismiss() {
 	reschedule := s.takeFailedAlarm()
 	go func() {
 		var err error
-		if slices.ContainsFunc(dismissals, func(a *attempt) bool { return a.Op == Delete }) {
+		if slices.ContainsFunc(dismissals, isDelete) {
 			err = r.Delete()
 		} else {
 			reschedule()
@@ -38,6 +40,14 @@ func (s *slot) dismiss() {
 		}
 		s.step(lifecycle.Released)
 	}()
+}
+
+// awaitsDelete reports whether a delete has arrived. It is called without the host's mutex.
+func (s *slot) awaitsDelete() bool {
+	h := s.tenure.host
+	h.mu.Lock()
+	defer h.unlock()
+	return slices.ContainsFunc(s.dismissals, isDelete)
 }
 
 // refuseDismissals answers the dismissals for which the slot cannot get the record.

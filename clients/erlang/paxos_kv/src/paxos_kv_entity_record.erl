@@ -14,7 +14,8 @@
          save/4,
          commit/2,
          release/2,
-         delete/1]).
+         delete/1,
+         delete_lost/2]).
 
 -export([end_alarm/1,
          move_alarm/1,
@@ -368,6 +369,17 @@ delete(Record) ->
             Result
     end.
 
+%% @doc Deletes a record that cannot be claimed, because its value is lost. That fences its unknown
+%% owner. A host deletes its hints when they are due.
+-spec delete_lost(tenure(), binary()) -> ok | {error, term()}.
+delete_lost(#{kind := Kind}, Id) ->
+    case paxos_kv:delete_key(paxos_kv_entity_store:record_key(Kind, Id)) of
+        {error, not_found} ->
+            ok;
+        Result ->
+            Result
+    end.
+
 erase_record(#record{rev = Rev, meta = Meta} = Record) ->
     case paxos_kv_entity_store:retry(fun() -> paxos_kv:delete(key(Record), Rev) end) of
         Result when Result =:= ok; Result =:= {error, not_found} ->
@@ -434,7 +446,7 @@ fold_ids(Kind, Fun, Initial) ->
                 case paxos_kv_entity_value:decode(Value) of
                     {ok, _, none, _} ->
                         Acc;
-                    {error, not_a_record} ->
+                    {error, not_a_record} when Value =/= damaged ->
                         Acc;
                     _ ->
                         Fun(Id, Acc)
@@ -502,7 +514,8 @@ swap_once(Owner, Record, IsUncertain) ->
             {ok, Record#record{rev = Rev}};
         {{error, {changed, _, _}}, _} ->
             {error, changed};
-        {{error, full}, _} when IsUncertain ->
+        {{error, Reason}, _}
+          when IsUncertain, Reason =:= full orelse element(1, Reason) =:= damaged ->
             {error, indeterminate};
         {{error, Reason}, true} ->
             paxos_kv_entity_store:pause(),
