@@ -246,7 +246,7 @@ func (l *incarnation) onResult(r paxos.Result) {
 	}
 	if g, ok := l.reads[r.Op]; ok {
 		delete(l.reads, r.Op)
-		l.onReadResult(g, r, l.errorOf(g.Key, r))
+		l.onWatchedGet(g, r)
 		return
 	}
 	if l.releases[r.Op] {

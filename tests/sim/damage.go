@@ -96,7 +96,7 @@ func (o *Options) addDamage(r *rand.Rand) {
 // toleratesLostKeys reports whether all clients and nodes finish their work if a key stays lost. An
 // older node gets no reply about such a key.
 func (o *Options) toleratesLostKeys() bool {
-	return o.Watchers == 0 && !o.HasHolders && o.Transactors == 0 && o.Released == 0 && !o.Damage.HasOlderNode && o.Seed%3 != 0
+	return o.Transactors == 0 && o.Released == 0 && !o.Damage.HasOlderNode && o.Seed%3 != 0
 }
 
 func (o *Options) damages() bool { return o.Damage.Interval > 0 }

@@ -20,6 +20,8 @@ type view struct {
 	// gapless is set if the watcher must receive every entry after base.
 	gapless bool
 	base    paxos.Rev
+	// isLost is set once the watcher has received Damaged. It is then owed no further event.
+	isLost bool
 	// unreportedGap describes skipped entries, until the watcher receives Missed.
 	unreportedGap string
 }
@@ -54,6 +56,9 @@ func (c *watcher) check(e watch.Event) {
 		}
 		c.checkOrder(e)
 		c.view(e.Key).entry = nil
+	case watch.Damaged:
+		c.on.checkDamaged(e.Key, paxos.Result{Entry: e.Entry})
+		c.view(e.Key).isLost = true
 	case watch.Missed:
 		c.onMissed(e.Key)
 	case watch.Behind:
@@ -87,11 +92,11 @@ func (c *watcher) checkChosen(e watch.Event) {
 func (c *watcher) onMissed(key paxos.Key) {
 	if key != "" {
 		v := c.view(key)
-		*v = view{rev: v.rev, kind: v.kind}
+		*v = view{rev: v.rev, kind: v.kind, isLost: v.isLost}
 		return
 	}
 	for _, v := range c.views {
-		*v = view{rev: v.rev, kind: v.kind}
+		*v = view{rev: v.rev, kind: v.kind, isLost: v.isLost}
 	}
 	c.current = false
 	if c.clusterChanged {
@@ -128,7 +133,7 @@ func (c *watcher) checkOrder(e watch.Event) {
 // wait for Current.
 func (c *watcher) checkCurrent() {
 	for _, key := range c.on.w.keys[:c.on.w.opt.Keys] {
-		if c.key != "" && c.key != key {
+		if c.key != "" && c.key != key || c.view(key).isLost {
 			continue
 		}
 		v, chosen := c.view(key), c.chain(key)
@@ -170,6 +175,7 @@ func (w *world) staleClient() reason {
 func (c *watcher) staleView(key paxos.Key) reason {
 	v, last := c.view(key), c.chain(key).before(neverAt)
 	switch {
+	case v.isLost:
 	case v.unreportedGap != "":
 		return func() string { return v.unreportedGap }
 	case last.Live() != (v.entry != nil), v.entry != nil && v.entry.Rev != last.Rev:

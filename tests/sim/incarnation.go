@@ -80,7 +80,7 @@ type incarnation struct {
 	jumped    int64
 	monitored []paxos.Tie
 	// reads are the running gets of its watches.
-	reads    map[paxos.OpID]paxos.Read
+	reads    map[paxos.OpID]watchedGet
 	watches  observer.Inputs
 	watchers []*watcher
 	// releases are the running operations for whose results no client waits: releases and abandoned
@@ -142,7 +142,7 @@ func (h *host) start(size int) *incarnation {
 	}
 	l := &incarnation{host: h, identity: &identity{id: as}, proposerID: as, creation: uint32(h.starts),
 		ops: make(map[paxos.OpID]*call), releases: make(map[paxos.OpID]bool),
-		reads:  make(map[paxos.OpID]paxos.Read),
+		reads:  make(map[paxos.OpID]watchedGet),
 		linked: make([]*incarnation, len(w.hosts)), identified: make([]*incarnation, len(w.hosts)), clockOffsets: make(map[string]int64),
 		everConnected: make([]bool, len(w.hosts)), firstInputAt: neverAt, wakeAt: neverAt}
 	keeps := h.hasState()

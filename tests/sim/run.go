@@ -47,7 +47,7 @@ type Stats struct {
 	Evictions EvictionStats
 	Damage    DamageStats
 	// WatchEvents counts the events that watchers received, by kind.
-	WatchEvents [watch.Current + 1]int
+	WatchEvents [watch.Damaged + 1]int
 	// Healing is the longest time of any schedule from the end of the faults until all liveness
 	// conditions held, in simulated milliseconds.
 	Healing int64

@@ -87,14 +87,41 @@ func (l *incarnation) getWatched(rs []paxos.Read) {
 				l.store.readWatched(r)
 				return
 			}
-			l.nextOp++
-			op := l.nextOp
-			l.reads[op] = r
-			l.do(func(out *paxos.Output) {
-				l.n.Start(l.clockNow(), op, paxos.Request{Kind: paxos.Get, Key: r.Key}, out)
-			})
+			l.startWatchedGet(watchedGet{Read: r})
 		})
 	}
+}
+
+// watchedGet is the get of a read. If lost is set, an earlier one has failed with that entry.
+type watchedGet struct {
+	paxos.Read
+	lost *paxos.Entry
+}
+
+func (l *incarnation) startWatchedGet(g watchedGet) {
+	l.nextOp++
+	op := l.nextOp
+	l.reads[op] = g
+	l.do(func(out *paxos.Output) {
+		l.n.Start(l.clockNow(), op, paxos.Request{Kind: paxos.Get, Key: g.Key, WithoutValue: g.lost != nil}, out)
+	})
+}
+
+// onWatchedGet completes a read. As package bucket does, it first finds out whether a lost entry is
+// chosen.
+func (l *incarnation) onWatchedGet(g watchedGet, result paxos.Result) {
+	switch {
+	case g.lost == nil && result.Kind == paxos.Damaged:
+		l.checkDamaged(g.Key, result)
+		l.after(0, func() { l.startWatchedGet(watchedGet{g.Read, result.Entry}) })
+		return
+	case result.Kind == paxos.Damaged, !result.Entry.IsStub():
+	case result.Entry.Rev == g.lost.Rev:
+		result.Entry = result.Entry.AsLost()
+	default:
+		result.Entry = result.Entry.Stub()
+	}
+	l.onReadResult(g.Read, result, nil)
 }
 
 func (l *incarnation) onReadResult(r paxos.Read, result paxos.Result, err error) {
