@@ -63,3 +63,23 @@ func TestWriteReturnsNoStateWhileItsKeyIsUnsettled(t *testing.T) {
 	l.Run(5000)
 	require.Equal(t, paxos.Damaged, l.Results[put].Kind)
 }
+
+func TestRoundResendsNothingWhenItStopsWaitingForValue(t *testing.T) {
+	l := newValueLab(t, noCache, 3, "a", "b", "c")
+	l.add("spare")
+	l.store("k", paxos.Mutable)
+	l.damage("k", "a", "b")
+	var lastPrepareAt int64
+	l.Route = func(e paxos.Envelope) bool {
+		if _, isPrepare := e.Body.(paxos.Prepare); isPrepare && e.From.Name == "spare" {
+			lastPrepareAt = l.Now
+		}
+		return e.To.Name != "c"
+	}
+	get := l.Begin(l.Nodes["spare"], getRequest("k"))
+	for end := l.Now + 30_000; l.Results[get].Kind == 0 && l.Now < end; {
+		l.Run(1)
+	}
+	require.Equal(t, paxos.Damaged, l.Results[get].Kind)
+	require.Less(t, lastPrepareAt, l.Now-1)
+}

@@ -10,8 +10,8 @@ import (
 // so it never counts as absent. A round that needs the value waits for the other members, which may
 // have the value or form a quorum without that entry. See "Damage" in docs/internals/protocol.md.
 
-// maxLostResends is how often such a round resends its Prepare before it continues without the
-// members that do not reply.
+// maxLostResends is the number of timeouts after which such a round continues without the members
+// that do not reply.
 const maxLostResends = 5
 
 // recoverValue returns a lost entry with its value if a promise has that, or if o has proposed it.

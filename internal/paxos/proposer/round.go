@@ -426,12 +426,15 @@ func (p *Proposer) fire(o *op, t paxos.Timer, out *paxos.Output) {
 		p.lose(o, out) // the members that could outvote the Nack are not replying
 	default:
 		o.resends++
+		if o.stopsAwaitingValue() {
+			p.onPromiseQuorum(o, out)
+			if o.round != t.Round || o.phase != preparing {
+				return
+			}
+		}
 		p.rtt.onResend(p.monotonic, o.round)
 		p.sendMessage(o, out, o.unanswered()...)
 		t.Attempt++
 		out.Timers = append(out.Timers, t)
-		if o.stopsAwaitingValue() {
-			p.onPromiseQuorum(o, out)
-		}
 	}
 }
