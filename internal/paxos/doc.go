@@ -49,8 +49,8 @@
 //  13. A proven entry was chosen: checkQueries, "proven without being chosen".
 //  14. One lost disk: "one lost disk loses a key".
 //  15. Damage never counts as absence, and a value is lost only if all its reachable copies are:
-//     checkLostProposal, checkLostResult, loseValues, "a failure in spite of an intact copy", "a lost
-//     entry overwrites its value", "a permanent entry deleted without all members", "a member with
-//     lost records votes", "a rejoin with too few intact members". The runs and schedules with
+//     checkLostProposal, checkLostResult, loseValues, "a failure in spite of an intact copy", "a
+//     lost entry overwrites its value", "a permanent entry deleted without all members", "a member
+//     with lost records votes", "a rejoin with too few intact members". The runs and schedules with
 //     damage also check all other invariants.
 package paxos

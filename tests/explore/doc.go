@@ -38,8 +38,8 @@
 //   - A conditional put takes effect only if no entry has followed the state that it names.
 //   - An entry is erased only if one round finds its tie gone, or suspected by a quorum. An erasure
 //     affects no other rev.
-//   - A lost entry is never returned as a value, never overwrites its value, and is re-accepted only
-//     if no quorum can decide without one: see lostvalues.go.
+//   - A lost entry is never returned as a value, never overwrites its value, and is re-accepted
+//     only if no quorum can decide without one: see lostvalues.go.
 //
 // Provisional votes need four or five acceptors, and have a coarser model of their own: see
 // wide.go.

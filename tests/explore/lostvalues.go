@@ -81,7 +81,8 @@ func (a *nodes) replaceEntry(i, id, entry int) int {
 		keys := a.states.at(id).Keys
 		keys.State.Records = slices.Clone(keys.State.Records)
 		held := &keys.State.Records[0].Held
-		if held.Entry = held.Entry.AsLost(); entry != 0 {
+		held.Entry = held.Entry.AsLost()
+		if entry != 0 {
 			held.Entry = a.entries.at(entry)
 		}
 		r := a.at(i, id)

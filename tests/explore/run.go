@@ -13,7 +13,8 @@ type Run struct {
 	// Ballots is the number of rounds, each with a proposer of its own.
 	Ballots int
 	// Ops are the kinds of operations that a round may belong to: p(ut), n (a put without
-	// ties), g(et), e(rase), c(ollect), s(ettle), a (re-accept), and the swaps and deletes of swapRequest.
+	// ties), g(et), e(rase), c(ollect), s(ettle), a (re-accept), and the swaps and deletes of
+	// swapRequest.
 	Ops string
 	// OpsAt overrides Ops for individual ballots.
 	OpsAt map[int]string

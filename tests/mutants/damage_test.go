@@ -21,7 +21,10 @@ var lostEntries = []fault{
 		one("acceptor.go", "held.Entry.IsLost() {", "held.Entry.IsLost() && false {"),
 		search("lost-permanent"), "overwrites the value"},
 	{"a lost entry that overwrites a value on the disk",
-		one("damage.go", "own != nil {", "own != nil && false {"),
+		[]edit{
+			{"acceptor.go", "held.Entry.IsLost() {", "held.Entry.IsLost() && false {"},
+			{"acceptor.go", "if !a.RequireOwnValue(m.Key, m.Entry) {", "if false {"},
+		},
 		own("TestLostEntryDoesNotOverwriteIntactCopy"), "Not equal"},
 	{"an avoidable lost entry that is re-accepted",
 		one("lost.go", " || !p.isUnavoidable(o, cur)", ""),

@@ -38,11 +38,11 @@ type DamageStats struct {
 	// Reaccepted and Copied count the lost entries in Accepts, and in merges and passes. Withheld
 	// counts the messages with one that an older node did not get.
 	Reaccepted, Copied, Withheld int
-	// Failed counts the calls that ended as paxos.Damaged, and Deleted the lost keys that were deleted
-	// at the end.
+	// Failed counts the calls that ended as paxos.Damaged, and Deleted the lost keys that were
+	// deleted at the end.
 	Failed, Deleted int
-	// Stranded counts the clusters that were left with too few intact members, and Unrecoverable the
-	// schedules that ended early: see stopIfUnrecoverable.
+	// Stranded counts the clusters that were left with too few intact members, and Unrecoverable
+	// the schedules that ended early: see stopIfUnrecoverable.
 	Stranded, Unrecoverable int
 }
 
@@ -53,7 +53,8 @@ type damage struct {
 	// at some moment.
 	revs      []keyBallot
 	destroyed map[keyBallot]bool
-	// healedAt is when the faults ended. isRepaired is set once the repairs after them are complete.
+	// healedAt is when the faults ended. isRepaired is set once the repairs after them are
+	// complete.
 	healedAt   int64
 	isRepaired bool
 }

@@ -119,8 +119,8 @@ type acceptorView struct {
 type roundView struct {
 	ballot   paxos.Ballot
 	suspects map[paxos.Tie]*memberSet
-	// withoutValue has the acceptors that have promised without a live entry or with a lost one, and
-	// values the promises with a whole entry.
+	// withoutValue has the acceptors that have promised without a live entry or with a lost one,
+	// and values the promises with a whole entry.
 	withoutValue memberSet
 	values       []promisedValue
 }

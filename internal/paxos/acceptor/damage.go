@@ -17,8 +17,8 @@ type damage struct {
 	keys containers.Map[paxos.Key, damaged]
 	// queue has the keys whose repair is due, and some that have been repaired since.
 	queue containers.Queue[paxos.Key]
-	// provisional and slots have the keys whose provisional vote Rewrite has to write again, and the
-	// slots whose floor it has to.
+	// provisional and slots have the keys whose provisional vote Rewrite has to write again, and
+	// the slots whose floor it has to.
 	provisional []paxos.Key
 	slots       []int
 	counts      paxos.DamageCounts

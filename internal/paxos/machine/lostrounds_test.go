@@ -81,5 +81,5 @@ func TestRoundResendsNothingWhenItStopsWaitingForValue(t *testing.T) {
 		l.Run(1)
 	}
 	require.Equal(t, paxos.Damaged, l.Results[get].Kind)
-	require.Less(t, lastPrepareAt, l.Now-1)
+	require.Less(t, lastPrepareAt, l.Now-l.TickInterval)
 }
