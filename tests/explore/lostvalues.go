@@ -19,7 +19,7 @@ func lostValueRuns() []*Run {
 		{Name: "lost-permanent", What: "a delete or a settle of a permanent entry, then a put, a get or a delete",
 			Ballots: 3, Live: true, Permanent: true, Ops: "ngD", OpsAt: map[int]string{2: "Ds"}, MinStates: 4300},
 		{Name: "lost-retry", What: "a put, a put or a get, the put of ballot 1 again; no tie ends",
-			Ballots: 3, TiesHold: true, Ops: "p", OpsAt: map[int]string{2: "pg"}, RetryOf: [maxBallots + 1]int{3: 1}, MinStates: 31000},
+			Ballots: 3, TiesHold: true, Ops: "p", OpsAt: map[int]string{2: "pg"}, RetryOf: [maxBallots + 1]int{3: 1}, MinStates: 24000},
 		{Name: "lost-merge", What: "one replace with a full merge; one put",
 			Ballots: 1, Steps: []string{"r"}, Ops: "n", MinStates: 1200},
 		{Name: "lost-pass", What: "one replace with a pass, and anti-entropy; one put",

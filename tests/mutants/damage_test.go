@@ -61,10 +61,10 @@ var lostEntries = []fault{
 // damagedDisks are such faults that only the simulator finds.
 var damagedDisks = []fault{
 	{"a member with lost records that keeps its ID",
-		one("loststate.go", "check{standing: paxos.RolledBack, hasLostState: true}", "check{}"),
+		one("loststate.go", "check{standing: paxos.RolledBack, hasLostState: true}", "check{standing: paxos.Current}"),
 		seeds("damage"), "seed "},
 	{"a member with lost records that votes",
-		one("loststate.go", "standing: paxos.RolledBack, ", ""),
+		one("loststate.go", "standing: paxos.RolledBack, ", "standing: paxos.Current, "),
 		seeds("damage"), "votes"},
 	{"a member with lost records that rejoins with too few intact members",
 		one("rollback.go", "m.countOthers(m.isIntact) >= m.cfg.MinIntersecting()", "(m.HasLostState() || m.countOthers(m.isIntact) >= m.cfg.MinIntersecting())"),

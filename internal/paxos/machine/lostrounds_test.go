@@ -80,6 +80,7 @@ func TestRoundResendsNothingWhenItStopsWaitingForValue(t *testing.T) {
 	for end := l.Now + 30_000; l.Results[get].Kind == 0 && l.Now < end; {
 		l.Run(1)
 	}
+	l.DeliverAll()
 	require.Equal(t, paxos.Damaged, l.Results[get].Kind)
 	require.Less(t, lastPrepareAt, l.Now-l.TickInterval)
 }
