@@ -68,13 +68,14 @@ func TestRoundResendsNothingWhenItStopsWaitingForValue(t *testing.T) {
 	l := newValueLab(t, noCache, 3, "a", "b", "c")
 	l.add("spare")
 	l.store("k", paxos.Mutable)
-	l.damage("k", "a", "b")
+	l.damage("k", "a", "b", "c")
 	var lastPrepareAt int64
 	l.Route = func(e paxos.Envelope) bool {
-		if _, isPrepare := e.Body.(paxos.Prepare); isPrepare && e.From.Name == "spare" {
+		_, isPrepare := e.Body.(paxos.Prepare)
+		if isPrepare && e.From.Name == "spare" {
 			lastPrepareAt = l.Now
 		}
-		return e.To.Name != "c"
+		return !isPrepare || e.From.Name == "spare" && e.To.Name != "c"
 	}
 	get := l.Begin(l.Nodes["spare"], getRequest("k"))
 	for end := l.Now + 30_000; l.Results[get].Kind == 0 && l.Now < end; {
