@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -112,3 +113,14 @@ func (b *Bucket) confirmLost(ctx context.Context, key paxos.Key, lost *paxos.Ent
 }
 
 func (listener) IsGeneration(tie paxos.Tie) bool { return IsGeneration(tie) }
+
+func (listener) DescribeKey(key paxos.Key) string {
+	switch name := BucketNameOf(key); name {
+	case DefaultBucket:
+		return describeKey(key)
+	case "":
+		return describeKey(key) + " of the store itself"
+	default:
+		return fmt.Sprintf("%s in the bucket %q", describeKey(key), name)
+	}
+}
