@@ -33,7 +33,7 @@ func lostValueRuns() []*Run {
 		{Name: "lost-settle", What: "a swap or a delete, a settle, any operation", Long: true,
 			Ballots: 4, Live: true, Ops: "pgwa", OpsAt: map[int]string{2: "WD", 3: "s"}, MinStates: 380000},
 		{Name: "lost-swap-retry", What: "a swap, any operation, that swap again", Long: true,
-			Ballots: 4, Live: true, Ops: "wWdg", OpsAt: map[int]string{2: "W", 4: "W"}, RetryOf: [maxBallots + 1]int{4: 2}, MinStates: 58000},
+			Ballots: 4, Live: true, Ops: "wWdg", OpsAt: map[int]string{2: "W", 4: "W"}, RetryOf: [maxBallots + 1]int{4: 2}, MinStates: 80000},
 		{Name: "lost-attempts", What: "a put, a put or a get, the put of ballot 1 again on another node", Long: true,
 			Ballots: 3, Ops: "p", OpsAt: map[int]string{2: "pg"}, RetryOf: [maxBallots + 1]int{3: 1}, Elsewhere: true, MinStates: 34000},
 		{Name: "lost-replace", What: "one replace with a pass, and anti-entropy; two ballots of puts and gets", Long: true,
