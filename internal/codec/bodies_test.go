@@ -35,7 +35,7 @@ var bodies = []paxos.Body{
 	paxos.Space{},
 	paxos.CountRequest{}, paxos.Counted{},
 	paxos.Holdings{}, paxos.SummaryRequest{}, paxos.Summary{}, paxos.DifferenceRequest{}, paxos.Difference{}, paxos.Fetch{}, paxos.Fetched{},
-	paxos.ValueRequest{}, paxos.ValueReply{},
+	paxos.ValueRequest{}, paxos.ValueReply{}, paxos.IntactRequest{}, paxos.Intact{},
 }
 
 // TestBodiesListsEveryMessageType compares the lists above, which the other tests use, with the

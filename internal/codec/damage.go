@@ -14,6 +14,12 @@ func (c *coder) damageMessage(b paxos.Body) paxos.Body {
 		c.valueRef(&m.Ref)
 		c.text((*string)(&m.Value))
 		return result(c, &m)
+	case paxos.IntactRequest:
+		c.head(78)
+		return result(c, &m)
+	case paxos.Intact:
+		c.head(79)
+		return result(c, &m)
 	}
 	return c.spaceMessage(b)
 }

@@ -28,7 +28,7 @@ var types = [withContext]paxos.Body{
 	// Extensions: see paxos.Requires.
 	56: paxos.Holdings{}, paxos.Space{},
 	66: paxos.SummaryRequest{}, paxos.Summary{}, paxos.DifferenceRequest{}, paxos.Difference{}, paxos.Fetch{}, paxos.Fetched{},
-	74: paxos.CountRequest{}, paxos.Counted{}, paxos.ValueRequest{}, paxos.ValueReply{},
+	74: paxos.CountRequest{}, paxos.Counted{}, paxos.ValueRequest{}, paxos.ValueReply{}, paxos.IntactRequest{}, paxos.Intact{},
 	80: paxos.Progress{}, paxos.Marks{},
 	88: paxos.Confirm{}, paxos.Confirmed{},
 	96: paxos.Prepare{Provisional: true}, paxos.Promise{Voted: true}, paxos.Commit{},

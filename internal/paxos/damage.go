@@ -16,8 +16,20 @@ type (
 	}
 )
 
-func (ValueRequest) body() {}
-func (ValueReply) body()   {}
+// Messages that precede the discard of a spare's records, which may have the last intact copy of a
+// value. They require CapDamage.
+type (
+	// IntactRequest requests an Intact from a member.
+	IntactRequest struct{}
+	// Intact reports that the sender has merged, and knows of no damaged record. Any other member
+	// does not reply.
+	Intact struct{}
+)
+
+func (ValueRequest) body()  {}
+func (ValueReply) body()    {}
+func (IntactRequest) body() {}
+func (Intact) body()        {}
 
 // IsLost reports whether e, which may be nil, is a stub whose value could not be obtained. Unlike
 // other stubs, it may be proposed, copied and written.

@@ -60,6 +60,9 @@ func (l *incarnation) learnCapabilities(h *host) {
 		if !l.repairs() { // it would use what an older release does not know
 			names = slices.DeleteFunc(names, func(c paxos.Capability) bool { return c == paxos.CapRepair })
 		}
+		if !l.repairsDamage() {
+			names = slices.DeleteFunc(names, func(c paxos.Capability) bool { return c == paxos.CapDamage })
+		}
 		l.do(func(out *paxos.Output) { l.n.SetCapabilities(l.clockNow(), h.name, incarnation, names, out) })
 	}
 }

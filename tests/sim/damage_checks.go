@@ -43,6 +43,15 @@ func (h *host) provides(value keyBallot) bool {
 	return h.hasIntact(value) && (h.repairsDamage() || h.running != nil && h.running.n.Member.Voting())
 }
 
+// awaitsRepairs reports whether l is a spare that has to keep its records, because a
+// member knows of a damaged one.
+func (l *incarnation) awaitsRepairs() bool {
+	isDamagedMember := func(h *host) bool {
+		return h.running != nil && l.config.Has(h.running.id) && h.running.n.Acceptor.Damage().Unrepaired > 0
+	}
+	return !l.config.Has(l.id) && slices.ContainsFunc(l.w.hosts, isDamagedMember)
+}
+
 // checkRepairs checks the output of an input. A node must repair nothing unless it had damage, and
 // so must find each evicted value on an intact disk.
 func (l *incarnation) checkRepairs(out *paxos.Output) {

@@ -14,12 +14,13 @@ type work struct {
 }
 
 // recordWork records a message, even one that a node sends to itself, unless it belongs to the
-// periodic requests of watches, holders and anti-entropy. Their number does not depend on the
-// stored keys.
+// periodic requests of watches, holders, anti-entropy and spares with records. Their number does
+// not depend on the stored keys.
 func (w *world) recordWork(e paxos.Envelope) {
 	switch e.Body.(type) {
 	case paxos.InventoryRequest, paxos.Inventory, paxos.Heartbeat, paxos.HeartbeatReply, paxos.Confirm, paxos.Confirmed:
 	case paxos.PrefixRequest, paxos.RangeRequest, paxos.Range, paxos.CountRequest, paxos.Counted, paxos.SummaryRequest, paxos.Summary:
+	case paxos.IntactRequest:
 	default:
 		w.lastWork = work{e, w.now}
 	}
@@ -54,6 +55,9 @@ func (w *world) garbage() reason {
 		l := h.running
 		if l.n.Erasing() > 0 { // a resend can take longer than quietPeriod after slow replies
 			return because("%s still runs an erasure", l.id)
+		}
+		if l.awaitsRepairs() {
+			continue
 		}
 		promises, _ := l.n.Acceptor.Overhead()
 		if promises > 0 {

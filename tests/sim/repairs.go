@@ -131,7 +131,7 @@ func (w *world) nodeBehind() reason {
 			return because("%s is behind in %d slots", l.id, slots)
 		}
 		if !isMember && h.role() != paxos.Standby {
-			if l.n.Acceptor.Len() > 0 {
+			if l.n.Acceptor.Len() > 0 && !l.awaitsRepairs() {
 				return because("the spare %s stores records", l.id)
 			}
 			continue

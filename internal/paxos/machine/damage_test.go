@@ -252,6 +252,30 @@ func TestReplacementCopiesDamagedAndLostValues(t *testing.T) {
 	require.Equal(t, paxos.Damaged, l.op("d", getRequest("lost")).Kind)
 }
 
+func TestFormerMemberKeepsTheLastCopyUntilTheRepair(t *testing.T) {
+	l := newValueLab(t, noCache, 3, "a", "b", "c")
+	l.store("k", paxos.Mutable)
+	l.damage("k", "a", "b")
+	heal := l.isolate("c")
+	l.add("d")
+	l.Partition(l.Nodes["c"], l.Nodes["d"])
+	l.Run(2 * paxos.DefaultTiming.Replace)
+	require.True(t, l.Nodes["d"].Member.Voting())
+	require.Equal(t, paxos.Damaged, l.op("d", getRequest("k")).Kind)
+
+	l.Route = func(e paxos.Envelope) bool { _, isFetch := e.Body.(paxos.ValueRequest); return !isFetch }
+	heal()
+	l.Run(10_000)
+	former := l.Nodes["c"]
+	require.False(t, former.Member.Config().Has(former.id))
+	require.Equal(t, 1, former.Acceptor.Len(), "the last copy was discarded")
+
+	l.Route = nil
+	l.Run(120_000)
+	l.requireIntact("k", "a", "b", "d")
+	require.Zero(t, former.Acceptor.Len(), "the copy was never discarded")
+}
+
 func TestPermanentEntryIsDeletedOnlyIfEveryMemberHasLostIt(t *testing.T) {
 	l := newValueLab(t, noCache, 3, "a", "b", "c")
 	deletion := paxos.Request{Kind: paxos.Delete, Key: "k", Rev: l.store("k"), WithoutValue: true}

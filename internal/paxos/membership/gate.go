@@ -41,6 +41,10 @@ func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 		m.onMergeRequest(env.From, b, out)
 	case paxos.MergeState:
 		m.onMergeState(env.From, b, out)
+	case paxos.IntactRequest:
+		m.onIntactRequest(env.From, out)
+	case paxos.Intact:
+		m.onIntact(env.From)
 	case paxos.SummaryRequest, paxos.DifferenceRequest, paxos.Fetch:
 		m.onPassRequest(env.From, b, out)
 	case paxos.Summary, paxos.Difference, paxos.Fetched:

@@ -121,6 +121,8 @@ type peer struct {
 	holdingsCluster paxos.ClusterID
 	// space is its last announcement on this connection, or nil.
 	space *paxos.Space
+	// intactIn is the epoch of its last Intact on this connection, or 0.
+	intactIn paxos.Epoch
 }
 
 // NewMember returns an uninitialized member. seed must be random, because it determines the IDs of
@@ -277,7 +279,7 @@ func (m *Member) PeerUp(name string, out *paxos.Output) {
 func (m *Member) PeerDown(name string, out *paxos.Output) {
 	if p := m.peers[name]; p != nil {
 		p.connected, p.links = false, nil
-		p.space = nil
+		p.space, p.intactIn = nil, 0
 		p.capabilities, p.exchange = capabilities{}, exchange{}
 		m.onPeerChanged(p)
 		m.prunePeers(name)

@@ -50,12 +50,44 @@ func (m *Member) releaseRetained(out *paxos.Output) {
 		return
 	}
 	if discards {
+		if m.awaitRepairs(out) {
+			return
+		}
 		m.acceptor.Wipe(out)
 		m.replication.restart()
 	}
 	m.done = 0
 	m.persist(out)
 	m.announce(false, out)
+}
+
+// awaitRepairs reports whether a connected member may still need a value from this node, and sends
+// an IntactRequest to each such member. The members may have merged lost entries while this node,
+// which has their values, was down.
+func (m *Member) awaitRepairs(out *paxos.Output) (waits bool) {
+	for _, n := range m.Up() {
+		support := m.Supports(n.Name, paxos.CapDamage)
+		if support == paxos.Unsupported || m.peers[n.Name].intactIn == m.cfg.Epoch {
+			continue
+		}
+		waits = true
+		if support == paxos.IsSupported {
+			m.send(n, paxos.IntactRequest{}, out)
+		}
+	}
+	return waits
+}
+
+func (m *Member) onIntactRequest(from paxos.NodeID, out *paxos.Output) {
+	if m.HasMerged() && m.acceptor.Damage().Unrepaired == 0 {
+		m.send(from, paxos.Intact{}, out)
+	}
+}
+
+func (m *Member) onIntact(from paxos.NodeID) {
+	if m.Connected(from) {
+		m.peers[from.Name].intactIn = m.cfg.Epoch
+	}
 }
 
 // formerSources returns the connected former members that the merge of reader can use.
