@@ -104,6 +104,25 @@ func TestHTTPPassesLostKey(t *testing.T) {
 	}
 }
 
+func TestStatusPageListsLostKey(t *testing.T) {
+	t.Parallel()
+	_, kv := startWithLostKey(t)
+	type row struct{ KeyText, Value, ValueText string }
+	var rows []row
+	for after, isFirst := "", true; after != "" || isFirst; isFirst = false {
+		w := httptest.NewRecorder()
+		kv.Handler().ServeHTTP(w, httptest.NewRequestWithContext(apptest.Context(t), http.MethodGet, "http://localhost/list?after="+after, nil))
+		require.Equal(t, http.StatusOK, w.Code, w.Body)
+		var page struct {
+			Keys []row
+			Next string
+		}
+		require.NoError(t, json.Unmarshal(w.Body.Bytes(), &page))
+		rows, after = append(rows, page.Keys...), page.Next
+	}
+	require.Equal(t, []row{{"a", "", "1"}, {"lost", "(damaged: no reachable node has an intact copy)", ""}, {"z", "", "2"}}, rows)
+}
+
 // A Text handle reads a key of a named type before it writes it, because that has two encodings.
 func TestLostKeyOfNamedTypeIsReplaced(t *testing.T) {
 	t.Parallel()

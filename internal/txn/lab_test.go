@@ -27,6 +27,8 @@ type lab struct {
 	counter uint64
 	pending []*operation
 	nodes   []*labNode
+	// lost is a key whose reads fail if they need its value.
+	lost paxos.Key
 }
 
 type operation struct {
@@ -114,6 +116,9 @@ func (n *labNode) Run(ctx context.Context, r paxos.Request) (paxos.Result, error
 	err := errKilled
 	select {
 	case result := <-op.result:
+		if r.Kind == paxos.Get && r.Key == l.lost && !r.WithoutValue {
+			return paxos.Result{}, status.ErrDamaged
+		}
 		return result, nil
 	case <-ctx.Done():
 		err = context.Cause(ctx)
