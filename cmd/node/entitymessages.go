@@ -46,7 +46,9 @@ func messageCells(stored remote.StoredMessage, now time.Time) []any {
 	if ms := now.UnixMilli() - stored.At; ms >= 0 {
 		age = secondsCell(ms / 1000)
 	}
-	if m, err := entitykey.ParseMessage(stored.Ticket, stored.Value); err != nil {
+	if stored.IsLost {
+		lastError = "damaged value"
+	} else if m, err := entitykey.ParseMessage(stored.Ticket, stored.Value); err != nil {
 		lastError = "invalid value"
 	} else {
 		method, failures, follows = methodCell(m.Request), m.Failures, followsCell(&m)

@@ -91,10 +91,14 @@ type goHost struct {
 
 // startGoSpare starts a fourth node in the test's process.
 func startGoSpare(t *testing.T, c *cluster.Cluster) node.Node {
+	return startGoSpareWith(t, c, paxoskv.Limits{})
+}
+
+func startGoSpareWith(t *testing.T, c *cluster.Cluster, limits paxoskv.Limits) node.Node {
 	address := func(number int) string { return c.At(number)[strings.Index(c.At(number), "@")+1:] }
 	quiet := slog.New(slog.DiscardHandler)
 	options := node.Options{System: node.System{DisableAnonMetrics: true},
-		Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 3, Logger: quiet})}}
+		Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 3, Limits: limits, Logger: quiet})}}
 	wire, n, err := dist.Start(context.Background(), c.Name(4), options,
 		dist.Options{Cookie: c.Cookie(), EPMD: dist.EPMD{Off: true}, Listen: address(4), Silence: c.Silence(), Log: quiet})
 	require.NoError(t, err)

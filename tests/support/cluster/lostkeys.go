@@ -27,8 +27,14 @@ func StartUncached(t *testing.T) (c *Cluster, nodes []*Node) {
 // Lose damages the value of a text key, which is a result of badvalue.Named, on all nodes.
 func (c *Cluster) Lose(t *testing.T, through *Node, key string) {
 	t.Helper()
-	badvalue.Lose(t, key, c.setup.Disk, func() bool {
-		_, err := through.Get([]byte(key))
+	c.LoseNamed(t, through, []byte(key), key)
+}
+
+// LoseNamed is Lose for any key whose value contains the result of badvalue.Named for name.
+func (c *Cluster) LoseNamed(t *testing.T, through *Node, key any, name string) {
+	t.Helper()
+	badvalue.Lose(t, name, c.setup.Disk, func() bool {
+		_, err := through.Get(key)
 		return errors.Is(err, paxoskv.ErrDamaged)
 	})
 }

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -14,12 +15,25 @@ import (
 type StoredMessage struct {
 	entitykey.Ticket
 	Value term.Raw
+	// IsLost is set instead of Value if no reachable node has an intact copy of it.
+	IsLost bool
 }
 
 // ListMessages passes the pending messages to a kind to yield, page by page and in the order of
-// their times. c.Timeout applies to each page.
+// their times. Those with lost values come last. c.Timeout applies to each page.
 func (c *Cluster) ListMessages(ctx context.Context, kind etf.Atom, yield func([]StoredMessage) error) error {
-	return c.listMessages(ctx, kind, true, yield)
+	err := c.listMessages(ctx, kind, true, yield)
+	listed, hasLost := errors.AsType[*LostKeysError](err)
+	if !hasLost {
+		return err
+	}
+	var lost []StoredMessage
+	for _, page := range listed.Pages {
+		if ticket, isMessage := entitykey.ParseMessageKey(encoded(page.Key)); isMessage {
+			lost = append(lost, StoredMessage{Ticket: ticket, IsLost: true})
+		}
+	}
+	return yield(lost)
 }
 
 // ListMessagesTo is ListMessages for one receiver. It reads only the keys of the other messages.
@@ -31,12 +45,17 @@ func (c *Cluster) ListMessagesTo(ctx context.Context, kind etf.Atom, id string, 
 				continue
 			}
 			e, err := request.EntryOf(c.Request(ctx, request.GetCall(m.Key()).With(request.OptNoWait)))
-			if request.ReasonOf(err) == "not_found" {
+			switch {
+			case request.ReasonOf(err) == "not_found":
 				continue
-			} else if err != nil {
+			case request.IsDamaged(err):
+				m.Value, m.IsLost = nil, true
+			case err != nil:
 				return err
+			default:
+				m.Value = encoded(e.Value)
 			}
-			selected = append(selected, StoredMessage{m.Ticket, encoded(e.Value)})
+			selected = append(selected, m)
 		}
 		return yield(selected)
 	})
@@ -51,7 +70,7 @@ func (c *Cluster) listMessages(ctx context.Context, kind etf.Atom, withValues bo
 		var messages []StoredMessage
 		for _, e := range page {
 			if ticket, isMessage := entitykey.ParseMessageKey(encoded(e.Key)); isMessage {
-				messages = append(messages, StoredMessage{ticket, encoded(e.Value)})
+				messages = append(messages, StoredMessage{Ticket: ticket, Value: encoded(e.Value)})
 			}
 		}
 		return yield(messages)
