@@ -415,13 +415,25 @@ while_owned(Change, #record{tenure = Tenure, id = Id, hint_revs = HintRevs} = Re
 %% @doc Returns the claim if a linearizable read shows that the record has not changed.
 -spec confirm(claim()) -> result().
 confirm(#record{rev = Rev} = Record) ->
-    case paxos_kv_entity_store:retry(fun() -> paxos_kv:get(key(Record), [rev]) end) of
+    case paxos_kv_entity_store:retry(fun() -> read_rev(key(Record)) end) of
         {ok, _, Rev} ->
             {ok, Record};
         {ok, _, _} ->
             {error, changed};
         Error ->
             Error
+    end.
+
+%% The next save replaces a lost value. Nodes before release 0.6 lack the option no_value.
+read_rev(Key) ->
+    case paxos_kv:get(Key, [rev]) of
+        {error, {damaged, _}} ->
+            Read = fun(#{wire := Wire} = Call) ->
+                       paxos_kv_retry:call(read, {get, Key, []}, Call#{wire := [no_value | Wire]})
+                   end,
+            paxos_kv_options:with(read, [rev], Read);
+        Result ->
+            Result
     end.
 
 -spec state(claim()) -> state().
