@@ -23,6 +23,9 @@ type Repairer interface {
 	Scrub() error
 	// Condition returns what the store knows about the damage to its disk. It does no I/O.
 	Condition() Condition
+	// DamagedSegments returns the number of damaged parts of the log whose content has not been
+	// written again yet. It does no I/O.
+	DamagedSegments() int
 }
 
 // Damage is what a running store has found unreadable.

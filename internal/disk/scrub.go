@@ -51,6 +51,14 @@ func (s *disk) Scrub() error {
 	return nil
 }
 
+// DamagedSegments implements Repairer.
+func (s *disk) DamagedSegments() int {
+	if s.isAwaitingID() {
+		return 0
+	}
+	return s.log.DamagedSegments()
+}
+
 // Condition implements Repairer.
 func (s *disk) Condition() Condition {
 	c := s.condition.get()

@@ -46,11 +46,13 @@ func (d *Driver) Integrity() (scrubs status.Scrubs, damage status.Damage) {
 	s := d.scrubber.Load()
 	if s != nil && d.Err() == nil {
 		scrubs, damage.Incidents = s.report()
+		damage.Unrepaired = s.disk.DamagedSegments() // first, because their lost records follow them
 	}
 	var keys []paxos.Key
 	d.View(func(v machine.View) {
 		counts := v.Damage()
-		damage.Repaired, damage.Unrepaired, damage.Lost = counts.Repaired, counts.Unrepaired, counts.Lost
+		damage.Repaired, damage.Lost = counts.Repaired, counts.Lost
+		damage.Unrepaired += counts.Unrepaired
 		keys = d.lostKeys.current(v)
 		if s != nil && v.HasLostState() {
 			damage.LostState, scrubs.Overdue = s.lostState.Error(), false

@@ -147,9 +147,6 @@ func (s *scrubber) endStep(step time.Duration, err error) time.Duration {
 	isRequested := s.served < s.begun
 	if c.Running.Began.IsZero() {
 		s.served = s.begun
-		if c.Completed.Found > 0 { // the command waits only briefly for the records of a damaged segment
-			wakeUp(s.driver.disk.reclaims)
-		}
 		if isRequested || now.monotonic >= s.nextLogAt {
 			s.nextLogAt = now.monotonic + scrubLogInterval
 			s.logEnd(c.Completed)

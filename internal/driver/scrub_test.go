@@ -54,6 +54,8 @@ func (d *scrubbedDisk) Condition() (c disk.Condition) {
 
 func (d *scrubbedDisk) TakeDamage() disk.Damage { return nil }
 
+func (d *scrubbedDisk) DamagedSegments() int { return 0 }
+
 func (d *scrubbedDisk) BeginScrub() {
 	d.change(func() {
 		d.condition.Running = disk.Scrub{Began: time.Now(), Remaining: fakeScrubSteps * scrubStepBytes}

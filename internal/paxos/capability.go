@@ -80,8 +80,8 @@ const (
 	// CapRestore is the put option restore. A member with it announces the room for such puts, and
 	// counts an entry that the quorum needs at its own size.
 	CapRestore Capability = "restore"
-	// CapDamage is the messages ValueRequest, ValueReply, IntactRequest and Intact, and lost entries
-	// in any message. It implies CapStubs and CapRepair.
+	// CapDamage is the messages ValueRequest, ValueReply, IntactRequest and Intact, and lost
+	// entries in any message. It implies CapStubs and CapRepair.
 	CapDamage Capability = "damage"
 )
 

@@ -11,7 +11,7 @@ const (
 )
 
 // AdviceForLostState is the short advice for a node that has Damage.LostState.
-const AdviceForLostState = "it rejoins once enough other members are intact: start them, and run paxoskv doctor"
+const AdviceForLostState = "it rejoins only if enough other members are intact: run paxoskv doctor for the next step"
 
 // Scrubs describes the scrubs of a data directory. It is zero on an in-memory node, and in release
 // 0.6 and earlier.
@@ -58,7 +58,8 @@ type Damage struct {
 	Incidents int `etf:"incidents" json:"incidents"`
 	// Repaired counts the records that were written again since the node's start.
 	Repaired uint64 `etf:"repaired" json:"repaired"`
-	// Unrepaired is the number of damaged records. No reachable node had the value of Lost of them.
+	// Unrepaired is the number of damaged records, in which a damaged segment counts as one until it
+	// has been replaced. No reachable node had the value of Lost of them.
 	Unrepaired int `etf:"unrepaired" json:"unrepaired"`
 	Lost       int `etf:"lost" json:"lost"`
 	// LostKeys names the first keys of Lost, so only clients that may read all keys may see it.

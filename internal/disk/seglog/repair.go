@@ -16,6 +16,22 @@ func (l *Log) needsRepair() bool {
 	return slices.ContainsFunc(l.segments, func(g *segment) bool { return g.isCondemned.Load() })
 }
 
+// DamagedSegments returns the number of segments that are not retired yet because of damage. Lost
+// records count as one more until they are restored. It may be called concurrently with any method.
+func (l *Log) DamagedSegments() (count int) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	for _, g := range l.segments {
+		if g.isCondemned.Load() {
+			count++
+		}
+	}
+	if len(l.damage.owed) > len(l.damage.restored) {
+		count++
+	}
+	return count
+}
+
 // isRepairingAfter reports whether a segment is condemned after a commit of the cleaner.
 func (l *Log) isRepairingAfter(c *commit) bool {
 	remains := func(g *segment) bool { return g != c.source || !c.retiresSource || g.kills > int64(len(c.kills)) }

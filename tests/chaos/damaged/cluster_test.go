@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -213,7 +214,11 @@ func (c *testCluster) damageValues(number int, keys ...string) {
 		copies := l.Copies(c.values[key])
 		require.NotEmpty(c.t, copies, "node %d lacks the value of %s", number, key)
 		for _, e := range copies {
-			require.NoError(c.t, l.Plan(c.random, l.FaultFor(c.random, e), e.Value).Apply())
+			// A copy with a stale sector belongs to two keys, so this loop may have damaged it
+			// already.
+			if err := l.Plan(c.random, l.FaultFor(c.random, e), e.Value).Apply(); !errors.Is(err, damage.ErrChanged) {
+				require.NoError(c.t, err)
+			}
 		}
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -168,9 +167,6 @@ func (c *testCluster) runCase(p place, f damage.Fault, isStopped bool) {
 	})
 	c.meetDamage(victim)
 	c.awaitMembers()
-	if f == missingSegment && !isStopped {
-		c.awaitCleanScrub(victim)
-	}
 	c.scrub()
 	c.requireKeys()
 
@@ -213,15 +209,6 @@ func (c *testCluster) damagePlace(number int, p place, f damage.Fault) bool {
 func (c *testCluster) meetDamage(number int) {
 	requests := []func(){func() {}, func() { c.requireReads(number) }, func() { c.requireListing(number) }, c.requireBackup, c.writeKeys}
 	requests[c.random.IntN(len(requests))]()
-}
-
-// awaitCleanScrub waits for the repair of a removed segment. That follows a stall of about a
-// second, for which a scrub does not wait.
-func (c *testCluster) awaitCleanScrub(number int) {
-	expect.Eventually(c.t, "a clean scrub", func() (bool, any) {
-		out, errs, _ := c.run("scrub", c.Name(number))
-		return strings.Contains(out, " clean "), out + errs
-	})
 }
 
 // requireDurableRepair restarts a member, which must keep its ID, and must then be enough for a

@@ -10,14 +10,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-const (
-	// repairedQuietTime is how long a node that has found damage must report no unrepaired record,
-	// because it may still be looking for the records that were lost.
-	repairedQuietTime = time.Second
-	// lostQuietTime is the same if only lost values remain. A later attempt can still repair them,
-	// for example through a member of an older release.
-	lostQuietTime = 3 * time.Second
-)
+// lostQuietTime is how long only lost values must remain before the scrub of a node fails. A later
+// attempt can still repair them, for example through a member of an older release.
+const lostQuietTime = 3 * time.Second
 
 // node is the state of the scrub of one node. The scrub has ended once it has an Outcome.
 type node struct {
@@ -110,9 +105,8 @@ func (n *node) awaitRepairs(done status.Scrub) {
 	switch quiet := time.Since(n.advancedAt); {
 	case n.Unrepaired == 0 && n.Found == 0 && n.Repaired == 0:
 		n.Outcome = Clean
-	case n.Unrepaired == 0 && quiet >= repairedQuietTime:
-		n.Outcome = Repaired
 	case n.Unrepaired == 0:
+		n.Outcome = Repaired
 	case n.Unrepaired == n.Lost && quiet >= lostQuietTime:
 		keys := strings.Join(n.LostKeys, ", ")
 		if more := n.Lost - len(n.LostKeys); more > 0 {
