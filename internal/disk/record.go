@@ -11,9 +11,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// The kinds of the records. Their bodies have the encodings of package codec. If the value of an
-// entry is longer than paxos.MaxInlineBytes, the record's Value has it. The body then has an empty
-// one, or only the tag of an intent, which a damaged value could not show.
+// The kinds of the records. Their bodies have the encodings of package codec. The record's Value
+// has the value of an entry if that is longer than paxos.MaxInlineBytes, or if its damage can be
+// repaired without a rejoin. The body then has an empty one, or only the tag of an intent, which a
+// damaged value could not show.
 const (
 	// kindVote has the accepted entry of a key. Held.Own is the record's flag.
 	kindVote seglog.Kind = 'h'
@@ -77,7 +78,7 @@ func voteChange(key paxos.Key, h paxos.Held) (c seglog.Change, err error) {
 		return deletion(kindVote, key), nil
 	}
 	c.Name, c.IsFlagged, h.Own = nameOf(kindVote, key), h.Own, false
-	h.Entry, c.Value = splitValue(h.Entry)
+	h.Entry, c.Value = splitValue(h.Entry, mayBeLost(key, h.Entry))
 	const ballotBytes = 24 // an estimate, without the name of the proposer
 	c.Body = make([]byte, 0, len(h.Entry.Value)+len(h.Ballot.Proposer.Name)+3*ballotBytes)
 	c.Body, err = codec.AppendHeld(c.Body, h)
@@ -90,14 +91,20 @@ func provisionalChange(key paxos.Key, v *paxos.ProvisionalVote) (c seglog.Change
 	}
 	vote := *v
 	c.Name = nameOf(kindProvisional, key)
-	vote.Entry, c.Value = splitValue(v.Entry)
+	vote.Entry, c.Value = splitValue(v.Entry, false)
 	c.Body, err = codec.AppendProvisional(nil, &vote)
 	return c, err
 }
 
-// splitValue separates a long value from its entry.
-func splitValue(e *paxos.Entry) (*paxos.Entry, string) {
-	if e == nil || len(e.Value) <= paxos.MaxInlineBytes {
+// mayBeLost reports whether a lost entry may stand for the value of a vote. The store interprets
+// the short values of its own keys without reading them.
+func mayBeLost(key paxos.Key, e *paxos.Entry) bool {
+	return paxos.NeedsStub(key, e, 0) && !paxos.IsInternal(key)
+}
+
+// splitValue separates a value from its entry, if it is long or evenIfShort is set.
+func splitValue(e *paxos.Entry, evenIfShort bool) (*paxos.Entry, string) {
+	if e == nil || len(e.Value) <= paxos.MaxInlineBytes && !evenIfShort {
 		return e, ""
 	}
 	if e.IsIntent() {

@@ -28,6 +28,9 @@ func IsName(key Key) bool {
 	return used > 0 && n <= uint64(len(key)-used) && strings.HasPrefix(string(key[used+int(n):]), namePrefix)
 }
 
+// IsInternal reports whether a key belongs to the store's own bucket, whose name is empty.
+func IsInternal(key Key) bool { return key != "" && key[0] == 0 }
+
 // IsRetained reports whether e is a tombstone that keeps the value of the name that it erased. e
 // may be nil.
 func (e *Entry) IsRetained() bool { return e != nil && e.Tombstone && e.Value != "" }

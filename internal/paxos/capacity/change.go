@@ -65,20 +65,17 @@ func isCoordination(key paxos.Key, e *paxos.Entry) bool {
 	}
 	term := termOf(key)
 	isHosting := len(term) > nameOffset && strings.HasPrefix(term, tuplePrefix) && strings.HasPrefix(term[nameOffset:], hostingName)
-	return isHosting || strings.HasPrefix(term, sessionPrefix) || isInternal(key)
+	return isHosting || strings.HasPrefix(term, sessionPrefix) || paxos.IsInternal(key)
 }
 
 // isHolder reports whether a tie is to a process, a node, or a key other than the generation of an
 // emptiable bucket.
 func isHolder(tie *paxos.Tie) bool {
 	if tie.Kind == paxos.TieKey {
-		return !isInternal(paxos.Key(tie.Subject))
+		return !paxos.IsInternal(paxos.Key(tie.Subject))
 	}
 	return tie.Kind != paxos.TieTime
 }
-
-// isInternal reports whether a key belongs to the store's own bucket, whose name is empty.
-func isInternal(key paxos.Key) bool { return key != "" && key[0] == 0 }
 
 // termOf returns a key without the length-prefixed name of its bucket, or "" if it has none.
 func termOf(key paxos.Key) string {

@@ -90,7 +90,7 @@ func (h Headroom) Check(c Change, inFlight int64) Verdict {
 	switch fits := growth <= h.Bytes; {
 	case growth <= 0, fits && inFlight <= h.Bytes/inFlightDivisor:
 		return Admit
-	case isInternal(c.Key), c.isClaim(), h.HasAllowance && isCoordination(c.Key, c.After):
+	case paxos.IsInternal(c.Key), c.isClaim(), h.HasAllowance && isCoordination(c.Key, c.After):
 		return Admit
 	case fits:
 		return Delay

@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"

@@ -56,6 +56,26 @@ func TestBackupAndReplacementNeedOneCopyOfEachValue(t *testing.T) {
 	c.requireKeys()
 }
 
+func TestFlippedBitsInShortValuesCostNoSeat(t *testing.T) {
+	t.Parallel()
+	c := startWithKeys(t, 1, 3)
+	seats, keys := c.awaitMembers(), c.of(short)
+	c.kill(1, 2, 3)
+	for number := 1; number <= 3; number++ {
+		for _, key := range []string{keys[number], keys[number%3+1]} {
+			l := c.read(number) // again, because both values may be in one sector
+			votes := l.Votes(key)
+			value := votes[len(votes)-1].Value
+			require.Positive(t, value.Length, "the value is part of the head")
+			require.NoError(t, l.Plan(c.random, damage.FlippedBit, value).Apply())
+		}
+		c.start(number)
+	}
+	require.Equal(t, seats, c.awaitMembers())
+	c.requireKeys()
+	c.scrub()
+}
+
 func TestStandbyHasTheLastCopy(t *testing.T) {
 	t.Parallel()
 	c := startWithKeys(t, 1, 3)

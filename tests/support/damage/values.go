@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// The lengths of values in bytes: one that is in the head of its record, one that has a checksum of
-// its own, and one in pieces.
+// The lengths of values in bytes: one that shares its sectors with heads, one that fills sectors,
+// and one in pieces.
 const (
 	Short  = 40
 	Long   = 4 << 10
