@@ -50,7 +50,7 @@ func TestWatchEndsWithDamaged(t *testing.T) {
 		e := <-events
 		require.Equal(t, paxoskv.Damaged, e.Kind)
 		require.Equal(t, "lost", e.Key)
-		require.ErrorIs(t, e.Err, paxoskv.ErrDamaged)
+		require.ErrorIs(t, e.Err(), paxoskv.ErrDamaged)
 		_, isOpen := <-events
 		require.False(t, isOpen)
 	}

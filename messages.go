@@ -115,7 +115,11 @@ func (s Servers) DecodeMessage(message etf.Term) etf.Term {
 	}
 	for _, kind := range []EventKind{Chosen, Erased, Missed, Behind, Current, Damaged} {
 		if kind.String() == string(n.Name) {
-			return MessageEvent{n.Bucket, Event{Kind: kind, Entry: s.entry(key, n.Entry), Prev: revOf(n.Prev), Err: n.Err}}
+			e := Event{Kind: kind, Entry: s.entry(key, n.Entry), Prev: revOf(n.Prev)}
+			if kind == Damaged {
+				e.Value = n.Err
+			}
+			return MessageEvent{n.Bucket, e}
 		}
 	}
 	return message

@@ -27,8 +27,8 @@ const (
 	// Current: the watch is up to date. It has reported everything that was chosen before the watch
 	// started, before the last Missed without a Key, and before the last Behind.
 	Current = EventKind(watch.Current)
-	// Damaged: the value of Key is lost, and Err is ErrDamaged. It is the last event. It follows
-	// the pending events of all other keys, and replaces Current.
+	// Damaged: the value of Key is lost, and [Event.Err] is ErrDamaged. It is the last event. It
+	// follows the pending events of all other keys, and replaces Current.
 	Damaged = EventKind(watch.Damaged)
 )
 
@@ -38,14 +38,20 @@ func (k EventKind) String() string { return watch.Kind(k).String() }
 // Event is a notification from Watch or WatchAll.
 type Event struct {
 	Kind EventKind
-	// Entry is the chosen entry. For Erased and Damaged only Key and Rev are set, and for Missed
-	// only Key, if the event concerns one key. The Rev of a key only increases.
+	// Entry is the chosen entry. For Erased only Key and Rev are set, for Damaged also Value, which
+	// is the error, and for Missed only Key, if the event concerns one key. The Rev of a key only
+	// increases.
 	Entry
 	// Prev is the rev of the entry or tombstone that a chosen entry replaced, or zero if there was
 	// none.
 	Prev Rev
-	// Err is set only for Damaged. It also names further keys whose values are lost.
-	Err error
+}
+
+// Err returns the error of a Damaged event, which also names further keys whose values are lost. It
+// is nil for any other event.
+func (e Event) Err() error {
+	err, _ := e.Value.(error)
+	return err
 }
 
 // Watch sends the current entry of a key and then each change. The channel is closed when ctx is
@@ -115,7 +121,7 @@ func (v *view) nextEvent(ctx context.Context, sub *bucket.Subscription) (Event, 
 	c, err := sub.Next(ctx)
 	if damaged, isDamaged := errors.AsType[*bucket.DamagedError](err); isDamaged {
 		e := v.event(watch.Event{Kind: watch.Damaged, Key: damaged.Keys[0], Rev: damaged.Entry.Rev})
-		e.Err = err
+		e.Value = err
 		return e, nil
 	}
 	return v.event(c), err

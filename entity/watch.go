@@ -61,7 +61,7 @@ func followKey(ctx context.Context, kv *paxoskv.Store, key any, visit func(term.
 		case e.Kind == paxoskv.Current:
 			isKnown = true
 		case e.Kind == paxoskv.Damaged:
-			return e.Err
+			return e.Err()
 		}
 		if isKnown && !visit(value) {
 			return nil

@@ -42,7 +42,7 @@ func (c *clusterFiles) readWatch(ctx context.Context, name string, visit func(pa
 		case e.Kind == paxoskv.Current:
 			return paxoskv.ErrNotFound
 		case e.Kind == paxoskv.Damaged:
-			return e.Err
+			return e.Err()
 		}
 	}
 	return cmp.Or(context.Cause(ctx), paxoskv.ErrClosed)
