@@ -41,7 +41,7 @@ var (
 	ErrFull = status.ErrFull
 	// ErrDamaged: the key has an entry, but disks have damaged its value, and no reachable node has
 	// an intact copy. The error names the key. Nothing was changed, and other keys are unaffected.
-	// Start the members that are down. Otherwise restore the key, or replace it with Set, or erase
+	// Start all nodes that are down. Otherwise restore the key, or replace it with Set, or erase
 	// it with DeleteKey, which then also accepts a permanent key.
 	ErrDamaged = status.ErrDamaged
 	// ErrChanged: Swap, Delete or the condition of a transaction found that the key has another

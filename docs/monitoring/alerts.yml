@@ -75,7 +75,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "no reachable node has an intact copy of {{ $value }} values that are damaged on {{ $labels.instance }}"
-          description: "Requests for these keys fail, and paxoskv doctor names them. Start the members that are down. Otherwise restore, set or delete the keys: docs/operating/disk-failure.md#lost-values."
+          description: "Requests for these keys fail, and paxoskv doctor names them. Start all nodes that are down. Otherwise restore, set or delete the keys: docs/operating/disk-failure.md#lost-values."
 
       - alert: PaxosKVDirectoryDamaged
         expr: paxoskv_directory_damaged == 1

@@ -68,7 +68,7 @@ func (e *DamagedError) Error() string {
 	if name := BucketNameOf(e.Keys[0]); name != "" {
 		place = fmt.Sprintf("in the bucket %q", name)
 	}
-	return fmt.Sprintf("%v: no reachable node has an intact copy of the %s %s; start the members that are down, or else %s; "+
+	return fmt.Sprintf("%v: no reachable node has an intact copy of the %s %s; start all nodes that are down, or else %s; "+
 		"see docs/operating/disk-failure.md", status.ErrDamaged, what, place, remedy)
 }
 

@@ -34,10 +34,12 @@ func checkLostValues(d *diagnosis) {
 		if more := count - len(keys); more > 0 {
 			keys = append(keys, fmt.Sprint(more, " more"))
 		}
-		advice := "Restore these keys from a backup, or set or delete them; other keys are unaffected"
+		// No report shows a replaced member or a standby that is down, but it may have the values.
+		advice := "Start all nodes that are down, including replaced members and standbys"
 		if absent := d.absentMembers(c); len(absent) > 0 {
-			advice = d.recoveryAdvice(absent) + ". If no member has the values, restore these keys from a backup, or set or delete them"
+			advice += ". " + d.recoveryAdvice(absent)
 		}
+		advice += ". If no node has the values, restore these keys from a backup, or set or delete them; other keys are unaffected"
 		d.addLasting(Critical, advice+"; "+seeDiskFailure("Lost values"), "no reachable node has an intact copy of %s that %s damaged on %s: %s",
 			plural(count, "value"), inflect(count, "is", "are"), list(nodes), list(keys))
 	}

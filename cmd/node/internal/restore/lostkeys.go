@@ -14,7 +14,7 @@ func (r *restorer) keepLost(key term.Raw) {
 	defer r.mu.Unlock()
 	r.result.Taken++
 	r.notifyOfKey(key, "is damaged, and is kept, because its value may be newer than that of the backup; "+
-		"start the members that are down, or else delete the key and repeat the restore")
+		"start all nodes that are down, or else delete the key and repeat the restore")
 }
 
 // replaceLost restores a key whose put has failed with cause, because its value in the cluster is

@@ -119,7 +119,7 @@ func (n *node) awaitRepairs(done status.Scrub) {
 			keys += fmt.Sprintf(" and %d more", more)
 		}
 		n.fail(Unrepaired, "has damaged values of which no reachable node has an intact copy: %s; "+
-			"start the members that are down, or else restore, set or delete the keys", keys)
+			"start all nodes that are down, or else restore, set or delete the keys", keys)
 	case n.Unrepaired > n.Lost && quiet >= n.timeout:
 		n.fail(Unrepaired, "has repaired no record for %v; run \"%s doctor\"", n.timeout, progname.Name)
 	}
