@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
@@ -49,6 +51,11 @@ func startDamagedCluster(t *testing.T, o sup.BucketOptions) *damagedCluster {
 func (c *damagedCluster) put(key string, ties ...paxos.Tie) bucket.Answer {
 	a, err := bucket.Propose(apptest.Context(c.t), c.buckets[0], bucket.Query{Key: key, Value: []byte(badvalue.Named(key)), Ties: ties})
 	require.NoError(c.t, err)
+	c.awaitEviction(key)
+	return a
+}
+
+func (c *damagedCluster) awaitEviction(key any) {
 	for _, b := range c.buckets {
 		expect.Eventually(c.t, "an evicted vote", func() (isEvicted bool) {
 			encoded := mustKey(c.t, b, key)
@@ -57,7 +64,6 @@ func (c *damagedCluster) put(key string, ties ...paxos.Tie) bucket.Answer {
 			return isEvicted && cached == nil
 		})
 	}
-	return a
 }
 
 // lose stores a key, and damages its value on all members.
@@ -329,4 +335,28 @@ func TestWatchReportsLostEntryAfterOtherKeys(t *testing.T) {
 			require.Equal(t, []string{"b"}, keys)
 		})
 	}
+}
+
+func TestLostLockIsUnlockedAndLostSessionEnded(t *testing.T) {
+	t.Parallel()
+	c, ctx := startDamagedCluster(t, sup.BucketOptions{}), apptest.Context(t)
+	b := c.buckets[0]
+	s, err := coord.OpenSession(ctx, b, "owner", time.Hour)
+	require.NoError(t, err)
+	tie, err := s.Tie()
+	require.NoError(t, err)
+	held := c.lose("lock", tie)
+	token := held.Since().Counter
+	lock := coord.SessionLock{Bucket: b, Session: s.ID, Owner: "owner", Key: "lock"}
+	require.ErrorIs(t, lock.Unlock(ctx, token+1), status.ErrErased)
+	require.NoError(t, lock.Unlock(ctx, token))
+	_, err = bucket.Read(ctx, b, bucket.Query{Key: "lock"})
+	require.ErrorIs(t, err, status.ErrNotFound)
+
+	s, err = coord.OpenSession(ctx, b, badvalue.Named("owner"), time.Hour)
+	require.NoError(t, err)
+	c.awaitEviction(coord.SessionKey(s.ID))
+	badvalue.Damage(t, "owner", c.dirs...)
+	require.NoError(t, coord.EndSession(ctx, b, s.ID))
+	require.ErrorIs(t, coord.EndSession(ctx, b, s.ID), status.ErrErased)
 }

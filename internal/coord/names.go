@@ -150,7 +150,7 @@ func checkMarker(ctx context.Context, b *bucket.Bucket, registration etf.Pid, p 
 }
 
 func releaseAnchor(ctx context.Context, b *bucket.Bucket, registration etf.Pid, p driver.WithoutQuorum) error {
-	q := bucket.Query{Key: anchorKey(registration), Policy: p}
+	q := bucket.Query{Key: anchorKey(registration), Policy: p, WithoutValue: true}
 	a, err := bucket.Read(ctx, b, q)
 	if errors.Is(err, status.ErrNotFound) {
 		return nil
@@ -219,7 +219,7 @@ func Unregister(ctx context.Context, b *bucket.Bucket, name any, p driver.Withou
 // DropRegistration frees a name if it belongs to a registration that has stopped claiming it, and
 // releases the anchor.
 func DropRegistration(ctx context.Context, b *bucket.Bucket, name any, registration etf.Pid, p driver.WithoutQuorum) error {
-	anchor, err := bucket.Read(ctx, b, bucket.Query{Key: anchorKey(registration), Policy: p})
+	anchor, err := bucket.Read(ctx, b, bucket.Query{Key: anchorKey(registration), Policy: p, WithoutValue: true})
 	if errors.Is(err, status.ErrNotFound) {
 		return dropName(ctx, b, name, registration, p)
 	}

@@ -98,7 +98,7 @@ func RecallSession(ctx context.Context, b *bucket.Bucket, id, owner string) (*Se
 // readSession is RecallSession if stale is set, and otherwise FindSession.
 func readSession(ctx context.Context, b *bucket.Bucket, id, owner string, stale bool) (*Session, error) {
 	s := &Session{ID: id, bucket: b}
-	a, err := s.read(ctx, stale)
+	a, err := s.read(ctx, bucket.Query{Stale: stale})
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +116,7 @@ func readSession(ctx context.Context, b *bucket.Bucket, id, owner string, stale 
 // EndSession closes a live session of any owner. Its error is ErrErased if the session has ended.
 func EndSession(ctx context.Context, b *bucket.Bucket, id string) error {
 	s := &Session{ID: id, bucket: b}
-	a, err := s.read(ctx, false)
+	a, err := s.read(ctx, bucket.Query{WithoutValue: true})
 	if err != nil {
 		return err
 	}
@@ -124,9 +124,10 @@ func EndSession(ctx context.Context, b *bucket.Bucket, id string) error {
 	return s.Close(ctx)
 }
 
-// read returns the entry of the session's key, or ErrErased.
-func (s *Session) read(ctx context.Context, stale bool) (bucket.Answer, error) {
-	a, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: SessionKey(s.ID), Stale: stale})
+// read returns the entry of the session's key, or ErrErased. It sets the key of q.
+func (s *Session) read(ctx context.Context, q bucket.Query) (bucket.Answer, error) {
+	q.Key = SessionKey(s.ID)
+	a, err := bucket.Read(ctx, s.bucket, q)
 	if errors.Is(err, status.ErrNotFound) {
 		return a, s.errEnded()
 	}
@@ -153,7 +154,7 @@ func (s *Session) Renew(ctx context.Context) error {
 
 // hasEnded reports whether a quorum confirms that the session has ended.
 func (s *Session) hasEnded(ctx context.Context) bool {
-	_, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: SessionKey(s.ID)})
+	_, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: SessionKey(s.ID), WithoutValue: true})
 	return errors.Is(err, status.ErrNotFound)
 }
 
@@ -164,7 +165,7 @@ func (s *Session) Close(ctx context.Context) error {
 	}
 	// Messages between two nodes are ordered, so the quorum that answers this read has learned of
 	// the erasure. Every later request reaches one of those members, which reports the tie as gone.
-	_, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: SessionKey(s.ID)})
+	_, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: SessionKey(s.ID), WithoutValue: true})
 	if errors.Is(err, status.ErrNotFound) {
 		return nil
 	}

@@ -184,7 +184,7 @@ func (l SessionLock) Unlock(ctx context.Context, token uint64) error {
 	if err != nil {
 		return err
 	}
-	a, err := bucket.Read(ctx, b, bucket.Query{Key: l.Key})
+	a, err := bucket.Read(ctx, b, bucket.Query{Key: l.Key, WithoutValue: true})
 	isHeld := err == nil && s.holds(&a.Entry)
 	switch {
 	case isHeld && token != 0 && token != a.Since().Counter:
