@@ -61,6 +61,8 @@ type anchor struct {
 	id   uint64
 	// packed has the files in the anchor.
 	packed *packfs.FS
+	// loss, unless it is nil, is why a Reader cannot tell what the file had.
+	loss error
 	// verified is the state of the file when its content was last found intact, or nil. isDamaged
 	// reports that it must be written again.
 	verified  atomic.Pointer[vfs.Info]

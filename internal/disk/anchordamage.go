@@ -27,13 +27,18 @@ func (s *disk) identify(b anchorBlock, o seglog.Options) (uint64, error) {
 		err = errNoAnchor
 	}
 	isDamaged := err == errNoID || err == errNoAnchor && b.isRemainsOfAnchor(size)
-	if !isDamaged {
+	// A longer file may have had packed segments or a tree, so only a Reader may skip it.
+	isUnknown := !isDamaged && err == errNoAnchor && o.IsReadOnly && size > anchorBytes && b.hasNoOtherContent()
+	if !isDamaged && !isUnknown {
 		return id, err
 	}
 	o.FS = s.withPackedFiles(o.Prefix)
 	found, findErr := seglog.FindID(o)
 	if findErr != nil || found == 0 || !b.mayBelongTo(found) {
 		return 0, cmp.Or(findErr, err)
+	}
+	if isUnknown {
+		s.anchor.loss = fmt.Errorf("%w: %s was overwritten, and may have had records", ErrDamaged, filepath.Base(s.anchor.path))
 	}
 	return found, nil
 }
@@ -50,9 +55,11 @@ func (s *disk) withPackedFiles(prefix string) vfs.FS {
 // isRemainsOfAnchor reports whether a file with a wrong first sector is an anchor with bad sectors.
 // It is one if it has the length of an anchor or the magic, and no content of anything else.
 func (b anchorBlock) isRemainsOfAnchor(size int64) bool {
-	if size != anchorBytes && !b.hasMagic() {
-		return false
-	}
+	return (size == anchorBytes || b.hasMagic()) && b.hasNoOtherContent()
+}
+
+// hasNoOtherContent reports whether the first sector is blank, unreadable or nearly an anchor's.
+func (b anchorBlock) hasNoOtherContent() bool {
 	differences := 0
 	for i, c := range b.bytes[:vfs.SectorSize] {
 		if c != anchorStub[i] {

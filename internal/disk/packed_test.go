@@ -223,3 +223,18 @@ func TestListOfPackedFilesOutlastsBadSector(t *testing.T) {
 		require.ErrorIs(t, err, ErrDamaged)
 	}
 }
+
+func TestReaderHasOuterSegmentsOfBlankAnchor(t *testing.T) {
+	fsys, all := manySegments(t)
+	for at := int64(0); at < anchorBytes; at += vfs.SectorSize {
+		fsys.ZeroSector(filepath.Join(simulatedDir, FileName), at)
+	}
+	r, err := openReaderWith(simulatedDir, options{fs: fsys})
+	require.NoError(t, err)
+	defer r.Close()
+	require.ErrorIs(t, r.LostState(), ErrDamaged)
+	found := 0
+	require.NoError(t, r.EachKey(func(paxos.Key) error { found++; return nil }))
+	require.Positive(t, found)
+	require.Less(t, found, len(all), "no segment was packed")
+}

@@ -273,6 +273,9 @@ func TestOverwrittenAnchorIsDamaged(t *testing.T) {
 		_, err := Open(dir, nodeA, 2)
 		require.ErrorIs(t, err, ErrDamaged, name)
 		require.ErrorContains(t, err, fault.ResetAdvice, name)
+		if name == "zeros" {
+			continue // see TestOnlyReaderAcceptsLongBlankAnchor
+		}
 		_, err = OpenReader(dir)
 		require.ErrorIs(t, err, ErrDamaged, name)
 		require.NotContains(t, err.Error(), fault.ResetAdvice, "the directory may be the last copy")

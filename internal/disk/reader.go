@@ -128,6 +128,7 @@ func (r *Reader) loadLog() error {
 		return err
 	}
 	r.records, r.member = logRecords{log}, *cmp.Or(member, new(paxos.MemberState))
+	r.damage = r.disk.anchor.loss
 	log.OnDamage = func(cause error) { r.damage = cmp.Or(r.damage, cause) }
 	err = log.Load(func(record *seglog.Record) error {
 		w, err := remainsOf(record)
@@ -136,7 +137,7 @@ func (r *Reader) loadLog() error {
 		}
 		return err
 	})
-	r.lostState = log.Loss()
+	r.lostState = cmp.Or(log.Loss(), r.disk.anchor.loss)
 	return err
 }
 

@@ -169,3 +169,25 @@ func corrupt(t *testing.T, path, text string) {
 	flipped := append([]byte{text[0] ^ 1}, text[1:]...)
 	require.NoError(t, os.WriteFile(path, bytes.ReplaceAll(content, []byte(text), flipped), 0o600))
 }
+
+// A long anchor may have had the last segments, so a start must not replace it.
+func TestOnlyReaderAcceptsLongBlankAnchor(t *testing.T) {
+	dir := memoryDir(t)
+	s := open(t, dir, 1)
+	require.NoError(t, s.Append([]paxos.Write{record("key", 1, 1)}))
+	require.NoError(t, s.Close())
+	require.NoError(t, os.WriteFile(filepath.Join(dir, FileName), make([]byte, 3*anchorBytes), 0o600))
+	before := contentsOf(t, dir)
+
+	r, err := OpenReader(dir)
+	require.NoError(t, err)
+	has, err := r.Has("key")
+	r.Close()
+	require.NoError(t, err)
+	require.True(t, has)
+	require.ErrorIs(t, r.LostState(), ErrDamaged)
+	require.ErrorIs(t, r.Damage(), ErrDamaged)
+	_, err = Open(dir, nodeA, 1)
+	require.ErrorIs(t, err, ErrDamaged)
+	require.Equal(t, before, contentsOf(t, dir))
+}
