@@ -108,7 +108,7 @@ func (l *damageLog) update(log *slog.Logger, now time.Duration, damage *status.D
 		log.Info("no value is lost any more")
 		l.loggedLost = lost
 	case l.seenLost.count > 0 && now >= l.nextLostAt:
-		log.Error("no reachable node has an intact copy of some values; start the members that are down, "+
+		log.Error("no reachable node has an intact copy of some values; start all nodes that are down, "+
 			"or else restore, set or delete the keys", "values", lost.count, "first", lost.keys)
 		l.loggedLost, l.nextLostAt = lost, now+lostLogInterval
 	}
