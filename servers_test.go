@@ -30,6 +30,7 @@ var notForActors = []string{"NotifyStop", "StopStatus",
 	"Buckets", "DeclareEmptiable", "RaiseTokens", "PromiseTokens", // backup and restore
 	"BackupPage", "PauseCommits", "ResumeCommits", // backup
 	"Report", "Clock", "Changes", // the doctor and the status page
+	"Scrub",                                          // the command scrub
 	"Capabilities", "CapabilitiesOf", "StoreStopped", // other nodes of the store
 }
 

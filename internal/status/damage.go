@@ -58,8 +58,8 @@ type Damage struct {
 	Incidents int `etf:"incidents" json:"incidents"`
 	// Repaired counts the records that were written again since the node's start.
 	Repaired uint64 `etf:"repaired" json:"repaired"`
-	// Unrepaired is the number of damaged records, in which a damaged segment counts as one until it
-	// has been replaced. No reachable node had the value of Lost of them.
+	// Unrepaired is the number of damaged records, in which a damaged segment counts as one until
+	// it has been replaced. No reachable node had the value of Lost of them.
 	Unrepaired int `etf:"unrepaired" json:"unrepaired"`
 	Lost       int `etf:"lost" json:"lost"`
 	// LostKeys names the first keys of Lost, so only clients that may read all keys may see it.
