@@ -233,6 +233,12 @@ func TestOnlyLostPermanentKeyCanBeDeleted(t *testing.T) {
 				require.NoError(t, err)
 				require.Equal(t, created.Value, a.Value)
 			}
+
+			c.put("member down")
+			c.Stop(2)
+			badvalue.Damage(t, "member down", c.dirs...)
+			_, err = bucket.DeleteIf(ctx, b, bucket.Query{Key: "member down"}, bucket.Condition{})
+			requireDamaged(t, err, "member down")
 		})
 	}
 }

@@ -158,8 +158,8 @@ func (b *Bucket) swapEmptiable(ctx context.Context, r paxos.Request, p driver.Wi
 	}
 	lacksValue := found.Entry.IsStub() && !r.WithoutValue // the delete returns it with the conflict
 	expected := found.Kind == paxos.Found && found.Entry.Rev == r.Rev
-	if lost := lostEntry(r.Key, err); lost != nil && b.mayReplaceLost(&r, lost) {
-		found.Entry = lost
+	if lost := lostEntry(r.Key, err); lost != nil && mayReplaceLost(&r, lost) {
+		found.Entry, r.Permanent = lost, isPermanent(lost)
 	} else if err != nil || expected && isPermanent(found.Entry) || !expected && r.Earlier.IsZero() && !lacksValue {
 		return found, err // but only the decision table can deny that an earlier attempt took effect
 	}
@@ -178,12 +178,7 @@ func (b *Bucket) swapEmptiable(ctx context.Context, r paxos.Request, p driver.Wi
 }
 
 // mayReplaceLost reports whether the swap or delete r may replace a lost entry of an emptiable
-// bucket. As in other buckets, a permanent one may only be deleted, and only if no member is down,
-// because that may have the value.
-func (b *Bucket) mayReplaceLost(r *paxos.Request, lost *paxos.Entry) bool {
-	if lost.Rev != r.Rev || !isPermanent(lost) {
-		return lost.Rev == r.Rev
-	}
-	cfg, reached := b.store.Reached()
-	return r.Kind == paxos.Delete && cfg != nil && len(reached) == len(cfg.Members())
+// bucket. As in other buckets, a permanent one may only be deleted: see paxos.Request.Permanent.
+func mayReplaceLost(r *paxos.Request, lost *paxos.Entry) bool {
+	return lost.Rev == r.Rev && (r.Kind == paxos.Delete || !isPermanent(lost))
 }

@@ -50,6 +50,9 @@ type Request struct {
 	Ties  []Tie
 	// ReplacesTies makes a Swap with only a deadline drop the other ties.
 	ReplacesTies bool
+	// Permanent makes a Delete treat its entry as permanent although it has ties, so that it
+	// succeeds only if every member has lost the value.
+	Permanent bool
 	// Relayable reports that no lost connection can end any of the ties, not even through a tied
 	// key.
 	Relayable bool

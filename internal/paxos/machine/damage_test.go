@@ -292,3 +292,30 @@ func TestPermanentEntryIsDeletedOnlyIfEveryMemberHasLostIt(t *testing.T) {
 		require.Equal(t, paxos.NotFound, l.atOnce(n.Name(), paxos.Request{Kind: paxos.Get, Key: "k", WithoutValue: true}).Kind)
 	}
 }
+
+// The tie stands for the generation of an emptiable bucket.
+func TestDeleteTreatsTiedEntryAsPermanentOnRequest(t *testing.T) {
+	l := newValueLab(t, noCache, 3, "a", "b", "c")
+	generation := paxos.Tie{Kind: paxos.TieKey, Subject: "generation", Rev: l.store("generation", paxos.Mutable)}
+	deletion := paxos.Request{Kind: paxos.Delete, Key: "k", Rev: l.store("k", generation), WithoutValue: true, Permanent: true}
+	l.damage("k", "a", "b")
+	l.Route = func(e paxos.Envelope) bool { return e.To.Name != "c" } // c is connected, but paused
+	result := l.op("a", deletion)
+	require.Equal(t, paxos.Damaged, result.Kind)
+	require.False(t, result.Sent)
+
+	l.Route = nil
+	result = l.op("a", deletion)
+	require.Equal(t, paxos.Found, result.Kind)
+	require.False(t, result.Mine)
+	l.Run(120_000)
+	l.requireIntact("k", "a", "b", "c")
+
+	l.damage("k", "a", "b", "c")
+	require.True(t, l.op("a", deletion).Mine)
+
+	deletion.Key, deletion.Rev = "emptied", l.store("emptied", generation)
+	l.damage("emptied", "a", "b", "c")
+	localAcceptor{l.Nodes["a"].Node}.Gone(generation)
+	require.Equal(t, paxos.NotFound, l.op("a", deletion).Kind, "an ended tie still erases the entry")
+}

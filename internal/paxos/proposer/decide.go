@@ -68,7 +68,7 @@ func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 		return v.finish(cur, unreleased(r, cur))
 	case v.erasable, r.Kind == paxos.Release && len(cur.Ties) > 0:
 		return decideErasable(r, b, v)
-	case r.Swaps() && cur.Rev == r.Rev && len(cur.Ties) > 0:
+	case r.Swaps() && cur.Rev == r.Rev && !isPermanentFor(r, cur):
 		d := decideSwap(r, b, cur)
 		if d.propose.Tombstone {
 			d.propose.Value = retainedValue(r, v)

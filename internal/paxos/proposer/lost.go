@@ -96,8 +96,11 @@ func (p *Proposer) continueWithoutValue(o *op, cur *paxos.Entry, out *paxos.Outp
 // keepsPermanent reports whether o is a delete of the permanent entry cur, and d refuses it. That
 // is right only if the value of cur is not lost.
 func (o *op) keepsPermanent(cur *paxos.Entry, d decision) bool {
-	return o.req.Kind == paxos.Delete && cur.Rev == o.req.Rev && len(cur.Ties) == 0 && !d.result.Mine
+	return o.req.Kind == paxos.Delete && cur.Rev == o.req.Rev && isPermanentFor(&o.req, cur) && d.result.Kind != paxos.NotFound
 }
+
+// isPermanentFor reports whether r must treat the live entry that it names as permanent.
+func isPermanentFor(r *paxos.Request, e *paxos.Entry) bool { return len(e.Ties) == 0 || r.Permanent }
 
 // maxReaccepts is the number of running Reaccept operations from which MayReaccept is false.
 const maxReaccepts = 32
