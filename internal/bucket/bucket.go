@@ -152,7 +152,7 @@ func (s *Store) bucketNamed(name string) *Bucket {
 func (s *Store) newBucket(name string) *Bucket {
 	b := &Bucket{store: s, name: name, prefix: string(makeKey(name, nil)), registering: semaphore.NewWeighted(1)}
 	b.pauseKey = b.ownKey(pauseKey)
-	b.scope = driver.Scope{Check: b.errIfGone, Cache: func(l paxos.Learned) { b.cache.Add(l) }, Damaged: errDamaged}
+	b.scope = driver.Scope{Check: b.errIfGone, Cache: func(l paxos.Learned) { b.cache.Add(l) }, Damaged: errDamagedResult}
 	b.cache.MaxBytes = func() int { return s.Driver.Limits().Learned }
 	b.cache.Long = &s.longEntries
 	return b

@@ -25,10 +25,17 @@ type DamagedError struct {
 	Count int
 	// Entry is the lost entry of the first key. It may not be chosen.
 	Entry *paxos.Entry
+	// olderNode is as in paxos.Result.
+	olderNode string
 }
 
 // errDamaged returns the error for the lost entry of a key.
 func errDamaged(key paxos.Key, lost *paxos.Entry) error { return new(DamagedError).With(key, lost) }
+
+// errDamagedResult returns the error for a result of the kind paxos.Damaged.
+func errDamagedResult(key paxos.Key, r paxos.Result) error {
+	return (&DamagedError{olderNode: r.OlderNode}).With(key, r.Entry)
+}
 
 // With adds a key to e, which may be nil, and returns the result.
 func (e *DamagedError) With(key paxos.Key, lost *paxos.Entry) *DamagedError {
@@ -67,6 +74,11 @@ func (e *DamagedError) Error() string {
 	place := "among the store's internal keys"
 	if name := BucketNameOf(e.Keys[0]); name != "" {
 		place = fmt.Sprintf("in the bucket %q", name)
+	}
+	if e.olderNode != "" {
+		return fmt.Sprintf("%v: cannot delete %s %s: it is permanent, and the node %s, which runs an older release or has just connected, "+
+			"may have its lost value in a cache; upgrade that node, or stop it and restart it after the delete",
+			status.ErrDamaged, names[0], place, e.olderNode)
 	}
 	return fmt.Sprintf("%v: no reachable node has an intact copy of the %s %s; start the members that are down, or else %s; "+
 		"see docs/operating/disk-failure.md", status.ErrDamaged, what, place, remedy)

@@ -282,7 +282,7 @@ func (b *batch) collectResults() {
 			b.completions = append(b.completions, completion{call: c, reason: b.driver.refuse()})
 		case r.Kind == paxos.Damaged:
 			c.sent = r.Sent
-			b.completions = append(b.completions, completion{call: c, reason: c.scope.Damaged(c.request.Key, r.Entry)})
+			b.completions = append(b.completions, completion{call: c, reason: c.scope.Damaged(c.request.Key, r)})
 		default:
 			b.completions = append(b.completions, completion{call: c, result: r})
 		}

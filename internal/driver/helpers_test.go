@@ -31,7 +31,7 @@ func (noBuckets) IsGeneration(tie paxos.Tie) bool              { return tie.Kind
 
 // openScope accepts every call.
 var openScope = &Scope{Check: func() error { return nil }, Cache: func(paxos.Learned) {},
-	Damaged: func(paxos.Key, *paxos.Entry) error { return status.ErrDamaged }}
+	Damaged: func(paxos.Key, paxos.Result) error { return status.ErrDamaged }}
 
 // unattached returns the driver of a fake node, before Attach.
 func unattached(n *drivertest.Node) *Driver { return New(n, n.Called, noBuckets{}) }

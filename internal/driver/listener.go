@@ -38,6 +38,6 @@ type Scope struct {
 	Check func() error
 	// Cache receives a permanent entry that a call has found on this node without a round.
 	Cache func(paxos.Learned)
-	// Damaged returns the error of a call that needs the value of a lost entry.
-	Damaged func(key paxos.Key, lost *paxos.Entry) error
+	// Damaged returns the error of a call whose result is of the kind paxos.Damaged.
+	Damaged func(paxos.Key, paxos.Result) error
 }

@@ -133,6 +133,9 @@ type Result struct {
 	// Sent is set for Expired and Damaged if the operation has sent a change, which may still take
 	// effect.
 	Sent bool
+	// OlderNode is set for Damaged if a connected node prevents the Delete of a permanent entry,
+	// because it is not known to have CapDamage.
+	OlderNode string
 	// Findings is the result of a SurveyKeys, or nil if no quorum has served it.
 	Findings *Findings
 }

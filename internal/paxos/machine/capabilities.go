@@ -14,6 +14,17 @@ func (n *Node) SetLastCapabilities(name string, names []paxos.Capability) {
 	n.Member.SetLastCapabilities(name, names)
 }
 
+// findOlderNode returns the name of a connected node that lacks a capability or has yet to report
+// its capabilities, or "".
+func (n *Node) findOlderNode(c paxos.Capability) string {
+	for _, node := range n.Member.Nodes() {
+		if n.Member.Supports(node.Name, c) != paxos.IsSupported {
+			return node.Name
+		}
+	}
+	return ""
+}
+
 // LastCapabilities returns the capabilities that a node is last known to have had, even if it is
 // disconnected. The caller must not modify them.
 func (v View) LastCapabilities(name string) (names []paxos.Capability, known bool) {

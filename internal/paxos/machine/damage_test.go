@@ -319,3 +319,33 @@ func TestDeleteTreatsTiedEntryAsPermanentOnRequest(t *testing.T) {
 	localAcceptor{l.Nodes["a"].Node}.Gone(generation)
 	require.Equal(t, paxos.NotFound, l.op("a", deletion).Kind, "an ended tie still erases the entry")
 }
+
+// No member asks such a spare for the value, which it may return from its read cache for ever.
+func TestPermanentEntryIsNotDeletedWhileOlderNodeIsConnected(t *testing.T) {
+	for _, spare := range []string{"older", "unreported"} {
+		t.Run(spare, func(t *testing.T) {
+			l := newValueLab(t, noCache, 3, "a", "b", "c")
+			l.withoutDamage, l.unreported = "older", "unreported"
+			l.add(spare)
+			deletion := func(key paxos.Key, ties ...paxos.Tie) paxos.Request {
+				rev := l.store(key, ties...)
+				l.damage(key, "a", "b", "c")
+				return paxos.Request{Kind: paxos.Delete, Key: key, Rev: rev, WithoutValue: true}
+			}
+			permanent := deletion("k")
+			result := l.op("a", permanent)
+			require.Equal(t, paxos.Damaged, result.Kind)
+			require.Equal(t, spare, result.OlderNode)
+			require.False(t, result.Sent)
+			require.Empty(t, l.op("a", getRequest("k")).OlderNode)
+
+			require.True(t, l.op("a", deletion("deleted", paxos.Mutable)).Mine)
+			swap := deletion("swapped", paxos.Mutable)
+			swap.Kind, swap.Value = paxos.Swap, "v"
+			require.True(t, l.op("a", swap).Mine)
+
+			l.Stop(spare)
+			require.True(t, l.op("a", permanent).Mine)
+		})
+	}
+}

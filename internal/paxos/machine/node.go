@@ -112,6 +112,7 @@ func (n *Node) startProposer(id paxos.NodeID) {
 	n.proposer.FollowSurveySupport(n.servesSurveys)
 	n.proposer.FollowHeadroom(n.Member.Headroom())
 	n.proposer.FollowStubSupport(n.servesStubs)
+	n.proposer.FollowOlderNodes(n.findOlderNode)
 	n.proposer.FollowLockTurns(func(key paxos.Key) bool { return n.observer != nil && n.observer.HasTurn(key) })
 	// The fast path needs a quorum. Without one, an ordinary round fails before it proposes
 	// anything, so the caller gets a definite result.

@@ -24,6 +24,9 @@ type valueLab struct {
 	hung  []func()
 	// older is a node without paxos.CapStubs.
 	older string
+	// withoutDamage is a node without paxos.CapDamage, and unreported one whose capabilities never
+	// arrive.
+	withoutDamage, unreported string
 }
 
 // noCache is a cache size that fits no value.
@@ -69,9 +72,10 @@ func (l *valueLab) drive(n *labNode, out *paxos.Output) {
 		}
 	}
 	for _, peer := range l.All() {
-		if incarnation, needs := n.Member.NeedsCapabilities(peer.Name()); needs {
+		if incarnation, needs := n.Member.NeedsCapabilities(peer.Name()); needs && peer.Name() != l.unreported {
 			names := slices.DeleteFunc(paxos.Supported(), func(c paxos.Capability) bool {
-				return c == paxos.CapMarks || c == paxos.CapStubs && peer.Name() == l.older
+				return c == paxos.CapMarks || c == paxos.CapStubs && peer.Name() == l.older ||
+					c == paxos.CapDamage && peer.Name() == l.withoutDamage
 			})
 			l.Input(n, func(out *paxos.Output) { n.SetCapabilities(l.Now, peer.Name(), incarnation, names, out) })
 		}

@@ -23,7 +23,8 @@ type view struct {
 	known bool
 	// erasable reports that cur is live, and that one of its ties is gone or suspected by a quorum.
 	erasable bool
-	// isLostByAll reports that cur is lost, and that every member has promised without its value.
+	// isLostByAll reports that cur is lost, that every member has promised without its value, and
+	// that no older node is connected, which may have it in a cache.
 	isLostByAll bool
 	// suspects is the number of members that suspect a tie of cur.
 	suspects int

@@ -172,7 +172,7 @@ func (p *Proposer) view(o *op) view {
 	}
 	if v.cur.Entry.IsLost() {
 		v.cur.Entry = o.recoverValue(v.cur.Entry)
-		v.isLostByAll = v.cur.Entry.IsLost() && o.needsValue && o.promises.Count() == len(p.members)
+		v.isLostByAll = v.cur.Entry.IsLost() && o.needsValue && o.promises.Count() == len(p.members) && p.olderNode() == ""
 	}
 	quorum, fresh := p.cfg.Quorum(), max(p.monotonic-o.opened, p.now-o.openedAt) <= p.suspicion
 	own, gone := 0, false

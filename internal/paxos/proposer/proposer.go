@@ -67,6 +67,8 @@ type Proposer struct {
 	// servesStubs is set by FollowStubSupport. inlineBytes is as in paxos.Timing.
 	servesStubs func(member string) bool
 	inlineBytes int
+	// findOlderNode is set by FollowOlderNodes.
+	findOlderNode func(paxos.Capability) string
 	// allowsProvisional is set by AllowProvisional.
 	allowsProvisional bool
 	// local is nil until Join is called.

@@ -4,10 +4,13 @@ package damaged
 
 import (
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/release"
@@ -71,5 +74,34 @@ func TestLostKeyIsNeverAbsentForRelease(t *testing.T) {
 		c.write(putLine, key, long.bytes)
 		c.scrub()
 		c.requireKeys()
+	})
+}
+
+// A spare of release 0.6 may have the value in its read cache, and would return it for ever.
+func TestLostPermanentKeyIsNotDeletedWhileReleaseIsConnected(t *testing.T) {
+	release.EachOf(t, []release.Version{release.V06}, func(t *testing.T, r release.Release) {
+		c := startWithKeys(t, 1, 3)
+		lostPermanent, lostMutable := c.of(permanent)[0], c.of(long)[0]
+		c.lose(lostPermanent, lostMutable)
+		c.programs[4] = r.Program
+		c.start(4)
+		expect.Eventually(t, "node 1 knows the spare", func() (bool, any) {
+			peers := c.report(1).Peers
+			return slices.ContainsFunc(peers, func(p status.Peer) bool { return p.Node == c.Name(4) && p.Connected && p.Store }), peers
+		})
+
+		// An error may first name a restarted member that has yet to report its capabilities.
+		expect.Eventually(t, "the error names the spare", func() (bool, any) {
+			got := c.send(1, "DELETE /v1/kv/"+lostPermanent+"?timeout=50s", "", http.StatusUnprocessableEntity)
+			require.True(t, hasReason(got, "damaged"), "the delete returns %q", got)
+			return strings.Contains(got, "the node "+c.Name(4)), got
+		})
+		c.delete(lostMutable)
+
+		c.kill(4)
+		expect.Eventually(t, "the delete succeeds", func() (bool, any) {
+			got, err := c.nodes[1].web.Send(expect.Timeout, "DELETE /v1/kv/"+lostPermanent, "")
+			return err == nil, got
+		})
 	})
 }
