@@ -50,6 +50,9 @@ type Request struct {
 	Ties  []Tie
 	// ReplacesTies makes a Swap with only a deadline drop the other ties.
 	ReplacesTies bool
+	// Permanent makes a Delete treat its entry as permanent although it has ties, so that it
+	// succeeds only if every member has lost the value.
+	Permanent bool
 	// Relayable reports that no lost connection can end any of the ties, not even through a tied
 	// key.
 	Relayable bool
@@ -130,6 +133,9 @@ type Result struct {
 	// Sent is set for Expired and Damaged if the operation has sent a change, which may still take
 	// effect.
 	Sent bool
+	// OlderNode is set for Damaged if a connected node prevents the Delete of a permanent entry,
+	// because it is not known to have CapDamage.
+	OlderNode string
 	// Findings is the result of a SurveyKeys, or nil if no quorum has served it.
 	Findings *Findings
 }

@@ -23,7 +23,8 @@ type view struct {
 	known bool
 	// erasable reports that cur is live, and that one of its ties is gone or suspected by a quorum.
 	erasable bool
-	// isLostByAll reports that cur is lost, and that every member has promised without its value.
+	// isLostByAll reports that cur is lost, that every member has promised without its value, and
+	// that no older node is connected, which may have it in a cache.
 	isLostByAll bool
 	// suspects is the number of members that suspect a tie of cur.
 	suspects int
@@ -68,7 +69,7 @@ func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 		return v.finish(cur, unreleased(r, cur))
 	case v.erasable, r.Kind == paxos.Release && len(cur.Ties) > 0:
 		return decideErasable(r, b, v)
-	case r.Swaps() && cur.Rev == r.Rev && len(cur.Ties) > 0:
+	case r.Swaps() && cur.Rev == r.Rev && !isPermanentFor(r, cur):
 		d := decideSwap(r, b, cur)
 		if d.propose.Tombstone {
 			d.propose.Value = retainedValue(r, v)
