@@ -363,7 +363,9 @@ func TestIdleLogProtectsItsLastCommitOnce(t *testing.T) {
 	require.False(t, b.NeedsReclaim(), "the log is not idle yet")
 	require.True(t, b.NeedsReclaim())
 	b.reclaim()
-	require.False(t, b.NeedsReclaim() || b.NeedsReclaim())
+	for range 2 { // only a second check can find the log idle
+		require.False(t, b.NeedsReclaim())
+	}
 	require.Equal(t, b.want.batches, b.Batches())
 	b.fs.ZeroSector(b.tail().path, last.from)
 	require.True(t, b.copy().isRefused("a zeroed sector in the last batch"))
