@@ -27,7 +27,7 @@ func TestRequestsPageMatchesCluster(t *testing.T) {
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
-		c := cluster.New(t, cluster.Setup{EPMD: true})
+		c := cluster.New(t, cluster.Setup{EPMD: true, Disk: t.TempDir()}) // for scrub
 		var nodes []*cluster.Node
 		for number := 1; number <= 3; number++ {
 			nodes = append(nodes, c.StartNode(number, func(c *agent.Config) { c.Emptiable = []string{"jobs"} }))
@@ -182,9 +182,10 @@ var errorCauses = map[string]string{
 	"expired":       `Call('Proposer', {put, {free, Key}, Value, [{window, {1, 2}}]})`,
 }
 
-// needsFault lists the errors and events that only a race or a further failed node causes. The
-// tests of names, retries and watches cover them.
-var needsFault = []string{"unregistered", "nodedown", "undecidable", "{missed, Key}", "missed"}
+// needsFault lists the errors and events that only a race, a further failed node or damaged disks
+// cause. The tests of names, retries, watches and lost values cover them.
+var needsFault = []string{"unregistered", "nodedown", "undecidable", "{missed, Key}", "missed",
+	"{damaged, Text}", "{lost, Key, Rev, {damaged, Text}}"}
 
 func (p requestsPage) checkErrors() {
 	for _, row := range p.rows("Errors") {
@@ -212,7 +213,7 @@ func (p requestsPage) checkEvents(nodes []*cluster.Node) {
 	// await receives each documented form of an event.
 	await := func(name string) {
 		unseen = slices.DeleteFunc(unseen, func(event string) bool {
-			if erlangAtom.FindString(event) != name {
+			if erlangAtom.FindString(event) != name || slices.Contains(needsFault, event) {
 				return false
 			}
 			require.Equal(p.t, "matches", p.erlang.Eval("(fun() -> receive %s -> matches after 30000 -> process_info(self(), messages) end end)()",
