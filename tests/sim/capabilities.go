@@ -52,11 +52,14 @@ func (h *host) capabilities() (names []paxos.Capability) {
 
 func (h *host) hasMarks() bool { return h.w.opt.Marks && !h.released }
 
-// learnCapabilities gives l the capabilities of a connected node. A node that has none does not
-// request them.
+// learnCapabilities gives l the capabilities of a connected node. A node that has none stands for a
+// release that uses no extension, so it learns that its peers have none either.
 func (l *incarnation) learnCapabilities(h *host) {
-	if incarnation, needs := l.n.Member.NeedsCapabilities(h.name); needs && l.capabilities() != nil {
-		names := h.capabilities()
+	if incarnation, needs := l.n.Member.NeedsCapabilities(h.name); needs {
+		var names []paxos.Capability
+		if l.capabilities() != nil {
+			names = h.capabilities()
+		}
 		if !l.repairs() { // it would use what an older release does not know
 			names = slices.DeleteFunc(names, func(c paxos.Capability) bool { return c == paxos.CapRepair })
 		}
