@@ -31,6 +31,10 @@ func (c *clusterFiles) readWatch(ctx context.Context, name string, visit func(pa
 	}
 	found := isRoot(name)
 	for e := range events {
+		// This is Event.Err, which the store that go.mod requires does not have.
+		if damaged, isError := e.Value.(error); isError {
+			return damaged
+		}
 		switch {
 		case e.Kind == paxoskv.Chosen:
 			found = true
@@ -41,8 +45,6 @@ func (c *clusterFiles) readWatch(ctx context.Context, name string, visit func(pa
 			return nil
 		case e.Kind == paxoskv.Current:
 			return paxoskv.ErrNotFound
-		case e.Kind == paxoskv.Damaged:
-			return e.Err()
 		}
 	}
 	return cmp.Or(context.Cause(ctx), paxoskv.ErrClosed)

@@ -5,7 +5,9 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
+	"log/slog"
 	"math/big"
 	"net/http/httptest"
 	"regexp"
@@ -20,7 +22,10 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/adapters/certmagickv"
+	"github.com/paxoskv/paxoskv/app"
+	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
+	"github.com/paxoskv/paxoskv/tests/support/badvalue"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
@@ -82,4 +87,23 @@ func TestUnusedStorageEndsItsWatch(t *testing.T) {
 		runtime.GC()
 		return runtime.NumGoroutine() < before+storages/2
 	})
+}
+
+func TestListNamesLostFile(t *testing.T) {
+	dir, ctx := t.TempDir(), apptest.Context(t)
+	o := app.Options{DataDir: dir, Limits: paxoskv.Limits{Cache: 1}, Logger: slog.New(slog.DiscardHandler)}
+	storage := certmagickv.New(apptest.ClusterWith(t, 3, paxoskvtest.Options{Store: o}).Store(0))
+	require.NoError(t, storage.Store(ctx, "sites/lost", []byte(badvalue.Named("lost"))))
+	require.NoError(t, storage.Store(ctx, "accounts/intact", []byte("key")))
+	badvalue.Lose(t, "lost", dir, func() bool {
+		_, err := storage.Load(ctx, "sites/lost")
+		return errors.Is(err, paxoskv.ErrDamaged)
+	})
+
+	_, err := storage.List(ctx, "sites", true)
+	require.ErrorIs(t, err, paxoskv.ErrDamaged)
+	require.ErrorContains(t, err, `<<"sites">>,<<"lost">>`)
+	names, err := storage.List(ctx, "accounts", true)
+	require.NoError(t, err)
+	require.Equal(t, []string{"accounts/intact"}, names)
 }
