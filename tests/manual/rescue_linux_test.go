@@ -13,40 +13,57 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// The documented loop copies a removed directory from its running node, and the copy starts with
-// all keys.
-func TestRemovedFilesAreRescued(t *testing.T) {
-	t.Parallel()
-	const spare = "paxoskv.db.spare-00000001"
+// rescue removes the directory of a running node, copies it with the documented loop, kills the
+// node, and makes the copy its directory.
+func rescue(t *testing.T, node *cluster.Shell, dir string) {
+	t.Helper()
 	all := blocks(t, "sh")
 	i := slices.IndexFunc(all, func(b block) bool {
 		return b.page == "docs/operating/no-quorum.md" && strings.Contains(b.code, "/proc/PID/fd")
 	})
 	require.NotEqual(t, -1, i, "the page has no such loop")
+	require.NoError(t, os.RemoveAll(dir))
+
+	loop := exec.Command("sh", "-c", strings.ReplaceAll(all[i].code, "PID", strconv.Itoa(node.Cmd.Process.Pid)))
+	loop.Dir = t.TempDir()
+	out, err := loop.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	node.Kill()
+	require.NoError(t, os.Rename(filepath.Join(loop.Dir, "rescued"), dir))
+}
+
+func TestRemovedFilesAreRescued(t *testing.T) {
+	t.Parallel()
 	for name, parent := range map[string]string{"plain path": "data", "path with a file's name": "my paxoskv.db.d"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := cluster.New(t, cluster.Setup{Size: 1, Disk: filepath.Join(t.TempDir(), parent)})
+			spare := filepath.Join(c.Disk(1), "paxoskv.db.spare-00000001")
 			node := c.StartShell(1)
 			node.Expect("put key 1", "{ok,1}")
 			expect.Eventually(t, "the node has a spare file", func() bool {
-				_, err := os.Stat(filepath.Join(c.Disk(1), spare))
+				_, err := os.Stat(spare)
 				return err == nil
 			})
-			require.NoError(t, os.RemoveAll(c.Disk(1)))
 
-			loop := exec.Command("sh", "-c", strings.ReplaceAll(all[i].code, "PID", strconv.Itoa(node.Cmd.Process.Pid)))
-			loop.Dir = t.TempDir()
-			out, err := loop.CombinedOutput()
-			require.NoError(t, err, "%s", out)
-			node.Kill()
-
-			rescued := filepath.Join(loop.Dir, "rescued")
-			require.FileExists(t, filepath.Join(rescued, spare), "under another name it may overwrite a file")
-			require.NoError(t, os.Rename(rescued, c.Disk(1)))
+			rescue(t, node, c.Disk(1))
+			require.FileExists(t, spare, "under another name it may overwrite a file")
 			node.Restart().Expect("get key", "{ok,1}")
 		})
 	}
+}
+
+// A node of release 0.6 has its latest writes in journals, which have other names.
+func TestRemovedFilesOfReleaseAreRescued(t *testing.T) {
+	release.EachOf(t, []release.Version{release.V06}, func(t *testing.T, r release.Release) {
+		c := cluster.New(t, cluster.Setup{Size: 1, Disk: t.TempDir()})
+		node := c.StartProgram(r.Program, 1)
+		node.Expect("put key 1", "{ok,1}")
+
+		rescue(t, node, c.Disk(1))
+		c.StartShell(1).Expect("get key", "{ok,1}")
+	})
 }
