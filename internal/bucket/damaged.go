@@ -66,7 +66,7 @@ func (e *DamagedError) Error() string {
 	case isEntity:
 		remedy = "restore or delete the entity"
 	case isPermanent(e.Entry):
-		remedy = "delete the key, which is permanent, and then restore or put it"
+		remedy = "delete the key, which is permanent, while all members run, and then restore or put it"
 	}
 	if more := e.Count - len(e.Keys); more > 0 {
 		what += fmt.Sprintf(" and %d more keys", more)
@@ -77,7 +77,7 @@ func (e *DamagedError) Error() string {
 	}
 	if e.olderNode != "" {
 		return fmt.Sprintf("%v: cannot delete %s %s: it is permanent, and the node %s, which runs an older release or has just connected, "+
-			"may have its lost value in a cache; upgrade that node, or stop it and restart it after the delete",
+			"may have its lost value in a cache; upgrade that node, or, unless it is a member, stop it for the delete",
 			status.ErrDamaged, names[0], place, e.olderNode)
 	}
 	return fmt.Sprintf("%v: no reachable node has an intact copy of the %s %s; start all nodes that are down, or else %s; "+

@@ -35,7 +35,9 @@ func checkLostValues(d *diagnosis) {
 			keys = append(keys, fmt.Sprint(more, " more"))
 		}
 		// No report shows a replaced member or a standby that is down, but it may have the values.
-		advice := "Start all nodes that are down, including replaced members and standbys"
+		// Release 0.6 discards the records of a replaced member as soon as it returns.
+		advice := "Start all nodes that are down, including replaced members and standbys. " +
+			"Upgrade them first, because an older release may discard the last copy"
 		if absent := d.absentMembers(c); len(absent) > 0 {
 			advice += ". " + d.recoveryAdvice(absent)
 		}

@@ -85,7 +85,7 @@ var cases = map[string]struct {
 	"repairs are pending": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Damage.Unrepaired = 2 },
 		[]string{"warning: | node2@h has 2 unrepaired records | restart no other member"}},
 	"values are lost": {3, 3, func(f *doctor.Facts) { loseValues(f, 1, 5, "b", "a\n"); loseValues(f, 2, 1, "b") },
-		[]string{`critical: | 5 values | node1@h and node2@h | a\x{A}, b and 3 more | Start all nodes that are down, including replaced members and standbys | restore | delete | Lost values`}},
+		[]string{`critical: | 5 values | node1@h and node2@h | a\x{A}, b and 3 more | Start all nodes that are down, including replaced members and standbys | Upgrade them first | restore | delete | Lost values`}},
 	"a value is lost while a member is down": {3, 3, func(f *doctor.Facts) { loseValues(f, 1, 1, "a"); gone(f, 3, doctor.Refused) },
 		[]string{"critical: | 1 value that is | Start all nodes that are down | Start node3@h | restore", "warning: node3@h | not running"}},
 	"a spare has lost a value": {4, 3, func(f *doctor.Facts) { loseValues(f, 4, 1, "a") },
