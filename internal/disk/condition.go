@@ -71,7 +71,7 @@ func (r *conditionRecord) change(f func(*savedCondition)) {
 	r.isChanged = true
 }
 
-// addFinding counts a damaged place for the running scrub, whoever has found it.
+// addFinding counts a damaged place for the running scrub, also if a read has found it.
 func (r *conditionRecord) addFinding(now time.Time) {
 	r.change(func(c *savedCondition) {
 		if !c.Running.Began.IsZero() {

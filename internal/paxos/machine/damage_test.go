@@ -320,7 +320,7 @@ func TestDeleteTreatsTiedEntryAsPermanentOnRequest(t *testing.T) {
 	require.Equal(t, paxos.NotFound, l.op("a", deletion).Kind, "an ended tie still erases the entry")
 }
 
-// No member asks such a spare for the value, which it may return from its read cache for ever.
+// No member asks such a spare for the value, which it may return from its read cache forever.
 func TestPermanentEntryIsNotDeletedWhileOlderNodeIsConnected(t *testing.T) {
 	for _, spare := range []string{"older", "unreported"} {
 		t.Run(spare, func(t *testing.T) {

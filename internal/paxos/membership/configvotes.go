@@ -7,7 +7,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 func (m *Member) configAcceptorFor(env paxos.Envelope, recovery bool, former paxos.ClusterID) *paxos.ConfigAcceptor {
 	switch {
 	case m.suspended(m.self):
-	case m.HasLostState(): // even without a seat
+	case m.HasLostState(): // even as a spare
 	case m.departure == paxos.Left: // a handover must not count on this member
 	case m.awaitsCluster():
 	case env.Cluster == 0 && env.Epoch == 0:

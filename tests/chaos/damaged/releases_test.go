@@ -77,7 +77,7 @@ func TestLostKeyIsNeverAbsentForRelease(t *testing.T) {
 	})
 }
 
-// A spare of release 0.6 may have the value in its read cache, and would return it for ever.
+// A spare of release 0.6 may have the value in its read cache, and would return it forever.
 func TestLostPermanentKeyIsNotDeletedWhileReleaseIsConnected(t *testing.T) {
 	release.EachOf(t, []release.Version{release.V06}, func(t *testing.T, r release.Release) {
 		c := startWithKeys(t, 1, 3)
