@@ -96,7 +96,7 @@ func (l *incarnation) checkReadsAhead(hadBacklog bool, out *paxos.Output) {
 			}
 		case paxos.ConfigPromise, paxos.ConfigAccepted:
 			if l.disk != nil {
-				l.w.fail("a vote before its write", "%s sends %s", l.id, showBody(l.w, e))
+				l.w.fail("a vote before its write", "%s sends a %T", l.id, e.Body)
 			}
 		}
 	}
