@@ -150,14 +150,24 @@ func (s Store) Check(ctx context.Context, t Ticket, ended Ended) (Stored, Outcom
 func (s Store) timeLeft(ctx context.Context, m *entitykey.Message) time.Duration {
 	if m.IsTimer {
 		reached, _, _ := s.Bucket.Store().Driver.Clocks.Bounds(ctx) // it is zero after an error
-		if left := time.UnixMilli(m.At).Sub(reached); left > 0 {
-			return min(left+time.Millisecond, maxTimerDelay)
+		if delay := timerDelay(m.At, reached); delay > 0 {
+			return delay
 		}
 	}
 	if m.Failures == 0 {
 		return 0
 	}
 	return min(time.UnixMilli(m.RetryAt).Sub(s.now()), maxDelay)
+}
+
+// timerDelay returns 0 if the clocks of a quorum have reached the time of a timer, and otherwise
+// when to check that again. reached is zero if too few members have reported their clocks.
+func timerDelay(at int64, reached time.Time) time.Duration {
+	left := time.UnixMilli(at).Sub(reached) // it saturates, so it is limited before the addition
+	if left <= 0 {
+		return 0
+	}
+	return min(left, maxTimerDelay-time.Millisecond) + time.Millisecond
 }
 
 // predecessors includes all earlier messages of the sequence, because the previous one may have
