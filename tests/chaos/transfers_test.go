@@ -43,7 +43,10 @@ func (w *world) loadTransfers() {
 			}
 			return out, nil
 		},
-		Clocks: transfers.Clocks{Lead: w.boundByRecord(w.quorumLead), Lag: w.boundByRecord(w.quorumLag)},
+		Clocks: transfers.Clocks{
+			Lead: w.boundByRecord(w.quorumLead), Lag: w.boundByRecord(w.quorumLag),
+			HasOldHosts: func(at time.Time) bool { return at.Before(w.upgradedAt) },
+		},
 		SkipTo: func(due time.Time) {
 			if time.Until(due) > skipped {
 				skipped = time.Until(due)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -43,6 +44,7 @@ func (w *world) upgradeAll() {
 // machine is isolated meanwhile, so that the other members cannot repair a loss before its check.
 func (w *world) upgrade(h *host) {
 	restart := w.kill("kill", []*host{h})
+	w.upgradedAt = time.Now()
 	reconnect := w.disturbPaths("isolate", func(from, to int) bool { return from == h.index || to == h.index }, lan.Path{Cut: true})
 	h.program = ""
 	before := w.readVotes(h)

@@ -66,6 +66,8 @@ type world struct {
 	dataNodes       []preload.Node
 	filler          filler
 	exposed         exposure
+	// upgradedAt is when the last node of release 0.6 was killed, or zero in a run without one.
+	upgradedAt time.Time
 
 	mu    sync.Mutex
 	hosts []*host
