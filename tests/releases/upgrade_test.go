@@ -163,14 +163,17 @@ func (u *upgrading) runCommands(program string) {
 	}
 }
 
-// end looks for all that was put, and for lines in the logs that would alarm who upgrades. A node
-// with a disk says that it has no quorum, until it is connected.
+// harmlessLine matches what a node logs regardless of an upgrade. One with a disk has no quorum
+// until it is connected. Two concurrent doctors can draw the same random name, and one retries.
+var harmlessLine = regexp.MustCompile(`no quorum; missing members|"duplicate node name" name=client\d+@`)
+
+// end checks that no put is lost, and that the upgrade has caused no warning or error in the logs.
 func (u *upgrading) end() {
 	u.Putting.End()
 	u.Check(u.Nodes[1], u.Nodes[2], u.Nodes[3])
 	for _, s := range u.Nodes {
 		for line := range strings.Lines(s.Log()) {
-			if !strings.Contains(line, "no quorum; missing members") {
+			if !harmlessLine.MatchString(line) {
 				require.NotRegexp(u.T, "level=(WARN|ERROR)", line)
 			}
 		}
