@@ -75,18 +75,22 @@ func (e *Estimator) isReading() bool {
 // It returns both bounds or neither, and is called with mu held.
 func (e *Estimator) freshBounds(cfg *paxos.Config) quorumBounds {
 	now := time.Now()
-	isFresh := func(c *clock) bool { return c.isYounger(now, maxFreshAge) }
-	if b := e.bounds(cfg, now, isFresh); !b.earliest.IsZero() {
+	if b := e.boundsOfFreshSamples(cfg, now); !b.earliest.IsZero() {
 		return b
 	}
 	for _, seat := range cfg.Seats { // this node may reach the quorum only through a relay
-		if c := e.members[seat.Node.Name]; c != nil && isFresh(c) && c.knowsQuorum {
-			reported := c.estimate(now).Add(c.quorumAhead)
-			return quorumBounds{
-				earliest: reported.Add(-c.uncertainty - maxReportError),
-				latest:   reported.Add(c.uncertainty),
-			}
+		if c := e.members[seat.Node.Name]; c != nil && c.isYounger(now, maxFreshAge) && c.knowsQuorum {
+			return c.reportedBounds(now)
 		}
 	}
 	return quorumBounds{}
+}
+
+// reportedBounds extrapolates the time of a quorum that a member has reported, if it knowsQuorum.
+func (c *clock) reportedBounds(now time.Time) quorumBounds {
+	reported := c.estimate(now).Add(c.quorumAhead)
+	return quorumBounds{
+		earliest: reported.Add(-c.uncertainty - maxReportError),
+		latest:   reported.Add(c.uncertainty),
+	}
 }
