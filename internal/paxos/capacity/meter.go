@@ -153,6 +153,6 @@ func (m *Meter) Stores(c Change, isNeeded bool) bool {
 // several times the memory of a small entry, so a mass deletion could exhaust the memory.
 func (m *Meter) AwaitsCollection(c Change) bool {
 	return c.After.Tombstone && roomIn(&m.space, paxos.Memory, exhaustedAt) < 0 &&
-		m.usage.Tombstones > m.space.Gauges[paxos.Memory].Margin/2 &&
+		m.usage.Tombstones.heap() > m.space.Gauges[paxos.Memory].Margin/2 &&
 		recordBytes(c.Key, c.After) > recordBytes(c.Key, c.Before)
 }

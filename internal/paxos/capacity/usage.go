@@ -16,9 +16,10 @@ type Usage struct {
 	Stored, Keys int64
 	// Coordination is the part of Stored that locks, sessions and similar keys have.
 	Coordination int64
-	// Heap estimates the memory of the entries in bytes. Tombstones is the part that a collection
-	// frees.
-	Heap, Tombstones int64
+	// Heap estimates the memory of the entries in bytes.
+	Heap int64
+	// Tombstones is what a collection frees.
+	Tombstones Tombstones
 }
 
 // Replace accounts for a key whose entry changes. Either entry may be nil.
@@ -34,7 +35,7 @@ func (u *Usage) add(key paxos.Key, e *paxos.Entry, sign int64) {
 	record := sign * recordBytes(key, e)
 	u.Heap += record
 	if e.Tombstone {
-		u.Tombstones += record
+		u.Tombstones.add(key, e, sign)
 		return
 	}
 	stored := sign * paxos.StoredBytes(key, e)

@@ -146,3 +146,7 @@ func (m *Member) Stores(c capacity.Change) bool {
 	})
 	return m.space.meter.Stores(c, !othersSuffice)
 }
+
+// tombstonesNeedRoom reports whether the tombstones that await their collection take a significant
+// share of this node's room.
+func (m *Member) tombstonesNeedRoom() bool { return m.space.meter.IsBurdenedByTombstones() }

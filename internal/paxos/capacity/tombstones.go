@@ -1,0 +1,40 @@
+package capacity
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+const (
+	// burdenDivisor is the ratio of a node's room to the share of it that tombstones may take.
+	burdenDivisor = 8
+	// maxTombstones is the number of tombstones that burden any node, also one without limits.
+	maxTombstones = 100_000
+)
+
+// Tombstones is the size of the tombstones that await their collection.
+type Tombstones struct {
+	// Bytes is the length of their keys and retained values.
+	Count, Bytes int64
+}
+
+func (t *Tombstones) add(key paxos.Key, e *paxos.Entry, sign int64) {
+	t.Count += sign
+	t.Bytes += sign * int64(len(key)+len(e.Value))
+}
+
+// heap estimates the memory of the tombstones in bytes.
+func (t Tombstones) heap() int64 { return t.Count*tombstoneBytes + t.Bytes }
+
+// disk estimates the bytes of the tombstones on a disk.
+func (t Tombstones) disk() int64 { return t.Count*paxos.RecordOverhead + t.Bytes }
+
+// IsBurdenedByTombstones reports whether tombstones take more than an eighth of the room that the
+// disk or the memory would have without them, or exceed maxTombstones. They use no quota.
+func (m *Meter) IsBurdenedByTombstones() bool {
+	t, gauges := m.usage.Tombstones, &m.space.Gauges
+	return t.Count > maxTombstones || isBurden(&gauges[paxos.Disk], t.disk()) || isBurden(&gauges[paxos.Memory], t.heap())
+}
+
+// isBurden reports whether bytes, which are part of the use of a resource, exceed their share of
+// the room. Near the limit and beyond it, that room is the margin.
+func isBurden(g *paxos.Gauge, bytes int64) bool {
+	return g.Limit != 0 && bytes > max(g.Limit-max(g.Used-bytes, 0), g.Margin)/burdenDivisor
+}
