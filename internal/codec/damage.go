@@ -21,7 +21,7 @@ func (c *coder) damageMessage(b paxos.Body) paxos.Body {
 		c.head(79)
 		return result(c, &m)
 	}
-	return c.spaceMessage(b)
+	return c.vacancyMessage(b)
 }
 
 func (c *coder) valueRef(ref *paxos.ValueRef) {

@@ -2,7 +2,7 @@ package codec
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// spaceMessage continues damageMessage for the type of paxos.CapSpace.
+// spaceMessage continues vacancyMessage for the type of paxos.CapSpace.
 func (c *coder) spaceMessage(b paxos.Body) paxos.Body {
 	m, isSpace := b.(paxos.Space)
 	if !isSpace {

@@ -83,6 +83,8 @@ const (
 	// CapDamage is the messages ValueRequest, ValueReply, IntactRequest and Intact, and lost
 	// entries in any message. It implies CapStubs and CapRepair.
 	CapDamage Capability = "damage"
+	// CapVacate is the messages VacancyRequest and Dispensable. It implies CapRepair.
+	CapVacate Capability = "vacate"
 )
 
 // supported lists the capabilities of this version.
@@ -112,6 +114,7 @@ var supported = []Capability{
 	CapWatchAbsence,
 	CapRestore,
 	CapDamage,
+	CapVacate,
 }
 
 // Supported returns the capabilities of this version.
@@ -176,6 +179,8 @@ func Requires(b Body) Capability {
 		return CapDamage
 	case Space:
 		return CapSpace
+	case VacancyRequest, Dispensable:
+		return CapVacate
 	}
 	return ""
 }

@@ -73,7 +73,8 @@ func relayable(b paxos.Body) bool {
 	switch b.(type) {
 	case paxos.Hello, paxos.ConfigPrepare, paxos.ConfigPromise, paxos.ConfigNack, paxos.ConfigAccept, paxos.ConfigAccepted, paxos.MergeRequest, paxos.MergeState:
 		return false
-	case paxos.Links, paxos.Progress, paxos.Marks, paxos.Leave, paxos.LeaveReply, paxos.IntactRequest, paxos.Intact:
+	case paxos.Links, paxos.Progress, paxos.Marks, paxos.Leave, paxos.LeaveReply, paxos.IntactRequest, paxos.Intact,
+		paxos.VacancyRequest, paxos.Dispensable:
 		return false
 	case paxos.PrefixRequest, paxos.RangeRequest, paxos.Range, paxos.Survey, paxos.Surveyed,
 		paxos.CountRequest, paxos.Counted: // a relay may lack their capability

@@ -1,0 +1,17 @@
+package codec
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// vacancyMessage continues damageMessage for the types of paxos.CapVacate.
+func (c *coder) vacancyMessage(b paxos.Body) paxos.Body {
+	switch m := b.(type) {
+	case paxos.VacancyRequest:
+		c.head(58)
+		return result(c, &m)
+	case paxos.Dispensable:
+		c.head(59)
+		list(c, &m.Members, minIDBytes, (*coder).id)
+		return result(c, &m)
+	}
+	return c.spaceMessage(b)
+}
