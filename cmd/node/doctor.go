@@ -44,7 +44,9 @@ repaired since the node's start, and UNREPAIRED the others.
 
 The exit status is 0 if there are no findings, 1 if there are findings, and 2 if the cluster could not be
 examined. With --wait it is also 0 if no finding blocks a rolling restart; differing versions, for example, do not.
---wait has no time limit, and also waits until every member and standby has the writes that preceded the command.`
+--wait has no time limit, and also waits until every member and standby has the writes that preceded the command.
+A full node cannot obtain them while it has a lower limit than the others. Only that node can safely stop then, so --wait
+returns only if the command starts from that node.`
 
 func doctorCommand(s *session) *cobra.Command {
 	var d doctorOptions

@@ -12,6 +12,8 @@ func checkCopies(d *diagnosis) {
 			case r.Member() && !r.Voting:
 				d.add(Notice, "Restart no other member until it votes. "+ifStalled,
 					"%s is merging state from the other members (%d of %d slots) and does not vote yet", n.Name, r.Merged, r.ToMerge)
+			case r.LacksData() && d.isUndersized(c, n):
+				d.addUndersized(c, n)
 			case r.Member() && r.LacksData():
 				d.add(Notice, "It catches up automatically; restart no other member until then. "+ifStalled,
 					"%s votes, but is behind (%s), so some keys may lack a copy", n.Name, r.CopyProgress())

@@ -40,6 +40,8 @@ var cases = map[string]struct {
 		[]string{"warning: | node2@h | no space | 7 MiB | cannot vote | Full disk | !kernel"}},
 	"a spare has no room": {4, 3, func(f *doctor.Facts) { crowd(f, 4, "memory", true) },
 		[]string{"warning: | spare node4@h | no room | 100 B | GOMEMLIMIT"}},
+	"a member has a lower quota": {3, 3, func(f *doctor.Facts) { *f = *raised(2, 3, 3) },
+		[]string{"warning: | member node3@h is full", "warning: | node3@h is behind | less room | doctor --wait node3@h | !automatically"}},
 	"a seatless node needs no room": {4, 3, func(f *doctor.Facts) { crowd(f, 4, "disk", true).Role = status.RoleSeatless }, nil},
 	"a limit of a later version": {3, 3, func(f *doctor.Facts) { crowd(f, 1, "inodes", true) },
 		[]string{"warning: | node1@h is full | inodes | Add capacity"}},

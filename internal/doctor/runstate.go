@@ -80,22 +80,22 @@ func (d *diagnosis) restartAdvice(name string) string {
 func (d *diagnosis) isRedundant(name string) bool {
 	for _, c := range d.clusters {
 		l := c.latest
-		if _, seated := l.Seat(name); seated && (!c.quorum || d.countCopies(c, name) <= len(l.Seats)-quorumOf(l.Size)) {
+		if _, seated := l.Seat(name); seated && (!c.quorum || len(d.copies(c, name)) <= len(l.Seats)-quorumOf(l.Size)) {
 			return false
 		}
 	}
 	return len(d.clusters) > 0
 }
 
-// countCopies returns the number of members that vote and have the data, excluding the node named
+// copies returns the reports of the members that vote and have the data, excluding the node named
 // without.
-func (d *diagnosis) countCopies(c *cluster, without string) (n int) {
+func (d *diagnosis) copies(c *cluster, without string) (reports []*status.Report) {
 	for _, s := range c.latest.Seats {
 		if _, _, voting := d.seatState(c, s); voting && s.Node != without && !d.Node(s.Node).Report.LacksData() {
-			n++
+			reports = append(reports, d.Node(s.Node).Report)
 		}
 	}
-	return n
+	return reports
 }
 
 // countVoters returns the number of voting members.
