@@ -26,11 +26,16 @@ func (t Tombstones) heap() int64 { return t.Count*tombstoneBytes + t.Bytes }
 // disk estimates the bytes of the tombstones on a disk.
 func (t Tombstones) disk() int64 { return t.Count*paxos.RecordOverhead + t.Bytes }
 
-// IsBurdenedByTombstones reports whether tombstones take more than an eighth of the room that the
-// disk or the memory would have without them, or exceed maxTombstones. They use no quota.
+// IsBurdenedByTombstones reports whether tombstones threaten the room, or exceed maxTombstones.
 func (m *Meter) IsBurdenedByTombstones() bool {
+	return m.usage.Tombstones.Count > maxTombstones || m.TombstonesThreatenRoom()
+}
+
+// TombstonesThreatenRoom reports whether tombstones take more than an eighth of the room that the
+// disk or the memory would have without them. They use no quota.
+func (m *Meter) TombstonesThreatenRoom() bool {
 	t, gauges := m.usage.Tombstones, &m.space.Gauges
-	return t.Count > maxTombstones || isBurden(&gauges[paxos.Disk], t.disk()) || isBurden(&gauges[paxos.Memory], t.heap())
+	return isBurden(&gauges[paxos.Disk], t.disk()) || isBurden(&gauges[paxos.Memory], t.heap())
 }
 
 // isBurden reports whether bytes, which are part of the use of a resource, exceed their share of

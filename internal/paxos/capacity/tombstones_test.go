@@ -38,6 +38,7 @@ func TestTombstonesBurdenANodeFromAnEighthOfItsRoom(t *testing.T) {
 			}
 			require.False(t, change(c.tolerated, nil, tombstone))
 			require.True(t, change(c.burden-c.tolerated, nil, tombstone))
+			require.Equal(t, c.burden < 100_000, meter.TombstonesThreatenRoom())
 			require.False(t, change(c.burden, tombstone, nil))
 		})
 	}
