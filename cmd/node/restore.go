@@ -38,8 +38,10 @@ Permanent keys, locks, leases and keys that are not in the backup stay as they a
 With --prefix, only the keys that begin with that term are written, also with --overwrite. One that is tied to a key
 outside the prefix is restored only if the cluster has that entry.
 
-Nothing is put unless the whole file is valid and within the node's limits; the command needs room for it in TMPDIR. It
-accepts concatenated backups, a byte order mark, CRLF and UTF-16.
+Nothing is put unless the whole file is valid and within the node's limits. If the missing keys cannot fit into the quota
+or on the disks, nothing is put either: the error names the room that they need, and the exit status is 8.
+
+The command needs room for the file in TMPDIR. It accepts concatenated backups, a byte order mark, CRLF and UTF-16.
 
 With --bucket, a backup of one bucket is restored into BUCKET. From a backup of several, only BUCKET is restored.`
 

@@ -64,7 +64,7 @@ var statusesHelp = map[string]string{
 	"restore": noQuorumHelp + `: repeat the restore
   5  indeterminate: a key may have been restored; repeat the restore
   6  taken: some keys keep other or damaged values, or other ties, and are printed; or messages of entities were skipped
-  8  full: only some keys were restored; add capacity, and repeat the restore`,
+  8  full: no keys were restored, or only some; add capacity, and repeat the restore`,
 	"lock": noQuorumHelp + `, with --try
   6  the key was not acquired with --try, or within --wait` + fullHelp + damagedHelp + `
   126  COMMAND cannot be executed

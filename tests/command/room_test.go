@@ -54,3 +54,17 @@ func TestDoctorLetsMemberWithLowerQuotaRestart(t *testing.T) {
 	require.Zero(t, status)
 	require.Contains(t, out, finding)
 }
+
+func TestRestoreWritesNothingUnlessItFits(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	c := startWithQuotas(t, "200K")
+	refusal := cluster.OnFirst(t, c, 8, backupOfValues(30), "restore")
+	require.Regexp(t, `nothing was put: .* a quota of 200.0 KiB, and needs at least 304.\d KiB.*--limits stored=1M`, refusal)
+	require.Contains(t, cluster.OnFirst(t, c, 0, "", "backup"), `"keys":0`)
+
+	require.Contains(t, cluster.OnFirst(t, c, 0, backupOfValues(10), "restore"), "restored: 10,")
+	require.Contains(t, cluster.OnFirst(t, c, 8, backupOfValues(30), "restore"), "needs at least 304.")
+	require.Contains(t, cluster.OnFirst(t, c, 0, backupOfValues(20), "restore"), "restored: 20,", "the backup of a full cluster")
+	require.Contains(t, cluster.OnFirst(t, c, 0, backupOfValues(20), "restore", "--overwrite"), "restored: 20,")
+}

@@ -81,24 +81,15 @@ func (a *Archive) Describe(r *Record) string {
 
 // Repeated returns a record whose key occurs earlier in the same bucket, or nil.
 func (a *Archive) Repeated() (repeated *Record, _ error) {
-	type place struct {
-		bucket string
-		key    digest
-	}
-	suspects, err := a.repeatedHashes()
-	if err != nil || len(suspects) == 0 {
+	seen, err := a.NewSeenKeys()
+	if err != nil || len(seen.suspects) == 0 {
 		return nil, err
 	}
-	seen := make(map[place]bool)
 	for _, p := range a.Parts {
 		err := p.Each(func(r *Record) error {
-			if repeated != nil || !suspects[r.hash()] {
-				return nil
-			}
-			if seen[place{p.Bucket, r.id}] {
+			if repeated == nil && !seen.Add(p.Bucket, r) {
 				repeated = r
 			}
-			seen[place{p.Bucket, r.id}] = true
 			return nil
 		})
 		if err != nil || repeated != nil {
@@ -106,6 +97,33 @@ func (a *Archive) Repeated() (repeated *Record, _ error) {
 		}
 	}
 	return nil, nil
+}
+
+// SeenKeys detects the repetitions of keys. It stores only the keys that may occur more than once.
+type SeenKeys struct {
+	suspects map[uint64]bool
+	seen     map[bucketKey]bool
+}
+
+type bucketKey struct {
+	bucket string
+	key    digest
+}
+
+// NewSeenKeys returns an empty SeenKeys for the records of the backup.
+func (a *Archive) NewSeenKeys() (*SeenKeys, error) {
+	suspects, err := a.repeatedHashes()
+	return &SeenKeys{suspects: suspects, seen: make(map[bucketKey]bool)}, err
+}
+
+// Add reports whether no record with the same key in the same bucket was added before.
+func (s *SeenKeys) Add(bucket string, r *Record) (isFirst bool) {
+	key := bucketKey{bucket, r.id}
+	isFirst = !s.seen[key]
+	if s.suspects[r.hash()] {
+		s.seen[key] = true
+	}
+	return isFirst
 }
 
 // repeatedHashes returns the hashes that several records have. It takes eight bytes per record.
@@ -144,12 +162,9 @@ func abbreviate(text string) string {
 
 // Check returns an error if a put of the record into bucket would exceed the limits of a node.
 func (r *Record) Check(bucket string, limits driver.Limits) error {
-	ties, tiedBytes := len(r.Targets), 0
+	ties := len(r.Targets)
 	if r.Until != 0 {
 		ties++
-	}
-	for _, target := range r.Targets {
-		tiedBytes += 1 + len(bucket)/128 + len(bucket) + target.key.length // a stored key starts with its bucket, after a varint
 	}
 	for _, c := range []struct {
 		format, limit string
@@ -158,7 +173,7 @@ func (r *Record) Check(bucket string, limits driver.Limits) error {
 		{"the key has %d bytes", "key", r.key.length, limits.Key},
 		{"the value has %d bytes", "value", r.value.length - r.overheadBytes, limits.Value},
 		{"it has %d ties", "ties", ties, limits.Ties},
-		{"the keys that it is tied to have %d bytes", "key", tiedBytes, limits.Key},
+		{"the keys that it is tied to have %d bytes", "key", r.tiedBytes(bucket), limits.Key},
 	} {
 		if c.is > c.max && c.max > 0 {
 			return fmt.Errorf("%s, and the limit is %d; start the nodes with a higher --limits %s=", fmt.Sprintf(c.format, c.is), c.max, c.limit)

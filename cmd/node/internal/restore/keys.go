@@ -61,26 +61,33 @@ func (r *restorer) restorePart(ctx context.Context, p *archive.Part, target remo
 
 // restoreKeys restores either the deferred records of a part, or the others.
 func (r *restorer) restoreKeys(ctx context.Context, p *archive.Part, deferred bool) error {
+	return r.eachRecord(ctx, p, func(record *archive.Record) bool { return r.isDeferred(record) == deferred }, r.restoreKey)
+}
+
+// eachRecord calls visit concurrently for the selected records of a part, each after those that it
+// depends on, until a call fails.
+func (r *restorer) eachRecord(ctx context.Context, p *archive.Part, selects func(*archive.Record) bool,
+	visit func(context.Context, *archive.Record) error) error {
 	room := semaphore.NewWeighted(int64(r.maxBytes))
 	return p.EachWave(func(wave []*archive.Record) error {
-		puts, running := errgroup.WithContext(ctx)
+		calls, running := errgroup.WithContext(ctx)
 		for _, record := range wave {
-			if r.isDeferred(record) != deferred {
+			if !selects(record) {
 				continue
 			}
 			weight := int64(min(max(record.Size(), r.maxBytes/maxRestorePuts, 1), r.maxBytes))
 			if room.Acquire(running, weight) != nil {
 				break
 			}
-			puts.Go(func() error {
+			calls.Go(func() error {
 				defer room.Release(weight)
-				if err := r.restoreKey(ctx, record); err != nil {
+				if err := visit(ctx, record); err != nil {
 					return remote.StepFailed(r.file.Describe(record), err)
 				}
 				return nil
 			})
 		}
-		if err := puts.Wait(); err != nil {
+		if err := calls.Wait(); err != nil {
 			return err
 		}
 		return ctx.Err()

@@ -15,15 +15,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// prepare checks that the cluster can accept every key, and raises its fencing tokens above those
-// in the backup. It returns the cluster's buckets, including those that the restore will create.
+// prepare checks that the cluster can accept every key. It returns the cluster's buckets, including
+// those that the restore will create.
 func (r *restorer) prepare(ctx context.Context) (map[string]remote.Bucket, error) {
 	reports, err := r.cluster.Neighbors(ctx)
 	if err != nil {
 		return nil, err
 	}
 	report := reports[0]
-	r.contacted = report
+	r.contacted, r.reports = report, slices.Clone(reports)
 	r.cluster.AddNodes(slices.DeleteFunc(reports, r.lacksBucket))
 	buckets, err := r.cluster.Buckets(ctx)
 	if err != nil {
@@ -64,7 +64,7 @@ func (r *restorer) prepare(ctx context.Context) (map[string]remote.Bucket, error
 			return nil, err
 		}
 	}
-	return buckets, r.raiseTokens(ctx, r.file.MaxToken, report)
+	return buckets, nil
 }
 
 // checkLimits returns an error if a node would reject a key of a part.

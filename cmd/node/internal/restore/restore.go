@@ -1,6 +1,6 @@
-// Package restore puts the keys of a backup into a running cluster. It raises the fencing tokens,
-// starts missing buckets, restores ties, marks the indexes of entities as stale, and keeps their
-// messages out of a used cluster.
+// Package restore puts the keys of a backup into a running cluster. It checks the room, raises the
+// fencing tokens, starts missing buckets, restores ties, marks the indexes of entities as stale,
+// and keeps their messages out of a used cluster.
 package restore
 
 import (
@@ -65,6 +65,8 @@ type restorer struct {
 	unstarted bool
 	// contacted is the report of the node that receives the requests.
 	contacted status.Report
+	// reports are those of the contacted node, and of the nodes that are connected to it.
+	reports []status.Report
 	// others are the reachable nodes of the cluster; nil until a bucket does not run on the
 	// contacted node.
 	others []doctor.Node
@@ -89,12 +91,21 @@ func Run(ctx context.Context, c *remote.Cluster, file *archive.Archive, o Option
 	if err == nil {
 		err = r.planMessages(ctx, buckets)
 	}
+	if err == nil {
+		err = r.checkRoom(ctx, buckets)
+	}
+	if err == nil {
+		err = r.raiseTokens(ctx, file.MaxToken, r.contacted)
+	}
 	if err != nil {
 		return Result{}, remote.StepFailed("nothing was put", err)
 	}
 	if err := r.restoreParts(ctx, buckets); err != nil {
-		step := fmt.Sprintf("the restore stopped after %d keys; repeat the command to continue", r.result.Restored)
-		return Result{}, remote.StepFailed(step, err)
+		next := "repeat the command to continue"
+		if isFull(err) {
+			next = "make room, and then repeat the command"
+		}
+		return Result{}, remote.StepFailed(fmt.Sprintf("the restore stopped after %d keys; %s", r.result.Restored, next), err)
 	}
 	return r.result, nil
 }
