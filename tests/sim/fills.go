@@ -71,3 +71,8 @@ func (c *call) onFull() {
 	}
 	c.close(never)
 }
+
+// classify decides by which rule a request is admitted.
+func (c *call) classify(r *paxos.Request) {
+	r.Restores = r.Kind == paxos.Put && c.w.opt.Fills && c.op%3 == 0
+}

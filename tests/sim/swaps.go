@@ -120,8 +120,9 @@ func (c *call) request() paxos.Request {
 	case c.over != nil:
 		r.Kind, r.Rev = paxos.Delete, c.over.rev
 	case c.put:
-		r.Kind, r.Restores = paxos.Put, c.w.opt.Fills && c.op%3 == 0
+		r.Kind = paxos.Put
 	}
+	c.classify(&r)
 	return r
 }
 
