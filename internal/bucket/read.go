@@ -73,7 +73,7 @@ func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
 		stats.GetsKnown.Add(1)
 		return
 	}
-	request := paxos.Request{Kind: paxos.Get, Key: key, WithoutValue: q.WithoutValue}
+	request := paxos.Request{Kind: paxos.Get, Key: key, WithoutValue: q.WithoutValue, CountsLocalValue: true}
 	r.isStale = isKnown && !k.isFinal
 	if r.isStale {
 		request.Kind, request.Rev = paxos.ReadLocal, k.entry.Rev

@@ -271,6 +271,7 @@ func (d *Driver) Attach(p gen.Process, o Options, onChange func()) error {
 	o.Timing.Suspicion = paxos.SuspicionFor(d.Silence().Milliseconds())
 	o.Timing.ShortReplies = d.peers.Transport().Features().LimitsFrames
 	o.Timing.CacheBytes = limits.Cache - limits.ReadCacheBytes()
+	o.Timing.FoundBytes = limits.foundBytes()
 	if o.Logger != nil {
 		d.log.Store(logqueue.Wrap(o.Logger))
 	}

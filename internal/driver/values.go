@@ -14,6 +14,10 @@ import (
 // caches have. The acceptor has the rest.
 func (l *Limits) ReadCacheBytes() int { return l.Cache / 4 }
 
+// foundBytes returns the budget for the values that operations find, which is in addition to
+// Limits.UnderWay.
+func (l *Limits) foundBytes() int { return l.UnderWay / 8 }
+
 // readValues runs a read of the state machine, which limits their number. It holds no lock of the
 // driver, and waits for no commit. Damage is no error, so an error stops the driver.
 func (d *Driver) readValues(r paxos.ValueRead) {

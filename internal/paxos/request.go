@@ -84,6 +84,9 @@ type Request struct {
 	Learns bool
 	// WithoutValue allows stubs in the result, so that no member reads a value for it.
 	WithoutValue bool
+	// CountsLocalValue reports that the caller has reserved memory for the local acceptor's value,
+	// which therefore does not count toward Timing.FoundBytes.
+	CountsLocalValue bool
 	// NeedsNoRoom admits a write on a full cluster, because a later step undoes its growth.
 	NeedsNoRoom bool
 	// Restores marks a put of a key from a backup, which may use the first half of the margin.

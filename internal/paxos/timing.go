@@ -42,6 +42,8 @@ type Timing struct {
 	// InlineBytes is the length of the longest value that is never omitted from its entry, and
 	// CacheBytes the memory of a persistent acceptor for the others. 0 means the default.
 	InlineBytes, CacheBytes int
+	// FoundBytes bounds the large values that the running operations have found; 0 means no limit.
+	FoundBytes int
 	// BatchWrites is the number of writes from which further steps go into the next batch; 0 means
 	// the default.
 	BatchWrites int

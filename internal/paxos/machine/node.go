@@ -112,6 +112,7 @@ func (n *Node) startProposer(id paxos.NodeID) {
 	n.proposer.FollowSurveySupport(n.servesSurveys)
 	n.proposer.FollowHeadroom(n.Member.Headroom())
 	n.proposer.FollowStubSupport(n.servesStubs)
+	n.proposer.FollowLocalEntries(n.Acceptor.Entry)
 	n.proposer.FollowOlderNodes(n.findOlderNode)
 	n.proposer.FollowLockTurns(func(key paxos.Key) bool { return n.observer != nil && n.observer.HasTurn(key) })
 	// The fast path needs a quorum. Without one, an ordinary round fails before it proposes
@@ -427,6 +428,8 @@ func (n *Node) drain(out *paxos.Output) {
 			n.missed++
 			n.runVolatile(out, func(w *paxos.Output) { n.proposer.Missed(m, w) })
 			n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnMissed(m, w) }, out)
+		case n.proposer.HasDueShare():
+			n.runVolatile(out, n.proposer.GrantShare)
 		default:
 			if !n.startBackground(out) {
 				n.followUsage(out)

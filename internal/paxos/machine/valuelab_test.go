@@ -15,6 +15,8 @@ import (
 type valueLab struct {
 	*lab
 	size, cacheBytes int
+	// foundBytes is the paxos.Timing.FoundBytes of the nodes that are added.
+	foundBytes int
 	// votes has the durable entries by node and key.
 	votes map[string]map[paxos.Key]*paxos.Entry
 	// reads counts the values that each node has requested.
@@ -44,7 +46,7 @@ func newValueLab(t *testing.T, cacheBytes, size int, names ...string) *valueLab 
 func (l *valueLab) add(names ...string) {
 	for _, name := range names {
 		id, timing := paxos.NodeID{Name: name, Incarnation: 1}, paxos.DefaultTiming
-		timing.CacheBytes = l.cacheBytes
+		timing.CacheBytes, timing.FoundBytes = l.cacheBytes, l.foundBytes
 		n := NewNode(id, 1, l.size, uint64(name[0]), timing)
 		n.EnablePersistence()
 		l.votes[name] = map[paxos.Key]*paxos.Entry{}

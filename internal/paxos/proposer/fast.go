@@ -51,7 +51,7 @@ func (p *Proposer) tryFast(o *op, out *paxos.Output) bool {
 			return true
 		}
 	}
-	p.cancelRequest(o)
+	p.forgetRound(o)
 	o.phase, o.round = fastPreparing, o.ballot.Counter
 	p.round.Set(o.round, o)
 	// No timer is needed, because the local acceptor loses no message that needs no value.

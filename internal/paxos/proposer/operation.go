@@ -12,7 +12,7 @@ import (
 type phase uint8
 
 const (
-	waiting       phase = iota // a configuration, its key's queue, a permit or a backoff timer
+	waiting       phase = iota // a configuration, its key's queue, a permit, a share or a backoff
 	querying                   // replies to a query
 	surveying                  // replies to a survey
 	fastPreparing              // the local acceptor's promise on the fast path
@@ -61,6 +61,7 @@ type op struct {
 
 	// needsValue is set once a decision has needed the value of a stub.
 	needsValue bool
+	share      valueShare
 	// queriedFirst is set once a put has begun with a query: see refusesNewKey.
 	queriedFirst bool
 	// growth is by how many bytes the admitted entry of a write grows the data.

@@ -54,6 +54,7 @@ type Proposer struct {
 	collects    collectQueue
 	settlements settlements
 	admission   admission
+	values      valueBudget
 	// keptPermits has, for each key on which this node keeps a permit, the operation that requested
 	// it.
 	keptPermits containers.Map[paxos.Key, paxos.OpID]
@@ -100,6 +101,7 @@ func (p *Proposer) Start(id paxos.OpID, r paxos.Request, out *paxos.Output) {
 	}
 	p.counter.Observe(paxos.Ballot{Counter: max(r.Window.From, r.Earlier.To)})
 	p.ops.Set(id, o)
+	p.noteLocalSize(o)
 	p.begin(o, out)
 }
 
@@ -339,6 +341,7 @@ type LocalAcceptor interface {
 func (p *Proposer) Join(local LocalAcceptor, t paxos.Timing) {
 	p.local, p.delays, p.suspicion, p.rtt.minSlack = local, t.Delays, t.Suspicion, t.Delays.RelayAfter
 	p.rtt.minPatience, p.inlineBytes = t.Delays.Rest, t.InlineBytes
+	p.values.limit = t.FoundBytes
 }
 
 // SetTime starts an input. now is in milliseconds since 1970 UTC, and monotonic in milliseconds on

@@ -5,11 +5,17 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // query reads the members' votes without requesting a promise. A get starts with the nearest quorum
 // if it can: see firstTargets.
 func (p *Proposer) query(o *op, out *paxos.Output) {
+	if !p.mayRequest(o, querying) {
+		return
+	}
 	o.answers.Start(p.members, p.cfg.Quorum())
 	q, to := paxos.Query{Key: o.req.Key, Round: p.counter.Draw(p.now), AllowsStub: o.allowsStubs()}, p.members
 	few := p.local != nil && p.localMember.IsZero()
 	if p.local != nil {
 		if a, ok := p.local.Read(q); ok {
+			if !o.req.CountsLocalValue && !p.mayKeep(o, &a.Vote, 1, querying) {
+				return
+			}
 			o.answers.Yes(p.localMember, a)
 			to, few = p.others, a.Vote.Own && a.Vote.Provisional == nil
 			if few && o.req.Kind == paxos.Get && a.Vote.Entry.Live() && !o.differs {
@@ -28,6 +34,9 @@ func (p *Proposer) query(o *op, out *paxos.Output) {
 // entry if the ballots match. Otherwise the query is repeated with all members, for their full
 // entries.
 func (p *Proposer) onAnswer(o *op, from paxos.NodeID, m *paxos.Answer, out *paxos.Output) {
+	if !p.mayKeep(o, &m.Vote, len(p.members), querying) {
+		return
+	}
 	if m.Vote.Omitted {
 		own := o.answers.Of(p.localMember)
 		if own == nil || own.Vote.Ballot != m.Vote.Ballot {

@@ -10,7 +10,7 @@ import (
 // schedules its timeout.
 func (p *Proposer) sendRequest(o *op, ph phase, round uint64, to []paxos.NodeID, m paxos.Body, out *paxos.Output) {
 	if o.round != round {
-		p.cancelRequest(o)
+		p.forgetRound(o)
 		p.round.Set(round, o)
 	}
 	o.phase, o.round, o.message, o.since, o.resends = ph, round, m, p.monotonic, 0
@@ -21,8 +21,14 @@ func (p *Proposer) sendRequest(o *op, ph phase, round uint64, to []paxos.NodeID,
 	}
 }
 
-// cancelRequest forgets an operation's pending request, so that replies to it are ignored.
+// cancelRequest ends an operation's pending request, and with it the use of the replies.
 func (p *Proposer) cancelRequest(o *op) {
+	p.forgetRound(o)
+	p.endShare(o)
+}
+
+// forgetRound makes an operation ignore further replies to its pending request.
+func (p *Proposer) forgetRound(o *op) {
 	if o.round != 0 {
 		p.round.Delete(o.round)
 		o.round = 0
@@ -66,6 +72,9 @@ func (p *Proposer) prepare(o *op, out *paxos.Output) {
 	if !o.queriedFirst && p.refusesNewKey(o) {
 		o.queriedFirst = true
 		p.query(o, out)
+		return
+	}
+	if !p.mayRequest(o, preparing) {
 		return
 	}
 	o.promises.Start(p.members, p.cfg.Quorum())
@@ -283,6 +292,9 @@ func (p *Proposer) onReply(env *paxos.Envelope, out *paxos.Output) {
 func (p *Proposer) onPromise(env *paxos.Envelope, m paxos.Promise, out *paxos.Output) {
 	o := p.routeBallot(env, m.Ballot)
 	if o == nil || m.Voted && !o.isProvisional() {
+		return
+	}
+	if (o.phase == preparing || o.phase == fastAccepting) && !p.mayKeep(o, &m.Vote, len(p.members), preparing) {
 		return
 	}
 	if m.Voted {

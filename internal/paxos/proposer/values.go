@@ -1,0 +1,163 @@
+package proposer
+
+import (
+	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// The values that an operation finds are unknown when it is admitted, and background operations are
+// not admitted at all. So an operation keeps a large value from a reply only with a share of one
+// budget, paxos.Timing.FoundBytes. Without a share, it discards its replies, waits in a queue, and
+// then repeats its query or starts a new round. If it knows the size from an earlier reply or the
+// local entry, it waits before it requests the value.
+//
+// To the protocol, such an operation has lost the replies. A share ends with the pending request,
+// so no operation has one while it waits for another operation.
+
+// smallValueFactor is the multiple of paxos.Timing.InlineBytes up to which a value needs no share.
+// Admission counts about that much for every request.
+const smallValueFactor = 16
+
+// valueBudget is the state of the budget. Its sizes are in bytes.
+type valueBudget struct {
+	// limit is 0 if there is none. A single share may exceed it.
+	limit, used int
+	// queue has the waiting operations. Its first item is never outdated.
+	queue      containers.Queue[valueWaiter]
+	lastTicket uint64
+	// localEntry is nil until FollowLocalEntries is called.
+	localEntry func(paxos.Key) *paxos.Entry
+}
+
+// FollowLocalEntries sets the function that returns the local acceptor's entry or stub, or nil.
+func (p *Proposer) FollowLocalEntries(entry func(paxos.Key) *paxos.Entry) {
+	p.values.localEntry = entry
+}
+
+// valueWaiter is a place in the queue. It is outdated unless the operation has that ticket.
+type valueWaiter struct {
+	op     *op
+	ticket uint64
+}
+
+// valueShare is an operation's part of the budget.
+type valueShare struct {
+	// longest is the size of the longest large value that the key is known to have had, or 0.
+	longest int
+	bytes   int
+	// ticket is set while the operation waits for a share. It then continues with the phase next.
+	ticket uint64
+	next   phase
+}
+
+// fits reports whether the share of o can be raised to a size.
+func (b *valueBudget) fits(o *op, bytes int) bool {
+	others := b.used - o.share.bytes
+	return others == 0 || others+bytes <= b.limit
+}
+
+// grant sets the share of o, and removes o from the queue.
+func (b *valueBudget) grant(o *op, bytes int) {
+	b.used += bytes - o.share.bytes
+	o.share.bytes, o.share.ticket = bytes, 0
+	for !b.queue.Empty() && b.queue.First().op.share.ticket != b.queue.First().ticket {
+		b.queue.Pop()
+	}
+}
+
+// noteSize records the size of an entry of the key of o, and reports whether its value is large. e
+// may be nil.
+func (p *Proposer) noteSize(o *op, e *paxos.Entry) (isLarge bool) {
+	if e.ValueBytes() <= smallValueFactor*p.inlineBytes || p.values.limit == 0 {
+		return false
+	}
+	o.share.longest = max(o.share.longest, e.ValueBytes())
+	return true
+}
+
+// noteLocalSize records the size of the local entry if the first round of o is going to re-accept
+// it. Many such operations start at once, and the members would read all their values.
+func (p *Proposer) noteLocalSize(o *op) {
+	if (o.req.Kind == paxos.Settle || o.req.Kind == paxos.Reaccept) && p.values.localEntry != nil {
+		p.noteSize(o, p.values.localEntry(o.req.Key))
+	}
+}
+
+// fullShare returns the share for a request to which every member replies with the value.
+func (p *Proposer) fullShare(o *op) int { return o.share.longest * len(p.members) }
+
+// mayRequest reports whether o may now send the first request of a phase. Otherwise o waits.
+func (p *Proposer) mayRequest(o *op, next phase) bool {
+	if o.share.longest == 0 {
+		return true
+	}
+	o.discardReplies()
+	if o.allowsStubs() {
+		p.values.grant(o, o.share.bytes)
+		return true
+	}
+	return p.takeShare(o, p.fullShare(o), next)
+}
+
+// mayKeep reports whether o may keep a member's vote, which it expects from that many members.
+// Otherwise o waits, and then continues with the phase next.
+func (p *Proposer) mayKeep(o *op, v *paxos.Vote, members int, next phase) bool {
+	isKept := false
+	for _, e := range [...]*paxos.Entry{v.Entry, v.Provisional.Proposed()} {
+		if p.noteSize(o, e) && !e.IsStub() {
+			isKept = true
+		}
+	}
+	return !isKept || p.takeShare(o, o.share.longest*members, next)
+}
+
+// takeShare raises the share of o to a size, or queues o and returns false. An operation that has a
+// share precedes those that wait.
+func (p *Proposer) takeShare(o *op, bytes int, next phase) bool {
+	b := &p.values
+	switch {
+	case bytes <= o.share.bytes:
+		return true
+	case (o.share.bytes > 0 || b.queue.Empty()) && b.fits(o, bytes):
+		b.grant(o, bytes)
+		return true
+	case o.share.ticket == 0:
+		p.cancelRequest(o)
+		b.lastTicket++
+		o.phase, o.share.ticket = waiting, b.lastTicket
+		b.queue.Push(valueWaiter{o, o.share.ticket})
+	}
+	o.share.next = next
+	return false
+}
+
+// endShare ends the share of o or its wait for one, and drops the values that o has found.
+func (p *Proposer) endShare(o *op) {
+	if o.share.longest > 0 {
+		p.values.grant(o, 0)
+		o.discardReplies()
+		o.plan, o.message = decision{}, nil
+	}
+}
+
+func (o *op) discardReplies() {
+	o.answers.Start(nil, 0)
+	o.promises.Start(nil, 0)
+}
+
+// HasDueShare reports whether the budget has room for the first operation that waits for it.
+func (p *Proposer) HasDueShare() bool {
+	b := &p.values
+	return !b.queue.Empty() && b.fits(b.queue.First().op, p.fullShare(b.queue.First().op))
+}
+
+// GrantShare continues that operation. HasDueShare must be true.
+func (p *Proposer) GrantShare(out *paxos.Output) {
+	o := p.values.queue.First().op
+	p.values.grant(o, p.fullShare(o))
+	if o.share.next == querying {
+		p.query(o, out)
+	} else {
+		p.prepare(o, out)
+	}
+}
