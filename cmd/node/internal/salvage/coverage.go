@@ -3,6 +3,8 @@ package salvage
 import (
 	"fmt"
 	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
 // isVoter reports whether a directory has the votes of a seat of the newest configuration. Every
@@ -43,6 +45,18 @@ func (s *Survivors) findGap(voters []*directory) string {
 		return fmt.Sprintf("the members were deciding epoch %d, and the cluster may have continued without these", c.Epoch+1)
 	}
 	return ""
+}
+
+// coversVacancy reports whether the newest configuration has a seat that was vacated since the last
+// reset, and the voters among some directories intersect every quorum of the other seats. One such
+// quorum has completed a pass before that step, and only such quorums have voted after it.
+//
+// That proves a deletion, but not that the directories are complete: the former member may have
+// reconnected and voted between that pass and its removal.
+func (s *Survivors) coversVacancy(some []*directory) bool {
+	c := s.newest
+	isVacated := func(seat paxos.Seat) bool { return seat.Node.IsPlaceholder() && seat.Since > c.Reset.Epoch }
+	return slices.ContainsFunc(c.Seats, isVacated) && count(some, s.isVoter) > max(len(c.Acceptors())-c.Quorum(), 0)
 }
 
 func count(all []*directory, matches func(*directory) bool) (n int) {

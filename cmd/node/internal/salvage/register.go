@@ -47,26 +47,44 @@ func (r record) ballot() paxos.Ballot {
 // and from voters that intersect every quorum.
 func (s *Survivors) derive(key paxos.Key, records []record, isProven bool) finding {
 	held, doubt := highest(records, isProven)
-	isCurrent := func(r record) bool { return !r.isEmpty() && r.isExact() && s.isVoter(r.from) }
+	isCurrent := func(r record) bool { return !r.lacks(held.Ballot) && r.isExact() && s.isVoter(r.from) }
 	if !held.Entry.Live() || slices.ContainsFunc(records, isCurrent) {
 		return finding{held.Entry, doubt, isProven}
 	}
-	// Collections do not wait for the nodes that have this key, or damage has revived it there. The
-	// others have either missed or lost it, or collected its tombstone. A node that has merged
-	// since cannot have missed it.
-	for _, lacking := range records {
-		if !lacking.isEmpty() || lacking.isUnreadable || !s.mayHaveCollected(lacking.from, key, held.Ballot) {
-			continue
-		}
-		precedesMerge := func(r record) bool {
-			return r.ballot() == held.Ballot && r.from.isWhole() && r.from.lastEpoch() < lacking.from.mergedEpoch()
-		}
-		if lacking.isExact() && slices.ContainsFunc(records, precedesMerge) {
-			return finding{}
-		}
-		doubt = maybeDeleted
+	// Collections do not wait for the nodes that have this entry, or damage has revived it there.
+	// The others have either missed or lost it, or collected its tombstone.
+	lacking := slices.DeleteFunc(slices.Clone(records), func(r record) bool {
+		return !r.lacks(held.Ballot) || r.isUnreadable || !s.mayHaveCollected(r.from, key, held.Ballot)
+	})
+	switch {
+	case len(lacking) == 0:
+		return finding{entry: held.Entry, doubt: doubt}
+	case s.provesDeletion(held.Ballot, records, lacking):
+		return s.derive(key, lacking, false)
 	}
-	return finding{entry: held.Entry, doubt: doubt}
+	return finding{entry: held.Entry, doubt: maybeDeleted}
+}
+
+// lacks reports whether the record has no vote that precedes a ballot or may descend from its
+// entry. A higher provisional vote for a new entry does neither.
+func (r record) lacks(ballot paxos.Ballot) bool {
+	e := r.Provisional.Proposed()
+	return r.Held.Entry == nil && (e == nil || ballot.Less(e.Rev) && e.Prev.IsZero())
+}
+
+// provesDeletion reports whether the nodes that lack the entry at a ballot cannot all have missed
+// it: one has merged since it was stored, or one has taken part in the vacating of a seat.
+func (s *Survivors) provesDeletion(ballot paxos.Ballot, records, lacking []record) bool {
+	var exact []*directory
+	for _, r := range lacking {
+		if r.isExact() {
+			exact = append(exact, r.from)
+		}
+	}
+	return slices.ContainsFunc(records, func(r record) bool {
+		hasMergedSince := func(d *directory) bool { return r.from.lastEpoch() < d.mergedEpoch() }
+		return r.ballot() == ballot && r.from.isWhole() && (slices.ContainsFunc(exact, hasMergedSince) || s.coversVacancy(exact))
+	})
 }
 
 // mayHaveCollected reports whether a node may have collected a tombstone of a key above a ballot.

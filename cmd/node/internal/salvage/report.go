@@ -30,7 +30,11 @@ func (d Doubt) IsLoss() bool { return d == lostValue || d == lostRecord }
 func (s *Survivors) Describe() (lines []string) {
 	c := s.newest
 	if c.Epoch > 0 {
-		lines = append(lines, fmt.Sprintf("cluster %s had these members in epoch %d: %s", c.Cluster, c.Epoch, strings.Join(paxos.Names(c.Members()), ", ")))
+		lines = append(lines, fmt.Sprintf("cluster %s had these members in epoch %d: %s", c.Cluster, c.Epoch, strings.Join(paxos.Names(c.Acceptors()), ", ")))
+	}
+	for _, placeholder := range c.Vacated() {
+		lines = append(lines, fmt.Sprintf("the seat of %s was vacated, so its directory may have keys that were deleted since; "+
+			"they are omitted if the other directories show that", placeholder.Name))
 	}
 	if loss := c.DataLoss(); loss != "" {
 		lines = append(lines, "earlier, "+loss)
@@ -73,7 +77,7 @@ func (s *Survivors) roleOf(d *directory) string {
 		return "a node whose role is unknown"
 	case !d.hasRecords:
 		return "a node without keys"
-	case d.isRetired() || d.config.Has(d.Self()):
+	case d.isRetired() || d.config.Has(d.Self()) || d.config.Has(d.Self().Placeholder()):
 		return "a former member"
 	}
 	return "a standby"
@@ -114,7 +118,7 @@ func (s *Survivors) Verdict(named int) []string {
 	isPresent := func(member paxos.NodeID) bool {
 		return slices.ContainsFunc(s.all, func(d *directory) bool { return d.Self() == member })
 	}
-	if absent := slices.DeleteFunc(s.newest.Members(), isPresent); len(absent) > 0 {
+	if absent := slices.DeleteFunc(s.newest.Acceptors(), isPresent); len(absent) > 0 {
 		lines = append(lines, "if you can, add the directories of "+strings.Join(paxos.Names(absent), ", "))
 	}
 	return lines
