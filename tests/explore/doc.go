@@ -26,6 +26,7 @@
 //   - Some runs change the configuration (Run.Steps). Its Paxos instance is abstract: the next
 //     configuration is chosen once a quorum of voting members has adopted the current one.
 //   - Some of those have anti-entropy, standbys and online resizes (Run.Passes).
+//   - Some vacate the seat of any member at any time: see vacancies.go.
 //
 // The checks in rules.go are independent of the core. They test these invariants of
 // docs/internals/protocol.md:

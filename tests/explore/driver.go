@@ -31,7 +31,7 @@ func startDriver(cfg *paxos.Config, self paxos.NodeID, counter uint64, r paxos.R
 	d.p.PutFast(func(*paxos.Request) bool { return fast })
 	d.p.AllowProvisional(true)
 	d.p.FollowSurveySupport(func(string) bool { return true })
-	d.p.SetUp(cfg.Members())
+	d.p.SetUp(cfg.Acceptors())
 	d.p.Adopt(cfg, &d.out)
 	d.p.Start(1, r, &d.out)
 	return d
@@ -53,7 +53,7 @@ func inRound(t history) *driver {
 	}
 	d := startDriver(cfg, proposerID(b), counter, r, t.fast)
 	if q, _, ok := last[paxos.Query](d); ok {
-		for i, from := range cfg.Members() {
+		for i, from := range cfg.Acceptors() {
 			v := paxos.Vote{Ballot: ballot(1), Own: true, Tie: paxos.Gone,
 				Entry: &paxos.Entry{Rev: ballot(1), Ties: []paxos.Tie{tie(1)}}}
 			if r.Kind == paxos.CollectTombstone {
@@ -111,7 +111,7 @@ func (d *driver) sendNoise(b int) {
 	earlier.Epoch--
 	later.Epoch++
 	elsewhere.Cluster++
-	for _, n := range d.cfg.Members() {
+	for _, n := range d.cfg.Acceptors() {
 		send(n, earlier, mine)
 		send(n, later, mine)
 		send(n, elsewhere, mine)

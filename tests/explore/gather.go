@@ -111,7 +111,7 @@ func (m *model) class(histories map[string]history) int {
 // it must return none.
 func (m *model) resultAfterQuorum(t history) string {
 	var votes []input
-	for _, n := range t.cfg.Members() {
+	for _, n := range t.cfg.Acceptors() {
 		if len(votes) < t.cfg.Size/2+1 {
 			votes = append(votes, vote(t.b, indexOf(n)))
 		}

@@ -142,7 +142,7 @@ func (d *driver) abandonRound(b int) {
 	d.counter.Observe(paxos.Ballot{Counter: ballot(b).Counter - 1})
 	oldest := paxos.Ballot{Counter: 1, Proposer: proposerID(0)}
 	vote := paxos.Vote{Ballot: oldest, Entry: &paxos.Entry{Rev: oldest, StubBytes: 1}}
-	for _, from := range d.cfg.Members()[:d.cfg.Size/2+1] {
+	for _, from := range d.cfg.Acceptors()[:d.cfg.Size/2+1] {
 		d.receive(from, paxos.Promise{Key: key, Ballot: first.Ballot, Vote: vote})
 	}
 }

@@ -55,7 +55,7 @@ func (m *model) startWith(s *state, e *paxos.Entry) {
 	entry := m.nodes.entry(e)
 	s.setProp(1, firstClass+m.classes.id("initial", &class{entry: entry}))
 	s.setEpoch(1, 1)
-	for i := range 3 {
+	for i := range cmp.Or(m.run.Members, 3) {
 		m.move(s, i, int(m.nodes.accept(i, s.cols[i].replica(), 1, 1, entry).to))
 		s.cols[i].vote(1)
 	}

@@ -56,7 +56,7 @@ func newNodes(r *Run) *nodes {
 	a := &nodes{run: r, slot: paxos.SlotOf(key), states: newInterned[nodeState](), configs: newInterned[config](),
 		promises: newInterned[paxos.Promise](), answers: newInterned[paxos.Answer](), entries: newInterned[*paxos.Entry](),
 		memo: make(map[uint64]stepped), counted: make(map[[2]int]bool), begun: make(map[passInput]int)}
-	n := 3
+	n := max(3, r.Members)
 	for _, s := range r.Steps {
 		if strings.ContainsAny(s, "ra") {
 			n++
@@ -87,7 +87,9 @@ func (a *nodes) initial(i int, first *paxos.Config) int {
 func (a *nodes) config(c *paxos.Config) int {
 	x := config{c, 0, c.Size/2 + 1}
 	for _, s := range c.Seats { // computed here, to stay independent of the core
-		x.seats |= 1 << indexOf(s.Node)
+		if i := indexOf(s.Node); i >= 0 { // a placeholder is no node
+			x.seats |= 1 << i
+		}
 	}
 	return a.configs.id(fmt.Sprintf("%+v", *c), x)
 }

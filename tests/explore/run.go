@@ -43,8 +43,8 @@ type Run struct {
 	// Drop lets an acceptor drop a promise without an entry at any time.
 	Drop bool
 	// Steps lists, for each epoch, the configuration changes that may follow it: r(eplace), a(dd),
-	// g(row), s(hrink), and o: grow from one member to two or three. Such a run has up to three
-	// ballots, of puts and gets.
+	// g(row), s(hrink), v(acate), b: the return to a vacated seat, and o: grow from one member to
+	// two or three. Such a run has up to three ballots, of puts and gets.
 	Steps []string
 	// Passes gives the nodes paxos.CapRepair, and lists their passes: m(erge), r(epair) and
 	// f(ollow). Resizes are then online. It needs Steps, which may be empty.
@@ -173,5 +173,5 @@ func Runs() []*Run {
 			Ballots: 2, Steps: []string{"g", "a", "r"}, Ops: "n", MinStates: 2140000},
 		{Name: "any-3", What: "three steps of any kind; two ballots of puts", Long: true,
 			Ballots: 2, Steps: []string{"rgs", "rags", "rags"}, Ops: "n"},
-	}, slices.Concat(swapRuns(), dropRuns(), conditionalRuns(), passRuns(), stubRuns(), lostValueRuns(), lostRecordRuns())...)
+	}, slices.Concat(swapRuns(), dropRuns(), conditionalRuns(), passRuns(), stubRuns(), lostValueRuns(), lostRecordRuns(), vacancyRuns())...)
 }

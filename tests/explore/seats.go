@@ -2,6 +2,7 @@ package explore
 
 import (
 	"math/bits"
+	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -86,6 +87,12 @@ func (m *model) successors(s *state, cfg config, merging bool) (all []paxos.Conf
 			for _, old := range members {
 				all = append(all, cfg.Replace(old, next))
 			}
+		case kind == 'v' && bits.OnesCount(uint(cfg.seats)) > cfg.quorum:
+			for _, old := range slices.DeleteFunc(slices.Clone(members), paxos.NodeID.IsPlaceholder) {
+				all = append(all, cfg.Vacate(old))
+			}
+		case kind == 'b':
+			all = append(all, returns(cfg, had)...)
 		case kind == 'a' && free > 0:
 			all = append(all, cfg.Add(next))
 		case kind == 'o':

@@ -26,7 +26,7 @@ type Proposer struct {
 	monotonic int64
 	rtt       rttEstimator
 	cfg       *paxos.Config
-	// members lists the members of cfg. localMember is this node's entry, or zero on a spare, and
+	// members lists the acceptors of cfg. localMember is this node's entry, or zero on a spare, and
 	// others lists the rest.
 	members, others []paxos.NodeID
 	localMember     paxos.NodeID
@@ -203,7 +203,7 @@ func (p *Proposer) leaveCluster(out *paxos.Output) {
 
 // follow sets the configuration and the state derived from it.
 func (p *Proposer) follow(cfg *paxos.Config) {
-	p.cfg, p.members, p.others, p.localMember = cfg, cfg.Members(), nil, paxos.NodeID{}
+	p.cfg, p.members, p.others, p.localMember = cfg, cfg.Acceptors(), nil, paxos.NodeID{}
 	for _, n := range p.members {
 		if n.Name == p.id.Name {
 			p.localMember = n
