@@ -74,7 +74,7 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	m.replication.restart()
 	newCluster := c.Cluster != m.cfg.Cluster
 	if newCluster {
-		m.bootstrap, m.recoveryBarred, m.former = paxos.ConfigAcceptor{}, 0, m.cfg
+		m.bootstrap, m.former = paxos.ConfigAcceptor{}, m.cfg
 		m.replication.caughtUp = 0
 	}
 	cfg := c.Clone()
@@ -83,6 +83,7 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	m.cfg = &cfg
 	m.next, m.merge, m.round, m.resize.proposed = paxos.ConfigAcceptor{}, nil, nil, 0
 	m.failedRounds, m.preempted, m.backoffUntil = 0, false, 0
+	m.vacancy.replies = nil
 	m.adoptMarks(newCluster, previous.Epoch)
 	m.adoptCapabilities(previous)
 	m.persist(out)

@@ -39,6 +39,12 @@ func (m *Member) noteConfigChange(before, after *paxos.Config, out *paxos.Output
 // describeChanges describes the difference between two configurations for the log.
 func describeChanges(before, after *paxos.Config) string {
 	added, removed := nonMembers(after.Members(), before), nonMembers(before.Members(), after)
+	vacated := nonMembers(after.Vacated(), before)
+	added = slices.DeleteFunc(added, paxos.NodeID.IsPlaceholder)
+	removed = slices.DeleteFunc(removed, func(n paxos.NodeID) bool { return slices.Contains(vacated, n.Placeholder()) })
+	returned := slices.DeleteFunc(slices.Clone(added), func(n paxos.NodeID) bool { return !before.Has(n.Placeholder()) })
+	added = slices.DeleteFunc(added, func(n paxos.NodeID) bool { return slices.Contains(returned, n) })
+	removed = slices.DeleteFunc(removed, func(n paxos.NodeID) bool { return containsName(returned, n.Name) })
 	restarted := slices.DeleteFunc(slices.Clone(added), func(n paxos.NodeID) bool { return !containsName(removed, n.Name) })
 	removed = slices.DeleteFunc(removed, func(n paxos.NodeID) bool { return containsName(restarted, n.Name) })
 	added = slices.DeleteFunc(added, func(n paxos.NodeID) bool { return containsName(restarted, n.Name) })
@@ -48,6 +54,8 @@ func describeChanges(before, after *paxos.Config) string {
 			parts = append(parts, joinNames(ns)+fmt.Sprintf(format, args...))
 		}
 	}
+	add(vacated, " is down, and its seat was vacated; it rejoins when it returns")
+	add(returned, " returned to its vacated seat")
 	add(restarted, " rejoined after a restart")
 	if len(removed) > 0 && len(added) > 0 {
 		add(added, " replaced %s", joinNames(removed))

@@ -34,6 +34,7 @@ func (m *Member) Tick(now int64, out *paxos.Output) {
 	m.tickCheck(now, out)
 	m.broadcastLinks(out)
 	m.checkResize(out)
+	m.tickVacancy(now, out)
 	m.checkArrival(now)
 	m.tickLeave(out)
 	m.releaseRetained(out)
@@ -66,7 +67,7 @@ func (m *Member) Tick(now int64, out *paxos.Output) {
 func (m *Member) Idle() bool {
 	_, wants := m.want()
 	return m.Quorum() && m.merge == nil && m.resize.target == 0 && !wants && !m.suspended(m.self) &&
-		m.Arrived() && m.departure != paxos.Leaving
+		m.Arrived() && m.departure != paxos.Leaving && len(m.obstructing()) == 0
 }
 
 // checkStartupGrace starts the startup grace period at the first Tick, and ends it when it has
@@ -191,7 +192,7 @@ func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Con
 		}
 	})
 	s := r.step
-	leaves := s.kind == stepDisconnected || s.kind == stepShrink && !s.old.IsZero()
+	leaves := s.kind == stepDisconnected || s.kind == stepVacate || s.kind == stepShrink && !s.old.IsZero()
 	switch {
 	case last.Config != nil:
 		return m.resumeAccepted(now, s, last, r)
@@ -209,9 +210,8 @@ func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Con
 // chosen or has lost all its survivors, and nil if this round must not complete it.
 func (m *Member) resumeAccepted(now int64, s step, last paxos.ConfigVote, r *configRound) *paxos.Config {
 	switch {
-	case s.kind == stepRecover && !last.Recovery:
-		m.recoveryBarred = m.cfg.Epoch
-		return nil
+	case s.kind == stepVacate && !m.hasConnectedQuorum(last.Config):
+		return nil // uncollected tombstones are better than no quorum
 	case s.kind == stepBootstrap && last.Config.Former != 0:
 		if slices.ContainsFunc(last.Config.Reset.Sources, func(n paxos.NodeID) bool { return !m.hasRestarted(n) }) {
 			return nil // completing it needs the votes of the survivors
@@ -246,6 +246,8 @@ func (m *Member) configAfter(now int64, s step, r *configRound) paxos.Config {
 			return m.cfg.Replace(paxos.NodeID{}, s.new)
 		}
 		return m.cfg.Add(s.new)
+	case stepVacate:
+		return m.cfg.Vacate(s.old)
 	case stepGrow:
 		return m.onlineIfSupported(m.cfg.Grow())
 	case stepShrink:

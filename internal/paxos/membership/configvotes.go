@@ -1,6 +1,10 @@
 package membership
 
-import "github.com/paxoskv/paxoskv/internal/paxos"
+import (
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
 
 // configAcceptorFor returns the acceptor of the instance that a message belongs to, or nil if this
 // node may not vote in it.
@@ -26,9 +30,14 @@ func (m *Member) configAcceptorFor(env paxos.Envelope, recovery bool, former pax
 
 // mayLeave reports whether this node may vote for a re-bootstrap of its cluster. It may if it is a
 // spare without a quorum, or if it has itself determined that the cluster can never reach a quorum
-// again.
+// again. A survivor that can recover the cluster declines, because an older node may not know how.
 func (m *Member) mayLeave() bool {
-	return !m.cfg.Has(m.self) && !m.Quorum() || m.needsRecovery() && !m.awaitsFormerMember()
+	if !m.cfg.Has(m.self) && !m.Quorum() {
+		return true
+	}
+	kept, _, _ := m.classifySeats()
+	canRecover := slices.Contains(kept, m.self) && m.coversChosen(kept)
+	return m.needsRecovery() && !m.awaitsFormerMember() && !canRecover
 }
 
 // onConfigPrepare handles phase 1a. The promise also lists this node's connections, which the

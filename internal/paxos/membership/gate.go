@@ -45,6 +45,10 @@ func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 		m.onIntactRequest(env.From, out)
 	case paxos.Intact:
 		m.onIntact(env.From)
+	case paxos.VacancyRequest:
+		m.onVacancyRequest(env.From, out)
+	case paxos.Dispensable:
+		m.onDispensable(env.From, b)
 	case paxos.SummaryRequest, paxos.DifferenceRequest, paxos.Fetch:
 		m.onPassRequest(env.From, b, out)
 	case paxos.Summary, paxos.Difference, paxos.Fetched:

@@ -54,6 +54,7 @@ type Member struct {
 	role        paxos.Role
 	replication replication
 	space       space
+	vacancy     vacancy
 
 	peers map[string]*peer
 	// names are the keys of peers, sorted.
@@ -69,8 +70,6 @@ type Member struct {
 	backoffUntil int64
 	// wantedSince is when the wanted step was first wanted, by its name.
 	wantedSince map[string]int64
-	// recoveryBarred is the epoch in which a recovery found a vote that forbids it.
-	recoveryBarred paxos.Epoch
 	// lastHelloResend is when resendHellos last ran, and helloResends counts its runs.
 	lastHelloResend int64
 	helloResends    int

@@ -80,18 +80,6 @@ func memberOf(cfg *paxos.Config) *Member {
 	return m
 }
 
-// A recovery that is barred in epoch 1 of one cluster must be possible in epoch 1 of the next.
-func TestRecoveryBarIsResetInNewCluster(t *testing.T) {
-	cfg := paxos.NewConfig(7, 3, []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}, {Name: "c", Incarnation: 1}})
-	m := memberOf(&cfg)
-	m.recoveryBarred = cfg.Epoch
-	y := cfg.Rebootstrap(77, []paxos.NodeID{m.self}, []paxos.NodeID{{Name: "b", Incarnation: 2}, {Name: "c", Incarnation: 2}})
-	m.bootstrap.Vote = paxos.ConfigVote{Config: &y}
-	m.adoptIfNewer(paxos.NodeID{Name: "b", Incarnation: 2}, &y, &paxos.Output{})
-	require.Equal(t, paxos.ClusterID(77), m.cfg.Cluster)
-	require.False(t, m.recoveryForbidden())
-}
-
 // Each short-lived node has a new name.
 func TestFormerPeersAreBounded(t *testing.T) {
 	cfg, out := paxos.NewConfig(7, 3, []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}, {Name: "c", Incarnation: 1}}), &paxos.Output{}

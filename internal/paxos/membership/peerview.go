@@ -47,11 +47,12 @@ func (m *Member) Merging() (read, slots int) {
 }
 
 // Unmerged returns the members that are not known to have merged, or whose standing keeps them from
-// voting. They block a resize.
+// voting. They block a resize. A placeholder does not, because its successor merges from the
+// members of its own epoch.
 func (m *Member) Unmerged() []paxos.NodeID {
 	var ns []paxos.NodeID
 	for _, s := range m.cfg.Seats {
-		if !m.isMerged(s.Node) || m.suspended(s.Node) {
+		if !s.Node.IsPlaceholder() && (!m.isMerged(s.Node) || m.suspended(s.Node)) {
 			ns = append(ns, s.Node)
 		}
 	}

@@ -10,8 +10,12 @@ import (
 // Recovery handles the loss of more members than the cluster tolerates: fewer than a quorum still
 // have their state. The ordinary rules can then never choose anything, because a member that
 // restarts without its state has a new member ID. Once a node is running for every seat, the
-// survivors continue. They form the next epoch if they store everything that was chosen and none of
-// them has voted for a later configuration. Otherwise they re-bootstrap as a new cluster.
+// survivors continue. They form the next epoch if they store everything that was chosen. Otherwise
+// they re-bootstrap as a new cluster.
+//
+// Survivors that store everything intersect every quorum, so their promises reveal a successor
+// configuration that may have been chosen. They complete it like any proposer, and decide in its
+// epoch whether a recovery is still needed.
 
 // hasState reports whether member n is connected and has the state of its seat: it has merged, or
 // it is a source of this epoch's reset and has its state from before.
@@ -110,7 +114,13 @@ func (m *Member) countMerged(kept []paxos.NodeID) (voters, sources int) {
 // this epoch were chosen by a quorum, so kept must intersect every quorum. Entries from before a
 // reset are stored by each member that has merged since; if no survivor has, as many sources are
 // needed as for a merge.
+//
+// No quorum of this epoch includes a placeholder. So fewer survivors suffice if one of them has the
+// entries of the earlier epochs.
 func (m *Member) coversChosen(kept []paxos.NodeID) bool {
+	if vacated := len(m.cfg.Vacated()); vacated > 0 && slices.ContainsFunc(kept, m.isCaughtUp) {
+		return len(kept) >= m.cfg.MinIntersecting()-vacated
+	}
 	voters, sources := m.countMerged(kept)
 	coversReset := voters > 0 || sources >= m.cfg.Reset.Need
 	if m.cfg.Reset.IsOnline() { // a member may have filled a vacant seat before any other has merged
@@ -121,12 +131,12 @@ func (m *Member) coversChosen(kept []paxos.NodeID) bool {
 }
 
 // recoverySources returns how many survivors every member has to merge in a recovery: enough to
-// intersect every quorum, or all of them if some have not merged themselves.
+// intersect every quorum, or all of them if they are fewer, or some have not merged themselves.
 func (m *Member) recoverySources(kept []paxos.NodeID) int {
 	if voters, _ := m.countMerged(kept); voters < len(kept) {
 		return len(kept)
 	}
-	return m.cfg.MinIntersecting()
+	return min(len(kept), m.cfg.MinIntersecting())
 }
 
 // needsRecovery reports whether a node runs for every seat, and the members can never again form a
@@ -146,20 +156,12 @@ func (m *Member) wantRecovery() (step, bool) {
 		return step{}, false
 	}
 	s := step{kept: kept, others: others, delay: m.timing.Recover}
-	if m.coversChosen(kept) && !m.recoveryForbidden() {
+	if m.coversChosen(kept) {
 		s.name, s.kind = fmt.Sprint("recover ", m.cfg.Epoch, others), stepRecover
 	} else {
 		s.name, s.kind = fmt.Sprint("re-bootstrap ", m.cfg.Epoch, others), stepRebootstrap
 	}
 	return s, true
-}
-
-// recoveryForbidden reports whether a survivor has accepted a successor configuration by the
-// ordinary rules. A later epoch may then exist that no connected node knows, so only a re-bootstrap
-// is safe.
-func (m *Member) recoveryForbidden() bool {
-	v := m.next.Vote
-	return m.recoveryBarred == m.cfg.Epoch || v.Config != nil && !v.Recovery
 }
 
 // Missing returns the names of the members that a recovery waits for, or nil if this node has a

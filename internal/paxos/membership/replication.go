@@ -34,6 +34,9 @@ type replication struct {
 	isCurrent bool
 	// currentAsOf is the start of the last complete pass.
 	currentAsOf int64
+	// without and currentWithout are the members that were absent at the start of the running pass,
+	// and of the last complete one.
+	without, currentWithout []paxos.NodeID
 	// caughtUp and hasData are those of paxos.Holdings.
 	caughtUp paxos.Epoch
 	hasData  bool
@@ -93,7 +96,7 @@ func (m *Member) startDuePass(now int64, out *paxos.Output) bool {
 // suffice. The model checker tries all.
 func (m *Member) StartPass(now int64, sources []transfer.Source, out *paxos.Output) {
 	r := &m.replication
-	r.totals.Last.Incarnation = m.incarnation.Incarnation
+	r.totals.Last.Incarnation, r.without = m.incarnation.Incarnation, m.absentMembers()
 	r.pass, r.began = transfer.Start(now, m.plan(), sources, m.acceptor, m.timing, &r.totals, out), now
 }
 
@@ -137,7 +140,7 @@ func (m *Member) completePass(now int64, out *paxos.Output) {
 	r, before := &m.replication, m.holdings()
 	pass, interval := r.pass, minPassInterval*m.timing.HelloInterval
 	r.pass = nil
-	r.currentAsOf = r.began
+	r.currentAsOf, r.currentWithout = r.began, r.without
 	switch pass.Purpose {
 	case transfer.Merge:
 		m.completeMerge(out)

@@ -194,7 +194,8 @@ func (m *Member) refuseGrow() string {
 }
 
 // refuseShrink is refuseResize for a smaller size. Each step removes a vacant seat or, if there is
-// none, a disconnected member. While another member is disconnected, no further step is possible.
+// none, a disconnected member. Other disconnected members cannot merge after that step, so their
+// seats are vacated. If older members prevent that, no further step is possible.
 func (m *Member) refuseShrink() string {
 	disconnected, vacant, steps := m.disconnectedMembers(), m.cfg.Size-len(m.cfg.Seats), -m.resize.remaining
 	next := m.cfg.Size - 1
@@ -206,8 +207,12 @@ func (m *Member) refuseShrink() string {
 	case len(disconnected) == 0 && steps > vacant:
 		return fmt.Sprintf("only %d of %d seats can be removed, because all members are connected: resize to %d, %s",
 			vacant, m.cfg.Size, m.cfg.Size-vacant, shrinkStepwise)
-	case len(disconnected) == 0:
+	case len(disconnected) == 0, m.canVacate() && steps <= vacant+len(disconnected):
 		return ""
+	case m.canVacate():
+		removable := vacant + len(disconnected)
+		return fmt.Sprintf("only %d of %d seats can be removed, because the other members are connected: resize to %d, %s",
+			removable, m.cfg.Size, m.cfg.Size-removable, shrinkStepwise)
 	}
 	if why := m.refuseUnmerged(disconnected); why != "" || steps == 1 {
 		return why
@@ -273,10 +278,13 @@ func (m *Member) wantGrow() (step, bool) {
 	return s, m.resize.target > m.cfg.Size && len(m.Up()) >= paxos.Quorum(m.cfg.Size+1) && len(m.Unmerged()) == 0
 }
 
+// isShrinking reports whether a resize to a smaller size runs on this node.
+func (m *Member) isShrinking() bool { return m.resize.target != 0 && m.resize.target < m.cfg.Size }
+
 // wantShrink returns a shrink step during a resize to a smaller size, once all members have merged
 // and a seat can be removed.
 func (m *Member) wantShrink() (step, bool) {
-	if m.resize.target == 0 || m.resize.target >= m.cfg.Size || m.cfg.Size <= 2 || len(m.Unmerged()) > 0 {
+	if !m.isShrinking() || m.cfg.Size <= 2 || len(m.Unmerged()) > 0 {
 		return step{}, false
 	}
 	leaver, ok := m.memberToRemove()
@@ -289,11 +297,11 @@ func (m *Member) memberToRemove() (paxos.NodeID, bool) {
 	if len(m.cfg.Seats) < m.cfg.Size {
 		return paxos.NodeID{}, true
 	}
-	i := slices.IndexFunc(m.cfg.Seats, func(s paxos.Seat) bool { return !m.present(s.Node) })
-	if i < 0 {
+	removable := append(m.cfg.Vacated(), m.absentMembers()...)
+	if len(removable) == 0 {
 		return paxos.NodeID{}, false
 	}
-	return m.cfg.Seats[i].Node, true
+	return removable[0], true
 }
 
 // wantFinish returns a step that completes a resize that this node has accepted but has not seen

@@ -121,6 +121,9 @@ func (m *Member) awaitsFormerMember() bool {
 // be a source only for the next epoch, and only if it has adopted this one. If that is not certain,
 // or an earlier merge is unfinished, a quorum must first have all entries of the earlier epochs.
 func (m *Member) mayRemove(n paxos.NodeID) bool {
+	if n.IsPlaceholder() {
+		return true
+	}
 	p := m.peers[n.Name]
 	canBeSource := p != nil && p.id == n && m.inSameEpoch(n) && len(m.Unmerged()) == 0
 	return canBeSource || !m.repairs() || m.isQuorum(m.isCaughtUp)

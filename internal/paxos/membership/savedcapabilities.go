@@ -41,9 +41,11 @@ func (m *Member) SavedCapabilities() (all []paxos.MemberCapabilities) {
 func (m *Member) CapabilitiesVersion() uint64 { return m.saved.version }
 
 // LoadCapabilities restores a result of SavedCapabilities. Call it after Load. The result may be
-// from another configuration, so only the member IDs that have a seat count.
+// from another configuration, so only the member IDs that have a seat count, or a vacated one.
 func (m *Member) LoadCapabilities(all []paxos.MemberCapabilities) {
-	m.saved.loaded = slices.DeleteFunc(slices.Clone(all), func(c paxos.MemberCapabilities) bool { return !m.cfg.Has(c.Member) })
+	m.saved.loaded = slices.DeleteFunc(slices.Clone(all), func(c paxos.MemberCapabilities) bool {
+		return !m.cfg.Has(c.Member) && !m.cfg.Has(c.Member.Placeholder())
+	})
 }
 
 // LoadHadIntents records that an earlier incarnation has stored an intent. All members had
@@ -83,12 +85,13 @@ func (m *Member) recordCapabilities(n paxos.NodeID, names []paxos.Capability) {
 }
 
 // adoptCapabilities follows the adoption of a configuration. A new member may run another version
-// than a former node with its name, so it inherits no capabilities.
+// than a former node with its name, so it inherits no capabilities. A placeholder does, because an
+// older node uses no extension while the capabilities of a member are unknown.
 func (m *Member) adoptCapabilities(previous *paxos.Config) {
 	m.LoadCapabilities(m.saved.loaded)
 	for _, s := range m.cfg.Seats {
 		p := m.peers[s.Node.Name]
-		if p != nil && !p.capabilities.known && !previous.Has(s.Node) && p.lastCapabilitiesOf != s.Node {
+		if p != nil && !p.capabilities.known && !previous.Has(s.Node) && !s.Node.IsPlaceholder() && p.lastCapabilitiesOf != s.Node {
 			p.lastCapabilities = capabilities{}
 		}
 	}

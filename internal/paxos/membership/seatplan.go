@@ -35,10 +35,11 @@ const (
 	stepRestarted    // old has restarted without its state, as new
 	stepDisconnected // old is disconnected, and the spare new replaces it
 	stepHandover     // old is this node, which is leaving, and the spare new replaces it
+	stepVacate       // old is disconnected, and its placeholder replaces it
 	stepGrow
 	stepGrowFromOne // others are the spares that may get the new seats
 	stepShrink
-	stepFinish // complete a resize that was accepted but may not be chosen
+	stepFinish // complete a resize or a vacating that was accepted but may not be chosen
 	stepRecover
 	stepRebootstrap
 )
@@ -56,7 +57,8 @@ func (m *Member) want() (step, bool) {
 		return m.wantBootstrap()
 	}
 	for _, f := range []func() (step, bool){m.wantRecovery, m.wantRestarted, m.wantShrink, m.wantAdd,
-		m.wantHandover, m.wantSuccession, m.wantDisconnected, m.wantGrow, m.wantGrowFromOne, m.wantFinish} {
+		m.wantHandover, m.wantSuccession, m.wantDisconnected, m.wantVacancy, m.wantGrow, m.wantGrowFromOne,
+		m.wantFinish, m.wantFinishVacancy} {
 		if s, ok := f(); ok {
 			return s, true
 		}
@@ -117,15 +119,18 @@ func (m *Member) wantAdd() (step, bool) {
 }
 
 // wantDisconnected returns a step that replaces a disconnected member by a spare, after
-// Timing.Replace.
+// Timing.Replace. A node returns to its own vacated seat at once.
 func (m *Member) wantDisconnected() (step, bool) {
 	for _, s := range m.cfg.Seats {
 		if m.present(s.Node) {
 			continue
 		}
 		if n, ok := m.replacementFor(s.Node); ok && m.mayRemove(s.Node) {
-			return step{name: "disconnected " + s.Node.String(), kind: stepDisconnected, old: s.Node, new: n,
-				delay: m.timing.Replace}, true
+			replacement := step{name: "disconnected " + s.Node.String(), kind: stepDisconnected, old: s.Node, new: n}
+			if s.Node != n.Placeholder() {
+				replacement.delay = m.timing.Replace
+			}
+			return replacement, true
 		}
 	}
 	return step{}, false
