@@ -140,7 +140,8 @@ func (m *Member) completePass(now int64, out *paxos.Output) {
 	r, before := &m.replication, m.holdings()
 	pass, interval := r.pass, minPassInterval*m.timing.HelloInterval
 	r.pass = nil
-	r.currentAsOf, r.currentWithout = r.began, r.without
+	r.currentAsOf = r.began
+	r.currentWithout = r.without
 	switch pass.Purpose {
 	case transfer.Merge:
 		m.completeMerge(out)

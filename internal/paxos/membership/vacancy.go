@@ -57,16 +57,17 @@ func (m *Member) tickVacancy(now int64, out *paxos.Output) {
 	}
 }
 
-// obstructing returns the absent members whose seats this node needs vacated. For tombstones it
-// waits as long as for a replacement, so that a restart keeps its seat even in a full cluster.
+// obstructing returns the absent members whose seats this node needs vacated. Unless the tombstones
+// threaten its room, it waits as long as for a replacement, so that a restart keeps its seat.
 func (m *Member) obstructing() []paxos.NodeID {
 	if len(m.vacancy.absentSince) == 0 || !m.canVacate() {
 		return nil
 	}
-	needsRoom := m.Voting() && m.tombstonesNeedRoom()
+	isBurdened := m.Voting() && m.Meter().IsBurdenedByTombstones()
 	return slices.DeleteFunc(m.absentMembers(), func(n paxos.NodeID) bool {
 		since, known := m.vacancy.absentSince[n]
-		blocksCollections := needsRoom && known && m.vacancy.now-since >= m.timing.Replace
+		staysDown := known && m.vacancy.now-since >= m.timing.Replace
+		blocksCollections := isBurdened && (staysDown || m.Meter().TombstonesThreatenRoom())
 		blocksShrink := m.isShrinking() && !m.isMerged(n)
 		return !blocksCollections && !blocksShrink
 	})
