@@ -255,6 +255,7 @@ func TestFullClusterWorksOffItsMessages(t *testing.T) {
 	require.ErrorIs(t, err, paxoskv.ErrFull)
 	r.drop(blocker)
 	r.awaitText("a", "ab")
-	_, isPending := r.awaitFailures(failed, 1)
+	pending, isPending := r.awaitFailures(failed, 1)
 	require.True(t, isPending)
+	require.Empty(t, pending.Error, "the text of an error has taken room")
 }

@@ -61,7 +61,8 @@ type Bucket struct {
 	scope driver.Scope
 	cache readcache.Cache
 
-	updates updateQueues
+	updates   updateQueues
+	receivers dueReceivers
 }
 
 // Prefix returns the prefix of all keys of the bucket. It is not a key itself, because no term has

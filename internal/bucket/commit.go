@@ -129,11 +129,11 @@ func (k txnKeys) transact(ctx context.Context, reads []paxos.Key, plan txn.Plan)
 	return err
 }
 
-// Begin needs a goroutine only if the bucket may be emptiable, where a request takes several
-// operations.
+// Begin needs a goroutine only if the bucket may be emptiable or is short of room, where a request
+// takes several operations.
 func (k txnKeys) Begin(ctx context.Context, r paxos.Request) txn.Pending {
 	b := k.bucket
-	if b.kind.Load() != permanent || r.Kind == paxos.Settle {
+	if b.kind.Load() != permanent || r.Kind == paxos.Settle || b.needsReadsForClass(&r) {
 		return txn.Go(ctx, k, r)
 	}
 	return b.store.Driver.Begin(ctx, &b.scope, &r, k.policy)

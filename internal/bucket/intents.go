@@ -118,3 +118,5 @@ func (k txnKeys) NewRecordKey() paxos.Key {
 }
 
 func (k txnKeys) MaxBytes() int { return k.bucket.store.Driver.Limits().Value }
+
+func (k txnKeys) CheckOverwriteRoom() error { return k.bucket.store.Driver.CheckOverwriteRoom() }

@@ -38,6 +38,9 @@ func (b *Bucket) runOnce(ctx context.Context, r paxos.Request, p driver.WithoutQ
 
 // run is runOnce without the handling of generations.
 func (b *Bucket) run(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
+	if classify(&r) {
+		return b.runByStoredData(ctx, r, p)
+	}
 	return b.store.Driver.Begin(ctx, &b.scope, &r, p).Wait(ctx)
 }
 
@@ -65,9 +68,9 @@ type operation struct {
 // begin is the first half of Run: it does not block, and the caller must call wait once. In a
 // bucket that cannot be emptied, operations reach the state machine in the order of the calls of
 // begin. In other buckets a request may take several operations in sequence, so it runs entirely in
-// wait.
+// wait. So does a write whose class depends on the stored data.
 func (b *Bucket) begin(ctx context.Context, r *paxos.Request, p driver.WithoutQuorum) operation {
-	if b.kind.Load() != permanent {
+	if b.kind.Load() != permanent || b.needsReadsForClass(r) {
 		request := *r
 		return operation{deferred: func(ctx context.Context) (paxos.Result, error) { return b.Run(ctx, request, p) }}
 	}

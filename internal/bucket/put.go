@@ -114,7 +114,10 @@ func (p *PendingPut) submit(ctx context.Context) (err error) {
 func admit(ctx context.Context, b *Bucket, q *Query, r *paxos.Request) (known *paxos.Entry, a driver.Admission, err error) {
 	stats := &b.Store().Driver.Stats
 	stats.Puts.Add(1)
-	*r = paxos.Request{Kind: paxos.Put, Reclaim: q.Reclaim, Follows: q.Follows, Window: q.Window, Earlier: q.Earlier, Restores: q.Restores}
+	*r = paxos.Request{Kind: paxos.Put, Reclaim: q.Reclaim, Follows: q.Follows, Window: q.Window, Earlier: q.Earlier}
+	if q.Restores {
+		r.Class = paxos.ClassRestore
+	}
 	size, err := encodeWrite(b, q, r)
 	if err != nil {
 		return nil, a, err

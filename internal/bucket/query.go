@@ -28,7 +28,7 @@ type Query struct {
 	Reclaim bool
 	// Follows is as in paxos.Request. A put that it prevents returns an *OvertakenError.
 	Follows *paxos.Ballot
-	// Restores is as in paxos.Request.
+	// Restores gives a put paxos.ClassRestore.
 	Restores bool
 	// presumeAbsent makes modify begin with a put instead of a read, if this node knows no entry of
 	// the key.

@@ -22,6 +22,6 @@ func (c *coder) spaceMessage(b paxos.Body) paxos.Body {
 	c.varint(&m.Keys)
 	c.bool(&m.Persistent)
 	c.bool(&m.Full)
-	c.bool(&m.AllowanceSpent)
+	c.bool(&m.RefusesUpkeep)
 	return result(c, &m)
 }

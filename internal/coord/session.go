@@ -48,7 +48,7 @@ type sessionValue struct {
 }
 
 // sessionTag is the first element of a session's key.
-const sessionTag = etf.Atom("paxos_kv_sessions")
+const sessionTag = bucket.SessionTag
 
 // SessionKey returns the key of a session.
 func SessionKey(id string) etf.Term { return etf.Tuple{sessionTag, []byte(id)} }

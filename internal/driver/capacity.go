@@ -3,6 +3,7 @@ package driver
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
@@ -36,6 +37,31 @@ func usageOf(s *paxos.Space, r paxos.Resource) status.Usage {
 	return status.Usage{Used: s.Gauges[r].Used, Limit: s.Gauges[r].Limit}
 }
 
+// shortRoomBytes is the room for data below which even a small write may need another class.
+const shortRoomBytes = 2 * capacity.MaxUpkeepBytes
+
+// publishedRoom is what the requests need to know about the room of a quorum before they begin.
+type publishedRoom struct{ isShort, refusesOverwrites atomic.Bool }
+
+func (r *publishedRoom) update(v machine.View) {
+	r.isShort.Store(v.Room(paxos.ClassData) < shortRoomBytes)
+	r.refusesOverwrites.Store(v.Room(paxos.ClassOverwrite) == 0)
+}
+
+// IsShortOfRoom reports whether a small write of paxos.ClassData would probably be refused.
+func (d *Driver) IsShortOfRoom() bool { return d.measuring.room.isShort.Load() }
+
+// CheckOverwriteRoom returns the error of a refused write if no quorum has room for
+// paxos.ClassOverwrite.
+func (d *Driver) CheckOverwriteRoom() error {
+	if !d.measuring.room.refusesOverwrites.Load() {
+		return nil
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.refuse()
+}
+
 // shortages has the name of each resource in an error, and the remedy for its lack.
 var shortages = [paxos.Resources]struct{ name, remedy string }{
 	paxos.Quota:  {"the limit stored", "raise that limit"},
@@ -63,7 +89,7 @@ func tightestMembers(v machine.View) (names []string, cause paxos.Resource) {
 		if s == nil {
 			continue
 		}
-		room := capacity.HeadroomOf(s).Bytes
+		room := capacity.HeadroomOf(s)[paxos.ClassData]
 		if room < least {
 			least, names, cause = room, nil, capacity.Scarcest(s)
 		}

@@ -25,10 +25,12 @@ const (
 // state machine extrapolates from its entries.
 type measuring struct {
 	// Driver.mu protects the following fields. The next measurement is due when the time of day or
-	// the stored bytes are far enough from at or stored. None is while isArmed is false.
-	isArmed          bool
-	at, stored, step int64
-	refusals         uint64
+	// the footprint is far enough from at or footprint. None is while isArmed is false.
+	isArmed             bool
+	at, footprint, step int64
+	refusals            uint64
+	// room is read without a lock.
+	room publishedRoom
 
 	// mu serializes the measurements, and protects the following fields. It precedes Driver.mu.
 	mu     sync.Mutex
@@ -64,7 +66,8 @@ func directoryBytes(dir string) (bytes int64) {
 // measureIfDue starts a measurement in the background, because it can hang with the file system.
 func (b *batch) measureIfDue(v machine.View) {
 	m := &b.driver.measuring
-	elapsed, change := b.at-m.at, capacity.Stored(v.Space(b.driver.name))-m.stored
+	m.room.update(v)
+	elapsed, change := b.at-m.at, v.Footprint()-m.footprint
 	if m.isArmed && (max(elapsed, -elapsed) >= measureInterval || max(change, -change) >= m.step) {
 		m.isArmed = false
 		go b.driver.measure()
@@ -80,8 +83,8 @@ func (d *Driver) measure() {
 	d.stepAndWait(func(n *machine.Node, out *paxos.Output) {
 		n.SetLimits(now(), limits, out)
 		own := n.View().Space(d.name)
-		m.isArmed, m.at, m.stored = true, now(), capacity.Stored(own)
-		m.step = max(capacity.HeadroomOf(own).Bytes/measureDivisor, minMeasureBytes)
+		m.isArmed, m.at, m.footprint = true, now(), n.View().Footprint()
+		m.step = max(capacity.HeadroomOf(own)[paxos.ClassData]/measureDivisor, minMeasureBytes)
 	})
 	c := d.Capacity()
 	if d.IsStopped() {

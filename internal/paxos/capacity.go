@@ -16,6 +16,30 @@ func StoredBytes(key Key, e *Entry) int64 {
 	return int64(size)
 }
 
+// Class selects how far a write may fill a node: see package capacity. The layer that knows the
+// operation sets it, so the core interprets no key.
+type Class uint8
+
+// The classes of writes.
+const (
+	// ClassData is the default. It is admitted up to the limits.
+	ClassData Class = iota
+	// ClassOverwrite replaces a value with one that is not longer, so only its lineage can grow.
+	// The proposer recognizes it by the sizes.
+	ClassOverwrite
+	// ClassUpkeep is a lock, a session or a name.
+	ClassUpkeep
+	// ClassRecovery keeps existing data usable, so that it can be read, handled and deleted: a
+	// renewal, or a write that starts an entity.
+	ClassRecovery
+	// ClassRestore is a put of a key from a backup.
+	ClassRestore
+	// ClassRelease frees room, or finishes work that was admitted. It is never refused.
+	ClassRelease
+	// Classes is their number.
+	Classes
+)
+
 // Resource is something that limits the data of a node.
 type Resource uint8
 
@@ -51,9 +75,9 @@ type Space struct {
 	// Keys is the number of live entries.
 	Keys       int64
 	Persistent bool
-	// Full reports that the sender has no room for more data, and AllowanceSpent that it has none
+	// Full reports that the sender has no room for more data, and RefusesUpkeep that it has none
 	// for more locks and sessions either.
-	Full, AllowanceSpent bool
+	Full, RefusesUpkeep bool
 }
 
 func (Space) body() {}

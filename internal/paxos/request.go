@@ -87,10 +87,8 @@ type Request struct {
 	// CountsLocalValue reports that the caller has reserved memory for the local acceptor's value,
 	// which therefore does not count toward Timing.FoundBytes.
 	CountsLocalValue bool
-	// NeedsNoRoom admits a write on a full cluster, because a later step undoes its growth.
-	NeedsNoRoom bool
-	// Restores marks a put of a key from a backup, which may use the first half of the margin.
-	Restores bool
+	// Class decides whether a full cluster admits a write.
+	Class Class
 }
 
 // Swaps reports whether the request is a Swap or a Delete.

@@ -16,6 +16,10 @@ import (
 func (a *attempt) commit(ctx context.Context) (err error) {
 	locked := filter(a.keys, (*keyState).needsLock)
 	written := filter(a.keys, func(k *keyState) bool { return k.write != nil })
+	class, err := a.admit(written)
+	if err != nil {
+		return err
+	}
 	if len(written) > 1 {
 		if a.bucket.Known(a.bucket.PauseKey()) != nil && !a.isRetry {
 			return errPaused // without giving the keys new revs first
@@ -25,7 +29,7 @@ func (a *attempt) commit(ctx context.Context) (err error) {
 			return definite(err)
 		}
 	}
-	err = a.lockAll(ctx, locked)
+	err = a.lockAll(ctx, locked, class)
 	if err == nil {
 		err = a.validateAll(ctx)
 	}
@@ -47,37 +51,18 @@ func (a *attempt) interrupted(ctx context.Context, outcome error) error {
 
 // lockAll places the intents, which replace the read locks of the written keys. It waits for no
 // other transaction, so there is no deadlock.
-func (a *attempt) lockAll(ctx context.Context, locked []*keyState) error {
+func (a *attempt) lockAll(ctx context.Context, locked []*keyState, class paxos.Class) error {
 	open := filter(locked, func(k *keyState) bool { return k.write != nil || k.intent == nil })
-	grows := growthOf(locked) > 0
 	for _, k := range open {
 		in := intent{record: a.record, patience: a.patience, before: valueOf(k.found)}
 		if k.write != nil {
 			in.after = k.write.Value
 		}
 		placement := in.placement(k.key, k.expected(), k.ties)
-		placement.NeedsNoRoom = !grows
+		placement.Class = class
 		k.pending = a.bucket.Begin(ctx, placement)
 	}
 	return finishEach(open, func(k *keyState) error { return k.recordLock(k.pending.Wait(ctx)) })
-}
-
-// growthOf returns by how many bytes the commit grows the stored data. An intent has both values of
-// its key, so a full cluster refuses it unless that is not positive. It never refuses a resolution,
-// which is smaller than its intent.
-func growthOf(keys []*keyState) (growth int64) {
-	for _, k := range keys {
-		if k.write == nil {
-			continue
-		}
-		if k.found != nil {
-			growth -= paxos.StoredBytes(k.key, &paxos.Entry{Value: k.found.Value})
-		}
-		if k.write.Value != "" {
-			growth += paxos.StoredBytes(k.key, &paxos.Entry{Value: k.write.Value})
-		}
-	}
-	return growth
 }
 
 // recordLock records the result of a placement, and returns nil if the key is locked.

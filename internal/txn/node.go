@@ -44,6 +44,8 @@ type Bucket interface {
 	NewRecordKey() paxos.Key
 	// MaxBytes returns the limit on values, which also limits a transaction.
 	MaxBytes() int
+	// CheckOverwriteRoom returns ErrFull if there is no room for paxos.ClassOverwrite.
+	CheckOverwriteRoom() error
 }
 
 // Node is the state that the transactions and requests of one node share. It is safe for concurrent

@@ -29,10 +29,12 @@ const maxCheapLockBytes = MaxBytes / MaxSteps
 const lockTimeFactor = 8
 
 // needsReadLocks reports whether the next attempt is pessimistic. A plan that outlasts every lock
-// can commit only without locks, so its attempts alternate.
+// can commit only without locks, so its attempts alternate. A lock adds to the lineage of its key,
+// so it needs the room of an overwrite.
 func (t *transaction) needsReadLocks() bool {
 	outlastsLocks := t.planTime >= maxPatience.duration()
-	return t.failures >= optimisticAttempts && (!outlastsLocks || t.failures%2 == 0)
+	return t.failures >= optimisticAttempts && (!outlastsLocks || t.failures%2 == 0) &&
+		t.bucket.CheckOverwriteRoom() == nil
 }
 
 // isReadLock relies on the tag of a rank, with which no user's value begins.
@@ -92,7 +94,7 @@ func (a *attempt) readLock(ctx context.Context, k *keyState) error {
 		}
 		lock := intent{patience: a.patience, before: valueOf(k.found), after: a.rank}
 		placement := lock.placement(k.key, k.latest, nil)
-		placement.NeedsNoRoom = true
+		placement.Class = paxos.ClassRelease
 		result, err := a.bucket.Run(ctx, placement)
 		if err != nil {
 			return err

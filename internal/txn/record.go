@@ -32,7 +32,7 @@ func (r record) isPendingIn(cur *paxos.Entry) bool { return cur != nil && cur.Re
 
 // commit returns the swap that commits a transaction with these locked keys.
 func (r record) commit(locked []paxos.Key) paxos.Request {
-	return paxos.Request{Kind: paxos.Swap, Key: r.key, Rev: r.rev, Value: encodeRecord(locked)}
+	return paxos.Request{Kind: paxos.Swap, Key: r.key, Rev: r.rev, Value: encodeRecord(locked), Class: paxos.ClassRelease}
 }
 
 // decide aborts the record's transaction unless it has committed, and reports which.

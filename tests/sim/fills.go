@@ -7,8 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
-// This file has the profile Fills. The witness checks that a refused write is never chosen. A
-// third of the puts are those of a restore.
+// This file has the profile Fills. The witness checks that a refused write is never chosen. Half of
+// the writes have a class other than the default.
 
 // drawFills draws a schedule of another profile, whose nodes run out of room.
 func drawFills(seed uint64, r *rand.Rand) Options {
@@ -74,5 +74,7 @@ func (c *call) onFull() {
 
 // classify decides by which rule a request is admitted.
 func (c *call) classify(r *paxos.Request) {
-	r.Restores = r.Kind == paxos.Put && c.w.opt.Fills && c.op%3 == 0
+	if c.w.opt.Fills && r.Writes() && c.op%2 == 1 {
+		r.Class = paxos.Class(c.op / 2 % paxos.OpID(paxos.Classes))
+	}
 }

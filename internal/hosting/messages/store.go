@@ -231,26 +231,5 @@ func (s Store) swap(ctx context.Context, m *entitykey.Message, rev paxos.Rev) er
 
 // List iterates over the wanted messages from one time to before another, and reads no request.
 func (s Store) List(ctx context.Context, from, to int64, isWanted func(Ticket) bool) iter.Seq2[Ticket, error] {
-	return func(yield func(Ticket, error) bool) {
-		all, prefixErr := bucket.WithPrefix(entitykey.MessagesOf(s.Kind))
-		after, afterErr := s.Bucket.Key(entitykey.BeforeMessages(s.Kind, from))
-		before, beforeErr := s.Bucket.Key(entitykey.BeforeMessages(s.Kind, to))
-		if err := errors.Join(prefixErr, afterErr, beforeErr); err != nil {
-			yield(Ticket{}, err)
-			return
-		}
-		wanted := all.WithoutValues().Where(func(key string) bool {
-			t, ok := entitykey.ParseMessageKey(term.Raw(key))
-			return ok && isWanted(t)
-		})
-		for e, err := range bucket.Between(ctx, s.Bucket, wanted, after, before) {
-			if err != nil {
-				yield(Ticket{}, err)
-				return
-			}
-			if t, _ := entitykey.ParseMessageKey(bucket.TermOf(e.Key)); !yield(t, nil) {
-				return
-			}
-		}
-	}
+	return bucket.Messages(ctx, s.Bucket, s.Kind, from, to, isWanted)
 }

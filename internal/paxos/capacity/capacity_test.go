@@ -1,76 +1,97 @@
 package capacity_test
 
 import (
-	"strings"
 	"testing"
 
-	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
-	"github.com/paxoskv/paxoskv/term"
 )
 
 const mb = 1 << 20
 
-// full is the headroom of a full cluster.
-var full = capacity.Headroom{HasAllowance: true}
-
-func keyOf(t *testing.T, key any) paxos.Key {
-	canonical, err := term.Key(key)
-	require.NoError(t, err)
-	return "\x01B" + paxos.Key(canonical)
+// admitted returns the classes for which a node has room.
+func admitted(m *capacity.Meter) (classes []paxos.Class) {
+	h := capacity.HeadroomOf(m.Space())
+	for _, class := range []paxos.Class{paxos.ClassData, paxos.ClassOverwrite, paxos.ClassUpkeep, paxos.ClassRecovery} {
+		if h.Check(capacity.Demand{Class: class, Bytes: 200}, new(capacity.InFlight)) == capacity.Admit {
+			classes = append(classes, class)
+		}
+	}
+	return classes
 }
 
-func entryOf(t *testing.T, value any, tie paxos.Tie) *paxos.Entry {
-	encoded, err := term.Encode(value)
-	require.NoError(t, err)
-	return &paxos.Entry{Value: paxos.Value(encoded), Ties: []paxos.Tie{tie}}
+var allButData = []paxos.Class{paxos.ClassOverwrite, paxos.ClassUpkeep, paxos.ClassRecovery}
+
+func TestTombstonesTakeTheRoomOfLocks(t *testing.T) {
+	for _, limits := range []capacity.Limits{{Disk: 8 * mb}, {Memory: 8 * mb}} {
+		var m capacity.Meter
+		var u capacity.Usage
+		m.SetLimits(limits)
+		for !m.Space().RefusesUpkeep {
+			require.Less(t, u.Tombstones.Bytes, int64(8*mb), "tombstones have exhausted the node")
+			u.Replace(paxos.Key(make([]byte, 1500)), nil, &paxos.Entry{Tombstone: true})
+			m.SetUsage(&u)
+		}
+		require.True(t, m.CanSurvive(mb/4))
+	}
 }
 
-func TestFullClusterAdmitsOnlyNewKeysThatCoordinate(t *testing.T) {
-	kind, process := etf.Atom("cart"), paxos.Tie{Kind: paxos.TiePID}
-	for name, c := range map[string]struct {
-		key, value any
-		tie        paxos.Tie
-		want       capacity.Verdict
-	}{
-		"lock":             {"k", 1, process, capacity.Admit},
-		"key of a session": {"k", 1, paxos.Tie{Kind: paxos.TieKey, Subject: "\x01Bs"}, capacity.Admit},
-		"hint":             {entitykey.Remembered("id").Key(kind), 0, paxos.Mutable, capacity.Admit},
-		"large tied value": {"k", make([]byte, 4000), process, capacity.Refuse},
-		"key with a TTL":   {"k", 1, paxos.Tie{Kind: paxos.TieTime, Deadline: 5}, capacity.Refuse},
-		"emptiable key":    {"k", 1, paxos.Tie{Kind: paxos.TieKey, Subject: "\x00g"}, capacity.Refuse},
-		"new entity":       {entitykey.RecordKey(kind, "id"), 1, paxos.Mutable, capacity.Refuse},
+func TestLocksKeepSomeRoomWhenALimitFalls(t *testing.T) {
+	for name, fallen := range map[string]capacity.Limits{
+		"quota":  {Quota: mb},
+		"disk":   {Disk: 10 * mb, DiskUsed: 10 * mb, Durable: 10 * mb},
+		"memory": {Memory: 1},
 	} {
-		change := capacity.Change{Key: keyOf(t, c.key), After: entryOf(t, c.value, c.tie)}
-		require.Equal(t, c.want, full.Check(change, 0), name)
-		require.Equal(t, capacity.Refuse, capacity.Headroom{}.Check(change, 0), name)
+		for _, isRestart := range []bool{false, true} {
+			var m capacity.Meter
+			u := capacity.Usage{Stored: 10 * mb, Tied: 5 * mb, Footprint: 10 * mb, Heap: 10 * mb}
+			m.SetUsage(&u)
+			if !isRestart {
+				m.SetLimits(capacity.Limits{Quota: 100 * mb, Disk: 100 * mb, Memory: 100 * mb, DiskUsed: 10 * mb, Durable: 10 * mb})
+			}
+			m.SetLimits(fallen)
+			require.Equal(t, allButData, admitted(&m), name)
+			for !m.Space().RefusesUpkeep && u.Stored < 11*mb {
+				u.Replace("lock", nil, &paxos.Entry{Value: "node", Ties: []paxos.Tie{{Kind: paxos.TieNode}}})
+				m.SetUsage(&u)
+			}
+			require.InDelta(t, 10*mb+256<<10, u.Stored, 20<<10, "the locks beyond the %s", name)
+			require.True(t, m.CanSurvive(128<<10), name)
+		}
 	}
 }
 
-func TestFullClusterAdmitsClaimsButNoGrowingSaves(t *testing.T) {
-	owner := func(node etf.Atom) etf.Term { return entitykey.Owner{Pid: etf.Pid{Node: node}, Token: 1 << 50}.Term() }
-	record := func(owner etf.Term, stateBytes int) *paxos.Entry {
-		return entryOf(t, etf.Tuple{owner, strings.Repeat("s", stateBytes)}, paxos.Mutable)
-	}
-	check := func(before, after *paxos.Entry) capacity.Verdict {
-		return full.Check(capacity.Change{Key: keyOf(t, entitykey.RecordKey(etf.Atom("cart"), "id")), Before: before, After: after}, 0)
-	}
-	idle, claimed := record(entitykey.Idle, 5000), record(owner("a@h"), 5000)
-	require.Equal(t, capacity.Admit, check(idle, claimed))
-	require.Equal(t, capacity.Admit, check(claimed, record(owner("a@host"), 5000)))
-	require.Equal(t, capacity.Refuse, check(claimed, record(owner("a@h"), 5001)))
-	require.Equal(t, capacity.Refuse, check(claimed, record(entitykey.Idle, 9000)))
-	require.Equal(t, capacity.NeedValue, check(&paxos.Entry{StubBytes: uint32(len(idle.Value))}, claimed))
+func TestRestartKeepsLittleMoreOfADiskForLocks(t *testing.T) {
+	var m capacity.Meter
+	const used = 8*mb - 3*mb/8 // the end of upkeep
+	m.SetLimits(capacity.Limits{Disk: 8 * mb, DiskUsed: used})
+	m.SetLimits(capacity.Limits{Disk: 8 * mb, DiskUsed: used + mb/32})
+	require.Equal(t, []paxos.Class{paxos.ClassRecovery}, admitted(&m))
+}
+
+func TestClassesBeyondTheQuotaTakeNoRoomFromLocks(t *testing.T) {
+	var m capacity.Meter
+	m.SetLimits(capacity.Limits{Quota: 100 * mb})
+	m.SetUsage(&capacity.Usage{Stored: 130 * mb})
+	require.Equal(t, allButData, admitted(&m))
+	m.SetUsage(&capacity.Usage{Stored: 132 * mb, Tied: 2 * mb})
+	require.Equal(t, []paxos.Class{paxos.ClassOverwrite, paxos.ClassRecovery}, admitted(&m))
+}
+
+func TestLocksWaitOnlyForOtherLocks(t *testing.T) {
+	var m capacity.Meter
+	m.SetLimits(capacity.Limits{Quota: 1})
+	h, lock := capacity.HeadroomOf(m.Space()), capacity.Demand{Class: paxos.ClassUpkeep, Bytes: 200}
+	require.Equal(t, capacity.Admit, h.Check(lock, &capacity.InFlight{paxos.ClassRelease: mb}))
+	require.Equal(t, capacity.Delay, h.Check(lock, &capacity.InFlight{paxos.ClassUpkeep: mb}))
 }
 
 func TestDiskUseIsExtrapolatedUntilItIsMeasured(t *testing.T) {
 	var m capacity.Meter
 	m.SetLimits(capacity.Limits{Disk: 32 * mb})
-	m.SetUsage(&capacity.Usage{Stored: 10 * mb})
+	m.SetUsage(&capacity.Usage{Footprint: 10 * mb})
 	require.True(t, m.Space().Full)
 	m.SetLimits(capacity.Limits{Disk: 32 * mb, DiskUsed: 15 * mb, Durable: 10 * mb})
 	require.False(t, capacity.IsNearlyFull(m.Space()))
@@ -79,7 +100,7 @@ func TestDiskUseIsExtrapolatedUntilItIsMeasured(t *testing.T) {
 func TestCopiesTakeTheirOwnSizeOfTheDisk(t *testing.T) {
 	var m capacity.Meter
 	m.SetLimits(capacity.Limits{Disk: 32 * mb, DiskUsed: 25 * mb, Durable: 25 * mb})
-	m.SetUsage(&capacity.Usage{Stored: 27 * mb})
+	m.SetUsage(&capacity.Usage{Footprint: 27 * mb})
 	require.Equal(t, []bool{true, false}, []bool{m.CanCopy(3 * mb), m.CanCopy(3*mb + 1)}, "up to half of the margin")
 	require.Equal(t, []bool{true, false}, []bool{m.CanSurvive(5 * mb), m.CanSurvive(5*mb + 1)}, "up to its end")
 }

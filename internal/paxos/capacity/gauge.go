@@ -17,18 +17,27 @@ const diskFactor = 3
 // warningPercent is the part of a limit from which a node is nearly full.
 const warningPercent = 80
 
-// A threshold is a point in the margin of a resource, in quarters of the margin.
-type threshold int64
+// A position is a point in the margin of a resource, in eighths of the margin.
+type position int64
 
 const (
-	fullAt      threshold = 0
-	lastWriteAt threshold = 1 // the write that makes a node full may end here
-	overfullAt  threshold = 2
-	exhaustedAt threshold = 4
+	// fullAt is the limit, where paxos.ClassData ends.
+	fullAt position = 0
+	// lastWriteAt is where the write that makes a node full may end.
+	lastWriteAt position = 2
+	// overfullAt is where paxos.ClassOverwrite ends, and where a member that the quorum does not
+	// need stops to grow. So neither can take the room for locks.
+	overfullAt position = 4
+	// upkeepAt is where paxos.ClassUpkeep ends.
+	upkeepAt position = 5
+	// recoveryAt is where paxos.ClassRecovery and paxos.ClassRestore end.
+	recoveryAt position = 6
+	// exhaustedAt is the end of the margin.
+	exhaustedAt position = 8
 )
 
-// of returns the use of a resource at the threshold.
-func (at threshold) of(g *paxos.Gauge) int64 { return g.Limit + g.Margin*int64(at)/4 }
+// of returns the use of a resource at the position.
+func (at position) of(g *paxos.Gauge) int64 { return g.Limit + g.Margin*int64(at)/int64(exhaustedAt) }
 
 // inStoredBytes converts bytes of a resource to the stored bytes that may take them.
 func inStoredBytes(r paxos.Resource, bytes int64) int64 {
@@ -38,9 +47,9 @@ func inStoredBytes(r paxos.Resource, bytes int64) int64 {
 	return bytes
 }
 
-// roomIn returns how many more bytes a node can store until one resource reaches a threshold. It is
+// roomIn returns how many more bytes a node can store until one resource reaches a position. It is
 // negative beyond that.
-func roomIn(s *paxos.Space, r paxos.Resource, at threshold) int64 {
+func roomIn(s *paxos.Space, r paxos.Resource, at position) int64 {
 	g := &s.Gauges[r]
 	if g.Limit == 0 {
 		return Unlimited
@@ -48,23 +57,35 @@ func roomIn(s *paxos.Space, r paxos.Resource, at threshold) int64 {
 	return inStoredBytes(r, at.of(g)-g.Used)
 }
 
+// physicalResources are those that a node cannot exceed without failing.
+var physicalResources = [...]paxos.Resource{paxos.Disk, paxos.Memory}
+
 // physicalRoom is roomIn for the disk and the memory.
-func physicalRoom(s *paxos.Space, at threshold) int64 {
+func physicalRoom(s *paxos.Space, at position) int64 {
 	return min(roomIn(s, paxos.Disk, at), roomIn(s, paxos.Memory, at))
 }
 
 // room is roomIn for all resources.
-func room(s *paxos.Space, at threshold) int64 {
+func room(s *paxos.Space, at position) int64 {
 	return min(roomIn(s, paxos.Quota, at), physicalRoom(s, at))
 }
 
-// roomToRestore returns the bytes until a node is overfull, without diskFactor. The cluster of a
-// backup may have passed its limit, and may have taken its long values while it had more room.
+// MaxRestoredBytes returns the stored bytes up to which a quota admits a restore. A backup may
+// exceed the quota of its cluster by what the other classes have added, above all by the owners of
+// entities. Only the restoring command can tell those from data, so this is merely a backstop.
+func MaxRestoredBytes(quota int64) int64 { return 2*quota + minUpkeepRoom }
+
+// roomToRestore returns the room for paxos.ClassRestore. It omits diskFactor, because the cluster
+// of a backup may have taken its long values while it had more room.
 func roomToRestore(s *paxos.Space) int64 {
 	room := int64(Unlimited)
-	for _, g := range s.Gauges {
-		if g.Limit != 0 {
-			room = min(room, overfullAt.of(&g)-g.Used)
+	for r, g := range s.Gauges {
+		switch {
+		case g.Limit == 0:
+		case paxos.Resource(r) == paxos.Quota:
+			room = min(room, MaxRestoredBytes(g.Limit)-g.Used)
+		default:
+			room = min(room, recoveryAt.of(&g)-g.Used)
 		}
 	}
 	return max(room, 0)

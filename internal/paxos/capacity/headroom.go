@@ -11,65 +11,98 @@ import (
 // announcement includes that growth yet, and the other proposers count on the same room.
 const inFlightDivisor = 8
 
-// Headroom is what a node or a quorum can still store.
-type Headroom struct {
-	// Bytes is the largest growth of a write, or 0 if the node or the quorum is full.
-	Bytes int64
-	// RestoreBytes is Bytes for the puts of a restore. It is never less.
-	RestoreBytes int64
-	// HasAllowance reports that there is room for locks and sessions.
-	HasAllowance bool
-}
+// assumedUpkeepRoom is the room, in bytes, of a node that admits upkeep although its gauges show
+// less: see Meter.refusesUpkeep.
+const assumedUpkeepRoom = minUpkeepRoom / 4
+
+// Headroom has the bytes that a node or a quorum can still store, for each class of writes.
+type Headroom [paxos.Classes]int64
 
 // Ample is the headroom of a node that has no limits, or announces none.
-var Ample = Headroom{Bytes: Unlimited, RestoreBytes: Unlimited, HasAllowance: true}
+var Ample = HeadroomOf(&paxos.Space{})
 
-// HeadroomOf returns the headroom of a node.
-func HeadroomOf(s *paxos.Space) Headroom {
-	h := Headroom{RestoreBytes: roomToRestore(s), HasAllowance: !s.Full || !s.AllowanceSpent}
+// HeadroomOf returns the headroom of a node. The quota counts no lineage, so it does not limit
+// overwrites. It does not limit recovery either, which adds a bounded size to each existing key.
+func HeadroomOf(s *paxos.Space) (h Headroom) {
 	if !s.Full {
-		h.Bytes = min(room(s, lastWriteAt), cmp.Or(s.MaxWrite, Unlimited))
+		h[paxos.ClassData] = min(room(s, lastWriteAt), cmp.Or(s.MaxWrite, Unlimited))
 	}
+	if !s.RefusesUpkeep {
+		h[paxos.ClassUpkeep] = max(room(s, upkeepAt), assumedUpkeepRoom)
+	}
+	h[paxos.ClassOverwrite] = max(physicalRoom(s, overfullAt), 0)
+	if physicalRoom(s, upkeepAt) < 0 { // if it admits upkeep there, its limit has fallen
+		h[paxos.ClassOverwrite] = h[paxos.ClassUpkeep]
+	}
+	h[paxos.ClassRecovery] = max(physicalRoom(s, recoveryAt), h[paxos.ClassUpkeep])
+	h[paxos.ClassRestore] = roomToRestore(s)
+	h[paxos.ClassRelease] = Unlimited
 	return h
 }
 
 // OfQuorum returns the headroom of the best quorum among the members. Without a quorum it is Ample,
 // because writes then fail for that reason.
-func OfQuorum(members []Headroom, quorum int) Headroom {
+func OfQuorum(members []Headroom, quorum int) (best Headroom) {
 	if len(members) < quorum {
 		return Ample
 	}
-	bytes, restoreBytes, allowances := make([]int64, 0, 8), make([]int64, 0, 8), 0
-	for _, h := range members {
-		bytes, restoreBytes = append(bytes, h.Bytes), append(restoreBytes, h.RestoreBytes)
-		if h.HasAllowance {
-			allowances++
+	for class := range paxos.Classes {
+		bytes := make([]int64, 0, 8)
+		for i := range members {
+			bytes = append(bytes, members[i][class])
 		}
+		slices.Sort(bytes)
+		best[class] = bytes[len(bytes)-quorum]
 	}
-	slices.Sort(bytes)
-	slices.Sort(restoreBytes)
-	return Headroom{
-		Bytes:        bytes[len(bytes)-quorum],
-		RestoreBytes: restoreBytes[len(restoreBytes)-quorum],
-		HasAllowance: allowances >= quorum,
-	}
-}
-
-// ForRestore returns the headroom that a put of a restore is checked against. It deducts the growth
-// in flight, because less of the margin is left to absorb it.
-func (h Headroom) ForRestore(inFlight int64) Headroom {
-	h.Bytes = max(h.Bytes, h.RestoreBytes-inFlight)
-	return h
+	return best
 }
 
 // Differs reports whether h differs enough from an earlier headroom to be announced. The steps are
-// relative, so a node that fills up sends a few dozen announcements.
+// relative, so a node that fills up sends a few dozen announcements for each class.
 func (h Headroom) Differs(earlier Headroom) bool {
-	return h.HasAllowance != earlier.HasAllowance || differs(h.Bytes, earlier.Bytes) || differs(h.RestoreBytes, earlier.RestoreBytes)
+	for class, bytes := range earlier {
+		if h[class] < bytes-bytes/8 || h[class] > bytes+bytes/4 {
+			return true
+		}
+	}
+	return false
 }
 
-func differs(bytes, earlier int64) bool {
-	return bytes < earlier-earlier/8 || bytes > earlier+earlier/4
+// Demand is the room that a write needs.
+type Demand struct {
+	Class paxos.Class
+	Bytes int64
+}
+
+// DemandOf returns the demand of a change that a request of a class makes. One that does not grow
+// the data has at least the class of an overwrite, and a deletion needs no room.
+func (h *Headroom) DemandOf(c Change, class paxos.Class) Demand {
+	if c.After.Tombstone {
+		return Demand{Class: paxos.ClassRelease}
+	}
+	if growth := c.Growth(); growth > 0 {
+		return Demand{Class: class, Bytes: growth}
+	}
+	d := Demand{Class: class, Bytes: max(c.FootprintGrowth(), 0)}
+	switch {
+	case d.Bytes == 0, class == paxos.ClassRelease:
+		d.Class = paxos.ClassRelease
+	case c.isRenewal():
+		d.Class = paxos.ClassRecovery
+	case class == paxos.ClassData, h[class] < h[paxos.ClassOverwrite]:
+		d.Class = paxos.ClassOverwrite
+	}
+	return d
+}
+
+// InFlight has the sum of the demands of a proposer's unfinished writes, for each class.
+type InFlight [paxos.Classes]int64
+
+func (f *InFlight) total() (bytes int64) {
+	for _, ofClass := range f {
+		bytes += ofClass
+	}
+	return bytes
 }
 
 // Verdict is the decision about a write.
@@ -77,25 +110,31 @@ type Verdict uint8
 
 // The verdicts.
 const (
-	Admit     Verdict = iota
-	Delay             // until the proposer's other writes have ended
-	NeedValue         // the decision needs the value that a stub lacks
+	Admit Verdict = iota
+	Delay         // until the proposer's other writes have ended
 	Refuse
 )
 
-// Check decides whether a change may be proposed. inFlight is the growth of the proposer's
-// unfinished writes.
-func (h Headroom) Check(c Change, inFlight int64) Verdict {
-	growth := c.Growth()
-	switch fits := growth <= h.Bytes; {
-	case growth <= 0, fits && inFlight <= h.Bytes/inFlightDivisor:
+// Check decides whether a write may be proposed, given the proposer's other writes.
+//
+// Data can be long, so it has to fit. The other classes add little, and are admitted until the use
+// reaches their position. They wait only for their own class, so that long values delay no lock.
+func (h *Headroom) Check(d Demand, others *InFlight) Verdict {
+	room, needed, inFlight := h[d.Class], int64(1), others[d.Class]
+	switch d.Class {
+	case paxos.ClassRelease:
 		return Admit
-	case paxos.IsInternal(c.Key), c.isClaim(), h.HasAllowance && isCoordination(c.Key, c.After):
-		return Admit
-	case fits:
-		return Delay
-	case c.Before.IsStub() && c.mayBeClaim():
-		return NeedValue
+	case paxos.ClassData:
+		needed, inFlight = d.Bytes, others.total()
+	case paxos.ClassRestore: // less of the margin is left to absorb the writes in flight
+		needed, inFlight = d.Bytes, others.total()
+		room = max(h[paxos.ClassData], room-inFlight)
 	}
-	return Refuse
+	switch {
+	case room < needed:
+		return Refuse
+	case inFlight > room/inFlightDivisor:
+		return Delay
+	}
+	return Admit
 }

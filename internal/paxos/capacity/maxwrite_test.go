@@ -13,8 +13,9 @@ func TestMaxWriteOfOlderMemberLimitsLongAndConcurrentWrites(t *testing.T) {
 	m.SetLimits(Limits{Disk: 100 << 20})
 	announced := *m.Space()
 	announced.MaxWrite = 1 << 20
-	check := func(valueBytes uint32, inFlight int64) Verdict {
-		return HeadroomOf(&announced).Check(Change{Key: "k", After: &paxos.Entry{StubBytes: valueBytes}}, inFlight)
+	check := func(bytes, inFlight int64) Verdict {
+		h := HeadroomOf(&announced)
+		return h.Check(Demand{Bytes: bytes}, &InFlight{paxos.ClassData: inFlight})
 	}
 	require.Equal(t, Admit, check(500_000, 0))
 	require.Equal(t, Delay, check(500_000, 500_000))

@@ -7,9 +7,6 @@ const (
 	marginDivisor = 8
 	// maxDiskMargin bounds the margin of a disk, in bytes.
 	maxDiskMargin = 1 << 30
-	// minAllowance and maxAllowance bound the stored bytes that locks and sessions may add to a
-	// full node.
-	minAllowance, maxAllowance = 256 << 10, 32 << 20
 	// maxResumeBytes bounds the room, in stored bytes, that a full node needs to resume writes.
 	maxResumeBytes = 1 << 20
 	// slackDivisor is the ratio of the room to the change of the usage that needs an evaluation.
@@ -22,7 +19,8 @@ type Limits struct {
 	Quota int64
 	// Disk and Memory are the most that the data can use, with the margins.
 	Disk, Memory int64
-	// DiskUsed is the part of Disk that was in use when Durable stored bytes had been written.
+	// DiskUsed is the part of Disk that was in use when the durable entries had the footprint
+	// Durable.
 	DiskUsed, Durable int64
 	Persistent        bool
 }
@@ -32,10 +30,7 @@ type Meter struct {
 	limits Limits
 	usage  Usage
 	space  paxos.Space
-	// coordinationBefore is Usage.Coordination when the node became full.
-	coordinationBefore int64
-	// storedBefore is the lowest Usage.Stored since the disk or the memory became overfull.
-	storedBefore int64
+	upkeep upkeepRoom
 	// slack is by how many more bytes the usage may change before the next evaluation.
 	slack int64
 }
@@ -54,15 +49,14 @@ func (m *Meter) SetLimits(l Limits) {
 
 // SetUsage records the usage, and reports whether the room may have changed noticeably.
 func (m *Meter) SetUsage(u *Usage) (changed bool) {
-	stored, heap := u.Stored-m.usage.Stored, u.Heap-m.usage.Heap
-	if stored == 0 && heap == 0 {
+	if *u == m.usage {
 		return false
 	}
+	stored, footprint, heap := u.Stored-m.usage.Stored, u.Footprint-m.usage.Footprint, u.Heap-m.usage.Heap
 	m.usage = *u
-	m.slack -= max(stored, -stored, heap, -heap)
+	m.slack -= max(stored, -stored, footprint, -footprint, heap, -heap)
 	if m.slack > 0 {
 		m.updateGauges()
-		m.storedBefore = u.Stored
 		return false
 	}
 	m.evaluate()
@@ -82,25 +76,31 @@ func (m *Meter) updateGauges() {
 	}
 }
 
-// unmeasured returns by how much the stored bytes have grown since the disk was measured.
-func (m *Meter) unmeasured() int64 { return max(m.usage.Stored-m.limits.Durable, 0) }
+// unmeasured returns by how much the footprint has grown since the disk was measured.
+func (m *Meter) unmeasured() int64 { return max(m.usage.Footprint-m.limits.Durable, 0) }
+
+// usedAtOwnSize returns the use of a resource without diskFactor, with which a long value would fit
+// only among the first entries of a copy, and would stop the locks while it is written. An entry
+// takes about its footprint, and the disk's reserve covers the error.
+func (m *Meter) usedAtOwnSize(r paxos.Resource) int64 {
+	if r == paxos.Disk {
+		return m.limits.DiskUsed + m.unmeasured()
+	}
+	return m.space.Gauges[r].Used
+}
 
 // evaluate updates the state.
 func (m *Meter) evaluate() {
 	m.updateGauges()
-	s, u := &m.space, &m.usage
+	s, wasFull := &m.space, m.space.Full
 	minRoom := int64(paxos.RecordOverhead)
-	if s.Full { // otherwise each lock could change the state twice
+	if wasFull { // otherwise each lock could change the state twice
 		minRoom += min(m.margin()/16, maxResumeBytes)
-	} else {
-		m.coordinationBefore = u.Coordination
 	}
 	s.Full = room(s, fullAt) < minRoom
 	m.slack = (room(s, fullAt) - minRoom) / slackDivisor // not positive if the node is full
-	s.AllowanceSpent = s.Full && u.Coordination-m.coordinationBefore >= m.allowance()
-	if !s.Full || physicalRoom(s, overfullAt) >= 0 || u.Stored < m.storedBefore {
-		m.storedBefore = u.Stored
-	}
+	m.updateUpkeepRoom(wasFull)
+	s.RefusesUpkeep = s.Full && m.refusesUpkeep()
 }
 
 // margin returns the margin of the scarcest resource, in stored bytes.
@@ -109,50 +109,44 @@ func (m *Meter) margin() int64 {
 	return inStoredBytes(r, m.space.Gauges[r].Margin)
 }
 
-func (m *Meter) allowance() int64 { return min(max(m.margin()/8, minAllowance), maxAllowance) }
-
 // HasRoomFor reports whether the node can store more bytes without being overfull.
 func (m *Meter) HasRoomFor(growth int64) bool {
 	return m.slack > max(growth, 0) || growth <= room(&m.space, overfullAt)
 }
 
-// CanCopy reports whether a repair may store entries of the given size. They may replace others, so
-// only the disk and the memory must have room for all of them.
-func (m *Meter) CanCopy(bytes int64) bool {
-	return roomIn(&m.space, paxos.Quota, overfullAt) >= 0 && bytes <= m.roomAtOwnSize(overfullAt)
-}
-
-// roomAtOwnSize is physicalRoom without diskFactor, with which a long value would fit only among
-// the first entries of a copy or a restore. An entry takes about its stored bytes, and the disk's
-// reserve covers the error.
-func (m *Meter) roomAtOwnSize(at threshold) int64 {
-	room := roomIn(&m.space, paxos.Memory, at)
-	if disk := &m.space.Gauges[paxos.Disk]; disk.Limit != 0 {
-		room = min(room, at.of(disk)-m.limits.DiskUsed-m.unmeasured())
+// fits reports whether the disk and the memory stay below an end if they grow by some bytes.
+func (m *Meter) fits(bytes int64, end func(paxos.Resource, *paxos.Gauge) int64) bool {
+	for _, r := range physicalResources {
+		if g := &m.space.Gauges[r]; g.Limit != 0 && m.usedAtOwnSize(r)+bytes > end(r, g) {
+			return false
+		}
 	}
-	return room
+	return true
 }
 
-// CanSurvive reports whether the disk and the memory suffice for more bytes. If another program has
-// taken their margins, a few bytes still fit into the reserves, which reads and transactions need.
-func (m *Meter) CanSurvive(growth int64) bool {
-	return growth <= m.roomAtOwnSize(exhaustedAt) || m.usage.Stored+growth-m.storedBefore <= 2*m.allowance()
+// CanCopy reports whether a repair may store entries of the given size without making the node
+// overfull. They may replace others, so only the disk and the memory must have room for all of them.
+func (m *Meter) CanCopy(bytes int64) bool {
+	return roomIn(&m.space, paxos.Quota, overfullAt) >= 0 &&
+		m.fits(bytes, func(_ paxos.Resource, g *paxos.Gauge) int64 { return overfullAt.of(g) })
 }
 
-// Stores reports whether a member votes for a change. isNeeded means that the members with room are
-// no quorum.
+// CanSurvive reports whether the disk and the memory suffice for more bytes. Some always fit beyond
+// the end of upkeep, because reads and transactions need them. If another program has taken the
+// margins, they come from the reserves.
+func (m *Meter) CanSurvive(bytes int64) bool {
+	return m.fits(bytes, func(r paxos.Resource, g *paxos.Gauge) int64 {
+		return max(exhaustedAt.of(g), m.upkeep.ends[r]+keptRoom(g))
+	})
+}
+
+// Stores reports whether a member votes for a live entry. isNeeded means that the members with room
+// are no quorum.
 func (m *Meter) Stores(c Change, isNeeded bool) bool {
-	growth := c.Growth()
-	if growth <= 0 || m.HasRoomFor(growth) || !m.space.AllowanceSpent && isCoordination(c.Key, c.After) {
+	footprint, growth := c.FootprintGrowth(), c.Growth()
+	hasQuota := growth <= max(roomIn(&m.space, paxos.Quota, overfullAt), 0)
+	if hasQuota && footprint <= max(physicalRoom(&m.space, overfullAt), 0) {
 		return true
 	}
-	return isNeeded && m.CanSurvive(growth)
-}
-
-// AwaitsCollection reports whether a new tombstone has to wait until others are collected. It takes
-// several times the memory of a small entry, so a mass deletion could exhaust the memory.
-func (m *Meter) AwaitsCollection(c Change) bool {
-	return c.After.Tombstone && roomIn(&m.space, paxos.Memory, exhaustedAt) < 0 &&
-		m.usage.Tombstones.heap() > m.space.Gauges[paxos.Memory].Margin/2 &&
-		recordBytes(c.Key, c.After) > recordBytes(c.Key, c.Before)
+	return isNeeded && (footprint <= 0 || m.CanSurvive(footprint))
 }

@@ -24,6 +24,7 @@ func TestSkippedEvaluationsChangeNoDecision(t *testing.T) {
 			eager.SetLimits(limits)
 		} else {
 			usage.Stored = max(usage.Stored+chance.Int64N(2*mb)-mb, 0)
+			usage.Footprint = usage.Stored
 			usage.Heap++
 			if !lazy.SetUsage(&usage) {
 				skipped++

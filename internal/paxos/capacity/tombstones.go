@@ -34,12 +34,25 @@ func (m *Meter) IsBurdenedByTombstones() bool {
 // TombstonesThreatenRoom reports whether tombstones take more than an eighth of the room that the
 // disk or the memory would have without them. They use no quota.
 func (m *Meter) TombstonesThreatenRoom() bool {
-	t, gauges := m.usage.Tombstones, &m.space.Gauges
-	return isBurden(&gauges[paxos.Disk], t.disk()) || isBurden(&gauges[paxos.Memory], t.heap())
+	t := m.usage.Tombstones
+	return m.isBurden(paxos.Disk, t.disk()) || m.isBurden(paxos.Memory, t.heap())
 }
 
 // isBurden reports whether bytes, which are part of the use of a resource, exceed their share of
 // the room. Near the limit and beyond it, that room is the margin.
-func isBurden(g *paxos.Gauge, bytes int64) bool {
-	return g.Limit != 0 && bytes > max(g.Limit-max(g.Used-bytes, 0), g.Margin)/burdenDivisor
+func (m *Meter) isBurden(r paxos.Resource, bytes int64) bool {
+	g := &m.space.Gauges[r]
+	return g.Limit != 0 && bytes > max(g.Limit-max(m.usedAtOwnSize(r)-bytes, 0), g.Margin)/burdenDivisor
+}
+
+// AwaitsCollection reports whether a new tombstone has to wait until others are collected. It takes
+// more room than a small entry, so a mass deletion could exhaust the disk or the memory.
+func (m *Meter) AwaitsCollection(c Change) bool {
+	isExhausted := func(r paxos.Resource, tombstones int64) bool {
+		g := &m.space.Gauges[r]
+		return g.Limit != 0 && m.usedAtOwnSize(r) > exhaustedAt.of(g) && tombstones > g.Margin/2
+	}
+	t := m.usage.Tombstones
+	return isExhausted(paxos.Disk, t.disk()) && c.FootprintGrowth() > 0 ||
+		isExhausted(paxos.Memory, t.heap()) && heapBytes(c.Key, c.After) > heapBytes(c.Key, c.Before)
 }

@@ -2,20 +2,34 @@ package capacity
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// The approximate sizes of a record in memory, in bytes, without its key and value. They only have
-// to predict the heap from one measurement to the next.
+// The approximate sizes of a record in memory, in bytes, without its key, value and lineage. They
+// only have to predict the heap from one measurement to the next.
 const (
 	packedRecordBytes = 64
 	tombstoneBytes    = 384
 	openRecordBytes   = 512
 )
 
+// The approximate sizes of a rev, in bytes.
+const (
+	// encodedRevBytes is that on a disk or in a packed record, without the name of the proposer.
+	encodedRevBytes = 12
+	// openRevBytes is that in a record that is not packed.
+	openRevBytes = 32
+)
+
+// MaxUpkeepBytes is the largest stored size of a lock, a session or a name.
+const MaxUpkeepBytes = 2 << 10
+
 // Usage is the size of an acceptor's entries.
 type Usage struct {
 	// Stored is the sum of paxos.StoredBytes, and Keys the number of live entries.
 	Stored, Keys int64
-	// Coordination is the part of Stored that locks, sessions and similar keys have.
-	Coordination int64
+	// Tied is the part of Stored that small entries with ties have, apart from paxos.Mutable. Every
+	// write of paxos.ClassUpkeep creates such an entry.
+	Tied int64
+	// Footprint is the sum of the function Footprint.
+	Footprint int64
 	// Heap estimates the memory of the entries in bytes.
 	Heap int64
 	// Tombstones is what a collection frees.
@@ -32,30 +46,67 @@ func (u *Usage) add(key paxos.Key, e *paxos.Entry, sign int64) {
 	if e == nil {
 		return
 	}
-	record := sign * recordBytes(key, e)
-	u.Heap += record
+	u.Footprint += sign * Footprint(key, e)
+	u.Heap += sign * heapBytes(key, e)
 	if e.Tombstone {
 		u.Tombstones.add(key, e, sign)
 		return
 	}
-	stored := sign * paxos.StoredBytes(key, e)
-	u.Stored += stored
+	stored := paxos.StoredBytes(key, e)
+	u.Stored += sign * stored
 	u.Keys += sign
-	if isCoordination(key, e) {
-		u.Coordination += stored
+	if stored <= MaxUpkeepBytes && canEnd(e.Ties) {
+		u.Tied += sign * stored
 	}
 }
 
-// recordBytes estimates the memory of the record of an entry, which may be nil.
-func recordBytes(key paxos.Key, e *paxos.Entry) int64 {
-	overhead := openRecordBytes
+// canEnd reports whether there is a tie other than paxos.Mutable.
+func canEnd(ties []paxos.Tie) bool { return len(ties) > 1 || len(ties) == 1 && !ties[0].IsMutable() }
+
+// Footprint estimates the bytes of an entry's record on a disk, or returns 0 for nil. Unlike
+// paxos.StoredBytes, it counts tombstones, lineages and the names of their proposers.
+func Footprint(key paxos.Key, e *paxos.Entry) int64 {
 	switch {
 	case e == nil:
 		return 0
 	case e.Tombstone:
-		overhead = tombstoneBytes
-	case paxos.Packs(key, e):
-		overhead = packedRecordBytes
+		return int64(paxos.RecordOverhead+len(key)+len(e.Value)) + lineageBytes(e)
 	}
-	return int64(overhead + len(key) + len(e.Value))
+	return paxos.StoredBytes(key, e) + lineageBytes(e)
+}
+
+// lineageBytes estimates the encoded size of an entry's lineage. A record has each proposer once.
+func lineageBytes(e *paxos.Entry) (bytes int64) {
+	if e.Lineage == nil {
+		return 0
+	}
+	for _, rev := range e.Lineage.Ancestors {
+		if rev.Proposer != e.Rev.Proposer {
+			bytes += int64(encodedRevBytes + len(rev.Proposer.Name))
+		}
+	}
+	return bytes + lineageRevs(e)*encodedRevBytes
+}
+
+// lineageRevs returns the number of revs in an entry's lineage, with its Since and its Horizon.
+func lineageRevs(e *paxos.Entry) int64 {
+	if e.Lineage == nil {
+		return 0
+	}
+	return int64(len(e.Lineage.Ancestors) + 2)
+}
+
+// heapBytes estimates the memory of an entry's record, or returns 0 for nil.
+func heapBytes(key paxos.Key, e *paxos.Entry) int64 {
+	if e == nil {
+		return 0
+	}
+	overhead, revBytes := int64(openRecordBytes), int64(openRevBytes)
+	switch {
+	case e.Tombstone:
+		overhead, revBytes = tombstoneBytes, 0 // that size includes the usual lineage
+	case paxos.Packs(key, e):
+		overhead, revBytes = packedRecordBytes, encodedRevBytes
+	}
+	return overhead + lineageRevs(e)*revBytes + int64(len(key)+len(e.Value))
 }

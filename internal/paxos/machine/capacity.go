@@ -5,8 +5,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
-// storedBytes has the acceptor's stored bytes as of the current batch of writes, and as of the last
-// durable one.
+// storedBytes has the footprint of the acceptor's entries as of the current batch of writes, and as
+// of the last durable one.
 type storedBytes struct{ writing, durable int64 }
 
 // SetLimits records a measurement of the node's disk and memory. A node starts without limits.
@@ -46,16 +46,20 @@ func (n *Node) declines(key paxos.Key, request paxos.Body) bool {
 		proposed, isNew = m.Entry, m.Entry.Rev == m.Ballot
 	}
 	meter := n.Member.Meter()
-	if proposed == nil || meter.HasRoomFor(paxos.StoredBytes(key, proposed)) {
+	if proposed == nil || meter.HasRoomFor(capacity.Footprint(key, proposed)) {
 		return false
 	}
 	c := capacity.Change{Key: key, Before: n.Acceptor.Entry(key), After: proposed}
-	waits := isNew && meter.AwaitsCollection(c) // a collection re-accepts its tombstone
-	if !waits && n.Member.Stores(c) {
-		return false
+	var isDeclined bool
+	if proposed.Tombstone {
+		isDeclined = isNew && meter.AwaitsCollection(c) // a collection re-accepts its tombstone
+	} else {
+		isDeclined = !n.Member.Stores(c)
 	}
-	n.Member.OnDeclined()
-	return true
+	if isDeclined {
+		n.Member.OnDeclined()
+	}
+	return isDeclined
 }
 
 // Space returns the space of this node or of a directly connected one, or nil if it is unknown. The
@@ -63,7 +67,10 @@ func (n *Node) declines(key paxos.Key, request paxos.Body) bool {
 func (v View) Space(name string) *paxos.Space { return v.node.Member.SpaceOf(name) }
 
 // RefusesGrowth reports whether no quorum of the reachable members has room for more data.
-func (v View) RefusesGrowth() bool { return v.node.Member.Headroom().Bytes == 0 }
+func (v View) RefusesGrowth() bool { return v.Room(paxos.ClassData) == 0 }
+
+// Room returns the bytes that a quorum of the reachable members has for a class of writes.
+func (v View) Room(class paxos.Class) int64 { return v.node.Member.Headroom()[class] }
 
 // Shortage returns a resource of which this node has too little for the members' data.
 func (v View) Shortage() (_ paxos.Resource, lacks bool) {
@@ -73,5 +80,8 @@ func (v View) Shortage() (_ paxos.Resource, lacks bool) {
 // HeapBytes estimates the memory that the acceptor's entries occupy.
 func (v View) HeapBytes() int64 { return v.node.Acceptor.Usage().Heap }
 
-// DurableBytes returns the stored bytes as of the last durable write.
+// Footprint estimates the bytes that the acceptor's entries occupy on a disk.
+func (v View) Footprint() int64 { return v.node.Acceptor.Usage().Footprint }
+
+// DurableBytes returns the footprint as of the last durable write.
 func (v View) DurableBytes() int64 { return v.node.stored.durable }

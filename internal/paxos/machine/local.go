@@ -6,7 +6,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // Resume.
 func (n *Node) Load(w paxos.Write) {
 	n.Replica.Load(w)
-	n.stored.durable = n.Acceptor.Usage().Stored
+	n.stored.durable = n.Acceptor.Usage().Footprint
 }
 
 // KeepReplaced offers an entry that the disk is about to overwrite. It has no output.

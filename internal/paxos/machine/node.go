@@ -249,7 +249,7 @@ func (n *Node) Writes() []paxos.Write {
 
 // currentCut returns the state that is durable once all writes so far are.
 func (n *Node) currentCut() cut {
-	return cut{reserved: n.Member.Reserved(), applied: n.Acceptor.Applied(), storedBytes: n.Acceptor.Usage().Stored}
+	return cut{reserved: n.Member.Reserved(), applied: n.Acceptor.Applied(), storedBytes: n.Acceptor.Usage().Footprint}
 }
 
 // Backlog returns the approximate size in bytes of the pending writes and of the outputs that wait

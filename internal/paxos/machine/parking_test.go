@@ -367,7 +367,7 @@ func TestFullNodeWritesShortBatches(t *testing.T) {
 		}
 	}
 	for i, rev := range revs {
-		l.Begin(l.Nodes["a"], paxos.Request{Kind: paxos.Swap, Key: paxos.Key(fmt.Sprint(i)), Rev: rev, Value: value})
+		l.Begin(l.Nodes["a"], paxos.Request{Kind: paxos.Swap, Key: paxos.Key(fmt.Sprint(i)), Rev: rev, Value: value[100:]}) // it needs no room
 		l.DeliverAll()
 	}
 	total := 0

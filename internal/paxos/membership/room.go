@@ -57,16 +57,33 @@ func (m *Member) refuseForRoom() string {
 		capacity.Stored(m.largestMember()), list(short))
 }
 
-// hasRoomForReply reports whether the pass may store the entries of a reply. A merge ignores the
-// quota, because the member cannot vote before it has ended.
+// hasRoomForReply reports whether the pass may store the entries of a reply. Two kinds of passes
+// use the whole margin and ignore the quota: a merge, because the member cannot vote before it has
+// ended, and the copy from a full member whose data fits, because that member uses its margin too.
 func (m *Member) hasRoomForReply(reply paxos.Body) bool {
 	fetched, _ := reply.(paxos.Fetched)
 	var growth int64
 	for _, held := range fetched.Held {
-		growth += paxos.StoredBytes("", held.Entry)
+		if held.Entry.Live() {
+			growth += capacity.Footprint("", held.Entry)
+		}
 	}
 	meter := m.Meter()
-	return growth == 0 || meter.CanCopy(growth) || m.merge != nil && meter.CanSurvive(growth)
+	return growth == 0 || meter.CanCopy(growth) || (m.merge != nil || m.fitsFullMember()) && meter.CanSurvive(growth)
+}
+
+// fitsFullMember reports whether another member is full, and this node has room for the data of
+// every member.
+func (m *Member) fitsFullMember() (isOtherFull bool) {
+	for _, seat := range m.cfg.Seats {
+		if s := m.SpaceOf(seat.Node.Name); s != nil && seat.Node.Name != m.self.Name {
+			if _, lacks := capacity.Lacks(m.Meter().Space(), s); lacks {
+				return false
+			}
+			isOtherFull = isOtherFull || s.Full
+		}
+	}
+	return isOtherFull
 }
 
 // OnDeclined records that the acceptor has ignored an entry for lack of room. A repair must not

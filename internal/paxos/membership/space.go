@@ -130,7 +130,7 @@ func (m *Member) RefreshHeadroom() {
 		default:
 			h := capacity.HeadroomOf(s)
 			if m.Supports(n.Name, paxos.CapRestore) != paxos.IsSupported {
-				h.RestoreBytes = h.Bytes // the tree of release 0.6 needs more than an entry's size
+				h[paxos.ClassRestore] = 0 // the tree of release 0.6 needs the room of data
 			}
 			members = append(members, h)
 		}
@@ -142,11 +142,7 @@ func (m *Member) RefreshHeadroom() {
 func (m *Member) Stores(c capacity.Change) bool {
 	othersSuffice := m.isQuorum(func(n paxos.NodeID) bool {
 		s := m.SpaceOf(n.Name)
-		return n != m.self && m.votes(n) && (s == nil || capacity.HeadroomOf(s).Bytes >= c.Growth())
+		return n != m.self && m.votes(n) && (s == nil || capacity.HeadroomOf(s)[paxos.ClassData] >= max(c.Growth(), 1))
 	})
 	return m.space.meter.Stores(c, !othersSuffice)
 }
-
-// tombstonesNeedRoom reports whether the tombstones that await their collection take a significant
-// share of this node's room.
-func (m *Member) tombstonesNeedRoom() bool { return m.space.meter.IsBurdenedByTombstones() }

@@ -15,8 +15,8 @@ const delayAttempt = 3
 type admission struct {
 	// headroom is nil until FollowHeadroom is called.
 	headroom *capacity.Headroom
-	// inFlight is the sum of op.growth.
-	inFlight int64
+	// inFlight is the sum of op.demand.
+	inFlight capacity.InFlight
 }
 
 // FollowHeadroom sets where the proposer reads what a quorum can still store.
@@ -24,31 +24,35 @@ func (p *Proposer) FollowHeadroom(headroom *capacity.Headroom) { p.admission.hea
 
 // checkRoom decides whether o may propose a change. A retry always may, because its earlier entry
 // can still be chosen.
-func (p *Proposer) checkRoom(o *op, c capacity.Change) capacity.Verdict {
-	if p.admission.headroom == nil || o.req.IsRetry() || o.req.NeedsNoRoom {
-		return capacity.Admit
+func (p *Proposer) checkRoom(o *op, c capacity.Change) (capacity.Demand, capacity.Verdict) {
+	headroom, class := p.admission.headroom, o.req.Class
+	if headroom == nil {
+		return capacity.Demand{}, capacity.Admit
 	}
-	headroom, inFlight := *p.admission.headroom, p.admission.inFlight-o.growth
-	if o.req.Restores {
-		headroom = headroom.ForRestore(inFlight)
+	if o.req.IsRetry() {
+		class = paxos.ClassRelease
 	}
-	return headroom.Check(c, inFlight)
+	demand, others := headroom.DemandOf(c, class), p.admission.inFlight
+	others[o.demand.Class] -= o.demand.Bytes
+	return demand, headroom.Check(demand, &others)
 }
 
-// admit is checkRoom for the plan of o, which replaces cur. It counts an admitted growth as in
+// admit is checkRoom for the plan of o, which replaces cur. It counts an admitted demand as in
 // flight. A plan that re-accepts or erases cur has none.
 func (p *Proposer) admit(o *op, cur *paxos.Entry) capacity.Verdict {
-	c := capacity.Change{Key: o.req.Key, Before: cur, After: o.plan.propose}
-	verdict := p.checkRoom(o, c)
+	demand, verdict := p.checkRoom(o, capacity.Change{Key: o.req.Key, Before: cur, After: o.plan.propose})
 	if verdict == capacity.Admit {
-		p.setGrowth(o, max(c.Growth(), 0))
+		p.setGrowth(o, 0) // its class may change
+		o.demand.Class = demand.Class
+		p.setGrowth(o, demand.Bytes)
 	}
 	return verdict
 }
 
-func (p *Proposer) setGrowth(o *op, growth int64) {
-	p.admission.inFlight += growth - o.growth
-	o.growth = growth
+// setGrowth sets the bytes that o has in flight.
+func (p *Proposer) setGrowth(o *op, bytes int64) {
+	p.admission.inFlight[o.demand.Class] += bytes - o.demand.Bytes
+	o.demand.Bytes = bytes
 }
 
 // admitOrAbandon reports whether the round of o may continue with its plan. Otherwise it finishes
@@ -62,20 +66,38 @@ func (p *Proposer) admitOrAbandon(o *op, cur *paxos.Entry, out *paxos.Output) (i
 		p.setGrowth(o, 0)
 		o.phase = waiting
 		p.backOff(o, delayAttempt, out)
-	case capacity.NeedValue:
-		p.retryWithValue(o, out)
 	case capacity.Refuse:
 		p.finish(o, paxos.Result{Kind: paxos.Full}, out)
 	}
 	return false
 }
 
+// queriesFirst reports whether o begins with a query, because it may end without an entry while
+// there is no room. The promises of its round would stay in the records, and take room themselves.
+func (p *Proposer) queriesFirst(o *op) bool {
+	headroom := p.admission.headroom
+	if headroom == nil || !o.req.Writes() || o.req.IsRetry() || o.req.Class == paxos.ClassRelease {
+		return false
+	}
+	return headroom[paxos.ClassData] == 0 || p.refusesNewKey(o)
+}
+
 // refusesNewKey reports whether o is an unconditional put that is refused if its key has no entry.
-// Such a put begins with a query, because the promises of a round would take room themselves.
 func (p *Proposer) refusesNewKey(o *op) bool {
 	if o.req.Kind != paxos.Put || o.req.Reclaim || o.req.Follows != nil {
 		return false
 	}
 	e := paxos.Entry{Value: o.req.Value, Ties: o.req.Ties}
-	return p.checkRoom(o, capacity.Change{Key: o.req.Key, After: &e}) == capacity.Refuse
+	_, verdict := p.checkRoom(o, capacity.Change{Key: o.req.Key, After: &e})
+	return verdict == capacity.Refuse
+}
+
+// refusesSwap reports whether o is a swap that is refused while its key has the entry cur.
+func (p *Proposer) refusesSwap(o *op, cur *paxos.Entry) bool {
+	if o.req.Kind != paxos.Swap || !cur.Live() || cur.Rev != o.req.Rev {
+		return false
+	}
+	next := decideSwap(&o.req, paxos.Ballot{Proposer: p.id}, cur).propose
+	_, verdict := p.checkRoom(o, capacity.Change{Key: o.req.Key, Before: cur, After: next})
+	return verdict == capacity.Refuse
 }

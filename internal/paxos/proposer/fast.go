@@ -31,7 +31,7 @@ func (p *Proposer) tryFast(o *op, out *paxos.Output) bool {
 	if o.req.Kind == paxos.Settle || o.needsValue {
 		return false
 	}
-	if o.req.Restores { // the members may lack the room to write a provisional vote and then a vote
+	if o.req.Class == paxos.ClassRestore { // the members may lack the room to write a provisional vote and then a vote
 		return false
 	}
 	if !o.req.ExpectsWrite() || o.req.IsRetry() || o.triedFast || p.localMember.IsZero() || !p.expectsFastQuorum() || p.mayPutFast == nil || !p.mayPutFast(&o.req) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
 // phase is the state of an operation, named for what the operation waits for.
@@ -62,10 +63,10 @@ type op struct {
 	// needsValue is set once a decision has needed the value of a stub.
 	needsValue bool
 	share      valueShare
-	// queriedFirst is set once a put has begun with a query: see refusesNewKey.
+	// queriedFirst is set once a write has begun with a query: see queriesFirst.
 	queriedFirst bool
-	// growth is by how many bytes the admitted entry of a write grows the data.
-	growth int64
+	// demand is the room that the admitted entry of a write needs.
+	demand capacity.Demand
 
 	// triedFast is set once the operation has used the fast path.
 	triedFast bool
@@ -420,6 +421,10 @@ func (p *Proposer) onRetryQuery(o *op, r reading, v paxos.Vote, out *paxos.Outpu
 		}
 		if d.propose == nil {
 			p.finish(o, d.result, out)
+			return
+		}
+		if p.refusesSwap(o, v.Entry) {
+			p.finish(o, paxos.Result{Kind: paxos.Full}, out)
 			return
 		}
 	}

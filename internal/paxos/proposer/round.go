@@ -69,7 +69,7 @@ func (p *Proposer) prepare(o *op, out *paxos.Output) {
 		p.awaitQuorum(o, out)
 		return
 	}
-	if !o.queriedFirst && p.refusesNewKey(o) {
+	if !o.queriedFirst && p.queriesFirst(o) {
 		o.queriedFirst = true
 		p.query(o, out)
 		return

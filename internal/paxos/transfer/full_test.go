@@ -85,11 +85,11 @@ func TestRetryIsNeverRefused(t *testing.T) {
 	require.True(t, c.run("a", retry).Mine, "a retry was refused")
 }
 
-func TestLocksHaveBoundedAllowance(t *testing.T) {
+func TestLocksHaveBoundedRoom(t *testing.T) {
 	c := newFullCluster(t)
 	lock := func(i int) paxos.ResultKind {
 		r := putOf(i, 1000)
-		r.Ties = []paxos.Tie{{Kind: paxos.TieNode, Node: "a", Creation: 1}}
+		r.Ties, r.Class = []paxos.Tie{{Kind: paxos.TieNode, Node: "a", Creation: 1}}, paxos.ClassUpkeep
 		return c.run("a", r).Kind
 	}
 	locks := 0
@@ -276,23 +276,21 @@ func TestDataOfFullMemberFitsEqualDisk(t *testing.T) {
 
 func restoreOf(i, bytes int) paxos.Request {
 	r := putOf(i, bytes)
-	r.Restores = true
+	r.Class = paxos.ClassRestore
 	return r
 }
 
-func TestRestoreFillsHalfOfTheMargin(t *testing.T) {
+func TestRestoreEndsAtTheBackstopOfTheQuota(t *testing.T) {
 	c := newFullCluster(t)
-	source := c.Nodes["a"].stored()
-	for i := range 64 {
-		c.Begin(c.Nodes["spare"], restoreOf(1000+i, valueBytes/2))
+	for i := range 32 {
+		c.Begin(c.Nodes["spare"], restoreOf(1000+i, 5*valueBytes))
 	}
 	c.pass(2000)
-	for i := 0; c.run("spare", restoreOf(2000+i, 100)).Kind != paxos.Full; i++ {
+	for i := 0; c.run("spare", restoreOf(2000+i, 1000)).Kind != paxos.Full; i++ {
 		require.Less(t, i, 1000, "the restore is never refused")
 	}
 	for _, name := range []string{"a", "b", "c"} {
-		require.Greater(t, c.Nodes[name].stored(), source)
-		require.InDelta(t, oneMB+oneMB/16, c.Nodes[name].stored(), 300, "the stored bytes")
+		require.InDelta(t, capacity.MaxRestoredBytes(oneMB), c.Nodes[name].stored(), 1200, "the stored bytes")
 	}
 	require.Equal(t, paxos.Full, c.run("a", putOf(5000, 1)).Kind)
 }
@@ -305,7 +303,113 @@ func TestRestoreCountsValueAtItsOwnSizeUnlessMembersAreOlder(t *testing.T) {
 	} {
 		c.limit(capacity.Limits{Disk: 4 * oneMB, DiskUsed: 5 * oneMB / 2, Persistent: true}, "a", "b", "c")
 		require.Equal(t, paxos.Full, c.run("a", putOf(0, oneMB)).Kind)
-		require.Equal(t, paxos.Full, c.run("a", restoreOf(0, 5*oneMB/4)).Kind)
+		require.Equal(t, paxos.Full, c.run("a", restoreOf(0, 3*oneMB/2)).Kind)
 		require.Equal(t, want, c.run("a", restoreOf(0, oneMB)).Kind, "the result of the restore")
+	}
+}
+
+// diskCluster has three members on equal disks, which small keys have filled.
+type diskCluster struct {
+	*cluster
+	diskBytes int64
+	keys      int
+}
+
+func newDiskCluster(t *testing.T) *diskCluster {
+	c := &diskCluster{cluster: newCluster(t, "a", "b", "c"), diskBytes: oneMB / 8}
+	c.measure()
+	for c.write("a", putOf(c.keys, 8)).Kind != paxos.Full {
+		c.keys++
+	}
+	return c
+}
+
+// measure gives each node the footprint of its entries as the use of its disk.
+func (c *diskCluster) measure() {
+	for _, n := range c.All() {
+		used := n.View().Footprint()
+		c.Input(n, func(out *paxos.Output) {
+			n.SetLimits(c.Now, capacity.Limits{Disk: c.diskBytes, DiskUsed: used, Durable: used, Persistent: true}, out)
+		})
+	}
+	c.DeliverAll()
+}
+
+// write is run with a measurement afterwards.
+func (c *diskCluster) write(name string, r paxos.Request) paxos.Result {
+	defer c.measure()
+	return c.run(name, r)
+}
+
+// swapOf returns a swap that keeps the length of a value.
+func (c *diskCluster) swapOf(i int, class paxos.Class) paxos.Request {
+	return paxos.Request{Kind: paxos.Swap, Key: key(i), Rev: c.Nodes["a"].Acceptor.Entry(key(i)).Rev, Value: "12345678", Class: class}
+}
+
+// swapUntilFull swaps the keys from an index on, and returns the index of the refused one.
+func (c *diskCluster) swapUntilFull(from int, class paxos.Class) int {
+	for i := from; i < c.keys; i++ {
+		if c.write("b", c.swapOf(i, class)).Kind == paxos.Full {
+			return i
+		}
+	}
+	require.Fail(c.t, "overwrites have filled the disk")
+	return 0
+}
+
+// eighthsOfMargin returns how far the first member is beyond its limit.
+func (c *diskCluster) eighthsOfMargin() float64 {
+	g := c.Nodes["a"].View().Space("a").Gauges[paxos.Disk]
+	return 8 * float64(g.Used-g.Limit) / float64(g.Margin)
+}
+
+func TestEachClassEndsAtItsPositionInTheMargin(t *testing.T) {
+	c := newDiskCluster(t)
+	lease := putOf(5000, 8)
+	lease.Ties, lease.Class = []paxos.Tie{{Kind: paxos.TieTime, Deadline: c.Now + 1e6}}, paxos.ClassUpkeep
+	require.True(t, c.write("a", lease).Mine)
+
+	refused := c.swapUntilFull(0, paxos.ClassData)
+	require.InDelta(t, 4, c.eighthsOfMargin(), 0.2, "the end of overwrites")
+	writes := c.writes
+	require.Equal(t, paxos.Full, c.run("c", c.swapOf(refused+1, paxos.ClassData)).Kind)
+	require.False(t, c.run("c", paxos.Request{Kind: paxos.Delete, Key: key(refused + 2), Rev: paxos.Rev{Counter: 1}}).Mine)
+	require.Equal(t, writes, c.writes, "a write without an entry has left a promise")
+	shorter := c.swapOf(0, paxos.ClassData)
+	shorter.Value = "1"
+	require.Equal(t, paxos.Full, c.run("c", shorter).Kind, "its lineage grows by more than its value shrinks")
+
+	refused = c.swapUntilFull(refused, paxos.ClassUpkeep)
+	require.InDelta(t, 5, c.eighthsOfMargin(), 0.5, "the end of upkeep")
+	renewal := c.swapOf(5000, paxos.ClassData)
+	renewal.Value, renewal.Ties = lease.Value, []paxos.Tie{{Kind: paxos.TieTime, Deadline: c.Now + 2e6}}
+	require.True(t, c.write("c", renewal).Mine, "a renewal was refused")
+
+	refused = c.swapUntilFull(refused, paxos.ClassRecovery)
+	require.InDelta(t, 6, c.eighthsOfMargin(), 0.2, "the end of recovery")
+	require.True(t, c.write("b", c.swapOf(refused, paxos.ClassRelease)).Mine)
+	require.True(t, c.write("b", c.swapOf(refused, paxos.ClassRelease)).Mine)
+	require.True(t, c.write("b", c.swapOf(refused, paxos.ClassData)).Mine, "an overwrite that adds nothing was refused")
+
+	c.change(paxos.Delete, 0, c.keys/2)
+	c.await("writes resume", func() bool {
+		c.measure()
+		return !c.Nodes["a"].View().RefusesGrowth()
+	})
+}
+
+func TestDataBeyondTheMiddleOfTheMarginFitsEqualDisk(t *testing.T) {
+	for _, role := range []paxos.Role{paxos.Standby, paxos.Ordinary} {
+		c := newDiskCluster(t)
+		c.swapUntilFull(0, paxos.ClassRecovery)
+		spare := c.start("spare", role)
+		c.measure()
+		if role != paxos.Standby {
+			c.Stop("c")
+		}
+		c.await("the spare has all keys", func() bool {
+			c.measure()
+			return spare.live() == c.keys
+		})
 	}
 }
