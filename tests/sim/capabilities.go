@@ -35,19 +35,37 @@ func (h *host) capabilities() (names []paxos.Capability) {
 	if h.repairs() {
 		names = append(names, paxos.CapRepair)
 	}
+	if h.vacates() {
+		names = append(names, paxos.CapVacate)
+	}
 	if h.hasStubs() {
 		names = append(names, paxos.CapStubs)
 	}
 	if h.repairsDamage() {
 		names = append(names, paxos.CapDamage)
 	}
-	if h.w.opt.Fills || h.w.opt.Successions {
+	if h.w.opt.Fills || h.w.opt.Successions || h.w.opt.Room > 0 && !h.released {
 		names = append(names, paxos.CapSpace)
 	}
 	if h.w.opt.Fills && h.index != 1 {
 		names = append(names, paxos.CapRestore)
 	}
 	return names
+}
+
+// cannotDecode reports whether a message is lost because the host's node lacks its capability.
+func (h *host) cannotDecode(b paxos.Body) bool {
+	switch paxos.Requires(b) {
+	case paxos.CapProvisional, paxos.CapSpace:
+		return h.released
+	case paxos.CapStubs:
+		return !h.hasStubs()
+	case paxos.CapRepair:
+		return !h.repairs()
+	case paxos.CapVacate:
+		return !h.vacates()
+	}
+	return false
 }
 
 func (h *host) hasMarks() bool { return h.w.opt.Marks && !h.released }
@@ -62,6 +80,9 @@ func (l *incarnation) learnCapabilities(h *host) {
 		}
 		if !l.repairs() { // it would use what an older release does not know
 			names = slices.DeleteFunc(names, func(c paxos.Capability) bool { return c == paxos.CapRepair })
+		}
+		if !l.vacates() {
+			names = slices.DeleteFunc(names, func(c paxos.Capability) bool { return c == paxos.CapVacate })
 		}
 		if !l.repairsDamage() {
 			names = slices.DeleteFunc(names, func(c paxos.Capability) bool { return c == paxos.CapDamage })

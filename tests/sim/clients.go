@@ -59,6 +59,8 @@ type call struct {
 	cluster paxos.ClusterID
 	// lost is the entry of a result of the kind paxos.Damaged.
 	lost *paxos.Entry
+	// onClose, unless nil, is called once the call has its outcome.
+	onClose func()
 }
 
 // String formats the call and its result.
@@ -225,6 +227,9 @@ func (c *call) close(o outcome) {
 	}
 	if c.lock != nil {
 		c.lock.onPutEnded(c)
+	}
+	if c.onClose != nil {
+		c.onClose()
 	}
 }
 

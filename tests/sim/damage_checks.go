@@ -198,7 +198,7 @@ func (x *witness) checkPermanentDelete(l *incarnation, at epochOf, key paxos.Key
 			without.add(v.member)
 		}
 	}
-	if without.among(x, c) < len(c.Seats) {
+	if without.among(x, c) < len(c.Acceptors()) {
 		x.w.fail("a permanent entry deleted without all members", "%s deletes %s of %s", l.id, old, key)
 	}
 }

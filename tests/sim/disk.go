@@ -74,6 +74,7 @@ func (l *incarnation) commit() {
 			return
 		}
 		l.checkBatchKeepsValues()
+		l.w.countDurableStep(ws)
 		l.disk.completeBatch()
 		l.run(func() { l.do(func(out *paxos.Output) { l.n.Written(l.clockNow(), out) }) })
 	})

@@ -43,7 +43,7 @@ func (l *incarnation) saveCapabilities() {
 	}
 	for _, s := range m.Config().Seats {
 		reported := m.Supports(s.Node.Name, paxos.CapProvisional)
-		if s.Node.Name == l.name || reported == paxos.SupportUnknown {
+		if s.Node.Name == l.name || s.Node.IsPlaceholder() || reported == paxos.SupportUnknown {
 			continue
 		}
 		if l.disk.provesProvisional(s.Node) != (reported == paxos.IsSupported) {
@@ -61,7 +61,7 @@ func (l *incarnation) loadCapabilities() {
 	l.n.LoadCapabilities(l.disk.capabilities)
 	for _, s := range l.n.Member.Config().Seats {
 		names, _ := l.n.Member.LastCapabilities(s.Node.Name)
-		if s.Node.Name != l.name && slices.Contains(names, paxos.CapProvisional) != l.disk.provesProvisional(s.Node) {
+		if s.Node.Name != l.name && !s.Node.IsPlaceholder() && slices.Contains(names, paxos.CapProvisional) != l.disk.provesProvisional(s.Node) {
 			l.w.fail("other capabilities after a restart", "%s has %v for %s", l.id, names, s.Node)
 		}
 	}

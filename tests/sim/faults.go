@@ -192,14 +192,19 @@ func (w *world) crash(l *incarnation) bool {
 		w.restart(l.host, between(w.dsk, 3, 150))
 		return true
 	}
-	tolerated := !w.opt.BoundedLoss || w.toleratesLoss(l)
-	if w.witness.identities >= maxMembers || !tolerated {
+	if !w.mayLoseState(l) {
 		return false
 	}
 	l.crash()
 	l.wipe()
 	w.restart(l.host, between(w.flt, 3, 250))
 	return true
+}
+
+// mayLoseState reports whether the schedule allows l to restart as a new member now.
+func (w *world) mayLoseState(l *incarnation) bool {
+	tolerated := !w.opt.BoundedLoss || w.toleratesLoss(l)
+	return tolerated && w.witness.identities < maxMembers
 }
 
 // powerCut crashes every persistent node, and restarts each after its own delay.

@@ -62,8 +62,10 @@ type incarnation struct {
 	// that it can have no further effect.
 	resizing      uint64
 	resizeStopped bool
-	ops           map[paxos.OpID]*call
-	nextOp        paxos.OpID
+	// refusal is that of the last resize that has ended.
+	refusal string
+	ops     map[paxos.OpID]*call
+	nextOp  paxos.OpID
 	// linked[i] is the incarnation of host i to which this one is connected. identified[i] is the
 	// same once its creation is known, from a Hello or the handshake.
 	linked, identified []*incarnation
@@ -168,6 +170,9 @@ func (h *host) start(size int) *incarnation {
 	l.startTxnStore()
 	if h.disk != nil {
 		l.load(!keeps)
+	}
+	if w.opt.Room > 0 {
+		l.measure()
 	}
 	l.do(func(out *paxos.Output) { l.n.Tick(l.clockNow(), out) })
 	l.every(25, 70, l.poll)
@@ -385,6 +390,9 @@ func (l *incarnation) poll() {
 		l.checkProcess(g)
 	}
 	l.scrub()
+	if l.w.opt.isCrowded() {
+		l.measure()
+	}
 	if l.w.calm {
 		return
 	}

@@ -11,7 +11,7 @@ func (w *world) send(from *incarnation, e paxos.Envelope) {
 		return
 	}
 	w.checkStubs(to, e)
-	if needs := paxos.Requires(e.Body); to.released && needs == paxos.CapProvisional || !to.hasStubs() && needs == paxos.CapStubs || !to.repairs() && needs == paxos.CapRepair {
+	if to.cannotDecode(e.Body) {
 		return // as an outbox does
 	}
 	if w.opt.damages() && w.withholdsDamage(to, e) {
@@ -108,6 +108,7 @@ func (l *incarnation) receive(from *incarnation, e paxos.Envelope) {
 	if l.w.trace != nil {
 		l.w.tracef("%s -> %s %s", e.From, l.id, showBody(l.w, e))
 	}
+	l.w.countStep(e.Body)
 	_, hello := e.Body.(paxos.Hello)
 	if e.From.Name != from.name {
 		l.n.RecordRoute(e.From.Name, from.name)

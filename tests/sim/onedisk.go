@@ -27,6 +27,10 @@ func drawOneDisk(seed uint64, r *rand.Rand) Options {
 // its disk.
 func (w *world) runOutages() {
 	for i := range w.opt.Outages {
+		if i == w.opt.Outages-1 && w.opt.Refills {
+			w.loseDiskWhileRefilling()
+			return
+		}
 		running := slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h.running == nil })
 		w.flt.Shuffle(len(running), func(a, b int) { running[a], running[b] = running[b], running[a] })
 		down := running[0]
@@ -35,7 +39,7 @@ func (w *world) runOutages() {
 			down.wipe()
 		}
 		w.putTied(running[1].running, paxos.Key(fmt.Sprint("x-outage", i)))
-		w.restart(down, between(w.flt, 20, 4*timing.Replace))
+		w.restart(down, between(w.flt, 20, 4*timing.Replace)+4*w.opt.Turnover)
 		if !w.await(progressTimeout, func() bool { return down.running != nil && w.allConnected() }) {
 			w.fail("no progress", "%s has not reconnected", down.name)
 		}

@@ -96,6 +96,9 @@ const (
 	// Fills has nodes that run out of room and regain it, with the clients and faults of one of the
 	// first profiles.
 	Fills Profile = "fills"
+	// Vacancies has so little room that the seats of absent members are vacated constantly, with
+	// the clients and faults of another profile.
+	Vacancies Profile = "vacancies"
 	// Mixed draws one of the other profiles, most often Main. One schedule in five has watchers.
 	Mixed Profile = "mixed"
 )
@@ -106,7 +109,7 @@ func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 // Profiles lists all profiles.
 var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens,
 	Names, Swaps, Renewals, Locks, Deploys, Successions, Growth, Wide, Downgrades, Transactions, Conditional, Surveys, Repairs, OneDisk, Evictions,
-	Damage, Fills, Mixed}
+	Damage, Fills, Vacancies, Mixed}
 
 // maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
@@ -188,6 +191,18 @@ type Options struct {
 	Outages int
 	// Fills gives nodes paxos.CapSpace, and limits that change.
 	Fills bool
+	// Room, unless 0, gives nodes paxos.CapSpace. It is their free memory while there are faults,
+	// in bytes.
+	Room int64
+	// Turnover, unless 0, is the time between two keys that are put and deleted, in milliseconds.
+	// Nodes then also have long outages.
+	Turnover int64
+	// LongAbsence keeps a minority down after the faults: see runLongAbsence.
+	LongAbsence bool
+	// Refills replaces the last of the Outages by loseDiskWhileRefilling.
+	Refills bool
+	// HasNodeWithoutVacate makes one node lack paxos.CapVacate, as release 0.6 does.
+	HasNodeWithoutVacate bool
 	// Grows lets a cluster of one grow.
 	Grows bool
 	// NoLongPolls makes members reply to inventory requests at once, like versions without long
@@ -262,6 +277,9 @@ func Draw(p Profile, seed uint64) Options {
 	}
 	if p == Fills {
 		return drawFills(seed, rand.New(rand.NewPCG(seed, 0x66696c))) // "fil"
+	}
+	if p == Vacancies {
+		return drawVacancies(seed, rand.New(rand.NewPCG(seed, 0x766163))) // "vac"
 	}
 	if p == Downgrades {
 		return drawDowngrades(seed, r)

@@ -99,6 +99,9 @@ func (w *world) pendingWork() reason {
 			return func() string { return fmt.Sprintf("%s is in %s", l.id, showConfig(l.n.Member.Config())) }
 		}
 	}
+	if len(first.config.Vacated()) > 0 {
+		return func() string { return "a seat is still vacated in " + showConfig(first.config) }
+	}
 	if w.pending > 0 {
 		for _, c := range w.calls {
 			if c.outcome == open {

@@ -4,16 +4,22 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // resize requests a size on a node, and cancels the request after a random delay.
 func (l *incarnation) resize(size int) {
-	l.resizeStopped = false
-	l.do(func(out *paxos.Output) { l.resizing = l.n.Resize(l.clockNow(), size, out) })
+	l.requestSize(size)
 	l.after(between(l.w.flt, 1, 400), func() {
 		l.resizeStopped = l.n.Member.StopResize() == 0
 	})
 }
 
+// requestSize starts or continues a resize.
+func (l *incarnation) requestSize(size int) {
+	l.resizeStopped, l.w.hasRequestedResize = false, true
+	l.do(func(out *paxos.Output) { l.resizing = l.n.Resize(l.clockNow(), size, out) })
+}
+
 // onResized records the result of a resize. On a persistent node it may arrive after the next
 // resize has started.
 func (l *incarnation) onResized(r paxos.Resized) {
+	l.refusal = r.Refused
 	if r.Number == l.resizing {
 		l.resizeStopped = r.PossibleSize == 0
 	}

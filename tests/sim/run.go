@@ -46,6 +46,7 @@ type Stats struct {
 	Repairs   RepairStats
 	Evictions EvictionStats
 	Damage    DamageStats
+	Vacancies VacancyStats
 	// WatchEvents counts the events that watchers received, by kind.
 	WatchEvents [watch.Damaged + 1]int
 	// Healing is the longest time of any schedule from the end of the faults until all liveness
@@ -123,6 +124,7 @@ func (w *world) run() {
 	w.changeLimits()
 	w.scheduleFault()
 	w.startStops()
+	w.startTurnover()
 	w.runOutages()
 	w.runUntil(w.now + w.opt.Duration)
 	if w.violation == nil {
@@ -130,6 +132,9 @@ func (w *world) run() {
 	}
 	if w.violation == nil {
 		w.requireProgress()
+	}
+	if w.violation == nil && w.opt.LongAbsence && w.clusters() == 1 {
+		w.runLongAbsence()
 	}
 	if w.violation == nil {
 		w.requireQuiet()

@@ -38,7 +38,11 @@ func showConfig(c *paxos.Config) string {
 	}
 	s := fmt.Sprintf("cluster %s epoch %d size %d:", c.Cluster, c.Epoch, c.Size)
 	for _, x := range c.Seats {
-		s += " " + x.Node.String()
+		if x.Node.IsPlaceholder() {
+			s += " " + x.Node.Name + "#vacated"
+		} else {
+			s += " " + x.Node.String()
+		}
 		if x.Replaced {
 			s += fmt.Sprintf("(%d)", x.Since)
 		}

@@ -84,9 +84,10 @@ func (w *world) startMeasured(h *host) {
 	h.start(2*len(w.hosts) + 1).measure()
 }
 
-// measure makes the node's paxos.Space report whether it is persistent, as the driver does.
+// measure passes the node its memory and whether it is persistent, as the driver does.
 func (l *incarnation) measure() {
-	l.do(func(out *paxos.Output) { l.n.SetLimits(l.clockNow(), capacity.Limits{Persistent: l.disk != nil}, out) })
+	limits := capacity.Limits{Memory: l.w.memory(), Persistent: l.disk != nil}
+	l.do(func(out *paxos.Output) { l.n.SetLimits(l.clockNow(), limits, out) })
 }
 
 func (w *world) anyRunning() *incarnation {

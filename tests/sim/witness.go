@@ -17,6 +17,10 @@ type witness struct {
 	configs  map[epochOf]*paxos.Config
 	proposed []*paxos.Config
 	latest   *paxos.Config
+	// vacated has the member whose seat was vacated last, by its name.
+	vacated map[string]paxos.NodeID
+	// caughtUp has the members that have announced a complete pass in an epoch.
+	caughtUp map[memberIn]bool
 
 	// entries is the one entry that each ballot proposed.
 	entries map[keyBallot]*paxos.Entry
@@ -67,6 +71,10 @@ type (
 	epochOf struct {
 		cluster paxos.ClusterID
 		epoch   paxos.Epoch
+	}
+	memberIn struct {
+		epochOf
+		member paxos.NodeID
 	}
 	keyBallot struct {
 		key    paxos.Key
@@ -126,7 +134,7 @@ type roundView struct {
 }
 
 func newWitness(w *world) *witness {
-	return &witness{w: w,
+	return &witness{w: w, vacated: make(map[string]paxos.NodeID), caughtUp: make(map[memberIn]bool),
 		configs: make(map[epochOf]*paxos.Config), entries: make(map[keyBallot]*paxos.Entry),
 		opened: make(map[voteOf]int), sized: make(map[epochOf]bool),
 		votes: make(map[voteOf]*memberSet), provisional: make(map[keyBallot]*provisionalProposal), chains: make(map[chainOf]*chain),
@@ -205,6 +213,7 @@ func (x *witness) checkConfig(c *paxos.Config) {
 		x.checkSeats(c)
 		x.configs[at] = c
 		x.w.stats.Epochs++
+		x.recordVacancies(c)
 		if c.Size != x.sizeBefore(c) {
 			x.w.stats.Txns.Resized += len(x.w.currentIntents(c.Cluster, x.w.keys))
 		}
@@ -213,6 +222,9 @@ func (x *witness) checkConfig(c *paxos.Config) {
 		}
 		if c.Former != 0 && c.Epoch == 1 && x.w.opt.Outages > 0 {
 			x.w.checkNothingLost(c)
+		}
+		if x.w.forbidsBootstrap && c.Cluster != x.latest.Cluster {
+			x.checkBootstrapIsExcused(c)
 		}
 		if c.Former != 0 {
 			x.w.stats.Rebootstraps++
@@ -311,6 +323,8 @@ func (x *witness) sent(l *incarnation, e paxos.Envelope) {
 	case paxos.Hello:
 		l.merged = epochOf{b.Config.Cluster, b.Done}
 		x.checkConfig(&b.Config)
+	case paxos.Holdings:
+		x.caughtUp[memberIn{epochOf{e.Cluster, b.CaughtUp}, l.id}] = true
 	case paxos.ConfigChosen:
 		x.checkConfig(b.Config)
 	case paxos.ConfigPrepare:

@@ -135,8 +135,8 @@ func (x *witness) checkErasureCause(l *incarnation, r *roundView, at epochOf, b 
 	}
 	if at, _, only := earliestDeadline(old.Ties); only && c != nil {
 		n := 0
-		for _, s := range c.Seats {
-			if x.w.clockReached(x.w.hostOf(s.Node.Name), at) {
+		for _, member := range c.Acceptors() {
+			if x.w.clockReached(x.w.hostOf(member.Name), at) {
 				n++
 			}
 		}

@@ -104,7 +104,18 @@ func (x *witness) checkMerged(l *incarnation, at epochOf, key paxos.Key, v paxos
 	if c.Reset.Since != 0 && l.merged != (epochOf{c.Cluster, c.MergeEpoch(l.id)}) {
 		return // it may vote during its merge
 	}
-	if last.epoch < c.MergeEpoch(l.id) && v.Ballot.Less(last.entry.Rev) {
+	if last.epoch < x.mergeEpoch(c, l.id) && v.Ballot.Less(last.entry.Rev) {
 		x.w.fail("a merge missed a chosen entry", "%s stores %s for %s, but %s was chosen in epoch %d", l.id, v.Entry, key, last.entry, last.epoch)
 	}
+}
+
+// mergeEpoch returns the epoch after which a member must have merged. The successor of a
+// placeholder must, whatever its seat records.
+func (x *witness) mergeEpoch(c *paxos.Config, n paxos.NodeID) paxos.Epoch {
+	seat, _ := c.Seat(n)
+	before, taken := x.configs[epochOf{c.Cluster, seat.Since - 1}], x.configs[epochOf{c.Cluster, seat.Since}]
+	if before != nil && taken != nil && len(taken.Vacated()) < len(before.Vacated()) {
+		return max(c.MergeEpoch(n), seat.Since)
+	}
+	return c.MergeEpoch(n)
 }

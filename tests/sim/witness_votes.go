@@ -281,7 +281,7 @@ func (x *witness) answer(l *incarnation, at epochOf, b paxos.Answer) {
 }
 
 // collect checks that every member has reported in one epoch, by an Answer or a vote, that it
-// stores the tombstone at this ballot.
+// stores the tombstone at this ballot. A placeholder is no node, and need not.
 func (x *witness) collect(l *incarnation, at epochOf, b paxos.Collect) {
 	v := voteOf{at, keyBallot{b.Key, b.Ballot}}
 	c, m, votes := x.configs[at], x.complete[v], x.votes[v]
@@ -303,6 +303,7 @@ func (x *witness) collect(l *incarnation, at epochOf, b paxos.Collect) {
 		if x.collected[k] == nil {
 			x.collected[k] = make(map[paxos.Rev]bool)
 			x.w.stats.Collected++
+			x.w.stats.Vacancies.Collected += min(len(c.Vacated()), 1)
 		}
 		x.collected[k][e.Rev] = true
 	}

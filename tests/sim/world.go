@@ -31,10 +31,11 @@ type world struct {
 	// slow[a][b] is until when messages from host a to host b are delayed.
 	slow [][]int64
 
-	keys    []paxos.Key
-	calls   []*call
-	clients []*client
-	pending int // clients that have calls left or in flight
+	keys     []paxos.Key
+	calls    []*call
+	clients  []*client
+	turnover *turnover
+	pending  int // clients that have calls left or in flight
 	// puts finds the call that put a value.
 	puts map[paxos.Value]*call
 	// unsettled are the changes of operations that ended as indeterminate.
@@ -62,6 +63,16 @@ type world struct {
 	// lastWork is the last message that an idle cluster would not send: see requireQuiet.
 	lastWork work
 
+	// steps counts the steps of changes of membership: see countStep.
+	steps int
+	// forbidsBootstrap is set if no fault justifies a second cluster.
+	forbidsBootstrap bool
+	// hasRequestedResize is set by the first resize, which may vacate seats.
+	hasRequestedResize bool
+	// absentSince and fixedMemory are 0 outside runLongAbsence. They are its start, and the limit
+	// of each node in bytes.
+	absentSince, fixedMemory int64
+
 	faulty bool
 	// calm disables sweeps, from calmAt on: see requireErasures.
 	calm   bool
@@ -87,7 +98,7 @@ func newWorld(o Options, trace io.Writer) *world {
 		wch:  rand.New(rand.NewPCG(o.Seed, 5)),
 		tok:  rand.New(rand.NewPCG(o.Seed, 6)),
 		puts: make(map[paxos.Value]*call), listers: make(map[uint64]*lister)}
-	w.witness = newWitness(w)
+	w.witness, w.turnover = newWitness(w), &turnover{w: w}
 	w.damage = damage{random: rand.New(rand.NewPCG(o.Seed, 8)), destroyed: make(map[keyBallot]bool)}
 	w.keys = slices.Clone(sameSlotKeys[:o.Keys])
 	for i := 1; i < o.Keys && o.Watchers > 0; i += 2 {
@@ -164,15 +175,20 @@ const maxEvents = 500_000
 // runUntil runs the events up to the time end.
 func (w *world) runUntil(end int64) {
 	for w.violation == nil && len(w.queue) > 0 && w.queue[0].at <= end {
-		e := w.queue.Pop()
-		w.now = e.at
-		w.stats.Events++
-		if w.stats.Events > maxEvents {
-			w.fail("no end", "%d events", w.stats.Events)
-		}
-		e.f()
+		w.runEvent()
 	}
 	w.now = end
+}
+
+// runEvent runs the next event.
+func (w *world) runEvent() {
+	e := w.queue.Pop()
+	w.now = e.at
+	w.stats.Events++
+	if w.stats.Events > maxEvents {
+		w.fail("no end", "%d events", w.stats.Events)
+	}
+	e.f()
 }
 
 // event is a scheduled function call.

@@ -1,0 +1,134 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// This file has the phases in which a minority stays down, and there are no other outages.
+
+const (
+	// absenceRoom is the free memory at the start of runLongAbsence, in bytes: about 45 tombstones.
+	absenceRoom = 6 * roomPerTombstone
+	// absenceKeys is the number of keys that it puts, one per absenceInterval milliseconds.
+	absenceKeys, absenceInterval = 70, 50
+	// maxAbsenceTombstones is the most that a member may store meanwhile. Most of them accumulate
+	// during the delay before a seat is vacated.
+	maxAbsenceTombstones = 25
+)
+
+// runLongAbsence stops all spares and as many members as the quorum allows. It requires that no
+// write is refused and that the tombstones stay bounded, and then starts the nodes again.
+func (w *world) runLongAbsence() {
+	c := w.witness.latest
+	if len(c.Seats) <= c.Quorum() {
+		return
+	}
+	var members []*host
+	for _, s := range c.Seats {
+		members = append(members, w.hostOf(s.Node.Name))
+	}
+	w.flt.Shuffle(len(members), func(a, b int) { members[a], members[b] = members[b], members[a] })
+	remaining := members[:c.Quorum()]
+	w.turnover.putUnevenly(remaining[0], remaining[1])
+	for _, l := range w.runningNodes() {
+		if !slices.Contains(remaining, l.host) {
+			l.crash()
+		}
+	}
+	w.absentSince, w.fixedMemory = w.now, w.memoryWithRoom(absenceRoom)
+	w.requireBoundedTombstones()
+	w.absentSince, w.fixedMemory = 0, 0
+	w.stats.Vacancies.Absences++
+	if w.violation == nil {
+		w.heal()
+		w.requireProgress()
+	}
+}
+
+// requireBoundedTombstones puts and deletes absenceKeys keys, the first few of them at once.
+func (w *world) requireBoundedTombstones() {
+	t, refused := w.turnover, w.stats.Refused
+	end := t.created + absenceKeys
+	for range absenceRoom / roomPerTombstone {
+		t.put(t.delete)
+	}
+	t.runWhile(absenceInterval, func() bool { return t.created < end })
+	isFinished := func() bool {
+		for _, l := range w.runningNodes() {
+			if n := l.n.Acceptor.Usage().Tombstones.Count; n > maxAbsenceTombstones {
+				w.fail("tombstones accumulate while a minority is down", "%s stores %d, in %s", l.id, n, showConfig(l.config))
+			}
+		}
+		if w.stats.Refused > refused {
+			w.fail("a write is refused while a minority is down", "in %s", showConfig(w.witness.latest))
+		}
+		return t.created == end && t.running == 0
+	}
+	if !w.await(progressTimeout, isFinished) {
+		w.fail("no progress", "writes while a minority is down, in %s", showConfig(w.witness.latest))
+	}
+}
+
+// checkStoredByQuorum checks that a quorum stores each live entry from before the absence when a
+// seat is vacated, so that one lost disk loses none. It checks nothing outside runLongAbsence,
+// because a partitioned member may vote until it loses its seat.
+func (w *world) checkStoredByQuorum(c *paxos.Config) {
+	for _, k := range w.keys {
+		at := chainOf{c.Cluster, k}
+		last := w.witness.last(at)
+		if last == nil || !last.entry.Live() || w.witness.chains[at].revs[last.entry.Rev] >= w.absentSince {
+			continue
+		}
+		lacks := func(l *incarnation) bool { return !c.Has(l.id) || l.accepted(k).Ballot.Less(last.entry.Rev) }
+		if stores := slices.DeleteFunc(w.runningNodes(), lacks); len(stores) < c.Quorum() {
+			w.fail("a seat vacated before a quorum has its entries", "%d members of %s store %s of %s", len(stores), showConfig(c), last.entry, k)
+		}
+	}
+}
+
+// vacateSeat stops a member, and deletes a key that it stores. It returns once the tombstone is
+// collected, which needs the seat vacated.
+func (w *world) vacateSeat(h *host) {
+	var stored *call
+	w.turnover.put(func(c *call) { stored = c })
+	stores := func(l *incarnation) bool { return stored != nil && l.accepted(stored.key).Entry != nil }
+	if !w.await(progressTimeout, func() bool { return stores(h.running) }) {
+		w.fail("no progress", "%s does not store a new key", h.name)
+		return
+	}
+	h.running.crash()
+	w.turnover.delete(stored)
+	if !w.await(progressTimeout, func() bool { return !slices.ContainsFunc(w.runningNodes(), stores) }) {
+		w.fail("no progress", "a tombstone waits for %s, in %s", h.name, showConfig(w.witness.latest))
+	}
+}
+
+// loseDiskWhileRefilling vacates a seat, starts a spare for it, and destroys the disk of another
+// member while that spare merges. The absent member then returns. Its records would complete the
+// merge, but they include a deleted key.
+func (w *world) loseDiskWhileRefilling() {
+	hasVoted := func(l *incarnation) bool { return l.n.Member.State().Next.Vote.Config != nil }
+	if !w.await(progressTimeout, func() bool { return !slices.ContainsFunc(w.runningNodes(), hasVoted) }) {
+		w.fail("no progress", "the vacating of a seat stays undecided in %s", showConfig(w.witness.latest))
+	}
+	if !w.awaitSettled() {
+		return
+	}
+	order := w.flt.Perm(w.opt.Size)
+	absent, victim, spare := w.hosts[order[0]], w.hosts[order[1]], w.hosts[w.opt.Size]
+	w.vacateSeat(absent)
+	id := spare.start(w.sizeHint()).id
+	if !w.await(progressTimeout, func() bool { return w.witness.latest.Has(id) }) {
+		w.fail("no progress", "%s does not get the vacated seat of %s", id, showConfig(w.witness.latest))
+		return
+	}
+	w.runUntil(w.now + between(w.flt, 0, w.opt.SlowCopies))
+	victim.running.crash()
+	victim.wipe()
+	w.restart(absent, between(w.flt, 3, 150))
+	w.restart(victim, between(w.flt, 50, 400))
+	w.runUntil(w.now + 400)
+	w.stats.Vacancies.LostDisks++
+}
