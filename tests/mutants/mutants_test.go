@@ -92,7 +92,7 @@ func faults() []fault {
 // all returns every mutant.
 func all() []fault {
 	return slices.Concat(faults(), simulated, abandoned, forgotten, restarted, met, rollbacks, raises, tenures, queues, watches,
-		savedCapabilities, intents, surveys, damagedDisks)
+		savedCapabilities, intents, surveys, damagedDisks, vacancies)
 }
 
 // found requires that the check of a fault finds it.

@@ -186,7 +186,7 @@ func TestSimulatorDetectsMutants(t *testing.T) {
 			planted[i].check, planted[i].finds = check{pkg: "sim", test: "^TestSeeds$", profile: *profileFlag}, "seed "
 		}
 	}
-	planted = slices.Concat(planted, watches, tenures, queues, savedCapabilities, intents, surveys) // these need the clients of their own profiles
+	planted = slices.Concat(planted, watches, tenures, queues, savedCapabilities, intents, surveys, vacancies) // these need the clients of their own profiles
 	for _, f := range selected(t, planted) {
 		t.Run(f.name, f.found)
 	}
