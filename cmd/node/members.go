@@ -41,8 +41,8 @@ func membersCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("table", "node", "state")
 	a.print.list = true
 	return clusterCommand(a, "members", "list the voting members", `
-Lists the members and their states as one node sees them: connected, away (disconnected), or restarted
-(not yet readmitted as a member). "paxoskv doctor" queries all nodes.`,
+Lists the members and their states as one node sees them: connected, away (disconnected, or its seat was
+vacated), or restarted (not yet readmitted as a member). "paxoskv doctor" queries all nodes.`,
 		func(ctx context.Context, _ []string) error {
 			r, err := a.Report(ctx)
 			if err != nil {
@@ -50,7 +50,7 @@ Lists the members and their states as one node sees them: connected, away (disco
 			}
 			for _, s := range r.Seats {
 				state := "connected"
-				if s.Node != r.Node && !r.Connected(s.Node) {
+				if s.Vacated || s.Node != r.Node && !r.Connected(s.Node) {
 					state = "away"
 				} else if s.Node == r.Node && s.Incarnation != r.Incarnation {
 					state = "restarted"

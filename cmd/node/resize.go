@@ -21,6 +21,9 @@ connected spare for each new seat. If too few nodes are connected for all steps,
 is missing. An error does not undo completed steps: repeat the command to continue. After exit status 5 the size may
 still change by one step.
 
+A shrink removes only vacant seats and members that are down, so stop the members to remove first. They need not have
+merged, so a shrink also undoes a growth whose new members have failed.
+
 It prints its progress, and returns when every connected member has the data. --timeout limits the time without
 progress. If it expires after the size is reached, the command warns and succeeds.
 

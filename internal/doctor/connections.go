@@ -91,7 +91,7 @@ func checkSeats(d *diagnosis) {
 			case n.Report.Cluster != "" && n.Report.Cluster != c.id:
 				d.add(Warning, "A spare replaces it automatically; start another node if there is no spare, or all have --no-seat",
 					"cluster %s lists %s as a member, but that node now belongs to cluster %s", c.id, s.Node, n.Report.Cluster)
-			case n.Report.Failed != "" || n.Report.Damage.LostState != "":
+			case n.Report.Failed != "" || n.Report.Damage.LostState != "" || s.Vacated:
 			case n.Report.Incarnation != s.Incarnation:
 				d.add(Warning, "It rejoins automatically within seconds of connecting to the other members; check again in 10 s",
 					"%s has restarted and is not a member again yet", s.Node)

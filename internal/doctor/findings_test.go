@@ -46,6 +46,38 @@ var cases = map[string]struct {
 	"a limit of a later version": {3, 3, func(f *doctor.Facts) { crowd(f, 1, "inodes", true) },
 		[]string{"warning: | node1@h is full | inodes | Add capacity"}},
 
+	"tombstones wait for a member": {3, 3, func(f *doctor.Facts) { gone(f, 3, doctor.Refused); addTombstones(f, true) },
+		[]string{"warning: | node3@h is not running | a member | 700 tombstones wait | no further failure | vacate its seat | !resize"}},
+	"tombstones wait on older members": {3, 3, func(f *doctor.Facts) { gone(f, 3, doctor.Refused); addTombstones(f, false) },
+		[]string{"warning: | node3@h is not running | 700 tombstones wait | can fill | cannot vacate"}},
+	"a seat is vacated": {3, 3, func(f *doctor.Facts) { gone(f, 3, doctor.Refused); addTombstones(f, true); vacate(f, 3) },
+		[]string{"warning: | node3@h is not running | Start it again | another node | no further failure | !tombstone",
+			"warning: | seat of node3@h was vacated | still needs 2 of 3 | spare | automatically | resize 2 | cannot help | stop no other | loses its disk | have the keys"}},
+	"a seat of five is vacated": {5, 5, func(f *doctor.Facts) { gone(f, 5, doctor.Refused); vacate(f, 5) },
+		[]string{"warning: | node5@h is not running | 1 more failure | !resize", "warning: | seat of node5@h was vacated | 3 of 5 | !stop no other"}},
+	"a member returns to its vacated seat": {3, 3, func(f *doctor.Facts) { vacate(f, 3) },
+		[]string{"warning: | node3@h has returned | still vacated | then merges | !restarted"}},
+	"a member returns with --no-seat": {3, 3, func(f *doctor.Facts) { vacate(f, 3); node(f, 3).Report.Role = status.RoleSeatless },
+		[]string{"warning: | node3@h has returned | without --no-seat"}},
+	"a member returns without room": {3, 3, func(f *doctor.Facts) { vacate(f, 3); crowd(f, 3, "disk", true) },
+		[]string{"warning: | node3@h has returned | Give it room", "warning: | node3@h has no room"}},
+	"a member fails beside a vacated seat": {3, 3, func(f *doctor.Facts) {
+		gone(f, 2, doctor.Refused)
+		gone(f, 3, doctor.Refused)
+		vacate(f, 3)
+		noQuorum(f)
+	}, []string{"critical: | node3@h is not running (its seat was vacated) | Start node2@h again | node3@h alone does not restore", "warning: | node2@h", "warning: | node3@h"}},
+	"only the member of a vacated seat returns": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Refused); vacate(f, 3); noQuorum(f) },
+		[]string{"critical: | node3@h has returned (its seat was vacated) | Start node2@h again | !restarted", "warning: | node2@h"}},
+	"a disk is lost beside a vacated seat": {3, 3, func(f *doctor.Facts) {
+		gone(f, 3, doctor.Refused)
+		vacate(f, 3)
+		node(f, 2).Report.Incarnation = 99
+		noQuorum(f)
+	}, []string{"critical: | node2@h restarted without its state | Start node3@h again", "warning: | node3@h"}},
+	"the new members of a growth have failed": {5, 5, func(f *doctor.Facts) { gone(f, 4, doctor.Refused); gone(f, 5, doctor.Unreachable) },
+		[]string{"warning: | node4@h | no further failure | resize 3 | tolerates 1 failure", "warning: | node5@h | resize 3"}},
+
 	"a member is behind": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Behind = 7 },
 		[]string{"notice: | node2@h votes | behind | 7 slots | restart no other member"}},
 	"a standby is behind": {4, 3, func(f *doctor.Facts) { node(f, 4).Report.AwaitsData = true },

@@ -17,7 +17,7 @@ func healthy(n, size int) *doctor.Facts {
 	f := &doctor.Facts{Mappers: []doctor.Mapper{{Host: "h", Ports: map[string]int{}}}}
 	for i := 1; i <= n; i++ {
 		r := &status.Report{Node: name(i), Incarnation: uint64(i), Version: "v1", Wire: 1, Port: 4000 + i, Mapper: 4369,
-			Cluster: "abc", Epoch: 3, Size: size, Wished: size, Quorum: true, Voting: i <= size,
+			Cluster: "abc", Epoch: 3, Size: size, Wished: size, Quorum: true, Voting: i <= size, VacatesSeats: true,
 			Buckets:  []string{"PaxosKV"},
 			Settings: []status.Number{{Name: "limit key", Value: 9}, {Name: "timing round", Value: 200}},
 			Fills:    []status.Fill{{Name: "mailbox of PaxosKV.Cluster", Used: 3, Most: 8192}}}
@@ -69,6 +69,24 @@ func cut(f *doctor.Facts, a, b int, both bool) {
 func trouble(f *doctor.Facts, from, to int, cause string) {
 	p := peer(node(f, from).Report, to)
 	p.Connected, p.Trouble, p.Cause = false, "no link", cause
+}
+
+// vacate replaces member i by its placeholder in all reports.
+func vacate(f *doctor.Facts, i int) {
+	for _, n := range f.Nodes {
+		if r := n.Report; r != nil {
+			r.Seats[i-1] = status.Seat{Node: name(i), Vacated: true}
+			r.Voting = r.Voting && r.Node != name(i)
+		}
+	}
+}
+
+func addTombstones(f *doctor.Facts, vacatesSeats bool) {
+	for _, n := range f.Nodes {
+		if r := n.Report; r != nil {
+			r.Counts, r.VacatesSeats = []status.Number{{Name: "tombstones", Value: 700}}, vacatesSeats
+		}
+	}
 }
 
 func noQuorum(f *doctor.Facts) {

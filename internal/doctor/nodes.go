@@ -134,7 +134,8 @@ func checkUnresponsiveNodes(d *diagnosis) {
 			if d.runStateOf(n.Name) != stateRunning {
 				advice += ", or start another node to replace it"
 			}
-			advice += fmt.Sprintf("; until then the cluster tolerates %s", d.faultTolerance())
+			effect, outlook := d.describeAbsence(n.Name)
+			text, advice = text+effect, advice+outlook
 		}
 		d.add(Warning, advice, "%s", text)
 	}

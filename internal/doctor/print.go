@@ -106,7 +106,7 @@ func row(n *Node) string {
 
 // State returns the node's state in its cluster as one word.
 func State(r *status.Report) string {
-	s, seated := r.Seat(r.Node)
+	seated := r.IsSeated(r.Node)
 	switch {
 	case r.Failed != "":
 		return "failed"
@@ -124,7 +124,7 @@ func State(r *status.Report) string {
 		return "retaining"
 	case !seated:
 		return "spare"
-	case s.Incarnation != r.Incarnation:
+	case !r.Member():
 		return "restarted"
 	case r.Voting && r.LacksData():
 		return "behind"

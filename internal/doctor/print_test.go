@@ -66,3 +66,10 @@ func TestCompareSortsNamesNaturally(t *testing.T) {
 	require.Equal(t, []string{"node1@a", "node2@a", "node10@a", "x@a", "node2@b"}, names)
 	require.Equal(t, "h", doctor.Host("a@h"))
 }
+
+func TestNodeThatReturnsToVacatedSeatIsNotShownAsRestarted(t *testing.T) {
+	f := healthy(3, 3)
+	vacate(f, 3)
+	node(f, 3).Report.Retains = true
+	require.Equal(t, "retaining", doctor.State(node(f, 3).Report))
+}

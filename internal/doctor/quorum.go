@@ -73,6 +73,9 @@ func (d *diagnosis) addNoQuorum(c *cluster) {
 	var states []string
 	for _, s := range l.Seats {
 		state, _, _ := d.seatState(c, s)
+		if s.Vacated {
+			state += " (its seat was vacated)"
+		}
 		states = append(states, s.Node+" "+state)
 	}
 	advice := "The cluster recovers automatically once all members are connected to one another. Restart nothing, check the findings about their connections, and check again in 10 s"
@@ -80,7 +83,7 @@ func (d *diagnosis) addNoQuorum(c *cluster) {
 	case d.countVoters(c) >= quorumOf(l.Size):
 		advice = "Enough members are running, but they are not connected to one another. Restart nothing, and check the findings about their connections"
 	case len(absent) > 0:
-		advice = d.recoveryAdvice(absent)
+		advice = d.quorumRecoveryAdvice(c, absent)
 	case d.hasLostState(c):
 		advice = "Follow the findings about damaged data directories, and delete no directory"
 	}
@@ -103,6 +106,8 @@ func (d *diagnosis) seatState(c *cluster, s status.Seat) (state string, there, v
 		return "belongs to cluster " + n.Report.Cluster, false, false
 	case n.Report.Damage.LostState != "":
 		return "has a damaged data directory", true, false
+	case s.Vacated:
+		return "has returned", true, false
 	case n.Report.Incarnation != s.Incarnation:
 		return "restarted without its state", true, false
 	case n.Report.DiskStalled:

@@ -80,8 +80,9 @@ func addMembership(r *status.Report, v machine.View) {
 	}
 	r.Creation, r.Epoch = v.Creation(r.Node), uint64(cfg.Epoch)
 	r.Size, r.Target = v.Size(), v.Target()
+	r.VacatesSeats = true
 	for _, seat := range cfg.Seats {
-		r.Seats = append(r.Seats, status.Seat{Node: seat.Node.Name, Incarnation: seat.Node.Incarnation})
+		r.Seats = append(r.Seats, status.SeatOf(seat.Node.Name, seat.Node.Incarnation))
 	}
 	r.Quorum, r.Voting, r.Missing = v.Quorum(), v.Voting(), v.Missing()
 	r.Merged, r.ToMerge = v.Merging()

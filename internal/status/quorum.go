@@ -56,6 +56,10 @@ func (r *Report) WithoutQuorum() string {
 			1+r.Others(), r.Size, r.Size/2+1, strings.Join(reasons, "; "))
 	}
 	for _, s := range r.Seats {
+		if s.Vacated {
+			reasons = append(reasons, s.Node+": its seat was vacated, so it can vote only after the others have had a quorum again")
+			continue
+		}
 		add(s.Node)
 	}
 	if len(reasons) == 0 {
@@ -74,7 +78,7 @@ func (r *Report) Member() bool {
 // Members returns the names of the connected members, including this node if it is one.
 func (r *Report) Members() (nodes []string) {
 	for _, s := range r.Seats {
-		if s.Node == r.Node && r.Member() || r.Connected(s.Node) {
+		if s.Node == r.Node && r.Member() || r.Connected(s.Node) && !s.Vacated {
 			nodes = append(nodes, s.Node)
 		}
 	}

@@ -65,6 +65,9 @@ type Report struct {
 	Wished int    `etf:"wished" json:"wished"`
 	Target int    `etf:"target" json:"target"`
 	Seats  []Seat `etf:"seats" json:"seats"`
+	// VacatesSeats reports that the node can vacate the seat of a member that stays down. Release
+	// 0.6 and earlier cannot.
+	VacatesSeats bool `etf:"vacates_seats" json:"vacates_seats,omitempty"`
 	// Quorum reports that this node has a quorum. Voting reports that its own vote counts.
 	Quorum bool `etf:"quorum" json:"quorum"`
 	Voting bool `etf:"voting" json:"voting"`
@@ -153,12 +156,6 @@ type Report struct {
 	UnknownBuckets []UnknownBucket `etf:"unknown_buckets" json:"unknown_buckets,omitempty"`
 }
 
-// Seat identifies a member in the node's current configuration.
-type Seat struct {
-	Node        string `etf:"node" json:"node"`
-	Incarnation uint64 `etf:"incarnation" json:"incarnation"`
-}
-
 // Peer is the reporting node's view of another node.
 type Peer struct {
 	Node      string `etf:"node" json:"node"`
@@ -238,11 +235,6 @@ func (r *Report) Connected(node string) bool {
 	return p.Connected
 }
 
-// Seat returns the named node's seat, and whether it has one.
-func (r *Report) Seat(node string) (Seat, bool) {
-	return first(r.Seats, func(s Seat) bool { return s.Node == node })
-}
-
 // Setting returns the value of a setting, and whether the node reports it.
 func (r *Report) Setting(name string) (int64, bool) { return find(r.Settings, name) }
 
@@ -273,5 +265,6 @@ func Parse(t any) (r Report, err error) {
 	if r.Node == "" {
 		return r, fmt.Errorf("%w: the node name is missing", ErrNotReport)
 	}
+	r.markVacatedSeats()
 	return r, nil
 }

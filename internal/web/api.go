@@ -3,6 +3,7 @@ package web
 import (
 	_ "embed"
 	"net/http"
+	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -55,7 +56,7 @@ func clusterOf(r status.Report) cluster {
 	}
 	c.Nodes = append(c.Nodes, node{Name: r.Node, Seat: r.Member(), Connected: true})
 	for _, p := range r.Peers {
-		if _, seat := r.Seat(p.Node); seat || p.Store || p.Trouble != "" {
+		if seat := r.IsSeated(p.Node); seat || p.Store || p.Trouble != "" {
 			c.Nodes = append(c.Nodes, node{Name: p.Node, Seat: seat, Connected: p.Connected, Trouble: p.Trouble})
 		}
 	}
@@ -68,11 +69,15 @@ func clusterOf(r status.Report) cluster {
 }
 
 // statusBody omits the fields that the schema of /v1/status does not have. Over HTTP, the metrics
-// and /readyz?verbose have their content, except for UnknownBuckets, which only the log and the
-// doctor show.
+// and /readyz?verbose have their content, except for UnknownBuckets and VacatesSeats, which only
+// the log or the doctor show.
 func statusBody(r status.Report) status.Report {
 	r.Files, r.OlderSeeds, r.DeclinesBootstrap = nil, nil, false
 	r.Budgets, r.Sessions, r.UnknownBuckets, r.Unhosted, r.Backlogs = nil, nil, nil, nil, nil
 	r.Scrubs, r.Damage = status.Scrubs{}, status.Damage{}
+	r.VacatesSeats, r.Seats = false, slices.Clone(r.Seats)
+	for i := range r.Seats {
+		r.Seats[i].Vacated = false // its incarnation is 0
+	}
 	return r
 }

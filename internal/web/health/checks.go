@@ -97,8 +97,10 @@ func checkSeat(r status.Report) check {
 		return check{"seat", false, "there is no cluster yet"}
 	case named && s.Incarnation == r.Incarnation:
 		return check{"seat", true, "this node is a member"}
-	case !named && r.Role == status.RoleSeatless:
+	case (!named || s.Vacated) && r.Role == status.RoleSeatless:
 		return check{"seat", true, "this node takes no seat, and serves requests through the members"}
+	case s.Vacated:
+		return check{"seat", false, "the seat of this node was vacated while it was down, and it is waiting for a quorum to make it a member again"}
 	case named:
 		return check{"seat", false, "this node restarted without its state, and is waiting for a quorum to make it a member again"}
 	case len(r.Seats) < r.Size:

@@ -17,7 +17,10 @@ func readyMember() status.Report {
 
 func TestNodeStaysReady(t *testing.T) {
 	for name, change := range map[string]func(*status.Report){
-		"a voter that merges":               func(r *status.Report) { r.Merged, r.ToMerge, r.Behind = 3, 8, 5 },
+		"a voter that merges": func(r *status.Report) { r.Merged, r.ToMerge, r.Behind = 3, 8, 5 },
+		"a seatless node whose seat was vacated": func(r *status.Report) {
+			r.Role, r.Seats[0] = status.RoleSeatless, status.Seat{Node: "a@h", Vacated: true}
+		},
 		"a standby that has had the data":   func(r *status.Report) { r.Role, r.Behind = status.RoleStandby, 5 },
 		"a seatless node and a vacant seat": func(r *status.Report) { r.Role, r.Seats = status.RoleSeatless, r.Seats[1:] },
 	} {
@@ -44,8 +47,12 @@ func TestReadinessExplainsEachFailure(t *testing.T) {
 		"disk: .*damaged.*doctor.*\n.*quorum: .*damaged": func(r *status.Report) {
 			r.RolledBack, r.Quorum, r.Damage.LostState = true, false, "a segment is missing"
 		},
-		"seat: .*restarted": func(r *status.Report) { r.Incarnation = 9 },
-		"seat: .*vacant":    func(r *status.Report) { r.Seats = r.Seats[1:] },
+		"seat: .*restarted":   func(r *status.Report) { r.Incarnation = 9 },
+		"seat: .*was vacated": func(r *status.Report) { r.Seats[0] = status.Seat{Node: "a@h", Vacated: true} },
+		"quorum: 1 of 3.*b@h: not connected; c@h: its seat was vacated": func(r *status.Report) {
+			r.Quorum, r.Peers[0].Connected, r.Seats[2].Vacated = false, false, true
+		},
+		"seat: .*vacant": func(r *status.Report) { r.Seats = r.Seats[1:] },
 		"cluster: .*older cluster.*d@h": func(r *status.Report) {
 			r.OlderSeeds = []string{"d@h"}
 		},

@@ -59,7 +59,7 @@ func (o output) report(r *status.Report) {
 		switch {
 		case s.Node == r.Node:
 			continue
-		case !p.Connected:
+		case !p.Connected || s.Vacated:
 			causes[cmp.Or(p.Cause, "unknown")]++
 			continue
 		}

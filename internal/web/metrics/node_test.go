@@ -98,3 +98,14 @@ func TestDiskSyncHistogramIsInSeconds(t *testing.T) {
 	}
 	require.Fail(t, "there is no such metric")
 }
+
+// The alerts for a member that is down use these metrics.
+func TestVacatedSeatCountsAsMemberThatIsAway(t *testing.T) {
+	for cause, peer := range map[string]status.Peer{"absent": {Node: "c@h", Cause: status.Absent}, "unknown": {Node: "c@h", Connected: true}} {
+		got := read(t, status.Report{Node: "a@h", Size: 3, Seats: []status.Seat{{Node: "a@h"}, {Node: "b@h"}, {Node: "c@h", Vacated: true}},
+			Peers: []status.Peer{{Node: "b@h", Connected: true}, peer}})
+		require.EqualValues(t, 1, got["members_away "+cause], cause)
+		require.EqualValues(t, 2, got["members_connected"], cause)
+		require.EqualValues(t, 3, got["seats_taken"], cause)
+	}
+}

@@ -105,8 +105,7 @@ func fullestReport(self status.Report, f doctor.Facts) *status.Report {
 }
 
 func nodeOf(f *doctor.Facts, n *doctor.Node, self status.Report, fullest *status.Report, since time.Time) node {
-	_, seat := self.Seat(n.Name)
-	d := node{Name: n.Name, Seat: seat, State: stateUnreachable, Merged: 1, Lacks: []string{}}
+	d := node{Name: n.Name, Seat: self.IsSeated(n.Name), State: stateUnreachable, Merged: 1, Lacks: []string{}}
 	for _, t := range fullest.Tied {
 		if t.Name == n.Name {
 			d.Tied = t.Value

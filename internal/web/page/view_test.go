@@ -93,3 +93,20 @@ func TestFindingsAboutDifferentNodesHaveSeparateTimers(t *testing.T) {
 		require.Equal(t, both, s.filter(both, now.Add(2*debounceDelay), false))
 	}
 }
+
+func TestViewShowsVacatedSeatAsMemberThatIsDownUntilItsNodeReturns(t *testing.T) {
+	show := func(a, c *status.Report) node {
+		a.Seats[2] = status.Seat{Node: "c@h", Vacated: true}
+		f := doctor.Facts{Nodes: []doctor.Node{{Name: "a@h", Report: a}, {Name: "c@h", Report: c}}}
+		return buildView(*a, f, func(string) time.Time { return time.Time{} }).Nodes[1]
+	}
+	down := show(reportOf("a@h"), nil)
+	require.True(t, down.Seat)
+	require.Equal(t, stateUnreachable, down.State)
+
+	c := reportOf("c@h", "a@h")
+	c.Seats[2], c.Voting = status.Seat{Node: "c@h", Vacated: true}, false
+	returned := show(reportOf("a@h", "c@h"), c)
+	require.False(t, returned.Seat)
+	require.Equal(t, "spare", returned.State)
+}

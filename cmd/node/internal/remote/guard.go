@@ -168,10 +168,11 @@ func (l *lease) responds(node string, now time.Time) bool {
 	return now.Sub(l.pinged[node]) < 2*memberPingInterval
 }
 
-// degraded reports whether a seat is vacant or a member does not respond, so that a spare may
-// become a member at any time.
+// degraded reports whether a seat is vacant or vacated, or a member does not respond, so that a
+// spare may become a member at any time.
 func (l *lease) degraded(now time.Time) bool {
-	return len(l.view.Seats) < l.view.Size || slices.ContainsFunc(l.view.Seats, func(s status.Seat) bool { return !l.responds(s.Node, now) })
+	isOpen := func(s status.Seat) bool { return s.Vacated || !l.responds(s.Node, now) }
+	return len(l.view.Seats) < l.view.Size || slices.ContainsFunc(l.view.Seats, isOpen)
 }
 
 // Guard renews the lease of a lock. It pings each node of the cluster independently, and reports

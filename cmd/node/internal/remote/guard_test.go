@@ -48,3 +48,12 @@ func TestJobIsKilledBeforeMembersCanEraseTheKey(t *testing.T) {
 	require.Less(t, leaseTime+DefaultGrace, silence*2/3)
 	require.Less(t, leaseTime+paxos.MaxSuspicion*time.Millisecond, silence*2/3)
 }
+
+// A node that has returned with --no-seat responds, but a spare may take its vacated seat.
+func TestLeaseIsDegradedWhileASeatIsVacated(t *testing.T) {
+	now := time.Now()
+	l := lease{view: viewOf(1, 3, "a b c"), pinged: map[string]time.Time{"a": now, "b": now, "c": now}}
+	require.False(t, l.degraded(now))
+	l.view.Seats[2].Vacated = true
+	require.True(t, l.degraded(now))
+}
