@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -23,7 +24,9 @@ type attempt struct {
 	place *place
 	// usedKnown reports that an entry was taken from memory instead of being read.
 	usedKnown bool
-	record    record
+	// replacedBytes is the size of the long values that were read for the written keys.
+	replacedBytes atomic.Int64
+	record        record
 	// isFinishing is set once finish has taken over the intents.
 	isFinishing bool
 }
@@ -36,7 +39,7 @@ type keyState struct {
 	// write is the step that writes the key, or nil. ties are its resolved ties.
 	write *Step
 	ties  []paxos.Tie
-	// found is the key's entry, or nil, once isRead is set.
+	// found is the key's entry, or nil, once isRead is set. It may be a stub: see retained.
 	found  *paxos.Entry
 	isRead bool
 	// intent is the attempt's own intent, and restored the entry that has replaced it after an
@@ -161,10 +164,23 @@ func (a *attempt) read(ctx context.Context) error {
 		}
 		if err == nil && !k.isRead {
 			k.found, err = liveEntry(a.node.run(ctx, a.bucket, paxos.Request{Kind: paxos.Get, Key: k.key}))
-			k.isRead = true
+			k.found, k.isRead = a.retained(k, k.found), true
 		}
 		return err
 	})
+}
+
+// retained returns what the attempt keeps of an entry that it has read. That is a stub if only
+// conditions concern the key, or if the replaced values already make the transaction too large. A
+// small request could otherwise hold MaxSteps of the longest values.
+func (a *attempt) retained(k *keyState, e *paxos.Entry) *paxos.Entry {
+	if k.isInput || !paxos.NeedsStub(k.key, e, paxos.MaxInlineBytes) {
+		return e
+	}
+	if k.write != nil && a.replacedBytes.Add(int64(len(e.Value))) <= int64(a.bucket.MaxBytes()) {
+		return e
+	}
+	return e.Stub()
 }
 
 // check returns the error of the first step that does not allow the entry that was found, or
@@ -180,7 +196,7 @@ func (a *attempt) check() error {
 		if k.write == nil {
 			size.Counted += len(k.key)
 		} else {
-			size = size.Plus(k.write.SizeOf(len(k.key) + len(k.write.Value) + len(valueOf(k.found))))
+			size = size.Plus(k.write.SizeOf(len(k.key) + len(k.write.Value) + k.found.ValueBytes()))
 		}
 	}
 	return size.check(a.bucket.MaxBytes())

@@ -72,7 +72,7 @@ func (s *Step) check(position int, cur *paxos.Entry) error {
 		return nil
 	case s.Kind == Create, s.Kind == IfRev && cur.Rev != s.Rev:
 		return &ConditionError{position, status.ErrChanged}
-	case s.Refuses != nil:
+	case s.Refuses != nil && !cur.IsStub(): // with a stub, the transaction is too large anyway
 		return s.Refuses(cur)
 	}
 	return nil
