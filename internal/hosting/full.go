@@ -10,6 +10,22 @@ import (
 // This file handles the writes that a full cluster refuses: see "A full cluster" in
 // docs/reference/entities.md.
 
+const (
+	// fullLogInterval is the minimum time between two log lines about the refusals of a kind.
+	fullLogInterval = 10 * time.Second
+	fullMessage     = "the cluster has no room for the writes of entities"
+)
+
+// logRefusal counts a start, a save or an alarm that has failed for lack of room. It logs their
+// number since the last line, because a full cluster refuses all entities for the same cause.
+func (s *slot) logRefusal(reason string) {
+	h := s.tenure.host
+	h.unloggedRefusals.Add(1)
+	if h.mayLog(fullMessage, fullLogInterval) {
+		h.log().Error(fullMessage, append(s.logID(), "err", reason, "refusals", h.unloggedRefusals.Swap(0))...)
+	}
+}
+
 // noteSave counts a save or reports its refusal to the callers, and returns its error. The caller
 // holds loaded.mu until it has fenced the instance or undone the change, so no later save can have
 // an effect of those calls.

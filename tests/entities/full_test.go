@@ -34,7 +34,8 @@ func TestFullCluster(t *testing.T) {
 			t.Parallel()
 			s := startStoreWith(t, t.TempDir(), paxoskv.Limits{Stored: apptest.Quota, Cache: 1})
 			nodes := scene{store: s.Store(0), cluster: s.Cluster, caller: assigned.caller(t, s, "caller", 0), a: assigned.host(t, s, "a", 1)}
-			play(t, nodes, []scenario{{"saves", savesOnFullCluster}, {"alarms", alarmsOnFullCluster}, {"messages", messagesOnFullCluster}})
+			play(t, nodes, []scenario{{"saves", savesOnFullCluster}, {"alarms", alarmsOnFullCluster}, {"messages", messagesOnFullCluster},
+				{"backlog", backlogOnFullCluster}})
 		})
 	}
 }
@@ -80,6 +81,8 @@ func savesOnFullCluster(s *scene) {
 		s.do(opDelete, id).returns("ok")
 		s.awaitRecord(id, "none")
 	}
+	s.awaitLog(s.a, "has no room for the writes of entities")
+	require.False(s, s.a.hasLogged("(failed to start|save failed|cannot save its state|has exited).*full"), "a refusal has its own log line")
 
 	free()
 	s.call("running", grow).returns("{ok,ok}")
@@ -149,4 +152,22 @@ func messagesOnFullCluster(s *scene) {
 	s.requireNotes("sender", "first post")
 	s.requireNotes("grows", "first second")
 	s.requireNotes("new", "first")
+}
+
+// A message to a new entity runs, because it makes more room than the record takes.
+func backlogOnFullCluster(s *scene) {
+	s.begin(ledgers, s.a)
+	s.act("blocker", action{Note: "first"}).returns(noted(1))
+	s.a.set(held, label("blocker", "second"), true)
+	toNew := s.to("new", "first").following()
+	toNew.Bytes = 1 << 10
+	s.post("sender", s.to("blocker", "second"), toNew)
+	s.awaitPasses(s.a, held, label("blocker", "second"), 1)
+	free := s.fillQuota()
+
+	s.a.set(held, label("blocker", "second"), false)
+	s.awaitMessages()
+	require.True(s, bucket.OfNode(s.cluster.Node(0)).Driver.Capacity().Refusing)
+	s.requireNotes("new", "first")
+	free()
 }

@@ -24,6 +24,12 @@
 %% The length at which the description of a reason is cut, in characters.
 -define(MAX_TEXT, 1000).
 
+%% The minimum time between two log lines about the refusals of a kind, in milliseconds.
+-define(FULL_LOG_INTERVAL, 10000).
+
+%% Whether a start, a save or an alarm has failed because the cluster is full.
+-define(IS_FULL(Reason), (Reason =:= {store, full} orelse Reason =:= {store, no_room_for_record})).
+
 %% @doc Reports an instance that begins to serve.
 -spec started(subject(), paxos_kv:rev() | undefined) -> ok.
 started({singleton, Name}, Rev) ->
@@ -78,6 +84,9 @@ tag(Reason) ->
 
 %% @doc Like log/3, and also logs the failures of the user's code, with their stacks.
 -spec log(subject(), What :: atom(), Reason :: term(), origin()) -> ok.
+log({#{}, _} = Subject, What, Reason, _)
+  when What =:= failed orelse What =:= crashed, ?IS_FULL(Reason) ->
+    log_refusal(Subject);
 log(Subject, failed, Reason, Origin) ->
     ?LOG_ERROR("paxos_kv: backing off, because ~ts failed to start on this node: ~ts",
                [name(Subject), explain(Reason, Origin)]);
@@ -122,6 +131,10 @@ format_frame(Frame) ->
     format_term(Frame).
 
 -spec log(subject(), What :: atom(), Reason :: term()) -> ok.
+log({#{}, _} = Subject, save_failed, full) ->
+    log_refusal(Subject);
+log({#{}, _} = Subject, alarm_failed, Reason) when ?IS_FULL(Reason) ->
+    log_refusal(Subject);
 log(Subject, save_failed, Reason) ->
     ?LOG_ERROR("paxos_kv: killing ~ts on this node, because it cannot save its state: ~ts",
                [name(Subject), describe({store, Reason})]);
@@ -195,6 +208,21 @@ log({singleton, _} = Subject, ignored, _) ->
     ?LOG_NOTICE("paxos_kv: ~ts returned ignore on this node; other nodes may start it",
                 [name(Subject)]);
 log(_, _, _) ->
+    ok.
+
+%% A full cluster refuses all entities for the same cause, so each line has the number of refusals
+%% since the last one. The row has that number, and the earliest time of the next line.
+-spec log_refusal(subject()) -> ok.
+log_refusal({#{table := Table}, _} = Subject) ->
+    Key = {logged, full},
+    Now = erlang:monotonic_time(millisecond),
+    [Count, Due] = ets:update_counter(Table, Key, [{2, 1}, {3, 0}], {Key, 0, Now}),
+    Next = {{{const, Key}, {'-', '$1', Count}, Now + ?FULL_LOG_INTERVAL}},
+    Restart = [{{Key, '$1', Due}, [], [Next]}],
+    _ = Now >= Due andalso ets:select_replace(Table, Restart) =:= 1 andalso
+            ?LOG_ERROR("paxos_kv: the cluster has no room for the writes of entities, such as ~ts; "
+                       "refusals since the last such line: ~b; delete data or add capacity",
+                       [name(Subject), Count]),
     ok.
 
 %% @doc Logs the loss of a lock that was held, or a failed attempt unless it repeats Logged. Returns
