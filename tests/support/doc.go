@@ -15,6 +15,7 @@
 //   - alarms: the workload and the checker of alarms in the chaos suite
 //   - batching: the kind with group commit in the chaos suite
 //   - transfers: the workload and the checker of keyed calls and messages in the chaos suite
+//   - writes: each kind of write, for the tests of conditions that last
 //   - hooks: wrong clocks, power cuts and read errors for real nodes
 //   - damage: finds and damages the places in a real data directory
 //   - badvalue: damages single values, for the tests of each interface

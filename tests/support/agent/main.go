@@ -17,6 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/web"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
+	"github.com/paxoskv/paxoskv/tests/support/writes"
 )
 
 // ConfigEnv is the environment variable that passes the node's Config as JSON.
@@ -26,7 +27,9 @@ const ConfigEnv = "PAXOSKV_TEST_NODE"
 func Main() {
 	served := spawn.Serve(ConfigEnv, func(config Config) (any, error) {
 		n := &Node{config: config, log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
-		return n, n.start()
+		err := n.start()
+		n.writer = writes.NewWriter(n.node)
+		return n, err
 	})
 	if served {
 		os.Exit(0)
@@ -41,6 +44,7 @@ type Node struct {
 	log    *slog.Logger
 	watch  watch
 	config Config
+	writer *writes.Writer
 }
 
 func (n *Node) start() (err error) {

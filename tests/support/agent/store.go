@@ -97,6 +97,7 @@ type Cluster struct {
 	Voting            bool
 	Missing, Unmerged []string
 	Target            int // target size of the running resize, or 0
+	Vacated           int // number of vacated seats
 }
 
 // Cluster returns the node's view of its cluster, or the zero value if its store is not running.
@@ -106,6 +107,7 @@ func (n *Node) Cluster(_ struct{}, c *Cluster) error {
 		h.Driver.View(func(m machine.View) {
 			c.ID, c.Epoch, c.Voting = m.Config().Cluster, m.Config().Epoch, m.Voting()
 			c.Missing, c.Unmerged = m.Missing(), paxos.Names(m.Unmerged())
+			c.Vacated = len(m.Config().Vacated())
 		})
 	}
 	return nil
