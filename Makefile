@@ -12,6 +12,9 @@ CHAOSTIME ?= 3m
 CHAOSFLAGS ?=
 # The preloaded data and the bandwidth limit of "chaos" and "planned". DATA= runs without them.
 DATA ?= -data 48 -bandwidth 16
+SOAKTIME ?= 1h
+SOAKFLAGS ?=
+FULLSEEDS ?= 16
 PLANNEDTIME ?= 0
 PLANNEDFLAGS ?=
 FUZZTIME ?= 60s
@@ -21,7 +24,7 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 win
 # The tests on real nodes.
 SUITES = ./tests/clients ./tests/nodes ./tests/command ./tests/releases ./tests/entities
 
-.PHONY: help test test-packed test-build stress check check-timed check-busy check-waiting check-rest searches mutants-sample race race-build race-quick race-entities race-sim lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-typed bench-http bench-storage bench-scrub capacity bench-quick bench-erlang bench-parts million messages idle memory ci
+.PHONY: help test test-packed test-build stress check check-timed check-busy check-waiting check-rest searches mutants-sample race race-build race-quick race-entities race-sim lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts full soak planned plannedfaults explore fuzz bench bench-entities bench-typed bench-http bench-storage bench-scrub capacity bench-quick bench-erlang bench-parts million messages idle memory ci
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 17
@@ -65,7 +68,7 @@ SKIP = ^TestBuild
 
 # These start many processes. Eight such tests keep two CPUs busy, and more would only starve each
 # other. What takes longest begins first.
-BUSY = ./tests/clients ./tests/nodes ./tests/releases ./tests/entities ./tests/chaos ./tests/chaos/damaged ./tests/manual ./dist ./tests/command ./tests/idioms
+BUSY = ./tests/clients ./tests/nodes ./tests/releases ./tests/entities ./tests/chaos ./tests/chaos/damaged ./tests/chaos/lasting ./tests/manual ./dist ./tests/command ./tests/idioms
 check-busy:
 	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 2 -parallel 4 -timeout 30m -skip '$(SKIP)' $(BUSY)
 
@@ -156,6 +159,12 @@ plannedfaults: ## mutants of clean stops and moves, each of which a planned run 
 
 chaosstarts: ## 1,000 starts of three real nodes: each has to be one cluster within 10 s
 	$(GOTEST) -count=1 ./tests/chaos -run TestConcurrentStartsFormOneCluster -starts.count 1000 -timeout 0 -v
+
+full: ## real nodes that FULLSEEDS random mixes of all writes have filled; needs root
+	PAXOSKV_REQUIRE=netns $(GOTEST) -count=1 -timeout 0 -v ./tests/chaos/lasting -run TestMoreSeeds -args -seed $(SEED) -seeds $(FULLSEEDS)
+
+soak: ## locks, sessions and keyed calls for SOAKTIME with a member down, on flat disk and memory; needs root, SOAKFLAGS=-help lists the options
+	PAXOSKV_REQUIRE=netns $(GOTEST) -count=1 -timeout 0 -v ./tests/chaos/lasting -run TestMemberStaysDown -args -seed $(SEED) -soak.time $(SOAKTIME) $(SOAKFLAGS)
 
 explore: ## the model checker, with larger bounds than CI's
 	$(GOTEST) -count=1 -timeout 0 -v ./tests/explore -run TestSearch -explore.ballots=6
