@@ -34,11 +34,11 @@ func (c *Config) Acceptors() []NodeID { return slices.DeleteFunc(c.Members(), No
 
 // Messages that precede the vacating of a seat. They require CapVacate.
 type (
-	// VacancyRequest requests a Dispensable from a member. If that member has lost another since
-	// its last pass of anti-entropy began, it starts the next one.
+	// VacancyRequest requests a Dispensable from a member. If another member has failed since its
+	// last pass of anti-entropy began, the receiver starts the next one.
 	VacancyRequest struct{}
-	// Dispensable lists the members that have been disconnected from the sender since its last
-	// complete pass began. The sender has every entry that was chosen with their votes.
+	// Dispensable lists the members that the sender has seen as failed since its last complete pass
+	// began. It has every entry that was chosen with their votes.
 	Dispensable struct{ Members []NodeID }
 )
 

@@ -35,6 +35,8 @@ type diskLab struct {
 	capabilities map[string][]paxos.Capability
 	// unreported is the name of a node whose capabilities do not arrive.
 	unreported string
+	// stalled is the name of a node whose disk completes no write.
+	stalled string
 	// drop, if set, selects messages that are lost.
 	drop func(paxos.Envelope) bool
 }
@@ -112,6 +114,9 @@ func (l *diskLab) drive(n *labNode) {
 	if d, v := l.dirs[name], n.View(); d.capabilitiesVersion != v.CapabilitiesVersion() {
 		d.capabilities, d.capabilitiesVersion = v.SavedCapabilities(), v.CapabilitiesVersion()
 		l.dirs[name] = d
+	}
+	if name == l.stalled {
+		return
 	}
 	for ws := n.Writes(); ws != nil; ws = n.Writes() {
 		d := l.dirs[name]

@@ -135,6 +135,47 @@ func TestFormerMemberReturnsWithoutDeletedKeys(t *testing.T) {
 	require.EqualValues(t, 1, copied)
 }
 
+// A member whose disk is full or hangs stays connected.
+func TestSeatOfStalledMemberIsVacatedUntilItsDiskWorks(t *testing.T) {
+	l := newVacancyLab(t, "abc")
+	l.create("kept")
+	l.limitMemory(smallMemory)
+	l.stalled = "c"
+	l.churn()
+	l.Run(2 * paxos.DefaultTiming.Replace)
+	require.Equal(t, "c", l.vacated())
+	l.sweep()
+	for _, name := range []string{"a", "b"} {
+		_, tombstones, _ := l.Nodes[name].Acceptor.Held()
+		require.Zero(t, tombstones)
+	}
+	l.Run(10 * paxos.DefaultTiming.Replace)
+	require.EqualValues(t, 2, l.config().Epoch)
+
+	l.stalled = ""
+	l.Run(3 * checkTime)
+	require.Equal(t, "abc", l.voters())
+	require.Empty(t, l.vacated())
+}
+
+func TestSeatOfMemberWithoutRoomToMergeIsVacated(t *testing.T) {
+	l := newVacancyLab(t, "abc")
+	l.do(paxos.Request{Kind: paxos.Put, Key: "kept", Value: paxos.Value(strings.Repeat("v", smallMemory/2))})
+	l.limitMemory(3 * smallMemory / 2)
+	l.down("c")
+	delete(l.dirs, "c")
+	l.up("c")
+	c := l.Nodes["c"]
+	l.Input(c, func(out *paxos.Output) { c.SetLimits(l.Now, capacity.Limits{Memory: smallMemory / 8}, out) })
+	l.Run(checkTime)
+	require.True(t, l.config().Has(c.Member.Self()))
+	require.Equal(t, "ab", l.voters())
+	l.churn()
+	l.Run(2 * paxos.DefaultTiming.Replace)
+	require.Equal(t, "c", l.vacated())
+	require.EqualValues(t, 3, l.config().Epoch)
+}
+
 func TestSpareTakesVacatedSeat(t *testing.T) {
 	l := newVacancyLab(t, "abc")
 	l.create("kept")

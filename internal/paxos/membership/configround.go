@@ -192,7 +192,7 @@ func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Con
 		}
 	})
 	s := r.step
-	leaves := s.kind == stepDisconnected || s.kind == stepVacate || s.kind == stepShrink && !s.old.IsZero()
+	leaves := s.kind == stepDisconnected || s.kind == stepShrink && !s.old.IsZero()
 	switch {
 	case last.Config != nil:
 		return m.resumeAccepted(now, s, last, r)
@@ -210,7 +210,7 @@ func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Con
 // chosen or has lost all its survivors, and nil if this round must not complete it.
 func (m *Member) resumeAccepted(now int64, s step, last paxos.ConfigVote, r *configRound) *paxos.Config {
 	switch {
-	case s.kind == stepVacate && !m.hasConnectedQuorum(last.Config):
+	case s.kind == stepVacate && !m.hasWorkingQuorum(last.Config):
 		return nil // uncollected tombstones are better than no quorum
 	case s.kind == stepBootstrap && last.Config.Former != 0:
 		if slices.ContainsFunc(last.Config.Reset.Sources, func(n paxos.NodeID) bool { return !m.hasRestarted(n) }) {

@@ -45,7 +45,8 @@ func (m *Member) resendHellos(out *paxos.Output) {
 	noQuorum := m.cfg.Epoch > 0 && !m.Quorum()
 	for i, name := range m.names {
 		p := m.peers[name]
-		isOutdated := m.awaitsHello(p) || m.awaitsHoldings(p.id) || m.needsLinks(name) || m.pollsSpace(p.id)
+		isOutdated := m.awaitsHello(p) || m.awaitsHoldings(p.id) || m.needsLinks(name) || m.pollsSpace(p.id) ||
+			m.pollsForVacancy(p.id)
 		due := isOutdated && (p.unanswered < maxFastHellos || m.helloResends%slowHelloFactor == 0)
 		if p.connected && (due || noQuorum && i == m.helloResends%len(m.names)) {
 			p.unanswered++

@@ -34,7 +34,7 @@ type replication struct {
 	isCurrent bool
 	// currentAsOf is the start of the last complete pass.
 	currentAsOf int64
-	// without and currentWithout are the members that were absent at the start of the running pass,
+	// without and currentWithout are the members that had failed at the start of the running pass,
 	// and of the last complete one.
 	without, currentWithout []paxos.NodeID
 	// caughtUp and hasData are those of paxos.Holdings.
@@ -82,7 +82,9 @@ func (m *Member) startDuePass(now int64, out *paxos.Output) bool {
 		return false
 	}
 	plan, sources := m.plan(), m.memberSources(m.self)
-	if m.merge != nil && !plan.Suffice(sources) && m.needsRecovery() {
+	if m.merge == nil {
+		sources = slices.DeleteFunc(sources, func(s transfer.Source) bool { return m.hasFailed(s.Node) })
+	} else if !plan.Suffice(sources) && m.needsRecovery() {
 		sources = append(sources, m.formerSources(m.self)...)
 	}
 	if len(sources) == 0 || !plan.Suffice(sources) {
@@ -96,7 +98,7 @@ func (m *Member) startDuePass(now int64, out *paxos.Output) bool {
 // suffice. The model checker tries all.
 func (m *Member) StartPass(now int64, sources []transfer.Source, out *paxos.Output) {
 	r := &m.replication
-	r.totals.Last.Incarnation, r.without = m.incarnation.Incarnation, m.absentMembers()
+	r.totals.Last.Incarnation, r.without = m.incarnation.Incarnation, m.failedMembers()
 	r.pass, r.began = transfer.Start(now, m.plan(), sources, m.acceptor, m.timing, &r.totals, out), now
 }
 

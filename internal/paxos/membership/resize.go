@@ -297,7 +297,7 @@ func (m *Member) memberToRemove() (paxos.NodeID, bool) {
 	if len(m.cfg.Seats) < m.cfg.Size {
 		return paxos.NodeID{}, true
 	}
-	removable := append(m.cfg.Vacated(), m.absentMembers()...)
+	removable := append(m.cfg.Vacated(), slices.DeleteFunc(m.cfg.Acceptors(), m.present)...)
 	if len(removable) == 0 {
 		return paxos.NodeID{}, false
 	}

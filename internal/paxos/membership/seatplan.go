@@ -35,7 +35,7 @@ const (
 	stepRestarted    // old has restarted without its state, as new
 	stepDisconnected // old is disconnected, and the spare new replaces it
 	stepHandover     // old is this node, which is leaving, and the spare new replaces it
-	stepVacate       // old is disconnected, and its placeholder replaces it
+	stepVacate       // old has failed, and its placeholder replaces it
 	stepGrow
 	stepGrowFromOne // others are the spares that may get the new seats
 	stepShrink
@@ -70,7 +70,7 @@ func (m *Member) want() (step, bool) {
 func (m *Member) seatCandidates() []paxos.NodeID {
 	var w []paxos.NodeID
 	for _, n := range m.Nodes() {
-		if m.cfg.Has(n) || m.isLeaving(n) || m.roleOf(n) == paxos.Seatless || m.lacksRoom(n) {
+		if m.cfg.Has(n) || m.isLeaving(n) || m.roleOf(n) == paxos.Seatless || m.lacksRoom(n) || !m.mayReturn(n) {
 			continue
 		}
 		if n == m.self || m.compatibleCluster(m.peers[n.Name].hello.Config.Cluster) {
