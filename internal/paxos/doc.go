@@ -37,9 +37,9 @@
 //  7. No spurious erasure; an erasure affects only the tenure that it names, and a swap or delete
 //     only the rev: checkErasure, checkProposal, checkSwap, "erased without cause", "erased by too
 //     few clocks", "suspected without cause", "a swap that nobody requested".
-//  8. Collection needs every member: "collected before all hold it". The model checker's runs with
-//     collects check invariants 3 to 5, and checkCollect that a dropped promise is not taken for a
-//     collected tombstone.
+//  8. Collection needs every member but the placeholders: "collected before all hold it". The model
+//     checker's runs with collects check invariants 3 to 5, and checkCollect that a dropped promise
+//     is not taken for a collected tombstone.
 //  9. An epoch has one configuration: "two configurations of one epoch", "a seat too many".
 //  10. A holder is notified first: "an owner who was not told in time", "a holder confirmed after
 //     the erasure".
