@@ -1,0 +1,69 @@
+package driver
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/disk/disktest"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+)
+
+func serveCapabilities(_ string, request etf.Term, send func(etf.Term)) {
+	if request == etf.Atom("capabilities") {
+		send(etf.Tuple{etf.Atom("ok"), Capabilities()})
+	}
+}
+
+// The member stays connected while its writes wait for space.
+func TestMemberWithExhaustedDiskDelaysNoCollection(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	const room, keyBytes = 16 << 20, 32 << 10
+	var disks []*exhaustedDisk
+	_, nodes := drivertest.NewCluster(t, 3, 3, func(p *netNode) *Driver {
+		memory := new(disktest.Memory)
+		memory.SetSpace(disk.Space{Room: room, Volume: room})
+		storage := &exhaustedDisk{Store: memory.Open(p.Node.Called, 1)}
+		storage.hasSpace.Store(true)
+		disks = append(disks, storage)
+		d := New(&drivertest.CallingNode{Node: &p.Node, Serve: serveCapabilities}, p.Node.Called, noBuckets{})
+		require.NoError(t, d.Attach(p, Options{Size: 3, Storage: storage, Timing: fastTiming}, nil))
+		return d
+	})
+	healthy, stalled := nodes[0], nodes[2]
+	vacated := func() (names []string) {
+		healthy.View(func(v machine.View) { names = paxos.Names(v.Config().Vacated()) })
+		return names
+	}
+	hasRecords := func(d *Driver) (has bool) {
+		d.View(func(v machine.View) { has = v.Footprint() > 0 })
+		return has
+	}
+
+	disks[2].hasSpace.Store(false)
+	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
+	defer cancel()
+	for i := range room / 8 / keyBytes {
+		key := fmt.Sprint(i, strings.Repeat("k", keyBytes))
+		e, err := put(healthy, proposal{Key: key, Value: 1, Ties: paxos.MutableTies})
+		require.NoError(t, err)
+		_, err = healthy.Begin(ctx, openScope, &paxos.Request{Kind: paxos.Delete, Key: keyOf(key), Rev: e.Rev}, Retry).Wait(ctx)
+		require.NoError(t, err)
+	}
+	expect.Eventually(t, "the collection of all tombstones", func() bool { return !hasRecords(healthy) && !hasRecords(nodes[1]) })
+	require.Equal(t, []string{stalled.name}, vacated())
+
+	disks[2].hasSpace.Store(true)
+	expect.Eventually(t, "the return to the seat", func() bool { return len(vacated()) == 0 })
+	expect.Eventually(t, "the end of the deleted keys", func() bool { return !hasRecords(stalled) })
+}
