@@ -11,15 +11,17 @@ import (
 const (
 	// absenceRoom is the free memory at the start of runLongAbsence, in bytes: about 45 tombstones.
 	absenceRoom = 6 * roomPerTombstone
-	// absenceKeys is the number of keys that it puts, one per absenceInterval milliseconds.
+	// absenceKeys is the number of keys that it puts, one per absenceInterval milliseconds
+	// unless a disk hangs.
 	absenceKeys, absenceInterval = 70, 50
 	// maxAbsenceTombstones is the most that a member may store meanwhile. Most of them accumulate
 	// during the delay before a seat is vacated.
 	maxAbsenceTombstones = 25
 )
 
-// runLongAbsence stops all spares and as many members as the quorum allows. It requires that no
-// write is refused and that the tombstones stay bounded, and then starts the nodes again.
+// runLongAbsence stops all spares. It stops as many members as the quorum allows too, or lets their
+// disks hang. It requires that no write is refused and that the tombstones stay bounded, and then
+// ends the failures.
 func (w *world) runLongAbsence() {
 	c := w.witness.latest
 	if len(c.Seats) <= c.Quorum() {
@@ -32,13 +34,18 @@ func (w *world) runLongAbsence() {
 	w.flt.Shuffle(len(members), func(a, b int) { members[a], members[b] = members[b], members[a] })
 	remaining := members[:c.Quorum()]
 	w.turnover.putUnevenly(remaining[0], remaining[1])
+	interval, hangs := int64(absenceInterval), w.flt.IntN(2) == 0
 	for _, l := range w.runningNodes() {
-		if !slices.Contains(remaining, l.host) {
+		switch {
+		case slices.Contains(remaining, l.host):
+		case hangs && l.disk != nil && c.Has(l.id):
+			l.disk.hangsUntil, interval = neverAt, silentAfter/10
+		default:
 			l.crash()
 		}
 	}
 	w.absentSince, w.fixedMemory = w.now, w.memoryWithRoom(absenceRoom)
-	w.requireBoundedTombstones()
+	w.requireBoundedTombstones(remaining, interval)
 	w.absentSince, w.fixedMemory = 0, 0
 	w.stats.Vacancies.Absences++
 	if w.violation == nil {
@@ -47,16 +54,18 @@ func (w *world) runLongAbsence() {
 	}
 }
 
-// requireBoundedTombstones puts and deletes absenceKeys keys, the first few of them at once.
-func (w *world) requireBoundedTombstones() {
+// requireBoundedTombstones puts and deletes absenceKeys keys, the first few of them at once, and
+// then one per interval.
+func (w *world) requireBoundedTombstones(remaining []*host, interval int64) {
 	t, refused := w.turnover, w.stats.Refused
 	end := t.created + absenceKeys
 	for range absenceRoom / roomPerTombstone {
 		t.put(t.delete)
 	}
-	t.runWhile(absenceInterval, func() bool { return t.created < end })
+	t.runWhile(interval, func() bool { return t.created < end })
 	isFinished := func() bool {
-		for _, l := range w.runningNodes() {
+		for _, h := range remaining {
+			l := h.running
 			if n := l.n.Acceptor.Usage().Tombstones.Count; n > maxAbsenceTombstones {
 				w.fail("tombstones accumulate while a minority is down", "%s stores %d, in %s", l.id, n, showConfig(l.config))
 			}

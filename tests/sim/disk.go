@@ -24,6 +24,8 @@ type disk struct {
 	// the loss of a record until the node has written it again, or has written a new member ID.
 	unscrubbed   []paxos.Key
 	lacksRecords bool
+	// hangsUntil is the time before which no write completes.
+	hangsUntil int64
 }
 
 // completeBatch makes the current batch durable.
@@ -69,15 +71,21 @@ func (l *incarnation) commit() {
 	if l.w.opt.Stall > 0 && !l.w.calm && l.w.dsk.IntN(100) == 0 {
 		longest = maxHang
 	}
-	l.w.after(between(l.w.dsk, 0, longest), func() {
-		if l.dead {
-			return
-		}
+	l.w.after(between(l.w.dsk, 0, longest), l.completeCommit)
+}
+
+// completeCommit makes the batch in flight durable, as soon as the disk does not hang.
+func (l *incarnation) completeCommit() {
+	switch {
+	case l.dead:
+	case l.w.now < l.disk.hangsUntil:
+		l.w.after(10, l.completeCommit)
+	default:
 		l.checkBatchKeepsValues()
-		l.w.countDurableStep(ws)
+		l.w.countDurableStep(l.disk.inFlight)
 		l.disk.completeBatch()
 		l.run(func() { l.do(func(out *paxos.Output) { l.n.Written(l.clockNow(), out) }) })
-	})
+	}
 }
 
 // interruptBatch randomly completes or discards the batch in flight, at a crash. A demotion

@@ -21,6 +21,10 @@ var (
 	onlyFlag   = flag.String("sim.only", "", "a regular expression that selects the interruptions")
 )
 
+func changeNamed(name string) *change {
+	return changes[slices.IndexFunc(changes, func(c *change) bool { return c.name == name })]
+}
+
 // interruptions returns every run of a change.
 func interruptions(t *testing.T, c *change, seed uint64) (all []interruption) {
 	for _, standbys := range []bool{false, true} {
@@ -83,7 +87,7 @@ func TestCriticalInterruptions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := changes[slices.IndexFunc(changes, func(c *change) bool { return strings.HasPrefix(name, c.name+"/") })]
+			c := changeNamed(name[:strings.Index(name, "/")])
 			isOther := func(i interruption) bool { return i.step%stride != 0 || !strings.HasPrefix(i.String(), name) }
 			selected := slices.DeleteFunc(interruptions(t, c, 1), isOther)
 			require.NotEmpty(t, selected)

@@ -31,6 +31,9 @@ func (w *world) heal() {
 		for j := range w.hosts {
 			w.open[i][j] = true
 		}
+		if h.disk != nil {
+			h.disk.hangsUntil = 0
+		}
 		switch l := h.running; {
 		case l == nil:
 			w.restart(h, 0)

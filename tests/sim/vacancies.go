@@ -14,12 +14,15 @@ const (
 	// roomPerTombstone is the free memory, in bytes, of which one tombstone takes the share that
 	// justifies a vacated seat.
 	roomPerTombstone = 3000
+	// silentAfter is after how many milliseconds the others notice that the disk of a member hangs.
+	silentAfter = 1000
 )
 
 // VacancyStats counts what the profile Vacancies has to cover.
 type VacancyStats struct {
-	// Vacated counts the vacated seats, and Second those beside another one.
-	Vacated, Second int
+	// Vacated counts the vacated seats, Second those beside another one, and Hanging those
+	// of running members whose disks hang.
+	Vacated, Second, Hanging int
 	// Retaken counts the seats to which the same member ID has returned, and Refilled those that
 	// another node has taken.
 	Retaken, Refilled int
@@ -34,12 +37,15 @@ type VacancyStats struct {
 // have ample room, so that only a shrink may vacate a seat.
 func drawVacancies(seed uint64, r *rand.Rand) Options {
 	bases := [...]Profile{Main, Main, Main, Rounds, Seats, Seats, Merges, Merges, Swaps, Swaps, Disk, Disk, Recovery, Watches, Rollbacks,
-		Deploys, Downgrades, Surveys, Damage, Damage, OneDisk, OneDisk, OneDisk}
+		Deploys, Downgrades, Surveys, Damage, Damage, Holders, Holders, Renewals, OneDisk, OneDisk, OneDisk, OneDisk}
 	o := Draw(bases[r.IntN(len(bases))], seed)
-	if o.Surge > 0 || o.Transactors > 0 || o.Lockers > 0 || o.Silence > 0 || o.Grows || o.Damage.Connected { // these exclude other outages
+	if o.Surge > 0 || o.Transactors > 0 || o.Lockers > 0 || o.Grows || o.Damage.Connected { // these exclude other outages
 		o = Draw(Swaps, seed)
 	}
 	o.Size, o.Spares = [...]int{3, 3, 3, 4, 5, 5}[r.IntN(6)], r.IntN(3)/2*o.Spares
+	if o.Silence > 0 && o.Disks == 0 && r.IntN(2) == 0 {
+		o.Disks, o.Sync = 1, 1+r.Int64N(4)
+	}
 	o.Repairs, o.Provisional, o.Marks = true, true, o.Downgrades == 0
 	o.Room, o.Turnover = roomPerTombstone*(1+r.Int64N(2)), 40+r.Int64N(60)
 	if o.Outages == 0 {
@@ -56,7 +62,7 @@ func drawVacancies(seed uint64, r *rand.Rand) Options {
 	case n <= 8 && o.Outages > 0:
 		o.Refills, o.Size, o.Spares, o.Faults = true, 3, 1, faultCounts{faultProcessExit: 1}
 	case n <= 4:
-		o.LongAbsence = !o.damages() && !o.lacksDeletes()
+		o.LongAbsence = !o.damages() && !o.lacksDeletes() && o.Silence == 0
 	}
 	return o
 }
@@ -104,17 +110,23 @@ func (w *world) startTurnover() {
 	}
 }
 
-// scheduleOutages repeatedly stops or isolates a node for long enough to lose its seat.
+// scheduleOutages repeatedly stops or isolates a node, or lets its disk hang, for long enough to
+// lose its seat.
 func (w *world) scheduleOutages(delay int64) {
 	w.after(delay, func() {
 		if !w.faulty {
 			return
 		}
 		h, duration := w.hosts[w.flt.IntN(len(w.hosts))], between(w.flt, 2*timing.Replace, 7*timing.Replace)
-		switch l := h.running; {
+		mayCrash := w.opt.Silence == 0 // holders assume that their node does not
+		switch l, kind := h.running, w.flt.IntN(6); {
 		case l == nil:
 			duration = 0
-		case w.flt.IntN(3) > 0 && (h.disk != nil || w.mayLoseState(l)):
+		case kind == 0 && h.disk != nil:
+			duration += silentAfter
+			w.tracef("the disk of %s hangs for %d ms", l.id, duration)
+			h.disk.hangsUntil = w.now + duration
+		case kind > 1 && mayCrash && (h.disk != nil || w.mayLoseState(l)):
 			l.crash()
 			w.restart(h, duration)
 		default:
@@ -138,6 +150,9 @@ func (x *witness) recordVacancies(c *paxos.Config) {
 		x.vacated[n.Name] = n
 		stats.Vacated++
 		stats.Second += min(len(before.Vacated()), 1)
+		if h := w.hostOf(n.Name); h.running != nil && h.disk != nil && w.now < h.disk.hangsUntil {
+			stats.Hanging++
+		}
 		if !w.opt.isCrowded() && !w.opt.Fills && !w.hasRequestedResize {
 			w.fail("a seat vacated without need", "%s", showConfig(c))
 		}
