@@ -194,6 +194,8 @@ func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Con
 	s := r.step
 	leaves := s.kind == stepDisconnected || s.kind == stepShrink && !s.old.IsZero()
 	switch {
+	case last.Config != nil && !m.mayCompleteVacancy(s, last.Config, out):
+		return nil
 	case last.Config != nil:
 		return m.resumeAccepted(now, s, last, r)
 	case s.kind == stepFinish, leaves && disconnected < m.cfg.Quorum(), s.kind.resizes() && m.resizeWouldIsolate(r, out):
@@ -210,8 +212,6 @@ func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Con
 // chosen or has lost all its survivors, and nil if this round must not complete it.
 func (m *Member) resumeAccepted(now int64, s step, last paxos.ConfigVote, r *configRound) *paxos.Config {
 	switch {
-	case s.kind == stepVacate && !m.hasWorkingQuorum(last.Config):
-		return nil // uncollected tombstones are better than no quorum
 	case s.kind == stepBootstrap && last.Config.Former != 0:
 		if slices.ContainsFunc(last.Config.Reset.Sources, func(n paxos.NodeID) bool { return !m.hasRestarted(n) }) {
 			return nil // completing it needs the votes of the survivors

@@ -117,7 +117,7 @@ func (m *Member) canPrepareVacancy(n paxos.NodeID) bool {
 // failed ones, it makes the next pass due.
 func (m *Member) onVacancyRequest(from paxos.NodeID, out *paxos.Output) {
 	r := &m.replication
-	m.vacancy.requestedUntil = m.vacancy.now + m.timing.Replace
+	m.vacancy.requestedUntil = m.vacancy.now + 2*m.timing.HelloInterval
 	if !m.Voting() || !r.isCurrent {
 		return
 	}
@@ -180,7 +180,24 @@ func (m *Member) wantFinishVacancy() (step, bool) {
 	return step{name: fmt.Sprint("finish ", m.cfg.Epoch), kind: stepFinish, delay: 2 * m.timing.Round}, m.isQuorum(remains)
 }
 
-// hasWorkingQuorum reports whether the members of c that have not failed are a quorum of it.
-func (m *Member) hasWorkingQuorum(c *paxos.Config) bool {
-	return len(slices.DeleteFunc(c.Members(), m.hasFailed)) >= c.Quorum()
+// mayCompleteVacancy reports whether a step may complete next, a configuration that was accepted
+// earlier. If next vacates a seat, its member may have returned and voted since. The remaining
+// members must therefore be a quorum, and must have caught up again, which this function requests.
+// A recovery has no quorum for that.
+func (m *Member) mayCompleteVacancy(s step, next *paxos.Config, out *paxos.Output) bool {
+	if s.kind == stepRecover || next.Cluster != m.cfg.Cluster || len(nonMembers(next.Vacated(), m.cfg)) == 0 {
+		return true
+	}
+	remaining, areCurrent := 0, true
+	for _, n := range next.Acceptors() {
+		if !m.hasFailed(n) || m.hasRestarted(n) {
+			remaining++
+		}
+		if m.repairs() && m.canPrepareVacancy(n) {
+			reply, replied := m.vacancy.replies[n]
+			areCurrent = areCurrent && replied && m.vacancy.now-reply.at <= 2*m.timing.Round
+			m.send(n, paxos.VacancyRequest{}, out)
+		}
+	}
+	return remaining >= next.Quorum() && areCurrent
 }
