@@ -86,7 +86,7 @@ func TestChecksPassWithoutSelectedMutant(t *testing.T) {
 func faults() []fault {
 	return slices.Concat(rounds, attempts, swaps, tokens, epochs, relays, stalled, garbage, leaves, growths, provisional, prefixes, freshReads, remembering, stubs, names, conditionals, entities, exactlyOnce, transactions,
 		surveyVotes, backups, rosters, passes, onlineResizes, spareCopies, fullNodes, logOrders, packedOrders, logRecords, logChecks, logRepairs, logSpace, conversions,
-		lostEntries)
+		vacatedStates, lostEntries)
 }
 
 // all returns every mutant.

@@ -1,6 +1,16 @@
 package mutants
 
-// vacancies are mutants of the rules for vacated seats.
+// vacatedStates are mutants of vacated seats that the model checker finds.
+var vacatedStates = []fault{
+	{"a source that lost its seat to a placeholder",
+		one("plan.go", "s.Done+1 == c.MergeEpoch(p.Self)", "s.Done+2 >= c.MergeEpoch(p.Self)"),
+		search("vacate-replace"), anyViolation},
+	{"an outdated record that survives the return to a vacated seat",
+		one("replication.go", "transfer.Merge, m.inherited", "transfer.Merge, false"),
+		search("vacate-return"), anyViolation},
+}
+
+// vacancies are mutants of vacated seats that the simulator finds.
 var vacancies = []fault{
 	{"an absent member that counts as a source",
 		[]edit{
@@ -22,12 +32,15 @@ var vacancies = []fault{
 		},
 		seeds("vacancies"), "collected before all hold it"},
 	{"a seat vacated without a pass",
-		one("vacancy.go", "covered := slices.DeleteFunc(slices.Clone(r.currentWithout), m.present)", "covered := absent"),
+		one("vacancy.go", "covered := m.stillFailed(slices.Clone(r.currentWithout))", "covered := m.failedMembers()"),
 		seeds("vacancies"), "a seat vacated before a quorum has its entries"},
+	{"an earlier vacating that is completed without a pass",
+		one("vacancy.go", "remaining >= next.Quorum() && areCurrent", "remaining >= next.Quorum() && (areCurrent || true)"),
+		check{pkg: "sim", test: "^TestUndecidedVacancyLosesNoKey$"}, "one lost disk loses a key"},
 	{"a seat vacated although there is room",
-		one("vacancy.go", "blocksCollections := isBurdened && (staysDown ||", "blocksCollections := staysDown || isBurdened && (staysDown ||"),
+		one("vacancy.go", "blocksCollections := m.isBurdened()", "blocksCollections := staysDown || m.isBurdened()"),
 		seeds("vacancies"), "a seat vacated without need"},
 	{"a seat that is not vacated for tombstones",
-		one("vacancy.go", "isBurdened := m.Voting() &&", "isBurdened := false &&"),
+		one("vacancy.go", "blocksCollections := m.isBurdened()", "blocksCollections := false && m.isBurdened()"),
 		seeds("vacancies"), "seed "},
 }

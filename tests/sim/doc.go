@@ -36,8 +36,9 @@
 //   - damage*.go: damaged values and lost records, and the checks of their repairs.
 //   - vacancies.go, absences.go, turnover.go: long outages with little room, in which seats are
 //     vacated, and the workload that deletes ever new keys.
-//   - interruptions*.go, changes.go, operator.go: runs without a drawn schedule, which interrupt a
+//   - interruptions.go, changes.go, operator.go: runs without a drawn schedule, which interrupt a
 //     change of membership at one step, and have an operator finish or undo it.
+//   - lostdisks.go: the only cases in which one lost disk may cost more than a recovery.
 //   - witness*.go: the safety checker. It sees every message, and determines independently which
 //     entries were chosen, by which members, and what justified each erasure.
 //   - history.go: the clients' results. Package linear checks their linearizability with two

@@ -69,7 +69,8 @@ func (w *world) checkNothingLost(c *paxos.Config) {
 			}
 		}
 		last := w.witness.last(chainOf{c.Former, k})
-		if last != nil && (last.entry.Live() || highest.Entry.Live()) && highest.Ballot.Less(last.entry.Rev) {
+		isLost := last != nil && (last.entry.Live() || highest.Entry.Live()) && highest.Ballot.Less(last.entry.Rev)
+		if isLost && !w.witness.racedWithVacating(c, k, last) {
 			w.fail("one lost disk loses a key", "the survivors store %s for %s, where %s was chosen", highest.Entry, k, last.entry)
 		}
 	}

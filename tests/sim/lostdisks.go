@@ -45,3 +45,18 @@ func (x *witness) awaitsFirstPass(former *paxos.Config, survivors []paxos.NodeID
 	isCaughtUp := func(n paxos.NodeID) bool { return x.caughtUp[memberIn{epochOf{former.Cluster, former.Epoch}, n}] }
 	return len(former.Vacated()) > 0 && !slices.ContainsFunc(survivors, isCaughtUp)
 }
+
+// racedWithVacating reports whether the re-bootstrap c may lose a chosen entry: a member returned
+// while its seat was being vacated, and voted for the entry. The survivors were running, and missed
+// it only because a message was lost or late, so they had no reason for another pass.
+func (x *witness) racedWithVacating(c *paxos.Config, key paxos.Key, chosen *link) bool {
+	at := epochOf{c.Former, chosen.epoch}
+	next, voters := x.configs[epochOf{c.Former, chosen.epoch + 1}], x.votes[voteOf{at, keyBallot{key, chosen.ballot}}]
+	startedLater := func(n paxos.NodeID) bool { return x.w.hostOf(n.Name).running.startedAt > chosen.at }
+	if next == nil || voters == nil || slices.ContainsFunc(c.Reset.Sources, startedLater) {
+		return false
+	}
+	return slices.ContainsFunc(x.configs[at].Acceptors(), func(n paxos.NodeID) bool {
+		return next.Has(n.Placeholder()) && voters.has(x.memberOf(n).member)
+	})
+}
