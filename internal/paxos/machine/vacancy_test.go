@@ -160,8 +160,8 @@ func TestSeatOfStalledMemberIsVacatedUntilItsDiskWorks(t *testing.T) {
 
 func TestSeatOfMemberWithoutRoomToMergeIsVacated(t *testing.T) {
 	l := newVacancyLab(t, "abc")
-	l.do(paxos.Request{Kind: paxos.Put, Key: "kept", Value: paxos.Value(strings.Repeat("v", smallMemory/2))})
-	l.limitMemory(3 * smallMemory / 2)
+	l.do(paxos.Request{Kind: paxos.Put, Key: "kept", Value: paxos.Value(strings.Repeat("v", 2*smallMemory))})
+	l.limitMemory(smallMemory)
 	l.down("c")
 	delete(l.dirs, "c")
 	l.up("c")
