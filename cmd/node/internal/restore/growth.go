@@ -11,13 +11,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 const (
-	// maxUpkeepBytes is the largest stored size of a key with a holder that a full cluster admits.
-	maxUpkeepBytes = 2 << 10
 	// maxMessageUpkeepBytes is the size of the short messages and receipts that count as upkeep. A
 	// full cluster of release 0.6 admits that much, so its backup may have them.
 	maxMessageUpkeepBytes = 256 << 10
@@ -51,7 +50,7 @@ func (g *growth) takeUpkeep(bucketName string, record *archive.Record) int64 {
 	stored := int64(record.StoredBytes(bucketName))
 	isMessage := record.Role == archive.Message || record.Role == archive.Receipt
 	switch {
-	case stored > maxUpkeepBytes:
+	case stored > capacity.MaxUpkeepBytes:
 	case len(record.Targets) > 0:
 		return stored
 	case isMessage && g.messageUpkeep < maxMessageUpkeepBytes:

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
@@ -16,14 +18,9 @@ import (
 // restore adds with an upper bound of what each member can store. The nodes still refuse a put for
 // which they have no room. Memory has no such bound: its limit rises as the data grows.
 
-// A cluster that has filled its quota stores more than that, and its backup has to fit.
-const (
-	// quotaExcessDivisor is the ratio of a quota to the most by which data exceeds it.
-	quotaExcessDivisor = 16
-	// maxQuotaFactor and maxQuotaExtraBytes bound everything that a member stores, including
-	// upkeep.
-	maxQuotaFactor, maxQuotaExtraBytes = 2, 256 << 10
-)
+// quotaExcessDivisor is the ratio of a quota to the most by which the data of a full cluster
+// exceeds it. The backup of that cluster has to fit.
+const quotaExcessDivisor = 16
 
 // marginDivisor is the ratio of the limit of a disk to its margin, and maxMarginBytes bounds that.
 const marginDivisor, maxMarginBytes = 7, 1 << 30
@@ -83,9 +80,9 @@ func shortageOf(node *status.Report, g growth) (_ shortage, lacks bool) {
 		switch f.Name {
 		case paxos.Quota.String():
 			data, total := f.Used+g.stored-g.upkeep-g.existingUpkeep, f.Used+g.stored
-			s.needed = max(data, (total-maxQuotaExtraBytes)/maxQuotaFactor+1)
+			s.needed = max(data, quotaAdmitting(total))
 			lacks = g.stored > g.upkeep && data > f.Most+f.Most/quotaExcessDivisor ||
-				g.stored > 0 && total > maxQuotaFactor*f.Most+maxQuotaExtraBytes
+				g.stored > 0 && total > capacity.MaxRestoredBytes(f.Most)
 		case paxos.Disk.String():
 			s.needed = min(f.Used, node.Room.Stored) + g.payload // a compaction may free the rest
 			lacks = g.payload > 0 && s.needed > f.Most+min(f.Most/marginDivisor, maxMarginBytes)
@@ -95,6 +92,12 @@ func shortageOf(node *status.Report, g growth) (_ shortage, lacks bool) {
 		}
 	}
 	return shortage{}, false
+}
+
+// quotaAdmitting returns the smallest quota with which a node admits a restore of that many bytes.
+func quotaAdmitting(total int64) int64 {
+	const step = 1 << 10
+	return step * int64(sort.Search(int(total/step), func(i int) bool { return capacity.MaxRestoredBytes(int64(i)*step) >= total }))
 }
 
 // describeShortages names the room that the restore needs, and the remedy.

@@ -70,6 +70,10 @@ func TestShortageNamesTheRoom(t *testing.T) {
 	require.Regexp(t, `node1@h has a quota of 2.0 MiB, and needs at least 3.0 MiB; `+
 		`node2@h has 1.0 MiB of disk space for data, and needs at least 2.0 MiB; .*stored=4M`,
 		describeShortages(blockingShortages(reportsWith(quota(100, 2048), disk), g)))
+
+	upkeep := growth{stored: 2304 * kb, upkeep: 2304 * kb}
+	require.Contains(t, describeShortages(blockingShortages(reportsWith(quota(0, 1023)), upkeep)), "needs at least 1.0 MiB")
+	require.Empty(t, blockingShortages(reportsWith(quota(0, 1024)), upkeep))
 }
 
 // lines returns count lines of a backup. key has a verb for the number of the line.
