@@ -7,7 +7,6 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
-	"time"
 )
 
 // Parts of the memory, in percent. The rest is for garbage, the runtime, code and socket buffers.
@@ -94,34 +93,6 @@ func LimitGarbage(total int64) {
 		automatic.limit = total / 100 * softLimitPercent
 		debug.SetMemoryLimit(automatic.limit)
 	}
-}
-
-// Spare returns by how many bytes the live heap, as of the last collection, can grow before the
-// process runs out of memory. It is the maximum int64 if the memory is unknown.
-func Spare() int64 { return ReadHeap().spare(recentTotal()) }
-
-func (h Heap) spare(total int64) int64 {
-	if total == 0 {
-		return math.MaxInt64
-	}
-	return max(total/100*maxHeapPercent-h.Live, 0)
-}
-
-// lastTotal has the result of Total that recentTotal returns.
-var lastTotal struct {
-	sync.Mutex
-	bytes  int64
-	readAt time.Time
-}
-
-// recentTotal is Total, but reads the files only once in totalInterval.
-func recentTotal() int64 {
-	lastTotal.Lock()
-	defer lastTotal.Unlock()
-	if time.Since(lastTotal.readAt) >= totalInterval {
-		lastTotal.bytes, lastTotal.readAt = Total(), time.Now()
-	}
-	return lastTotal.bytes
 }
 
 // Total returns the memory of the process in bytes: the lowest of the physical memory and the

@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -89,20 +90,14 @@ func TestSoftLimitFollowsTheMemory(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(math.MaxInt64))
 	t.Setenv("GOMEMLIMIT", "")
 	limitWith := func(total int64) int64 {
-		s := Share{total: total}
-		s.limitGarbage(10e9)
+		s := Share{total: total, readAt: time.Now().Add(time.Hour)}
+		s.Expect(10e9)
 		return ReadHeap().SoftLimit
 	}
 	require.Equal(t, int64(math.MaxInt64), limitWith(1000e9), "the data is small")
 	require.Equal(t, int64(85e9), limitWith(100e9))
 	require.Equal(t, int64(850e9), limitWith(1000e9))
 	require.Equal(t, int64(17e9), limitWith(20e9))
-}
-
-func TestSpareIsWhatTheLiveHeapLeaves(t *testing.T) {
-	require.EqualValues(t, 150e6, Heap{Live: 800e6}.spare(1000e6))
-	require.Zero(t, Heap{Live: 2000e6}.spare(1000e6))
-	require.Equal(t, int64(math.MaxInt64), Heap{Live: 800e6}.spare(0))
 }
 
 func TestRefreshFindsFreedMemory(t *testing.T) {

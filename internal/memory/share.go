@@ -20,7 +20,8 @@ const (
 // Share estimates how much memory the rest of the process leaves for the data of a store. The zero
 // value is ready for use by one goroutine at a time.
 type Share struct {
-	total int64
+	total  int64
+	readAt time.Time
 	// rest is the live heap without the data, as of the collection with this number.
 	rest        int64
 	collections uint64
@@ -32,11 +33,9 @@ type Share struct {
 // Expect calls LimitGarbage if data of the given size is a considerable part of the memory. Once
 // that has set a limit, the limit follows the memory, whatever the size of the data.
 func (s *Share) Expect(dataBytes int64) {
-	s.total = recentTotal()
-	s.limitGarbage(dataBytes)
-}
-
-func (s *Share) limitGarbage(dataBytes int64) {
+	if time.Since(s.readAt) >= totalInterval {
+		s.total, s.readAt = Total(), time.Now()
+	}
 	if s.total > 0 && (dataBytes > s.total/minShareDivisor/2 || ReadHeap().IsAutomatic) {
 		LimitGarbage(s.total)
 	}

@@ -58,11 +58,11 @@ type memory struct {
 // newMemory derives the budgets from the limit for requests in flight, and adds them to a set.
 func newMemory(underWay int, all *budget.Set) *memory {
 	return &memory{
-		bodies:      all.Add(budget.OfSpareMemory("bodies", underWay/4, underWay)),
-		entries:     all.Add(budget.OfSpareMemory("entries", underWay/8*3, underWay)),
+		bodies:      all.Add(budget.OfBytes("bodies", underWay/4)),
+		entries:     all.Add(budget.OfBytes("entries", underWay/8*3)),
 		events:      all.Add(budget.OfBytes("events", underWay/8)),
-		texts:       all.Add(budget.OfSpareMemory("responses", underWay/4, underWay)),
-		conversions: all.Add(budget.OfSpareMemory("conversions", underWay/4, underWay)),
+		texts:       all.Add(budget.OfBytes("responses", underWay/4)),
+		conversions: all.Add(budget.OfBytes("conversions", underWay/4)),
 		reports:     all.Add(budget.OfBytes("reports", 8*reportBytes)),
 		shared:      make(map[entryID]*sharedEntry),
 	}

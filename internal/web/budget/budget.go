@@ -4,12 +4,10 @@ package budget
 
 import (
 	"context"
-	"math"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/memory"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -33,8 +31,6 @@ type Budget struct {
 	// isCount is set if the unit is a watch, a connection or the like. Otherwise it is a byte.
 	isCount bool
 	advice  string
-	// affordable, if it is set, returns how much of the limit the free memory allows now.
-	affordable func() int
 	// onRefusal, if it is set, is called without mu.
 	onRefusal func(client string, state status.Budget)
 
@@ -48,27 +44,6 @@ type Budget struct {
 
 // OfBytes returns a budget for memory.
 func OfBytes(name string, limit int) *Budget { return &Budget{name: name, limit: limit} }
-
-// spareDivisor is the ratio of the spare memory to the part that requests may use. The rest is for
-// their garbage, and for the data that they add before the next collection.
-const spareDivisor = 2
-
-// minAffordableDivisor is the ratio of a limit to the part that is always affordable. Slower
-// requests cannot save a program that fills the memory itself.
-const minAffordableDivisor = 16
-
-// OfSpareMemory is OfBytes for a budget whose claims wait. Its limit is a part of underWay, and it
-// shrinks in proportion while the process has too little spare memory for underWay.
-func OfSpareMemory(name string, limit, underWay int) *Budget {
-	b := OfBytes(name, limit)
-	b.affordable = func() int { return affordablePart(limit, underWay, memory.Spare()) }
-	return b
-}
-
-func affordablePart(limit, underWay int, spare int64) int {
-	part := min(float64(spare)/spareDivisor/float64(underWay), 1)
-	return max(int(part*float64(limit)), limit/minAffordableDivisor)
-}
 
 // OfCount returns a budget for watches, connections or the like. advice, unless it is empty, is the
 // first remedy in the error of a refusal.
@@ -107,26 +82,10 @@ func (b *Budget) share(c Client) int { return b.limit / c.Clients }
 // Any client may fill the budget. A client that is under its share is served beyond that, so no
 // claim has to be revoked. A claim may be larger than a share, and any number of clients could make
 // one, so those have a common ceiling.
-//
-// Once a result of Budget.ceiling is reached, each client gets one claim at a time. That does not
-// depend on the size of the claim, so that a large one is not overtaken forever.
-func (b *Budget) admits(c *Claim, more, ceiling int) bool {
+func (b *Budget) admits(c *Claim, more int) bool {
 	held, share := c.usage.Used, b.share(c.client)
-	if held > 0 && b.used >= ceiling {
-		return false
-	}
 	isUnderShare := held < share || held == 0
 	return b.used+more <= b.limit || held+more <= share || isUnderShare && b.used+more <= 2*b.limit
-}
-
-// ceiling returns the affordable part of the budget, or the maximum int if all of it is.
-func (b *Budget) ceiling() int {
-	if b.affordable != nil {
-		if part := b.affordable(); part < b.limit {
-			return part
-		}
-	}
-	return math.MaxInt
 }
 
 // charge returns how much of the budget a claim of n takes. For memory the maximum is three
@@ -190,12 +149,9 @@ func (b *Budget) withdraw(c *Claim) bool {
 
 // grant admits waiting claims, oldest first. The caller holds mu.
 func (b *Budget) grant() {
-	if len(b.waiting) == 0 {
-		return
-	}
-	left, ceiling := b.waiting[:0], b.ceiling()
+	left := b.waiting[:0]
 	for _, c := range b.waiting {
-		if !b.admits(c, c.size, ceiling) {
+		if !b.admits(c, c.size) {
 			left = append(left, c)
 			continue
 		}
@@ -246,7 +202,7 @@ func (c *Claim) TryGrow(n int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	c.usage = b.usageOf(c.client)
-	if !b.admits(c, more, b.ceiling()) {
+	if !b.admits(c, more) {
 		return false
 	}
 	b.add(c, more)

@@ -42,41 +42,6 @@ func TestBudgetAdmitsWhatFits(t *testing.T) {
 	require.Zero(t, b.used)
 }
 
-func TestBudgetShrinksWithTheSpareMemory(t *testing.T) {
-	const mib = 1 << 20
-	b, spare := OfSpareMemory("bodies", 64*mib, 256*mib), int64(16*mib)
-	require.Positive(t, b.affordable())
-	b.affordable = func() int { return affordablePart(64*mib, 256*mib, spare) }
-	admitted := func(name string) (claims []*Claim) {
-		for {
-			c, err := b.Try(Client{Name: name, Clients: 2}, mib)
-			if err != nil {
-				return claims
-			}
-			claims = append(claims, c)
-		}
-	}
-	first := admitted("first")
-	require.Len(t, first, 4, "a sixteenth is always affordable")
-	spare = 80 * mib
-	require.Len(t, admitted("first"), 6)
-	require.Len(t, admitted("second"), 1, "no client is locked out")
-
-	granted := make(chan error)
-	go func() {
-		_, err := b.Reserve(t.Context(), expect.Timeout, Client{Name: "first", Clients: 2}, 16*mib)
-		granted <- err
-	}()
-	expect.Eventually(t, "the wait", func() bool { return b.Waiting() == 1 })
-	first[0].Release()
-	first[1].Release()
-	require.NoError(t, expect.Receive(t, "the grant of a claim above the affordable part", granted))
-
-	spare = 512 * mib
-	admitted("first")
-	require.Equal(t, 64*mib, b.used)
-}
-
 func TestShareIsGuaranteedAndTotalIsBounded(t *testing.T) {
 	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 0))
