@@ -7,9 +7,11 @@ func (c *coder) vacancyMessage(b paxos.Body) paxos.Body {
 	switch m := b.(type) {
 	case paxos.VacancyRequest:
 		c.head(58)
+		list(c, &m.Confirmed, minIDBytes, (*coder).id)
 		return result(c, &m)
 	case paxos.Dispensable:
 		c.head(59)
+		list(c, &m.Failed, minIDBytes, (*coder).id)
 		list(c, &m.Members, minIDBytes, (*coder).id)
 		return result(c, &m)
 	}

@@ -34,12 +34,18 @@ func (c *Config) Acceptors() []NodeID { return slices.DeleteFunc(c.Members(), No
 
 // Messages that precede the vacating of a seat. They require CapVacate.
 type (
-	// VacancyRequest requests a Dispensable from a member. If another member has failed since its
-	// last pass of anti-entropy began, the receiver starts the next one.
-	VacancyRequest struct{}
-	// Dispensable lists the members that the sender has seen as failed since its last complete pass
-	// began. It has every entry that was chosen with their votes.
-	Dispensable struct{ Members []NodeID }
+	// VacancyRequest requests a Dispensable from a member. Confirmed has the members that a quorum
+	// has reported as failed. The receiver starts a pass of anti-entropy, unless its last one began
+	// after an earlier confirmation of them.
+	VacancyRequest struct{ Confirmed []NodeID }
+	// Dispensable is the reply.
+	Dispensable struct {
+		// Failed has the members that have failed in the sender's view.
+		Failed []NodeID
+		// Members has those whose failure was confirmed before the sender's last complete pass
+		// began. The sender has every entry that was chosen with their votes.
+		Members []NodeID
+	}
 )
 
 func (VacancyRequest) body() {}

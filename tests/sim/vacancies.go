@@ -123,7 +123,7 @@ func (w *world) scheduleOutages(delay int64) {
 		case l == nil:
 			duration = 0
 		case kind == 0 && h.disk != nil:
-			duration += silentAfter
+			duration += 2 * silentAfter // a member without tombstones polls only after a request
 			w.tracef("the disk of %s hangs for %d ms", l.id, duration)
 			h.disk.hangsUntil = w.now + duration
 		case kind > 1 && mayCrash && (h.disk != nil || w.mayLoseState(l)):

@@ -39,6 +39,8 @@ type diskLab struct {
 	stalled string
 	// drop, if set, selects messages that are lost.
 	drop func(paxos.Envelope) bool
+	// foundBytes is the paxos.Timing.FoundBytes of the nodes that start from now on.
+	foundBytes int
 }
 
 // checkTime is more than a member needs to end its check without the disconnected members.
@@ -61,7 +63,9 @@ func (l *diskLab) up(names string) {
 		if d.self.IsZero() {
 			d.self = life
 		}
-		n := newLabNode(d.self, NewNode(d.self, uint32(l.incarnation), l.size, l.incarnation, paxos.DefaultTiming))
+		timing := paxos.DefaultTiming
+		timing.FoundBytes = l.foundBytes
+		n := newLabNode(d.self, NewNode(d.self, uint32(l.incarnation), l.size, l.incarnation, timing))
 		n.EnablePersistence()
 		for _, w := range d.writes {
 			n.Load(w)

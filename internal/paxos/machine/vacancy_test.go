@@ -142,8 +142,7 @@ func TestSeatOfStalledMemberIsVacatedUntilItsDiskWorks(t *testing.T) {
 	l.limitMemory(smallMemory)
 	l.stalled = "c"
 	l.churn()
-	l.Run(2 * paxos.DefaultTiming.Replace)
-	require.Equal(t, "c", l.vacated())
+	l.await("the seat is vacated", func() bool { return l.vacated() == "c" })
 	l.sweep()
 	for _, name := range []string{"a", "b"} {
 		_, tombstones, _ := l.Nodes[name].Acceptor.Held()
@@ -162,8 +161,7 @@ func TestSeatOfMemberWithoutRoomToMergeIsVacated(t *testing.T) {
 	l := newVacancyLab(t, "abc")
 	l.do(paxos.Request{Kind: paxos.Put, Key: "kept", Value: paxos.Value(strings.Repeat("v", 2*smallMemory))})
 	l.limitMemory(smallMemory)
-	l.down("c")
-	delete(l.dirs, "c")
+	l.wipe("c")
 	l.up("c")
 	c := l.Nodes["c"]
 	l.Input(c, func(out *paxos.Output) { c.SetLimits(l.Now, capacity.Limits{Memory: smallMemory / 8}, out) })
@@ -216,9 +214,7 @@ func TestSeatIsVacatedOnlyAfterPass(t *testing.T) {
 	require.Empty(t, l.vacated())
 
 	isBlocked = false
-	for deadline := l.Now + 10*paxos.DefaultTiming.Replace; l.vacated() == ""; l.Run(100) {
-		require.Less(t, l.Now, deadline)
-	}
+	l.await("the seat is vacated", func() bool { return l.vacated() == "c" })
 	require.True(t, l.Nodes["b"].Acceptor.Entry("missed").Live())
 }
 
@@ -259,8 +255,7 @@ func TestLostDiskBesideVacatedSeatKeepsCluster(t *testing.T) {
 	l.do(paxos.Request{Kind: paxos.Delete, Key: "deleted", Rev: deleted})
 	cluster := l.config().Cluster
 
-	l.down("b")
-	delete(l.dirs, "b")
+	l.wipe("b")
 	l.up("bc")
 	l.Run(5 * checkTime)
 	require.Equal(t, "abc", l.voters())
@@ -308,9 +303,7 @@ func TestAcceptedVacancyDoesNotEndQuorum(t *testing.T) {
 func TestShrinkRemovesMembersThatNeverMerged(t *testing.T) {
 	l := newVacancyLab(t, "abcde")
 	l.create("kept")
-	l.down("de")
-	delete(l.dirs, "d")
-	delete(l.dirs, "e")
+	l.wipe("de")
 	l.drop = func(e paxos.Envelope) bool {
 		_, isPass := e.Body.(paxos.SummaryRequest)
 		return isPass && e.From.Name > "c"
@@ -362,8 +355,7 @@ func TestRecoveryCompletesAcceptedConfiguration(t *testing.T) {
 	require.Len(t, l.config().Seats, 3)
 	require.NotNil(t, l.Nodes["a"].Member.State().Next.Vote.Config)
 
-	l.down("c")
-	delete(l.dirs, "c")
+	l.wipe("c")
 	l.drop = nil
 	l.up("c")
 	l.Run(10 * checkTime)

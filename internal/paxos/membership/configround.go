@@ -200,11 +200,23 @@ func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Con
 		return m.resumeAccepted(now, s, last, r)
 	case s.kind == stepFinish, leaves && disconnected < m.cfg.Quorum(), s.kind.resizes() && m.resizeWouldIsolate(r, out):
 		return nil
+	case s.kind == stepDisconnected && s.old.IsPlaceholder() && r.countConnected(s.new) < m.cfg.Quorum():
+		return nil // the node could not merge, and tombstones would wait for it
 	case s.kind == stepGrowFromOne:
 		return m.chooseNewMembers(r, out)
 	}
 	c := m.configAfter(now, s, r)
 	return &c
+}
+
+// countConnected counts the promises whose senders are connected to a node.
+func (r *configRound) countConnected(n paxos.NodeID) (count int) {
+	r.promises.Each(func(_ paxos.NodeID, p *paxos.ConfigPromise) {
+		if slices.Contains(p.Connected, n) {
+			count++
+		}
+	})
+	return count
 }
 
 // resumeAccepted returns the configuration to propose when a promise reports the earlier vote last.

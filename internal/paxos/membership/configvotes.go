@@ -36,7 +36,7 @@ func (m *Member) mayLeave() bool {
 		return true
 	}
 	kept, _, _ := m.classifySeats()
-	canRecover := slices.Contains(kept, m.self) && m.coversChosen(kept)
+	canRecover := slices.Contains(kept, m.self) && m.canRecover(kept)
 	return m.needsRecovery() && !m.awaitsFormerMember() && !canRecover
 }
 

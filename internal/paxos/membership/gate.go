@@ -46,7 +46,7 @@ func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	case paxos.Intact:
 		m.onIntact(env.From)
 	case paxos.VacancyRequest:
-		m.onVacancyRequest(env.From, out)
+		m.onVacancyRequest(env.From, b, out)
 	case paxos.Dispensable:
 		m.onDispensable(env.From, b)
 	case paxos.SummaryRequest, paxos.DifferenceRequest, paxos.Fetch:

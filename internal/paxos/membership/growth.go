@@ -140,7 +140,8 @@ func (m *Member) AwaitsFirstMember() bool {
 // seat. A node that restarts without its state and with size 1 bootstraps before the members of c
 // have reconnected. While it stores nothing, it loses nothing by joining them.
 func (m *Member) returnsTo(c *paxos.Config) bool {
-	if m.cfg.Size != 1 || !m.cfg.Has(m.self) || c.Size == 1 || !slices.ContainsFunc(c.Members(), m.self.Follows) {
+	hasSeat := slices.ContainsFunc(c.Members(), m.self.Follows) || c.Has(m.self.Placeholder())
+	if m.cfg.Size != 1 || !m.cfg.Has(m.self) || c.Size == 1 || !hasSeat {
 		return false
 	}
 	records, _, _ := m.acceptor.Held()

@@ -130,6 +130,11 @@ func (m *Member) coversChosen(kept []paxos.NodeID) bool {
 	return len(kept) >= m.cfg.MinIntersecting() && coversReset
 }
 
+// canRecover reports whether the survivors in kept can form the next epoch.
+func (m *Member) canRecover(kept []paxos.NodeID) bool {
+	return m.coversChosen(kept) && !m.vacancy.barsRecovery
+}
+
 // recoverySources returns how many survivors every member has to merge in a recovery: enough to
 // intersect every quorum, or all of them if they are fewer, or some have not merged themselves.
 func (m *Member) recoverySources(kept []paxos.NodeID) int {
@@ -156,7 +161,7 @@ func (m *Member) wantRecovery() (step, bool) {
 		return step{}, false
 	}
 	s := step{kept: kept, others: others, delay: m.timing.Recover}
-	if m.coversChosen(kept) {
+	if m.canRecover(kept) {
 		s.name, s.kind = fmt.Sprint("recover ", m.cfg.Epoch, others), stepRecover
 	} else {
 		s.name, s.kind = fmt.Sprint("re-bootstrap ", m.cfg.Epoch, others), stepRebootstrap

@@ -34,8 +34,8 @@ type replication struct {
 	isCurrent bool
 	// currentAsOf is the start of the last complete pass.
 	currentAsOf int64
-	// without and currentWithout are the members that had failed at the start of the running pass,
-	// and of the last complete one.
+	// without and currentWithout are the confirmed failures at the start of the running pass, and of
+	// the last complete one.
 	without, currentWithout []paxos.NodeID
 	// caughtUp and hasData are those of paxos.Holdings.
 	caughtUp paxos.Epoch
@@ -98,7 +98,7 @@ func (m *Member) startDuePass(now int64, out *paxos.Output) bool {
 // suffice. The model checker tries all.
 func (m *Member) StartPass(now int64, sources []transfer.Source, out *paxos.Output) {
 	r := &m.replication
-	r.totals.Last.Incarnation, r.without = m.incarnation.Incarnation, m.failedMembers()
+	r.totals.Last.Incarnation, r.without = m.incarnation.Incarnation, m.confirmedFailures()
 	r.pass, r.began = transfer.Start(now, m.plan(), sources, m.acceptor, m.timing, &r.totals, out), now
 }
 

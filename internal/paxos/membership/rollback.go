@@ -97,6 +97,8 @@ func (m *Member) decideStanding(out *paxos.Output) {
 		m.passCheck(out)
 	case m.check.standing == paxos.RolledBack && m.countOthers(m.isIntact) >= m.cfg.MinIntersecting():
 		m.rejoin(out)
+	case m.HasLostState() && m.coversChosen(m.intactOthers()): // fewer suffice beside a vacated seat
+		m.rejoin(out)
 	}
 }
 
@@ -147,6 +149,11 @@ func (m *Member) hasReported(n paxos.NodeID) bool {
 		return false
 	}
 	return p.exchange.received || !m.present(n) || m.Supports(n.Name, paxos.CapMarks) == paxos.Unsupported
+}
+
+// intactOthers returns the other members that satisfy isIntact.
+func (m *Member) intactOthers() []paxos.NodeID {
+	return slices.DeleteFunc(m.cfg.Acceptors(), func(n paxos.NodeID) bool { return n == m.self || !m.isIntact(n) })
 }
 
 // isIntact reports whether a member is connected, has the state of its seat, and is not affected by

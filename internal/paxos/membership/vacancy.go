@@ -22,18 +22,35 @@ type vacancy struct {
 	replies map[paxos.NodeID]dispensable
 	// requestedUntil is how long the last VacancyRequest keeps this member polling the others.
 	requestedUntil int64
+	// confirmedUntil has how long the last VacancyRequest that confirmed a failure stays valid.
+	confirmedUntil map[paxos.NodeID]int64
+	// barsRecovery is set if a recovery in this epoch would have to vacate the seat of a survivor.
+	barsRecovery bool
 }
+
+// enterEpoch discards what applies to one epoch only.
+func (v *vacancy) enterEpoch() { v.replies, v.confirmedUntil, v.barsRecovery = nil, nil, false }
 
 // dispensable is a paxos.Dispensable, and the time of the Tick before it arrived.
 type dispensable struct {
-	members []paxos.NodeID
-	at      int64
+	paxos.Dispensable
+	at int64
 }
 
 // hasFailed reports whether a member cannot store tombstones: it is disconnected, it is silent, or
-// it has no room to complete its merge.
+// it lacks the room or the sources to complete its merge.
 func (m *Member) hasFailed(n paxos.NodeID) bool {
-	return !m.present(n) || m.isSilent(n) || !m.mayVote(n) && m.lacksRoom(n)
+	return !m.present(n) || m.isSilent(n) || !m.mayVote(n) && (m.lacksRoom(n) || m.lacksSources(n))
+}
+
+// lacksSources reports whether another member is known to be connected to too few voters for a
+// merge, which uses no relays. Its links include itself.
+func (m *Member) lacksSources(n paxos.NodeID) bool {
+	if n == m.self {
+		return false
+	}
+	links := m.peers[n.Name].links
+	return len(links) > 0 && len(links)-1 < m.cfg.MinIntersecting()
 }
 
 // isSilent reports whether a connected node has stopped replying to Hello requests. A Hello waits
@@ -62,6 +79,15 @@ func (m *Member) stillFailed(ns []paxos.NodeID) []paxos.NodeID {
 	return slices.DeleteFunc(ns, func(n paxos.NodeID) bool { return !m.hasFailed(n) })
 }
 
+// stillConfirmed is stillFailed, but also removes the members whose failure no recent request has
+// confirmed. Another member may have been connected to them meanwhile.
+func (m *Member) stillConfirmed(ns []paxos.NodeID) []paxos.NodeID {
+	return slices.DeleteFunc(m.stillFailed(ns), func(n paxos.NodeID) bool { return m.vacancy.now >= m.vacancy.confirmedUntil[n] })
+}
+
+// confirmedFailures returns the members that have failed for this node and for a quorum.
+func (m *Member) confirmedFailures() []paxos.NodeID { return m.stillConfirmed(m.cfg.Acceptors()) }
+
 // tickVacancy follows the failed members, and prepares the vacating of their seats if that is due.
 func (m *Member) tickVacancy(now int64, out *paxos.Output) {
 	v, r, before := &m.vacancy, &m.replication, m.vacancy.failedSince
@@ -79,13 +105,14 @@ func (m *Member) tickVacancy(now int64, out *paxos.Output) {
 			r.restart()
 		}
 	}
-	r.without, r.currentWithout = m.stillFailed(r.without), m.stillFailed(r.currentWithout)
+	r.without, r.currentWithout = m.stillConfirmed(r.without), m.stillConfirmed(r.currentWithout)
 	if len(m.obstructing()) == 0 {
 		return
 	}
+	confirmed := slices.DeleteFunc(m.failedMembers(), func(n paxos.NodeID) bool { return !m.hasFailedForQuorum(n) })
 	for _, n := range m.cfg.Acceptors() {
 		if m.canPrepareVacancy(n) {
-			m.send(n, paxos.VacancyRequest{}, out)
+			m.send(n, paxos.VacancyRequest{Confirmed: confirmed}, out)
 		}
 	}
 }
@@ -113,19 +140,29 @@ func (m *Member) canPrepareVacancy(n paxos.NodeID) bool {
 	return m.votes(n) && !m.isSilent(n) && m.Supports(n.Name, paxos.CapVacate) == paxos.IsSupported
 }
 
-// onVacancyRequest replies with the members that this one can do without. If that is not all the
-// failed ones, it makes the next pass due.
-func (m *Member) onVacancyRequest(from paxos.NodeID, out *paxos.Output) {
-	r := &m.replication
-	m.vacancy.requestedUntil = m.vacancy.now + 2*m.timing.HelloInterval
+// onVacancyRequest replies with the members that this one can do without. If that is not all whose
+// failure is confirmed, it makes the next pass due. An earlier pass does not suffice, because a
+// member that has failed only in this node's view still votes with the others.
+func (m *Member) onVacancyRequest(from paxos.NodeID, q paxos.VacancyRequest, out *paxos.Output) {
+	v, r := &m.vacancy, &m.replication
+	v.requestedUntil = v.now + 2*m.timing.HelloInterval
+	for _, n := range q.Confirmed {
+		if !m.cfg.Has(n) {
+			continue
+		}
+		if v.confirmedUntil == nil {
+			v.confirmedUntil = make(map[paxos.NodeID]int64)
+		}
+		v.confirmedUntil[n] = v.requestedUntil
+	}
 	if !m.Voting() || !r.isCurrent {
 		return
 	}
-	covered := m.stillFailed(slices.Clone(r.currentWithout))
-	if len(covered) < len(m.failedMembers()) {
+	covered := m.stillConfirmed(slices.Clone(r.currentWithout))
+	if len(covered) < len(m.confirmedFailures()) {
 		r.dueAt = 0
 	}
-	m.send(from, paxos.Dispensable{Members: covered}, out)
+	m.send(from, paxos.Dispensable{Failed: m.failedMembers(), Members: covered}, out)
 }
 
 func (m *Member) onDispensable(from paxos.NodeID, d paxos.Dispensable) {
@@ -133,16 +170,33 @@ func (m *Member) onDispensable(from paxos.NodeID, d paxos.Dispensable) {
 	if v.replies == nil {
 		v.replies = make(map[paxos.NodeID]dispensable)
 	}
-	v.replies[from] = dispensable{members: d.Members, at: v.now}
+	v.replies[from] = dispensable{Dispensable: d, at: v.now}
+}
+
+// recentReply returns the last reply of a connected member. An older one does not count, because
+// its sender may have voted together with a failed member since.
+func (m *Member) recentReply(n paxos.NodeID) (_ paxos.Dispensable, exists bool) {
+	reply, exists := m.vacancy.replies[n]
+	if !exists || !m.present(n) || m.vacancy.now-reply.at > 2*m.timing.Round {
+		return paxos.Dispensable{}, false
+	}
+	return reply.Dispensable, true
+}
+
+// hasFailedForQuorum reports whether a quorum has recently replied that a member has failed.
+func (m *Member) hasFailedForQuorum(failed paxos.NodeID) bool {
+	return m.isQuorum(func(n paxos.NodeID) bool {
+		reply, _ := m.recentReply(n)
+		return slices.Contains(reply.Failed, failed)
+	})
 }
 
 // isDispensable reports whether a quorum has recently replied that it has the entries of a failed
-// member. One lost disk then loses none of them. An older reply does not count, because its sender
-// may have voted together with that member since.
+// member. One lost disk then loses none of them.
 func (m *Member) isDispensable(failed paxos.NodeID) bool {
 	return m.isQuorum(func(n paxos.NodeID) bool {
-		reply := m.vacancy.replies[n]
-		return m.present(n) && m.vacancy.now-reply.at <= 2*m.timing.Round && slices.Contains(reply.members, failed)
+		reply, _ := m.recentReply(n)
+		return slices.Contains(reply.Members, failed)
 	})
 }
 
@@ -183,10 +237,16 @@ func (m *Member) wantFinishVacancy() (step, bool) {
 // mayCompleteVacancy reports whether a step may complete next, a configuration that was accepted
 // earlier. If next vacates a seat, its member may have returned and voted since. The remaining
 // members must therefore be a quorum, and must have caught up again, which this function requests.
-// A recovery has no quorum for that.
+//
+// A recovery has no quorum for that. If next vacates the seat of a survivor, whose entries may have
+// no other copy, the survivors re-bootstrap instead.
 func (m *Member) mayCompleteVacancy(s step, next *paxos.Config, out *paxos.Output) bool {
-	if s.kind == stepRecover || next.Cluster != m.cfg.Cluster || len(nonMembers(next.Vacated(), m.cfg)) == 0 {
+	if next.Cluster != m.cfg.Cluster || len(nonMembers(next.Vacated(), m.cfg)) == 0 {
 		return true
+	}
+	if s.kind == stepRecover {
+		m.vacancy.barsRecovery = slices.ContainsFunc(s.kept, func(n paxos.NodeID) bool { return next.Has(n.Placeholder()) })
+		return !m.vacancy.barsRecovery
 	}
 	remaining, areCurrent := 0, true
 	for _, n := range next.Acceptors() {
@@ -194,8 +254,8 @@ func (m *Member) mayCompleteVacancy(s step, next *paxos.Config, out *paxos.Outpu
 			remaining++
 		}
 		if m.repairs() && m.canPrepareVacancy(n) {
-			reply, replied := m.vacancy.replies[n]
-			areCurrent = areCurrent && replied && m.vacancy.now-reply.at <= 2*m.timing.Round
+			_, replied := m.recentReply(n)
+			areCurrent = areCurrent && replied
 			m.send(n, paxos.VacancyRequest{}, out)
 		}
 	}

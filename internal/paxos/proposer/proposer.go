@@ -54,7 +54,7 @@ type Proposer struct {
 	collects    collectQueue
 	settlements settlements
 	admission   admission
-	values      valueBudget
+	values      valueBudgets
 	// keptPermits has, for each key on which this node keeps a permit, the operation that requested
 	// it.
 	keptPermits containers.Map[paxos.Key, paxos.OpID]
@@ -341,7 +341,7 @@ type LocalAcceptor interface {
 func (p *Proposer) Join(local LocalAcceptor, t paxos.Timing) {
 	p.local, p.delays, p.suspicion, p.rtt.minSlack = local, t.Delays, t.Suspicion, t.Delays.RelayAfter
 	p.rtt.minPatience, p.inlineBytes = t.Delays.Rest, t.InlineBytes
-	p.values.limit = t.FoundBytes
+	p.values.setLimit(t.FoundBytes)
 }
 
 // SetTime starts an input. now is in milliseconds since 1970 UTC, and monotonic in milliseconds on

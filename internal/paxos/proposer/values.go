@@ -13,20 +13,38 @@ import (
 //
 // To the protocol, such an operation has lost the replies. A share ends with the pending request,
 // so no operation has one while it waits for another operation.
+//
+// A Settle has no deadline, and cannot end while a member that it needs has no room for the value.
+// So the Settles have a second budget of the same size.
 
 // smallValueFactor is the multiple of paxos.Timing.InlineBytes up to which a value needs no share.
 // Admission counts about that much for every request.
 const smallValueFactor = 16
 
-// valueBudget is the state of the budget. Its sizes are in bytes.
+// valueBudgets is the state of both budgets.
+type valueBudgets struct {
+	settles, others valueBudget
+	// localEntry is nil until FollowLocalEntries is called.
+	localEntry func(paxos.Key) *paxos.Entry
+}
+
+func (v *valueBudgets) setLimit(bytes int) { v.settles.limit, v.others.limit = bytes, bytes }
+
+// of returns the budget of an operation.
+func (v *valueBudgets) of(o *op) *valueBudget {
+	if o.req.Kind == paxos.Settle {
+		return &v.settles
+	}
+	return &v.others
+}
+
+// valueBudget is one budget. Its sizes are in bytes.
 type valueBudget struct {
 	// limit is 0 if there is none. A single share may exceed it.
 	limit, used int
 	// queue has the waiting operations. Its first item is never outdated.
 	queue      containers.Queue[valueWaiter]
 	lastTicket uint64
-	// localEntry is nil until FollowLocalEntries is called.
-	localEntry func(paxos.Key) *paxos.Entry
 }
 
 // FollowLocalEntries sets the function that returns the local acceptor's entry or stub, or nil.
@@ -68,7 +86,7 @@ func (b *valueBudget) grant(o *op, bytes int) {
 // noteSize records the size of an entry of the key of o, and reports whether its value is large. e
 // may be nil.
 func (p *Proposer) noteSize(o *op, e *paxos.Entry) (isLarge bool) {
-	if e.ValueBytes() <= smallValueFactor*p.inlineBytes || p.values.limit == 0 {
+	if e.ValueBytes() <= smallValueFactor*p.inlineBytes || p.values.of(o).limit == 0 {
 		return false
 	}
 	o.share.longest = max(o.share.longest, e.ValueBytes())
@@ -93,7 +111,7 @@ func (p *Proposer) mayRequest(o *op, next phase) bool {
 	}
 	o.discardReplies()
 	if o.allowsStubs() {
-		p.values.grant(o, o.share.bytes)
+		p.values.of(o).grant(o, o.share.bytes)
 		return true
 	}
 	return p.takeShare(o, p.fullShare(o), next)
@@ -114,7 +132,7 @@ func (p *Proposer) mayKeep(o *op, v *paxos.Vote, members int, next phase) bool {
 // takeShare raises the share of o to a size, or queues o and returns false. An operation that has a
 // share precedes those that wait.
 func (p *Proposer) takeShare(o *op, bytes int, next phase) bool {
-	b := &p.values
+	b := p.values.of(o)
 	switch {
 	case bytes <= o.share.bytes:
 		return true
@@ -134,7 +152,7 @@ func (p *Proposer) takeShare(o *op, bytes int, next phase) bool {
 // endShare ends the share of o or its wait for one, and drops the values that o has found.
 func (p *Proposer) endShare(o *op) {
 	if o.share.longest > 0 {
-		p.values.grant(o, 0)
+		p.values.of(o).grant(o, 0)
 		o.discardReplies()
 		o.plan, o.message = decision{}, nil
 	}
@@ -145,16 +163,23 @@ func (o *op) discardReplies() {
 	o.promises.Start(nil, 0)
 }
 
-// HasDueShare reports whether the budget has room for the first operation that waits for it.
-func (p *Proposer) HasDueShare() bool {
-	b := &p.values
-	return !b.queue.Empty() && b.fits(b.queue.First().op, p.fullShare(b.queue.First().op))
+// dueWaiter returns the first operation in the queue of a budget that has room for it, or nil.
+func (p *Proposer) dueWaiter() *op {
+	for _, b := range [...]*valueBudget{&p.values.others, &p.values.settles} {
+		if !b.queue.Empty() && b.fits(b.queue.First().op, p.fullShare(b.queue.First().op)) {
+			return b.queue.First().op
+		}
+	}
+	return nil
 }
+
+// HasDueShare reports whether a budget has room for the first operation that waits for it.
+func (p *Proposer) HasDueShare() bool { return p.dueWaiter() != nil }
 
 // GrantShare continues that operation. HasDueShare must be true.
 func (p *Proposer) GrantShare(out *paxos.Output) {
-	o := p.values.queue.First().op
-	p.values.grant(o, p.fullShare(o))
+	o := p.dueWaiter()
+	p.values.of(o).grant(o, p.fullShare(o))
 	if o.share.next == querying {
 		p.query(o, out)
 	} else {

@@ -1,0 +1,180 @@
+package machine
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
+)
+
+// These tests combine a vacated seat with a second fault.
+
+// cut removes the links between one node and some others.
+func (l vacancyLab) cut(name, others string) {
+	for other := range strings.SplitSeq(others, "") {
+		l.Partition(l.Nodes[name], l.Nodes[other])
+	}
+}
+
+// wipe stops nodes, and removes their directories.
+func (l vacancyLab) wipe(names string) {
+	l.down(names)
+	for name := range strings.SplitSeq(names, "") {
+		delete(l.dirs, name)
+	}
+}
+
+// await runs the cluster until a condition holds.
+func (l vacancyLab) await(what string, holds func() bool) {
+	for deadline := l.Now + 10*paxos.DefaultTiming.Replace; !holds(); l.Run(100) {
+		require.Less(l.t, l.Now, deadline, "timeout: %s", what)
+	}
+}
+
+// requireCollections requires that a keeps no tombstone of a further churn.
+func (l vacancyLab) requireCollections() {
+	l.churn()
+	l.Run(2 * paxos.DefaultTiming.Replace)
+	l.sweep()
+	_, tombstones, _ := l.Nodes["a"].Acceptor.Held()
+	require.Zero(l.t, tombstones)
+}
+
+func TestSeatStaysVacatedWhileItsNodeReachesNoQuorum(t *testing.T) {
+	for members, unreachable := range map[string]string{"abc": "b", "abcde": "abc"} {
+		t.Run(members, func(t *testing.T) {
+			l, absent := newVacancyLab(t, members), members[len(members)-1:]
+			l.vacate(absent)
+			l.up(absent)
+			l.cut(absent, unreachable)
+			l.requireCollections()
+			require.EqualValues(t, 2, l.config().Epoch)
+
+			for name := range strings.SplitSeq(unreachable, "") {
+				l.Connect(l.Nodes[absent], l.Nodes[name])
+			}
+			l.await("all members vote", func() bool { return l.voters() == members })
+		})
+	}
+}
+
+func TestSeatOfMemberWithoutSourcesForItsMergeIsVacated(t *testing.T) {
+	l := newVacancyLab(t, "abc")
+	l.create("kept")
+	l.vacate("c")
+	l.drop = func(e paxos.Envelope) bool {
+		_, isPass := e.Body.(paxos.SummaryRequest)
+		return isPass && e.From.Name == "c"
+	}
+	l.up("c")
+	l.await("c has its seat", func() bool { return l.vacated() == "" })
+	l.cut("c", "b")
+	l.drop = nil
+	l.requireCollections()
+	require.Equal(t, "c", l.vacated())
+}
+
+func TestDamagedMemberRejoinsBesideVacatedSeat(t *testing.T) {
+	l := newVacancyLab(t, "abc")
+	l.create("kept")
+	l.vacate("c")
+	cluster := l.config().Cluster
+	l.down("b")
+	damaged := l.dirs["b"]
+	damaged.hasLostState = true
+	l.dirs["b"] = damaged
+
+	l.up("bc")
+	l.await("all members vote", func() bool { return l.voters() == "abc" })
+	require.Equal(t, cluster, l.config().Cluster)
+	require.True(t, l.Nodes["b"].Acceptor.Entry("kept").Live())
+}
+
+// The first node of a cluster that has grown may still have the size 1.
+func TestEmptyClusterOfOneReturnsToItsVacatedSeat(t *testing.T) {
+	l := newVacancyLab(t, "abc")
+	l.vacate("c")
+	delete(l.dirs, "c")
+	l.size = 1
+	l.up("c")
+	l.cut("c", "ab")
+	l.Queue = nil
+	c := l.Nodes["c"]
+	l.await("c has bootstrapped", func() bool { return c.Member.Config().Size == 1 })
+
+	l.Connect(l.Nodes["a"], c)
+	l.Connect(l.Nodes["b"], c)
+	l.await("c has returned", func() bool { return l.config().Has(c.Member.Self()) })
+}
+
+// b has lost its link to c, and has completed a pass since. It then misses an entry of a and c.
+func TestPassBeforeVacatingFollowsTheFailureOnEveryMember(t *testing.T) {
+	l := newVacancyLab(t, "abc")
+	b := l.Nodes["b"]
+	l.cut("b", "c")
+	l.drop = func(e paxos.Envelope) bool {
+		key, _ := paxos.KeyOf(e.Body)
+		return key == "missed" && e.To.Name == "b" || len(key) > keyBytes && e.To.Name == "c"
+	}
+	l.churn()
+	l.await("b has just completed a pass", func() bool { return b.Member.CopyAge(l.Now) <= 200 })
+	put := l.Begin(l.Nodes["a"], paxos.Request{Kind: paxos.Put, Key: "missed", Value: "v", Ties: paxos.MutableTies})
+	l.Run(100)
+	require.True(t, l.Results[put].Mine)
+
+	l.down("c")
+	l.drop = func(e paxos.Envelope) bool {
+		_, isPass := e.Body.(paxos.SummaryRequest)
+		return isPass && e.Epoch == 2
+	}
+	l.limitMemory(smallMemory)
+	l.await("the seat is vacated", func() bool { return l.vacated() == "c" })
+	require.True(t, b.Acceptor.Entry("missed").Live(), "the entry has one copy")
+}
+
+// Only a has accepted the vacating, and only d still has an entry after two lost disks.
+func TestRecoveryVacatesNoSurvivor(t *testing.T) {
+	l := newVacancyLab(t, "abcd")
+	l.drop = func(e paxos.Envelope) bool {
+		_, isAccept := e.Body.(paxos.ConfigAccept)
+		return isAccept && e.To.Name != "a"
+	}
+	l.limitMemory(smallMemory)
+	l.down("d")
+	l.churn()
+	require.NotEmpty(t, l.Nodes["a"].Member.State().Next.Vote.Config.Vacated())
+	l.down("a")
+	l.up("d")
+	l.Run(3 * checkTime)
+	require.EqualValues(t, "v", l.put("b", "acknowledged", "v"))
+
+	l.wipe("bc")
+	l.drop = nil
+	l.up("abc")
+	l.await("all members vote", func() bool { return l.voters() == "abcd" })
+	require.Equal(t, paxos.Found, l.do(paxos.Request{Kind: paxos.Get, Key: "acknowledged"}).Kind, "the entry is lost")
+}
+
+// b has no room for a value, so its Settle of that key cannot end while c is down.
+func TestBlockedSettleDelaysNoOtherKey(t *testing.T) {
+	l := newVacancyLab(t, "abc")
+	put := func(key paxos.Key, bytes int) {
+		l.do(paxos.Request{Kind: paxos.Put, Key: key, Value: paxos.Value(strings.Repeat("v", bytes)), Ties: paxos.MutableTies})
+	}
+	l.down("b")
+	l.foundBytes = 4 * smallMemory
+	l.up("b")
+	b := l.Nodes["b"]
+	put("other", smallMemory/10)
+	l.Input(b, func(out *paxos.Output) { b.SetLimits(l.Now, capacity.Limits{Memory: smallMemory}, out) })
+	put("skipped", 2*smallMemory)
+	l.down("c")
+	l.Run(2 * paxos.DefaultTiming.Replace)
+	require.True(t, b.proposer.IsSettling("skipped"))
+
+	get := l.Begin(b, paxos.Request{Kind: paxos.Get, Key: "other"})
+	l.await("the get ends", func() bool { return l.Results[get].Kind == paxos.Found })
+}
