@@ -119,4 +119,4 @@ func (k txnKeys) NewRecordKey() paxos.Key {
 
 func (k txnKeys) MaxBytes() int { return k.bucket.store.Driver.Limits().Value }
 
-func (k txnKeys) CheckOverwriteRoom() error { return k.bucket.store.Driver.CheckOverwriteRoom() }
+func (k txnKeys) HasOverwriteRoom() bool { return k.bucket.store.Driver.HasOverwriteRoom() }

@@ -51,16 +51,8 @@ func (r *publishedRoom) update(v machine.View) {
 // IsShortOfRoom reports whether a small write of paxos.ClassData would probably be refused.
 func (d *Driver) IsShortOfRoom() bool { return d.measuring.room.isShort.Load() }
 
-// CheckOverwriteRoom returns the error of a refused write if no quorum has room for
-// paxos.ClassOverwrite.
-func (d *Driver) CheckOverwriteRoom() error {
-	if !d.measuring.room.refusesOverwrites.Load() {
-		return nil
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.refuse()
-}
+// HasOverwriteRoom reports whether a quorum has room for paxos.ClassOverwrite.
+func (d *Driver) HasOverwriteRoom() bool { return !d.measuring.room.refusesOverwrites.Load() }
 
 // shortages has the name of each resource in an error, and the remedy for its lack.
 var shortages = [paxos.Resources]struct{ name, remedy string }{

@@ -25,7 +25,7 @@ const (
 	// ClassData is the default. It is admitted up to the limits.
 	ClassData Class = iota
 	// ClassOverwrite replaces a value with one that is not longer, so only its lineage can grow.
-	// The proposer recognizes it by the sizes.
+	// The proposer recognizes it by the sizes, except in the intents of a transaction.
 	ClassOverwrite
 	// ClassUpkeep is a lock, a session or a name.
 	ClassUpkeep

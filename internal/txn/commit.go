@@ -16,10 +16,6 @@ import (
 func (a *attempt) commit(ctx context.Context) (err error) {
 	locked := filter(a.keys, (*keyState).needsLock)
 	written := filter(a.keys, func(k *keyState) bool { return k.write != nil })
-	class, err := a.admit(written)
-	if err != nil {
-		return err
-	}
 	if len(written) > 1 {
 		if a.bucket.Known(a.bucket.PauseKey()) != nil && !a.isRetry {
 			return errPaused // without giving the keys new revs first
@@ -29,7 +25,7 @@ func (a *attempt) commit(ctx context.Context) (err error) {
 			return definite(err)
 		}
 	}
-	err = a.lockAll(ctx, locked, class)
+	err = a.lockAll(ctx, locked, classOf(written))
 	if err == nil {
 		err = a.validateAll(ctx)
 	}

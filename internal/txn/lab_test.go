@@ -350,4 +350,4 @@ func locks(key paxos.Key) func(paxos.Request) bool {
 // decides matches the write that commits a transaction.
 func decides(r paxos.Request) bool { return r.Swaps() && !isIntentValue(r.Value) }
 
-func (n *labNode) CheckOverwriteRoom() error { return nil }
+func (n *labNode) HasOverwriteRoom() bool { return true }

@@ -44,8 +44,8 @@ type Bucket interface {
 	NewRecordKey() paxos.Key
 	// MaxBytes returns the limit on values, which also limits a transaction.
 	MaxBytes() int
-	// CheckOverwriteRoom returns ErrFull if there is no room for paxos.ClassOverwrite.
-	CheckOverwriteRoom() error
+	// HasOverwriteRoom reports whether a quorum has room for paxos.ClassOverwrite.
+	HasOverwriteRoom() bool
 }
 
 // Node is the state that the transactions and requests of one node share. It is safe for concurrent

@@ -34,7 +34,7 @@ const lockTimeFactor = 8
 func (t *transaction) needsReadLocks() bool {
 	outlastsLocks := t.planTime >= maxPatience.duration()
 	return t.failures >= optimisticAttempts && (!outlastsLocks || t.failures%2 == 0) &&
-		t.bucket.CheckOverwriteRoom() == nil
+		t.bucket.HasOverwriteRoom()
 }
 
 // isReadLock relies on the tag of a rank, with which no user's value begins.

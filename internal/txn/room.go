@@ -2,20 +2,20 @@ package txn
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// An intent has both values of its key, so it grows the data even if its transaction does not. Such
-// a transaction is admitted as a whole, and its intents are then never refused. Neither are the
-// records and the resolutions, which finish admitted work.
+// An intent has both values of its key, so it grows the data even if its transaction does not. So
+// the transaction as a whole determines the class of its intents. The records and the resolutions
+// are never refused, because they finish admitted work.
 
-// admit returns the class of the intents of an attempt that writes some keys, or ErrFull.
-func (a *attempt) admit(written []*keyState) (paxos.Class, error) {
+// classOf returns the class of the intents of an attempt that writes some keys.
+func classOf(written []*keyState) paxos.Class {
 	growth, replaced := growthOf(written)
 	switch {
 	case growth > 0:
-		return paxos.ClassData, nil
+		return paxos.ClassData
 	case growth+replaced*lineageStepBytes > 0: // it may not free room
-		return paxos.ClassRelease, a.bucket.CheckOverwriteRoom()
+		return paxos.ClassOverwrite
 	}
-	return paxos.ClassRelease, nil
+	return paxos.ClassRelease
 }
 
 // lineageStepBytes approximates the most that a transaction adds to the lineage of a key.

@@ -273,5 +273,5 @@ func (s *txnStore) readWatched(r paxos.Read) {
 	s.goroutines.start(get, func() { s.on.onReadResult(r, result, err) })
 }
 
-// CheckOverwriteRoom implements txn.Bucket. No schedule with transactions limits the room.
-func (s *txnStore) CheckOverwriteRoom() error { return nil }
+// HasOverwriteRoom implements txn.Bucket. No schedule with transactions limits the room.
+func (s *txnStore) HasOverwriteRoom() bool { return true }

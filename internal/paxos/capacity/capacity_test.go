@@ -80,6 +80,22 @@ func TestClassesBeyondTheQuotaTakeNoRoomFromLocks(t *testing.T) {
 	require.Equal(t, []paxos.Class{paxos.ClassOverwrite, paxos.ClassRecovery}, admitted(&m))
 }
 
+func TestHeldLocksLeaveRoomForOverwrites(t *testing.T) {
+	const size, limit = 64 * mb, 56 * mb
+	for _, limits := range []capacity.Limits{{Disk: size}, {Memory: size}} {
+		var m capacity.Meter
+		u := capacity.Usage{Stored: limit, Footprint: limit, Heap: limit}
+		for !m.Space().RefusesUpkeep {
+			u.Replace(paxos.Key(make([]byte, 1500)), nil, &paxos.Entry{Value: "node", Ties: []paxos.Tie{{Kind: paxos.TieNode}}})
+			m.SetUsage(&u)
+			limits.DiskUsed, limits.Durable = u.Footprint, u.Footprint
+			m.SetLimits(limits)
+		}
+		require.Greater(t, u.Tied, int64(2*mb))
+		require.Equal(t, []paxos.Class{paxos.ClassOverwrite, paxos.ClassRecovery}, admitted(&m))
+	}
+}
+
 func TestLocksWaitOnlyForOtherLocks(t *testing.T) {
 	var m capacity.Meter
 	m.SetLimits(capacity.Limits{Quota: 1})

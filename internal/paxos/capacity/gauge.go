@@ -25,10 +25,13 @@ const (
 	fullAt position = 0
 	// lastWriteAt is where the write that makes a node full may end.
 	lastWriteAt position = 2
+	// ampleUpkeepAt is where paxos.ClassUpkeep ends if its entries have taken the room that a node
+	// keeps for them. So locks cannot take the room for overwrites.
+	ampleUpkeepAt position = 3
 	// overfullAt is where paxos.ClassOverwrite ends, and where a member that the quorum does not
 	// need stops to grow. So neither can take the room for locks.
 	overfullAt position = 4
-	// upkeepAt is where paxos.ClassUpkeep ends.
+	// upkeepAt is where paxos.ClassUpkeep ends otherwise.
 	upkeepAt position = 5
 	// recoveryAt is where paxos.ClassRecovery and paxos.ClassRestore end.
 	recoveryAt position = 6

@@ -80,6 +80,9 @@ func (h *Headroom) DemandOf(c Change, class paxos.Class) Demand {
 	if c.After.Tombstone {
 		return Demand{Class: paxos.ClassRelease}
 	}
+	if class == paxos.ClassOverwrite && c.After.IsIntent() {
+		return demandOfIntent(c)
+	}
 	if growth := c.Growth(); growth > 0 {
 		return Demand{Class: class, Bytes: growth}
 	}
@@ -93,6 +96,15 @@ func (h *Headroom) DemandOf(c Change, class paxos.Class) Demand {
 		d.Class = paxos.ClassOverwrite
 	}
 	return d
+}
+
+// demandOfIntent returns the demand of an intent whose transaction does not grow the data. The
+// intent has both values of its key, but only its lineage outlasts the transaction.
+func demandOfIntent(c Change) Demand {
+	if !c.Before.Live() || lineageBytes(c.After) <= lineageBytes(c.Before) {
+		return Demand{Class: paxos.ClassRelease}
+	}
+	return Demand{Class: paxos.ClassOverwrite, Bytes: lineageBytes(c.After) - lineageBytes(c.Before)}
 }
 
 // InFlight has the sum of the demands of a proposer's unfinished writes, for each class.

@@ -20,8 +20,8 @@ const (
 type upkeepRoom struct {
 	// ends has that use for the disk and the memory, or 0 while the resource has no limit.
 	ends [paxos.Resources]int64
-	// tiedBefore is Usage.Tied when the node became full. The quota needs it instead of an end,
-	// because the classes that it does not limit may take any end.
+	// tiedBefore is Usage.Tied when the node became full. The quota has no end, because the
+	// classes that it does not limit may take any.
 	tiedBefore int64
 }
 
@@ -56,8 +56,14 @@ func (m *Meter) updateUpkeepRoom(wasFull bool) {
 // refusesUpkeep reports whether a resource has no room for another lock.
 func (m *Meter) refusesUpkeep() bool {
 	quota := &m.space.Gauges[paxos.Quota]
-	if roomIn(&m.space, paxos.Quota, upkeepAt) <= 0 && m.usage.Tied-m.upkeep.tiedBefore >= keptRoom(quota) {
+	taken := m.usage.Tied - m.upkeep.tiedBefore
+	if roomIn(&m.space, paxos.Quota, upkeepAt) <= 0 && taken >= keptRoom(quota) {
 		return true
 	}
-	return !m.fits(1, func(r paxos.Resource, _ *paxos.Gauge) int64 { return m.upkeep.ends[r] })
+	return !m.fits(1, func(r paxos.Resource, g *paxos.Gauge) int64 {
+		if taken >= keptRoom(g) {
+			return ampleUpkeepAt.of(g)
+		}
+		return m.upkeep.ends[r]
+	})
 }

@@ -413,3 +413,18 @@ func TestDataBeyondTheMiddleOfTheMarginFitsEqualDisk(t *testing.T) {
 		})
 	}
 }
+
+// A transaction that does not grow the data gives its intents the class of an overwrite.
+func TestIntentOfOverwriteNeedsRoomOnlyForItsLineage(t *testing.T) {
+	c := newDiskCluster(t)
+	intentOn := func(i int) paxos.Request {
+		r := c.swapOf(i, paxos.ClassOverwrite)
+		r.Value = paxos.Value([]byte{paxos.IntentTag}) + r.Value + r.Value
+		return r
+	}
+	require.True(t, c.write("b", intentOn(0)).Mine)
+	require.True(t, c.write("b", c.swapOf(0, paxos.ClassRelease)).Mine)
+	refused := c.swapUntilFull(1, paxos.ClassData)
+	require.Equal(t, paxos.Full, c.write("b", intentOn(refused)).Kind)
+	require.True(t, c.write("b", intentOn(0)).Mine, "a transaction that adds nothing was refused")
+}
