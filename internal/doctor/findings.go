@@ -126,6 +126,15 @@ func (d *diagnosis) addLasting(l Level, advice, format string, args ...any) {
 	d.findings[len(d.findings)-1].Lasting = true
 }
 
+// adderUnlessAsked returns add, or addLasting if the caller has named only nodes that may stop
+// despite the finding. The caller is about to restart a node that it has named.
+func (d *diagnosis) adderUnlessAsked(mayStop func(*Node) bool) func(l Level, advice, format string, args ...any) {
+	if slices.ContainsFunc(d.Nodes, func(n Node) bool { return n.Asked && !mayStop(&n) }) {
+		return d.add
+	}
+	return d.addLasting
+}
+
 func names(nodes []*Node) []string {
 	out := make([]string, len(nodes))
 	for i, n := range nodes {

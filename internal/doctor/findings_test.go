@@ -56,11 +56,11 @@ var cases = map[string]struct {
 	"a seat of five is vacated": {5, 5, func(f *doctor.Facts) { gone(f, 5, doctor.Refused); vacate(f, 5) },
 		[]string{"warning: | node5@h is not running | 1 more failure | !resize", "warning: | seat of node5@h was vacated | 3 of 5 | !stop no other"}},
 	"a member returns to its vacated seat": {3, 3, func(f *doctor.Facts) { vacate(f, 3) },
-		[]string{"warning: | node3@h has returned | still vacated | then merges | !restarted"}},
+		[]string{"warning: | node3@h is running | still vacated | then merges | !restarted"}},
 	"a member returns with --no-seat": {3, 3, func(f *doctor.Facts) { vacate(f, 3); node(f, 3).Report.Role = status.RoleSeatless },
-		[]string{"warning: | node3@h has returned | without --no-seat"}},
+		[]string{"warning: | node3@h is running | without --no-seat"}},
 	"a member returns without room": {3, 3, func(f *doctor.Facts) { vacate(f, 3); crowd(f, 3, "disk", true) },
-		[]string{"warning: | node3@h has returned | Give it room", "warning: | node3@h has no room"}},
+		[]string{"warning: | node3@h is running | Give it room", "warning: | node3@h has no room"}},
 	"a member fails beside a vacated seat": {3, 3, func(f *doctor.Facts) {
 		gone(f, 2, doctor.Refused)
 		gone(f, 3, doctor.Refused)

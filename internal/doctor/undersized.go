@@ -42,13 +42,10 @@ func hasMoreRoom(member, full *status.Room) bool {
 	})
 }
 
-// addUndersized reports an undersized node that is behind. The finding delays a restart unless the
-// caller has named only undersized nodes, because it is about to restart a node that it has named.
+// addUndersized reports an undersized node that is behind. The finding does not delay the restart
+// of such a node.
 func (d *diagnosis) addUndersized(c *cluster, n *Node) {
-	add := d.addLasting
-	if slices.ContainsFunc(d.Nodes, func(asked Node) bool { return asked.Asked && !d.isUndersized(c, &asked) }) {
-		add = d.add
-	}
+	add := d.adderUnlessAsked(func(asked *Node) bool { return d.isUndersized(c, asked) })
 	add(Warning, "Stop no node that is up to date. Give this node as much room as the others have; if that takes a restart, run \""+
 		progname.Name+" doctor --wait "+n.Name+"\" before. See docs/operating/full-cluster.md",
 		"%s is behind (%s), and has less room than the other members, so it needs a higher limit first", n.Name, n.Report.CopyProgress())

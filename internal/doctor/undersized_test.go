@@ -60,6 +60,15 @@ func TestUndersizedNodeMayRestartAfterHigherQuotaHasFilledToo(t *testing.T) {
 	require.True(t, mayRestart(f, 3))
 }
 
+func TestOnlyFullNodeOfVacatedSeatMayRestart(t *testing.T) {
+	f := healthy(3, 3)
+	vacate(f, 3)
+	require.False(t, mayRestart(f, 3), "it is about to take its seat")
+	setQuota(f, 3, 106, 100)
+	require.True(t, mayRestart(f, 3))
+	require.False(t, mayRestart(f, 1))
+}
+
 func TestFullNodeThatIsBehindMayNotRestartOtherwise(t *testing.T) {
 	for what, change := range map[string]func(*doctor.Facts){
 		"another member is behind": func(f *doctor.Facts) { node(f, 1).Report.Behind = 1 },

@@ -22,7 +22,7 @@ func checkVacatedSeats(d *diagnosis) {
 				continue
 			}
 			if r := d.reportOf(c, s); r != nil {
-				d.add(Warning, returnAdvice(r), "%s has returned, but its seat is still vacated, so it does not vote", s.Node)
+				d.addUnseated(r)
 				continue
 			}
 			d.add(Warning, d.vacancyAdvice(c),
@@ -30,6 +30,14 @@ func checkVacatedSeats(d *diagnosis) {
 				s.Node, quorumOf(c.latest.Size), plural(c.latest.Size, "seat"))
 		}
 	}
+}
+
+// addUnseated reports a running node whose seat is vacated. If it needs another role or more room,
+// the finding does not delay its own restart.
+func (d *diagnosis) addUnseated(r *status.Report) {
+	needsRestart := r.Role == status.RoleSeatless || r.Room.Full
+	add := d.adderUnlessAsked(func(asked *Node) bool { return needsRestart && asked.Name == r.Node })
+	add(Warning, returnAdvice(r), "%s is running, but its seat is still vacated, so it does not vote", r.Node)
 }
 
 // returnAdvice returns the next step for a running node whose seat is vacated.
@@ -40,7 +48,7 @@ func returnAdvice(r *status.Report) string {
 	case r.Room.Full:
 		return "Give it room for the data, or start another node to take the seat"
 	}
-	return "It takes the seat within seconds of connecting to the other members, and then merges; restart no other member until it votes"
+	return "It takes the seat once its disk responds and it is connected to a quorum, and then merges; restart no other member until it votes"
 }
 
 // vacancyAdvice returns how to fill or remove a vacated seat, and what a further failure means.

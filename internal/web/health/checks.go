@@ -99,8 +99,10 @@ func checkSeat(r status.Report) check {
 		return check{"seat", true, "this node is a member"}
 	case (!named || s.Vacated) && r.Role == status.RoleSeatless:
 		return check{"seat", true, "this node takes no seat, and serves requests through the members"}
+	case s.Vacated && r.Room.Full:
+		return check{"seat", false, "the seat of this node was vacated, and it has no room for the data; give it as much as the members have"}
 	case s.Vacated:
-		return check{"seat", false, "the seat of this node was vacated while it was down, and it is waiting for a quorum to make it a member again"}
+		return check{"seat", false, "the seat of this node was vacated, and it is waiting for a quorum to make it a member again"}
 	case named:
 		return check{"seat", false, "this node restarted without its state, and is waiting for a quorum to make it a member again"}
 	case len(r.Seats) < r.Size:

@@ -49,6 +49,9 @@ func TestReadinessExplainsEachFailure(t *testing.T) {
 		},
 		"seat: .*restarted":   func(r *status.Report) { r.Incarnation = 9 },
 		"seat: .*was vacated": func(r *status.Report) { r.Seats[0] = status.Seat{Node: "a@h", Vacated: true} },
+		"seat: .*was vacated.*no room": func(r *status.Report) {
+			r.Seats[0], r.Room.Full = status.Seat{Node: "a@h", Vacated: true}, true
+		},
 		"quorum: 1 of 3.*b@h: not connected; c@h: its seat was vacated": func(r *status.Report) {
 			r.Quorum, r.Peers[0].Connected, r.Seats[2].Vacated = false, false, true
 		},
