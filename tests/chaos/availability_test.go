@@ -76,7 +76,7 @@ type availability struct {
 func (w *world) availability() *availability {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	a := &availability{record: w.record, hostRecord: w.hostRecord, mayBeFull: w.o.fill}
+	a := &availability{record: w.record, hostRecord: w.hostRecord, mayBeFull: w.o.mayBeFull()}
 	for i := range w.nodes {
 		a.names = append(a.names, w.cluster.Name(i+1))
 	}

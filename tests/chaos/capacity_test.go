@@ -44,11 +44,14 @@ func (w *world) addDisk(h *host) {
 	dir := w.t.TempDir()
 	h.dataDir = filepath.Join(dir, "data")
 	h.disk = h.dataDir
-	if !w.o.fill {
+	megabytes := spareMegabytes + 2*w.o.data.Megabytes
+	if w.o.phase != "" {
+		megabytes = w.o.roomMegabytes
+	} else if !w.o.fill {
 		return
 	}
 	volume, err := spawn.On(w.Machine(h.index).In, func() (*os.File, error) {
-		return mountVolume(dir, spareMegabytes+2*w.o.data.Megabytes)
+		return mountVolume(dir, megabytes)
 	})
 	require.NoError(w.t, err)
 	w.t.Cleanup(func() { _ = volume.Close() })

@@ -101,6 +101,8 @@ type workload struct {
 	seed    uint64
 	stop    chan struct{}
 	clients sync.WaitGroup
+	// extraPause is added to the mean pause of each client, in nanoseconds.
+	extraPause atomic.Int64
 }
 
 func newWorkload(seed uint64) *workload { return &workload{seed: seed, stop: make(chan struct{})} }
@@ -113,7 +115,7 @@ func (w *workload) every(stream uint64, mean time.Duration, do func(*rand.Rand))
 			select {
 			case <-w.stop:
 				return
-			case <-time.After(pause(r, mean)):
+			case <-time.After(pause(r, mean+time.Duration(w.extraPause.Load()))):
 				do(r)
 			}
 		}

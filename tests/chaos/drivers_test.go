@@ -181,7 +181,7 @@ func (c command) do(r *rand.Rand, o *operation) answer {
 		if status == statusTaken && o.kind != putOp {
 			a.outcome = changed
 		}
-	case status == statusFailed || status == statusNoQuorum || status == statusFull && w.o.fill:
+	case status == statusFailed || status == statusNoQuorum || status == statusFull && w.o.mayBeFull():
 		a.outcome = refused
 	default:
 		assert.Equal(w.t, statusUnknown, status, "%v: %s", args, errs)

@@ -95,7 +95,7 @@ func (w *world) request(machine int, timeout time.Duration, line, body string, e
 		return response{err: err}
 	}
 	expected = append(expected, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
-	if w.o.fill && method != http.MethodGet && method != http.MethodDelete {
+	if w.o.mayBeFull() && method != http.MethodGet && method != http.MethodDelete {
 		expected = append(expected, http.StatusInsufficientStorage)
 	}
 	if strings.Contains(string(content), "knows whether its version") { // after an outage, while a member is still down

@@ -16,6 +16,7 @@
 // With -evict no value stays in memory, and with -fill the disks fill up (capacity_test.go).
 // With -damage, values are damaged on all disks at once (damage_test.go).
 // With -upgrade the nodes first convert directories of release 0.6 (upgrade_test.go).
+// With -phase a member first stays down, or the cluster stays full (phases_test.go).
 //
 //	make chaos CHAOSTIME=3m CHAOSFLAGS='-seed 7'
 //
@@ -67,6 +68,10 @@ type options struct {
 	// releasedNodes is the number of nodes that run release 0.4.
 	releasedNodes int
 	data          preload.Options
+	// phase names the condition that lasts before the schedule, and roomMegabytes is then the room
+	// of each node.
+	phase         string
+	roomMegabytes int
 }
 
 var flags options
@@ -87,6 +92,8 @@ func init() {
 	flag.BoolVar(&flags.noLedgers, "no-ledgers", false, "run no transactions, and audit no backups")
 	flag.StringVar(&flags.faults, "faults", "", "the kinds of faults, such as 'kill kill clock' (all of them)")
 	flag.StringVar(&flags.plant, "plant", "", "plant a fault in the nodes, by its name")
+	flag.StringVar(&flags.phase, "phase", "", "begin with a long phase: a member is 'down' or 'isolated', or the cluster is 'full'; ignores -data")
+	flag.IntVar(&flags.roomMegabytes, "room", 8, "with -phase, the MiB of each volume, or without -disk of the memory for the data")
 	flags.data.DefineFlags()
 }
 
@@ -162,6 +169,10 @@ func run(t *testing.T, o options) {
 	if o.upgrade {
 		w.upgradeAll()
 	}
+	verifyPhase := func() {}
+	if o.phase != "" {
+		verifyPhase = w.runPhase()
+	}
 	requireSlowCopy := w.data.ExpectSlowCopy()
 	if w.data.Exists() {
 		w.data.LimitBandwidth(true)
@@ -170,6 +181,7 @@ func run(t *testing.T, o options) {
 	}
 	w.inflict(o.plan(w.Len()))
 	w.recover()
+	verifyPhase()
 	w.readAll()
 	var ofEntities []string
 	if o.entities {

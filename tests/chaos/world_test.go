@@ -105,6 +105,9 @@ func newWorld(t *testing.T, o *options) *world {
 	require.False(t, o.damage && o.resize, "-damage has resizes of its own, because a new member may vote without the values")
 	o.evict = o.evict || o.damage
 	o.disk = o.disk || o.evict || o.fill || o.upgrade
+	if o.phase != "" {
+		o.preparePhase(t)
+	}
 	if o.faults == "" {
 		o.faults = map[bool]string{false: memory, true: disks}[o.disk]
 	}
@@ -127,7 +130,7 @@ func newWorld(t *testing.T, o *options) *world {
 		Env: func(number int) []string {
 			h := w.hosts[number-1]
 			return append(w.data.Environment(), unsynced.Options{DataDir: h.dataDir, Journals: h.journals, Kill: h.selfKill}.Variable(),
-				hooks.ClockEnv+"="+clockFile(dir, number-1), hooks.ShortSegments(o.data.Megabytes),
+				hooks.ClockEnv+"="+clockFile(dir, number-1), hooks.ShortSegments(o.data.Megabytes), hooks.MemoryForData(o.memoryBytes()),
 				alarms.JournalEnv+"="+w.alarmJournal, transfers.JournalEnv+"="+w.transferJournal, transfers.NodeEnv+"="+w.cluster.Name(number))
 		}}
 	w.LAN, s = cluster.OnMachines(t, machines, nodes, s)

@@ -1,6 +1,6 @@
 // Package hooks gives the nodes of the chaos suite wrong clocks, disks that can lose power or have
-// unreadable sectors, and short segments. All modes of the suite use all edits, so that they share
-// one build of the standard library.
+// unreadable sectors, short segments, and little memory. All modes of the suite use all edits, so
+// that they share one build of the standard library.
 package hooks
 
 import (
@@ -13,7 +13,7 @@ import (
 const goRoot = overlay.GoRoot
 
 // Edits are the edits that every run makes: production code has no hooks for tests.
-var Edits = slices.Concat(clockEdits, powerEdits, cleanerEdits, readErrorEdits)
+var Edits = slices.Concat(clockEdits, powerEdits, cleanerEdits, readErrorEdits, memoryEdits)
 
 // clockEdits make time.Now read from a file, which the run writes, how far the clock is off. As in
 // a real jump of the clock, the monotonic part of a time stays the same.
