@@ -23,7 +23,7 @@ const (
 	receiversTimeout = 30 * time.Second
 	// minReceiversAge is how long the result of a listing is used at least.
 	minReceiversAge = 250 * time.Millisecond
-	// receiversAgeFactor is that time as a multiple of the listing's duration, which bounds the cost.
+	// receiversAgeFactor is that time as a multiple of the listing's duration. It bounds the cost.
 	receiversAgeFactor = 4
 	// maxReceivers bounds the entities in a result. Those with later messages follow as the earlier
 	// ones end.

@@ -17,6 +17,7 @@ func (d *Driver) Capacity() (c status.Capacity) {
 		own := v.Space(d.name)
 		c = status.Capacity{Stored: capacity.Stored(own), Quota: usageOf(own, paxos.Quota), Disk: usageOf(own, paxos.Disk),
 			Memory: usageOf(own, paxos.Memory), Refusing: v.RefusesGrowth(), Refusals: d.measuring.refusals}
+		c.Memory.Limit = v.MemoryLimit()
 		if capacity.IsNearlyFull(own) {
 			cause, _ := capacity.Fullest(own)
 			c.NearlyFull, c.Full, c.Cause = true, own.Full, cause.String()

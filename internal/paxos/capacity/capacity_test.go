@@ -63,6 +63,26 @@ func TestLocksKeepSomeRoomWhenALimitFalls(t *testing.T) {
 	}
 }
 
+// The rest of the heap grows with the traffic, so the memory for the data falls below their size.
+func TestMarginOfMemoryBeginsWhereNodeBecameFull(t *testing.T) {
+	var m capacity.Meter
+	m.SetLimits(capacity.Limits{Memory: 80 * mb})
+	m.SetUsage(&capacity.Usage{Heap: 70 * mb})
+	m.SetLimits(capacity.Limits{Memory: 64 * mb})
+	admittedAt := func(heap int64) []paxos.Class {
+		m.SetUsage(&capacity.Usage{Heap: heap})
+		m.SetLimits(capacity.Limits{Memory: 64 * mb})
+		return admitted(&m)
+	}
+	require.Equal(t, allButData, admittedAt(73*mb))
+	require.Equal(t, allButData[1:], admittedAt(74*mb))
+	require.Empty(t, admittedAt(76*mb))
+	require.Equal(t, allButData, admittedAt(60*mb))
+	require.Empty(t, admittedAt(66*mb), "the limit has followed the deletions")
+	require.Contains(t, admittedAt(50*mb), paxos.ClassData)
+	require.EqualValues(t, 56*mb, m.MemoryLimit())
+}
+
 func TestRestartKeepsLittleMoreOfADiskForLocks(t *testing.T) {
 	var m capacity.Meter
 	const used = 8*mb - 3*mb/8 // the end of upkeep

@@ -31,7 +31,7 @@ func HeadroomOf(s *paxos.Space) (h Headroom) {
 		h[paxos.ClassUpkeep] = max(room(s, upkeepAt), assumedUpkeepRoom)
 	}
 	h[paxos.ClassOverwrite] = max(physicalRoom(s, overfullAt), 0)
-	if physicalRoom(s, upkeepAt) < 0 { // if it admits upkeep there, its limit has fallen
+	if physicalRoom(s, upkeepAt) <= 0 { // if it admits upkeep there, its limit has fallen
 		h[paxos.ClassOverwrite] = h[paxos.ClassUpkeep]
 	}
 	h[paxos.ClassRecovery] = max(physicalRoom(s, recoveryAt), h[paxos.ClassUpkeep])

@@ -37,19 +37,28 @@ type Meter struct {
 
 // SetLimits records a measurement.
 func (m *Meter) SetLimits(l Limits) {
+	formerLimit := m.space.Gauges[paxos.Memory].Limit
 	m.limits, m.space.Persistent = l, l.Persistent
 	quota, diskMargin := min(l.Quota, Unlimited), min(l.Disk/marginDivisor, maxDiskMargin)
 	m.space.Gauges = [paxos.Resources]paxos.Gauge{
 		paxos.Quota:  {Limit: quota, Margin: quota / marginDivisor},
 		paxos.Disk:   {Limit: l.Disk - diskMargin, Margin: diskMargin},
-		paxos.Memory: {Limit: l.Memory - l.Memory/marginDivisor, Margin: l.Memory / marginDivisor},
+		paxos.Memory: {Limit: m.MemoryLimit(), Margin: l.Memory / marginDivisor},
+	}
+	// The memory for the data varies with the rest of the heap. Its gauge falls only as far as the
+	// use, so that such a node is full, but still has a margin.
+	if memory := &m.space.Gauges[paxos.Memory]; memory.Limit != 0 {
+		memory.Limit = max(memory.Limit, min(formerLimit, m.usage.Heap))
 	}
 	m.evaluate()
 }
 
+// MemoryLimit returns the use of the memory below which the node is not full, or 0 for no limit.
+func (m *Meter) MemoryLimit() int64 { return m.limits.Memory - m.limits.Memory/marginDivisor }
+
 // SetUsage records the usage, and reports whether the room may have changed noticeably.
 func (m *Meter) SetUsage(u *Usage) (changed bool) {
-	if *u == m.usage {
+	if *u == m.usage && !m.upkeep.isRenewed {
 		return false
 	}
 	stored, footprint, heap := u.Stored-m.usage.Stored, u.Footprint-m.usage.Footprint, u.Heap-m.usage.Heap
@@ -125,7 +134,7 @@ func (m *Meter) fits(bytes int64, end func(paxos.Resource, *paxos.Gauge) int64) 
 }
 
 // CanCopy reports whether a repair may store entries of the given size without making the node
-// overfull. They may replace others, so only the disk and the memory must have room for all of them.
+// overfull. They may replace others, so only the disk and the memory must have room for them all.
 func (m *Meter) CanCopy(bytes int64) bool {
 	return roomIn(&m.space, paxos.Quota, overfullAt) >= 0 &&
 		m.fits(bytes, func(_ paxos.Resource, g *paxos.Gauge) int64 { return overfullAt.of(g) })

@@ -11,8 +11,8 @@ const (
 	minUpkeepRoom, maxUpkeepRoom = 256 << 10, 32 << 20
 	// minUpkeepHeap is the memory of minUpkeepRoom bytes of locks, whose records are not packed.
 	minUpkeepHeap = 4 * minUpkeepRoom
-	// restartDivisor is the ratio of the room on a disk to the part that a restart keeps for upkeep.
-	// It is small, because each restart keeps it again.
+	// restartDivisor is the ratio of the room on a disk to the part that a restart keeps for
+	// upkeep. It is small, because each restart keeps it again.
 	restartDivisor = 16
 )
 
@@ -23,6 +23,8 @@ type upkeepRoom struct {
 	// tiedBefore is Usage.Tied when the node became full. The quota has no end, because the
 	// classes that it does not limit may take any.
 	tiedBefore int64
+	// isRenewed is set from RenewUpkeepRoom until the next evaluation.
+	isRenewed bool
 }
 
 // keptRoom returns the bytes of a resource that a node keeps for upkeep.
@@ -31,8 +33,8 @@ func keptRoom(g *paxos.Gauge) int64 { return min(max(g.Margin/8, minUpkeepRoom),
 // updateUpkeepRoom follows a change of the limits or the usage. No write raises an end. If its
 // position falls, the end follows only as far as the kept room remains.
 func (m *Meter) updateUpkeepRoom(wasFull bool) {
-	if !wasFull {
-		m.upkeep.tiedBefore = m.usage.Tied
+	if !wasFull || m.upkeep.isRenewed {
+		m.upkeep.tiedBefore, m.upkeep.isRenewed = m.usage.Tied, false
 	}
 	for _, r := range physicalResources {
 		g, used, end := &m.space.Gauges[r], m.usedAtOwnSize(r), &m.upkeep.ends[r]
@@ -52,6 +54,10 @@ func (m *Meter) updateUpkeepRoom(wasFull bool) {
 		}
 	}
 }
+
+// RenewUpkeepRoom keeps the room for upkeep beyond the usage of the next SetUsage. Call it after a
+// merge, whose entries with ties would count as upkeep.
+func (m *Meter) RenewUpkeepRoom() { m.upkeep.isRenewed, m.slack = true, 0 }
 
 // refusesUpkeep reports whether a resource has no room for another lock.
 func (m *Meter) refusesUpkeep() bool {

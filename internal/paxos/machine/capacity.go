@@ -77,6 +77,9 @@ func (v View) Shortage() (_ paxos.Resource, lacks bool) {
 	return v.node.Member.Shortage(v.node.Member.Self())
 }
 
+// MemoryLimit returns the measured limit of this node's memory. That of its Space may be higher.
+func (v View) MemoryLimit() int64 { return v.node.Member.Meter().MemoryLimit() }
+
 // HeapBytes estimates the memory that the acceptor's entries occupy.
 func (v View) HeapBytes() int64 { return v.node.Acceptor.Usage().Heap }
 

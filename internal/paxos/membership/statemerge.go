@@ -258,6 +258,7 @@ func (m *Member) completeMerge(out *paxos.Output) {
 	m.done, m.inherited, m.replication.hasData = m.cfg.MergeEpoch(m.self), false, true
 	m.reserved = max(m.reserved, m.acceptor.Reservation())
 	m.merge = nil
+	m.Meter().RenewUpkeepRoom()
 	m.persist(out)
 	m.sendHello(m.names, out)
 }

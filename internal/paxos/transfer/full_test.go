@@ -209,6 +209,23 @@ func TestMemberBeyondItsQuotaCanBeReplaced(t *testing.T) {
 	require.Equal(t, c.Nodes["a"].stored(), successor.stored())
 }
 
+// Keys with deadlines look like sessions to the meter of a node that copies them.
+func TestMergedKeysTakeNoRoomFromLocks(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	for i := range 1500 {
+		lease := putOf(i, 1000)
+		lease.Ties = []paxos.Tie{{Kind: paxos.TieTime, Deadline: c.Now + 1e9}}
+		c.Begin(c.Nodes["a"], lease)
+	}
+	c.pass(100)
+	successor := c.start("d", paxos.Ordinary)
+	c.limit(capacity.Limits{Quota: oneMB}, "a", "b", "c", "d")
+	c.Stop("c")
+	c.awaitMembers("a", "b", "d")
+	require.Equal(t, c.Nodes["a"].stored(), successor.stored())
+	require.False(t, successor.View().Space("d").RefusesUpkeep)
+}
+
 func TestMassDeleteWaitsForCollections(t *testing.T) {
 	const keys = 3000
 	c := newCluster(t, "a", "b", "c")
