@@ -12,6 +12,7 @@ func (c *coder) vacancyMessage(b paxos.Body) paxos.Body {
 	case paxos.Dispensable:
 		c.head(59)
 		list(c, &m.Failed, minIDBytes, (*coder).id)
+		c.bool(&m.IsCurrent)
 		list(c, &m.Members, minIDBytes, (*coder).id)
 		return result(c, &m)
 	}

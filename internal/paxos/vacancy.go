@@ -42,6 +42,8 @@ type (
 	Dispensable struct {
 		// Failed has the members that have failed in the sender's view.
 		Failed []NodeID
+		// IsCurrent is set if the sender has completed a pass since a member last connected to it.
+		IsCurrent bool
 		// Members has those whose failure was confirmed before the sender's last complete pass
 		// began. The sender has every entry that was chosen with their votes.
 		Members []NodeID

@@ -14,8 +14,8 @@ const (
 	// absenceKeys is the number of keys that it puts, one per absenceInterval milliseconds
 	// unless a disk hangs.
 	absenceKeys, absenceInterval = 70, 50
-	// maxAbsenceTombstones is the most that a member may store meanwhile. Most of them accumulate
-	// during the delay before a seat is vacated.
+	// maxAbsenceTombstones is the number from which the puts pause, so they end only if tombstones
+	// are collected. Some schedules delay the pass before a vacating by seconds.
 	maxAbsenceTombstones = 25
 )
 
@@ -24,7 +24,7 @@ const (
 // ends the failures.
 func (w *world) runLongAbsence() {
 	c := w.witness.latest
-	if len(c.Seats) <= c.Quorum() {
+	if len(c.Seats) <= c.Quorum() || w.hasUndecidedStep() { // such a step may need the absent nodes
 		return
 	}
 	var members []*host
@@ -54,6 +54,11 @@ func (w *world) runLongAbsence() {
 	}
 }
 
+// hasUndecidedStep reports whether a running node has accepted the next configuration.
+func (w *world) hasUndecidedStep() bool {
+	return slices.ContainsFunc(w.runningNodes(), func(l *incarnation) bool { return l.n.Member.State().Next.Vote.Config != nil })
+}
+
 // requireBoundedTombstones puts and deletes absenceKeys keys, the first few of them at once, and
 // then one per interval.
 func (w *world) requireBoundedTombstones(remaining []*host, interval int64) {
@@ -62,22 +67,23 @@ func (w *world) requireBoundedTombstones(remaining []*host, interval int64) {
 	for range absenceRoom / roomPerTombstone {
 		t.put(t.delete)
 	}
+	hasTooMany := func(h *host) bool { return h.running.n.Acceptor.Usage().Tombstones.Count >= maxAbsenceTombstones }
 	t.runWhile(interval, func() bool { return t.created < end })
 	isFinished := func() bool {
-		for _, h := range remaining {
-			l := h.running
-			if n := l.n.Acceptor.Usage().Tombstones.Count; n > maxAbsenceTombstones {
-				w.fail("tombstones accumulate while a minority is down", "%s stores %d, in %s", l.id, n, showConfig(l.config))
-			}
-		}
+		t.isPaused = slices.ContainsFunc(remaining, hasTooMany)
 		if w.stats.Refused > refused {
 			w.fail("a write is refused while a minority is down", "in %s", showConfig(w.witness.latest))
 		}
 		return t.created == end && t.running == 0
 	}
-	if !w.await(progressTimeout, isFinished) {
+	switch {
+	case w.await(progressTimeout, isFinished):
+	case t.isPaused:
+		w.fail("tombstones stay while a minority is down", "in %s", showConfig(w.witness.latest))
+	default:
 		w.fail("no progress", "writes while a minority is down, in %s", showConfig(w.witness.latest))
 	}
+	t.isPaused = false
 }
 
 // checkStoredByQuorum checks that a quorum stores each live entry from before the absence when a
@@ -118,8 +124,7 @@ func (w *world) vacateSeat(h *host) {
 // member while that spare merges. The absent member then returns. Its records would complete the
 // merge, but they include a deleted key.
 func (w *world) loseDiskWhileRefilling() {
-	hasVoted := func(l *incarnation) bool { return l.n.Member.State().Next.Vote.Config != nil }
-	if !w.await(progressTimeout, func() bool { return !slices.ContainsFunc(w.runningNodes(), hasVoted) }) {
+	if !w.await(progressTimeout, func() bool { return !w.hasUndecidedStep() }) {
 		w.fail("no progress", "the vacating of a seat stays undecided in %s", showConfig(w.witness.latest))
 	}
 	if !w.awaitSettled() {

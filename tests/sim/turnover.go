@@ -19,6 +19,8 @@ type turnover struct {
 	created, running int
 	// via is the only node that gets the calls, or nil.
 	via *incarnation
+	// isPaused keeps runWhile from putting keys.
+	isPaused bool
 }
 
 // lacksDeletes reports whether some nodes run a release without deletes. The keys then expire.
@@ -98,7 +100,7 @@ func (t *turnover) runWhile(interval int64, continues func() bool) {
 		if !continues() {
 			return
 		}
-		if t.running < 2 {
+		if t.running < 2 && !t.isPaused {
 			stays := t.created < 10 && t.created%3 == 0
 			t.put(func(c *call) {
 				if !stays {

@@ -41,7 +41,7 @@ func TestOutagesVacateNoSeatWithAmpleRoom(t *testing.T) {
 // and the writes continue without the voter. When the voter is back but has not caught up, the
 // third member loses its disk. Its replacement finds the vote, and has to complete it.
 func TestUndecidedVacancyLosesNoKey(t *testing.T) {
-	for seed := uint64(1); seed <= 6; seed++ {
+	for seed := uint64(1); seed <= 120; seed++ {
 		o := interruption{change: changeNamed("vacate"), seed: seed}.begin(nil)
 		w, absent := o.w, o.w.hostOf("c")
 		o.retired = true

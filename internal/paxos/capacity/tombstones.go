@@ -3,8 +3,9 @@ package capacity
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
 const (
-	// burdenDivisor is the ratio of a node's room to the share of it that tombstones may take.
-	burdenDivisor = 8
+	// burdenDivisor and threatDivisor are the ratios of a node's room to the shares of it from
+	// which tombstones are a burden, and a threat.
+	burdenDivisor, threatDivisor = 8, 2
 	// maxTombstones is the number of tombstones that burden any node, also one without limits.
 	maxTombstones = 100_000
 )
@@ -26,23 +27,26 @@ func (t Tombstones) heap() int64 { return t.Count*tombstoneBytes + t.Bytes }
 // disk estimates the bytes of the tombstones on a disk.
 func (t Tombstones) disk() int64 { return t.Count*paxos.RecordOverhead + t.Bytes }
 
-// IsBurdenedByTombstones reports whether tombstones threaten the room, or exceed maxTombstones.
+// IsBurdenedByTombstones reports whether tombstones take an eighth of the room, or exceed
+// maxTombstones.
 func (m *Meter) IsBurdenedByTombstones() bool {
-	return m.usage.Tombstones.Count > maxTombstones || m.TombstonesThreatenRoom()
+	return m.usage.Tombstones.Count > maxTombstones || m.tombstonesExceed(burdenDivisor)
 }
 
-// TombstonesThreatenRoom reports whether tombstones take more than an eighth of the room that the
-// disk or the memory would have without them. They use no quota.
-func (m *Meter) TombstonesThreatenRoom() bool {
+// TombstonesThreatenRoom reports whether tombstones take half of the room, so that writes may soon
+// be refused.
+func (m *Meter) TombstonesThreatenRoom() bool { return m.tombstonesExceed(threatDivisor) }
+
+// tombstonesExceed reports whether tombstones exceed a share of the room that the disk or the
+// memory would have without them. Near the limit and beyond it, that room is the margin. They use
+// no quota.
+func (m *Meter) tombstonesExceed(divisor int64) bool {
+	exceeds := func(r paxos.Resource, bytes int64) bool {
+		g := &m.space.Gauges[r]
+		return g.Limit != 0 && bytes > max(g.Limit-max(m.usedAtOwnSize(r)-bytes, 0), g.Margin)/divisor
+	}
 	t := m.usage.Tombstones
-	return m.isBurden(paxos.Disk, t.disk()) || m.isBurden(paxos.Memory, t.heap())
-}
-
-// isBurden reports whether bytes, which are part of the use of a resource, exceed their share of
-// the room. Near the limit and beyond it, that room is the margin.
-func (m *Meter) isBurden(r paxos.Resource, bytes int64) bool {
-	g := &m.space.Gauges[r]
-	return g.Limit != 0 && bytes > max(g.Limit-max(m.usedAtOwnSize(r)-bytes, 0), g.Margin)/burdenDivisor
+	return exceeds(paxos.Disk, t.disk()) || exceeds(paxos.Memory, t.heap())
 }
 
 // AwaitsCollection reports whether a new tombstone has to wait until others are collected. It takes

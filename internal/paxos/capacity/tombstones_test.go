@@ -38,8 +38,10 @@ func TestTombstonesBurdenANodeFromAnEighthOfItsRoom(t *testing.T) {
 			}
 			require.False(t, change(c.tolerated, nil, tombstone))
 			require.True(t, change(c.burden-c.tolerated, nil, tombstone))
+			require.False(t, meter.TombstonesThreatenRoom())
+			change(3*c.burden, nil, tombstone)
 			require.Equal(t, c.burden < 100_000, meter.TombstonesThreatenRoom())
-			require.False(t, change(c.burden, tombstone, nil))
+			require.False(t, change(4*c.burden, tombstone, nil))
 		})
 	}
 }

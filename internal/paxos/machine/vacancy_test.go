@@ -197,6 +197,23 @@ func TestSeatIsKeptWhileTombstonesHaveRoom(t *testing.T) {
 	require.EqualValues(t, 1, l.config().Epoch)
 }
 
+func TestRestartKeepsSeatUnlessTombstonesThreatenRoom(t *testing.T) {
+	for memory, vacated := range map[int64]string{smallMemory: "", smallMemory / 3: "c"} {
+		l := newVacancyLab(t, "abc")
+		l.drop = func(e paxos.Envelope) bool {
+			key, _ := paxos.KeyOf(e.Body)
+			return key != "" && e.To.Name == "c"
+		}
+		l.churn()
+		l.down("c")
+		l.limitMemory(memory)
+		l.Run(paxos.DefaultTiming.Replace - checkTime)
+		require.Equal(t, vacated, l.vacated())
+		l.Run(2 * checkTime)
+		require.Equal(t, "c", l.vacated())
+	}
+}
+
 // An entry of a and c would otherwise have a single copy.
 func TestSeatIsVacatedOnlyAfterPass(t *testing.T) {
 	l := newVacancyLab(t, "abc")
@@ -238,7 +255,7 @@ func TestVacatedSeatKeepsCapabilitiesAcrossRestart(t *testing.T) {
 	l.Run(checkTime)
 	l.limitMemory(smallMemory)
 	l.churn()
-	require.Equal(t, "c", l.vacated())
+	l.await("the seat is vacated", func() bool { return l.vacated() == "c" })
 	for range 2 {
 		require.True(t, l.Nodes["a"].Member.AllSupport(paxos.CapTxn))
 		l.down("ab")
@@ -275,7 +292,7 @@ func (l vacancyLab) acceptOnlyOnA() {
 	l.limitMemory(smallMemory)
 	l.down("c")
 	l.churn()
-	require.NotEmpty(l.t, l.Nodes["a"].Member.State().Next.Vote.Config.Vacated())
+	l.await("a has accepted", func() bool { return l.Nodes["a"].Member.State().Next.Vote.Config != nil })
 	require.EqualValues(l.t, 1, l.config().Epoch)
 }
 

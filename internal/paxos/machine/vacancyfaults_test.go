@@ -61,6 +61,34 @@ func TestSeatStaysVacatedWhileItsNodeReachesNoQuorum(t *testing.T) {
 	}
 }
 
+func TestNodeWithOneCutLinkReturnsToItsSeat(t *testing.T) {
+	for other := range strings.SplitSeq("abcd", "") {
+		l := newVacancyLab(t, "abcde")
+		l.vacate("e")
+		l.up("e")
+		l.cut("e", other)
+		l.await("e has its seat", func() bool { return l.vacated() == "" })
+	}
+}
+
+func TestNodeReturnsToItsSeatBeforeSpareTakesIt(t *testing.T) {
+	l := newVacancyLab(t, "abe")
+	l.vacate("e")
+	l.up("de")
+	l.Run(2 * checkTime)
+	require.Equal(t, "abe", l.voters())
+}
+
+func TestNodeThatCannotReturnDelaysNoOtherVacating(t *testing.T) {
+	l := newVacancyLab(t, "abcde")
+	l.vacate("e")
+	l.up("e")
+	l.cut("e", "bcd")
+	l.down("d")
+	l.requireCollections()
+	require.Equal(t, "de", l.vacated())
+}
+
 func TestSeatOfMemberWithoutSourcesForItsMergeIsVacated(t *testing.T) {
 	l := newVacancyLab(t, "abc")
 	l.create("kept")
@@ -91,6 +119,31 @@ func TestDamagedMemberRejoinsBesideVacatedSeat(t *testing.T) {
 	l.await("all members vote", func() bool { return l.voters() == "abc" })
 	require.Equal(t, cluster, l.config().Cluster)
 	require.True(t, l.Nodes["b"].Acceptor.Entry("kept").Live())
+}
+
+// The two survivors have all entries, but are too few sources for the merge of d.
+func TestRecoveryBesideVacatedSeatDoesNotWaitForMerge(t *testing.T) {
+	l := newVacancyLab(t, "abcd")
+	l.create("kept")
+	l.up("e")
+	l.resize(5)
+	l.await("all members vote", func() bool { return l.voters() == "abcde" })
+	l.drop = func(e paxos.Envelope) bool {
+		_, isPass := e.Body.(paxos.SummaryRequest)
+		return isPass && e.From.Name == "d"
+	}
+	l.vacate("e")
+	l.wipe("d")
+	l.up("d")
+	l.await("d has its seat", func() bool { return l.config().Has(l.Nodes["d"].Member.Self()) })
+	l.Run(checkTime)
+	cluster := l.config().Cluster
+
+	l.wipe("c")
+	l.drop = nil
+	l.up("ce")
+	l.await("all members vote", func() bool { return l.voters() == "abcde" })
+	require.Equal(t, cluster, l.config().Cluster)
 }
 
 // The first node of a cluster that has grown may still have the size 1.
@@ -135,27 +188,81 @@ func TestPassBeforeVacatingFollowsTheFailureOnEveryMember(t *testing.T) {
 	require.True(t, b.Acceptor.Entry("missed").Live(), "the entry has one copy")
 }
 
-// Only a has accepted the vacating, and only d still has an entry after two lost disks.
-func TestRecoveryVacatesNoSurvivor(t *testing.T) {
-	l := newVacancyLab(t, "abcd")
+// Only a has accepted a step that removes d, and only d still has an entry after two lost disks.
+func TestRecoveryRemovesNoSurvivor(t *testing.T) {
+	for name, spare := range map[string]string{"vacating": "", "replacement": "e"} {
+		t.Run(name, func(t *testing.T) {
+			l := newVacancyLab(t, "abcd")
+			l.drop = func(e paxos.Envelope) bool {
+				_, isAccept := e.Body.(paxos.ConfigAccept)
+				return isAccept && e.To.Name != "a"
+			}
+			l.up(spare)
+			l.down("d")
+			if spare == "" {
+				l.limitMemory(smallMemory)
+				l.churn()
+			}
+			l.await("a has accepted", func() bool { return l.Nodes["a"].Member.State().Next.Vote.Config != nil })
+			l.down("a")
+			l.up("d")
+			l.Run(3 * checkTime)
+			require.EqualValues(t, "v", l.put("b", "acknowledged", "v"))
+
+			l.wipe("bc" + spare)
+			l.drop = nil
+			l.up("abc" + spare)
+			l.await("all members vote", func() bool { return len(l.voters()) == 4 })
+			require.Equal(t, paxos.Found, l.do(paxos.Request{Kind: paxos.Get, Key: "acknowledged"}).Kind, "the entry is lost")
+		})
+	}
+}
+
+// Only a has accepted the replacement of c by d. Then c returns, and b and d stay down.
+func TestVacatingCompletesNoStepThatEndsQuorum(t *testing.T) {
+	l := newVacancyLab(t, "abc")
 	l.drop = func(e paxos.Envelope) bool {
 		_, isAccept := e.Body.(paxos.ConfigAccept)
 		return isAccept && e.To.Name != "a"
 	}
-	l.limitMemory(smallMemory)
-	l.down("d")
-	l.churn()
-	require.NotEmpty(t, l.Nodes["a"].Member.State().Next.Vote.Config.Vacated())
-	l.down("a")
 	l.up("d")
-	l.Run(3 * checkTime)
-	require.EqualValues(t, "v", l.put("b", "acknowledged", "v"))
-
-	l.wipe("bc")
+	l.down("c")
+	l.await("a has accepted", func() bool { return l.Nodes["a"].Member.State().Next.Vote.Config != nil })
+	l.down("bd")
+	l.up("c")
 	l.drop = nil
-	l.up("abc")
-	l.await("all members vote", func() bool { return l.voters() == "abcd" })
-	require.Equal(t, paxos.Found, l.do(paxos.Request{Kind: paxos.Get, Key: "acknowledged"}).Kind, "the entry is lost")
+	l.Run(checkTime)
+
+	l.limitMemory(smallMemory)
+	l.churn()
+	l.Run(3 * paxos.DefaultTiming.Replace)
+	require.Equal(t, "ac", l.voters())
+}
+
+// The passes of b take 6 s, and no request reaches it for half of that time.
+func TestLateRequestsDoNotVoidPassBeforeVacating(t *testing.T) {
+	const passTime = 6000
+	l := newVacancyLab(t, "abc")
+	var delayed []paxos.Envelope
+	l.drop = func(e paxos.Envelope) bool {
+		_, isRequest := e.Body.(paxos.VacancyRequest)
+		_, isSummary := e.Body.(paxos.Summary)
+		if isSummary && e.To.Name == "b" {
+			delayed = append(delayed, e)
+		}
+		return e.To.Name == "b" && (isSummary || isRequest && l.Now%passTime < passTime/2)
+	}
+	l.down("c")
+	l.churn()
+	l.limitMemory(smallMemory)
+	l.await("the seat is vacated", func() bool {
+		l.Run(passTime)
+		for _, e := range delayed {
+			l.Deliver(e)
+		}
+		delayed = nil
+		return l.vacated() == "c"
+	})
 }
 
 // b has no room for a value, so its Settle of that key cannot end while c is down.
@@ -175,6 +282,8 @@ func TestBlockedSettleDelaysNoOtherKey(t *testing.T) {
 	l.Run(2 * paxos.DefaultTiming.Replace)
 	require.True(t, b.proposer.IsSettling("skipped"))
 
-	get := l.Begin(b, paxos.Request{Kind: paxos.Get, Key: "other"})
-	l.await("the get ends", func() bool { return l.Results[get].Kind == paxos.Found })
+	for _, kind := range []paxos.Kind{paxos.Get, paxos.Settle} {
+		op := l.Begin(b, paxos.Request{Kind: kind, Key: "other", Rev: paxos.Rev{Counter: 1 << 60}})
+		l.await("the request ends", func() bool { return l.Results[op].Kind != 0 })
+	}
 }

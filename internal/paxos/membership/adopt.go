@@ -83,7 +83,7 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	m.cfg = &cfg
 	m.next, m.merge, m.round, m.resize.proposed = paxos.ConfigAcceptor{}, nil, nil, 0
 	m.failedRounds, m.preempted, m.backoffUntil = 0, false, 0
-	m.vacancy.enterEpoch()
+	m.vacancy.replies, m.vacancy.confirmed, m.isRecoveryBarred = nil, nil, false
 	m.adoptMarks(newCluster, previous.Epoch)
 	m.adoptCapabilities(previous)
 	m.persist(out)

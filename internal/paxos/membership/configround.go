@@ -164,7 +164,7 @@ func (m *Member) onConfigPromise(now int64, env paxos.Envelope, p paxos.ConfigPr
 		return
 	}
 	r.promises.Yes(env.From, p)
-	if r.promises.Outcome() != paxos.Reached {
+	if r.promises.Outcome() != paxos.Reached || m.awaitsConnections(r) {
 		return
 	}
 	c := m.choose(now, r, out)
@@ -181,12 +181,8 @@ func (m *Member) onConfigPromise(now int64, env paxos.Envelope, p paxos.ConfigPr
 // Made Simple, P2c], or else the result of the wanted step, if the connections that the promises
 // report still justify it. It returns nil if there is neither.
 func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Config {
-	var last paxos.ConfigVote
-	disconnected := 0
+	last, disconnected := r.lastVote(), 0
 	r.promises.Each(func(_ paxos.NodeID, p *paxos.ConfigPromise) {
-		if p.Vote.Config != nil && last.Ballot.Less(p.Vote.Ballot) {
-			last = p.Vote
-		}
 		if !slices.Contains(p.Connected, r.step.old) {
 			disconnected++
 		}
@@ -194,14 +190,12 @@ func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Con
 	s := r.step
 	leaves := s.kind == stepDisconnected || s.kind == stepShrink && !s.old.IsZero()
 	switch {
-	case last.Config != nil && !m.mayCompleteVacancy(s, last.Config, out):
+	case last.Config != nil && !m.mayComplete(s, last.Config, out):
 		return nil
 	case last.Config != nil:
 		return m.resumeAccepted(now, s, last, r)
 	case s.kind == stepFinish, leaves && disconnected < m.cfg.Quorum(), s.kind.resizes() && m.resizeWouldIsolate(r, out):
 		return nil
-	case s.kind == stepDisconnected && s.old.IsPlaceholder() && r.countConnected(s.new) < m.cfg.Quorum():
-		return nil // the node could not merge, and tombstones would wait for it
 	case s.kind == stepGrowFromOne:
 		return m.chooseNewMembers(r, out)
 	}
@@ -209,14 +203,37 @@ func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Con
 	return &c
 }
 
-// countConnected counts the promises whose senders are connected to a node.
-func (r *configRound) countConnected(n paxos.NodeID) (count int) {
+// lastVote returns the highest-ballot vote among the promises, or the zero value.
+func (r *configRound) lastVote() (last paxos.ConfigVote) {
 	r.promises.Each(func(_ paxos.NodeID, p *paxos.ConfigPromise) {
-		if slices.Contains(p.Connected, n) {
-			count++
+		if p.Vote.Config != nil && last.Ballot.Less(p.Vote.Ballot) {
+			last = p.Vote
 		}
 	})
-	return count
+	return last
+}
+
+// mayComplete reports whether a step may complete next, a configuration that was accepted earlier.
+// A recovery may not if next removes a survivor, whose entries may have no other copy. The
+// survivors then re-bootstrap. A vacating may not if the voters would be no quorum of next, because
+// the cluster still serves requests without that step.
+func (m *Member) mayComplete(s step, next *paxos.Config, out *paxos.Output) bool {
+	switch {
+	case next.Cluster != m.cfg.Cluster:
+		return true
+	case s.kind == stepRecover:
+		m.isRecoveryBarred = slices.ContainsFunc(s.kept, func(n paxos.NodeID) bool { return !next.Has(n) })
+		return !m.isRecoveryBarred
+	case s.kind == stepVacate && !m.hasQuorumIn(next):
+		return false
+	}
+	return m.mayCompleteVacancy(next, out)
+}
+
+// hasQuorumIn reports whether the connected voters of this epoch are a quorum of another
+// configuration.
+func (m *Member) hasQuorumIn(c *paxos.Config) bool {
+	return len(slices.DeleteFunc(c.Members(), func(n paxos.NodeID) bool { return !m.votes(n) })) >= c.Quorum()
 }
 
 // resumeAccepted returns the configuration to propose when a promise reports the earlier vote last.

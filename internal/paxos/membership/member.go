@@ -70,6 +70,8 @@ type Member struct {
 	backoffUntil int64
 	// wantedSince is when the wanted step was first wanted, by its name.
 	wantedSince map[string]int64
+	// isRecoveryBarred is set if a recovery in this epoch would have to remove a survivor.
+	isRecoveryBarred bool
 	// lastHelloResend is when resendHellos last ran, and helloResends counts its runs.
 	lastHelloResend int64
 	helloResends    int

@@ -14,8 +14,8 @@ import (
 // they re-bootstrap as a new cluster.
 //
 // Survivors that store everything intersect every quorum, so their promises reveal a successor
-// configuration that may have been chosen. They complete it like any proposer, and decide in its
-// epoch whether a recovery is still needed.
+// configuration that may have been chosen. Unless it removes one of them, they complete it like any
+// proposer, and decide in its epoch whether a recovery is still needed.
 
 // hasState reports whether member n is connected and has the state of its seat: it has merged, or
 // it is a source of this epoch's reset and has its state from before.
@@ -80,7 +80,7 @@ func (m *Member) quorumLostPermanently(kept []paxos.NodeID) bool {
 	merges := voters >= m.cfg.MinIntersecting()
 	switch {
 	case m.cfg.Reset.IsOnline():
-		voters, merges = len(kept), m.coversChosen(kept)
+		voters, merges = len(kept), m.sufficeForMerge(kept)
 	case m.cfg.Reset.Epoch == m.cfg.Epoch:
 		merges = sources >= m.cfg.Reset.Need // only the sources count, whether they vote or not
 	}
@@ -110,17 +110,21 @@ func (m *Member) countMerged(kept []paxos.NodeID) (voters, sources int) {
 	return voters, sources
 }
 
-// coversChosen reports whether the survivors in kept store everything that was chosen. Entries of
-// this epoch were chosen by a quorum, so kept must intersect every quorum. Entries from before a
-// reset are stored by each member that has merged since; if no survivor has, as many sources are
-// needed as for a merge.
-//
-// No quorum of this epoch includes a placeholder. So fewer survivors suffice if one of them has the
-// entries of the earlier epochs.
+// coversChosen reports whether the survivors in kept store everything that was chosen. No quorum of
+// this epoch includes a placeholder. So fewer survivors suffice than for a merge, if one of them
+// has the entries of the earlier epochs.
 func (m *Member) coversChosen(kept []paxos.NodeID) bool {
 	if vacated := len(m.cfg.Vacated()); vacated > 0 && slices.ContainsFunc(kept, m.isCaughtUp) {
 		return len(kept) >= m.cfg.MinIntersecting()-vacated
 	}
+	return m.sufficeForMerge(kept)
+}
+
+// sufficeForMerge reports whether the survivors in kept are enough sources for a merge. Entries of
+// this epoch were chosen by a quorum, so kept must intersect every quorum. Entries from before a
+// reset are stored by each member that has merged since; if no survivor has, enough sources of that
+// reset are needed.
+func (m *Member) sufficeForMerge(kept []paxos.NodeID) bool {
 	voters, sources := m.countMerged(kept)
 	coversReset := voters > 0 || sources >= m.cfg.Reset.Need
 	if m.cfg.Reset.IsOnline() { // a member may have filled a vacant seat before any other has merged
@@ -132,7 +136,7 @@ func (m *Member) coversChosen(kept []paxos.NodeID) bool {
 
 // canRecover reports whether the survivors in kept can form the next epoch.
 func (m *Member) canRecover(kept []paxos.NodeID) bool {
-	return m.coversChosen(kept) && !m.vacancy.barsRecovery
+	return m.coversChosen(kept) && !m.isRecoveryBarred
 }
 
 // recoverySources returns how many survivors every member has to merge in a recovery: enough to

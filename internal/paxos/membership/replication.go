@@ -34,8 +34,8 @@ type replication struct {
 	isCurrent bool
 	// currentAsOf is the start of the last complete pass.
 	currentAsOf int64
-	// without and currentWithout are the confirmed failures at the start of the running pass, and of
-	// the last complete one.
+	// without and currentWithout are the confirmed failures at the start of the running pass, and
+	// of the last complete one.
 	without, currentWithout []paxos.NodeID
 	// caughtUp and hasData are those of paxos.Holdings.
 	caughtUp paxos.Epoch

@@ -36,6 +36,7 @@ const (
 	stepDisconnected // old is disconnected, and the spare new replaces it
 	stepHandover     // old is this node, which is leaving, and the spare new replaces it
 	stepVacate       // old has failed, and its placeholder replaces it
+	stepRefill       // old is a placeholder, and the spare new replaces it
 	stepGrow
 	stepGrowFromOne // others are the spares that may get the new seats
 	stepShrink
@@ -57,8 +58,8 @@ func (m *Member) want() (step, bool) {
 		return m.wantBootstrap()
 	}
 	for _, f := range []func() (step, bool){m.wantRecovery, m.wantRestarted, m.wantShrink, m.wantAdd,
-		m.wantHandover, m.wantSuccession, m.wantDisconnected, m.wantVacancy, m.wantGrow, m.wantGrowFromOne,
-		m.wantFinish, m.wantFinishVacancy} {
+		m.wantHandover, m.wantSuccession, m.wantDisconnected, m.wantVacancy, m.wantRefill, m.wantGrow,
+		m.wantGrowFromOne, m.wantFinish, m.wantFinishVacancy} {
 		if s, ok := f(); ok {
 			return s, true
 		}
@@ -119,18 +120,14 @@ func (m *Member) wantAdd() (step, bool) {
 }
 
 // wantDisconnected returns a step that replaces a disconnected member by a spare, after
-// Timing.Replace. A node returns to its own vacated seat at once.
+// Timing.Replace.
 func (m *Member) wantDisconnected() (step, bool) {
 	for _, s := range m.cfg.Seats {
-		if m.present(s.Node) {
+		if m.present(s.Node) || s.Node.IsPlaceholder() {
 			continue
 		}
 		if n, ok := m.replacementFor(s.Node); ok && m.mayRemove(s.Node) {
-			replacement := step{name: "disconnected " + s.Node.String(), kind: stepDisconnected, old: s.Node, new: n}
-			if s.Node != n.Placeholder() {
-				replacement.delay = m.timing.Replace
-			}
-			return replacement, true
+			return step{name: "disconnected " + s.Node.String(), kind: stepDisconnected, old: s.Node, new: n, delay: m.timing.Replace}, true
 		}
 	}
 	return step{}, false

@@ -22,14 +22,11 @@ type vacancy struct {
 	replies map[paxos.NodeID]dispensable
 	// requestedUntil is how long the last VacancyRequest keeps this member polling the others.
 	requestedUntil int64
-	// confirmedUntil has how long the last VacancyRequest that confirmed a failure stays valid.
-	confirmedUntil map[paxos.NodeID]int64
-	// barsRecovery is set if a recovery in this epoch would have to vacate the seat of a survivor.
-	barsRecovery bool
+	// confirmed are the failures that the last VacancyRequest has confirmed. They count until
+	// confirmedUntil, so that a late request does not void a long pass.
+	confirmed      []paxos.NodeID
+	confirmedUntil int64
 }
-
-// enterEpoch discards what applies to one epoch only.
-func (v *vacancy) enterEpoch() { v.replies, v.confirmedUntil, v.barsRecovery = nil, nil, false }
 
 // dispensable is a paxos.Dispensable, and the time of the Tick before it arrived.
 type dispensable struct {
@@ -79,11 +76,23 @@ func (m *Member) stillFailed(ns []paxos.NodeID) []paxos.NodeID {
 	return slices.DeleteFunc(ns, func(n paxos.NodeID) bool { return !m.hasFailed(n) })
 }
 
-// stillConfirmed is stillFailed, but also removes the members whose failure no recent request has
+// stillConfirmed is stillFailed, but also removes the members whose failure is no longer
 // confirmed. Another member may have been connected to them meanwhile.
 func (m *Member) stillConfirmed(ns []paxos.NodeID) []paxos.NodeID {
-	return slices.DeleteFunc(m.stillFailed(ns), func(n paxos.NodeID) bool { return m.vacancy.now >= m.vacancy.confirmedUntil[n] })
+	v := &m.vacancy
+	isUnconfirmed := func(n paxos.NodeID) bool { return v.now >= v.confirmedUntil || !slices.Contains(v.confirmed, n) }
+	return slices.DeleteFunc(m.stillFailed(ns), isUnconfirmed)
 }
+
+// voidUnconfirmed updates the failures that the running pass and the last complete one cover.
+func (m *Member) voidUnconfirmed() {
+	r := &m.replication
+	r.without, r.currentWithout = m.stillConfirmed(r.without), m.stillConfirmed(r.currentWithout)
+}
+
+// confirmationTime is how long a report or a confirmation of a failure counts without a newer one.
+// A member that is silent for that long has failed itself.
+func (m *Member) confirmationTime() int64 { return maxFastHellos * m.timing.HelloInterval }
 
 // confirmedFailures returns the members that have failed for this node and for a quorum.
 func (m *Member) confirmedFailures() []paxos.NodeID { return m.stillConfirmed(m.cfg.Acceptors()) }
@@ -98,17 +107,21 @@ func (m *Member) tickVacancy(now int64, out *paxos.Output) {
 		}
 		since, known := before[n]
 		if !known {
-			since = now
+			since, v.replies = now, nil // they may be about an earlier failure
 		}
 		v.failedSince[n] = since
 		if m.merge == nil && r.pass != nil && r.pass.Reads(n.Name) { // it would wait for many timeouts
 			r.restart()
 		}
 	}
-	r.without, r.currentWithout = m.stillConfirmed(r.without), m.stillConfirmed(r.currentWithout)
-	if len(m.obstructing()) == 0 {
-		return
+	m.voidUnconfirmed()
+	if len(m.obstructing()) > 0 {
+		m.sendVacancyRequests(out)
 	}
+}
+
+// sendVacancyRequests sends a VacancyRequest to each member that would reply.
+func (m *Member) sendVacancyRequests(out *paxos.Output) {
 	confirmed := slices.DeleteFunc(m.failedMembers(), func(n paxos.NodeID) bool { return !m.hasFailedForQuorum(n) })
 	for _, n := range m.cfg.Acceptors() {
 		if m.canPrepareVacancy(n) {
@@ -146,23 +159,19 @@ func (m *Member) canPrepareVacancy(n paxos.NodeID) bool {
 func (m *Member) onVacancyRequest(from paxos.NodeID, q paxos.VacancyRequest, out *paxos.Output) {
 	v, r := &m.vacancy, &m.replication
 	v.requestedUntil = v.now + 2*m.timing.HelloInterval
-	for _, n := range q.Confirmed {
-		if !m.cfg.Has(n) {
-			continue
-		}
-		if v.confirmedUntil == nil {
-			v.confirmedUntil = make(map[paxos.NodeID]int64)
-		}
-		v.confirmedUntil[n] = v.requestedUntil
-	}
-	if !m.Voting() || !r.isCurrent {
+	v.confirmed, v.confirmedUntil = slices.Clone(q.Confirmed), v.now+m.confirmationTime()
+	m.voidUnconfirmed()
+	if !m.Voting() {
 		return
 	}
-	covered := m.stillConfirmed(slices.Clone(r.currentWithout))
-	if len(covered) < len(m.confirmedFailures()) {
-		r.dueAt = 0
+	reply := paxos.Dispensable{Failed: m.failedMembers(), IsCurrent: r.isCurrent}
+	if r.isCurrent {
+		reply.Members = slices.Clone(r.currentWithout)
+		if len(reply.Members) < len(m.confirmedFailures()) {
+			r.dueAt = 0
+		}
 	}
-	m.send(from, paxos.Dispensable{Failed: m.failedMembers(), Members: covered}, out)
+	m.send(from, reply, out)
 }
 
 func (m *Member) onDispensable(from paxos.NodeID, d paxos.Dispensable) {
@@ -173,31 +182,30 @@ func (m *Member) onDispensable(from paxos.NodeID, d paxos.Dispensable) {
 	v.replies[from] = dispensable{Dispensable: d, at: v.now}
 }
 
-// recentReply returns the last reply of a connected member. An older one does not count, because
-// its sender may have voted together with a failed member since.
-func (m *Member) recentReply(n paxos.NodeID) (_ paxos.Dispensable, exists bool) {
-	reply, exists := m.vacancy.replies[n]
-	if !exists || !m.present(n) || m.vacancy.now-reply.at > 2*m.timing.Round {
-		return paxos.Dispensable{}, false
+// replyWithin returns the last reply of a connected member, or the zero value if that is older than
+// some milliseconds.
+func (m *Member) replyWithin(n paxos.NodeID, maxAge int64) paxos.Dispensable {
+	if reply := m.vacancy.replies[n]; m.present(n) && m.vacancy.now-reply.at <= maxAge {
+		return reply.Dispensable
 	}
-	return reply.Dispensable, true
+	return paxos.Dispensable{}
 }
 
-// hasFailedForQuorum reports whether a quorum has recently replied that a member has failed.
+// recentReply returns a reply on which a step may rely. The sender of an older one may have voted
+// together with a failed member since.
+func (m *Member) recentReply(n paxos.NodeID) paxos.Dispensable {
+	return m.replyWithin(n, 2*m.timing.Round)
+}
+
+// hasFailedForQuorum reports whether a quorum has replied that a member has failed.
 func (m *Member) hasFailedForQuorum(failed paxos.NodeID) bool {
-	return m.isQuorum(func(n paxos.NodeID) bool {
-		reply, _ := m.recentReply(n)
-		return slices.Contains(reply.Failed, failed)
-	})
+	return m.isQuorum(func(n paxos.NodeID) bool { return slices.Contains(m.replyWithin(n, m.confirmationTime()).Failed, failed) })
 }
 
 // isDispensable reports whether a quorum has recently replied that it has the entries of a failed
 // member. One lost disk then loses none of them.
 func (m *Member) isDispensable(failed paxos.NodeID) bool {
-	return m.isQuorum(func(n paxos.NodeID) bool {
-		reply, _ := m.recentReply(n)
-		return slices.Contains(reply.Members, failed)
-	})
+	return m.isQuorum(func(n paxos.NodeID) bool { return slices.Contains(m.recentReply(n).Members, failed) })
 }
 
 // wantVacancy returns a step that vacates the seat of an obstructing member.
@@ -222,6 +230,35 @@ func (m *Member) mayReturn(n paxos.NodeID) bool {
 	return !isVacated || n == m.self || !m.isSilent(n) && m.peers[n.Name].hello.Config.Epoch >= seat.Since
 }
 
+// wantRefill returns a step that gives a vacated seat to its own node at once, or else to a spare
+// after Timing.Replace.
+func (m *Member) wantRefill() (step, bool) {
+	for _, placeholder := range m.cfg.Vacated() {
+		if n, runs := m.runningAs(placeholder.Name); runs && slices.Contains(m.seatCandidates(), n) && !m.awaitsRole(n) {
+			return step{name: "return " + n.String(), kind: stepRefill, old: placeholder, new: n}, true
+		}
+	}
+	for _, placeholder := range m.cfg.Vacated() {
+		if n, ok := m.replacementFor(placeholder); ok {
+			return step{name: "refill " + placeholder.Name, kind: stepRefill, old: placeholder, new: n, delay: m.timing.Replace}, true
+		}
+	}
+	return step{}, false
+}
+
+// awaitsConnections reports whether a round that fills a vacated seat needs more promises, or has
+// to time out. The node must be connected to a quorum. Otherwise it could not merge, and tombstones
+// would wait for it.
+func (m *Member) awaitsConnections(r *configRound) bool {
+	connected := 0
+	r.promises.Each(func(_ paxos.NodeID, p *paxos.ConfigPromise) {
+		if slices.Contains(p.Connected, r.step.new) {
+			connected++
+		}
+	})
+	return r.step.kind == stepRefill && connected < m.cfg.Quorum() && r.lastVote().Config == nil
+}
+
 // wantFinishVacancy returns a step that completes the vacating of a seat that this node has
 // accepted but has not seen chosen. Otherwise an unrelated change would complete it much later,
 // when the remaining members may lack entries, or may not be a quorum.
@@ -237,27 +274,20 @@ func (m *Member) wantFinishVacancy() (step, bool) {
 // mayCompleteVacancy reports whether a step may complete next, a configuration that was accepted
 // earlier. If next vacates a seat, its member may have returned and voted since. The remaining
 // members must therefore be a quorum, and must have caught up again, which this function requests.
-//
-// A recovery has no quorum for that. If next vacates the seat of a survivor, whose entries may have
-// no other copy, the survivors re-bootstrap instead.
-func (m *Member) mayCompleteVacancy(s step, next *paxos.Config, out *paxos.Output) bool {
-	if next.Cluster != m.cfg.Cluster || len(nonMembers(next.Vacated(), m.cfg)) == 0 {
+func (m *Member) mayCompleteVacancy(next *paxos.Config, out *paxos.Output) bool {
+	if len(nonMembers(next.Vacated(), m.cfg)) == 0 {
 		return true
 	}
-	if s.kind == stepRecover {
-		m.vacancy.barsRecovery = slices.ContainsFunc(s.kept, func(n paxos.NodeID) bool { return next.Has(n.Placeholder()) })
-		return !m.vacancy.barsRecovery
-	}
 	remaining, areCurrent := 0, true
+	_, lacksRepairs := m.repairSupport()
 	for _, n := range next.Acceptors() {
-		if !m.hasFailed(n) || m.hasRestarted(n) {
+		if running, runs := m.runningAs(n.Name); !m.hasFailed(n) || runs && running != n {
 			remaining++
 		}
-		if m.repairs() && m.canPrepareVacancy(n) {
-			_, replied := m.recentReply(n)
-			areCurrent = areCurrent && replied
-			m.send(n, paxos.VacancyRequest{}, out)
+		if !lacksRepairs && m.votes(n) && !m.isSilent(n) && m.Supports(n.Name, paxos.CapVacate) != paxos.Unsupported {
+			areCurrent = areCurrent && m.recentReply(n).IsCurrent
 		}
 	}
+	m.sendVacancyRequests(out)
 	return remaining >= next.Quorum() && areCurrent
 }

@@ -14,8 +14,8 @@ import (
 // To the protocol, such an operation has lost the replies. A share ends with the pending request,
 // so no operation has one while it waits for another operation.
 //
-// A Settle has no deadline, and cannot end while a member that it needs has no room for the value.
-// So the Settles have a second budget of the same size.
+// A Settle in the background has no deadline, and cannot end while a member that it needs has no
+// room for the value. So those have a second budget of the same size.
 
 // smallValueFactor is the multiple of paxos.Timing.InlineBytes up to which a value needs no share.
 // Admission counts about that much for every request.
@@ -32,7 +32,7 @@ func (v *valueBudgets) setLimit(bytes int) { v.settles.limit, v.others.limit = b
 
 // of returns the budget of an operation.
 func (v *valueBudgets) of(o *op) *valueBudget {
-	if o.req.Kind == paxos.Settle {
+	if o.req.Kind == paxos.Settle && o.id >= backgroundOp {
 		return &v.settles
 	}
 	return &v.others
