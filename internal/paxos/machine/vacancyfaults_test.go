@@ -79,6 +79,16 @@ func TestNodeReturnsToItsSeatBeforeSpareTakesIt(t *testing.T) {
 	require.Equal(t, "abe", l.voters())
 }
 
+func TestSpareTakesSeatOfNodeThatCannotReturn(t *testing.T) {
+	for _, unreachable := range []string{"a", "b"} {
+		l := newVacancyLab(t, "abc")
+		l.vacate("c")
+		l.up("cd")
+		l.cut("c", unreachable)
+		l.await("d votes", func() bool { return l.voters() == "abd" })
+	}
+}
+
 func TestNodeThatCannotReturnDelaysNoOtherVacating(t *testing.T) {
 	l := newVacancyLab(t, "abcde")
 	l.vacate("e")
@@ -237,6 +247,20 @@ func TestVacatingCompletesNoStepThatEndsQuorum(t *testing.T) {
 	l.churn()
 	l.Run(3 * paxos.DefaultTiming.Replace)
 	require.Equal(t, "ac", l.voters())
+}
+
+// The mark of c proves a few capabilities, and does not show that c lacks the others.
+func TestSeatIsVacatedWithoutSavedCapabilities(t *testing.T) {
+	l := newVacancyLab(t, "abc")
+	l.create("kept")
+	l.down("abc")
+	a := l.dirs["a"]
+	a.capabilities = nil
+	l.dirs["a"] = a
+	l.up("ab")
+	l.Run(checkTime)
+	l.limitMemory(smallMemory)
+	l.requireCollections()
 }
 
 // The passes of b take 6 s, and no request reaches it for half of that time.

@@ -202,7 +202,7 @@ func (m *Member) repairSupport() (current, older bool) {
 		}
 		names, known := m.LastCapabilities(s.Node.Name)
 		has := slices.Contains(names, paxos.CapRepair)
-		current, older = current || has, older || known && !has
+		current, older = current || has, older || known && !has && Decides(names, paxos.CapRepair)
 	}
 	return current, older
 }

@@ -223,42 +223,6 @@ func (m *Member) wantVacancy() (step, bool) {
 	return step{}, false
 }
 
-// mayReturn reports whether a candidate could merge in its own vacated seat, if it has one. A node
-// whose disk is still full or hangs has not announced the epoch in which it lost that seat.
-func (m *Member) mayReturn(n paxos.NodeID) bool {
-	seat, isVacated := m.cfg.Seat(n.Placeholder())
-	return !isVacated || n == m.self || !m.isSilent(n) && m.peers[n.Name].hello.Config.Epoch >= seat.Since
-}
-
-// wantRefill returns a step that gives a vacated seat to its own node at once, or else to a spare
-// after Timing.Replace.
-func (m *Member) wantRefill() (step, bool) {
-	for _, placeholder := range m.cfg.Vacated() {
-		if n, runs := m.runningAs(placeholder.Name); runs && slices.Contains(m.seatCandidates(), n) && !m.awaitsRole(n) {
-			return step{name: "return " + n.String(), kind: stepRefill, old: placeholder, new: n}, true
-		}
-	}
-	for _, placeholder := range m.cfg.Vacated() {
-		if n, ok := m.replacementFor(placeholder); ok {
-			return step{name: "refill " + placeholder.Name, kind: stepRefill, old: placeholder, new: n, delay: m.timing.Replace}, true
-		}
-	}
-	return step{}, false
-}
-
-// awaitsConnections reports whether a round that fills a vacated seat needs more promises, or has
-// to time out. The node must be connected to a quorum. Otherwise it could not merge, and tombstones
-// would wait for it.
-func (m *Member) awaitsConnections(r *configRound) bool {
-	connected := 0
-	r.promises.Each(func(_ paxos.NodeID, p *paxos.ConfigPromise) {
-		if slices.Contains(p.Connected, r.step.new) {
-			connected++
-		}
-	})
-	return r.step.kind == stepRefill && connected < m.cfg.Quorum() && r.lastVote().Config == nil
-}
-
 // wantFinishVacancy returns a step that completes the vacating of a seat that this node has
 // accepted but has not seen chosen. Otherwise an unrelated change would complete it much later,
 // when the remaining members may lack entries, or may not be a quorum.
