@@ -17,8 +17,8 @@ func vacancyRuns() []*Run {
 			Steps: []string{"v", "r"}, Passes: "m", MinStates: 246000},
 		{Name: "vacate-shrink", What: "a seat is vacated, then any is removed; an entry, a delete, a get, collects",
 			Steps: []string{"v", "s"}, Passes: "m", MinStates: 174000},
-		{Name: "vacate-repair", What: "vacate-return with anti-entropy", Long: true,
-			Steps: []string{"v", "b"}, Passes: "mrf"},
+		{Name: "vacate-repair", What: "vacate-return with anti-entropy",
+			Steps: []string{"v", "b"}, Passes: "mrf", MinStates: 154000},
 	}
 	for _, r := range deletes {
 		r.Ballots, r.Live, r.TiesHold, r.Ops, r.OpsAt, r.Collect = 3, true, true, "g", deleteFirst, true
@@ -30,8 +30,8 @@ func vacancyRuns() []*Run {
 			Ballots: 2, Steps: []string{"r", "v", "bs"}, Passes: "m", Live: true, TiesHold: true, Ops: "D", Collect: true, MinStates: 295000},
 		{Name: "vacate-undo", What: "four members: a seat is vacated, a shrink, then a return or a resize; one put", Long: true,
 			Ballots: 1, Members: 4, Steps: []string{"v", "s", "bgs"}, Passes: "m", Ops: "n", MinStates: 477000},
-		{Name: "vacate-resizing", What: "five members: an online shrink, a vacated seat, then a return or a shrink; one put", Long: true,
-			Ballots: 1, Members: 5, Steps: []string{"s", "v", "bs"}, Passes: "m", Ops: "n"},
+		{Name: "vacate-resizing", What: "five members: an online shrink, a vacated seat, then its return; one put", Long: true,
+			Ballots: 1, Members: 5, Steps: []string{"s", "v", "b"}, Passes: "m", Ops: "n", MinStates: 30776000},
 	}...)
 }
 

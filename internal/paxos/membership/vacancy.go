@@ -199,7 +199,9 @@ func (m *Member) recentReply(n paxos.NodeID) paxos.Dispensable {
 
 // hasFailedForQuorum reports whether a quorum has replied that a member has failed.
 func (m *Member) hasFailedForQuorum(failed paxos.NodeID) bool {
-	return m.isQuorum(func(n paxos.NodeID) bool { return slices.Contains(m.replyWithin(n, m.confirmationTime()).Failed, failed) })
+	return m.isQuorum(func(n paxos.NodeID) bool {
+		return slices.Contains(m.replyWithin(n, m.confirmationTime()).Failed, failed)
+	})
 }
 
 // isDispensable reports whether a quorum has recently replied that it has the entries of a failed
