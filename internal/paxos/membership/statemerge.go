@@ -257,8 +257,8 @@ func (m *Member) endMerge(out *paxos.Output) bool {
 func (m *Member) completeMerge(out *paxos.Output) {
 	m.done, m.inherited, m.replication.hasData = m.cfg.MergeEpoch(m.self), false, true
 	m.reserved = max(m.reserved, m.acceptor.Reservation())
-	m.merge = nil
 	m.Meter().RenewUpkeepRoom()
+	m.merge = nil
 	m.persist(out)
 	m.sendHello(m.names, out)
 }
