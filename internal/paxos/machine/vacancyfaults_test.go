@@ -193,7 +193,7 @@ func TestPassBeforeVacatingFollowsTheFailureOnEveryMember(t *testing.T) {
 		_, isPass := e.Body.(paxos.SummaryRequest)
 		return isPass && e.Epoch == 2
 	}
-	l.limitMemory(smallMemory)
+	l.limitMemory(smallMemory / 3) // the vacating then precedes the next periodic pass
 	l.await("the seat is vacated", func() bool { return l.vacated() == "c" })
 	require.True(t, b.Acceptor.Entry("missed").Live(), "the entry has one copy")
 }
