@@ -29,7 +29,7 @@ const (
 	ClassOverwrite
 	// ClassUpkeep is a lock, a session or a name.
 	ClassUpkeep
-	// ClassRecovery keeps existing data usable, so that it can be read, handled and deleted: a
+	// ClassRecovery keeps existing data usable, so that it can be read, handled and deleted: its
 	// renewal, or a write that starts an entity.
 	ClassRecovery
 	// ClassRestore is a put of a key from a backup.

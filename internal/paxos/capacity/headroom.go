@@ -90,6 +90,8 @@ func (h *Headroom) DemandOf(c Change, class paxos.Class) Demand {
 	switch {
 	case d.Bytes == 0, class == paxos.ClassRelease:
 		d.Class = paxos.ClassRelease
+	case class == paxos.ClassUpkeep && c.isRenewal(): // even a short refusal could end its locks
+		d.Class = paxos.ClassRelease
 	case c.isRenewal():
 		d.Class = paxos.ClassRecovery
 	case class == paxos.ClassData, h[class] < h[paxos.ClassOverwrite]:

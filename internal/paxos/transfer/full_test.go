@@ -404,6 +404,10 @@ func TestEachClassEndsAtItsPositionInTheMargin(t *testing.T) {
 
 	refused = c.swapUntilFull(refused, paxos.ClassRecovery)
 	require.InDelta(t, 6, c.eighthsOfMargin(), 0.2, "the end of recovery")
+	renewal.Rev = c.Nodes["a"].Acceptor.Entry(renewal.Key).Rev
+	require.Equal(t, paxos.Full, c.write("b", renewal).Kind)
+	renewal.Class = paxos.ClassUpkeep
+	require.True(t, c.write("b", renewal).Mine, "a session was not renewed")
 	require.True(t, c.write("b", c.swapOf(refused, paxos.ClassRelease)).Mine)
 	require.True(t, c.write("b", c.swapOf(refused, paxos.ClassRelease)).Mine)
 	require.True(t, c.write("b", c.swapOf(refused, paxos.ClassData)).Mine, "an overwrite that adds nothing was refused")
