@@ -159,9 +159,15 @@ func (m *mixer) prepare() *probes {
 	return &p
 }
 
+// runMix ends early if held locks have taken all their room. A Go lock then waits for room, so each
+// further batch would take its whole timeout.
 func (m *mixer) runMix() {
 	for range m.mixedWrites / mix.BatchSize {
+		began := time.Now()
 		m.offer(m.drawBatch(mix.BatchSize)...)
+		if time.Since(began) >= cluster.DefaultTimeout {
+			return
+		}
 	}
 }
 
