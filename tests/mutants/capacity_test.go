@@ -10,7 +10,7 @@ var fullNodes = []fault{
 		own("TestRetryIsNeverRefused"), "a retry was refused"},
 	{"a fast path that ignores the room",
 		one("fast.go", "p.admit(o, v.cur.Entry) != capacity.Admit", "p.admit(o, v.cur.Entry) == capacity.Delay"),
-		own("TestFullClusterRefusesOnlyGrowth"), "a swap has grown the data"},
+		own("TestSwapBeyondTheRoomIsRefused"), "a swap has grown the data"},
 	{"writes in flight that do not count",
 		one("headroom.go", "case inFlight > room/inFlightDivisor:", "case inFlight < 0:"),
 		own("TestConcurrentLargeWritesStayWithinTheMargin"), "the stored bytes"},

@@ -78,6 +78,15 @@ func TestFullClusterRefusesOnlyGrowth(t *testing.T) {
 	require.True(t, c.run("spare", putOf(1000, 1)).Mine)
 }
 
+// While there is some room, a swap takes the fast path.
+func TestSwapBeyondTheRoomIsRefused(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	c.limit(capacity.Limits{Quota: oneMB}, "a", "b", "c")
+	swap := putOf(0, oneMB+3*oneMB/64) // the members would store it
+	swap.Kind, swap.Rev = paxos.Swap, c.run("a", putOf(0, 1)).Entry.Rev
+	require.Equal(t, paxos.Full, c.run("a", swap).Kind, "a swap has grown the data")
+}
+
 func TestRetryIsNeverRefused(t *testing.T) {
 	c := newFullCluster(t)
 	retry := putOf(1000, 1)
