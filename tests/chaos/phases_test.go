@@ -204,7 +204,15 @@ func (p *phase) remove(h *host) (comeBack func()) {
 func (p *phase) stayFull() {
 	c := p.client
 	counters := p.drawBallast(mix.BatchSize)
-	c.Require("the overwritten keys are put", counters...)
+	nodes := c.Nodes
+	for _, n := range slices.Concat(nodes, nodes) { // a node's first overwrites of a key need room
+		c.Nodes = []*cluster.Node{n}
+		for i := range counters {
+			counters[i].Value = c.Text(longValueBytes)
+		}
+		c.Require("the overwritten keys are put", counters...)
+	}
+	c.Nodes = nodes
 	ballast := p.topUp(nil)
 	for p.turnovers() < minTurnovers {
 		p.offer(p.drawHeld()...)
