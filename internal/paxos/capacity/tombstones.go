@@ -33,9 +33,12 @@ func (m *Meter) IsBurdenedByTombstones() bool {
 	return m.usage.Tombstones.Count > maxTombstones || m.tombstonesExceed(burdenDivisor)
 }
 
-// TombstonesThreatenRoom reports whether tombstones take half of the room, so that writes may soon
-// be refused.
-func (m *Meter) TombstonesThreatenRoom() bool { return m.tombstonesExceed(threatDivisor) }
+// TombstonesThreatenRoom reports whether tombstones may soon cause refusals: they take half of the
+// room, or they are a burden on a node that is close to the end of overwrites.
+func (m *Meter) TombstonesThreatenRoom() bool {
+	hasRoom := m.fits(0, func(_ paxos.Resource, g *paxos.Gauge) int64 { return ampleUpkeepAt.of(g) })
+	return m.tombstonesExceed(threatDivisor) || !hasRoom && m.tombstonesExceed(burdenDivisor)
+}
 
 // tombstonesExceed reports whether tombstones exceed a share of the room that the disk or the
 // memory would have without them. Near the limit and beyond it, that room is the margin. They use

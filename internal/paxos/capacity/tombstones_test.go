@@ -45,3 +45,17 @@ func TestTombstonesBurdenANodeFromAnEighthOfItsRoom(t *testing.T) {
 		})
 	}
 }
+
+func TestTombstonesAreAThreatBeforeFullNodeRefusesOverwrites(t *testing.T) {
+	const disk = 64 * mb
+	for eighths := range int64(4) {
+		var meter capacity.Meter
+		usage := capacity.Usage{Footprint: disk - disk/8 + eighths*(disk/64-1000)}
+		for !meter.TombstonesThreatenRoom() {
+			meter.SetLimits(capacity.Limits{Disk: disk, DiskUsed: usage.Footprint, Durable: usage.Footprint})
+			require.Equal(t, allButData, admitted(&meter), "from %d eighths of the margin", eighths)
+			usage.Replace("lock", nil, &paxos.Entry{Tombstone: true})
+			meter.SetUsage(&usage)
+		}
+	}
+}
