@@ -249,6 +249,58 @@ func TestVacatingCompletesNoStepThatEndsQuorum(t *testing.T) {
 	require.Equal(t, "ac", l.voters())
 }
 
+// Only a has accepted the replacement of d by f. Then d returns, and c and f stay down.
+func TestReturnCompletesNoStepThatEndsQuorum(t *testing.T) {
+	l := newVacancyLab(t, "abcde")
+	l.capabilities["f"] = paxos.Supported()
+	l.vacate("e")
+	l.drop = func(e paxos.Envelope) bool {
+		_, isAccept := e.Body.(paxos.ConfigAccept)
+		return isAccept && e.To.Name != "a"
+	}
+	l.down("d")
+	l.up("f")
+	l.await("a has accepted", func() bool { return l.Nodes["a"].Member.State().Next.Vote.Config != nil })
+	l.down("cf")
+	l.up("d")
+	l.drop = nil
+	l.Run(3 * checkTime)
+
+	l.up("e")
+	l.Run(5 * paxos.DefaultTiming.Replace)
+	require.Equal(t, "abd", l.voters())
+}
+
+// d is still connected to e, so its requests confirm nothing. Each pass takes checkTime.
+func TestOtherSenderWithdrawsNoConfirmation(t *testing.T) {
+	l := newVacancyLab(t, "abcde")
+	l.cut("e", "abc")
+	var delayed []paxos.Envelope
+	l.drop = func(e paxos.Envelope) bool {
+		key, _ := paxos.KeyOf(e.Body)
+		_, isSummary := e.Body.(paxos.Summary)
+		if isSummary {
+			delayed = append(delayed, e)
+		}
+		return isSummary || len(key) > keyBytes && e.To.Name == "e"
+	}
+	l.churn()
+	l.cut("d", "a")
+	l.Run(2 * paxos.DefaultTiming.Replace)
+	for _, n := range []*labNode{l.Nodes["b"], l.Nodes["d"]} {
+		l.Input(n, func(out *paxos.Output) { n.SetLimits(l.Now, capacity.Limits{Memory: smallMemory}, out) })
+	}
+	l.await("the seat is vacated", func() bool {
+		l.Run(checkTime)
+		due := delayed
+		delayed = nil
+		for _, e := range due {
+			l.Deliver(e)
+		}
+		return l.vacated() == "e"
+	})
+}
+
 // The mark of c proves a few capabilities, and does not show that c lacks the others.
 func TestSeatIsVacatedWithoutSavedCapabilities(t *testing.T) {
 	l := newVacancyLab(t, "abc")

@@ -215,8 +215,8 @@ func (r *configRound) lastVote() (last paxos.ConfigVote) {
 
 // mayComplete reports whether a step may complete next, a configuration that was accepted earlier.
 // A recovery may not if next removes a survivor, whose entries may have no other copy. The
-// survivors then re-bootstrap. A vacating may not if the voters would be no quorum of next, because
-// the cluster still serves requests without that step.
+// survivors then re-bootstrap. The vacating or filling of a seat may not if the voters would be no
+// quorum of next, because the cluster still serves requests without that step.
 func (m *Member) mayComplete(s step, next *paxos.Config, out *paxos.Output) bool {
 	switch {
 	case next.Cluster != m.cfg.Cluster:
@@ -224,7 +224,7 @@ func (m *Member) mayComplete(s step, next *paxos.Config, out *paxos.Output) bool
 	case s.kind == stepRecover:
 		m.isRecoveryBarred = slices.ContainsFunc(s.kept, func(n paxos.NodeID) bool { return !next.Has(n) })
 		return !m.isRecoveryBarred
-	case s.kind == stepVacate && !m.hasQuorumIn(next):
+	case (s.kind == stepVacate || s.kind == stepRefill) && !m.hasQuorumIn(next):
 		return false
 	}
 	return m.mayCompleteVacancy(next, out)

@@ -26,6 +26,9 @@ type vacancy struct {
 	// confirmedUntil, so that a late request does not void a long pass.
 	confirmed      []paxos.NodeID
 	confirmedUntil int64
+	// confirmer is its sender. Only that node can withdraw a confirmation, because another one may
+	// be connected to the failed member, or to too few of the others.
+	confirmer paxos.NodeID
 }
 
 // dispensable is a paxos.Dispensable, and the time of the Tick before it arrived.
@@ -159,7 +162,9 @@ func (m *Member) canPrepareVacancy(n paxos.NodeID) bool {
 func (m *Member) onVacancyRequest(from paxos.NodeID, q paxos.VacancyRequest, out *paxos.Output) {
 	v, r := &m.vacancy, &m.replication
 	v.requestedUntil = v.now + 2*m.timing.HelloInterval
-	v.confirmed, v.confirmedUntil = slices.Clone(q.Confirmed), v.now+m.confirmationTime()
+	if from == v.confirmer || len(q.Confirmed) >= len(m.confirmedFailures()) {
+		v.confirmer, v.confirmed, v.confirmedUntil = from, slices.Clone(q.Confirmed), v.now+m.confirmationTime()
+	}
 	m.voidUnconfirmed()
 	if !m.Voting() {
 		return
