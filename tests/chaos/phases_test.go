@@ -45,6 +45,9 @@ const (
 	// longBatches is the number of batches of long values in a round. The round's other writes take
 	// several times as long as one batch.
 	longBatches = 3
+	// concurrentOverwrites bounds the long values in flight in a full cluster. The short writes of
+	// other clients wait behind them, and behind the cleaning of their small segments.
+	concurrentOverwrites = 8
 )
 
 // heldKinds are the writes that a full cluster accepts too.
@@ -220,7 +223,9 @@ func (p *phase) stayFull() {
 			for i := range counters {
 				counters[i].Value = c.Text(longValueBytes)
 			}
-			p.offer(counters...)
+			for batch := range slices.Chunk(counters, concurrentOverwrites) {
+				p.offer(batch...)
+			}
 		}
 		for kind := range c.Refused {
 			require.Equal(p.t, writes.PutExpiring, kind, "a write that needs no room was refused after %d bytes", p.written)
