@@ -66,6 +66,7 @@ const (
 	hasConfig     = 1 << iota
 	hasReserved   // absent before disk format 3
 	isIncremental // a release that does not know this flag refuses the directory, as it must
+	hasCaughtUp   // absent before disk format 7
 )
 
 func (c *coder) member(s *paxos.MemberState) {
@@ -76,12 +77,15 @@ func (c *coder) member(s *paxos.MemberState) {
 	if s.Reserved != 0 {
 		has |= hasReserved
 	}
+	if s.CaughtUp != 0 {
+		has |= hasCaughtUp
+	}
 	if s.Incremental {
 		has |= isIncremental
 	}
 	c.byte(&has)
 	c.implied(&s.Incremental, has&isIncremental != 0, "MemberState.Incremental")
-	if has > hasConfig|hasReserved|isIncremental {
+	if has > hasConfig|hasReserved|isIncremental|hasCaughtUp {
 		c.fail(ErrMalformed, "invalid member flags %d", has)
 	}
 	if has&hasConfig != 0 {
@@ -94,6 +98,9 @@ func (c *coder) member(s *paxos.MemberState) {
 	}
 	if has&hasReserved != 0 {
 		c.uvarint(&s.Reserved)
+	}
+	if has&hasCaughtUp != 0 {
+		c.uvarint((*uint64)(&s.CaughtUp))
 	}
 }
 

@@ -83,6 +83,12 @@ func TestStoredFormsArePinned(t *testing.T) {
 		b, err := f.write(v.Interface())
 		require.NoError(t, err)
 		fmt.Fprintf(&text, "%s %x\n", v.Type().Name(), b)
+		if s, isMember := v.Interface().(paxos.MemberState); isMember {
+			s.CaughtUp = 0
+			b, err = f.write(s)
+			require.NoError(t, err)
+			fmt.Fprintf(&text, "MemberState before format 7 %x\n", b)
+		}
 	}
 	requireGolden(t, "stored.golden", text.String())
 }

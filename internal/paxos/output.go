@@ -176,4 +176,7 @@ type MemberState struct {
 	// Reserved is above the counters of all ballots that were promised without a write: see
 	// Acceptor.Reserves.
 	Reserved uint64
+	// CaughtUp is the last epoch in which the node has completed a pass of anti-entropy in its
+	// current seat, or 0. Only a salvage relies on it.
+	CaughtUp Epoch
 }

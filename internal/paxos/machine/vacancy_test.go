@@ -184,6 +184,26 @@ func TestSpareTakesVacatedSeat(t *testing.T) {
 	require.True(t, l.Nodes["d"].Acceptor.Entry("kept").Live())
 }
 
+// A salvage relies on it to omit the deleted keys of the former member.
+func TestDirectoryShowsTheLastPassInItsSeat(t *testing.T) {
+	l := newVacancyLab(t, "abc")
+	caughtUp := func(name string) paxos.Epoch { return l.Nodes[name].Member.State().CaughtUp }
+	l.vacate("c")
+	l.up("c")
+	l.Run(5 * checkTime)
+	l.down("abc")
+	l.up("c")
+	require.EqualValues(t, 3, caughtUp("c"), "after a restart")
+
+	l.up("ab")
+	l.Run(checkTime)
+	l.vacate("c")
+	l.drop = is[paxos.SummaryRequest]
+	l.up("c")
+	l.Run(2 * checkTime)
+	require.Equal(t, []paxos.Epoch{4, 0}, []paxos.Epoch{caughtUp("a"), caughtUp("c")}, "before the passes of epoch 5")
+}
+
 func TestSeatIsKeptWhileTombstonesHaveRoom(t *testing.T) {
 	l := newVacancyLab(t, "abc")
 	l.limitMemory(100 * smallMemory)

@@ -40,6 +40,8 @@ type Member struct {
 		mergeEpoch paxos.Epoch
 		keepsVote  bool
 	}
+	// caughtUpInSeat is MemberState.CaughtUp.
+	caughtUpInSeat paxos.Epoch
 	// done is MemberState.Done.
 	done paxos.Epoch
 	// inherited is set while a member that has not merged has records from before it took its seat.

@@ -14,13 +14,14 @@ func (m *Member) persist(out *paxos.Output) {
 // State returns the part of the member's state that must survive a restart.
 func (m *Member) State() paxos.MemberState {
 	return paxos.MemberState{Config: m.cfg, Done: m.done, Next: m.next, Bootstrap: m.bootstrap, Reserved: m.reserved,
-		Incremental: !m.HasMerged() && (m.inherited || m.seat.keepsVote)}
+		CaughtUp: m.caughtUpInSeat, Incremental: !m.HasMerged() && (m.inherited || m.seat.keepsVote)}
 }
 
 // Load restores the durable state of an earlier incarnation.
 func (m *Member) Load(s paxos.MemberState) {
 	m.cfg, m.done, m.next, m.bootstrap, m.merge, m.reserved = s.Config, s.Done, s.Next, s.Bootstrap, nil, s.Reserved
 	m.inherited = s.Incremental && !m.cfg.KeepsVote(m.self)
+	m.caughtUpInSeat = s.CaughtUp
 	m.replication.restart()
 }
 

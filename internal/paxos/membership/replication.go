@@ -150,6 +150,10 @@ func (m *Member) completePass(now int64, out *paxos.Output) {
 	case transfer.Repair:
 		interval = min(max(interval, int64(pass.Scanned()/scansPerMillisecond)), maxPassInterval*m.timing.HelloInterval)
 		r.isCurrent, r.hasData, r.caughtUp, r.dueAt = true, true, m.cfg.Epoch, now+interval
+		if m.cfg.Epoch > max(m.caughtUpInSeat, 1) { // no entry precedes the first epoch
+			m.caughtUpInSeat = m.cfg.Epoch
+			m.persist(out)
+		}
 	case transfer.Follow:
 		// The copy lacks the writes during the pass. So passes follow each other at once, until
 		// they are short or stop getting shorter.

@@ -18,7 +18,7 @@ func (m *Member) Retains() bool { return m.done != 0 && !m.cfg.Has(m.self) }
 // seat than now, or none.
 func (m *Member) changeSeat(c *paxos.Config, out *paxos.Output) {
 	retained := paxos.Epoch(0)
-	m.inherited = false
+	m.inherited, m.caughtUpInSeat = false, 0
 	switch {
 	case m.HasLostState(): // it decides that under its next member ID
 	case c.Cluster != m.cfg.Cluster && slices.Contains(c.Reset.Sources, m.self):

@@ -172,7 +172,7 @@ func (m *Member) rejoin(out *paxos.Output) {
 	self := paxos.NodeID{Name: m.self.Name, Incarnation: m.incarnation.Incarnation + 1}
 	m.self, m.incarnation, m.seat.of = self, self, nil
 	m.done, m.next, m.bootstrap, m.merge, m.round = 0, paxos.ConfigAcceptor{}, paxos.ConfigAcceptor{}, nil, nil
-	m.check, m.inherited = check{standing: paxos.Current}, false
+	m.check, m.inherited, m.caughtUpInSeat = check{standing: paxos.Current}, false, 0
 	m.replication = replication{totals: m.replication.totals}
 	m.acceptor.Rejoin(self, out)
 	m.persist(out)

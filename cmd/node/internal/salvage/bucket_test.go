@@ -78,7 +78,7 @@ func TestProvisionalVotes(t *testing.T) {
 
 func TestKeyThatNoMemberHas(t *testing.T) {
 	later, earlier := collected(key, 20), collected(key, 5)
-	former, standby := in(replaced, "c", old).done(1), in(replaced, "standby", old)
+	former, standby := in(replaced, "c", old).done(1), in(replaced, "standby", fetched(old))
 	stateCases{
 		"only source":           {[]node{standby}, "old", ""},
 		"complete members":      {[]node{standby, in(replaced, "a"), in(replaced, "b")}, "", ""},

@@ -84,6 +84,9 @@ func (d *directory) mergedEpoch() paxos.Epoch {
 	return d.config.MergeEpoch(d.Self())
 }
 
+// caughtUpEpoch is mergedEpoch, but also counts the passes of anti-entropy.
+func (d *directory) caughtUpEpoch() paxos.Epoch { return max(d.mergedEpoch(), d.Member().CaughtUp) }
+
 // isRetired reports whether the node has learned that it lost its seat, and keeps its records.
 func (d *directory) isRetired() bool { return !d.config.Has(d.Self()) && d.Member().Done != 0 }
 

@@ -40,6 +40,11 @@ func (n node) done(epoch paxos.Epoch) node {
 	return n
 }
 
+func (n node) caughtUp(epoch paxos.Epoch) node {
+	n.state.CaughtUp = epoch
+	return n
+}
+
 func openNodes(t *testing.T, nodes ...node) (*Survivors, error) {
 	var dirs []string
 	for _, n := range nodes {
@@ -72,6 +77,12 @@ func vote(key paxos.Key, ballot uint64, e paxos.Entry) paxos.Write {
 
 func live(key paxos.Key, at uint64, value paxos.Value, ties ...paxos.Tie) paxos.Write {
 	return vote(key, at, paxos.Entry{Rev: rev(at), Value: value, Ties: ties})
+}
+
+// fetched returns the copy that a pass stores of a vote. It does not show its epoch.
+func fetched(vote paxos.Write) paxos.Write {
+	vote.Record.Held.Epoch = paxos.Proven
+	return vote
 }
 
 func tombstone(key paxos.Key, at uint64) paxos.Write {

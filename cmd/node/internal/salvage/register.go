@@ -65,6 +65,14 @@ func (s *Survivors) derive(key paxos.Key, records []record, isProven bool) findi
 	return finding{entry: held.Entry, doubt: maybeDeleted}
 }
 
+// epoch returns the last epoch in which that vote may have been stored.
+func (r record) epoch() paxos.Epoch {
+	if r.Provisional != nil {
+		return r.from.lastEpoch()
+	}
+	return min(r.Held.Epoch, r.from.lastEpoch())
+}
+
 // lacks reports whether the record has no vote that precedes a ballot or may descend from its
 // entry. A higher provisional vote for a new entry does neither.
 func (r record) lacks(ballot paxos.Ballot) bool {
@@ -73,7 +81,7 @@ func (r record) lacks(ballot paxos.Ballot) bool {
 }
 
 // provesDeletion reports whether the nodes that lack the entry at a ballot cannot all have missed
-// it: one has merged since it was stored, or one has taken part in the vacating of a seat.
+// it: one has caught up since it was stored, or one has taken part in the vacating of a seat.
 func (s *Survivors) provesDeletion(ballot paxos.Ballot, records, lacking []record) bool {
 	var exact []*directory
 	for _, r := range lacking {
@@ -82,8 +90,8 @@ func (s *Survivors) provesDeletion(ballot paxos.Ballot, records, lacking []recor
 		}
 	}
 	return slices.ContainsFunc(records, func(r record) bool {
-		hasMergedSince := func(d *directory) bool { return r.from.lastEpoch() < d.mergedEpoch() }
-		return r.ballot() == ballot && r.from.isWhole() && (slices.ContainsFunc(exact, hasMergedSince) || s.coversVacancy(exact))
+		hasCaughtUpSince := func(d *directory) bool { return r.epoch() < d.caughtUpEpoch() }
+		return r.ballot() == ballot && r.from.isWhole() && (slices.ContainsFunc(exact, hasCaughtUpSince) || s.coversVacancy(exact))
 	})
 }
 

@@ -37,6 +37,7 @@ func TestKeyOfAVacatedMember(t *testing.T) {
 		"resized since":          {[]node{cOld, in(vacated.Online(vacated.Grow()), "a", deleted)}, "old", maybeDeleted},
 		"merged after a resize":  {[]node{cOld, in(vacated.Online(vacated.Grow()), "a", deleted).done(3)}, "", ""},
 		"one of the four others": {[]node{in(five, "c", old), in(oneVacated, "a", deleted)}, "old", maybeDeleted},
+		"one that has caught up": {[]node{in(five, "c", old), in(oneVacated, "a", deleted).caughtUp(2)}, "", ""},
 		"two of the four others": {[]node{in(five, "c", old), in(oneVacated, "a", deleted), in(oneVacated, "b", deleted)}, "", ""},
 		"two vacated seats":      {[]node{in(five, "c", old), in(oneVacated, "d", old), in(twoVacated, "a", deleted)}, "", ""},
 		"unproven, being written again": {
@@ -49,12 +50,15 @@ func TestKeyOfAVacatedMember(t *testing.T) {
 func TestKeyOfAVacatedMemberWhoseSeatIsFilledAgain(t *testing.T) {
 	returned := in(retaken, "c", old)
 	stateCases{
-		"with its successor":       {[]node{cOld, in(refilled, "d", deleted).done(3)}, "", ""},
-		"with another member":      {[]node{cOld, in(refilled, "a", deleted)}, "old", maybeDeleted},
-		"with all members":         {[]node{cOld, in(refilled, "a", deleted), in(refilled, "b", deleted)}, "", ""},
-		"before it has its seat":   {[]node{cOld, in(retaken, "a", deleted)}, "old", maybeDeleted},
-		"merging, with one other":  {[]node{returned, in(retaken, "a", deleted)}, "old", maybeDeleted},
-		"merging, with all others": {[]node{returned, in(retaken, "a", deleted), in(retaken, "b", deleted)}, "", ""},
+		"with its successor":        {[]node{cOld, in(refilled, "d", deleted).done(3)}, "", ""},
+		"with another member":       {[]node{cOld, in(refilled, "a", deleted).caughtUp(2)}, "", ""},
+		"with one that missed it":   {[]node{cOld, in(refilled, "a", deleted).caughtUp(1)}, "old", maybeDeleted},
+		"with one that lost it":     {[]node{cOld, in(refilled, "a", deleted).caughtUp(2).withLostState()}, "old", maybeOutdated},
+		"with all members":          {[]node{cOld, in(refilled, "a", deleted), in(refilled, "b", deleted)}, "", ""},
+		"before it has its seat":    {[]node{cOld, in(retaken, "a", deleted).caughtUp(2)}, "", ""},
+		"merging, with one other":   {[]node{returned, in(retaken, "a", deleted).caughtUp(2)}, "", ""},
+		"merging, with a newer key": {[]node{in(retaken, "c", fetched(old)), in(retaken, "a", deleted).caughtUp(3)}, "old", maybeDeleted},
+		"merging, with all others":  {[]node{returned, in(retaken, "a", deleted), in(retaken, "b", deleted)}, "", ""},
 	}.run(t)
 }
 
