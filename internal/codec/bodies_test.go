@@ -36,7 +36,7 @@ var bodies = []paxos.Body{
 	paxos.CountRequest{}, paxos.Counted{},
 	paxos.Holdings{}, paxos.SummaryRequest{}, paxos.Summary{}, paxos.DifferenceRequest{}, paxos.Difference{}, paxos.Fetch{}, paxos.Fetched{},
 	paxos.ValueRequest{}, paxos.ValueReply{}, paxos.IntactRequest{}, paxos.Intact{},
-	paxos.VacancyRequest{}, paxos.Dispensable{},
+	paxos.VacancyRequest{}, paxos.Dispensable{}, paxos.Forecast{},
 }
 
 // TestBodiesListsEveryMessageType compares the lists above, which the other tests use, with the

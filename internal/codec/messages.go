@@ -26,7 +26,7 @@ var types = [withContext]paxos.Body{
 	72: paxos.InventoryRequest{}, paxos.Inventory{},
 
 	// Extensions: see paxos.Requires.
-	56: paxos.Holdings{}, paxos.Space{}, paxos.VacancyRequest{}, paxos.Dispensable{},
+	56: paxos.Holdings{}, paxos.Space{}, paxos.VacancyRequest{}, paxos.Dispensable{}, paxos.Forecast{},
 	66: paxos.SummaryRequest{}, paxos.Summary{}, paxos.DifferenceRequest{}, paxos.Difference{}, paxos.Fetch{}, paxos.Fetched{},
 	74: paxos.CountRequest{}, paxos.Counted{}, paxos.ValueRequest{}, paxos.ValueReply{}, paxos.IntactRequest{}, paxos.Intact{},
 	80: paxos.Progress{}, paxos.Marks{},

@@ -10,6 +10,11 @@ func (c *coder) spaceMessage(b paxos.Body) paxos.Body {
 		return nil
 	}
 	c.head(57)
+	c.space(&m)
+	return result(c, &m)
+}
+
+func (c *coder) space(m *paxos.Space) {
 	c.uvarint(&m.Incarnation)
 	c.uvarint(&m.Serial)
 	for i := range m.Gauges {
@@ -23,5 +28,4 @@ func (c *coder) spaceMessage(b paxos.Body) paxos.Body {
 	c.bool(&m.Persistent)
 	c.bool(&m.Full)
 	c.bool(&m.RefusesUpkeep)
-	return result(c, &m)
 }

@@ -15,6 +15,13 @@ func (c *coder) vacancyMessage(b paxos.Body) paxos.Body {
 		c.bool(&m.IsCurrent)
 		list(c, &m.Members, minIDBytes, (*coder).id)
 		return result(c, &m)
+	case paxos.Forecast:
+		c.head(60)
+		c.space(&m.Space)
+		for class := range m.Room {
+			c.varint(&m.Room[class])
+		}
+		return result(c, &m)
 	}
 	return c.spaceMessage(b)
 }

@@ -83,7 +83,7 @@ const (
 	// CapDamage is the messages ValueRequest, ValueReply, IntactRequest and Intact, and lost
 	// entries in any message. It implies CapStubs and CapRepair.
 	CapDamage Capability = "damage"
-	// CapVacate is the messages VacancyRequest and Dispensable. It implies CapRepair.
+	// CapVacate is the messages VacancyRequest, Dispensable and Forecast. It implies CapRepair.
 	CapVacate Capability = "vacate"
 )
 
@@ -179,7 +179,7 @@ func Requires(b Body) Capability {
 		return CapDamage
 	case Space:
 		return CapSpace
-	case VacancyRequest, Dispensable:
+	case VacancyRequest, Dispensable, Forecast:
 		return CapVacate
 	}
 	return ""

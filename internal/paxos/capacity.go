@@ -80,4 +80,14 @@ type Space struct {
 	Full, RefusesUpkeep bool
 }
 
-func (Space) body() {}
+// Forecast is sent instead of a Space whose room is reduced only for a moment, to a node with
+// CapVacate.
+type Forecast struct {
+	Space Space
+	// Room has the bytes that the sender expects to have for each class once its tombstones are
+	// collected and its disk is measured.
+	Room [Classes]int64
+}
+
+func (Space) body()    {}
+func (Forecast) body() {}

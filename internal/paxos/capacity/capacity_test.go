@@ -34,7 +34,7 @@ func TestTombstonesTakeTheRoomOfLocks(t *testing.T) {
 			u.Replace(paxos.Key(make([]byte, 1500)), nil, &paxos.Entry{Tombstone: true})
 			m.SetUsage(&u)
 		}
-		require.True(t, m.CanSurvive(mb/4))
+		require.True(t, m.CanSurvive(mb/16))
 	}
 }
 

@@ -35,6 +35,9 @@ const (
 	upkeepAt position = 5
 	// recoveryAt is where paxos.ClassRecovery and paxos.ClassRestore end.
 	recoveryAt position = 6
+	// crowdedAt is where all classes wait for a collection, because the use with the tombstones has
+	// reached it. The rest is for deletions.
+	crowdedAt position = 7
 	// exhaustedAt is the end of the margin.
 	exhaustedAt position = 8
 )

@@ -126,6 +126,7 @@ type Verdict uint8
 const (
 	Admit Verdict = iota
 	Delay         // until the proposer's other writes have ended
+	Await         // until the expected room is there
 	Refuse
 )
 

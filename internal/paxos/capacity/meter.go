@@ -33,6 +33,10 @@ type Meter struct {
 	upkeep upkeepRoom
 	// slack is by how many more bytes the usage may change before the next evaluation.
 	slack int64
+	// staysFull is set if the node would also be full without its transient use.
+	staysFull bool
+	// isSettled is set in a copy that disregards that use: see settled.
+	isSettled bool
 }
 
 // SetLimits records a measurement.
@@ -48,7 +52,7 @@ func (m *Meter) SetLimits(l Limits) {
 	// The memory for the data varies with the rest of the heap. Its gauge falls only as far as the
 	// use, so that such a node is full, but still has a margin.
 	if memory := &m.space.Gauges[paxos.Memory]; memory.Limit != 0 {
-		memory.Limit = max(memory.Limit, min(formerLimit, m.usage.Heap))
+		memory.Limit = max(memory.Limit, min(formerLimit, m.usage.Heap-m.usage.Tombstones.in(paxos.Memory)))
 	}
 	m.evaluate()
 }
@@ -79,23 +83,39 @@ func (m *Meter) Space() *paxos.Space { return &m.space }
 // worst of the writes since the last measurement.
 func (m *Meter) updateGauges() {
 	s, u := &m.space, &m.usage
-	s.Keys, s.Gauges[paxos.Quota].Used, s.Gauges[paxos.Memory].Used = u.Keys, u.Stored, u.Heap
-	if m.limits.Disk != 0 {
-		s.Gauges[paxos.Disk].Used = m.limits.DiskUsed + diskFactor*m.unmeasured()
+	s.Keys, s.Gauges[paxos.Quota].Used, s.Gauges[paxos.Memory].Used = u.Keys, u.Stored, m.counted(paxos.Memory)
+	if m.limits.Disk == 0 {
+		return
+	}
+	s.Gauges[paxos.Disk].Used = m.counted(paxos.Disk)
+	if !m.isSettled {
+		s.Gauges[paxos.Disk].Used += (diskFactor - 1) * m.unmeasured()
 	}
 }
 
-// unmeasured returns by how much the footprint has grown since the disk was measured.
-func (m *Meter) unmeasured() int64 { return max(m.usage.Footprint-m.limits.Durable, 0) }
+// unmeasured returns by how much the footprint has grown since the disk was measured. Only the
+// forecast relies on a decrease.
+func (m *Meter) unmeasured() int64 {
+	growth := m.usage.Footprint - m.limits.Durable
+	if m.isSettled {
+		return growth
+	}
+	return max(growth, 0)
+}
 
-// usedAtOwnSize returns the use of a resource without diskFactor, with which a long value would fit
-// only among the first entries of a copy, and would stop the locks while it is written. An entry
-// takes about its footprint, and the disk's reserve covers the error.
+// usedAtOwnSize returns the use of the disk or the memory without diskFactor, with which a long
+// value would fit only among the first entries of a copy, and would stop the locks while it is
+// written. An entry takes about its footprint, and the disk's reserve covers the error.
 func (m *Meter) usedAtOwnSize(r paxos.Resource) int64 {
 	if r == paxos.Disk {
 		return m.limits.DiskUsed + m.unmeasured()
 	}
-	return m.space.Gauges[r].Used
+	return m.usage.Heap
+}
+
+// counted returns the part of usedAtOwnSize that the positions of the classes limit.
+func (m *Meter) counted(r paxos.Resource) int64 {
+	return max(m.usedAtOwnSize(r)-m.uncountedTombstones(r), 0)
 }
 
 // evaluate updates the state.
@@ -103,13 +123,14 @@ func (m *Meter) evaluate() {
 	m.updateGauges()
 	s, wasFull := &m.space, m.space.Full
 	minRoom := int64(paxos.RecordOverhead)
-	if wasFull { // otherwise each lock could change the state twice
+	if m.staysFull { // otherwise each lock could change the state twice
 		minRoom += min(m.margin()/16, maxResumeBytes)
 	}
 	s.Full = room(s, fullAt) < minRoom
 	m.slack = (room(s, fullAt) - minRoom) / slackDivisor // not positive if the node is full
 	m.updateUpkeepRoom(wasFull)
 	s.RefusesUpkeep = s.Full && m.refusesUpkeep()
+	m.staysFull = s.Full && (m.isSettled || m.settled().Full)
 }
 
 // margin returns the margin of the scarcest resource, in stored bytes.
@@ -123,10 +144,11 @@ func (m *Meter) HasRoomFor(growth int64) bool {
 	return m.slack > max(growth, 0) || growth <= room(&m.space, overfullAt)
 }
 
-// fits reports whether the disk and the memory stay below an end if they grow by some bytes.
+// fits reports whether the counted use of the disk and the memory stays below an end if it grows by
+// some bytes.
 func (m *Meter) fits(bytes int64, end func(paxos.Resource, *paxos.Gauge) int64) bool {
 	for _, r := range physicalResources {
-		if g := &m.space.Gauges[r]; g.Limit != 0 && m.usedAtOwnSize(r)+bytes > end(r, g) {
+		if g := &m.space.Gauges[r]; g.Limit != 0 && m.counted(r)+bytes > end(r, g) {
 			return false
 		}
 	}
@@ -145,7 +167,7 @@ func (m *Meter) CanCopy(bytes int64) bool {
 // margins, they come from the reserves.
 func (m *Meter) CanSurvive(bytes int64) bool {
 	return m.fits(bytes, func(r paxos.Resource, g *paxos.Gauge) int64 {
-		return max(exhaustedAt.of(g), m.upkeep.ends[r]+keptRoom(g))
+		return max(exhaustedAt.of(g), m.upkeep.ends[r]+keptRoom(g)) - m.uncountedTombstones(r)
 	})
 }
 

@@ -21,45 +21,67 @@ func (t *Tombstones) add(key paxos.Key, e *paxos.Entry, sign int64) {
 	t.Bytes += sign * int64(len(key)+len(e.Value))
 }
 
-// heap estimates the memory of the tombstones in bytes.
-func (t Tombstones) heap() int64 { return t.Count*tombstoneBytes + t.Bytes }
-
-// disk estimates the bytes of the tombstones on a disk.
-func (t Tombstones) disk() int64 { return t.Count*paxos.RecordOverhead + t.Bytes }
-
-// IsBurdenedByTombstones reports whether tombstones take an eighth of the room, or exceed
-// maxTombstones.
-func (m *Meter) IsBurdenedByTombstones() bool {
-	return m.usage.Tombstones.Count > maxTombstones || m.tombstonesExceed(burdenDivisor)
-}
-
-// TombstonesThreatenRoom reports whether tombstones may soon cause refusals: they take half of the
-// room, or they are a burden on a node that is close to the end of overwrites.
-func (m *Meter) TombstonesThreatenRoom() bool {
-	hasRoom := m.fits(0, func(_ paxos.Resource, g *paxos.Gauge) int64 { return ampleUpkeepAt.of(g) })
-	return m.tombstonesExceed(threatDivisor) || !hasRoom && m.tombstonesExceed(burdenDivisor)
-}
-
-// tombstonesExceed reports whether tombstones exceed a share of the room that the disk or the
-// memory would have without them. Near the limit and beyond it, that room is the margin. They use
-// no quota.
-func (m *Meter) tombstonesExceed(divisor int64) bool {
-	exceeds := func(r paxos.Resource, bytes int64) bool {
-		g := &m.space.Gauges[r]
-		return g.Limit != 0 && bytes > max(g.Limit-max(m.usedAtOwnSize(r)-bytes, 0), g.Margin)/divisor
+// in estimates the bytes of the tombstones on a disk or in memory.
+func (t Tombstones) in(r paxos.Resource) int64 {
+	if r == paxos.Disk {
+		return t.Count*paxos.RecordOverhead + t.Bytes
 	}
-	t := m.usage.Tombstones
-	return exceeds(paxos.Disk, t.disk()) || exceeds(paxos.Memory, t.heap())
+	return t.Count*tombstoneBytes + t.Bytes
+}
+
+// tombstoneRoom returns the part of a margin that is free beside the last write of data.
+func tombstoneRoom(g *paxos.Gauge) int64 { return crowdedAt.of(g) - lastWriteAt.of(g) }
+
+// uncountedTombstones returns the bytes of the tombstones that take no room from the classes,
+// because the margin suffices for both. So a member can restart without causing a refusal.
+func (m *Meter) uncountedTombstones(r paxos.Resource) int64 {
+	g, bytes := &m.space.Gauges[r], m.usage.Tombstones.in(r)
+	switch {
+	case m.isSettled:
+		return bytes
+	case m.usedAtOwnSize(r) >= crowdedAt.of(g):
+		return 0
+	}
+	return min(bytes, tombstoneRoom(g))
+}
+
+// IsBurdenedByTombstones reports whether tombstones exceed maxTombstones, or take an eighth of the
+// room. Near the limit and beyond it, that room is the margin.
+func (m *Meter) IsBurdenedByTombstones() bool {
+	isBurdened := func(r paxos.Resource) bool {
+		g := &m.space.Gauges[r]
+		return g.Limit != 0 && m.usage.Tombstones.in(r) > max(m.roomWithoutTombstones(r), g.Margin)/burdenDivisor
+	}
+	return m.usage.Tombstones.Count > maxTombstones || isBurdened(paxos.Disk) || isBurdened(paxos.Memory)
+}
+
+// TombstonesThreatenRoom reports whether writes may soon wait for a collection: the tombstones take
+// half of the room and exceed tombstoneRoom, or they are a burden on a node that is nearly crowded.
+func (m *Meter) TombstonesThreatenRoom() bool {
+	isThreatened := func(r paxos.Resource) bool {
+		g := &m.space.Gauges[r]
+		tolerated := max(m.roomWithoutTombstones(r)/threatDivisor, tombstoneRoom(g))
+		if m.usedAtOwnSize(r) > recoveryAt.of(g) {
+			tolerated = g.Margin / burdenDivisor
+		}
+		return g.Limit != 0 && m.usage.Tombstones.in(r) > tolerated
+	}
+	return isThreatened(paxos.Disk) || isThreatened(paxos.Memory)
+}
+
+// roomWithoutTombstones returns the bytes that the disk or the memory would have below its limit
+// after a collection. Tombstones use no quota.
+func (m *Meter) roomWithoutTombstones(r paxos.Resource) int64 {
+	return m.space.Gauges[r].Limit - max(m.usedAtOwnSize(r)-m.usage.Tombstones.in(r), 0)
 }
 
 // AwaitsCollection reports whether a new tombstone has to wait until others are collected. It takes
 // more room than a small entry, so a mass deletion could exhaust the disk or the memory.
 func (m *Meter) AwaitsCollection(c Change) bool {
-	isExhausted := func(r paxos.Resource, tombstones int64) bool {
+	isExhausted := func(r paxos.Resource) bool {
 		g := &m.space.Gauges[r]
-		return g.Limit != 0 && m.usedAtOwnSize(r) > exhaustedAt.of(g) && tombstones > g.Margin/2
+		return g.Limit != 0 && m.usedAtOwnSize(r) > exhaustedAt.of(g) && m.usage.Tombstones.in(r) > g.Margin/2
 	}
-	t := m.usage.Tombstones
-	return isExhausted(paxos.Disk, t.disk()) && c.FootprintGrowth() > 0 ||
-		isExhausted(paxos.Memory, t.heap()) && heapBytes(c.Key, c.After) > heapBytes(c.Key, c.Before)
+	return isExhausted(paxos.Disk) && c.FootprintGrowth() > 0 ||
+		isExhausted(paxos.Memory) && heapBytes(c.Key, c.After) > heapBytes(c.Key, c.Before)
 }

@@ -39,23 +39,62 @@ func TestTombstonesBurdenANodeFromAnEighthOfItsRoom(t *testing.T) {
 			require.False(t, change(c.tolerated, nil, tombstone))
 			require.True(t, change(c.burden-c.tolerated, nil, tombstone))
 			require.False(t, meter.TombstonesThreatenRoom())
-			change(3*c.burden, nil, tombstone)
+			change(5*c.burden, nil, tombstone)
 			require.Equal(t, c.burden < 100_000, meter.TombstonesThreatenRoom())
-			require.False(t, change(4*c.burden, tombstone, nil))
+			require.False(t, change(6*c.burden, tombstone, nil))
 		})
 	}
 }
 
-func TestTombstonesAreAThreatBeforeFullNodeRefusesOverwrites(t *testing.T) {
-	const disk = 64 * mb
-	for eighths := range int64(4) {
-		var meter capacity.Meter
-		usage := capacity.Usage{Footprint: disk - disk/8 + eighths*(disk/64-1000)}
-		for !meter.TombstonesThreatenRoom() {
-			meter.SetLimits(capacity.Limits{Disk: disk, DiskUsed: usage.Footprint, Durable: usage.Footprint})
-			require.Equal(t, allButData, admitted(&meter), "from %d eighths of the margin", eighths)
-			usage.Replace("lock", nil, &paxos.Entry{Tombstone: true})
-			meter.SetUsage(&usage)
+// Tombstones are added to a node at each level of its use, until they take all of its margin.
+func TestTombstonesCauseNoRefusal(t *testing.T) {
+	const size, limit, eighth = 8 * mb, 7 * mb, mb / 8
+	levels := []int64{limit / 2, limit - eighth, limit - 20_000}
+	for eighths := range int64(6) {
+		levels = append(levels, limit+eighths*eighth+eighth/2)
+	}
+	for _, limits := range []capacity.Limits{{Disk: size}, {Memory: size}} {
+		for _, used := range levels {
+			var meter capacity.Meter
+			meter.SetLimits(limits)
+			usage := capacity.Usage{Footprint: used, Heap: used}
+			measure := func() {
+				meter.SetUsage(&usage)
+				meter.SetLimits(capacity.Limits{Disk: limits.Disk, Memory: limits.Memory, DiskUsed: usage.Footprint, Durable: usage.Footprint})
+			}
+			measure()
+			classes, waits := admitted(&meter), 0
+			require.NotEmpty(t, classes)
+			for usage.Footprint < size+mb {
+				usage.Replace(paxos.Key(make([]byte, 10_000)), nil, &paxos.Entry{Tombstone: true})
+				measure()
+				for _, class := range classes {
+					outlook := meter.Outlook()
+					verdict := outlook.Check(capacity.Demand{Class: class, Bytes: 200}, new(capacity.InFlight))
+					require.NotEqual(t, capacity.Refuse, verdict, "a refusal of class %d at %d bytes", class, used)
+					if verdict == capacity.Await {
+						require.True(t, meter.TombstonesThreatenRoom(), "a write of class %d waits in vain at %d bytes", class, used)
+						waits++
+					} else {
+						require.Less(t, usage.Footprint, int64(size), "a write of class %d beyond the margin", class)
+					}
+				}
+			}
+			require.Positive(t, waits)
 		}
 	}
+}
+
+func TestWriteAwaitsTheMeasurementOfTheDisk(t *testing.T) {
+	var m capacity.Meter
+	verdictAt := func(footprint int64) capacity.Verdict {
+		m.SetUsage(&capacity.Usage{Footprint: footprint})
+		outlook := m.Outlook()
+		return outlook.Check(capacity.Demand{Class: paxos.ClassData, Bytes: 200}, new(capacity.InFlight))
+	}
+	m.SetLimits(capacity.Limits{Disk: 32 * mb})
+	require.Equal(t, []capacity.Verdict{capacity.Admit, capacity.Await, capacity.Refuse},
+		[]capacity.Verdict{verdictAt(5 * mb), verdictAt(10 * mb), verdictAt(28 * mb)})
+	m.SetLimits(capacity.Limits{Disk: 32 * mb, DiskUsed: 28 * mb, Durable: 28 * mb})
+	require.Equal(t, capacity.Await, verdictAt(20*mb), "after deletions")
 }

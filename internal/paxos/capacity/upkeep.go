@@ -37,7 +37,7 @@ func (m *Meter) updateUpkeepRoom(wasFull bool) {
 		m.upkeep.tiedBefore, m.upkeep.isRenewed = m.usage.Tied, false
 	}
 	for _, r := range physicalResources {
-		g, used, end := &m.space.Gauges[r], m.usedAtOwnSize(r), &m.upkeep.ends[r]
+		g, used, end := &m.space.Gauges[r], m.counted(r), &m.upkeep.ends[r]
 		position, kept := upkeepAt.of(g), keptRoom(g)
 		if r == paxos.Memory { // its margin may be tiny beside the heap of the application
 			position, kept = max(position, g.Limit+kept), max(kept, minUpkeepHeap)

@@ -22,6 +22,12 @@ func (n *Node) followUsage(out *paxos.Output) {
 	}
 }
 
+// onSpace passes the announcement of a peer to the member.
+func (n *Node) onSpace(from paxos.NodeID, f paxos.Forecast) {
+	n.Member.OnSpace(from, f)
+	n.idle = n.idle && n.Member.Idle() // a spare may have become eligible
+}
+
 // batchBytes returns the weight at which a batch of writes is full.
 func (n *Node) batchBytes() int {
 	if n.Member.Meter().Space().Full {
@@ -70,7 +76,7 @@ func (v View) Space(name string) *paxos.Space { return v.node.Member.SpaceOf(nam
 func (v View) RefusesGrowth() bool { return v.Room(paxos.ClassData) == 0 }
 
 // Room returns the bytes that a quorum of the reachable members has for a class of writes.
-func (v View) Room(class paxos.Class) int64 { return v.node.Member.Headroom()[class] }
+func (v View) Room(class paxos.Class) int64 { return v.node.Member.Outlook().Now[class] }
 
 // Shortage returns a resource of which this node has too little for the members' data.
 func (v View) Shortage() (_ paxos.Resource, lacks bool) {

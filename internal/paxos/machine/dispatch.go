@@ -1,6 +1,9 @@
 package machine
 
-import "github.com/paxoskv/paxoskv/internal/paxos"
+import (
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
+)
 
 // handle dispatches a message to the observer, the proposer or the replica.
 func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
@@ -42,8 +45,10 @@ func (n *Node) handleInfrequent(env *paxos.Envelope, out *paxos.Output) {
 		n.Member.OnProgress(env, m)
 		return
 	case paxos.Space:
-		n.Member.OnSpace(env.From, m)
-		n.idle = n.idle && n.Member.Idle() // a spare may have become eligible
+		n.onSpace(env.From, paxos.Forecast{Space: m, Room: capacity.HeadroomOf(&m)})
+		return
+	case paxos.Forecast:
+		n.onSpace(env.From, m)
 		return
 	case paxos.ValueRequest:
 		n.serveValue(env, m, out)

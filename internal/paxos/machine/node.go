@@ -110,7 +110,7 @@ func (n *Node) startProposer(id paxos.NodeID) {
 	n.proposer.SetTime(n.clock.now, n.clock.monotonic)
 	n.proposer.FollowRetention(n.retains)
 	n.proposer.FollowSurveySupport(n.servesSurveys)
-	n.proposer.FollowHeadroom(n.Member.Headroom())
+	n.proposer.FollowOutlook(n.Member.Outlook())
 	n.proposer.FollowStubSupport(n.servesStubs)
 	n.proposer.FollowLocalEntries(n.Acceptor.Entry)
 	n.proposer.FollowOlderNodes(n.findOlderNode)

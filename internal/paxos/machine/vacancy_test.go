@@ -209,7 +209,7 @@ func TestSeatIsKeptWhileTombstonesHaveRoom(t *testing.T) {
 	l.limitMemory(100 * smallMemory)
 	l.down("c")
 	l.drop = func(e paxos.Envelope) bool {
-		require.NotEqual(t, paxos.CapVacate, paxos.Requires(e.Body))
+		require.False(t, is[paxos.VacancyRequest](e))
 		return false
 	}
 	l.churn()

@@ -122,8 +122,9 @@ type peer struct {
 	// holdings are those that it announced last, as a node of holdingsCluster.
 	holdings        paxos.Holdings
 	holdingsCluster paxos.ClusterID
-	// space is its last announcement on this connection, or nil.
-	space *paxos.Space
+	// space is its last announcement on this connection, or nil, and expectedRoom its forecast.
+	space        *paxos.Space
+	expectedRoom capacity.Headroom
 	// intactIn is the epoch of its last Intact on this connection, or 0.
 	intactIn paxos.Epoch
 }
@@ -135,7 +136,7 @@ func NewMember(self paxos.NodeID, creation uint32, size int, seed uint64, t paxo
 	t.StartupGrace, t.Reserve = cmp.Or(t.StartupGrace, paxos.DefaultTiming.StartupGrace), cmp.Or(t.Reserve, paxos.DefaultTiming.Reserve)
 	return &Member{self: self, incarnation: self, creation: creation, size: size, seed: seed, timing: t, acceptor: keys,
 		cfg: &paxos.Config{}, peers: make(map[string]*peer), foreign: make(map[paxos.ClusterID]struct{}),
-		wantedSince: make(map[string]int64), space: space{announced: capacity.Ample, quorum: capacity.Ample}}
+		wantedSince: make(map[string]int64), space: space{announced: capacity.AmpleOutlook, quorum: capacity.AmpleOutlook}}
 }
 
 // Config returns the adopted configuration. Its Epoch is 0 on an uninitialized node.

@@ -17,11 +17,11 @@ type space struct {
 	meter capacity.Meter
 	// serial is that of the last announcement.
 	serial uint64
-	// announced and stored are the headroom and the stored bytes that all peers were last sent.
-	announced capacity.Headroom
+	// announced and stored are the outlook and the stored bytes that all peers were last sent.
+	announced capacity.Outlook
 	stored    int64
-	// quorum is the result of Headroom.
-	quorum capacity.Headroom
+	// quorum is the result of Outlook.
+	quorum capacity.Outlook
 }
 
 // Meter returns the meter of this node. The caller must not change it.
@@ -41,13 +41,13 @@ func (m *Member) SetUsage(u *capacity.Usage) (isOutdated bool) {
 }
 
 func (m *Member) isSpaceOutdated() bool {
-	return capacity.HeadroomOf(m.space.meter.Space()).Differs(m.space.announced)
+	own, announced := m.space.meter.Outlook(), &m.space.announced
+	return own.Now.Differs(announced.Now) || own.Expected.Differs(announced.Expected)
 }
 
 // AnnounceSpace sends this node's space to all peers.
 func (m *Member) AnnounceSpace(out *paxos.Output) {
-	own := m.space.meter.Space()
-	m.space.announced, m.space.stored = capacity.HeadroomOf(own), capacity.Stored(own)
+	m.space.announced, m.space.stored = m.space.meter.Outlook(), capacity.Stored(m.space.meter.Space())
 	for _, name := range m.names {
 		m.sendSpace(name, out)
 	}
@@ -72,17 +72,22 @@ func (m *Member) sendSpace(name string, out *paxos.Output) {
 	m.space.serial++
 	s := *m.space.meter.Space()
 	s.Incarnation, s.Serial = m.incarnation.Incarnation, m.space.serial
-	m.send(paxos.NodeID{Name: name}, s, out)
+	own := m.space.meter.Outlook()
+	if own.Expected != own.Now && m.Supports(name, paxos.CapVacate) == paxos.IsSupported {
+		m.send(paxos.NodeID{Name: name}, paxos.Forecast{Space: s, Room: own.Expected}, out)
+	} else {
+		m.send(paxos.NodeID{Name: name}, s, out)
+	}
 }
 
 // OnSpace records the space of a peer's current incarnation, unless a later one is known.
-func (m *Member) OnSpace(from paxos.NodeID, s paxos.Space) {
-	p := m.peers[from.Name]
+func (m *Member) OnSpace(from paxos.NodeID, f paxos.Forecast) {
+	p, s := m.peers[from.Name], f.Space
 	if p == nil || p.hello.Incarnation != s.Incarnation {
 		return
 	}
 	if known := m.SpaceOf(from.Name); known == nil || known.Serial < s.Serial {
-		p.space = &s
+		p.space, p.expectedRoom = &s, f.Room
 		m.RefreshHeadroom()
 	}
 }
@@ -115,27 +120,37 @@ func (m *Member) pollsSpace(n paxos.NodeID) bool {
 	return m.cfg.Has(m.self) && len(m.Up()) < m.cfg.Size && m.lacksRoom(n)
 }
 
-// Headroom returns what a quorum of the reachable members can still store. The member keeps the
+// Outlook returns what a quorum of the reachable members can still store. The member keeps the
 // result current, and the caller must not modify it.
-func (m *Member) Headroom() *capacity.Headroom { return &m.space.quorum }
+func (m *Member) Outlook() *capacity.Outlook { return &m.space.quorum }
 
-// RefreshHeadroom updates the result of Headroom. Call it whenever the voters may have changed.
+// RefreshHeadroom updates the result of Outlook. Call it whenever the voters may have changed.
 func (m *Member) RefreshHeadroom() {
-	members := make([]capacity.Headroom, 0, 8)
+	now, expected := make([]capacity.Headroom, 0, 8), make([]capacity.Headroom, 0, 8)
 	for _, seat := range m.cfg.Seats {
-		switch n, s := seat.Node, m.SpaceOf(seat.Node.Name); {
-		case !m.votes(n) && m.findRelay(n, "", nil) == "":
-		case s == nil:
-			members = append(members, capacity.Ample)
-		default:
-			h := capacity.HeadroomOf(s)
-			if m.Supports(n.Name, paxos.CapRestore) != paxos.IsSupported {
-				h[paxos.ClassRestore] = 0 // the tree of release 0.6 needs the room of data
-			}
-			members = append(members, h)
+		if n := seat.Node; m.votes(n) || m.findRelay(n, "", nil) != "" {
+			o := m.outlookOf(n.Name)
+			now, expected = append(now, o.Now), append(expected, o.Expected)
 		}
 	}
-	m.space.quorum = capacity.OfQuorum(members, m.cfg.Quorum())
+	quorum := m.cfg.Quorum()
+	m.space.quorum = capacity.Outlook{Now: capacity.OfQuorum(now, quorum), Expected: capacity.OfQuorum(expected, quorum)}
+}
+
+// outlookOf returns the room of a node. One that has announced none counts as having room.
+func (m *Member) outlookOf(name string) capacity.Outlook {
+	if name == m.self.Name {
+		return m.space.meter.Outlook()
+	}
+	s := m.SpaceOf(name)
+	if s == nil {
+		return capacity.AmpleOutlook
+	}
+	o := capacity.Outlook{Now: capacity.HeadroomOf(s), Expected: m.peers[name].expectedRoom}
+	if m.Supports(name, paxos.CapRestore) != paxos.IsSupported { // the tree of release 0.6 needs the room of data
+		o.Now[paxos.ClassRestore], o.Expected[paxos.ClassRestore] = 0, 0
+	}
+	return o
 }
 
 // Stores reports whether this member has room for a change, or has to vote for it regardless.

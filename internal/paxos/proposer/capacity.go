@@ -8,33 +8,38 @@ import (
 // A write is checked against the members' room when the decision table has it create an entry, and
 // before that entry is sent. So paxos.Full is definite, and a put still returns an existing value.
 
-// delayAttempt selects the backoff of a write that waits for the other writes of its node.
-const delayAttempt = 3
+const (
+	// delayAttempt selects the backoff of a write that waits for the other writes of its node.
+	delayAttempt = 3
+	// maxRoomWait is how long a write waits for expected room, in milliseconds. That is enough to
+	// vacate a seat and to collect tombstones, and less than the default timeout of a request.
+	maxRoomWait = 3500
+)
 
 // admission is the state of those checks.
 type admission struct {
-	// headroom is nil until FollowHeadroom is called.
-	headroom *capacity.Headroom
+	// outlook is nil until FollowOutlook is called.
+	outlook *capacity.Outlook
 	// inFlight is the sum of op.demand.
 	inFlight capacity.InFlight
 }
 
-// FollowHeadroom sets where the proposer reads what a quorum can still store.
-func (p *Proposer) FollowHeadroom(headroom *capacity.Headroom) { p.admission.headroom = headroom }
+// FollowOutlook sets where the proposer reads what a quorum can still store.
+func (p *Proposer) FollowOutlook(outlook *capacity.Outlook) { p.admission.outlook = outlook }
 
 // checkRoom decides whether o may propose a change. A retry always may, because its earlier entry
 // can still be chosen.
 func (p *Proposer) checkRoom(o *op, c capacity.Change) (capacity.Demand, capacity.Verdict) {
-	headroom, class := p.admission.headroom, o.req.Class
-	if headroom == nil {
+	outlook, class := p.admission.outlook, o.req.Class
+	if outlook == nil {
 		return capacity.Demand{}, capacity.Admit
 	}
 	if o.req.IsRetry() {
 		class = paxos.ClassRelease
 	}
-	demand, others := headroom.DemandOf(c, class), p.admission.inFlight
+	demand, others := outlook.Now.DemandOf(c, class), p.admission.inFlight
 	others[o.demand.Class] -= o.demand.Bytes
-	return demand, headroom.Check(demand, &others)
+	return demand, outlook.Check(demand, &others)
 }
 
 // admit is checkRoom for the plan of o, which replaces cur. It counts an admitted demand as in
@@ -58,7 +63,7 @@ func (p *Proposer) setGrowth(o *op, bytes int64) {
 // admitOrAbandon reports whether the round of o may continue with its plan. Otherwise it finishes
 // the operation, or arranges another round.
 func (p *Proposer) admitOrAbandon(o *op, cur *paxos.Entry, out *paxos.Output) (isAdmitted bool) {
-	switch p.admit(o, cur) {
+	switch verdict := p.admit(o, cur); verdict {
 	case capacity.Admit:
 		return true
 	case capacity.Delay:
@@ -66,38 +71,58 @@ func (p *Proposer) admitOrAbandon(o *op, cur *paxos.Entry, out *paxos.Output) (i
 		p.setGrowth(o, 0)
 		o.phase = waiting
 		p.backOff(o, delayAttempt, out)
-	case capacity.Refuse:
-		p.finish(o, paxos.Result{Kind: paxos.Full}, out)
+	default:
+		p.awaitRoomOrRefuse(o, verdict, out)
 	}
 	return false
+}
+
+// lacksRoom reports whether a verdict means that the members have no room now.
+func lacksRoom(v capacity.Verdict) bool { return v == capacity.Await || v == capacity.Refuse }
+
+// awaitRoomOrRefuse handles a write for which lacksRoom holds. While it waits, it is parked, so
+// that it delays no delete of its key. Each of its attempts begins with a query.
+func (p *Proposer) awaitRoomOrRefuse(o *op, verdict capacity.Verdict, out *paxos.Output) {
+	if o.awaitsRoomUntil == 0 {
+		o.awaitsRoomUntil = p.monotonic + maxRoomWait
+	}
+	if verdict == capacity.Refuse || p.monotonic >= o.awaitsRoomUntil {
+		p.finish(o, paxos.Result{Kind: paxos.Full}, out)
+		return
+	}
+	p.setGrowth(o, 0)
+	o.queriedFirst = false
+	p.park(o, out)
 }
 
 // queriesFirst reports whether o begins with a query, because it may end without an entry while
 // there is no room. The promises of its round would stay in the records, and take room themselves.
 func (p *Proposer) queriesFirst(o *op) bool {
-	headroom := p.admission.headroom
-	if headroom == nil || !o.req.Writes() || o.req.IsRetry() || o.req.Class == paxos.ClassRelease {
+	outlook := p.admission.outlook
+	if outlook == nil || !o.req.Writes() || o.req.IsRetry() || o.req.Class == paxos.ClassRelease {
 		return false
 	}
-	return headroom[paxos.ClassData] == 0 || p.refusesNewKey(o)
+	return outlook.Now[paxos.ClassData] == 0 || o.awaitsRoomUntil != 0 || lacksRoom(p.checkNewKey(o))
 }
 
-// refusesNewKey reports whether o is an unconditional put that is refused if its key has no entry.
-func (p *Proposer) refusesNewKey(o *op) bool {
+// checkNewKey returns the verdict on an unconditional put whose key has no entry, and
+// capacity.Admit for any other operation.
+func (p *Proposer) checkNewKey(o *op) capacity.Verdict {
 	if o.req.Kind != paxos.Put || o.req.Reclaim || o.req.Follows != nil {
-		return false
+		return capacity.Admit
 	}
 	e := paxos.Entry{Value: o.req.Value, Ties: o.req.Ties}
 	_, verdict := p.checkRoom(o, capacity.Change{Key: o.req.Key, After: &e})
-	return verdict == capacity.Refuse
+	return verdict
 }
 
-// refusesSwap reports whether o is a swap that is refused while its key has the entry cur.
-func (p *Proposer) refusesSwap(o *op, cur *paxos.Entry) bool {
+// checkSwap returns the verdict on a swap that would replace the entry cur, and capacity.Admit for
+// any other operation.
+func (p *Proposer) checkSwap(o *op, cur *paxos.Entry) capacity.Verdict {
 	if o.req.Kind != paxos.Swap || !cur.Live() || cur.Rev != o.req.Rev {
-		return false
+		return capacity.Admit
 	}
 	next := decideSwap(&o.req, paxos.Ballot{Proposer: p.id}, cur).propose
 	_, verdict := p.checkRoom(o, capacity.Change{Key: o.req.Key, Before: cur, After: next})
-	return verdict == capacity.Refuse
+	return verdict
 }

@@ -47,7 +47,7 @@ type op struct {
 	requeried bool
 	// direct is set if the requests must not be relayed. A quorum has then recently received data
 	// from this node and will not suspect it soon, which holders rely on. parked is set while the
-	// operation waits for direct connections outside its key's queue.
+	// operation waits for direct connections or for room outside its key's queue.
 	direct, parked bool
 	// lostRounds counts the rounds lost to higher ballots, and restarts when a permit is granted.
 	lostRounds int
@@ -67,6 +67,8 @@ type op struct {
 	queriedFirst bool
 	// demand is the room that the admitted entry of a write needs.
 	demand capacity.Demand
+	// awaitsRoomUntil is the monotonic time at which a write stops waiting for room, or 0.
+	awaitsRoomUntil int64
 
 	// triedFast is set once the operation has used the fast path.
 	triedFast bool
@@ -251,8 +253,8 @@ func (p *Proposer) enqueue(o *op, out *paxos.Output) {
 	p.countQueued(o, 1)
 }
 
-// park removes an operation from its key's queue while it waits for direct connections, so that it
-// does not block operations that can use relays. A timer enqueues it again.
+// park removes an operation from its key's queue while it waits for direct connections or for room,
+// so that it does not block operations that need neither. A timer enqueues it again.
 func (p *Proposer) park(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
 	if o.permit {
@@ -409,11 +411,11 @@ func (p *Proposer) Missed(m paxos.Chosen, out *paxos.Output) {
 // onRetryQuery handles the query result of a write that lost a round. The write returns the entry
 // that the quorum stores if the decision table allows it, and starts another round otherwise.
 func (p *Proposer) onRetryQuery(o *op, r reading, v paxos.Vote, out *paxos.Output) {
-	if r == readNone && p.refusesNewKey(o) {
-		p.finish(o, paxos.Result{Kind: paxos.Full}, out)
-		return
-	}
-	if r == readEntry {
+	verdict := capacity.Admit
+	switch r {
+	case readNone:
+		verdict = p.checkNewKey(o)
+	case readEntry:
 		d := decide(&o.req, paxos.Ballot{}, view{cur: v, known: true})
 		if o.lacksValue(v.Entry, d) {
 			p.retryWithValue(o, out)
@@ -423,10 +425,11 @@ func (p *Proposer) onRetryQuery(o *op, r reading, v paxos.Vote, out *paxos.Outpu
 			p.finish(o, d.result, out)
 			return
 		}
-		if p.refusesSwap(o, v.Entry) {
-			p.finish(o, paxos.Result{Kind: paxos.Full}, out)
-			return
-		}
+		verdict = p.checkSwap(o, v.Entry)
+	}
+	if lacksRoom(verdict) {
+		p.awaitRoomOrRefuse(o, verdict, out)
+		return
 	}
 	p.startRound(o, out)
 }

@@ -171,15 +171,9 @@ func (m *mixer) runMix() {
 	}
 }
 
-// fill puts mutable keys until the cluster refuses even the shortest values. A refusal can be
-// transient until the members have measured their disks again, so it must last for more than a
-// second there.
+// fill puts mutable keys until the cluster refuses even the shortest values.
 func (m *mixer) fill() {
-	var settle time.Duration
-	if m.volumeMegabytes > 0 {
-		settle = 1200 * time.Millisecond
-	}
-	written, length, lastPut := 0, m.ballastBytes, time.Now()
+	written, length := 0, m.ballastBytes
 	for {
 		var batch []writes.Write
 		for range mix.BatchSize {
@@ -190,9 +184,6 @@ func (m *mixer) fill() {
 		require.Less(m.t, written, 2*m.roomBytes(), "the cluster does not become full")
 		switch {
 		case accepted > 0:
-			lastPut = time.Now()
-		case time.Since(lastPut) < settle:
-			time.Sleep(settle / 4)
 		case length > minValueBytes:
 			length = max(length/8, minValueBytes)
 		default:

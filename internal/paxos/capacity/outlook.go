@@ -1,0 +1,36 @@
+package capacity
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// Some of a node's use is transient: its tombstones are collected, if necessary after the seat of a
+// failed member is vacated, and the next measurement of its disk ends the overestimate by
+// diskFactor. A write that lacks only that room waits for it.
+
+// Outlook has the room of a node or a quorum now, and without the transient use.
+type Outlook struct{ Now, Expected Headroom }
+
+// AmpleOutlook is that of a node that has no limits, or announces none.
+var AmpleOutlook = Outlook{Now: Ample, Expected: Ample}
+
+// Check is Headroom.Check, but returns Await for a write that fits the expected room.
+func (o *Outlook) Check(d Demand, others *InFlight) Verdict {
+	verdict := o.Now.Check(d, others)
+	if verdict == Refuse && o.Expected.Check(d, others) != Refuse {
+		return Await
+	}
+	return verdict
+}
+
+// Outlook returns the room of the node.
+func (m *Meter) Outlook() Outlook {
+	settled := m.settled()
+	return Outlook{Now: HeadroomOf(&m.space), Expected: HeadroomOf(&settled)}
+}
+
+// settled returns the space that the node would have without its transient use.
+func (m *Meter) settled() paxos.Space {
+	later := *m
+	later.isSettled = true
+	later.evaluate()
+	return later.space
+}

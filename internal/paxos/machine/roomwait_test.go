@@ -1,0 +1,72 @@
+package machine
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// newLabFullOfTombstones returns a cluster in which c is down, and tombstones have filled a. The
+// key "kept" exists. No pass completes, so the seat of c is not vacated while drop is set.
+func newLabFullOfTombstones(t *testing.T) (l vacancyLab, kept paxos.Rev) {
+	l = newVacancyLab(t, "abc")
+	kept = l.create("kept")
+	l.drop = is[paxos.SummaryRequest]
+	l.down("c")
+	l.churn()
+	l.limitMemory(churnKeys * keyBytes * 21 / 20) // less would delay new tombstones
+	l.Run(checkTime)
+	require.True(t, l.Nodes["b"].View().RefusesGrowth())
+	return l, kept
+}
+
+var newKey = paxos.Request{Kind: paxos.Put, Key: "new", Value: "v"}
+
+func TestWriteWaitsUntilTombstonesAreCollected(t *testing.T) {
+	for _, name := range []string{"a", "b"} {
+		l, _ := newLabFullOfTombstones(t)
+		put := l.Begin(l.Nodes[name], newKey)
+		l.Run(paxos.DefaultTiming.Round)
+		require.NotContains(t, l.Results, put, "the put has not waited")
+		require.Nil(t, l.Nodes["a"].Acceptor.Entry(newKey.Key))
+
+		l.drop = nil
+		l.await("the put ends", func() bool {
+			a := l.Nodes["a"]
+			l.Input(a, func(out *paxos.Output) { a.CollectHeld(l.Now, churnKeys, out) })
+			return l.Results[put].Kind != 0
+		})
+		require.True(t, l.Results[put].Mine, "the put has ended as %v", l.Results[put].Kind)
+	}
+}
+
+func TestWaitForRoomEndsWithRefusal(t *testing.T) {
+	l, _ := newLabFullOfTombstones(t)
+	records, _ := l.held()
+	put := l.Begin(l.Nodes["b"], newKey)
+	l.Run(4200)
+	require.Equal(t, paxos.Full, l.Results[put].Kind, "the result before the default timeout")
+	after, _ := l.held()
+	require.Equal(t, records, after, "the put has left a promise")
+}
+
+func TestWriteThatWaitsForRoomDelaysNoDelete(t *testing.T) {
+	l, kept := newLabFullOfTombstones(t)
+	swap := l.Begin(l.Nodes["a"], paxos.Request{Kind: paxos.Swap, Key: "kept", Rev: kept, Value: "longer"})
+	l.Run(paxos.DefaultTiming.Round)
+	require.NotContains(t, l.Results, swap)
+	require.True(t, l.do(paxos.Request{Kind: paxos.Delete, Key: "kept", Rev: kept}).Mine)
+	l.Run(checkTime)
+	require.Equal(t, paxos.NotFound, l.Results[swap].Kind)
+}
+
+func TestOlderNodeReceivesTheSpaceWithoutForecast(t *testing.T) {
+	l, _ := newLabFullOfTombstones(t)
+	l.capabilities["d"] = slices.DeleteFunc(paxos.Supported(), func(c paxos.Capability) bool { return c == paxos.CapVacate })
+	l.up("d")
+	l.Run(checkTime)
+	require.True(t, l.Nodes["d"].View().Space("a").Full)
+}
