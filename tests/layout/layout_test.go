@@ -258,8 +258,8 @@ var coreAPI = map[string]access{
 	"membership.PeerView": everywhere, "membership.Refusal": everywhere, "membership.Relays": everywhere,
 	"membership.Unconnected": everywhere, "membership.Decides": everywhere,
 	"watch.Event": everywhere, "watch.EventOf": everywhere, "watch.Kind": everywhere, "watch.Selection": everywhere,
-	// A restore checks its room by the same bound as the nodes.
-	"capacity.MaxRestoredBytes": everywhere,
+	// A restore checks its room by the same bounds as the nodes.
+	"capacity.MaxRestoredBytes": everywhere, "capacity.DiskMargin": everywhere,
 	// Ordered merges the replies of a listing; it is no part of a node.
 	"acceptor.Ordered": everywhere, "acceptor.NewOrdered": everywhere,
 }

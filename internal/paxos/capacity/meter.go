@@ -57,6 +57,9 @@ func (m *Meter) SetLimits(l Limits) {
 	m.evaluate()
 }
 
+// DiskMargin returns the margin of a disk whose gauge has a limit.
+func DiskMargin(limit int64) int64 { return min(limit/(marginDivisor-1), maxDiskMargin) }
+
 // MemoryLimit returns the use of the memory below which the node is not full, or 0 for no limit.
 func (m *Meter) MemoryLimit() int64 { return m.limits.Memory - m.limits.Memory/marginDivisor }
 

@@ -18,7 +18,7 @@ import (
 // if that fails, it reports the bucket as unreadable. The kind of an emptiable bucket must have
 // been declared, because the nodes start it without one.
 func (r *restorer) ensureBucketRuns(ctx context.Context) (err error) {
-	if runsBucket(&r.contacted, r.cluster.Bucket) || slices.Contains(r.result.Unreadable, r.cluster.Bucket) {
+	if runsBucket(r.contacted(), r.cluster.Bucket) || slices.Contains(r.result.Unreadable, r.cluster.Bucket) {
 		return nil
 	}
 	if r.others == nil {
@@ -35,7 +35,7 @@ func (r *restorer) ensureBucketRuns(ctx context.Context) (err error) {
 	}
 	if len(running) == 0 {
 		running = r.startBucketEverywhere(ctx)
-	} else if !slices.Contains(running, r.contacted.Node) {
+	} else if !slices.Contains(running, r.contacted().Node) {
 		r.notifyf("the bucket %q can be read only on %s", r.cluster.Bucket, strings.Join(running, ", "))
 	}
 	switch {
@@ -55,7 +55,7 @@ func runsBucket(report *status.Report, name string) bool {
 // runs a bucket of the backup.
 func (r *restorer) lacksBucket(node status.Report) bool {
 	return slices.ContainsFunc(r.file.Parts, func(p *archive.Part) bool {
-		return runsBucket(&r.contacted, p.Bucket) && !runsBucket(&node, p.Bucket)
+		return runsBucket(r.contacted(), p.Bucket) && !runsBucket(&node, p.Bucket)
 	})
 }
 

@@ -102,7 +102,7 @@ func (r *restorer) minGrowth(ctx context.Context, buckets map[string]remote.Buck
 	for _, p := range r.file.Parts {
 		duration += time.Duration(p.Len()) * durationPerKey
 	}
-	c := &growthCounter{restorer: r, seen: seen, isEmpty: r.isClusterEmpty(), end: r.contacted.Now/1000 + duration.Milliseconds(),
+	c := &growthCounter{restorer: r, seen: seen, isEmpty: r.isClusterEmpty(), end: r.contacted().Now/1000 + duration.Milliseconds(),
 		created: make(map[*archive.Record]bool)}
 	for _, p := range r.file.Parts {
 		if p.Len() == 0 {
@@ -127,7 +127,7 @@ func (r *restorer) isClusterEmpty() bool {
 			empty++
 		}
 	}
-	return empty >= paxos.Quorum(r.contacted.Size)
+	return empty >= paxos.Quorum(r.contacted().Size)
 }
 
 // isCandidate reports whether a record is the first of its key that the restore may put.

@@ -109,7 +109,7 @@ func (r *restorer) admit(record *archive.Record, key any) bool {
 	switch {
 	case wasStored:
 		r.result.Restored++
-	case record.Until != 0 && record.Until <= r.contacted.Now/1000: // it has expired
+	case record.Until != 0 && record.Until <= r.contacted().Now/1000: // it has expired
 	case r.messages.use == "" || r.ForceMessages:
 		if record.Role == archive.Message {
 			r.messages.written++

@@ -15,7 +15,7 @@ import (
 // contacted node runs a release up to 0.2.
 func (r *restorer) checkOverwrite(old bool) error {
 	if old {
-		return fmt.Errorf("the version of %s cannot change keys: upgrade all nodes first, or omit --overwrite", r.contacted.Node)
+		return fmt.Errorf("the version of %s cannot change keys: upgrade all nodes first, or omit --overwrite", r.contacted().Node)
 	}
 	record, err := r.file.Repeated()
 	if record != nil {

@@ -15,6 +15,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
+// contacted returns the report of the node that receives the requests.
+func (r *restorer) contacted() *status.Report { return &r.reports[0] }
+
 // prepare checks that the cluster can accept every key. It returns the cluster's buckets, including
 // those that the restore will create.
 func (r *restorer) prepare(ctx context.Context) (map[string]remote.Bucket, error) {
@@ -23,7 +26,7 @@ func (r *restorer) prepare(ctx context.Context) (map[string]remote.Bucket, error
 		return nil, err
 	}
 	report := reports[0]
-	r.contacted, r.reports = report, slices.Clone(reports)
+	r.reports = slices.Clone(reports)
 	r.cluster.AddNodes(slices.DeleteFunc(reports, r.lacksBucket))
 	buckets, err := r.cluster.Buckets(ctx)
 	if err != nil {

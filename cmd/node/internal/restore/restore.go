@@ -63,8 +63,6 @@ type restorer struct {
 	// set for a bucket of unknown kind, because only a node that runs the bucket may decide its
 	// kind.
 	unstarted bool
-	// contacted is the report of the node that receives the requests.
-	contacted status.Report
 	// reports are those of the contacted node, and of the nodes that are connected to it.
 	reports []status.Report
 	// others are the reachable nodes of the cluster; nil until a bucket does not run on the
@@ -95,7 +93,7 @@ func Run(ctx context.Context, c *remote.Cluster, file *archive.Archive, o Option
 		err = r.checkRoom(ctx, buckets)
 	}
 	if err == nil {
-		err = r.raiseTokens(ctx, file.MaxToken, r.contacted)
+		err = r.raiseTokens(ctx, file.MaxToken, r.reports[0])
 	}
 	if err != nil {
 		return Result{}, remote.StepFailed("nothing was put", err)

@@ -22,9 +22,6 @@ import (
 // exceeds it. The backup of that cluster has to fit.
 const quotaExcessDivisor = 16
 
-// marginDivisor is the ratio of the limit of a disk to its margin, and maxMarginBytes bounds that.
-const marginDivisor, maxMarginBytes = 7, 1 << 30
-
 // shortage is a resource of which a member has too little.
 type shortage struct {
 	member, resource string
@@ -85,7 +82,7 @@ func shortageOf(node *status.Report, g growth) (_ shortage, lacks bool) {
 				g.stored > 0 && total > capacity.MaxRestoredBytes(f.Most)
 		case paxos.Disk.String():
 			s.needed = min(f.Used, node.Room.Stored) + g.payload // a compaction may free the rest
-			lacks = g.payload > 0 && s.needed > f.Most+min(f.Most/marginDivisor, maxMarginBytes)
+			lacks = g.payload > 0 && s.needed > f.Most+capacity.DiskMargin(f.Most)
 		}
 		if lacks {
 			return s, true

@@ -137,7 +137,7 @@ func TestRoomCountsOnlyWhatTheRestoreAdds(t *testing.T) {
 		file, err := archive.Read(strings.NewReader(fmt.Sprintf(`%s{"keys":%d}`, input, count)))
 		require.NoError(t, err, name)
 		reports := reportsWith(quota(x.usedKB, 100))
-		r := &restorer{Options: Options{Overwrite: x.overwrite}, cluster: c, file: file, reports: reports, contacted: reports[0], maxBytes: maxRestoreBytes}
+		r := &restorer{Options: Options{Overwrite: x.overwrite}, cluster: c, file: file, reports: reports, maxBytes: maxRestoreBytes}
 		err = r.checkRoom(t.Context(), buckets)
 		file.Close()
 		if x.fits {
