@@ -47,16 +47,13 @@ type sessionValue struct {
 	TTL   int64  `etf:"ttl_ms"`
 }
 
-// sessionTag is the first element of a session's key.
-const sessionTag = bucket.SessionTag
-
 // SessionKey returns the key of a session.
-func SessionKey(id string) etf.Term { return etf.Tuple{sessionTag, []byte(id)} }
+func SessionKey(id string) etf.Term { return etf.Tuple{bucket.SessionTag, []byte(id)} }
 
 // IsSessionKey reports whether a decoded key is that of a session.
 func IsSessionKey(key any) bool {
 	t, _ := key.(etf.Tuple)
-	return len(t) == 2 && t[0] == sessionTag
+	return len(t) == 2 && t[0] == bucket.SessionTag
 }
 
 // OpenSession starts a session that ends unless its owner renews it within ttl. After an error a

@@ -90,7 +90,7 @@ type ListedSession struct {
 // ListSessions returns up to limit live sessions whose IDs follow after, in the order of their
 // IDs, and whether more follow. tokenName, unless it is empty, selects those of one token.
 func ListSessions(ctx context.Context, b *bucket.Bucket, tokenName, after string, limit int) (sessions []ListedSession, more bool, _ error) {
-	some, _ := bucket.WithPrefix(etf.Tuple{sessionTag}) // every tuple is a prefix
+	some, _ := bucket.WithPrefix(etf.Tuple{bucket.SessionTag}) // every tuple is a prefix
 	from, err := b.Key(SessionKey(after))
 	if err != nil {
 		return nil, false, err
