@@ -26,7 +26,7 @@ const lineageStepBytes = 128
 func growthOf(written []*keyState) (growth, replaced int64) {
 	for _, k := range written {
 		if k.found != nil {
-			growth -= paxos.StoredBytes(k.key, &paxos.Entry{Value: k.found.Value})
+			growth -= paxos.StoredBytes(k.key, &paxos.Entry{}) + int64(k.found.ValueBytes())
 		}
 		if k.write.Value != "" {
 			growth += paxos.StoredBytes(k.key, &paxos.Entry{Value: k.write.Value})
