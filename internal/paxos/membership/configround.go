@@ -181,13 +181,8 @@ func (m *Member) onConfigPromise(now int64, env paxos.Envelope, p paxos.ConfigPr
 // Made Simple, P2c], or else the result of the wanted step, if the connections that the promises
 // report still justify it. It returns nil if there is neither.
 func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Config {
-	last, disconnected := r.lastVote(), 0
-	r.promises.Each(func(_ paxos.NodeID, p *paxos.ConfigPromise) {
-		if !slices.Contains(p.Connected, r.step.old) {
-			disconnected++
-		}
-	})
-	s := r.step
+	s, last := r.step, r.lastVote()
+	disconnected := r.promises.Count() - r.connectedTo(s.old)
 	leaves := s.kind == stepDisconnected || s.kind == stepShrink && !s.old.IsZero()
 	switch {
 	case last.Config != nil && !m.mayComplete(s, last.Config, out):
@@ -201,6 +196,16 @@ func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Con
 	}
 	c := m.configAfter(now, s, r)
 	return &c
+}
+
+// connectedTo returns the number of promises that report a connection to a node.
+func (r *configRound) connectedTo(n paxos.NodeID) (count int) {
+	r.promises.Each(func(_ paxos.NodeID, p *paxos.ConfigPromise) {
+		if slices.Contains(p.Connected, n) {
+			count++
+		}
+	})
+	return count
 }
 
 // lastVote returns the highest-ballot vote among the promises, or the zero value.

@@ -35,11 +35,5 @@ func (m *Member) wantRefill() (step, bool) {
 // to time out. The node must be connected to a quorum. Otherwise it could not merge, and tombstones
 // would wait for it.
 func (m *Member) awaitsConnections(r *configRound) bool {
-	connected := 0
-	r.promises.Each(func(_ paxos.NodeID, p *paxos.ConfigPromise) {
-		if slices.Contains(p.Connected, r.step.new) {
-			connected++
-		}
-	})
-	return r.step.kind == stepRefill && connected < m.cfg.Quorum() && r.lastVote().Config == nil
+	return r.step.kind == stepRefill && r.connectedTo(r.step.new) < m.cfg.Quorum() && r.lastVote().Config == nil
 }

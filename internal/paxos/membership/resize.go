@@ -304,9 +304,9 @@ func (m *Member) memberToRemove() (paxos.NodeID, bool) {
 	return removable[0], true
 }
 
-// wantFinish returns a step that completes a resize that this node has accepted but has not seen
-// chosen. Otherwise the next unrelated configuration change would complete it unexpectedly.
+// wantFinish returns a step that completes a resize or a vacating that this node has accepted but
+// has not seen chosen. Otherwise the next unrelated change would complete it unexpectedly.
 func (m *Member) wantFinish() (step, bool) {
 	return step{name: fmt.Sprint("finish ", m.cfg.Epoch), kind: stepFinish, delay: 2 * m.timing.Round},
-		m.acceptedSize() != 0 && m.Quorum()
+		m.acceptedSize() != 0 && m.Quorum() || m.canFinishVacancy()
 }

@@ -59,7 +59,7 @@ func (m *Member) want() (step, bool) {
 	}
 	for _, f := range []func() (step, bool){m.wantRecovery, m.wantRestarted, m.wantShrink, m.wantAdd,
 		m.wantHandover, m.wantSuccession, m.wantDisconnected, m.wantVacancy, m.wantRefill, m.wantGrow,
-		m.wantGrowFromOne, m.wantFinish, m.wantFinishVacancy} {
+		m.wantGrowFromOne, m.wantFinish} {
 		if s, ok := f(); ok {
 			return s, true
 		}

@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -230,16 +229,15 @@ func (m *Member) wantVacancy() (step, bool) {
 	return step{}, false
 }
 
-// wantFinishVacancy returns a step that completes the vacating of a seat that this node has
-// accepted but has not seen chosen. Otherwise an unrelated change would complete it much later,
-// when the remaining members may lack entries, or may not be a quorum.
-func (m *Member) wantFinishVacancy() (step, bool) {
+// canFinishVacancy reports whether this node has accepted the vacating of a seat, and a quorum of
+// the remaining members has caught up. Later, they may lack entries, or may not be a quorum.
+func (m *Member) canFinishVacancy() bool {
 	next := m.next.Vote.Config
 	if next == nil || len(next.Vacated()) <= len(m.cfg.Vacated()) {
-		return step{}, false
+		return false
 	}
 	remains := func(n paxos.NodeID) bool { return next.Has(n) && m.isCaughtUp(n) }
-	return step{name: fmt.Sprint("finish ", m.cfg.Epoch), kind: stepFinish, delay: 2 * m.timing.Round}, m.isQuorum(remains)
+	return m.isQuorum(remains)
 }
 
 // mayCompleteVacancy reports whether a step may complete next, a configuration that was accepted
