@@ -1,12 +1,14 @@
 package machine
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
 // damage makes the value of a key unreadable on the disks of some nodes.
@@ -348,4 +350,29 @@ func TestPermanentEntryIsNotDeletedWhileOlderNodeIsConnected(t *testing.T) {
 			require.True(t, l.op("a", permanent).Mine)
 		})
 	}
+}
+
+// A salvage would otherwise take the key for deleted, although c has the only intact copy.
+func TestPassThatCannotSettleKeyIsNotStored(t *testing.T) {
+	l := newValueLab(t, noCache, 3, "a", "b", "c")
+	heal := l.isolate("b")
+	require.True(t, l.op("a", paxos.Request{Kind: paxos.Put, Key: "k", Value: longValue("k"), Ties: paxos.MutableTies}).Mine)
+	l.Run(100)
+	l.damage("k", "a")
+	l.Stop("c")
+	heal()
+	l.Run(checkTime)
+	a, b := l.Nodes["a"], l.Nodes["b"]
+	l.Input(a, func(out *paxos.Output) {
+		a.SetLimits(l.Now, capacity.Limits{Memory: smallMemory, Persistent: true}, out)
+	})
+	for i := range churnKeys {
+		key := paxos.Key(fmt.Sprint(i, strings.Repeat("x", keyBytes)))
+		e := l.op("a", paxos.Request{Kind: paxos.Put, Key: key, Value: "v", Ties: paxos.MutableTies}).Entry
+		l.op("a", paxos.Request{Kind: paxos.Delete, Key: key, Rev: e.Rev})
+	}
+	l.Run(4 * paxos.DefaultTiming.Replace)
+	require.Len(t, b.Member.Config().Vacated(), 1)
+	require.Nil(t, b.Acceptor.Entry("k"))
+	require.Zero(t, b.Member.State().CaughtUp)
 }

@@ -150,7 +150,7 @@ func (m *Member) completePass(now int64, out *paxos.Output) {
 	case transfer.Repair:
 		interval = min(max(interval, int64(pass.Scanned()/scansPerMillisecond)), maxPassInterval*m.timing.HelloInterval)
 		r.isCurrent, r.hasData, r.caughtUp, r.dueAt = true, true, m.cfg.Epoch, now+interval
-		if m.cfg.Epoch > max(m.caughtUpInSeat, 1) { // no entry precedes the first epoch
+		if m.cfg.Epoch > max(m.caughtUpInSeat, 1) && !pass.LacksKey() { // no entry precedes the first epoch
 			m.caughtUpInSeat = m.cfg.Epoch
 			m.persist(out)
 		}

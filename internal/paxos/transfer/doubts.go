@@ -51,6 +51,9 @@ func (p *Pass) settleDoubts(now int64, isSettling func(paxos.Key) bool) {
 	case slices.ContainsFunc(d.settling, func(w wanted) bool { return isSettling(w.key) }):
 		p.pacing.resumeAt = now + max(settlePoll, (now-d.settlingSince)/4)
 	case len(d.settling) > 0:
+		p.lacksKey = p.lacksKey || slices.ContainsFunc(d.settling, func(w wanted) bool {
+			return !w.isTombstone && p.keys.Entry(w.key) == nil
+		})
 		d.settling, p.pacing.resumeAt = nil, now+min(now-d.settlingSince, maxPause)
 	case len(d.waiting) > 0:
 		p.startSettling(now)
@@ -73,6 +76,10 @@ func (p *Pass) startSettling(now int64) {
 	}
 	d.settlingSince, p.pacing.resumeAt = now, now+settlePoll
 }
+
+// LacksKey reports whether a round has left the node without an entry of a key that a source has.
+// That happens if no connected node has its value.
+func (p *Pass) LacksKey() bool { return p.lacksKey }
 
 // TakeDoubts returns the keys that the node has to settle now, each above its ballot. Call it after
 // Advance.

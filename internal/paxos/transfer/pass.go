@@ -49,6 +49,8 @@ type Pass struct {
 	// proofs has the local entries that the reply to the current Fetch marks as proven.
 	proofs []wanted
 	doubts doubts
+	// lacksKey is the result of LacksKey.
+	lacksKey bool
 
 	// scanned counts the records in the listed slots. found is set once an entry was missing.
 	scanned int
