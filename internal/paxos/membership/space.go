@@ -127,14 +127,30 @@ func (m *Member) Outlook() *capacity.Outlook { return &m.space.quorum }
 // RefreshHeadroom updates the result of Outlook. Call it whenever the voters may have changed.
 func (m *Member) RefreshHeadroom() {
 	now, expected := make([]capacity.Headroom, 0, 8), make([]capacity.Headroom, 0, 8)
+	stored := m.storedNearLimit()
 	for _, seat := range m.cfg.Seats {
 		if n := seat.Node; m.votes(n) || m.findRelay(n, "", nil) != "" {
 			o := m.outlookOf(n.Name)
+			if s := m.SpaceOf(n.Name); s != nil {
+				o.Now.ReduceByLag(s, stored)
+			}
 			now, expected = append(now, o.Now), append(expected, o.Expected)
 		}
 	}
 	quorum := m.cfg.Quorum()
 	m.space.quorum = capacity.Outlook{Now: capacity.OfQuorum(now, quorum), Expected: capacity.OfQuorum(expected, quorum)}
+}
+
+// storedNearLimit returns the most stored bytes of a member that is nearly full and has caught up,
+// and whose announcement is therefore recent. Under overload, each of the others may lack different
+// entries, and would admit more data than any member can hold.
+func (m *Member) storedNearLimit() (stored int64) {
+	for _, seat := range m.cfg.Seats {
+		if s := m.SpaceOf(seat.Node.Name); s != nil && capacity.IsNearlyFull(s) && m.isCaughtUp(seat.Node) {
+			stored = max(stored, capacity.Stored(s))
+		}
+	}
+	return stored
 }
 
 // outlookOf returns the room of a node. One that has announced none counts as having room.
