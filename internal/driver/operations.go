@@ -137,7 +137,8 @@ func (d *Driver) removeCall(id paxos.OpID) *call {
 	return c
 }
 
-// cancelCall cancels a pending call. If the call has sent a change, its outcome is indeterminate.
+// cancelCall cancels a pending call. If the call has sent a change, its outcome is indeterminate. A
+// write that has waited for room until its deadline is refused.
 func (d *Driver) cancelCall(id paxos.OpID, reason error) {
 	d.submit(input{run: func(b *batch) { b.cancelCall(id, reason) }}, false)
 }
@@ -149,6 +150,9 @@ func (b *batch) cancelCall(id paxos.OpID, reason error) {
 		return
 	}
 	if c.queued == nil && d.core != nil {
+		if errors.Is(reason, context.DeadlineExceeded) && d.serves(c.direct) && d.core.AwaitsRoom(id) {
+			reason = d.refuse()
+		}
 		c.sent = d.core.Cancel(now(), id, &b.out)
 	}
 	b.completions = append(b.completions, completion{call: c, reason: reason})

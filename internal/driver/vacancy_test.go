@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
@@ -14,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -66,4 +68,36 @@ func TestMemberWithExhaustedDiskDelaysNoCollection(t *testing.T) {
 	disks[2].hasSpace.Store(true)
 	expect.Eventually(t, "the return to the seat", func() bool { return len(vacated()) == 0 })
 	expect.Eventually(t, "the end of the deleted keys", func() bool { return !hasRecords(stalled) })
+}
+
+// A tombstone fills the disk of the only member, and is not collected.
+func TestWriteThatWaitsForRoomUntilItsDeadlineIsRefused(t *testing.T) {
+	t.Parallel()
+	const room = 1 << 20
+	timing := fastTiming
+	timing.Delays = paxos.DefaultTiming.Delays
+	timing.Delays.Collect = time.Hour.Milliseconds()
+	memory := new(disktest.Memory)
+	_, nodes := drivertest.NewCluster(t, 1, 1, func(p *netNode) *Driver {
+		d := New(&drivertest.CallingNode{Node: &p.Node, Serve: serveCapabilities}, p.Node.Called, noBuckets{})
+		require.NoError(t, d.Attach(p, Options{Size: 1, Storage: memory.Open(p.Node.Called, 1), Timing: timing}, nil))
+		return d
+	})
+	d, key := nodes[0], strings.Repeat("k", room/4)
+	run := func(r paxos.Request, timeout time.Duration) error {
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		defer cancel()
+		_, err := d.Begin(ctx, openScope, &r, Retry).Wait(ctx)
+		return err
+	}
+	e, err := put(d, proposal{Key: key, Value: 1, Ties: paxos.MutableTies})
+	require.NoError(t, err)
+	require.NoError(t, run(paxos.Request{Kind: paxos.Delete, Key: keyOf(key), Rev: e.Rev}, expect.Timeout))
+	memory.SetSpace(disk.Space{Used: room, Volume: room})
+	expect.Eventually(t, "the lack of room", d.IsShortOfRoom)
+
+	began := time.Now()
+	err = run(paxos.Request{Kind: paxos.Put, Key: keyOf("new"), Value: "v"}, time.Second)
+	require.ErrorIs(t, err, status.ErrFull)
+	require.GreaterOrEqual(t, time.Since(began), time.Second, "it has not waited")
 }

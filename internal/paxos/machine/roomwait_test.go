@@ -47,8 +47,10 @@ func TestWaitForRoomEndsWithRefusal(t *testing.T) {
 	l, _ := newLabFullOfTombstones(t)
 	records, _ := l.held()
 	put := l.Begin(l.Nodes["b"], newKey)
-	l.Run(4200)
-	require.Equal(t, paxos.Full, l.Results[put].Kind, "the result before the default timeout")
+	l.Run(paxos.DefaultTiming.Replace - checkTime)
+	require.True(t, l.Nodes["b"].AwaitsRoom(put), "it has not outlasted the silence timeout")
+	l.Run(2 * checkTime)
+	require.Equal(t, paxos.Full, l.Results[put].Kind, "the result after the wait")
 	after, _ := l.held()
 	require.Equal(t, records, after, "the put has left a promise")
 }

@@ -11,9 +11,9 @@ import (
 const (
 	// delayAttempt selects the backoff of a write that waits for the other writes of its node.
 	delayAttempt = 3
-	// maxRoomWait is how long a write waits for expected room, in milliseconds. That is enough to
-	// vacate a seat and to collect tombstones, and less than the default timeout of a request.
-	maxRoomWait = 3500
+	// maxRoomWait is how long a write waits for expected room, in milliseconds. That covers the
+	// default silence timeout, the vacating of a seat, and the next collection.
+	maxRoomWait = 10_000
 )
 
 // admission is the state of those checks.
@@ -93,6 +93,12 @@ func (p *Proposer) awaitRoomOrRefuse(o *op, verdict capacity.Verdict, out *paxos
 	p.setGrowth(o, 0)
 	o.queriedFirst = false
 	p.park(o, out)
+}
+
+// AwaitsRoom reports whether a write has had to wait for room, and has sent nothing.
+func (p *Proposer) AwaitsRoom(id paxos.OpID) bool {
+	o := p.ops.Items[id]
+	return o != nil && o.awaitsRoomUntil != 0 && !o.req.IsRetry()
 }
 
 // queriesFirst reports whether o begins with a query, because it may end without an entry while
