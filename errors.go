@@ -35,9 +35,9 @@ var (
 	ErrTooLarge = status.ErrTooLarge
 	// ErrBusy: this node has too many requests in flight. Nothing was proposed. Retry later.
 	ErrBusy = status.ErrBusy
-	// ErrFull: the write would grow the data, and too few members have room for it within their
-	// disk, their memory or Limits.Stored. Nothing was changed. Reads and deletes continue, and
-	// writes resume when there is room again.
+	// ErrFull: the write needs room, and too few members have it within their disk, their memory or
+	// Limits.Stored. Nothing was changed. Reads and deletes continue, and writes resume when there
+	// is room again. After a wait for room, the error can also match context.DeadlineExceeded.
 	ErrFull = status.ErrFull
 	// ErrDamaged: the key has an entry, but disks have damaged its value, and no reachable node has
 	// an intact copy. The error names the key. Nothing was changed, and other keys are unaffected.

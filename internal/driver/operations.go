@@ -151,7 +151,7 @@ func (b *batch) cancelCall(id paxos.OpID, reason error) {
 	}
 	if c.queued == nil && d.core != nil {
 		if errors.Is(reason, context.DeadlineExceeded) && d.serves(c.direct) && d.core.AwaitsRoom(id) {
-			reason = d.refuse()
+			reason = fmt.Errorf("%w (%w)", d.refuse(), reason)
 		}
 		c.sent = d.core.Cancel(now(), id, &b.out)
 	}
