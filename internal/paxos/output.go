@@ -177,6 +177,6 @@ type MemberState struct {
 	// Acceptor.Reserves.
 	Reserved uint64
 	// CaughtUp is the last epoch in which the node has completed a pass of anti-entropy in its
-	// current seat, or 0. Only a salvage relies on it.
+	// current seat, and then had every key of its sources, or 0. Only a salvage relies on it.
 	CaughtUp Epoch
 }

@@ -36,7 +36,7 @@ var fullNodes = []fault{
 		one("capacity.go", " || p.monotonic >= o.awaitsRoomUntil", ""),
 		own("TestWaitForRoomEndsWithRefusal"), "the result after the wait"},
 	{"room that a member has only because it lags",
-		one("space.go", "o.Now.ReduceByLag(s, stored)", "_ = stored"),
+		one("space.go", "if m.hasRoomOnlyByLag(n.Name) {", "if false {"),
 		own("TestLaggingMembersAdmitNoDataBeyondTheLimit"), "the accepted bytes"},
 	{"a copy that ends in the middle of the margin",
 		one("room.go", " || m.fitsFullMember()", ""),

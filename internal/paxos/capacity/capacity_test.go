@@ -161,3 +161,11 @@ func TestOnlyInMemorySpareNeedsMemoryForValues(t *testing.T) {
 		require.Equal(t, !persistent, lacks)
 	}
 }
+
+func TestLagTakesTheMemoryOfAPersistentMemberInProportion(t *testing.T) {
+	var m capacity.Meter
+	m.SetLimits(capacity.Limits{Memory: 80 * mb, Persistent: true})
+	m.SetUsage(&capacity.Usage{Stored: 1000 * mb, Heap: 10 * mb})
+	hasRoom := func(stored int64) bool { return capacity.HasRoomToReach(m.Space(), stored) }
+	require.Equal(t, []bool{true, false}, []bool{hasRoom(6000 * mb), hasRoom(8000 * mb)})
+}

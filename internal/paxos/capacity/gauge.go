@@ -129,6 +129,18 @@ func IsNearlyFull(s *paxos.Space) bool {
 // Stored returns the stored bytes of a node.
 func Stored(s *paxos.Space) int64 { return s.Gauges[paxos.Quota].Used }
 
+// HasRoomToReach reports whether a node stays below its limits if it grows to some stored bytes by
+// entries like those that it has.
+func HasRoomToReach(s *paxos.Space, stored int64) bool {
+	growth := float64(stored) / float64(max(Stored(s), 1))
+	for _, g := range s.Gauges {
+		if g.Limit != 0 && growth > 1 && float64(g.Used)*growth >= float64(g.Limit) {
+			return false
+		}
+	}
+	return true
+}
+
 // stubRecordBytes approximates the memory of a key whose value is on the disk.
 const stubRecordBytes = 128
 

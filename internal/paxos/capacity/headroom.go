@@ -40,17 +40,6 @@ func HeadroomOf(s *paxos.Space) (h Headroom) {
 	return h
 }
 
-// ReduceByLag subtracts the data that a node has yet to store, if another one has stored more.
-func (h *Headroom) ReduceByLag(s *paxos.Space, stored int64) {
-	switch lag := stored - Stored(s); {
-	case lag <= 0:
-	case lag >= room(s, fullAt):
-		h[paxos.ClassData] = 0
-	default:
-		h[paxos.ClassData] = min(h[paxos.ClassData], room(s, lastWriteAt)-lag)
-	}
-}
-
 // OfQuorum returns the headroom of the best quorum among the members. Without a quorum it is Ample,
 // because writes then fail for that reason.
 func OfQuorum(members []Headroom, quorum int) (best Headroom) {

@@ -30,6 +30,7 @@ func (m *Member) Tick(now int64, out *paxos.Output) {
 		m.lastHelloResend = now
 		m.resendHellos(out)
 		m.repeatSpace(out)
+		m.tickLag()
 	}
 	m.tickCheck(now, out)
 	m.broadcastLinks(out)

@@ -22,6 +22,7 @@ type space struct {
 	stored    int64
 	// quorum is the result of Outlook.
 	quorum capacity.Outlook
+	lag    lag
 }
 
 // Meter returns the meter of this node. The caller must not change it.
@@ -47,7 +48,11 @@ func (m *Member) isSpaceOutdated() bool {
 
 // AnnounceSpace sends this node's space to all peers.
 func (m *Member) AnnounceSpace(out *paxos.Output) {
-	m.space.announced, m.space.stored = m.space.meter.Outlook(), capacity.Stored(m.space.meter.Space())
+	own := m.space.meter.Space()
+	if own.Full && m.space.announced.Now[paxos.ClassData] > 0 {
+		m.onFilled(m.self)
+	}
+	m.space.announced, m.space.stored = m.space.meter.Outlook(), capacity.Stored(own)
 	for _, name := range m.names {
 		m.sendSpace(name, out)
 	}
@@ -87,6 +92,9 @@ func (m *Member) OnSpace(from paxos.NodeID, f paxos.Forecast) {
 		return
 	}
 	if known := m.SpaceOf(from.Name); known == nil || known.Serial < s.Serial {
+		if s.Full && known != nil && !known.Full {
+			m.onFilled(p.id)
+		}
 		p.space, p.expectedRoom = &s, f.Room
 		m.RefreshHeadroom()
 	}
@@ -127,30 +135,17 @@ func (m *Member) Outlook() *capacity.Outlook { return &m.space.quorum }
 // RefreshHeadroom updates the result of Outlook. Call it whenever the voters may have changed.
 func (m *Member) RefreshHeadroom() {
 	now, expected := make([]capacity.Headroom, 0, 8), make([]capacity.Headroom, 0, 8)
-	stored := m.storedNearLimit()
 	for _, seat := range m.cfg.Seats {
 		if n := seat.Node; m.votes(n) || m.findRelay(n, "", nil) != "" {
 			o := m.outlookOf(n.Name)
-			if s := m.SpaceOf(n.Name); s != nil {
-				o.Now.ReduceByLag(s, stored)
+			if m.hasRoomOnlyByLag(n.Name) {
+				o.Now[paxos.ClassData] = 0
 			}
 			now, expected = append(now, o.Now), append(expected, o.Expected)
 		}
 	}
 	quorum := m.cfg.Quorum()
 	m.space.quorum = capacity.Outlook{Now: capacity.OfQuorum(now, quorum), Expected: capacity.OfQuorum(expected, quorum)}
-}
-
-// storedNearLimit returns the most stored bytes of a member that is nearly full and has caught up,
-// and whose announcement is therefore recent. Under overload, each of the others may lack different
-// entries, and would admit more data than any member can hold.
-func (m *Member) storedNearLimit() (stored int64) {
-	for _, seat := range m.cfg.Seats {
-		if s := m.SpaceOf(seat.Node.Name); s != nil && capacity.IsNearlyFull(s) && m.isCaughtUp(seat.Node) {
-			stored = max(stored, capacity.Stored(s))
-		}
-	}
-	return stored
 }
 
 // outlookOf returns the room of a node. One that has announced none counts as having room.

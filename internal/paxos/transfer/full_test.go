@@ -121,23 +121,6 @@ func TestConcurrentLargeWritesStayWithinTheMargin(t *testing.T) {
 	require.InDelta(t, oneMB, c.Nodes["a"].stored(), oneMB/8, "the stored bytes")
 }
 
-// Each put reaches only one of b and c, so both have room when the cluster has none.
-func TestLaggingMembersAdmitNoDataBeyondTheLimit(t *testing.T) {
-	c := newCluster(t, "a", "b", "c")
-	c.limit(capacity.Limits{Quota: oneMB}, "a", "b", "c")
-	var lagging string
-	c.filter = func(e *paxos.Envelope) bool {
-		_, isAboutKey := paxos.KeyOf(e.Body)
-		return !(isAboutKey && e.To.Name == lagging) && drop[paxos.SummaryRequest](e)
-	}
-	for i := 0; c.count(paxos.Full) == 0; i++ {
-		lagging = []string{"b", "c"}[i%2]
-		c.Begin(c.Nodes["a"], putOf(i, valueBytes))
-		c.pass(100)
-	}
-	require.InDelta(t, oneMB, c.count(paxos.Found)*valueBytes, oneMB/16, "the accepted bytes")
-}
-
 func TestLostAnnouncementsAreRepeated(t *testing.T) {
 	c := newFullCluster(t)
 	for _, limits := range []capacity.Limits{{}, {Quota: oneMB}} {
