@@ -236,5 +236,7 @@ func run(t *testing.T, o options) {
 	requireSlowCopy()
 	require.Greater(t, len(w.calls), 100)
 	require.Positive(t, erasable)
-	require.True(t, flags.faults != "" || len(w.count) > 3, "most kinds of faults")
+	if flags.faults == "" && o.phase == "" { // the schedule after a phase may be too short for that
+		require.Greater(t, len(w.count), 3, "most kinds of faults")
+	}
 }
