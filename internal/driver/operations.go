@@ -176,7 +176,7 @@ func (d *Driver) callError(c *call, reason error) error {
 		return status.Indeterminate(reason)
 	case errors.Is(err, status.ErrNoQuorum):
 		d.Stats.NoQuorum.Add(1)
-	case errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, status.ErrFull):
 		d.Stats.Timeout.Add(1)
 	}
 	return err

@@ -100,5 +100,6 @@ func TestWriteThatWaitsForRoomUntilItsDeadlineIsRefused(t *testing.T) {
 	err = run(paxos.Request{Kind: paxos.Put, Key: keyOf("new"), Value: "v"}, time.Second)
 	require.ErrorIs(t, err, status.ErrFull)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.Zero(t, d.Stats.Timeout.Load())
 	require.GreaterOrEqual(t, time.Since(began), time.Second, "it has not waited")
 }
