@@ -14,23 +14,32 @@ import (
 // has already begun.
 const lagIntervals = 3
 
-// lag is the state of the wait.
+// lag is the state of the wait. Its intervals count down.
 type lag struct {
-	// filled is the name of the member that has become full last, while intervals remain.
+	// filled is the name of the member that has become full last.
 	filled    string
 	intervals int
+	// freedIntervals begins when deletes give a full member room. No wait starts meanwhile, because
+	// a member that becomes full then probably has yet to apply them.
+	freedIntervals int
 }
 
-// onFilled records that a node has become full.
-func (m *Member) onFilled(n paxos.NodeID) {
-	if m.cfg.Has(n) {
-		m.space.lag = lag{filled: n.Name, intervals: lagIntervals}
+// followLag starts or ends the wait if the space of a member has changed from before to after.
+func (m *Member) followLag(n paxos.NodeID, before, after *paxos.Space) {
+	switch l := &m.space.lag; {
+	case before == nil || before.Full == after.Full || !m.cfg.Has(n):
+	case after.Full && l.freedIntervals == 0:
+		l.filled, l.intervals = n.Name, lagIntervals
+	case before.Full && capacity.Stored(after) < capacity.Stored(before):
+		*l = lag{freedIntervals: lagIntervals}
 	}
 }
 
 // tickLag counts one interval.
 func (m *Member) tickLag() {
-	if l := &m.space.lag; l.intervals > 0 {
+	l := &m.space.lag
+	l.freedIntervals = max(l.freedIntervals-1, 0)
+	if l.intervals > 0 {
 		l.intervals--
 		m.RefreshHeadroom()
 	}

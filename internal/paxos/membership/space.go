@@ -17,9 +17,9 @@ type space struct {
 	meter capacity.Meter
 	// serial is that of the last announcement.
 	serial uint64
-	// announced and stored are the outlook and the stored bytes that all peers were last sent.
+	// last is the space that all peers were last sent, and announced its outlook.
+	last      paxos.Space
 	announced capacity.Outlook
-	stored    int64
 	// quorum is the result of Outlook.
 	quorum capacity.Outlook
 	lag    lag
@@ -49,10 +49,8 @@ func (m *Member) isSpaceOutdated() bool {
 // AnnounceSpace sends this node's space to all peers.
 func (m *Member) AnnounceSpace(out *paxos.Output) {
 	own := m.space.meter.Space()
-	if own.Full && m.space.announced.Now[paxos.ClassData] > 0 {
-		m.onFilled(m.self)
-	}
-	m.space.announced, m.space.stored = m.space.meter.Outlook(), capacity.Stored(own)
+	m.followLag(m.self, &m.space.last, own)
+	m.space.last, m.space.announced = *own, m.space.meter.Outlook()
 	for _, name := range m.names {
 		m.sendSpace(name, out)
 	}
@@ -62,9 +60,9 @@ func (m *Member) AnnounceSpace(out *paxos.Output) {
 // repeatSpace announces the space of a member that is nearly full, or whose data has changed by a
 // sixteenth. Spares compare that size with their limits.
 func (m *Member) repeatSpace(out *paxos.Output) {
-	own := m.space.meter.Space()
-	change := capacity.Stored(own) - m.space.stored
-	if m.cfg.Has(m.self) && (capacity.IsNearlyFull(own) || max(change, -change) > max(m.space.stored/16, minAnnouncedBytes)) {
+	own, stored := m.space.meter.Space(), capacity.Stored(&m.space.last)
+	change := capacity.Stored(own) - stored
+	if m.cfg.Has(m.self) && (capacity.IsNearlyFull(own) || max(change, -change) > max(stored/16, minAnnouncedBytes)) {
 		m.AnnounceSpace(out)
 	}
 }
@@ -92,9 +90,7 @@ func (m *Member) OnSpace(from paxos.NodeID, f paxos.Forecast) {
 		return
 	}
 	if known := m.SpaceOf(from.Name); known == nil || known.Serial < s.Serial {
-		if s.Full && known != nil && !known.Full {
-			m.onFilled(p.id)
-		}
+		m.followLag(p.id, known, &s)
 		p.space, p.expectedRoom = &s, f.Room
 		m.RefreshHeadroom()
 	}

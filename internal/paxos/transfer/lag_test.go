@@ -49,3 +49,15 @@ func TestMemberThatMissesDeletesStopsNoWrite(t *testing.T) {
 	require.Less(t, c.each(c.Nodes["a"], 1000, 1001, func(paxos.Key) paxos.Request { return putOf(1000, 1) }), int64(100))
 	require.Equal(t, 1, c.count(paxos.Found))
 }
+
+func TestDeletesEndTheWaitForLaggingMembers(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	c.put(0, 100, valueBytes)
+	for _, name := range []string{"a", "b", "c"} { // c becomes full last, and then hangs
+		c.limit(capacity.Limits{Quota: 100 * valueBytes}, name)
+	}
+	c.filter = func(e *paxos.Envelope) bool { return e.To.Name != "c" && e.From.Name != "c" }
+	c.change(paxos.Delete, 0, 10)
+	require.Less(t, c.each(c.Nodes["a"], 1000, 1001, func(paxos.Key) paxos.Request { return putOf(1000, 1) }), int64(100))
+	require.Equal(t, 1, c.count(paxos.Found))
+}
