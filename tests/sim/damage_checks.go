@@ -10,8 +10,8 @@ import (
 
 // This file has the checks of repairs and of lost entries.
 
-// unrecoverable stops a schedule whose clients cannot finish because a key is lost. It is not a
-// violation.
+// unrecoverable stops a schedule whose clients cannot finish because a key is lost, or because the
+// cluster needs a salvage. It is not a violation.
 const unrecoverable = "an unrecoverable key"
 
 var errDamaged = errors.New("the value is lost")
@@ -35,6 +35,22 @@ func (w *world) stopIfUnrecoverable() {
 			w.fail(unrecoverable, "%s of %s", value.ballot, value.key)
 		}
 	}
+}
+
+// isStranded reports whether a member has started without some records, and too few others are
+// intact for it to rejoin. The loss was tolerable, but a replacement has begun before its repair.
+func (w *world) isStranded() bool {
+	cfg, intact, hasLostState := w.witness.latest, 0, false
+	for _, s := range cfg.Seats {
+		switch l := w.hostOf(s.Node.Name).running; {
+		case l == nil || l.id != s.Node:
+		case l.hasLostState:
+			hasLostState = true
+		case l.hasStateFor(cfg, s):
+			intact++
+		}
+	}
+	return hasLostState && intact < cfg.MinIntersecting()-len(cfg.Vacated())
 }
 
 // provides reports whether a repair can obtain a value from the host. An older node sends it only
@@ -133,7 +149,7 @@ func entriesOf(b paxos.Body) (entries []*paxos.Entry) {
 }
 
 // checkDamaged checks a result of the kind paxos.Damaged: while all nodes are connected, the value
-// must have had no intact copy.
+// must have had no intact copy, or one only on an older spare.
 func (l *incarnation) checkDamaged(key paxos.Key, r paxos.Result) {
 	w := l.w
 	w.stats.Damage.Failed++
@@ -141,6 +157,7 @@ func (l *incarnation) checkDamaged(key paxos.Key, r paxos.Result) {
 	case !r.Entry.IsLost():
 		w.fail("a failure without damage", "%s fails with %s of %s", l.id, r.Entry, key)
 	case w.isDestroyed(keyBallot{key, r.Entry.Rev}):
+	case !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.provides(keyBallot{key, r.Entry.Rev}) }):
 	case w.opt.Damage.Connected, w.damage.isRepaired:
 		w.fail("a failure in spite of an intact copy", "%s fails with %s of %s", l.id, r.Entry, key)
 	}

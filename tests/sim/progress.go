@@ -60,6 +60,9 @@ func (w *world) requireProgress() {
 		w.restartOtherClusters() // the nodes have logged that there is a second cluster
 		ok = w.await(progressTimeout, done)
 	}
+	if !ok && w.violation == nil && w.isStranded() {
+		w.fail(unrecoverable, "too few intact members")
+	}
 	if !ok && w.violation == nil {
 		w.fail("no progress", "%d ms after all healed: %s", w.now-began, undone())
 	}

@@ -13,7 +13,7 @@ import (
 
 func TestVacanciesProfileVacatesAndRefillsSeats(t *testing.T) {
 	parts.Long(t)
-	total := runSeeds(t, Vacancies, 1, 60, time.Time{})
+	total := runSeeds(t, Vacancies, 1, 200, time.Time{})
 	stats := total.Vacancies
 	require.Greater(t, stats.Vacated, total.Schedules/2)
 	require.Positive(t, stats.Second)
