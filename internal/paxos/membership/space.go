@@ -9,14 +9,22 @@ import (
 // with each Hello that was requested. While a member is nearly full, a lost announcement matters.
 // So the member repeats it, and the nodes that know it as nearly full request it.
 
-// minAnnouncedBytes is the smallest change of the stored bytes that is announced for its own sake.
-const minAnnouncedBytes = 16 << 10
+const (
+	// minAnnouncedBytes is the smallest change of the stored bytes that is announced for its own
+	// sake.
+	minAnnouncedBytes = 16 << 10
+	// limitRepeats is how often a member repeats the announcement of new limits. If that were lost,
+	// the former ones would refuse long writes for good.
+	limitRepeats = 3
+)
 
 // space is the state of this node's capacity.
 type space struct {
 	meter capacity.Meter
 	// serial is that of the last announcement.
 	serial uint64
+	// repeats is how many of limitRepeats remain.
+	repeats int
 	// last is the space that all peers were last sent, and announced its outlook.
 	last      paxos.Space
 	announced capacity.Outlook
@@ -32,6 +40,7 @@ func (m *Member) Meter() *capacity.Meter { return &m.space.meter }
 func (m *Member) SetLimits(l capacity.Limits, out *paxos.Output) {
 	m.space.meter.SetLimits(l)
 	if m.isSpaceOutdated() {
+		m.space.repeats = limitRepeats
 		m.AnnounceSpace(out)
 	}
 }
@@ -57,12 +66,14 @@ func (m *Member) AnnounceSpace(out *paxos.Output) {
 	m.RefreshHeadroom()
 }
 
-// repeatSpace announces the space of a member that is nearly full, or whose data has changed by a
-// sixteenth. Spares compare that size with their limits.
+// repeatSpace announces the space of a member that is nearly full, has new limits, or whose data
+// has changed by a sixteenth. Spares compare that size with their limits.
 func (m *Member) repeatSpace(out *paxos.Output) {
 	own, stored := m.space.meter.Space(), capacity.Stored(&m.space.last)
 	change := capacity.Stored(own) - stored
-	if m.cfg.Has(m.self) && (capacity.IsNearlyFull(own) || max(change, -change) > max(stored/16, minAnnouncedBytes)) {
+	hasChanged := m.space.repeats > 0 || max(change, -change) > max(stored/16, minAnnouncedBytes)
+	m.space.repeats = max(m.space.repeats-1, 0)
+	if m.cfg.Has(m.self) && (capacity.IsNearlyFull(own) || hasChanged) {
 		m.AnnounceSpace(out)
 	}
 }

@@ -132,6 +132,18 @@ func TestLostAnnouncementsAreRepeated(t *testing.T) {
 	}
 }
 
+// The members are not nearly full, so nothing else repeats the announcement.
+func TestLostAnnouncementOfRaisedLimitIsRepeated(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	c.limit(capacity.Limits{Quota: oneMB}, "a", "b", "c")
+	c.pass(5000)
+	c.filter = drop[paxos.Space]
+	c.limit(capacity.Limits{}, "a", "b", "c")
+	c.filter = nil
+	c.pass(2000)
+	require.Equal(t, paxos.Found, c.run("a", putOf(0, 2*oneMB)).Kind)
+}
+
 func TestReorderedAnnouncementIsIgnored(t *testing.T) {
 	c := newFullCluster(t)
 	var earlier []paxos.Envelope
