@@ -14,7 +14,8 @@ import (
 // Capacity returns how much of its room for data the node uses. It does no I/O.
 func (d *Driver) Capacity() (c status.Capacity) {
 	d.View(func(v machine.View) {
-		own := v.Space(d.name)
+		own := new(*v.Space(d.name))
+		own.Gauges[paxos.Memory].Used = v.HeapBytes() // the gauge omits some lineages and tombstones
 		c = status.Capacity{Stored: capacity.Stored(own), Quota: usageOf(own, paxos.Quota), Disk: usageOf(own, paxos.Disk),
 			Memory: usageOf(own, paxos.Memory), Refusing: v.RefusesGrowth(), Refusals: d.measuring.refusals}
 		c.Memory.Limit = v.MemoryLimit()

@@ -105,6 +105,7 @@ func (d *Driver) readLimits() capacity.Limits {
 		heapBytes, limits.Durable, storage = v.HeapBytes(), v.DurableBytes(), d.opts.Storage
 	})
 	limits.Memory = d.measuring.memory.Measure(heapBytes)
+	limits.MemoryReserve = d.measuring.memory.Reserve()
 	if storage == nil {
 		return limits
 	}

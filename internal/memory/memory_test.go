@@ -110,3 +110,15 @@ func TestRefreshFindsFreedMemory(t *testing.T) {
 	new(Share).Refresh()
 	require.Less(t, ReadHeap().Live, before.Live-30<<20)
 }
+
+func TestReserveEndsAtTheSoftLimit(t *testing.T) {
+	const total = 1000 << 20
+	for want, heap := range map[int64]Heap{
+		total / 100 * 10: {SoftLimit: total / 100 * 85, GCPercent: 100, IsAutomatic: true},
+		0:                {SoftLimit: total / 100 * 90, GCPercent: 100},
+	} {
+		s := Share{total: total}
+		s.update(heap, 0)
+		require.Equal(t, want, s.Reserve())
+	}
+}

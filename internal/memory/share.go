@@ -25,6 +25,8 @@ type Share struct {
 	// rest is the live heap without the data, as of the collection with this number.
 	rest        int64
 	collections uint64
+	// reserve is the result of Reserve.
+	reserve int64
 	// collectedAt is when that collection was noticed, and collectTime how long Refresh last took.
 	collectedAt time.Time
 	collectTime time.Duration
@@ -55,8 +57,14 @@ func (s *Share) update(heap Heap, dataBytes int64) int64 {
 	if heap.Collections != s.collections {
 		s.rest, s.collections, s.collectedAt = max(heap.Live-dataBytes, 0), heap.Collections, time.Now()
 	}
-	return max(heap.MaxLive(s.total, s.rest)-s.rest, s.total/minShareDivisor)
+	maxLive := heap.MaxLive(s.total, s.rest)
+	s.reserve = max(min(s.total/100*softLimitPercent, heap.SoftLimit)-maxLive, 0)
+	return max(maxLive-s.rest, s.total/minShareDivisor)
 }
+
+// Reserve returns by how many bytes the data can exceed the last result of Measure, before the live
+// heap reaches the soft limit, or its default if that is lower.
+func (s *Share) Reserve() int64 { return s.reserve }
 
 // Refresh runs a collection unless there was one recently. A process that refuses writes may
 // allocate too little to start one, and would not notice that it has room again.

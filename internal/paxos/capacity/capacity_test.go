@@ -1,6 +1,7 @@
 package capacity_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -168,4 +169,33 @@ func TestLagTakesTheMemoryOfAPersistentMemberInProportion(t *testing.T) {
 	m.SetUsage(&capacity.Usage{Stored: 1000 * mb, Heap: 10 * mb})
 	hasRoom := func(stored int64) bool { return capacity.HasRoomToReach(m.Space(), stored) }
 	require.Equal(t, []bool{true, false}, []bool{hasRoom(6000 * mb), hasRoom(8000 * mb)})
+}
+
+// Each key is overwritten once by each of some proposers, until overwrites are refused.
+func TestLineagesUseTheReserveOfTheMemory(t *testing.T) {
+	for reserve, growth := range map[int64]float64{0: 0.07, mb / 2: 0.14, 100 * mb: 0.43} {
+		var m capacity.Meter
+		var u capacity.Usage
+		m.SetLimits(capacity.Limits{Memory: 8 * mb, MemoryReserve: reserve})
+		before, keys := &paxos.Entry{Value: "v", Ties: paxos.MutableTies}, 0
+		for ; !m.Space().Full; keys++ {
+			u.Replace("key", nil, before)
+			m.SetUsage(&u)
+		}
+		full, after := u.Heap, *before
+		after.Lineage = &paxos.Lineage{Ancestors: make([]paxos.Rev, 3)}
+		for ; slices.Contains(admitted(&m), paxos.ClassOverwrite); keys-- {
+			require.Positive(t, keys, "overwrites have exhausted the memory")
+			require.True(t, m.Space().Full, "lineages have made room for data")
+			u.Replace("key", before, &after)
+			m.SetUsage(&u)
+		}
+		require.InDelta(t, growth, float64(u.Heap-full)/float64(full), 0.01, "the growth with a reserve of %d", reserve)
+		require.Contains(t, admitted(&m), paxos.ClassUpkeep)
+
+		var equal capacity.Meter
+		equal.SetLimits(capacity.Limits{Memory: 8 * mb, MemoryReserve: reserve})
+		equal.SetUsage(&u)
+		require.True(t, equal.CanSurvive(mb/4), "the data does not fit an equal member")
+	}
 }

@@ -9,6 +9,9 @@ const (
 	maxDiskMargin = 1 << 30
 	// maxResumeBytes bounds the room, in stored bytes, that a full node needs to resume writes.
 	maxResumeBytes = 1 << 20
+	// lineageDivisor is the ratio of the entries' memory to the most that lineages take of the
+	// reserve.
+	lineageDivisor = 4
 	// slackDivisor is the ratio of the room to the change of the usage that needs an evaluation.
 	slackDivisor = 256
 )
@@ -19,6 +22,8 @@ type Limits struct {
 	Quota int64
 	// Disk and Memory are the most that the data can use, with the margins.
 	Disk, Memory int64
+	// MemoryReserve is how far the data can exceed Memory before the collector runs constantly.
+	MemoryReserve int64
 	// DiskUsed is the part of Disk that was in use when the durable entries had the footprint
 	// Durable.
 	DiskUsed, Durable int64
@@ -52,7 +57,7 @@ func (m *Meter) SetLimits(l Limits) {
 	// The memory for the data varies with the rest of the heap. Its gauge falls only as far as the
 	// use, so that such a node is full, but still has a margin.
 	if memory := &m.space.Gauges[paxos.Memory]; memory.Limit != 0 {
-		memory.Limit = max(memory.Limit, min(formerLimit, m.usage.Heap-m.usage.Tombstones.in(paxos.Memory)))
+		memory.Limit = max(memory.Limit, min(formerLimit, m.usedAtOwnSize(paxos.Memory)-m.usage.Tombstones.in(paxos.Memory)))
 	}
 	m.evaluate()
 }
@@ -108,12 +113,19 @@ func (m *Meter) unmeasured() int64 {
 
 // usedAtOwnSize returns the use of the disk or the memory without diskFactor, with which a long
 // value would fit only among the first entries of a copy, and would stop the locks while it is
-// written. An entry takes about its footprint, and the disk's reserve covers the error.
+// written. An entry takes about its footprint, and the disk's reserve covers the error. The use of
+// the memory omits lineagesInReserve.
 func (m *Meter) usedAtOwnSize(r paxos.Resource) int64 {
 	if r == paxos.Disk {
 		return m.limits.DiskUsed + m.unmeasured()
 	}
-	return m.usage.Heap
+	return m.usage.Heap - m.lineagesInReserve()
+}
+
+// lineagesInReserve returns the memory of the lineages that counts only against new data. Small
+// values can grow by more than the margin when they are overwritten, and release 0.6 admits that.
+func (m *Meter) lineagesInReserve() int64 {
+	return min(m.usage.Lineages, m.limits.MemoryReserve, m.usage.Heap/lineageDivisor)
 }
 
 // counted returns the part of usedAtOwnSize that the positions of the classes limit.
@@ -129,8 +141,9 @@ func (m *Meter) evaluate() {
 	if m.staysFull { // otherwise each lock could change the state twice
 		minRoom += min(m.margin()/16, maxResumeBytes)
 	}
-	s.Full = room(s, fullAt) < minRoom
-	m.slack = (room(s, fullAt) - minRoom) / slackDivisor // not positive if the node is full
+	left := min(room(s, fullAt), roomIn(s, paxos.Memory, fullAt)-m.lineagesInReserve())
+	s.Full = left < minRoom
+	m.slack = (left - minRoom) / slackDivisor // not positive if the node is full
 	m.updateUpkeepRoom(wasFull)
 	s.RefusesUpkeep = s.Full && m.refusesUpkeep()
 	m.staysFull = s.Full && (m.isSettled || m.settled().Full)

@@ -30,8 +30,9 @@ type Usage struct {
 	Tied int64
 	// Footprint is the sum of the function Footprint.
 	Footprint int64
-	// Heap estimates the memory of the entries in bytes.
-	Heap int64
+	// Heap estimates the memory of the entries in bytes. Lineages is the part of it that the
+	// lineages of live entries have.
+	Heap, Lineages int64
 	// Tombstones is what a collection frees.
 	Tombstones Tombstones
 }
@@ -55,6 +56,7 @@ func (u *Usage) add(key paxos.Key, e *paxos.Entry, sign int64) {
 	stored := paxos.StoredBytes(key, e)
 	u.Stored += sign * stored
 	u.Keys += sign
+	u.Lineages += sign * lineageHeapBytes(key, e)
 	if stored <= MaxUpkeepBytes && canEnd(e.Ties) {
 		u.Tied += sign * stored
 	}
@@ -101,12 +103,23 @@ func heapBytes(key paxos.Key, e *paxos.Entry) int64 {
 	if e == nil {
 		return 0
 	}
-	overhead, revBytes := int64(openRecordBytes), int64(openRevBytes)
+	overhead := int64(openRecordBytes)
 	switch {
 	case e.Tombstone:
-		overhead, revBytes = tombstoneBytes, 0 // that size includes the usual lineage
+		overhead = tombstoneBytes
 	case paxos.Packs(key, e):
-		overhead, revBytes = packedRecordBytes, encodedRevBytes
+		overhead = packedRecordBytes
 	}
-	return overhead + lineageRevs(e)*revBytes + int64(len(key)+len(e.Value))
+	return overhead + lineageHeapBytes(key, e) + int64(len(key)+len(e.Value))
+}
+
+// lineageHeapBytes returns the part of heapBytes that depends on the lineage.
+func lineageHeapBytes(key paxos.Key, e *paxos.Entry) int64 {
+	switch {
+	case e.Lineage == nil, e.Tombstone: // tombstoneBytes includes the usual lineage
+		return 0
+	case paxos.Packs(key, e):
+		return lineageRevs(e) * encodedRevBytes
+	}
+	return lineageRevs(e) * openRevBytes
 }
