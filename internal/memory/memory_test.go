@@ -113,9 +113,10 @@ func TestRefreshFindsFreedMemory(t *testing.T) {
 
 func TestReserveEndsAtTheSoftLimit(t *testing.T) {
 	const total = 1000 << 20
-	for want, heap := range map[int64]Heap{
-		total / 100 * 10: {SoftLimit: total / 100 * 85, GCPercent: 100, IsAutomatic: true},
-		0:                {SoftLimit: total / 100 * 90, GCPercent: 100},
+	for heap, want := range map[Heap]int64{
+		{SoftLimit: total / 100 * 85, GCPercent: 100, IsAutomatic: true}: total / 100 * 10,
+		{SoftLimit: total / 100 * 90, GCPercent: 100}:                    0,
+		{SoftLimit: math.MaxInt64, GCPercent: 100}:                       0,
 	} {
 		s := Share{total: total}
 		s.update(heap, 0)

@@ -58,7 +58,10 @@ func (s *Share) update(heap Heap, dataBytes int64) int64 {
 		s.rest, s.collections, s.collectedAt = max(heap.Live-dataBytes, 0), heap.Collections, time.Now()
 	}
 	maxLive := heap.MaxLive(s.total, s.rest)
-	s.reserve = max(min(s.total/100*softLimitPercent, heap.SoftLimit)-maxLive, 0)
+	s.reserve = 0
+	if heap.SoftLimit <= s.total { // otherwise the garbage needs all the rest
+		s.reserve = max(min(s.total/100*softLimitPercent, heap.SoftLimit)-maxLive, 0)
+	}
 	return max(maxLive-s.rest, s.total/minShareDivisor)
 }
 
