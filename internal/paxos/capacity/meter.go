@@ -40,8 +40,6 @@ type Meter struct {
 	slack int64
 	// staysFull is set if the node would also be full without its transient use.
 	staysFull bool
-	// isSettled is set in a copy that disregards that use: see settled.
-	isSettled bool
 }
 
 // SetLimits records a measurement.
@@ -95,21 +93,11 @@ func (m *Meter) updateGauges() {
 	if m.limits.Disk == 0 {
 		return
 	}
-	s.Gauges[paxos.Disk].Used = m.counted(paxos.Disk)
-	if !m.isSettled {
-		s.Gauges[paxos.Disk].Used += (diskFactor - 1) * m.unmeasured()
-	}
+	s.Gauges[paxos.Disk].Used = m.counted(paxos.Disk) + (diskFactor-1)*m.unmeasured()
 }
 
-// unmeasured returns by how much the footprint has grown since the disk was measured. Only the
-// forecast relies on a decrease.
-func (m *Meter) unmeasured() int64 {
-	growth := m.usage.Footprint - m.limits.Durable
-	if m.isSettled {
-		return growth
-	}
-	return max(growth, 0)
-}
+// unmeasured returns by how much the footprint has grown since the disk was measured.
+func (m *Meter) unmeasured() int64 { return max(m.usage.Footprint-m.limits.Durable, 0) }
 
 // usedAtOwnSize returns the use of the disk or the memory without diskFactor, with which a long
 // value would fit only among the first entries of a copy, and would stop the locks while it is
@@ -135,6 +123,12 @@ func (m *Meter) counted(r paxos.Resource) int64 {
 
 // evaluate updates the state.
 func (m *Meter) evaluate() {
+	m.updateSpace()
+	m.staysFull = m.space.Full && m.settled().Full
+}
+
+// updateSpace sets the gauges, and decides which classes the node refuses.
+func (m *Meter) updateSpace() {
 	m.updateGauges()
 	s, wasFull := &m.space, m.space.Full
 	minRoom := int64(paxos.RecordOverhead)
@@ -146,7 +140,6 @@ func (m *Meter) evaluate() {
 	m.slack = (left - minRoom) / slackDivisor // not positive if the node is full
 	m.updateUpkeepRoom(wasFull)
 	s.RefusesUpkeep = s.Full && m.refusesUpkeep()
-	m.staysFull = s.Full && (m.isSettled || m.settled().Full)
 }
 
 // margin returns the margin of the scarcest resource, in stored bytes.

@@ -29,8 +29,11 @@ func (m *Meter) Outlook() Outlook {
 
 // settled returns the space that the node would have without its transient use.
 func (m *Meter) settled() paxos.Space {
-	later := *m
-	later.isSettled = true
-	later.evaluate()
+	later, tombstones := *m, m.usage.Tombstones
+	later.limits.DiskUsed += m.usage.Footprint - m.limits.Durable - tombstones.in(paxos.Disk)
+	later.limits.Durable = m.usage.Footprint
+	later.usage.Heap -= tombstones.in(paxos.Memory)
+	later.usage.Tombstones = Tombstones{}
+	later.updateSpace()
 	return later.space
 }

@@ -35,14 +35,11 @@ func tombstoneRoom(g *paxos.Gauge) int64 { return crowdedAt.of(g) - lastWriteAt.
 // uncountedTombstones returns the bytes of the tombstones that take no room from the classes,
 // because the margin suffices for both. So a member can restart without causing a refusal.
 func (m *Meter) uncountedTombstones(r paxos.Resource) int64 {
-	g, bytes := &m.space.Gauges[r], m.usage.Tombstones.in(r)
-	switch {
-	case m.isSettled:
-		return bytes
-	case m.usedAtOwnSize(r) >= crowdedAt.of(g):
+	g := &m.space.Gauges[r]
+	if m.usedAtOwnSize(r) >= crowdedAt.of(g) {
 		return 0
 	}
-	return min(bytes, tombstoneRoom(g))
+	return min(m.usage.Tombstones.in(r), tombstoneRoom(g))
 }
 
 // IsBurdenedByTombstones reports whether tombstones exceed maxTombstones, or take an eighth of the
