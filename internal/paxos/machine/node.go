@@ -285,7 +285,7 @@ func (n *Node) begin(now int64, out *paxos.Output) {
 func (n *Node) refreshVoters() {
 	n.voters = n.Member.Voters(n.voters[:0])
 	n.Acceptor.SetVoters(n.voters)
-	n.Member.RefreshHeadroom()
+	n.Member.RefreshOutlook()
 	up := n.Member.Up()
 	n.proposer.SetUp(up)
 	if len(up) < len(n.Member.Config().Seats) {

@@ -228,13 +228,14 @@ func TestRecoveryRemovesNoSurvivor(t *testing.T) {
 	}
 }
 
+func isConfigAcceptUnlessForA(e paxos.Envelope) bool {
+	return is[paxos.ConfigAccept](e) && e.To.Name != "a"
+}
+
 // Only a has accepted the replacement of c by d. Then c returns, and b and d stay down.
 func TestVacatingCompletesNoStepThatEndsQuorum(t *testing.T) {
 	l := newVacancyLab(t, "abc")
-	l.drop = func(e paxos.Envelope) bool {
-		_, isAccept := e.Body.(paxos.ConfigAccept)
-		return isAccept && e.To.Name != "a"
-	}
+	l.drop = isConfigAcceptUnlessForA
 	l.up("d")
 	l.down("c")
 	l.await("a has accepted", func() bool { return l.Nodes["a"].Member.State().Next.Vote.Config != nil })
@@ -254,10 +255,7 @@ func TestReturnCompletesNoStepThatEndsQuorum(t *testing.T) {
 	l := newVacancyLab(t, "abcde")
 	l.capabilities["f"] = paxos.Supported()
 	l.vacate("e")
-	l.drop = func(e paxos.Envelope) bool {
-		_, isAccept := e.Body.(paxos.ConfigAccept)
-		return isAccept && e.To.Name != "a"
-	}
+	l.drop = isConfigAcceptUnlessForA
 	l.down("d")
 	l.up("f")
 	l.await("a has accepted", func() bool { return l.Nodes["a"].Member.State().Next.Vote.Config != nil })

@@ -41,7 +41,7 @@ func (m *Member) tickLag() {
 	l.freedIntervals = max(l.freedIntervals-1, 0)
 	if l.intervals > 0 {
 		l.intervals--
-		m.RefreshHeadroom()
+		m.RefreshOutlook()
 	}
 }
 

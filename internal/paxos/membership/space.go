@@ -14,7 +14,7 @@ const (
 	// sake.
 	minAnnouncedBytes = 16 << 10
 	// limitRepeats is how often a member repeats the announcement of new limits. If that were lost,
-	// the former ones would refuse long writes for good.
+	// the former ones would refuse long writes permanently.
 	limitRepeats = 3
 )
 
@@ -63,7 +63,7 @@ func (m *Member) AnnounceSpace(out *paxos.Output) {
 	for _, name := range m.names {
 		m.sendSpace(name, out)
 	}
-	m.RefreshHeadroom()
+	m.RefreshOutlook()
 }
 
 // repeatSpace announces the space of a member that is nearly full, has new limits, or whose data
@@ -103,7 +103,7 @@ func (m *Member) OnSpace(from paxos.NodeID, f paxos.Forecast) {
 	if known := m.SpaceOf(from.Name); known == nil || known.Serial < s.Serial {
 		m.followLag(p.id, known, &s)
 		p.space, p.expectedRoom = &s, f.Room
-		m.RefreshHeadroom()
+		m.RefreshOutlook()
 	}
 }
 
@@ -139,8 +139,8 @@ func (m *Member) pollsSpace(n paxos.NodeID) bool {
 // result current, and the caller must not modify it.
 func (m *Member) Outlook() *capacity.Outlook { return &m.space.quorum }
 
-// RefreshHeadroom updates the result of Outlook. Call it whenever the voters may have changed.
-func (m *Member) RefreshHeadroom() {
+// RefreshOutlook updates the result of Outlook. Call it whenever the voters may have changed.
+func (m *Member) RefreshOutlook() {
 	now, expected := make([]capacity.Headroom, 0, 8), make([]capacity.Headroom, 0, 8)
 	for _, seat := range m.cfg.Seats {
 		if n := seat.Node; m.votes(n) || m.findRelay(n, "", nil) != "" {
