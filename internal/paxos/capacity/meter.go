@@ -166,9 +166,10 @@ func (m *Meter) fits(bytes int64, end func(paxos.Resource, *paxos.Gauge) int64) 
 
 // CanCopy reports whether a repair may store entries of the given size without making the node
 // overfull. They may replace others, so only the disk and the memory must have room for them all.
+// Tombstones count only toward the end of the margin, because their collection may need the repair.
 func (m *Meter) CanCopy(bytes int64) bool {
-	return roomIn(&m.space, paxos.Quota, overfullAt) >= 0 &&
-		m.fits(bytes, func(_ paxos.Resource, g *paxos.Gauge) int64 { return overfullAt.of(g) })
+	return roomIn(&m.space, paxos.Quota, overfullAt) >= 0 && m.CanSurvive(bytes) &&
+		m.fits(bytes, func(r paxos.Resource, g *paxos.Gauge) int64 { return overfullAt.of(g) + m.countedTombstones(r) })
 }
 
 // CanSurvive reports whether the disk and the memory suffice for more bytes. Some always fit beyond

@@ -42,6 +42,11 @@ func (m *Meter) uncountedTombstones(r paxos.Resource) int64 {
 	return min(m.usage.Tombstones.in(r), tombstoneRoom(g))
 }
 
+// countedTombstones returns the bytes of the other tombstones.
+func (m *Meter) countedTombstones(r paxos.Resource) int64 {
+	return m.usage.Tombstones.in(r) - m.uncountedTombstones(r)
+}
+
 // IsBurdenedByTombstones reports whether tombstones exceed maxTombstones, or take an eighth of the
 // room. Near the limit and beyond it, that room is the margin.
 func (m *Meter) IsBurdenedByTombstones() bool {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
 // newLabFullOfTombstones returns a cluster in which c is down, and tombstones have filled a. The
@@ -71,4 +72,29 @@ func TestOlderNodeReceivesTheSpaceWithoutForecast(t *testing.T) {
 	l.up("d")
 	l.Run(checkTime)
 	require.True(t, l.Nodes["d"].View().Space("a").Full)
+}
+
+// The member a lacks a key that b has copied, and tombstones alone have taken it beyond the end of
+// overwrites.
+func TestTombstonesDoNotPreventThePassThatFreesThem(t *testing.T) {
+	l := newVacancyLab(t, "abc")
+	l.drop = is[paxos.SummaryRequest]
+	b := l.Nodes["b"]
+	missed := &paxos.Entry{Rev: paxos.Rev{Counter: 1, Proposer: b.Member.Self()}, Value: "v", Ties: paxos.MutableTies}
+	l.Input(b, func(out *paxos.Output) { b.Acceptor.StoreProven(newKey.Key, missed.Rev, missed, out) })
+	l.down("c")
+	l.churn()
+	a := l.Nodes["a"]
+	used := a.View().Footprint()
+	l.Input(a, func(out *paxos.Output) {
+		a.SetLimits(l.Now, capacity.Limits{Disk: used * 100 / 99, DiskUsed: used, Durable: used, Persistent: true}, out)
+	})
+	l.Run(checkTime)
+	gauge := a.View().Space("a").Gauges[paxos.Disk]
+	require.Greater(t, gauge.Used, gauge.Limit+gauge.Margin/2)
+	require.Nil(t, a.Acceptor.Entry(newKey.Key))
+
+	l.drop = nil
+	l.await("the seat is vacated", func() bool { return len(a.View().Config().Vacated()) == 1 })
+	require.True(t, a.Acceptor.Entry(newKey.Key).Live())
 }
