@@ -21,6 +21,7 @@ func (c *coder) vacancyMessage(b paxos.Body) paxos.Body {
 		for class := range m.Room {
 			c.varint(&m.Room[class])
 		}
+		c.bool(&m.AwaitsCollection)
 		return result(c, &m)
 	}
 	return c.spaceMessage(b)

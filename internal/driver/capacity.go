@@ -75,6 +75,19 @@ func (d *Driver) refuse() error {
 		status.ErrFull, shortages[cause].name, strings.Join(members, ", "), shortages[cause].remedy)
 }
 
+// timeoutError returns the error of a call whose deadline has passed, possibly during a wait for
+// room. It is called with mu held.
+func (d *Driver) timeoutError(wait capacity.Wait, reason error) error {
+	switch wait {
+	case capacity.WaitUncertain:
+		return fmt.Errorf("%w (%w)", d.refuse(), reason)
+	case capacity.WaitForCollection:
+		return fmt.Errorf("%w: the write needs the room of deleted keys, whose collection waits for every member; "+
+			"retry, and run paxoskv doctor if that lasts", reason)
+	}
+	return reason
+}
+
 // tightestMembers returns the members that have the least room, and the resource that they lack.
 func tightestMembers(v machine.View) (names []string, cause paxos.Resource) {
 	least := int64(capacity.Unlimited)

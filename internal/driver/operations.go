@@ -137,8 +137,7 @@ func (d *Driver) removeCall(id paxos.OpID) *call {
 	return c
 }
 
-// cancelCall cancels a pending call. If the call has sent a change, its outcome is indeterminate. A
-// write that has waited for room until its deadline is refused.
+// cancelCall cancels a pending call. If the call has sent a change, its outcome is indeterminate.
 func (d *Driver) cancelCall(id paxos.OpID, reason error) {
 	d.submit(input{run: func(b *batch) { b.cancelCall(id, reason) }}, false)
 }
@@ -150,8 +149,8 @@ func (b *batch) cancelCall(id paxos.OpID, reason error) {
 		return
 	}
 	if c.queued == nil && d.core != nil {
-		if errors.Is(reason, context.DeadlineExceeded) && d.serves(c.direct) && d.core.AwaitsRoom(id) {
-			reason = fmt.Errorf("%w (%w)", d.refuse(), reason)
+		if errors.Is(reason, context.DeadlineExceeded) && d.serves(c.direct) {
+			reason = d.timeoutError(d.core.RoomWait(id), reason)
 		}
 		c.sent = d.core.Cancel(now(), id, &b.out)
 	}

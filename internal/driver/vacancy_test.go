@@ -3,6 +3,7 @@ package driver
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -70,17 +71,23 @@ func TestMemberWithExhaustedDiskDelaysNoCollection(t *testing.T) {
 	expect.Eventually(t, "the end of the deleted keys", func() bool { return !hasRecords(stalled) })
 }
 
-// A tombstone fills the disk of the only member, and is not collected.
-func TestWriteThatWaitsForRoomUntilItsDeadlineIsRefused(t *testing.T) {
-	t.Parallel()
+// putBesideTombstone returns a member of a cluster of two, and the error of its put with a deadline.
+// A tombstone has filled its disk, and is not collected. Both members announce the capabilities.
+func putBesideTombstone(t *testing.T, capabilities etf.Term) (*Driver, error) {
 	const room = 1 << 20
 	timing := fastTiming
 	timing.Delays = paxos.DefaultTiming.Delays
 	timing.Delays.Collect = time.Hour.Milliseconds()
-	memory := new(disktest.Memory)
-	_, nodes := drivertest.NewCluster(t, 1, 1, func(p *netNode) *Driver {
-		d := New(&drivertest.CallingNode{Node: &p.Node, Serve: serveCapabilities}, p.Node.Called, noBuckets{})
-		require.NoError(t, d.Attach(p, Options{Size: 1, Storage: memory.Open(p.Node.Called, 1), Timing: timing}, nil))
+	serve := func(_ string, request etf.Term, send func(etf.Term)) {
+		if request == etf.Atom("capabilities") {
+			send(etf.Tuple{etf.Atom("ok"), capabilities})
+		}
+	}
+	disks := make(map[*Driver]*disktest.Memory)
+	_, nodes := drivertest.NewCluster(t, 2, 2, func(p *netNode) *Driver {
+		d := New(&drivertest.CallingNode{Node: &p.Node, Serve: serve}, p.Node.Called, noBuckets{})
+		disks[d] = new(disktest.Memory)
+		require.NoError(t, d.Attach(p, Options{Size: 2, Storage: disks[d].Open(p.Node.Called, 1), Timing: timing}, nil))
 		return d
 	})
 	d, key := nodes[0], strings.Repeat("k", room/4)
@@ -93,13 +100,29 @@ func TestWriteThatWaitsForRoomUntilItsDeadlineIsRefused(t *testing.T) {
 	e, err := put(d, proposal{Key: key, Value: 1, Ties: paxos.MutableTies})
 	require.NoError(t, err)
 	require.NoError(t, run(paxos.Request{Kind: paxos.Delete, Key: keyOf(key), Rev: e.Rev}, expect.Timeout))
-	memory.SetSpace(disk.Space{Used: room, Volume: room})
+	disks[d].SetSpace(disk.Space{Used: room, Volume: room})
 	expect.Eventually(t, "the lack of room", d.IsShortOfRoom)
 
 	began := time.Now()
 	err = run(paxos.Request{Kind: paxos.Put, Key: keyOf("new"), Value: "v"}, time.Second)
-	require.ErrorIs(t, err, status.ErrFull)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.Zero(t, d.Stats.Timeout.Load())
 	require.GreaterOrEqual(t, time.Since(began), time.Second, "it has not waited")
+	return d, err
+}
+
+func TestWriteThatWaitsForACollectionUntilItsDeadlineTimesOut(t *testing.T) {
+	t.Parallel()
+	d, err := putBesideTombstone(t, Capabilities())
+	require.NotErrorIs(t, err, status.ErrFull)
+	require.ErrorContains(t, err, "the room of deleted keys")
+	require.EqualValues(t, 1, d.Stats.Timeout.Load())
+	require.Zero(t, d.Capacity().Refusals)
+}
+
+func TestWriteThatWaitsForUncertainRoomUntilItsDeadlineIsRefused(t *testing.T) {
+	t.Parallel()
+	isVacate := func(c etf.Term) bool { return c == etf.Atom(paxos.CapVacate) }
+	d, err := putBesideTombstone(t, slices.DeleteFunc(Capabilities(), isVacate))
+	require.ErrorIs(t, err, status.ErrFull)
+	require.Zero(t, d.Stats.Timeout.Load())
 }

@@ -7,7 +7,25 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // diskFactor. A write that lacks only that room waits for it.
 
 // Outlook has the room of a node or a quorum now, and without the transient use.
-type Outlook struct{ Now, Expected Headroom }
+type Outlook struct {
+	Now, Expected Headroom
+	// AwaitsCollection is as in paxos.Forecast. For a quorum, one member suffices.
+	AwaitsCollection bool
+}
+
+// Wait is the reason why a write waits for the expected room.
+type Wait uint8
+
+// The reasons.
+const (
+	NoWait Wait = iota
+	// WaitUncertain means that the room may never come. If the wait ends first, the write is
+	// refused.
+	WaitUncertain
+	// WaitForCollection lasts as long as the vacating of a seat or a merge. If the wait ends first,
+	// the write has timed out, because a cluster with all members would have admitted it.
+	WaitForCollection
+)
 
 // AmpleOutlook is that of a node that has no limits, or announces none.
 var AmpleOutlook = Outlook{Now: Ample, Expected: Ample}
@@ -21,10 +39,14 @@ func (o *Outlook) Check(d Demand, others *InFlight) Verdict {
 	return verdict
 }
 
-// Outlook returns the room of the node.
+// Outlook returns the room of the node. It assumes that no failed member prevents a collection.
 func (m *Meter) Outlook() Outlook {
 	settled := m.settled()
-	return Outlook{Now: HeadroomOf(&m.space), Expected: HeadroomOf(&settled)}
+	o := Outlook{Now: HeadroomOf(&m.space), Expected: HeadroomOf(&settled)}
+	for _, r := range physicalResources {
+		o.AwaitsCollection = o.AwaitsCollection || m.space.Gauges[r].Limit != 0 && m.countedTombstones(r) > 0
+	}
+	return o
 }
 
 // settled returns the space that the node would have without its transient use.

@@ -68,6 +68,9 @@ func (n *Node) declines(key paxos.Key, request paxos.Body) bool {
 	return isDeclined
 }
 
+// RoomWait returns why a write that has sent nothing has had to wait for room.
+func (n *Node) RoomWait(id paxos.OpID) capacity.Wait { return n.proposer.RoomWait(id) }
+
 // Space returns the space of this node or of a directly connected one, or nil if it is unknown. The
 // caller must not modify or keep it.
 func (v View) Space(name string) *paxos.Space { return v.node.Member.SpaceOf(name) }

@@ -3,6 +3,7 @@ package machine
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,17 +12,28 @@ import (
 )
 
 // newLabFullOfTombstones returns a cluster in which c is down, and tombstones have filled a. The
-// key "kept" exists. No pass completes, so the seat of c is not vacated while drop is set.
-func newLabFullOfTombstones(t *testing.T) (l vacancyLab, kept paxos.Rev) {
+// key "kept" exists. No pass completes, so the seat of c is not vacated while drop is set. The
+// members named in older cannot vacate it at all.
+func newLabFullOfTombstones(t *testing.T, older ...string) (l vacancyLab, kept paxos.Rev) {
 	l = newVacancyLab(t, "abc")
+	for _, name := range older {
+		l.down(name)
+		l.capabilities[name] = withoutVacating()
+		l.up(name)
+		l.Run(checkTime)
+	}
 	kept = l.create("kept")
 	l.drop = is[paxos.SummaryRequest]
 	l.down("c")
 	l.churn()
 	l.limitMemory(churnKeys * keyBytes * 21 / 20) // less would delay new tombstones
 	l.Run(checkTime)
-	require.True(t, l.Nodes["b"].View().RefusesGrowth())
+	require.True(t, l.Nodes["a"].View().RefusesGrowth())
 	return l, kept
+}
+
+func withoutVacating() []paxos.Capability {
+	return slices.DeleteFunc(paxos.Supported(), func(c paxos.Capability) bool { return c == paxos.CapVacate })
 }
 
 var newKey = paxos.Request{Kind: paxos.Put, Key: "new", Value: "v"}
@@ -30,8 +42,9 @@ func TestWriteWaitsUntilTombstonesAreCollected(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		l, _ := newLabFullOfTombstones(t)
 		put := l.Begin(l.Nodes[name], newKey)
-		l.Run(paxos.DefaultTiming.Round)
+		l.Run(time.Minute.Milliseconds())
 		require.NotContains(t, l.Results, put, "the put has not waited")
+		require.Equal(t, capacity.WaitForCollection, l.Nodes[name].RoomWait(put))
 		require.Nil(t, l.Nodes["a"].Acceptor.Entry(newKey.Key))
 
 		l.drop = nil
@@ -44,12 +57,12 @@ func TestWriteWaitsUntilTombstonesAreCollected(t *testing.T) {
 	}
 }
 
-func TestWaitForRoomEndsWithRefusal(t *testing.T) {
-	l, _ := newLabFullOfTombstones(t)
+func TestWaitForRoomEndsWithRefusalIfNoSeatCanBeVacated(t *testing.T) {
+	l, _ := newLabFullOfTombstones(t, "b")
 	records, _ := l.held()
-	put := l.Begin(l.Nodes["b"], newKey)
+	put := l.Begin(l.Nodes["a"], newKey)
 	l.Run(paxos.DefaultTiming.Replace - checkTime)
-	require.True(t, l.Nodes["b"].AwaitsRoom(put), "it has not outlasted the silence timeout")
+	require.Equal(t, capacity.WaitUncertain, l.Nodes["a"].RoomWait(put), "it has not outlasted a restart")
 	l.Run(2 * checkTime)
 	require.Equal(t, paxos.Full, l.Results[put].Kind, "the result after the wait")
 	after, _ := l.held()
@@ -68,7 +81,7 @@ func TestWriteThatWaitsForRoomDelaysNoDelete(t *testing.T) {
 
 func TestOlderNodeReceivesTheSpaceWithoutForecast(t *testing.T) {
 	l, _ := newLabFullOfTombstones(t)
-	l.capabilities["d"] = slices.DeleteFunc(paxos.Supported(), func(c paxos.Capability) bool { return c == paxos.CapVacate })
+	l.capabilities["d"] = withoutVacating()
 	l.up("d")
 	l.Run(checkTime)
 	require.True(t, l.Nodes["d"].View().Space("a").Full)

@@ -71,9 +71,6 @@ func (n *Node) Cancel(now int64, id paxos.OpID, out *paxos.Output) (sent bool) {
 	return sent
 }
 
-// AwaitsRoom reports whether a write has had to wait for room, and has sent nothing.
-func (n *Node) AwaitsRoom(id paxos.OpID) bool { return n.proposer.AwaitsRoom(id) }
-
 // Sent reports whether an operation has sent its change, so that it may take effect even if it is
 // canceled.
 func (n *Node) Sent(id paxos.OpID) bool { return n.proposer.Sent(id) }

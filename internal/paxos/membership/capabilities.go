@@ -144,7 +144,7 @@ func (m *Member) SetCapabilities(name string, incarnation uint64, names []paxos.
 		m.progress.version++
 	}
 	m.sendHoldings([]string{name}, out)
-	m.sendSpace(name, out)
+	m.sendSpace(name, m.ownOutlook(), out)
 	m.onPeerChanged(p)
 	m.sendMarks(p, !p.exchange.received, out)
 	m.decideStanding(out)

@@ -122,9 +122,8 @@ type peer struct {
 	// holdings are those that it announced last, as a node of holdingsCluster.
 	holdings        paxos.Holdings
 	holdingsCluster paxos.ClusterID
-	// space is its last announcement on this connection, or nil, and expectedRoom its forecast.
-	space        *paxos.Space
-	expectedRoom capacity.Headroom
+	// forecast is its last announcement on this connection, or nil.
+	forecast *paxos.Forecast
 	// intactIn is the epoch of its last Intact on this connection, or 0.
 	intactIn paxos.Epoch
 }
@@ -283,7 +282,7 @@ func (m *Member) PeerUp(name string, out *paxos.Output) {
 func (m *Member) PeerDown(name string, out *paxos.Output) {
 	if p := m.peers[name]; p != nil {
 		p.connected, p.links = false, nil
-		p.space, p.intactIn = nil, 0
+		p.forecast, p.intactIn = nil, 0
 		p.capabilities, p.exchange = capabilities{}, exchange{}
 		m.onPeerChanged(p)
 		m.prunePeers(name)
@@ -339,7 +338,7 @@ func (m *Member) OnHello(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bo
 	if h.Reply || newIncarnation || older {
 		m.send(from, m.greeting(false), out)
 		m.sendHoldings([]string{from.Name}, out)
-		m.sendSpace(from.Name, out)
+		m.sendSpace(from.Name, m.ownOutlook(), out)
 		if m.sentLinks != nil {
 			m.SendLinks(from, out)
 		}

@@ -51,17 +51,25 @@ func (m *Member) SetUsage(u *capacity.Usage) (isOutdated bool) {
 }
 
 func (m *Member) isSpaceOutdated() bool {
-	own, announced := m.space.meter.Outlook(), &m.space.announced
-	return own.Now.Differs(announced.Now) || own.Expected.Differs(announced.Expected)
+	own, announced := m.ownOutlook(), &m.space.announced
+	return own.Now.Differs(announced.Now) || own.Expected.Differs(announced.Expected) ||
+		own.AwaitsCollection != announced.AwaitsCollection
+}
+
+// ownOutlook returns the room of this node.
+func (m *Member) ownOutlook() capacity.Outlook {
+	o := m.space.meter.Outlook()
+	o.AwaitsCollection = o.AwaitsCollection && m.canVacate()
+	return o
 }
 
 // AnnounceSpace sends this node's space to all peers.
 func (m *Member) AnnounceSpace(out *paxos.Output) {
 	own := m.space.meter.Space()
 	m.followLag(m.self, &m.space.last, own)
-	m.space.last, m.space.announced = *own, m.space.meter.Outlook()
+	m.space.last, m.space.announced = *own, m.ownOutlook()
 	for _, name := range m.names {
-		m.sendSpace(name, out)
+		m.sendSpace(name, m.space.announced, out)
 	}
 	m.RefreshOutlook()
 }
@@ -78,17 +86,16 @@ func (m *Member) repeatSpace(out *paxos.Output) {
 	}
 }
 
-// sendSpace sends this node's space to a peer that can decode it.
-func (m *Member) sendSpace(name string, out *paxos.Output) {
+// sendSpace sends this node's space and its outlook own to a peer that can decode them.
+func (m *Member) sendSpace(name string, own capacity.Outlook, out *paxos.Output) {
 	if m.Supports(name, paxos.CapSpace) != paxos.IsSupported {
 		return
 	}
 	m.space.serial++
 	s := *m.space.meter.Space()
 	s.Incarnation, s.Serial = m.incarnation.Incarnation, m.space.serial
-	own := m.space.meter.Outlook()
 	if own.Expected != own.Now && m.Supports(name, paxos.CapVacate) == paxos.IsSupported {
-		m.send(paxos.NodeID{Name: name}, paxos.Forecast{Space: s, Room: own.Expected}, out)
+		m.send(paxos.NodeID{Name: name}, paxos.Forecast{Space: s, Room: own.Expected, AwaitsCollection: own.AwaitsCollection}, out)
 	} else {
 		m.send(paxos.NodeID{Name: name}, s, out)
 	}
@@ -102,7 +109,7 @@ func (m *Member) OnSpace(from paxos.NodeID, f paxos.Forecast) {
 	}
 	if known := m.SpaceOf(from.Name); known == nil || known.Serial < s.Serial {
 		m.followLag(p.id, known, &s)
-		p.space, p.expectedRoom = &s, f.Room
+		p.forecast = &f
 		m.RefreshOutlook()
 	}
 }
@@ -113,8 +120,8 @@ func (m *Member) SpaceOf(name string) *paxos.Space {
 	if name == m.self.Name {
 		return m.space.meter.Space()
 	}
-	if p := m.peers[name]; p != nil && p.connected && p.space != nil && p.space.Incarnation == p.hello.Incarnation {
-		return p.space
+	if p := m.peers[name]; p != nil && p.connected && p.forecast != nil && p.forecast.Space.Incarnation == p.hello.Incarnation {
+		return &p.forecast.Space
 	}
 	return nil
 }
@@ -142,6 +149,7 @@ func (m *Member) Outlook() *capacity.Outlook { return &m.space.quorum }
 // RefreshOutlook updates the result of Outlook. Call it whenever the voters may have changed.
 func (m *Member) RefreshOutlook() {
 	now, expected := make([]capacity.Headroom, 0, 8), make([]capacity.Headroom, 0, 8)
+	awaitsCollection := false
 	for _, seat := range m.cfg.Seats {
 		if n := seat.Node; m.votes(n) || m.findRelay(n, "", nil) != "" {
 			o := m.outlookOf(n.Name)
@@ -149,22 +157,24 @@ func (m *Member) RefreshOutlook() {
 				o.Now[paxos.ClassData] = 0
 			}
 			now, expected = append(now, o.Now), append(expected, o.Expected)
+			awaitsCollection = awaitsCollection || o.AwaitsCollection
 		}
 	}
 	quorum := m.cfg.Quorum()
-	m.space.quorum = capacity.Outlook{Now: capacity.OfQuorum(now, quorum), Expected: capacity.OfQuorum(expected, quorum)}
+	m.space.quorum = capacity.Outlook{Now: capacity.OfQuorum(now, quorum), Expected: capacity.OfQuorum(expected, quorum),
+		AwaitsCollection: awaitsCollection}
 }
 
 // outlookOf returns the room of a node. One that has announced none counts as having room.
 func (m *Member) outlookOf(name string) capacity.Outlook {
 	if name == m.self.Name {
-		return m.space.meter.Outlook()
+		return m.ownOutlook()
 	}
-	s := m.SpaceOf(name)
-	if s == nil {
+	if m.SpaceOf(name) == nil {
 		return capacity.AmpleOutlook
 	}
-	o := capacity.Outlook{Now: capacity.HeadroomOf(s), Expected: m.peers[name].expectedRoom}
+	f := m.peers[name].forecast
+	o := capacity.Outlook{Now: capacity.HeadroomOf(&f.Space), Expected: f.Room, AwaitsCollection: f.AwaitsCollection}
 	if m.Supports(name, paxos.CapRestore) != paxos.IsSupported { // the tree of release 0.6 needs the room of data
 		o.Now[paxos.ClassRestore], o.Expected[paxos.ClassRestore] = 0, 0
 	}

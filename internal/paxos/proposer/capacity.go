@@ -11,8 +11,8 @@ import (
 const (
 	// delayAttempt selects the backoff of a write that waits for the other writes of its node.
 	delayAttempt = 3
-	// maxRoomWait is how long a write waits for expected room, in milliseconds. That covers the
-	// default silence timeout, the vacating of a seat, and the next collection.
+	// maxRoomWait is how long a write waits for expected room, in milliseconds, while no member
+	// awaits a collection. That covers lagging members, and the restart of one that keeps its seat.
 	maxRoomWait = 10_000
 )
 
@@ -83,8 +83,11 @@ func lacksRoom(v capacity.Verdict) bool { return v == capacity.Await || v == cap
 // awaitRoomOrRefuse handles a write for which lacksRoom holds. While it waits, it is parked, so
 // that it delays no delete of its key. Each of its attempts begins with a query.
 func (p *Proposer) awaitRoomOrRefuse(o *op, verdict capacity.Verdict, out *paxos.Output) {
-	if o.awaitsRoomUntil == 0 {
-		o.awaitsRoomUntil = p.monotonic + maxRoomWait
+	switch {
+	case p.admission.outlook.AwaitsCollection:
+		o.roomWait, o.awaitsRoomUntil = capacity.WaitForCollection, p.monotonic+maxRoomWait
+	case o.roomWait == capacity.NoWait:
+		o.roomWait, o.awaitsRoomUntil = capacity.WaitUncertain, p.monotonic+maxRoomWait
 	}
 	if verdict == capacity.Refuse || p.monotonic >= o.awaitsRoomUntil {
 		p.finish(o, paxos.Result{Kind: paxos.Full}, out)
@@ -95,10 +98,12 @@ func (p *Proposer) awaitRoomOrRefuse(o *op, verdict capacity.Verdict, out *paxos
 	p.park(o, out)
 }
 
-// AwaitsRoom reports whether a write has had to wait for room, and has sent nothing.
-func (p *Proposer) AwaitsRoom(id paxos.OpID) bool {
-	o := p.ops.Items[id]
-	return o != nil && o.awaitsRoomUntil != 0 && !o.req.IsRetry()
+// RoomWait returns why a write that has sent nothing has had to wait for room.
+func (p *Proposer) RoomWait(id paxos.OpID) capacity.Wait {
+	if o := p.ops.Items[id]; o != nil && !o.req.IsRetry() {
+		return o.roomWait
+	}
+	return capacity.NoWait
 }
 
 // queriesFirst reports whether o begins with a query, because it may end without an entry while
@@ -108,7 +113,7 @@ func (p *Proposer) queriesFirst(o *op) bool {
 	if outlook == nil || !o.req.Writes() || o.req.IsRetry() || o.req.Class == paxos.ClassRelease {
 		return false
 	}
-	return outlook.Now[paxos.ClassData] == 0 || o.awaitsRoomUntil != 0 || lacksRoom(p.checkNewKey(o))
+	return outlook.Now[paxos.ClassData] == 0 || o.roomWait != capacity.NoWait || lacksRoom(p.checkNewKey(o))
 }
 
 // checkNewKey returns the verdict on an unconditional put whose key has no entry, and

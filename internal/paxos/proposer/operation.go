@@ -67,7 +67,9 @@ type op struct {
 	queriedFirst bool
 	// demand is the room that the admitted entry of a write needs.
 	demand capacity.Demand
-	// awaitsRoomUntil is the monotonic time at which a write stops waiting for room, or 0.
+	// roomWait is why a write has had to wait for room, and awaitsRoomUntil the monotonic time at
+	// which it stops waiting.
+	roomWait        capacity.Wait
 	awaitsRoomUntil int64
 
 	// triedFast is set once the operation has used the fast path.
