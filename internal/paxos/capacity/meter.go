@@ -9,9 +9,6 @@ const (
 	maxDiskMargin = 1 << 30
 	// maxResumeBytes bounds the room, in stored bytes, that a full node needs to resume writes.
 	maxResumeBytes = 1 << 20
-	// lineageDivisor is the ratio of the entries' memory to the most that lineages take of the
-	// reserve.
-	lineageDivisor = 4
 	// slackDivisor is the ratio of the room to the change of the usage that needs an evaluation.
 	slackDivisor = 256
 )
@@ -102,18 +99,12 @@ func (m *Meter) unmeasured() int64 { return max(m.usage.Footprint-m.limits.Durab
 // usedAtOwnSize returns the use of the disk or the memory without diskFactor, with which a long
 // value would fit only among the first entries of a copy, and would stop the locks while it is
 // written. An entry takes about its footprint, and the disk's reserve covers the error. The use of
-// the memory omits lineagesInReserve.
+// the disk includes Usage.LineageRoom, and that of the memory omits lineagesInReserve.
 func (m *Meter) usedAtOwnSize(r paxos.Resource) int64 {
 	if r == paxos.Disk {
-		return m.limits.DiskUsed + m.unmeasured()
+		return m.limits.DiskUsed + m.unmeasured() + m.usage.LineageRoom
 	}
 	return m.usage.Heap - m.lineagesInReserve()
-}
-
-// lineagesInReserve returns the memory of the lineages that counts only against new data. Small
-// values can grow by more than the margin when they are overwritten, and release 0.6 admits that.
-func (m *Meter) lineagesInReserve() int64 {
-	return min(m.usage.Lineages, m.limits.MemoryReserve, m.usage.Heap/lineageDivisor)
 }
 
 // counted returns the part of usedAtOwnSize that the positions of the classes limit.

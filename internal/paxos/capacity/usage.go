@@ -10,14 +10,6 @@ const (
 	openRecordBytes   = 512
 )
 
-// The approximate sizes of a rev, in bytes.
-const (
-	// encodedRevBytes is that on a disk or in a packed record, without the name of the proposer.
-	encodedRevBytes = 12
-	// openRevBytes is that in a record that is not packed.
-	openRevBytes = 32
-)
-
 // MaxUpkeepBytes is the largest stored size of a lock, a session or a name.
 const MaxUpkeepBytes = 2 << 10
 
@@ -30,6 +22,8 @@ type Usage struct {
 	Tied int64
 	// Footprint is the sum of the function Footprint.
 	Footprint int64
+	// LineageRoom is what a disk keeps beyond that for overwrites.
+	LineageRoom int64
 	// Heap estimates the memory of the entries in bytes. Lineages is the part of it that the
 	// lineages of live entries have.
 	Heap, Lineages int64
@@ -56,6 +50,7 @@ func (u *Usage) add(key paxos.Key, e *paxos.Entry, sign int64) {
 	stored := paxos.StoredBytes(key, e)
 	u.Stored += sign * stored
 	u.Keys += sign
+	u.LineageRoom += sign * lineageRoom(key, e)
 	u.Lineages += sign * lineageHeapBytes(key, e)
 	if stored <= MaxUpkeepBytes && canEnd(e.Ties) {
 		u.Tied += sign * stored
@@ -77,27 +72,6 @@ func Footprint(key paxos.Key, e *paxos.Entry) int64 {
 	return paxos.StoredBytes(key, e) + lineageBytes(e)
 }
 
-// lineageBytes estimates the encoded size of an entry's lineage. A record has each proposer once.
-func lineageBytes(e *paxos.Entry) (bytes int64) {
-	if e.Lineage == nil {
-		return 0
-	}
-	for _, rev := range e.Lineage.Ancestors {
-		if rev.Proposer != e.Rev.Proposer {
-			bytes += int64(encodedRevBytes + len(rev.Proposer.Name))
-		}
-	}
-	return bytes + lineageRevs(e)*encodedRevBytes
-}
-
-// lineageRevs returns the number of revs in an entry's lineage, with its Since and its Horizon.
-func lineageRevs(e *paxos.Entry) int64 {
-	if e.Lineage == nil {
-		return 0
-	}
-	return int64(len(e.Lineage.Ancestors) + 2)
-}
-
 // heapBytes estimates the memory of an entry's record, or returns 0 for nil.
 func heapBytes(key paxos.Key, e *paxos.Entry) int64 {
 	if e == nil {
@@ -111,15 +85,4 @@ func heapBytes(key paxos.Key, e *paxos.Entry) int64 {
 		overhead = packedRecordBytes
 	}
 	return overhead + lineageHeapBytes(key, e) + int64(len(key)+len(e.Value))
-}
-
-// lineageHeapBytes returns the part of heapBytes that depends on the lineage.
-func lineageHeapBytes(key paxos.Key, e *paxos.Entry) int64 {
-	switch {
-	case e.Lineage == nil, e.Tombstone: // tombstoneBytes includes the usual lineage
-		return 0
-	case paxos.Packs(key, e):
-		return lineageRevs(e) * encodedRevBytes
-	}
-	return lineageRevs(e) * openRevBytes
 }

@@ -1,0 +1,80 @@
+package capacity
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// An overwrite adds a rev to the lineage of its key, so a value of equal length can need room.
+// Small entries can grow by more than a margin that way. A disk therefore keeps room for their
+// lineages, and the memory has a reserve.
+
+// The approximate sizes of a rev, in bytes.
+const (
+	// encodedRevBytes is that on a disk or in a packed record, without the name of the proposer.
+	encodedRevBytes = 12
+	// openRevBytes is that in a record that is not packed.
+	openRevBytes = 32
+)
+
+const (
+	// usualLineageBytes covers the encoded lineage of a key that three nodes have written.
+	usualLineageBytes = 128
+	// diskLineageDivisor is the ratio of an entry's stored size to the most that a disk keeps for
+	// its lineage. The densest tree of release 0.6 wastes more, so its keys still fit their disk.
+	diskLineageDivisor = 6
+	// heapLineageDivisor is the ratio of the entries' memory to the most that lineages take of the
+	// reserve.
+	heapLineageDivisor = 4
+	// overwriteDivisor is the ratio of the data to the part of the margin that overwrites may use.
+	overwriteDivisor = (marginDivisor - 1) * int64(exhaustedAt/overfullAt)
+)
+
+// lineageRoom returns the bytes that a disk keeps for the future lineage of a live entry: what the
+// margin lacks for usualLineageBytes. Entries with a holder get none, because they are seldom
+// overwritten, and would take that room from the locks.
+func lineageRoom(key paxos.Key, e *paxos.Entry) int64 {
+	if len(e.Ties) != 1 || e.Ties[0].Kind != paxos.TieTime {
+		return 0
+	}
+	stored := paxos.StoredBytes(key, e)
+	return max(min(usualLineageBytes-stored/overwriteDivisor, stored/diskLineageDivisor)-lineageBytes(e), 0)
+}
+
+// lineagesInReserve returns the memory of the lineages that counts only against new data. Small
+// values can grow by more than the margin when they are overwritten, and release 0.6 admits that.
+func (m *Meter) lineagesInReserve() int64 {
+	return min(m.usage.Lineages, m.limits.MemoryReserve, m.usage.Heap/heapLineageDivisor)
+}
+
+// lineageBytes estimates the encoded size of an entry's lineage. A record has each proposer once.
+func lineageBytes(e *paxos.Entry) (bytes int64) {
+	if e.Lineage == nil {
+		return 0
+	}
+	for _, rev := range e.Lineage.Ancestors {
+		if rev.Proposer != e.Rev.Proposer {
+			bytes += int64(encodedRevBytes + len(rev.Proposer.Name))
+		}
+	}
+	if e.Lineage.Horizon.IsZero() { // as it is until a lineage has paxos.MaxAncestors
+		bytes -= encodedRevBytes
+	}
+	return bytes + lineageRevs(e)*encodedRevBytes
+}
+
+// lineageRevs returns the number of revs in an entry's lineage, with its Since and its Horizon.
+func lineageRevs(e *paxos.Entry) int64 {
+	if e.Lineage == nil {
+		return 0
+	}
+	return int64(len(e.Lineage.Ancestors) + 2)
+}
+
+// lineageHeapBytes returns the part of heapBytes that depends on the lineage.
+func lineageHeapBytes(key paxos.Key, e *paxos.Entry) int64 {
+	switch {
+	case e.Lineage == nil, e.Tombstone: // tombstoneBytes includes the usual lineage
+		return 0
+	case paxos.Packs(key, e):
+		return lineageRevs(e) * encodedRevBytes
+	}
+	return lineageRevs(e) * openRevBytes
+}
