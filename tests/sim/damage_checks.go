@@ -40,7 +40,8 @@ func (w *world) stopIfUnrecoverable() {
 // isStranded reports whether a member has started without some records, and too few others are
 // intact for it to rejoin. The loss was tolerable, but a replacement has begun before its repair.
 func (w *world) isStranded() bool {
-	cfg, intact, hasLostState := w.witness.latest, 0, false
+	cfg, intact := w.witness.latest, 0
+	var hasLostState, isReplacing bool
 	for _, s := range cfg.Seats {
 		switch l := w.hostOf(s.Node.Name).running; {
 		case l == nil || l.id != s.Node:
@@ -48,9 +49,11 @@ func (w *world) isStranded() bool {
 			hasLostState = true
 		case l.hasStateFor(cfg, s):
 			intact++
+		default:
+			isReplacing = true
 		}
 	}
-	return hasLostState && intact < cfg.MinIntersecting()-len(cfg.Vacated())
+	return hasLostState && isReplacing && intact < cfg.MinIntersecting()-len(cfg.Vacated())
 }
 
 // provides reports whether a repair can obtain a value from the host. An older node sends it only
