@@ -199,3 +199,16 @@ func TestLineagesUseTheReserveOfTheMemory(t *testing.T) {
 		require.True(t, equal.CanSurvive(mb/4), "the data does not fit an equal member")
 	}
 }
+
+// The disk has little room, but the lineages have left the memory even less.
+func TestLineagesCountInTheAnnouncementUpToTheLimit(t *testing.T) {
+	var m capacity.Meter
+	m.SetLimits(capacity.Limits{Memory: 8 * mb, MemoryReserve: 8 * mb, Disk: 8 * mb, DiskUsed: 6 * mb})
+	m.SetUsage(&capacity.Usage{Stored: mb, Heap: 7*mb - 1000, Lineages: mb})
+	require.EqualValues(t, mb/4+1000, capacity.HeadroomOf(m.Space())[paxos.ClassData], "the last write ends at 2/8 of the margin")
+	require.False(t, capacity.HasRoomToReach(m.Space(), mb+mb/100))
+
+	m.SetUsage(&capacity.Usage{Stored: mb, Heap: 7*mb + mb/2, Lineages: mb + mb/2})
+	require.Equal(t, allButData, admitted(&m))
+	require.Equal(t, paxos.Memory, capacity.Scarcest(m.Space()))
+}

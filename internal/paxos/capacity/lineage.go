@@ -38,10 +38,16 @@ func lineageRoom(key paxos.Key, e *paxos.Entry) int64 {
 	return max(min(usualLineageBytes-stored/overwriteDivisor, stored/diskLineageDivisor)-lineageBytes(e), 0)
 }
 
-// lineagesInReserve returns the memory of the lineages that counts only against new data. Small
-// values can grow by more than the margin when they are overwritten, and release 0.6 admits that.
+// lineagesInReserve returns the memory of the lineages that counts only against new data.
 func (m *Meter) lineagesInReserve() int64 {
 	return min(m.usage.Lineages, m.limits.MemoryReserve, m.usage.Heap/heapLineageDivisor)
+}
+
+// memoryWithLineages returns the use for the gauge of the memory. lineagesInReserve can take it to
+// the limit, but not into the margin.
+func (m *Meter) memoryWithLineages() int64 {
+	used := m.counted(paxos.Memory)
+	return max(used, min(used+m.lineagesInReserve(), m.space.Gauges[paxos.Memory].Limit))
 }
 
 // lineageBytes estimates the encoded size of an entry's lineage. A record has each proposer once.

@@ -86,7 +86,7 @@ func (m *Meter) Space() *paxos.Space { return &m.space }
 // worst of the writes since the last measurement.
 func (m *Meter) updateGauges() {
 	s, u := &m.space, &m.usage
-	s.Keys, s.Gauges[paxos.Quota].Used, s.Gauges[paxos.Memory].Used = u.Keys, u.Stored, m.counted(paxos.Memory)
+	s.Keys, s.Gauges[paxos.Quota].Used, s.Gauges[paxos.Memory].Used = u.Keys, u.Stored, m.memoryWithLineages()
 	if m.limits.Disk == 0 {
 		return
 	}
@@ -126,7 +126,7 @@ func (m *Meter) updateSpace() {
 	if m.staysFull { // otherwise each lock could change the state twice
 		minRoom += min(m.margin()/16, maxResumeBytes)
 	}
-	left := min(room(s, fullAt), roomIn(s, paxos.Memory, fullAt)-m.lineagesInReserve())
+	left := room(s, fullAt)
 	s.Full = left < minRoom
 	m.slack = (left - minRoom) / slackDivisor // not positive if the node is full
 	m.updateUpkeepRoom(wasFull)
