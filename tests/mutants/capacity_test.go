@@ -51,7 +51,7 @@ var fullNodes = []fault{
 		one("room.go", " || m.fitsFullMember()", ""),
 		own("TestDataBeyondTheMiddleOfTheMarginFitsEqualDisk"), "the spare has all keys"},
 	{"a full member that ignores what a read needs",
-		one("meter.go", "isNeeded && (footprint <= 0 || m.CanSurvive(footprint))", "false"),
+		one("meter.go", "if isNeeded {", "if false {"),
 		own("TestSmallMemberServesReadsWhenTheQuorumNeedsIt"), "timeout"},
 	{"a restore that counts on the margin of an older member",
 		one("space.go", "o.Now[paxos.ClassRestore], o.Expected[paxos.ClassRestore] = 0, 0", "_ = o"),

@@ -212,3 +212,31 @@ func TestLineagesCountInTheAnnouncementUpToTheLimit(t *testing.T) {
 	require.Equal(t, allButData, admitted(&m))
 	require.Equal(t, paxos.Memory, capacity.Scarcest(m.Space()))
 }
+
+// An ignored overwrite would stay in the read cache of its proposer, which takes far more memory.
+func TestMemberBeyondItsMarginStoresLineagesThatHaveTheirOwnRoom(t *testing.T) {
+	before := &paxos.Entry{Value: paxos.Value(make([]byte, 200)), Ties: paxos.MutableTies}
+	overwriteBy := func(proposers int) capacity.Change {
+		after := *before
+		after.Lineage = &paxos.Lineage{Ancestors: make([]paxos.Rev, proposers)}
+		return capacity.Change{Key: "key", Before: before, After: &after}
+	}
+	for name, c := range map[string]struct {
+		limits   capacity.Limits
+		change   capacity.Change
+		isStored bool
+	}{
+		"memory":                 {capacity.Limits{Memory: 8 * mb, MemoryReserve: mb}, overwriteBy(8), true},
+		"memory without reserve": {capacity.Limits{Memory: 8 * mb}, overwriteBy(1), false},
+		"new key in memory":      {capacity.Limits{Memory: 8 * mb, MemoryReserve: mb}, capacity.Change{After: before}, false},
+		"disk":                   {capacity.Limits{Disk: 8 * mb}, overwriteBy(1), true},
+		"long lineage on a disk": {capacity.Limits{Disk: 8 * mb}, overwriteBy(8), false},
+	} {
+		var m capacity.Meter
+		m.SetLimits(c.limits)
+		m.SetUsage(&capacity.Usage{Heap: 12 * mb, Footprint: 12 * mb})
+		for _, isNeeded := range []bool{false, true} {
+			require.Equal(t, c.isStored, m.Stores(c.change, isNeeded), name)
+		}
+	}
+}

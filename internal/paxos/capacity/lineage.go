@@ -40,7 +40,25 @@ func lineageRoom(key paxos.Key, e *paxos.Entry) int64 {
 
 // lineagesInReserve returns the memory of the lineages that counts only against new data.
 func (m *Meter) lineagesInReserve() int64 {
-	return min(m.usage.Lineages, m.limits.MemoryReserve, m.usage.Heap/heapLineageDivisor)
+	return min(m.usage.Lineages, m.lineageReserve())
+}
+
+// lineageReserve returns the memory that lineages can take outside the margin.
+func (m *Meter) lineageReserve() int64 {
+	return min(m.limits.MemoryReserve, m.usage.Heap/heapLineageDivisor)
+}
+
+// growthIn returns by how much a change to a live entry raises the counted use of the disk or the
+// memory. That omits a lineage for which the resource has room outside its margin.
+func (m *Meter) growthIn(r paxos.Resource, c Change) int64 {
+	switch {
+	case !c.Before.Live() || c.Growth() > 0:
+	case r == paxos.Disk:
+		return c.FootprintGrowth() + lineageRoom(c.Key, c.After) - lineageRoom(c.Key, c.Before)
+	case m.usage.Lineages < m.lineageReserve():
+		return 0
+	}
+	return c.FootprintGrowth()
 }
 
 // memoryWithLineages returns the use for the gauge of the memory. lineagesInReserve can take it to

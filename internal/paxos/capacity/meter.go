@@ -163,22 +163,30 @@ func (m *Meter) CanCopy(bytes int64) bool {
 		m.fits(bytes, func(r paxos.Resource, g *paxos.Gauge) int64 { return overfullAt.of(g) + m.countedTombstones(r) })
 }
 
-// CanSurvive reports whether the disk and the memory suffice for more bytes. Some always fit beyond
+// CanSurvive reports whether the disk and the memory suffice for more bytes.
+func (m *Meter) CanSurvive(bytes int64) bool { return m.fits(bytes, m.survivalEnd) }
+
+// survivalEnd returns the most counted use of the disk or the memory. Some bytes always fit beyond
 // the end of upkeep, because reads and transactions need them. If another program has taken the
 // margins, they come from the reserves.
-func (m *Meter) CanSurvive(bytes int64) bool {
-	return m.fits(bytes, func(r paxos.Resource, g *paxos.Gauge) int64 {
-		return max(exhaustedAt.of(g), m.upkeep.ends[r]+keptRoom(g)) - m.uncountedTombstones(r)
-	})
+func (m *Meter) survivalEnd(r paxos.Resource, g *paxos.Gauge) int64 {
+	return max(exhaustedAt.of(g), m.upkeep.ends[r]+keptRoom(g)) - m.uncountedTombstones(r)
 }
 
 // Stores reports whether a member votes for a live entry. isNeeded means that the members with room
 // are no quorum.
 func (m *Meter) Stores(c Change, isNeeded bool) bool {
-	footprint, growth := c.FootprintGrowth(), c.Growth()
-	hasQuota := growth <= max(roomIn(&m.space, paxos.Quota, overfullAt), 0)
-	if hasQuota && footprint <= max(physicalRoom(&m.space, overfullAt), 0) {
-		return true
+	if !isNeeded && c.Growth() > max(roomIn(&m.space, paxos.Quota, overfullAt), 0) {
+		return false
 	}
-	return isNeeded && (footprint <= 0 || m.CanSurvive(footprint))
+	for _, r := range physicalResources {
+		room := roomIn(&m.space, r, overfullAt)
+		if isNeeded {
+			room = max(room, m.survivalEnd(r, &m.space.Gauges[r])-m.counted(r))
+		}
+		if m.growthIn(r, c) > max(room, 0) {
+			return false
+		}
+	}
+	return true
 }
