@@ -42,11 +42,7 @@ func (o *Outlook) Check(d Demand, others *InFlight) Verdict {
 // Outlook returns the room of the node. It assumes that no failed member prevents a collection.
 func (m *Meter) Outlook() Outlook {
 	settled := m.settled()
-	o := Outlook{Now: HeadroomOf(&m.space), Expected: HeadroomOf(&settled)}
-	for _, r := range physicalResources {
-		o.AwaitsCollection = o.AwaitsCollection || m.space.Gauges[r].Limit != 0 && m.countedTombstones(r) > 0
-	}
-	return o
+	return Outlook{Now: HeadroomOf(&m.space), Expected: HeadroomOf(&settled), AwaitsCollection: m.countsTombstones()}
 }
 
 // settled returns the space that the node would have without its transient use.

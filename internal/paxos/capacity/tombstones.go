@@ -47,18 +47,26 @@ func (m *Meter) countedTombstones(r paxos.Resource) int64 {
 	return m.usage.Tombstones.in(r) - m.uncountedTombstones(r)
 }
 
+// countsTombstones reports whether tombstones take room from the classes.
+func (m *Meter) countsTombstones() bool {
+	counts := func(r paxos.Resource) bool { return m.space.Gauges[r].Limit != 0 && m.countedTombstones(r) > 0 }
+	return counts(paxos.Disk) || counts(paxos.Memory)
+}
+
 // IsBurdenedByTombstones reports whether tombstones exceed maxTombstones, or take an eighth of the
-// room. Near the limit and beyond it, that room is the margin.
+// room. Near the limit and beyond it, that room is the margin. Those that a write may wait for are
+// always a burden.
 func (m *Meter) IsBurdenedByTombstones() bool {
 	isBurdened := func(r paxos.Resource) bool {
 		g := &m.space.Gauges[r]
 		return g.Limit != 0 && m.usage.Tombstones.in(r) > max(m.roomWithoutTombstones(r), g.Margin)/burdenDivisor
 	}
-	return m.usage.Tombstones.Count > maxTombstones || isBurdened(paxos.Disk) || isBurdened(paxos.Memory)
+	return m.usage.Tombstones.Count > maxTombstones || m.countsTombstones() || isBurdened(paxos.Disk) || isBurdened(paxos.Memory)
 }
 
 // TombstonesThreatenRoom reports whether writes may soon wait for a collection: the tombstones take
 // half of the room and exceed tombstoneRoom, or they are a burden on a node that is nearly crowded.
+// Fewer suffice if locks already lack room.
 func (m *Meter) TombstonesThreatenRoom() bool {
 	isThreatened := func(r paxos.Resource) bool {
 		g := &m.space.Gauges[r]
@@ -68,7 +76,7 @@ func (m *Meter) TombstonesThreatenRoom() bool {
 		}
 		return g.Limit != 0 && m.usage.Tombstones.in(r) > tolerated
 	}
-	return isThreatened(paxos.Disk) || isThreatened(paxos.Memory)
+	return isThreatened(paxos.Disk) || isThreatened(paxos.Memory) || m.space.RefusesUpkeep && m.countsTombstones()
 }
 
 // roomWithoutTombstones returns the bytes that the disk or the memory would have below its limit

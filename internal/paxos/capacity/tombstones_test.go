@@ -10,7 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
-func TestTombstonesBurdenANodeFromAnEighthOfItsRoom(t *testing.T) {
+func TestTombstonesBurdenANodeFromAnEighthOfItsRoomOrItsFreeMargin(t *testing.T) {
 	for name, c := range map[string]struct {
 		limits            capacity.Limits
 		keyBytes          int
@@ -19,10 +19,11 @@ func TestTombstonesBurdenANodeFromAnEighthOfItsRoom(t *testing.T) {
 		"no limits":       {capacity.Limits{}, 20, 100_000, 100_001},
 		"only a quota":    {capacity.Limits{Quota: 1000}, 20, 100_000, 100_001},
 		"large disk":      {capacity.Limits{Disk: 100_000 * mb}, 20, 100_000, 100_001},
-		"small disk":      {capacity.Limits{Disk: 8 * mb}, 1500, 500, 600},
+		"small disk":      {capacity.Limits{Disk: 8 * mb}, 1500, 390, 410},
+		"half a disk":     {capacity.Limits{Disk: 8 * mb, DiskUsed: 3 * mb}, 1500, 310, 330},
 		"full disk":       {capacity.Limits{Disk: 8 * mb, DiskUsed: 7*mb + mb/8}, 1500, 70, 90},
-		"small memory":    {capacity.Limits{Memory: 8 * mb}, 20, 2000, 2500},
-		"disk and memory": {capacity.Limits{Disk: 100_000 * mb, Memory: 8 * mb}, 20, 2000, 2500},
+		"small memory":    {capacity.Limits{Memory: 8 * mb}, 20, 1600, 1650},
+		"disk and memory": {capacity.Limits{Disk: 100_000 * mb, Memory: 8 * mb}, 20, 1600, 1650},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var meter capacity.Meter
@@ -82,6 +83,24 @@ func TestTombstonesCauseNoRefusal(t *testing.T) {
 			}
 			require.Positive(t, waits)
 		}
+	}
+}
+
+// The node starts so far beyond its limit that a few tombstones take all of its room for locks.
+func TestTombstonesThatBlockLocksNeedAVacating(t *testing.T) {
+	const size, margin = 64 * mb, 8 * mb
+	for _, percent := range []int64{78, 85, 90} {
+		var meter capacity.Meter
+		usage := capacity.Usage{Footprint: size - margin + margin*percent/100}
+		measure := func() {
+			meter.SetUsage(&usage)
+			meter.SetLimits(capacity.Limits{Disk: size, DiskUsed: usage.Footprint, Durable: usage.Footprint})
+		}
+		for measure(); !meter.Space().RefusesUpkeep; measure() {
+			usage.Replace(paxos.Key(make([]byte, 1000)), nil, &paxos.Entry{Tombstone: true})
+		}
+		require.True(t, meter.Outlook().AwaitsCollection)
+		require.True(t, meter.IsBurdenedByTombstones() && meter.TombstonesThreatenRoom(), "locks wait in vain at %d %%", percent)
 	}
 }
 
