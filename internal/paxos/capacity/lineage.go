@@ -14,28 +14,30 @@ const (
 	openRevBytes = 32
 )
 
+// The bytes that a disk keeps for the lineage of an entry: minLineageRoom and a part of the key and
+// the value. The densest tree of release 0.6 wastes more, so its keys still fit their disk.
 const (
-	// usualLineageBytes covers the encoded lineage of a key that three nodes have written.
-	usualLineageBytes = 128
-	// diskLineageDivisor is the ratio of an entry's stored size to the most that a disk keeps for
-	// its lineage. The densest tree of release 0.6 wastes more, so its keys still fit their disk.
-	diskLineageDivisor = 6
-	// heapLineageDivisor is the ratio of the entries' memory to the most that lineages take of the
-	// reserve.
-	heapLineageDivisor = 4
-	// overwriteDivisor is the ratio of the data to the part of the margin that overwrites may use.
-	overwriteDivisor = (marginDivisor - 1) * int64(exhaustedAt/overfullAt)
+	minLineageRoom     = 16
+	lineageRoomDivisor = 4
+	// maxLineageRoom covers a key that three nodes overwrite in turn.
+	maxLineageRoom = 128
+	// maxBytesWithLineageRoom is the length of the longest key and value that get such room. The
+	// lineages of longer ones fit the margin.
+	maxBytesWithLineageRoom = 1400
 )
 
-// lineageRoom returns the bytes that a disk keeps for the future lineage of a live entry: what the
-// margin lacks for usualLineageBytes. Entries with a holder get none, because they are seldom
-// overwritten, and would take that room from the locks.
+// heapLineageDivisor is the ratio of the entries' memory to the most that lineages take of the
+// reserve.
+const heapLineageDivisor = 4
+
+// lineageRoom returns the bytes that a disk still keeps for the lineage of a live entry. Entries
+// with a holder get none, because they are seldom overwritten, and would take it from the locks.
 func lineageRoom(key paxos.Key, e *paxos.Entry) int64 {
-	if len(e.Ties) != 1 || e.Ties[0].Kind != paxos.TieTime {
+	bytes := int64(len(key) + e.ValueBytes())
+	if bytes > maxBytesWithLineageRoom || len(e.Ties) != 1 || e.Ties[0].Kind != paxos.TieTime {
 		return 0
 	}
-	stored := paxos.StoredBytes(key, e)
-	return max(min(usualLineageBytes-stored/overwriteDivisor, stored/diskLineageDivisor)-lineageBytes(e), 0)
+	return max(min(minLineageRoom+bytes/lineageRoomDivisor, maxLineageRoom)-lineageBytes(e), 0)
 }
 
 // lineagesInReserve returns the memory of the lineages that counts only against new data.

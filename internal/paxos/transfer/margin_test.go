@@ -147,7 +147,7 @@ func TestIntentOfOverwriteNeedsRoomOnlyForItsLineage(t *testing.T) {
 func TestFullDiskHasRoomToOverwriteEveryKeyThroughEveryMember(t *testing.T) {
 	for _, bytes := range []int{200, 700, 2000} {
 		c := fillDisks(t, bytes, paxos.Mutable)
-		for _, name := range []string{"a", "b", "c"} {
+		for _, name := range []string{"a", "b", "c", "a", "b"} {
 			for i := range c.keys {
 				swap := c.swapOf(i, paxos.ClassData)
 				swap.Value = paxos.Value(strings.Repeat(name, bytes))
