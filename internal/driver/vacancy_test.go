@@ -71,8 +71,9 @@ func TestMemberWithExhaustedDiskDelaysNoCollection(t *testing.T) {
 	expect.Eventually(t, "the end of the deleted keys", func() bool { return !hasRecords(stalled) })
 }
 
-// putBesideTombstone returns a member of a cluster of two, and the error of its put with a deadline.
-// A tombstone has filled its disk, and is not collected. Both members announce the capabilities.
+// putBesideTombstone returns a member of a cluster of two, and the error of its put with a
+// deadline. A tombstone has filled its disk, and is not collected. Both members announce the given
+// capabilities.
 func putBesideTombstone(t *testing.T, capabilities etf.Term) (*Driver, error) {
 	const room = 1 << 20
 	timing := fastTiming

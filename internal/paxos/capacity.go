@@ -87,8 +87,8 @@ type Forecast struct {
 	// Room has the bytes that the sender expects to have for each class once its tombstones are
 	// collected and its disk is measured.
 	Room [Classes]int64
-	// AwaitsCollection reports that tombstones take some of that room, and that no failed member can
-	// prevent their collection, because the quorum is able to vacate a seat.
+	// AwaitsCollection reports that tombstones take some of that room, and that the quorum can
+	// vacate the seat of a failed member that they wait for.
 	AwaitsCollection bool
 }
 
