@@ -42,7 +42,8 @@ func (o *Outlook) Check(d Demand, others *InFlight) Verdict {
 // Outlook returns the room of the node. It assumes that no failed member prevents a collection.
 func (m *Meter) Outlook() Outlook {
 	settled := m.settled()
-	return Outlook{Now: HeadroomOf(&m.space), Expected: HeadroomOf(&settled), AwaitsCollection: m.countsTombstones()}
+	return Outlook{Now: HeadroomOf(&m.space), Expected: HeadroomOf(&settled),
+		AwaitsCollection: m.countsTombstones() && m.IsBurdenedByTombstones()}
 }
 
 // settled returns the space that the node would have without its transient use.

@@ -53,20 +53,28 @@ func (m *Meter) countsTombstones() bool {
 	return counts(paxos.Disk) || counts(paxos.Memory)
 }
 
+// tombstonesBlockUpkeep reports whether the node has room for a lock only after a collection. Few
+// tombstones can cause that on a node that has started far beyond its limit.
+func (m *Meter) tombstonesBlockUpkeep() bool {
+	return m.space.RefusesUpkeep && m.countsTombstones() && !m.settled().RefusesUpkeep
+}
+
 // IsBurdenedByTombstones reports whether tombstones exceed maxTombstones, or take an eighth of the
 // room. Near the limit and beyond it, that room is the margin. Those that a write may wait for are
-// always a burden.
+// always a burden: they exceed tombstoneRoom, or block upkeep.
 func (m *Meter) IsBurdenedByTombstones() bool {
 	isBurdened := func(r paxos.Resource) bool {
 		g := &m.space.Gauges[r]
-		return g.Limit != 0 && m.usage.Tombstones.in(r) > max(m.roomWithoutTombstones(r), g.Margin)/burdenDivisor
+		tolerated := min(max(m.roomWithoutTombstones(r), g.Margin)/burdenDivisor, tombstoneRoom(g))
+		return g.Limit != 0 && m.usage.Tombstones.in(r) > tolerated
 	}
-	return m.usage.Tombstones.Count > maxTombstones || m.countsTombstones() || isBurdened(paxos.Disk) || isBurdened(paxos.Memory)
+	return m.usage.Tombstones.Count > maxTombstones || isBurdened(paxos.Disk) || isBurdened(paxos.Memory) ||
+		m.tombstonesBlockUpkeep()
 }
 
 // TombstonesThreatenRoom reports whether writes may soon wait for a collection: the tombstones take
 // half of the room and exceed tombstoneRoom, or they are a burden on a node that is nearly crowded.
-// Fewer suffice if locks already lack room.
+// Fewer suffice if they already block upkeep.
 func (m *Meter) TombstonesThreatenRoom() bool {
 	isThreatened := func(r paxos.Resource) bool {
 		g := &m.space.Gauges[r]
@@ -76,7 +84,7 @@ func (m *Meter) TombstonesThreatenRoom() bool {
 		}
 		return g.Limit != 0 && m.usage.Tombstones.in(r) > tolerated
 	}
-	return isThreatened(paxos.Disk) || isThreatened(paxos.Memory) || m.space.RefusesUpkeep && m.countsTombstones()
+	return isThreatened(paxos.Disk) || isThreatened(paxos.Memory) || m.tombstonesBlockUpkeep()
 }
 
 // roomWithoutTombstones returns the bytes that the disk or the memory would have below its limit

@@ -104,6 +104,21 @@ func TestTombstonesThatBlockLocksNeedAVacating(t *testing.T) {
 	}
 }
 
+// A vacating costs fault tolerance, so a restart must not cause one that gives no write room.
+func TestTombstoneBesideTooManyLocksNeedsNoVacating(t *testing.T) {
+	const size = 64 * mb
+	var meter capacity.Meter
+	var usage capacity.Usage
+	meter.SetLimits(capacity.Limits{Disk: size})
+	usage.Replace("key", nil, &paxos.Entry{Tombstone: true})
+	meter.SetUsage(&usage)
+	meter.SetLimits(capacity.Limits{Disk: size, DiskUsed: size - mb/2, Durable: usage.Footprint})
+	require.True(t, meter.Space().RefusesUpkeep)
+	require.False(t, meter.IsBurdenedByTombstones())
+	require.False(t, meter.TombstonesThreatenRoom())
+	require.False(t, meter.Outlook().AwaitsCollection)
+}
+
 func TestWriteAwaitsTheMeasurementOfTheDisk(t *testing.T) {
 	var m capacity.Meter
 	verdictAt := func(footprint int64) capacity.Verdict {
