@@ -21,9 +21,11 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-func serveCapabilities(_ string, request etf.Term, send func(etf.Term)) {
-	if request == etf.Atom("capabilities") {
-		send(etf.Tuple{etf.Atom("ok"), Capabilities()})
+func serveCapabilities(capabilities etf.List) func(string, etf.Term, func(etf.Term)) {
+	return func(_ string, request etf.Term, send func(etf.Term)) {
+		if request == etf.Atom("capabilities") {
+			send(etf.Tuple{etf.Atom("ok"), capabilities})
+		}
 	}
 }
 
@@ -39,7 +41,7 @@ func TestMemberWithExhaustedDiskDelaysNoCollection(t *testing.T) {
 		storage := &exhaustedDisk{Store: memory.Open(p.Node.Called, 1)}
 		storage.hasSpace.Store(true)
 		disks = append(disks, storage)
-		d := New(&drivertest.CallingNode{Node: &p.Node, Serve: serveCapabilities}, p.Node.Called, noBuckets{})
+		d := New(&drivertest.CallingNode{Node: &p.Node, Serve: serveCapabilities(Capabilities())}, p.Node.Called, noBuckets{})
 		require.NoError(t, d.Attach(p, Options{Size: 3, Storage: storage, Timing: fastTiming}, nil))
 		return d
 	})
@@ -74,19 +76,14 @@ func TestMemberWithExhaustedDiskDelaysNoCollection(t *testing.T) {
 // putBesideTombstone returns a member of a cluster of two, and the error of its put with a
 // deadline. A tombstone has filled its disk, and is not collected. Both members announce the given
 // capabilities.
-func putBesideTombstone(t *testing.T, capabilities etf.Term) (*Driver, error) {
+func putBesideTombstone(t *testing.T, capabilities etf.List) (*Driver, error) {
 	const room = 1 << 20
 	timing := fastTiming
 	timing.Delays = paxos.DefaultTiming.Delays
 	timing.Delays.Collect = time.Hour.Milliseconds()
-	serve := func(_ string, request etf.Term, send func(etf.Term)) {
-		if request == etf.Atom("capabilities") {
-			send(etf.Tuple{etf.Atom("ok"), capabilities})
-		}
-	}
 	disks := make(map[*Driver]*disktest.Memory)
 	_, nodes := drivertest.NewCluster(t, 2, 2, func(p *netNode) *Driver {
-		d := New(&drivertest.CallingNode{Node: &p.Node, Serve: serve}, p.Node.Called, noBuckets{})
+		d := New(&drivertest.CallingNode{Node: &p.Node, Serve: serveCapabilities(capabilities)}, p.Node.Called, noBuckets{})
 		disks[d] = new(disktest.Memory)
 		require.NoError(t, d.Attach(p, Options{Size: 2, Storage: disks[d].Open(p.Node.Called, 1), Timing: timing}, nil))
 		return d

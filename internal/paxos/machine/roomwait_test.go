@@ -28,7 +28,9 @@ func newLabFullOfTombstones(t *testing.T, older ...string) (l vacancyLab, kept p
 	l.churn()
 	l.limitMemory(churnKeys * keyBytes * 21 / 20) // less would delay new tombstones
 	l.Run(checkTime)
-	require.True(t, l.Nodes["a"].View().RefusesGrowth())
+	for _, name := range []string{"a", "b"} {
+		require.True(t, l.Nodes[name].View().RefusesGrowth(), name)
+	}
 	return l, kept
 }
 
