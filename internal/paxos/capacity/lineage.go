@@ -83,16 +83,11 @@ func lineageBytes(e *paxos.Entry) (bytes int64) {
 	if e.Lineage.Horizon.IsZero() { // as it is until a lineage has paxos.MaxAncestors
 		bytes -= encodedRevBytes
 	}
-	return bytes + lineageRevs(e)*encodedRevBytes
+	return bytes + lineageRevs(e.Lineage)*encodedRevBytes
 }
 
-// lineageRevs returns the number of revs in an entry's lineage, with its Since and its Horizon.
-func lineageRevs(e *paxos.Entry) int64 {
-	if e.Lineage == nil {
-		return 0
-	}
-	return int64(len(e.Lineage.Ancestors) + 2)
-}
+// lineageRevs returns the number of revs in a lineage, with its Since and its Horizon.
+func lineageRevs(l *paxos.Lineage) int64 { return int64(len(l.Ancestors) + 2) }
 
 // lineageHeapBytes returns the part of heapBytes that depends on the lineage.
 func lineageHeapBytes(key paxos.Key, e *paxos.Entry) int64 {
@@ -100,7 +95,7 @@ func lineageHeapBytes(key paxos.Key, e *paxos.Entry) int64 {
 	case e.Lineage == nil, e.Tombstone: // tombstoneBytes includes the usual lineage
 		return 0
 	case paxos.Packs(key, e):
-		return lineageRevs(e) * encodedRevBytes
+		return lineageRevs(e.Lineage) * encodedRevBytes
 	}
-	return lineageRevs(e) * openRevBytes
+	return lineageRevs(e.Lineage) * openRevBytes
 }

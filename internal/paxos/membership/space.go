@@ -103,12 +103,12 @@ func (m *Member) sendSpace(name string, own capacity.Outlook, out *paxos.Output)
 
 // OnSpace records the space of a peer's current incarnation, unless a later one is known.
 func (m *Member) OnSpace(from paxos.NodeID, f paxos.Forecast) {
-	p, s := m.peers[from.Name], f.Space
+	p, s := m.peers[from.Name], &f.Space
 	if p == nil || p.hello.Incarnation != s.Incarnation {
 		return
 	}
 	if known := m.SpaceOf(from.Name); known == nil || known.Serial < s.Serial {
-		m.followLag(p.id, known, &s)
+		m.followLag(p.id, known, s)
 		p.forecast = &f
 		m.RefreshOutlook()
 	}
