@@ -59,9 +59,25 @@ func (m *Meter) tombstonesBlockUpkeep() bool {
 	return m.space.RefusesUpkeep && m.countsTombstones() && !m.settled().RefusesUpkeep
 }
 
+// tombstonesBlockVotes reports whether tombstones take over half of the room in which the node
+// still votes for live entries. Even a transaction that frees room needs some, for its intents.
+func (m *Meter) tombstonesBlockVotes() bool {
+	blocks := func(r paxos.Resource) bool {
+		g, tombstones := &m.space.Gauges[r], m.countedTombstones(r)
+		left := m.survivalEnd(r, g) - m.counted(r)
+		return g.Limit != 0 && left < tombstones && left+tombstones > 0
+	}
+	return blocks(paxos.Disk) || blocks(paxos.Memory)
+}
+
+// tombstonesBlockWrites reports whether the tombstones block some write, even if they are few.
+func (m *Meter) tombstonesBlockWrites() bool {
+	return m.tombstonesBlockUpkeep() || m.tombstonesBlockVotes()
+}
+
 // IsBurdenedByTombstones reports whether tombstones exceed maxTombstones, or take an eighth of the
 // room. Near the limit and beyond it, that room is the margin. Those that a write may wait for are
-// always a burden: they exceed tombstoneRoom, or block upkeep.
+// always a burden: they exceed tombstoneRoom, or block upkeep or votes.
 func (m *Meter) IsBurdenedByTombstones() bool {
 	isBurdened := func(r paxos.Resource) bool {
 		g := &m.space.Gauges[r]
@@ -69,12 +85,12 @@ func (m *Meter) IsBurdenedByTombstones() bool {
 		return g.Limit != 0 && m.usage.Tombstones.in(r) > tolerated
 	}
 	return m.usage.Tombstones.Count > maxTombstones || isBurdened(paxos.Disk) || isBurdened(paxos.Memory) ||
-		m.tombstonesBlockUpkeep()
+		m.tombstonesBlockWrites()
 }
 
 // TombstonesThreatenRoom reports whether writes may soon wait for a collection: the tombstones take
 // half of the room and exceed tombstoneRoom, or they are a burden on a node that is nearly crowded.
-// Fewer suffice if they already block upkeep.
+// Fewer suffice if they already block writes.
 func (m *Meter) TombstonesThreatenRoom() bool {
 	isThreatened := func(r paxos.Resource) bool {
 		g := &m.space.Gauges[r]
@@ -84,7 +100,7 @@ func (m *Meter) TombstonesThreatenRoom() bool {
 		}
 		return g.Limit != 0 && m.usage.Tombstones.in(r) > tolerated
 	}
-	return isThreatened(paxos.Disk) || isThreatened(paxos.Memory) || m.tombstonesBlockUpkeep()
+	return isThreatened(paxos.Disk) || isThreatened(paxos.Memory) || m.tombstonesBlockWrites()
 }
 
 // roomWithoutTombstones returns the bytes that the disk or the memory would have below its limit

@@ -104,6 +104,28 @@ func TestTombstonesThatBlockLocksNeedAVacating(t *testing.T) {
 	}
 }
 
+// The node has merged nearly to the end of its margin, and refuses locks in any case. The quorum
+// needs its vote for the intent of a transaction that frees room.
+func TestTombstonesThatBlockVotesNeedAVacating(t *testing.T) {
+	const size = 64 * mb
+	intent := capacity.Change{Key: "key", After: &paxos.Entry{Value: paxos.Value(make([]byte, 10_000))}}
+	for _, limits := range []capacity.Limits{{Disk: size}, {Memory: size}} {
+		var meter capacity.Meter
+		meter.SetLimits(limits)
+		usage := capacity.Usage{Footprint: size - mb/2, Heap: size - mb/2}
+		measure := func() {
+			meter.SetUsage(&usage)
+			meter.SetLimits(capacity.Limits{Disk: limits.Disk, Memory: limits.Memory, DiskUsed: usage.Footprint, Durable: usage.Footprint})
+		}
+		measure()
+		require.True(t, meter.Space().RefusesUpkeep && meter.Stores(intent, true))
+		for ; meter.Stores(intent, true); measure() {
+			usage.Replace(paxos.Key(make([]byte, 1000)), nil, &paxos.Entry{Tombstone: true})
+		}
+		require.True(t, meter.IsBurdenedByTombstones() && meter.TombstonesThreatenRoom(), "the intent times out with %+v", limits)
+	}
+}
+
 // A vacating costs fault tolerance, so a restart must not cause one that gives no write room.
 func TestTombstoneBesideTooManyLocksNeedsNoVacating(t *testing.T) {
 	const size = 64 * mb
