@@ -59,8 +59,9 @@ func (m *Meter) tombstonesBlockUpkeep() bool {
 	return m.space.RefusesUpkeep && m.countsTombstones() && !m.settled().RefusesUpkeep
 }
 
-// tombstonesBlockVotes reports whether tombstones take over half of the room in which the node
-// still votes for live entries. Even a transaction that frees room needs some, for its intents.
+// tombstonesBlockVotes reports whether the counted tombstones take over half of the room in which
+// the node still votes for live entries, such as the intents of a transaction that frees room. A
+// declined vote would be too late a sign, because the pass before a vacating has to copy its entry.
 func (m *Meter) tombstonesBlockVotes() bool {
 	blocks := func(r paxos.Resource) bool {
 		g, tombstones := &m.space.Gauges[r], m.countedTombstones(r)
