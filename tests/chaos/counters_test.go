@@ -177,6 +177,8 @@ func (w *world) finishCounters() (findings []string) {
 		w.killDuringTransfers(c.erlang[0])
 		c.erlang = c.erlang[1:]
 		findings = append(findings, w.awaitPlacement()...)
+	} else {
+		w.beginLastTransfer()
 	}
 	reports := w.incrementAll(agent.Report)
 	byID := groupByID(c.calls)

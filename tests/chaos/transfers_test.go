@@ -111,6 +111,10 @@ func (w *world) killDuringTransfers(victim *erlangHost) {
 	victim.node.Kill()
 }
 
+// beginLastTransfer begins a keyed call after the last fault. If the cluster may have been full, no
+// earlier one has to succeed.
+func (w *world) beginLastTransfer() { w.transfers.Begin(goCaller(w.hosts[0].node), "", "payer0") }
+
 // finishTransfers returns the findings. It must be the last check that depends on the clocks,
 // because it may advance them.
 func (w *world) finishTransfers() []string {
