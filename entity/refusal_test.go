@@ -95,6 +95,7 @@ func TestRefusalAfterUncertainAttemptIsIndeterminate(t *testing.T) {
 func TestRefusalOfOldCallerHasReceipt(t *testing.T) {
 	t.Parallel()
 	r := startRepeating(t, false)
+	r.text("other") // waits until the host serves, which is shortly after its key is visible
 	var host entitykey.Host
 	for e, scanErr := range r.Store(0).WithPrefix(entitykey.HostsOf(r.atom())).Scan(r.ctx) {
 		require.NoError(t, scanErr)
