@@ -20,7 +20,7 @@ const (
 	// Complete is its state after any other repair.
 	Complete = etf.Atom("complete")
 
-	// HintValue is the value of every hint.
+	// HintValue is the value of a hint without a Failure.
 	HintValue = 0
 )
 
@@ -37,6 +37,9 @@ func Remembered(id string) Hint { return Hint{ID: id} }
 
 // IsAlarm reports whether the hint is that of an alarm.
 func (h Hint) IsAlarm() bool { return h.Wake != 0 }
+
+// AllHints returns the prefix of the hints of all kinds.
+func AllHints() etf.Term { return etf.Tuple{hintTag} }
 
 // HintsOf returns the prefix of a kind's hints.
 func HintsOf(kind etf.Term) etf.Term { return etf.Tuple{hintTag, kind} }
@@ -60,17 +63,24 @@ func BeforeHints(kind etf.Term, wake int64) etf.Term {
 
 // ParseHint parses an encoded key, and reports whether it is a hint.
 func ParseHint(key term.Raw) (Hint, bool) {
+	_, hint, ok := ParseHintKey(key)
+	return hint, ok
+}
+
+// ParseHintKey is ParseHint that also returns the kind.
+func ParseHintKey(key term.Raw) (etf.Atom, Hint, bool) {
 	parts, _ := decode(key).(etf.Tuple)
 	if len(parts) != 4 || parts[0] != etf.Term(hintTag) {
-		return Hint{}, false
+		return "", Hint{}, false
 	}
+	kind, isAtom := parts[1].(etf.Atom)
 	position, _ := parts[2].([]byte)
 	id, isBinary := parts[3].([]byte)
-	if len(position) != positionBytes || !isBinary || len(id) > MaxIDBytes {
-		return Hint{}, false
+	if !isAtom || len(position) != positionBytes || !isBinary || len(id) > MaxIDBytes {
+		return "", Hint{}, false
 	}
 	wake, token := binary.BigEndian.Uint64(position), binary.BigEndian.Uint64(position[8:])
-	return Hint{Wake: int64(wake), Token: token, ID: string(id)}, true
+	return kind, Hint{Wake: int64(wake), Token: token, ID: string(id)}, true
 }
 
 // IndexKey returns the key with the state of a kind's index. It has the prefix that hosts watch.
@@ -82,7 +92,7 @@ func IsIndexKey(key term.Raw) bool {
 	return len(parts) == 3 && decode(parts[0]) == etf.Term(hostTag) && decode(parts[2]) == etf.Term(indexTag)
 }
 
-var hasHintTag, _ = term.Prefix(etf.Tuple{hintTag}) // the prefix is valid
+var hasHintTag, _ = term.Prefix(AllHints()) // the prefix is valid
 
 // IsHintKey reports whether a key in the encoding of term.Key begins like a hint.
 func IsHintKey(key term.Raw) bool { return hasHintTag(string(key)) }

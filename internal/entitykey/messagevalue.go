@@ -24,10 +24,37 @@ type Message struct {
 	Failures uint64
 	RetryAt  int64
 	Error    string
+	// origin has the time and the node of a failure.
+	origin origin
 	// Trace identifies the span of the sender's handler, if any.
 	Trace []byte
 	// unknown has the fields that a later release has added, which a change keeps.
 	unknown term.Map
+}
+
+// origin is {Failures, FailedAt, Node}. A host of release 0.6 keeps it when it records a further
+// failure, so it applies only while the message has that number of failures.
+type origin struct {
+	failures uint64
+	failedAt int64
+	node     string
+}
+
+// LastFailure returns the last failed attempt, or zero.
+func (m *Message) LastFailure() Failure {
+	if m.Failures == 0 {
+		return Failure{}
+	}
+	f := Failure{Failures: m.Failures, Error: m.Error}
+	if m.origin.failures == m.Failures {
+		f.FailedAt, f.Node = m.origin.failedAt, m.origin.node
+	}
+	return f
+}
+
+// SetOrigin notes the time and the node of the failure that Failures has counted last.
+func (m *Message) SetOrigin(failedAt int64, node string) {
+	m.origin = origin{m.Failures, failedAt, node}
 }
 
 // DueAt returns the time of the next attempt, in Unix milliseconds.
@@ -42,16 +69,17 @@ func (m *Message) DueAt() int64 {
 const (
 	requestField, followsField, timerField = etf.Atom("request"), etf.Atom("follows"), etf.Atom("timer")
 	retryAtField, errorField, traceField   = etf.Atom("retry_at"), etf.Atom("error"), etf.Atom("trace")
+	originField                            = etf.Atom("failed")
 )
 
-// Value returns the value of the message. It has all fields from the start, so that a full cluster
-// can store a backoff.
+// Value returns the value of the message. It has the fields of a backoff from the start, so that a
+// full cluster can store one.
 func (m *Message) Value() etf.Term {
 	follows := make(etf.List, len(m.Follows))
 	for i, t := range m.Follows {
 		follows[i] = []byte(t.String())
 	}
-	return append(term.Map{
+	fields := term.Map{
 		{Key: requestField, Value: []byte(m.Request)},
 		{Key: followsField, Value: follows},
 		{Key: timerField, Value: m.IsTimer},
@@ -59,7 +87,11 @@ func (m *Message) Value() etf.Term {
 		{Key: retryAtField, Value: m.RetryAt},
 		{Key: errorField, Value: []byte(m.Error)},
 		{Key: traceField, Value: m.Trace},
-	}, m.unknown...)
+	}
+	if o := m.origin; o.failures > 0 {
+		fields = append(fields, term.Pair{Key: originField, Value: etf.Tuple{o.failures, o.failedAt, []byte(o.node)}})
+	}
+	return append(fields, m.unknown...)
 }
 
 // ErrForeignMessage protects a value that another program has put under the key of a message.
@@ -81,10 +113,7 @@ func ParseMessage(t Ticket, value term.Raw) (Message, error) {
 func (m *Message) parseField(field term.Pair) (ok bool) {
 	name, _ := field.Key.(etf.Atom)
 	binary, isBinary := field.Value.([]byte)
-	number, isNumber := field.Value.(int64)
-	if small, isSmall := field.Value.(int); isSmall {
-		number, isNumber = int64(small), true
-	}
+	number, isNumber := integer(field.Value)
 	switch name {
 	case requestField:
 		m.Request, ok = binary, isBinary
@@ -98,12 +127,26 @@ func (m *Message) parseField(field term.Pair) (ok bool) {
 		m.RetryAt, ok = number, isNumber
 	case errorField:
 		m.Error, ok = string(binary), isBinary
+	case originField:
+		m.origin, ok = parseOrigin(field.Value), true
 	case traceField:
 		m.Trace, ok = binary, true
 	default:
 		m.unknown, ok = append(m.unknown, field), true
 	}
 	return ok
+}
+
+// parseOrigin returns zero for an invalid value, which must not keep the message from running.
+func parseOrigin(value any) origin {
+	parts, _ := value.(etf.Tuple)
+	if len(parts) != 3 {
+		return origin{}
+	}
+	failures, _ := integer(parts[0])
+	failedAt, _ := integer(parts[1])
+	node, _ := parts[2].([]byte)
+	return origin{uint64(max(failures, 0)), failedAt, string(node)}
 }
 
 func (m *Message) parseFollows(value any) bool {
