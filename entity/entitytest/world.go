@@ -41,8 +41,9 @@ const maxRepeats = 10_000
 // backoffs and receipts use the World's clock.
 //
 // Of the methods of entity.Kind, only Delete and ForceDelete work, and neither ends a handler; the
-// others return paxoskv.ErrClosed. A save has the size limits of a cluster with the default
-// paxoskv.Limits; see [World.SetValueLimit]. Timeouts and Kind.Deadline use real time.
+// others return paxoskv.ErrClosed. A World has no processes, so test an actor that uses
+// entity.Method.Send with package paxoskvtest. A save has the size limits of a cluster with the
+// default paxoskv.Limits; see [World.SetValueLimit]. Timeouts and Kind.Deadline use real time.
 //
 // A World is safe for concurrent use.
 type World struct {
