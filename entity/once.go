@@ -17,6 +17,8 @@ var (
 	ErrExpired = hosting.ErrExpired
 	// ErrNotRepeatable: the entity's host lacks Type.Repeatable. The call was not delivered.
 	ErrNotRepeatable = hosting.ErrNotRepeatable
+	// ErrKeyReused: the key has the receipt of another request. The call was not delivered.
+	ErrKeyReused = hosting.ErrKeyReused
 )
 
 // Key identifies a call among those of one entity. It needs an ID, and Until or Retention.

@@ -21,6 +21,7 @@ var (
 	ErrBadRequest     = errors.New("the entity's host cannot decode the request, or its release lacks the operation")
 	ErrUnknownRequest = errors.New("the entity's host has no handler for the cast; repeat it after the deploy")
 	ErrNotRepeatable  = errors.New("the entity's host accepts no keyed calls; set Repeatable on all hosts of the kind")
+	ErrKeyReused      = errors.New("the key of the call belongs to another request, so this one was not handled; send it with a new key")
 	ErrExpired        = fmt.Errorf("%w: the time of the call's key has passed, and it has no receipt; check the entity's state", status.ErrIndeterminate)
 )
 
