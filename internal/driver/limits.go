@@ -52,16 +52,22 @@ func (l Limits) withDefaults() (Limits, error) {
 			*f.v = *f.d
 		}
 	}
-	if longest := max(l.Key, l.Value, l.Ties); longest > codec.MaxFrame { // prevents overflow in the sums below
-		return l, fmt.Errorf("%w: %d exceeds the maximum message size of %d bytes", ErrLimits, longest, codec.MaxFrame)
-	}
-	if l.UnderWay < l.maxRecordBytes()+callBytes {
-		return l, fmt.Errorf("%w: the limit for requests in flight is %d bytes, but one put may need %d; raise it, or lower the key and value limits",
-			ErrLimits, l.UnderWay, l.maxRecordBytes()+callBytes)
+	for _, f := range []struct {
+		name  string
+		limit int
+	}{{"key", l.Key}, {"value", l.Value}, {"ties", l.Ties}} {
+		if f.limit > codec.MaxFrame { // prevents overflow in the sums below
+			return l, fmt.Errorf("%w: the limit %s is %d, which exceeds the maximum message size of %d bytes; lower it",
+				ErrLimits, f.name, f.limit, codec.MaxFrame)
+		}
 	}
 	if size := l.maxRecordBytes(); size > codec.MaxFrame/2 {
 		return l, fmt.Errorf("%w: a key with its value and ties may need %d bytes, but only %d fit into a message; lower the key, value or ties limit",
 			ErrLimits, size, codec.MaxFrame/2)
+	}
+	if l.UnderWay < l.maxRecordBytes()+callBytes {
+		return l, fmt.Errorf("%w: the limit for requests in flight is %d bytes, but one put may need %d; raise it, or lower the key and value limits",
+			ErrLimits, l.UnderWay, l.maxRecordBytes()+callBytes)
 	}
 	return l, nil
 }

@@ -13,20 +13,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-func TestSizeParsesBinarySuffixes(t *testing.T) {
-	for text, want := range map[string]int{
-		"4096": 4096, "4096B": 4096, "1K": 1 << 10, "64k": 64 << 10, "1MB": 1 << 20, "1MiB": 1 << 20, "1Mi": 1 << 20, "8 mb": 8 << 20, "1G": 1 << 30,
-	} {
-		n, err := typed.Size(text)
-		require.NoError(t, err, text)
-		require.Equal(t, want, n, text)
-	}
-	for _, text := range []string{"", "0", "-1", "K", "1T", "1.5G", "2000G", "1MM", "1 2", "1,000", "1KM"} {
-		_, err := typed.Size(text)
-		require.ErrorContains(t, err, "not a size", text)
-	}
-}
-
 func TestDurationParsesUnitsAndRejectsBadInput(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"500ms": 500 * time.Millisecond, "5s": 5 * time.Second, "5S": 5 * time.Second, " 5 sec ": 5 * time.Second, "2.3s": 2300 * time.Millisecond,

@@ -18,12 +18,15 @@ func limitOf(l *driver.Limits, name string) *int {
 
 var limitNames = []string{"key", "value", "ties", "under-way", "learned", "outbox", "subscriptions", "cache", "stored"}
 
-// innerSpaces matches the spaces in "key = 1 MB", which do not separate list items.
-var innerSpaces = regexp.MustCompile(`\s*(=)\s*|(\d)\s+([KMGkmg]i?[Bb]?)\b`)
+// These patterns match the spaces in "key = 1 MB", which do not separate list items.
+var (
+	spacedEquals = regexp.MustCompile(`\s*=\s*`)
+	spacedUnit   = regexp.MustCompile(`(\d)\s+(\pL+(?:[\s,"']|$))`)
+)
 
 // setLimits parses a list such as key=1K,value=2M.
 func (c *Config) setLimits(s string) error {
-	limits := typed.List(innerSpaces.ReplaceAllString(s, "$1$2$3"))
+	limits := typed.List(spacedUnit.ReplaceAllString(spacedEquals.ReplaceAllString(s, "="), "$1$2"))
 	for _, part := range limits {
 		name, size, _ := strings.Cut(part, "=")
 		limit := limitOf(&c.Limits, strings.ToLower(name))
@@ -32,7 +35,7 @@ func (c *Config) setLimits(s string) error {
 		}
 		n, err := typed.Size(size)
 		if err != nil {
-			return err
+			return fmt.Errorf("the limit %s: %w", name, err)
 		}
 		*limit = n
 	}
