@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/internal/tracing"
@@ -103,9 +104,19 @@ func (h *Host) count(a *attempt, r status.Result, now time.Time) {
 	}
 }
 
+// delivery returns whether the sender of a request waits for the callback. That of a Fire does,
+// whereas an alarm at its time has no sender.
+func (op Op) delivery() tracing.Delivery {
+	switch op {
+	case Cast, castBatch, adopt, Mail, dueMessage, dueAlarm:
+		return tracing.Deferred
+	}
+	return tracing.Awaited
+}
+
 // startSpan starts the span of a callback, which is the parent of its saves and requests.
 func (in *Instance) startSpan(a *attempt) *tracing.RequestSpan {
-	span := in.host.store.Driver.Tracer().StartHandle(a.trace, in.host.label, a.method)
+	span := in.host.store.Driver.Tracer().StartHandle(a.trace, a.Op.delivery(), in.host.label, a.method)
 	in.span.Store(span)
 	return span
 }
@@ -140,13 +151,23 @@ func (h *Host) startSend(ctx context.Context, r *Request) *tracing.RequestSpan {
 	if tracer == nil && !parent.IsValid() {
 		return nil
 	}
-	span := tracer.StartSend(parent, h.label, methodOf(r))
+	span := tracer.StartSend(parent, r.Op.delivery(), h.label, methodOf(r))
 	r.trace = span.Header()
 	return span
 }
 
 // TraceOf returns the span in the context of a handler, for the messages that it posts.
 func TraceOf(ctx context.Context) []byte { return tracing.HeaderOf(trace.SpanContextFromContext(ctx)) }
+
+// TracePost runs post in the span of a message, which it first adds to m. ctx is that of the
+// handler that posts the message.
+func TracePost(ctx context.Context, m *entitykey.Message, post func() error) error {
+	span := tracing.StartPost(ctx, string(m.Kind), methodOf(&Request{Op: dueMessage, Payload: m.Request}))
+	m.Trace = span.Header()
+	err := post()
+	endSpan(span, resultOf(err != nil))
+	return err
+}
 
 // endSend follows startSend.
 func (h *Host) endSend(span *tracing.RequestSpan, o outcome) {

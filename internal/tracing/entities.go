@@ -13,16 +13,50 @@ import (
 // Tracer records no span, and still passes the caller's trace on.
 
 // A RequestSpan is the span of a request on one node. A nil RequestSpan does nothing.
-type RequestSpan struct{ span trace.Span }
+type RequestSpan struct {
+	span trace.Span
+	// tracer is nil if this node only passes the trace on.
+	tracer *Tracer
+}
+
+// Delivery is whether the sender of a request waits for its callback. It decides the kinds of the
+// spans, because backends count a server's span as part of the latency of its client.
+type Delivery int
+
+const (
+	// Awaited requests have the spans of a client and a server.
+	Awaited Delivery = iota
+	// Deferred requests have the spans of a producer and a consumer.
+	Deferred
+)
+
+func (d Delivery) spanKinds() (sender, handler trace.SpanKind) {
+	if d == Deferred {
+		return trace.SpanKindProducer, trace.SpanKindConsumer
+	}
+	return trace.SpanKindClient, trace.SpanKindServer
+}
 
 // StartSend starts the span of a request on the caller's node.
-func (x *Tracer) StartSend(parent trace.SpanContext, kind, method string) *RequestSpan {
-	return x.startRequest(parent, "paxoskv.entity.send", trace.SpanKindClient, kind, method)
+func (x *Tracer) StartSend(parent trace.SpanContext, d Delivery, kind, method string) *RequestSpan {
+	role, _ := d.spanKinds()
+	return x.startRequest(parent, "paxoskv.entity.send", role, kind, method)
 }
 
 // StartHandle starts the span of a callback. sender is the Header of the request.
-func (x *Tracer) StartHandle(sender Header, kind, method string) *RequestSpan {
-	return x.startRequest(sender.parse(), "paxoskv.entity.handle", trace.SpanKindServer, kind, method)
+func (x *Tracer) StartHandle(sender Header, d Delivery, kind, method string) *RequestSpan {
+	_, role := d.spanKinds()
+	return x.startRequest(sender.parse(), "paxoskv.entity.handle", role, kind, method)
+}
+
+// tracerKey is the key of the Tracer in the context of a handler.
+type tracerKey struct{}
+
+// StartPost starts the span of a durable message. ctx is derived from the Context of the span of
+// the handler that posts it.
+func StartPost(ctx context.Context, kind, method string) *RequestSpan {
+	x, _ := ctx.Value(tracerKey{}).(*Tracer)
+	return x.StartSend(trace.SpanContextFromContext(ctx), Deferred, kind, method)
 }
 
 func (x *Tracer) startRequest(parent trace.SpanContext, name string, role trace.SpanKind, kind, method string) *RequestSpan {
@@ -34,7 +68,7 @@ func (x *Tracer) startRequest(parent trace.SpanContext, name string, role trace.
 		ctx, _ = x.spans.Start(ctx, name, trace.WithSpanKind(role),
 			trace.WithAttributes(attribute.String("paxoskv.kind", kind), attribute.String("paxoskv.method", method)))
 	}
-	return &RequestSpan{trace.SpanFromContext(ctx)}
+	return &RequestSpan{span: trace.SpanFromContext(ctx), tracer: x}
 }
 
 // Context returns a context whose spans are children of s.
@@ -42,7 +76,7 @@ func (s *RequestSpan) Context(ctx context.Context) context.Context {
 	if s == nil {
 		return ctx
 	}
-	return trace.ContextWithSpan(ctx, s.span)
+	return trace.ContextWithSpan(context.WithValue(ctx, tracerKey{}, s.tracer), s.span)
 }
 
 // SpanContext identifies the span. It is invalid for nil.
