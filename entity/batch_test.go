@@ -168,8 +168,8 @@ func TestQueuedCallsShareOneSave(t *testing.T) {
 	b.returns("abc", third)
 	require.Equal(t, "abc", b.storedText())
 	require.Empty(t, further.entered)
-	b.spans.await(t, "send play ok/handle play ok/swap")
-	b.spans.await(t, "send play ok/handle play linked ok")
+	b.spans.await(t, "client play ok/server play ok/swap")
+	b.spans.await(t, "client play ok/server play linked ok")
 }
 
 // It detects mutants in tests/mutants, as do the next two tests.

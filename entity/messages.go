@@ -81,13 +81,15 @@ func (t *Type[S]) post(ctx context.Context, p *posting, id string, request any) 
 	if err != nil {
 		return err
 	}
-	m.Kind, m.ID, m.Trace = etf.Atom(t.Name), id, hosting.TraceOf(ctx)
+	m.Kind, m.ID = etf.Atom(t.Name), id
 	c := p.Local.(*Context)
 	if handlerenv.TransportOf(c.Local) != nil {
 		c.messages().addReceiver(m.Kind, t.code())
 	}
-	p.ticket, err = c.messages().add(m, c.env)
-	return err
+	return hosting.TracePost(ctx, &m, func() (err error) {
+		p.ticket, err = c.messages().add(m, c.env)
+		return err
+	})
 }
 
 // newMessage returns a message without a receiver and a sequence.

@@ -20,7 +20,8 @@ import (
 // spans is a TracerProvider that records its spans.
 type spans struct {
 	noop.TracerProvider
-	// swapGate, if it is set, blocks the next swap before it is sent.
+	// swapGate, if it is set, blocks the next swap of a handler before it is sent. The host's own
+	// swaps pass, because they come at any time.
 	swapGate atomic.Pointer[gate]
 
 	mu  sync.Mutex
@@ -36,7 +37,8 @@ func (s *spans) holdNextSwap(t *testing.T) *gate {
 	return g
 }
 
-// await waits for an ended span whose ancestors and own description form a path.
+// await waits for an ended span whose ancestors and own description form a path. The span of
+// a request is described by its kind, its method and its result.
 func (s *spans) await(t *testing.T, path string) {
 	t.Helper()
 	expect.Eventually(t, "the spans have "+path, func() (bool, any) {
@@ -56,13 +58,17 @@ type tracer struct {
 }
 
 func (t tracer) Start(ctx context.Context, name string, opts ...trace.SpanStartOption) (context.Context, trace.Span) {
-	if name == "paxoskv.swap" {
+	if parent, _ := trace.SpanFromContext(ctx).(*span); name == "paxoskv.swap" && parent != nil && parent.isHandler {
 		if g := t.spans.swapGate.Swap(nil); g != nil {
 			g.pass()
 		}
 	}
 	s := &span{of: t.spans, name: name[strings.LastIndex(name, ".")+1:]}
 	config := trace.NewSpanStartConfig(opts...)
+	s.isHandler = s.name == "handle"
+	if s.name == "send" || s.isHandler {
+		s.name = config.SpanKind().String()
+	}
 	s.SetAttributes(config.Attributes()...)
 
 	t.spans.mu.Lock()
@@ -77,11 +83,12 @@ func (t tracer) Start(ctx context.Context, name string, opts ...trace.SpanStartO
 
 type span struct {
 	noop.Span
-	of       *spans
-	id       trace.SpanID
-	parent   *span
-	name     string
-	hasEnded bool
+	of        *spans
+	id        trace.SpanID
+	parent    *span
+	name      string
+	isHandler bool
+	hasEnded  bool
 }
 
 func (s *span) SpanContext() trace.SpanContext {

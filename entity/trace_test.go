@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/entity/entitytest"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
@@ -36,10 +38,37 @@ func TestTraceContinuesThroughHandlerAndSaveOnAnotherNode(t *testing.T) {
 		s.Text = "saved"
 		return n.replace.Cast(c, c, "b", s)
 	}))
-	recorded.await(t, "root/send run ok/handle run ok/swap")
-	recorded.await(t, "root/send run ok/handle run ok/send replace ok/handle replace ok/swap")
+	recorded.await(t, "root/client run ok/server run ok/swap")
+	recorded.await(t, "root/client run ok/server run ok/producer replace ok/consumer replace ok/swap")
 	require.Error(t, n.do(func(*note, *entity.Context) error { return errors.New("database is down") }))
-	recorded.await(t, "root/send run failed/handle run failed")
+	recorded.await(t, "root/client run failed/server run failed")
+}
+
+func TestDeferredWorkHasProducerAndConsumerSpans(t *testing.T) {
+	t.Parallel()
+	recorded := new(spans)
+	kind := &entity.Type[int]{Kind: entity.Kind{Name: "counters"}, Repeatable: true}
+	kind.Alarm = func(*int, *entity.Context) error { return nil }
+	ignore := func(*int, *entity.Context, any) (any, error) { return nil, nil }
+	message, timer := entity.Handle(kind, "message", ignore), entity.Handle(kind, "timer", ignore)
+	plan := entity.Handle(kind, "plan", func(_ *int, c *entity.Context, alarm time.Duration) (any, error) {
+		message.Post(c, "receiver", nil)
+		timer.Post(c, "receiver", nil, entity.At(c.Now().Add(time.Millisecond)))
+		c.SetAlarm(c.Now().Add(alarm))
+		return nil, nil
+	})
+	f := startWithRouter(t, kind.Host(), recorded.options())
+	_, err := plan(recorded.root(t), f.Node(1), "soon", time.Millisecond)
+	require.NoError(t, err)
+	recorded.await(t, "root/client plan ok/server plan ok/producer message ok/consumer message ok")
+	recorded.await(t, "root/client plan ok/server plan ok/producer timer ok/consumer timer ok")
+	recorded.await(t, "consumer alarm ok")
+
+	// The caller of FireAlarm waits for the handler.
+	_, err = plan(recorded.root(t), f.Node(1), "late", time.Hour)
+	require.NoError(t, err)
+	require.NoError(t, entitytest.FireAlarm(recorded.root(t), f.Node(1), kind.Kind, "late"))
+	recorded.await(t, "root/client alarm ok/server alarm ok")
 }
 
 func TestHandlerHasCallersTraceOnNodesWithoutTraces(t *testing.T) {
@@ -65,5 +94,5 @@ func TestTraceContinuesThroughPlainActors(t *testing.T) {
 	}}
 	f := startWithRouter(t, kind.Host(), recorded.options())
 	require.NoError(t, f.Call(recorded.root(t), f.Node(1), "a", custom, nil))
-	recorded.await(t, "root/send custom ok/handle custom ok/send add ok/handle add ok/swap")
+	recorded.await(t, "root/client custom ok/server custom ok/client add ok/server add ok/swap")
 }
