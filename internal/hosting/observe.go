@@ -156,9 +156,6 @@ func (h *Host) startSend(ctx context.Context, r *Request) *tracing.RequestSpan {
 	return span
 }
 
-// TraceOf returns the span in the context of a handler, for the messages that it posts.
-func TraceOf(ctx context.Context) []byte { return tracing.HeaderOf(trace.SpanContextFromContext(ctx)) }
-
 // TracePost runs post in the span of a message, which it first adds to m. ctx is that of the
 // handler that posts the message.
 func TracePost(ctx context.Context, m *entitykey.Message, post func() error) error {

@@ -113,11 +113,9 @@ type Header []byte
 // The offsets of the fields after the trace id.
 const spanIDOffset, flagsOffset, stateOffset = 16, 24, 25
 
-// Header returns the Header of the span.
-func (s *RequestSpan) Header() Header { return HeaderOf(s.SpanContext()) }
-
-// HeaderOf encodes a span, or returns nil for an invalid one.
-func HeaderOf(c trace.SpanContext) Header {
+// Header encodes the span, or returns nil for an invalid one.
+func (s *RequestSpan) Header() Header {
+	c := s.SpanContext()
 	if !c.IsValid() {
 		return nil
 	}
