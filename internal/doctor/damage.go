@@ -10,11 +10,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// seeDiskFailure refers to a section of the page on disk failures.
-func seeDiskFailure(section string) string {
-	return fmt.Sprintf("see %q in docs/operating/disk-failure.md", section)
-}
-
 // checkLostValues reports the keys whose values the members have found on no reachable node.
 func checkLostValues(d *diagnosis) {
 	for _, c := range d.clusters {
@@ -42,7 +37,7 @@ func checkLostValues(d *diagnosis) {
 			advice += ". " + d.recoveryAdvice(absent)
 		}
 		advice += ". If no node has the values, restore these keys from a backup, or set or delete them; other keys are unaffected"
-		d.addLasting(Critical, advice+"; "+seeDiskFailure("Lost values"), "no reachable node has an intact copy of %s that %s damaged on %s: %s",
+		d.addLasting(Critical, advice+"; see \"Lost values\" in docs/operating/disk-failure.md", "no reachable node has an intact copy of %s that %s damaged on %s: %s",
 			plural(count, "value"), inflect(count, "is", "are"), list(nodes), list(keys))
 	}
 }
@@ -81,7 +76,7 @@ func (d *diagnosis) checkIncidents(n *Node) {
 	if !d.isRedundant(n.Name) {
 		advice = "Take a backup now, because too few other members vote to have all keys. Then replace the disk"
 	}
-	d.addLasting(Warning, advice+"; "+seeDiskFailure("Damage"), "the disk of %s is failing: damage was found on %d occasions within %s",
+	d.addLasting(Warning, advice+"; see \"Damage\" in docs/operating/disk-failure.md", "the disk of %s is failing: damage was found on %d occasions within %s",
 		n.Name, incidents, formatAge(status.IncidentPeriod))
 }
 

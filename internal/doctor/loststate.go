@@ -22,7 +22,7 @@ func checkLostState(d *diagnosis) {
 func (d *diagnosis) rejoinOutlook(n *Node) (_ Level, effect, advice string) {
 	const putBack = "If a file was moved or removed, put it back and restart the node. "
 	salvage := "stop all nodes, keep their directories, save the keys with " + progname.Name +
-		" backup --from-dir, and restore them into a new cluster; " + seeDiskFailure("Too few intact members")
+		" backup --from-dir, and restore them into a new cluster; see \"Too few intact members\" in docs/operating/disk-failure.md"
 	c := d.clusterOf(n)
 	if c == nil {
 		return Critical, "it has lost its configuration, and has reached no member",
