@@ -22,14 +22,15 @@ import (
 
 const restoreHelp = `
 Reads the output of "paxoskv backup" from standard input, validates it, and puts each key into its bucket. The
-cluster need not be the original one. An existing key keeps its value; if that value differs, the key is printed and
-the exit status is 6. Sessions are skipped, like keys that were tied to a process, a node, or an entry that is not
-restored. All later fencing tokens are higher than those in the backup. The command is safe to repeat.
+cluster need not be the original one. An existing key keeps its value; if that value differs, the key is printed as
+a conflict, and the exit status is 6. Temporary keys are skipped: sessions, expired keys, and those that were tied to a
+process, a node, or an entry that is not restored. All later fencing tokens are higher than those in the backup.
+The command is safe to repeat.
 
 The hosts of entities then rebuild their index, so that restored alarms fire and remembered entities start.
 
 Messages and receipts of entities are put only into a cluster that entities have not used, so restore before any host
-starts. Otherwise they are counted as skipped, and the exit status is 6. --force-messages puts them anyway, which
+starts. Otherwise they are not restored, and the exit status is 6. --force-messages puts them anyway, which
 repeats the messages that the cluster has handled. With --overwrite or --prefix, messages may be lost or repeated too.
 
 With --overwrite, a mutable key gets the value in the backup, by compare-and-swap. That undoes a bad change.
@@ -147,17 +148,7 @@ func (a *remoteCommand) restore(ctx context.Context, file *archive.Archive, o re
 	if err != nil {
 		return err
 	}
-	fmt.Printf("restored: %d, holding something else: %d, left out since what they were tied to is gone: %d\n",
-		r.Restored, r.Taken, r.Skipped)
-	if o.Overwrite {
-		fmt.Printf("overwritten: %d of the restored keys\n", r.Overwritten)
-	}
-	if r.Derived > 0 {
-		fmt.Printf("left out since the hosts of entities rebuild them: %d\n", r.Derived)
-	}
-	if r.Withheld() > 0 {
-		fmt.Printf("skipped since entities have used the cluster: messages: %d, receipts: %d\n", r.WithheldMessages, r.WithheldReceipts)
-	}
+	printRestoreSummary(os.Stdout, os.Stderr, r, o.Overwrite)
 	if len(r.Unreadable) > 0 {
 		return fmt.Errorf("the keys of the buckets %q are stored, but cannot be read until a node runs them: "+
 			"start the nodes with these buckets, and repeat the restore", r.Unreadable)

@@ -22,7 +22,7 @@ func restoreSummary(restored, taken, skipped int) string {
 
 // notRestored returns the end of restoreSummary.
 func notRestored(taken, skipped int) string {
-	return fmt.Sprintf("holding something else: %d, left out since what they were tied to is gone: %d\n", taken, skipped)
+	return fmt.Sprintf("conflicts with existing keys: %d, skipped temporary keys: %d\n", taken, skipped)
 }
 
 // After a restore every new entry has a higher token than the backup: also that of a key that was

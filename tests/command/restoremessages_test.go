@@ -50,7 +50,7 @@ func (u *messageRestore) run(status int, args ...string) string {
 func (u *messageRestore) requireSkipped(reason string, flags ...string) string {
 	u.t.Helper()
 	out := u.run(6, append([]string{"restore"}, flags...)...)
-	for _, text := range []string{"is gone: 1\n", "messages: 1, receipts: 1\n", reason, "--force-messages"} {
+	for _, text := range []string{"temporary keys: 1\n", "messages: 1, receipts: 1\n", reason, "--force-messages"} {
 		require.Contains(u.t, out, text)
 	}
 	u.run(3, "get", messageKey(u.message))
@@ -66,7 +66,7 @@ func TestRestorePutsMessagesOnlyIntoUnusedCluster(t *testing.T) {
 	t.Run("new, and again after the message has ended", func(t *testing.T) {
 		u := startMessageRestore(t)
 		for range 2 {
-			require.Equal(t, restoreSummary(3, 0, 1), u.run(0, "restore"))
+			require.Regexp(t, "^"+restoreSummary(3, 0, 1)+".*the skipped keys.*\n$", u.run(0, "restore"), "no warning about messages")
 		}
 		saved := u.run(0, "backup")
 		require.Contains(t, saved, fmt.Sprintf("{until,%d}", u.until.UnixMilli()))

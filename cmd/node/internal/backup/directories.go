@@ -44,6 +44,10 @@ func Salvage(ctx context.Context, dirs []string, to io.Writer, o Options) (Resul
 		return Result{}, err
 	}
 	o.Notify(fmt.Sprintf("keys saved: %d, keys to check: %d", b.result.Keys, b.doubts))
+	if b.doubts > 0 {
+		o.Notify("the keys to check are named above, and the directories do not show their final state; " +
+			"after the restore, compare each with your own records, and set or delete it if it is wrong")
+	}
 	for _, line := range survivors.Verdict(b.doubts + b.losses) {
 		o.Notify(line)
 	}
