@@ -55,7 +55,10 @@ The exit status is 0 on success, 1 if the node failed or could not start, 2 for 
 a script failed and --stop-on-error is given. The help of each command has its own statuses.
 
 Each flag can also be set in the environment, for example --data-dir as PAXOSKV_DATA_DIR. Values may have the quotes
-and spaces that environment files leave. Without a shell and a terminal, a node ignores SIGHUP.`
+and spaces that environment files leave. Without a shell and a terminal, a node ignores SIGHUP.
+
+Paths such as docs/operating/tls.md are pages of the manual. It is in the release archive, and at
+https://github.com/paxoskv/paxoskv.`
 
 // nodeCommand returns the command that starts one node.
 func nodeCommand(cfg *config.Config) *cobra.Command {

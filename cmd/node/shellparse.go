@@ -26,7 +26,7 @@ func isProgramName(root *cobra.Command, word string) bool {
 	if slices.ContainsFunc(root.Commands(), func(c *cobra.Command) bool { return c.Name() == word }) {
 		return false
 	}
-	return word == progname.Name || word == progname.Installed || word == progname.Unpacked
+	return slices.Contains([]string{progname.Name, progname.Installed, progname.Unpacked, progname.Built}, word)
 }
 
 // parseLine splits a shell line into arguments for root. A term needs no quotes, even if it

@@ -12,9 +12,12 @@ import (
 // Installed is the command's name in the manual.
 const Installed = "paxoskv"
 
-// Unpacked is how the command is called in the directory of a release archive. Without the
-// directory, the name would select Node.js.
-const Unpacked = "./node"
+// Unpacked is how the command is called in the directory of a release archive.
+const Unpacked = "./" + Installed
+
+// Built is the name that "go build" gives the command, and its second name in a release archive.
+// Without the directory, the name would select Node.js.
+const Built = "./node"
 
 // Name is what a user types to run the command. In the command, it is the name by which the process
 // was called. In a program that embeds the store, it is Installed.
@@ -42,7 +45,7 @@ func ofPath(path string) string {
 	case printable.MatchString(path):
 		return path
 	case file == "node", file == "node.exe":
-		return Unpacked
+		return Built
 	case printable.MatchString(file):
 		return file
 	}

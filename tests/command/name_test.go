@@ -42,8 +42,8 @@ func TestCommandPrintsNameByWhichItWasCalled(t *testing.T) {
 
 func TestShellAcceptsEachNameOfCommand(t *testing.T) {
 	t.Parallel()
-	out := runAs(t, "pkv", "pkv put a 1\npaxoskv put b 2\n./node put c 3\n", "1", "--size", "1", "--log-level", "error")
-	require.Contains(t, out, "{ok,1}\n{ok,2}\n{ok,3}\n")
+	out := runAs(t, "pkv", "pkv put a 1\npaxoskv put b 2\n./node put c 3\n./paxoskv put d 4\n", "1", "--size", "1", "--log-level", "error")
+	require.Contains(t, out, "{ok,1}\n{ok,2}\n{ok,3}\n{ok,4}\n")
 
 	// The subcommand node keeps its meaning if the program has the same name.
 	out = runAs(t, "node", "put a 1 --node 1\nnode a\n", "1", "--size", "1", "--log-level", "error")

@@ -23,30 +23,37 @@ func writeArchivePages(dir string) (string, error) {
 	return string(out), err
 }
 
-func TestArchivePagesLinkToRepositoryAtCommit(t *testing.T) {
+func TestArchivePagesLinkToOwnManualAndToRepositoryAtCommit(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	out, err := writeArchivePages(dir)
 	require.NoError(t, err, out)
-	for _, page := range []string{"README.md", "CHANGELOG.md"} {
+	const repository = "](https://github.com/paxoskv/paxoskv/blob/0123abc/"
+	for page, links := range map[string][]string{
+		"README.md":                {"](docs/README.md)", repository + "README.md)"},
+		"CHANGELOG.md":             {"](docs/"},
+		"docs/README.md":           {"](operating/install.md)", repository + "clients/erlang/README.md)"},
+		"docs/operating/backup.md": {"](../reference/backup.md)"},
+	} {
 		text, err := os.ReadFile(filepath.Join(dir, page))
 		require.NoError(t, err)
-		require.Contains(t, string(text), "](https://github.com/paxoskv/paxoskv/blob/0123abc/docs/")
-		require.NotContains(t, string(text), "0123abc/https:")
+		for _, link := range links {
+			require.Contains(t, string(text), link, page)
+		}
+		require.NotRegexp(t, `0123abc/(https:|docs/|\.\.)`, string(text), page)
 	}
 }
 
 func TestDanglingLinkInArchiveFailsRelease(t *testing.T) {
 	t.Parallel()
-	for _, link := range []string{"[a](gone.md#b)", "![a](gone.md 'b')", "[a]: gone.md", `<img src="gone.md">`} {
-		dir := t.TempDir()
-		require.NoError(t, os.Mkdir(filepath.Join(dir, "deploy"), 0o755))
-		page := link + "\n[a](../README.md#b) [a](#b) [a](https://example.com)\n"
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "deploy", "notes.md"), []byte(page), 0o644))
-		out, err := writeArchivePages(dir)
-		require.Error(t, err, link)
-		require.Regexp(t, `^.*deploy/notes\.md .* gone\.md[^#\n]*\n$`, out)
-	}
+	dir := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "deploy"), 0o755))
+	page := "[a](gone1.md#b)\n![a](gone2.md 'b')\n[a]: gone3.md\n<img src=\"gone4.md\">\n" +
+		"[a](../README.md#b) [a](#b) [a](https://example.com) `Get[int](ctx)`\n```go\nGet[int](ctx)\n```\n"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "deploy", "notes.md"), []byte(page), 0o644))
+	out, err := writeArchivePages(dir)
+	require.Error(t, err)
+	require.Regexp(t, `^(.*deploy/notes\.md .* gone\d\.md[^#\n]*\n){4}$`, out)
 }
 
 // The first command of the README starts the shell in which the second block is typed.
@@ -56,7 +63,7 @@ func TestCommandsOfArchiveReadmeWork(t *testing.T) {
 	dir := t.TempDir()
 	out, err := writeArchivePages(dir)
 	require.NoError(t, err, out)
-	require.NoError(t, os.Symlink(cluster.Program(t), filepath.Join(dir, "node")))
+	require.NoError(t, os.Symlink(cluster.Program(t), filepath.Join(dir, "paxoskv")))
 	readme := markdown.Read(t, filepath.Join(dir, "README.md"))
 	cmd := exec.Command("sh", "-ec", readme.Block("sh"))
 	cmd.Env = append(parts.Environ(), "HOME="+dir, fmt.Sprint("ERL_EPMD_PORT=", ports.One(t)), "PAXOSKV_STOP_ON_ERROR=true")

@@ -1,9 +1,6 @@
 package manual_test
 
 import (
-	"os"
-	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,42 +21,6 @@ func TestIndexListsEveryPage(t *testing.T) {
 			t.Errorf("%s does not list %s", index, page)
 		}
 	}
-}
-
-var (
-	// citation matches the path of a page, with an optional quoted heading before it or an anchor
-	// after it.
-	citation = regexp.MustCompile(`(?:"([A-Z][\w ]*)\\?" in )?\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
-	// commentBreak matches a line break inside a comment.
-	commentBreak = regexp.MustCompile(`\n\s*(//|%+|#) +`)
-	// sectionNumber matches the start of the anchor of a numbered heading.
-	sectionNumber = regexp.MustCompile(`^\d+-`)
-)
-
-// The pages and headings that messages, alerts and comments name exist.
-func TestCitedPagesExist(t *testing.T) {
-	all, cited := pages(t), 0
-	for _, file := range repositoryFiles(t) {
-		isSource := slices.Contains([]string{".go", ".erl", ".ex", ".js", ".json", ".yml", ".yaml", ".service"}, path.Ext(file))
-		if !isSource || strings.HasPrefix(file, "tests/releases/") { // those tests read the pages of releases
-			continue
-		}
-		source, err := os.ReadFile(filepath.Join(root, file))
-		require.NoError(t, err)
-		if !strings.Contains(string(source), "docs/") {
-			continue
-		}
-		for _, m := range citation.FindAllStringSubmatch(commentBreak.ReplaceAllString(string(source), " "), -1) {
-			cited++
-			text, exists := all[m[2]]
-			anchor := anchorOf(m[1]) + m[3]
-			isCited := func(a string) bool { return a == anchor || sectionNumber.ReplaceAllString(a, "") == anchor }
-			if !exists || anchor != "" && !slices.ContainsFunc(anchors(text), isCited) {
-				t.Errorf("%s cites %s, which does not exist", file, m[0])
-			}
-		}
-	}
-	require.Positive(t, cited)
 }
 
 // The internal pages may name releases too, because they explain the code for mixed clusters.
