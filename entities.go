@@ -136,7 +136,7 @@ func (hosts entityHosts) whyNotReady(on *bucket.Store) (reasons []string) {
 // start starts the hosts, and waits until they are ready.
 func (hosts entityHosts) start(ctx context.Context, on *bucket.Store) error {
 	for _, host := range hosts {
-		if on.ProcessByName(host.Name) != nil {
+		if on.Bucket(host.Name) != nil || on.ProcessByName(host.Name) != nil {
 			return fmt.Errorf("%w: cannot host the kind %q: a bucket or another process has that name; rename one of them",
 				ErrRefused, host.Name)
 		}

@@ -116,11 +116,14 @@ func (e *notFound) Unwrap() error { return ErrNotFound }
 
 // explain adds to an ErrNoQuorum which members are missing. It returns other errors unchanged.
 func explain(on *bucket.Store, err error) error {
-	if errors.Is(err, ErrNoQuorum) && !errors.Is(err, ErrIndeterminate) {
-		r := report.Of(on)
-		return fmt.Errorf("%w: %s", err, r.WithoutQuorum())
+	switch {
+	case !errors.Is(err, ErrNoQuorum) || errors.Is(err, ErrIndeterminate):
+		return err
+	case on.LacksClusterService():
+		return fmt.Errorf("%w: %s", err, on.MissingClusterService())
 	}
-	return err
+	r := report.Of(on)
+	return fmt.Errorf("%w: %s", err, r.WithoutQuorum())
 }
 
 // Empty atomically erases all keys of the bucket, tied or not. Once it has returned, a Get or Put

@@ -1,6 +1,7 @@
 package paxoskv
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/cleanstop"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 // Store is a handle to one bucket of the cluster, through a node of this program. Start returns
@@ -36,18 +38,26 @@ func Default() *Store { return defaultStore }
 
 // Of returns the store of an ergo node on which this program runs package app or sup. It returns
 // ErrClosed if the node has no store yet.
+//
+// A store needs sup.Cluster, which may start after the buckets. On a node that runs only buckets,
+// Of therefore waits up to a second before it fails, and it succeeds in the Init of a process.
 func Of(n node.Node) (*Store, error) {
 	on := bucket.OfNode(n)
 	if on == nil {
-		return nil, fmt.Errorf("%w: no store runs on node %s; add app.New to its applications", ErrClosed, n.Name())
+		return nil, fmt.Errorf("%w: no store runs on node %s; add app.New to its applications, or sup.Cluster to your supervisor", ErrClosed, n.Name())
+	}
+	if on.LacksClusterService() && !ergoext.IsInInit() && !on.AwaitClusterService() {
+		return nil, fmt.Errorf("%w: %s", ErrClosed, on.MissingClusterService())
 	}
 	return &Store{on: on, bucket: bucket.DefaultBucket}, nil
 }
 
-// Bucket returns a handle to another bucket of the same store. The bucket must be started on this
-// node, by the [Buckets] option or package sup; until then the handle's methods return
-// ErrUnknownBucket.
-func (s *Store) Bucket(name string) *Store { return &Store{on: s.on, bucket: name, view: s.view} }
+// Bucket returns a handle to another bucket of the same store; "" means the default bucket. The
+// bucket must be started on this node, by the [Buckets] option or package sup; until then the
+// handle's methods return ErrUnknownBucket.
+func (s *Store) Bucket(name string) *Store {
+	return &Store{on: s.on, bucket: cmp.Or(name, bucket.DefaultBucket), view: s.view}
+}
 
 // view is the per-handle state that WithValue, WithPrefix and Text set.
 type view struct {
@@ -99,7 +109,8 @@ func (v *view) selection() (*bucket.Selection, error) {
 // WaitForBucket waits until the bucket is running on this node. It returns ErrUnknownBucket if ctx
 // is canceled first, and ErrClosed if the store has stopped.
 func (s *Store) WaitForBucket(ctx context.Context) error {
-	return s.wait(ctx, s.errUnknownBucket(), func(on *bucket.Store) bool { return on.Bucket(s.bucket) != nil })
+	s = s.scoped(ctx)
+	return s.wait(ctx, s.errUnknownBucket, func(on *bucket.Store) bool { return on.Bucket(s.bucket) != nil })
 }
 
 // WaitForQuorum waits until a quorum is reachable, directly or through a relay. It returns
@@ -109,23 +120,23 @@ func (s *Store) WaitForQuorum(ctx context.Context) error {
 }
 
 func (s *Store) waitForQuorum(ctx context.Context, holds func(*bucket.Store) bool) error {
-	err := s.wait(ctx, ErrNoQuorum, holds)
+	err := s.wait(ctx, func() error { return ErrNoQuorum }, holds)
 	if on := s.scoped(ctx).resolve(); on != nil {
 		err = explain(on, err)
 	}
 	return err
 }
 
-func (s *Store) wait(ctx context.Context, missing error, holds func(*bucket.Store) bool) error {
+func (s *Store) wait(ctx context.Context, missing func() error, holds func(*bucket.Store) bool) error {
 	s = s.scoped(ctx)
 	err := bucket.Await(ctx, s.resolve, holds)
 	if err == nil || ctx.Err() == nil {
 		return err
 	}
 	if s.resolve() == nil {
-		missing = fmt.Errorf("%w: %s", missing, s.describeMissing())
+		return fmt.Errorf("%w: %s (%w)", missing(), s.describeMissing(), err)
 	}
-	return fmt.Errorf("%w (%w)", missing, err)
+	return fmt.Errorf("%w (%w)", missing(), err)
 }
 
 // Done returns a channel that is closed when the store has stopped on this node; Err returns the
@@ -201,14 +212,24 @@ func (s *Store) running() (*bucket.Store, error) {
 // describeMissing returns the error text for a store that is not running, with the names of the
 // stores that are.
 func (s *Store) describeMissing() string {
-	names := bucket.Names()
-	if s.on == nil || len(names) == 0 {
-		return "no store runs in this program; call paxoskv.Start"
+	on, names := s.resolve(), bucket.Names()
+	switch {
+	case on == nil:
+		return "no store runs in this program; call paxoskv.Start, or add app.New or sup.Cluster to your ergo node"
+	case on.LacksClusterService():
+		return on.MissingClusterService()
+	case len(names) == 0:
+		return fmt.Sprintf("the store of %s is not running", on.Name())
 	}
-	return fmt.Sprintf("the store of %s is not running (running stores: %s)", s.on.Name(), strings.Join(names, ", "))
+	return fmt.Sprintf("the store of %s is not running (running stores: %s)", on.Name(), strings.Join(names, ", "))
 }
 
-func (s *Store) errUnknownBucket() error { return fmt.Errorf("%w: %q", ErrUnknownBucket, s.bucket) }
+func (s *Store) errUnknownBucket() error {
+	if on := s.resolve(); on != nil {
+		return on.ErrUnknownBucket(s.bucket)
+	}
+	return fmt.Errorf("%w: %q", ErrUnknownBucket, s.bucket)
+}
 
 // admit is findBucket for a call that a clean stop finishes. The call must end with leave.
 func (s *Store) admit(ctx context.Context) (*bucket.Bucket, error) {

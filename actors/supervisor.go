@@ -127,6 +127,8 @@ type run struct {
 	store *bucket.Store
 	// storeMade is closed when a store is created, which may replace store.
 	storeMade <-chan struct{}
+	// registered is the supervisor's additional name, or nil.
+	registered *ergoext.OptionalName
 	// onExit is the result of onStart.
 	onExit func(orderly bool)
 	// running are the latest processes of the children. exited is signaled when one of them exits.
@@ -152,19 +154,12 @@ func (r *run) prepare() (reason string, err error) {
 			return "already_started", fmt.Errorf("%s on node %s: %w as %s", r.description, r.p.NodeName(), status.ErrAlreadyStarted, old.Self())
 		}
 	}
-	switch {
-	case r.name == "" || r.name == r.p.Name():
-		r.name = ""
-	case ergoext.Register(r.p, r.name) == nil:
-	case r.needsName:
-		return "already_started", fmt.Errorf("cannot register the supervisor of the %s as %q: %w; choose another SupervisorName", r.description, r.name, lib.ErrTaken)
-	default:
-		r.store.Driver.Logger().Warn("the supervisor of a bucket is not registered under the bucket's name, which another process has; "+
-			"set SupervisorName or Unregistered in the bucket's options", "bucket", r.name)
-		r.name = ""
+	if err := r.takeName(); err != nil {
+		return "already_started", err
 	}
 	if r.runsStore {
 		r.store, _ = bucket.ReplaceStopped(r.p) // it fails only if OfProcess does
+		r.store.MarkClusterService()
 	}
 	return "", nil
 }
@@ -329,7 +324,7 @@ func (r *run) terminate(reason string) {
 	default:
 		r.store.Driver.Logger().Error("a bucket has stopped; start it again, or run it under a supervisor", "err", cause)
 	}
-	if r.name != "" {
-		ergoext.Unregister(r.p, r.name, reason)
+	if r.registered != nil {
+		r.registered.Release(reason)
 	}
 }

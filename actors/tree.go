@@ -3,6 +3,7 @@
 package actors
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -30,10 +31,11 @@ const bucketMailboxSize = 8192
 func Bucket(name string) gen.SupervisorBehavior { return BucketWith(name, bucket.Options{}) }
 
 // BucketWith is Bucket with options. The arguments of a start may replace the name, and then the
-// options.
+// options. The name "" means the default bucket.
 func BucketWith(name string, o bucket.Options) gen.SupervisorBehavior {
 	return &supervisor{plan: func(args ...etf.Term) plan {
 		b, dynamic := specOf(bucket.Spec{Name: name, Options: o}, args)
+		b.Name = cmp.Or(b.Name, bucket.DefaultBucket)
 		p := bucketPlan(b)
 		p.dynamic = dynamic
 		return p
@@ -121,9 +123,6 @@ func Host(host gen.SupervisorChildSpec) gen.SupervisorBehavior {
 // ApplicationName is the name of the application.
 const ApplicationName = "paxoskv"
 
-// clusterSupervisor is the registered name of the application's first child.
-const clusterSupervisor = "PaxosKV.ClusterSup"
-
 type application struct {
 	gen.Application
 	cluster gen.SupervisorBehavior
@@ -152,7 +151,7 @@ func Standalone(buckets, emptiable []string) func(driver.Options) gen.Applicatio
 // Load returns the specification. It fails if a child would refuse to start, so that the error
 // reaches the caller that starts the node.
 func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {
-	children := []gen.ApplicationChildSpec{{Name: clusterSupervisor, Child: a.cluster},
+	children := []gen.ApplicationChildSpec{{Name: bucket.ApplicationSupervisor, Child: a.cluster},
 		{Name: bucket.DefaultBucket + ".Sup", Child: Bucket(bucket.DefaultBucket)}}
 	for i, b := range a.buckets {
 		same := func(o bucket.Spec) bool { return o.Name == b.Name }
@@ -187,7 +186,7 @@ func (a *application) ProcessLoop(p gen.ProcessState, started chan<- bool) strin
 	store, err := bucket.OfProcess(p)
 	prepare := func(reason string) {
 		// That supervisor has exited if another one runs the store, which must then continue.
-		if err == nil && isOrderly(reason) && store.ProcessByName(clusterSupervisor) != nil {
+		if err == nil && isOrderly(reason) && store.ProcessByName(bucket.ApplicationSupervisor) != nil {
 			cleanstop.Prepare(store)
 		}
 	}

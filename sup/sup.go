@@ -124,12 +124,13 @@ type BucketOptions struct {
 }
 
 // Bucket returns a supervisor for the actors of the named bucket. It fails to start if the node
-// already runs that bucket.
+// already runs that bucket. The name "" means the default bucket, which entities and singletons
+// need.
 //
 // The supervisor is registered under the bucket's name, in addition to any name in its child
-// specification. It is not if another process has that name, or if the name could be one of the
-// store's own, such as "x.Proposer". If your program registers that name later, set
-// BucketOptions.SupervisorName or Unregistered.
+// specification. It is not if another process or a kind of entities has that name, or if the name
+// could be one of the store's own, such as "x.Proposer". If your program registers that name later,
+// set BucketOptions.SupervisorName or Unregistered.
 //
 // The arguments of a start, a name and optionally BucketOptions, replace those of this function. A
 // simple_one_for_one supervisor with the child specification

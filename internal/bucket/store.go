@@ -244,10 +244,13 @@ func (s *Store) Stop() {
 // ProcessByName returns the process that is registered under a name on this node, or nil.
 func (s *Store) ProcessByName(name string) gen.Process { return s.node.ProcessByName(name) }
 
-// closeWith waits for the node to stop, and then closes the store.
+// closeWith waits for the node to stop, and then closes the store. Meanwhile it checks once that
+// the cluster service has started.
 func (s *Store) closeWith(n driver.Core) {
 	if n, ok := n.(interface{ Wait() }); ok {
+		timer := time.AfterFunc(clusterServiceTimeout, s.logMissingClusterService)
 		n.Wait()
+		timer.Stop()
 		s.Driver.Close()
 		s.deregister()
 	}

@@ -8,20 +8,10 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-// Register gives p a name in addition to the one that it was spawned with. If an exiting process
-// has the name, it waits for it. p must call Unregister before its loop returns.
-func Register(p gen.Process, name string) (err error) {
-	poll(func() bool {
-		err = p.RegisterName(name)
-		return err == nil || p.ProcessByName(name) != nil
-	})
-	return err
-}
-
-// Unregister releases the name that Register gave to the exiting process p, and fires the monitors
-// of that name. ergo does so only for the name that a process was spawned with, so a short-lived
-// process is spawned with it.
-func Unregister(p gen.Process, name, reason string) {
+// unregister releases an additional name of the exiting process p, and fires the monitors of that
+// name. ergo does so only for the name that a process was spawned with, so a short-lived process is
+// spawned with it.
+func unregister(p gen.Process, name, reason string) {
 	n, ok := p.Env(node.EnvKeyNode).(node.Node)
 	if !ok || !n.IsAlive() {
 		return

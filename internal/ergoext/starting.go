@@ -1,6 +1,8 @@
 package ergoext
 
 import (
+	"runtime"
+	"strings"
 	"time"
 
 	"github.com/ergo-services/ergo/gen"
@@ -34,6 +36,22 @@ func AwaitName(p gen.Process, name string) gen.Process {
 			return old
 		}
 	}
+}
+
+// IsInInit reports whether the caller runs within the start of a process, such as its Init or the
+// Start of an application. The later children of the node's supervisors have then not started yet.
+func IsInInit() bool {
+	const maxDepth = 128
+	callers := make([]uintptr, maxDepth)
+	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers)])
+	for more := true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		if strings.HasSuffix(frame.Function, "/ergo/node.(*core).spawn") {
+			return true
+		}
+	}
+	return false
 }
 
 // LinkAbove links p to its parent supervisor or application. The parent creates the same link, but

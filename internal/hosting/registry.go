@@ -48,6 +48,22 @@ func Find(on Local, kind string) *Host {
 	if h := Of(on.ProcessByName(kind)); h != nil {
 		return h
 	}
+	if store := storeOf(on); store != nil {
+		return bucket.Shared[registry](store).find(kind)
+	}
+	return nil
+}
+
+// HowToStart returns the next step after Find has returned nil.
+func HowToStart(on Local) string {
+	if store := storeOf(on); store != nil {
+		return store.HowToStartHost()
+	}
+	return "start the store on this node, and add the kind's Host to your supervisor"
+}
+
+// storeOf returns the store of a node whose cluster service is running, or nil.
+func storeOf(on Local) *bucket.Store {
 	service := on.ProcessByName(driver.ClusterName)
 	if service == nil {
 		return nil
@@ -56,11 +72,7 @@ func Find(on Local, kind string) *Host {
 	if n == nil {
 		return nil
 	}
-	store := bucket.OfNode(n)
-	if store == nil {
-		return nil
-	}
-	return bucket.Shared[registry](store).find(kind)
+	return bucket.OfNode(n)
 }
 
 // MarkSupervised makes Find wait briefly for a missing host of a kind. A request then survives the

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/hosting/lifecycle"
 	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/term"
@@ -79,6 +80,10 @@ func (h *Host) explain(o outcome, cause error) error {
 	case o.verdict != unavailable:
 	case stopping != nil:
 		err = fmt.Errorf("%w: %w", err, stopping)
+	case h.store.LacksClusterService():
+		err = fmt.Errorf("%w: %s", err, h.store.MissingClusterService())
+	case h.store.Bucket(bucket.DefaultBucket) == nil:
+		err = fmt.Errorf("%w: %v", err, h.store.ErrUnknownBucket(bucket.DefaultBucket))
 	case len(h.Nodes()) == 0:
 		err = fmt.Errorf("%w: this node knows no host with an actor and a quorum", err)
 	}

@@ -1,0 +1,43 @@
+package actors
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ergo-services/ergo/lib"
+
+	"github.com/paxoskv/paxoskv/internal/ergoext"
+)
+
+// takeName registers the supervisor of a bucket under the name of its plan. The host of a kind of
+// entities cannot work without its name, so the supervisor leaves the name to a kind, whichever of
+// them starts first.
+func (r *run) takeName() (err error) {
+	name, store := r.name, r.store
+	if name == "" {
+		return nil
+	}
+	if name == r.p.Name() {
+		if ergoext.IsReserved(name) {
+			store.Driver.Logger().Error("the host of a kind cannot start, because the child specification of a bucket has its name; "+
+				"remove Name from that specification", "name", name)
+		}
+		return nil
+	}
+	logClash := func() {
+		store.Driver.Logger().Warn("a bucket and a kind of entities have the same name, so the bucket's supervisor is not registered under it; "+
+			"rename one of them, or set Unregistered in the bucket's options", "name", name)
+	}
+	r.registered, err = ergoext.RegisterOptional(r.p, name, logClash)
+	switch {
+	case err == nil:
+	case r.needsName && r.p.ProcessByName(name) != nil:
+		return fmt.Errorf("cannot register the supervisor of the %s as %q: %w; choose another SupervisorName", r.description, name, lib.ErrTaken)
+	case errors.Is(err, ergoext.ErrReserved):
+		logClash()
+	default:
+		store.Driver.Logger().Warn("the supervisor of a bucket is not registered under the bucket's name, which another process has; "+
+			"set SupervisorName or Unregistered in the bucket's options", "bucket", name)
+	}
+	return nil
+}

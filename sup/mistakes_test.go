@@ -1,0 +1,192 @@
+package sup_test
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
+	"github.com/ergo-services/ergo/node"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/app"
+	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/sup"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/ports"
+	logs "github.com/paxoskv/paxoskv/tests/support/spawn"
+)
+
+// supervise starts a plain gen.Supervisor, which hangs its spawner if a child fails to start.
+func supervise(t *testing.T, n node.Node, children ...gen.SupervisorChildSpec) gen.Process {
+	t.Helper()
+	return spawn(t, n, "", &tree{strategy: permanent, children: func() []gen.SupervisorChildSpec { return children }})
+}
+
+func child(b gen.ProcessBehavior) gen.SupervisorChildSpec { return gen.SupervisorChildSpec{Child: b} }
+
+// echoing returns a kind with one method. A kind reserves its name in the whole program, so each
+// gets a new one.
+func echoing() (*entity.Type[int], entity.Method[int, int]) {
+	kind := &entity.Type[int]{Kind: entity.Kind{Name: rand.Text()}}
+	return kind, entity.Handle(kind, "echo", func(_ *int, _ *entity.Context, n int) (int, error) { return n, nil })
+}
+
+// briefly returns a context for a call that cannot succeed.
+func briefly(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func TestBucketLeavesItsNameToKind(t *testing.T) {
+	for name, start := range map[string]func(*testing.T, node.Node, *entity.Type[int]){
+		"the bucket runs before Host is called": func(t *testing.T, n node.Node, kind *entity.Type[int]) {
+			supervise(t, n, child(sup.Bucket(kind.Name)))
+			supervise(t, n, kind.Host())
+		},
+		"the bucket is an earlier child": func(t *testing.T, n node.Node, kind *entity.Type[int]) {
+			supervise(t, n, child(sup.Bucket(kind.Name)), kind.Host())
+		},
+		"the bucket is a later child": func(t *testing.T, n node.Node, kind *entity.Type[int]) {
+			supervise(t, n, kind.Host(), child(sup.Bucket(kind.Name)))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			log, ctx := new(logs.Logs), apptest.Context(t)
+			n := apptest.Node(t, app.New(app.Options{Size: 1, Logger: slog.New(slog.NewTextHandler(log, nil))}))
+			kind, echo := echoing()
+			start(t, n, kind)
+			_, err := echo(ctx, n, "a", 1)
+			require.NoError(t, err)
+			put(t, apptest.Handle(t, n).Bucket(kind.Name), "k", 1)
+			expect.Eventually(t, "the log names the clash", func() (bool, any) {
+				return strings.Contains(log.String(), "a bucket and a kind of entities have the same name"), log.String()
+			})
+
+			host, bucket := n.ProcessByName(kind.Name), n.ProcessByName(kind.Name+".Proposer").Parent()
+			require.NoError(t, bucket.Exit("shutdown"))
+			apptest.WaitExit(t, n, bucket.Self())
+			require.Equal(t, host, n.ProcessByName(kind.Name), "the host keeps the name when the bucket restarts")
+		})
+	}
+}
+
+// opener calls paxoskv.Of in its Init.
+type opener struct {
+	gen.Server
+	node  node.Node
+	store *paxoskv.Store
+	err   error
+}
+
+func (o *opener) Init(*gen.ServerProcess, ...etf.Term) error {
+	o.store, o.err = paxoskv.Of(o.node)
+	return nil
+}
+
+func TestMissingClusterServiceIsNamed(t *testing.T) {
+	t.Parallel()
+	n := apptest.Node(t)
+	kind, echo := echoing()
+	early := &opener{node: n}
+	supervise(t, n, child(sup.Bucket("")), kind.Host(), child(early))
+	require.NoError(t, early.err, "a later child may be sup.Cluster")
+
+	_, errOf := paxoskv.Of(n)
+	require.ErrorIs(t, errOf, paxoskv.ErrClosed)
+	_, errGet := early.store.Get(briefly(t), "k")
+	_, errCall := echo(briefly(t), n, "a", 1)
+	for _, err := range []error{errOf, errGet, errCall, early.store.Err(), early.store.WaitForQuorum(briefly(t))} {
+		require.ErrorContains(t, err, "add sup.Cluster")
+		require.NotContains(t, err.Error(), "paxoskv.Start")
+	}
+
+	supervise(t, n, child(sup.Cluster(sup.Options{Size: 1})))
+	put(t, early.store, "k", 1)
+	holds(t, apptest.Handle(t, n), "k", 1)
+}
+
+func TestEmptyNameMeansDefaultBucket(t *testing.T) {
+	t.Parallel()
+	n := apptest.Node(t)
+	supervise(t, n, child(sup.Cluster(sup.Options{Size: 1})))
+	kv, err := paxoskv.Of(n)
+	require.NoError(t, err)
+	kind, echo := echoing()
+	supervise(t, n, kind.Host())
+
+	_, errGet := kv.Get(briefly(t), "k")
+	_, errCall := echo(briefly(t), n, "a", 1)
+	for _, err := range []error{errGet, errCall, kv.WaitForBucket(briefly(t))} {
+		require.ErrorContains(t, err, `sup.Bucket("")`)
+		require.NotContains(t, err.Error(), "app.New")
+	}
+
+	supervise(t, n, child(sup.Bucket("")))
+	put(t, apptest.Handle(t, n), "k", 1)
+	holds(t, kv.Bucket(""), "k", 1)
+	_, err = echo(apptest.Context(t), n, "a", 1)
+	require.NoError(t, err)
+
+	named := apptest.Node(t, app.NewWith(app.Options{Size: 1}, map[string]sup.BucketOptions{"": {SupervisorName: "default"}}))
+	require.Equal(t, named.ProcessByName("PaxosKV.Sup"), named.ProcessByName("default"))
+}
+
+func TestNextStepFitsHowStoreWasStarted(t *testing.T) {
+	for name, c := range map[string]struct {
+		start              func(*testing.T) *paxoskv.Store
+		forBucket, forHost string
+	}{
+		"Start": {func(t *testing.T) *paxoskv.Store {
+			return apptest.Stores(t, 1, func(int) (*paxoskv.Store, error) {
+				return paxoskv.Start(apptest.Context(t), "alone@127.0.0.1", paxoskv.Size(1), paxoskv.Cookie(rand.Text()),
+					paxoskv.NoEPMD(), paxoskv.Listen(fmt.Sprint("127.0.0.1:", ports.Free(t, 1)[0])), paxoskv.Logger(slog.New(slog.DiscardHandler)))
+			})[0]
+		}, "; pass its name to the option paxoskv.Buckets", "; pass the kind to the option paxoskv.Entities"},
+		"app": {func(t *testing.T) *paxoskv.Store {
+			return apptest.Handle(t, apptest.Store(t))
+		}, "; pass its name to app.NewWith", "; add its Host to your supervisor"},
+		"sup": {func(t *testing.T) *paxoskv.Store {
+			n := apptest.Node(t)
+			supervise(t, n, child(sup.Cluster(sup.Options{Size: 1})), child(sup.Bucket("")))
+			return apptest.Handle(t, n)
+		}, `; add sup.Bucket("jobs") to your supervisor`, "; add its Host to your supervisor"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kv := c.start(t)
+			_, err := kv.Bucket("jobs").Get(t.Context(), "k")
+			require.ErrorIs(t, err, paxoskv.ErrUnknownBucket)
+			require.ErrorContains(t, err, c.forBucket)
+			_, echo := echoing()
+			_, err = echo(t.Context(), kv, "a", 1)
+			require.ErrorContains(t, err, c.forHost)
+		})
+	}
+}
+
+// A later child may start the missing part, so both lines appear only after some seconds.
+func TestLogNamesMissingParts(t *testing.T) {
+	parts.Long(t)
+	log, previous := new(logs.Logs), slog.Default()
+	slog.SetDefault(slog.New(slog.NewTextHandler(log, nil)))
+	t.Cleanup(func() { slog.SetDefault(previous) })
+
+	withoutCluster := apptest.Node(t)
+	supervise(t, withoutCluster, child(sup.Bucket("devices")))
+	kind, _ := echoing()
+	supervise(t, apptest.Node(t), child(sup.Cluster(sup.Options{Size: 1, Logger: slog.Default()})), kind.Host())
+	for _, want := range []string{withoutCluster.Name() + " runs no cluster service", "add the default bucket to your supervisor"} {
+		expect.Eventually(t, want, func() (bool, any) { return strings.Contains(log.String(), want), log.String() })
+	}
+	require.Equal(t, 1, strings.Count(log.String(), "runs no cluster service"))
+}
