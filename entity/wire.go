@@ -9,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/hosting"
 	"github.com/paxoskv/paxoskv/internal/statemerge"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -21,6 +22,11 @@ import (
 type Error etf.Atom
 
 func (e Error) Error() string { return string(e) }
+
+// Is lets paxoskv.HTTPStatus recognize the errors that handlers declare.
+func (e Error) Is(target error) bool {
+	return target == status.ErrRejected && e != ErrFailed && e != ErrUnknownRequest && e != ErrBadRequest
+}
 
 // The errors that every [Type] can return. Test for them with errors.Is. Like any [Error], they
 // mean that the entity's state and alarm are unchanged.

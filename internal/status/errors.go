@@ -22,6 +22,9 @@ var (
 	ErrChanged       = errors.New("changed: the key has another entry")
 )
 
+// ErrRejected matches an error that the handler of an entity has declared. It is never returned.
+var ErrRejected = errors.New("rejected by the entity")
+
 // IsConflict reports whether err is the result of a swap or delete whose key has another entry, or
 // none.
 func IsConflict(err error) bool { return errors.Is(err, ErrChanged) || errors.Is(err, ErrNotFound) }

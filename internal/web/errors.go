@@ -102,15 +102,23 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 func failureOf(err error, ofChange bool) (code int, body failure) {
 	condition, _ := errors.AsType[falseCondition](err)
 	page, _ := errors.AsType[failedPage](err)
-	for _, f := range failures {
-		if errors.Is(err, f.err) {
-			return f.code, failure{Error: err.Error(), Reason: f.reason, Key: condition.key, Next: page.next}
-		}
+	if code, reason := StatusOf(err); code != 0 {
+		return code, failure{Error: err.Error(), Reason: reason, Key: condition.key, Next: page.next}
 	}
 	if ofChange {
 		return failureOf(status.Indeterminate(err), ofChange)
 	}
 	return http.StatusServiceUnavailable, failure{Error: err.Error(), Reason: "closed"}
+}
+
+// StatusOf returns the status code and the reason for an error of the store, and 0 for any other.
+func StatusOf(err error) (code int, reason string) {
+	for _, f := range failures {
+		if errors.Is(err, f.err) {
+			return f.code, f.reason
+		}
+	}
+	return 0, ""
 }
 
 // isChange reports whether a request may change the store.

@@ -1,0 +1,41 @@
+package paxoskv
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/paxoskv/paxoskv/internal/hosting"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/web"
+)
+
+// HTTPStatus returns the status code with which your HTTP handler reports an error of the store or
+// of an entity, which may be wrapped:
+//
+//	if err != nil {
+//		http.Error(w, err.Error(), paxoskv.HTTPStatus(err))
+//	}
+//
+// The errors of the store have the statuses of its own HTTP API. An entity.Error of your handler is
+// 409, and 503 means that the request had no effect and may be repeated. Only 504 means that the
+// outcome is unknown. The status is 200 for nil, and 500 for a failed handler and any unknown
+// error. docs/reference/errors.md lists all statuses.
+func HTTPStatus(err error) int {
+	if err == nil {
+		return http.StatusOK
+	}
+	if code, _ := web.StatusOf(err); code != 0 {
+		return code
+	}
+	switch {
+	case errors.Is(err, hosting.ErrUnavailable):
+		return http.StatusServiceUnavailable
+	case errors.Is(err, status.ErrRejected), errors.Is(err, ErrNameTaken):
+		return http.StatusConflict
+	case errors.Is(err, hosting.ErrKeyReused):
+		return http.StatusUnprocessableEntity
+	case errors.Is(err, hosting.ErrIgnore):
+		return http.StatusNotFound
+	}
+	return http.StatusInternalServerError
+}
