@@ -25,6 +25,14 @@ type MessageEvent struct {
 	Event
 }
 
+// MessagePresence is an event of [Servers.WatchPresence].
+type MessagePresence struct {
+	Bucket string
+	// Prefix is the argument of WatchPresence.
+	Prefix any
+	Event
+}
+
 // MessageLost reports that the holder can no longer rely on an entry; see [Servers.WatchLoss] and
 // [Servers.Lock].
 type MessageLost struct {
@@ -78,14 +86,17 @@ type MessageQuorum struct{ Reached bool }
 type MessageDisconnected struct{ Node string }
 
 // DecodeMessage converts a message from one of the store's servers, local or remote, to a
-// [MessageEvent], [MessageLost], [MessageClosed], [MessageNameLost], [MessageNameReclaimed],
-// [MessageNameConflict] or [MessageQuorum]. It returns every other message unchanged, so an actor's
-// HandleInfo can switch on the type of the result.
+// [MessageEvent], [MessagePresence], [MessageLost], [MessageClosed], [MessageNameLost],
+// [MessageNameReclaimed], [MessageNameConflict] or [MessageQuorum]. It returns every other message
+// unchanged, so an actor's HandleInfo can switch on the type of the result.
 func DecodeMessage(message etf.Term) etf.Term { return Servers{}.DecodeMessage(message) }
 
 // DecodeMessage is the function [DecodeMessage] for the subscriptions of s. After [Servers.Text],
 // the binaries in keys, names and values are strings.
 func (s Servers) DecodeMessage(message etf.Term) etf.Term {
+	if notice, ok := message.(*presenceNotice); ok {
+		return notice.decode()
+	}
 	raw, ok := request.Unseal(message)
 	if !ok {
 		raw = plainMessage(message)

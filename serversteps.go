@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/ergo-services/ergo/etf"
@@ -114,7 +116,7 @@ type intent struct {
 	mu sync.Mutex
 }
 
-// A topic is what an Unlock, Unwatch or UnwatchPrefix names.
+// A topic is what an Unlock, Unwatch, UnwatchPrefix or UnwatchPresence names.
 type topic struct {
 	kind topicKind
 	key  string
@@ -126,6 +128,7 @@ const (
 	lockTopic topicKind = iota
 	keyTopic
 	prefixTopic
+	presenceTopic
 	// These are the checks of the list form that a watch postpones until there is a quorum.
 	keyCheckTopic
 	prefixCheckTopic
@@ -167,6 +170,14 @@ func (s Servers) intend(p gen.Process, about topic) *intent {
 		}
 	})
 	return i
+}
+
+// intentsOf returns the intents of the actor p for a topic.
+func (s Servers) intentsOf(p gen.Process, about topic) []*intent {
+	at := s.topicOf(p, about)
+	intents.Lock()
+	defer intents.Unlock()
+	return slices.Collect(maps.Keys(intents.of[at]))
 }
 
 // withdraw ends the intents of the actor p for a topic.

@@ -32,10 +32,25 @@ const (
 	Damaged = EventKind(watch.Damaged)
 )
 
-// String returns the name of the kind.
-func (k EventKind) String() string { return watch.Kind(k).String() }
+// The kinds of events that [Store.WatchPresence] sends instead of Chosen, Erased and Missed.
+const (
+	// Arrived: a tenure of Key has begun, and this is its entry.
+	Arrived EventKind = Damaged + 1 + iota
+	// Updated: the value of Key has changed within its tenure.
+	Updated
+	// Departed: the tenure of Key has ended, and this is the last entry that was seen of it.
+	Departed
+)
 
-// Event is a notification from Watch or WatchAll.
+// String returns the name of the kind.
+func (k EventKind) String() string {
+	if k >= Arrived {
+		return [...]string{"arrived", "updated", "departed"}[k-Arrived]
+	}
+	return watch.Kind(k).String()
+}
+
+// Event is a notification from Watch, WatchAll or WatchPresence.
 type Event struct {
 	Kind EventKind
 	// Entry is the chosen entry. For Erased only Key and Rev are set, for Damaged also Value, which

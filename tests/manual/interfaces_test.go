@@ -34,7 +34,7 @@ func TestOperationsTableMatchesInterfaces(t *testing.T) {
 		"Store": {"`Store`", methodsOf[*paxoskv.Store](),
 			"Bucket WithValue WaitForBucket WaitForQuorum Close Done Err Handler WritableHandler WhereisSingleton Config ProcessByName"},
 		"Servers": {"`Servers`", methodsOf[paxoskv.Servers](),
-			"DecodeMessage Unwatch UnwatchAll UnwatchPrefix Unsubscribe StartBucket Connect"},
+			"DecodeMessage Unwatch UnwatchAll UnwatchPrefix UnwatchPresence Unsubscribe StartBucket Connect"},
 		"Erlang": {"Erlang and Elixir", erlangFunctions(t), beamHandles + beamVariants + "fold_keys keys_after has_quorum"},
 		"Elixir": {"Erlang and Elixir", elixirFunctions(t), beamHandles + beamVariants + "stream_keys child_spec start_link"},
 		"HTTP":   {"HTTP", routes(t), ""},
