@@ -144,30 +144,36 @@ func (s Servers) repeatsTies(given []paxos.Tie, stored Ties) bool {
 		(stored.Until.IsZero() || slices.ContainsFunc(given, isDeadline))
 }
 
-// lockBoth acquires the list form before the binary form, if it has a holder. Unlock releases both.
+// lockBoth returns the request for lockForms.
 func (s Servers) lockBoth(forms *keyForms, list, binary Request[Rev]) Request[Rev] {
 	return withdrawable(s, topic{lockTopic, string(forms.binary)}, func(x *exchange) (Rev, error) {
-		at, err := s.locator(x).locate(forms)
-		for binary.unlimited && (errors.Is(err, ErrNoQuorum) || errors.Is(err, context.DeadlineExceeded)) {
-			sleepBeforeRetry(x.intent.ctx)
-			at, err = s.locator(x).locate(forms)
-		}
-		if err != nil {
-			return Rev{}, err
-		}
-		if !at.isList {
-			return binary.within(x)
-		}
-		held, err := list.within(x)
-		if err != nil {
-			return Rev{}, err
-		}
-		rev, err := binary.within(x)
-		if err != nil && s.Unlock(forms.list, held).errorWithin(&exchange{actor: x.actor}) != nil {
-			err = status.Indeterminate(err)
-		}
-		return rev, err
+		return s.lockForms(x, forms, list, binary)
 	})
+}
+
+// lockForms acquires the list form before the binary form, if it has a holder. Unlock releases
+// both.
+func (s Servers) lockForms(x *exchange, forms *keyForms, list, binary Request[Rev]) (Rev, error) {
+	at, err := s.locator(x).locate(forms)
+	for binary.unlimited && (errors.Is(err, ErrNoQuorum) || errors.Is(err, context.DeadlineExceeded)) {
+		sleepBeforeRetry(x.intent.ctx)
+		at, err = s.locator(x).locate(forms)
+	}
+	if err != nil {
+		return Rev{}, err
+	}
+	if !at.isList {
+		return binary.within(x)
+	}
+	held, err := list.within(x)
+	if err != nil {
+		return Rev{}, err
+	}
+	rev, err := binary.within(x)
+	if err != nil && s.Unlock(forms.list, held).errorWithin(&exchange{actor: x.actor}) != nil {
+		err = status.Indeterminate(err)
+	}
+	return rev, err
 }
 
 // ifNameFree returns a request that sends register unless a process has the list form of name.
