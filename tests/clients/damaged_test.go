@@ -40,6 +40,7 @@ func TestBEAMClientsReportLostValues(t *testing.T) {
 			" andalso get(last)", `<<"z">>`},
 		{"{ok, W} = paxos_kv:watch_all(T), lists:sort([element(2, Event(W)) || _ <- [1, 2]])", `[<<"a">>,<<"z">>]`},
 		{"{damaged, M, <<_/binary>>} = Event(W), Event(W)", "closed"},
+		{"{ok, Presence} = paxos_kv:watch_presence(<<>>, T), [element(1, Event(Presence)) || _ <- [1, 2, 3]]", "[arrived,arrived,damaged]"},
 	})
 
 	x := startElixirClient(t, beam.All()[0], "lostex@127.0.0.1", erlclient.Network(c), nodes...)
@@ -53,6 +54,7 @@ func TestBEAMClientsReportLostValues(t *testing.T) {
 	beam.Evals(t, e, [][2]string{
 		{"{ok, 1, _} = paxos_kv:set(M, 1, T), paxos_kv:get(M, T)", "{ok,1}"},
 		{"[paxos_kv:delete_key(P, T), paxos_kv:put(P, 2, T), paxos_kv:delete_key(P, T)]", "[ok,{ok,2},{error,refused}]"},
+		{"(fun L() -> case Event(Presence) of {arrived, P, _, V, _} -> V; E when E =/= nothing -> L() end end)()", "2"},
 	})
 }
 

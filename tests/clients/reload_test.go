@@ -45,7 +45,8 @@ func TestErlangClientSurvivesCodeReloads(t *testing.T) {
 	beam.AwaitEval(t, e, "length(nodes(connected))", "3")
 	e.Eval(`{ok, Lock} = paxos_kv:lock(l), {ok, Named} = gen_server:start({via, paxos_kv_names, plain}, named, plain, []),
 		{ok, Held} = held:start(held, []),
-		{ok, Watch} = paxos_kv:watch(w), {ok, Config} = paxos_kv_config:start_link(c), ok = paxos_kv_config:subscribe(Config),
+		{ok, Watch} = paxos_kv:watch(w), {ok, Presence} = paxos_kv:watch_presence(w),
+		{ok, Config} = paxos_kv_config:start_link(c), ok = paxos_kv_config:subscribe(Config),
 		{ok, v, Rev} = paxos_kv:put(ttl, v, [rev, {ttl_ms, 600000}]), {ok, Lost} = paxos_kv:lost(ttl, Rev),
 		Once = fun(F) -> proc_lib:spawn(fun() -> Me ! {once, paxos_kv:once(o, F, [{timeout, infinity}])} end) end,
 		Once(fun() -> Me ! {running, self()}, receive finish -> first end end), Running = Next(running), ok`)
@@ -101,6 +102,7 @@ func TestErlangClientSurvivesCodeReloads(t *testing.T) {
 	beam.Evals(t, e, [][2]string{
 		{"element(1, held:next(brief, 30000))", "reclaimed"},
 		{"{ok, 2, _} = paxos_kv:update(w, fun(_) -> 2 end), Chosen(Watch, 2)", "ok"},
+		{"receive {paxos_kv, Presence, {updated, w, _, 2, _}} -> ok after 30000 -> nothing end", "ok"},
 		{"{ok, y} = paxos_kv:put({config, c, 2}, y), receive {paxos_kv_config, c, y} -> ok after 30000 -> nothing end", "ok"},
 	})
 	beam.AwaitEval(t, e, "[paxos_kv_names:whereis_name(N) || N <- [plain, held, brief]] =:= [Named, Held, Brief]", "true")

@@ -657,8 +657,44 @@ defmodule PaxosKV.Client do
   def watch_all(options \\ []), do: :paxos_kv.watch_all(options)
 
   @doc """
-  Cancels a watch started by `watch/2`, `watch_prefix/2`, `watch_all/1` or `lost/3`, and flushes its
-  messages from the caller's mailbox.
+  Reports the arrivals and departures of the keys that begin with `prefix`, as
+  `{:paxos_kv, watch, event}`. The prefix and the options are those of `watch_prefix/2`.
+
+      iex> {:ok, lock} = PaxosKV.Client.lock("printers/1", value: "laser")
+      iex> {:ok, watch} = PaxosKV.Client.watch_presence("printers/")
+      iex> receive do
+      ...>   {:paxos_kv, ^watch, {:arrived, key, _rev, value, _ties}} -> {key, value}
+      ...> end
+      {"printers/1", "laser"}
+      iex> PaxosKV.Client.unlock(lock)
+      iex> receive do
+      ...>   {:paxos_kv, ^watch, {:departed, key, _rev, value, _ties}} -> {key, value}
+      ...> end
+      {"printers/1", "laser"}
+      iex> PaxosKV.Client.unwatch(watch)
+      :ok
+
+  The events are:
+
+    * `{:arrived, key, rev, value, ties}` - a tenure of the key has begun
+    * `{:updated, key, rev, value, ties}` - the value has changed within the tenure
+    * `{:departed, key, rev, value, ties}` - the tenure has ended, and this was its last entry
+    * `:behind` - events may be delayed until the next `:current`
+    * `:current` - the reported keys are up to date
+    * `{:damaged, key, text}` - the key's value is lost, so it counts as absent. It replaces
+      `:current` until no value is lost.
+    * `:closed` - the last event: the application has stopped on this node
+
+  For each key, `:arrived` and `:departed` alternate, and a key that has passed to another holder
+  departs before it arrives again. After an outage the watch sends the differences to what it has
+  reported. A tenure that begins and ends during the outage may not be reported.
+  """
+  @spec watch_presence(key, options) :: {:ok, watch} | {:error, reason}
+  def watch_presence(prefix, options \\ []), do: :paxos_kv.watch_presence(prefix, options)
+
+  @doc """
+  Cancels a watch started by `watch/2`, `watch_prefix/2`, `watch_all/1`, `watch_presence/2` or
+  `lost/3`, and flushes its messages from the caller's mailbox.
   """
   @spec unwatch(watch) :: :ok
   def unwatch(watch), do: :paxos_kv.unwatch(watch)

@@ -76,6 +76,8 @@
          watch_prefix/2,
          watch_all/0,
          watch_all/1,
+         watch_presence/1,
+         watch_presence/2,
          unwatch/1,
          lost/2,
          lost/3]).
@@ -132,6 +134,7 @@
               ties/0,
               held/0,
               watch/0,
+              presence_event/0,
               event/0,
               lock/0,
               change/0,
@@ -223,6 +226,21 @@
 
 %% A process that runs as long as the lock is held: see lock/2.
 -type lock() :: pid().
+
+%% The events of watch_presence/2, delivered as {paxos_kv, watch(), presence_event()}.
+-type presence_event() ::
+    %% A tenure of the key has begun, or its value has changed within the tenure.
+    {arrived | updated, key(), rev(), value(), ties()} |
+    %% The tenure has ended, and this is the last entry that was seen of it.
+    {departed, key(), rev(), value(), ties()} |
+    %% Events may be delayed until the next current.
+    behind |
+    %% The reported keys are up to date.
+    current |
+    %% The key's value is lost, so it counts as absent. It replaces current until no value is lost.
+    {damaged, key(), Text :: binary()} |
+    %% The last event: the application has stopped on this node.
+    closed.
 
 %% The events of a watch, delivered as {paxos_kv, watch(), event()}.
 -type event() ::
@@ -697,8 +715,25 @@ watch_all() ->
 watch_all(Options) ->
     paxos_kv_watcher:start(watch, {watch}, Options).
 
-%% @doc Cancels a watch started by watch/2, watch_prefix/2, watch_all/1 or lost/3, and flushes its
-%% messages from the caller's mailbox.
+%% @equiv watch_presence(Prefix, [])
+-spec watch_presence(key()) -> {ok, watch()} | {error, reason()}.
+watch_presence(Prefix) ->
+    watch_presence(Prefix, []).
+
+%% @doc Reports the arrivals and departures of the keys that begin with Prefix, as
+%% `{paxos_kv, Watch, Event}': see presence_event(). The prefix and the options are those of
+%% watch_prefix/2.
+%%
+%% Each current entry arrives, and current follows. For each key, arrived and departed alternate,
+%% and a key that has passed to another holder departs before it arrives again. After an outage the
+%% watch sends the differences to what it has reported. A tenure that begins and ends during the
+%% outage may not be reported.
+-spec watch_presence(key(), options()) -> {ok, watch()} | {error, reason()}.
+watch_presence(Prefix, Options) ->
+    paxos_kv_presence:start(Prefix, Options).
+
+%% @doc Cancels a watch started by watch/2, watch_prefix/2, watch_all/1, watch_presence/2 or lost/3,
+%% and flushes its messages from the caller's mailbox.
 -spec unwatch(watch()) -> ok.
 unwatch(Watch) ->
     paxos_kv_watcher:stop(Watch).

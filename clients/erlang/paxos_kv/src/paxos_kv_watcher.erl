@@ -61,7 +61,8 @@ pass_on(Result, {Module, Function, Arguments}) ->
 -spec stop(pid()) -> ok.
 stop(Pid) ->
     IsWatch = node(Pid) =/= node() orelse
-                  proc_lib:translate_initial_call(Pid) =:= {?MODULE, init, 1},
+                  lists:member(proc_lib:translate_initial_call(Pid),
+                               [{?MODULE, init, 1}, {paxos_kv_presence, init, 1}]),
     _ = IsWatch andalso paxos_kv_sup:stop(Pid, shutdown, 5000),
     flush(Pid).
 
