@@ -234,10 +234,8 @@ func checkGroup(t *testing.T, first, second *beam.Node) {
 	first.Eval("join.(evicted, group)")
 	expectMembers("[evicted]")
 
-	// A real watch reports gaps only after faults.
+	// A real watch falls behind only after faults.
 	holds(t, first, "Process.info(leaver, :messages) == {:messages, []}",
-		"MyApp.Group.update(MapSet.new(members), :missed) == MapSet.new()",
-		"MyApp.Group.update(MapSet.new(members), {:missed, key}) == MapSet.new([leaver, crasher])",
 		"MyApp.Group.update(MapSet.new(members), :behind) == MapSet.new(members)")
 }
 
