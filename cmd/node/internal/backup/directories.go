@@ -43,15 +43,21 @@ func Salvage(ctx context.Context, dirs []string, to io.Writer, o Options) (Resul
 		output.discard()
 		return Result{}, err
 	}
-	o.Notify(fmt.Sprintf("keys saved: %d, keys to check: %d", b.result.Keys, b.doubts))
-	if b.doubts > 0 {
-		o.Notify("the keys to check are named above, and the directories do not show their final state; " +
-			"after the restore, compare each with your own records, and set or delete it if it is wrong")
-	}
+	o.Notify(salvageSummary(b.result.Keys, b.doubts))
 	for _, line := range survivors.Verdict(b.doubts + b.losses) {
 		o.Notify(line)
 	}
 	return b.result, b.checkLosses(survivors)
+}
+
+// salvageSummary returns the counts of a backup from directories, and what to do about its doubts.
+func salvageSummary(saved, doubts int) string {
+	text := fmt.Sprintf("keys saved: %d, keys to check: %d", saved, doubts)
+	if doubts > 0 {
+		text += "; they are named above, and the directories do not show their final state; " +
+			"after the restore, compare each with your own records, and set or delete it if it is wrong"
+	}
+	return text
 }
 
 func (b *directoryBackup) checkLosses(survivors *salvage.Survivors) error {
