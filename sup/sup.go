@@ -1,5 +1,5 @@
 // Package sup provides the store's supervisors, for use in your own supervision tree. Package app
-// wraps them in an ergo application.
+// wraps them in an ergo application. docs/guides/supervisors.md builds such a tree.
 //
 //	Cluster (one for each node)          Bucket (one for each bucket)
 //	├── PaxosKV.Monitor                  ├── NAME.Acceptor

@@ -37,7 +37,7 @@ go() {
 cd() { [[ $made == "$1" ]] || [ -d "$ROOT/$1" ] || [ -d "$ROOT/$PAGE_DIR/$1" ] || fail "cd $1: no such directory"; }
 mkdir() { made=$1; }
 git() { [ "$1" != clone ] || made=${2##*/}; }
-for other in apt-get cp curl docker erl grep iex kill kubectl mix mv npx openssl readlink sha256sum sleep sudo ./job; do eval "$other() { :; }"; done
+for other in apt-get cp curl docker erl erlc grep iex kill kubectl mix mv npx openssl readlink sha256sum sleep sudo ./job; do eval "$other() { :; }"; done
 command_not_found_handle() { fail "$*: not known here"; }
 PATH=$TOOLS
 `

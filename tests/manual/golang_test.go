@@ -91,6 +91,9 @@ func TestGoExamplesCompile(t *testing.T) {
 		if b.page == "README.md" {
 			continue // see TestReadmeExamplesAreOneProgram
 		}
+		if b.page == "docs/guides/supervisors.md" {
+			continue // see TestGuideQuotesExample in examples/fleet
+		}
 		if isOfInventory(b) || isOfBank(b) {
 			continue // see TestErgoGuideQuotesInventory and TestBankBehavesAsGuidesDescribe
 		}
