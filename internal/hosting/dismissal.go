@@ -2,6 +2,7 @@ package hosting
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/hosting/lifecycle"
@@ -14,6 +15,51 @@ import (
 func (op Op) isDismissal() bool { return op == Stop || op == Delete }
 
 func isDelete(a *attempt) bool { return a.Op == Delete }
+
+func dropsMessages(a *attempt) bool { return a.DropsMessages }
+
+// The options of a delete, which set Request.Force and Request.DropsMessages.
+const forceOption, messagesOption = "force", "messages"
+
+// parseDeleteOptions parses the map in {delete, Id, Options}.
+func (r *Request) parseDeleteOptions(options any) (ok bool) {
+	pairs, ok := pairsOf(options)
+	for _, option := range pairs {
+		switch atom(option.Key) {
+		case forceOption:
+			r.Force, ok = option.Value.(bool)
+		case messagesOption:
+			r.DropsMessages, ok = option.Value.(bool)
+		default:
+			ok = false
+		}
+		if !ok {
+			return false
+		}
+	}
+	return ok
+}
+
+// deletePayload returns the names of a delete's options, separated by spaces. Unlike the options of
+// deliver, a payload can be sent to a host whose info is unknown, and older hosts ignore it.
+func (r *Request) deletePayload() []byte {
+	var names []string
+	if r.Force {
+		names = append(names, forceOption)
+	}
+	if r.DropsMessages {
+		names = append(names, messagesOption)
+	}
+	return []byte(strings.Join(names, " "))
+}
+
+// parseDeletePayload is the inverse of deletePayload.
+func (r *Request) parseDeletePayload(payload []byte) {
+	for name := range strings.SplitSeq(string(payload), " ") {
+		r.Force = r.Force || name == forceOption
+		r.DropsMessages = r.DropsMessages || name == messagesOption
+	}
+}
 
 // dismiss releases or deletes the record, and then answers the dismissals that have arrived so far.
 func (s *slot) dismiss() {
@@ -29,6 +75,11 @@ func (s *slot) dismiss() {
 			reschedule()
 			err = r.Release(entitykey.Idle)
 		}
+		// No instance runs before the release, so none can replace a timer with the next one.
+		mustDrop := err == nil && slices.ContainsFunc(dismissals, dropsMessages)
+		if mustDrop {
+			err = s.tenure.messages.DropAll(s.tenure.running, s.id)
+		}
 		o := acknowledged
 		if err != nil {
 			o = outcome{verdict: indeterminate}
@@ -38,8 +89,21 @@ func (s *slot) dismiss() {
 		for _, a := range dismissals {
 			h.answer(a, o)
 		}
+		if mustDrop {
+			s.dropNotifications()
+		}
 		s.step(lifecycle.Released)
 	}()
+}
+
+// dropNotifications acknowledges the waiting notifications, whose repetitions would start the
+// entity again. Polls find any message that is still pending.
+func (s *slot) dropNotifications() {
+	for _, a := range slices.Collect(s.waiting.all) {
+		if a.Op == Mail {
+			s.tenure.host.answer(a, acknowledged)
+		}
+	}
 }
 
 // awaitsDelete reports whether a delete has arrived. It is called without the host's mutex.

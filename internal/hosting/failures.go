@@ -30,6 +30,7 @@ var errPanic = errors.New("panic")
 // recovered it must be the caller, so that the stack includes the user's code.
 func (in *Instance) logPanic(message string, value any) error {
 	err := fmt.Errorf("panic: %v", value)
+	in.panicText.Store(new(err.Error()))
 	in.logFailure(message, "err", err, "stack", string(debug.Stack()))
 	return err
 }

@@ -20,9 +20,6 @@ const (
 	pidOption = etf.Atom("pid")
 	// refusalsOption is true for a keyed call with Request.acceptsRefusal.
 	refusalsOption = etf.Atom("refusals")
-	// forcePayload is the payload of a delete with Request.Force. Unlike an option, it can be sent
-	// to a host whose info is unknown, and older hosts ignore it.
-	forcePayload = "force"
 )
 
 // deliverCall returns the call for a request.
@@ -40,8 +37,8 @@ func deliverCall(r *Request, cutoff time.Time, hasOptions bool) etf.Tuple {
 		options[refusalsOption] = r.acceptsRefusal
 	}
 	payload := []byte(r.Payload)
-	if r.Force {
-		payload = []byte(forcePayload)
+	if r.Op == Delete {
+		payload = r.deletePayload()
 	}
 	call := etf.Tuple{deliverTag, etf.Atom(r.Op), []byte(r.ID), payload, timeout, options}
 	if !hasOptions && r.Op != Once {
@@ -58,7 +55,10 @@ func parseDeliver(message any) (r Request, deadline time.Time, ok bool) {
 	r, isTarget := parseTarget(parts[1], parts[2])
 	payload, isBinary := as[[]byte](parts[3])
 	deadline, isTimeout := parseDeadline(parts[4])
-	r.Payload, r.Force = payload, r.Op == Delete && string(payload) == forcePayload
+	r.Payload = payload
+	if r.Op == Delete {
+		r.parseDeletePayload(payload)
+	}
 	if r.Op.isBatch() {
 		r.batch = parseBatch(payload)
 	}

@@ -39,8 +39,9 @@ const (
 	// Stop stops the instance as if it were idle, and Delete also deletes the record.
 	Stop   Op = "stop"
 	Delete Op = "delete"
-	// Fire handles the alarm before its time.
-	Fire Op = "fire"
+	// Fire handles the alarm before its time, and Retry before the end of its backoff.
+	Fire  Op = "fire"
+	Retry Op = "retry"
 	// castBatch is several casts. adopt is a batch that the entity's previous host has
 	// acknowledged.
 	castBatch Op = "casts"
@@ -62,7 +63,7 @@ func (op Op) isCall() bool { return op == Call || op.isRepeatable() }
 // isRepeatable reports whether the request commits with the state, so that a repetition is safe.
 func (op Op) isRepeatable() bool { return op == Once || op == dueMessage }
 
-func (op Op) isAlarm() bool { return op == dueAlarm || op == Fire }
+func (op Op) isAlarm() bool { return op == dueAlarm || op == Fire || op == Retry }
 
 // Request is a request for an entity.
 type Request struct {
@@ -70,8 +71,9 @@ type Request struct {
 	ID string
 	// Payload is empty unless Op.HasPayload, or the request is a batch or a notification.
 	Payload term.Raw
-	// Force lets a Delete kill an instance that has acknowledged casts.
-	Force bool
+	// Force lets a Delete kill an instance that has acknowledged casts. DropsMessages makes it also
+	// delete the entity's pending messages.
+	Force, DropsMessages bool
 	// Key belongs to Once, and position and ended to dueMessage.
 	Key      entitykey.CallKey
 	position entitykey.Position
@@ -111,7 +113,7 @@ func CheckSize(id string, payload term.Raw) error {
 func (r *Request) size() int { return len(r.ID) + len(r.Payload) }
 
 // peerOps are the operations that another host may send.
-var peerOps = []Op{Call, Cast, Start, Stop, Delete, Fire, castBatch, adopt, Once, Mail}
+var peerOps = []Op{Call, Cast, Start, Stop, Delete, Fire, Retry, castBatch, adopt, Once, Mail}
 
 // parseTarget parses the operation and the id in a message.
 func parseTarget(op, id any) (r Request, ok bool) {

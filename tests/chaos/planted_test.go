@@ -125,7 +125,7 @@ var planted = map[string]struct {
 		[]overlay.Edit{{File: "internal/hosting/groupcommit.go", Old: "t.join(r, state, confirms) {\n", New: "t.join(r, state, confirms) && state == nil {\n"}},
 		[]string{"-entities", "-faults=slow"}, "a reply has preceded its save"},
 	"an alarm without a hint": {
-		[]overlay.Edit{{File: "internal/hosting/fenced/hints.go", Old: "rs.put(hint.Key(rs.tenure.Kind), entitykey.HintValue)", New: "bucket.Answer{}, nil"}},
+		[]overlay.Edit{{File: "internal/hosting/fenced/hints.go", Old: "rs.put(hint.Key(rs.tenure.Kind), failure.HintValue())", New: "bucket.Answer{}, nil"}},
 		[]string{"-entities", "-faults=slow", "-time=8s"}, alarms.Lost},
 	"an alarm that fires by the local clock": {
 		[]overlay.Edit{{File: "internal/hosting/alarm.go", Old: "now, _ := h.store.Driver.Clocks.QuorumTime()", New: "now := time.Now()"},

@@ -34,7 +34,7 @@ var entities = []fault{
 		one("internal/hosting/fenced/record.go", "next.Alarm.Token = r.rev.Counter", "next.Alarm.Token = 1 << 62"),
 		hintSchedules, "an alarm has no hint"},
 	{"a remembered hint that keeps its rev",
-		one("internal/hosting/fenced/hints.go", "return rs.overwrite(hint.Key(rs.tenure.Kind), entitykey.HintValue)", "a, err := rs.putHint(hint)\n	return a.Rev, err"),
+		one("internal/hosting/fenced/hints.go", "return rs.overwrite(hint.Key(rs.tenure.Kind), failure.HintValue())", "a, err := rs.putHint(hint, failure)\n	return a.Rev, err"),
 		hintSchedules, "a remembered entity has no hint"},
 	{"an alarm that fires without a read of its record",
 		one("internal/hosting/fenced/record.go", "err == nil && a.Rev != r.rev", "false && a.Rev != r.rev"),

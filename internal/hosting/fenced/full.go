@@ -27,7 +27,7 @@ func (rs *Records) withdrawHint(hint entitykey.Hint, rev paxos.Rev) {
 // remember renews the hint of a remembered entity after its claim. Without room for the hint, it
 // releases the record as idle, because a wanted one must have its hint.
 func (r *Record) remember() (err error) {
-	r.rememberedHint, err = r.records.renewHint(entitykey.Remembered(r.id))
+	r.rememberedHint, err = r.records.renewHint(entitykey.Remembered(r.id), entitykey.Failure{})
 	if IsFull(err) {
 		_ = r.replaceOwner(entitykey.Idle, true) // see its comment
 	}

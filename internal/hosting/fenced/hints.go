@@ -15,14 +15,25 @@ import (
 // known before the record proved it obsolete. docs/internals/entities.md has the safety argument.
 
 // putHint creates a hint, unless it exists.
-func (rs *Records) putHint(hint entitykey.Hint) (bucket.Answer, error) {
-	return rs.put(hint.Key(rs.tenure.Kind), entitykey.HintValue)
+func (rs *Records) putHint(hint entitykey.Hint, failure entitykey.Failure) (bucket.Answer, error) {
+	return rs.put(hint.Key(rs.tenure.Kind), failure.HintValue())
 }
 
 // renewHint creates a hint or gives it a new rev, so that each delete that was decided earlier
 // fails.
-func (rs *Records) renewHint(hint entitykey.Hint) (paxos.Rev, error) {
-	return rs.overwrite(hint.Key(rs.tenure.Kind), entitykey.HintValue)
+func (rs *Records) renewHint(hint entitykey.Hint, failure entitykey.Failure) (paxos.Rev, error) {
+	return rs.overwrite(hint.Key(rs.tenure.Kind), failure.HintValue())
+}
+
+// storedFailure returns the failure in the hint of an alarm, or zero if it cannot be read.
+func (rs *Records) storedFailure(id string, alarm entitykey.Alarm) (failure entitykey.Failure) {
+	if alarm.Failures == 0 {
+		return failure
+	}
+	if a, err := rs.get(alarm.Hint(id).Key(rs.tenure.Kind)); err == nil {
+		failure, _ = entitykey.ParseHintValue(term.Raw(a.Value))
+	}
+	return failure
 }
 
 // deleteHint deletes one rev of a hint. After a failure the hint stays until it is due.

@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -188,9 +189,30 @@ func TestChangeOfAlarmKeepsVersion(t *testing.T) {
 	require.NoError(t, r.Release(entitykey.Idle))
 
 	r = claimed(t, newer)
-	require.NoError(t, r.ReplaceAlarm(r.Meta().Alarm, entitykey.Alarm{}))
+	require.NoError(t, r.ReplaceAlarm(r.Meta().Alarm, entitykey.Alarm{}, entitykey.Failure{}))
 	require.Equal(t, entitykey.Meta{Version: 1}, r.Meta())
 	require.NoError(t, r.Commit(encoded(2), KeepAlarm, Writes{}, nil))
 	require.NoError(t, r.Release(entitykey.Idle))
 	require.Equal(t, VersionError{Stored: 2, own: 1}, older.Open("id").Claim(nil))
+}
+
+// scarceRoom has room for any hint without a failure.
+type scarceRoom struct{ *memoryKeys }
+
+func (s scarceRoom) put(ctx context.Context, key, value etf.Term) (bucket.Answer, error) {
+	if _, hasFailure := entitykey.ParseHintValue(encoded(value)); hasFailure {
+		return bucket.Answer{}, status.ErrFull
+	}
+	return s.memoryKeys.put(ctx, key, value)
+}
+
+func TestBackoffIsStoredWithoutRoomForItsError(t *testing.T) {
+	m := newKeys()
+	rs := m.tenure(t, false)
+	r := claimedWithState(t, rs)
+	rs.store = scarceRoom{m}
+	require.NoError(t, r.ReplaceAlarm(r.Meta().Alarm, entitykey.Alarm{At: 1, Wake: 9, Failures: 1}, entitykey.Failure{Failures: 1, Error: "down"}))
+	require.EqualValues(t, 9, r.Meta().Alarm.Wake)
+	_, err := m.get(t.Context(), r.Meta().Alarm.Hint(r.id).Key(rs.tenure.Kind))
+	require.NoError(t, err)
 }

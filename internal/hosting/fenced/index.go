@@ -39,10 +39,10 @@ func (rs *Records) RenewHintsOf(e watch.Event) error {
 		return nil // this host could not start the entity
 	}
 	if r.Alarm.IsSet() {
-		_, err = rs.renewHint(r.Alarm.Hint(id))
+		_, err = rs.renewHint(r.Alarm.Hint(id), rs.storedFailure(id, r.Alarm))
 	}
 	if err == nil && rs.tenure.Remember && !r.Idle {
-		_, err = rs.renewHint(entitykey.Remembered(id))
+		_, err = rs.renewHint(entitykey.Remembered(id), entitykey.Failure{})
 	}
 	return err
 }

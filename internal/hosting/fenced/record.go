@@ -226,7 +226,8 @@ func (r *Record) contentOf(state term.Raw, change AlarmChange) entitykey.Content
 }
 
 // ReplaceAlarm changes only the alarm, unless a save has replaced it. It also works after Fence.
-func (r *Record) ReplaceAlarm(old, replacement entitykey.Alarm) error {
+// The new hint has the failure, which may be zero, unless its size would prevent the change.
+func (r *Record) ReplaceAlarm(old, replacement entitykey.Alarm, failure entitykey.Failure) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.saved.Alarm != old {
@@ -234,7 +235,11 @@ func (r *Record) ReplaceAlarm(old, replacement entitykey.Alarm) error {
 	}
 	next := r.saved
 	next.Alarm = replacement
-	return r.write(next)
+	err := r.write(next, failure)
+	if failure.Failures > 0 && (IsFull(err) || errors.Is(err, status.ErrTooLarge)) {
+		err = r.write(next, entitykey.Failure{})
+	}
+	return err
 }
 
 // MoveHint moves the hint of a postponed alarm to the alarm's time.
@@ -243,17 +248,17 @@ func (r *Record) MoveHint() error {
 	if a.Wake >= a.At {
 		return nil
 	}
-	return r.ReplaceAlarm(a, entitykey.Alarm{At: a.At, Wake: a.At})
+	return r.ReplaceAlarm(a, entitykey.Alarm{At: a.At, Wake: a.At}, entitykey.Failure{})
 }
 
 // write puts the hint of a new alarm, swaps the record, and discards the hint of the old alarm. It
 // is called with mu held.
-func (r *Record) write(next entitykey.Content) error {
+func (r *Record) write(next entitykey.Content, failure entitykey.Failure) error {
 	var hint bucket.Answer
 	if next.Alarm.IsSet() && next.Alarm.Token == 0 {
 		next.Alarm.Token = r.rev.Counter // no later save puts the same hint
 		var err error
-		hint, err = r.records.putHint(next.Alarm.Hint(r.id))
+		hint, err = r.records.putHint(next.Alarm.Hint(r.id), failure)
 		if err != nil {
 			return err
 		}

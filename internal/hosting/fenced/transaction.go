@@ -19,7 +19,7 @@ import (
 func (r *Record) Commit(state term.Raw, change AlarmChange, w Writes, span *tracing.RequestSpan) error {
 	return r.change(span, func() error {
 		if w.IsEmpty() {
-			return r.write(r.contentOf(state, change))
+			return r.write(r.contentOf(state, change), entitykey.Failure{})
 		}
 		return r.transact(r.contentOf(state, change), w)
 	})

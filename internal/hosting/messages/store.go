@@ -8,10 +8,10 @@ import (
 	"errors"
 	"iter"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
@@ -27,8 +27,6 @@ const (
 	maxDelay = time.Minute
 	// maxTimerDelay is that delay for a timer that is not due, because the clocks may be set.
 	maxTimerDelay = 2 * time.Second
-	// maxErrorBytes limits the cause that a failed message stores.
-	maxErrorBytes = 200
 )
 
 // Ticket identifies a message.
@@ -198,7 +196,7 @@ func (s Store) exists(ctx context.Context, t Ticket) (bool, error) {
 // AddFailure notes a failed attempt in a message, and the time of the next.
 func AddFailure(m *entitykey.Message, cause string, retryAt time.Time) {
 	m.Failures, m.RetryAt = m.Failures+1, retryAt.UnixMilli()
-	m.Error = strings.ToValidUTF8(cause[:min(len(cause), maxErrorBytes)], "")
+	m.Error = entitykey.ErrorText(cause)
 }
 
 // BackOff records a failed attempt. The delay applies on this host even if the swap fails.
@@ -209,19 +207,47 @@ func (s Store) BackOff(ctx context.Context, t Ticket, cause string) Outcome {
 			return o
 		}
 		m, delay := stored.Message, s.Backoff(stored.Failures)
-		AddFailure(&m, cause, s.now().Add(delay))
+		now := s.now()
+		AddFailure(&m, cause, now.Add(delay))
+		m.SetOrigin(now.UnixMilli(), s.Bucket.Store().Node().Name())
 		err := s.swap(ctx, &m, stored.Rev)
-		if errors.Is(err, status.ErrFull) { // a value that does not grow needs no room
-			m.Error = stored.Error
-			if stored.Failures == math.MaxUint8 {
-				m.Failures = stored.Failures
-			}
-			err = s.swap(ctx, &m, stored.Rev)
+		if errors.Is(err, status.ErrFull) || errors.Is(err, status.ErrTooLarge) {
+			err = s.swap(ctx, withoutGrowth(stored.Message, m.RetryAt), stored.Rev)
 		}
 		if !errors.Is(err, status.ErrChanged) { // the abort of a failed commit can change the rev
 			return After(delay)
 		}
 	}
+}
+
+// withoutGrowth returns a message with a further backoff and the same size, which needs no room.
+func withoutGrowth(m entitykey.Message, retryAt int64) *entitykey.Message {
+	m.RetryAt = retryAt
+	if m.Failures != math.MaxUint8 {
+		m.Failures++
+	}
+	return &m
+}
+
+// DropAll deletes the messages to an entity. It lists the keys of all messages of the kind.
+func (s Store) DropAll(ctx context.Context, id string) error {
+	var deletes errgroup.Group
+	deletes.SetLimit(maxChecks)
+	for t, err := range s.List(ctx, 0, entitykey.MaxTime+1, func(t Ticket) bool { return t.ID == id }) {
+		if err != nil {
+			return errors.Join(err, deletes.Wait())
+		}
+		deletes.Go(func() error { return s.drop(ctx, t) })
+	}
+	return deletes.Wait()
+}
+
+func (s Store) drop(ctx context.Context, t Ticket) error {
+	_, err := bucket.DeleteIf(ctx, s.Bucket, bucket.Query{Key: t.Key()}, bucket.Condition{})
+	if errors.Is(err, status.ErrNotFound) {
+		return nil
+	}
+	return err
 }
 
 func (s Store) swap(ctx context.Context, m *entitykey.Message, rev paxos.Rev) error {
