@@ -108,7 +108,8 @@ func (*front) HandleDirect(p *gen.ServerProcess, _ etf.Ref, message any) (any, g
 }
 
 // parsePlain parses {call, Id, Request}, {call, Id, Request, TimeoutMs}, {cast, Id, Message},
-// {once, Id, Request, Options}, {start, Id}, {delete, Id} and {delete, Id, Options}.
+// {once, Id, Request, Options}, {start, Id}, {delete, Id}, {delete, Id, Options}, {retry, Id} and
+// {retry, Id, Positions}.
 func parsePlain(message any) (r Request, deadline time.Time, ok bool) {
 	parts := elements(message, 4)
 	if len(parts) < 2 {
@@ -120,8 +121,11 @@ func parsePlain(message any) (r Request, deadline time.Time, ok bool) {
 	case !ok, r.Op == Stop, r.Op == Fire, r.Op == Mail, r.Op.isBatch():
 		return r, deadline, false
 	case r.Op == Delete && len(parts) == 3:
-		r.Force, ok = parseDeleteOptions(parts[2])
+		ok = r.parseDeleteOptions(parts[2])
 		return r, deadline, ok
+	case r.Op == Retry && len(parts) == 3:
+		positions, isBinary := as[[]byte](parts[2])
+		return newNotification(r.ID, positions), deadline, isBinary && isNotification(positions)
 	case !r.Op.HasPayload():
 		return r, deadline, len(parts) == 2
 	case r.Op == Call && len(parts) == 4:
@@ -134,17 +138,6 @@ func parsePlain(message any) (r Request, deadline time.Time, ok bool) {
 	payload, err := encode(parts[2])
 	r.Payload = payload
 	return r, deadline, ok && err == nil
-}
-
-// parseDeleteOptions parses a map that may have the key force.
-func parseDeleteOptions(options any) (force, ok bool) {
-	pairs, ok := pairsOf(options)
-	for _, option := range pairs {
-		if force, ok = option.Value.(bool); !ok || atom(option.Key) != "force" {
-			return false, false
-		}
-	}
-	return force, ok
 }
 
 // plainReply returns the reply to a request of parsePlain, in a form that reaches the caller as a
